@@ -77,8 +77,8 @@ func FuzzUnmarshal(f *testing.F) {
 		}
 		for _, c := range fast {
 			if e := c.Entry(); c != (sensitive.Clean{}) {
-				require.Equal(t, sensitive.NotSensitive, sensitive.Check(e.Key, e.Type))
-				require.Equal(t, sensitive.NotSensitive, sensitive.CheckValue(e.Value))
+				_, held := sensitive.Filter(e)
+				require.Empty(t, held)
 			}
 		}
 	})

@@ -33,14 +33,19 @@
 // A value is held back if it looks like a credential ([ReasonValue]), also in
 // percent-encoding, or is not valid UTF-8 ([ReasonEncoding]). Credentials are:
 //
-//   - a URL with a user, and user:password@host without a scheme
+//   - a URL with a user, and user:password@host without a scheme; a client id or group instance
+//     id may have a number for the password, as in orders:1@pod-7 ([CheckName])
+//   - a user and password for Oracle's driver: jdbc:oracle:thin:scott/tiger@host
 //   - a PEM header, a JSON web token and other JSON in base64, a certificate or key in
 //     base64
 //   - an access key or token with a well-known form, such as AKIA... of AWS and ghp_... of
 //     GitHub; token.go has the table
 //   - what follows Bearer, Basic and the like in an Authorization header
+//   - Token x, ApiKey x, password x and the like, unless x is an ordinary word of 4 to 15
+//     letters, as in "Token bucket"
 //   - a value assigned to a name for a secret: password="x", client_secret: x, &sig=x, and
 //     ?key=x in a URL
+//   - an option of a command for a secret: --password x, -u user:password, -u user -p x
 //
 // A secret without such a form, under an innocent key, is not recognized: do not add such a
 // key to a report.

@@ -27,6 +27,14 @@ func ExampleCheckValue() {
 	// value looks like a credential
 }
 
+func ExampleCheckName() {
+	fmt.Println(sensitive.CheckName("orders:1@pod-7"))
+	fmt.Println(sensitive.CheckName("http://orders:1@pod-7"))
+	// Output:
+	// not sensitive
+	// value looks like a credential
+}
+
 func ExampleFilter() {
 	clean, held := sensitive.Filter(
 		sensitive.Entry{Key: "acks", Value: "all", Type: sensitive.String},

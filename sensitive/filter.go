@@ -23,8 +23,9 @@ func (h Held) String() string {
 // LogValue returns String.
 func (h Held) LogValue() slog.Value { return slog.StringValue(h.String()) }
 
-// Filter applies Check and CheckValue to each entry. It returns those that passed and those
-// that did not, both in the given order.
+// Filter applies Check and CheckValue to each entry; the values of client.id and
+// group.instance.id get CheckName. It returns those that passed and those that did not, both
+// in the given order.
 func Filter(entries ...Entry) (clean []Clean, held []Held) {
 	for _, e := range entries {
 		if reason := check(e); reason != NotSensitive {
@@ -39,6 +40,9 @@ func Filter(entries ...Entry) (clean []Clean, held []Held) {
 func check(e Entry) Reason {
 	if r := Check(e.Key, e.Type); r != NotSensitive {
 		return r
+	}
+	if e.Key == "client.id" || e.Key == "group.instance.id" {
+		return CheckName(e.Value)
 	}
 	return CheckValue(e.Value)
 }

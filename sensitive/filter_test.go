@@ -40,6 +40,23 @@ func TestFilterPartsCleanFromHeldAndKeepsTheOrder(t *testing.T) {
 	require.Nil(t, held)
 }
 
+func TestOnlyClientIDsAndInstanceIDsAreCheckedAsNames(t *testing.T) {
+	for _, key := range []string{"client.id", "group.instance.id", "group.id", "transactional.id", "orders.client.id"} {
+		isName := key == "client.id" || key == "group.instance.id"
+		for value, passes := range map[string]bool{"orders:1@pod-7": isName, "http://orders:1@pod-7": false, "alice:wonder@host": false} {
+			e := sensitive.Entry{Key: key, Value: value, Type: sensitive.String}
+			clean, _ := sensitive.Filter(e)
+			require.Equal(t, passes, len(clean) == 1, "%s=%s", key, value)
+
+			text, err := json.Marshal(e)
+			require.NoError(t, err)
+			var decoded sensitive.Clean
+			require.NoError(t, json.Unmarshal(text, &decoded))
+			require.Equal(t, passes, decoded.Entry() == e, "%s=%s", key, value)
+		}
+	}
+}
+
 func TestAKeyCannotForgeALogLine(t *testing.T) {
 	for key, want := range map[string]string{
 		"a\nlevel=ERROR":         `"a\nlevel=ERROR"`,

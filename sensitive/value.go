@@ -17,13 +17,19 @@ const maxDecodings = 3
 // CheckValue returns why a value does not leave the process whatever its key is, or
 // NotSensitive. It may hold back text that only looks like a credential, such as
 // "Basic plan".
-func CheckValue(value string) Reason {
+func CheckValue(value string) Reason { return checkText(value, false) }
+
+// CheckName is CheckValue for a client id or a group instance id. It lets names pass that have
+// a number before the @, such as orders:1@pod-7 and orders:eu-west-1@pod-7.
+func CheckName(name string) Reason { return checkText(name, true) }
+
+func checkText(text string, isName bool) Reason {
 	switch {
-	case len(value) > maxBytes:
+	case len(text) > maxBytes:
 		return ReasonTooLong
-	case hasCredential(value):
+	case hasCredential(text, isName):
 		return ReasonValue
-	case !utf8.ValidString(value):
+	case !utf8.ValidString(text):
 		return ReasonEncoding
 	}
 	return NotSensitive
@@ -31,16 +37,27 @@ func CheckValue(value string) Reason {
 
 // shapes are those of credentials that are not a single word.
 var shapes = []*regexp.Regexp{
-	regexp.MustCompile(`:\\?/\\?/[^/?#\r\n]*@`), // a URL with a user, also as JSON may write it
-	regexp.MustCompile(`----[- \t]*(?i:begin)`), // a PEM header
-	regexp.MustCompile(`[0-9]Q~[\w.~-]{30}`),    // a client secret of Azure
+	// A URL with a user, also as JSON may write it.
+	regexp.MustCompile(`:\\?/\\?/[^/?#\r\n]*@`),
+	// The same with one of /?# in the password. http://host:80/a@b has none.
+	regexp.MustCompile(`:\\?/\\?/[^\s/?#@:[]*:[0-9]*[^\s0-9/?#@,][^\s@]*@`),
+	regexp.MustCompile(`(?i)jdbc:oracle:\w+:[^/@]+/[^@]+@`), // jdbc:oracle:thin:scott/tiger@db
+	regexp.MustCompile(`----[- \t]*(?i:begin)`),             // a PEM header
+	regexp.MustCompile(`[0-9]Q~[\w.~-]{30}`),                // a client secret of Azure
 	// A key of 32 or 64 bytes in base64, as Azure has them.
 	regexp.MustCompile(`(?:^|[^\w+/-])(?:[\w+/-]{43}|[\w+/-]{86}=)=(?:[^\w=]|$)`),
 	// What an Authorization header holds, or an element of a list.
 	regexp.MustCompile(`(?i)(?:^|[,;\r\n])\PL*(?:basic|bearer|digest|negotiate)[\s\pZ\pC]+[^,;]*[\pL\pN]`),
+	// Token x, ApiKey x: one word, which is no ordinary one as in "Token bucket".
+	regexp.MustCompile(`(?:^|[,;\r\n])\PL*(?i:token|(?:api|shared)[-_ ]?key|password|secret)[\s\pZ\pC]+` +
+		`[^\s,;\pL\pN-]*[\pL\pN](?:[^\s,;]{0,2}|[^\s,;]{15,}|[^\s,;]*[^\s,;a-z][^\s,;]*)\s*(?:[,;\r\n]|$)`),
+	// curl -u alice:wonder, but not docker run -u 1000:1000.
+	regexp.MustCompile(`(?:^|[\s"',;[])(?:-u|--(?:proxy-)?user)[\s"',=]+[^\s:]*[^\s:0-9][^\s:]*:[^\s/]`),
+	// mongosh -u alice -p wonder, but not docker run -u app -p 8080:80.
+	regexp.MustCompile(`(?:^|[\s,;])-[uU][\s=]+\S+\s(?:.*\s)?-[pP][\s=]+[0-9.:]*[^\s0-9.:/-]`),
 }
 
-func hasCredential(text string) bool {
+func hasCredential(text string, isName bool) bool {
 	for range maxDecodings + 1 {
 		if hasToken(text) {
 			return true
@@ -49,7 +66,7 @@ func hasCredential(text string) bool {
 			return false
 		}
 		if slices.ContainsFunc(shapes, func(shape *regexp.Regexp) bool { return shape.MatchString(text) }) ||
-			hasUserAndPassword(text) || hasAssignment(text) {
+			hasUserAndPassword(text, isName) || hasAssignment(text) {
 			return true
 		}
 		decoded := escapes.ReplaceAllStringFunc(text, func(escape string) string {
@@ -74,17 +91,21 @@ func isWord(text string) bool {
 	return true
 }
 
+// numbered is a name of a client with a number before the @: orders:eu-west-1@pod-7.
+var numbered = regexp.MustCompile(`^[\w.-]+:(?:(?:[a-z]+|v?[0-9]+)[:._-])*v?[0-9]+@[\w.:-]+$`)
+
 // hasUserAndPassword finds user:password@host, as in root:x@tcp(db:3306)/orders. These are
 // no credentials: User:alice@EXAMPLE.ORG, mailto:alice@example.org, image:v1@sha256:0a1b.
-func hasUserAndPassword(text string) bool {
+func hasUserAndPassword(text string, isName bool) bool {
 	if !strings.Contains(text, "@") {
 		return false
 	}
 	for field := range strings.FieldsFuncSeq(text, func(r rune) bool { return strings.ContainsRune(" \t\r\n,;\"'/", r) }) {
 		login, host, _ := strings.Cut(field, "@")
 		user, password, _ := strings.Cut(login, ":")
-		isName := (user == "User" || user == "mailto") && !strings.ContainsAny(host, ":(") || strings.HasPrefix(host, "sha256:")
-		if user != "" && password != "" && host != "" && !isName {
+		isOrdinary := (user == "User" || user == "mailto") && !strings.ContainsAny(host, ":(") ||
+			strings.HasPrefix(host, "sha256:") || isName && numbered.MatchString(field)
+		if user != "" && password != "" && host != "" && !isOrdinary {
 			return true
 		}
 	}
@@ -92,8 +113,9 @@ func hasUserAndPassword(text string) bool {
 }
 
 // hasAssignment finds a value that is assigned to a name for a secret, as in a JAAS
-// configuration, a connection string, a query, JSON or YAML.
+// configuration, a connection string, a query, JSON, YAML or the options of a command.
 func hasAssignment(text string) bool {
+	text = spacedKey.ReplaceAllString(option.ReplaceAllString(text, "$1=$2"), "${1}key")
 	for i := range len(text) {
 		if (text[i] == '=' || text[i] == ':') && namesSecret(text[:i]) && !isHost(text, i) {
 			value := strings.TrimLeft(text[i:], " \t\r\n\"'\\=:>")
@@ -104,6 +126,13 @@ func hasAssignment(text string) bool {
 	}
 	return false
 }
+
+var (
+	// option is an option of a command and the start of its value: --password x.
+	option = regexp.MustCompile(`((?:^|[\s"',;[])--?[A-Za-z][\w.-]*)[\s"',]+([^\s"',-])`)
+	// spacedKey is the end of names such as Access Key, in connection strings.
+	spacedKey = regexp.MustCompile(`(\w)[ \t](?i:key)\b`)
+)
 
 // namesSecret reports whether the text ends in a name for a secret, which may be quoted:
 // X-Api-Key, client_secret, password2.

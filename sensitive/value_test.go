@@ -39,7 +39,7 @@ func credentials() []string {
 		"http://user:pass@host", "http://user@host/path", "http://:pass@host", "HTTP://USER:PASS@HOST", "https://proxy:8080,http://user:pass@host", "jdbc:postgresql://app:pw@db:5432/orders",
 		"mongodb://u:p,w@h1:27017,h2:27017/x", "see http://user:pass@host for more", `{"url":"http:\/\/u:p@h"}`, "http://app:my secret@db", "http%3A%2F%2Fuser%3Apass%40host",
 		"https://login/?next=http%253A%252F%252Fu%253Ap%2540host",
-		"root:s3cret@tcp(db:3306)/x", "user:pw@host:5432", "a,b,alice:wonder@registry",
+		"root:s3cret@tcp(db:3306)/x", "user:pw@host:5432", "a,b,alice:wonder@registry", "kafka:Xk9-mQ2!@broker", "root:1@tcp(db:3306)/x", "alice:hunter2@host", "alice:S3cr3t-K3y-99@host",
 
 		"-----BEGIN PRIVATE KEY-----\nMIIB\n-----END PRIVATE KEY-----", "cert: -----BEGIN CERTIFICATE-----", "---- BEGIN SSH2 ENCRYPTED PRIVATE KEY ----",
 		"Bearer abc", "basic\tdXNlcg", "Negotiate x", "\ufeffBearer\u200babc", `["x","Bearer abc"]`, "line\r\n  Bearer abc", "Bearer%20abc",
@@ -49,6 +49,17 @@ func credentials() []string {
 		`{"client_secret" : "b"}`, `{\"token\":\"b\"}`, `"token":9092`, "token:9092x", "Authorization: x", "password%3Db",
 		"https://x.blob.core.windows.net/c?sv=2024&sig=abc%3D", "https://s3/x?X-Amz-Credential=a&X-Amz-Signature=0a1b", "https://storage/x?GoogleAccessId=a&Signature=b", `{"u":"https://x/?a=1\u0026sig=b"}`,
 		"https://maps/api?key=b", "https://f.azurewebsites.net/api/f?code=b",
+		"AuthenticationType=x;API Key=b", "access key: b",
+		"Server=tcp:db,1433;User Id=sa;Pwd=b", "host=db user=alice password=b", "h1:6379,password=b,ssl=True", "DefaultEndpointsProtocol=https;AccountName=a;AccountKey=b",
+		"BlobEndpoint=https://x;SharedAccessSignature=sv=b", "jdbc:sqlserver://db:1433;user=sa;password=b", "jdbc:postgresql://db/orders?user=alice&password=b",
+
+		"redis://:pw@db:6379/0", "amqps://alice:wonder@mq/vhost", "mongodb+srv://alice:wonder@db/x", "oracle://scott:tiger@db:1521/orders", "amqp://alice:won/der@mq", "postgres://alice:a#2@db", "redis://:pa/ss@db",
+		"jdbc:oracle:thin:scott/tiger@host", "jdbc:oracle:thin:scott/tiger@//db:1521/orders", "JDBC:Oracle:oci:scott/ti/ger@db",
+
+		"--password x", "run --host db --password x --fast", `["--password","x"]`, `--api-key "x"`, "--api-key=x", "--secret x", "--client-secret\tx", "-password x", "-storepass changeit", "--token $TOKEN", "--db.pw x",
+		"-u alice:wonder", `curl -u "alice:wonder" https://host`, "--user alice:wonder", "--proxy-user=alice:wonder", "mongosh -u alice -p wonder", "sqlcmd -S db -U sa -d orders -P s3cret", "-u=alice -p=wonder",
+
+		"Token x", "token 9944b09199c62bcf", "Token wonder2", "Token 550e8400-e29b-41d4-a716-446655440000", "ApiKey x", "Api-Key abc-1", "api_key x", "SharedKey account:b", "password hunter2", `["Token x"]`, "Digest 0a1b", "Basic x",
 	)
 }
 
@@ -69,10 +80,36 @@ func TestAnOrdinaryValuePasses(t *testing.T) {
 		"svc@example.org,ops@example.org", "mailto:ops@example.org", "User:alice@EXAMPLE.ORG", "git@github.com:kcfg-go/kcfg", "http://host/a@b", "http://host?mail=a@b", "registry:5000/app:1.2@sha256:0a1b2c",
 		"basic", "basic,bearer", "Basically fine", "use basic settings", "mode basic", "-----END", "BEGIN TRANSACTION", "host.eyJ.svc.local",
 		"password", "password=", "password=;a=b", `{"password":""}`, "tokens=3", "passwordless: true", "bypass=true", "compass: north", "passive=yes", "timeout_sec_retries=3", "key=value", `{"key":"value"}`, "partition.key=id", "auth: none",
+		"Token bucket", "token bucket,5", "Token Ring", "Token based limits", "tokens 5", "API key", "authorization code", "partition key: id", "sort key=id", `{"name":"region","value":"eu"}`, `{"token":"","value":2}`, "Password required", "password =", "token {", "sticky.cookie=SESSION", "a secret place to stay",
+		"--max-tokens 5", "--token-bucket 5", "--password-file /run/x", "--password --verbose", "--password", "--key id", "-p 8080", "-p=8080", "-u 1000:1000", "--user 1000", "docker run -u app -p 8080:80 -p 127.0.0.1:81:81/tcp", "-Xmx2g -XX:+UseG1GC -Dfile.encoding=UTF-8", "-u https://host", "-url http://host -port 8080 -path /x", "cleanup: master\nkey: id",
+		"jdbc:oracle:thin:@//db:1521/orders", "jdbc:oracle:thin:/@orders", "jdbc:postgresql://db:5432/orders?ssl=true", "jdbc:h2:mem:orders", "mongodb://h1:27017,h2:27017/orders?replicaSet=rs0", "redis://db:6379/0",
+		"http://host:8080/a@b", "http://[::1]:8080/a@b", "https://host/a?b=c&d=e#f", "sftp://host/a:b/c", "file:///etc/x", "kafka/broker1.example.com@EXAMPLE.ORG", "github.com/twmb/franz-go@v1.22.4", "@scope/app@1.2.3", "actions/checkout@v4", "registry/app@sha256:0a1b2c",
+		"2001:db8:0:1:0:0:0:1", "fe80::1", "00:16:3e:5e:6c:00", "kafka1:9092:orders:0:1234", "1@c1:9093:JEXY6aqzQY-32P5TStzaFg", "10.0.0.0/8,192.168.0.0/16", "eu-west-1a", "h1:9092, h2:9092",
+		"*/5 * * * *", "0 0 12 ? * MON-FRI", "@hourly", `^orders\.(eu|us)-[0-9]+$`, `(?i)[^@\s]+@[^@\s]+`, "$1$2", "$1.$2-copy", "${env:REGION:-eu}", "yyyy-MM-dd'T'HH:mm:ss", "%d{ISO8601} [%t] %-5p %c - %m%n", "5m30s", "PT1H", "100ms", "1.5GiB", ">=1.2,<2",
+		`{"region":"eu","limits":{"rate":5,"burst":[1,2]},"on":true}`, "a: 1\nb:\n  - c\n", "SELECT id FROM orders WHERE a = 1", "a=1;b=2", "k1=v1,k2=v2", "<a href=\"x\"/>", "text/html; charset=utf-8", "gzip, deflate;q=0.5", "User Id=sa", "io.confluent.kafka.serializers.KafkaAvroSerializer",
 		"line one\nline two\r\n\tline three", "\u4f60\u597d, \u043c\u0438\u0440 \U0001f600", `C:\data\x`, "/var/lib/x", "\x00", strings.Repeat("x", 32767),
 	} {
 		require.Equal(t, sensitive.NotSensitive, sensitive.CheckValue(value), "%.100q", value)
 	}
+}
+
+func TestAnOrdinaryNameOfAClientPasses(t *testing.T) {
+	for _, name := range []string{
+		"orders:1@pod-7", "orders:1@pod-7:8080", "orders:eu:1@pod-7.orders.svc", "orders:eu-central-1@pod-7", "orders:v1.2.3@pod-7", "orders%3A1%40pod-7", "a, orders:1@pod-7",
+		"", "kgo", "rdkafka", "orders/1@pod-7:8080", "pod-7:8080:orders:consumer:1", "orders@pod-7", "orders-token-service", "token-service:9092", "password-reset-api", "jwt-issuer-1", "secrets-sync",
+		"billing-5a0d2c1e-7b1f-4c55-9d3a-0f6e8b7a1c2d-StreamThread-1-restore-consumer", "connect-10.0.1.23:8083", "orders-api-7d9f8b6c5-x2x4q", "Orders API (eu) #3", "i-0a1b2c3d4e5f67890", "sk-orders-7d9f8b6c5-x2x4q",
+	} {
+		require.Equal(t, sensitive.NotSensitive, sensitive.CheckName(name), "%q", name)
+	}
+}
+
+func TestACredentialIsHeldBackAsTheNameOfAClientToo(t *testing.T) {
+	for _, v := range credentials() {
+		require.Equal(t, sensitive.ReasonValue, sensitive.CheckName(v), "%q", v)
+		require.Equal(t, sensitive.ReasonValue, sensitive.CheckName("orders:1@pod-7,"+v), "%q", v)
+	}
+	require.Equal(t, sensitive.ReasonEncoding, sensitive.CheckName("a\xff"))
+	require.Equal(t, sensitive.ReasonTooLong, sensitive.CheckName(strings.Repeat("x", 32768)))
 }
 
 func TestAValueThatKafkaCannotWriteIsHeldBack(t *testing.T) {

@@ -5,14 +5,12 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
-	"github.com/kcfg-go/kcfg/internal/override"
 )
 
 // Admin is for operators and their tools. It reads what clients report, reads and alters
@@ -42,26 +40,22 @@ func NewAdmin(cl *kgo.Client, opts ...Option) (*Admin, error) {
 	return &Admin{o, cl}, nil
 }
 
-// conversation returns one with the cluster.
-func (a *Admin) conversation() *control.Control {
-	dial := option[control.DialFunc](a.cl, kgo.Dialer)
+// visit begins a conversation with the cluster.
+func (a *Admin) visit() *control.Visit {
 	return control.New(control.Config{
-		Client: a.cl, TLS: option[*tls.Config](a.cl, kgo.DialTLSConfig),
-		Dial: func(ctx context.Context, network, host string) (net.Conn, error) {
-			return dial(override.Bare(ctx), network, host)
-		},
+		Client: a.cl, Dial: option[control.DialFunc](a.cl, kgo.Dialer), TLS: option[*tls.Config](a.cl, kgo.DialTLSConfig),
 		Transport: a.o.transport, Names: a.o.names, Protocol: a.o.protocol, User: a.o.user,
 		Log: func(level kgo.LogLevel, msg string, keyvals ...any) { logTo(a.o, a.cl, level, msg, keyvals...) },
-	})
+	}).Visit()
 }
 
 // talk calls f with a conversation with the cluster, and again while another try may help.
-func (a *Admin) talk(ctx context.Context, f func(*control.Control) error) error {
+func (a *Admin) talk(ctx context.Context, f func(*control.Visit) error) error {
 	if a.cl.Context().Err() != nil {
 		return cfgerrors.ErrClosed
 	}
-	ctl := a.conversation()
-	defer ctl.Rest()
+	ctl := a.visit()
+	defer ctl.CloseConns()
 	const shortest, longest = 100 * time.Millisecond, 3 * time.Second
 	for wait := shortest; ; wait *= 2 {
 		err := f(ctl)

@@ -41,7 +41,7 @@ type Altered struct {
 // operator writes at the same time.
 func (a *Admin) change(ctx context.Context, c Change, verb string, out []Altered, next func(control.Log) ([]Altered, error)) ([]Altered, error) {
 	done := 0 // over the RPCs
-	err := a.talk(ctx, func(ctl *control.Control) error {
+	err := a.talk(ctx, func(ctl *control.Visit) error {
 		l, err := ctl.ReadLog(ctx)
 		if err != nil {
 			return err
@@ -81,7 +81,7 @@ func (a *Admin) change(ctx context.Context, c Change, verb string, out []Altered
 }
 
 // alterOverRPC alters one entity after the other, up to an error that may pass.
-func alterOverRPC(ctx context.Context, ctl *control.Control, c Change, all []Altered) (done int, err error) {
+func alterOverRPC(ctx context.Context, ctl *control.Visit, c Change, all []Altered) (done int, err error) {
 	for i := range all {
 		if one := &all[i]; len(one.Overrides) > 0 {
 			if one.Err = ctl.AlterOverRPC(ctx, one.Overrides, c.ValidateOnly); cfgerrors.Retriable(one.Err) {
@@ -129,11 +129,6 @@ func (a *Admin) check(ctx context.Context, c Change, l control.Log, at time.Time
 		return nil, err
 	}
 	return out, nil
-}
-
-type target struct {
-	entity dynconfig.Entity
-	key    string
 }
 
 // newest returns the last change of an override, nil if the history has none.

@@ -12,10 +12,10 @@ import (
 
 // Follower reads reports and overrides again and again, and each time only what is new. It
 // is for one goroutine.
-type Follower struct{ c *control.Control }
+type Follower struct{ c *control.Visit }
 
 // Follow returns a Follower. It reads over the topics. Close it in the end.
-func (a *Admin) Follow() *Follower { return &Follower{a.conversation()} }
+func (a *Admin) Follow() *Follower { return &Follower{a.visit()} }
 
 // Read returns the reports and overrides as they are now. With an error it returns what it
 // could read; that there is no topic of overrides is none. Its connections stay open until an error or Close.
@@ -28,11 +28,11 @@ func (f *Follower) Read(ctx context.Context) (r Reports, o Overrides, err error)
 		err2 = nil // kcfg setup --reports-only
 	}
 	if err = errors.Join(err, err2); err != nil {
-		f.c.Rest()
+		f.c.CloseConns()
 		return r, o, fmt.Errorf("client: Follower: %w", err)
 	}
 	return r, o, nil
 }
 
 // Close closes the connections.
-func (f *Follower) Close() { f.c.Rest() }
+func (f *Follower) Close() { f.c.CloseConns() }

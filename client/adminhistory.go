@@ -24,7 +24,7 @@ func (a *Admin) History(ctx context.Context) ([]dynconfig.Event, error) {
 	for i := range l.History {
 		e := &l.History[i]
 		e.Undone = e.Header == nil && !slices.ContainsFunc(e.Overrides, func(o dynconfig.Override) bool {
-			return slices.ContainsFunc(stands[target{o.Entity, o.Key}], func(m made) bool { return m.event == i })
+			return slices.ContainsFunc(stands[o.Target()], func(m made) bool { return m.event == i })
 		})
 	}
 	slices.Reverse(l.History)
@@ -46,7 +46,7 @@ func (a *Admin) Undo(ctx context.Context, c Change, id int64) ([]Altered, error)
 		}
 		e, made := &l.History[i], standing(l.History)
 		for _, o := range e.Overrides {
-			all, last := made[target{o.Entity, o.Key}], newest(l.History, o)
+			all, last := made[o.Target()], newest(l.History, o)
 			if last != e && (len(all) == 0 || all[len(all)-1].event != i) {
 				return nil, conflict(last, o)
 			}
@@ -121,11 +121,11 @@ type made struct {
 
 // standing returns the changes that made the present setting of each key. One that was
 // undone is left out, and so is the one that undid it.
-func standing(history []dynconfig.Event) map[target][]made {
-	out := make(map[target][]made)
+func standing(history []dynconfig.Event) map[dynconfig.Target][]made {
+	out := make(map[dynconfig.Target][]made)
 	for i, e := range history {
 		for _, o := range e.Overrides {
-			k := target{o.Entity, o.Key}
+			k := o.Target()
 			all := out[k]
 			if n := len(all) - 1; n >= 0 && reflect.DeepEqual(made{all[n].event, o.Setting, o.Before}, all[n]) {
 				out[k] = all[:n]

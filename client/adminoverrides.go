@@ -40,7 +40,7 @@ func (a *Admin) Overrides(ctx context.Context) (Overrides, error) {
 }
 
 func (a *Admin) readLog(ctx context.Context) (l control.Log, err error) {
-	err = a.talk(ctx, func(c *control.Control) error {
+	err = a.talk(ctx, func(c *control.Visit) error {
 		l, err = c.ReadLog(ctx)
 		return err
 	})

@@ -42,7 +42,7 @@ type ClientReport struct { //nolint:revive // client.Report would be taken for p
 func (a *Admin) Reports(ctx context.Context) (out Reports, err error) {
 	var all map[string]control.Received
 	var partial error
-	err = a.talk(ctx, func(c *control.Control) error {
+	err = a.talk(ctx, func(c *control.Visit) error {
 		if all, out.Skipped, partial = c.AllReports(ctx); len(all) > 0 {
 			return nil
 		}

@@ -120,7 +120,7 @@ func (s Setup) change(h *dynconfig.Header) {
 }
 
 func (a *Admin) header(ctx context.Context, c Change, change func(*dynconfig.Header)) (h dynconfig.Header, err error) {
-	err = a.talk(ctx, func(ctl *control.Control) error {
+	err = a.talk(ctx, func(ctl *control.Visit) error {
 		h, err = ctl.SetHeader(ctx, c.By, c.Reason, change)
 		return err
 	})

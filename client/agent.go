@@ -3,25 +3,22 @@ package client
 import (
 	"context"
 	"crypto/rand"
-	"crypto/tls"
 	"encoding/hex"
-	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/dynconfig"
-	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/override"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// agent reports one client and applies its overrides. It has one goroutine, and one more
-// while an override wants heartbeats that kgo does not send.
+// agent reports one client and applies its overrides. Its loop starts what is due and never
+// waits for the cluster: visits, hooks and added heartbeats have goroutines of their own.
 type agent struct {
 	o        *options
 	cl       *kgo.Client
@@ -30,54 +27,45 @@ type agent struct {
 	instance string
 	since    time.Time
 
-	ov    *override.Overrides // nil for a client that only reports
-	known func()              // called once it is known which overrides there are: groups wait for it
+	ov          *override.Overrides // nil for a client that only reports
+	releaseJoin func()              // lets the first join go on
+	onClosed    func()
+	offReason   error // why the client of a Plugin only reports
 
-	produces  atomic.Bool     // the client was seen to produce
-	connected chan struct{}   // has an element once the application made a connection
-	wake      chan struct{}   // has one if there may be something to do
 	life      context.Context //nolint:containedctx // the client's: Close ends it
 	end       context.CancelFunc
 	done      chan struct{}
+	workers   sync.WaitGroup // visits and heartbeats
+	wake      chan struct{}
+	refreshes chan chan error
 
-	// turn has an element while the fields below are in use.
-	turn       chan struct{}
-	due        schedule
-	look, tell part
-	all        []dynconfig.Override // as the cluster has them
-	values     map[string]int32     // those in force, as dynconfig.Decide returns them
-	accepted   int32                // the session timeout that the coordinator takes
-	refused    []int64              // those that it does not take
-	took       time.Duration        // the last visit
-	kind       pushconfig.Kind      // whose keys were warned of
-	warned     map[string]bool      // keys that are not reported
-	replaced   error                // errReplaced if the application's dialer is not ours
-	beats      chan struct{}        // closed while no heartbeats are added
-	events     []func(context.Context)
+	adopted                      bool // kgo calls the agent's hooks, and not those of a Reporter
+	connected, produces, listed  atomic.Bool
+	addsHeartbeats, callingHooks atomic.Bool
+	status                       atomic.Pointer[Status] // changed under mu
 
-	mu     sync.Mutex
-	status Status
+	// mu guards the fields below. It is not held during a request or a hook.
+	mu sync.Mutex
+	schedule
+	overrides
+	hooks  []func(context.Context) // that are to be called
+	kind   pushconfig.Kind         // whose keys were warned of
+	warned map[string]bool         // keys that are not reported
 }
 
-// newAgent returns the agent of a client, which only reports if there is no ov. Call start,
-// and close in the end.
-func newAgent(cl *kgo.Client, o *options, tlsConfig *tls.Config, ov *override.Overrides) *agent {
+// newAgent returns the agent of a client. Call start.
+func newAgent(cl *kgo.Client, o *options, conns learned) *agent {
 	a := &agent{
-		o: o, cl: cl, ov: ov, src: pushconfig.NewSource(cl), instance: newInstance(), since: time.Now(),
-		known:     func() {},
-		connected: make(chan struct{}, 1), wake: make(chan struct{}, 1), turn: make(chan struct{}, 1),
-		done: make(chan struct{}), warned: make(map[string]bool), beats: make(chan struct{}),
+		o: o, cl: cl, src: pushconfig.NewSource(cl), instance: newInstance(), since: time.Now(),
+		releaseJoin: func() {}, onClosed: func() {},
+		wake: make(chan struct{}, 1), refreshes: make(chan chan error), done: make(chan struct{}),
+		warned: make(map[string]bool),
 	}
-	close(a.beats)
-	a.status.Instance = a.instance
-	dial := option[control.DialFunc](cl, kgo.Dialer)
+	a.overridesPart.turn, a.reportPart.turn = make(chan struct{}, 1), make(chan struct{}, 1)
+	a.status.Store(&Status{Instance: a.instance})
 	a.ctl = control.New(control.Config{
-		Client: cl, TLS: tlsConfig,
-		Dial: func(ctx context.Context, network, host string) (net.Conn, error) {
-			return dial(override.Bare(ctx), network, host)
-		},
+		Client: cl, TLS: conns.tls, Dial: conns.dial,
 		Transport: o.transport, Names: o.names, Protocol: o.protocol, User: o.user, Log: a.log,
-		ReportsOnly: ov == nil || len(o.accept) == 0, NoReports: o.noReport,
 	})
 	a.life, a.end = context.WithCancel(cl.Context())
 	if err := checkNames(cl); err != nil {
@@ -94,131 +82,124 @@ func newInstance() string {
 	return s[:8] + "-" + s[8:12] + "-" + s[12:16] + "-" + s[16:20] + "-" + s[20:]
 }
 
+// firstDelay is how long the first visit leaves the processor to the client's first requests,
+// unless a join waits for it.
+const firstDelay = 100 * time.Millisecond
+
 // start has the client visit the cluster after a time, which begins with the first
 // connection that the application makes.
 func (a *agent) start(delay time.Duration) {
+	if a.ov == nil || option[string](a.cl, kgo.ConsumerGroup) == "" {
+		delay = max(delay, firstDelay)
+	}
 	go func() {
 		defer close(a.done)
-		defer a.known()
-		select {
-		case <-a.connected:
-			a.run(delay)
-		case <-a.life.Done():
+		if a.awaitUse(delay) {
+			a.run()
 		}
+		a.releaseJoin()
+		a.workers.Wait()
+		a.goodbye()
 	}()
 }
 
-// notify puts an element into a channel that has room for one.
-func notify(c chan struct{}) {
+// awaitUse waits until the application uses the client, and plans the first visit. It returns
+// false if the client was closed before.
+func (a *agent) awaitUse(delay time.Duration) bool {
+	// Behind a hook that embeds a Reporter, only its metadata tell that this client connected.
+	for pause := firstDelay; !a.connected.Load() && (a.adopted || len(a.cl.DiscoveredBrokers()) == 0); {
+		var poll <-chan time.Time
+		if !a.adopted {
+			poll = time.After(pause)
+		}
+		select {
+		case <-poll:
+			pause = min(2*pause, time.Minute)
+		case <-a.wake:
+			pause = firstDelay
+		case answer := <-a.refreshes:
+			a.startRefresh(answer)
+			return true
+		case <-a.life.Done():
+			return false
+		}
+	}
+	for _, p := range a.parts() {
+		p.next = time.Now().Add(delay)
+	}
+	return true
+}
+
+// run does what is due until the client is closed.
+func (a *agent) run() {
+	defer time.AfterFunc(patience, a.releaseJoin).Stop()
+	for !a.isClosed() {
+		select {
+		case <-time.After(a.step()):
+		case <-a.wake:
+		case answer := <-a.refreshes:
+			a.startRefresh(answer)
+		case <-a.life.Done():
+		}
+	}
+}
+
+// step does what is due, and returns how long to wait for the next step.
+func (a *agent) step() time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	now := time.Now()
+	a.identify()
+	trialEnd, rejoin := a.apply(now)
+	a.callHooks()
+	if !a.callingHooks.Load() { // a hook that blocks delays the next visit
+		if due := a.takeDue(now); len(due) > 0 {
+			a.workers.Go(func() { a.visit(due) })
+		}
+	}
+	wait := a.interval()
+	for _, t := range []time.Time{a.overridesPart.next, a.reportPart.next, trialEnd, rejoin} {
+		if t.After(now) {
+			wait = min(wait, t.Sub(now))
+		}
+	}
+	return wait
+}
+
+// notify wakes the loop.
+func (a *agent) notify() {
 	select {
-	case c <- struct{}{}:
+	case a.wake <- struct{}{}:
 	default:
 	}
 }
 
-var errReplaced = errors.New("client: overrides are off: kgo.Dialer was given behind the options of the Plugin: give it to NewPlugin")
+func (a *agent) isClosed() bool { return a.life.Err() != nil }
 
-// patience is how long the first join of a group waits for the first overrides.
-const patience = 3 * time.Second
-
-// aside is how long the first visit leaves the processor to the client's first requests.
-// Only the join of a group waits for the visit, and so that comes at once.
-const aside = 100 * time.Millisecond
-
-func (a *agent) run(delay time.Duration) {
-	if a.ov == nil || option[string](a.cl, kgo.ConsumerGroup) == "" {
-		delay = max(delay, aside)
-	}
-	defer time.AfterFunc(patience, a.known).Stop()
-	a.turn <- struct{}{}
-	a.due.visit = time.Now().Add(delay)
-	if a.ov != nil && a.ov.Dials() == 0 {
-		a.ov, a.replaced = nil, errReplaced
-	}
-	<-a.turn
-	var group <-chan struct{} // closed when the membership changes
-	for wait := delay; a.sleep(wait, group); {
-		a.turn <- struct{}{}
-		if a.ov != nil {
-			group = a.ov.Changed()
-		}
-		wait = a.step(time.Now())
-		events := a.events
-		a.events = nil
-		<-a.turn
-		a.call(events)
-	}
-	a.turn <- struct{}{} // for ever: nothing visits a closed client
-	<-a.beats
-	a.goodbye()
-}
-
-// call calls hooks of the application and waits for them as long as the client lives. They
-// may call Refresh, for which it must not have the turn, and Close.
-func (a *agent) call(hooks []func(context.Context)) {
-	if len(hooks) == 0 {
+// OnBrokerConnect is for kgo.
+func (a *agent) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, conn net.Conn, err error) {
+	if err != nil {
 		return
 	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		for _, f := range hooks {
-			if a.life.Err() == nil {
-				f(a.life)
-			}
-		}
-	}()
-	select {
-	case <-done:
-	case <-a.life.Done():
+	if a.ov != nil {
+		a.ov.Bind(conn)
+	}
+	a.connected.Store(true)
+	a.notify() // it may be one to another cluster
+}
+
+// OnBrokerWrite is for kgo.
+func (a *agent) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	if key == kmsg.Produce.Int16() && err == nil {
+		a.produces.Store(true)
 	}
 }
 
-// sleep waits for a time or a wake-up, and returns false if the client was closed.
-func (a *agent) sleep(d time.Duration, group <-chan struct{}) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-a.wake:
-	case <-group:
-	case <-a.life.Done():
-	}
-	return a.life.Err() == nil
-}
-
-// refresh visits the cluster now.
-func (a *agent) refresh(ctx context.Context) error {
-	select {
-	case a.turn <- struct{}{}:
-	case <-a.life.Done():
-		return cfgerrors.ErrClosed
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-	defer notify(a.wake) // for the events
-	defer func() { <-a.turn }()
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(a.life, func() { cancel(cfgerrors.ErrClosed) })()
-	a.look.rest, a.tell.rest = time.Time{}, time.Time{}
-	if err := a.visit(ctx); err != nil {
-		return err
-	}
-	return errors.Join(a.look.err, a.tell.err)
-}
-
-// close ends the agent and waits for it.
-func (a *agent) close() {
+// OnClientClosed is for kgo.
+func (a *agent) OnClientClosed(*kgo.Client) {
 	a.end()
 	<-a.done
-}
-
-// current returns the status.
-func (a *agent) current() Status {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.status
+	a.onClosed()
 }
 
 func (a *agent) log(level kgo.LogLevel, msg string, keyvals ...any) {

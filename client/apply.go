@@ -1,147 +1,133 @@
 package client
 
 import (
-	"context"
-	"maps"
 	"math/rand/v2"
-	"slices"
+	"reflect"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/override"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// apply has requests carry what the overrides say now, and puts the states into r.
-func (a *agent) apply(r *pushconfig.Report) {
-	now := a.ctl.Now()
-	d := dynconfig.Decide(r, a.all, now)
-	if !maps.Equal(d.Values, a.values) {
-		a.values = d.Values
-		a.ov.Set(d.Values)
+// overrides holds the overrides for this client, and what it takes to decide about them.
+type overrides struct {
+	identity control.Identity     // whose they are
+	all      []dynconfig.Override // as the cluster has them
+	lookedAt time.Time            // when the look began that found them, zero for none
+	self     *pushconfig.Report   // the client's description; nil until there is an override
+
+	byOperator bool      // all has a change that may force a join, and is not applied yet
+	trialEnd   time.Time // the next one, by the brokers' clock
+}
+
+// The members of a group find an operator's change within an interval and lookSlack. Each then
+// waits as long again and a random part of rejoinSpread. The first to join takes all along.
+const (
+	lookSlack    = 5 * time.Second
+	rejoinSpread = time.Minute - lookSlack
+)
+
+// takeOverrides has the client's connections carry overrides. Call it before start.
+func (a *agent) takeOverrides() {
+	ready := make(chan struct{})
+	a.releaseJoin = sync.OnceFunc(func() { close(ready) })
+	a.ov = override.New(override.Client{
+		Ready: ready, OnChange: a.notify, OnConnLost: a.cl.ForceMetadataRefresh,
+		Group:             option[string](a.cl, kgo.ConsumerGroup),
+		HeartbeatInterval: option[time.Duration](a.cl, kgo.HeartbeatInterval),
+		FetchMaxWait:      option[time.Duration](a.cl, kgo.FetchMaxWait),
+		NoAck: a.o.limits.MinAcks == string(NoAck) &&
+			option[bool](a.cl, kgo.DisableIdempotentWrite) && option[kgo.Acks](a.cl, kgo.RequiredAcks) != kgo.NoAck(),
+	})
+}
+
+// identify notices another user or cluster. The client then drops its overrides and visits soon.
+func (a *agent) identify() {
+	before := a.identity
+	if a.identity = a.ctl.Identity(); a.identity == before {
+		return
 	}
-	if a.due.decide = d.Next; !d.Next.IsZero() {
-		a.due.decide = time.Now().Add(d.Next.Sub(now)) // the cluster's clock is another one
-	}
-	s := a.ov.Status()
-	for i := range d.States {
-		if o := &d.States[i]; o.State == pushconfig.Applied {
-			if o.Reason = waits(s, o.Key, d.Values); o.Reason != "" {
-				o.State, o.InForce = pushconfig.Pending, o.Own
-			}
-			if sent, ok := s.Sent[o.Key]; ok {
-				o.InForce = dynconfig.Text(o.Key, sent)
-			}
+	a.all, a.lookedAt, a.trialEnd = nil, time.Time{}, time.Time{}
+	for _, p := range a.parts() {
+		if p.worked || p.err != nil { // the first visit is planned
+			p.hurry(time.Now().Add(jitter(busyInterval)))
 		}
 	}
-	r.Overrides = d.States
-	a.planRejoin(r, s.SessionTimeout, d.Values)
-	a.publish(d.States)
+}
+
+// take takes over what a look has found that began at a time.
+func (a *agent) take(all []dynconfig.Override, self pushconfig.Report, began time.Time) {
+	if !reflect.DeepEqual(all, a.all) {
+		a.ov.Group.RetryRefused()
+		// After a late look, the other members may have made the generation for this change.
+		late := time.Since(a.lookedAt) > a.interval()+lookSlack && a.ov.Group.JoinedSince(a.lookedAt)
+		if a.byOperator = !late; a.reportPart.err != nil {
+			a.reportPart.hurry(time.Now())
+		}
+	}
+	if a.all, a.lookedAt = all, began; len(all) > 0 {
+		self.User, self.ClientID = a.identity.User, option[string](a.cl, kgo.ClientID) // a report may hold them back
+		a.self = &self
+	}
+}
+
+// apply has requests carry what the overrides say now. It returns when a trial ends and when a
+// join is due, zero for never.
+func (a *agent) apply(now time.Time) (trialEnd, rejoin time.Time) {
+	if a.self == nil {
+		return trialEnd, rejoin
+	}
+	group, brokersNow := &a.ov.Group, a.ctl.Now()
+	if a.byOperator || !a.trialEnd.IsZero() && !brokersNow.Before(a.trialEnd) {
+		rejoin = now.Add(a.interval() + lookSlack + rand.N(rejoinSpread))
+	}
+	group.Want(sessionTimeouts(*a.self, a.all, brokersNow), rejoin)
+	if rejoin = group.Due(now); !rejoin.IsZero() && !now.Before(rejoin) {
+		a.cl.ForceRebalance()
+	}
+
+	a.self.Limits.RefusedSessionMillis = group.Refused()
+	d := dynconfig.Decide(a.self, a.all, brokersNow)
+	a.ov.Set(d.Values)
 	a.addHeartbeats()
+	a.publish(a.states(d, !rejoin.IsZero()))
+
+	if a.byOperator, a.trialEnd = false, d.Next; !d.Next.IsZero() {
+		trialEnd = now.Add(d.Next.Sub(brokersNow))
+		if trialEnd.Sub(now) > busyInterval { // it may be confirmed just before its end
+			a.overridesPart.hurry(trialEnd.Add(-jitter(busyInterval)))
+		}
+	}
+	return trialEnd, rejoin
+}
+
+// sessionTimeouts returns the override of the session timeout, and those that take its place in
+// turn if the coordinator refuses it.
+func sessionTimeouts(self pushconfig.Report, all []dynconfig.Override, now time.Time) (timeouts []int32) {
+	for self.Limits.RefusedSessionMillis = nil; ; {
+		v, ok := dynconfig.Decide(&self, all, now).Values[dynconfig.SessionTimeout]
+		if !ok {
+			return timeouts
+		}
+		timeouts = append(timeouts, v)
+		self.Limits.RefusedSessionMillis = append(self.Limits.RefusedSessionMillis, int64(v))
+	}
 }
 
 // addHeartbeats sends the heartbeats that an override wants besides those of kgo. They
 // travel on a connection of ours, which stays open meanwhile.
 func (a *agent) addHeartbeats() {
-	select {
-	case <-a.beats:
-	default:
-		return // they are being sent
-	}
-	if !a.ov.NeedsHeartbeats() {
+	if !a.ov.NeedsHeartbeats() || a.addsHeartbeats.Swap(true) {
 		return
 	}
-	other, err := a.ctl.Session()
-	if err != nil {
-		a.log(kgo.LogLevelWarn, "kcfg: could not add heartbeats", "err", err)
-		return
-	}
-	done := make(chan struct{})
-	a.beats = done
-	go func() {
-		defer close(done)
-		defer other.Close()
-		a.ov.AddHeartbeats(a.life, a.cl, other)
-	}()
-}
-
-// waits returns what an override waits for that is to be applied, and nothing if it is.
-func waits(s override.Status, key string, values map[string]int32) string {
-	want, overridden := values[key]
-	sent, ok := s.Sent[key]
-	switch {
-	case !overridden || ok && (sent == want || key == dynconfig.HeartbeatInterval):
-		return "" // heartbeats may be sent more often, so that the member stays in its group
-	case s.Unpatched[key] != "":
-		return s.Unpatched[key]
-	case key == dynconfig.Acks:
-		return "it comes with the next produce request"
-	case key == dynconfig.SessionTimeout:
-		return "it comes with the next join of the group, within an interval and a minute"
-	case key == dynconfig.HeartbeatInterval:
-		return "it comes once the client has joined its group"
-	}
-	return "it comes with the next fetch"
-}
-
-// planRejoin has the group join again for a session timeout that no join has brought
-// along by itself. By then every member knows of it, and one rebalance serves all.
-func (a *agent) planRejoin(r *pushconfig.Report, inForce time.Duration, values map[string]int32) {
-	want, ok := values[dynconfig.SessionTimeout]
-	if !ok {
-		own, _ := r.Config(dynconfig.SessionTimeout)
-		want, _ = dynconfig.Parse(dynconfig.SessionTimeout, own)
-	}
-	_, transactional := r.Config("transactional.id")
-	switch {
-	case inForce == 0 || inForce == time.Duration(want)*time.Millisecond || transactional:
-		a.due.rejoin = time.Time{}
-	case a.due.rejoin.IsZero():
-		a.due.rejoin = time.Now().Add(a.interval() + rand.N(together))
-	case passed(a.due.rejoin, time.Now()):
-		a.due.rejoin = time.Time{}
-		a.cl.ForceRebalance()
-	}
-}
-
-// publish tells the application what has changed.
-func (a *agent) publish(states []pushconfig.Override) {
-	a.mu.Lock()
-	before := a.status.Overrides
-	a.status.Overrides = states
-	a.mu.Unlock()
-	var changed []pushconfig.Override
-	for _, o := range states {
-		if !slices.Contains(before, o) {
-			changed = append(changed, o)
-		}
-	}
-	for _, o := range before {
-		if !slices.ContainsFunc(states, func(s pushconfig.Override) bool { return s.Key == o.Key }) {
-			changed = append(changed, pushconfig.Override{Key: o.Key, InForce: o.Own, Own: o.Own})
-		}
-	}
-	for _, o := range changed {
-		state := o.State
-		if state == "" {
-			state = "removed"
-		}
-		a.log(kgo.LogLevelInfo, "kcfg: override "+string(state), "key", o.Key, "value", o.Value, "set for", o.Entity, "in force", o.InForce, "own", o.Own, "reason", o.Reason)
-		if f := a.o.hooks.Changed; f != nil {
-			a.events = append(a.events, func(ctx context.Context) { f(ctx, o) })
-		}
-	}
-	if len(changed) > 0 {
-		a.due.quicker = time.Now().Add(while)
-	}
-}
-
-// interval is how often the client visits.
-func (a *agent) interval() time.Duration {
-	if d := a.ctl.Interval(); d > 0 {
-		return d
-	}
-	return option[time.Duration](a.cl, kgo.MetadataMaxAge)
+	a.workers.Go(func() {
+		a.ov.AddHeartbeats(a.life, a.cl, a.ctl.Session)
+		a.addsHeartbeats.Store(false)
+		a.notify()
+	})
 }

@@ -9,13 +9,47 @@
 // acks, session.timeout.ms, heartbeat.interval.ms, fetch.min.bytes and fetch.max.wait.ms
 // while it runs. [NewPlugin] does the same for code that must call kgo itself.
 //
+// # Promises
+//
+//  1. Without an override a client behaves as bare kgo on its own connections. There are
+//     three exceptions: the first join of a member waits until the overrides are known, 3s at
+//     most, and hooks see a JoinGroup every 250ms meanwhile; Close may take half a second for
+//     a goodbye; and with New or a Plugin, hooks and OptValue see our dialer and its
+//     connections (see [Plugin.Opts]).
+//  2. An override changes only its field, and is never more dangerous than the same value in
+//     the code. What kgo refuses is refused. One change by an operator makes at most one new
+//     generation of a group, and nothing else makes one. Over the RPCs that needs members
+//     with the same kgo.MetadataMaxAge. A session timeout that the coordinator refuses costs
+//     one more JoinGroup.
+//  3. No override puts a member out of its group: kgo's own heartbeats always leave, and are
+//     in time for the overridden session timeout too.
+//  4. Options that kgo refuses are refused. A client whose connections would not have the
+//     TLS that the application asked for sends nothing but the handshakes that come before
+//     any credential.
+//  5. An override reaches only its own client. Clients that are made of the same options
+//     have reports and overrides of their own, or the log says why not. A client whose user is
+//     not known gets no override over the topics.
+//  6. Nothing is known for ever: user, cluster, rights, topics and limits may change and change
+//     back. What was refused is tried again after the operator's next change, or after about an
+//     hour; a session timeout then waits for a join that happens anyway.
+//  7. Looking for overrides, applying them and reporting fail alone. A report waits 3s at most
+//     for the look before it.
+//  8. What package sensitive holds back is held back everywhere, also in the member id.
+//  9. [Status], [Hooks] and reports say what requests carry. A client that was never used
+//     connects nowhere.
+//
 // # How it works
 //
-// After the client's first connection, and then once an interval, a visit looks for
-// overrides, applies them and reports. It has connections of its own, made in the way of
-// the client. The cluster is found out: two topics if an operator ran kcfg setup, else the
-// RPCs of KIP-649 and KIP-1324, else nothing, which is one log line and a look once an
-// hour.
+// After the client's first connection, and then once an interval, it visits its cluster on
+// connections of its own, made in the way of the client:
+//
+//	describe  the client, from its options
+//	find      two topics if an operator ran kcfg setup, else the RPCs of KIP-649 and
+//	          KIP-1324, else nothing: that is one log line and a visit once an hour
+//	look      for overrides
+//	decide    which of them the client can use (package dynconfig)
+//	apply     them to its requests
+//	report    what is so
 //
 // An override changes requests on the client's connections. The *kgo.Client does not
 // change, and OptValue returns its own values. [Status] has the state of each override,
@@ -29,9 +63,8 @@
 //
 // # Errors
 //
-// The client never fails because of this package. It waits for it in two places: before the
-// first join of a group, up to 3s until the first overrides are known, and in Close, up to
-// half a second. New and NewPlugin return mistakes in options. Everything else is in Status, in Hooks and in the log.
+// The client never fails because of this package. New and NewPlugin return mistakes in
+// options. Everything else is in Status, in Hooks and in the log.
 //
 // # For operators
 //

@@ -18,3 +18,28 @@ type Hooks struct {
 	// Failed is called after a visit failed. What is in force stays.
 	Failed func(context.Context, error)
 }
+
+// queueHook has the loop call a hook. a.mu is held.
+func queueHook[E any](a *agent, hook func(context.Context, E), event E) {
+	if hook != nil {
+		a.hooks = append(a.hooks, func(ctx context.Context) { hook(ctx, event) })
+	}
+}
+
+// callHooks calls the hooks that are queued. Close does not wait for them, since they may call it.
+func (a *agent) callHooks() {
+	if len(a.hooks) == 0 || a.callingHooks.Swap(true) {
+		return
+	}
+	hooks := a.hooks
+	a.hooks = nil
+	go func() {
+		for _, hook := range hooks {
+			if !a.isClosed() {
+				hook(a.life)
+			}
+		}
+		a.callingHooks.Store(false)
+		a.notify()
+	}()
+}

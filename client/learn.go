@@ -11,12 +11,27 @@ import (
 	"github.com/kcfg-go/kcfg/internal/control"
 )
 
+// ours marks the options that a Plugin adds, to tell them from those of the application.
+type ours struct {
+	kgo.Opt
+	*dialer // of the same list
+}
+
+// applications returns the options that are not ours.
+func applications(opts []kgo.Opt) []kgo.Opt {
+	return slices.DeleteFunc(slices.Clone(opts), func(o kgo.Opt) bool { _, ok := o.(ours); return ok })
+}
+
 // learned is what kgo makes of options.
 type learned struct {
 	dial  control.DialFunc // TLS and the server's name included
 	tls   *tls.Config
-	hooks []kgo.Hook
 	names error // see checkNames
+}
+
+// connectionsOf returns how a client connects.
+func connectionsOf(cl *kgo.Client) learned {
+	return learned{dial: option[control.DialFunc](cl, kgo.Dialer), tls: option[*tls.Config](cl, kgo.DialTLSConfig)}
 }
 
 // learn returns what kgo makes of options, without a client: it ends kgo.NewClient before
@@ -44,12 +59,8 @@ type prober struct{ l *learned }
 
 // OnNewClient reads the options and ends kgo.NewClient.
 func (p *prober) OnNewClient(cl *kgo.Client) {
-	*p.l = learned{
-		dial:  option[control.DialFunc](cl, kgo.Dialer),
-		tls:   option[*tls.Config](cl, kgo.DialTLSConfig),
-		hooks: option[[]kgo.Hook](cl, kgo.WithHooks),
-		names: checkNames(cl),
-	}
+	*p.l = connectionsOf(cl)
+	p.l.names = checkNames(cl)
 	panic(enough{})
 }
 

@@ -136,100 +136,40 @@ func TestRefreshSaysWhatIsMissingUntilItIsThere(t *testing.T) {
 	})
 }
 
-// members makes a group and returns its generation.
-func members(c *cluster, n int, opts ...kgo.Opt) (out []*client.Client, generation func() int32) {
-	for range n {
-		cl := c.live(append([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")}, opts...))
-		go poll(cl.Client)
-		out = append(out, cl)
-	}
-	return out, func() int32 {
-		_, g := out[0].GroupMetadata()
-		return g
-	}
+func TestTheApplicationHearsWhatWasReportedAndGetsACopy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c.override("fetch.min.bytes", "100")
+		told := make(chan *pushconfig.Report, 100)
+		cl := c.live([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")}, client.WithHooks(client.Hooks{
+			Reported: func(_ context.Context, r *pushconfig.Report) { told <- r },
+		}))
+		require.NoError(t, cl.Ping(t.Context()))
+		r := <-told
+		require.Len(t, r.Overrides, 1)
+		assert.Equal(t, c.reports("orders")[0].Overrides, r.Overrides)
+		s := cl.Status()
+		r.Overrides[0].Reason, s.Overrides[0].Reason = "changed", "changed"
+		assert.NotEqual(t, "changed", cl.Status().Overrides[0].Reason)
+	})
 }
 
-func sessionOf(r *kmsg.JoinGroupRequest) int32 { return r.SessionTimeoutMillis }
-
-func TestANewSessionTimeoutTakesOneRebalanceWithinAnIntervalAndAMinute(t *testing.T) {
-	for _, n := range []int{1, 2, 5} {
+// kgo ends its fetch session with a Fetch that does not wait.
+func TestAnOverrideOfTheWaitDoesNotSlowCloseDown(t *testing.T) {
+	for _, o := range [][2]string{{"fetch.min.bytes", "500"}, {"fetch.max.wait.ms", "9000"}, {"fetch.max.wait.ms", "300"}} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t).setup(client.Setup{Interval: minute})
-			cls, generation := members(c, n)
-			time.Sleep(5 * minute)
-			before := generation()
-			require.Positive(t, before)
-			c.override("session.timeout.ms", "20000")
-			time.Sleep(3*minute + 10*time.Second)
-			assert.Equal(t, before+1, generation(), "one rebalance for %d members", n)
-			time.Sleep(20 * minute)
-			assert.Equal(t, before+1, generation())
-			for _, cl := range cls {
-				o, _ := cl.Status().Override("session.timeout.ms")
-				assert.Equal(t, pushconfig.Applied, o.State, o.Reason)
-			}
-			c.override("session.timeout.ms", "")
-			time.Sleep(5 * minute)
-			assert.Equal(t, before+2, generation(), "and one for the way back")
+			c.override(o[0], o[1])
+			cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
+			go poll(cl.Client)
+			time.Sleep(3 * minute)
+			state, _ := cl.Status().Override(o[0])
+			require.Equal(t, o[1], state.InForce)
+			began := time.Now()
+			cl.Close()
+			assert.Less(t, time.Since(began), 100*time.Millisecond, "%v", o)
 		})
 	}
-}
-
-func TestTheFirstJoinHasTheOverride(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
-		c.override("session.timeout.ms", "20000")
-		session := last(c, kmsg.JoinGroup, sessionOf)
-		_, generation := members(c, 1)
-		time.Sleep(4 * time.Second)
-		assert.EqualValues(t, 1, generation())
-		assert.EqualValues(t, 20_000, session.Load())
-	})
-}
-
-func TestASessionTimeoutThatTheBrokersRefuseIsNeverTried(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
-		cls, generation := members(c, 1)
-		time.Sleep(minute)
-		before := generation()
-		c.override("session.timeout.ms", "1700000") // above group.max.session.timeout.ms of kfake
-		time.Sleep(10 * minute)
-		assert.Equal(t, before, generation())
-		o, _ := cls[0].Status().Override("session.timeout.ms")
-		assert.Equal(t, pushconfig.Refused, o.State)
-		assert.Contains(t, o.Reason, "group.max.session.timeout.ms")
-	})
-}
-
-func TestHeartbeatsFollowTheOverrideThroughRebalances(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
-		var beats atomic.Int64
-		c.ControlKey(kmsg.Heartbeat.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-			c.KeepControl()
-			beats.Add(1)
-			return nil, nil, false
-		})
-		cls, generation := members(c, 1)
-		time.Sleep(minute)
-		a := generation()
-		c.override("heartbeat.interval.ms", "500")
-		time.Sleep(2 * minute)
-		for range 3 {
-			cls[0].ForceRebalance()
-			time.Sleep(10 * time.Second)
-			before := beats.Load()
-			time.Sleep(minute)
-			assert.InDelta(t, 130, beats.Load()-before, 12) // with those of kgo
-		}
-		assert.Equal(t, a+3, generation())
-		c.override("heartbeat.interval.ms", "")
-		time.Sleep(2 * minute)
-		before := beats.Load()
-		time.Sleep(minute)
-		assert.InDelta(t, 20, beats.Load()-before, 2)
-	})
 }
 
 func TestHooksAreCalledAndMayRefresh(t *testing.T) {

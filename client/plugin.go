@@ -3,43 +3,39 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
-	"github.com/kcfg-go/kcfg/internal/override"
 )
 
 // Plugin is for a client that other code makes, such as kgo.NewGroupTransactSession or a
-// framework. It is for one client at a time, and does what New does.
+// framework. It does what New does.
 //
 //	p, err := client.NewPlugin(kopts)
 //	if err != nil {
 //		return err
 //	}
 //	session, err := kgo.NewGroupTransactSession(p.Opts()...)
+//
+// Code that makes several clients of these options gives each of them reports and overrides
+// of its own. Status and Refresh are about the first one that is not closed.
 type Plugin struct {
 	o     *options
+	kopts []kgo.Opt // the application's
 	kgo   learned   // of kopts
-	kopts []kgo.Opt // as they were given
-	opts  []kgo.Opt // with ours
 
-	ov atomic.Pointer[override.Overrides] // of the client, whose connections it makes
-	a  atomic.Pointer[agent]              // nil before there is a client
+	mu      sync.Mutex
+	agents  []*agent // in the order of their clients
+	refused error    // why the last client that was refused sends nothing
 }
 
-var (
-	_ kgo.HookNewClient     = (*Plugin)(nil)
-	_ kgo.HookClientClosed  = (*Plugin)(nil)
-	_ kgo.HookBrokerConnect = (*Plugin)(nil)
-	_ kgo.HookBrokerWrite   = (*Plugin)(nil)
-)
+var _ kgo.HookNewClient = (*Plugin)(nil)
 
 // NewPlugin returns the Plugin of a client that is to be made with kopts.
 func NewPlugin(kopts []kgo.Opt, opts ...Option) (*Plugin, error) {
@@ -47,116 +43,106 @@ func NewPlugin(kopts []kgo.Opt, opts ...Option) (*Plugin, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Plugin{o: o, kopts: slices.Clone(kopts)}
-	if p.kgo, err = learn(kopts); err != nil {
+	p := &Plugin{o: o, kopts: applications(kopts)} // they may be those of another client
+	if p.kgo, err = learn(p.kopts); err != nil {
 		return nil, err
 	}
 	if o.strict && p.kgo.names != nil {
 		return nil, p.kgo.names
 	}
-	p.ov.Store(override.New(override.Client{Dial: p.kgo.dial}))
-	p.opts = slices.Concat([]kgo.Opt{kgo.WithHooks(p)}, kopts, []kgo.Opt{
-		kgo.DialTLSConfig(nil), // the dialer that kgo made of it is in use
-		kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-			return p.ov.Load().Dial(ctx, network, host)
-		}),
-	})
 	return p, nil
 }
 
 // Opts returns all options for the client: those that NewPlugin got, and ours. Options
 // that are added in front or behind hold too, with two exceptions behind: kgo.Dialer
 // switches overrides off, and kgo.DialTLSConfig is an error of kgo.
-func (p *Plugin) Opts() []kgo.Opt { return slices.Clip(p.opts) }
+//
+// Live clients that are made of the result of one call share a dialer. Call Opts for each client
+// that has a kgo.Dialer or kgo.DialTLSConfig of its own in front.
+func (p *Plugin) Opts() []kgo.Opt {
+	d := &dialer{way: p.kgo}
+	return slices.Clip(slices.Concat([]kgo.Opt{ours{kgo.WithHooks(p), d}}, p.kopts, []kgo.Opt{
+		ours{kgo.DialTLSConfig(nil), d}, // the dialer that kgo made of it is in use
+		ours{kgo.Dialer(d.dial), d},
+	}))
+}
+
+var errReplaced = errors.New("client: overrides are off: kgo.Dialer was given behind the options of the Plugin: give it to NewPlugin")
 
 // OnNewClient is for kgo, which has made no connection yet.
 func (p *Plugin) OnNewClient(cl *kgo.Client) {
-	if responsible(cl) != p {
+	if !responsible(cl, p) {
 		return
 	}
-	if a := p.a.Load(); a != nil && a.life.Err() == nil {
-		logTo(p.o, cl, kgo.LogLevelError, "kcfg: a Plugin is for one client at a time: this one is not reported")
+	way, err := p.kgo, error(nil)
+	if kopts := applications(cl.Opts()); len(kopts) != len(p.kopts) { // there are others around ours
+		way, err = learn(kopts)
+	}
+	d := dialerOf(cl)
+	if err == nil && d != nil {
+		way, err = d.join(way)
+	}
+	if err != nil {
+		logTo(p.o, cl, kgo.LogLevelError, "kcfg: this client sends nothing", "err", err)
+		refuse(cl, p, err)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.refused = err
 		return
 	}
-	l := p.kgo
-	if len(cl.Opts()) != len(p.opts) {
-		l = p.learnAgain(cl.Opts())
+	a := newAgent(cl, p.o, way)
+	a.adopted = adopt(cl, p, a)
+	if d == nil {
+		a.offReason = errReplaced
+		a.change(func(s *Status) { s.Err = errReplaced })
+		a.log(kgo.LogLevelWarn, "kcfg: this client only reports", "err", errReplaced)
+	} else if a.onClosed = sync.OnceFunc(d.leave); len(p.o.accept) > 0 {
+		a.takeOverrides()
 	}
-	known := make(chan struct{})
-	ov := override.New(override.Client{
-		Dial: l.dial, Ready: known, OnConnLost: cl.ForceMetadataRefresh,
-		HeartbeatInterval: option[time.Duration](cl, kgo.HeartbeatInterval),
-	})
-	a := newAgent(cl, p.o, l.tls, ov)
-	a.known = sync.OnceFunc(func() { close(known) })
-	p.ov.Store(ov)
-	p.a.Store(a)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.agents = append(slices.DeleteFunc(p.agents, (*agent).isClosed), a)
 	a.start(0)
 }
 
-// responsible returns which of our hooks reports a client: one is enough.
-func responsible(cl *kgo.Client) (found kgo.Hook) {
-	for _, h := range option[[]kgo.Hook](cl, kgo.WithHooks) {
-		switch h.(type) {
-		case *Plugin:
-			return h
-		case *Reporter:
-			found = cmp.Or(found, h)
+// first returns the agent of the first client that is not closed, else of the last one. Without
+// any it returns nil, and why a client was refused.
+func (p *Plugin) first() (first *agent, refused error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, first = range p.agents {
+		if !first.isClosed() {
+			break
 		}
 	}
-	return found
+	return first, p.refused
 }
 
-// learnAgain finds options around ours. Connections must be made as without us.
-func (p *Plugin) learnAgain(all []kgo.Opt) learned {
-	for i := range all {
-		one, err := learn(all[i : i+1])
-		if err != nil || !slices.Contains(one.hooks, kgo.Hook(p)) {
-			continue
-		}
-		l, err := learn(slices.Concat(all[:i], p.kopts, all[min(i+len(p.opts), len(all)):]))
-		if err != nil {
-			l.dial = func(context.Context, string, string) (net.Conn, error) { return nil, err }
-		}
-		return l
-	}
-	return p.kgo
-}
+// OnBrokerConnect does nothing, as OnBrokerWrite and OnClientClosed: kgo calls a hook of each
+// client's own. They are there for programs that name them.
+func (*Plugin) OnBrokerConnect(kgo.BrokerMetadata, time.Duration, net.Conn, error) {}
 
-// OnBrokerConnect is for kgo.
-func (p *Plugin) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	if a := p.a.Load(); a != nil && err == nil {
-		notify(a.connected)
-	}
-}
+// OnBrokerWrite does nothing.
+func (*Plugin) OnBrokerWrite(kgo.BrokerMetadata, int16, int, time.Duration, time.Duration, error) {}
 
-// OnBrokerWrite is for kgo.
-func (p *Plugin) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
-	if a := p.a.Load(); a != nil && key == kmsg.Produce.Int16() && err == nil {
-		a.produces.Store(true)
-	}
-}
-
-// OnClientClosed is for kgo.
-func (p *Plugin) OnClientClosed(cl *kgo.Client) {
-	if a := p.a.Load(); a != nil && a.cl == cl {
-		a.close()
-	}
-}
+// OnClientClosed does nothing.
+func (*Plugin) OnClientClosed(*kgo.Client) {}
 
 // Status returns what is known of the client, nothing before it was made.
 func (p *Plugin) Status() Status {
-	if a := p.a.Load(); a != nil {
+	a, refused := p.first()
+	if a != nil {
 		return a.current()
 	}
-	return Status{}
+	return Status{Err: refused}
 }
 
 // Refresh looks for overrides and reports now, and returns why it could not. It may be
 // called from a hook.
 func (p *Plugin) Refresh(ctx context.Context) error {
-	if a := p.a.Load(); a != nil {
+	a, refused := p.first()
+	if a != nil {
 		return a.refresh(ctx)
 	}
-	return cfgerrors.ErrClosed
+	return cmp.Or(refused, cfgerrors.ErrClosed)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/kcfg-go/kcfg/client"
 )
@@ -138,5 +139,61 @@ func TestEveryClientThatIsClosedAtAnyMomentClosesAtOnce(t *testing.T) {
 			require.LessOrEqual(t, time.Since(began), 500*time.Millisecond)
 			cl.Close()
 		}
+	})
+}
+
+type tapped struct {
+	net.Conn
+	see func([]byte)
+}
+
+func (c tapped) Write(b []byte) (int, error) { c.see(b); return c.Conn.Write(b) }
+
+// Bare kgo refuses a kgo.Dialer together with a kgo.DialTLSConfig. It cannot refuse them if the
+// Plugin has taken over the second one.
+func TestAClientThatWouldLoseItsTLSSendsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "u", "hunter2"))
+		p, err := client.NewPlugin([]kgo.Opt{
+			kgo.SeedBrokers(c.ListenAddrs()...), kgo.DialTLSConfig(new(tls.Config)), kgo.SASL(plain.Auth{User: "u", Pass: "hunter2"}.AsMechanism()),
+		})
+		require.NoError(t, err)
+		var sent atomic.Value
+		sent.Store("")
+		var log strings.Builder
+		cl, err := kgo.NewClient(append(p.Opts(), kgo.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelError, nil)), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			conn, err := c.dial(ctx, network, host)
+			return tapped{conn, func(b []byte) { sent.Store(sent.Load().(string) + string(b)) }}, err
+		}))...)
+		require.NoError(t, err, "a hook cannot end kgo.NewClient")
+		ctx, cancel := context.WithTimeout(t.Context(), minute)
+		defer cancel()
+		require.Error(t, cl.Ping(ctx))
+		cl.Close()
+		assert.NotContains(t, sent.Load(), "hunter2")
+		assert.Contains(t, log.String(), "this client sends nothing")
+	})
+}
+
+// The options of a platform's library, which has a Plugin too, stand behind the application's.
+func TestAClientWithTheOptionsOfTwoPluginsJoinsItsGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		own, err := client.NewPlugin(c.opts(kgo.ClientID("orders"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")))
+		require.NoError(t, err)
+		platform, err := client.NewPlugin(c.opts())
+		require.NoError(t, err)
+		cl, err := kgo.NewClient(append(own.Opts(), platform.Opts()...)...)
+		require.NoError(t, err)
+		defer cl.Close()
+		go poll(cl)
+		c.override("fetch.min.bytes", "5")
+		time.Sleep(5 * minute)
+		_, generation := cl.GroupMetadata()
+		assert.EqualValues(t, 1, generation)
+		r := c.reports("orders")
+		require.Len(t, r, 1, "one report for a client")
+		require.Len(t, r[0].Overrides, 1)
+		assert.Equal(t, "5", r[0].Overrides[0].InForce)
 	})
 }

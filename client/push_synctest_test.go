@@ -154,3 +154,19 @@ func TestWhatABrokerRefusesForGoodIsSentOnceAnHour(t *testing.T) {
 		})
 	}
 }
+
+func TestThePausesBetweenPushesGrow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newReference(t)
+		c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().PushConfigKey}, Code: kerr.RequestTimedOut.Code, Count: -1})
+		require.NoError(t, c.live([]kgo.Opt{kgo.RetryTimeout(minute)}).Ping(t.Context()))
+		var at []time.Time
+		for range 6000 {
+			if time.Sleep(10 * time.Millisecond); c.Count(fakebroker.AnyNode, client.DefaultProtocol().PushConfigKey) > len(at) {
+				at = append(at, time.Now())
+			}
+		}
+		require.Greater(t, len(at), 9)
+		assert.Greater(t, at[9].Sub(at[6]), 2*at[3].Sub(at[0]))
+	})
+}

@@ -14,37 +14,50 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// report returns what the client tells of itself, without its overrides.
-func (a *agent) report() *pushconfig.Report {
+// describe returns the part of a report that the client knows without its cluster.
+func (a *agent) describe() pushconfig.Report {
 	told := a.o.kind
 	if a.produces.Load() {
 		told |= pushconfig.Producer
 	}
 	name, version := control.Software(a.cl)
-	r := &pushconfig.Report{
-		Version:        pushconfig.ReportVersion,
-		Cluster:        a.ctl.Cluster(),
-		Instance:       a.instance,
-		User:           a.ctl.User(),
-		ClientID:       harmless(option[string](a.cl, kgo.ClientID)),
-		Kind:           pushconfig.KindOf(a.cl, told),
-		Software:       name + "/" + version,
-		Application:    application(),
-		Since:          a.since,
-		IntervalMillis: a.interval().Milliseconds(),
+	r := pushconfig.Report{
+		Version:     pushconfig.ReportVersion,
+		Instance:    a.instance,
+		Kind:        pushconfig.KindOf(a.cl, told),
+		Software:    name + "/" + version,
+		Application: application(),
+		Since:       a.since,
 	}
 	host, _ := os.Hostname()
-	r.Host = harmless(host)
-	r.Group = harmless(cmp.Or(option[string](a.cl, kgo.ConsumerGroup), option[string](a.cl, kgo.ShareGroup)))
-	r.Member, _ = a.cl.GroupMetadata()
+	r.Host = harmless(host, sensitive.CheckValue)
+	group := cmp.Or(option[string](a.cl, kgo.ConsumerGroup), option[string](a.cl, kgo.ShareGroup))
+	r.Group = harmless(group, sensitive.CheckValue)
+	id, instance := option[string](a.cl, kgo.ClientID), option[string](a.cl, kgo.InstanceID)
+	r.ClientID = harmless(id, sensitive.CheckName)
+	if r.ClientID == id && harmless(instance, sensitive.CheckName) == instance { // brokers make it of one of them
+		r.Member, _ = a.cl.GroupMetadata()
+	}
 	r.Configs = a.configs(r.Kind)
 	if a.ov != nil {
 		r.Accepts, r.Limits = a.o.accept, a.o.limits
-		r.Limits.RefusedSessionMillis = a.refused
+		r.Limits.MaxHeartbeatMillis = option[time.Duration](a.cl, kgo.HeartbeatInterval).Milliseconds()
+		r.Limits.NoGroup = group == ""
+		r.Limits.Transactional = option[string](a.cl, kgo.TransactionalID) != ""
 		// kgo reads an answer for so long, whatever the request says.
 		r.Limits.MaxFetchWaitMillis = (option[time.Duration](a.cl, kgo.FetchMaxWait) + option[time.Duration](a.cl, kgo.RequestTimeoutOverhead)*9/10).Milliseconds()
 	}
 	return r
+}
+
+// complete returns the report of a description. It shares no memory with the agent: a hook gets it.
+func (a *agent) complete(r pushconfig.Report, cluster string) *pushconfig.Report {
+	r.Configs, r.Accepts, r.Overrides = slices.Clone(r.Configs), slices.Clone(r.Accepts), a.current().Overrides
+	r.Cluster, r.User, r.IntervalMillis = cluster, harmless(a.ctl.User(), sensitive.CheckValue), a.interval().Milliseconds()
+	if a.ov != nil {
+		r.Limits.RefusedSessionMillis = a.ov.Group.Refused()
+	}
+	return &r
 }
 
 // configs returns what package sensitive lets pass, and warns of the other keys.
@@ -74,9 +87,7 @@ func (a *agent) configs(kind pushconfig.Kind) []sensitive.Clean {
 			a.warn(s.Key, s.Reason)
 		}
 	}
-	a.mu.Lock()
-	a.status.HeldBack = held
-	a.mu.Unlock()
+	a.change(func(s *Status) { s.HeldBack = held })
 	return clean
 }
 
@@ -88,9 +99,9 @@ func (a *agent) warn(key, reason string) {
 	}
 }
 
-// harmless returns a name unless it looks like a credential.
-func harmless(name string) string {
-	if sensitive.CheckValue(name) != sensitive.NotSensitive {
+// harmless returns a name unless it looks like a credential to a check.
+func harmless(name string, check func(string) sensitive.Reason) string {
+	if check(name) != sensitive.NotSensitive {
 		return ""
 	}
 	return name

@@ -1,14 +1,11 @@
 package client
 
 import (
-	"crypto/tls"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Reporter makes clients visible: give it to kgo.WithHooks. One value can be the hook of
@@ -27,8 +24,6 @@ type Reporter struct {
 	mu     sync.Mutex
 	agents map[*kgo.Client]*agent
 	more   bool // the first client was there
-
-	only atomic.Pointer[agent] // nil unless there is exactly one
 }
 
 var (
@@ -58,7 +53,7 @@ func (r *Reporter) OnNewClient(cl *kgo.Client) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.agents[cl] != nil || responsible(cl) != r {
+	if r.agents[cl] != nil || !responsible(cl, r) {
 		return
 	}
 	delay := time.Duration(0)
@@ -66,51 +61,49 @@ func (r *Reporter) OnNewClient(cl *kgo.Client) {
 		delay = later + jitter(later)
 	}
 	r.more = true
-	a := newAgent(cl, r.o, option[*tls.Config](cl, kgo.DialTLSConfig), nil)
+	a := newAgent(cl, r.o, connectionsOf(cl))
+	a.onClosed = func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.agents, cl)
+	}
+	a.adopted = adopt(cl, r, a)
 	r.agents[cl] = a
-	r.count()
 	a.start(delay)
 }
 
-// count finds out whether there is one client.
-func (r *Reporter) count() {
-	r.only.Store(nil)
-	if len(r.agents) == 1 {
-		for _, a := range r.agents {
-			r.only.Store(a)
+// eachEmbedded calls f for the clients with a hook that embeds the Reporter: kgo calls that one.
+func (r *Reporter) eachEmbedded(f func(a *agent, alone bool)) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, a := range r.agents {
+		if !a.adopted {
+			f(a, len(r.agents) == 1)
 		}
 	}
 }
 
-// OnBrokerConnect is for kgo, which does not say whose connection it is: all clients look
-// whether there is something to do.
-func (r *Reporter) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	if err != nil {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, a := range r.agents {
-		notify(a.connected)
-	}
+// OnBrokerConnect is for kgo, which does not say whose connection it is.
+func (r *Reporter) OnBrokerConnect(kgo.BrokerMetadata, time.Duration, net.Conn, error) {
+	r.eachEmbedded(func(a *agent, _ bool) { a.notify() })
 }
 
 // OnBrokerWrite is for kgo. It shows that a consumer produces too, if there is one client.
-func (r *Reporter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
-	if a := r.only.Load(); a != nil && key == kmsg.Produce.Int16() && err == nil {
-		a.produces.Store(true)
-	}
+func (r *Reporter) OnBrokerWrite(meta kgo.BrokerMetadata, key int16, n int, wait, took time.Duration, err error) {
+	r.eachEmbedded(func(a *agent, alone bool) {
+		if alone {
+			a.OnBrokerWrite(meta, key, n, wait, took, err)
+		}
+	})
 }
 
 // OnClientClosed is for kgo.
 func (r *Reporter) OnClientClosed(cl *kgo.Client) {
 	r.mu.Lock()
 	a := r.agents[cl]
-	delete(r.agents, cl)
-	r.count()
 	r.mu.Unlock()
 	if a != nil {
-		a.close()
+		a.OnClientClosed(cl)
 	}
 }
 

@@ -1,84 +1,155 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"math/rand/v2"
+	"strconv"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 const (
-	// visitTimeout bounds a visit.
-	visitTimeout = 20 * time.Second
-	// quiet is how long a cluster is left alone that has refused something for good, or
-	// that has neither topics nor RPCs.
-	quiet = time.Hour
-	// After its overrides changed, a client visits every soon for a while, so that
+	// refusedPause is how long a cluster is left alone that has refused something for good,
+	// or that has neither topics nor RPCs.
+	refusedPause = time.Hour
+	// After its overrides changed, a client visits every busyInterval for a while, so that
 	// operators see the effect and can undo it quickly.
-	soon  = 30 * time.Second
-	while = 10 * time.Minute
-	// together is over how much time the members of a group spread a forced rejoin: the
-	// first one brings all of them together.
-	together = time.Minute
+	busyInterval = 30 * time.Second
+	busyFor      = 10 * time.Minute
 )
 
-// schedule is when there is something to do. A zero time is never.
+// schedule says when a client looks for overrides and when it reports.
 type schedule struct {
-	visit   time.Time
-	decide  time.Time                   // a trial ends
-	rejoin  time.Time                   // the group has to take over a session timeout
-	quicker time.Time                   // until then visits are soon
-	spread  bool                        // the first wait was a random one
-	served  bool                        // the cluster took part once: it may do so again soon
-	retry   *backoff.ExponentialBackOff // nil before the first error
+	overridesPart, reportPart part
+
+	regular   time.Time // the next visit of the parts that work
+	busyUntil time.Time
 }
 
-// next returns how long to wait for whatever comes first.
-func (s *schedule) next(now time.Time) time.Duration {
-	wait := quiet
-	for _, t := range []time.Time{s.visit, s.decide, s.rejoin} {
-		if !t.IsZero() {
-			wait = min(wait, t.Sub(now))
+// part is one of the two things that a visit does. Each fails and is tried again alone.
+type part struct {
+	turn   chan struct{}               // a lock that a caller can give up waiting for
+	next   time.Time                   // zero while it runs
+	err    error                       // of the last try
+	worked bool                        // at least once
+	retry  *backoff.ExponentialBackOff // nil after a success
+}
+
+// hurry has a part that is not running begin by a time.
+func (p *part) hurry(by time.Time) {
+	if p.next.After(by) {
+		p.next = by
+	}
+}
+
+// parts returns those that the client has.
+func (a *agent) parts() (parts []*part) {
+	if a.ov != nil {
+		parts = append(parts, &a.overridesPart)
+	}
+	if !a.o.noReport {
+		parts = append(parts, &a.reportPart)
+	}
+	return parts
+}
+
+// takeDue returns the parts that are due, and counts them as running.
+func (a *agent) takeDue(now time.Time) (due []*part) {
+	for _, p := range a.parts() {
+		if !p.next.IsZero() && !now.Before(p.next) {
+			p.next, due = time.Time{}, append(due, p)
 		}
 	}
-	return max(wait, 0)
+	return due
 }
 
-// passed reports whether a time has come.
-func passed(t, now time.Time) bool { return !t.IsZero() && !now.Before(t) }
+// finish notes how parts have ended, and plans their next try.
+func (a *agent) finish(err error, parts ...*part) {
+	if a.isClosed() {
+		return
+	}
+	defer a.notify()
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.identify()
+	if err != nil {
+		a.logFailure(err, parts[0].err)
+		queueHook(a, a.o.hooks.Failed, err)
+	}
+	next := a.plan(parts[0], err, time.Now())
+	for _, p := range parts {
+		p.err, p.next = err, next
+	}
+	a.change(func(s *Status) {
+		s.Err = joinDistinct(a.offReason, a.overridesPart.err, a.reportPart.err)
+		s.Transport, s.User = a.ctl.Transport(), a.identity.User
+	})
+}
 
-// after plans the next visit. interval is how often the cluster wants one.
-func (s *schedule) after(now time.Time, interval time.Duration, err error) {
-	if now.Before(s.quicker) {
-		interval = min(interval, soon)
-	}
-	wait := interval - rand.N(interval/10+1)
-	if !s.spread {
-		// Clients that start together do not stay together.
-		s.spread, wait = true, jitter(interval)
-	}
+// plan returns when the next try of a part is due.
+func (a *agent) plan(p *part, err error, now time.Time) time.Time {
+	regular := a.nextRegular(now)
 	throttled, isThrottled := errors.AsType[*control.ThrottledError](err)
 	switch {
 	case err == nil:
-		s.retry, s.served = nil, true
+		p.retry, p.worked = nil, true
 	case isThrottled:
-		wait = throttled.Until.Sub(now)
-	case final(err) && !s.served: // there is neither a topic nor an RPC
-		wait = quiet + jitter(quiet)/2
+		return now.Add(min(throttled.Until.Sub(now), refusedPause))
+	case final(err) && p.worked && a.ctl.Transport() != TransportRPC: // a topic or a right may be back soon
+	case final(err):
+		return now.Add(refusedPause + jitter(refusedPause)/2)
 	default:
-		if d := s.retry.NextBackOff(); d != backoff.Stop { // else one try an interval is enough
-			wait = min(wait, d)
+		if p.retry == nil {
+			p.retry = a.backoff()
+		}
+		if d := p.retry.NextBackOff(); d != backoff.Stop { // else one try an interval is enough
+			return now.Add(min(d, regular.Sub(now)))
 		}
 	}
-	s.visit = now.Add(wait)
-	// A trial may have been confirmed meanwhile: look just before it ends.
-	if early := s.decide.Add(-jitter(soon)); !s.decide.IsZero() && early.After(now) && early.Before(s.visit) {
-		s.visit = early
+	return regular
+}
+
+// nextRegular returns when the next visit is due if all is well.
+func (a *agent) nextRegular(now time.Time) time.Time {
+	interval := a.interval()
+	if now.Before(a.busyUntil) {
+		interval = min(interval, busyInterval)
 	}
+	switch wait := a.regular.Sub(now); {
+	case a.regular.IsZero(): // clients that start together do not stay together
+		a.regular = now.Add(jitter(interval))
+	case wait <= 0 || wait > interval:
+		a.regular = now.Add(interval - rand.N(interval/10+1))
+	}
+	return a.regular
+}
+
+// interval is how often the client visits.
+func (a *agent) interval() time.Duration {
+	return cmp.Or(a.ctl.Interval(), option[time.Duration](a.cl, kgo.MetadataMaxAge))
+}
+
+// backoff has the pauses of the client's own requests.
+func (a *agent) backoff() *backoff.ExponentialBackOff {
+	millis := func(key string, otherwise time.Duration) time.Duration {
+		e, _ := a.src.Read(key, pushconfig.Producer)
+		if n, err := strconv.Atoi(e.Value); err == nil {
+			return time.Duration(n) * time.Millisecond
+		}
+		return otherwise
+	}
+	return backoff.NewExponentialBackOff(
+		backoff.WithInitialInterval(millis("retry.backoff.ms", 100*time.Millisecond)),
+		backoff.WithMaxInterval(millis("retry.backoff.max.ms", time.Second)),
+		backoff.WithMaxElapsedTime(cmp.Or(option[time.Duration](a.cl, kgo.RetryTimeout), time.Minute)),
+	)
 }
 
 // jitter returns a random time from half of d to d.
@@ -88,24 +159,4 @@ func jitter(d time.Duration) time.Duration { return d/2 + rand.N(max(d/2, 1)) }
 // a broker refused for good, and a cluster that has nothing for us.
 func final(err error) bool {
 	return errors.Is(err, cfgerrors.ErrUnsupported) || errors.Is(err, control.ErrNoUser) || cfgerrors.Final(err)
-}
-
-// part is one of the two things that a visit does. One that is refused for good rests
-// while the other goes on.
-type part struct {
-	rest time.Time
-	err  error // of the last try
-}
-
-// try does the part unless it rests.
-func (p *part) try(now time.Time, f func() error) error {
-	if now.Before(p.rest) {
-		return nil
-	}
-	p.err = f()
-	if final(p.err) {
-		p.rest = now.Add(quiet + jitter(quiet)/2)
-		return nil
-	}
-	return p.err
 }

@@ -1,8 +1,13 @@
 package client
 
 import (
+	"errors"
+	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -34,4 +39,36 @@ func (s Status) Override(key string) (pushconfig.Override, bool) {
 		}
 	}
 	return pushconfig.Override{}, false
+}
+
+// current returns a copy of the status.
+func (a *agent) current() Status {
+	s := *a.status.Load()
+	s.Overrides, s.HeldBack = slices.Clone(s.Overrides), slices.Clone(s.HeldBack)
+	return s
+}
+
+// change replaces the status by a changed one. a.mu is held.
+func (a *agent) change(f func(*Status)) {
+	s := *a.status.Load()
+	f(&s)
+	a.status.Store(&s)
+}
+
+// joinDistinct joins errors, and leaves out those that repeat the one before.
+func joinDistinct(errs ...error) error {
+	return errors.Join(slices.CompactFunc(errs, func(x, y error) bool { return x != nil && y != nil && x.Error() == y.Error() })...)
+}
+
+// logFailure logs why a part failed. More failures of the same kind are for debugging.
+func (a *agent) logFailure(err, before error) {
+	_, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err)
+	switch {
+	case before != nil && (final(before) || !final(err)):
+		a.log(kgo.LogLevelDebug, "kcfg: another try failed", "err", err)
+	case notSetUp || errors.Is(err, cfgerrors.ErrUnsupported):
+		a.log(kgo.LogLevelInfo, "kcfg: this cluster does not take part", "err", err)
+	default:
+		a.log(kgo.LogLevelWarn, "kcfg: could not report or look for overrides; the client works on", "err", err)
+	}
 }

@@ -1,191 +1,145 @@
 package client
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"slices"
-	"strconv"
 	"time"
 
-	"github.com/cenkalti/backoff/v4"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
-	"github.com/kcfg-go/kcfg/dynconfig"
-	"github.com/kcfg-go/kcfg/internal/override"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// step does what is due and returns how long to wait for the next step.
-func (a *agent) step(now time.Time) time.Duration {
-	if a.due.visit.IsZero() || passed(a.due.visit, now) {
-		if err := a.visit(a.life); err != nil && a.life.Err() == nil && a.o.hooks.Failed != nil {
-			a.events = append(a.events, func(ctx context.Context) { a.o.hooks.Failed(ctx, err) })
-		}
-	} else if a.ov != nil {
-		a.apply(a.report()) // a trial may have ended, or a request have carried a value
+const (
+	visitTimeout   = 20 * time.Second
+	goodbyeTimeout = 500 * time.Millisecond
+	// patience is how long the first join of a group waits for the overrides, and a report for
+	// the look before it.
+	patience = 3 * time.Second
+)
+
+// visit describes the client, looks for overrides, applies them, and reports what is so. It does
+// only the given parts.
+func (a *agent) visit(parts []*part) {
+	if len(parts) == 0 {
+		return
 	}
-	return a.due.next(time.Now())
+	ctx, cancel := context.WithTimeout(a.life, visitTimeout)
+	defer cancel()
+	v := a.ctl.Visit()
+	defer v.CloseConns()
+
+	a.mu.Lock()
+	self := a.describe()
+	again := slices.ContainsFunc(parts, func(p *part) bool { return p.err != nil })
+	a.mu.Unlock()
+
+	if err := v.Find(ctx, again); err != nil {
+		a.releaseJoin()
+		a.finish(err, parts...)
+		return
+	}
+	looked := make(chan struct{})
+	go func() {
+		defer close(looked)
+		if p := &a.overridesPart; slices.Contains(parts, p) {
+			a.try(ctx, p, func() error { return a.look(ctx, v, self) })
+			a.releaseJoin()
+		}
+	}()
+	if p := &a.reportPart; slices.Contains(parts, p) {
+		select {
+		case <-looked:
+		case <-time.After(patience):
+		}
+		a.try(ctx, p, func() error { return a.report(ctx, v, self) })
+	}
+	<-looked
 }
 
-// visit looks for overrides, applies them, and reports.
-func (a *agent) visit(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, visitTimeout)
-	defer cancel()
-	defer a.ctl.Rest()
+// try does a part, once the same part of another visit has ended.
+func (a *agent) try(ctx context.Context, p *part, do func() error) {
+	select {
+	case p.turn <- struct{}{}:
+		a.finish(do(), p)
+		<-p.turn
+	case <-ctx.Done():
+		a.finish(context.Cause(ctx), p)
+	}
+}
+
+// look asks for the overrides and applies them. An error changes nothing.
+func (a *agent) look(ctx context.Context, v *control.Visit, self pushconfig.Report) error {
 	began := time.Now()
-	err := a.talk(ctx, began)
-	if a.life.Err() != nil {
-		return err
+	all, err := v.Overrides(ctx, a.o.accept)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.identify(); err == nil && v.Cluster() == a.identity.Cluster {
+		a.take(all, self, began)
 	}
-	a.took = time.Since(began)
-	if err != nil && a.due.retry == nil {
-		a.due.retry = a.backoff()
-	}
-	a.due.after(time.Now(), a.interval(), err)
-	if rest := a.rest(); rest.After(a.due.visit) {
-		a.due.visit = rest
-	}
-	a.known()
-	a.note(errors.Join(a.replaced, err, a.look.err, a.tell.err))
+	a.apply(time.Now())
 	return err
 }
 
-// rest returns until when there is nothing to do, since all of it was refused for good.
-func (a *agent) rest() time.Time {
-	switch {
-	case a.o.noReport:
-		return a.look.rest
-	case a.ov == nil || len(a.o.accept) == 0 || a.tell.rest.Before(a.look.rest):
-		return a.tell.rest
+// report completes the description with what the visit has found, and sends it.
+func (a *agent) report(ctx context.Context, v *control.Visit, self pushconfig.Report) error {
+	if a.ov == nil {
+		v.ReadInterval(ctx)
 	}
-	return a.look.rest
+	r := a.complete(self, v.Cluster())
+	a.listed.Store(true) // also if Close comes before the answer
+	sent, err := v.Report(ctx, r)
+	if sent {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.change(func(s *Status) { s.Reported = time.Now() })
+		queueHook(a, a.o.hooks.Reported, r)
+	}
+	return err
 }
 
-// backoff has the pauses of the client's own requests.
-func (a *agent) backoff() *backoff.ExponentialBackOff {
-	millis := func(key string, otherwise time.Duration) time.Duration {
-		e, _ := a.src.Read(key, pushconfig.Producer)
-		if n, err := strconv.Atoi(e.Value); err == nil {
-			return time.Duration(n) * time.Millisecond
-		}
-		return otherwise
-	}
-	return backoff.NewExponentialBackOff(
-		backoff.WithInitialInterval(millis("retry.backoff.ms", 100*time.Millisecond)),
-		backoff.WithMaxInterval(millis("retry.backoff.max.ms", time.Second)),
-		backoff.WithMaxElapsedTime(cmp.Or(option[time.Duration](a.cl, kgo.RetryTimeout), time.Minute)),
-	)
-}
-
-func (a *agent) talk(ctx context.Context, now time.Time) error {
-	transport, err := a.ctl.Find(ctx)
-	a.mu.Lock()
-	a.status.Transport, a.status.User = transport, a.ctl.User()
-	a.mu.Unlock()
-	if err != nil {
-		return err
-	}
-	r := a.report()
-	var looked, told error
-	if a.ov != nil && len(a.o.accept) > 0 {
-		looked = a.look.try(now, func() error { return a.takeOverrides(ctx, r) })
-		r.IntervalMillis = a.interval().Milliseconds() // known since the first look
-		a.apply(r)
-	}
-	if !a.o.noReport {
-		told = a.tell.try(now, func() error {
-			sent, err := a.ctl.Report(ctx, r)
-			if sent {
-				a.reported(r)
-			}
+// refresh visits now.
+func (a *agent) refresh(ctx context.Context) error {
+	answer := make(chan error, 1)
+	for ask := a.refreshes; ; ask = nil {
+		select {
+		case ask <- answer:
+		case err := <-answer:
 			return err
-		})
-	}
-	if a.ov != nil {
-		a.apply(r) // once more: the answer to the report tells the broker's time
-	}
-	return errors.Join(looked, told)
-}
-
-func (a *agent) reported(r *pushconfig.Report) {
-	a.mu.Lock()
-	a.status.Reported = time.Now()
-	a.mu.Unlock()
-	if f := a.o.hooks.Reported; f != nil {
-		a.events = append(a.events, func(ctx context.Context) { f(ctx, r) })
+		case <-a.life.Done():
+			return cfgerrors.ErrClosed
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
 	}
 }
 
-// note takes over why a visit failed, and logs it once.
-func (a *agent) note(err error) {
-	a.mu.Lock()
-	before := a.status.Err
-	a.status.Err = err
-	a.mu.Unlock()
-	switch {
-	case err == nil:
-		return
-	case before != nil:
-		a.log(kgo.LogLevelDebug, "kcfg: another try failed", "err", err)
-	case final(err):
-		a.log(kgo.LogLevelInfo, "kcfg: this cluster does not take part", "err", err)
-	default:
-		a.log(kgo.LogLevelWarn, "kcfg: could not report or look for overrides; the client works on", "err", err)
-	}
-}
-
-// takeOverrides asks the cluster for the overrides. An error changes nothing.
-func (a *agent) takeOverrides(ctx context.Context, r *pushconfig.Report) error {
-	all, err := a.ctl.Overrides(ctx, r)
-	if err != nil {
-		return err
-	}
-	// Only the coordinator knows which session timeouts it takes.
-	for {
-		n, ok := dynconfig.Decide(r, all, a.ctl.Now()).Values[dynconfig.SessionTimeout]
-		if !ok || n == a.accepted || r.Group == "" {
-			break
+func (a *agent) startRefresh(answer chan<- error) {
+	a.workers.Go(func() {
+		if a.visit(a.parts()); !a.isClosed() {
+			answer <- a.current().Err
 		}
-		cl, err := a.ctl.Session()
-		if err != nil {
-			return err
-		}
-		takes, err := override.TakesSessionTimeout(ctx, cl, r.Group, time.Duration(n)*time.Millisecond)
-		cl.Close()
-		if err != nil {
-			return err
-		}
-		if takes {
-			a.accepted = n
-			break
-		}
-		a.refused = append(a.refused, int64(n))
-		r.Limits.RefusedSessionMillis = a.refused
-	}
-	a.all = all
-	return nil
+	})
 }
 
 // goodbye takes the client off the list at once. It is best effort: Close waits for it.
 func (a *agent) goodbye() {
-	const most, slow = 500 * time.Millisecond, 250 * time.Millisecond
 	// kgo has closed these by now.
 	closing := slices.ContainsFunc(option[[]sasl.Mechanism](a.cl, kgo.SASL), func(m sasl.Mechanism) bool {
 		_, ok := m.(sasl.ClosingMechanism)
 		return ok
 	})
-	a.mu.Lock()
-	reported, instance := !a.status.Reported.IsZero(), a.status.Instance
-	a.mu.Unlock()
-	if !reported || closing || a.took > slow {
+	if !a.listed.Load() || closing || final(a.reportPart.err) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), most)
+	ctx, cancel := context.WithTimeout(context.Background(), goodbyeTimeout)
 	defer cancel()
-	if err := a.ctl.Goodbye(ctx, instance); err != nil {
+	v := a.ctl.Visit()
+	defer v.CloseConns()
+	if err := v.Goodbye(ctx, a.instance); err != nil {
 		a.log(kgo.LogLevelDebug, "kcfg: could not say goodbye; the client leaves the list by itself", "err", err)
 	}
-	a.ctl.Rest()
 }

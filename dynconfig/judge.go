@@ -6,8 +6,12 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// shortestHeartbeat is the least of what is taken as heartbeat.interval.ms.
-const shortestHeartbeat = 100
+// The least of what is taken. The session timeout and the wait are kgo's own limits.
+const (
+	shortestHeartbeat = 100
+	shortestSession   = 100
+	shortestWait      = 10
+)
 
 // judge returns why a client cannot use a value, and nil if it can.
 func judge(r *pushconfig.Report, key, value string) *refusal {
@@ -21,8 +25,11 @@ func judge(r *pushconfig.Report, key, value string) *refusal {
 		return notApplicable("kcfg does not change the fetches of share groups")
 	}
 	own, told := r.Config(key)
-	if !told {
+	if !told || ofGroup(key) && r.Limits.NoGroup {
 		return notApplicable("the client has no %s: %s", key, whyNot(r, key))
+	}
+	if key == SessionTimeout && r.Limits.Transactional {
+		return notApplicable("transactions need the session timeout that the client was made with: change it in the application")
 	}
 	if !slices.Contains(r.Accepts, key) {
 		return refuse("the application does not accept it: add %s to client.AcceptOverrides", key)
@@ -37,13 +44,9 @@ func judge(r *pushconfig.Report, key, value string) *refusal {
 	case SessionTimeout:
 		return judgeSession(r.Limits, n)
 	case HeartbeatInterval:
-		if n < shortestHeartbeat {
-			return refuse("%s=%d is too often: the least is %d", key, n, shortestHeartbeat)
-		}
+		return judgeHeartbeat(r.Limits, n)
 	case FetchMaxWait:
-		if limit := r.Limits.MaxFetchWaitMillis; limit > 0 && int64(n) > limit {
-			return refuse("%s=%d is more than this client waits for an answer: the most is %d", key, n, limit)
-		}
+		return judgeWait(r.Limits, n)
 	}
 	return nil
 }
@@ -56,6 +59,8 @@ func whyNot(r *pushconfig.Report, key string) string {
 		return "it does not produce"
 	case !r.Kind.Overlaps(pushconfig.Consumer | pushconfig.Share):
 		return "it does not consume"
+	case r.Limits.NoGroup:
+		return "it is in no group"
 	case r.Kind.Has(pushconfig.Share) || protocol == "consumer":
 		return "the brokers set it for this group, in the group's configs"
 	}
@@ -69,7 +74,7 @@ func judgeAcks(r *pushconfig.Report, own string, n int32) *refusal {
 	if own == "0" {
 		return notApplicable("the client was made with acks=0, which cannot be changed while it runs")
 	}
-	if id, ok := r.Config("transactional.id"); ok && id != "" {
+	if id, _ := r.Config("transactional.id"); r.Limits.Transactional || id != "" {
 		return notApplicable("transactions need acks=all")
 	}
 	if idempotent, _ := r.Config("enable.idempotence"); idempotent == "true" {
@@ -89,12 +94,35 @@ func judgeAcks(r *pushconfig.Report, own string, n int32) *refusal {
 func strength(acks string) int { return slices.Index([]string{"0", "1", "all"}, acks) }
 
 func judgeSession(l pushconfig.Limits, n int32) *refusal {
+	least := max(shortestSession, l.MaxHeartbeatMillis+1)
 	switch {
 	case int64(n) < l.MinSessionTimeoutMillis || l.MaxSessionTimeoutMillis > 0 && int64(n) > l.MaxSessionTimeoutMillis:
 		return refuse("%s=%d is outside of what this client allows, %d to %d: see client.SessionTimeoutBounds",
 			SessionTimeout, n, l.MinSessionTimeoutMillis, l.MaxSessionTimeoutMillis)
+	case int64(n) < least:
+		return refuse("%s=%d is too short for the heartbeats of this client: the least is %d", SessionTimeout, n, least)
 	case slices.Contains(l.RefusedSessionMillis, int64(n)):
 		return refuse("the brokers do not take %s=%d: see group.min.session.timeout.ms and group.max.session.timeout.ms", SessionTimeout, n)
+	}
+	return nil
+}
+
+func judgeHeartbeat(l pushconfig.Limits, n int32) *refusal {
+	switch {
+	case l.MaxHeartbeatMillis > 0 && int64(n) > l.MaxHeartbeatMillis:
+		return notApplicable("the client sends a heartbeat every %d ms, and an override can only add more", l.MaxHeartbeatMillis)
+	case n < shortestHeartbeat:
+		return refuse("%s=%d is too often: the least is %d", HeartbeatInterval, n, shortestHeartbeat)
+	}
+	return nil
+}
+
+func judgeWait(l pushconfig.Limits, n int32) *refusal {
+	switch {
+	case n < shortestWait:
+		return refuse("%s=%d would have the client fetch without a pause: the least is %d", FetchMaxWait, n, shortestWait)
+	case l.MaxFetchWaitMillis > 0 && int64(n) > l.MaxFetchWaitMillis:
+		return refuse("%s=%d is more than this client waits for an answer: the most is %d", FetchMaxWait, n, l.MaxFetchWaitMillis)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package dynconfig_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -31,6 +32,10 @@ func TestValuesAreParsedAsInAStaticConfiguration(t *testing.T) {
 	}
 	_, err := dynconfig.Parse("linger.ms", "5")
 	assert.ErrorContains(t, err, "the keys are")
+	_, err = dynconfig.Parse("acks", "")
+	require.ErrorContains(t, err, `acks="": `)
+	_, err = dynconfig.Parse("acks", strings.Repeat("x", 65))
+	require.ErrorContains(t, err, `="`+strings.Repeat("x", 64)+`"...: `)
 	assert.Equal(t, "all", dynconfig.Text("acks", -1))
 	assert.Equal(t, "5", dynconfig.Text("fetch.min.bytes", 5))
 }

@@ -19,6 +19,15 @@ type Override struct {
 	At     time.Time `json:"at,omitzero"`
 }
 
+// Target is what an override is set for. It can be the key of a map.
+type Target struct {
+	Entity Entity
+	Key    string
+}
+
+// Target returns the entity and the key of the override.
+func (o *Override) Target() Target { return Target{o.Entity, o.Key} }
+
 // Setting is a standing value and a trial. Without either, clients have their own
 // value.
 type Setting struct {

@@ -44,6 +44,24 @@ func TestRecordsHaveTheirFormat(t *testing.T) {
 	assert.Equal(t, &h, back)
 }
 
+// padded returns a value that makes a record as large as size.
+func padded(key, value string, size int) string {
+	return strings.Repeat(" ", size-len(key)-len(value)) + value
+}
+
+func TestRecordsAreReadUpToTheirLimits(t *testing.T) {
+	const key, value = `[1,"alice",null,"acks"]`, `{"version":1,"cluster":"` + cluster + `","standing":"1"}`
+	_, o, err := dynconfig.ParseRecord(cluster, []byte(key), []byte(padded(key, value, dynconfig.MaxRecord)), func(dynconfig.Entity, string) bool { return true })
+	require.NoError(t, err)
+	assert.Equal(t, "1", *o.Standing)
+	for _, interval := range []time.Duration{dynconfig.MinInterval, dynconfig.MaxInterval} {
+		key, value := (&dynconfig.Header{Version: 1, IntervalMillis: interval.Milliseconds()}).Encode()
+		h, _, err := dynconfig.ParseRecord(cluster, key, value, nil)
+		require.NoError(t, err)
+		assert.Equal(t, interval, h.Interval())
+	}
+}
+
 func TestRecordsThatAreNoneAreErrorsWithoutTheirValue(t *testing.T) {
 	const key, value = `[1,"alice",null,"acks"]`, `{"version":1,"cluster":"` + cluster + `","standing":"s3cret"}`
 	for name, r := range map[string][2]string{
@@ -53,13 +71,20 @@ func TestRecordsThatAreNoneAreErrorsWithoutTheirValue(t *testing.T) {
 		"too few parts":    {`[1,"alice","acks"]`, value},
 		"too many":         {`[1,"alice",null,"acks","x"]`, value},
 		"no user":          {`[1,null,null,"acks"]`, value},
+		"no config key":    {`[1,"alice",null,null]`, value},
+		"a client id of 5": {`[1,"alice",5,"acks"]`, value}, // else it would be for all clients of the user
 		"a null value":     {key, "null"},
 		"no value":         {key, ""},
 		"text":             {key, "s3cret"},
 		"a newer value":    {key, strings.Replace(value, ":1", ":2", 1)},
 		"another cluster":  {key, strings.Replace(value, cluster, "x", 1)},
-		"a large one":      {key, strings.Repeat(" ", dynconfig.MaxRecord) + value},
+		"a standing 5":     {key, strings.Replace(value, `"s3cret"`, "5", 1)}, // else it would remove the override
+		"a large one":      {key, padded(key, value, dynconfig.MaxRecord+1)},
 		"a header of text": {"[1]", "s3cret"},
+		"a newer header":   {"[1]", `{"version":2,"intervalMs":1000}`},
+		"a wrong header":   {"[1]", `{"version":1,"intervalMs":1000,"suspended":"s3cret"}`},
+		"a short interval": {"[1]", `{"version":1,"intervalMs":999}`},
+		"a long interval":  {"[1]", `{"version":1,"intervalMs":86400001}`},
 	} {
 		h, o, err := dynconfig.ParseRecord(cluster, []byte(r[0]), []byte(r[1]), nil)
 		require.Error(t, err, name)

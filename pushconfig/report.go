@@ -47,8 +47,9 @@ type Report struct {
 // ReportVersion is the version of the report's JSON. Readers skip any other.
 const ReportVersion = 1
 
-// Limits are the limits of overrides: those of the application, and those of the cluster that
-// the client knows.
+// Limits are the limits of overrides: those of the application, those of the client itself, and
+// those of the cluster that the client knows. A client that was built before a limit existed
+// does not report it, and does not keep it.
 type Limits struct {
 	MinAcks                 string `json:"minAcks,omitempty"` // all, 1 or 0
 	MinSessionTimeoutMillis int64  `json:"minSessionTimeoutMs,omitempty"`
@@ -56,6 +57,12 @@ type Limits struct {
 	MaxFetchWaitMillis      int64  `json:"maxFetchWaitMs,omitempty"`
 	// RefusedSessionMillis are session timeouts that the group's coordinator refused.
 	RefusedSessionMillis []int64 `json:"refusedSessionMs,omitempty"`
+	// MaxHeartbeatMillis is the client's own heartbeat interval: kgo sends no fewer heartbeats.
+	MaxHeartbeatMillis int64 `json:"maxHeartbeatMs,omitempty"`
+	// NoGroup is set for a client without a group, and Transactional for one with a
+	// transactional id. The report may hold back the names of both.
+	NoGroup       bool `json:"noGroup,omitempty"`
+	Transactional bool `json:"transactional,omitempty"`
 }
 
 // Override is the state of an override at a client.

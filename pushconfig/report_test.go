@@ -60,6 +60,12 @@ func TestTheFormatOfReportsDoesNotChange(t *testing.T) {
 	assert.Equal(t, string(record), string(again))
 }
 
+func TestTheLimitsOfTheClientItselfHaveTheirFormat(t *testing.T) {
+	b, err := json.Marshal(Limits{MaxHeartbeatMillis: 3000, NoGroup: true, Transactional: true})
+	require.NoError(t, err)
+	assert.Equal(t, `{"maxHeartbeatMs":3000,"noGroup":true,"transactional":true}`, string(b))
+}
+
 func TestConfigReturnsTheValueOfAKey(t *testing.T) {
 	r, err := ParseReport(goldenReport(t))
 	require.NoError(t, err)

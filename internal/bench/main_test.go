@@ -108,6 +108,8 @@ type counted struct {
 	closed atomic.Bool
 }
 
+func (*counted) IsPlaintext() bool { return true } // the client is ANONYMOUS
+
 func (c *counted) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	c.n.bytes.Add(int64(n))

@@ -3,6 +3,7 @@
 package bench
 
 import (
+	"fmt"
 	"runtime"
 	"testing"
 	"testing/synctest"
@@ -14,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 )
 
@@ -60,5 +62,31 @@ func TestAClientAtRestNeedsOneGoroutineAndLittleMemory(t *testing.T) {
 			assert.Equal(t, 1, g-goroutines)
 			assert.Less(t, b-bytes, 32<<10)
 		}
+	})
+}
+
+// A client reads the overrides for others too, but only once.
+func TestAClientReadsOldChangesOnce(t *testing.T) {
+	const changes = 100
+	synctest.Test(t, func(t *testing.T) {
+		var network memnet.Network
+		c, admin := newCluster(t, client.Setup{}, network.DialContext, kfake.ListenFn(network.Listen))
+		for i := range changes {
+			out, err := admin.AlterOverrides(t.Context(), client.Change{Reason: "slow disks"}, client.Alteration{
+				Entity: dynconfig.User("team-orders").Client(fmt.Sprintf("orders-%d", i)), Set: map[string]string{"acks": "1"},
+			})
+			require.NoError(t, err)
+			require.NoError(t, out[0].Err)
+		}
+		var used traffic
+		cl := overrides(t, []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(used.dial(network.DialContext)), kgo.MetadataMaxAge(time.Hour)})
+		defer cl.Close()
+		require.NoError(t, cl.Ping(t.Context()))
+		time.Sleep(time.Minute)
+		first := used.bytes.Swap(0)
+		time.Sleep(5 * time.Minute)
+		t.Logf("the first visit reads %d bytes for each change, others none", first/changes)
+		assert.Greater(t, first, int64(100*changes))
+		assert.Less(t, used.bytes.Load(), int64(20_000))
 	})
 }

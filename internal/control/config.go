@@ -51,11 +51,6 @@ type Config struct {
 	Protocol  wire.Protocol
 	// User is the client's principal, without "User:", if the application says it.
 	User string
-	// ReportsOnly is set for a client that takes no overrides.
-	ReportsOnly bool
-	// NoReports is set for a client that does not report, and so never learns the brokers'
-	// time.
-	NoReports bool
 	// Log takes log lines, which hold keys and never values.
 	Log func(level kgo.LogLevel, msg string, keyvals ...any)
 }

@@ -2,15 +2,17 @@
 // there are for it, and what it reports.
 //
 // It never uses the application's connections. A [Control] opens small kgo clients of
-// its own for one [Visit], made from the application's options, and closes them:
+// its own for one [Control.Visit], made from the application's options, and closes them:
 //
-//	find       the topics if an operator has set them up, else the RPCs, else nothing
-//	overrides  what is set for the client's user and client id
-//	report     what the client tells of itself
+//	Find       the topics if an operator has set them up, else the RPCs, else nothing
+//	Overrides  what is set for the client's user and client id
+//	Report     what the client tells of itself
 //
-// topics.go and rpc.go are the two ways to do the last two. What is known of the
-// cluster stays in the Control between visits, so that a visit over topics takes one
-// connection to report and one to look for overrides.
+// Overrides and Report may run at the same time, and neither waits for the other. Only one call
+// of each may run for a Control. topics.go and rpc.go are the two ways to do them. What is known
+// of the cluster stays in the Control between visits, so that one connection is enough to
+// report, and one to look for overrides.
 //
-// Everything that a visit returns as an error leaves what is in force as it is.
+// Nothing is known for ever. Each connection tells the user. Find asks the cluster again after
+// an error, when the [Identity] has changed, and once an hour.
 package control

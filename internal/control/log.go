@@ -86,6 +86,14 @@ func fetch(ctx context.Context, leader kmsg.Requestor, t *topic, partition int32
 	rt.Partitions = append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
 	resp, err := req.RequestWith(ctx, leader)
+	// The answer to a Fetch beyond a quota has no topics.
+	for err == nil && resp.ErrorCode == 0 && resp.ThrottleMillis > 0 && len(resp.Topics) == 0 {
+		until := time.Now().Add(time.Duration(resp.ThrottleMillis) * time.Millisecond)
+		if deadline, ok := ctx.Deadline(); ok && deadline.Before(until) {
+			return nil, from, 0, nil, t.failed("Fetch", &ThrottledError{until})
+		}
+		resp, err = req.RequestWith(ctx, leader) // kgo waits for the end of the throttle
+	}
 	if err != nil {
 		return nil, from, 0, nil, t.failed("Fetch", err)
 	}

@@ -25,20 +25,30 @@ type Log struct {
 	User    string // who reads it
 }
 
+// check has the next call look at the cluster again after an error.
+func (v *Visit) check(err error) error {
+	if err != nil {
+		v.failed = true
+	}
+	return err
+}
+
 // ReadLog returns the overrides of every entity. Over the RPCs SupportedConfigs is among
 // the keys.
-func (c *Control) ReadLog(ctx context.Context) (Log, error) {
-	transport, err := c.Find(ctx)
-	l := &c.topics.log
-	if err == nil && transport == RPC {
-		l, err = c.rpc.all(ctx)
-	} else if err == nil {
-		err = c.topics.readAll(ctx)
+func (v *Visit) ReadLog(ctx context.Context) (Log, error) {
+	if err := v.Find(ctx, false); err != nil {
+		return Log{}, err
+	}
+	l, err := &v.log, error(nil)
+	if v.found.transport() == RPC {
+		l, err = overRPC{v}.all(ctx)
+	} else {
+		err = v.readAll(ctx)
 	}
 	if err != nil {
-		return Log{}, c.check(err)
+		return Log{}, v.check(err)
 	}
-	out := Log{All: l.all(), Skipped: l.skips, History: slices.Clone(l.history), End: l.next, RPC: transport == RPC, User: c.User()}
+	out := Log{All: l.all(), Skipped: l.skips, History: slices.Clone(l.history), End: l.next, RPC: v.Transport() == RPC, User: v.User()}
 	if l.header != nil {
 		out.Header = *l.header
 	}
@@ -47,16 +57,15 @@ func (c *Control) ReadLog(ctx context.Context) (Log, error) {
 
 // Alter writes overrides as a whole or not at all, unless the log has grown since it was
 // read: then the error is ErrBusy.
-func (c *Control) Alter(ctx context.Context, read Log, all []dynconfig.Override) error {
-	t := &c.topics
+func (v *Visit) Alter(ctx context.Context, read Log, all []dynconfig.Override) error {
 	var records []record
 	ends := false
 	for _, o := range all {
-		k, v := o.Encode(t.cluster)
-		records = append(records, record{k, v})
+		key, value := o.Encode(v.Cluster())
+		records = append(records, record{key, value})
 		ends = ends || o.Trial != nil && !o.Trial.Until.IsZero()
 	}
-	return c.check(c.write(ctx, t.set, read.End, ends, records...))
+	return v.check(v.write(ctx, v.found.overrides, read.End, ends, records...))
 }
 
 func missing(topic string) error {
@@ -64,29 +73,25 @@ func missing(topic string) error {
 }
 
 // readAll reads every override.
-func (t *overTopics) readAll(ctx context.Context) error {
-	if t.set == nil {
-		return missing(t.c.cfg.Names.Overrides)
+func (v *Visit) readAll(ctx context.Context) error {
+	if v.found.overrides == nil {
+		return missing(v.cfg.Names.Overrides)
 	}
-	to, err := t.c.at(t.set.leaders[0].addr)
-	if err == nil {
-		err = t.log.read(ctx, to, t.set, t.cluster, nil)
+	if err := v.readOverrides(ctx, nil); err != nil {
+		return err
 	}
-	if err == nil {
-		err = t.log.valid(t.set, t.cluster)
-	}
-	return err
+	return v.log.valid(v.found.overrides, v.Cluster())
 }
 
 // all asks for what is set for every user and client id.
-func (o *overRPC) all(ctx context.Context) (*overridesLog, error) {
-	const name = "DescribeClientConfigs"
-	if !o.describe {
+func (o overRPC) all(ctx context.Context) (*overridesLog, error) {
+	const name = describeRPC
+	if !o.found.describe {
 		return nil, fmt.Errorf("%s: %w", name, cfgerrors.ErrUnsupported)
 	}
-	req := wire.NewDescribeClientConfigsRequest(o.c.cfg.Protocol)
+	req := wire.NewDescribeClientConfigsRequest(o.cfg.Protocol)
 	req.Components = []wire.DescribeComponent{{EntityType: wire.EntityUser, MatchType: wire.MatchAny}}
-	resp, err := rpc[*wire.DescribeClientConfigsResponse](ctx, o, o.addr, name, req)
+	resp, err := rpc[*wire.DescribeClientConfigsResponse](ctx, o, o.found.addr, name, req)
 	if err != nil {
 		return nil, err
 	}
@@ -109,9 +114,9 @@ func (o *overRPC) all(ctx context.Context) (*overridesLog, error) {
 }
 
 // AlterOverRPC sets the standing values of one entity, as a whole or not at all.
-func (c *Control) AlterOverRPC(ctx context.Context, all []dynconfig.Override, validateOnly bool) error {
+func (v *Visit) AlterOverRPC(ctx context.Context, all []dynconfig.Override, validateOnly bool) error {
 	const name = "AlterClientConfigs"
-	o := &c.rpc
+	o := overRPC{v}
 	entry := wire.AlterEntry{Entity: wire.PartsOf(all[0].Entity)}
 	for _, one := range all {
 		if one.Trial != nil {
@@ -123,11 +128,11 @@ func (c *Control) AlterOverRPC(ctx context.Context, all []dynconfig.Override, va
 		}
 		entry.Ops = append(entry.Ops, op)
 	}
-	req := wire.NewAlterClientConfigsRequest(c.cfg.Protocol)
+	req := wire.NewAlterClientConfigsRequest(v.cfg.Protocol)
 	req.Entries, req.ValidateOnly = []wire.AlterEntry{entry}, validateOnly
-	resp, err := rpc[*wire.AlterClientConfigsResponse](ctx, o, o.addr, name, req)
+	resp, err := rpc[*wire.AlterClientConfigsResponse](ctx, o, o.found.addr, name, req)
 	if err != nil {
-		return c.check(err)
+		return v.check(err)
 	}
 	o.throttle(resp.ThrottleMillis)
 	if len(resp.Entries) != 1 {

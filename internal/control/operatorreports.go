@@ -38,41 +38,41 @@ type Received struct {
 // AllReports returns the last report of each client by instance, and how many records were
 // skipped. With an error it returns those of the partitions that could be read. Another call
 // reads only what is new.
-func (c *Control) AllReports(ctx context.Context) (all map[string]Received, skipped int, err error) {
-	transport, err := c.Find(ctx)
-	switch {
-	case err != nil:
+func (v *Visit) AllReports(ctx context.Context) (all map[string]Received, skipped int, err error) {
+	if err := v.Find(ctx, false); err != nil {
 		return nil, 0, err
-	case transport == RPC:
+	}
+	if v.found.transport() == RPC {
 		return nil, 0, fmt.Errorf("only the topics tell of clients, and this cluster has none: %w", cfgerrors.ErrUnsupported)
-	case c.topics.reports == nil:
-		return nil, 0, missing(c.cfg.Names.Reports)
 	}
-	err = c.topics.readAll(ctx) // the header has the interval
+	if v.found.reports == nil {
+		return nil, 0, v.check(missing(v.cfg.Names.Reports))
+	}
+	err = v.readAll(ctx) // the header has the interval
 	if _, ok := errors.AsType[*cfgerrors.NotSetUpError](err); err != nil && !ok {
-		return nil, 0, c.check(err)
+		return nil, 0, v.check(err)
 	}
-	t := c.topics.reports
-	interval := c.Interval()
-	if l := &c.topics.log; time.Since(l.shorter) < lookAgain+MissedIntervals*l.longer {
-		interval = max(interval, l.longer) // some clients do not know the new one yet
+	t := v.found.reports
+	interval := v.Interval()
+	if l := &v.log; time.Since(l.previousUntil) < lookAgain+MissedIntervals*l.previousInterval {
+		interval = max(interval, l.previousInterval) // some clients do not know the new one yet
 	}
 	since := time.Now().Add(-MissedIntervals * interval).UnixMilli()
-	if c.read.topic != t.id || len(c.read.partitions) != len(t.leaders) {
-		c.read.topic, c.read.partitions = t.id, make([]reports, len(t.leaders))
+	if v.read.topic != t.id || len(v.read.partitions) != len(t.leaders) {
+		v.read.topic, v.read.partitions = t.id, make([]reports, len(t.leaders))
 	}
-	partitions := c.read.partitions
+	partitions := v.read.partitions
 	errs := make([]error, len(t.leaders))
 	var wg sync.WaitGroup
-	for i, l := range t.leaders {
-		to, err := c.at(l.addr)
+	for i := range t.leaders {
+		to, err := v.leader(t, int32(i))
 		if err != nil {
-			errs[i] = t.failed("Fetch", err)
+			errs[i] = err
 			continue
 		}
 		if partitions[i].last == nil {
 			partitions[i] = reports{
-				cluster: c.topics.cluster, next: -1,
+				cluster: v.Cluster(), next: -1,
 				last: make(map[string]Received), gone: make(map[string]bool), read: make(map[string]text),
 			}
 		}
@@ -80,7 +80,7 @@ func (c *Control) AllReports(ctx context.Context) (all map[string]Received, skip
 	}
 	wg.Wait()
 	all, skipped = merge(partitions)
-	return all, skipped, c.check(cmp.Or(errs...)) // often all are the same
+	return all, skipped, v.check(cmp.Or(errs...)) // often all are the same
 }
 
 // merge returns the newest report of each client. A client may change its partition.

@@ -23,23 +23,22 @@ const mostOverrides = 100_000
 
 // overridesLog is what was read of the topic of the overrides, which has one partition.
 type overridesLog struct {
+	cluster string
+	topic   [16]byte // its id
+	user    string   // whose overrides are kept, if not all are
+
 	next   int64
 	header *dynconfig.Header
-	last   map[target]dynconfig.Override
+	last   map[dynconfig.Target]dynconfig.Override
 
 	history []dynconfig.Event // for an operator's tool
 	writer  writer            // of its last event
 
-	longer  time.Duration // the interval before the last one, if it was longer
-	shorter time.Time     // when that ended
+	previousInterval time.Duration // if it was longer than that of the header
+	previousUntil    time.Time
 
 	skips   int   // records that were skipped so far
 	skipped error // why the last one was, until it is logged
-}
-
-type target struct {
-	entity dynconfig.Entity
-	key    string
 }
 
 // writer is another one for each transaction.
@@ -59,7 +58,7 @@ func (l *overridesLog) read(ctx context.Context, leader kmsg.Requestor, t *topic
 			if err != nil {
 				return err
 			}
-			*l = overridesLog{next: start, skips: l.skips}
+			*l = overridesLog{cluster: l.cluster, topic: l.topic, user: l.user, next: start, skips: l.skips}
 			continue
 		}
 		if err != nil {
@@ -78,7 +77,7 @@ func (l *overridesLog) read(ctx context.Context, leader kmsg.Requestor, t *topic
 				l.skip(r.Offset, err)
 			case h != nil:
 				if l.header != nil && l.header.Interval() > h.Interval() {
-					l.longer, l.shorter = l.header.Interval(), r.Timestamp
+					l.previousInterval, l.previousUntil = l.header.Interval(), r.Timestamp
 				}
 				l.header = h
 				if wanted == nil {
@@ -98,9 +97,9 @@ func (l *overridesLog) read(ctx context.Context, leader kmsg.Requestor, t *topic
 
 func (l *overridesLog) keep(offset int64, o dynconfig.Override) {
 	if l.last == nil {
-		l.last = make(map[target]dynconfig.Override)
+		l.last = make(map[dynconfig.Target]dynconfig.Override)
 	}
-	k := target{o.Entity, o.Key}
+	k := o.Target()
 	if _, ok := l.last[k]; !ok && len(l.last) >= mostOverrides {
 		l.skip(offset, fmt.Errorf("there are more than %d overrides", mostOverrides))
 		return

@@ -29,15 +29,15 @@ var ErrBusy = errors.New("another operator changes overrides at the same time")
 // write appends records in a transaction, if the log still ends where it was read to. The
 // transactional id is the name of the topic. So the next writer that starts ends a
 // transaction that is still open, and only one of two can commit.
-func (c *Control) write(ctx context.Context, t *topic, end int64, timed bool, records ...record) error {
+func (v *Visit) write(ctx context.Context, t *topic, end int64, timed bool, records ...record) error {
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	to, err := c.at(t.leaders[0].addr)
+	to, err := v.leader(t, 0)
 	if err != nil {
 		return err
 	}
-	_, brokers := c.brokers()
-	cl, err := c.session(brokers, kgo.TransactionalID(t.name), kgo.TransactionTimeout(writeTimeout), kgo.RequestRetries(5), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	_, brokers := v.brokers()
+	cl, err := v.session(brokers, kgo.TransactionalID(t.name), kgo.TransactionTimeout(writeTimeout), kgo.RequestRetries(5), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		return err
 	}

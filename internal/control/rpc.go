@@ -2,9 +2,9 @@ package control
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,19 +18,22 @@ import (
 )
 
 // overRPC is the way over the RPCs of KIP-649 and KIP-1324.
-type overRPC struct {
-	c *Control
+type overRPC struct{ *Visit }
 
-	addr           string
-	push, describe bool // which of the two the brokers have
+const describeRPC = "DescribeClientConfigs"
 
-	free   time.Time            // when a throttle ends
-	owes   bool                 // the last visit could not report because of it
-	last   []dynconfig.Override // of the last answer
-	pushed []sensitive.Clean    // what the cluster has
+// rpcState is what is kept of the answers to our RPCs.
+type rpcState struct {
+	throttledUntil atomic.Int64 // in Unix nanoseconds
+
+	last    []dynconfig.Override // of the last answer
+	lastFor Identity
+
+	pushed    []sensitive.Clean // what the cluster has
+	pushedFor Identity
 }
 
-func (*overRPC) transport() Transport { return RPC }
+func (overRPC) goodbye(context.Context, string) error { return nil }
 
 // ThrottledError is returned when the cluster wants no request for longer than a visit
 // lasts.
@@ -42,13 +45,14 @@ func (e *ThrottledError) Error() string {
 }
 
 // wait waits for the end of a throttle.
-func (o *overRPC) wait(ctx context.Context) error {
-	d := time.Until(o.free)
+func (o overRPC) wait(ctx context.Context) error {
+	free := time.Unix(0, o.rpc.throttledUntil.Load())
+	d := time.Until(free)
 	if d <= 0 {
 		return nil
 	}
-	if deadline, ok := ctx.Deadline(); ok && deadline.Before(o.free) {
-		return &ThrottledError{o.free}
+	if deadline, ok := ctx.Deadline(); ok && deadline.Before(free) {
+		return &ThrottledError{free}
 	}
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -60,16 +64,18 @@ func (o *overRPC) wait(ctx context.Context) error {
 	}
 }
 
-func (o *overRPC) throttle(millis int32) {
-	o.free = time.Now().Add(time.Duration(millis) * time.Millisecond)
+func (o overRPC) throttle(millis int32) {
+	if millis > 0 {
+		o.rpc.throttledUntil.Store(time.Now().Add(time.Duration(millis) * time.Millisecond).UnixNano())
+	}
 }
 
 // rpc sends one of our requests to a broker.
-func rpc[R kmsg.Response](ctx context.Context, o *overRPC, addr, name string, req kmsg.Request) (r R, err error) {
+func rpc[R kmsg.Response](ctx context.Context, o overRPC, addr, name string, req kmsg.Request) (r R, err error) {
 	if err := o.wait(ctx); err != nil {
 		return r, err
 	}
-	to, err := o.c.at(addr)
+	to, err := o.at(addr, name)
 	if err != nil {
 		return r, err
 	}
@@ -86,7 +92,7 @@ func rpc[R kmsg.Response](ctx context.Context, o *overRPC, addr, name string, re
 
 // refused returns the error of a code that a broker answered. The values were sent, and
 // must not show in it.
-func (o *overRPC) refused(name string, code int16, message *string, values ...string) error {
+func (o overRPC) refused(name string, code int16, message *string, values ...string) error {
 	switch {
 	case code == 0:
 		return nil
@@ -95,33 +101,37 @@ func (o *overRPC) refused(name string, code int16, message *string, values ...st
 	case message == nil:
 		message = new(string)
 	}
-	return fmt.Errorf("%s: %w", name, cfgerrors.FromCode(wire.CanonicalCode(o.c.cfg.Protocol, code), *message, values...))
+	return fmt.Errorf("%s: %w", name, cfgerrors.FromCode(wire.CanonicalCode(o.cfg.Protocol, code), *message, values...))
 }
 
-func (o *overRPC) overrides(ctx context.Context, r *pushconfig.Report) ([]dynconfig.Override, error) {
-	if !o.describe || o.owes {
-		return o.last, nil
+func (o overRPC) overrides(ctx context.Context, clientID string, accepts []string) ([]dynconfig.Override, error) {
+	last := &o.rpc.last
+	if o.rpc.lastFor != o.found.Identity {
+		*last, o.rpc.lastFor = nil, o.found.Identity
 	}
-	got, err := o.ask(ctx, o.addr, r)
-	if err == nil && slices.ContainsFunc(o.last, func(was dynconfig.Override) bool { return among(got, &was) == nil }) {
+	if !o.found.describe {
+		return *last, nil
+	}
+	got, err := o.ask(ctx, o.found.addr, clientID, accepts)
+	if err == nil && slices.ContainsFunc(*last, func(was dynconfig.Override) bool { return among(got, &was) == nil }) {
 		// A broker that is behind answers as if an override was removed. Another one
 		// has to agree.
-		_, brokers := o.c.brokers()
-		brokers = slices.DeleteFunc(brokers, func(addr string) bool { return addr == o.addr })
-		got, err = o.ask(ctx, append(brokers, o.addr)[0], r)
+		_, brokers := o.brokers()
+		brokers = slices.DeleteFunc(brokers, func(addr string) bool { return addr == o.found.addr })
+		got, err = o.ask(ctx, append(brokers, o.found.addr)[0], clientID, accepts)
 	}
 	if err != nil {
 		return nil, err
 	}
 	for i := range got {
-		if was := among(o.last, &got[i]); was != nil {
+		if was := among(*last, &got[i]); was != nil {
 			got[i].Fallback = was.Fallback
 			if *was.Standing != *got[i].Standing {
 				got[i].Fallback = was.Standing
 			}
 		}
 	}
-	o.last = got
+	*last = got
 	return got, nil
 }
 
@@ -136,11 +146,11 @@ func among(all []dynconfig.Override, o *dynconfig.Override) *dynconfig.Override 
 
 // ask asks a broker for the overrides of this client, and tells it which keys the
 // client accepts. The broker knows the user.
-func (o *overRPC) ask(ctx context.Context, addr string, r *pushconfig.Report) ([]dynconfig.Override, error) {
-	const name = "DescribeClientConfigs"
-	req := wire.NewDescribeClientConfigsRequest(o.c.cfg.Protocol)
-	req.Components = []wire.DescribeComponent{{EntityType: wire.EntityClientID, Match: &r.ClientID}}
-	req.SupportedConfigs = append([]string{}, r.Accepts...) // null is for requests about others
+func (o overRPC) ask(ctx context.Context, addr, clientID string, accepts []string) ([]dynconfig.Override, error) {
+	const name = describeRPC
+	req := wire.NewDescribeClientConfigsRequest(o.cfg.Protocol)
+	req.Components = []wire.DescribeComponent{{EntityType: wire.EntityClientID, Match: &clientID}}
+	req.SupportedConfigs = append([]string{}, accepts...) // null is for requests about others
 	req.ResolveEntity, req.Strict = true, true
 	resp, err := rpc[*wire.DescribeClientConfigsResponse](ctx, o, addr, name, req)
 	if err != nil {
@@ -155,9 +165,9 @@ func (o *overRPC) ask(ctx context.Context, addr string, r *pushconfig.Report) ([
 	}
 	var out []dynconfig.Override
 	for _, entry := range resp.Entries {
-		e := dynconfig.User(r.User)
+		e := dynconfig.User(o.User())
 		if slices.ContainsFunc(entry.Entity, func(p wire.EntityPart) bool { return p.Type == wire.EntityClientID }) {
-			e = e.Client(r.ClientID)
+			e = e.Client(clientID)
 		}
 		for _, v := range entry.Values {
 			next := dynconfig.Override{Entity: e, Key: v.Key, Setting: dynconfig.Setting{Standing: &v.Value}}
@@ -171,14 +181,13 @@ func (o *overRPC) ask(ctx context.Context, addr string, r *pushconfig.Report) ([
 }
 
 // report pushes the configurations if the cluster does not have them yet.
-func (o *overRPC) report(ctx context.Context, r *pushconfig.Report) (bool, error) {
+func (o overRPC) report(ctx context.Context, r *pushconfig.Report) (bool, error) {
 	const name = "PushConfig"
 	configs := inForce(r)
-	if !o.push || len(configs) == 0 || slices.Equal(o.pushed, configs) {
+	if !o.found.push || len(configs) == 0 || o.rpc.pushedFor == o.found.Identity && slices.Equal(o.rpc.pushed, configs) {
 		return false, nil
 	}
-	resp, err := rpc[*wire.PushConfigResponse](ctx, o, o.addr, name, wire.NewPushConfigRequest(o.c.cfg.Protocol, configs...))
-	_, o.owes = errors.AsType[*ThrottledError](err)
+	resp, err := rpc[*wire.PushConfigResponse](ctx, o, o.found.addr, name, wire.NewPushConfigRequest(o.cfg.Protocol, configs...))
 	if err != nil {
 		return false, err
 	}
@@ -190,7 +199,7 @@ func (o *overRPC) report(ctx context.Context, r *pushconfig.Report) (bool, error
 	if err := o.refused(name, resp.ErrorCode, resp.ErrorMessage, values...); err != nil {
 		return false, err
 	}
-	o.pushed = configs
+	o.rpc.pushed, o.rpc.pushedFor = configs, o.found.Identity
 	return true, nil
 }
 

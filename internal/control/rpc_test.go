@@ -32,9 +32,9 @@ func TestAReportWithoutConfigurationsIsNotPushed(t *testing.T) {
 			return new(net.Dialer).DialContext(ctx, network, host)
 		},
 		Log: func(kgo.LogLevel, string, ...any) {},
-	})
-	defer c.Rest()
-	_, err = c.Find(t.Context())
+	}).Visit()
+	defer c.CloseConns()
+	err = c.Find(t.Context(), true)
 	require.NoError(t, err)
 	told, err := c.Report(t.Context(), new(pushconfig.Report))
 	require.NoError(t, err)

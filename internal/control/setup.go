@@ -17,13 +17,13 @@ import (
 // is the user who changes it.
 //
 // The error is a *cfgerrors.NotSetUpError for a topic that is not ours. It is left alone.
-func (c *Control) SetHeader(ctx context.Context, by, reason string, change func(*dynconfig.Header)) (h dynconfig.Header, err error) {
-	_, brokers := c.brokers()
-	to, err := c.at(brokers[0])
+func (v *Visit) SetHeader(ctx context.Context, by, reason string, change func(*dynconfig.Header)) (h dynconfig.Header, err error) {
+	_, brokers := v.brokers()
+	to, err := v.at(brokers[0], v.cfg.Names.Overrides)
 	if err != nil {
 		return h, err
 	}
-	cluster, found, err := ask(ctx, to, c.cfg.Names.Overrides)
+	cluster, found, err := ask(ctx, to, v.cfg.Names.Overrides)
 	if err != nil {
 		return h, err
 	}
@@ -31,11 +31,11 @@ func (c *Control) SetHeader(ctx context.Context, by, reason string, change func(
 	h = dynconfig.Header{IntervalMillis: DefaultInterval.Milliseconds()}
 	if t == nil {
 		if change != nil {
-			err = fmt.Errorf("topic %s: %w", c.cfg.Names.Overrides, kerr.UnknownTopicOrPartition)
+			err = fmt.Errorf("topic %s: %w", v.cfg.Names.Overrides, kerr.UnknownTopicOrPartition)
 		}
 		return h, err
 	}
-	if to, err = c.at(t.leaders[0].addr); err != nil {
+	if to, err = v.leader(t, 0); err != nil {
 		return h, err
 	}
 	var l overridesLog
@@ -56,9 +56,9 @@ func (c *Control) SetHeader(ctx context.Context, by, reason string, change func(
 	if change(&h); h == before {
 		return h, nil
 	}
-	h.By, h.Reason, h.At = cmp.Or(by, c.User()), reason, time.Now().UTC()
+	h.By, h.Reason, h.At = cmp.Or(by, v.User()), reason, time.Now().UTC()
 	key, value := h.Encode()
-	return h, c.write(ctx, t, l.next, false, record{key, value})
+	return h, v.write(ctx, t, l.next, false, record{key, value})
 }
 
 // foreign returns why a topic cannot be set up.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -19,87 +20,84 @@ import (
 const DefaultInterval = 5 * time.Minute
 
 // overTopics is the way over two topics.
-type overTopics struct {
-	c *Control
-
-	cluster   string
-	reports   *topic // nil if it is not set up
-	partition int32  // of the reports
-	set       *topic // that of the overrides, nil if it is not set up
-	lost      bool   // it was
-	log       overridesLog
-	clock     clock
-}
+type overTopics struct{ *Visit }
 
 // ErrNoUser is returned instead of overrides for a client that does not know its user.
 var ErrNoUser = errors.New("overrides are off, since the client does not know its user: set client.Principal")
 
-func (*overTopics) transport() Transport { return Topics }
+// headerTimeout bounds how long the first report waits for its interval.
+const headerTimeout = 3 * time.Second
 
-// use takes over the topics as they were found through a broker.
-func (t *overTopics) use(cluster string, reports, set *topic, addr string) (err error) {
-	if t.cluster != cluster || set == nil || t.set == nil || t.set.id != set.id {
-		t.log = overridesLog{}
+// ReadInterval is for a client that takes no overrides. It reads how often the operators want a
+// report, as often as Find asks the cluster. Without the right to read it, the default holds.
+func (v *Visit) ReadInterval(ctx context.Context) {
+	if !v.fresh || v.found.overrides == nil {
+		return
 	}
-	t.lost = set == nil && (t.lost || t.set != nil)
-	t.cluster, t.reports, t.set = cluster, reports, set
-	if reports != nil {
-		t.partition, err = reports.any(addr)
+	ctx, cancel := context.WithTimeout(ctx, headerTimeout)
+	defer cancel()
+	if err := v.readOverrides(ctx, func(dynconfig.Entity, string) bool { return false }); err != nil {
+		v.cfg.Log(kgo.LogLevelDebug, "kcfg: could not read the interval of the cluster", "err", err)
+	}
+}
+
+// readOverrides reads what is new in the topic of the overrides. wanted says whose to keep, nil
+// for all.
+func (v *Visit) readOverrides(ctx context.Context, wanted func(dynconfig.Entity, string) bool) error {
+	t, l := v.found.overrides, &v.log
+	to, err := v.leader(t, 0)
+	if err != nil {
+		return err
+	}
+	if l.cluster != v.Cluster() || l.topic != t.id {
+		*l = overridesLog{cluster: v.Cluster(), topic: t.id, user: l.user}
+	}
+	err = l.read(ctx, to, t, v.Cluster(), wanted)
+	if l.header != nil {
+		v.interval.Store(int64(l.header.Interval()))
 	}
 	return err
 }
 
-// readHeader looks how often the operators want a report. Without the right to read it,
-// the default holds.
-func (t *overTopics) readHeader(ctx context.Context) {
-	if t.set == nil {
-		return
-	}
-	to, err := t.c.at(t.set.leaders[0].addr)
-	if err == nil {
-		err = t.log.read(ctx, to, t.set, t.cluster, func(dynconfig.Entity, string) bool { return false })
-	}
-	if err != nil {
-		t.c.cfg.Log(kgo.LogLevelDebug, "kcfg: could not read the interval of the cluster", "err", err)
-	}
-}
-
-func (t *overTopics) overrides(ctx context.Context, r *pushconfig.Report) ([]dynconfig.Override, error) {
-	switch {
-	case t.lost:
-		return nil, &cfgerrors.NotSetUpError{Topic: t.c.cfg.Names.Overrides, Reason: "it was deleted: run kcfg setup", Missing: true}
-	case t.set == nil:
+func (t overTopics) overrides(ctx context.Context, clientID string, _ []string) ([]dynconfig.Override, error) {
+	l := &t.log
+	if t.found.overrides == nil {
+		if l.cluster == t.Cluster() { // it was read
+			return nil, &cfgerrors.NotSetUpError{Topic: t.cfg.Names.Overrides, Reason: "it was deleted, or this user may not read it any more: run kcfg setup", Missing: true}
+		}
 		return nil, nil
-	case r.User == "":
+	}
+	for {
+		name := t.User()
+		if l.user != name { // what is set for another user was not kept
+			*l = overridesLog{user: name}
+		}
+		user := dynconfig.User(name)
+		one := user.Client(clientID)
+		if err := t.readOverrides(ctx, func(e dynconfig.Entity, _ string) bool { return e == user || e == one }); err != nil {
+			return nil, err
+		}
+		if t.User() == name {
+			break // else the credentials have changed with the connection
+		}
+	}
+	if l.user == "" {
 		return nil, ErrNoUser
 	}
-	to, err := t.c.at(t.set.leaders[0].addr)
-	if err != nil {
+	if l.skipped != nil {
+		t.cfg.Log(kgo.LogLevelWarn, "kcfg: skipped records that are no overrides", "topic", t.found.overrides.name, "count", l.skips, "last", l.skipped)
+		l.skipped = nil
+	}
+	if err := l.valid(t.found.overrides, t.Cluster()); err != nil {
 		return nil, err
 	}
-	user := dynconfig.User(r.User)
-	one := user.Client(r.ClientID)
-	err = t.log.read(ctx, to, t.set, t.cluster, func(e dynconfig.Entity, _ string) bool { return e == user || e == one })
-	if t.log.skipped != nil {
-		t.c.cfg.Log(kgo.LogLevelWarn, "kcfg: skipped records that are no overrides", "topic", t.set.name, "count", t.log.skips, "last", t.log.skipped)
-		t.log.skipped = nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	if err := t.log.valid(t.set, t.cluster); err != nil {
-		return nil, err
-	}
-	if t.log.header.Suspended {
+	if l.header.Suspended {
 		return nil, nil
 	}
-	return t.log.all(), nil
+	return l.all(), nil
 }
 
-func (t *overTopics) report(ctx context.Context, r *pushconfig.Report) (bool, error) {
-	if t.reports == nil {
-		return false, missing(t.c.cfg.Names.Reports)
-	}
+func (t overTopics) report(ctx context.Context, r *pushconfig.Report) (bool, error) {
 	value, err := json.Marshal(r)
 	if err != nil {
 		return false, fmt.Errorf("report: %w", err)
@@ -111,19 +109,26 @@ func (t *overTopics) report(ctx context.Context, r *pushconfig.Report) (bool, er
 	return err == nil, err
 }
 
-func (t *overTopics) write(ctx context.Context, r record) error {
-	to, err := t.c.at(t.reports.leaders[t.partition].addr)
+// write appends a record to a partition of the reports.
+func (t overTopics) write(ctx context.Context, r record) error {
+	if t.found.reports == nil {
+		return missing(t.cfg.Names.Reports)
+	}
+	partition := t.found.reports.partition(crc32.ChecksumIEEE(r.key) + t.failedReports.Load())
+	to, err := t.leader(t.found.reports, partition)
 	if err != nil {
 		return err
 	}
-	at, err := produce(ctx, to, t.reports, t.partition, r)
-	if err == nil {
-		t.clock.set(at)
+	at, err := produce(ctx, to, t.found.reports, partition, r)
+	if err != nil {
+		t.failedReports.Add(1)
+		return err
 	}
-	return err
+	t.clock.set(at)
+	return nil
 }
 
 // goodbye tells that the client was closed.
-func (t *overTopics) goodbye(ctx context.Context, instance string) error {
+func (t overTopics) goodbye(ctx context.Context, instance string) error {
 	return t.write(ctx, record{[]byte(instance), nil})
 }

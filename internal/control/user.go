@@ -5,11 +5,14 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"reflect"
 	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"github.com/kcfg-go/kcfg/internal/override"
 )
 
 // anonymous is the user of a connection without authentication.
@@ -82,19 +85,28 @@ func nameIn(mechanism string, first []byte) string {
 	return ""
 }
 
-// dial makes a connection, and learns from it that the client has no name.
+// dial makes a connection. Without SASL it tells who the client is.
 func (c *Control) dial(ctx context.Context, network, host string) (net.Conn, error) {
 	conn, err := c.cfg.Dial(ctx, network, host)
-	if err == nil && len(option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL)) == 0 && !mayHaveCertificate(c.cfg.TLS, conn) {
-		c.user.set(anonymous)
+	if err == nil && len(option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL)) == 0 {
+		name := ""
+		if isAnonymous(override.Inner(conn), c.cfg.TLS) {
+			name = anonymous
+		}
+		c.user.set(name)
 	}
 	return conn, err
 }
 
-// mayHaveCertificate reports whether the principal may come from a client certificate.
-func mayHaveCertificate(cfg *tls.Config, conn net.Conn) bool {
-	if _, ok := conn.(interface{ ConnectionState() tls.ConnectionState }); !ok {
-		return false
+// isAnonymous reports whether a connection without SASL surely has no principal, as those of
+// package net. Another type may encrypt, and show a certificate.
+func isAnonymous(conn net.Conn, cfg *tls.Config) bool {
+	switch conn := conn.(type) {
+	case *tls.Conn:
+		return cfg != nil && len(cfg.Certificates) == 0 && cfg.GetClientCertificate == nil
+	case interface{ IsPlaintext() bool }: // that of kcfgtest
+		return conn.IsPlaintext()
 	}
-	return cfg == nil || len(cfg.Certificates) > 0 || cfg.GetClientCertificate != nil
+	t := reflect.TypeOf(conn)
+	return t.Kind() == reflect.Pointer && t.Elem().PkgPath() == "net"
 }

@@ -1,16 +1,20 @@
 package integration_test
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/kcfg-go/kcfg/client"
@@ -53,6 +57,7 @@ func TestAGroupTakesEveryKeyWithOneRebalanceAndGoesBackWithAnother(t *testing.T)
 	before := awaitGeneration(1)
 
 	override(map[string]string{dynconfig.SessionTimeout: "1900000"}) // Kafka takes half an hour at most
+	before = awaitGeneration(before + 1)
 	for _, cl := range members {
 		o, _ := cl.Status().Override(dynconfig.SessionTimeout)
 		assert.Equal(t, pushconfig.Refused, o.State)
@@ -120,4 +125,73 @@ func TestTheSessionTimeoutOfANewGroupIsAConfigurationOfTheGroup(t *testing.T) {
 		assert.Equal(t, pushconfig.NotApplicable, found[0].Overrides[0].State)
 		assert.Contains(t, found[0].Overrides[0].Reason, "in the group's configs")
 	})
+}
+
+// In a group with members of KIP-848, the join of a classic member makes no new generation.
+func TestAGroupMovesToKIP848WhileItHasAnOverride(t *testing.T) {
+	t.Parallel()
+	c := setUp(t, "moves.", client.Setup{Interval: time.Second})
+	if c.Version() < "4" {
+		t.Skip("Kafka has these groups from 4.0 on")
+	}
+	c.override(map[string]string{dynconfig.SessionTimeout: "30000"})
+	group := []kgo.Opt{kgo.ConsumerGroup("moves"), kgo.ConsumeTopics(c.orders), kgo.ClientID("app"), kgo.Balancers(kgo.RangeBalancer())}
+	var sent requestCounts
+	classic := c.client(c.opts(append(group, kgo.WithHooks(&sent), kgo.HeartbeatInterval(time.Second),
+		kgo.OnPartitionsLost(func(context.Context, *kgo.Client, map[string][]int32) { t.Error("partitions were lost") }))...))
+	go poll(classic)
+	c.awaitApplied(map[string]string{dynconfig.SessionTimeout: "30000"}, classic)
+
+	go poll(c.client(c.opts(append(group, kgo.ServerSideBalancer())...)))
+	await(t, func(t *assert.CollectT) {
+		groups, err := c.kafka.DescribeConsumerGroups(c.t.Context(), "moves")
+		require.NoError(t, err)
+		assert.Len(t, groups["moves"].Members, 2)
+		assert.Equal(t, "Stable", groups["moves"].State)
+	})
+	joins := sent[kmsg.JoinGroup].Load()
+	c.override(map[string]string{dynconfig.SessionTimeout: "20000"})
+	c.awaitApplied(map[string]string{dynconfig.SessionTimeout: "20000"}, classic)
+	// Another forced join would come within an interval and a minute.
+	beats := sent[kmsg.Heartbeat].Load()
+	await(t, func(t *assert.CollectT) { assert.Greater(t, sent[kmsg.Heartbeat].Load(), beats+62) })
+	assert.Equal(t, joins+1, sent[kmsg.JoinGroup].Load())
+}
+
+// requestCounts is a hook that counts requests by their key.
+type requestCounts [kmsg.MaxKey + 1]atomic.Int32
+
+func (r *requestCounts) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	r[key].Add(1)
+}
+
+func TestAClientBehindAQuotaReportsAndTakesOverrides(t *testing.T) {
+	t.Parallel()
+	c := setUp(t, "quota.", client.Setup{Interval: time.Second})
+	const id = "slow"
+	name := id
+	_, err := c.kafka.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
+		Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: &name}},
+		Ops:    []kadm.AlterClientQuotaOp{{Key: "consumer_byte_rate", Value: 100}, {Key: "producer_byte_rate", Value: 500}},
+	}})
+	require.NoError(t, err)
+	set := func(value string) {
+		_, err := c.admin.AlterOverrides(t.Context(), client.Change{}, client.Alteration{
+			Entity: dynconfig.User("ANONYMOUS").Client(id), Set: map[string]string{dynconfig.FetchMinBytes: value},
+		})
+		require.NoError(t, err)
+	}
+	set("2")
+	cl := c.client(c.opts(kgo.ClientID(id), kgo.ConsumeTopics(c.orders)))
+	go poll(cl)
+	for _, value := range []string{"2", "3"} {
+		set(value)
+		await(t, func(t *assert.CollectT) {
+			found := c.listed(t, id)
+			require.Len(t, found, 1)
+			require.Len(t, found[0].Overrides, 1)
+			assert.Equal(t, value, found[0].Overrides[0].InForce)
+		})
+	}
+	assert.NoError(t, cl.Status().Err)
 }

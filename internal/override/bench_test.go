@@ -79,8 +79,8 @@ func BenchmarkLoopback(b *testing.B) {
 	}{
 		"produce":          {produce10KB(), nil},
 		"produce/override": {produce10KB(), values{acksKey: -1}},
-		"fetch":            {&kmsg.FetchRequest{Version: 18}, nil},
-		"fetch/override":   {&kmsg.FetchRequest{Version: 18}, values{fetchWaitKey: 100, fetchMinKey: 2}},
+		"fetch":            {&kmsg.FetchRequest{Version: 18, MaxWaitMillis: 1000}, nil},
+		"fetch/override":   {&kmsg.FetchRequest{Version: 18, MaxWaitMillis: 1000}, values{fetchWaitKey: 100, fetchMinKey: 2}},
 	} {
 		b.Run(name, func(b *testing.B) {
 			var took [2][]time.Duration
@@ -112,7 +112,7 @@ func BenchmarkLoopback(b *testing.B) {
 }
 
 func TestNothingIsAllocatedWithoutAnOverride(t *testing.T) {
-	for _, req := range []kmsg.Request{produce10KB(), &kmsg.FetchRequest{Version: 18}, kmsg.NewPtrMetadataRequest(), kmsg.NewPtrHeartbeatRequest()} {
+	for _, req := range []kmsg.Request{produce10KB(), &kmsg.FetchRequest{Version: 18, MaxWaitMillis: 1000}, kmsg.NewPtrMetadataRequest(), kmsg.NewPtrHeartbeatRequest()} {
 		conn, broker := net.Pipe()
 		go echo(broker)
 		e := newExchange(over(conn, nil), req)

@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 )
 
 // respond returns a response of a broker.
@@ -82,34 +84,6 @@ func TestAConnectionBehavesAsTheInnerOne(t *testing.T) {
 	}
 }
 
-func TestAnUnansweredJoinGroupEndsWithTheConnection(t *testing.T) {
-	for name, tc := range map[string]struct {
-		do   func(conn, broker net.Conn)
-		want error
-	}{
-		"deadline":             {func(conn, _ net.Conn) { _ = conn.SetReadDeadline(time.Now()) }, os.ErrDeadlineExceeded},
-		"Close":                {func(conn, _ net.Conn) { conn.Close() }, io.ErrClosedPipe},
-		"closed by the broker": {func(_, broker net.Conn) { broker.Close() }, io.EOF},
-	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				inner, broker := net.Pipe()
-				outer := over(inner, nil)
-				defer outer.Close()
-				defer broker.Close()
-				outer.(*conn).o.cl.Ready = make(chan struct{})
-				_, err := outer.Write(frame(kmsg.NewPtrJoinGroupRequest(), 9, 0))
-				require.NoError(t, err)
-				began := time.Now()
-				time.AfterFunc(100*ms, func() { tc.do(outer, broker) })
-				_, err = outer.Read(make([]byte, 100))
-				assert.ErrorIs(t, err, tc.want)
-				assert.Equal(t, 100*ms, time.Since(began))
-			})
-		})
-	}
-}
-
 // late is a connection whose Read ends a second after Close.
 type late struct{ net.Conn }
 
@@ -138,33 +112,13 @@ func TestOnlyTheFirstJoinGroupOfAMemberThatOwnsNothingWaits(t *testing.T) {
 	for member, waits := range map[string]bool{"": true, "m": false} {
 		inner := new(script)
 		outer := over(inner, nil)
-		outer.(*conn).o.cl.Ready = make(chan struct{})
-		b := frame(&kmsg.JoinGroupRequest{MemberID: member}, 9, 0)
+		overridesOf(outer).cl.Ready = make(chan struct{})
+		b := frame(&kmsg.JoinGroupRequest{Group: "group", MemberID: member}, 9, 0)
 		n, err := outer.Write(b)
 		require.NoError(t, err)
 		assert.Equal(t, len(b), n)
 		assert.Equal(t, waits, len(inner.wrote) == 0)
 	}
-}
-
-func TestARequestInPiecesIsAnsweredAfterAcks0(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		inner, broker := net.Pipe()
-		defer broker.Close()
-		conn := over(inner, values{acksKey: 0})
-		defer conn.Close()
-		go func() { _, _ = io.Copy(io.Discard, broker) }()
-		_, err := conn.Write(frame(plainProduce(-1), 9, 0))
-		require.NoError(t, err)
-		readFrame(t, conn)
-		b := frame(kmsg.NewPtrMetadataRequest(), 9, 1)
-		for i := range b {
-			_, err := conn.Write(b[i : i+1])
-			require.NoError(t, err)
-		}
-		go func() { _, _ = broker.Write(respond(1, 2, 3)) }()
-		assert.Equal(t, respond(1, 2, 3), readFrame(t, conn))
-	})
 }
 
 // Kafka does not respond to acks=0, and other endpoints do.
@@ -217,8 +171,9 @@ func TestTheEndOfAConnectionIsToldOnceAfterAcks0(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			inner, broker := net.Pipe()
 			outer := over(inner, values{acksKey: acks})
+			overridesOf(outer).cl.NoAck = true
 			lost := 0
-			outer.(*conn).o.cl.OnConnLost = func() { lost++ }
+			overridesOf(outer).cl.OnConnLost = func() { lost++ }
 			go func() { _, _ = broker.Read(make([]byte, 1000)) }()
 			_, err := outer.Write(frame(plainProduce(-1), 9, 0))
 			require.NoError(t, err)
@@ -242,8 +197,9 @@ func TestTheEndOfAConnectionIsToldOnceAfterAcks0(t *testing.T) {
 // it closes the connection. That makes the client look for the leader.
 func TestLittleIsLostWhenALeaderMovesUnderAcks0(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newBubble(t, kfake.Ports(9092, 9093, 9094), kfake.SeedTopics(3, topic))
-		cl, o := start(t, b.Cluster, Client{Dial: b.dial}, producer(1, kgo.MetadataMaxAge(time.Hour))...)
+		network := memnet.Network{Latency: time.Millisecond}
+		b := cluster(t, kfake.ListenFn(network.Listen))
+		cl, o := start(t, b, network.DialContext, producer(1, kgo.MetadataMaxAge(time.Hour))...)
 		// kfake drops such records and says nothing.
 		b.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			b.KeepControl()
@@ -259,9 +215,9 @@ func TestLittleIsLostWhenALeaderMovesUnderAcks0(t *testing.T) {
 				require.NoError(t, b.MoveTopicPartition(topic, 0, (b.LeaderFor(topic, 0)+1)%3))
 			}
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: number(n)}).FirstErr())
-			time.Sleep(10 * ms)
+			time.Sleep(10 * time.Millisecond)
 		}
-		got := logged(t, b.Cluster, kgo.Dialer(b.dial))
+		got := logged(t, b, kgo.Dialer(network.DialContext))
 		t.Logf("%d of 900 lost", 1000-len(got[0]))
 		assert.Greater(t, len(got[0]), 990)
 	})

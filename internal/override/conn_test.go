@@ -1,12 +1,12 @@
 package override
 
 import (
-	"context"
 	"errors"
 	"io"
 	"net"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -57,15 +57,18 @@ func (s *script) Close() error {
 
 // over returns a connection with overrides over another one.
 func over(inner net.Conn, v values) net.Conn {
-	o := New(Client{
-		Dial:       func(context.Context, string, string) (net.Conn, error) { return inner, nil },
-		Ready:      isOpen(),
-		OnConnLost: func() {},
-	})
+	o, c := newOverrides(), Wrap(inner)
 	o.Set(v)
-	c, _ := o.Dial(context.Background(), "", "")
+	acks, ok := v[acksKey]
+	o.cl.NoAck = ok && acks == 0
+	if session, ok := v[sessionKey]; ok {
+		o.Group.Want([]int32{session}, time.Time{})
+	}
+	o.Bind(c)
 	return c
 }
+
+func overridesOf(c net.Conn) *Overrides { return c.(*conn).o.Load() }
 
 // readAll reads until there is an error.
 func readAll(r io.Reader, piece int) (got []byte, err error) {
@@ -77,22 +80,9 @@ func readAll(r io.Reader, piece int) (got []byte, err error) {
 	return got, err
 }
 
-func TestDialCountsItsConnectionsAndNotBareOnes(t *testing.T) {
+func TestHooksCanReachTheInnerConnection(t *testing.T) {
 	inner := new(script)
-	var failed error
-	o := New(Client{Dial: func(context.Context, string, string) (net.Conn, error) { return inner, failed }})
-	assert.Zero(t, o.Dials())
-	conn, err := o.Dial(Bare(t.Context()), "tcp", "broker:9092")
-	require.NoError(t, err)
-	assert.Same(t, inner, conn)
-	assert.Zero(t, o.Dials())
-	conn, err = o.Dial(t.Context(), "tcp", "broker:9092")
-	require.NoError(t, err)
-	assert.Same(t, inner, conn.(interface{ NetConn() net.Conn }).NetConn())
-	assert.Equal(t, 1, o.Dials())
-	failed = errEnd
-	_, err = o.Dial(t.Context(), "tcp", "broker:9092")
-	assert.Equal(t, errEnd, err, "not wrapped")
+	assert.Same(t, inner, Wrap(inner).(interface{ NetConn() net.Conn }).NetConn())
 }
 
 // kgo's next Write fails then, and it opens another connection.
@@ -108,28 +98,4 @@ func TestAConnectionThatTheBrokerEndedIsClosed(t *testing.T) {
 	require.NoError(t, err)
 	_, err = conn.Read(make([]byte, 100))
 	assert.Equal(t, errEnd, err, "the error of the connection")
-}
-
-// The coordinator answers a member that joins without a change from the generation that
-// there is, and keeps its session timeout.
-func TestASessionTimeoutIsInForceWithANewGeneration(t *testing.T) {
-	outer := over(new(script), nil)
-	o := outer.(*conn).o
-	for i, tc := range []struct {
-		member              string
-		session, generation int32
-		want                int
-	}{
-		{"", 10, 1, 10}, {"m", 20, 1, 10}, {"m", 20, 2, 20}, {"m", 30, 2, 20}, {"", 30, 2, 30},
-	} {
-		o.Set(values{sessionKey: tc.session})
-		for _, req := range []kmsg.Request{
-			&kmsg.JoinGroupRequest{Group: "g", MemberID: tc.member, SessionTimeoutMillis: 45_000},
-			&kmsg.SyncGroupRequest{Group: "g", MemberID: "m", Generation: tc.generation},
-		} {
-			_, err := outer.Write(frame(req, 5, 0))
-			require.NoError(t, err)
-		}
-		assert.EqualValues(t, tc.want, o.Status().SessionTimeout.Milliseconds(), "%d: %+v", i, tc)
-	}
 }

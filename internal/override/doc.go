@@ -6,9 +6,17 @@
 //	fetch.max.wait.ms       Fetch
 //	fetch.min.bytes         Fetch
 //	session.timeout.ms      JoinGroup
-//	heartbeat.interval.ms   heartbeats are left out, or added
+//	heartbeat.interval.ms   heartbeats are added to those of kgo
 //
-// Package dynconfig decides which values a client can use, and [Overrides.Set] gets
-// only those. A request that this package cannot read leaves as kgo wrote it, and
-// [Overrides.Status] says so. Errors are those of the connection below.
+// kgo dials without saying for which client. So [Wrap] returns a connection that passes
+// everything on, and [Overrides.Bind] gives it to its client once kgo has called
+// OnBrokerConnect. Only ApiVersions and SASL have passed by then. Without overrides a
+// connection looks at the key of a request, and reads a JoinGroup.
+//
+// kgo has connections of their own for Produce, for Fetch, and for JoinGroup with
+// SyncGroup; join.go and noack.go rely on it.
+//
+// Package dynconfig decides which values a client can use, and [Overrides.Set] gets only
+// those. A request that this package cannot read leaves as kgo wrote it, and
+// [Overrides.InForce] says so. Errors are those of the connection below.
 package override

@@ -1,126 +1,131 @@
 package override
 
 import (
-	"encoding/binary"
+	"maps"
+	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// group is the client's membership in a classic group, as its requests and their
-// responses tell it. KIP-848 and share groups send none of them.
-type group struct {
-	own           time.Duration // kgo.HeartbeatInterval
-	transactional atomic.Bool
+// refusedPause is how long joins leave out a session timeout that the coordinator refused. Its
+// limits may change.
+const refusedPause = time.Hour
 
-	mu         sync.Mutex
-	changed    chan struct{} // closed with the next change
-	generation int32         // -1 for no member
-	synced     bool          // since the last JoinGroup
-	rejoining  bool          // kgo knows of a rebalance, and is going to join
+// Group is the client's membership in a classic group, as its requests tell it. It decides which
+// session timeout a JoinGroup carries, and when the client joins for one. Session timeouts are
+// in milliseconds.
+type Group struct {
+	mu sync.Mutex
 
-	// Session timeouts: the client's own, that of the last JoinGroup, and the one that
-	// the coordinator goes by.
-	ownSession, asked, session time.Duration
+	want    []int32             // the overrides, the best first
+	refused map[int32]time.Time // by the coordinator, and when
+	due     time.Time           // when to force a join, zero for never
 
-	wanted time.Time // when kgo sent the last heartbeat, or the SyncGroup was answered
-	sent   time.Time // when the coordinator got the last one, zero for none since then
+	member bool
+	// These are about the last JoinGroup.
+	own, carried int32
+	joined       time.Time
+	oldBroker    bool // before Kafka 3.2: it reads the session timeout only of a new member
+
+	kgoBeat  time.Time // kgo's last heartbeat or SyncGroup; zero during a join
+	lastBeat time.Time // the same, or the last heartbeat that was added
 }
 
-func milliseconds(n int32) time.Duration { return time.Duration(n) * time.Millisecond }
-
-// change changes the group and tells those who wait for it.
-func (g *group) change(f func()) {
+// Want sets the session timeouts for the next joins, the best first. If they are other ones than
+// before, a join is due at the given time, unless one happens sooner. A zero time is never.
+func (g *Group) Want(timeouts []int32, due time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	f()
-	close(g.changed)
-	g.changed = make(chan struct{})
+	if slices.Equal(timeouts, g.want) {
+		return
+	}
+	g.want, g.due = timeouts, time.Time{}
+	clear(g.refused)
+	if g.member && g.carried != g.next() && !g.oldBroker {
+		g.due = due
+	}
 }
 
-// joins notes a JoinGroup and the session timeout that it leaves with.
-func (g *group) joins(req *kmsg.JoinGroupRequest, session time.Duration) {
-	g.change(func() {
-		g.synced, g.asked, g.ownSession = false, session, milliseconds(req.SessionTimeoutMillis)
-		if req.MemberID == "" {
-			g.generation = -1
+// Due returns when the client has to join again, zero for never. It returns a time that has come
+// only once.
+func (g *Group) Due(now time.Time) time.Time {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	due := g.due
+	if !now.Before(due) {
+		g.due = time.Time{}
+	}
+	return due
+}
+
+// JoinedSince reports whether the client has sent a JoinGroup since a time.
+func (g *Group) JoinedSince(t time.Time) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return !g.joined.Before(t)
+}
+
+// Refused returns the session timeouts that the coordinator has refused.
+func (g *Group) Refused() (timeouts []int64) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, v := range slices.Sorted(maps.Keys(g.refused)) {
+		timeouts = append(timeouts, int64(v))
+	}
+	return timeouts
+}
+
+// RetryRefused has the next join try what the coordinator has refused. It forces no join.
+func (g *Group) RetryRefused() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for v := range g.refused {
+		g.refused[v] = time.Time{}
+	}
+}
+
+// next returns the session timeout for the next JoinGroup. g.mu is held.
+func (g *Group) next() int32 {
+	for _, v := range g.want {
+		if time.Since(g.refused[v]) >= refusedPause {
+			return v
 		}
-	})
+	}
+	return g.own
 }
 
-// wrote notes a request that is about to be written.
-func (g *group) wrote(r request) {
-	switch {
-	case r.key == kmsg.SyncGroup && r.values != nil:
-		// The JoinGroup had no error. The coordinator takes the session timeout with a
-		// new generation: a member that joins the old one again keeps its own.
-		generation := int32(binary.BigEndian.Uint32(r.values))
-		g.change(func() {
-			if generation != g.generation && g.asked > 0 {
-				g.generation, g.session = generation, g.asked
-			}
-		})
-	case r.key == kmsg.LeaveGroup:
-		g.change(func() { g.synced, g.generation = false, -1 })
-	case r.key == kmsg.Heartbeat:
-		g.mu.Lock()
-		g.sent = time.Now()
-		g.mu.Unlock()
-	case r.key == kmsg.TxnOffsetCommit:
-		g.transactional.Store(true)
-	}
-}
-
-// answered notes the error code of a response.
-func (g *group) answered(key kmsg.Key, code int16) {
-	switch {
-	case key == kmsg.SyncGroup && code == 0:
-		g.change(func() {
-			g.synced, g.rejoining, g.wanted, g.sent = true, false, time.Now(), time.Time{}
-		})
-	case key == kmsg.Heartbeat && code == kerr.RebalanceInProgress.Code:
-		g.change(func() { g.rejoining = true })
-	}
-}
-
-// interval returns how often the coordinator has to get a heartbeat: as the override
-// says, and three times in the session timeout. Without overrides it is the client's
-// own. o.group.mu is held.
-func (o *Overrides) interval() time.Duration {
-	g, d := &o.group, o.group.own
-	override, ok := o.value(dynconfig.HeartbeatInterval)
-	if ok {
-		d = milliseconds(override)
-	}
-	if g.generation < 0 || !ok && g.session == g.ownSession {
-		return g.own
-	}
-	if g.transactional.Load() {
-		d = min(d, g.own)
-	}
-	return min(d, g.session/3)
-}
-
-// skipHeartbeat reports whether a heartbeat of kgo can be left out, since the next one
-// is in time.
-func (o *Overrides) skipHeartbeat() bool {
-	g := &o.group
+// join notes a JoinGroup, and returns the session timeout that it has to carry.
+func (g *Group) join(own int32, version int16) int32 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	now, interval := time.Now(), o.interval()
-	// An early heartbeat is one whose response kgo needs: GroupTransactSession ends a
-	// transaction with it. Timers are not exact.
-	tolerance := g.own / 10
-	early := now.Sub(g.wanted) < g.own-tolerance
-	g.wanted = now
-	o.note(dynconfig.HeartbeatInterval, int32(interval.Milliseconds()), "")
-	if interval <= g.own || early || !g.synced {
-		return false
-	}
-	return now.Sub(g.sent) <= min(interval+tolerance, g.session/3)-g.own
+	g.member, g.own, g.joined, g.oldBroker = true, own, time.Now(), version < 9
+	g.carried, g.due, g.kgoBeat = g.next(), time.Time{}, time.Time{}
+	return g.carried
+}
+
+// refuse notes that the coordinator refused the session timeout of the last JoinGroup.
+func (g *Group) refuse() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.refused[g.carried] = time.Now()
+	g.carried = g.next()
+}
+
+// beat notes a heartbeat or SyncGroup of kgo, and returns true for the first one after a join.
+func (g *Group) beat() (first bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	first = g.kgoBeat.IsZero()
+	// A LeaveGroup before it was an admin's request about another member.
+	g.member, g.kgoBeat, g.lastBeat = g.carried != 0, time.Now(), time.Now()
+	delete(g.refused, g.carried)
+	return first
+}
+
+// leave notes that the client is no member of a classic group, and returns whether it was one.
+func (g *Group) leave() (was bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	was, g.member, g.due, g.kgoBeat = g.member, false, time.Time{}, time.Time{}
+	return was
 }

@@ -7,100 +7,84 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
 )
+
+// interval returns how often the coordinator gets a heartbeat: as the override says, and
+// three times in a session timeout that is overridden. o.Group.mu is held.
+func (o *Overrides) interval() time.Duration {
+	d := o.cl.HeartbeatInterval
+	if v, ok := o.value(dynconfig.HeartbeatInterval); ok {
+		d = min(d, time.Duration(v)*time.Millisecond)
+	}
+	if g := &o.Group; g.carried != g.own {
+		d = min(d, time.Duration(g.carried)*time.Millisecond/3)
+	}
+	return d
+}
 
 // NeedsHeartbeats reports whether the client is in a group whose coordinator has to get
 // more heartbeats than kgo sends. Run AddHeartbeats then.
 func (o *Overrides) NeedsHeartbeats() bool {
-	_, needed := o.nextHeartbeat()
-	return needed
+	o.Group.mu.Lock()
+	defer o.Group.mu.Unlock()
+	return o.Group.member && o.interval() < o.cl.HeartbeatInterval
 }
 
-// Changed returns a channel that is closed when NeedsHeartbeats or the session timeout
-// may have changed.
-func (o *Overrides) Changed() <-chan struct{} {
-	o.group.mu.Lock()
-	defer o.group.mu.Unlock()
-	return o.group.changed
-}
-
-// AddHeartbeats sends heartbeats for a member over another client, until ctx ends or
-// none are needed.
-func (o *Overrides) AddHeartbeats(ctx context.Context, member, other *kgo.Client) {
-	for {
-		changed := o.Changed()
-		next, needed := o.nextHeartbeat()
-		if !needed {
-			return
+// AddHeartbeats sends heartbeats for a member until ctx ends, one fails or none are needed. They
+// travel over a client that open returns. kgo learns of a rebalance from its own heartbeats, and
+// those alone keep the member in its group.
+func (o *Overrides) AddHeartbeats(ctx context.Context, member *kgo.Client, open func() (*kgo.Client, error)) {
+	other, err := open()
+	for err == nil && ctx.Err() == nil && o.NeedsHeartbeats() {
+		if wait := o.untilHeartbeat(); wait > 0 {
+			sleep(ctx, wait)
+		} else {
+			err = o.addHeartbeat(ctx, member, other)
 		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-changed:
-		case <-time.After(time.Until(next)):
-			o.addHeartbeat(ctx, member, other)
-		}
+	}
+	if other != nil {
+		other.Close()
+	}
+	if err != nil { // the next call has the brokers and the credentials of its time
+		sleep(ctx, o.cl.HeartbeatInterval)
 	}
 }
 
-// nextHeartbeat returns when to add a heartbeat, and whether any are needed.
-func (o *Overrides) nextHeartbeat() (time.Time, bool) {
-	g := &o.group
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// untilHeartbeat returns how long to wait for the next heartbeat, and counts one that is due as
+// sent. None is due while the client joins, or for a member that kgo has given up.
+func (o *Overrides) untilHeartbeat() time.Duration {
+	g := &o.Group
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	interval := o.interval()
-	if interval >= g.own {
-		return time.Time{}, false
+	if time.Since(g.kgoBeat) > 2*o.cl.HeartbeatInterval {
+		return o.interval()
 	}
-	if !g.synced {
-		return time.Now().Add(time.Hour), true // or after the next change
+	wait := time.Until(g.lastBeat.Add(o.interval()))
+	if wait <= 0 {
+		g.lastBeat = time.Now()
 	}
-	return g.sent.Add(interval), true
+	return wait
 }
 
-// addHeartbeat adds a heartbeat. A rebalance makes the member join again, unless kgo is
-// about to: it would join twice. Other errors are for kgo's own heartbeats to find.
-func (o *Overrides) addHeartbeat(ctx context.Context, member, other *kgo.Client) {
-	g := &o.group
-	g.mu.Lock()
-	g.sent = time.Now()
-	g.mu.Unlock()
+func (o *Overrides) addHeartbeat(ctx context.Context, member, other *kgo.Client) error {
 	req := kmsg.NewPtrHeartbeatRequest()
-	req.Group, _ = member.OptValue(kgo.ConsumerGroup).(string)
+	req.Group = o.cl.Group
 	req.MemberID, req.Generation = member.GroupMetadata()
 	if id, _ := member.OptValue(kgo.InstanceID).(string); id != "" {
 		req.InstanceID = &id
 	}
 	resp, err := req.RequestWith(ctx, other)
-	if err != nil || resp.ErrorCode != kerr.RebalanceInProgress.Code {
-		return
+	if err != nil || resp.ErrorCode == kerr.RebalanceInProgress.Code {
+		return err
 	}
-	g.mu.Lock()
-	join := g.synced && !g.rejoining && g.generation == req.Generation
-	g.rejoining = g.rejoining || join
-	g.mu.Unlock()
-	if join {
-		member.ForceRebalance()
-	}
-}
-
-// TakesSessionTimeout asks the coordinator of a group whether it takes a session
-// timeout. It sends a JoinGroup of a member that does not exist, which changes nothing:
-// the coordinator looks at the session timeout first.
-func TakesSessionTimeout(ctx context.Context, cl *kgo.Client, group string, d time.Duration) (bool, error) {
-	req := kmsg.NewPtrJoinGroupRequest()
-	req.Group, req.MemberID, req.ProtocolType = group, "none", "consumer"
-	req.SessionTimeoutMillis = int32(d.Milliseconds())
-	req.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "none"}}
-	resp, err := req.RequestWith(ctx, cl)
-	if err != nil {
-		return false, err
-	}
-	switch resp.ErrorCode {
-	case kerr.InvalidSessionTimeout.Code:
-		return false, nil
-	case kerr.UnknownMemberID.Code, kerr.InconsistentGroupProtocol.Code:
-		return true, nil
-	}
-	return false, kerr.ErrorForCode(resp.ErrorCode)
+	return kerr.ErrorForCode(resp.ErrorCode)
 }

@@ -54,22 +54,32 @@ func cluster(t *testing.T, opts ...kfake.Opt) *kfake.Cluster {
 	return c
 }
 
-// start makes a client whose connections have overrides. Values of cfg that are not set
-// get those of a test that does not need them.
-func start(t *testing.T, c *kfake.Cluster, cfg Client, opts ...kgo.Opt) (*kgo.Client, *Overrides) {
+type dialFunc = func(ctx context.Context, network, host string) (net.Conn, error)
+
+// newOverrides returns those of a client in the group "group" that fetches with a wait of 1s.
+func newOverrides() *Overrides {
+	return New(Client{Ready: isOpen(), Group: "group", FetchMaxWait: time.Second, OnChange: func() {}, OnConnLost: func() {}})
+}
+
+// binder is the hook that gives a client its connections.
+type binder struct{ *Overrides }
+
+func (b binder) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, c net.Conn, _ error) {
+	b.Bind(c)
+}
+
+// start makes a client whose connections have overrides. A nil dial is for TCP.
+func start(t *testing.T, c *kfake.Cluster, dial dialFunc, opts ...kgo.Opt) (*kgo.Client, *Overrides) {
 	t.Helper()
-	var cl *kgo.Client
-	if cfg.Dial == nil {
-		cfg.Dial = new(net.Dialer).DialContext
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
 	}
-	if cfg.Ready == nil {
-		cfg.Ready = isOpen()
-	}
-	if cfg.OnConnLost == nil {
-		cfg.OnConnLost = func() { cl.ForceMetadataRefresh() }
-	}
-	o := New(cfg)
-	cl = client(t, c, append(opts, kgo.Dialer(o.Dial))...)
+	o := newOverrides()
+	cl := client(t, c, append(opts, kgo.WithHooks(binder{o}), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+		conn, err := dial(ctx, network, host)
+		return Wrap(conn), err
+	}))...)
+	o.cl.OnConnLost, o.cl.NoAck = cl.ForceMetadataRefresh, cl.OptValue(kgo.RequiredAcks) != kgo.NoAck()
 	return cl, o
 }
 

@@ -1,24 +1,27 @@
 package override
 
 import (
-	"bufio"
-	"context"
 	"maps"
-	"net"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// Client is what has to be known of a kgo client before it exists.
+// Client is what has to be known of a kgo client.
 type Client struct {
-	// Dial makes its connections.
-	Dial func(ctx context.Context, network, host string) (net.Conn, error)
 	// Ready is closed once the first overrides are known, or after a while in any
 	// case. The client joins no group before.
 	Ready <-chan struct{}
-	// HeartbeatInterval is kgo.HeartbeatInterval.
-	HeartbeatInterval time.Duration
+	// Group, HeartbeatInterval and FetchMaxWait are the options of kgo.
+	Group                           string
+	HeartbeatInterval, FetchMaxWait time.Duration
+	// NoAck is set for a client that can take an override of acks=0.
+	NoAck bool
+	// OnChange is called when InForce or Group.Refused may return something else. It must not
+	// block.
+	OnChange func()
 	// OnConnLost is called when a broker ended a connection on which records left with
 	// acks=0 by an override. Some may be lost, and more will be until the client finds
 	// the new leader: force a metadata refresh. It must not block.
@@ -27,58 +30,77 @@ type Client struct {
 
 // Overrides are the overrides of one client. Its connections share them.
 type Overrides struct {
-	cl      Client
-	dials   atomic.Int64
-	values  atomic.Pointer[map[string]int32]
-	refused atomic.Int32 // session timeout that the coordinator refused
-	group   group
-	buffers sync.Pool // of *bufio.Reader, for connections that are read
+	Group Group
+
+	cl     Client
+	values atomic.Pointer[map[string]int32]
 
 	mu   sync.Mutex
 	last map[string]sent // by the last request that has the key's value
 }
 
-// New returns the overrides of a client, none at first. Give Dial to kgo.Dialer.
+// New returns the overrides of a client, none at first.
 func New(cl Client) *Overrides {
 	o := &Overrides{cl: cl, last: make(map[string]sent)}
-	o.buffers.New = func() any { return bufio.NewReaderSize(nil, 4<<10) }
-	o.group.own, o.group.generation, o.group.changed = cl.HeartbeatInterval, -1, make(chan struct{})
-	o.Set(nil)
+	o.values.Store(new(map[string]int32))
+	o.Group.refused = make(map[int32]time.Time)
 	return o
 }
 
-type bare struct{}
-
-// Bare returns a context with which Dial returns the inner connection. The control
-// session dials with it.
-func Bare(ctx context.Context) context.Context { return context.WithValue(ctx, bare{}, true) }
-
-// Dial makes a connection whose requests carry the overrides.
-func (o *Overrides) Dial(ctx context.Context, network, host string) (net.Conn, error) {
-	inner, err := o.cl.Dial(Bare(ctx), network, host) // that of another client, if options are used again
-	if err != nil || ctx.Value(bare{}) != nil {
-		return inner, err // as it is: kgo looks at its type
-	}
-	o.dials.Add(1)
-	return &conn{Conn: inner, o: o, reading: make(chan struct{}, 1)}, nil
-}
-
-// Dials returns how many connections were made. None while the client connects means
-// that its Dialer was replaced.
-func (o *Overrides) Dials() int { return int(o.dials.Load()) }
-
 // Set replaces the overrides. The keys are those of package dynconfig, and the values
-// as dynconfig.Parse returns them. They hold from the next request on: the caller makes
-// the client join its group again for a new session timeout.
+// as dynconfig.Parse returns them. They hold from the next request on. The session
+// timeout is for Group.Want.
 func (o *Overrides) Set(values map[string]int32) {
 	values = maps.Clone(values)
 	o.values.Store(&values)
-	o.refused.Store(0)
-	o.group.change(func() {})
+	o.mu.Lock()
+	maps.DeleteFunc(o.last, func(key string, _ sent) bool { _, ok := values[key]; return !ok })
+	o.mu.Unlock()
 }
 
 // value returns the override of a key.
 func (o *Overrides) value(key string) (int32, bool) {
 	v, ok := (*o.values.Load())[key]
 	return v, ok
+}
+
+// sent is the value that a request carried, and why it is not the override.
+type sent struct {
+	value int32
+	why   string
+}
+
+// Why a request does not carry an override.
+const (
+	unreadable = "this version of kcfg cannot read the client's requests: update kcfg, or the brokers if they are older than Kafka 2.1"
+	fixedAcks  = "the acks of an idempotent or transactional producer, and acks=0, cannot be changed"
+)
+
+// note keeps what a request carried.
+func (o *Overrides) note(key string, value int32, why string) {
+	o.mu.Lock()
+	was, ok := o.last[key]
+	o.last[key] = sent{value, why}
+	o.mu.Unlock()
+	if !ok || was != (sent{value, why}) {
+		o.cl.OnChange()
+	}
+}
+
+// InForce returns the value of a key that the last request carried, and why it is not the
+// override. ok is false if no request has carried any since the override was set.
+func (o *Overrides) InForce(key string) (value int32, why string, ok bool) {
+	o.mu.Lock()
+	s, ok := o.last[key]
+	o.mu.Unlock()
+	g := &o.Group
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	switch key {
+	case dynconfig.SessionTimeout:
+		return g.carried, s.why, g.member
+	case dynconfig.HeartbeatInterval:
+		return int32(o.interval().Milliseconds()), "", g.member
+	}
+	return s.value, s.why, ok && s.why != unreadable
 }

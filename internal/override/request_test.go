@@ -45,10 +45,6 @@ func TestEveryVersionCarriesTheOverridesAndNothingElseChanges(t *testing.T) {
 						req = &kmsg.FetchRequest{ReplicaID: -1, MaxWaitMillis: wait, MinBytes: least, MaxBytes: 9, Topics: []kmsg.FetchRequestTopic{{Topic: topic}}}
 					case kmsg.JoinGroup:
 						req = &kmsg.JoinGroupRequest{Group: "group", SessionTimeoutMillis: session, RebalanceTimeoutMillis: 8, MemberID: "member"}
-					case kmsg.SyncGroup:
-						req = &kmsg.SyncGroupRequest{Group: "group", Generation: 9, MemberID: "member"}
-					case kmsg.Heartbeat:
-						req = &kmsg.HeartbeatRequest{Group: "group", Generation: 9, MemberID: "member"}
 					}
 					req.SetVersion(v)
 					f := kmsg.NewRequestFormatter()
@@ -62,10 +58,6 @@ func TestEveryVersionCarriesTheOverridesAndNothingElseChanges(t *testing.T) {
 				require.NoError(t, err)
 				assert.Equal(t, request(1, 2, 3, 4), below.wrote, "%s v%d", key.Name(), v)
 				assert.Equal(t, 1, below.writes, "two would be two TLS records")
-				if key == kmsg.SyncGroup {
-					r, _ := parse(b)
-					assert.EqualValues(t, 9, binary.BigEndian.Uint32(r.values))
-				}
 				for n := range b {
 					_, ok := parse(b[:n])
 					require.False(t, ok, "%d of %d bytes", n, len(b))
@@ -79,52 +71,38 @@ func TestWhatIsNotUnderstoodLeavesAsItWasAndStatusSaysSo(t *testing.T) {
 	overrides := values{acksKey: 1, fetchWaitKey: 2, fetchMinKey: 3, sessionKey: 4, heartbeatKey: 5}
 	set := func(b []byte, at int, v byte) []byte { b[at] = v; return b }
 	const version, tags = 7, 17 // where frame has them
-	fetch, join := kmsg.NewPtrFetchRequest(), kmsg.NewPtrJoinGroupRequest()
-	after := frame(fetch, 18, 1)
-	all := []string{acksKey, fetchWaitKey, fetchMinKey}
+	fetch, join := &kmsg.FetchRequest{MaxWaitMillis: 1000}, &kmsg.JoinGroupRequest{Group: "group"}
 	for what, tc := range map[string]struct {
-		writes [][]byte
-		left   []string
+		request  []byte
+		key, why string
 	}{
-		"an old Produce":  {[][]byte{set(frame(plainProduce(-1), 3, 0), version, 2), after}, all},
-		"a new Produce":   {[][]byte{set(frame(plainProduce(-1), 13, 0), version, 14), after}, all},
-		"a new Fetch":     {[][]byte{set(frame(fetch, 18, 0), version, 19)}, all[1:]},
-		"a Fetch's tags":  {[][]byte{set(frame(fetch, 18, 0), tags, 1)}, all[1:]},
-		"a new JoinGroup": {[][]byte{set(frame(join, 9, 0), version, 10)}, []string{sessionKey}},
-		"a new Heartbeat": {[][]byte{set(frame(kmsg.NewPtrHeartbeatRequest(), 4, 0), version, 5)}, []string{heartbeatKey}},
-		"pieces":          {[][]byte{after[:20], after[20:], after}, all[1:]},
-		"raw SASL": {[][]byte{
-			frame(kmsg.NewPtrSASLHandshakeRequest(), 0, 0), append([]byte{0, 0, 0, 30}, make([]byte, 30)...), {0, 0, 0, 0}, frame(plainProduce(-1), 9, 1), after,
-		}, all},
-		"a token that looks like a request": {[][]byte{
-			frame(kmsg.NewPtrSASLHandshakeRequest(), 0, 0), frame(kmsg.NewPtrMetadataRequest(), 9, 1), after,
-		}, all[1:]},
+		"an old Produce":  {set(frame(plainProduce(-1), 3, 0), version, 2), acksKey, unreadable},
+		"a new Produce":   {set(frame(plainProduce(-1), 13, 0), version, 14), acksKey, unreadable},
+		"a new Fetch":     {set(frame(fetch, 18, 0), version, 19), fetchMinKey, unreadable},
+		"a Fetch's tags":  {set(frame(fetch, 18, 0), tags, 1), fetchWaitKey, unreadable},
+		"a new JoinGroup": {set(frame(join, 9, 0), version, 10), sessionKey, unreadable},
+		"a piece":         {frame(fetch, 18, 0)[:20], fetchWaitKey, unreadable},
+
+		"the application's Fetch":     {frame(&kmsg.FetchRequest{MaxWaitMillis: 70}, 18, 0), fetchWaitKey, ""},
+		"the application's JoinGroup": {frame(&kmsg.JoinGroupRequest{Group: "other"}, 9, 0), sessionKey, ""},
 	} {
 		t.Run(what, func(t *testing.T) {
 			below := new(script)
 			c := over(below, overrides)
-			var want []byte
-			for _, b := range tc.writes {
-				want = append(want, b...)
-				n, err := c.Write(b)
-				require.NoError(t, err)
-				assert.Equal(t, len(b), n)
-			}
-			assert.Equal(t, want, below.wrote)
-			s := c.(*conn).o.Status()
-			assert.Empty(t, s.Sent)
-			for _, key := range tc.left {
-				assert.Equal(t, unreadable, s.Unpatched[key], key)
-			}
-			c.(*conn).o.Set(nil)
-			assert.Empty(t, c.(*conn).o.Status().Unpatched, "without an override")
+			n, err := c.Write(bytes.Clone(tc.request))
+			require.NoError(t, err)
+			assert.Equal(t, len(tc.request), n)
+			assert.Equal(t, tc.request, below.wrote)
+			_, why, carried := overridesOf(c).InForce(tc.key)
+			assert.Equal(t, tc.why, why)
+			assert.False(t, carried)
 		})
 	}
 }
 
 // What is not a request of kgo passes, and so does what a broker sends.
 func FuzzConn(f *testing.F) {
-	join := kmsg.NewPtrJoinGroupRequest()
+	join := &kmsg.JoinGroupRequest{Group: "group"}
 	heartbeat := kmsg.NewPtrHeartbeatRequest()
 	requests := append(frame(plainProduce(-1), 9, 0), frame(plainProduce(1), 3, 1)...)
 	requests = append(requests, frame(join, 5, 2)...)

@@ -77,6 +77,9 @@ func (c *conn) deliver(next chunk) bool {
 	return err == nil
 }
 
+// IsPlaintext says that a client is anonymous without SASL, as over TCP.
+func (*conn) IsPlaintext() bool { return true }
+
 func (c *conn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	switch {

@@ -41,12 +41,8 @@ func (o *overrideView) Sum() (n int) {
 
 // overrideViews returns the overrides that are set, the refused ones first.
 func (t *team) overrideViews() []overrideView {
-	type target struct {
-		entity dynconfig.Entity
-		key    string
-	}
 	var all []overrideView
-	index := make(map[target]int)
+	index := make(map[dynconfig.Target]int)
 	for _, o := range t.overrides.All {
 		v := overrideView{User: o.Entity.User(), Key: o.Key, By: o.By, Reason: o.Reason, At: o.At, States: make(map[string]int)}
 		if id, ok := o.Entity.ClientID(); ok {
@@ -64,15 +60,15 @@ func (t *team) overrideViews() []overrideView {
 		for _, state := range states {
 			v.States[state] = 0
 		}
-		index[target{o.Entity, o.Key}] = len(all)
+		index[o.Target()] = len(all)
 		all = append(all, v)
 	}
 	for _, c := range t.clients {
 		for _, o := range c.Overrides {
 			user := dynconfig.User(c.User)
-			i, ok := index[target{user.Client(c.ClientID), o.Key}]
+			i, ok := index[dynconfig.Target{Entity: user.Client(c.ClientID), Key: o.Key}]
 			if !ok {
-				i, ok = index[target{user, o.Key}]
+				i, ok = index[dynconfig.Target{Entity: user, Key: o.Key}]
 			}
 			if !ok {
 				continue
@@ -158,7 +154,7 @@ func (c *clientView) nearest(o pushconfig.Override) []string {
 		longest, _ := strconv.ParseInt(session, 10, 64)
 		return []string{text(max(100, min(wanted, longest/3)))}
 	case dynconfig.FetchMaxWait:
-		return []string{text(limits.MaxFetchWaitMillis)}
+		return []string{text(max(10, min(wanted, limits.MaxFetchWaitMillis)))}
 	}
 	return nil
 }

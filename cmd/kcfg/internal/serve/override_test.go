@@ -77,6 +77,10 @@ func TestARefusedOverrideComesWithACommandThatWorks(t *testing.T) {
 		"too short a session":                      {pushconfig.Consumer, nil, "session.timeout.ms", "1000", nil, "--set session.timeout.ms=9000"},
 		"too long a session":                       {pushconfig.Consumer, nil, "session.timeout.ms", "9999999", nil, "--set session.timeout.ms=1800000"},
 		"a heartbeat above the session":            {pushconfig.Consumer, nil, "heartbeat.interval.ms", "50000", nil, "--set heartbeat.interval.ms=15000"},
+		"too short a wait":                         {pushconfig.Consumer, nil, "fetch.max.wait.ms", "5", nil, "--set fetch.max.wait.ms=10"},
+		"too long a wait": {pushconfig.Consumer, nil, "fetch.max.wait.ms", "20000", func(r *pushconfig.Report) {
+			r.Limits.MaxFetchWaitMillis = 14_000
+		}, "--set fetch.max.wait.ms=14000"},
 		"a key that is not accepted": {pushconfig.Consumer, nil, "fetch.max.wait.ms", "10", func(r *pushconfig.Report) {
 			r.Accepts = []string{"acks"}
 		}, "--delete fetch.max.wait.ms"},

@@ -1,0 +1,182 @@
+//go:build synctests
+
+package client_test
+
+import (
+	"cmp"
+	"crypto/tls"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// overrideFor is override for one client id.
+func (c *cluster) overrideFor(clientID, key, value string) {
+	c.t.Helper()
+	a := client.Alteration{Entity: dynconfig.User("ANONYMOUS").Client(clientID), Set: map[string]string{key: value}}
+	if value == "" {
+		a.Set, a.Delete = nil, []string{key}
+	}
+	out, err := c.admin.AlterOverrides(c.t.Context(), client.Change{}, a)
+	require.NoError(c.t, err)
+	require.NoError(c.t, out[0].Err)
+}
+
+// kgo documents Opts as the base for another client, and frameworks make several clients of
+// one list of options.
+func TestClientsOfOneListOfOptionsHaveOverridesOfTheirOwn(t *testing.T) {
+	for _, closedFirst := range []int{0, 1} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t).setup(client.Setup{Interval: minute})
+			acks := last(c, kmsg.Produce, acksOf)
+			p, err := client.NewPlugin(c.opts(kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()))
+			require.NoError(t, err)
+			var cls []*kgo.Client
+			for _, id := range []string{"first", "second"} {
+				cl, err := kgo.NewClient(append(p.Opts(), kgo.ClientID(id))...)
+				require.NoError(t, err)
+				defer cl.Close()
+				cls = append(cls, cl)
+			}
+			produce := func(i int) int32 {
+				require.NoError(t, cls[i].ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
+				return acks.Load()
+			}
+			produce(0)
+			produce(1)
+			c.overrideFor("first", "acks", "1")
+			time.Sleep(5 * minute)
+			assert.EqualValues(t, 1, produce(0))
+			assert.EqualValues(t, -1, produce(1))
+			assert.Len(t, c.reports("first"), 1)
+			assert.Len(t, c.reports("second"), 1)
+
+			cls[closedFirst].Close()
+			other := 1 - closedFirst
+			c.overrideFor("first", "acks", "")
+			c.overrideFor("second", "acks", "1")
+			time.Sleep(5 * minute)
+			assert.EqualValues(t, []int32{-1, 1}[other], produce(other), "it lives on")
+			require.NoError(t, p.Refresh(t.Context()))
+		})
+	}
+}
+
+func TestACloneLeavesTheOriginalInItsGroup(t *testing.T) {
+	for phase := range 5 { // the two heartbeat at another distance
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t).setup(client.Setup{Interval: minute})
+			first := c.live([]kgo.Opt{kgo.ClientID("first"), kgo.ConsumerGroup("g1"), kgo.ConsumeTopics("orders")})
+			go poll(first.Client)
+			c.overrideFor("first", "session.timeout.ms", "6000")
+			time.Sleep(5*minute + time.Duration(phase)*600*time.Millisecond)
+			second, err := kgo.NewClient(append(first.Opts(), kgo.ClientID("second"), kgo.ConsumerGroup("g2"))...)
+			require.NoError(t, err)
+			defer second.Close()
+			go poll(second)
+			for range 10 {
+				time.Sleep(minute)
+				require.Len(t, c.GroupInfo("g1").Members, 1)
+				require.Len(t, c.GroupInfo("g2").Members, 1)
+			}
+		})
+	}
+}
+
+type embedding struct{ *client.Reporter }
+
+func TestAHookThatEmbedsAReporterReports(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		h := embedding{client.NewReporter()}
+		for _, id := range []string{"first", "second"} {
+			require.NoError(t, c.client(kgo.ClientID(id), kgo.WithHooks(h)).Ping(t.Context()))
+		}
+		never := c.client(kgo.ClientID("never used"), kgo.MetadataMaxAge(time.Hour), kgo.WithHooks(h))
+		time.Sleep(5 * minute)
+		assert.Len(t, c.reports("first"), 1)
+		assert.Len(t, c.reports("second"), 1)
+		assert.Empty(t, c.reports("never used"))
+		assert.Zero(t, h.Status(never).Reported)
+		never.Close()
+	})
+}
+
+func TestAClientThatWasNeverUsedConnectsNowhere(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		busy, idle := newCluster(t).setup(client.Setup{Interval: minute}), newCluster(t).setup(client.Setup{Interval: minute})
+		r := client.NewReporter()
+		first := busy.client(kgo.WithHooks(r))
+		idle.client(kgo.WithHooks(r), kgo.MetadataMaxAge(time.Hour)) // kgo itself connects after that
+		idle.live([]kgo.Opt{kgo.MetadataMaxAge(time.Hour)})
+		require.NoError(t, first.Ping(t.Context()))
+		time.Sleep(30 * minute)
+		assert.Zero(t, idle.conns.Load())
+	})
+}
+
+func TestClientsOfOnePluginKeepTheirOwnDialers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, err := client.NewPlugin(nil)
+		require.NoError(t, err)
+		var first *kgo.Client
+		var clusters []*cluster
+		for i := range 3 {
+			c := newCluster(t).setup(client.Setup{Interval: minute})
+			opts := c.opts(p.Opts()...)
+			if i == 2 { // a clone with a dialer behind
+				opts = append(first.Opts(), c.opts()...)
+			}
+			cl, err := kgo.NewClient(opts...)
+			require.NoError(t, err)
+			defer cl.Close()
+			require.NoError(t, cl.Ping(t.Context()))
+			first, clusters = cmp.Or(first, cl), append(clusters, c)
+		}
+		time.Sleep(10 * minute)
+		for i, c := range clusters {
+			require.Len(t, c.reports("kgo"), 1)
+			assert.Equal(t, i < 2, len(c.reports("kgo")[0].Accepts) > 0)
+		}
+	})
+}
+
+// It takes real sockets: kgo makes the dialer of a kgo.DialTLSConfig itself.
+func TestClientsOfOneListNeverUseAnotherOnesTLS(t *testing.T) {
+	serverTLS, clientTLS := certificate(t)
+	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.TLS(serverTLS))
+	require.NoError(t, err)
+	defer c.Close()
+	p, err := client.NewPlugin([]kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.RequestRetries(0)})
+	require.NoError(t, err)
+	list, strict := p.Opts(), clientTLS.Clone()
+	strict.ServerName = "another"
+	for _, cfg := range []*tls.Config{clientTLS, strict, clientTLS.Clone()} {
+		cl, err := kgo.NewClient(append([]kgo.Opt{kgo.DialTLSConfig(cfg)}, list...)...)
+		require.NoError(t, err)
+		t.Cleanup(cl.Close)
+		assert.Equal(t, cfg == strict, cl.Ping(t.Context()) != nil)
+	}
+}
+
+func TestTheSecondClientOfAReporterReportsAfter15To20Seconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, hook := newCluster(t).setup(client.Setup{}), kgo.WithHooks(client.NewReporter())
+		for range 2 {
+			require.NoError(t, c.client(hook).Ping(t.Context()))
+		}
+		time.Sleep(14 * time.Second)
+		assert.Len(t, c.reports("kgo"), 1)
+		time.Sleep(7 * time.Second)
+		assert.Len(t, c.reports("kgo"), 2)
+	})
+}

@@ -1,0 +1,87 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"reflect"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/override"
+)
+
+// dialer is the kgo.Dialer of one list of options. kgo does not tell it for which client it
+// dials, so the live clients of a list have to connect in the same way.
+type dialer struct {
+	mu      sync.Mutex
+	way     learned
+	clients int
+}
+
+// dialerOf returns the dialer that a client uses, nil if it is not one of ours.
+func dialerOf(cl *kgo.Client) *dialer {
+	for _, opt := range slices.Backward(cl.Opts()) {
+		if o, ok := opt.(ours); ok && sameCode(option[control.DialFunc](cl, kgo.Dialer), o.dial) {
+			return o.dialer
+		}
+	}
+	return nil
+}
+
+// dial makes a connection, which passes everything on until kgo says whose it is.
+func (d *dialer) dial(ctx context.Context, network, host string) (net.Conn, error) {
+	d.mu.Lock()
+	dial := d.way.dial
+	d.mu.Unlock()
+	conn, err := dial(ctx, network, host)
+	if err != nil {
+		return nil, err
+	}
+	return override.Wrap(conn), nil
+}
+
+var errOtherWay = errors.New("client: another client of the same options has another kgo.Dialer or TLS in front of them: call Plugin.Opts for each client")
+
+// join adds a client that wants to connect in a way, and returns the way that all of them use.
+func (d *dialer) join(way learned) (learned, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	switch {
+	case sameCode(way.dial, d.dial): // the application has it from OptValue: it must not call itself
+	case d.clients == 0:
+		d.way = way
+	case !sameCode(way.dial, d.way.dial) || !sameTLS(way.tls, d.way.tls):
+		return way, errOtherWay
+	}
+	d.clients++
+	return d.way, nil
+}
+
+// leave notes that a client was closed.
+func (d *dialer) leave() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.clients--
+}
+
+// sameCode reports whether two functions are the same but for the variables that they capture.
+func sameCode[F any](f, g F) bool {
+	return reflect.ValueOf(f).Pointer() == reflect.ValueOf(g).Pointer()
+}
+
+// sameTLS reports whether two configurations trust the same brokers and show the same
+// certificates. Frameworks build one for each client.
+func sameTLS(a, b *tls.Config) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return a.ServerName == b.ServerName && a.InsecureSkipVerify == b.InsecureSkipVerify && a.MinVersion == b.MinVersion &&
+		a.RootCAs.Equal(b.RootCAs) && reflect.DeepEqual(a.Certificates, b.Certificates) &&
+		sameCode(a.GetClientCertificate, b.GetClientCertificate) &&
+		sameCode(a.VerifyPeerCertificate, b.VerifyPeerCertificate) && sameCode(a.VerifyConnection, b.VerifyConnection)
+}

@@ -1,0 +1,238 @@
+//go:build synctests
+
+package client_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// members makes a group and returns its generation.
+func members(c *cluster, n int, opts ...kgo.Opt) (out []*client.Client, generation func() int32) {
+	for range n {
+		cl := c.live(append([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")}, opts...))
+		go poll(cl.Client)
+		out = append(out, cl)
+	}
+	return out, func() int32 {
+		_, g := out[0].GroupMetadata()
+		return g
+	}
+}
+
+func sessionOf(r *kmsg.JoinGroupRequest) int32 { return r.SessionTimeoutMillis }
+
+func TestANewSessionTimeoutTakesOneRebalanceWithinAnIntervalAndAMinute(t *testing.T) {
+	for _, n := range []int{1, 2, 5} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t).setup(client.Setup{Interval: minute})
+			cls, generation := members(c, n)
+			time.Sleep(5 * minute)
+			before := generation()
+			require.Positive(t, before)
+			c.override("session.timeout.ms", "20000")
+			time.Sleep(3*minute + 10*time.Second)
+			assert.Equal(t, before+1, generation(), "one rebalance for %d members", n)
+			time.Sleep(20 * minute)
+			assert.Equal(t, before+1, generation())
+			for _, cl := range cls {
+				o, _ := cl.Status().Override("session.timeout.ms")
+				assert.Equal(t, pushconfig.Applied, o.State, o.Reason)
+			}
+			c.override("session.timeout.ms", "")
+			time.Sleep(5 * minute)
+			assert.Equal(t, before+2, generation(), "and one for the way back")
+		})
+	}
+}
+
+func TestTheFirstJoinHasTheOverride(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{})
+		c.override("session.timeout.ms", "20000")
+		session := last(c, kmsg.JoinGroup, sessionOf)
+		_, generation := members(c, 1)
+		time.Sleep(4 * time.Second)
+		assert.EqualValues(t, 1, generation())
+		assert.EqualValues(t, 20_000, session.Load())
+	})
+}
+
+func TestASessionTimeoutThatTheBrokersRefuseIsTriedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		cls, generation := members(c, 1)
+		time.Sleep(minute)
+		before := generation()
+		c.override("session.timeout.ms", "1700000") // above group.max.session.timeout.ms of kfake
+		time.Sleep(24 * time.Hour)
+		assert.Equal(t, before+1, generation(), "it joined again, with its own")
+		o, _ := cls[0].Status().Override("session.timeout.ms")
+		assert.Equal(t, pushconfig.Refused, o.State)
+		assert.Contains(t, o.Reason, "group.max.session.timeout.ms")
+	})
+}
+
+func TestHeartbeatsFollowTheOverrideThroughRebalances(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		var beats atomic.Int64
+		c.ControlKey(kmsg.Heartbeat.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			beats.Add(1)
+			return nil, nil, false
+		})
+		cls, generation := members(c, 1)
+		time.Sleep(minute)
+		a := generation()
+		c.override("heartbeat.interval.ms", "500")
+		time.Sleep(2 * minute)
+		for range 3 {
+			cls[0].ForceRebalance()
+			time.Sleep(10 * time.Second)
+			before := beats.Load()
+			time.Sleep(minute)
+			assert.InDelta(t, 130, beats.Load()-before, 12) // with those of kgo
+		}
+		assert.Equal(t, a+3, generation())
+		c.override("heartbeat.interval.ms", "")
+		time.Sleep(2 * minute)
+		before := beats.Load()
+		time.Sleep(minute)
+		assert.InDelta(t, 20, beats.Load()-before, 2)
+	})
+}
+
+// lost counts the topics of which members lose partitions.
+func lost(n *atomic.Int64) kgo.Opt {
+	return kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, m map[string][]int32) { n.Add(int64(len(m))) })
+}
+
+// The values are the same in the code, or less dangerous.
+func TestNoOverrideOfTheGroupPutsAMemberOut(t *testing.T) {
+	for _, o := range [][]string{
+		{"session.timeout.ms", "1800000", "heartbeat.interval.ms", "600000"}, // rarer than the rebalance timeout
+		{"session.timeout.ms", "6000"},
+		{"heartbeat.interval.ms", "44000"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, kfake.GroupMaxSessionTimeout(30*minute)).setup(client.Setup{Interval: minute}) // as Kafka
+			_, err := c.admin.AlterOverrides(t.Context(), client.Change{}, set(dynconfig.User("ANONYMOUS"), o...))
+			require.NoError(t, err)
+			var n atomic.Int64
+			members(c, 2, lost(&n))
+			time.Sleep(14 * minute)
+			members(c, 1, lost(&n))
+			time.Sleep(30 * minute)
+			assert.Zero(t, n.Load(), "%v", o)
+			assert.Len(t, c.GroupInfo("g").Members, 3, "%v", o)
+		})
+	}
+}
+
+// Brokers before 4.0 make a classic group for a client that asks for KIP-848.
+func TestAGroupWithoutAnOverrideDoesNotRebalance(t *testing.T) {
+	for _, version := range []*kversion.Versions{kversion.V3_9_0(), kversion.Stable()} {
+		for _, opts := range [][]kgo.Opt{{kgo.ServerSideBalancer()}, {kgo.Balancers(kgo.RangeBalancer())}, {kgo.InstanceID("first")}} {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, kfake.MaxVersions(version)).setup(client.Setup{})
+				_, generation := members(c, 1, opts...)
+				members(c, 1, append(opts, kgo.InstanceID("second"))...)
+				time.Sleep(4 * minute)
+				before := generation()
+				require.Positive(t, before)
+				time.Sleep(2 * time.Hour)
+				assert.Equal(t, before, generation())
+			})
+		}
+	}
+}
+
+func TestWhatHasNoSessionTimeoutGetsNone(t *testing.T) {
+	for name, opts := range map[string][]kgo.Opt{
+		"in no group":  {kgo.ConsumeTopics("orders")},
+		"transactions": {kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("g"), kgo.TransactionalID("t")},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t).setup(client.Setup{Interval: minute})
+			cl := c.live(opts)
+			go poll(cl.Client)
+			time.Sleep(minute)
+			_, before := cl.GroupMetadata()
+			c.override("session.timeout.ms", "20000")
+			time.Sleep(10 * minute)
+			o, _ := cl.Status().Override("session.timeout.ms")
+			assert.Equal(t, pushconfig.NotApplicable, o.State, "%s: %s", name, o.Reason)
+			_, generation := cl.GroupMetadata()
+			assert.Equal(t, before, generation, name)
+		})
+	}
+}
+
+// The coordinator keeps the session timeout of the last join.
+func TestARemovedSessionTimeoutIsShownUntilTheNextJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: 10 * minute})
+		c.override("session.timeout.ms", "20000")
+		cls, generation := members(c, 1)
+		time.Sleep(minute)
+		before := generation()
+		c.override("session.timeout.ms", "")
+		require.NoError(t, cls[0].Refresh(t.Context()))
+		o, _ := cls[0].Status().Override("session.timeout.ms")
+		assert.Equal(t, []any{pushconfig.Pending, "20000", "45000"}, []any{o.State, o.InForce, o.Own})
+		time.Sleep(12 * minute)
+		assert.Empty(t, cls[0].Status().Overrides)
+		assert.Equal(t, before+1, generation())
+	})
+}
+
+// A change of user or a late look is no change by an operator.
+func TestOnlyAnOperatorMakesANewGeneration(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c.unreachable.Store(true) // for the first looks: the members join without them
+		var cls []*client.Client
+		for range 2 {
+			cl := c.live([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")})
+			cls = append(cls, cl)
+			go poll(cl.Client)
+		}
+		c.override("session.timeout.ms", "20000")
+		var blocked atomic.Bool
+		blocked.Store(true)
+		c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			if f := r.(*kmsg.FetchRequest); f.SessionEpoch == -1 && blocked.Load() { // one of ours
+				resp := r.ResponseKind().(*kmsg.FetchResponse)
+				resp.ErrorCode = 56 // KAFKA_STORAGE_ERROR
+				return resp, nil, true
+			}
+			return nil, nil, false
+		})
+		c.unreachable.Store(false)
+		time.Sleep(5 * minute)
+		_, before := cls[0].GroupMetadata()
+		require.Positive(t, before)
+		blocked.Store(false)
+		time.Sleep(time.Hour)
+		_, after := cls[0].GroupMetadata()
+		assert.Equal(t, before, after, "found by a look that came late")
+		o, _ := cls[0].Status().Override("session.timeout.ms")
+		assert.Equal(t, pushconfig.Pending, o.State, o.Reason)
+	})
+}

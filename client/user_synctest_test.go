@@ -1,0 +1,119 @@
+//go:build synctests
+
+package client_test
+
+import (
+	"context"
+	"encoding/json"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// Credentials rotate between users, and back.
+func TestAClientHasTheOverridesOfItsUser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "blue", "p"), kfake.Superuser("PLAIN", "green", "p"), kfake.Superuser("PLAIN", "red", "p"))
+		var user atomic.Value
+		user.Store("blue")
+		sasl := kgo.SASL(plain.Plain(func(context.Context) (plain.Auth, error) {
+			return plain.Auth{User: user.Load().(string), Pass: "p"}, nil
+		}))
+		var err error
+		c.admin, err = client.NewAdmin(c.client(sasl))
+		require.NoError(t, err)
+		c.setup(client.Setup{Interval: minute})
+		_, err = c.admin.AlterOverrides(t.Context(), client.Change{},
+			set(dynconfig.User("blue"), "fetch.min.bytes", "7", "session.timeout.ms", "20000"), set(dynconfig.User("green"), "fetch.min.bytes", "8"))
+		require.NoError(t, err)
+		cl := c.live([]kgo.Opt{sasl, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")})
+		go poll(cl.Client)
+		for _, u := range []struct{ name, value string }{{"blue", "7"}, {"green", "8"}, {"red", ""}, {"blue", "7"}} {
+			user.Store(u.name)
+			time.Sleep(3 * minute)
+			s := cl.Status()
+			require.Equal(t, u.name, s.User)
+			o, _ := s.Override("fetch.min.bytes")
+			assert.Equal(t, u.value, o.InForce, u.name)
+		}
+		_, generation := cl.GroupMetadata()
+		assert.EqualValues(t, 1, generation, "no operator has changed anything")
+	})
+}
+
+// conn is an application's own type of connection, which may authenticate.
+type conn struct{ net.Conn }
+
+func TestAClientThatDoesNotKnowItsUserHasNoOverrides(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c.override("fetch.min.bytes", "7")
+		dial := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			inner, err := c.dial(ctx, network, host)
+			return conn{inner}, err
+		})
+		for i, opts := range [][]client.Option{nil, {client.Principal("ANONYMOUS")}} {
+			cl := c.live([]kgo.Opt{dial, kgo.ConsumeTopics("orders")}, opts...)
+			go poll(cl.Client)
+			time.Sleep(3 * minute)
+			s := cl.Status()
+			assert.Len(t, s.Overrides, i)
+			assert.NotZero(t, s.Reported, "it reports all the same")
+			if i == 0 {
+				assert.ErrorContains(t, s.Err, "client.Principal")
+			}
+		}
+	})
+}
+
+func TestOverridesStayWithTheirCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, kfake.NumBrokers(1)).setup(client.Setup{Interval: minute})
+		other, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ClusterID("other"), kfake.ListenFn(c.net.Listen))
+		require.NoError(t, err)
+		defer other.Close()
+		c.override("acks", "all")
+		cl := c.live([]kgo.Opt{kgo.MetadataMaxAge(10 * time.Second)})
+		addrs := append(c.ListenAddrs(), other.ListenAddrs()...)
+		for _, at := range []int{0, 1, 0} {
+			c.net.Refuse(addrs[at], false)
+			c.net.Refuse(addrs[1-at], true)
+			c.net.Break(addrs[1-at])
+			require.NoError(t, cl.UpdateSeedBrokers(addrs[at]))
+			time.Sleep(3 * minute)
+			assert.Len(t, cl.Status().Overrides, 1-at)
+		}
+	})
+}
+
+func TestANameThatIsHeldBackIsNotInTheMemberID(t *testing.T) {
+	for name, leaves := range map[string]bool{"alice:wonder@host": false, "orders:1@pod-7": true} {
+		for _, opt := range []kgo.Opt{kgo.ClientID(name), kgo.InstanceID(name)} {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t).setup(client.Setup{Interval: minute})
+				c.overrideFor("", "fetch.min.bytes", "5")
+				members(c, 1, opt)
+				time.Sleep(2 * minute)
+				all, err := c.admin.Reports(t.Context())
+				require.NoError(t, err)
+				text, err := json.Marshal(all.Clients[0])
+				require.NoError(t, err)
+				assert.Equal(t, leaves, strings.Contains(string(text), name))
+				assert.Equal(t, leaves, all.Clients[0].Member != "")
+				assert.Empty(t, all.Clients[0].Overrides, "its client id is not the empty one")
+			})
+		}
+	}
+}

@@ -1,0 +1,165 @@
+//go:build synctests
+
+package client_test
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+func TestTheFirstJoinDoesNotWaitForTheReport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{})
+		cl := c.live([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			conn, err := c.net.DialContext(ctx, network, host)
+			return lateReport{conn}, err
+		})})
+		began := time.Now()
+		go poll(cl.Client)
+		for {
+			if _, g := cl.GroupMetadata(); g > 0 {
+				break
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+		assert.Less(t, time.Since(began), time.Second)
+	})
+}
+
+// lateReport holds back a request that has a report in it, and nothing else.
+type lateReport struct{ net.Conn }
+
+func (l lateReport) Write(b []byte) (int, error) {
+	if bytes.Contains(b, []byte(`"instance":`)) {
+		time.Sleep(2500 * time.Millisecond)
+	}
+	return l.Conn.Write(b)
+}
+
+func TestOtherOverridesDoNotWaitForTheCoordinatorOfAGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c.ControlKey(kmsg.JoinGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			resp := r.ResponseKind().(*kmsg.JoinGroupResponse)
+			resp.ErrorCode = kerr.GroupMaxSizeReached.Code
+			return resp, nil, true
+		})
+		cls, _ := members(c, 1, kgo.DisableIdempotentWrite())
+		c.override(sessionKey, "20000")
+		c.override("acks", "1")
+		for range 3 {
+			require.NoError(t, cls[0].ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+			time.Sleep(minute)
+		}
+		assert.Equal(t, "applied 1", stateOf(cls[0], "acks"))
+	})
+}
+
+// refuseReports has brokers answer reports with the code that refuse returns, unless it is 0.
+func refuseReports(c *cluster, refuse func(partition int32) int16) {
+	c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		p := r.(*kmsg.ProduceRequest).Topics[0].Partitions[0]
+		if !bytes.Contains(p.Records, []byte(`"instance":`)) {
+			return nil, nil, false
+		}
+		resp, code := r.ResponseKind().(*kmsg.ProduceResponse), refuse(p.Partition)
+		resp.Topics = []kmsg.ProduceResponseTopic{{Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: code}}}}
+		return resp, nil, code != 0
+	})
+}
+
+func TestAClientThatMayNotReportRunsATrialAndTriesAgainAfterAChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		var code, tries atomic.Int32
+		code.Store(int32(kerr.TopicAuthorizationFailed.Code))
+		refuseReports(c, func(int32) int16 { tries.Add(1); return int16(code.Load()) })
+		c.trial("fetch.min.bytes", "", dynconfig.Trial{Value: new("9"), Until: time.Now().Add(10 * minute)})
+		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
+		time.Sleep(10*minute - time.Second)
+		assert.Equal(t, "applied 9", stateOf(cl, "fetch.min.bytes"))
+		time.Sleep(2 * time.Second)
+		assert.Empty(t, cl.Status().Overrides)
+		require.ErrorIs(t, cl.Status().Err, kerr.TopicAuthorizationFailed)
+		assert.EqualValues(t, 1, tries.Load())
+
+		code.Store(0)
+		c.override("fetch.min.bytes", "5")
+		time.Sleep(2 * minute)
+		require.NoError(t, cl.Status().Err)
+		assert.Len(t, c.reports("kgo"), 1)
+	})
+}
+
+func TestAReportGoesToAnotherPartitionIfItsOwnFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{})
+		var broken []int32
+		refuseReports(c, func(partition int32) int16 {
+			if broken = append(broken, partition); partition == broken[0] {
+				return kerr.KafkaStorageError.Code
+			}
+			return 0
+		})
+		cl := c.live(nil)
+		require.NoError(t, cl.Ping(t.Context()))
+		time.Sleep(2 * time.Second)
+		assert.Len(t, c.reports("kgo"), 1)
+	})
+}
+
+func TestAThrottledLookWaitsAndTheReportDoesNot(t *testing.T) {
+	for _, throttle := range []time.Duration{10 * time.Second, 2 * minute} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, kfake.NumBrokers(1)).setup(client.Setup{})
+			c.override("acks", "all")
+			c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+				resp := r.ResponseKind().(*kmsg.FetchResponse)
+				resp.ThrottleMillis = int32(throttle.Milliseconds())
+				return resp, nil, true
+			})
+			cl := c.live(nil)
+			require.NoError(t, cl.Ping(t.Context()))
+			time.Sleep(4 * time.Second)
+			assert.NotZero(t, cl.Status().Reported)
+			time.Sleep(throttle - 5*time.Second)
+			assert.Empty(t, cl.Status().Overrides)
+			time.Sleep(2 * time.Second)
+			assert.Len(t, cl.Status().Overrides, 1)
+			assert.NoError(t, cl.Status().Err)
+		})
+	}
+}
+
+func TestAnErrorStandsOnceInStatusLogAndHook(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		var failed atomic.Int32
+		cl := newCluster(t).live(nil, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)),
+			client.WithHooks(client.Hooks{Failed: func(context.Context, error) { failed.Add(1) }}))
+		require.NoError(t, cl.Ping(t.Context()))
+		time.Sleep(time.Hour)
+		cl.Close()
+		assert.Equal(t, 1, strings.Count(cl.Status().Err.Error(), reportsTopic))
+		assert.Equal(t, 1, strings.Count(log.String(), reportsTopic))
+		assert.EqualValues(t, 1, failed.Load())
+	})
+}

@@ -1,0 +1,85 @@
+package dynconfig_test
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// option returns the option of kgo for a value as Parse returns it.
+func option(key string, n int32) kgo.Opt {
+	d := time.Duration(n) * time.Millisecond
+	switch key {
+	case "acks":
+		return kgo.RequiredAcks(map[int32]kgo.Acks{-1: kgo.AllISRAcks(), 0: kgo.NoAck(), 1: kgo.LeaderAck()}[n])
+	case "session.timeout.ms":
+		return kgo.SessionTimeout(d)
+	case "heartbeat.interval.ms":
+		return kgo.HeartbeatInterval(d)
+	case "fetch.min.bytes":
+		return kgo.FetchMinBytes(n)
+	}
+	return kgo.FetchMaxWait(d)
+}
+
+func TestNoOverrideHasAValueThatKgoRefusesInTheCode(t *testing.T) {
+	rnd := rand.New(rand.NewPCG(1, 2))
+	value := func(key string) int32 {
+		if key == "acks" {
+			return rnd.Int32N(3) - 1
+		}
+		return rnd.Int32() >> rnd.IntN(32) // as many short ones as long ones
+	}
+	refused, used := make(map[string]int), make(map[string]int)
+	for range 100 {
+		own := []kgo.Opt{kgo.ConsumerGroup("g")}
+		if rnd.IntN(2) == 0 {
+			own = append(own, kgo.DisableIdempotentWrite())
+		}
+		for _, key := range dynconfig.Keys() {
+			if rnd.IntN(3) == 0 {
+				own = append(own, option(key, value(key)|1)) // kgo panics with a heartbeat interval of 0
+			}
+		}
+		cl, err := kgo.NewClient(own...)
+		if err != nil {
+			continue
+		}
+		interval := cl.OptValue(kgo.HeartbeatInterval).(time.Duration)
+		r := &pushconfig.Report{User: "alice", Kind: pushconfig.Producer | pushconfig.Consumer, Accepts: dynconfig.Keys(), Limits: pushconfig.Limits{MinAcks: "0", MaxHeartbeatMillis: interval.Milliseconds()}}
+		r.Configs, _ = sensitive.Filter(pushconfig.Collect(cl, r.Kind)...)
+		cl.Close()
+		for range 20 {
+			var all []dynconfig.Override
+			values := make(map[string]int32)
+			for _, key := range dynconfig.Keys() {
+				if rnd.IntN(2) == 0 {
+					values[key] = value(key)
+					all = append(all, set(alice, key, dynconfig.Text(key, values[key])))
+				}
+			}
+			got := dynconfig.Decide(r, all, now).Values
+			for key, n := range values {
+				_, uses := got[key]
+				if err := kgo.ValidateOpts(append(slices.Clip(own), option(key, n))...); err != nil {
+					refused[key]++
+					require.False(t, uses, "%s=%d: %v", key, n, err)
+				} else if uses {
+					used[key]++
+				}
+			}
+		}
+	}
+	assert.Len(t, refused, 4, "kgo takes every fetch.min.bytes")
+	assert.Len(t, used, 5)
+	t.Log(refused, used)
+}

@@ -1,0 +1,100 @@
+package control
+
+import (
+	"context"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// Visit is one conversation with the cluster. Call Find first, and CloseConns in the end.
+type Visit struct {
+	*Control
+	found  *route
+	failed bool // an operator's call has: Find asks again
+	fresh  bool // Find has asked the cluster
+
+	mu       sync.Mutex
+	sessions map[lane]*kgo.Client
+}
+
+// lane names a control session. Each purpose has its own, since kgo holds back all requests
+// for a broker while one of them waits for a connection or a throttle.
+type lane struct{ addr, purpose string }
+
+// Visit begins a visit.
+func (c *Control) Visit() *Visit {
+	return &Visit{Control: c, found: c.route.Load(), sessions: make(map[lane]*kgo.Client)}
+}
+
+// CloseConns closes the connections. Another request opens them again.
+func (v *Visit) CloseConns() {
+	v.mu.Lock()
+	open := v.sessions
+	v.sessions = make(map[lane]*kgo.Client)
+	v.mu.Unlock()
+	for _, cl := range open {
+		cl.Close()
+	}
+}
+
+// at returns a client of one broker.
+func (v *Visit) at(addr, purpose string) (kmsg.Requestor, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	l := lane{addr, purpose}
+	if v.sessions[l] == nil {
+		cl, err := v.session([]string{addr})
+		if err != nil {
+			return nil, err
+		}
+		v.sessions[l] = cl
+	}
+	return v.sessions[l].SeedBrokers()[0], nil
+}
+
+// leader returns a client of the broker that leads a partition.
+func (v *Visit) leader(t *topic, partition int32) (kmsg.Requestor, error) {
+	if t.leaders[partition] == "" {
+		return nil, t.failed("Metadata", kerr.LeaderNotAvailable)
+	}
+	return v.at(t.leaders[partition], t.name)
+}
+
+// way is what a client does over the topics or over the RPCs.
+type way interface {
+	overrides(ctx context.Context, clientID string, accepts []string) ([]dynconfig.Override, error)
+	report(ctx context.Context, r *pushconfig.Report) (sent bool, err error)
+	goodbye(ctx context.Context, instance string) error
+}
+
+func (v *Visit) way() way {
+	if v.found.transport() == RPC {
+		return overRPC{v}
+	}
+	return overTopics{v}
+}
+
+// Cluster returns Kafka's id of the cluster that is visited.
+func (v *Visit) Cluster() string { return v.found.Cluster }
+
+// Overrides returns those of the application's client, and tells the cluster which keys
+// it accepts.
+func (v *Visit) Overrides(ctx context.Context, accepts []string) ([]dynconfig.Override, error) {
+	return v.way().overrides(ctx, option[string](v.cfg.Client, kgo.ClientID), accepts)
+}
+
+// Report tells the cluster of the client, and returns false if it knows all of it.
+func (v *Visit) Report(ctx context.Context, r *pushconfig.Report) (sent bool, err error) {
+	return v.way().report(ctx, r)
+}
+
+// Goodbye tells the cluster of the last visit that the client was closed. It needs no Find.
+func (v *Visit) Goodbye(ctx context.Context, instance string) error {
+	return v.way().goodbye(ctx, instance)
+}

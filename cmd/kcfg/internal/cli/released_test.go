@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/require"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/released"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+func TestWhatScriptsUseOfTheCommandStays(t *testing.T) {
+	now := []string{
+		fmt.Sprint("exit code of success: ", codeDone), fmt.Sprint("exit code of wrong arguments: ", codeUsage),
+		fmt.Sprint("exit code of a failure: ", codeFailed), fmt.Sprint("exit code of no authorization: ", codeNotAuthorized),
+		fmt.Sprint("exit code of a timeout: ", codeTimedOut), fmt.Sprint("exit code of a violation: ", codeViolated),
+	}
+	var walk func(*cobra.Command)
+	walk = func(cmd *cobra.Command) {
+		verb := cmd.CommandPath()
+		now = append(now, verb)
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			now = append(now, verb+" --"+f.Name)
+			if f.Shorthand != "" {
+				now = append(now, verb+" -"+f.Shorthand)
+			}
+		})
+		for _, sub := range cmd.Commands() {
+			walk(sub)
+		}
+	}
+	walk(new(app).root())
+
+	var version map[string]any
+	require.NoError(t, json.Unmarshal([]byte(run(t, "version", "-o", "json")), &version))
+	for verb, document := range map[string]any{
+		"clients":  view(nil), // show prints the same
+		"drift":    map[string]any{"drift": []drift{}},
+		"check":    judgement{},
+		"describe": map[string]any{"configs": []setting{}},
+		"alter":    plan{}, // all verbs that change overrides print it
+		"status":   map[string]any{"overrides": []progress{}},
+		"history":  map[string]any{"history": []eventView{}},
+		"setup":    viewSetup(client.SetupResult{}, new(dynconfig.Header)),
+		"acls":     []aclView{},
+		"version":  version,
+	} {
+		now = append(now, released.Members("kcfg "+verb+" -o json: ", document)...)
+	}
+	released.Keep(t, now)
+}

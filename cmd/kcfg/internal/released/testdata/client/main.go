@@ -1,0 +1,39 @@
+// Client consumes a topic and takes overrides. For each line that it reads it looks for them, and
+// prints the state of each. It is built with the library of the released commit, and with today's.
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"log"
+	"os"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/client"
+)
+
+func main() {
+	address, id := os.Args[1], os.Args[2]
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	cl, err := client.New([]kgo.Opt{kgo.SeedBrokers(address), kgo.ClientID(id), kgo.ConsumeTopics("orders"), kgo.FetchMaxWait(100 * time.Millisecond)})
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer cl.Close()
+	go func() {
+		for !cl.PollFetches(ctx).IsClientClosed() {
+		}
+	}()
+	for in := bufio.NewScanner(os.Stdin); in.Scan(); {
+		if err := cl.Refresh(ctx); err != nil {
+			log.Fatal(err)
+		}
+		if err := json.NewEncoder(os.Stdout).Encode(cl.Status().Overrides); err != nil {
+			log.Fatal(err)
+		}
+	}
+}

@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"crypto/rand"
-	"encoding/hex"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/override"
+	"github.com/kcfg-go/kcfg/internal/wire"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -78,8 +78,7 @@ func newInstance() string {
 	var b [16]byte
 	_, _ = rand.Read(b[:]) // it never fails
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	s := hex.EncodeToString(b[:])
-	return s[:8] + "-" + s[8:12] + "-" + s[12:16] + "-" + s[16:20] + "-" + s[20:]
+	return wire.InstanceText(b)
 }
 
 // firstDelay is how long the first visit leaves the processor to the client's first requests,

@@ -71,7 +71,8 @@ func (a *agent) take(all []dynconfig.Override, self pushconfig.Report, began tim
 		}
 	}
 	if a.all, a.lookedAt = all, began; len(all) > 0 {
-		self.User, self.ClientID = a.identity.User, option[string](a.cl, kgo.ClientID) // a report may hold them back
+		// All of them are for this client, also if it holds its names back or does not know its user.
+		self.User, self.ClientID = all[0].Entity.User(), option[string](a.cl, kgo.ClientID)
 		a.self = &self
 	}
 }

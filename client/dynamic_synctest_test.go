@@ -4,6 +4,8 @@ package client_test
 
 import (
 	"bytes"
+	"context"
+	"net"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -116,5 +118,35 @@ func TestAnOverrideIsLoggedWithTheValuesBeforeAndAfter(t *testing.T) {
 		synctest.Wait()
 		assert.Equal(t, 1, strings.Count(log.String(), "kcfg: override applied; key: session.timeout.ms, value: 20000, set for: client-id, in force: 20000, own: 45000"), log.String())
 		assert.Equal(t, map[int32]bool{20000: true}, session, "from the first join on")
+	})
+}
+
+func TestOverTheRPCsAClientNeedNotKnowItsUser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newReference(t)
+		c.SetClientConfigs(dynconfig.User("ANONYMOUS"), wire.Op{Key: "fetch.min.bytes", Value: "7"})
+		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders"), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			inner, err := c.net.DialContext(ctx, network, host)
+			return conn{inner}, err
+		})})
+		time.Sleep(minute)
+		assert.Empty(t, cl.Status().User)
+		assert.Equal(t, "applied 7", stateOf(cl, "fetch.min.bytes"))
+	})
+}
+
+func TestEntitiesOfAnUnknownTypeAreIgnored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newReference(t)
+		var answer wire.DescribeClientConfigsResponse
+		for kind, value := range map[string]string{"ip": "9", "user": "7"} {
+			answer.Entries = append(answer.Entries, wire.DescribeEntry{
+				Entity: []wire.EntityPart{{Type: kind, Name: new("name")}}, Values: []wire.Value{{Key: "fetch.min.bytes", Value: value}},
+			})
+		}
+		c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().DescribeClientConfigsKey}, Count: -1, Body: answer.AppendTo(nil)})
+		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
+		time.Sleep(minute)
+		assert.Equal(t, "applied 7", stateOf(cl, "fetch.min.bytes"))
 	})
 }

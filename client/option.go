@@ -142,7 +142,7 @@ func AcceptOverrides(keys ...string) Option {
 }
 
 // PushKeys adds keys to those that are reported (configs.push.allowed.keys of KIP-1324),
-// such as bootstrap.servers. Package sensitive holds back what it holds back.
+// such as bootstrap.servers. The log names each one that is not sent, once and with the reason.
 func PushKeys(keys ...string) Option {
 	return func(o *options) {
 		for _, key := range keys {
@@ -179,7 +179,8 @@ func WithKind(k pushconfig.Kind) Option {
 	}
 }
 
-// DisableConfigsPush keeps the client from reporting (configs.push.enable of KIP-1324).
+// DisableConfigsPush keeps the client from reporting (configs.push.enable of KIP-1324,
+// enable.configs.push in its prototype).
 func DisableConfigsPush() Option { return func(o *options) { o.noReport = true } }
 
 // EnforceIdentifierLimits makes New refuse names that are longer than KIP-1233 allows,

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/client"
@@ -168,5 +169,46 @@ func TestThePausesBetweenPushesGrow(t *testing.T) {
 		}
 		require.Greater(t, len(at), 9)
 		assert.Greater(t, at[9].Sub(at[6]), 2*at[3].Sub(at[0]))
+	})
+}
+
+func TestARejectedPushIsAWarningWithTheBrokersMessage(t *testing.T) {
+	for code, name := range map[int16]string{kerr.InvalidConfig.Code: "INVALID_CONFIG", cfgerrors.CodeConfigTooLarge: "CONFIG_TOO_LARGE"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newReference(t)
+			c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().PushConfigKey}, Code: code, Message: "see the wiki", Count: -1})
+			var log bytes.Buffer
+			cl := c.live(nil, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
+			require.NoError(t, cl.Ping(t.Context()))
+			time.Sleep(3 * time.Hour)
+			cl.Close()
+			assert.Regexp(t, `^\[WARN\] .*`+name+`.*see the wiki.*\n$`, log.String())
+		})
+	}
+}
+
+func TestAKeyOfPushKeysThatIsNotSentIsNamedOnceWithTheReason(t *testing.T) {
+	for key, reason := range map[string]string{"sasl.jaas.config": "sasl", "fetch.min.bytes": "of kind producer", "send.buffer.bytes": "no value"} {
+		synctest.Test(t, func(t *testing.T) {
+			var log bytes.Buffer
+			cl := newReference(t).live(nil, client.PushKeys(key, "bootstrap.servers"), client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
+			require.NoError(t, cl.Ping(t.Context()))
+			time.Sleep(20 * minute)
+			cl.Close()
+			assert.Regexp(t, `^\[WARN\] .*key: `+key+`, reason: .*`+reason+`.*\n$`, log.String())
+		})
+	}
+}
+
+func TestAClientThatMovesToAnotherClusterPushesThere(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		first := newReference(t)
+		second := newReference(t, fakebroker.Listen(first.net.Listen), fakebroker.KfakeOpts(kfake.ClusterID("second")))
+		cl := first.live([]kgo.Opt{kgo.MetadataMaxAge(minute)})
+		require.NoError(t, cl.Refresh(t.Context()))
+		require.NoError(t, cl.UpdateSeedBrokers(second.Addrs()...))
+		first.Close()
+		time.Sleep(10 * minute)
+		assert.Len(t, second.Pushes(), 1)
 	})
 }

@@ -86,9 +86,25 @@ func (a *agent) configs(kind pushconfig.Kind) []sensitive.Clean {
 		for _, s := range a.src.Skipped(kind) {
 			a.warn(s.Key, s.Reason)
 		}
+		for _, key := range a.o.pushKeys {
+			if !has(key) {
+				a.warn(key, whyMissing(key, kind))
+			}
+		}
 	}
 	a.change(func(s *Status) { s.HeldBack = held })
 	return clean
+}
+
+// whyMissing says why a client has no value for a key of PushKeys.
+func whyMissing(key string, kind pushconfig.Kind) string {
+	if _, held := sensitive.Filter(sensitive.Entry{Key: key, Type: pushconfig.TypeOf(key)}); len(held) > 0 {
+		return held[0].Reason.String()
+	}
+	if !kind.Overlaps(pushconfig.KindsOf(key)) {
+		return "it is no key of a client of kind " + kind.String()
+	}
+	return "kgo has no value for it: give one to client.ExtraConfig"
 }
 
 // warn logs once that a configuration is not reported.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -62,13 +63,24 @@ func joinDistinct(errs ...error) error {
 
 // logFailure logs why a part failed. More failures of the same kind are for debugging.
 func (a *agent) logFailure(err, before error) {
-	_, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err)
-	switch {
-	case before != nil && (final(before) || !final(err)):
-		a.log(kgo.LogLevelDebug, "kcfg: another try failed", "err", err)
-	case notSetUp || errors.Is(err, cfgerrors.ErrUnsupported):
-		a.log(kgo.LogLevelInfo, "kcfg: this cluster does not take part", "err", err)
-	default:
-		a.log(kgo.LogLevelWarn, "kcfg: could not report or look for overrides; the client works on", "err", err)
+	level, message := failure(err)
+	if _, last := failure(before); before != nil && message == last {
+		level = kgo.LogLevelDebug
 	}
+	a.log(level, "kcfg: "+message, "err", err)
+}
+
+// failure returns how an error is logged.
+func failure(err error) (kgo.LogLevel, string) {
+	_, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err)
+	_, tooLarge := errors.AsType[*cfgerrors.ConfigTooLargeError](err)
+	switch {
+	case notSetUp || errors.Is(err, cfgerrors.ErrUnsupported):
+		return kgo.LogLevelInfo, "this cluster does not take part"
+	case tooLarge:
+		return kgo.LogLevelWarn, "the report is too large (CONFIG_TOO_LARGE); the client works on"
+	case errors.Is(err, kerr.InvalidConfig):
+		return kgo.LogLevelWarn, "the broker rejects the configuration (INVALID_CONFIG); the client works on"
+	}
+	return kgo.LogLevelWarn, "could not report or look for overrides; the client works on"
 }

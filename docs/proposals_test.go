@@ -49,10 +49,6 @@ func TestEveryRuleHasItsPlaceAndItsTest(t *testing.T) {
 		for _, cell := range cells {
 			assert.NotEmpty(t, strings.TrimSpace(cell), line)
 		}
-		if cells[2] == "-" && cells[3] == "-" {
-			assert.True(t, strings.HasPrefix(cells[1], "not implemented: "), line)
-			continue
-		}
 		for place := range strings.SplitSeq(cells[2], ", ") {
 			link := fileLink.FindStringSubmatch(place)
 			require.NotNil(t, link, "%s is no link: %s", place, line)

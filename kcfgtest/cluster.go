@@ -10,6 +10,9 @@
 // The cluster is a kfake in memory that was set up like a Kafka by kcfg setup. It works in
 // real time, and in a bubble of testing/synctest, for which kgo wants the build tag
 // synctests.
+//
+// [NewBroker] has the broker's side of the proposals: a platform team tests its [ConfigPolicy] and
+// the [IdentifierLimits] there, with real clients.
 package kcfgtest
 
 import (

@@ -3,10 +3,12 @@ package control
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -88,11 +90,11 @@ func (v *Visit) findAt(ctx context.Context, addr string) (*route, error) {
 		names = []string{v.cfg.Names.Reports, v.cfg.Names.Overrides}
 	}
 	cluster, topics, err := ask(ctx, to, names...)
-	if err != nil {
+	if err != nil && !errors.Is(err, kerr.InvalidRequest) { // a client id that is too long: the RPCs say so
 		return nil, err
 	}
 	r := &route{Identity: Identity{cluster, v.User()}, at: time.Now(), addr: addr}
-	if names != nil {
+	if len(topics) > 0 {
 		r.reports, r.overrides = topics[0], topics[1]
 	}
 	if r.transport() == Auto && v.cfg.Transport != Topics {

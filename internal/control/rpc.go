@@ -165,7 +165,10 @@ func (o overRPC) ask(ctx context.Context, addr, clientID string, accepts []strin
 	}
 	var out []dynconfig.Override
 	for _, entry := range resp.Entries {
-		e := dynconfig.User(o.User())
+		if slices.ContainsFunc(entry.Entity, func(p wire.EntityPart) bool { return p.Type != wire.EntityUser && p.Type != wire.EntityClientID }) {
+			continue
+		}
+		e := dynconfig.User("self") // whatever its name is
 		if slices.ContainsFunc(entry.Entity, func(p wire.EntityPart) bool { return p.Type == wire.EntityClientID }) {
 			e = e.Client(clientID)
 		}
@@ -187,7 +190,9 @@ func (o overRPC) report(ctx context.Context, r *pushconfig.Report) (bool, error)
 	if !o.found.push || len(configs) == 0 || o.rpc.pushedFor == o.found.Identity && slices.Equal(o.rpc.pushed, configs) {
 		return false, nil
 	}
-	resp, err := rpc[*wire.PushConfigResponse](ctx, o, o.found.addr, name, wire.NewPushConfigRequest(o.cfg.Protocol, configs...))
+	req := wire.NewPushConfigRequest(o.cfg.Protocol, configs...)
+	req.ClientInstanceID = wire.InstanceID(r.Instance)
+	resp, err := rpc[*wire.PushConfigResponse](ctx, o, o.found.addr, name, req)
 	if err != nil {
 		return false, err
 	}

@@ -17,10 +17,16 @@ const (
 // limitNames refuses a request of Kafka's that has a name which is too long (KIP-1233). It
 // returns nil if kfake has to answer, perhaps without some topics.
 func limitNames(f *forwarded) kmsg.Response {
-	list := ""
+	list, code := "", kerr.InvalidTopicException.Code // of items that are refused one by one
 	switch kmsg.Key(f.Key()) {
 	case kmsg.Metadata, kmsg.CreateTopics: // clients ask for all of their topics at once
 		list = "Topics"
+	case kmsg.DeleteTopics:
+		if list = "Topics"; f.GetVersion() < 6 {
+			list = "TopicNames"
+		}
+	case kmsg.AlterClientQuotas:
+		list, code = "Entries", kerr.InvalidRequest.Code
 	case kmsg.Produce, kmsg.Fetch, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup,
 		kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.FindCoordinator, kmsg.InitProducerID,
 		kmsg.AddPartitionsToTxn, kmsg.TxnOffsetCommit, kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat,
@@ -32,7 +38,7 @@ func limitNames(f *forwarded) kmsg.Response {
 	v := reflect.ValueOf(f.Request).Elem()
 	r := checkName(f.Request, "ClientID", f.clientID)
 	if r.code == 0 && list == "" {
-		r = checkNames(f.Request, v)
+		r = checkNames(f.Request, "", v)
 	}
 	if r.code != 0 {
 		return refuse(f.Request, r.code, r.message)
@@ -40,8 +46,8 @@ func limitNames(f *forwarded) kmsg.Response {
 	if list != "" {
 		refused := make(map[int]refusal)
 		for i := range v.FieldByName(list).Len() {
-			if r := checkNames(f.Request, v.FieldByName(list).Index(i)); r.code != 0 {
-				refused[i] = refusal{kerr.InvalidTopicException.Code, r.message}
+			if r := checkNames(f.Request, list, v.FieldByName(list).Index(i)); r.code != 0 {
+				refused[i] = refusal{code, r.message}
 			}
 		}
 		f.refuseItems(list, refused)
@@ -51,8 +57,8 @@ func limitNames(f *forwarded) kmsg.Response {
 
 // checkNames returns why a request is refused for the names in a part of it, and zero if it
 // is not.
-func checkNames(req kmsg.Request, part reflect.Value) (r refusal) {
-	eachText("", part, func(field, text string) {
+func checkNames(req kmsg.Request, name string, part reflect.Value) (r refusal) {
+	eachText(name, part, func(field, text string) {
 		if r.code == 0 {
 			r = checkName(req, field, text)
 		}
@@ -85,7 +91,7 @@ func checkName(req kmsg.Request, field, name string) refusal {
 	switch field {
 	case "ClientID":
 		what = "client id"
-	case "Topic", "SubscribedTopicNames":
+	case "Topic", "TopicNames", "SubscribedTopicNames":
 		what = "topic"
 	case "Group", "GroupID":
 		what = "group"
@@ -97,6 +103,10 @@ func checkName(req kmsg.Request, field, name string) refusal {
 		what = "rack"
 	case "ResourceName":
 		what = "resource"
+	case "Name":
+		if req.Key() == kmsg.AlterClientQuotas.Int16() {
+			what = "quota entity"
+		}
 	case "Principal", "Host":
 		what = "ACL " + field
 	case "CoordinatorKey", "CoordinatorKeys":

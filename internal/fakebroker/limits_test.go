@@ -6,9 +6,11 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/wire"
@@ -140,4 +142,29 @@ func TestAGroupWorksWithTheLimitsOn(t *testing.T) {
 	require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 	assert.Equal(t, 1, cl.PollFetches(t.Context()).NumRecords())
 	assert.NoError(t, cl.CommitUncommittedOffsets(t.Context()))
+}
+
+func TestLongNamesInDeleteTopicsAndQuotasAreRefusedOneByOne(t *testing.T) {
+	longest := strings.Repeat("n", 249)
+	long := longest + "n"
+	for _, version := range []*kversion.Versions{kversion.V2_7_0(), kversion.Stable()} {
+		admin := kadm.NewClient(start(t, IdentifierLimits(), Topics(1, longest)).newClient(t, kgo.MaxVersions(version)))
+		deleted, err := admin.DeleteTopics(t.Context(), long, longest)
+		require.NoError(t, err)
+		require.Len(t, deleted, 2)
+		assert.ErrorIs(t, deleted[long].Err, kerr.InvalidTopicException)
+		assert.NoError(t, deleted[longest].Err)
+
+		ops := []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1}}
+		altered, err := admin.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{
+			{Entity: kadm.ClientQuotaEntity{{Type: "user", Name: &long}}, Ops: ops},
+			{Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: &longest}}, Ops: ops},
+		})
+		require.NoError(t, err)
+		got := make(map[string]error)
+		for _, a := range altered {
+			got[*a.Entity[0].Name] = a.Err
+		}
+		assert.Equal(t, map[string]error{long: kerr.InvalidRequest, longest: nil}, got)
+	}
 }

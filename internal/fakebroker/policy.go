@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,8 +27,10 @@ type ConfigPolicy interface {
 // Push is what a client pushed.
 type Push struct {
 	Context Context
-	At      time.Time // the broker's time
-	Configs []Config
+	// ClientInstanceID is the UUID of the client, empty if it sent none.
+	ClientInstanceID string
+	At               time.Time // the broker's time
+	Configs          []Config
 }
 
 // Config is a configuration that was pushed. It prints without its value.
@@ -83,19 +84,4 @@ func refusalOf(err error, code int16) refusal {
 		code = own.Code
 	}
 	return refusal{code, err.Error()}
-}
-
-// LogPolicy accepts every push and logs its keys.
-type LogPolicy struct{ Logger *slog.Logger }
-
-// Process logs the push.
-func (l *LogPolicy) Process(ctx context.Context, p Push) error {
-	keys := make([]string, 0, len(p.Configs))
-	for _, c := range p.Configs {
-		keys = append(keys, c.Key)
-	}
-	l.Logger.InfoContext(ctx, "client pushed its configuration",
-		"user", p.Context.Principal, "client.id", p.Context.ClientID,
-		"software", p.Context.software(), "keys", keys)
-	return nil
 }

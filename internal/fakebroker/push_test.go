@@ -1,11 +1,9 @@
 package fakebroker
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"strings"
 	"testing"
 
@@ -131,14 +129,4 @@ func TestCloseWaitsForThePolicy(t *testing.T) {
 	<-called
 	b.Close()
 	assert.True(t, finished)
-}
-
-func TestLogPolicyLogsKeysAndNoValues(t *testing.T) {
-	var out bytes.Buffer
-	b := start(t, Policy(&LogPolicy{slog.New(slog.NewTextHandler(&out, nil))}))
-	ask[*wire.PushConfigResponse](b.dial(t, 0), pushOf(t, text("client.rack", "ultramarine")))
-	b.Close()
-	assert.Contains(t, out.String(), "user=ANONYMOUS client.id=raw")
-	assert.Contains(t, out.String(), "client.rack")
-	assert.NotContains(t, out.String(), "ultramarine")
 }

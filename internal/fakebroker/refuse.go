@@ -2,6 +2,7 @@ package fakebroker
 
 import (
 	"reflect"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -50,6 +51,10 @@ func source(req reflect.Value, name string) reflect.Value {
 	switch name {
 	case "Coordinators":
 		name = "CoordinatorKeys"
+	case "Topics": // of DeleteTopics before version 6
+		if v := req.FieldByName("TopicNames"); v.IsValid() && v.Len() > 0 {
+			return v
+		}
 	case "Results": // of ACLs
 		if v := req.FieldByName("Creations"); v.IsValid() {
 			return v
@@ -66,6 +71,9 @@ func (r refusal) add(list, item reflect.Value) {
 		d.Default()
 	}
 	if item.Kind() != reflect.Struct { // a partition or a name
+		if v.Elem().Field(0).Kind() == reflect.Pointer {
+			item = item.Addr()
+		}
 		v.Elem().Field(0).Set(item)
 		item = reflect.ValueOf(struct{}{})
 	}
@@ -88,7 +96,7 @@ func (f *forwarded) refuseItems(list string, refused map[int]refusal) {
 	field.Set(kept)
 	f.encode()
 	f.change = func(resp kmsg.Response) {
-		to := reflect.ValueOf(resp).Elem().FieldByName(list)
+		to := reflect.ValueOf(resp).Elem().FieldByName(strings.Replace(list, "TopicNames", "Topics", 1))
 		for i := range items.Len() {
 			if r, ok := refused[i]; ok {
 				r.add(to, items.Index(i))

@@ -28,8 +28,7 @@ type codec struct {
 
 func encode(m message, dst []byte) []byte {
 	c := codec{flexible: m.IsFlexible(), dst: dst}
-	m.fields(&c)
-	c.tags()
+	c.message(m)
 	if c.tooLong {
 		return nil
 	}
@@ -38,8 +37,7 @@ func encode(m message, dst []byte) []byte {
 
 func decode(m message, src []byte) error {
 	c := codec{flexible: m.IsFlexible(), reading: true, src: kbin.Reader{Src: src}}
-	m.fields(&c)
-	c.tags()
+	c.message(m)
 	if err := c.src.Complete(); err != nil {
 		return fmt.Errorf("%T: %w", m, err)
 	}
@@ -49,8 +47,16 @@ func decode(m message, src []byte) error {
 	return nil
 }
 
-// tags ends a message or an element of a flexible one. The proposals define no tags, so
-// those of a peer are skipped.
+func (c *codec) message(m message) {
+	m.fields(c)
+	if tagged, ok := m.(interface{ tags(c *codec) }); ok {
+		tagged.tags(c)
+	} else {
+		c.tags()
+	}
+}
+
+// tags ends a flexible message or element that has no tagged fields. Those of a peer are skipped.
 func (c *codec) tags() {
 	switch {
 	case !c.flexible:

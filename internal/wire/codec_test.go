@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"encoding/hex"
 	"math"
 	"runtime"
 	"slices"
@@ -190,4 +191,13 @@ func FuzzReadFrom(f *testing.F) {
 		}
 		require.Equal(t, before, src)
 	})
+}
+
+func TestTheInstanceIsTag10000OfAPush(t *testing.T) {
+	const text = "0b1f6f2e-93a1-4f0c-8f5e-1c9d8f1f7a10"
+	sent, got := PushConfigRequest{ClientInstanceID: InstanceID(text)}, new(PushConfigRequest)
+	body := sent.AppendTo(nil)
+	assert.Equal(t, "01"+"01"+"904e"+"10"+"0b1f6f2e93a14f0c8f5e1c9d8f1f7a10", hex.EncodeToString(body))
+	require.NoError(t, got.ReadFrom(body))
+	assert.Equal(t, text, InstanceText(got.ClientInstanceID))
 }

@@ -13,6 +13,10 @@ import (
 type PushConfigRequest struct {
 	header
 
+	// ClientInstanceID tells processes with one client id apart; zero for none. KIP-1324 has it
+	// in ApiVersions, which kgo writes. Here it is a tagged field.
+	ClientInstanceID [16]byte
+
 	configs []sensitive.Entry
 	size    int
 }
@@ -47,6 +51,26 @@ func (r *PushConfigRequest) fields(c *codec) {
 	})
 	if c.reading {
 		r.size = before - len(c.src.Src)
+	}
+}
+
+// instanceTag is far above the tags that Kafka assigns, which count from 0.
+const instanceTag = 10_000
+
+func (r *PushConfigRequest) tags(c *codec) {
+	switch {
+	case c.reading:
+		for n := c.src.Uvarint(); n > 0 && c.src.Ok(); n-- {
+			if tag, value := c.src.Uvarint(), c.src.Span(int(c.src.Uvarint())); tag == instanceTag && len(value) == 16 {
+				r.ClientInstanceID = [16]byte(value)
+			}
+		}
+	case r.ClientInstanceID == [16]byte{}:
+		c.tags()
+	default:
+		var tags kmsg.Tags
+		tags.Set(instanceTag, r.ClientInstanceID[:])
+		c.dst = tags.AppendEach(append(c.dst, 1))
 	}
 }
 

@@ -35,7 +35,7 @@ func TestAnOverrideIsPlannedWatchedAndRemoved(t *testing.T) {
 		time.Sleep(time.Minute)
 		change := []string{"alter", "--client-id", "orders-api", "--set", "acks=1", "--set", "producer_byte_rate=1e9", "--user", "team-orders"}
 		w.golden("plan-acks", append(change, "--dry-run")...)
-		assert.Equal(t, "Nothing is set.\n", w.ok("describe", "--user", "team-orders", "--client-id", "orders-api"), "nothing is changed")
+		assert.Regexp(t, "^Nothing is set.\n", w.ok("describe", "--user", "team-orders", "--client-id", "orders-api"), "nothing is changed")
 
 		start := time.Now()
 		watched := w.ok(append(change, "--watch", "--reason", "slow disks", "--yes", "--force", "violation")...)

@@ -3,7 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -14,26 +13,32 @@ import (
 
 const brokerHelp = `Broker runs a Kafka broker in memory on this machine, for work on applications, until it
 is interrupted. It speaks the RPCs of KIP-1324 and KIP-649, and prints which client
-reported which keys.
+reported which keys. With --reject its policy answers INVALID_CONFIG to a client that
+violates a rule; the client logs that and works on.
 
 With --demo it is like any Kafka after kcfg setup, with some 60 live clients of the
 applications of a shop, which have typical faults. Try kcfg serve and kcfg check on it.`
 
 func (a *app) brokerVerb() *cobra.Command {
 	var (
-		port   int
-		topics []string
-		demo   bool
+		port             int
+		topics, reject   []string
+		demo, limitNames bool
+		file             string
 	)
 	cmd := &cobra.Command{
 		Use: "broker", Short: "Run a Kafka broker on this machine, to try things", Long: brokerHelp, Args: cobra.NoArgs,
 		Example: `  kcfg broker --demo
-  kcfg broker --port 19092 --topic orders --topic payments`,
+  kcfg broker --port 19092 --topic orders --topic payments
+  kcfg broker --reject durable-writes --identifier-limits`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if port < 0 || port > 65535 {
 				return errors.New("--port must be from 0 to 65535")
 			}
 			opts := []fakebroker.Option{fakebroker.Topics(3, topics...)}
+			if limitNames {
+				opts = append(opts, fakebroker.IdentifierLimits())
+			}
 			if port > 0 {
 				opts = append(opts, fakebroker.Ports(port))
 			}
@@ -41,8 +46,11 @@ func (a *app) brokerVerb() *cobra.Command {
 				limits := map[string]string{"log.retention.bytes": "1000000", "log.segment.bytes": "200000", "log.cleaner.backoff.ms": "60000"} // it may run for days
 				opts = append(opts, fakebroker.Topics(6, demoTopics()...), fakebroker.KfakeOpts(kfake.BrokerConfigs(limits)))
 			} else {
-				log := slog.New(slog.NewTextHandler(a.print.Out, nil))
-				opts = append(opts, fakebroker.DynamicConfigs(), fakebroker.Policy(&fakebroker.LogPolicy{Logger: log}))
+				policy, err := newBrokerPolicy(a.print.Out, file, reject)
+				if err != nil {
+					return err
+				}
+				opts = append(opts, fakebroker.DynamicConfigs(), fakebroker.Policy(policy))
 			}
 			a.begun = true
 			b, err := fakebroker.New(opts...)
@@ -67,5 +75,9 @@ func (a *app) brokerVerb() *cobra.Command {
 	cmd.Flags().IntVar(&port, "port", 9092, "listen on this `port`, 0 for a free one")
 	cmd.Flags().StringArrayVar(&topics, "topic", nil, "make the topic of this `name`, with three partitions; may be repeated")
 	cmd.Flags().BoolVar(&demo, "demo", false, "run the clients of a shop too")
+	cmd.Flags().StringSliceVar(&reject, "reject", nil, "reject the pushes of clients that violate one of these `rules`")
+	rulesFlag(cmd.Flags(), &file)
+	cmd.Flags().BoolVar(&limitNames, "identifier-limits", false, "refuse names that are too long: resource.identifier.limit.enable of KIP-1233")
+	cmd.MarkFlagsMutuallyExclusive("demo", "reject") // the demo has topics, and no policy
 	return cmd
 }

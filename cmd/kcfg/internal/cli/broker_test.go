@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -86,4 +87,21 @@ func TestAPortThatIsTakenIsAFailure(t *testing.T) {
 	var out bytes.Buffer
 	assert.Equal(t, codeFailed, Run(t.Context(), &out, &out, []string{"broker", "--port", port}))
 	assert.Contains(t, out.String(), "in use")
+}
+
+func TestTheBrokerRejectsByARuleAndLimitsNames(t *testing.T) {
+	out, addr, _ := startBroker(t, "--port", "0", "--reject", "durable-writes,patient-sessions", "--identifier-limits")
+	push := func(opts ...kgo.Opt) error {
+		cl, err := client.New(append(opts, kgo.SeedBrokers(addr), kgo.DisableIdempotentWrite()))
+		require.NoError(t, err)
+		defer cl.Close()
+		return cl.Refresh(t.Context())
+	}
+	require.ErrorContains(t, push(kgo.RequiredAcks(kgo.LeaderAck())), "violates durable-writes")
+	assert.Regexp(t, `rejected.*instance=\w{8}-.*acks`, <-out)
+	require.ErrorContains(t, push(kgo.ConsumerGroup("g"), kgo.SessionTimeout(9*time.Second)), "violates patient-sessions")
+	require.NoError(t, push(), "it violates only other rules")
+	require.ErrorContains(t, push(kgo.ClientID(strings.Repeat("n", 250))), "249")
+	assert.Regexp(t, `kgo +supported.configs .*acks`, run(t, "describe", "--entity-type", "users", "--bootstrap-server", addr))
+	assert.Equal(t, codeUsage, Run(t.Context(), out, out, []string{"broker", "--reject", "durable"}))
 }

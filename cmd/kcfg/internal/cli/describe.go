@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -19,8 +20,9 @@ import (
 )
 
 const describeHelp = `Describe prints what is set: for users and their client ids the quotas and overrides,
-for topics, brokers, groups and client metrics their configurations. Without a name it
-prints those of every entity of the type. It takes the arguments of kafka-configs.sh.`
+and as supported.configs the keys that their clients accept; for topics, brokers, groups and
+client metrics their configurations. Without a name it prints those of every entity of
+the type. It takes the arguments of kafka-configs.sh.`
 
 func (a *app) describeVerb() *cobra.Command {
 	var flags *entityFlags
@@ -43,7 +45,8 @@ func (a *app) describeVerb() *cobra.Command {
 				if err != nil {
 					err = partlyError{err}
 				}
-				return errors.Join(err, a.print.Print(map[string]any{"configs": found}, func(out *output.Table) { settingsTable(out, t, found) }))
+				d := description{Configs: found, Supported: s.supported(ctx, t)}
+				return errors.Join(err, a.print.Print(d, func(out *output.Table) { d.table(out, t) }))
 			})
 		},
 	}
@@ -54,12 +57,26 @@ func (a *app) describeVerb() *cobra.Command {
 	return cmd
 }
 
+// description is what the verb prints.
+type description struct {
+	Configs   []setting `json:"configs"`
+	Supported []setting `json:"supported,omitempty"` // clients tell it, and no operator sets it
+}
+
+func (d *description) table(out *output.Table, t target) {
+	settingsTable(out, t, d.Configs)
+	if len(d.Supported) > 0 {
+		out.Line("")
+		settingsTable(out, t, d.Supported)
+	}
+}
+
 // setting is a configuration of an entity.
 type setting struct {
 	Entity target  `json:"entity"`
 	Key    string  `json:"key"`
 	Value  *string `json:"value"` // null if it is sensitive
-	// Source is override, quota, or where a broker has the configuration from.
+	// Source is override, quota, clients (of supported.configs), or where a broker has the configuration from.
 	Source    string `json:"source"`
 	ReadOnly  bool   `json:"readOnly,omitempty"`
 	Sensitive bool   `json:"sensitive,omitempty"`
@@ -68,7 +85,10 @@ type setting struct {
 }
 
 // The sources that are not a broker's.
-const sourceQuota = "quota"
+const (
+	sourceQuota   = "quota"
+	sourceClients = "clients"
+)
 
 // describe returns what is set for the target, sorted. With an error it returns the rest.
 func (s session) describe(ctx context.Context, t target, all bool) ([]setting, error) {
@@ -81,7 +101,7 @@ func (s session) describe(ctx context.Context, t target, all bool) ([]setting, e
 		err = nil // any Kafka has quotas
 	}
 	out := slices.Concat(overrides, quotas)
-	slices.SortStableFunc(out, func(x, y setting) int { return slices.CompareFunc(x.Entity, y.Entity, comparePart) })
+	slices.SortStableFunc(out, byEntity)
 	return out, errors.Join(quotasErr, err)
 }
 
@@ -95,6 +115,24 @@ func (s session) overrides(ctx context.Context, t target) ([]setting, error) {
 	}
 	return out, err
 }
+
+// supported returns supported.configs of KIP-649. Without the right to read reports there is none.
+func (s session) supported(ctx context.Context, t target) (out []setting) {
+	if !t.ofClients() {
+		return nil
+	}
+	all, _ := s.Supported(ctx)
+	for entity, keys := range all {
+		if e := targetOf(entity); t.matches(e) {
+			value, _ := json.Marshal(keys) // strings cannot fail
+			out = append(out, setting{Entity: e, Key: "supported.configs", Value: new(string(value)), Source: sourceClients, ReadOnly: true})
+		}
+	}
+	slices.SortFunc(out, byEntity)
+	return out
+}
+
+func byEntity(x, y setting) int { return slices.CompareFunc(x.Entity, y.Entity, comparePart) }
 
 func comparePart(x, y part) int {
 	text := func(p part) string {

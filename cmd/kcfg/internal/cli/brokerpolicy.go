@@ -1,0 +1,65 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// brokerPolicy is the client.config.policy of kcfg broker. It prints the keys of each push, and
+// rejects those that violate some rules.
+type brokerPolicy struct {
+	log    *slog.Logger
+	rules  *rules.Set
+	reject []string // names of rules
+}
+
+func newBrokerPolicy(out io.Writer, file string, reject []string) (*brokerPolicy, error) {
+	set, _, err := readRules(file)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range reject {
+		if !slices.ContainsFunc(set.Rules, func(r rules.Rule) bool { return r.Name == name }) {
+			return nil, fmt.Errorf("--reject: there is no rule %s: kcfg rules lists them", output.Quote(name))
+		}
+	}
+	return &brokerPolicy{slog.New(slog.NewTextHandler(out, nil)), set, reject}, nil
+}
+
+// Process judges a push.
+func (b *brokerPolicy) Process(ctx context.Context, p fakebroker.Push) error {
+	from := p.Context
+	r := pushconfig.Report{User: from.Principal, ClientID: from.ClientID, Software: from.SoftwareName + "/" + from.SoftwareVersion}
+	// A push does not say what the client is. These keys do.
+	kinds := map[string]pushconfig.Kind{"acks": pushconfig.Producer, "isolation.level": pushconfig.Consumer, "share.acquire.mode": pushconfig.Share}
+	var keys, violated []string
+	for _, c := range p.Configs {
+		clean, _ := sensitive.Filter(c.Entry)
+		keys, r.Configs, r.Kind = append(keys, c.Key), append(r.Configs, clean...), r.Kind|kinds[c.Key]
+	}
+	r.Kind = cmp.Or(r.Kind, pushconfig.Admin)
+	for i, verdict := range b.rules.Judge(rules.FromReport(&r, false), p.At).Verdicts {
+		if name := b.rules.Rules[i].Name; verdict == rules.Violated && slices.Contains(b.reject, name) {
+			violated = append(violated, name)
+		}
+	}
+	log := b.log.With("user", r.User, "client.id", r.ClientID, "instance", p.ClientInstanceID, "software", r.Software, "keys", keys)
+	if violated == nil {
+		log.InfoContext(ctx, "client pushed its configuration")
+		return nil
+	}
+	log.WarnContext(ctx, "client pushed its configuration, which is rejected", "rules", violated)
+	return errors.New("the configuration violates " + strings.Join(violated, ", "))
+}

@@ -4,6 +4,7 @@ SHELL := bash
 
 TOOL     := GOWORK=off go tool -modfile=tools/go.mod
 FUZZTIME ?= 60s
+SEEDTIME ?= 1h
 
 .DEFAULT_GOAL := help
 .PHONY: help test race lint fuzz bench soak kafka-test kafka-test-old picture newest ci
@@ -29,7 +30,8 @@ bench: ## what the library costs, as ratios to bare kgo in the same run (3 minut
 	go test -run '^$$' -bench Loopback -benchmem ./internal/override
 	go test -tags synctests -count=1 -run 'Rest|Fleet' -v ./internal/bench
 
-soak: ## the long tests (build tag soak), two of them on a real Kafka
+soak: ## the long tests (build tag soak), two of them on a real Kafka; random situations for SEEDTIME=1h
+	go test -tags synctests -count=1 -timeout 0 ./internal/promises -for $(SEEDTIME)
 	REQUIRE_KAFKA=1 go test -tags soak,synctests -count=1 -run Soak -timeout 60m -p 1 -v \
 		./internal/bench ./internal/integration ./cmd/kcfg/internal/serve
 

@@ -119,16 +119,3 @@ func sessionTimeouts(self pushconfig.Report, all []dynconfig.Override, now time.
 		self.Limits.RefusedSessionMillis = append(self.Limits.RefusedSessionMillis, int64(v))
 	}
 }
-
-// addHeartbeats sends the heartbeats that an override wants besides those of kgo. They
-// travel on a connection of ours, which stays open meanwhile.
-func (a *agent) addHeartbeats() {
-	if !a.ov.NeedsHeartbeats() || a.addsHeartbeats.Swap(true) {
-		return
-	}
-	a.workers.Go(func() {
-		a.ov.AddHeartbeats(a.life, a.cl, a.ctl.Session)
-		a.addsHeartbeats.Store(false)
-		a.notify()
-	})
-}

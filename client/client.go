@@ -9,7 +9,7 @@ import (
 // Client is a *kgo.Client that reports to its cluster and takes overrides.
 type Client struct {
 	*kgo.Client
-	p *Plugin
+	a *agent
 }
 
 // New makes a client. kopts are the options that kgo.NewClient takes, all of them.
@@ -22,12 +22,13 @@ func New(kopts []kgo.Opt, opts ...Option) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{cl, p}, nil
+	a, _ := p.first() // the only client of its list is never refused
+	return &Client{cl, a}, nil
 }
 
 // Status returns what the client knows of its reports and overrides.
-func (c *Client) Status() Status { return c.p.Status() }
+func (c *Client) Status() Status { return c.a.current() }
 
 // Refresh looks for overrides and reports now, and returns why it could not. It may be
 // called from a hook.
-func (c *Client) Refresh(ctx context.Context) error { return c.p.Refresh(ctx) }
+func (c *Client) Refresh(ctx context.Context) error { return c.a.refresh(ctx) }

@@ -17,6 +17,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
 // overrideFor is override for one client id.
@@ -178,5 +179,27 @@ func TestTheSecondClientOfAReporterReportsAfter15To20Seconds(t *testing.T) {
 		assert.Len(t, c.reports("kgo"), 1)
 		time.Sleep(7 * time.Second)
 		assert.Len(t, c.reports("kgo"), 2)
+	})
+}
+
+// The two dialers are one method: the second could encrypt, and the first not.
+func TestAClientNeverUsesTheDialerOfAnother(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, err := client.NewPlugin(nil)
+		require.NoError(t, err)
+		list := p.Opts()
+		first, second := newCluster(t).client(list...), newCluster(t).client(list...)
+		require.Error(t, second.Ping(t.Context()))
+		require.NoError(t, first.Ping(t.Context()))
+	})
+}
+
+func TestAClosedClientDoesNotAnswerForItsClone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{})
+		cl := c.live(nil)
+		require.NoError(t, c.client(cl.Opts()...).Ping(t.Context()))
+		cl.Close()
+		assert.ErrorIs(t, cl.Refresh(t.Context()), cfgerrors.ErrClosed)
 	})
 }

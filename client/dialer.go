@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"net"
 	"reflect"
@@ -55,7 +54,7 @@ func (d *dialer) join(way learned) (learned, error) {
 	case sameCode(way.dial, d.dial): // the application has it from OptValue: it must not call itself
 	case d.clients == 0:
 		d.way = way
-	case !sameCode(way.dial, d.way.dial) || !sameTLS(way.tls, d.way.tls):
+	case !sameWay(way, d.way):
 		return way, errOtherWay
 	}
 	d.clients++
@@ -74,14 +73,22 @@ func sameCode[F any](f, g F) bool {
 	return reflect.ValueOf(f).Pointer() == reflect.ValueOf(g).Pointer()
 }
 
-// sameTLS reports whether two configurations trust the same brokers and show the same
-// certificates. Frameworks build one for each client.
-func sameTLS(a, b *tls.Config) bool {
+// sameFunc reports whether two functions are one value. Two closures of the same code are not:
+// one may encrypt and the other not.
+func sameFunc[F any](f, g F) bool {
+	return reflect.ValueOf(f) == reflect.ValueOf(g) //nolint:govet // it compares the closures, as nothing else can
+}
+
+// sameWay reports whether connections surely trust the same brokers and show the same
+// certificates. Frameworks build a tls.Config for each client.
+func sameWay(x, y learned) bool {
+	a, b := x.tls, y.tls
 	if a == nil || b == nil {
-		return a == b
+		plain := new(net.Dialer).DialContext
+		return sameFunc(x.dial, y.dial) || sameCode(x.dial, plain) && sameCode(y.dial, plain)
 	}
 	return a.ServerName == b.ServerName && a.InsecureSkipVerify == b.InsecureSkipVerify && a.MinVersion == b.MinVersion &&
 		a.RootCAs.Equal(b.RootCAs) && reflect.DeepEqual(a.Certificates, b.Certificates) &&
-		sameCode(a.GetClientCertificate, b.GetClientCertificate) &&
-		sameCode(a.VerifyPeerCertificate, b.VerifyPeerCertificate) && sameCode(a.VerifyConnection, b.VerifyConnection)
+		sameFunc(a.GetClientCertificate, b.GetClientCertificate) &&
+		sameFunc(a.VerifyPeerCertificate, b.VerifyPeerCertificate) && sameFunc(a.VerifyConnection, b.VerifyConnection)
 }

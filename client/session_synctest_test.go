@@ -181,3 +181,40 @@ func TestAShortSessionHasThreeHeartbeatsUntilTheMemberLeaves(t *testing.T) {
 		assert.Zero(t, inAMinute())
 	})
 }
+
+func TestHeartbeatsCountAsAppliedOnlyWhileTheyArrive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const key = dynconfig.HeartbeatInterval
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		co := newCoordinator(c, 0)
+		c.override(key, "1000")
+		cls, _ := members(c, 1)
+		later := func() string { time.Sleep(minute); return stateOf(cls[0], key) }
+		assert.Equal(t, "pending 3000", later(), "every join is refused")
+		co.limit.Store(45_000)
+		assert.Equal(t, "applied 1000", later())
+		c.unreachable.Store(true)
+		for _, addr := range c.ListenAddrs() {
+			c.net.Break(addr)
+		}
+		assert.Equal(t, "pending 3000", later())
+		c.unreachable.Store(false)
+		assert.Equal(t, "applied 1000", later())
+		cls[0].LeaveGroup()
+		assert.Equal(t, "not applicable 3000", later())
+	})
+}
+
+func TestRemovingAnotherMemberCancelsNoJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		cls, _ := members(c, 1)
+		time.Sleep(minute)
+		c.override(sessionKey, "20000")
+		require.NoError(t, cls[0].Refresh(t.Context()))
+		_, err := kadm.NewClient(cls[0].Client).LeaveGroup(t.Context(), kadm.LeaveGroup("g").InstanceIDs("another"))
+		require.NoError(t, err)
+		time.Sleep(3 * minute)
+		assert.Equal(t, "applied 20000", stateOf(cls[0], sessionKey))
+	})
+}

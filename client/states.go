@@ -49,7 +49,7 @@ func waitsFor(key string, rejoins bool) string {
 	case key == dynconfig.Acks:
 		return "it comes with the next produce request"
 	case key == dynconfig.HeartbeatInterval:
-		return "it comes once the client has joined its group"
+		return "it comes once the client has joined its group and kcfg reaches the coordinator"
 	case key != dynconfig.SessionTimeout:
 		return "it comes with the next fetch"
 	case !rejoins:

@@ -28,7 +28,7 @@ type Group struct {
 	oldBroker    bool // before Kafka 3.2: it reads the session timeout only of a new member
 
 	kgoBeat  time.Time // kgo's last heartbeat or SyncGroup; zero during a join
-	lastBeat time.Time // the same, or the last heartbeat that was added
+	lastBeat time.Time // the same, or the last heartbeat that was added; zero for no member
 }
 
 // Want sets the session timeouts for the next joins, the best first. If they are other ones than
@@ -48,11 +48,13 @@ func (g *Group) Want(timeouts []int32, due time.Time) {
 
 // Due returns when the client has to join again, zero for never. It returns a time that has come
 // only once.
-func (g *Group) Due(now time.Time) time.Time {
+func (g *Group) Due(now time.Time) (due time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	due := g.due
-	if !now.Before(due) {
+	if !g.member {
+		return due
+	}
+	if due = g.due; !now.Before(due) {
 		g.due = time.Time{}
 	}
 	return due
@@ -126,6 +128,6 @@ func (g *Group) beat() (first bool) {
 func (g *Group) leave() (was bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	was, g.member, g.due, g.kgoBeat = g.member, false, time.Time{}, time.Time{}
+	was, g.member, g.kgoBeat, g.lastBeat = g.member, false, time.Time{}, time.Time{}
 	return was
 }

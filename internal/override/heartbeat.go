@@ -25,43 +25,16 @@ func (o *Overrides) interval() time.Duration {
 }
 
 // NeedsHeartbeats reports whether the client is in a group whose coordinator has to get
-// more heartbeats than kgo sends. Run AddHeartbeats then.
+// more heartbeats than kgo sends.
 func (o *Overrides) NeedsHeartbeats() bool {
 	o.Group.mu.Lock()
 	defer o.Group.mu.Unlock()
 	return o.Group.member && o.interval() < o.cl.HeartbeatInterval
 }
 
-// AddHeartbeats sends heartbeats for a member until ctx ends, one fails or none are needed. They
-// travel over a client that open returns. kgo learns of a rebalance from its own heartbeats, and
-// those alone keep the member in its group.
-func (o *Overrides) AddHeartbeats(ctx context.Context, member *kgo.Client, open func() (*kgo.Client, error)) {
-	other, err := open()
-	for err == nil && ctx.Err() == nil && o.NeedsHeartbeats() {
-		if wait := o.untilHeartbeat(); wait > 0 {
-			sleep(ctx, wait)
-		} else {
-			err = o.addHeartbeat(ctx, member, other)
-		}
-	}
-	if other != nil {
-		other.Close()
-	}
-	if err != nil { // the next call has the brokers and the credentials of its time
-		sleep(ctx, o.cl.HeartbeatInterval)
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}
-
-// untilHeartbeat returns how long to wait for the next heartbeat, and counts one that is due as
+// UntilHeartbeat returns how long to wait for the next heartbeat, and counts one that is due as
 // sent. None is due while the client joins, or for a member that kgo has given up.
-func (o *Overrides) untilHeartbeat() time.Duration {
+func (o *Overrides) UntilHeartbeat() time.Duration {
 	g := &o.Group
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -75,7 +48,9 @@ func (o *Overrides) untilHeartbeat() time.Duration {
 	return wait
 }
 
-func (o *Overrides) addHeartbeat(ctx context.Context, member, other *kgo.Client) error {
+// AddHeartbeat sends a heartbeat for a member over another client. kgo learns of a rebalance from
+// its own heartbeats, and those alone keep the member in its group.
+func (o *Overrides) AddHeartbeat(ctx context.Context, member, other *kgo.Client) error {
 	req := kmsg.NewPtrHeartbeatRequest()
 	req.Group = o.cl.Group
 	req.MemberID, req.Generation = member.GroupMetadata()
@@ -83,6 +58,9 @@ func (o *Overrides) addHeartbeat(ctx context.Context, member, other *kgo.Client)
 		req.InstanceID = &id
 	}
 	resp, err := req.RequestWith(ctx, other)
+	if failed := err != nil; o.beatFailed.Swap(failed) != failed {
+		o.cl.OnChange()
+	}
 	if err != nil || resp.ErrorCode == kerr.RebalanceInProgress.Code {
 		return err
 	}

@@ -32,8 +32,9 @@ type Client struct {
 type Overrides struct {
 	Group Group
 
-	cl     Client
-	values atomic.Pointer[map[string]int32]
+	cl         Client
+	values     atomic.Pointer[map[string]int32]
+	beatFailed atomic.Bool // the last heartbeat that was added
 
 	mu   sync.Mutex
 	last map[string]sent // by the last request that has the key's value
@@ -96,11 +97,14 @@ func (o *Overrides) InForce(key string) (value int32, why string, ok bool) {
 	g := &o.Group
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	switch key {
-	case dynconfig.SessionTimeout:
+	switch {
+	case key != dynconfig.SessionTimeout && key != dynconfig.HeartbeatInterval:
+		return s.value, s.why, ok && s.why != unreadable
+	case g.carried != 0 && !g.member:
+		return 0, "the client has left its group", false
+	case key == dynconfig.SessionTimeout:
 		return g.carried, s.why, g.member
-	case dynconfig.HeartbeatInterval:
-		return int32(o.interval().Milliseconds()), "", g.member
 	}
-	return s.value, s.why, ok && s.why != unreadable
+	d := o.interval()
+	return int32(d.Milliseconds()), "", !g.lastBeat.IsZero() && (d == o.cl.HeartbeatInterval || !o.beatFailed.Load())
 }

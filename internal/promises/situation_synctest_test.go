@@ -56,6 +56,10 @@ func newSituation(seed uint64) situation {
 		dynconfig.FetchMaxWait:      {"0", "2000", "11000", "600000"},
 		dynconfig.FetchMinBytes:     {"7", "100000"},
 	}
+	if s.revoke > 0 { // unlike Kafka, kfake ends the session of a member that waits in a join
+		values[dynconfig.SessionTimeout] = []string{"1000", "30000", "60000", "1700000"}
+		s.session = max(s.session, 30*time.Second)
+	}
 	for range 8 {
 		e := event{n: r.IntN(6), kind: pick(r, "start", "clone", "close", "rebalance", "broker", "user", "rights", "cluster", "suspend")}
 		if r.IntN(5) < 2 {

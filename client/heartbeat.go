@@ -1,0 +1,51 @@
+package client
+
+import (
+	"context"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// addHeartbeats sends the heartbeats that an override wants besides those of kgo. They
+// travel on a connection of ours, which stays open meanwhile.
+func (a *agent) addHeartbeats() {
+	if !a.ov.NeedsHeartbeats() || a.addsHeartbeats.Swap(true) {
+		return
+	}
+	a.workers.Go(func() {
+		if err := a.beat(); err != nil { // the next session has the brokers and credentials of its time
+			a.log(kgo.LogLevelDebug, "kcfg: could not add a heartbeat", "err", err)
+			sleep(a.life, option[time.Duration](a.cl, kgo.HeartbeatInterval))
+		}
+		a.addsHeartbeats.Store(false)
+		a.notify()
+	})
+}
+
+// beat adds heartbeats until one fails or none is needed.
+func (a *agent) beat() error {
+	session, err := a.ctl.Session()
+	if err != nil {
+		return err
+	}
+	defer session.Close()
+	for err == nil && !a.isClosed() && a.ov.NeedsHeartbeats() {
+		if wait := a.ov.UntilHeartbeat(); wait > 0 {
+			sleep(a.life, wait)
+		} else {
+			err = a.ov.AddHeartbeat(a.life, a.cl, session)
+		}
+	}
+	return err
+}
+
+// sleep returns false if the context ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

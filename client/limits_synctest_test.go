@@ -1,0 +1,103 @@
+//go:build synctests
+
+package client_test
+
+import (
+	"context"
+	"crypto/tls"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+func TestAListTakesAnotherDialerOrTLSOnlyAfterItsClientsAreClosed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		for _, ways := range [][2]kgo.Opt{
+			{kgo.Dialer(c.dial), kgo.Dialer(c.net.DialContext)},
+			{kgo.DialTLSConfig(&tls.Config{InsecureSkipVerify: true}), kgo.DialTLSConfig(new(tls.Config))},
+		} {
+			p, err := client.NewPlugin([]kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...)})
+			require.NoError(t, err)
+			list := p.Opts()
+			open := func(way kgo.Opt) *kgo.Client { // it is never used, and connects nowhere
+				cl, err := kgo.NewClient(append([]kgo.Opt{way}, list...)...)
+				require.NoError(t, err)
+				t.Cleanup(cl.Close)
+				return cl
+			}
+			first := open(ways[0])
+			instance := p.Status().Instance
+			open(ways[1])
+			first.Close()
+			assert.Equal(t, instance, p.Status().Instance, "the second client is refused")
+			open(ways[1])
+			assert.NotEqual(t, instance, p.Status().Instance, "the third client is accepted")
+		}
+	})
+}
+
+func TestAMemberThatLooksLateJoinsIfItsGroupHasNot(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		cls, _ := members(c, 1)
+		time.Sleep(3 * minute)
+		c.unreachable.Store(true) // the connections that it has stay
+		c.override(sessionKey, "20000")
+		time.Sleep(4 * minute)
+		c.unreachable.Store(false)
+		time.Sleep(5 * minute)
+		assert.Equal(t, "applied 20000", stateOf(cls[0], sessionKey))
+	})
+}
+
+func TestAHookThatBlocksDelaysTheNextVisit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		cl := c.live(nil, client.WithHooks(client.Hooks{Reported: func(ctx context.Context, _ *pushconfig.Report) { <-ctx.Done() }}))
+		require.NoError(t, cl.Ping(t.Context()))
+		began := time.Now()
+		time.Sleep(10 * minute)
+		assert.WithinDuration(t, began, cl.Status().Reported, time.Second)
+	})
+}
+
+func TestAClosedMechanismIsNotUsedForTheGoodbye(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "u", "p"))
+		auth := plain.Auth{User: "u", Pass: "p"}
+		c.admin = adminOf(t, c.client(kgo.SASL(auth.AsMechanism())))
+		c.setup(client.Setup{})
+		var closed atomic.Int64
+		cl := c.live([]kgo.Opt{kgo.SASL(closing{plain.Plain(func(context.Context) (plain.Auth, error) {
+			assert.Zero(t, closed.Load())
+			return auth, nil
+		}), &closed})})
+		require.NoError(t, cl.Refresh(t.Context()))
+		cl.Close()
+	})
+}
+
+func TestAJoinGroupOfTheApplicationKeepsItsSessionTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{})
+		c.override(sessionKey, "20000")
+		cls, _ := members(c, 1)
+		time.Sleep(minute)
+		session := last(c, kmsg.JoinGroup, sessionOf)
+		_, err := cls[0].Request(t.Context(), &kmsg.JoinGroupRequest{Group: "another", SessionTimeoutMillis: 30_000})
+		require.NoError(t, err)
+		assert.EqualValues(t, 30_000, session.Load())
+	})
+}

@@ -32,6 +32,7 @@ bench: ## what the library costs, as ratios to bare kgo in the same run (3 minut
 
 soak: ## the long tests (build tag soak), two of them on a real Kafka; random situations for SEEDTIME=1h
 	go test -tags synctests -count=1 -timeout 0 ./internal/promises -for $(SEEDTIME)
+	go test -tags synctests -count=1 -timeout 0 ./internal/differential -seeds.for=$(SEEDTIME)
 	REQUIRE_KAFKA=1 go test -tags soak,synctests -count=1 -run Soak -timeout 60m -p 1 -v \
 		./internal/bench ./internal/integration ./cmd/kcfg/internal/serve
 

@@ -1,0 +1,130 @@
+//go:build synctests
+
+package differential_test
+
+import (
+	"context"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
+	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
+)
+
+const (
+	brokers    = 2
+	partitions = 6 // one, two and three members get equal shares
+
+	group          = "g"
+	topic          = "orders"
+	unreadTopic    = "audit"
+	overridesTopic = "_kcfg_dynamic_configs"
+	reportsTopic   = "_kcfg_clients"
+)
+
+// cluster is the reference broker on a network in memory.
+type cluster struct {
+	*fakebroker.Cluster
+	net          *memnet.Network
+	allowReports func() // nil while they are allowed
+}
+
+func (r *run) newCluster(id string) *cluster {
+	opts := []fakebroker.Option{
+		fakebroker.Brokers(brokers), fakebroker.Topics(partitions, topic, unreadTopic), fakebroker.Listen(r.net.Listen),
+		fakebroker.KfakeOpts(kfake.ClusterID(id), kfake.MaxVersions(kversion.FromString(r.version))),
+	}
+	if r.transport == "RPCs" {
+		opts = append(opts, fakebroker.Policy(nil), fakebroker.DynamicConfigs())
+	}
+	if r.mechanism != "" {
+		for _, user := range r.users() {
+			opts = append(opts, fakebroker.SASL(fakebroker.User{Mechanism: r.mechanism, Name: user, Password: "p"}))
+		}
+	}
+	fake, err := fakebroker.New(opts...)
+	require.NoError(r.t, err)
+	r.t.Cleanup(fake.Close)
+	for p := range int32(partitions) { // kfake picks leaders at random
+		require.NoError(r.t, fake.Kfake().MoveTopicPartition(topic, p, p%brokers))
+	}
+	c := &cluster{Cluster: fake, net: &r.net}
+	if r.transport == "topics" {
+		r.operate(c, func(admin *client.Admin) {
+			_, err := admin.Setup(r.t.Context(), client.Setup{Interval: interval})
+			require.NoError(r.t, err)
+		})
+	}
+	return c
+}
+
+// connectOpts returns the options that reach a cluster as the current user.
+func (r *run) connectOpts(c *cluster) []kgo.Opt {
+	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.Dialer(r.dial)}
+	switch r.mechanism {
+	case "PLAIN":
+		return append(opts, kgo.SASL(plain.Plain(func(context.Context) (plain.Auth, error) {
+			return plain.Auth{User: r.user(), Pass: "p"}, nil
+		})))
+	case "SCRAM-SHA-256":
+		return append(opts, kgo.SASL(scram.Sha256(func(context.Context) (scram.Auth, error) {
+			return scram.Auth{User: r.user(), Pass: "p"}, nil
+		})))
+	}
+	return opts
+}
+
+// operate calls f with the Admin of an operator.
+func (r *run) operate(c *cluster, f func(*client.Admin)) {
+	cl, err := kgo.NewClient(r.connectOpts(c)...)
+	require.NoError(r.t, err)
+	defer cl.Close()
+	admin, err := client.NewAdmin(cl)
+	require.NoError(r.t, err)
+	f(admin)
+}
+
+func (c *cluster) setDown(down bool, addrs ...string) {
+	for _, addr := range addrs {
+		c.net.Refuse(addr, down)
+		if down {
+			c.net.Break(addr)
+		}
+	}
+}
+
+// restart takes a broker away for a while. The coordinator is back before kgo gives up its
+// partitions, since timing decides whether it does.
+func (c *cluster) restart(node int) {
+	c.setDown(true, c.Addrs()[node])
+	time.Sleep(500 * time.Millisecond)
+	if c.Kfake().CoordinatorFor(group) != int32(node) {
+		time.Sleep(2 * interval)
+	}
+	c.setDown(false, c.Addrs()[node])
+}
+
+func (c *cluster) deny(key kmsg.Key, name string) *kfake.FaultHandle {
+	return c.Kfake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: name, Err: kerr.TopicAuthorizationFailed, Count: -1})
+}
+
+// toggleReports takes away the right to report over both transports, or gives it back.
+func (c *cluster) toggleReports() {
+	if c.allowReports != nil {
+		c.allowReports()
+		c.ClearScript()
+		c.allowReports = nil
+		return
+	}
+	c.allowReports = c.deny(kmsg.Produce, reportsTopic).Remove
+	c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().PushConfigKey}, Code: kerr.ClusterAuthorizationFailed.Code, Count: -1})
+}

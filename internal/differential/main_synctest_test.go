@@ -1,0 +1,85 @@
+//go:build synctests
+
+package differential_test
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+var (
+	oneSeed  = flag.Uint64("seed", 0, "run only this seed")
+	seedsFor = flag.Duration("seeds.for", 0, "run random seeds for this long after the fixed ones")
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func TestAClientIsNeverWorseOffThanBareKgo(t *testing.T) {
+	if *oneSeed != 0 {
+		testSeed(t, *oneSeed)
+		return
+	}
+	for _, seed := range []uint64{12, 14, 15} {
+		testSeed(t, seed)
+	}
+	for end := time.Now().Add(*seedsFor); time.Now().Before(end) && !t.Failed(); {
+		testSeed(t, 1+rand.Uint64N(1e9))
+	}
+}
+
+func testSeed(t *testing.T, seed uint64) {
+	t.Helper()
+	t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+		s := newSituation(seed)
+		defer func() {
+			if t.Failed() || *oneSeed != 0 {
+				t.Logf("-seed=%d is %v", seed, s)
+			}
+		}()
+		want := play(t, s, bare)
+		for _, m := range []mode{bareAgain, withReporter, withNew, overridden} {
+			for i, got := range play(t, s, m) {
+				compare(t, s.where(m, i), want[i], got, m == overridden && s.steps[i].key == dynconfig.SessionTimeout)
+			}
+		}
+	})
+}
+
+// compare compares the outcome of a step with that of bare kgo. mayRejoin allows one generation more.
+func compare(t *testing.T, where string, want, got outcome, mayRejoin bool) {
+	t.Helper()
+	require.Equal(t, want.errors, got.errors, "%s: errors and lost partitions", where)
+	require.ElementsMatch(t, want.records, got.records, "%s: records", where)
+	require.Equal(t, want.assignments, got.assignments, "%s: assignments", where)
+	require.Equal(t, want.newMembers, got.newMembers, "%s: members with a new id", where)
+	more := int(got.generations - want.generations)
+	require.True(t, more == 0 || more == 1 && mayRejoin, "%s: %d generations, bare kgo has %d", where, got.generations, want.generations)
+
+	for f, values := range got.fields {
+		if own, sent := want.fields[f]; sent {
+			require.Equal(t, own, values, "%s: %v", where, f)
+		}
+	}
+	all := maps.Clone(want.counts)
+	maps.Copy(all, got.counts)
+	for r := range all {
+		n, m := want.counts[r], got.counts[r]
+		switch r.name {
+		case "JoinGroup", "SyncGroup":
+			require.Equal(t, n+more, m, "%s: number of %v", where, r)
+		case "LeaveGroup":
+			require.Equal(t, n, m, "%s: number of %v", where, r)
+		default:
+			require.LessOrEqual(t, max(n, m), 5*min(n, m)+20, "%s: %d of %v, bare kgo has %d", where, m, r, n)
+		}
+	}
+}

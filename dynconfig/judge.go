@@ -61,7 +61,9 @@ func whyNot(r *pushconfig.Report, key string) string {
 		return "it does not consume"
 	case r.Limits.NoGroup:
 		return "it is in no group"
-	case r.Kind.Has(pushconfig.Share) || protocol == "consumer":
+	case protocol == "consumer":
+		return "the brokers set it for this group, in the group's configs; on brokers without KIP-848 it keeps its own"
+	case r.Kind.Has(pushconfig.Share):
 		return "the brokers set it for this group, in the group's configs"
 	}
 	return "it does not report it"

@@ -16,7 +16,8 @@ import (
 type ACLPlan struct {
 	// Applications report and take overrides.
 	Applications []string
-	// Operators read reports, and read and alter overrides.
+	// Operators read reports, and read and alter overrides. They see the members and the lag of
+	// groups, quotas, and the time of the cluster. Without a TopicsPrefix they alter quotas too.
 	Operators []string
 	// Resources are what Operators describe and alter besides. Over the RPCs overrides
 	// need the cluster, which is a broker without a name.
@@ -61,11 +62,22 @@ func requiredACLs(names control.Names, plan ACLPlan) []ACL {
 		add(p, kmsg.ACLResourceTypeTopic, names.Reports, kadm.OpRead)
 		add(p, kmsg.ACLResourceTypeTopic, names.Overrides, kadm.OpRead, kadm.OpWrite)
 		add(p, kmsg.ACLResourceTypeTransactionalId, names.Overrides, kadm.OpWrite)
+		add(p, kmsg.ACLResourceTypeGroup, "*", kadm.OpDescribe)
+		add(p, kmsg.ACLResourceTypeTopic, "*", kadm.OpDescribe)
+		cluster, name := Resource{Type: kmsg.ConfigResourceTypeBroker}.acl()
+		add(p, cluster, name, kadm.OpDescribe, kadm.OpDescribeConfigs)
+		if names.Reports == control.DefaultNames("").Reports { // a team must not configure the brokers of all
+			add(p, cluster, name, kadm.OpAlterConfigs)
+		}
 		for _, r := range plan.Resources {
 			t, name := r.acl()
 			add(p, t, name, kadm.OpDescribeConfigs, kadm.OpAlterConfigs)
 		}
 	}
+	return sortACLs(out)
+}
+
+func sortACLs(out []ACL) []ACL {
 	slices.SortFunc(out, func(x, y ACL) int {
 		return cmp.Or(cmp.Compare(x.Principal, y.Principal), cmp.Compare(x.Type, y.Type), cmp.Compare(x.Name, y.Name), cmp.Compare(x.Operation, y.Operation))
 	})
@@ -94,7 +106,8 @@ func (a ACL) Command() string {
 		on = "--" + strings.ReplaceAll(strings.ToLower(a.Type.String()), "_", "-") + " " + quote(a.Name)
 	}
 	operation := map[kadm.ACLOperation]string{
-		kadm.OpRead: "Read", kadm.OpWrite: "Write", kadm.OpDescribeConfigs: "DescribeConfigs", kadm.OpAlterConfigs: "AlterConfigs",
+		kadm.OpRead: "Read", kadm.OpWrite: "Write", kadm.OpDescribe: "Describe",
+		kadm.OpDescribeConfigs: "DescribeConfigs", kadm.OpAlterConfigs: "AlterConfigs",
 	}[a.Operation]
 	return "kafka-acls.sh --bootstrap-server BROKERS --add --allow-principal " + quote(a.Principal) + " --operation " + operation + " " + on
 }

@@ -32,13 +32,16 @@ func TestRequiredACLsAreThoseOfThePlan(t *testing.T) {
 		got = append(got, command)
 	}
 	assert.Equal(t, []string{
+		`'Group:ops' --operation Describe --topic '*'`,
 		`'Group:ops' --operation DescribeConfigs --topic 'it'\''s'`,
 		`'Group:ops' --operation AlterConfigs --topic 'it'\''s'`,
 		`'Group:ops' --operation Read --topic 'x._kcfg_clients'`,
 		`'Group:ops' --operation Read --topic 'x._kcfg_dynamic_configs'`,
 		`'Group:ops' --operation Write --topic 'x._kcfg_dynamic_configs'`,
+		`'Group:ops' --operation Describe --group '*'`,
 		`'Group:ops' --operation DescribeConfigs --group 'g'`,
 		`'Group:ops' --operation AlterConfigs --group 'g'`,
+		`'Group:ops' --operation Describe --cluster`,
 		`'Group:ops' --operation DescribeConfigs --cluster`,
 		`'Group:ops' --operation AlterConfigs --cluster`,
 		`'Group:ops' --operation Write --transactional-id 'x._kcfg_dynamic_configs'`,

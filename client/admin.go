@@ -21,10 +21,12 @@ import (
 // through connections that are made in its way and closed at the end of the call.
 //
 // An Admin is safe for concurrent use and needs no Close. Calls that failed in a way that
-// may pass are tried again for some seconds; the context ends them sooner.
+// may pass are tried again until the deadline of the context, and without one for some seconds.
+// A kgo.HookBrokerThrottle of the client hears of the throttles of all these connections.
 type Admin struct {
-	o  *options
-	cl *kgo.Client
+	o     *options
+	cl    *kgo.Client
+	clock *control.Clock
 }
 
 // NewAdmin returns an Admin. It takes the options Transport, TopicsPrefix, Principal,
@@ -37,12 +39,24 @@ func NewAdmin(cl *kgo.Client, opts ...Option) (*Admin, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Admin{o, cl}, nil
+	return &Admin{o, cl, new(control.Clock)}, nil
 }
+
+// Now returns the time of the brokers, by which clients are silent and trials end. Calls that read
+// reports or overrides learn it: from a KRaft cluster that the user may describe, or from a record
+// that is ahead of this machine's clock. Otherwise it is this machine's time.
+func (a *Admin) Now() time.Time { return a.clock.Now() }
 
 // visit begins a conversation with the cluster.
 func (a *Admin) visit() *control.Visit {
+	var throttles []kgo.Hook
+	for _, h := range option[[]kgo.Hook](a.cl, kgo.WithHooks) {
+		if h, ok := h.(kgo.HookBrokerThrottle); ok {
+			throttles = append(throttles, struct{ kgo.HookBrokerThrottle }{h})
+		}
+	}
 	return control.New(control.Config{
+		Clock: a.clock, Hooks: throttles,
 		Client: a.cl, Dial: option[control.DialFunc](a.cl, kgo.Dialer), TLS: option[*tls.Config](a.cl, kgo.DialTLSConfig),
 		Transport: a.o.transport, Names: a.o.names, Protocol: a.o.protocol, User: a.o.user,
 		Log: func(level kgo.LogLevel, msg string, keyvals ...any) { logTo(a.o, a.cl, level, msg, keyvals...) },
@@ -56,16 +70,22 @@ func (a *Admin) talk(ctx context.Context, f func(*control.Visit) error) error {
 	}
 	ctl := a.visit()
 	defer ctl.CloseConns()
-	const shortest, longest = 100 * time.Millisecond, 3 * time.Second
-	for wait := shortest; ; wait *= 2 {
-		err := f(ctl)
-		if err == nil || !cfgerrors.Retriable(err) && !errors.Is(err, control.ErrBusy) || wait > longest {
+	return retry(ctx, func() error { return f(ctl) })
+}
+
+// retry calls f, and again while another try may help.
+func retry(ctx context.Context, f func() error) error {
+	const shortest, longest = 100 * time.Millisecond, 2 * time.Second
+	_, patient := ctx.Deadline()
+	for wait := shortest; ; wait = min(2*wait, longest) {
+		err := f()
+		_, died := errors.AsType[*kgo.ErrFirstReadEOF](err) // the client has connected in the same way
+		mayPass := cfgerrors.Retriable(err) || kgo.IsRetryableBrokerErr(err) || died ||
+			errors.Is(err, control.ErrBusy) || errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil
+		if err == nil || !mayPass || wait == longest && !patient {
 			return err
 		}
-		pause, cancel := context.WithTimeout(ctx, wait)
-		<-pause.Done()
-		cancel()
-		if ctx.Err() != nil {
+		if !sleep(ctx, wait) {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 	}

@@ -4,6 +4,9 @@ package client_test
 
 import (
 	"context"
+	"net"
+	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/client"
@@ -38,5 +42,40 @@ func TestACallIsTriedAgainForSomeSecondsOrUntilItsContextEnds(t *testing.T) {
 		_, err = c.admin.Overrides(ctx)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.ErrorIs(t, err, kerr.NotLeaderForPartition)
+	})
+}
+
+// counted counts the bytes that it reads.
+type counted struct {
+	net.Conn
+	n *atomic.Int64
+}
+
+func (c counted) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	c.n.Add(int64(n))
+	return n, err
+}
+
+func TestOlderIntervalsAreReadOnlyForClientsThatAreMissing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, kfake.SeedTopics(1, reportsTopic)).setup(client.Setup{Interval: minute})
+		const alive = 60
+		for _, dial := range append(slices.Repeat([]kgo.Opt{kgo.Dialer(c.net.DialContext)}, alive), kgo.Dialer(c.dial)) {
+			require.NoError(t, c.client(dial, kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
+		}
+		var read atomic.Int64
+		c.admin = adminOf(t, c.client(kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			conn, err := c.net.DialContext(ctx, network, host)
+			return counted{conn, &read}, err
+		})))
+		time.Sleep(time.Second)
+		require.Len(t, c.reports("kgo"), alive+1)
+		oneInterval := read.Swap(0)
+		time.Sleep(2 * minute)
+		c.unreachable.Store(true)
+		time.Sleep(150 * time.Second)
+		assert.Len(t, c.reports("kgo"), alive+1, "one is silent")
+		assert.Less(t, read.Load(), oneInterval*3/2)
 	})
 }

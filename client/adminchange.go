@@ -23,8 +23,9 @@ type Change struct {
 	Reason string
 	// ValidateOnly asks for every check and no change.
 	ValidateOnly bool
-	// Seen is that of the Overrides on which the change is based. If one of its keys was
-	// changed since, it is refused with a *cfgerrors.ConflictError. 0 is for no check.
+	// Seen is that of the Overrides on which the change is based. If the header, or one of its
+	// keys for the same clients, was changed since, it is refused with a
+	// *cfgerrors.ConflictError. 0 is for no check.
 	Seen int64
 }
 
@@ -50,7 +51,7 @@ func (a *Admin) change(ctx context.Context, c Change, verb string, out []Altered
 			return err
 		}
 		c.By = cmp.Or(c.By, ctl.User())
-		at := time.Now().UTC() // one for all records, which makes them one event
+		at := a.Now().UTC() // one for all records, which makes them one event
 		var all []dynconfig.Override
 		for i := range out {
 			if one := &out[i]; one.Err == nil {
@@ -95,18 +96,17 @@ func alterOverRPC(ctx context.Context, ctl *control.Visit, c Change, all []Alter
 // check returns those of the overrides that change something, as they are written, or why
 // they are refused.
 func (a *Admin) check(ctx context.Context, c Change, l control.Log, at time.Time, all []dynconfig.Override) (out []dynconfig.Override, err error) {
-	// The values of a pair must fit each other.
-	pairs := map[string]string{dynconfig.SessionTimeout: dynconfig.HeartbeatInterval, dynconfig.HeartbeatInterval: dynconfig.SessionTimeout}
 	var ops []kadm.AlterConfig
 	for _, o := range all {
 		was := find(l.All, o.Entity, o.Key)
 		if reflect.DeepEqual(o.Setting, was.Setting) {
 			continue
 		}
-		for _, key := range []string{o.Key, pairs[o.Key]} {
-			other := dynconfig.Override{Entity: o.Entity, Key: key}
-			if e := newest(l.History, other); e != nil && c.Seen > 0 && e.ID >= c.Seen {
-				return nil, conflict(e, other)
+		for i := range slices.Backward(l.History) {
+			if e := &l.History[i]; c.Seen > 0 && e.ID >= c.Seen {
+				if err := outdates(e, o); err != nil {
+					return nil, err
+				}
 			}
 		}
 		o.Before, o.By, o.Reason, o.At = was.Setting, c.By, c.Reason, at
@@ -129,6 +129,22 @@ func (a *Admin) check(ctx context.Context, c Change, l control.Log, at time.Time
 		return nil, err
 	}
 	return out, nil
+}
+
+// outdates returns the conflict if an event changes what an override would do.
+func outdates(e *dynconfig.Event, o dynconfig.Override) error {
+	if e.Header != nil {
+		return conflict(e, o)
+	}
+	// The values of a pair must fit each other.
+	pairs := map[string]string{dynconfig.SessionTimeout: dynconfig.HeartbeatInterval, dynconfig.HeartbeatInterval: dynconfig.SessionTimeout}
+	covers := func(x, y dynconfig.Entity) bool { return x == y || x == dynconfig.User(y.User()) }
+	for _, other := range e.Overrides {
+		if (other.Key == o.Key || other.Key == pairs[o.Key]) && (covers(other.Entity, o.Entity) || covers(o.Entity, other.Entity)) {
+			return conflict(e, other)
+		}
+	}
+	return nil
 }
 
 // newest returns the last change of an override, nil if the history has none.

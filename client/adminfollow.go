@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
@@ -21,9 +20,9 @@ func (a *Admin) Follow() *Follower { return &Follower{a.visit()} }
 // could read; that there is no topic of overrides is none. Its connections stay open until an error or Close.
 func (f *Follower) Read(ctx context.Context) (r Reports, o Overrides, err error) {
 	all, skipped, err := f.c.AllReports(ctx)
-	r = Reports{live(all, time.Now()), skipped}
+	r = Reports{live(all, f.c.Now()), skipped}
 	l, err2 := f.c.ReadLog(ctx)
-	o = overridesOf(l)
+	o = overridesOf(l, f.c.Now())
 	if none, ok := errors.AsType[*cfgerrors.NotSetUpError](err2); ok && none.Missing && err == nil {
 		err2 = nil // kcfg setup --reports-only
 	}

@@ -20,7 +20,7 @@ func (a *Admin) History(ctx context.Context) ([]dynconfig.Event, error) {
 	if err == nil && l.RPC {
 		err = noTopics("history")
 	}
-	stands := standing(lasting(l.History))
+	stands := standing(lasting(l.History, a.Now()))
 	for i := range l.History {
 		e := &l.History[i]
 		e.Undone = e.Header == nil && !slices.ContainsFunc(e.Overrides, func(o dynconfig.Override) bool {
@@ -36,7 +36,7 @@ func (a *Admin) History(ctx context.Context) ([]dynconfig.Event, error) {
 // An undo is a change too, and can be undone.
 func (a *Admin) Undo(ctx context.Context, c Change, id int64) ([]Altered, error) {
 	return a.restore(ctx, c, "undo", func(l control.Log) (out []dynconfig.Override, err error) {
-		l.History = lasting(l.History)
+		l.History = lasting(l.History, a.Now())
 		i := slices.IndexFunc(l.History, func(e dynconfig.Event) bool { return e.ID == id })
 		switch {
 		case i < 0:
@@ -62,7 +62,7 @@ func (a *Admin) Undo(ctx context.Context, c Change, id int64) ([]Altered, error)
 func (a *Admin) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys ...string) ([]Altered, error) {
 	return a.restore(ctx, c, "confirm", func(l control.Log) (out []dynconfig.Override, err error) {
 		for _, o := range l.All {
-			if o.Entity == e && o.Trial.Running(time.Now()) && (len(keys) == 0 || slices.Contains(keys, o.Key)) {
+			if o.Entity == e && o.Trial.Running(a.Now()) && (len(keys) == 0 || slices.Contains(keys, o.Key)) {
 				out = append(out, new(Alteration).apply(o, o.Trial.Value))
 			}
 		}
@@ -95,8 +95,8 @@ func (a *Admin) Suspend(ctx context.Context, c Change, suspended bool) error {
 }
 
 // lasting returns the history as if trials that have ended had not been.
-func lasting(history []dynconfig.Event) []dynconfig.Event {
-	now, out := time.Now(), slices.Clone(history)
+func lasting(history []dynconfig.Event, now time.Time) []dynconfig.Event {
+	out := slices.Clone(history)
 	for i := range out {
 		out[i].Overrides = nil
 		for _, o := range history[i].Overrides {

@@ -36,7 +36,7 @@ type Overrides struct {
 // on the topic, over the RPCs DescribeConfigs on the cluster.
 func (a *Admin) Overrides(ctx context.Context) (Overrides, error) {
 	l, err := a.readLog(ctx)
-	return overridesOf(l), err
+	return overridesOf(l, a.Now()), err
 }
 
 func (a *Admin) readLog(ctx context.Context) (l control.Log, err error) {
@@ -50,10 +50,10 @@ func (a *Admin) readLog(ctx context.Context) (l control.Log, err error) {
 	return l, err
 }
 
-func overridesOf(l control.Log) Overrides {
+func overridesOf(l control.Log, now time.Time) Overrides {
 	out := Overrides{l.Header, nil, l.Skipped, l.End, l.User}
 	for _, o := range l.All {
-		if !o.Trial.Running(time.Now()) {
+		if !o.Trial.Running(now) {
 			o.Trial = nil
 		}
 		if o.Key != control.SupportedConfigs && (o.Standing != nil || o.Trial != nil) {
@@ -114,7 +114,7 @@ func (a *Admin) alter(l control.Log, one Alteration) (out []dynconfig.Override, 
 		return refuse(kerr.InvalidRequest, "the entity has no user")
 	case one.Percent < 0 || one.Percent > 99:
 		return refuse(kerr.InvalidRequest, "a trial for %d%% of the clients: it must be from 1 to 99, or 0 for all", one.Percent)
-	case !one.Until.IsZero() && !one.Until.After(time.Now()):
+	case !one.Until.IsZero() && !one.Until.After(a.Now()):
 		return refuse(kerr.InvalidRequest, "a trial until %s, which is over: give it a later end", one.Until.Format(time.RFC3339))
 	}
 	for _, key := range one.Delete {
@@ -136,7 +136,7 @@ func (a *Admin) alter(l control.Log, one Alteration) (out []dynconfig.Override, 
 	}
 	for _, o := range out {
 		was := find(l.All, e, o.Key).Trial
-		if !one.Until.IsZero() && was.Running(time.Now()) && !reflect.DeepEqual(was.Value, o.Trial.Value) {
+		if !one.Until.IsZero() && was.Running(a.Now()) && !reflect.DeepEqual(was.Value, o.Trial.Value) {
 			return refuse(kerr.InvalidRequest, "a trial of %s with another value is running, which would not come back: first end it with kcfg confirm or kcfg undo", o.Key)
 		}
 	}

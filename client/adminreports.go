@@ -41,15 +41,14 @@ type ClientReport struct { //nolint:revive // client.Report would be taken for p
 // Only the topics tell of clients: over the RPCs the error is a cfgerrors.ErrUnsupported.
 func (a *Admin) Reports(ctx context.Context) (out Reports, err error) {
 	var all map[string]control.Received
-	var partial error
-	err = a.talk(ctx, func(c *control.Visit) error {
-		if all, out.Skipped, partial = c.AllReports(ctx); len(all) > 0 {
-			return nil
+	err = a.talk(ctx, func(v *control.Visit) error {
+		read, skipped, err := v.AllReports(ctx)
+		if read != nil {
+			all, out.Skipped = read, skipped
 		}
-		return partial
+		return err
 	})
-	out.Clients = live(all, time.Now())
-	if err = cmp.Or(err, partial); err != nil {
+	if out.Clients = live(all, a.Now()); err != nil {
 		err = fmt.Errorf("client: Reports: %w", err)
 	}
 	return out, err

@@ -3,6 +3,7 @@ package client_test
 import (
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -171,4 +172,16 @@ func TestAClusterWithoutTheTopicsSaysWhatToDo(t *testing.T) {
 	require.ErrorAs(t, err, &missing)
 	assert.Equal(t, overridesTopic, missing.Topic)
 	require.ErrorContains(t, err, "run kcfg setup")
+}
+
+func TestReportsThatBrokersCompressAreRead(t *testing.T) {
+	r := newReporting(t)
+	r.cl = r.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	const n = 100 // more than one Fetch unpacks
+	for i := range n {
+		r.write(0, strconv.Itoa(i), report(strconv.Itoa(i), func(r *pushconfig.Report) { r.Host = strings.Repeat("x", 60_000) }), 0)
+	}
+	got, skipped := r.listed()
+	assert.Len(t, got, n)
+	assert.Zero(t, skipped)
 }

@@ -31,6 +31,8 @@ type Setup struct {
 	// given the rights that they need.
 	Applications, Operators []string
 	ApplyACLs               bool
+	// FirstACLs includes the ACLs that may shut others out: see Admin.SplitACLs.
+	FirstACLs bool
 }
 
 // SetupResult is what Admin.Setup did.
@@ -39,6 +41,10 @@ type SetupResult struct {
 	// ACLs are the rights of the applications and operators.
 	ACLs        []ACL
 	ACLsApplied bool
+	// FirstACLs are those that may shut others out. ACLs has them only with Setup.FirstACLs.
+	FirstACLs []ACL
+	// StillChangeable is set after ReportsOnly if the cluster has a topic of overrides.
+	StillChangeable bool
 }
 
 // TopicResult is what Admin.Setup did with a topic.
@@ -47,13 +53,18 @@ type TopicResult struct {
 	Created bool
 	// Settings are those that had another value, sorted by key.
 	Settings []TopicSetting
+	LeftOut  []LeftOutSetting
 }
+
+// LeftOutSetting is a setting that a topic goes without, why, and what that costs.
+type LeftOutSetting struct{ Key, Value, Why, Cost string }
 
 // TopicSetting is a setting of a topic with the value that it had.
 type TopicSetting struct{ Key, Value, Was string }
 
 // Setup makes the two topics, or changes what differs. Overrides stay as they are. It may
-// be run again at any time.
+// be run again at any time. Settings that the cluster refuses or ignores are left out, but see
+// ErrNoOverrides.
 //
 // A topic of overrides that was set up for another cluster, or that has records and no
 // header, is left alone: the error is a *cfgerrors.NotSetUpError that says what to do.
@@ -77,11 +88,13 @@ func (a *Admin) Setup(ctx context.Context, s Setup) (r SetupResult, err error) {
 	names := a.o.names
 	topics := []topicPlan{reportsTopic(names.Reports, h.Interval()), overridesTopic(names.Overrides)}
 	if s.ReportsOnly {
-		names.Overrides, topics = "", topics[:1]
+		names.Overrides, topics, r.StillChangeable = "", topics[:1], h.Version != 0
 	}
 	for _, t := range topics {
 		result, err := a.ensure(ctx, t, s.Replicas)
-		r.Topics = append(r.Topics, result)
+		if result.Created || !errors.Is(err, ErrNoOverrides) {
+			r.Topics = append(r.Topics, result)
+		}
 		if err != nil {
 			return r, fmt.Errorf("topic %s: %w", t.name, err)
 		}
@@ -94,9 +107,12 @@ func (a *Admin) Setup(ctx context.Context, s Setup) (r SetupResult, err error) {
 	if err != nil {
 		return r, err
 	}
-	r.ACLs = requiredACLs(names, ACLPlan{Applications: s.Applications, Operators: s.Operators})
-	if s.ApplyACLs {
-		err = a.applyACLs(ctx, r.ACLs)
+	r.ACLs, r.FirstACLs, err = a.SplitACLs(ctx, requiredACLs(names, ACLPlan{Applications: s.Applications, Operators: s.Operators}))
+	if s.FirstACLs {
+		r.ACLs = sortACLs(append(r.ACLs, r.FirstACLs...))
+	}
+	if err == nil && s.ApplyACLs {
+		_, err = a.CreateACLs(ctx, r.ACLs)
 		r.ACLsApplied = err == nil
 	}
 	return r, err
@@ -110,6 +126,11 @@ func (s Setup) check() error {
 		return errors.New("with ReportsOnly there is no topic that keeps Name and Interval: leave them out")
 	case slices.Contains(slices.Concat(s.Applications, s.Operators), ""):
 		return errors.New("a principal is empty")
+	}
+	for _, p := range slices.Concat(s.Applications, s.Operators) {
+		if _, err := dynconfig.UserName(p); err != nil {
+			return err
+		}
 	}
 	return nil
 }

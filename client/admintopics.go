@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"strconv"
 	"time"
 
@@ -12,122 +13,116 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
-	"github.com/kcfg-go/kcfg/internal/control"
-	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// topicPlan is a topic as it should be.
-type topicPlan struct {
-	name       string
-	partitions int32
-	settings   map[string]string
-}
+// ErrNoOverrides is in the error of Setup on a cluster that does not give the topic of the
+// overrides compaction and the brokers' append time. Setup.ReportsOnly works there.
+var ErrNoOverrides = errors.New("this cluster cannot keep overrides")
 
-// reportsTopic keeps reports until their clients are gone, in segments short enough to be
-// deleted soon after.
-func reportsTopic(name string, interval time.Duration) topicPlan {
-	retention := max(control.MissedIntervals*interval, time.Hour)
-	return topicPlan{name, 12, map[string]string{
-		"cleanup.policy":         "delete",
-		"compression.type":       "uncompressed", // the brokers unpack what clients compress
-		"max.message.bytes":      strconv.Itoa(2 * pushconfig.MaxReport),
-		"message.timestamp.type": "LogAppendTime", // the brokers' clock decides who is silent
-		"retention.ms":           millis(retention),
-		"segment.ms":             millis(retention / 4),
-	}}
-}
-
-// overridesTopic keeps every change for 30 days, and then the last one of each key. It has
-// one partition, whose order is the history.
-func overridesTopic(name string) topicPlan {
-	const day = 24 * time.Hour
-	return topicPlan{name, 1, map[string]string{
-		"cleanup.policy":                 "compact",
-		"compression.type":               "uncompressed",
-		"max.message.bytes":              strconv.Itoa(1 << 20),
-		"message.timestamp.type":         "LogAppendTime",
-		"min.compaction.lag.ms":          millis(30 * day),
-		minInsync:                        "2",
-		"segment.ms":                     millis(day), // the last segment is not compacted
-		"unclean.leader.election.enable": "false",
-	}}
-}
-
-// minInsync is for topics with three replicas. With fewer, one broker less would stop all
-// writes.
-const minInsync = "min.insync.replicas"
-
-func millis(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
-
-// ensure makes a topic, or sets what has another value.
-func (a *Admin) ensure(ctx context.Context, t topicPlan, replicas int16) (TopicResult, error) {
-	// Not ListTopics: on a client with kgo.AllowAutoTopicCreation it would make the topic.
-	described, err := a.DescribeConfigs(ctx, Resource{kmsg.ConfigResourceTypeTopic, t.name})
-	if errors.Is(err, kerr.UnknownTopicOrPartition) {
-		return a.create(ctx, t, replicas)
-	}
-	if err != nil {
-		return TopicResult{Name: t.name}, err
-	}
-	topics, err := kadm.NewClient(a.cl).ListTopics(ctx, t.name)
-	if err != nil {
-		return TopicResult{Name: t.name}, err
-	}
-	if topics[t.name].Partitions.NumReplicas() < 3 {
-		delete(t.settings, minInsync)
-	}
-	return a.adjust(ctx, t, described[0].Configs)
-}
-
-func (a *Admin) create(ctx context.Context, t topicPlan, replicas int16) (TopicResult, error) {
-	r := TopicResult{Name: t.name}
-	adm := kadm.NewClient(a.cl)
-	if replicas == 0 {
-		brokers, err := adm.ListBrokers(ctx)
-		if err != nil {
-			return r, err
-		}
-		replicas = int16(min(3, len(brokers)))
-	}
-	if replicas < 3 {
-		delete(t.settings, minInsync)
-	}
-	configs := make(map[string]*string)
-	for key, value := range t.settings {
-		configs[key] = &value
-	}
-	resp, err := adm.CreateTopic(ctx, t.partitions, replicas, configs, t.name)
-	r.Created = err == nil
-	return r, refused(err, resp.ErrMessage, "Create", "topic "+strconv.QuoteToASCII(t.name))
-}
-
-func (a *Admin) adjust(ctx context.Context, t topicPlan, configs []Config) (r TopicResult, err error) {
+// ensure makes a topic, and sets what has another value as far as the cluster allows.
+func (a *Admin) ensure(ctx context.Context, t topicPlan, replicas int16) (r TopicResult, err error) {
 	r.Name = t.name
-	change := ConfigAlteration{Resource: Resource{kmsg.ConfigResourceTypeTopic, t.name}}
-	for _, c := range configs { // some brokers do not have all settings of Kafka
-		if want, ok := t.settings[c.Key]; ok && c.Value != nil && *c.Value != want {
-			r.Settings = append(r.Settings, TopicSetting{c.Key, want, *c.Value})
-			change.Ops = append(change.Ops, kadm.AlterConfig{Name: c.Key, Value: &want})
+	adm := kadm.NewClient(a.cl)
+	// Not ListTopics: on a client with kgo.AllowAutoTopicCreation it would make the topic.
+	has, err := a.settingsOf(ctx, t.name)
+	switch {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		if err = a.create(ctx, &t, replicas); err == nil {
+			r.Created = true
+			err = retry(ctx, func() error { has, err = a.settingsOf(ctx, t.name); return err })
 		}
+	case err == nil:
+		var topics kadm.TopicDetails
+		topics, err = adm.ListTopics(ctx, t.name)
+		t.fit(topics[t.name].Partitions.NumReplicas())
 	}
-	if change.Ops != nil {
-		_, err = a.AlterConfigs(ctx, false, change)
+	if err == nil {
+		err = a.adjust(ctx, t, has, &r)
+	}
+	if r.Created && errors.Is(err, ErrNoOverrides) { // clients would look into it in vain
+		_, failed := adm.DeleteTopic(ctx, t.name)
+		r.Created = failed != nil
 	}
 	return r, err
 }
 
-func (a *Admin) applyACLs(ctx context.Context, acls []ACL) error {
-	adm := kadm.NewClient(a.cl)
-	for _, acl := range acls {
-		results, err := adm.CreateACLs(ctx, acl.Builder()) // one result or an error
-		if err == nil {
-			err = refused(results[0].Err, results[0].ErrMessage, "Alter", "cluster")
+func (a *Admin) settingsOf(ctx context.Context, topic string) (map[string]string, error) {
+	described, err := a.DescribeConfigs(ctx, Resource{kmsg.ConfigResourceTypeTopic, topic})
+	if err != nil {
+		return nil, err
+	}
+	has := make(map[string]string)
+	for _, c := range described[0].Configs {
+		if c.Value != nil {
+			has[c.Key] = *c.Value
 		}
+	}
+	return has, nil
+}
+
+// create makes a topic with the settings that the cluster takes.
+func (a *Admin) create(ctx context.Context, t *topicPlan, replicas int16) error {
+	adm := kadm.NewClient(a.cl)
+	if replicas == 0 {
+		brokers, err := adm.ListBrokers(ctx)
 		if err != nil {
-			return fmt.Errorf("CreateAcls: %w", err)
+			return err
+		}
+		replicas = int16(min(3, len(brokers)))
+	}
+	t.fit(int(replicas))
+	configs := make(map[string]*string)
+	for _, w := range t.settings {
+		configs[w.key] = &w.value
+	}
+	resp, err := adm.CreateTopic(ctx, t.partitions, replicas, configs, t.name)
+	if cfgerrors.Final(err) { // brokers do not say in one way which setting they refuse
+		maps.DeleteFunc(configs, func(key string, value *string) bool {
+			tried, err := adm.ValidateCreateTopics(ctx, t.partitions, replicas, map[string]*string{key: value}, t.name)
+			return err != nil || tried.Error() != nil
+		})
+		resp, err = adm.CreateTopic(ctx, t.partitions, replicas, configs, t.name)
+	}
+	return refused(err, resp.ErrMessage, "Create", "topic "+strconv.QuoteToASCII(t.name))
+}
+
+// adjust sets what has another value, one by one, and notes what came of it.
+func (a *Admin) adjust(ctx context.Context, t topicPlan, has map[string]string, r *TopicResult) error {
+	for _, w := range t.settings {
+		if has[w.key] == w.value {
+			continue
+		}
+		switch why, err := a.set(ctx, t.name, w); {
+		case err != nil:
+			return err
+		case why == "":
+			r.Settings = append(r.Settings, TopicSetting{w.key, w.value, has[w.key]})
+		case w.cost == needed:
+			return fmt.Errorf("%w: they need %s=%s, and %s", ErrNoOverrides, w.key, w.value, why)
+		default:
+			r.LeftOut = append(r.LeftOut, LeftOutSetting{w.key, w.value, why, w.cost})
 		}
 	}
 	return nil
+}
+
+// set sets a setting of a topic, and returns why it does not hold.
+func (a *Admin) set(ctx context.Context, topic string, w wish) (why string, err error) {
+	_, err = a.AlterConfigs(ctx, false, ConfigAlteration{Resource{kmsg.ConfigResourceTypeTopic, topic}, []kadm.AlterConfig{{Name: w.key, Value: &w.value}}})
+	if _, denied := errors.AsType[*cfgerrors.AuthorizationError](err); denied {
+		return "this user may not set it", nil
+	}
+	if cfgerrors.Final(err) {
+		return "the cluster refuses it", nil
+	}
+	for tries := 10; err == nil && tries > 0; tries-- { // brokers learn of it a little later
+		var has map[string]string
+		if has, err = a.settingsOf(ctx, topic); has[w.key] == w.value {
+			return "", nil
+		}
+		sleep(ctx, 150*time.Millisecond)
+	}
+	return "the cluster ignores it", err
 }
 
 // refused returns the typed error of one that kadm made of a code.

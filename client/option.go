@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -91,7 +90,10 @@ func TopicsPrefix(prefix string) Option {
 // client certificates: without it such a client gets no overrides over topics.
 func Principal(user string) Option {
 	return func(o *options) {
-		if o.user = strings.TrimPrefix(user, "User:"); o.user == "" { // as ACLs write it
+		var err error
+		if o.user, err = dynconfig.UserName(user); err != nil {
+			o.fail("Principal: %w", err)
+		} else if o.user == "" {
 			o.fail("Principal(): must not be empty")
 		}
 	}

@@ -1,6 +1,10 @@
 package dynconfig
 
-import "strconv"
+import (
+	"fmt"
+	"strconv"
+	"strings"
+)
 
 // Entity is whose clients an override is for: all of a user, or those of a user with
 // one client id. It can be compared and be the key of a map.
@@ -28,4 +32,17 @@ func (e Entity) String() string {
 		s += ", client id " + strconv.QuoteToASCII(e.clientID)
 	}
 	return s
+}
+
+// UserName returns the name in a principal, which may begin with "User:". It refuses other
+// spellings such as user:alice: Kafka takes them for another type, which no client has.
+func UserName(principal string) (string, error) {
+	kind, name, typed := strings.Cut(principal, ":")
+	switch {
+	case !typed || !strings.EqualFold(kind, "User"):
+		return principal, nil
+	case kind != "User":
+		return "", fmt.Errorf("%q is no principal: write %q", principal, "User:"+name)
+	}
+	return name, nil
 }

@@ -1,33 +1,70 @@
 package control
 
 import (
+	"context"
 	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// clock is the broker's last time plus what has passed since. It ignores jumps of our clock.
-type clock struct {
+// Clock is the brokers' last time plus what has passed since. It ignores jumps of our clock. As
+// long as no broker has told the time, it is ours.
+type Clock struct {
 	mu     sync.Mutex
 	broker time.Time
 	read   time.Time // by our monotonic clock; zero before the first answer
 }
 
-// set takes over the broker's time, or ours where the broker does not tell it.
-func (c *clock) set(broker time.Time) {
+// set takes over a time of the brokers, unless it is zero.
+func (c *Clock) set(broker time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.read = time.Now()
-	if c.broker = broker; broker.IsZero() {
-		c.broker = c.read
+	if !broker.IsZero() {
+		c.broker, c.read = broker, time.Now()
 	}
 }
 
-// now returns the broker's time, and ours as long as no broker has told it.
-func (c *clock) now() time.Time {
+// passed takes over the time of a record, if a broker set it and the clock is behind it.
+func (c *Clock) passed(r *kgo.Record) {
+	const logAppendTime = 1
+	if r.Attrs.TimestampType() == logAppendTime && r.Timestamp.After(c.Now()) {
+		c.set(r.Timestamp)
+	}
+}
+
+// Now returns the time.
+func (c *Clock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.read.IsZero() {
 		return time.Now()
 	}
 	return c.broker.Add(time.Since(c.read))
+}
+
+// askTime is for readers, which get no time from a Produce. The leader of a KRaft quorum has
+// always just caught up with itself, and DescribeQuorum says when. It needs Describe on the cluster.
+func (v *Visit) askTime(ctx context.Context) (told bool) {
+	to, err := v.at(v.found.addr, describeRPC)
+	if err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, headerTimeout) // the quorum may have no leader
+	defer cancel()
+	req := kmsg.NewPtrDescribeQuorumRequest()
+	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	resp, err := req.RequestWith(ctx, to)
+	if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return false
+	}
+	quorum := resp.Topics[0].Partitions[0]
+	for _, voter := range quorum.CurrentVoters {
+		if voter.ReplicaID == quorum.LeaderID && voter.LastCaughtUpTimestamp > 0 {
+			v.cfg.Clock.set(time.UnixMilli(voter.LastCaughtUpTimestamp))
+			return true
+		}
+	}
+	return false
 }

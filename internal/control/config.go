@@ -51,6 +51,10 @@ type Config struct {
 	Protocol  wire.Protocol
 	// User is the client's principal, without "User:", if the application says it.
 	User string
+	// Clock is that of the cluster, nil for a new one.
+	Clock *Clock
+	// Hooks are those of our sessions.
+	Hooks []kgo.Hook
 	// Log takes log lines, which hold keys and never values.
 	Log func(level kgo.LogLevel, msg string, keyvals ...any)
 }

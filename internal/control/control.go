@@ -8,14 +8,13 @@ import (
 
 // Control holds what one client knows of its cluster between visits.
 type Control struct {
-	cfg   Config
-	user  user
-	clock clock
+	cfg  Config
+	user user
 
 	route    atomic.Pointer[route] // the last one that was found, never nil
 	interval atomic.Int64          // that operators have set, 0 if it is not known
 
-	failedReports atomic.Uint32 // each moves the reports on to another partition
+	written written // the reports
 
 	log overridesLog // of the topic of the overrides
 	rpc rpcState
@@ -28,6 +27,7 @@ type Control struct {
 
 // New returns a Control. It does nothing until it is called.
 func New(cfg Config) *Control {
+	cfg.Clock = cmp.Or(cfg.Clock, new(Clock))
 	c := &Control{cfg: cfg}
 	c.route.Store(new(route))
 	return c
@@ -52,7 +52,7 @@ func (c *Control) User() string { return cmp.Or(c.cfg.User, c.user.get()) }
 func (c *Control) Transport() Transport { return c.route.Load().transport() }
 
 // Now returns the time of the cluster, and ours as long as no broker has told it.
-func (c *Control) Now() time.Time { return c.clock.now() }
+func (c *Control) Now() time.Time { return c.cfg.Clock.Now() }
 
 // Interval returns how often the cluster's operators want a visit, 0 if they do not say.
 func (c *Control) Interval() time.Duration {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,23 +18,23 @@ import (
 // maxFetch is what one Fetch asks for, and so the memory that reading a topic takes.
 const maxFetch = 1 << 20
 
+// maxUnpacked is the same for topics that the brokers compress.
+const maxUnpacked = 4 << 20
+
 var errBadAnswer = errors.New("the broker's answer makes no sense")
 
 // record is one that is to be written; a nil value is a null.
 type record struct{ key, value []byte }
 
-// batch encodes records as one batch, which a broker appends as a whole or not at all.
-func batch(now time.Time, records []record) []byte {
+// batch encodes a record as a batch.
+func batch(now time.Time, r kmsg.Record) []byte {
 	b := kmsg.RecordBatch{
 		PartitionLeaderEpoch: -1, Magic: 2, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1,
 		FirstTimestamp: now.UnixMilli(), MaxTimestamp: now.UnixMilli(),
-		LastOffsetDelta: int32(len(records) - 1), NumRecords: int32(len(records)),
+		NumRecords: 1,
 	}
-	for i, r := range records {
-		kr := kmsg.Record{OffsetDelta: int32(i), Key: r.key, Value: r.value}
-		kr.Length = int32(len(kr.AppendTo(nil)) - 1) // without the length itself, here a 0 of one byte
-		b.Records = kr.AppendTo(b.Records)
-	}
+	r.Length = int32(len(r.AppendTo(nil)) - 1) // without the length itself, here a 0 of one byte
+	b.Records = r.AppendTo(nil)
 	const sizeEnd, crcAt, crcEnd = 12, 17, 21
 	raw := b.AppendTo(nil)
 	binary.BigEndian.PutUint32(raw[sizeEnd-4:], uint32(len(raw)-sizeEnd))
@@ -41,30 +42,29 @@ func batch(now time.Time, records []record) []byte {
 	return raw
 }
 
-// produce appends records to a partition, through a client of its leader, and waits for
-// every replica in sync. It returns the broker's time of the append, zero if the broker
-// does not tell it.
-func produce(ctx context.Context, leader kmsg.Requestor, t *topic, partition int32, records ...record) (at time.Time, err error) {
+// produce appends a record to a partition, through a client of its leader, and waits for
+// every replica in sync. It returns the offset.
+func produce(ctx context.Context, leader *broker, t *topic, partition int32, r kmsg.Record) (int64, error) {
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks, req.TimeoutMillis = -1, 10_000
 	rt := kmsg.NewProduceRequestTopic()
 	rt.Topic, rt.TopicID = t.name, t.id
 	rp := kmsg.NewProduceRequestTopicPartition()
-	rp.Partition, rp.Records = partition, batch(time.Now(), records)
+	rp.Partition, rp.Records = partition, batch(time.Now(), r)
 	rt.Partitions = append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
 	resp, err := req.RequestWith(ctx, leader)
 	if err != nil {
-		return at, t.failed("Produce", err)
+		return 0, t.failed("Produce", err)
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return at, t.failed("Produce", errBadAnswer)
+		return 0, t.failed("Produce", errBadAnswer)
 	}
 	got := resp.Topics[0].Partitions[0]
 	if got.LogAppendTime > 0 {
-		at = time.UnixMilli(got.LogAppendTime)
+		leader.clock.set(time.UnixMilli(got.LogAppendTime))
 	}
-	return at, t.refused("Produce", "Write", got.ErrorCode)
+	return got.BaseOffset, t.refused("Produce", "Write", got.ErrorCode)
 }
 
 // The isolation levels of fetch.
@@ -76,13 +76,13 @@ const (
 // fetch reads a partition from an offset on, through a client of its leader, and returns
 // the offset to go on at and the end of what can be read. Batches that it cannot read
 // are skipped, with an error for the log.
-func fetch(ctx context.Context, leader kmsg.Requestor, t *topic, partition int32, from int64, isolation int8) (records []*kgo.Record, next, end int64, skipped, err error) {
+func fetch(ctx context.Context, leader *broker, t *topic, partition int32, from int64, maxBytes int32, isolation int8) (records []*kgo.Record, next, end int64, skipped, err error) {
 	req := kmsg.NewPtrFetchRequest()
-	req.MinBytes, req.MaxBytes, req.IsolationLevel, req.SessionEpoch = 0, maxFetch, isolation, -1
+	req.MinBytes, req.MaxBytes, req.IsolationLevel, req.SessionEpoch = 0, maxBytes, isolation, -1
 	rt := kmsg.NewFetchRequestTopic()
 	rt.Topic, rt.TopicID = t.name, t.id
 	rp := kmsg.NewFetchRequestTopicPartition()
-	rp.Partition, rp.FetchOffset, rp.PartitionMaxBytes = partition, from, maxFetch
+	rp.Partition, rp.FetchOffset, rp.PartitionMaxBytes = partition, from, maxBytes
 	rt.Partitions = append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
 	resp, err := req.RequestWith(ctx, leader)
@@ -107,10 +107,14 @@ func fetch(ctx context.Context, leader kmsg.Requestor, t *topic, partition int32
 	if err := t.refused("Fetch", "Read", got.ErrorCode); err != nil {
 		return nil, from, 0, nil, err
 	}
+	unpack := &bounded{Decompressor: leader.decompressor}
 	fp, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 		Offset: from, IsolationLevel: kgo.ReadCommitted(), Topic: t.name, Partition: partition,
-	}, got, plain{}, nil)
-	if fp.Err != nil {
+	}, got, unpack, nil)
+	if n := len(fp.Records); n > 0 {
+		leader.clock.passed(fp.Records[n-1])
+	}
+	if fp.Err != nil && !unpack.stopped {
 		next, skipped = batchEnd(got.RecordBatches, next), fp.Err
 	}
 	if len(got.RecordBatches) == 0 || next <= from {
@@ -119,18 +123,22 @@ func fetch(ctx context.Context, leader kmsg.Requestor, t *topic, partition int32
 	return fp.Records, next, got.LastStableOffset, skipped, nil
 }
 
-// plain refuses what is compressed: we write no such batch, the topics store none, and
-// a small one could fill the memory.
-type plain struct{}
+// bounded leaves the rest of an answer for the next Fetch once it has unpacked enough: many small
+// batches could fill the memory.
+type bounded struct {
+	kgo.Decompressor
+	unpacked int
+	stopped  bool
+}
 
-var errCompressed = errors.New("a compressed batch")
-
-// Decompress returns src if it is not compressed.
-func (plain) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
-	if codec != kgo.CodecNone {
-		return nil, errCompressed
+// Decompress unpacks a batch.
+func (b *bounded) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	if b.stopped = b.unpacked >= maxUnpacked; b.stopped {
+		return nil, io.ErrShortBuffer
 	}
-	return src, nil
+	out, err := b.Decompressor.Decompress(src, codec)
+	b.unpacked += len(out)
+	return out, err
 }
 
 // batchEnd returns the offset behind the batch that has the given offset.
@@ -158,7 +166,7 @@ const (
 
 // offsetAt returns the offset of the first record that is not older than a time in
 // milliseconds, or the end if there is none.
-func offsetAt(ctx context.Context, leader kmsg.Requestor, t *topic, partition int32, millis int64) (int64, error) {
+func offsetAt(ctx context.Context, leader *broker, t *topic, partition int32, millis int64) (int64, error) {
 	req := kmsg.NewPtrListOffsetsRequest()
 	req.IsolationLevel = 1
 	rt := kmsg.NewListOffsetsRequestTopic()

@@ -33,10 +33,20 @@ func (v *Visit) check(err error) error {
 	return err
 }
 
+// findWithTime is Find for an operator's tool.
+func (v *Visit) findWithTime(ctx context.Context) error {
+	before := v.found
+	err := v.Find(ctx, false)
+	if err == nil && v.found != before && v.found.transport() == Topics {
+		v.toldTime = v.askTime(ctx)
+	}
+	return err
+}
+
 // ReadLog returns the overrides of every entity. Over the RPCs SupportedConfigs is among
 // the keys.
 func (v *Visit) ReadLog(ctx context.Context) (Log, error) {
-	if err := v.Find(ctx, false); err != nil {
+	if err := v.findWithTime(ctx); err != nil {
 		return Log{}, err
 	}
 	l, err := &v.log, error(nil)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -50,9 +49,9 @@ type writer struct {
 
 // read goes on to the end that the topic has now. wanted says whose overrides to keep,
 // nil for all. What was read before an error counts: the next call goes on there.
-func (l *overridesLog) read(ctx context.Context, leader kmsg.Requestor, t *topic, cluster string, wanted func(dynconfig.Entity, string) bool) error {
+func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, cluster string, wanted func(dynconfig.Entity, string) bool) error {
 	for end := int64(-1); end < 0 || l.next < end; {
-		records, next, stable, skipped, err := fetch(ctx, leader, t, 0, l.next, committed)
+		records, next, stable, skipped, err := fetch(ctx, leader, t, 0, l.next, maxFetch, committed)
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			start, err := offsetAt(ctx, leader, t, 0, earliest)
 			if err != nil {

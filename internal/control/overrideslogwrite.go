@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
@@ -59,7 +58,7 @@ func (v *Visit) write(ctx context.Context, t *topic, end int64, timed bool, reco
 		all = append(all, &kgo.Record{Topic: t.name, Key: r.key, Value: r.value})
 	}
 	err = cl.ProduceSync(ctx, all...).FirstErr()
-	if err == nil && timed {
+	if err == nil && !v.toldTime && timed {
 		err = t.checkClock(ctx, to, all[0].Offset)
 	}
 	over, cancelOver := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout/3)
@@ -72,8 +71,8 @@ func (v *Visit) write(ctx context.Context, t *topic, end int64, timed bool, reco
 	if err := cmp.Or(err, ended); err != nil {
 		return t.unwritten("Produce", err)
 	}
-	// A broker answers before it has written the end of the transaction. Whoever looks after a
-	// change must find it.
+	// A broker answers before it has written the end of the transaction. A reader that
+	// looks after the change must find it.
 	for committed := int64(0); err == nil && committed <= all[len(all)-1].Offset; {
 		committed, err = offsetAt(over, to, t, 0, latest)
 	}
@@ -82,13 +81,14 @@ func (v *Visit) write(ctx context.Context, t *topic, end int64, timed bool, reco
 
 // checkClock refuses the end of a trial that a wrong clock has set. The record at the offset
 // has the time of the broker.
-func (t *topic) checkClock(ctx context.Context, leader kmsg.Requestor, offset int64) error {
-	records, _, _, _, err := fetch(ctx, leader, t, 0, offset, uncommitted)
+func (t *topic) checkClock(ctx context.Context, leader *broker, offset int64) error {
+	ahead := time.Until(leader.clock.Now()) // before the record corrects the clock
+	records, _, _, _, err := fetch(ctx, leader, t, 0, offset, 1, uncommitted)
 	if err != nil || len(records) == 0 {
 		return err
 	}
-	if skew := time.Since(records[0].Timestamp).Round(time.Second); skew.Abs() > mostSkew {
-		return fmt.Errorf("the clock of this computer is %v off that of the brokers, by which a trial ends: set it", skew)
+	if skew := (time.Since(records[0].Timestamp) + ahead).Round(time.Second); skew.Abs() > mostSkew {
+		return fmt.Errorf("the clock of this computer is %v off that of the brokers, by which a trial ends: set it, or let this user describe the cluster", skew)
 	}
 	return nil
 }

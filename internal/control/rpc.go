@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -43,6 +44,9 @@ type ThrottledError struct{ Until time.Time }
 func (e *ThrottledError) Error() string {
 	return "the cluster throttles this client for " + time.Until(e.Until).Round(time.Second).String()
 }
+
+// Unwrap makes it a timeout.
+func (*ThrottledError) Unwrap() error { return os.ErrDeadlineExceeded }
 
 // wait waits for the end of a throttle.
 func (o overRPC) wait(ctx context.Context) error {

@@ -17,7 +17,7 @@ import (
 )
 
 // session opens a kgo client that is like the application's on the wire, and unlike it
-// in all else: it has no hooks, no group and no topics, and it starts no request by
+// in all else: it has other hooks, no group and no topics, and it starts no request by
 // itself.
 func (c *Control) session(seeds []string, more ...kgo.Opt) (*kgo.Client, error) {
 	name, version := Software(c.cfg.Client)
@@ -30,6 +30,8 @@ func (c *Control) session(seeds []string, more ...kgo.Opt) (*kgo.Client, error) 
 		kgo.ClientID(option[string](c.cfg.Client, kgo.ClientID)),
 		kgo.Rack(option[string](c.cfg.Client, kgo.Rack)),
 		kgo.WithLogger(quiet{c.cfg.Log}),
+		kgo.WithHooks(c.cfg.Hooks...),
+		kgo.MaxDecompressBatchBytes(maxUnpacked),
 		kgo.DisableClientMetrics(),
 		kgo.MetadataMaxAge(time.Hour),
 		kgo.RequestRetries(0), // the next visit is another try

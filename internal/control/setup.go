@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -56,7 +55,7 @@ func (v *Visit) SetHeader(ctx context.Context, by, reason string, change func(*d
 	if change(&h); h == before {
 		return h, nil
 	}
-	h.By, h.Reason, h.At = cmp.Or(by, v.User()), reason, time.Now().UTC()
+	h.By, h.Reason, h.At = cmp.Or(by, v.User()), reason, v.Now().UTC()
 	key, value := h.Encode()
 	return h, v.write(ctx, t, l.next, false, record{key, value})
 }

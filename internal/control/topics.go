@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -114,17 +115,17 @@ func (t overTopics) write(ctx context.Context, r record) error {
 	if t.found.reports == nil {
 		return missing(t.cfg.Names.Reports)
 	}
-	partition := t.found.reports.partition(crc32.ChecksumIEEE(r.key) + t.failedReports.Load())
+	partition := t.found.reports.partition(crc32.ChecksumIEEE(r.key) + t.written.failures)
 	to, err := t.leader(t.found.reports, partition)
 	if err != nil {
 		return err
 	}
-	at, err := produce(ctx, to, t.found.reports, partition, r)
+	offset, err := produce(ctx, to, t.found.reports, partition, kmsg.Record{Key: r.key, Value: r.value, Headers: t.written.headers(t.found.reports, partition)})
 	if err != nil {
-		t.failedReports.Add(1)
+		t.written.failures++
 		return err
 	}
-	t.clock.set(at)
+	t.written.add(offset)
 	return nil
 }
 

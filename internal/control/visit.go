@@ -15,9 +15,10 @@ import (
 // Visit is one conversation with the cluster. Call Find first, and CloseConns in the end.
 type Visit struct {
 	*Control
-	found  *route
-	failed bool // an operator's call has: Find asks again
-	fresh  bool // Find has asked the cluster
+	found    *route
+	toldTime bool // askTime has an answer
+	failed   bool // an operator's call has: Find asks again
+	fresh    bool // Find has asked the cluster
 
 	mu       sync.Mutex
 	sessions map[lane]*kgo.Client
@@ -43,8 +44,15 @@ func (v *Visit) CloseConns() {
 	}
 }
 
+// broker is a client of one broker.
+type broker struct {
+	kmsg.Requestor
+	decompressor kgo.Decompressor
+	clock        *Clock
+}
+
 // at returns a client of one broker.
-func (v *Visit) at(addr, purpose string) (kmsg.Requestor, error) {
+func (v *Visit) at(addr, purpose string) (*broker, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	l := lane{addr, purpose}
@@ -55,11 +63,11 @@ func (v *Visit) at(addr, purpose string) (kmsg.Requestor, error) {
 		}
 		v.sessions[l] = cl
 	}
-	return v.sessions[l].SeedBrokers()[0], nil
+	return &broker{v.sessions[l].SeedBrokers()[0], option[kgo.Decompressor](v.sessions[l], kgo.WithDecompressor), v.cfg.Clock}, nil
 }
 
 // leader returns a client of the broker that leads a partition.
-func (v *Visit) leader(t *topic, partition int32) (kmsg.Requestor, error) {
+func (v *Visit) leader(t *topic, partition int32) (*broker, error) {
 	if t.leaders[partition] == "" {
 		return nil, t.failed("Metadata", kerr.LeaderNotAvailable)
 	}

@@ -19,8 +19,7 @@ race: ## all tests with the race detector
 	go test -race -tags synctests work
 
 lint: ## golangci-lint as pinned in tools/go.mod (its first build takes minutes)
-	$(TOOL) golangci-lint run
-	cd cmd/kcfg && GOWORK=off go tool -modfile=../../tools/go.mod golangci-lint run
+	"$$($(TOOL) -n golangci-lint)" run ./... ./cmd/kcfg/...
 
 fuzz: ## every fuzz target, FUZZTIME=60s each
 	.ci/fuzz $(FUZZTIME)
@@ -31,13 +30,13 @@ bench: ## what the library costs, as ratios to bare kgo in the same run (3 minut
 	go test -tags synctests -count=1 -run 'Rest|Fleet' -v ./internal/bench
 
 soak: ## the long tests (build tag soak), two of them on a real Kafka; random situations for SEEDTIME=1h
-	go test -tags synctests -count=1 -timeout 0 ./internal/promises -for $(SEEDTIME)
 	go test -tags synctests -count=1 -timeout 0 ./internal/differential -seeds.for=$(SEEDTIME)
 	REQUIRE_KAFKA=1 go test -tags soak,synctests -count=1 -run Soak -timeout 60m -p 1 -v \
 		./internal/bench ./internal/integration ./cmd/kcfg/internal/serve
 
 # REQUIRE_KAFKA makes a Kafka that does not start a failure and not a skip.
-KAFKA_TEST := REQUIRE_KAFKA=1 go test -race -tags synctests -parallel 4 -count=1 -timeout 12m ./internal/kafkatest ./internal/integration
+KAFKA_TEST := REQUIRE_KAFKA=1 go test -race -tags synctests -p 1 -parallel 8 -count=1 -timeout 12m \
+	./internal/kafkatest ./internal/integration ./cmd/kcfg/internal/days
 
 kafka-test: ## the tests with a real Kafka (needs Java 17; Maven fetches 45 MB, once)
 	$(KAFKA_TEST)

@@ -6,7 +6,7 @@ require (
 	github.com/chromedp/cdproto v0.160.12
 	github.com/chromedp/chromedp v0.24.2
 	github.com/expr-lang/expr v1.18.2
-	github.com/kcfg-go/kcfg v0.0.0-00010101000000-000000000000
+	github.com/kcfg-go/kcfg v0.1.0
 	github.com/prometheus/client_golang v1.25.0
 	github.com/spf13/cobra v1.10.2
 	github.com/spf13/pflag v1.0.9
@@ -36,5 +36,3 @@ require (
 	golang.org/x/sys v0.48.0 // indirect
 	google.golang.org/protobuf v1.36.12 // indirect
 )
-
-replace github.com/kcfg-go/kcfg => ../..

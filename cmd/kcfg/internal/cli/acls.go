@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -11,18 +14,22 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
 func (a *app) aclsVerb() *cobra.Command {
 	var (
-		plan           client.ACLPlan
-		topics, groups []string
-		brokers, apply bool
+		plan                  client.ACLPlan
+		topics, groups        []string
+		brokers, apply, force bool
 	)
 	cmd := &cobra.Command{
 		Use: "acls", Short: "List the rights that applications and operators need, or give them", Args: cobra.NoArgs,
 		Long: `Acls prints the commands that give applications and operators the rights that they need,
-and no other. With --apply it gives them.`,
+and no other. With --apply it gives them.
+
+On brokers with allow.everyone.if.no.acl.found the first ACL of a resource shuts out all
+others. --apply makes such an ACL only with --force first-acl.`,
 		Example: `  kcfg acls --application User:orders --operator User:ops
   kcfg acls --operator "User:CN=ops,O=Example" --topic orders --brokers --output yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -35,7 +42,9 @@ and no other. With --apply it gives them.`,
 			if brokers {
 				plan.Resources = append(plan.Resources, client.Resource{Type: kmsg.ConfigResourceTypeBroker})
 			}
-			switch {
+			switch err := checkPrincipals(plan.Applications, plan.Operators); {
+			case err != nil:
+				return err
 			case len(plan.Applications)+len(plan.Operators) == 0:
 				return errors.New("for whom? Name an --application or an --operator")
 			case len(plan.Operators) == 0 && len(plan.Resources) > 0:
@@ -44,10 +53,13 @@ and no other. With --apply it gives them.`,
 			plan.TopicsPrefix = a.prefix
 			acls := client.RequiredACLs(plan)
 			if !apply {
-				return a.print.Print(aclViews(acls), func(t *output.Table) { aclsTable(t, acls, false) })
+				return a.print.Print(aclViews(acls), func(t *output.Table) {
+					aclsTable(t, acls, false)
+					t.Line("# Not for brokers with allow.everyone.if.no.acl.found=true, where a first ACL shuts others out: --apply checks that.")
+				})
 			}
 			return a.connected(cmd.Context(), func(ctx context.Context, s session) error {
-				given, err := s.give(ctx, acls)
+				given, err := a.give(ctx, s, plan, force)
 				if len(given) == 0 {
 					return err
 				}
@@ -61,25 +73,92 @@ and no other. With --apply it gives them.`,
 	fs.StringArrayVar(&groups, "group", nil, "operators configure this `group` too; may be repeated")
 	fs.BoolVar(&brokers, "brokers", false, "operators configure brokers too")
 	fs.BoolVar(&apply, "apply", false, "give the rights in the cluster that --bootstrap-server names")
+	forceFlag(fs, &force)
 	return cmd
 }
 
-// give creates ACLs until one fails, and returns those that it created.
-func (s session) give(ctx context.Context, acls []client.ACL) ([]client.ACL, error) {
-	for i, acl := range acls {
-		got, err := s.kafka.CreateACLs(ctx, acl.Builder())
-		for _, r := range got {
-			err = errors.Join(err, r.Err)
+// give creates ACLs. It stops before the first ACL of a resource that the plan names, and leaves out
+// the other first ones, which no principal needs while the resource is open to all.
+func (a *app) give(ctx context.Context, s session, plan client.ACLPlan, force bool) ([]client.ACL, error) {
+	acls, first, err := s.SplitACLs(ctx, client.RequiredACLs(plan))
+	if err != nil {
+		return nil, err
+	}
+	a.warnOfFirst(ctx, s, acls, first, force)
+	named := func(acl client.ACL) bool {
+		return slices.ContainsFunc(plan.Resources, func(r client.Resource) bool {
+			return r.Name == acl.Name || r.Name == "" && acl.Type == kmsg.ACLResourceTypeCluster
+		})
+	}
+	if force {
+		acls = append(acls, first...)
+	} else if slices.ContainsFunc(first, named) {
+		return nil, errors.New("nothing was changed. To do it all the same, add --force " + firstACL)
+	}
+	if acls, err = s.CreateACLs(ctx, acls); err != nil && len(acls) > 0 {
+		err = partlyError{err}
+	}
+	return acls, err
+}
+
+// firstACL is the guard of acls and setup.
+const firstACL = "first-acl"
+
+func forceFlag(fs *pflag.FlagSet, force *bool) {
+	fs.Func("force", "with the `guard` "+firstACL+": make the first ACL of a resource where that shuts others out", func(name string) error {
+		if *force = name == firstACL; !*force {
+			return errors.New("the only guard is " + firstACL)
 		}
-		if err != nil {
-			err = fmt.Errorf("%s on %s %q for %q: %w", acl.Operation, acl.Type, acl.Name, acl.Principal, err)
-			if i > 0 {
-				err = partlyError{err}
-			}
-			return acls[:i], err
+		return nil
+	})
+}
+
+// warnOfFirst says whom first ACLs shut out.
+func (a *app) warnOfFirst(ctx context.Context, s session, safe, first []client.ACL, forced bool) {
+	if slices.ContainsFunc(safe, func(acl client.ACL) bool { return acl.Principal == "User:*" }) {
+		a.warn("on the topics of kcfg all users keep the rights of applications; only the operators that are named can change clients")
+	}
+	if len(first) == 0 {
+		return
+	}
+	resources, named, others := make(map[string]bool), make(map[string]bool), make(map[string]bool)
+	for _, acl := range first {
+		resources[strings.ToLower(acl.Type.String())+" "+acl.Name], named[acl.Principal] = true, true
+	}
+	reports, _ := s.Reports(ctx) // they only add names
+	for _, c := range reports.Clients {
+		if c.User != "" && !named["User:"+c.User] {
+			others["User:"+c.User] = true
 		}
 	}
-	return acls, nil
+	list := func(set map[string]bool) string { return some(slices.Sorted(maps.Keys(set))) }
+	who := "all but super users and " + list(named)
+	if len(others) > 0 {
+		who += ". Of the users whose clients report, that hits " + list(others)
+	}
+	a.warn("the brokers may have allow.everyone.if.no.acl.found=true: then the first ACL of %s shuts out %s", list(resources), who)
+	if !forced {
+		a.warn("these ACLs are left out, and are not needed while all are allowed; --force %s makes them", firstACL)
+	}
+}
+
+// some joins the first names of a list, and counts the others.
+func some(names []string) string {
+	const most = 10
+	if len(names) > most {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	}
+	return strings.Join(names, ", ")
+}
+
+// checkPrincipals refuses those that no client can have.
+func checkPrincipals(lists ...[]string) error {
+	for _, p := range slices.Concat(lists...) {
+		if _, err := dynconfig.UserName(p); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // principals defines flags that are not split: the names of TLS clients have commas.

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -16,26 +17,27 @@ type cluster struct {
 	client.Overrides
 
 	clients []client.ClientReport // nil if the cluster does not tell of them
-	now     time.Time
+	now     time.Time             // the brokers'
+	missing error                 // why some clients may be missing
 }
 
 func (a *app) read(ctx context.Context, s session) (*cluster, error) {
-	ctx, cancel := context.WithTimeout(ctx, a.timeout)
+	ctx, cancel := a.timeout.bound(ctx)
 	defer cancel()
 	overrides, err := s.Overrides(ctx)
 	if err != nil {
 		return nil, err
 	}
 	reports, err := s.Reports(ctx)
-	switch {
+	switch _, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err); {
 	case errors.Is(err, cfgerrors.ErrUnsupported):
-		reports.Clients = nil
-	case err != nil && len(reports.Clients) == 0:
+		reports.Clients, err = nil, nil
+	case notSetUp || notAuthorized(err) || errors.Is(err, context.Canceled):
 		return nil, err
 	case err != nil:
-		a.warn("some clients are missing: %v", err)
+		err = fmt.Errorf("some clients are missing: %w", err)
 	}
-	return &cluster{overrides, reports.Clients, time.Now()}, nil
+	return &cluster{overrides, reports.Clients, s.Now(), err}, nil
 }
 
 // reaches returns when the last client has the change of a key. They look for it once an
@@ -56,6 +58,7 @@ func (f *cluster) moments(all []dynconfig.Override) []time.Time {
 			out = append(out, o.Trial.Until)
 		}
 	}
+	slices.SortFunc(out, time.Time.Compare)
 	return out
 }
 
@@ -68,15 +71,11 @@ func later(x, y time.Time) time.Time {
 
 // with returns what is set with changed overrides, or as it was before they were changed.
 func (f *cluster) with(changed []dynconfig.Override, before bool) []dynconfig.Override {
-	type place struct {
-		dynconfig.Entity
-		key string
-	}
-	is := make(map[place]bool)
+	is := make(map[dynconfig.Target]bool)
 	for _, o := range changed {
-		is[place{o.Entity, o.Key}] = true
+		is[o.Target()] = true
 	}
-	out := slices.DeleteFunc(slices.Clone(f.All), func(o dynconfig.Override) bool { return is[place{o.Entity, o.Key}] })
+	out := slices.DeleteFunc(slices.Clone(f.All), func(o dynconfig.Override) bool { return is[o.Target()] })
 	for _, o := range changed {
 		if before {
 			o.Setting = o.Before

@@ -18,7 +18,11 @@ const (
 	codeNotAuthorized
 	codeTimedOut
 	codeViolated // a rule of severity error
+	codeUnsure   // what a plan is based on is incomplete or outdated
 )
+
+// errUnsure is for a change without a question whose plan may be wrong.
+var errUnsure = errors.New("nothing was changed")
 
 // partlyError is why a part failed while another was done.
 type partlyError struct{ error }
@@ -40,6 +44,8 @@ func (a *app) code(err error) int {
 		return codeDone
 	case !a.begun:
 		return codeUsage
+	case errors.Is(err, errUnsure):
+		return codeUnsure
 	case partly:
 		return codeFailed
 	case violated:

@@ -2,27 +2,33 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
 // whose selects overrides.
 type whose struct{ user, clientID string }
 
 func (w *whose) addFlags(fs *pflag.FlagSet) {
-	fs.StringVar(&w.user, "user", "", "only what is set for this `user`")
+	fs.Func("user", "only what is set for this `user`", func(principal string) (err error) {
+		if w.user, err = dynconfig.UserName(principal); err == nil && w.user == "" {
+			return errors.New("--user is empty")
+		}
+		return err
+	})
 	fs.StringVar(&w.clientID, "client-id", "", "only what is set for this client `id`")
 }
 
 func (w *whose) has(e dynconfig.Entity) bool {
 	id, _ := e.ClientID()
-	return (w.user == "" || strings.TrimPrefix(w.user, "User:") == e.User()) && (w.clientID == "" || w.clientID == id)
+	return (w.user == "" || w.user == e.User()) && (w.clientID == "" || w.clientID == id)
 }
 
 func (a *app) confirmVerb() *cobra.Command {
@@ -93,6 +99,15 @@ func (a *app) suspensionVerb(suspend bool, cmd *cobra.Command) *cobra.Command {
 				changed = nil
 			}
 			return &proposal{unguarded: true, apply: func(ctx context.Context, c client.Change) ([]client.Altered, error) {
+				if !suspend && c.Seen > 0 { // it would bring overrides into force that the plan did not have
+					events, err := s.History(ctx)
+					if err != nil {
+						return nil, err
+					}
+					if e := events[0]; e.ID >= c.Seen {
+						return nil, &cfgerrors.ConflictError{Entity: "this cluster", Key: "an override", Change: e.ID, By: e.By}
+					}
+				}
 				return []client.Altered{{Overrides: changed}}, s.Suspend(ctx, c, suspend)
 			}}, nil
 		})

@@ -132,9 +132,6 @@ func addEntityFlags(fs *pflag.FlagSet) *entityFlags {
 	noValue(fs, "entity-default", "the default entity of the type", func() { f.names = append(f.names, nil) })
 	for _, t := range entityTypes {
 		one := func(name string) error {
-			if t.name == "user" {
-				name = strings.TrimPrefix(name, "User:") // as ACLs write it
-			}
 			f.short = append(f.short, part{Type: t.name, Name: &name})
 			return nil
 		}
@@ -184,6 +181,11 @@ func (f *entityFlags) target() (target, error) {
 			return nil, fmt.Errorf("%s have no default", p.info().plural)
 		case p.Name != nil && !utf8.ValidString(*p.Name):
 			return nil, fmt.Errorf("the name %q is not UTF-8", *p.Name)
+		case p.Name != nil && p.Type == "user":
+			var err error
+			if *p.Name, err = dynconfig.UserName(*p.Name); err != nil {
+				return nil, err
+			}
 		case p.Name != nil && isBroker:
 			if _, err := strconv.ParseInt(*p.Name, 10, 32); err != nil {
 				return nil, fmt.Errorf("%q is no broker: name its id, a number", *p.Name)

@@ -30,7 +30,7 @@ func (a *app) historyVerb() *cobra.Command {
 				for i, e := range events {
 					views[i] = eventView{e.ID, e.At, e.By, e.Reason, e.Undone, plannedChanges(e.Overrides), e.Header}
 				}
-				return a.print.Print(map[string]any{"history": views}, func(t *output.Table) { historyTable(t, views) })
+				return a.print.Print(map[string]any{"history": views}, func(t *output.Table) { historyTable(t, views, s.Now()) })
 			})
 		},
 	}
@@ -47,12 +47,12 @@ type eventView struct {
 	Header  *dynconfig.Header `json:"header,omitempty"`
 }
 
-func historyTable(t *output.Table, all []eventView) {
+func historyTable(t *output.Table, all []eventView, now time.Time) {
 	t.Header("ID", "AT", "BY", "FOR", "KEY", "BEFORE", "AFTER", "REASON", "STATE")
 	for _, e := range all {
 		state := ""
 		switch {
-		case e.Undone && !slices.ContainsFunc(e.Changes, func(c plannedChange) bool { return c.override.Trial == nil || c.override.Trial.Running(time.Now()) }):
+		case e.Undone && !slices.ContainsFunc(e.Changes, func(c plannedChange) bool { return c.override.Trial == nil || c.override.Trial.Running(now) }):
 			state = "ended"
 		case e.Undone:
 			state = "undone"
@@ -108,7 +108,7 @@ const complete = 30 * 24 * time.Hour
 func (s session) lastBy(ctx context.Context, operator string) (int64, error) {
 	events, err := s.History(ctx)
 	for _, e := range events {
-		if e.By == operator && !e.Undone && e.Header == nil && time.Since(e.At) < complete {
+		if e.By == operator && !e.Undone && e.Header == nil && s.Now().Sub(e.At) < complete {
 			return e.ID, nil
 		}
 	}

@@ -2,17 +2,12 @@ package cli
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/kcfg-go/kcfg/client"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -26,6 +21,11 @@ type plan struct {
 	// Clients are those that do something else then, nil if they are not known.
 	Clients []plannedClient `json:"clients,omitzero"`
 	Groups  []plannedGroup  `json:"groups,omitzero"` // that rebalance
+	// Unseen counts the members of their groups that do not report.
+	Unseen int `json:"unseenMembers,omitempty"`
+	// Question is why --yes is no answer.
+	Question  string     `json:"question,omitempty"`
+	TrialEnds []trialEnd `json:"trialEnds,omitzero"`
 	// Start is when the last client has the change, End when a trial is over.
 	Start      time.Time   `json:"start,omitzero"`
 	End        time.Time   `json:"end,omitzero"`
@@ -165,104 +165,11 @@ func (p *plan) addGroups() {
 	}
 }
 
-// countMembers counts all members of the groups, reporting or not.
-func (p *plan) countMembers(ctx context.Context, s session) error {
-	var names []string
-	for _, g := range p.Groups {
-		names = append(names, g.Name)
-	}
-	if names == nil {
-		return nil
-	}
-	described, err := s.kafka.DescribeGroups(ctx, names...)
-	for i := range p.Groups {
-		g := &p.Groups[i]
-		d := described[g.Name]
-		g.Members = max(g.Members, len(d.Members))
-		if !errors.Is(d.Err, kerr.GroupIDNotFound) { // it has no members
-			err = cmp.Or(err, d.Err)
-		}
-	}
-	return err
-}
-
-// concerned returns how many clients do something else.
+// concerned returns how many clients may do something else.
 func (p *plan) concerned() int {
 	instances := make(map[string]bool)
 	for _, c := range p.Clients {
 		instances[c.Instance] = true
 	}
-	return len(instances)
-}
-
-func (p *plan) table(t *output.Table) {
-	if len(p.Changes) == 0 {
-		t.Line("There is nothing to change.")
-		return
-	}
-	if p.Cluster != "" {
-		t.Line("On %s:", output.Quote(p.Cluster))
-	}
-	if p.Suspended {
-		t.Line("Overrides are suspended: until kcfg resume, clients have their own values.")
-	}
-	changesTable(t, p.Changes)
-	t.Line("")
-	if p.Clients == nil {
-		t.Line("What clients would do is not known: this cluster does not tell of them.")
-	} else {
-		p.clientsTable(t)
-	}
-	const most = 20
-	for _, g := range p.Groups[:min(most, len(p.Groups))] {
-		how := "all of them stop meanwhile (eager)"
-		if g.Cooperative {
-			how = "they go on meanwhile (cooperative)"
-		}
-		t.Line("Group %s rebalances once: %s, %s.", output.Quote(g.Name), count(g.Members, "member"), how)
-	}
-	if more := len(p.Groups) - most; more > 0 {
-		t.Line("So do %s more: --output json names them.", count(more, "group"))
-	}
-	if !p.End.IsZero() {
-		again := ""
-		if len(p.Groups) > 0 {
-			again = ", with another rebalance"
-		}
-		t.Line("The last client has it at %s. At %s what stood before the trial comes back by itself%s.", moment(p.Start), moment(p.End), again)
-	}
-	t.Line("Clients that start later get the change too.")
-	for _, o := range p.Objections {
-		t.Line("Not without --force %s: %s", o.Guard, o.Why)
-	}
-}
-
-func changesTable(t *output.Table, all []plannedChange) {
-	t.Header("FOR", "KEY", "NOW", "THEN")
-	for _, c := range all {
-		t.Row(output.Long(c.Entity.text()), c.Key, c.Now, c.Then)
-	}
-}
-
-// clientsTable counts the clients that do the same.
-func (p *plan) clientsTable(t *output.Table) {
-	if len(p.Clients) == 0 {
-		t.Line("No client that reports does anything else then.")
-		return
-	}
-	type row struct{ key, now, then, state, reason string }
-	counts := make(map[row]int)
-	var rows []row
-	for _, c := range p.Clients {
-		r := row{c.Key, c.Now, c.InForce, string(c.State), c.Reason}
-		if counts[r]++; counts[r] == 1 {
-			rows = append(rows, r)
-		}
-	}
-	slices.SortStableFunc(rows, func(x, y row) int { return cmp.Compare(counts[y], counts[x]) })
-	t.Header("CLIENTS", "KEY", "NOW", "THEN", "STATE", "REASON")
-	for _, r := range rows {
-		t.Row(counts[r], r.key, r.now, r.then, r.state, output.Long(r.reason))
-	}
-	t.Line("")
+	return len(instances) + p.Unseen
 }

@@ -30,11 +30,17 @@ func (j *alteration) propose(ctx context.Context, s session, f *cluster) (*propo
 		}
 	}
 	changed := j.changed(f, entities, j.percent)
-	if j.percent > 0 && len(changed) == 0 {
+	percent, question := j.percent, ""
+	if percent > 0 && len(changed) > 0 {
+		question = wholeGroup(changed, j.changed(f, entities, 0), percent)
+	} else if percent > 0 {
 		least := sort.Search(100, func(percent int) bool { return percent > 0 && len(j.changed(f, entities, percent)) > 0 })
 		switch {
 		case least < 100:
-			return nil, fmt.Errorf("--percent %d reaches no client: the smallest that does is %d", j.percent, least)
+			if question = wholeGroup(j.changed(f, entities, least), j.changed(f, entities, 0), percent); question == "" {
+				return nil, fmt.Errorf("--percent %d reaches no client: the smallest that does is %d", j.percent, least)
+			}
+			percent, changed = least, j.changed(f, entities, least)
 		case slices.ContainsFunc(f.clients, func(c client.ClientReport) bool {
 			return slices.ContainsFunc(entities, func(e dynconfig.Entity) bool { return gets(&c, e) })
 		}):
@@ -46,10 +52,10 @@ func (j *alteration) propose(ctx context.Context, s session, f *cluster) (*propo
 			return !slices.ContainsFunc(changed, func(c plannedClient) bool { return gets(c.then, e) }) && !j.replaces(f.All, e)
 		})
 	}
-	do := new(proposal)
+	do := &proposal{question: question}
 	alterations := make([]client.Alteration, len(entities))
 	for i, e := range entities {
-		one := client.Alteration{Entity: e, Set: make(map[string]string), Percent: j.percent, Until: until}
+		one := client.Alteration{Entity: e, Set: make(map[string]string), Percent: percent, Until: until}
 		for _, c := range j.overrides {
 			if c.Value == nil {
 				one.Delete = append(one.Delete, c.Key)
@@ -65,7 +71,7 @@ func (j *alteration) propose(ctx context.Context, s session, f *cluster) (*propo
 	do.apply = func(ctx context.Context, c client.Change) ([]client.Altered, error) {
 		if j.length > 0 && !c.ValidateOnly { // the time begins with the answer
 			for i := range alterations {
-				alterations[i].Until = until.Add(time.Since(f.now))
+				alterations[i].Until = until.Add(s.Now().Sub(f.now))
 			}
 		}
 		return j.apply(ctx, s, c, alterations)

@@ -24,15 +24,14 @@ import (
 
 // app is one run of the command.
 type app struct {
-	in       *bufio.Reader // nil without a terminal
-	errOut   io.Writer
-	cluster  *connect.Flags
-	kopts    []kgo.Opt
-	prefix   string
-	timeout  time.Duration
-	patience time.Duration // of a watch, 0 if the operator does not say it
-	print    output.Printer
-	begun    bool // the arguments are right
+	in      *bufio.Reader // nil without a terminal
+	errOut  io.Writer
+	cluster *connect.Flags
+	kopts   []kgo.Opt
+	prefix  string
+	timeout timeout
+	print   output.Printer
+	begun   bool // the arguments are right
 }
 
 // Run runs the command until it is done or ctx ends, and returns its exit code. The
@@ -64,7 +63,8 @@ the configurations of topics, brokers and groups.
 
 Exit codes: 0 done; 1 wrong arguments, nothing was sent; 2 failed, or a part of it did;
 3 not authorized; 4 timed out, or clients have yet to apply an override; 5 kcfg check
-found a violation of severity error.`
+found a violation of severity error; 6 nothing was changed with --yes, since not all clients
+could be read or another operator was faster: run it again.`
 
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
@@ -76,7 +76,7 @@ func (a *app) root() *cobra.Command {
 	a.cluster = connect.AddFlags(fs)
 	fs.StringVar(&a.prefix, "topics-prefix", "", "use the topics of kcfg whose names begin with this `text`")
 	fs.StringVarP(&a.print.Format, "output", "o", output.Formats()[0], "print a `table`, json or yaml")
-	fs.DurationVar(&a.timeout, "timeout", 30*time.Second, "give up after this `time`")
+	fs.DurationVar(&a.timeout.length, "timeout", 30*time.Second, "give up after this `time`; the default does not count the time that brokers throttle")
 	root.AddCommand(a.clientsVerb(), a.showVerb(), a.driftVerb(), a.checkVerb(), a.rulesVerb(), a.describeVerb(), a.alterVerb(),
 		a.statusVerb(), a.confirmVerb(), a.undoVerb(), a.historyVerb(), a.suspendVerb(), a.resumeVerb(),
 		a.serveVerb(), a.setupVerb(), a.aclsVerb(), a.brokerVerb(), a.versionVerb())
@@ -87,9 +87,8 @@ func (a *app) root() *cobra.Command {
 // script that is not set; flags that take one are functions. formats are those that only
 // the verb has.
 func (a *app) check(fs *pflag.FlagSet, formats ...string) error {
-	if fs.Changed("timeout") {
-		a.patience = a.timeout
-	}
+	a.timeout.given = fs.Changed("timeout")
+	a.timeout.restart()
 	formats = append(output.Formats(), formats...)
 	var errs []error
 	fs.Visit(func(f *pflag.Flag) {
@@ -101,7 +100,7 @@ func (a *app) check(fs *pflag.FlagSet, formats ...string) error {
 	if !slices.Contains(formats, a.print.Format) {
 		errs = append(errs, fmt.Errorf("--output must be one of %s", strings.Join(formats, ", ")))
 	}
-	if a.timeout <= 0 {
+	if a.timeout.length <= 0 {
 		errs = append(errs, errors.New("--timeout must be above zero"))
 	}
 	return errors.Join(errs...)
@@ -120,9 +119,9 @@ func (a *app) connected(ctx context.Context, do func(context.Context, session) e
 		return err
 	}
 	a.begun = true
-	ctx, cancel := context.WithTimeout(ctx, a.timeout)
+	ctx, cancel := a.timeout.bound(ctx)
 	defer cancel()
-	cl, err := connect.Open(ctx, slices.Concat(opts, []kgo.Opt{kgo.ClientID("kcfg")}, a.kopts))
+	cl, err := connect.Open(ctx, slices.Concat(opts, []kgo.Opt{kgo.ClientID("kcfg"), kgo.WithHooks(&a.timeout)}, a.kopts))
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
 // selection says which of the clients that report a verb is for.
@@ -20,6 +21,7 @@ type selection struct {
 	conditions []func(*client.ClientReport) bool
 	file       string     // of rules
 	rules      *rules.Set // in the file, once reports has read it
+	now        time.Time  // the brokers'
 }
 
 func (s *selection) addFlags(fs *pflag.FlagSet) {
@@ -27,13 +29,16 @@ func (s *selection) addFlags(fs *pflag.FlagSet) {
 		name, usage string
 		of          func(*client.ClientReport) string
 	}{
-		{"user", "only clients of this `user`, without User:", func(c *client.ClientReport) string { return c.User }},
+		{"user", "only clients of this `user`", func(c *client.ClientReport) string { return c.User }},
 		{"client-id", "only clients with this client `id`", func(c *client.ClientReport) string { return c.ClientID }},
 		{"group", "only clients in this `group`", func(c *client.ClientReport) string { return c.Group }},
 	} {
-		fs.Func(f.name, f.usage, func(want string) error {
+		fs.Func(f.name, f.usage, func(want string) (err error) {
+			if f.name == "user" {
+				want, err = dynconfig.UserName(want)
+			}
 			s.conditions = append(s.conditions, func(c *client.ClientReport) bool { return f.of(c) == want })
-			return nil
+			return err
 		})
 	}
 	fs.Func("where", "only clients for which this `expression` is true, or that have these words in a name: see kcfg rules --help", func(text string) error {
@@ -73,7 +78,7 @@ func (s *selection) of(all []client.ClientReport) (out []client.ClientReport) {
 }
 
 func (s *selection) judge(c *client.ClientReport) *rules.Client {
-	return s.rules.Judge(rules.FromReport(&c.Report, c.Silent), time.Now())
+	return s.rules.Judge(rules.FromReport(&c.Report, c.Silent), s.now)
 }
 
 // reports calls show with the selected clients. If some cannot be read, it shows the
@@ -84,6 +89,7 @@ func (a *app) reports(ctx context.Context, s *selection, show func([]client.Clie
 	}
 	return a.connected(ctx, func(ctx context.Context, cluster session) error {
 		got, err := cluster.Reports(ctx)
+		s.now = cluster.Now()
 		if err != nil && len(got.Clients) == 0 {
 			return err
 		}

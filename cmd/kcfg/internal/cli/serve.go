@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -46,7 +45,7 @@ func (a *app) serveVerb() *cobra.Command {
 				return err
 			}
 			a.begun = true
-			timed, cancel := context.WithTimeout(cmd.Context(), a.timeout)
+			timed, cancel := a.timeout.bound(cmd.Context())
 			defer cancel()
 			cl, err := connect.Open(timed, slices.Concat(opts, []kgo.Opt{kgo.ClientID("kcfg")}, a.kopts))
 			if err != nil {

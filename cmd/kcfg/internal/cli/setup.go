@@ -17,10 +17,12 @@ import (
 
 const setupHelp = `Setup makes the topics through which clients report and get overrides. With
 --reports-only there is no topic for overrides, and no client can be changed. It may be
-run again: what is missing is made, and what differs is changed.
+run again: what is missing is made, and what differs is changed. A setting that the cluster
+refuses or ignores is left out, with a line on what that costs.
 
-It needs Create, DescribeConfigs, AlterConfigs, Read and Write on both topics, and with
---apply-acls Alter on the cluster.`
+It needs Create, DescribeConfigs, AlterConfigs, Read and Write on both topics, Write on the
+transactional id _kcfg_dynamic_configs, and with --apply-acls Alter and DescribeConfigs on
+the cluster.`
 
 func (a *app) setupVerb() *cobra.Command {
 	var plan client.Setup
@@ -29,7 +31,9 @@ func (a *app) setupVerb() *cobra.Command {
 		Example: `  kcfg setup --name production --interval 2m
   kcfg setup --application User:orders --operator User:ops`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			switch {
+			switch err := checkPrincipals(plan.Applications, plan.Operators); {
+			case err != nil:
+				return err
 			case plan.ApplyACLs && len(plan.Applications)+len(plan.Operators) == 0:
 				return errors.New("--apply-acls needs an --application or an --operator")
 			case plan.Replicas < 0:
@@ -44,6 +48,13 @@ func (a *app) setupVerb() *cobra.Command {
 					return err
 				}
 				done, err := s.Setup(ctx, plan)
+				if errors.Is(err, client.ErrNoOverrides) {
+					err = fmt.Errorf("%w. kcfg setup --reports-only works without them", err)
+				}
+				a.warnOfFirst(ctx, s, done.ACLs, done.FirstACLs, plan.FirstACLs)
+				if done.StillChangeable {
+					a.warn("clients can still be changed, and overrides still hold: this cluster has their topic. To end that, run kcfg suspend --watch and then delete the topic %s_kcfg_dynamic_configs", a.prefix)
+				}
 				var now client.Overrides // for the header
 				switch {
 				case err != nil && len(done.Topics) == 0:
@@ -64,6 +75,7 @@ func (a *app) setupVerb() *cobra.Command {
 	fs.Int16Var(&plan.Replicas, "replicas", 0, "replication `factor` of new topics (default 3, or the number of brokers)")
 	principals(fs, &plan.Applications, &plan.Operators)
 	fs.BoolVar(&plan.ApplyACLs, "apply-acls", false, "give them their rights instead of printing the commands")
+	forceFlag(fs, &plan.FirstACLs)
 	return cmd
 }
 
@@ -112,6 +124,11 @@ func setupTable(t *output.Table, done client.SetupResult, h *dynconfig.Header) {
 			}
 		}
 	}
+	for _, topic := range done.Topics {
+		for _, s := range topic.LeftOut {
+			t.Line("%s goes without %s=%s, since %s: %s.", topic.Name, s.Key, s.Value, s.Why, s.Cost)
+		}
+	}
 	if h.IntervalMillis > 0 {
 		t.Line("")
 		t.Line("The clients of %s report and look for overrides every %v.", cmp.Or(h.Name, "this cluster"), h.Interval())
@@ -131,14 +148,24 @@ func viewSetup(done client.SetupResult, h *dynconfig.Header) any {
 		Value string `json:"value"`
 		Was   string `json:"was,omitempty"`
 	}
+	type leftOut struct {
+		Key   string `json:"key"`
+		Value string `json:"value"`
+		Why   string `json:"why"`
+		Cost  string `json:"cost"`
+	}
 	type topic struct {
 		Name     string    `json:"name"`
 		Created  bool      `json:"created"`
 		Settings []setting `json:"settings"`
+		LeftOut  []leftOut `json:"leftOut,omitempty"`
 	}
 	topics := []topic{}
 	for _, t := range done.Topics {
-		one := topic{t.Name, t.Created, []setting{}}
+		one := topic{t.Name, t.Created, []setting{}, nil}
+		for _, s := range t.LeftOut {
+			one.LeftOut = append(one.LeftOut, leftOut(s))
+		}
 		for _, s := range t.Settings {
 			one.Settings = append(one.Settings, setting(s))
 		}

@@ -4,12 +4,15 @@ package cli
 
 import (
 	"os/exec"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 func TestSetupMakesTheTopicsAndMendsThem(t *testing.T) {
@@ -66,4 +69,67 @@ func TestACommandIsTheSameToAShell(t *testing.T) {
 	got, err := exec.CommandContext(t.Context(), "sh", "-c", strings.Replace(line, "kafka-acls.sh", `printf '%s\n'`, 1)).Output()
 	require.NoError(t, err)
 	assert.Contains(t, string(got), "\nUser:it's \"$HOME\" \\ *\n")
+}
+
+// without has the broker refuse a setting of topics, or ignore it.
+func (w *world) without(key string, refuse bool) {
+	answer(w, kmsg.CreateTopics, func(r *kmsg.CreateTopicsRequest) kmsg.Response {
+		t := &r.Topics[0]
+		asked := len(t.Configs)
+		if t.Configs = slices.DeleteFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == key }); !refuse || len(t.Configs) == asked {
+			return nil
+		}
+		return &kmsg.CreateTopicsResponse{Version: r.Version, Topics: []kmsg.CreateTopicsResponseTopic{{Topic: t.Topic, ErrorCode: kerr.PolicyViolation.Code}}}
+	})
+	answer(w, kmsg.IncrementalAlterConfigs, func(r *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
+		if r.Resources[0].Configs[0].Name != key {
+			return nil
+		}
+		done := kmsg.IncrementalAlterConfigsResponseResource{ResourceType: r.Resources[0].ResourceType, ResourceName: r.Resources[0].ResourceName}
+		if refuse {
+			done.ErrorCode = kerr.InvalidConfig.Code
+		}
+		return &kmsg.IncrementalAlterConfigsResponse{Version: r.Version, Resources: []kmsg.IncrementalAlterConfigsResponseResource{done}}
+	})
+}
+
+func TestSetupGoesWithoutEachSettingButTwo(t *testing.T) {
+	for key, needed := range map[string]bool{
+		"cleanup.policy": true, "message.timestamp.type": true, "compression.type": false, "max.message.bytes": false, "retention.ms": false,
+		"min.compaction.lag.ms": false, "min.insync.replicas": false, "segment.ms": false, "unclean.leader.election.enable": false,
+	} {
+		for _, how := range []string{"refuses", "ignores"} {
+			for _, byHand := range []bool{false, true} {
+				inWorld(t, func(w *world) {
+					for id := range int32(2) {
+						_, _, err := w.kfake.AddNode(id+1, int(id)+1)
+						require.NoError(t, err)
+					}
+					if byHand {
+						require.NoError(t, w.kfake.CreateTopic("_kcfg_clients", 3, nil))
+					}
+					w.without(key, how == "refuses")
+					r := w.run("setup")
+					if needed {
+						assert.Equal(t, codeFailed, r.code)
+						assert.Regexp(t, key+".*"+how+".*--reports-only", r.err)
+						assert.Nil(t, w.kfake.TopicInfo("_kcfg_dynamic_configs"))
+						w.ok("setup", "--reports-only")
+						return
+					}
+					assert.Equal(t, codeDone, r.code, r.err)
+					assert.Regexp(t, "goes without "+key+"=.*"+how+` it: \w`, r.out)
+					w.report(aReport("one", nil))
+					assert.Equal(t, codeDone, w.line(aChange).code)
+				})
+			}
+		}
+	}
+}
+
+func TestReportsOnlySaysThatOverridesAreThere(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.ok("setup")
+		assert.Contains(t, w.run("setup", "--reports-only").err, "clients can still be changed")
+	})
 }

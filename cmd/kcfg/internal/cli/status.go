@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -140,6 +139,7 @@ func (a *app) look(ctx context.Context, s session, untilDone bool, changes func(
 	printed := make(map[string]bool)
 	for start := time.Now(); ; {
 		looked := time.Now()
+		a.timeout.restart()
 		f, err := a.read(ctx, s)
 		if err == nil && f.clients == nil {
 			err = errUnwatched
@@ -155,8 +155,14 @@ func (a *app) look(ctx context.Context, s session, untilDone bool, changes func(
 			return found, err
 		}
 		pending := slices.ContainsFunc(found, func(p progress) bool { return p.pending })
+		patience := f.patience()
+		if a.timeout.given {
+			patience = a.timeout.length
+		}
 		switch {
-		case pending && (!untilDone || time.Since(start) > cmp.Or(a.patience, f.patience())):
+		case f.missing != nil:
+			return found, f.missing
+		case pending && (!untilDone || time.Since(start) > patience):
 			return found, errPending
 		case pending:
 		case slices.ContainsFunc(found, func(p progress) bool { return p.refused }):

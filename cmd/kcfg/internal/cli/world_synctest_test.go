@@ -30,6 +30,7 @@ type world struct {
 	*testing.T
 	kfake   *kfake.Cluster
 	connect []kgo.Opt
+	ahead   time.Duration // the times of reports; kfake keeps them
 }
 
 func inWorld(t *testing.T, do func(w *world)) {
@@ -38,8 +39,8 @@ func inWorld(t *testing.T, do func(w *world)) {
 		var network kfake.VirtualNetwork
 		c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ListenFn(network.Listen), kfake.SeedTopics(3, demoTopics()...))
 		require.NoError(t, err)
-		defer c.Close()
-		do(&world{t, c, []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(network.DialContext)}})
+		t.Cleanup(c.Close)
+		do(&world{t, c, []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(network.DialContext)}, 0})
 	})
 }
 
@@ -93,7 +94,7 @@ func (w *world) report(all ...pushconfig.Report) {
 	for _, r := range all {
 		b, err := json.Marshal(r)
 		require.NoError(w, err)
-		require.NoError(w, cl.ProduceSync(w.Context(), &kgo.Record{Topic: "_kcfg_clients", Key: []byte(r.Instance), Value: b}).FirstErr())
+		require.NoError(w, cl.ProduceSync(w.Context(), &kgo.Record{Topic: "_kcfg_clients", Key: []byte(r.Instance), Value: b, Timestamp: time.Now().Add(w.ahead)}).FirstErr())
 	}
 }
 

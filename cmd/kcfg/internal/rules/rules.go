@@ -110,7 +110,9 @@ func (e *Exception) String() string {
 func (c *Client) matches(patterns []string) bool {
 	for _, name := range []string{"user", "client.id", "group.id"} {
 		text, _ := c.values[name].(string)
-		if text != "" && slices.ContainsFunc(patterns, func(p string) bool { return match(p, text) }) {
+		if text != "" && slices.ContainsFunc(patterns, func(p string) bool {
+			return match(p, text) || name == "user" && strings.HasPrefix(p, "User:") && match(p, "User:"+text)
+		}) {
 			return true
 		}
 	}

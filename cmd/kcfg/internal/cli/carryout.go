@@ -1,0 +1,139 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+// proposal is a change of what is set for clients.
+type proposal struct {
+	// apply returns the overrides that it changes.
+	apply      func(context.Context, client.Change) ([]client.Altered, error)
+	also       []plannedChange // those that clients do not notice
+	objections []objection
+	unguarded  bool
+	question   string // what an operator has to read before the answer
+}
+
+type proposer func(context.Context, session, *cluster) (*proposal, error)
+
+// change plans what is proposed, asks, and does it. If another operator was faster, it asks
+// again.
+func (a *app) change(ctx context.Context, c *consent, propose proposer) error {
+	if err := c.check(); err != nil {
+		return err
+	}
+	set, _, err := readRules(c.rules)
+	if err != nil {
+		return err
+	}
+	return a.connected(ctx, func(_ context.Context, s session) error { // the operator may think for longer
+		for {
+			p, apply, err := a.plan(ctx, s, c, set, propose)
+			if err != nil {
+				return err
+			}
+			if a.print.IsTable() && (!c.quiet || c.dryRun || len(p.Objections) > 0) {
+				err = a.print.Print(nil, p.table)
+			}
+			switch {
+			case err != nil || len(p.Changes) == 0 && !c.quiet:
+			case !c.dryRun:
+				err = a.carryOut(ctx, s, c, p, apply)
+			case c.yes:
+				err = c.refusal(p)
+			}
+			if _, changed := errors.AsType[*cfgerrors.ConflictError](err); changed && c.unasked() {
+				err = fmt.Errorf("%w: %w", errUnsure, err)
+			} else if changed {
+				a.warn("%v. This is a new plan:", err)
+				continue
+			}
+			if !a.print.IsTable() {
+				err = errors.Join(err, a.print.Print(p, nil))
+			}
+			return err
+		}
+	})
+}
+
+// plan has the cluster check what is proposed, and returns what it does and how to do it.
+func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, propose proposer) (*plan, func(context.Context) error, error) {
+	f, err := a.read(ctx, s)
+	if err == nil && f.clients == nil && c.watch {
+		err = errUnwatched
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if f.missing != nil {
+		if c.unasked() {
+			return nil, nil, fmt.Errorf("%w: %w", errUnsure, f.missing)
+		}
+		a.warn("%v", f.missing)
+		a.timeout.restart()
+	}
+	ctx, cancel := a.timeout.bound(ctx)
+	defer cancel()
+	do, err := propose(ctx, s, f)
+	if err != nil {
+		return nil, nil, err
+	}
+	altered, err := do.apply(ctx, client.Change{Reason: c.reason, ValidateOnly: true})
+	if err != nil {
+		return nil, nil, err
+	}
+	var changed []dynconfig.Override
+	for _, one := range altered {
+		changed = append(changed, one.Overrides...)
+	}
+	p := newPlan(f, changed)
+	p.Changes, p.Question, p.TrialEnds = append(p.Changes, do.also...), do.question, trialEnds(f, changed)
+	if !do.unguarded {
+		p.Objections = append(do.objections, p.objections(set, f.now)...)
+	}
+	switch err := p.countMembers(ctx, s, f); {
+	case err != nil && c.maxClients >= 0 && c.unasked():
+		return nil, nil, fmt.Errorf("%w: --max-clients needs to know all clients: %w", errUnsure, err)
+	case err != nil && (c.maxClients >= 0 || len(p.Groups) > 0):
+		a.warn("groups may have more members: %v", err)
+	}
+	return p, func(ctx context.Context) error {
+		_, err := do.apply(ctx, client.Change{Reason: c.reason, Seen: f.Seen})
+		return err
+	}, nil
+}
+
+// carryOut does what was planned if the operator agrees.
+func (a *app) carryOut(ctx context.Context, s session, c *consent, p *plan, apply func(context.Context) error) error {
+	if err := a.agree(ctx, c, p); err != nil {
+		return err
+	}
+	timed, cancel := a.timeout.bound(ctx)
+	defer cancel()
+	if err := apply(timed); err != nil {
+		return err
+	}
+	p.Done = true
+	if a.print.IsTable() {
+		if err := a.print.Print(nil, func(t *output.Table) {
+			t.Line("%s", cmp.Or(c.done, "Done. kcfg status shows what the clients do, kcfg undo takes it back."))
+		}); err != nil {
+			return err
+		}
+	}
+	if !c.watch {
+		return nil
+	}
+	var err error
+	p.Progress, err = a.look(ctx, s, true, func(*cluster) []plannedChange { return p.Changes })
+	return err
+}

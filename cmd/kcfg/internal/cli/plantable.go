@@ -1,0 +1,89 @@
+package cli
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+)
+
+func (p *plan) table(t *output.Table) {
+	if len(p.Changes) == 0 {
+		t.Line("There is nothing to change.")
+		return
+	}
+	if p.Cluster != "" {
+		t.Line("On %s:", output.Quote(p.Cluster))
+	}
+	if p.Suspended {
+		t.Line("Overrides are suspended: until kcfg resume, clients have their own values.")
+	}
+	changesTable(t, p.Changes)
+	t.Line("")
+	if p.Clients == nil {
+		t.Line("What clients would do is not known: this cluster does not tell of them.")
+	} else {
+		p.clientsTable(t)
+	}
+	const most = 20
+	for _, g := range p.Groups[:min(most, len(p.Groups))] {
+		how := "all of them stop meanwhile (eager)"
+		if g.Cooperative {
+			how = "they go on meanwhile (cooperative)"
+		}
+		t.Line("Group %s rebalances once: %s, %s.", output.Quote(g.Name), count(g.Members, "member"), how)
+	}
+	if more := len(p.Groups) - most; more > 0 {
+		t.Line("So do %s more: --output json names them.", count(more, "group"))
+	}
+	if !p.End.IsZero() {
+		again := ""
+		if len(p.Groups) > 0 {
+			again = ", with another rebalance"
+		}
+		t.Line("The last client has it at %s. At %s what stood before the trial comes back by itself%s.", moment(p.Start), moment(p.End), again)
+	}
+	for _, e := range p.TrialEnds {
+		t.Line("When a trial ends at %s, %s of %s goes from %s to %s.", moment(e.At), e.Key, count(e.Clients, "client"), output.Quote(e.From), output.Quote(e.To))
+	}
+	if p.Unseen > 0 {
+		t.Line("Their groups have %s without a report, which may get it too.", count(p.Unseen, "member"))
+	}
+	if p.Question != "" {
+		t.Line("Mind that %s.", p.Question)
+	}
+	t.Line("Clients that start later get the change too.")
+	for _, o := range p.Objections {
+		t.Line("Not without --force %s: %s", o.Guard, o.Why)
+	}
+}
+
+func changesTable(t *output.Table, all []plannedChange) {
+	t.Header("FOR", "KEY", "NOW", "THEN")
+	for _, c := range all {
+		t.Row(output.Long(c.Entity.text()), c.Key, c.Now, c.Then)
+	}
+}
+
+// clientsTable counts the clients that do the same.
+func (p *plan) clientsTable(t *output.Table) {
+	if len(p.Clients) == 0 {
+		t.Line("No client that reports does anything else then.")
+		return
+	}
+	type row struct{ key, now, then, state, reason string }
+	counts := make(map[row]int)
+	var rows []row
+	for _, c := range p.Clients {
+		r := row{c.Key, c.Now, c.InForce, string(c.State), c.Reason}
+		if counts[r]++; counts[r] == 1 {
+			rows = append(rows, r)
+		}
+	}
+	slices.SortStableFunc(rows, func(x, y row) int { return cmp.Compare(counts[y], counts[x]) })
+	t.Header("CLIENTS", "KEY", "NOW", "THEN", "STATE", "REASON")
+	for _, r := range rows {
+		t.Row(counts[r], r.key, r.now, r.then, r.state, output.Long(r.reason))
+	}
+	t.Line("")
+}

@@ -7,7 +7,7 @@ FUZZTIME ?= 60s
 SEEDTIME ?= 1h
 
 .DEFAULT_GOAL := help
-.PHONY: help test race lint fuzz bench soak kafka-test kafka-test-old picture newest ci
+.PHONY: help test race lint tidy fuzz bench soak kafka-test kafka-test-old picture newest ci
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
@@ -20,6 +20,11 @@ race: ## all tests with the race detector
 
 lint: ## golangci-lint as pinned in tools/go.mod (its first build takes minutes)
 	"$$($(TOOL) -n golangci-lint)" run ./... ./cmd/kcfg/...
+
+tidy: ## go mod tidy for both modules
+	GOWORK=off go mod tidy
+	cd cmd/kcfg; export GOWORK=off; trap 'go mod edit -dropreplace github.com/kcfg-go/kcfg' EXIT; \
+	go mod edit -replace github.com/kcfg-go/kcfg=../..; go mod tidy
 
 fuzz: ## every fuzz target, FUZZTIME=60s each
 	.ci/fuzz $(FUZZTIME)

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -20,15 +21,22 @@ func (a *Admin) History(ctx context.Context) ([]dynconfig.Event, error) {
 	if err == nil && l.RPC {
 		err = noTopics("history")
 	}
-	stands := standing(lasting(l.History, a.Now()))
+	return historyOf(l, a.Now()), err
+}
+
+// historyOf returns the events of a log, the newest first, and says what took back what.
+func historyOf(l control.Log, now time.Time) []dynconfig.Event {
+	_, undoes := standing(l.History)
+	stands, lateUndoes := standing(lasting(l.History, now)) // with an ended trial between the two
 	for i := range l.History {
 		e := &l.History[i]
+		e.Undoes = cmp.Or(undoes[e.ID], lateUndoes[e.ID])
 		e.Undone = e.Header == nil && !slices.ContainsFunc(e.Overrides, func(o dynconfig.Override) bool {
 			return slices.ContainsFunc(stands[o.Target()], func(m made) bool { return m.event == i })
 		})
 	}
 	slices.Reverse(l.History)
-	return l.History, err
+	return l.History
 }
 
 // Undo sets what a change changed back to what it was before. It is refused with a
@@ -44,7 +52,8 @@ func (a *Admin) Undo(ctx context.Context, c Change, id int64) ([]Altered, error)
 		case l.History[i].Header != nil:
 			return nil, fmt.Errorf("change %d is no change of overrides: suspend or resume the clients, or set up the topics again", id)
 		}
-		e, made := &l.History[i], standing(l.History)
+		e := &l.History[i]
+		made, _ := standing(l.History)
 		for _, o := range e.Overrides {
 			all, last := made[o.Target()], newest(l.History, o)
 			if last != e && (len(all) == 0 || all[len(all)-1].event != i) {
@@ -121,20 +130,21 @@ type made struct {
 
 // standing returns the changes that made the present setting of each key. One that was
 // undone is left out, and so is the one that undid it.
-func standing(history []dynconfig.Event) map[dynconfig.Target][]made {
-	out := make(map[dynconfig.Target][]made)
+// undoes has the IDs of those.
+func standing(history []dynconfig.Event) (out map[dynconfig.Target][]made, undoes map[int64]int64) {
+	out, undoes = make(map[dynconfig.Target][]made), make(map[int64]int64)
 	for i, e := range history {
 		for _, o := range e.Overrides {
 			k := o.Target()
 			all := out[k]
 			if n := len(all) - 1; n >= 0 && reflect.DeepEqual(made{all[n].event, o.Setting, o.Before}, all[n]) {
-				out[k] = all[:n]
+				out[k], undoes[e.ID] = all[:n], history[all[n].event].ID
 			} else {
 				out[k] = append(all, made{i, o.Before, o.Setting})
 			}
 		}
 	}
-	return out
+	return out, undoes
 }
 
 // restore makes a change of settings that the topic has.
@@ -156,5 +166,5 @@ func (a *Admin) restore(ctx context.Context, c Change, verb string, next func(co
 }
 
 func noTopics(what string) error {
-	return fmt.Errorf("the RPCs have no %s: %w", what, cfgerrors.ErrUnsupported)
+	return fmt.Errorf("the RPCs have no %s: run kcfg setup for the topics: %w", what, cfgerrors.ErrUnsupported)
 }

@@ -30,6 +30,15 @@ type Overrides struct {
 	Seen int64
 	// User is whose connection it is. Change has it as By by default.
 	User string
+	// Suspension is nil unless the overrides are suspended.
+	Suspension *Suspension
+}
+
+// Suspension says who suspended the overrides, when and why.
+type Suspension struct {
+	By     string    `json:"by"`
+	At     time.Time `json:"at"`
+	Reason string    `json:"reason,omitempty"`
 }
 
 // Overrides returns what is set for clients, without trials that have ended. It needs Read
@@ -51,7 +60,16 @@ func (a *Admin) readLog(ctx context.Context) (l control.Log, err error) {
 }
 
 func overridesOf(l control.Log, now time.Time) Overrides {
-	out := Overrides{l.Header, nil, l.Skipped, l.End, l.User}
+	out := Overrides{l.Header, nil, l.Skipped, l.End, l.User, nil}
+	for _, e := range l.History {
+		switch {
+		case e.Header == nil:
+		case !e.Header.Suspended:
+			out.Suspension = nil
+		case out.Suspension == nil: // a later setup writes the header again
+			out.Suspension = &Suspension{e.By, e.At.UTC(), e.Reason}
+		}
+	}
 	for _, o := range l.All {
 		if !o.Trial.Running(now) {
 			o.Trial = nil

@@ -114,3 +114,21 @@ func TestAClientIsBackSoonAfterItsTopicsWereMadeAgain(t *testing.T) {
 		assert.Len(t, c.reports("orders"), 1)
 	})
 }
+
+func TestAClosedClientLeavesTheListOfBrokersFarAway(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.net.Latency = 100 * time.Millisecond
+		c.setup(client.Setup{})
+		for i := range 40 { // some are closed while their first report is on its way
+			cl := c.client(kgo.WithHooks(client.NewReporter()))
+			require.NoError(t, cl.Ping(t.Context()))
+			time.Sleep(time.Duration(i) * 50 * time.Millisecond)
+			if i == 39 {
+				require.Len(t, c.reports("kgo"), 1)
+			}
+			cl.Close()
+		}
+		assert.Empty(t, c.reports("kgo"))
+	})
+}

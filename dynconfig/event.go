@@ -15,4 +15,6 @@ type Event struct {
 	Header *Header
 	// Undone is set for a change that was taken back, and for the one that did it.
 	Undone bool
+	// Undoes is the ID of the change that this one took back, 0 for none.
+	Undoes int64
 }

@@ -58,10 +58,13 @@ func (v *Visit) Find(ctx context.Context, again bool) error {
 		v.rpc.throttledUntil.Store(0)
 	}
 	if v.found, v.fresh, v.failed = r, true, false; r.transport() == Auto {
-		return &cfgerrors.NotSetUpError{Topic: v.cfg.Names.Reports, Reason: "it does not exist or this user may not see it, and no broker speaks the RPCs", Missing: true}
+		return &cfgerrors.NotSetUpError{Topic: v.cfg.Names.Reports, Reason: "it does not exist or this user may not see it, and no broker speaks the RPCs: run kcfg setup", Missing: true}
 	}
 	return nil
 }
+
+// ErrNoBroker is in the error of Find if each broker that it asked has failed.
+var ErrNoBroker = errors.New("no broker could be asked")
 
 // find asks brokers until one has something for us. In a rolling upgrade only some have the RPCs.
 func (v *Visit) find(ctx context.Context) (found *route, err error) {
@@ -71,10 +74,12 @@ func (v *Visit) find(ctx context.Context) (found *route, err error) {
 		if failed == nil && r.transport() != Auto {
 			return r, nil
 		}
-		found, err = cmp.Or(r, found), cmp.Or(err, failed)
+		if found = cmp.Or(r, found); !cfgerrors.Final(err) { // a refusal says more than a dead broker
+			err = failed
+		}
 	}
 	if found == nil {
-		return nil, err
+		return nil, fmt.Errorf("%w: %w", ErrNoBroker, err)
 	}
 	return found, nil
 }

@@ -29,6 +29,7 @@ var ErrBusy = errors.New("another operator changes overrides at the same time")
 // transactional id is the name of the topic. So the next writer that starts ends a
 // transaction that is still open, and only one of two can commit.
 func (v *Visit) write(ctx context.Context, t *topic, end int64, timed bool, records ...record) error {
+	caller := ctx
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	to, err := v.leader(t, 0)
@@ -36,7 +37,9 @@ func (v *Visit) write(ctx context.Context, t *topic, end int64, timed bool, reco
 		return err
 	}
 	_, brokers := v.brokers()
-	cl, err := v.session(brokers, kgo.TransactionalID(t.name), kgo.TransactionTimeout(writeTimeout), kgo.RequestRetries(5), kgo.ProducerBatchCompression(kgo.NoCompression()))
+	cl, err := v.session(brokers, kgo.TransactionalID(t.name), kgo.TransactionTimeout(writeTimeout),
+		kgo.RequestRetries(20), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(time.Second), // a leader or the coordinator may die
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		return err
 	}
@@ -61,8 +64,9 @@ func (v *Visit) write(ctx context.Context, t *topic, end int64, timed bool, reco
 	if err == nil && !v.toldTime && timed {
 		err = t.checkClock(ctx, to, all[0].Offset)
 	}
-	over, cancelOver := context.WithTimeout(context.WithoutCancel(ctx), writeTimeout/3)
+	over, cancelOver := context.WithTimeout(context.WithoutCancel(ctx), 2*writeTimeout)
 	defer cancelOver()
+	defer context.AfterFunc(caller, func() { time.AfterFunc(time.Second, cancelOver) })() // time to abort
 	ended := cl.EndTransaction(over, kgo.TransactionEndTry(err == nil))
 	if code, ok := errors.AsType[*kerr.Error](ended); err == nil && ended != nil && (!ok || code.Retriable) {
 		// Not wrapped: another try could make the change twice.

@@ -72,6 +72,8 @@ func TestTheBrokerServesTheRPCsAndPrintsWhoReports(t *testing.T) {
 	at := []string{"--bootstrap-server", addr}
 	assert.Contains(t, run(t, append(at, "describe", "--entity-type", "topics", "--all")...), "payments")
 	run(t, append(at, "alter", "--user", "alice", "set", "acks=1", "--yes")...)
+	_, back, _ := strings.Cut(run(t, append(at, "alter", "--user", "alice", "set", "acks=all", "--yes")...), "back:\n  kcfg")
+	run(t, append(at, strings.Fields(back+" --yes")...)...)
 	assert.Regexp(t, `alice +- +acks +1 +override`, run(t, append(at, "describe", "--user", "alice")...))
 	var errOut bytes.Buffer
 	assert.Equal(t, codeFailed, Run(t.Context(), &errOut, &errOut, append(at, "clients")))

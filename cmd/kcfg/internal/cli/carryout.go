@@ -20,6 +20,7 @@ type proposal struct {
 	also       []plannedChange // those that clients do not notice
 	objections []objection
 	unguarded  bool
+	switches   bool   // it suspends or resumes, also where no override is set
 	question   string // what an operator has to read before the answer
 }
 
@@ -45,7 +46,7 @@ func (a *app) change(ctx context.Context, c *consent, propose proposer) error {
 				err = a.print.Print(nil, p.table)
 			}
 			switch {
-			case err != nil || len(p.Changes) == 0 && !c.quiet:
+			case err != nil || p.empty() && !c.quiet:
 			case !c.dryRun:
 				err = a.carryOut(ctx, s, c, p, apply)
 			case c.yes:
@@ -97,6 +98,7 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 	}
 	p := newPlan(f, changed)
 	p.Changes, p.Question, p.TrialEnds = append(p.Changes, do.also...), do.question, trialEnds(f, changed)
+	p.switches, p.forced = do.switches, c.force
 	if !do.unguarded {
 		p.Objections = append(do.objections, p.objections(set, f.now)...)
 	}
@@ -107,7 +109,7 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 		a.warn("groups may have more members: %v", err)
 	}
 	return p, func(ctx context.Context) error {
-		_, err := do.apply(ctx, client.Change{Reason: c.reason, Seen: f.Seen})
+		_, err := do.apply(ctx, client.Change{By: f.operator(), Reason: c.reason, Seen: f.Seen})
 		return err
 	}, nil
 }
@@ -125,6 +127,10 @@ func (a *app) carryOut(ctx context.Context, s session, c *consent, p *plan, appl
 	p.Done = true
 	if a.print.IsTable() {
 		if err := a.print.Print(nil, func(t *output.Table) {
+			if p.Clients == nil && !c.quiet {
+				p.waysBack(t)
+				return
+			}
 			t.Line("%s", cmp.Or(c.done, "Done. kcfg status shows what the clients do, kcfg undo takes it back."))
 		}); err != nil {
 			return err

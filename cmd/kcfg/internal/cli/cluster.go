@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/user"
 	"slices"
 	"time"
 
@@ -83,4 +85,15 @@ func (f *cluster) with(changed []dynconfig.Override, before bool) []dynconfig.Ov
 		out = append(out, o)
 	}
 	return out
+}
+
+// operator returns the name for the history: the user of the connection, or that of this machine
+// where the login does not tell it.
+func (f *cluster) operator() string {
+	local, err := user.Current()
+	if f.User != "" || err != nil {
+		return f.User
+	}
+	host, _ := os.Hostname()
+	return local.Username + "@" + host
 }

@@ -119,7 +119,7 @@ func TestChangesAreConfirmedSuspendedListedAndUndone(t *testing.T) {
 		w.golden("confirm", "confirm", "--yes")
 		assert.Contains(t, w.ok("confirm", "--yes"), "nothing to change")
 		w.golden("suspend", "suspend", "--yes", "--reason", "is it us?")
-		assert.Equal(t, "No override is in force.\n", w.ok("status"))
+		assert.Contains(t, w.ok("status"), "No override is in force.")
 		w.ok("resume", "--yes")
 		assert.Contains(t, w.ok("resume", "--yes"), "nothing to change")
 

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -38,14 +37,13 @@ func (a *app) describeVerb() *cobra.Command {
 				return err
 			}
 			return a.connected(cmd.Context(), func(ctx context.Context, s session) error {
-				found, err := s.describe(ctx, t, all)
-				if err != nil && len(found) == 0 {
+				d, err := s.describe(ctx, t, all)
+				if err != nil && len(d.Configs) == 0 {
 					return err
 				}
 				if err != nil {
 					err = partlyError{err}
 				}
-				d := description{Configs: found, Supported: s.supported(ctx, t)}
 				return errors.Join(err, a.print.Print(d, func(out *output.Table) { d.table(out, t) }))
 			})
 		},
@@ -61,10 +59,19 @@ func (a *app) describeVerb() *cobra.Command {
 type description struct {
 	Configs   []setting `json:"configs"`
 	Supported []setting `json:"supported,omitempty"` // clients tell it, and no operator sets it
+
+	Suspension *client.Suspension `json:"suspension,omitempty"`
+	notSetUp   bool
 }
 
 func (d *description) table(out *output.Table, t target) {
+	if d.Suspension != nil {
+		out.Line("%s", suspended(d.Suspension))
+	}
 	settingsTable(out, t, d.Configs)
+	if d.notSetUp {
+		out.Line("This cluster has no topic for overrides, or this user may not see it: run kcfg setup.")
+	}
 	if len(d.Supported) > 0 {
 		out.Line("")
 		settingsTable(out, t, d.Supported)
@@ -91,36 +98,28 @@ const (
 )
 
 // describe returns what is set for the target, sorted. With an error it returns the rest.
-func (s session) describe(ctx context.Context, t target, all bool) ([]setting, error) {
+func (s session) describe(ctx context.Context, t target, all bool) (d description, err error) {
 	if !t.ofClients() {
-		return s.describeResources(ctx, t, all)
+		d.Configs, err = s.describeResources(ctx, t, all)
+		return d, err
 	}
 	quotas, quotasErr := s.quotas(ctx, t)
-	overrides, err := s.overrides(ctx, t)
+	overrides, err := s.Overrides(ctx)
 	if missing, is := errors.AsType[*cfgerrors.NotSetUpError](err); is && missing.Missing {
-		err = nil // any Kafka has quotas
+		d.notSetUp, err = t[0].Type != "ip", nil // any Kafka has quotas
 	}
-	out := slices.Concat(overrides, quotas)
-	slices.SortStableFunc(out, byEntity)
-	return out, errors.Join(quotasErr, err)
-}
-
-func (s session) overrides(ctx context.Context, t target) ([]setting, error) {
-	all, err := s.Overrides(ctx)
-	out := []setting{}
-	for _, o := range all.All {
+	for _, o := range overrides.All {
 		if e := targetOf(o.Entity); t.matches(e) {
-			out = append(out, setting{Entity: e, Key: o.Key, Value: o.Standing, Source: sourceOverride, Override: &o})
+			d.Configs = append(d.Configs, setting{Entity: e, Key: o.Key, Value: o.Standing, Source: sourceOverride, Override: &o})
 		}
 	}
-	return out, err
+	d.Configs, d.Suspension, d.Supported = append(d.Configs, quotas...), overrides.Suspension, s.supported(ctx, t)
+	slices.SortStableFunc(d.Configs, byEntity)
+	return d, errors.Join(quotasErr, err)
 }
 
 // supported returns supported.configs of KIP-649. Without the right to read reports there is none.
 func (s session) supported(ctx context.Context, t target) (out []setting) {
-	if !t.ofClients() {
-		return nil
-	}
 	all, _ := s.Supported(ctx)
 	for entity, keys := range all {
 		if e := targetOf(entity); t.matches(e) {
@@ -210,70 +209,4 @@ func (s session) resources(ctx context.Context, p part) (out []client.Resource, 
 		out = append(out, client.Resource{Type: p.info().resource, Name: name})
 	}
 	return out, nil
-}
-
-func settingsTable(out *output.Table, t target, found []setting) {
-	if len(found) == 0 {
-		out.Line("Nothing is set.")
-		return
-	}
-	columns := []string{t[0].Type}
-	if t.get("user") != nil || t.get("client-id") != nil {
-		columns = []string{"user", "client-id"}
-	}
-	out.Header(append(strings.Split(strings.ToUpper(strings.Join(columns, " ")), " "), "KEY", "VALUE", "SOURCE", "NOTE")...)
-	for _, s := range found {
-		var row []any
-		for _, c := range columns {
-			row = append(row, nameCell(s.Entity.get(c)))
-		}
-		value := any((*string)(nil))
-		if s.Value != nil {
-			value = output.Long(*s.Value)
-		}
-		out.Row(append(row, s.Key, value, s.Source, output.Long(note(&s)))...)
-	}
-}
-
-func nameCell(p *part) any {
-	switch {
-	case p == nil:
-		return ""
-	case p.Name == nil:
-		return output.Word(output.Default)
-	}
-	return p.Name
-}
-
-func note(s *setting) string {
-	switch o := s.Override; {
-	case o != nil:
-		var parts []string
-		if trial := o.Trial; trial != nil {
-			parts = append(parts, fmt.Sprintf("trial of %s for %d%% of the clients", valueText(trial.Value), cmp.Or(trial.Percent, 100)))
-			if !trial.Until.IsZero() {
-				parts = append(parts, "until "+moment(trial.Until))
-			}
-		}
-		if !o.At.IsZero() {
-			parts = append(parts, fmt.Sprintf("set by %s at %s", cmp.Or(o.By, "an unknown user"), moment(o.At)), "before: "+valueText(o.Before.Standing))
-		}
-		if o.Reason != "" {
-			parts = append(parts, "reason: "+o.Reason)
-		}
-		return strings.Join(parts, ", ")
-	case s.Sensitive:
-		return "sensitive"
-	case s.ReadOnly:
-		return "read-only"
-	}
-	return ""
-}
-
-// valueText is a value that is set, or that is not.
-func valueText(v *string) string {
-	if v == nil {
-		return "the client's own"
-	}
-	return *v
 }

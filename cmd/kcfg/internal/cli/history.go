@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -28,7 +29,7 @@ func (a *app) historyVerb() *cobra.Command {
 				}
 				views := make([]eventView, len(events))
 				for i, e := range events {
-					views[i] = eventView{e.ID, e.At, e.By, e.Reason, e.Undone, plannedChanges(e.Overrides), e.Header}
+					views[i] = eventView{e.ID, e.At, e.By, e.Reason, e.Undone && e.Undoes == 0, e.Undoes, plannedChanges(e.Overrides), e.Header}
 				}
 				return a.print.Print(map[string]any{"history": views}, func(t *output.Table) { historyTable(t, views, s.Now()) })
 			})
@@ -43,6 +44,7 @@ type eventView struct {
 	By      string            `json:"by"`
 	Reason  string            `json:"reason,omitempty"`
 	Undone  bool              `json:"undone"`
+	Undoes  int64             `json:"undoes,omitempty"` // the ID of the change that it took back
 	Changes []plannedChange   `json:"changes"`
 	Header  *dynconfig.Header `json:"header,omitempty"`
 }
@@ -52,6 +54,8 @@ func historyTable(t *output.Table, all []eventView, now time.Time) {
 	for _, e := range all {
 		state := ""
 		switch {
+		case e.Undoes != 0:
+			state = fmt.Sprint("undoes ", e.Undoes)
 		case e.Undone && !slices.ContainsFunc(e.Changes, func(c plannedChange) bool { return c.override.Trial == nil || c.override.Trial.Running(now) }):
 			state = "ended"
 		case e.Undone:
@@ -88,7 +92,7 @@ alter does.`,
 			}
 			return a.change(cmd.Context(), &agreed, func(ctx context.Context, s session, f *cluster) (_ *proposal, err error) {
 				if id < 0 {
-					id, err = s.lastBy(ctx, f.User)
+					id, err = s.lastBy(ctx, f.operator())
 				}
 				return &proposal{apply: func(ctx context.Context, c client.Change) ([]client.Altered, error) {
 					return s.Undo(ctx, c, id)

@@ -32,8 +32,12 @@ type plan struct {
 	Objections []objection `json:"objections,omitzero"`
 	Progress   []progress  `json:"progress,omitzero"` // after a watch
 
-	kept map[string]bool // keys whose new value a client has already
-	late int             // clients whose heartbeats would be late, now or after a trial
+	Suspension *client.Suspension `json:"suspension,omitempty"`
+
+	switches bool            // it suspends or resumes
+	forced   []string        // guards
+	kept     map[string]bool // keys whose new value a client has already
+	late     int             // clients whose heartbeats would be late, now or after a trial
 }
 
 type plannedChange struct {
@@ -65,7 +69,8 @@ type plannedGroup struct {
 // newPlan returns what clients do once overrides are changed. changed has them with the
 // settings before.
 func newPlan(f *cluster, changed []dynconfig.Override) *plan {
-	p := &plan{Cluster: cmp.Or(f.Header.Name, f.Header.Cluster), Suspended: f.Header.Suspended, Changes: plannedChanges(changed), kept: make(map[string]bool)}
+	p := &plan{Cluster: cmp.Or(f.Header.Name, f.Header.Cluster), Suspended: f.Header.Suspended, Suspension: f.Suspension,
+		Changes: plannedChanges(changed), kept: make(map[string]bool)}
 	before, after := f.with(changed, true), f.with(changed, false)
 	if f.clients != nil {
 		p.Clients = []plannedClient{}
@@ -164,6 +169,8 @@ func (p *plan) addGroups() {
 		p.Groups[i].Members++
 	}
 }
+
+func (p *plan) empty() bool { return len(p.Changes) == 0 && !p.switches }
 
 // concerned returns how many clients may do something else.
 func (p *plan) concerned() int {

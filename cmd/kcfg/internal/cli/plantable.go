@@ -8,15 +8,19 @@ import (
 )
 
 func (p *plan) table(t *output.Table) {
-	if len(p.Changes) == 0 {
+	if p.empty() {
 		t.Line("There is nothing to change.")
 		return
 	}
 	if p.Cluster != "" {
 		t.Line("On %s:", output.Quote(p.Cluster))
 	}
-	if p.Suspended {
-		t.Line("Overrides are suspended: until kcfg resume, clients have their own values.")
+	if p.Suspension != nil {
+		t.Line("%s", suspended(p.Suspension))
+	}
+	if len(p.Changes) == 0 {
+		t.Line("No override is set: this is about those that are set later.")
+		return
 	}
 	changesTable(t, p.Changes)
 	t.Line("")
@@ -54,7 +58,27 @@ func (p *plan) table(t *output.Table) {
 	}
 	t.Line("Clients that start later get the change too.")
 	for _, o := range p.Objections {
-		t.Line("Not without --force %s: %s", o.Guard, o.Why)
+		if slices.Contains(p.forced, o.Guard) {
+			t.Line("Forced past the guard %s: %s", o.Guard, o.Why)
+		} else {
+			t.Line("Not without --force %s: %s", o.Guard, o.Why)
+		}
+	}
+}
+
+// waysBack ends a change on a cluster with the RPCs alone, which has neither status nor undo.
+func (p *plan) waysBack(t *output.Table) {
+	t.Line("Done. kcfg describe --entity-type users shows what is set. To take it back:")
+	for _, c := range p.Changes {
+		line := "  kcfg alter"
+		for _, part := range c.Entity {
+			line += " --" + part.Type + " " + output.Shell(*part.Name)
+		}
+		if c.Now == nil {
+			t.Line("%s --delete %s", line, c.Key)
+		} else {
+			t.Line("%s --set %s", line, output.Shell(c.Key+"="+*c.Now))
+		}
 	}
 }
 

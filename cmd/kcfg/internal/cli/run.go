@@ -45,12 +45,22 @@ func (a *app) run(ctx context.Context, args []string) int {
 	root := a.root()
 	root.SetOut(a.print.Out)
 	root.SetErr(a.errOut)
-	root.SetArgs(append([]string{}, args...)) // of nil cobra takes those of the process
+	root.SetArgs(append(impliedVerb(root, args), args...)) // of nil cobra takes those of the process
 	err := root.ExecuteContext(ctx)
 	if err != nil {
 		a.warn("%v", err)
 	}
 	return a.code(err)
+}
+
+// impliedVerb returns the verb of arguments that have none, as scripts call kafka-configs.sh.
+func impliedVerb(root *cobra.Command, args []string) []string {
+	for _, verb := range []string{"describe", "alter"} {
+		if found, _, _ := root.Find(args); found.Name() != "describe" && found.Name() != "alter" && slices.Contains(args, "--"+verb) {
+			return []string{verb}
+		}
+	}
+	return []string{}
 }
 
 func (a *app) warn(format string, args ...any) {

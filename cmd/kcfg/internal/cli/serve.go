@@ -20,6 +20,9 @@ const serveHelp = `Serve shows the whole fleet on web pages: which applications 
 and what to change, the overrides, and which members of groups do not report yet. /metrics
 is for Prometheus, /api has the pages as JSON, and /healthz says whether the topics were read.
 
+It waits while no broker can be reached, and reads changed passwords and certificates again.
+A wrong one ends it at the start.
+
 It only reads. Others than this machine reach it only with --listen, which then needs a
 certificate, and a password (of any user name) or certificates of readers, or --no-auth.
 With several teams, --topics-prefix is a list: --topics-prefix orders.,billing.`
@@ -40,14 +43,18 @@ func (a *app) serveVerb() *cobra.Command {
 			if err := files.read(&o); err != nil {
 				return err
 			}
-			opts, err := a.cluster.Options()
+			opts, err := a.cluster.Renewing()
 			if err != nil {
 				return err
 			}
 			a.begun = true
 			timed, cancel := a.timeout.bound(cmd.Context())
 			defer cancel()
-			cl, err := connect.Open(timed, slices.Concat(opts, []kgo.Opt{kgo.ClientID("kcfg")}, a.kopts))
+			opts = slices.Concat(opts, []kgo.Opt{kgo.ClientID("kcfg")}, a.kopts)
+			cl, err := connect.Open(timed, opts)
+			if connect.Unreachable(err) { // the pages say so, and wait
+				cl, err = kgo.NewClient(opts...)
+			}
 			if err != nil {
 				return err
 			}

@@ -59,3 +59,16 @@ func TestServeSaysWhatIsMissing(t *testing.T) {
 		assert.Contains(t, out.String(), want, args)
 	}
 }
+
+func TestServeWaitsForABrokerThatIsNotThereYet(t *testing.T) {
+	_, addr, end := startBroker(t, "--port", "0")
+	end()
+	ctx, stop := context.WithCancel(t.Context())
+	out, log, code := make(screen, 100), make(screen, 100), make(chan int, 1)
+	go func() {
+		code <- Run(ctx, out, log, []string{"serve", "--listen", "localhost:0", "--bootstrap-server", addr})
+	}()
+	assert.Regexp(t, "Since .* be reached", <-log)
+	stop()
+	assert.Equal(t, codeDone, <-code)
+}

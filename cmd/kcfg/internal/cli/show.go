@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -38,6 +39,9 @@ func (a *app) showVerb() *cobra.Command {
 	return cmd
 }
 
+// apiKey is the form of the logins of Confluent Cloud.
+var apiKey = regexp.MustCompile(`^[A-Z0-9]{16}$`)
+
 func showClient(t *output.Table, c *client.ClientReport) {
 	for _, row := range []struct {
 		name  output.Word
@@ -48,6 +52,11 @@ func showClient(t *output.Table, c *client.ClientReport) {
 		{"REPORTED", moment(c.At)}, {"STATE", state(c)}, {"ACCEPTS", output.Long(strings.Join(c.Accepts, ", "))},
 	} {
 		t.Row(row.name, row.value)
+	}
+	if len(c.Accepts) > 0 && c.User == "" {
+		t.Line("It does not know its user and gets no override: set client.Principal in the application.")
+	} else if len(c.Accepts) > 0 && apiKey.MatchString(c.User) {
+		t.Line("The user looks like an API key, which is a login and not the principal: set client.Principal in the application.")
 	}
 	t.Line("")
 	t.Header("KEY", "SOURCE", "VALUE")

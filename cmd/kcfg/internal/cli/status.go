@@ -19,7 +19,8 @@ import (
 const statusHelp = `Status shows how far the overrides are: how many clients have applied each, how many
 refuse it and why, and when the last client looks for it.
 
-It ends with 2 if a client refuses an override, and with 4 if one has yet to apply it.`
+It ends with 2 if a client refuses an override, and with 4 if one has yet to apply it. A
+--watch that has no client left to watch ends with 2 too.`
 
 func (a *app) statusVerb() *cobra.Command {
 	var chosen whose
@@ -30,13 +31,18 @@ func (a *app) statusVerb() *cobra.Command {
   kcfg status --client-id analytics-warehouse --watch`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.connected(cmd.Context(), func(_ context.Context, s session) error {
+				document := make(map[string]any)
 				found, err := a.look(cmd.Context(), s, watch, func(f *cluster) []plannedChange {
-					return plannedChanges(slices.DeleteFunc(f.All, func(o dynconfig.Override) bool { return !chosen.has(o.Entity) }))
+					if document["suspended"] = f.Suspension != nil; f.Suspension != nil {
+						document["suspension"] = f.Suspension
+					}
+					return plannedChanges(slices.DeleteFunc(slices.Clone(f.All), func(o dynconfig.Override) bool { return !chosen.has(o.Entity) }))
 				})
 				if a.print.IsTable() {
 					return err
 				}
-				return errors.Join(err, a.print.Print(map[string]any{"overrides": found}, nil))
+				document["overrides"] = found
+				return errors.Join(err, a.print.Print(document, nil))
 			})
 		},
 	}
@@ -151,7 +157,7 @@ func (a *app) look(ctx context.Context, s session, untilDone bool, changes func(
 			f.All = nil
 		}
 		found := progressOf(f, changes(f))
-		if err := a.printNew(found, printed); err != nil {
+		if err := a.printNew(found, f.Suspension, printed); err != nil {
 			return found, err
 		}
 		pending := slices.ContainsFunc(found, func(p progress) bool { return p.pending })
@@ -167,6 +173,8 @@ func (a *app) look(ctx context.Context, s session, untilDone bool, changes func(
 		case pending:
 		case slices.ContainsFunc(found, func(p progress) bool { return p.refused }):
 			return found, partlyError{errors.New("some clients refuse an override")}
+		case untilDone && len(found) > 0 && !slices.ContainsFunc(found, func(p progress) bool { return p.Clients > p.Others[string(silent)] }):
+			return found, errors.New("there is no client to watch: none that gets it reports")
 		default:
 			return found, nil
 		}
@@ -177,7 +185,7 @@ func (a *app) look(ctx context.Context, s session, untilDone bool, changes func(
 }
 
 var (
-	errUnwatched = errors.New("this cluster does not tell what clients do: it has no topic for their reports")
+	errUnwatched = errors.New("this cluster does not tell what clients do: it has no topic for their reports: run kcfg setup")
 	errPending   = errors.New("some clients have yet to apply an override")
 )
 
@@ -187,11 +195,14 @@ func (f *cluster) patience() time.Duration {
 }
 
 // printNew prints the lines that were not printed before.
-func (a *app) printNew(found []progress, printed map[string]bool) error {
+func (a *app) printNew(found []progress, s *client.Suspension, printed map[string]bool) error {
 	if !a.print.IsTable() {
 		return nil
 	}
 	return a.print.Print(nil, func(t *output.Table) {
+		if s != nil && len(printed) == 0 {
+			t.Line("%s", suspended(s))
+		}
 		if len(found) == 0 {
 			t.Line("No override is in force.")
 		}

@@ -5,6 +5,7 @@
 package connect
 
 import (
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 )
 
 // Flags are the flags that name a cluster and a login.
@@ -35,27 +37,50 @@ func AddFlags(fs *pflag.FlagSet) *Flags {
 	fs.StringVar(&f.key, "tls-key", "", "the private key of --tls-cert, a PEM `file`")
 	fs.StringVar(&f.user, "sasl-user", "", "log in as the user of this `name`")
 	fs.StringVar(&f.passwordFile, "sasl-password-file", "", "read the user's password from this `file`, - for standard input")
-	fs.StringVar(&f.mechanism, "sasl-mechanism", "", "log in with this `mechanism`: "+strings.Join(Mechanisms(), ", ")+" (default "+scram256+")")
+	fs.StringVar(&f.mechanism, "sasl-mechanism", "", "log in with this `mechanism`: "+allMechanisms()+" (default "+scram256+")")
 	return f
 }
 
 // Options returns what a kgo client needs to connect.
 func (f *Flags) Options() ([]kgo.Opt, error) {
+	l, err := f.login()
+	return l.opts(), err
+}
+
+// login is how to reach a cluster and log in.
+type login struct {
+	properties map[string]string // that it was made of
+	seeds      []string
+	tls        *tls.Config    // nil for none
+	sasl       sasl.Mechanism // nil for none
+}
+
+func (l login) opts() []kgo.Opt {
+	opts := []kgo.Opt{kgo.SeedBrokers(l.seeds...)}
+	if l.tls != nil {
+		opts = append(opts, kgo.DialTLSConfig(l.tls))
+	}
+	if l.sasl != nil {
+		opts = append(opts, kgo.SASL(l.sasl))
+	}
+	return opts
+}
+
+// login reads the files that the flags name.
+func (f *Flags) login() (l login, err error) {
 	p := make(map[string]string)
 	if f.config != "" {
-		var err error
 		if p, err = ReadProperties(f.config); err != nil {
-			return nil, fmt.Errorf("--command-config: %w", err)
+			return l, fmt.Errorf("--command-config: %w", err)
 		}
 	}
 	if err := f.overlay(p); err != nil {
-		return nil, err
+		return l, err
 	}
-	opts, err := options(p)
-	if err != nil && f.config != "" {
-		return nil, fmt.Errorf("--command-config: %w", err)
+	if l, err = loginOf(p); err != nil && f.config != "" {
+		err = fmt.Errorf("--command-config: %w", err)
 	}
-	return opts, err
+	return l, err
 }
 
 // The values of security.protocol.
@@ -92,8 +117,8 @@ func (f *Flags) overlay(p map[string]string) error {
 		return err
 	}
 	protocol := strings.ToUpper(p["security.protocol"])
-	withTLS := f.tls || f.ca != "" || f.cert != ""
-	withSASL := f.user != ""
+	withTLS := f.tls || f.ca != "" || f.cert != "" || f.mechanism == mskIAM
+	withSASL := f.user != "" || f.mechanism != "" && !slices.Contains(Mechanisms(), f.mechanism)
 	switch {
 	case withTLS && (withSASL || protocol == saslPlaintext), withSASL && protocol == ssl:
 		protocol = saslSSL
@@ -115,38 +140,36 @@ func drop(p map[string]string, prefix string) {
 var understood = regexp.MustCompile(`^(security\.protocol|sasl\.(mechanism|jaas\.config)|sasl\.(kerberos|oauthbearer|login\.(refresh|retry|connect|read))\..*|` +
 	`ssl\.(protocol|enabled\.protocols|endpoint\.identification\.algorithm|key\.password)|ssl\.(truststore|keystore)\..*)$`)
 
-func options(p map[string]string) ([]kgo.Opt, error) {
+// knownHandler are the Java classes whose work is done here.
+var knownHandler = regexp.MustCompile(`^(org\.apache\.kafka\..*\.OAuthBearerLoginCallbackHandler|software\.amazon\.msk\.auth\.iam\.IAMClientCallbackHandler)$`)
+
+func loginOf(p map[string]string) (l login, err error) {
 	for _, key := range slices.Sorted(maps.Keys(p)) {
 		security := strings.HasPrefix(key, "ssl.") || strings.HasPrefix(key, "sasl.") || strings.HasPrefix(key, "security.") || key == "config.providers"
-		if security && p[key] != "" && !understood.MatchString(key) {
-			return nil, fmt.Errorf("%s is not supported", key)
+		if security && p[key] != "" && !understood.MatchString(key) && !knownHandler.MatchString(p[key]) {
+			return l, fmt.Errorf("%s is not supported", key)
 		}
 	}
-	seeds := strings.FieldsFunc(p["bootstrap.servers"], func(r rune) bool { return r == ',' || r == ' ' })
-	if len(seeds) == 0 {
-		seeds = []string{"localhost:9092"}
+	l.properties = p
+	if l.seeds = strings.FieldsFunc(p["bootstrap.servers"], func(r rune) bool { return r == ',' || r == ' ' }); len(l.seeds) == 0 {
+		l.seeds = []string{"localhost:9092"}
 	}
-	opts := []kgo.Opt{kgo.SeedBrokers(seeds...)}
 	protocol := p["security.protocol"]
 	if !slices.Contains([]string{"", plaintext, ssl, saslPlaintext, saslSSL}, protocol) {
-		return nil, fmt.Errorf("security.protocol: it must be %s, %s, %s or %s", plaintext, ssl, saslPlaintext, saslSSL)
+		return l, fmt.Errorf("security.protocol: it must be %s, %s, %s or %s", plaintext, ssl, saslPlaintext, saslSSL)
 	}
 	if protocol == ssl || protocol == saslSSL {
-		cfg, err := tlsConfig(p)
-		if err != nil {
-			return nil, err
+		if l.tls, err = tlsConfig(p); err != nil {
+			return l, err
 		}
-		opts = append(opts, kgo.DialTLSConfig(cfg))
 	}
 	if protocol == saslPlaintext || protocol == saslSSL {
-		m, err := mechanism(p)
-		if err != nil {
-			return nil, err
+		if l.sasl, err = mechanism(p); err != nil {
+			return l, err
 		}
-		opts = append(opts, kgo.SASL(m))
 	}
-	if err := kgo.ValidateOpts(opts...); err != nil {
-		return nil, fmt.Errorf("the address of a broker must be host:port: %w", err)
+	if err := kgo.ValidateOpts(l.opts()...); err != nil {
+		return l, fmt.Errorf("the address of a broker must be host:port: %w", err)
 	}
-	return opts, nil
+	return l, nil
 }

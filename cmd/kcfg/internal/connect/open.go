@@ -7,6 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
+	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,16 +18,44 @@ import (
 // Open returns a client that has reached a broker. A kgo client by itself would go on
 // trying; here the error says what may be wrong.
 func Open(ctx context.Context, opts []kgo.Opt) (*kgo.Client, error) {
-	cl, err := kgo.NewClient(opts...)
+	refusals := make(refusals, 1)
+	cl, err := kgo.NewClient(append(slices.Clip(opts), kgo.WithHooks(refusals))...)
 	if err != nil {
 		return nil, err
 	}
 	if err := cl.Ping(ctx); err != nil {
-		cl.Close()
+		if cl.Close(); len(refusals) > 0 {
+			err = <-refusals
+		}
 		return nil, fmt.Errorf("unable to connect to %v%s: %w", cl.OptValue(kgo.SeedBrokers), hint(err), err)
 	}
 	return cl, nil
 }
+
+// refusals gets why a live broker could not be used. Ping tells only of the last one, which may be dead.
+type refusals chan error
+
+// OnBrokerConnect is for kgo.
+func (r refusals) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if err != nil && !Unreachable(err) && !errors.Is(err, context.Canceled) {
+		select {
+		case r <- err:
+		default:
+		}
+	}
+}
+
+// Unreachable reports whether an error says that a broker does not answer at all.
+func Unreachable(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && (op.Op == "dial" || op.Timeout()) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// CredentialsError says why there is no token or key to log in with. It wraps nothing: a token
+// server that is down must not look like a broker that is.
+type CredentialsError struct{ text string }
+
+func (e *CredentialsError) Error() string { return e.text }
 
 func hint(err error) string {
 	_, noTLS := errors.AsType[tls.RecordHeaderError](err)

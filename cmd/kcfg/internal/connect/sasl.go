@@ -1,9 +1,11 @@
 package connect
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,9 +14,15 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-const scram256 = "SCRAM-SHA-256"
+const (
+	scram256    = "SCRAM-SHA-256"
+	oauthBearer = "OAUTHBEARER"
+	mskIAM      = "AWS_MSK_IAM"
+)
 
-// Mechanisms returns the names of the SASL mechanisms.
+func allMechanisms() string { return strings.Join(append(Mechanisms(), oauthBearer, mskIAM), ", ") }
+
+// Mechanisms returns the names of the SASL mechanisms with a user and a password.
 func Mechanisms() []string { return []string{"PLAIN", scram256, "SCRAM-SHA-512"} }
 
 func (f *Flags) overlayLogin(p map[string]string) error {
@@ -50,25 +58,28 @@ func mechanism(p map[string]string) (sasl.Mechanism, error) {
 	if err != nil {
 		return nil, fmt.Errorf("sasl.jaas.config: %w", err)
 	}
-	user, password := options["username"], options["password"]
-	if user == "" || password == "" {
-		return nil, errors.New("sasl.jaas.config: a username or a password is missing; there is --sasl-user too")
-	}
+	name, user, password := p["sasl.mechanism"], options["username"], options["password"]
 	auth := scram.Auth{User: user, Pass: password, IsToken: strings.EqualFold(options["tokenauth"], "true")}
-	switch p["sasl.mechanism"] {
-	case "PLAIN":
+	switch {
+	case name == oauthBearer:
+		return oauthMechanism(p, options)
+	case name == mskIAM:
+		return awsMechanism(options)
+	case !slices.Contains(Mechanisms(), name) && len(name)+len(options) > 0:
+		return nil, fmt.Errorf("sasl.mechanism: it must be one of %s; %q is not supported", allMechanisms(), cmp.Or(name, "GSSAPI")) // Kafka's default
+	case user == "" || password == "":
+		return nil, errors.New("sasl.jaas.config: a username or a password is missing; there is --sasl-user too")
+	case name == "PLAIN":
 		return plain.Auth{User: user, Pass: password}.AsMechanism(), nil
-	case scram256:
+	case name == scram256:
 		return auth.AsSha256Mechanism(), nil
-	case "SCRAM-SHA-512":
-		return auth.AsSha512Mechanism(), nil
 	}
-	return nil, fmt.Errorf("sasl.mechanism: it must be one of %s", strings.Join(Mechanisms(), ", "))
+	return auth.AsSha512Mechanism(), nil
 }
 
 var (
-	jaasForm   = regexp.MustCompile(`(?s)^\s*\S+\s+\w+((?:\s+\w+\s*=\s*(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"';]+))*)\s*;\s*$`)
-	jaasOption = regexp.MustCompile(`(?s)(\w+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s"';]+))`)
+	jaasForm   = regexp.MustCompile(`(?s)^\s*\S+\s+\w+((?:\s+[\w.-]+\s*=\s*(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"';]+))*)\s*;\s*$`)
+	jaasOption = regexp.MustCompile(`(?s)([\w.-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s"';]+))`)
 	jaasEscape = regexp.MustCompile(`(?s)\\(.)`)
 	jaasLetter = regexp.MustCompile(`^(?:[^\\]|\\\W)*\\\w`)
 )
@@ -78,6 +89,9 @@ var (
 //	LoginModule required username="alice" password="...";
 func parseJAAS(text string) (map[string]string, error) {
 	form := jaasForm.FindStringSubmatch(text)
+	if text == "" {
+		return map[string]string{}, nil
+	}
 	if form == nil {
 		return nil, errors.New(`it must have the form: LoginModule required username="..." password="...";`)
 	}

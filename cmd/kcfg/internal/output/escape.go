@@ -2,6 +2,7 @@ package output
 
 import (
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -63,4 +64,14 @@ func cut(s string, most int) string {
 		most--
 	}
 	return s[:most] + "..."
+}
+
+var plainWord = regexp.MustCompile(`^[a-zA-Z0-9._/:@%+,=-]+$`)
+
+// Shell returns a name as a word for a shell. Names are claims of clients.
+func Shell(s string) string {
+	if plainWord.MatchString(s) {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

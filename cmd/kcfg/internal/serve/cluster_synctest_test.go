@@ -72,7 +72,7 @@ func TestGroupsOfEveryTypeAreCovered(t *testing.T) {
 		time.Sleep(time.Minute)
 		follower := admin.Follow()
 		defer follower.Close()
-		f := &feed{rules: builtIn(t), kafka: kafka, teams: []*team{{read: follower.Read}}, problem: func(text string) { t.Error(text) }}
+		f := &feed{rules: builtIn(t), cl: own, teams: []*team{{read: follower.Read, admin: admin}}, problem: func(text string) { t.Error(text) }}
 		f.build(t.Context())
 		f.readTopics(t.Context(), f.teams[0])
 		f.readGroups(t.Context())
@@ -97,7 +97,7 @@ func TestTopicsThatAreMadeAgainAreFollowed(t *testing.T) {
 		follower := admin.Follow()
 		defer follower.Close()
 		problems := 0
-		f := &feed{rules: builtIn(t), teams: []*team{{read: follower.Read}}, problem: func(string) { problems++ }}
+		f := &feed{rules: builtIn(t), teams: []*team{{read: follower.Read, admin: admin}}, problem: func(string) { problems++ }}
 		f.build(t.Context())
 		look := func() *fleet {
 			f.readTopics(t.Context(), f.teams[0])

@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 )
@@ -28,12 +27,12 @@ type feed struct {
 	cluster string // its name, if the topics have none
 	problem func(string)
 	teams   []*team
-	kafka   *kadm.Client
+	cl      *kgo.Client
 	fleet   atomic.Pointer[fleet]
 
-	mu        sync.Mutex
-	groups    []group
-	groupsErr error
+	mu            sync.Mutex
+	groups        []group
+	groupsProblem *problem
 }
 
 // follow reads until ctx ends.
@@ -63,18 +62,19 @@ func (f *feed) readTopics(ctx context.Context, t *team) {
 	reports, overrides, err := t.read(ctx)
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	t.ahead = time.Until(t.admin.Now())
 	t.update(reports, overrides, err, f.rules, time.Now())
 	f.build(ctx)
 }
 
 func (f *feed) readGroups(ctx context.Context) {
-	groups, err := describeGroups(ctx, f.kafka)
+	groups, err := describeGroups(ctx, f.cl)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if len(groups) > 0 || err == nil {
 		f.groups = groups
 	}
-	f.groupsErr = err
+	f.groupsProblem = f.groupsProblem.after(err, "the groups", time.Now())
 	f.build(ctx)
 }
 
@@ -85,11 +85,11 @@ func (f *feed) build(ctx context.Context) {
 	}
 	now := newFleet(f.rules, f.teams, f.groups)
 	now.Cluster = cmp.Or(now.Cluster, f.cluster)
-	if f.groupsErr != nil {
-		now.Problems = append(now.Problems, "groups: "+f.groupsErr.Error())
+	if f.groupsProblem != nil && len(now.Banners) == 0 { // else it has the same cause
+		now.Banners = append(now.Banners, f.groupsProblem)
 	}
-	for i, p := range now.Problems {
-		now.Problems[i], _, _ = strings.Cut(p, "\n")
+	for _, p := range now.Banners {
+		now.Problems = append(now.Problems, p.String())
 	}
 	if last := f.fleet.Swap(now); len(now.Problems) > 0 && len(last.Problems) == 0 {
 		f.problem(now.Problems[0])

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -19,6 +20,9 @@ type fleet struct {
 	Ready    bool      `json:"ready"`             // the topics of a team were read
 	Problems []string  `json:"problems"`          // what cannot be read, and why
 	Skipped  int       `json:"skipped,omitempty"` // records that are no reports
+
+	Suspensions []suspension `json:"suspensions,omitempty"`
+	Banners     []*problem   `json:"-"`
 
 	Applications []*application `json:"-"`
 	Clients      []*clientView  `json:"-"` // sorted by client id
@@ -37,6 +41,12 @@ type fleet struct {
 	Reporting int     `json:"reporting"` // of these
 
 	set *rules.Set
+}
+
+// suspension is that of the overrides of one team.
+type suspension struct {
+	client.Suspension
+	Prefix string `json:"topicsPrefix,omitempty"`
 }
 
 // ruleView is a rule with the applications that violate it.
@@ -77,9 +87,12 @@ func newFleet(set *rules.Set, teams []*team, groups []group) *fleet {
 			f.Read = t.at
 		}
 		f.Ready = f.Ready || !t.at.IsZero()
-		f.Loading = f.Loading || t.at.IsZero() && t.err == nil
-		if t.err != nil {
-			f.Problems = append(f.Problems, t.err.Error())
+		f.Loading = f.Loading || t.at.IsZero() && t.problem == nil
+		if s := t.overrides.Suspension; s != nil {
+			f.Suspensions = append(f.Suspensions, suspension{*s, t.prefix})
+		}
+		if t.problem != nil {
+			f.Banners = append(f.Banners, t.problem)
 		}
 	}
 	if len(teams) > 1 {

@@ -3,29 +3,29 @@ package serve
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // overrideView is what an operator set, and its state at the clients.
 type overrideView struct {
-	User     string         `json:"user"`
-	ClientID *string        `json:"clientId"` // null for all of the user
-	Key      string         `json:"key"`
-	Value    string         `json:"value"`           // standing, "" if there is none
-	Trial    string         `json:"trial,omitempty"` // for whom, and how long
-	By       string         `json:"by"`
-	Reason   string         `json:"reason"`
-	At       time.Time      `json:"at"`
-	States   map[string]int `json:"clients"`
-	Why      string         `json:"why,omitempty"`     // it is refused
-	Command  string         `json:"command,omitempty"` // that works instead
+	User      string         `json:"user"`
+	ClientID  *string        `json:"clientId"` // null for all of the user
+	Key       string         `json:"key"`
+	Value     string         `json:"value"`           // standing, "" if there is none
+	Trial     string         `json:"trial,omitempty"` // for whom, and how long
+	By        string         `json:"by"`
+	Reason    string         `json:"reason"`
+	At        time.Time      `json:"at"`
+	States    map[string]int `json:"clients"`
+	Suspended bool           `json:"suspended,omitempty"`
+	Why       string         `json:"why,omitempty"`     // it is refused
+	Command   string         `json:"command,omitempty"` // that works instead
 }
 
 // states are the states of overrides, those that need an operator first.
@@ -45,13 +45,14 @@ func (t *team) overrideViews() []overrideView {
 	index := make(map[dynconfig.Target]int)
 	for _, o := range t.overrides.All {
 		v := overrideView{User: o.Entity.User(), Key: o.Key, By: o.By, Reason: o.Reason, At: o.At, States: make(map[string]int)}
+		v.Suspended = t.overrides.Header.Suspended
 		if id, ok := o.Entity.ClientID(); ok {
 			v.ClientID = &id
 		}
 		if o.Standing != nil {
 			v.Value = *o.Standing
 		}
-		if o.Trial.Running(time.Now()) {
+		if o.Trial != nil {
 			v.Trial = trialText(o.Trial)
 		}
 		if v.Value+v.Trial == "" {
@@ -115,7 +116,7 @@ func (c *clientView) Instead(o pushconfig.Override, all bool) string {
 	entity := dynconfig.User(c.User).Client(c.ClientID)
 	action := "--delete " + o.Key
 	if !all && !slices.ContainsFunc(c.team.set[entity], func(set dynconfig.Override) bool { return set.Key == o.Key }) {
-		action = "--set " + o.Key + "=" + quote(o.Own) // the override is for the user
+		action = "--set " + o.Key + "=" + output.Shell(o.Own) // the override is for the user
 	}
 	for _, value := range c.nearest(o) {
 		try := dynconfig.Override{Entity: entity, Key: o.Key, Setting: dynconfig.Setting{Standing: &value}}
@@ -127,13 +128,13 @@ func (c *clientView) Instead(o pushconfig.Override, all bool) string {
 	}
 	prefix := ""
 	if c.team.prefix != "" {
-		prefix = "--topics-prefix " + quote(c.team.prefix) + " "
+		prefix = "--topics-prefix " + output.Shell(c.team.prefix) + " "
 	}
 	id := ""
 	if !all {
-		id = " --client-id " + quote(c.ClientID)
+		id = " --client-id " + output.Shell(c.ClientID)
 	}
-	return "kcfg alter " + prefix + "--user " + quote(c.User) + id + " " + action
+	return "kcfg alter " + prefix + "--user " + output.Shell(c.User) + id + " " + action
 }
 
 // nearest returns values to try instead of a refused one, the nearest first.
@@ -157,14 +158,4 @@ func (c *clientView) nearest(o pushconfig.Override) []string {
 		return []string{text(max(10, min(wanted, limits.MaxFetchWaitMillis)))}
 	}
 	return nil
-}
-
-var plainWord = regexp.MustCompile(`^[a-zA-Z0-9._/:@%+,=-]+$`)
-
-// quote returns a name as a word for a shell. Names are claims of clients.
-func quote(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -126,7 +127,7 @@ func TestACommandHasTheNamesOfClientsAsText(t *testing.T) {
 		if name = strings.ReplaceAll(name, "\x00", ""); name == "" {
 			continue
 		}
-		out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf %s "+quote(name)).Output()
+		out, err := exec.CommandContext(t.Context(), "sh", "-c", "printf %s "+output.Shell(name)).Output()
 		require.NoError(t, err)
 		assert.Equal(t, name, string(out))
 	}

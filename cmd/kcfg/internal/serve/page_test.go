@@ -134,7 +134,7 @@ func TestTheFirstDayShowsGroupsAndWhatToDo(t *testing.T) {
 	f.build(t.Context())
 	h := handler(f)
 	assert.Equal(t, http.StatusServiceUnavailable, get(t, h, "/healthz").Code, "the topics were not tried yet")
-	f.teams[0].err = assert.AnError
+	f.teams[0].problem = f.teams[0].problem.after(assert.AnError, "its topics", time.Now())
 	f.build(t.Context())
 	assert.Equal(t, http.StatusServiceUnavailable, get(t, h, "/healthz").Code, "they were never read")
 	body := get(t, h, "/").Body.String()

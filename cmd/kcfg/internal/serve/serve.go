@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/client"
@@ -32,7 +31,7 @@ type Options struct {
 
 // Run serves until ctx ends.
 func Run(ctx context.Context, cl *kgo.Client, o Options) error {
-	f := &feed{rules: o.Rules, kafka: kadm.NewClient(cl), problem: o.Problem}
+	f := &feed{rules: o.Rules, cl: cl, problem: o.Problem}
 	if seeds, ok := cl.OptValue(kgo.SeedBrokers).([]string); ok {
 		f.cluster = strings.Join(seeds, ",")
 	}
@@ -43,7 +42,7 @@ func Run(ctx context.Context, cl *kgo.Client, o Options) error {
 		}
 		follower := admin.Follow()
 		defer follower.Close() //nolint:gocritic // in a loop: all are used until the end
-		f.teams = append(f.teams, &team{prefix: prefix, read: follower.Read})
+		f.teams = append(f.teams, &team{prefix: prefix, read: follower.Read, admin: admin})
 	}
 	f.build(ctx)
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", o.Access.Listen)

@@ -16,10 +16,12 @@ import (
 // team has the clients and overrides of one pair of topics.
 type team struct {
 	prefix string
+	admin  *client.Admin
 	read   func(context.Context) (client.Reports, client.Overrides, error)
 
-	at        time.Time // of the last complete reading
-	err       error     // why there was none since
+	at        time.Time     // of the last complete reading
+	problem   *problem      // why there was none since
+	ahead     time.Duration // the brokers' clock, of ours
 	skipped   int
 	clients   []*clientView
 	overrides client.Overrides
@@ -42,11 +44,14 @@ type clientView struct {
 
 // update takes over what was read. With an error it keeps what is missing.
 func (t *team) update(r client.Reports, o client.Overrides, err error, set *rules.Set, now time.Time) {
-	if t.err = err; err == nil {
+	if t.problem = t.problem.after(err, "its topics", now); err == nil {
 		t.at = now
 	} else if len(r.Clients) == 0 {
 		return
+	} else if o.Header.Version == 0 {
+		o = t.overrides
 	}
+	now = now.Add(t.ahead)
 	changed := !reflect.DeepEqual(t.overrides, o)
 	if changed {
 		t.overrides, t.set = o, make(map[dynconfig.Entity][]dynconfig.Override)

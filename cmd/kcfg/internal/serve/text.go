@@ -26,6 +26,7 @@ var functions = template.FuncMap{
 	"n":     number,
 	"many":  many,
 	"ago":   func(t time.Time) string { return ago(time.Since(t)) },
+	"utc":   func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") },
 	"human": human,
 	"share": share,
 	"is":    is,

@@ -1,0 +1,75 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+)
+
+func settingsTable(out *output.Table, t target, found []setting) {
+	if len(found) == 0 {
+		out.Line("Nothing is set.")
+		return
+	}
+	columns := []string{t[0].Type}
+	if t.get("user") != nil || t.get("client-id") != nil {
+		columns = []string{"user", "client-id"}
+	}
+	out.Header(append(strings.Split(strings.ToUpper(strings.Join(columns, " ")), " "), "KEY", "VALUE", "SOURCE", "NOTE")...)
+	for _, s := range found {
+		var row []any
+		for _, c := range columns {
+			row = append(row, nameCell(s.Entity.get(c)))
+		}
+		value := any((*string)(nil))
+		if s.Value != nil {
+			value = output.Long(*s.Value)
+		}
+		out.Row(append(row, s.Key, value, s.Source, output.Long(note(&s)))...)
+	}
+}
+
+func nameCell(p *part) any {
+	switch {
+	case p == nil:
+		return ""
+	case p.Name == nil:
+		return output.Word(output.Default)
+	}
+	return p.Name
+}
+
+func note(s *setting) string {
+	switch o := s.Override; {
+	case o != nil:
+		var parts []string
+		if trial := o.Trial; trial != nil {
+			parts = append(parts, fmt.Sprintf("trial of %s for %d%% of the clients", valueText(trial.Value), cmp.Or(trial.Percent, 100)))
+			if !trial.Until.IsZero() {
+				parts = append(parts, "until "+moment(trial.Until))
+			}
+		}
+		if !o.At.IsZero() {
+			parts = append(parts, fmt.Sprintf("set by %s at %s", cmp.Or(o.By, "an unknown user"), moment(o.At)), "before: "+valueText(o.Before.Standing))
+		}
+		if o.Reason != "" {
+			parts = append(parts, "reason: "+o.Reason)
+		}
+		return strings.Join(parts, ", ")
+	case s.Sensitive:
+		return "sensitive"
+	case s.ReadOnly:
+		return "read-only"
+	}
+	return ""
+}
+
+// valueText is a value that is set, or that is not.
+func valueText(v *string) string {
+	if v == nil {
+		return "the client's own"
+	}
+	return *v
+}

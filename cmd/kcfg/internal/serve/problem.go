@@ -1,0 +1,80 @@
+package serve
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
+)
+
+// problem is what cannot be read.
+type problem struct {
+	Text   string    // in an operator's words
+	Since  time.Time // the first try that failed
+	Detail string    // the error
+}
+
+// after returns the problem after another try to read something, nil if it worked.
+func (p *problem) after(err error, what string, now time.Time) *problem {
+	if err == nil {
+		return nil
+	}
+	if p != nil {
+		now = p.Since
+	}
+	detail, _, _ := strings.Cut(err.Error(), "\n")
+	return &problem{explain(err, what), now, detail}
+}
+
+func (p *problem) String() string {
+	return fmt.Sprintf("Since %s: %s (%s)", p.Since.UTC().Format(time.RFC3339), p.Text, p.Detail)
+}
+
+func isA[E error](err error) bool {
+	_, is := errors.AsType[E](err)
+	return is
+}
+
+// explain says what is wrong and what to do.
+func explain(err error, what string) string {
+	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok {
+		err = shards.Errs[0].Err
+	}
+	op, isNet := errors.AsType[*net.OpError](err)
+	switch {
+	case errors.Is(err, kerr.SaslAuthenticationFailed):
+		return "The brokers refuse the login of kcfg. If its password was changed, put the new one into its file: kcfg reads it again."
+	case isA[*connect.CredentialsError](err):
+		return "kcfg gets no token or key to log in with."
+	case isA[*tls.CertificateVerificationError](err) || isNet && op.Op == "remote error":
+		return "A certificate has expired or is not trusted. If it is that of kcfg or its CA, replace the file: kcfg reads it again."
+	case isA[*cfgerrors.NotSetUpError](err) || errors.Is(err, cfgerrors.ErrUnsupported):
+		return "The topics of kcfg are not set up, or its user may not see them: run kcfg setup."
+	case isA[*cfgerrors.AuthorizationError](err) || isA[*kadm.AuthError](err):
+		return "The user of kcfg may not read " + what + ": kcfg acls --operator lists the rights."
+	case errors.Is(err, control.ErrNoBroker) && connect.Unreachable(err):
+		return "No broker can be reached. kcfg keeps trying."
+	case isNet && op.Addr != nil:
+		return "The broker at " + op.Addr.String() + " cannot be reached. kcfg keeps trying."
+	case errors.Is(err, io.EOF) || isA[*kgo.ErrFirstReadEOF](err):
+		return "A broker closes the connection: it is going down, or refuses the login of kcfg."
+	case errors.Is(err, kerr.LeaderNotAvailable) || errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.CoordinatorNotAvailable):
+		return "A broker is down, and no other has taken over " + what + " yet."
+	case errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded):
+		return "The brokers are slow to answer, or a quota throttles kcfg."
+	}
+	return "kcfg cannot read " + what + "."
+}

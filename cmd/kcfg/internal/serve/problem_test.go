@@ -1,0 +1,48 @@
+package serve
+
+import (
+	"crypto/tls"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+func TestEveryPageSaysWhatIsWrongSinceWhenAndWhoSuspended(t *testing.T) {
+	f, began := aFeed(t), time.Date(2026, 12, 1, 3, 4, 0, 0, time.UTC)
+	team := f.teams[0]
+	f.problem, team.overrides.Suspension = func(string) {}, &client.Suspension{By: "night-shift", At: began, Reason: "is it us"}
+	team.update(client.Reports{}, client.Overrides{}, io.EOF, f.rules, began.Add(time.Minute))
+	for err, words := range map[error]string{
+		kerr.SaslAuthenticationFailed:                  "refuse the login",
+		kerr.LeaderNotAvailable:                        "A broker is down",
+		new(cfgerrors.NotSetUpError):                   "run kcfg setup",
+		&connect.CredentialsError{}:                    "no token",
+		&tls.CertificateVerificationError{Err: io.EOF}: "A certificate",
+	} {
+		team.update(client.Reports{}, client.Overrides{}, err, f.rules, time.Now())
+		f.build(t.Context())
+		h := handler(f)
+		for _, r := range routes {
+			if r.template != "" {
+				assert.Regexp(t, "(?s)"+words+".*Since 2026-12-01 03:05 UTC.*suspended.*night-shift at 2026-12-01 03:04.*is it us", get(t, h, r.Path).Body.String(), r.Path)
+			}
+		}
+		assert.Contains(t, get(t, h, "/api/overview").Body.String(), `"by":"night-shift"`)
+	}
+}
+
+func TestLagThatIsPartlyNotKnownIsNotKnown(t *testing.T) {
+	lags := make(groupLags)
+	for _, known := range []bool{true, false, true} {
+		lags.add("partly", 2, known)
+		lags.add("whole", 2, true)
+	}
+	assert.Equal(t, groupLags{"partly": -1, "whole": 6}, lags)
+}

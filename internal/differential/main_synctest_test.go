@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -31,7 +32,7 @@ func TestAClientIsNeverWorseOffThanBareKgo(t *testing.T) {
 	for _, seed := range []uint64{12, 14, 15} {
 		testSeed(t, seed)
 	}
-	for end := time.Now().Add(*seedsFor); time.Now().Before(end) && !t.Failed(); {
+	for end := time.Now().Add(*seedsFor); time.Now().Before(end); {
 		testSeed(t, 1+rand.Uint64N(1e9))
 	}
 }
@@ -65,7 +66,8 @@ func compare(t *testing.T, where string, want, got outcome, mayRejoin bool) {
 	require.True(t, more == 0 || more == 1 && mayRejoin, "%s: %d generations, bare kgo has %d", where, got.generations, want.generations)
 
 	for f, values := range got.fields {
-		if own, sent := want.fields[f]; sent {
+		// A heartbeat of KIP-848 repeats its fields only after an error.
+		if own, sent := want.fields[f]; sent && !(strings.Contains(f.name, "GroupHeartbeat.") && len(own) != len(values)) {
 			require.Equal(t, own, values, "%s: %v", where, f)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 )
@@ -35,6 +36,12 @@ func Start(ctx context.Context, opts Options) (*Cluster, error) {
 		}
 	}
 	return nil, err
+}
+
+// Java returns the command java with the jars of the default version on its class path.
+func Java(ctx context.Context, args ...string) (*exec.Cmd, error) {
+	r, err := prepare(ctx, DefaultVersion)
+	return exec.CommandContext(ctx, r.java, append([]string{"-cp", r.classpath}, args...)...), err
 }
 
 // prepare returns what runs a version, and fetches the jars if they are not there.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -44,7 +44,7 @@ func (c *changes) addFlags(fs *pflag.FlagSet) {
 	flag("delete", "remove what is set for a `key`; may be repeated", func(s string) error { return c.addWords([]string{"delete", s}) })
 	flag("add-config", "set `key=value,...`; a value with commas stands in brackets, key=[a,b]", c.addConfig)
 	flag("add-config-file", "set what a properties `file` has", func(path string) error {
-		read, err := connect.ReadProperties(path)
+		read, err := textfile.ReadProperties(path)
 		for key, value := range read {
 			c.add(key, &value)
 		}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -11,18 +13,19 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kcfg-go/kcfg/client"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/clientfile"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 const checkHelp = `Check judges how clients are configured, by the built-in rules or those of a file: see
 kcfg rules. It judges the clients that report, those with a client id, or one instance.
 
-With --properties it needs no cluster: it judges the client that a file is for, of any
-library. A rule about a key that the file does not set is not violated. Keys need their names
-in Kafka, without a prefix such as producer.
+With a file it needs no cluster: it judges the properties of one client, or the log of an
+application, where Java clients write their configuration at their start. A name is a file
+if it is -, or if the file exists and has a slash or ends in .properties, .conf, .log or .txt.
+Other formats, invalid values and placeholders end it with 1.
 
 The exit code is 5 if a rule of severity error is violated, whatever the output is. With
 --output junit each rule is a test of each application, and only errors are failures.`
@@ -30,23 +33,26 @@ The exit code is 5 if a rule of severity error is violated, whatever the output 
 func (a *app) checkVerb() *cobra.Command {
 	var (
 		chosen selection
-		file   propertiesFile
+		file   clientfile.Options
 	)
 	cmd := &cobra.Command{
-		Use: "check [CLIENT-ID|INSTANCE]", Short: "Judge how clients are configured", Long: checkHelp, Args: chosen.args,
+		Use: "check [CLIENT-ID|INSTANCE|FILE]", Short: "Judge how clients are configured", Long: checkHelp, Args: chosen.args,
 		Example: `  kcfg check
   kcfg check --where team-search --output json
-  kcfg check --properties producer.properties --rules rules.yaml --output junit`,
+  kcfg check producer.properties --rules rules.yaml --output junit`,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.check(cmd.Flags(), junit) },
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if file.Name == "" && isFile(chosen.name) {
+				file.Name, chosen.name = chosen.name, ""
+			}
 			switch {
-			case file.path != "":
+			case file.Name != "":
 				if chosen.name != "" || chosen.conditions != nil {
 					return errors.New("--properties is for one client, without a name or a filter")
 				}
-				return a.checkFile(&file, chosen.file)
-			case file.kind != 0 || cmd.Flags().Changed("software"):
-				return errors.New("--kind and --software are for --properties: write --where producer")
+				return a.checkFile(file, chosen.file)
+			case file.Kind != 0 || file.Prefix != "" || cmd.Flags().Changed("software"):
+				return errors.New("--kind, --prefix and --software are for a file that exists: write --where producer")
 			}
 			return a.reports(cmd.Context(), &chosen, func(found []client.ClientReport) error {
 				if len(found) == 0 {
@@ -55,62 +61,65 @@ func (a *app) checkVerb() *cobra.Command {
 				var all applications
 				for i := range found {
 					c := &found[i]
-					all.add(c.ClientID, c.User, c.Instance, chosen.judge(c))
+					all.add(c.ClientID, c.User, judged{instance: c.Instance, Client: chosen.judge(c)})
 				}
-				return a.judge(chosen.rules, all)
+				return a.judge(all, all.findings(chosen.rules), nil)
 			})
 		},
 	}
 	fs := cmd.Flags()
 	chosen.addFlags(fs)
-	fs.StringVar(&file.path, "properties", "", "judge the client that this `file` is for, in the form of Java's properties; - for standard input")
-	fs.TextVar(&file.kind, "kind", pushconfig.Kind(0), "the file is for a `producer` or consumer (default: as its keys tell)")
-	fs.StringVar(&file.software, "software", "java", "the file is for this `library`: java, librdkafka or kgo, with a version if it matters: java/4.1.0")
+	fs.StringVar(&file.Name, "properties", "", "judge this `file` of properties, or this log; - for standard input")
+	fs.TextVar(&file.Kind, "kind", pushconfig.Kind(0), "the file is for a `producer` or consumer (default: as its keys tell)")
+	fs.StringVar(&file.Software, "software", "java", "the file is for this `library`: java, librdkafka or kgo, with a version if it matters: java/4.1.0")
+	fs.StringVar(&file.Prefix, "prefix", "", "take the keys that begin with this `text`, such as producer.override.")
 	fs.StringVarP(&a.print.Format, "output", "o", a.print.Format, "print a `table`, json, yaml or junit")
 	return cmd
 }
 
-// propertiesFile configures a client.
-type propertiesFile struct {
-	path, software string
-	kind           pushconfig.Kind
+// isFile reports whether an argument is a file, and no client id.
+func isFile(name string) bool {
+	info, err := os.Stat(name)
+	return name == "-" || err == nil && !info.IsDir() &&
+		(strings.Contains(filepath.ToSlash(name), "/") || slices.Contains([]string{".properties", ".conf", ".log", ".txt"}, filepath.Ext(name)))
 }
 
-func (a *app) checkFile(f *propertiesFile, rulesFile string) error {
-	if library, _, _ := strings.Cut(f.software, "/"); !slices.Contains([]string{"java", "librdkafka", "kgo"}, library) {
+// largestLog bounds the memory for a file.
+const largestLog = 512 << 20
+
+func (a *app) checkFile(o clientfile.Options, rulesFile string) (err error) {
+	if library, _, _ := strings.Cut(o.Software, "/"); !slices.Contains([]string{"java", "librdkafka", "kgo"}, library) {
 		return errors.New("--software must be java, librdkafka or kgo")
 	}
-	set, _, err := readRules(rulesFile)
+	if o.Rules, _, err = readRules(rulesFile); err != nil {
+		return err
+	}
+	content, err := textfile.Bytes(o.Name, largestLog)
 	if err != nil {
 		return err
 	}
-	p, err := connect.ReadProperties(f.path)
+	f, err := clientfile.Parse(content, o)
 	if err != nil {
-		return err
-	}
-	if err := rules.CheckProperties(p); err != nil {
-		return fmt.Errorf("%s: %w", output.Quote(f.path), err)
-	}
-	c := rules.FromProperties(p, f.software, f.kind)
-	known, err := rules.ParseSearch("producer or consumer or share or admin")
-	if err == nil && !known.Selects(c) {
-		err = fmt.Errorf("the keys in %s do not tell what the client is: add --kind producer or --kind consumer", output.Quote(f.path))
-	}
-	if err != nil {
-		return err
-	}
-	c = set.Judge(c, time.Now())
-	if !slices.ContainsFunc(c.Verdicts, func(v rules.Verdict) bool { return v != rules.NoVerdict }) {
-		var keys []string
-		for i := range set.Rules {
-			keys = append(keys, set.Rules[i].Keys...)
-		}
-		keys = slices.DeleteFunc(keys, func(k string) bool { return pushconfig.KindsOf(k) == 0 && !strings.HasPrefix(k, "config(") })
-		slices.Sort(keys)
-		return fmt.Errorf("no rule could judge %s: the rules are about %s", output.Quote(f.path), strings.Join(slices.Compact(keys), ", "))
+		return fmt.Errorf("%s: %w", output.Quote(o.Name), err)
 	}
 	a.begun = true
 	var all applications
-	all.add(cmp.Or(p["client.id"], f.path), "", f.path, c)
-	return a.judge(set, all)
+	for i, c := range f.Clients {
+		instance := o.Name
+		if len(f.Clients) > 1 {
+			instance += fmt.Sprint("#", i+1)
+		}
+		all.add(cmp.Or(c.Values["client.id"], o.Name), "", judged{instance, c.Judge(o.Rules, time.Now()), c})
+	}
+	found := all.findings(o.Rules)
+	if f.Marked {
+		found = append(found, finding{
+			Rule: "byte-order-mark", Severity: "warning", Why: "Java takes the byte-order mark for a part of the first key, and so ignores the first line.",
+			application: all[0], Change: []string{"save it as UTF-8 without the mark"}, Judged: 1, Instances: []string{o.Name}, Line: 1,
+		})
+	}
+	if len(found) == 0 {
+		f.Notes = append(f.Notes, "nothing to judge: no rule is about what it sets")
+	}
+	return a.judge(all, found, f.Notes)
 }

@@ -5,6 +5,9 @@ package cli
 import (
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -57,11 +60,11 @@ func TestAFileOfPropertiesIsJudged(t *testing.T) {
 			return r.out + r.err
 		}
 		assert.Contains(t, judge("heartbeat.interval.ms=5000\nsession.timeout.ms=6000"), "warning: heartbeats-in-time")
-		assert.Contains(t, judge("message.timeout.ms=9"), "error: delivery-outlives-a-failover")
+		assert.Contains(t, judge("\ndelivery.timeout.ms=9"), "line 2: delivery.timeout.ms=120000")
 		assert.Contains(t, judge("message.timeout.ms=0", "--software", "librdkafka"), "0 of 1 applications", "it is no limit")
-		assert.Contains(t, judge("bootstrap.servers=localhost:9092"), "add --kind producer")
-		assert.Contains(t, judge("max.block.ms=5"), "the rules are about acks, ")
-		assert.Contains(t, judge("acks=1\nlinger.ms=hunter2"), "file: linger.ms must be a number\n")
+		assert.Contains(t, judge("bootstrap.servers=localhost:9092"), "nothing to judge")
+		assert.Contains(t, judge("\ufeffacks=1"), "warning: byte-order-mark")
+		assert.Contains(t, judge("acks=1\nlinger.ms=hunter2"), "file: line 2: linger.ms: must be a number")
 		assert.Contains(t, judge("client.id=rdkafka", "--kind", "producer"), "warning: clients-have-names")
 	})
 }
@@ -102,4 +105,24 @@ func TestThePageAboutRulesIsTrue(t *testing.T) {
 		return
 	}
 	assert.Equal(t, strings.Split(want, "\n"), strings.Split(string(page), "\n"))
+}
+
+func TestANameIsAFileOnlyIfItLooksLikeOneAndExists(t *testing.T) {
+	t.Chdir("testdata")
+	for name, want := range map[string]bool{"-": true, "producer.properties": true, "./rules.yaml": true, "rules.yaml": false, "orders.log": false, "../testdata": false} {
+		assert.Equal(t, want, isFile(name), name)
+	}
+}
+
+func TestManyFindingsAreCutAndHaveNamesOfTheirOwn(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.ok("setup")
+		for i := range mostRows + 2 {
+			w.report(aReport(strconv.Itoa(i), func(r *pushconfig.Report) { r.User, r.ClientID = r.Instance, "kgo" }))
+		}
+		assert.Contains(t, w.ok("check"), "and 2 more")
+		tests := regexp.MustCompile(`<testcase [^>]*`).FindAllString(w.ok("check", "-o", junit), -1)
+		assert.Greater(t, len(tests), mostRows)
+		assert.Len(t, slices.Compact(slices.Sorted(slices.Values(tests))), len(tests))
+	})
 }

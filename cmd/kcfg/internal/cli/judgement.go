@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/clientfile"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 )
@@ -23,11 +24,12 @@ type application struct {
 type judged struct {
 	instance string
 	*rules.Client
+	file *clientfile.Client // nil for one that reports
 }
 
 type applications []*application
 
-func (all *applications) add(clientID, user, instance string, c *rules.Client) {
+func (all *applications) add(clientID, user string, c judged) {
 	i := slices.IndexFunc(*all, func(a *application) bool { return a.ClientID == clientID && a.User == user })
 	if i < 0 {
 		i = len(*all)
@@ -37,7 +39,7 @@ func (all *applications) add(clientID, user, instance string, c *rules.Client) {
 		}
 		*all = append(*all, a)
 	}
-	(*all)[i].clients = append((*all)[i].clients, judged{instance, c})
+	(*all)[i].clients = append((*all)[i].clients, c)
 }
 
 // finding is what a rule says about an application.
@@ -47,9 +49,10 @@ type finding struct {
 	Why      string `json:"why"`
 	*application
 
-	Change    []string `json:"change"`    // the lines to write, for each library
-	Judged    int      `json:"judged"`    // clients
-	Instances []string `json:"instances"` // those that violate the rule
+	Change    []string `json:"change"`         // the lines to write, for each library
+	Judged    int      `json:"judged"`         // clients
+	Instances []string `json:"instances"`      // those that violate the rule
+	Line      int      `json:"line,omitempty"` // of a file
 
 	excuse *rules.Exception // of a client that would violate it too
 }
@@ -74,18 +77,28 @@ func (a *application) finding(r *rules.Rule, i int) finding {
 		if c.Verdicts[i] != rules.NoVerdict {
 			f.Judged++
 		}
-		if e := slices.IndexFunc(c.Excuses, func(e *rules.Exception) bool { return e.Rule == r.Name }); e >= 0 {
+		if e := slices.IndexFunc(c.Excuses, func(e *rules.Exception) bool { return e.Rule == r.Name }); e >= 0 && c.Verdicts[i] == rules.Excused {
 			f.excuse = c.Excuses[e]
 		}
 		if c.Verdicts[i] != rules.Violated {
 			continue
 		}
-		f.Instances = append(f.Instances, c.instance)
+		if f.Instances = append(f.Instances, c.instance); c.file != nil {
+			f.Line = c.file.Line(r)
+		}
 		if line := cmp.Or(r.FixFor(c.Client), r.Require); !slices.Contains(f.Change, line) {
 			f.Change = append(f.Change, line)
 		}
 	}
 	return f
+}
+
+// place returns the line of a file, as it stands before a text.
+func (f *finding) place() string {
+	if f.Line == 0 {
+		return ""
+	}
+	return fmt.Sprintf("line %d: ", f.Line)
 }
 
 func (f *finding) owner() string {
@@ -100,14 +113,14 @@ type judgement struct {
 	Applications int       `json:"applications"`
 	Clients      int       `json:"clients"`
 	Violations   []finding `json:"violations"`
-	Excused      []string  `json:"excused"` // which application, from which rule, until when and why
+	Excused      []string  `json:"excused"`         // which application, from which rule, until when and why
+	Notes        []string  `json:"notes,omitempty"` // about a file
 }
 
 // judge prints a judgement. The error is a violationError if a rule with severity error is
 // violated.
-func (a *app) judge(set *rules.Set, all applications) error {
-	found := all.findings(set)
-	j := judgement{Applications: len(all), Violations: []finding{}, Excused: []string{}}
+func (a *app) judge(all applications, found []finding, notes []string) error {
+	j := judgement{Applications: len(all), Violations: []finding{}, Excused: []string{}, Notes: notes}
 	for _, one := range all {
 		j.Clients += len(one.clients)
 	}
@@ -125,7 +138,7 @@ func (a *app) judge(set *rules.Set, all applications) error {
 	}
 	var err error
 	if a.print.Format == junit {
-		err = printJUnit(a.print.Out, found)
+		err = printJUnit(a.print.Out, found, notes)
 	} else {
 		err = a.print.Print(j, j.table)
 	}
@@ -137,14 +150,19 @@ func (a *app) judge(set *rules.Set, all applications) error {
 
 func (j *judgement) table(t *output.Table) {
 	applications, clients := make(map[*application]bool), make(map[string]bool)
+	rows := 0 // of the rule
 	for i, f := range j.Violations {
 		if i == 0 || j.Violations[i-1].Rule != f.Rule {
+			rows = 0
 			t.Line("%s: %s", f.Severity, f.Rule)
 			t.Line("%s", f.Why)
 			t.Header("CLIENT-ID", "OWNER", "CLIENTS", "CHANGE")
 		}
-		t.Row(&f.ClientID, f.owner(), fmt.Sprintf("%d of %d", len(f.Instances), f.Judged), output.Long(strings.Join(f.Change, ", ")))
+		if rows++; rows <= mostRows {
+			t.Row(&f.ClientID, f.owner(), fmt.Sprintf("%d of %d", len(f.Instances), f.Judged), output.Long(f.place()+strings.Join(f.Change, ", ")))
+		}
 		if i == len(j.Violations)-1 || j.Violations[i+1].Rule != f.Rule {
+			moreRows(t, rows)
 			t.Line("")
 		}
 		applications[f.application] = true
@@ -152,8 +170,20 @@ func (j *judgement) table(t *output.Table) {
 			clients[instance] = true
 		}
 	}
-	for _, excused := range j.Excused {
-		t.Line("%s", excused)
+	for _, lines := range [][]string{j.Excused, j.Notes} {
+		for _, line := range lines[:min(mostRows, len(lines))] {
+			t.Line("%s", line)
+		}
+		moreRows(t, len(lines))
 	}
 	t.Line("%d of %d applications (%d of %d clients) violate a rule.", len(applications), j.Applications, len(clients), j.Clients)
+}
+
+// mostRows is where a table cuts a list.
+const mostRows = 25
+
+func moreRows(t *output.Table, all int) {
+	if all > mostRows {
+		t.Line("and %d more: --output json has all", all-mostRows)
+	}
 }

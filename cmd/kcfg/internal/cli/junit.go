@@ -17,8 +17,10 @@ type junitSuite struct {
 	Name     string      `xml:"name,attr"`
 	Tests    int         `xml:"tests,attr"`
 	Failures int         `xml:"failures,attr"`
+	Errors   int         `xml:"errors,attr"` // always 0; Jenkins requires it
 	Skipped  int         `xml:"skipped,attr"`
 	Cases    []junitCase `xml:"testcase"`
+	Out      string      `xml:"system-out,omitempty"`
 }
 
 type junitCase struct {
@@ -34,11 +36,22 @@ type junitFailure struct {
 	Text    string `xml:",chardata"`
 }
 
-func printJUnit(out io.Writer, found []finding) error {
-	s := junitSuite{Name: "kcfg check", Tests: len(found)}
+func printJUnit(out io.Writer, found []finding, notes []string) error {
+	s := junitSuite{Name: "kcfg check", Tests: max(1, len(found)), Out: strings.Join(notes, "\n")}
+	if len(found) == 0 { // pipelines fail on a report without tests
+		s.Cases = []junitCase{{Application: "kcfg", Rule: "nothing to judge"}}
+	}
+	users, shared := make(map[string]string), make(map[string]bool) // by client id
+	for _, f := range found {
+		user, seen := users[f.ClientID]
+		users[f.ClientID], shared[f.ClientID] = f.User, shared[f.ClientID] || seen && user != f.User
+	}
 	for _, f := range found {
 		c := junitCase{Application: f.ClientID, Rule: f.Rule}
-		text := fmt.Sprintf("%s: change to %s, owner %s, clients %s", f.Severity, strings.Join(f.Change, " or "), f.owner(), strings.Join(f.Instances, " "))
+		if shared[f.ClientID] {
+			c.Application += " of user " + f.User
+		}
+		text := f.place() + fmt.Sprintf("%s: change to %s, owner %s, clients %s", f.Severity, strings.Join(f.Change, " or "), f.owner(), some(f.Instances))
 		switch {
 		case len(f.Instances) == 0 && f.excuse != nil:
 			s.Skipped++

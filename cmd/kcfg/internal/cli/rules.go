@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
 const rulesHelp = `Rules prints the built-in rules. Copy them and make them yours: a file can have rules of
@@ -63,11 +63,11 @@ func rulesFlag(fs *pflag.FlagSet, file *string) {
 func readRules(file string) (*rules.Set, string, error) {
 	name, text := "built-in rules", rules.BuiltIn()
 	if file != "" {
-		read, err := os.ReadFile(file)
+		read, err := textfile.Read(file)
 		if err != nil {
 			return nil, "", err
 		}
-		name, text = file, string(read)
+		name, text = file, read
 	}
 	set, err := rules.Parse(name, text)
 	return set, text, err

@@ -2,10 +2,8 @@ package cli
 
 import (
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -14,6 +12,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/serve"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
 const serveHelp = `Serve shows the whole fleet on web pages: which applications violate a rule, whose they are
@@ -83,22 +82,21 @@ func (f *serveFiles) read(o *serve.Options) error {
 		return err
 	}
 	if f.password != "" {
-		read, err := os.ReadFile(f.password)
-		if o.Access.Password = strings.TrimSpace(string(read)); err != nil || o.Access.Password == "" {
+		read, err := textfile.Read(f.password)
+		if o.Access.Password = strings.TrimSpace(read); err != nil || o.Access.Password == "" {
 			return errors.Join(err, errors.New("--password-file has no password"))
 		}
 	}
 	if f.cert != "" || f.key != "" {
-		cert, err := tls.LoadX509KeyPair(f.cert, f.key)
+		cert, err := connect.KeyPair(f.cert, f.key)
 		if err != nil {
 			return fmt.Errorf("--page-cert and --page-key: %w", err)
 		}
-		o.Access.TLS = &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cert}}
+		o.Access.TLS = &tls.Config{MinVersion: tls.VersionTLS12, Certificates: cert}
 	}
 	if f.clientCA != "" {
-		read, err := os.ReadFile(f.clientCA)
-		pool := x509.NewCertPool()
-		if err != nil || !pool.AppendCertsFromPEM(read) || o.Access.TLS == nil {
+		pool, err := connect.Trusted(f.clientCA)
+		if err != nil || o.Access.TLS == nil {
 			return errors.Join(err, errors.New("--page-client-ca needs a file with certificates, and --page-cert"))
 		}
 		o.Access.TLS.ClientCAs, o.Access.TLS.ClientAuth = pool, tls.VerifyClientCertIfGiven

@@ -199,3 +199,18 @@ func TestWhatIsNotSupportedIsNamed(t *testing.T) {
 		require.ErrorContains(t, connected(t, append(strings.Fields(args), "--bootstrap-server=localhost:1")...), want, args)
 	}
 }
+
+func TestFilesAreTakenAsPeopleSaveThem(t *testing.T) {
+	ca := issue(t, nil)
+	own := issue(t, ca)
+	key, err := x509.MarshalECPrivateKey(own.key)
+	require.NoError(t, err)
+	config := file(t, "\ufeffbootstrap.servers=SSL://"+startTLS(t, ca, net.IPv4(127, 0, 0, 1))+" \r\nsecurity.protocol=SSL \r\nssl.truststore.location="+file(t, string(ca.cert.Raw))+"\t\r\n")
+	with := func(key string) error {
+		return connected(t, "--command-config", config, "--tls-cert", file(t, string(own.cert.Raw)), "--tls-key", file(t, key))
+	}
+	require.NoError(t, with(string(key)))
+	require.NoError(t, with("\ufeff"+strings.ReplaceAll(own.keyPEM, "\n", "\r\n")))
+	require.ErrorContains(t, with(""), "is empty")
+	require.ErrorContains(t, with(strings.Replace(own.keyPEM, "\n", "\nProc-Type: 4,ENCRYPTED\n\n", 1)), "is encrypted")
+}

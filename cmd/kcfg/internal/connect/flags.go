@@ -16,6 +16,8 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
 // Flags are the flags that name a cluster and a login.
@@ -32,9 +34,9 @@ func AddFlags(fs *pflag.FlagSet) *Flags {
 	fs.StringVar(&f.servers, "bootstrap-server", "", "connect to `host:port[,host:port]` (default localhost:9092)")
 	fs.StringVar(&f.config, "command-config", "", "read how to connect from this `file` of properties, as Kafka's tools do; flags win over it")
 	fs.BoolVar(&f.tls, "tls", false, "connect with TLS")
-	fs.StringVar(&f.ca, "tls-ca", "", "trust the certificates in this PEM `file` instead of the system's")
-	fs.StringVar(&f.cert, "tls-cert", "", "authenticate with the certificate in this PEM `file`")
-	fs.StringVar(&f.key, "tls-key", "", "the private key of --tls-cert, a PEM `file`")
+	fs.StringVar(&f.ca, "tls-ca", "", "trust the certificates in this PEM or DER `file` instead of the system's")
+	fs.StringVar(&f.cert, "tls-cert", "", "authenticate with the certificate in this PEM or DER `file`")
+	fs.StringVar(&f.key, "tls-key", "", "the private key of --tls-cert, a PEM or DER `file`")
 	fs.StringVar(&f.user, "sasl-user", "", "log in as the user of this `name`")
 	fs.StringVar(&f.passwordFile, "sasl-password-file", "", "read the user's password from this `file`, - for standard input")
 	fs.StringVar(&f.mechanism, "sasl-mechanism", "", "log in with this `mechanism`: "+allMechanisms()+" (default "+scram256+")")
@@ -70,7 +72,7 @@ func (l login) opts() []kgo.Opt {
 func (f *Flags) login() (l login, err error) {
 	p := make(map[string]string)
 	if f.config != "" {
-		if p, err = ReadProperties(f.config); err != nil {
+		if p, err = textfile.ReadProperties(f.config); err != nil {
 			return l, fmt.Errorf("--command-config: %w", err)
 		}
 	}
@@ -106,7 +108,7 @@ func (f *Flags) overlay(p map[string]string) error {
 	if f.cert != "" {
 		drop(p, "ssl.keystore.")
 		for key, path := range map[string]string{"ssl.keystore.certificate.chain": f.cert, "ssl.keystore.key": f.key} {
-			text, err := readFile(path)
+			text, err := readStore(path)
 			if err != nil {
 				return err
 			}
@@ -143,6 +145,9 @@ var understood = regexp.MustCompile(`^(security\.protocol|sasl\.(mechanism|jaas\
 // knownHandler are the Java classes whose work is done here.
 var knownHandler = regexp.MustCompile(`^(org\.apache\.kafka\..*\.OAuthBearerLoginCallbackHandler|software\.amazon\.msk\.auth\.iam\.IAMClientCallbackHandler)$`)
 
+// listener is what brokers write before an address, as in PLAINTEXT://host:9092. Clients ignore it.
+var listener = regexp.MustCompile(`[\w-]+://`)
+
 func loginOf(p map[string]string) (l login, err error) {
 	for _, key := range slices.Sorted(maps.Keys(p)) {
 		security := strings.HasPrefix(key, "ssl.") || strings.HasPrefix(key, "sasl.") || strings.HasPrefix(key, "security.") || key == "config.providers"
@@ -151,7 +156,7 @@ func loginOf(p map[string]string) (l login, err error) {
 		}
 	}
 	l.properties = p
-	if l.seeds = strings.FieldsFunc(p["bootstrap.servers"], func(r rune) bool { return r == ',' || r == ' ' }); len(l.seeds) == 0 {
+	if l.seeds = strings.FieldsFunc(listener.ReplaceAllString(p["bootstrap.servers"], ""), func(r rune) bool { return r == ',' || r == ' ' }); len(l.seeds) == 0 {
 		l.seeds = []string{"localhost:9092"}
 	}
 	protocol := p["security.protocol"]

@@ -16,6 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/clientcredentials"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
 const endpointKey = "sasl.oauthbearer.token.endpoint.url"
@@ -52,8 +54,8 @@ func oauthMechanism(p, options map[string]string) (sasl.Mechanism, error) {
 }
 
 func readToken(path string) (string, error) {
-	b, err := readFile(path)
-	return strings.TrimSpace(string(b)), err
+	text, err := textfile.Read(path)
+	return strings.TrimSpace(text), err
 }
 
 // tokenServer gets tokens by client credentials, and keeps each for most of its life.

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
 const (
@@ -35,11 +37,11 @@ func (f *Flags) overlayLogin(p map[string]string) error {
 	if f.user == "" {
 		return nil
 	}
-	password, err := readFile(f.passwordFile)
+	password, err := textfile.Read(f.passwordFile)
 	if err != nil {
 		return fmt.Errorf("--sasl-password-file: %w", err)
 	}
-	text := strings.TrimRight(string(password), "\r\n")
+	text := strings.TrimRight(password, "\n")
 	if text == "" {
 		return fmt.Errorf("--sasl-password-file: %s is empty", strconv.Quote(f.passwordFile))
 	}

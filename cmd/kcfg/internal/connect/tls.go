@@ -2,14 +2,18 @@ package connect
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"regexp"
 	"strings"
 
 	"software.sslmate.com/src/go-pkcs12"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
 // tlsConfig returns what the properties say of TLS. Versions are 1.2 and 1.3, as in Kafka.
@@ -47,7 +51,7 @@ func anyName(cfg *tls.Config) {
 
 // trusted returns the certificates of the trust store, nil for the system's.
 func trusted(p map[string]string) (*x509.CertPool, error) {
-	store, isPEM, err := readStore(p["ssl.truststore.certificates"], p["ssl.truststore.location"])
+	store, isPEM, err := storeOf(p["ssl.truststore.certificates"], p["ssl.truststore.location"])
 	if err != nil || store == nil {
 		return nil, err
 	}
@@ -62,17 +66,20 @@ func trusted(p map[string]string) (*x509.CertPool, error) {
 	for _, c := range certs {
 		pool.AddCert(c)
 	}
-	return pool, err
+	if err != nil {
+		return nil, fmt.Errorf("it is neither PEM nor DER, nor PKCS12 with this password: %w", err)
+	}
+	return pool, nil
 }
 
 // certificates returns the client's own certificate, if it has one.
 func certificates(p map[string]string) ([]tls.Certificate, error) {
-	store, isPEM, err := readStore(p["ssl.keystore.certificate.chain"]+p["ssl.keystore.key"], p["ssl.keystore.location"])
+	store, isPEM, err := storeOf(p["ssl.keystore.certificate.chain"]+p["ssl.keystore.key"], p["ssl.keystore.location"])
 	if err != nil || store == nil {
 		return nil, err
 	}
 	if isPEM {
-		if bytes.Contains(store, []byte("BEGIN ENCRYPTED PRIVATE KEY")) {
+		if bytes.Contains(store, []byte("BEGIN ENCRYPTED PRIVATE KEY")) || bytes.Contains(store, []byte("4,ENCRYPTED")) {
 			return nil, errors.New("the private key is encrypted, which is supported in PKCS12 only: convert it with openssl pkcs12 -export -in FILE -out FILE.p12")
 		}
 		cert, err := tls.X509KeyPair(store, store)
@@ -93,15 +100,15 @@ func certificates(p map[string]string) ([]tls.Certificate, error) {
 // nothing separates it from the rest.
 var boundary = regexp.MustCompile(`-----(BEGIN|END) [A-Z0-9 ]+-----`)
 
-// readStore returns the text, or else the file, as PEM or PKCS12; nil if there is neither.
+// storeOf returns the text, or else the file, as PEM or PKCS12; nil if there is neither.
 // Its type is seen in it.
-func readStore(text, path string) (store []byte, isPEM bool, err error) {
+func storeOf(text, path string) (store []byte, isPEM bool, err error) {
 	store = []byte(text)
 	if text == "" {
 		if path == "" {
 			return nil, false, nil
 		}
-		if store, err = readFile(path); err != nil {
+		if store, err = readStore(path); err != nil {
 			return nil, false, err
 		}
 	}
@@ -112,4 +119,45 @@ func readStore(text, path string) (store []byte, isPEM bool, err error) {
 		store = boundary.ReplaceAll(store, []byte("\n$0\n"))
 	}
 	return store, isPEM, nil
+}
+
+// readStore returns a file of certificates or keys. It makes PEM of DER.
+func readStore(path string) ([]byte, error) {
+	b, err := textfile.Bytes(path, textfile.Small)
+	switch text, _ := textfile.Decode(b); {
+	case err != nil:
+		return nil, err
+	case strings.TrimSpace(text) == "":
+		return nil, fmt.Errorf("%q is empty", path)
+	case boundary.MatchString(text):
+		return []byte(text), nil
+	}
+	if certs, err := x509.ParseCertificates(b); err == nil {
+		var all []byte
+		for _, c := range certs {
+			all = append(all, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
+		}
+		return all, nil
+	}
+	_, notPKCS8 := x509.ParsePKCS8PrivateKey(b)
+	_, notPKCS1 := x509.ParsePKCS1PrivateKey(b)
+	if _, notEC := x509.ParseECPrivateKey(b); notPKCS8 == nil || notPKCS1 == nil || notEC == nil {
+		b = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: b}) // crypto/tls tries each form
+	}
+	return b, nil
+}
+
+// KeyPair reads the files of a certificate and its key.
+func KeyPair(cert, key string) ([]tls.Certificate, error) {
+	chain, err := readStore(cert)
+	private, keyErr := readStore(key)
+	if err := cmp.Or(err, keyErr); err != nil {
+		return nil, err
+	}
+	return certificates(map[string]string{"ssl.keystore.key": string(chain) + string(private)})
+}
+
+// Trusted reads a file of certificates.
+func Trusted(path string) (*x509.CertPool, error) {
+	return trusted(map[string]string{"ssl.truststore.location": path})
 }

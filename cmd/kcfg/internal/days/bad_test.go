@@ -119,7 +119,7 @@ func TestAGroupOfTypeStreamsIsOnThePage(t *testing.T) {
 	require.NoError(t, json.Unmarshal(fmt.Appendf(nil, `{"Group":%[1]q,"MemberID":"m","ProcessID":"p","RebalanceTimeoutMillis":60000,
 		"ActiveTasks":[],"StandbyTasks":[],"WarmupTasks":[],"Topology":{"Subtopologies":[{"SubtopologyID":"0","SourceTopics":[%[1]q]}]}}`, d.name), join))
 	d.await("it joins", func() bool {
-		resp, err := join.RequestWith(t.Context(), cl) // each try may go to another broker
+		resp, err := join.RequestWith(t.Context(), cl.Broker(int(d.admin.FindGroupCoordinators(t.Context(), d.name)[d.name].NodeID)))
 		t.Log(resp, err)
 		return err == nil && resp.ErrorCode == 0
 	})

@@ -2,11 +2,8 @@ package rules
 
 import (
 	"cmp"
-	"errors"
 	"maps"
 	"math"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -49,48 +46,26 @@ func FromReport(r *pushconfig.Report, silent bool) *Client {
 	return c
 }
 
-// FromProperties returns the client that a file of properties is for. software is kgo, java or
-// librdkafka, and may have a version, as in java/4.1.0. If kind is 0, the keys tell whether it
-// is a producer, a consumer or both.
+// FromProperties returns a client with values under Kafka's keys. software is kgo, java or
+// librdkafka, and may have a version, as in java/4.1.0. If kind is 0, the keys tell it.
 func FromProperties(properties map[string]string, software string, kind pushconfig.Kind) *Client {
-	const both = pushconfig.Producer | pushconfig.Consumer
 	c := newClient(software)
-	var told pushconfig.Kind
-	for _, key := range slices.Sorted(maps.Keys(properties)) {
-		name := cmp.Or(librdkafkaNames[key], key)
-		c.set(name, properties[key])
-		if k := pushconfig.KindsOf(name) & both; k != both {
-			told |= k
-		}
+	for key, value := range properties {
+		c.set(key, value)
 	}
-	c.setKind(cmp.Or(kind, told))
+	c.setKind(cmp.Or(kind, KindOf(properties)))
 	return c
 }
 
-// prefixed is a key as in files for Spring or Kafka Connect, with its name in Kafka.
-var prefixed = regexp.MustCompile(`^(?:.*\.)?(?:kafka|producer|consumer|admin)\.(?:properties\.)?(.+)$`)
-
-// CheckProperties refuses keys that FromProperties would leave out: those with a prefix, and those
-// whose value is not of their type.
-func CheckProperties(properties map[string]string) error {
-	var mistakes []string
-	for _, key := range slices.Sorted(maps.Keys(properties)) {
-		name := cmp.Or(librdkafkaNames[key], key)
-		if m := prefixed.FindStringSubmatch(key); m != nil && pushconfig.KindsOf(key) == 0 {
-			if name = strings.ReplaceAll(m[1], "-", "."); pushconfig.KindsOf(name) != 0 {
-				mistakes = append(mistakes, key+" has a prefix: write "+name)
-			}
-		} else if c := newClient(""); pushconfig.KindsOf(name) != 0 {
-			if c.set(name, properties[key]); c.values[name] == nil {
-				what, _, _ := strings.Cut(form(sample(name)), ",")
-				mistakes = append(mistakes, key+" must be "+what)
-			}
+// KindOf returns whether keys are those of a producer, a consumer or both; 0 if they do not tell.
+func KindOf[V any](properties map[string]V) (kind pushconfig.Kind) {
+	const both = pushconfig.Producer | pushconfig.Consumer
+	for key := range properties {
+		if k := pushconfig.KindsOf(key) & both; k != both {
+			kind |= k
 		}
 	}
-	if len(mistakes) == 0 {
-		return nil
-	}
-	return errors.New(strings.Join(mistakes, "; "))
+	return kind
 }
 
 func newClient(software string) *Client {
@@ -131,39 +106,26 @@ func (c *Client) set(key, value string) {
 
 // meaning returns the usual text for a value that can be written in several ways.
 func meaning(key, value string) string {
+	switch key { // clients read these without case, or not at all
+	case "acks", "auto.offset.reset", "compression.type", "isolation.level", "group.protocol", "client.dns.lookup",
+		"metadata.recovery.strategy", "share.acquire.mode", "share.acknowledgement.mode":
+		value = strings.ToLower(value)
+	case "security.protocol":
+		value = strings.ToUpper(value)
+	}
 	return cmp.Or(meanings[key+"="+value], value)
 }
 
 var meanings = map[string]string{
-	"acks=-1":                          "all",
-	"auto.offset.reset=beginning":      "earliest",
-	"auto.offset.reset=smallest":       "earliest",
-	"auto.offset.reset=end":            "latest",
-	"auto.offset.reset=largest":        "latest",
-	"group.protocol=CLASSIC":           "classic",
-	"group.protocol=CONSUMER":          "consumer",
-	"security.protocol=plaintext":      "PLAINTEXT",
-	"security.protocol=ssl":            "SSL",
-	"security.protocol=sasl_plaintext": "SASL_PLAINTEXT",
-	"security.protocol=sasl_ssl":       "SASL_SSL",
+	"acks=-1":                     "all",
+	"auto.offset.reset=beginning": "earliest",
+	"auto.offset.reset=smallest":  "earliest",
+	"auto.offset.reset=end":       "latest",
+	"auto.offset.reset=largest":   "latest",
 }
 
 // unlimitedAtZero are the keys whose 0 is no limit, except in Java.
 var unlimitedAtZero = map[string]bool{
 	"buffer.memory": true, "connections.max.idle.ms": true, "default.api.timeout.ms": true,
 	"delivery.timeout.ms": true, "socket.connection.setup.timeout.ms": true,
-}
-
-// librdkafkaNames are librdkafka's own names of Kafka's keys.
-var librdkafkaNames = map[string]string{
-	"compression.codec":        "compression.type",
-	"fetch.message.max.bytes":  "max.partition.fetch.bytes",
-	"fetch.wait.max.ms":        "fetch.max.wait.ms",
-	"max.in.flight":            "max.in.flight.requests.per.connection",
-	"message.send.max.retries": "retries",
-	"message.timeout.ms":       "delivery.timeout.ms",
-	"metadata.broker.list":     "bootstrap.servers",
-	"queue.buffering.max.ms":   "linger.ms",
-	"request.required.acks":    "acks",
-	"sasl.mechanisms":          "sasl.mechanism",
 }

@@ -52,14 +52,14 @@ func TestValuesAreComparedByWhatTheyMean(t *testing.T) {
 		{"java", "acks", "-1", `acks == "all"`},
 		{"java", "acks", "all", `acks == "-1"`},
 		{"java", "acks", "all", `acks in ["-1", "1"]`},
-		{"librdkafka", "request.required.acks", "-1", `acks == "all"`},
+		{"librdkafka", "acks", "-1", `acks == "all"`},
 		{"java", "acks", "1", `acks != "all" and acks < "2"`},
 		{"java", "linger.ms", " 0 ", "linger.ms == 0 and linger.ms < 0.5"},
 		{"java", "linger.ms", "100", "20 < linger.ms and 50 <= linger.ms <= 100 and linger.ms / 3 > 33"},
 		{"java", "buffer.memory", "9223372036854775807", "buffer.memory > 1000000"},
 		{"java", "enable.idempotence", "TRUE", "enable.idempotence and enable.idempotence == true"},
 		{"java", "delivery.timeout.ms", "0", "delivery.timeout.ms < 60000"},
-		{"librdkafka", "message.timeout.ms", "0", "delivery.timeout.ms >= 60000"},
+		{"librdkafka", "delivery.timeout.ms", "0", "delivery.timeout.ms >= 60000"},
 		{"kgo", "delivery.timeout.ms", "0", "delivery.timeout.ms >= 60000"},
 		{"librdkafka", "linger.ms", "0", "linger.ms == 0"},
 		{"librdkafka", "auto.offset.reset", "largest", `auto.offset.reset == "latest"`},
@@ -122,34 +122,11 @@ func TestAReportIsJudgedByTheValuesInForce(t *testing.T) {
 	}
 }
 
-func TestPropertiesThatCannotBeJudgedAreNamedWithoutTheirValues(t *testing.T) {
-	for _, tt := range []struct{ key, value, want string }{
-		{"delivery.timeout.ms", "5s", "delivery.timeout.ms must be a number"},
-		{"message.timeout.ms", "5s", "message.timeout.ms must be a number"},
-		{"enable.idempotence", "no", "enable.idempotence must be true or false"},
-		{"producer.acks", "1", "producer.acks has a prefix: write acks"},
-		{"spring.kafka.producer.acks", "1", "spring.kafka.producer.acks has a prefix: write acks"},
-		{"spring.kafka.producer.properties.linger.ms", "1", "spring.kafka.producer.properties.linger.ms has a prefix: write linger.ms"},
-		{"spring.kafka.consumer.auto-offset-reset", "latest", "spring.kafka.consumer.auto-offset-reset has a prefix: write auto.offset.reset"},
-		{"schema.registry.ssl.truststore.location", "x", ""},
-		{"orders.release", "x", ""},
-	} {
-		err := CheckProperties(map[string]string{tt.key: tt.value, "acks": "1", "sasl.jaas.config": "x", "partition.assignment.strategy": ""})
-		if tt.want == "" {
-			assert.NoError(t, err, tt)
-		} else {
-			assert.EqualError(t, err, tt.want)
-		}
-	}
-}
-
 func TestEveryKeyCanBeWrittenAsItIs(t *testing.T) {
-	for _, kind := range []pushconfig.Kind{pushconfig.Producer, pushconfig.Consumer} {
-		for key := range defaults(t, "java", kind) {
-			condition, mistakes := compile("told(" + key + ")")
-			assert.Empty(t, mistakes, key)
-			assert.Equal(t, []string{key}, condition.names)
-		}
+	for _, key := range pushconfig.Keys() {
+		condition, mistakes := compile("told(" + key + ")")
+		assert.Empty(t, mistakes, key)
+		assert.Equal(t, []string{key}, condition.names)
 	}
 }
 

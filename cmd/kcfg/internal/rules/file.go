@@ -81,9 +81,14 @@ func Parse(name, text string) (*Set, error) {
 var (
 	yamlPlace = regexp.MustCompile(`^yaml: (line \d+: )?`)
 	tabbed    = regexp.MustCompile(`^ *\t`)
+	starred   = regexp.MustCompile(`(^ *- |[:,[]) *\*`)
+	// hashed is a value that YAML takes for a comment.
+	hashed = regexp.MustCompile(`^[^#]*[:,[] *#\S`)
 	// unquoted is a text that has a colon, goes on after a quote, or begins with a character of YAML.
 	unquoted = regexp.MustCompile("^[^{[]*: [^{[]*: |: +[\"'].*[\"'] *[^ #\"',]|[:,[] *[@*%`]")
 )
+
+const needsQuotes = `a text that begins with # needs quotes, as in "#payments"`
 
 // explainYAML returns what is wrong in a line that is not YAML, and what to do.
 func explainYAML(err error, line string) string {
@@ -91,6 +96,10 @@ func explainYAML(err error, line string) string {
 	switch {
 	case tabbed.MatchString(line):
 		return "this begins with a tab: indent with spaces"
+	case starred.MatchString(line):
+		return `a text that begins with * needs quotes, as in "*-service"`
+	case hashed.MatchString(line):
+		return needsQuotes
 	case unquoted.MatchString(line):
 		return reason + ": put a text that has a colon or begins with a quote into single quotes"
 	}
@@ -171,6 +180,9 @@ func (f *reader) read(n *yaml.Node, to fields, required ...string) map[string]*y
 			value = value.Alias
 		}
 		f.choose(key, names)
+		if _, text := to[key.Value].(*string); text && value.Tag == "!!null" && hashed.MatchString(f.lines[key.Line-1]) {
+			f.fail(key, "%s is empty: %s", key.Value, needsQuotes)
+		}
 		if values[key.Value] != nil {
 			f.fail(key, "%s is set twice", key.Value)
 		}

@@ -143,3 +143,11 @@ func FuzzParse(f *testing.F) {
 		}
 	})
 }
+
+func TestATextThatYAMLTakesForSomethingElseNeedsQuotes(t *testing.T) {
+	for _, line := range []string{"contact: #payments\n    clients: [a]", "clients: [*-service]", "clients: [a, *]", "clients: [#a]"} {
+		_, err := Parse("f", "owners:\n  - name: payments\n    "+line)
+		require.Error(t, err, line)
+		assert.Regexp(t, "^f:3:.*needs quotes", err.Error())
+	}
+}

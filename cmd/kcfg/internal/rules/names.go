@@ -80,6 +80,23 @@ func suggest(wrong string, names []string, other string) string {
 	return other
 }
 
+// Misspelt returns the key of Kafka that an unknown key almost is, "" for none.
+func Misspelt(key string) (right string) {
+	key = strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(key))
+	least := 2 + min(1, len(key)/7)
+	for _, name := range pushconfig.Keys() {
+		stem, timed := strings.CutSuffix(name, ".ms")
+		d := distance(key[:min(len(key), 100)], name)
+		if timed && strings.HasPrefix(key+".", stem+".") || name == key+".type" || name == key+".per.connection" {
+			d = min(d, 1)
+		}
+		if d < least {
+			least, right = d, name
+		}
+	}
+	return right
+}
+
 // distance returns how many letters to insert, remove or replace to make b of a.
 func distance(a, b string) int {
 	row := make([]int, len(b)+1)

@@ -64,6 +64,15 @@ rules:
       java: enable.idempotence=true
       librdkafka: enable.idempotence=true
 
+  - name: five-in-flight
+    when: producer and enable.idempotence
+    require: max.in.flight.requests.per.connection <= 5
+    why: Brokers remember five batches of an idempotent producer. With more in flight Java 4 and librdkafka do not start, and Java 3 may turn idempotence off.
+    source: Kafka's documentation of max.in.flight.requests.per.connection
+    fix:
+      java: max.in.flight.requests.per.connection=5
+      librdkafka: max.in.flight.requests.per.connection=5
+
   - name: heartbeats-in-time
     when: consumer
     require: heartbeat.interval.ms <= session.timeout.ms / 3
@@ -102,7 +111,7 @@ rules:
       librdkafka: retry.backoff.ms=100
 
   - name: clients-have-names
-    require: not (client.id in ["", "kgo", "rdkafka", "sarama"]) and not (client.id matches "^(producer|consumer|adminclient)-[0-9]+$")
+    require: not (client.id in ["", "kgo", "rdkafka", "sarama"]) and not (client.id matches "^(producer|consumer|consumer-.+|adminclient)-[0-9]+$")
     why: A library made up this client id. Quotas, the logs of brokers and kcfg cannot tell the application from others.
     source: Kafka's documentation of client.id
     fix:

@@ -1,9 +1,7 @@
 package rules
 
 import (
-	"bufio"
 	"math"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -27,66 +25,6 @@ func violations(s *Set, c *Client) []string {
 	return s.Judge(c, time.Now()).values["violations"].([]string)
 }
 
-// Each entry is a warning that most users of a library see on the first day. The reason is what
-// we would tell its maintainers.
-func TestTheDefaultsOfLibrariesViolateFewRules(t *testing.T) {
-	const (
-		name       = "their own documentation asks for a client id that names the application; brokers, quotas and kcfg count by it"
-		compressed = "info only: a default cannot know whether the records are compressed already, but most are text"
-		skipped    = "info only: it is right for live views, and a surprise for everything else that starts for the first time"
-	)
-	for _, tt := range []struct {
-		library string
-		kind    pushconfig.Kind
-		want    map[string]string
-	}{
-		{"kgo", pushconfig.Producer, map[string]string{"clients-have-names": name}},
-		{"kgo", pushconfig.Consumer, map[string]string{"clients-have-names": name}},
-		{"kgo", pushconfig.Share, map[string]string{"clients-have-names": name}},
-		{"kgo", pushconfig.Admin, map[string]string{"clients-have-names": name}},
-		{"java", pushconfig.Producer, map[string]string{
-			"clients-have-names": name,
-			"compressed":         compressed,
-			"batches":            "info only: Kafka 4.0 changed this default to 5 ms for the same reason (KIP-1030)",
-		}},
-		{"java", pushconfig.Consumer, map[string]string{"clients-have-names": name, "no-skipped-records": skipped}},
-		{"librdkafka", pushconfig.Producer, map[string]string{
-			"clients-have-names": name,
-			"compressed":         compressed,
-			"no-duplicates":      "its documentation says that retries may reorder records without enable.idempotence, and each failover has retries",
-		}},
-		{"librdkafka", pushconfig.Consumer, map[string]string{"clients-have-names": name, "no-skipped-records": skipped}},
-	} {
-		require.NoError(t, CheckProperties(defaults(t, tt.library, tt.kind)))
-		c := FromProperties(defaults(t, tt.library, tt.kind), tt.library, tt.kind)
-		got := make(map[string]string)
-		for _, rule := range violations(builtInSet(t), c) {
-			got[rule] = tt.want[rule]
-		}
-		assert.Equal(t, tt.want, got, "%s %s", tt.library, tt.kind)
-	}
-}
-
-func defaults(t *testing.T, library string, kind pushconfig.Kind) map[string]string {
-	t.Helper()
-	out := make(map[string]string)
-	if library == "kgo" {
-		for _, e := range pushconfig.Defaults(kind) {
-			out[e.Key] = e.Value
-		}
-		return out
-	}
-	f, err := os.Open("testdata/" + library + "-" + kind.String() + ".properties")
-	require.NoError(t, err)
-	defer f.Close()
-	for lines := bufio.NewScanner(f); lines.Scan(); {
-		if key, value, ok := strings.Cut(lines.Text(), "="); ok {
-			out[key] = value
-		}
-	}
-	return out
-}
-
 // faults violate one built-in rule each.
 var faults = map[string]struct {
 	software   string
@@ -96,11 +34,12 @@ var faults = map[string]struct {
 	"delivery-outlives-a-failover":    {"java", "delivery.timeout.ms=10000"},
 	"retries-outlive-a-failover":      {"java", "retries=3"},
 	"no-duplicates":                   {"java", "enable.idempotence=false"},
+	"five-in-flight":                  {"java", "enable.idempotence=true max.in.flight.requests.per.connection=6"},
 	"heartbeats-in-time":              {"java", "heartbeat.interval.ms=20000 session.timeout.ms=45000"},
 	"patient-sessions":                {"java", "session.timeout.ms=10000"},
 	"patient-requests":                {"java", "request.timeout.ms=1000"},
 	"no-retry-storms":                 {"java", "retry.backoff.ms=1"},
-	"clients-have-names":              {"java", "client.id=producer-1"},
+	"clients-have-names":              {"java", "client.id=consumer-orders-1"},
 	"kgo-without-known-faults":        {"kgo/v1.22.3", ""},
 	"java-without-known-faults":       {"java/3.9.1", "acks=all"},
 	"librdkafka-without-known-faults": {"librdkafka/2.5.0", ""},

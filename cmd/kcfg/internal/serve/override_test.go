@@ -145,7 +145,7 @@ func TestWhatCannotBeReadKeepsItsLastState(t *testing.T) {
 	assert.Equal(t, []*clientView{first}, tm.clients)
 	assert.Equal(t, now, tm.at)
 	f := newFleet(set, []*team{tm, {at: now.Add(time.Hour)}}, nil)
-	assert.Equal(t, []string{context.DeadlineExceeded.Error()}, f.Problems)
+	assert.Equal(t, context.DeadlineExceeded.Error(), f.Banners[0].Detail)
 	assert.Equal(t, now, f.Read)
 	assert.False(t, f.Loading)
 

@@ -1,0 +1,167 @@
+package clientfile
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+func builtIn(t testing.TB) *rules.Set {
+	t.Helper()
+	set, err := rules.Parse("", rules.BuiltIn())
+	require.NoError(t, err)
+	return set
+}
+
+func violated(set *rules.Set, c *rules.Client) (names []string) {
+	for i, v := range c.Verdicts {
+		if v == rules.Violated {
+			names = append(names, set.Rules[i].Name)
+		}
+	}
+	return names
+}
+
+// outcome returns the error, or the violated rules and the notes.
+func outcome(text string, o Options) string {
+	o.Software = cmp.Or(o.Software, java)
+	f, err := Parse([]byte(text), o)
+	if err != nil {
+		return "error: " + err.Error()
+	}
+	var all []string
+	for _, c := range f.Clients {
+		all = append(all, violated(o.Rules, c.Judge(o.Rules, time.Now()))...)
+	}
+	return strings.Join(append(all, f.Notes...), " ")
+}
+
+func TestAFileCountsAsItsClientReadsIt(t *testing.T) {
+	set := builtIn(t)
+	for o, files := range map[Options]map[string]string{
+		{}: {
+			"acks=all \n# K\xf6ln\nschema.registry.url=x\nspring.json.trusted.packages=*\nkey.serializer.encoding=x": "",
+			"acks=1\nrequest.required.acks=-1":        "durable-writes line 2: request.required.acks means nothing.*",
+			"heartbeat.interval.ms=20000":             "heartbeats-in-time",
+			"max.in.flight.requests.per.connection=6": "five-in-flight",
+			"retries=0":                 "retries-outlive-a-failover no-duplicates",
+			"\ufeffacks=1\nlinger.ms=0": "batches",
+			"delivery.timeout=5\nenable.idempotance=1\nACKS=1": "line 1: .* delivery.timeout.ms. line 2: .* enable.idempotence. line 3: .* acks.",
+			"batch.size=${SIZE}\ngroup.id={{ group }}":         "",
+			"\nacks=${ACKS:hunter2}":                           "error: line 2: acks has a placeholder.*",
+			"compression.type=hunter2":                         "error: line 1: compression.type: must be one of none, .*",
+			"linger.ms=5 # hunter2":                            "error: line 1: linger.ms: must be a number.*",
+			"acks=1\nenable.idempotence=true":                  "error: line 1: the client does not start.*",
+			"spring:\n  kafka:\n    acks: 1":                   "error: this is YAML.*logs.*",
+			`{"acks": "1"}`:                                    "error: this is JSON.*",
+			"kafka {\n acks = 1\n}":                            "error: this is a file with sections.*",
+			"KAFKA_ACKS=1":                                     "error: .*environment.*",
+			"spring.kafka.producer.acks=1":                     "error: .*Spring.*logs.*",
+			"producer.acks=1\noffset.storage.topic=x":          "error: .*worker: add --prefix producer. .*",
+			"producer.override.acks=1":                         "error: line 1: .*--prefix producer.override.,.*",
+			"2026-12-01 09:00:00 INFO started a=b":             "error: .*logger org.apache.kafka.*",
+			"Started the application in 3 s":                   "error: .*logger.*",
+			"\xff\xfea\x00=\x001\x00":                          "error: it is in UTF-16.*",
+			" \n":                                              "error: it is empty",
+		},
+		{Prefix: "producer."}:    {"group.id=a\noffset.storage.topic=x\nproducer.acks=1": "durable-writes", "acks=1": "no key begins with producer."},
+		{Software: "java/2.7.0"}: {"linger.ms=5": "durable-writes", "enable.idempotence=true": "", "client.id=a": "error: .*--kind producer.*"},
+		{Software: librdkafka}: {
+			"acks=ALL\nenable.idempotence=1\nlinger.ms=5.5\nsocket.timeout.ms=1": "",
+			"message.timeout.ms=5000\ndelivery.timeout.ms=120000":                "",
+			"delivery.timeout.ms=120000\nmessage.timeout.ms=5000":                "delivery-outlives-a-failover",
+			"topic.request.required.acks=1\nmax.in.flight=10":                    "durable-writes",
+			"auto.offset.reset=Largest":                                          "no-skipped-records",
+		},
+	} {
+		o.Rules = set
+		for text, want := range files {
+			got := outcome(text, o)
+			assert.Regexp(t, "^"+want+"$", got, "%q", text)
+			assert.NotContains(t, got, "hunter2")
+		}
+	}
+}
+
+func logged(class, id, more string) string {
+	return "09:00:00.1 INFO " + class + "Config values: \n\t" + more + "\n\tclient.id = " + id + "\n\tssl.provider = null\n\n"
+}
+
+func TestALogIsReadWhateverStandsBeforeItsLines(t *testing.T) {
+	o := Options{Rules: builtIn(t)}
+	bad, good := logged("Producer", "a", "acks = 1"), logged("Producer", "b", "acks = -1")
+	before := func(prefix, text string) string { return regexp.MustCompile(`(?m)^`).ReplaceAllString(text, prefix) }
+	var mixed strings.Builder
+	for i, line := range strings.Split(bad, "\n") {
+		fmt.Fprintf(&mixed, "[pod/a] 2026-12-01T09:00:0%dZ %s\n[pod/b] 2026-12-01T09:00:00Z %s\n", i, line, strings.Split(good, "\n")[i])
+	}
+	for _, text := range []string{
+		bad + good, mixed.String(), before("\x1b[36morders-1  |\x1b[0m ", bad), strings.ReplaceAll(bad, "\t", "    "), strings.ReplaceAll(bad, "\n", "\r\n"),
+		fmt.Sprintf(`{"level":"INFO","message":%q}`, bad), logged("Producer", "b", "acks = 0") + bad + good,
+		bad + "the job has retries = 1\n" + logged("Streams", "kgo", "acks = 0") + logged("Consumer", "a", "auto.offset.reset = earliest"),
+		before("%7|1798154820.065|CONF|o#producer-1| [thrd:app]: ", "Client configuration:\n  client.id = o\n  request.required.acks = 1"),
+	} {
+		assert.Equal(t, "durable-writes", outcome(text, o), text)
+	}
+	assert.Equal(t, "java-without-known-faults", outcome(good+"INFO Kafka version: 3.9.1", o))
+	assert.Contains(t, outcome(strings.Split(good, "\tssl")[0], o), "line 1: this block is cut off")
+}
+
+func FuzzParse(f *testing.F) {
+	f.Add("acks=1\\\n0\nretries : \\u0030")
+	f.Add(logged("Consumer", "a", "bootstrap.servers = [a]"))
+	o := Options{Rules: builtIn(f)}
+	f.Fuzz(func(t *testing.T, text string) {
+		if !strings.Contains(text, "\r") && utf8.ValidString(text) {
+			assert.Equal(t, outcome(text, o), outcome(strings.ReplaceAll(text, "\n", "\r\n"), o))
+		}
+	})
+}
+
+// Each entry is a warning that most users of a library see on the first day. The reason is what
+// we would tell its maintainers.
+func TestTheDefaultsOfLibrariesViolateFewRules(t *testing.T) {
+	const (
+		name       = "their own documentation asks for a client id that names the application; brokers, quotas and kcfg count by it"
+		compressed = "info only: a default cannot know whether the records are compressed already, but most are text"
+		skipped    = "info only: it is right for live views, and a surprise for everything else that starts for the first time"
+	)
+	for _, tt := range []struct {
+		library string
+		kind    pushconfig.Kind
+		want    map[string]string
+	}{
+		{"kgo", pushconfig.Producer, map[string]string{"clients-have-names": name}},
+		{"kgo", pushconfig.Consumer, map[string]string{"clients-have-names": name}},
+		{"kgo", pushconfig.Share, map[string]string{"clients-have-names": name}},
+		{"kgo", pushconfig.Admin, map[string]string{"clients-have-names": name}},
+		{"java", pushconfig.Producer, map[string]string{
+			"clients-have-names": name,
+			"compressed":         compressed,
+		}},
+		{"java", pushconfig.Consumer, map[string]string{"clients-have-names": name, "no-skipped-records": skipped}},
+		{"librdkafka", pushconfig.Producer, map[string]string{
+			"clients-have-names": name,
+			"compressed":         compressed,
+			"no-duplicates":      "its documentation says that retries may reorder records without enable.idempotence, and each failover has retries",
+		}},
+		{"librdkafka", pushconfig.Consumer, map[string]string{"clients-have-names": name, "no-skipped-records": skipped}},
+	} {
+		c := &Client{Software: tt.library, Kind: tt.kind, Values: defaults(tt.library, tt.kind)}
+		got := make(map[string]string)
+		for _, rule := range violated(builtIn(t), c.Judge(builtIn(t), time.Now())) {
+			got[rule] = tt.want[rule]
+		}
+		assert.Equal(t, tt.want, got, "%s %s", tt.library, tt.kind)
+	}
+}

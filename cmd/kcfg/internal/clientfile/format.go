@@ -1,0 +1,78 @@
+package clientfile
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+const useTheLog = "judge what its clients log at their start: kubectl logs deploy/NAME | kcfg check -"
+
+var (
+	errNoBlock = errors.New("this log has no block such as 'ProducerConfig values:': give it from the start of the application, " +
+		"with the logger org.apache.kafka at INFO (librdkafka: debug=conf)")
+
+	logLine = regexp.MustCompile(`(?m)^(?:[^#!=\n]*\s)?\[?(?:\d{4}[-/]\d\d[-/]\d\d[ T])?\d\d:\d\d:\d\d|^[^#!=:\n]*\b(?:INFO|WARN|ERROR|DEBUG)\]? +\S|^\{.*"(?:level|message|log)":`)
+	// assignment is how all but the oddest properties begin.
+	assignment = regexp.MustCompile(`(?m)^\s*(?:[^\s=:]+\s*[=:]|[a-z.]+\s+\S+\s*$|[#!])`)
+	formats    = []struct {
+		name string
+		form *regexp.Regexp
+	}{
+		{"no text", regexp.MustCompile(`\x00`)},
+		{"JSON", regexp.MustCompile(`\A\s*(?:\{\s*["}]|\[\s*[{"\]])`)},
+		{"XML", regexp.MustCompile(`\A\s*<`)},
+		{"YAML", regexp.MustCompile(`(?m)^---\s*$|^(?:[\w"-]+|.*kafka.*):[ \t]*(?:#.*)?\n(?:\s*#.*\n|\s*\n)*[ \t-]+\S`)},
+		{"a file with sections", regexp.MustCompile(`(?m)^\s*(?:\[[\w. -]+\]|[\w.-]+[ =:]*\{)\s*$`)},
+		{"a list of environment variables", regexp.MustCompile(`(?m)^(?:export )?[A-Z_]*KAFKA_[A-Z_]+=`)},
+	}
+)
+
+// otherFormat refuses what Java would read as properties, although it is none.
+func otherFormat(name, text string) error {
+	text = strings.ReplaceAll(text[:min(len(text), textfile.Small)], "\\\n", "")
+	ext := strings.ToLower(filepath.Ext(name))
+	if ext == ".log" || ext != ".properties" && logLine.MatchString(text) {
+		return errNoBlock
+	}
+	for _, f := range formats {
+		if f.form.MatchString(text) || f.name == "YAML" && (ext == ".yml" || ext == ".yaml") {
+			return fmt.Errorf("this is %s, and no properties of a client: %s", f.name, useTheLog)
+		}
+	}
+	if !assignment.MatchString(text) {
+		return errNoBlock
+	}
+	return nil
+}
+
+// prefixed is a key of Kafka in the file of a framework.
+var prefixed = regexp.MustCompile(`^((?:.*\.)?(?:kafka|producer|consumer|admin)\.(?:properties\.|override\.)?)(.+)$`)
+
+// otherKeys refuses the properties of a program that makes those of its clients from them.
+func otherKeys(all []textfile.Property) (err error) {
+	for _, p := range all {
+		has := func(prefixes ...string) bool {
+			return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(p.Key, prefix) })
+		}
+		switch m := prefixed.FindStringSubmatch(p.Key); {
+		case has("spring.") && !has("spring.json.", "spring.deserializer."): // those are for serializers
+			return errors.New("these are Spring's properties: " + useTheLog)
+		case has("quarkus.", "mp.messaging.", "micronaut."):
+			return errors.New("these are the properties of a framework: " + useTheLog)
+		case has("offset.storage.", "config.storage."):
+			return errors.New("this is the file of a Connect worker: add --prefix producer. or --prefix consumer., or " + useTheLog)
+		case has("connector.class"):
+			return errors.New("this is the file of a connector: add --prefix producer.override. or --prefix consumer.override., or " + useTheLog)
+		case err == nil && m != nil && pushconfig.KindsOf(strings.ReplaceAll(m[2], "-", ".")) != 0:
+			err = fmt.Errorf("line %d: %s has a prefix: add --prefix %s, or %s", p.Line, p.Key, m[1], useTheLog)
+		}
+	}
+	return err
+}

@@ -1,0 +1,167 @@
+package clientfile
+
+import (
+	"cmp"
+	"embed"
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+const (
+	java       = "java"
+	librdkafka = "librdkafka"
+)
+
+func (c *Client) is(library string) bool { return strings.HasPrefix(c.Software, library) }
+
+// librdkafkaNames are librdkafka's own names of Kafka's keys.
+var librdkafkaNames = map[string]string{
+	"compression.codec":        "compression.type",
+	"fetch.message.max.bytes":  "max.partition.fetch.bytes",
+	"fetch.wait.max.ms":        "fetch.max.wait.ms",
+	"max.in.flight":            "max.in.flight.requests.per.connection",
+	"message.send.max.retries": "retries",
+	"message.timeout.ms":       "delivery.timeout.ms",
+	"metadata.broker.list":     "bootstrap.servers",
+	"queue.buffering.max.ms":   "linger.ms",
+	"request.required.acks":    "acks",
+	"sasl.mechanisms":          "sasl.mechanism",
+}
+
+// kafkaName returns Kafka's name for a key of librdkafka, which may have "topic." before it.
+func kafkaName(key string) string {
+	short := strings.TrimPrefix(key, "topic.")
+	if name := cmp.Or(librdkafkaNames[short], short); pushconfig.KindsOf(name) != 0 {
+		return name
+	}
+	return key
+}
+
+// classicKeys mean nothing in a group of KIP-848.
+var classicKeys = []string{"heartbeat.interval.ms", "partition.assignment.strategy", "session.timeout.ms"}
+
+//go:embed defaults
+var defaultFiles embed.FS
+
+// defaults returns those of a library, of its newest version if it has none.
+func defaults(software string, kind pushconfig.Kind) map[string]string {
+	all := make(map[string]string)
+	library, version, _ := strings.Cut(software, "/")
+	if library == "kgo" {
+		for _, e := range pushconfig.Defaults(kind) {
+			all[e.Key] = e.Value
+		}
+	}
+	for _, k := range []pushconfig.Kind{pushconfig.Producer, pushconfig.Consumer} {
+		if text, err := defaultFiles.ReadFile("defaults/" + library + "-" + k.String() + ".properties"); err == nil && kind.Has(k) {
+			properties, _ := textfile.ParseProperties(string(text))
+			for _, p := range properties {
+				all[kafkaName(p.Key)] = p.Value
+			}
+		}
+	}
+	var other map[string]string // than in Java 3
+	switch major, err := strconv.Atoi(strings.Split(version, ".")[0]); {
+	case library != java:
+	case err != nil || major > 3:
+		other = map[string]string{"linger.ms": "5", "metadata.recovery.strategy": "rebootstrap"}
+	case major < 3:
+		other = map[string]string{"acks": "1", "enable.idempotence": "false", "session.timeout.ms": "10000"}
+	}
+	for key := range all {
+		all[key] = cmp.Or(other[key], all[key])
+	}
+	return all
+}
+
+// withDefaults returns all values of the client.
+func (c *Client) withDefaults() map[string]string {
+	all := defaults(c.Software, c.Kind)
+	if c.Lines["transactional.id"] > 0 || strings.EqualFold(c.Values["enable.idempotence"], "true") {
+		maps.Copy(all, map[string]string{"acks": "all", "enable.idempotence": "true", "max.in.flight.requests.per.connection": "5"})
+	}
+	if strings.EqualFold(c.Values["group.protocol"], "consumer") {
+		maps.DeleteFunc(all, func(key, _ string) bool { return slices.Contains(classicKeys, key) })
+	}
+	maps.Copy(all, c.Values)
+	return all
+}
+
+// choices are the values of keys: those of Java, and those of librdkafka where they are others.
+// librdkafka always ignores the case.
+var choices = map[string]struct {
+	java, librdkafka string
+	anyCase          bool
+}{
+	"acks":                       {java: "all -1 0 1"},
+	"auto.offset.reset":          {java: "latest earliest none by_duration:PnDTnHnMnS", librdkafka: "latest earliest error largest smallest end beginning"},
+	"client.dns.lookup":          {java: "use_all_dns_ips resolve_canonical_bootstrap_servers_only"},
+	"compression.type":           {java: "none gzip snappy lz4 zstd", librdkafka: "none gzip snappy lz4 zstd inherit"},
+	"group.protocol":             {java: "classic consumer", anyCase: true},
+	"isolation.level":            {java: "read_committed read_uncommitted"},
+	"metadata.recovery.strategy": {java: "rebootstrap none", anyCase: true},
+	"metrics.recording.level":    {java: "INFO DEBUG TRACE"},
+	"security.protocol":          {java: "PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL", anyCase: true},
+}
+
+var instanceID = regexp.MustCompile(`^[\w.-]{1,249}$`)
+
+var duration = regexp.MustCompile(`^by_duration:(?i:P(\d+D|(\d+D)?T([\d.]+[HMS])+))$`)
+
+const noLimit = math.MaxInt64
+
+// ranges are those of Java's numbers that do not simply begin at 0.
+var ranges = map[string][2]float64{
+	"compression.gzip.level": {-1, 9}, "compression.lz4.level": {1, 17}, "compression.zstd.level": {-131072, 22},
+	"max.in.flight.requests.per.connection": {1, noLimit}, "max.poll.interval.ms": {1, noLimit}, "max.poll.records": {1, noLimit},
+	"metadata.max.idle.ms": {5000, noLimit}, "metrics.num.samples": {1, noLimit},
+	"receive.buffer.bytes": {-1, noLimit}, "send.buffer.bytes": {-1, noLimit}, "connections.max.idle.ms": {-noLimit, noLimit},
+	"heartbeat.interval.ms": {-noLimit, noLimit}, "session.timeout.ms": {-noLimit, noLimit}, "transaction.timeout.ms": {-noLimit, noLimit},
+	"socket.connection.setup.timeout.ms": {-noLimit, noLimit}, "socket.connection.setup.timeout.max.ms": {-noLimit, noLimit},
+}
+
+// mustBe says what the value of a key has to be, "" if it is.
+func (c *Client) mustBe(key, value string) string {
+	if choice, ok := choices[key]; ok {
+		if c.is(librdkafka) {
+			choice.java, choice.anyCase = cmp.Or(choice.librdkafka, choice.java), true
+		}
+		all, value := strings.Fields(choice.java), duration.ReplaceAllString(value, "by_duration:PnDTnHnMnS")
+		if !slices.ContainsFunc(all, func(one string) bool { return one == value || choice.anyCase && strings.EqualFold(one, value) }) {
+			return "one of " + strings.Join(all, ", ")
+		}
+	}
+	t := pushconfig.TypeOf(key)
+	if c.is(librdkafka) && key == "linger.ms" {
+		t = sensitive.Double
+	}
+	_, notShort := strconv.ParseBool(value) // librdkafka takes 1, 0, t and f
+	n, _ := strconv.ParseFloat(value, 64)
+	switch wrong, limits := pushconfig.CheckValue(t, value) != nil, cmp.Or(ranges[key], [2]float64{0, noLimit}); {
+	case key == "group.instance.id" && c.is(java) && !instanceID.MatchString(value):
+		return "1 to 249 letters, digits and . _ -"
+	case key == "transactional.id" && value == "" && c.is(java):
+		return "left out, or not empty"
+	case t == sensitive.Boolean && wrong && (!c.is(librdkafka) || notShort != nil):
+		return "true or false"
+	case t < sensitive.Int || t > sensitive.Double:
+	case wrong:
+		return "a number of type " + t.String() + ", with nothing behind it"
+	case n < limits[0]:
+		return fmt.Sprint("at least ", limits[0])
+	case n > limits[1]:
+		return fmt.Sprint("at most ", limits[1])
+	case n == 0 && key == "compression.gzip.level":
+		return "from 1 to 9, or -1"
+	}
+	return ""
+}

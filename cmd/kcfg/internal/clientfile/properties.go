@@ -1,0 +1,118 @@
+package clientfile
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// placeholder is what another program fills in.
+var placeholder = regexp.MustCompile(`[$#]\{.*\}|\{\{.*\}\}|\$\(\w+\)|^\$[A-Z_]+$|^@[\w.-]+@$|^%\w+%$`)
+
+// readProperties adds the client of the properties.
+func (f *File) readProperties(all []textfile.Property, o Options) error {
+	c := newClient(o.Software, o.Kind)
+	f.Clients = append(f.Clients, c)
+	ofLibrdkafka := defaults(librdkafka, pushconfig.Producer|pushconfig.Consumer)
+	for _, p := range all {
+		key, ok := strings.CutPrefix(p.Key, o.Prefix)
+		if !ok {
+			continue
+		}
+		_, known := ofLibrdkafka[key]
+		switch name := kafkaName(key); {
+		case c.is(librdkafka) && name != key:
+			key = name
+		case name != key:
+			f.note(p.Line, "%s means nothing to this library: write %s, or add --software librdkafka", key, name)
+		case pushconfig.KindsOf(key) == 0 && !known && !o.Rules.Uses(key):
+			if right := rules.Misspelt(key); right != "" {
+				f.note(p.Line, "unknown key %s: did you mean %s?", key, right)
+			}
+		}
+		c.Values[key], c.Lines[key] = p.Value, p.Line
+	}
+	if o.Prefix != "" && len(c.Values) == 0 {
+		f.Notes = append(f.Notes, "no key begins with "+o.Prefix)
+	}
+	c.Kind = cmp.Or(c.Kind, kinds[strings.Split(o.Prefix, ".")[0]], rules.KindOf(c.Values))
+	c.dropOtherKinds()
+	if err := c.check(o.Rules); err != nil {
+		return err
+	}
+	if either := (Client{c.Software, pushconfig.Producer | pushconfig.Consumer, c.Values, c.Lines}); c.Kind == 0 &&
+		!slices.Equal(c.Judge(o.Rules, time.Time{}).Verdicts, either.Judge(o.Rules, time.Time{}).Verdicts) {
+		return errors.New("the keys do not tell what the client is, and a rule depends on it: add --kind producer or --kind consumer")
+	}
+	return c.settle()
+}
+
+// dropOtherKinds leaves out the keys that the client does not read.
+func (c *Client) dropOtherKinds() {
+	for key := range c.Values {
+		if of := pushconfig.KindsOf(key); c.Kind != 0 && of != 0 && !of.Overlaps(c.Kind) {
+			delete(c.Values, key)
+			delete(c.Lines, key)
+		}
+	}
+}
+
+// check names the values that the client refuses, and the placeholders that rules would judge.
+func (c *Client) check(set *rules.Set) error {
+	var errs []error
+	for _, key := range slices.SortedFunc(maps.Keys(c.Lines), func(a, b string) int { return c.Lines[a] - c.Lines[b] }) {
+		switch must := c.mustBe(key, c.Values[key]); {
+		case !placeholder.MatchString(c.Values[key]):
+			if must != "" {
+				errs = append(errs, fmt.Errorf("line %d: %s: must be %s", c.Lines[key], key, must))
+			}
+		case set.Uses(key):
+			errs = append(errs, fmt.Errorf("line %d: %s has a placeholder: fill it in, or %s", c.Lines[key], key, useTheLog))
+		default:
+			delete(c.Values, key)
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// settle does what clients do about keys that do not go together.
+func (c *Client) settle() error {
+	const idempotence = "enable.idempotence"
+	all := c.withDefaults()
+	conflict := func(key, with string) error {
+		return fmt.Errorf("line %d: the client does not start with this %s and %s", c.Lines[key], key, with)
+	}
+	for _, key := range classicKeys {
+		if c.Lines[key] > 0 && strings.EqualFold(all["group.protocol"], "consumer") {
+			return conflict(key, "group.protocol=consumer")
+		}
+	}
+	weak := "" // a key that rules out idempotence
+	if n, err := strconv.Atoi(c.Values["retries"]); err == nil && n == 0 {
+		weak = "retries"
+	}
+	if n, err := strconv.Atoi(c.Values["acks"]); err == nil && n >= 0 {
+		weak = "acks"
+	}
+	idempotent, _ := strconv.ParseBool(strings.ToLower(all[idempotence]))
+	inFlight, _ := strconv.Atoi(c.Values["max.in.flight.requests.per.connection"])
+	switch explicit := c.Lines[idempotence] > 0; {
+	case c.Lines["transactional.id"] > 0 && (weak != "" || explicit && !idempotent):
+		return conflict(cmp.Or(weak, idempotence), "a transactional.id")
+	case weak != "" && idempotent && explicit:
+		return conflict(weak, idempotence+"=true")
+	case weak != "" && idempotent && inFlight <= 5: // Java 4 refuses more before it turns idempotence off
+		c.Values[idempotence], c.Lines[idempotence] = "false", c.Lines[weak]
+	}
+	return nil
+}

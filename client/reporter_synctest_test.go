@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -130,5 +131,28 @@ func TestAClosedClientLeavesTheListOfBrokersFarAway(t *testing.T) {
 			cl.Close()
 		}
 		assert.Empty(t, c.reports("kgo"))
+	})
+}
+
+func TestDeletingTheTopicOfTheReportsSilencesAClientUntilSetup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, kfake.AllowAutoTopicCreation()).setup(client.Setup{Interval: minute})
+		var log strings.Builder
+		cl := c.client(kgo.AllowAutoTopicCreation(), kgo.MetadataMaxAge(time.Hour),
+			kgo.WithHooks(client.NewReporter(client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))))
+		require.NoError(t, cl.Ping(t.Context()))
+		time.Sleep(minute)
+		require.NoError(t, c.DeleteTopic(reportsTopic))
+		time.Sleep(minute + time.Second)
+		produced := last(c, kmsg.Produce, acksOf)
+		c.conns.Store(0)
+		time.Sleep(30 * minute)
+		assert.Zero(t, produced.Load())
+		assert.LessOrEqual(t, c.conns.Load(), int64(34), "it asks for the topic once an interval")
+		c.setup(client.Setup{})
+		time.Sleep(minute)
+		assert.Len(t, c.reports("kgo"), 1)
+		cl.Close()
+		assert.LessOrEqual(t, strings.Count(log.String(), "\n"), 2, log.String())
 	})
 }

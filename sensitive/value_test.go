@@ -1,8 +1,8 @@
 package sensitive_test
 
 import (
-	"encoding/base64"
 	"net/url"
+	"os"
 	"strings"
 	"testing"
 
@@ -14,57 +14,30 @@ import (
 
 const jwt = "eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiIxIn0.dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk"
 
-// credentials are values that are held back. Tokens are put together here, so that no
-// scanner takes them for real ones.
-func credentials() []string {
-	body := strings.Repeat("a1B2c3D4", 12)
-	var out []string
-	for prefix, n := range map[string]int{
-		"ghp_": 36, "gho_": 36, "ghs_": 36, "github_pat_": 82, "glpat-": 20, "gldt-": 20, "glrt-": 20, "xoxb-": 40, "xoxp-": 40, "xapp-1-": 40,
-		"sk_live_": 24, "rk_live_": 24, "whsec_": 32, "AIza": 35, "ya29.": 60, "GOCSPX-": 28, "npm_": 36, "pypi-AgE": 90, "SG.": 66, "hf_": 34, "hvs.": 90, "s.": 24,
-		"sk-": 48, "sk-proj-": 90, "sk-ant-api03-": 90, "AVNS_": 19, "cflt": 60, "eyJ": 20, "MII": 90, "https://hooks.slack.com/services/T00/B00/": 24,
-	} {
-		out = append(out, prefix+body[:n])
+// samples returns those with a verdict.
+func samples(t *testing.T, verdict string) (values []string) {
+	t.Helper()
+	file, err := os.ReadFile("testdata/samples.tsv")
+	require.NoError(t, err)
+	for line := range strings.SplitSeq(string(file), "\n") {
+		if escaped, ok := strings.CutPrefix(line, verdict+"\t"); ok {
+			value, err := url.PathUnescape(escaped)
+			require.NoError(t, err)
+			values = append(values, value)
+		}
 	}
-	digits := strings.Repeat("0a1b2c3d", 8)
-	for prefix, n := range map[string]int{"dop_v1_": 64, "shpat_": 32, "SK": 32, "key-": 32, "dapi": 32} {
-		out = append(out, prefix+digits[:n])
+	require.NotEmpty(t, values)
+	return values
+}
+
+func TestTheNamesThatJavaReportsPass(t *testing.T) {
+	for _, name := range samples(t, "leaves") {
+		require.Equal(t, sensitive.NotSensitive, sensitive.CheckName(name), name)
 	}
-	for _, prefix := range []string{"AKIA", "ASIA", "ABIA", "ACCA", "AROA"} {
-		out = append(out, prefix+"IOSFODNN7EXAMPLE")
-	}
-	return append(out, jwt, base64.StdEncoding.EncodeToString([]byte(body[:32])), base64.StdEncoding.EncodeToString([]byte(body[:64])),
-		body[:3]+"8Q~"+body[:34], base64.StdEncoding.EncodeToString([]byte("-----BEGIN PRIVATE KEY-----\n")),
-
-		"http://user:pass@host", "http://user@host/path", "http://:pass@host", "HTTP://USER:PASS@HOST", "https://proxy:8080,http://user:pass@host", "jdbc:postgresql://app:pw@db:5432/orders",
-		"mongodb://u:p,w@h1:27017,h2:27017/x", "see http://user:pass@host for more", `{"url":"http:\/\/u:p@h"}`, "http://app:my secret@db", "http%3A%2F%2Fuser%3Apass%40host",
-		"https://login/?next=http%253A%252F%252Fu%253Ap%2540host",
-		"root:s3cret@tcp(db:3306)/x", "user:pw@host:5432", "a,b,alice:wonder@registry", "kafka:Xk9-mQ2!@broker", "root:1@tcp(db:3306)/x", "alice:hunter2@host", "alice:S3cr3t-K3y-99@host",
-
-		"-----BEGIN PRIVATE KEY-----\nMIIB\n-----END PRIVATE KEY-----", "cert: -----BEGIN CERTIFICATE-----", "---- BEGIN SSH2 ENCRYPTED PRIVATE KEY ----",
-		"Bearer abc", "basic\tdXNlcg", "Negotiate x", "\ufeffBearer\u200babc", `["x","Bearer abc"]`, "line\r\n  Bearer abc", "Bearer%20abc",
-
-		`org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b";`, "Endpoint=sb://x/;SharedAccessKey=abc", "AccountKey=x", "user=a password=b",
-		"pass=b", "pw=b", "pwd=b", "PWD: b", "dbpass=b", "example.com.pass=b", "db.creds=b", "a;pass=b", "signingkey=b", "master_key: b", "password2=b", "x=password=y", "aws_secret_access_key = x", "private.key=x", "X-Api-Key: b",
-		`{"client_secret" : "b"}`, `{\"token\":\"b\"}`, `"token":9092`, "token:9092x", "Authorization: x", "password%3Db",
-		"https://x.blob.core.windows.net/c?sv=2024&sig=abc%3D", "https://s3/x?X-Amz-Credential=a&X-Amz-Signature=0a1b", "https://storage/x?GoogleAccessId=a&Signature=b", `{"u":"https://x/?a=1\u0026sig=b"}`,
-		"https://maps/api?key=b", "https://f.azurewebsites.net/api/f?code=b",
-		"AuthenticationType=x;API Key=b", "access key: b",
-		"Server=tcp:db,1433;User Id=sa;Pwd=b", "host=db user=alice password=b", "h1:6379,password=b,ssl=True", "DefaultEndpointsProtocol=https;AccountName=a;AccountKey=b",
-		"BlobEndpoint=https://x;SharedAccessSignature=sv=b", "jdbc:sqlserver://db:1433;user=sa;password=b", "jdbc:postgresql://db/orders?user=alice&password=b",
-
-		"redis://:pw@db:6379/0", "amqps://alice:wonder@mq/vhost", "mongodb+srv://alice:wonder@db/x", "oracle://scott:tiger@db:1521/orders", "amqp://alice:won/der@mq", "postgres://alice:a#2@db", "redis://:pa/ss@db",
-		"jdbc:oracle:thin:scott/tiger@host", "jdbc:oracle:thin:scott/tiger@//db:1521/orders", "JDBC:Oracle:oci:scott/ti/ger@db",
-
-		"--password x", "run --host db --password x --fast", `["--password","x"]`, `--api-key "x"`, "--api-key=x", "--secret x", "--client-secret\tx", "-password x", "-storepass changeit", "--token $TOKEN", "--db.pw x",
-		"-u alice:wonder", `curl -u "alice:wonder" https://host`, "--user alice:wonder", "--proxy-user=alice:wonder", "mongosh -u alice -p wonder", "sqlcmd -S db -U sa -d orders -P s3cret", "-u=alice -p=wonder",
-
-		"Token x", "token 9944b09199c62bcf", "Token wonder2", "Token 550e8400-e29b-41d4-a716-446655440000", "ApiKey x", "Api-Key abc-1", "api_key x", "SharedKey account:b", "password hunter2", `["Token x"]`, "Digest 0a1b", "Basic x",
-	)
 }
 
 func TestAValueThatLooksLikeACredentialIsHeldBack(t *testing.T) {
-	for _, v := range credentials() {
+	for _, v := range samples(t, "held") {
 		for _, value := range []string{v, " " + v, "a," + v, v + "\n", "note: x;" + v, url.QueryEscape(strings.ReplaceAll(v, " ", "\t"))} {
 			require.Equal(t, sensitive.ReasonValue, sensitive.CheckValue(value), "%q", value)
 		}
@@ -104,7 +77,7 @@ func TestAnOrdinaryNameOfAClientPasses(t *testing.T) {
 }
 
 func TestACredentialIsHeldBackAsTheNameOfAClientToo(t *testing.T) {
-	for _, v := range credentials() {
+	for _, v := range samples(t, "held") {
 		require.Equal(t, sensitive.ReasonValue, sensitive.CheckName(v), "%q", v)
 		require.Equal(t, sensitive.ReasonValue, sensitive.CheckName("orders:1@pod-7,"+v), "%q", v)
 	}

@@ -32,7 +32,7 @@ const headerTimeout = 3 * time.Second
 // ReadInterval is for a client that takes no overrides. It reads how often the operators want a
 // report, as often as Find asks the cluster. Without the right to read it, the default holds.
 func (v *Visit) ReadInterval(ctx context.Context) {
-	if !v.fresh || v.found.overrides == nil {
+	if !v.fresh || v.found.overrides == nil || v.found.reports == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, headerTimeout)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -91,7 +92,7 @@ func inForce(c *client.ClientReport) []config {
 	out := make([]config, 0, len(c.Configs))
 	for _, clean := range c.Configs {
 		e := clean.Entry()
-		one := config{e.Key, e.Value, sourceApplication}
+		one := config{e.Key, rules.Meaning(e.Key, e.Value), sourceApplication}
 		if e.IsDefault {
 			one.Source = sourceDefault
 		}

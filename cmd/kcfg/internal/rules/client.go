@@ -37,7 +37,9 @@ func FromReport(r *pushconfig.Report, silent bool) *Client {
 			c.set(o.Key, o.InForce)
 		}
 	}
-	c.set("client.id", r.ClientID)
+	if r.ClientID != "" { // else it was held back, or is among the configurations
+		c.set("client.id", r.ClientID)
+	}
 	if r.Group != "" {
 		c.set("group.id", r.Group)
 	}
@@ -100,20 +102,21 @@ func (c *Client) set(key, value string) {
 	case []string:
 		c.values[name] = strings.FieldsFunc(value, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 	default:
-		c.values[name] = meaning(key, value)
+		c.values[name] = Meaning(key, value)
 	}
 }
 
-// meaning returns the usual text for a value that can be written in several ways.
-func meaning(key, value string) string {
+// Meaning returns the usual text for a value that can be written in several ways.
+func Meaning(key, value string) string {
 	switch key { // clients read these without case, or not at all
 	case "acks", "auto.offset.reset", "compression.type", "isolation.level", "group.protocol", "client.dns.lookup",
 		"metadata.recovery.strategy", "share.acquire.mode", "share.acknowledgement.mode":
 		value = strings.ToLower(value)
+		return cmp.Or(meanings[key+"="+value], value)
 	case "security.protocol":
-		value = strings.ToUpper(value)
+		return strings.ToUpper(value)
 	}
-	return cmp.Or(meanings[key+"="+value], value)
+	return value
 }
 
 var meanings = map[string]string{

@@ -111,7 +111,7 @@ func TestAFileThatIsNotYAMLNamesTheLine(t *testing.T) {
 		"rules:\n\t- name: x":                       "my.yaml:2:1: this begins with a tab: indent with spaces",
 		"owners:\n  - name: x\n   clients: [a]":     "my.yaml:3:1: did not find expected '-' indicator: check the indentation, quotes and brackets",
 		"owners:\n  - name: x\n    clients: [\"a\"": "my.yaml:3:1: did not find expected ',' or ']': check the indentation, quotes and brackets",
-		"owners:\n  - name: x\n    clients: [*-a]":  "my.yaml:3:1: unknown anchor '-a' referenced: put a text that has a colon or begins with a quote into single quotes",
+		"owners:\n  - name: x\n    clients: [*-a]":  `my.yaml:3:1: a text that begins with * needs quotes, as in "*-service"`,
 		"rules:\n  - name: x\n    why: a: b\n":      "my.yaml:3:1: mapping values are not allowed in this context: put a text that has a colon or begins with a quote into single quotes",
 	} {
 		_, err := Parse("my.yaml", text)

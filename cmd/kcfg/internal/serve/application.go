@@ -2,7 +2,6 @@ package serve
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -10,9 +9,10 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// application has the clients with one client id and user.
+// application has the clients with one name and user.
 type application struct {
-	ClientID   string          `json:"clientId"`
+	Name       string          `json:"name"`     // see nameOf
+	ClientID   string          `json:"clientId"` // of its first client
 	User       string          `json:"user"`
 	Owner      string          `json:"owner"` // of the rules, else the user
 	Contact    string          `json:"contact,omitempty"`
@@ -55,30 +55,24 @@ func (a *application) Violation(rule string) violation {
 	return a.Violations[slices.IndexFunc(a.Violations, func(v violation) bool { return v.Rule == rule })]
 }
 
-// applicationsOf returns the applications of clients, sorted by client id and user.
+// applicationsOf returns the applications of clients, sorted by name and user.
 func applicationsOf(set *rules.Set, clients []*clientView) []*application {
-	type name struct{ clientID, user string }
-	found := make(map[name]*application)
-	for _, c := range clients {
-		a := found[name{c.ClientID, c.User}]
-		if a == nil {
-			a = &application{ClientID: c.ClientID, User: c.User, Owner: cmp.Or(c.Owner, c.User), States: make(map[string]int)}
-			if a.Owner == "ANONYMOUS" { // as Kafka calls everyone without a login
-				a.Owner = ""
-			}
-			if c.judged.Owner != nil {
-				a.Contact = c.judged.Owner.Contact
-			}
-			found[name{c.ClientID, c.User}] = a
+	var all []*application
+	for key, some := range byApplication(clients) {
+		c := some[0]
+		a := &application{Name: key.name, ClientID: c.ClientID, User: c.User, Owner: cmp.Or(c.Owner, c.User), States: make(map[string]int), clients: some}
+		if a.Owner == "ANONYMOUS" { // as Kafka calls everyone without a login
+			a.Owner = ""
 		}
-		a.clients = append(a.clients, c)
-	}
-	all := slices.SortedFunc(maps.Values(found), func(a, b *application) int {
-		return cmp.Or(strings.Compare(a.ClientID, b.ClientID), strings.Compare(a.User, b.User))
-	})
-	for _, a := range all {
+		if c.judged.Owner != nil {
+			a.Contact = c.judged.Owner.Contact
+		}
 		a.sum(set)
+		all = append(all, a)
 	}
+	slices.SortFunc(all, func(a, b *application) int {
+		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.User, b.User))
+	})
 	return all
 }
 

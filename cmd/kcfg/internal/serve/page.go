@@ -157,12 +157,13 @@ func (d detail) OverrideRows() []overrideRow {
 	return rows
 }
 
-// oneApplication returns the application with a client id, and a user if the request names one; or
-// one client by its instance.
+// oneApplication returns the application with a name or client id, and a user if the request names
+// one; or one client by its instance.
 func oneApplication(f *fleet, r *http.Request) (any, error) {
 	instance, id, user := r.FormValue("instance"), r.FormValue("id"), r.FormValue("user")
 	for _, a := range f.Applications {
-		if instance == "" && a.ClientID == id && (a.User == user || !r.Form.Has("user")) {
+		named := a.Name == id || slices.ContainsFunc(a.clients, func(c *clientView) bool { return c.ClientID == id })
+		if instance == "" && named && (a.User == user || !r.Form.Has("user")) {
 			return detail{application: a, Configs: a.settings(a.clients), Clients: a.clients}, nil
 		}
 		for _, c := range a.clients {

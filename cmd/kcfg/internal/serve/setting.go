@@ -22,7 +22,7 @@ type count struct {
 }
 
 // unique are the keys that differ between the clients of an application.
-var unique = map[string]bool{"client.rack": true, "group.instance.id": true, "transactional.id": true}
+var unique = map[string]bool{"client.id": true, "client.rack": true, "group.instance.id": true, "transactional.id": true}
 
 // settings returns the configurations in force, in which the clients differ from all of their
 // application.

@@ -37,6 +37,8 @@ type clientView struct {
 	Owner      string    `json:"owner"`
 	Violations []string  `json:"violations"`
 
+	name    string // see nameOf
+	unsure  bool
 	judged  *rules.Client
 	inForce []sensitive.Clean // Report.Configs with the overrides
 	team    *team
@@ -81,10 +83,18 @@ func (t *team) view(r *client.ClientReport, set *rules.Set, now time.Time) *clie
 	for _, name := range []*string{&c.ClientID, &c.User, &c.Group, &c.Host, &c.Software, &c.Application} {
 		*name = cut(*name, maxName)
 	}
+	c.name, c.unsure = nameOf(&c.Report)
+	for _, clean := range r.Configs {
+		e := clean.Entry()
+		if usual := rules.Meaning(e.Key, e.Value); usual != e.Value {
+			e.Value = usual
+			c.inForce = replace(c.inForce, e)
+		}
+	}
 	c.Overrides = slices.DeleteFunc(t.states(&c.Report, now), func(o pushconfig.Override) bool { return !slices.Contains(states, string(o.State)) })
 	for _, o := range c.Overrides {
 		if o.InForce != o.Own {
-			c.inForce = replace(c.inForce, o.Key, o.InForce)
+			c.inForce = replace(c.inForce, sensitive.Entry{Key: o.Key, Value: o.InForce})
 		}
 	}
 	c.judged = set.Judge(rules.FromReport(&c.Report, c.Silent), now)
@@ -100,12 +110,13 @@ func (t *team) view(r *client.ClientReport, set *rules.Set, now time.Time) *clie
 }
 
 // replace returns configurations with another value for a key.
-func replace(configs []sensitive.Clean, key, value string) []sensitive.Clean {
-	i := slices.IndexFunc(configs, func(c sensitive.Clean) bool { return c.Entry().Key == key })
+func replace(configs []sensitive.Clean, e sensitive.Entry) []sensitive.Clean {
+	i := slices.IndexFunc(configs, func(c sensitive.Clean) bool { return c.Entry().Key == e.Key })
 	if i < 0 {
 		return configs
 	}
-	clean, _ := sensitive.Filter(sensitive.Entry{Key: key, Value: value, Type: configs[i].Entry().Type})
+	e.Type = configs[i].Entry().Type
+	clean, _ := sensitive.Filter(e)
 	return slices.Concat(configs[:i], clean, configs[i+1:])
 }
 

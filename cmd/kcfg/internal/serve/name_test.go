@@ -1,0 +1,48 @@
+package serve
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+func TestJavaClientsAreGroupedAsPeopleThinkOfThem(t *testing.T) {
+	const uuid = "words-5a0d2c1e-7b1f-4c55-9d3a-0f6e8b7a1c2d"
+	want := map[string][]string{
+		"words":         {uuid + "-admin", uuid + "-StreamThread-1-consumer", uuid + "-StreamThread-2-restore-consumer", uuid + "-global-consumer"},
+		"named":         {"named-StreamThread-1-0_1-producer", "named-admin"},
+		"s3-sink":       {"connector-consumer-s3-sink-0", "connector-consumer-s3-sink-1", "connector-dlq-producer-s3-sink-1"},
+		"shop":          {"producer-1", "consumer-orders-2", "shop-producer-1", ""},
+		"billing":       {"billing"},
+		"billing-admin": {"billing-admin"},
+	}
+	var all client.Reports
+	for _, ids := range want {
+		for i, id := range ids {
+			r := report("of "+id, id, pushconfig.Consumer, map[string]string{"group.protocol": []string{"CLASSIC", "classic"}[i%2]})
+			r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool { return c.Entry().Key == "client.id" })
+			r.Software, r.Application = "apache-kafka-java/4.4.0", "shop@v1.0"
+			all.Clients = append(all.Clients, r)
+		}
+	}
+	f := &feed{rules: builtIn(t), teams: []*team{{}}}
+	f.teams[0].update(all, client.Overrides{}, nil, f.rules, time.Now())
+	f.build(t.Context())
+	got, h := make(map[string][]string), handler(f)
+	for _, a := range f.fleet.Load().Applications {
+		for _, c := range a.clients {
+			got[a.Name] = append(got[a.Name], c.ClientID)
+			page := get(t, h, "/application?id="+c.ClientID).Body.String()
+			assert.Contains(t, page, "<h1>"+a.Name+"<", "links by client id work")
+			assert.NotContains(t, page, "CLASSIC")
+			assert.False(t, c.ClientID == "" && slices.Contains(c.Violations, "clients-have-names"), "it was held back")
+		}
+	}
+	assert.Equal(t, want, got)
+}

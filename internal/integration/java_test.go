@@ -1,0 +1,188 @@
+package integration_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/kafkatest"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// The oldest and the newest kafka-clients.
+const oldestJava, newestJava = "2.8.2", kafkatest.DefaultVersion
+
+// classPaths builds the reporter, and returns a class path with it for both versions.
+var classPaths = sync.OnceValues(func() (map[string]string, error) {
+	mvn := func(args ...string) error {
+		if out, err := exec.Command("mvn", append(args, "--batch-mode", "--quiet")...).CombinedOutput(); err != nil {
+			return fmt.Errorf("%w: %s", err, out)
+		}
+		return nil
+	}
+	err := mvn("--file", "../../java", "package", "-DskipTests")
+	target, _ := filepath.Abs("../../java/target")
+	paths := make(map[string]string)
+	for _, version := range []string{oldestJava, newestJava} {
+		file := filepath.Join(target, version+".classpath")
+		err = errors.Join(err, mvn("--file", "testdata", "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:build-classpath", "-Dkafka.version="+version, "-Dmdep.outputFile="+file))
+		path, _ := os.ReadFile(file)
+		paths[version] = string(path) + string(filepath.ListSeparator) + filepath.Join(target, "*")
+	}
+	return paths, err
+})
+
+// java runs testdata/App.java with the reporter. It returns its log so far, and what closes its clients.
+func (c *cluster) java(version string, args ...string) (log func() string, end func()) {
+	paths, err := classPaths()
+	require.NoError(c.t, err)
+	cmd := exec.Command("java", append([]string{
+		"-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", paths[version], "testdata/App.java",
+		"metric.reporters=io.github.kcfg.KcfgReporter", "kcfg.topics.prefix=" + c.prefix, "bootstrap.servers=" + strings.Join(c.Addrs(), ","),
+	}, args...)...)
+	file, err := os.Create(filepath.Join(c.t.TempDir(), "log"))
+	require.NoError(c.t, err)
+	defer file.Close()
+	cmd.Stderr = file
+	input, err := cmd.StdinPipe()
+	require.NoError(c.t, err)
+	require.NoError(c.t, cmd.Start())
+	log = func() string { text, _ := os.ReadFile(file.Name()); return string(text) }
+	end = sync.OnceFunc(func() {
+		if assert.NoError(c.t, errors.Join(input.Close(), cmd.Wait())); c.t.Failed() {
+			c.t.Log(regexp.MustCompile(`.*(kcfg-reporter|Exception|Error).*\n`).FindAllString(log(), 10))
+		}
+	})
+	c.t.Cleanup(end)
+	return log, end
+}
+
+func (c *cluster) javaLogin(user string) []string {
+	return []string{
+		"bootstrap.servers=" + strings.Join(c.SASLAddrs(), ","), "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256",
+		fmt.Sprintf("sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q;", user, kafkatest.Password(user)),
+	}
+}
+
+// awaitClients waits until so many clients have reported from now on.
+func (c *cluster) awaitClients(n int) (found []client.ClientReport) {
+	c.t.Helper()
+	since := time.Now()
+	await(c.t, func(t *assert.CollectT) {
+		all, err := c.admin.Reports(c.t.Context())
+		require.NoError(t, err)
+		found = slices.DeleteFunc(all.Clients, func(r client.ClientReport) bool { return r.At.Before(since) })
+		assert.Equal(t, []int{n, 0}, []int{len(found), all.Skipped})
+	})
+	return found
+}
+
+// ofReporter is in each line that the reporter's thread logs.
+const ofReporter = "[kcfg-reporter]"
+
+func TestJavaClientsAreListedWithTheValuesThatKafkaLogsAndNoSecret(t *testing.T) {
+	for _, version := range []string{oldestJava, newestJava} {
+		t.Run(version, func(t *testing.T) {
+			c := setUp(t, "java"+version+".", client.Setup{Interval: 4 * time.Second})
+			args := append(c.javaLogin(kafkatest.Admin), "client.rack=https://a:canary@host")
+			for key := range strings.FieldsSeq(`ssl.key.password ssl.keystore.password ssl.keystore.key ssl.keystore.location ssl.keystore.certificate.chain
+				ssl.truststore.password ssl.truststore.location ssl.truststore.certificates ssl.provider sasl.kerberos.service.name sasl.kerberos.kinit.cmd
+				sasl.oauthbearer.client.credentials.client.secret basic.auth.user.info schema.registry.url db.password metrics.context.note innocent`) {
+				args = append(args, key+"=canary")
+			}
+			args = append(args, "producer:client.id=weak:acks=1:reconnect.backoff.ms=70", "producer:client.id=exact:transactional.id=ghp_canary0123456789",
+				"consumer:client.id=member:group.id=--password canary", "consumer:client.id=alone", "admin:client.id=tool",
+				"streams:application.id=words"+version+":topic="+c.orders+":state.dir="+t.TempDir())
+			kinds := map[string]int{"producer": 3, "consumer": 4, "admin": 2}
+			if version == newestJava {
+				args, kinds["share"] = append(args, "share:client.id=queue:group.id=q"), 1
+			}
+			log, end := c.java(version, args...)
+			got := make(map[string]int)
+			for _, r := range c.awaitClients(9 + kinds["share"]) {
+				got[r.Kind.String()]++
+				assert.Equal(t, []any{"admin", "apache-kafka-java/" + version, int64(4000)}, []any{r.User, r.Software, r.IntervalMillis})
+				assertAsLogged(t, &r.Report, log())
+			}
+			assert.Equal(t, kinds, got)
+			end()
+			assert.NotContains(t, log(), ofReporter)
+
+			raw, open := c.bare(c.opts(kgo.ConsumeTopics(c.reports))), make(map[string]bool)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			for len(open) == 0 || slices.Contains(slices.Collect(maps.Values(open)), true) {
+				fetches := raw.PollFetches(ctx)
+				require.NoError(t, fetches.Err(), "each client says goodbye")
+				for r := range fetches.RecordsAll() {
+					assert.NotRegexp(t, "canary|secret", string(r.Value))
+					open[string(r.Key)] = r.Value != nil
+				}
+			}
+		})
+	}
+}
+
+func assertAsLogged(t *testing.T, r *pushconfig.Report, log string) {
+	t.Helper()
+	block := regexp.MustCompile(`(\t.*\n)*\tclient.id = ` + regexp.QuoteMeta(r.ClientID) + `\n(\t.*\n)*`).FindString(log)
+	block = strings.NewReplacer("[", "", "]", "", "class ", "", ", ", ",", "acks = -1", "acks = all").Replace(block)
+	assert.Greater(t, len(r.Configs), 15)
+	for _, clean := range r.Configs {
+		e := clean.Entry()
+		if e.Key == "enable.auto.commit" && strings.HasSuffix(r.Software, oldestJava) {
+			continue // it logs the value before it finds that there is no group
+		}
+		assert.Equal(t, "\t"+e.Key+" = "+e.Value, regexp.MustCompile("\t"+e.Key+" = .*").FindString(block), r.ClientID)
+		kinds := pushconfig.KindsOf(e.Key)
+		assert.True(t, kinds == 0 || kinds.Has(r.Kind), "%s of a %s", e.Key, r.Kind)
+	}
+}
+
+// It kills a broker, and so does not run beside other tests.
+func TestAJavaClientOutlastsABrokerAndIsSilencedWithItsTopic(t *testing.T) {
+	c := setUp(t, "silenced.", client.Setup{Interval: time.Second})
+	log, _ := c.java(newestJava, "producer:client.id=app")
+	deniedLog, _ := c.java(newestJava, append(c.javaLogin(kafkatest.Alice), "producer:client.id=denied")...)
+	c.awaitClients(1)
+	requests := func() []kafkatest.Request { all, _ := c.Requests("kcfg-reporter"); return all }
+
+	_, err := c.kafka.DeleteTopic(t.Context(), c.reports)
+	require.NoError(t, err)
+	await(t, func(t *assert.CollectT) { assert.Contains(t, log(), ofReporter) })
+	began, before := time.Now(), len(requests())
+	await(t, func(t *assert.CollectT) { assert.Greater(t, len(requests()), before+5) })
+	assert.Greater(t, time.Since(began), 2*time.Second, "it asks for the topic once an interval")
+	_, err = c.admin.Setup(t.Context(), client.Setup{})
+	require.NoError(t, err)
+	c.awaitClients(1)
+
+	first := c.bare(c.opts(kgo.ConsumeTopics(c.reports))).PollFetches(t.Context()).Records()[0]
+	topics, err := kadm.NewClient(c.bare(c.opts())).ListTopics(t.Context(), c.reports)
+	require.NoError(t, err)
+	leader := int(topics[c.reports].Partitions[first.Partition].Leader)
+	require.NoError(t, c.Kill(leader))
+	require.NoError(t, c.Restart(t.Context(), leader))
+	require.NoError(t, c.AwaitTopic(t.Context(), c.reports))
+	c.awaitClients(1)
+
+	assert.Equal(t, 1, strings.Count(log(), ofReporter))
+	assert.Equal(t, 1, strings.Count(deniedLog(), ofReporter))
+	assert.Contains(t, deniedLog(), "TopicAuthorizationException: topic "+c.reports)
+}

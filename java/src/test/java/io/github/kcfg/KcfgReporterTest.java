@@ -1,0 +1,58 @@
+package io.github.kcfg;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import java.lang.ref.WeakReference;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.util.Collections;
+
+import org.apache.kafka.common.metrics.KafkaMetricsContext;
+import org.apache.kafka.common.metrics.MetricsReporter;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
+
+class KcfgReporterTest {
+    private static long threads() {
+        return Thread.getAllStackTraces().keySet().stream().filter(t -> t.getName().startsWith("kcfg")).count();
+    }
+
+    @Test
+    @Timeout(30)
+    void aClassLoaderGoesAwayAlthoughTheBrokerNeverAnswers() throws Exception {
+        WeakReference<ClassLoader> loader = useAndClose();
+        while (loader.get() != null) {
+            System.gc();
+            Thread.sleep(50);
+        }
+        assertEquals(0, threads());
+    }
+
+    private static WeakReference<ClassLoader> useAndClose() throws Exception {
+        ClassLoader withoutUs = new ClassLoader(Report.class.getClassLoader()) {
+            @Override
+            protected Class<?> loadClass(String name, boolean resolve) throws ClassNotFoundException {
+                if (name.startsWith("io.github.kcfg"))
+                    throw new ClassNotFoundException(name);
+                return super.loadClass(name, resolve);
+            }
+        };
+        try (URLClassLoader loader = new URLClassLoader(new URL[] {Report.class.getProtectionDomain().getCodeSource().getLocation()}, withoutUs);
+             ServerSocket broker = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+            MetricsReporter reporter = (MetricsReporter) loader.loadClass(KcfgReporter.class.getName()).getConstructor().newInstance();
+            reporter.configure(Collections.singletonMap("bootstrap.servers", "127.0.0.1:" + broker.getLocalPort()));
+            reporter.contextChange(new KafkaMetricsContext("kafka.producer"));
+            broker.setSoTimeout(20_000);
+            try (Socket visit = broker.accept()) {
+                assertEquals(0, visit.getInputStream().read());
+                assertEquals(1, threads());
+                reporter.close();
+                reporter.close();
+            }
+            return new WeakReference<>(loader);
+        }
+    }
+}

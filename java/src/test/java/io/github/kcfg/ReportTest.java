@@ -1,0 +1,65 @@
+package io.github.kcfg;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+
+import java.net.URL;
+import java.net.URLClassLoader;
+import java.net.URLDecoder;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.Paths;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class ReportTest {
+    private static String report(String... pairs) throws Exception {
+        Map<String, Object> configs = new HashMap<>();
+        for (int i = 0; i < pairs.length; i += 2)
+            configs.put(pairs[i], pairs[i + 1]);
+        return Report.of("kafka.consumer", configs).json("cluster", 1000);
+    }
+
+    @Test
+    void theSamplesOfPackageSensitiveAreJudgedAlike() throws Exception {
+        List<String> samples = Files.readAllLines(Paths.get("../sensitive/testdata/samples.tsv"));
+        samples.removeIf(line -> line.startsWith("#"));
+        assertTrue(samples.size() > 100);
+        for (String line : samples) {
+            String value = URLDecoder.decode(line.split("\t")[1], "UTF-8");
+            assertEquals(line.startsWith("leaves"), report("client.id", value).contains(value), line);
+        }
+    }
+
+    @Test
+    void theUserIsTheLoginAndNoPartOfThePassword() throws Exception {
+        for (String options : new String[] {"username=\"alice\" password=\"x\\\" username=hunter2 \"", "password='username=hunter2' username=alice"}) {
+            String json = report("security.protocol", "sasl_ssl", "sasl.mechanism", "PLAIN", "sasl.jaas.config", "m required " + options + ";");
+            assertTrue(json.contains("\"user\":\"alice\""), json);
+            assertFalse(json.contains("hunter2"));
+        }
+        assertTrue(report("security.protocol", "SSL", "ssl.keystore.location", "k").contains("\"user\":\"\""));
+    }
+
+    @Test
+    void onlyKafkasOwnAssignorsAreNamed() throws Exception {
+        assertTrue(report().contains("RangeAssignor"));
+        assertFalse(report("partition.assignment.strategy", "com.example.Assignor").contains("Assignor"));
+    }
+
+    @Test
+    void aSpringBootJarHasItsOwnName(@TempDir Path dir) throws Exception {
+        Files.write(Files.createDirectory(dir.resolve("META-INF")).resolve("MANIFEST.MF"), Arrays.asList(
+            "Main-Class: org.springframework.boot.loader.launch.JarLauncher", "Start-Class: com.example.Orders",
+            "Implementation-Title: orders", "Implementation-Version: 2.1.0"));
+        try (URLClassLoader loader = new URLClassLoader(new URL[] {dir.toUri().toURL()})) {
+            assertEquals("orders@v2.1.0", Report.application(loader));
+        }
+    }
+}

@@ -72,6 +72,8 @@ func Parse(content []byte, o Options) (*File, error) {
 	}
 	if err == nil && o.Prefix == "" {
 		err = otherKeys(all)
+	} else if err == nil {
+		all, err = withPrefix(all, o.Prefix)
 	}
 	if err != nil {
 		return nil, err

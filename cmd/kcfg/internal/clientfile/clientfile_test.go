@@ -51,9 +51,11 @@ func TestAFileCountsAsItsClientReadsIt(t *testing.T) {
 	for o, files := range map[Options]map[string]string{
 		{}: {
 			"acks=all \n# K\xf6ln\nschema.registry.url=x\nspring.json.trusted.packages=*\nkey.serializer.encoding=x": "",
-			"acks=1\nrequest.required.acks=-1":        "durable-writes line 2: request.required.acks means nothing.*",
-			"heartbeat.interval.ms=20000":             "heartbeats-in-time",
-			"max.in.flight.requests.per.connection=6": "five-in-flight",
+			"acks=1\nrequest.required.acks=-1":                    "durable-writes line 2: request.required.acks means nothing.*",
+			"heartbeat.interval.ms=20000":                         "heartbeats-in-time",
+			"max.in.flight.requests.per.connection=6":             "five-in-flight",
+			"heartbeat.interval.ms=45000":                         "heartbeats-in-time line 1: Java does not start.*",
+			"delivery.timeout.ms=60000\nrequest.timeout.ms=90000": "line 1: Java does not start.*",
 			"retries=0":                 "retries-outlive-a-failover no-duplicates",
 			"\ufeffacks=1\nlinger.ms=0": "batches",
 			"delivery.timeout=5\nenable.idempotance=1\nACKS=1": "line 1: .* delivery.timeout.ms. line 2: .* enable.idempotence. line 3: .* acks.",
@@ -74,7 +76,9 @@ func TestAFileCountsAsItsClientReadsIt(t *testing.T) {
 			"\xff\xfea\x00=\x001\x00":                          "error: it is in UTF-16.*",
 			" \n":                                              "error: it is empty",
 		},
-		{Prefix: "producer."}:    {"group.id=a\noffset.storage.topic=x\nproducer.acks=1": "durable-writes", "acks=1": "no key begins with producer."},
+		{Prefix: "producer."}: {"group.id=a\noffset.storage.topic=x\nproducer.acks=1": "durable-writes", "acks=1": "no key begins with producer.",
+			"application.id=s\nacks=1\nproducer.linger.ms=100": "durable-writes", "application.id=s\nproducer.acks=all\nacks=1": "",
+			"producer.override.acks=1": "error: line 1: .*longer prefix.*"},
 		{Software: "java/2.7.0"}: {"linger.ms=5": "durable-writes", "enable.idempotence=true": "", "client.id=a": "error: .*--kind producer.*"},
 		{Software: librdkafka}: {
 			"acks=ALL\nenable.idempotence=1\nlinger.ms=5.5\nsocket.timeout.ms=1": "",
@@ -106,6 +110,7 @@ func TestALogIsReadWhateverStandsBeforeItsLines(t *testing.T) {
 		fmt.Fprintf(&mixed, "[pod/a] 2026-12-01T09:00:0%dZ %s\n[pod/b] 2026-12-01T09:00:00Z %s\n", i, line, strings.Split(good, "\n")[i])
 	}
 	for _, text := range []string{
+		before("orders-1 | ", bad) + "\n" + before("billing-1 | ", logged("Producer", "a", "acks = -1")),
 		bad + good, mixed.String(), before("\x1b[36morders-1  |\x1b[0m ", bad), strings.ReplaceAll(bad, "\t", "    "), strings.ReplaceAll(bad, "\n", "\r\n"),
 		fmt.Sprintf(`{"level":"INFO","message":%q}`, bad), logged("Producer", "b", "acks = 0") + bad + good,
 		bad + "the job has retries = 1\n" + logged("Streams", "kgo", "acks = 0") + logged("Consumer", "a", "auto.offset.reset = earliest"),
@@ -113,6 +118,7 @@ func TestALogIsReadWhateverStandsBeforeItsLines(t *testing.T) {
 	} {
 		assert.Equal(t, "durable-writes", outcome(text, o), text)
 	}
+	assert.Contains(t, outcome("\tacks = 1\n"+good, o), "line 1: the log begins inside a block")
 	assert.Equal(t, "java-without-known-faults", outcome(good+"INFO Kafka version: 3.9.1", o))
 	assert.Contains(t, outcome(strings.Split(good, "\tssl")[0], o), "line 1: this block is cut off")
 }

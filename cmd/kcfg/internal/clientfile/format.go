@@ -76,3 +76,20 @@ func otherKeys(all []textfile.Property) (err error) {
 	}
 	return err
 }
+
+// withPrefix returns the properties with a prefix, without it. Streams hands the others on too.
+func withPrefix(all []textfile.Property, prefix string) (out []textfile.Property, err error) {
+	if slices.ContainsFunc(all, func(p textfile.Property) bool { return p.Key == "application.id" }) {
+		out = slices.DeleteFunc(slices.Clone(all), func(p textfile.Property) bool { return pushconfig.KindsOf(p.Key) == 0 })
+	}
+	for _, p := range all {
+		key, ok := strings.CutPrefix(p.Key, prefix)
+		if more, _, _ := strings.Cut(key, "."); ok && (more == "override" || more == "properties") {
+			return nil, fmt.Errorf("line %d: %s has a longer prefix: write --prefix %s%s., or %s", p.Line, p.Key, prefix, more, useTheLog)
+		}
+		if p.Key = key; ok {
+			out = append(out, p)
+		}
+	}
+	return out, nil
+}

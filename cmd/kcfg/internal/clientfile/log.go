@@ -16,6 +16,8 @@ var (
 	version = regexp.MustCompile(`Kafka version ?: (\d[\w.-]*)`)
 	// noise differs between the lines of one process: colors and times.
 	noise = regexp.MustCompile(`\x1b\[[\d;]*m|\d\d:\d\d:\d\d[\d.,]*|\d{10}\.\d+`)
+	// process is the name that docker compose and kubectl put before a line.
+	process = regexp.MustCompile(`^[a-zA-Z][\w.-]* +\||^\[pod/[^\]]+\]`)
 	// escapes are those of JSON and syslog, which put a block into one line.
 	escapes = strings.NewReplacer(`\r`, "", `\n`, "\n", `\t`, "\t", `\u0009`, "\t", `\u003d`, "=", "#012", "\n", "#011", "\t")
 
@@ -30,21 +32,28 @@ type block struct {
 	last    string // key; Java sorts them
 }
 
-// readLog returns the last block of each client id and kind.
+// readLog returns the last block of each process, client id and kind.
 func readLog(text string, o Options) *File {
 	var blocks []*block
-	n := 0
+	n, headless := 0, 0
 	for line := range strings.Lines(text) {
 		if n++; !strings.Contains(line, " =") && !strings.Contains(line, "onfig") && !strings.Contains(line, "Kafka version") || line[0] == '#' && !strings.HasPrefix(line, "#011") {
 			continue
 		}
 		for part := range strings.SplitSeq(escapes.Replace(noise.ReplaceAllString(line, "")), "\n") {
-			blocks = readLine(blocks, part, n)
+			if blocks = readLine(blocks, part, n); len(blocks)+headless == 0 {
+				if m := entry.FindStringSubmatch(part); m != nil && pushconfig.KindsOf(m[2]) != 0 {
+					headless = n
+				}
+			}
 		}
 	}
 	f, seen := new(File), make(map[string]bool)
+	if headless > 0 && len(blocks) > 0 {
+		f.note(headless, "the log begins inside a block: that client is not judged")
+	}
 	for _, b := range slices.Backward(blocks) {
-		name := b.Kind.String() + " " + b.Values["client.id"]
+		name := process.FindString(b.heading) + b.Kind.String() + " " + b.Values["client.id"]
 		if b.Kind == 0 || o.Kind != 0 && !o.Kind.Overlaps(b.Kind) || seen[name] {
 			continue
 		}

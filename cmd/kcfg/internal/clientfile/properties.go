@@ -25,10 +25,7 @@ func (f *File) readProperties(all []textfile.Property, o Options) error {
 	f.Clients = append(f.Clients, c)
 	ofLibrdkafka := defaults(librdkafka, pushconfig.Producer|pushconfig.Consumer)
 	for _, p := range all {
-		key, ok := strings.CutPrefix(p.Key, o.Prefix)
-		if !ok {
-			continue
-		}
+		key := p.Key
 		_, known := ofLibrdkafka[key]
 		switch name := kafkaName(key); {
 		case c.is(librdkafka) && name != key:
@@ -54,7 +51,20 @@ func (f *File) readProperties(all []textfile.Property, o Options) error {
 		!slices.Equal(c.Judge(o.Rules, time.Time{}).Verdicts, either.Judge(o.Rules, time.Time{}).Verdicts) {
 		return errors.New("the keys do not tell what the client is, and a rule depends on it: add --kind producer or --kind consumer")
 	}
+	f.noteTimes(c)
 	return c.settle()
+}
+
+// noteTimes names times that Java refuses together. It is no error, so that the rules about them are heard.
+func (f *File) noteTimes(c *Client) {
+	all := c.withDefaults()
+	ms := func(key string) int { n, _ := strconv.Atoi(all[key]); return n }
+	if line := c.Lines["delivery.timeout.ms"]; c.is(java) && line > 0 && ms("delivery.timeout.ms") < ms("linger.ms")+ms("request.timeout.ms") {
+		f.note(line, "Java does not start with a delivery.timeout.ms below linger.ms + request.timeout.ms")
+	}
+	if line := max(c.Lines["heartbeat.interval.ms"], c.Lines["session.timeout.ms"]); c.is(java) && line > 0 && ms("heartbeat.interval.ms") >= ms("session.timeout.ms") {
+		f.note(line, "Java does not start unless heartbeat.interval.ms is below session.timeout.ms")
+	}
 }
 
 // dropOtherKinds leaves out the keys that the client does not read.

@@ -166,5 +166,5 @@ func (a *Admin) restore(ctx context.Context, c Change, verb string, next func(co
 }
 
 func noTopics(what string) error {
-	return fmt.Errorf("the RPCs have no %s: run kcfg setup for the topics: %w", what, cfgerrors.ErrUnsupported)
+	return fmt.Errorf("the RPCs have no %s: %w", what, cfgerrors.ErrUnsupported)
 }

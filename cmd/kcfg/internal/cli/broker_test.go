@@ -78,6 +78,8 @@ func TestTheBrokerServesTheRPCsAndPrintsWhoReports(t *testing.T) {
 	var errOut bytes.Buffer
 	assert.Equal(t, codeFailed, Run(t.Context(), &errOut, &errOut, append(at, "clients")))
 	assert.Contains(t, errOut.String(), "only the topics tell of clients")
+	assert.Equal(t, codeDone, Run(t.Context(), &errOut, &errOut, append(at, "setup", "--interval", "1m")))
+	assert.Contains(t, errOut.String(), "set the 1 override of the RPCs again")
 }
 
 func TestAPortThatIsTakenIsAFailure(t *testing.T) {

@@ -103,6 +103,8 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 		p.Objections = append(do.objections, p.objections(set, f.now)...)
 	}
 	switch err := p.countMembers(ctx, s, f); {
+	case f.clients == nil && c.maxClients >= 0 && c.unasked():
+		return nil, nil, fmt.Errorf("nothing was changed: --max-clients needs to know all clients: %w", err)
 	case err != nil && c.maxClients >= 0 && c.unasked():
 		return nil, nil, fmt.Errorf("%w: --max-clients needs to know all clients: %w", errUnsure, err)
 	case err != nil && (c.maxClients >= 0 || len(p.Groups) > 0):

@@ -55,7 +55,9 @@ func (a *app) checkVerb() *cobra.Command {
 				return errors.New("--kind, --prefix and --software are for a file that exists: write --where producer")
 			}
 			return a.reports(cmd.Context(), &chosen, func(found []client.ClientReport) error {
-				if len(found) == 0 {
+				if len(found) == 0 && filepath.Ext(chosen.name) != "" {
+					return fmt.Errorf("%w. For a file, write --properties %s", errNone, output.Shell(chosen.name))
+				} else if len(found) == 0 {
 					return errNone
 				}
 				var all applications

@@ -50,6 +50,9 @@ func (p *plan) table(t *output.Table) {
 	for _, e := range p.TrialEnds {
 		t.Line("When a trial ends at %s, %s of %s goes from %s to %s.", moment(e.At), e.Key, count(e.Clients, "client"), output.Quote(e.From), output.Quote(e.To))
 	}
+	if p.Suspended && !p.switches {
+		t.Line("Clients do all this only after kcfg resume.")
+	}
 	if p.Unseen > 0 {
 		t.Line("Their groups have %s without a report, which may get it too.", count(p.Unseen, "member"))
 	}

@@ -40,6 +40,7 @@ func (j *alteration) propose(ctx context.Context, s session, f *cluster) (*propo
 			if question = wholeGroup(j.changed(f, entities, least), j.changed(f, entities, 0), percent); question == "" {
 				return nil, fmt.Errorf("--percent %d reaches no client: the smallest that does is %d", j.percent, least)
 			}
+			question += fmt.Sprintf(", and it takes a trial for %d%% to reach it", least)
 			percent, changed = least, j.changed(f, entities, least)
 		case slices.ContainsFunc(f.clients, func(c client.ClientReport) bool {
 			return slices.ContainsFunc(entities, func(e dynconfig.Entity) bool { return gets(&c, e) })

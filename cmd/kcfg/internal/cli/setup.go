@@ -47,6 +47,9 @@ func (a *app) setupVerb() *cobra.Command {
 				if err := a.checkInterval(ctx, s, plan.Interval); err != nil {
 					return err
 				}
+				if was, err := s.Overrides(ctx); err == nil && was.Header.Version == 0 && len(was.All) > 0 {
+					a.warn("the topics take over from the RPCs: set the %s of the RPCs again", count(len(was.All), "override"))
+				}
 				done, err := s.Setup(ctx, plan)
 				if errors.Is(err, client.ErrNoOverrides) {
 					err = fmt.Errorf("%w. kcfg setup --reports-only works without them", err)
@@ -88,7 +91,7 @@ func (a *app) checkInterval(ctx context.Context, s session, interval time.Durati
 		return nil
 	}
 	reports, err := s.Reports(ctx)
-	if _, missing := errors.AsType[*cfgerrors.NotSetUpError](err); missing || err == nil && len(reports.Clients) == 0 {
+	if _, missing := errors.AsType[*cfgerrors.NotSetUpError](err); missing || errors.Is(err, cfgerrors.ErrUnsupported) || err == nil && len(reports.Clients) == 0 {
 		return nil // there are no clients yet
 	}
 	if err != nil {

@@ -19,7 +19,7 @@ import (
 const statusHelp = `Status shows how far the overrides are: how many clients have applied each, how many
 refuse it and why, and when the last client looks for it.
 
-It ends with 2 if a client refuses an override, and with 4 if one has yet to apply it. A
+It ends with 4 if a client has yet to apply an override, else with 2 if one refuses it. A
 --watch that has no client left to watch ends with 2 too.`
 
 func (a *app) statusVerb() *cobra.Command {
@@ -31,13 +31,17 @@ func (a *app) statusVerb() *cobra.Command {
   kcfg status --client-id analytics-warehouse --watch`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.connected(cmd.Context(), func(_ context.Context, s session) error {
-				document := make(map[string]any)
+				document, anyone := make(map[string]any), false
 				found, err := a.look(cmd.Context(), s, watch, func(f *cluster) []plannedChange {
 					if document["suspended"] = f.Suspension != nil; f.Suspension != nil {
 						document["suspension"] = f.Suspension
 					}
+					anyone = slices.ContainsFunc(f.clients, func(c client.ClientReport) bool { return chosen.has(dynconfig.User(c.User).Client(c.ClientID)) })
 					return plannedChanges(slices.DeleteFunc(slices.Clone(f.All), func(o dynconfig.Override) bool { return !chosen.has(o.Entity) }))
 				})
+				if err == nil && watch && !anyone {
+					err = errNone
+				}
 				if a.print.IsTable() {
 					return err
 				}
@@ -68,7 +72,13 @@ type progress struct {
 
 // progressOf returns how far changes are at the clients.
 func progressOf(f *cluster, changes []plannedChange) []progress {
-	out := []progress{}
+	out, all := []progress{}, f.All
+	if f.Header.Suspended {
+		all = nil
+	}
+	if f.Header.Suspended && slices.ContainsFunc(changes, func(c plannedChange) bool { return c.Then != nil }) {
+		return yetToReturn(f, slices.Clone(changes))
+	}
 	for _, c := range changes {
 		if c.override.Key != "" {
 			out = append(out, progress{Entity: c.Entity, Key: c.Key, Value: c.Then, Others: make(map[string]int)})
@@ -76,7 +86,7 @@ func progressOf(f *cluster, changes []plannedChange) []progress {
 	}
 	for i := range f.clients {
 		c := &f.clients[i]
-		decided := dynconfig.Decide(&c.Report, f.All, f.now).States
+		decided := dynconfig.Decide(&c.Report, all, f.now).States
 		for j := range out {
 			if gets(c, changes[j].override.Entity) {
 				out[j].add(c, find(decided, out[j].Key))
@@ -84,6 +94,14 @@ func progressOf(f *cluster, changes []plannedChange) []progress {
 		}
 	}
 	return out
+}
+
+// yetToReturn returns the suspended overrides that clients still use.
+func yetToReturn(f *cluster, suspended []plannedChange) []progress {
+	for i := range suspended {
+		suspended[i].Then = nil
+	}
+	return slices.DeleteFunc(progressOf(f, suspended), func(p progress) bool { return !p.pending })
 }
 
 // add counts a client for which an override was decided, nil for none.
@@ -152,9 +170,6 @@ func (a *app) look(ctx context.Context, s session, untilDone bool, changes func(
 		}
 		if err != nil {
 			return nil, err
-		}
-		if f.Header.Suspended {
-			f.All = nil
 		}
 		found := progressOf(f, changes(f))
 		if err := a.printNew(found, f.Suspension, printed); err != nil {

@@ -63,7 +63,7 @@ func requiredACLs(names control.Names, plan ACLPlan) []ACL {
 		add(p, kmsg.ACLResourceTypeTopic, names.Overrides, kadm.OpRead, kadm.OpWrite)
 		add(p, kmsg.ACLResourceTypeTransactionalId, names.Overrides, kadm.OpWrite)
 		add(p, kmsg.ACLResourceTypeGroup, "*", kadm.OpDescribe)
-		add(p, kmsg.ACLResourceTypeTopic, "*", kadm.OpDescribe)
+		add(p, kmsg.ACLResourceTypeTopic, "*", kadm.OpDescribe, kadm.OpDescribeConfigs)
 		cluster, name := Resource{Type: kmsg.ConfigResourceTypeBroker}.acl()
 		add(p, cluster, name, kadm.OpDescribe, kadm.OpDescribeConfigs)
 		if names.Reports == control.DefaultNames("").Reports { // a team must not configure the brokers of all

@@ -33,6 +33,7 @@ func TestRequiredACLsAreThoseOfThePlan(t *testing.T) {
 	}
 	assert.Equal(t, []string{
 		`'Group:ops' --operation Describe --topic '*'`,
+		`'Group:ops' --operation DescribeConfigs --topic '*'`,
 		`'Group:ops' --operation DescribeConfigs --topic 'it'\''s'`,
 		`'Group:ops' --operation AlterConfigs --topic 'it'\''s'`,
 		`'Group:ops' --operation Read --topic 'x._kcfg_clients'`,

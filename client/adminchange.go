@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -24,7 +25,7 @@ type Change struct {
 	// ValidateOnly asks for every check and no change.
 	ValidateOnly bool
 	// Seen is that of the Overrides on which the change is based. If the header, or one of its
-	// keys for the same clients, was changed since, it is refused with a
+	// keys for the same clients, was changed since, all of it is refused with a
 	// *cfgerrors.ConflictError. 0 is for no check.
 	Seen int64
 }
@@ -56,6 +57,9 @@ func (a *Admin) change(ctx context.Context, c Change, verb string, out []Altered
 		for i := range out {
 			if one := &out[i]; one.Err == nil {
 				one.Overrides, one.Err = a.check(ctx, c, l, at, one.Overrides)
+				if _, outdated := errors.AsType[*cfgerrors.ConflictError](one.Err); outdated {
+					return one.Err
+				}
 				all = append(all, one.Overrides...)
 			}
 		}
@@ -109,7 +113,7 @@ func (a *Admin) check(ctx context.Context, c Change, l control.Log, at time.Time
 				}
 			}
 		}
-		o.Before, o.By, o.Reason, o.At = was.Setting, c.By, c.Reason, at
+		o.Before, o.By, o.Reason, o.At = was.Setting, c.By, cmp.Or(c.Reason, o.Reason), at
 		if k, v := o.Encode(l.Header.Cluster); len(k)+len(v) > dynconfig.MaxRecord {
 			return nil, cfgerrors.Refused(kerr.InvalidConfig.Code, fmt.Sprintf("the record of %s would be larger than %d bytes: give a shorter reason", o.Key, dynconfig.MaxRecord))
 		}

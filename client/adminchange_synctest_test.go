@@ -57,6 +57,28 @@ func TestOfTwoOperatorsAtOnceOneIsRefused(t *testing.T) {
 	})
 }
 
+func TestOverridesAreSetAsAWholeOrNotAtAll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{})
+		acks := func(e dynconfig.Entity, value string) dynconfig.Override {
+			return dynconfig.Override{Entity: e, Key: "acks", Setting: dynconfig.Setting{Standing: &value}}
+		}
+		seen, err := c.admin.Overrides(t.Context())
+		require.NoError(t, err)
+		c.change(set(alice, "acks", "1"))
+		for why, other := range map[string]dynconfig.Override{
+			"outdated": acks(alice, "all"), "twice": acks(everyone, "1"), "invalid": acks(dynconfig.User("bob"), "2"), "no user": acks(dynconfig.Entity{}, "1"),
+		} {
+			_, err = c.admin.SetOverrides(t.Context(), client.Change{Seen: seen.Seen}, acks(everyone, "-1"), other)
+			require.Error(t, err, why)
+			assert.Empty(t, now(t, c, everyone), why)
+		}
+		_, err = c.admin.SetOverrides(t.Context(), client.Change{}, acks(everyone, "-1"), dynconfig.Override{Entity: alice, Key: "acks"})
+		require.NoError(t, err)
+		assert.Equal(t, "acks=all ", now(t, c, everyone)+now(t, c, alice))
+	})
+}
+
 // abandon writes an override as a tool that dies before it commits.
 func (c *cluster) abandon(o dynconfig.Override) {
 	c.t.Helper()

@@ -59,7 +59,7 @@ func (a *Admin) Undo(ctx context.Context, c Change, id int64) ([]Altered, error)
 			if last != e && (len(all) == 0 || all[len(all)-1].event != i) {
 				return nil, conflict(last, o)
 			}
-			o.Setting = o.Before
+			o.Setting, o.Reason = o.Before, ""
 			out = append(out, o)
 		}
 		return out, nil
@@ -154,14 +154,7 @@ func (a *Admin) restore(ctx context.Context, c Change, verb string, next func(co
 			return nil, noTopics("trials and no history")
 		}
 		all, err := next(l)
-		for _, o := range all {
-			i := slices.IndexFunc(out, func(one Altered) bool { return one.Entity == o.Entity })
-			if i < 0 {
-				i, out = len(out), append(out, Altered{Entity: o.Entity})
-			}
-			out[i].Overrides = append(out[i].Overrides, o)
-		}
-		return out, err
+		return byEntity(all), err
 	})
 }
 

@@ -120,16 +120,13 @@ func (a *Admin) AlterOverrides(ctx context.Context, c Change, alterations ...Alt
 // alter returns the overrides of an entity as they are after an alteration.
 func (a *Admin) alter(l control.Log, one Alteration) (out []dynconfig.Override, err error) {
 	e := one.Entity
-	id, _ := e.ClientID()
-	if err := errors.Join(a.checkName(IdentifierACLPrincipal, e.User()), a.checkName(IdentifierClientID, id)); err != nil {
+	if err := a.checkEntity(e); err != nil {
 		return nil, err
 	}
 	refuse := func(code *kerr.Error, format string, args ...any) ([]dynconfig.Override, error) {
 		return nil, cfgerrors.Refused(code.Code, fmt.Sprintf(format, args...))
 	}
 	switch {
-	case e.User() == "":
-		return refuse(kerr.InvalidRequest, "the entity has no user")
 	case one.Percent < 0 || one.Percent > 99:
 		return refuse(kerr.InvalidRequest, "a trial for %d%% of the clients: it must be from 1 to 99, or 0 for all", one.Percent)
 	case !one.Until.IsZero() && !one.Until.After(a.Now()):
@@ -163,6 +160,7 @@ func (a *Admin) alter(l control.Log, one Alteration) (out []dynconfig.Override, 
 
 // apply returns an override with another value, nil for the client's own.
 func (one *Alteration) apply(o dynconfig.Override, value *string) dynconfig.Override {
+	o.Reason = ""
 	switch was := o.Standing; {
 	case one.Percent != 0 || !one.Until.IsZero():
 		o.Trial = &dynconfig.Trial{Value: value, Percent: one.Percent, Until: one.Until.UTC().Truncate(time.Second)}
@@ -184,6 +182,14 @@ func find(all []dynconfig.Override, e dynconfig.Entity, key string) dynconfig.Ov
 		}
 	}
 	return dynconfig.Override{Entity: e, Key: key}
+}
+
+func (a *Admin) checkEntity(e dynconfig.Entity) error {
+	if e.User() == "" {
+		return cfgerrors.Refused(kerr.InvalidRequest.Code, "the entity has no user")
+	}
+	id, _ := e.ClientID()
+	return errors.Join(a.checkName(IdentifierACLPrincipal, e.User()), a.checkName(IdentifierClientID, id))
 }
 
 // checkName returns why a name cannot be sent, or is not to be with

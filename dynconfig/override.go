@@ -3,6 +3,7 @@ package dynconfig
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"time"
 )
 
@@ -59,4 +60,26 @@ func (t *Trial) Running(now time.Time) bool {
 func (t *Trial) Covers(name string) bool {
 	sum := sha256.Sum256([]byte(name))
 	return t.Percent == 0 || int(binary.BigEndian.Uint64(sum[:])%100) < t.Percent
+}
+
+// Normal returns the setting as it is stored for a key, or why it cannot be.
+func (s Setting) Normal(key string) (Setting, error) {
+	values := []**string{&s.Standing, &s.Fallback}
+	if t := s.Trial; t != nil {
+		if !Known(key) || t.Percent < 0 || t.Percent > 99 || t.Percent == 0 && t.Until.IsZero() {
+			return s, errors.New("a trial needs a key that can be overridden, and a percentage from 1 to 99 or an end")
+		}
+		s.Trial = &Trial{t.Value, t.Percent, t.Until.UTC().Truncate(time.Second)}
+		values = append(values, &s.Trial.Value)
+	}
+	for _, v := range values {
+		if *v != nil {
+			n, err := Parse(key, **v)
+			if err != nil {
+				return s, err
+			}
+			*v = new(Text(key, n))
+		}
+	}
+	return s, nil
 }

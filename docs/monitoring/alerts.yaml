@@ -3,12 +3,26 @@ groups:
   - name: kcfg
     rules:
       - alert: KcfgNewErrorViolation
-        expr: kcfg_violations{severity="error"} > kcfg_violations{severity="error"} offset 1d
+        # It is there now, and was not for more than half an hour of the last day while kcfg serve
+        # looked. Only the job counts of the target's labels: give each cluster its own.
+        expr: |
+          max by (job, application, owner, rule) (kcfg_error_violations)
+          and
+          count_over_time(max by (job, application, owner, rule) (kcfg_error_violations)[1d:5m]) + 6
+            < on (job) group_left count_over_time(max by (job) (kcfg_error_violations_cut)[1d:5m])
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ or $labels.owner "An application without an owner" }} newly violates {{ $labels.rule }}'
-          description: The overview of kcfg serve says which application it is, and what to change.
+          summary: '{{ or $labels.application "An application" }} of {{ or $labels.owner "an unknown owner" }} newly violates {{ $labels.rule }}'
+          description: Its page in kcfg serve has the line to change.
+
+      - alert: KcfgViolationsCut
+        expr: max by (job) (kcfg_error_violations_cut) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} violations cannot raise an alert'
+          description: The metric is full. The pages of kcfg serve have all of them.
 
       - alert: KcfgOverrideNotApplied
         # Longer than two intervals of kcfg setup.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -28,28 +29,12 @@ func (a *app) clientsVerb() *cobra.Command {
   kcfg clients --where "'refused' in overrides" --output json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.reports(cmd.Context(), &chosen, func(found []client.ClientReport) error {
-				return a.print.Print(view(found), func(t *output.Table) { clientsTable(t, found) })
+				return a.print.Print(snapshot.FileOf(found), func(t *output.Table) { clientsTable(t, found) })
 			})
 		},
 	}
 	chosen.addFlags(cmd.Flags())
 	return cmd
-}
-
-// clientView is a client in a document.
-type clientView struct {
-	pushconfig.Report
-
-	At     time.Time `json:"reported"`
-	Silent bool      `json:"silent"`
-}
-
-func view(all []client.ClientReport) any {
-	out := make([]clientView, len(all))
-	for i := range all {
-		out[i] = clientView{all[i].Report, all[i].At.UTC(), all[i].Silent}
-	}
-	return map[string]any{"clients": out}
 }
 
 func clientsTable(t *output.Table, all []client.ClientReport) {

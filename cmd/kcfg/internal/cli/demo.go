@@ -45,7 +45,13 @@ func demonstrate(ctx context.Context, prefix string, connect ...kgo.Opt) (end fu
 				end()
 				return nil, startErr
 			}
-			running.Go(func() { d.work(ctx, cl) })
+			running.Go(func() {
+				if d.name == demoTuned {
+					d.tune(ctx, cl, prefix, connect)
+				} else {
+					d.work(ctx, cl)
+				}
+			})
 		}
 		if d.uses != unseen {
 			seen += d.clients
@@ -96,6 +102,19 @@ func (d *demoApp) start(prefix string, connect []kgo.Opt) (*kgo.Client, error) {
 		opts = append(opts, kgo.WithHooks(client.NewReporter(ours...)))
 	}
 	return kgo.NewClient(opts...)
+}
+
+// tune works, and replaces the client again and again by one with another linger.ms. So there is a
+// change to see whenever kcfg serve was started.
+func (d *demoApp) tune(ctx context.Context, cl *kgo.Client, prefix string, connect []kgo.Opt) {
+	for n := 0; cl != nil; n++ {
+		life, cancel := context.WithTimeout(ctx, 17*time.Second)
+		d.work(life, cl)
+		if cancel(); ctx.Err() != nil {
+			return
+		}
+		cl, _ = d.start(prefix, append(slices.Clone(connect), kgo.ProducerLinger(time.Duration(20+n%200)*time.Millisecond))) // as the first one did
+	}
 }
 
 // work produces and consumes a little.

@@ -24,6 +24,9 @@ const (
 	managed        // with client.New
 )
 
+// demoTuned is the application whose team tries one value after the other.
+const demoTuned = "inventory-api"
+
 // demoFleet has the applications of a shop, with the faults that many clusters have.
 func demoFleet() []demoApp {
 	with := func(opts ...kgo.Opt) []kgo.Opt { return opts }
@@ -48,7 +51,7 @@ func demoFleet() []demoApp {
 		{"shipping-labels", "team-shipping", 2, reports, "shipments", "", with(kgo.SessionTimeout(10 * time.Second))},
 		{"partner-feed", "", 2, unseen, "shipments", "", with(kgo.ClientID("rdkafka"))},
 
-		{"inventory-api", "team-inventory", 2, reports, "", "products", with(kgo.RecordDeliveryTimeout(10 * time.Second))},
+		{demoTuned, "team-inventory", 2, reports, "", "products", with(kgo.RecordDeliveryTimeout(10 * time.Second))},
 		{"inventory-stock", "team-inventory", 2, managed, "orders", "products", nil},
 		{"pricing", "team-inventory", 2, reports, "products", "", nil},
 

@@ -21,7 +21,9 @@ import (
 const describeHelp = `Describe prints what is set: for users and their client ids the quotas and overrides,
 and as supported.configs the keys that their clients accept; for topics, brokers, groups and
 client metrics their configurations. Without a name it prints those of every entity of
-the type. It takes the arguments of kafka-configs.sh.`
+the type. It takes the arguments of kafka-configs.sh.
+
+--entity-type overrides prints all overrides and nothing else: as yaml, a file for kcfg apply.`
 
 func (a *app) describeVerb() *cobra.Command {
 	var flags *entityFlags
@@ -29,9 +31,13 @@ func (a *app) describeVerb() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "describe", Short: "Print what is set for users, client ids, topics, brokers and groups", Long: describeHelp, Args: cobra.NoArgs,
 		Example: `  kcfg describe --entity-type users
+  kcfg describe --entity-type overrides --output yaml
   kcfg describe --user team-orders --client-id orders-api
   kcfg describe --topic orders --all --output json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if flags.overrides && len(flags.types)+len(flags.names)+len(flags.short) == 0 {
+				return a.connected(cmd.Context(), a.describeOverrides)
+			}
 			t, err := flags.target()
 			if err != nil {
 				return err
@@ -108,14 +114,20 @@ func (s session) describe(ctx context.Context, t target, all bool) (d descriptio
 	if missing, is := errors.AsType[*cfgerrors.NotSetUpError](err); is && missing.Missing {
 		d.notSetUp, err = t[0].Type != "ip", nil // any Kafka has quotas
 	}
-	for _, o := range overrides.All {
-		if e := targetOf(o.Entity); t.matches(e) {
-			d.Configs = append(d.Configs, setting{Entity: e, Key: o.Key, Value: o.Standing, Source: sourceOverride, Override: &o})
-		}
-	}
-	d.Configs, d.Suspension, d.Supported = append(d.Configs, quotas...), overrides.Suspension, s.supported(ctx, t)
+	d.Configs, d.Suspension, d.Supported = append(t.settings(overrides.All), quotas...), overrides.Suspension, s.supported(ctx, t)
 	slices.SortStableFunc(d.Configs, byEntity)
 	return d, errors.Join(quotasErr, err)
+}
+
+// settings returns those of the overrides that are for the target.
+func (t target) settings(all []dynconfig.Override) []setting {
+	out := []setting{}
+	for _, o := range all {
+		if e := targetOf(o.Entity); t.matches(e) {
+			out = append(out, setting{Entity: e, Key: o.Key, Value: o.Standing, Source: sourceOverride, Override: &o})
+		}
+	}
+	return out
 }
 
 // supported returns supported.configs of KIP-649. Without the right to read reports there is none.

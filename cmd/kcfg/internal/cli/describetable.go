@@ -46,13 +46,13 @@ func note(s *setting) string {
 	case o != nil:
 		var parts []string
 		if trial := o.Trial; trial != nil {
-			parts = append(parts, fmt.Sprintf("trial of %s for %d%% of the clients", valueText(trial.Value), cmp.Or(trial.Percent, 100)))
+			parts = append(parts, fmt.Sprintf("trial of %s for %d%% of the clients", output.Value(trial.Value), cmp.Or(trial.Percent, 100)))
 			if !trial.Until.IsZero() {
 				parts = append(parts, "until "+moment(trial.Until))
 			}
 		}
 		if !o.At.IsZero() {
-			parts = append(parts, fmt.Sprintf("set by %s at %s", cmp.Or(o.By, "an unknown user"), moment(o.At)), "before: "+valueText(o.Before.Standing))
+			parts = append(parts, fmt.Sprintf("set by %s at %s", cmp.Or(o.By, "an unknown user"), moment(o.At)), "before: "+output.Value(o.Before.Standing))
 		}
 		if o.Reason != "" {
 			parts = append(parts, "reason: "+o.Reason)
@@ -64,12 +64,4 @@ func note(s *setting) string {
 		return "read-only"
 	}
 	return ""
-}
-
-// valueText is a value that is set, or that is not.
-func valueText(v *string) string {
-	if v == nil {
-		return "the client's own"
-	}
-	return *v
 }

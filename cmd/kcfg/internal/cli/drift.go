@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -17,20 +18,28 @@ const driftHelp = `Drift shows the values that differ among clients of one kind 
 or in the same group, and how many clients have each. With --from-defaults it shows the
 values that are not the default.
 
-Values are those in force: an override that all clients have applied is no drift.`
+Values are those in force: an override that all clients have applied is no drift.
+
+With --against it shows what changed since kcfg clients --output json saved a file: which
+applications are new or gone, and which have another value or library.`
 
 func (a *app) driftVerb() *cobra.Command {
 	var (
 		chosen selection
 		by     = "client-id"
 		d      drift
+		saved  string
 	)
 	cmd := &cobra.Command{
-		Use: "drift", Short: "Show what differs among clients that should be alike", Long: driftHelp, Args: cobra.NoArgs,
+		Use: "drift", Short: "Show what differs among clients that should be alike, or what changed", Long: driftHelp, Args: cobra.NoArgs,
 		Example: `  kcfg drift
   kcfg drift --by group --key session.timeout.ms
-  kcfg drift --client-id orders-api --from-defaults`,
+  kcfg drift --client-id orders-api --from-defaults
+  kcfg drift --against friday.json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if saved != "" {
+				return a.against(cmd.Context(), saved, &chosen, d.keys)
+			}
 			if d.byGroup = by == "group"; !d.byGroup && by != "client-id" {
 				return fmt.Errorf("--by must be client-id or group")
 			}
@@ -44,6 +53,9 @@ func (a *app) driftVerb() *cobra.Command {
 	cmd.Flags().StringVar(&by, "by", by, "compare clients with the same `client-id` or group")
 	cmd.Flags().StringArrayVar(&d.keys, "key", nil, "look at this `key` only; may be repeated")
 	cmd.Flags().BoolVar(&d.fromDefaults, "from-defaults", false, "show what is not the default")
+	cmd.Flags().StringVar(&saved, "against", "", "show what changed since kcfg clients --output json wrote this `file`")
+	cmd.MarkFlagsMutuallyExclusive("against", "by")
+	cmd.MarkFlagsMutuallyExclusive("against", "from-defaults")
 	return cmd
 }
 
@@ -66,9 +78,6 @@ type driftValue struct {
 	Instances []string `json:"instances"`
 }
 
-// ownNames are the keys whose values differ by their nature.
-var ownNames = [...]string{"bootstrap.servers", "client.id", "client.rack", "group.id", "group.instance.id", "transactional.id"}
-
 // find returns the values that differ, sorted by name, kind and key, and the most frequent
 // value first.
 func (d *drift) find(all []client.ClientReport) []driftValue {
@@ -88,7 +97,7 @@ func (d *drift) find(all []client.ClientReport) []driftValue {
 			continue
 		}
 		for _, one := range inForce(c) {
-			if d.keys == nil && slices.Contains(ownNames[:], one.Key) || d.keys != nil && !slices.Contains(d.keys, one.Key) {
+			if d.keys == nil && grouping.IsName(one.Key) || d.keys != nil && !slices.Contains(d.keys, one.Key) {
 				continue
 			}
 			at := place{name, c.Kind, one.Key}

@@ -109,6 +109,8 @@ type entityFlags struct {
 	types []part
 	names []*string // of the types, in the same order
 	short []part
+
+	overrides bool // all of them, and nothing else
 }
 
 func addEntityFlags(fs *pflag.FlagSet) *entityFlags {
@@ -118,6 +120,10 @@ func addEntityFlags(fs *pflag.FlagSet) *entityFlags {
 		plurals = append(plurals, t.plural)
 	}
 	fs.Func("entity-type", "`type` of the entity: "+strings.Join(plurals, ", ")+"; users and clients go together", func(s string) error {
+		if s == "overrides" {
+			f.overrides = true
+			return nil
+		}
 		i := slices.Index(plurals, s)
 		if i < 0 {
 			return fmt.Errorf("it must be one of %s", strings.Join(plurals, ", "))
@@ -160,6 +166,9 @@ func noValue(fs *pflag.FlagSet, name, usage string, given func()) {
 }
 
 func (f *entityFlags) target() (target, error) {
+	if f.overrides {
+		return nil, errors.New("--entity-type overrides is for kcfg describe, without another type or a name")
+	}
 	if len(f.names) > len(f.types) {
 		return nil, errors.New("there are more names than --entity-type")
 	}

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"strconv"
 	"time"
 
@@ -29,9 +27,9 @@ func (a *app) historyVerb() *cobra.Command {
 				}
 				views := make([]eventView, len(events))
 				for i, e := range events {
-					views[i] = eventView{e.ID, e.At, e.By, e.Reason, e.Undone && e.Undoes == 0, e.Undoes, plannedChanges(e.Overrides), e.Header}
+					views[i] = eventView{e.ID, e.At, e.By, e.Reason, e.Undone && e.Undoes == 0, e.Undoes, plannedChanges(e.Overrides), e.Header, output.Fate(&e, s.Now())}
 				}
-				return a.print.Print(map[string]any{"history": views}, func(t *output.Table) { historyTable(t, views, s.Now()) })
+				return a.print.Print(map[string]any{"history": views}, func(t *output.Table) { historyTable(t, views) })
 			})
 		},
 	}
@@ -47,22 +45,15 @@ type eventView struct {
 	Undoes  int64             `json:"undoes,omitempty"` // the ID of the change that it took back
 	Changes []plannedChange   `json:"changes"`
 	Header  *dynconfig.Header `json:"header,omitempty"`
+
+	fate string
 }
 
-func historyTable(t *output.Table, all []eventView, now time.Time) {
+func historyTable(t *output.Table, all []eventView) {
 	t.Header("ID", "AT", "BY", "FOR", "KEY", "BEFORE", "AFTER", "REASON", "STATE")
 	for _, e := range all {
-		state := ""
-		switch {
-		case e.Undoes != 0:
-			state = fmt.Sprint("undoes ", e.Undoes)
-		case e.Undone && !slices.ContainsFunc(e.Changes, func(c plannedChange) bool { return c.override.Trial == nil || c.override.Trial.Running(now) }):
-			state = "ended"
-		case e.Undone:
-			state = "undone"
-		}
 		for _, c := range e.Changes {
-			t.Row(e.ID, moment(e.At), e.By, output.Long(c.Entity.text()), c.Key, c.Now, c.Then, output.Long(e.Reason), state)
+			t.Row(e.ID, moment(e.At), e.By, output.Long(c.Entity.text()), c.Key, c.Now, c.Then, output.Long(c.override.Reason), e.fate)
 		}
 		if e.Header != nil {
 			what := "overrides in force"

@@ -2,12 +2,12 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -127,27 +127,9 @@ func newValue(s dynconfig.Setting) string {
 func plannedChanges(all []dynconfig.Override) []plannedChange {
 	out := []plannedChange{}
 	for _, o := range all {
-		out = append(out, plannedChange{targetOf(o.Entity), o.Key, settingText(o.Before), settingText(o.Setting), o})
+		out = append(out, plannedChange{targetOf(o.Entity), o.Key, output.Setting(o.Before), output.Setting(o.Setting), o})
 	}
 	return out
-}
-
-// settingText returns what is set in words, nil for nothing.
-func settingText(s dynconfig.Setting) *string {
-	if s.Trial == nil {
-		return s.Standing
-	}
-	text := valueText(s.Trial.Value)
-	if s.Trial.Percent > 0 {
-		text += fmt.Sprintf(" for %d%%", s.Trial.Percent)
-	}
-	if !s.Trial.Until.IsZero() {
-		text += " until " + moment(s.Trial.Until)
-	}
-	if s.Standing != nil {
-		text += ", else " + *s.Standing
-	}
-	return &text
 }
 
 // addGroups adds the groups with members whose session timeout changes.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
 func (p *plan) table(t *output.Table) {
@@ -42,7 +43,7 @@ func (p *plan) table(t *output.Table) {
 	}
 	if !p.End.IsZero() {
 		again := ""
-		if len(p.Groups) > 0 {
+		if len(p.Groups) > 0 && slices.ContainsFunc(p.Changes, func(c plannedChange) bool { return c.Key == dynconfig.SessionTimeout && c.override.Trial != nil }) {
 			again = ", with another rebalance"
 		}
 		t.Line("The last client has it at %s. At %s what stood before the trial comes back by itself%s.", moment(p.Start), moment(p.End), again)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/released"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -39,7 +40,7 @@ func TestWhatScriptsUseOfTheCommandStays(t *testing.T) {
 	var version map[string]any
 	require.NoError(t, json.Unmarshal([]byte(run(t, "version", "-o", "json")), &version))
 	for verb, document := range map[string]any{
-		"clients":  view(nil), // show prints the same
+		"clients":  snapshot.FileOf(nil), // show prints the same
 		"drift":    map[string]any{"drift": []drift{}},
 		"check":    judgement{},
 		"describe": map[string]any{"configs": []setting{}},

@@ -87,7 +87,7 @@ func (a *app) root() *cobra.Command {
 	fs.StringVar(&a.prefix, "topics-prefix", "", "use the topics of kcfg whose names begin with this `text`")
 	fs.StringVarP(&a.print.Format, "output", "o", output.Formats()[0], "print a `table`, json or yaml")
 	fs.DurationVar(&a.timeout.length, "timeout", 30*time.Second, "give up after this `time`; the default does not count the time that brokers throttle")
-	root.AddCommand(a.clientsVerb(), a.showVerb(), a.driftVerb(), a.checkVerb(), a.rulesVerb(), a.describeVerb(), a.alterVerb(),
+	root.AddCommand(a.clientsVerb(), a.showVerb(), a.driftVerb(), a.checkVerb(), a.rulesVerb(), a.describeVerb(), a.alterVerb(), a.applyVerb(),
 		a.statusVerb(), a.confirmVerb(), a.undoVerb(), a.historyVerb(), a.suspendVerb(), a.resumeVerb(),
 		a.serveVerb(), a.setupVerb(), a.aclsVerb(), a.brokerVerb(), a.versionVerb())
 	return root

@@ -12,17 +12,18 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/serve"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
 const serveHelp = `Serve shows the whole fleet on web pages: which applications violate a rule, whose they are
-and what to change, the overrides, and which members of groups do not report yet. /metrics
-is for Prometheus, /api has the pages as JSON, and /healthz says whether the topics were read.
+and what to change, what changed, the overrides and their history, and who does not report yet.
+/metrics is for Prometheus, /api has the pages as JSON, and /healthz says whether the topics were read.
 
 It waits while no broker can be reached, and reads changed passwords and certificates again.
 A wrong one ends it at the start.
 
-It only reads. Others than this machine reach it only with --listen, which then needs a
+It only reads the cluster. Others than this machine reach it only with --listen, which then needs a
 certificate, and a password (of any user name) or certificates of readers, or --no-auth.
 With several teams, --topics-prefix is a list: --topics-prefix orders.,billing.`
 
@@ -66,6 +67,7 @@ func (a *app) serveVerb() *cobra.Command {
 	}
 	fs := cmd.Flags()
 	fs.StringVar(&o.Access.Listen, "listen", "localhost:8090", "serve on this `address`")
+	fs.StringVar(&o.Snapshots, "snapshots", "", "keep a file of the clients for each of the last 14 days in this `directory` (default: in memory)")
 	rulesFlag(fs, &files.rules)
 	fs.StringVar(&files.cert, "page-cert", "", "serve with the certificate in this PEM `file`")
 	fs.StringVar(&files.key, "page-key", "", "the private key of --page-cert, a PEM `file`")
@@ -80,6 +82,11 @@ func (f *serveFiles) read(o *serve.Options) error {
 	var err error
 	if o.Rules, _, err = readRules(f.rules); err != nil {
 		return err
+	}
+	if o.Snapshots != "" {
+		if err := snapshot.Prepare(o.Snapshots); err != nil {
+			return fmt.Errorf("--snapshots: %w", err)
+		}
 	}
 	if f.password != "" {
 		read, err := textfile.Read(f.password)

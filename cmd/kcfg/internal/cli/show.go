@@ -10,6 +10,7 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -28,7 +29,7 @@ func (a *app) showVerb() *cobra.Command {
 				if len(found) == 0 {
 					return errNone
 				}
-				return a.print.Print(view(found), func(t *output.Table) {
+				return a.print.Print(snapshot.FileOf(found), func(t *output.Table) {
 					for i := range found {
 						showClient(t, &found[i])
 					}

@@ -140,7 +140,7 @@ func (p *progress) add(c *client.ClientReport, decided *pushconfig.Override) {
 }
 
 func (p *progress) text() string {
-	line := fmt.Sprintf("%s, %s=%s: ", p.Entity.text(), p.Key, valueText(p.Value))
+	line := fmt.Sprintf("%s, %s=%s: ", p.Entity.text(), p.Key, output.Value(p.Value))
 	if p.Clients == 0 {
 		return line + "no client that reports gets it"
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"runtime"
 	"runtime/debug"
 
@@ -8,6 +9,9 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 )
+
+// release is set by the linker in the archives, where Go knows no version of the module.
+var release string
 
 func (a *app) versionVerb() *cobra.Command {
 	return &cobra.Command{
@@ -20,7 +24,7 @@ func (a *app) versionVerb() *cobra.Command {
 				Go      string `json:"go"`
 			}{"(devel)", "", runtime.Version()}
 			if info, ok := debug.ReadBuildInfo(); ok {
-				v.Version = info.Main.Version
+				v.Version = cmp.Or(release, info.Main.Version)
 				for _, d := range info.Deps {
 					if d.Path == "github.com/twmb/franz-go" {
 						v.FranzGo = d.Version

@@ -1,4 +1,5 @@
-package serve
+// Package grouping says which clients are one application, as people think of them.
+package grouping
 
 import (
 	"regexp"
@@ -12,12 +13,13 @@ var (
 	// ofStreams are the client ids of a Streams program. Without a client.id they have a UUID.
 	ofStreams   = regexp.MustCompile(`^(.+?)(?:-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})?-(StreamThread-\d+-.*|StateUpdater-\d+-.*|global-consumer|admin)$`)
 	ofConnector = regexp.MustCompile(`^connector-(?:producer|consumer|adminclient|dlq-producer|dlq-adminclient)-(.+?)(?:-\d+)?$`)
+	numbered    = regexp.MustCompile(`^(.+)-\d{1,3}$`) // by Spring
 	madeUp      = regexp.MustCompile(`^(?:(?:.+-)?producer|consumer|consumer-.+|adminclient|.+-admin)-\d+$`)
 )
 
-// nameOf returns what people call the application of a client. That is its client id, unless Java
+// guess returns what people call the application of a client. That is its client id, unless Java
 // or a framework made that up. A name that is unsure holds only if another client has it too.
-func nameOf(r *pushconfig.Report) (name string, unsure bool) {
+func guess(r *pushconfig.Report) (name string, unsure bool) {
 	if !strings.HasPrefix(r.Software, "apache-kafka-java/") {
 		return r.ClientID, false
 	}
@@ -30,24 +32,49 @@ func nameOf(r *pushconfig.Report) (name string, unsure bool) {
 	if program, _, _ := strings.Cut(r.Application, "@"); program != "" && (r.ClientID == "" || madeUp.MatchString(r.ClientID)) {
 		return program, false
 	}
-	return r.ClientID, false
+	return numbered.ReplaceAllString(r.ClientID, "$1"), false
 }
 
-// appKey names an application.
-type appKey struct{ name, user string }
+// Key names an application.
+type Key struct {
+	Name string `json:"application"`
+	User string `json:"user"`
+}
 
-// byApplication groups clients.
-func byApplication(clients []*clientView) map[appKey][]*clientView {
-	all := make(map[appKey][]*clientView)
+// Name is what one client tells of its application.
+type Name struct {
+	key      Key
+	clientID string
+	unsure   bool
+}
+
+// NameOf returns that of a client.
+func NameOf(r *pushconfig.Report) Name {
+	name, unsure := guess(r)
+	return Name{Key{name, r.User}, r.ClientID, unsure}
+}
+
+// Group returns the clients of each application.
+func Group[C any](clients []C, nameOf func(C) Name) map[Key][]C {
+	all := make(map[Key][]C)
 	for _, unsure := range []bool{false, true} {
 		for _, c := range clients {
-			if key := (appKey{c.name, c.User}); c.unsure == unsure {
-				if unsure && !slices.ContainsFunc(all[key], func(other *clientView) bool { return other.ClientID != c.name }) {
-					key.name = c.ClientID
+			if n := nameOf(c); n.unsure == unsure {
+				if unsure && !slices.ContainsFunc(all[n.key], func(other C) bool { return nameOf(other).clientID != n.key.Name }) {
+					n.key.Name = n.clientID
 				}
-				all[key] = append(all[key], c)
+				all[n.key] = append(all[n.key], c)
 			}
 		}
 	}
 	return all
+}
+
+// IsName reports whether the values of a key differ among the clients of an application by their nature.
+func IsName(key string) bool {
+	switch key {
+	case "bootstrap.servers", "client.id", "client.rack", "group.id", "group.instance.id", "transactional.id":
+		return true
+	}
+	return false
 }

@@ -5,13 +5,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // application has the clients with one name and user.
 type application struct {
-	Name       string          `json:"name"`     // see nameOf
+	Name       string          `json:"name"`     // see package grouping
 	ClientID   string          `json:"clientId"` // of its first client
 	User       string          `json:"user"`
 	Owner      string          `json:"owner"` // of the rules, else the user
@@ -22,9 +23,10 @@ type application struct {
 	Kind       pushconfig.Kind `json:"kind"`
 	Count      int             `json:"clients"`
 	Silent     int             `json:"silent"`
-	Violations []violation     `json:"violations"` // the worst first
-	Excused    []string        `json:"excused"`    // from which rules, until when and why
-	States     map[string]int  `json:"overrides"`  // at its clients
+	Violations []violation     `json:"violations"`       // the worst first
+	HeldUp     []violation     `json:"heldUp,omitempty"` // what the code violates, and an override covers
+	Excused    []string        `json:"excused"`          // from which rules, until when and why
+	States     map[string]int  `json:"overrides"`        // at its clients
 
 	clients []*clientView
 	judged  []int // rules that apply, by index
@@ -40,6 +42,16 @@ type violation struct {
 	Clients  int      `json:"clients"`
 
 	keys []string
+}
+
+func (a *application) key() grouping.Key { return grouping.Key{Name: a.Name, User: a.User} }
+
+// Cut reports whether its clients have more programs, libraries or groups than it lists.
+func (a *application) Cut() bool {
+	lacks := func(all []string, s string) bool { return s != "" && !slices.Contains(all, s) }
+	return slices.ContainsFunc(a.clients, func(c *clientView) bool {
+		return lacks(a.Modules, c.Application) || lacks(a.Software, c.Software) || lacks(a.Groups, c.Group)
+	})
 }
 
 // Severity returns that of the worst violation, "" without one.
@@ -58,9 +70,9 @@ func (a *application) Violation(rule string) violation {
 // applicationsOf returns the applications of clients, sorted by name and user.
 func applicationsOf(set *rules.Set, clients []*clientView) []*application {
 	var all []*application
-	for key, some := range byApplication(clients) {
+	for key, some := range grouping.Group(clients, func(c *clientView) grouping.Name { return c.name }) {
 		c := some[0]
-		a := &application{Name: key.name, ClientID: c.ClientID, User: c.User, Owner: cmp.Or(c.Owner, c.User), States: make(map[string]int), clients: some}
+		a := &application{Name: key.Name, ClientID: c.ClientID, User: c.User, Owner: cmp.Or(c.Owner, c.User), States: make(map[string]int), clients: some}
 		if a.Owner == "ANONYMOUS" { // as Kafka calls everyone without a login
 			a.Owner = ""
 		}
@@ -94,16 +106,22 @@ func (a *application) sum(set *rules.Set) {
 	for i := range set.Rules {
 		r := &set.Rules[i]
 		v := violation{Rule: r.Name, Severity: r.Severity, Why: r.Why, Require: r.Require, keys: r.Keys}
-		judged := false
+		held, judged := v, false
 		for _, c := range a.clients {
 			judged = judged || c.judged.Verdicts[i] != rules.NoVerdict
 			if c.judged.Verdicts[i] == rules.Violated {
 				v.Clients++
 				v.Fixes = with(v.Fixes, r.FixFor(c.judged))
+			} else if c.own.Verdicts[i] == rules.Violated {
+				held.Clients++
+				held.Fixes = with(held.Fixes, r.FixFor(c.own))
 			}
 		}
 		if judged {
 			a.judged = append(a.judged, i)
+		}
+		if held.Clients > 0 && r.Severity != "info" {
+			a.HeldUp = append(a.HeldUp, held)
 		}
 		if v.Clients > 0 {
 			a.Violations = append(a.Violations, v)

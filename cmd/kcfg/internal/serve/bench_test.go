@@ -9,18 +9,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kcfg-go/kcfg/client"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 )
 
 // BenchmarkTenThousandClients measures what each look at the cluster costs, and each page.
 func BenchmarkTenThousandClients(b *testing.B) {
-	set, err := rules.Parse("", rules.BuiltIn())
-	require.NoError(b, err)
-	now := time.Now()
-	all, groups := simulated(10_000, now)
-	f := &feed{rules: set, groups: groups, teams: []*team{{}}}
+	f := aLargeFeed(b, 10_000)
+	all, _ := simulated(10_000, time.Now())
 	look := func() {
-		f.teams[0].update(client.Reports{Clients: all}, client.Overrides{}, nil, set, now)
+		f.teams[0].update(client.Reports{Clients: all}, f.teams[0].overrides, nil, f.rules, time.Now())
 		f.build(b.Context())
 	}
 	look()
@@ -33,7 +29,8 @@ func BenchmarkTenThousandClients(b *testing.B) {
 		}
 	})
 	h := handler(f)
-	for _, path := range []string{"/", "/applications", "/applications?q=orders", "/applications?q=acks+%3D%3D+%221%22", "/keys", "/key?key=acks", "/groups", "/metrics"} {
+	for _, path := range []string{"/", "/applications", "/applications?q=orders", "/applications?q=acks+%3D%3D+%221%22", "/keys", "/key?key=acks", "/groups", "/metrics",
+		"/changes?since=" + f.days[0].Day(), "/history", "/topics", "/application?id=" + all[0].ClientID} {
 		b.Run(path, func(b *testing.B) {
 			for b.Loop() {
 				w := httptest.NewRecorder()

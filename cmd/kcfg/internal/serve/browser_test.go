@@ -133,7 +133,7 @@ func narrowAndDark(b browser) {
 		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: "dark"}},
 	})
 	require.NoError(b, err)
-	for _, path := range []string{"/", "/applications", "/application?id=payments-api", "/application?instance=evil-a", "/keys", "/key?key=client.id", "/rules", "/groups"} {
+	for _, path := range []string{"/", "/applications", "/application?id=payments-api", "/application?instance=evil-a", "/keys", "/key?key=client.id", "/rules", "/groups", "/changes", "/history", "/overrides", "/owners", "/topics", "/no/page"} {
 		b.open(path)
 		assert.LessOrEqual(b, value[int](b, `document.documentElement.scrollWidth`), 360, path)
 		assert.Equal(b, "rgb(16, 19, 23)", value[string](b, `getComputedStyle(document.body).backgroundColor`), path)
@@ -141,7 +141,7 @@ func narrowAndDark(b browser) {
 }
 
 func hostileNames(b browser) {
-	for _, path := range []string{"/", "/applications", "/key?key=client.id", "/groups", "/application?instance=evil-a", "/application?instance=evil-b", "/application?instance=evil-e"} {
+	for _, path := range []string{"/", "/applications", "/key?key=client.id", "/groups", "/changes", "/history", "/application?instance=evil-a", "/application?instance=evil-b", "/application?instance=evil-e"} {
 		b.open(path)
 		assert.NotEqual(b, "evil", value[string](b, `document.title`), path)
 		assert.Zero(b, value[int](b, `document.querySelectorAll("main script, img, [onerror], a[href^='javascript:']").length`), path)

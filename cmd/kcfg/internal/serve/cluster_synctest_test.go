@@ -21,7 +21,7 @@ import (
 func aCluster(t *testing.T) (open func(...kgo.Opt) *kgo.Client, admin *client.Admin, kafka *kadm.Client) {
 	t.Helper()
 	var network kfake.VirtualNetwork
-	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ListenFn(network.Listen), kfake.SeedTopics(1, "orders"))
+	c, err := kfake.NewCluster(kfake.Ports(1, 2, 3), kfake.ListenFn(network.Listen), kfake.SeedTopics(1, "orders"))
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	open = func(opts ...kgo.Opt) *kgo.Client {
@@ -72,7 +72,7 @@ func TestGroupsOfEveryTypeAreCovered(t *testing.T) {
 		time.Sleep(time.Minute)
 		follower := admin.Follow()
 		defer follower.Close()
-		f := &feed{rules: builtIn(t), cl: own, teams: []*team{{read: follower.Read, admin: admin}}, problem: func(text string) { t.Error(text) }}
+		f := &feed{rules: builtIn(t), cl: own, teams: []*team{{follower: follower, admin: admin}}, problem: func(text string) { t.Error(text) }}
 		f.build(t.Context())
 		f.readTopics(t.Context(), f.teams[0])
 		f.readGroups(t.Context())
@@ -97,7 +97,7 @@ func TestTopicsThatAreMadeAgainAreFollowed(t *testing.T) {
 		follower := admin.Follow()
 		defer follower.Close()
 		problems := 0
-		f := &feed{rules: builtIn(t), teams: []*team{{read: follower.Read, admin: admin}}, problem: func(string) { problems++ }}
+		f := &feed{rules: builtIn(t), teams: []*team{{follower: follower, admin: admin}}, problem: func(string) { problems++ }}
 		f.build(t.Context())
 		look := func() *fleet {
 			f.readTopics(t.Context(), f.teams[0])

@@ -11,12 +11,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 )
 
 // How often the cluster is read, at most: most of the time it rests.
 const (
 	readEvery   = 2 * time.Second
 	groupsEvery = 30 * time.Second
+	topicsEvery = 2 * time.Minute
 	longestRest = 30 * time.Second
 	longestRead = 30 * time.Second
 )
@@ -25,6 +27,7 @@ const (
 type feed struct {
 	rules   *rules.Set
 	cluster string // its name, if the topics have none
+	dir     string // of the snapshots
 	problem func(string)
 	teams   []*team
 	cl      *kgo.Client
@@ -33,6 +36,9 @@ type feed struct {
 	mu            sync.Mutex
 	groups        []group
 	groupsProblem *problem
+	topics        topics
+	days          []*snapshot.Snapshot
+	daysProblem   *problem
 }
 
 // follow reads until ctx ends.
@@ -43,6 +49,8 @@ func (f *feed) follow(ctx context.Context) {
 		wg.Go(func() { repeat(ctx, readEvery, func(ctx context.Context) { f.readTopics(ctx, t) }) })
 	}
 	wg.Go(func() { repeat(ctx, groupsEvery, f.readGroups) })
+	wg.Go(func() { repeat(ctx, topicsEvery, f.judgeTopics) })
+	wg.Go(func() { f.keepDays(ctx, &snapshot.Days{Dir: f.dir}) })
 }
 
 func repeat(ctx context.Context, every time.Duration, do func(context.Context)) {
@@ -59,10 +67,11 @@ func repeat(ctx context.Context, every time.Duration, do func(context.Context)) 
 }
 
 func (f *feed) readTopics(ctx context.Context, t *team) {
-	reports, overrides, err := t.read(ctx)
+	reports, overrides, err := t.follower.Read(ctx)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	t.ahead = time.Until(t.admin.Now())
+	t.history = t.historyRows(t.follower.History(), t.admin.Now())
 	t.update(reports, overrides, err, f.rules, time.Now())
 	f.build(ctx)
 }
@@ -78,15 +87,28 @@ func (f *feed) readGroups(ctx context.Context) {
 	f.build(ctx)
 }
 
+func (f *feed) judgeTopics(ctx context.Context) {
+	found, err := judgeTopics(ctx, f.cl)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err != nil {
+		found, found.Problem = f.topics, err.Error()
+	}
+	f.topics = found
+}
+
 // build replaces the fleet, but not at the end, when nothing can be read any more.
 func (f *feed) build(ctx context.Context) {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return
 	}
 	now := newFleet(f.rules, f.teams, f.groups)
-	now.Cluster = cmp.Or(now.Cluster, f.cluster)
+	now.Cluster, now.Topics, now.Days, now.Saves = cmp.Or(now.Cluster, f.cluster), f.topics, f.days, f.dir != ""
 	if f.groupsProblem != nil && len(now.Banners) == 0 { // else it has the same cause
 		now.Banners = append(now.Banners, f.groupsProblem)
+	}
+	if f.daysProblem != nil {
+		now.Banners = append(now.Banners, f.daysProblem)
 	}
 	for _, p := range now.Banners {
 		now.Problems = append(now.Problems, p.String())

@@ -4,10 +4,13 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -40,7 +43,17 @@ type fleet struct {
 	Members   int     `json:"members"`   // of all groups
 	Reporting int     `json:"reporting"` // of these
 
-	set *rules.Set
+	HeldUp  []*application       `json:"-"`
+	History []historyRow         `json:"-"` // the newest first
+	Topics  topics               `json:"topics"`
+	Days    []*snapshot.Snapshot `json:"-"` // the oldest first
+	Saves   bool                 `json:"-"` // they are in files too
+
+	set      *rules.Set
+	byKey    map[grouping.Key]*application
+	whole    bool // the last reading of all reports had no error
+	snapshot *snapshot.Snapshot
+	recent   func() comparison
 }
 
 // suspension is that of the overrides of one team.
@@ -80,6 +93,7 @@ func newFleet(set *rules.Set, teams []*team, groups []group) *fleet {
 	f := &fleet{set: set, States: make(map[string]int), Problems: []string{}, Read: time.Now()}
 	for _, t := range teams {
 		f.Clients = append(f.Clients, t.clients...)
+		f.History = append(f.History, t.history...)
 		f.Skipped += t.skipped
 		f.Cluster = cmp.Or(f.Cluster, t.overrides.Header.Name)
 		f.Overrides = append(f.Overrides, t.overrideViews()...)
@@ -96,11 +110,13 @@ func newFleet(set *rules.Set, teams []*team, groups []group) *fleet {
 		}
 	}
 	if len(teams) > 1 {
+		slices.SortStableFunc(f.History, func(a, b historyRow) int { return b.At.Compare(a.At) })
 		slices.SortStableFunc(f.Clients, func(a, b *clientView) int { return strings.Compare(a.ClientID, b.ClientID) })
 	}
 	f.Applications = applicationsOf(set, f.Clients)
 	f.Count, f.Reports = len(f.Applications), len(f.Clients)
 	f.judge(set)
+	f.index()
 	for i := range f.Overrides {
 		if at := f.Overrides[i].At; at.After(f.Changed) {
 			f.Changed = at
@@ -112,6 +128,19 @@ func newFleet(set *rules.Set, teams []*team, groups []group) *fleet {
 		f.Reporting += f.Groups[i].Reporting
 	}
 	return f
+}
+
+// index prepares what the pages about changes need.
+func (f *fleet) index() {
+	f.whole = !f.Read.IsZero() && len(f.Banners) == 0
+	f.snapshot, f.byKey = snapshot.New(f.Read.UTC()), make(map[grouping.Key]*application)
+	f.recent = sync.OnceValue(func() comparison { return f.changedSince(f.baseline("")) })
+	for _, a := range f.Applications {
+		f.byKey[a.key()] = a
+		for _, c := range a.clients {
+			f.snapshot.Add(a.key(), &c.Report)
+		}
+	}
 }
 
 // applications returns those of some clients.
@@ -163,6 +192,9 @@ func (f *fleet) judge(set *rules.Set) {
 	}
 	owners := make(map[string]*ownerView)
 	for _, a := range f.Applications {
+		if a.HeldUp != nil {
+			f.HeldUp = append(f.HeldUp, a)
+		}
 		for _, i := range a.judged {
 			f.Rules[i].Judged++
 		}

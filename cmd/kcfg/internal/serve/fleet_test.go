@@ -13,6 +13,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -80,6 +81,11 @@ func aFeed(t testing.TB) *feed {
 	}}
 	f := &feed{rules: set, groups: groups, teams: []*team{{}}, problem: func(string) {}}
 	f.teams[0].update(reports, overrides, nil, set, time.Now())
+	f.teams[0].history = f.teams[0].historyRows([]dynconfig.Event{{ID: 2, By: evil[1], Overrides: overrides.All}}, time.Now())
+	f.topics.Weak = []weakTopic{{"orders", 3, 1}}
+	before := snapshot.FileOf(reports.Clients[:7])
+	before.Taken, before.Clients[3].ClientID, before.Clients[6].Software = time.Now(), evil[1], evil[3]
+	f.days = append(f.days, before.Snapshot())
 	f.build(t.Context())
 	return f
 }

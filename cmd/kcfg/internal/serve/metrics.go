@@ -1,13 +1,17 @@
 package serve
 
 import (
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 )
 
-// metrics are those of a fleet. Labels are what operators wrote in rules and overrides: clients
-// can add none. Before all topics were read once there are none of the fleet, so that no alert
+// metrics are those of a fleet. Labels are what operators wrote in rules and overrides. Only
+// kcfg_error_violations has names that clients chose, and it is bounded.
+// Before all topics were read once there are none of the fleet, so that no alert
 // ends because kcfg was started again.
 type metrics struct{ *feed }
 
@@ -21,6 +25,8 @@ var (
 	descApplications = describe("applications", "Applications that report.")
 	descClients      = describe("clients", "Clients that report.", "state")
 	descViolations   = describe("violations", "Applications that violate a rule. The owner is empty if the rules name none.", "rule", "severity", "owner")
+	descErrors       = describe("error_violations", "Clients of an application that violate a rule of severity error. The owner is that of the rules, else the user.", "application", "owner", "rule")
+	descErrorsCut    = describe("error_violations_cut", "Violations that kcfg_error_violations has no room for.")
 	descOverrides    = describe("overrides", "Clients by the state of an override. The client id is empty if it is for all of the user.", "user", "client_id", "key", "state")
 	descMembers      = describe("group_members", "Members of groups, by whether they report.", "reporting")
 )
@@ -61,6 +67,11 @@ func (m metrics) Collect(to chan<- prometheus.Metric) {
 			gauge(descViolations, float64(n), r.Name, r.Severity, owner)
 		}
 	}
+	named, others := f.errorViolations()
+	for labels, n := range named {
+		gauge(descErrors, float64(n), labels[:]...)
+	}
+	gauge(descErrorsCut, float64(others))
 	overrides := make(map[[4]string]int) // two teams can have the same
 	for _, o := range f.Overrides {
 		id := ""
@@ -78,4 +89,28 @@ func (m metrics) Collect(to chan<- prometheus.Metric) {
 		gauge(descMembers, float64(f.Reporting), "yes")
 		gauge(descMembers, float64(f.Members-f.Reporting), "no")
 	}
+}
+
+// The bounds of kcfg_error_violations.
+const (
+	maxSeries = 1000
+	maxLabel  = 100
+)
+
+// errorViolations counts clients by application, owner and rule, and the violations beyond the bound.
+func (f *fleet) errorViolations() (named map[[3]string]int, others int) {
+	named = make(map[[3]string]int)
+	label := func(s string) string { return cut(strings.ReplaceAll(output.Text(s), "\n", " "), maxLabel) }
+	for _, a := range f.Applications {
+		for _, v := range a.Violations {
+			switch {
+			case v.Severity != "error":
+			case len(named) == maxSeries:
+				others++
+			default:
+				named[[3]string{label(a.Name), label(a.Owner), v.Rule}] += v.Clients
+			}
+		}
+	}
+	return named, others
 }

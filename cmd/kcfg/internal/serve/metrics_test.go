@@ -2,16 +2,20 @@ package serve
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
+	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 func TestMetricsCountByWhatOperatorsWrote(t *testing.T) {
@@ -27,12 +31,13 @@ func TestMetricsCountByWhatOperatorsWrote(t *testing.T) {
 		`kcfg_overrides{client_id="payments-api",key="acks",state="pending",user="svc"} 2`,
 		`kcfg_overrides{client_id="payments-api",key="acks",state="applied",user="svc"} 0`,
 		`kcfg_group_members{reporting="yes"} 2`, `kcfg_group_members{reporting="no"} 2`,
+		`kcfg_error_violations{application="payments-api",owner="payments",rule="durable-writes"} 2`, `kcfg_error_violations_cut 0`,
 		`kcfg_clients{state="silent"} 1`, `kcfg_applications 10`,
 	} {
 		assert.Contains(t, got, want+"\n")
 	}
 	assert.NotContains(t, got, "host-")
-	assert.NotContains(t, got, "img", "clients can add no label")
+	assert.NotContains(t, got, "img", "only an error puts the name of a client into a label")
 }
 
 func TestBeforeTheFirstReadingNothingIsSaidOfTheFleet(t *testing.T) {
@@ -46,9 +51,9 @@ func TestBeforeTheFirstReadingNothingIsSaidOfTheFleet(t *testing.T) {
 }
 
 var (
-	selector = regexp.MustCompile(`(kcfg_\w+)(?:\{([^}]*)\})?`)
-	labelIn  = regexp.MustCompile(`(\w+)\s*(?:=~|!=|=)"([^"]*)"`)
-	grouping = regexp.MustCompile(`(?:by|ignoring|without) \(([^)]*)\)`)
+	selector  = regexp.MustCompile(`(kcfg_\w+)(?:\{([^}]*)\})?`)
+	labelIn   = regexp.MustCompile(`(\w+)\s*(?:=~|!=|=)"([^"]*)"`)
+	groupedBy = regexp.MustCompile(`(?:by|ignoring|without) \(([^)]*)\)`)
 )
 
 func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
@@ -75,7 +80,7 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 		exprs = append(exprs, p.Targets[0].Expr)
 	}
 	exprs = append(exprs, dashboard.Annotations.List[0].Expr)
-	require.Len(t, exprs, 10)
+	require.Len(t, exprs, 11)
 
 	lines := strings.Split(get(t, handler(aFeed(t)), "/metrics").Body.String(), "\n")
 	for _, expr := range exprs {
@@ -86,9 +91,9 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 				for _, l := range labelIn.FindAllStringSubmatch(m[2], -1) {
 					matches = matches && regexp.MustCompile(l[1]+`="(`+l[2]+`)"`).MatchString(line)
 				}
-				for _, g := range grouping.FindAllStringSubmatch(expr, -1) {
+				for _, g := range groupedBy.FindAllStringSubmatch(expr, -1) {
 					for name := range strings.SplitSeq(g[1], ", ") {
-						matches = matches && strings.Contains(line, name+`="`)
+						matches = matches && (name == "job" || m[1] == "kcfg_error_violations_cut" || strings.Contains(line, name+`="`))
 					}
 				}
 				found = found || matches
@@ -96,4 +101,27 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 			assert.True(t, found, "%s in %s", m[0], expr)
 		}
 	}
+}
+
+func TestNamesInMetricsAreBounded(t *testing.T) {
+	f := aFeed(t)
+	var all client.Reports
+	for i := range maxSeries + 7 {
+		name := fmt.Sprint(i, evil[i%len(evil)], strings.Repeat("\u00e4", 300))
+		all.Clients = append(all.Clients, report(name, name, pushconfig.Producer, map[string]string{"acks": "1"}))
+	}
+	f.teams[0].update(all, client.Overrides{}, nil, f.rules, time.Now())
+	f.build(t.Context())
+	got := get(t, handler(f), "/metrics").Body.String()
+	assert.Equal(t, maxSeries, strings.Count(got, "kcfg_error_violations{"))
+	assert.Contains(t, got, "kcfg_error_violations_cut 7\n")
+	assert.NotContains(t, got, strings.Repeat("\u00e4", maxLabel/2))
+}
+
+func TestAlertsNameWhoHasToAct(t *testing.T) {
+	if _, err := exec.LookPath("promtool"); err != nil {
+		t.Skip("there is no promtool, which comes with Prometheus")
+	}
+	out, err := exec.CommandContext(t.Context(), "promtool", "test", "rules", "../../../../docs/monitoring/alerts_test.yaml").CombinedOutput()
+	assert.NoError(t, err, "%s", out)
 }

@@ -19,6 +19,7 @@ func TestJavaClientsAreGroupedAsPeopleThinkOfThem(t *testing.T) {
 		"named":         {"named-StreamThread-1-0_1-producer", "named-admin"},
 		"s3-sink":       {"connector-consumer-s3-sink-0", "connector-consumer-s3-sink-1", "connector-dlq-producer-s3-sink-1"},
 		"shop":          {"producer-1", "consumer-orders-2", "shop-producer-1", ""},
+		"orders":        {"orders-0", "orders-1"},
 		"billing":       {"billing"},
 		"billing-admin": {"billing-admin"},
 	}

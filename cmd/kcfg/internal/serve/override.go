@@ -26,13 +26,14 @@ type overrideView struct {
 	Suspended bool           `json:"suspended,omitempty"`
 	Why       string         `json:"why,omitempty"`     // it is refused
 	Command   string         `json:"command,omitempty"` // that works instead
+	Remove    string         `json:"remove"`            // the command
 }
 
 // states are the states of overrides, those that need an operator first.
 var states = []string{string(pushconfig.Refused), string(pushconfig.Pending), string(pushconfig.NotApplicable), string(pushconfig.Applied)}
 
 // Sum is the number of clients that the override is for.
-func (o *overrideView) Sum() (n int) {
+func (o overrideView) Sum() (n int) {
 	for _, some := range o.States {
 		n += some
 	}
@@ -46,9 +47,7 @@ func (t *team) overrideViews() []overrideView {
 	for _, o := range t.overrides.All {
 		v := overrideView{User: o.Entity.User(), Key: o.Key, By: o.By, Reason: o.Reason, At: o.At, States: make(map[string]int)}
 		v.Suspended = t.overrides.Header.Suspended
-		if id, ok := o.Entity.ClientID(); ok {
-			v.ClientID = &id
-		}
+		v.ClientID, v.Remove = clientID(o.Entity), t.alter(o.Entity, "--delete "+output.Shell(o.Key))
 		if o.Standing != nil {
 			v.Value = *o.Standing
 		}
@@ -126,15 +125,26 @@ func (c *clientView) Instead(o pushconfig.Override, all bool) string {
 			break
 		}
 	}
-	prefix := ""
-	if c.team.prefix != "" {
-		prefix = "--topics-prefix " + output.Shell(c.team.prefix) + " "
+	if all {
+		entity = dynconfig.User(c.User)
 	}
-	id := ""
-	if !all {
-		id = " --client-id " + output.Shell(c.ClientID)
+	return c.team.alter(entity, action)
+}
+
+// alter returns the command for an entity.
+func (t *team) alter(e dynconfig.Entity, action string) string {
+	if id, one := e.ClientID(); one {
+		action = "--client-id " + output.Shell(id) + " " + action
 	}
-	return "kcfg alter " + prefix + "--user " + output.Shell(c.User) + id + " " + action
+	return t.command("alter") + "--user " + output.Shell(e.User()) + " " + action
+}
+
+// clientID is nil for all clients of a user.
+func clientID(e dynconfig.Entity) *string {
+	if id, one := e.ClientID(); one {
+		return &id
+	}
+	return nil
 }
 
 // nearest returns values to try instead of a refused one, the nearest first.

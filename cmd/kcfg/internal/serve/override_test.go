@@ -19,7 +19,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func builtIn(t *testing.T) *rules.Set {
+func builtIn(t testing.TB) *rules.Set {
 	t.Helper()
 	set, err := rules.Parse("", rules.BuiltIn())
 	require.NoError(t, err)

@@ -15,7 +15,12 @@ import (
 // view returns what a page shows, which is also its JSON.
 type view func(*fleet, *http.Request) (any, error)
 
-var errGone = errors.New("no client like this reports: it was closed, or its last report is long ago")
+// notFoundError says why there is no such page.
+type notFoundError string
+
+func (e notFoundError) Error() string { return string(e) }
+
+const errGone = notFoundError("no client like this reports: it was closed, or its last report is long ago")
 
 func overview(f *fleet, _ *http.Request) (any, error) { return f, nil }
 
@@ -88,6 +93,11 @@ func (p part[T]) After() int {
 	return p.To() + 1
 }
 
+// list returns the view of a list of the fleet.
+func list[T any](of func(*fleet) []T) view {
+	return func(f *fleet, r *http.Request) (any, error) { return partOf(r, of(f)), nil }
+}
+
 func clients(f *fleet, r *http.Request) (any, error) {
 	found, err := f.search(r)
 	return partOf(r, found), err
@@ -105,7 +115,7 @@ func applications(f *fleet, r *http.Request) (any, error) {
 		case "owner":
 			return strings.Compare(a.Owner, b.Owner)
 		}
-		return cmp.Or(rank(a.Severity())-rank(b.Severity()), len(b.Violations)-len(a.Violations))
+		return cmp.Or(rank(a.Severity())-rank(b.Severity()), len(b.HeldUp)-len(a.HeldUp), len(b.Violations)-len(a.Violations))
 	})
 	p := partOf(r, all)
 	p.Clients = len(found)
@@ -116,9 +126,10 @@ func applications(f *fleet, r *http.Request) (any, error) {
 type detail struct {
 	*application
 
-	Configs []setting     `json:"configs"`
-	Clients []*clientView `json:"instances"`
-	One     *clientView   `json:"-"`
+	Configs []setting      `json:"configs"`
+	Clients []*clientView  `json:"instances"`
+	Days    []dayOfChanges `json:"changes,omitempty"`
+	One     *clientView    `json:"-"`
 }
 
 // Differences returns what a client has that most of the application have not.
@@ -164,7 +175,7 @@ func oneApplication(f *fleet, r *http.Request) (any, error) {
 	for _, a := range f.Applications {
 		named := a.Name == id || slices.ContainsFunc(a.clients, func(c *clientView) bool { return c.ClientID == id })
 		if instance == "" && named && (a.User == user || !r.Form.Has("user")) {
-			return detail{application: a, Configs: a.settings(a.clients), Clients: a.clients}, nil
+			return detail{application: a, Configs: a.settings(a.clients), Clients: a.clients, Days: f.daysOf(a.key())}, nil
 		}
 		for _, c := range a.clients {
 			if instance != "" && c.Instance == instance {

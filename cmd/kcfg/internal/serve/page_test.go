@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -27,15 +28,17 @@ var address = regexp.MustCompile(`(?:href|src)="([^"]*)"`)
 // typed is what the reader searched for, which comes back as it was.
 var typed = regexp.MustCompile(`value="[^"]*"`)
 
-// TestEveryLinkLeadsToAPage follows all links from the overview, as a reader without JavaScript.
+// TestEveryLinkLeadsToAPage follows all links from a page that does not exist, as a reader without
+// JavaScript, behind a proxy.
 func TestEveryLinkLeadsToAPage(t *testing.T) {
-	h := handler(aFeed(t))
-	seen, next := map[string]bool{"/": true}, []string{"/"}
+	h := http.StripPrefix("/tools/kcfg", handler(aFeed(t)))
+	const wrong = "/tools/kcfg/no/such/page"
+	seen, next := make(map[string]bool), []string{wrong}
 	for len(next) > 0 && len(seen) < 3000 {
 		path := next[0]
 		next = next[1:]
 		got := get(t, h, path)
-		require.Equal(t, http.StatusOK, got.Code, "%s: %s", path, got.Body)
+		require.Equal(t, map[bool]int{false: http.StatusOK, true: http.StatusNotFound}[path == wrong], got.Code, "%s: %s", path, got.Body)
 		if !strings.HasPrefix(got.Header().Get("Content-Type"), "text/html") {
 			continue
 		}
@@ -153,4 +156,18 @@ func TestAnExceptionIsShownAtItsApplication(t *testing.T) {
 	body := get(t, handler(aFeed(t)), "/application?id=metrics").Body.String()
 	assert.Contains(t, body, "durable-writes is excused until 2100-01-01: a lost measurement does no harm")
 	assert.NotContains(t, body, "No rule is violated")
+}
+
+func TestAListThatIsCutLeadsOn(t *testing.T) {
+	f := aLargeFeed(t, 3000)
+	h, largest := handler(f), slices.MaxFunc(f.fleet.Load().Applications, func(a, b *application) int { return a.Count - b.Count }).Name
+	for path, links := range map[string][]string{
+		"/":                          {"changes", "overrides", "owners"},
+		"/key?key=client.id":         {`./key\?from=51&amp;key=client.id`},
+		"/application?id=" + largest: {`./application\?from=51&amp;id=` + largest},
+	} {
+		for _, link := range links {
+			assert.True(t, regexp.MustCompile(`href="`+link+`">(\d+ more|Next)<`).Match(get(t, h, path).Body.Bytes()), link)
+		}
+	}
 }

@@ -1,5 +1,8 @@
 // Package serve shows the clients of a cluster on web pages, judged by rules. It gives the same to
-// Prometheus and, as JSON, to scripts. It keeps everything in memory, and changes nothing.
+// Prometheus and, as JSON, to scripts. It changes nothing in the cluster.
+//
+// A feed reads reports, overrides, groups and topics, and keeps a snapshot a day. After each
+// reading it builds a fleet, which never changes. Routes and metrics are views of the latest fleet.
 package serve
 
 import (
@@ -23,6 +26,8 @@ type Options struct {
 	Prefixes []string
 	Rules    *rules.Set
 	Access   Access
+	// Snapshots is their directory. Without one they are only in memory.
+	Snapshots string
 	// Ready is called with the address of the pages.
 	Ready func(url string)
 	// Problem is called when the cluster cannot be read any more.
@@ -31,7 +36,7 @@ type Options struct {
 
 // Run serves until ctx ends.
 func Run(ctx context.Context, cl *kgo.Client, o Options) error {
-	f := &feed{rules: o.Rules, cl: cl, problem: o.Problem}
+	f := &feed{rules: o.Rules, cl: cl, problem: o.Problem, dir: o.Snapshots}
 	if seeds, ok := cl.OptValue(kgo.SeedBrokers).([]string); ok {
 		f.cluster = strings.Join(seeds, ",")
 	}
@@ -42,7 +47,7 @@ func Run(ctx context.Context, cl *kgo.Client, o Options) error {
 		}
 		follower := admin.Follow()
 		defer follower.Close() //nolint:gocritic // in a loop: all are used until the end
-		f.teams = append(f.teams, &team{prefix: prefix, read: follower.Read, admin: admin})
+		f.teams = append(f.teams, &team{prefix: prefix, follower: follower, admin: admin})
 	}
 	f.build(ctx)
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", o.Access.Listen)

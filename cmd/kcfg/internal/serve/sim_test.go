@@ -3,9 +3,13 @@ package serve
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
+	"testing"
 	"time"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
+	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -95,4 +99,34 @@ func configs(kind pushconfig.Kind, own map[string]string) []sensitive.Clean {
 	}
 	clean, _ := sensitive.Filter(entries...)
 	return clean
+}
+
+// aLargeFeed follows a simulated fleet, with two weeks of releases and overrides behind it.
+func aLargeFeed(t testing.TB, clients int) *feed {
+	t.Helper()
+	now := time.Now()
+	all, groups := simulated(clients, now)
+	f := &feed{rules: builtIn(t), groups: groups, teams: []*team{{}}}
+	for days := snapshot.Kept - 1; days >= 0; days-- {
+		file := snapshot.FileOf(all[10*days:])
+		file.Taken = now.AddDate(0, 0, -days)
+		for i := range file.Clients {
+			if c := &file.Clients[i]; len(c.ClientID) < 10+days {
+				c.Software, c.Application = strings.Split(c.Software, "/")[0]+"/1.0.0", "old@v0.9.0"
+			}
+		}
+		f.days = append(f.days, file.Snapshot())
+	}
+	overrides := client.Overrides{Header: dynconfig.Header{Version: 1, Name: "simulated"}}
+	var events []dynconfig.Event
+	for i := 0; i < clients; i += 100 {
+		o := override(dynconfig.User(all[i].User).Client(all[i].ClientID), "session.timeout.ms", "60000")
+		overrides.All = append(overrides.All, o)
+		events = append(events, dynconfig.Event{ID: int64(clients - i), At: o.At, By: o.By, Overrides: []dynconfig.Override{o}})
+		f.topics.Weak, f.topics.Judged = append(f.topics.Weak, weakTopic{all[i].ClientID, 3, 1}), i
+	}
+	f.teams[0].history = f.teams[0].historyRows(events, now)
+	f.teams[0].update(client.Reports{Clients: all}, overrides, nil, f.rules, now)
+	f.build(t.Context())
+	return f
 }

@@ -1,12 +1,13 @@
 package serve
 
 import (
-	"context"
 	"reflect"
 	"slices"
 	"time"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -15,9 +16,9 @@ import (
 
 // team has the clients and overrides of one pair of topics.
 type team struct {
-	prefix string
-	admin  *client.Admin
-	read   func(context.Context) (client.Reports, client.Overrides, error)
+	prefix   string
+	admin    *client.Admin
+	follower *client.Follower
 
 	at        time.Time     // of the last complete reading
 	problem   *problem      // why there was none since
@@ -25,6 +26,7 @@ type team struct {
 	skipped   int
 	clients   []*clientView
 	overrides client.Overrides
+	history   []historyRow
 	set       map[dynconfig.Entity][]dynconfig.Override
 }
 
@@ -37,11 +39,19 @@ type clientView struct {
 	Owner      string    `json:"owner"`
 	Violations []string  `json:"violations"`
 
-	name    string // see nameOf
-	unsure  bool
+	name    grouping.Name
 	judged  *rules.Client
+	own     *rules.Client     // judged without its overrides
 	inForce []sensitive.Clean // Report.Configs with the overrides
 	team    *team
+}
+
+// command returns how one begins for the team's topics.
+func (t *team) command(verb string) string {
+	if t.prefix != "" {
+		verb += " --topics-prefix " + output.Shell(t.prefix)
+	}
+	return "kcfg " + verb + " "
 }
 
 // update takes over what was read. With an error it keeps what is missing.
@@ -83,7 +93,7 @@ func (t *team) view(r *client.ClientReport, set *rules.Set, now time.Time) *clie
 	for _, name := range []*string{&c.ClientID, &c.User, &c.Group, &c.Host, &c.Software, &c.Application} {
 		*name = cut(*name, maxName)
 	}
-	c.name, c.unsure = nameOf(&c.Report)
+	c.name = grouping.NameOf(&c.Report)
 	for _, clean := range r.Configs {
 		e := clean.Entry()
 		if usual := rules.Meaning(e.Key, e.Value); usual != e.Value {
@@ -98,6 +108,14 @@ func (t *team) view(r *client.ClientReport, set *rules.Set, now time.Time) *clie
 		}
 	}
 	c.judged = set.Judge(rules.FromReport(&c.Report, c.Silent), now)
+	if c.own = c.judged; len(c.Overrides) > 0 {
+		alone := c.Report
+		alone.Overrides = slices.Clone(c.Overrides) // a rule may ask for their states
+		for i := range alone.Overrides {
+			alone.Overrides[i].InForce = alone.Overrides[i].Own
+		}
+		c.own = set.Judge(rules.FromReport(&alone, c.Silent), now)
+	}
 	if c.judged.Owner != nil {
 		c.Owner = c.judged.Owner.Name
 	}

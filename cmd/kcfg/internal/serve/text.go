@@ -3,6 +3,7 @@ package serve
 import (
 	"fmt"
 	"html/template"
+	"reflect"
 	"strconv"
 	"strings"
 	"time"
@@ -27,11 +28,24 @@ var functions = template.FuncMap{
 	"many":  many,
 	"ago":   func(t time.Time) string { return ago(time.Since(t)) },
 	"utc":   func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") },
+	"day":   func(t time.Time) string { return t.UTC().Format("Mon 2 Jan") },
+	"shell": output.Shell,
+	"first": first,
 	"human": human,
 	"share": share,
 	"is":    is,
 	"rule":  func(name string) string { return strconv.Quote(name) + " in violations" },
 	"rest":  func(all, shown int) int { return max(0, all-shown) },
+}
+
+// first returns the beginning of any slice.
+func first(most int, slice any) []any {
+	v := reflect.ValueOf(slice)
+	out := make([]any, min(most, v.Len()))
+	for i := range out {
+		out[i] = v.Index(i).Interface()
+	}
+	return out
 }
 
 // cut returns the beginning of a text, with dots where something is missing.

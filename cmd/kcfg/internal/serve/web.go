@@ -7,8 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"html/template"
+	"math"
 	"net/http"
-	"net/url"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -30,43 +31,56 @@ var routes = []route{
 	{"/applications", "Applications", "applications", applications, `orders, or a condition: acks == "1" and producer`},
 	{"/application", "", "application", oneApplication, ""},
 	{"/clients", "", "", clients, ""},
+	{"/changes", "Changes", "changes", changes, ""},
+	{"/history", "History", "history", list(func(f *fleet) []historyRow { return f.History }), ""},
+	{"/overrides", "", "overrides", list(func(f *fleet) []overrideView { return f.Overrides }), ""},
+	{"/held-up", "", "held-up", list(func(f *fleet) []*application { return f.HeldUp }), ""},
+	{"/owners", "", "owners", list(func(f *fleet) []ownerView { return f.Owners }), ""},
 	{"/keys", "Keys", "keys", keys, `keys of some clients: software == "kgo"`},
 	{"/key", "", "key", oneKey, `keys of some clients: software == "kgo"`},
 	{"/rules", "Rules", "rules", func(f *fleet, _ *http.Request) (any, error) { return f.Rules, nil }, ""},
 	{"/groups", "Groups", "groups", groups, "a group, client id or host"},
+	{"/topics", "Topics", "topics", list(func(f *fleet) []weakTopic { return f.Topics.Weak }), ""},
 }
 
 // page is what a template gets.
 type page struct {
 	route
 
-	Fleet *fleet
-	Data  any
-	Err   string
-	query url.Values
+	Fleet   *fleet
+	Data    any
+	Err     string
+	request *http.Request
+}
+
+// Root leads to the overview. Links are relative, since a proxy may serve the pages below any path.
+func (p page) Root() string {
+	return "." + strings.Repeat("/..", max(0, strings.Count(p.request.URL.EscapedPath(), "/")-1))
+}
+
+// Part returns the page with the part of a slice that the request asks for as its Data.
+func (p page) Part(slice any) page {
+	p.Data = partOf(p.request, first(math.MaxInt, slice))
+	return p
 }
 
 // Menu returns the pages of the menu.
 func (page) Menu() []route { return routes }
 
 // Q is the search of the page.
-func (p page) Q() string { return cut(p.query.Get("q"), maxQuery) }
+func (p page) Q() string { return cut(p.request.FormValue("q"), maxQuery) }
 
 // Sort is how the rows are sorted, "" for the page's own way.
-func (p page) Sort() string { return p.query.Get("sort") }
+func (p page) Sort() string { return p.request.FormValue("sort") }
 
 // Link returns the address of the page with another parameter.
 func (p page) Link(name string, value any) string {
-	q := make(url.Values)
-	for _, kept := range []string{"q", "sort"} {
-		if v := p.query.Get(kept); v != "" {
-			q.Set(kept, v)
-		}
-	}
+	q := p.request.URL.Query()
+	q.Del("from")
 	if q.Set(name, fmt.Sprint(value)); value == "" {
 		q.Del(name)
 	}
-	return p.Path + "?" + q.Encode()
+	return p.Root() + p.Path + "?" + q.Encode()
 }
 
 // column is the head of a column that sorts the rows.
@@ -81,13 +95,13 @@ func (p page) Column(sort, name string) column {
 }
 
 // JSON is the address of what the page shows.
-func (p page) JSON() string { return p.api() + "?" + p.query.Encode() }
+func (p page) JSON() string { return p.Root() + p.api() + "?" + p.request.URL.Query().Encode() }
 
-func (r route) api() string {
-	if r.Path == "/" {
+func (to route) api() string {
+	if to.Path == "/" {
 		return "/api/overview"
 	}
-	return "/api" + r.Path
+	return "/api" + to.Path
 }
 
 // handler serves what a feed knows.
@@ -104,29 +118,13 @@ func handler(f *feed) http.Handler {
 			w.WriteHeader(status(err))
 			_ = json.NewEncoder(w).Encode(data) // an error means that the reader has gone
 		})
-		if to.template == "" {
-			continue
+		if to.template != "" {
+			mux.Handle("GET "+to.Path+map[bool]string{true: "{$}"}[to.Path == "/"], to.html(f, templates))
 		}
-		mux.HandleFunc("GET "+to.Path+map[bool]string{true: "{$}"}[to.Path == "/"], func(w http.ResponseWriter, r *http.Request) {
-			p := page{route: to, Fleet: f.fleet.Load(), query: r.URL.Query()}
-			var err error
-			if p.Data, err = to.view(p.Fleet, r); err != nil {
-				p.Err = err.Error()
-			}
-			name := to.template
-			if p.Data == nil {
-				name = "gone"
-			}
-			var b bytes.Buffer
-			if err := templates.ExecuteTemplate(&b, name, p); err != nil {
-				http.Error(w, err.Error(), http.StatusInternalServerError)
-				return
-			}
-			w.Header().Set("Content-Type", "text/html; charset=utf-8")
-			w.WriteHeader(status(err))
-			_, _ = b.WriteTo(w)
-		})
 	}
+	mux.Handle("GET /", route{view: func(*fleet, *http.Request) (any, error) {
+		return nil, notFoundError("there is no page at this address")
+	}}.html(f, templates))
 	for _, name := range []string{"/page/page.css", "/page/page.js"} {
 		mux.Handle("GET "+name, http.FileServerFS(files))
 	}
@@ -141,11 +139,33 @@ func handler(f *feed) http.Handler {
 	return mux
 }
 
+func (to route) html(f *feed, templates *template.Template) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		p := page{route: to, Fleet: f.fleet.Load(), request: r}
+		var err error
+		if p.Data, err = to.view(p.Fleet, r); err != nil {
+			p.Err = err.Error()
+		}
+		name := to.template
+		if p.Data == nil {
+			name = "gone"
+		}
+		var b bytes.Buffer
+		if err := templates.ExecuteTemplate(&b, name, p); err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+			return
+		}
+		w.Header().Set("Content-Type", "text/html; charset=utf-8")
+		w.WriteHeader(status(err))
+		_, _ = b.WriteTo(w)
+	}
+}
+
 func status(err error) int {
-	switch {
+	switch _, notFound := errors.AsType[notFoundError](err); {
 	case err == nil:
 		return http.StatusOK
-	case errors.Is(err, errGone):
+	case notFound:
 		return http.StatusNotFound
 	}
 	return http.StatusBadRequest

@@ -143,7 +143,7 @@ final class Cluster {
             return;
         nextLog = now() + HOUR_MS;
         if (notSetUp)
-            LOG.info("kcfg: this cluster does not take part: it has no topic for reports");
+            LOG.info("kcfg: this cluster does not take part: it has no {}", e.getMessage());
         else // the messages of other exceptions may quote the configuration
             LOG.warn("kcfg: could not report; the clients work on: {}",
                 mayPass || e instanceof ApiException || e instanceof LinkageError ? e.toString() : e.getClass().getName());

@@ -1,0 +1,62 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
+)
+
+// against prints what changed since a file was saved. An application counts as a whole if one of
+// its clients is selected, then or now.
+func (a *app) against(ctx context.Context, path string, chosen *selection, keys []string) error {
+	before, err := snapshot.Read(path)
+	if err != nil {
+		return err
+	}
+	everyone := selection{file: chosen.file}
+	return a.reports(ctx, &everyone, func(all []client.ClientReport) error {
+		chosen.rules, chosen.now = everyone.rules, everyone.now
+		now := snapshot.FileOf(all)
+		if len(all) > 0 && len(before.Clients) > 0 && all[0].Cluster != before.Clients[0].Cluster {
+			a.warn("the file is of another cluster")
+		}
+		was, is, found := before.Applications(), now.Applications(), []snapshot.Application{}
+		for _, one := range now.Snapshot().Since(before.Snapshot()) {
+			one.Changes = slices.DeleteFunc(one.Changes, func(c snapshot.Change) bool { return keys != nil && !slices.Contains(keys, c.Key) })
+			if (keys == nil || len(one.Changes) > 0) && slices.ContainsFunc(slices.Concat(was[one.Key], is[one.Key]), func(c snapshot.Client) bool {
+				return chosen.of([]client.ClientReport{{Report: c.Report, Silent: c.Silent}}) != nil
+			}) {
+				found = append(found, one)
+			}
+		}
+		return a.print.Print(map[string]any{"since": before.Taken, "applications": found}, func(t *output.Table) {
+			changedTable(t, found)
+			t.Line("%s changed since %s.", count(len(found), "application"), cmp.Or(moment(before.Taken), "then"))
+		})
+	})
+}
+
+func changedTable(t *output.Table, all []snapshot.Application) {
+	if len(all) > 0 {
+		t.Header("APPLICATION", "USER", "CHANGE")
+	}
+	for _, a := range all {
+		if a.State != snapshot.Changed {
+			t.Row(&a.Name, a.User, output.Word(a.State+" ("+count(a.Clients, "client")+")"))
+		}
+		for _, c := range a.Changes {
+			why := count(c.Clients, "client")
+			if c.Override {
+				why += ", by an override"
+			} else if c.Release != "" {
+				why += ", since release " + output.Quote(c.Release)
+			}
+			t.Row(&a.Name, a.User, output.Word(fmt.Sprintf("%s %s -> %s (%s)", output.Quote(c.Key), output.Quote(c.From), output.Quote(c.To), why)))
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package overridefile
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+const head = "version: 1\ncluster: c\noverrides:\n"
+
+func TestAMistakeIsNamedWithItsLine(t *testing.T) {
+	const one = "- {user: a, key: acks, value: 1}\n"
+	for text, want := range map[string]string{
+		"": "it needs version", head: "it needs version", "version: 2\nnew: 1": "newer kcfg", "pw=hunter2": "line 1: unexpected str",
+		head + one + one: "line 5: acks is named twice", head + one + "---\n" + head: "more than one document", head + "-\n" + one: "is empty",
+		head + "- {user: a, clientid: b, key: acks, value: 1}":           "line 4: field clientid is unknown",
+		head + "- {user: a, clientId: , key: acks, value: 1}":            "line 4: clientId is empty",
+		head + "- {user: a, key: acks}":                                  "line 4: an override needs",
+		head + "- {user: a, key: acks, value: 2}":                        "line 4: ",
+		head + "- {user: a, key: linger.ms, value: 2}":                   "linger.ms",
+		head + "- {user: a, key: acks, trial: {value: 1, percent: 100}}": "line 4: a trial needs",
+	} {
+		_, err := Parse([]byte(text))
+		require.ErrorContains(t, err, want, text)
+		assert.NotContains(t, err.Error(), "hunter2")
+	}
+}
+
+func TestOnlyWhatDiffersIsSet(t *testing.T) {
+	f, err := Parse([]byte("\ufeff" + strings.ReplaceAll(head+`
+- {user: "User:same", key: acks, value: -1}
+- {user: other, key: acks, value: 1} # by hand
+- {user: ended, key: acks, trial: {value: 1, until: 2020-01-01T00:00:00+01:00}}
+- {user: lost, key: acks, value: 1, fallback: all, trial: {value: 0, until: 2020-01-01}}
+`, "\n", "\r\n")))
+	require.NoError(t, err)
+	acks := func(user, value, fallback string) dynconfig.Override {
+		return dynconfig.Override{Entity: dynconfig.User(user), Key: "acks", Setting: dynconfig.Setting{Standing: &value, Fallback: &fallback}}
+	}
+	all := []dynconfig.Override{acks("same", "all", "0"), acks("other", "all", "0"), acks("ended", "all", "0")}
+	set, rest := f.Changes(all, time.Now())
+	assert.Equal(t, []dynconfig.Override{acks("other", "1", "all"), acks("lost", "1", "all")}, set)
+	assert.Equal(t, all[2:], rest)
+}
+
+func FuzzWhatIsWrittenIsReadAgain(f *testing.F) {
+	f.Add(head + `- {user: "no", clientId: "", key: acks, reason: "a: \e\n#", trial: {percent: 5, until: 2030-01-01}}`)
+	f.Fuzz(func(t *testing.T, text string) {
+		file, err := Parse([]byte(text))
+		if err != nil || strings.Contains(text, "binary") { // such a text may be no UTF-8
+			return
+		}
+		var b bytes.Buffer
+		require.NoError(t, output.Printer{Out: &b, Format: "yaml"}.Print(file, nil))
+		again, err := Parse(b.Bytes())
+		require.NoError(t, err)
+		assert.Equal(t, file, again)
+	})
+}

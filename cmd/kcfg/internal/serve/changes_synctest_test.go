@@ -1,0 +1,114 @@
+//go:build synctests
+
+package serve
+
+import (
+	"context"
+	"html"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+var tag = regexp.MustCompile(`<[^>]*>`)
+
+// following runs a feed. read waits for news, and returns the text of a page.
+func following(t *testing.T, cl *kgo.Client, admin *client.Admin, dir string) (read func(path string) string, end func()) {
+	t.Helper()
+	f := &feed{rules: builtIn(t), cl: cl, dir: dir, teams: []*team{{follower: admin.Follow(), admin: admin}}, problem: func(text string) { t.Error(text) }}
+	ctx, stop := context.WithCancel(t.Context())
+	f.build(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { f.follow(ctx) })
+	end = func() { stop(); running.Wait(); f.teams[0].follower.Close() }
+	t.Cleanup(end)
+	return func(path string) string {
+		time.Sleep(20 * time.Second)
+		text := html.UnescapeString(tag.ReplaceAllString(get(t, handler(f), path).Body.String(), " "))
+		return strings.ReplaceAll(strings.Join(strings.Fields(text), " "), "\u2192", "->")
+	}, end
+}
+
+func TestChangesAreShownAfterARestartDaysLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		open, admin, _ := aCluster(t)
+		start := func(linger time.Duration) *kgo.Client {
+			cl := open(kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.ProducerLinger(linger), kgo.WithHooks(client.NewReporter()))
+			require.NoError(t, cl.Ping(t.Context()))
+			time.Sleep(10 * time.Second)
+			return cl
+		}
+		first, dir := start(10*time.Millisecond), t.TempDir()
+		read, end := following(t, open(), admin, dir)
+		assert.Contains(t, read("/"), "No application has changed since 2000-01-01")
+		first.Close()
+		assert.Regexp(t, "orders .* gone 1 client", read("/changes"))
+		end()
+
+		time.Sleep(49 * time.Hour)
+		start(0)
+		read, _ = following(t, open(), admin, dir)
+		for _, path := range []string{"/", "/changes", "/changes?since=2000-01-01", "/application?id=orders"} {
+			assert.Contains(t, read(path), "linger.ms 10 -> 0 1 client", path)
+		}
+		assert.Contains(t, read("/changes?since=2000-01-03"), "0 applications changed")
+		assert.Contains(t, read("/changes?since=2000-01-02"), "no snapshot of this day")
+	})
+}
+
+func TestAnOverrideHoldsUpAFaultUntilItIsUndone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		open, admin, _ := aCluster(t)
+		cl, err := client.New(append(open().Opts(), kgo.ClientID("orders"), kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()), client.Principal("svc"))
+		require.NoError(t, err)
+		defer cl.Close()
+		produce := func() {
+			require.NoError(t, cl.Refresh(t.Context()))
+			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+		}
+		produce()
+		read, _ := following(t, open(), admin, "")
+		assert.Contains(t, read("/"), "1 application violates an error rule")
+		for _, acks := range []string{"1", "all"} {
+			_, err = admin.AlterOverrides(t.Context(), client.Change{By: "alice", Reason: "lost records"}, client.Alteration{Entity: dynconfig.User("svc"), Set: map[string]string{"acks": acks}})
+			require.NoError(t, err)
+		}
+		produce()
+		assert.Regexp(t, "0 applications violate.* acks 1 -> all 1 client, by an override .* the code is still wrong .* orders svc durable-writes .*kcfg alter --user svc --delete acks", read("/"))
+		assert.Contains(t, read("/application?id=orders"), "the code is still wrong")
+		assert.Regexp(t, "acks 1 -> all alice lost records kcfg undo 4 .* not set -> 1 alice lost records changed again", read("/history"))
+
+		_, err = admin.Undo(t.Context(), client.Change{By: "bob"}, 4)
+		require.NoError(t, err)
+		require.NoError(t, admin.Suspend(t.Context(), client.Change{}, true))
+		require.NoError(t, admin.Suspend(t.Context(), client.Change{}, false))
+		produce()
+		assert.Regexp(t, "kcfg resume .* kcfg suspend .* all -> 1 bob undoes 4 .* undone .* kcfg undo 2 .* kcfg setup", read("/history"))
+		assert.NotContains(t, read("/"), "still wrong")
+	})
+}
+
+func TestTopicsAreListedWhoseLeaderMayAcknowledgeAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		open, admin, kafka := aCluster(t)
+		for name, topic := range map[string]struct {
+			replicas int16
+			least    string
+		}{"safe": {3, "2"}, "alone": {1, "2"}} {
+			_, err := kafka.CreateTopic(t.Context(), 1, topic.replicas, map[string]*string{minInSync: &topic.least}, name)
+			require.NoError(t, err)
+		}
+		read, _ := following(t, open(), admin, "")
+		assert.Regexp(t, "2 of 3 topics.* orders 3 1 kcfg alter --topic orders --set min.insync.replicas=2 alone 1 2 Three replicas first", read("/topics"))
+	})
+}

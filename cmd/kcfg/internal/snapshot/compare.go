@@ -1,0 +1,151 @@
+package snapshot
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+)
+
+// What became of an application.
+const (
+	Changed = "changed"
+	Added   = "new"
+	Gone    = "gone"
+)
+
+// Library is the key of a Change for the name and version of a client's library.
+const Library = "library"
+
+// Application is one that is not as it was.
+type Application struct {
+	grouping.Key
+
+	State   string   `json:"state"`
+	Clients int      `json:"clients"` // now, or before it was gone
+	Changes []Change `json:"changes"`
+}
+
+// Change is a value in force that more clients have than before.
+type Change struct {
+	Key     string `json:"key"`
+	From    string `json:"from"` // empty if they did not tell the key
+	To      string `json:"to"`
+	Clients int    `json:"clients"` // that have it now
+	// Release is the first one with the value among those that run, if that is a new one.
+	Release string `json:"release,omitempty"`
+	// Override is set if an override made the new value or the old one.
+	Override bool `json:"override,omitempty"`
+}
+
+// Since returns the applications that are not as they were, the changed ones first.
+func (s *Snapshot) Since(before *Snapshot) []Application {
+	out, both := []Application{}, maps.Clone(s.applications)
+	maps.Copy(both, before.applications)
+	for key := range both {
+		if a := s.Application(key, before); a != nil {
+			out = append(out, *a)
+		}
+	}
+	order := []string{Changed, Added, Gone}
+	slices.SortFunc(out, func(a, b Application) int {
+		return cmp.Or(slices.Index(order, a.State)-slices.Index(order, b.State), cmp.Compare(a.Name, b.Name), cmp.Compare(a.User, b.User))
+	})
+	return out
+}
+
+// Application returns what became of one, nil if it is as it was. More or fewer clients are no change.
+func (s *Snapshot) Application(key grouping.Key, before *Snapshot) *Application {
+	was, is := before.applications[key], s.applications[key]
+	a := &Application{Key: key, State: Changed, Changes: []Change{}}
+	switch {
+	case slices.EqualFunc(was, is, func(x, y variant) bool { return x.clients == y.clients && alike(&x.Report, &y.Report) }):
+		return nil
+	case was == nil:
+		a.State = Added
+	case is == nil:
+		a.State, is = Gone, was
+	default:
+		if a.Changes = changes(was, is); a.Changes == nil {
+			return nil
+		}
+	}
+	for i := range is {
+		a.Clients += is[i].clients
+	}
+	return a
+}
+
+// use is how a value of a key is used.
+type use struct {
+	value         string
+	before, now   int // clients
+	own, override bool
+	first         *variant // of those that have it now, the one that started first
+}
+
+// uses returns the values of each key.
+func uses(was, is []variant) map[string][]use {
+	all := make(map[string][]use, 64)
+	add := func(v *variant, now bool, key string, one use) {
+		i := slices.IndexFunc(all[key], func(u use) bool { return u.value == one.value })
+		if i < 0 {
+			i, all[key] = len(all[key]), append(all[key], one)
+		}
+		u := &all[key][i]
+		if u.own, u.override = u.own || one.own, u.override || one.override; !now {
+			u.before += v.clients
+		} else if u.now += v.clients; u.first == nil || v.Since.Before(u.first.Since) {
+			u.first = v
+		}
+	}
+	for side, variants := range [][]variant{was, is} {
+		for i := range variants {
+			v := &variants[i]
+			add(v, side == 1, Library, use{value: v.Software})
+			for _, clean := range v.Configs {
+				e := clean.Entry()
+				one := use{value: rules.Meaning(e.Key, e.Value), own: !e.IsDefault}
+				for _, o := range v.Overrides {
+					if o.Key == e.Key && o.InForce != o.Own {
+						one.value, one.override = o.InForce, true
+					}
+				}
+				if !grouping.IsName(e.Key) {
+					add(v, side == 1, e.Key, one)
+				}
+			}
+		}
+	}
+	return all
+}
+
+func changes(was, is []variant) (out []Change) {
+	for key, values := range uses(was, is) {
+		var from use // the value that lost the most clients
+		for _, u := range values {
+			if u.before > 0 && (from.before == 0 || cmp.Or(u.now-u.before-from.now+from.before, cmp.Compare(u.value, from.value)) < 0) {
+				from = u
+			}
+		}
+		if from.own && !slices.ContainsFunc(values, func(u use) bool { return u.now > 0 }) {
+			out = append(out, Change{Key: key, From: from.value, Clients: from.before})
+		}
+		for _, to := range values {
+			scaled := to.before > 0 && from.now >= from.before
+			if to.now <= to.before || scaled || from.before == 0 && !to.own { // the last is a key of a newer library
+				continue
+			}
+			c := Change{Key: key, From: from.value, To: to.value, Clients: to.now, Override: to.override || from.override}
+			if !c.Override && !slices.ContainsFunc(was, func(v variant) bool { return v.Application == to.first.Application }) {
+				_, c.Release, _ = strings.Cut(to.first.Application, "@")
+			}
+			out = append(out, c)
+		}
+	}
+	slices.SortFunc(out, func(a, b Change) int { return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.To, b.To)) })
+	return out
+}

@@ -1,0 +1,62 @@
+// Package snapshot says what changed in a fleet, for kcfg drift --against and kcfg serve:
+//
+//	file.go      the clients at one moment, as kcfg clients --output json prints them
+//	snapshot.go  the same by application, with clients that are alike counted once
+//	compare.go   the differences between two of these
+//	days.go      one snapshot a day, in memory and in a directory
+package snapshot
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// Snapshot is a fleet at one moment.
+type Snapshot struct {
+	Taken        time.Time
+	applications map[grouping.Key][]variant
+}
+
+// variant stands for the clients of an application that are alike.
+type variant struct {
+	pushconfig.Report
+	clients int
+}
+
+func alike(a, b *pushconfig.Report) bool {
+	return a.Software == b.Software && a.Application == b.Application && slices.Equal(a.Configs, b.Configs) && slices.Equal(a.Overrides, b.Overrides)
+}
+
+// New returns a snapshot without clients.
+func New(taken time.Time) *Snapshot { return &Snapshot{taken, make(map[grouping.Key][]variant)} }
+
+// Add adds a client to an application.
+func (s *Snapshot) Add(to grouping.Key, r *pushconfig.Report) {
+	all := s.applications[to]
+	for i := max(0, len(all)-8); i < len(all); i++ { // where each client is different, a longer search is in vain
+		if alike(&all[i].Report, r) {
+			all[i].clients++
+			return
+		}
+	}
+	s.applications[to] = append(all, variant{*r, 1})
+}
+
+// Applications groups the clients of the file.
+func (f *File) Applications() map[grouping.Key][]Client {
+	return grouping.Group(f.Clients, func(c Client) grouping.Name { return grouping.NameOf(&c.Report) })
+}
+
+// Snapshot returns that of the file.
+func (f *File) Snapshot() *Snapshot {
+	s := New(f.Taken)
+	for key, clients := range f.Applications() {
+		for i := range clients {
+			s.Add(key, &clients[i].Report)
+		}
+	}
+	return s
+}

@@ -1,0 +1,102 @@
+package snapshot
+
+import (
+	"encoding/json"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// fleet has a client for each word: acks@release, and behind a ! an override.
+func fleet(clients string) *File {
+	f := &File{Clients: []Client{}}
+	for i, word := range strings.Fields(clients) {
+		word, override, _ := strings.Cut(word, "!")
+		acks, release, _ := strings.Cut(word, "@")
+		r := pushconfig.Report{Version: 1, ClientID: "orders", Kind: pushconfig.Producer, Application: "orders@" + release, Since: time.Unix(int64(i), 0).UTC()}
+		entries := []sensitive.Entry{{Key: "transactional.id", Value: word, Type: sensitive.String}}
+		if acks != "none" {
+			entries = append(entries, sensitive.Entry{Key: "acks", Value: acks, Type: sensitive.String, IsDefault: acks == "all"})
+		}
+		if r.Configs, _ = sensitive.Filter(entries...); override != "" {
+			r.Overrides = []pushconfig.Override{{Key: "acks", Own: acks, InForce: override}}
+		}
+		f.Clients = append(f.Clients, Client{Report: r})
+	}
+	return f
+}
+
+func TestAChangeIsAValueThatTookThePlaceOfAnother(t *testing.T) {
+	for clients, want := range map[string][]Change{
+		"all@v1 > 1@v2 1@v3":   {{"acks", "all", "1", 2, "v2", false}},
+		"all@v1 > 1@v1":        {{"acks", "all", "1", 1, "", false}},
+		"all@v1 > all@v1 1@v2": {{"acks", "all", "1", 1, "v2", false}},
+		"all all 1 > all 1 1":  {{"acks", "all", "1", 2, "", false}},
+		"all 0 > all 1":        {{"acks", "0", "1", 1, "", false}},
+		"all all > 0 1":        {{"acks", "all", "0", 1, "", false}, {"acks", "all", "1", 1, "", false}},
+		"1@v1 > 1@v2!all":      {{"acks", "1", "all", 1, "", true}},
+		"1!all > 1":            {{"acks", "all", "1", 1, "", true}},
+		"none > 1":             {{"acks", "", "1", 1, "", false}},
+		"1 > none":             {{"acks", "1", "", 1, "", false}},
+		"none > all":           nil, "all > none": nil, "all@v1 > -1@v2": nil, "all 1 > 1 1 all": nil, "all all > all": nil,
+	} {
+		was, is, _ := strings.Cut(clients, ">")
+		got := fleet(is).Snapshot().Since(fleet(was).Snapshot())
+		if assert.Len(t, got, min(1, len(want)), clients) && want != nil {
+			assert.Equal(t, want, got[0].Changes, clients)
+		}
+	}
+}
+
+func TestAFileIsReadAsPeopleSaveIt(t *testing.T) {
+	want := fleet("1@v1!all all")
+	b, err := json.MarshalIndent(want, "", "  ")
+	require.NoError(t, err)
+	text := strings.ReplaceAll(string(b), "\n", "\r\n")
+	for _, content := range []string{text, "\ufeff" + text, "\xff\xfe" + strings.Join(strings.Split(text, ""), "\x00") + "\x00"} {
+		got, err := parse([]byte(content))
+		require.NoError(t, err)
+		assert.Equal(t, want, got)
+	}
+	for content, why := range map[string]string{"": "line 1", text[:8]: "line 2", "{}": "no list", "[]": "no list", `{"clients":[{}]}`: "number 1"} {
+		_, err := parse([]byte(content))
+		assert.ErrorContains(t, err, why)
+	}
+}
+
+func TestTheFirstSnapshotOfEachDayOutlastsARestart(t *testing.T) {
+	d := &Days{Dir: filepath.Join(t.TempDir(), "new")}
+	keep := func(day, hour int) error {
+		f := fleet("all")
+		f.Taken = time.Date(2026, 12, day, hour, 0, 0, 0, time.UTC)
+		return d.Keep(f.Snapshot(), func() *File { return f })
+	}
+	require.Error(t, keep(1, 0))
+	require.NoError(t, Prepare(d.Dir))
+	require.NoError(t, keep(1, 1))
+	require.FileExists(t, filepath.Join(d.Dir, "clients-2026-12-01.json"), "it tries again")
+	require.NoError(t, os.WriteFile(filepath.Join(d.Dir, "2020-01-01.json"), nil, 0o600))
+	for day := 2; day <= 20; day++ {
+		require.NoError(t, keep(day, 0))
+		require.NoError(t, keep(day, 9))
+	}
+	files, _ := os.ReadDir(d.Dir)
+	assert.Len(t, files, Kept+1, "another file stays")
+
+	require.NoError(t, os.Truncate(filepath.Join(d.Dir, "clients-2026-12-07.json"), 10))
+	want := d.All[1:]
+	for range 2 {
+		d = &Days{Dir: d.Dir}
+		require.ErrorContains(t, d.Load(), "clients-2026-12-07.json")
+		require.NoError(t, keep(20, 10))
+		assert.Equal(t, want, d.All)
+	}
+}

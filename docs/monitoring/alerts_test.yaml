@@ -1,0 +1,59 @@
+# promtool test rules alerts_test.yaml
+rule_files: [alerts.yaml]
+evaluation_interval: 5m
+tests:
+  - name: one application is repaired, kcfg serve moves, and another one breaks
+    interval: 5m
+    input_series:
+      - {series: 'kcfg_error_violations_cut{job="kcfg", pod="a"}', values: 0x48}
+      - {series: 'kcfg_error_violations{job="kcfg", pod="a", application="known", owner="shop", rule="durable-writes"}', values: 1x48}
+      - {series: 'kcfg_error_violations{job="kcfg", pod="a", application="repaired", owner="shop", rule="durable-writes"}', values: 1x24}
+      - {series: 'kcfg_error_violations{job="kcfg", pod="a", application="orders", owner="shop", rule="durable-writes"}', values: _x25 1x23}
+      # An hour without kcfg serve. "known" is restarted afterwards.
+      - {series: 'kcfg_error_violations_cut{job="kcfg", pod="b"}', values: _x60 0x400}
+      - {series: 'kcfg_error_violations{job="kcfg", pod="b", application="known", owner="shop", rule="durable-writes"}', values: _x60 1 stale _ 1x400}
+      - {series: 'kcfg_error_violations{job="kcfg", pod="b", application="orders", owner="shop", rule="durable-writes"}', values: _x60 1x400}
+      - {series: 'kcfg_error_violations{job="kcfg", pod="b", application="billing", rule="durable-writes"}', values: _x60 3x400}
+    alert_rule_test:
+      - {alertname: KcfgNewErrorViolation, eval_time: 2h}
+      - alertname: KcfgNewErrorViolation
+        eval_time: 2h20m
+        exp_alerts:
+          - &orders
+            exp_labels: {job: kcfg, severity: warning, application: orders, owner: shop, rule: durable-writes}
+            exp_annotations: {summary: orders of shop newly violates durable-writes, description: &page Its page in kcfg serve has the line to change.}
+      - alertname: KcfgNewErrorViolation
+        eval_time: 6h
+        exp_alerts:
+          - *orders
+          - exp_labels: {job: kcfg, severity: warning, application: billing, rule: durable-writes}
+            exp_annotations: {summary: billing of an unknown owner newly violates durable-writes, description: *page}
+      - {alertname: KcfgNewErrorViolation, eval_time: 30h}
+      - {alertname: KcfgViolationsCut, eval_time: 6h}
+
+  - name: the other alerts
+    interval: 5m
+    input_series:
+      - {series: kcfg_error_violations_cut, values: 7x12}
+      - {series: kcfg_last_read_timestamp_seconds, values: 0+300x6 1800x6}
+      - {series: 'kcfg_overrides{user="svc", client_id="orders", key="acks", state="refused"}', values: 2x12}
+      - {series: 'kcfg_overrides{user="svc", client_id="billing", key="acks", state="pending"}', values: 2 2 0x10}
+    alert_rule_test:
+      - {alertname: KcfgBlind, eval_time: 30m}
+      - alertname: KcfgBlind
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: kcfg serve cannot read its topics, description: Its pages and its log say why.}
+      - alertname: KcfgOverrideNotApplied
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, user: svc, client_id: orders, key: acks}
+            exp_annotations:
+              summary: 2 clients do not use the override of acks for svc orders
+              description: The overview of kcfg serve has the reason, and the command that works instead.
+      - alertname: KcfgViolationsCut
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning}
+            exp_annotations: {summary: 7 violations cannot raise an alert, description: The metric is full. The pages of kcfg serve have all of them.}

@@ -7,7 +7,7 @@ FUZZTIME ?= 60s
 SEEDTIME ?= 1h
 
 .DEFAULT_GOAL := help
-.PHONY: help test race lint tidy fuzz bench soak kafka-test kafka-test-old picture newest ci
+.PHONY: help test race lint tidy fuzz bench soak kafka-test kafka-test-old picture release newest ci
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
@@ -53,9 +53,12 @@ picture: ## docs/overview.png, a picture of the demo (needs Chromium)
 	dir=$$(mktemp -d); trap 'kill $$(jobs -p) || true; wait; rm -r "$$dir"' EXIT; \
 	go build -o "$$dir/kcfg" ./cmd/kcfg; \
 	"$$dir/kcfg" broker --demo --port 9392 & sleep 10; \
-	"$$dir/kcfg" serve --bootstrap-server localhost:9392 --listen localhost:8390 & sleep 10; \
+	"$$dir/kcfg" serve --bootstrap-server localhost:9392 --listen localhost:8390 & sleep 15; \
 	chromium --headless $$([[ $$UID != 0 ]] || echo --no-sandbox) --hide-scrollbars --user-data-dir="$$dir/profile" \
 		--window-size=1280,900 --screenshot=docs/overview.png http://localhost:8390
+
+release: ## dist/ with archives for Linux, macOS and Windows, the jar, and checksums
+	.ci/release dist
 
 newest: ## the library's tests on the newest franz-go
 	.ci/newest

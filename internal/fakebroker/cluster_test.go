@@ -186,3 +186,11 @@ func TestAnIdleConnectionDoesNotKeepAClusterFromClosing(t *testing.T) {
 	b.Close()
 	conn.requireClosed()
 }
+
+func TestANewTopicHasAListOfConfigurationsForJava(t *testing.T) {
+	req := kmsg.NewPtrCreateTopicsRequest()
+	req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "new", NumPartitions: 1, ReplicationFactor: 1}}
+	resp, err := req.RequestWith(t.Context(), start(t).newClient(t))
+	require.NoError(t, err)
+	assert.NotNil(t, resp.Topics[0].Configs)
+}

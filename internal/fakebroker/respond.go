@@ -55,8 +55,24 @@ func (t *conn) respond(f *forwarded) (kmsg.Response, error) {
 	switch f.Request.(type) {
 	case *kmsg.DescribeConfigsRequest, *kmsg.AlterConfigsRequest, *kmsg.IncrementalAlterConfigsRequest:
 		t.c.screenConfigs(t.context(f.request), f)
+	case *kmsg.CreateTopicsRequest:
+		listConfigs(f)
 	}
 	return nil, nil
+}
+
+// listConfigs gives new topics an empty list of configurations where kfake has null, on which Java's admin client fails.
+func listConfigs(f *forwarded) {
+	next := f.change
+	f.change = func(resp kmsg.Response) {
+		topics := resp.(*kmsg.CreateTopicsResponse).Topics
+		for i := range topics {
+			topics[i].Configs = append([]kmsg.CreateTopicsResponseTopicConfig{}, topics[i].Configs...)
+		}
+		if next != nil {
+			next(resp)
+		}
+	}
 }
 
 // serve answers a request of ours.

@@ -66,7 +66,7 @@ func TestClientsOfOneListOfOptionsHaveOverridesOfTheirOwn(t *testing.T) {
 			c.overrideFor("first", "acks", "")
 			c.overrideFor("second", "acks", "1")
 			time.Sleep(5 * minute)
-			assert.EqualValues(t, []int32{-1, 1}[other], produce(other), "it lives on")
+			assert.Equal(t, []int32{-1, 1}[other], produce(other), "it lives on")
 			require.NoError(t, p.Refresh(t.Context()))
 		})
 	}

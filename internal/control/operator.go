@@ -49,7 +49,8 @@ func (v *Visit) ReadLog(ctx context.Context) (Log, error) {
 	if err := v.findWithTime(ctx); err != nil {
 		return Log{}, err
 	}
-	l, err := &v.log, error(nil)
+	var err error
+	l := &v.log
 	if v.found.transport() == RPC {
 		l, err = overRPC{v}.all(ctx)
 	} else {

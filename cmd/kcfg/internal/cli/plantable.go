@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -74,10 +75,11 @@ func (p *plan) table(t *output.Table) {
 func (p *plan) waysBack(t *output.Table) {
 	t.Line("Done. kcfg describe --entity-type users shows what is set. To take it back:")
 	for _, c := range p.Changes {
-		line := "  kcfg alter"
+		words := []string{"  kcfg alter"}
 		for _, part := range c.Entity {
-			line += " --" + part.Type + " " + output.Shell(*part.Name)
+			words = append(words, "--"+part.Type, output.Shell(*part.Name))
 		}
+		line := strings.Join(words, " ")
 		if c.Now == nil {
 			t.Line("%s --delete %s", line, c.Key)
 		} else {

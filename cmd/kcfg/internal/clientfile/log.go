@@ -42,7 +42,7 @@ func readLog(text string, o Options) *File {
 		}
 		for part := range strings.SplitSeq(escapes.Replace(noise.ReplaceAllString(line, "")), "\n") {
 			if blocks = readLine(blocks, part, n); len(blocks)+headless == 0 {
-				if m := entry.FindStringSubmatch(part); m != nil && pushconfig.KindsOf(m[2]) != 0 {
+				if m := entry.FindStringSubmatch(part); len(m) > 2 && pushconfig.KindsOf(m[2]) != 0 {
 					headless = n
 				}
 			}

@@ -33,7 +33,7 @@ func (f *File) readProperties(all []textfile.Property, o Options) error {
 		case name != key:
 			f.note(p.Line, "%s means nothing to this library: write %s, or add --software librdkafka", key, name)
 		case pushconfig.KindsOf(key) == 0 && !known && !o.Rules.Uses(key):
-			if right := rules.Misspelt(key); right != "" {
+			if right := rules.Misspelled(key); right != "" {
 				f.note(p.Line, "unknown key %s: did you mean %s?", key, right)
 			}
 		}

@@ -80,8 +80,8 @@ func suggest(wrong string, names []string, other string) string {
 	return other
 }
 
-// Misspelt returns the key of Kafka that an unknown key almost is, "" for none.
-func Misspelt(key string) (right string) {
+// Misspelled returns the key of Kafka that an unknown key almost is, "" for none.
+func Misspelled(key string) (right string) {
 	key = strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(key))
 	least := 2 + min(1, len(key)/7)
 	for _, name := range pushconfig.Keys() {

@@ -39,14 +39,14 @@ func TestAChangeIsAValueThatTookThePlaceOfAnother(t *testing.T) {
 		"all@v1 > 1@v2 1@v3":   {{"acks", "all", "1", 2, "v2", false}},
 		"all@v1 > 1@v1":        {{"acks", "all", "1", 1, "", false}},
 		"all@v1 > all@v1 1@v2": {{"acks", "all", "1", 1, "v2", false}},
-		"all all 1 > all 1 1":  {{"acks", "all", "1", 2, "", false}},
+		"all 1 all > all 1 1":  {{"acks", "all", "1", 2, "", false}},
 		"all 0 > all 1":        {{"acks", "0", "1", 1, "", false}},
-		"all all > 0 1":        {{"acks", "all", "0", 1, "", false}, {"acks", "all", "1", 1, "", false}},
+		"all -1 > 0 1":         {{"acks", "all", "0", 1, "", false}, {"acks", "all", "1", 1, "", false}},
 		"1@v1 > 1@v2!all":      {{"acks", "1", "all", 1, "", true}},
 		"1!all > 1":            {{"acks", "all", "1", 1, "", true}},
 		"none > 1":             {{"acks", "", "1", 1, "", false}},
 		"1 > none":             {{"acks", "1", "", 1, "", false}},
-		"none > all":           nil, "all > none": nil, "all@v1 > -1@v2": nil, "all 1 > 1 1 all": nil, "all all > all": nil,
+		"none > all":           nil, "all > none": nil, "all@v1 > -1@v2": nil, "all 1 > 1 1 all": nil, "all -1 > all": nil,
 	} {
 		was, is, _ := strings.Cut(clients, ">")
 		got := fleet(is).Snapshot().Since(fleet(was).Snapshot())

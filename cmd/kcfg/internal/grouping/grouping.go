@@ -13,7 +13,7 @@ var (
 	// ofStreams are the client ids of a Streams program. Without a client.id they have a UUID.
 	ofStreams   = regexp.MustCompile(`^(.+?)(?:-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})?-(StreamThread-\d+-.*|StateUpdater-\d+-.*|global-consumer|admin)$`)
 	ofConnector = regexp.MustCompile(`^connector-(?:producer|consumer|adminclient|dlq-producer|dlq-adminclient)-(.+?)(?:-\d+)?$`)
-	numbered    = regexp.MustCompile(`^(.+)-\d{1,3}$`) // by Spring
+	numbered    = regexp.MustCompile(`^(.+)-\d{1,2}$`) // by Spring
 	madeUp      = regexp.MustCompile(`^(?:(?:.+-)?producer|consumer|consumer-.+|adminclient|.+-admin)-\d+$`)
 )
 

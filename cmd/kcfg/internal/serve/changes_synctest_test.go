@@ -59,7 +59,7 @@ func TestChangesAreShownAfterARestartDaysLater(t *testing.T) {
 		start(0)
 		read, _ = following(t, open(), admin, dir)
 		for _, path := range []string{"/", "/changes", "/changes?since=2000-01-01", "/application?id=orders"} {
-			assert.Contains(t, read(path), "linger.ms 10 -> 0 1 client", path)
+			assert.Contains(t, read(path), "linger.ms 10 -> 0 (1 client)", path)
 		}
 		assert.Contains(t, read("/changes?since=2000-01-03"), "0 applications changed")
 		assert.Contains(t, read("/changes?since=2000-01-02"), "no snapshot of this day")
@@ -84,7 +84,7 @@ func TestAnOverrideHoldsUpAFaultUntilItIsUndone(t *testing.T) {
 			require.NoError(t, err)
 		}
 		produce()
-		assert.Regexp(t, "0 applications violate.* acks 1 -> all 1 client, by an override .* the code is still wrong .* orders svc durable-writes .*kcfg alter --user svc --delete acks", read("/"))
+		assert.Regexp(t, "0 applications violate.* acks 1 -> all .1 client, by an override .* the code is still wrong .* orders svc durable-writes .*kcfg alter --user svc --delete acks", read("/"))
 		assert.Contains(t, read("/application?id=orders"), "the code is still wrong")
 		assert.Regexp(t, "acks 1 -> all alice lost records kcfg undo 4 .* not set -> 1 alice lost records changed again", read("/history"))
 

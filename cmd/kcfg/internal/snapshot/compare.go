@@ -8,6 +8,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // What became of an application.
@@ -87,10 +88,29 @@ type use struct {
 	first         *variant // of those that have it now, the one that started first
 }
 
+// place is a key, with the kind of client where its meaning depends on that.
+type place struct {
+	name string
+	kind pushconfig.Kind
+}
+
+// kinds returns those that an application has. A consumer becomes a producer too with its first record.
+func kinds(all []variant) map[pushconfig.Kind]bool {
+	out := make(map[pushconfig.Kind]bool)
+	for i := range all {
+		out[all[i].Kind] = true
+	}
+	return out
+}
+
 // uses returns the values of each key.
-func uses(was, is []variant) map[string][]use {
-	all := make(map[string][]use, 64)
-	add := func(v *variant, now bool, key string, one use) {
+func uses(was, is []variant) map[place][]use {
+	all := make(map[place][]use, 64)
+	add := func(v *variant, now bool, name string, one use) {
+		key := place{name: name}
+		if name == "request.timeout.ms" {
+			key.kind = v.Kind
+		}
 		i := slices.IndexFunc(all[key], func(u use) bool { return u.value == one.value })
 		if i < 0 {
 			i, all[key] = len(all[key]), append(all[key], one)
@@ -124,6 +144,7 @@ func uses(was, is []variant) map[string][]use {
 }
 
 func changes(was, is []variant) (out []Change) {
+	sameKeys := maps.Equal(kinds(was), kinds(is))
 	for key, values := range uses(was, is) {
 		var from use // the value that lost the most clients
 		for _, u := range values {
@@ -131,15 +152,15 @@ func changes(was, is []variant) (out []Change) {
 				from = u
 			}
 		}
-		if from.own && !slices.ContainsFunc(values, func(u use) bool { return u.now > 0 }) {
-			out = append(out, Change{Key: key, From: from.value, Clients: from.before})
+		if sameKeys && from.own && !slices.ContainsFunc(values, func(u use) bool { return u.now > 0 }) {
+			out = append(out, Change{Key: key.name, From: from.value, Clients: from.before})
 		}
 		for _, to := range values {
 			scaled := to.before > 0 && from.now >= from.before
-			if to.now <= to.before || scaled || from.before == 0 && !to.own { // the last is a key of a newer library
+			if to.now <= to.before || scaled || from.before == 0 && (!to.own || !sameKeys) { // the last is a key of a newer library or another kind
 				continue
 			}
-			c := Change{Key: key, From: from.value, To: to.value, Clients: to.now, Override: to.override || from.override}
+			c := Change{Key: key.name, From: from.value, To: to.value, Clients: to.now, Override: to.override || from.override}
 			if !c.Override && !slices.ContainsFunc(was, func(v variant) bool { return v.Application == to.first.Application }) {
 				_, c.Release, _ = strings.Cut(to.first.Application, "@")
 			}

@@ -56,6 +56,21 @@ func TestAChangeIsAValueThatTookThePlaceOfAnother(t *testing.T) {
 	}
 }
 
+func TestTheFirstRecordOfAConsumerIsNoChange(t *testing.T) {
+	of := func(kind pushconfig.Kind) *Snapshot {
+		entries := pushconfig.Defaults(kind)
+		for i := range entries {
+			entries[i].IsDefault = false
+		}
+		r := pushconfig.Report{Kind: kind}
+		r.Configs, _ = sensitive.Filter(entries...)
+		return (&File{Clients: []Client{{Report: r}}}).Snapshot()
+	}
+	before, after := of(pushconfig.Consumer), of(pushconfig.Consumer|pushconfig.Producer)
+	assert.Empty(t, after.Since(before))
+	assert.Empty(t, before.Since(after), "nor is a restart")
+}
+
 func TestAFileIsReadAsPeopleSaveIt(t *testing.T) {
 	want := fleet("1@v1!all all")
 	b, err := json.MarshalIndent(want, "", "  ")

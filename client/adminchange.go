@@ -60,6 +60,9 @@ func (a *Admin) change(ctx context.Context, c Change, verb string, out []Altered
 				if _, outdated := errors.AsType[*cfgerrors.ConflictError](one.Err); outdated {
 					return one.Err
 				}
+				for j, o := range one.Overrides {
+					one.Overrides[j].NoUndo = verb != undoVerb && goesBack(l.History, o)
+				}
 				all = append(all, one.Overrides...)
 			}
 		}

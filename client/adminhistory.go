@@ -43,7 +43,7 @@ func historyOf(l control.Log, now time.Time) []dynconfig.Event {
 // *cfgerrors.ConflictError if one of the keys has a newer change that was not undone itself.
 // An undo is a change too, and can be undone.
 func (a *Admin) Undo(ctx context.Context, c Change, id int64) ([]Altered, error) {
-	return a.restore(ctx, c, "undo", func(l control.Log) (out []dynconfig.Override, err error) {
+	return a.restore(ctx, c, undoVerb, func(l control.Log) (out []dynconfig.Override, err error) {
 		l.History = lasting(l.History, a.Now())
 		i := slices.IndexFunc(l.History, func(e dynconfig.Event) bool { return e.ID == id })
 		switch {
@@ -137,7 +137,7 @@ func standing(history []dynconfig.Event) (out map[dynconfig.Target][]made, undoe
 		for _, o := range e.Overrides {
 			k := o.Target()
 			all := out[k]
-			if n := len(all) - 1; n >= 0 && reflect.DeepEqual(made{all[n].event, o.Setting, o.Before}, all[n]) {
+			if n := len(all) - 1; n >= 0 && !o.NoUndo && reflect.DeepEqual(made{all[n].event, o.Setting, o.Before}, all[n]) {
 				out[k], undoes[e.ID] = all[:n], history[all[n].event].ID
 			} else {
 				out[k] = append(all, made{i, o.Before, o.Setting})
@@ -145,6 +145,18 @@ func standing(history []dynconfig.Event) (out map[dynconfig.Target][]made, undoe
 		}
 	}
 	return out, undoes
+}
+
+const undoVerb = "undo"
+
+// goesBack reports whether standing could take an override for an undo, with or without its trial.
+func goesBack(history []dynconfig.Event, o dynconfig.Override) bool {
+	return slices.ContainsFunc(history, func(e dynconfig.Event) bool {
+		return slices.ContainsFunc(e.Overrides, func(earlier dynconfig.Override) bool {
+			earlier.Before.Trial = o.Trial
+			return earlier.Target() == o.Target() && reflect.DeepEqual(earlier.Before, o.Setting)
+		})
+	})
 }
 
 // restore makes a change of settings that the topic has.

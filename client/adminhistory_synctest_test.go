@@ -97,7 +97,7 @@ func TestEveryChangeCanBeUndoneAsLongAsNoNewerOneStands(t *testing.T) {
 				undone += fmt.Sprint(len(ids)-1-i, " ")
 			}
 		}
-		assert.Equal(t, "9 7 5 4 3 2 1 0 ", undone, "9 has ended")
+		assert.Equal(t, "9 5 4 3 2 1 0 ", undone, "9 has ended, and 7 is no undo")
 		assert.NotNil(t, h[len(ids)].Header, "the setup")
 
 		_, err = c.admin.Undo(t.Context(), client.Change{}, h[len(ids)].ID)

@@ -18,6 +18,8 @@ type Override struct {
 	By     string    `json:"by,omitempty"`
 	Reason string    `json:"reason,omitempty"`
 	At     time.Time `json:"at,omitzero"`
+	// NoUndo is set if it goes back to an earlier setting, and yet is a change of its own.
+	NoUndo bool `json:"noUndo,omitempty"`
 }
 
 // Target is what an override is set for. It can be the key of a map.

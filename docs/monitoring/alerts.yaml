@@ -34,7 +34,10 @@ groups:
           description: The overview of kcfg serve has the reason, and the command that works instead.
 
       - alert: KcfgBlind
-        expr: time() - kcfg_last_read_timestamp_seconds > 300 or absent(kcfg_last_read_timestamp_seconds)
+        expr: |
+          time() - kcfg_last_read_timestamp_seconds > 300
+          or (max by (job) (max_over_time(kcfg_last_read_timestamp_seconds[1d])) unless on (job) kcfg_last_read_timestamp_seconds)
+          or absent(kcfg_last_read_timestamp_seconds)
         for: 5m
         labels: {severity: warning}
         annotations:

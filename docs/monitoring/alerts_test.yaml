@@ -57,3 +57,16 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations: {summary: 7 violations cannot raise an alert, description: The metric is full. The pages of kcfg serve have all of them.}
+
+
+  - name: the kcfg serve of one of two clusters dies
+    interval: 5m
+    input_series:
+      - {series: 'kcfg_last_read_timestamp_seconds{job="eu"}', values: 0+300x12}
+      - {series: 'kcfg_last_read_timestamp_seconds{job="us"}', values: 0+300x3}
+    alert_rule_test:
+      - alertname: KcfgBlind
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: us}
+            exp_annotations: {summary: kcfg serve cannot read its topics, description: Its pages and its log say why.}

@@ -8,7 +8,9 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // against prints what changed since a file was saved. An application counts as a whole if one of
@@ -17,6 +19,11 @@ func (a *app) against(ctx context.Context, path string, chosen *selection, keys 
 	before, err := snapshot.Read(path)
 	if err != nil {
 		return err
+	}
+	for _, key := range keys {
+		if right := rules.Misspelled(key); pushconfig.KindsOf(key) == 0 && right != "" {
+			a.warn("unknown key %s: did you mean %s?", key, right)
+		}
 	}
 	everyone := selection{file: chosen.file}
 	return a.reports(ctx, &everyone, func(all []client.ClientReport) error {
@@ -51,8 +58,8 @@ func changedTable(t *output.Table, all []snapshot.Application) {
 		}
 		for _, c := range a.Changes {
 			why := count(c.Clients, "client")
-			if c.Override {
-				why += ", by an override"
+			if c.Override != "" {
+				why += ", an override " + c.Override
 			} else if c.Release != "" {
 				why += ", since release " + output.Quote(c.Release)
 			}

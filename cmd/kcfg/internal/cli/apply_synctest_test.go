@@ -61,6 +61,14 @@ func TestOverridesAreRestoredFromTheirFile(t *testing.T) {
 		w.ok("apply", file, "--yes", "--prune")
 		assert.NotContains(t, describe(), "heartbeat")
 		assert.Contains(t, describe(), "60000")
+		w.ok("undo", "--yes")
+		assert.Regexp(t, "(?s)heartbeat.*60000", describe(), "a removal is the last change, and no undo")
+	})
+}
+
+func TestAPlanSaysThatARemovalBringsAFaultBack(t *testing.T) {
+	inDemo(t, func(w *world) {
+		assert.Contains(t, w.ok(words("alter --client-id shipping-tracker --delete acks --yes")...), "own values violate the rule durable-writes")
 	})
 }
 

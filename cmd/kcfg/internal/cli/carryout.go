@@ -98,7 +98,7 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 	}
 	p := newPlan(f, changed)
 	p.Changes, p.Question, p.TrialEnds = append(p.Changes, do.also...), do.question, trialEnds(f, changed)
-	p.switches, p.forced = do.switches, c.force
+	p.switches, p.forced, p.Uncovered = do.switches, c.force, p.uncovered(set, f.now)
 	if !do.unguarded {
 		p.Objections = append(do.objections, p.objections(set, f.now)...)
 	}

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/client"
@@ -32,6 +33,11 @@ func demonstrate(ctx context.Context, prefix string, connect ...kgo.Opt) (end fu
 		return nil, err
 	}
 	if err := operate(ctx, admin); err != nil {
+		return nil, err
+	}
+	// kfake ignores min.compaction.lag.ms, and would compact the history away.
+	forEver := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}, {Name: "retention.ms", Value: new("-1")}}
+	if _, err := kadm.NewClient(own).AlterTopicConfigs(ctx, forEver, prefix+"_kcfg_dynamic_configs"); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)

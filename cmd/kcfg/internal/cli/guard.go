@@ -52,11 +52,8 @@ func (p *plan) objections(set *rules.Set, now time.Time) (out []objection) {
 			continue
 		}
 		judged[c.then] = true
-		was, then := judgeAs(set, c.was, now), judgeAs(set, c.then, now)
-		for i, r := range set.Rules {
-			if r.Severity == "error" && then[i] == rules.Violated && was[i] != rules.Violated {
-				about[objection{newViolation, "it violates the rule " + r.Name + ". " + r.Why}]++
-			}
+		for _, r := range c.newErrors(set, now) {
+			about[objection{newViolation, "it violates the rule " + r.Name + ". " + r.Why}]++
 		}
 	}
 	for o, n := range about {
@@ -107,6 +104,32 @@ func late(c *client.ClientReport, all []dynconfig.Override, now time.Time) bool 
 	}
 	session := millis(dynconfig.SessionTimeout)
 	return session > 0 && 3*millis(dynconfig.HeartbeatInterval) > session
+}
+
+// newErrors returns the rules of severity error that the client violates only after the change.
+func (c *plannedClient) newErrors(set *rules.Set, now time.Time) (out []*rules.Rule) {
+	was, then := judgeAs(set, c.was, now), judgeAs(set, c.then, now)
+	for i := range set.Rules {
+		if r := &set.Rules[i]; r.Severity == "error" && then[i] == rules.Violated && was[i] != rules.Violated {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// uncovered is for plan.Uncovered. No guard stops this: the way back must always be open.
+func (p *plan) uncovered(set *rules.Set, now time.Time) (names []string) {
+	for _, c := range p.Clients {
+		if c.Value != "" {
+			continue
+		}
+		for _, r := range c.newErrors(set, now) {
+			if r.Requires(c.Key) && !slices.Contains(names, r.Name) {
+				names = append(names, r.Name)
+			}
+		}
+	}
+	return names
 }
 
 func judgeAs(set *rules.Set, c *client.ClientReport, now time.Time) []rules.Verdict {

@@ -26,6 +26,8 @@ type plan struct {
 	// Question is why --yes is no answer.
 	Question  string     `json:"question,omitempty"`
 	TrialEnds []trialEnd `json:"trialEnds,omitzero"`
+	// Uncovered are the rules of severity error that clients violate again with their own values.
+	Uncovered []string `json:"uncovered,omitzero"`
 	// Start is when the last client has the change, End when a trial is over.
 	Start      time.Time   `json:"start,omitzero"`
 	End        time.Time   `json:"end,omitzero"`

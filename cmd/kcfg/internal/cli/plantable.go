@@ -58,6 +58,9 @@ func (p *plan) table(t *output.Table) {
 	if p.Unseen > 0 {
 		t.Line("Their groups have %s without a report, which may get it too.", count(p.Unseen, "member"))
 	}
+	for _, rule := range p.Uncovered {
+		t.Line("Mind that the clients' own values violate the rule %s.", rule)
+	}
 	if p.Question != "" {
 		t.Line("Mind that %s.", p.Question)
 	}

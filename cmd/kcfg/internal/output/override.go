@@ -34,7 +34,7 @@ func Setting(s dynconfig.Setting) *string {
 	return &text
 }
 
-// Fate says what a change took back, or what became of it. It is empty for one that stands.
+// Fate says what a change took back, or why it stands no more. It is empty for one that stands.
 func Fate(e *dynconfig.Event, now time.Time) string {
 	switch {
 	case e.Undoes != 0:

@@ -106,9 +106,12 @@ func Parse(content []byte) (*File, error) {
 	switch err := d.Decode(f); {
 	case f.Version > 1:
 		return nil, fmt.Errorf("it has version %d: use a newer kcfg", f.Version)
+	case errors.As(err, new(*time.ParseError)):
+		return nil, errors.New("the until of a trial must be a time such as 2026-12-18T12:00:00Z")
 	case err != nil && !errors.Is(err, io.EOF):
 		first, _, _ := strings.Cut(ofGo.ReplaceAllString(err.Error(), ""), "\n")
-		return nil, fmt.Errorf("%s: %s", strings.NewReplacer("not found", "is unknown", "cannot unmarshal !!", "unexpected ").Replace(first), howToWrite)
+		return nil, fmt.Errorf("%s: %s", strings.NewReplacer("not found", "is unknown", "cannot unmarshal !!str", "text where a number or a list belongs",
+			"found character that cannot start any token", "a tab, or a sign that needs quotes", "cannot unmarshal !!", "unexpected ").Replace(first), howToWrite)
 	case f.Version != 1 || f.Cluster == "" || f.Overrides == nil:
 		return nil, errors.New("it needs version, cluster and overrides (for none: []): " + howToWrite)
 	}

@@ -99,7 +99,7 @@ func changes(f *fleet, r *http.Request) (any, error) {
 	return c, nil
 }
 
-// dayOfChanges is what became of an application between a snapshot and the next.
+// dayOfChanges is how an application changed between a snapshot and the next.
 type dayOfChanges struct {
 	*snapshot.Application
 

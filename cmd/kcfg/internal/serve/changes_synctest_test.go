@@ -84,7 +84,7 @@ func TestAnOverrideHoldsUpAFaultUntilItIsUndone(t *testing.T) {
 			require.NoError(t, err)
 		}
 		produce()
-		assert.Regexp(t, "0 applications violate.* acks 1 -> all .1 client, by an override .* the code is still wrong .* orders svc durable-writes .*kcfg alter --user svc --delete acks", read("/"))
+		assert.Regexp(t, "0 applications violate.* acks 1 -> all .1 client, an override began.* the code is still wrong .* orders svc durable-writes .*kcfg alter --user svc --delete acks", read("/"))
 		assert.Contains(t, read("/application?id=orders"), "the code is still wrong")
 		assert.Regexp(t, "acks 1 -> all alice lost records kcfg undo 4 .* not set -> 1 alice lost records changed again", read("/history"))
 

@@ -54,6 +54,9 @@ func (t *team) overrideViews() []overrideView {
 		if o.Trial != nil {
 			v.Trial = trialText(o.Trial)
 		}
+		if v.Value != "" && v.Trial != "" { // only the trial
+			v.Remove = t.alter(o.Entity, "--set "+output.Shell(o.Key+"="+v.Value))
+		}
 		if v.Value+v.Trial == "" {
 			continue
 		}

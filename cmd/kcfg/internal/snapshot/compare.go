@@ -11,7 +11,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// What became of an application.
+// The states of an Application.
 const (
 	Changed = "changed"
 	Added   = "new"
@@ -38,8 +38,8 @@ type Change struct {
 	Clients int    `json:"clients"` // that have it now
 	// Release is the first one with the value among those that run, if that is a new one.
 	Release string `json:"release,omitempty"`
-	// Override is set if an override made the new value or the old one.
-	Override bool `json:"override,omitempty"`
+	// Override is "began" if one makes the new value, else "ended" if one made the old value.
+	Override string `json:"override,omitempty"`
 }
 
 // Since returns the applications that are not as they were, the changed ones first.
@@ -58,7 +58,7 @@ func (s *Snapshot) Since(before *Snapshot) []Application {
 	return out
 }
 
-// Application returns what became of one, nil if it is as it was. More or fewer clients are no change.
+// Application compares one, nil if it is as it was. More or fewer clients are no change.
 func (s *Snapshot) Application(key grouping.Key, before *Snapshot) *Application {
 	was, is := before.applications[key], s.applications[key]
 	a := &Application{Key: key, State: Changed, Changes: []Change{}}
@@ -160,8 +160,13 @@ func changes(was, is []variant) (out []Change) {
 			if to.now <= to.before || scaled || from.before == 0 && (!to.own || !sameKeys) { // the last is a key of a newer library or another kind
 				continue
 			}
-			c := Change{Key: key.name, From: from.value, To: to.value, Clients: to.now, Override: to.override || from.override}
-			if !c.Override && !slices.ContainsFunc(was, func(v variant) bool { return v.Application == to.first.Application }) {
+			c := Change{Key: key.name, From: from.value, To: to.value, Clients: to.now}
+			switch {
+			case to.override:
+				c.Override = "began"
+			case from.override:
+				c.Override = "ended"
+			case !slices.ContainsFunc(was, func(v variant) bool { return v.Application == to.first.Application }):
 				_, c.Release, _ = strings.Cut(to.first.Application, "@")
 			}
 			out = append(out, c)

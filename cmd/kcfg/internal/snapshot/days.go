@@ -17,7 +17,8 @@ type Days struct {
 	Dir string      // of the files, empty for none
 	All []*Snapshot // the oldest first; it is replaced and never changed
 
-	saved string // the last day that needs no file any more
+	saved   string // the last day that needs no file any more
+	foreign bool   // the files are of another cluster
 }
 
 // Day returns the date of the snapshot.
@@ -42,7 +43,7 @@ const layout = "clients-" + time.DateOnly + ".json"
 func (d *Days) files() (old, kept []string, err error) {
 	entries, err := os.ReadDir(d.Dir)
 	for _, e := range entries {
-		if _, err := time.Parse(layout, e.Name()); err == nil {
+		if day, err := time.Parse(layout, e.Name()); err == nil && !day.After(time.Now()) {
 			kept = append(kept, filepath.Join(d.Dir, e.Name()))
 		}
 	}
@@ -63,13 +64,20 @@ func (d *Days) Load() error {
 			d.All, d.saved = append(d.All, s), s.Day()
 		}
 	}
+	d.All = slices.CompactFunc(d.All, func(a, b *Snapshot) bool { return a.Day() == b.Day() })
 	return err
 }
 
 // Keep takes a snapshot if it is the first of its day. After an error the next call writes again.
 func (d *Days) Keep(s *Snapshot, file func() *File) error {
+	if s.cluster != "" && slices.ContainsFunc(d.All, func(other *Snapshot) bool { return other.cluster != "" && other.cluster != s.cluster }) {
+		d.All, d.foreign = nil, d.Dir != ""
+	}
 	if !slices.ContainsFunc(d.All, func(other *Snapshot) bool { return other.Day() == s.Day() }) {
 		d.All = append(slices.Clone(d.All[max(0, len(d.All)+1-Kept):]), s)
+	}
+	if d.foreign {
+		return errors.New("the directory has snapshots of another cluster: start with another one")
 	}
 	if d.Dir == "" || d.saved == s.Day() {
 		return nil

@@ -17,6 +17,7 @@ import (
 // Snapshot is a fleet at one moment.
 type Snapshot struct {
 	Taken        time.Time
+	cluster      string // empty without a client
 	applications map[grouping.Key][]variant
 }
 
@@ -31,10 +32,11 @@ func alike(a, b *pushconfig.Report) bool {
 }
 
 // New returns a snapshot without clients.
-func New(taken time.Time) *Snapshot { return &Snapshot{taken, make(map[grouping.Key][]variant)} }
+func New(taken time.Time) *Snapshot { return &Snapshot{taken, "", make(map[grouping.Key][]variant)} }
 
 // Add adds a client to an application.
 func (s *Snapshot) Add(to grouping.Key, r *pushconfig.Report) {
+	s.cluster = r.Cluster
 	all := s.applications[to]
 	for i := max(0, len(all)-8); i < len(all); i++ { // where each client is different, a longer search is in vain
 		if alike(&all[i].Report, r) {

@@ -36,16 +36,16 @@ func fleet(clients string) *File {
 
 func TestAChangeIsAValueThatTookThePlaceOfAnother(t *testing.T) {
 	for clients, want := range map[string][]Change{
-		"all@v1 > 1@v2 1@v3":   {{"acks", "all", "1", 2, "v2", false}},
-		"all@v1 > 1@v1":        {{"acks", "all", "1", 1, "", false}},
-		"all@v1 > all@v1 1@v2": {{"acks", "all", "1", 1, "v2", false}},
-		"all 1 all > all 1 1":  {{"acks", "all", "1", 2, "", false}},
-		"all 0 > all 1":        {{"acks", "0", "1", 1, "", false}},
-		"all -1 > 0 1":         {{"acks", "all", "0", 1, "", false}, {"acks", "all", "1", 1, "", false}},
-		"1@v1 > 1@v2!all":      {{"acks", "1", "all", 1, "", true}},
-		"1!all > 1":            {{"acks", "all", "1", 1, "", true}},
-		"none > 1":             {{"acks", "", "1", 1, "", false}},
-		"1 > none":             {{"acks", "1", "", 1, "", false}},
+		"all@v1 > 1@v2 1@v3":   {{"acks", "all", "1", 2, "v2", ""}},
+		"all@v1 > 1@v1":        {{"acks", "all", "1", 1, "", ""}},
+		"all@v1 > all@v1 1@v2": {{"acks", "all", "1", 1, "v2", ""}},
+		"all 1 all > all 1 1":  {{"acks", "all", "1", 2, "", ""}},
+		"all 0 > all 1":        {{"acks", "0", "1", 1, "", ""}},
+		"all -1 > 0 1":         {{"acks", "all", "0", 1, "", ""}, {"acks", "all", "1", 1, "", ""}},
+		"1@v1 > 1@v2!all":      {{"acks", "1", "all", 1, "", "began"}},
+		"1!all > 1":            {{"acks", "all", "1", 1, "", "ended"}},
+		"none > 1":             {{"acks", "", "1", 1, "", ""}},
+		"1 > none":             {{"acks", "1", "", 1, "", ""}},
 		"none > all":           nil, "all > none": nil, "all@v1 > -1@v2": nil, "all 1 > 1 1 all": nil, "all -1 > all": nil,
 	} {
 		was, is, _ := strings.Cut(clients, ">")
@@ -89,15 +89,17 @@ func TestAFileIsReadAsPeopleSaveIt(t *testing.T) {
 
 func TestTheFirstSnapshotOfEachDayOutlastsARestart(t *testing.T) {
 	d := &Days{Dir: filepath.Join(t.TempDir(), "new")}
+	cluster := "ours"
 	keep := func(day, hour int) error {
 		f := fleet("all")
-		f.Taken = time.Date(2026, 12, day, hour, 0, 0, 0, time.UTC)
+		f.Clients[0].Cluster = cluster
+		f.Taken = time.Date(2025, 12, day, hour, 0, 0, 0, time.UTC)
 		return d.Keep(f.Snapshot(), func() *File { return f })
 	}
 	require.Error(t, keep(1, 0))
 	require.NoError(t, Prepare(d.Dir))
 	require.NoError(t, keep(1, 1))
-	require.FileExists(t, filepath.Join(d.Dir, "clients-2026-12-01.json"), "it tries again")
+	require.FileExists(t, filepath.Join(d.Dir, "clients-2025-12-01.json"), "it tries again")
 	require.NoError(t, os.WriteFile(filepath.Join(d.Dir, "2020-01-01.json"), nil, 0o600))
 	for day := 2; day <= 20; day++ {
 		require.NoError(t, keep(day, 0))
@@ -106,12 +108,19 @@ func TestTheFirstSnapshotOfEachDayOutlastsARestart(t *testing.T) {
 	files, _ := os.ReadDir(d.Dir)
 	assert.Len(t, files, Kept+1, "another file stays")
 
-	require.NoError(t, os.Truncate(filepath.Join(d.Dir, "clients-2026-12-07.json"), 10))
+	require.NoError(t, os.Truncate(filepath.Join(d.Dir, "clients-2025-12-07.json"), 10))
 	want := d.All[1:]
 	for range 2 {
 		d = &Days{Dir: d.Dir}
-		require.ErrorContains(t, d.Load(), "clients-2026-12-07.json")
+		require.ErrorContains(t, d.Load(), "clients-2025-12-07.json")
 		require.NoError(t, keep(20, 10))
 		assert.Equal(t, want, d.All)
 	}
+
+	cluster = "other"
+	for range 2 {
+		require.ErrorContains(t, keep(21, 0), "another cluster")
+	}
+	assert.Len(t, d.All, 1)
+	assert.NoFileExists(t, filepath.Join(d.Dir, "clients-2025-12-21.json"))
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -140,6 +141,9 @@ func (r *run) checkStates(where string, a *app, s client.Status, o outcome) {
 		carried, sent := o.carried[setting{a.id, key}]
 		if sent {
 			require.Equal(r.t, text(key, carried), cmp.Or(state.InForce, text(key, a.own[key])), where)
+		}
+		if strings.HasPrefix(key, "fetch.") && o.assignments[a.id] == "0 partitions" {
+			continue // it fetches nothing, and a new value stays pending
 		}
 		want, isSet := r.wanted(a, key)
 		if !isSet {

@@ -103,7 +103,7 @@ func (r *run) describeGroup(o *outcome) {
 	o.generations = g.Epoch - r.lastGroup.Epoch
 	for _, m := range g.Members {
 		o.assignments[m.ClientID] = fmt.Sprint(m.NumAssigned(), " partitions")
-		if r.kind == ranged || r.kind == roundRobin { // the others break ties at random
+		if m.NumAssigned() > 0 && (r.kind == ranged || r.kind == roundRobin) { // the others break ties at random
 			o.assignments[m.ClientID] = fmt.Sprint(m.Assignment)
 		}
 		if !slices.ContainsFunc(r.lastGroup.Members, func(old kfake.GroupMember) bool { return old.MemberID == m.MemberID }) {

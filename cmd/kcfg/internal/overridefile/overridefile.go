@@ -103,10 +103,11 @@ func Parse(content []byte) (*File, error) {
 	f, d := new(File), yaml.NewDecoder(strings.NewReader(text))
 	d.KnownFields(true)
 	var second any
-	switch err := d.Decode(f); {
+	err := d.Decode(f)
+	switch _, badTime := errors.AsType[*time.ParseError](err); {
 	case f.Version > 1:
 		return nil, fmt.Errorf("it has version %d: use a newer kcfg", f.Version)
-	case errors.As(err, new(*time.ParseError)):
+	case badTime:
 		return nil, errors.New("the until of a trial must be a time such as 2026-12-18T12:00:00Z")
 	case err != nil && !errors.Is(err, io.EOF):
 		first, _, _ := strings.Cut(ofGo.ReplaceAllString(err.Error(), ""), "\n")

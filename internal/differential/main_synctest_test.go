@@ -18,8 +18,9 @@ import (
 )
 
 var (
-	oneSeed  = flag.Uint64("seed", 0, "run only this seed")
-	seedsFor = flag.Duration("seeds.for", 0, "run random seeds for this long after the fixed ones")
+	oneSeed   = flag.Uint64("seed", 0, "run only this seed")
+	seedsFor  = flag.Duration("seeds.for", 0, "run random seeds for this long after the fixed ones")
+	seedsFrom = flag.Uint64("seeds.from", 1+rand.Uint64N(1e9), "the first of those")
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -32,8 +33,8 @@ func TestAClientIsNeverWorseOffThanBareKgo(t *testing.T) {
 	for _, seed := range []uint64{12, 14, 15} {
 		testSeed(t, seed)
 	}
-	for end := time.Now().Add(*seedsFor); time.Now().Before(end); {
-		testSeed(t, 1+rand.Uint64N(1e9))
+	for seed, end := *seedsFrom, time.Now().Add(*seedsFor); time.Now().Before(end); seed++ {
+		testSeed(t, seed)
 	}
 }
 

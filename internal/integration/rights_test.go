@@ -98,10 +98,14 @@ func TestTheRequiredACLsAreEnoughAndEachIsNeeded(t *testing.T) {
 	}
 }
 
+// Operators see all topics, so it does not run beside the tests that hide one from alice.
 func TestTwoTeamsCannotReadChangeOrFakeEachOthersClients(t *testing.T) {
-	t.Parallel()
 	c := setUp(t, "red.", client.Setup{Applications: []string{kafkatest.Alice}, Operators: []string{kafkatest.Alice}, ApplyACLs: true, Interval: time.Second})
 	blue := setUp(t, "blue.", client.Setup{Applications: []string{kafkatest.Bob}, Operators: []string{kafkatest.Bob}, ApplyACLs: true, Interval: time.Second})
+	defer func() {
+		_, err := c.kafka.DeleteACLs(t.Context(), kadm.NewACLs().Topics("*").ResourcePatternType(kadm.ACLPatternLiteral).Allow().AllowHosts().Operations(kadm.OpAny))
+		assert.NoError(t, err)
+	}()
 	for user, team := range map[string]*cluster{kafkatest.Alice: c, kafkatest.Bob: blue} {
 		team.awaitRights(user, team.reports, team.overrides)
 		cl := team.client(team.as(user, kgo.ClientID("app")))

@@ -89,6 +89,7 @@ func TestAnOperatorNeedsEachRightAndNoOther(t *testing.T) {
 	needs := map[string]func() bool{
 		"CLUSTER ALTER_CONFIGS":    works("alter --user carol --set producer_byte_rate=N"),
 		"CLUSTER DESCRIBE_CONFIGS": works("describe --user alice"),
+		"TOPIC DESCRIBE_CONFIGS":   works("describe --topic " + d.name),
 		"CLUSTER DESCRIBE": func() bool { // this machine's time has a monotonic reading
 			admin, _ := client.NewAdmin(cl, client.TopicsPrefix(d.name))
 			_, err := admin.Reports(t.Context())

@@ -50,6 +50,14 @@ func (a *agent) describe() pushconfig.Report {
 	return r
 }
 
+// upToDate describes the client again if it has produced its first record since.
+func (a *agent) upToDate(r pushconfig.Report) pushconfig.Report {
+	if a.produces.Load() && !r.Kind.Has(pushconfig.Producer) {
+		return a.describe()
+	}
+	return r
+}
+
 // complete returns the report of a description. It shares no memory with the agent: a hook gets it.
 func (a *agent) complete(r pushconfig.Report, cluster string) *pushconfig.Report {
 	r.Configs, r.Accepts, r.Overrides = slices.Clone(r.Configs), slices.Clone(r.Accepts), a.current().Overrides

@@ -78,7 +78,7 @@ func (a *agent) look(ctx context.Context, v *control.Visit, self pushconfig.Repo
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.identify(); err == nil && v.Cluster() == a.identity.Cluster {
-		a.take(all, self, began)
+		a.take(all, a.upToDate(self), began)
 	}
 	a.apply(time.Now())
 	return err
@@ -89,6 +89,9 @@ func (a *agent) report(ctx context.Context, v *control.Visit, self pushconfig.Re
 	if a.ov == nil {
 		v.ReadInterval(ctx)
 	}
+	a.mu.Lock()
+	self = a.upToDate(self)
+	a.mu.Unlock()
 	r := a.complete(self, v.Cluster())
 	a.listed.Store(true) // also if Close comes before the answer
 	sent, err := v.Report(ctx, r)

@@ -163,3 +163,23 @@ func TestAnErrorStandsOnceInStatusLogAndHook(t *testing.T) {
 		assert.EqualValues(t, 1, failed.Load())
 	})
 }
+
+// A description from before the record would take acks away that another visit has applied.
+func TestAFirstRecordDuringAVisitCountsForIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{})
+		c.override("acks", "1")
+		c.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			c.DropControl()
+			c.SleepControl(func() { time.Sleep(2 * time.Second) })
+			return nil, nil, false
+		})
+		cl := c.live([]kgo.Opt{kgo.ClientID("both"), kgo.ConsumeTopics("none"), kgo.DisableIdempotentWrite()})
+		for range 3 {
+			time.Sleep(1500 * time.Millisecond)
+			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+		}
+		assert.Equal(t, "applied 1", stateOf(cl, "acks"))
+		assert.Equal(t, "producer,consumer", c.reports("both")[0].Kind.String())
+	})
+}

@@ -193,3 +193,14 @@ func TestExitCodesTellWhyItFailed(t *testing.T) {
 		assert.Empty(t, r.out)
 	})
 }
+
+func TestAWatchEndsWellOnlyWhenThereIsNothingToWaitFor(t *testing.T) {
+	inDemo(t, func(w *world) {
+		time.Sleep(time.Minute)
+		assert.Equal(t, codeFailed, w.run("status", "--client-id", "no-such-client", "--watch").code)
+		w.ok("suspend", "--yes")
+		assert.Equal(t, codeTimedOut, w.run("status").code, "clients have yet to return to their own values")
+		assert.Contains(t, w.ok("status", "--watch"), "No override is in force.")
+		assert.Contains(t, w.ok(words("alter --client-id orders-fulfillment --set fetch.min.bytes=30 --yes --watch")...), "only after kcfg resume")
+	})
+}

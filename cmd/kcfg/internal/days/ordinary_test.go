@@ -38,6 +38,10 @@ func TestAnOrdinaryDay(t *testing.T) {
 	}
 	assert.Contains(t, d.ok(bob, "describe --entity-type users"), "consumer_byte_rate")
 	assert.Contains(t, d.ok(bob, "history"), "undone")
+	saved := d.write("overrides.yaml", d.ok(bob, "describe --entity-type overrides --output yaml"))
+	d.ok(bob, "alter --client-id orders --delete fetch.min.bytes --yes")
+	assert.Contains(t, d.ok(bob, "apply --yes --watch "+saved), "fetch.min.bytes=2: applied by 1 of 1 client")
+	d.serve(bob)("/api/topics", `"topic":"`+d.name+`","replicas":3,"minInSyncReplicas":1`)
 	require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: d.name}).FirstErr(), "the application is not shut out")
 }
 

@@ -155,3 +155,10 @@ func TestWhatCannotBeReadKeepsItsLastState(t *testing.T) {
 	tm.update(one, client.Overrides{}, errors.New("a partition is missing"), set, now)
 	assert.True(t, tm.clients[0].Silent)
 }
+
+func TestTakingATrialBackKeepsTheStandingValue(t *testing.T) {
+	o := override(dynconfig.User("svc"), "acks", "all")
+	o.Trial = &dynconfig.Trial{Value: new("1"), Percent: 10}
+	one := team{prefix: "a.", overrides: client.Overrides{All: []dynconfig.Override{o}}}
+	assert.Equal(t, "kcfg alter --topics-prefix a. --user svc --set acks=all", one.overrideViews()[0].Remove)
+}

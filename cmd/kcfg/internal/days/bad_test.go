@@ -87,7 +87,7 @@ func TestABadDay(t *testing.T) {
 
 	d.ok(admin, "suspend --yes --reason overload")
 	awaitBobsPage("/groups", "suspended.*By admin.*overload")
-	assert.Regexp(t, "suspended since 20.* by admin .overload", d.ok(bob, "status"))
+	assert.Regexp(t, "suspended since 20.* by admin .overload", d.ok(bob, "status --watch"))
 	assert.Contains(t, d.ok(bob, "resume --yes --watch"), "applied by 1 of 1")
 }
 

@@ -4,12 +4,14 @@ import (
 	"encoding/json"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/released"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -41,15 +43,17 @@ func TestWhatScriptsUseOfTheCommandStays(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(run(t, "version", "-o", "json")), &version))
 	for verb, document := range map[string]any{
 		"clients":  snapshot.FileOf(nil), // show prints the same
-		"drift":    map[string]any{"drift": []drift{}},
+		"drift":    map[string]any{"drift": []drift{}, "since": time.Time{}, "applications": []snapshot.Application{}},
 		"check":    judgement{},
-		"describe": map[string]any{"configs": []setting{}},
+		"describe": description{},
 		"alter":    plan{}, // all verbs that change overrides print it
-		"status":   map[string]any{"overrides": []progress{}},
+		"status":   map[string]any{"overrides": []progress{}, "suspension": client.Suspension{}},
 		"history":  map[string]any{"history": []eventView{}},
 		"setup":    viewSetup(client.SetupResult{}, new(dynconfig.Header)),
 		"acls":     []aclView{},
 		"version":  version,
+
+		"describe --entity-type overrides": overridefile.File{},
 	} {
 		now = append(now, released.Members("kcfg "+verb+" -o json: ", document)...)
 	}

@@ -25,11 +25,12 @@ type overrides struct {
 	trialEnd   time.Time // the next one, by the brokers' clock
 }
 
-// The members of a group find an operator's change within an interval and lookSlack. Each then
-// waits as long again and a random part of rejoinSpread. The first to join takes all along.
+// The members of a group find an operator's change within an interval and lookSlack. Each member
+// then waits that long again, plus a random spread, so that the first to rejoin starts the only
+// rebalance. The spread is at most one interval, and at most maxRejoinSpread.
 const (
-	lookSlack    = 5 * time.Second
-	rejoinSpread = time.Minute - lookSlack
+	lookSlack       = 5 * time.Second
+	maxRejoinSpread = time.Minute - lookSlack
 )
 
 // takeOverrides has the client's connections carry overrides. Call it before start.
@@ -85,7 +86,7 @@ func (a *agent) apply(now time.Time) (trialEnd, rejoin time.Time) {
 	}
 	group, brokersNow := &a.ov.Group, a.ctl.Now()
 	if a.byOperator || !a.trialEnd.IsZero() && !brokersNow.Before(a.trialEnd) {
-		rejoin = now.Add(a.interval() + lookSlack + rand.N(rejoinSpread))
+		rejoin = now.Add(a.interval() + lookSlack + rand.N(min(a.interval(), maxRejoinSpread)))
 	}
 	group.Want(sessionTimeouts(*a.self, a.all, brokersNow), rejoin)
 	if rejoin = group.Due(now); !rejoin.IsZero() && !now.Before(rejoin) {

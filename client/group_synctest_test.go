@@ -60,6 +60,26 @@ func TestANewSessionTimeoutTakesOneRebalanceWithinAnIntervalAndAMinute(t *testin
 	}
 }
 
+func TestAShortIntervalShortensTheWaitBeforeTheRejoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: time.Second})
+		session := last(c, kmsg.JoinGroup, sessionOf)
+		_, generation := members(c, 2)
+		time.Sleep(10 * time.Second)
+		for _, change := range []struct {
+			value string
+			want  int
+		}{{"20000", 20_000}, {"", 45_000}} {
+			before := generation()
+			c.override("session.timeout.ms", change.value)
+			time.Sleep(8 * time.Second) // three intervals and the slack
+			assert.EqualValues(t, change.want, session.Load())
+			time.Sleep(10 * time.Second)
+			assert.Equal(t, before+1, generation())
+		}
+	})
+}
+
 func TestTheFirstJoinHasTheOverride(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t).setup(client.Setup{})

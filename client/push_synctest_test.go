@@ -168,7 +168,9 @@ func TestThePausesBetweenPushesGrow(t *testing.T) {
 			}
 		}
 		require.Greater(t, len(at), 9)
-		assert.Greater(t, at[9].Sub(at[6]), 2*at[3].Sub(at[0]))
+		for i, want := range []float64{0.25, 0.5, 1, 2, 4, 5, 5} {
+			assert.InEpsilon(t, want, at[i+1].Sub(at[i]).Seconds(), 0.25, "pause %d", i+1)
+		}
 	})
 }
 

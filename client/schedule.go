@@ -136,7 +136,8 @@ func (a *agent) interval() time.Duration {
 	return cmp.Or(a.ctl.Interval(), option[time.Duration](a.cl, kgo.MetadataMaxAge))
 }
 
-// backoff has the pauses of the client's own requests.
+// backoff uses the client's own retry settings. As in Kafka's clients, each pause is twice the
+// previous one with 20% jitter, so pauses always grow until they reach the maximum.
 func (a *agent) backoff() *backoff.ExponentialBackOff {
 	millis := func(key string, otherwise time.Duration) time.Duration {
 		e, _ := a.src.Read(key, pushconfig.Producer)
@@ -147,6 +148,8 @@ func (a *agent) backoff() *backoff.ExponentialBackOff {
 	}
 	return backoff.NewExponentialBackOff(
 		backoff.WithInitialInterval(millis("retry.backoff.ms", 100*time.Millisecond)),
+		backoff.WithMultiplier(2),
+		backoff.WithRandomizationFactor(0.2),
 		backoff.WithMaxInterval(millis("retry.backoff.max.ms", time.Second)),
 		backoff.WithMaxElapsedTime(cmp.Or(option[time.Duration](a.cl, kgo.RetryTimeout), time.Minute)),
 	)

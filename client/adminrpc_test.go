@@ -66,7 +66,7 @@ func TestOverTheRPCsBrokersTellWhatClientsAcceptAndNotWhoTheyAre(t *testing.T) {
 
 	_, err = a.Reports(t.Context())
 	require.ErrorIs(t, err, cfgerrors.ErrUnsupported)
-	require.ErrorContains(t, err, "only the topics tell of clients")
+	require.ErrorContains(t, err, "the RPCs cannot list clients")
 }
 
 func TestAMissingRightOverTheRPCsIsNamed(t *testing.T) {

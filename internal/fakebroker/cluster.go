@@ -7,9 +7,11 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Cluster is a running cluster.
@@ -59,7 +61,20 @@ func New(opts ...Option) (*Cluster, error) {
 		c.stop()
 		return nil, fmt.Errorf("fakebroker: %w", err)
 	}
+	if cfg.onDemand {
+		c.fake.ControlKey(kmsg.Metadata.Int16(), allowTopicCreation)
+	}
 	return c, nil
+}
+
+// allowTopicCreation is the control function of TopicsOnDemand. Clients ask for the topics of kcfg
+// to find out whether the cluster is set up, so those requests stay as they are.
+func allowTopicCreation(r kmsg.Request) (kmsg.Response, error, bool) { //nolint:revive,staticcheck // kfake's signature
+	req := r.(*kmsg.MetadataRequest)
+	req.AllowAutoTopicCreation = !slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool {
+		return t.Topic != nil && strings.Contains(*t.Topic, "_kcfg_")
+	})
+	return nil, nil, false
 }
 
 // Close stops the cluster and closes the policies. It waits until their calls have

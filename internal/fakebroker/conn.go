@@ -107,6 +107,9 @@ func (t *conn) next() error {
 	if err != nil {
 		return err
 	}
+	if observe := t.c.cfg.observe; observe != nil {
+		observe(Request{Context: t.context(r), At: time.Now(), Body: r.Request, Answer: resp})
+	}
 	if resp != nil {
 		if s.noAnswer() {
 			return errRefused

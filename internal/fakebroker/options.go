@@ -24,6 +24,8 @@ type config struct {
 	tls      *tls.Config
 	sasl     bool
 	protocol wire.Protocol
+	observe  func(Request)
+	onDemand bool // topics
 
 	push          bool
 	policy        ConfigPolicy
@@ -57,11 +59,24 @@ func Topics(partitions int32, names ...string) Option {
 	return KfakeOpts(kfake.SeedTopics(partitions, names...))
 }
 
+// TopicsOnDemand creates a topic when a client first asks for its metadata, even if the client does
+// not set kgo.AllowAutoTopicCreation. The two topics of kcfg are never created this way.
+func TopicsOnDemand() Option {
+	return func(c *config) {
+		c.onDemand = true
+		c.kfake = append(c.kfake, kfake.AllowAutoTopicCreation(), kfake.DefaultNumPartitions(3))
+	}
+}
+
 // KfakeOpts passes options to kfake. Those that this package has an option for must not be
 // among them.
 func KfakeOpts(opts ...kfake.Opt) Option {
 	return func(c *config) { c.kfake = append(c.kfake, opts...) }
 }
+
+// Observe sets a function that sees every request before its response is sent. The Answer is nil
+// for requests that kfake answers. Connections call the function concurrently.
+func Observe(fn func(Request)) Option { return func(c *config) { c.observe = fn } }
 
 // TLS makes the brokers speak TLS.
 func TLS(cfg *tls.Config) Option { return func(c *config) { c.tls = cfg } }

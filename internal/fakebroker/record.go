@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
 // AnyNode stands for all brokers.
@@ -26,11 +28,11 @@ type stat struct {
 // noAnswer reports whether the request has no answer.
 func (s stat) noAnswer() bool { return s.key == kmsg.Produce.Int16() && s.acks == 0 }
 
-// Request is a request of ours that was answered.
+// Request is a request that a broker received.
 type Request struct {
 	Context Context
 	At      time.Time
-	Body    kmsg.Request // a request of package wire
+	Body    kmsg.Request
 	Answer  kmsg.Response
 }
 
@@ -132,4 +134,19 @@ func (c *Cluster) Wait(ctx context.Context, condition func() bool) error {
 			return ErrClosed
 		}
 	}
+}
+
+// Polled returns the overrides, as key=value, that a client received in a poll. It returns false
+// for any other request.
+func (r *Request) Polled() (overrides []string, ok bool) {
+	req, ok := r.Body.(*wire.DescribeClientConfigsRequest)
+	if !ok || !req.ResolveEntity {
+		return nil, false
+	}
+	for _, entry := range r.Answer.(*wire.DescribeClientConfigsResponse).Entries {
+		for _, v := range entry.Values {
+			overrides = append(overrides, v.Key+"="+v.Value)
+		}
+	}
+	return overrides, true
 }

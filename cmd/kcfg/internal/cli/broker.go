@@ -11,13 +11,16 @@ import (
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 )
 
-const brokerHelp = `Broker runs a Kafka broker in memory on this machine, for work on applications, until it
-is interrupted. It speaks the RPCs of KIP-1324 and KIP-649, and prints which client
-reported which keys. With --reject its policy answers INVALID_CONFIG to a client that
-violates a rule; the client logs that and works on.
+const brokerHelp = `Run an in-memory Kafka broker on 127.0.0.1 until interrupted. It creates topics on demand,
+serves PushConfig (KIP-1324) and DescribeClientConfigs (KIP-649), and logs each push and
+poll. With --reject, a push that violates a rule gets INVALID_CONFIG; the client logs the
+error and keeps working.
 
-With --demo it is like any Kafka after kcfg setup, with some 60 live clients of the
-applications of a shop, which have typical faults. Try kcfg serve and kcfg check on it.`
+The RPCs cannot list clients. To use "kcfg clients", "kcfg status" or "kcfg serve", run
+"kcfg setup" before you start the clients. They then use the two topics, as on Apache Kafka.
+
+With --demo, the broker is already set up and runs about 60 clients of an example shop,
+some with typical misconfigurations. Try "kcfg serve" and "kcfg check" on it.`
 
 func (a *app) brokerVerb() *cobra.Command {
 	var (
@@ -35,7 +38,7 @@ func (a *app) brokerVerb() *cobra.Command {
 			if port < 0 || port > 65535 {
 				return errors.New("--port must be from 0 to 65535")
 			}
-			opts := []fakebroker.Option{fakebroker.Topics(3, topics...)}
+			opts := []fakebroker.Option{fakebroker.Topics(3, topics...), fakebroker.TopicsOnDemand()}
 			if limitNames {
 				opts = append(opts, fakebroker.IdentifierLimits())
 			}
@@ -50,7 +53,7 @@ func (a *app) brokerVerb() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				opts = append(opts, fakebroker.DynamicConfigs(), fakebroker.Policy(policy))
+				opts = append(opts, fakebroker.DynamicConfigs(), fakebroker.Policy(policy), fakebroker.Observe(policy.logPoll))
 			}
 			a.begun = true
 			b, err := fakebroker.New(opts...)

@@ -64,6 +64,7 @@ func TestTheBrokerServesTheRPCsAndPrintsWhoReports(t *testing.T) {
 	require.NoError(t, err)
 	defer cl.Close()
 	require.NoError(t, cl.Refresh(t.Context()))
+	assert.Regexp(t, `client polled for overrides.*user=ANONYMOUS client.id="a\\x1b`, <-out)
 	line := <-out
 	assert.Contains(t, line, "client pushed its configuration")
 	assert.Contains(t, line, "linger.ms")
@@ -77,9 +78,19 @@ func TestTheBrokerServesTheRPCsAndPrintsWhoReports(t *testing.T) {
 	assert.Regexp(t, `alice +- +acks +1 +override`, run(t, append(at, "describe", "--user", "alice")...))
 	var errOut bytes.Buffer
 	assert.Equal(t, codeFailed, Run(t.Context(), &errOut, &errOut, append(at, "clients")))
-	assert.Contains(t, errOut.String(), "only the topics tell of clients")
+	assert.Contains(t, errOut.String(), "the RPCs cannot list clients")
 	assert.Equal(t, codeDone, Run(t.Context(), &errOut, &errOut, append(at, "setup", "--interval", "1m")))
 	assert.Contains(t, errOut.String(), "set the 1 override of the RPCs again")
+}
+
+func TestTheBrokerCreatesTopicsOnDemandExceptThoseOfKcfg(t *testing.T) {
+	_, addr, _ := startBroker(t, "--port", "0")
+	cl, err := client.New([]kgo.Opt{kgo.SeedBrokers(addr)})
+	require.NoError(t, err)
+	defer cl.Close()
+	require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "new"}).FirstErr())
+	require.NoError(t, cl.Refresh(t.Context()))
+	assert.Equal(t, client.TransportRPC, cl.Status().Transport)
 }
 
 func TestAPortThatIsTakenIsAFailure(t *testing.T) {
@@ -102,6 +113,7 @@ func TestTheBrokerRejectsByARuleAndLimitsNames(t *testing.T) {
 		return cl.Refresh(t.Context())
 	}
 	require.ErrorContains(t, push(kgo.RequiredAcks(kgo.LeaderAck())), "violates durable-writes")
+	<-out // the poll
 	assert.Regexp(t, `rejected.*instance=\w{8}-.*acks`, <-out)
 	require.ErrorContains(t, push(kgo.ConsumerGroup("g"), kgo.SessionTimeout(9*time.Second)), "violates patient-sessions")
 	require.NoError(t, push(), "it violates only other rules")

@@ -55,11 +55,18 @@ func (b *brokerPolicy) Process(ctx context.Context, p fakebroker.Push) error {
 			violated = append(violated, name)
 		}
 	}
-	log := b.log.With("user", r.User, "client.id", r.ClientID, "instance", p.ClientInstanceID, "software", r.Software, "keys", keys)
+	log := b.log.With("rpc", "PushConfig", "user", r.User, "client.id", r.ClientID, "instance", p.ClientInstanceID, "software", r.Software, "keys", keys)
 	if violated == nil {
 		log.InfoContext(ctx, "client pushed its configuration")
 		return nil
 	}
 	log.WarnContext(ctx, "client pushed its configuration, which is rejected", "rules", violated)
 	return errors.New("the configuration violates " + strings.Join(violated, ", "))
+}
+
+// logPoll logs a request if it is a client's poll for overrides.
+func (b *brokerPolicy) logPoll(r fakebroker.Request) {
+	if overrides, ok := r.Polled(); ok {
+		b.log.Info("client polled for overrides", "rpc", "DescribeClientConfigs", "user", r.Context.Principal, "client.id", r.Context.ClientID, "overrides", overrides)
+	}
 }

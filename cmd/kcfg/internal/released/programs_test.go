@@ -100,7 +100,10 @@ func (p process) line(t *testing.T) string {
 // broker starts today's reference broker.
 func broker(t *testing.T) (address string) {
 	t.Helper()
-	return strings.TrimPrefix(start(t, "today/kcfg", "broker", "--port", "0", "--topic", "orders").line(t), "listening on ")
+	p := start(t, "today/kcfg", "broker", "--port", "0", "--topic", "orders")
+	address = strings.TrimPrefix(p.line(t), "listening on ")
+	go func() { _, _ = io.Copy(io.Discard, p.out) }() // a full pipe would block the broker's log
+	return address
 }
 
 // awaits has a client look for overrides until it has applied a value of fetch.min.bytes, "" for its

@@ -1,16 +1,17 @@
-// This example reads and changes what kcfg does, from Go: who reports, what is overridden,
-// and the configuration of a topic.
+// This example does an operator's work from Go: it finds the producers that are configured with
+// acks=1, and sets an override of acks=all for those that accept overrides. Run each command in its
+// own terminal:
 //
-//	go run ./cmd/kcfg broker --demo       a broker with live clients, in another terminal
+//	go run ./cmd/kcfg broker --demo    # keeps running
 //	go run ./examples/admin
 package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"log"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -44,30 +45,27 @@ func run(ctx context.Context, brokers string) error {
 	if err != nil {
 		return err
 	}
-	if len(reports.Clients) == 0 {
-		return errors.New("no client reports: start one of the other examples")
-	}
+	seen := make(map[dynconfig.Entity]bool)
 	for _, r := range reports.Clients {
-		acks, _ := r.Config(dynconfig.Acks)
-		fmt.Printf("%s of %s: acks=%s, silent: %t\n", r.ClientID, r.User, acks, r.Silent)
+		entity := dynconfig.User(r.User).Client(r.ClientID)
+		if acks, _ := r.Config(dynconfig.Acks); acks != "1" || seen[entity] {
+			continue
+		}
+		seen[entity] = true
+		if !slices.Contains(r.Accepts, dynconfig.Acks) {
+			fmt.Printf("%s: configured with acks=1, does not accept overrides\n", entity)
+			continue
+		}
+		change := client.Change{By: "example", Reason: "acks=1 can lose records in a failover"}
+		altered, err := admin.AlterOverrides(ctx, change, client.Alteration{Entity: entity, Set: map[string]string{dynconfig.Acks: "all"}})
+		if err != nil {
+			return err
+		}
+		if err := altered[0].Err; err != nil {
+			return err
+		}
+		fmt.Printf("%s: configured with acks=1, overridden with acks=all\n", entity)
 	}
-
-	first := reports.Clients[0]
-	out, err := admin.AlterOverrides(ctx, client.Change{By: "example", Reason: "to show it"}, client.Alteration{
-		Entity: dynconfig.User(first.User).Client(first.ClientID),
-		Set:    map[string]string{dynconfig.Acks: "1"},
-	})
-	if err != nil {
-		return err
-	}
-	fmt.Println("altered", out[0].Entity, out[0].Err)
-
-	overrides, err := admin.Overrides(ctx)
-	if err != nil {
-		return err
-	}
-	for _, o := range overrides.All {
-		fmt.Printf("%s: %s=%s, set by %s: %s\n", o.Entity, o.Key, *o.Standing, o.By, o.Reason)
-	}
+	fmt.Printf("checked %d clients\n", len(reports.Clients))
 	return nil
 }

@@ -1,11 +1,15 @@
-// The producer reports to its cluster, takes overrides, and prints what changes.
+// This producer reports its configuration and accepts an override of acks while it runs. Run each
+// command in its own terminal:
 //
-//	go run ./cmd/kcfg broker              a broker to try it on, in another terminal
-//	go run ./examples/producer
-//	go run ./cmd/kcfg alter --client-id orders-api set acks=1 --user ANONYMOUS
+//	go run ./cmd/kcfg broker      # keeps running
+//	go run ./examples/producer    # keeps running
+//	go run ./cmd/kcfg alter --user ANONYMOUS --client-id orders-api --set acks=1 --yes
+//
+// Within a few seconds, the producer prints "acks: applied, effective value 1".
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -34,11 +38,18 @@ func main() {
 			kgo.DefaultProduceTopic(*topic),
 			kgo.AllowAutoTopicCreation(),
 			kgo.DisableIdempotentWrite(), // an idempotent producer needs acks=all
+			// Poll for overrides every 2 seconds. The default is 5 minutes.
+			kgo.MetadataMinAge(time.Second),
+			kgo.MetadataMaxAge(2 * time.Second),
 		},
 		client.WithHooks(client.Hooks{
 			Changed: func(_ context.Context, o pushconfig.Override) {
-				fmt.Printf("%s=%s is %s; in force is %s %s\n", o.Key, o.Value, o.State, o.InForce, o.Reason)
+				fmt.Printf("%s: %s, effective value %s\n", o.Key, cmp.Or(o.State, "removed"), o.InForce)
+				if o.Reason != "" {
+					fmt.Println("  reason:", o.Reason)
+				}
 			},
+			Failed: func(_ context.Context, err error) { log.Print(err) },
 		}),
 	)
 	if err != nil {
@@ -46,6 +57,7 @@ func main() {
 	}
 	defer cl.Close()
 
+	fmt.Printf("producing one record per second to %q\n", *topic)
 	for n := 0; ctx.Err() == nil; n++ {
 		if err := cl.ProduceSync(ctx, kgo.StringRecord(fmt.Sprint("order ", n))).FirstErr(); err != nil && ctx.Err() == nil {
 			log.Print(err)

@@ -1,123 +1,101 @@
-// The quickstart needs no Kafka. It starts an embedded broker, shows that one line makes
-// a client visible, and then changes a running client.
+// The quickstart shows what the library does, and needs no Kafka:
 //
 //	go run ./examples/quickstart
+//
+// It runs the application in app.go twice: on the reference broker, which serves the RPCs, and on a
+// broker that has only Kafka's released APIs. This file plays the operator. Each line with a
+// timestamp is something that the broker or a client observed.
 package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
-	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
+)
+
+// These are the client IDs in app.go.
+const (
+	producerID = "orders-api"
+	consumerID = "billing"
 )
 
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	if err := run(ctx); err != nil {
+	overRPCs(ctx)
+	overTopics(ctx)
+	fmt.Println("\nOK")
+}
+
+func overRPCs(ctx context.Context) {
+	b := startBroker(fakebroker.Policy(nil), fakebroker.DynamicConfigs())
+	defer b.close()
+	b.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().PushConfigKey}, Code: kerr.RequestTimedOut.Code, Count: 2})
+
+	fmt.Println("1. A producer pushes its configs (KIP-1324). The broker fails the first two pushes.")
+	producer, err := newProducer(b.Addrs())
+	check(err)
+	defer start(ctx, producer, produce)()
+	b.show(ctx, producerID, "ApiVersions")
+	b.show(ctx, producerID, "PushConfig")
+	b.show(ctx, producerID, "PushConfig")
+	push := b.show(ctx, producerID, "PushConfig .* accepted")
+	for _, held := range producer.Status().HeldBack {
+		b.print(event{push.at, producerID, fmt.Sprintf("withheld %s: %s", held.Key, held.Reason)})
+	}
+
+	fmt.Printf("\n2. A consumer starts. Both clients poll every metadata.max.age.ms=%d, less jitter.\n", pollInterval.Milliseconds())
+	consumer, err := newConsumer(b.Addrs())
+	check(err)
+	defer start(ctx, consumer, consume)()
+	b.show(ctx, consumerID, "DescribeClientConfigs")
+	b.show(ctx, consumerID, "JoinGroup")
+	b.show(ctx, producerID, "Produce")
+
+	fmt.Println("\n3. The operator overrides the session timeout (KIP-649). The group rebalances once.")
+	b.alter(ctx, consumerID, client.Alteration{Set: map[string]string{dynconfig.SessionTimeout: "60000"}})
+	b.show(ctx, consumerID, "DescribeClientConfigs .*session.timeout.ms")
+	b.show(ctx, consumerID, "DescribeClientConfigs")
+	b.show(ctx, consumerID, "JoinGroup session.timeout.ms=60000")
+
+	fmt.Println("\n4. The operator overrides acks.")
+	b.alter(ctx, producerID, client.Alteration{Set: map[string]string{dynconfig.Acks: "1"}})
+	b.show(ctx, producerID, "DescribeClientConfigs .*acks")
+	b.show(ctx, producerID, "Produce acks=1")
+
+	fmt.Println("\n5. The operator removes the override, and acks returns to its configured value.")
+	b.alter(ctx, producerID, client.Alteration{Delete: []string{dynconfig.Acks}})
+	b.show(ctx, producerID, "DescribeClientConfigs .*no overrides")
+	b.show(ctx, producerID, "Produce acks=all")
+}
+
+func overTopics(ctx context.Context) {
+	b := startBroker()
+	defer b.close()
+	_, err := b.admin.Setup(ctx, client.Setup{Interval: time.Second})
+	check(err)
+
+	fmt.Println("\n6. Released Kafka lacks the RPCs. After \"kcfg setup\", the same code uses two topics.")
+	producer, err := newProducer(b.Addrs())
+	check(err)
+	defer start(ctx, producer, produce)()
+	b.show(ctx, producerID, "Produce acks=all to orders")
+	b.show(ctx, producerID, "Produce .* to _kcfg_clients")
+	b.alter(ctx, producerID, client.Alteration{Set: map[string]string{dynconfig.Acks: "1"}})
+	b.show(ctx, operatorID, "Produce .* to _kcfg_dynamic_configs")
+	b.show(ctx, producerID, "Fetch from _kcfg_dynamic_configs")
+	b.show(ctx, producerID, "Produce acks=1 to orders")
+}
+
+func check(err error) {
+	if err != nil {
 		log.Fatal(err)
-	}
-	fmt.Println("OK")
-}
-
-func run(ctx context.Context) error {
-	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
-	if err != nil {
-		return err
-	}
-	defer broker.Close()
-	seeds := kgo.SeedBrokers(broker.ListenAddrs()...)
-
-	fmt.Println("The operator sets up the cluster, once (kcfg setup).")
-	operator, err := kgo.NewClient(seeds)
-	if err != nil {
-		return err
-	}
-	defer operator.Close()
-	admin, err := client.NewAdmin(operator)
-	if err != nil {
-		return err
-	}
-	if _, err := admin.Setup(ctx, client.Setup{Name: "quickstart", Interval: time.Second}); err != nil {
-		return err
-	}
-
-	fmt.Println("\nOne line makes a client visible: kgo.WithHooks(client.NewReporter())")
-	billing, err := kgo.NewClient(seeds, kgo.ClientID("billing"), kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("billing"),
-		kgo.WithHooks(client.NewReporter()))
-	if err != nil {
-		return err
-	}
-	defer billing.Close()
-
-	fmt.Println("client.New takes changes of the operator, too.")
-	orders, err := client.New([]kgo.Opt{seeds, kgo.ClientID("orders-api"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()})
-	if err != nil {
-		return err
-	}
-	defer orders.Close()
-	if err := orders.ProduceSync(ctx, kgo.StringRecord("an order")).FirstErr(); err != nil {
-		return err
-	}
-
-	fmt.Println("\nWhat the operator sees (kcfg clients):")
-	if err := await(ctx, func() (bool, error) {
-		reports, err := admin.Reports(ctx)
-		if len(reports.Clients) < 2 {
-			return false, err
-		}
-		for _, r := range reports.Clients {
-			acks, _ := r.Config(dynconfig.Acks)
-			session, _ := r.Config(dynconfig.SessionTimeout)
-			fmt.Printf("  %-10s  %-8s  %d keys  acks=%s  session.timeout.ms=%s\n", r.ClientID, r.Kind, len(r.Configs), acks, session)
-		}
-		return true, err
-	}); err != nil {
-		return err
-	}
-
-	fmt.Println("\nThe operator overrides acks of orders-api (kcfg alter), while it produces:")
-	out, err := admin.AlterOverrides(ctx, client.Change{By: "operator", Reason: "lower latency"}, client.Alteration{
-		Entity: dynconfig.User("ANONYMOUS").Client("orders-api"), Set: map[string]string{dynconfig.Acks: "1"},
-	})
-	if err == nil {
-		err = out[0].Err
-	}
-	if err != nil {
-		return err
-	}
-	return await(ctx, func() (bool, error) {
-		if err := orders.ProduceSync(ctx, kgo.StringRecord("an order")).FirstErr(); err != nil {
-			return false, err
-		}
-		o, _ := orders.Status().Override(dynconfig.Acks)
-		if o.State == pushconfig.Applied {
-			fmt.Printf("  acks was %s, and is %s now: %s\n\n", o.Own, o.InForce, o.State)
-		}
-		return o.State == pushconfig.Applied, nil
-	})
-}
-
-// await calls f until it is done, fails, or ctx ends.
-func await(ctx context.Context, f func() (done bool, err error)) error {
-	t := time.NewTicker(100 * time.Millisecond)
-	defer t.Stop()
-	for {
-		if done, err := f(); done || err != nil {
-			return err
-		}
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return errors.New("not done within a minute")
-		}
 	}
 }

@@ -1,9 +1,11 @@
-// This example adds the library to a client that other code makes: here a
-// kgo.GroupTransactSession, which consumes and produces in transactions.
+// This example adds kcfg to a client that other code creates: a kgo.GroupTransactSession, which
+// consumes orders and produces receipts in transactions. Run each command in its own terminal:
 //
-//	go run ./cmd/kcfg broker              a broker to try it on, in another terminal
-//	go run ./examples/producer            makes orders, in another one
-//	go run ./examples/transactions
+//	go run ./cmd/kcfg broker          # keeps running
+//	go run ./examples/producer        # keeps running
+//	go run ./examples/transactions    # keeps running
+//
+// The example prints each commit, and the broker logs the pushes and polls of client "receipts".
 package main
 
 import (

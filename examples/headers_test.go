@@ -1,0 +1,138 @@
+// Package examples_test runs the commands in the header comment of each example.
+package examples_test
+
+import (
+	"flag"
+	"fmt"
+	"go/doc/comment"
+	"go/parser"
+	"go/token"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+var headers = flag.Bool("headers", false, "build the examples and run the commands in their headers")
+
+// results has a pattern for each block of commands in an example's header. The pattern must match
+// the output of the block's commands, joined in their order.
+var results = map[string][]string{
+	"admin": {`"shipping-tracker": configured with acks=1, overridden with acks=all`},
+	"consumer": {
+		`polled[^\n]*session.timeout.ms=60000.*session.timeout.ms: applied, effective value 60000`,
+		`session.timeout.ms: applied, effective value 60000.*billing +ANONYMOUS`,
+	},
+	"producer":     {`pushed[^\n]*orders-api.*acks: applied, effective value 1`},
+	"quickstart":   {`TIMED_OUT.*TIMED_OUT.*withheld orders.db.password.*ms=45000.*Produce acks=all.*OK\n$`},
+	"sensitive":    {`orders.release may leave the process.*orders.db.password`},
+	"transactions": {`pushed[^\n]*client.id=receipts.*committed: true`},
+}
+
+// This test takes real time, because it runs the programs that a user runs.
+func TestEveryExampleWorksAsItsHeaderSays(t *testing.T) {
+	if !*headers {
+		t.Skip("takes real time; pass -headers to run it")
+	}
+	bin := t.TempDir()
+	out, err := exec.Command("go", "build", "-ldflags=-w", "-o", bin, "./...", "../cmd/kcfg").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	files, err := filepath.Glob("*/main.go")
+	require.NoError(t, err)
+	require.Len(t, files, len(results))
+	for _, file := range files {
+		name := filepath.Dir(file)
+		blocks := commandBlocks(t, file)
+		require.Len(t, blocks, len(results[name]), name)
+		for i, block := range blocks {
+			t.Run(fmt.Sprint(name, i+1), func(t *testing.T) {
+				t.Parallel()
+				s := shell{t: t, bin: bin}
+				for line := range strings.Lines(block) {
+					s.run(line)
+				}
+				await(t, results[name][i], s.outputs...)
+			})
+		}
+	}
+}
+
+func commandBlocks(t *testing.T, file string) (blocks []string) {
+	t.Helper()
+	f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.PackageClauseOnly|parser.ParseComments)
+	require.NoError(t, err)
+	for _, block := range new(comment.Parser).Parse(f.Doc.Text()).Content {
+		if code, ok := block.(*comment.Code); ok {
+			blocks = append(blocks, code.Text)
+		}
+	}
+	return blocks
+}
+
+// shell runs "go run" commands with prebuilt programs. It only adds the broker's address, because
+// the default port may belong to a developer's own Kafka.
+type shell struct {
+	t       *testing.T
+	bin     string
+	broker  string
+	outputs []string // one file per command
+}
+
+func (s *shell) run(line string) {
+	line, _, keepsRunning := strings.Cut(line, "# keeps running")
+	words := strings.Fields(line)
+	require.Equal(s.t, []string{"go", "run"}, words[:2])
+	program, args := filepath.Base(words[2]), words[3:]
+	isBroker := program == "kcfg" && args[0] == "broker"
+	switch {
+	case isBroker:
+		args = append(args, "--port", "0")
+	case program == "kcfg":
+		args = append(args, "--bootstrap-server", s.broker)
+	case s.broker != "":
+		args = append(args, "-brokers", s.broker)
+	}
+
+	out, err := os.Create(filepath.Join(s.t.TempDir(), program))
+	require.NoError(s.t, err)
+	defer out.Close()
+	s.outputs = append(s.outputs, out.Name())
+	cmd := exec.CommandContext(s.t.Context(), filepath.Join(s.bin, program), args...)
+	cmd.Stdout, cmd.Stderr = out, out
+	require.NoError(s.t, cmd.Start())
+	if !keepsRunning {
+		err := cmd.Wait()
+		require.NoError(s.t, err, "%s%s", line, read(out.Name()))
+		return
+	}
+	s.t.Cleanup(func() { _ = cmd.Wait() })
+	await(s.t, `\n`, out.Name())
+	if isBroker {
+		s.broker = strings.TrimSpace(strings.TrimPrefix(read(out.Name()), "listening on "))
+	}
+}
+
+// await waits until the files match a pattern. The timeout allows for a slow machine, and is still
+// far below the default poll interval.
+func await(t *testing.T, pattern string, files ...string) {
+	t.Helper()
+	want := regexp.MustCompile("(?s)" + pattern)
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		assert.Regexp(c, want, read(files...))
+	}, 45*time.Second, 50*time.Millisecond)
+}
+
+func read(files ...string) string {
+	var all []byte
+	for _, file := range files {
+		content, _ := os.ReadFile(file) // a missing file fails the match
+		all = append(all, content...)
+	}
+	return string(all)
+}

@@ -1,0 +1,83 @@
+package kcfgtest_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/kcfgtest"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// Test what leaves the process, and how the client responds to an override.
+func ExampleCluster() {
+	t := new(exampleT) // in a test, use its *testing.T
+	defer t.finish()
+
+	cluster := kcfgtest.New(t)
+	cl, err := client.New(
+		cluster.Opts(kgo.ClientID("orders"), kgo.DisableIdempotentWrite()),
+		client.ExtraConfig("db.password", "example", sensitive.String),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	if err := cl.Ping(context.Background()); err != nil { // a client reports after it connects
+		t.Fatal(err)
+	}
+
+	_, reported := cluster.Report(cl.Client).Config("db.password")
+	fmt.Println("db.password reported:", reported)
+	fmt.Println("acks=0:", cluster.Override(cl.Client, "acks", "0").State)
+	// Output:
+	// db.password reported: false
+	// acks=0: refused
+}
+
+// Test a broker-side policy with real clients.
+func ExampleNewBroker() {
+	t := new(exampleT) // in a test, use its *testing.T
+	defer t.finish()
+
+	needsClientID := kcfgtest.PolicyFunc(func(_ context.Context, p kcfgtest.Push) error {
+		if p.Context.ClientID == "kgo" {
+			return fmt.Errorf("%s must set a client ID", p.Context.Principal)
+		}
+		return nil
+	})
+	broker := kcfgtest.NewBroker(t, kcfgtest.Policy(needsClientID))
+	for _, id := range []string{"kgo", "orders"} {
+		cl, err := client.New(broker.Opts(kgo.ClientID(id)))
+		if err != nil {
+			t.Fatal(err)
+		}
+		fmt.Println(id, "accepted:", cl.Refresh(context.Background()) == nil)
+		cl.Close()
+	}
+	// Output:
+	// kgo accepted: false
+	// orders accepted: true
+}
+
+// exampleT replaces the *testing.T that an example does not have.
+type exampleT struct {
+	testing.TB
+
+	cleanups []func()
+}
+
+func (*exampleT) Helper()                           {}
+func (*exampleT) Fatal(args ...any)                 { panic(fmt.Sprint(args...)) }
+func (*exampleT) Fatalf(format string, args ...any) { panic(fmt.Sprintf(format, args...)) }
+func (t *exampleT) Cleanup(f func())                { t.cleanups = append(t.cleanups, f) }
+
+func (t *exampleT) finish() {
+	for _, f := range slices.Backward(t.cleanups) {
+		f()
+	}
+}

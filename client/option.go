@@ -35,6 +35,9 @@ type options struct {
 	noReport bool
 	strict   bool // about KIP-1233
 
+	hasAllowList bool
+	allowList    []string
+
 	hooks  Hooks
 	logger kgo.Logger
 	policy AlterPolicy
@@ -52,6 +55,7 @@ func newOptions(opts []Option) (*options, error) {
 	for _, opt := range opts {
 		opt(o)
 	}
+	o.resolveAllowList()
 	return o, errors.Join(o.errs...)
 }
 
@@ -153,6 +157,24 @@ func PushKeys(keys ...string) Option {
 			}
 		}
 		o.pushKeys = append(o.pushKeys, keys...)
+	}
+}
+
+// PushOnlyKeys reports only the listed keys, overriding the default set. A key is either a
+// Kafka client key or a key given to [ExtraConfig]. Keys of [PushKeys] and ExtraConfig are
+// sent only if they are listed too, and the sensitive filter still applies. The list may be
+// empty. If the option is repeated, the last list is used.
+//
+// A client that accepts overrides also reports the [dynconfig.RequiredKeys] of each accepted
+// key, so that operators can evaluate a change. For a strict list, use a [Reporter] or
+// [AcceptOverrides] without keys.
+//
+// The list does not affect which overrides the client applies, or the fields that identify
+// the client in a report, such as its client ID, group, user and host.
+func PushOnlyKeys(keys ...string) Option {
+	return func(o *options) {
+		o.hasAllowList = true
+		o.allowList = slices.Clone(keys)
 	}
 }
 

@@ -30,12 +30,12 @@ func (a *agent) describe() pushconfig.Report {
 		Since:       a.since,
 	}
 	host, _ := os.Hostname()
-	r.Host = harmless(host, sensitive.CheckValue)
+	r.Host, r.Withheld.Host = filterName(host, sensitive.CheckValue)
 	group := cmp.Or(option[string](a.cl, kgo.ConsumerGroup), option[string](a.cl, kgo.ShareGroup))
-	r.Group = harmless(group, sensitive.CheckValue)
+	r.Group, r.Withheld.Group = filterName(group, sensitive.CheckValue)
 	id, instance := option[string](a.cl, kgo.ClientID), option[string](a.cl, kgo.InstanceID)
-	r.ClientID = harmless(id, sensitive.CheckName)
-	if r.ClientID == id && harmless(instance, sensitive.CheckName) == instance { // brokers make it of one of them
+	r.ClientID, r.Withheld.ClientID = filterName(id, sensitive.CheckName)
+	if r.ClientID == id && sensitive.CheckName(instance) == sensitive.NotSensitive { // brokers make it of one of them
 		r.Member, _ = a.cl.GroupMetadata()
 	}
 	r.Configs = a.configs(r.Kind)
@@ -47,6 +47,7 @@ func (a *agent) describe() pushconfig.Report {
 		// kgo reads an answer for so long, whatever the request says.
 		r.Limits.MaxFetchWaitMillis = (option[time.Duration](a.cl, kgo.FetchMaxWait) + option[time.Duration](a.cl, kgo.RequestTimeoutOverhead)*9/10).Milliseconds()
 	}
+	a.warnUnlisted(&r)
 	return r
 }
 
@@ -61,10 +62,13 @@ func (a *agent) upToDate(r pushconfig.Report) pushconfig.Report {
 // complete returns the report of a description. It shares no memory with the agent: a hook gets it.
 func (a *agent) complete(r pushconfig.Report, cluster string) *pushconfig.Report {
 	r.Configs, r.Accepts, r.Overrides = slices.Clone(r.Configs), slices.Clone(r.Accepts), a.current().Overrides
-	r.Cluster, r.User, r.IntervalMillis = cluster, harmless(a.ctl.User(), sensitive.CheckValue), a.interval().Milliseconds()
+	r.Cluster = cluster
+	r.User, r.Withheld.User = filterName(a.ctl.User(), sensitive.CheckValue)
+	r.IntervalMillis = a.interval().Milliseconds()
 	if a.ov != nil {
 		r.Limits.RefusedSessionMillis = a.ov.Group.Refused()
 	}
+	a.o.applyAllowList(&r)
 	return &r
 }
 
@@ -123,12 +127,12 @@ func (a *agent) warn(key, reason string) {
 	}
 }
 
-// harmless returns a name unless it looks like a credential to a check.
-func harmless(name string, check func(string) sensitive.Reason) string {
-	if check(name) != sensitive.NotSensitive {
-		return ""
+// filterName returns either the name or the reason why check withholds it.
+func filterName(name string, check func(string) sensitive.Reason) (reported, reason string) {
+	if found := check(name); found != sensitive.NotSensitive {
+		return "", found.String()
 	}
-	return name
+	return name, ""
 }
 
 // application returns the package of the program with the version of its module.

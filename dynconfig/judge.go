@@ -25,7 +25,7 @@ func judge(r *pushconfig.Report, key, value string) *refusal {
 		return notApplicable("kcfg does not change the fetches of share groups")
 	}
 	own, told := r.Config(key)
-	if !told || ofGroup(key) && r.Limits.NoGroup {
+	if !told && !mayBeUnlisted(r, key) || ofGroup(key) && r.Limits.NoGroup {
 		return notApplicable("the client has no %s: %s", key, whyNot(r, key))
 	}
 	if key == SessionTimeout && r.Limits.Transactional {
@@ -49,6 +49,19 @@ func judge(r *pushconfig.Report, key, value string) *refusal {
 		return judgeWait(r.Limits, n)
 	}
 	return nil
+}
+
+// mayBeUnlisted reports whether an allow-list may be the only reason that a key is missing
+// from a report. An allow-list never removes a key whose overrides the client accepts.
+func mayBeUnlisted(r *pushconfig.Report, key string) bool {
+	if !r.Partial || slices.Contains(r.Accepts, key) {
+		return false
+	}
+	protocol, _ := r.Config("group.protocol")
+	if ofGroup(key) && protocol == "consumer" {
+		return false
+	}
+	return r.Kind.Overlaps(pushconfig.KindsOf(key))
 }
 
 // whyNot says why a client has no value for a key.

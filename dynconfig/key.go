@@ -24,6 +24,24 @@ func Keys() []string {
 // Known reports whether a key can be overridden.
 func Known(key string) bool { return slices.Contains(Keys(), key) }
 
+// RequiredKeys returns the keys that a report must contain for an operator to evaluate an
+// override of key, including key itself. It returns nil if key cannot be overridden.
+func RequiredKeys(key string) []string {
+	switch key {
+	case Acks:
+		// Limits.Transactional makes transactional.id unnecessary.
+		return []string{key, "enable.idempotence"}
+	case SessionTimeout:
+		// The assignment strategy determines how disruptive the rebalance is.
+		return []string{key, HeartbeatInterval, "group.protocol", "partition.assignment.strategy"}
+	case HeartbeatInterval:
+		return []string{key, SessionTimeout, "group.protocol"}
+	case FetchMinBytes, FetchMaxWait:
+		return []string{key}
+	}
+	return nil
+}
+
 // ofGroup reports whether all members of a group should have the same value.
 func ofGroup(key string) bool { return key == SessionTimeout || key == HeartbeatInterval }
 

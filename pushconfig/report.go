@@ -34,7 +34,12 @@ type Report struct {
 	Since       time.Time `json:"since"`
 	// IntervalMillis is how often the client reports, 0 if it reports once.
 	IntervalMillis int64 `json:"intervalMs,omitempty"`
+	// Withheld gives the reason for each name above that the sensitive filter removed.
+	Withheld Withheld `json:"withheld,omitzero"`
 
+	// Partial is set if an allow-list limits Configs. A missing key is then unknown: the
+	// client may still have a value for it.
+	Partial bool `json:"partial,omitempty"`
 	// Configs are sorted by key.
 	Configs []sensitive.Clean `json:"configs"`
 	// Accepts are the keys that can be overridden (supported.configs of KIP-649). A client
@@ -121,5 +126,6 @@ func ParseReport(b []byte) (*Report, error) {
 		return nil, fmt.Errorf("pushconfig: the report lists more than %d items", maxListed)
 	}
 	r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool { return c == sensitive.Clean{} })
+	r.normalizeWithheld()
 	return r, nil
 }

@@ -1,0 +1,145 @@
+//go:build synctests
+
+package client_test
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// syncOnce runs a client for one sync and returns its stored report and its status.
+func (c *cluster) syncOnce(kopts []kgo.Opt, opts ...client.Option) (*pushconfig.Report, client.Status) {
+	c.t.Helper()
+	cl, err := client.New(c.opts(kopts...), opts...)
+	require.NoError(c.t, err)
+	defer cl.Close()
+	require.NoError(c.t, cl.Refresh(c.t.Context()))
+	all, err := c.admin.Reports(c.t.Context())
+	require.NoError(c.t, err)
+	require.Len(c.t, all.Clients, 1)
+	return &all.Clients[0].Report, cl.Status()
+}
+
+func TestAnAllowListLimitsBothTransports(t *testing.T) {
+	for name, test := range map[string]struct{ list, accept, want []string }{
+		"empty": {},
+		"strict": {
+			list: []string{"linger.ms", "bootstrap.servers", "app.release", "app.password"},
+			want: []string{"linger.ms", "bootstrap.servers", "app.release"},
+		},
+		"accepts acks": {accept: []string{"acks"}, want: []string{"acks", "enable.idempotence"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				opts := []client.Option{
+					client.PushOnlyKeys(test.list...),
+					client.AcceptOverrides(test.accept...),
+					client.ExtraConfig("app.release", "1.4", sensitive.String),
+					client.ExtraConfig("app.password", "secret", sensitive.String),
+				}
+				report, _ := newCluster(t).setup(client.Setup{}).syncOnce(nil, opts...)
+				var keys []string
+				for _, config := range report.Configs {
+					keys = append(keys, config.Entry().Key)
+				}
+				assert.ElementsMatch(t, test.want, keys)
+				assert.True(t, report.Partial)
+
+				broker := newReference(t)
+				require.NoError(t, broker.live(nil, opts...).Refresh(t.Context()))
+				if test.want == nil {
+					assert.Empty(t, broker.Pushes())
+					return
+				}
+				assert.ElementsMatch(t, test.want, slices.Collect(maps.Keys(broker.pushed())))
+			})
+		})
+	}
+}
+
+func TestAReporterSendsOnlyListedKeysAndLogsAddedKeysOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		broker := newReference(t)
+		var log bytes.Buffer
+		reporter := client.NewReporter(client.PushOnlyKeys("acks"), client.PushKeys("bootstrap.servers"),
+			client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelWarn, nil)))
+		cl, err := kgo.NewClient(broker.opts(kgo.WithHooks(reporter))...)
+		require.NoError(t, err)
+		assert.NoError(t, cl.Ping(t.Context()))
+		time.Sleep(20 * time.Minute)
+		cl.Close()
+		assert.Equal(t, map[string]string{"acks": "all"}, broker.pushed())
+		assert.Equal(t, 1, strings.Count(log.String(), "not listed"))
+	})
+}
+
+func TestAnAllowListRejectsAMisspelledKey(t *testing.T) {
+	_, err := client.NewPlugin(nil, client.PushOnlyKeys("lingr.ms"))
+	assert.ErrorContains(t, err, `PushOnlyKeys("lingr.ms")`)
+}
+
+func TestAnAllowListChangesNoDecisionAndLeaksNoValue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{})
+		var overrides []dynconfig.Override
+		for key, value := range map[string]string{
+			"acks": "1", "session.timeout.ms": "20000", "heartbeat.interval.ms": "1000",
+			"fetch.min.bytes": "5", "fetch.max.wait.ms": "90000",
+		} {
+			c.override(key, value)
+			override := dynconfig.Override{Entity: dynconfig.User("ANONYMOUS"), Key: key}
+			override.Standing = &value
+			overrides = append(overrides, override)
+		}
+		kopts := []kgo.Opt{kgo.ConsumerGroup("billing")}
+		producer := client.WithKind(pushconfig.Producer)
+		for _, key := range dynconfig.Keys() {
+			full, fullStatus := c.syncOnce(kopts, producer, client.AcceptOverrides(key))
+			partial, status := c.syncOnce(kopts, producer, client.AcceptOverrides(key), client.PushOnlyKeys())
+			assert.Equal(t, fullStatus.Overrides, status.Overrides, key)
+
+			required := dynconfig.RequiredKeys(key)
+			want := dynconfig.Decide(full, overrides, time.Now())
+			require.Len(t, partial.Overrides, len(overrides))
+			for i, state := range partial.Overrides {
+				if !slices.Contains(required, state.Key) {
+					assert.Empty(t, state.Own+state.InForce, state.Key)
+					want.States[i].Own = ""
+					want.States[i].InForce = ""
+				}
+			}
+			assert.Equal(t, want, dynconfig.Decide(partial, overrides, time.Now()), key)
+			assert.Equal(t, slices.Contains(required, dynconfig.HeartbeatInterval), partial.Limits.MaxHeartbeatMillis > 0, key)
+			assert.Equal(t, key == dynconfig.FetchMaxWait, partial.Limits.MaxFetchWaitMillis > 0, key)
+		}
+	})
+}
+
+func TestAReportGivesTheReasonForEachWithheldName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const name = "postgres://app:hunter2@db/orders"
+		c := newCluster(t).setup(client.Setup{})
+		report, _ := c.syncOnce([]kgo.Opt{kgo.ClientID(name), kgo.ConsumerGroup(name)}, client.Principal(name))
+		reason := sensitive.CheckValue(name).String()
+		assert.Equal(t, pushconfig.Withheld{ClientID: reason, Group: reason, User: reason}, report.Withheld)
+		encoded, err := json.Marshal(report)
+		require.NoError(t, err)
+		assert.Contains(t, string(encoded), `"withheld":{"clientId":`)
+		assert.NotContains(t, string(encoded), "hunter2")
+	})
+}

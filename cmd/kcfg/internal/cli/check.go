@@ -14,6 +14,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/clientfile"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -63,7 +64,7 @@ func (a *app) checkVerb() *cobra.Command {
 				var all applications
 				for i := range found {
 					c := &found[i]
-					all.add(c.ClientID, c.User, judged{instance: c.Instance, Client: chosen.judge(c)})
+					all.add(grouping.ClientName(&c.Report), c.User, judged{instance: c.Instance, withheld: c.Withheld.ClientID, Client: chosen.judge(c)})
 				}
 				return a.judge(all, all.findings(chosen.rules), nil)
 			})
@@ -111,7 +112,7 @@ func (a *app) checkFile(o clientfile.Options, rulesFile string) (err error) {
 		if len(f.Clients) > 1 {
 			instance += fmt.Sprint("#", i+1)
 		}
-		all.add(cmp.Or(c.Values["client.id"], o.Name), "", judged{instance, c.Judge(o.Rules, time.Now()), c})
+		all.add(cmp.Or(c.Values["client.id"], o.Name), "", judged{instance: instance, Client: c.Judge(o.Rules, time.Now()), file: c})
 	}
 	found := all.findings(o.Rules)
 	if f.Marked {

@@ -45,7 +45,8 @@ func clientsTable(t *output.Table, all []client.ClientReport) {
 		for _, o := range c.Overrides {
 			overrides = append(overrides, fmt.Sprintf("%s=%s %s", o.Key, o.Value, o.State))
 		}
-		t.Row(program(c.Application), &c.ClientID, c.User, c.Group, c.Kind, c.Software, c.Host, moment(c.Since), moment(c.At), state(c),
+		t.Row(program(c.Application), reportedCell(&c.ClientID, c.Withheld.ClientID), reportedCell(c.User, c.Withheld.User), reportedCell(c.Group, c.Withheld.Group),
+			c.Kind, c.Software, reportedCell(c.Host, c.Withheld.Host), moment(c.Since), moment(c.At), state(c),
 			output.Long(strings.Join(overrides, ", ")))
 	}
 	t.Line("%s. What they report is a claim.", count(len(all), "client"))

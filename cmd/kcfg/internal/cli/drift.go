@@ -76,6 +76,21 @@ type driftValue struct {
 	Clients   int      `json:"clients"`
 	Of        int      `json:"of"` // so many clients have the key
 	Instances []string `json:"instances"`
+	// Withheld is the reason why Name is a placeholder.
+	Withheld string `json:"withheld,omitempty"`
+}
+
+// nameOf returns the name under which a client is compared, and the reason if the name was
+// withheld. Withheld names may all differ, so each gets a placeholder of its own.
+func (d *drift) nameOf(c *client.ClientReport) (name, withheld string) {
+	name, withheld = c.ClientID, c.Withheld.ClientID
+	if d.byGroup {
+		name, withheld = c.Group, c.Withheld.Group
+	}
+	if withheld != "" {
+		name = "withheld (" + c.Instance + ")"
+	}
+	return name, withheld
 }
 
 // find returns the values that differ, sorted by name, kind and key, and the most frequent
@@ -89,10 +104,7 @@ func (d *drift) find(all []client.ClientReport) []driftValue {
 	found := make(map[place]map[string]*driftValue)
 	for i := range all {
 		c := &all[i]
-		name := c.ClientID
-		if d.byGroup {
-			name = c.Group
-		}
+		name, withheld := d.nameOf(c)
 		if d.byGroup && name == "" {
 			continue
 		}
@@ -106,7 +118,7 @@ func (d *drift) find(all []client.ClientReport) []driftValue {
 			}
 			v := found[at][one.Value]
 			if v == nil {
-				v = &driftValue{Name: name, Kind: c.Kind, Key: one.Key, Value: one.Value}
+				v = &driftValue{Name: name, Withheld: withheld, Kind: c.Kind, Key: one.Key, Value: one.Value}
 				found[at][one.Value] = v
 			}
 			v.Clients++
@@ -149,6 +161,6 @@ func driftTable(t *output.Table, by string, found []driftValue) {
 		if len(v.Instances) > examples {
 			instances += ", ..."
 		}
-		t.Row(&v.Name, v.Kind, v.Key, v.Value, strings.Join(v.Sources, ", "), fmt.Sprintf("%d of %d", v.Clients, v.Of), output.Long(instances))
+		t.Row(placeholderCell(v.Name, v.Withheld), v.Kind, v.Key, v.Value, strings.Join(v.Sources, ", "), fmt.Sprintf("%d of %d", v.Clients, v.Of), output.Long(instances))
 	}
 }

@@ -17,12 +17,15 @@ type application struct {
 	User     string `json:"user"`
 	Owner    string `json:"owner"` // as the rules say, else the user
 	Contact  string `json:"contact"`
+	// Withheld is the reason why ClientID is a placeholder.
+	Withheld string `json:"withheld,omitempty"`
 
 	clients []judged
 }
 
 type judged struct {
 	instance string
+	withheld string // the reason, if the client ID was withheld
 	*rules.Client
 	file *clientfile.Client // nil for one that reports
 }
@@ -33,7 +36,7 @@ func (all *applications) add(clientID, user string, c judged) {
 	i := slices.IndexFunc(*all, func(a *application) bool { return a.ClientID == clientID && a.User == user })
 	if i < 0 {
 		i = len(*all)
-		a := &application{ClientID: clientID, User: user, Owner: user}
+		a := &application{ClientID: clientID, User: user, Owner: user, Withheld: c.withheld}
 		if c.Owner != nil {
 			a.Owner, a.Contact = c.Owner.Name, c.Owner.Contact
 		}
@@ -159,7 +162,7 @@ func (j *judgement) table(t *output.Table) {
 			t.Header("CLIENT-ID", "OWNER", "CLIENTS", "CHANGE")
 		}
 		if rows++; rows <= mostRows {
-			t.Row(&f.ClientID, f.owner(), fmt.Sprintf("%d of %d", len(f.Instances), f.Judged), output.Long(f.place()+strings.Join(f.Change, ", ")))
+			t.Row(placeholderCell(f.ClientID, f.Withheld), f.owner(), fmt.Sprintf("%d of %d", len(f.Instances), f.Judged), output.Long(f.place()+strings.Join(f.Change, ", ")))
 		}
 		if i == len(j.Violations)-1 || j.Violations[i+1].Rule != f.Rule {
 			moreRows(t, rows)

@@ -49,13 +49,17 @@ func showClient(t *output.Table, c *client.ClientReport) {
 		name  output.Word
 		value any
 	}{
-		{"CLIENT-ID", &c.ClientID}, {"INSTANCE", c.Instance}, {"APPLICATION", output.Long(c.Application)}, {"USER", c.User}, {"GROUP", c.Group},
-		{"MEMBER", output.Long(c.Member)}, {"KIND", c.Kind}, {"SOFTWARE", c.Software}, {"HOST", c.Host}, {"SINCE", moment(c.Since)},
+		{"CLIENT-ID", reportedCell(&c.ClientID, c.Withheld.ClientID)}, {"INSTANCE", c.Instance}, {"APPLICATION", output.Long(c.Application)},
+		{"USER", reportedCell(c.User, c.Withheld.User)}, {"GROUP", reportedCell(c.Group, c.Withheld.Group)},
+		{"MEMBER", output.Long(c.Member)}, {"KIND", c.Kind}, {"SOFTWARE", c.Software}, {"HOST", reportedCell(c.Host, c.Withheld.Host)}, {"SINCE", moment(c.Since)},
 		{"REPORTED", moment(c.At)}, {"STATE", state(c)}, {"ACCEPTS", output.Long(strings.Join(c.Accepts, ", "))},
 	} {
 		t.Row(row.name, row.value)
 	}
-	if len(c.Accepts) > 0 && c.User == "" {
+	if c.Partial {
+		t.Line("The client reports only the keys on its allow-list. Other keys are unknown.")
+	}
+	if len(c.Accepts) > 0 && c.User == "" && c.Withheld.User == "" {
 		t.Line("It does not know its user and gets no override: set client.Principal in the application.")
 	} else if len(c.Accepts) > 0 && apiKey.MatchString(c.User) {
 		t.Line("The user looks like an API key, which is a login and not the principal: set client.Principal in the application.")

@@ -2,6 +2,7 @@
 package grouping
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ var (
 // or a framework made that up. A name that is unsure holds only if another client has it too.
 func guess(r *pushconfig.Report) (name string, unsure bool) {
 	if !strings.HasPrefix(r.Software, "apache-kafka-java/") {
-		return r.ClientID, false
+		return ClientName(r), false
 	}
 	if m := ofConnector.FindStringSubmatch(r.ClientID); m != nil {
 		return m[1], false
@@ -32,7 +33,17 @@ func guess(r *pushconfig.Report) (name string, unsure bool) {
 	if program, _, _ := strings.Cut(r.Application, "@"); program != "" && (r.ClientID == "" || madeUp.MatchString(r.ClientID)) {
 		return program, false
 	}
-	return numbered.ReplaceAllString(r.ClientID, "$1"), false
+	return numbered.ReplaceAllString(ClientName(r), "$1"), false
+}
+
+// ClientName returns the client ID. For a withheld ID it returns a placeholder with the most
+// stable name that the client does report, which keeps unrelated clients apart.
+func ClientName(r *pushconfig.Report) string {
+	if r.Withheld.ClientID == "" {
+		return r.ClientID
+	}
+	program, _, _ := strings.Cut(r.Application, "@")
+	return "withheld (" + cmp.Or(program, r.Group, r.Instance) + ")"
 }
 
 // Key names an application.

@@ -21,11 +21,14 @@ type Client struct {
 	// values are the attributes and keys, with the types that sample gives. A key that the
 	// client does not tell is missing.
 	values map[string]any
+	// partial is set if an allow-list may hide keys that the client has.
+	partial bool
 }
 
 // FromReport returns the client that made a report, with the values that are in force.
 func FromReport(r *pushconfig.Report, silent bool) *Client {
 	c := newClient(r.Software)
+	c.partial = r.Partial
 	for _, config := range r.Configs {
 		e := config.Entry()
 		c.set(e.Key, e.Value)
@@ -44,6 +47,12 @@ func FromReport(r *pushconfig.Report, silent bool) *Client {
 		c.set("group.id", r.Group)
 	}
 	maps.Copy(c.values, map[string]any{"user": r.User, "host": r.Host, "application": r.Application, "silent": silent, "overrides": states})
+	if r.Withheld.User != "" {
+		delete(c.values, "user")
+	}
+	if r.Withheld.Host != "" {
+		delete(c.values, "host")
+	}
 	c.setKind(r.Kind)
 	return c
 }

@@ -48,7 +48,7 @@ func (c *condition) of(client *Client, machine *vm.VM) truth {
 		return yes
 	}
 	for _, name := range c.names {
-		if _, told := client.values[name]; !told && c.operator == "told" {
+		if _, told := client.values[name]; !told && c.operator == "told" && !client.partial {
 			return no
 		} else if !told {
 			return unknown

@@ -53,6 +53,8 @@
 //	retries < 5 or acks == "1"        true if acks is 1, or unknown
 //	told(retries)                     false
 //
+// If the client reports through an allow-list, told of a missing key is unknown too.
+//
 // A client violates a rule only if when is true and require is false. A search selects a client
 // only if it is true.
 //

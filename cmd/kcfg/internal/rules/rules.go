@@ -71,7 +71,7 @@ var severities = []string{"error", "warning", "info"}
 // Judge returns the client with its owner and the verdicts. Exceptions that ended before now do
 // not excuse it.
 func (s *Set) Judge(c *Client, now time.Time) *Client {
-	c = &Client{Verdicts: make([]Verdict, len(s.Rules)), values: maps.Clone(c.values)}
+	c = &Client{Verdicts: make([]Verdict, len(s.Rules)), values: maps.Clone(c.values), partial: c.partial}
 	c.values["owner"], c.values["severity"] = "", ""
 	if i := slices.IndexFunc(s.Owners, func(o Owner) bool { return c.matches(o.Clients) }); i >= 0 {
 		c.Owner, c.values["owner"] = &s.Owners[i], s.Owners[i].Name

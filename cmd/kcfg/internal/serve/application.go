@@ -54,6 +54,23 @@ func (a *application) Cut() bool {
 	})
 }
 
+// WithheldNames returns the reason for each name that any of the clients withheld.
+func (a *application) WithheldNames() pushconfig.Withheld {
+	var all pushconfig.Withheld
+	for _, c := range a.clients {
+		all.ClientID = cmp.Or(all.ClientID, c.Withheld.ClientID)
+		all.Group = cmp.Or(all.Group, c.Withheld.Group)
+		all.User = cmp.Or(all.User, c.Withheld.User)
+		all.Host = cmp.Or(all.Host, c.Withheld.Host)
+	}
+	return all
+}
+
+// HasAllowList reports whether any of the clients reports only listed keys.
+func (a *application) HasAllowList() bool {
+	return slices.ContainsFunc(a.clients, func(c *clientView) bool { return c.Partial })
+}
+
 // Severity returns that of the worst violation, "" without one.
 func (a *application) Severity() string {
 	if len(a.Violations) == 0 {

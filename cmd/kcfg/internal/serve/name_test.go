@@ -47,3 +47,37 @@ func TestJavaClientsAreGroupedAsPeopleThinkOfThem(t *testing.T) {
 	}
 	assert.Equal(t, want, got)
 }
+
+func TestClientsWithWithheldIDsAreSeparateApplications(t *testing.T) {
+	var all client.Reports
+	for _, program := range []string{"billing", "orders"} {
+		r := report(program+"-1", "", pushconfig.Consumer, nil)
+		r.Application = program + "@v1.0.0"
+		r.Withheld = pushconfig.Withheld{ClientID: "<token>", Group: "a URL", User: "a key", Host: "a key"}
+		r.Partial = true
+		all.Clients = append(all.Clients, r)
+	}
+	f := &feed{rules: builtIn(t), teams: []*team{{}}}
+	f.teams[0].update(all, client.Overrides{}, nil, f.rules, time.Now())
+	f.build(t.Context())
+	assert.Len(t, f.fleet.Load().Applications, 2)
+	assert.Contains(t, get(t, handler(f), "/applications?q=orders").Body.String(), "group withheld")
+	for _, query := range []string{"id=withheld+(orders)", "instance=orders-1"} {
+		page := get(t, handler(f), "/application?"+query).Body.String()
+		assert.Contains(t, page, "<h1>withheld (orders)")
+		assert.Contains(t, page, "withheld: &lt;token&gt;")
+		assert.Contains(t, page, "withheld: a URL")
+		assert.Contains(t, page, "allow-list")
+	}
+}
+
+func TestNoCommandIsSuggestedThatNeedsAnUnreportedNameOrValue(t *testing.T) {
+	c := &clientView{Report: pushconfig.Report{User: "alice"}, team: &team{}}
+	refused := pushconfig.Override{Key: "fetch.min.bytes", Value: "5", State: pushconfig.Refused}
+	assert.Empty(t, c.Instead(refused, false))
+	refused.Own = "1"
+	assert.NotEmpty(t, c.Instead(refused, false))
+	c.Withheld.ClientID = "a token"
+	assert.Empty(t, c.Instead(refused, false))
+	assert.NotEmpty(t, c.Instead(refused, true))
+}

@@ -115,9 +115,15 @@ func (c *clientView) Instead(o pushconfig.Override, all bool) string {
 	if o.State != pushconfig.Refused || !dynconfig.Known(o.Key) || c.User == "" {
 		return ""
 	}
+	if !all && c.Withheld.ClientID != "" {
+		return "" // the command would need the client ID
+	}
 	entity := dynconfig.User(c.User).Client(c.ClientID)
 	action := "--delete " + o.Key
 	if !all && !slices.ContainsFunc(c.team.set[entity], func(set dynconfig.Override) bool { return set.Key == o.Key }) {
+		if o.Own == "" {
+			return "" // an allow-list hides the value to set
+		}
 		action = "--set " + o.Key + "=" + output.Shell(o.Own) // the override is for the user
 	}
 	for _, value := range c.nearest(o) {

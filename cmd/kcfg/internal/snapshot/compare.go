@@ -143,20 +143,42 @@ func uses(was, is []variant) map[place][]use {
 	return all
 }
 
+// countUnlisted returns the number of clients whose allow-list may hide a value of the key.
+func countUnlisted(variants []variant, key place) (clients int) {
+	if key.name == Library {
+		return 0
+	}
+	keyKinds := cmp.Or(key.kind, pushconfig.KindsOf(key.name)) // 0 for an application's key
+	for i := range variants {
+		v := &variants[i]
+		if !v.Partial || keyKinds != 0 && !v.Kind.Overlaps(keyKinds) {
+			continue
+		}
+		if _, reported := v.Config(key.name); !reported {
+			clients += v.clients
+		}
+	}
+	return clients
+}
+
 func changes(was, is []variant) (out []Change) {
 	sameKeys := maps.Equal(kinds(was), kinds(is))
 	for key, values := range uses(was, is) {
+		if countUnlisted(was, key) > 0 {
+			continue // any current value may have been in use before
+		}
+		unlisted := countUnlisted(is, key)
 		var from use // the value that lost the most clients
 		for _, u := range values {
 			if u.before > 0 && (from.before == 0 || cmp.Or(u.now-u.before-from.now+from.before, cmp.Compare(u.value, from.value)) < 0) {
 				from = u
 			}
 		}
-		if sameKeys && from.own && !slices.ContainsFunc(values, func(u use) bool { return u.now > 0 }) {
+		if sameKeys && unlisted == 0 && from.own && !slices.ContainsFunc(values, func(u use) bool { return u.now > 0 }) {
 			out = append(out, Change{Key: key.name, From: from.value, Clients: from.before})
 		}
 		for _, to := range values {
-			scaled := to.before > 0 && from.now >= from.before
+			scaled := to.before > 0 && from.now+unlisted >= from.before
 			if to.now <= to.before || scaled || from.before == 0 && (!to.own || !sameKeys) { // the last is a key of a newer library or another kind
 				continue
 			}

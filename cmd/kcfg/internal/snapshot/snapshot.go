@@ -28,7 +28,7 @@ type variant struct {
 }
 
 func alike(a, b *pushconfig.Report) bool {
-	return a.Kind == b.Kind && a.Software == b.Software && a.Application == b.Application && slices.Equal(a.Configs, b.Configs) && slices.Equal(a.Overrides, b.Overrides)
+	return a.Kind == b.Kind && a.Partial == b.Partial && a.Software == b.Software && a.Application == b.Application && slices.Equal(a.Configs, b.Configs) && slices.Equal(a.Overrides, b.Overrides)
 }
 
 // New returns a snapshot without clients.

@@ -42,9 +42,10 @@ func TestAnEntryThatWouldBeHeldBackIsEmptyAfterDecoding(t *testing.T) {
 		`{"key":"acks","value":"all","type":8,"isDefault":false}`,
 		`{"key":"acks","value":"all","type":-1,"isDefault":false}`,
 		`{"key":"acks","key":"sasl.x","value":"all","type":1}`,
+		`{"key":"note","value":"hunter2"}`,
 		`{}`, `null`,
 	} {
-		c, _ := sensitive.Filter(sensitive.Entry{Key: "acks", Value: "1"})
+		c, _ := sensitive.Filter(sensitive.Entry{Key: "acks", Value: "1", Type: sensitive.String})
 		require.NoError(t, json.Unmarshal([]byte(text), &c[0]), text)
 		require.Zero(t, c[0], text)
 		require.Zero(t, c[0].Entry(), text)

@@ -24,8 +24,8 @@ func (h Held) String() string {
 func (h Held) LogValue() slog.Value { return slog.StringValue(h.String()) }
 
 // Filter applies Check and CheckValue to each entry; the values of client.id and
-// group.instance.id get CheckName. It returns those that passed and those that did not, both
-// in the given order.
+// group.instance.id get CheckName. It also withholds a value that does not match its type. It
+// returns the entries that passed and those that did not, both in the given order.
 func Filter(entries ...Entry) (clean []Clean, held []Held) {
 	for _, e := range entries {
 		if reason := check(e); reason != NotSensitive {
@@ -41,8 +41,15 @@ func check(e Entry) Reason {
 	if r := Check(e.Key, e.Type); r != NotSensitive {
 		return r
 	}
+	checkValue := CheckValue
 	if e.Key == "client.id" || e.Key == "group.instance.id" {
-		return CheckName(e.Value)
+		checkValue = CheckName
 	}
-	return CheckValue(e.Value)
+	if r := checkValue(e.Value); r != NotSensitive {
+		return r
+	}
+	if !e.Type.matches(e.Value) {
+		return ReasonMismatch
+	}
+	return NotSensitive
 }

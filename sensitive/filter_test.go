@@ -74,7 +74,7 @@ func TestAKeyCannotForgeALogLine(t *testing.T) {
 
 func TestEveryReasonHasATextOfItsOwn(t *testing.T) {
 	seen := make(map[string]bool)
-	for r := sensitive.NotSensitive; r <= sensitive.ReasonEncoding; r++ {
+	for r := sensitive.NotSensitive; r <= sensitive.ReasonMismatch; r++ {
 		text, err := json.Marshal(r)
 		require.NoError(t, err)
 		require.Equal(t, `"`+r.String()+`"`, string(text))
@@ -83,7 +83,7 @@ func TestEveryReasonHasATextOfItsOwn(t *testing.T) {
 		require.False(t, seen[r.String()], "twice: %s", r)
 		seen[r.String()] = true
 	}
-	require.Equal(t, "reason 11", sensitive.Reason(11).String())
+	require.Equal(t, "reason 12", sensitive.Reason(12).String())
 }
 
 func TestEveryTypeHasTheNumberOfItsConfigDefOrdinal(t *testing.T) {
@@ -91,4 +91,16 @@ func TestEveryTypeHasTheNumberOfItsConfigDefOrdinal(t *testing.T) {
 		require.Equal(t, name, sensitive.Type(i).String())
 	}
 	require.Equal(t, "UNKNOWN", sensitive.Unknown.String())
+}
+
+func TestAValueThatDoesNotMatchItsTypeIsWithheld(t *testing.T) {
+	var unset sensitive.Type
+	for typ, valid := range map[sensitive.Type]string{unset: " TRUE", sensitive.Int: "-1", sensitive.Short: "", sensitive.Long: "5", sensitive.Double: "1.0E-4"} {
+		clean, held := sensitive.Filter(
+			sensitive.Entry{Key: "valid", Value: valid, Type: typ},
+			sensitive.Entry{Key: "invalid", Value: "hunter2", Type: typ},
+		)
+		require.Len(t, clean, 1, typ)
+		require.Equal(t, []sensitive.Held{{Key: "invalid", Type: typ, Reason: sensitive.ReasonMismatch, Length: 7}}, held)
+	}
 }

@@ -25,6 +25,8 @@ func Check(key string, t Type) Reason {
 		return ReasonTooLong
 	case hasSecretWord(key):
 		return ReasonWord
+	case (t == String || t == List) && hasSecretPlural(key): // a number or boolean cannot list secrets
+		return ReasonWord
 	}
 	return NotSensitive
 }
@@ -84,6 +86,32 @@ func hasSecretWord(key string) bool {
 	lower := strings.ToLower(key)
 	return containsAny(lower, secretWords) || hasSecretSegment(lower) ||
 		lower != key && hasSecretSegment(strings.ToLower(splitCamelCase(key)))
+}
+
+// hasSecretPlural finds the plural of a word for a secret, as in api.keys. It skips quantities and
+// switches, such as max.tokens, tokens.per.second and partitioner.ignore.keys.
+func hasSecretPlural(key string) bool {
+	// Splitting camel case turns PINs into PI.Ns, so the key is also checked as written.
+	for _, spelling := range []string{key, splitCamelCase(key)} {
+		words := strings.FieldsFunc(strings.ToLower(spelling), isNoLetter)
+		for i, word := range words {
+			singular, isPlural := strings.CutSuffix(word, "s")
+			if isPlural && hasSecretSegment(singular) && !isQuantity(words, i) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// isQuantity reports whether the plural words[i] is counted or ignored rather than listed.
+func isQuantity(words []string, i int) bool {
+	if i > 0 && isOneOf(words[i-1], "max", "min", "num", "ignore") {
+		return true
+	}
+	after := strings.Join(words[i+1:], ".")
+	return isOneOf(after, "count", "per.sec", "per.second", "per.minute", "per.hour", "per.day") ||
+		isOneOf(words[i], "maxtokens", "maxkeys")
 }
 
 func isNoLetter(r rune) bool { return r < 'a' || r > 'z' }

@@ -91,7 +91,7 @@ func TestAKeyWithAWordForASecretIsHeldBack(t *testing.T) {
 
 func TestAKeyThatOnlyResemblesAWordForASecretPasses(t *testing.T) {
 	requireKeys(t, sensitive.NotSensitive,
-		"bypass", "cache.bypass", "compass.mode", "passive", "passive.mode", "passes", "passthrough", "monkey", "turkey.count", "keyboard.layout", "keys", "partitioner.ignore.keys", "keyspace",
+		"bypass", "cache.bypass", "compass.mode", "passive", "passive.mode", "passes", "passthrough", "monkey", "turkey.count", "keyboard.layout", "monkeys", "max.tokens", "maxTokens", "partitioner.ignore.keys", "keyspace",
 		"tokenizer.name", "tokens.per.second", "authors", "authority", "oauthbearer", "pinned", "spin", "basalt", "sacred", "atlas.url", "kansas", "user", "info.user", "user.id.info", "UserId", "DBUser",
 		"orders.region", "timeout.sec.retries", "max.in.flight.requests.per.connection", "my-feature_flag/1")
 }
@@ -139,4 +139,12 @@ func TestNoDisguiseLetsASensitiveKeyPass(t *testing.T) {
 		}, key)
 		require.NotEqual(t, sensitive.NotSensitive, sensitive.Check(key, sensitive.String), "%q", key)
 	})
+}
+
+func TestAPluralKeyIsWithheldIfItCanListSecrets(t *testing.T) {
+	for _, key := range samples(t, "held-key") {
+		require.Equal(t, sensitive.ReasonWord, sensitive.Check(key, sensitive.String), key)
+		require.Equal(t, sensitive.ReasonWord, sensitive.Check(key, sensitive.List), key)
+	}
+	require.Equal(t, sensitive.NotSensitive, sensitive.Check("bucket.tokens", sensitive.Int))
 }

@@ -19,6 +19,7 @@ const (
 	ReasonWord                     // the key has a word for a secret
 	ReasonValue                    // the value looks like a credential
 	ReasonEncoding                 // the value is not valid UTF-8
+	ReasonMismatch                 // the type is BOOLEAN or numeric, and the value is not
 )
 
 var reasonTexts = [...]string{
@@ -33,6 +34,7 @@ var reasonTexts = [...]string{
 	ReasonWord:       "key contains a word for a secret",
 	ReasonValue:      "value looks like a credential",
 	ReasonEncoding:   "value is not valid UTF-8",
+	ReasonMismatch:   "value does not match its type (BOOLEAN if the type is unset)",
 }
 
 // String returns the reason in words, such as: key ends in .class or .classes.

@@ -1,6 +1,10 @@
 package sensitive
 
-import "strings"
+import (
+	"encoding/base64"
+	"regexp"
+	"strings"
+)
 
 const (
 	hex   = "0123456789abcdef"
@@ -11,6 +15,7 @@ const (
 
 // tokens are the forms of access keys and tokens: one of the prefixes at the start of a word,
 // and at least so many characters of an alphabet. What client ids may begin with needs more.
+// Tokens.java of the Java reporter has the same table.
 var tokens = []struct {
 	alphabet string
 	least    int
@@ -75,17 +80,69 @@ var byStart = func() map[string][]token {
 func hasToken(text string) bool {
 	const shortest = 10 // no token is shorter
 	for i := range max(0, len(text)-shortest) {
-		if i > 0 && isAlnum(text[i-1]) && !strings.HasPrefix(text[i:], "eyJ") {
-			continue // inside a word, where only JSON in base64 is looked for
+		if i > 0 && isAlnum(text[i-1]) {
+			if startsWithEncodedJSON(text[i:]) {
+				return true
+			}
+			continue
 		}
 		for _, t := range byStart[text[i:i+2]] {
 			rest, found := strings.CutPrefix(text[i:], t.prefix)
-			if found && len(rest)-len(strings.TrimLeft(rest, t.alphabet)) >= t.least {
+			if !found {
+				continue
+			}
+			body := leadingRun(rest, t.alphabet)
+			if len(body) >= t.least && !isReadable(body) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// leadingRun returns the characters of an alphabet at the start of a text. It returns at most 128,
+// so that a text full of prefixes is checked in linear time.
+func leadingRun(text, alphabet string) string {
+	text = text[:min(len(text), 128)]
+	return text[:len(text)-len(strings.TrimLeft(text, alphabet))]
+}
+
+var jsonStart = regexp.MustCompile(`^\{"[ -~]+"\s*:`)
+
+// startsWithEncodedJSON decodes the text, because names such as surveyJobConsumer contain eyJ too.
+func startsWithEncodedJSON(text string) bool {
+	if !strings.HasPrefix(text, "eyJ") {
+		return false
+	}
+	encoded := leadingRun(text, wordy)
+	decoded, err := base64.RawURLEncoding.DecodeString(encoded[:len(encoded)/4*4])
+	return err == nil && jsonStart.Match(decoded)
+}
+
+var (
+	// instanceSuffix is the UUID or pod suffix that is appended to the name of an application.
+	instanceSuffix = regexp.MustCompile(`-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}|-[0-9a-f]{8,10}-[0-9a-z]{5}\b`)
+	// capitals is a name in upper case that is too long to be an AWS ID.
+	capitals = regexp.MustCompile(`^[A-Z_-]{18,}[0-9]{0,2}$`)
+	// wordSequence is words in camel, snake or kebab case, which may end in a short number.
+	wordSequence    = regexp.MustCompile(`^(?:(?:[a-z]{2,})?(?:[A-Z][a-z]{2,})*(?:[vV]?[0-9]{1,4})?(?:[-_]|$))+$`)
+	longWord        = regexp.MustCompile(`[a-z]{5}`)
+	unpronounceable = regexp.MustCompile(`[b-df-hj-np-tv-xz]{6}|[aeiou]{5}|q[a-tv-z][a-z]|j[b-df-hj-np-rtv-z]|[b-df-hj-np-tv-z]x[a-z]`)
+	vowel           = regexp.MustCompile(`(?i)[aeiouy]`)
+)
+
+// isReadable reports whether the text after a token prefix consists of words rather than random
+// characters, as in SG.payments-consumer-group.
+func isReadable(body string) bool {
+	body = instanceSuffix.ReplaceAllString(body, "")
+	if capitals.MatchString(body) {
+		body = strings.ToLower(body)
+	}
+	if !wordSequence.MatchString(body) || !longWord.MatchString(body) || unpronounceable.MatchString(body) {
+		return false
+	}
+	vowels := len(vowel.FindAllString(body, -1))
+	return vowels*5 >= len(body)
 }
 
 func isAlnum(c byte) bool { return c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z' }

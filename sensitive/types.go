@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"strconv"
+	"strings"
 )
 
 // Type is a ConfigDef.Type, the kind of value that a key takes. KIP-1324 sends its number;
@@ -37,13 +38,34 @@ func (t Type) String() string {
 	return "UNKNOWN"
 }
 
+// matches reports whether a value has the syntax of the type. An empty value means that the key
+// is unset, and matches every type.
+func (t Type) matches(value string) bool {
+	value = strings.TrimSpace(value)
+	if value == "" {
+		return true
+	}
+	switch t {
+	case Boolean:
+		return isOneOf(value, "true", "false")
+	case Int, Short, Long:
+		_, err := strconv.ParseInt(value, 10, 64)
+		return err == nil
+	case Double:
+		_, err := strconv.ParseFloat(value, 64)
+		return err == nil
+	default:
+		return true
+	}
+}
+
 // Entry is one configuration of a client. It prints and logs without its value; its JSON
 // has the value. fmt calls no method of unexported fields: a struct that keeps an Entry in
 // one needs its own Format.
 type Entry struct {
 	Key       string `json:"key"`
 	Value     string `json:"value"` // as Kafka writes it
-	Type      Type   `json:"type"`
+	Type      Type   `json:"type"`  // required: the zero value is Boolean
 	IsDefault bool   `json:"isDefault"`
 }
 

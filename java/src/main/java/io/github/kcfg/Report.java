@@ -6,6 +6,7 @@ import java.net.InetAddress;
 import java.net.URL;
 import java.time.Instant;
 import java.util.Collections;
+import java.util.LinkedHashMap;
 import java.util.LinkedList;
 import java.util.List;
 import java.util.Map;
@@ -31,16 +32,8 @@ final class Report {
     private static final String ASSIGNORS = "partition.assignment.strategy";
     private static final String CLASSIC_KEYS = "session.timeout.ms|heartbeat.interval.ms|" + ASSIGNORS;
     private static final String NO_SHARE_KEYS = CLASSIC_KEYS + "|auto\\..*|enable.auto.commit|group.(instance.id|protocol|remote.assignor)|isolation.level";
-    /** Only words leave, and names such as orders:1@pod-7: so no URL, assignment or key, and nothing that JSON escapes. */
+    /** A value that is not an identifier is sent only if it is a single word. */
     private static final Pattern WORD = Pattern.compile("[\\w.@+-]+|[\\w.-]+:\\d{1,5}(@[\\w.-]+)?|by_duration:[\\w.]+");
-    /** The access keys and tokens of package sensitive. */
-    private static final Pattern TOKEN = Pattern.compile("eyJ[\\w-]{8}|(?<!\\p{Alnum})(LS0tLS1CRUdJTi|(SK|key-|dapi)[0-9a-f]{32}"
-        + "|A(KIA|SIA|BIA|CCA|3T|GPA|IDA|IPA|NPA|NVA|PKA|ROA|SCA)[0-9A-Z]{16}|(LTAI|AKID)\\p{Alnum}{12}|(ABSK|cflt|MII)[\\p{Alnum}+]{40}"
-        + "|(do[por]_v1_|npm_|pypi-AgE|rubygems_|dckr_[po]at_|shp(at|ca|pa|ss)_)\\p{Alnum}{16}|s\\.\\p{Alnum}{24}"
-        + "|(hf_|api_org_|r8_|gsk_|xai-|pplx-|sk-)\\p{Alnum}{20}|(xox[a-z][-.]|xapp-1-|[sr]k_(live|test)_|whsec_)[\\w-]{10}"
-        + "|(AVNS_|gh[pousr]_|github_pat_|AT[AC]TT3|ATBB|gl(pat|dt|rtr?|cbt|ptt|ft|imt|agent|soat|oas|ffct|wt)-|GR1348941|gl(c|sa)_"
-        + "|NRAK-|dt0c01\\.|sntry[su]_|PMAK-|lin_api_|figd_|ntn_|pscale_|sbp_|tskey-|AGE-SECRET-KEY-)[\\w-]{16}"
-        + "|(AIza|ya29\\.|GOCSPX-|SG\\.|hv[sbr]\\.|atlasv1\\.)[\\w-]{20}|(sk-(proj|svcacct|admin|ant|or)-|nvapi-)[\\w-]{24})");
     private static final Pattern JAAS_OPTION = Pattern.compile("([\\w.-]+)\\s*=\\s*(\"(?:[^\"\\\\]|\\\\.)*+\"|'(?:[^'\\\\]|\\\\.)*+'|[^\\s;]+)");
 
     final String instance = UUID.randomUUID().toString();
@@ -61,8 +54,23 @@ final class Report {
         return String.valueOf(namespace).matches("kafka.(producer|consumer|admin.client)") ? new Report(namespace.split("\\.")[1], configs) : null;
     }
 
-    static boolean mayLeave(String value) {
-        return value != null && value.length() < 1000 && WORD.matcher(value).matches() && !TOKEN.matcher(value).find();
+    private static boolean mayLeave(String value) {
+        return value != null && Sensitive.reason(value, false) == null && WORD.matcher(value).matches();
+    }
+
+    private static boolean mayLeave(String key, String value) {
+        switch (key) {
+            case ASSIGNORS:
+                return value.matches("(org\\.apache\\.kafka\\.[\\w.]+,?)+");
+            case "client.id":
+            case "group.instance.id":
+                return !value.isEmpty() && Sensitive.reason(value, true) == null;
+            case "group.id":
+            case "transactional.id":
+                return !value.isEmpty() && Sensitive.reason(value, false) == null;
+            default:
+                return mayLeave(value);
+        }
     }
 
     /** Returns the header of the next record for a partition. */
@@ -92,16 +100,15 @@ final class Report {
         StringJoiner entries = new StringJoiner(",", "[", "]");
         values.forEach((name, value) -> {
             ConfigDef.ConfigKey key = def.configKeys().get(name);
-            if (!name.matches(foreign) && (name.equals(ASSIGNORS) ? value.matches("(org\\.apache\\.kafka\\.[\\w.]+,?)+") : mayLeave(value)))
-                entries.add("{\"key\":\"" + name + "\",\"value\":\"" + value + "\",\"type\":" + key.type.ordinal() + ",\"isDefault\":" + value.equals(text(key.defaultValue)) + "}");
+            if (!name.matches(foreign) && mayLeave(name, value))
+                entries.add("{\"key\":\"" + name + "\",\"value\":" + quote(value) + ",\"type\":" + key.type.ordinal() + ",\"isDefault\":" + value.equals(text(key.defaultValue)) + "}");
         });
         Properties kafka = new Properties();
         try (InputStream in = ConfigDef.class.getResourceAsStream("/kafka/kafka-version.properties")) {
             if (in != null)
                 kafka.load(in);
         }
-        return member("instance", instance) + member("kind", kind) + member("user", user()) + member("clientId", values.get("client.id"))
-            + member("group", values.get("group.id")) + member("host", host()) + member("application", application(Report.class.getClassLoader()))
+        return member("instance", instance) + member("kind", kind) + names(values) + member("application", application(Report.class.getClassLoader()))
             + ",\"software\":\"apache-kafka-java/" + kafka.getProperty("version", "unknown") + "\",\"since\":\"" + since + "\",\"configs\":" + entries;
     }
 
@@ -143,6 +150,39 @@ final class Report {
         return ",\"" + name + "\":\"" + (mayLeave(value) ? value : "") + "\"";
     }
 
+    /** Returns the JSON fields that identify the client. A withheld name is empty, and "withheld" gives the reason. */
+    private String names(Map<String, String> values) {
+        Map<String, String> names = new LinkedHashMap<>();
+        names.put("user", user());
+        names.put("clientId", values.get("client.id"));
+        names.put("group", values.get("group.id"));
+        names.put("host", host());
+        StringBuilder fields = new StringBuilder();
+        StringJoiner withheld = new StringJoiner(",", ",\"withheld\":{", "}").setEmptyValue("");
+        names.forEach((field, value) -> {
+            String name = value == null ? "" : value;
+            String reason = Sensitive.reason(name, field.equals("clientId"));
+            if (reason != null) {
+                withheld.add(quote(field) + ":" + quote(reason));
+                name = "";
+            }
+            fields.append("," + quote(field) + ":" + quote(name));
+        });
+        return fields.toString() + withheld;
+    }
+
+    /** Returns a JSON string. */
+    static String quote(String text) {
+        StringBuilder json = new StringBuilder("\"");
+        for (char c : text.toCharArray()) {
+            if (c < ' ' || c == '"' || c == '\\')
+                json.append(String.format("\\u%04x", (int) c));
+            else
+                json.append(c);
+        }
+        return json.append('"').toString();
+    }
+
     /** Returns the principal, or null where the configuration does not tell it. */
     private String user() {
         if (!text(configs.get("security.protocol")).matches("(?i)SASL.*"))
@@ -150,7 +190,7 @@ final class Report {
         Object jaas = configs.get("sasl.jaas.config");
         Map<String, String> options = new TreeMap<>();
         for (Matcher m = JAAS_OPTION.matcher(jaas instanceof Password ? ((Password) jaas).value() : text(jaas)); m.find();)
-            options.put(m.group(1), m.group(2).replaceAll("^[\"']|[\"']$", ""));
+            options.put(m.group(1), m.group(2).replaceAll("^[\"']|[\"']$", "").replaceAll("\\\\(.)", "$1"));
         return text(configs.get("sasl.mechanism")).matches("PLAIN|SCRAM-.*") && !options.containsKey("tokenauth") ? options.get("username") : null;
     }
 

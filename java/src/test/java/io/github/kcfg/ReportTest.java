@@ -33,8 +33,33 @@ class ReportTest {
         assertTrue(samples.size() > 100);
         for (String line : samples) {
             String value = URLDecoder.decode(line.split("\t")[1], "UTF-8");
-            assertEquals(line.startsWith("leaves"), report("client.id", value).contains(value), line);
+            if (line.startsWith("held-key")) {
+                assertFalse(report(value, "hunter2").contains("hunter2"), line);
+                continue;
+            }
+            boolean held = line.startsWith("held");
+            String json = report("client.id", value, "group.id", line.startsWith("leaves") ? "orders" : value);
+            assertEquals(!held, json.contains(Report.quote(value.trim())), line);
+            assertEquals(held, json.contains("\"withheld\""), line);
+            if (held)
+                assertTrue(Sensitive.reason(value.replace("%", "%25").replace(":", "%3A"), true) != null, line);
         }
+    }
+
+    @Test
+    void aWithheldNameIsEmptyAndHasAReason() throws Exception {
+        String json = report("client.id", "shop:ab/cd@db", "group.id", String.format("%01000d", 0),
+            "security.protocol", "SASL_SSL", "sasl.mechanism", "PLAIN", "sasl.jaas.config", "m required username='a\ud800';");
+        assertTrue(json.contains("\"user\":\"\",\"clientId\":\"\",\"group\":\"\""), json);
+        assertTrue(json.contains(",\"withheld\":{\"user\":\"value is not valid UTF-8\","
+            + "\"clientId\":\"value looks like a credential\",\"group\":\"value is longer than 999 characters\"},"), json);
+    }
+
+    @Test
+    void namesAreEscaped() throws Exception {
+        String json = report("client.id", "a\"b\\c\nd");
+        for (String field : Arrays.asList("clientId", "value"))
+            assertTrue(json.contains("\"" + field + "\":\"a\\u0022b\\u005cc\\u000ad\""), json);
     }
 
     @Test

@@ -45,11 +45,13 @@ func (b *brokerPolicy) Process(ctx context.Context, p fakebroker.Push) error {
 	// A push does not say what the client is. These keys do.
 	kinds := map[string]pushconfig.Kind{"acks": pushconfig.Producer, "isolation.level": pushconfig.Consumer, "share.acquire.mode": pushconfig.Share}
 	var keys, violated []string
+	pushed := make(map[string]bool)
 	for _, c := range p.Configs {
+		pushed[c.Key] = true
 		clean, _ := sensitive.Filter(c.Entry)
 		keys, r.Configs, r.Kind = append(keys, c.Key), append(r.Configs, clean...), r.Kind|kinds[c.Key]
 	}
-	r.Kind = cmp.Or(r.Kind, pushconfig.Admin)
+	r.Kind = cmp.Or(r.Kind, rules.KindOf(pushed), pushconfig.Admin) // an allow-list may omit those keys
 	for i, verdict := range b.rules.Judge(rules.FromReport(&r, false), p.At).Verdicts {
 		if name := b.rules.Rules[i].Name; verdict == rules.Violated && slices.Contains(b.reject, name) {
 			violated = append(violated, name)

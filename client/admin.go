@@ -11,6 +11,7 @@ import (
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // Admin is for operators and their tools. It reads what clients report, reads and alters
@@ -50,14 +51,14 @@ func (a *Admin) Now() time.Time { return a.clock.Now() }
 // visit begins a conversation with the cluster.
 func (a *Admin) visit() *control.Visit {
 	var throttles []kgo.Hook
-	for _, h := range option[[]kgo.Hook](a.cl, kgo.WithHooks) {
+	for _, h := range kgox.Option[[]kgo.Hook](a.cl, kgo.WithHooks) {
 		if h, ok := h.(kgo.HookBrokerThrottle); ok {
 			throttles = append(throttles, struct{ kgo.HookBrokerThrottle }{h})
 		}
 	}
 	return control.New(control.Config{
 		Clock: a.clock, Hooks: throttles,
-		Client: a.cl, Dial: option[control.DialFunc](a.cl, kgo.Dialer), TLS: option[*tls.Config](a.cl, kgo.DialTLSConfig),
+		Client: a.cl, Dial: kgox.Option[control.DialFunc](a.cl, kgo.Dialer), TLS: kgox.Option[*tls.Config](a.cl, kgo.DialTLSConfig),
 		Transport: a.o.transport, Names: a.o.names, Protocol: a.o.protocol, User: a.o.user,
 		Log: func(level kgo.LogLevel, msg string, keyvals ...any) { logTo(a.o, a.cl, level, msg, keyvals...) },
 	}).Visit()

@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // kgo does not say for which client it dials, and options are shared: cl.Opts() is the base
@@ -26,7 +28,7 @@ func (p *Plugin) source() kgo.Hook   { return p }
 // Plugin, else the first Reporter, else one that a hook of the application calls.
 func responsible(cl *kgo.Client, own kgo.Hook) bool {
 	var plugin, reporter kgo.Hook
-	for _, h := range option[[]kgo.Hook](cl, kgo.WithHooks) {
+	for _, h := range kgox.Option[[]kgo.Hook](cl, kgo.WithHooks) {
 		if s, ok := h.(source); ok {
 			h = s.source()
 		}
@@ -45,7 +47,7 @@ func responsible(cl *kgo.Client, own kgo.Hook) bool {
 // adopt has kgo call the hooks of h instead of those of from, for one client. It is for
 // OnNewClient. It returns false for a hook that embeds from.
 func adopt(cl *kgo.Client, from, h kgo.Hook) bool {
-	hooks := option[[]kgo.Hook](cl, kgo.WithHooks) // kgo's own
+	hooks := kgox.Option[[]kgo.Hook](cl, kgo.WithHooks) // kgo's own
 	i := slices.Index(hooks, from)
 	if i >= 0 {
 		hooks[i] = h
@@ -61,7 +63,7 @@ type silenced struct{ err error }
 // refuse keeps a client from sending anything of the application. It is for OnNewClient.
 func refuse(cl *kgo.Client, from kgo.Hook, err error) {
 	adopt(cl, from, silenced{err})
-	mechanisms := option[[]sasl.Mechanism](cl, kgo.SASL) // kgo's own
+	mechanisms := kgox.Option[[]sasl.Mechanism](cl, kgo.SASL) // kgo's own
 	for i, m := range mechanisms {
 		mechanisms[i] = refusing{m.Name(), err}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/override"
 	"github.com/kcfg-go/kcfg/internal/wire"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -88,7 +89,7 @@ const firstDelay = 100 * time.Millisecond
 // start has the client visit the cluster after a time, which begins with the first
 // connection that the application makes.
 func (a *agent) start(delay time.Duration) {
-	if a.ov == nil || option[string](a.cl, kgo.ConsumerGroup) == "" {
+	if a.ov == nil || kgox.Option[string](a.cl, kgo.ConsumerGroup) == "" {
 		delay = max(delay, firstDelay)
 	}
 	go func() {
@@ -209,7 +210,7 @@ func (a *agent) log(level kgo.LogLevel, msg string, keyvals ...any) {
 func logTo(o *options, cl *kgo.Client, level kgo.LogLevel, msg string, keyvals ...any) {
 	l := o.logger
 	if l == nil {
-		l = option[kgo.Logger](cl, kgo.WithLogger)
+		l = kgox.Option[kgo.Logger](cl, kgo.WithLogger)
 	}
 	if l != nil && l.Level() >= level {
 		l.Log(level, msg, keyvals...)

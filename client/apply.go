@@ -10,6 +10,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/override"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -39,11 +40,11 @@ func (a *agent) takeOverrides() {
 	a.releaseJoin = sync.OnceFunc(func() { close(ready) })
 	a.ov = override.New(override.Client{
 		Ready: ready, OnChange: a.notify, OnConnLost: a.cl.ForceMetadataRefresh,
-		Group:             option[string](a.cl, kgo.ConsumerGroup),
-		HeartbeatInterval: option[time.Duration](a.cl, kgo.HeartbeatInterval),
-		FetchMaxWait:      option[time.Duration](a.cl, kgo.FetchMaxWait),
+		Group:             kgox.Option[string](a.cl, kgo.ConsumerGroup),
+		HeartbeatInterval: kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval),
+		FetchMaxWait:      kgox.Option[time.Duration](a.cl, kgo.FetchMaxWait),
 		NoAck: a.o.limits.MinAcks == string(NoAck) &&
-			option[bool](a.cl, kgo.DisableIdempotentWrite) && option[kgo.Acks](a.cl, kgo.RequiredAcks) != kgo.NoAck(),
+			kgox.Option[bool](a.cl, kgo.DisableIdempotentWrite) && kgox.Option[kgo.Acks](a.cl, kgo.RequiredAcks) != kgo.NoAck(),
 	})
 }
 
@@ -73,7 +74,7 @@ func (a *agent) take(all []dynconfig.Override, self pushconfig.Report, began tim
 	}
 	if a.all, a.lookedAt = all, began; len(all) > 0 {
 		// All of them are for this client, also if it holds its names back or does not know its user.
-		self.User, self.ClientID = all[0].Entity.User(), option[string](a.cl, kgo.ClientID)
+		self.User, self.ClientID = all[0].Entity.User(), kgox.Option[string](a.cl, kgo.ClientID)
 		a.self = &self
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/override"
 )
 
@@ -25,7 +26,7 @@ type dialer struct {
 // dialerOf returns the dialer that a client uses, nil if it is not one of ours.
 func dialerOf(cl *kgo.Client) *dialer {
 	for _, opt := range slices.Backward(cl.Opts()) {
-		if o, ok := opt.(ours); ok && sameCode(option[control.DialFunc](cl, kgo.Dialer), o.dial) {
+		if o, ok := opt.(ours); ok && kgox.SameCode(kgox.Option[control.DialFunc](cl, kgo.Dialer), o.dial) {
 			return o.dialer
 		}
 	}
@@ -51,7 +52,7 @@ func (d *dialer) join(way learned) (learned, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
-	case sameCode(way.dial, d.dial): // the application has it from OptValue: it must not call itself
+	case kgox.SameCode(way.dial, d.dial): // the application has it from OptValue: it must not call itself
 	case d.clients == 0:
 		d.way = way
 	case !sameWay(way, d.way):
@@ -68,27 +69,16 @@ func (d *dialer) leave() {
 	d.clients--
 }
 
-// sameCode reports whether two functions are the same but for the variables that they capture.
-func sameCode[F any](f, g F) bool {
-	return reflect.ValueOf(f).Pointer() == reflect.ValueOf(g).Pointer()
-}
-
-// sameFunc reports whether two functions are one value. Two closures of the same code are not:
-// one may encrypt and the other not.
-func sameFunc[F any](f, g F) bool {
-	return reflect.ValueOf(f) == reflect.ValueOf(g) //nolint:govet // it compares the closures, as nothing else can
-}
-
 // sameWay reports whether connections surely trust the same brokers and show the same
 // certificates. Frameworks build a tls.Config for each client.
 func sameWay(x, y learned) bool {
 	a, b := x.tls, y.tls
 	if a == nil || b == nil {
 		plain := new(net.Dialer).DialContext
-		return sameFunc(x.dial, y.dial) || sameCode(x.dial, plain) && sameCode(y.dial, plain)
+		return kgox.SameFunc(x.dial, y.dial) || kgox.SameCode(x.dial, plain) && kgox.SameCode(y.dial, plain)
 	}
 	return a.ServerName == b.ServerName && a.InsecureSkipVerify == b.InsecureSkipVerify && a.MinVersion == b.MinVersion &&
 		a.RootCAs.Equal(b.RootCAs) && reflect.DeepEqual(a.Certificates, b.Certificates) &&
-		sameFunc(a.GetClientCertificate, b.GetClientCertificate) &&
-		sameFunc(a.VerifyPeerCertificate, b.VerifyPeerCertificate) && sameFunc(a.VerifyConnection, b.VerifyConnection)
+		kgox.SameFunc(a.GetClientCertificate, b.GetClientCertificate) &&
+		kgox.SameFunc(a.VerifyPeerCertificate, b.VerifyPeerCertificate) && kgox.SameFunc(a.VerifyConnection, b.VerifyConnection)
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // addHeartbeats sends the heartbeats that an override wants besides those of kgo. They
@@ -16,7 +18,7 @@ func (a *agent) addHeartbeats() {
 	a.workers.Go(func() {
 		if err := a.beat(); err != nil { // the next session has the brokers and credentials of its time
 			a.log(kgo.LogLevelDebug, "kcfg: could not add a heartbeat", "err", err)
-			sleep(a.life, option[time.Duration](a.cl, kgo.HeartbeatInterval))
+			sleep(a.life, kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval))
 		}
 		a.addsHeartbeats.Store(false)
 		a.notify()

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // IdentifierType says what an identifier is the name of (KIP-1233).
@@ -62,17 +63,17 @@ func checkNames(cl *kgo.Client) error {
 			}
 		}
 	}
-	check(IdentifierClientID, "kgo.ClientID", option[string](cl, kgo.ClientID))
-	check(IdentifierGroup, "kgo.ConsumerGroup", option[string](cl, kgo.ConsumerGroup))
-	check(IdentifierGroup, "kgo.ShareGroup", option[string](cl, kgo.ShareGroup))
-	check(IdentifierGroupInstance, "kgo.InstanceID", option[string](cl, kgo.InstanceID))
-	check(IdentifierTransactionalID, "kgo.TransactionalID", option[string](cl, kgo.TransactionalID))
-	check(IdentifierRack, "kgo.Rack", option[string](cl, kgo.Rack))
-	check(IdentifierTopic, "kgo.DefaultProduceTopic", option[string](cl, kgo.DefaultProduceTopic))
-	if !option[bool](cl, kgo.ConsumeRegex) { // patterns are not sent
-		check(IdentifierTopic, "kgo.ConsumeTopics", option[[]string](cl, kgo.ConsumeTopics)...)
+	check(IdentifierClientID, "kgo.ClientID", kgox.Option[string](cl, kgo.ClientID))
+	check(IdentifierGroup, "kgo.ConsumerGroup", kgox.Option[string](cl, kgo.ConsumerGroup))
+	check(IdentifierGroup, "kgo.ShareGroup", kgox.Option[string](cl, kgo.ShareGroup))
+	check(IdentifierGroupInstance, "kgo.InstanceID", kgox.Option[string](cl, kgo.InstanceID))
+	check(IdentifierTransactionalID, "kgo.TransactionalID", kgox.Option[string](cl, kgo.TransactionalID))
+	check(IdentifierRack, "kgo.Rack", kgox.Option[string](cl, kgo.Rack))
+	check(IdentifierTopic, "kgo.DefaultProduceTopic", kgox.Option[string](cl, kgo.DefaultProduceTopic))
+	if !kgox.Option[bool](cl, kgo.ConsumeRegex) { // patterns are not sent
+		check(IdentifierTopic, "kgo.ConsumeTopics", kgox.Option[[]string](cl, kgo.ConsumeTopics)...)
 	}
-	partitions := option[map[string]map[int32]kgo.Offset](cl, kgo.ConsumePartitions)
+	partitions := kgox.Option[map[string]map[int32]kgo.Offset](cl, kgo.ConsumePartitions)
 	check(IdentifierTopic, "kgo.ConsumePartitions", slices.Sorted(maps.Keys(partitions))...)
 	return errors.Join(errs...)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // ours marks the options that a Plugin adds, to tell them from those of the application.
@@ -31,7 +32,7 @@ type learned struct {
 
 // connectionsOf returns how a client connects.
 func connectionsOf(cl *kgo.Client) learned {
-	return learned{dial: option[control.DialFunc](cl, kgo.Dialer), tls: option[*tls.Config](cl, kgo.DialTLSConfig)}
+	return learned{dial: kgox.Option[control.DialFunc](cl, kgo.Dialer), tls: kgox.Option[*tls.Config](cl, kgo.DialTLSConfig)}
 }
 
 // learn returns what kgo makes of options, without a client: it ends kgo.NewClient before
@@ -62,10 +63,4 @@ func (p *prober) OnNewClient(cl *kgo.Client) {
 	*p.l = connectionsOf(cl)
 	p.l.names = checkNames(cl)
 	panic(enough{})
-}
-
-// option returns an option of a client, the zero value if kgo has it as another type.
-func option[T any](cl *kgo.Client, opt any) T {
-	v, _ := cl.OptValue(opt).(T)
-	return v
 }

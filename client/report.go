@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -31,9 +32,9 @@ func (a *agent) describe() pushconfig.Report {
 	}
 	host, _ := os.Hostname()
 	r.Host, r.Withheld.Host = filterName(host, sensitive.CheckValue)
-	group := cmp.Or(option[string](a.cl, kgo.ConsumerGroup), option[string](a.cl, kgo.ShareGroup))
+	group := cmp.Or(kgox.Option[string](a.cl, kgo.ConsumerGroup), kgox.Option[string](a.cl, kgo.ShareGroup))
 	r.Group, r.Withheld.Group = filterName(group, sensitive.CheckValue)
-	id, instance := option[string](a.cl, kgo.ClientID), option[string](a.cl, kgo.InstanceID)
+	id, instance := kgox.Option[string](a.cl, kgo.ClientID), kgox.Option[string](a.cl, kgo.InstanceID)
 	r.ClientID, r.Withheld.ClientID = filterName(id, sensitive.CheckName)
 	if r.ClientID == id && sensitive.CheckName(instance) == sensitive.NotSensitive { // brokers make it of one of them
 		r.Member, _ = a.cl.GroupMetadata()
@@ -41,11 +42,11 @@ func (a *agent) describe() pushconfig.Report {
 	r.Configs = a.configs(r.Kind)
 	if a.ov != nil {
 		r.Accepts, r.Limits = a.o.accept, a.o.limits
-		r.Limits.MaxHeartbeatMillis = option[time.Duration](a.cl, kgo.HeartbeatInterval).Milliseconds()
+		r.Limits.MaxHeartbeatMillis = kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval).Milliseconds()
 		r.Limits.NoGroup = group == ""
-		r.Limits.Transactional = option[string](a.cl, kgo.TransactionalID) != ""
+		r.Limits.Transactional = kgox.Option[string](a.cl, kgo.TransactionalID) != ""
 		// kgo reads an answer for so long, whatever the request says.
-		r.Limits.MaxFetchWaitMillis = (option[time.Duration](a.cl, kgo.FetchMaxWait) + option[time.Duration](a.cl, kgo.RequestTimeoutOverhead)*9/10).Milliseconds()
+		r.Limits.MaxFetchWaitMillis = (kgox.Option[time.Duration](a.cl, kgo.FetchMaxWait) + kgox.Option[time.Duration](a.cl, kgo.RequestTimeoutOverhead)*9/10).Milliseconds()
 	}
 	a.warnUnlisted(&r)
 	return r

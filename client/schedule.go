@@ -12,6 +12,7 @@ import (
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -133,7 +134,7 @@ func (a *agent) nextRegular(now time.Time) time.Time {
 
 // interval is how often the client visits.
 func (a *agent) interval() time.Duration {
-	return cmp.Or(a.ctl.Interval(), option[time.Duration](a.cl, kgo.MetadataMaxAge))
+	return cmp.Or(a.ctl.Interval(), kgox.Option[time.Duration](a.cl, kgo.MetadataMaxAge))
 }
 
 // backoff uses the client's own retry settings. As in Kafka's clients, each pause is twice the
@@ -151,7 +152,7 @@ func (a *agent) backoff() *backoff.ExponentialBackOff {
 		backoff.WithMultiplier(2),
 		backoff.WithRandomizationFactor(0.2),
 		backoff.WithMaxInterval(millis("retry.backoff.max.ms", time.Second)),
-		backoff.WithMaxElapsedTime(cmp.Or(option[time.Duration](a.cl, kgo.RetryTimeout), time.Minute)),
+		backoff.WithMaxElapsedTime(cmp.Or(kgox.Option[time.Duration](a.cl, kgo.RetryTimeout), time.Minute)),
 	)
 }
 

@@ -10,6 +10,7 @@ import (
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -131,7 +132,7 @@ func (a *agent) startRefresh(answer chan<- error) {
 // goodbye takes the client off the list at once. It is best effort: Close waits for it.
 func (a *agent) goodbye() {
 	// kgo has closed these by now.
-	closing := slices.ContainsFunc(option[[]sasl.Mechanism](a.cl, kgo.SASL), func(m sasl.Mechanism) bool {
+	closing := slices.ContainsFunc(kgox.Option[[]sasl.Mechanism](a.cl, kgo.SASL), func(m sasl.Mechanism) bool {
 		_, ok := m.(sasl.ClosingMechanism)
 		return ok
 	})

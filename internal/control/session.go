@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // session opens a kgo client that is like the application's on the wire, and unlike it
@@ -25,10 +27,10 @@ func (c *Control) session(seeds []string, more ...kgo.Opt) (*kgo.Client, error) 
 		kgo.SoftwareNameAndVersion(name, version),
 		kgo.SeedBrokers(seeds...),
 		kgo.Dialer(c.dial),
-		kgo.SASL(c.user.listen(option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL))...),
+		kgo.SASL(c.user.listen(kgox.Option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL))...),
 		kgo.MaxVersions(c.versions()),
-		kgo.ClientID(option[string](c.cfg.Client, kgo.ClientID)),
-		kgo.Rack(option[string](c.cfg.Client, kgo.Rack)),
+		kgo.ClientID(kgox.Option[string](c.cfg.Client, kgo.ClientID)),
+		kgo.Rack(kgox.Option[string](c.cfg.Client, kgo.Rack)),
 		kgo.WithLogger(quiet{c.cfg.Log}),
 		kgo.WithHooks(c.cfg.Hooks...),
 		kgo.MaxDecompressBatchBytes(maxUnpacked),
@@ -61,7 +63,7 @@ func (c *Control) Session() (*kgo.Client, error) {
 // versions are the application's, and those of our RPCs.
 func (c *Control) versions() *kversion.Versions {
 	own := kversion.Stable()
-	if v := option[*kversion.Versions](c.cfg.Client, kgo.MaxVersions); v != nil {
+	if v := kgox.Option[*kversion.Versions](c.cfg.Client, kgo.MaxVersions); v != nil {
 		own = new(kversion.Versions)
 		v.EachMaxKeyVersion(func(key, version int16) {
 			if kmsg.RequestForKey(key) != nil {
@@ -94,19 +96,13 @@ func (c *Control) brokers() (cluster string, addrs []string) {
 		}
 	}
 	if len(addrs) == 0 {
-		addrs = slices.Clone(option[[]string](c.cfg.Client, kgo.SeedBrokers))
+		addrs = slices.Clone(kgox.Option[[]string](c.cfg.Client, kgo.SeedBrokers))
 	}
 	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
 	return cluster, addrs
 }
 
 func address(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
-
-// option returns an option of a client, the zero value if kgo has it as another type.
-func option[T any](cl *kgo.Client, opt any) T {
-	v, _ := cl.OptValue(opt).(T)
-	return v
-}
 
 // quiet logs what a session has to say at debug: the outcome of a visit is for the
 // caller to log.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/override"
 )
 
@@ -88,7 +89,7 @@ func nameIn(mechanism string, first []byte) string {
 // dial makes a connection. Without SASL it tells who the client is.
 func (c *Control) dial(ctx context.Context, network, host string) (net.Conn, error) {
 	conn, err := c.cfg.Dial(ctx, network, host)
-	if err == nil && len(option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL)) == 0 {
+	if err == nil && len(kgox.Option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL)) == 0 {
 		name := ""
 		if isAnonymous(override.Inner(conn), c.cfg.TLS) {
 			name = anonymous

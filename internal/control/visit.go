@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -63,7 +64,7 @@ func (v *Visit) at(addr, purpose string) (*broker, error) {
 		}
 		v.sessions[l] = cl
 	}
-	return &broker{v.sessions[l].SeedBrokers()[0], option[kgo.Decompressor](v.sessions[l], kgo.WithDecompressor), v.cfg.Clock}, nil
+	return &broker{v.sessions[l].SeedBrokers()[0], kgox.Option[kgo.Decompressor](v.sessions[l], kgo.WithDecompressor), v.cfg.Clock}, nil
 }
 
 // leader returns a client of the broker that leads a partition.
@@ -94,7 +95,7 @@ func (v *Visit) Cluster() string { return v.found.Cluster }
 // Overrides returns those of the application's client, and tells the cluster which keys
 // it accepts.
 func (v *Visit) Overrides(ctx context.Context, accepts []string) ([]dynconfig.Override, error) {
-	return v.way().overrides(ctx, option[string](v.cfg.Client, kgo.ClientID), accepts)
+	return v.way().overrides(ctx, kgox.Option[string](v.cfg.Client, kgo.ClientID), accepts)
 }
 
 // Report tells the cluster of the client, and returns false if it knows all of it.

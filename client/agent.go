@@ -29,6 +29,7 @@ type agent struct {
 	since    time.Time
 
 	ov          *override.Overrides // nil for a client that only reports
+	retry       *retryTimeout       // nil if the client does not use ours
 	releaseJoin func()              // lets the first join go on
 	onClosed    func()
 	offReason   error // why the client of a Plugin only reports
@@ -195,10 +196,20 @@ func (a *agent) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.
 	}
 }
 
+// OnBrokerRead is for kgo.
+func (a *agent) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	if key == kmsg.SyncGroup.Int16() && err == nil && a.ov != nil {
+		a.ov.Group.Synced()
+	}
+}
+
 // OnClientClosed is for kgo.
 func (a *agent) OnClientClosed(*kgo.Client) {
 	a.end()
 	<-a.done
+	if a.retry != nil {
+		a.retry.remove(a.cl)
+	}
 	a.onClosed()
 }
 

@@ -22,12 +22,12 @@ type overrides struct {
 	lookedAt time.Time            // when the look began that found them, zero for none
 	self     *pushconfig.Report   // the client's description; nil until there is an override
 
-	byOperator bool      // all has a change that may force a join, and is not applied yet
-	trialEnd   time.Time // the next one, by the brokers' clock
+	changedAt time.Time // of a change that may force a join and is not applied yet; zero for none
+	trialEnd  time.Time // the next one, by the brokers' clock
 }
 
 // The members of a group find an operator's change within an interval and lookSlack. Each member
-// then waits that long again, plus a random spread, so that the first to rejoin starts the only
+// waits that long after the change, plus a random spread, so that the first to rejoin starts the only
 // rebalance. The spread is at most one interval, and at most maxRejoinSpread.
 const (
 	lookSlack       = 5 * time.Second
@@ -62,21 +62,37 @@ func (a *agent) identify() {
 	}
 }
 
-// take takes over what a look has found that began at a time.
-func (a *agent) take(all []dynconfig.Override, self pushconfig.Report, began time.Time) {
+// take stores the result of a poll. stored is when the broker stored the latest change, or zero.
+func (a *agent) take(all []dynconfig.Override, self pushconfig.Report, began, stored time.Time) {
 	if !reflect.DeepEqual(all, a.all) {
 		a.ov.Group.RetryRefused()
-		// After a late look, the other members may have made the generation for this change.
-		late := time.Since(a.lookedAt) > a.interval()+lookSlack && a.ov.Group.JoinedSince(a.lookedAt)
-		if a.byOperator = !late; a.reportPart.err != nil {
+		a.changedAt = a.rejoinCountsFrom(stored)
+		if a.reportPart.err != nil {
 			a.reportPart.hurry(time.Now())
 		}
 	}
-	if a.all, a.lookedAt = all, began; len(all) > 0 {
+	a.all, a.lookedAt = all, began
+	if len(all) > 0 {
 		// All of them are for this client, also if it holds its names back or does not know its user.
 		self.User, self.ClientID = all[0].Entity.User(), kgox.Option[string](a.cl, kgo.ClientID)
 		a.self = &self
 	}
+}
+
+// rejoinCountsFrom returns when the wait before a rejoin starts, for a change that a poll has just
+// found. It returns zero if the change must not force a rejoin.
+func (a *agent) rejoinCountsFrom(stored time.Time) time.Time {
+	now := time.Now()
+	late := now.Sub(a.lookedAt) > a.interval()+lookSlack
+	switch {
+	case late && a.ov.Group.JoinedSince(a.lookedAt):
+		return time.Time{} // the other members may have rebalanced for this change already
+	case late || a.overridesPart.err != nil:
+		return now // the outage may have delayed the other members too
+	case stored.Before(a.lookedAt.Add(-lookSlack)) || stored.After(now):
+		return now // unknown, or committed so late that the previous poll missed it
+	}
+	return stored
 }
 
 // apply has requests carry what the overrides say now. It returns when a trial ends and when a
@@ -86,8 +102,11 @@ func (a *agent) apply(now time.Time) (trialEnd, rejoin time.Time) {
 		return trialEnd, rejoin
 	}
 	group, brokersNow := &a.ov.Group, a.ctl.Now()
-	if a.byOperator || !a.trialEnd.IsZero() && !brokersNow.Before(a.trialEnd) {
-		rejoin = now.Add(a.interval() + lookSlack + rand.N(min(a.interval(), maxRejoinSpread)))
+	if !a.trialEnd.IsZero() && !brokersNow.Before(a.trialEnd) {
+		a.changedAt = now
+	}
+	if !a.changedAt.IsZero() {
+		rejoin = a.changedAt.Add(a.interval() + lookSlack + rand.N(min(a.interval(), maxRejoinSpread)))
 	}
 	group.Want(sessionTimeouts(*a.self, a.all, brokersNow), rejoin)
 	if rejoin = group.Due(now); !rejoin.IsZero() && !now.Before(rejoin) {
@@ -100,7 +119,8 @@ func (a *agent) apply(now time.Time) (trialEnd, rejoin time.Time) {
 	a.addHeartbeats()
 	a.publish(a.states(d, !rejoin.IsZero()))
 
-	if a.byOperator, a.trialEnd = false, d.Next; !d.Next.IsZero() {
+	a.changedAt, a.trialEnd = time.Time{}, d.Next
+	if !d.Next.IsZero() {
 		trialEnd = now.Add(d.Next.Sub(brokersNow))
 		if trialEnd.Sub(now) > busyInterval { // it may be confirmed just before its end
 			a.overridesPart.hurry(trialEnd.Add(-jitter(busyInterval)))

@@ -20,7 +20,13 @@ type ours struct {
 
 // applications returns the options that are not ours.
 func applications(opts []kgo.Opt) []kgo.Opt {
-	return slices.DeleteFunc(slices.Clone(opts), func(o kgo.Opt) bool { _, ok := o.(ours); return ok })
+	return slices.DeleteFunc(slices.Clone(opts), func(o kgo.Opt) bool {
+		switch o.(type) {
+		case ours, retryOption:
+			return true
+		}
+		return false
+	})
 }
 
 // learned is what kgo makes of options.
@@ -28,6 +34,8 @@ type learned struct {
 	dial  control.DialFunc // TLS and the server's name included
 	tls   *tls.Config
 	names error // see checkNames
+
+	retryTimeout retryTimeoutFunc
 }
 
 // connectionsOf returns how a client connects.
@@ -62,5 +70,6 @@ type prober struct{ l *learned }
 func (p *prober) OnNewClient(cl *kgo.Client) {
 	*p.l = connectionsOf(cl)
 	p.l.names = checkNames(cl)
+	p.l.retryTimeout = kgox.Option[retryTimeoutFunc](cl, kgo.RetryTimeoutFn)
 	panic(enough{})
 }

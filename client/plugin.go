@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
@@ -61,7 +62,11 @@ func NewPlugin(kopts []kgo.Opt, opts ...Option) (*Plugin, error) {
 // that has a kgo.Dialer or kgo.DialTLSConfig of its own in front.
 func (p *Plugin) Opts() []kgo.Opt {
 	d := &dialer{way: p.kgo}
-	return slices.Clip(slices.Concat([]kgo.Opt{ours{kgo.WithHooks(p), d}}, p.kopts, []kgo.Opt{
+	first := []kgo.Opt{ours{kgo.WithHooks(p), d}}
+	if slices.Contains(p.o.accept, dynconfig.SessionTimeout) {
+		first = append(first, newRetryTimeout(p.kgo.retryTimeout).option())
+	}
+	return slices.Clip(slices.Concat(first, p.kopts, []kgo.Opt{
 		ours{kgo.DialTLSConfig(nil), d}, // the dialer that kgo made of it is in use
 		ours{kgo.Dialer(d.dial), d},
 	}))
@@ -78,6 +83,7 @@ func (p *Plugin) OnNewClient(cl *kgo.Client) {
 	if kopts := applications(cl.Opts()); len(kopts) != len(p.kopts) { // there are others around ours
 		way, err = learn(kopts)
 	}
+	configuredRetry := way.retryTimeout
 	d := dialerOf(cl)
 	if err == nil && d != nil {
 		way, err = d.join(way)
@@ -99,6 +105,7 @@ func (p *Plugin) OnNewClient(cl *kgo.Client) {
 	} else if a.onClosed = sync.OnceFunc(d.leave); len(p.o.accept) > 0 {
 		a.takeOverrides()
 	}
+	a.followSessionTimeout(configuredRetry)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.agents = append(slices.DeleteFunc(p.agents, (*agent).isClosed), a)

@@ -45,8 +45,9 @@ func (a *agent) describe() pushconfig.Report {
 		r.Limits.MaxHeartbeatMillis = kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval).Milliseconds()
 		r.Limits.NoGroup = group == ""
 		r.Limits.Transactional = kgox.Option[string](a.cl, kgo.TransactionalID) != ""
-		// kgo reads an answer for so long, whatever the request says.
-		r.Limits.MaxFetchWaitMillis = (kgox.Option[time.Duration](a.cl, kgo.FetchMaxWait) + kgox.Option[time.Duration](a.cl, kgo.RequestTimeoutOverhead)*9/10).Milliseconds()
+		// kgo's read deadline is the configured wait plus the overhead, whatever the request says.
+		// Half of the overhead must remain for transferring the response.
+		r.Limits.MaxFetchWaitMillis = (kgox.Option[time.Duration](a.cl, kgo.FetchMaxWait) + kgox.Option[time.Duration](a.cl, kgo.RequestTimeoutOverhead)/2).Milliseconds()
 	}
 	a.warnUnlisted(&r)
 	return r

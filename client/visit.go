@@ -79,7 +79,7 @@ func (a *agent) look(ctx context.Context, v *control.Visit, self pushconfig.Repo
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.identify(); err == nil && v.Cluster() == a.identity.Cluster {
-		a.take(all, a.upToDate(self), began)
+		a.take(all, a.upToDate(self), began, v.Changed())
 	}
 	a.apply(time.Now())
 	return err

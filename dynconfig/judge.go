@@ -137,7 +137,7 @@ func judgeWait(l pushconfig.Limits, n int32) *refusal {
 	case n < shortestWait:
 		return refuse("%s=%d would have the client fetch without a pause: the least is %d", FetchMaxWait, n, shortestWait)
 	case l.MaxFetchWaitMillis > 0 && int64(n) > l.MaxFetchWaitMillis:
-		return refuse("%s=%d is more than this client waits for an answer: the most is %d", FetchMaxWait, n, l.MaxFetchWaitMillis)
+		return refuse("%s=%d is more than this client's maximum of %d, which leaves half of kgo.RequestTimeoutOverhead to read the response", FetchMaxWait, n, l.MaxFetchWaitMillis)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
@@ -63,7 +64,7 @@ func NewSource(cl *kgo.Client) *Source {
 		case reflect.ValueOf(kgo.FetchMaxPartitionBytes).Pointer():
 			return maxPartitionBytes
 		}
-		return cl.OptValues(opt)
+		return kgox.ConfiguredValues(cl, opt)
 	}}
 }
 

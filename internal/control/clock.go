@@ -28,10 +28,28 @@ func (c *Clock) set(broker time.Time) {
 
 // passed takes over the time of a record, if a broker set it and the clock is behind it.
 func (c *Clock) passed(r *kgo.Record) {
-	const logAppendTime = 1
-	if r.Attrs.TimestampType() == logAppendTime && r.Timestamp.After(c.Now()) {
+	if appendTime(r).After(c.Now()) {
 		c.set(r.Timestamp)
 	}
+}
+
+// appendTime returns when a broker appended a record, or zero if the producer set the timestamp.
+func appendTime(r *kgo.Record) time.Time {
+	const logAppendTime = 1
+	if r.Attrs.TimestampType() != logAppendTime {
+		return time.Time{}
+	}
+	return r.Timestamp
+}
+
+// local converts a time of the brokers to our clock. It returns zero if no broker has told the time.
+func (c *Clock) local(broker time.Time) time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.read.IsZero() {
+		return time.Time{}
+	}
+	return c.read.Add(broker.Sub(c.broker))
 }
 
 // Now returns the time.

@@ -36,6 +36,9 @@ type overridesLog struct {
 	previousInterval time.Duration // if it was longer than that of the header
 	previousUntil    time.Time
 
+	changed       time.Time // append time of the last header or kept override; zero if unknown
+	intervalKnown time.Time // when every polling client has learned the header's interval
+
 	skips   int   // records that were skipped so far
 	skipped error // why the last one was, until it is logged
 }
@@ -78,12 +81,20 @@ func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, clust
 				if l.header != nil && l.header.Interval() > h.Interval() {
 					l.previousInterval, l.previousUntil = l.header.Interval(), r.Timestamp
 				}
+				if l.header != nil && l.header.Interval() != h.Interval() {
+					known := r.Timestamp.Add(l.header.Interval())
+					if known.After(l.intervalKnown) {
+						l.intervalKnown = known
+					}
+				}
 				l.header = h
+				l.changed = appendTime(r)
 				if wanted == nil {
 					l.note(r, dynconfig.Event{By: h.By, Reason: h.Reason, Header: h})
 				}
 			case o != nil:
 				l.keep(r.Offset, *o)
+				l.changed = appendTime(r)
 				if wanted == nil {
 					l.note(r, dynconfig.Event{By: o.By, Reason: o.Reason, Overrides: []dynconfig.Override{*o}})
 				}

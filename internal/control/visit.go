@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -96,6 +97,15 @@ func (v *Visit) Cluster() string { return v.found.Cluster }
 // it accepts.
 func (v *Visit) Overrides(ctx context.Context, accepts []string) ([]dynconfig.Override, error) {
 	return v.way().overrides(ctx, kgox.Option[string](v.cfg.Client, kgo.ClientID), accepts)
+}
+
+// Changed returns when the broker stored the latest change that Overrides has read, by our clock.
+// It returns zero if that time is unknown, or if some clients may have polled at another interval.
+func (v *Visit) Changed() time.Time {
+	if v.found.transport() != Topics || !v.log.changed.After(v.log.intervalKnown) {
+		return time.Time{}
+	}
+	return v.cfg.Clock.local(v.log.changed)
 }
 
 // Report tells the cluster of the client, and returns false if it knows all of it.

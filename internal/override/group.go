@@ -29,6 +29,8 @@ type Group struct {
 
 	kgoBeat  time.Time // kgo's last heartbeat or SyncGroup; zero during a join
 	lastBeat time.Time // the same, or the last heartbeat that was added; zero for no member
+	// mayRejoin is set from the SyncGroup response until the next JoinGroup or forced rejoin.
+	mayRejoin bool
 }
 
 // Want sets the session timeouts for the next joins, the best first. If they are other ones than
@@ -67,6 +69,21 @@ func (g *Group) JoinedSince(t time.Time) bool {
 	return !g.joined.Before(t)
 }
 
+// SessionTimeout returns the timeout that the last JoinGroup carried, and whether the client is a member.
+func (g *Group) SessionTimeout() (timeout time.Duration, member bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return time.Duration(g.carried) * time.Millisecond, g.member
+}
+
+// Synced notes a SyncGroup response. Until then, some brokers answer heartbeats with
+// REBALANCE_IN_PROGRESS for the rebalance that the member has already joined.
+func (g *Group) Synced() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.mayRejoin = true
+}
+
 // Refused returns the session timeouts that the coordinator has refused.
 func (g *Group) Refused() (timeouts []int64) {
 	g.mu.Lock()
@@ -102,6 +119,7 @@ func (g *Group) join(own int32, version int16) int32 {
 	defer g.mu.Unlock()
 	g.member, g.own, g.joined, g.oldBroker = true, own, time.Now(), version < 9
 	g.carried, g.due, g.kgoBeat = g.next(), time.Time{}, time.Time{}
+	g.mayRejoin = false
 	return g.carried
 }
 

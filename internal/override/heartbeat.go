@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // interval returns how often the coordinator gets a heartbeat: as the override says, and
@@ -48,21 +49,55 @@ func (o *Overrides) UntilHeartbeat() time.Duration {
 	return wait
 }
 
-// AddHeartbeat sends a heartbeat for a member over another client. kgo learns of a rebalance from
-// its own heartbeats, and those alone keep the member in its group.
+// AddHeartbeat sends a heartbeat for a member over another client, and makes the member rejoin if the
+// group is rebalancing. kgo learns of any other error from its own next heartbeat.
 func (o *Overrides) AddHeartbeat(ctx context.Context, member, other *kgo.Client) error {
+	before := o.Group.progress()
 	req := kmsg.NewPtrHeartbeatRequest()
 	req.Group = o.cl.Group
 	req.MemberID, req.Generation = member.GroupMetadata()
-	if id, _ := member.OptValue(kgo.InstanceID).(string); id != "" {
+	if id := kgox.Option[string](member, kgo.InstanceID); id != "" {
 		req.InstanceID = &id
 	}
 	resp, err := req.RequestWith(ctx, other)
 	if failed := err != nil; o.beatFailed.Swap(failed) != failed {
 		o.cl.OnChange()
 	}
-	if err != nil || resp.ErrorCode == kerr.RebalanceInProgress.Code {
+	if err != nil {
 		return err
 	}
-	return kerr.ErrorForCode(resp.ErrorCode)
+	if resp.ErrorCode != kerr.RebalanceInProgress.Code {
+		return kerr.ErrorForCode(resp.ErrorCode)
+	}
+	if o.Group.claimRejoin(before) {
+		// One race remains: kgo starts a join by itself and discards pending rejoin signals, then
+		// we signal, then kgo writes its JoinGroup. The signal causes one extra rebalance.
+		member.ForceRebalance()
+	}
+	return nil
+}
+
+// progress changes whenever kgo sends a group request.
+type progress struct {
+	kgoBeat   time.Time
+	mayRejoin bool
+}
+
+func (g *Group) progress() progress {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	// If kgo's heartbeat is the latest, it left just after ours became due.
+	return progress{g.kgoBeat, g.mayRejoin && g.lastBeat.After(g.kgoBeat)}
+}
+
+// claimRejoin reports whether to force a rejoin, at most once per generation. If kgo has sent a
+// JoinGroup or a heartbeat since our heartbeat left, kgo learns of the rebalance by itself.
+func (g *Group) claimRejoin(before progress) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !before.mayRejoin || !g.mayRejoin || !g.kgoBeat.Equal(before.kgoBeat) {
+		return false
+	}
+	g.mayRejoin = false
+	return true
 }

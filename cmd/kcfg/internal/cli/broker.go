@@ -12,8 +12,8 @@ import (
 )
 
 const brokerHelp = `Run an in-memory Kafka broker on 127.0.0.1 until interrupted. It creates topics on demand,
-serves PushConfig (KIP-1324) and DescribeClientConfigs (KIP-649), and logs each push and
-poll. With --reject, a push that violates a rule gets INVALID_CONFIG; the client logs the
+serves PushConfig (KIP-1324) and DescribeClientConfigs (KIP-649), and logs each of these
+RPCs. With --reject, a push that violates a rule gets INVALID_CONFIG; the client logs the
 error and keeps working.
 
 The RPCs cannot list clients. To use "kcfg clients", "kcfg status" or "kcfg serve", run

@@ -110,6 +110,9 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 	case err != nil && (c.maxClients >= 0 || len(p.Groups) > 0):
 		a.warn("groups may have more members: %v", err)
 	}
+	if err := p.findThrottled(ctx, s); err != nil {
+		a.warn("could not check for quotas, which can evict a consumer with a short session timeout: %v", err)
+	}
 	return p, func(ctx context.Context) error {
 		_, err := do.apply(ctx, client.Change{By: f.operator(), Reason: c.reason, Seen: f.Seen})
 		return err

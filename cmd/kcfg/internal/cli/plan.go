@@ -28,6 +28,8 @@ type plan struct {
 	TrialEnds []trialEnd `json:"trialEnds,omitzero"`
 	// Uncovered are the rules of severity error that clients violate again with their own values.
 	Uncovered []string `json:"uncovered,omitzero"`
+	// UsersWithQuota have a quota and get a shorter session timeout.
+	UsersWithQuota []string `json:"usersWithQuota,omitzero"`
 	// Start is when the last client has the change, End when a trial is over.
 	Start      time.Time   `json:"start,omitzero"`
 	End        time.Time   `json:"end,omitzero"`

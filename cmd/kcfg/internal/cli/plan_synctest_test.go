@@ -117,3 +117,21 @@ func TestGuardsObjectToWhatDoesHarm(t *testing.T) {
 		assert.Equal(t, want, strings.Join(got, " "), overrides)
 	}
 }
+
+func TestThePlanWarnsOfAShorterSessionForAUserWithAQuota(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.ok("setup")
+		w.report(aReport("one", nil))
+		plan := func(millis string) string {
+			return w.ok("alter", "--user", "alice", "--set", "session.timeout.ms="+millis, "--dry-run")
+		}
+		w.ok("alter", "--user", "bob", "--set", "consumer_byte_rate=1000")
+		for _, entity := range []string{"--user alice", "--entity-type users --entity-default", "--entity-type clients --entity-name orders"} {
+			assert.NotContains(t, plan("30000"), "quota", entity)
+			w.ok(words("alter --set consumer_byte_rate=1000 " + entity)...)
+			assert.Contains(t, plan("30000"), "user alice has a quota", entity)
+			assert.NotContains(t, plan("60000"), "quota", entity)
+			w.ok(words("alter --delete consumer_byte_rate " + entity)...)
+		}
+	})
+}

@@ -61,6 +61,9 @@ func (p *plan) table(t *output.Table) {
 	for _, rule := range p.Uncovered {
 		t.Line("Mind that the clients' own values violate the rule %s.", rule)
 	}
+	for _, user := range p.UsersWithQuota {
+		t.Line("Warning: user %s has a quota. A consumer that is throttled for longer than its session timeout is evicted from its group.", output.Quote(user))
+	}
 	if p.Question != "" {
 		t.Line("Mind that %s.", p.Question)
 	}

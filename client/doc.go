@@ -14,15 +14,17 @@
 //  1. Without an override a client behaves as bare kgo on its own connections. There are
 //     three exceptions: the first join of a member waits until the overrides are known, 3s at
 //     most, and hooks see a JoinGroup every 250ms meanwhile; Close may take half a second for
-//     a goodbye; and with New or a Plugin, hooks and OptValue see our dialer and its
-//     connections (see [Plugin.Opts]).
+//     a goodbye; and with New or a Plugin, hooks and OptValue see our retry timeout function,
+//     our dialer and its connections (see [Plugin.Opts]).
 //  2. An override changes only its field, and is never more dangerous than the same value in
 //     the code. What kgo refuses is refused. One change by an operator makes at most one new
 //     generation of a group, and nothing else makes one. Over the RPCs that needs members
 //     with the same kgo.MetadataMaxAge. A session timeout that the coordinator refuses costs
 //     one more JoinGroup.
-//  3. No override puts a member out of its group: kgo's own heartbeats always leave, and are
-//     in time for the overridden session timeout too.
+//  3. A client with an applied override behaves like a client built with that value, also under
+//     faults, to within one of its configured heartbeat intervals. kgo's own heartbeats are
+//     always sent. A value for which this cannot hold is refused with the reason. The Go client
+//     guide describes two limits: a race in added heartbeats, and clients that share an option list.
 //  4. Options that kgo refuses are refused. A client whose connections would not have the
 //     TLS that the application asked for sends nothing but the handshakes that come before
 //     any credential.

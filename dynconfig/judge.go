@@ -19,7 +19,7 @@ func judge(r *pushconfig.Report, key, value string) *refusal {
 		return notApplicable("the client does not know this key: it takes %q", r.Accepts)
 	}
 	if len(r.Accepts) == 0 {
-		return notApplicable("the client only reports: make it with client.New to have it take overrides")
+		return notApplicable("the client only reports: create it with client.New, without an empty client.AcceptOverrides")
 	}
 	if r.Kind.Has(pushconfig.Share) && (key == FetchMinBytes || key == FetchMaxWait) {
 		return notApplicable("kcfg does not change the fetches of share groups")

@@ -1,0 +1,228 @@
+//go:build synctests
+
+package client_test
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+func retryTimeoutFor(cl *kgo.Client, key kmsg.Key) time.Duration {
+	return cl.OptValue(kgo.RetryTimeoutFn).(func(int16) time.Duration)(key.Int16())
+}
+
+// fromList creates a client from the concatenated options.
+func fromList(t *testing.T, opts ...[]kgo.Opt) *kgo.Client {
+	t.Helper()
+	cl, err := kgo.NewClient(slices.Concat(opts...)...)
+	require.NoError(t, err)
+	t.Cleanup(cl.Close)
+	return cl
+}
+
+func TestGroupRequestsAreRetriedForTheSessionTimeoutOfTheLastJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: 5 * time.Second})
+		cls, _ := members(c, 1)
+		cl := cls[0].Client
+		bare := c.client(kgo.ConsumerGroup("g"))
+		before := 45 * time.Second
+		for _, step := range []struct {
+			value string
+			want  time.Duration
+		}{{"10000", 10 * time.Second}, {"120000", 2 * minute}, {"", 45 * time.Second}} {
+			time.Sleep(5 * time.Second)
+			c.override("session.timeout.ms", step.value)
+			time.Sleep(6 * time.Second)
+			assert.Equal(t, before, retryTimeoutFor(cl, kmsg.Heartbeat), "while the override is pending")
+			time.Sleep(20 * time.Second)
+			for _, key := range []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat} {
+				assert.Equal(t, step.want, retryTimeoutFor(cl, key))
+			}
+			for _, key := range []kmsg.Key{kmsg.OffsetCommit, kmsg.ConsumerGroupHeartbeat} {
+				assert.Equal(t, retryTimeoutFor(bare, key), retryTimeoutFor(cl, key))
+			}
+			assert.Equal(t, pushconfig.Collect(bare, 0), pushconfig.Collect(cl, 0))
+			before = step.want
+		}
+	})
+}
+
+func TestTheApplicationsRetryTimeoutWinsInAnyPosition(t *testing.T) {
+	for _, position := range []string{"before", "within", "after"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t).setup(client.Setup{})
+			c.override("session.timeout.ms", "10000")
+			own := map[string][]kgo.Opt{position: {kgo.RetryTimeout(30 * time.Second)}}
+			p, err := client.NewPlugin(c.opts(append(own["within"], kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"))...))
+			require.NoError(t, err)
+			cl := fromList(t, own["before"], p.Opts(), own["after"])
+			time.Sleep(10 * time.Second)
+			o, _ := p.Status().Override("session.timeout.ms")
+			assert.Equal(t, pushconfig.Applied, o.State, position)
+			assert.Equal(t, 30*time.Second, retryTimeoutFor(cl, kmsg.Heartbeat), position)
+			bare := c.client(kgo.ConsumerGroup("g"), own[position][0])
+			assert.Equal(t, pushconfig.Collect(bare, 0), pushconfig.Collect(cl, 0), position)
+		})
+	}
+}
+
+func TestMembersOfOneOptionListUseTheDefaultWhileTheirTimeoutsDiffer(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: 5 * time.Second})
+		_, err := c.admin.AlterOverrides(t.Context(), client.Change{}, client.Alteration{
+			Entity: dynconfig.User("ANONYMOUS").Client("kgo"), Set: map[string]string{"session.timeout.ms": "10000"},
+		})
+		require.NoError(t, err)
+		cls, _ := members(c, 1)
+		first := cls[0]
+		expect := func(timeout time.Duration, reason string) {
+			t.Helper()
+			time.Sleep(15 * time.Second)
+			assert.Equal(t, timeout, retryTimeoutFor(first.Client, kmsg.Heartbeat))
+			o, _ := first.Status().Override("session.timeout.ms")
+			assert.Equal(t, pushconfig.Applied, o.State)
+			assert.Regexp(t, reason, o.Reason)
+		}
+		fromList(t, first.Opts())
+		expect(10*time.Second, "^$")
+		other := fromList(t, first.Opts(), []kgo.Opt{kgo.ClientID("other")})
+		expect(45*time.Second, "different session timeouts")
+		other.Close()
+		expect(10*time.Second, "^$")
+	})
+}
+
+func TestMembersOfOneOptionListWithDifferentConfiguredTimeoutsUseTheShortest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		first := newCluster(t).live([]kgo.Opt{kgo.ConsumerGroup("g")}, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelWarn, nil)))
+		second := fromList(t, first.Opts(), []kgo.Opt{kgo.SessionTimeout(10 * time.Second)})
+		assert.Equal(t, 10*time.Second, retryTimeoutFor(second, kmsg.Heartbeat))
+		second.Close()
+		assert.Equal(t, 45*time.Second, retryTimeoutFor(first.Client, kmsg.Heartbeat))
+		first.Close()
+		assert.Contains(t, log.String(), "share a retry timeout")
+	})
+}
+
+func TestAnAddedHeartbeatJoinsARebalanceOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{})
+		c.override("heartbeat.interval.ms", "1000")
+		cls, generation := members(c, 2, kgo.HeartbeatInterval(15*time.Second), kgo.Balancers(kgo.RangeBalancer()))
+		time.Sleep(20 * time.Second)
+		for i := range 16 { // at each phase of kgo's own heartbeats
+			before := generation()
+			cls[i%2].ForceRebalance()
+			time.Sleep(1500 * time.Millisecond)
+			require.Equal(t, before+1, generation())
+			time.Sleep(time.Duration(i) * time.Second)
+			require.Equal(t, before+1, generation())
+		}
+	})
+}
+
+func TestAnAddedHeartbeatDuringSyncGroupForcesNoRejoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{})
+		c.override("heartbeat.interval.ms", "1000")
+		c.ControlKey(kmsg.SyncGroup.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			c.SleepControl(func() { time.Sleep(5 * time.Second) })
+			return nil, nil, false
+		})
+		answered := make(chan struct{}, 1)
+		c.ControlKey(kmsg.Heartbeat.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			resp := r.ResponseKind().(*kmsg.HeartbeatResponse)
+			resp.ErrorCode = kerr.RebalanceInProgress.Code
+			answered <- struct{}{}
+			return resp, nil, true
+		})
+		_, generation := members(c, 1, kgo.HeartbeatInterval(15*time.Second))
+		time.Sleep(4 * time.Second)
+		require.Len(t, answered, 1)
+		time.Sleep(30 * time.Second)
+		assert.EqualValues(t, 1, generation())
+	})
+}
+
+func TestAFetchWaitMayUseHalfOfTheRequestTimeoutOverhead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: 5 * time.Second})
+		cls, _ := members(c, 1, kgo.FetchMaxWait(time.Second), kgo.RequestTimeoutOverhead(4*time.Second))
+		for value, want := range map[string]pushconfig.State{"3000": pushconfig.Applied, "3001": pushconfig.Refused} {
+			c.override("fetch.max.wait.ms", value)
+			time.Sleep(15 * time.Second)
+			o, _ := cls[0].Status().Override("fetch.max.wait.ms")
+			assert.Equal(t, want, o.State, o.Reason)
+		}
+	})
+}
+
+// useAppendTime makes kfake stamp records, which it does only for batches that ask for it.
+func useAppendTime(c *cluster) {
+	c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		const crc, attributes, firstTime, maxTime = 17, 21, 27, 35 // offsets in a batch
+		const logAppendTime = 8
+		batch := r.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records
+		batch[attributes+1] |= logAppendTime
+		for _, at := range []int{firstTime, maxTime} { // kfake sets them too, but keeps the checksum
+			binary.BigEndian.PutUint64(batch[at:], uint64(time.Now().UnixMilli()))
+		}
+		binary.BigEndian.PutUint32(batch[crc:], crc32.Checksum(batch[attributes:], crc32.MakeTable(crc32.Castagnoli)))
+		return nil, nil, false
+	})
+}
+
+func TestTheWaitBeforeARejoinCountsFromTheAppendTimeOnlyOnAHealthyCluster(t *testing.T) {
+	const interval = 5 * minute
+	for _, situation := range []string{"healthy", "no broker time", "new interval", "failed poll"} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t)
+			if situation != "no broker time" {
+				useAppendTime(c)
+			}
+			c.setup(client.Setup{Interval: interval})
+			cls, generation := members(c, 3)
+			time.Sleep(20 * time.Second) // the next polls are more than two minutes away
+			for _, cl := range cls {
+				require.NoError(t, cl.Refresh(t.Context())) // a join since the last poll would cancel a late rejoin
+			}
+			before := generation()
+			if situation == "new interval" {
+				c.setup(client.Setup{Interval: interval + time.Second})
+			}
+			c.override("session.timeout.ms", "20000")
+			c.unreachable.Store(situation == "failed poll")
+			time.Sleep(interval - 20*time.Second)
+			c.unreachable.Store(false)
+			time.Sleep(20 * time.Second)
+			assert.Equal(t, before, generation(), "%s: before every member can know", situation)
+			time.Sleep(minute + 4*time.Second) // and a heartbeat
+			if situation != "healthy" {
+				assert.Equal(t, before, generation(), situation)
+				time.Sleep(2 * interval)
+			}
+			assert.Equal(t, before+1, generation(), situation)
+			for _, cl := range cls {
+				o, _ := cl.Status().Override("session.timeout.ms")
+				assert.Equal(t, pushconfig.Applied, o.State, situation)
+			}
+		})
+	}
+}

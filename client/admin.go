@@ -12,6 +12,7 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/internal/panics"
 )
 
 // Admin is for operators and their tools. It reads what clients report, reads and alters
@@ -24,6 +25,10 @@ import (
 // An Admin is safe for concurrent use and needs no Close. Calls that failed in a way that
 // may pass are tried again until the deadline of the context, and without one for some seconds.
 // A kgo.HookBrokerThrottle of the client hears of the throttles of all these connections.
+//
+// AlterOverrides, SetOverrides and Confirm treat the user "User:alice" as "alice", and refuse
+// misspelled prefixes such as "user:alice". If an earlier release stored an override under such a
+// name, a change that only deletes it removes that override and leaves those of "alice" unchanged.
 type Admin struct {
 	o     *options
 	cl    *kgo.Client
@@ -50,15 +55,10 @@ func (a *Admin) Now() time.Time { return a.clock.Now() }
 
 // visit begins a conversation with the cluster.
 func (a *Admin) visit() *control.Visit {
-	var throttles []kgo.Hook
-	for _, h := range kgox.Option[[]kgo.Hook](a.cl, kgo.WithHooks) {
-		if h, ok := h.(kgo.HookBrokerThrottle); ok {
-			throttles = append(throttles, struct{ kgo.HookBrokerThrottle }{h})
-		}
-	}
 	return control.New(control.Config{
-		Clock: a.clock, Hooks: throttles,
-		Client: a.cl, Dial: kgox.Option[control.DialFunc](a.cl, kgo.Dialer), TLS: kgox.Option[*tls.Config](a.cl, kgo.DialTLSConfig),
+		Clock: a.clock, Hooks: kgox.Option[[]kgo.Hook](a.cl, kgo.WithHooks),
+		OnPanic: func(err *panics.Error) { logPanic(a.o, a.cl, kgo.LogLevelError, err) },
+		Client:  a.cl, Dial: kgox.Option[control.DialFunc](a.cl, kgo.Dialer), TLS: kgox.Option[*tls.Config](a.cl, kgo.DialTLSConfig),
 		Transport: a.o.transport, Names: a.o.names, Protocol: a.o.protocol, User: a.o.user,
 		Log: func(level kgo.LogLevel, msg string, keyvals ...any) { logTo(a.o, a.cl, level, msg, keyvals...) },
 	}).Visit()

@@ -69,6 +69,10 @@ func (a *Admin) Undo(ctx context.Context, c Change, id int64) ([]Altered, error)
 // Confirm makes the value of a running trial the standing one, for all clients. Without keys
 // it takes every trial of the entity.
 func (a *Admin) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys ...string) ([]Altered, error) {
+	e, err := normalizeEntity(e)
+	if err != nil {
+		return nil, fmt.Errorf("client: confirm: %w", err)
+	}
 	return a.restore(ctx, c, "confirm", func(l control.Log) (out []dynconfig.Override, err error) {
 		for _, o := range l.All {
 			if o.Entity == e && o.Trial.Running(a.Now()) && (len(keys) == 0 || slices.Contains(keys, o.Key)) {

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -105,12 +106,20 @@ type Alteration struct {
 func (a *Admin) AlterOverrides(ctx context.Context, c Change, alterations ...Alteration) ([]Altered, error) {
 	entities, all := make([]dynconfig.Entity, len(alterations)), make([]Altered, len(alterations))
 	for i, one := range alterations {
-		entities[i], all[i].Entity = one.Entity, one.Entity
+		all[i].Entity = one.Entity
 	}
 	return a.change(ctx, c, "alter", all, func(l control.Log) ([]Altered, error) {
-		for i, err := range duplicates(entities) {
-			if all[i] = (Altered{entities[i], nil, err}); err == nil {
-				all[i].Overrides, all[i].Err = a.alter(l, alterations[i])
+		stored := overridesOf(l, a.Now()).All
+		invalid := make([]error, len(alterations))
+		for i, one := range alterations {
+			entities[i], invalid[i] = one.resolveEntity(stored)
+		}
+		for i, duplicate := range duplicates(entities) {
+			one := alterations[i]
+			one.Entity = entities[i]
+			all[i] = Altered{Entity: one.Entity, Err: cmp.Or(invalid[i], duplicate)}
+			if all[i].Err == nil {
+				all[i].Overrides, all[i].Err = a.alter(l, one)
 			}
 		}
 		return all, nil

@@ -2,8 +2,8 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,21 +18,43 @@ import (
 // It needs the rights of AlterOverrides.
 func (a *Admin) SetOverrides(ctx context.Context, c Change, overrides ...dynconfig.Override) ([]Altered, error) {
 	overrides = slices.Clone(overrides)
+	for i, o := range overrides {
+		setting, err := o.Normal(o.Key)
+		if err != nil {
+			return nil, fmt.Errorf("client: set %s: %w", o.Entity, cfgerrors.Refused(kerr.InvalidConfig.Code, err.Error()))
+		}
+		overrides[i].Setting = setting
+	}
+	return a.change(ctx, c, "set", nil, func(l control.Log) ([]Altered, error) {
+		resolved, err := a.resolveOverrides(overrides, overridesOf(l, a.Now()).All)
+		return byEntity(resolved), err
+	})
+}
+
+// resolveOverrides normalizes and checks the entities of overrides. A stored override keeps its
+// exact name if the caller removes it, or passes it back as Admin.Overrides returned it.
+func (a *Admin) resolveOverrides(overrides, stored []dynconfig.Override) (resolved []dynconfig.Override, err error) {
 	seen := make(map[dynconfig.Target]bool)
-	for i := range overrides {
-		o := &overrides[i]
-		var err error
-		if o.Setting, err = o.Normal(o.Key); err != nil {
-			err = cfgerrors.Refused(kerr.InvalidConfig.Code, err.Error())
-		} else if seen[o.Target()] {
+	for _, o := range overrides {
+		current := find(stored, o.Entity, o.Key)
+		isNew := current.Setting == dynconfig.Setting{}
+		setsValue := o.Setting != dynconfig.Setting{} && !reflect.DeepEqual(o, current)
+		if isNew || setsValue {
+			o.Entity, err = normalizeEntity(o.Entity)
+		}
+		if err == nil {
+			err = a.checkEntity(o.Entity)
+		}
+		if err == nil && seen[o.Target()] {
 			err = cfgerrors.Refused(kerr.InvalidRequest.Code, o.Key+" is named twice")
 		}
-		if err := errors.Join(err, a.checkEntity(o.Entity)); err != nil {
-			return nil, fmt.Errorf("client: set %s: %w", o.Entity, err)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", o.Entity, err)
 		}
 		seen[o.Target()] = true
+		resolved = append(resolved, o)
 	}
-	return a.change(ctx, c, "set", nil, func(control.Log) ([]Altered, error) { return byEntity(overrides), nil })
+	return resolved, nil
 }
 
 func byEntity(all []dynconfig.Override) (out []Altered) {

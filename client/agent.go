@@ -14,6 +14,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/override"
+	"github.com/kcfg-go/kcfg/internal/panics"
 	"github.com/kcfg-go/kcfg/internal/wire"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -46,6 +47,9 @@ type agent struct {
 	addsHeartbeats, callingHooks atomic.Bool
 	status                       atomic.Pointer[Status] // changed under mu
 
+	onPanic panics.Handler
+	panics  panicState
+
 	// mu guards the fields below. It is not held during a request or a hook.
 	mu sync.Mutex
 	schedule
@@ -65,9 +69,11 @@ func newAgent(cl *kgo.Client, o *options, conns learned) *agent {
 	}
 	a.overridesPart.turn, a.reportPart.turn = make(chan struct{}, 1), make(chan struct{}, 1)
 	a.status.Store(&Status{Instance: a.instance})
+	a.onPanic = a.panicHandler(&a.panics.other)
 	a.ctl = control.New(control.Config{
 		Client: cl, TLS: conns.tls, Dial: conns.dial,
 		Transport: o.transport, Names: o.names, Protocol: o.protocol, User: o.user, Log: a.log,
+		OnPanic: a.panicHandler(&a.panics.connection),
 	})
 	a.life, a.end = context.WithCancel(cl.Context())
 	if err := checkNames(cl); err != nil {
@@ -95,12 +101,14 @@ func (a *agent) start(delay time.Duration) {
 	}
 	go func() {
 		defer close(a.done)
-		if a.awaitUse(delay) {
-			a.run()
-		}
+		a.onPanic.Run("the sync loop", func() {
+			if a.awaitUse(delay) {
+				a.run()
+			}
+		})
 		a.releaseJoin()
 		a.workers.Wait()
-		a.goodbye()
+		a.onPanic.Run("deregistration", a.goodbye)
 	}()
 }
 
@@ -135,8 +143,10 @@ func (a *agent) awaitUse(delay time.Duration) bool {
 func (a *agent) run() {
 	defer time.AfterFunc(patience, a.releaseJoin).Stop()
 	for !a.isClosed() {
+		wait := panicPause
+		a.onPanic.Run("the sync loop", func() { wait = a.step() })
 		select {
-		case <-time.After(a.step()):
+		case <-time.After(wait):
 		case <-a.wake:
 		case answer := <-a.refreshes:
 			a.startRefresh(answer)
@@ -150,8 +160,12 @@ func (a *agent) step() time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	now := time.Now()
-	a.identify()
-	trialEnd, rejoin := a.apply(now)
+	// Each stage recovers separately, so that trials still expire and a poll can still remove
+	// an override that causes a panic.
+	a.onPanic.Run("identifying the client", a.identify)
+	var rejoin time.Time
+	nextApply := now.Add(panicPause)
+	a.onPanic.Run("applying overrides", func() { nextApply, rejoin = a.apply(now) })
 	a.callHooks()
 	if !a.callingHooks.Load() { // a hook that blocks delays the next visit
 		if due := a.takeDue(now); len(due) > 0 {
@@ -159,7 +173,7 @@ func (a *agent) step() time.Duration {
 		}
 	}
 	wait := a.interval()
-	for _, t := range []time.Time{a.overridesPart.next, a.reportPart.next, trialEnd, rejoin} {
+	for _, t := range []time.Time{a.overridesPart.next, a.reportPart.next, nextApply, rejoin} {
 		if t.After(now) {
 			wait = min(wait, t.Sub(now))
 		}
@@ -214,16 +228,18 @@ func (a *agent) OnClientClosed(*kgo.Client) {
 }
 
 func (a *agent) log(level kgo.LogLevel, msg string, keyvals ...any) {
-	logTo(a.o, a.cl, level, msg, keyvals...)
+	safeLog(loggerOf(a.o, a.cl), a.onPanic, level, msg, keyvals...)
 }
 
 // logTo logs with the logger of the options, or of the client if there is none.
 func logTo(o *options, cl *kgo.Client, level kgo.LogLevel, msg string, keyvals ...any) {
-	l := o.logger
-	if l == nil {
-		l = kgox.Option[kgo.Logger](cl, kgo.WithLogger)
+	onPanic := func(err *panics.Error) { logPanic(o, cl, kgo.LogLevelError, err) }
+	safeLog(loggerOf(o, cl), onPanic, level, msg, keyvals...)
+}
+
+func loggerOf(o *options, cl *kgo.Client) kgo.Logger {
+	if o.logger != nil {
+		return o.logger
 	}
-	if l != nil && l.Level() >= level {
-		l.Log(level, msg, keyvals...)
-	}
+	return kgox.Option[kgo.Logger](cl, kgo.WithLogger)
 }

@@ -9,6 +9,9 @@ import (
 // Hooks are called on a goroutine of the library, one at a time. They may block, which
 // delays the next visit and never the kgo client. Their context ends when the client is
 // closed. Each may be nil.
+//
+// A panic in a hook is recovered, logged with its stack, and recorded in [Status.Err]. Overrides
+// stay applied, and the hook is called again for later events.
 type Hooks struct {
 	// Reported is called after the client has reported.
 	Reported func(context.Context, *pushconfig.Report)
@@ -34,12 +37,12 @@ func (a *agent) callHooks() {
 	hooks := a.hooks
 	a.hooks = nil
 	go func() {
+		defer a.notify()
+		defer a.callingHooks.Store(false) // also if a hook calls runtime.Goexit
 		for _, hook := range hooks {
 			if !a.isClosed() {
-				hook(a.life)
+				a.onPanic.Run("a hook", func() { hook(a.life) })
 			}
 		}
-		a.callingHooks.Store(false)
-		a.notify()
 	}()
 }

@@ -17,15 +17,11 @@ import (
 
 // describe returns the part of a report that the client knows without its cluster.
 func (a *agent) describe() pushconfig.Report {
-	told := a.o.kind
-	if a.produces.Load() {
-		told |= pushconfig.Producer
-	}
 	name, version := control.Software(a.cl)
 	r := pushconfig.Report{
 		Version:     pushconfig.ReportVersion,
 		Instance:    a.instance,
-		Kind:        pushconfig.KindOf(a.cl, told),
+		Kind:        a.currentKind(),
 		Software:    name + "/" + version,
 		Application: application(),
 		Since:       a.since,
@@ -53,9 +49,22 @@ func (a *agent) describe() pushconfig.Report {
 	return r
 }
 
-// upToDate describes the client again if it has produced its first record since.
+// currentKind returns what the client has been used as so far. a.mu is held.
+func (a *agent) currentKind() pushconfig.Kind {
+	used := a.o.kind
+	if a.produces.Load() {
+		used |= pushconfig.Producer
+	}
+	// The options do not show AddConsumeTopics or AddConsumePartitions.
+	if a.kind.Has(pushconfig.Consumer) || len(a.cl.GetConsumeTopics()) > 0 {
+		used |= pushconfig.Consumer
+	}
+	return pushconfig.KindOf(a.cl, used)
+}
+
+// upToDate describes the client again if it has started to produce or consume since.
 func (a *agent) upToDate(r pushconfig.Report) pushconfig.Report {
-	if a.produces.Load() && !r.Kind.Has(pushconfig.Producer) {
+	if a.currentKind() != r.Kind {
 		return a.describe()
 	}
 	return r

@@ -77,9 +77,13 @@ func (a *agent) finish(err error, parts ...*part) {
 		return
 	}
 	defer a.notify()
+	defer a.onPanic.Recover("scheduling a sync", nil)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.identify()
+	for _, p := range parts {
+		p.next = time.Now().Add(busyInterval) // in case planning panics
+	}
+	a.onPanic.Run("identifying the client", a.identify)
 	if err != nil {
 		a.logFailure(err, parts[0].err)
 		queueHook(a, a.o.hooks.Failed, err)

@@ -29,6 +29,11 @@ type Status struct {
 	// HeldBack are the configurations that package sensitive keeps from being reported.
 	HeldBack []sensitive.Held
 	// Err is why the last visit failed, or why overrides are off.
+	//
+	// Err also describes a panic that kcfg recovered on its own goroutines. A panic in a dialer,
+	// connection or SASL mechanism is cleared by the next successful sync. Any other panic, such
+	// as in a hook or logger, remains for the life of the client. The panic's value may contain a
+	// secret, so Err and the log show only its type, except for Go runtime errors.
 	Err error
 }
 
@@ -46,6 +51,7 @@ func (s Status) Override(key string) (pushconfig.Override, bool) {
 func (a *agent) current() Status {
 	s := *a.status.Load()
 	s.Overrides, s.HeldBack = slices.Clone(s.Overrides), slices.Clone(s.HeldBack)
+	s.Err = a.panics.joinTo(s.Err)
 	return s
 }
 

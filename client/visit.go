@@ -28,20 +28,41 @@ func (a *agent) visit(parts []*part) {
 	if len(parts) == 0 {
 		return
 	}
+	earlierPanic := a.panics.connection.Load()
+	if err := a.onPanic.Call("a sync", func() error { return a.syncParts(parts) }); err != nil {
+		a.releaseJoin()
+		a.finish(err, parts...)
+	}
+	if !a.anyFailed(parts) {
+		a.panics.connection.CompareAndSwap(earlierPanic, nil)
+	}
+}
+
+// anyFailed reports whether the last attempt of any of the parts failed.
+func (a *agent) anyFailed(parts []*part) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return slices.ContainsFunc(parts, func(p *part) bool { return p.err != nil })
+}
+
+// locked calls f with a.mu held, and releases the lock even if f panics.
+func (a *agent) locked(f func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	f()
+}
+
+// syncParts runs the parts, which record their own results. It returns an error if none could start.
+func (a *agent) syncParts(parts []*part) error {
 	ctx, cancel := context.WithTimeout(a.life, visitTimeout)
 	defer cancel()
 	v := a.ctl.Visit()
 	defer v.CloseConns()
 
-	a.mu.Lock()
-	self := a.describe()
-	again := slices.ContainsFunc(parts, func(p *part) bool { return p.err != nil })
-	a.mu.Unlock()
-
-	if err := v.Find(ctx, again); err != nil {
-		a.releaseJoin()
-		a.finish(err, parts...)
-		return
+	var self pushconfig.Report
+	a.locked(func() { self = a.describe() })
+	if err := v.Find(ctx, a.anyFailed(parts)); err != nil {
+		return err
 	}
 	looked := make(chan struct{})
 	go func() {
@@ -59,13 +80,14 @@ func (a *agent) visit(parts []*part) {
 		a.try(ctx, p, func() error { return a.report(ctx, v, self) })
 	}
 	<-looked
+	return nil
 }
 
 // try does a part, once the same part of another visit has ended.
 func (a *agent) try(ctx context.Context, p *part, do func() error) {
 	select {
 	case p.turn <- struct{}{}:
-		a.finish(do(), p)
+		a.finish(a.onPanic.Call("a sync", do), p)
 		<-p.turn
 	case <-ctx.Done():
 		a.finish(context.Cause(ctx), p)
@@ -90,9 +112,7 @@ func (a *agent) report(ctx context.Context, v *control.Visit, self pushconfig.Re
 	if a.ov == nil {
 		v.ReadInterval(ctx)
 	}
-	a.mu.Lock()
-	self = a.upToDate(self)
-	a.mu.Unlock()
+	a.locked(func() { self = a.upToDate(self) })
 	r := a.complete(self, v.Cluster())
 	a.listed.Store(true) // also if Close comes before the answer
 	sent, err := v.Report(ctx, r)
@@ -124,7 +144,7 @@ func (a *agent) refresh(ctx context.Context) error {
 func (a *agent) startRefresh(answer chan<- error) {
 	a.workers.Go(func() {
 		if a.visit(a.parts()); !a.isClosed() {
-			answer <- a.current().Err
+			answer <- a.status.Load().Err // without earlier panics
 		}
 	})
 }
@@ -139,7 +159,7 @@ func (a *agent) goodbye() {
 	if !a.listed.Load() || closing || final(a.reportPart.err) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), goodbyeTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(a.life), goodbyeTimeout)
 	defer cancel()
 	v := a.ctl.Visit()
 	defer v.CloseConns()

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/internal/panics"
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
@@ -53,7 +54,9 @@ type Config struct {
 	User string
 	// Clock is that of the cluster, nil for a new one.
 	Clock *Clock
-	// Hooks are those of our sessions.
+	// OnPanic receives the panics of the dialer, its connections, SASL mechanisms and Hooks.
+	OnPanic panics.Handler
+	// Hooks that implement kgo.HookBrokerThrottle are told about throttles on our connections.
 	Hooks []kgo.Hook
 	// Log takes log lines, which hold keys and never values.
 	Log func(level kgo.LogLevel, msg string, keyvals ...any)

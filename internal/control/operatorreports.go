@@ -57,7 +57,9 @@ func (v *Visit) AllReports(ctx context.Context) (all map[string]Received, skippe
 		wg.Go(func() {
 			for i := range partitions {
 				if t.leaders[i] == addr {
-					errs[i] = partitions[i].update(ctx, v, int32(i), interval)
+					errs[i] = v.cfg.OnPanic.Call("reading reports", func() error {
+						return partitions[i].update(ctx, v, int32(i), interval)
+					})
 				}
 			}
 		})

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
-	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
@@ -22,17 +21,22 @@ import (
 // in all else: it has other hooks, no group and no topics, and it starts no request by
 // itself.
 func (c *Control) session(seeds []string, more ...kgo.Opt) (*kgo.Client, error) {
+	mechanisms, err := c.mechanisms()
+	if err != nil {
+		return nil, err
+	}
 	name, version := Software(c.cfg.Client)
 	cl, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SoftwareNameAndVersion(name, version),
 		kgo.SeedBrokers(seeds...),
 		kgo.Dialer(c.dial),
-		kgo.SASL(c.user.listen(kgox.Option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL))...),
+		kgo.SASL(mechanisms...),
+		kgo.WithContext(c.clientValues()),
 		kgo.MaxVersions(c.versions()),
 		kgo.ClientID(kgox.Option[string](c.cfg.Client, kgo.ClientID)),
 		kgo.Rack(kgox.Option[string](c.cfg.Client, kgo.Rack)),
 		kgo.WithLogger(quiet{c.cfg.Log}),
-		kgo.WithHooks(c.cfg.Hooks...),
+		kgo.WithHooks(c.throttleHooks()...),
 		kgo.MaxDecompressBatchBytes(maxUnpacked),
 		kgo.DisableClientMetrics(),
 		kgo.MetadataMaxAge(time.Hour),

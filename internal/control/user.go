@@ -14,6 +14,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/override"
+	"github.com/kcfg-go/kcfg/internal/panics"
 )
 
 // anonymous is the user of a connection without authentication.
@@ -38,32 +39,35 @@ func (u *user) set(name string) {
 	u.name = name
 }
 
-// listen wraps mechanisms so that u learns the name.
-func (u *user) listen(mechanisms []sasl.Mechanism) []sasl.Mechanism {
-	out := make([]sasl.Mechanism, 0, len(mechanisms))
-	for _, m := range mechanisms {
-		out = append(out, listener{m, u})
+// mechanisms wraps the application's SASL mechanisms to learn the user and to recover panics.
+func (c *Control) mechanisms() (wrapped []sasl.Mechanism, err error) {
+	defer c.cfg.OnPanic.Recover(saslSource, &err)
+	for _, m := range kgox.Option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL) {
+		wrapped = append(wrapped, listener{m: m, name: m.Name(), u: &c.user, onPanic: c.cfg.OnPanic})
 	}
-	return out
+	return wrapped, nil
 }
 
 // listener hides sasl.ClosingMechanism: the end of our session must not close the
 // mechanism of the application.
 type listener struct {
-	m sasl.Mechanism
-	u *user
+	m       sasl.Mechanism
+	name    string
+	u       *user
+	onPanic panics.Handler
 }
 
 // Name returns the name of the mechanism.
-func (l listener) Name() string { return l.m.Name() }
+func (l listener) Name() string { return l.name }
 
 // Authenticate begins an authentication.
-func (l listener) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
+func (l listener) Authenticate(ctx context.Context, host string) (_ sasl.Session, _ []byte, err error) {
+	defer l.onPanic.Recover(saslSource, &err)
 	s, first, err := l.m.Authenticate(ctx, host)
 	if err == nil {
-		l.u.set(nameIn(l.m.Name(), first))
+		l.u.set(nameIn(l.name, first))
 	}
-	return s, first, err
+	return safeSession{s, l.onPanic}, first, err
 }
 
 // nameIn returns the user in the first message of PLAIN or SCRAM, and nothing where
@@ -87,16 +91,20 @@ func nameIn(mechanism string, first []byte) string {
 }
 
 // dial makes a connection. Without SASL it tells who the client is.
-func (c *Control) dial(ctx context.Context, network, host string) (net.Conn, error) {
-	conn, err := c.cfg.Dial(ctx, network, host)
-	if err == nil && len(kgox.Option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL)) == 0 {
+func (c *Control) dial(ctx context.Context, network, host string) (_ net.Conn, err error) {
+	defer c.cfg.OnPanic.Recover("the dialer", &err)
+	conn, err := c.cfg.Dial(fallbackContext{ctx, c.clientValues().Value}, network, host)
+	if err != nil {
+		return nil, err
+	}
+	if len(kgox.Option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL)) == 0 {
 		name := ""
 		if isAnonymous(override.Inner(conn), c.cfg.TLS) {
 			name = anonymous
 		}
 		c.user.set(name)
 	}
-	return conn, err
+	return &safeConn{conn, c.cfg.OnPanic}, nil
 }
 
 // isAnonymous reports whether a connection without SASL surely has no principal, as those of

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -40,6 +41,8 @@ const (
 	lookAgain = time.Hour
 	// tries is how many brokers are asked before a visit gives up.
 	tries = 3
+	// nextBrokerDelay is how long find waits for a broker before it also asks the next one.
+	nextBrokerDelay = 2 * time.Second
 )
 
 // Find finds out how to talk with the cluster, unless that is known. Set again after an error:
@@ -67,15 +70,42 @@ func (v *Visit) Find(ctx context.Context, again bool) error {
 var ErrNoBroker = errors.New("no broker could be asked")
 
 // find asks brokers until one has something for us. In a rolling upgrade only some have the RPCs.
+// Slow requests overlap, so that an unreachable broker does not use up the deadline.
 func (v *Visit) find(ctx context.Context) (found *route, err error) {
+	type result struct {
+		route *route
+		err   error
+	}
+	results := make(chan result, tries)
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
 	_, brokers := v.brokers()
-	for _, addr := range brokers[:min(tries, len(brokers))] {
-		r, failed := v.findAt(ctx, addr)
-		if failed == nil && r.transport() != Auto {
-			return r, nil
+	brokers = brokers[:min(tries, len(brokers))]
+	for unanswered := len(brokers); unanswered > 0; {
+		var askNext <-chan time.Time
+		if len(brokers) > 0 {
+			addr := brokers[0]
+			brokers = brokers[1:]
+			askNext = time.After(nextBrokerDelay)
+			requests.Go(func() {
+				r, err := v.findAt(ctx, addr)
+				results <- result{r, err}
+			})
 		}
-		if found = cmp.Or(r, found); !cfgerrors.Final(err) { // a refusal says more than a dead broker
-			err = failed
+		select {
+		case <-askNext:
+		case got := <-results:
+			if got.err == nil && got.route.transport() != Auto {
+				return got.route, nil
+			}
+			unanswered--
+			found = cmp.Or(got.route, found)
+			if !cfgerrors.Final(err) { // a refusal says more than a dead broker
+				err = got.err
+			}
 		}
 	}
 	if found == nil {
@@ -85,7 +115,8 @@ func (v *Visit) find(ctx context.Context) (found *route, err error) {
 }
 
 // findAt asks one broker.
-func (v *Visit) findAt(ctx context.Context, addr string) (*route, error) {
+func (v *Visit) findAt(ctx context.Context, addr string) (_ *route, err error) {
+	defer v.cfg.OnPanic.Recover("a metadata request", &err)
 	to, err := v.at(addr, describeRPC) // which may use the connection next
 	if err != nil {
 		return nil, err

@@ -41,6 +41,18 @@ func (t *topic) partition(n uint32) int32 {
 	return led[n%uint32(len(led))]
 }
 
+// stepsToOtherLeader returns what to add to n so that partition selects another broker. It
+// returns 1 if a single broker leads all partitions.
+func (t *topic) stepsToOtherLeader(n uint32) uint32 {
+	leader := t.leaders[t.partition(n)]
+	for steps := range uint32(len(t.leaders)) {
+		if t.leaders[t.partition(n+steps)] != leader {
+			return steps
+		}
+	}
+	return 1
+}
+
 // ask asks for topics. Those that do not exist, or that the client may not see, are
 // nil.
 func ask(ctx context.Context, to kmsg.Requestor, names ...string) (cluster string, topics []*topic, err error) {

@@ -18,7 +18,7 @@ const mostReplaced = MissedIntervals + 1
 
 // written is where the reports of a client went.
 type written struct {
-	failures uint32 // each moves the reports on to another partition
+	shift uint32 // how many partitions the reports have moved on after failures
 
 	topic     [16]byte
 	partition int32

@@ -23,6 +23,10 @@ const (
 	maxInstance  = 64 // bytes; ours have 36
 )
 
+// minReportWindow is how far back a reader looks at least. A client that cannot read the
+// cluster's interval reports at the default interval, and must stay listed between its reports.
+const minReportWindow = DefaultInterval + 30*time.Second
+
 // reports are those of a partition.
 //
 // A new reader reads the last interval first: it has every client that is alive. Of the older
@@ -51,7 +55,7 @@ type text struct {
 // update reads the partition to the end that it has now. What was read before an error counts:
 // the next call goes on there.
 func (p *reports) update(ctx context.Context, v *Visit, partition int32, interval time.Duration) error {
-	t, since := v.found.reports, v.Now().Add(-MissedIntervals*interval)
+	t, since := v.found.reports, v.Now().Add(-max(MissedIntervals*interval, minReportWindow))
 	to, err := v.leader(t, partition)
 	if err != nil {
 		return err

@@ -115,14 +115,15 @@ func (t overTopics) write(ctx context.Context, r record) error {
 	if t.found.reports == nil {
 		return missing(t.cfg.Names.Reports)
 	}
-	partition := t.found.reports.partition(crc32.ChecksumIEEE(r.key) + t.written.failures)
+	position := crc32.ChecksumIEEE(r.key) + t.written.shift
+	partition := t.found.reports.partition(position)
 	to, err := t.leader(t.found.reports, partition)
 	if err != nil {
 		return err
 	}
 	offset, err := produce(ctx, to, t.found.reports, partition, kmsg.Record{Key: r.key, Value: r.value, Headers: t.written.headers(t.found.reports, partition)})
 	if err != nil {
-		t.written.failures++
+		t.written.shift += t.found.reports.stepsToOtherLeader(position)
 		return err
 	}
 	t.written.add(offset)

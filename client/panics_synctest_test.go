@@ -100,7 +100,7 @@ func newPlainCluster(t *testing.T) *cluster {
 }
 
 func TestAfterAPanicOverridesStayAndTrialsExpire(t *testing.T) {
-	for _, callback := range strings.Fields("Changed Log Name Authenticate Challenge Dial Read Write SetReadDeadline Close") {
+	for callback := range strings.FieldsSeq("Changed Log Name Authenticate Challenge Dial Read Write SetReadDeadline Close") {
 		t.Run(callback, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newPlainCluster(t)

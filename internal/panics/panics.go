@@ -26,8 +26,8 @@ type Handler func(*Error)
 
 // Recover must be deferred directly. It stops a panic in the code that source names, stores the
 // panic in err unless err is nil, and calls the handler.
-func (h Handler) Recover(source string, err *error) {
-	value := recover()
+func (h Handler) Recover(source string, err *error) { //nolint:gocritic // err points to a result of the caller
+	value := recover() //nolint:revive // callers defer Recover
 	if value == nil {
 		return
 	}

@@ -31,6 +31,7 @@ fuzz: ## every fuzz target, FUZZTIME=60s each
 
 bench: ## what the library costs, as ratios to bare kgo in the same run (3 minutes)
 	go test -run '^$$' -bench . -benchtime 51x ./internal/bench
+	go test -run '^$$' -bench SelfTest -benchtime 51x ./internal/kgox
 	go test -run '^$$' -bench Loopback -benchmem ./internal/override
 	go test -tags synctests -count=1 -run 'Rest|Fleet' -v ./internal/bench
 

@@ -2,13 +2,10 @@ package client
 
 import (
 	"cmp"
-	"context"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
@@ -32,9 +29,15 @@ func responsible(cl *kgo.Client, own kgo.Hook) bool {
 		if s, ok := h.(source); ok {
 			h = s.source()
 		}
-		switch h.(type) {
-		case *agent, silenced:
-			return false // another one was first
+		switch installed := h.(type) {
+		case *agent:
+			if installed.cl == cl { // otherwise the hook is borrowed from another client
+				return false
+			}
+		case silenced:
+			if installed.cl == cl {
+				return false
+			}
 		case *Plugin:
 			plugin = cmp.Or(plugin, h)
 		case *Reporter:
@@ -44,29 +47,29 @@ func responsible(cl *kgo.Client, own kgo.Hook) bool {
 	return cmp.Or(plugin, reporter, own) == own
 }
 
-// adopt has kgo call the hooks of h instead of those of from, for one client. It is for
-// OnNewClient. It returns false for a hook that embeds from.
-func adopt(cl *kgo.Client, from, h kgo.Hook) bool {
-	hooks := kgox.Option[[]kgo.Hook](cl, kgo.WithHooks) // kgo's own
-	i := slices.Index(hooks, from)
-	if i >= 0 {
-		hooks[i] = h
+// OnNewClient removes the agent from a client that borrowed another client's hooks through OptValue.
+// The borrower's connections and requests must not count as those of the agent's client.
+func (a *agent) OnNewClient(cl *kgo.Client) {
+	if cl != a.cl {
+		kgox.ReplaceHook(cl, a, noHook{})
 	}
-	return i >= 0
 }
+
+// noHook takes the place of a removed hook.
+type noHook struct{}
+
+// OnNewClient does nothing. kgo rejects a hook that implements no hook interface.
+func (noHook) OnNewClient(*kgo.Client) {}
 
 // silenced is the hook of a client whose options kgo would refuse without a Plugin. kgo has
 // no way to end NewClient from a hook. So the client authenticates nowhere, and each of its
 // connections is closed before it sends a request.
-type silenced struct{ err error }
+type silenced struct{ cl *kgo.Client }
 
 // refuse keeps a client from sending anything of the application. It is for OnNewClient.
 func refuse(cl *kgo.Client, from kgo.Hook, err error) {
-	adopt(cl, from, silenced{err})
-	mechanisms := kgox.Option[[]sasl.Mechanism](cl, kgo.SASL) // kgo's own
-	for i, m := range mechanisms {
-		mechanisms[i] = refusing{m.Name(), err}
-	}
+	kgox.ReplaceHook(cl, from, silenced{cl})
+	kgox.RefuseSASL(cl, err)
 }
 
 // OnBrokerConnect is for kgo.
@@ -74,18 +77,4 @@ func (silenced) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, conn net.
 	if err == nil {
 		_ = conn.Close()
 	}
-}
-
-// refusing is a mechanism that does not authenticate.
-type refusing struct {
-	name string
-	err  error
-}
-
-// Name returns the name of the mechanism.
-func (r refusing) Name() string { return r.name }
-
-// Authenticate returns why there is no authentication.
-func (r refusing) Authenticate(context.Context, string) (sasl.Session, []byte, error) {
-	return nil, nil, r.err
 }

@@ -218,7 +218,10 @@ func (a *agent) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.D
 }
 
 // OnClientClosed is for kgo.
-func (a *agent) OnClientClosed(*kgo.Client) {
+func (a *agent) OnClientClosed(cl *kgo.Client) {
+	if cl != a.cl { // another client borrowed this hook
+		return
+	}
 	a.end()
 	<-a.done
 	if a.retry != nil {

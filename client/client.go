@@ -18,12 +18,24 @@ func New(kopts []kgo.Opt, opts ...Option) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	return p.newClient()
+}
+
+func (p *Plugin) newClient() (*Client, error) {
 	cl, err := kgo.NewClient(p.Opts()...)
 	if err != nil {
 		return nil, err
 	}
-	a, _ := p.first() // the only client of its list is never refused
-	return &Client{cl, a}, nil
+	if p.fallback == nil {
+		a, _ := p.first() // the only client of its list is never refused
+		return &Client{cl, a}, nil
+	}
+	// In the fallback, NewPlugin cannot read the names, and kgo may not have called the hook yet.
+	if err := checkNames(cl); err != nil && p.o.strict {
+		cl.Close()
+		return nil, err
+	}
+	return &Client{cl, p.reportOnly(cl)}, nil
 }
 
 // Status returns what the client knows of its reports and overrides.

@@ -18,15 +18,23 @@ import (
 // dialer is the kgo.Dialer of one list of options. kgo does not tell it for which client it
 // dials, so the live clients of a list have to connect in the same way.
 type dialer struct {
+	fn control.DialFunc // the dial method, as one comparable value
+
 	mu      sync.Mutex
 	way     learned
 	clients int
 }
 
+func newDialer(way learned) *dialer {
+	d := &dialer{way: way}
+	d.fn = d.dial
+	return d
+}
+
 // dialerOf returns the dialer that a client uses, nil if it is not one of ours.
 func dialerOf(cl *kgo.Client) *dialer {
 	for _, opt := range slices.Backward(cl.Opts()) {
-		if o, ok := opt.(ours); ok && kgox.SameCode(kgox.Option[control.DialFunc](cl, kgo.Dialer), o.dial) {
+		if o, ok := opt.(ours); ok && kgox.SameFunc(kgox.Dialer(cl), o.fn) {
 			return o.dialer
 		}
 	}
@@ -52,7 +60,7 @@ func (d *dialer) join(way learned) (learned, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	switch {
-	case kgox.SameCode(way.dial, d.dial): // the application has it from OptValue: it must not call itself
+	case kgox.SameFunc(way.dial, d.fn): // the application has it from OptValue: it must not call itself
 	case d.clients == 0:
 		d.way = way
 	case !sameWay(way, d.way):
@@ -74,8 +82,7 @@ func (d *dialer) leave() {
 func sameWay(x, y learned) bool {
 	a, b := x.tls, y.tls
 	if a == nil || b == nil {
-		plain := new(net.Dialer).DialContext
-		return kgox.SameFunc(x.dial, y.dial) || kgox.SameCode(x.dial, plain) && kgox.SameCode(y.dial, plain)
+		return kgox.SameDialer(x.dial, y.dial)
 	}
 	return a.ServerName == b.ServerName && a.InsecureSkipVerify == b.InsecureSkipVerify && a.MinVersion == b.MinVersion &&
 		a.RootCAs.Equal(b.RootCAs) && reflect.DeepEqual(a.Certificates, b.Certificates) &&

@@ -1,9 +1,7 @@
 package client
 
 import (
-	"context"
 	"crypto/tls"
-	"errors"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -40,36 +38,15 @@ type learned struct {
 
 // connectionsOf returns how a client connects.
 func connectionsOf(cl *kgo.Client) learned {
-	return learned{dial: kgox.Option[control.DialFunc](cl, kgo.Dialer), tls: kgox.Option[*tls.Config](cl, kgo.DialTLSConfig)}
+	return learned{dial: kgox.Dialer(cl), tls: kgox.Option[*tls.Config](cl, kgo.DialTLSConfig)}
 }
 
-// learn returns what kgo makes of options, without a client: it ends kgo.NewClient before
-// another hook was called and before anything was started.
+// learn returns what kgo makes of options, without starting a client. Do not call it in the fallback.
 func learn(opts []kgo.Opt) (l learned, err error) {
-	defer func() {
-		if r := recover(); r != nil && r != any(enough{}) {
-			panic(r)
-		}
-	}()
-	// A context of the application would keep what NewClient added to it.
-	probe := slices.Concat([]kgo.Opt{kgo.WithHooks(&prober{&l})}, opts, []kgo.Opt{kgo.WithContext(context.Background())})
-	cl, err := kgo.NewClient(probe...)
-	if err == nil {
-		cl.Close()
-		err = errors.New("client: kgo did not call a hook")
-	}
+	err = kgox.Inspect(opts, func(cl *kgo.Client) {
+		l = connectionsOf(cl)
+		l.names = checkNames(cl)
+		l.retryTimeout = kgox.Option[retryTimeoutFunc](cl, kgo.RetryTimeoutFn)
+	})
 	return l, err
-}
-
-// enough is what a prober panics with.
-type enough struct{}
-
-type prober struct{ l *learned }
-
-// OnNewClient reads the options and ends kgo.NewClient.
-func (p *prober) OnNewClient(cl *kgo.Client) {
-	*p.l = connectionsOf(cl)
-	p.l.names = checkNames(cl)
-	p.l.retryTimeout = kgox.Option[retryTimeoutFunc](cl, kgo.RetryTimeoutFn)
-	panic(enough{})
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // Plugin is for a client that other code makes, such as kgo.NewGroupTransactSession or a
@@ -31,6 +32,8 @@ type Plugin struct {
 	kopts []kgo.Opt // the application's
 	kgo   learned   // of kopts
 
+	fallback *fallback // nil if franz-go passed the self-test
+
 	mu      sync.Mutex
 	agents  []*agent // in the order of their clients
 	refused error    // why the last client that was refused sends nothing
@@ -40,12 +43,22 @@ var _ kgo.HookNewClient = (*Plugin)(nil)
 
 // NewPlugin returns the Plugin of a client that is to be made with kopts.
 func NewPlugin(kopts []kgo.Opt, opts ...Option) (*Plugin, error) {
+	return newPlugin(kgox.Check(), kopts, opts...)
+}
+
+func newPlugin(selfTest error, kopts []kgo.Opt, opts ...Option) (*Plugin, error) {
 	o, err := newOptions(opts)
 	if err != nil {
 		return nil, err
 	}
 	p := &Plugin{o: o, kopts: applications(kopts)} // they may be those of another client
-	if p.kgo, err = learn(p.kopts); err != nil {
+	p.fallback = newFallback(selfTest)
+	if p.fallback != nil {
+		err = kgo.ValidateOpts(p.kopts...)
+	} else {
+		p.kgo, err = learn(p.kopts)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if o.strict && p.kgo.names != nil {
@@ -61,14 +74,17 @@ func NewPlugin(kopts []kgo.Opt, opts ...Option) (*Plugin, error) {
 // Live clients that are made of the result of one call share a dialer. Call Opts for each client
 // that has a kgo.Dialer or kgo.DialTLSConfig of its own in front.
 func (p *Plugin) Opts() []kgo.Opt {
-	d := &dialer{way: p.kgo}
+	d := newDialer(p.kgo)
 	first := []kgo.Opt{ours{kgo.WithHooks(p), d}}
+	if p.fallback != nil {
+		return slices.Clip(slices.Concat(first, p.kopts))
+	}
 	if slices.Contains(p.o.accept, dynconfig.SessionTimeout) {
 		first = append(first, newRetryTimeout(p.kgo.retryTimeout).option())
 	}
 	return slices.Clip(slices.Concat(first, p.kopts, []kgo.Opt{
-		ours{kgo.DialTLSConfig(nil), d}, // the dialer that kgo made of it is in use
-		ours{kgo.Dialer(d.dial), d},
+		ours{kgo.DialTLSConfig(nil), d}, // our dialer sets up TLS
+		ours{kgo.Dialer(d.fn), d},
 	}))
 }
 
@@ -79,12 +95,16 @@ func (p *Plugin) OnNewClient(cl *kgo.Client) {
 	if !responsible(cl, p) {
 		return
 	}
+	if p.fallback != nil {
+		p.fallback.warn(p.reportOnly(cl))
+		return
+	}
+	d := dialerOf(cl)
 	way, err := p.kgo, error(nil)
-	if kopts := applications(cl.Opts()); len(kopts) != len(p.kopts) { // there are others around ours
+	if kopts := applications(cl.Opts()); d == nil || len(kopts) != len(p.kopts) { // there are others around ours
 		way, err = learn(kopts)
 	}
 	configuredRetry := way.retryTimeout
-	d := dialerOf(cl)
 	if err == nil && d != nil {
 		way, err = d.join(way)
 	}
@@ -97,10 +117,9 @@ func (p *Plugin) OnNewClient(cl *kgo.Client) {
 		return
 	}
 	a := newAgent(cl, p.o, way)
-	a.adopted = adopt(cl, p, a)
+	a.adopted = kgox.ReplaceHook(cl, p, a)
 	if d == nil {
-		a.offReason = errReplaced
-		a.change(func(s *Status) { s.Err = errReplaced })
+		a.disableOverrides(errReplaced)
 		a.log(kgo.LogLevelWarn, "kcfg: this client only reports", "err", errReplaced)
 	} else if a.onClosed = sync.OnceFunc(d.leave); len(p.o.accept) > 0 {
 		a.takeOverrides()
@@ -110,6 +129,22 @@ func (p *Plugin) OnNewClient(cl *kgo.Client) {
 	defer p.mu.Unlock()
 	p.agents = append(slices.DeleteFunc(p.agents, (*agent).isClosed), a)
 	a.start(0)
+}
+
+// reportOnly returns the agent of a client in the fallback, and starts it if necessary.
+func (p *Plugin) reportOnly(cl *kgo.Client) *agent {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, a := range p.agents {
+		if a.cl == cl {
+			return a
+		}
+	}
+	a := newAgent(cl, p.o, connectionsOf(cl))
+	a.disableOverrides(p.fallback.err)
+	p.agents = append(slices.DeleteFunc(p.agents, (*agent).isClosed), a)
+	a.start(0)
+	return a
 }
 
 // first returns the agent of the first client that is not closed, else of the last one. Without
@@ -125,15 +160,38 @@ func (p *Plugin) first() (first *agent, refused error) {
 	return first, p.refused
 }
 
-// OnBrokerConnect does nothing, as OnBrokerWrite and OnClientClosed: kgo calls a hook of each
-// client's own. They are there for programs that name them.
-func (*Plugin) OnBrokerConnect(kgo.BrokerMetadata, time.Duration, net.Conn, error) {}
+// fallbackAgents returns the agents that kgo does not call directly, because of the fallback.
+func (p *Plugin) fallbackAgents() []*agent {
+	if p.fallback == nil {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.Clone(p.agents)
+}
 
-// OnBrokerWrite does nothing.
-func (*Plugin) OnBrokerWrite(kgo.BrokerMetadata, int16, int, time.Duration, time.Duration, error) {}
+// OnBrokerConnect implements kgo.HookBrokerConnect. Like OnBrokerWrite and OnClientClosed, it only
+// has an effect with an unsupported franz-go version. Otherwise, each client gets its own hook.
+func (p *Plugin) OnBrokerConnect(kgo.BrokerMetadata, time.Duration, net.Conn, error) {
+	for _, a := range p.fallbackAgents() {
+		a.notify()
+	}
+}
 
-// OnClientClosed does nothing.
-func (*Plugin) OnClientClosed(*kgo.Client) {}
+// OnBrokerWrite implements kgo.HookBrokerWrite.
+func (p *Plugin) OnBrokerWrite(meta kgo.BrokerMetadata, key int16, n int, wait, took time.Duration, err error) {
+	live := slices.DeleteFunc(p.fallbackAgents(), (*agent).isClosed)
+	if len(live) == 1 { // kgo does not say which client wrote
+		live[0].OnBrokerWrite(meta, key, n, wait, took, err)
+	}
+}
+
+// OnClientClosed implements kgo.HookClientClosed.
+func (p *Plugin) OnClientClosed(cl *kgo.Client) {
+	for _, a := range p.fallbackAgents() {
+		a.OnClientClosed(cl)
+	}
+}
 
 // Status returns what is known of the client, nothing before it was made.
 func (p *Plugin) Status() Status {

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // Reporter makes clients visible: give it to kgo.WithHooks. One value can be the hook of
@@ -21,6 +23,8 @@ type Reporter struct {
 	err  error
 	once sync.Once // to log err
 
+	fallback *fallback // nil if franz-go passed the self-test
+
 	mu     sync.Mutex
 	agents map[*kgo.Client]*agent
 	more   bool // the first client was there
@@ -35,8 +39,10 @@ var (
 
 // NewReporter returns a Reporter. A mistake in the options is logged by the first client,
 // and then nothing is reported.
-func NewReporter(opts ...Option) *Reporter {
-	r := &Reporter{agents: make(map[*kgo.Client]*agent)}
+func NewReporter(opts ...Option) *Reporter { return newReporter(kgox.Check(), opts...) }
+
+func newReporter(selfTest error, opts ...Option) *Reporter {
+	r := &Reporter{fallback: newFallback(selfTest), agents: make(map[*kgo.Client]*agent)}
 	r.o, r.err = newOptions(opts)
 	return r
 }
@@ -67,12 +73,18 @@ func (r *Reporter) OnNewClient(cl *kgo.Client) {
 		defer r.mu.Unlock()
 		delete(r.agents, cl)
 	}
-	a.adopted = adopt(cl, r, a)
+	if r.fallback == nil {
+		a.adopted = kgox.ReplaceHook(cl, r, a)
+	} else {
+		a.disableOverrides(r.fallback.err)
+		r.fallback.warn(a)
+	}
 	r.agents[cl] = a
 	a.start(delay)
 }
 
-// eachEmbedded calls f for the clients with a hook that embeds the Reporter: kgo calls that one.
+// eachEmbedded calls f for the clients whose agent kgo does not call directly: in the fallback, or
+// if another hook embeds the Reporter.
 func (r *Reporter) eachEmbedded(f func(a *agent, alone bool)) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

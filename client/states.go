@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/override"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -81,7 +82,11 @@ func (a *agent) publish(states []pushconfig.Override) {
 		if state == "" {
 			state = "removed"
 		}
-		a.log(kgo.LogLevelInfo, "kcfg: override "+string(state), "key", o.Key, "value", o.Value, "set for", o.Entity, "in force", o.InForce, "own", o.Own, "reason", o.Reason)
+		level := kgo.LogLevelInfo
+		if o.Reason == override.Unreadable {
+			level = kgo.LogLevelWarn
+		}
+		a.log(level, "kcfg: override "+string(state), "key", o.Key, "value", o.Value, "set for", o.Entity, "in force", o.InForce, "own", o.Own, "reason", o.Reason)
 		queueHook(a, a.o.hooks.Changed, o)
 	}
 	if len(changed) > 0 {

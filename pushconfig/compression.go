@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // compressionType returns the codec that is in use. ProducerBatchCompression does not tell
@@ -32,7 +34,7 @@ func usedCodec(compressor any) kgo.CompressionCodecType {
 	if compressor == nil {
 		return kgo.CodecNone
 	}
-	if !ofKgo(compressor) {
+	if !kgox.IsBuiltin(compressor) {
 		return kgo.CodecError
 	}
 	_, codec := compressor.(kgo.Compressor).Compress(new(bytes.Buffer), nil)

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // The brokers assign partitions in a group of the next generation (KIP-848), and they set
@@ -38,7 +40,7 @@ func asksInContext(v *view) bool {
 // balancerName returns the name of a balancer of kgo. One of the application may have any
 // name, so it is not asked.
 func balancerName(b kgo.GroupBalancer) string {
-	if !ofKgo(b) {
+	if !kgox.IsBuiltin(b) {
 		return ""
 	}
 	return b.ProtocolName()

@@ -1,6 +1,9 @@
 package pushconfig
 
 import (
+	"context"
+	"errors"
+	"net"
 	"slices"
 	"testing"
 
@@ -18,4 +21,8 @@ func newClient(tb testing.TB, opts ...kgo.Opt) *kgo.Client {
 	require.NoError(tb, err)
 	tb.Cleanup(cl.Close)
 	return cl
+}
+
+func refuse(context.Context, string, string) (net.Conn, error) {
+	return nil, errors.New("this client does not dial")
 }

@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // These make the functions of keys that one option of kgo decides.
@@ -53,19 +53,14 @@ func unchanged(opts ...any) func(*view) bool {
 	return func(v *view) bool {
 		for _, opt := range opts {
 			own, normal := v.opts(opt)[0], v.ref.opts(opt)[0]
-			if f := reflect.ValueOf(own); f.Kind() == reflect.Func {
-				own, normal = f.Pointer(), reflect.ValueOf(normal).Pointer()
-			}
-			if own != normal {
+			if reflect.ValueOf(own).Kind() == reflect.Func {
+				if !kgox.SameCode(own, normal) {
+					return false
+				}
+			} else if own != normal {
 				return false
 			}
 		}
 		return true
 	}
-}
-
-// ofKgo reports whether a value has one of kgo's own types, and not one of the application.
-func ofKgo(value any) bool {
-	t := reflect.TypeOf(value)
-	return t.Kind() == reflect.Pointer && t.Elem().PkgPath() == reflect.TypeFor[kgo.Client]().PkgPath()
 }

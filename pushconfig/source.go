@@ -33,7 +33,7 @@ func Defaults(kind Kind) []sensitive.Entry {
 	case kind.Has(Consumer):
 		opts = append(opts, kgo.ConsumerGroup("kcfg-defaults"))
 	}
-	s := &Source{opts: closedClient(opts)}
+	s := &Source{opts: kgox.ReferenceValues(opts)}
 	return slices.DeleteFunc(s.Collect(kind), func(e sensitive.Entry) bool { return !e.IsDefault })
 }
 

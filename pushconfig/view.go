@@ -1,12 +1,9 @@
 package pushconfig
 
 import (
-	"context"
-	"errors"
-	"net"
-
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
@@ -19,7 +16,7 @@ type view struct {
 
 func newView(opts func(any) []any, kind Kind) *view {
 	v := &view{opts: opts, kind: kind}
-	v.ref = &view{opts: closedClient(v.mode()), kind: kind}
+	v.ref = &view{opts: kgox.ReferenceValues(v.mode()), kind: kind}
 	v.ref.ref = v.ref
 	return v
 }
@@ -42,21 +39,6 @@ func (v *view) mode() (opts []kgo.Opt) {
 		}
 	})
 	return opts
-}
-
-// closedClient returns the OptValues of a client that was closed before it had a reason to
-// dial.
-func closedClient(opts []kgo.Opt) func(opt any) []any {
-	cl, err := kgo.NewClient(append(opts, kgo.Dialer(refuse))...)
-	if err != nil { // a kgo that refuses its own defaults: no key can be read
-		return func(any) []any { return nil }
-	}
-	cl.Close()
-	return cl.OptValues
-}
-
-func refuse(context.Context, string, string) (net.Conn, error) {
-	return nil, errors.New("pushconfig: this client does not dial")
 }
 
 // get returns an option of exactly type T. It panics if kgo answers in another form, as a

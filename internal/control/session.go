@@ -2,7 +2,6 @@ package control
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -84,20 +83,9 @@ func (c *Control) versions() *kversion.Versions {
 // brokers returns the cluster and the addresses of its brokers, in random order, as the
 // application's client knows them: the seeds alone before its first request.
 func (c *Control) brokers() (cluster string, addrs []string) {
-	if len(c.cfg.Client.DiscoveredBrokers()) > 0 {
-		// A context that has ended keeps kgo from sending anything.
-		over, cancel := context.WithCancel(context.Background())
-		cancel()
-		req := kmsg.NewPtrMetadataRequest()
-		req.Topics = []kmsg.MetadataRequestTopic{}
-		if resp, err := c.cfg.Client.RequestCachedMetadata(over, req, 0); err == nil {
-			for _, b := range resp.Brokers {
-				addrs = append(addrs, address(b.Host, b.Port))
-			}
-			if resp.ClusterID != nil {
-				cluster = *resp.ClusterID
-			}
-		}
+	cluster, known := kgox.KnownBrokers(c.cfg.Client)
+	for _, b := range known {
+		addrs = append(addrs, address(b.Host, b.Port))
 	}
 	if len(addrs) == 0 {
 		addrs = slices.Clone(kgox.Option[[]string](c.cfg.Client, kgo.SeedBrokers))

@@ -1,4 +1,3 @@
-// Package kgox holds every use of franz-go behavior that franz-go does not document.
 package kgox
 
 import (
@@ -40,4 +39,10 @@ func SameCode[F any](f, g F) bool {
 // SameFunc reports whether two functions are one value. Two closures of the same code are not.
 func SameFunc[F any](f, g F) bool {
 	return reflect.ValueOf(f) == reflect.ValueOf(g) //nolint:govet // nothing else can compare closures
+}
+
+// IsBuiltin reports whether a value has one of kgo's own types, and not a type of the application.
+func IsBuiltin(value any) bool {
+	t := reflect.TypeOf(value)
+	return t.Kind() == reflect.Pointer && t.Elem().PkgPath() == reflect.TypeFor[kgo.Client]().PkgPath()
 }

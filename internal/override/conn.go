@@ -16,10 +16,16 @@ type conn struct {
 
 	join  atomic.Pointer[joins]     // nil before the first JoinGroup
 	noAck atomic.Pointer[responses] // nil before the first Produce of a client with NoAck
+
+	// unframed is set once a Write was not exactly one request. Later writes may start anywhere, even
+	// in a record that looks like a request, so they pass unchanged.
+	unframed atomic.Bool
 }
 
 // Wrap returns a connection over another one, which passes everything on until Bind.
-func Wrap(inner net.Conn) net.Conn { return &conn{Conn: inner} }
+func Wrap(inner net.Conn) net.Conn {
+	return &conn{Conn: Inner(inner)} // a borrowed dialer has wrapped it already
+}
 
 // Bind has the requests of a connection that Wrap returned carry the overrides.
 func (o *Overrides) Bind(c net.Conn) {
@@ -43,10 +49,18 @@ func (c *conn) NetConn() net.Conn { return c.Conn }
 // two writes would be two TLS records, and kgo encodes a request again to repeat it.
 func (c *conn) Write(b []byte) (int, error) {
 	o := c.o.Load()
-	if o == nil || len(b) < 12 {
+	if o == nil || len(b) == 0 || c.unframed.Load() {
 		return c.Conn.Write(b)
 	}
-	switch kmsg.Key(binary.BigEndian.Uint16(b[4:])) {
+	key := keyOf(b)
+	if len(b) < 12 || int(binary.BigEndian.Uint32(b)) != len(b)-4 {
+		c.stopParsing(o, key)
+		return c.Conn.Write(b)
+	}
+	if hasUnknownLayout(key, b) {
+		o.markUnreadable(c, key)
+	}
+	switch key {
 	case kmsg.JoinGroup:
 		c.join.CompareAndSwap(nil, &joins{conn: c.Conn, o: o})
 		return c.join.Load().write(b)
@@ -73,6 +87,15 @@ func (c *conn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
+// stopParsing makes the connection pass all further requests and their responses unchanged.
+func (c *conn) stopParsing(o *Overrides, key kmsg.Key) {
+	c.unframed.Store(true)
+	o.markUnreadable(c, key)
+	if s := c.noAck.Load(); s != nil {
+		s.expect(response{unframed: true})
+	}
+}
+
 // Read reads a response or a part of one.
 func (c *conn) Read(p []byte) (int, error) {
 	if s := c.noAck.Load(); s != nil {
@@ -86,6 +109,9 @@ func (c *conn) Read(p []byte) (int, error) {
 
 // Close closes the connection and waits for what reads it.
 func (c *conn) Close() error {
+	if o := c.o.Load(); o != nil {
+		o.forget(c)
+	}
 	if s := c.noAck.Load(); s != nil {
 		return s.Close()
 	}

@@ -14,7 +14,8 @@
 // connection looks at the key of a request, and reads a JoinGroup.
 //
 // kgo has connections of their own for Produce, for Fetch, and for JoinGroup with
-// SyncGroup; join.go and noack.go rely on it.
+// SyncGroup; join.go and noack.go rely on it. Package kgox verifies such assumptions. If a Write
+// is nevertheless not exactly one request, the connection stops parsing for good.
 //
 // Package dynconfig decides which values a client can use, and [Overrides.Set] gets only
 // those. A request that this package cannot read leaves as kgo wrote it, and

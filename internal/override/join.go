@@ -43,7 +43,7 @@ func (j *joins) write(b []byte) (int, error) {
 	r, ok := parse(b)
 	req := kmsg.JoinGroupRequest{Version: r.version}
 	if !ok || req.ReadFrom(r.body) != nil {
-		j.o.note(dynconfig.SessionTimeout, 0, unreadable)
+		j.o.note(dynconfig.SessionTimeout, 0, Unreadable)
 		return j.conn.Write(b)
 	}
 	if req.Group != j.o.cl.Group { // the application made the request itself
@@ -68,6 +68,7 @@ func (j *joins) send(r *join) (int, error) {
 		binary.BigEndian.PutUint32(r.values, uint32(v))
 		j.asked.Store(r)
 	}
+	j.o.note(dynconfig.SessionTimeout, 0, "") // Group keeps the value
 	return j.conn.Write(r.frame)
 }
 

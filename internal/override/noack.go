@@ -38,6 +38,8 @@ type responses struct {
 type response struct {
 	corr  int32
 	local []byte // given here: the broker gives none
+
+	unframed bool // stands for everything that the broker sends from here on
 }
 
 func newResponses(inner net.Conn, onLost func()) *responses {
@@ -52,11 +54,15 @@ func (s *responses) write(b []byte, o *Overrides) (int, error) {
 			s.noAck.Store(true)
 		}
 	}
-	s.mu.Lock()
-	s.waiting = append(s.waiting, next)
-	s.mu.Unlock()
+	s.expect(next)
 	n, err := s.Conn.Write(b)
 	return n, s.ended(err)
+}
+
+func (s *responses) expect(r response) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waiting = append(s.waiting, r)
 }
 
 // Close closes the connection and waits for the goroutine of watch.
@@ -104,8 +110,10 @@ func (s *responses) next() (err error) {
 		}
 	}
 	s.mu.Lock()
-	s.waiting = slices.Delete(s.waiting, 0, min(1, len(s.waiting)))
-	s.mu.Unlock()
+	defer s.mu.Unlock()
+	if len(s.waiting) > 0 && !s.waiting[0].unframed {
+		s.waiting = slices.Delete(s.waiting, 0, 1)
+	}
 	return nil
 }
 
@@ -140,7 +148,7 @@ func (s *responses) owes(corr int32) bool {
 	defer s.mu.Unlock()
 	for _, r := range s.waiting {
 		if r.local == nil {
-			return r.corr == corr
+			return r.unframed || r.corr == corr
 		}
 	}
 	return false

@@ -6,6 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -38,11 +40,13 @@ type Overrides struct {
 
 	mu   sync.Mutex
 	last map[string]sent // by the last request that has the key's value
+
+	unreadableConns map[*conn]kmsg.Key // open connections, with the request that could not be read
 }
 
 // New returns the overrides of a client, none at first.
 func New(cl Client) *Overrides {
-	o := &Overrides{cl: cl, last: make(map[string]sent)}
+	o := &Overrides{cl: cl, last: make(map[string]sent), unreadableConns: make(map[*conn]kmsg.Key)}
 	o.values.Store(new(map[string]int32))
 	o.Group.refused = make(map[int32]time.Time)
 	return o
@@ -73,7 +77,7 @@ type sent struct {
 
 // Why a request does not carry an override.
 const (
-	unreadable = "this version of kcfg cannot read the client's requests: update kcfg, or the brokers if they are older than Kafka 2.1"
+	Unreadable = "this version of kcfg cannot read the client's requests: update kcfg, or the brokers if they are older than Kafka 2.1"
 	fixedAcks  = "the acks of an idempotent or transactional producer, and acks=0, cannot be changed"
 )
 
@@ -91,6 +95,9 @@ func (o *Overrides) note(key string, value int32, why string) {
 // InForce returns the value of a key that the last request carried, and why it is not the
 // override. ok is false if no request has carried any since the override was set.
 func (o *Overrides) InForce(key string) (value int32, why string, ok bool) {
+	if o.isUnreadable(key) {
+		return 0, Unreadable, false
+	}
 	o.mu.Lock()
 	s, ok := o.last[key]
 	o.mu.Unlock()
@@ -99,7 +106,7 @@ func (o *Overrides) InForce(key string) (value int32, why string, ok bool) {
 	defer g.mu.Unlock()
 	switch {
 	case key != dynconfig.SessionTimeout && key != dynconfig.HeartbeatInterval:
-		return s.value, s.why, ok && s.why != unreadable
+		return s.value, s.why, ok
 	case g.carried != 0 && !g.member:
 		return 0, "the client has left its group", false
 	case key == dynconfig.SessionTimeout:

@@ -76,12 +76,12 @@ func TestWhatIsNotUnderstoodLeavesAsItWasAndStatusSaysSo(t *testing.T) {
 		request  []byte
 		key, why string
 	}{
-		"an old Produce":  {set(frame(plainProduce(-1), 3, 0), version, 2), acksKey, unreadable},
-		"a new Produce":   {set(frame(plainProduce(-1), 13, 0), version, 14), acksKey, unreadable},
-		"a new Fetch":     {set(frame(fetch, 18, 0), version, 19), fetchMinKey, unreadable},
-		"a Fetch's tags":  {set(frame(fetch, 18, 0), tags, 1), fetchWaitKey, unreadable},
-		"a new JoinGroup": {set(frame(join, 9, 0), version, 10), sessionKey, unreadable},
-		"a piece":         {frame(fetch, 18, 0)[:20], fetchWaitKey, unreadable},
+		"an old Produce":  {set(frame(plainProduce(-1), 3, 0), version, 2), acksKey, Unreadable},
+		"a new Produce":   {set(frame(plainProduce(-1), 13, 0), version, 14), acksKey, Unreadable},
+		"a new Fetch":     {set(frame(fetch, 18, 0), version, 19), fetchMinKey, Unreadable},
+		"a Fetch's tags":  {set(frame(fetch, 18, 0), tags, 1), fetchWaitKey, Unreadable},
+		"a new JoinGroup": {set(frame(join, 9, 0), version, 10), sessionKey, Unreadable},
+		"a piece":         {frame(fetch, 18, 0)[:20], fetchWaitKey, Unreadable},
 
 		"the application's Fetch":     {frame(&kmsg.FetchRequest{MaxWaitMillis: 70}, 18, 0), fetchWaitKey, ""},
 		"the application's JoinGroup": {frame(&kmsg.JoinGroupRequest{Group: "other"}, 9, 0), sessionKey, ""},

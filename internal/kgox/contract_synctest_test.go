@@ -1,6 +1,6 @@
 //go:build synctests
 
-package client_test
+package kgox
 
 import (
 	"context"
@@ -20,9 +20,45 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 )
 
 // These tests hold what we rely on and kgo does not document.
+
+type cluster struct {
+	*kfake.Cluster
+	t   *testing.T
+	net memnet.Network
+}
+
+func newCluster(t *testing.T, opts ...kfake.Opt) *cluster {
+	t.Helper()
+	c := &cluster{t: t}
+	var err error
+	c.Cluster, err = kfake.NewCluster(append(opts, kfake.NumBrokers(3), kfake.SeedTopics(3, "orders"), kfake.ListenFn(c.net.Listen))...)
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	return c
+}
+
+func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
+	c.t.Helper()
+	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(c.net.DialContext)}, opts...)...)
+	require.NoError(c.t, err)
+	c.t.Cleanup(cl.Close)
+	return cl
+}
+
+type tapped struct {
+	net.Conn
+	see func([]byte)
+}
+
+func (c *tapped) Write(b []byte) (int, error) {
+	c.see(b)
+	return c.Conn.Write(b)
+}
 
 type onNewClient func(*kgo.Client)
 
@@ -68,7 +104,7 @@ func TestKgoWritesWholeRequestsOnConnectionsOfTheirKindAfterItsHook(t *testing.T
 		cl := c.client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"),
 			kgo.WithHooks(onConnect(func(conn net.Conn) { announced.Store(conn, true) })),
 			kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-				inner, err := c.dial(ctx, network, host)
+				inner, err := c.net.DialContext(ctx, network, host)
 				conn, seen := &tapped{Conn: inner}, make(map[string]bool)
 				conn.see = func(b []byte) {
 					assert.EqualValues(t, len(b)-4, binary.BigEndian.Uint32(b))
@@ -81,9 +117,10 @@ func TestKgoWritesWholeRequestsOnConnectionsOfTheirKindAfterItsHook(t *testing.T
 				}
 				return conn, err
 			}))
-		last(c, kmsg.Fetch, func(r *kmsg.FetchRequest) int32 {
-			waits.Store(r.SessionEpoch == -1, r.MaxWaitMillis)
-			return 0
+		c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			fetch := r.(*kmsg.FetchRequest)
+			waits.Store(fetch.SessionEpoch == -1, fetch.MaxWaitMillis)
+			return nil, nil, false
 		})
 		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 		require.Equal(t, 1, cl.PollFetches(t.Context()).NumRecords())
@@ -117,12 +154,9 @@ func TestKgoTellsItsClusterWithoutARequest(t *testing.T) {
 		cl := newCluster(t, kfake.ClusterID("id")).client(kgo.MetadataMaxAge(time.Hour))
 		assert.Empty(t, cl.DiscoveredBrokers())
 		require.NoError(t, cl.Ping(t.Context()))
-		time.Sleep(50 * minute)
-		over, cancel := context.WithCancel(t.Context())
-		cancel()
-		resp, err := cl.RequestCachedMetadata(over, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}, 0)
-		require.NoError(t, err)
-		assert.Len(t, resp.Brokers, 3)
-		assert.Equal(t, new("id"), resp.ClusterID)
+		time.Sleep(50 * time.Minute)
+		id, brokers := KnownBrokers(cl)
+		assert.Len(t, brokers, 3)
+		assert.Equal(t, "id", id)
 	})
 }

@@ -1,0 +1,69 @@
+//go:build synctests
+
+package client_test
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/kgox"
+)
+
+func TestAClientWithBorrowedHooksAndDialerIsIndependent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c.overrideFor("lender", "acks", "1")
+		lender := c.live([]kgo.Opt{kgo.ClientID("lender"), kgo.DisableIdempotentWrite()})
+		require.NoError(t, lender.Refresh(t.Context()))
+		borrowed := []kgo.Opt{
+			kgo.ClientID("borrower"), kgo.DisableIdempotentWrite(),
+			kgo.WithHooks(lender.OptValue(kgo.WithHooks)), kgo.Dialer(lender.OptValue(kgo.Dialer).(kgox.DialFunc)),
+		}
+		acks := last(c, kmsg.Produce, acksOf)
+		produce := func(cl *kgo.Client) int32 {
+			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+			return acks.Load()
+		}
+		managed := c.live(borrowed)
+		require.NoError(t, managed.Refresh(t.Context()))
+		assert.Len(t, c.reports("borrower"), 1)
+		for _, borrower := range []*kgo.Client{managed.Client, c.client(borrowed...)} {
+			assert.EqualValues(t, -1, produce(borrower))
+			borrower.Close()
+		}
+		require.NoError(t, lender.Refresh(t.Context()))
+		assert.EqualValues(t, 1, produce(lender.Client))
+	})
+}
+
+// This test uses real sockets, because kgo.DialTLSConfig excludes a custom dialer.
+func TestABorrowedDialerKeepsTLS(t *testing.T) {
+	serverTLS, clientTLS := certificate(t)
+	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.TLS(serverTLS))
+	require.NoError(t, err)
+	defer c.Close()
+	seeds := kgo.SeedBrokers(c.ListenAddrs()...)
+	lender, err := client.New([]kgo.Opt{seeds, kgo.DialTLSConfig(clientTLS)})
+	require.NoError(t, err)
+	defer lender.Close()
+	dialer := kgo.Dialer(lender.OptValue(kgo.Dialer).(kgox.DialFunc))
+	p, err := client.NewPlugin([]kgo.Opt{seeds})
+	require.NoError(t, err)
+	for position, opts := range map[string][]kgo.Opt{
+		"before": append([]kgo.Opt{dialer}, p.Opts()...),
+		"after":  append(p.Opts(), dialer),
+	} {
+		cl, err := kgo.NewClient(opts...)
+		require.NoError(t, err)
+		err = cl.Ping(t.Context())
+		cl.Close()
+		require.NoError(t, err, position)
+	}
+}

@@ -1,0 +1,89 @@
+//go:build synctests
+
+package client_test
+
+import (
+	"crypto/tls"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/client"
+)
+
+var errSelfTest = errors.New("an assumption failed")
+
+type warningCounter struct{ atomic.Int32 }
+
+func (*warningCounter) Level() kgo.LogLevel                { return kgo.LogLevelWarn }
+func (w *warningCounter) Log(kgo.LogLevel, string, ...any) { w.Add(1) }
+
+func TestInTheFallbackAPluginOnlyReports(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c.override("acks", "1")
+		var warnings warningCounter
+		kopts := c.opts(kgo.ClientID("app"), kgo.DisableIdempotentWrite())
+		p, err := client.NewPluginAfterSelfTest(errSelfTest, kopts, client.WithLogger(&warnings), client.Principal("ANONYMOUS"))
+		require.NoError(t, err)
+		assert.Len(t, p.Opts(), len(kopts)+1, "no dialer and no retry timeout")
+		first := c.client(p.Opts()...)
+		second := c.client(p.Opts()...)
+		assert.Equal(t, []kgo.Hook{p}, first.OptValue(kgo.WithHooks))
+		require.NoError(t, first.Ping(t.Context()))
+		require.NoError(t, second.Ping(t.Context()))
+		time.Sleep(3 * minute)
+
+		acks := last(c, kmsg.Produce, acksOf)
+		require.NoError(t, first.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+		assert.EqualValues(t, -1, acks.Load())
+		assert.Len(t, c.reports("app"), 2)
+		require.ErrorIs(t, p.Status().Err, errSelfTest)
+		assert.Empty(t, p.Status().Overrides)
+		assert.EqualValues(t, 1, warnings.Load())
+		second.Close()
+		assert.Len(t, c.reports("app"), 1)
+	})
+}
+
+func TestInTheFallbackAReporterStillReports(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(client.Setup{Interval: minute})
+		var warnings warningCounter
+		r := client.NewReporterAfterSelfTest(errSelfTest, client.WithLogger(&warnings))
+		cl := c.client(kgo.ClientID("app"), kgo.WithHooks(r))
+		require.NoError(t, cl.Ping(t.Context()))
+		time.Sleep(3 * minute)
+		assert.Equal(t, []kgo.Hook{r}, cl.OptValue(kgo.WithHooks))
+		assert.Len(t, c.reports("app"), 1)
+		require.ErrorIs(t, r.Status(cl).Err, errSelfTest)
+		assert.EqualValues(t, 1, warnings.Load())
+	})
+}
+
+func TestInTheFallbackOptionsKeepTLSAndAreValidated(t *testing.T) {
+	config := new(tls.Config)
+	p, err := client.NewPluginAfterSelfTest(errSelfTest, []kgo.Opt{kgo.SeedBrokers(newCluster(t).ListenAddrs()...), kgo.DialTLSConfig(config), kgo.DisableClientMetrics()})
+	require.NoError(t, err)
+	cl, err := client.NewFromPlugin(p)
+	require.NoError(t, err)
+	cl.Close()
+	assert.Same(t, config, cl.OptValue(kgo.DialTLSConfig))
+	require.ErrorIs(t, cl.Status().Err, errSelfTest)
+
+	_, err = client.NewPluginAfterSelfTest(errSelfTest, []kgo.Opt{kgo.SeedBrokers()})
+	require.Error(t, err)
+
+	p, err = client.NewPluginAfterSelfTest(errSelfTest, newCluster(t).opts(kgo.ClientID(strings.Repeat("x", 255))), client.EnforceIdentifierLimits())
+	require.NoError(t, err)
+	_, err = client.NewFromPlugin(p)
+	require.Error(t, err)
+}

@@ -1,0 +1,54 @@
+// Package kgox holds every use of franz-go behavior that franz-go does not document.
+//
+// Applications choose their franz-go version, so [Check] verifies the assumptions at run time. If it
+// returns an error, do not call [Inspect], [ReplaceHook] or [RefuseSASL], and do not install a dialer
+// or a retry timeout. [Dialer] relies on no assumption for TLS.
+//
+// # Assumptions that Check verifies
+//
+// NewClient calls OnNewClient hooks in order, before it starts anything, and a panic in a hook ends
+// NewClient.
+//   - Test: TestKgoHasStartedNothingWhenItCallsTheFirstHook
+//   - Upstream API: OptValue for a list of options, without a client
+//
+// OptValue returns the slices of hooks and SASL mechanisms that the client uses, and no other client
+// shares them.
+//   - Test: TestKgoLetsAHookReplaceHooksAndMechanismsOfOneClient
+//   - Upstream API: hooks that receive their client, and an OnNewClient that can return an error
+//
+// OptValue returns the same function value that Dialer or RetryTimeoutFn received. Dialer and
+// DialTLSConfig exclude each other, and DialTLSConfig(nil) removes an earlier TLS configuration.
+//   - Test: TestKgoPassesTheSelfTest
+//   - Upstream API: an option that wraps each connection after the TLS handshake
+//
+// Without RetryTimeoutFn, OptValue returns kgo's default function, which can be recognized by its
+// code. That function returns the session timeout for JoinGroup, SyncGroup and Heartbeat.
+//   - Test: TestKgoPassesTheSelfTest
+//   - Upstream API: Client.UpdateSessionTimeout
+//
+// OnBrokerConnect receives the dialer's connection before any request other than ApiVersions and SASL.
+// Each Write is one whole request without header tags, and kgo reads only while a response is due.
+// Produce, Fetch and JoinGroup use separate connections. Package override relies on all of this.
+//   - Test: TestKgoWritesWholeRequestsOnConnectionsOfTheirKindAfterItsHook, TestKgoPassesTheSelfTest
+//   - Upstream API: setters like UpdateFetchMaxBytes, or a hook that can edit a request
+//
+// With a canceled context, RequestCachedMetadata returns the known brokers and the cluster ID.
+//   - Test: TestKgoTellsItsClusterWithoutARequest
+//   - Upstream API: Client.ClusterID, and the addresses of DiscoveredBrokers
+//
+// # Assumptions that only tests verify
+//
+// After UNKNOWN_MEMBER_ID or MEMBER_ID_REQUIRED, a member joins again immediately and reports no error.
+// Otherwise, a join is delayed and the application may see that error.
+//   - Test: TestKgoJoinsAgainAtOnceAndSilentlyAfterTwoErrors
+//   - Upstream API: a callback before each join
+//
+// The Fetch that closes a fetch session does not use FetchMaxWait. Otherwise, it gets the override too.
+//   - Test: TestKgoWritesWholeRequestsOnConnectionsOfTheirKindAfterItsHook
+//   - Upstream API: Client.UpdateFetchMaxWait
+//
+// OptValues works after Close, and kgo's defaults can be recognized by their code or package. Otherwise,
+// a report omits a key or does not mark its value as the default.
+//   - Test: the tests of package pushconfig
+//   - Upstream API: a way to ask whether an option was set
+package kgox

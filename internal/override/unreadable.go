@@ -1,0 +1,83 @@
+package override
+
+import (
+	"encoding/binary"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// unknownRequest is the key of a write that is too short to contain one.
+const unknownRequest kmsg.Key = -1
+
+func keyOf(b []byte) kmsg.Key {
+	if len(b) < 6 {
+		return unknownRequest
+	}
+	return kmsg.Key(binary.BigEndian.Uint16(b[4:]))
+}
+
+// hasUnknownLayout reports whether a request could carry an override, but cannot be parsed.
+func hasUnknownLayout(key kmsg.Key, b []byte) bool {
+	if _, ok := layouts[key]; !ok {
+		return false
+	}
+	_, ok := parse(b)
+	return !ok
+}
+
+// affects reports whether an override depends on the connection that kgo uses for a request.
+func affects(request kmsg.Key, key string) bool {
+	switch request {
+	case unknownRequest:
+		return true
+	case kmsg.Produce:
+		return key == dynconfig.Acks
+	case kmsg.Fetch:
+		return key == dynconfig.FetchMaxWait || key == dynconfig.FetchMinBytes
+	case kmsg.JoinGroup, kmsg.SyncGroup:
+		return key == dynconfig.SessionTimeout || key == dynconfig.HeartbeatInterval
+	default:
+		return key == dynconfig.HeartbeatInterval
+	}
+}
+
+// markUnreadable records that a connection's requests leave without overrides. Until it is closed,
+// those overrides do not count as applied, even if requests to other brokers carry them.
+func (o *Overrides) markUnreadable(c *conn, request kmsg.Key) {
+	o.mu.Lock()
+	_, marked := o.unreadableConns[c]
+	o.unreadableConns[c] = request
+	o.mu.Unlock()
+	if !marked {
+		o.cl.OnChange()
+	}
+}
+
+// forget removes a closed connection. Its overrides stay unreadable until a request carries them.
+func (o *Overrides) forget(c *conn) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	request, marked := o.unreadableConns[c]
+	if !marked {
+		return
+	}
+	delete(o.unreadableConns, c)
+	for key := range *o.values.Load() {
+		if affects(request, key) {
+			o.last[key] = sent{why: Unreadable}
+		}
+	}
+}
+
+func (o *Overrides) isUnreadable(key string) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, request := range o.unreadableConns {
+		if affects(request, key) {
+			return true
+		}
+	}
+	return o.last[key].why == Unreadable && key != dynconfig.HeartbeatInterval
+}

@@ -1,0 +1,56 @@
+package override
+
+import (
+	"bytes"
+	"io"
+	"net"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func writeCopy(t *testing.T, c net.Conn, b []byte) {
+	t.Helper()
+	_, err := c.Write(bytes.Clone(b))
+	require.NoError(t, err)
+}
+
+func TestAConnectionStopsParsingAfterAWriteThatIsNotOneRequest(t *testing.T) {
+	produce := frame(plainProduce(-1), 9, 0)
+	for _, first := range [][]byte{produce[:4], produce[:20], slices.Repeat(produce, 2)} {
+		inner := new(script)
+		c := over(inner, values{acksKey: 1})
+		writeCopy(t, c, first)
+		writeCopy(t, c, produce) // could be the value of a record
+		assert.Equal(t, slices.Concat(first, produce), inner.wrote)
+
+		o := overridesOf(c)
+		other := Wrap(new(script))
+		o.Bind(other)
+		writeCopy(t, other, produce)
+		_, why, carried := o.InForce(acksKey)
+		assert.False(t, carried, "one connection does not carry the override")
+		assert.Equal(t, Unreadable, why)
+
+		require.NoError(t, c.Close())
+		_, _, carried = o.InForce(acksKey)
+		assert.False(t, carried, "no request was sent since")
+		writeCopy(t, other, produce)
+		_, _, carried = o.InForce(acksKey)
+		assert.True(t, carried)
+	}
+}
+
+func TestResponsesStayInOrderWhenAConnectionWithoutAcksStopsParsing(t *testing.T) {
+	fromBroker := []byte{0, 0, 0, 4, 0, 0, 0, 1, 0, 0, 0, 4, 0, 0, 0, 2}
+	c := over(&script{responses: fromBroker}, values{acksKey: 0})
+	writeCopy(t, c, frame(plainProduce(-1), 9, 0))
+	writeCopy(t, c, slices.Concat(frame(plainProduce(-1), 9, 1), frame(plainProduce(-1), 9, 2)))
+	got, err := io.ReadAll(c)
+	require.ErrorIs(t, err, errEnd)
+	local, found := bytes.CutSuffix(got, fromBroker)
+	assert.True(t, found)
+	assert.NotEmpty(t, local)
+}

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"time"
@@ -55,12 +54,12 @@ func (a *Admin) Now() time.Time { return a.clock.Now() }
 
 // visit begins a conversation with the cluster.
 func (a *Admin) visit() *control.Visit {
+	logger := panics.Logger{Own: a.o.logger, Client: kgox.Option[kgo.Logger](a.cl, kgo.WithLogger)}
+	dial, tlsConfig := kgox.Dialer(a.cl)
 	return control.New(control.Config{
-		Clock: a.clock, Hooks: kgox.Option[[]kgo.Hook](a.cl, kgo.WithHooks),
-		OnPanic: func(err *panics.Error) { logPanic(a.o, a.cl, kgo.LogLevelError, err) },
-		Client:  a.cl, Dial: kgox.Option[control.DialFunc](a.cl, kgo.Dialer), TLS: kgox.Option[*tls.Config](a.cl, kgo.DialTLSConfig),
+		Client: a.cl, Dial: dial, TLS: tlsConfig, Hooks: kgox.Option[[]kgo.Hook](a.cl, kgo.WithHooks),
 		Transport: a.o.transport, Names: a.o.names, Protocol: a.o.protocol, User: a.o.user,
-		Log: func(level kgo.LogLevel, msg string, keyvals ...any) { logTo(a.o, a.cl, level, msg, keyvals...) },
+		Clock: a.clock, Log: logger.Log, OnPanic: logger.Panic,
 	}).Visit()
 }
 

@@ -231,18 +231,9 @@ func (a *agent) OnClientClosed(cl *kgo.Client) {
 }
 
 func (a *agent) log(level kgo.LogLevel, msg string, keyvals ...any) {
-	safeLog(loggerOf(a.o, a.cl), a.onPanic, level, msg, keyvals...)
+	loggerOf(a.o, a.cl).LogOr(a.onPanic, level, msg, keyvals...)
 }
 
-// logTo logs with the logger of the options, or of the client if there is none.
-func logTo(o *options, cl *kgo.Client, level kgo.LogLevel, msg string, keyvals ...any) {
-	onPanic := func(err *panics.Error) { logPanic(o, cl, kgo.LogLevelError, err) }
-	safeLog(loggerOf(o, cl), onPanic, level, msg, keyvals...)
-}
-
-func loggerOf(o *options, cl *kgo.Client) kgo.Logger {
-	if o.logger != nil {
-		return o.logger
-	}
-	return kgox.Option[kgo.Logger](cl, kgo.WithLogger)
+func loggerOf(o *options, cl *kgo.Client) panics.Logger {
+	return panics.Logger{Own: o.logger, Client: kgox.Option[kgo.Logger](cl, kgo.WithLogger)}
 }

@@ -39,7 +39,7 @@ func (a *agent) takeOverrides() {
 	ready := make(chan struct{})
 	a.releaseJoin = sync.OnceFunc(func() { close(ready) })
 	a.ov = override.New(override.Client{
-		Ready: ready, OnChange: a.notify, OnConnLost: a.cl.ForceMetadataRefresh,
+		Ready: ready, OnChange: a.notify, OnConnLost: a.cl.ForceMetadataRefresh, OnPanic: a.onPanic,
 		Group:             kgox.Option[string](a.cl, kgo.ConsumerGroup),
 		HeartbeatInterval: kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval),
 		FetchMaxWait:      kgox.Option[time.Duration](a.cl, kgo.FetchMaxWait),

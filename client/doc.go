@@ -68,6 +68,12 @@
 // The client never fails because of this package. New and NewPlugin return mistakes in
 // options. Everything else is in Status, in Hooks and in the log.
 //
+// A panic on one of kcfg's goroutines does not end the application, even if it comes from the
+// application's hooks, logger, dialer or SASL mechanism. kcfg logs the stack and sets Status.Err.
+// Overrides stay applied, and trials still expire.
+//
+// If the franz-go version fails kcfg's self-test, clients only report, and Status.Err says why.
+//
 // # For operators
 //
 // [Admin] reads reports, alters overrides, sets up the topics, and describes and alters

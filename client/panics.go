@@ -8,7 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/panics"
 )
 
@@ -41,27 +40,6 @@ func (a *agent) panicHandler(latest *atomic.Pointer[panics.Error]) panics.Handle
 		if _, repeated := a.panics.logged.LoadOrStore(err.Error(), true); repeated {
 			level = kgo.LogLevelDebug
 		}
-		logPanic(a.o, a.cl, level, err)
-	}
-}
-
-// logPanic logs a panic with its stack. If the logger of WithLogger panics too, logPanic falls
-// back to the kgo client's logger.
-func logPanic(o *options, cl *kgo.Client, level kgo.LogLevel, err *panics.Error) {
-	for _, logger := range []kgo.Logger{o.logger, kgox.Option[kgo.Logger](cl, kgo.WithLogger)} {
-		logged := logger != nil
-		onPanic := func(*panics.Error) { logged = false }
-		safeLog(logger, onPanic, level, "kcfg: recovered from a panic", "err", err, "stack", err.Stack)
-		if logged {
-			return
-		}
-	}
-}
-
-// safeLog logs a line, unless the logger is nil.
-func safeLog(logger kgo.Logger, onPanic panics.Handler, level kgo.LogLevel, msg string, keyvals ...any) {
-	defer onPanic.Recover("the logger", nil)
-	if logger != nil && logger.Level() >= level {
-		logger.Log(level, msg, keyvals...)
+		loggerOf(a.o, a.cl).PanicAt(level, err)
 	}
 }

@@ -109,7 +109,7 @@ func (p *Plugin) OnNewClient(cl *kgo.Client) {
 		way, err = d.join(way)
 	}
 	if err != nil {
-		logTo(p.o, cl, kgo.LogLevelError, "kcfg: this client sends nothing", "err", err)
+		loggerOf(p.o, cl).Log(kgo.LogLevelError, "kcfg: this client sends nothing", "err", err)
 		refuse(cl, p, err)
 		p.mu.Lock()
 		defer p.mu.Unlock()

@@ -78,7 +78,7 @@ func (c *conn) Write(b []byte) (int, error) {
 		if !o.cl.NoAck {
 			o.patchAcks(b)
 		} else if c.noAck.Load() == nil {
-			c.noAck.Store(newResponses(c.Conn, o.cl.OnConnLost))
+			c.noAck.Store(newResponses(c.Conn, o.cl.OnConnLost, o.cl.OnPanic))
 		}
 	}
 	if s := c.noAck.Load(); s != nil {

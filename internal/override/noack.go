@@ -11,15 +11,18 @@ import (
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/internal/panics"
 )
 
 // responses gives kgo a response to each Produce on a connection. Brokers send none for
 // records with acks=0, which kgo does not know of if that is an override.
 type responses struct {
 	net.Conn
-	onLost func()
-	closed atomic.Bool
-	noAck  atomic.Bool // records left with acks=0
+	onLost  func()
+	onPanic panics.Handler
+	closed  atomic.Bool
+	noAck   atomic.Bool // records left with acks=0
 
 	mu      sync.Mutex
 	waiting []response // what kgo waits for, in its order
@@ -42,8 +45,8 @@ type response struct {
 	unframed bool // stands for everything that the broker sends from here on
 }
 
-func newResponses(inner net.Conn, onLost func()) *responses {
-	return &responses{Conn: inner, onLost: onLost, reading: make(chan struct{}, 1), buf: bufio.NewReaderSize(inner, 512)}
+func newResponses(inner net.Conn, onLost func(), onPanic panics.Handler) *responses {
+	return &responses{Conn: inner, onLost: onLost, onPanic: onPanic, reading: make(chan struct{}, 1), buf: bufio.NewReaderSize(inner, 512)}
 }
 
 // write writes a request with the override of acks in it.
@@ -161,7 +164,7 @@ func (s *responses) watch() {
 	select {
 	case s.reading <- struct{}{}:
 		go func() {
-			_, _ = s.await()
+			s.onPanic.Run("the connection", func() { _, _ = s.await() })
 			<-s.reading
 		}()
 	default: // it runs

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/panics"
 )
 
 // Client is what has to be known of a kgo client.
@@ -28,6 +29,8 @@ type Client struct {
 	// acks=0 by an override. Some may be lost, and more will be until the client finds
 	// the new leader: force a metadata refresh. It must not block.
 	OnConnLost func()
+	// OnPanic receives a panic of the application's connection on a goroutine of this package.
+	OnPanic panics.Handler
 }
 
 // Overrides are the overrides of one client. Its connections share them.

@@ -31,6 +31,8 @@ type Group struct {
 	lastBeat time.Time // the same, or the last heartbeat that was added; zero for no member
 	// mayRejoin is set from the SyncGroup response until the next JoinGroup or forced rejoin.
 	mayRejoin bool
+	// throttledUntil is when the throttle in the response to the last added heartbeat ends.
+	throttledUntil time.Time
 }
 
 // Want sets the session timeouts for the next joins, the best first. If they are other ones than

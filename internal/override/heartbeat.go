@@ -42,6 +42,9 @@ func (o *Overrides) UntilHeartbeat() time.Duration {
 	if time.Since(g.kgoBeat) > 2*o.cl.HeartbeatInterval {
 		return o.interval()
 	}
+	if throttle := time.Until(g.throttledUntil); throttle > 0 {
+		return min(throttle, o.interval())
+	}
 	wait := time.Until(g.lastBeat.Add(o.interval()))
 	if wait <= 0 {
 		g.lastBeat = time.Now()
@@ -66,6 +69,7 @@ func (o *Overrides) AddHeartbeat(ctx context.Context, member, other *kgo.Client)
 	if err != nil {
 		return err
 	}
+	o.Group.throttle(time.Duration(resp.ThrottleMillis) * time.Millisecond)
 	if resp.ErrorCode != kerr.RebalanceInProgress.Code {
 		return kerr.ErrorForCode(resp.ErrorCode)
 	}
@@ -75,6 +79,14 @@ func (o *Overrides) AddHeartbeat(ctx context.Context, member, other *kgo.Client)
 		member.ForceRebalance()
 	}
 	return nil
+}
+
+// throttle pauses the added heartbeats. If the next heartbeat waited inside kgo instead, kgo would
+// close the idle connection and send it early on a new one, which extends the member's session.
+func (g *Group) throttle(d time.Duration) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.throttledUntil = time.Now().Add(d)
 }
 
 // progress changes whenever kgo sends a group request.

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/client"
-	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
 // app is an application with one client.
@@ -69,16 +68,14 @@ func (r *run) start(c config) *app {
 }
 
 func (r *run) clientOpts(c config) []kgo.Opt {
-	millis := func(key string) time.Duration { return time.Duration(c.own[key]) * time.Millisecond }
 	opts := []kgo.Opt{
 		kgo.SeedBrokers(r.cluster().Addrs()...), kgo.ClientID(c.id), kgo.Rack(c.rack), kgo.MetadataMaxAge(interval),
 		kgo.RetryBackoffFn(func(int) time.Duration { return time.Second }), // without jitter
 		kgo.DisableClientMetrics(), // they are pushed at random times
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
-		kgo.RequiredAcks(map[int]kgo.Acks{-1: kgo.AllISRAcks(), 0: kgo.NoAck(), 1: kgo.LeaderAck()}[c.own[dynconfig.Acks]]),
 		kgo.ConsumeTopics(topic), kgo.FetchMaxBytes(c.maxBytes),
-		kgo.FetchMinBytes(int32(c.own[dynconfig.FetchMinBytes])), kgo.FetchMaxWait(millis(dynconfig.FetchMaxWait)),
 	}
+	opts = append(opts, r.valueOpts(c.own)...)
 	switch c.producer {
 	case "plain":
 		opts = append(opts, kgo.DisableIdempotentWrite())
@@ -99,7 +96,6 @@ func (r *run) clientOpts(c config) []kgo.Opt {
 	}
 	return append(opts,
 		kgo.ConsumerGroup(group),
-		kgo.SessionTimeout(millis(dynconfig.SessionTimeout)), kgo.HeartbeatInterval(millis(dynconfig.HeartbeatInterval)),
 		map[kind]kgo.Opt{
 			cooperative: kgo.Balancers(kgo.CooperativeStickyBalancer()),
 			sticky:      kgo.Balancers(kgo.StickyBalancer()),

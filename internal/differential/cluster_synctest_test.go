@@ -46,6 +46,9 @@ func (r *run) newCluster(id string) *cluster {
 	if r.transport == "RPCs" {
 		opts = append(opts, fakebroker.Policy(nil), fakebroker.DynamicConfigs())
 	}
+	if r.useTLS {
+		opts = append(opts, fakebroker.TLS(r.tlsConfig))
+	}
 	if r.mechanism != "" {
 		for _, user := range r.users() {
 			opts = append(opts, fakebroker.SASL(fakebroker.User{Mechanism: r.mechanism, Name: user, Password: "p"}))
@@ -69,7 +72,7 @@ func (r *run) newCluster(id string) *cluster {
 
 // connectOpts returns the options that reach a cluster as the current user.
 func (r *run) connectOpts(c *cluster) []kgo.Opt {
-	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.Dialer(r.dial)}
+	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.Dialer(r.dialer(new(link)))}
 	switch r.mechanism {
 	case "PLAIN":
 		return append(opts, kgo.SASL(plain.Plain(func(context.Context) (plain.Auth, error) {

@@ -13,6 +13,16 @@
 // requests, joins, generations, assignments, lost partitions, records and errors must be
 // equal. The numbers of other requests may differ by a factor.
 //
+// A seed also makes a scenario: a group in which one member, the subject, has overrides. The
+// scenario runs with each fault: a rebalance, a lost coordinator, a throttle, a slow link or a
+// denied write. It then runs again with bare kgo that has the applied values in its options.
+// Callbacks, the number of owned partitions, records, produce results and errors must match, to
+// within one configured heartbeat interval plus the 500ms that the other members take to notice.
+// A healthy rebalance must match to within the overridden interval. Some seeds use TLS.
+//
+// To cover a new key, add it to kgoOptions, scenarioValues, ownValues and overrideValues, and
+// describe the values that a client must refuse in usable.
+//
 //	go test -tags synctests ./internal/differential                 a few fixed seeds
 //	go test -tags synctests ./internal/differential -seeds.for=1m   and random ones
 //	go test -tags synctests ./internal/differential -seed=7 -v      one seed, with its steps

@@ -28,6 +28,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func TestAClientIsNeverWorseOffThanBareKgo(t *testing.T) {
 	if *oneSeed != 0 {
 		testSeed(t, *oneSeed)
+		testFaults(t, *oneSeed)
 		return
 	}
 	for _, seed := range []uint64{12, 14, 15} {
@@ -35,7 +36,20 @@ func TestAClientIsNeverWorseOffThanBareKgo(t *testing.T) {
 	}
 	for seed, end := *seedsFrom, time.Now().Add(*seedsFor); time.Now().Before(end); seed++ {
 		testSeed(t, seed)
+		testFaults(t, seed)
 	}
+}
+
+// testFaults runs the scenario of a seed once with each fault.
+func testFaults(t *testing.T, seed uint64) {
+	t.Helper()
+	t.Run(fmt.Sprint("faults,seed=", seed), func(t *testing.T) {
+		s := newScenario(seed)
+		for _, f := range faults {
+			s.fault = f
+			t.Run(f.name, func(t *testing.T) { testScenario(t, s) })
+		}
+	})
 }
 
 func testSeed(t *testing.T, seed uint64) {

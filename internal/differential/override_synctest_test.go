@@ -58,16 +58,19 @@ func (r *run) wanted(a *app, key string) (int, bool) {
 
 // usable reports whether a client has to apply a value. It does not ask dynconfig.Decide, which
 // is under test.
-func (r *run) usable(c config, key string, value int) bool {
+func (s *situation) usable(c config, key string, value int) bool {
 	switch key {
 	case dynconfig.Acks:
 		return value == c.own[key] || c.producer == "plain" && c.own[key] != 0
 	case dynconfig.SessionTimeout:
-		return r.classic() && c.producer != "transactional" && value != tooLong
+		return s.classic() && c.producer != "transactional" && value != tooLong && value > c.own[dynconfig.HeartbeatInterval]
 	case dynconfig.HeartbeatInterval:
-		return r.classic() && value <= c.own[key]
+		return s.classic() && value <= c.own[key]
+	case dynconfig.FetchMaxWait:
+		const halfOverhead = 5000 // of kgo.RequestTimeoutOverhead
+		return s.kind != share && value != 0 && value <= c.own[key]+halfOverhead
 	}
-	return r.kind != share && value != 0
+	return s.kind != share && value != 0
 }
 
 // allowed returns the values that a client may carry while it comes to rest.

@@ -4,6 +4,7 @@ package differential_test
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"slices"
 	"strconv"
@@ -37,6 +38,7 @@ type run struct {
 	seen recorder
 	apps map[string]*app
 
+	tlsConfig    *tls.Config
 	clusters     []*cluster
 	clusterIndex int
 	userIndex    atomic.Int32
@@ -49,16 +51,26 @@ type run struct {
 func (r *run) cluster() *cluster { return r.clusters[r.clusterIndex] }
 func (r *run) user() string      { return r.users()[r.userIndex.Load()] }
 
+// newRun starts the first cluster. Call it in a synctest bubble.
+func newRun(t *testing.T, s *situation, m mode) *run {
+	t.Helper()
+	t.Cleanup(func() { time.Sleep(time.Minute) }) // for the bytes that are on their way
+	r := &run{situation: s, t: t, mode: m, apps: map[string]*app{}, overrides: map[target]int{}, everSet: map[target][]int{}}
+	r.net.Latency = time.Millisecond // a request and what follows from it never race
+	r.seen.carried = map[setting]int{}
+	r.seen.take()
+	if s.useTLS {
+		r.tlsConfig = newTLSConfig(t)
+	}
+	r.clusters = append(r.clusters, r.newCluster("first"))
+	return r
+}
+
 // play returns the outcome of each step.
 func play(t *testing.T, s *situation, m mode) (outcomes []outcome) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // for the bytes that are on their way
-		r := &run{situation: s, t: t, mode: m, apps: map[string]*app{}, overrides: map[target]int{}, everSet: map[target][]int{}}
-		r.net.Latency = time.Millisecond // a request and what follows from it never race
-		r.seen.carried = map[setting]int{}
-		r.seen.take()
-		r.clusters = append(r.clusters, r.newCluster("first"))
+		r := newRun(t, s, m)
 		if s.kind == noGroup {
 			r.clusters = append(r.clusters, r.newCluster("second"))
 		}

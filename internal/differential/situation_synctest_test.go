@@ -32,6 +32,7 @@ type situation struct {
 	transport string // topics, RPCs or none
 	mechanism string // of SASL, empty for none
 	static    bool
+	useTLS    bool
 	configs   []config
 	steps     []step
 }
@@ -65,7 +66,7 @@ var (
 		dynconfig.SessionTimeout:    {15_000, 30_000, 40_000, tooLong},
 		dynconfig.HeartbeatInterval: {1000, 2000, 14_000},
 		dynconfig.FetchMinBytes:     {2, 50_000},
-		dynconfig.FetchMaxWait:      {0, 3000, 6000},
+		dynconfig.FetchMaxWait:      {0, 3000, 6000, 14_000},
 	}
 )
 
@@ -105,6 +106,7 @@ func newSituation(seed uint64) *situation {
 		s.configs = append(s.configs, c)
 	}
 	s.steps = newSteps(r, s)
+	s.useTLS = r.IntN(8) == 0
 	return s
 }
 
@@ -126,7 +128,7 @@ func (s *situation) where(m mode, i int) string {
 }
 
 func (s *situation) String() string {
-	lines := []string{fmt.Sprintf("%s, Kafka %s, transport %s, SASL %q, static %t", s.kind, s.version, s.transport, s.mechanism, s.static)}
+	lines := []string{fmt.Sprintf("%s, Kafka %s, transport %s, SASL %q, static %t, TLS %t", s.kind, s.version, s.transport, s.mechanism, s.static, s.useTLS)}
 	for _, c := range s.configs {
 		lines = append(lines, fmt.Sprintf("%+v", c))
 	}

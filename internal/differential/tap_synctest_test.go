@@ -4,6 +4,7 @@ package differential_test
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -21,12 +22,24 @@ type tap struct {
 	own  atomic.Bool // of an application's client, not of a control session
 }
 
-func (r *run) dial(ctx context.Context, network, host string) (net.Conn, error) {
-	conn, err := r.net.DialContext(ctx, network, host)
-	if err != nil {
-		return nil, err
+// dialer returns a kgo.Dialer whose connections use the given link.
+func (r *run) dialer(l *link) func(context.Context, string, string) (net.Conn, error) {
+	return func(ctx context.Context, network, host string) (net.Conn, error) {
+		conn, err := r.net.DialContext(ctx, network, host)
+		if err != nil {
+			return nil, err
+		}
+		conn = slowConn{conn, l}
+		if r.useTLS {
+			secure := tls.Client(conn, r.tlsConfig)
+			if err := secure.HandshakeContext(ctx); err != nil {
+				_ = conn.Close()
+				return nil, err
+			}
+			conn = secure
+		}
+		return &tap{Conn: &faultyConn{Conn: conn, link: l}, seen: &r.seen}, nil
 	}
-	return &tap{Conn: conn, seen: &r.seen}, nil
 }
 
 // IsPlaintext says that a client without SASL is anonymous.

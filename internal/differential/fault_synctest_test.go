@@ -1,0 +1,71 @@
+//go:build synctests
+
+package differential_test
+
+import (
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// fault is the event that disturbs a scenario. inject returns when the fault has ended.
+//
+// Durations keep clear of the session timeout. Close to it, the phase of the heartbeats decides
+// whether a member is evicted, and a heartbeat override may shift that phase.
+type fault struct {
+	name      string
+	inject    func(*scenarioRun)
+	rebalance bool // the group rebalances while all connections are healthy
+}
+
+var (
+	memberJoins = fault{name: "a member joins", rebalance: true, inject: func(r *scenarioRun) {
+		r.startPeer("c")
+	}}
+	memberLeaves = fault{name: "a member leaves", rebalance: true, inject: func(r *scenarioRun) {
+		r.peer.Close()
+	}}
+	coordinatorHangs = fault{name: "the coordinator hangs", inject: func(r *scenarioRun) {
+		r.degrade(linkState{holdGroup: true}, r.session()+50*time.Second)
+	}}
+	coordinatorResets = fault{name: "the coordinator resets connections", inject: func(r *scenarioRun) {
+		r.degrade(linkState{resetGroup: true}, r.session()+50*time.Second)
+	}}
+	coordinatorPauses = fault{name: "the coordinator hangs for less than the session", inject: func(r *scenarioRun) {
+		r.degrade(linkState{holdGroup: true}, r.session()-r.configuredHeartbeat()-3*time.Second)
+	}}
+	shortThrottle = fault{name: "a short throttle", inject: func(r *scenarioRun) {
+		r.degrade(linkState{throttle: 2 * time.Second, fetchThrottle: 900 * time.Millisecond}, 30*time.Second)
+	}}
+	longThrottle = fault{name: "a throttle longer than the session", inject: func(r *scenarioRun) {
+		throttle := r.session() + 2*time.Second
+		if r.heartbeat() != r.configuredHeartbeat() {
+			throttle += r.configuredHeartbeat()
+		}
+		r.degrade(linkState{throttle: throttle}, r.configuredHeartbeat()+time.Second)
+		time.Sleep(throttle)
+	}}
+	// The response takes 3s. An override must leave 5s, half of kgo.RequestTimeoutOverhead.
+	slowLink = fault{name: "a slow link", inject: func(r *scenarioRun) {
+		const rate = 12_000
+		r.link.set(linkState{bytesPerSecond: rate})
+		r.send("large", make([]byte, rate)) // the subject owns three partitions
+		r.degrade(linkState{bytesPerSecond: rate}, time.Minute)
+	}}
+	produceDenied = fault{name: "producing is denied", inject: func(r *scenarioRun) {
+		defer r.cluster().deny(kmsg.Produce, topic).Remove()
+		time.Sleep(20 * time.Second)
+	}}
+
+	faults = []fault{
+		memberJoins, memberLeaves, coordinatorHangs, coordinatorResets, coordinatorPauses,
+		shortThrottle, longThrottle, slowLink, produceDenied,
+	}
+)
+
+// degrade applies faults to the subject's link for a duration.
+func (r *scenarioRun) degrade(state linkState, d time.Duration) {
+	r.link.set(state)
+	time.Sleep(d)
+	r.link.set(linkState{})
+}

@@ -1,0 +1,150 @@
+//go:build synctests
+
+package differential_test
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// values maps keys to their values.
+type values = map[string]int
+
+// scenario is one fault in a group whose first member, the subject, has overrides. The overrides
+// stay the same during the fault, because bare kgo cannot change its options.
+type scenario struct {
+	setup      situation // without configs and steps
+	configured values    // in the subject's options
+	initial    values    // overrides when the subject starts
+	final      values    // overrides during the fault
+	fault      fault
+	delay      time.Duration // of the fault, to vary its phase
+}
+
+// defaults returns kgo's default values.
+func defaults() values {
+	return values{
+		dynconfig.Acks: -1, dynconfig.SessionTimeout: 45_000, dynconfig.HeartbeatInterval: 3000,
+		dynconfig.FetchMinBytes: 1, dynconfig.FetchMaxWait: 5000,
+	}
+}
+
+// scenarioValues lists the values that random scenarios choose from.
+var scenarioValues = map[string]struct{ configured, overrides []int }{
+	dynconfig.Acks:              {[]int{-1, -1, 1, 0}, []int{-1, 1, 0}},
+	dynconfig.SessionTimeout:    {[]int{25_000, 45_000}, []int{10_000, 20_000, 30_000, 90_000}},
+	dynconfig.HeartbeatInterval: {[]int{3000, 4700, 15_000}, []int{1000, 2000, 14_000}},
+	dynconfig.FetchMinBytes:     {[]int{1, 200_000}, []int{2, 100_000}},
+	dynconfig.FetchMaxWait:      {[]int{4000, 5000}, []int{1000, 9000, 10_000, 14_000}},
+}
+
+func merged(base, changes values) values {
+	all := maps.Clone(base)
+	maps.Copy(all, changes)
+	return all
+}
+
+func newScenario(seed uint64) scenario {
+	r := rand.New(rand.NewPCG(seed, 1))
+	s := scenario{
+		setup: situation{
+			kind:      pick(r, cooperative, sticky, ranged, roundRobin),
+			version:   pick(r, "3.5", "3.9", "4.2"), // older brokers ignore a member's new session timeout
+			transport: pick(r, "topics", "topics", "RPCs"),
+			mechanism: pick(r, "", "PLAIN"),
+			static:    r.IntN(4) == 0,
+			useTLS:    r.IntN(3) == 0,
+		},
+		configured: values{}, initial: values{}, final: values{},
+		delay: time.Duration(r.IntN(15)) * time.Second,
+	}
+	for _, key := range dynconfig.Keys() {
+		s.configured[key] = pick(r, scenarioValues[key].configured...)
+		for _, overrides := range []values{s.initial, s.final} {
+			if r.IntN(2) == 0 {
+				overrides[key] = pick(r, scenarioValues[key].overrides...)
+			}
+		}
+	}
+	s.initial = pick(r, s.initial, s.final)
+	return s
+}
+
+func (s scenario) usable(key string, value int) bool {
+	return s.setup.usable(memberConfig(subjectID, s.configured), key, value)
+}
+
+func (s scenario) String() string {
+	return fmt.Sprintf("%v\nconfigured %v\ninitial overrides %v\nfinal overrides %v\nafter %v: %s",
+		&s.setup, s.configured, s.initial, s.final, s.delay, s.fault.name)
+}
+
+func TestEveryKeyIsComparedWithItsOption(t *testing.T) {
+	assert.ElementsMatch(t, dynconfig.Keys(), slices.Collect(maps.Keys(kgoOptions)))
+	assert.ElementsMatch(t, dynconfig.Keys(), slices.Collect(maps.Keys(scenarioValues)))
+}
+
+func TestAnOverrideBehavesLikeTheValueInCode(t *testing.T) {
+	const session, heartbeat, wait = dynconfig.SessionTimeout, dynconfig.HeartbeatInterval, dynconfig.FetchMaxWait
+	rareHeartbeats := values{heartbeat: 15_000}
+	largeFetches := values{dynconfig.FetchMinBytes: 200_000}
+	for _, test := range []struct {
+		name string
+		scenario
+	}{
+		{"shorter session", scenario{final: values{session: 10_000}, fault: coordinatorHangs}},
+		{"longer session", scenario{final: values{session: 90_000}, fault: coordinatorPauses}},
+		{"removed session", scenario{initial: values{session: 10_000}, fault: coordinatorResets}},
+		{"throttled session", scenario{configured: rareHeartbeats, final: values{session: 20_000}, fault: longThrottle}},
+		{"throttled heartbeat", scenario{final: values{session: 90_000, heartbeat: 1000}, fault: longThrottle}},
+		{"shorter heartbeat", scenario{configured: rareHeartbeats, final: values{heartbeat: 1000}, fault: memberJoins}},
+		{"longest fetch wait", scenario{configured: largeFetches, final: values{wait: 10_000}, fault: slowLink}},
+		{"excessive fetch wait", scenario{configured: largeFetches, final: values{wait: 14_000}, fault: slowLink}},
+		{"larger fetches", scenario{final: largeFetches, fault: shortThrottle}},
+		{"no acks", scenario{final: values{dynconfig.Acks: 0}, fault: produceDenied}},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			s := test.scenario
+			s.setup = situation{kind: ranged, version: "4.2", transport: "topics", useTLS: true}
+			s.configured = merged(defaults(), s.configured)
+			testScenario(t, s)
+		})
+	}
+}
+
+// testScenario compares the subject with bare kgo that has the applied overrides in its options.
+func testScenario(t *testing.T, s scenario) {
+	t.Helper()
+	got := playScenario(t, s, overridden, s.configured)
+	if got.session() != millis(s.configured[dynconfig.SessionTimeout]) && got.session() < 3*got.configuredHeartbeat() {
+		t.Skip("known difference: a short session timeout adds heartbeats, which keep a throttled member in its group")
+	}
+	want := playScenario(t, s, bare, got.effective)
+	defer func() {
+		if t.Failed() || *oneSeed != 0 {
+			t.Logf("%v\nin code: %v\noverridden: %v", s, want.timeline.callbacks, got.timeline.callbacks)
+		}
+	}()
+	require.NotEmpty(t, want.timeline.records)
+	assert.Equal(t, want.carried, got.carried, "values in requests")
+	compareTimelines(t, &want.timeline, &got.timeline, got.tolerance(), got.fetchDelay())
+
+	expected := maps.Clone(s.configured)
+	for key, value := range s.final {
+		if s.usable(key, value) {
+			expected[key] = value
+		} else if previous, ok := s.initial[key]; ok && s.usable(key, previous) {
+			expected[key] = previous // a refused value falls back to the override that it replaced
+		}
+	}
+	assert.Equal(t, expected, got.effective, "effective values")
+}

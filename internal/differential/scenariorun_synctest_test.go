@@ -1,0 +1,221 @@
+//go:build synctests
+
+package differential_test
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+const (
+	subjectID     = "a"
+	peerHeartbeat = 500 * time.Millisecond
+	sendInterval  = 4 * time.Second
+)
+
+// scenarioRun is one run of a scenario. The subject's peers are always bare kgo.
+type scenarioRun struct {
+	*run
+	scenario      scenario
+	effective     values // the subject's options and applied overrides
+	subject, peer *kgo.Client
+	link          link // of the subject
+	timeline      timeline
+	carried       map[setting]int // by the last requests
+}
+
+// playScenario runs a scenario with the given values in the subject's options.
+func playScenario(t *testing.T, s scenario, m mode, inCode values) *scenarioRun {
+	t.Helper()
+	r := &scenarioRun{scenario: s, effective: maps.Clone(inCode)}
+	r.timeline.owned = map[string]int{}
+	synctest.Test(t, func(t *testing.T) {
+		r.run = newRun(t, &s.setup, m)
+		fake := r.cluster().Kfake()
+		for p := range int32(partitions) { // records keep flowing without the coordinator
+			require.NoError(t, fake.MoveTopicPartition(topic, p, 1-fake.CoordinatorFor(group)))
+		}
+		r.startSubject()
+
+		// This rebalance restarts kgo's heartbeat timer at the same moment in both runs.
+		r.peer = r.startPeer("b")
+		time.Sleep(50 * time.Millisecond)
+		r.subject.ForceRebalance()
+		time.Sleep(5 * time.Second)
+
+		r.timeline.begin()
+		stop := r.sendRegularly()
+		time.Sleep(12*time.Second + 250*time.Millisecond + s.delay) // never together with a record
+		s.fault.inject(r)
+		time.Sleep(20 * time.Second)
+		stop()
+		time.Sleep(45 * time.Second)
+		r.timeline.end()
+		r.carried = r.seen.take().carried // before Close sends a fetch with other values
+	})
+	return r
+}
+
+// startSubject starts the subject and waits until its final overrides are effective.
+func (r *scenarioRun) startSubject() {
+	s := r.scenario
+	opts := append(r.memberOpts(subjectID, r.effective), kgo.Dialer(r.dialer(&r.link)))
+	if r.mode == bare {
+		r.subject = r.startBare(subjectID, opts)
+		r.warmUp()
+		return
+	}
+	r.replaceOverrides(nil, s.initial)
+	cl, err := client.New(opts, client.MinAcks(client.NoAck))
+	require.NoError(r.t, err)
+	r.subject = cl.Client
+	r.poll(subjectID, r.subject)
+	r.warmUp()
+	r.replaceOverrides(s.initial, s.final)
+	time.Sleep(step{key: dynconfig.SessionTimeout}.settle())
+	r.warmUp()
+	for _, state := range cl.Status().Overrides {
+		if state.InForce != "" {
+			value, err := dynconfig.Parse(state.Key, state.InForce)
+			require.NoError(r.t, err)
+			r.effective[state.Key] = int(value)
+		}
+	}
+}
+
+// warmUp produces a record, because a consumer takes an override of acks only after that.
+func (r *scenarioRun) warmUp() {
+	require.NoError(r.t, r.subject.ProduceSync(r.t.Context(), &kgo.Record{Topic: unreadTopic}).FirstErr())
+	time.Sleep(10*time.Second + 250*time.Millisecond)
+}
+
+func (r *scenarioRun) replaceOverrides(before, after values) {
+	change := client.Alteration{Set: map[string]string{}}
+	for key, value := range after {
+		change.Set[key] = text(key, value)
+	}
+	for key := range before {
+		if _, kept := after[key]; !kept {
+			change.Delete = append(change.Delete, key)
+		}
+	}
+	if !maps.Equal(before, after) {
+		r.alter(target{user: r.user(), clientID: subjectID}, change)
+	}
+}
+
+func memberConfig(id string, inCode values) config {
+	return config{id: id, producer: "plain", own: inCode, maxBytes: 1 << 20}
+}
+
+// memberOpts disables commits, so that a new owner reads the same records in both runs.
+func (r *scenarioRun) memberOpts(id string, inCode values) []kgo.Opt {
+	return slices.Concat(r.connectOpts(r.cluster()), r.clientOpts(memberConfig(id, inCode)), []kgo.Opt{
+		kgo.WithHooks(marker{}), kgo.DisableAutoCommit(), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.ConnIdleTimeout(15 * time.Minute), // closing an idle connection would end its throttle
+		kgo.OnPartitionsAssigned(r.timeline.callback(id, assigned)),
+		kgo.OnPartitionsRevoked(r.timeline.callback(id, revoked)),
+		kgo.OnPartitionsLost(r.timeline.callback(id, lost)),
+	})
+}
+
+func (r *scenarioRun) startPeer(id string) *kgo.Client {
+	inCode := defaults()
+	inCode[dynconfig.HeartbeatInterval] = int(peerHeartbeat.Milliseconds())
+	inCode[dynconfig.SessionTimeout] = 20_000 // outlasts the wait for the subject in a rebalance
+	return r.startBare(id, r.memberOpts(id, inCode))
+}
+
+func (r *scenarioRun) startBare(id string, opts []kgo.Opt) *kgo.Client {
+	cl, err := kgo.NewClient(opts...)
+	require.NoError(r.t, err)
+	r.poll(id, cl)
+	return cl
+}
+
+// poll consumes until the client is closed, at the latest when the run ends.
+func (r *scenarioRun) poll(id string, cl *kgo.Client) {
+	var polling sync.WaitGroup
+	polling.Go(func() {
+		for {
+			fetches := cl.PollFetches(context.Background())
+			if fetches.IsClientClosed() {
+				return
+			}
+			fetches.EachError(func(_ string, _ int32, err error) { r.timeline.failed(id, err) })
+			fetches.EachRecord(func(record *kgo.Record) { r.timeline.consumed(id, record) })
+		}
+	})
+	r.t.Cleanup(polling.Wait)
+	r.t.Cleanup(cl.Close)
+}
+
+// send makes the subject produce a record to each partition.
+func (r *scenarioRun) send(key string, value []byte) {
+	for p := range int32(partitions) {
+		record := &kgo.Record{Topic: topic, Partition: p, Key: []byte(key), Value: value}
+		r.subject.Produce(context.Background(), record, r.timeline.produced)
+	}
+}
+
+func (r *scenarioRun) sendRegularly() (stop func()) {
+	ctx, cancel := context.WithCancel(r.t.Context())
+	var sending sync.WaitGroup
+	sending.Go(func() {
+		for i := 0; ctx.Err() == nil; i++ {
+			r.send(strconv.Itoa(i), nil)
+			time.Sleep(sendInterval)
+		}
+	})
+	return func() {
+		cancel()
+		sending.Wait()
+	}
+}
+
+func (r *scenarioRun) session() time.Duration {
+	return millis(r.effective[dynconfig.SessionTimeout])
+}
+
+func (r *scenarioRun) heartbeat() time.Duration {
+	return millis(r.effective[dynconfig.HeartbeatInterval])
+}
+
+func (r *scenarioRun) configuredHeartbeat() time.Duration {
+	return millis(r.scenario.configured[dynconfig.HeartbeatInterval])
+}
+
+// tolerance returns how far apart the same event may be in two runs: one heartbeat interval of the
+// subject, and the time that a peer takes to notice. A healthy rebalance must meet the overridden
+// interval, because even an ignored override would meet the configured interval.
+func (r *scenarioRun) tolerance() time.Duration {
+	if r.scenario.fault.rebalance {
+		return r.heartbeat() + peerHeartbeat
+	}
+	return r.configuredHeartbeat() + peerHeartbeat
+}
+
+// fetchDelay returns how much later a record arrives if it just misses one of the subject's fetches.
+func (r *scenarioRun) fetchDelay() time.Duration {
+	const smallestBatch = 61
+	wait := millis(r.effective[dynconfig.FetchMaxWait])
+	switch {
+	case r.effective[dynconfig.FetchMinBytes] > smallestBatch:
+		return wait
+	case r.kind == cooperative: // new partitions wait for the fetch in flight
+		return min(wait, sendInterval)
+	}
+	return 0
+}

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"time"
@@ -55,9 +56,9 @@ func (a *Admin) Now() time.Time { return a.clock.Now() }
 // visit begins a conversation with the cluster.
 func (a *Admin) visit() *control.Visit {
 	logger := panics.Logger{Own: a.o.logger, Client: kgox.Option[kgo.Logger](a.cl, kgo.WithLogger)}
-	dial, tlsConfig := kgox.Dialer(a.cl)
 	return control.New(control.Config{
-		Client: a.cl, Dial: dial, TLS: tlsConfig, Hooks: kgox.Option[[]kgo.Hook](a.cl, kgo.WithHooks),
+		Client: a.cl, Dial: kgox.Dialer(a.cl), TLS: kgox.Option[*tls.Config](a.cl, kgo.DialTLSConfig),
+		Hooks:     kgox.Option[[]kgo.Hook](a.cl, kgo.WithHooks),
 		Transport: a.o.transport, Names: a.o.names, Protocol: a.o.protocol, User: a.o.user,
 		Clock: a.clock, Log: logger.Log, OnPanic: logger.Panic,
 	}).Visit()

@@ -152,10 +152,11 @@ func TestOnlyWhatIsStillWantedMakesAJoin(t *testing.T) {
 	})
 }
 
-func TestAShortSessionHasThreeHeartbeatsUntilTheMemberLeaves(t *testing.T) {
+func TestAddedHeartbeatsContinueUntilTheMemberLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t).setup(client.Setup{Interval: minute})
 		c.override(sessionKey, "6000")
+		c.override(dynconfig.HeartbeatInterval, "2000")
 		var beats atomic.Int32
 		last(c, kmsg.Heartbeat, func(r *kmsg.HeartbeatRequest) int32 {
 			assert.Equal(t, new("static"), r.InstanceID)

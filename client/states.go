@@ -24,8 +24,7 @@ func (a *agent) states(d dynconfig.Decision, rejoins bool) []pushconfig.Override
 		if carried {
 			s.InForce = dynconfig.Text(s.Key, value)
 		}
-		// Heartbeats may be more frequent than the override, to keep the member in its group.
-		waits := carried && value != want && s.Key != dynconfig.HeartbeatInterval || overridden && !carried
+		waits := carried && value != want || overridden && !carried
 		switch {
 		case s.State != pushconfig.Applied || !waits:
 		case why != "":

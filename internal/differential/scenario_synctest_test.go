@@ -125,9 +125,6 @@ func TestAnOverrideBehavesLikeTheValueInCode(t *testing.T) {
 func testScenario(t *testing.T, s scenario) {
 	t.Helper()
 	got := playScenario(t, s, overridden, s.configured)
-	if got.session() != millis(s.configured[dynconfig.SessionTimeout]) && got.session() < 3*got.configuredHeartbeat() {
-		t.Skip("known difference: a short session timeout adds heartbeats, which keep a throttled member in its group")
-	}
 	want := playScenario(t, s, bare, got.effective)
 	defer func() {
 		if t.Failed() || *oneSeed != 0 {

@@ -12,15 +12,12 @@ import (
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
-// interval returns how often the coordinator gets a heartbeat: as the override says, and
-// three times in a session timeout that is overridden. o.Group.mu is held.
+// interval returns how often the coordinator gets a heartbeat. A session timeout override adds no
+// heartbeats: they would keep a throttled member that the same timeout in code evicts.
 func (o *Overrides) interval() time.Duration {
 	d := o.cl.HeartbeatInterval
 	if v, ok := o.value(dynconfig.HeartbeatInterval); ok {
 		d = min(d, time.Duration(v)*time.Millisecond)
-	}
-	if g := &o.Group; g.carried != g.own {
-		d = min(d, time.Duration(g.carried)*time.Millisecond/3)
 	}
 	return d
 }

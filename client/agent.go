@@ -72,7 +72,7 @@ func newAgent(cl *kgo.Client, o *options, conns learned) *agent {
 	a.onPanic = a.panicHandler(&a.panics.other)
 	a.ctl = control.New(control.Config{
 		Client: cl, TLS: conns.tls, Dial: conns.dial,
-		Transport: o.transport, Names: o.names, Protocol: o.protocol, User: o.user, Log: a.log,
+		Transport: o.transport, Names: control.DefaultNames(o.prefix), Protocol: o.protocol, User: o.user, Log: a.log,
 		OnPanic: a.panicHandler(&a.panics.connection),
 	})
 	a.life, a.end = context.WithCancel(cl.Context())

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -52,7 +53,7 @@ func TestAnAllowListLimitsBothTransports(t *testing.T) {
 					client.ExtraConfig("app.release", "1.4", sensitive.String),
 					client.ExtraConfig("app.password", "secret", sensitive.String),
 				}
-				report, _ := newCluster(t).setup(client.Setup{}).syncOnce(nil, opts...)
+				report, _ := newCluster(t).setup(admin.Setup{}).syncOnce(nil, opts...)
 				var keys []string
 				for _, config := range report.Configs {
 					keys = append(keys, config.Entry().Key)
@@ -95,7 +96,7 @@ func TestAnAllowListRejectsAMisspelledKey(t *testing.T) {
 
 func TestAnAllowListChangesNoDecisionAndLeaksNoValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		var overrides []dynconfig.Override
 		for key, value := range map[string]string{
 			"acks": "1", "session.timeout.ms": "20000", "heartbeat.interval.ms": "1000",
@@ -133,7 +134,7 @@ func TestAnAllowListChangesNoDecisionAndLeaksNoValue(t *testing.T) {
 func TestAReportGivesTheReasonForEachWithheldName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const name = "postgres://app:hunter2@db/orders"
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		report, _ := c.syncOnce([]kgo.Opt{kgo.ClientID(name), kgo.ConsumerGroup(name)}, client.Principal(name))
 		reason := sensitive.CheckValue(name).String()
 		assert.Equal(t, pushconfig.Withheld{ClientID: reason, Group: reason, User: reason}, report.Withheld)

@@ -12,13 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 func TestAClientWithBorrowedHooksAndDialerIsIndependent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		c.overrideFor("lender", "acks", "1")
 		lender := c.live([]kgo.Opt{kgo.ClientID("lender"), kgo.DisableIdempotentWrite()})
 		require.NoError(t, lender.Refresh(t.Context()))

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -23,11 +24,11 @@ import (
 // overrideFor is override for one client id.
 func (c *cluster) overrideFor(clientID, key, value string) {
 	c.t.Helper()
-	a := client.Alteration{Entity: dynconfig.User("ANONYMOUS").Client(clientID), Set: map[string]string{key: value}}
+	a := admin.Alteration{Entity: dynconfig.User("ANONYMOUS").Client(clientID), Set: map[string]string{key: value}}
 	if value == "" {
 		a.Set, a.Delete = nil, []string{key}
 	}
-	out, err := c.admin.AlterOverrides(c.t.Context(), client.Change{}, a)
+	out, err := c.admin.AlterOverrides(c.t.Context(), admin.Change{}, a)
 	require.NoError(c.t, err)
 	require.NoError(c.t, out[0].Err)
 }
@@ -37,7 +38,7 @@ func (c *cluster) overrideFor(clientID, key, value string) {
 func TestClientsOfOneListOfOptionsHaveOverridesOfTheirOwn(t *testing.T) {
 	for _, closedFirst := range []int{0, 1} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(client.Setup{Interval: minute})
+			c := newCluster(t).setup(admin.Setup{Interval: minute})
 			acks := last(c, kmsg.Produce, acksOf)
 			p, err := client.NewPlugin(c.opts(kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()))
 			require.NoError(t, err)
@@ -75,7 +76,7 @@ func TestClientsOfOneListOfOptionsHaveOverridesOfTheirOwn(t *testing.T) {
 func TestACloneLeavesTheOriginalInItsGroup(t *testing.T) {
 	for phase := range 5 { // the two heartbeat at another distance
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(client.Setup{Interval: minute})
+			c := newCluster(t).setup(admin.Setup{Interval: minute})
 			first := c.live([]kgo.Opt{kgo.ClientID("first"), kgo.ConsumerGroup("g1"), kgo.ConsumeTopics("orders")})
 			go poll(first.Client)
 			c.overrideFor("first", "session.timeout.ms", "6000")
@@ -97,7 +98,7 @@ type embedding struct{ *client.Reporter }
 
 func TestAHookThatEmbedsAReporterReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		h := embedding{client.NewReporter()}
 		for _, id := range []string{"first", "second"} {
 			require.NoError(t, c.client(kgo.ClientID(id), kgo.WithHooks(h)).Ping(t.Context()))
@@ -114,7 +115,7 @@ func TestAHookThatEmbedsAReporterReports(t *testing.T) {
 
 func TestAClientThatWasNeverUsedConnectsNowhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		busy, idle := newCluster(t).setup(client.Setup{Interval: minute}), newCluster(t).setup(client.Setup{Interval: minute})
+		busy, idle := newCluster(t).setup(admin.Setup{Interval: minute}), newCluster(t).setup(admin.Setup{Interval: minute})
 		r := client.NewReporter()
 		first := busy.client(kgo.WithHooks(r))
 		idle.client(kgo.WithHooks(r), kgo.MetadataMaxAge(time.Hour)) // kgo itself connects after that
@@ -132,7 +133,7 @@ func TestClientsOfOnePluginKeepTheirOwnDialers(t *testing.T) {
 		var first *kgo.Client
 		var clusters []*cluster
 		for i := range 3 {
-			c := newCluster(t).setup(client.Setup{Interval: minute})
+			c := newCluster(t).setup(admin.Setup{Interval: minute})
 			opts := c.opts(p.Opts()...)
 			if i == 2 { // a clone with a dialer behind
 				opts = append(first.Opts(), c.opts()...)
@@ -171,7 +172,7 @@ func TestClientsOfOneListNeverUseAnotherOnesTLS(t *testing.T) {
 
 func TestTheSecondClientOfAReporterReportsAfter15To20Seconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, hook := newCluster(t).setup(client.Setup{}), kgo.WithHooks(client.NewReporter())
+		c, hook := newCluster(t).setup(admin.Setup{}), kgo.WithHooks(client.NewReporter())
 		for range 2 {
 			require.NoError(t, c.client(hook).Ping(t.Context()))
 		}
@@ -196,7 +197,7 @@ func TestAClientNeverUsesTheDialerOfAnother(t *testing.T) {
 
 func TestAClosedClientDoesNotAnswerForItsClone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		cl := c.live(nil)
 		require.NoError(t, c.client(cl.Opts()...).Ping(t.Context()))
 		cl.Close()

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 )
 
@@ -49,7 +50,7 @@ func TestClientsAreVisibleHoweverTheyConnect(t *testing.T) {
 		kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "pw"),
 		kfake.Superuser("SCRAM-SHA-256", "bo,b=x", "pw"), kfake.Superuser("SCRAM-SHA-512", "carol", "pw"),
 	}
-	admin := kgo.SASL(plain.Auth{User: "alice", Pass: "pw"}.AsMechanism())
+	adm := kgo.SASL(plain.Auth{User: "alice", Pass: "pw"}.AsMechanism())
 	for name, tc := range map[string]struct {
 		broker []kfake.Opt
 		tls    bool
@@ -78,14 +79,14 @@ func TestClientsAreVisibleHoweverTheyConnect(t *testing.T) {
 				base := []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), dial}
 				opts := base
 				if tc.broker != nil && !tc.tls {
-					opts = append(opts, admin)
+					opts = append(opts, adm)
 				}
 				operator, err := kgo.NewClient(opts...)
 				require.NoError(t, err)
 				defer operator.Close()
-				c.admin, err = client.NewAdmin(operator)
+				c.admin, err = admin.New(operator)
 				require.NoError(t, err)
-				c.setup(client.Setup{})
+				c.setup(admin.Setup{})
 
 				reporter := client.NewReporter()
 				cl, err := kgo.NewClient(append(append(base, tc.opts...), kgo.ClientID("reports"), kgo.WithHooks(reporter))...)
@@ -111,7 +112,7 @@ func TestClientsAreVisibleHoweverTheyConnect(t *testing.T) {
 
 func TestATransactSessionIsVisibleAndTakesOverrides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		c.override("fetch.min.bytes", "7")
 		p, err := client.NewPlugin(c.opts(kgo.ClientID("receipts"), kgo.TransactionalID("x"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")))
 		require.NoError(t, err)
@@ -130,7 +131,7 @@ func TestATransactSessionIsVisibleAndTakesOverrides(t *testing.T) {
 
 func TestOneReporterServesManyClientsOfSeveralClusters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		one, two := newCluster(t).setup(client.Setup{}), newCluster(t).setup(client.Setup{})
+		one, two := newCluster(t).setup(admin.Setup{}), newCluster(t).setup(admin.Setup{})
 		reporter := client.NewReporter()
 		for _, c := range []*cluster{one, two, one, two, one} {
 			require.NoError(t, c.client(kgo.ClientID("orders"), kgo.WithHooks(reporter)).Ping(t.Context()))
@@ -143,7 +144,7 @@ func TestOneReporterServesManyClientsOfSeveralClusters(t *testing.T) {
 
 func TestAClientThatMovesToAnotherClusterReportsThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		one, two := newCluster(t).setup(client.Setup{Interval: minute}), newCluster(t, kfake.NumBrokers(1), kfake.Ports(9192), kfake.ClusterID("two")).setup(client.Setup{Interval: minute})
+		one, two := newCluster(t).setup(admin.Setup{Interval: minute}), newCluster(t, kfake.NumBrokers(1), kfake.Ports(9192), kfake.ClusterID("two")).setup(admin.Setup{Interval: minute})
 		dial := func(ctx context.Context, network, host string) (net.Conn, error) {
 			if host == two.ListenAddrs()[0] {
 				return two.dial(ctx, network, host)

@@ -76,6 +76,5 @@
 //
 // # For operators
 //
-// [Admin] reads reports, alters overrides, sets up the topics, and describes and alters
-// configurations of topics, brokers and groups.
+// Package admin reads reports, changes overrides and sets up the topics.
 package client

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -134,11 +135,11 @@ func startKafka(key, value string) (brokers []string, stop func()) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(kafka.ListenAddrs()...))
 	must(err)
 	defer cl.Close()
-	adm, err := client.NewAdmin(cl)
+	adm, err := admin.New(cl)
 	must(err)
-	_, err = adm.Setup(ctx, client.Setup{})
+	_, err = adm.Setup(ctx, admin.Setup{})
 	must(err)
-	altered, err := adm.AlterOverrides(ctx, client.Change{}, client.Alteration{Entity: dynconfig.User("ANONYMOUS"), Set: map[string]string{key: value}})
+	altered, err := adm.AlterOverrides(ctx, admin.Change{}, admin.Alteration{Entity: dynconfig.User("ANONYMOUS"), Set: map[string]string{key: value}})
 	must(err)
 	must(altered[0].Err)
 	return kafka.ListenAddrs(), kafka.Close

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 )
 
@@ -28,7 +29,7 @@ func (w *warningCounter) Log(kgo.LogLevel, string, ...any) { w.Add(1) }
 
 func TestInTheFallbackAPluginOnlyReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		c.override("acks", "1")
 		var warnings warningCounter
 		kopts := c.opts(kgo.ClientID("app"), kgo.DisableIdempotentWrite())
@@ -56,7 +57,7 @@ func TestInTheFallbackAPluginOnlyReports(t *testing.T) {
 
 func TestInTheFallbackAReporterStillReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		var warnings warningCounter
 		r := client.NewReporterAfterSelfTest(errSelfTest, client.WithLogger(&warnings))
 		cl := c.client(kgo.ClientID("app"), kgo.WithHooks(r))

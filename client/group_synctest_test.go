@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -39,7 +40,7 @@ func sessionOf(r *kmsg.JoinGroupRequest) int32 { return r.SessionTimeoutMillis }
 func TestANewSessionTimeoutTakesOneRebalanceWithinAnIntervalAndAMinute(t *testing.T) {
 	for _, n := range []int{1, 2, 5} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(client.Setup{Interval: minute})
+			c := newCluster(t).setup(admin.Setup{Interval: minute})
 			cls, generation := members(c, n)
 			time.Sleep(5 * minute)
 			before := generation()
@@ -62,7 +63,7 @@ func TestANewSessionTimeoutTakesOneRebalanceWithinAnIntervalAndAMinute(t *testin
 
 func TestAShortIntervalShortensTheWaitBeforeTheRejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: time.Second})
+		c := newCluster(t).setup(admin.Setup{Interval: time.Second})
 		session := last(c, kmsg.JoinGroup, sessionOf)
 		_, generation := members(c, 2)
 		time.Sleep(10 * time.Second)
@@ -82,7 +83,7 @@ func TestAShortIntervalShortensTheWaitBeforeTheRejoin(t *testing.T) {
 
 func TestTheFirstJoinHasTheOverride(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		c.override("session.timeout.ms", "20000")
 		session := last(c, kmsg.JoinGroup, sessionOf)
 		_, generation := members(c, 1)
@@ -94,7 +95,7 @@ func TestTheFirstJoinHasTheOverride(t *testing.T) {
 
 func TestASessionTimeoutThatTheBrokersRefuseIsTriedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		cls, generation := members(c, 1)
 		time.Sleep(minute)
 		before := generation()
@@ -109,7 +110,7 @@ func TestASessionTimeoutThatTheBrokersRefuseIsTriedOnce(t *testing.T) {
 
 func TestHeartbeatsFollowTheOverrideThroughRebalances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		var beats atomic.Int64
 		c.ControlKey(kmsg.Heartbeat.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
@@ -150,8 +151,8 @@ func TestNoOverrideOfTheGroupPutsAMemberOut(t *testing.T) {
 		{"heartbeat.interval.ms", "44000"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t, kfake.GroupMaxSessionTimeout(30*minute)).setup(client.Setup{Interval: minute}) // as Kafka
-			_, err := c.admin.AlterOverrides(t.Context(), client.Change{}, set(dynconfig.User("ANONYMOUS"), o...))
+			c := newCluster(t, kfake.GroupMaxSessionTimeout(30*minute)).setup(admin.Setup{Interval: minute}) // as Kafka
+			_, err := c.admin.AlterOverrides(t.Context(), admin.Change{}, set(dynconfig.User("ANONYMOUS"), o...))
 			require.NoError(t, err)
 			var n atomic.Int64
 			members(c, 2, lost(&n))
@@ -169,7 +170,7 @@ func TestAGroupWithoutAnOverrideDoesNotRebalance(t *testing.T) {
 	for _, version := range []*kversion.Versions{kversion.V3_9_0(), kversion.Stable()} {
 		for _, opts := range [][]kgo.Opt{{kgo.ServerSideBalancer()}, {kgo.Balancers(kgo.RangeBalancer())}, {kgo.InstanceID("first")}} {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(t, kfake.MaxVersions(version)).setup(client.Setup{})
+				c := newCluster(t, kfake.MaxVersions(version)).setup(admin.Setup{})
 				_, generation := members(c, 1, opts...)
 				members(c, 1, append(opts, kgo.InstanceID("second"))...)
 				time.Sleep(4 * minute)
@@ -188,7 +189,7 @@ func TestWhatHasNoSessionTimeoutGetsNone(t *testing.T) {
 		"transactions": {kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("g"), kgo.TransactionalID("t")},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(client.Setup{Interval: minute})
+			c := newCluster(t).setup(admin.Setup{Interval: minute})
 			cl := c.live(opts)
 			go poll(cl.Client)
 			time.Sleep(minute)
@@ -206,7 +207,7 @@ func TestWhatHasNoSessionTimeoutGetsNone(t *testing.T) {
 // The coordinator keeps the session timeout of the last join.
 func TestARemovedSessionTimeoutIsShownUntilTheNextJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: 10 * minute})
+		c := newCluster(t).setup(admin.Setup{Interval: 10 * minute})
 		c.override("session.timeout.ms", "20000")
 		cls, generation := members(c, 1)
 		time.Sleep(minute)
@@ -224,7 +225,7 @@ func TestARemovedSessionTimeoutIsShownUntilTheNextJoin(t *testing.T) {
 // A change of user or a late look is no change by an operator.
 func TestOnlyAnOperatorMakesANewGeneration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		c.unreachable.Store(true) // for the first looks: the members join without them
 		var cls []*client.Client
 		for range 2 {

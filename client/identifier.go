@@ -5,11 +5,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"unicode/utf16"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/identifier"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
@@ -36,20 +35,7 @@ const (
 // CheckIdentifier returns a *cfgerrors.IdentifierTooLargeError for a name that is longer
 // than KIP-1233 allows. Brokers from Kafka 5.0 on will refuse it.
 func CheckIdentifier(t IdentifierType, value string) error {
-	length, limit := len(value), 249
-	switch t {
-	case IdentifierMember:
-		limit = 36
-	case IdentifierOffsetMetadata:
-		limit = 4096
-	}
-	if length > limit && t != IdentifierOffsetMetadata { // a character has at least one byte
-		length = len(utf16.Encode([]rune(value)))
-	}
-	if length <= limit {
-		return nil
-	}
-	return &cfgerrors.IdentifierTooLargeError{Type: string(t), Length: length, Limit: limit}
+	return identifier.Check(string(t), value)
 }
 
 // checkNames returns an error for each name among the options of a client that is longer

@@ -6,13 +6,10 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/client"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
-	"github.com/kcfg-go/kcfg/internal/fakebroker"
 )
 
 func TestAnIdentifierMayHaveWhatKIP1233Allows(t *testing.T) {
@@ -52,21 +49,4 @@ func TestNewRefusesLongNamesIfToldTo(t *testing.T) {
 	require.NoError(t, err)
 	cl.Close()
 	assert.Contains(t, log.String(), "longer than KIP-1233 allows")
-}
-
-func TestARefusalOfALongNameIsTyped(t *testing.T) {
-	_, cl := overRPC(t, kgo.ClientID("ops"), fakebroker.IdentifierLimits())
-	_, err := adminOf(t, cl).DescribeConfigs(t.Context(), client.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: strings.Repeat("x", 250)})
-	var large *cfgerrors.IdentifierTooLargeError
-	require.ErrorAs(t, err, &large)
-	require.ErrorIs(t, err, kerr.InvalidRequest, "the broker's answer")
-}
-
-// Kafka cannot write the length of a longer string.
-func TestANameOfMoreThan32767BytesReachesNoBroker(t *testing.T) {
-	c, long := newCluster(t), strings.Repeat("x", 1<<15)
-	_, err := client.New(c.opts(kgo.ConsumerGroup(long)))
-	require.Error(t, err)
-	_, err = adminOf(t, c.client()).DescribeConfigs(t.Context(), client.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: long})
-	require.ErrorContains(t, err, "too long to encode")
 }

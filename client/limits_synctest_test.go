@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -50,7 +51,7 @@ func TestAListTakesAnotherDialerOrTLSOnlyAfterItsClientsAreClosed(t *testing.T) 
 
 func TestAMemberThatLooksLateJoinsIfItsGroupHasNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		cls, _ := members(c, 1)
 		time.Sleep(3 * minute)
 		c.unreachable.Store(true) // the connections that it has stay
@@ -64,7 +65,7 @@ func TestAMemberThatLooksLateJoinsIfItsGroupHasNot(t *testing.T) {
 
 func TestAHookThatBlocksDelaysTheNextVisit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		cl := c.live(nil, client.WithHooks(client.Hooks{Reported: func(ctx context.Context, _ *pushconfig.Report) { <-ctx.Done() }}))
 		require.NoError(t, cl.Ping(t.Context()))
 		began := time.Now()
@@ -78,7 +79,7 @@ func TestAClosedMechanismIsNotUsedForTheGoodbye(t *testing.T) {
 		c := newCluster(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "u", "p"))
 		auth := plain.Auth{User: "u", Pass: "p"}
 		c.admin = adminOf(t, c.client(kgo.SASL(auth.AsMechanism())))
-		c.setup(client.Setup{})
+		c.setup(admin.Setup{})
 		var closed atomic.Int64
 		cl := c.live([]kgo.Opt{kgo.SASL(closing{plain.Plain(func(context.Context) (plain.Auth, error) {
 			assert.Zero(t, closed.Load())
@@ -91,7 +92,7 @@ func TestAClosedMechanismIsNotUsedForTheGoodbye(t *testing.T) {
 
 func TestAJoinGroupOfTheApplicationKeepsItsSessionTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		c.override(sessionKey, "20000")
 		cls, _ := members(c, 1)
 		time.Sleep(minute)
@@ -100,4 +101,11 @@ func TestAJoinGroupOfTheApplicationKeepsItsSessionTimeout(t *testing.T) {
 		require.NoError(t, err)
 		assert.EqualValues(t, 30_000, session.Load())
 	})
+}
+
+func adminOf(t *testing.T, cl *kgo.Client) *admin.Client {
+	t.Helper()
+	adm, err := admin.New(cl)
+	require.NoError(t, err)
+	return adm
 }

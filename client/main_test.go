@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/goleak"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 )
@@ -25,10 +25,10 @@ type cluster struct {
 	*kfake.Cluster
 	t     *testing.T
 	net   memnet.Network
-	admin *client.Admin
+	admin *admin.Client
 
 	conns       atomic.Int64 // that were made to it
-	unreachable atomic.Bool  // for all but the admin
+	unreachable atomic.Bool  // for all but the adm
 }
 
 // newCluster starts a cluster without the topics of kcfg.
@@ -43,11 +43,11 @@ func newCluster(t *testing.T, opts ...kfake.Opt) *cluster {
 }
 
 // setup does what kcfg setup does.
-func (c *cluster) setup(s client.Setup) *cluster {
+func (c *cluster) setup(s admin.Setup) *cluster {
 	c.t.Helper()
 	if c.admin == nil {
 		var err error
-		c.admin, err = client.NewAdmin(c.client(kgo.Dialer(c.net.DialContext)))
+		c.admin, err = admin.New(c.client(kgo.Dialer(c.net.DialContext)))
 		require.NoError(c.t, err)
 	}
 	_, err := c.admin.Setup(c.t.Context(), s)
@@ -79,17 +79,17 @@ func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
 // override sets or, without a value, removes an override for all clients of ANONYMOUS.
 func (c *cluster) override(key, value string) {
 	c.t.Helper()
-	a := client.Alteration{Entity: dynconfig.User("ANONYMOUS"), Set: map[string]string{key: value}}
+	a := admin.Alteration{Entity: dynconfig.User("ANONYMOUS"), Set: map[string]string{key: value}}
 	if value == "" {
 		a.Set, a.Delete = nil, []string{key}
 	}
-	out, err := c.admin.AlterOverrides(c.t.Context(), client.Change{By: "test"}, a)
+	out, err := c.admin.AlterOverrides(c.t.Context(), admin.Change{By: "test"}, a)
 	require.NoError(c.t, err)
 	require.NoError(c.t, out[0].Err)
 }
 
 // reports returns those of the clients with a client id.
-func (c *cluster) reports(clientID string) (out []client.ClientReport) {
+func (c *cluster) reports(clientID string) (out []admin.ClientReport) {
 	c.t.Helper()
 	all, err := c.admin.Reports(c.t.Context())
 	require.NoError(c.t, err)
@@ -108,3 +108,8 @@ func poll(cl *kgo.Client) {
 }
 
 const minute = time.Minute
+
+const (
+	reportsTopic   = "_kcfg_clients"
+	overridesTopic = "_kcfg_dynamic_configs"
+)

@@ -3,12 +3,10 @@ package client
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
@@ -17,13 +15,13 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// Option is an option of New, NewPlugin, NewReporter and NewAdmin. Each takes those that
+// Option is an option of New, NewPlugin and NewReporter. Each takes those that
 // mean something to it and ignores the others.
 type Option func(*options)
 
 type options struct {
 	transport control.Transport
-	names     control.Names
+	prefix    string
 	protocol  wire.Protocol
 	user      string
 
@@ -47,7 +45,7 @@ type options struct {
 
 func newOptions(opts []Option) (*options, error) {
 	o := &options{
-		names:    control.DefaultNames(os.Getenv("KCFG_TOPICS_PREFIX")), //nolint:forbidigo // a platform team sets it for its applications
+		prefix:   control.DefaultPrefix(),
 		protocol: wire.DefaultProtocol(),
 		accept:   dynconfig.Keys(),
 		limits:   pushconfig.Limits{MinAcks: string(LeaderAck), MinSessionTimeoutMillis: 6_000, MaxSessionTimeoutMillis: 1_800_000},
@@ -86,7 +84,7 @@ func Transport(t TransportKind) Option {
 // of the environment variable KCFG_TOPICS_PREFIX, or nothing. A team with a prefix of its
 // own has topics of its own.
 func TopicsPrefix(prefix string) Option {
-	return func(o *options) { o.names = control.DefaultNames(prefix) }
+	return func(o *options) { o.prefix = prefix }
 }
 
 // Principal sets the client's user, overriding the default of the name
@@ -221,10 +219,8 @@ func DefaultProtocol() Protocol { return wire.DefaultProtocol() }
 func WithProtocol(p Protocol) Option {
 	return func(o *options) {
 		o.protocol = p
-		for _, key := range p.Keys() {
-			if kmsg.RequestForKey(key) != nil {
-				o.fail("WithProtocol: %d must not be an API key of Kafka: it is that of %s", key, kmsg.NameForKey(key))
-			}
+		if err := wire.CheckProtocol(p); err != nil {
+			o.fail("WithProtocol: %w", err)
 		}
 	}
 }

@@ -5,6 +5,7 @@ package client_test
 import (
 	"context"
 	"net"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -15,7 +16,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -43,7 +46,7 @@ func acksOf(r *kmsg.ProduceRequest) int32 { return int32(r.Acks) }
 
 func TestAnOverrideIsInTheNextRequestAndGoesAwayWithItsRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		acks := last(c, kmsg.Produce, acksOf)
 		cl := c.live([]kgo.Opt{kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()})
 		produce := func() int32 {
@@ -78,7 +81,7 @@ func TestAnOverrideIsInTheNextRequestAndGoesAwayWithItsRecord(t *testing.T) {
 
 func TestAnErrorOfTheClusterChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		acks := last(c, kmsg.Produce, acksOf)
 		c.override("acks", "1")
 		cl := c.live([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.ConnIdleTimeout(15 * minute)})
@@ -93,13 +96,13 @@ func TestAnErrorOfTheClusterChangesNothing(t *testing.T) {
 			func() { c.unreachable.Store(true) },
 			func() { // emptied
 				c.unreachable.Store(false)
-				admin := c.client(kgo.Dialer(c.net.DialContext))
+				adm := c.client(kgo.Dialer(c.net.DialContext))
 				req := kmsg.NewPtrDeleteRecordsRequest()
 				rt := kmsg.NewDeleteRecordsRequestTopic()
 				rt.Topic = "_kcfg_dynamic_configs"
 				rt.Partitions = []kmsg.DeleteRecordsRequestTopicPartition{{Offset: -1}}
 				req.Topics = append(req.Topics, rt)
-				_, err := req.RequestWith(t.Context(), admin)
+				_, err := req.RequestWith(t.Context(), adm)
 				require.NoError(t, err)
 			},
 			func() { // deleted
@@ -121,7 +124,7 @@ func TestAnErrorOfTheClusterChangesNothing(t *testing.T) {
 
 func TestRefreshSaysWhatIsMissingUntilItIsThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		cl := c.live([]kgo.Opt{kgo.ClientID("orders")})
 		require.NoError(t, cl.Refresh(t.Context()))
 		assert.Equal(t, minute.Milliseconds(), c.reports("orders")[0].IntervalMillis, "the first report has it")
@@ -130,7 +133,7 @@ func TestRefreshSaysWhatIsMissingUntilItIsThere(t *testing.T) {
 			for range 2 {
 				require.ErrorContains(t, cl.Refresh(t.Context()), topic)
 			}
-			c.setup(client.Setup{})
+			c.setup(admin.Setup{})
 			require.NoError(t, cl.Refresh(t.Context()))
 		}
 	})
@@ -138,7 +141,7 @@ func TestRefreshSaysWhatIsMissingUntilItIsThere(t *testing.T) {
 
 func TestTheApplicationHearsWhatWasReportedAndGetsACopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		c.override("fetch.min.bytes", "100")
 		told := make(chan *pushconfig.Report, 100)
 		cl := c.live([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")}, client.WithHooks(client.Hooks{
@@ -158,7 +161,7 @@ func TestTheApplicationHearsWhatWasReportedAndGetsACopy(t *testing.T) {
 func TestAnOverrideOfTheWaitDoesNotSlowCloseDown(t *testing.T) {
 	for _, o := range [][2]string{{"fetch.min.bytes", "500"}, {"fetch.max.wait.ms", "9000"}, {"fetch.max.wait.ms", "300"}} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(client.Setup{Interval: minute})
+			c := newCluster(t).setup(admin.Setup{Interval: minute})
 			c.override(o[0], o[1])
 			cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
 			go poll(cl.Client)
@@ -174,7 +177,7 @@ func TestAnOverrideOfTheWaitDoesNotSlowCloseDown(t *testing.T) {
 
 func TestHooksAreCalledAndMayRefresh(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		var changed []string
 		var reported, refreshed atomic.Int64
 		var cl *client.Client
@@ -204,7 +207,7 @@ func TestHooksAreCalledAndMayRefresh(t *testing.T) {
 
 func TestAHookMayCloseTheClientAndCloseWaitsForNone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		var cl *client.Client
 		closed := make(chan time.Duration)
 		cl = c.live(nil, client.WithHooks(client.Hooks{Reported: func(ctx context.Context, _ *pushconfig.Report) {
@@ -220,7 +223,7 @@ func TestAHookMayCloseTheClientAndCloseWaitsForNone(t *testing.T) {
 
 func TestTheApplicationsOwnFetchLimitsHoldUnderAnOverride(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		c.override("fetch.min.bytes", "5")
 		var least, most atomic.Int32
 		cl := c.live([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")})
@@ -242,7 +245,7 @@ func TestTheApplicationsOwnFetchLimitsHoldUnderAnOverride(t *testing.T) {
 
 func TestABrokerThatLeftTheClusterIsNotAskedForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		var dials atomic.Int64
 		gone := c.ListenAddrs()[0]
 		dial := func(ctx context.Context, network, host string) (net.Conn, error) {
@@ -263,4 +266,19 @@ func TestABrokerThatLeftTheClusterIsNotAskedForEver(t *testing.T) {
 		assert.Len(t, c.reports("orders"), 1)
 		assert.NoError(t, cl.Status().Err)
 	})
+}
+
+// set returns an alteration that sets pairs of keys and values.
+func set(e dynconfig.Entity, keyValues ...string) admin.Alteration {
+	values := make(map[string]string)
+	for pair := range slices.Chunk(keyValues, 2) {
+		values[pair[0]] = pair[1]
+	}
+	return admin.Alteration{Entity: e, Set: values}
+}
+
+func (c *cluster) change(a admin.Alteration) {
+	c.t.Helper()
+	_, err := c.admin.AlterOverrides(c.t.Context(), admin.Change{}, a)
+	require.NoError(c.t, err)
 }

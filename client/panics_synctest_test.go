@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -96,7 +97,7 @@ func newPlainCluster(t *testing.T) *cluster {
 	t.Helper()
 	c := newCluster(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "pass"))
 	c.admin = adminOf(t, c.client(kgo.SASL(plain.Auth{User: "alice", Pass: "pass"}.AsMechanism())))
-	return c.setup(client.Setup{Interval: minute})
+	return c.setup(admin.Setup{Interval: minute})
 }
 
 func TestAfterAPanicOverridesStayAndTrialsExpire(t *testing.T) {

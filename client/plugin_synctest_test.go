@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 )
 
@@ -90,7 +91,7 @@ func TestTheOptionsOfAClientCanBeUsedAgain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(t).setup(client.Setup{Interval: minute})
+				c := newCluster(t).setup(admin.Setup{Interval: minute})
 				acks := last(c, kmsg.Produce, acksOf)
 				c.override("acks", "1")
 				produce := func(cl *kgo.Client) int32 {
@@ -118,7 +119,7 @@ func TestTheOptionsOfAClientCanBeUsedAgain(t *testing.T) {
 
 func TestEveryClientThatIsClosedAtAnyMomentClosesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: time.Second})
+		c := newCluster(t).setup(admin.Setup{Interval: time.Second})
 		reporter := client.NewReporter()
 		for i := range 60 {
 			var cl interface {
@@ -178,7 +179,7 @@ func TestAClientThatWouldLoseItsTLSSendsNothing(t *testing.T) {
 // The options of a platform's library, which has a Plugin too, stand behind the application's.
 func TestAClientWithTheOptionsOfTwoPluginsJoinsItsGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		own, err := client.NewPlugin(c.opts(kgo.ClientID("orders"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")))
 		require.NoError(t, err)
 		platform, err := client.NewPlugin(c.opts())

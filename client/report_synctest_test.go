@@ -12,13 +12,13 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 func TestAClientThatAddsTopicsOrPartitionsIsReportedAsAConsumer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		topics := c.live(nil)
 		topics.AddConsumeTopics("orders")
 		c.live(nil).AddConsumePartitions(map[string]map[int32]kgo.Offset{"orders": {0: kgo.NewOffset()}})
@@ -35,7 +35,7 @@ func TestAClientThatAddsTopicsOrPartitionsIsReportedAsAConsumer(t *testing.T) {
 
 func TestClientsStayListedWhileOneBrokerIsUnreachable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		require.NoError(t, c.MoveTopicPartition(overridesTopic, 0, 0))
 		for partition := range int32(12) {
 			require.NoError(t, c.MoveTopicPartition(reportsTopic, partition, partition/10))

@@ -16,12 +16,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 )
 
 func TestAClientIsListedWithinASecondAndLeavesTheListByItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		cl := c.client(kgo.ClientID("orders"), kgo.WithHooks(client.NewReporter()))
 		time.Sleep(minute)
 		assert.Empty(t, c.reports("orders"), "it has not connected yet")
@@ -42,7 +43,7 @@ func TestAClientIsListedWithinASecondAndLeavesTheListByItself(t *testing.T) {
 // Clients are killed in a rolling restart: they say nothing.
 func TestAKilledClientIsSilentAfterTwoIntervalsAndGoneAfterFour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		cl := c.client(kgo.ClientID("orders"), kgo.WithHooks(client.NewReporter()))
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(time.Second)
@@ -71,7 +72,7 @@ func TestAClusterThatNobodySetUpIsAskedOnceAnHour(t *testing.T) {
 		time.Sleep(24 * time.Hour)
 		assert.Greater(t, looks.Load(), int64(10))
 		assert.LessOrEqual(t, looks.Load(), int64(24*3))
-		c.setup(client.Setup{})
+		c.setup(admin.Setup{})
 		time.Sleep(2 * time.Hour)
 		assert.Len(t, c.reports("kgo"), 1, "and it finds out when the cluster is set up")
 	})
@@ -80,7 +81,7 @@ func TestAClusterThatNobodySetUpIsAskedOnceAnHour(t *testing.T) {
 // A proxy may answer so. The client must work on.
 func TestATopicWithoutPartitionsIsAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		c.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
 			req := r.(*kmsg.MetadataRequest)
@@ -103,14 +104,14 @@ func TestATopicWithoutPartitionsIsAnError(t *testing.T) {
 
 func TestAClientIsBackSoonAfterItsTopicsWereMadeAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		require.NoError(t, c.client(kgo.ClientID("orders"), kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
 		time.Sleep(minute)
 		require.Len(t, c.reports("orders"), 1)
 		_, err := kadm.NewClient(c.client()).DeleteTopics(t.Context(), reportsTopic, overridesTopic)
 		require.NoError(t, err)
 		time.Sleep(10 * minute)
-		c.setup(client.Setup{Interval: minute})
+		c.setup(admin.Setup{Interval: minute})
 		time.Sleep(2 * minute)
 		assert.Len(t, c.reports("orders"), 1)
 	})
@@ -120,7 +121,7 @@ func TestAClosedClientLeavesTheListOfBrokersFarAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.net.Latency = 100 * time.Millisecond
-		c.setup(client.Setup{})
+		c.setup(admin.Setup{})
 		for i := range 40 { // some are closed while their first report is on its way
 			cl := c.client(kgo.WithHooks(client.NewReporter()))
 			require.NoError(t, cl.Ping(t.Context()))
@@ -136,7 +137,7 @@ func TestAClosedClientLeavesTheListOfBrokersFarAway(t *testing.T) {
 
 func TestDeletingTheTopicOfTheReportsSilencesAClientUntilSetup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, kfake.AllowAutoTopicCreation()).setup(client.Setup{Interval: minute})
+		c := newCluster(t, kfake.AllowAutoTopicCreation()).setup(admin.Setup{Interval: minute})
 		var log strings.Builder
 		cl := c.client(kgo.AllowAutoTopicCreation(), kgo.MetadataMaxAge(time.Hour),
 			kgo.WithHooks(client.NewReporter(client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))))
@@ -149,7 +150,7 @@ func TestDeletingTheTopicOfTheReportsSilencesAClientUntilSetup(t *testing.T) {
 		time.Sleep(30 * minute)
 		assert.Zero(t, produced.Load())
 		assert.LessOrEqual(t, c.conns.Load(), int64(34), "it asks for the topic once an interval")
-		c.setup(client.Setup{})
+		c.setup(admin.Setup{})
 		time.Sleep(minute)
 		assert.Len(t, c.reports("kgo"), 1)
 		cl.Close()

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -66,7 +67,7 @@ const sessionKey = dynconfig.SessionTimeout
 func TestARefusedSessionTimeoutCostsOneJoinGroupAndIsNotRefusedForEver(t *testing.T) {
 	for _, version := range []*kversion.Versions{kversion.V3_2_0(), kversion.Stable()} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t, kfake.MaxVersions(version)).setup(client.Setup{Interval: minute})
+			c := newCluster(t, kfake.MaxVersions(version)).setup(admin.Setup{Interval: minute})
 			co := newCoordinator(c, 50_000)
 			c.override(sessionKey, "20000")
 			var n atomic.Int64
@@ -100,7 +101,7 @@ func TestARefusedSessionTimeoutCostsOneJoinGroupAndIsNotRefusedForEver(t *testin
 func TestOldBrokersGetASessionTimeoutWithoutAForcedJoin(t *testing.T) {
 	for _, version := range []*kversion.Versions{kversion.V2_3_0(), kversion.V3_1_0()} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(client.Setup{Interval: minute})
+			c := newCluster(t).setup(admin.Setup{Interval: minute})
 			co := newCoordinator(c, 50_000)
 			cls, _ := members(c, 1, kgo.MaxVersions(version))
 			co.after(minute)
@@ -115,7 +116,7 @@ func TestOldBrokersGetASessionTimeoutWithoutAForcedJoin(t *testing.T) {
 
 func TestAMemberThatLooksLateMakesNoSecondGeneration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		_, generation := members(c, 1, kgo.Dialer(c.net.DialContext))
 		late, _ := members(c, 1, kgo.ConnIdleTimeout(15*minute))
 		time.Sleep(minute)
@@ -132,7 +133,7 @@ func TestAMemberThatLooksLateMakesNoSecondGeneration(t *testing.T) {
 
 func TestOnlyWhatIsStillWantedMakesAJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		co := newCoordinator(c, 50_000)
 		cls, _ := members(c, 1)
 		co.after(minute)
@@ -154,7 +155,7 @@ func TestOnlyWhatIsStillWantedMakesAJoin(t *testing.T) {
 
 func TestAddedHeartbeatsContinueUntilTheMemberLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		c.override(sessionKey, "6000")
 		c.override(dynconfig.HeartbeatInterval, "2000")
 		var beats atomic.Int32
@@ -186,7 +187,7 @@ func TestAddedHeartbeatsContinueUntilTheMemberLeaves(t *testing.T) {
 func TestHeartbeatsCountAsAppliedOnlyWhileTheyArrive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const key = dynconfig.HeartbeatInterval
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		co := newCoordinator(c, 0)
 		c.override(key, "1000")
 		cls, _ := members(c, 1)
@@ -208,7 +209,7 @@ func TestHeartbeatsCountAsAppliedOnlyWhileTheyArrive(t *testing.T) {
 
 func TestRemovingAnotherMemberCancelsNoJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		cls, _ := members(c, 1)
 		time.Sleep(minute)
 		c.override(sessionKey, "20000")

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -37,7 +38,7 @@ func fromList(t *testing.T, opts ...[]kgo.Opt) *kgo.Client {
 
 func TestGroupRequestsAreRetriedForTheSessionTimeoutOfTheLastJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: 5 * time.Second})
+		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
 		cls, _ := members(c, 1)
 		cl := cls[0].Client
 		bare := c.client(kgo.ConsumerGroup("g"))
@@ -66,7 +67,7 @@ func TestGroupRequestsAreRetriedForTheSessionTimeoutOfTheLastJoin(t *testing.T) 
 func TestTheApplicationsRetryTimeoutWinsInAnyPosition(t *testing.T) {
 	for _, position := range []string{"before", "within", "after"} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(client.Setup{})
+			c := newCluster(t).setup(admin.Setup{})
 			c.override("session.timeout.ms", "10000")
 			own := map[string][]kgo.Opt{position: {kgo.RetryTimeout(30 * time.Second)}}
 			p, err := client.NewPlugin(c.opts(append(own["within"], kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"))...))
@@ -84,8 +85,8 @@ func TestTheApplicationsRetryTimeoutWinsInAnyPosition(t *testing.T) {
 
 func TestMembersOfOneOptionListUseTheDefaultWhileTheirTimeoutsDiffer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: 5 * time.Second})
-		_, err := c.admin.AlterOverrides(t.Context(), client.Change{}, client.Alteration{
+		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
+		_, err := c.admin.AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{
 			Entity: dynconfig.User("ANONYMOUS").Client("kgo"), Set: map[string]string{"session.timeout.ms": "10000"},
 		})
 		require.NoError(t, err)
@@ -123,7 +124,7 @@ func TestMembersOfOneOptionListWithDifferentConfiguredTimeoutsUseTheShortest(t *
 
 func TestAnAddedHeartbeatJoinsARebalanceOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		c.override("heartbeat.interval.ms", "1000")
 		cls, generation := members(c, 2, kgo.HeartbeatInterval(15*time.Second), kgo.Balancers(kgo.RangeBalancer()))
 		time.Sleep(20 * time.Second)
@@ -140,7 +141,7 @@ func TestAnAddedHeartbeatJoinsARebalanceOnce(t *testing.T) {
 
 func TestAnAddedHeartbeatDuringSyncGroupForcesNoRejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		c.override("heartbeat.interval.ms", "1000")
 		c.ControlKey(kmsg.SyncGroup.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 			c.SleepControl(func() { time.Sleep(5 * time.Second) })
@@ -163,7 +164,7 @@ func TestAnAddedHeartbeatDuringSyncGroupForcesNoRejoin(t *testing.T) {
 
 func TestAFetchWaitMayUseHalfOfTheRequestTimeoutOverhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: 5 * time.Second})
+		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
 		cls, _ := members(c, 1, kgo.FetchMaxWait(time.Second), kgo.RequestTimeoutOverhead(4*time.Second))
 		for value, want := range map[string]pushconfig.State{"3000": pushconfig.Applied, "3001": pushconfig.Refused} {
 			c.override("fetch.max.wait.ms", value)
@@ -197,7 +198,7 @@ func TestTheWaitBeforeARejoinCountsFromTheAppendTimeOnlyOnAHealthyCluster(t *tes
 			if situation != "no broker time" {
 				useAppendTime(c)
 			}
-			c.setup(client.Setup{Interval: interval})
+			c.setup(admin.Setup{Interval: interval})
 			cls, generation := members(c, 3)
 			time.Sleep(20 * time.Second) // the next polls are more than two minutes away
 			for _, cl := range cls {
@@ -205,7 +206,7 @@ func TestTheWaitBeforeARejoinCountsFromTheAppendTimeOnlyOnAHealthyCluster(t *tes
 			}
 			before := generation()
 			if situation == "new interval" {
-				c.setup(client.Setup{Interval: interval + time.Second})
+				c.setup(admin.Setup{Interval: interval + time.Second})
 			}
 			c.override("session.timeout.ms", "20000")
 			c.unreachable.Store(situation == "failed poll")

@@ -12,7 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -40,7 +40,7 @@ func (c *cluster) trial(key, standing string, t dynconfig.Trial) {
 
 func TestATrialEndsByItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		acks := last(c, kmsg.Produce, acksOf)
 		cl := c.live([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.ConnIdleTimeout(15 * minute)})
 		produce := func() int32 {
@@ -74,7 +74,7 @@ func TestATrialEndsByItself(t *testing.T) {
 
 func TestAConfirmedTrialDoesNotFlap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		cl := c.live([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()})
 		seen := make(map[int32]bool)
 		c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -102,7 +102,7 @@ func TestAConfirmedTrialDoesNotFlap(t *testing.T) {
 
 func TestAPercentageOfTheClientsHasATrial(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		c.trial("fetch.min.bytes", "5", dynconfig.Trial{Value: new("9"), Percent: 30})
 		for range 40 {
 			cl := c.live([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")})
@@ -127,7 +127,7 @@ func TestAPercentageOfTheClientsHasATrial(t *testing.T) {
 
 func TestSuspendReturnsClientsToTheirOwnValuesUntilResume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		c.override("fetch.min.bytes", "5")
 		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
 		go poll(cl.Client)
@@ -149,7 +149,7 @@ func TestSuspendReturnsClientsToTheirOwnValuesUntilResume(t *testing.T) {
 
 func TestRecordsOfOtherClustersAndGarbageChangeNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		c.override("fetch.min.bytes", "5")
 		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
 		go poll(cl.Client)
@@ -174,7 +174,7 @@ func TestRecordsOfOtherClustersAndGarbageChangeNothing(t *testing.T) {
 func TestATrialEndsByTheClockOfTheBrokers(t *testing.T) {
 	for _, ahead := range []time.Duration{-5 * minute, 5 * minute} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(client.Setup{})
+			c := newCluster(t).setup(admin.Setup{})
 			c.trial("fetch.min.bytes", "", dynconfig.Trial{Value: new("9"), Until: time.Now().Add(30*minute + ahead)})
 			c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 				c.KeepControl()

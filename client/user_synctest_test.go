@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -32,10 +33,10 @@ func TestAClientHasTheOverridesOfItsUser(t *testing.T) {
 			return plain.Auth{User: user.Load().(string), Pass: "p"}, nil
 		}))
 		var err error
-		c.admin, err = client.NewAdmin(c.client(sasl))
+		c.admin, err = admin.New(c.client(sasl))
 		require.NoError(t, err)
-		c.setup(client.Setup{Interval: minute})
-		_, err = c.admin.AlterOverrides(t.Context(), client.Change{},
+		c.setup(admin.Setup{Interval: minute})
+		_, err = c.admin.AlterOverrides(t.Context(), admin.Change{},
 			set(dynconfig.User("blue"), "fetch.min.bytes", "7", "session.timeout.ms", "20000"), set(dynconfig.User("green"), "fetch.min.bytes", "8"))
 		require.NoError(t, err)
 		cl := c.live([]kgo.Opt{sasl, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")})
@@ -58,7 +59,7 @@ type conn struct{ net.Conn }
 
 func TestAClientThatDoesNotKnowItsUserHasNoOverrides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		c.override("fetch.min.bytes", "7")
 		dial := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 			inner, err := c.dial(ctx, network, host)
@@ -80,7 +81,7 @@ func TestAClientThatDoesNotKnowItsUserHasNoOverrides(t *testing.T) {
 
 func TestOverridesStayWithTheirCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, kfake.NumBrokers(1)).setup(client.Setup{Interval: minute})
+		c := newCluster(t, kfake.NumBrokers(1)).setup(admin.Setup{Interval: minute})
 		other, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ClusterID("other"), kfake.ListenFn(c.net.Listen))
 		require.NoError(t, err)
 		defer other.Close()
@@ -102,7 +103,7 @@ func TestANameThatIsHeldBackIsNotInTheMemberID(t *testing.T) {
 	for name, leaves := range map[string]bool{"alice:wonder@host": false, "orders:1@pod-7": true} {
 		for _, opt := range []kgo.Opt{kgo.ClientID(name), kgo.InstanceID(name)} {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(t).setup(client.Setup{Interval: minute})
+				c := newCluster(t).setup(admin.Setup{Interval: minute})
 				c.overrideFor("", "fetch.min.bytes", "5")
 				members(c, 1, opt)
 				time.Sleep(2 * minute)

@@ -19,13 +19,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
 func TestTheFirstJoinDoesNotWaitForTheReport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		cl := c.live([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 			conn, err := c.net.DialContext(ctx, network, host)
 			return lateReport{conn}, err
@@ -54,7 +55,7 @@ func (l lateReport) Write(b []byte) (int, error) {
 
 func TestOtherOverridesDoNotWaitForTheCoordinatorOfAGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		c.ControlKey(kmsg.JoinGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
 			resp := r.ResponseKind().(*kmsg.JoinGroupResponse)
@@ -88,7 +89,7 @@ func refuseReports(c *cluster, refuse func(partition int32) int16) {
 
 func TestAClientThatMayNotReportRunsATrialAndTriesAgainAfterAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{Interval: minute})
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		var code, tries atomic.Int32
 		code.Store(int32(kerr.TopicAuthorizationFailed.Code))
 		refuseReports(c, func(int32) int16 { tries.Add(1); return int16(code.Load()) })
@@ -111,7 +112,7 @@ func TestAClientThatMayNotReportRunsATrialAndTriesAgainAfterAChange(t *testing.T
 
 func TestAReportGoesToAnotherPartitionIfItsOwnFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		var broken []int32
 		refuseReports(c, func(partition int32) int16 {
 			if broken = append(broken, partition); partition == broken[0] {
@@ -129,7 +130,7 @@ func TestAReportGoesToAnotherPartitionIfItsOwnFails(t *testing.T) {
 func TestAThrottledLookWaitsAndTheReportDoesNot(t *testing.T) {
 	for _, throttle := range []time.Duration{10 * time.Second, 2 * minute} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t, kfake.NumBrokers(1)).setup(client.Setup{})
+			c := newCluster(t, kfake.NumBrokers(1)).setup(admin.Setup{})
 			c.override("acks", "all")
 			c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 				resp := r.ResponseKind().(*kmsg.FetchResponse)
@@ -167,7 +168,7 @@ func TestAnErrorStandsOnceInStatusLogAndHook(t *testing.T) {
 // A description from before the record would take acks away that another visit has applied.
 func TestAFirstRecordDuringAVisitCountsForIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(client.Setup{})
+		c := newCluster(t).setup(admin.Setup{})
 		c.override("acks", "1")
 		c.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 			c.DropControl()

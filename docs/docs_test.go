@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
@@ -143,9 +143,9 @@ func TestThePageListsTheSettingsOfTheTopics(t *testing.T) {
 		}
 		return nil, nil, false
 	})
-	admin, err := client.NewAdmin(cl)
+	adm, err := admin.New(cl)
 	require.NoError(t, err)
-	_, err = admin.Setup(t.Context(), client.Setup{})
+	_, err = adm.Setup(t.Context(), admin.Setup{})
 	require.NoError(t, err)
 	want := []string{"| setting | `_kcfg_dynamic_configs` | `_kcfg_clients` |", "| --- | --- | --- |"}
 	for key, values := range settings {

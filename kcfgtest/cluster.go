@@ -24,7 +24,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -35,7 +35,7 @@ type Cluster struct {
 	t     testing.TB
 	kfake *kfake.Cluster
 	net   memnet.Network
-	admin *client.Admin
+	admin *admin.Client
 }
 
 // interval is how often clients report to the cluster.
@@ -55,10 +55,10 @@ func New(t testing.TB) *Cluster {
 		t.Fatal("kcfgtest: ", err)
 	}
 	t.Cleanup(cl.Close)
-	if c.admin, err = client.NewAdmin(cl); err != nil {
+	if c.admin, err = admin.New(cl); err != nil {
 		t.Fatal("kcfgtest: ", err)
 	}
-	if _, err = c.admin.Setup(context.Background(), client.Setup{Interval: interval}); err != nil {
+	if _, err = c.admin.Setup(context.Background(), admin.Setup{Interval: interval}); err != nil {
 		t.Fatal("kcfgtest: ", err)
 	}
 	return c
@@ -90,11 +90,11 @@ func (c *Cluster) Report(cl *kgo.Client) *pushconfig.Report {
 func (c *Cluster) Override(cl *kgo.Client, key, value string) pushconfig.Override {
 	c.t.Helper()
 	id, _ := cl.OptValue(kgo.ClientID).(string)
-	a := client.Alteration{Entity: dynconfig.User("ANONYMOUS").Client(id), Set: map[string]string{key: value}}
+	a := admin.Alteration{Entity: dynconfig.User("ANONYMOUS").Client(id), Set: map[string]string{key: value}}
 	if value == "" {
 		a.Set, a.Delete = nil, []string{key}
 	}
-	out, err := c.admin.AlterOverrides(context.Background(), client.Change{By: "kcfgtest"}, a)
+	out, err := c.admin.AlterOverrides(context.Background(), admin.Change{By: "kcfgtest"}, a)
 	if err == nil {
 		err = out[0].Err
 	}

@@ -16,7 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -36,12 +36,12 @@ func run(ctx context.Context, brokers string) error {
 		return err
 	}
 	defer cl.Close()
-	admin, err := client.NewAdmin(cl)
+	adm, err := admin.New(cl)
 	if err != nil {
 		return err
 	}
 
-	reports, err := admin.Reports(ctx)
+	reports, err := adm.Reports(ctx)
 	if err != nil {
 		return err
 	}
@@ -56,8 +56,8 @@ func run(ctx context.Context, brokers string) error {
 			fmt.Printf("%s: configured with acks=1, does not accept overrides\n", entity)
 			continue
 		}
-		change := client.Change{By: "example", Reason: "acks=1 can lose records in a failover"}
-		altered, err := admin.AlterOverrides(ctx, change, client.Alteration{Entity: entity, Set: map[string]string{dynconfig.Acks: "all"}})
+		change := admin.Change{By: "example", Reason: "acks=1 can lose records in a failover"}
+		altered, err := adm.AlterOverrides(ctx, change, admin.Alteration{Entity: entity, Set: map[string]string{dynconfig.Acks: "all"}})
 		if err != nil {
 			return err
 		}

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 	"github.com/kcfg-go/kcfg/internal/wire"
@@ -26,7 +26,7 @@ type broker struct {
 	*fakebroker.Cluster
 
 	operator *kgo.Client
-	admin    *client.Admin
+	admin    *admin.Client
 	started  time.Time
 	requests chan fakebroker.Request
 	previous map[stream]time.Time
@@ -56,7 +56,7 @@ func startBroker(opts ...fakebroker.Option) *broker {
 	check(err)
 	b.operator, err = kgo.NewClient(kgo.SeedBrokers(b.Addrs()...), kgo.ClientID(operatorID))
 	check(err)
-	b.admin, err = client.NewAdmin(b.operator)
+	b.admin, err = admin.New(b.operator)
 	check(err)
 	return b
 }
@@ -67,9 +67,9 @@ func (b *broker) close() {
 }
 
 // alter changes the overrides of a client ID, as "kcfg alter" does.
-func (b *broker) alter(ctx context.Context, clientID string, a client.Alteration) {
+func (b *broker) alter(ctx context.Context, clientID string, a admin.Alteration) {
 	a.Entity = dynconfig.User("ANONYMOUS").Client(clientID)
-	altered, err := b.admin.AlterOverrides(ctx, client.Change{By: operatorID}, a)
+	altered, err := b.admin.AlterOverrides(ctx, admin.Change{By: operatorID}, a)
 	check(err)
 	check(altered[0].Err)
 }

@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
@@ -60,18 +61,18 @@ func overRPCs(ctx context.Context) {
 	b.show(ctx, producerID, "Produce")
 
 	fmt.Println("\n3. The operator overrides the session timeout (KIP-649). The group rebalances once.")
-	b.alter(ctx, consumerID, client.Alteration{Set: map[string]string{dynconfig.SessionTimeout: "60000"}})
+	b.alter(ctx, consumerID, admin.Alteration{Set: map[string]string{dynconfig.SessionTimeout: "60000"}})
 	b.show(ctx, consumerID, "DescribeClientConfigs .*session.timeout.ms")
 	b.show(ctx, consumerID, "DescribeClientConfigs")
 	b.show(ctx, consumerID, "JoinGroup session.timeout.ms=60000")
 
 	fmt.Println("\n4. The operator overrides acks.")
-	b.alter(ctx, producerID, client.Alteration{Set: map[string]string{dynconfig.Acks: "1"}})
+	b.alter(ctx, producerID, admin.Alteration{Set: map[string]string{dynconfig.Acks: "1"}})
 	b.show(ctx, producerID, "DescribeClientConfigs .*acks")
 	b.show(ctx, producerID, "Produce acks=1")
 
 	fmt.Println("\n5. The operator removes the override, and acks returns to its configured value.")
-	b.alter(ctx, producerID, client.Alteration{Delete: []string{dynconfig.Acks}})
+	b.alter(ctx, producerID, admin.Alteration{Delete: []string{dynconfig.Acks}})
 	b.show(ctx, producerID, "DescribeClientConfigs .*no overrides")
 	b.show(ctx, producerID, "Produce acks=all")
 }
@@ -79,7 +80,7 @@ func overRPCs(ctx context.Context) {
 func overTopics(ctx context.Context) {
 	b := startBroker()
 	defer b.close()
-	_, err := b.admin.Setup(ctx, client.Setup{Interval: time.Second})
+	_, err := b.admin.Setup(ctx, admin.Setup{Interval: time.Second})
 	check(err)
 
 	fmt.Println("\n6. Released Kafka lacks the RPCs. After \"kcfg setup\", the same code uses two topics.")
@@ -88,7 +89,7 @@ func overTopics(ctx context.Context) {
 	defer start(ctx, producer, produce)()
 	b.show(ctx, producerID, "Produce acks=all to orders")
 	b.show(ctx, producerID, "Produce .* to _kcfg_clients")
-	b.alter(ctx, producerID, client.Alteration{Set: map[string]string{dynconfig.Acks: "1"}})
+	b.alter(ctx, producerID, admin.Alteration{Set: map[string]string{dynconfig.Acks: "1"}})
 	b.show(ctx, operatorID, "Produce .* to _kcfg_dynamic_configs")
 	b.show(ctx, producerID, "Fetch from _kcfg_dynamic_configs")
 	b.show(ctx, producerID, "Produce acks=1 to orders")

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
@@ -30,7 +31,7 @@ type load struct {
 	t       *testing.T
 	net     memnet.Network
 	cluster *kfake.Cluster
-	admin   *client.Admin
+	admin   *admin.Client
 	cl      *client.Client
 	sent    [3][]*kgo.Record
 	failed  int
@@ -41,7 +42,7 @@ type load struct {
 func (l *load) during(f func()) (logged [3][]string) {
 	l.t.Helper()
 	l.net.Latency, l.arrived = time.Millisecond, make(map[int16]int)
-	l.cluster, l.admin = newCluster(l.t, client.Setup{}, l.net.DialContext, kfake.ListenFn(l.net.Listen))
+	l.cluster, l.admin = newCluster(l.t, admin.Setup{}, l.net.DialContext, kfake.ListenFn(l.net.Listen))
 	l.cluster.ControlKey(kmsg.Produce.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		l.cluster.KeepControl()
 		l.arrived[req.(*kmsg.ProduceRequest).Acks]++
@@ -97,11 +98,11 @@ func (l *load) produce(ctx context.Context) {
 
 // flip overrides acks, with no value as the client has them.
 func (l *load) flip(acks string) error {
-	a := client.Alteration{Entity: dynconfig.User("ANONYMOUS"), Set: map[string]string{dynconfig.Acks: acks}}
+	a := admin.Alteration{Entity: dynconfig.User("ANONYMOUS"), Set: map[string]string{dynconfig.Acks: acks}}
 	if acks == "" {
 		a.Set, a.Delete = nil, []string{dynconfig.Acks}
 	}
-	if _, err := l.admin.AlterOverrides(l.t.Context(), client.Change{}, a); err != nil {
+	if _, err := l.admin.AlterOverrides(l.t.Context(), admin.Change{}, a); err != nil {
 		return err
 	}
 	return l.cl.Refresh(l.t.Context())

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
@@ -41,11 +42,11 @@ func BenchmarkClient(b *testing.B) {
 		fakebroker.KfakeOpts(kfake.BlackholeProduce(), kfake.SyntheticFetch(kfake.SyntheticBatch{})))
 	require.NoError(b, err)
 	defer hole.Close()
-	_, err = newAdmin(b, kgo.SeedBrokers(hole.Addrs()...)).AlterOverrides(b.Context(), client.Change{}, client.Alteration{
+	_, err = newAdmin(b, kgo.SeedBrokers(hole.Addrs()...)).AlterOverrides(b.Context(), admin.Change{}, admin.Alteration{
 		Entity: dynconfig.User("ANONYMOUS").Client("overridden"), Set: map[string]string{dynconfig.Acks: "1"},
 	})
 	require.NoError(b, err)
-	kafka, _ := newCluster(b, client.Setup{}, new(net.Dialer).DialContext)
+	kafka, _ := newCluster(b, admin.Setup{}, new(net.Dialer).DialContext)
 
 	for _, job := range []struct {
 		name  string

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -80,7 +81,7 @@ func fleetInMemory(t *testing.T, w way, n int, interval time.Duration) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.Network{Latency: time.Millisecond}
-		c, _ := newCluster(t, client.Setup{Interval: interval}, network.DialContext, kfake.ListenFn(network.Listen))
+		c, _ := newCluster(t, admin.Setup{Interval: interval}, network.DialContext, kfake.ListenFn(network.Listen))
 		assert.Less(t, fleet(t, w, n, interval, network.DialContext, c.ListenAddrs()...), 3.0)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/goleak"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 )
 
@@ -54,7 +55,7 @@ type dialFunc = func(ctx context.Context, network, host string) (net.Conn, error
 var ways = map[string]way{"Reporter": reporter, "client.New": overrides}
 
 // newCluster starts a kfake that is set up for kcfg, and returns an admin of it.
-func newCluster(tb testing.TB, s client.Setup, dial dialFunc, opts ...kfake.Opt) (*kfake.Cluster, *client.Admin) {
+func newCluster(tb testing.TB, s admin.Setup, dial dialFunc, opts ...kfake.Opt) (*kfake.Cluster, *admin.Client) {
 	tb.Helper()
 	c, err := kfake.NewCluster(append(opts, kfake.NumBrokers(3), kfake.SeedTopics(3, topic))...)
 	require.NoError(tb, err)
@@ -63,21 +64,21 @@ func newCluster(tb testing.TB, s client.Setup, dial dialFunc, opts ...kfake.Opt)
 }
 
 // setUp does what kcfg setup does.
-func setUp(tb testing.TB, s client.Setup, kopts ...kgo.Opt) *client.Admin {
+func setUp(tb testing.TB, s admin.Setup, kopts ...kgo.Opt) *admin.Client {
 	tb.Helper()
-	admin := newAdmin(tb, kopts...)
-	_, err := admin.Setup(tb.Context(), s)
+	adm := newAdmin(tb, kopts...)
+	_, err := adm.Setup(tb.Context(), s)
 	require.NoError(tb, err)
-	return admin
+	return adm
 }
 
-func newAdmin(tb testing.TB, kopts ...kgo.Opt) *client.Admin {
+func newAdmin(tb testing.TB, kopts ...kgo.Opt) *admin.Client {
 	tb.Helper()
 	cl := bare(tb, kopts)
 	tb.Cleanup(cl.Close)
-	admin, err := client.NewAdmin(cl.Client)
+	adm, err := admin.New(cl.Client)
 	require.NoError(tb, err)
-	return admin
+	return adm
 }
 
 // traffic counts what the library sends and receives. kgo writes a request with one Write.

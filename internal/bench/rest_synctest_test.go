@@ -14,7 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 )
@@ -33,7 +33,7 @@ func TestAClientAtRestNeedsOneGoroutineAndLittleMemory(t *testing.T) {
 	const n = 200
 	synctest.Test(t, func(t *testing.T) {
 		var network memnet.Network
-		c, _ := newCluster(t, client.Setup{}, network.DialContext, kfake.ListenFn(network.Listen))
+		c, _ := newCluster(t, admin.Setup{}, network.DialContext, kfake.ListenFn(network.Listen))
 		var used traffic
 		each := func(w way) (goroutines, bytes int) {
 			all := make([]app, n)
@@ -70,9 +70,9 @@ func TestAClientReadsOldChangesOnce(t *testing.T) {
 	const changes = 100
 	synctest.Test(t, func(t *testing.T) {
 		var network memnet.Network
-		c, admin := newCluster(t, client.Setup{}, network.DialContext, kfake.ListenFn(network.Listen))
+		c, adm := newCluster(t, admin.Setup{}, network.DialContext, kfake.ListenFn(network.Listen))
 		for i := range changes {
-			out, err := admin.AlterOverrides(t.Context(), client.Change{Reason: "slow disks"}, client.Alteration{
+			out, err := adm.AlterOverrides(t.Context(), admin.Change{Reason: "slow disks"}, admin.Alteration{
 				Entity: dynconfig.User("team-orders").Client(fmt.Sprintf("orders-%d", i)), Set: map[string]string{"acks": "1"},
 			})
 			require.NoError(t, err)

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/internal/kafkatest"
 )
 
@@ -31,7 +31,7 @@ func TestSoakAThousandClientsOnKafka(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { assert.NoError(t, c.Close()) }()
 	const interval = 30 * time.Second
-	setUp(t, client.Setup{Interval: interval}, kgo.SeedBrokers(c.Addrs()...))
+	setUp(t, admin.Setup{Interval: interval}, kgo.SeedBrokers(c.Addrs()...))
 	for name, w := range ways {
 		t.Run(name, func(t *testing.T) { fleet(t, w, 1000, interval, new(net.Dialer).DialContext, c.Addrs()...) })
 	}

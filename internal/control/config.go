@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"os"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -34,6 +35,11 @@ type Names struct {
 // teams that have topics of their own.
 func DefaultNames(prefix string) Names {
 	return Names{prefix + "_kcfg_dynamic_configs", prefix + "_kcfg_clients"}
+}
+
+// DefaultPrefix returns the topic prefix from the environment.
+func DefaultPrefix() string {
+	return os.Getenv("KCFG_TOPICS_PREFIX") //nolint:forbidigo // a platform team sets it for its applications
 }
 
 // DialFunc makes a connection, in the form of kgo.Dialer.

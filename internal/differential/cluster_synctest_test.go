@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
@@ -62,8 +63,8 @@ func (r *run) newCluster(id string) *cluster {
 	}
 	c := &cluster{Cluster: fake, net: &r.net}
 	if r.transport == "topics" {
-		r.operate(c, func(admin *client.Admin) {
-			_, err := admin.Setup(r.t.Context(), client.Setup{Interval: interval})
+		r.operate(c, func(adm *admin.Client) {
+			_, err := adm.Setup(r.t.Context(), admin.Setup{Interval: interval})
 			require.NoError(r.t, err)
 		})
 	}
@@ -87,13 +88,13 @@ func (r *run) connectOpts(c *cluster) []kgo.Opt {
 }
 
 // operate calls f with the Admin of an operator.
-func (r *run) operate(c *cluster, f func(*client.Admin)) {
+func (r *run) operate(c *cluster, f func(*admin.Client)) {
 	cl, err := kgo.NewClient(r.connectOpts(c)...)
 	require.NoError(r.t, err)
 	defer cl.Close()
-	admin, err := client.NewAdmin(cl)
+	adm, err := admin.New(cl)
 	require.NoError(r.t, err)
-	f(admin)
+	f(adm)
 }
 
 func (c *cluster) setDown(down bool, addrs ...string) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -24,11 +25,11 @@ func (r *run) set(to target, value int, until time.Time) {
 	if r.mode == overridden {
 		r.overrides[to], r.everSet[to] = value, append(r.everSet[to], value)
 	}
-	r.alter(to, client.Alteration{Set: map[string]string{to.key: text(to.key, value)}, Until: until})
+	r.alter(to, admin.Alteration{Set: map[string]string{to.key: text(to.key, value)}, Until: until})
 }
 
 // alter changes an override in the first cluster, in the modes that have an operator.
-func (r *run) alter(to target, a client.Alteration) {
+func (r *run) alter(to target, a admin.Alteration) {
 	if r.mode != overridden && r.mode != withReporter {
 		return
 	}
@@ -37,8 +38,8 @@ func (r *run) alter(to target, a client.Alteration) {
 	}
 	first := r.clusters[0]
 	first.setDown(false, first.Addrs()...)
-	r.operate(first, func(admin *client.Admin) {
-		out, err := admin.AlterOverrides(r.t.Context(), client.Change{}, a)
+	r.operate(first, func(adm *admin.Client) {
+		out, err := adm.AlterOverrides(r.t.Context(), admin.Change{}, a)
 		require.NoError(r.t, err)
 		require.NoError(r.t, out[0].Err)
 	})
@@ -168,10 +169,10 @@ func (r *run) reports() map[string][]pushconfig.Override {
 		return nil
 	}
 	byID := map[string][]pushconfig.Override{}
-	r.operate(r.cluster(), func(admin *client.Admin) {
-		all, err := admin.Reports(r.t.Context())
+	r.operate(r.cluster(), func(adm *admin.Client) {
+		all, err := adm.Reports(r.t.Context())
 		require.NoError(r.t, err)
-		slices.SortFunc(all.Clients, func(x, y client.ClientReport) int { return x.At.Compare(y.At) })
+		slices.SortFunc(all.Clients, func(x, y admin.ClientReport) int { return x.At.Compare(y.At) })
 		for _, report := range all.Clients {
 			byID[report.ClientID] = report.Overrides
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -102,7 +103,7 @@ func (r *scenarioRun) warmUp() {
 }
 
 func (r *scenarioRun) replaceOverrides(before, after values) {
-	change := client.Alteration{Set: map[string]string{}}
+	change := admin.Alteration{Set: map[string]string{}}
 	for key, value := range after {
 		change.Set[key] = text(key, value)
 	}

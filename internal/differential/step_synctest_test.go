@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -96,7 +96,7 @@ func set(to target, value int) step {
 func remove(to target) step {
 	return step{fmt.Sprint("remove ", to), to.key, func(r *run) {
 		delete(r.overrides, to)
-		r.alter(to, client.Alteration{Delete: []string{to.key}})
+		r.alter(to, admin.Alteration{Delete: []string{to.key}})
 	}}
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/kafkatest"
@@ -24,13 +24,13 @@ import (
 
 func TestSetupMakesBothTopicsAndRunAgainChangesNothing(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "setup.", client.Setup{Interval: 2 * time.Second})
+	c := setUp(t, "setup.", admin.Setup{Interval: 2 * time.Second})
 	before, err := c.admin.Overrides(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, 2*time.Second, before.Header.Interval())
-	again, err := c.admin.Setup(t.Context(), client.Setup{})
+	again, err := c.admin.Setup(t.Context(), admin.Setup{})
 	require.NoError(t, err)
-	assert.Equal(t, []client.TopicResult{{Name: c.reports}, {Name: c.overrides}}, again.Topics, "Kafka has all settings as they were set")
+	assert.Equal(t, []admin.TopicResult{{Name: c.reports}, {Name: c.overrides}}, again.Topics, "Kafka has all settings as they were set")
 	after, err := c.admin.Overrides(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, before, after)
@@ -57,7 +57,7 @@ func (c *cluster) records(t require.TestingT, from int64) []*kgo.Record {
 
 func TestATopicOfOverridesThatWasMadeAgainChangesNoClient(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "again.", client.Setup{Interval: time.Second})
+	c := setUp(t, "again.", admin.Setup{Interval: time.Second})
 	one := map[string]string{dynconfig.Acks: "1"}
 	c.override(one)
 	cl := c.client(c.opts(kgo.ClientID("app")))
@@ -82,12 +82,12 @@ func TestATopicOfOverridesThatWasMadeAgainChangesNoClient(t *testing.T) {
 
 func TestCompactionKeepsOverrides(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "compact.", client.Setup{})
+	c := setUp(t, "compact.", admin.Setup{})
 	bytes := 2
 	c.override(map[string]string{dynconfig.FetchMinBytes: strconv.Itoa(bytes)})
 	first := c.records(t, 1)[0].Offset
 	c.override(map[string]string{dynconfig.Acks: "1"})
-	all := client.Resource{Type: kmsg.ConfigResourceTypeBroker}
+	all := admin.Resource{Type: kmsg.ConfigResourceTypeBroker}
 	c.alter(all, "log.cleaner.backoff.ms", new("100"))
 	defer c.alter(all, "log.cleaner.backoff.ms", nil)
 	for key, value := range map[string]string{"segment.ms": "100", "min.cleanable.dirty.ratio": "0.01", "min.compaction.lag.ms": "0"} {
@@ -105,30 +105,30 @@ func TestCompactionKeepsOverrides(t *testing.T) {
 	}
 }
 
-func topicConfigs(name string) client.Resource {
-	return client.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: name}
+func topicConfigs(name string) admin.Resource {
+	return admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: name}
 }
 
 // config describes one key of a resource.
-func (c *cluster) config(t require.TestingT, r client.Resource, key string) client.Config {
+func (c *cluster) config(t require.TestingT, r admin.Resource, key string) admin.Config {
 	described, err := c.admin.DescribeConfigs(c.t.Context(), r)
 	require.NoError(t, err)
-	if i := slices.IndexFunc(described[0].Configs, func(one client.Config) bool { return one.Key == key }); i >= 0 {
+	if i := slices.IndexFunc(described[0].Configs, func(one admin.Config) bool { return one.Key == key }); i >= 0 {
 		return described[0].Configs[i]
 	}
-	return client.Config{} // the cluster has only what was set
+	return admin.Config{} // the cluster has only what was set
 }
 
-func change(r client.Resource, key string, value *string) client.ConfigAlteration {
+func change(r admin.Resource, key string, value *string) admin.ConfigAlteration {
 	op := kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: value}
 	if value == nil {
 		op.Op = kadm.DeleteConfig
 	}
-	return client.ConfigAlteration{Resource: r, Ops: []kadm.AlterConfig{op}}
+	return admin.ConfigAlteration{Resource: r, Ops: []kadm.AlterConfig{op}}
 }
 
 // alter sets a key, or without a value returns it to its default.
-func (c *cluster) alter(r client.Resource, key string, value *string) {
+func (c *cluster) alter(r admin.Resource, key string, value *string) {
 	c.t.Helper()
 	_, err := c.admin.AlterConfigs(c.t.Context(), false, change(r, key, value))
 	require.NoError(c.t, err)
@@ -136,16 +136,16 @@ func (c *cluster) alter(r client.Resource, key string, value *string) {
 
 func TestConfigurationsGoThereAndBack(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "configs.", client.Setup{})
+	c := setUp(t, "configs.", admin.Setup{})
 	for _, tt := range []struct {
-		resource client.Resource
+		resource admin.Resource
 		key      string
 		source   kmsg.ConfigSource
 	}{
 		{topicConfigs(c.orders), "retention.ms", kmsg.ConfigSourceDynamicTopicConfig},
-		{client.Resource{Type: kmsg.ConfigResourceTypeBroker, Name: "2"}, "log.segment.delete.delay.ms", kmsg.ConfigSourceDynamicBrokerConfig},
-		{client.Resource{Type: kmsg.ConfigResourceTypeBroker}, "log.segment.delete.delay.ms", kmsg.ConfigSourceDynamicDefaultBrokerConfig},
-		{client.Resource{Type: kmsg.ConfigResourceTypeGroupConfig, Name: "configs"}, "consumer.session.timeout.ms", kmsg.ConfigSourceGroupConfig},
+		{admin.Resource{Type: kmsg.ConfigResourceTypeBroker, Name: "2"}, "log.segment.delete.delay.ms", kmsg.ConfigSourceDynamicBrokerConfig},
+		{admin.Resource{Type: kmsg.ConfigResourceTypeBroker}, "log.segment.delete.delay.ms", kmsg.ConfigSourceDynamicDefaultBrokerConfig},
+		{admin.Resource{Type: kmsg.ConfigResourceTypeGroupConfig, Name: "configs"}, "consumer.session.timeout.ms", kmsg.ConfigSourceGroupConfig},
 	} {
 		if c.Version() < "4" && tt.resource.Type == kmsg.ConfigResourceTypeGroupConfig {
 			continue // it has none
@@ -167,12 +167,12 @@ func TestConfigurationsGoThereAndBack(t *testing.T) {
 
 func TestWhatKafkaRefusesChangesNothingAndIsExplained(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "refused.", client.Setup{})
-	broker := client.Resource{Type: kmsg.ConfigResourceTypeBroker, Name: "1"}
+	c := setUp(t, "refused.", admin.Setup{})
+	broker := admin.Resource{Type: kmsg.ConfigResourceTypeBroker, Name: "1"}
 	for _, validateOnly := range []bool{true, false} {
 		got, err := c.admin.AlterConfigs(t.Context(), validateOnly,
 			change(broker, "log.dirs", new("/other-place")),
-			change(client.Resource{Type: kmsg.ConfigResourceTypeBroker}, "node.id", new("4711")),
+			change(admin.Resource{Type: kmsg.ConfigResourceTypeBroker}, "node.id", new("4711")),
 			change(topicConfigs(c.orders), "retention.ms", new("not-a-number")),
 			change(topicConfigs("missing"), "retention.ms", new("52000")))
 		require.Error(t, err)

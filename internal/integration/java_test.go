@@ -20,7 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/internal/kafkatest"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -81,13 +81,13 @@ func (c *cluster) javaLogin(user string) []string {
 }
 
 // awaitClients waits until so many clients have reported from now on.
-func (c *cluster) awaitClients(n int) (found []client.ClientReport) {
+func (c *cluster) awaitClients(n int) (found []admin.ClientReport) {
 	c.t.Helper()
 	since := time.Now()
 	await(c.t, func(t *assert.CollectT) {
 		all, err := c.admin.Reports(c.t.Context())
 		require.NoError(t, err)
-		found = slices.DeleteFunc(all.Clients, func(r client.ClientReport) bool { return r.At.Before(since) })
+		found = slices.DeleteFunc(all.Clients, func(r admin.ClientReport) bool { return r.At.Before(since) })
 		assert.Equal(t, []int{n, 0}, []int{len(found), all.Skipped})
 	})
 	return found
@@ -99,7 +99,7 @@ const ofReporter = "[kcfg-reporter]"
 func TestJavaClientsAreListedWithTheValuesThatKafkaLogsAndNoSecret(t *testing.T) {
 	for _, version := range []string{oldestJava, newestJava} {
 		t.Run(version, func(t *testing.T) {
-			c := setUp(t, "java"+version+".", client.Setup{Interval: 4 * time.Second})
+			c := setUp(t, "java"+version+".", admin.Setup{Interval: 4 * time.Second})
 			args := append(c.javaLogin(kafkatest.Admin), "client.rack=https://a:canary@host")
 			for key := range strings.FieldsSeq(`ssl.key.password ssl.keystore.password ssl.keystore.key ssl.keystore.location ssl.keystore.certificate.chain
 				ssl.truststore.password ssl.truststore.location ssl.truststore.certificates ssl.provider sasl.kerberos.service.name sasl.kerberos.kinit.cmd
@@ -157,7 +157,7 @@ func assertAsLogged(t *testing.T, r *pushconfig.Report, log string) {
 
 // It kills a broker, and so does not run beside other tests.
 func TestAJavaClientOutlastsABrokerAndIsSilencedWithItsTopic(t *testing.T) {
-	c := setUp(t, "silenced.", client.Setup{Interval: time.Second})
+	c := setUp(t, "silenced.", admin.Setup{Interval: time.Second})
 	log, _ := c.java(newestJava, "producer:client.id=app")
 	deniedLog, _ := c.java(newestJava, append(c.javaLogin(kafkatest.Alice), "producer:client.id=denied")...)
 	c.awaitClients(1)
@@ -169,7 +169,7 @@ func TestAJavaClientOutlastsABrokerAndIsSilencedWithItsTopic(t *testing.T) {
 	began, before := time.Now(), len(requests())
 	await(t, func(t *assert.CollectT) { assert.Greater(t, len(requests()), before+5) })
 	assert.Greater(t, time.Since(began), 2*time.Second, "it asks for the topic once an interval")
-	_, err = c.admin.Setup(t.Context(), client.Setup{})
+	_, err = c.admin.Setup(t.Context(), admin.Setup{})
 	require.NoError(t, err)
 	c.awaitClients(1)
 

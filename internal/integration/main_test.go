@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 	"go.uber.org/goleak"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/kafkatest"
@@ -58,7 +59,7 @@ func (s suite) Run() int {
 type cluster struct {
 	*kafkatest.Cluster
 	t     *testing.T
-	admin *client.Admin
+	admin *admin.Client
 	kafka *kadm.Client
 
 	prefix                     string // of the topics
@@ -66,7 +67,7 @@ type cluster struct {
 }
 
 // setUp makes the topics of a test. It skips the test if the environment asks for no Kafka.
-func setUp(t *testing.T, prefix string, s client.Setup) *cluster {
+func setUp(t *testing.T, prefix string, s admin.Setup) *cluster {
 	t.Helper()
 	if kafka == nil {
 		t.Skip("needs Kafka: set REQUIRE_KAFKA=1, or KCFG_KAFKA to a version")
@@ -118,9 +119,9 @@ func (c *cluster) client(kopts []kgo.Opt, opts ...client.Option) *client.Client 
 	return cl
 }
 
-func (c *cluster) adminOf(cl *kgo.Client) *client.Admin {
+func (c *cluster) adminOf(cl *kgo.Client) *admin.Client {
 	c.t.Helper()
-	a, err := client.NewAdmin(cl, client.TopicsPrefix(c.prefix))
+	a, err := admin.New(cl, admin.TopicsPrefix(c.prefix))
 	require.NoError(c.t, err)
 	return a
 }
@@ -131,15 +132,15 @@ var app = dynconfig.User("ANONYMOUS").Client("app")
 // override sets and removes overrides for app.
 func (c *cluster) override(set map[string]string, remove ...string) {
 	c.t.Helper()
-	_, err := c.admin.AlterOverrides(c.t.Context(), client.Change{}, client.Alteration{Entity: app, Set: set, Delete: remove})
+	_, err := c.admin.AlterOverrides(c.t.Context(), admin.Change{}, admin.Alteration{Entity: app, Set: set, Delete: remove})
 	require.NoError(c.t, err)
 }
 
 // listed returns the reports with a client id or an instance.
-func (c *cluster) listed(t require.TestingT, name string) []client.ClientReport {
+func (c *cluster) listed(t require.TestingT, name string) []admin.ClientReport {
 	all, err := c.admin.Reports(c.t.Context())
 	require.NoError(t, err)
-	return slices.DeleteFunc(all.Clients, func(r client.ClientReport) bool { return r.ClientID != name && r.Instance != name })
+	return slices.DeleteFunc(all.Clients, func(r admin.ClientReport) bool { return r.ClientID != name && r.Instance != name })
 }
 
 // await waits until a condition holds.

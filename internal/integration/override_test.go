@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -24,7 +25,7 @@ import (
 
 func TestAGroupTakesEveryKeyWithOneRebalanceAndGoesBackWithAnother(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "keys.", client.Setup{Interval: 5 * time.Second})
+	c := setUp(t, "keys.", admin.Setup{Interval: 5 * time.Second})
 	members := make([]*client.Client, partitions)
 	for i := range members {
 		members[i] = c.client(c.opts(kgo.ClientID("app"), kgo.ConsumerGroup("app"), kgo.ConsumeTopics(c.orders), kgo.Balancers(kgo.RangeBalancer())),
@@ -99,7 +100,7 @@ func TestAGroupTakesEveryKeyWithOneRebalanceAndGoesBackWithAnother(t *testing.T)
 
 func TestClientsWithOldRequestVersionsReportAndTakeOverrides(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "old.", client.Setup{Interval: time.Second})
+	c := setUp(t, "old.", admin.Setup{Interval: time.Second})
 	cl := c.client(c.opts(kgo.ClientID("app"), kgo.MaxVersions(kversion.V2_8_0()), kgo.ConsumeTopics(c.orders)))
 	go poll(cl)
 	values := map[string]string{dynconfig.Acks: "1", dynconfig.FetchMinBytes: "2"}
@@ -109,7 +110,7 @@ func TestClientsWithOldRequestVersionsReportAndTakeOverrides(t *testing.T) {
 
 func TestTheSessionTimeoutOfANewGroupIsAConfigurationOfTheGroup(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "new.", client.Setup{Interval: time.Second})
+	c := setUp(t, "new.", admin.Setup{Interval: time.Second})
 	if c.Version() < "4" {
 		t.Skip("Kafka has these groups from 4.0 on")
 	}
@@ -130,7 +131,7 @@ func TestTheSessionTimeoutOfANewGroupIsAConfigurationOfTheGroup(t *testing.T) {
 // In a group with members of KIP-848, the join of a classic member makes no new generation.
 func TestAGroupMovesToKIP848WhileItHasAnOverride(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "moves.", client.Setup{Interval: time.Second})
+	c := setUp(t, "moves.", admin.Setup{Interval: time.Second})
 	if c.Version() < "4" {
 		t.Skip("Kafka has these groups from 4.0 on")
 	}
@@ -167,7 +168,7 @@ func (r *requestCounts) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _,
 
 func TestAClientBehindAQuotaReportsAndTakesOverrides(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "quota.", client.Setup{Interval: time.Second})
+	c := setUp(t, "quota.", admin.Setup{Interval: time.Second})
 	const id = "slow"
 	name := id
 	_, err := c.kafka.AlterClientQuotas(t.Context(), []kadm.AlterClientQuotaEntry{{
@@ -176,7 +177,7 @@ func TestAClientBehindAQuotaReportsAndTakesOverrides(t *testing.T) {
 	}})
 	require.NoError(t, err)
 	set := func(value string) {
-		_, err := c.admin.AlterOverrides(t.Context(), client.Change{}, client.Alteration{
+		_, err := c.admin.AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{
 			Entity: dynconfig.User("ANONYMOUS").Client(id), Set: map[string]string{dynconfig.FetchMinBytes: value},
 		})
 		require.NoError(t, err)

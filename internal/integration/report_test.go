@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/kafkatest"
@@ -21,7 +22,7 @@ import (
 
 func TestOneMoreOptionMakesAClientVisibleWithItsUser(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "", client.Setup{Applications: []string{kafkatest.Alice, kafkatest.Bob}, ApplyACLs: true})
+	c := setUp(t, "", admin.Setup{Applications: []string{kafkatest.Alice, kafkatest.Bob}, ApplyACLs: true})
 	c.awaitRights(kafkatest.Bob, c.reports) // whose ACLs are the last
 	bob := plain.Auth{User: kafkatest.Bob, Pass: kafkatest.Password(kafkatest.Bob)}.AsMechanism()
 	for id, tt := range map[string]struct {
@@ -45,7 +46,7 @@ func TestOneMoreOptionMakesAClientVisibleWithItsUser(t *testing.T) {
 
 func TestAClientWhoseProcessIsGoneBecomesSilentAndLeavesTheList(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "gone.", client.Setup{Interval: 10 * time.Second}) // it is silent for two of them
+	c := setUp(t, "gone.", admin.Setup{Interval: 10 * time.Second}) // it is silent for two of them
 	var gone atomic.Bool
 	cl := c.client(c.opts(kgo.ClientID("app"), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 		if gone.Load() {
@@ -68,7 +69,7 @@ func TestAClientWhoseProcessIsGoneBecomesSilentAndLeavesTheList(t *testing.T) {
 
 // It does not run in parallel: the other tests need all brokers.
 func TestAKilledBrokerStopsNeitherReportsNorOverridesAndNoRecordIsLost(t *testing.T) {
-	c := setUp(t, "killed.", client.Setup{Interval: time.Second})
+	c := setUp(t, "killed.", admin.Setup{Interval: time.Second})
 	cl := c.client(c.opts(kgo.ClientID("app"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner())))
 	missing := make(map[string]bool)
 	produce := func() {

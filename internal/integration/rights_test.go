@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -51,9 +52,9 @@ func TestTheRequiredACLsAreEnoughAndEachIsNeeded(t *testing.T) {
 		"unseen.":   {kadm.OpWrite, 0, `"unseen._kcfg_clients" is not set up`},
 	} {
 		t.Run(prefix, func(t *testing.T) {
-			c := setUp(t, prefix, client.Setup{Operators: []string{kafkatest.Bob}, ApplyACLs: true})
-			acls := []client.ACL{{Operation: kadm.OpRead, Name: c.orders}, {Operation: kadm.OpWrite, Name: c.orders}}
-			for _, acl := range client.RequiredACLs(client.ACLPlan{Applications: []string{kafkatest.Alice}, TopicsPrefix: prefix}) {
+			c := setUp(t, prefix, admin.Setup{Operators: []string{kafkatest.Bob}, ApplyACLs: true})
+			acls := []admin.ACL{{Operation: kadm.OpRead, Name: c.orders}, {Operation: kadm.OpWrite, Name: c.orders}}
+			for _, acl := range admin.RequiredACLs(admin.ACLPlan{Applications: []string{kafkatest.Alice}, TopicsPrefix: prefix}) {
 				if acl.Operation == tt.without {
 					acl.Operation = tt.instead
 				}
@@ -68,8 +69,8 @@ func TestTheRequiredACLsAreEnoughAndEachIsNeeded(t *testing.T) {
 				require.NoError(t, created[0].Err)
 				c.awaitRights(kafkatest.Alice, acl.Name)
 			}
-			alter := func(a *client.Admin, acks string) error {
-				_, err := a.AlterOverrides(t.Context(), client.Change{}, client.Alteration{
+			alter := func(a *admin.Client, acks string) error {
+				_, err := a.AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{
 					Entity: dynconfig.User(kafkatest.Alice), Set: map[string]string{dynconfig.Acks: acks},
 				})
 				return err
@@ -100,8 +101,8 @@ func TestTheRequiredACLsAreEnoughAndEachIsNeeded(t *testing.T) {
 
 // Operators see all topics, so it does not run beside the tests that hide one from alice.
 func TestTwoTeamsCannotReadChangeOrFakeEachOthersClients(t *testing.T) {
-	c := setUp(t, "red.", client.Setup{Applications: []string{kafkatest.Alice}, Operators: []string{kafkatest.Alice}, ApplyACLs: true, Interval: time.Second})
-	blue := setUp(t, "blue.", client.Setup{Applications: []string{kafkatest.Bob}, Operators: []string{kafkatest.Bob}, ApplyACLs: true, Interval: time.Second})
+	c := setUp(t, "red.", admin.Setup{Applications: []string{kafkatest.Alice}, Operators: []string{kafkatest.Alice}, ApplyACLs: true, Interval: time.Second})
+	blue := setUp(t, "blue.", admin.Setup{Applications: []string{kafkatest.Bob}, Operators: []string{kafkatest.Bob}, ApplyACLs: true, Interval: time.Second})
 	defer func() {
 		_, err := c.kafka.DeleteACLs(t.Context(), kadm.NewACLs().Topics("*").ResourcePatternType(kadm.ACLPatternLiteral).Allow().AllowHosts().Operations(kadm.OpAny))
 		assert.NoError(t, err)
@@ -116,7 +117,7 @@ func TestTwoTeamsCannotReadChangeOrFakeEachOthersClients(t *testing.T) {
 	require.NoError(t, stranger.Ping(t.Context()))
 	_, err := blue.adminOf(stranger).Reports(t.Context())
 	require.Error(t, err)
-	_, err = blue.adminOf(stranger).AlterOverrides(t.Context(), client.Change{}, client.Alteration{
+	_, err = blue.adminOf(stranger).AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{
 		Entity: dynconfig.User(kafkatest.Bob), Set: map[string]string{dynconfig.FetchMinBytes: "2"},
 	})
 	require.Error(t, err)

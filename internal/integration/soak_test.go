@@ -11,14 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // Clients look every 30 seconds, and a session timeout takes one more interval and a minute.
 func TestSoakFiftyClientsApplyAChange(t *testing.T) {
-	c := setUp(t, "fifty.", client.Setup{Interval: 30 * time.Second})
+	c := setUp(t, "fifty.", admin.Setup{Interval: 30 * time.Second})
 	const clients = 50
 	for i := range clients {
 		cl := c.client(c.opts(kgo.ClientID("app"), kgo.ConsumerGroup(fmt.Sprint("fifty-", i%10)), kgo.ConsumeTopics(c.orders)))

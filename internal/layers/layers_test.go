@@ -19,7 +19,7 @@ const module = "github.com/kcfg-go/kcfg/"
 // layers are the packages from the top down. One imports only those below it.
 var layers = []string{
 	"docs", "examples", "cmd/kcfg", "kcfgtest", "internal/bench", "internal/differential", "internal/integration", "internal/kafkatest", "internal/fakebroker", "internal/fakebroker/memnet",
-	"client", "internal/control", "internal/override", "internal/wire", "dynconfig", "pushconfig", "internal/kgox", "internal/panics", "sensitive", "errors",
+	"client", "admin", "internal/identifier", "internal/control", "internal/override", "internal/wire", "dynconfig", "pushconfig", "internal/kgox", "internal/panics", "sensitive", "errors",
 }
 
 // others are the modules that an application gets with the library.

@@ -1,5 +1,11 @@
 package wire
 
+import (
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
 // Protocol holds the numbers that the proposals leave open. No Kafka release assigns
 // them, so they are fields: a cluster that one day has the real ones needs another
 // Protocol and no new library.
@@ -36,4 +42,14 @@ func DefaultProtocol() Protocol {
 // Keys returns the API keys of the three RPCs.
 func (p Protocol) Keys() [3]int16 {
 	return [3]int16{p.DescribeClientConfigsKey, p.AlterClientConfigsKey, p.PushConfigKey}
+}
+
+// CheckProtocol returns an error if one of the API keys is already assigned by Kafka.
+func CheckProtocol(p Protocol) error {
+	for _, key := range p.Keys() {
+		if kmsg.RequestForKey(key) != nil {
+			return fmt.Errorf("%d must not be an API key of Kafka: %s uses it", key, kmsg.NameForKey(key))
+		}
+	}
+	return nil
 }

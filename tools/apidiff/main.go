@@ -12,7 +12,6 @@ import (
 	"regexp"
 	"strings"
 
-	"golang.org/x/exp/apidiff"
 	"golang.org/x/tools/go/packages"
 )
 
@@ -28,7 +27,7 @@ func main() {
 		if now == nil {
 			now = types.NewPackage(path, old.Name())
 		}
-		for _, c := range apidiff.Changes(old, now).Changes {
+		for _, c := range changes(old, now) {
 			if !c.Compatible && (!strings.Contains(path, "/internal/") || aliased.MatchString(c.Message)) {
 				fmt.Printf("%s: %s\n", path, c.Message)
 				broken = true

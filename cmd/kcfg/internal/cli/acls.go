@@ -12,14 +12,14 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
 func (a *app) aclsVerb() *cobra.Command {
 	var (
-		plan                  client.ACLPlan
+		plan                  admin.ACLPlan
 		topics, groups        []string
 		brokers, apply, force bool
 	)
@@ -34,13 +34,13 @@ others. --apply makes such an ACL only with --force first-acl.`,
   kcfg acls --operator "User:CN=ops,O=Example" --topic orders --brokers --output yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, name := range topics {
-				plan.Resources = append(plan.Resources, client.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: name})
+				plan.Resources = append(plan.Resources, admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: name})
 			}
 			for _, name := range groups {
-				plan.Resources = append(plan.Resources, client.Resource{Type: kmsg.ConfigResourceTypeGroupConfig, Name: name})
+				plan.Resources = append(plan.Resources, admin.Resource{Type: kmsg.ConfigResourceTypeGroupConfig, Name: name})
 			}
 			if brokers {
-				plan.Resources = append(plan.Resources, client.Resource{Type: kmsg.ConfigResourceTypeBroker})
+				plan.Resources = append(plan.Resources, admin.Resource{Type: kmsg.ConfigResourceTypeBroker})
 			}
 			switch err := checkPrincipals(plan.Applications, plan.Operators); {
 			case err != nil:
@@ -51,7 +51,7 @@ others. --apply makes such an ACL only with --force first-acl.`,
 				return errors.New("--topic, --group and --brokers are for an --operator")
 			}
 			plan.TopicsPrefix = a.prefix
-			acls := client.RequiredACLs(plan)
+			acls := admin.RequiredACLs(plan)
 			if !apply {
 				return a.print.Print(aclViews(acls), func(t *output.Table) {
 					aclsTable(t, acls, false)
@@ -79,14 +79,14 @@ others. --apply makes such an ACL only with --force first-acl.`,
 
 // give creates ACLs. It stops before the first ACL of a resource that the plan names, and leaves out
 // the other first ones, which no principal needs while the resource is open to all.
-func (a *app) give(ctx context.Context, s session, plan client.ACLPlan, force bool) ([]client.ACL, error) {
-	acls, first, err := s.SplitACLs(ctx, client.RequiredACLs(plan))
+func (a *app) give(ctx context.Context, s session, plan admin.ACLPlan, force bool) ([]admin.ACL, error) {
+	acls, first, err := s.SplitACLs(ctx, admin.RequiredACLs(plan))
 	if err != nil {
 		return nil, err
 	}
 	a.warnOfFirst(ctx, s, acls, first, force)
-	named := func(acl client.ACL) bool {
-		return slices.ContainsFunc(plan.Resources, func(r client.Resource) bool {
+	named := func(acl admin.ACL) bool {
+		return slices.ContainsFunc(plan.Resources, func(r admin.Resource) bool {
 			return r.Name == acl.Name || r.Name == "" && acl.Type == kmsg.ACLResourceTypeCluster
 		})
 	}
@@ -114,8 +114,8 @@ func forceFlag(fs *pflag.FlagSet, force *bool) {
 }
 
 // warnOfFirst says whom first ACLs shut out.
-func (a *app) warnOfFirst(ctx context.Context, s session, safe, first []client.ACL, forced bool) {
-	if slices.ContainsFunc(safe, func(acl client.ACL) bool { return acl.Principal == "User:*" }) {
+func (a *app) warnOfFirst(ctx context.Context, s session, safe, first []admin.ACL, forced bool) {
+	if slices.ContainsFunc(safe, func(acl admin.ACL) bool { return acl.Principal == "User:*" }) {
 		a.warn("on the topics of kcfg all users keep the rights of applications; only the operators that are named can change clients")
 	}
 	if len(first) == 0 {
@@ -175,7 +175,7 @@ type aclView struct {
 	Command   string `json:"command"`
 }
 
-func aclViews(acls []client.ACL) []aclView {
+func aclViews(acls []admin.ACL) []aclView {
 	out := make([]aclView, len(acls))
 	for i, a := range acls {
 		out[i] = aclView{a.Principal, a.Operation.String(), a.Type.String(), a.Name, a.Command()}
@@ -184,7 +184,7 @@ func aclViews(acls []client.ACL) []aclView {
 }
 
 // aclsTable prints the rights that were given, or the commands that give them.
-func aclsTable(t *output.Table, acls []client.ACL, applied bool) {
+func aclsTable(t *output.Table, acls []admin.ACL, applied bool) {
 	if !applied {
 		for _, a := range acls {
 			t.Line("%s", a.Command())

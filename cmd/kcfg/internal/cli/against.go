@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
@@ -26,7 +26,7 @@ func (a *app) against(ctx context.Context, path string, chosen *selection, keys 
 		}
 	}
 	everyone := selection{file: chosen.file}
-	return a.reports(ctx, &everyone, func(all []client.ClientReport) error {
+	return a.reports(ctx, &everyone, func(all []admin.ClientReport) error {
 		chosen.rules, chosen.now = everyone.rules, everyone.now
 		now := snapshot.FileOf(all)
 		if len(all) > 0 && len(before.Clients) > 0 && all[0].Cluster != before.Clients[0].Cluster {
@@ -36,7 +36,7 @@ func (a *app) against(ctx context.Context, path string, chosen *selection, keys 
 		for _, one := range now.Snapshot().Since(before.Snapshot()) {
 			one.Changes = slices.DeleteFunc(one.Changes, func(c snapshot.Change) bool { return keys != nil && !slices.Contains(keys, c.Key) })
 			if (keys == nil || len(one.Changes) > 0) && slices.ContainsFunc(slices.Concat(was[one.Key], is[one.Key]), func(c snapshot.Client) bool {
-				return chosen.of([]client.ClientReport{{Report: c.Report, Silent: c.Silent}}) != nil
+				return chosen.of([]admin.ClientReport{{Report: c.Report, Silent: c.Silent}}) != nil
 			}) {
 				found = append(found, one)
 			}

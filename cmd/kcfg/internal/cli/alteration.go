@@ -6,12 +6,12 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
 // apply makes the changes, or has them checked. One API that fails does not stop the other.
-func (j *alteration) apply(ctx context.Context, s session, c client.Change, overrides []client.Alteration) ([]client.Altered, error) {
+func (j *alteration) apply(ctx context.Context, s session, c admin.Change, overrides []admin.Alteration) ([]admin.Altered, error) {
 	out, err := s.AlterOverrides(ctx, c, overrides...)
 	if _, again := errors.AsType[*cfgerrors.ConflictError](err); again || len(j.own) == 0 {
 		return out, err
@@ -28,7 +28,7 @@ func (j *alteration) applyOwn(ctx context.Context, s session, validateOnly bool)
 	if j.target.ofClients() {
 		return s.alterQuotas(ctx, j.target, j.own, validateOnly)
 	}
-	one := client.ConfigAlteration{Resource: j.target.resource()}
+	one := admin.ConfigAlteration{Resource: j.target.resource()}
 	for _, c := range j.own {
 		op := kadm.AlterConfig{Op: kadm.SetConfig, Name: c.Key, Value: c.Value}
 		if c.Value == nil {

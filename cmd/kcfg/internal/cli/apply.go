@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
@@ -67,7 +67,7 @@ func proposeFile(s session, f *cluster, file *overridefile.File, prune bool) *pr
 			set = append(set, dynconfig.Override{Entity: o.Entity, Key: o.Key})
 		}
 	}
-	do.apply = func(ctx context.Context, c client.Change) ([]client.Altered, error) {
+	do.apply = func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 		return s.SetOverrides(ctx, c, set...)
 	}
 	return do

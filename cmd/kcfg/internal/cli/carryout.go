@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -16,7 +16,7 @@ import (
 // proposal is a change of what is set for clients.
 type proposal struct {
 	// apply returns the overrides that it changes.
-	apply      func(context.Context, client.Change) ([]client.Altered, error)
+	apply      func(context.Context, admin.Change) ([]admin.Altered, error)
 	also       []plannedChange // those that clients do not notice
 	objections []objection
 	unguarded  bool
@@ -88,7 +88,7 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 	if err != nil {
 		return nil, nil, err
 	}
-	altered, err := do.apply(ctx, client.Change{Reason: c.reason, ValidateOnly: true})
+	altered, err := do.apply(ctx, admin.Change{Reason: c.reason, ValidateOnly: true})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -114,7 +114,7 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 		a.warn("could not check for quotas, which can evict a consumer with a short session timeout: %v", err)
 	}
 	return p, func(ctx context.Context) error {
-		_, err := do.apply(ctx, client.Change{By: f.operator(), Reason: c.reason, Seen: f.Seen})
+		_, err := do.apply(ctx, admin.Change{By: f.operator(), Reason: c.reason, Seen: f.Seen})
 		return err
 	}, nil
 }

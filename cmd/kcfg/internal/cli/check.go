@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/clientfile"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
@@ -55,7 +55,7 @@ func (a *app) checkVerb() *cobra.Command {
 			case file.Kind != 0 || file.Prefix != "" || cmd.Flags().Changed("software"):
 				return errors.New("--kind, --prefix and --software are for a file that exists: write --where producer")
 			}
-			return a.reports(cmd.Context(), &chosen, func(found []client.ClientReport) error {
+			return a.reports(cmd.Context(), &chosen, func(found []admin.ClientReport) error {
 				if len(found) == 0 && filepath.Ext(chosen.name) != "" {
 					return fmt.Errorf("%w. For a file, write --properties %s", errNone, output.Shell(chosen.name))
 				} else if len(found) == 0 {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -28,7 +28,7 @@ func (a *app) clientsVerb() *cobra.Command {
   kcfg clients --where "producer and acks == '1'"
   kcfg clients --where "'refused' in overrides" --output json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.reports(cmd.Context(), &chosen, func(found []client.ClientReport) error {
+			return a.reports(cmd.Context(), &chosen, func(found []admin.ClientReport) error {
 				return a.print.Print(snapshot.FileOf(found), func(t *output.Table) { clientsTable(t, found) })
 			})
 		},
@@ -37,7 +37,7 @@ func (a *app) clientsVerb() *cobra.Command {
 	return cmd
 }
 
-func clientsTable(t *output.Table, all []client.ClientReport) {
+func clientsTable(t *output.Table, all []admin.ClientReport) {
 	t.Header("APPLICATION", "CLIENT-ID", "USER", "GROUP", "KIND", "SOFTWARE", "HOST", "SINCE", "REPORTED", "STATE", "OVERRIDES")
 	for i := range all {
 		c := &all[i]
@@ -66,7 +66,7 @@ func program(path string) string {
 // silent is the state of a client whose report is late.
 const silent pushconfig.State = "silent"
 
-func state(c *client.ClientReport) string {
+func state(c *admin.ClientReport) string {
 	if c.Silent {
 		return string(silent)
 	}

@@ -9,18 +9,18 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
 // cluster has the clients of one and what is set for them.
 type cluster struct {
-	client.Overrides
+	admin.Overrides
 
-	clients []client.ClientReport // nil if the cluster does not tell of them
-	now     time.Time             // the brokers'
-	missing error                 // why some clients may be missing
+	clients []admin.ClientReport // nil if the cluster does not tell of them
+	now     time.Time            // the brokers'
+	missing error                // why some clients may be missing
 }
 
 func (a *app) read(ctx context.Context, s session) (*cluster, error) {

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -39,13 +39,13 @@ func (a *app) confirmVerb() *cobra.Command {
   kcfg confirm --yes --reason "no member was lost for an hour"`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.change(cmd.Context(), &agreed, func(_ context.Context, s session, f *cluster) (*proposal, error) {
-				var all []client.Alteration
+				var all []admin.Alteration
 				for _, o := range f.All {
 					if o.Trial == nil || !chosen.has(o.Entity) {
 						continue
 					}
 					if n := len(all); n == 0 || all[n-1].Entity != o.Entity {
-						all = append(all, client.Alteration{Entity: o.Entity, Set: make(map[string]string)})
+						all = append(all, admin.Alteration{Entity: o.Entity, Set: make(map[string]string)})
 					}
 					one := &all[len(all)-1]
 					if o.Trial.Value == nil {
@@ -54,7 +54,7 @@ func (a *app) confirmVerb() *cobra.Command {
 						one.Set[o.Key] = *o.Trial.Value
 					}
 				}
-				return &proposal{apply: func(ctx context.Context, c client.Change) ([]client.Altered, error) {
+				return &proposal{apply: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 					return s.AlterOverrides(ctx, c, all...)
 				}}, nil
 			})

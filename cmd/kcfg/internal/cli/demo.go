@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -28,11 +29,11 @@ func demonstrate(ctx context.Context, prefix string, connect ...kgo.Opt) (end fu
 		return nil, err
 	}
 	defer own.Close()
-	admin, err := client.NewAdmin(own, client.TopicsPrefix(prefix))
+	adm, err := admin.New(own, admin.TopicsPrefix(prefix))
 	if err != nil {
 		return nil, err
 	}
-	if err := operate(ctx, admin); err != nil {
+	if err := operate(ctx, adm); err != nil {
 		return nil, err
 	}
 	// kfake ignores min.compaction.lag.ms, and would compact the history away.
@@ -64,8 +65,8 @@ func demonstrate(ctx context.Context, prefix string, connect ...kgo.Opt) (end fu
 		}
 	}
 	for err == nil {
-		var got client.Reports
-		if got, err = admin.Reports(ctx); len(got.Clients) == seen {
+		var got admin.Reports
+		if got, err = adm.Reports(ctx); len(got.Clients) == seen {
 			return end, nil
 		}
 		if !wait(ctx, 100*time.Millisecond) {
@@ -77,11 +78,11 @@ func demonstrate(ctx context.Context, prefix string, connect ...kgo.Opt) (end fu
 }
 
 // operate does what operators did before the clients started.
-func operate(ctx context.Context, admin *client.Admin) error {
-	_, err := admin.Setup(ctx, client.Setup{Name: "demo", Interval: demoInterval})
+func operate(ctx context.Context, adm *admin.Client) error {
+	_, err := adm.Setup(ctx, admin.Setup{Name: "demo", Interval: demoInterval})
 	for _, o := range demoOverrides() {
 		if err == nil {
-			_, err = admin.AlterOverrides(ctx, client.Change{By: "team-platform", Reason: o.reason}, client.Alteration{
+			_, err = adm.AlterOverrides(ctx, admin.Change{By: "team-platform", Reason: o.reason}, admin.Alteration{
 				Entity: dynconfig.User(o.team).Client(o.clientID), Set: map[string]string{o.key: o.value},
 			})
 		}

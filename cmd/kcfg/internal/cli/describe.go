@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -66,7 +66,7 @@ type description struct {
 	Configs   []setting `json:"configs"`
 	Supported []setting `json:"supported,omitempty"` // clients tell it, and no operator sets it
 
-	Suspension *client.Suspension `json:"suspension,omitempty"`
+	Suspension *admin.Suspension `json:"suspension,omitempty"`
 	notSetUp   bool
 }
 
@@ -156,7 +156,7 @@ func comparePart(x, y part) int {
 }
 
 func (s session) describeResources(ctx context.Context, t target, all bool) ([]setting, error) {
-	resources := []client.Resource{t.resource()}
+	resources := []admin.Resource{t.resource()}
 	if t[0].all {
 		var err error
 		if resources, err = s.resources(ctx, t[0]); err != nil {
@@ -167,7 +167,7 @@ func (s session) describeResources(ctx context.Context, t target, all bool) ([]s
 	out := []setting{}
 	for _, r := range got {
 		e := target{{Type: t[0].Type, Name: &r.Resource.Name}}
-		if r.Resource == (client.Resource{Type: kmsg.ConfigResourceTypeBroker}) {
+		if r.Resource == (admin.Resource{Type: kmsg.ConfigResourceTypeBroker}) {
 			e[0].Name = nil
 		}
 		for _, c := range r.Configs {
@@ -180,7 +180,7 @@ func (s session) describeResources(ctx context.Context, t target, all bool) ([]s
 }
 
 // resources returns all of a type.
-func (s session) resources(ctx context.Context, p part) (out []client.Resource, err error) {
+func (s session) resources(ctx context.Context, p part) (out []admin.Resource, err error) {
 	var names []string
 	switch p.Type {
 	case "topic":
@@ -218,7 +218,7 @@ func (s session) resources(ctx context.Context, p part) (out []client.Resource, 
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		out = append(out, client.Resource{Type: p.info().resource, Name: name})
+		out = append(out, admin.Resource{Type: p.info().resource, Name: name})
 	}
 	return out, nil
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -43,7 +43,7 @@ func (a *app) driftVerb() *cobra.Command {
 			if d.byGroup = by == "group"; !d.byGroup && by != "client-id" {
 				return fmt.Errorf("--by must be client-id or group")
 			}
-			return a.reports(cmd.Context(), &chosen, func(all []client.ClientReport) error {
+			return a.reports(cmd.Context(), &chosen, func(all []admin.ClientReport) error {
 				found := d.find(all)
 				return a.print.Print(map[string]any{"drift": found}, func(t *output.Table) { driftTable(t, by, found) })
 			})
@@ -82,7 +82,7 @@ type driftValue struct {
 
 // nameOf returns the name under which a client is compared, and the reason if the name was
 // withheld. Withheld names may all differ, so each gets a placeholder of its own.
-func (d *drift) nameOf(c *client.ClientReport) (name, withheld string) {
+func (d *drift) nameOf(c *admin.ClientReport) (name, withheld string) {
 	name, withheld = c.ClientID, c.Withheld.ClientID
 	if d.byGroup {
 		name, withheld = c.Group, c.Withheld.Group
@@ -95,7 +95,7 @@ func (d *drift) nameOf(c *client.ClientReport) (name, withheld string) {
 
 // find returns the values that differ, sorted by name, kind and key, and the most frequent
 // value first.
-func (d *drift) find(all []client.ClientReport) []driftValue {
+func (d *drift) find(all []admin.ClientReport) []driftValue {
 	type place struct {
 		name string
 		kind pushconfig.Kind // a key may mean something else to another kind

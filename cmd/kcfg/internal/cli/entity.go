@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -83,8 +83,8 @@ func (t target) text() string {
 	return strings.Join(parts, ", ")
 }
 
-func (t target) resource() client.Resource {
-	r := client.Resource{Type: t[0].info().resource}
+func (t target) resource() admin.Resource {
+	r := admin.Resource{Type: t[0].info().resource}
 	if t[0].Name != nil {
 		r.Name = *t[0].Name
 	}

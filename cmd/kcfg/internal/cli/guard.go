@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -44,7 +44,7 @@ func (p *plan) objections(set *rules.Set, now time.Time) (out []objection) {
 	if p.late > 0 {
 		about[objection{lateHeartbeat, "heartbeat.interval.ms would be more than a third of session.timeout.ms, now or after a trial, and one late heartbeat could end a session"}] = p.late
 	}
-	judged := make(map[*client.ClientReport]bool)
+	judged := make(map[*admin.ClientReport]bool)
 	for _, c := range p.Clients {
 		used[c.Key] = used[c.Key] || p.kept[c.Key] || c.State == pushconfig.Applied
 		reason[c.Key] = cmp.Or(reason[c.Key], c.Reason)
@@ -69,7 +69,7 @@ func (p *plan) objections(set *rules.Set, now time.Time) (out []objection) {
 }
 
 // gets reports whether an override of an entity is for a client.
-func gets(c *client.ClientReport, e dynconfig.Entity) bool {
+func gets(c *admin.ClientReport, e dynconfig.Entity) bool {
 	id, one := e.ClientID()
 	return c.User == e.User() && (!one || c.ClientID == id)
 }
@@ -92,7 +92,7 @@ func zeros(s dynconfig.Setting) (percent int) {
 
 // late reports whether a client's heartbeats are more than a third of its session apart with
 // overrides.
-func late(c *client.ClientReport, all []dynconfig.Override, now time.Time) bool {
+func late(c *admin.ClientReport, all []dynconfig.Override, now time.Time) bool {
 	values := dynconfig.Decide(&c.Report, all, now).Values
 	millis := func(key string) int {
 		if v, ok := values[key]; ok {
@@ -132,17 +132,17 @@ func (p *plan) uncovered(set *rules.Set, now time.Time) (names []string) {
 	return names
 }
 
-func judgeAs(set *rules.Set, c *client.ClientReport, now time.Time) []rules.Verdict {
+func judgeAs(set *rules.Set, c *admin.ClientReport, now time.Time) []rules.Verdict {
 	return set.Judge(rules.FromReport(&c.Report, c.Silent), now).Verdicts
 }
 
 // unknown returns what a guard says if no client reports that an entity is for.
-func unknown(e dynconfig.Entity, clients []client.ClientReport) []objection {
-	if clients == nil || slices.ContainsFunc(clients, func(c client.ClientReport) bool { return gets(&c, e) }) {
+func unknown(e dynconfig.Entity, clients []admin.ClientReport) []objection {
+	if clients == nil || slices.ContainsFunc(clients, func(c admin.ClientReport) bool { return gets(&c, e) }) {
 		return nil
 	}
 	text := targetOf(e).text()
-	return []objection{{unknownTarget, "no client that reports has " + text + nearest(text, clients, func(c *client.ClientReport) string {
+	return []objection{{unknownTarget, "no client that reports has " + text + nearest(text, clients, func(c *admin.ClientReport) string {
 		like := dynconfig.User(c.User)
 		if _, one := e.ClientID(); one {
 			like = like.Client(c.ClientID)
@@ -152,7 +152,7 @@ func unknown(e dynconfig.Entity, clients []client.ClientReport) []objection {
 }
 
 // nearest returns a question for the names of clients that are most like a wrong one.
-func nearest(wrong string, clients []client.ClientReport, name func(*client.ClientReport) string) string {
+func nearest(wrong string, clients []admin.ClientReport, name func(*admin.ClientReport) string) string {
 	names := make([]string, len(clients))
 	for i := range clients {
 		names[i] = name(&clients[i])

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -85,7 +85,7 @@ alter does.`,
 				if id < 0 {
 					id, err = s.lastBy(ctx, f.operator())
 				}
-				return &proposal{apply: func(ctx context.Context, c client.Change) ([]client.Altered, error) {
+				return &proposal{apply: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 					return s.Undo(ctx, c, id)
 				}}, err
 			})

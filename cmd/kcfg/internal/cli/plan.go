@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -36,7 +36,7 @@ type plan struct {
 	Objections []objection `json:"objections,omitzero"`
 	Progress   []progress  `json:"progress,omitzero"` // after a watch
 
-	Suspension *client.Suspension `json:"suspension,omitempty"`
+	Suspension *admin.Suspension `json:"suspension,omitempty"`
 
 	switches bool            // it suspends or resumes
 	forced   []string        // guards
@@ -60,7 +60,7 @@ type plannedClient struct {
 	Now      string `json:"now"` // in force
 	pushconfig.Override
 
-	was, then *client.ClientReport // with the states of all overrides
+	was, then *admin.ClientReport // with the states of all overrides
 }
 
 type plannedGroup struct {

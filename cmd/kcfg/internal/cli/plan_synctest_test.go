@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -41,7 +41,7 @@ func clusterOf(reports ...pushconfig.Report) *cluster {
 	f := &cluster{now: time.Now()}
 	f.Header = dynconfig.Header{Name: "prod-eu", IntervalMillis: 300_000}
 	for _, r := range reports {
-		f.clients = append(f.clients, client.ClientReport{Report: r, At: time.Now()})
+		f.clients = append(f.clients, admin.ClientReport{Report: r, At: time.Now()})
 	}
 	return f
 }

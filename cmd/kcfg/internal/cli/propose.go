@@ -8,7 +8,7 @@ import (
 	"sort"
 	"time"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -42,7 +42,7 @@ func (j *alteration) propose(ctx context.Context, s session, f *cluster) (*propo
 			}
 			question += fmt.Sprintf(", and it takes a trial for %d%% to reach it", least)
 			percent, changed = least, j.changed(f, entities, least)
-		case slices.ContainsFunc(f.clients, func(c client.ClientReport) bool {
+		case slices.ContainsFunc(f.clients, func(c admin.ClientReport) bool {
 			return slices.ContainsFunc(entities, func(e dynconfig.Entity) bool { return gets(&c, e) })
 		}):
 			return nil, errors.New("no client would use it, with any --percent: --dry-run without --percent shows why")
@@ -54,9 +54,9 @@ func (j *alteration) propose(ctx context.Context, s session, f *cluster) (*propo
 		})
 	}
 	do := &proposal{question: question}
-	alterations := make([]client.Alteration, len(entities))
+	alterations := make([]admin.Alteration, len(entities))
 	for i, e := range entities {
-		one := client.Alteration{Entity: e, Set: make(map[string]string), Percent: percent, Until: until}
+		one := admin.Alteration{Entity: e, Set: make(map[string]string), Percent: percent, Until: until}
 		for _, c := range j.overrides {
 			if c.Value == nil {
 				one.Delete = append(one.Delete, c.Key)
@@ -69,7 +69,7 @@ func (j *alteration) propose(ctx context.Context, s session, f *cluster) (*propo
 			do.objections = append(do.objections, unknown(e, f.clients)...)
 		}
 	}
-	do.apply = func(ctx context.Context, c client.Change) ([]client.Altered, error) {
+	do.apply = func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 		if j.length > 0 && !c.ValidateOnly { // the time begins with the answer
 			for i := range alterations {
 				alterations[i].Until = until.Add(s.Now().Sub(f.now))
@@ -101,7 +101,7 @@ func (j *alteration) changed(f *cluster, entities []dynconfig.Entity, percent in
 
 // entities returns whose clients are meant. A user who is not named is the one whose clients
 // have the client id.
-func (j *alteration) entities(clients []client.ClientReport) ([]dynconfig.Entity, error) {
+func (j *alteration) entities(clients []admin.ClientReport) ([]dynconfig.Entity, error) {
 	user, id := j.target.get("user"), j.target.get("client-id")
 	var users []string
 	if user != nil && !user.all {
@@ -120,7 +120,7 @@ func (j *alteration) entities(clients []client.ClientReport) ([]dynconfig.Entity
 		return nil, errors.New("no client that reports knows its user")
 	case len(users) == 0:
 		return nil, fmt.Errorf("no client that reports has the client id %s, so its --user is missing%s",
-			output.Quote(*id.Name), nearest(*id.Name, clients, func(c *client.ClientReport) string { return output.Quote(c.ClientID) }))
+			output.Quote(*id.Name), nearest(*id.Name, clients, func(c *admin.ClientReport) string { return output.Quote(c.ClientID) }))
 	case len(users) > 1 && !j.allUsers:
 		return nil, fmt.Errorf("the users %q and more have clients with the client id %s: add --user, or --all-users", users[:2], output.Quote(*id.Name))
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/released"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
@@ -47,9 +47,9 @@ func TestWhatScriptsUseOfTheCommandStays(t *testing.T) {
 		"check":    judgement{},
 		"describe": description{},
 		"alter":    plan{}, // all verbs that change overrides print it
-		"status":   map[string]any{"overrides": []progress{}, "suspension": client.Suspension{}},
+		"status":   map[string]any{"overrides": []progress{}, "suspension": admin.Suspension{}},
 		"history":  map[string]any{"history": []eventView{}},
-		"setup":    viewSetup(client.SetupResult{}, new(dynconfig.Header)),
+		"setup":    viewSetup(admin.SetupResult{}, new(dynconfig.Header)),
 		"acls":     []aclView{},
 		"version":  version,
 

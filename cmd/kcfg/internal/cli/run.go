@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 )
@@ -118,7 +118,7 @@ func (a *app) check(fs *pflag.FlagSet, formats ...string) error {
 
 // session is the connection of a verb to a cluster.
 type session struct {
-	*client.Admin
+	*admin.Client
 	kafka *kadm.Client
 }
 
@@ -136,9 +136,9 @@ func (a *app) connected(ctx context.Context, do func(context.Context, session) e
 		return err
 	}
 	defer cl.Close()
-	admin, err := client.NewAdmin(cl, client.TopicsPrefix(a.prefix))
+	adm, err := admin.New(cl, admin.TopicsPrefix(a.prefix))
 	if err != nil {
 		return err
 	}
-	return do(ctx, session{admin, kadm.NewClient(cl)})
+	return do(ctx, session{adm, kadm.NewClient(cl)})
 }

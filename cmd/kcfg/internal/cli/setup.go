@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -25,7 +25,7 @@ transactional id _kcfg_dynamic_configs, and with --apply-acls Alter and Describe
 the cluster.`
 
 func (a *app) setupVerb() *cobra.Command {
-	var plan client.Setup
+	var plan admin.Setup
 	cmd := &cobra.Command{
 		Use: "setup", Short: "Prepare a cluster for reports and overrides", Long: setupHelp, Args: cobra.NoArgs,
 		Example: `  kcfg setup --name production --interval 2m
@@ -51,14 +51,14 @@ func (a *app) setupVerb() *cobra.Command {
 					a.warn("the topics take over from the RPCs: set the %s of the RPCs again", count(len(was.All), "override"))
 				}
 				done, err := s.Setup(ctx, plan)
-				if errors.Is(err, client.ErrNoOverrides) {
+				if errors.Is(err, admin.ErrNoOverrides) {
 					err = fmt.Errorf("%w. kcfg setup --reports-only works without them", err)
 				}
 				a.warnOfFirst(ctx, s, done.ACLs, done.FirstACLs, plan.FirstACLs)
 				if done.StillChangeable {
 					a.warn("clients can still be changed, and overrides still hold: this cluster has their topic. To end that, run kcfg suspend --watch and then delete the topic %s_kcfg_dynamic_configs", a.prefix)
 				}
-				var now client.Overrides // for the header
+				var now admin.Overrides // for the header
 				switch {
 				case err != nil && len(done.Topics) == 0:
 					return err
@@ -113,7 +113,7 @@ func (a *app) checkInterval(ctx context.Context, s session, interval time.Durati
 	return nil
 }
 
-func setupTable(t *output.Table, done client.SetupResult, h *dynconfig.Header) {
+func setupTable(t *output.Table, done admin.SetupResult, h *dynconfig.Header) {
 	t.Header("TOPIC", "STATE", "SETTING", "WAS", "IS")
 	for _, topic := range done.Topics {
 		switch {
@@ -145,7 +145,7 @@ func setupTable(t *output.Table, done client.SetupResult, h *dynconfig.Header) {
 	}
 }
 
-func viewSetup(done client.SetupResult, h *dynconfig.Header) any {
+func viewSetup(done admin.SetupResult, h *dynconfig.Header) any {
 	type setting struct {
 		Key   string `json:"key"`
 		Value string `json:"value"`

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
@@ -25,7 +25,7 @@ func (a *app) showVerb() *cobra.Command {
 		Example: `  kcfg show orders-api
   kcfg show --where "violations != []" --output yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.reports(cmd.Context(), &chosen, func(found []client.ClientReport) error {
+			return a.reports(cmd.Context(), &chosen, func(found []admin.ClientReport) error {
 				if len(found) == 0 {
 					return errNone
 				}
@@ -44,7 +44,7 @@ func (a *app) showVerb() *cobra.Command {
 // apiKey is the form of the logins of Confluent Cloud.
 var apiKey = regexp.MustCompile(`^[A-Z0-9]{16}$`)
 
-func showClient(t *output.Table, c *client.ClientReport) {
+func showClient(t *output.Table, c *admin.ClientReport) {
 	for _, row := range []struct {
 		name  output.Word
 		value any
@@ -93,7 +93,7 @@ const (
 )
 
 // inForce returns the configurations of a client as its requests have them.
-func inForce(c *client.ClientReport) []config {
+func inForce(c *admin.ClientReport) []config {
 	out := make([]config, 0, len(c.Configs))
 	for _, clean := range c.Configs {
 		e := clean.Entry()

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -36,7 +36,7 @@ func (a *app) statusVerb() *cobra.Command {
 					if document["suspended"] = f.Suspension != nil; f.Suspension != nil {
 						document["suspension"] = f.Suspension
 					}
-					anyone = slices.ContainsFunc(f.clients, func(c client.ClientReport) bool { return chosen.has(dynconfig.User(c.User).Client(c.ClientID)) })
+					anyone = slices.ContainsFunc(f.clients, func(c admin.ClientReport) bool { return chosen.has(dynconfig.User(c.User).Client(c.ClientID)) })
 					return plannedChanges(slices.DeleteFunc(slices.Clone(f.All), func(o dynconfig.Override) bool { return !chosen.has(o.Entity) }))
 				})
 				if err == nil && watch && !anyone {
@@ -105,7 +105,7 @@ func yetToReturn(f *cluster, suspended []plannedChange) []progress {
 }
 
 // add counts a client for which an override was decided, nil for none.
-func (p *progress) add(c *client.ClientReport, decided *pushconfig.Override) {
+func (p *progress) add(c *admin.ClientReport, decided *pushconfig.Override) {
 	got := find(c.Overrides, p.Key)
 	_, has := c.Config(p.Key)
 	state, reason := pushconfig.Applied, ""
@@ -210,7 +210,7 @@ func (f *cluster) patience() time.Duration {
 }
 
 // printNew prints the lines that were not printed before.
-func (a *app) printNew(found []progress, s *client.Suspension, printed map[string]bool) error {
+func (a *app) printNew(found []progress, s *admin.Suspension, printed map[string]bool) error {
 	if !a.print.IsTable() {
 		return nil
 	}

@@ -8,13 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
 // suspended says who suspended the overrides, when and why.
-func suspended(s *client.Suspension) string {
+func suspended(s *admin.Suspension) string {
 	return fmt.Sprintf("Overrides are suspended since %s by %s (%s): until kcfg resume, clients have their own values.",
 		moment(s.At), cmp.Or(s.By, "an unknown user"), cmp.Or(s.Reason, "no reason was given"))
 }
@@ -50,7 +50,7 @@ func (a *app) suspensionVerb(suspend bool, cmd *cobra.Command) *cobra.Command {
 			if f.Header.Suspended == suspend {
 				changed = nil
 			}
-			return &proposal{unguarded: true, switches: f.Header.Suspended != suspend, apply: func(ctx context.Context, c client.Change) ([]client.Altered, error) {
+			return &proposal{unguarded: true, switches: f.Header.Suspended != suspend, apply: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 				if !suspend && c.Seen > 0 { // it would bring overrides into force that the plan did not have
 					events, err := s.History(ctx)
 					if err != nil {
@@ -60,7 +60,7 @@ func (a *app) suspensionVerb(suspend bool, cmd *cobra.Command) *cobra.Command {
 						return nil, &cfgerrors.ConflictError{Entity: "this cluster", Key: "an override", Change: e.ID, By: e.By}
 					}
 				}
-				return []client.Altered{{Overrides: changed}}, s.Suspend(ctx, c, suspend)
+				return []admin.Altered{{Overrides: changed}}, s.Suspend(ctx, c, suspend)
 			}}, nil
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/internal/kafkatest"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -74,7 +75,7 @@ func TestAnOperatorNeedsEachRightAndNoOther(t *testing.T) {
 	_, err := d.admin.CreateACLs(t.Context(), kadm.NewACLs().Allow("User:alice").AllowHosts("*").Topics("*").Groups("*").Clusters().Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral))
 	require.NoError(t, err)
 	d.ok(kafkatest.Admin, "acls --operator bob --brokers --apply --force first-acl")
-	for _, acl := range client.RequiredACLs(client.ACLPlan{Applications: []string{"*"}, TopicsPrefix: d.name}) {
+	for _, acl := range admin.RequiredACLs(admin.ACLPlan{Applications: []string{"*"}, TopicsPrefix: d.name}) {
 		_, err := d.admin.DeleteACLs(t.Context(), acl.Builder())
 		require.NoError(t, err)
 	}
@@ -95,16 +96,16 @@ func TestAnOperatorNeedsEachRightAndNoOther(t *testing.T) {
 		"CLUSTER DESCRIBE_CONFIGS": works("describe --user alice"),
 		"TOPIC DESCRIBE_CONFIGS":   works("describe --topic " + d.name),
 		"CLUSTER DESCRIBE": func() bool { // this machine's time has a monotonic reading
-			admin, _ := client.NewAdmin(cl, client.TopicsPrefix(d.name))
-			_, err := admin.Reports(t.Context())
-			return err == nil && !strings.Contains(admin.Now().String(), "m=") && time.Since(admin.Now()).Abs() < 5*time.Second
+			adm, _ := admin.New(cl, admin.TopicsPrefix(d.name))
+			_, err := adm.Reports(t.Context())
+			return err == nil && !strings.Contains(adm.Now().String(), "m=") && time.Since(adm.Now()).Abs() < 5*time.Second
 		},
 		"TOPIC DESCRIBE": func() bool { // the lag
 			ends, err := kadm.NewClient(cl).ListEndOffsets(t.Context(), d.name)
 			return err == nil && ends.Error() == nil
 		},
 	}
-	for _, acl := range client.RequiredACLs(client.ACLPlan{Operators: []string{"bob"}}) {
+	for _, acl := range admin.RequiredACLs(admin.ACLPlan{Operators: []string{"bob"}}) {
 		acl.Name = strings.Replace(acl.Name, "_kcfg", d.name+"_kcfg", 1)
 		job, taken := needs[acl.Type.String()+" "+acl.Operation.String()], acl.Builder()
 		if job == nil {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 )
 
 // BenchmarkTenThousandClients measures what each look at the cluster costs, and each page.
@@ -16,7 +16,7 @@ func BenchmarkTenThousandClients(b *testing.B) {
 	f := aLargeFeed(b, 10_000)
 	all, _ := simulated(10_000, time.Now())
 	look := func() {
-		f.teams[0].update(client.Reports{Clients: all}, f.teams[0].overrides, nil, f.rules, time.Now())
+		f.teams[0].update(admin.Reports{Clients: all}, f.teams[0].overrides, nil, f.rules, time.Now())
 		f.build(b.Context())
 	}
 	look()

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -23,9 +24,9 @@ import (
 var tag = regexp.MustCompile(`<[^>]*>`)
 
 // following runs a feed. read waits for news, and returns the text of a page.
-func following(t *testing.T, cl *kgo.Client, admin *client.Admin, dir string) (read func(path string) string, end func()) {
+func following(t *testing.T, cl *kgo.Client, adm *admin.Client, dir string) (read func(path string) string, end func()) {
 	t.Helper()
-	f := &feed{rules: builtIn(t), cl: cl, dir: dir, teams: []*team{{follower: admin.Follow(), admin: admin}}, problem: func(text string) { t.Error(text) }}
+	f := &feed{rules: builtIn(t), cl: cl, dir: dir, teams: []*team{{follower: adm.Follow(), admin: adm}}, problem: func(text string) { t.Error(text) }}
 	ctx, stop := context.WithCancel(t.Context())
 	f.build(ctx)
 	var running sync.WaitGroup
@@ -41,7 +42,7 @@ func following(t *testing.T, cl *kgo.Client, admin *client.Admin, dir string) (r
 
 func TestChangesAreShownAfterARestartDaysLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		open, admin, _ := aCluster(t)
+		open, adm, _ := aCluster(t)
 		start := func(linger time.Duration) *kgo.Client {
 			cl := open(kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.ProducerLinger(linger), kgo.WithHooks(client.NewReporter()))
 			require.NoError(t, cl.Ping(t.Context()))
@@ -49,7 +50,7 @@ func TestChangesAreShownAfterARestartDaysLater(t *testing.T) {
 			return cl
 		}
 		first, dir := start(10*time.Millisecond), t.TempDir()
-		read, end := following(t, open(), admin, dir)
+		read, end := following(t, open(), adm, dir)
 		assert.Contains(t, read("/"), "No application has changed since 2000-01-01")
 		first.Close()
 		assert.Regexp(t, "orders .* gone 1 client", read("/changes"))
@@ -57,7 +58,7 @@ func TestChangesAreShownAfterARestartDaysLater(t *testing.T) {
 
 		time.Sleep(49 * time.Hour)
 		start(0)
-		read, _ = following(t, open(), admin, dir)
+		read, _ = following(t, open(), adm, dir)
 		for _, path := range []string{"/", "/changes", "/changes?since=2000-01-01", "/application?id=orders"} {
 			assert.Contains(t, read(path), "linger.ms 10 -> 0 (1 client)", path)
 		}
@@ -68,7 +69,7 @@ func TestChangesAreShownAfterARestartDaysLater(t *testing.T) {
 
 func TestAnOverrideHoldsUpAFaultUntilItIsUndone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		open, admin, _ := aCluster(t)
+		open, adm, _ := aCluster(t)
 		cl, err := client.New(append(open().Opts(), kgo.ClientID("orders"), kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()), client.Principal("svc"))
 		require.NoError(t, err)
 		defer cl.Close()
@@ -77,10 +78,10 @@ func TestAnOverrideHoldsUpAFaultUntilItIsUndone(t *testing.T) {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 		}
 		produce()
-		read, _ := following(t, open(), admin, "")
+		read, _ := following(t, open(), adm, "")
 		assert.Contains(t, read("/"), "1 application violates an error rule")
 		for _, acks := range []string{"1", "all"} {
-			_, err = admin.AlterOverrides(t.Context(), client.Change{By: "alice", Reason: "lost records"}, client.Alteration{Entity: dynconfig.User("svc"), Set: map[string]string{"acks": acks}})
+			_, err = adm.AlterOverrides(t.Context(), admin.Change{By: "alice", Reason: "lost records"}, admin.Alteration{Entity: dynconfig.User("svc"), Set: map[string]string{"acks": acks}})
 			require.NoError(t, err)
 		}
 		produce()
@@ -88,10 +89,10 @@ func TestAnOverrideHoldsUpAFaultUntilItIsUndone(t *testing.T) {
 		assert.Contains(t, read("/application?id=orders"), "the code is still wrong")
 		assert.Regexp(t, "acks 1 -> all alice lost records kcfg undo 4 .* not set -> 1 alice lost records changed again", read("/history"))
 
-		_, err = admin.Undo(t.Context(), client.Change{By: "bob"}, 4)
+		_, err = adm.Undo(t.Context(), admin.Change{By: "bob"}, 4)
 		require.NoError(t, err)
-		require.NoError(t, admin.Suspend(t.Context(), client.Change{}, true))
-		require.NoError(t, admin.Suspend(t.Context(), client.Change{}, false))
+		require.NoError(t, adm.Suspend(t.Context(), admin.Change{}, true))
+		require.NoError(t, adm.Suspend(t.Context(), admin.Change{}, false))
 		produce()
 		assert.Regexp(t, "kcfg resume .* kcfg suspend .* all -> 1 bob undoes 4 .* undone .* kcfg undo 2 .* kcfg setup", read("/history"))
 		assert.NotContains(t, read("/"), "still wrong")
@@ -100,7 +101,7 @@ func TestAnOverrideHoldsUpAFaultUntilItIsUndone(t *testing.T) {
 
 func TestTopicsAreListedWhoseLeaderMayAcknowledgeAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		open, admin, kafka := aCluster(t)
+		open, adm, kafka := aCluster(t)
 		for name, topic := range map[string]struct {
 			replicas int16
 			least    string
@@ -108,7 +109,7 @@ func TestTopicsAreListedWhoseLeaderMayAcknowledgeAlone(t *testing.T) {
 			_, err := kafka.CreateTopic(t.Context(), 1, topic.replicas, map[string]*string{minInSync: &topic.least}, name)
 			require.NoError(t, err)
 		}
-		read, _ := following(t, open(), admin, "")
+		read, _ := following(t, open(), adm, "")
 		assert.Regexp(t, "2 of 3 topics.* orders 3 1 kcfg alter --topic orders --set min.insync.replicas=2 alone 1 2 Three replicas first", read("/topics"))
 	})
 }

@@ -14,11 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 )
 
 // aCluster returns what opens clients of a cluster that is set up, and two that are open.
-func aCluster(t *testing.T) (open func(...kgo.Opt) *kgo.Client, admin *client.Admin, kafka *kadm.Client) {
+func aCluster(t *testing.T) (open func(...kgo.Opt) *kgo.Client, adm *admin.Client, kafka *kadm.Client) {
 	t.Helper()
 	var network kfake.VirtualNetwork
 	c, err := kfake.NewCluster(kfake.Ports(1, 2, 3), kfake.ListenFn(network.Listen), kfake.SeedTopics(1, "orders"))
@@ -31,18 +32,18 @@ func aCluster(t *testing.T) (open func(...kgo.Opt) *kgo.Client, admin *client.Ad
 		return cl
 	}
 	own := open()
-	admin, err = client.NewAdmin(own)
+	adm, err = admin.New(own)
 	require.NoError(t, err)
-	_, err = admin.Setup(t.Context(), client.Setup{Interval: 5 * time.Second})
+	_, err = adm.Setup(t.Context(), admin.Setup{Interval: 5 * time.Second})
 	require.NoError(t, err)
-	return open, admin, kadm.NewClient(own)
+	return open, adm, kadm.NewClient(own)
 }
 
 // TestGroupsOfEveryTypeAreCovered has a group of each type with one member that reports and one
 // that does not.
 func TestGroupsOfEveryTypeAreCovered(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		open, admin, kafka := aCluster(t)
+		open, adm, kafka := aCluster(t)
 		own := open()
 		for range 10 {
 			require.NoError(t, own.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("x")}).FirstErr())
@@ -70,9 +71,9 @@ func TestGroupsOfEveryTypeAreCovered(t *testing.T) {
 			}
 		}
 		time.Sleep(time.Minute)
-		follower := admin.Follow()
+		follower := adm.Follow()
 		defer follower.Close()
-		f := &feed{rules: builtIn(t), cl: own, teams: []*team{{follower: follower, admin: admin}}, problem: func(text string) { t.Error(text) }}
+		f := &feed{rules: builtIn(t), cl: own, teams: []*team{{follower: follower, admin: adm}}, problem: func(text string) { t.Error(text) }}
 		f.build(t.Context())
 		f.readTopics(t.Context(), f.teams[0])
 		f.readGroups(t.Context())
@@ -91,13 +92,13 @@ func TestGroupsOfEveryTypeAreCovered(t *testing.T) {
 
 func TestTopicsThatAreMadeAgainAreFollowed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		open, admin, kafka := aCluster(t)
+		open, adm, kafka := aCluster(t)
 		require.NoError(t, open(kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
 		time.Sleep(time.Minute)
-		follower := admin.Follow()
+		follower := adm.Follow()
 		defer follower.Close()
 		problems := 0
-		f := &feed{rules: builtIn(t), teams: []*team{{follower: follower, admin: admin}}, problem: func(string) { problems++ }}
+		f := &feed{rules: builtIn(t), teams: []*team{{follower: follower, admin: adm}}, problem: func(string) { problems++ }}
 		f.build(t.Context())
 		look := func() *fleet {
 			f.readTopics(t.Context(), f.teams[0])
@@ -113,7 +114,7 @@ func TestTopicsThatAreMadeAgainAreFollowed(t *testing.T) {
 		assert.Equal(t, 1, now.Reports, "the last state stays")
 		assert.Equal(t, 1, problems, "one line in the log")
 
-		_, err = admin.Setup(t.Context(), client.Setup{Interval: 5 * time.Second})
+		_, err = adm.Setup(t.Context(), admin.Setup{Interval: 5 * time.Second})
 		require.NoError(t, err)
 		time.Sleep(2 * time.Hour) // a client without topics looks once an hour
 		now = look()

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
@@ -58,7 +58,7 @@ type fleet struct {
 
 // suspension is that of the overrides of one team.
 type suspension struct {
-	client.Suspension
+	admin.Suspension
 	Prefix string `json:"topicsPrefix,omitempty"`
 }
 

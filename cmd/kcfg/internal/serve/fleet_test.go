@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -29,8 +29,8 @@ exceptions:
 var evil = []string{`<script>document.title="evil"</script>`, `"><img src=x onerror=document.title="evil">`, "\x1b[31mred\x00\n", "abc\u202eevil", "javascript:alert(1)", "\u05d0\u05d1\u05d2", `'; rm -rf $HOME; "`}
 
 // report is that of a client which takes overrides. The member is instance-member.
-func report(instance, clientID string, kind pushconfig.Kind, own map[string]string) client.ClientReport {
-	r := client.ClientReport{At: time.Now(), Report: pushconfig.Report{
+func report(instance, clientID string, kind pushconfig.Kind, own map[string]string) admin.ClientReport {
+	r := admin.ClientReport{At: time.Now(), Report: pushconfig.Report{
 		Version: 1, Instance: instance, User: "svc", ClientID: clientID, Kind: kind, Software: "kgo/v1.22.4", Host: "host-" + instance,
 		Since: time.Now().Add(-time.Hour), IntervalMillis: 300_000, Configs: configs(kind, own),
 		Accepts: dynconfig.Keys(), Limits: pushconfig.Limits{MinAcks: "1", MinSessionTimeoutMillis: 6000, MaxSessionTimeoutMillis: 1_800_000},
@@ -51,7 +51,7 @@ func aFeed(t testing.TB) *feed {
 	set, err := rules.Parse("owners", owners)
 	require.NoError(t, err)
 	weak := map[string]string{"acks": "1", "enable.idempotence": "false"}
-	reports := client.Reports{Clients: []client.ClientReport{
+	reports := admin.Reports{Clients: []admin.ClientReport{
 		report("billing-1", "billing", pushconfig.Consumer, map[string]string{"session.timeout.ms": "10000"}),
 		report("billing-2", "billing", pushconfig.Consumer, nil),
 		report("billing-3", "billing", pushconfig.Consumer, nil),
@@ -76,7 +76,7 @@ func aFeed(t testing.TB) *feed {
 		groups = append(groups, group{Name: "empty-" + number(i), Type: "consumer", State: "Empty", Lag: int64(i)})
 	}
 	user := dynconfig.User("svc")
-	overrides := client.Overrides{Header: dynconfig.Header{Version: 1, Name: "test"}, All: []dynconfig.Override{
+	overrides := admin.Overrides{Header: dynconfig.Header{Version: 1, Name: "test"}, All: []dynconfig.Override{
 		override(user, "session.timeout.ms", "1000"), override(user.Client("payments-api"), "acks", "all"), override(dynconfig.User(evil[0]), "acks", "all"),
 	}}
 	f := &feed{rules: set, groups: groups, teams: []*team{{}}, problem: func(string) {}}
@@ -112,11 +112,11 @@ func TestApplicationsAreCountedWithTheirViolations(t *testing.T) {
 func TestTheSearchForAnOwnerFindsOnlyItsClients(t *testing.T) {
 	f := aFeed(t)
 	weak := map[string]string{"acks": "1"}
-	all := []client.ClientReport{
+	all := []admin.ClientReport{
 		report("1", "orders", pushconfig.Producer, weak), report("2", "payments-api", pushconfig.Producer, weak), report("3", "billing", pushconfig.Producer, weak),
 	}
 	all[0].User, all[1].User = "ANONYMOUS", "ANONYMOUS"
-	f.teams[0].update(client.Reports{Clients: all}, client.Overrides{}, nil, f.rules, time.Now())
+	f.teams[0].update(admin.Reports{Clients: all}, admin.Overrides{}, nil, f.rules, time.Now())
 	now := newFleet(f.rules, f.teams, nil)
 	require.Len(t, now.Owners, 3)
 	for i, instance := range []string{"1", "2", "3"} { // sorted: "", payments, svc

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -45,7 +45,7 @@ func TestBeforeTheFirstReadingNothingIsSaidOfTheFleet(t *testing.T) {
 	f.build(t.Context())
 	got := regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(get(t, handler(f), "/metrics").Body.String(), "")
 	assert.Equal(t, "kcfg_last_read_timestamp_seconds 0\n", got)
-	f.teams[0].update(client.Reports{}, client.Overrides{}, nil, f.rules, f.fleet.Load().Read.AddDate(2000, 0, 0))
+	f.teams[0].update(admin.Reports{}, admin.Overrides{}, nil, f.rules, f.fleet.Load().Read.AddDate(2000, 0, 0))
 	f.build(t.Context())
 	assert.Contains(t, get(t, handler(f), "/metrics").Body.String(), `kcfg_violations{owner="",rule="durable-writes",severity="error"} 0`)
 }
@@ -105,12 +105,12 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 
 func TestNamesInMetricsAreBounded(t *testing.T) {
 	f := aFeed(t)
-	var all client.Reports
+	var all admin.Reports
 	for i := range maxSeries + 7 {
 		name := fmt.Sprint(i, evil[i%len(evil)], strings.Repeat("\u00e4", 300))
 		all.Clients = append(all.Clients, report(name, name, pushconfig.Producer, map[string]string{"acks": "1"}))
 	}
-	f.teams[0].update(all, client.Overrides{}, nil, f.rules, time.Now())
+	f.teams[0].update(all, admin.Overrides{}, nil, f.rules, time.Now())
 	f.build(t.Context())
 	got := get(t, handler(f), "/metrics").Body.String()
 	assert.Equal(t, maxSeries, strings.Count(got, "kcfg_error_violations{"))

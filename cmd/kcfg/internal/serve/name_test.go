@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -23,7 +23,7 @@ func TestJavaClientsAreGroupedAsPeopleThinkOfThem(t *testing.T) {
 		"billing":       {"billing"},
 		"billing-admin": {"billing-admin"},
 	}
-	var all client.Reports
+	var all admin.Reports
 	for _, ids := range want {
 		for i, id := range ids {
 			r := report("of "+id, id, pushconfig.Consumer, map[string]string{"group.protocol": []string{"CLASSIC", "classic"}[i%2]})
@@ -33,7 +33,7 @@ func TestJavaClientsAreGroupedAsPeopleThinkOfThem(t *testing.T) {
 		}
 	}
 	f := &feed{rules: builtIn(t), teams: []*team{{}}}
-	f.teams[0].update(all, client.Overrides{}, nil, f.rules, time.Now())
+	f.teams[0].update(all, admin.Overrides{}, nil, f.rules, time.Now())
 	f.build(t.Context())
 	got, h := make(map[string][]string), handler(f)
 	for _, a := range f.fleet.Load().Applications {
@@ -49,7 +49,7 @@ func TestJavaClientsAreGroupedAsPeopleThinkOfThem(t *testing.T) {
 }
 
 func TestClientsWithWithheldIDsAreSeparateApplications(t *testing.T) {
-	var all client.Reports
+	var all admin.Reports
 	for _, program := range []string{"billing", "orders"} {
 		r := report(program+"-1", "", pushconfig.Consumer, nil)
 		r.Application = program + "@v1.0.0"
@@ -58,7 +58,7 @@ func TestClientsWithWithheldIDsAreSeparateApplications(t *testing.T) {
 		all.Clients = append(all.Clients, r)
 	}
 	f := &feed{rules: builtIn(t), teams: []*team{{}}}
-	f.teams[0].update(all, client.Overrides{}, nil, f.rules, time.Now())
+	f.teams[0].update(all, admin.Overrides{}, nil, f.rules, time.Now())
 	f.build(t.Context())
 	assert.Len(t, f.fleet.Load().Applications, 2)
 	assert.Contains(t, get(t, handler(f), "/applications?q=orders").Body.String(), "group withheld")

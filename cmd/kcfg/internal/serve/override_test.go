@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -27,10 +27,10 @@ func builtIn(t testing.TB) *rules.Set {
 }
 
 // viewOf returns a client for which overrides are set.
-func viewOf(t *testing.T, r client.ClientReport, all ...dynconfig.Override) *clientView {
+func viewOf(t *testing.T, r admin.ClientReport, all ...dynconfig.Override) *clientView {
 	t.Helper()
 	tm := new(team)
-	tm.update(client.Reports{Clients: []client.ClientReport{r}}, client.Overrides{Header: dynconfig.Header{Version: 1}, All: all}, nil, builtIn(t), time.Now())
+	tm.update(admin.Reports{Clients: []admin.ClientReport{r}}, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: all}, nil, builtIn(t), time.Now())
 	return tm.clients[0]
 }
 
@@ -114,7 +114,7 @@ func TestNoCommandIsMadeOfWhatAClientClaims(t *testing.T) {
 		{Key: "x; rm -rf /", State: pushconfig.Refused}, {Key: "acks", Value: "0", State: pushconfig.Refused}, {Key: "acks", State: "<b>"},
 	}
 	tm := new(team)
-	tm.update(client.Reports{Clients: []client.ClientReport{r}}, client.Overrides{}, nil, builtIn(t), time.Now())
+	tm.update(admin.Reports{Clients: []admin.ClientReport{r}}, admin.Overrides{}, nil, builtIn(t), time.Now())
 	rows := detail{Clients: tm.clients}.OverrideRows()
 	require.Len(t, rows, 2, "a state that does not exist is left out")
 	assert.Empty(t, rows[0].Command+rows[1].Command)
@@ -136,12 +136,12 @@ func TestACommandHasTheNamesOfClientsAsText(t *testing.T) {
 func TestWhatCannotBeReadKeepsItsLastState(t *testing.T) {
 	set := builtIn(t)
 	tm, now := new(team), time.Now()
-	one := client.Reports{Clients: []client.ClientReport{report("1", "billing", pushconfig.Consumer, nil)}}
-	tm.update(one, client.Overrides{}, nil, set, now)
+	one := admin.Reports{Clients: []admin.ClientReport{report("1", "billing", pushconfig.Consumer, nil)}}
+	tm.update(one, admin.Overrides{}, nil, set, now)
 	assert.Equal(t, now, tm.at)
 	first := tm.clients[0]
 
-	tm.update(client.Reports{}, client.Overrides{}, context.DeadlineExceeded, set, now.Add(time.Minute))
+	tm.update(admin.Reports{}, admin.Overrides{}, context.DeadlineExceeded, set, now.Add(time.Minute))
 	assert.Equal(t, []*clientView{first}, tm.clients)
 	assert.Equal(t, now, tm.at)
 	f := newFleet(set, []*team{tm, {at: now.Add(time.Hour)}}, nil)
@@ -149,16 +149,16 @@ func TestWhatCannotBeReadKeepsItsLastState(t *testing.T) {
 	assert.Equal(t, now, f.Read)
 	assert.False(t, f.Loading)
 
-	tm.update(one, client.Overrides{}, nil, set, now.Add(time.Hour))
+	tm.update(one, admin.Overrides{}, nil, set, now.Add(time.Hour))
 	assert.Same(t, first, tm.clients[0], "a report that has not changed is not judged again")
 	one.Clients[0].Silent = true
-	tm.update(one, client.Overrides{}, errors.New("a partition is missing"), set, now)
+	tm.update(one, admin.Overrides{}, errors.New("a partition is missing"), set, now)
 	assert.True(t, tm.clients[0].Silent)
 }
 
 func TestTakingATrialBackKeepsTheStandingValue(t *testing.T) {
 	o := override(dynconfig.User("svc"), "acks", "all")
 	o.Trial = &dynconfig.Trial{Value: new("1"), Percent: 10}
-	one := team{prefix: "a.", overrides: client.Overrides{All: []dynconfig.Override{o}}}
+	one := team{prefix: "a.", overrides: admin.Overrides{All: []dynconfig.Override{o}}}
 	assert.Equal(t, "kcfg alter --topics-prefix a. --user svc --set acks=all", one.overrideViews()[0].Remove)
 }

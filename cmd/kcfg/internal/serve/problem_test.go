@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
@@ -17,8 +17,8 @@ import (
 func TestEveryPageSaysWhatIsWrongSinceWhenAndWhoSuspended(t *testing.T) {
 	f, began := aFeed(t), time.Date(2026, 12, 1, 3, 4, 0, 0, time.UTC)
 	team := f.teams[0]
-	f.problem, team.overrides.Suspension = func(string) {}, &client.Suspension{By: "night-shift", At: began, Reason: "is it us"}
-	team.update(client.Reports{}, client.Overrides{}, io.EOF, f.rules, began.Add(time.Minute))
+	f.problem, team.overrides.Suspension = func(string) {}, &admin.Suspension{By: "night-shift", At: began, Reason: "is it us"}
+	team.update(admin.Reports{}, admin.Overrides{}, io.EOF, f.rules, began.Add(time.Minute))
 	for err, words := range map[error]string{
 		kerr.SaslAuthenticationFailed:                  "refuse the login",
 		kerr.LeaderNotAvailable:                        "A broker is down",
@@ -26,7 +26,7 @@ func TestEveryPageSaysWhatIsWrongSinceWhenAndWhoSuspended(t *testing.T) {
 		&connect.CredentialsError{}:                    "no token",
 		&tls.CertificateVerificationError{Err: io.EOF}: "A certificate",
 	} {
-		team.update(client.Reports{}, client.Overrides{}, err, f.rules, time.Now())
+		team.update(admin.Reports{}, admin.Overrides{}, err, f.rules, time.Now())
 		f.build(t.Context())
 		h := handler(f)
 		for _, r := range routes {

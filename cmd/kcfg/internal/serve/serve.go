@@ -16,7 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 )
 
@@ -41,13 +41,13 @@ func Run(ctx context.Context, cl *kgo.Client, o Options) error {
 		f.cluster = strings.Join(seeds, ",")
 	}
 	for _, prefix := range o.Prefixes {
-		admin, err := client.NewAdmin(cl, client.TopicsPrefix(prefix))
+		adm, err := admin.New(cl, admin.TopicsPrefix(prefix))
 		if err != nil {
 			return err
 		}
-		follower := admin.Follow()
+		follower := adm.Follow()
 		defer follower.Close() //nolint:gocritic // in a loop: all are used until the end
-		f.teams = append(f.teams, &team{prefix: prefix, follower: follower, admin: admin})
+		f.teams = append(f.teams, &team{prefix: prefix, follower: follower, admin: adm})
 	}
 	f.build(ctx)
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", o.Access.Listen)

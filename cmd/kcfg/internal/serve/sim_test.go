@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -16,14 +16,14 @@ import (
 
 // simulated returns the reports of a fleet: applications of 20 teams, with faults here and there. It is
 // the same each time.
-func simulated(clients int, now time.Time) (all []client.ClientReport, groups []group) {
+func simulated(clients int, now time.Time) (all []admin.ClientReport, groups []group) {
 	r := rand.New(rand.NewPCG(7, uint64(clients)))
 	pick := func(from ...string) string { return from[r.IntN(len(from))] }
 	in := func(percent int) bool { return r.IntN(100) < percent }
 	for app := 0; len(all) < clients; app++ {
 		team := pick("payments", "orders", "search", "catalog", "fraud", "logistics", "identity", "pricing", "ads", "media",
 			"notifications", "data-platform", "billing", "support", "warehouse", "checkout", "inventory", "loyalty", "risk", "mobile")
-		one := client.ClientReport{Report: pushconfig.Report{
+		one := admin.ClientReport{Report: pushconfig.Report{
 			Version: 1, Cluster: "kfake", User: "svc-" + team, ClientID: team + "-" + pick("api", "worker", "indexer", "sink", "gateway", "ledger", "export", "audit"),
 			Software: pick("kgo/v1.22.4", "kgo/v1.22.4", "kgo/v1.20.7", "apache-kafka-java/4.1.2", "librdkafka/2.12.1"), Kind: pushconfig.Producer,
 			Application: "example.com/" + team + "@v1." + fmt.Sprint(r.IntN(40)) + ".0", IntervalMillis: 300_000, Since: now.Add(-time.Duration(r.IntN(900)) * time.Hour),
@@ -117,7 +117,7 @@ func aLargeFeed(t testing.TB, clients int) *feed {
 		}
 		f.days = append(f.days, file.Snapshot())
 	}
-	overrides := client.Overrides{Header: dynconfig.Header{Version: 1, Name: "simulated"}}
+	overrides := admin.Overrides{Header: dynconfig.Header{Version: 1, Name: "simulated"}}
 	var events []dynconfig.Event
 	for i := 0; i < clients; i += 100 {
 		o := override(dynconfig.User(all[i].User).Client(all[i].ClientID), "session.timeout.ms", "60000")
@@ -126,7 +126,7 @@ func aLargeFeed(t testing.TB, clients int) *feed {
 		f.topics.Weak, f.topics.Judged = append(f.topics.Weak, weakTopic{all[i].ClientID, 3, 1}), i
 	}
 	f.teams[0].history = f.teams[0].historyRows(events, now)
-	f.teams[0].update(client.Reports{Clients: all}, overrides, nil, f.rules, now)
+	f.teams[0].update(admin.Reports{Clients: all}, overrides, nil, f.rules, now)
 	f.build(t.Context())
 	return f
 }

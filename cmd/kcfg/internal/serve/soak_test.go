@@ -22,7 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 )
 
@@ -42,9 +42,9 @@ func soak(t *testing.T, n int, limits bool) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addrs()...), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic("_kcfg_clients"), kgo.MaxBufferedRecords(n))
 	require.NoError(t, err)
 	defer cl.Close()
-	admin, err := client.NewAdmin(cl)
+	adm, err := admin.New(cl)
 	require.NoError(t, err)
-	_, err = admin.Setup(t.Context(), client.Setup{Interval: 5 * time.Minute})
+	_, err = adm.Setup(t.Context(), admin.Setup{Interval: 5 * time.Minute})
 	require.NoError(t, err)
 	all, _ := simulated(n, time.Now())
 	report := func(i int) {
@@ -81,7 +81,7 @@ func soak(t *testing.T, n int, limits bool) {
 	tick := time.NewTicker(30 * time.Millisecond) // 33 reports a second
 	defer tick.Stop()
 	var now struct{ Clients int }
-	for ; now.Clients < n*9/10; <-tick.C { // client.Admin has a limit at some 100,000
+	for ; now.Clients < n*9/10; <-tick.C { // admin.Client has a limit at some 100,000
 		require.NoError(t, json.Unmarshal([]byte(get("/api/overview")), &now))
 	}
 	get("/")

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
@@ -17,15 +17,15 @@ import (
 // team has the clients and overrides of one pair of topics.
 type team struct {
 	prefix   string
-	admin    *client.Admin
-	follower *client.Follower
+	admin    *admin.Client
+	follower *admin.Follower
 
 	at        time.Time     // of the last complete reading
 	problem   *problem      // why there was none since
 	ahead     time.Duration // the brokers' clock, of ours
 	skipped   int
 	clients   []*clientView
-	overrides client.Overrides
+	overrides admin.Overrides
 	history   []historyRow
 	set       map[dynconfig.Entity][]dynconfig.Override
 }
@@ -55,7 +55,7 @@ func (t *team) command(verb string) string {
 }
 
 // update takes over what was read. With an error it keeps what is missing.
-func (t *team) update(r client.Reports, o client.Overrides, err error, set *rules.Set, now time.Time) {
+func (t *team) update(r admin.Reports, o admin.Overrides, err error, set *rules.Set, now time.Time) {
 	if t.problem = t.problem.after(err, "its topics", now); err == nil {
 		t.at = now
 	} else if len(r.Clients) == 0 {
@@ -88,7 +88,7 @@ func (t *team) update(r client.Reports, o client.Overrides, err error, set *rule
 	}
 }
 
-func (t *team) view(r *client.ClientReport, set *rules.Set, now time.Time) *clientView {
+func (t *team) view(r *admin.ClientReport, set *rules.Set, now time.Time) *clientView {
 	c := &clientView{Report: r.Report, At: r.At, Silent: r.Silent, Violations: []string{}, inForce: r.Configs, team: t}
 	for _, name := range []*string{&c.ClientID, &c.User, &c.Group, &c.Host, &c.Software, &c.Application} {
 		*name = cut(*name, maxName)

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -28,7 +28,7 @@ type Client struct {
 }
 
 // FileOf returns the file of clients.
-func FileOf(all []client.ClientReport) *File {
+func FileOf(all []admin.ClientReport) *File {
 	f := &File{Clients: make([]Client, len(all))}
 	for i := range all {
 		f.Clients[i] = Client{all[i].Report, all[i].At.UTC(), all[i].Silent}

@@ -1,0 +1,98 @@
+package admin
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/internal/panics"
+)
+
+// Client reads reports, manages overrides, sets up the two topics, and describes and alters the
+// configs of topics, brokers and groups. It is safe for concurrent use and does not need to be closed.
+//
+// Kafka's own admin requests go through the kgo client. Reports and overrides use separate
+// connections with the kgo client's dialer, TLS and SASL settings, which are closed when the call
+// returns. The kgo client's kgo.HookBrokerThrottle is called for those connections too.
+//
+// Transient errors are retried until the context's deadline, or for a few seconds without one.
+//
+// AlterOverrides, SetOverrides and Confirm treat the user "User:alice" as "alice", and refuse
+// misspelled prefixes such as "user:alice". If an earlier release stored an override under such a
+// name, a change that only deletes it removes that override and leaves those of "alice" unchanged.
+type Client struct {
+	o     *options
+	cl    *kgo.Client
+	clock *control.Clock
+}
+
+// New returns a Client for the cluster that cl connects to. The caller still owns and closes cl.
+func New(cl *kgo.Client, opts ...Option) (*Client, error) {
+	if cl == nil {
+		return nil, errors.New("client: New: the kgo client is nil")
+	}
+	o, err := newOptions(opts)
+	if err != nil {
+		return nil, err
+	}
+	return &Client{o, cl, new(control.Clock)}, nil
+}
+
+// Now returns the time of the brokers, by which clients are silent and trials end. Calls that read
+// reports or overrides learn it: from a KRaft cluster that the user may describe, or from a record
+// that is ahead of this machine's clock. Otherwise it is this machine's time.
+func (a *Client) Now() time.Time { return a.clock.Now() }
+
+// visit begins a conversation with the cluster.
+func (a *Client) visit() *control.Visit {
+	logger := panics.Logger{Own: a.o.logger, Client: kgox.Option[kgo.Logger](a.cl, kgo.WithLogger)}
+	return control.New(control.Config{
+		Client: a.cl, Dial: kgox.Dialer(a.cl), TLS: kgox.Option[*tls.Config](a.cl, kgo.DialTLSConfig),
+		Hooks:     kgox.Option[[]kgo.Hook](a.cl, kgo.WithHooks),
+		Transport: a.o.transport, Names: a.o.names, Protocol: a.o.protocol, User: a.o.user,
+		Clock: a.clock, Log: logger.Log, OnPanic: logger.Panic,
+	}).Visit()
+}
+
+// talk calls f with a conversation with the cluster, and again while another try may help.
+func (a *Client) talk(ctx context.Context, f func(*control.Visit) error) error {
+	if a.cl.Context().Err() != nil {
+		return cfgerrors.ErrClosed
+	}
+	ctl := a.visit()
+	defer ctl.CloseConns()
+	return retry(ctx, func() error { return f(ctl) })
+}
+
+// retry calls f, and again while another try may help.
+func retry(ctx context.Context, f func() error) error {
+	const shortest, longest = 100 * time.Millisecond, 2 * time.Second
+	_, patient := ctx.Deadline()
+	for wait := shortest; ; wait = min(2*wait, longest) {
+		err := f()
+		_, died := errors.AsType[*kgo.ErrFirstReadEOF](err) // the client has connected in the same way
+		mayPass := cfgerrors.Retriable(err) || kgo.IsRetryableBrokerErr(err) || died ||
+			errors.Is(err, control.ErrBusy) || errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil
+		if err == nil || !mayPass || wait == longest && !patient {
+			return err
+		}
+		if !sleep(ctx, wait) {
+			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
+		}
+	}
+}
+
+// sleep returns false if ctx is canceled first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	timer, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	<-timer.Done()
+	return ctx.Err() == nil
+}

@@ -1,0 +1,82 @@
+//go:build synctests
+
+package admin_test
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/client"
+)
+
+func TestACallIsTriedAgainForSomeSecondsOrUntilItsContextEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(admin.Setup{})
+		fail := func(times int) *kfake.FaultHandle {
+			return c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.NotLeaderForPartition, Count: times})
+		}
+		fail(2)
+		_, err := c.admin.Overrides(t.Context())
+		require.NoError(t, err)
+
+		fail(-1)
+		start := time.Now()
+		_, err = c.admin.Overrides(t.Context())
+		require.ErrorIs(t, err, kerr.NotLeaderForPartition)
+		assert.Less(t, time.Since(start), 10*time.Second)
+
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err = c.admin.Overrides(ctx)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
+		require.ErrorIs(t, err, kerr.NotLeaderForPartition)
+	})
+}
+
+// counted counts the bytes that it reads.
+type counted struct {
+	net.Conn
+	n *atomic.Int64
+}
+
+func (c counted) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	c.n.Add(int64(n))
+	return n, err
+}
+
+func TestOlderIntervalsAreReadOnlyForClientsThatAreMissing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, kfake.SeedTopics(1, reportsTopic)).setup(admin.Setup{Interval: minute})
+		const alive = 60
+		for _, dial := range append(slices.Repeat([]kgo.Opt{kgo.Dialer(c.net.DialContext)}, alive), kgo.Dialer(c.dial)) {
+			require.NoError(t, c.client(dial, kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
+		}
+		var read atomic.Int64
+		c.admin = adminOf(t, c.client(kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			conn, err := c.net.DialContext(ctx, network, host)
+			return counted{conn, &read}, err
+		})))
+		time.Sleep(time.Second)
+		require.Len(t, c.reports("kgo"), alive+1)
+		oneInterval := read.Swap(0)
+		time.Sleep(2 * minute)
+		c.unreachable.Store(true)
+		time.Sleep(150 * time.Second)
+		assert.Len(t, c.reports("kgo"), alive+1, "one is silent")
+		assert.Less(t, read.Load(), oneInterval*3/2)
+	})
+}

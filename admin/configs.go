@@ -1,0 +1,159 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+// Described is what a broker tells of a resource.
+type Described struct {
+	Resource Resource
+	Configs  []Config // sorted by key
+	Err      error    // nil if it was described
+}
+
+// Config is a configuration of a resource. Types and sources that kmsg does not know keep
+// Kafka's number.
+type Config struct {
+	Key string `json:"key"`
+	// Value is nil if there is none, and for every sensitive configuration.
+	Value     *string           `json:"value"`
+	Type      kmsg.ConfigType   `json:"type"`
+	Source    kmsg.ConfigSource `json:"source"`
+	ReadOnly  bool              `json:"readOnly"` // while the broker runs
+	Sensitive bool              `json:"sensitive"`
+}
+
+// DescribeConfigs returns the configurations of resources in the same order. One that
+// cannot be described does not stop the rest. The error joins those of the resources.
+//
+// It needs DescribeConfigs on the topic or the group, else on the cluster.
+func (a *Client) DescribeConfigs(ctx context.Context, resources ...Resource) ([]Described, error) {
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	errs := a.checkResources(resources)
+	for i, r := range resources {
+		if errs[i] == nil {
+			one := kmsg.NewDescribeConfigsRequestResource()
+			one.ResourceType, one.ResourceName = r.Type, r.Name
+			req.Resources = append(req.Resources, one)
+		}
+	}
+	answers := a.send(ctx, req)
+	out := make([]Described, len(resources))
+	for i, r := range resources {
+		if errs[i] == nil {
+			errs[i] = answers.err(r, "DescribeConfigs")
+		}
+		out[i] = Described{r, configs(answers.got[r].configs), errs[i]}
+	}
+	return out, join("describe", resources, errs)
+}
+
+func configs(all []kmsg.DescribeConfigsResponseResourceConfig) []Config {
+	var out []Config
+	for _, c := range all {
+		// A password is sensitive, whatever the broker says.
+		one := Config{c.Name, c.Value, c.ConfigType, c.Source, c.ReadOnly, c.IsSensitive || c.ConfigType == kmsg.ConfigTypePassword}
+		if one.Sensitive {
+			one.Value = nil
+		}
+		out = append(out, one)
+	}
+	slices.SortFunc(out, func(x, y Config) int { return cmp.Compare(x.Key, y.Key) })
+	return out
+}
+
+// ConfigAlteration changes configurations of a resource. Keys that it does not name keep
+// their value.
+type ConfigAlteration struct {
+	Resource Resource
+	Ops      []kadm.AlterConfig
+}
+
+// ConfigAltered is the outcome of a ConfigAlteration.
+type ConfigAltered struct {
+	Resource Resource
+	Err      error // nil if the alteration was made, or could be with validateOnly
+}
+
+// AlterConfigs makes alterations, each as a whole or not at all, and returns their outcomes
+// in the same order. One that is refused does not stop the rest. The error joins those of
+// the outcomes. With validateOnly every check is made and nothing is changed.
+//
+// For keys that cannot be altered while the broker runs the error is a
+// *cfgerrors.ReadOnlyConfigError. It needs AlterConfigs on the topic or the group, else on
+// the cluster.
+func (a *Client) AlterConfigs(ctx context.Context, validateOnly bool, alterations ...ConfigAlteration) ([]ConfigAltered, error) {
+	resources := make([]Resource, len(alterations))
+	for i, one := range alterations {
+		resources[i] = one.Resource
+	}
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.ValidateOnly = validateOnly
+	errs := a.checkResources(resources)
+	for i, one := range alterations {
+		if errs[i] == nil {
+			errs[i] = a.allowed(ctx, PolicyRequest{Resource: one.Resource, Ops: one.Ops, ValidateOnly: validateOnly})
+		}
+		if errs[i] == nil {
+			req.Resources = append(req.Resources, one.request())
+		}
+	}
+	answers := a.send(ctx, req)
+	out := make([]ConfigAltered, len(alterations))
+	for i, r := range resources {
+		if errs[i] == nil {
+			errs[i] = a.readOnly(ctx, alterations[i], answers.err(r, "AlterConfigs", valuesOf(alterations[i].Ops)...))
+		}
+		out[i] = ConfigAltered{r, errs[i]}
+	}
+	return out, join("alter", resources, errs)
+}
+
+func (c ConfigAlteration) request() kmsg.IncrementalAlterConfigsRequestResource {
+	r := kmsg.NewIncrementalAlterConfigsRequestResource()
+	r.ResourceType, r.ResourceName = c.Resource.Type, c.Resource.Name
+	for _, op := range c.Ops {
+		one := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
+		one.Name, one.Op, one.Value = op.Name, kmsg.IncrementalAlterConfigOp(op.Op), op.Value
+		r.Configs = append(r.Configs, one)
+	}
+	return r
+}
+
+// readOnly returns a *cfgerrors.ReadOnlyConfigError if a broker refused a change of
+// read-only keys. Kafka has no code for that.
+func (a *Client) readOnly(ctx context.Context, alteration ConfigAlteration, refused error) error {
+	if !errors.Is(refused, kerr.InvalidRequest) && !errors.Is(refused, kerr.InvalidConfig) {
+		return refused
+	}
+	r := alteration.Resource
+	if r == (Resource{Type: kmsg.ConfigResourceTypeBroker}) {
+		// The cluster has only what is set for all brokers. Each broker has all keys.
+		brokers, err := kadm.NewClient(a.cl).ListBrokers(ctx)
+		if err != nil || len(brokers) == 0 {
+			return refused
+		}
+		r.Name = strconv.Itoa(int(brokers[0].NodeID))
+	}
+	described, _ := a.DescribeConfigs(ctx, r)
+	var keys []string
+	for _, c := range described[0].Configs {
+		if c.ReadOnly && slices.ContainsFunc(alteration.Ops, func(op kadm.AlterConfig) bool { return op.Name == c.Key }) {
+			keys = append(keys, c.Key)
+		}
+	}
+	if keys == nil {
+		return refused
+	}
+	return &cfgerrors.ReadOnlyConfigError{Resource: alteration.Resource.String(), Keys: keys, Err: refused}
+}

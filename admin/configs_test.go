@@ -1,0 +1,184 @@
+package admin_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/client"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
+)
+
+var (
+	ordersTopic   = admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: "orders"}
+	missingTopic  = admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: "missing"}
+	group         = admin.Resource{Type: kmsg.ConfigResourceTypeGroupConfig, Name: "g"}
+	broker        = admin.Resource{Type: kmsg.ConfigResourceTypeBroker, Name: "2"}
+	wholeCluster  = admin.Resource{Type: kmsg.ConfigResourceTypeBroker}
+	clientMetrics = admin.Resource{Type: kmsg.ConfigResourceTypeClientMetrics, Name: "m"}
+)
+
+func alter(r admin.Resource, keyValues ...string) admin.ConfigAlteration {
+	a := admin.ConfigAlteration{Resource: r}
+	for i := 0; i < len(keyValues); i += 2 {
+		a.Ops = append(a.Ops, kadm.AlterConfig{Name: keyValues[i], Value: &keyValues[i+1]})
+	}
+	return a
+}
+
+func configOf(t *testing.T, a *admin.Client, r admin.Resource, key string) admin.Config {
+	t.Helper()
+	got, err := a.DescribeConfigs(t.Context(), r)
+	require.NoError(t, err)
+	for _, c := range got[0].Configs {
+		if c.Key == key {
+			return c
+		}
+	}
+	require.Fail(t, "the resource does not have the key", "%s of %s", key, r)
+	return admin.Config{}
+}
+
+func TestWhatIsAlteredIsDescribedForEveryKindOfResource(t *testing.T) {
+	c := newCluster(t)
+	a := adminOf(t, c.client())
+	all := []admin.ConfigAlteration{
+		alter(ordersTopic, "segment.ms", "3600000"), alter(group, "consumer.session.timeout.ms", "50000"),
+		alter(broker, "log.retention.ms", "7200000"), alter(clientMetrics, "interval.ms", "60000"),
+	}
+	_, err := a.AlterConfigs(t.Context(), true, all...)
+	require.NoError(t, err)
+	assert.NotEqual(t, "3600000", *configOf(t, a, ordersTopic, "segment.ms").Value, "it was only validated")
+	out, err := a.AlterConfigs(t.Context(), false, all...)
+	require.NoError(t, err)
+	for i, one := range all {
+		assert.Equal(t, admin.ConfigAltered{Resource: one.Resource}, out[i])
+		assert.Equal(t, *one.Ops[0].Value, *configOf(t, a, one.Resource, one.Ops[0].Name).Value, one.Resource)
+	}
+}
+
+func TestOneRefusedResourceDoesNotStopTheOthers(t *testing.T) {
+	a := adminOf(t, newCluster(t).client())
+	described, err := a.DescribeConfigs(t.Context(), missingTopic, ordersTopic, broker, group, group)
+	require.ErrorContains(t, err, `client: describe topic "missing": `)
+	for i, want := range []error{kerr.UnknownTopicOrPartition, nil, nil, cfgerrors.ErrDuplicateResource, cfgerrors.ErrDuplicateResource} {
+		require.ErrorIs(t, described[i].Err, want)
+	}
+	assert.NotEmpty(t, described[1].Configs)
+
+	_, err = a.DescribeConfigs(t.Context(), group, group)
+	require.ErrorIs(t, err, cfgerrors.ErrDuplicateResource)
+	described, err = a.DescribeConfigs(t.Context())
+	require.NoError(t, err)
+	assert.Empty(t, described)
+
+	altered, err := a.AlterConfigs(t.Context(), false, alter(missingTopic, "segment.ms", "1"), alter(ordersTopic, "segment.ms", "3600000"))
+	require.ErrorIs(t, err, kerr.UnknownTopicOrPartition)
+	require.ErrorIs(t, altered[0].Err, kerr.UnknownTopicOrPartition)
+	require.NoError(t, altered[1].Err)
+}
+
+func TestSensitiveValuesAreNeverReturnedAndUnknownTypesKeepTheirNumber(t *testing.T) {
+	c := newCluster(t)
+	c.ControlKey(kmsg.DescribeConfigs.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		resp := req.ResponseKind().(*kmsg.DescribeConfigsResponse)
+		r := kmsg.NewDescribeConfigsResponseResource()
+		r.ResourceType, r.ResourceName = ordersTopic.Type, ordersTopic.Name
+		r.Configs = []kmsg.DescribeConfigsResponseResourceConfig{
+			{Name: "c", Value: new("hunter2"), IsSensitive: true},
+			{Name: "b", Value: new("hunter2"), ConfigType: kmsg.ConfigTypePassword},
+			{Name: "a", Value: new("x"), ConfigType: 42, Source: 43, ReadOnly: true},
+		}
+		resp.Resources = append(resp.Resources, r)
+		return resp, nil, true
+	})
+	got, err := adminOf(t, c.client()).DescribeConfigs(t.Context(), ordersTopic)
+	require.NoError(t, err)
+	assert.Equal(t, []admin.Config{
+		{Key: "a", Value: new("x"), Type: 42, Source: 43, ReadOnly: true},
+		{Key: "b", Type: kmsg.ConfigTypePassword, Sensitive: true},
+		{Key: "c", Sensitive: true},
+	}, got[0].Configs)
+}
+
+func TestReadOnlyKeysAreNamedAndNoValueIsShown(t *testing.T) {
+	for _, r := range []admin.Resource{broker, wholeCluster} {
+		c := newCluster(t)
+		c.ControlKey(kmsg.IncrementalAlterConfigs.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
+			one := kmsg.NewIncrementalAlterConfigsResponseResource()
+			one.ResourceType, one.ResourceName = r.Type, r.Name
+			one.ErrorCode, one.ErrorMessage = kerr.InvalidRequest.Code, new("cannot update broker.rack to hunter2")
+			resp.Resources = append(resp.Resources, one)
+			return resp, nil, true
+		})
+		_, err := adminOf(t, c.client()).AlterConfigs(t.Context(), false, alter(r, "log.retention.ms", "1", "broker.rack", "hunter2"))
+		var readOnly *cfgerrors.ReadOnlyConfigError
+		require.ErrorAs(t, err, &readOnly)
+		assert.Equal(t, []string{"broker.rack"}, readOnly.Keys)
+		assert.Equal(t, r.String(), readOnly.Resource)
+		assert.NotContains(t, err.Error(), "hunter2")
+	}
+}
+
+func TestThePolicyIsAskedAboutResourcesAndShowsNoValue(t *testing.T) {
+	c := newCluster(t)
+	p := &policy{key: "segment.ms", value: "7200000"}
+	out, err := adminOf(t, c.client(), admin.CheckAlterations(p)).AlterConfigs(t.Context(), false,
+		alter(ordersTopic, p.key, p.value), alter(group, "consumer.session.timeout.ms", "50000"))
+	require.ErrorContains(t, err, "[redacted] is against the rules")
+	require.ErrorIs(t, out[0].Err, kerr.PolicyViolation)
+	require.NoError(t, out[1].Err)
+	assert.Equal(t, group, p.asked[1].Resource)
+}
+
+func TestAMissingRightNamesOperationAndResource(t *testing.T) {
+	c := newCluster(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.User("PLAIN", "ops", "pw"))
+	a := adminOf(t, c.client(kgo.SASL(plain.Auth{User: "ops", Pass: "pw"}.AsMechanism())))
+	for r, on := range map[admin.Resource]string{ordersTopic: `topic "orders"`, broker: "cluster"} {
+		_, err := a.DescribeConfigs(t.Context(), r)
+		denied(t, err, "DescribeConfigs", on)
+		_, err = a.AlterConfigs(t.Context(), false, alter(r, "segment.ms", "1"))
+		denied(t, err, "AlterConfigs", on)
+	}
+}
+
+func TestAClosedClientEndsEveryCall(t *testing.T) {
+	cl := newCluster(t).client()
+	a := adminOf(t, cl)
+	cl.Close()
+	_, err := a.DescribeConfigs(t.Context(), ordersTopic, broker)
+	require.ErrorIs(t, err, cfgerrors.ErrClosed)
+	_, err = a.Overrides(t.Context())
+	require.ErrorIs(t, err, cfgerrors.ErrClosed)
+	_, err = a.Reports(t.Context())
+	require.ErrorIs(t, err, cfgerrors.ErrClosed)
+}
+
+func TestARefusalOfALongNameIsTyped(t *testing.T) {
+	_, cl := overRPC(t, kgo.ClientID("ops"), fakebroker.IdentifierLimits())
+	_, err := adminOf(t, cl).DescribeConfigs(t.Context(), admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: strings.Repeat("x", 250)})
+	var large *cfgerrors.IdentifierTooLargeError
+	require.ErrorAs(t, err, &large)
+	require.ErrorIs(t, err, kerr.InvalidRequest, "the broker's answer")
+}
+
+// Kafka cannot write the length of a longer string.
+func TestANameOfMoreThan32767BytesReachesNoBroker(t *testing.T) {
+	c, long := newCluster(t), strings.Repeat("x", 1<<15)
+	_, err := client.New(c.opts(kgo.ConsumerGroup(long)))
+	require.Error(t, err)
+	_, err = adminOf(t, c.client()).DescribeConfigs(t.Context(), admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: long})
+	require.ErrorContains(t, err, "too long to encode")
+}

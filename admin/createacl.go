@@ -1,0 +1,119 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+// everyoneAllowed is the setting with which a resource is open to all until it has an ACL.
+const everyoneAllowed = "allow.everyone.if.no.acl.found"
+
+// SplitACLs tells the ACLs that only give a right from those that may take rights away: on brokers
+// with allow.everyone.if.no.acl.found, the first ACL of a resource shuts out all others. Brokers
+// hide the value, so it counts that the key is set, or that the user may not see whether it is.
+//
+// Where it is set, the first ACLs of kcfg's own topics come with more: the rights of applications
+// for User:*, and those of operators for the user of the Client.
+func (a *Client) SplitACLs(ctx context.Context, acls []ACL) (safe, first []ACL, err error) {
+	if len(acls) == 0 {
+		return nil, nil, nil
+	}
+	open, err := a.allowsEveryone(ctx)
+	if _, denied := errors.AsType[*cfgerrors.AuthorizationError](err); !denied && !open {
+		return acls, nil, err
+	}
+	keep := ACLPlan{Applications: []string{"*"}}
+	if user := a.user(ctx); user != "" {
+		keep.Operators = []string{"User:" + user}
+	}
+	for _, acl := range acls {
+		has, err := a.hasACL(ctx, acl)
+		switch own := acl.Name == a.o.names.Reports || acl.Name == a.o.names.Overrides; {
+		case err != nil:
+			return nil, nil, err
+		case !has && !own:
+			first = append(first, acl)
+			continue
+		case !has && open:
+			safe = append(safe, slices.DeleteFunc(requiredACLs(a.o.names, keep), func(k ACL) bool { return k.Type != acl.Type || k.Name != acl.Name })...)
+		}
+		safe = append(safe, acl)
+	}
+	return sortACLs(safe), first, nil
+}
+
+// user returns that of the Client, empty if it is not known.
+func (a *Client) user(ctx context.Context) string {
+	v := a.visit()
+	defer v.CloseConns()
+	_ = v.Find(ctx, false) // any connection tells it
+	return v.User()
+}
+
+func (a *Client) allowsEveryone(ctx context.Context) (bool, error) {
+	brokers, err := kadm.NewClient(a.cl).ListBrokers(ctx)
+	if err != nil {
+		return false, err
+	}
+	var all []Resource
+	for _, id := range brokers.NodeIDs() {
+		all = append(all, Resource{kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id))})
+	}
+	described, err := a.DescribeConfigs(ctx, all...)
+	for _, b := range described {
+		if slices.ContainsFunc(b.Configs, func(c Config) bool { return c.Key == everyoneAllowed && (c.Value == nil || *c.Value != "false") }) {
+			return true, nil
+		}
+	}
+	return false, err
+}
+
+// hasACL reports whether the resource of an ACL surely has one, by its name, a prefix or a wildcard.
+func (a *Client) hasACL(ctx context.Context, acl ACL) (bool, error) {
+	req := kmsg.NewPtrDescribeACLsRequest()
+	req.ResourceType, req.ResourceName, req.ResourcePatternType = acl.Type, &acl.Name, kmsg.ACLResourcePatternTypeMatch
+	req.Operation, req.PermissionType = kmsg.ACLOperationAny, kmsg.ACLPermissionTypeAny
+	resp, err := req.RequestWith(ctx, a.cl)
+	if err != nil {
+		return false, fmt.Errorf("DescribeAcls: %w", err)
+	}
+	return len(resp.Resources) > 0, nil
+}
+
+// CreateACLs creates ACLs, and returns those that it created. They are one request, so that the
+// first ACL of the cluster cannot stop the others. It needs Alter on the cluster.
+func (a *Client) CreateACLs(ctx context.Context, acls []ACL) (created []ACL, err error) {
+	if len(acls) == 0 {
+		return nil, nil
+	}
+	req := kmsg.NewPtrCreateACLsRequest()
+	for _, acl := range acls {
+		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
+			ResourceType: acl.Type, ResourceName: acl.Name, ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+			Principal: acl.Principal, Host: "*", Operation: acl.Operation, PermissionType: kmsg.ACLPermissionTypeAllow,
+		})
+	}
+	resp, err := req.RequestWith(ctx, a.cl)
+	if err != nil {
+		return nil, fmt.Errorf("CreateAcls: %w", err)
+	}
+	for i, r := range resp.Results[:min(len(acls), len(resp.Results))] {
+		if acl := acls[i]; r.ErrorCode == 0 {
+			created = append(created, acl)
+		} else if err == nil {
+			err = fmt.Errorf("%s on %s %q for %q: %w", acl.Operation, acl.Type, acl.Name, acl.Principal,
+				refused(kerr.ErrorForCode(r.ErrorCode), *cmp.Or(r.ErrorMessage, new("")), "Alter", "cluster"))
+		}
+	}
+	return created, err
+}

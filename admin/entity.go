@@ -1,0 +1,36 @@
+package admin
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+// normalizeEntity removes the "User:" prefix, because clients look up overrides by the bare name.
+// With an error, it returns the entity unchanged.
+func normalizeEntity(e dynconfig.Entity) (dynconfig.Entity, error) {
+	name, err := dynconfig.UserName(e.User())
+	if err != nil {
+		return e, cfgerrors.Refused(kerr.InvalidRequest.Code, err.Error())
+	}
+	if id, ok := e.ClientID(); ok {
+		return dynconfig.User(name).Client(id), nil
+	}
+	return dynconfig.User(name), nil
+}
+
+// resolveEntity returns the entity that the alteration changes. Earlier releases stored names
+// without normalizing them, so an alteration that only deletes prefers an exact match.
+func (one *Alteration) resolveEntity(stored []dynconfig.Override) (dynconfig.Entity, error) {
+	onlyDeletes := len(one.Set) == 0 && one.Percent == 0 && one.Until.IsZero()
+	exactMatch := slices.ContainsFunc(stored, func(o dynconfig.Override) bool {
+		return o.Entity == one.Entity && slices.Contains(one.Delete, o.Key)
+	})
+	if onlyDeletes && exactMatch {
+		return one.Entity, nil
+	}
+	return normalizeEntity(one.Entity)
+}

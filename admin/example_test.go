@@ -1,0 +1,72 @@
+package admin_test
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// Set up a cluster and list the clients that report to it.
+func Example() {
+	kafka := kfake.MustCluster(kfake.NumBrokers(1))
+	defer kafka.Close()
+	seeds := kgo.SeedBrokers(kafka.ListenAddrs()...)
+	ctx := context.Background()
+
+	cl := must(kgo.NewClient(seeds))
+	defer cl.Close()
+	adm := must(admin.New(cl))
+	must(adm.Setup(ctx, admin.Setup{Name: "staging"}))
+
+	producer := must(client.New([]kgo.Opt{seeds, kgo.ClientID("orders-api")}))
+	defer producer.Close()
+	if err := producer.Refresh(ctx); err != nil {
+		panic(err)
+	}
+
+	for _, r := range must(adm.Reports(ctx)).Clients {
+		acks, _ := r.Config("acks")
+		fmt.Printf("%s: acks=%s\n", r.ClientID, acks)
+	}
+	// Output: orders-api: acks=all
+}
+
+// Start a canary for 10% of a user's clients, and roll it back.
+func ExampleClient_AlterOverrides() {
+	kafka := kfake.MustCluster(kfake.NumBrokers(1))
+	defer kafka.Close()
+	ctx := context.Background()
+	cl := must(kgo.NewClient(kgo.SeedBrokers(kafka.ListenAddrs()...)))
+	defer cl.Close()
+	adm := must(admin.New(cl))
+	must(adm.Setup(ctx, admin.Setup{}))
+
+	must(adm.AlterOverrides(ctx, admin.Change{Reason: "fewer fetches"}, admin.Alteration{
+		Entity:  dynconfig.User("payments"),
+		Set:     map[string]string{dynconfig.FetchMinBytes: "1024"},
+		Percent: 10,
+	}))
+	for _, o := range must(adm.Overrides(ctx)).All {
+		fmt.Printf("%s=%s for %d%%\n", o.Key, *o.Trial.Value, o.Trial.Percent)
+	}
+
+	latest := must(adm.History(ctx))[0]
+	must(adm.Undo(ctx, admin.Change{}, latest.ID))
+	fmt.Println("overrides after the rollback:", len(must(adm.Overrides(ctx)).All))
+	// Output:
+	// fetch.min.bytes=1024 for 10%
+	// overrides after the rollback: 0
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}

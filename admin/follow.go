@@ -1,0 +1,49 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
+)
+
+// Follower reads reports and overrides again and again, and each time only what is new. It
+// is for one goroutine.
+type Follower struct {
+	c       *control.Visit
+	history *[]dynconfig.Event // a pointer keeps the type comparable
+}
+
+// Follow returns a Follower. It reads over the topics. Close it in the end.
+func (a *Client) Follow() *Follower { return &Follower{a.visit(), new([]dynconfig.Event)} }
+
+// Read returns the reports and overrides as they are now. With an error it returns what it
+// could read; that there is no topic of overrides is none. Its connections stay open until an error or Close.
+func (f *Follower) Read(ctx context.Context) (r Reports, o Overrides, err error) {
+	all, skipped, err := f.c.AllReports(ctx)
+	r = Reports{live(all, f.c.Now()), skipped}
+	l, err2 := f.c.ReadLog(ctx)
+	if o = overridesOf(l, f.c.Now()); err2 == nil {
+		*f.history = l.History
+	}
+	if none, ok := errors.AsType[*cfgerrors.NotSetUpError](err2); ok && none.Missing && err == nil {
+		err2 = nil // kcfg setup --reports-only
+	}
+	if err = errors.Join(err, err2); err != nil {
+		f.c.CloseConns()
+		return r, o, fmt.Errorf("client: Follower: %w", err)
+	}
+	return r, o, nil
+}
+
+// History is Client.History as of the last Read that got the overrides.
+func (f *Follower) History() []dynconfig.Event {
+	return historyOf(control.Log{History: slices.Clone(*f.history)}, f.c.Now())
+}
+
+// Close closes the connections.
+func (f *Follower) Close() { f.c.CloseConns() }

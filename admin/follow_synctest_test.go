@@ -1,0 +1,63 @@
+//go:build synctests
+
+package admin_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/client"
+)
+
+func TestAFollowerSeesWhatChangesAndAsksOnlyForThat(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
+		f := c.admin.Follow()
+		defer f.Close()
+		read := func(clients, overrides int) admin.Reports {
+			t.Helper()
+			r, o, err := f.Read(t.Context())
+			require.NoError(t, err)
+			assert.Len(t, r.Clients, clients)
+			assert.Len(t, o.All, overrides)
+			return r
+		}
+		read(0, 0)
+		one, two := c.client(kgo.ClientID("one"), kgo.WithHooks(client.NewReporter())), c.client(kgo.WithHooks(client.NewReporter()))
+		require.NoError(t, one.Ping(t.Context()))
+		require.NoError(t, two.Ping(t.Context()))
+		c.override("acks", "1")
+		time.Sleep(time.Second)
+		first := read(2, 1).Clients[0].At
+		time.Sleep(2 * minute)
+		assert.True(t, read(2, 1).Clients[0].At.After(first))
+		one.Close()
+		c.override("acks", "")
+		read(1, 0)
+		c.unreachable.Store(true) // the other one cannot say goodbye
+		two.Close()
+		time.Sleep(3 * minute)
+		assert.True(t, read(1, 0).Clients[0].Silent)
+		time.Sleep(2 * minute)
+		read(0, 0)
+	})
+}
+
+func TestAFollowerNeedsNoTopicOfOverrides(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(admin.Setup{ReportsOnly: true})
+		f := c.admin.Follow()
+		defer f.Close()
+		require.NoError(t, c.client(kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
+		time.Sleep(time.Second)
+		r, _, err := f.Read(t.Context())
+		require.NoError(t, err)
+		assert.Len(t, r.Clients, 1)
+	})
+}

@@ -1,0 +1,179 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
+)
+
+// History returns the changes of the overrides, the newest first: all of the last 30 days,
+// and the last one of each key before that. It needs Read on the topic. The RPCs have no
+// history. A trial that has ended counts as undone.
+func (a *Client) History(ctx context.Context) ([]dynconfig.Event, error) {
+	l, err := a.readLog(ctx)
+	if err == nil && l.RPC {
+		err = noTopics("history")
+	}
+	return historyOf(l, a.Now()), err
+}
+
+// historyOf returns the events of a log, the newest first, and says what took back what.
+func historyOf(l control.Log, now time.Time) []dynconfig.Event {
+	_, undoes := standing(l.History)
+	stands, lateUndoes := standing(lasting(l.History, now)) // with an ended trial between the two
+	for i := range l.History {
+		e := &l.History[i]
+		e.Undoes = cmp.Or(undoes[e.ID], lateUndoes[e.ID])
+		e.Undone = e.Header == nil && !slices.ContainsFunc(e.Overrides, func(o dynconfig.Override) bool {
+			return slices.ContainsFunc(stands[o.Target()], func(m made) bool { return m.event == i })
+		})
+	}
+	slices.Reverse(l.History)
+	return l.History
+}
+
+// Undo sets what a change changed back to what it was before. It is refused with a
+// *cfgerrors.ConflictError if one of the keys has a newer change that was not undone itself.
+// An undo is a change too, and can be undone.
+func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error) {
+	return a.restore(ctx, c, undoVerb, func(l control.Log) (out []dynconfig.Override, err error) {
+		l.History = lasting(l.History, a.Now())
+		i := slices.IndexFunc(l.History, func(e dynconfig.Event) bool { return e.ID == id })
+		switch {
+		case i < 0:
+			return nil, fmt.Errorf("the history has no change %d: take the id of one that it has", id)
+		case l.History[i].Header != nil:
+			return nil, fmt.Errorf("change %d is no change of overrides: suspend or resume the clients, or set up the topics again", id)
+		}
+		e := &l.History[i]
+		made, _ := standing(l.History)
+		for _, o := range e.Overrides {
+			all, last := made[o.Target()], newest(l.History, o)
+			if last != e && (len(all) == 0 || all[len(all)-1].event != i) {
+				return nil, conflict(last, o)
+			}
+			o.Setting, o.Reason = o.Before, ""
+			out = append(out, o)
+		}
+		return out, nil
+	})
+}
+
+// Confirm makes the value of a running trial the standing one, for all clients. Without keys
+// it takes every trial of the entity.
+func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys ...string) ([]Altered, error) {
+	e, err := normalizeEntity(e)
+	if err != nil {
+		return nil, fmt.Errorf("client: confirm: %w", err)
+	}
+	return a.restore(ctx, c, "confirm", func(l control.Log) (out []dynconfig.Override, err error) {
+		for _, o := range l.All {
+			if o.Entity == e && o.Trial.Running(a.Now()) && (len(keys) == 0 || slices.Contains(keys, o.Key)) {
+				out = append(out, new(Alteration).apply(o, o.Trial.Value))
+			}
+		}
+		for _, k := range keys {
+			if !slices.ContainsFunc(out, func(o dynconfig.Override) bool { return o.Key == k }) {
+				return nil, fmt.Errorf("no trial of %s is running for %s: set the value instead", k, e)
+			}
+		}
+		if out == nil {
+			err = fmt.Errorf("no trial is running for %s: set the value instead", e)
+		}
+		return out, err
+	})
+}
+
+// Suspend returns every client to its own values, or ends that. It does not look at
+// Change.Seen, and needs the rights of AlterOverrides.
+func (a *Client) Suspend(ctx context.Context, c Change, suspended bool) error {
+	l, err := a.readLog(ctx) // a topic that is not set up is left alone
+	if err == nil && l.RPC {
+		err = noTopics("suspension")
+	}
+	if err == nil && !c.ValidateOnly {
+		_, err = a.header(ctx, c, func(h *dynconfig.Header) { h.Suspended = suspended })
+	}
+	if err != nil {
+		return fmt.Errorf("client: Suspend: %w", err)
+	}
+	return nil
+}
+
+// lasting returns the history as if trials that have ended had not been.
+func lasting(history []dynconfig.Event, now time.Time) []dynconfig.Event {
+	out := slices.Clone(history)
+	for i := range out {
+		out[i].Overrides = nil
+		for _, o := range history[i].Overrides {
+			for _, s := range []*dynconfig.Setting{&o.Setting, &o.Before} {
+				if !s.Trial.Running(now) {
+					s.Trial = nil
+				}
+			}
+			if !reflect.DeepEqual(o.Setting, o.Before) {
+				out[i].Overrides = append(out[i].Overrides, o)
+			}
+		}
+	}
+	return out
+}
+
+// made is a change of one key in an event, which is an index of the history.
+type made struct {
+	event    int
+	from, to dynconfig.Setting
+}
+
+// standing returns the changes that made the present setting of each key. One that was
+// undone is left out, and so is the one that undid it.
+// undoes has the IDs of those.
+func standing(history []dynconfig.Event) (out map[dynconfig.Target][]made, undoes map[int64]int64) {
+	out, undoes = make(map[dynconfig.Target][]made), make(map[int64]int64)
+	for i, e := range history {
+		for _, o := range e.Overrides {
+			k := o.Target()
+			all := out[k]
+			if n := len(all) - 1; n >= 0 && !o.NoUndo && reflect.DeepEqual(made{all[n].event, o.Setting, o.Before}, all[n]) {
+				out[k], undoes[e.ID] = all[:n], history[all[n].event].ID
+			} else {
+				out[k] = append(all, made{i, o.Before, o.Setting})
+			}
+		}
+	}
+	return out, undoes
+}
+
+const undoVerb = "undo"
+
+// goesBack reports whether standing could take an override for an undo, with or without its trial.
+func goesBack(history []dynconfig.Event, o dynconfig.Override) bool {
+	return slices.ContainsFunc(history, func(e dynconfig.Event) bool {
+		return slices.ContainsFunc(e.Overrides, func(earlier dynconfig.Override) bool {
+			earlier.Before.Trial = o.Trial
+			return earlier.Target() == o.Target() && reflect.DeepEqual(earlier.Before, o.Setting)
+		})
+	})
+}
+
+// restore makes a change of settings that the topic has.
+func (a *Client) restore(ctx context.Context, c Change, verb string, next func(control.Log) ([]dynconfig.Override, error)) ([]Altered, error) {
+	return a.change(ctx, c, verb, nil, func(l control.Log) (out []Altered, err error) {
+		if l.RPC {
+			return nil, noTopics("trials and no history")
+		}
+		all, err := next(l)
+		return byEntity(all), err
+	})
+}
+
+func noTopics(what string) error {
+	return fmt.Errorf("the RPCs have no %s: %w", what, cfgerrors.ErrUnsupported)
+}

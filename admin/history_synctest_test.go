@@ -1,0 +1,114 @@
+//go:build synctests
+
+package admin_test
+
+import (
+	"errors"
+	"fmt"
+
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+func text(v *string) string {
+	if v == nil {
+		return "-"
+	}
+	return *v
+}
+
+// now returns what is set for a user as in: acks=1 trial=all 10%.
+func now(t *testing.T, c *cluster, user dynconfig.Entity) (out string) {
+	t.Helper()
+	all, err := c.admin.Overrides(t.Context())
+	require.NoError(t, err)
+	for _, o := range all.All {
+		if o.Entity != user {
+			continue
+		}
+		out += fmt.Sprintf("%s=%s ", o.Key, text(o.Standing))
+		if o.Trial != nil {
+			out += fmt.Sprintf("trial=%s %d%% ", text(o.Trial.Value), o.Trial.Percent)
+		}
+	}
+	return out
+}
+
+func TestEveryChangeCanBeUndoneAsLongAsNoNewerOneStands(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(admin.Setup{})
+		var ids []int64 // of the changes, in their order
+		noted := func(_ []admin.Altered, err error) {
+			t.Helper()
+			require.NoError(t, err)
+			h, err := c.admin.History(t.Context())
+			require.NoError(t, err)
+			ids = append(ids, h[0].ID)
+		}
+		alter := func(a admin.Alteration) {
+			t.Helper()
+			a.Entity = alice
+			noted(c.admin.AlterOverrides(t.Context(), admin.Change{By: "bob"}, a))
+		}
+		undo := func(change int, want string) {
+			t.Helper()
+			noted(c.admin.Undo(t.Context(), admin.Change{By: "carol"}, ids[change]))
+			assert.Equal(t, want, now(t, c, alice))
+		}
+		refused := func(change, newer int) {
+			t.Helper()
+			_, err := c.admin.Undo(t.Context(), admin.Change{}, ids[change])
+			conflict, ok := errors.AsType[*cfgerrors.ConflictError](err)
+			require.True(t, ok, "%v", err)
+			assert.Equal(t, ids[newer], conflict.Change)
+		}
+		alter(set(alice, "acks", "1", "fetch.min.bytes", "5"))                                               // 0
+		alter(admin.Alteration{Set: map[string]string{"acks": "all"}, Percent: 10})                          // 1
+		alter(admin.Alteration{Delete: []string{"acks"}})                                                    // 2
+		refused(0, 2)                                                                                        // a newer change stands on one of its keys
+		refused(1, 2)                                                                                        //
+		undo(2, "acks=1 trial=all 10% fetch.min.bytes=5 ")                                                   // 3, of a removal
+		undo(1, "acks=1 fetch.min.bytes=5 ")                                                                 // 4, of a trial
+		undo(0, "")                                                                                          // 5, of several keys
+		undo(5, "acks=1 fetch.min.bytes=5 ")                                                                 // 6, of an undo
+		alter(admin.Alteration{Delete: []string{"acks"}})                                                    // 7
+		alter(admin.Alteration{Set: map[string]string{"acks": "1"}})                                         // 8, which is no undo of 6
+		alter(admin.Alteration{Set: map[string]string{"fetch.min.bytes": "6"}, Until: time.Now().Add(99e9)}) // 9
+		refused(0, 8)
+		time.Sleep(2 * minute)
+		assert.Equal(t, "acks=1 fetch.min.bytes=5 ", now(t, c, alice), "a trial that ended is not listed")
+
+		h, err := c.admin.History(t.Context())
+		require.NoError(t, err)
+		require.Len(t, h, len(ids)+1)
+		undone := ""
+		for i, e := range h[:len(ids)] {
+			assert.Equal(t, ids[len(ids)-1-i], e.ID)
+			assert.Contains(t, []string{"bob", "carol"}, e.By)
+			if e.Undone {
+				undone += fmt.Sprint(len(ids)-1-i, " ")
+			}
+		}
+		assert.Equal(t, "9 5 4 3 2 1 0 ", undone, "9 has ended, and 7 is no undo")
+		assert.NotNil(t, h[len(ids)].Header, "the setup")
+
+		_, err = c.admin.Undo(t.Context(), admin.Change{}, h[len(ids)].ID)
+		require.ErrorContains(t, err, "suspend or resume")
+		_, err = c.admin.Undo(t.Context(), admin.Change{}, 4711)
+		require.ErrorContains(t, err, "no change 4711")
+
+		undo(9, "acks=1 fetch.min.bytes=5 ")                                                                   // 10: nothing, since it has ended
+		alter(admin.Alteration{Set: map[string]string{"fetch.max.wait.ms": "7"}})                              // 11
+		alter(admin.Alteration{Set: map[string]string{"fetch.max.wait.ms": "8"}, Until: time.Now().Add(99e9)}) // 12
+		time.Sleep(2 * minute)
+		undo(11, "acks=1 fetch.min.bytes=5 ") // the trial that ended is not in the way
+	})
+}

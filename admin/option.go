@@ -1,0 +1,101 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/wire"
+)
+
+// Option configures a Client. New returns an error for an invalid option.
+type Option func(*options)
+
+type options struct {
+	transport TransportKind
+	names     control.Names
+	protocol  Protocol
+	user      string
+	strict    bool // about KIP-1233
+	logger    kgo.Logger
+	policy    AlterPolicy
+
+	errs []error
+}
+
+func newOptions(opts []Option) (*options, error) {
+	o := &options{names: control.DefaultNames(control.DefaultPrefix()), protocol: DefaultProtocol()}
+	for _, opt := range opts {
+		opt(o)
+	}
+	return o, errors.Join(o.errs...)
+}
+
+func (o *options) check(option string, err error) {
+	if err != nil {
+		o.errs = append(o.errs, fmt.Errorf("kcfg: admin.%s: %w", option, err))
+	}
+}
+
+// TransportKind selects how reports and overrides are read and written.
+type TransportKind = control.Transport
+
+// These are the transports.
+const (
+	TransportAuto   = control.Auto   // the topics if they exist, otherwise the RPCs
+	TransportTopics = control.Topics // the two topics
+	TransportRPC    = control.RPC    // the RPCs of KIP-649
+)
+
+// Transport selects the transport. The default is TransportAuto.
+func Transport(t TransportKind) Option {
+	return func(o *options) {
+		o.transport = t
+		if t > TransportRPC {
+			o.check(fmt.Sprintf("Transport(%d)", t), errors.New("must be TransportAuto, TransportTopics or TransportRPC"))
+		}
+	}
+}
+
+// TopicsPrefix sets the prefix of the two topic names. The default is the environment variable
+// KCFG_TOPICS_PREFIX, or no prefix.
+func TopicsPrefix(prefix string) Option {
+	return func(o *options) { o.names = control.DefaultNames(prefix) }
+}
+
+// Principal sets the operator's name for the history and for ACLs, with or without "User:". The
+// default is the name that SASL PLAIN or SCRAM sends; other mechanisms have no default.
+func Principal(principal string) Option {
+	return func(o *options) {
+		user, err := dynconfig.UserName(principal)
+		if err == nil && user == "" {
+			err = errors.New("must not be empty")
+		}
+		o.user = user
+		o.check("Principal", err)
+	}
+}
+
+// EnforceIdentifierLimits refuses names that are longer than KIP-1233 allows before they are sent.
+// By default, the broker decides.
+func EnforceIdentifierLimits() Option { return func(o *options) { o.strict = true } }
+
+// Protocol holds the API keys and error codes of the RPCs, which no Kafka release assigns.
+type Protocol = wire.Protocol
+
+// DefaultProtocol returns the numbers that the reference broker uses.
+func DefaultProtocol() Protocol { return wire.DefaultProtocol() }
+
+// WithProtocol replaces DefaultProtocol. The API keys must differ from all of Kafka's.
+func WithProtocol(p Protocol) Option {
+	return func(o *options) {
+		o.protocol = p
+		o.check("WithProtocol", wire.CheckProtocol(p))
+	}
+}
+
+// WithLogger sets the logger. The default is the kgo client's logger.
+func WithLogger(l kgo.Logger) Option { return func(o *options) { o.logger = l } }

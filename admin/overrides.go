@@ -1,0 +1,215 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/identifier"
+)
+
+// Overrides are those of a cluster.
+type Overrides struct {
+	// Header is that of the topic, empty over the RPCs.
+	Header dynconfig.Header
+	// All are sorted by entity and key. Over the RPCs they have a standing value and
+	// nothing else.
+	All []dynconfig.Override
+	// Skipped counts records that are no overrides of this cluster.
+	Skipped int
+	// Seen is for Change: how far the topic was read.
+	Seen int64
+	// User is whose connection it is. Change has it as By by default.
+	User string
+	// Suspension is nil unless the overrides are suspended.
+	Suspension *Suspension
+}
+
+// Suspension says who suspended the overrides, when and why.
+type Suspension struct {
+	By     string    `json:"by"`
+	At     time.Time `json:"at"`
+	Reason string    `json:"reason,omitempty"`
+}
+
+// Overrides returns what is set for clients, without trials that have ended. It needs Read
+// on the topic, over the RPCs DescribeConfigs on the cluster.
+func (a *Client) Overrides(ctx context.Context) (Overrides, error) {
+	l, err := a.readLog(ctx)
+	return overridesOf(l, a.Now()), err
+}
+
+func (a *Client) readLog(ctx context.Context) (l control.Log, err error) {
+	err = a.talk(ctx, func(c *control.Visit) error {
+		l, err = c.ReadLog(ctx)
+		return err
+	})
+	if err != nil {
+		err = fmt.Errorf("client: Overrides: %w", err)
+	}
+	return l, err
+}
+
+func overridesOf(l control.Log, now time.Time) Overrides {
+	out := Overrides{l.Header, nil, l.Skipped, l.End, l.User, nil}
+	for _, e := range l.History {
+		switch {
+		case e.Header == nil:
+		case !e.Header.Suspended:
+			out.Suspension = nil
+		case out.Suspension == nil: // a later setup writes the header again
+			out.Suspension = &Suspension{e.By, e.At.UTC(), e.Reason}
+		}
+	}
+	for _, o := range l.All {
+		if !o.Trial.Running(now) {
+			o.Trial = nil
+		}
+		if o.Key != control.SupportedConfigs && (o.Standing != nil || o.Trial != nil) {
+			out.All = append(out.All, o)
+		}
+	}
+	return out
+}
+
+// Alteration changes what is set for an entity: standing values, which also ends the trials
+// of its keys, or a trial.
+type Alteration struct {
+	Entity dynconfig.Entity
+	Set    map[string]string
+	// Delete removes overrides. Those that do not exist are no error.
+	Delete []string
+
+	// Percent, from 1 to 99, and Until make it a trial: Set is for some of the clients, for
+	// a time, or both, and Delete gives them their own value. What stands is kept for the
+	// others, and for later. A trial with an end does not replace a running one of another value.
+	Percent int
+	Until   time.Time
+}
+
+// AlterOverrides makes alterations and returns their outcomes in the same order. One that is
+// refused does not stop the rest, which is made as a whole or not at all; over the RPCs each
+// alteration is. The error joins those of the outcomes.
+//
+// It needs Read and Write on the topic and Write on the transactional id of the same name,
+// over the RPCs DescribeConfigs and AlterConfigs on the cluster, which take no trials.
+func (a *Client) AlterOverrides(ctx context.Context, c Change, alterations ...Alteration) ([]Altered, error) {
+	entities, all := make([]dynconfig.Entity, len(alterations)), make([]Altered, len(alterations))
+	for i, one := range alterations {
+		all[i].Entity = one.Entity
+	}
+	return a.change(ctx, c, "alter", all, func(l control.Log) ([]Altered, error) {
+		stored := overridesOf(l, a.Now()).All
+		invalid := make([]error, len(alterations))
+		for i, one := range alterations {
+			entities[i], invalid[i] = one.resolveEntity(stored)
+		}
+		for i, duplicate := range duplicates(entities) {
+			one := alterations[i]
+			one.Entity = entities[i]
+			all[i] = Altered{Entity: one.Entity, Err: cmp.Or(invalid[i], duplicate)}
+			if all[i].Err == nil {
+				all[i].Overrides, all[i].Err = a.alter(l, one)
+			}
+		}
+		return all, nil
+	})
+}
+
+// alter returns the overrides of an entity as they are after an alteration.
+func (a *Client) alter(l control.Log, one Alteration) (out []dynconfig.Override, err error) {
+	e := one.Entity
+	if err := a.checkEntity(e); err != nil {
+		return nil, err
+	}
+	refuse := func(code *kerr.Error, format string, args ...any) ([]dynconfig.Override, error) {
+		return nil, cfgerrors.Refused(code.Code, fmt.Sprintf(format, args...))
+	}
+	switch {
+	case one.Percent < 0 || one.Percent > 99:
+		return refuse(kerr.InvalidRequest, "a trial for %d%% of the clients: it must be from 1 to 99, or 0 for all", one.Percent)
+	case !one.Until.IsZero() && !one.Until.After(a.Now()):
+		return refuse(kerr.InvalidRequest, "a trial until %s, which is over: give it a later end", one.Until.Format(time.RFC3339))
+	}
+	for _, key := range one.Delete {
+		o := find(l.All, e, key)
+		if _, set := one.Set[key]; set {
+			return refuse(kerr.InvalidRequest, "%s is both set and deleted", key)
+		}
+		if _, err := dynconfig.Parse(key, ""); !dynconfig.Known(key) && o.Setting == (dynconfig.Setting{}) {
+			return refuse(kerr.InvalidConfig, "%v", err) // it names the keys that there are
+		}
+		out = append(out, one.apply(o, nil))
+	}
+	for _, key := range slices.Sorted(maps.Keys(one.Set)) {
+		n, err := dynconfig.Parse(key, one.Set[key])
+		if err != nil {
+			return refuse(kerr.InvalidConfig, "%v", err)
+		}
+		out = append(out, one.apply(find(l.All, e, key), new(dynconfig.Text(key, n))))
+	}
+	for _, o := range out {
+		was := find(l.All, e, o.Key).Trial
+		if !one.Until.IsZero() && was.Running(a.Now()) && !reflect.DeepEqual(was.Value, o.Trial.Value) {
+			return refuse(kerr.InvalidRequest, "a trial of %s with another value is running, which would not come back: first end it with kcfg confirm or kcfg undo", o.Key)
+		}
+	}
+	return out, nil
+}
+
+// apply returns an override with another value, nil for the client's own.
+func (one *Alteration) apply(o dynconfig.Override, value *string) dynconfig.Override {
+	o.Reason = ""
+	switch was := o.Standing; {
+	case one.Percent != 0 || !one.Until.IsZero():
+		o.Trial = &dynconfig.Trial{Value: value, Percent: one.Percent, Until: one.Until.UTC().Truncate(time.Second)}
+	case value == nil:
+		o.Setting = dynconfig.Setting{}
+	default:
+		if o.Trial = nil; was == nil || *was != *value {
+			o.Standing, o.Fallback = value, was
+		}
+	}
+	return o
+}
+
+// find returns what is set for a key, an override without values if nothing is.
+func find(all []dynconfig.Override, e dynconfig.Entity, key string) dynconfig.Override {
+	for _, o := range all {
+		if o.Entity == e && o.Key == key {
+			return o
+		}
+	}
+	return dynconfig.Override{Entity: e, Key: key}
+}
+
+func (a *Client) checkEntity(e dynconfig.Entity) error {
+	if e.User() == "" {
+		return cfgerrors.Refused(kerr.InvalidRequest.Code, "the entity has no user")
+	}
+	id, _ := e.ClientID()
+	return errors.Join(a.checkName(identifier.ACLPrincipal, e.User()), a.checkName(identifier.ClientID, id))
+}
+
+// checkName returns why a name cannot be sent, or is not to be with
+// EnforceIdentifierLimits.
+func (a *Client) checkName(t string, name string) error {
+	if !utf8.ValidString(name) {
+		return fmt.Errorf("client: the %s is not UTF-8", t)
+	}
+	if a.o.strict {
+		return identifier.Check(t, name)
+	}
+	return nil
+}

@@ -1,0 +1,166 @@
+package admin_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+var (
+	alice  = dynconfig.User("alice")
+	orders = alice.Client("orders")
+)
+
+func set(e dynconfig.Entity, keyValues ...string) admin.Alteration {
+	a := admin.Alteration{Entity: e, Set: make(map[string]string)}
+	for i := 0; i < len(keyValues); i += 2 {
+		a.Set[keyValues[i]] = keyValues[i+1]
+	}
+	return a
+}
+
+// standing returns the standing values as in: user "alice" acks=all.
+func standing(t *testing.T, a *admin.Client) (out []string) {
+	t.Helper()
+	got, err := a.Overrides(t.Context())
+	require.NoError(t, err)
+	for _, o := range got.All {
+		out = append(out, o.Entity.String()+" "+o.Key+"="+*o.Standing)
+	}
+	return out
+}
+
+func TestACallIsOneChangeThatKeepsWhatWasBefore(t *testing.T) {
+	c := newCluster(t).setup(admin.Setup{})
+	writes := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Observe: true, Count: -1})
+	by := admin.Change{By: "bob", Reason: "incident 7"}
+	out, err := c.admin.AlterOverrides(t.Context(), by,
+		set(orders, dynconfig.Acks, "-1", dynconfig.SessionTimeout, "30000", dynconfig.HeartbeatInterval, "3000"), set(alice, dynconfig.Acks, "1"))
+	require.NoError(t, err)
+	assert.Equal(t, []dynconfig.Entity{orders, alice}, []dynconfig.Entity{out[0].Entity, out[1].Entity})
+	assert.Equal(t, 1, writes.Hits())
+	assert.Equal(t, []string{
+		`user "alice" acks=1`, `user "alice", client id "orders" acks=all`,
+		`user "alice", client id "orders" heartbeat.interval.ms=3000`, `user "alice", client id "orders" session.timeout.ms=30000`,
+	}, standing(t, c.admin))
+
+	_, err = c.admin.AlterOverrides(t.Context(), by, set(alice, dynconfig.Acks, "1"), admin.Alteration{Entity: orders, Delete: []string{dynconfig.FetchMinBytes}})
+	require.NoError(t, err)
+	assert.Equal(t, 1, writes.Hits(), "nothing changes")
+
+	change := set(orders, dynconfig.Acks, "1")
+	change.Delete = []string{dynconfig.SessionTimeout, dynconfig.HeartbeatInterval}
+	_, err = c.admin.AlterOverrides(t.Context(), by, change)
+	require.NoError(t, err)
+	got, err := c.admin.Overrides(t.Context())
+	require.NoError(t, err)
+	require.Len(t, got.All, 2)
+	o := got.All[1]
+	assert.Equal(t, []string{"1", "all", "bob", "incident 7"}, []string{*o.Standing, *o.Before.Standing, o.By, o.Reason})
+	assert.False(t, o.At.IsZero())
+}
+
+func TestARefusedAlterationDoesNotStopTheRest(t *testing.T) {
+	for name, tt := range map[string]struct {
+		bad  []admin.Alteration
+		want string
+		is   error
+	}{
+		"value":              {[]admin.Alteration{set(alice, dynconfig.Acks, "2", dynconfig.FetchMinBytes, "1")}, "acks=2: it must be all, 1 or 0", kerr.InvalidConfig},
+		"unknown key":        {[]admin.Alteration{set(alice, "linger.ms", "5")}, "linger.ms", kerr.InvalidConfig},
+		"delete of one":      {[]admin.Alteration{{Entity: alice, Delete: []string{"linger.ms"}}}, "linger.ms", kerr.InvalidConfig},
+		"set and deleted":    {[]admin.Alteration{{Entity: alice, Set: map[string]string{"acks": "1"}, Delete: []string{"acks"}}}, "both", kerr.InvalidRequest},
+		"an entity twice":    {[]admin.Alteration{set(alice, dynconfig.Acks, "1"), set(alice, dynconfig.FetchMinBytes, "1")}, "more than once", cfgerrors.ErrDuplicateResource},
+		"all in percent":     {[]admin.Alteration{{Entity: alice, Percent: 100}}, "must be from 1 to 99, or 0 for all", kerr.InvalidRequest},
+		"an end that passed": {[]admin.Alteration{{Entity: alice, Until: time.Unix(1, 0)}}, "give it a later end", kerr.InvalidRequest},
+		"no user":            {[]admin.Alteration{set(dynconfig.User("").Client("a"), dynconfig.Acks, "1")}, "no user", kerr.InvalidRequest},
+		"no UTF-8":           {[]admin.Alteration{set(dynconfig.User("\xff"), dynconfig.Acks, "1")}, "not UTF-8", nil},
+		"a long identifier":  {[]admin.Alteration{set(alice.Client(strings.Repeat("x", 250)), dynconfig.Acks, "1")}, "length 250, limit 249", nil},
+		"a large record":     {[]admin.Alteration{set(alice.Client(strings.Repeat("x", 249)), dynconfig.Acks, "1")}, "larger than", kerr.InvalidConfig},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t).setup(admin.Setup{})
+			a := adminOf(t, c.client(), admin.EnforceIdentifierLimits())
+			change := admin.Change{}
+			if name == "a large record" {
+				change.Reason = strings.Repeat("x", dynconfig.MaxRecord-300)
+			}
+			out, err := a.AlterOverrides(t.Context(), change, append(tt.bad, set(orders, dynconfig.Acks, "1"))...)
+			require.ErrorContains(t, err, tt.want)
+			for i := range tt.bad {
+				require.ErrorContains(t, out[i].Err, tt.want)
+				if tt.is != nil {
+					require.ErrorIs(t, out[i].Err, tt.is)
+				}
+			}
+			require.NoError(t, out[len(tt.bad)].Err)
+			assert.Equal(t, []string{`user "alice", client id "orders" acks=1`}, standing(t, a))
+		})
+	}
+}
+
+func TestValidationMakesEveryCheckAndNoChange(t *testing.T) {
+	c := newCluster(t).setup(admin.Setup{})
+	out, err := c.admin.AlterOverrides(t.Context(), admin.Change{ValidateOnly: true},
+		set(orders, dynconfig.Acks, "1"), admin.Alteration{Entity: alice, Delete: []string{"linger.ms"}})
+	require.ErrorIs(t, err, kerr.InvalidConfig)
+	require.NoError(t, out[0].Err)
+	assert.Empty(t, standing(t, c.admin))
+}
+
+func TestWhatCouldNotBeSentIsTheOutcomeOfAllThatFollow(t *testing.T) {
+	c := newCluster(t).setup(admin.Setup{})
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	out, err := c.admin.AlterOverrides(ctx, admin.Change{}, set(orders, dynconfig.Acks, "1"), set(alice, dynconfig.Acks, "1"))
+	require.ErrorIs(t, err, context.Canceled)
+	require.ErrorIs(t, out[0].Err, context.Canceled)
+	require.ErrorIs(t, out[1].Err, context.Canceled)
+}
+
+// policy refuses what sets a key to a value.
+type policy struct {
+	key, value string
+	asked      []admin.PolicyRequest
+}
+
+func (p *policy) Validate(_ context.Context, r admin.PolicyRequest) error {
+	p.asked = append(p.asked, r)
+	for _, op := range r.Ops {
+		if op.Name == p.key && op.Value != nil && *op.Value == p.value {
+			return errors.New(p.value + " is against the rules")
+		}
+	}
+	return nil
+}
+
+func TestThePolicyIsAskedAboutOverridesAndShowsTheirValues(t *testing.T) {
+	c := newCluster(t).setup(admin.Setup{})
+	p := &policy{key: dynconfig.FetchMinBytes, value: "12345"}
+	a := adminOf(t, c.client(), admin.CheckAlterations(p))
+	change := set(orders, dynconfig.Acks, "1")
+	change.Delete = []string{dynconfig.FetchMaxWait}
+	_, err := c.admin.AlterOverrides(t.Context(), admin.Change{}, set(orders, dynconfig.FetchMaxWait, "7"))
+	require.NoError(t, err)
+	out, err := a.AlterOverrides(t.Context(), admin.Change{}, set(alice, p.key, p.value), change)
+	require.ErrorContains(t, err, "12345 is against the rules")
+	require.ErrorIs(t, out[0].Err, kerr.PolicyViolation)
+	require.NoError(t, out[1].Err)
+	assert.Equal(t, admin.PolicyRequest{Entity: orders, Ops: []kadm.AlterConfig{
+		{Op: kadm.DeleteConfig, Name: dynconfig.FetchMaxWait}, {Op: kadm.SetConfig, Name: dynconfig.Acks, Value: new("1")},
+	}}, p.asked[1])
+	assert.Equal(t, []string{`user "alice", client id "orders" acks=1`}, standing(t, a))
+}

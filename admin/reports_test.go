@@ -1,0 +1,187 @@
+package admin_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// reporting writes records to the topic of the reports. kfake keeps their timestamps.
+type reporting struct {
+	*cluster
+	t  *testing.T
+	cl *kgo.Client
+}
+
+func newReporting(t *testing.T) reporting {
+	t.Helper()
+	c := newCluster(t).setup(admin.Setup{})
+	return reporting{c, t, c.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))}
+}
+
+func (r reporting) write(partition int32, key string, value []byte, ago time.Duration) {
+	r.t.Helper()
+	record := &kgo.Record{Topic: reportsTopic, Partition: partition, Key: []byte(key), Value: value, Timestamp: time.Now().Add(-ago)}
+	require.NoError(r.t, r.cl.ProduceSync(r.t.Context(), record).FirstErr())
+}
+
+// report returns that of a client whose id is its instance.
+func report(instance string, change func(*pushconfig.Report)) []byte {
+	r := pushconfig.Report{Version: 1, Cluster: "kfake", Instance: instance, ClientID: instance, IntervalMillis: (5 * minute).Milliseconds()}
+	if change != nil {
+		change(&r)
+	}
+	b, _ := json.Marshal(r)
+	return b
+}
+
+// listed returns the client ids, those of silent ones in brackets.
+func (r reporting) listed() (out []string, skipped int) {
+	r.t.Helper()
+	got, err := r.admin.Reports(r.t.Context())
+	require.NoError(r.t, err)
+	for _, c := range got.Clients {
+		if c.Silent {
+			c.ClientID = "(" + c.ClientID + ")"
+		}
+		out = append(out, c.ClientID)
+	}
+	return out, got.Skipped
+}
+
+func TestAClientIsSilentAfterTwoOfItsIntervalsAndGoneAfterFour(t *testing.T) {
+	r := newReporting(t)
+	for name, tt := range map[string]struct{ interval, ago time.Duration }{
+		"1 fresh":       {5 * minute, 9 * minute},
+		"2 late":        {5 * minute, 11 * minute},
+		"3 gone":        {5 * minute, 21 * minute},
+		"4 often":       {minute, 3 * minute},
+		"5 often, gone": {minute, 5 * minute},
+		"6 once":        {0, 9 * minute},
+		"7 too long":    {1 << 62, 19 * minute},
+	} {
+		r.write(0, name, report(name, func(r *pushconfig.Report) { r.IntervalMillis = tt.interval.Milliseconds() }), tt.ago)
+	}
+	got, skipped := r.listed()
+	assert.Equal(t, []string{"1 fresh", "(2 late)", "(4 often)", "6 once", "7 too long"}, got)
+	assert.Zero(t, skipped)
+}
+
+func TestTheNewestReportCountsWhereverItIsAndNoneAfterAGoodbye(t *testing.T) {
+	r := newReporting(t)
+	named := func(name string) func(*pushconfig.Report) { return func(r *pushconfig.Report) { r.ClientID = name } }
+	r.write(1, "a", report("a", named("older")), 2*minute)
+	r.write(7, "a", report("a", named("newer")), minute)
+	r.write(3, "a", report("a", named("oldest")), 3*minute)
+	r.write(1, "b", report("b", nil), 3*minute)
+	r.write(1, "b", nil, 2*minute)
+	r.write(1, "b", report("b", nil), minute)
+	r.write(2, "b", report("b", nil), 0)
+	got, _ := r.listed()
+	assert.Equal(t, []string{"newer"}, got)
+}
+
+func TestAPartitionThatCannotBeReadHidesNoOther(t *testing.T) {
+	r := newReporting(t)
+	r.write(1, "a", report("a", nil), 0)
+	r.write(2, "b", report("b", nil), 0)
+	r.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: reportsTopic, Partitions: []int32{2}, Err: kerr.KafkaStorageError, Count: -1})
+	got, err := r.admin.Reports(t.Context())
+	require.ErrorIs(t, err, kerr.KafkaStorageError)
+	require.Len(t, got.Clients, 1)
+	assert.Equal(t, "a", got.Clients[0].ClientID)
+}
+
+func TestGarbageHidesNoClient(t *testing.T) {
+	r := newReporting(t)
+	r.write(0, "first", report("first", nil), 0)
+	r.write(0, "gone", report("gone", nil), 0)
+	r.write(0, "gone", nil, 0)
+	long := strings.Repeat("x", 65)
+	garbage := map[string][]byte{
+		long:             report(long, nil),
+		"no JSON":        []byte("{"),
+		"version":        report("version", func(r *pushconfig.Report) { r.Version = 2 }),
+		"other cluster":  report("other cluster", func(r *pushconfig.Report) { r.Cluster = "other" }),
+		"other instance": report("first", nil),
+		"too large":      report("too large", func(r *pushconfig.Report) { r.Host = strings.Repeat("x", pushconfig.MaxReport) }),
+	}
+	for key, value := range garbage {
+		r.write(0, key, value, 0)
+	}
+	zipped := r.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.GzipCompression()))
+	require.NoError(t, zipped.ProduceSync(t.Context(), &kgo.Record{Topic: reportsTopic, Value: make([]byte, 1<<16)}).FirstErr())
+	const flood = 150 // more than is kept before it is decoded
+	for i := range flood {
+		r.write(0, fmt.Sprint("flood", i), make([]byte, pushconfig.MaxReport), 0)
+	}
+	r.write(0, "gone", report("gone", nil), 0)
+	r.write(0, "last", report("last", nil), 0)
+	got, skipped := r.listed()
+	assert.Equal(t, []string{"first", "last"}, got)
+	assert.Equal(t, len(garbage)+1+flood, skipped)
+}
+
+func TestWhatClientsAcceptIsToldBySoftware(t *testing.T) {
+	r := newReporting(t)
+	for instance, of := range map[string]pushconfig.Report{
+		"1": {User: "alice", Software: "kgo/1", Accepts: []string{dynconfig.Acks}},
+		"2": {User: "alice", Software: "kgo/1", Accepts: []string{dynconfig.FetchMinBytes, dynconfig.Acks}},
+		"3": {User: "alice", Software: "kgo/2", Accepts: []string{dynconfig.Acks}},
+		"4": {User: "alice", Software: "kgo/3"},
+		"5": {Software: "kgo/4", Accepts: []string{dynconfig.Acks}},
+	} {
+		r.write(0, instance, report(instance, func(r *pushconfig.Report) {
+			r.ClientID, r.User, r.Software, r.Accepts = "orders", of.User, of.Software, of.Accepts
+		}), 0)
+	}
+	got, err := r.admin.Supported(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, map[dynconfig.Entity]map[string][]string{
+		dynconfig.User("alice").Client("orders"): {"kgo/1": {dynconfig.Acks, dynconfig.FetchMinBytes}, "kgo/2": {dynconfig.Acks}},
+	}, got)
+}
+
+func TestAClusterWithoutTheTopicsSaysWhatToDo(t *testing.T) {
+	c := newCluster(t)
+	a := adminOf(t, c.client())
+	_, err := a.Reports(t.Context())
+	var missing *cfgerrors.NotSetUpError
+	require.ErrorAs(t, err, &missing)
+	assert.True(t, missing.Missing)
+
+	c.setup(admin.Setup{ReportsOnly: true})
+	_, err = a.Reports(t.Context())
+	require.NoError(t, err)
+	_, err = a.AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{Entity: dynconfig.User("a"), Delete: []string{dynconfig.Acks}})
+	require.ErrorAs(t, err, &missing)
+	assert.Equal(t, overridesTopic, missing.Topic)
+	require.ErrorContains(t, err, "run kcfg setup")
+}
+
+func TestReportsThatBrokersCompressAreRead(t *testing.T) {
+	r := newReporting(t)
+	r.cl = r.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	const n = 100 // more than one Fetch unpacks
+	for i := range n {
+		r.write(0, strconv.Itoa(i), report(strconv.Itoa(i), func(r *pushconfig.Report) { r.Host = strings.Repeat("x", 60_000) }), 0)
+	}
+	got, skipped := r.listed()
+	assert.Len(t, got, n)
+	assert.Zero(t, skipped)
+}

@@ -1,0 +1,102 @@
+package admin_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
+)
+
+// overRPC returns a client of a cluster that has the RPCs and no topics.
+func overRPC(t *testing.T, kopt kgo.Opt, opts ...fakebroker.Option) (*fakebroker.Cluster, *kgo.Client) {
+	t.Helper()
+	c, err := fakebroker.New(append(opts, fakebroker.DynamicConfigs())...)
+	require.NoError(t, err)
+	t.Cleanup(c.Close)
+	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...), kopt)
+	require.NoError(t, err)
+	t.Cleanup(cl.Close)
+	return c, cl
+}
+
+func TestOverridesAreReadAndAlteredOverTheRPCs(t *testing.T) {
+	c, cl := overRPC(t, kgo.ClientID("ops"))
+	a := adminOf(t, cl)
+	change := set(orders, dynconfig.Acks, "-1", dynconfig.FetchMinBytes, "5")
+	out, err := a.AlterOverrides(t.Context(), admin.Change{ValidateOnly: true}, change, set(alice, dynconfig.Acks, "x"))
+	require.ErrorIs(t, err, kerr.InvalidConfig)
+	require.NoError(t, out[0].Err)
+	assert.Empty(t, c.ClientConfigs())
+
+	_, err = a.AlterOverrides(t.Context(), admin.Change{}, change, set(alice, dynconfig.Acks, "1"))
+	require.NoError(t, err)
+	assert.Equal(t, map[dynconfig.Entity]map[string]string{orders: {"acks": "all", "fetch.min.bytes": "5"}, alice: {"acks": "1"}}, c.ClientConfigs())
+	assert.Equal(t, []string{`user "alice" acks=1`, `user "alice", client id "orders" acks=all`, `user "alice", client id "orders" fetch.min.bytes=5`}, standing(t, a))
+
+	_, err = a.AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{Entity: orders, Delete: []string{"acks", "fetch.min.bytes"}})
+	require.NoError(t, err)
+	assert.Equal(t, []string{`user "alice" acks=1`}, standing(t, a))
+}
+
+func TestOverTheRPCsBrokersTellWhatClientsAcceptAndNotWhoTheyAre(t *testing.T) {
+	c, cl := overRPC(t, kgo.ClientID("ops"))
+	app, err := client.New([]kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ClientID("orders")}, client.AcceptOverrides(dynconfig.Acks))
+	require.NoError(t, err)
+	defer app.Close()
+	require.NoError(t, app.Refresh(t.Context()))
+
+	a := adminOf(t, cl)
+	got, err := a.Supported(t.Context())
+	require.NoError(t, err)
+	require.Len(t, got, 1)
+	for _, keys := range got[dynconfig.User("ANONYMOUS").Client("orders")] {
+		assert.Equal(t, []string{dynconfig.Acks}, keys)
+	}
+	assert.Empty(t, standing(t, a), "it is no override")
+
+	_, err = a.Reports(t.Context())
+	require.ErrorIs(t, err, cfgerrors.ErrUnsupported)
+	require.ErrorContains(t, err, "the RPCs cannot list clients")
+}
+
+func TestAMissingRightOverTheRPCsIsNamed(t *testing.T) {
+	for missing, granted := range map[string][]kfake.ACL{
+		"DescribeConfigs": {},
+		"AlterConfigs":    {{Principal: "User:ops", Resource: kmsg.ACLResourceTypeCluster, Operation: kmsg.ACLOperationDescribeConfigs}},
+	} {
+		_, cl := overRPC(t, kgo.SASL(plain.Auth{User: "ops", Pass: "pw"}.AsMechanism()),
+			fakebroker.SASL(fakebroker.User{Mechanism: "PLAIN", Name: "ops", Password: "pw"}), fakebroker.Grants(granted...))
+		_, err := adminOf(t, cl).AlterOverrides(t.Context(), admin.Change{}, set(alice, dynconfig.Acks, "1"))
+		denied(t, err, missing, "cluster")
+	}
+}
+
+func TestTheRPCsTakeOnlyStandingValues(t *testing.T) {
+	_, cl := overRPC(t, kgo.ClientID("ops"))
+	a := adminOf(t, cl)
+	trial := set(alice, dynconfig.Acks, "1")
+	trial.Percent = 10
+	for what, f := range map[string]func() error{
+		"a trial":        func() error { _, err := a.AlterOverrides(t.Context(), admin.Change{}, trial); return err },
+		"no history":     func() error { _, err := a.History(t.Context()); return err },
+		"and no history": func() error { _, err := a.Undo(t.Context(), admin.Change{}, 1); return err },
+		"no trials":      func() error { _, err := a.Confirm(t.Context(), admin.Change{}, alice); return err },
+		"no suspension":  func() error { return a.Suspend(t.Context(), admin.Change{}, true) },
+	} {
+		err := f()
+		require.ErrorIs(t, err, cfgerrors.ErrUnsupported)
+		require.ErrorContains(t, err, what)
+	}
+	assert.Empty(t, standing(t, a))
+}

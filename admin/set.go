@@ -1,0 +1,69 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
+)
+
+// SetOverrides gives overrides their whole Setting, as Overrides returned it; an empty one removes
+// the override. Each keeps its Reason unless the Change has one. If one is invalid, none is set.
+// It needs the rights of AlterOverrides.
+func (a *Client) SetOverrides(ctx context.Context, c Change, overrides ...dynconfig.Override) ([]Altered, error) {
+	overrides = slices.Clone(overrides)
+	for i, o := range overrides {
+		setting, err := o.Normal(o.Key)
+		if err != nil {
+			return nil, fmt.Errorf("client: set %s: %w", o.Entity, cfgerrors.Refused(kerr.InvalidConfig.Code, err.Error()))
+		}
+		overrides[i].Setting = setting
+	}
+	return a.change(ctx, c, "set", nil, func(l control.Log) ([]Altered, error) {
+		resolved, err := a.resolveOverrides(overrides, overridesOf(l, a.Now()).All)
+		return byEntity(resolved), err
+	})
+}
+
+// resolveOverrides normalizes and checks the entities of overrides. A stored override keeps its
+// exact name if the caller removes it, or passes it back as Client.Overrides returned it.
+func (a *Client) resolveOverrides(overrides, stored []dynconfig.Override) (resolved []dynconfig.Override, err error) {
+	seen := make(map[dynconfig.Target]bool)
+	for _, o := range overrides {
+		current := find(stored, o.Entity, o.Key)
+		isNew := current.Setting == dynconfig.Setting{}
+		setsValue := o.Setting != dynconfig.Setting{} && !reflect.DeepEqual(o, current)
+		if isNew || setsValue {
+			o.Entity, err = normalizeEntity(o.Entity)
+		}
+		if err == nil {
+			err = a.checkEntity(o.Entity)
+		}
+		if err == nil && seen[o.Target()] {
+			err = cfgerrors.Refused(kerr.InvalidRequest.Code, o.Key+" is named twice")
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", o.Entity, err)
+		}
+		seen[o.Target()] = true
+		resolved = append(resolved, o)
+	}
+	return resolved, nil
+}
+
+func byEntity(all []dynconfig.Override) (out []Altered) {
+	for _, o := range all {
+		i := slices.IndexFunc(out, func(one Altered) bool { return one.Entity == o.Entity })
+		if i < 0 {
+			i, out = len(out), append(out, Altered{Entity: o.Entity})
+		}
+		out[i].Overrides = append(out[i].Overrides, o)
+	}
+	return out
+}

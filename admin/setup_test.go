@@ -1,0 +1,132 @@
+package admin_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+func setting(c *cluster, topic, key string) string {
+	if v := c.TopicInfo(topic).Configs[key]; v != nil {
+		return *v
+	}
+	return ""
+}
+
+func TestSetupRunAgainChangesWhatDiffersAndKeepsTheRest(t *testing.T) {
+	c := newCluster(t)
+	a := adminOf(t, c.client())
+	made, err := a.Setup(t.Context(), admin.Setup{Name: "prod", Applications: []string{"alice"}})
+	require.NoError(t, err)
+	require.Len(t, made.Topics, 2)
+	assert.True(t, made.Topics[0].Created && made.Topics[1].Created)
+	assert.Len(t, made.ACLs, 2)
+	assert.False(t, made.ACLsApplied)
+	assert.Len(t, c.PartitionInfos(reportsTopic), 12)
+	assert.Len(t, c.PartitionInfos(overridesTopic), 1)
+	for key, want := range map[string]string{
+		"cleanup.policy": "compact", "min.compaction.lag.ms": "2592000000", "message.timestamp.type": "LogAppendTime",
+		"compression.type": "uncompressed", "max.message.bytes": "1048576", "min.insync.replicas": "2", "unclean.leader.election.enable": "false",
+	} {
+		assert.Equal(t, want, setting(c, overridesTopic, key), key)
+	}
+	assert.Equal(t, "3600000", setting(c, reportsTopic, "retention.ms"), "an hour at least")
+	_, err = a.AlterOverrides(t.Context(), admin.Change{}, set(orders, dynconfig.Acks, "1"))
+	require.NoError(t, err)
+	before, err := a.Overrides(t.Context())
+	require.NoError(t, err)
+
+	made, err = a.Setup(t.Context(), admin.Setup{})
+	require.NoError(t, err)
+	assert.Equal(t, []admin.TopicResult{{Name: reportsTopic}, {Name: overridesTopic}}, made.Topics)
+	after, err := a.Overrides(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, before, after)
+
+	made, err = a.Setup(t.Context(), admin.Setup{Interval: time.Hour})
+	require.NoError(t, err)
+	assert.Equal(t, []admin.TopicSetting{{Key: "retention.ms", Value: "14400000", Was: "3600000"}, {Key: "segment.ms", Value: "3600000", Was: "900000"}}, made.Topics[0].Settings)
+	after, err = a.Overrides(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, "prod", after.Header.Name)
+	assert.Equal(t, time.Hour, after.Header.Interval())
+	assert.Equal(t, before.All, after.All)
+}
+
+func TestATopicThatIsNotOursIsLeftAlone(t *testing.T) {
+	foreign := dynconfig.Header{Version: dynconfig.RecordVersion, Cluster: "other", IntervalMillis: 60_000}
+	_, header := foreign.Encode()
+	for name, tt := range map[string]struct {
+		partitions int32
+		key, value string
+		want       string
+	}{
+		"records and no header": {1, "k", "v", "no header"},
+		"overrides, no header":  {1, string(dynconfig.EncodeKey(alice, dynconfig.Acks)), "{}", "no header"},
+		"another cluster":       {1, dynconfig.HeaderKey, string(header), "another cluster"},
+		"more partitions":       {12, "", "", "12 partitions"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newCluster(t)
+			require.NoError(t, c.CreateTopic(overridesTopic, tt.partitions, nil))
+			cl := c.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
+			if tt.key != "" {
+				require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: overridesTopic, Key: []byte(tt.key), Value: []byte(tt.value)}).FirstErr())
+			}
+			_, err := adminOf(t, cl).Setup(t.Context(), admin.Setup{})
+			var notOurs *cfgerrors.NotSetUpError
+			require.ErrorAs(t, err, &notOurs)
+			assert.Contains(t, notOurs.Reason, tt.want)
+			assert.Contains(t, notOurs.Reason, "delete it, and run kcfg setup again")
+			assert.Nil(t, c.TopicInfo(reportsTopic), "nothing is made")
+			assert.Empty(t, setting(c, overridesTopic, "cleanup.policy"))
+		})
+	}
+}
+
+func TestATopicThatWasMadeAgainCountsOnceItIsSetUp(t *testing.T) {
+	c := newCluster(t).setup(admin.Setup{Name: "prod"})
+	require.NoError(t, c.DeleteTopic(overridesTopic))
+	require.NoError(t, c.CreateTopic(overridesTopic, 1, nil))
+	_, err := c.admin.Overrides(t.Context())
+	require.ErrorContains(t, err, "run kcfg setup")
+	c.setup(admin.Setup{})
+	_, err = c.admin.Overrides(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, "compact", setting(c, overridesTopic, "cleanup.policy"))
+}
+
+func TestSetupRefusesWhatMakesNoSense(t *testing.T) {
+	a := adminOf(t, newCluster(t).client())
+	for want, s := range map[string]admin.Setup{
+		"from 1s to 24h":       {Interval: time.Millisecond},
+		"leave them out":       {Interval: time.Minute, ReportsOnly: true},
+		"a principal is empty": {Operators: []string{""}},
+		"REPLICATION_FACTOR":   {Replicas: 9},
+	} {
+		_, err := a.Setup(t.Context(), s)
+		require.ErrorContains(t, err, want)
+		assert.True(t, strings.HasPrefix(err.Error(), "client: Setup: "), err)
+	}
+}
+
+func TestAPrefixMakesTopicsOfItsOwn(t *testing.T) {
+	c := newCluster(t).setup(admin.Setup{})
+	a := adminOf(t, c.client(), admin.TopicsPrefix("team-a."))
+	_, err := a.Setup(t.Context(), admin.Setup{})
+	require.NoError(t, err)
+	_, err = a.AlterOverrides(t.Context(), admin.Change{}, set(alice, dynconfig.Acks, "1"))
+	require.NoError(t, err)
+	assert.Empty(t, standing(t, c.admin))
+	assert.Len(t, standing(t, a), 1)
+	t.Setenv("KCFG_TOPICS_PREFIX", "team-a.")
+	assert.Len(t, standing(t, adminOf(t, c.client())), 1)
+}

@@ -1,0 +1,134 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+// ErrNoOverrides is in the error of Setup on a cluster that does not give the topic of the
+// overrides compaction and the brokers' append time. Setup.ReportsOnly works there.
+var ErrNoOverrides = errors.New("this cluster cannot keep overrides")
+
+// ensure makes a topic, and sets what has another value as far as the cluster allows.
+func (a *Client) ensure(ctx context.Context, t topicPlan, replicas int16) (r TopicResult, err error) {
+	r.Name = t.name
+	adm := kadm.NewClient(a.cl)
+	// Not ListTopics: on a client with kgo.AllowAutoTopicCreation it would make the topic.
+	has, err := a.settingsOf(ctx, t.name)
+	switch {
+	case errors.Is(err, kerr.UnknownTopicOrPartition):
+		if err = a.create(ctx, &t, replicas); err == nil {
+			r.Created = true
+			err = retry(ctx, func() error { has, err = a.settingsOf(ctx, t.name); return err })
+		}
+	case err == nil:
+		var topics kadm.TopicDetails
+		topics, err = adm.ListTopics(ctx, t.name)
+		t.fit(topics[t.name].Partitions.NumReplicas())
+	}
+	if err == nil {
+		err = a.adjust(ctx, t, has, &r)
+	}
+	if r.Created && errors.Is(err, ErrNoOverrides) { // clients would look into it in vain
+		_, failed := adm.DeleteTopic(ctx, t.name)
+		r.Created = failed != nil
+	}
+	return r, err
+}
+
+func (a *Client) settingsOf(ctx context.Context, topic string) (map[string]string, error) {
+	described, err := a.DescribeConfigs(ctx, Resource{kmsg.ConfigResourceTypeTopic, topic})
+	if err != nil {
+		return nil, err
+	}
+	has := make(map[string]string)
+	for _, c := range described[0].Configs {
+		if c.Value != nil {
+			has[c.Key] = *c.Value
+		}
+	}
+	return has, nil
+}
+
+// create makes a topic with the settings that the cluster takes.
+func (a *Client) create(ctx context.Context, t *topicPlan, replicas int16) error {
+	adm := kadm.NewClient(a.cl)
+	if replicas == 0 {
+		brokers, err := adm.ListBrokers(ctx)
+		if err != nil {
+			return err
+		}
+		replicas = int16(min(3, len(brokers)))
+	}
+	t.fit(int(replicas))
+	configs := make(map[string]*string)
+	for _, w := range t.settings {
+		configs[w.key] = &w.value
+	}
+	resp, err := adm.CreateTopic(ctx, t.partitions, replicas, configs, t.name)
+	if cfgerrors.Final(err) { // brokers do not say in one way which setting they refuse
+		maps.DeleteFunc(configs, func(key string, value *string) bool {
+			tried, err := adm.ValidateCreateTopics(ctx, t.partitions, replicas, map[string]*string{key: value}, t.name)
+			return err != nil || tried.Error() != nil
+		})
+		resp, err = adm.CreateTopic(ctx, t.partitions, replicas, configs, t.name)
+	}
+	return refused(err, resp.ErrMessage, "Create", "topic "+strconv.QuoteToASCII(t.name))
+}
+
+// adjust sets what has another value, one by one, and notes what came of it.
+func (a *Client) adjust(ctx context.Context, t topicPlan, has map[string]string, r *TopicResult) error {
+	for _, w := range t.settings {
+		if has[w.key] == w.value {
+			continue
+		}
+		switch why, err := a.set(ctx, t.name, w); {
+		case err != nil:
+			return err
+		case why == "":
+			r.Settings = append(r.Settings, TopicSetting{w.key, w.value, has[w.key]})
+		case w.cost == needed:
+			return fmt.Errorf("%w: they need %s=%s, and %s", ErrNoOverrides, w.key, w.value, why)
+		default:
+			r.LeftOut = append(r.LeftOut, LeftOutSetting{w.key, w.value, why, w.cost})
+		}
+	}
+	return nil
+}
+
+// set sets a setting of a topic, and returns why it does not hold.
+func (a *Client) set(ctx context.Context, topic string, w wish) (why string, err error) {
+	_, err = a.AlterConfigs(ctx, false, ConfigAlteration{Resource{kmsg.ConfigResourceTypeTopic, topic}, []kadm.AlterConfig{{Name: w.key, Value: &w.value}}})
+	if _, denied := errors.AsType[*cfgerrors.AuthorizationError](err); denied {
+		return "this user may not set it", nil
+	}
+	if cfgerrors.Final(err) {
+		return "the cluster refuses it", nil
+	}
+	for tries := 10; err == nil && tries > 0; tries-- { // brokers learn of it a little later
+		var has map[string]string
+		if has, err = a.settingsOf(ctx, topic); has[w.key] == w.value {
+			return "", nil
+		}
+		sleep(ctx, 150*time.Millisecond)
+	}
+	return "the cluster ignores it", err
+}
+
+// refused returns the typed error of one that kadm made of a code.
+func refused(err error, message, operation, resource string) error {
+	if code, ok := errors.AsType[*kerr.Error](err); ok {
+		return cfgerrors.WithOperation(cfgerrors.FromCode(code.Code, message), operation, resource)
+	}
+	return err
+}

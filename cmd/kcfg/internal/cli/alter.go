@@ -113,7 +113,7 @@ func (j *alteration) check(all []change, agreed *consent, given func(flag string
 // alterOwn makes changes that no client notices.
 func (a *app) alterOwn(ctx context.Context, j *alteration, agreed *consent) error {
 	return a.connected(ctx, func(ctx context.Context, s session) error {
-		p := plan{Done: !agreed.dryRun}
+		p := planView{Done: !agreed.dryRun}
 		if agreed.dryRun || !a.print.IsTable() {
 			var err error
 			if p.Changes, err = j.ownChanges(ctx, s); err != nil {

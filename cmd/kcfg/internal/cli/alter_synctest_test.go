@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/demo"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -23,7 +24,7 @@ import (
 func inDemo(t *testing.T, do func(w *world)) {
 	t.Helper()
 	inWorld(t, func(w *world) {
-		end, err := demonstrate(w.Context(), "", w.connect...)
+		end, err := demo.Start(w.Context(), "", w.connect...)
 		require.NoError(w, err)
 		defer end()
 		do(w)

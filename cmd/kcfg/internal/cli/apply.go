@@ -9,6 +9,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -59,7 +60,7 @@ func proposeFile(s session, f *cluster, file *overridefile.File, prune bool) *pr
 	do, seen := new(proposal), make(map[dynconfig.Entity]bool)
 	for _, o := range set {
 		if !seen[o.Entity] {
-			seen[o.Entity], do.objections = true, append(do.objections, unknown(o.Entity, f.clients)...)
+			seen[o.Entity], do.objections = true, append(do.objections, plan.CheckTarget(o.Entity, f.clients)...)
 		}
 	}
 	if prune {

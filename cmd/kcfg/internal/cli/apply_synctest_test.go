@@ -46,7 +46,7 @@ func TestOverridesAreRestoredFromTheirFile(t *testing.T) {
 		w.ok("setup", "--interval", "1m")
 		assert.Contains(t, w.run("apply", w.save(strings.Replace(saved, "kfake", "other", 1)), "--yes").err, "of the cluster other")
 		assert.Contains(t, w.run("apply", file, "--yes", "--topics-prefix", "a.").err, "prefix")
-		assert.Contains(t, w.run("apply", w.save(strings.Replace(saved, "orders", "oders", 1)), "--yes").err, unknownTarget)
+		assert.Contains(t, w.run("apply", w.save(strings.Replace(saved, "orders", "oders", 1)), "--yes").err, "unknown-target")
 		w.golden("apply", "apply", file, "--yes")
 		assert.Equal(t, saved, describe())
 		w.ok("undo", "--yes")

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/demo"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 )
 
@@ -24,10 +25,10 @@ some with typical misconfigurations. Try "kcfg serve" and "kcfg check" on it.`
 
 func (a *app) brokerVerb() *cobra.Command {
 	var (
-		port             int
-		topics, reject   []string
-		demo, limitNames bool
-		file             string
+		port                 int
+		topics, reject       []string
+		withDemo, limitNames bool
+		file                 string
 	)
 	cmd := &cobra.Command{
 		Use: "broker", Short: "Run a Kafka broker on this machine, to try things", Long: brokerHelp, Args: cobra.NoArgs,
@@ -45,15 +46,19 @@ func (a *app) brokerVerb() *cobra.Command {
 			if port > 0 {
 				opts = append(opts, fakebroker.Ports(port))
 			}
-			if demo {
+			if withDemo {
 				limits := map[string]string{"log.retention.bytes": "1000000", "log.segment.bytes": "200000", "log.cleaner.backoff.ms": "60000"} // it may run for days
-				opts = append(opts, fakebroker.Topics(6, demoTopics()...), fakebroker.KfakeOpts(kfake.BrokerConfigs(limits)))
+				opts = append(opts, fakebroker.Topics(6, demo.Topics()...), fakebroker.KfakeOpts(kfake.BrokerConfigs(limits)))
 			} else {
-				policy, err := newBrokerPolicy(a.print.Out, file, reject)
+				set, _, err := readRules(file)
 				if err != nil {
 					return err
 				}
-				opts = append(opts, fakebroker.DynamicConfigs(), fakebroker.Policy(policy), fakebroker.Observe(policy.logPoll))
+				policy, err := demo.NewPolicy(a.print.Out, set, reject)
+				if err != nil {
+					return err
+				}
+				opts = append(opts, fakebroker.DynamicConfigs(), fakebroker.Policy(policy), fakebroker.Observe(policy.LogPoll))
 			}
 			a.begun = true
 			b, err := fakebroker.New(opts...)
@@ -61,8 +66,8 @@ func (a *app) brokerVerb() *cobra.Command {
 				return err
 			}
 			defer b.Close()
-			if demo {
-				end, err := demonstrate(cmd.Context(), a.prefix, kgo.SeedBrokers(b.Addrs()[0]))
+			if withDemo {
+				end, err := demo.Start(cmd.Context(), a.prefix, kgo.SeedBrokers(b.Addrs()[0]))
 				if err != nil {
 					return err
 				}
@@ -77,7 +82,7 @@ func (a *app) brokerVerb() *cobra.Command {
 	}
 	cmd.Flags().IntVar(&port, "port", 9092, "listen on this `port`, 0 for a free one")
 	cmd.Flags().StringArrayVar(&topics, "topic", nil, "make the topic of this `name`, with three partitions; may be repeated")
-	cmd.Flags().BoolVar(&demo, "demo", false, "run the clients of a shop too")
+	cmd.Flags().BoolVar(&withDemo, "demo", false, "run the clients of a shop too")
 	cmd.Flags().StringSliceVar(&reject, "reject", nil, "reject the pushes of clients that violate one of these `rules`")
 	rulesFlag(cmd.Flags(), &file)
 	cmd.Flags().BoolVar(&limitNames, "identifier-limits", false, "refuse names that are too long: resource.identifier.limit.enable of KIP-1233")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -18,7 +19,7 @@ type proposal struct {
 	// apply returns the overrides that it changes.
 	apply      func(context.Context, admin.Change) ([]admin.Altered, error)
 	also       []plannedChange // those that clients do not notice
-	objections []objection
+	objections []plan.Objection
 	unguarded  bool
 	switches   bool   // it suspends or resumes, also where no override is set
 	question   string // what an operator has to read before the answer
@@ -67,7 +68,7 @@ func (a *app) change(ctx context.Context, c *consent, propose proposer) error {
 }
 
 // plan has the cluster check what is proposed, and returns what it does and how to do it.
-func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, propose proposer) (*plan, func(context.Context) error, error) {
+func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, propose proposer) (*planView, func(context.Context) error, error) {
 	f, err := a.read(ctx, s)
 	if err == nil && f.clients == nil && c.watch {
 		err = errUnwatched
@@ -96,11 +97,14 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 	for _, one := range altered {
 		changed = append(changed, one.Overrides...)
 	}
-	p := newPlan(f, changed)
-	p.Changes, p.Question, p.TrialEnds = append(p.Changes, do.also...), do.question, trialEnds(f, changed)
-	p.switches, p.forced, p.Uncovered = do.switches, c.force, p.uncovered(set, f.now)
+	p := newPlanView(f, changed)
+	p.Changes = append(p.Changes, do.also...)
+	p.Question = do.question
+	p.Uncovered = p.UncoveredRules(set, f.now)
+	p.switches = do.switches
+	p.forced = c.force
 	if !do.unguarded {
-		p.Objections = append(do.objections, p.objections(set, f.now)...)
+		p.Objections = append(do.objections, p.Check(set, f.now)...)
 	}
 	switch err := p.countMembers(ctx, s, f); {
 	case f.clients == nil && c.maxClients >= 0 && c.unasked():
@@ -120,7 +124,7 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 }
 
 // carryOut does what was planned if the operator agrees.
-func (a *app) carryOut(ctx context.Context, s session, c *consent, p *plan, apply func(context.Context) error) error {
+func (a *app) carryOut(ctx context.Context, s session, c *consent, p *planView, apply func(context.Context) error) error {
 	if err := a.agree(ctx, c, p); err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 )
 
 // consent says how an operator agrees to a plan.
@@ -31,7 +32,7 @@ func (c *consent) addFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&c.dryRun, "dry-run", false, "show the plan and change nothing; with --yes the exit code is that of the real run")
 	fs.BoolVar(&c.watch, "watch", false, "wait until the clients have applied or refused it; --timeout says how long, by default until each had the time")
 	fs.StringVar(&c.reason, "reason", "", "record this `text` in the history")
-	fs.StringSliceVar(&c.force, "force", nil, "do it against the objections of these `guards`: "+strings.Join(guards(), ", "))
+	fs.StringSliceVar(&c.force, "force", nil, "do it against the objections of these `guards`: "+strings.Join(plan.Guards(), ", "))
 	rulesFlag(fs, &c.rules)
 }
 
@@ -39,8 +40,8 @@ func (c *consent) check() error {
 	switch {
 	case c.dryRun && c.watch:
 		return errors.New("--dry-run and --watch do not go together")
-	case slices.ContainsFunc(c.force, func(name string) bool { return !slices.Contains(guards(), name) }):
-		return fmt.Errorf("--force takes the names of guards: %s", strings.Join(guards(), ", "))
+	case slices.ContainsFunc(c.force, func(name string) bool { return !slices.Contains(plan.Guards(), name) }):
+		return fmt.Errorf("--force takes the names of guards: %s", strings.Join(plan.Guards(), ", "))
 	}
 	return nil
 }
@@ -49,14 +50,14 @@ func (c *consent) check() error {
 func (c *consent) unasked() bool { return c.yes || c.quiet }
 
 // refusal returns why the flags do not allow a plan.
-func (c *consent) refusal(p *plan) error {
+func (c *consent) refusal(p *planView) error {
 	var missing []string
 	for _, o := range p.Objections {
 		if !slices.Contains(c.force, o.Guard) && !slices.Contains(missing, o.Guard) {
 			missing = append(missing, o.Guard)
 		}
 	}
-	clients := p.concerned()
+	clients := p.AffectedClients()
 	switch {
 	case len(missing) > 0:
 		return fmt.Errorf("nothing was changed, for the reasons above. To do it all the same, add --force %s", strings.Join(missing, ","))
@@ -69,7 +70,7 @@ func (c *consent) refusal(p *plan) error {
 }
 
 // agree asks the operator, unless flags have the answer.
-func (a *app) agree(ctx context.Context, c *consent, p *plan) error {
+func (a *app) agree(ctx context.Context, c *consent, p *planView) error {
 	switch err := c.refusal(p); {
 	case err != nil || c.unasked():
 		return err
@@ -77,7 +78,7 @@ func (a *app) agree(ctx context.Context, c *consent, p *plan) error {
 		return errors.New("nothing was changed, since there is no terminal to ask on: add --yes")
 	}
 	answer, question := "yes", "Do it? Type yes: "
-	if p.Cluster != "" && (len(p.Groups) > 0 || p.concerned() > manyClients) {
+	if p.Cluster != "" && (len(p.Groups) > 0 || p.AffectedClients() > manyClients) {
 		answer, question = p.Cluster, "Do it? Type the name of the cluster, "+output.Quote(p.Cluster)+": "
 	}
 	fmt.Fprint(a.errOut, question)

@@ -14,7 +14,7 @@ import (
 )
 
 // countMembers counts all members of the groups that the plan concerns, reporting or not.
-func (p *plan) countMembers(ctx context.Context, s session, f *cluster) error {
+func (p *planView) countMembers(ctx context.Context, s session, f *cluster) error {
 	if f.clients == nil {
 		return errUnwatched
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 // planned returns the plan of overrides of alice, which are key=value or key=value/before.
-func planned(f *cluster, overrides ...string) *plan {
+func planned(f *cluster, overrides ...string) *planView {
 	var changed []dynconfig.Override
 	for _, text := range overrides {
 		key, value, _ := strings.Cut(text, "=")
@@ -34,7 +34,7 @@ func planned(f *cluster, overrides ...string) *plan {
 		}
 		changed = append(changed, o)
 	}
-	return newPlan(f, changed)
+	return newPlanView(f, changed)
 }
 
 func clusterOf(reports ...pushconfig.Report) *cluster {
@@ -77,7 +77,7 @@ func TestAClientThatHasTheValueUsesIt(t *testing.T) {
 	for trial.Covers(other) {
 		other += "-"
 	}
-	p := newPlan(clusterOf(
+	p := newPlanView(clusterOf(
 		aReport("1", func(r *pushconfig.Report) { r.Group = "tried" }),
 		aReport("2", func(r *pushconfig.Report) { r.Group, r.Limits.MinSessionTimeoutMillis = other, 90_000 }),
 	), []dynconfig.Override{{Entity: dynconfig.User("alice"), Key: "session.timeout.ms", Setting: dynconfig.Setting{Standing: trial.Value}, Before: dynconfig.Setting{Trial: &trial}}})
@@ -85,7 +85,7 @@ func TestAClientThatHasTheValueUsesIt(t *testing.T) {
 	assert.Equal(t, pushconfig.Refused, p.Clients[0].State)
 	set, _, err := readRules("")
 	require.NoError(t, err)
-	assert.Empty(t, p.objections(set, time.Now()))
+	assert.Empty(t, p.Check(set, time.Now()))
 }
 
 func TestGuardsObjectToWhatDoesHarm(t *testing.T) {
@@ -111,7 +111,7 @@ func TestGuardsObjectToWhatDoesHarm(t *testing.T) {
 	} {
 		p := planned(clusterOf(aReport("c", nil), producer), strings.Fields(overrides)...)
 		var got []string
-		for _, o := range p.objections(set, time.Now()) {
+		for _, o := range p.Check(set, time.Now()) {
 			got = append(got, o.Guard)
 		}
 		assert.Equal(t, want, strings.Join(got, " "), overrides)

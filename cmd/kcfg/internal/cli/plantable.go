@@ -9,7 +9,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-func (p *plan) table(t *output.Table) {
+func (p *planView) table(t *output.Table) {
 	if p.empty() {
 		t.Line("There is nothing to change.")
 		return
@@ -78,7 +78,7 @@ func (p *plan) table(t *output.Table) {
 }
 
 // waysBack ends a change on a cluster with the RPCs alone, which has neither status nor undo.
-func (p *plan) waysBack(t *output.Table) {
+func (p *planView) waysBack(t *output.Table) {
 	t.Line("Done. kcfg describe --entity-type users shows what is set. To take it back:")
 	for _, c := range p.Changes {
 		words := []string{"  kcfg alter"}
@@ -102,7 +102,7 @@ func changesTable(t *output.Table, all []plannedChange) {
 }
 
 // clientsTable counts the clients that do the same.
-func (p *plan) clientsTable(t *output.Table) {
+func (p *planView) clientsTable(t *output.Table) {
 	if len(p.Clients) == 0 {
 		t.Line("No client that reports does anything else then.")
 		return

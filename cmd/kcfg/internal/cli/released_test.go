@@ -46,7 +46,7 @@ func TestWhatScriptsUseOfTheCommandStays(t *testing.T) {
 		"drift":    map[string]any{"drift": []drift{}, "since": time.Time{}, "applications": []snapshot.Application{}},
 		"check":    judgement{},
 		"describe": description{},
-		"alter":    plan{}, // all verbs that change overrides print it
+		"alter":    planView{}, // all verbs that change overrides print it
 		"status":   map[string]any{"overrides": []progress{}, "suspension": admin.Suspension{}},
 		"history":  map[string]any{"history": []eventView{}},
 		"setup":    viewSetup(admin.SetupResult{}, new(dynconfig.Header)),

@@ -206,7 +206,7 @@ var (
 
 // patience is how long clients may take until the last one has a change.
 func (f *cluster) patience() time.Duration {
-	return f.reaches(dynconfig.SessionTimeout).Sub(f.now) + time.Minute
+	return f.forPlan().EffectiveBy(dynconfig.SessionTimeout).Sub(f.now) + time.Minute
 }
 
 // printNew prints the lines that were not printed before.
@@ -228,4 +228,17 @@ func (a *app) printNew(found []progress, s *admin.Suspension, printed map[string
 			}
 		}
 	})
+}
+
+// gets reports whether an override of an entity is for a client.
+func gets(c *admin.ClientReport, e dynconfig.Entity) bool {
+	id, one := e.ClientID()
+	return c.User == e.User() && (!one || c.ClientID == id)
+}
+
+func later(x, y time.Time) time.Time {
+	if x.After(y) {
+		return x
+	}
+	return y
 }

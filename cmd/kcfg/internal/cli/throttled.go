@@ -2,49 +2,17 @@ package cli
 
 import (
 	"context"
-	"slices"
-	"strconv"
-
-	"github.com/twmb/franz-go/pkg/kadm"
-
-	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// findThrottled sets the users whose session timeout the plan shortens although they have a quota.
-// Throttling delays heartbeats, so a short session can evict their consumers.
-func (p *plan) findThrottled(ctx context.Context, s session) error {
-	if !slices.ContainsFunc(p.Clients, shortensSession) {
+// findThrottled reads the quotas if they matter for the plan.
+func (p *planView) findThrottled(ctx context.Context, s session) error {
+	if !p.ShortensSession() {
 		return nil
 	}
 	quotas, err := s.kafka.DescribeClientQuotas(ctx, false, nil)
 	if err != nil {
 		return err
 	}
-	for _, c := range p.Clients {
-		limits := func(q kadm.DescribedClientQuota) bool { return quotaApplies(q, c.was.User, c.ClientID) }
-		if shortensSession(c) && slices.ContainsFunc(quotas, limits) {
-			p.UsersWithQuota = append(p.UsersWithQuota, c.was.User)
-		}
-	}
-	slices.Sort(p.UsersWithQuota)
-	p.UsersWithQuota = slices.Compact(p.UsersWithQuota)
+	p.AddQuotas(quotas)
 	return nil
-}
-
-func shortensSession(c plannedClient) bool {
-	before, _ := strconv.Atoi(c.Now)
-	after, _ := strconv.Atoi(c.InForce)
-	return c.Key == dynconfig.SessionTimeout && after < before
-}
-
-// quotaApplies reports whether a quota covers a client, by name or as a default.
-func quotaApplies(q kadm.DescribedClientQuota, user, clientID string) bool {
-	names := map[string]string{"user": user, "client-id": clientID}
-	for _, component := range q.Entity {
-		name, ok := names[component.Type]
-		if !ok || component.Name != nil && *component.Name != name {
-			return false
-		}
-	}
-	return len(q.Values) > 0
 }

@@ -76,3 +76,13 @@ func (c movingDeadline) Err() error {
 		return nil
 	}
 }
+
+// wait returns false if the context ends first.
+func wait(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -1,10 +1,8 @@
 package serve
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
@@ -108,73 +106,10 @@ func trialText(t *dynconfig.Trial) string {
 	return text
 }
 
-// Instead returns the command that works instead of a refused override: it sets the nearest
-// value that the client can use, else removes the override. With all it is for every client of the
-// user.
-func (c *clientView) Instead(o pushconfig.Override, all bool) string {
-	if o.State != pushconfig.Refused || !dynconfig.Known(o.Key) || c.User == "" {
-		return ""
-	}
-	if !all && c.Withheld.ClientID != "" {
-		return "" // the command would need the client ID
-	}
-	entity := dynconfig.User(c.User).Client(c.ClientID)
-	action := "--delete " + o.Key
-	if !all && !slices.ContainsFunc(c.team.set[entity], func(set dynconfig.Override) bool { return set.Key == o.Key }) {
-		if o.Own == "" {
-			return "" // an allow-list hides the value to set
-		}
-		action = "--set " + o.Key + "=" + output.Shell(o.Own) // the override is for the user
-	}
-	for _, value := range c.nearest(o) {
-		try := dynconfig.Override{Entity: entity, Key: o.Key, Setting: dynconfig.Setting{Standing: &value}}
-		got := dynconfig.Decide(&c.Report, []dynconfig.Override{try}, time.Now()).States
-		if value != o.Own && got[0].State == pushconfig.Applied {
-			action = "--set " + o.Key + "=" + value
-			break
-		}
-	}
-	if all {
-		entity = dynconfig.User(c.User)
-	}
-	return c.team.alter(entity, action)
-}
-
-// alter returns the command for an entity.
-func (t *team) alter(e dynconfig.Entity, action string) string {
-	if id, one := e.ClientID(); one {
-		action = "--client-id " + output.Shell(id) + " " + action
-	}
-	return t.command("alter") + "--user " + output.Shell(e.User()) + " " + action
-}
-
 // clientID is nil for all clients of a user.
 func clientID(e dynconfig.Entity) *string {
 	if id, one := e.ClientID(); one {
 		return &id
-	}
-	return nil
-}
-
-// nearest returns values to try instead of a refused one, the nearest first.
-func (c *clientView) nearest(o pushconfig.Override) []string {
-	text := func(n int64) string { return strconv.FormatInt(n, 10) }
-	wanted, _ := strconv.ParseInt(o.Value, 10, 64)
-	limits := c.Limits
-	switch o.Key {
-	case dynconfig.Acks:
-		return []string{"1", "all"}
-	case dynconfig.SessionTimeout:
-		heartbeat, _ := c.Config(dynconfig.HeartbeatInterval)
-		least, _ := strconv.ParseInt(heartbeat, 10, 64)
-		longest := cmp.Or(limits.MaxSessionTimeoutMillis, wanted)
-		return []string{text(min(max(wanted, 3*least, limits.MinSessionTimeoutMillis), longest))}
-	case dynconfig.HeartbeatInterval:
-		session, _ := c.Config(dynconfig.SessionTimeout)
-		longest, _ := strconv.ParseInt(session, 10, 64)
-		return []string{text(max(100, min(wanted, longest/3)))}
-	case dynconfig.FetchMaxWait:
-		return []string{text(max(10, min(wanted, limits.MaxFetchWaitMillis)))}
 	}
 	return nil
 }

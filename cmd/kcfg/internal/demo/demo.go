@@ -1,4 +1,5 @@
-package cli
+// Package demo provides the example clients and the push policy of "kcfg broker".
+package demo
 
 import (
 	"context"
@@ -14,16 +15,17 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// demoInterval is how often the clients report, and produce a record.
-const demoInterval = 5 * time.Second
+// interval is how often the clients report, and produce a record.
+const interval = 5 * time.Second
 
-func demoTopics() []string {
+// Topics returns the topics that must exist before Start is called.
+func Topics() []string {
 	return []string{"customers", "orders", "page-views", "payments", "products", "shipments"}
 }
 
-// demonstrate sets a cluster up and runs clients there until end is called. They have
+// Start sets a cluster up and runs clients there until end is called. They have
 // reported when it returns.
-func demonstrate(ctx context.Context, prefix string, connect ...kgo.Opt) (end func(), err error) {
+func Start(ctx context.Context, prefix string, connect ...kgo.Opt) (end func(), err error) {
 	own, err := kgo.NewClient(connect...)
 	if err != nil {
 		return nil, err
@@ -33,7 +35,7 @@ func demonstrate(ctx context.Context, prefix string, connect ...kgo.Opt) (end fu
 	if err != nil {
 		return nil, err
 	}
-	if err := operate(ctx, adm); err != nil {
+	if err := setUp(ctx, adm); err != nil {
 		return nil, err
 	}
 	// kfake ignores min.compaction.lag.ms, and would compact the history away.
@@ -45,7 +47,7 @@ func demonstrate(ctx context.Context, prefix string, connect ...kgo.Opt) (end fu
 	var running sync.WaitGroup
 	end = func() { cancel(); running.Wait() }
 	seen := 0
-	for _, d := range demoFleet() {
+	for _, d := range applications() {
 		for range d.clients {
 			cl, startErr := d.start(prefix, connect)
 			if startErr != nil {
@@ -53,7 +55,7 @@ func demonstrate(ctx context.Context, prefix string, connect ...kgo.Opt) (end fu
 				return nil, startErr
 			}
 			running.Go(func() {
-				if d.name == demoTuned {
+				if d.name == tunedApplication {
 					d.tune(ctx, cl, prefix, connect)
 				} else {
 					d.work(ctx, cl)
@@ -77,10 +79,10 @@ func demonstrate(ctx context.Context, prefix string, connect ...kgo.Opt) (end fu
 	return nil, err
 }
 
-// operate does what operators did before the clients started.
-func operate(ctx context.Context, adm *admin.Client) error {
-	_, err := adm.Setup(ctx, admin.Setup{Name: "demo", Interval: demoInterval})
-	for _, o := range demoOverrides() {
+// setUp does what operators did before the clients started.
+func setUp(ctx context.Context, adm *admin.Client) error {
+	_, err := adm.Setup(ctx, admin.Setup{Name: "demo", Interval: interval})
+	for _, o := range overrides() {
 		if err == nil {
 			_, err = adm.AlterOverrides(ctx, admin.Change{By: "team-platform", Reason: o.reason}, admin.Alteration{
 				Entity: dynconfig.User(o.team).Client(o.clientID), Set: map[string]string{o.key: o.value},
@@ -91,7 +93,7 @@ func operate(ctx context.Context, adm *admin.Client) error {
 }
 
 // start makes one client of an application.
-func (d *demoApp) start(prefix string, connect []kgo.Opt) (*kgo.Client, error) {
+func (d *application) start(prefix string, connect []kgo.Opt) (*kgo.Client, error) {
 	opts := append(slices.Clone(connect), kgo.ClientID(d.name), kgo.DefaultProduceTopic(d.to))
 	if d.from != "" {
 		opts = append(opts, kgo.ConsumerGroup(d.name), kgo.ConsumeTopics(d.from))
@@ -113,7 +115,7 @@ func (d *demoApp) start(prefix string, connect []kgo.Opt) (*kgo.Client, error) {
 
 // tune works, and replaces the client again and again by one with another linger.ms. So there is a
 // change to see whenever kcfg serve was started.
-func (d *demoApp) tune(ctx context.Context, cl *kgo.Client, prefix string, connect []kgo.Opt) {
+func (d *application) tune(ctx context.Context, cl *kgo.Client, prefix string, connect []kgo.Opt) {
 	for n := 0; cl != nil; n++ {
 		life, cancel := context.WithTimeout(ctx, 17*time.Second)
 		d.work(life, cl)
@@ -125,10 +127,10 @@ func (d *demoApp) tune(ctx context.Context, cl *kgo.Client, prefix string, conne
 }
 
 // work produces and consumes a little.
-func (d *demoApp) work(ctx context.Context, cl *kgo.Client) {
+func (d *application) work(ctx context.Context, cl *kgo.Client) {
 	defer cl.Close()
 	_ = cl.Ping(ctx) // a client that makes no connection does not report
-	for ok := true; ok; ok = wait(ctx, demoInterval) {
+	for ok := true; ok; ok = wait(ctx, interval) {
 		if d.to != "" {
 			cl.Produce(ctx, kgo.StringRecord("{}"), nil)
 		}

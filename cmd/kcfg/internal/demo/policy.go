@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"cmp"
@@ -17,29 +17,26 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// brokerPolicy is the client.config.policy of kcfg broker. It prints the keys of each push, and
+// Policy is the client.config.policy of kcfg broker. It prints the keys of each push, and
 // rejects those that violate some rules.
-type brokerPolicy struct {
+type Policy struct {
 	log    *slog.Logger
 	rules  *rules.Set
 	reject []string // names of rules
 }
 
-func newBrokerPolicy(out io.Writer, file string, reject []string) (*brokerPolicy, error) {
-	set, _, err := readRules(file)
-	if err != nil {
-		return nil, err
-	}
+// NewPolicy returns a policy that logs to out and rejects violations of the named rules.
+func NewPolicy(out io.Writer, set *rules.Set, reject []string) (*Policy, error) {
 	for _, name := range reject {
 		if !slices.ContainsFunc(set.Rules, func(r rules.Rule) bool { return r.Name == name }) {
 			return nil, fmt.Errorf("--reject: there is no rule %s: kcfg rules lists them", output.Quote(name))
 		}
 	}
-	return &brokerPolicy{slog.New(slog.NewTextHandler(out, nil)), set, reject}, nil
+	return &Policy{slog.New(slog.NewTextHandler(out, nil)), set, reject}, nil
 }
 
 // Process judges a push.
-func (b *brokerPolicy) Process(ctx context.Context, p fakebroker.Push) error {
+func (b *Policy) Process(ctx context.Context, p fakebroker.Push) error {
 	from := p.Context
 	r := pushconfig.Report{User: from.Principal, ClientID: from.ClientID, Software: from.SoftwareName + "/" + from.SoftwareVersion}
 	// A push does not say what the client is. These keys do.
@@ -66,8 +63,8 @@ func (b *brokerPolicy) Process(ctx context.Context, p fakebroker.Push) error {
 	return errors.New("the configuration violates " + strings.Join(violated, ", "))
 }
 
-// logPoll logs a request if it is a client's poll for overrides.
-func (b *brokerPolicy) logPoll(r fakebroker.Request) {
+// LogPoll logs a request if it is a client's poll for overrides.
+func (b *Policy) LogPoll(r fakebroker.Request) {
 	if overrides, ok := r.Polled(); ok {
 		b.log.Info("client polled for overrides", "rpc", "DescribeClientConfigs", "user", r.Context.Principal, "client.id", r.Context.ClientID, "overrides", overrides)
 	}

@@ -1,4 +1,4 @@
-package cli
+package demo
 
 import (
 	"time"
@@ -8,8 +8,8 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// demoApp has clients that are alike. One that consumes is in the group of its name.
-type demoApp struct {
+// application has clients that are alike. One that consumes is in the group of its name.
+type application struct {
 	name, team string
 	clients    int
 	uses       int    // unseen, reports or managed
@@ -24,15 +24,15 @@ const (
 	managed        // with client.New
 )
 
-// demoTuned is the application whose team tries one value after the other.
-const demoTuned = "inventory-api"
+// tunedApplication is the application whose team tries one value after the other.
+const tunedApplication = "inventory-api"
 
-// demoFleet has the applications of a shop, with the faults that many clusters have.
-func demoFleet() []demoApp {
+// applications has the applications of a shop, with the faults that many clusters have.
+func applications() []application {
 	with := func(opts ...kgo.Opt) []kgo.Opt { return opts }
 	leaderAck := with(kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
 	oldVersion := with(kgo.SoftwareNameAndVersion("kgo", "v1.19.5"))
-	return []demoApp{
+	return []application{
 		{"orders-api", "team-orders", 2, managed, "", "orders", nil},
 		{"orders-api", "team-orders", 1, managed, "", "orders", with(kgo.DisableIdempotentWrite(), kgo.ProducerLinger(50*time.Millisecond))},
 		{"orders-fulfillment", "team-orders", 3, managed, "orders", "shipments", nil},
@@ -51,7 +51,7 @@ func demoFleet() []demoApp {
 		{"shipping-labels", "team-shipping", 2, reports, "shipments", "", with(kgo.SessionTimeout(10 * time.Second))},
 		{"partner-feed", "", 2, unseen, "shipments", "", with(kgo.ClientID("rdkafka"))},
 
-		{demoTuned, "team-inventory", 2, reports, "", "products", with(kgo.RecordDeliveryTimeout(10 * time.Second))},
+		{tunedApplication, "team-inventory", 2, reports, "", "products", with(kgo.RecordDeliveryTimeout(10 * time.Second))},
 		{"inventory-stock", "team-inventory", 2, managed, "orders", "products", nil},
 		{"pricing", "team-inventory", 2, reports, "products", "", nil},
 
@@ -72,11 +72,11 @@ func demoFleet() []demoApp {
 	}
 }
 
-// demoOverride is set before the clients start.
-type demoOverride struct{ team, clientID, key, value, reason string }
+// override is set before the clients start.
+type override struct{ team, clientID, key, value, reason string }
 
-func demoOverrides() []demoOverride {
-	return []demoOverride{
+func overrides() []override {
+	return []override{
 		{"team-shipping", "shipping-tracker", dynconfig.Acks, "all", "tracking events were lost in the last failover"},
 		{"team-billing", "billing-invoices", dynconfig.Acks, "all", "no invoice may be lost"}, // pending: it produces nothing
 		{"team-search", "search-indexer", dynconfig.SessionTimeout, "5000", "take over sooner when an indexer dies"},

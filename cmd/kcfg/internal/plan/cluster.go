@@ -1,0 +1,68 @@
+package plan
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// Cluster is the state that a plan is based on.
+type Cluster struct {
+	admin.Overrides
+
+	Clients []admin.ClientReport // nil if the cluster has no reports
+	Now     time.Time            // the brokers' time
+}
+
+// EffectiveBy returns when the last client has the change of a key. They look for it once an
+// interval; for a session timeout, groups join again within a minute of the next.
+func (cluster *Cluster) EffectiveBy(key string) time.Time {
+	interval := cluster.Header.Interval()
+	if key == dynconfig.SessionTimeout {
+		interval = 2*interval + time.Minute
+	}
+	return cluster.Now.Add(interval).Truncate(time.Second)
+}
+
+// decisionTimes returns when clients decide about overrides: now, and when a trial ends.
+func (cluster *Cluster) decisionTimes(all []dynconfig.Override) []time.Time {
+	out := []time.Time{cluster.Now}
+	for _, o := range all {
+		if o.Trial.Running(cluster.Now) && !o.Trial.Until.IsZero() && !slices.Contains(out, o.Trial.Until) {
+			out = append(out, o.Trial.Until)
+		}
+	}
+	slices.SortFunc(out, time.Time.Compare)
+	return out
+}
+
+// with returns what is set with changed overrides, or as it was before they were changed.
+func (cluster *Cluster) with(changed []dynconfig.Override, before bool) []dynconfig.Override {
+	is := make(map[dynconfig.Target]bool)
+	for _, o := range changed {
+		is[o.Target()] = true
+	}
+	out := slices.DeleteFunc(slices.Clone(cluster.All), func(o dynconfig.Override) bool { return is[o.Target()] })
+	for _, o := range changed {
+		if before {
+			o.Setting = o.Before
+		}
+		out = append(out, o)
+	}
+	return out
+}
+
+func later(x, y time.Time) time.Time {
+	if x.After(y) {
+		return x
+	}
+	return y
+}
+
+// matches reports whether an override of an entity is for a client.
+func matches(c *admin.ClientReport, e dynconfig.Entity) bool {
+	id, one := e.ClientID()
+	return c.User == e.User() && (!one || c.ClientID == id)
+}

@@ -1,0 +1,139 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// The guards, as --force names them.
+const (
+	unknownTarget = "unknown-target"
+	refusedByAll  = "refused-by-all"
+	acksZero      = "acks-0"
+	lateHeartbeat = "late-heartbeat"
+	newViolation  = "violation"
+)
+
+// Guards returns the names of all guards.
+func Guards() []string {
+	return []string{unknownTarget, refusedByAll, acksZero, lateHeartbeat, newViolation}
+}
+
+// Objection is what a guard says against a plan.
+type Objection struct {
+	Guard string `json:"guard"`
+	Why   string `json:"why"`
+}
+
+// Check returns what the guards say about what clients would do.
+func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
+	about := make(map[Objection]int) // clients
+	used, reason := make(map[string]bool), make(map[string]string)
+	for _, c := range p.changed {
+		if c.Key == dynconfig.Acks && acksZeroPercent(c.Setting) > acksZeroPercent(c.Before) {
+			out = append(out, Objection{acksZero, "with acks=0 records are lost without an error when a leader moves"})
+		}
+	}
+	if p.late > 0 {
+		about[Objection{lateHeartbeat, "heartbeat.interval.ms would be more than a third of session.timeout.ms, now or after a trial, and one late heartbeat could end a session"}] = p.late
+	}
+	judged := make(map[*admin.ClientReport]bool)
+	for _, c := range p.Clients {
+		used[c.Key] = used[c.Key] || p.kept[c.Key] || c.State == pushconfig.Applied
+		reason[c.Key] = cmp.Or(reason[c.Key], c.Reason)
+		if judged[c.then] || c.Value == "" { // its own value is the application's choice
+			continue
+		}
+		judged[c.then] = true
+		for _, r := range c.newErrors(set, now) {
+			about[Objection{newViolation, "it violates the rule " + r.Name + ". " + r.Why}]++
+		}
+	}
+	for o, n := range about {
+		out = append(out, Objection{o.Guard, "at " + countClients(n) + ", " + o.Why})
+	}
+	for key, isUsed := range used {
+		if !isUsed {
+			out = append(out, Objection{refusedByAll, "no client would use " + key + ": " + reason[key]})
+		}
+	}
+	slices.SortFunc(out, func(x, y Objection) int { return cmp.Or(cmp.Compare(x.Guard, y.Guard), cmp.Compare(x.Why, y.Why)) })
+	return slices.Compact(out)
+}
+
+// acksZeroPercent returns for how many percent of the clients acks=0 is set.
+func acksZeroPercent(s dynconfig.Setting) (percent int) {
+	isZero := func(v *string) bool { return v != nil && *v == "0" }
+	tried := 0
+	if s.Trial != nil {
+		tried = cmp.Or(s.Trial.Percent, 100)
+		if isZero(s.Trial.Value) {
+			percent = tried
+		}
+	}
+	if isZero(s.Standing) {
+		percent += 100 - tried
+	}
+	return percent
+}
+
+// heartbeatIsLate reports whether a client's heartbeats are more than a third of its session apart with
+// overrides.
+func heartbeatIsLate(c *admin.ClientReport, all []dynconfig.Override, now time.Time) bool {
+	values := dynconfig.Decide(&c.Report, all, now).Values
+	millis := func(key string) int {
+		if v, ok := values[key]; ok {
+			return int(v)
+		}
+		own, _ := c.Config(key)
+		n, _ := strconv.Atoi(own)
+		return n
+	}
+	session := millis(dynconfig.SessionTimeout)
+	return session > 0 && 3*millis(dynconfig.HeartbeatInterval) > session
+}
+
+// newErrors returns the rules of severity error that the client violates only after the change.
+func (c *Client) newErrors(set *rules.Set, now time.Time) (out []*rules.Rule) {
+	was, then := verdicts(set, c.was, now), verdicts(set, c.then, now)
+	for i := range set.Rules {
+		if r := &set.Rules[i]; r.Severity == "error" && then[i] == rules.Violated && was[i] != rules.Violated {
+			out = append(out, r)
+		}
+	}
+	return out
+}
+
+// UncoveredRules returns the rules of severity error that clients violate once they return to their
+// configured values. No guard checks this, because a rollback must always be possible.
+func (p *Plan) UncoveredRules(set *rules.Set, now time.Time) (names []string) {
+	for _, c := range p.Clients {
+		if c.Value != "" {
+			continue
+		}
+		for _, r := range c.newErrors(set, now) {
+			if r.Requires(c.Key) && !slices.Contains(names, r.Name) {
+				names = append(names, r.Name)
+			}
+		}
+	}
+	return names
+}
+
+func verdicts(set *rules.Set, c *admin.ClientReport, now time.Time) []rules.Verdict {
+	return set.Judge(rules.FromReport(&c.Report, c.Silent), now).Verdicts
+}
+
+func countClients(n int) string {
+	if n == 1 {
+		return "1 client"
+	}
+	return strconv.Itoa(n) + " clients"
+}

@@ -1,0 +1,129 @@
+package fleet
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// Client is a reporting client. The Overrides of its Report hold the states in Keys, which
+// include changes that the client has not polled yet.
+type Client struct {
+	pushconfig.Report
+
+	At         time.Time `json:"reported"`
+	Silent     bool      `json:"silent"`
+	Owner      string    `json:"owner"`
+	Violations []string  `json:"violations"`
+
+	Prefix    string            `json:"-"` // of its topics
+	Identity  grouping.Name     `json:"-"`
+	Keys      []KeyState        `json:"-"`
+	Effective []sensitive.Clean `json:"-"` // Configs with the overrides applied
+	Checked   *rules.Client     `json:"-"` // the verdicts on the effective values
+
+	configured *rules.Client // the verdicts on the configured values; nil without overrides
+	reported   []pushconfig.Override
+}
+
+// Clients calls Client for each report.
+func (s *Scope) Clients(reports []admin.ClientReport, set *rules.Set) []*Client {
+	clients := make([]*Client, len(reports))
+	for i := range reports {
+		clients[i] = s.Client(&reports[i], set)
+	}
+	return clients
+}
+
+// Client evaluates a report against the overrides and, unless set is nil, against the rules.
+func (s *Scope) Client(r *admin.ClientReport, set *rules.Set) *Client {
+	c := &Client{
+		Report: r.Report, At: r.At, Silent: r.Silent, Violations: []string{}, Prefix: s.Prefix,
+		Identity: grouping.NameOf(&r.Report), Keys: s.keyStates(r), Effective: r.Configs, reported: r.Overrides,
+	}
+	for _, clean := range r.Configs {
+		e := clean.Entry()
+		if normal := rules.Meaning(e.Key, e.Value); normal != e.Value {
+			e.Value = normal
+			c.setEffective(e)
+		}
+	}
+	c.Overrides = nil
+	for i := range c.Keys {
+		k := &c.Keys[i]
+		c.Overrides = append(c.Overrides, k.Override)
+		if k.InForce != k.Own {
+			c.setEffective(sensitive.Entry{Key: k.Key, Value: k.InForce})
+		}
+	}
+	if set != nil {
+		c.check(set, s.Now)
+	}
+	return c
+}
+
+// setEffective copies the slice, which reports share.
+func (c *Client) setEffective(e sensitive.Entry) {
+	i := slices.IndexFunc(c.Effective, func(clean sensitive.Clean) bool { return clean.Entry().Key == e.Key })
+	if i < 0 {
+		return
+	}
+	e.Type = c.Effective[i].Entry().Type
+	clean, _ := sensitive.Filter(e)
+	c.Effective = slices.Concat(c.Effective[:i], clean, c.Effective[i+1:])
+}
+
+func (c *Client) check(set *rules.Set, now time.Time) {
+	c.Checked = set.Judge(rules.FromReport(&c.Report, c.Silent), now)
+	if slices.ContainsFunc(c.Overrides, func(o pushconfig.Override) bool { return o.InForce != o.Own }) {
+		configured := c.Report
+		configured.Overrides = slices.Clone(c.Overrides) // a rule may test their states
+		for i, o := range c.Overrides {
+			configured.Overrides[i].InForce = o.Own
+		}
+		c.configured = set.Judge(rules.FromReport(&configured, c.Silent), now)
+	}
+	if c.Checked.Owner != nil {
+		c.Owner = c.Checked.Owner.Name
+	}
+	for i, verdict := range c.Checked.Verdicts {
+		if verdict == rules.Violated {
+			c.Violations = append(c.Violations, set.Rules[i].Name)
+		}
+	}
+}
+
+// The sources of an effective value.
+const (
+	SourceDefault     = "default"
+	SourceApplication = "application"
+	SourceOverride    = "override"
+)
+
+// SourceOf returns where an entry of Effective comes from.
+func (c *Client) SourceOf(e sensitive.Entry) string {
+	if k := findState(c.Keys, e.Key); k != nil && k.InForce != k.Own {
+		return SourceOverride
+	}
+	if e.IsDefault {
+		return SourceDefault
+	}
+	return SourceApplication
+}
+
+// HasClientID reports whether the client is known to use an ID. A withheld ID matches nothing.
+func (c *Client) HasClientID(id string) bool { return c.Withheld.ClientID == "" && c.ClientID == id }
+
+// LacksUser reports whether UnknownUser applies to the client.
+func (c *Client) LacksUser() bool { return len(c.Accepts) > 0 && c.User == "" && c.Withheld.User == "" }
+
+func (c *Client) belongsTo(e dynconfig.Entity) bool {
+	id, hasID := e.ClientID()
+	return c.User == e.User() && (!hasID || c.HasClientID(id))
+}

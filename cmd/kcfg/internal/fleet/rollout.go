@@ -1,0 +1,170 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// Rollout is the progress of one override at the clients where it wins.
+type Rollout struct {
+	// Override has an empty Setting if it was removed or has expired.
+	dynconfig.Override
+
+	Suspended bool
+	Clients   int
+	InTrial   int // clients that the running trial selects
+	States    map[pushconfig.State]int
+	// Reasons counts the clients that have not applied the override, by "state: reason".
+	Reasons map[string]int
+	// Effective counts the clients by effective value, most frequent first, without silent clients.
+	Effective []Count
+	// LastPoll is when the last client learns of the change, or zero if all have.
+	LastPoll time.Time
+
+	// RefusedBy is the first client that refuses the override, and Refusal is its state.
+	RefusedBy *Client
+	Refusal   pushconfig.Override
+}
+
+// Count is the number of clients that have a value.
+type Count struct {
+	Value   string `json:"value"`
+	Clients int    `json:"clients"`
+}
+
+func mostFrequentFirst(a, b Count) int {
+	return cmp.Or(b.Clients-a.Clients, cmp.Compare(a.Value, b.Value))
+}
+
+// Removed reports whether the override is no longer stored.
+func (r *Rollout) Removed() bool { return r.Standing == nil && r.Trial == nil }
+
+func (s *Scope) newRollout(o dynconfig.Override) *Rollout {
+	r := &Rollout{Override: o, Suspended: s.Stored.Header.Suspended, States: make(map[pushconfig.State]int), Reasons: make(map[string]int)}
+	if !r.Trial.Running(s.Now) {
+		r.Trial = nil
+	}
+	for _, state := range States {
+		r.States[state] = 0
+	}
+	return r
+}
+
+// Rollouts returns the stored overrides, followed by the removed overrides that clients still use.
+// Each client counts in at most one rollout per key.
+func (s *Scope) Rollouts(clients []*Client) []*Rollout {
+	var all []*Rollout
+	byTarget := make(map[dynconfig.Target]*Rollout)
+	for _, o := range s.Stored.All {
+		if r := s.newRollout(o); !r.Removed() {
+			byTarget[o.Target()] = r
+			all = append(all, r)
+		}
+	}
+	for _, c := range clients {
+		for i := range c.Keys {
+			k := &c.Keys[i]
+			target := dynconfig.Target{Entity: k.Source, Key: k.Key}
+			if byTarget[target] == nil {
+				if c.Silent || !dynconfig.Known(k.Key) {
+					continue
+				}
+				byTarget[target] = s.newRollout(dynconfig.Override{Entity: k.Source, Key: k.Key})
+				all = append(all, byTarget[target])
+			}
+			byTarget[target].add(c, k)
+		}
+	}
+	return all
+}
+
+// RolloutOf returns the progress of a change that was just stored. Unlike Rollouts, it also
+// counts the clients that the change moves to an inherited or configured value.
+func (s *Scope) RolloutOf(change dynconfig.Override, clients []*Client) *Rollout {
+	r := s.newRollout(change)
+	for _, c := range clients {
+		k := findState(c.Keys, change.Key)
+		switch {
+		case k != nil && (k.Source == change.Entity || c.isLeaving(change.Entity, k)):
+			r.add(c, k)
+		case !r.Removed() || !c.belongsTo(change.Entity):
+		case k == nil:
+			if value, ok := c.Config(change.Key); ok {
+				r.add(c, &KeyState{Override: pushconfig.Override{State: pushconfig.Applied, InForce: value}})
+			}
+		case k.State != pushconfig.Refused && k.State != pushconfig.NotApplicable:
+			r.add(c, k)
+		}
+	}
+	return r
+}
+
+// isLeaving reports whether the client may still use an override of e that no longer wins.
+func (c *Client) isLeaving(e dynconfig.Entity, k *KeyState) bool {
+	if k.State != pushconfig.Pending || !mayAddress(e, &c.Report) {
+		return false
+	}
+	reported := findReported(c.reported, k.Key)
+	return reported != nil && (reported.Entity == levelOf(e) || levelOf(k.Source) == userLevel)
+}
+
+func (r *Rollout) add(c *Client, k *KeyState) {
+	r.Clients++
+	if k.InTrial {
+		r.InTrial++
+	}
+	if c.Silent {
+		r.States[Silent]++
+		r.Reasons[string(Silent)]++
+		return
+	}
+	r.States[k.State]++
+	r.LastPoll = latest(r.LastPoll, k.NextPoll)
+	r.countEffective(k.InForce)
+	if k.State == pushconfig.Applied {
+		return
+	}
+	reason := string(k.State)
+	if k.Reason != "" && k.NextPoll.IsZero() {
+		reason += ": " + k.Reason
+	}
+	r.Reasons[reason]++
+	if k.State == pushconfig.Refused && r.RefusedBy == nil {
+		r.RefusedBy = c
+		r.Refusal = k.Override
+	}
+}
+
+func (r *Rollout) countEffective(value string) {
+	if value == "" {
+		return
+	}
+	i := slices.IndexFunc(r.Effective, func(c Count) bool { return c.Value == value })
+	if i < 0 {
+		i = len(r.Effective)
+		r.Effective = append(r.Effective, Count{Value: value})
+	}
+	r.Effective[i].Clients++
+	slices.SortFunc(r.Effective, mostFrequentFirst)
+}
+
+// CountStates counts the clients that have at least one override in each state.
+func CountStates(clients []*Client) map[string]int {
+	counts := make(map[string]int)
+	for _, c := range clients {
+		if c.Silent && len(c.Overrides) > 0 {
+			counts[string(Silent)]++
+			continue
+		}
+		for _, state := range States {
+			if slices.ContainsFunc(c.Overrides, func(o pushconfig.Override) bool { return o.State == state }) {
+				counts[string(state)]++
+			}
+		}
+	}
+	return counts
+}

@@ -1,0 +1,131 @@
+package fleet
+
+import (
+	"slices"
+	"time"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// Scope holds the overrides of one topics prefix at one moment. It is immutable.
+type Scope struct {
+	Prefix string
+	// Stored has no header if the overrides are unknown. Clients then keep their reported states.
+	Stored admin.Overrides
+	Now    time.Time // by the brokers' clock
+
+	active  map[dynconfig.Entity][]dynconfig.Override // empty while suspended
+	changed map[dynconfig.Target]time.Time
+}
+
+// NewScope indexes the stored overrides. The history tells when overrides were removed and when
+// trials ended. It may be nil unless NeedsHistory is true.
+func NewScope(prefix string, stored admin.Overrides, history []dynconfig.Event, now time.Time) *Scope {
+	s := &Scope{
+		Prefix: prefix, Stored: stored, Now: now,
+		active:  make(map[dynconfig.Entity][]dynconfig.Override),
+		changed: make(map[dynconfig.Target]time.Time),
+	}
+	for _, o := range stored.All {
+		s.recordChange(o, o.At)
+		if !stored.Header.Suspended {
+			s.active[o.Entity] = append(s.active[o.Entity], o)
+		}
+	}
+	for _, event := range history {
+		for _, o := range event.Overrides {
+			s.recordChange(o, event.At)
+		}
+	}
+	return s
+}
+
+// NeedsHistory reports whether the state of any client depends on the history.
+func NeedsHistory(reports []admin.ClientReport) bool {
+	for i := range reports {
+		for _, o := range reports[i].Overrides {
+			if o.State == pushconfig.Pending {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (s *Scope) recordChange(o dynconfig.Override, at time.Time) {
+	if o.Trial != nil && !o.Trial.Running(s.Now) {
+		at = latest(at, o.Trial.Until)
+	}
+	s.changed[o.Target()] = latest(s.changed[o.Target()], at)
+}
+
+// addressedTo returns the overrides for a client. If the report omits the user or client ID, an
+// override that depends on that name counts only once the client reports its value.
+func (s *Scope) addressedTo(r *pushconfig.Report) []dynconfig.Override {
+	user := dynconfig.User(r.User)
+	if r.User != "" && r.Withheld.ClientID == "" {
+		return slices.Concat(s.active[user.Client(r.ClientID)], s.active[user])
+	}
+	if s.Stored.Header.Suspended {
+		return nil
+	}
+	found := slices.Clone(s.active[user])
+	for _, reported := range r.Overrides {
+		i := slices.IndexFunc(s.Stored.All, func(o dynconfig.Override) bool {
+			return o.Entity != user && explains(o, reported) && mayAddress(o.Entity, r)
+		})
+		if i >= 0 {
+			found = append(found, s.Stored.All[i])
+		}
+	}
+	return found
+}
+
+// mayAddress reports whether an entity is consistent with the names that a client reports.
+func mayAddress(e dynconfig.Entity, r *pushconfig.Report) bool {
+	id, hasID := e.ClientID()
+	switch {
+	case r.User != "" && r.User != e.User():
+		return false
+	case !hasID:
+		return true
+	case r.Withheld.ClientID != "":
+		return sensitive.CheckName(id) != sensitive.NotSensitive
+	}
+	return id == r.ClientID
+}
+
+// explains reports whether a stored override can be the origin of a reported state.
+func explains(o dynconfig.Override, reported pushconfig.Override) bool {
+	if o.Key != reported.Key || levelOf(o.Entity) != reported.Entity {
+		return false
+	}
+	if o.Standing != nil && *o.Standing == reported.Value {
+		return true
+	}
+	if o.Trial == nil {
+		return false
+	}
+	if o.Trial.Value == nil {
+		return reported.Value == ""
+	}
+	return *o.Trial.Value == reported.Value
+}
+
+// The values of pushconfig.Override.Entity.
+const (
+	userLevel   = "user"
+	clientLevel = "client-id"
+)
+
+func levelOf(e dynconfig.Entity) string {
+	if _, hasID := e.ClientID(); hasID {
+		return clientLevel
+	}
+	return userLevel
+}
+
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -1,0 +1,213 @@
+package fleet
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// States that are derived here. Clients never report them.
+const (
+	// Idle means that the client accepted the value and has sent no request that could carry it.
+	Idle pushconfig.State = "idle"
+	// Silent is how a rollout counts a client whose report is overdue.
+	Silent pushconfig.State = "silent"
+)
+
+// States lists all states, starting with those that need an operator's attention.
+var States = []pushconfig.State{pushconfig.Refused, pushconfig.Pending, pushconfig.NotApplicable, pushconfig.Applied, Idle, Silent}
+
+const (
+	notPolledReason = "the client has not polled for overrides since the change"
+	idleReason      = "the client accepted the value and has had no request to carry it"
+
+	// requestGrace is the time for a poll to finish and for an active client to send a request.
+	requestGrace = 10 * time.Second
+)
+
+// KeyState is the state of one overridden key at one client. In the embedded Override, Own is the
+// configured value, InForce is the effective value, and Value is what the operator asked for.
+type KeyState struct {
+	pushconfig.Override
+
+	// Desired is the effective value once the client has caught up.
+	Desired string
+	// Source is the entity whose override won. If no override remains, it is the entity whose
+	// override the client still uses.
+	Source dynconfig.Entity
+	// InTrial is set if Value comes from a running trial.
+	InTrial bool
+	// NextPoll is when the client learns of the change, or zero if it already has.
+	NextPoll time.Time
+}
+
+// keyStates compares what a client reports with what it should do. The result is sorted by key.
+func (s *Scope) keyStates(r *admin.ClientReport) []KeyState {
+	var states []KeyState
+	known := s.Stored.Header.Version != 0
+	if known {
+		states = s.decide(&r.Report)
+	}
+	for i := range states {
+		s.reconcile(&states[i], r)
+	}
+	decided := states
+	for _, reported := range r.Overrides {
+		if !isReportable(reported.State) || findState(decided, reported.Key) != nil {
+			continue
+		}
+		k := KeyState{Override: reported, Desired: reported.InForce, Source: s.reportedSource(&r.Report, reported)}
+		if known {
+			// A client that reported pending may have started to send the value since.
+			if reported.InForce == reported.Own && reported.State != pushconfig.Pending {
+				continue
+			}
+			k.Value = ""
+			k.Desired = reported.Own
+			if reported.Value != "" || reported.State != pushconfig.Pending {
+				k.awaitPoll(r)
+			}
+		}
+		states = append(states, k)
+	}
+	slices.SortStableFunc(states, func(a, b KeyState) int { return cmp.Compare(a.Key, b.Key) })
+	return states
+}
+
+// decide returns the states that a client reaches once it has caught up.
+func (s *Scope) decide(r *pushconfig.Report) []KeyState {
+	addressed := s.addressedTo(r)
+	if len(addressed) == 0 {
+		return nil
+	}
+	// Decide selects overrides by name, and the report may omit names. Give both the same ones.
+	named := *r
+	named.User = addressed[0].Entity.User()
+	renamed := slices.Clone(addressed)
+	for i, o := range addressed {
+		renamed[i].Entity = dynconfig.User(named.User)
+		if levelOf(o.Entity) == clientLevel {
+			renamed[i].Entity = renamed[i].Entity.Client(named.ClientID)
+		}
+	}
+	var states []KeyState
+	for _, decided := range dynconfig.Decide(&named, renamed, s.Now).States {
+		i := slices.IndexFunc(addressed, func(o dynconfig.Override) bool {
+			return o.Key == decided.Key && levelOf(o.Entity) == decided.Entity
+		})
+		winner := addressed[i]
+		sampledBy := r.Instance
+		if isGroupKey(winner.Key) {
+			sampledBy = r.Group
+		}
+		inTrial := winner.Trial.Running(s.Now) && winner.Trial.Covers(sampledBy)
+		states = append(states, KeyState{Override: decided, Desired: decided.InForce, Source: winner.Entity, InTrial: inTrial})
+	}
+	return states
+}
+
+// reconcile corrects a decided state by what the client reports.
+func (s *Scope) reconcile(k *KeyState, r *admin.ClientReport) {
+	reported := findReported(r.Overrides, k.Key)
+	k.InForce = k.Own
+	if reported != nil {
+		k.InForce = reported.InForce
+	}
+	if reported == nil || reported.Value != k.Value {
+		if k.State == pushconfig.Applied || k.InForce != k.Desired {
+			k.awaitPoll(r)
+		}
+		return
+	}
+	k.State = reported.State
+	k.Reason = reported.Reason
+	k.Own = reported.Own
+	if k.State == pushconfig.Pending && s.isIdle(k, r) {
+		k.State = Idle
+		k.Reason = idleReason
+		k.InForce = k.Desired // the next request carries it
+	}
+}
+
+func (k *KeyState) awaitPoll(r *admin.ClientReport) {
+	k.State = pushconfig.Pending
+	k.Reason = notPolledReason
+	k.NextPoll = r.At.Add(millis(r.IntervalMillis))
+}
+
+// isIdle reports whether a client still reported pending when an active client would have sent the
+// value. Every client reports pending right after its poll, so that report alone proves nothing.
+func (s *Scope) isIdle(k *KeyState, r *admin.ClientReport) bool {
+	interval := max(millis(r.IntervalMillis), s.Stored.Header.Interval())
+	wait := interval + requestGrace
+	switch {
+	case isGroupKey(k.Key):
+		if r.Member != "" || r.Withheld.ClientID != "" || k.InForce != k.Own {
+			return false // the old value stays effective at the coordinator
+		}
+		wait += interval + time.Minute
+	case k.Key != dynconfig.Acks:
+		wait += fetchWait(&r.Report)
+	}
+	user := dynconfig.User(r.User)
+	changed := latest(s.Stored.Header.At, r.Since)
+	for _, e := range []dynconfig.Entity{k.Source, user, user.Client(r.ClientID)} {
+		changed = latest(changed, s.changed[dynconfig.Target{Entity: e, Key: k.Key}])
+	}
+	return r.At.After(changed.Add(wait))
+}
+
+// fetchWait returns how long a fetch that is in flight can delay the next fetch.
+func fetchWait(r *pushconfig.Report) time.Duration {
+	value, _ := r.Config(dynconfig.FetchMaxWait)
+	if o := findReported(r.Overrides, dynconfig.FetchMaxWait); o != nil {
+		value = o.InForce
+	}
+	n, _ := strconv.ParseInt(value, 10, 32)
+	return millis(n)
+}
+
+// reportedSource returns the entity of an override that only the client's report mentions.
+func (s *Scope) reportedSource(r *pushconfig.Report, o pushconfig.Override) dynconfig.Entity {
+	user := dynconfig.Target{Entity: dynconfig.User(r.User), Key: o.Key}
+	client := dynconfig.Target{Entity: user.Entity.Client(grouping.ClientName(r)), Key: o.Key}
+	// A member that waits to rejoin after a removal reports no level.
+	if o.Entity == clientLevel || o.Entity == "" && s.changed[client].After(s.changed[user]) {
+		return client.Entity
+	}
+	return user.Entity
+}
+
+func isGroupKey(key string) bool {
+	return key == dynconfig.SessionTimeout || key == dynconfig.HeartbeatInterval
+}
+
+func isReportable(state pushconfig.State) bool {
+	return state != Silent && slices.Contains(States, state) // snapshots contain Idle
+}
+
+func millis(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
+
+func findState(states []KeyState, key string) *KeyState {
+	for i := range states {
+		if states[i].Key == key {
+			return &states[i]
+		}
+	}
+	return nil
+}
+
+func findReported(all []pushconfig.Override, key string) *pushconfig.Override {
+	for i := range all {
+		if all[i].Key == key && isReportable(all[i].State) {
+			return &all[i]
+		}
+	}
+	return nil
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -32,6 +33,8 @@ type options struct {
 	kind     pushconfig.Kind
 	noReport bool
 	strict   bool // about KIP-1233
+
+	applicationName string
 
 	hasAllowList bool
 	allowList    []string
@@ -99,6 +102,16 @@ func Principal(user string) Option {
 			o.fail("Principal(): must not be empty")
 		}
 	}
+}
+
+// ApplicationName sets the name under which operators see the client, overriding the default
+// of a name derived from the client ID. Clients with the same name and user are one
+// application. Overrides still address the user and client ID.
+//
+// An empty name selects the default. So does a name that looks like a credential or is longer
+// than [pushconfig.MaxApplicationName] bytes, and the client then logs a warning.
+func ApplicationName(name string) Option {
+	return func(o *options) { o.applicationName = strings.TrimSpace(name) }
 }
 
 // Acks is a value of acks.

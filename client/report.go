@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"fmt"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -26,6 +27,7 @@ func (a *agent) describe() pushconfig.Report {
 		Application: application(),
 		Since:       a.since,
 	}
+	r.ApplicationName = a.applicationName()
 	host, _ := os.Hostname()
 	r.Host, r.Withheld.Host = filterName(host, sensitive.CheckValue)
 	group := cmp.Or(kgox.Option[string](a.cl, kgo.ConsumerGroup), kgox.Option[string](a.cl, kgo.ShareGroup))
@@ -47,6 +49,19 @@ func (a *agent) describe() pushconfig.Report {
 	}
 	a.warnUnlisted(&r)
 	return r
+}
+
+// applicationName returns the stated name if it may be reported, and warns otherwise.
+func (a *agent) applicationName() string {
+	name, reason := filterName(a.o.applicationName, sensitive.CheckValue)
+	if len(name) > pushconfig.MaxApplicationName {
+		reason = fmt.Sprintf("value is longer than %d bytes", pushconfig.MaxApplicationName)
+	}
+	if reason != "" {
+		a.warn("ApplicationName", reason)
+		return ""
+	}
+	return name
 }
 
 // currentKind returns what the client has been used as so far. a.mu is held.

@@ -37,6 +37,11 @@ type Report struct {
 	// Withheld gives the reason for each name above that the sensitive filter removed.
 	Withheld Withheld `json:"withheld,omitzero"`
 
+	// ApplicationName is the name that the application states for itself, if any.
+	ApplicationName string `json:"applicationName,omitempty"`
+	// MainClass is the main class of a Java program, or the Start-Class with Spring Boot.
+	MainClass string `json:"mainClass,omitempty"`
+
 	// Partial is set if an allow-list limits Configs. A missing key is then unknown: the
 	// client may still have a value for it.
 	Partial bool `json:"partial,omitempty"`
@@ -105,6 +110,10 @@ func (r *Report) Config(key string) (string, bool) {
 // MaxReport is the size of the largest report that is written or read.
 const MaxReport = 64 << 10
 
+// MaxApplicationName is the limit, in bytes, of a report's ApplicationName and MainClass.
+// [ParseReport] drops a name that is longer or that looks like a credential.
+const MaxApplicationName = 200
+
 // maxListed is how many items all lists of a report have together. It bounds the memory: an
 // empty item takes 3 bytes in JSON and up to 100 in memory.
 const maxListed = 1000
@@ -127,5 +136,14 @@ func ParseReport(b []byte) (*Report, error) {
 	}
 	r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool { return c == sensitive.Clean{} })
 	r.normalizeWithheld()
+	r.ApplicationName = filterApplicationName(r.ApplicationName)
+	r.MainClass = filterApplicationName(r.MainClass)
 	return r, nil
+}
+
+func filterApplicationName(name string) string {
+	if name == "" || len(name) > MaxApplicationName || sensitive.CheckValue(name) != sensitive.NotSensitive {
+		return ""
+	}
+	return name
 }

@@ -22,6 +22,8 @@ import org.apache.kafka.common.metrics.MetricsReporter;
 public final class KcfgReporter implements MetricsReporter {
     /** What the names of kcfg's topics begin with. The default is the variable KCFG_TOPICS_PREFIX, or nothing. */
     public static final String TOPICS_PREFIX_CONFIG = "kcfg.topics.prefix";
+    /** The name under which operators see the client, at most 200 bytes. The default is derived from the client ID. */
+    public static final String APPLICATION_NAME_CONFIG = "kcfg.application.name";
 
     private Map<String, Object> configs;
     private MetricsReporter jmx;
@@ -31,6 +33,7 @@ public final class KcfgReporter implements MetricsReporter {
     @Override
     public void configure(Map<String, ?> originals) {
         configs = new HashMap<>(originals); // Kafka warns of unused keys only if its own map was not asked for them
+        originals.get(APPLICATION_NAME_CONFIG); // marks the key as used
         if (originals.get(TOPICS_PREFIX_CONFIG) == null)
             configs.put(TOPICS_PREFIX_CONFIG, System.getenv().getOrDefault("KCFG_TOPICS_PREFIX", ""));
         // From Kafka 4 on JMX is the default of this list. Naming only this class must not switch it off.

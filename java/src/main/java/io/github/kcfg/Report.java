@@ -4,6 +4,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.URL;
+import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -29,6 +30,7 @@ import org.apache.kafka.common.config.types.Password;
 /** What one client tells of itself, in the format of docs/topics.md. */
 final class Report {
     static final int MAX_BYTES = 64 << 10;
+    private static final int MAX_NAME_BYTES = 200;
     private static final String ASSIGNORS = "partition.assignment.strategy";
     private static final String CLASSIC_KEYS = "session.timeout.ms|heartbeat.interval.ms|" + ASSIGNORS;
     private static final String NO_SHARE_KEYS = CLASSIC_KEYS + "|auto\\..*|enable.auto.commit|group.(instance.id|protocol|remote.assignor)|isolation.level";
@@ -109,6 +111,8 @@ final class Report {
                 kafka.load(in);
         }
         return member("instance", instance) + member("kind", kind) + names(values) + member("application", application(Report.class.getClassLoader()))
+            + optionalName("applicationName", text(configs.get(KcfgReporter.APPLICATION_NAME_CONFIG)))
+            + optionalName("mainClass", MainClass.find())
             + ",\"software\":\"apache-kafka-java/" + kafka.getProperty("version", "unknown") + "\",\"since\":\"" + since + "\",\"configs\":" + entries;
     }
 
@@ -148,6 +152,20 @@ final class Report {
 
     private static String member(String name, String value) {
         return ",\"" + name + "\":\"" + (mayLeave(value) ? value : "") + "\"";
+    }
+
+    /** Returns a JSON field, or nothing if the name is empty or must be withheld. */
+    private static String optionalName(String field, String name) {
+        if (name.isEmpty())
+            return "";
+        String reason = Sensitive.reason(name, false);
+        if (name.getBytes(StandardCharsets.UTF_8).length > MAX_NAME_BYTES)
+            reason = "value is longer than " + MAX_NAME_BYTES + " bytes";
+        if (reason != null) {
+            Cluster.LOG.warn("kcfg: {} is not reported: {}", field, reason);
+            return "";
+        }
+        return "," + quote(field) + ":" + quote(name);
     }
 
     /** Returns the JSON fields that identify the client. A withheld name is empty, and "withheld" gives the reason. */

@@ -14,6 +14,8 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.jar.JarOutputStream;
+import java.util.jar.Manifest;
 
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -24,6 +26,29 @@ class ReportTest {
         for (int i = 0; i < pairs.length; i += 2)
             configs.put(pairs[i], pairs[i + 1]);
         return Report.of("kafka.consumer", configs).json("cluster", 1000);
+    }
+
+    @Test
+    void aStatedNameIsFilteredAndBounded() throws Exception {
+        assertTrue(report("kcfg.application.name", " Order API ").contains("\"applicationName\":\"Order API\""));
+        for (String name : Arrays.asList("", "password=hunter2", String.format("%0201d", 0)))
+            assertFalse(report("kcfg.application.name", name).contains("applicationName"), name);
+    }
+
+    @Test
+    void theMainClassComesFromTheCommandOrTheJar(@TempDir Path dir) throws Exception {
+        assertTrue(report().contains("\"mainClass\":\"org.apache.maven.surefire.booter.ForkedBooter\""));
+        assertEquals("a.Orders", MainClass.find("a.Orders hunter2", "lib.jar", null));
+        assertEquals("a.Orders", MainClass.find("shop/a.Orders", "", null));
+        assertEquals("", MainClass.find("deleted.jar hunter2", "deleted.jar", null));
+        Path jar = dir.resolve("my app.jar");
+        Manifest manifest = new Manifest();
+        manifest.getMainAttributes().putValue("Manifest-Version", "1.0");
+        for (String name : Arrays.asList("Main", "Start")) {
+            manifest.getMainAttributes().putValue(name + "-Class", name);
+            new JarOutputStream(Files.newOutputStream(jar), manifest).close();
+            assertEquals(name, MainClass.find(jar + " hunter2", jar.toString(), null));
+        }
     }
 
     @Test
@@ -85,6 +110,7 @@ class ReportTest {
             "Implementation-Title: orders", "Implementation-Version: 2.1.0"));
         try (URLClassLoader loader = new URLClassLoader(new URL[] {dir.toUri().toURL()})) {
             assertEquals("orders@v2.1.0", Report.application(loader));
+            assertEquals("com.example.Orders", MainClass.find("org.springframework.boot.loader.launch.JarLauncher", ".", loader));
         }
     }
 }

@@ -1,10 +1,11 @@
 // Package grouping says which clients are one application, as people think of them.
+// The definition is in docs/applications.md.
 package grouping
 
 import (
 	"cmp"
+	"path"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -16,24 +17,63 @@ var (
 	ofConnector = regexp.MustCompile(`^connector-(?:producer|consumer|adminclient|dlq-producer|dlq-adminclient)-(.+?)(?:-\d+)?$`)
 	numbered    = regexp.MustCompile(`^(.+)-\d{1,2}$`) // by Spring
 	madeUp      = regexp.MustCompile(`^(?:(?:.+-)?producer|consumer|consumer-.+|adminclient|.+-admin)-\d+$`)
+	jarVersion  = regexp.MustCompile(`-v?\d+\.\d.*$`)
 )
 
-// guess returns what people call the application of a client. That is its client id, unless Java
-// or a framework made that up. A name that is unsure holds only if another client has it too.
+// guess returns the name of a client's application. A name that is unsure is used only if
+// another client has it too.
 func guess(r *pushconfig.Report) (name string, unsure bool) {
-	if !strings.HasPrefix(r.Software, "apache-kafka-java/") {
-		return ClientName(r), false
+	switch {
+	case r.ApplicationName != "":
+		return r.ApplicationName, false
+	case r.ClientID == "kgo", r.ClientID == "" && (isJava(r) || r.Withheld.ClientID == ""):
+		return cmp.Or(program(r), ClientName(r)), false
+	case !isJava(r):
+		return withoutHost(ClientName(r), r), false
 	}
 	if m := ofConnector.FindStringSubmatch(r.ClientID); m != nil {
 		return m[1], false
 	}
 	if m := ofStreams.FindStringSubmatch(r.ClientID); m != nil {
-		return m[1], r.ClientID == m[1]+"-admin"
+		return withoutHost(m[1], r), r.ClientID == m[1]+"-admin"
 	}
-	if program, _, _ := strings.Cut(r.Application, "@"); program != "" && (r.ClientID == "" || madeUp.MatchString(r.ClientID)) {
-		return program, false
+	if name := program(r); name != "" && madeUp.MatchString(r.ClientID) {
+		return name, false
 	}
-	return numbered.ReplaceAllString(ClientName(r), "$1"), false
+	if name := withoutHost(r.ClientID, r); name != r.ClientID {
+		return name, false
+	}
+	name = numbered.ReplaceAllString(r.ClientID, "$1")
+	if host := shortHost(r); name != r.ClientID && name == workload(host) && numbered.MatchString(host) {
+		// On the pod orders-0, Spring's client orders-1 belongs with its client orders-0.
+		return withoutHost(host, r), false
+	}
+	return name, false
+}
+
+func isJava(r *pushconfig.Report) bool {
+	return strings.HasPrefix(r.Software, "apache-kafka-java/")
+}
+
+// executable returns the Go main package or the name of the Java program, without a version.
+func executable(r *pushconfig.Report) string {
+	name, _, _ := strings.Cut(r.Application, "@")
+	if isJava(r) {
+		return jarVersion.ReplaceAllString(name, "")
+	}
+	return name
+}
+
+// program identifies the client's program. Java needs both parts: unrelated programs share
+// the name app.jar, and others share the main class of a framework.
+func program(r *pushconfig.Report) string { return qualify(executable(r), r.MainClass) }
+
+// qualify returns "name (detail)", omitting a part that is empty or redundant.
+func qualify(name, detail string) string {
+	if name == "" || detail == "" || name == path.Base(detail) {
+		return cmp.Or(name, detail)
+	}
+	return name + " (" + detail + ")"
 }
 
 // ClientName returns the client ID. For a withheld ID it returns a placeholder with the most
@@ -55,30 +95,77 @@ type Key struct {
 // Name is what one client tells of its application.
 type Name struct {
 	key      Key
-	clientID string
+	clientID string // without the host name, if unsure is set
 	unsure   bool
+	// hostProgram is the program of a client that is named like its host.
+	hostProgram string
 }
 
-// NameOf returns that of a client.
+// NameOf returns the name of a client, for [Group].
 func NameOf(r *pushconfig.Report) Name {
 	name, unsure := guess(r)
-	return Name{Key{name, r.User}, r.ClientID, unsure}
+	n := Name{key: Key{name, r.User}, clientID: r.ClientID, unsure: unsure}
+	if unsure {
+		n.clientID = name + "-admin"
+	}
+	if r.ApplicationName == "" && strings.EqualFold(name, shortHost(r)) {
+		n.hostProgram = program(r)
+	}
+	return n
+}
+
+// BaseKey returns a key that does not change when a client starts or stops reporting a stated
+// name or a main class. Several applications can share it.
+func BaseKey(r *pushconfig.Report) Key {
+	base := *r
+	base.ApplicationName = ""
+	base.MainClass = ""
+	name, _ := guess(&base)
+	return Key{name, r.User}
 }
 
 // Group returns the clients of each application.
 func Group[C any](clients []C, nameOf func(C) Name) map[Key][]C {
+	names := make([]Name, len(clients))
+	for i, c := range clients {
+		names[i] = nameOf(c)
+	}
+	separateSharedHosts(names)
 	all := make(map[Key][]C)
-	for _, unsure := range []bool{false, true} {
-		for _, c := range clients {
-			if n := nameOf(c); n.unsure == unsure {
-				if unsure && !slices.ContainsFunc(all[n.key], func(other C) bool { return nameOf(other).clientID != n.key.Name }) {
-					n.key.Name = n.clientID
-				}
-				all[n.key] = append(all[n.key], c)
+	derived := make(map[Key]bool)
+	for i, n := range names {
+		if !n.unsure {
+			all[n.key] = append(all[n.key], clients[i])
+			derived[n.key] = derived[n.key] || n.clientID != n.key.Name
+		}
+	}
+	for i, n := range names {
+		if n.unsure {
+			if !derived[n.key] {
+				n.key.Name = n.clientID
 			}
+			all[n.key] = append(all[n.key], clients[i])
 		}
 	}
 	return all
+}
+
+// separateSharedHosts adds the program to a name such as "db" if different programs on the
+// host db use it. With a single program, the host is probably named after the service.
+func separateSharedHosts(names []Name) {
+	first := make(map[Key]string)
+	shared := make(map[Key]bool)
+	for _, n := range names {
+		if n.hostProgram != "" {
+			first[n.key] = cmp.Or(first[n.key], n.hostProgram)
+			shared[n.key] = shared[n.key] || first[n.key] != n.hostProgram
+		}
+	}
+	for i, n := range names {
+		if shared[n.key] {
+			names[i].key.Name = qualify(n.key.Name, n.hostProgram)
+		}
+	}
 }
 
 // IsName reports whether the values of a key differ among the clients of an application by their nature.

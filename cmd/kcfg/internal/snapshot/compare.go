@@ -46,8 +46,9 @@ type Change struct {
 func (s *Snapshot) Since(before *Snapshot) []Application {
 	out, both := []Application{}, maps.Clone(s.applications)
 	maps.Copy(both, before.applications)
+	families := make(map[grouping.Key]*family)
 	for key := range both {
-		if a := s.Application(key, before); a != nil {
+		if a := s.compare(key, before, families); a != nil {
 			out = append(out, *a)
 		}
 	}
@@ -60,17 +61,22 @@ func (s *Snapshot) Since(before *Snapshot) []Application {
 
 // Application compares one, nil if it is as it was. More or fewer clients are no change.
 func (s *Snapshot) Application(key grouping.Key, before *Snapshot) *Application {
+	return s.compare(key, before, make(map[grouping.Key]*family))
+}
+
+func (s *Snapshot) compare(key grouping.Key, before *Snapshot, families map[grouping.Key]*family) *Application {
 	was, is := before.applications[key], s.applications[key]
 	a := &Application{Key: key, State: Changed, Changes: []Change{}}
 	switch {
 	case slices.EqualFunc(was, is, func(x, y variant) bool { return x.clients == y.clients && alike(&x.Report, &y.Report) }):
 		return nil
-	case was == nil:
+	case was == nil && s.keysIn(before, key) == nil:
 		a.State = Added
-	case is == nil:
+	case is == nil && before.keysIn(s, key) == nil:
 		a.State, is = Gone, was
 	default:
-		if a.Changes = changes(was, is); a.Changes == nil {
+		a.Changes = s.familyOf(key, before, families).changesOf(is)
+		if a.Changes == nil {
 			return nil
 		}
 	}

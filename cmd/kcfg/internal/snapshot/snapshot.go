@@ -3,6 +3,7 @@
 //	file.go      the clients at one moment, as kcfg clients --output json prints them
 //	snapshot.go  the same by application, with clients that are alike counted once
 //	compare.go   the differences between two of these
+//	renamed.go   applications whose name differs between two snapshots
 //	days.go      one snapshot a day, in memory and in a directory
 package snapshot
 
@@ -19,6 +20,8 @@ type Snapshot struct {
 	Taken        time.Time
 	cluster      string // empty without a client
 	applications map[grouping.Key][]variant
+	identities   map[grouping.Key][]identity     // by base key
+	bases        map[grouping.Key][]grouping.Key // the base keys of each application
 }
 
 // variant stands for the clients of an application that are alike.
@@ -32,11 +35,19 @@ func alike(a, b *pushconfig.Report) bool {
 }
 
 // New returns a snapshot without clients.
-func New(taken time.Time) *Snapshot { return &Snapshot{taken, "", make(map[grouping.Key][]variant)} }
+func New(taken time.Time) *Snapshot {
+	return &Snapshot{
+		Taken:        taken,
+		applications: make(map[grouping.Key][]variant),
+		identities:   make(map[grouping.Key][]identity),
+		bases:        make(map[grouping.Key][]grouping.Key),
+	}
+}
 
 // Add adds a client to an application.
 func (s *Snapshot) Add(to grouping.Key, r *pushconfig.Report) {
 	s.cluster = r.Cluster
+	s.addIdentity(to, r)
 	all := s.applications[to]
 	for i := max(0, len(all)-8); i < len(all); i++ { // where each client is different, a longer search is in vain
 		if alike(&all[i].Report, r) {

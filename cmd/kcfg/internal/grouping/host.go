@@ -1,0 +1,111 @@
+package grouping
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"strings"
+
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+const separators = "-_.:@/# "
+
+var (
+	// Kubernetes generates suffixes without vowels. It truncates long names, which joins the two.
+	generatedPod = regexp.MustCompile(`^(.+?)(?:-[0-9a-f]{8,10}-[a-z0-9]{5}|(?:-[0-9b-df-hj-np-tv-xz]{4,10})?-[0-9b-df-hj-np-tv-xz]{5,15})$`)
+	ordinalHost  = regexp.MustCompile(`^(.+?)(?:(?:-\d+)+|-[a-z])$`)
+	machineName  = regexp.MustCompile(`^[0-9a-f]{12}$|\d.*\d|..[^v]\d$`)
+	domain       = regexp.MustCompile(`^(?:\.[a-z0-9-]+)*\.(?:local|localdomain|internal|svc|lan|com|net|org|io)\b`)
+	counters     = regexp.MustCompile(`(?:(?:^|[-_.:@/#])\d+)+$`)
+	firstNumbers = regexp.MustCompile(`^(?:[-_.:@/#]\d+)+[-_.:@/#]`)
+	processID    = regexp.MustCompile(`^[-_.:@/#](?:\d{3,}|\d+(?:[-_.:@/#]\d+)+)$`)
+	genericName  = regexp.MustCompile(`^(?:kafka|kgo|app|pod|client|producer|consumer|admin|worker|[-_.])*$`)
+)
+
+func shortHost(r *pushconfig.Report) string {
+	short, _, _ := strings.Cut(r.Host, ".")
+	return lowerASCII(short)
+}
+
+// lowerASCII preserves byte offsets, unlike strings.ToLower.
+func lowerASCII(s string) string {
+	b := []byte(s)
+	for i, c := range b {
+		if 'A' <= c && c <= 'Z' {
+			b[i] += 'a' - 'A'
+		}
+	}
+	return string(b)
+}
+
+// workload returns the part of a host name that replicas share, or "" if there is none.
+func workload(host string) string {
+	for _, pattern := range []*regexp.Regexp{generatedPod, ordinalHost} {
+		if m := pattern.FindStringSubmatch(host); len(m) > 1 && m[1] != "ip" {
+			return m[1]
+		}
+	}
+	return ""
+}
+
+// cutWord slices id around the last occurrence of a lowercase word between separators.
+func cutWord(id, word string) (before, after string, found bool) {
+	if word == "" {
+		return "", "", false
+	}
+	isBoundary := func(i int) bool {
+		return i < 0 || i == len(id) || strings.IndexByte(separators, id[i]) >= 0
+	}
+	lower := lowerASCII(id)
+	for i := strings.LastIndex(lower, word); i >= 0; i = strings.LastIndex(lower[:i], word) {
+		if isBoundary(i-1) && isBoundary(i+len(word)) {
+			return id[:i], id[i+len(word):], true
+		}
+	}
+	return "", "", false
+}
+
+// withoutHost removes the client's host name from id, with any process ID or counter.
+func withoutHost(id string, r *pushconfig.Report) string {
+	if strings.Contains(r.Host, ".") {
+		if before, after, found := cutWord(id, lowerASCII(r.Host)); found {
+			return nameAroundHost(before, after, r)
+		}
+	}
+	host := shortHost(r)
+	before, after, found := cutWord(id, host)
+	if !found {
+		return id
+	}
+	isMachine := workload(host) != "" || machineName.MatchString(host)
+	if strings.HasSuffix(before, "@") || isMachine && host != path.Base(executable(r)) {
+		return nameAroundHost(before, domain.ReplaceAllString(after, ""), r)
+	}
+	// A host name such as "db" may be an ordinary word of the ID, so it stays.
+	if processID.MatchString(after) {
+		return strings.TrimSuffix(id, after)
+	}
+	return id
+}
+
+// nameAroundHost builds a name from the parts of a client ID before and after the host name.
+func nameAroundHost(before, after string, r *pushconfig.Report) string {
+	before = counters.ReplaceAllString(strings.TrimRight(before, separators), "")
+	after = counters.ReplaceAllString(after, "")
+	after = firstNumbers.ReplaceAllString(after, "-")
+	if !genericName.MatchString(before) {
+		return before + after
+	}
+	host := shortHost(r)
+	service := workload(host)
+	detail := cmp.Or(r.MainClass, executable(r))
+	if service == "" {
+		if !genericName.MatchString(after) {
+			return strings.Trim(before+after, separators)
+		}
+		detail = cmp.Or(program(r), r.Group, host)
+	}
+	name := strings.Trim(before+"-"+service, separators) + after
+	return qualify(strings.Trim(name, separators), detail)
+}

@@ -1,4 +1,4 @@
-// Package layers keeps the imports of the library pointing in one direction.
+// Package layers keeps the imports of the library and the command pointing in one direction.
 package layers
 
 import (
@@ -16,9 +16,18 @@ import (
 
 const module = "github.com/kcfg-go/kcfg/"
 
+const command = "cmd/kcfg/internal/"
+
+// pure are the packages of the command that only compute.
+var pure = []string{command + "fleet", command + "plan"}
+
 // layers are the packages from the top down. One imports only those below it.
 var layers = []string{
-	"docs", "examples", "cmd/kcfg", "kcfgtest", "internal/bench", "internal/differential", "internal/integration", "internal/kafkatest", "internal/fakebroker", "internal/fakebroker/memnet",
+	"docs", "examples", "cmd/kcfg",
+	command + "days", command + "released", command + "cli", command + "serve", command + "demo", command + "plan",
+	command + "snapshot", command + "fleet", command + "grouping", command + "clientfile", command + "overridefile",
+	command + "connect", command + "rules", command + "output", command + "textfile",
+	"kcfgtest", "internal/bench", "internal/differential", "internal/integration", "internal/kafkatest", "internal/fakebroker", "internal/fakebroker/memnet",
 	"client", "admin", "internal/identifier", "internal/control", "internal/override", "internal/wire", "dynconfig", "pushconfig", "internal/kgox", "internal/panics", "sensitive", "errors",
 }
 
@@ -50,12 +59,15 @@ func TestImportsPointDown(t *testing.T) {
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		if strings.HasPrefix(p.ImportPath, module+"cmd/") || p.ImportPath == module+"internal/layers" {
+		if p.ImportPath == module+"internal/layers" {
 			continue
 		}
 		own := layer(p.ImportPath)
 		require.GreaterOrEqual(t, own, 0, "%s has no place in the list", p.ImportPath)
 		for _, path := range p.Imports {
+			if slices.Contains(pure, layers[own]) {
+				assert.NotRegexp(t, `^(github.com/spf13|net|os)(/|$)`, path, "%s must not use flags or I/O", p.ImportPath)
+			}
 			switch below := layer(path); {
 			case below >= 0:
 				assert.Greater(t, below, own, "%s must not import %s", p.ImportPath, path)

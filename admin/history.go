@@ -74,11 +74,9 @@ func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys
 		return nil, fmt.Errorf("client: confirm: %w", err)
 	}
 	return a.restore(ctx, c, "confirm", func(l control.Log) (out []dynconfig.Override, err error) {
-		for _, o := range l.All {
-			if o.Entity == e && o.Trial.Running(a.Now()) && (len(keys) == 0 || slices.Contains(keys, o.Key)) {
-				out = append(out, new(Alteration).apply(o, o.Trial.Value))
-			}
-		}
+		out, _ = confirmed(l.All, a.Now(), func(t dynconfig.Target) bool {
+			return t.Entity == e && (len(keys) == 0 || slices.Contains(keys, t.Key))
+		})
 		for _, k := range keys {
 			if !slices.ContainsFunc(out, func(o dynconfig.Override) bool { return o.Key == k }) {
 				return nil, fmt.Errorf("no trial of %s is running for %s: set the value instead", k, e)
@@ -89,6 +87,34 @@ func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys
 		}
 		return out, err
 	})
+}
+
+// ConfirmFunc is like Confirm for every running trial that match selects, across entities and in
+// one change. It fails if all selected trials have expired. If it selects no trial, as after an
+// earlier confirmation, it changes nothing and returns no error.
+func (a *Client) ConfirmFunc(ctx context.Context, c Change, match func(dynconfig.Target) bool) ([]Altered, error) {
+	return a.restore(ctx, c, "confirm", func(l control.Log) ([]dynconfig.Override, error) {
+		permanent, expired := confirmed(l.All, a.Now(), match)
+		if len(permanent) == 0 && len(expired) > 0 {
+			return nil, fmt.Errorf("the trial of %s for %s has expired; set the value instead", expired[0].Key, expired[0].Entity)
+		}
+		return permanent, nil
+	})
+}
+
+// confirmed returns the selected running trials as permanent overrides, and the expired trials.
+func confirmed(all []dynconfig.Override, now time.Time, match func(dynconfig.Target) bool) (permanent, expired []dynconfig.Override) {
+	for _, o := range all {
+		if o.Trial == nil || !match(o.Target()) {
+			continue
+		}
+		if o.Trial.Running(now) {
+			permanent = append(permanent, new(Alteration).apply(o, o.Trial.Value))
+		} else {
+			expired = append(expired, o)
+		}
+	}
+	return permanent, expired
 }
 
 // Suspend returns every client to its own values, or ends that. It does not look at

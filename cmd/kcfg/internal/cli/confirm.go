@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -34,28 +35,19 @@ func (a *app) confirmVerb() *cobra.Command {
 	var agreed consent
 	cmd := &cobra.Command{
 		Use: "confirm", Short: "Make a trial permanent, for all clients", Args: cobra.NoArgs,
-		Long: `Confirm makes the values of trials permanent, for all clients that they are set for.`,
+		Long: `Confirm makes the values of trials permanent, for all clients that they are set for.
+It fails if the trials have already expired.`,
 		Example: `  kcfg confirm --client-id orders-fulfillment
   kcfg confirm --yes --reason "no member was lost for an hour"`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.change(cmd.Context(), &agreed, func(_ context.Context, s session, f *cluster) (*proposal, error) {
-				var all []admin.Alteration
-				for _, o := range f.All {
-					if o.Trial == nil || !chosen.has(o.Entity) {
-						continue
-					}
-					if n := len(all); n == 0 || all[n-1].Entity != o.Entity {
-						all = append(all, admin.Alteration{Entity: o.Entity, Set: make(map[string]string)})
-					}
-					one := &all[len(all)-1]
-					if o.Trial.Value == nil {
-						one.Delete = append(one.Delete, o.Key)
-					} else {
-						one.Set[o.Key] = *o.Trial.Value
-					}
-				}
 				return &proposal{apply: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
-					return s.AlterOverrides(ctx, c, all...)
+					for _, o := range f.All { // never confirm only a part of the plan
+						if chosen.has(o.Entity) && o.Trial != nil && !o.Trial.Running(s.Now()) {
+							return nil, fmt.Errorf("nothing was changed: the trial of %s for %s has just expired; set the value instead", o.Key, o.Entity)
+						}
+					}
+					return s.ConfirmFunc(ctx, c, func(t dynconfig.Target) bool { return chosen.has(t.Entity) })
 				}}, nil
 			})
 		},

@@ -64,7 +64,7 @@ func (c *consent) refusal(p *planView) error {
 	case c.maxClients >= 0 && clients > c.maxClients:
 		return fmt.Errorf("nothing was changed: it concerns %s, and --max-clients is %d", count(clients, "client"), c.maxClients)
 	case p.Question != "" && c.unasked():
-		return fmt.Errorf("nothing was changed: %s: run it without --yes, or without --percent", p.Question)
+		return fmt.Errorf("nothing was changed: %s. To accept that, run the command without --yes, or omit --percent", p.Question)
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (a *app) agree(ctx context.Context, c *consent, p *planView) error {
 		return errors.New("nothing was changed, since there is no terminal to ask on: add --yes")
 	}
 	answer, question := "yes", "Do it? Type yes: "
-	if p.Cluster != "" && (len(p.Groups) > 0 || p.AffectedClients() > manyClients) {
+	if p.Cluster != "" && (p.Rebalances() || p.AffectedClients() > manyClients) {
 		answer, question = p.Cluster, "Do it? Type the name of the cluster, "+output.Quote(p.Cluster)+": "
 	}
 	fmt.Fprint(a.errOut, question)

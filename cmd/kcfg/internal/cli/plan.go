@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
@@ -21,18 +22,23 @@ type planView struct {
 	Progress   []progress        `json:"progress,omitzero"` // after a watch
 	Suspension *admin.Suspension `json:"suspension,omitempty"`
 
-	switches bool     // the command suspends or resumes
-	forced   []string // guards named in --force
+	delay    time.Duration // until the change is effective
+	interval time.Duration // between polls
+	switches bool          // the command suspends or resumes
+	forced   []string      // guards named in --force
 }
 
 func newPlanView(f *cluster, changed []dynconfig.Override) *planView {
-	return &planView{
+	p := &planView{
 		Cluster:    cmp.Or(f.Header.Name, f.Header.Cluster),
 		Suspended:  f.Header.Suspended,
 		Changes:    plannedChanges(changed),
 		Plan:       plan.New(f.forPlan(), changed),
 		Suspension: f.Suspension,
+		interval:   f.Header.Interval(),
 	}
+	p.delay = p.Start.Sub(f.now.Truncate(time.Second))
+	return p
 }
 
 type plannedChange struct {

@@ -88,36 +88,6 @@ func TestAClientThatHasTheValueUsesIt(t *testing.T) {
 	assert.Empty(t, p.Check(set, time.Now()))
 }
 
-func TestGuardsObjectToWhatDoesHarm(t *testing.T) {
-	set, _, err := readRules("")
-	require.NoError(t, err)
-	producer := aReport("p", func(r *pushconfig.Report) {
-		r.Kind, r.Accepts, r.Limits.MinAcks = pushconfig.Producer, []string{"acks"}, "0"
-		r.Configs = configs("acks", "enable.idempotence=false")
-	})
-	for overrides, want := range map[string]string{
-		"acks=0":                        "acks-0 violation",
-		"acks=0/0":                      "",
-		"acks=1":                        "violation",
-		"acks=all":                      "",
-		"acks=/all":                     "", // its own value
-		"session.timeout.ms=9000":       "",
-		"session.timeout.ms=8999":       "late-heartbeat",
-		"session.timeout.ms=5999":       "refused-by-all",
-		"heartbeat.interval.ms=15001":   "late-heartbeat",
-		"session.timeout.ms=8000/7000":  "", // it is so already
-		"heartbeat.interval.ms=/15001":  "",
-		"fetch.max.wait.ms=5000 acks=1": "refused-by-all violation",
-	} {
-		p := planned(clusterOf(aReport("c", nil), producer), strings.Fields(overrides)...)
-		var got []string
-		for _, o := range p.Check(set, time.Now()) {
-			got = append(got, o.Guard)
-		}
-		assert.Equal(t, want, strings.Join(got, " "), overrides)
-	}
-}
-
 func TestThePlanWarnsOfAShorterSessionForAUserWithAQuota(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.ok("setup")

@@ -42,18 +42,12 @@ func (p *planView) table(t *output.Table) {
 	if more := len(p.Groups) - most; more > 0 {
 		t.Line("So do %s more: --output json names them.", count(more, "group"))
 	}
-	if !p.End.IsZero() {
-		again := ""
-		if len(p.Groups) > 0 && slices.ContainsFunc(p.Changes, func(c plannedChange) bool { return c.Key == dynconfig.SessionTimeout && c.override.Trial != nil }) {
-			again = ", with another rebalance"
-		}
-		t.Line("The last client has it at %s. At %s what stood before the trial comes back by itself%s.", moment(p.Start), moment(p.End), again)
+	if p.WithheldMembers > 0 {
+		t.Line("Groups with withheld names rebalance once: at least %s.", count(p.WithheldMembers, "member"))
 	}
-	for _, e := range p.TrialEnds {
-		t.Line("When a trial ends at %s, %s of %s goes from %s to %s.", moment(e.At), e.Key, count(e.Clients, "client"), output.Quote(e.From), output.Quote(e.To))
-	}
-	if p.Suspended && !p.switches {
-		t.Line("Clients do all this only after kcfg resume.")
+	p.timeline(t)
+	if p.Uncertain > 0 {
+		t.Line("The effect on %s is uncertain, because it depends on a withheld user or client ID.", count(p.Uncertain, "client"))
 	}
 	if p.Unseen > 0 {
 		t.Line("Their groups have %s without a report, which may get it too.", count(p.Unseen, "member"))
@@ -65,7 +59,7 @@ func (p *planView) table(t *output.Table) {
 		t.Line("Warning: user %s has a quota. A consumer that is throttled for longer than its session timeout is evicted from its group.", output.Quote(user))
 	}
 	if p.Question != "" {
-		t.Line("Mind that %s.", p.Question)
+		t.Line("Warning: %s.", p.Question)
 	}
 	t.Line("Clients that start later get the change too.")
 	for _, o := range p.Objections {
@@ -74,6 +68,29 @@ func (p *planView) table(t *output.Table) {
 		} else {
 			t.Line("Not without --force %s: %s", o.Guard, o.Why)
 		}
+	}
+}
+
+// timeline prints when the change is effective and when trials end.
+func (p *planView) timeline(t *output.Table) {
+	switch {
+	case p.Start.IsZero(): // only quotas change
+	case p.Suspended && !p.switches:
+		t.Line("The change is effective only after kcfg resume, and then within %v.", p.delay)
+	case p.Clients == nil:
+		t.Line("The change is effective within %v (by %s if made now), assuming that clients poll every %v.", p.delay, moment(p.Start), p.interval)
+	default:
+		t.Line("The change is effective within %v (by %s if made now).", p.delay, moment(p.Start))
+	}
+	if !p.End.IsZero() {
+		again := ""
+		if p.Rebalances() && slices.ContainsFunc(p.Changes, func(c plannedChange) bool { return c.Key == dynconfig.SessionTimeout && c.override.Trial != nil }) {
+			again = ", with another rebalance"
+		}
+		t.Line("At %s the trial ends and clients roll back automatically%s.", moment(p.End), again)
+	}
+	for _, e := range p.TrialEnds {
+		t.Line("When a trial ends at %s, %s of %s goes from %s to %s.", moment(e.At), e.Key, count(e.Clients, "client"), output.Quote(e.From), output.Quote(e.To))
 	}
 }
 
@@ -103,6 +120,9 @@ func changesTable(t *output.Table, all []plannedChange) {
 
 // clientsTable counts the clients that do the same.
 func (p *planView) clientsTable(t *output.Table) {
+	if len(p.Clients) == 0 && p.Uncertain > 0 {
+		return
+	}
 	if len(p.Clients) == 0 {
 		t.Line("No client that reports does anything else then.")
 		return

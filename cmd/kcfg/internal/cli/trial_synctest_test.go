@@ -29,6 +29,8 @@ func TestTheLastOfSeveralChangesDependsOnThoseBefore(t *testing.T) {
 		"another end":                {[]string{"alter --user alice --set heartbeat.interval.ms=2005 --percent 99", "alter --user alice --set heartbeat.interval.ms=2005 --for 1h"}, "Done", codeDone},
 		"no percentage helps":        {[]string{"alter --user alice --set fetch.min.bytes=5 --percent 1"}, "no client would use it", codeFailed},
 		"undo after a trial":         {[]string{"alter --user alice --set heartbeat.interval.ms=2005", "alter --user alice --set heartbeat.interval.ms=2006 --for 5m", "wait", "undo"}, "2005  -\n", codeDone},
+		"confirm after a trial":      {[]string{"alter --user alice --set heartbeat.interval.ms=2006 --for 5m", "wait", "confirm"}, "has expired", codeFailed},
+		"a change while suspended":   {[]string{"suspend", "alter --user alice --set heartbeat.interval.ms=2006"}, "after kcfg resume, and then within 1m0s", codeDone},
 		"history after a trial":      {[]string{"alter --user alice --set heartbeat.interval.ms=2006 --for 5m", "wait", "history"}, " ended\n", codeDone},
 		"undo without what it undid": {[]string{"alter --topic _kcfg_dynamic_configs --set retention.ms=-1", "alter --user alice --set heartbeat.interval.ms=2005", "undo", "compact", "undo"}, "no change of yours", codeFailed},
 		"quotas are not undone":      {[]string{"alter --user alice --set heartbeat.interval.ms=2005 --set producer_byte_rate=5"}, "but not the quotas", codeDone},
@@ -98,5 +100,17 @@ func TestTheTimeOfATrialBeginsWithTheAnswer(t *testing.T) {
 		require.Equal(t, codeDone, r.code, r.err)
 		time.Sleep(9 * time.Minute)
 		assert.Contains(t, w.ok("describe", "--user", "alice"), "2005")
+	})
+}
+
+func TestConfirmChangesNothingIfATrialExpiresBeforeTheAnswer(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.ok("setup", "--interval", "1m")
+		w.report(aReport("one", nil))
+		w.ok(words("alter --user alice --set heartbeat.interval.ms=2005 --for 10m --yes")...)
+		w.ok(words("alter --user alice --set session.timeout.ms=60000 --for 5h --yes")...)
+		r := w.asked(slowly{func() { time.Sleep(time.Hour) }, strings.NewReader("yes\n")}, "confirm")
+		assert.Equal(t, codeFailed, r.code)
+		assert.Contains(t, r.err, "has just expired")
 	})
 }

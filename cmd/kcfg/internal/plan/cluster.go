@@ -16,8 +16,9 @@ type Cluster struct {
 	Now     time.Time            // the brokers' time
 }
 
-// EffectiveBy returns when the last client has the change of a key. They look for it once an
-// interval; for a session timeout, groups join again within a minute of the next.
+// EffectiveBy returns when a change of a key, made now, is effective on every healthy client.
+// Clients poll once per interval. For a session timeout, a member may then wait another interval
+// and a minute before it rejoins: older clients always do, and current clients after a late poll.
 func (cluster *Cluster) EffectiveBy(key string) time.Time {
 	interval := cluster.Header.Interval()
 	if key == dynconfig.SessionTimeout {
@@ -64,5 +65,9 @@ func later(x, y time.Time) time.Time {
 // matches reports whether an override of an entity is for a client.
 func matches(c *admin.ClientReport, e dynconfig.Entity) bool {
 	id, one := e.ClientID()
-	return c.User == e.User() && (!one || c.ClientID == id)
+	return c.User == e.User() && (!one || hasClientID(c, id))
+}
+
+func hasClientID(c *admin.ClientReport, id string) bool {
+	return c.ClientID == id && c.Withheld.ClientID == ""
 }

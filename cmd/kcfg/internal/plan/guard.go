@@ -87,7 +87,7 @@ func acksZeroPercent(s dynconfig.Setting) (percent int) {
 // heartbeatIsLate reports whether a client's heartbeats are more than a third of its session apart with
 // overrides.
 func heartbeatIsLate(c *admin.ClientReport, all []dynconfig.Override, now time.Time) bool {
-	values := dynconfig.Decide(&c.Report, all, now).Values
+	values := decide(c, all, now).Values
 	millis := func(key string) int {
 		if v, ok := values[key]; ok {
 			return int(v)

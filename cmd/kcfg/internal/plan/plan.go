@@ -19,7 +19,11 @@ type Plan struct {
 	Groups  []Group  `json:"groups,omitzero"` // that rebalance
 	// Unseen counts the members of their groups that do not report.
 	Unseen int `json:"unseenMembers,omitempty"`
-	// Question is why --yes is no answer.
+	// Uncertain counts the clients for which the effect depends on a name that they withhold.
+	Uncertain int `json:"uncertainClients,omitempty"`
+	// WithheldMembers counts the clients that rebalance a group whose name they withhold.
+	WithheldMembers int `json:"withheldGroupMembers,omitempty"`
+	// Question explains why a trial is larger than requested. It needs an interactive answer.
 	Question  string     `json:"question,omitempty"`
 	TrialEnds []TrialEnd `json:"trialEnds,omitzero"`
 	// Uncovered are the rules of severity error that clients violate again with their own values.
@@ -31,9 +35,10 @@ type Plan struct {
 	End        time.Time   `json:"end,omitzero"`
 	Objections []Objection `json:"objections,omitzero"`
 
-	changed []dynconfig.Override
-	kept    map[string]bool // keys whose new value a client has already
-	late    int             // clients whose heartbeats would be late, now or after a trial
+	changed  []dynconfig.Override
+	affected int             // reporting clients that change or are uncertain
+	kept     map[string]bool // keys whose new value a client has already
+	late     int             // clients whose heartbeats would be late, now or after a trial
 }
 
 // Client is the effect of a change on one key of one client.
@@ -43,6 +48,8 @@ type Client struct {
 	Group    string `json:"group,omitempty"`
 	Now      string `json:"now"` // in force
 	pushconfig.Override
+
+	Withheld pushconfig.Withheld `json:"withheld,omitzero"`
 
 	was, then *admin.ClientReport // with the states of all overrides
 }
@@ -55,49 +62,90 @@ type Group struct {
 	Cooperative bool `json:"cooperative"`
 }
 
-// New returns what clients do once overrides are changed. changed has them with the
-// settings before.
+// New returns the plan for changed overrides, which hold their previous settings in Before.
 func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 	p := Plan{TrialEnds: trialEnds(cluster, changed), changed: changed, kept: make(map[string]bool)}
-	before, after := cluster.with(changed, true), cluster.with(changed, false)
 	if cluster.Clients != nil {
 		p.Clients = []Client{}
 	}
-	moments := cluster.decisionTimes(after)
+	before, after := cluster.with(changed, true), cluster.with(changed, false)
+	times := cluster.decisionTimes(after)
 	for i := range cluster.Clients {
-		was, then := cluster.Clients[i], cluster.Clients[i]
-		if slices.ContainsFunc(moments, func(at time.Time) bool {
-			return heartbeatIsLate(&was, after, at) && !heartbeatIsLate(&was, before, at) && !heartbeatIsLate(&was, nil, at) // its own values are the application's choice
-		}) {
+		c := &cluster.Clients[i]
+		becomesLate := func(at time.Time) bool { // configured values are the application's choice
+			return heartbeatIsLate(c, after, at) && !heartbeatIsLate(c, before, at) && !heartbeatIsLate(c, nil, at)
+		}
+		if slices.ContainsFunc(times, becomesLate) {
 			p.late++
 		}
-		was.Overrides, then.Overrides = dynconfig.Decide(&was.Report, before, cluster.Now).States, dynconfig.Decide(&then.Report, after, cluster.Now).States
-		for _, key := range dynconfig.Keys() {
-			own, _ := was.Config(key)
-			old, next := pushconfig.Override{Key: key, InForce: own}, pushconfig.Override{Key: key, State: pushconfig.Applied, InForce: own, Own: own}
-			if o := find(was.Overrides, key); o != nil {
-				old = *o
-			}
-			o := find(then.Overrides, key)
-			if o != nil {
-				next = *o
-			}
-			if next != old && (o != nil || old.InForce != own) {
-				p.Clients = append(p.Clients, Client{was.ClientID, was.Instance, was.Group, old.InForce, next, &was, &then})
-			}
-			p.kept[key] = p.kept[key] || next == old && o != nil && o.State == pushconfig.Applied && slices.ContainsFunc(changed, func(c dynconfig.Override) bool {
-				return c.Key == key && matches(&was, c.Entity) && newValue(c.Setting) == o.Value
-			})
+		changes := p.addClient(predict(c, before, cluster.Now), predict(c, after, cluster.Now))
+		uncertain := slices.ContainsFunc(changed, func(o dynconfig.Override) bool { return isUncertain(c, o) })
+		if uncertain {
+			p.Uncertain++
+		}
+		if changes || uncertain {
+			p.affected++
 		}
 	}
-	for _, o := range changed {
+	p.addTimes(cluster)
+	p.addGroups()
+	return p
+}
+
+// AffectedClients returns how many clients the change may affect.
+func (p *Plan) AffectedClients() int { return p.affected + p.Unseen }
+
+// Rebalances reports whether the change rebalances a group.
+func (p *Plan) Rebalances() bool { return len(p.Groups) > 0 || p.WithheldMembers > 0 }
+
+// predict returns the report that a client would send with the given overrides.
+func predict(c *admin.ClientReport, all []dynconfig.Override, now time.Time) *admin.ClientReport {
+	predicted := *c
+	predicted.Overrides = decide(c, all, now).States
+	return &predicted
+}
+
+// addClient adds each key that differs between two predictions, and reports whether any does.
+func (p *Plan) addClient(was, then *admin.ClientReport) (changes bool) {
+	for _, key := range dynconfig.Keys() {
+		old, next := find(was.Overrides, key), find(then.Overrides, key)
+		switch {
+		case next == nil && (old == nil || old.InForce == old.Own):
+			continue
+		case next == nil:
+			next = &pushconfig.Override{Key: key, State: pushconfig.Applied, InForce: old.Own, Own: old.Own}
+		case old == nil:
+			old = &pushconfig.Override{InForce: next.Own}
+		case *old == *next:
+			setsValue := func(o dynconfig.Override) bool {
+				return o.Key == key && matches(was, o.Entity) && newValue(o.Setting) == next.Value
+			}
+			if next.State == pushconfig.Applied && slices.ContainsFunc(p.changed, setsValue) {
+				p.kept[key] = true
+			}
+			continue
+		}
+		changes = true
+		p.Clients = append(p.Clients, Client{
+			ClientID: was.ClientID, Instance: was.Instance, Group: was.Group, Withheld: was.Withheld,
+			Now: old.InForce, Override: *next, was: was, then: then,
+		})
+	}
+	return changes
+}
+
+func (p *Plan) addTimes(cluster *Cluster) {
+	for _, o := range p.changed {
 		p.Start = later(p.Start, cluster.EffectiveBy(o.Key))
 		if o.Trial.Running(cluster.Now) {
 			p.End = later(p.End, o.Trial.Until)
 		}
 	}
-	p.addGroups()
-	return p
+	for _, c := range p.Clients {
+		// After the interval is shortened, a client keeps the old interval until its next poll.
+		extra := time.Duration(c.was.IntervalMillis)*time.Millisecond - cluster.Header.Interval()
+		p.Start = later(p.Start, cluster.EffectiveBy(c.Key).Add(max(0, extra)))
+	}
 }
 
 // newValue returns the value that clients get first, empty for their own.
@@ -116,12 +164,19 @@ func newValue(s dynconfig.Setting) string {
 func (p *Plan) addGroups() {
 	at := make(map[string]int)
 	for _, c := range p.Clients {
-		if c.Key != dynconfig.SessionTimeout || c.Group == "" || c.Now == c.InForce {
+		if c.Key != dynconfig.SessionTimeout || c.Now == c.InForce {
+			continue
+		}
+		if c.Withheld.Group != "" {
+			p.WithheldMembers++
+		}
+		if c.Group == "" {
 			continue
 		}
 		i, known := at[c.Group]
 		if !known {
-			i, p.Groups = len(p.Groups), append(p.Groups, Group{Name: c.Group, Cooperative: true})
+			i = len(p.Groups)
+			p.Groups = append(p.Groups, Group{Name: c.Group, Cooperative: true})
 			at[c.Group] = i
 		}
 		strategies, _ := c.was.Config("partition.assignment.strategy")
@@ -130,15 +185,6 @@ func (p *Plan) addGroups() {
 		}
 		p.Groups[i].Members++
 	}
-}
-
-// AffectedClients returns how many clients may do something else.
-func (p *Plan) AffectedClients() int {
-	instances := make(map[string]bool)
-	for _, c := range p.Clients {
-		instances[c.Instance] = true
-	}
-	return len(instances) + p.Unseen
 }
 
 func find(all []pushconfig.Override, key string) *pushconfig.Override {

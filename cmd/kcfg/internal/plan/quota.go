@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -13,7 +14,7 @@ import (
 // Throttling delays heartbeats, so a short session can evict their consumers.
 func (p *Plan) AddQuotas(quotas []kadm.DescribedClientQuota) {
 	for _, c := range p.Clients {
-		limits := func(q kadm.DescribedClientQuota) bool { return quotaApplies(q, c.was.User, c.ClientID) }
+		limits := func(q kadm.DescribedClientQuota) bool { return quotaApplies(q, c.was) }
 		if shortensSession(c) && slices.ContainsFunc(quotas, limits) {
 			p.UsersWithQuota = append(p.UsersWithQuota, c.was.User)
 		}
@@ -34,9 +35,12 @@ func shortensSession(c Client) bool {
 }
 
 // quotaApplies reports whether a quota covers a client, by name or as a default.
-func quotaApplies(q kadm.DescribedClientQuota, user, clientID string) bool {
-	names := map[string]string{"user": user, "client-id": clientID}
+func quotaApplies(q kadm.DescribedClientQuota, c *admin.ClientReport) bool {
+	names := map[string]string{"user": c.User, "client-id": c.ClientID}
 	for _, component := range q.Entity {
+		if component.Type == "client-id" && c.Withheld.ClientID != "" {
+			continue // any client ID may match
+		}
 		name, ok := names[component.Type]
 		if !ok || component.Name != nil && *component.Name != name {
 			return false

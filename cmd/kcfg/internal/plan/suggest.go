@@ -11,14 +11,19 @@ import (
 
 // Alternative returns the nearest value that a client can use instead of a refused one, or "".
 func Alternative(c *pushconfig.Report, o pushconfig.Override, now time.Time) string {
+	return cmp.Or(usableValues(c, o, now)...)
+}
+
+// usableValues returns the values that a client can use instead of a refused one, the nearest first.
+func usableValues(c *pushconfig.Report, o pushconfig.Override, now time.Time) (values []string) {
 	for _, value := range nearestValues(c, o) {
 		try := dynconfig.Override{Entity: dynconfig.User(c.User), Key: o.Key, Setting: dynconfig.Setting{Standing: &value}}
 		got := dynconfig.Decide(c, []dynconfig.Override{try}, now).States
 		if value != o.Own && got[0].State == pushconfig.Applied {
-			return value
+			values = append(values, value)
 		}
 	}
-	return ""
+	return values
 }
 
 // nearestValues returns values to try instead of a refused one, the nearest first.

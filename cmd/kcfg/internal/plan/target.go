@@ -8,70 +8,109 @@ import (
 	"strings"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// entities returns whose clients are meant. A user who is not named is the one whose clients
-// have the client id.
+// entities returns the entities that the request addresses. If it names no user, the users are
+// taken from the reports.
 func (r *Request) entities(clients []admin.ClientReport) ([]dynconfig.Entity, error) {
-	id := r.ClientID
-	var users []string
-	if r.User != nil {
-		users = []string{*r.User}
-	} else {
-		for _, c := range clients {
-			if c.User != "" && (id == nil || c.ClientID == *id) {
-				users = append(users, c.User)
-			}
-		}
-	}
-	slices.Sort(users)
-	users = slices.Compact(users)
-	switch {
-	case len(users) == 0 && id == nil:
-		return nil, errors.New("no client that reports knows its user")
-	case len(users) == 0:
-		return nil, fmt.Errorf("no client that reports has the client id %s, so its --user is missing%s",
-			output.Quote(*id), didYouMean(*id, clients, func(c *admin.ClientReport) string { return output.Quote(c.ClientID) }))
-	case len(users) > 1 && !r.AllUsers:
-		return nil, fmt.Errorf("the users %q and more have clients with the client id %s: add --user, or --all-users", users[:2], output.Quote(*id))
+	users, err := r.users(clients)
+	if err != nil {
+		return nil, err
 	}
 	out := make([]dynconfig.Entity, len(users))
 	for i, name := range users {
 		out[i] = dynconfig.User(name)
-		if id != nil {
-			out[i] = out[i].Client(*id)
+		if r.ClientID != nil {
+			out[i] = out[i].Client(*r.ClientID)
 		}
 	}
 	return out, nil
 }
 
-// CheckTarget returns what a guard says if no client reports that an entity is for.
+func (r *Request) users(clients []admin.ClientReport) ([]string, error) {
+	if r.User != nil {
+		return []string{*r.User}, nil
+	}
+	var users []string
+	for _, c := range clients {
+		if c.User != "" && r.selectsID(&c) {
+			users = append(users, c.User)
+		}
+	}
+	slices.Sort(users)
+	users = slices.Compact(users)
+	if len(users) == 0 {
+		return nil, r.noUserError(clients)
+	}
+	if len(users) > 1 && !r.AllUsers {
+		return nil, fmt.Errorf("the users %q and more have clients with the client id %s: add --user, or --all-users", users[:2], output.Quote(*r.ClientID))
+	}
+	return users, nil
+}
+
+func (r *Request) selectsID(c *admin.ClientReport) bool {
+	return r.ClientID == nil || hasClientID(c, *r.ClientID)
+}
+
+// noUserError explains why the reports name no user for the request.
+func (r *Request) noUserError(clients []admin.ClientReport) error {
+	var ids []string
+	for _, c := range clients {
+		switch {
+		case r.selectsID(&c) && c.Withheld.User != "":
+			return errors.New("the matching clients withhold their user name; add --user")
+		case r.selectsID(&c):
+			return errors.New("the matching clients report no user. " + fleet.UnknownUser)
+		case c.Withheld.ClientID == "":
+			ids = append(ids, output.Quote(c.ClientID))
+		}
+	}
+	if r.ClientID == nil {
+		return errors.New("no client that reports knows its user")
+	}
+	id := output.Quote(*r.ClientID)
+	return fmt.Errorf("no client reports the client ID %s, so --user is required%s", id, didYouMean(id, ids))
+}
+
+// CheckTarget objects if no reporting client matches the entity.
 func CheckTarget(e dynconfig.Entity, clients []admin.ClientReport) []Objection {
 	if clients == nil || hasClient(e, clients) {
 		return nil
 	}
-	text := entityText(e)
-	return []Objection{{unknownTarget, "no client that reports has " + text + didYouMean(text, clients, func(c *admin.ClientReport) string {
-		like := dynconfig.User(c.User)
-		if _, one := e.ClientID(); one {
-			like = like.Client(c.ClientID)
+	id, hasID := e.ClientID()
+	var names []string
+	var note string
+	for _, c := range clients {
+		switch {
+		case mayMatch(&c, e):
+			note = cmp.Or(note, "A client that withholds its user or client ID may still match.")
+		case c.User == "":
+			if c.Withheld.User == "" && (!hasID || hasClientID(&c, id)) {
+				note = fleet.UnknownUser
+			}
+		case !hasID:
+			names = append(names, entityText(dynconfig.User(c.User)))
+		case c.Withheld.ClientID == "":
+			names = append(names, entityText(dynconfig.User(c.User).Client(c.ClientID)))
 		}
-		return entityText(like)
-	})}}
+	}
+	hint := didYouMean(entityText(e), names)
+	if note != "" {
+		hint = cmp.Or(hint, ".") + " " + note
+	}
+	return []Objection{{unknownTarget, "no client that reports has " + entityText(e) + hint}}
 }
 
-// didYouMean returns a question for the names of clients that are most like a wrong one.
-func didYouMean(wrong string, clients []admin.ClientReport, name func(*admin.ClientReport) string) string {
-	names := make([]string, len(clients))
-	for i := range clients {
-		names[i] = name(&clients[i])
-	}
-	slices.SortFunc(names, func(x, y string) int { return cmp.Or(similarity(wrong, y)-similarity(wrong, x), cmp.Compare(x, y)) })
-	if names = slices.Compact(names); len(names) == 0 {
+// didYouMean suggests up to three of the names that are most similar to a wrong name.
+func didYouMean(wrong string, names []string) string {
+	if len(names) == 0 {
 		return ""
 	}
+	slices.SortFunc(names, func(x, y string) int { return cmp.Or(similarity(wrong, y)-similarity(wrong, x), cmp.Compare(x, y)) })
+	names = slices.Compact(names)
 	return ": did you mean " + strings.Join(names[:min(3, len(names))], " or ") + "?"
 }
 

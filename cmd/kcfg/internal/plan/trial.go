@@ -32,8 +32,8 @@ func trialEnds(cluster *Cluster, changed []dynconfig.Override) (out []TrialEnd) 
 			continue
 		}
 		for i, at := range moments[1:] {
-			then := dynconfig.Decide(&c.Report, after, at).States
-			for _, was := range dynconfig.Decide(&c.Report, after, moments[i]).States {
+			then := decide(&c, after, at).States
+			for _, was := range decide(&c, after, moments[i]).States {
 				if to := cmp.Or(find(then, was.Key), &pushconfig.Override{InForce: was.Own}).InForce; to != was.InForce {
 					counts[TrialEnd{At: at, Key: was.Key, From: was.InForce, To: to}]++
 				}
@@ -62,7 +62,11 @@ func wholeGroup(reached, all []Client, percent int) string {
 		}
 		for _, c := range reached {
 			if n := members[c.Group]; c.Key == key && n > (total*percent+99)/100 {
-				return fmt.Sprintf("the smallest part is a whole group: %s has %d of the %d clients, which is more than %d%%", output.Quote(c.Group), n, total, percent)
+				name := output.Quote(c.Group)
+				if c.Withheld.Group != "" {
+					name = "the set of groups with withheld names"
+				}
+				return fmt.Sprintf("a trial always includes a whole group: %s has %d of the %d clients, more than the requested %d%%", name, n, total, percent)
 			}
 		}
 	}
@@ -103,5 +107,6 @@ func (r *Request) trialSize(cluster *Cluster, entities []dynconfig.Entity) (perc
 	if question == "" {
 		return 0, "", fmt.Errorf("--percent %d reaches no client: the smallest that does is %d", r.Percent, least)
 	}
-	return least, question + fmt.Sprintf(", and it takes a trial for %d%% to reach it", least), nil
+	return least, question + fmt.Sprintf(". Groups are selected by a hash of their name, and --percent %d selects none; "+
+		"the plan uses --percent %d, the lowest value that selects a group", r.Percent, least), nil
 }

@@ -1,0 +1,170 @@
+package plan
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// Advisor suggests changes that pass the guards. A suggestion is the --set or --delete arguments
+// of "kcfg alter", or "" if the guards reject every candidate. It is safe for concurrent use.
+type Advisor struct {
+	rules     *rules.Set
+	now       time.Time
+	clients   map[dynconfig.Entity][]*admin.ClientReport // nil if the cluster has no reports
+	overrides map[dynconfig.Entity][]dynconfig.Override
+	results   sync.Map // candidate to bool
+}
+
+// candidate is a change to check. An empty value deletes the key.
+type candidate struct {
+	entity     dynconfig.Entity
+	key, value string
+	alsoDelete string // a second key
+}
+
+// NewAdvisor indexes the cluster, so that each check evaluates only the clients of one entity.
+func NewAdvisor(cluster *Cluster, set *rules.Set) *Advisor {
+	a := &Advisor{rules: set, now: cluster.Now, overrides: make(map[dynconfig.Entity][]dynconfig.Override)}
+	for _, o := range cluster.All {
+		user := dynconfig.User(o.Entity.User())
+		a.overrides[user] = append(a.overrides[user], o)
+	}
+	if cluster.Clients != nil {
+		a.clients = make(map[dynconfig.Entity][]*admin.ClientReport)
+	}
+	for i := range cluster.Clients {
+		c := &cluster.Clients[i]
+		user := dynconfig.User(c.User)
+		for _, e := range []dynconfig.Entity{user, user.Client(c.ClientID)} {
+			if matches(c, e) {
+				a.clients[e] = append(a.clients[e], c)
+			}
+		}
+	}
+	return a
+}
+
+// Replace suggests a change of an entity instead of an override that a client refused: the nearest
+// value that the client can use, or else a return to its configured value.
+func (a *Advisor) Replace(e dynconfig.Entity, c *pushconfig.Report, refused pushconfig.Override) string {
+	var candidates []candidate
+	for _, value := range usableValues(c, refused, a.now) {
+		candidates = append(candidates, candidate{entity: e, key: refused.Key, value: value})
+	}
+	_, hasID := e.ClientID()
+	if !hasID || a.stored(e, refused.Key) != (dynconfig.Setting{}) {
+		candidates = append(candidates, deletions(e, refused.Key)...)
+	} else if refused.Own != "" { // the override is inherited, and no allow-list hides the configured value
+		candidates = append(candidates, candidate{entity: e, key: refused.Key, value: refused.Own})
+	}
+	return a.firstAllowed(candidates...)
+}
+
+// Remove suggests how to remove an override, or only its trial if it also has a permanent value.
+func (a *Advisor) Remove(o dynconfig.Override) string {
+	if o.Trial != nil && o.Standing != nil {
+		return a.firstAllowed(candidate{entity: o.Entity, key: o.Key, value: *o.Standing})
+	}
+	return a.firstAllowed(deletions(o.Entity, o.Key)...)
+}
+
+// deletions returns the ways to delete a key. A session timeout and a heartbeat interval that
+// depend on each other can only be deleted together.
+func deletions(e dynconfig.Entity, key string) []candidate {
+	out := []candidate{{entity: e, key: key}}
+	switch key {
+	case dynconfig.SessionTimeout:
+		out = append(out, candidate{entity: e, key: key, alsoDelete: dynconfig.HeartbeatInterval})
+	case dynconfig.HeartbeatInterval:
+		out = append(out, candidate{entity: e, key: key, alsoDelete: dynconfig.SessionTimeout})
+	}
+	return out
+}
+
+func (a *Advisor) firstAllowed(candidates ...candidate) string {
+	for _, c := range candidates {
+		result, _ := a.results.Load(c)
+		allowed, cached := result.(bool)
+		if !cached {
+			allowed = a.allows(c)
+			a.results.Store(c, allowed)
+		}
+		if allowed {
+			return c.arguments()
+		}
+	}
+	return ""
+}
+
+func (a *Advisor) allows(c candidate) bool {
+	clients := a.clients[c.entity]
+	if c.value != "" && a.clients != nil && len(clients) == 0 {
+		return false // unknown-target
+	}
+	changed := []dynconfig.Override{a.change(c.entity, c.key, c.value)}
+	if c.alsoDelete != "" {
+		changed = append(changed, a.change(c.entity, c.alsoDelete, ""))
+	}
+	cluster := Cluster{Now: a.now}
+	cluster.All = a.overrides[dynconfig.User(c.entity.User())]
+	used, refused := false, false
+	for batch := range slices.Chunk(clients, batchSize) {
+		cluster.Clients = cluster.Clients[:0]
+		for _, client := range batch {
+			cluster.Clients = append(cluster.Clients, *client)
+		}
+		p := New(&cluster, changed)
+		objections := p.Check(a.rules, a.now)
+		if slices.ContainsFunc(objections, func(o Objection) bool { return o.Guard != refusedByAll }) {
+			return false
+		}
+		if len(objections) > 0 {
+			refused = true
+		} else if len(p.Clients) > 0 {
+			used = true
+		}
+	}
+	return used || !refused
+}
+
+// batchSize bounds the memory of a check, and lets it stop at the first objection.
+const batchSize = 100
+
+// change returns the override that "kcfg alter" would store.
+func (a *Advisor) change(e dynconfig.Entity, key, value string) dynconfig.Override {
+	o := dynconfig.Override{Entity: e, Key: key, Before: a.stored(e, key)}
+	if value == "" {
+		return o
+	}
+	o.Setting = dynconfig.Setting{Standing: &value, Fallback: o.Before.Standing}
+	if o.Fallback != nil && *o.Fallback == value {
+		o.Fallback = o.Before.Fallback
+	}
+	return o
+}
+
+func (a *Advisor) stored(e dynconfig.Entity, key string) dynconfig.Setting {
+	for _, o := range a.overrides[dynconfig.User(e.User())] {
+		if o.Entity == e && o.Key == key {
+			return o.Setting
+		}
+	}
+	return dynconfig.Setting{}
+}
+
+func (c candidate) arguments() string {
+	switch {
+	case c.value != "":
+		return "--set " + output.Shell(c.key+"="+c.value)
+	case c.alsoDelete != "":
+		return "--delete " + c.key + " --delete " + c.alsoDelete
+	}
+	return "--delete " + output.Shell(c.key)
+}

@@ -77,7 +77,8 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 		return nil, nil, err
 	}
 	if f.missing != nil {
-		if c.unasked() {
+		needsReports := !c.reportsOptional || c.maxClients >= 0
+		if c.unasked() && needsReports {
 			return nil, nil, fmt.Errorf("%w: %w", errUnsure, f.missing)
 		}
 		a.warn("%v", f.missing)
@@ -136,7 +137,7 @@ func (a *app) carryOut(ctx context.Context, s session, c *consent, p *planView, 
 	p.Done = true
 	if a.print.IsTable() {
 		if err := a.print.Print(nil, func(t *output.Table) {
-			if p.Clients == nil && !c.quiet {
+			if p.Clients == nil && !c.quiet && !p.switches {
 				p.waysBack(t)
 				return
 			}

@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
@@ -103,5 +105,29 @@ func TestThePlanWarnsOfAShorterSessionForAUserWithAQuota(t *testing.T) {
 			assert.NotContains(t, plan("60000"), "quota", entity)
 			w.ok(words("alter --delete consumer_byte_rate " + entity)...)
 		}
+	})
+}
+
+func TestSuspendProceedsWhileTheReportsHaveNoLeader(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.ok("setup")
+		w.report(aReport("one", nil))
+		w.ok(words("alter --user alice --set heartbeat.interval.ms=2005 --yes")...)
+		w.kfake.ControlKey(kmsg.ListOffsets.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			w.kfake.KeepControl()
+			asked := r.(*kmsg.ListOffsetsRequest).Topics[0]
+			failed := make([]kmsg.ListOffsetsResponseTopicPartition, len(asked.Partitions))
+			for i := range failed {
+				failed[i].Partition = asked.Partitions[i].Partition
+				failed[i].ErrorCode = kerr.LeaderNotAvailable.Code
+			}
+			topics := []kmsg.ListOffsetsResponseTopic{{Topic: asked.Topic, Partitions: failed}}
+			return &kmsg.ListOffsetsResponse{Version: r.GetVersion(), Topics: topics}, nil, asked.Topic == "_kcfg_clients"
+		})
+		assert.NotEqual(t, codeDone, w.run("suspend", "--yes", "--max-clients", "5").code)
+		r := w.run("suspend", "--yes")
+		assert.Equal(t, codeDone, r.code, r.err)
+		assert.Contains(t, r.err, "some clients are missing")
+		assert.NotEqual(t, codeDone, w.run("resume", "--yes").code)
 	})
 }

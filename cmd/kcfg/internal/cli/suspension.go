@@ -37,7 +37,7 @@ func (a *app) resumeVerb() *cobra.Command {
 }
 
 func (a *app) suspensionVerb(suspend bool, cmd *cobra.Command) *cobra.Command {
-	agreed := consent{done: "Done. kcfg suspend and kcfg resume take each other back."}
+	agreed := consent{reportsOptional: suspend, done: "Done. kcfg suspend and kcfg resume take each other back."}
 	cmd.Args = cobra.NoArgs
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return a.change(cmd.Context(), &agreed, func(_ context.Context, s session, f *cluster) (*proposal, error) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -28,7 +29,7 @@ type application struct {
 	Excused    []string        `json:"excused"`          // from which rules, until when and why
 	States     map[string]int  `json:"overrides"`        // at its clients
 
-	clients []*clientView
+	clients []*fleet.Client
 	judged  []int // rules that apply, by index
 }
 
@@ -49,7 +50,7 @@ func (a *application) key() grouping.Key { return grouping.Key{Name: a.Name, Use
 // Cut reports whether its clients have more programs, libraries or groups than it lists.
 func (a *application) Cut() bool {
 	lacks := func(all []string, s string) bool { return s != "" && !slices.Contains(all, s) }
-	return slices.ContainsFunc(a.clients, func(c *clientView) bool {
+	return slices.ContainsFunc(a.clients, func(c *fleet.Client) bool {
 		return lacks(a.Modules, c.Application) || lacks(a.Software, c.Software) || lacks(a.Groups, c.Group)
 	})
 }
@@ -68,7 +69,7 @@ func (a *application) WithheldNames() pushconfig.Withheld {
 
 // HasAllowList reports whether any of the clients reports only listed keys.
 func (a *application) HasAllowList() bool {
-	return slices.ContainsFunc(a.clients, func(c *clientView) bool { return c.Partial })
+	return slices.ContainsFunc(a.clients, func(c *fleet.Client) bool { return c.Partial })
 }
 
 // Severity returns that of the worst violation, "" without one.
@@ -85,16 +86,16 @@ func (a *application) Violation(rule string) violation {
 }
 
 // applicationsOf returns the applications of clients, sorted by name and user.
-func applicationsOf(set *rules.Set, clients []*clientView) []*application {
+func applicationsOf(set *rules.Set, clients []*fleet.Client) []*application {
 	var all []*application
-	for key, some := range grouping.Group(clients, func(c *clientView) grouping.Name { return c.name }) {
+	for key, some := range grouping.Group(clients, func(c *fleet.Client) grouping.Name { return c.Identity }) {
 		c := some[0]
 		a := &application{Name: key.Name, ClientID: c.ClientID, User: c.User, Owner: cmp.Or(c.Owner, c.User), States: make(map[string]int), clients: some}
 		if a.Owner == "ANONYMOUS" { // as Kafka calls everyone without a login
 			a.Owner = ""
 		}
-		if c.judged.Owner != nil {
-			a.Contact = c.judged.Owner.Contact
+		if c.Checked.Owner != nil {
+			a.Contact = c.Checked.Owner.Contact
 		}
 		a.sum(set)
 		all = append(all, a)
@@ -113,7 +114,7 @@ func (a *application) sum(set *rules.Set) {
 		if c.Silent {
 			a.Silent++
 		}
-		for _, e := range c.judged.Excuses {
+		for _, e := range c.Checked.Excuses {
 			a.Excused = with(a.Excused, e.Rule+" is "+e.String())
 		}
 		for _, o := range c.Overrides {
@@ -125,13 +126,13 @@ func (a *application) sum(set *rules.Set) {
 		v := violation{Rule: r.Name, Severity: r.Severity, Why: r.Why, Require: r.Require, keys: r.Keys}
 		held, judged := v, false
 		for _, c := range a.clients {
-			judged = judged || c.judged.Verdicts[i] != rules.NoVerdict
-			if c.judged.Verdicts[i] == rules.Violated {
+			judged = judged || c.Checked.Verdicts[i] != rules.NoVerdict
+			if c.Checked.Verdicts[i] == rules.Violated {
 				v.Clients++
-				v.Fixes = with(v.Fixes, r.FixFor(c.judged))
-			} else if c.own.Verdicts[i] == rules.Violated {
+				v.Fixes = with(v.Fixes, r.FixFor(c.Checked))
+			} else if c.Configured != nil && c.Configured.Verdicts[i] == rules.Violated {
 				held.Clients++
-				held.Fixes = with(held.Fixes, r.FixFor(c.own))
+				held.Fixes = with(held.Fixes, r.FixFor(c.Configured))
 			}
 		}
 		if judged {

@@ -31,7 +31,7 @@ func (f *feed) keepDays(ctx context.Context, days *snapshot.Days) {
 	})
 }
 
-func (f *fleet) file() *snapshot.File {
+func (f *model) file() *snapshot.File {
 	file := &snapshot.File{Taken: f.snapshot.Taken, Clients: make([]snapshot.Client, len(f.Clients))}
 	for i, c := range f.Clients {
 		file.Clients[i] = snapshot.Client{Report: c.Report, At: c.At.UTC(), Silent: c.Silent}
@@ -55,7 +55,7 @@ type changed struct {
 
 // baseline returns the snapshot of a day, by default the oldest of the last week or the last one
 // before it. It is nil if there is none, or nothing to compare it with.
-func (f *fleet) baseline(day string) *snapshot.Snapshot {
+func (f *model) baseline(day string) *snapshot.Snapshot {
 	i := slices.IndexFunc(f.Days, func(s *snapshot.Snapshot) bool {
 		return s.Day() == day || day == "" && time.Since(s.Taken) < 7*24*time.Hour
 	})
@@ -69,7 +69,7 @@ func (f *fleet) baseline(day string) *snapshot.Snapshot {
 }
 
 // changedSince returns all changes since a snapshot, which may be nil.
-func (f *fleet) changedSince(before *snapshot.Snapshot) (c comparison) {
+func (f *model) changedSince(before *snapshot.Snapshot) (c comparison) {
 	if before != nil {
 		c.Since = before.Taken
 		for _, a := range f.snapshot.Since(before) {
@@ -81,9 +81,9 @@ func (f *fleet) changedSince(before *snapshot.Snapshot) (c comparison) {
 }
 
 // Recent returns the changes since the default snapshot.
-func (f *fleet) Recent() comparison { return f.recent() }
+func (f *model) Recent() comparison { return f.recent() }
 
-func changes(f *fleet, r *http.Request) (any, error) {
+func changes(f *model, r *http.Request) (any, error) {
 	day := r.FormValue("since")
 	before := f.baseline(day)
 	if before == nil && day != "" {
@@ -107,7 +107,7 @@ type dayOfChanges struct {
 }
 
 // daysOf returns the days on which an application changed, the newest first.
-func (f *fleet) daysOf(key grouping.Key) []dayOfChanges {
+func (f *model) daysOf(key grouping.Key) []dayOfChanges {
 	out, next := []dayOfChanges{}, f.snapshot
 	for _, s := range slices.Backward(f.Days) {
 		if a := next.Application(key, s); a != nil {

@@ -100,7 +100,7 @@ func TestTopicsThatAreMadeAgainAreFollowed(t *testing.T) {
 		problems := 0
 		f := &feed{rules: builtIn(t), teams: []*team{{follower: follower, admin: adm}}, problem: func(string) { problems++ }}
 		f.build(t.Context())
-		look := func() *fleet {
+		look := func() *model {
 			f.readTopics(t.Context(), f.teams[0])
 			return f.fleet.Load()
 		}

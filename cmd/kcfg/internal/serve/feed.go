@@ -31,7 +31,7 @@ type feed struct {
 	problem func(string)
 	teams   []*team
 	cl      *kgo.Client
-	fleet   atomic.Pointer[fleet]
+	fleet   atomic.Pointer[model]
 
 	mu            sync.Mutex
 	groups        []group
@@ -71,7 +71,8 @@ func (f *feed) readTopics(ctx context.Context, t *team) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	t.ahead = time.Until(t.admin.Now())
-	t.history = t.historyRows(t.follower.History(), t.admin.Now())
+	t.events = t.follower.History()
+	t.history = t.historyRows(t.events, t.admin.Now())
 	t.update(reports, overrides, err, f.rules, time.Now())
 	f.build(ctx)
 }
@@ -102,7 +103,7 @@ func (f *feed) build(ctx context.Context) {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return
 	}
-	now := newFleet(f.rules, f.teams, f.groups)
+	now := newModel(f.rules, f.teams, f.groups)
 	now.Cluster, now.Topics, now.Days, now.Saves = cmp.Or(now.Cluster, f.cluster), f.topics, f.days, f.dir != ""
 	if f.groupsProblem != nil && len(now.Banners) == 0 { // else it has the same cause
 		now.Banners = append(now.Banners, f.groupsProblem)

@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
-	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// fleet is what is known of a cluster at one moment. It does not change.
-type fleet struct {
+// model is what is known of a cluster at one moment. It does not change.
+type model struct {
 	Cluster  string    `json:"cluster"`
 	Read     time.Time `json:"read"`              // when all topics were read last, zero before
 	Changed  time.Time `json:"changed"`           // when an operator last changed an override
@@ -27,17 +27,17 @@ type fleet struct {
 	Suspensions []suspension `json:"suspensions,omitempty"`
 	Banners     []*problem   `json:"-"`
 
-	Applications []*application `json:"-"`
-	Clients      []*clientView  `json:"-"` // sorted by client id
-	Count        int            `json:"applications"`
-	Reports      int            `json:"clients"`
-	Silent       int            `json:"silent"`
-	Errors       int            `json:"errors"`   // applications that violate an error rule
-	Warnings     int            `json:"warnings"` // those that violate a warning and no error rule
-	Rules        []ruleView     `json:"rules"`
-	Owners       []ownerView    `json:"owners"` // that have violations, the worst first
-	Overrides    []overrideView `json:"overrides"`
-	States       map[string]int `json:"states"` // clients with an override in a state
+	Applications []*application  `json:"-"`
+	Clients      []*fleet.Client `json:"-"` // sorted by client id
+	Count        int             `json:"applications"`
+	Reports      int             `json:"clients"`
+	Silent       int             `json:"silent"`
+	Errors       int             `json:"errors"`   // applications that violate an error rule
+	Warnings     int             `json:"warnings"` // those that violate a warning and no error rule
+	Rules        []ruleView      `json:"rules"`
+	Owners       []ownerView     `json:"owners"` // that have violations, the worst first
+	Overrides    []overrideView  `json:"overrides"`
+	States       map[string]int  `json:"states"` // clients with an override in a state
 
 	Groups    []group `json:"-"`
 	Members   int     `json:"members"`   // of all groups
@@ -50,6 +50,7 @@ type fleet struct {
 	Saves   bool                 `json:"-"` // they are in files too
 
 	set      *rules.Set
+	teams    []*team
 	byKey    map[grouping.Key]*application
 	whole    bool // the last reading of all reports had no error
 	snapshot *snapshot.Snapshot
@@ -89,11 +90,12 @@ type ownerView struct {
 	Warnings int    `json:"warnings"` // that violate no error rule
 }
 
-func newFleet(set *rules.Set, teams []*team, groups []group) *fleet {
-	f := &fleet{set: set, States: make(map[string]int), Problems: []string{}, Read: time.Now()}
+func newModel(set *rules.Set, teams []*team, groups []group) *model {
+	f := &model{set: set, Problems: []string{}, Read: time.Now()}
 	for _, t := range teams {
 		f.Clients = append(f.Clients, t.clients...)
 		f.History = append(f.History, t.history...)
+		f.teams = append(f.teams, new(*t)) // a copy, because the feed updates t while pages render
 		f.Skipped += t.skipped
 		f.Cluster = cmp.Or(f.Cluster, t.overrides.Header.Name)
 		f.Overrides = append(f.Overrides, t.overrideViews()...)
@@ -111,10 +113,11 @@ func newFleet(set *rules.Set, teams []*team, groups []group) *fleet {
 	}
 	if len(teams) > 1 {
 		slices.SortStableFunc(f.History, func(a, b historyRow) int { return b.At.Compare(a.At) })
-		slices.SortStableFunc(f.Clients, func(a, b *clientView) int { return strings.Compare(a.ClientID, b.ClientID) })
+		slices.SortStableFunc(f.Clients, func(a, b *fleet.Client) int { return strings.Compare(a.ClientID, b.ClientID) })
 	}
 	f.Applications = applicationsOf(set, f.Clients)
 	f.Count, f.Reports = len(f.Applications), len(f.Clients)
+	f.States = fleet.CountStates(f.Clients)
 	f.judge(set)
 	f.index()
 	for i := range f.Overrides {
@@ -131,7 +134,7 @@ func newFleet(set *rules.Set, teams []*team, groups []group) *fleet {
 }
 
 // index prepares what the pages about changes need.
-func (f *fleet) index() {
+func (f *model) index() {
 	f.whole = !f.Read.IsZero() && len(f.Banners) == 0
 	f.snapshot, f.byKey = snapshot.New(f.Read.UTC()), make(map[grouping.Key]*application)
 	f.recent = sync.OnceValue(func() comparison { return f.changedSince(f.baseline("")) })
@@ -144,7 +147,7 @@ func (f *fleet) index() {
 }
 
 // applications returns those of some clients.
-func (f *fleet) applications(clients []*clientView) []*application {
+func (f *model) applications(clients []*fleet.Client) []*application {
 	if len(clients) == len(f.Clients) {
 		return f.Applications
 	}
@@ -152,21 +155,21 @@ func (f *fleet) applications(clients []*clientView) []*application {
 }
 
 // NextGroups returns the groups with the most members that do not report.
-func (f *fleet) NextGroups() []group {
+func (f *model) NextGroups() []group {
 	groups := slices.DeleteFunc(slices.Clone(f.Groups), func(g group) bool { return g.Reporting == g.Members })
 	slices.SortStableFunc(groups, fewestReports)
 	return groups[:min(8, len(groups))]
 }
 
 // Violated returns the rules of a severity that applications violate, the one with the most first.
-func (f *fleet) Violated(severity string) []ruleView {
+func (f *model) Violated(severity string) []ruleView {
 	rules := slices.DeleteFunc(slices.Clone(f.Rules), func(r ruleView) bool { return r.Applications == 0 || r.Severity != severity })
 	slices.SortStableFunc(rules, func(a, b ruleView) int { return b.Applications - a.Applications })
 	return rules
 }
 
 // judge counts the violations by rule and by owner.
-func (f *fleet) judge(set *rules.Set) {
+func (f *model) judge(set *rules.Set) {
 	index := make(map[string]int)
 	for i := range set.Rules {
 		r := &set.Rules[i]
@@ -179,14 +182,9 @@ func (f *fleet) judge(set *rules.Set) {
 		if c.Silent {
 			f.Silent++
 		}
-		for i, v := range c.judged.Verdicts {
+		for i, v := range c.Checked.Verdicts {
 			if v == rules.Excused {
 				f.Rules[i].Excused++
-			}
-		}
-		for _, state := range states {
-			if slices.ContainsFunc(c.Overrides, func(o pushconfig.Override) bool { return string(o.State) == state }) {
-				f.States[state]++
 			}
 		}
 	}

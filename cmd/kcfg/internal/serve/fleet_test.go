@@ -117,7 +117,7 @@ func TestTheSearchForAnOwnerFindsOnlyItsClients(t *testing.T) {
 	}
 	all[0].User, all[1].User = "ANONYMOUS", "ANONYMOUS"
 	f.teams[0].update(admin.Reports{Clients: all}, admin.Overrides{}, nil, f.rules, time.Now())
-	now := newFleet(f.rules, f.teams, nil)
+	now := newModel(f.rules, f.teams, nil)
 	require.Len(t, now.Owners, 3)
 	for i, instance := range []string{"1", "2", "3"} { // sorted: "", payments, svc
 		found, err := now.search(httptest.NewRequest(http.MethodGet, "/?q="+url.QueryEscape(now.Owners[i].Search), http.NoBody))

@@ -6,6 +6,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 )
 
 // group is a group as its coordinator describes it.
@@ -34,7 +36,7 @@ type unseen struct {
 
 // groups returns the groups in which all words of a search are, those with the most members that do
 // not report first.
-func groups(f *fleet, r *http.Request) (any, error) {
+func groups(f *model, r *http.Request) (any, error) {
 	words := strings.Fields(strings.ToLower(r.FormValue("q")))
 	var found []group
 	for i := range f.Groups {
@@ -64,7 +66,7 @@ func (g *group) has(word string) bool {
 
 // cover returns the groups with the members that report. A report from before the last join has
 // another member id: it counts for a member with the same client id.
-func cover(groups []group, clients []*clientView) []group {
+func cover(groups []group, clients []*fleet.Client) []group {
 	type name struct{ group, clientID string }
 	members, reports, others := make(map[string]bool), make(map[string]bool), make(map[name]int)
 	for _, g := range groups {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
@@ -31,17 +33,14 @@ type valueView struct {
 	last *application
 }
 
-// names are the keys that identify a client.
-var names = map[string]bool{"client.id": true, "group.id": true, "group.instance.id": true, "transactional.id": true}
-
-func keys(f *fleet, r *http.Request) (any, error) {
+func keys(f *model, r *http.Request) (any, error) {
 	found, err := f.search(r)
-	all := slices.DeleteFunc(f.keysOf(found, ""), func(k *keyView) bool { return names[k.Key] })
+	all := slices.DeleteFunc(f.keysOf(found, ""), func(k *keyView) bool { return grouping.IsName(k.Key) })
 	slices.SortStableFunc(all, func(a, b *keyView) int { return b.Own - a.Own })
 	return all, err
 }
 
-func oneKey(f *fleet, r *http.Request) (any, error) {
+func oneKey(f *model, r *http.Request) (any, error) {
 	found, err := f.search(r)
 	k := &keyView{Key: r.FormValue("key")}
 	if all := f.keysOf(found, k.Key); len(all) == 1 {
@@ -56,7 +55,7 @@ func oneKey(f *fleet, r *http.Request) (any, error) {
 }
 
 // keysOf returns the keys that clients have, or only one, sorted.
-func (f *fleet) keysOf(clients []*clientView, only string) []*keyView {
+func (f *model) keysOf(clients []*fleet.Client, only string) []*keyView {
 	type slot struct {
 		key      *keyView
 		value    *valueView
@@ -82,7 +81,7 @@ func (f *fleet) keysOf(clients []*clientView, only string) []*keyView {
 	}
 	for _, a := range f.applications(clients) {
 		for _, c := range a.clients {
-			for _, clean := range c.inForce {
+			for _, clean := range c.Effective {
 				s, ok := slots[clean]
 				if !ok {
 					s = place(clean)

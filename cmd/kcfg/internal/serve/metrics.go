@@ -10,7 +10,7 @@ import (
 )
 
 // metrics are those of a fleet. Labels are what operators wrote in rules and overrides. Only
-// kcfg_error_violations has names that clients chose, and it is bounded.
+// kcfg_error_violations and removed overrides have names that clients chose, and both are bounded.
 // Before all topics were read once there are none of the fleet, so that no alert
 // ends because kcfg was started again.
 type metrics struct{ *feed }
@@ -73,13 +73,20 @@ func (m metrics) Collect(to chan<- prometheus.Metric) {
 	}
 	gauge(descErrorsCut, float64(others))
 	overrides := make(map[[4]string]int) // two teams can have the same
+	removed := 0
 	for _, o := range f.Overrides {
+		if o.Removed { // its labels come from reports
+			removed++
+			if removed > maxSeries {
+				continue
+			}
+		}
 		id := ""
 		if o.ClientID != nil {
 			id = *o.ClientID
 		}
-		for _, state := range states {
-			overrides[[4]string{o.User, id, o.Key, state}] += o.States[state]
+		for state, n := range o.States {
+			overrides[[4]string{o.User, id, o.Key, state}] += n
 		}
 	}
 	for labels, n := range overrides {
@@ -98,7 +105,7 @@ const (
 )
 
 // errorViolations counts clients by application, owner and rule, and the violations beyond the bound.
-func (f *fleet) errorViolations() (named map[[3]string]int, others int) {
+func (f *model) errorViolations() (named map[[3]string]int, others int) {
 	named = make(map[[3]string]int)
 	label := func(s string) string { return cut(strings.ReplaceAll(output.Text(s), "\n", " "), maxLabel) }
 	for _, a := range f.Applications {

@@ -27,7 +27,7 @@ func TestMetricsCountByWhatOperatorsWrote(t *testing.T) {
 		`kcfg_violations{owner="payments",rule="durable-writes",severity="error"} 1`,
 		`kcfg_violations{owner="idle",rule="durable-writes",severity="error"} 0`,
 		`kcfg_violations{owner="",rule="patient-sessions",severity="warning"} 1`,
-		`kcfg_overrides{client_id="",key="session.timeout.ms",state="refused",user="svc"} 3`,
+		`kcfg_overrides{client_id="",key="session.timeout.ms",state="refused",user="svc"} 2`,
 		`kcfg_overrides{client_id="payments-api",key="acks",state="pending",user="svc"} 2`,
 		`kcfg_overrides{client_id="payments-api",key="acks",state="applied",user="svc"} 0`,
 		`kcfg_group_members{reporting="yes"} 2`, `kcfg_group_members{reporting="no"} 2`,

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -72,12 +73,12 @@ func TestClientsWithWithheldIDsAreSeparateApplications(t *testing.T) {
 }
 
 func TestNoCommandIsSuggestedThatNeedsAnUnreportedNameOrValue(t *testing.T) {
-	c := &clientView{Report: pushconfig.Report{User: "alice"}, team: &team{}}
+	c := &fleet.Client{Report: pushconfig.Report{User: "alice"}}
 	refused := pushconfig.Override{Key: "fetch.min.bytes", Value: "5", State: pushconfig.Refused}
-	assert.Empty(t, c.Instead(refused, false))
+	assert.Empty(t, new(team).instead(c, refused, false))
 	refused.Own = "1"
-	assert.NotEmpty(t, c.Instead(refused, false))
+	assert.NotEmpty(t, new(team).instead(c, refused, false))
 	c.Withheld.ClientID = "a token"
-	assert.Empty(t, c.Instead(refused, false))
-	assert.NotEmpty(t, c.Instead(refused, true))
+	assert.Empty(t, new(team).instead(c, refused, false))
+	assert.NotEmpty(t, new(team).instead(c, refused, true))
 }

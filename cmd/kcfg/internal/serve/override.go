@@ -1,10 +1,12 @@
 package serve
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -25,71 +27,57 @@ type overrideView struct {
 	Why       string         `json:"why,omitempty"`     // it is refused
 	Command   string         `json:"command,omitempty"` // that works instead
 	Remove    string         `json:"remove"`            // the command
+
+	Effective []fleet.Count `json:"effective"` // the values that its clients use
+	InTrial   int           `json:"trialClients,omitempty"`
+	Removed   bool          `json:"removed,omitempty"` // and still in use
+	Clients   int           `json:"-"`
 }
 
-// states are the states of overrides, those that need an operator first.
-var states = []string{string(pushconfig.Refused), string(pushconfig.Pending), string(pushconfig.NotApplicable), string(pushconfig.Applied)}
-
-// Sum is the number of clients that the override is for.
-func (o overrideView) Sum() (n int) {
-	for _, some := range o.States {
-		n += some
-	}
-	return n
-}
-
-// overrideViews returns the overrides that are set, the refused ones first.
+// overrideViews returns the rollouts, starting with the refused and the pending ones.
 func (t *team) overrideViews() []overrideView {
-	var all []overrideView
-	index := make(map[dynconfig.Target]int)
-	for _, o := range t.overrides.All {
-		v := overrideView{User: o.Entity.User(), Key: o.Key, By: o.By, Reason: o.Reason, At: o.At, States: make(map[string]int)}
-		v.Suspended = t.overrides.Header.Suspended
-		v.ClientID, v.Remove = clientID(o.Entity), t.alter(o.Entity, "--delete "+output.Shell(o.Key))
-		if o.Standing != nil {
-			v.Value = *o.Standing
-		}
-		if o.Trial != nil {
-			v.Trial = trialText(o.Trial)
-		}
-		if v.Value != "" && v.Trial != "" { // only the trial
-			v.Remove = t.alter(o.Entity, "--set "+output.Shell(o.Key+"="+v.Value))
-		}
-		if v.Value+v.Trial == "" {
-			continue
-		}
-		for _, state := range states {
-			v.States[state] = 0
-		}
-		index[o.Target()] = len(all)
-		all = append(all, v)
-	}
-	for _, c := range t.clients {
-		for _, o := range c.Overrides {
-			user := dynconfig.User(c.User)
-			i, ok := index[dynconfig.Target{Entity: user.Client(c.ClientID), Key: o.Key}]
-			if !ok {
-				i, ok = index[dynconfig.Target{Entity: user, Key: o.Key}]
-			}
-			if !ok {
-				continue
-			}
-			v := &all[i]
-			v.States[string(o.State)]++
-			if v.Why == "" && o.State == pushconfig.Refused {
-				v.Why, v.Command = o.Reason, c.Instead(o, v.ClientID == nil)
-			}
-		}
-	}
-	slices.SortStableFunc(all, func(a, b overrideView) int {
-		for _, state := range states[:2] {
-			if a.States[state] != b.States[state] {
-				return b.States[state] - a.States[state]
-			}
-		}
-		return 0
+	rollouts := t.scope.Rollouts(t.clients)
+	slices.SortStableFunc(rollouts, func(a, b *fleet.Rollout) int {
+		return cmp.Or(b.States[pushconfig.Refused]-a.States[pushconfig.Refused], b.States[pushconfig.Pending]-a.States[pushconfig.Pending])
 	})
+	var all []overrideView
+	for _, r := range rollouts {
+		all = append(all, t.overrideView(r))
+	}
 	return all
+}
+
+func (t *team) overrideView(r *fleet.Rollout) overrideView {
+	v := overrideView{
+		User: r.Entity.User(), ClientID: clientID(r.Entity), Key: r.Key, By: r.By, Reason: r.Reason, At: r.At,
+		States: make(map[string]int), Suspended: r.Suspended, Removed: r.Removed(),
+		Effective: append([]fleet.Count{}, r.Effective...), InTrial: r.InTrial, Clients: r.Clients,
+	}
+	for state, n := range r.States {
+		v.States[string(state)] = n
+	}
+	if r.Standing != nil {
+		v.Value = *r.Standing
+	}
+	if r.Trial != nil {
+		v.Trial = trialText(r.Trial)
+	}
+	switch {
+	case r.Standing != nil && r.Trial != nil: // end only the trial
+		v.Remove = t.alter(r.Entity, "--set "+output.Shell(r.Key+"="+v.Value))
+	case !v.Removed:
+		v.Remove = t.alter(r.Entity, "--delete "+output.Shell(r.Key))
+	}
+	if r.RefusedBy != nil {
+		v.Why = r.Refusal.Reason
+		v.Command = t.instead(r.RefusedBy, r.Refusal, v.ClientID == nil)
+	}
+	return v
+}
+
+// Trials returns the overrides with a running trial.
+func (f *model) Trials() []overrideView {
+	return slices.DeleteFunc(slices.Clone(f.Overrides), func(o overrideView) bool { return o.Trial == "" || o.Suspended })
 }
 
 func trialText(t *dynconfig.Trial) string {

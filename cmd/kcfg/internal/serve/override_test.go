@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -27,7 +28,7 @@ func builtIn(t testing.TB) *rules.Set {
 }
 
 // viewOf returns a client for which overrides are set.
-func viewOf(t *testing.T, r admin.ClientReport, all ...dynconfig.Override) *clientView {
+func viewOf(t *testing.T, r admin.ClientReport, all ...dynconfig.Override) *fleet.Client {
 	t.Helper()
 	tm := new(team)
 	tm.update(admin.Reports{Clients: []admin.ClientReport{r}}, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: all}, nil, builtIn(t), time.Now())
@@ -57,7 +58,7 @@ func TestAnOverrideIsPendingUntilTheClientReportsIt(t *testing.T) {
 		require.Len(t, c.Overrides, 1, name)
 		o := c.Overrides[0]
 		assert.Equal(t, test.want, fmt.Sprint(o.Value, " ", o.State, " ", o.InForce), name)
-		for _, clean := range c.inForce {
+		for _, clean := range c.Effective {
 			if e := clean.Entry(); e.Key == o.Key {
 				assert.Equal(t, o.InForce, e.Value, name)
 			}
@@ -94,7 +95,7 @@ func TestARefusedOverrideComesWithACommandThatWorks(t *testing.T) {
 		}
 		entity := dynconfig.User("svc").Client("it's")
 		c := viewOf(t, r, override(entity, test.key, test.value))
-		command := c.Instead(c.Overrides[0], false)
+		command := (&team{overrides: admin.Overrides{All: []dynconfig.Override{override(entity, test.key, test.value)}}}).instead(c, c.Overrides[0], false)
 		if test.want == "" {
 			assert.Empty(t, command, name)
 			continue
@@ -115,7 +116,7 @@ func TestNoCommandIsMadeOfWhatAClientClaims(t *testing.T) {
 	}
 	tm := new(team)
 	tm.update(admin.Reports{Clients: []admin.ClientReport{r}}, admin.Overrides{}, nil, builtIn(t), time.Now())
-	rows := detail{Clients: tm.clients}.OverrideRows()
+	rows := detail{teams: []*team{tm}, Clients: tm.clients}.OverrideRows()
 	require.Len(t, rows, 2, "a state that does not exist is left out")
 	assert.Empty(t, rows[0].Command+rows[1].Command)
 	assert.Len(t, r.Overrides, 3, "the report belongs to the reader of the topics")
@@ -142,9 +143,9 @@ func TestWhatCannotBeReadKeepsItsLastState(t *testing.T) {
 	first := tm.clients[0]
 
 	tm.update(admin.Reports{}, admin.Overrides{}, context.DeadlineExceeded, set, now.Add(time.Minute))
-	assert.Equal(t, []*clientView{first}, tm.clients)
+	assert.Equal(t, []*fleet.Client{first}, tm.clients)
 	assert.Equal(t, now, tm.at)
-	f := newFleet(set, []*team{tm, {at: now.Add(time.Hour)}}, nil)
+	f := newModel(set, []*team{tm, {at: now.Add(time.Hour)}}, nil)
 	assert.Equal(t, context.DeadlineExceeded.Error(), f.Banners[0].Detail)
 	assert.Equal(t, now, f.Read)
 	assert.False(t, f.Loading)
@@ -159,6 +160,7 @@ func TestWhatCannotBeReadKeepsItsLastState(t *testing.T) {
 func TestTakingATrialBackKeepsTheStandingValue(t *testing.T) {
 	o := override(dynconfig.User("svc"), "acks", "all")
 	o.Trial = &dynconfig.Trial{Value: new("1"), Percent: 10}
-	one := team{prefix: "a.", overrides: admin.Overrides{All: []dynconfig.Override{o}}}
+	one := team{prefix: "a."}
+	one.update(admin.Reports{}, admin.Overrides{All: []dynconfig.Override{o}}, nil, builtIn(t), time.Now())
 	assert.Equal(t, "kcfg alter --topics-prefix a. --user svc --set acks=all", one.overrideViews()[0].Remove)
 }

@@ -8,12 +8,13 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // view returns what a page shows, which is also its JSON.
-type view func(*fleet, *http.Request) (any, error)
+type view func(*model, *http.Request) (any, error)
 
 // notFoundError says why there is no such page.
 type notFoundError string
@@ -22,10 +23,10 @@ func (e notFoundError) Error() string { return string(e) }
 
 const errGone = notFoundError("no client like this reports: it was closed, or its last report is long ago")
 
-func overview(f *fleet, _ *http.Request) (any, error) { return f, nil }
+func overview(f *model, _ *http.Request) (any, error) { return f, nil }
 
 // search returns the clients that a request selects.
-func (f *fleet) search(r *http.Request) ([]*clientView, error) {
+func (f *model) search(r *http.Request) ([]*fleet.Client, error) {
 	q := strings.TrimSpace(r.FormValue("q"))
 	if q == "" {
 		return f.Clients, nil
@@ -37,9 +38,9 @@ func (f *fleet) search(r *http.Request) ([]*clientView, error) {
 	if err != nil {
 		return nil, err
 	}
-	var found []*clientView
+	var found []*fleet.Client
 	for _, c := range f.Clients {
-		if s.Selects(c.judged) {
+		if s.Selects(c.Checked) {
 			found = append(found, c)
 		}
 	}
@@ -94,16 +95,16 @@ func (p part[T]) After() int {
 }
 
 // list returns the view of a list of the fleet.
-func list[T any](of func(*fleet) []T) view {
-	return func(f *fleet, r *http.Request) (any, error) { return partOf(r, of(f)), nil }
+func list[T any](of func(*model) []T) view {
+	return func(f *model, r *http.Request) (any, error) { return partOf(r, of(f)), nil }
 }
 
-func clients(f *fleet, r *http.Request) (any, error) {
+func clients(f *model, r *http.Request) (any, error) {
 	found, err := f.search(r)
 	return partOf(r, found), err
 }
 
-func applications(f *fleet, r *http.Request) (any, error) {
+func applications(f *model, r *http.Request) (any, error) {
 	found, err := f.search(r)
 	all := slices.Clone(f.applications(found))
 	slices.SortStableFunc(all, func(a, b *application) int {
@@ -126,15 +127,29 @@ func applications(f *fleet, r *http.Request) (any, error) {
 type detail struct {
 	*application
 
-	Configs []setting      `json:"configs"`
-	Clients []*clientView  `json:"instances"`
-	Days    []dayOfChanges `json:"changes,omitempty"`
-	One     *clientView    `json:"-"`
+	Configs []setting       `json:"configs"`
+	Clients []*fleet.Client `json:"instances"`
+	Days    []dayOfChanges  `json:"changes,omitempty"`
+	One     *fleet.Client   `json:"-"`
+
+	teams []*team
+}
+
+func (d detail) teamOf(c *fleet.Client) *team {
+	return d.teams[slices.IndexFunc(d.teams, func(t *team) bool { return t.prefix == c.Prefix })]
+}
+
+// UserNote explains why overrides do not reach the application, if its user is unknown.
+func (d detail) UserNote() string {
+	if slices.ContainsFunc(d.Clients, (*fleet.Client).LacksUser) {
+		return fleet.UnknownUser
+	}
+	return ""
 }
 
 // Differences returns what a client has that most of the application have not.
-func (d detail) Differences(c *clientView) (all []setting) {
-	for _, clean := range c.inForce {
+func (d detail) Differences(c *fleet.Client) (all []setting) {
+	for _, clean := range c.Effective {
 		e := clean.Entry()
 		i, _ := slices.BinarySearchFunc(d.Configs, e.Key, func(s setting, key string) int { return strings.Compare(s.Key, key) })
 		if len(d.Configs[i].Others) > 0 && d.Configs[i].Value != e.Value {
@@ -160,7 +175,7 @@ func (d detail) OverrideRows() []overrideRow {
 			i := slices.IndexFunc(rows, func(r overrideRow) bool { return r.Override == o })
 			if i < 0 {
 				i = len(rows)
-				rows = append(rows, overrideRow{o, c.Instead(o, false), 0})
+				rows = append(rows, overrideRow{o, d.teamOf(c).instead(c, o, false), 0})
 			}
 			rows[i].Clients++
 		}
@@ -170,18 +185,18 @@ func (d detail) OverrideRows() []overrideRow {
 
 // oneApplication returns the application with a name or client id, and a user if the request names
 // one; or one client by its instance.
-func oneApplication(f *fleet, r *http.Request) (any, error) {
+func oneApplication(f *model, r *http.Request) (any, error) {
 	instance, id, user := r.FormValue("instance"), r.FormValue("id"), r.FormValue("user")
 	for _, a := range f.Applications {
-		named := a.Name == id || slices.ContainsFunc(a.clients, func(c *clientView) bool { return c.ClientID == id })
+		named := a.Name == id || slices.ContainsFunc(a.clients, func(c *fleet.Client) bool { return c.HasClientID(id) })
 		if instance == "" && named && (a.User == user || !r.Form.Has("user")) {
-			return detail{application: a, Configs: a.settings(a.clients), Clients: a.clients, Days: f.daysOf(a.key())}, nil
+			return detail{teams: f.teams, application: a, Configs: a.settings(a.clients), Clients: a.clients, Days: f.daysOf(a.key())}, nil
 		}
 		for _, c := range a.clients {
 			if instance != "" && c.Instance == instance {
-				one := []*clientView{c}
+				one := []*fleet.Client{c}
 				alone := applicationsOf(f.set, one)[0]
-				return detail{application: alone, Configs: alone.settings(a.clients), Clients: one, One: c}, nil
+				return detail{teams: f.teams, application: alone, Configs: alone.settings(a.clients), Clients: one, One: c}, nil
 			}
 		}
 	}

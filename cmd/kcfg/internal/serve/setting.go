@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 )
 
 // setting is a configuration of an application.
@@ -21,15 +24,12 @@ type count struct {
 	Clients int    `json:"clients"`
 }
 
-// unique are the keys that differ between the clients of an application.
-var unique = map[string]bool{"client.id": true, "client.rack": true, "group.instance.id": true, "transactional.id": true}
-
 // settings returns the configurations in force, in which the clients differ from all of their
 // application.
-func (a *application) settings(all []*clientView) []setting {
+func (a *application) settings(all []*fleet.Client) []setting {
 	rows, values := make(map[string]*setting), make(map[string]map[string]int)
 	for _, c := range all {
-		for _, clean := range c.inForce {
+		for _, clean := range c.Effective {
 			e := clean.Entry()
 			if values[e.Key] == nil {
 				values[e.Key] = make(map[string]int)
@@ -38,11 +38,10 @@ func (a *application) settings(all []*clientView) []setting {
 		}
 	}
 	for _, c := range a.clients {
-		for _, clean := range c.inForce {
+		for _, clean := range c.Effective {
 			e := clean.Entry()
 			if was := rows[e.Key]; was == nil || values[e.Key][e.Value] > values[e.Key][was.Value] {
-				o := find(c.Overrides, e.Key)
-				rows[e.Key] = &setting{Key: e.Key, Value: e.Value, Default: e.IsDefault, Override: o != nil && o.InForce != o.Own}
+				rows[e.Key] = &setting{Key: e.Key, Value: e.Value, Default: e.IsDefault, Override: c.SourceOf(e) == fleet.SourceOverride}
 			}
 		}
 	}
@@ -56,7 +55,7 @@ func (a *application) settings(all []*clientView) []setting {
 	out := make([]setting, 0, len(rows))
 	for key, s := range rows {
 		for value, n := range values[key] {
-			if value != s.Value && !unique[key] {
+			if value != s.Value && !grouping.IsName(key) {
 				s.Others = append(s.Others, count{value, n})
 			}
 		}

@@ -4,16 +4,17 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Instead returns the command that works instead of a refused override: it sets the nearest
+// instead returns the command that works instead of a refused override: it sets the nearest
 // value that the client can use, else removes the override. With all it is for every client of the
 // user.
-func (c *clientView) Instead(o pushconfig.Override, all bool) string {
+func (t *team) instead(c *fleet.Client, o pushconfig.Override, all bool) string {
 	if o.State != pushconfig.Refused || !dynconfig.Known(o.Key) || c.User == "" {
 		return ""
 	}
@@ -22,7 +23,7 @@ func (c *clientView) Instead(o pushconfig.Override, all bool) string {
 	}
 	entity := dynconfig.User(c.User).Client(c.ClientID)
 	action := "--delete " + o.Key
-	if !all && !slices.ContainsFunc(c.team.set[entity], func(set dynconfig.Override) bool { return set.Key == o.Key }) {
+	if !all && !slices.ContainsFunc(t.overrides.All, func(set dynconfig.Override) bool { return set.Entity == entity && set.Key == o.Key }) {
 		if o.Own == "" {
 			return "" // an allow-list hides the value to set
 		}
@@ -34,7 +35,7 @@ func (c *clientView) Instead(o pushconfig.Override, all bool) string {
 	if all {
 		entity = dynconfig.User(c.User)
 	}
-	return c.team.alter(entity, action)
+	return t.alter(entity, action)
 }
 
 // alter returns the command for an entity.

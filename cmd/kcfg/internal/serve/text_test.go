@@ -37,16 +37,16 @@ func TestALinkFindsTheClientsThatItCounts(t *testing.T) {
 	r.User = evil[2]
 	c := viewOf(t, r)
 	values["user"] = r.User
-	for _, clean := range c.inForce {
+	for _, clean := range c.Effective {
 		values[clean.Entry().Key] = clean.Entry().Value
 	}
 	other := viewOf(t, report("2", "other", pushconfig.Admin, nil))
 	for key, value := range values {
 		s, err := rules.ParseSearch(is(key, value))
 		require.NoError(t, err, is(key, value))
-		assert.True(t, s.Selects(c.judged), is(key, value))
+		assert.True(t, s.Selects(c.Checked), is(key, value))
 		if key != "user" && pushconfig.KindsOf(key) == pushconfig.Producer {
-			assert.False(t, s.Selects(other.judged), is(key, value))
+			assert.False(t, s.Selects(other.Checked), is(key, value))
 		}
 	}
 }

@@ -32,22 +32,22 @@ var routes = []route{
 	{"/application", "", "application", oneApplication, ""},
 	{"/clients", "", "", clients, ""},
 	{"/changes", "Changes", "changes", changes, ""},
-	{"/history", "History", "history", list(func(f *fleet) []historyRow { return f.History }), ""},
-	{"/overrides", "", "overrides", list(func(f *fleet) []overrideView { return f.Overrides }), ""},
-	{"/held-up", "", "held-up", list(func(f *fleet) []*application { return f.HeldUp }), ""},
-	{"/owners", "", "owners", list(func(f *fleet) []ownerView { return f.Owners }), ""},
+	{"/history", "History", "history", list(func(f *model) []historyRow { return f.History }), ""},
+	{"/overrides", "", "overrides", list(func(f *model) []overrideView { return f.Overrides }), ""},
+	{"/held-up", "", "held-up", list(func(f *model) []*application { return f.HeldUp }), ""},
+	{"/owners", "", "owners", list(func(f *model) []ownerView { return f.Owners }), ""},
 	{"/keys", "Keys", "keys", keys, `keys of some clients: software == "kgo"`},
 	{"/key", "", "key", oneKey, `keys of some clients: software == "kgo"`},
-	{"/rules", "Rules", "rules", func(f *fleet, _ *http.Request) (any, error) { return f.Rules, nil }, ""},
+	{"/rules", "Rules", "rules", func(f *model, _ *http.Request) (any, error) { return f.Rules, nil }, ""},
 	{"/groups", "Groups", "groups", groups, "a group, client id or host"},
-	{"/topics", "Topics", "topics", list(func(f *fleet) []weakTopic { return f.Topics.Weak }), ""},
+	{"/topics", "Topics", "topics", list(func(f *model) []weakTopic { return f.Topics.Weak }), ""},
 }
 
 // page is what a template gets.
 type page struct {
 	route
 
-	Fleet   *fleet
+	Fleet   *model
 	Data    any
 	Err     string
 	request *http.Request
@@ -122,7 +122,7 @@ func handler(f *feed) http.Handler {
 			mux.Handle("GET "+to.Path+map[bool]string{true: "{$}"}[to.Path == "/"], to.html(f, templates))
 		}
 	}
-	mux.Handle("GET /", route{view: func(*fleet, *http.Request) (any, error) {
+	mux.Handle("GET /", route{view: func(*model, *http.Request) (any, error) {
 		return nil, notFoundError("there is no page at this address")
 	}}.html(f, templates))
 	for _, name := range []string{"/page/page.css", "/page/page.js"} {

@@ -28,9 +28,8 @@ type Client struct {
 	Effective []sensitive.Clean `json:"-"` // Configs with the overrides applied
 	Checked   *rules.Client     `json:"-"` // the verdicts on the effective values
 
-	Configured *rules.Client `json:"-"` // the verdicts on the configured values; nil without overrides
-
-	reported []pushconfig.Override
+	configured *rules.Client // the verdicts on the configured values; nil without overrides
+	reported   []pushconfig.Override
 }
 
 // Clients calls Client for each report.
@@ -88,7 +87,7 @@ func (c *Client) check(set *rules.Set, now time.Time) {
 		for i, o := range c.Overrides {
 			configured.Overrides[i].InForce = o.Own
 		}
-		c.Configured = set.Judge(rules.FromReport(&configured, c.Silent), now)
+		c.configured = set.Judge(rules.FromReport(&configured, c.Silent), now)
 	}
 	if c.Checked.Owner != nil {
 		c.Owner = c.Checked.Owner.Name

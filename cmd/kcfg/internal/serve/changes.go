@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 )
@@ -50,7 +51,7 @@ type comparison struct {
 type changed struct {
 	snapshot.Application
 
-	Now *application `json:"-"` // nil if it is gone
+	Now *fleet.Application `json:"-"` // nil if it is gone
 }
 
 // baseline returns the snapshot of a day, by default the oldest of the last week or the last one

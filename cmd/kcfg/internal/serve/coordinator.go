@@ -10,11 +10,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 )
 
 // describeGroups returns the groups of the cluster. With an error it returns those that could be
 // described.
-func describeGroups(ctx context.Context, cl *kgo.Client) ([]group, error) {
+func describeGroups(ctx context.Context, cl *kgo.Client) ([]fleet.ConsumerGroup, error) {
 	kafka := kadm.NewClient(cl)
 	listed, err := kafka.ListGroups(ctx)
 	errs := []error{err}
@@ -23,8 +25,8 @@ func describeGroups(ctx context.Context, cl *kgo.Client) ([]group, error) {
 		t := strings.ToLower(cmp.Or(g.GroupType, "classic")) // brokers before 3.8 have no types
 		names[t] = append(names[t], g.Group)
 	}
-	var all []group
-	add := func(g group, err error) {
+	var all []fleet.ConsumerGroup
+	add := func(g fleet.ConsumerGroup, err error) {
 		if errs = append(errs, err); err == nil {
 			all = append(all, g)
 		}
@@ -33,9 +35,9 @@ func describeGroups(ctx context.Context, cl *kgo.Client) ([]group, error) {
 		described, err := kafka.DescribeGroups(ctx, some...)
 		errs = append(errs, err)
 		for _, d := range described {
-			g := group{Name: d.Group, Type: "classic", State: d.State, Assignor: d.Protocol, Lag: -1}
+			g := fleet.ConsumerGroup{Name: d.Group, Type: "classic", State: d.State, Assignor: d.Protocol, Lag: -1}
 			for _, m := range d.Members {
-				g.members = append(g.members, groupMember{m.MemberID, m.ClientID, m.ClientHost})
+				g.Described = append(g.Described, fleet.GroupMember{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost})
 			}
 			add(g, d.Err)
 		}
@@ -44,9 +46,9 @@ func describeGroups(ctx context.Context, cl *kgo.Client) ([]group, error) {
 		described, err := kafka.DescribeConsumerGroups(ctx, some...)
 		errs = append(errs, err)
 		for _, d := range described {
-			g := group{Name: d.Group, Type: "consumer", State: d.State, Assignor: d.AssignorName, Lag: -1}
+			g := fleet.ConsumerGroup{Name: d.Group, Type: "consumer", State: d.State, Assignor: d.AssignorName, Lag: -1}
 			for _, m := range d.Members {
-				g.members = append(g.members, groupMember{m.MemberID, m.ClientID, m.ClientHost})
+				g.Described = append(g.Described, fleet.GroupMember{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost})
 			}
 			add(g, d.Err)
 		}
@@ -60,9 +62,9 @@ func describeGroups(ctx context.Context, cl *kgo.Client) ([]group, error) {
 		described, err := kafka.DescribeShareGroups(ctx, some...)
 		errs = append(errs, err)
 		for _, d := range described {
-			g := group{Name: d.GroupID, Type: "share", State: d.GroupState, Assignor: d.Assignor, Lag: -1}
+			g := fleet.ConsumerGroup{Name: d.GroupID, Type: "share", State: d.GroupState, Assignor: d.Assignor, Lag: -1}
 			for _, m := range d.Members {
-				g.members = append(g.members, groupMember{m.MemberID, m.ClientID, m.ClientHost})
+				g.Described = append(g.Described, fleet.GroupMember{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost})
 			}
 			add(g, d.Err)
 		}
@@ -77,13 +79,13 @@ func describeGroups(ctx context.Context, cl *kgo.Client) ([]group, error) {
 			all[i].Lag = lag
 		}
 	}
-	slices.SortFunc(all, func(a, b group) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(all, func(a, b fleet.ConsumerGroup) int { return strings.Compare(a.Name, b.Name) })
 	return all, cmp.Or(errs...) // often all are the same
 }
 
 // describeStreams describes a group of KIP-1071, which kadm does not know.
-func describeStreams(ctx context.Context, cl *kgo.Client, name string) (group, error) {
-	g := group{Name: name, Type: "streams", Lag: -1}
+func describeStreams(ctx context.Context, cl *kgo.Client, name string) (fleet.ConsumerGroup, error) {
+	g := fleet.ConsumerGroup{Name: name, Type: "streams", Lag: -1}
 	coordinator := kadm.NewClient(cl).FindGroupCoordinators(ctx, name)[name]
 	if coordinator.Err != nil {
 		return g, coordinator.Err
@@ -96,7 +98,7 @@ func describeStreams(ctx context.Context, cl *kgo.Client, name string) (group, e
 	for _, d := range resp.Groups {
 		g.State, err = d.State, kerr.ErrorForCode(d.ErrorCode)
 		for _, m := range d.Members {
-			g.members = append(g.members, groupMember{m.MemberID, m.ClientID, m.ClientHost})
+			g.Described = append(g.Described, fleet.GroupMember{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost})
 		}
 	}
 	return g, err

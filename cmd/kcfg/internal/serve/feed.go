@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 )
@@ -34,7 +35,7 @@ type feed struct {
 	fleet   atomic.Pointer[model]
 
 	mu            sync.Mutex
-	groups        []group
+	groups        []fleet.ConsumerGroup
 	groupsProblem *problem
 	topics        topics
 	days          []*snapshot.Snapshot

@@ -27,23 +27,23 @@ type model struct {
 	Suspensions []suspension `json:"suspensions,omitempty"`
 	Banners     []*problem   `json:"-"`
 
-	Applications []*application  `json:"-"`
-	Clients      []*fleet.Client `json:"-"` // sorted by client id
-	Count        int             `json:"applications"`
-	Reports      int             `json:"clients"`
-	Silent       int             `json:"silent"`
-	Errors       int             `json:"errors"`   // applications that violate an error rule
-	Warnings     int             `json:"warnings"` // those that violate a warning and no error rule
-	Rules        []ruleView      `json:"rules"`
-	Owners       []ownerView     `json:"owners"` // that have violations, the worst first
-	Overrides    []overrideView  `json:"overrides"`
-	States       map[string]int  `json:"states"` // clients with an override in a state
+	Applications []*fleet.Application `json:"-"`
+	Clients      []*fleet.Client      `json:"-"` // sorted by client id
+	Count        int                  `json:"applications"`
+	Reports      int                  `json:"clients"`
+	Silent       int                  `json:"silent"`
+	Errors       int                  `json:"errors"`   // applications that violate an error rule
+	Warnings     int                  `json:"warnings"` // those that violate a warning and no error rule
+	Rules        []ruleView           `json:"rules"`
+	Owners       []ownerView          `json:"owners"` // that have violations, the worst first
+	Overrides    []overrideView       `json:"overrides"`
+	States       map[string]int       `json:"states"` // clients with an override in a state
 
-	Groups    []group `json:"-"`
-	Members   int     `json:"members"`   // of all groups
-	Reporting int     `json:"reporting"` // of these
+	Groups    []fleet.ConsumerGroup `json:"-"`
+	Members   int                   `json:"members"`   // of all groups
+	Reporting int                   `json:"reporting"` // of these
 
-	HeldUp  []*application       `json:"-"`
+	HeldUp  []*fleet.Application `json:"-"`
 	History []historyRow         `json:"-"` // the newest first
 	Topics  topics               `json:"topics"`
 	Days    []*snapshot.Snapshot `json:"-"` // the oldest first
@@ -51,7 +51,7 @@ type model struct {
 
 	set      *rules.Set
 	teams    []*team
-	byKey    map[grouping.Key]*application
+	byKey    map[grouping.Key]*fleet.Application
 	whole    bool // the last reading of all reports had no error
 	snapshot *snapshot.Snapshot
 	recent   func() comparison
@@ -78,7 +78,7 @@ type ruleView struct {
 	Clients      int               `json:"clients"`      // of these
 	Excused      int               `json:"excused"`      // clients
 
-	Violators []*application `json:"-"`
+	Violators []*fleet.Application `json:"-"`
 }
 
 // ownerView counts the applications of an owner that have violations.
@@ -90,7 +90,7 @@ type ownerView struct {
 	Warnings int    `json:"warnings"` // that violate no error rule
 }
 
-func newModel(set *rules.Set, teams []*team, groups []group) *model {
+func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup) *model {
 	f := &model{set: set, Problems: []string{}, Read: time.Now()}
 	for _, t := range teams {
 		f.Clients = append(f.Clients, t.clients...)
@@ -115,7 +115,7 @@ func newModel(set *rules.Set, teams []*team, groups []group) *model {
 		slices.SortStableFunc(f.History, func(a, b historyRow) int { return b.At.Compare(a.At) })
 		slices.SortStableFunc(f.Clients, func(a, b *fleet.Client) int { return strings.Compare(a.ClientID, b.ClientID) })
 	}
-	f.Applications = applicationsOf(set, f.Clients)
+	f.Applications = fleet.Applications(set, f.Clients)
 	f.Count, f.Reports = len(f.Applications), len(f.Clients)
 	f.States = fleet.CountStates(f.Clients)
 	f.judge(set)
@@ -125,7 +125,7 @@ func newModel(set *rules.Set, teams []*team, groups []group) *model {
 			f.Changed = at
 		}
 	}
-	f.Groups = cover(groups, f.Clients)
+	f.Groups = fleet.Cover(groups, f.Clients)
 	for i := range f.Groups {
 		f.Members += f.Groups[i].Members
 		f.Reporting += f.Groups[i].Reporting
@@ -136,27 +136,27 @@ func newModel(set *rules.Set, teams []*team, groups []group) *model {
 // index prepares what the pages about changes need.
 func (f *model) index() {
 	f.whole = !f.Read.IsZero() && len(f.Banners) == 0
-	f.snapshot, f.byKey = snapshot.New(f.Read.UTC()), make(map[grouping.Key]*application)
+	f.snapshot, f.byKey = snapshot.New(f.Read.UTC()), make(map[grouping.Key]*fleet.Application)
 	f.recent = sync.OnceValue(func() comparison { return f.changedSince(f.baseline("")) })
 	for _, a := range f.Applications {
-		f.byKey[a.key()] = a
-		for _, c := range a.clients {
-			f.snapshot.Add(a.key(), &c.Report)
+		f.byKey[a.Key()] = a
+		for _, c := range a.Members {
+			f.snapshot.Add(a.Key(), &c.Report)
 		}
 	}
 }
 
 // applications returns those of some clients.
-func (f *model) applications(clients []*fleet.Client) []*application {
+func (f *model) applications(clients []*fleet.Client) []*fleet.Application {
 	if len(clients) == len(f.Clients) {
 		return f.Applications
 	}
-	return applicationsOf(f.set, clients)
+	return fleet.Applications(f.set, clients)
 }
 
 // NextGroups returns the groups with the most members that do not report.
-func (f *model) NextGroups() []group {
-	groups := slices.DeleteFunc(slices.Clone(f.Groups), func(g group) bool { return g.Reporting == g.Members })
+func (f *model) NextGroups() []fleet.ConsumerGroup {
+	groups := slices.DeleteFunc(slices.Clone(f.Groups), func(g fleet.ConsumerGroup) bool { return g.Reporting == g.Members })
 	slices.SortStableFunc(groups, fewestReports)
 	return groups[:min(8, len(groups))]
 }
@@ -193,7 +193,7 @@ func (f *model) judge(set *rules.Set) {
 		if a.HeldUp != nil {
 			f.HeldUp = append(f.HeldUp, a)
 		}
-		for _, i := range a.judged {
+		for _, i := range a.CheckedRules {
 			f.Rules[i].Judged++
 		}
 		for _, v := range a.Violations {
@@ -204,10 +204,10 @@ func (f *model) judge(set *rules.Set) {
 		}
 		o := owners[a.Owner]
 		if o == nil {
-			o = &ownerView{Name: a.Owner, Contact: a.Contact, Search: is("owner", a.clients[0].Owner)}
+			o = &ownerView{Name: a.Owner, Contact: a.Contact, Search: is("owner", a.Members[0].Owner)}
 			if a.Owner == "" {
 				o.Search += ` and user in ["", "ANONYMOUS"]`
-			} else if a.clients[0].Owner == "" {
+			} else if a.Members[0].Owner == "" {
 				o.Search += " and " + is("user", a.Owner)
 			}
 			owners[a.Owner] = o

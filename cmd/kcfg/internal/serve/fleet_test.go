@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -66,14 +67,14 @@ func aFeed(t testing.TB) *feed {
 		r.User, r.Host, r.Group, r.Application, r.Software = name, name, name, name, name
 		reports.Clients = append(reports.Clients, r)
 	}
-	groups := []group{
-		{Name: "billing", Type: "classic", State: "Stable", Assignor: "range", Lag: 1234, members: []groupMember{
-			{"billing-1-member", "billing", "/10.0.0.1"}, {"an older id", "billing", "/10.0.0.2"}, {"x", "sarama", "/10.0.0.3"},
+	groups := []fleet.ConsumerGroup{
+		{Name: "billing", Type: "classic", State: "Stable", Assignor: "range", Lag: 1234, Described: []fleet.GroupMember{
+			{ID: "billing-1-member", ClientID: "billing", Host: "/10.0.0.1"}, {ID: "an older id", ClientID: "billing", Host: "/10.0.0.2"}, {ID: "x", ClientID: "sarama", Host: "/10.0.0.3"},
 		}},
-		{Name: evil[0], Type: "share", State: evil[1], Assignor: evil[2], Lag: -1, members: []groupMember{{"y", evil[3], evil[4]}}},
+		{Name: evil[0], Type: "share", State: evil[1], Assignor: evil[2], Lag: -1, Described: []fleet.GroupMember{{ID: "y", ClientID: evil[3], Host: evil[4]}}},
 	}
 	for i := range 60 {
-		groups = append(groups, group{Name: "empty-" + number(i), Type: "consumer", State: "Empty", Lag: int64(i)})
+		groups = append(groups, fleet.ConsumerGroup{Name: "empty-" + number(i), Type: "consumer", State: "Empty", Lag: int64(i)})
 	}
 	user := dynconfig.User("svc")
 	overrides := admin.Overrides{Header: dynconfig.Header{Version: 1, Name: "test"}, All: []dynconfig.Override{
@@ -129,14 +130,14 @@ func TestTheSearchForAnOwnerFindsOnlyItsClients(t *testing.T) {
 
 func TestAReaderSeesWhichClientDiffers(t *testing.T) {
 	f := aFeed(t).fleet.Load()
-	billing := f.Applications[slices.IndexFunc(f.Applications, func(a *application) bool { return a.ClientID == "billing" })]
-	d := detail{application: billing, Configs: billing.settings(billing.clients), Clients: billing.clients}
-	assert.Equal(t, []setting{{Key: "session.timeout.ms", Value: "10000"}}, d.Differences(billing.clients[0]))
-	assert.Empty(t, d.Differences(billing.clients[1]))
+	billing := f.Applications[slices.IndexFunc(f.Applications, func(a *fleet.Application) bool { return a.ClientID == "billing" })]
+	d := detail{Application: billing, Configs: billing.Settings(billing.Members), Clients: billing.Members}
+	assert.Equal(t, []fleet.Setting{{Key: "session.timeout.ms", Value: "10000"}}, d.Differences(billing.Members[0]))
+	assert.Empty(t, d.Differences(billing.Members[1]))
 	for _, s := range d.Configs {
 		if s.Key == "session.timeout.ms" {
 			assert.Equal(t, "45000", s.Value)
-			assert.Equal(t, []count{{"10000", 1}}, s.Others)
+			assert.Equal(t, []fleet.Count{{Value: "10000", Clients: 1}}, s.Others)
 			assert.Equal(t, "patient-sessions", s.Rules[0].Rule)
 		}
 	}

@@ -20,17 +20,17 @@ type keyView struct {
 	Values       []*valueView `json:"values"`
 	Rules        []ruleView   `json:"-"` // about the key
 
-	last, lastOwn *application
+	last, lastOwn *fleet.Application
 }
 
 type valueView struct {
-	Value        string         `json:"value"`
-	Applications int            `json:"applications"`
-	Clients      int            `json:"clients"`
-	Defaults     int            `json:"defaults"` // clients whose library has it by default
-	Some         []*application `json:"-"`
+	Value        string               `json:"value"`
+	Applications int                  `json:"applications"`
+	Clients      int                  `json:"clients"`
+	Defaults     int                  `json:"defaults"` // clients whose library has it by default
+	Some         []*fleet.Application `json:"-"`
 
-	last *application
+	last *fleet.Application
 }
 
 func keys(f *model, r *http.Request) (any, error) {
@@ -80,7 +80,7 @@ func (f *model) keysOf(clients []*fleet.Client, only string) []*keyView {
 		return slot{k, v, e.IsDefault}
 	}
 	for _, a := range f.applications(clients) {
-		for _, c := range a.clients {
+		for _, c := range a.Members {
 			for _, clean := range c.Effective {
 				s, ok := slots[clean]
 				if !ok {
@@ -105,7 +105,7 @@ func (f *model) keysOf(clients []*fleet.Client, only string) []*keyView {
 }
 
 // add counts a client of an application that has a value.
-func (k *keyView) add(v *valueView, a *application, byItself bool) {
+func (k *keyView) add(v *valueView, a *fleet.Application, byItself bool) {
 	k.Clients++
 	v.Clients++
 	if k.last != a {

@@ -61,7 +61,7 @@ func (m metrics) Collect(to chan<- prometheus.Metric) {
 			owners[o.Name] = 0
 		}
 		for _, a := range r.Violators {
-			owners[a.clients[0].Owner]++
+			owners[a.Members[0].Owner]++
 		}
 		for owner, n := range owners {
 			gauge(descViolations, float64(n), r.Name, r.Severity, owner)

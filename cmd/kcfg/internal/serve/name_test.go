@@ -38,7 +38,7 @@ func TestJavaClientsAreGroupedAsPeopleThinkOfThem(t *testing.T) {
 	f.build(t.Context())
 	got, h := make(map[string][]string), handler(f)
 	for _, a := range f.fleet.Load().Applications {
-		for _, c := range a.clients {
+		for _, c := range a.Members {
 			got[a.Name] = append(got[a.Name], c.ClientID)
 			page := get(t, h, "/application?id="+c.ClientID).Body.String()
 			assert.Contains(t, page, "<h1>"+a.Name+"<", "links by client id work")

@@ -49,7 +49,7 @@ func (t *team) overrideViews() []overrideView {
 
 func (t *team) overrideView(r *fleet.Rollout) overrideView {
 	v := overrideView{
-		User: r.Entity.User(), ClientID: clientID(r.Entity), Key: r.Key, By: r.By, Reason: r.Reason, At: r.At,
+		User: r.Entity.User(), ClientID: fleet.ClientIDOf(r.Entity), Key: r.Key, By: r.By, Reason: r.Reason, At: r.At,
 		States: make(map[string]int), Suspended: r.Suspended, Removed: r.Removed(),
 		Effective: append([]fleet.Count{}, r.Effective...), InTrial: r.InTrial, Clients: r.Clients,
 	}
@@ -92,12 +92,4 @@ func trialText(t *dynconfig.Trial) string {
 		text += " until " + t.Until.UTC().Format("2006-01-02 15:04 UTC")
 	}
 	return text
-}
-
-// clientID is nil for all clients of a user.
-func clientID(e dynconfig.Entity) *string {
-	if id, one := e.ClientID(); one {
-		return &id
-	}
-	return nil
 }

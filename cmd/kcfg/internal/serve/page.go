@@ -107,7 +107,7 @@ func clients(f *model, r *http.Request) (any, error) {
 func applications(f *model, r *http.Request) (any, error) {
 	found, err := f.search(r)
 	all := slices.Clone(f.applications(found))
-	slices.SortStableFunc(all, func(a, b *application) int {
+	slices.SortStableFunc(all, func(a, b *fleet.Application) int {
 		switch r.FormValue("sort") {
 		case "name":
 			return 0
@@ -116,7 +116,7 @@ func applications(f *model, r *http.Request) (any, error) {
 		case "owner":
 			return strings.Compare(a.Owner, b.Owner)
 		}
-		return cmp.Or(rank(a.Severity())-rank(b.Severity()), len(b.HeldUp)-len(a.HeldUp), len(b.Violations)-len(a.Violations))
+		return cmp.Or(fleet.Rank(a.Severity())-fleet.Rank(b.Severity()), len(b.HeldUp)-len(a.HeldUp), len(b.Violations)-len(a.Violations))
 	})
 	p := partOf(r, all)
 	p.Clients = len(found)
@@ -125,9 +125,9 @@ func applications(f *model, r *http.Request) (any, error) {
 
 // detail is an application, or one of its clients.
 type detail struct {
-	*application
+	*fleet.Application
 
-	Configs []setting       `json:"configs"`
+	Configs []fleet.Setting `json:"configs"`
 	Clients []*fleet.Client `json:"instances"`
 	Days    []dayOfChanges  `json:"changes,omitempty"`
 	One     *fleet.Client   `json:"-"`
@@ -148,12 +148,12 @@ func (d detail) UserNote() string {
 }
 
 // Differences returns what a client has that most of the application have not.
-func (d detail) Differences(c *fleet.Client) (all []setting) {
+func (d detail) Differences(c *fleet.Client) (all []fleet.Setting) {
 	for _, clean := range c.Effective {
 		e := clean.Entry()
-		i, _ := slices.BinarySearchFunc(d.Configs, e.Key, func(s setting, key string) int { return strings.Compare(s.Key, key) })
+		i, _ := slices.BinarySearchFunc(d.Configs, e.Key, func(s fleet.Setting, key string) int { return strings.Compare(s.Key, key) })
 		if len(d.Configs[i].Others) > 0 && d.Configs[i].Value != e.Value {
-			all = append(all, setting{Key: e.Key, Value: e.Value})
+			all = append(all, fleet.Setting{Key: e.Key, Value: e.Value})
 		}
 	}
 	return all
@@ -188,15 +188,15 @@ func (d detail) OverrideRows() []overrideRow {
 func oneApplication(f *model, r *http.Request) (any, error) {
 	instance, id, user := r.FormValue("instance"), r.FormValue("id"), r.FormValue("user")
 	for _, a := range f.Applications {
-		named := a.Name == id || slices.ContainsFunc(a.clients, func(c *fleet.Client) bool { return c.HasClientID(id) })
+		named := a.Name == id || slices.ContainsFunc(a.Members, func(c *fleet.Client) bool { return c.HasClientID(id) })
 		if instance == "" && named && (a.User == user || !r.Form.Has("user")) {
-			return detail{teams: f.teams, application: a, Configs: a.settings(a.clients), Clients: a.clients, Days: f.daysOf(a.key())}, nil
+			return detail{teams: f.teams, Application: a, Configs: a.Settings(a.Members), Clients: a.Members, Days: f.daysOf(a.Key())}, nil
 		}
-		for _, c := range a.clients {
+		for _, c := range a.Members {
 			if instance != "" && c.Instance == instance {
 				one := []*fleet.Client{c}
-				alone := applicationsOf(f.set, one)[0]
-				return detail{teams: f.teams, application: alone, Configs: alone.settings(a.clients), Clients: one, One: c}, nil
+				alone := fleet.Applications(f.set, one)[0]
+				return detail{teams: f.teams, Application: alone, Configs: alone.Settings(a.Members), Clients: one, One: c}, nil
 			}
 		}
 	}

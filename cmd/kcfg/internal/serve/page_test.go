@@ -14,6 +14,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 )
 
 func get(t testing.TB, h http.Handler, path string) *httptest.ResponseRecorder {
@@ -86,7 +88,7 @@ func TestSearchesSelectTheSameOnPagesAndInJSON(t *testing.T) {
 		`"refused" in overrides`: {"billing"}, "silent": {"billing"}, `host == "host-metrics-1"`: {"metrics"}, "no such thing": {},
 	} {
 		query := "?sort=name&q=" + url.QueryEscape(q)
-		var got part[application]
+		var got part[fleet.Application]
 		require.NoError(t, json.Unmarshal(get(t, h, "/api/applications"+query).Body.Bytes(), &got))
 		page := get(t, h, "/applications"+query).Body.String()
 		if want == nil {
@@ -124,15 +126,15 @@ func TestALongListHasParts(t *testing.T) {
 		"": {50, 1, 0, 51}, "from=51": {12, 51, 1, 0}, "from=31&size=20": {20, 31, 11, 51}, "from=10&size=20": {20, 10, 1, 30},
 		"from=-1&size=x": {50, 1, 0, 51}, "from=99999": {1, 62, 12, 0}, "q=none": {0, 1, 0, 0}, "size=99999": {62, 1, 0, 0},
 	} {
-		var got part[group]
+		var got part[fleet.ConsumerGroup]
 		require.NoError(t, json.Unmarshal(get(t, h, "/api/groups?"+query).Body.Bytes(), &got))
 		assert.Equal(t, want, [4]int{len(got.Rows), got.From, got.Before(), got.After()}, query)
 	}
 }
 
 func TestTheFirstDayShowsGroupsAndWhatToDo(t *testing.T) {
-	f := &feed{rules: builtIn(t), teams: []*team{{}}, problem: func(string) {}, groups: []group{
-		{Name: "billing", Type: "classic", State: "Stable", Assignor: "range", Lag: 5, members: []groupMember{{"x", "sarama", "/10.0.0.3"}}},
+	f := &feed{rules: builtIn(t), teams: []*team{{}}, problem: func(string) {}, groups: []fleet.ConsumerGroup{
+		{Name: "billing", Type: "classic", State: "Stable", Assignor: "range", Lag: 5, Described: []fleet.GroupMember{{ID: "x", ClientID: "sarama", Host: "/10.0.0.3"}}},
 	}}
 	f.build(t.Context())
 	h := handler(f)
@@ -160,7 +162,7 @@ func TestAnExceptionIsShownAtItsApplication(t *testing.T) {
 
 func TestAListThatIsCutLeadsOn(t *testing.T) {
 	f := aLargeFeed(t, 3000)
-	h, largest := handler(f), slices.MaxFunc(f.fleet.Load().Applications, func(a, b *application) int { return a.Count - b.Count }).Name
+	h, largest := handler(f), slices.MaxFunc(f.fleet.Load().Applications, func(a, b *fleet.Application) int { return a.Count - b.Count }).Name
 	for path, links := range map[string][]string{
 		"/":                          {"changes", "overrides", "owners"},
 		"/key?key=client.id":         {`./key\?from=51&amp;key=client.id`},

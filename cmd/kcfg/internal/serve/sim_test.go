@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -16,7 +17,7 @@ import (
 
 // simulated returns the reports of a fleet: applications of 20 teams, with faults here and there. It is
 // the same each time.
-func simulated(clients int, now time.Time) (all []admin.ClientReport, groups []group) {
+func simulated(clients int, now time.Time) (all []admin.ClientReport, groups []fleet.ConsumerGroup) {
 	r := rand.New(rand.NewPCG(7, uint64(clients)))
 	pick := func(from ...string) string { return from[r.IntN(len(from))] }
 	in := func(percent int) bool { return r.IntN(100) < percent }
@@ -40,7 +41,7 @@ func simulated(clients int, now time.Time) (all []admin.ClientReport, groups []g
 		if in(55) {
 			one.Kind, one.Group = pushconfig.Consumer, one.ClientID
 			own["group.id"] = one.Group
-			groups = append(groups, group{Name: one.Group, Type: "classic", State: "Stable", Assignor: "cooperative-sticky", Lag: int64(r.IntN(5000))})
+			groups = append(groups, fleet.ConsumerGroup{Name: one.Group, Type: "classic", State: "Stable", Assignor: "cooperative-sticky", Lag: int64(r.IntN(5000))})
 		}
 		set(8, "acks", "1")
 		set(30, "linger.ms", "0", "5", "20", "50")
@@ -64,15 +65,15 @@ func simulated(clients int, now time.Time) (all []admin.ClientReport, groups []g
 			if c.Group != "" {
 				c.Member = "member-" + c.Instance
 				g := &groups[len(groups)-1]
-				g.members = append(g.members, groupMember{c.Member, c.ClientID, fmt.Sprintf("/10.4.%d.%d", r.IntN(250), r.IntN(250))})
+				g.Described = append(g.Described, fleet.GroupMember{ID: c.Member, ClientID: c.ClientID, Host: fmt.Sprintf("/10.4.%d.%d", r.IntN(250), r.IntN(250))})
 			}
 			all = append(all, c)
 		}
 	}
 	for i, id := range []string{"sarama", "consumer-crm-sync-1", "rdkafka", "ml-features"} {
-		g := group{Name: []string{"reporting-nightly", "crm-sync", "partner-feed", "ml-features"}[i], Type: "classic", State: "Stable", Assignor: "range", Lag: int64(i * 12345)}
+		g := fleet.ConsumerGroup{Name: []string{"reporting-nightly", "crm-sync", "partner-feed", "ml-features"}[i], Type: "classic", State: "Stable", Assignor: "range", Lag: int64(i * 12345)}
 		for m := range 3 + 4*i {
-			g.members = append(g.members, groupMember{fmt.Sprint(id, m), id, fmt.Sprintf("/10.9.0.%d", m)})
+			g.Described = append(g.Described, fleet.GroupMember{ID: fmt.Sprint(id, m), ClientID: id, Host: fmt.Sprintf("/10.9.0.%d", m)})
 		}
 		groups = append(groups, g)
 	}

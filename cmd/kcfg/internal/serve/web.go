@@ -13,6 +13,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 )
 
 //go:embed page
@@ -34,7 +36,7 @@ var routes = []route{
 	{"/changes", "Changes", "changes", changes, ""},
 	{"/history", "History", "history", list(func(f *model) []historyRow { return f.History }), ""},
 	{"/overrides", "", "overrides", list(func(f *model) []overrideView { return f.Overrides }), ""},
-	{"/held-up", "", "held-up", list(func(f *model) []*application { return f.HeldUp }), ""},
+	{"/held-up", "", "held-up", list(func(f *model) []*fleet.Application { return f.HeldUp }), ""},
 	{"/owners", "", "owners", list(func(f *model) []ownerView { return f.Owners }), ""},
 	{"/keys", "Keys", "keys", keys, `keys of some clients: software == "kgo"`},
 	{"/key", "", "key", oneKey, `keys of some clients: software == "kgo"`},

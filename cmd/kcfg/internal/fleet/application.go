@@ -1,18 +1,17 @@
-package serve
+package fleet
 
 import (
 	"cmp"
 	"slices"
 	"strings"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// application has the clients with one name and user.
-type application struct {
+// Application has the clients with one name and user.
+type Application struct {
 	Name       string          `json:"name"`     // see package grouping
 	ClientID   string          `json:"clientId"` // of its first client
 	User       string          `json:"user"`
@@ -24,17 +23,17 @@ type application struct {
 	Kind       pushconfig.Kind `json:"kind"`
 	Count      int             `json:"clients"`
 	Silent     int             `json:"silent"`
-	Violations []violation     `json:"violations"`       // the worst first
-	HeldUp     []violation     `json:"heldUp,omitempty"` // what the code violates, and an override covers
+	Violations []Violation     `json:"violations"`       // the worst first
+	HeldUp     []Violation     `json:"heldUp,omitempty"` // what the code violates, and an override covers
 	Excused    []string        `json:"excused"`          // from which rules, until when and why
 	States     map[string]int  `json:"overrides"`        // at its clients
 
-	clients []*fleet.Client
-	judged  []int // rules that apply, by index
+	Members      []*Client `json:"-"`
+	CheckedRules []int     `json:"-"` // rules that apply, by index
 }
 
-// violation is a rule that clients of an application violate.
-type violation struct {
+// Violation is a rule that clients of an application violate.
+type Violation struct {
 	Rule     string   `json:"rule"`
 	Severity string   `json:"severity"`
 	Why      string   `json:"why"`
@@ -45,20 +44,21 @@ type violation struct {
 	keys []string
 }
 
-func (a *application) key() grouping.Key { return grouping.Key{Name: a.Name, User: a.User} }
+// Key returns the name and user, which identify the application.
+func (a *Application) Key() grouping.Key { return grouping.Key{Name: a.Name, User: a.User} }
 
 // Cut reports whether its clients have more programs, libraries or groups than it lists.
-func (a *application) Cut() bool {
+func (a *Application) Cut() bool {
 	lacks := func(all []string, s string) bool { return s != "" && !slices.Contains(all, s) }
-	return slices.ContainsFunc(a.clients, func(c *fleet.Client) bool {
+	return slices.ContainsFunc(a.Members, func(c *Client) bool {
 		return lacks(a.Modules, c.Application) || lacks(a.Software, c.Software) || lacks(a.Groups, c.Group)
 	})
 }
 
 // WithheldNames returns the reason for each name that any of the clients withheld.
-func (a *application) WithheldNames() pushconfig.Withheld {
+func (a *Application) WithheldNames() pushconfig.Withheld {
 	var all pushconfig.Withheld
-	for _, c := range a.clients {
+	for _, c := range a.Members {
 		all.ClientID = cmp.Or(all.ClientID, c.Withheld.ClientID)
 		all.Group = cmp.Or(all.Group, c.Withheld.Group)
 		all.User = cmp.Or(all.User, c.Withheld.User)
@@ -68,12 +68,12 @@ func (a *application) WithheldNames() pushconfig.Withheld {
 }
 
 // HasAllowList reports whether any of the clients reports only listed keys.
-func (a *application) HasAllowList() bool {
-	return slices.ContainsFunc(a.clients, func(c *fleet.Client) bool { return c.Partial })
+func (a *Application) HasAllowList() bool {
+	return slices.ContainsFunc(a.Members, func(c *Client) bool { return c.Partial })
 }
 
 // Severity returns that of the worst violation, "" without one.
-func (a *application) Severity() string {
+func (a *Application) Severity() string {
 	if len(a.Violations) == 0 {
 		return ""
 	}
@@ -81,16 +81,16 @@ func (a *application) Severity() string {
 }
 
 // Violation returns what violates a rule.
-func (a *application) Violation(rule string) violation {
-	return a.Violations[slices.IndexFunc(a.Violations, func(v violation) bool { return v.Rule == rule })]
+func (a *Application) Violation(rule string) Violation {
+	return a.Violations[slices.IndexFunc(a.Violations, func(v Violation) bool { return v.Rule == rule })]
 }
 
-// applicationsOf returns the applications of clients, sorted by name and user.
-func applicationsOf(set *rules.Set, clients []*fleet.Client) []*application {
-	var all []*application
-	for key, some := range grouping.Group(clients, func(c *fleet.Client) grouping.Name { return c.Identity }) {
+// Applications returns the applications of clients, sorted by name and user.
+func Applications(set *rules.Set, clients []*Client) []*Application {
+	var all []*Application
+	for key, some := range grouping.Group(clients, func(c *Client) grouping.Name { return c.Identity }) {
 		c := some[0]
-		a := &application{Name: key.Name, ClientID: c.ClientID, User: c.User, Owner: cmp.Or(c.Owner, c.User), States: make(map[string]int), clients: some}
+		a := &Application{Name: key.Name, ClientID: c.ClientID, User: c.User, Owner: cmp.Or(c.Owner, c.User), States: make(map[string]int), Members: some}
 		if a.Owner == "ANONYMOUS" { // as Kafka calls everyone without a login
 			a.Owner = ""
 		}
@@ -100,15 +100,15 @@ func applicationsOf(set *rules.Set, clients []*fleet.Client) []*application {
 		a.sum(set)
 		all = append(all, a)
 	}
-	slices.SortFunc(all, func(a, b *application) int {
+	slices.SortFunc(all, func(a, b *Application) int {
 		return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.User, b.User))
 	})
 	return all
 }
 
-func (a *application) sum(set *rules.Set) {
-	a.Count = len(a.clients)
-	for _, c := range a.clients {
+func (a *Application) sum(set *rules.Set) {
+	a.Count = len(a.Members)
+	for _, c := range a.Members {
 		a.Kind |= c.Kind
 		a.Modules, a.Software, a.Groups = with(a.Modules, c.Application), with(a.Software, c.Software), with(a.Groups, c.Group)
 		if c.Silent {
@@ -123,20 +123,20 @@ func (a *application) sum(set *rules.Set) {
 	}
 	for i := range set.Rules {
 		r := &set.Rules[i]
-		v := violation{Rule: r.Name, Severity: r.Severity, Why: r.Why, Require: r.Require, keys: r.Keys}
+		v := Violation{Rule: r.Name, Severity: r.Severity, Why: r.Why, Require: r.Require, keys: r.Keys}
 		held, judged := v, false
-		for _, c := range a.clients {
+		for _, c := range a.Members {
 			judged = judged || c.Checked.Verdicts[i] != rules.NoVerdict
 			if c.Checked.Verdicts[i] == rules.Violated {
 				v.Clients++
 				v.Fixes = with(v.Fixes, r.FixFor(c.Checked))
-			} else if c.Configured != nil && c.Configured.Verdicts[i] == rules.Violated {
+			} else if c.configured != nil && c.configured.Verdicts[i] == rules.Violated {
 				held.Clients++
-				held.Fixes = with(held.Fixes, r.FixFor(c.Configured))
+				held.Fixes = with(held.Fixes, r.FixFor(c.configured))
 			}
 		}
 		if judged {
-			a.judged = append(a.judged, i)
+			a.CheckedRules = append(a.CheckedRules, i)
 		}
 		if held.Clients > 0 && r.Severity != "info" {
 			a.HeldUp = append(a.HeldUp, held)
@@ -145,11 +145,11 @@ func (a *application) sum(set *rules.Set) {
 			a.Violations = append(a.Violations, v)
 		}
 	}
-	slices.SortStableFunc(a.Violations, func(x, y violation) int { return rank(x.Severity) - rank(y.Severity) })
+	slices.SortStableFunc(a.Violations, func(x, y Violation) int { return Rank(x.Severity) - Rank(y.Severity) })
 }
 
-// rank is lower for a worse severity.
-func rank(severity string) int {
+// Rank is lower for a worse severity.
+func Rank(severity string) int {
 	return slices.Index([]string{"error", "warning", "info", ""}, severity)
 }
 

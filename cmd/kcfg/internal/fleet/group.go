@@ -1,0 +1,90 @@
+package fleet
+
+import (
+	"cmp"
+	"net"
+	"slices"
+	"strings"
+)
+
+// ConsumerGroup is a group as its coordinator describes it.
+type ConsumerGroup struct {
+	Name     string `json:"group"`
+	Type     string `json:"type"` // classic, consumer (KIP-848), share or streams
+	State    string `json:"state"`
+	Assignor string `json:"assignor"`
+	Lag      int64  `json:"lag"` // -1 if it is not known
+
+	Members   int      `json:"members"`
+	Reporting int      `json:"reporting"`
+	Missing   []Unseen `json:"missing"`
+
+	Described []GroupMember `json:"-"`
+}
+
+// GroupMember is a member as the coordinator describes it.
+type GroupMember struct{ ID, ClientID, Host string }
+
+// Unseen are the members of a group with one client id that do not report.
+type Unseen struct {
+	ClientID string   `json:"clientId"`
+	Members  int      `json:"members"`
+	Hosts    []string `json:"hosts"` // some of them
+}
+
+// Cover returns the groups with the members that report. A report from before the last join has
+// another member id: it counts for a member with the same client id.
+func Cover(groups []ConsumerGroup, clients []*Client) []ConsumerGroup {
+	type name struct{ group, clientID string }
+	members, reports, others := make(map[string]bool), make(map[string]bool), make(map[name]int)
+	for _, g := range groups {
+		for _, m := range g.Described {
+			members[m.ID] = true
+		}
+	}
+	for _, c := range clients {
+		if members[c.Member] {
+			reports[c.Member] = true
+		} else if c.Group != "" {
+			others[name{c.Group, c.ClientID}]++
+		}
+	}
+	groups = slices.Clone(groups)
+	for i := range groups {
+		g := &groups[i]
+		g.Members, g.Missing = len(g.Described), []Unseen{}
+		for _, m := range g.Described {
+			n := name{g.Name, m.ClientID}
+			switch {
+			case reports[m.ID]:
+				g.Reporting++
+			case others[n] > 0:
+				others[n]--
+				g.Reporting++
+			default:
+				g.miss(m)
+			}
+		}
+		slices.SortFunc(g.Missing, func(a, b Unseen) int {
+			return cmp.Or(b.Members-a.Members, strings.Compare(a.ClientID, b.ClientID))
+		})
+	}
+	return groups
+}
+
+func (g *ConsumerGroup) miss(m GroupMember) {
+	i := slices.IndexFunc(g.Missing, func(u Unseen) bool { return u.ClientID == m.ClientID })
+	if i < 0 {
+		i = len(g.Missing)
+		g.Missing = append(g.Missing, Unseen{ClientID: m.ClientID})
+	}
+	u := &g.Missing[i]
+	u.Members++
+	host := strings.TrimPrefix(m.Host, "/")
+	if without, _, err := net.SplitHostPort(host); err == nil { // some brokers add the port
+		host = without
+	}
+	if len(u.Hosts) < 3 && !slices.Contains(u.Hosts, host) {
+		u.Hosts = append(u.Hosts, host)
+	}
+}

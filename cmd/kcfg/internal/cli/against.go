@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
@@ -26,9 +27,9 @@ func (a *app) against(ctx context.Context, path string, chosen *selection, keys 
 		}
 	}
 	everyone := selection{file: chosen.file}
-	return a.reports(ctx, &everyone, func(all []admin.ClientReport) error {
+	return a.reports(ctx, &everyone, func(all []*fleet.Client) error {
 		chosen.rules, chosen.now = everyone.rules, everyone.now
-		now := snapshot.FileOf(all)
+		now := snapshot.FileOfClients(all)
 		if len(all) > 0 && len(before.Clients) > 0 && all[0].Cluster != before.Clients[0].Cluster {
 			a.warn("the file is of another cluster")
 		}
@@ -36,7 +37,8 @@ func (a *app) against(ctx context.Context, path string, chosen *selection, keys 
 		for _, one := range now.Snapshot().Since(before.Snapshot()) {
 			one.Changes = slices.DeleteFunc(one.Changes, func(c snapshot.Change) bool { return keys != nil && !slices.Contains(keys, c.Key) })
 			if (keys == nil || len(one.Changes) > 0) && slices.ContainsFunc(slices.Concat(was[one.Key], is[one.Key]), func(c snapshot.Client) bool {
-				return chosen.of([]admin.ClientReport{{Report: c.Report, Silent: c.Silent}}) != nil
+				asSaved := fleet.Scope{Now: chosen.now}
+				return chosen.of(asSaved.Clients([]admin.ClientReport{{Report: c.Report, Silent: c.Silent}}, chosen.rules)) != nil
 			}) {
 				found = append(found, one)
 			}

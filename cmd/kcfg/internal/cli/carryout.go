@@ -150,6 +150,6 @@ func (a *app) carryOut(ctx context.Context, s session, c *consent, p *planView, 
 		return nil
 	}
 	var err error
-	p.Progress, err = a.look(ctx, s, true, func(*cluster) []plannedChange { return p.Changes })
+	p.Progress, err = a.look(ctx, s, true, rolloutsOf(p.Changes))
 	return err
 }

@@ -12,9 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/clientfile"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -55,17 +54,13 @@ func (a *app) checkVerb() *cobra.Command {
 			case file.Kind != 0 || file.Prefix != "" || cmd.Flags().Changed("software"):
 				return errors.New("--kind, --prefix and --software are for a file that exists: write --where producer")
 			}
-			return a.reports(cmd.Context(), &chosen, func(found []admin.ClientReport) error {
+			return a.reports(cmd.Context(), &chosen, func(found []*fleet.Client) error {
 				if len(found) == 0 && filepath.Ext(chosen.name) != "" {
 					return fmt.Errorf("%w. For a file, write --properties %s", errNone, output.Shell(chosen.name))
 				} else if len(found) == 0 {
 					return errNone
 				}
-				var all applications
-				for i := range found {
-					c := &found[i]
-					all.add(grouping.ClientName(&c.Report), c.User, judged{instance: c.Instance, withheld: c.Withheld.ClientID, Client: chosen.judge(c)})
-				}
+				all := viewApplications(chosen.directory.Applications(chosen.rules, found))
 				return a.judge(all, all.findings(chosen.rules), nil)
 			})
 		},
@@ -106,15 +101,23 @@ func (a *app) checkFile(o clientfile.Options, rulesFile string) (err error) {
 		return fmt.Errorf("%s: %w", output.Quote(o.Name), err)
 	}
 	a.begun = true
-	var all applications
+	var clients []*fleet.Client
+	byInstance := make(map[string]*clientfile.Client)
 	for i, c := range f.Clients {
 		instance := o.Name
 		if len(f.Clients) > 1 {
 			instance += fmt.Sprint("#", i+1)
 		}
-		all.add(cmp.Or(c.Values["client.id"], o.Name), "", judged{instance: instance, Client: c.Judge(o.Rules, time.Now()), file: c})
+		byInstance[instance] = c
+		clients = append(clients, fleet.FileClient(cmp.Or(c.Values["client.id"], o.Name), instance, c.Judge(o.Rules, time.Now())))
 	}
+	all := viewApplications(fleet.NewDirectory(clients).Applications(o.Rules, clients))
 	found := all.findings(o.Rules)
+	for i := range found {
+		if instances := found[i].Instances; len(instances) > 0 {
+			found[i].Line = byInstance[instances[len(instances)-1]].Line(found[i].rule)
+		}
+	}
 	if f.Marked {
 		found = append(found, finding{
 			Rule: "byte-order-mark", Severity: "warning", Why: "Java takes the byte-order mark for a part of the first key, and so ignores the first line.",

@@ -1,17 +1,17 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
-	"regexp"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
-	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 const clientsHelp = `Clients lists the clients that report to the cluster. What they say is a claim.
@@ -28,8 +28,8 @@ func (a *app) clientsVerb() *cobra.Command {
   kcfg clients --where "producer and acks == '1'"
   kcfg clients --where "'refused' in overrides" --output json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.reports(cmd.Context(), &chosen, func(found []admin.ClientReport) error {
-				return a.print.Print(snapshot.FileOf(found), func(t *output.Table) { clientsTable(t, found) })
+			return a.reports(cmd.Context(), &chosen, func(found []*fleet.Client) error {
+				return a.print.Print(snapshot.FileOfClients(found), func(t *output.Table) { clientsTable(t, chosen.directory, found) })
 			})
 		},
 	}
@@ -37,38 +37,26 @@ func (a *app) clientsVerb() *cobra.Command {
 	return cmd
 }
 
-func clientsTable(t *output.Table, all []admin.ClientReport) {
+func clientsTable(t *output.Table, directory fleet.Directory, all []*fleet.Client) {
 	t.Header("APPLICATION", "CLIENT-ID", "USER", "GROUP", "KIND", "SOFTWARE", "HOST", "SINCE", "REPORTED", "STATE", "OVERRIDES")
-	for i := range all {
-		c := &all[i]
+	for _, c := range all {
 		var overrides []string
 		for _, o := range c.Overrides {
-			overrides = append(overrides, fmt.Sprintf("%s=%s %s", o.Key, o.Value, o.State))
+			overrides = append(overrides, fmt.Sprintf("%s=%s %s", o.Key, cmp.Or(o.Value, o.Own), o.State))
 		}
-		t.Row(program(c.Application), reportedCell(&c.ClientID, c.Withheld.ClientID), reportedCell(c.User, c.Withheld.User), reportedCell(c.Group, c.Withheld.Group),
+		t.Row(directory[c].Name, reportedCell(&c.ClientID, c.Withheld.ClientID), reportedCell(c.User, c.Withheld.User), reportedCell(c.Group, c.Withheld.Group),
 			c.Kind, c.Software, reportedCell(c.Host, c.Withheld.Host), moment(c.Since), moment(c.At), state(c),
 			output.Long(strings.Join(overrides, ", ")))
 	}
 	t.Line("%s. What they report is a claim.", count(len(all), "client"))
-}
-
-var module = regexp.MustCompile(`([^/@]+)(?:/v[0-9]+)?(@v.*|)(?:@.*)?$`)
-
-// program is a module as people call it: its last name, with the version.
-func program(path string) string {
-	m := module.FindStringSubmatch(path)
-	if m == nil {
-		return path
+	if slices.ContainsFunc(all, (*fleet.Client).LacksUser) {
+		t.Line("%s", fleet.UnknownUser)
 	}
-	return m[1] + m[2]
 }
 
-// silent is the state of a client whose report is late.
-const silent pushconfig.State = "silent"
-
-func state(c *admin.ClientReport) string {
+func state(c *fleet.Client) string {
 	if c.Silent {
-		return string(silent)
+		return string(fleet.Silent)
 	}
 	return "reporting"
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// fleet are clients of every sort. The last one is an attacker's.
-func fleet() []pushconfig.Report {
+// reportFleet are clients of every sort. The last one is an attacker's.
+func reportFleet() []pushconfig.Report {
 	return []pushconfig.Report{
 		aReport("00000001-93a1", nil),
 		aReport("00000002-93a1", func(r *pushconfig.Report) {
@@ -31,7 +31,7 @@ func fleet() []pushconfig.Report {
 			r.User, r.ClientID, r.Host, r.Software, r.Application = "a\x1b[31mb \"c\"", "-", "zo\u00eb  \u202e", strings.Repeat("k", 300), "x\nkcfg: done"
 			r.Since = time.Date(9999, 12, 31, 23, 59, 59, 0, time.FixedZone("", -3600))
 			r.Configs = configs("acks=a\x1b[2J")
-			r.Overrides = []pushconfig.Override{{Key: "acks", Value: "\x1b[2J", State: "\x07", Reason: "\nkcfg: done"}}
+			r.Overrides = []pushconfig.Override{{Key: "\x07", Own: "\x1b[2J", State: pushconfig.Pending, Reason: "\nkcfg: done"}}
 		}),
 	}
 }
@@ -40,9 +40,10 @@ func inFleet(t *testing.T, do func(w *world)) {
 	t.Helper()
 	inWorld(t, func(w *world) {
 		w.ok("setup", "--interval", "1m")
-		w.report(fleet()...)
+		w.ok(words("alter --user alice --set session.timeout.ms=20000 --set heartbeat.interval.ms=40000 --yes --force unknown-target")...)
+		w.report(reportFleet()...)
 		time.Sleep(2*time.Minute + time.Second)
-		w.report(fleet()[1:]...)
+		w.report(reportFleet()[1:]...)
 		do(w)
 	})
 }
@@ -50,7 +51,7 @@ func inFleet(t *testing.T, do func(w *world)) {
 func TestClientsAreShownInEveryForm(t *testing.T) {
 	inFleet(t, func(w *world) {
 		w.golden("clients", "clients")
-		w.golden("clients.json", "clients", "--output", "json", "--where", "'refused' in overrides")
+		w.golden("clients.json", "clients", "--output", "json", "--where", "'refused' in overrides and not silent")
 		w.golden("show", "show", "orders")
 		w.golden("show-hostile", "show", "--", "-")
 		w.golden("show.yaml", "show", "00000003", "-o", "yaml")

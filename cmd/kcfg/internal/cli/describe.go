@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -124,7 +125,7 @@ func (t target) settings(all []dynconfig.Override) []setting {
 	out := []setting{}
 	for _, o := range all {
 		if e := targetOf(o.Entity); t.matches(e) {
-			out = append(out, setting{Entity: e, Key: o.Key, Value: o.Standing, Source: sourceOverride, Override: &o})
+			out = append(out, setting{Entity: e, Key: o.Key, Value: o.Standing, Source: fleet.SourceOverride, Override: &o})
 		}
 	}
 	return out

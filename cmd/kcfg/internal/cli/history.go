@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -27,9 +28,9 @@ func (a *app) historyVerb() *cobra.Command {
 				}
 				views := make([]eventView, len(events))
 				for i, e := range events {
-					views[i] = eventView{e.ID, e.At, e.By, e.Reason, e.Undone && e.Undoes == 0, e.Undoes, plannedChanges(e.Overrides), e.Header, output.Fate(&e, s.Now())}
+					views[i] = eventView{e.ID, e.At, e.By, e.Reason, e.Undone && e.Undoes == 0, e.Undoes, plannedChanges(e.Overrides), e.Header}
 				}
-				return a.print.Print(map[string]any{"history": views}, func(t *output.Table) { historyTable(t, views) })
+				return a.print.Print(map[string]any{"history": views}, func(t *output.Table) { historyTable(t, fleet.History(events, s.Now())) })
 			})
 		},
 	}
@@ -45,22 +46,17 @@ type eventView struct {
 	Undoes  int64             `json:"undoes,omitempty"` // the ID of the change that it took back
 	Changes []plannedChange   `json:"changes"`
 	Header  *dynconfig.Header `json:"header,omitempty"`
-
-	fate string
 }
 
-func historyTable(t *output.Table, all []eventView) {
+func historyTable(t *output.Table, rows []fleet.HistoryRow) {
 	t.Header("ID", "AT", "BY", "FOR", "KEY", "BEFORE", "AFTER", "REASON", "STATE")
-	for _, e := range all {
-		for _, c := range e.Changes {
-			t.Row(e.ID, moment(e.At), e.By, output.Long(c.Entity.text()), c.Key, c.Now, c.Then, output.Long(c.override.Reason), e.fate)
-		}
-		if e.Header != nil {
-			what := "overrides in force"
-			if e.Header.Suspended {
-				what = "overrides suspended"
-			}
-			t.Row(e.ID, moment(e.At), e.By, "all clients", "", "", what, output.Long(e.Reason), "")
+	actions := map[string]string{"setup": "set up", "suspend": "overrides suspended", "resume": "overrides resumed"}
+	for i := range rows {
+		r := &rows[i]
+		if r.Key == "" {
+			t.Row(r.ID, moment(r.At), r.By, "all clients", "", "", actions[r.Action], output.Long(r.Reason), "")
+		} else {
+			t.Row(r.ID, moment(r.At), r.By, output.Long(targetOf(r.Entity).text()), r.Key, r.Before, r.After, output.Long(r.Reason), r.Fate)
 		}
 	}
 }

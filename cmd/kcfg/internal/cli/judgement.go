@@ -3,46 +3,39 @@ package cli
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/clientfile"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 )
 
-// application has the clients with one client id and user.
+// application is the JSON form of a fleet.Application.
 type application struct {
-	ClientID string `json:"clientId"`
+	Name     string `json:"application"`
+	ClientID string `json:"clientId"` // of its first client
 	User     string `json:"user"`
 	Owner    string `json:"owner"` // as the rules say, else the user
 	Contact  string `json:"contact"`
 	// Withheld is the reason why ClientID is a placeholder.
 	Withheld string `json:"withheld,omitempty"`
 
-	clients []judged
-}
-
-type judged struct {
-	instance string
-	withheld string // the reason, if the client ID was withheld
-	*rules.Client
-	file *clientfile.Client // nil for one that reports
+	model *fleet.Application
 }
 
 type applications []*application
 
-func (all *applications) add(clientID, user string, c judged) {
-	i := slices.IndexFunc(*all, func(a *application) bool { return a.ClientID == clientID && a.User == user })
-	if i < 0 {
-		i = len(*all)
-		a := &application{ClientID: clientID, User: user, Owner: user, Withheld: c.withheld}
-		if c.Owner != nil {
-			a.Owner, a.Contact = c.Owner.Name, c.Owner.Contact
-		}
-		*all = append(*all, a)
+func viewApplications(all []*fleet.Application) applications {
+	var views applications
+	for _, a := range all {
+		first := a.Members[0]
+		views = append(views, &application{
+			Name: a.Name, ClientID: grouping.ClientName(&first.Report), User: a.User, Owner: cmp.Or(a.Owner, a.User),
+			Contact: a.Contact, Withheld: first.Withheld.ClientID, model: a,
+		})
 	}
-	(*all)[i].clients = append((*all)[i].clients, c)
+	return views
 }
 
 // finding is what a rule says about an application.
@@ -56,7 +49,9 @@ type finding struct {
 	Judged    int      `json:"judged"`         // clients
 	Instances []string `json:"instances"`      // those that violate the rule
 	Line      int      `json:"line,omitempty"` // of a file
+	Overrides []string `json:"causedByOverrides,omitempty"`
 
+	rule   *rules.Rule
 	excuse *rules.Exception // of a client that would violate it too
 }
 
@@ -65,7 +60,7 @@ func (all applications) findings(set *rules.Set) (out []finding) {
 	for _, severity := range []string{"error", "warning", "info"} {
 		for i := range set.Rules {
 			for _, a := range all {
-				if f := a.finding(&set.Rules[i], i); f.Severity == severity && f.Judged > 0 {
+				if f := a.finding(set, i); f.Severity == severity && f.Judged > 0 {
 					out = append(out, f)
 				}
 			}
@@ -74,26 +69,27 @@ func (all applications) findings(set *rules.Set) (out []finding) {
 	return out
 }
 
-func (a *application) finding(r *rules.Rule, i int) finding {
-	f := finding{Rule: r.Name, Severity: r.Severity, Why: r.Why, application: a}
-	for _, c := range a.clients {
-		if c.Verdicts[i] != rules.NoVerdict {
-			f.Judged++
-		}
-		if e := slices.IndexFunc(c.Excuses, func(e *rules.Exception) bool { return e.Rule == r.Name }); e >= 0 && c.Verdicts[i] == rules.Excused {
-			f.excuse = c.Excuses[e]
-		}
-		if c.Verdicts[i] != rules.Violated {
-			continue
-		}
-		if f.Instances = append(f.Instances, c.instance); c.file != nil {
-			f.Line = c.file.Line(r)
-		}
-		if line := cmp.Or(r.FixFor(c.Client), r.Require); !slices.Contains(f.Change, line) {
-			f.Change = append(f.Change, line)
-		}
+func (a *application) finding(set *rules.Set, i int) finding {
+	v, _ := a.model.Check(set, i)
+	f := finding{
+		Rule: v.Rule, Severity: v.Severity, Why: v.Why, application: a, Change: v.Fixes,
+		Judged: v.Checked, Instances: v.Instances, Overrides: v.Overrides, excuse: v.Excuse, rule: &set.Rules[i],
+	}
+	if v.InCode && len(v.Fixes) == 0 {
+		f.Change = []string{v.Require}
+	}
+	for _, override := range v.Overrides {
+		f.Change = append(f.Change, "remove the override "+override+" (the code is not the cause)")
 	}
 	return f
+}
+
+// nameCell returns the application's name, with the reason if the name is a placeholder.
+func (a *application) nameCell() any {
+	if a.Name != a.ClientID {
+		return &a.Name
+	}
+	return placeholderCell(a.Name, a.Withheld)
 }
 
 // place returns the line of a file, as it stands before a text.
@@ -125,12 +121,12 @@ type judgement struct {
 func (a *app) judge(all applications, found []finding, notes []string) error {
 	j := judgement{Applications: len(all), Violations: []finding{}, Excused: []string{}, Notes: notes}
 	for _, one := range all {
-		j.Clients += len(one.clients)
+		j.Clients += one.model.Count
 	}
 	failing := make(map[*application]bool)
 	for _, f := range found {
 		if f.excuse != nil {
-			j.Excused = append(j.Excused, f.ClientID+": "+f.Rule+" is "+f.excuse.String())
+			j.Excused = append(j.Excused, f.Name+": "+f.Rule+" is "+f.excuse.String())
 		}
 		if len(f.Instances) > 0 {
 			j.Violations = append(j.Violations, f)
@@ -159,10 +155,10 @@ func (j *judgement) table(t *output.Table) {
 			rows = 0
 			t.Line("%s: %s", f.Severity, f.Rule)
 			t.Line("%s", f.Why)
-			t.Header("CLIENT-ID", "OWNER", "CLIENTS", "CHANGE")
+			t.Header("APPLICATION", "OWNER", "CLIENTS", "CHANGE")
 		}
 		if rows++; rows <= mostRows {
-			t.Row(placeholderCell(f.ClientID, f.Withheld), f.owner(), fmt.Sprintf("%d of %d", len(f.Instances), f.Judged), output.Long(f.place()+strings.Join(f.Change, ", ")))
+			t.Row(f.nameCell(), f.owner(), fmt.Sprintf("%d of %d", len(f.Instances), f.Judged), output.Long(f.place()+strings.Join(f.Change, ", ")))
 		}
 		if i == len(j.Violations)-1 || j.Violations[i+1].Rule != f.Rule {
 			moreRows(t, rows)

@@ -41,14 +41,14 @@ func printJUnit(out io.Writer, found []finding, notes []string) error {
 	if len(found) == 0 { // pipelines fail on a report without tests
 		s.Cases = []junitCase{{Application: "kcfg", Rule: "nothing to judge"}}
 	}
-	users, shared := make(map[string]string), make(map[string]bool) // by client id
+	users, shared := make(map[string]string), make(map[string]bool) // by application name
 	for _, f := range found {
-		user, seen := users[f.ClientID]
-		users[f.ClientID], shared[f.ClientID] = f.User, shared[f.ClientID] || seen && user != f.User
+		user, seen := users[f.Name]
+		users[f.Name], shared[f.Name] = f.User, shared[f.Name] || seen && user != f.User
 	}
 	for _, f := range found {
-		c := junitCase{Application: f.ClientID, Rule: f.Rule}
-		if shared[f.ClientID] {
+		c := junitCase{Application: f.Name, Rule: f.Rule}
+		if shared[f.Name] {
 			c.Application += " of user " + f.User
 		}
 		text := f.place() + fmt.Sprintf("%s: change to %s, owner %s, clients %s", f.Severity, strings.Join(f.Change, " or "), f.owner(), some(f.Instances))

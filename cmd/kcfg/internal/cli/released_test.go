@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/released"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
@@ -43,7 +44,7 @@ func TestWhatScriptsUseOfTheCommandStays(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(run(t, "version", "-o", "json")), &version))
 	for verb, document := range map[string]any{
 		"clients":  snapshot.FileOf(nil), // show prints the same
-		"drift":    map[string]any{"drift": []drift{}, "since": time.Time{}, "applications": []snapshot.Application{}},
+		"drift":    map[string]any{"drift": []fleet.DriftValue{}, "since": time.Time{}, "applications": []snapshot.Application{}},
 		"check":    judgement{},
 		"describe": description{},
 		"alter":    planView{}, // all verbs that change overrides print it

@@ -11,13 +11,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 const statusHelp = `Status shows how far the overrides are: how many clients have applied each, how many
-refuse it and why, and when the last client looks for it.
+refuse it and why, and when the last client looks for it. A removed override is listed
+until no client uses it. An idle client has accepted the value and has had no request to
+carry it; it does not count as pending.
 
 It ends with 4 if a client has yet to apply an override, else with 2 if one refuses it. A
 --watch that has no client left to watch ends with 2 too.`
@@ -32,13 +35,21 @@ func (a *app) statusVerb() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.connected(cmd.Context(), func(_ context.Context, s session) error {
 				document, anyone := make(map[string]any), false
-				found, err := a.look(cmd.Context(), s, watch, func(f *cluster) []plannedChange {
-					if document["suspended"] = f.Suspension != nil; f.Suspension != nil {
-						document["suspension"] = f.Suspension
+				lacksUser := false
+				found, err := a.look(cmd.Context(), s, watch, func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
+					suspension := scope.Stored.Suspension
+					document["suspended"] = suspension != nil
+					if suspension != nil {
+						document["suspension"] = suspension
 					}
-					anyone = slices.ContainsFunc(f.clients, func(c admin.ClientReport) bool { return chosen.has(dynconfig.User(c.User).Client(c.ClientID)) })
-					return plannedChanges(slices.DeleteFunc(slices.Clone(f.All), func(o dynconfig.Override) bool { return !chosen.has(o.Entity) }))
+					clients = slices.DeleteFunc(clients, func(c *fleet.Client) bool { return !chosen.hasClient(c) })
+					anyone = len(clients) > 0
+					lacksUser = slices.ContainsFunc(clients, (*fleet.Client).LacksUser)
+					return slices.DeleteFunc(scope.Rollouts(clients), func(r *fleet.Rollout) bool { return r.Clients == 0 && !chosen.has(r.Entity) })
 				})
+				if lacksUser && a.print.IsTable() {
+					err = errors.Join(err, a.print.Print(nil, func(t *output.Table) { t.Line("%s", fleet.UnknownUser) }))
+				}
 				if err == nil && watch && !anyone {
 					err = errNone
 				}
@@ -66,77 +77,49 @@ type progress struct {
 	Others map[string]int `json:"others"`
 	// LastLook is when the last client looks that has not seen it yet.
 	LastLook time.Time `json:"lastLook,omitzero"`
-
-	pending, refused bool
+	// States counts the clients by state, and Effective counts them by effective value.
+	States    map[pushconfig.State]int `json:"states"`
+	Effective []fleet.Count            `json:"effective"`
+	InTrial   int                      `json:"trialClients,omitempty"`
 }
 
-// progressOf returns how far changes are at the clients.
-func progressOf(f *cluster, changes []plannedChange) []progress {
-	out, all := []progress{}, f.All
-	if f.Header.Suspended {
-		all = nil
-	}
-	if f.Header.Suspended && slices.ContainsFunc(changes, func(c plannedChange) bool { return c.Then != nil }) {
-		return yetToReturn(f, slices.Clone(changes))
-	}
-	for _, c := range changes {
-		if c.override.Key != "" {
-			out = append(out, progress{Entity: c.Entity, Key: c.Key, Value: c.Then, Others: make(map[string]int)})
-		}
-	}
-	for i := range f.clients {
-		c := &f.clients[i]
-		decided := dynconfig.Decide(&c.Report, all, f.now).States
-		for j := range out {
-			if gets(c, changes[j].override.Entity) {
-				out[j].add(c, find(decided, out[j].Key))
+// hasClient reports whether a client is selected by its names or by an override that it uses.
+func (w *whose) hasClient(c *fleet.Client) bool {
+	return w.has(dynconfig.User(c.User).Client(c.ClientID)) || slices.ContainsFunc(c.Keys, func(k fleet.KeyState) bool { return w.has(k.Source) })
+}
+
+// rolloutSelector chooses the rollouts to print or watch.
+type rolloutSelector func(*fleet.Scope, []*fleet.Client) []*fleet.Rollout
+
+// rolloutsOf selects the rollouts of changes that were just stored.
+func rolloutsOf(changes []plannedChange) rolloutSelector {
+	return func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
+		var rollouts []*fleet.Rollout
+		for i := range changes {
+			if o := changes[i].override; o.Key != "" {
+				rollouts = append(rollouts, scope.RolloutOf(o, clients))
 			}
 		}
+		return rollouts
+	}
+}
+
+// progressOf converts rollouts for output. It omits suspended overrides that no client uses.
+func progressOf(rollouts []*fleet.Rollout) []progress {
+	out := []progress{}
+	for _, r := range rollouts {
+		p := progress{
+			Entity: targetOf(r.Entity), Key: r.Key, Clients: r.Clients, Applied: r.States[pushconfig.Applied], Others: r.Reasons,
+			LastLook: r.LastPoll, States: r.States, Effective: append([]fleet.Count{}, r.Effective...), InTrial: r.InTrial,
+		}
+		if !r.Suspended {
+			p.Value = output.Setting(r.Setting)
+		} else if !r.Removed() && r.States[pushconfig.Pending] == 0 {
+			continue
+		}
+		out = append(out, p)
 	}
 	return out
-}
-
-// yetToReturn returns the suspended overrides that clients still use.
-func yetToReturn(f *cluster, suspended []plannedChange) []progress {
-	for i := range suspended {
-		suspended[i].Then = nil
-	}
-	return slices.DeleteFunc(progressOf(f, suspended), func(p progress) bool { return !p.pending })
-}
-
-// add counts a client for which an override was decided, nil for none.
-func (p *progress) add(c *admin.ClientReport, decided *pushconfig.Override) {
-	got := find(c.Overrides, p.Key)
-	_, has := c.Config(p.Key)
-	state, reason := pushconfig.Applied, ""
-	switch isSet := p.Value != nil; {
-	case decided == nil && (!has || isSet && got == nil): // a trial for others
-		return
-	case isSet && decided != nil && (decided.Entity == "client-id") != (len(p.Entity) > 1): // another override wins
-		return
-	case c.Silent:
-		state = silent
-	case decided != nil && decided.State != pushconfig.Applied:
-		if !isSet { // it is another override that is refused
-			return
-		}
-		state, reason = decided.State, decided.Reason
-	case decided != nil && got != nil && got.Value == decided.Value:
-		state, reason = got.State, got.Reason
-	case decided != nil || got != nil:
-		state = pushconfig.Pending
-		p.LastLook = later(p.LastLook, c.At.Add(time.Duration(c.IntervalMillis)*time.Millisecond))
-	}
-	p.Clients++
-	p.pending, p.refused = p.pending || state == pushconfig.Pending, p.refused || state == pushconfig.Refused
-	if state == pushconfig.Applied {
-		p.Applied++
-		return
-	}
-	if reason != "" {
-		reason = ": " + reason
-	}
-	p.Others[string(state)+reason]++
 }
 
 func (p *progress) text() string {
@@ -147,6 +130,9 @@ func (p *progress) text() string {
 	line += fmt.Sprintf("applied by %d of %s", p.Applied, count(p.Clients, "client"))
 	for _, state := range slices.Sorted(maps.Keys(p.Others)) {
 		line += fmt.Sprintf("; %d %s", p.Others[state], state)
+	}
+	if p.InTrial > 0 && p.InTrial < p.Clients {
+		line += fmt.Sprintf("; %d in the trial", p.InTrial)
 	}
 	if !p.LastLook.IsZero() {
 		line += "; the last one looks at " + moment(p.LastLook)
@@ -159,7 +145,7 @@ const lookEvery = 2 * time.Second
 
 // look prints how far changes are. With untilDone it goes on until none is pending, or until every
 // client had the time.
-func (a *app) look(ctx context.Context, s session, untilDone bool, changes func(*cluster) []plannedChange) ([]progress, error) {
+func (a *app) look(ctx context.Context, s session, untilDone bool, selected rolloutSelector) ([]progress, error) {
 	printed := make(map[string]bool)
 	for start := time.Now(); ; {
 		looked := time.Now()
@@ -171,11 +157,17 @@ func (a *app) look(ctx context.Context, s session, untilDone bool, changes func(
 		if err != nil {
 			return nil, err
 		}
-		found := progressOf(f, changes(f))
+		bounded, cancel := a.timeout.bound(ctx)
+		scope, err := s.scope(bounded, f.Overrides, f.clients)
+		cancel()
+		if err != nil {
+			return nil, err
+		}
+		found := progressOf(selected(scope, scope.Clients(f.clients, nil)))
 		if err := a.printNew(found, f.Suspension, printed); err != nil {
 			return found, err
 		}
-		pending := slices.ContainsFunc(found, func(p progress) bool { return p.pending })
+		pending := slices.ContainsFunc(found, func(p progress) bool { return p.States[pushconfig.Pending] > 0 })
 		patience := f.patience()
 		if a.timeout.given {
 			patience = a.timeout.length
@@ -186,9 +178,9 @@ func (a *app) look(ctx context.Context, s session, untilDone bool, changes func(
 		case pending && (!untilDone || time.Since(start) > patience):
 			return found, errPending
 		case pending:
-		case slices.ContainsFunc(found, func(p progress) bool { return p.refused }):
+		case slices.ContainsFunc(found, func(p progress) bool { return p.States[pushconfig.Refused] > 0 }):
 			return found, partlyError{errors.New("some clients refuse an override")}
-		case untilDone && len(found) > 0 && !slices.ContainsFunc(found, func(p progress) bool { return p.Clients > p.Others[string(silent)] }):
+		case untilDone && len(found) > 0 && !slices.ContainsFunc(found, func(p progress) bool { return p.Clients > p.States[fleet.Silent] }):
 			return found, errors.New("there is no client to watch: none that gets it reports")
 		default:
 			return found, nil
@@ -228,17 +220,4 @@ func (a *app) printNew(found []progress, s *admin.Suspension, printed map[string
 			}
 		}
 	})
-}
-
-// gets reports whether an override of an entity is for a client.
-func gets(c *admin.ClientReport, e dynconfig.Entity) bool {
-	id, one := e.ClientID()
-	return c.User == e.User() && (!one || c.ClientID == id)
-}
-
-func later(x, y time.Time) time.Time {
-	if x.After(y) {
-		return x
-	}
-	return y
 }

@@ -32,18 +32,6 @@ type Application struct {
 	CheckedRules []int     `json:"-"` // rules that apply, by index
 }
 
-// Violation is a rule that clients of an application violate.
-type Violation struct {
-	Rule     string   `json:"rule"`
-	Severity string   `json:"severity"`
-	Why      string   `json:"why"`
-	Require  string   `json:"require"`
-	Fixes    []string `json:"fix"` // the lines to change, for each library in use
-	Clients  int      `json:"clients"`
-
-	keys []string
-}
-
 // Key returns the name and user, which identify the application.
 func (a *Application) Key() grouping.Key { return grouping.Key{Name: a.Name, User: a.User} }
 
@@ -85,17 +73,37 @@ func (a *Application) Violation(rule string) Violation {
 	return a.Violations[slices.IndexFunc(a.Violations, func(v Violation) bool { return v.Rule == rule })]
 }
 
-// Applications returns the applications of clients, sorted by name and user.
-func Applications(set *rules.Set, clients []*Client) []*Application {
-	var all []*Application
-	for key, some := range grouping.Group(clients, func(c *Client) grouping.Name { return c.Identity }) {
-		c := some[0]
-		a := &Application{Name: key.Name, ClientID: c.ClientID, User: c.User, Owner: cmp.Or(c.Owner, c.User), States: make(map[string]int), Members: some}
-		if a.Owner == "ANONYMOUS" { // as Kafka calls everyone without a login
-			a.Owner = ""
+// Directory tells the application of each client. That can depend on the other clients, so build
+// a Directory from all clients and filter afterwards.
+type Directory map[*Client]grouping.Key
+
+// NewDirectory assigns clients to applications.
+func NewDirectory(clients []*Client) Directory {
+	d := make(Directory, len(clients))
+	for key, members := range grouping.Group(clients, func(c *Client) grouping.Name { return c.Identity }) {
+		for _, c := range members {
+			d[c] = key
 		}
+	}
+	return d
+}
+
+// Applications summarizes the selected clients by application, sorted by name and user.
+func (d Directory) Applications(set *rules.Set, selected []*Client) []*Application {
+	members := make(map[grouping.Key][]*Client)
+	for _, c := range selected {
+		key := d[c]
+		members[key] = append(members[key], c)
+	}
+	var all []*Application
+	for key, some := range members {
+		c := some[0]
+		a := &Application{Name: key.Name, ClientID: c.ClientID, User: c.User, Owner: c.User, States: make(map[string]int), Members: some}
 		if c.Checked.Owner != nil {
+			a.Owner = c.Checked.Owner.Name
 			a.Contact = c.Checked.Owner.Contact
+		} else if c.User == "ANONYMOUS" { // Kafka's name for every unauthenticated client
+			a.Owner = ""
 		}
 		a.sum(set)
 		all = append(all, a)
@@ -118,28 +126,19 @@ func (a *Application) sum(set *rules.Set) {
 			a.Excused = with(a.Excused, e.Rule+" is "+e.String())
 		}
 		for _, o := range c.Overrides {
+			if c.Silent {
+				o.State = Silent
+			}
 			a.States[string(o.State)]++
 		}
 	}
 	for i := range set.Rules {
-		r := &set.Rules[i]
-		v := Violation{Rule: r.Name, Severity: r.Severity, Why: r.Why, Require: r.Require, keys: r.Keys}
-		held, judged := v, false
-		for _, c := range a.Members {
-			judged = judged || c.Checked.Verdicts[i] != rules.NoVerdict
-			if c.Checked.Verdicts[i] == rules.Violated {
-				v.Clients++
-				v.Fixes = with(v.Fixes, r.FixFor(c.Checked))
-			} else if c.configured != nil && c.configured.Verdicts[i] == rules.Violated {
-				held.Clients++
-				held.Fixes = with(held.Fixes, r.FixFor(c.configured))
-			}
-		}
-		if judged {
+		v, masked := a.Check(set, i)
+		if v.Checked > 0 {
 			a.CheckedRules = append(a.CheckedRules, i)
 		}
-		if held.Clients > 0 && r.Severity != "info" {
-			a.HeldUp = append(a.HeldUp, held)
+		if masked.Clients > 0 && masked.Severity != "info" {
+			a.HeldUp = append(a.HeldUp, masked)
 		}
 		if v.Clients > 0 {
 			a.Violations = append(a.Violations, v)

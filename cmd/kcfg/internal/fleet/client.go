@@ -68,6 +68,12 @@ func (s *Scope) Client(r *admin.ClientReport, set *rules.Set) *Client {
 	return c
 }
 
+// FileClient returns a client that is described by a file instead of a report.
+func FileClient(clientID, instance string, checked *rules.Client) *Client {
+	r := pushconfig.Report{ClientID: clientID, Instance: instance}
+	return &Client{Report: r, Identity: grouping.NameOf(&r), Checked: checked}
+}
+
 // setEffective copies the slice, which reports share.
 func (c *Client) setEffective(e sensitive.Entry) {
 	i := slices.IndexFunc(c.Effective, func(clean sensitive.Clean) bool { return clean.Entry().Key == e.Key })

@@ -5,6 +5,8 @@ import (
 	"net"
 	"slices"
 	"strings"
+
+	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // ConsumerGroup is a group as its coordinator describes it.
@@ -42,10 +44,14 @@ func Cover(groups []ConsumerGroup, clients []*Client) []ConsumerGroup {
 			members[m.ID] = true
 		}
 	}
+	withheld := make(map[string]int) // by group
 	for _, c := range clients {
-		if members[c.Member] {
+		switch {
+		case members[c.Member]:
 			reports[c.Member] = true
-		} else if c.Group != "" {
+		case c.Withheld.ClientID != "":
+			withheld[c.Group]++
+		case c.Group != "":
 			others[name{c.Group, c.ClientID}]++
 		}
 	}
@@ -60,6 +66,9 @@ func Cover(groups []ConsumerGroup, clients []*Client) []ConsumerGroup {
 				g.Reporting++
 			case others[n] > 0:
 				others[n]--
+				g.Reporting++
+			case withheld[g.Name] > 0 && sensitive.CheckName(m.ClientID) != sensitive.NotSensitive:
+				withheld[g.Name]--
 				g.Reporting++
 			default:
 				g.miss(m)

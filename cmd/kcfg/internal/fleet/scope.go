@@ -43,11 +43,11 @@ func NewScope(prefix string, stored admin.Overrides, history []dynconfig.Event, 
 	return s
 }
 
-// NeedsHistory reports whether the state of any client depends on the history.
+// NeedsHistory reports whether the state of any client can depend on the history.
 func NeedsHistory(reports []admin.ClientReport) bool {
 	for i := range reports {
 		for _, o := range reports[i].Overrides {
-			if o.State == pushconfig.Pending {
+			if o.State == pushconfig.Pending || o.State == pushconfig.Refused || isGroupKey(o.Key) {
 				return true
 			}
 		}

@@ -128,10 +128,16 @@ func (s *Scope) reconcile(k *KeyState, r *admin.ClientReport) {
 	k.State = reported.State
 	k.Reason = reported.Reason
 	k.Own = reported.Own
-	if k.State == pushconfig.Pending && s.isIdle(k, r) {
+	switch {
+	case k.State == pushconfig.Pending && s.isIdle(k, r):
 		k.State = Idle
 		k.Reason = idleReason
 		k.InForce = k.Desired // the next request carries it
+	case k.State == pushconfig.Pending, k.InForce == k.Desired:
+	case k.State != pushconfig.NotApplicable && !r.At.After(s.polledBy(k, r)):
+		k.awaitPoll(r) // the fallback changed, or the other key of the group did
+	default:
+		k.Desired = k.InForce // the client has polled, and its decision counts
 	}
 }
 
@@ -144,23 +150,37 @@ func (k *KeyState) awaitPoll(r *admin.ClientReport) {
 // isIdle reports whether a client still reported pending when an active client would have sent the
 // value. Every client reports pending right after its poll, so that report alone proves nothing.
 func (s *Scope) isIdle(k *KeyState, r *admin.ClientReport) bool {
-	interval := max(millis(r.IntervalMillis), s.Stored.Header.Interval())
-	wait := interval + requestGrace
+	wait := requestGrace
 	switch {
 	case isGroupKey(k.Key):
 		if r.Member != "" || r.Withheld.ClientID != "" || k.InForce != k.Own {
 			return false // the old value stays effective at the coordinator
 		}
-		wait += interval + time.Minute
+		wait += s.interval(r) + time.Minute
 	case k.Key != dynconfig.Acks:
 		wait += fetchWait(&r.Report)
 	}
-	user := dynconfig.User(r.User)
-	changed := latest(s.Stored.Header.At, r.Since)
-	for _, e := range []dynconfig.Entity{k.Source, user, user.Client(r.ClientID)} {
-		changed = latest(changed, s.changed[dynconfig.Target{Entity: e, Key: k.Key}])
+	return r.At.After(latest(s.polledBy(k, r), r.Since.Add(s.interval(r))).Add(wait))
+}
+
+func (s *Scope) interval(r *admin.ClientReport) time.Duration {
+	return max(millis(r.IntervalMillis), s.Stored.Header.Interval())
+}
+
+// polledBy returns when a client has polled the last change that affects a key, at the latest.
+func (s *Scope) polledBy(k *KeyState, r *admin.ClientReport) time.Time {
+	keys := []string{k.Key}
+	if isGroupKey(k.Key) {
+		keys = []string{dynconfig.SessionTimeout, dynconfig.HeartbeatInterval}
 	}
-	return r.At.After(changed.Add(wait))
+	user := dynconfig.User(r.User)
+	changed := s.Stored.Header.At
+	for _, e := range []dynconfig.Entity{k.Source, user, user.Client(r.ClientID)} {
+		for _, key := range keys {
+			changed = latest(changed, s.changed[dynconfig.Target{Entity: e, Key: key}])
+		}
+	}
+	return changed.Add(s.interval(r))
 }
 
 // fetchWait returns how long a fetch that is in flight can delay the next fetch.

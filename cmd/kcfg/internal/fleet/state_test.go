@@ -57,6 +57,7 @@ func TestAClientCountsInTheRolloutOfTheWinningOverride(t *testing.T) {
 		"inherited":             {scopeOf(nil, minBytes(alice, "5")), "client-id 7 applied 7", "user pending 7 5"},
 		"removed":               {scopeOf(nil), "client-id 7 applied 7", "client-id pending 7 1"},
 		"removed once accepted": {scopeOf(nil), "user 7 pending 1", "user pending 1 1"},
+		"fallback removed":      {scopeOf(nil, minBytes(orders, "x")), "client-id x refused 5", "client-id pending 5 1"},
 		"trial":                 {scopeOf(nil, trial), "client-id 9 applied 9", "client-id applied 9 9"},
 		"expired":               {scopeOf(nil, expired), "client-id 9 applied 9", "client-id pending 9 5"},
 		"suspended":             {suspended, "client-id 9 applied 9", "client-id pending 9 1"},

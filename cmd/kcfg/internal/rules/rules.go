@@ -30,9 +30,14 @@ type Rule struct {
 // Requires reports whether a key is in Require.
 func (r *Rule) Requires(key string) bool { return slices.Contains(r.Keys, nameOf(key)) }
 
+// Uses reports whether a key is in When or Require.
+func (r *Rule) Uses(key string) bool {
+	return r.Requires(key) || slices.Contains(r.when.names, nameOf(key))
+}
+
 // Uses reports whether a key is in a condition of a rule.
 func (s *Set) Uses(key string) bool {
-	return slices.ContainsFunc(s.Rules, func(r Rule) bool { return r.Requires(key) || slices.Contains(r.when.names, nameOf(key)) })
+	return slices.ContainsFunc(s.Rules, func(r Rule) bool { return r.Uses(key) })
 }
 
 // FixFor returns what to change at a client, "" if the rule does not say it for the library.

@@ -33,10 +33,8 @@ func (f *feed) keepDays(ctx context.Context, days *snapshot.Days) {
 }
 
 func (f *model) file() *snapshot.File {
-	file := &snapshot.File{Taken: f.snapshot.Taken, Clients: make([]snapshot.Client, len(f.Clients))}
-	for i, c := range f.Clients {
-		file.Clients[i] = snapshot.Client{Report: c.Report, At: c.At.UTC(), Silent: c.Silent}
-	}
+	file := snapshot.FileOfClients(f.Clients)
+	file.Taken = f.snapshot.Taken
 	return file
 }
 

@@ -49,12 +49,13 @@ type model struct {
 	Days    []*snapshot.Snapshot `json:"-"` // the oldest first
 	Saves   bool                 `json:"-"` // they are in files too
 
-	set      *rules.Set
-	teams    []*team
-	byKey    map[grouping.Key]*fleet.Application
-	whole    bool // the last reading of all reports had no error
-	snapshot *snapshot.Snapshot
-	recent   func() comparison
+	set       *rules.Set
+	teams     []*team
+	directory fleet.Directory
+	byKey     map[grouping.Key]*fleet.Application
+	whole     bool // the last reading of all reports had no error
+	snapshot  *snapshot.Snapshot
+	recent    func() comparison
 }
 
 // suspension is that of the overrides of one team.
@@ -115,7 +116,8 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup) *mode
 		slices.SortStableFunc(f.History, func(a, b historyRow) int { return b.At.Compare(a.At) })
 		slices.SortStableFunc(f.Clients, func(a, b *fleet.Client) int { return strings.Compare(a.ClientID, b.ClientID) })
 	}
-	f.Applications = fleet.Applications(set, f.Clients)
+	f.directory = fleet.NewDirectory(f.Clients)
+	f.Applications = f.directory.Applications(set, f.Clients)
 	f.Count, f.Reports = len(f.Applications), len(f.Clients)
 	f.States = fleet.CountStates(f.Clients)
 	f.judge(set)
@@ -151,7 +153,7 @@ func (f *model) applications(clients []*fleet.Client) []*fleet.Application {
 	if len(clients) == len(f.Clients) {
 		return f.Applications
 	}
-	return fleet.Applications(f.set, clients)
+	return f.directory.Applications(f.set, clients)
 }
 
 // NextGroups returns the groups with the most members that do not report.

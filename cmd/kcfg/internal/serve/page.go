@@ -195,7 +195,7 @@ func oneApplication(f *model, r *http.Request) (any, error) {
 		for _, c := range a.Members {
 			if instance != "" && c.Instance == instance {
 				one := []*fleet.Client{c}
-				alone := fleet.Applications(f.set, one)[0]
+				alone := f.directory.Applications(f.set, one)[0]
 				return detail{teams: f.teams, Application: alone, Configs: alone.Settings(a.Members), Clients: one, One: c}, nil
 			}
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -32,6 +33,15 @@ func FileOf(all []admin.ClientReport) *File {
 	f := &File{Clients: make([]Client, len(all))}
 	for i := range all {
 		f.Clients[i] = Client{all[i].Report, all[i].At.UTC(), all[i].Silent}
+	}
+	return f
+}
+
+// FileOfClients returns the file of evaluated clients.
+func FileOfClients(all []*fleet.Client) *File {
+	f := &File{Clients: make([]Client, len(all))}
+	for i, c := range all {
+		f.Clients[i] = Client{c.Report, c.At.UTC(), c.Silent}
 	}
 	return f
 }

@@ -25,7 +25,8 @@ groups:
           description: The metric is full. The pages of kcfg serve have all of them.
 
       - alert: KcfgOverrideNotApplied
-        # Longer than two intervals of kcfg setup.
+        # Longer than two intervals of kcfg setup. Idle and silent clients have their own states
+        # and do not fire this alert. A removed override is pending while clients still use it.
         expr: sum by (user, client_id, key) (kcfg_overrides{state=~"refused|pending"}) > 0
         for: 12m
         labels: {severity: warning}

@@ -38,6 +38,7 @@ tests:
       - {series: kcfg_last_read_timestamp_seconds, values: 0+300x6 1800x6}
       - {series: 'kcfg_overrides{user="svc", client_id="orders", key="acks", state="refused"}', values: 2x12}
       - {series: 'kcfg_overrides{user="svc", client_id="billing", key="acks", state="pending"}', values: 2 2 0x10}
+      - {series: 'kcfg_overrides{user="svc", client_id="billing", key="acks", state="idle"}', values: 0 0 2x10}
     alert_rule_test:
       - {alertname: KcfgBlind, eval_time: 30m}
       - alertname: KcfgBlind

@@ -2,6 +2,9 @@ package serve
 
 import (
 	"fmt"
+	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
@@ -26,4 +29,27 @@ func (t *team) historyRows(events []dynconfig.Event, now time.Time) []historyRow
 		rows = append(rows, row)
 	}
 	return rows
+}
+
+// history returns the rows that contain every word of the search.
+func history(f *model, r *http.Request) (any, error) {
+	words := strings.Fields(strings.ToLower(r.FormValue("q")))
+	var found []historyRow
+	for i := range f.History {
+		if len(words) == 0 || f.History[i].contains(words) {
+			found = append(found, f.History[i])
+		}
+	}
+	return partOf(r, found), nil
+}
+
+func (r *historyRow) contains(words []string) bool {
+	fields := []string{r.Prefix, r.By, r.Reason, r.Action, r.User, r.Key, r.Fate}
+	for _, optional := range []*string{r.ClientID, r.Before, r.After} {
+		if optional != nil {
+			fields = append(fields, *optional)
+		}
+	}
+	text := strings.ToLower(strings.Join(fields, " "))
+	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
 }

@@ -164,3 +164,38 @@ func TestTakingATrialBackKeepsTheStandingValue(t *testing.T) {
 	one.update(admin.Reports{}, admin.Overrides{All: []dynconfig.Override{o}}, nil, builtIn(t), time.Now())
 	assert.Equal(t, "kcfg alter --topics-prefix a. --user svc --set acks=all", one.overrideViews()[0].Remove)
 }
+
+// aTrialFeed has a client that runs a trial, and a client that still uses a removed override.
+func aTrialFeed(t *testing.T) *feed {
+	t.Helper()
+	trial := override(dynconfig.User("svc").Client("orders-api"), "acks", "all")
+	trial.Trial = &dynconfig.Trial{Value: new("1"), Until: time.Now().Add(time.Hour)}
+	var reports admin.Reports
+	for _, id := range []string{"orders-api", "billing"} {
+		r := report(id, id, pushconfig.Producer, map[string]string{"enable.idempotence": "false"})
+		r.Overrides = []pushconfig.Override{{Key: "acks", Entity: "client-id", Value: "1", State: pushconfig.Applied, InForce: "1", Own: "all"}}
+		reports.Clients = append(reports.Clients, r)
+	}
+	f := aFeed(t)
+	f.teams[0].update(reports, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: []dynconfig.Override{trial}}, nil, f.rules, time.Now())
+	f.build(t.Context())
+	return f
+}
+
+func TestPagesShowTheEffectiveValueOfTrialsAndRemovedOverrides(t *testing.T) {
+	h := handler(aTrialFeed(t))
+	for _, path := range []string{"/", "/overrides"} {
+		body := get(t, h, path).Body.String()
+		assert.Equal(t, 2, strings.Count(body, "<b>acks=1</b>"), path)
+		assert.Contains(t, body, "Trial running:", path)
+	}
+	assert.Contains(t, get(t, h, "/application?id=orders-api").Body.String(), "the code is not the cause")
+	assert.Contains(t, get(t, h, "/metrics").Body.String(), `kcfg_overrides{client_id="billing",key="acks",state="pending",user="svc"} 1`)
+}
+
+func TestTheHistoryIsFilteredByEveryWord(t *testing.T) {
+	h := handler(aFeed(t))
+	for query, rows := range map[string]int{"": 3, "ACKS": 2, "acks+payments": 1, "absent": 0} {
+		assert.Contains(t, get(t, h, "/api/history?q="+query).Body.String(), fmt.Sprintf(`"total":%d,`, rows), query)
+	}
+}

@@ -165,17 +165,19 @@ type overrideRow struct {
 
 	Command string // that works instead
 	Clients int
+	InTrial bool
 }
 
 // OverrideRows returns the overrides, and counts the clients for which all is equal.
 func (d detail) OverrideRows() []overrideRow {
 	var rows []overrideRow
 	for _, c := range d.Clients {
-		for _, o := range c.Overrides {
-			i := slices.IndexFunc(rows, func(r overrideRow) bool { return r.Override == o })
+		for k, o := range c.Overrides {
+			inTrial := c.Keys[k].InTrial
+			i := slices.IndexFunc(rows, func(r overrideRow) bool { return r.Override == o && r.InTrial == inTrial })
 			if i < 0 {
 				i = len(rows)
-				rows = append(rows, overrideRow{o, d.teamOf(c).instead(c, o, false), 0})
+				rows = append(rows, overrideRow{o, d.teamOf(c).instead(c, o, false), 0, inTrial})
 			}
 			rows[i].Clients++
 		}

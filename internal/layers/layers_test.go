@@ -25,7 +25,7 @@ var pure = []string{command + "fleet", command + "plan"}
 var layers = []string{
 	"docs", "examples", "cmd/kcfg",
 	command + "days", command + "released", command + "cli", command + "serve", command + "demo", command + "plan",
-	command + "snapshot", command + "fleet", command + "grouping", command + "clientfile", command + "overridefile",
+	command + "snapshot", command + "fleet", command + "clientfile", command + "overridefile",
 	command + "connect", command + "rules", command + "output", command + "textfile",
 	"kcfgtest", "internal/bench", "internal/differential", "internal/integration", "internal/kafkatest", "internal/fakebroker", "internal/fakebroker/memnet",
 	"client", "admin", "internal/identifier", "internal/control", "internal/override", "internal/wire", "dynconfig", "pushconfig", "internal/kgox", "internal/panics", "sensitive", "errors",

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 )
@@ -31,7 +30,7 @@ func viewApplications(all []*fleet.Application) applications {
 	for _, a := range all {
 		first := a.Members[0]
 		views = append(views, &application{
-			Name: a.Name, ClientID: grouping.ClientName(&first.Report), User: a.User, Owner: cmp.Or(a.Owner, a.User),
+			Name: a.Name, ClientID: fleet.ClientName(&first.Report), User: a.User, Owner: cmp.Or(a.Owner, a.User),
 			Contact: a.Contact, Withheld: first.Withheld.ClientID, model: a,
 		})
 	}

@@ -5,14 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // Application has the clients with one name and user.
 type Application struct {
-	Name       string          `json:"name"`     // see package grouping
+	Name       string          `json:"name"`     // see docs/applications.md
 	ClientID   string          `json:"clientId"` // of its first client
 	User       string          `json:"user"`
 	Owner      string          `json:"owner"` // of the rules, else the user
@@ -33,7 +32,7 @@ type Application struct {
 }
 
 // Key returns the name and user, which identify the application.
-func (a *Application) Key() grouping.Key { return grouping.Key{Name: a.Name, User: a.User} }
+func (a *Application) Key() Key { return Key{Name: a.Name, User: a.User} }
 
 // Cut reports whether its clients have more programs, libraries or groups than it lists.
 func (a *Application) Cut() bool {
@@ -75,12 +74,12 @@ func (a *Application) Violation(rule string) Violation {
 
 // Directory tells the application of each client. That can depend on the other clients, so build
 // a Directory from all clients and filter afterwards.
-type Directory map[*Client]grouping.Key
+type Directory map[*Client]Key
 
 // NewDirectory assigns clients to applications.
 func NewDirectory(clients []*Client) Directory {
 	d := make(Directory, len(clients))
-	for key, members := range grouping.Group(clients, func(c *Client) grouping.Name { return c.Identity }) {
+	for key, members := range Group(clients, func(c *Client) Name { return c.Identity }) {
 		for _, c := range members {
 			d[c] = key
 		}
@@ -90,7 +89,7 @@ func NewDirectory(clients []*Client) Directory {
 
 // Applications summarizes the selected clients by application, sorted by name and user.
 func (d Directory) Applications(set *rules.Set, selected []*Client) []*Application {
-	members := make(map[grouping.Key][]*Client)
+	members := make(map[Key][]*Client)
 	for _, c := range selected {
 		key := d[c]
 		members[key] = append(members[key], c)

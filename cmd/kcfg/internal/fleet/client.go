@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -23,7 +22,7 @@ type Client struct {
 	Violations []string  `json:"violations"`
 
 	Prefix    string            `json:"-"` // of its topics
-	Identity  grouping.Name     `json:"-"`
+	Identity  Name              `json:"-"`
 	Keys      []KeyState        `json:"-"`
 	Effective []sensitive.Clean `json:"-"` // Configs with the overrides applied
 	Checked   *rules.Client     `json:"-"` // the verdicts on the effective values
@@ -45,7 +44,7 @@ func (s *Scope) Clients(reports []admin.ClientReport, set *rules.Set) []*Client 
 func (s *Scope) Client(r *admin.ClientReport, set *rules.Set) *Client {
 	c := &Client{
 		Report: r.Report, At: r.At, Silent: r.Silent, Violations: []string{}, Prefix: s.Prefix,
-		Identity: grouping.NameOf(&r.Report), Keys: s.keyStates(r), Effective: r.Configs, reported: r.Overrides,
+		Identity: NameOf(&r.Report), Keys: s.keyStates(r), Effective: r.Configs, reported: r.Overrides,
 	}
 	for _, clean := range r.Configs {
 		e := clean.Entry()
@@ -71,7 +70,7 @@ func (s *Scope) Client(r *admin.ClientReport, set *rules.Set) *Client {
 // FileClient returns a client that is described by a file instead of a report.
 func FileClient(clientID, instance string, checked *rules.Client) *Client {
 	r := pushconfig.Report{ClientID: clientID, Instance: instance}
-	return &Client{Report: r, Identity: grouping.NameOf(&r), Checked: checked}
+	return &Client{Report: r, Identity: NameOf(&r), Checked: checked}
 }
 
 // setEffective copies the slice, which reports share.

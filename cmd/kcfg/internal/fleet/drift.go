@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -41,16 +40,16 @@ type DriftValue struct {
 
 // nameOf returns the name under which a client is compared, and the reason if the name was
 // withheld. Withheld client IDs and groups may all differ, so each gets a placeholder of its own.
-func (d *Drift) nameOf(c *Client, application grouping.Key) (name grouping.Key, withheld string) {
+func (d *Drift) nameOf(c *Client, application Key) (name Key, withheld string) {
 	name = application
 	withheld = c.Withheld.ClientID
 	switch {
 	case d.By == ByGroup:
-		name = grouping.Key{Name: c.Group}
+		name = Key{Name: c.Group}
 		withheld = c.Withheld.Group
 	case d.By == ByClientID:
 		name.Name = c.ClientID
-	case name.Name == grouping.ClientName(&c.Report):
+	case name.Name == ClientName(&c.Report):
 		return name, withheld
 	default:
 		return name, ""
@@ -71,7 +70,7 @@ func isStateReader(c *Client) bool {
 // value first.
 func (d *Drift) Find(directory Directory, clients []*Client) []DriftValue {
 	type place struct {
-		name        grouping.Key
+		name        Key
 		stateReader bool
 		kind        pushconfig.Kind // a key may mean something else to another kind
 		key         string
@@ -84,7 +83,7 @@ func (d *Drift) Find(directory Directory, clients []*Client) []DriftValue {
 		}
 		for _, clean := range c.Effective {
 			one := clean.Entry()
-			if d.Keys == nil && grouping.IsName(one.Key) || d.Keys != nil && !slices.Contains(d.Keys, one.Key) {
+			if d.Keys == nil && IsName(one.Key) || d.Keys != nil && !slices.Contains(d.Keys, one.Key) {
 				continue
 			}
 			at := place{name, isStateReader(c), c.Kind, one.Key}

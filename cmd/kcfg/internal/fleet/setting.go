@@ -3,8 +3,6 @@ package fleet
 import (
 	"slices"
 	"strings"
-
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 )
 
 // Setting is a configuration of an application.
@@ -48,7 +46,7 @@ func (a *Application) Settings(all []*Client) []Setting {
 	out := make([]Setting, 0, len(rows))
 	for key, s := range rows {
 		for value, n := range values[key] {
-			if value != s.Value && !grouping.IsName(key) {
+			if value != s.Value && !IsName(key) {
 				s.Others = append(s.Others, Count{value, n})
 			}
 		}

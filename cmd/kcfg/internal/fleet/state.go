@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -196,7 +195,7 @@ func fetchWait(r *pushconfig.Report) time.Duration {
 // reportedSource returns the entity of an override that only the client's report mentions.
 func (s *Scope) reportedSource(r *pushconfig.Report, o pushconfig.Override) dynconfig.Entity {
 	user := dynconfig.Target{Entity: dynconfig.User(r.User), Key: o.Key}
-	client := dynconfig.Target{Entity: user.Entity.Client(grouping.ClientName(r)), Key: o.Key}
+	client := dynconfig.Target{Entity: user.Entity.Client(ClientName(r)), Key: o.Key}
 	// A member that waits to rejoin after a removal reports no level.
 	if o.Entity == clientLevel || o.Entity == "" && s.changed[client].After(s.changed[user]) {
 		return client.Entity

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 )
 
@@ -106,7 +105,7 @@ type dayOfChanges struct {
 }
 
 // daysOf returns the days on which an application changed, the newest first.
-func (f *model) daysOf(key grouping.Key) []dayOfChanges {
+func (f *model) daysOf(key fleet.Key) []dayOfChanges {
 	out, next := []dayOfChanges{}, f.snapshot
 	for _, s := range slices.Backward(f.Days) {
 		if a := next.Application(key, s); a != nil {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 )
@@ -52,7 +51,7 @@ type model struct {
 	set       *rules.Set
 	teams     []*team
 	directory fleet.Directory
-	byKey     map[grouping.Key]*fleet.Application
+	byKey     map[fleet.Key]*fleet.Application
 	whole     bool // the last reading of all reports had no error
 	snapshot  *snapshot.Snapshot
 	recent    func() comparison
@@ -138,7 +137,7 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup) *mode
 // index prepares what the pages about changes need.
 func (f *model) index() {
 	f.whole = !f.Read.IsZero() && len(f.Banners) == 0
-	f.snapshot, f.byKey = snapshot.New(f.Read.UTC()), make(map[grouping.Key]*fleet.Application)
+	f.snapshot, f.byKey = snapshot.New(f.Read.UTC()), make(map[fleet.Key]*fleet.Application)
 	f.recent = sync.OnceValue(func() comparison { return f.changedSince(f.baseline("")) })
 	for _, a := range f.Applications {
 		f.byKey[a.Key()] = a

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
@@ -35,7 +34,7 @@ type valueView struct {
 
 func keys(f *model, r *http.Request) (any, error) {
 	found, err := f.search(r)
-	all := slices.DeleteFunc(f.keysOf(found, ""), func(k *keyView) bool { return grouping.IsName(k.Key) })
+	all := slices.DeleteFunc(f.keysOf(found, ""), func(k *keyView) bool { return fleet.IsName(k.Key) })
 	slices.SortStableFunc(all, func(a, b *keyView) int { return b.Own - a.Own })
 	return all, err
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -71,7 +70,7 @@ func (t *team) evaluate(r *admin.ClientReport, set *rules.Set) *fleet.Client {
 	for _, name := range []*string{&c.ClientID, &c.User, &c.Group, &c.Host, &c.Software, &c.Application} {
 		if len(*name) > maxName {
 			*name = cut(*name, maxName)
-			c.Identity = grouping.NameOf(&c.Report)
+			c.Identity = fleet.NameOf(&c.Report)
 		}
 	}
 	return c

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -23,7 +23,7 @@ const Library = "library"
 
 // Application is one that is not as it was.
 type Application struct {
-	grouping.Key
+	fleet.Key
 
 	State   string   `json:"state"`
 	Clients int      `json:"clients"` // now, or before it was gone
@@ -46,7 +46,7 @@ type Change struct {
 func (s *Snapshot) Since(before *Snapshot) []Application {
 	out, both := []Application{}, maps.Clone(s.applications)
 	maps.Copy(both, before.applications)
-	families := make(map[grouping.Key]*family)
+	families := make(map[fleet.Key]*family)
 	for key := range both {
 		if a := s.compare(key, before, families); a != nil {
 			out = append(out, *a)
@@ -60,11 +60,11 @@ func (s *Snapshot) Since(before *Snapshot) []Application {
 }
 
 // Application compares one, nil if it is as it was. More or fewer clients are no change.
-func (s *Snapshot) Application(key grouping.Key, before *Snapshot) *Application {
-	return s.compare(key, before, make(map[grouping.Key]*family))
+func (s *Snapshot) Application(key fleet.Key, before *Snapshot) *Application {
+	return s.compare(key, before, make(map[fleet.Key]*family))
 }
 
-func (s *Snapshot) compare(key grouping.Key, before *Snapshot, families map[grouping.Key]*family) *Application {
+func (s *Snapshot) compare(key fleet.Key, before *Snapshot, families map[fleet.Key]*family) *Application {
 	was, is := before.applications[key], s.applications[key]
 	a := &Application{Key: key, State: Changed, Changes: []Change{}}
 	switch {
@@ -140,7 +140,7 @@ func uses(was, is []variant) map[place][]use {
 						one.value, one.override = o.InForce, true
 					}
 				}
-				if !grouping.IsName(e.Key) {
+				if !fleet.IsName(e.Key) {
 					add(v, side == 1, e.Key, one)
 				}
 			}

@@ -3,13 +3,13 @@ package snapshot
 import (
 	"slices"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// identity distinguishes clients that have the same [grouping.BaseKey].
+// identity distinguishes clients that have the same [fleet.BaseKey].
 type identity struct {
-	application grouping.Key
+	application fleet.Key
 	statedName  string
 	mainClass   string
 }
@@ -20,8 +20,8 @@ func (id identity) matches(other identity) bool {
 	return agree(id.statedName, other.statedName) && agree(id.mainClass, other.mainClass)
 }
 
-func (s *Snapshot) addIdentity(key grouping.Key, r *pushconfig.Report) {
-	base := grouping.BaseKey(r)
+func (s *Snapshot) addIdentity(key fleet.Key, r *pushconfig.Report) {
+	base := fleet.BaseKey(r)
 	id := identity{key, r.ApplicationName, r.MainClass}
 	if !slices.Contains(s.identities[base], id) {
 		s.identities[base] = append(s.identities[base], id)
@@ -30,7 +30,7 @@ func (s *Snapshot) addIdentity(key grouping.Key, r *pushconfig.Report) {
 }
 
 // keysIn returns the keys that the clients of an application have in another snapshot.
-func (s *Snapshot) keysIn(other *Snapshot, key grouping.Key) (keys []grouping.Key) {
+func (s *Snapshot) keysIn(other *Snapshot, key fleet.Key) (keys []fleet.Key) {
 	for _, base := range s.bases[key] {
 		for _, id := range s.identities[base] {
 			if id.application != key {
@@ -54,13 +54,13 @@ type family struct {
 }
 
 // familyOf returns the family of an application, and caches it for every member.
-func (s *Snapshot) familyOf(key grouping.Key, before *Snapshot, cache map[grouping.Key]*family) *family {
+func (s *Snapshot) familyOf(key fleet.Key, before *Snapshot, cache map[fleet.Key]*family) *family {
 	if f := cache[key]; f != nil {
 		return f
 	}
 	f := new(family)
 	var was, is []variant
-	for queue := []grouping.Key{key}; len(queue) > 0; queue = queue[1:] {
+	for queue := []fleet.Key{key}; len(queue) > 0; queue = queue[1:] {
 		member := queue[0]
 		if cache[member] != nil {
 			continue

@@ -12,7 +12,7 @@ func javaFleet(clients string) *Snapshot {
 	var f File
 	for word := range strings.FieldsSeq(clients) {
 		fields := strings.Split(word, ",")
-		c := fleet(fields[3]).Clients[0]
+		c := aFleet(fields[3]).Clients[0]
 		c.Software = "apache-kafka-java/4.4.0"
 		c.Application = "app"
 		c.ClientID, c.ApplicationName, c.MainClass = fields[0], fields[1], fields[2]

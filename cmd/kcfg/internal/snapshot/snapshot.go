@@ -11,7 +11,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/grouping"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -19,9 +19,9 @@ import (
 type Snapshot struct {
 	Taken        time.Time
 	cluster      string // empty without a client
-	applications map[grouping.Key][]variant
-	identities   map[grouping.Key][]identity     // by base key
-	bases        map[grouping.Key][]grouping.Key // the base keys of each application
+	applications map[fleet.Key][]variant
+	identities   map[fleet.Key][]identity  // by base key
+	bases        map[fleet.Key][]fleet.Key // the base keys of each application
 }
 
 // variant stands for the clients of an application that are alike.
@@ -38,14 +38,14 @@ func alike(a, b *pushconfig.Report) bool {
 func New(taken time.Time) *Snapshot {
 	return &Snapshot{
 		Taken:        taken,
-		applications: make(map[grouping.Key][]variant),
-		identities:   make(map[grouping.Key][]identity),
-		bases:        make(map[grouping.Key][]grouping.Key),
+		applications: make(map[fleet.Key][]variant),
+		identities:   make(map[fleet.Key][]identity),
+		bases:        make(map[fleet.Key][]fleet.Key),
 	}
 }
 
 // Add adds a client to an application.
-func (s *Snapshot) Add(to grouping.Key, r *pushconfig.Report) {
+func (s *Snapshot) Add(to fleet.Key, r *pushconfig.Report) {
 	s.cluster = r.Cluster
 	s.addIdentity(to, r)
 	all := s.applications[to]
@@ -59,8 +59,8 @@ func (s *Snapshot) Add(to grouping.Key, r *pushconfig.Report) {
 }
 
 // Applications groups the clients of the file.
-func (f *File) Applications() map[grouping.Key][]Client {
-	return grouping.Group(f.Clients, func(c Client) grouping.Name { return grouping.NameOf(&c.Report) })
+func (f *File) Applications() map[fleet.Key][]Client {
+	return fleet.Group(f.Clients, func(c Client) fleet.Name { return fleet.NameOf(&c.Report) })
 }
 
 // Snapshot returns that of the file.

@@ -15,8 +15,8 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// fleet has a client for each word: acks@release, and behind a ! an override.
-func fleet(clients string) *File {
+// aFleet has a client for each word: acks@release, and behind a ! an override.
+func aFleet(clients string) *File {
 	f := &File{Clients: []Client{}}
 	for i, word := range strings.Fields(clients) {
 		word, override, _ := strings.Cut(word, "!")
@@ -49,7 +49,7 @@ func TestAChangeIsAValueThatTookThePlaceOfAnother(t *testing.T) {
 		"none > all":           nil, "all > none": nil, "all@v1 > -1@v2": nil, "all 1 > 1 1 all": nil, "all -1 > all": nil,
 	} {
 		was, is, _ := strings.Cut(clients, ">")
-		got := fleet(is).Snapshot().Since(fleet(was).Snapshot())
+		got := aFleet(is).Snapshot().Since(aFleet(was).Snapshot())
 		if assert.Len(t, got, min(1, len(want)), clients) && want != nil {
 			assert.Equal(t, want, got[0].Changes, clients)
 		}
@@ -72,7 +72,7 @@ func TestTheFirstRecordOfAConsumerIsNoChange(t *testing.T) {
 }
 
 func TestAFileIsReadAsPeopleSaveIt(t *testing.T) {
-	want := fleet("1@v1!all all")
+	want := aFleet("1@v1!all all")
 	b, err := json.MarshalIndent(want, "", "  ")
 	require.NoError(t, err)
 	text := strings.ReplaceAll(string(b), "\n", "\r\n")
@@ -91,7 +91,7 @@ func TestTheFirstSnapshotOfEachDayOutlastsARestart(t *testing.T) {
 	d := &Days{Dir: filepath.Join(t.TempDir(), "new")}
 	cluster := "ours"
 	keep := func(day, hour int) error {
-		f := fleet("all")
+		f := aFleet("all")
 		f.Clients[0].Cluster = cluster
 		f.Taken = time.Date(2025, 12, day, hour, 0, 0, 0, time.UTC)
 		return d.Keep(f.Snapshot(), func() *File { return f })

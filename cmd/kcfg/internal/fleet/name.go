@@ -1,6 +1,4 @@
-// Package grouping says which clients are one application, as people think of them.
-// The definition is in docs/applications.md.
-package grouping
+package fleet
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package grouping
+package fleet
 
 import (
 	"testing"

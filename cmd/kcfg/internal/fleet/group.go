@@ -2,7 +2,7 @@ package fleet
 
 import (
 	"cmp"
-	"net"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -81,6 +81,8 @@ func Cover(groups []ConsumerGroup, clients []*Client) []ConsumerGroup {
 	return groups
 }
 
+var hostAndPort = regexp.MustCompile(`^(?:\[(.+)\]|([^:]+)):\d+$`)
+
 func (g *ConsumerGroup) miss(m GroupMember) {
 	i := slices.IndexFunc(g.Missing, func(u Unseen) bool { return u.ClientID == m.ClientID })
 	if i < 0 {
@@ -90,8 +92,8 @@ func (g *ConsumerGroup) miss(m GroupMember) {
 	u := &g.Missing[i]
 	u.Members++
 	host := strings.TrimPrefix(m.Host, "/")
-	if without, _, err := net.SplitHostPort(host); err == nil { // some brokers add the port
-		host = without
+	if m := hostAndPort.FindStringSubmatch(host); m != nil { // some brokers add the port
+		host = m[1] + m[2]
 	}
 	if len(u.Hosts) < 3 && !slices.Contains(u.Hosts, host) {
 		u.Hosts = append(u.Hosts, host)

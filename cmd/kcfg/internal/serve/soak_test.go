@@ -24,6 +24,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // TestSoakAFleetIsServed runs the pages in a process of their own, while the clients of a simulated
@@ -39,7 +40,8 @@ func soak(t *testing.T, n int, limits bool) {
 	b, err := fakebroker.New()
 	require.NoError(t, err)
 	defer b.Close()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addrs()...), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic("_kcfg_clients"), kgo.MaxBufferedRecords(n))
+	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addrs()...), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic("_kcfg_clients"), kgo.MaxBufferedRecords(n),
+		kgo.ProducerBatchMaxBytes(pushconfig.MaxReport)) // the topic rejects large batches
 	require.NoError(t, err)
 	defer cl.Close()
 	adm, err := admin.New(cl)
@@ -113,6 +115,7 @@ func soak(t *testing.T, n int, limits bool) {
 		now.Clients, first.Round(time.Millisecond), took[len(took)/2].Round(time.Microsecond), p99.Round(time.Microsecond), took[len(took)-1].Round(time.Microsecond), peak>>10)
 	t.Log(slowest)
 	if limits {
+		assert.Equal(t, n, now.Clients)
 		assert.Less(t, first, 2*time.Second)
 		assert.Less(t, p99, 50*time.Millisecond)
 		assert.Less(t, peak, 200<<10)

@@ -26,6 +26,8 @@ type Options struct {
 	Prefixes []string
 	Rules    *rules.Set
 	Access   Access
+	// Listen replaces net.Listen, for tests in virtual time.
+	Listen func(network, address string) (net.Listener, error)
 	// Snapshots is their directory. Without one they are only in memory.
 	Snapshots string
 	// Ready is called with the address of the pages.
@@ -50,7 +52,10 @@ func Run(ctx context.Context, cl *kgo.Client, o Options) error {
 		f.teams = append(f.teams, &team{prefix: prefix, follower: follower, admin: adm})
 	}
 	f.build(ctx)
-	l, err := new(net.ListenConfig).Listen(ctx, "tcp", o.Access.Listen)
+	if o.Listen == nil {
+		o.Listen = net.Listen
+	}
+	l, err := o.Listen("tcp", o.Access.Listen)
 	if err != nil {
 		return err
 	}

@@ -9,11 +9,6 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Alternative returns the nearest value that a client can use instead of a refused one, or "".
-func Alternative(c *pushconfig.Report, o pushconfig.Override, now time.Time) string {
-	return cmp.Or(usableValues(c, o, now)...)
-}
-
 // usableValues returns the values that a client can use instead of a refused one, the nearest first.
 func usableValues(c *pushconfig.Report, o pushconfig.Override, now time.Time) (values []string) {
 	for _, value := range nearestValues(c, o) {

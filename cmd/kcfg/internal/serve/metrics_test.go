@@ -21,6 +21,7 @@ import (
 func TestMetricsCountByWhatOperatorsWrote(t *testing.T) {
 	f := aFeed(t)
 	f.teams = append(f.teams, &team{at: f.teams[0].at, scope: f.teams[0].scope}) // of another team
+	f.teams[1].advice = f.teams[0].advice
 	f.build(t.Context())
 	got := get(t, handler(f), "/metrics").Body.String()
 	for _, want := range []string{

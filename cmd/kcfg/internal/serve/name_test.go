@@ -74,11 +74,13 @@ func TestClientsWithWithheldIDsAreSeparateApplications(t *testing.T) {
 
 func TestNoCommandIsSuggestedThatNeedsAnUnreportedNameOrValue(t *testing.T) {
 	c := &fleet.Client{Report: pushconfig.Report{User: "alice"}}
+	tm := new(team)
+	tm.refreshAdvice(nil, builtIn(t), time.Now())
 	refused := pushconfig.Override{Key: "fetch.min.bytes", Value: "5", State: pushconfig.Refused}
-	assert.Empty(t, new(team).instead(c, refused, false))
+	assert.Empty(t, tm.instead(c, refused, false))
 	refused.Own = "1"
-	assert.NotEmpty(t, new(team).instead(c, refused, false))
+	assert.NotEmpty(t, tm.instead(c, refused, false))
 	c.Withheld.ClientID = "a token"
-	assert.Empty(t, new(team).instead(c, refused, false))
-	assert.NotEmpty(t, new(team).instead(c, refused, true))
+	assert.Empty(t, tm.instead(c, refused, false))
+	assert.NotEmpty(t, tm.instead(c, refused, true))
 }

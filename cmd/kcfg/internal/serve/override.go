@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -62,11 +61,8 @@ func (t *team) overrideView(r *fleet.Rollout) overrideView {
 	if r.Trial != nil {
 		v.Trial = trialText(r.Trial)
 	}
-	switch {
-	case r.Standing != nil && r.Trial != nil: // end only the trial
-		v.Remove = t.alter(r.Entity, "--set "+output.Shell(r.Key+"="+v.Value))
-	case !v.Removed:
-		v.Remove = t.alter(r.Entity, "--delete "+output.Shell(r.Key))
+	if !v.Removed {
+		v.Remove = t.remove(r.Override)
 	}
 	if r.RefusedBy != nil {
 		v.Why = r.Refusal.Reason

@@ -75,7 +75,7 @@ func TestARefusedOverrideComesWithACommandThatWorks(t *testing.T) {
 		change     func(*pushconfig.Report)
 		want       string
 	}{
-		"acks that the application does not allow": {pushconfig.Producer, weak, "acks", "0", nil, "--set acks=1"},
+		"acks that the application does not allow": {pushconfig.Producer, weak, "acks", "0", nil, "--delete acks"},
 		"too short a session":                      {pushconfig.Consumer, nil, "session.timeout.ms", "1000", nil, "--set session.timeout.ms=9000"},
 		"too long a session":                       {pushconfig.Consumer, nil, "session.timeout.ms", "9999999", nil, "--set session.timeout.ms=1800000"},
 		"a heartbeat above the session":            {pushconfig.Consumer, nil, "heartbeat.interval.ms", "50000", nil, "--set heartbeat.interval.ms=15000"},
@@ -95,7 +95,9 @@ func TestARefusedOverrideComesWithACommandThatWorks(t *testing.T) {
 		}
 		entity := dynconfig.User("svc").Client("it's")
 		c := viewOf(t, r, override(entity, test.key, test.value))
-		command := (&team{overrides: admin.Overrides{All: []dynconfig.Override{override(entity, test.key, test.value)}}}).instead(c, c.Overrides[0], false)
+		tm := &team{overrides: admin.Overrides{All: []dynconfig.Override{override(entity, test.key, test.value)}}}
+		tm.refreshAdvice([]admin.ClientReport{r}, builtIn(t), time.Now())
+		command := tm.instead(c, c.Overrides[0], false)
 		if test.want == "" {
 			assert.Empty(t, command, name)
 			continue

@@ -1,45 +1,70 @@
 package serve
 
 import (
+	"reflect"
 	"slices"
 	"time"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// instead returns the command that works instead of a refused override: it sets the nearest
-// value that the client can use, else removes the override. With all it is for every client of the
-// user.
-func (t *team) instead(c *fleet.Client, o pushconfig.Override, all bool) string {
+// adviceMaxAge limits how long cached guard results can miss a change in the reports.
+const adviceMaxAge = 30 * time.Second
+
+// advice caches the guards' results between reads of the cluster.
+type advice struct {
+	*plan.Advisor
+
+	basis plan.Cluster
+}
+
+// refreshAdvice replaces outdated advice. It checks the suggestions for refused overrides in
+// advance, so that pages do not wait for the guards.
+func (t *team) refreshAdvice(reports []admin.ClientReport, set *rules.Set, now time.Time) {
+	old := t.advice.basis
+	if now.Sub(old.Now).Abs() >= adviceMaxAge || len(old.Clients) != len(reports) || !reflect.DeepEqual(old.All, t.overrides.All) {
+		basis := plan.Cluster{Overrides: t.overrides, Clients: slices.Clone(reports), Now: now}
+		t.advice = advice{plan.NewAdvisor(&basis, set), basis}
+	}
+	for _, c := range t.clients {
+		for _, o := range c.Overrides {
+			t.instead(c, o, false)
+		}
+	}
+}
+
+// instead returns the command to run instead of a refused override, or "" if none passes the
+// guards. With wholeUser, the command addresses every client of the user.
+func (t *team) instead(c *fleet.Client, o pushconfig.Override, wholeUser bool) string {
 	if o.State != pushconfig.Refused || !dynconfig.Known(o.Key) || c.User == "" {
 		return ""
 	}
-	if !all && c.Withheld.ClientID != "" {
-		return "" // the command would need the client ID
-	}
-	entity := dynconfig.User(c.User).Client(c.ClientID)
-	action := "--delete " + o.Key
-	if !all && !slices.ContainsFunc(t.overrides.All, func(set dynconfig.Override) bool { return set.Entity == entity && set.Key == o.Key }) {
-		if o.Own == "" {
-			return "" // an allow-list hides the value to set
+	entity := dynconfig.User(c.User)
+	if !wholeUser {
+		if c.Withheld.ClientID != "" {
+			return "" // the command would need the client ID
 		}
-		action = "--set " + o.Key + "=" + output.Shell(o.Own) // the override is for the user
+		entity = entity.Client(c.ClientID)
 	}
-	if value := plan.Alternative(&c.Report, o, time.Now()); value != "" {
-		action = "--set " + o.Key + "=" + value
-	}
-	if all {
-		entity = dynconfig.User(c.User)
-	}
-	return t.alter(entity, action)
+	return t.alter(entity, t.advice.Replace(entity, &c.Report, o))
+}
+
+// remove returns the command that removes an override or its trial, or "" if a guard rejects it.
+func (t *team) remove(o dynconfig.Override) string {
+	return t.alter(o.Entity, t.advice.Remove(o))
 }
 
 // alter returns the command for an entity.
 func (t *team) alter(e dynconfig.Entity, action string) string {
+	if action == "" {
+		return ""
+	}
 	if id, one := e.ClientID(); one {
 		action = "--client-id " + output.Shell(id) + " " + action
 	}

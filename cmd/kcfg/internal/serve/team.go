@@ -26,6 +26,7 @@ type team struct {
 	history   []historyRow
 	events    []dynconfig.Event
 	scope     fleet.Scope
+	advice    advice
 }
 
 // command returns how one begins for the team's topics.
@@ -62,6 +63,7 @@ func (t *team) update(r admin.Reports, o admin.Overrides, err error, set *rules.
 		}
 		t.clients[i] = was
 	}
+	t.refreshAdvice(r.Clients, set, now)
 }
 
 // evaluate returns the client of a report, with its names truncated for display.

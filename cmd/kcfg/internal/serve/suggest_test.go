@@ -1,0 +1,24 @@
+package serve
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+func TestARemoveCommandFollowsTheInheritedOverride(t *testing.T) {
+	user := dynconfig.User("svc")
+	own := override(user.Client("orders"), "acks", "all")
+	producer := report("1", "orders", pushconfig.Producer, map[string]string{"enable.idempotence": "false"})
+	tm := new(team)
+	for _, inherited := range []string{"all", "1", "all"} {
+		stored := admin.Overrides{All: []dynconfig.Override{own, override(user, "acks", inherited)}}
+		tm.update(admin.Reports{Clients: []admin.ClientReport{producer}}, stored, nil, builtIn(t), time.Now())
+		assert.Equal(t, inherited == "all", tm.remove(own) != "", "inherits acks=%s", inherited)
+	}
+}

@@ -84,11 +84,11 @@ func (a *app) describeOverrides(ctx context.Context, s session) error {
 	if err != nil {
 		return err
 	}
-	if overrides.Suspension != nil { // the file does not say so
+	if overrides.Suspension != nil {
 		a.warn("%s", suspended(overrides.Suspension))
 	}
 	users := target{{Type: "user", all: true}}
-	return a.print.Print(overridefile.Of(id, a.prefix, overrides.All), func(t *output.Table) { settingsTable(t, users, users.settings(overrides.All)) })
+	return a.print.Print(overridefile.Of(id, a.prefix, overrides), func(t *output.Table) { settingsTable(t, users, users.settings(overrides.All)) })
 }
 
 func (s session) clusterID(ctx context.Context) (string, error) {

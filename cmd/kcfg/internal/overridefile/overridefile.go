@@ -14,15 +14,22 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
 // File is the content, in YAML or JSON.
 type File struct {
-	Version   int     `json:"version"`
-	Cluster   string  `json:"cluster"` // Kafka's id
-	Prefix    string  `json:"topicsPrefix,omitempty" yaml:"topicsPrefix"`
+	Version int    `json:"version"`
+	Cluster string `json:"cluster"` // Kafka's id
+	Prefix  string `json:"topicsPrefix,omitempty" yaml:"topicsPrefix"`
+
+	// Name, Interval and Suspension describe the exported cluster. Only a restore uses them.
+	Name       string            `json:"name,omitempty"`
+	Interval   string            `json:"interval,omitempty"` // a duration such as 10s
+	Suspension *admin.Suspension `json:"suspension,omitempty"`
+
 	Overrides []Entry `json:"overrides"`
 }
 
@@ -38,9 +45,12 @@ type Entry struct {
 }
 
 // Of returns the file of overrides.
-func Of(cluster, prefix string, all []dynconfig.Override) *File {
-	f := &File{1, cluster, prefix, []Entry{}}
-	for _, o := range all {
+func Of(cluster, prefix string, stored admin.Overrides) *File {
+	f := &File{Version: 1, Cluster: cluster, Prefix: prefix, Name: stored.Header.Name, Suspension: stored.Suspension, Overrides: []Entry{}}
+	if stored.Header.Version != 0 { // the RPCs have no header
+		f.Interval = stored.Header.Interval().String()
+	}
+	for _, o := range stored.All {
 		e := Entry{o.Entity.User(), nil, o.Key, o.Standing, o.Fallback, o.Trial, o.Reason}
 		if id, one := o.Entity.ClientID(); one {
 			e.ClientID = &id

@@ -110,13 +110,12 @@ func (o overRPC) refused(name string, code int16, message *string, values ...str
 
 func (o overRPC) overrides(ctx context.Context, clientID string, accepts []string) ([]dynconfig.Override, error) {
 	last := &o.rpc.last
-	if o.rpc.lastFor != o.found.Identity {
-		*last, o.rpc.lastFor = nil, o.found.Identity
-	}
+	o.forgetOtherIdentity()
 	if !o.found.describe {
 		return *last, nil
 	}
 	got, err := o.ask(ctx, o.found.addr, clientID, accepts)
+	o.forgetOtherIdentity() // the new connection may have authenticated as another user
 	if err == nil && slices.ContainsFunc(*last, func(was dynconfig.Override) bool { return among(got, &was) == nil }) {
 		// A broker that is behind answers as if an override was removed. Another one
 		// has to agree.
@@ -137,6 +136,15 @@ func (o overRPC) overrides(ctx context.Context, clientID string, accepts []strin
 	}
 	*last = got
 	return got, nil
+}
+
+// forgetOtherIdentity drops the previous response if it was for another user or cluster. Its values
+// must not become the fallbacks of this user's overrides.
+func (o overRPC) forgetOtherIdentity() {
+	current := Identity{o.found.Cluster, o.User()}
+	if o.rpc.lastFor != current {
+		o.rpc.last, o.rpc.lastFor = nil, current
+	}
 }
 
 func among(all []dynconfig.Override, o *dynconfig.Override) *dynconfig.Override {

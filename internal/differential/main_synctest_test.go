@@ -31,7 +31,8 @@ func TestAClientIsNeverWorseOffThanBareKgo(t *testing.T) {
 		testFaults(t, *oneSeed)
 		return
 	}
-	for _, seed := range []uint64{12, 14, 15} {
+	const newUserOverRPCs = 544225063 // both users have a session timeout
+	for _, seed := range []uint64{12, 14, newUserOverRPCs} {
 		testSeed(t, seed)
 	}
 	for seed, end := *seedsFrom, time.Now().Add(*seedsFor); time.Now().Before(end); seed++ {

@@ -50,9 +50,13 @@ func New(cl *kgo.Client, opts ...Option) (*Client, error) {
 // that is ahead of this machine's clock. Otherwise it is this machine's time.
 func (a *Client) Now() time.Time { return a.clock.Now() }
 
+func (a *Client) logger() panics.Logger {
+	return panics.Logger{Own: a.o.logger, Client: kgox.Option[kgo.Logger](a.cl, kgo.WithLogger)}
+}
+
 // visit begins a conversation with the cluster.
 func (a *Client) visit() *control.Visit {
-	logger := panics.Logger{Own: a.o.logger, Client: kgox.Option[kgo.Logger](a.cl, kgo.WithLogger)}
+	logger := a.logger()
 	return control.New(control.Config{
 		Client: a.cl, Dial: kgox.Dialer(a.cl), TLS: kgox.Option[*tls.Config](a.cl, kgo.DialTLSConfig),
 		Hooks:     kgox.Option[[]kgo.Hook](a.cl, kgo.WithHooks),
@@ -68,7 +72,13 @@ func (a *Client) talk(ctx context.Context, f func(*control.Visit) error) error {
 	}
 	ctl := a.visit()
 	defer ctl.CloseConns()
-	return retry(ctx, func() error { return f(ctl) })
+	return retry(ctx, func() error {
+		err := f(ctl)
+		if err != nil {
+			a.logger().Log(kgo.LogLevelDebug, "kcfg: an attempt failed", "err", err)
+		}
+		return err
+	})
 }
 
 // retry calls f, and again while another try may help.

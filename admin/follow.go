@@ -16,17 +16,21 @@ import (
 type Follower struct {
 	c       *control.Visit
 	history *[]dynconfig.Event // a pointer keeps the type comparable
+
+	reportsErr, overridesErr error
 }
 
 // Follow returns a Follower. It reads over the topics. Close it in the end.
-func (a *Client) Follow() *Follower { return &Follower{a.visit(), new([]dynconfig.Event)} }
+func (a *Client) Follow() *Follower { return &Follower{c: a.visit(), history: new([]dynconfig.Event)} }
 
 // Read returns the reports and overrides as they are now. With an error it returns what it
 // could read; that there is no topic of overrides is none. Its connections stay open until an error or Close.
 func (f *Follower) Read(ctx context.Context) (r Reports, o Overrides, err error) {
 	all, skipped, err := f.c.AllReports(ctx)
 	r = Reports{live(all, f.c.Now()), skipped}
-	l, err2 := f.c.ReadLog(ctx)
+	l, err2 := f.readLog(ctx)
+	f.reportsErr = err
+	f.overridesErr = err2
 	if o = overridesOf(l, f.c.Now()); err2 == nil {
 		*f.history = l.History
 	}
@@ -39,6 +43,17 @@ func (f *Follower) Read(ctx context.Context) (r Reports, o Overrides, err error)
 	}
 	return r, o, nil
 }
+
+func (f *Follower) readLog(ctx context.Context) (control.Log, error) {
+	if err := f.c.ForgetTruncated(ctx); err != nil {
+		return control.Log{}, err
+	}
+	return f.c.ReadLog(ctx)
+}
+
+// Errors returns the errors of the last Read by topic. If the overrides topic is missing or has no
+// valid header, its error is a *cfgerrors.NotSetUpError, even if Read returned nil.
+func (f *Follower) Errors() (reports, overrides error) { return f.reportsErr, f.overridesErr }
 
 // History is Client.History as of the last Read that got the overrides.
 func (f *Follower) History() []dynconfig.Event {

@@ -92,7 +92,7 @@ func (a *Client) Setup(ctx context.Context, s Setup) (r SetupResult, err error) 
 	}
 	for _, t := range topics {
 		result, err := a.ensure(ctx, t, s.Replicas)
-		if result.Created || !errors.Is(err, ErrNoOverrides) {
+		if err == nil || result.Created || len(result.Settings) > 0 {
 			r.Topics = append(r.Topics, result)
 		}
 		if err != nil {

@@ -110,6 +110,9 @@ func (a *Client) adjust(ctx context.Context, t topicPlan, has map[string]string,
 func (a *Client) set(ctx context.Context, topic string, w wish) (why string, err error) {
 	_, err = a.AlterConfigs(ctx, false, ConfigAlteration{Resource{kmsg.ConfigResourceTypeTopic, topic}, []kadm.AlterConfig{{Name: w.key, Value: &w.value}}})
 	if _, denied := errors.AsType[*cfgerrors.AuthorizationError](err); denied {
+		if w.cost == needed {
+			return "", err
+		}
 		return "this user may not set it", nil
 	}
 	if cfgerrors.Final(err) {

@@ -45,7 +45,7 @@ func (v *Visit) write(ctx context.Context, t *topic, end int64, timed bool, reco
 	}
 	defer cl.Close()
 	if _, _, err := cl.ProducerID(ctx); err != nil {
-		return t.unwritten("InitProducerId", err)
+		return explainNoCoordinator(t.unwritten("InitProducerId", err), len(brokers))
 	}
 	switch now, err := offsetAt(ctx, to, t, 0, latest); {
 	case err != nil:

@@ -34,6 +34,15 @@ groups:
           summary: '{{ $value }} clients do not use the override of {{ $labels.key }} for {{ $labels.user }} {{ $labels.client_id }}'
           description: The overview of kcfg serve has the reason, and the command that works instead.
 
+      - alert: KcfgOverridesTopicLost
+        # The delay covers the moment in which kcfg setup has created the topic but not its header.
+        expr: max by (job, topics_prefix) (kcfg_overrides_topic_lost) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The topic {{ $labels.topics_prefix }}_kcfg_dynamic_configs was deleted, emptied or recreated'
+          description: Clients lose their overrides when they restart. Run kcfg restore FILE with your last export.
+
       - alert: KcfgBlind
         expr: |
           time() - kcfg_last_read_timestamp_seconds > 300

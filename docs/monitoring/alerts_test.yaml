@@ -71,3 +71,18 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: us}
             exp_annotations: {summary: kcfg serve cannot read its topics, description: Its pages and its log say why.}
+
+  - name: one team loses its overrides topic and restores it, while another runs setup
+    interval: 5m
+    input_series:
+      - {series: 'kcfg_overrides_topic_lost{job="eu", topics_prefix="shop."}', values: 0 1 1 0}
+      - {series: 'kcfg_overrides_topic_lost{job="eu"}', values: 0 0 1 0}
+    alert_rule_test:
+      - alertname: KcfgOverridesTopicLost
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: eu, topics_prefix: shop.}
+            exp_annotations:
+              summary: The topic shop._kcfg_dynamic_configs was deleted, emptied or recreated
+              description: Clients lose their overrides when they restart. Run kcfg restore FILE with your last export.
+      - {alertname: KcfgOverridesTopicLost, eval_time: 15m}

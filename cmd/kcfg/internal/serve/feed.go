@@ -13,6 +13,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
 // How often the cluster is read, at most: most of the time it rests.
@@ -73,6 +74,16 @@ func (f *feed) readTopics(ctx context.Context, t *team) {
 	defer f.mu.Unlock()
 	t.ahead = time.Until(t.admin.Now())
 	t.events = t.follower.History()
+	reportsErr, overridesErr := t.follower.Errors()
+	wasLost := t.loss != nil
+	t.detectLoss(reports, overrides, overridesErr, time.Now())
+	if t.loss != nil && !wasLost {
+		f.problem(t.loss.String())
+	}
+	if t.loss != nil && isA[*cfgerrors.NotSetUpError](overridesErr) { // the loss has its own banner
+		err = reportsErr
+		overrides.Header.Name = t.overrides.Header.Name
+	}
 	t.history = t.historyRows(t.events, t.admin.Now())
 	t.update(reports, overrides, err, f.rules, time.Now())
 	f.build(ctx)
@@ -115,7 +126,10 @@ func (f *feed) build(ctx context.Context) {
 	for _, p := range now.Banners {
 		now.Problems = append(now.Problems, p.String())
 	}
-	if last := f.fleet.Swap(now); len(now.Problems) > 0 && len(last.Problems) == 0 {
+	for _, l := range now.Losses {
+		now.Problems = append(now.Problems, l.String())
+	}
+	if last := f.fleet.Swap(now); len(now.Banners) > 0 && len(last.Banners) == 0 {
 		f.problem(now.Problems[0])
 	}
 }

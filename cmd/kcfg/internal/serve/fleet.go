@@ -24,6 +24,7 @@ type model struct {
 	Skipped  int       `json:"skipped,omitempty"` // records that are no reports
 
 	Suspensions []suspension `json:"suspensions,omitempty"`
+	Losses      []*loss      `json:"lostOverrides,omitempty"`
 	Banners     []*problem   `json:"-"`
 
 	Applications []*fleet.Application `json:"-"`
@@ -52,7 +53,7 @@ type model struct {
 	teams     []*team
 	directory fleet.Directory
 	byKey     map[fleet.Key]*fleet.Application
-	whole     bool // the last reading of all reports had no error
+	whole     bool // the view is complete enough for a snapshot
 	snapshot  *snapshot.Snapshot
 	recent    func() comparison
 }
@@ -107,6 +108,9 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup) *mode
 		if s := t.overrides.Suspension; s != nil {
 			f.Suspensions = append(f.Suspensions, suspension{*s, t.prefix})
 		}
+		if t.loss != nil {
+			f.Losses = append(f.Losses, t.loss)
+		}
 		if t.problem != nil {
 			f.Banners = append(f.Banners, t.problem)
 		}
@@ -136,7 +140,7 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup) *mode
 
 // index prepares what the pages about changes need.
 func (f *model) index() {
-	f.whole = !f.Read.IsZero() && len(f.Banners) == 0
+	f.whole = len(f.Clients) > 0 && !slices.ContainsFunc(f.teams, (*team).incomplete)
 	f.snapshot, f.byKey = snapshot.New(f.Read.UTC()), make(map[fleet.Key]*fleet.Application)
 	f.recent = sync.OnceValue(func() comparison { return f.changedSince(f.baseline("")) })
 	for _, a := range f.Applications {

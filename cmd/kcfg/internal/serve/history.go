@@ -23,7 +23,7 @@ func (t *team) historyRows(events []dynconfig.Event, now time.Time) []historyRow
 	var rows []historyRow
 	for _, r := range fleet.History(events, now) {
 		row := historyRow{HistoryRow: r, Prefix: t.prefix}
-		if r.CanUndo {
+		if r.CanUndo && t.loss == nil {
 			row.Undo = fmt.Sprint(t.command("undo"), r.ID)
 		}
 		rows = append(rows, row)

@@ -28,6 +28,8 @@ var (
 	descErrors       = describe("error_violations", "Clients of an application that violate a rule of severity error. The owner is that of the rules, else the user.", "application", "owner", "rule")
 	descErrorsCut    = describe("error_violations_cut", "Violations that kcfg_error_violations has no room for.")
 	descOverrides    = describe("overrides", "Clients by the state of an override. The client id is empty if it is for all of the user.", "user", "client_id", "key", "state")
+	descSuspended    = describe("overrides_suspended", "1 while overrides are suspended, otherwise 0.", "topics_prefix")
+	descLost         = describe("overrides_topic_lost", "1 if the overrides topic was deleted, emptied or recreated and is not restored, otherwise 0.", "topics_prefix")
 	descMembers      = describe("group_members", "Members of groups, by whether they report.", "reporting")
 )
 
@@ -47,6 +49,7 @@ func (m metrics) Collect(to chan<- prometheus.Metric) {
 		return float64(t.Unix())
 	}
 	gauge(descRead, seconds(f.Read))
+	f.collectTeams(to)
 	if f.Read.IsZero() {
 		return
 	}
@@ -75,7 +78,7 @@ func (m metrics) Collect(to chan<- prometheus.Metric) {
 	overrides := make(map[[4]string]int) // two teams can have the same
 	removed := 0
 	for _, o := range f.Overrides {
-		if o.Removed { // its labels come from reports
+		if o.Removed || o.Lost { // its labels come from reports
 			removed++
 			if removed > maxSeries {
 				continue
@@ -95,6 +98,20 @@ func (m metrics) Collect(to chan<- prometheus.Metric) {
 	if f.Members > 0 {
 		gauge(descMembers, float64(f.Reporting), "yes")
 		gauge(descMembers, float64(f.Members-f.Reporting), "no")
+	}
+}
+
+// collectTeams sends the metrics of each team whose state is known, even if another team's is not.
+func (f *model) collectTeams(to chan<- prometheus.Metric) {
+	value := map[bool]float64{true: 1}
+	sent := make(map[string]bool) // a prefix can be listed twice
+	for _, t := range f.teams {
+		if sent[t.prefix] || t.at.IsZero() && t.loss == nil {
+			continue
+		}
+		sent[t.prefix] = true
+		to <- prometheus.MustNewConstMetric(descSuspended, prometheus.GaugeValue, value[t.overrides.Header.Suspended], t.prefix)
+		to <- prometheus.MustNewConstMetric(descLost, prometheus.GaugeValue, value[t.loss != nil], t.prefix)
 	}
 }
 

@@ -30,6 +30,7 @@ type overrideView struct {
 	Effective []fleet.Count `json:"effective"` // the values that its clients use
 	InTrial   int           `json:"trialClients,omitempty"`
 	Removed   bool          `json:"removed,omitempty"` // and still in use
+	Lost      bool          `json:"lost,omitempty"`    // with the overrides topic
 	Clients   int           `json:"-"`
 }
 
@@ -60,6 +61,12 @@ func (t *team) overrideView(r *fleet.Rollout) overrideView {
 	}
 	if r.Trial != nil {
 		v.Trial = trialText(r.Trial)
+	}
+	if t.loss != nil { // no command but restore helps
+		v.Lost = true
+		v.Removed = false
+		v.Why = r.Refusal.Reason
+		return v
 	}
 	if !v.Removed {
 		v.Remove = t.remove(r.Override)

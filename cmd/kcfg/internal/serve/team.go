@@ -27,6 +27,13 @@ type team struct {
 	events    []dynconfig.Event
 	scope     fleet.Scope
 	advice    advice
+
+	loss         *loss
+	hadTopic     bool // an overrides topic was read
+	hadOverrides bool // the topic or the clients had overrides before a loss
+
+	expected   int       // clients before the last failed read
+	expectedBy time.Time // when those that still run have reported again
 }
 
 // command returns how one begins for the team's topics.
@@ -39,6 +46,9 @@ func (t *team) command(verb string) string {
 
 // update takes over what was read. With an error it keeps what is missing.
 func (t *team) update(r admin.Reports, o admin.Overrides, err error, set *rules.Set, now time.Time) {
+	if err != nil {
+		t.expectClients(now)
+	}
 	if t.problem = t.problem.after(err, "its topics", now); err == nil {
 		t.at = now
 	} else if len(r.Clients) == 0 {
@@ -64,6 +74,23 @@ func (t *team) update(r admin.Reports, o admin.Overrides, err error, set *rules.
 		t.clients[i] = was
 	}
 	t.refreshAdvice(r.Clients, set, now)
+}
+
+// expectClients records a failed read. Reports expire during an outage and vanish with their topic,
+// so the next successful read can lack clients that still run.
+func (t *team) expectClients(now time.Time) {
+	const longestRetry = 90 * time.Minute // of a client that found no topics
+	if now.After(t.expectedBy) {
+		t.expected = 0
+	}
+	t.expected = max(t.expected, len(t.clients))
+	t.expectedBy = now.Add(max(longestRetry, t.overrides.Header.Interval()))
+}
+
+// incomplete reports whether the team's clients are unfit as a baseline for later comparisons.
+func (t *team) incomplete() bool {
+	recovering := len(t.clients) < t.expected && t.at.Before(t.expectedBy)
+	return t.at.IsZero() || t.problem != nil || t.loss != nil || recovering
 }
 
 // evaluate returns the client of a report, with its names truncated for display.

@@ -1,0 +1,66 @@
+package serve
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// loss describes an overrides topic that was deleted, emptied or recreated.
+type loss struct {
+	Prefix  string    `json:"topicsPrefix,omitempty"`
+	Cause   string    `json:"cause"`
+	Since   time.Time `json:"since"` // when it was noticed
+	Command string    `json:"command"`
+}
+
+func (l *loss) String() string {
+	return "Overrides are lost. " + l.Cause + " Restore them from an export: " + l.Command
+}
+
+// detectLoss updates t.loss after a read. err is the error of the overrides topic. A cluster that
+// was set up with --reports-only has no such topic either, so a missing topic needs evidence.
+func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, err error, now time.Time) {
+	t.hadTopic = t.hadTopic || stored.Header.Version != 0
+	t.hadOverrides = t.hadOverrides || reportsOverrides(reports.Clients)
+	notSetUp, invalid := errors.AsType[*cfgerrors.NotSetUpError](err)
+	written := slices.ContainsFunc(t.events, func(e dynconfig.Event) bool { return len(e.Overrides) > 0 })
+	var cause string
+	switch {
+	case err != nil && !invalid: // an outage neither starts nor ends a loss
+		return
+	case invalid && !notSetUp.Missing:
+		cause = "was emptied, recreated or copied from another cluster. Running clients keep their overrides until they restart."
+	case invalid && (t.hadTopic || t.hadOverrides):
+		cause = "was deleted, or this user is not authorized to read it. Running clients keep their overrides until they restart."
+	case !invalid && !written && t.hadTopic && t.hadOverrides: // even a removal leaves a record
+		cause = "was set up again without its overrides. Clients drop them at their next poll."
+	default:
+		t.loss = nil
+		t.hadOverrides = len(stored.All) > 0
+		return
+	}
+	if t.loss != nil {
+		now = t.loss.Since
+	}
+	t.loss = &loss{t.prefix, "The topic " + t.prefix + "_kcfg_dynamic_configs " + cause, now, "kcfg restore FILE"}
+	if t.prefix != "" {
+		t.loss.Command += " --topics-prefix " + output.Shell(t.prefix)
+	}
+}
+
+func reportsOverrides(clients []admin.ClientReport) bool {
+	for i := range clients {
+		c := &clients[i]
+		if !c.Silent && slices.ContainsFunc(c.Overrides, func(o pushconfig.Override) bool { return o.Value != "" }) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,138 @@
+//go:build synctests
+
+package serve
+
+import (
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+const overridesTopic = "_kcfg_dynamic_configs"
+
+// startFeed returns a function that polls the cluster and returns the Overrides page and the metrics.
+func startFeed(t *testing.T, adm *admin.Client) func() string {
+	t.Helper()
+	follower := adm.Follow()
+	t.Cleanup(follower.Close)
+	f := &feed{rules: builtIn(t), teams: []*team{{follower: follower, admin: adm}}, problem: func(string) {}}
+	f.build(t.Context())
+	h := handler(f)
+	return func() string {
+		for range 2 { // the first read may only find that the metadata is stale
+			f.readTopics(t.Context(), f.teams[0])
+		}
+		return get(t, h, "/overrides").Body.String() + get(t, h, "/metrics").Body.String()
+	}
+}
+
+func loseTopic(t *testing.T, how string, adm *admin.Client, kafka *kadm.Client) {
+	t.Helper()
+	if how == "emptied" {
+		ends, err := kafka.ListEndOffsets(t.Context(), overridesTopic)
+		require.NoError(t, err)
+		_, err = kafka.DeleteRecords(t.Context(), ends.Offsets())
+		require.NoError(t, err)
+		return
+	}
+	_, err := kafka.DeleteTopic(t.Context(), overridesTopic)
+	require.NoError(t, err)
+	switch how {
+	case "recreated":
+		_, err = kafka.CreateTopic(t.Context(), 1, 1, nil, overridesTopic)
+	case "set up again":
+		_, err = adm.Setup(t.Context(), admin.Setup{})
+	}
+	require.NoError(t, err)
+}
+
+func TestALostOverridesTopicIsReportedUntilOverridesAreWritten(t *testing.T) {
+	for _, how := range []string{"deleted", "emptied", "recreated", "set up again"} {
+		t.Run(how, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				open, adm, kafka := aCluster(t)
+				set := admin.Alteration{Entity: dynconfig.User("alice"), Set: map[string]string{"acks": "all"}}
+				_, err := adm.AlterOverrides(t.Context(), admin.Change{}, set)
+				require.NoError(t, err)
+				cl, err := client.New(open(kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())).Opts(), client.Principal("alice"))
+				require.NoError(t, err)
+				defer cl.Close()
+				for range 2 {
+					require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+					time.Sleep(10 * time.Second)
+				}
+				poll := startFeed(t, adm)
+				require.Contains(t, poll(), `kcfg_overrides_topic_lost{topics_prefix=""} 0`)
+
+				loseTopic(t, how, adm, kafka)
+				if how != "set up again" {
+					time.Sleep(30 * time.Second)
+				}
+				for _, got := range []string{poll(), startFeed(t, adm)()} {
+					assert.Contains(t, got, `kcfg_overrides_topic_lost{topics_prefix=""} 1`)
+					assert.Contains(t, got, "kcfg restore FILE")
+					assert.Contains(t, got, "acks=all")
+					assert.NotRegexp(t, "Removed|run kcfg setup", got)
+				}
+				time.Sleep(30 * time.Second)
+				assert.Contains(t, poll(), "kcfg restore FILE")
+
+				_, err = adm.Setup(t.Context(), admin.Setup{})
+				require.NoError(t, err)
+				_, err = adm.AlterOverrides(t.Context(), admin.Change{}, set)
+				require.NoError(t, err)
+				assert.Contains(t, poll(), `kcfg_overrides_topic_lost{topics_prefix=""} 0`)
+			})
+		})
+	}
+}
+
+func TestAReportsOnlyClusterHasLostNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		open, _, _ := aCluster(t)
+		adm, err := admin.New(open(), admin.TopicsPrefix("shop."))
+		require.NoError(t, err)
+		_, err = adm.Setup(t.Context(), admin.Setup{ReportsOnly: true})
+		require.NoError(t, err)
+		assert.Regexp(t, `kcfg_overrides_topic_lost\{.*\} 0`, startFeed(t, adm)())
+	})
+}
+
+func TestAMetricShowsASuspension(t *testing.T) {
+	f := aFeed(t)
+	for suspended, want := range map[bool]string{true: "1", false: "0"} {
+		f.teams[0].overrides.Header.Suspended = suspended
+		f.build(t.Context())
+		assert.Regexp(t, `kcfg_overrides_suspended\{.*\} `+want, get(t, handler(f), "/metrics").Body.String())
+	}
+}
+
+func TestASnapshotWaitsForClientsToReturnAfterAnOutage(t *testing.T) {
+	f := &feed{rules: builtIn(t), teams: []*team{{}}, problem: func(string) {}}
+	f.build(t.Context())
+	all := []admin.ClientReport{report("1", "a", pushconfig.Producer, nil), report("2", "b", pushconfig.Producer, nil)}
+	now := time.Now()
+	complete := func(clients int, err error) bool {
+		f.teams[0].update(admin.Reports{Clients: all[:clients]}, admin.Overrides{}, err, f.rules, now)
+		f.build(t.Context())
+		return f.fleet.Load().whole
+	}
+	assert.False(t, complete(0, nil))
+	assert.True(t, complete(2, nil))
+	assert.False(t, complete(1, io.EOF))
+	assert.False(t, complete(1, nil))
+	assert.True(t, complete(2, nil))
+	now = now.Add(2 * time.Hour)
+	assert.True(t, complete(1, nil))
+}

@@ -63,7 +63,7 @@ others. --apply makes such an ACL only with --force first-acl.`,
 				if len(given) == 0 {
 					return err
 				}
-				return errors.Join(err, a.print.Print(aclViews(given), func(t *output.Table) { aclsTable(t, given, true) }))
+				return errors.Join(err, a.print.Print(aclViews(given), func(t *output.Table) { aclsTable(t, given, true) }), a.printClientDelay())
 			})
 		},
 	}

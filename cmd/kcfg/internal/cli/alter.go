@@ -64,7 +64,12 @@ func (a *app) alterVerb() *cobra.Command {
 			case len(j.own) > 0:
 				agreed.done = "Done. kcfg status shows what the clients do. kcfg undo takes the overrides back, but not the quotas."
 			}
-			return a.change(cmd.Context(), &agreed, j.propose)
+			return a.change(cmd.Context(), &agreed, func(ctx context.Context, s session, f *cluster) (*proposal, error) {
+				if err := j.checkQuotaLimit(ctx, s, agreed.maxClients); err != nil {
+					return nil, err
+				}
+				return j.propose(ctx, s, f)
+			})
 		},
 	}
 	fs := cmd.Flags()
@@ -100,6 +105,8 @@ func (j *alteration) check(all []change, agreed *consent, given func(flag string
 	switch {
 	case len(j.overrides) == 0 && (isTrial || agreed.watch || agreed.reason != ""):
 		return errors.New("--for, --percent, --watch and --reason are for changes of running clients")
+	case agreed.maxClients >= 0 && j.target.get("ip") != nil:
+		return errors.New("--max-clients cannot be checked for an IP quota, because clients do not report their addresses")
 	case isTrial && len(j.own) > 0:
 		return fmt.Errorf("--for and --percent are not for %s", j.own[0].Key)
 	case given("for") && j.length <= 0:
@@ -110,9 +117,12 @@ func (j *alteration) check(all []change, agreed *consent, given func(flag string
 	return nil
 }
 
-// alterOwn makes changes that no client notices.
+// alterOwn changes quotas or the configuration of a resource.
 func (a *app) alterOwn(ctx context.Context, j *alteration, agreed *consent) error {
 	return a.connected(ctx, func(ctx context.Context, s session) error {
+		if err := j.checkQuotaLimit(ctx, s, agreed.maxClients); err != nil {
+			return err
+		}
 		p := planView{Done: !agreed.dryRun}
 		if agreed.dryRun || !a.print.IsTable() {
 			var err error
@@ -133,7 +143,7 @@ func (a *app) alterOwn(ctx context.Context, j *alteration, agreed *consent) erro
 	})
 }
 
-// ownChanges returns the changes with what is set now.
+// ownChanges returns the changes with the current values, for display. Sensitive values are redacted.
 func (j *alteration) ownChanges(ctx context.Context, s session) (out []plannedChange, err error) {
 	var now []setting
 	switch {
@@ -149,6 +159,9 @@ func (j *alteration) ownChanges(ctx context.Context, s session) (out []plannedCh
 			next.Now = now[i].Value
 		}
 		out = append(out, next)
+	}
+	if err == nil && !j.target.ofClients() {
+		err = s.redact(ctx, j.target, out, now)
 	}
 	return out, err
 }

@@ -104,6 +104,7 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 	p.Uncovered = p.UncoveredRules(set, f.now)
 	p.switches = do.switches
 	p.forced = c.force
+	p.Prefix = a.prefix
 	if !do.unguarded {
 		p.Objections = append(do.objections, p.Check(set, f.now)...)
 	}

@@ -56,7 +56,11 @@ func TestAThrottleCountsOnlyAgainstATimeoutThatWasGiven(t *testing.T) {
 			return &kmsg.FetchResponse{Version: r.Version, ThrottleMillis: 8000}
 		})
 		began := time.Now()
-		assert.Contains(t, w.ok("clients"), "1 client.")
+		r := w.line("clients")
+		assert.Equal(t, codeDone, r.code)
+		assert.Contains(t, r.out, "1 client.")
+		assert.Contains(t, r.err, "still waiting after 5s: a quota throttles")
+		assert.Contains(t, r.err, "still waiting after 20s: a quota throttles")
 		assert.Greater(t, time.Since(began), time.Minute)
 		w.report(aReport("one", nil))
 		assert.Equal(t, codeDone, w.line(aChange).code)

@@ -65,3 +65,8 @@ func notAuthorized(err error) bool {
 	_, is := errors.AsType[*cfgerrors.AuthorizationError](err)
 	return is
 }
+
+func isNotSetUp(err error) bool {
+	_, is := errors.AsType[*cfgerrors.NotSetUpError](err)
+	return is
+}

@@ -82,6 +82,8 @@ func (a *app) agree(ctx context.Context, c *consent, p *planView) error {
 	if p.Cluster != "" && (p.Rebalances() || p.AffectedClients() > manyClients) {
 		answer, question = p.Cluster, "Do it? Type the name of the cluster, "+output.Quote(p.Cluster)+": "
 	}
+	a.waiting.expect(waitsForOperator)
+	defer a.waiting.expect(waitsForBrokers)
 	fmt.Fprint(a.errOut, question)
 	defer a.timeout.restart()
 	line := make(chan string, 1)

@@ -13,6 +13,7 @@ import (
 // planView is the output of every command that changes overrides.
 type planView struct {
 	Cluster   string          `json:"cluster,omitempty"`
+	Prefix    string          `json:"topicsPrefix,omitempty"`
 	Suspended bool            `json:"suspended,omitempty"`
 	Done      bool            `json:"done"`
 	Changes   []plannedChange `json:"changes"`

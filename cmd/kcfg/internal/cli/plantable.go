@@ -17,6 +17,9 @@ func (p *planView) table(t *output.Table) {
 	if p.Cluster != "" {
 		t.Line("On %s:", output.Quote(p.Cluster))
 	}
+	if p.Prefix != "" {
+		t.Line("Topics prefix: %s", output.Quote(p.Prefix))
+	}
 	if p.Suspension != nil {
 		t.Line("%s", suspended(p.Suspension))
 	}

@@ -4,11 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
 var (
@@ -55,10 +59,7 @@ func (s session) quotas(ctx context.Context, t target) ([]setting, error) {
 }
 
 func (s session) alterQuotas(ctx context.Context, t target, changes []change, validateOnly bool) error {
-	var e kadm.AlterClientQuotaEntry
-	for _, p := range t {
-		e.Entity = append(e.Entity, kadm.ClientQuotaEntityComponent{Type: p.Type, Name: p.Name})
-	}
+	e := kadm.AlterClientQuotaEntry{Entity: t.quotaEntity()}
 	for _, c := range changes {
 		op := kadm.AlterClientQuotaOp{Key: c.Key, Remove: c.Value == nil}
 		if !op.Remove {
@@ -80,4 +81,62 @@ func (s session) alterQuotas(ctx context.Context, t target, changes []change, va
 		return fmt.Errorf("%w %s", got[0].Err, got[0].ErrMessage)
 	}
 	return nil
+}
+
+func (t target) quotaEntity() kadm.ClientQuotaEntity {
+	var entity kadm.ClientQuotaEntity
+	for _, p := range t {
+		entity = append(entity, kadm.ClientQuotaEntityComponent{Type: p.Type, Name: p.Name})
+	}
+	return entity
+}
+
+// checkQuotaLimit enforces --max-clients for a change that includes quotas.
+func (j *alteration) checkQuotaLimit(ctx context.Context, s session, limit int) error {
+	if limit < 0 || len(j.own) == 0 || !j.target.ofClients() {
+		return nil
+	}
+	clients, err := j.countQuotaClients(ctx, s)
+	switch {
+	case isNotSetUp(err) || notAuthorized(err) || errors.Is(err, cfgerrors.ErrUnsupported):
+		return fmt.Errorf("nothing was changed: --max-clients needs to know all clients: %w", err)
+	case err != nil:
+		return fmt.Errorf("%w: --max-clients needs to know all clients: %w", errUnsure, err)
+	case clients > limit:
+		return fmt.Errorf("nothing was changed: it concerns %s, and --max-clients is %d", count(clients, "client"), limit)
+	}
+	return nil
+}
+
+// countQuotaClients counts the affected clients, and the members of their groups that do not report.
+func (j *alteration) countQuotaClients(ctx context.Context, s session) (int, error) {
+	reports, err := s.Reports(ctx)
+	if err != nil {
+		return 0, err
+	}
+	quotas, err := s.kafka.DescribeClientQuotas(ctx, false, nil)
+	if err != nil {
+		return 0, err
+	}
+	var keys []string
+	for _, c := range slices.Concat(j.own, j.overrides) { // no quota exempts a client from an override
+		keys = append(keys, c.Key)
+	}
+	total := 0
+	groups := make(map[string]bool)
+	reporting := make(map[string]int)
+	for i := range reports.Clients {
+		c := &reports.Clients[i]
+		reporting[c.Group]++
+		if plan.QuotaReaches(c, j.target.quotaEntity(), keys, quotas) {
+			total++
+			groups[c.Group] = true
+		}
+	}
+	delete(groups, "")
+	members, err := s.members(ctx, slices.Sorted(maps.Keys(groups)))
+	for group, n := range members {
+		total += max(0, n-reporting[group])
+	}
+	return total, err
 }

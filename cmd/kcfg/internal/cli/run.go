@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -30,6 +31,7 @@ type app struct {
 	kopts   []kgo.Opt
 	prefix  string
 	timeout timeout
+	waiting waitReporter
 	print   output.Printer
 	begun   bool // the arguments are right
 }
@@ -42,6 +44,9 @@ func Run(ctx context.Context, out, errOut io.Writer, args []string, kopts ...kgo
 }
 
 func (a *app) run(ctx context.Context, args []string) int {
+	a.waiting.out = a.errOut
+	a.errOut = a.waiting.observe(a.errOut)
+	a.print.Out = a.waiting.observe(a.print.Out)
 	root := a.root()
 	root.SetOut(a.print.Out)
 	root.SetErr(a.errOut)
@@ -99,6 +104,10 @@ func (a *app) root() *cobra.Command {
 func (a *app) check(fs *pflag.FlagSet, formats ...string) error {
 	a.timeout.given = fs.Changed("timeout")
 	a.timeout.restart()
+	prefix := os.Getenv("KCFG_TOPICS_PREFIX") //nolint:forbidigo // only to warn that it is ignored
+	if prefix != "" && !fs.Changed("topics-prefix") {
+		a.warn("KCFG_TOPICS_PREFIX applies only to clients and is ignored; to use those topics, add --topics-prefix %s", output.Shell(prefix))
+	}
 	formats = append(output.Formats(), formats...)
 	var errs []error
 	fs.Visit(func(f *pflag.Flag) {
@@ -129,14 +138,16 @@ func (a *app) connected(ctx context.Context, do func(context.Context, session) e
 		return err
 	}
 	a.begun = true
+	stop := a.waiting.start(ctx)
+	defer stop()
 	ctx, cancel := a.timeout.bound(ctx)
 	defer cancel()
-	cl, err := connect.Open(ctx, slices.Concat(opts, []kgo.Opt{kgo.ClientID("kcfg"), kgo.WithHooks(&a.timeout)}, a.kopts))
+	cl, err := connect.Open(ctx, slices.Concat(opts, []kgo.Opt{kgo.ClientID("kcfg"), kgo.WithHooks(&a.timeout, &a.waiting)}, a.kopts))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	adm, err := admin.New(cl, admin.TopicsPrefix(a.prefix))
+	adm, err := admin.New(cl, admin.TopicsPrefix(a.prefix), admin.WithLogger(&a.waiting))
 	if err != nil {
 		return err
 	}

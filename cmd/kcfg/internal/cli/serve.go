@@ -51,7 +51,9 @@ func (a *app) serveVerb() *cobra.Command {
 			timed, cancel := a.timeout.bound(cmd.Context())
 			defer cancel()
 			opts = slices.Concat(opts, []kgo.Opt{kgo.ClientID("kcfg")}, a.kopts)
+			stop := a.waiting.start(timed)
 			cl, err := connect.Open(timed, opts)
+			stop()
 			if connect.Unreachable(err) { // the pages say so, and wait
 				cl, err = kgo.NewClient(opts...)
 			}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -62,12 +63,18 @@ func (a *app) setupVerb() *cobra.Command {
 				switch {
 				case err != nil && len(done.Topics) == 0:
 					return err
+				case notAuthorized(err): // running it again cannot help, even if a part succeeded
 				case err != nil:
 					err = partlyError{err}
 				case !plan.ReportsOnly:
 					now, err = s.Overrides(ctx)
 				}
-				return errors.Join(err, a.print.Print(viewSetup(done, &now.Header), func(t *output.Table) { setupTable(t, done, &now.Header) }))
+				err = errors.Join(err, a.print.Print(viewSetup(done, &now.Header), func(t *output.Table) { setupTable(t, done, &now.Header) }))
+				created := slices.ContainsFunc(done.Topics, func(t admin.TopicResult) bool { return t.Created })
+				if err == nil && (created || done.ACLsApplied) {
+					return a.printClientDelay()
+				}
+				return err
 			})
 		},
 	}
@@ -80,6 +87,16 @@ func (a *app) setupVerb() *cobra.Command {
 	fs.BoolVar(&plan.ApplyACLs, "apply-acls", false, "give them their rights instead of printing the commands")
 	forceFlag(fs, &plan.FirstACLs)
 	return cmd
+}
+
+// printClientDelay explains why clients do not appear as soon as their topics and ACLs exist.
+func (a *app) printClientDelay() error {
+	const text = "Running clients pick up new topics and ACLs within 90 minutes, or when they restart."
+	if !a.print.IsTable() {
+		a.warn(text)
+		return nil
+	}
+	return a.print.Print(nil, func(t *output.Table) { t.Line(text) })
 }
 
 // mostVisits is how many connections a second a broker should get from clients that report.

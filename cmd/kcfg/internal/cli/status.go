@@ -185,7 +185,7 @@ func (a *app) look(ctx context.Context, s session, untilDone bool, selected roll
 		default:
 			return found, nil
 		}
-		if !wait(ctx, max(lookEvery, 4*time.Since(looked))) { // most of the time nothing is read
+		if !a.waitForClients(ctx, max(lookEvery, 4*time.Since(looked))) { // most of the time nothing is read
 			return found, ctx.Err()
 		}
 	}

@@ -1,0 +1,147 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+)
+
+const (
+	firstNoticeAfter = 5 * time.Second
+	noticeInterval   = 15 * time.Second
+)
+
+type waitState int
+
+const (
+	waitsForBrokers  waitState = iota
+	waitsForOperator           // or for something else that the output already shows
+	waitsForClients
+)
+
+// waitReporter explains on standard error why a command has printed nothing for a while.
+// It learns the cause as a kgo hook and as the admin client's logger.
+type waitReporter struct {
+	out io.Writer
+
+	mu             sync.Mutex // also held during every write of the command
+	state          waitState
+	nextNotice     time.Time
+	throttles      int
+	throttledUntil time.Time
+	lastErr        error // since the last notice
+}
+
+// start prints notices until stop is called.
+func (w *waitReporter) start(ctx context.Context) (stop func()) {
+	began := time.Now()
+	w.nextNotice = began.Add(firstNoticeAfter)
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		for wait(ctx, time.Second) {
+			w.printIfDue(began)
+		}
+	})
+	return func() {
+		cancel()
+		wg.Wait()
+	}
+}
+
+func (w *waitReporter) printIfDue(began time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.state == waitsForOperator || time.Now().Before(w.nextNotice) {
+		return
+	}
+	fmt.Fprintf(w.out, "kcfg: still waiting after %v: %s\n", time.Since(began).Round(time.Second), output.Text(w.cause()))
+	w.nextNotice = time.Now().Add(noticeInterval)
+	w.lastErr = nil
+}
+
+func (w *waitReporter) cause() string {
+	switch {
+	case w.state == waitsForClients:
+		return "some clients have not applied the change yet"
+	case time.Since(w.throttledUntil) < firstNoticeAfter:
+		return fmt.Sprintf("a quota throttles this command (%s so far); raise the quota of this user or of the client ID kcfg, or limit the wait with --timeout",
+			count(w.throttles, "throttled response"))
+	case w.lastErr != nil:
+		return "the last error was: " + w.lastErr.Error()
+	}
+	return "requests to the brokers have not completed"
+}
+
+func (w *waitReporter) expect(state waitState) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.state == waitsForOperator {
+		w.nextNotice = time.Now().Add(firstNoticeAfter)
+	}
+	w.state = state
+}
+
+// OnBrokerThrottle implements kgo.HookBrokerThrottle.
+func (w *waitReporter) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.throttles++
+	if until := time.Now().Add(d); until.After(w.throttledUntil) {
+		w.throttledUntil = until
+	}
+}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (w *waitReporter) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	w.Log(kgo.LogLevelDebug, "", err)
+}
+
+// Level implements kgo.Logger.
+func (*waitReporter) Level() kgo.LogLevel { return kgo.LogLevelDebug }
+
+// Log implements kgo.Logger. It keeps only the last error that can cause a wait.
+func (w *waitReporter) Log(_ kgo.LogLevel, _ string, keyvals ...any) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, value := range keyvals {
+		if err, ok := value.(error); ok && !isNotSetUp(err) {
+			w.lastErr = err
+		}
+	}
+}
+
+// observe returns a writer whose output postpones the next notice. There is no notice while a
+// write blocks, as it does on a pager.
+func (w *waitReporter) observe(out io.Writer) io.Writer { return observedWriter{out, w} }
+
+type observedWriter struct {
+	out      io.Writer
+	reporter *waitReporter
+}
+
+func (o observedWriter) Write(b []byte) (int, error) {
+	o.reporter.mu.Lock()
+	defer o.reporter.mu.Unlock()
+	n, err := o.out.Write(b)
+	o.reporter.nextNotice = time.Now().Add(firstNoticeAfter)
+	return n, err
+}
+
+// waitForClients pauses between two polls of --watch. It returns false if ctx ends first.
+func (a *app) waitForClients(ctx context.Context, d time.Duration) bool {
+	state := waitsForClients
+	if a.print.IsTable() { // the table shows the progress
+		state = waitsForOperator
+	}
+	a.waiting.expect(state)
+	defer a.waiting.expect(waitsForBrokers)
+	return wait(ctx, d)
+}

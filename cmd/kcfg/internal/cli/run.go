@@ -104,7 +104,7 @@ func (a *app) root() *cobra.Command {
 func (a *app) check(fs *pflag.FlagSet, formats ...string) error {
 	a.timeout.given = fs.Changed("timeout")
 	a.timeout.restart()
-	prefix := os.Getenv("KCFG_TOPICS_PREFIX") //nolint:forbidigo // only to warn that it is ignored
+	prefix := os.Getenv("KCFG_TOPICS_PREFIX")
 	if prefix != "" && !fs.Changed("topics-prefix") {
 		a.warn("KCFG_TOPICS_PREFIX applies only to clients and is ignored; to use those topics, add --topics-prefix %s", output.Shell(prefix))
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -75,11 +76,7 @@ func (f *feed) readTopics(ctx context.Context, t *team) {
 	t.ahead = time.Until(t.admin.Now())
 	t.events = t.follower.History()
 	reportsErr, overridesErr := t.follower.Errors()
-	wasLost := t.loss != nil
 	t.detectLoss(reports, overrides, overridesErr, time.Now())
-	if t.loss != nil && !wasLost {
-		f.problem(t.loss.String())
-	}
 	if t.loss != nil && isA[*cfgerrors.NotSetUpError](overridesErr) { // the loss has its own banner
 		err = reportsErr
 		overrides.Header.Name = t.overrides.Header.Name
@@ -129,7 +126,11 @@ func (f *feed) build(ctx context.Context) {
 	for _, l := range now.Losses {
 		now.Problems = append(now.Problems, l.String())
 	}
-	if last := f.fleet.Swap(now); len(now.Banners) > 0 && len(last.Banners) == 0 {
+	switch last := f.fleet.Swap(now); {
+	case last == nil: // nothing has been read yet
+	case len(now.Losses) > len(last.Losses):
+		f.problem(strings.Join(now.Problems, " "))
+	case len(now.Banners) > 0 && len(last.Banners) == 0:
 		f.problem(now.Problems[0])
 	}
 }

@@ -81,7 +81,7 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 		exprs = append(exprs, p.Targets[0].Expr)
 	}
 	exprs = append(exprs, dashboard.Annotations.List[0].Expr)
-	require.Len(t, exprs, 11)
+	require.Len(t, exprs, 12)
 
 	lines := strings.Split(get(t, handler(aFeed(t)), "/metrics").Body.String(), "\n")
 	for _, expr := range exprs {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"time"
 
@@ -106,7 +105,9 @@ func (a *Client) check(ctx context.Context, c Change, l control.Log, at time.Tim
 	var ops []kadm.AlterConfig
 	for _, o := range all {
 		was := find(l.All, o.Entity, o.Key)
-		if reflect.DeepEqual(o.Setting, was.Setting) {
+		o.Before, o.By, o.Reason, o.At = was.Setting, c.By, cmp.Or(c.Reason, o.Reason), at
+		o = withOrigins(o, was)
+		if isNoOp(o, l.RPC) {
 			continue
 		}
 		for i := range slices.Backward(l.History) {
@@ -116,7 +117,6 @@ func (a *Client) check(ctx context.Context, c Change, l control.Log, at time.Tim
 				}
 			}
 		}
-		o.Before, o.By, o.Reason, o.At = was.Setting, c.By, cmp.Or(c.Reason, o.Reason), at
 		if k, v := o.Encode(l.Header.Cluster); len(k)+len(v) > dynconfig.MaxRecord {
 			return nil, cfgerrors.Refused(kerr.InvalidConfig.Code, fmt.Sprintf("the record of %s would be larger than %d bytes: give a shorter reason", o.Key, dynconfig.MaxRecord))
 		}

@@ -59,8 +59,7 @@ func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error
 			if last != e && (len(all) == 0 || all[len(all)-1].event != i) {
 				return nil, conflict(last, o)
 			}
-			o.Setting, o.Reason = o.Before, ""
-			out = append(out, o)
+			out = append(out, reverted(o, l.History[:i]))
 		}
 		return out, nil
 	})
@@ -109,7 +108,10 @@ func confirmed(all []dynconfig.Override, now time.Time, match func(dynconfig.Tar
 			continue
 		}
 		if o.Trial.Running(now) {
-			permanent = append(permanent, new(Alteration).apply(o, o.Trial.Value))
+			_, trial := o.Origins()
+			o = new(Alteration).apply(o, o.Trial.Value)
+			o.Reason = trial.Reason
+			permanent = append(permanent, o)
 		} else {
 			expired = append(expired, o)
 		}
@@ -144,7 +146,8 @@ func lasting(history []dynconfig.Event, now time.Time) []dynconfig.Event {
 					s.Trial = nil
 				}
 			}
-			if !reflect.DeepEqual(o.Setting, o.Before) {
+			editLasts := o.ReasonEdited && o.Setting != dynconfig.Setting{}
+			if editLasts || !reflect.DeepEqual(o.Setting, o.Before) {
 				out[i].Overrides = append(out[i].Overrides, o)
 			}
 		}

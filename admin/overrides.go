@@ -24,7 +24,7 @@ type Overrides struct {
 	// Header is that of the topic, empty over the RPCs.
 	Header dynconfig.Header
 	// All are sorted by entity and key. Over the RPCs they have a standing value and
-	// nothing else.
+	// nothing else. Without a running trial, Reason is the permanent value's reason.
 	All []dynconfig.Override
 	// Skipped counts records that are no overrides of this cluster.
 	Skipped int
@@ -74,7 +74,9 @@ func overridesOf(l control.Log, now time.Time) Overrides {
 	}
 	for _, o := range l.All {
 		if !o.Trial.Running(now) {
-			o.Trial = nil
+			standing, _ := o.Origins()
+			o.Trial, o.TrialOrigin = nil, nil
+			o.Reason = standing.Reason
 		}
 		if o.Key != control.SupportedConfigs && (o.Standing != nil || o.Trial != nil) {
 			out.All = append(out.All, o)
@@ -170,7 +172,7 @@ func (a *Client) alter(l control.Log, one Alteration) (out []dynconfig.Override,
 
 // apply returns an override with another value, nil for the client's own.
 func (one *Alteration) apply(o dynconfig.Override, value *string) dynconfig.Override {
-	o.Reason = ""
+	o.Reason, o.StandingOrigin, o.TrialOrigin = "", nil, nil
 	switch was := o.Standing; {
 	case one.Percent != 0 || !one.Until.IsZero():
 		o.Trial = &dynconfig.Trial{Value: value, Percent: one.Percent, Until: one.Until.UTC().Truncate(time.Second)}

@@ -15,6 +15,8 @@ import (
 
 // SetOverrides gives overrides their whole Setting, as Overrides returned it; an empty one removes
 // the override. Each keeps its Reason unless the Change has one. If one is invalid, none is set.
+// An unchanged value keeps its reason; to edit it, set StandingOrigin or TrialOrigin to an Origin
+// that has only a Reason.
 // It needs the rights of AlterOverrides.
 func (a *Client) SetOverrides(ctx context.Context, c Change, overrides ...dynconfig.Override) ([]Altered, error) {
 	overrides = slices.Clone(overrides)

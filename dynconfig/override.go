@@ -1,6 +1,7 @@
 package dynconfig
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -20,6 +21,33 @@ type Override struct {
 	At     time.Time `json:"at,omitzero"`
 	// NoUndo is set if it goes back to an earlier setting, and yet is a change of its own.
 	NoUndo bool `json:"noUndo,omitempty"`
+
+	// StandingOrigin and TrialOrigin describe the permanent value and the trial. They are nil
+	// if By, Reason and At, which describe the last change, apply. Use Origins to read them.
+	StandingOrigin *Origin `json:"standingOrigin,omitempty"`
+	TrialOrigin    *Origin `json:"trialOrigin,omitempty"`
+	// ReasonEdited is set if the last change gave an unchanged value a different reason.
+	ReasonEdited bool `json:"reasonEdited,omitempty"`
+}
+
+// Origin records who set a value, why and when.
+type Origin struct {
+	By     string    `json:"by,omitempty"`
+	Reason string    `json:"reason,omitempty"`
+	At     time.Time `json:"at,omitzero"`
+}
+
+// Origins returns the origins of the permanent value and of the trial. The origin of a value
+// that is not set is empty.
+func (o *Override) Origins() (standing, trial Origin) {
+	lastChange := &Origin{By: o.By, Reason: o.Reason, At: o.At}
+	if o.Standing != nil {
+		standing = *cmp.Or(o.StandingOrigin, lastChange)
+	}
+	if o.Trial != nil {
+		trial = *cmp.Or(o.TrialOrigin, lastChange)
+	}
+	return standing, trial
 }
 
 // Target is what an override is set for. It can be the key of a map.

@@ -93,6 +93,7 @@ func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, clust
 					l.note(r, dynconfig.Event{By: h.By, Reason: h.Reason, Header: h})
 				}
 			case o != nil:
+				l.inheritOrigin(o)
 				l.keep(r.Offset, *o)
 				l.changed = appendTime(r)
 				if wanted == nil {
@@ -103,6 +104,16 @@ func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, clust
 		l.next = next
 	}
 	return nil
+}
+
+// inheritOrigin keeps the origin of an unchanged permanent value, which older writers omit.
+func (l *overridesLog) inheritOrigin(o *dynconfig.Override) {
+	previous := l.last[o.Target()]
+	unchanged := o.Standing != nil && previous.Standing != nil && *o.Standing == *previous.Standing
+	if unchanged && o.StandingOrigin == nil {
+		origin, _ := previous.Origins()
+		o.StandingOrigin = &origin
+	}
 }
 
 func (l *overridesLog) keep(offset int64, o dynconfig.Override) {

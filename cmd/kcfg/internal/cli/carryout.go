@@ -23,6 +23,8 @@ type proposal struct {
 	unguarded  bool
 	switches   bool   // it suspends or resumes, also where no override is set
 	question   string // what an operator has to read before the answer
+
+	unmentionedUsers []string // see planView
 }
 
 type proposer func(context.Context, session, *cluster) (*proposal, error)
@@ -101,6 +103,7 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 	p := newPlanView(f, changed)
 	p.Changes = append(p.Changes, do.also...)
 	p.Question = do.question
+	p.UnmentionedUsers = do.unmentionedUsers
 	p.Uncovered = p.UncoveredRules(set, f.now)
 	p.switches = do.switches
 	p.forced = c.force

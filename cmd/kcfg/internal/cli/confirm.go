@@ -36,10 +36,15 @@ func (a *app) confirmVerb() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "confirm", Short: "Make a trial permanent, for all clients", Args: cobra.NoArgs,
 		Long: `Confirm makes the values of trials permanent, for all clients that they are set for.
-It fails if the trials have already expired.`,
-		Example: `  kcfg confirm --client-id orders-fulfillment
+The plan shows who started each trial. The command fails if the trials have expired,
+or if --user or --client-id selects no running trial.`,
+		Example: `  kcfg alter --client-id orders-fulfillment --set fetch.min.bytes=2000 --for 1h --yes
+  kcfg confirm --client-id orders-fulfillment --dry-run
   kcfg confirm --yes --reason "no member was lost for an hour"`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("client-id") && chosen.clientID == "" {
+				return errors.New("--client-id is empty; omit it to confirm the trials of all client IDs")
+			}
 			return a.change(cmd.Context(), &agreed, func(_ context.Context, s session, f *cluster) (*proposal, error) {
 				return &proposal{apply: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 					for _, o := range f.All { // never confirm only a part of the plan
@@ -47,7 +52,12 @@ It fails if the trials have already expired.`,
 							return nil, fmt.Errorf("nothing was changed: the trial of %s for %s has just expired; set the value instead", o.Key, o.Entity)
 						}
 					}
-					return s.ConfirmFunc(ctx, c, func(t dynconfig.Target) bool { return chosen.has(t.Entity) })
+					confirmed, err := s.ConfirmFunc(ctx, c, func(t dynconfig.Target) bool { return chosen.has(t.Entity) })
+					named := chosen != whose{}
+					if err == nil && named && len(confirmed) == 0 {
+						return nil, errors.New(`no trial is running for the given user or client ID; run "kcfg history" to see whether it has ended`)
+					}
+					return confirmed, err
 				}}, nil
 			})
 		},

@@ -51,11 +51,17 @@ func note(s *setting) string {
 				parts = append(parts, "until "+moment(trial.Until))
 			}
 		}
-		if !o.At.IsZero() {
-			parts = append(parts, fmt.Sprintf("set by %s at %s", cmp.Or(o.By, "an unknown user"), moment(o.At)), "before: "+output.Value(o.Before.Standing))
+		origin, trialOrigin := o.Origins()
+		if o.Standing == nil {
+			origin = trialOrigin
+		} else if o.Trial != nil {
+			parts = append(parts, "started "+originText(trialOrigin))
 		}
-		if o.Reason != "" {
-			parts = append(parts, "reason: "+o.Reason)
+		if !origin.At.IsZero() {
+			parts = append(parts, fmt.Sprintf("set by %s at %s", cmp.Or(origin.By, "an unknown user"), moment(origin.At)), "before: "+output.Value(o.Before.Standing))
+		}
+		if origin.Reason != "" {
+			parts = append(parts, "reason: "+origin.Reason)
 		}
 		return strings.Join(parts, ", ")
 	case s.Sensitive:

@@ -22,6 +22,8 @@ type planView struct {
 
 	Progress   []progress        `json:"progress,omitzero"` // after a watch
 	Suspension *admin.Suspension `json:"suspension,omitempty"`
+	// UnmentionedUsers lose their overrides to the --prune of a file that does not name them.
+	UnmentionedUsers []string `json:"unmentionedUsers,omitempty"`
 
 	delay    time.Duration // until the change is effective
 	interval time.Duration // between polls
@@ -38,6 +40,14 @@ func newPlanView(f *cluster, changed []dynconfig.Override) *planView {
 		Suspension: f.Suspension,
 		interval:   f.Header.Interval(),
 	}
+	current := f.forPlan()
+	for i, o := range changed {
+		p.Changes[i].Edits = current.Edits(o)
+		if stored := current.Stored(o.Target()); stored.Trial != nil && o.Trial == nil {
+			_, origin := stored.Origins()
+			p.Changes[i].TrialOrigin = &origin
+		}
+	}
 	p.delay = p.Start.Sub(f.now.Truncate(time.Second))
 	return p
 }
@@ -48,13 +58,16 @@ type plannedChange struct {
 	Now    *string `json:"now"` // null if nothing is set
 	Then   *string `json:"then"`
 
+	Edits       []plan.Edit       `json:"edits,omitempty"`
+	TrialOrigin *dynconfig.Origin `json:"trialOrigin,omitempty"` // of the trial that the change confirms or ends
+
 	override dynconfig.Override // without a key if clients do not notice the change
 }
 
 func plannedChanges(all []dynconfig.Override) []plannedChange {
 	out := []plannedChange{}
 	for _, o := range all {
-		out = append(out, plannedChange{targetOf(o.Entity), o.Key, output.Setting(o.Before), output.Setting(o.Setting), o})
+		out = append(out, plannedChange{Entity: targetOf(o.Entity), Key: o.Key, Now: output.Setting(o.Before), Then: output.Setting(o.Setting), override: o})
 	}
 	return out
 }

@@ -29,6 +29,7 @@ func (p *planView) table(t *output.Table) {
 	}
 	changesTable(t, p.Changes)
 	t.Line("")
+	p.changeNotes(t)
 	if p.Clients == nil {
 		t.Line("What clients would do is not known: this cluster does not tell of them.")
 	} else {
@@ -72,6 +73,30 @@ func (p *planView) table(t *output.Table) {
 			t.Line("Not without --force %s: %s", o.Guard, o.Why)
 		}
 	}
+}
+
+// changeNotes prints what the table of changed values does not show.
+func (p *planView) changeNotes(t *output.Table) {
+	for i := range p.Changes {
+		c := &p.Changes[i]
+		for _, e := range c.Edits {
+			t.Line("The %s of %s for %s changes from %q to %q.", e.Field, c.Key, c.Entity.text(), e.Now, e.Then)
+		}
+		if c.TrialOrigin != nil {
+			t.Line("The trial of %s for %s was started %s.", c.Key, c.Entity.text(), originText(*c.TrialOrigin))
+		}
+	}
+	for _, user := range p.UnmentionedUsers {
+		t.Line("Warning: --prune removes all overrides of user %s, which the file does not mention. To limit --prune, list the file's users under \"users\".", output.Quote(user))
+	}
+}
+
+func originText(origin dynconfig.Origin) string {
+	text := "by " + cmp.Or(origin.By, "an unknown user") + " at " + moment(origin.At)
+	if origin.Reason != "" {
+		text += " (" + origin.Reason + ")"
+	}
+	return text
 }
 
 // timeline prints when the change is effective and when trials end.

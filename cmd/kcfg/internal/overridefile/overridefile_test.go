@@ -20,7 +20,7 @@ func TestAMistakeIsNamedWithItsLine(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "it needs version", head: "it needs version", "version: 2\nnew: 1": "newer kcfg", "pw=hunter2": "line 1: text where",
 		head + "\t" + one: "line 4: a tab", head + "- trial: {until: noon}": "a time such as",
-		head + one + one: "line 5: acks is named twice", head + one + "---\n" + head: "more than one document", head + "-\n" + one: "is empty",
+		head + one + one: "line 5: acks is named twice", head + one + "---\n" + head + one: "more than one document", head + "-\n" + one: "is empty",
 		head + "- {user: a, clientid: b, key: acks, value: 1}":           "line 4: field clientid is unknown",
 		head + "- {user: a, clientId: , key: acks, value: 1}":            "line 4: clientId is empty",
 		head + "- {user: a, key: acks}":                                  "line 4: an override needs",
@@ -31,6 +31,23 @@ func TestAMistakeIsNamedWithItsLine(t *testing.T) {
 		_, err := Parse([]byte(text))
 		require.ErrorContains(t, err, want, text)
 		assert.NotContains(t, err.Error(), "hunter2")
+	}
+}
+
+func TestAnAmbiguousTrialIsRefusedWithItsLine(t *testing.T) {
+	const entry = head + "- user: a\n  key: acks\n  value: all\n  trial: "
+	for _, trial := range []string{
+		"{value: 1, until: 2030-01-01, percent: 0}", "{value: 1, until: 2030-01-01, percent: 0.5}",
+		"{value: 1, until: 2030-01-01, percent: }", "{value: 1, until: 2030-01-01, <<: {percent: 0}}",
+		"{value: 1, percent: 10.5}", "{value: 1, percent: 010}", "{value: 1, percent: 10%}",
+		"{value: 1, percent: 10, until: }", "{percent: 10}", "{value: , percent: 10}", "{until: 2030-01-01}", "{}",
+	} {
+		_, err := Parse([]byte(entry + trial))
+		require.ErrorContains(t, err, "line 7: ", trial)
+	}
+	for _, trial := range []string{"{value: null, percent: 10}", "{value: ~, until: 2030-01-01}", "{value: &n 1, percent: *n}"} {
+		_, err := Parse([]byte(entry + trial))
+		require.NoError(t, err, trial)
 	}
 }
 
@@ -51,8 +68,22 @@ func TestOnlyWhatDiffersIsSet(t *testing.T) {
 	assert.Equal(t, all[2:], rest)
 }
 
+func TestAnOlderExportDoesNotMoveTheTrialReasonToThePermanentValue(t *testing.T) {
+	f, err := Parse([]byte(head + "- {user: a, key: acks, value: all, trial: {value: 1, percent: 5}, reason: test}"))
+	require.NoError(t, err)
+	stored := f.Overrides[0].override()
+	stored.Reason = "test"
+	stored.StandingOrigin = &dynconfig.Origin{Reason: "INC-1"}
+	set, _ := f.Changes([]dynconfig.Override{stored}, time.Now())
+	assert.Empty(t, set)
+
+	stored.ReasonEdited = true
+	set, _ = f.Changes([]dynconfig.Override{stored}, time.Now())
+	assert.Len(t, set, 1, "an edited reason can be changed back")
+}
+
 func FuzzWhatIsWrittenIsReadAgain(f *testing.F) {
-	f.Add(head + `- {user: "no", clientId: "", key: acks, reason: "a: \e\n#", trial: {percent: 5, until: 2030-01-01}}`)
+	f.Add(head + `- {user: "no", clientId: "", key: acks, reason: "a: \e\n#", trial: {value: null, percent: 5, until: 2030-01-01}}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		file, err := Parse([]byte(text))
 		if err != nil || strings.Contains(text, "binary") { // such a text may be no UTF-8
@@ -62,6 +93,6 @@ func FuzzWhatIsWrittenIsReadAgain(f *testing.F) {
 		require.NoError(t, output.Printer{Out: &b, Format: "yaml"}.Print(file, nil))
 		again, err := Parse(b.Bytes())
 		require.NoError(t, err)
-		assert.Equal(t, file, again)
+		assert.EqualExportedValues(t, file, again)
 	})
 }

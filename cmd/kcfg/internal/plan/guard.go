@@ -37,7 +37,7 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	about := make(map[Objection]int) // clients
 	used, reason := make(map[string]bool), make(map[string]string)
 	for _, c := range p.changed {
-		if c.Key == dynconfig.Acks && acksZeroPercent(c.Setting) > acksZeroPercent(c.Before) {
+		if c.Key == dynconfig.Acks && (acksZeroPercent(c.Setting) > acksZeroPercent(c.Before) || editsFallbackToZero(c)) {
 			out = append(out, Objection{acksZero, "with acks=0 records are lost without an error when a leader moves"})
 		}
 	}
@@ -66,6 +66,12 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	}
 	slices.SortFunc(out, func(x, y Objection) int { return cmp.Or(cmp.Compare(x.Guard, y.Guard), cmp.Compare(x.Why, y.Why)) })
 	return slices.Compact(out)
+}
+
+// editsFallbackToZero reports whether an unchanged permanent value gets the fallback 0.
+func editsFallbackToZero(o dynconfig.Override) bool {
+	sameValue := orEmpty(o.Standing) == orEmpty(o.Before.Standing)
+	return sameValue && orEmpty(o.Fallback) == "0" && orEmpty(o.Before.Fallback) != "0"
 }
 
 // acksZeroPercent returns for how many percent of the clients acks=0 is set.

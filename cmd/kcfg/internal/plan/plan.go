@@ -64,6 +64,7 @@ type Group struct {
 
 // New returns the plan for changed overrides, which hold their previous settings in Before.
 func New(cluster *Cluster, changed []dynconfig.Override) Plan {
+	changed = withoutReasonEdits(changed, cluster.Now)
 	p := Plan{TrialEnds: trialEnds(cluster, changed), changed: changed, kept: make(map[string]bool)}
 	if cluster.Clients != nil {
 		p.Clients = []Client{}

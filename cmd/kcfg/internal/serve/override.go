@@ -32,6 +32,8 @@ type overrideView struct {
 	Removed   bool          `json:"removed,omitempty"` // and still in use
 	Lost      bool          `json:"lost,omitempty"`    // with the overrides topic
 	Clients   int           `json:"-"`
+
+	TrialOrigin *dynconfig.Origin `json:"trialOrigin,omitempty"`
 }
 
 // overrideViews returns the rollouts, starting with the refused and the pending ones.
@@ -48,8 +50,12 @@ func (t *team) overrideViews() []overrideView {
 }
 
 func (t *team) overrideView(r *fleet.Rollout) overrideView {
+	origin, trialOrigin := r.Origins()
+	if r.Standing == nil {
+		origin = trialOrigin
+	}
 	v := overrideView{
-		User: r.Entity.User(), ClientID: fleet.ClientIDOf(r.Entity), Key: r.Key, By: r.By, Reason: r.Reason, At: r.At,
+		User: r.Entity.User(), ClientID: fleet.ClientIDOf(r.Entity), Key: r.Key, By: origin.By, Reason: origin.Reason, At: origin.At,
 		States: make(map[string]int), Suspended: r.Suspended, Removed: r.Removed(),
 		Effective: append([]fleet.Count{}, r.Effective...), InTrial: r.InTrial, Clients: r.Clients,
 	}
@@ -61,6 +67,7 @@ func (t *team) overrideView(r *fleet.Rollout) overrideView {
 	}
 	if r.Trial != nil {
 		v.Trial = trialText(r.Trial)
+		v.TrialOrigin = &trialOrigin
 	}
 	if t.loss != nil { // no command but restore helps
 		v.Lost = true

@@ -1,0 +1,198 @@
+package overridefile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+const howToWrite = "kcfg describe --entity-type overrides --output yaml writes such a file"
+
+var (
+	errIncomplete = errors.New("it needs version, cluster and overrides (for none: []): " + howToWrite)
+
+	// decoderDetails matches Go type names and quoted file content in the decoder's errors.
+	decoderDetails = regexp.MustCompile("yaml: (unmarshal errors:\n +)?| in(to| type) \\S+| `[^`]*`")
+	// wholePercent excludes fractions, which the decoder truncates, and octal numbers.
+	wholePercent = regexp.MustCompile(`^\+?[1-9]\d?(\.0*)?$`)
+)
+
+// Parse reads a file that must contain exactly one document.
+func Parse(content []byte) (*File, error) {
+	files, err := ParseAll(content)
+	if err != nil {
+		return nil, err
+	}
+	if len(files) > 1 {
+		return nil, errors.New("it has more than one document: " + howToWrite)
+	}
+	return files[0], nil
+}
+
+// ParseAll reads the documents of a file. It skips empty documents and returns at least one.
+func ParseAll(content []byte) (files []*File, err error) {
+	text, _ := textfile.Decode(content)
+	// Only a Decoder rejects unknown fields, and only nodes have line numbers.
+	values := yaml.NewDecoder(strings.NewReader(text))
+	values.KnownFields(true)
+	nodes := yaml.NewDecoder(strings.NewReader(text))
+	for {
+		var node yaml.Node
+		if err := nodes.Decode(&node); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil {
+			return nil, explain(err)
+		}
+		var f *File
+		err := values.Decode(&f)
+		switch {
+		case f != nil && f.Version > 1:
+			return nil, fmt.Errorf("it has version %d: use a newer kcfg", f.Version)
+		case err != nil:
+			return nil, explain(err)
+		case f == nil:
+			continue
+		}
+		if err := f.check(node.Content[0]); err != nil {
+			return nil, err
+		}
+		files = append(files, f)
+	}
+	if len(files) == 0 {
+		return nil, errIncomplete
+	}
+	return files, nil
+}
+
+// explain rewords a decoder error without quoting the file, which may contain secrets.
+func explain(err error) error {
+	if _, badTime := errors.AsType[*time.ParseError](err); badTime {
+		return errors.New("the until of a trial must be a time such as 2026-12-18T12:00:00Z")
+	}
+	first, _, _ := strings.Cut(decoderDetails.ReplaceAllString(err.Error(), ""), "\n")
+	wording := strings.NewReplacer(
+		"not found", "is unknown",
+		"cannot unmarshal !!str", "text where a number or a list belongs",
+		"found character that cannot start any token", "a tab, or a sign that needs quotes",
+		"cannot unmarshal !!", "unexpected ",
+	)
+	return fmt.Errorf("%s: %s", wording.Replace(first), howToWrite)
+}
+
+// fieldsOf returns the fields of a mapping with aliases and merge keys resolved, or nil.
+func fieldsOf(node *yaml.Node) map[string]*yaml.Node {
+	var raw map[string]yaml.Node
+	if node.Decode(&raw) != nil {
+		return nil
+	}
+	fields := make(map[string]*yaml.Node)
+	for name, field := range raw {
+		fields[name] = &field
+		if field.Alias != nil {
+			fields[name] = field.Alias
+		}
+	}
+	return fields
+}
+
+// check validates and normalizes a decoded document.
+func (f *File) check(node *yaml.Node) error {
+	fields := fieldsOf(node)
+	entries := fields["overrides"]
+	if f.Version != 1 || f.Cluster == "" || f.Overrides == nil || entries == nil {
+		return fmt.Errorf("line %d: %w", node.Line, errIncomplete)
+	}
+	if users := fields["users"]; users != nil {
+		if err := f.checkUsers(); err != nil {
+			return fmt.Errorf("line %d: %w", users.Line, err)
+		}
+	}
+	if len(entries.Content) != len(f.Overrides) {
+		return fmt.Errorf("line %d: one of the overrides is empty", entries.Line)
+	}
+	seen := make(map[dynconfig.Target]bool)
+	for i, entry := range entries.Content {
+		e := &f.Overrides[i]
+		if err := e.check(entry); err != nil {
+			return err
+		}
+		if !f.owns(e.User) {
+			return fmt.Errorf("line %d: user %q is outside the file's scope; add it to users or remove the override", e.line, e.User)
+		}
+		o := e.override()
+		if seen[o.Target()] {
+			return fmt.Errorf("line %d: %s is named twice for %s", e.line, o.Key, o.Entity)
+		}
+		seen[o.Target()] = true
+	}
+	return nil
+}
+
+func (f *File) checkUsers() (err error) {
+	if len(f.Users) == 0 {
+		return errors.New("users is empty; list the users that the file owns, or omit it to own all users")
+	}
+	for i, user := range f.Users {
+		if f.Users[i], err = dynconfig.UserName(user); err != nil {
+			return err
+		}
+		if f.Users[i] == "" {
+			return errors.New("users contains an empty name")
+		}
+	}
+	return nil
+}
+
+func (e *Entry) check(node *yaml.Node) error {
+	fields := fieldsOf(node)
+	e.line = node.Line
+	e.hasFallback = fields["fallback"] != nil
+	if id := fields["clientId"]; id != nil && e.ClientID == nil {
+		return fmt.Errorf("line %d: clientId is empty: leave it out for all clients of the user", id.Line)
+	}
+	if trial := fields["trial"]; trial != nil && e.Trial != nil {
+		if err := checkTrial(e.Trial, trial); err != nil {
+			return err
+		}
+	}
+	if err := e.normalize(); err != nil {
+		return fmt.Errorf("line %d: %w", e.line, err)
+	}
+	return nil
+}
+
+// checkTrial refuses a trial that could reach more clients, or last longer, than its author meant.
+func checkTrial(trial *dynconfig.Trial, node *yaml.Node) error {
+	fields := fieldsOf(node)
+	if percent := fields["percent"]; percent != nil && !wholePercent.MatchString(percent.Value) {
+		return fmt.Errorf("line %d: a trial needs a percent that is a whole number from 1 to 99; omit percent to select all clients", percent.Line)
+	}
+	if until := fields["until"]; until != nil && trial.Until.IsZero() {
+		return fmt.Errorf("line %d: until is empty; give a time, or omit until for a trial without an end", until.Line)
+	}
+	if value := fields["value"]; value == nil || value.Value == "" {
+		return fmt.Errorf("line %d: the trial has no value; set trial.value to the value to try, or to null for the application's configured value", node.Line)
+	}
+	return nil
+}
+
+// normalize converts names and values to their stored form.
+func (e *Entry) normalize() (err error) {
+	if e.User == "" || e.Key == "" || e.Value == nil && e.Trial == nil {
+		return errors.New("an override needs user, key, and value or trial")
+	}
+	if e.User, err = dynconfig.UserName(e.User); err != nil {
+		return err
+	}
+	s, err := e.override().Setting.Normal(e.Key)
+	e.Value, e.Fallback, e.Trial = s.Standing, s.Fallback, s.Trial
+	return err
+}

@@ -17,4 +17,6 @@ type Event struct {
 	Undone bool
 	// Undoes is the ID of the change that this one took back, 0 for none.
 	Undoes int64
+	// Restored is set for both events of a restore: the overrides and the header.
+	Restored bool
 }

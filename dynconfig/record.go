@@ -35,6 +35,9 @@ type Header struct {
 	IntervalMillis int64 `json:"intervalMs"`
 	// Suspended returns every client to its own values.
 	Suspended bool `json:"suspended,omitempty"`
+	// Restored marks the last record of a restore. If Suspended is also set, By, Reason and At
+	// describe the original suspension.
+	Restored bool `json:"restored,omitempty"`
 
 	By     string    `json:"by,omitempty"`
 	Reason string    `json:"reason,omitempty"`

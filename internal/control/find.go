@@ -61,7 +61,7 @@ func (v *Visit) Find(ctx context.Context, again bool) error {
 		v.rpc.throttledUntil.Store(0)
 	}
 	if v.found, v.fresh, v.failed = r, true, false; r.transport() == Auto {
-		return &cfgerrors.NotSetUpError{Topic: v.cfg.Names.Reports, Reason: "it does not exist or this user may not see it, and no broker speaks the RPCs: run kcfg setup", Missing: true}
+		return &cfgerrors.NotSetUpError{Topic: v.cfg.Names.Reports, Reason: "it does not exist or this user may not see it, and no broker speaks the RPCs: run kcfg setup (after kcfg restore FILE, if overrides were lost)", Missing: true}
 	}
 	return nil
 }
@@ -132,6 +132,10 @@ func (v *Visit) findAt(ctx context.Context, addr string) (_ *route, err error) {
 	r := &route{Identity: Identity{cluster, v.User()}, at: time.Now(), addr: addr}
 	if len(topics) > 0 {
 		r.reports, r.overrides = topics[0], topics[1]
+	}
+	// Overrides, and above all a suspension, must not depend on the reports topic.
+	if required := cmp.Or(r.overrides, r.reports); required != nil && required.err != nil {
+		return nil, required.err
 	}
 	if r.transport() == Auto && v.cfg.Transport != Topics {
 		if r.push, r.describe, err = v.speaks(ctx, to); err != nil {

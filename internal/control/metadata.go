@@ -17,6 +17,7 @@ type topic struct {
 	name    string
 	id      [16]byte // zero on brokers before 2.8
 	leaders []string // their addresses by partition, empty for none
+	err     error    // from the Metadata response; the topic then has one partition without a leader
 }
 
 // idText returns the id as Kafka's tools write it, empty for none.
@@ -84,7 +85,12 @@ func ask(ctx context.Context, to kmsg.Requestor, names ...string) (cluster strin
 		case i < 0 || got.ErrorCode == kerr.UnknownTopicOrPartition.Code || got.ErrorCode == kerr.TopicAuthorizationFailed.Code:
 			continue
 		case got.ErrorCode != 0:
-			return "", nil, fmt.Errorf("Metadata of topic %s: %w", names[i], cfgerrors.FromCode(got.ErrorCode, ""))
+			topics[i] = &topic{name: names[i], leaders: []string{""}}
+			topics[i].err = topics[i].failed("Metadata", cfgerrors.FromCode(got.ErrorCode, ""))
+			if got.ErrorCode == kerr.InvalidRequest.Code { // concerns the request, not the topic
+				return "", nil, topics[i].err
+			}
+			continue
 		}
 		t := &topic{name: names[i], id: got.TopicID, leaders: make([]string, len(got.Partitions))}
 		if len(t.leaders) == 0 {

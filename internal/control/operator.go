@@ -79,14 +79,20 @@ func (v *Visit) Alter(ctx context.Context, read Log, all []dynconfig.Override) e
 	return v.check(v.write(ctx, v.found.overrides, read.End, ends, records...))
 }
 
-func missing(topic string) error {
-	return &cfgerrors.NotSetUpError{Topic: topic, Reason: "it does not exist, or this user may not read it: run kcfg setup", Missing: true}
+// The next steps that errors suggest. After a loss, setup would make clients drop their overrides.
+const (
+	runSetup       = "run kcfg setup"
+	restoreOrSetup = "run kcfg restore FILE to recover lost overrides, or run kcfg setup to start without any"
+)
+
+func missing(topic, advice string) error {
+	return &cfgerrors.NotSetUpError{Topic: topic, Reason: "it does not exist, or this user may not read it: " + advice, Missing: true}
 }
 
 // readAll reads every override.
 func (v *Visit) readAll(ctx context.Context) error {
 	if v.found.overrides == nil {
-		return missing(v.cfg.Names.Overrides)
+		return missing(v.cfg.Names.Overrides, restoreOrSetup)
 	}
 	if err := v.readOverrides(ctx, nil); err != nil {
 		return err

@@ -35,7 +35,10 @@ func (v *Visit) AllReports(ctx context.Context) (all map[string]Received, skippe
 		return nil, 0, fmt.Errorf("the RPCs cannot list clients: %w", cfgerrors.ErrUnsupported)
 	}
 	if v.found.reports == nil {
-		return nil, 0, v.check(missing(v.cfg.Names.Reports))
+		return nil, 0, v.check(missing(v.cfg.Names.Reports, runSetup))
+	}
+	if err := v.found.reports.err; err != nil {
+		return nil, 0, v.check(err)
 	}
 	err = v.readAll(ctx) // the header has the interval
 	if _, ok := errors.AsType[*cfgerrors.NotSetUpError](err); err != nil && !ok {

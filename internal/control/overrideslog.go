@@ -139,7 +139,17 @@ func (l *overridesLog) note(r *kgo.Record, e dynconfig.Event) {
 		last.Overrides = append(last.Overrides, e.Overrides...)
 		return
 	}
-	e.ID, e.At, l.writer = r.Offset, r.Timestamp, w
+	e.ID, e.At = r.Offset, r.Timestamp
+	if e.Header != nil && e.Header.Restored {
+		e.Restored = true
+		if e.Header.Suspended {
+			e.At = e.Header.At
+		}
+		if n := len(l.history); n > 0 && w.id == l.writer.id && w.epoch == l.writer.epoch {
+			l.history[n-1].Restored = true
+		}
+	}
+	l.writer = w
 	if l.history = append(l.history, e); len(l.history) > mostOverrides {
 		l.history = l.history[1:]
 	}
@@ -155,11 +165,11 @@ func (l *overridesLog) valid(t *topic, cluster string) error {
 	var reason string
 	switch h := l.header; {
 	case h == nil:
-		reason = "it has no header: run kcfg setup"
+		reason = "it has no header: " + restoreOrSetup
 	case h.Cluster != cluster:
-		reason = "it was set up for another cluster: delete it and run kcfg setup"
+		reason = "it was set up for another cluster: delete it, then " + restoreOrSetup
 	case t.id != [16]byte{} && h.TopicID != t.idText(): // kgo.MaxVersions may leave out the id
-		reason = "it was made again since it was set up: run kcfg setup"
+		reason = "it was made again since it was set up: " + restoreOrSetup
 	default:
 		return nil
 	}

@@ -17,47 +17,82 @@ import (
 //
 // The error is a *cfgerrors.NotSetUpError for a topic that is not ours. It is left alone.
 func (v *Visit) SetHeader(ctx context.Context, by, reason string, change func(*dynconfig.Header)) (h dynconfig.Header, err error) {
-	_, brokers := v.brokers()
-	to, err := v.at(brokers[0], v.cfg.Names.Overrides)
+	t, l, err := v.inspect(ctx, change != nil)
 	if err != nil {
 		return h, err
 	}
-	cluster, found, err := ask(ctx, to, v.cfg.Names.Overrides)
-	if err != nil {
-		return h, err
-	}
-	t := found[0]
-	h = dynconfig.Header{IntervalMillis: DefaultInterval.Milliseconds()}
-	if t == nil {
-		if change != nil {
-			err = fmt.Errorf("topic %s: %w", v.cfg.Names.Overrides, kerr.UnknownTopicOrPartition)
-		}
-		return h, err
-	}
-	if to, err = v.leader(t, 0); err != nil {
-		return h, err
-	}
-	var l overridesLog
-	if err := l.read(ctx, to, t, cluster, nil); err != nil {
-		return h, err
-	}
-	if err := l.foreign(t, cluster); err != nil {
-		return h, err
-	}
-	if l.header != nil {
-		h = *l.header
-	}
+	h = l.headerOrDefault()
 	if change == nil {
 		return h, nil
 	}
 	before := h
-	h.Version, h.Cluster, h.TopicID = dynconfig.RecordVersion, cluster, t.idText()
+	h.Version, h.Cluster, h.TopicID = dynconfig.RecordVersion, l.cluster, t.idText()
 	if change(&h); h == before {
 		return h, nil
 	}
+	h.Restored = false
 	h.By, h.Reason, h.At = cmp.Or(by, v.User()), reason, v.Now().UTC()
 	key, value := h.Encode()
 	return h, v.write(ctx, t, l.next, false, record{key, value})
+}
+
+// Restore passes the content of the overrides topic to prepare, and writes the header and the
+// overrides that it returns in one transaction. With validateOnly, the topic may be missing.
+func (v *Visit) Restore(ctx context.Context, validateOnly bool, prepare func(Log) (dynconfig.Header, []dynconfig.Override, error)) error {
+	t, l, err := v.inspect(ctx, !validateOnly)
+	if err != nil {
+		return err
+	}
+	current := Log{Header: l.headerOrDefault(), All: l.all(), History: l.history, User: v.User()}
+	current.Header.Version, current.Header.Cluster = dynconfig.RecordVersion, l.cluster
+	header, overrides, err := prepare(current)
+	if err != nil || validateOnly {
+		return err
+	}
+	var records []record
+	for _, o := range overrides {
+		key, value := o.Encode(l.cluster)
+		records = append(records, record{key, value})
+	}
+	// The header comes last, so that a reader cannot accept a new topic before it has every override.
+	header.TopicID = t.idText()
+	key, value := header.Encode()
+	return v.write(ctx, t, l.next, false, append(records, record{key, value})...)
+}
+
+// inspect reads an overrides topic that may have no header yet. A missing topic is nil.
+func (v *Visit) inspect(ctx context.Context, mustExist bool) (*topic, *overridesLog, error) {
+	name := v.cfg.Names.Overrides
+	_, brokers := v.brokers()
+	to, err := v.at(brokers[0], name)
+	if err != nil {
+		return nil, nil, err
+	}
+	cluster, found, err := ask(ctx, to, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	t, l := found[0], &overridesLog{cluster: cluster}
+	if t == nil {
+		if mustExist {
+			err = fmt.Errorf("topic %s: %w", name, kerr.UnknownTopicOrPartition)
+		}
+		return nil, l, err
+	}
+	if to, err = v.leader(t, 0); err != nil {
+		return nil, nil, err
+	}
+	if err := l.read(ctx, to, t, cluster, nil); err != nil {
+		return nil, nil, err
+	}
+	return t, l, l.foreign(t, cluster)
+}
+
+func (l *overridesLog) headerOrDefault() dynconfig.Header {
+	if l.header == nil {
+		return dynconfig.Header{IntervalMillis: DefaultInterval.Milliseconds()}
+	}
+	return *l.header
 }
 
 // foreign returns why a topic cannot be set up.
@@ -73,5 +108,5 @@ func (l *overridesLog) foreign(t *topic, cluster string) error {
 	default:
 		return nil
 	}
-	return &cfgerrors.NotSetUpError{Topic: t.name, Reason: reason + ": delete it, and run kcfg setup again"}
+	return &cfgerrors.NotSetUpError{Topic: t.name, Reason: reason + ": delete it, and run kcfg setup again, or kcfg restore FILE to recover lost overrides"}
 }

@@ -64,7 +64,7 @@ func (t overTopics) overrides(ctx context.Context, clientID string, _ []string) 
 	l := &t.log
 	if t.found.overrides == nil {
 		if l.cluster == t.Cluster() { // it was read
-			return nil, &cfgerrors.NotSetUpError{Topic: t.cfg.Names.Overrides, Reason: "it was deleted, or this user may not read it any more: run kcfg setup", Missing: true}
+			return nil, &cfgerrors.NotSetUpError{Topic: t.cfg.Names.Overrides, Reason: "it was deleted, or this user may not read it any more: " + restoreOrSetup, Missing: true}
 		}
 		return nil, nil
 	}
@@ -113,7 +113,7 @@ func (t overTopics) report(ctx context.Context, r *pushconfig.Report) (bool, err
 // write appends a record to a partition of the reports.
 func (t overTopics) write(ctx context.Context, r record) error {
 	if t.found.reports == nil {
-		return missing(t.cfg.Names.Reports)
+		return missing(t.cfg.Names.Reports, runSetup)
 	}
 	position := crc32.ChecksumIEEE(r.key) + t.written.shift
 	partition := t.found.reports.partition(position)

@@ -70,6 +70,9 @@ func (v *Visit) at(addr, purpose string) (*broker, error) {
 
 // leader returns a client of the broker that leads a partition.
 func (v *Visit) leader(t *topic, partition int32) (*broker, error) {
+	if t.err != nil {
+		return nil, t.err
+	}
 	if t.leaders[partition] == "" {
 		return nil, t.failed("Metadata", kerr.LeaderNotAvailable)
 	}

@@ -29,9 +29,18 @@ type proposal struct {
 
 type proposer func(context.Context, session, *cluster) (*proposal, error)
 
-// change plans what is proposed, asks, and does it. If another operator was faster, it asks
-// again.
+// planner returns a plan and the function that carries it out.
+type planner func(context.Context, session, *rules.Set) (*planView, func(context.Context) error, error)
+
+// change plans a proposal against all reports and executes the plan.
 func (a *app) change(ctx context.Context, c *consent, propose proposer) error {
+	return a.execute(ctx, c, func(ctx context.Context, s session, set *rules.Set) (*planView, func(context.Context) error, error) {
+		return a.plan(ctx, s, c, set, propose)
+	})
+}
+
+// execute shows a plan, asks, and carries it out. If another operator was faster, it asks again.
+func (a *app) execute(ctx context.Context, c *consent, newPlan planner) error {
 	if err := c.check(); err != nil {
 		return err
 	}
@@ -41,7 +50,7 @@ func (a *app) change(ctx context.Context, c *consent, propose proposer) error {
 	}
 	return a.connected(ctx, func(_ context.Context, s session) error { // the operator may think for longer
 		for {
-			p, apply, err := a.plan(ctx, s, c, set, propose)
+			p, apply, err := newPlan(ctx, s, set)
 			if err != nil {
 				return err
 			}
@@ -79,8 +88,7 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 		return nil, nil, err
 	}
 	if f.missing != nil {
-		needsReports := !c.reportsOptional || c.maxClients >= 0
-		if c.unasked() && needsReports {
+		if c.unasked() {
 			return nil, nil, fmt.Errorf("%w: %w", errUnsure, f.missing)
 		}
 		a.warn("%v", f.missing)
@@ -123,7 +131,7 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 		a.warn("could not check for quotas, which can evict a consumer with a short session timeout: %v", err)
 	}
 	return p, func(ctx context.Context) error {
-		_, err := do.apply(ctx, admin.Change{By: f.operator(), Reason: c.reason, Seen: f.Seen})
+		_, err := do.apply(ctx, admin.Change{By: a.operator(f.User), Reason: c.reason, Seen: f.Seen})
 		return err
 	}, nil
 }

@@ -41,14 +41,55 @@ func (a *app) read(ctx context.Context, s session) (*cluster, error) {
 	return &cluster{overrides, reports.Clients, s.Now(), err}, nil
 }
 
-// operator returns the name for the history: the user of the connection, or that of this machine
-// where the login does not tell it.
-func (f *cluster) operator() string {
-	local, err := user.Current()
-	if f.User != "" || err != nil {
-		return f.User
+// previewTimeout limits how long suspend and restore wait for data that only adds detail to a plan.
+const previewTimeout = 3 * time.Second
+
+// preview builds a plan from the reports that can be read quickly. Only --max-clients requires all
+// reports and group members.
+func (a *app) preview(ctx context.Context, s session, c *consent, overrides admin.Overrides, build func(*cluster) *planView) (*planView, error) {
+	defer a.timeout.restart()
+	ctx, cancel := a.timeout.bound(ctx)
+	defer cancel()
+	if c.maxClients < 0 {
+		ctx, cancel = context.WithTimeout(ctx, previewTimeout)
+		defer cancel()
+	}
+	reports, err := s.Reports(ctx)
+	if err != nil && len(reports.Clients) == 0 {
+		reports.Clients = nil
+	}
+	f := &cluster{Overrides: overrides, clients: reports.Clients, now: s.Now()}
+	p := build(f)
+	p.Prefix = a.prefix
+	if err == nil {
+		err = p.countMembers(ctx, s, f)
+	}
+	if err != nil && c.maxClients >= 0 && c.unasked() {
+		return nil, fmt.Errorf("%w: --max-clients needs to know all clients: %w", errUnsure, err)
+	}
+	if err != nil {
+		a.warn("some clients are missing from the plan: %v", err)
+	}
+	return p, nil
+}
+
+// anonymous is Kafka's user for a connection without authentication.
+const anonymous = "ANONYMOUS"
+
+// operator returns the name to record in the history: the Kafka user, or the OS user and host if
+// the connection does not identify the operator.
+func (a *app) operator(kafkaUser string) string {
+	if kafkaUser != "" && kafkaUser != anonymous {
+		return kafkaUser
+	}
+	if a.osUser != "" {
+		return a.osUser
 	}
 	host, _ := os.Hostname()
+	local, err := user.Current()
+	if err != nil { // a container may run under a UID without a name
+		return fmt.Sprintf("uid-%d@%s", os.Getuid(), host)
+	}
 	return local.Username + "@" + host
 }
 

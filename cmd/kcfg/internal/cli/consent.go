@@ -20,7 +20,6 @@ type consent struct {
 	yes, dryRun, watch bool
 	quiet              bool   // neither show the plan nor ask
 	done               string // what to print in the end
-	reportsOptional    bool   // proceed even if some reports cannot be read
 	maxClients         int
 	reason             string
 	force              []string

@@ -22,7 +22,7 @@ import (
 func (w *world) asked(in io.Reader, args ...string) result {
 	w.Helper()
 	var out, err bytes.Buffer
-	a := &app{in: bufio.NewReader(in), errOut: &err, print: output.Printer{Out: &out}, kopts: w.connect}
+	a := &app{in: bufio.NewReader(in), errOut: &err, print: output.Printer{Out: &out}, kopts: w.connect, osUser: anonymous}
 	code := a.run(w.Context(), append([]string{"--bootstrap-server", "localhost:1"}, args...))
 	return result{code, out.String(), err.String()}
 }

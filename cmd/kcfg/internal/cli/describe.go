@@ -77,7 +77,7 @@ func (d *description) table(out *output.Table, t target) {
 	}
 	settingsTable(out, t, d.Configs)
 	if d.notSetUp {
-		out.Line("This cluster has no topic for overrides, or this user may not see it: run kcfg setup.")
+		out.Line("This cluster has no topic for overrides, or this user may not see it: run kcfg restore FILE to recover lost overrides, or run kcfg setup.")
 	}
 	if len(d.Supported) > 0 {
 		out.Line("")

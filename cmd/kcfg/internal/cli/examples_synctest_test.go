@@ -33,6 +33,10 @@ func TestEveryExampleOfTheHelpWorks(t *testing.T) {
 					continue // they run until an interrupt, with real sockets
 				}
 				r := w.run(args[1:]...)
+				if verb.Name() == "restore" {
+					assert.Contains(w, r.err, "already has overrides", line)
+					continue
+				}
 				assert.NotEmpty(w, r.out, line)
 				assert.Contains(w, []int{codeDone, codeViolated, codeTimedOut}, r.code, "%s: %s", line, r.err)
 			}

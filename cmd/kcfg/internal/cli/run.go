@@ -30,6 +30,7 @@ type app struct {
 	cluster *connect.Flags
 	kopts   []kgo.Opt
 	prefix  string
+	osUser  string // replaces the OS user and host in tests
 	timeout timeout
 	waiting waitReporter
 	print   output.Printer
@@ -93,7 +94,7 @@ func (a *app) root() *cobra.Command {
 	fs.StringVarP(&a.print.Format, "output", "o", output.Formats()[0], "print a `table`, json or yaml")
 	fs.DurationVar(&a.timeout.length, "timeout", 30*time.Second, "give up after this `time`; the default does not count the time that brokers throttle")
 	root.AddCommand(a.clientsVerb(), a.showVerb(), a.driftVerb(), a.checkVerb(), a.rulesVerb(), a.describeVerb(), a.alterVerb(), a.applyVerb(),
-		a.statusVerb(), a.confirmVerb(), a.undoVerb(), a.historyVerb(), a.suspendVerb(), a.resumeVerb(),
+		a.statusVerb(), a.confirmVerb(), a.undoVerb(), a.historyVerb(), a.suspendVerb(), a.resumeVerb(), a.restoreVerb(),
 		a.serveVerb(), a.setupVerb(), a.aclsVerb(), a.brokerVerb(), a.versionVerb())
 	return root
 }

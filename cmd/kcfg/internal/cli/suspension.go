@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
@@ -19,51 +20,98 @@ func suspended(s *admin.Suspension) string {
 		moment(s.At), cmp.Or(s.By, "an unknown user"), cmp.Or(s.Reason, "no reason was given"))
 }
 
+const suspensionDone = "Done. kcfg suspend and kcfg resume take each other back."
+
 func (a *app) suspendVerb() *cobra.Command {
-	return a.suspensionVerb(true, &cobra.Command{
-		Use: "suspend", Short: "Return all clients to their own values for now",
-		Long: `Suspend returns every client to its own values. What is set for clients stays, and
-counts again after kcfg resume.`,
+	agreed := consent{done: suspensionDone}
+	cmd := &cobra.Command{
+		Use: "suspend", Short: "Return all clients to their own values for now", Args: cobra.NoArgs,
+		Long: `Suspend returns every client to the values configured in its application. The overrides
+stay stored, and kcfg resume re-enables them.
+
+Unless you set --max-clients, it needs only the overrides topic and waits at most 3 seconds
+for reports. With --yes, it suspends first and then shows the effect.`,
 		Example: `  kcfg suspend --reason "is it an override?" --yes`,
-	})
-}
-
-func (a *app) resumeVerb() *cobra.Command {
-	return a.suspensionVerb(false, &cobra.Command{
-		Use: "resume", Short: "Have the overrides count again after kcfg suspend",
-		Long:    "Resume has clients apply again what is set for them.",
-		Example: `  kcfg resume --yes`,
-	})
-}
-
-func (a *app) suspensionVerb(suspend bool, cmd *cobra.Command) *cobra.Command {
-	agreed := consent{reportsOptional: suspend, done: "Done. kcfg suspend and kcfg resume take each other back."}
-	cmd.Args = cobra.NoArgs
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return a.change(cmd.Context(), &agreed, func(_ context.Context, s session, f *cluster) (*proposal, error) {
-			changed := slices.Clone(f.All)
-			for i := range changed {
-				if changed[i].Before = (dynconfig.Setting{}); suspend {
-					changed[i].Before, changed[i].Setting = changed[i].Setting, dynconfig.Setting{}
-				}
-			}
-			if f.Header.Suspended == suspend {
-				changed = nil
-			}
-			return &proposal{unguarded: true, switches: f.Header.Suspended != suspend, apply: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
-				if !suspend && c.Seen > 0 { // it would bring overrides into force that the plan did not have
-					events, err := s.History(ctx)
-					if err != nil {
-						return nil, err
-					}
-					if e := events[0]; e.ID >= c.Seen {
-						return nil, &cfgerrors.ConflictError{Entity: "this cluster", Key: "an override", Change: e.ID, By: e.By}
-					}
-				}
-				return []admin.Altered{{Overrides: changed}}, s.Suspend(ctx, c, suspend)
-			}}, nil
-		})
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.execute(cmd.Context(), &agreed, func(ctx context.Context, s session, set *rules.Set) (*planView, func(context.Context) error, error) {
+				return a.planSuspend(ctx, s, &agreed, set)
+			})
+		},
 	}
 	agreed.addFlags(cmd.Flags())
 	return cmd
+}
+
+func (a *app) planSuspend(ctx context.Context, s session, c *consent, set *rules.Set) (*planView, func(context.Context) error, error) {
+	timed, cancel := a.timeout.bound(ctx)
+	defer cancel()
+	stored, err := s.Overrides(timed)
+	if err != nil {
+		return nil, nil, err
+	}
+	// Reading reports can exhaust the operator's quota and delay the write, so write first if the
+	// decision does not depend on the plan.
+	immediate := c.yes && !c.dryRun && c.maxClients < 0
+	change := admin.Change{By: a.operator(stored.User), Reason: c.reason, ValidateOnly: !immediate}
+	if err := s.Suspend(timed, change, true); err != nil {
+		return nil, nil, err
+	}
+	p, err := a.preview(ctx, s, c, stored, func(f *cluster) *planView {
+		p := newPlanView(f, switched(stored, true))
+		p.Uncovered = p.UncoveredRules(set, f.now)
+		p.switches = !stored.Header.Suspended
+		return p
+	})
+	return p, func(ctx context.Context) error {
+		if immediate {
+			return nil
+		}
+		change.ValidateOnly = false
+		return s.Suspend(ctx, change, true)
+	}, err
+}
+
+func (a *app) resumeVerb() *cobra.Command {
+	agreed := consent{done: suspensionDone}
+	cmd := &cobra.Command{
+		Use: "resume", Short: "Re-enable suspended overrides", Args: cobra.NoArgs,
+		Long:    "Resume ends a suspension, so that clients apply their overrides again.",
+		Example: `  kcfg resume --yes`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return a.change(cmd.Context(), &agreed, proposeResume)
+		},
+	}
+	agreed.addFlags(cmd.Flags())
+	return cmd
+}
+
+func proposeResume(_ context.Context, s session, f *cluster) (*proposal, error) {
+	return &proposal{unguarded: true, switches: f.Header.Suspended, apply: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
+		if c.Seen > 0 { // do not enable overrides that the plan did not show
+			events, err := s.History(ctx)
+			if err != nil {
+				return nil, err
+			}
+			if e := events[0]; e.ID >= c.Seen {
+				return nil, &cfgerrors.ConflictError{Entity: "this cluster", Key: "an override", Change: e.ID, By: e.By}
+			}
+		}
+		return []admin.Altered{{Overrides: switched(f.Overrides, false)}}, s.Suspend(ctx, c, false)
+	}}, nil
+}
+
+// switched describes suspending as removing every override, and resuming as adding them.
+func switched(stored admin.Overrides, suspend bool) []dynconfig.Override {
+	if stored.Header.Suspended == suspend {
+		return nil
+	}
+	changed := slices.Clone(stored.All)
+	for i := range changed {
+		o := &changed[i]
+		o.Before = dynconfig.Setting{}
+		if suspend {
+			o.Before, o.Setting = o.Setting, o.Before
+		}
+	}
+	return changed
 }

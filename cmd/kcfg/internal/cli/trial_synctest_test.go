@@ -28,7 +28,7 @@ func TestTheLastOfSeveralChangesDependsOnThoseBefore(t *testing.T) {
 		"a trial over another":       {[]string{"alter --user alice --set heartbeat.interval.ms=2005 --percent 99", "alter --user alice --set heartbeat.interval.ms=2006 --for 1h"}, "first end it with kcfg confirm or kcfg undo", codeFailed},
 		"another end":                {[]string{"alter --user alice --set heartbeat.interval.ms=2005 --percent 99", "alter --user alice --set heartbeat.interval.ms=2005 --for 1h"}, "Done", codeDone},
 		"no percentage helps":        {[]string{"alter --user alice --set fetch.min.bytes=5 --percent 1"}, "no client would use it", codeFailed},
-		"undo after a trial":         {[]string{"alter --user alice --set heartbeat.interval.ms=2005", "alter --user alice --set heartbeat.interval.ms=2006 --for 5m", "wait", "undo"}, "2005  -\n", codeDone},
+		"undo after a trial":         {[]string{"alter --user alice --set heartbeat.interval.ms=2005", "alter --user alice --set heartbeat.interval.ms=2006 --for 5m", "wait", "undo 2"}, "2005  -\n", codeDone},
 		"confirm after a trial":      {[]string{"alter --user alice --set heartbeat.interval.ms=2006 --for 5m", "wait", "confirm"}, "has expired", codeFailed},
 		"a change while suspended":   {[]string{"suspend", "alter --user alice --set heartbeat.interval.ms=2006"}, "after kcfg resume, and then within 1m0s", codeDone},
 		"history after a trial":      {[]string{"alter --user alice --set heartbeat.interval.ms=2006 --for 5m", "wait", "history"}, " ended\n", codeDone},

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/demo"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -53,8 +54,14 @@ type result struct {
 
 func (w *world) run(args ...string) result {
 	w.Helper()
+	return w.runAs(anonymous, args...) // the output must not depend on who runs the tests
+}
+
+func (w *world) runAs(osUser string, args ...string) result {
+	w.Helper()
 	var out, err bytes.Buffer
-	code := Run(w.Context(), &out, &err, append([]string{"--bootstrap-server", "localhost:1"}, args...), w.connect...)
+	a := &app{errOut: &err, print: output.Printer{Out: &out}, kopts: w.connect, osUser: osUser}
+	code := a.run(w.Context(), append([]string{"--bootstrap-server", "localhost:1"}, args...))
 	return result{code, out.String(), err.String()}
 }
 

@@ -13,14 +13,14 @@ type HistoryRow struct {
 	At       time.Time        `json:"at"`
 	By       string           `json:"by"`
 	Reason   string           `json:"reason,omitempty"`
-	Action   string           `json:"action"` // alter, setup, suspend or resume
+	Action   string           `json:"action"` // alter, setup, restore, suspend or resume
 	User     string           `json:"user,omitempty"`
 	ClientID *string          `json:"clientId,omitempty"`
 	Key      string           `json:"key,omitempty"`
 	Before   *string          `json:"before"`
 	After    *string          `json:"after"`
 	Fate     string           `json:"state,omitempty"`
-	CanUndo  bool             `json:"-"` // no later change conflicts with it
+	CanUndo  bool             `json:"-"` // it is not a restore, and no later change conflicts with it
 	Entity   dynconfig.Entity `json:"-"`
 	Others   int              `json:"-"` // rows of the same change
 }
@@ -37,7 +37,7 @@ func History(events []dynconfig.Event, now time.Time) (rows []HistoryRow) {
 			continue
 		}
 		if row.Fate, row.Others = output.Fate(e, now), len(e.Overrides)-1; !e.Undone {
-			row.CanUndo = true
+			row.CanUndo = !e.Restored
 			for _, o := range e.Overrides {
 				if later[o.Target()] {
 					row.CanUndo = false
@@ -65,6 +65,8 @@ func action(h *dynconfig.Header, earlier []dynconfig.Event) string {
 		}
 	}
 	switch {
+	case h.Restored && !h.Suspended:
+		return "restore"
 	case h.Suspended == suspended:
 		return "setup"
 	case h.Suspended:

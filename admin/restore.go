@@ -1,0 +1,139 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
+)
+
+// ErrHasOverrides is returned by Client.Restore if the cluster has overrides.
+var ErrHasOverrides = errors.New("the cluster already has overrides")
+
+// Backup is the content of an overrides topic, as saved from Client.Overrides.
+type Backup struct {
+	// Cluster is Kafka's cluster ID. Restore refuses a backup of another cluster.
+	Cluster string
+	// Name, Interval and Replicas have the same meaning and defaults as in Setup.
+	Name     string
+	Interval time.Duration
+	Replicas int16
+	// Suspension, if not nil, restores the overrides as suspended. Without an At, the suspension
+	// is attributed to the restore.
+	Suspension *Suspension
+	// Overrides keep their settings and reasons. Trials that have ended are omitted.
+	Overrides []dynconfig.Override
+}
+
+// Restore recovers a lost overrides topic. It creates the topic if necessary and writes the header
+// and all overrides in one transaction, so running clients that use those values keep them. It
+// returns what it wrote, or with Change.ValidateOnly what it would write.
+//
+// Restore fails with ErrHasOverrides if any override is set. It never ends a suspension, does not
+// use the reports topic, and ignores Change.Seen. It needs the same permissions as Setup.
+func (a *Client) Restore(ctx context.Context, c Change, b Backup) (restored Overrides, err error) {
+	defer func() {
+		if err != nil {
+			restored, err = Overrides{}, fmt.Errorf("restore: %w", err)
+		}
+	}()
+	// This read also learns the brokers' time, and finds overrides that were set over the RPCs.
+	current, err := a.Overrides(ctx)
+	if _, lost := errors.AsType[*cfgerrors.NotSetUpError](err); err != nil && !lost {
+		return restored, err
+	}
+	if len(current.All) > 0 {
+		return restored, ErrHasOverrides
+	}
+	restored, err = a.writeBackup(ctx, Change{By: c.By, Reason: c.Reason, ValidateOnly: true}, b)
+	if err != nil || c.ValidateOnly {
+		return restored, err
+	}
+	if _, err := a.ensure(ctx, overridesTopic(a.o.names.Overrides), b.Replicas); err != nil {
+		return restored, fmt.Errorf("topic %s: %w", a.o.names.Overrides, err)
+	}
+	for range 5 { // busy brokers learn about a new topic late
+		restored, err = a.writeBackup(ctx, c, b)
+		if !errors.Is(err, kerr.UnknownTopicOrPartition) {
+			break
+		}
+	}
+	return restored, err
+}
+
+func (a *Client) writeBackup(ctx context.Context, c Change, b Backup) (out Overrides, err error) {
+	err = a.talk(ctx, func(v *control.Visit) error {
+		return v.Restore(ctx, c.ValidateOnly, func(l control.Log) (_ dynconfig.Header, _ []dynconfig.Override, err error) {
+			c.By = cmp.Or(c.By, l.User)
+			now := a.Now().UTC()
+			out, err = b.restoreHeader(overridesOf(l, now), c, now)
+			if err == nil {
+				out.All, err = a.restoreOverrides(ctx, c, b, now)
+			}
+			return out.Header, out.All, err
+		})
+	})
+	return out, err
+}
+
+// restoreHeader checks that the backup may replace state, and returns state with the new header.
+func (b *Backup) restoreHeader(state Overrides, c Change, now time.Time) (Overrides, error) {
+	h := &state.Header
+	if b.Cluster != h.Cluster {
+		return state, fmt.Errorf("the backup is from cluster %+q, but this is cluster %+q", b.Cluster, h.Cluster)
+	}
+	if len(state.All) > 0 {
+		return state, ErrHasOverrides
+	}
+	setup := Setup{Name: b.Name, Interval: b.Interval}
+	if err := setup.check(); err != nil {
+		return state, err
+	}
+	setup.change(h)
+	h.Restored = true
+	h.By, h.Reason, h.At = c.By, c.Reason, now
+	if s := cmp.Or(state.Suspension, b.Suspension); s != nil {
+		h.Suspended = true
+		if !s.At.IsZero() {
+			h.By, h.Reason, h.At = s.By, s.Reason, s.At
+		}
+		state.Suspension = &Suspension{By: h.By, At: h.At, Reason: h.Reason}
+	}
+	const topicIDLength = 22 // a new topic has no ID yet
+	if key, value := h.Encode(); len(key)+len(value)+topicIDLength > dynconfig.MaxRecord {
+		return state, fmt.Errorf("the header would exceed %d bytes; use a shorter name or reason", dynconfig.MaxRecord)
+	}
+	return state, nil
+}
+
+// restoreOverrides validates the overrides of a backup and returns them as they will be stored.
+func (a *Client) restoreOverrides(ctx context.Context, c Change, b Backup, now time.Time) (out []dynconfig.Override, err error) {
+	live := overridesOf(control.Log{All: b.Overrides}, now).All
+	for i := range live {
+		o := &live[i]
+		o.NoUndo = true
+		if o.Setting, err = o.Normal(o.Key); err != nil {
+			return nil, fmt.Errorf("%s: %w", o.Entity, err)
+		}
+	}
+	if live, err = a.resolveOverrides(live, nil); err != nil {
+		return nil, err
+	}
+	c.Reason = "" // each override keeps its own reason
+	empty := control.Log{Header: dynconfig.Header{Cluster: b.Cluster}}
+	for _, entity := range byEntity(live) {
+		checked, err := a.check(ctx, c, empty, now, entity.Overrides)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", entity.Entity, err)
+		}
+		out = append(out, checked...)
+	}
+	return out, nil
+}

@@ -1,0 +1,111 @@
+//go:build synctests
+
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/client"
+)
+
+const emptyBackup = "version: 1\ncluster: kfake\noverrides: []\n"
+
+func (w *world) dropTopic(name string) {
+	cl, err := kgo.NewClient(w.connect...)
+	require.NoError(w, err)
+	defer cl.Close()
+	_, err = kadm.NewClient(cl).DeleteTopic(w.Context(), name)
+	require.NoError(w, err)
+}
+
+func (w *world) backup() string {
+	return w.line("describe --entity-type overrides -o yaml").out
+}
+
+func TestAClientKeepsItsOverrideThroughAFailedAndASuccessfulRestore(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.ok("setup", "--interval", "10s")
+		w.ok(words("alter --user bob --set acks=all --force unknown-target -y")...)
+		cl, err := client.New(append(w.connect, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())), client.Principal("bob"))
+		require.NoError(w, err)
+		defer cl.Close()
+		acksAfterAMinute := func() string {
+			for range 6 {
+				require.NoError(w, cl.ProduceSync(w.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+				time.Sleep(10 * time.Second)
+			}
+			o, _ := cl.Status().Override("acks")
+			return o.InForce
+		}
+		require.Equal(w, "all", acksAfterAMinute())
+		file := w.save(w.backup())
+		w.dropTopic("_kcfg_dynamic_configs")
+		assert.Equal(w, "all", acksAfterAMinute())
+		assert.Contains(w, w.run("restore", w.save(emptyBackup), "-y", "--max-clients", "0").err, "concerns 1 client")
+
+		w.kfake.ControlKey(kmsg.EndTxn.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			return &kmsg.EndTxnResponse{Version: r.GetVersion(), ErrorCode: kerr.TransactionalIDAuthorizationFailed.Code}, nil, true
+		})
+		assert.Equal(w, codeNotAuthorized, w.run("restore", file, "-y").code)
+		assert.Equal(w, "all", acksAfterAMinute())
+
+		w.ok("restore", file, "-y", "--max-clients", "0", "--watch")
+		assert.Equal(w, "all", acksAfterAMinute())
+		w.ok("suspend", "-y")
+		assert.NotEqual(w, "all", acksAfterAMinute(), "the client follows the new topic")
+	})
+}
+
+func TestARestoredClusterExportsTheSameFile(t *testing.T) {
+	for _, last := range []string{"resume -y", "suspend -y --reason overload"} {
+		inWorld(t, func(w *world) {
+			w.ok("setup", "--name", "prod-eu", "--interval", "10s")
+			for _, change := range []string{"acks=1", "acks=all --reason INC-1", "acks=1 --for 2h --reason test", "fetch.min.bytes=2"} {
+				w.ok(words("alter --user carol --force unknown-target -y --set " + change)...)
+			}
+			w.ok(words(last)...)
+			exported := w.backup()
+			file := w.save(exported)
+			assert.Contains(w, w.run("restore", file, "-y").err, "already has overrides")
+			time.Sleep(time.Hour)
+			w.dropTopic("_kcfg_dynamic_configs")
+
+			w.ok("restore", file, "--dry-run", "-y")
+			assert.Contains(w, w.run("restore", file, "-y", "--topics-prefix", "x.").err, "prefix")
+			assert.Contains(w, w.run("restore", w.save(strings.Replace(exported, "kfake", "other", 1)), "-y").err, `from cluster "other"`)
+			assert.Regexp(w, "does not exist.*kcfg restore", w.run("status").err)
+
+			require.Equal(w, codeDone, w.runAs("alice@host", "restore", file, "-y", "--reason", "lost").code)
+			assert.Equal(w, exported, w.backup())
+			w.ok("resume", "-y")
+			assert.Contains(w, w.runAs("alice@host", "undo", "-y").err, "was a restore")
+			w.ok("undo", "0", "-y")
+			assert.NotContains(w, w.backup(), "carol")
+
+			time.Sleep(2 * time.Hour)
+			w.ok("restore", file, "-y")
+			assert.Contains(w, w.backup(), "carol")
+			assert.NotContains(w, w.backup(), "until")
+		})
+	}
+}
+
+func TestRestoreTakesFromFlagsWhatAnOlderFileLacks(t *testing.T) {
+	inWorld(t, func(w *world) {
+		file := w.save(emptyBackup)
+		assert.Contains(w, w.run("restore", file, "--dry-run").err, "--interval")
+		assert.Equal(w, codeUsage, w.run("restore", file, "--interval", "1ms").code)
+		r := w.run("restore", file, "-y", "--name", "prod-eu", "--interval", "7s", "--suspended")
+		require.Equal(w, codeDone, r.code, r.err)
+		assert.Regexp(w, `(?s)prod-eu.*7s.*suspension`, w.backup())
+	})
+}

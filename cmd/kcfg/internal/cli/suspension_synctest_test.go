@@ -1,0 +1,58 @@
+//go:build synctests
+
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestSuspendIsQuickWithoutReports(t *testing.T) {
+	const reports = "_kcfg_clients"
+	fails := func(key kmsg.Key, err *kerr.Error) func(*world) {
+		return func(w *world) {
+			w.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: reports, Err: err, Count: -1})
+		}
+	}
+	for name, breakReports := range map[string]func(*world){
+		"missing":     func(w *world) { w.dropTopic(reports) },
+		"hidden":      fails(kmsg.Metadata, kerr.TopicAuthorizationFailed),
+		"unreadable":  fails(kmsg.Fetch, kerr.TopicAuthorizationFailed),
+		"no metadata": fails(kmsg.Metadata, kerr.LeaderNotAvailable),
+		"no leader":   fails(kmsg.ListOffsets, kerr.LeaderNotAvailable),
+		"throttled": func(w *world) {
+			id := w.kfake.TopicInfo(reports).TopicID
+			w.kfake.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+				w.kfake.KeepControl()
+				return &kmsg.FetchResponse{Version: r.GetVersion(), ThrottleMillis: 2000}, nil, r.(*kmsg.FetchRequest).Topics[0].TopicID == id
+			})
+		},
+		"no response": func(w *world) {
+			w.kfake.ControlKey(kmsg.ListOffsets.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+				w.kfake.KeepControl()
+				return nil, nil, r.(*kmsg.ListOffsetsRequest).Topics[0].Topic == reports
+			})
+		},
+	} {
+		for _, args := range []string{"suspend", "suspend --yes", "suspend --yes --timeout 2s"} {
+			inWorld(t, func(w *world) {
+				w.ok("setup")
+				w.report(aReport("one", nil))
+				w.ok(words(aChange)...)
+				breakReports(w)
+				start := time.Now()
+				r := w.asked(strings.NewReader("yes\n"), words(args)...)
+				assert.Equal(w, codeDone, r.code, "%s: %s", name, r.err)
+				assert.Contains(w, r.err, "some clients are missing", name)
+				assert.Less(w, time.Since(start), 5*time.Second, name)
+				assert.Contains(w, w.ok("history"), "suspended", name)
+			})
+		}
+	}
+}

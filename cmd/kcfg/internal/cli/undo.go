@@ -1,0 +1,99 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+func (a *app) undoVerb() *cobra.Command {
+	agreed := consent{done: "Done. kcfg status shows what the clients do."}
+	cmd := &cobra.Command{
+		Use: "undo [ID]", Short: "Revert your last change, or any other", Args: cobra.MaximumNArgs(1),
+		Long: `Undo reverts your last change of the past 30 days, or the change with an ID from
+kcfg history. It shows the plan and asks, as kcfg alter does.
+
+Without an ID, it fails if your last change was a trial that has ended or a restore, or if
+another operator has already reverted it.`,
+		Example: `  kcfg undo --yes`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			id := int64(-1)
+			if len(args) > 0 {
+				var err error
+				if id, err = strconv.ParseInt(args[0], 10, 64); err != nil || id < 0 {
+					return errors.New("the ID must be a number that kcfg history shows")
+				}
+			}
+			return a.change(cmd.Context(), &agreed, func(ctx context.Context, s session, f *cluster) (_ *proposal, err error) {
+				if id < 0 {
+					id, err = a.ownLastChange(ctx, s, f)
+				}
+				return &proposal{apply: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
+					return s.Undo(ctx, c, id)
+				}}, err
+			})
+		},
+	}
+	agreed.addFlags(cmd.Flags())
+	return cmd
+}
+
+// completeHistory is how long the history keeps every change. After that, compaction may leave an
+// undo without the change that it reverted.
+const completeHistory = 30 * 24 * time.Hour
+
+var errNoOwnChange = errors.New("the last 30 days have no change of yours: name one with its ID")
+
+// ownLastChange returns the ID of the change that undo reverts by default.
+func (a *app) ownLastChange(ctx context.Context, s session, f *cluster) (int64, error) {
+	events, err := s.History(ctx)
+	if err != nil {
+		return 0, err
+	}
+	operator := a.operator(f.User)
+	id, err := lastChange(events, f.now, operator)
+	if errors.Is(err, errNoOwnChange) && f.User == anonymous { // earlier releases recorded no OS user
+		id, err = lastChange(events, f.now, operator, anonymous)
+		if err == nil {
+			a.warn("change %d was recorded as %s, so another operator may have made it", id, anonymous)
+		}
+	}
+	return id, err
+}
+
+// lastChange returns the newest change by an operator with the given names. It skips only changes
+// that the same operator has reverted, so that repeated undos go back step by step.
+func lastChange(newestFirst []dynconfig.Event, now time.Time, names ...string) (int64, error) {
+	const useID = `to revert another change, pass its ID from "kcfg history"`
+	revertedBy := make(map[int64]string)
+	for _, e := range newestFirst {
+		if e.Undoes != 0 {
+			revertedBy[e.Undoes] = e.By
+		}
+		reverter, reverted := revertedBy[e.ID]
+		switch {
+		case !slices.Contains(names, e.By) || now.Sub(e.At) >= completeHistory:
+		case e.Restored:
+			return 0, errors.New("your last change was a restore, and reverting it would remove every restored override; " + useID)
+		case e.Header != nil: // suspend, undo, resume is the way out of a bad change
+		case !e.Undone:
+			return e.ID, nil
+		case e.Undoes != 0 || !reverted && !slices.ContainsFunc(e.Overrides, involvesTrial): // an undo
+		case !reverted:
+			return 0, fmt.Errorf("your last change (%d) was a trial that has ended; %s", e.ID, useID)
+		case !slices.Contains(names, reverter):
+			return 0, fmt.Errorf("your last change (%d) was already reverted by %s; %s", e.ID, reverter, useID)
+		}
+	}
+	return 0, errNoOwnChange
+}
+
+func involvesTrial(o dynconfig.Override) bool { return o.Trial != nil || o.Before.Trial != nil }

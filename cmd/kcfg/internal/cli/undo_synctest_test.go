@@ -1,0 +1,52 @@
+//go:build synctests
+
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+func TestABareUndoMeansMyLastChange(t *testing.T) {
+	const (
+		set   = " alter --user app --force unknown-target --set fetch.min.bytes=2"
+		other = " alter --user app --force unknown-target --set fetch.max.wait.ms=800"
+		trial = other + " --for 5m"
+	)
+	for name, tt := range map[string]struct {
+		steps []string // an OS user and a command
+		code  int
+		want  string
+	}{
+		"a colleague's is newer":  {[]string{"me" + set, "bob" + other}, codeDone, "fetch.min.bytes"},
+		"only a colleague's":      {[]string{"bob" + set}, codeFailed, "no change of yours"},
+		"an ended trial":          {[]string{"me" + set, "me" + trial}, codeFailed, "has ended"},
+		"a trial that I reverted": {[]string{"me" + set, "me" + trial, "me undo"}, codeDone, "fetch.min.bytes"},
+		"reverted by a colleague": {[]string{"me" + set, "me" + other, "bob undo 4"}, codeFailed, "reverted by bob"},
+		"a suspension":            {[]string{"me" + set, "me suspend"}, codeDone, "fetch.min.bytes"},
+		"an earlier release's":    {[]string{anonymous + set, anonymous + other, "me undo"}, codeDone, "fetch.min.bytes"},
+		"mine before anonymous":   {[]string{"me" + set, anonymous + other}, codeDone, "fetch.min.bytes"},
+	} {
+		inWorld(t, func(w *world) {
+			w.ok("setup", "--interval", "1m")
+			for _, step := range tt.steps {
+				args := strings.Fields(step + " --yes")
+				r := w.runAs(args[0], args[1:]...)
+				require.Equal(w, codeDone, r.code, "%s: %s", name, r.err)
+			}
+			time.Sleep(10 * time.Minute)
+			r := w.runAs("me", "undo", "--yes")
+			assert.Equal(w, tt.code, r.code, "%s\n%s", name, w.ok("history"))
+			assert.Contains(w, r.out+r.err, tt.want, name)
+		})
+	}
+}
+
+func TestTheOSUserIsRecordedOnlyWithoutAKafkaUser(t *testing.T) {
+	assert.Contains(t, new(app).operator(anonymous), "@")
+	assert.Equal(t, "bob", new(app).operator("bob"))
+}

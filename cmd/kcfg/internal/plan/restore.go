@@ -1,0 +1,36 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// NewRestore returns the plan for restoring the cluster's overrides. Clients keep their values
+// while the topic is lost, so it compares with what they report, not with the empty topic.
+func NewRestore(cluster *Cluster) Plan {
+	p := Plan{changed: cluster.All, kept: make(map[string]bool)}
+	if cluster.Header.Suspended {
+		p.changed = nil
+	}
+	if cluster.Clients != nil {
+		p.Clients = []Client{}
+	}
+	for i := range cluster.Clients {
+		c := &cluster.Clients[i]
+		if slices.ContainsFunc(p.changed, func(o dynconfig.Override) bool { return isUncertain(c, o) }) {
+			p.Uncertain++
+			continue
+		}
+		p.addClient(c, predict(c, p.changed, cluster.Now))
+	}
+	p.Clients = slices.DeleteFunc(p.Clients, func(c Client) bool { return c.Now != "" && c.Now == c.InForce })
+	instances := make(map[string]bool)
+	for _, c := range p.Clients {
+		instances[c.Instance] = true
+	}
+	p.affected = len(instances) + p.Uncertain
+	p.addTimes(cluster)
+	p.addGroups()
+	return p
+}

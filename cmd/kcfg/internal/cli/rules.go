@@ -17,7 +17,7 @@ your own, owners, and exceptions. With --rules it shows the mistakes in such a f
 
 Conditions are expressions in which Kafka's keys stand as they are. --where takes the same:
 
-  acks == "1" and producer               also: consumer, share, admin, silent
+  acks == "1" and producer               also: consumer, share, admin, silent, inGroup
   heartbeat.interval.ms > session.timeout.ms / 3
   client.id matches "^orders-" and user != "team-orders"
   "durable-writes" in violations         the names of rules; severity is the worst: "error"

@@ -44,10 +44,12 @@ type Client struct {
 	Kind     pushconfig.Kind
 	Values   map[string]string // that the file sets, under Kafka's keys
 	Lines    map[string]int    // of these, and of keys with a placeholder
+
+	keyPrefix string // precedes the keys in a properties file
 }
 
 func newClient(software string, kind pushconfig.Kind) *Client {
-	return &Client{software, kind, make(map[string]string), make(map[string]int)}
+	return &Client{Software: software, Kind: kind, Values: make(map[string]string), Lines: make(map[string]int)}
 }
 
 // Parse reads the content of a file.
@@ -88,8 +90,8 @@ func (f *File) note(line int, format string, args ...any) {
 // Judge returns the verdicts. The library's defaults stand in for other keys where the file sets a
 // key that a rule requires, and where they violate a rule of severity error.
 func (c *Client) Judge(set *rules.Set, now time.Time) *rules.Client {
-	told := set.Judge(rules.FromProperties(c.Values, c.Software, c.Kind), now)
-	whole := set.Judge(rules.FromProperties(c.withDefaults(), c.Software, c.Kind), now)
+	told := set.Judge(c.forRules(c.Values), now)
+	whole := set.Judge(c.forRules(c.withDefaults()), now)
 	for i, verdict := range whole.Verdicts {
 		r := &set.Rules[i]
 		if told.Verdicts[i] == rules.NoVerdict && (c.Line(r) > 0 || r.Severity == "error" && verdict != rules.Fine) {

@@ -81,11 +81,11 @@ func TestAFileCountsAsItsClientReadsIt(t *testing.T) {
 			"producer.override.acks=1": "error: line 1: .*longer prefix.*"},
 		{Software: "java/2.7.0"}: {"linger.ms=5": "durable-writes", "enable.idempotence=true": "", "client.id=a": "error: .*--kind producer.*"},
 		{Software: librdkafka}: {
-			"acks=ALL\nenable.idempotence=1\nlinger.ms=5.5\nsocket.timeout.ms=1": "",
-			"message.timeout.ms=5000\ndelivery.timeout.ms=120000":                "",
-			"delivery.timeout.ms=120000\nmessage.timeout.ms=5000":                "delivery-outlives-a-failover",
-			"topic.request.required.acks=1\nmax.in.flight=10":                    "durable-writes",
-			"auto.offset.reset=Largest":                                          "no-skipped-records",
+			"acks=ALL\nenable.idempotence=1\nlinger.ms=5.5\nsocket.timeout.ms=10": "",
+			"message.timeout.ms=5000\ndelivery.timeout.ms=120000":                 "",
+			"delivery.timeout.ms=120000\nmessage.timeout.ms=5000":                 "delivery-outlives-a-failover",
+			"topic.request.required.acks=1\nmax.in.flight=10":                     "durable-writes",
+			"group.id=a\nauto.offset.reset=Largest":                               "no-skipped-records",
 		},
 	} {
 		o.Rules = set
@@ -164,6 +164,7 @@ func TestTheDefaultsOfLibrariesViolateFewRules(t *testing.T) {
 		{"librdkafka", pushconfig.Consumer, map[string]string{"clients-have-names": name, "no-skipped-records": skipped}},
 	} {
 		c := &Client{Software: tt.library, Kind: tt.kind, Values: defaults(tt.library, tt.kind)}
+		c.Values["group.id"] = "orders"
 		got := make(map[string]string)
 		for _, rule := range violated(builtIn(t), c.Judge(builtIn(t), time.Now())) {
 			got[rule] = tt.want[rule]

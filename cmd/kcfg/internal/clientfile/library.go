@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
@@ -69,12 +70,13 @@ func defaults(software string, kind pushconfig.Kind) map[string]string {
 			}
 		}
 	}
-	var other map[string]string // than in Java 3
-	switch major, err := strconv.Atoi(strings.Split(version, ".")[0]); {
+	var other map[string]string                        // than in Java 3
+	release, err := rules.ParseVersion(version + ".0") // a major version alone is enough
+	switch {
 	case library != java:
-	case err != nil || major > 3:
+	case err != nil || release.Major > 3:
 		other = map[string]string{"linger.ms": "5", "metadata.recovery.strategy": "rebootstrap"}
-	case major < 3:
+	case release.Major < 3:
 		other = map[string]string{"acks": "1", "enable.idempotence": "false", "session.timeout.ms": "10000"}
 	}
 	for key := range all {
@@ -83,10 +85,20 @@ func defaults(software string, kind pushconfig.Kind) map[string]string {
 	return all
 }
 
+func isTrue(value string) bool {
+	enabled, _ := strconv.ParseBool(strings.ToLower(value))
+	return enabled
+}
+
+func (c *Client) transactional() bool { return c.Values["transactional.id"] != "" }
+
 // withDefaults returns all values of the client.
 func (c *Client) withDefaults() map[string]string {
 	all := defaults(c.Software, c.Kind)
-	if c.Lines["transactional.id"] > 0 || strings.EqualFold(c.Values["enable.idempotence"], "true") {
+	if c.is(librdkafka) && c.transactional() {
+		all["delivery.timeout.ms"] = cmp.Or(c.Values["transaction.timeout.ms"], all["transaction.timeout.ms"])
+	}
+	if c.transactional() || isTrue(c.Values["enable.idempotence"]) {
 		maps.Copy(all, map[string]string{"acks": "all", "enable.idempotence": "true", "max.in.flight.requests.per.connection": "5"})
 	}
 	if strings.EqualFold(c.Values["group.protocol"], "consumer") {
@@ -96,16 +108,15 @@ func (c *Client) withDefaults() map[string]string {
 	return all
 }
 
-// choices are the values of keys: those of Java, and those of librdkafka where they are others.
-// librdkafka always ignores the case.
+// choices are the values that Java accepts for enumerated keys.
 var choices = map[string]struct {
-	java, librdkafka string
-	anyCase          bool
+	java    string
+	anyCase bool
 }{
 	"acks":                       {java: "all -1 0 1"},
-	"auto.offset.reset":          {java: "latest earliest none by_duration:PnDTnHnMnS", librdkafka: "latest earliest error largest smallest end beginning"},
+	"auto.offset.reset":          {java: "latest earliest none by_duration:PnDTnHnMnS"},
 	"client.dns.lookup":          {java: "use_all_dns_ips resolve_canonical_bootstrap_servers_only"},
-	"compression.type":           {java: "none gzip snappy lz4 zstd", librdkafka: "none gzip snappy lz4 zstd inherit"},
+	"compression.type":           {java: "none gzip snappy lz4 zstd"},
 	"group.protocol":             {java: "classic consumer", anyCase: true},
 	"isolation.level":            {java: "read_committed read_uncommitted"},
 	"metadata.recovery.strategy": {java: "rebootstrap none", anyCase: true},
@@ -131,27 +142,26 @@ var ranges = map[string][2]float64{
 
 // mustBe says what the value of a key has to be, "" if it is.
 func (c *Client) mustBe(key, value string) string {
-	if choice, ok := choices[key]; ok {
-		if c.is(librdkafka) {
-			choice.java, choice.anyCase = cmp.Or(choice.librdkafka, choice.java), true
+	if c.is(librdkafka) {
+		if key == "compression.type" {
+			key = "topic.compression.codec" // also accepts inherit
 		}
+		return librdkafkaMustBe(key, value)
+	}
+	if choice, ok := choices[key]; ok {
 		all, value := strings.Fields(choice.java), duration.ReplaceAllString(value, "by_duration:PnDTnHnMnS")
 		if !slices.ContainsFunc(all, func(one string) bool { return one == value || choice.anyCase && strings.EqualFold(one, value) }) {
 			return "one of " + strings.Join(all, ", ")
 		}
 	}
 	t := pushconfig.TypeOf(key)
-	if c.is(librdkafka) && key == "linger.ms" {
-		t = sensitive.Double
-	}
-	_, notShort := strconv.ParseBool(value) // librdkafka takes 1, 0, t and f
 	n, _ := strconv.ParseFloat(value, 64)
 	switch wrong, limits := pushconfig.CheckValue(t, value) != nil, cmp.Or(ranges[key], [2]float64{0, noLimit}); {
 	case key == "group.instance.id" && c.is(java) && !instanceID.MatchString(value):
 		return "1 to 249 letters, digits and . _ -"
 	case key == "transactional.id" && value == "" && c.is(java):
 		return "left out, or not empty"
-	case t == sensitive.Boolean && wrong && (!c.is(librdkafka) || notShort != nil):
+	case t == sensitive.Boolean && wrong:
 		return "true or false"
 	case t < sensitive.Int || t > sensitive.Double:
 	case wrong:

@@ -19,17 +19,30 @@ import (
 // placeholder is what another program fills in.
 var placeholder = regexp.MustCompile(`[$#]\{.*\}|\{\{.*\}\}|\$\(\w+\)|^\$[A-Z_]+$|^@[\w.-]+@$|^%\w+%$`)
 
+// legacyCommitKeys are read only by Kafka's old Scala consumer or librdkafka's legacy consumer.
+var legacyCommitKeys = []string{"auto.commit.enable", "topic.auto.commit.enable", "topic.enable.auto.commit"}
+
 // readProperties adds the client of the properties.
 func (f *File) readProperties(all []textfile.Property, o Options) error {
 	c := newClient(o.Software, o.Kind)
 	f.Clients = append(f.Clients, c)
-	ofLibrdkafka := defaults(librdkafka, pushconfig.Producer|pushconfig.Consumer)
+	c.keyPrefix = o.Prefix
+	if c.is(librdkafka) {
+		if err := checkLibrdkafkaProperties(all, o.Rules); err != nil {
+			return err
+		}
+	}
 	for _, p := range all {
 		key := p.Key
-		_, known := ofLibrdkafka[key]
+		spec, known := librdkafkaKeys()[key]
 		switch name := kafkaName(key); {
-		case c.is(librdkafka) && name != key:
+		case slices.Contains(legacyCommitKeys, key):
+			f.note(p.Line, "%s has no effect on group consumers; use enable.auto.commit", key)
+		case c.is(librdkafka):
 			key = name
+			if spec.valueType == "integer" {
+				p.Value = cmp.Or(decimal(p.Value), p.Value)
+			}
 		case name != key:
 			f.note(p.Line, "%s means nothing to this library: write %s, or add --software librdkafka", key, name)
 		case pushconfig.KindsOf(key) == 0 && !known && !o.Rules.Uses(key):
@@ -47,12 +60,25 @@ func (f *File) readProperties(all []textfile.Property, o Options) error {
 	if err := c.check(o.Rules); err != nil {
 		return err
 	}
-	if either := (Client{c.Software, pushconfig.Producer | pushconfig.Consumer, c.Values, c.Lines}); c.Kind == 0 &&
-		!slices.Equal(c.Judge(o.Rules, time.Time{}).Verdicts, either.Judge(o.Rules, time.Time{}).Verdicts) {
+	either := *c
+	either.Kind = pushconfig.Producer | pushconfig.Consumer
+	if c.Kind == 0 && !slices.Equal(c.Judge(o.Rules, time.Time{}).Verdicts, either.Judge(o.Rules, time.Time{}).Verdicts) {
 		return errors.New("the keys do not tell what the client is, and a rule depends on it: add --kind producer or --kind consumer")
 	}
 	f.noteTimes(c)
 	return c.settle()
+}
+
+// forRules returns the client with the given values in the form that rules evaluate.
+func (c *Client) forRules(values map[string]string) *rules.Client {
+	client := rules.FromProperties(values, c.Software, c.Kind)
+	client.KeyPrefix = c.keyPrefix
+	// The group ID can be a placeholder, and Connect and Streams generate it.
+	_, known := c.Values["group.id"]
+	if !known && (c.Lines["group.id"] > 0 || strings.HasPrefix(c.keyPrefix, "consumer.")) {
+		client.AssumeGroup()
+	}
+	return client
 }
 
 // noteTimes names times that Java refuses together. It is no error, so that the rules about them are heard.
@@ -88,7 +114,7 @@ func (c *Client) check(set *rules.Set) error {
 			}
 		case set.Uses(key):
 			errs = append(errs, fmt.Errorf("line %d: %s has a placeholder: fill it in, or %s", c.Lines[key], key, useTheLog))
-		default:
+		case key != "transactional.id": // fixes depend on whether this key is set
 			delete(c.Values, key)
 		}
 	}
@@ -97,6 +123,9 @@ func (c *Client) check(set *rules.Set) error {
 
 // settle does what clients do about keys that do not go together.
 func (c *Client) settle() error {
+	if c.is(librdkafka) {
+		return c.librdkafkaConflicts()
+	}
 	const idempotence = "enable.idempotence"
 	all := c.withDefaults()
 	conflict := func(key, with string) error {

@@ -18,6 +18,9 @@ type Client struct {
 	Verdicts []Verdict    // of each of Set.Rules
 	Excuses  []*Exception // one for each Excused
 
+	// KeyPrefix precedes the keys in the file that configures the client, and in its fixes.
+	KeyPrefix string
+
 	// values are the attributes and keys, with the types that sample gives. A key that the
 	// client does not tell is missing.
 	values map[string]any
@@ -53,6 +56,11 @@ func FromReport(r *pushconfig.Report, silent bool) *Client {
 	if r.Withheld.Host != "" {
 		delete(c.values, "host")
 	}
+	if r.Withheld.Group != "" {
+		c.AssumeGroup()
+	} else if r.Partial && c.text("group.id") == "" {
+		delete(c.values, "inGroup")
+	}
 	c.setKind(r.Kind)
 	return c
 }
@@ -84,7 +92,24 @@ func newClient(software string) *Client {
 	if name == "apache-kafka-java" { // as Java tells brokers
 		name = "java"
 	}
-	return &Client{values: map[string]any{"software": name, "softwareVersion": version}}
+	return &Client{values: map[string]any{"software": name, "softwareVersion": version, "inGroup": false}}
+}
+
+// AssumeGroup records that the client has a group whose ID is unknown. Call it before Set.Judge.
+func (c *Client) AssumeGroup() { c.values["inGroup"] = true }
+
+// text returns a string value, or "" if it is unknown.
+func (c *Client) text(name string) string {
+	value, _ := c.values[name].(string)
+	return value
+}
+
+// number returns a numeric value, or the fallback if it is unknown.
+func (c *Client) number(name string, fallback float64) float64 {
+	if value, ok := c.values[name].(float64); ok {
+		return value
+	}
+	return fallback
 }
 
 func (c *Client) setKind(k pushconfig.Kind) {
@@ -94,6 +119,9 @@ func (c *Client) setKind(k pushconfig.Kind) {
 
 // set adds a configuration. A value that is not of the key's type counts as not told.
 func (c *Client) set(key, value string) {
+	if key == "group.id" {
+		c.values["inGroup"] = value != ""
+	}
 	name := nameOf(key)
 	switch sample(name).(type) {
 	case bool:

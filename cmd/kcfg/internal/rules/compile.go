@@ -227,13 +227,3 @@ func (c *compiler) explain(err error, at file.Location, names []string) {
 	}
 	c.fail(at, "%s", text)
 }
-
-// version returns a number that is larger for a later version.
-func version(args ...any) (any, error) {
-	text, _ := args[0].(string)
-	var major, minor, patch int
-	if n, _ := fmt.Sscanf(strings.TrimPrefix(text, "v"), "%d.%d.%d", &major, &minor, &patch); n < 2 {
-		return nil, fmt.Errorf("%q is not a version such as 1.22.4", text)
-	}
-	return float64(major)*1e10 + float64(minor)*1e5 + float64(patch), nil
-}

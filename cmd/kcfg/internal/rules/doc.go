@@ -28,6 +28,7 @@
 // These names are not keys:
 //
 //	producer, consumer, share, admin    what the client is; it can be several
+//	inGroup                             it has a group ID, even if the ID is withheld
 //	silent                              its report is late
 //	software, softwareVersion           kgo, java or librdkafka, and v1.22.4
 //	user, host, application             as reported

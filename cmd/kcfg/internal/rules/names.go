@@ -12,7 +12,7 @@ import (
 
 // attributes are the names in conditions that are not keys, each with a value of its type.
 var attributes = map[string]any{
-	"producer": false, "consumer": false, "share": false, "admin": false, "silent": false,
+	"producer": false, "consumer": false, "share": false, "admin": false, "silent": false, "inGroup": false,
 	"software": "", "softwareVersion": "", "user": "", "host": "", "application": "",
 	"owner": "", "severity": "", "violations": []string(nil), "overrides": []string(nil),
 }

@@ -40,12 +40,6 @@ func (s *Set) Uses(key string) bool {
 	return slices.ContainsFunc(s.Rules, func(r Rule) bool { return r.Uses(key) })
 }
 
-// FixFor returns what to change at a client, "" if the rule does not say it for the library.
-func (r *Rule) FixFor(c *Client) string {
-	library, _ := c.values["software"].(string)
-	return r.Fix[library]
-}
-
 // Owner has the clients whose user, client id or group matches one of Clients.
 type Owner struct {
 	Name, Contact string
@@ -76,12 +70,13 @@ var severities = []string{"error", "warning", "info"}
 // Judge returns the client with its owner and the verdicts. Exceptions that ended before now do
 // not excuse it.
 func (s *Set) Judge(c *Client, now time.Time) *Client {
-	c = &Client{Verdicts: make([]Verdict, len(s.Rules)), values: maps.Clone(c.values), partial: c.partial}
+	c = &Client{Verdicts: make([]Verdict, len(s.Rules)), values: maps.Clone(c.values), partial: c.partial, KeyPrefix: c.KeyPrefix}
 	c.values["owner"], c.values["severity"] = "", ""
 	if i := slices.IndexFunc(s.Owners, func(o Owner) bool { return c.matches(o.Clients) }); i >= 0 {
 		c.Owner, c.values["owner"] = &s.Owners[i], s.Owners[i].Name
 	}
 	machine, worst, violations := vm.VM{MemoryBudget: memory}, len(severities), []string{}
+	hardCoded := c.hardCodedKeys()
 	for i := range s.Rules {
 		r := &s.Rules[i]
 		if r.when.of(c, &machine) != yes {
@@ -90,7 +85,7 @@ func (s *Set) Judge(c *Client, now time.Time) *Client {
 		switch value := r.require.of(c, &machine); {
 		case value == yes:
 			c.Verdicts[i] = Fine
-		case value == no:
+		case value == no && !r.requiresOnly(hardCoded):
 			if e := s.exception(c, r.Name, now); e != nil {
 				c.Verdicts[i], c.Excuses = Excused, append(c.Excuses, e)
 				continue

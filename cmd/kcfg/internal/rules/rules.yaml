@@ -170,7 +170,7 @@ rules:
 
   - name: no-skipped-records
     severity: info
-    when: consumer
+    when: consumer and inGroup
     require: auto.offset.reset != "latest"
     why: A group that starts for the first time, or whose offsets have expired, skips the records that are there already.
     source: Kafka's documentation of auto.offset.reset

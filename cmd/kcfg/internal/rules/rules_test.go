@@ -45,7 +45,7 @@ var faults = map[string]struct {
 	"librdkafka-without-known-faults": {"librdkafka/2.5.0", ""},
 	"compressed":                      {"java", "compression.type=none"},
 	"batches":                         {"java", "linger.ms=0"},
-	"no-skipped-records":              {"java", "auto.offset.reset=latest"},
+	"no-skipped-records":              {"java", "group.id=orders auto.offset.reset=latest"},
 }
 
 func TestAFixEndsTheViolation(t *testing.T) {
@@ -114,7 +114,8 @@ func reportOf(t *testing.T, opts []kgo.Opt) *Client {
 func TestOnlyJavaVersionsWithTheFaultViolateTheRule(t *testing.T) {
 	s := builtInSet(t)
 	for version, faulty := range map[string]bool{
-		"2.7.2": false, "2.8.0": true, "3.9.1": true, "3.9.2": false, "4.0.0": true, "4.0.2": false, "4.1.1": true, "4.1.2": false, "4.2.0": false, "7.9.0-ccs": false,
+		"2.7.2": false, "2.8.0": true, "3.9.1": true, "3.9.2": false, "4.0.0": true, "4.0.2": false, "4.1.1": true, "4.1.2": false, "4.2.0": false,
+		"5.5.1-ccs": false, "6.1.9-ce": false, "6.2.0-ccs": true, "7.6.1-ccs": true, "7.9.2-ce": true, "8.2.0-ccs": false,
 	} {
 		got := violations(s, FromProperties(map[string]string{"acks": "all"}, "apache-kafka-java/"+version, 0))
 		assert.Equal(t, faulty, len(got) == 1, version)

@@ -1,0 +1,146 @@
+package clientfile
+
+import (
+	"cmp"
+	_ "embed"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// librdkafkaTable is the output of "testdata/librdkafka.py keys".
+//
+//go:embed defaults/librdkafka-keys.txt
+var librdkafkaTable string
+
+// librdkafkaKey describes the values that librdkafka accepts for a key.
+type librdkafkaKey struct {
+	valueType string
+	allowed   []string // the choices, or the minimum and maximum of a number
+}
+
+var librdkafkaKeys = sync.OnceValue(func() map[string]librdkafkaKey {
+	keys := make(map[string]librdkafkaKey)
+	for line := range strings.Lines(librdkafkaTable) {
+		fields := strings.Fields(line)
+		keys[fields[0]] = librdkafkaKey{valueType: fields[1], allowed: fields[2:]}
+	}
+	return keys
+})
+
+// librdkafkaEquivalents are the closest replacements for Java keys that librdkafka rejects.
+var librdkafkaEquivalents = map[string]string{
+	"buffer.memory":           "queue.buffering.max.kbytes",
+	"fetch.max.wait.ms":       "fetch.wait.max.ms",
+	"max.request.size":        "message.max.bytes",
+	"partitioner.class":       "partitioner",
+	"receive.buffer.bytes":    "socket.receive.buffer.bytes",
+	"sasl.jaas.config":        "sasl.username and sasl.password",
+	"send.buffer.bytes":       "socket.send.buffer.bytes",
+	"ssl.truststore.location": "ssl.ca.location",
+}
+
+// librdkafkaMustBe describes the valid values of a key, or returns "" if the value is valid.
+func librdkafkaMustBe(key, value string) string {
+	spec := librdkafkaKeys()[key]
+	invalid := func(word string) bool {
+		return !slices.ContainsFunc(spec.allowed, func(choice string) bool { return strings.EqualFold(choice, word) })
+	}
+	switch spec.valueType {
+	case "boolean":
+		if _, err := strconv.ParseBool(strings.ToLower(value)); err != nil {
+			return "true or false"
+		}
+	case "enum":
+		if invalid(value) {
+			return "one of " + strings.Join(spec.allowed, ", ")
+		}
+	case "name":
+		if !slices.Contains(spec.allowed, value) {
+			return "one of " + strings.Join(spec.allowed, ", ")
+		}
+	case "flags":
+		words := strings.FieldsFunc(value, func(r rune) bool { return strings.ContainsRune(", +-", r) })
+		if len(spec.allowed) > 0 && (value == "" || slices.ContainsFunc(words, invalid)) {
+			return "a list of " + strings.Join(spec.allowed, ", ")
+		}
+	case "integer", "float":
+		if kafkaName(key) == "acks" && strings.EqualFold(value, "all") {
+			return ""
+		}
+		if !spec.inRange(value) {
+			return fmt.Sprintf("a number (%s) from %s to %s", spec.valueType, spec.allowed[0], spec.allowed[1])
+		}
+	case "pointer":
+		return "set in code, not as a property"
+	}
+	return ""
+}
+
+// inRange is stricter than librdkafka, which ignores text after a number and reads 30s as 30.
+func (k librdkafkaKey) inRange(value string) bool {
+	if k.valueType == "integer" {
+		value = decimal(value)
+	}
+	n, err := strconv.ParseFloat(value, 64)
+	minimum, _ := strconv.ParseFloat(k.allowed[0], 64)
+	maximum, _ := strconv.ParseFloat(k.allowed[1], 64)
+	return err == nil && minimum <= n && n <= maximum
+}
+
+// decimal converts a C integer, which may be octal or hexadecimal. It returns "" for other text.
+func decimal(value string) string {
+	n, err := strconv.ParseInt(value, 0, 64)
+	if err != nil || strings.Contains(value, "_") {
+		return ""
+	}
+	return strconv.FormatInt(n, 10)
+}
+
+// checkLibrdkafkaProperties validates properties under their original names. Unlike Java, librdkafka
+// rejects unknown keys, and also validates the keys of other client types.
+func checkLibrdkafkaProperties(all []textfile.Property, set *rules.Set) error {
+	hasPlugins := slices.ContainsFunc(all, func(p textfile.Property) bool { return p.Key == "plugin.library.paths" })
+	var errs []error
+	for _, p := range all {
+		if _, known := librdkafkaKeys()[p.Key]; known {
+			if must := librdkafkaMustBe(p.Key, p.Value); must != "" && !placeholder.MatchString(p.Value) {
+				errs = append(errs, fmt.Errorf("line %d: %s: must be %s", p.Line, p.Key, must))
+			}
+			continue
+		}
+		// Language bindings, plugins and applications handle their own keys.
+		ofBinding := strings.HasPrefix(p.Key, "go.") || strings.HasPrefix(p.Key, "dotnet.")
+		if pushconfig.KindsOf(p.Key) != 0 || !ofBinding && !hasPlugins && !set.Uses(p.Key) {
+			errs = append(errs, unknownLibrdkafkaKey(p))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+func unknownLibrdkafkaKey(p textfile.Property) error {
+	advice := "remove it"
+	similar := rules.Misspelled(p.Key)
+	if _, known := librdkafkaKeys()[similar]; !known {
+		similar = ""
+	}
+	if replacement := cmp.Or(librdkafkaEquivalents[p.Key], similar); replacement != "" {
+		advice = "use " + replacement
+	}
+	name := "on this line"
+	// A stray line of a secret also parses as a key, and must not be printed.
+	if similar != "" || dottedKey.MatchString(p.Key) {
+		name = p.Key
+	}
+	return fmt.Errorf("line %d: librdkafka does not start with the unknown key %s; %s", p.Line, name, advice)
+}
+
+var dottedKey = regexp.MustCompile(`^[a-z]{1,20}(\.[a-z][a-z0-9]{0,20}){1,8}$`)

@@ -1,0 +1,124 @@
+package rules
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/expr-lang/expr/vm"
+)
+
+const (
+	deliveryTimeout = "delivery.timeout.ms"
+	idempotence     = "enable.idempotence"
+	maxInFlight     = "max.in.flight.requests.per.connection"
+)
+
+var singleProperty = regexp.MustCompile(`^[a-z][a-z0-9.]*=\S+$`)
+
+// FixFor returns what to change in a client, or "" if the rule has no fix for its library.
+// A fix of the form key=value is adapted to the client: it gets the client's key prefix, and is
+// followed by any properties that must change with it, separated by " and ".
+func (r *Rule) FixFor(c *Client) string {
+	fix := r.Fix[c.text("software")]
+	if fix == "remove kgo.DisableIdempotentWrite()" && c.number(maxInFlight, 1) > 1 {
+		return fix + " and kgo.MaxProduceRequestsInflightPerBroker"
+	}
+	if !singleProperty.MatchString(fix) {
+		return fix
+	}
+	properties := []string{fix}
+	key, value, _ := strings.Cut(fix, "=")
+	if n, err := strconv.ParseInt(value, 10, 32); err == nil {
+		fitted := r.fit(c, key, float64(n))
+		properties = append([]string{property(key, fitted)}, c.raisedLimits(key, fitted)...)
+	} else if fix == idempotence+"=true" {
+		properties = append(properties, c.idempotencePrerequisites()...)
+	}
+	prefix := cmp.Or(c.KeyPrefix, c.connectPrefix())
+	return prefix + strings.Join(properties, " and "+prefix)
+}
+
+func property(key string, value float64) string {
+	return fmt.Sprintf("%s=%.0f", key, value)
+}
+
+// fit moves a suggested value into the range that the client's other values allow, provided that
+// the result satisfies the rule.
+func (r *Rule) fit(c *Client, key string, suggested float64) float64 {
+	fitted := suggested
+	switch {
+	case key == "heartbeat.interval.ms":
+		fitted = min(suggested, math.Floor(c.number("session.timeout.ms", math.MaxInt32)/3))
+	case key == deliveryTimeout && c.text("software") == "java":
+		fitted = max(suggested, c.number("linger.ms", 5)+c.number("request.timeout.ms", 30000))
+	case key == deliveryTimeout:
+		fitted = max(min(suggested, c.maxDeliveryTimeout()), c.number("linger.ms", 5)+1)
+	}
+	if fitted == suggested {
+		return suggested
+	}
+	fixed := &Client{values: maps.Clone(c.values)}
+	fixed.values[key] = fitted
+	if r.require.of(fixed, &vm.VM{MemoryBudget: memory}) != yes {
+		return suggested
+	}
+	return fitted
+}
+
+// maxDeliveryTimeout returns the largest delivery timeout with which the client starts.
+func (c *Client) maxDeliveryTimeout() float64 {
+	if c.text("software") == "librdkafka" && c.text("transactional.id") != "" {
+		return c.number("transaction.timeout.ms", 60000)
+	}
+	return math.Inf(1)
+}
+
+// raisedLimits returns the properties that must increase before key can take the value.
+func (c *Client) raisedLimits(key string, value float64) []string {
+	var properties []string
+	raise := func(limit string, minimum float64) {
+		if c.number(limit, minimum) < minimum {
+			properties = append(properties, property(limit, minimum))
+		}
+	}
+	isJava := c.text("software") == "java"
+	switch {
+	case key == deliveryTimeout && value > c.maxDeliveryTimeout():
+		properties = append(properties, property("transaction.timeout.ms", value))
+	case key == "retry.backoff.ms":
+		raise("retry.backoff.max.ms", value)
+	case key == "request.timeout.ms" && isJava:
+		raise(deliveryTimeout, value+c.number("linger.ms", 5))
+		raise("default.api.timeout.ms", value)
+	case key == "linger.ms" && isJava:
+		raise(deliveryTimeout, value+c.number("request.timeout.ms", 30000))
+	case key == "linger.ms":
+		raise(deliveryTimeout, value+1)
+	case key == "session.timeout.ms" && !isJava:
+		raise("max.poll.interval.ms", value)
+	}
+	return properties
+}
+
+// idempotencePrerequisites returns the properties that must change to enable idempotence.
+func (c *Client) idempotencePrerequisites() []string {
+	var properties []string
+	if c.number("retries", 1) == 0 {
+		properties = append(properties, property("retries", math.MaxInt32))
+	}
+	if c.number(maxInFlight, 5) > 5 {
+		properties = append(properties, property(maxInFlight, 5))
+	}
+	for _, required := range []string{"acks=all", "queuing.strategy=fifo", "queue.buffering.backpressure.threshold=1"} {
+		key, want, _ := strings.Cut(required, "=")
+		if got := c.text(nameOf(key)); got != "" && !strings.EqualFold(got, want) {
+			properties = append(properties, required)
+		}
+	}
+	return properties
+}

@@ -1,0 +1,72 @@
+package rules
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// fileAndReport returns the same client as read from a file and from a live report.
+func fileAndReport(software, text string) []*Client {
+	properties := make(map[string]string)
+	for p := range strings.FieldsSeq(text) {
+		if key, value, ok := strings.Cut(p, "="); ok {
+			properties[key] = value
+		}
+	}
+	report := &pushconfig.Report{Software: software, Kind: KindOf(properties), ClientID: properties["client.id"]}
+	for key, value := range properties {
+		configs, _ := sensitive.Filter(sensitive.Entry{Key: key, Value: value, Type: pushconfig.TypeOf(key)})
+		report.Configs = append(report.Configs, configs...)
+	}
+	return []*Client{FromProperties(properties, software, 0), FromReport(report, false)}
+}
+
+func TestFixesAreAdaptedToTheClient(t *testing.T) {
+	s := builtInSet(t)
+	unprefixed := strings.NewReplacer("producer.override.", "", "consumer.override.", "", "admin.override.", "")
+	for _, tt := range []struct{ software, properties, rule, want string }{
+		{"librdkafka", "transactional.id=a delivery.timeout.ms=5000", "delivery-outlives-a-failover", "delivery.timeout.ms=60000"},
+		{"librdkafka", "transactional.id=a delivery.timeout.ms=5000 transaction.timeout.ms=5000", "delivery-outlives-a-failover", "delivery.timeout.ms=120000 and transaction.timeout.ms=120000"},
+		{"java", "transactional.id=a delivery.timeout.ms=40000", "delivery-outlives-a-failover", "delivery.timeout.ms=120000"},
+		{"java", "request.timeout.ms=1000 delivery.timeout.ms=2000", "patient-requests", "request.timeout.ms=30000 and delivery.timeout.ms=30005"},
+		{"java", "linger.ms=0 request.timeout.ms=60000 delivery.timeout.ms=60000", "batches", "linger.ms=5 and delivery.timeout.ms=60005"},
+		{"java", "client.id=connector-producer-a-0 enable.idempotence=false retries=0", "no-duplicates", "producer.override.enable.idempotence=true and producer.override.retries=2147483647"},
+		{"java", "client.id=connector-dlq-producer-a-0 acks=1", "durable-writes", "producer.override.acks=all"},
+		{"java", "client.id=connector-consumer-a-0 session.timeout.ms=10000", "patient-sessions", "consumer.override.session.timeout.ms=45000"},
+		{"java", "client.id=connector-adminclient-a-0 retry.backoff.ms=1", "no-retry-storms", "admin.override.retry.backoff.ms=100"},
+	} {
+		rule := &s.Rules[slices.IndexFunc(s.Rules, func(r Rule) bool { return r.Name == tt.rule })]
+		for i, c := range fileAndReport(tt.software, tt.properties) {
+			assert.Contains(t, violations(s, c), tt.rule)
+			assert.Equal(t, tt.want, rule.FixFor(c))
+			fixed := fileAndReport(tt.software, tt.properties+" "+unprefixed.Replace(rule.FixFor(c)))[i]
+			assert.NotContains(t, violations(s, fixed), tt.rule)
+		}
+	}
+}
+
+func TestRulesSkipWhatUsersCannotChange(t *testing.T) {
+	const worker = "acks=-1 enable.idempotence=false max.in.flight.requests.per.connection=1 "
+	const both = "retries-outlive-a-failover no-duplicates"
+	s := builtInSet(t)
+	for _, tt := range []struct{ properties, want string }{
+		{worker + "client.id=pipes-statuses retries=0", ""},
+		{worker + "client.id=pipes--offsets delivery.timeout.ms=2147483647", ""},
+		{worker + "client.id=pipes-configs retries=0", "retries-outlive-a-failover"},
+		{worker + "client.id=orders retries=0", both},
+		{worker + "client.id=order-statuses retries=0 max.in.flight.requests.per.connection=5", both},
+		{"auto.offset.reset=latest", ""},
+		{"auto.offset.reset=latest group.id=", ""},
+		{"auto.offset.reset=latest group.id=billing", "no-skipped-records"},
+	} {
+		for _, c := range fileAndReport("java", tt.properties) {
+			assert.Equal(t, tt.want, strings.Join(violations(s, c), " "), tt.properties)
+		}
+	}
+}

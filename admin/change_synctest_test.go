@@ -178,7 +178,7 @@ func TestAConfirmedTrialIsForAllClients(t *testing.T) {
 }
 
 // change makes changes, one after the other.
-func (c *cluster) change(all ...client.Alteration) {
+func (c *cluster) change(all ...admin.Alteration) {
 	c.t.Helper()
 	for _, a := range all {
 		_, err := c.admin.AlterOverrides(c.t.Context(), admin.Change{}, a)

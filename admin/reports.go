@@ -26,7 +26,7 @@ type Reports struct {
 
 // ClientReport is the last report of a client. All of it is a claim of the client, but the
 // time.
-type ClientReport struct { //nolint:revive // client.Report would be taken for pushconfig.Report
+type ClientReport struct {
 	pushconfig.Report
 	// At is when the broker got the report.
 	At time.Time

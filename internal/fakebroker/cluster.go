@@ -69,7 +69,7 @@ func New(opts ...Option) (*Cluster, error) {
 
 // allowTopicCreation is the control function of TopicsOnDemand. Clients ask for the topics of kcfg
 // to find out whether the cluster is set up, so those requests stay as they are.
-func allowTopicCreation(r kmsg.Request) (kmsg.Response, error, bool) { //nolint:revive,staticcheck // kfake's signature
+func allowTopicCreation(r kmsg.Request) (kmsg.Response, error, bool) { //nolint:revive // kfake's signature
 	req := r.(*kmsg.MetadataRequest)
 	req.AllowAutoTopicCreation = !slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool {
 		return t.Topic != nil && strings.Contains(*t.Topic, "_kcfg_")

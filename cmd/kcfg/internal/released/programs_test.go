@@ -3,6 +3,7 @@ package released
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"flag"
 	"io"
 	"os/exec"
@@ -48,7 +49,12 @@ func work(t *testing.T, address string, steps []step, show, shown string) {
 	}
 	for first := range both {
 		for i, s := range steps {
-			kcfg(t, both[(first+i)%2], address, s.args)
+			writer := both[(first+i)%2]
+			if writer == "released" && strings.HasPrefix(s.args, "undo") {
+				// Today's command records the OS user, whom a released command takes for a colleague.
+				s.args += " " + latestChange(t, address)
+			}
+			kcfg(t, writer, address, s.args)
 			for _, c := range clients {
 				c.awaits(t, s.value)
 			}
@@ -59,6 +65,14 @@ func work(t *testing.T, address string, steps []step, show, shown string) {
 			}
 		}
 	}
+}
+
+// latestChange returns the ID of the newest change, as the released command shows it.
+func latestChange(t *testing.T, address string) string {
+	t.Helper()
+	var out struct{ History []struct{ ID json.Number } }
+	require.NoError(t, json.Unmarshal([]byte(kcfg(t, "released", address, "history -o json")), &out))
+	return out.History[0].ID.String()
 }
 
 // kcfg runs the command of one of both, and returns what it prints.

@@ -90,6 +90,7 @@ func (a *app) root() *cobra.Command {
 	}
 	fs := root.PersistentFlags()
 	a.cluster = connect.AddFlags(fs)
+	a.cluster.Warn = a.warn
 	fs.StringVar(&a.prefix, "topics-prefix", "", "use the topics of kcfg whose names begin with this `text`")
 	fs.StringVarP(&a.print.Format, "output", "o", output.Formats()[0], "print a `table`, json or yaml")
 	fs.DurationVar(&a.timeout.length, "timeout", 30*time.Second, "give up after this `time`; the default does not count the time that brokers throttle")

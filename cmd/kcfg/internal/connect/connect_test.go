@@ -7,6 +7,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"math/big"
 	"net"
@@ -24,7 +25,18 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	// No test may let the AWS SDK contact an instance or container metadata service.
+	err := errors.Join(
+		os.Setenv("AWS_EC2_METADATA_DISABLED", "true"),
+		os.Unsetenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"),
+		os.Unsetenv("AWS_CONTAINER_CREDENTIALS_FULL_URI"),
+	)
+	if err != nil {
+		panic(err)
+	}
+	goleak.VerifyTestMain(m)
+}
 
 const (
 	secret      = `hunter2"\`
@@ -173,7 +185,6 @@ func TestWhatIsNotSupportedIsNamed(t *testing.T) {
 		"bootstrap.servers=a:x":            "must be host:port",
 		"security.protocol=hunter2":        "security.protocol",
 		"ssl.engine.factory.class=hunter2": "ssl.engine.factory.class is not supported",
-		"config.providers=file":            "config.providers is not supported",
 		"security.protocol=SASL_SSL":       "sasl.jaas.config",
 		strings.Replace(sasl, "PLAIN", "GSSAPI", 1) + "x required username=a password=hunter2;": "sasl.mechanism: it must be one of PLAIN",
 		sasl + "x required username=a;":                                                                             "a password is missing",
@@ -181,9 +192,9 @@ func TestWhatIsNotSupportedIsNamed(t *testing.T) {
 		sasl + `x required password="hunter2\\t";`:                                                                  "backslash",
 		"security.protocol=SSL\nssl.endpoint.identification.algorithm=LDAPS":                                        "it must be https or empty",
 		"security.protocol=SSL\nssl.truststore.location=no/such/file":                                               `ssl.truststore: unable to read "no/such/file": no such file`,
-		"security.protocol=SSL\nssl.truststore.location=" + file(t, "\xfe\xed\xfe\xed\x00"):                         "keytool -importkeystore",
+		"security.protocol=SSL\nssl.truststore.location=" + file(t, "\xce\xce\xce\xce\x00"):                         "keytool -importkeystore",
 		"security.protocol=SSL\nssl.truststore.certificates=hunter2":                                                "no certificate",
-		"security.protocol=SSL\nssl.keystore.location=" + file(t, "-----BEGIN ENCRYPTED PRIVATE KEY-----\nhunter2"): "openssl pkcs12 -export",
+		"security.protocol=SSL\nssl.keystore.location=" + file(t, "-----BEGIN ENCRYPTED PRIVATE KEY-----\nhunter2"): "ssl.key.password",
 	} {
 		if !strings.Contains(config, "servers") {
 			config += "\nbootstrap.servers=localhost:1"

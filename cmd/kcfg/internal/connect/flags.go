@@ -1,7 +1,6 @@
-// Package connect says how to reach a cluster and log in: by flags, and by a file of
-// properties in the form of Kafka's own tools. What a file asks for and is not supported
-// is an error that names the key: it never connects in another way. No error holds a
-// password.
+// Package connect builds connection and authentication options from flags and from the
+// properties file that Kafka's tools read. An unsupported security setting causes an error or a
+// warning that names the key. Neither contains a password.
 package connect
 
 import (
@@ -26,6 +25,9 @@ type Flags struct {
 	tls                           bool
 	ca, cert, key                 string
 	user, passwordFile, mechanism string
+
+	// Warn, if set, is called by Options and Renewing for each setting that is not honored.
+	Warn func(format string, args ...any)
 }
 
 // AddFlags defines the flags.
@@ -46,12 +48,23 @@ func AddFlags(fs *pflag.FlagSet) *Flags {
 // Options returns what a kgo client needs to connect.
 func (f *Flags) Options() ([]kgo.Opt, error) {
 	l, err := f.login()
+	f.report(l.warnings)
 	return l.opts(), err
+}
+
+func (f *Flags) report(all warnings) {
+	if f.Warn == nil {
+		return
+	}
+	for _, warning := range all {
+		f.Warn("warning: --command-config: %s", warning)
+	}
 }
 
 // login is how to reach a cluster and log in.
 type login struct {
 	properties map[string]string // that it was made of
+	warnings   warnings
 	seeds      []string
 	tls        *tls.Config    // nil for none
 	sasl       sasl.Mechanism // nil for none
@@ -76,10 +89,16 @@ func (f *Flags) login() (l login, err error) {
 			return l, fmt.Errorf("--command-config: %w", err)
 		}
 	}
+	// Resolve first, so that a password from a flag is never treated as a variable.
+	p, err = resolveVariables(p, &l.warnings)
+	if err != nil {
+		return l, fmt.Errorf("--command-config: %w", err)
+	}
 	if err := f.overlay(p); err != nil {
 		return l, err
 	}
-	if l, err = loginOf(p); err != nil && f.config != "" {
+	l, err = loginOf(p, l.warnings)
+	if err != nil && f.config != "" {
 		err = fmt.Errorf("--command-config: %w", err)
 	}
 	return l, err
@@ -137,23 +156,13 @@ func drop(p map[string]string, prefix string) {
 	maps.DeleteFunc(p, func(key, _ string) bool { return strings.HasPrefix(key, prefix) })
 }
 
-// understood are the keys about security that are used here, and those that only matter
-// to mechanisms that are not.
-var understood = regexp.MustCompile(`^(security\.protocol|sasl\.(mechanism|jaas\.config)|sasl\.(kerberos|oauthbearer|login\.(refresh|retry|connect|read))\..*|` +
-	`ssl\.(protocol|enabled\.protocols|endpoint\.identification\.algorithm|key\.password)|ssl\.(truststore|keystore)\..*)$`)
-
-// knownHandler are the Java classes whose work is done here.
-var knownHandler = regexp.MustCompile(`^(org\.apache\.kafka\..*\.OAuthBearerLoginCallbackHandler|software\.amazon\.msk\.auth\.iam\.IAMClientCallbackHandler)$`)
-
 // listener is what brokers write before an address, as in PLAINTEXT://host:9092. Clients ignore it.
 var listener = regexp.MustCompile(`[\w-]+://`)
 
-func loginOf(p map[string]string) (l login, err error) {
-	for _, key := range slices.Sorted(maps.Keys(p)) {
-		security := strings.HasPrefix(key, "ssl.") || strings.HasPrefix(key, "sasl.") || strings.HasPrefix(key, "security.") || key == "config.providers"
-		if security && p[key] != "" && !understood.MatchString(key) && !knownHandler.MatchString(p[key]) {
-			return l, fmt.Errorf("%s is not supported", key)
-		}
+func loginOf(p map[string]string, earlier warnings) (l login, err error) {
+	l.warnings = earlier
+	if err := checkKeys(p, &l.warnings); err != nil {
+		return l, err
 	}
 	l.properties = p
 	if l.seeds = strings.FieldsFunc(listener.ReplaceAllString(p["bootstrap.servers"], ""), func(r rune) bool { return r == ',' || r == ' ' }); len(l.seeds) == 0 {
@@ -164,12 +173,12 @@ func loginOf(p map[string]string) (l login, err error) {
 		return l, fmt.Errorf("security.protocol: it must be %s, %s, %s or %s", plaintext, ssl, saslPlaintext, saslSSL)
 	}
 	if protocol == ssl || protocol == saslSSL {
-		if l.tls, err = tlsConfig(p); err != nil {
+		if l.tls, err = tlsConfig(p, &l.warnings); err != nil {
 			return l, err
 		}
 	}
 	if protocol == saslPlaintext || protocol == saslSSL {
-		if l.sasl, err = mechanism(p); err != nil {
+		if l.sasl, err = mechanism(p, &l.warnings); err != nil {
 			return l, err
 		}
 	}

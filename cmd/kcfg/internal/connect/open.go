@@ -60,7 +60,11 @@ func (e *CredentialsError) Error() string { return e.text }
 func hint(err error) string {
 	_, noTLS := errors.AsType[tls.RecordHeaderError](err)
 	_, untrusted := errors.AsType[x509.UnknownAuthorityError](err)
+	mismatch, wrongHost := errors.AsType[x509.HostnameError](err)
 	switch {
+	case wrongHost && len(mismatch.Certificate.DNSNames) == 0 && len(mismatch.Certificate.IPAddresses) == 0:
+		return " (the broker's certificate has no subject alternative name (SAN) for a host, and unlike Java, kcfg does not fall back to the common name;" +
+			" reissue it with a SAN, or disable host name verification with an empty ssl.endpoint.identification.algorithm in --command-config)"
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
 		return " (wrong user or password?)"
 	case errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):

@@ -18,6 +18,7 @@ import (
 // That needs regular files, since a pipe can be read only once.
 func (f *Flags) Renewing() ([]kgo.Opt, error) {
 	l, err := f.login()
+	f.report(l.warnings)
 	if err != nil || slices.ContainsFunc([]string{f.config, f.ca, f.cert, f.key, f.passwordFile}, isPipe) {
 		return l.opts(), err
 	}

@@ -55,16 +55,19 @@ func (f *Flags) overlayLogin(p map[string]string) error {
 func quoted(s string) string { return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s) + `"` }
 
 // mechanism returns the login of sasl.mechanism and sasl.jaas.config.
-func mechanism(p map[string]string) (sasl.Mechanism, error) {
+func mechanism(p map[string]string, warn *warnings) (sasl.Mechanism, error) {
 	options, err := parseJAAS(p["sasl.jaas.config"])
 	if err != nil {
 		return nil, fmt.Errorf("sasl.jaas.config: %w", err)
+	}
+	if jaas := p["sasl.jaas.config"]; jaas != "" && !standardModule.MatchString(jaas) {
+		warn.add("sasl.jaas.config", "names a custom login module; kcfg uses only its standard options")
 	}
 	name, user, password := p["sasl.mechanism"], options["username"], options["password"]
 	auth := scram.Auth{User: user, Pass: password, IsToken: strings.EqualFold(options["tokenauth"], "true")}
 	switch {
 	case name == oauthBearer:
-		return oauthMechanism(p, options)
+		return oauthMechanism(p, options, warn)
 	case name == mskIAM:
 		return awsMechanism(options)
 	case !slices.Contains(Mechanisms(), name) && len(name)+len(options) > 0:
@@ -78,6 +81,9 @@ func mechanism(p map[string]string) (sasl.Mechanism, error) {
 	}
 	return auth.AsSha512Mechanism(), nil
 }
+
+// standardModule matches the login modules that kcfg implements, and the placeholder of overlayLogin.
+var standardModule = regexp.MustCompile(`^(flags |\S*org\.apache\.kafka\.|software\.amazon\.msk\.)`)
 
 var (
 	jaasForm   = regexp.MustCompile(`(?s)^\s*\S+\s+\w+((?:\s+[\w.-]+\s*=\s*(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"';]+))*)\s*;\s*$`)

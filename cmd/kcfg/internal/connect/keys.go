@@ -1,0 +1,106 @@
+package connect
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// warnings lists the settings that are not honored. It contains keys, never values.
+type warnings []string
+
+func (w *warnings) add(key, problem string) { *w = append(*w, key+" "+problem) }
+
+func anyOf(patterns ...string) *regexp.Regexp {
+	return regexp.MustCompile(`^(?:` + strings.Join(patterns, "|") + `)$`)
+}
+
+var (
+	securityKeys = anyOf(`(ssl|sasl|security)\..*`)
+
+	implementedKeys = anyOf(
+		`security\.protocol`,
+		`ssl\.(protocol|enabled\.protocols|cipher\.suites|endpoint\.identification\.algorithm|key\.password)`,
+		`ssl\.truststore\.(location|password|certificates)`,
+		`ssl\.keystore\.(location|password|key|certificate\.chain)`,
+		`sasl\.(mechanism|jaas\.config)`,
+		`sasl\.login\.((connect|read)\.timeout|retry\.backoff(\.max)?)\.ms`,
+		`sasl\.oauthbearer\.(token\.endpoint\.url|scope|header\.urlencode|client\.credentials\.client\.(id|secret))`,
+	)
+
+	// harmlessKeys apply only to brokers, to Kerberos or to Java's token bookkeeping.
+	harmlessKeys = anyOf(
+		`security\.inter\.broker\.protocol`,
+		`ssl\.(client\.auth|principal\.mapping\.rules|allow\.(dn|san)\.changes)`,
+		`sasl\.(enabled\.mechanisms|mechanism\.(inter\.broker|controller)\.protocol)`,
+		`sasl\.(server|kerberos|login\.refresh)\..*`,
+		`sasl\.oauthbearer\.(scope|sub)\.claim\.name`,
+	)
+
+	// equivalentSettings matches the key=value pairs that select what kcfg does anyway.
+	equivalentSettings = anyOf(
+		`ssl\.(key|trust)store\.type=(?i:JKS|PKCS12|PEM|DER)`,
+		`ssl\.(key|trust)manager\.algorithm=(?i:(Sun)?PKIX|(Sun|NewSun)?X\.?509)`,
+		`ssl\.provider=SunJSSE`,
+		`ssl\.engine\.factory\.class=org\.apache\.kafka\..*\.(Default|CommonNameLogging)SslEngineFactory`,
+		`sasl\.login\.class=org\.apache\.kafka\..*\.(Default|OAuthBearerRefreshing)Login`,
+		`sasl\..*=org\.apache\.kafka\..*(OAuthBearerLogin|SaslClient)CallbackHandler`,
+		`sasl\..*=software\.amazon\.msk\.auth\.iam\.IAMClientCallbackHandler`,
+		`sasl\.oauthbearer\.jwt\.retriever\.class=org\.apache\.kafka\..*\.(Default|ClientCredentials|File)JwtRetriever`,
+		`sasl\.oauthbearer\.jwt\.validator\.class=org\.apache\.kafka\..*\.(Default|Client)JwtValidator`,
+	)
+
+	// pluginKeys replace TLS or authentication with Java code, so kcfg cannot connect as intended.
+	pluginKeys = anyOf(
+		`security\.providers`,
+		`ssl\.engine\.factory\.class`,
+		`sasl\.(login|(login|client)\.callback\.handler)\.class`,
+	)
+)
+
+func supported(key, value string) bool {
+	return value == "" || implementedKeys.MatchString(key) || harmlessKeys.MatchString(key) || equivalentSettings.MatchString(key+"="+value)
+}
+
+// checkKeys rejects Java plugins and warns about all other unsupported security settings.
+func checkKeys(p map[string]string, warn *warnings) error {
+	for _, key := range slices.Sorted(maps.Keys(p)) {
+		if !securityKeys.MatchString(key) || supported(key, p[key]) {
+			continue
+		}
+		if pluginKeys.MatchString(key) {
+			return fmt.Errorf("%s is not supported because kcfg cannot run Java classes; use a file without it", key)
+		}
+		warn.add(key, "is not supported and is ignored")
+	}
+	return nil
+}
+
+// splitList returns the non-empty elements of a comma-separated list.
+func splitList(value string) []string {
+	var elements []string
+	for element := range strings.SplitSeq(value, ",") {
+		element = strings.TrimSpace(element)
+		if element != "" {
+			elements = append(elements, element)
+		}
+	}
+	return elements
+}
+
+// millis returns a property as a duration, or fallback if the property is unset or invalid.
+func millis(p map[string]string, key string, fallback time.Duration, warn *warnings) time.Duration {
+	if p[key] == "" {
+		return fallback
+	}
+	n, err := strconv.ParseInt(p[key], 10, 32)
+	if err != nil || n <= 0 {
+		warn.add(key, "is not a positive 32-bit integer; using "+fallback.String())
+		return fallback
+	}
+	return time.Duration(n) * time.Millisecond
+}

@@ -1,0 +1,129 @@
+package connect
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
+)
+
+const providerPackage = "org.apache.kafka.common.config.provider."
+
+// variable matches ${provider:key} and ${provider:path:key}.
+var variable = regexp.MustCompile(`\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}`)
+
+var errUnresolved = errors.New("variable is undefined or not allowed")
+
+// resolveVariables returns the connection properties with their config provider variables replaced.
+// As in Kafka, replacements are not expanded again, and an unresolved variable is left unchanged.
+func resolveVariables(p map[string]string, warn *warnings) (map[string]string, error) {
+	resolved := make(map[string]string)
+	for _, key := range slices.Sorted(maps.Keys(p)) {
+		if key != "bootstrap.servers" && !securityKeys.MatchString(key) {
+			continue
+		}
+		var replacements []string
+		for _, match := range variable.FindAllStringSubmatch(p[key], -1) {
+			value, err := lookUp(p, match[1], match[2], match[3])
+			switch {
+			case errors.Is(err, errUnresolved):
+				warn.add(key, "contains an unresolved variable, which is used literally; check config.providers and that the variable is defined and allowed")
+			case err != nil:
+				return nil, fmt.Errorf("%s: %w", key, err)
+			default:
+				replacements = append(replacements, match[0], value)
+			}
+		}
+		value := strings.NewReplacer(replacements...).Replace(p[key])
+		resolved[key] = strings.TrimFunc(value, func(r rune) bool { return r <= ' ' })
+	}
+	return resolved, nil
+}
+
+func lookUp(p map[string]string, provider, path, key string) (string, error) {
+	prefix := "config.providers." + provider
+	class := p[prefix+".class"]
+	if class == "" || !slices.Contains(splitList(p["config.providers"]), provider) {
+		return "", errUnresolved
+	}
+	allowed := splitList(p[prefix+".param.allowed.paths"])
+	switch class {
+	case providerPackage + "FileConfigProvider":
+		return lookUpInFile(path, key, allowed)
+	case providerPackage + "DirectoryConfigProvider":
+		return lookUpInDirectory(path, key, allowed)
+	case providerPackage + "EnvVarConfigProvider":
+		if path != "" {
+			return "", errors.New("EnvVarConfigProvider does not accept a path; use ${provider:NAME}")
+		}
+		return lookUpInEnvironment(key, p[prefix+".param.allowlist.pattern"])
+	}
+	return "", fmt.Errorf("%s.class is not supported; use Kafka's FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider", prefix)
+}
+
+func lookUpInFile(path, key string, allowed []string) (string, error) {
+	if path == "" || !pathAllowed(path, allowed) {
+		return "", errUnresolved
+	}
+	values, err := textfile.ReadProperties(path)
+	if err != nil {
+		return "", err
+	}
+	value, ok := values[key]
+	if !ok {
+		return "", errUnresolved
+	}
+	return value, nil
+}
+
+func lookUpInDirectory(dir, name string, allowed []string) (string, error) {
+	if dir == "" || name != filepath.Base(name) || !pathAllowed(dir, allowed) {
+		return "", errUnresolved
+	}
+	value, err := textfile.Read(filepath.Join(dir, name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", errUnresolved
+	}
+	return value, err
+}
+
+func lookUpInEnvironment(name, pattern string) (string, error) {
+	if pattern == "" {
+		pattern = ".*"
+	}
+	allowed, err := regexp.MatchString(`^(?:`+pattern+`)$`, name)
+	if err != nil {
+		return "", errors.New("allowlist.pattern is not a valid RE2 regular expression")
+	}
+	value, ok := os.LookupEnv(name)
+	if !ok || !allowed {
+		return "", errUnresolved
+	}
+	return value, nil
+}
+
+// pathAllowed reports whether path is within allowed.paths. An empty list allows every path.
+func pathAllowed(path string, allowed []string) bool {
+	for _, root := range allowed {
+		relative, err := filepath.Rel(realPath(root), realPath(path))
+		if err == nil && filepath.IsLocal(relative) {
+			return true
+		}
+	}
+	return len(allowed) == 0
+}
+
+func realPath(path string) string {
+	target, err := filepath.EvalSymlinks(path)
+	if err != nil {
+		return path
+	}
+	return target
+}

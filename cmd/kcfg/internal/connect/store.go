@@ -1,0 +1,165 @@
+package connect
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
+)
+
+// trusted returns the certificates of the trust store, nil for the system's.
+func trusted(p map[string]string) (*x509.CertPool, error) {
+	store, isPEM, err := storeOf(p["ssl.truststore.certificates"], p["ssl.truststore.location"])
+	if err != nil || store == nil {
+		return nil, err
+	}
+	pool := x509.NewCertPool()
+	if isPEM {
+		if !pool.AppendCertsFromPEM(store) {
+			return nil, errors.New("it has no certificate")
+		}
+		return pool, nil
+	}
+	decode := pkcs12Trusted
+	if isJKS(store) {
+		decode = jksTrusted
+	}
+	certs, err := decode(store, p["ssl.truststore.password"])
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range certs {
+		pool.AddCert(c)
+	}
+	return pool, nil
+}
+
+// certificates returns the client's own certificate, if it has one.
+func certificates(p map[string]string) ([]tls.Certificate, error) {
+	store, isPEM, err := storeOf(p["ssl.keystore.certificate.chain"]+p["ssl.keystore.key"], p["ssl.keystore.location"])
+	if err != nil || store == nil {
+		return nil, err
+	}
+	password := p["ssl.keystore.password"]
+	switch {
+	case isPEM:
+		return pemKeyPairs(store, p["ssl.key.password"])
+	case isJKS(store):
+		return jksKeyPairs(store, password, cmp.Or(p["ssl.key.password"], password))
+	}
+	return pkcs12KeyPairs(store, password)
+}
+
+// pemKeyPairs returns the certificate chain and the private key, which may be encrypted.
+func pemKeyPairs(store []byte, password string) ([]tls.Certificate, error) {
+	const convert = `convert it with "openssl pkcs8 -topk8 -v2 aes256 -in FILE -out NEW"`
+	if bytes.Contains(store, []byte("4,ENCRYPTED")) {
+		return nil, errors.New("the private key is encrypted in OpenSSL's legacy format; " + convert)
+	}
+	if !bytes.Contains(store, []byte("BEGIN ENCRYPTED PRIVATE KEY")) {
+		cert, err := tls.X509KeyPair(store, store)
+		return []tls.Certificate{cert}, err
+	}
+	if password == "" {
+		return nil, errors.New("the private key is encrypted and ssl.key.password is not set")
+	}
+	keys := pemBlocks(store, "ENCRYPTED PRIVATE KEY")
+	chain := pemBlocks(store, "CERTIFICATE")
+	if len(keys) == 0 || len(chain) == 0 {
+		return nil, errors.New("a valid PEM private key and certificate are required")
+	}
+	key, err := decryptPKCS8(keys[0], chain[0], password)
+	if err != nil && strings.Contains(err.Error(), "supported") { // package pkcs12 does not wrap its NotImplementedError here
+		return nil, errors.New("the encryption algorithm of the private key is not supported; " + convert)
+	}
+	if err != nil {
+		return nil, errKeyPassword
+	}
+	cert, err := tls.X509KeyPair(store, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
+	return []tls.Certificate{cert}, err
+}
+
+var errKeyPassword = errors.New("unable to decrypt the private key; check ssl.key.password")
+
+func pemBlocks(text []byte, blockType string) [][]byte {
+	var blocks [][]byte
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == blockType {
+			blocks = append(blocks, block.Bytes)
+		}
+	}
+	return blocks
+}
+
+// boundary is that of a block of PEM. In a value of several lines that end in backslashes,
+// nothing separates it from the rest.
+var boundary = regexp.MustCompile(`-----(BEGIN|END) [A-Z0-9 ]+-----`)
+
+// storeOf returns the text, or else the file, as PEM, JKS or PKCS12; nil if there is neither.
+// Its type is seen in it.
+func storeOf(text, path string) (store []byte, isPEM bool, err error) {
+	store = []byte(text)
+	if text == "" {
+		if path == "" {
+			return nil, false, nil
+		}
+		if store, err = readStore(path); err != nil {
+			return nil, false, err
+		}
+	}
+	if bytes.HasPrefix(store, []byte{0xce, 0xce, 0xce, 0xce}) {
+		return nil, false, fmt.Errorf("%q is a JCEKS store, which is not supported: convert it with keytool -importkeystore -srckeystore FILE -destkeystore FILE.p12 -deststoretype PKCS12", path)
+	}
+	if isPEM = text != "" || boundary.Match(store); isPEM {
+		store = boundary.ReplaceAll(store, []byte("\n$0\n"))
+	}
+	return store, isPEM, nil
+}
+
+// readStore returns a file of certificates or keys. It makes PEM of DER.
+func readStore(path string) ([]byte, error) {
+	b, err := textfile.Bytes(path, textfile.Small)
+	switch text, _ := textfile.Decode(b); {
+	case err != nil:
+		return nil, err
+	case strings.TrimSpace(text) == "":
+		return nil, fmt.Errorf("%q is empty", path)
+	case boundary.MatchString(text):
+		return []byte(text), nil
+	}
+	if certs, err := x509.ParseCertificates(b); err == nil {
+		var all []byte
+		for _, c := range certs {
+			all = append(all, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
+		}
+		return all, nil
+	}
+	_, notPKCS8 := x509.ParsePKCS8PrivateKey(b)
+	_, notPKCS1 := x509.ParsePKCS1PrivateKey(b)
+	if _, notEC := x509.ParseECPrivateKey(b); notPKCS8 == nil || notPKCS1 == nil || notEC == nil {
+		b = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: b}) // crypto/tls tries each form
+	}
+	return b, nil
+}
+
+// KeyPair reads the files of a certificate and its key.
+func KeyPair(cert, key string) ([]tls.Certificate, error) {
+	chain, err := readStore(cert)
+	private, keyErr := readStore(key)
+	if err := cmp.Or(err, keyErr); err != nil {
+		return nil, err
+	}
+	return certificates(map[string]string{"ssl.keystore.key": string(chain) + string(private)})
+}
+
+// Trusted reads a file of certificates.
+func Trusted(path string) (*x509.CertPool, error) {
+	return trusted(map[string]string{"ssl.truststore.location": path})
+}

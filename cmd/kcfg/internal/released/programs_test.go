@@ -49,12 +49,11 @@ func work(t *testing.T, address string, steps []step, show, shown string) {
 	}
 	for first := range both {
 		for i, s := range steps {
-			writer := both[(first+i)%2]
-			if writer == "released" && strings.HasPrefix(s.args, "undo") {
-				// Today's command records the OS user, whom a released command takes for a colleague.
+			if strings.HasPrefix(s.args, "undo") {
+				// Today's command records the OS user, so each command takes the other for a colleague.
 				s.args += " " + latestChange(t, address)
 			}
-			kcfg(t, writer, address, s.args)
+			kcfg(t, both[(first+i)%2], address, s.args)
 			for _, c := range clients {
 				c.awaits(t, s.value)
 			}

@@ -73,6 +73,9 @@ func TestGeneratedFilesAreJudgedAsByKafkasOwnClasses(t *testing.T) {
 			continue
 		}
 		c, want := f.Clients[0], set.Judge(rules.FromProperties(kafka, java, o.Kind), time.Now()).Verdicts
+		if _, ok := c.Values["group.id"]; !ok {
+			c.Values["group.id"] = kafka["group.id"] // the oracle supplies a group
+		}
 		for i, got := range c.Judge(set, time.Now()).Verdicts {
 			// What Java makes up for an empty client id may pass for a name.
 			if rule := &set.Rules[i]; (c.Line(rule) > 0 || rule.Severity == "error") && (!rule.Requires("client.id") || c.Values["client.id"] != "") {

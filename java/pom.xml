@@ -14,6 +14,7 @@
   <properties>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <maven.compiler.release>8</maven.compiler.release>
+    <kafka.version>2.8.2</kafka.version>
   </properties>
 
   <dependencies>
@@ -21,7 +22,7 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>kafka-clients</artifactId>
-      <version>2.8.2</version>
+      <version>${kafka.version}</version>
       <scope>provided</scope>
     </dependency>
     <dependency>

@@ -13,12 +13,9 @@ import java.util.concurrent.TimeUnit;
 import org.apache.kafka.common.errors.ApiException;
 import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Reports all clients of this process that connect in the same way. Its thread ends with the last of them. */
 final class Cluster {
-    static final Logger LOG = LoggerFactory.getLogger(KcfgReporter.class);
     private static final long FIRST_DELAY_MS = 2_000, RETRY_MS = 30_000, HOUR_MS = 3_600_000, GOODBYE_MS = 500;
     private static final Map<Map<String, Object>, Cluster> ALL = new HashMap<>();
 
@@ -30,7 +27,7 @@ final class Cluster {
 
     // These belong to the thread.
     private Connection connection;
-    private long intervalMs = 300_000, nextVisit = now() + FIRST_DELAY_MS, nextHeader = now(), nextLog = now();
+    private long intervalMs = 300_000, nextVisit = now() + FIRST_DELAY_MS, nextHeader = now();
     private boolean worked, failing;
 
     private Cluster(Map<String, Object> way, Map<String, Object> configs) {
@@ -86,7 +83,7 @@ final class Cluster {
                 step(now() >= due);
             } while (!firstDue.isEmpty() || !listed.isEmpty());
         } catch (InterruptedException e) {
-            LOG.debug("kcfg: the last client was closed");
+            Log.PROCESS.debug("kcfg: the last client was closed");
         } finally {
             if (connection != null)
                 connection.close();
@@ -114,13 +111,15 @@ final class Cluster {
         String prefix = configs.get(KcfgReporter.TOPICS_PREFIX_CONFIG).toString().trim();
         if (connection == null)
             connection = new Connection(configs);
+        else if (failing)
+            connection.reloadCredentials();
         String clusterId = connection.findReports(prefix + "_kcfg_clients");
         if (failing || now() >= nextHeader) {
             nextHeader = now() + HOUR_MS;
             try {
                 intervalMs = connection.readInterval(prefix + "_kcfg_dynamic_configs", intervalMs);
             } catch (IOException | RuntimeException e) {
-                LOG.debug("kcfg: could not read the interval of the cluster", e);
+                Log.PROCESS.debug("kcfg: could not read the interval of the cluster", e);
             }
         }
         boolean all = now() >= nextVisit;
@@ -139,13 +138,10 @@ final class Cluster {
         nextVisit = now() + (mayPass && !failing ? Math.min(RETRY_MS, intervalMs) : mayPass || worked ? intervalMs : HOUR_MS);
         failing = true;
         listed.clear(); // no goodbye would arrive
-        if (now() < nextLog)
-            return;
-        nextLog = now() + HOUR_MS;
         if (notSetUp)
-            LOG.info("kcfg: this cluster does not take part: it has no {}", e.getMessage());
+            Log.PROCESS.info("kcfg: this cluster does not take part: it has no {}", e.getMessage());
         else // the messages of other exceptions may quote the configuration
-            LOG.warn("kcfg: could not report; the clients work on: {}",
+            Log.PROCESS.warn("kcfg: could not report; the clients work on: {}",
                 mayPass || e instanceof ApiException || e instanceof LinkageError ? e.toString() : e.getClass().getName());
     }
 }

@@ -39,8 +39,9 @@ final class Connection {
     private static final Pattern ADDRESS = Pattern.compile("(?:.*//)?\\[?(.+?)]?:(\\d+)");
     private static final Pattern INTERVAL = Pattern.compile("\"intervalMs\":([1-9]\\d{3,7})[,}]");
 
-    private final Selector selector;
+    private final AbstractConfig config;
     private final List<String> seeds;
+    private Selector selector;
     private String broker; // that is connected
     private String clusterId, reports, leader;
     private int partition = -1;
@@ -49,13 +50,30 @@ final class Connection {
     Connection(Map<String, Object> configs) throws ReflectiveOperationException {
         Map<String, Object> resolved = new HashMap<>(configs);
         resolved.remove("config.providers");
-        AbstractConfig config = new AbstractConfig(AdminClientConfig.configDef(), resolved, false);
+        config = new AbstractConfig(AdminClientConfig.configDef(), resolved, false);
         seeds = new ArrayList<>(config.getList("bootstrap.servers"));
+        selector = newSelector();
+    }
+
+    /** Replaces the selector, which holds the key store and trust store as they were when it was created. */
+    void reloadCredentials() {
+        try {
+            Selector replacement = newSelector();
+            disconnect();
+            selector.close();
+            selector = replacement;
+        } catch (ReflectiveOperationException e) {
+            // Some applications delete their key store after startup. The loaded certificate may still be valid.
+            Log.PROCESS.debug("kcfg: could not reload the credentials; keeping the previous ones");
+        }
+    }
+
+    private Selector newSelector() throws ReflectiveOperationException {
         // Both take a LogContext, whose package depends on the version of Kafka.
         Method create = Arrays.stream(ClientUtils.class.getMethods()).filter(m -> m.getName().equals("createChannelBuilder"))
             .findAny().orElseThrow(NoSuchMethodException::new);
         Object log = create.getParameterTypes()[2].getConstructor(String.class).newInstance("kcfg: ");
-        selector = Selector.class.getConstructor(int.class, long.class, Metrics.class, Time.class, String.class, Map.class, boolean.class, ChannelBuilder.class, log.getClass())
+        return Selector.class.getConstructor(int.class, long.class, Metrics.class, Time.class, String.class, Map.class, boolean.class, ChannelBuilder.class, log.getClass())
             .newInstance(MAX_RESPONSE, -1L, new Metrics(), Time.SYSTEM, "kcfg", Collections.emptyMap(), false, create.invoke(null, config, Time.SYSTEM, log), log);
     }
 

@@ -1,8 +1,11 @@
 package io.github.kcfg;
 
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.WeakHashMap;
 
 import org.apache.kafka.clients.admin.AdminClientConfig;
 import org.apache.kafka.common.metrics.JmxReporter;
@@ -25,6 +28,10 @@ public final class KcfgReporter implements MetricsReporter {
     /** The name under which operators see the client, at most 200 bytes. The default is derived from the client ID. */
     public static final String APPLICATION_NAME_CONFIG = "kcfg.application.name";
 
+    /** Kafka passes the same context to all reporters of a client, so a repeated context means a repeated list entry. */
+    private static final Set<MetricsContext> CONTEXTS = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
+
+    private boolean started;
     private Map<String, Object> configs;
     private MetricsReporter jmx;
     private volatile Report report;
@@ -38,22 +45,42 @@ public final class KcfgReporter implements MetricsReporter {
             configs.put(TOPICS_PREFIX_CONFIG, System.getenv().getOrDefault("KCFG_TOPICS_PREFIX", ""));
         // From Kafka 4 on JMX is the default of this list. Naming only this class must not switch it off.
         String key = AdminClientConfig.METRIC_REPORTER_CLASSES_CONFIG;
-        if (!String.valueOf(configs.get(key)).contains(",")
+        if (listsOnlyThisClass(configs.get(key))
                 && String.valueOf(AdminClientConfig.configDef().defaultValues().get(key)).contains("JmxReporter")) {
             jmx = new JmxReporter();
             jmx.configure(originals);
         }
     }
 
+    private static boolean listsOnlyThisClass(Object reporters) {
+        for (String entry : Report.text(reporters).split(",")) {
+            String name = entry.trim();
+            if (!name.isEmpty() && !name.equals(KcfgReporter.class.getName()))
+                return false;
+        }
+        return true;
+    }
+
     @Override
     public void contextChange(MetricsContext context) {
+        if (!started) {
+            started = true;
+            if (CONTEXTS.add(context))
+                startReporting(context);
+            else
+                jmx = null; // the first instance registers the MBeans
+        }
         if (jmx != null)
             jmx.contextChange(context);
+    }
+
+    private void startReporting(MetricsContext context) {
         try {
-            if (report == null && (report = Report.of(context.contextLabels().get(MetricsContext.NAMESPACE), configs)) != null)
+            report = Report.of(context.contextLabels().get(MetricsContext.NAMESPACE), configs);
+            if (report != null)
                 cluster = Cluster.join(configs, report);
         } catch (RuntimeException | LinkageError | OutOfMemoryError e) { // the last is for a thread that cannot start
-            Cluster.LOG.warn("kcfg: this client is not reported: {}", e.getClass().getName());
+            Log.PROCESS.warn("kcfg: this client is not reported: {}", e.getClass().getName());
         }
     }
 
@@ -67,8 +94,8 @@ public final class KcfgReporter implements MetricsReporter {
     public void metricChange(KafkaMetric metric) {
         if (jmx != null)
             jmx.metricChange(metric);
-        if (report != null && metric.metricName().group().startsWith("consumer-share"))
-            report.kind = "share"; // it has the namespace of a consumer
+        if (report != null)
+            report.observe(metric.metricName());
     }
 
     @Override

@@ -31,7 +31,7 @@ final class MainClass {
                 return startClass(loader);
             return name.matches("[\\p{L}\\w.$]+") ? name : "";
         } catch (IOException | SecurityException e) {
-            Cluster.LOG.debug("kcfg: cannot read the main class", e);
+            Log.PROCESS.debug("kcfg: cannot read the main class", e);
             return "";
         }
     }

@@ -6,6 +6,7 @@ import java.net.InetAddress;
 import java.net.URL;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.LinkedList;
@@ -24,6 +25,7 @@ import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.AdminClientConfig;
 import org.apache.kafka.clients.consumer.ConsumerConfig;
 import org.apache.kafka.clients.producer.ProducerConfig;
+import org.apache.kafka.common.MetricName;
 import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.common.config.types.Password;
 
@@ -39,7 +41,8 @@ final class Report {
     private static final Pattern JAAS_OPTION = Pattern.compile("([\\w.-]+)\\s*=\\s*(\"(?:[^\"\\\\]|\\\\.)*+\"|'(?:[^'\\\\]|\\\\.)*+'|[^\\s;]+)");
 
     final String instance = UUID.randomUUID().toString();
-    volatile String kind;
+    private volatile String kind;
+    private volatile boolean asyncConsumer;
     private final Instant since = Instant.now();
     private final Map<String, Object> configs;
     private final LinkedList<String> offsets = new LinkedList<>(); // of the last reports in the partition
@@ -54,6 +57,14 @@ final class Report {
     /** Returns null for the namespace of what is no client, such as Streams itself or a Connect worker. */
     static Report of(String namespace, Map<String, Object> configs) {
         return String.valueOf(namespace).matches("kafka.(producer|consumer|admin.client)") ? new Report(namespace.split("\\.")[1], configs) : null;
+    }
+
+    /** Learns the consumer's implementation from its metrics, because the configuration does not show it. */
+    void observe(MetricName metric) {
+        if (metric.group().startsWith("consumer-share"))
+            kind = "share";
+        if (metric.name().equals("application-event-queue-size"))
+            asyncConsumer = true;
     }
 
     private static boolean mayLeave(String value) {
@@ -90,30 +101,45 @@ final class Report {
     }
 
     String json(String clusterId, long intervalMs) throws IOException {
-        if (fixed == null)
-            fixed = describe();
-        return "{\"version\":1,\"cluster\":\"" + clusterId + "\",\"intervalMs\":" + intervalMs + fixed + "}";
-    }
-
-    private String describe() throws IOException {
+        // A slow constructor may register its metrics after the first report, so the kind and values are not cached.
         ConfigDef def = kind.equals("producer") ? ProducerConfig.configDef() : kind.equals("admin") ? AdminClientConfig.configDef() : ConsumerConfig.configDef();
         Map<String, String> values = values(def);
-        String foreign = kind.equals("share") ? NO_SHARE_KEYS : "consumer".equalsIgnoreCase(values.get("group.protocol")) ? "share\\..*|" + CLASSIC_KEYS : "share\\..*";
+        if (fixed == null)
+            fixed = identity(values);
+        return "{\"version\":1,\"cluster\":\"" + clusterId + "\",\"intervalMs\":" + intervalMs + member("kind", kind) + fixed
+            + ",\"configs\":" + entries(def, values) + "}";
+    }
+
+    /** Returns a pattern for the keys that this client ignores. */
+    private String unusedKeys(String groupProtocol) {
+        if (kind.equals("share"))
+            return NO_SHARE_KEYS;
+        if (!groupProtocol.matches("(?i)consumer|streams"))
+            return "share\\..*";
+        return "share\\..*|" + CLASSIC_KEYS;
+    }
+
+    private String entries(ConfigDef def, Map<String, String> values) {
+        String unused = unusedKeys(values.getOrDefault("group.protocol", "classic"));
         StringJoiner entries = new StringJoiner(",", "[", "]");
         values.forEach((name, value) -> {
             ConfigDef.ConfigKey key = def.configKeys().get(name);
-            if (!name.matches(foreign) && mayLeave(name, value))
+            if (!name.matches(unused) && mayLeave(name, value))
                 entries.add("{\"key\":\"" + name + "\",\"value\":" + quote(value) + ",\"type\":" + key.type.ordinal() + ",\"isDefault\":" + value.equals(text(key.defaultValue)) + "}");
         });
+        return entries.toString();
+    }
+
+    private String identity(Map<String, String> values) throws IOException {
         Properties kafka = new Properties();
         try (InputStream in = ConfigDef.class.getResourceAsStream("/kafka/kafka-version.properties")) {
             if (in != null)
                 kafka.load(in);
         }
-        return member("instance", instance) + member("kind", kind) + names(values) + member("application", application(Report.class.getClassLoader()))
+        return member("instance", instance) + names(values) + member("application", application(Report.class.getClassLoader()))
             + optionalName("applicationName", text(configs.get(KcfgReporter.APPLICATION_NAME_CONFIG)))
             + optionalName("mainClass", MainClass.find())
-            + ",\"software\":\"apache-kafka-java/" + kafka.getProperty("version", "unknown") + "\",\"since\":\"" + since + "\",\"configs\":" + entries;
+            + ",\"software\":\"apache-kafka-java/" + kafka.getProperty("version", "unknown") + "\",\"since\":\"" + since + "\"";
     }
 
     /** Returns the values in use, of the keys that may leave. */
@@ -126,16 +152,37 @@ final class Report {
             derive(values, "reconnect.backoff.max.ms", values.get("reconnect.backoff.ms"));
         if ("".equals(values.get("group.id")))
             derive(values, "enable.auto.commit", "false");
-        if (kind.equals("producer")) {
-            values.replace("acks", "-1", "all");
-            if (!values.get("transactional.id").isEmpty())
-                derive(values, "enable.idempotence", "true");
-            if (values.get("enable.idempotence").equals("true"))
-                derive(values, "acks", "all");
-            if (!values.get("acks").equals("all") || values.get("retries").equals("0") || Integer.parseInt(values.get("max.in.flight.requests.per.connection")) > 5)
-                derive(values, "enable.idempotence", "false");
-        }
+        // With group.protocol=streams, Streams creates the asynchronous consumer directly and configures it as "classic".
+        if (asyncConsumer && "classic".equalsIgnoreCase(values.get("group.protocol")))
+            values.put("group.protocol", "streams");
+        if (kind.equals("producer"))
+            deriveProducerValues(values);
         return values;
+    }
+
+    private void deriveProducerValues(Map<String, String> values) {
+        values.replace("acks", "-1", "all");
+        if (!values.get("transactional.id").isEmpty())
+            derive(values, "enable.idempotence", "true");
+        else if (idempotenceIsOptIn())
+            derive(values, "enable.idempotence", "false");
+        if (values.get("enable.idempotence").equals("true"))
+            derive(values, "acks", "all");
+        if (!values.get("acks").equals("all") || values.get("retries").equals("0") || Integer.parseInt(values.get("max.in.flight.requests.per.connection")) > 5)
+            derive(values, "enable.idempotence", "false");
+
+        long lingerMs = Math.min(Long.parseLong(values.get("linger.ms")), Integer.MAX_VALUE);
+        long attemptMs = Math.min(lingerMs + Long.parseLong(values.get("request.timeout.ms")), Integer.MAX_VALUE);
+        if (attemptMs > Long.parseLong(values.get("delivery.timeout.ms")))
+            derive(values, "delivery.timeout.ms", Long.toString(attemptMs));
+    }
+
+    /**
+     * Kafka 3.0.0 and 3.1.0 ignore their default of enable.idempotence=true (KAFKA-13598). The fix removed
+     * this method, which also identifies vendors' builds with other version numbers.
+     */
+    private static boolean idempotenceIsOptIn() {
+        return Arrays.stream(ProducerConfig.class.getDeclaredMethods()).anyMatch(method -> method.getName().equals("maybeOverrideEnableIdempotence"));
     }
 
     /** Sets what the client sets itself unless the application does. */
@@ -144,7 +191,7 @@ final class Report {
             values.replace(key, value);
     }
 
-    private static String text(Object value) {
+    static String text(Object value) {
         if (value instanceof List)
             return ((List<?>) value).stream().map(Report::text).collect(Collectors.joining(","));
         return value instanceof Class ? ((Class<?>) value).getName() : value == null ? "" : value.toString().trim();
@@ -162,7 +209,7 @@ final class Report {
         if (name.getBytes(StandardCharsets.UTF_8).length > MAX_NAME_BYTES)
             reason = "value is longer than " + MAX_NAME_BYTES + " bytes";
         if (reason != null) {
-            Cluster.LOG.warn("kcfg: {} is not reported: {}", field, reason);
+            Log.PROCESS.warn("kcfg: {} is not reported: {}", field, reason);
             return "";
         }
         return "," + quote(field) + ":" + quote(name);
@@ -221,7 +268,7 @@ final class Report {
                 if (start != null)
                     return (mayLeave(title) ? title : start) + (mayLeave(version) ? "@v" + version : "");
             } catch (IOException e) {
-                Cluster.LOG.debug("kcfg: skipped a manifest", e);
+                Log.PROCESS.debug("kcfg: skipped a manifest", e);
             }
         return System.getProperty("sun.java.command", "").split(" ")[0].replaceAll(".*[/\\\\]|\\.jar$", "");
     }

@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
@@ -53,18 +51,16 @@ func (a *Client) Restore(ctx context.Context, c Change, b Backup) (restored Over
 		return restored, ErrHasOverrides
 	}
 	restored, err = a.writeBackup(ctx, Change{By: c.By, Reason: c.Reason, ValidateOnly: true}, b)
-	if err != nil || c.ValidateOnly {
+	if err != nil {
 		return restored, err
 	}
-	if _, err := a.ensure(ctx, overridesTopic(a.o.names.Overrides), b.Replicas); err != nil {
-		return restored, fmt.Errorf("topic %s: %w", a.o.names.Overrides, err)
+	if c.ValidateOnly {
+		return restored, a.checkTransactions(ctx)
 	}
-	for range 5 { // busy brokers learn about a new topic late
+	_, err = a.ensureOverrides(ctx, b.Replicas, func() (err error) {
 		restored, err = a.writeBackup(ctx, c, b)
-		if !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			break
-		}
-	}
+		return err
+	})
 	return restored, err
 }
 

@@ -8,8 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
 )
@@ -86,23 +84,18 @@ func (a *Client) Setup(ctx context.Context, s Setup) (r SetupResult, err error) 
 	}
 	s.change(&h)
 	names := a.o.names
-	topics := []topicPlan{reportsTopic(names.Reports, h.Interval()), overridesTopic(names.Overrides)}
 	if s.ReportsOnly {
-		names.Overrides, topics, r.StillChangeable = "", topics[:1], h.Version != 0
+		names.Overrides = ""
+		r.StillChangeable = h.Version != 0
 	}
-	for _, t := range topics {
-		result, err := a.ensure(ctx, t, s.Replicas)
-		if err == nil || result.Created || len(result.Settings) > 0 {
-			r.Topics = append(r.Topics, result)
-		}
-		if err != nil {
-			return r, fmt.Errorf("topic %s: %w", t.name, err)
-		}
-	}
-	for tries := 5; tries > 0 && !s.ReportsOnly; tries-- { // busy brokers learn late of a new topic
-		if _, err = a.header(ctx, Change{}, s.change); !errors.Is(err, kerr.UnknownTopicOrPartition) {
-			break
-		}
+	topic, err := a.ensure(ctx, reportsTopic(names.Reports, h.Interval()), s.Replicas)
+	r.addTopic(topic, err)
+	if err == nil && !s.ReportsOnly {
+		topic, err = a.ensureOverrides(ctx, s.Replicas, func() error {
+			_, err := a.header(ctx, Change{}, s.change)
+			return err
+		})
+		r.addTopic(topic, err)
 	}
 	if err != nil {
 		return r, err
@@ -116,6 +109,13 @@ func (a *Client) Setup(ctx context.Context, s Setup) (r SetupResult, err error) 
 		r.ACLsApplied = err == nil
 	}
 	return r, err
+}
+
+// addTopic records a topic, unless its setup failed without changing it.
+func (r *SetupResult) addTopic(topic TopicResult, err error) {
+	if err == nil || topic.Created || len(topic.Settings) > 0 {
+		r.Topics = append(r.Topics, topic)
+	}
 }
 
 func (s Setup) check() error {

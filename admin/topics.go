@@ -13,11 +13,46 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
-// ErrNoOverrides is in the error of Setup on a cluster that does not give the topic of the
-// overrides compaction and the brokers' append time. Setup.ReportsOnly works there.
+// ErrNoOverrides is returned by Setup and Restore if the cluster lacks transactions, or does not
+// give the overrides topic compaction and LogAppendTime. Setup.ReportsOnly works on such a cluster.
 var ErrNoOverrides = errors.New("this cluster cannot keep overrides")
+
+// checkTransactions fails if the cluster does not offer the requests that write overrides.
+func (a *Client) checkTransactions(ctx context.Context) error {
+	if control.Lacks(ctx, a.cl, kmsg.FindCoordinator, kmsg.InitProducerID, kmsg.AddPartitionsToTxn, kmsg.EndTxn) {
+		return fmt.Errorf("%w: %w", ErrNoOverrides, control.ErrNoTransactions)
+	}
+	return nil
+}
+
+// ensureOverrides creates or updates the overrides topic, and then calls write to store its header.
+func (a *Client) ensureOverrides(ctx context.Context, replicas int16, write func() error) (TopicResult, error) {
+	if err := a.checkTransactions(ctx); err != nil {
+		return TopicResult{}, err
+	}
+	r, err := a.ensure(ctx, overridesTopic(a.o.names.Overrides), replicas)
+	if err == nil {
+		for range 5 { // busy brokers learn about a new topic late
+			err = write()
+			if !errors.Is(err, kerr.UnknownTopicOrPartition) {
+				break
+			}
+		}
+	}
+	if errors.Is(err, control.ErrNoTransactions) {
+		err = fmt.Errorf("%w: %w", ErrNoOverrides, err)
+	}
+	if r.Created && errors.Is(err, ErrNoOverrides) { // clients would keep polling the unusable topic
+		if _, failed := kadm.NewClient(a.cl).DeleteTopic(ctx, r.Name); failed != nil {
+			return r, fmt.Errorf("%w; the unused topic %s could not be deleted, so delete it manually", err, r.Name)
+		}
+		return TopicResult{}, err
+	}
+	return r, err
+}
 
 // ensure makes a topic, and sets what has another value as far as the cluster allows.
 func (a *Client) ensure(ctx context.Context, t topicPlan, replicas int16) (r TopicResult, err error) {
@@ -39,15 +74,32 @@ func (a *Client) ensure(ctx context.Context, t topicPlan, replicas int16) (r Top
 	if err == nil {
 		err = a.adjust(ctx, t, has, &r)
 	}
-	if r.Created && errors.Is(err, ErrNoOverrides) { // clients would look into it in vain
-		_, failed := adm.DeleteTopic(ctx, t.name)
-		r.Created = failed != nil
+	if err != nil {
+		return r, fmt.Errorf("topic %s: %w", t.name, err)
 	}
-	return r, err
+	return r, nil
 }
 
+// checkExists returns kerr.UnknownTopicOrPartition for a missing topic, and never auto-creates it.
+func (a *Client) checkExists(ctx context.Context, topic string) error {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	resp, err := req.RequestWith(ctx, a.cl)
+	if err != nil {
+		return err
+	}
+	if len(resp.Topics) == 0 {
+		return kerr.UnknownTopicOrPartition
+	}
+	return refused(kerr.ErrorForCode(resp.Topics[0].ErrorCode), "", "Describe", "topic "+strconv.QuoteToASCII(topic))
+}
+
+// settingsOf returns a nil map if the topic exists and the cluster does not support DescribeConfigs.
 func (a *Client) settingsOf(ctx context.Context, topic string) (map[string]string, error) {
 	described, err := a.DescribeConfigs(ctx, Resource{kmsg.ConfigResourceTypeTopic, topic})
+	if control.Unsupported(ctx, a.cl, kmsg.DescribeConfigs, err) {
+		return nil, a.checkExists(ctx, topic)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -83,6 +135,9 @@ func (a *Client) create(ctx context.Context, t *topicPlan, replicas int16) error
 		})
 		resp, err = adm.CreateTopic(ctx, t.partitions, replicas, configs, t.name)
 	}
+	if control.Unsupported(ctx, a.cl, kmsg.CreateTopics, err) {
+		return fmt.Errorf("the cluster does not support CreateTopics; create the topic with the service's own tools (partitions: %d) and try again: %w", t.partitions, err)
+	}
 	return refused(err, resp.ErrMessage, "Create", "topic "+strconv.QuoteToASCII(t.name))
 }
 
@@ -92,7 +147,12 @@ func (a *Client) adjust(ctx context.Context, t topicPlan, has map[string]string,
 		if has[w.key] == w.value {
 			continue
 		}
-		switch why, err := a.set(ctx, t.name, w); {
+		why := "the cluster cannot confirm it without DescribeConfigs"
+		var err error
+		if has != nil {
+			why, err = a.set(ctx, t.name, w)
+		}
+		switch {
 		case err != nil:
 			return err
 		case why == "":
@@ -114,6 +174,9 @@ func (a *Client) set(ctx context.Context, topic string, w wish) (why string, err
 			return "", err
 		}
 		return "this user may not set it", nil
+	}
+	if control.Unsupported(ctx, a.cl, kmsg.IncrementalAlterConfigs, err) {
+		return "the cluster does not support IncrementalAlterConfigs", nil
 	}
 	if cfgerrors.Final(err) {
 		return "the cluster refuses it", nil

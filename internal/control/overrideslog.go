@@ -26,6 +26,9 @@ type overridesLog struct {
 	topic   [16]byte // its id
 	user    string   // whose overrides are kept, if not all are
 
+	recreated    bool // this reader has seen the topic with another ID
+	headerCopied bool // the header was written outside a transaction, which kcfg never does
+
 	next   int64
 	header *dynconfig.Header
 	last   map[dynconfig.Target]dynconfig.Override
@@ -60,7 +63,7 @@ func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, clust
 			if err != nil {
 				return err
 			}
-			*l = overridesLog{cluster: l.cluster, topic: l.topic, user: l.user, next: start, skips: l.skips}
+			*l = overridesLog{cluster: l.cluster, topic: l.topic, user: l.user, recreated: l.recreated, next: start, skips: l.skips}
 			continue
 		}
 		if err != nil {
@@ -88,6 +91,7 @@ func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, clust
 					}
 				}
 				l.header = h
+				l.headerCopied = !r.Attrs.IsTransactional()
 				l.changed = appendTime(r)
 				if wanted == nil {
 					l.note(r, dynconfig.Event{By: h.By, Reason: h.Reason, Header: h})
@@ -168,12 +172,23 @@ func (l *overridesLog) valid(t *topic, cluster string) error {
 		reason = "it has no header: " + restoreOrSetup
 	case h.Cluster != cluster:
 		reason = "it was set up for another cluster: delete it, then " + restoreOrSetup
-	case t.id != [16]byte{} && h.TopicID != t.idText(): // kgo.MaxVersions may leave out the id
+	case !l.headerBelongsTo(t):
 		reason = "it was made again since it was set up: " + restoreOrSetup
 	default:
 		return nil
 	}
 	return &cfgerrors.NotSetUpError{Topic: t.name, Reason: reason}
+}
+
+// headerBelongsTo reports whether the header was written for t, and not for an earlier topic of that name.
+func (l *overridesLog) headerBelongsTo(t *topic) bool {
+	switch {
+	case t.idText() == "": // old brokers, or kgo.MaxVersions
+		return true
+	case l.header.TopicID == "": // set up before an upgrade gave the topic an ID
+		return !l.recreated && !l.headerCopied
+	}
+	return l.header.TopicID == t.idText()
 }
 
 // all returns the overrides, sorted by entity and key.

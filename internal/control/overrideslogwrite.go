@@ -25,6 +25,9 @@ const (
 // ErrBusy is returned for a change that another one came before: read the log again.
 var ErrBusy = errors.New("another operator changes overrides at the same time")
 
+// ErrNoTransactions is returned if the cluster rejects a transaction as unsupported.
+var ErrNoTransactions = errors.New("transactions are not supported")
+
 // write appends records in a transaction, if the log still ends where it was read to. The
 // transactional id is the name of the topic. So the next writer that starts ends a
 // transaction that is still open, and only one of two can commit.
@@ -107,6 +110,8 @@ func (t *topic) unwritten(request string, err error) error {
 		return nil
 	case slices.Contains([]*kerr.Error{kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidTxnState, kerr.ConcurrentTransactions}, code):
 		return t.failed(request, ErrBusy)
+	case code == kerr.UnsupportedVersion, code == kerr.UnsupportedForMessageFormat, code == kerr.InvalidRequest:
+		return fmt.Errorf("%w: %w", ErrNoTransactions, t.refused(request, "Write", code.Code))
 	case code == kerr.TransactionalIDAuthorizationFailed:
 		return cfgerrors.WithOperation(cfgerrors.FromCode(code.Code, ""), "Write", "transactional id "+t.name)
 	}

@@ -51,7 +51,8 @@ func (v *Visit) readOverrides(ctx context.Context, wanted func(dynconfig.Entity,
 		return err
 	}
 	if l.cluster != v.Cluster() || l.topic != t.id {
-		*l = overridesLog{cluster: v.Cluster(), topic: t.id, user: l.user}
+		recreated := l.cluster == v.Cluster() && l.topic != [16]byte{} && t.id != [16]byte{}
+		*l = overridesLog{cluster: v.Cluster(), topic: t.id, user: l.user, recreated: recreated}
 	}
 	err = l.read(ctx, to, t, v.Cluster(), wanted)
 	if l.header != nil {

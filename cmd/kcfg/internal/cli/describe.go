@@ -45,6 +45,9 @@ func (a *app) describeVerb() *cobra.Command {
 			}
 			return a.connected(cmd.Context(), func(ctx context.Context, s session) error {
 				d, err := s.describe(ctx, t, all)
+				if d.noQuotas {
+					a.warn("quotas are not shown: %v", errNoQuotas)
+				}
 				if err != nil && len(d.Configs) == 0 {
 					return err
 				}
@@ -69,6 +72,7 @@ type description struct {
 
 	Suspension *admin.Suspension `json:"suspension,omitempty"`
 	notSetUp   bool
+	noQuotas   bool
 }
 
 func (d *description) table(out *output.Table, t target) {
@@ -111,6 +115,10 @@ func (s session) describe(ctx context.Context, t target, all bool) (d descriptio
 		return d, err
 	}
 	quotas, quotasErr := s.quotas(ctx, t)
+	if errors.Is(quotasErr, errNoQuotas) && t[0].Type != "ip" { // an IP address has only quotas
+		d.noQuotas = true
+		quotasErr = nil
+	}
 	overrides, err := s.Overrides(ctx)
 	if missing, is := errors.AsType[*cfgerrors.NotSetUpError](err); is && missing.Missing {
 		d.notSetUp, err = t[0].Type != "ip", nil // any Kafka has quotas

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
@@ -19,6 +20,8 @@ var (
 	clientQuotas = [...]string{"consumer_byte_rate", "controller_mutation_rate", "producer_byte_rate", "request_percentage"}
 	ipQuotas     = [...]string{"connection_creation_rate"}
 )
+
+var errNoQuotas = errors.New("this cluster does not support the quota API")
 
 func isQuota(t target, key string) bool {
 	if t[0].Type == "ip" {
@@ -39,6 +42,9 @@ func (s session) quotas(ctx context.Context, t target) ([]setting, error) {
 		}
 	}
 	got, err := s.kafka.DescribeClientQuotas(ctx, false, ask)
+	if err != nil && s.lacksQuotas(ctx, err) {
+		return nil, errNoQuotas
+	}
 	if err != nil {
 		return nil, fmt.Errorf("quotas: %w", err)
 	}
@@ -56,6 +62,23 @@ func (s session) quotas(ctx context.Context, t target) ([]setting, error) {
 		}
 	}
 	return out, nil
+}
+
+// lacksQuotas reports whether DescribeClientQuotas failed because the cluster does not implement it.
+func (s session) lacksQuotas(ctx context.Context, err error) bool {
+	if errors.Is(err, kerr.UnsupportedVersion) {
+		return true
+	}
+	brokers, _ := s.kafka.ApiVersions(ctx) // without an answer, the caller reports err
+	for _, broker := range brokers {
+		if broker.Err != nil {
+			continue
+		}
+		if _, offered := broker.KeyMaxVersion(kmsg.DescribeClientQuotas.Int16()); !offered {
+			return true
+		}
+	}
+	return false
 }
 
 func (s session) alterQuotas(ctx context.Context, t target, changes []change, validateOnly bool) error {

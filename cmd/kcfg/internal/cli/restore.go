@@ -98,7 +98,7 @@ func (a *app) planRestore(ctx context.Context, s session, c *consent, set *rules
 		err = fmt.Errorf(`%w; run "kcfg apply" to change them`, err)
 	}
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, offerReportsOnly(err)
 	}
 	if backup.Interval == 0 {
 		a.warn("the file has no interval, so clients will poll every %v; for an older file, pass --interval, --name and, if needed, --suspended", restored.Header.Interval())
@@ -118,6 +118,6 @@ func (a *app) planRestore(ctx context.Context, s session, c *consent, set *rules
 	}
 	return p, func(ctx context.Context) error {
 		_, err := s.Restore(ctx, admin.Change{By: a.operator(restored.User), Reason: c.reason}, backup)
-		return err
+		return offerReportsOnly(err)
 	}, err
 }

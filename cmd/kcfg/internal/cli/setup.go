@@ -52,9 +52,7 @@ func (a *app) setupVerb() *cobra.Command {
 					a.warn("the topics take over from the RPCs: set the %s of the RPCs again", count(len(was.All), "override"))
 				}
 				done, err := s.Setup(ctx, plan)
-				if errors.Is(err, admin.ErrNoOverrides) {
-					err = fmt.Errorf("%w. kcfg setup --reports-only works without them", err)
-				}
+				err = offerReportsOnly(err)
 				a.warnOfFirst(ctx, s, done.ACLs, done.FirstACLs, plan.FirstACLs)
 				if done.StillChangeable {
 					a.warn("clients can still be changed, and overrides still hold: this cluster has their topic. To end that, run kcfg suspend --watch and then delete the topic %s_kcfg_dynamic_configs", a.prefix)
@@ -87,6 +85,14 @@ func (a *app) setupVerb() *cobra.Command {
 	fs.BoolVar(&plan.ApplyACLs, "apply-acls", false, "give them their rights instead of printing the commands")
 	forceFlag(fs, &plan.FirstACLs)
 	return cmd
+}
+
+// offerReportsOnly adds the next step to the error of a cluster that cannot store overrides.
+func offerReportsOnly(err error) error {
+	if errors.Is(err, admin.ErrNoOverrides) {
+		return fmt.Errorf(`%w; run "kcfg setup --reports-only" to use reports without overrides`, err)
+	}
+	return err
 }
 
 // printClientDelay explains why clients do not appear as soon as their topics and ACLs exist.

@@ -1,0 +1,112 @@
+package admin_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+func clusterWithout(t *testing.T, key kmsg.Key) *cluster {
+	t.Helper()
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(key.Int16(), -1)
+	return newCluster(t, kfake.MaxVersions(versions))
+}
+
+func assertOnlyReportsWork(t *testing.T, c *cluster) {
+	t.Helper()
+	a := adminOf(t, c.client())
+	_, err := a.Setup(t.Context(), admin.Setup{})
+	require.ErrorIs(t, err, admin.ErrNoOverrides)
+	assert.Nil(t, c.TopicInfo(overridesTopic))
+	_, err = a.Restore(t.Context(), admin.Change{}, admin.Backup{Cluster: "kfake"})
+	require.ErrorIs(t, err, admin.ErrNoOverrides)
+	assert.Nil(t, c.TopicInfo(overridesTopic))
+	_, err = a.Setup(t.Context(), admin.Setup{ReportsOnly: true})
+	require.NoError(t, err)
+}
+
+func TestOnlyReportsWorkWithoutARequestThatOverridesNeed(t *testing.T) {
+	for _, key := range []kmsg.Key{kmsg.InitProducerID, kmsg.AddPartitionsToTxn, kmsg.EndTxn, kmsg.DescribeConfigs} {
+		t.Run(key.Name(), func(t *testing.T) { assertOnlyReportsWork(t, clusterWithout(t, key)) })
+	}
+}
+
+func TestOnlyReportsWorkIfOfferedTransactionsAreRejected(t *testing.T) {
+	for _, code := range []*kerr.Error{kerr.UnsupportedVersion, kerr.UnsupportedForMessageFormat, kerr.InvalidRequest} {
+		for _, key := range []kmsg.Key{kmsg.InitProducerID, kmsg.EndTxn} {
+			t.Run(key.Name()+" "+code.Message, func(t *testing.T) {
+				c := newCluster(t)
+				c.ControlKey(key.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+					c.KeepControl()
+					if key == kmsg.EndTxn {
+						return &kmsg.EndTxnResponse{Version: r.GetVersion(), ErrorCode: code.Code}, nil, true
+					}
+					return &kmsg.InitProducerIDResponse{Version: r.GetVersion(), ErrorCode: code.Code}, nil, true
+				})
+				assertOnlyReportsWork(t, c)
+			})
+		}
+	}
+}
+
+func TestSettingsAreLeftOutWithoutIncrementalAlterConfigs(t *testing.T) {
+	c := clusterWithout(t, kmsg.IncrementalAlterConfigs)
+	require.NoError(t, c.CreateTopic(overridesTopic, 1, map[string]string{"cleanup.policy": "compact", "message.timestamp.type": "LogAppendTime"}))
+	a := adminOf(t, c.client())
+	_, err := a.Restore(t.Context(), admin.Change{}, admin.Backup{Cluster: "kfake"})
+	require.NoError(t, err)
+	done, err := a.Setup(t.Context(), admin.Setup{})
+	require.NoError(t, err)
+	require.NotEmpty(t, done.Topics[1].LeftOut)
+	assert.Contains(t, done.Topics[1].LeftOut[0].Why, "IncrementalAlterConfigs")
+}
+
+func TestSetupUsesExistingTopicsWithoutCreateTopics(t *testing.T) {
+	c := clusterWithout(t, kmsg.CreateTopics)
+	_, err := adminOf(t, c.client()).Setup(t.Context(), admin.Setup{})
+	require.ErrorContains(t, err, "create the topic with the service's own tools")
+	require.NoError(t, c.CreateTopic(reportsTopic, 12, nil))
+	require.NoError(t, c.CreateTopic(overridesTopic, 1, nil))
+	c.setup(admin.Setup{})
+}
+
+func TestOverridesSurviveTheFirstTopicIDButNotASecond(t *testing.T) {
+	c := newCluster(t)
+	c.admin = adminOf(t, c.client(kgo.MaxVersions(kversion.V2_7_0())))
+	c.setup(admin.Setup{}).override(dynconfig.Acks, "1")
+	upgraded := adminOf(t, c.client())
+	stored, err := upgraded.Overrides(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, stored.Header.TopicID)
+	assert.Len(t, stored.All, 1)
+	running, err := client.New(c.opts())
+	require.NoError(t, err)
+	defer running.Close()
+	require.NoError(t, running.Refresh(t.Context()))
+
+	require.NoError(t, c.DeleteTopic(overridesTopic))
+	require.NoError(t, c.CreateTopic(overridesTopic, 1, nil))
+	key, value := stored.Header.Encode()
+	require.NoError(t, c.client().ProduceSync(t.Context(), &kgo.Record{Topic: overridesTopic, Key: key, Value: value}).FirstErr())
+	_, err = upgraded.Overrides(t.Context())
+	require.ErrorContains(t, err, "made again")
+
+	c.setup(admin.Setup{Name: "copy"})             // a header without an ID, this time in a transaction
+	require.Error(t, running.Refresh(t.Context())) // it may still use the old ID
+	require.ErrorContains(t, running.Refresh(t.Context()), "made again")
+
+	_, err = upgraded.Setup(t.Context(), admin.Setup{})
+	require.NoError(t, err)
+	require.NoError(t, running.Refresh(t.Context()))
+}

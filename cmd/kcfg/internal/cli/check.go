@@ -22,10 +22,11 @@ import (
 const checkHelp = `Check judges how clients are configured, by the built-in rules or those of a file: see
 kcfg rules. It judges the clients that report, those with a client id, or one instance.
 
-With a file it needs no cluster: it judges the properties of one client, or the log of an
-application, where Java clients write their configuration at their start. A name is a file
-if it is -, or if the file exists and has a slash or ends in .properties, .conf, .log or .txt.
-Other formats, invalid values and placeholders end it with 1.
+With a file it needs no cluster: it checks the properties of one client, or the log of an
+application, where Java and librdkafka clients write their configuration at startup. The log
+may be gzipped, prefixed or wrapped in JSON. A name is a file if it is -, or if the file exists
+and has a slash or ends in .properties, .conf, .log, .txt, .gz, .json or .jsonl.
+Unrecognized input, invalid values and placeholders exit with status 1.
 
 The exit code is 5 if a rule of severity error is violated, whatever the output is. With
 --output junit each rule is a test of each application, and only errors are failures.`
@@ -79,11 +80,8 @@ func (a *app) checkVerb() *cobra.Command {
 func isFile(name string) bool {
 	info, err := os.Stat(name)
 	return name == "-" || err == nil && !info.IsDir() &&
-		(strings.Contains(filepath.ToSlash(name), "/") || slices.Contains([]string{".properties", ".conf", ".log", ".txt"}, filepath.Ext(name)))
+		(strings.Contains(filepath.ToSlash(name), "/") || slices.Contains([]string{".properties", ".conf", ".log", ".txt", ".gz", ".json", ".jsonl"}, filepath.Ext(name)))
 }
-
-// largestLog bounds the memory for a file.
-const largestLog = 512 << 20
 
 func (a *app) checkFile(o clientfile.Options, rulesFile string) (err error) {
 	if library, _, _ := strings.Cut(o.Software, "/"); !slices.Contains([]string{"java", "librdkafka", "kgo"}, library) {
@@ -92,11 +90,12 @@ func (a *app) checkFile(o clientfile.Options, rulesFile string) (err error) {
 	if o.Rules, _, err = readRules(rulesFile); err != nil {
 		return err
 	}
-	content, err := textfile.Bytes(o.Name, largestLog)
+	in, err := textfile.Open(o.Name, clientfile.MaxSize)
 	if err != nil {
 		return err
 	}
-	f, err := clientfile.Parse(content, o)
+	defer in.Close()
+	f, err := clientfile.Read(in, o)
 	if err != nil {
 		return fmt.Errorf("%s: %w", output.Quote(o.Name), err)
 	}
@@ -109,7 +108,7 @@ func (a *app) checkFile(o clientfile.Options, rulesFile string) (err error) {
 			instance += fmt.Sprint("#", i+1)
 		}
 		byInstance[instance] = c
-		clients = append(clients, fleet.FileClient(cmp.Or(c.Values["client.id"], o.Name), instance, c.Judge(o.Rules, time.Now())))
+		clients = append(clients, fleet.FileClient(cmp.Or(c.Name(), o.Name), instance, c.Judge(o.Rules, time.Now())))
 	}
 	all := viewApplications(fleet.NewDirectory(clients).Applications(o.Rules, clients))
 	found := all.findings(o.Rules)

@@ -1,7 +1,10 @@
 // Package clientfile reads how clients are configured from a file of properties or from their log,
 // as the clients themselves read it:
 //
-//	log.go         the blocks that clients log at their start
+//	lines.go       streams a log through the next three stages
+//	unwrap.go      removes prefixes, quoting and, with json.go, JSON
+//	log.go         recognizes the blocks that clients log at startup
+//	clients.go     tells restarts from different clients, and validates values
 //	format.go      other formats, which are refused
 //	properties.go  keys and values of one client
 //	library.go     the names, values and defaults of Java and librdkafka
@@ -10,8 +13,10 @@
 package clientfile
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -19,6 +24,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // Options say what a file is for.
@@ -52,33 +58,66 @@ func newClient(software string, kind pushconfig.Kind) *Client {
 	return &Client{Software: software, Kind: kind, Values: make(map[string]string), Lines: make(map[string]int)}
 }
 
-// Parse reads the content of a file.
-func Parse(content []byte, o Options) (*File, error) {
-	text, mark := textfile.Decode(content)
-	f := readLog(text, o)
-	switch {
-	case len(f.Clients) > 0:
-		return f, nil
-	case strings.TrimSpace(text) == "":
+// Name returns the client ID, unless it may contain a credential.
+func (c *Client) Name() string { return printable(c.Values["client.id"]) }
+
+// printable must be applied to every name from the input before it is printed.
+func printable(name string) string {
+	if len(name) > maxPrefix || sensitive.CheckName(name) != sensitive.NotSensitive {
+		return "(withheld)"
+	}
+	return name
+}
+
+// MaxSize is the limit for a log, both before and after decompression.
+const MaxSize = 512 << 20
+
+// Read reads a log or a properties file. Its memory use does not grow with the size of a log.
+func Read(in io.Reader, o Options) (*File, error) {
+	decoded, encoding, err := textfile.DecodeStream(in, MaxSize)
+	if err != nil {
+		return nil, err
+	}
+	head, err := io.ReadAll(io.LimitReader(decoded, textfile.Small+1))
+	if err != nil {
+		return nil, err
+	}
+	var log io.Reader = bytes.NewReader(head)
+	if len(head) > textfile.Small {
+		log = io.MultiReader(log, decoded)
+	}
+	f, err := readLog(log, o)
+	if err != nil || len(f.Clients) > 0 {
+		return f, err
+	}
+	if len(head) > textfile.Small {
+		return nil, fmt.Errorf("it is larger than the limit of 1 MiB for properties, and %w", errNoBlock)
+	}
+	text, _ := textfile.Decode(head)
+	return parseProperties(text, encoding, o)
+}
+
+func parseProperties(text, encoding string, o Options) (*File, error) {
+	if strings.TrimSpace(text) == "" {
 		return nil, errors.New("it is empty")
 	}
 	if err := otherFormat(o.Name, text); err != nil {
 		return nil, err
 	}
+	f := &File{Marked: encoding != "" && strings.HasPrefix(o.Software, java)}
+	if f.Marked && encoding != "UTF-8" {
+		return nil, errors.New("it is in " + encoding + ", of which Java reads no key: save it as UTF-8 without a byte-order mark")
+	}
 	all, err := textfile.ParseProperties(text)
-	if f.Marked = mark != "" && strings.HasPrefix(o.Software, java); f.Marked {
-		all = slices.DeleteFunc(all, func(p textfile.Property) bool { return p.Line == 1 })
-		if mark != "UTF-8" {
-			err = errors.New("it is in " + mark + ", of which Java reads no key: save it as UTF-8 without a byte-order mark")
-		}
-	}
-	if err == nil && o.Prefix == "" {
-		err = otherKeys(all)
-	} else if err == nil {
-		all, err = withPrefix(all, o.Prefix)
-	}
 	if err != nil {
 		return nil, err
+	}
+	all, err = clientProperties(all, o)
+	if err != nil {
+		return nil, err
+	}
+	if f.Marked {
+		all = slices.DeleteFunc(all, func(p textfile.Property) bool { return p.Line == 1 })
 	}
 	return f, f.readProperties(all, o)
 }

@@ -35,7 +35,7 @@ func violated(set *rules.Set, c *rules.Client) (names []string) {
 // outcome returns the error, or the violated rules and the notes.
 func outcome(text string, o Options) string {
 	o.Software = cmp.Or(o.Software, java)
-	f, err := Parse([]byte(text), o)
+	f, err := Read(strings.NewReader(text), o)
 	if err != nil {
 		return "error: " + err.Error()
 	}
@@ -58,23 +58,23 @@ func TestAFileCountsAsItsClientReadsIt(t *testing.T) {
 			"delivery.timeout.ms=60000\nrequest.timeout.ms=90000": "line 1: Java does not start.*",
 			"retries=0":                 "retries-outlive-a-failover no-duplicates",
 			"\ufeffacks=1\nlinger.ms=0": "batches",
-			"delivery.timeout=5\nenable.idempotance=1\nACKS=1": "line 1: .* delivery.timeout.ms. line 2: .* enable.idempotence. line 3: .* acks.",
-			"batch.size=${SIZE}\ngroup.id={{ group }}":         "",
-			"\nacks=${ACKS:hunter2}":                           "error: line 2: acks has a placeholder.*",
-			"compression.type=hunter2":                         "error: line 1: compression.type: must be one of none, .*",
-			"linger.ms=5 # hunter2":                            "error: line 1: linger.ms: must be a number.*",
-			"acks=1\nenable.idempotence=true":                  "error: line 1: the client does not start.*",
-			"spring:\n  kafka:\n    acks: 1":                   "error: this is YAML.*logs.*",
-			`{"acks": "1"}`:                                    "error: this is JSON.*",
-			"kafka {\n acks = 1\n}":                            "error: this is a file with sections.*",
-			"KAFKA_ACKS=1":                                     "error: .*environment.*",
-			"spring.kafka.producer.acks=1":                     "error: .*Spring.*logs.*",
-			"producer.acks=1\noffset.storage.topic=x":          "error: .*worker: add --prefix producer. .*",
-			"producer.override.acks=1":                         "error: line 1: .*--prefix producer.override.,.*",
-			"2026-12-01 09:00:00 INFO started a=b":             "error: .*logger org.apache.kafka.*",
-			"Started the application in 3 s":                   "error: .*logger.*",
-			"\xff\xfea\x00=\x001\x00":                          "error: it is in UTF-16.*",
-			" \n":                                              "error: it is empty",
+			"delivery.timeout=5\nenable.idempotance=1\nACKS=1\nacks=all": "line 1: .* delivery.timeout.ms. line 2: .* enable.idempotence. line 3: .* acks.",
+			"batch.size=${SIZE}\ngroup.id={{ group }}":                   "",
+			"\nacks=${ACKS:hunter2}":                                     "error: line 2: acks has a placeholder.*",
+			"compression.type=hunter2":                                   "error: line 1: compression.type: must be one of none, .*",
+			"linger.ms=5 # hunter2":                                      "error: line 1: linger.ms: must be a number.*",
+			"acks=1\nenable.idempotence=true":                            "error: line 1: the client does not start.*",
+			"spring:\n  kafka:\n    acks: 1":                             "error: this is YAML.*logs.*",
+			`{"acks": "1"}`:                                              "error: this is JSON.*",
+			"kafka {\n acks = 1\n}":                                      "error: this is a file with sections.*",
+			"KAFKA_ACKS=1":                                               "error: .*environment.*",
+			"spring.kafka.producer.acks=1":                               "error: .*Spring.*logs.*",
+			"producer.acks=1\noffset.storage.topic=x":                    "error: .*worker: add --prefix producer. .*",
+			"producer.override.acks=1":                                   "error: line 1: .*--prefix producer.override.,.*",
+			"2026-12-01 09:00:00 INFO started a=b":                       "error: .*logger org.apache.kafka.*",
+			"Started the application in 3 s":                             "error: .*logger.*",
+			"\xff\xfea\x00=\x001\x00":                                    "error: it is in UTF-16.*",
+			" \n":                                                        "error: it is empty",
 		},
 		{Prefix: "producer."}: {"group.id=a\noffset.storage.topic=x\nproducer.acks=1": "durable-writes", "acks=1": "no key begins with producer.",
 			"application.id=s\nacks=1\nproducer.linger.ms=100": "durable-writes", "application.id=s\nproducer.acks=all\nacks=1": "",
@@ -112,7 +112,7 @@ func TestALogIsReadWhateverStandsBeforeItsLines(t *testing.T) {
 	for _, text := range []string{
 		before("orders-1 | ", bad) + "\n" + before("billing-1 | ", logged("Producer", "a", "acks = -1")),
 		bad + good, mixed.String(), before("\x1b[36morders-1  |\x1b[0m ", bad), strings.ReplaceAll(bad, "\t", "    "), strings.ReplaceAll(bad, "\n", "\r\n"),
-		fmt.Sprintf(`{"level":"INFO","message":%q}`, bad), logged("Producer", "b", "acks = 0") + bad + good,
+		fmt.Sprintf(`{"level":"INFO","message":%q}`, bad),
 		bad + "the job has retries = 1\n" + logged("Streams", "kgo", "acks = 0") + logged("Consumer", "a", "auto.offset.reset = earliest"),
 		before("%7|1798154820.065|CONF|o#producer-1| [thrd:app]: ", "Client configuration:\n  client.id = o\n  request.required.acks = 1"),
 	} {

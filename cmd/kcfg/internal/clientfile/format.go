@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -36,7 +37,7 @@ var (
 
 // otherFormat refuses what Java would read as properties, although it is none.
 func otherFormat(name, text string) error {
-	text = strings.ReplaceAll(text[:min(len(text), textfile.Small)], "\\\n", "")
+	text = strings.ReplaceAll(text, "\\\n", "")
 	ext := strings.ToLower(filepath.Ext(name))
 	if ext == ".log" || ext != ".properties" && logLine.MatchString(text) {
 		return errNoBlock
@@ -50,6 +51,41 @@ func otherFormat(name, text string) error {
 		return errNoBlock
 	}
 	return nil
+}
+
+// clientProperties selects the properties of the client. Almost any text parses as properties, so
+// at least one key must be a Kafka key.
+func clientProperties(all []textfile.Property, o Options) ([]textfile.Property, error) {
+	selected := all
+	var err error
+	if o.Prefix == "" {
+		err = otherKeys(all)
+	} else {
+		selected, err = withPrefix(all, o.Prefix)
+	}
+	if err != nil {
+		return nil, err
+	}
+	ofLibrdkafka := defaults(librdkafka, pushconfig.Producer|pushconfig.Consumer)
+	isKafkaKey := func(p textfile.Property) bool {
+		_, known := ofLibrdkafka[p.Key]
+		return known || pushconfig.KindsOf(kafkaName(p.Key)) != 0 || o.Rules.Uses(p.Key) || p.Key == "connector.class"
+	}
+	// A worker or connector need not configure its clients.
+	role, rest, _ := strings.Cut(o.Prefix, ".")
+	usesDefaults := len(selected) == 0 && (kinds[role] != 0 || role == "admin") && (rest == "" || rest == "override.")
+	if slices.ContainsFunc(selected, isKafkaKey) || usesDefaults && slices.ContainsFunc(all, isKafkaKey) {
+		return selected, nil
+	}
+	for _, p := range selected[:min(len(selected), 100)] {
+		if right := rules.Misspelled(p.Key); right != "" {
+			return nil, fmt.Errorf("line %d: unknown key: did you mean %s? The input has no Kafka key and no block of a log", p.Line, right)
+		}
+	}
+	if o.Prefix != "" {
+		return nil, fmt.Errorf("no key begins with %s followed by a Kafka key; correct --prefix", o.Prefix)
+	}
+	return nil, fmt.Errorf("it has no Kafka key, so it was read as a log, but %w", errNoBlock)
 }
 
 // prefixed is a key of Kafka in the file of a framework.
@@ -71,7 +107,7 @@ func otherKeys(all []textfile.Property) (err error) {
 		case has("connector.class"):
 			return errors.New("this is the file of a connector: add --prefix producer.override. or --prefix consumer.override., or " + useTheLog)
 		case err == nil && m != nil && pushconfig.KindsOf(strings.ReplaceAll(m[2], "-", ".")) != 0:
-			err = fmt.Errorf("line %d: %s has a prefix: add --prefix %s, or %s", p.Line, p.Key, m[1], useTheLog)
+			err = fmt.Errorf("line %d: %s has a prefix: add --prefix %s, or %s", p.Line, printable(p.Key), printable(m[1]), useTheLog)
 		}
 	}
 	return err
@@ -85,7 +121,10 @@ func withPrefix(all []textfile.Property, prefix string) (out []textfile.Property
 	for _, p := range all {
 		key, ok := strings.CutPrefix(p.Key, prefix)
 		if more, _, _ := strings.Cut(key, "."); ok && (more == "override" || more == "properties") {
-			return nil, fmt.Errorf("line %d: %s has a longer prefix: write --prefix %s%s., or %s", p.Line, p.Key, prefix, more, useTheLog)
+			return nil, fmt.Errorf("line %d: %s has a longer prefix: write --prefix %s%s., or %s", p.Line, printable(p.Key), prefix, more, useTheLog)
+		}
+		if m := prefixed.FindStringSubmatch(p.Key); ok && m != nil && len(m[1]) > len(prefix) && pushconfig.KindsOf(kafkaName(m[2])) != 0 {
+			return nil, fmt.Errorf("line %d: %s has a longer prefix: write --prefix %s, or %s", p.Line, printable(p.Key), printable(m[1]), useTheLog)
 		}
 		if p.Key = key; ok {
 			out = append(out, p)

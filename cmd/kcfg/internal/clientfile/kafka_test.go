@@ -64,7 +64,7 @@ func TestGeneratedFilesAreJudgedAsByKafkasOwnClasses(t *testing.T) {
 	for o, text := range files {
 		kafka, err := textfile.ReadProperties(o.Name + ".kafka")
 		require.NoError(t, err)
-		f, err := Parse([]byte(text), o)
+		f, err := Read(strings.NewReader(text), o)
 		if why, refused := kafka["refused"]; refused {
 			assert.Regexp(t, "^error: line|five-in-flight", outcome(text, o), "%q: %s", text, why)
 			continue

@@ -1,112 +1,315 @@
 package clientfile
 
 import (
-	"maps"
-	"regexp"
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
-	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-var (
-	heading = regexp.MustCompile(`(ShareConsumer|Producer|Consumer|AdminClient)?Config values:|\|CONF\|[^|]*#(producer|consumer)-\d+\|.*Client configuration:`)
-	entry   = regexp.MustCompile(`^(|.*?\s)([a-z][a-z0-9.]*) =(?: (.*))?$`)
-	version = regexp.MustCompile(`Kafka version ?: (\d[\w.-]*)`)
-	// noise differs between the lines of one process: colors and times.
-	noise = regexp.MustCompile(`\x1b\[[\d;]*m|\d\d:\d\d:\d\d[\d.,]*|\d{10}\.\d+`)
-	// process is the name that docker compose and kubectl put before a line.
-	process = regexp.MustCompile(`^[a-zA-Z][\w.-]* +\||^\[pod/[^\]]+\]`)
-	// escapes are those of JSON and syslog, which put a block into one line.
-	escapes = strings.NewReplacer(`\r`, "", `\n`, "\n", `\t`, "\t", `\u0009`, "\t", `\u003d`, "=", "#012", "\n", "#011", "\t")
+const (
+	javaHeading       = "Config values:"
+	javaVersion       = "Kafka version"
+	duplicateID       = "InstanceAlreadyExistsException: kafka." // two live clients share a client ID
+	librdkafkaHeading = "Client configuration:"
+	librdkafkaThread  = "[thrd:"
 
-	kinds = map[string]pushconfig.Kind{"producer": pushconfig.Producer, "consumer": pushconfig.Consumer, "shareconsumer": pushconfig.Share, "adminclient": pushconfig.Admin}
+	maxOpenBlocks = 100      // whose lines may be interleaved
+	maxBlockSize  = 64 << 10 // bytes of values
 )
 
-// block is the configuration that a client has logged. Its kind is 0 for that of another class.
+var kinds = map[string]pushconfig.Kind{"producer": pushconfig.Producer, "consumer": pushconfig.Consumer, "shareconsumer": pushconfig.Share, "adminclient": pushconfig.Admin}
+
+// block is a configuration that a client, or another class of Kafka, has logged.
 type block struct {
-	*Client
-	heading string // without noise
-	line    int
-	last    string // key; Java sorts them
+	library, version string
+	kind             pushconfig.Kind // 0 for another Java class, or if librdkafka's logger omits it
+	line             int
+	source           string // from the wrappers
+	heading          string // stable prefix of the first line
+	prefix           string // stable prefix of the entries, once started is set
+	handle           string // librdkafka's name for the client
+	started          bool
+	indented         bool
+	complete         bool // has one of the keys that Java logs last
+	concurrent       bool // known not to be a restart
+	entries          []entry
+	size             int
 }
 
-// readLog returns the last block of each process, client id and kind.
-func readLog(text string, o Options) *File {
-	var blocks []*block
-	n, headless := 0, 0
-	for line := range strings.Lines(text) {
-		if n++; !strings.Contains(line, " =") && !strings.Contains(line, "onfig") && !strings.Contains(line, "Kafka version") || line[0] == '#' && !strings.HasPrefix(line, "#011") {
-			continue
-		}
-		for part := range strings.SplitSeq(escapes.Replace(noise.ReplaceAllString(line, "")), "\n") {
-			if blocks = readLine(blocks, part, n); len(blocks)+headless == 0 {
-				if m := entry.FindStringSubmatch(part); len(m) > 2 && pushconfig.KindsOf(m[2]) != 0 {
-					headless = n
-				}
+type entry struct {
+	key, value string
+	line       int
+}
+
+func (b *block) index(key string) int {
+	return slices.IndexFunc(b.entries, func(e entry) bool { return e.key == key })
+}
+
+func (b *block) value(key string) string {
+	if i := b.index(key); i >= 0 {
+		return b.entries[i].value
+	}
+	return ""
+}
+
+// recognizer finds blocks in unwrapped lines. It copies the strings that it keeps, because a
+// substring would keep a whole chunk of input in memory.
+type recognizer struct {
+	line      int
+	keys      map[string]string // Kafka's keys, interned
+	open      []*block          // oldest first
+	announced map[string]announcement
+	orphan    int // first line with an entry that belongs to no block
+	clients   clientSet
+	err       error
+}
+
+// announcement is the content of librdkafka's INIT line, which precedes the configuration.
+type announcement struct{ version, handle string }
+
+func newRecognizer(o Options) *recognizer {
+	r := &recognizer{
+		line:      1,
+		keys:      make(map[string]string),
+		announced: make(map[string]announcement),
+		clients:   clientSet{options: o, kept: make(map[string]*keptBlock)},
+	}
+	for _, key := range pushconfig.Keys() {
+		r.keys[key] = key
+	}
+	return r
+}
+
+func (r *recognizer) read(source, line string) {
+	if r.err != nil || len(line) < 2 || line[0] == '#' && !isDigit(line[1]) {
+		return
+	}
+	if prefix, rest, ok := strings.Cut(line, librdkafkaThread); ok {
+		_, message, _ := strings.Cut(rest, "]:")
+		r.readLibrdkafka(source, prefix, strings.TrimSpace(message))
+		return
+	}
+	if strings.Contains(line, javaHeading) {
+		r.readHeadings(source, line)
+		return
+	}
+	if before, value, ok := strings.Cut(line, " ="); ok {
+		r.readEntry(source, before, value)
+		return
+	}
+	if prefix, rest, ok := strings.Cut(line, javaVersion); ok {
+		r.setVersion(source, stablePrefix(prefix), rest)
+		return
+	}
+	if strings.Contains(line, duplicateID) {
+		_, id, _ := strings.Cut(strings.TrimSpace(line), ",id=")
+		for _, b := range slices.Backward(r.open) {
+			if b.source == source && b.value("client.id") == id {
+				b.concurrent = true
+				break
 			}
 		}
 	}
-	f, seen := new(File), make(map[string]bool)
-	if headless > 0 && len(blocks) > 0 {
-		f.note(headless, "the log begins inside a block: that client is not judged")
-	}
-	for _, b := range slices.Backward(blocks) {
-		name := process.FindString(b.heading) + b.Kind.String() + " " + b.Values["client.id"]
-		if b.Kind == 0 || o.Kind != 0 && !o.Kind.Overlaps(b.Kind) || seen[name] {
-			continue
-		}
-		if seen[name] = !b.is(java) || b.last >= "socket"; !seen[name] {
-			f.note(b.line, "this block is cut off: the keys behind its end are not judged")
-		}
-		if strings.EqualFold(b.Values["group.protocol"], "consumer") {
-			maps.DeleteFunc(b.Values, func(key, _ string) bool { return slices.Contains(classicKeys, key) })
-		}
-		if b.dropOtherKinds(); len(b.Values) > 0 {
-			f.Clients = append(f.Clients, b.Client)
-		}
-	}
-	slices.Reverse(f.Clients)
-	return f
 }
 
-func readLine(blocks []*block, line string, n int) []*block {
-	if m := heading.FindStringSubmatch(line); m != nil {
-		b := &block{Client: newClient(java, kinds[strings.ToLower(m[1]+m[2])]), heading: strings.TrimSpace(line), line: n}
-		if m[2] != "" {
-			b.Software = librdkafka
+// cutKey splits text before its last word.
+func cutKey(text string) (before, key string) {
+	i := len(text)
+	for i > 0 && isKeyByte(text[i-1]) {
+		i--
+	}
+	return text[:i], text[i:]
+}
+
+// readHeadings starts a Java block. If the logger has removed line breaks, the entries and even
+// further blocks follow on the same line.
+func (r *recognizer) readHeadings(source, line string) {
+	before, rest, more := strings.Cut(line, javaHeading)
+	heading := stablePrefix(before)
+	for more && r.err == nil {
+		_, class := cutKey(before)
+		class = class[strings.LastIndexAny(class, ".-")+1:]
+		b := &block{library: java, kind: kinds[strings.ToLower(class)], source: source, heading: heading}
+		r.start(b)
+		before, rest, more = strings.Cut(rest, javaHeading)
+		entries, version, _ := strings.Cut(before, javaVersion)
+		b.version = leadingVersion(version)
+		r.readFlattened(b, entries)
+	}
+}
+
+func (r *recognizer) readFlattened(b *block, text string) {
+	before, rest, more := strings.Cut(text, " =")
+	_, key := cutKey(before)
+	for more && r.err == nil {
+		before, rest, more = strings.Cut(rest, " =")
+		value, next := cutKey(before)
+		if !more {
+			// The logger's pattern may continue after the last value.
+			value, _, _ = strings.Cut(strings.TrimSpace(before), " ")
 		}
-		return append(blocks, b)
+		b.started = true
+		r.add(b, key, strings.TrimRight(value, " \t|,;"))
+		key = next
 	}
-	open := blocks[max(0, len(blocks)-100):]
-	if m := version.FindStringSubmatch(line); m != nil {
-		for _, b := range open {
-			if b.Software == java {
-				b.Software += "/" + m[1]
-			}
+}
+
+func (r *recognizer) readEntry(source, before, value string) {
+	prefix, key := cutKey(before)
+	if r.keys[key] == "" {
+		return
+	}
+	indented := strings.HasSuffix(prefix, "\t") || strings.HasSuffix(prefix, "  ")
+	prefix = stablePrefix(prefix)
+	b := r.find(java, source, prefix)
+	if b == nil {
+		if indented {
+			r.orphan = cmp.Or(r.orphan, r.line)
+		}
+		return
+	}
+	if !b.started {
+		b.started = true
+		b.prefix = prefix
+		b.indented = indented
+	}
+	if indented || !b.indented {
+		r.add(b, key, value)
+	}
+}
+
+// find returns the latest block of the process that writes entries with this prefix.
+func (r *recognizer) find(library, source, prefix string) *block {
+	for _, b := range slices.Backward(r.open) {
+		matches := b.started && b.prefix == prefix || !b.started && strings.HasPrefix(b.heading, prefix)
+		if matches && b.source == source && b.library == library {
+			return b
 		}
 	}
-	m := entry.FindStringSubmatch(line)
-	if m == nil || len(open) == 0 {
-		return blocks
+	return nil
+}
+
+// setVersion applies to the blocks that the process has logged since its previous version line.
+func (r *recognizer) setVersion(source, prefix, text string) {
+	version := leadingVersion(text)
+	for _, b := range slices.Backward(r.open) {
+		if b.library != java || b.source != source || !b.started || !strings.HasPrefix(prefix, b.prefix) {
+			continue
+		}
+		if b.version != "" || version == "" {
+			return
+		}
+		b.version = version
 	}
-	// The lines of several processes may be mixed. Each begins as its heading does.
-	b, prefix := open[len(open)-1], strings.TrimSpace(m[1])
-	for _, other := range open {
-		if strings.HasPrefix(other.heading, prefix) {
-			b = other
+}
+
+func leadingVersion(text string) string {
+	text = strings.TrimLeft(text, " :")
+	end := 0
+	for end < min(len(text), 32) && isDigit(text[0]) && isKeyByte(text[end]) {
+		end++
+	}
+	return strings.Clone(text[:end])
+}
+
+// handleKind returns the kind in a name such as rdkafka#producer-1, or 0.
+func handleKind(text string) pushconfig.Kind {
+	switch {
+	case strings.Contains(text, "#producer-"):
+		return pushconfig.Producer
+	case strings.Contains(text, "#consumer-"):
+		return pushconfig.Consumer
+	}
+	return 0
+}
+
+// readLibrdkafka relies only on the message, because each language formats the prefix differently.
+func (r *recognizer) readLibrdkafka(source, prefix, message string) {
+	prefix = stablePrefix(prefix)
+	if rest, ok := strings.CutPrefix(message, "librdkafka v"); ok {
+		if len(r.announced) > maxClients {
+			clear(r.announced)
+		}
+		handle, _, _ := strings.Cut(rest, " initialized")
+		r.announced[strings.ReplaceAll(source+prefix, "INIT ", "CONF ")] = announcement{leadingVersion(rest), stablePrefix(handle[strings.IndexByte(handle, ')')+1:])}
+		return
+	}
+	if strings.HasPrefix(message, librdkafkaHeading) {
+		announced := r.announced[source+prefix]
+		delete(r.announced, source+prefix)
+		handle := source + prefix + announced.handle
+		r.start(&block{
+			library: librdkafka, version: announced.version, kind: handleKind(handle), handle: handle,
+			source: source, heading: prefix, complete: true,
+		})
+		return
+	}
+	b := r.find(librdkafka, source, prefix)
+	key, value, isEntry := strings.Cut(message, " =")
+	switch {
+	case isEntry && b != nil:
+		b.started = true
+		b.prefix = prefix
+		r.add(b, kafkaName(key), value)
+	case isEntry && r.keys[kafkaName(key)] != "":
+		r.orphan = cmp.Or(r.orphan, r.line)
+	case b != nil && strings.HasPrefix(message, "Topic ") && strings.Contains(message, " configuration") && !strings.Contains(message, "(default"):
+		// A topic's own settings must neither hide nor be hidden by the client's.
+		topic := *b
+		topic.entries = slices.Clone(b.entries)
+		topic.concurrent = true
+		r.start(&topic)
+	}
+}
+
+func (r *recognizer) start(b *block) {
+	b.line = r.line
+	if len(r.open) == maxOpenBlocks {
+		r.err = r.clients.add(r.open[0])
+		r.open = r.open[1:]
+	}
+	r.open = append(r.open, b)
+}
+
+func (r *recognizer) add(b *block, key, value string) {
+	b.complete = b.complete || key >= "socket"
+	key = r.keys[key]
+	value, _, _ = strings.Cut(value, "\t") // further columns
+	value = strings.TrimSpace(value)
+	if key == "" || value == "null" || value == "[hidden]" || value == "[redacted]" || key == "compression.type" && value == "inherit" {
+		return
+	}
+	switch i := b.index(key); {
+	case i < 0:
+		b.size += len(value)
+		b.entries = append(b.entries, entry{key, strings.Clone(value), r.line})
+	case b.entries[i].value == value:
+	case b.library == librdkafka:
+		b.size += len(value) - len(b.entries[i].value)
+		b.entries[i] = entry{key, strings.Clone(value), r.line}
+	case b.kind != 0:
+		r.err = fmt.Errorf("line %d: the block at line %d already has a different %s; check the log of each process separately", r.line, b.line, key)
+	}
+	if b.size > maxBlockSize {
+		r.err = fmt.Errorf("line %d: this block is larger than the limit of %d KiB", b.line, maxBlockSize>>10)
+	}
+}
+
+func (r *recognizer) finish() (*File, error) {
+	if r.err != nil {
+		return nil, r.err
+	}
+	for _, b := range r.open {
+		if err := r.clients.add(b); err != nil {
+			return nil, err
 		}
 	}
-	key, value := kafkaName(m[2]), strings.TrimSpace(m[3])
-	if pushconfig.KindsOf(key) == 0 || b.is(java) && key <= b.last || b.is(librdkafka) && !strings.Contains(prefix, "|CONF|") {
-		return blocks
+	f, err := r.clients.file()
+	if err == nil && r.orphan > 0 {
+		f.note(r.orphan, "the log begins inside a block: that client is not checked")
 	}
-	if pushconfig.TypeOf(key) == sensitive.List {
-		value = strings.ReplaceAll(strings.Trim(value, "[]"), "class ", "")
-	}
-	if b.last = key; value != "null" {
-		b.Values[key], b.Lines[key] = value, n
-	}
-	return blocks
+	return f, err
 }

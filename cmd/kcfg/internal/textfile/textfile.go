@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -21,19 +20,12 @@ const Small = 1 << 20
 
 // Bytes reads a file of at most so many bytes; - is standard input.
 func Bytes(path string, most int64) ([]byte, error) {
-	in := os.Stdin
-	if path != "-" {
-		f, err := os.Open(path)
-		if err != nil {
-			return nil, unreadable(path, err)
-		}
-		defer f.Close()
-		in = f
+	in, err := Open(path, most)
+	if err != nil {
+		return nil, err
 	}
-	b, err := io.ReadAll(io.LimitReader(in, most+1))
-	if err == nil && int64(len(b)) > most {
-		err = fmt.Errorf("it is larger than %d bytes", most)
-	}
+	defer in.Close()
+	b, err := io.ReadAll(in)
 	return b, unreadable(path, err)
 }
 

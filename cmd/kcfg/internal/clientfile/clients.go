@@ -1,0 +1,183 @@
+package clientfile
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+const (
+	mergeAfter  = 1000 // clients, after which copies of a client count once
+	maxClients  = 2500
+	maxKeptSize = 16 << 20
+)
+
+// clientSet decides which blocks are different clients and which are restarts.
+type clientSet struct {
+	options    Options
+	kept       map[string]*keptBlock // by identity
+	count      int                   // of the blocks added
+	size       int
+	mergedFrom int    // line
+	otherKind  bool   // --kind has excluded a client
+	key        []byte // reused for lookups
+}
+
+type keptBlock struct {
+	*block
+	order    int
+	replaced int // line of the latest differing block that this one replaces
+}
+
+func (s *clientSet) add(b *block) error {
+	if b.library == librdkafka && b.kind == 0 {
+		keys := make(map[string]bool)
+		for _, e := range b.entries {
+			keys[e.key] = true
+		}
+		b.kind = cmp.Or(rules.KindOf(keys), s.options.Kind)
+		if b.kind == 0 {
+			return fmt.Errorf("line %d: the log does not show the kind of this client; add --kind producer or --kind consumer", b.line)
+		}
+	}
+	switch {
+	case b.kind == 0:
+		return nil
+	case s.options.Kind != 0 && !s.options.Kind.Overlaps(b.kind):
+		s.otherKind = true
+		return nil
+	case !b.started || b.library == java && len(b.entries) == 0:
+		return fmt.Errorf("line %d: no configuration was recognized after this heading; provide the unfiltered log of one process, oldest line first", b.line)
+	}
+	s.keep(b)
+	if len(s.kept) > maxClients || s.size > maxKeptSize {
+		return fmt.Errorf("line %d: the log exceeds the limit of %d different clients or %d MiB of configuration; check it in parts", b.line, maxClients, maxKeptSize>>20)
+	}
+	return nil
+}
+
+func (s *clientSet) keep(b *block) {
+	s.count++
+	s.key = b.appendIdentity(s.key[:0])
+	old := s.kept[string(s.key)]
+	if old == nil && len(s.kept) >= mergeAfter {
+		// An application that creates a client per request numbers its clients.
+		s.key = slices.DeleteFunc(append(s.key[:0], b.value("client.id")...), isDigit)
+		s.key = b.appendSettings(s.key)
+		if s.kept[string(s.key)] != nil {
+			s.mergedFrom = cmp.Or(s.mergedFrom, b.line)
+			return
+		}
+	}
+	if old == nil {
+		s.kept[string(s.key)] = &keptBlock{block: b, order: s.count}
+		s.size += len(s.key) + b.size
+		return
+	}
+	b.version = cmp.Or(b.version, old.version)
+	same := slices.EqualFunc(old.entries, b.entries, func(x, y entry) bool { return x.key == y.key && x.value == y.value })
+	if !same || old.version != "" && old.version != b.version {
+		old.replaced = old.line
+	}
+	s.size += b.size - old.size
+	old.block = b
+	old.order = s.count
+}
+
+func appendFields(key []byte, fields ...string) []byte {
+	for _, field := range fields {
+		key = append(key, '\n')
+		key = append(key, field...)
+	}
+	return key
+}
+
+// appendIdentity appends a key that two blocks share only if the later may replace the earlier.
+func (b *block) appendIdentity(key []byte) []byte {
+	process, _, _ := strings.Cut(b.heading, "INFO ") // the thread may change in a restart
+	id := b.value("client.id")
+	key = append(key, byte(b.kind))
+	key = appendFields(key, b.source, b.prefix, process, b.handle, id)
+	if isGeneratedID(id) || b.concurrent || !b.complete || b.library == librdkafka && handleKind(b.handle) == 0 {
+		return b.appendSettings(key)
+	}
+	for _, e := range b.entries {
+		switch e.key {
+		case "bootstrap.servers", "group.id", "transactional.id", "key.serializer", "value.serializer", "key.deserializer", "value.deserializer":
+			key = appendFields(key, e.key, e.value)
+		}
+	}
+	return key
+}
+
+func (b *block) appendSettings(key []byte) []byte {
+	key = append(key, byte(b.kind))
+	key = appendFields(key, b.library, b.version)
+	for _, e := range b.entries {
+		if e.key != "client.id" {
+			key = appendFields(key, e.key, e.value)
+		}
+	}
+	return key
+}
+
+// isGeneratedID reports whether unrelated applications get this client ID by default.
+func isGeneratedID(id string) bool {
+	return slices.Contains([]string{"", "rdkafka", "producer-", "consumer-", "consumer-null-", "adminclient-"}, strings.TrimRight(id, "0123456789"))
+}
+
+func (s *clientSet) file() (*File, error) {
+	if len(s.kept) == 0 && s.otherKind {
+		return nil, fmt.Errorf("this log has no block of a %s; remove --kind to check its other clients", s.options.Kind)
+	}
+	f := new(File)
+	for _, b := range slices.SortedFunc(maps.Values(s.kept), func(a, b *keptBlock) int { return a.order - b.order }) {
+		c, err := b.client()
+		if err != nil {
+			return nil, err
+		}
+		f.Clients = append(f.Clients, c)
+		if !b.complete {
+			f.note(b.line, "this block is cut off: the missing keys are not checked")
+		}
+		if b.replaced > 0 {
+			f.note(b.line, "this block replaces the different block at line %d, as a restart of the same client", b.replaced)
+		}
+	}
+	if s.mergedFrom > 0 {
+		f.note(s.mergedFrom, "after %d clients, those that differ only in the digits of their client ID count once", mergeAfter)
+	}
+	return f, nil
+}
+
+// client validates the values of a block and returns its client.
+func (b *block) client() (*Client, error) {
+	c := newClient(strings.TrimSuffix(b.library+"/"+b.version, "/"), b.kind)
+	newProtocol := strings.EqualFold(b.value("group.protocol"), "consumer")
+	for _, e := range b.entries {
+		if !pushconfig.KindsOf(e.key).Overlaps(b.kind) || newProtocol && slices.Contains(classicKeys, e.key) {
+			continue
+		}
+		value := e.value
+		if !utf8.ValidString(value) {
+			value, _ = textfile.Decode([]byte(value))
+		}
+		if pushconfig.TypeOf(e.key) == sensitive.List {
+			value = strings.ReplaceAll(strings.Trim(value, "[]"), "class ", "")
+		}
+		if must := c.mustBe(e.key, value); must != "" {
+			return nil, fmt.Errorf("line %d: %s: must be %s", e.line, e.key, must)
+		}
+		c.Values[e.key] = value
+		c.Lines[e.key] = e.line
+	}
+	return c, nil
+}

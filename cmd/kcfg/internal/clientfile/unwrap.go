@@ -1,0 +1,205 @@
+package clientfile
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+const (
+	maxWrappers = 6    // nested around one message
+	maxPrefix   = 1024 // bytes of a line prefix that identify a process
+)
+
+// unwrapper removes one layer of wrapping from lines and passes the content to the next layer.
+// Every line has a source: the host, pod or container that its wrappers name. Sources are compared
+// and never printed.
+type unwrapper struct {
+	emit        func(source, line string)
+	inner       *unwrapper
+	json        jsonScanner
+	partial     map[string][]byte // by source: lines that a container runtime has split
+	partialSize int
+}
+
+func newUnwrapper(emit func(source, line string), layers int) *unwrapper {
+	u := &unwrapper{emit: emit, partial: make(map[string][]byte)}
+	u.json.emit = u.join
+	if layers > 0 {
+		u.inner = newUnwrapper(emit, layers-1)
+	}
+	return u
+}
+
+// markerIndex returns the position of text that the recognizer looks for, or -1.
+func markerIndex(line string) int {
+	for _, marker := range []string{javaHeading, librdkafkaThread, " =", ` \`, javaVersion, duplicateID} {
+		if i := strings.Index(line, marker); i >= 0 {
+			return i
+		}
+	}
+	return -1
+}
+
+// lineEscapes are the ways in which loggers and syslog daemons keep a message on one line.
+var lineEscapes = [][2]string{{`\r`, ""}, {`\n`, "\n"}, {`\t`, "\t"}, {"#015", ""}, {"#012", "\n"}, {"#011", "\t"}, {"\u2028", "\n"}}
+
+func (u *unwrapper) line(source, line string) {
+	if line == "" || len(line) < len("acks =") && !u.json.continues(line) {
+		return
+	}
+	line = stripColors(line)
+	if u.inner == nil {
+		u.emit(source, line)
+		return
+	}
+	if line == "" || u.json.continues(line) && u.json.scan(source, line) || u.cri(source, line) {
+		return
+	}
+	marker := markerIndex(line)
+	if marker < 0 {
+		return
+	}
+	if i := strings.Index(line[:marker], `{"`); i > 0 {
+		// JSON that ends before the marker is only part of the prefix.
+		wrapped := u.json.scan(source+stablePrefix(line[:i]), line[i:])
+		u.json.flush()
+		if wrapped {
+			return
+		}
+	}
+	if i, content := quoted(line, marker); i >= 0 {
+		u.message(source+stablePrefix(line[:i]), unescape(content))
+		return
+	}
+	if strings.IndexByte(line, '\\') >= 0 || strings.Contains(line, "#01") || strings.Contains(line, "\u2028") {
+		for _, escape := range lineEscapes {
+			line = strings.ReplaceAll(line, escape[0], escape[1])
+		}
+	}
+	for part := range strings.SplitSeq(line, "\n") {
+		u.emit(source, part)
+	}
+}
+
+// cri unwraps the format of containerd and CRI-O: a time, a stream, F or P, and the content.
+func (u *unwrapper) cri(source, line string) bool {
+	const tagLength = len(" stdout F")
+	i := strings.Index(line, " std")
+	if i < 0 || len(line) < i+tagLength {
+		return false
+	}
+	switch tag := line[i : i+tagLength]; tag {
+	case " stdout F", " stdout P", " stderr F", " stderr P":
+		content, spaced := strings.CutPrefix(line[i+tagLength:], " ")
+		if spaced || content == "" {
+			u.join(source+stablePrefix(line[:i+tagLength-1]), content, tag[tagLength-1] == 'P')
+			return true
+		}
+	}
+	return false
+}
+
+// join collects the parts of a message and unwraps the message after the last part.
+func (u *unwrapper) join(source, text string, more bool) {
+	before, found := u.partial[source]
+	if more && u.partialSize < 1<<20 && len(u.partial) < maxOpenBlocks {
+		u.partial[source] = append(before, text...)
+		u.partialSize += len(text)
+		return
+	}
+	if found {
+		delete(u.partial, source)
+		u.partialSize -= len(before)
+		text = string(before) + text
+	}
+	u.message(source, text)
+}
+
+func (u *unwrapper) message(source, text string) {
+	for line := range strings.SplitSeq(text, "\n") {
+		u.inner.line(source, strings.TrimSuffix(line, "\r"))
+	}
+}
+
+// flush passes on what a truncated input has left incomplete.
+func (u *unwrapper) flush() {
+	if u.inner == nil {
+		return
+	}
+	u.json.flush()
+	for _, source := range slices.Sorted(maps.Keys(u.partial)) {
+		u.join(source, "", false)
+	}
+	u.inner.flush()
+}
+
+// stripColors removes ANSI control sequences.
+func stripColors(line string) string {
+	if strings.IndexByte(line, '\x1b') < 0 {
+		return line
+	}
+	plain := make([]byte, 0, len(line))
+	for i := 0; i < len(line); i++ {
+		if !strings.HasPrefix(line[i:], "\x1b[") {
+			plain = append(plain, line[i])
+			continue
+		}
+		i += 2
+		for i < len(line) && line[i] < '@' {
+			i++
+		}
+	}
+	return string(plain)
+}
+
+// stablePrefix returns the words of a line prefix that are the same on every line of a process,
+// each followed by a space. It drops times and counters, but keeps IP addresses and syslog's PIDs.
+func stablePrefix(prefix string) string {
+	prefix = prefix[:min(len(prefix), maxPrefix)]
+	words := make([]byte, 0, 128)
+	for i := 0; i < len(prefix); i++ {
+		start := i
+		letters := 0
+		for ; i < len(prefix) && (isKeyByte(prefix[i]) || prefix[i] == '/' || prefix[i] == '#'); i++ {
+			if c := prefix[i]; c >= 'A' && c != 'T' && c != 'Z' {
+				letters++
+			}
+		}
+		word := prefix[start:i]
+		if word == "" || letters == 2 && strings.HasSuffix(word, "ms") {
+			continue
+		}
+		pid := start > 1 && prefix[start-1] == '[' && prefix[start-2] >= 'a' && strings.HasPrefix(prefix[i:], "]")
+		if letters > 0 || pid || strings.Count(word, ".") == 3 {
+			words = append(words, word...)
+			words = append(words, ' ')
+		}
+	}
+	return string(words)
+}
+
+func isKeyByte(c byte) bool {
+	return c >= 'a' && c <= 'z' || c == '.' || isDigit(c) || c >= 'A' && c <= 'Z' || c == '-' || c == '_'
+}
+
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
+
+// quoted finds the string around the marker, as in logfmt, CSV and Node's console. It returns the
+// position of the opening quote, or -1, and the content.
+func quoted(line string, marker int) (start int, content string) {
+	for i := 0; i < marker; i++ {
+		if line[i] != '"' && line[i] != '\'' || i > 0 && isKeyByte(line[i-1]) {
+			continue
+		}
+		content, closed := cutString(line[i:])
+		if !closed {
+			break
+		}
+		if i+len(content) >= marker {
+			return i, content
+		}
+		i += len(content) + 1
+	}
+	return -1, ""
+}

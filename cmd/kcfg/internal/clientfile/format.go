@@ -66,9 +66,8 @@ func clientProperties(all []textfile.Property, o Options) ([]textfile.Property, 
 	if err != nil {
 		return nil, err
 	}
-	ofLibrdkafka := defaults(librdkafka, pushconfig.Producer|pushconfig.Consumer)
 	isKafkaKey := func(p textfile.Property) bool {
-		_, known := ofLibrdkafka[p.Key]
+		_, known := librdkafkaKeys()[p.Key]
 		return known || pushconfig.KindsOf(kafkaName(p.Key)) != 0 || o.Rules.Uses(p.Key) || p.Key == "connector.class"
 	}
 	// A worker or connector need not configure its clients.

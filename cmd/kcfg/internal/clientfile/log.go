@@ -133,6 +133,7 @@ func (r *recognizer) readHeadings(source, line string) {
 		_, class := cutKey(before)
 		class = class[strings.LastIndexAny(class, ".-")+1:]
 		b := &block{library: java, kind: kinds[strings.ToLower(class)], source: source, heading: heading}
+		b.entries = make([]entry, 0, 4)
 		r.start(b)
 		before, rest, more = strings.Cut(rest, javaHeading)
 		entries, version, _ := strings.Cut(before, javaVersion)
@@ -277,7 +278,9 @@ func (r *recognizer) start(b *block) {
 func (r *recognizer) add(b *block, key, value string) {
 	b.complete = b.complete || key >= "socket"
 	key = r.keys[key]
-	value, _, _ = strings.Cut(value, "\t") // further columns
+	if i := strings.IndexByte(value, '\t'); i >= 0 {
+		value = value[:i] // further columns follow
+	}
 	value = strings.TrimSpace(value)
 	if key == "" || value == "null" || value == "[hidden]" || value == "[redacted]" || key == "compression.type" && value == "inherit" {
 		return

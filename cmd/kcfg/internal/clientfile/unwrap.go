@@ -48,6 +48,10 @@ func (u *unwrapper) line(source, line string) {
 	if line == "" || len(line) < len("acks =") && !u.json.continues(line) {
 		return
 	}
+	if line[0] == '\t' && isPlain(line[1:]) { // the bulk of a Java block
+		u.emit(source, line)
+		return
+	}
 	line = stripColors(line)
 	if u.inner == nil {
 		u.emit(source, line)
@@ -80,6 +84,16 @@ func (u *unwrapper) line(source, line string) {
 	for part := range strings.SplitSeq(line, "\n") {
 		u.emit(source, part)
 	}
+}
+
+// isPlain reports whether text has no character that a wrapper uses.
+func isPlain(text string) bool {
+	for i := range len(text) {
+		if c := text[i]; !isKeyByte(c) && c != ' ' && c != '=' {
+			return false
+		}
+	}
+	return true
 }
 
 // cri unwraps the format of containerd and CRI-O: a time, a stream, F or P, and the content.

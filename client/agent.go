@@ -31,6 +31,8 @@ type agent struct {
 
 	ov          *override.Overrides // nil for a client that only reports
 	retry       *retryTimeout       // nil if the client does not use ours
+	compression compression         // as configured
+	compressor  *compressor         // nil if the client does not use ours
 	releaseJoin func()              // lets the first join go on
 	onClosed    func()
 	offReason   error // why the client of a Plugin only reports
@@ -226,6 +228,9 @@ func (a *agent) OnClientClosed(cl *kgo.Client) {
 	<-a.done
 	if a.retry != nil {
 		a.retry.remove(a.cl)
+	}
+	if a.compressor != nil {
+		a.compressor.remove(a)
 	}
 	a.onClosed()
 }

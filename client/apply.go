@@ -40,9 +40,14 @@ func (a *agent) takeOverrides() {
 	a.releaseJoin = sync.OnceFunc(func() { close(ready) })
 	a.ov = override.New(override.Client{
 		Ready: ready, OnChange: a.notify, OnConnLost: a.cl.ForceMetadataRefresh, OnPanic: a.onPanic,
-		Group:             kgox.Option[string](a.cl, kgo.ConsumerGroup),
-		HeartbeatInterval: kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval),
-		FetchMaxWait:      kgox.Option[time.Duration](a.cl, kgo.FetchMaxWait),
+		Group:               kgox.Option[string](a.cl, kgo.ConsumerGroup),
+		HeartbeatInterval:   kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval),
+		FetchMaxWait:        kgox.Option[time.Duration](a.cl, kgo.FetchMaxWait),
+		UpdateFetchMaxBytes: a.cl.UpdateFetchMaxBytes,
+		FetchSizes: override.FetchSizes{
+			Max:       kgox.Option[int32](a.cl, kgo.FetchMaxBytes),
+			Partition: kgox.Option[int32](a.cl, kgo.FetchMaxPartitionBytes),
+		},
 		NoAck: a.o.limits.MinAcks == string(NoAck) &&
 			kgox.Option[bool](a.cl, kgo.DisableIdempotentWrite) && kgox.Option[kgo.Acks](a.cl, kgo.RequiredAcks) != kgo.NoAck(),
 	})
@@ -114,7 +119,10 @@ func (a *agent) apply(now time.Time) (trialEnd, rejoin time.Time) {
 	}
 
 	a.self.Limits.RefusedSessionMillis = group.Refused()
+	a.self.Limits.FixedCompression = a.fixedCompression()
 	d := dynconfig.Decide(a.self, a.all, brokersNow)
+	configuredCodec, _ := a.self.Config(dynconfig.CompressionType)
+	a.ov.SetCodec(d.Values, configuredCodec)
 	a.ov.Set(d.Values)
 	a.addHeartbeats()
 	a.publish(a.states(d, !rejoin.IsZero()))

@@ -20,7 +20,7 @@ type ours struct {
 func applications(opts []kgo.Opt) []kgo.Opt {
 	return slices.DeleteFunc(slices.Clone(opts), func(o kgo.Opt) bool {
 		switch o.(type) {
-		case ours, retryOption:
+		case ours, retryOption, compressorOption:
 			return true
 		}
 		return false
@@ -34,6 +34,7 @@ type learned struct {
 	names error // see checkNames
 
 	retryTimeout retryTimeoutFunc
+	compression  compression
 }
 
 // connectionsOf returns how a client connects.
@@ -46,6 +47,7 @@ func learn(opts []kgo.Opt) (l learned, err error) {
 	err = kgox.Inspect(opts, func(cl *kgo.Client) {
 		l = connectionsOf(cl)
 		l.names = checkNames(cl)
+		l.compression = compressionOf(cl)
 		l.retryTimeout = kgox.Option[retryTimeoutFunc](cl, kgo.RetryTimeoutFn)
 	})
 	return l, err

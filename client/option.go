@@ -145,14 +145,18 @@ func SessionTimeoutBounds(shortest, longest time.Duration) Option {
 	}
 }
 
-// AcceptOverrides sets the keys whose overrides the client uses, overriding the default of
-// dynconfig.Keys. Without any key the client does not look for overrides.
+// AcceptOverrides sets the keys that operators may override. The default is [dynconfig.Keys], and
+// each key must be one of [dynconfig.AllKeys]. With no keys, the client does not poll for overrides.
+//
+// compression.type, fetch.max.bytes and max.partition.fetch.bytes are accepted only if you name them.
+// An application that accepts a fetch size must not call UpdateFetchMaxBytes itself. It must not read
+// the two sizes with OptValue or pushconfig.Collect either, because kgo does not synchronize that read.
 func AcceptOverrides(keys ...string) Option {
 	return func(o *options) {
 		o.accept = slices.Compact(slices.Sorted(slices.Values(keys)))
 		for _, key := range keys {
 			if !dynconfig.Known(key) {
-				o.fail("AcceptOverrides(%q): must be one of %q", key, dynconfig.Keys())
+				o.fail("AcceptOverrides(%q): must be one of %q", key, dynconfig.AllKeys())
 			}
 		}
 	}

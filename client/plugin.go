@@ -82,6 +82,9 @@ func (p *Plugin) Opts() []kgo.Opt {
 	if slices.Contains(p.o.accept, dynconfig.SessionTimeout) {
 		first = append(first, newRetryTimeout(p.kgo.retryTimeout).option())
 	}
+	if slices.Contains(p.o.accept, dynconfig.CompressionType) && p.kgo.compression.fixed() == "" {
+		first = append(first, newCompressor(p.kgo.compression).option())
+	}
 	return slices.Clip(slices.Concat(first, p.kopts, []kgo.Opt{
 		ours{kgo.DialTLSConfig(nil), d}, // our dialer sets up TLS
 		ours{kgo.Dialer(d.fn), d},
@@ -104,7 +107,7 @@ func (p *Plugin) OnNewClient(cl *kgo.Client) {
 	if kopts := applications(cl.Opts()); d == nil || len(kopts) != len(p.kopts) { // there are others around ours
 		way, err = learn(kopts)
 	}
-	configuredRetry := way.retryTimeout
+	configured := way
 	if err == nil && d != nil {
 		way, err = d.join(way)
 	}
@@ -124,7 +127,8 @@ func (p *Plugin) OnNewClient(cl *kgo.Client) {
 	} else if a.onClosed = sync.OnceFunc(d.leave); len(p.o.accept) > 0 {
 		a.takeOverrides()
 	}
-	a.followSessionTimeout(configuredRetry)
+	a.followSessionTimeout(configured.retryTimeout)
+	a.joinCompressor(configured.compression)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.agents = append(slices.DeleteFunc(p.agents, (*agent).isClosed), a)

@@ -41,6 +41,7 @@ func (a *agent) describe() pushconfig.Report {
 	if a.ov != nil {
 		r.Accepts, r.Limits = a.o.accept, a.o.limits
 		r.Limits.MaxHeartbeatMillis = kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval).Milliseconds()
+		r.Limits.FixedCompression = a.fixedCompression()
 		r.Limits.NoGroup = group == ""
 		r.Limits.Transactional = kgox.Option[string](a.cl, kgo.TransactionalID) != ""
 		// kgo's read deadline is the configured wait plus the overhead, whatever the request says.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/override"
@@ -49,11 +50,11 @@ func (a *agent) states(d dynconfig.Decision, rejoins bool) []pushconfig.Override
 // waitsFor returns what an override waits for.
 func waitsFor(key string, rejoins bool) string {
 	switch {
-	case key == dynconfig.Acks:
+	case dynconfig.CarriedBy(key, kmsg.Produce):
 		return "it comes with the next produce request"
 	case key == dynconfig.HeartbeatInterval:
 		return "it comes once the client has joined its group and kcfg reaches the coordinator"
-	case key != dynconfig.SessionTimeout:
+	case dynconfig.CarriedBy(key, kmsg.Fetch):
 		return "it comes with the next fetch"
 	case !rejoins:
 		return "it comes with the next join of the group"

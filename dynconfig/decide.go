@@ -1,6 +1,7 @@
 package dynconfig
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -56,8 +57,25 @@ func Decide(r *pushconfig.Report, all []Override, now time.Time) Decision {
 			d.Values[c.key], _ = Parse(c.key, *v)
 		}
 	}
+	d.limitPartitionBytes()
 	slices.SortFunc(d.States, func(a, b pushconfig.Override) int { return strings.Compare(a.Key, b.Key) })
 	return d
+}
+
+// limitPartitionBytes lowers the partition limit to the limit of the whole fetch, as kgo does with
+// its options.
+func (d *Decision) limitPartitionBytes() {
+	limit, ok := d.Values[FetchMaxBytes]
+	if !ok || d.Values[MaxPartitionFetchBytes] <= limit {
+		return
+	}
+	d.Values[MaxPartitionFetchBytes] = limit
+	for i := range d.States {
+		if s := &d.States[i]; s.Key == MaxPartitionFetchBytes {
+			s.InForce = Text(s.Key, limit)
+			s.Reason = cmp.Or(s.Reason, "limited by the override of "+FetchMaxBytes)
+		}
+	}
 }
 
 // choice is the choice of a value for one key.

@@ -2,6 +2,9 @@ package dynconfig
 
 import (
 	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -21,7 +24,7 @@ func judge(r *pushconfig.Report, key, value string) *refusal {
 	if len(r.Accepts) == 0 {
 		return notApplicable("the client only reports: create it with client.New, without an empty client.AcceptOverrides")
 	}
-	if r.Kind.Has(pushconfig.Share) && (key == FetchMinBytes || key == FetchMaxWait) {
+	if r.Kind.Has(pushconfig.Share) && CarriedBy(key, kmsg.Fetch) {
 		return notApplicable("kcfg does not change the fetches of share groups")
 	}
 	own, told := r.Config(key)
@@ -38,17 +41,17 @@ func judge(r *pushconfig.Report, key, value string) *refusal {
 	if err != nil {
 		return refuse("%v", err)
 	}
-	switch key {
-	case Acks:
-		return judgeAcks(r, own, n)
-	case SessionTimeout:
-		return judgeSession(r.Limits, n)
-	case HeartbeatInterval:
-		return judgeHeartbeat(r.Limits, n)
-	case FetchMaxWait:
-		return judgeWait(r.Limits, n)
+	if check := specs[key].check; check != nil {
+		return check(r, candidate{key: key, text: Text(key, n), number: n, configured: own})
 	}
 	return nil
+}
+
+// candidate is a valid value for a key.
+type candidate struct {
+	key, text  string
+	number     int32
+	configured string // in the application
 }
 
 // mayBeUnlisted reports whether an allow-list may be the only reason that a key is missing
@@ -68,7 +71,9 @@ func mayBeUnlisted(r *pushconfig.Report, key string) bool {
 func whyNot(r *pushconfig.Report, key string) string {
 	protocol, _ := r.Config("group.protocol")
 	switch {
-	case key == Acks:
+	case key == CompressionType && r.Kind.Has(pushconfig.Producer):
+		return "it uses a custom compressor"
+	case CarriedBy(key, kmsg.Produce):
 		return "it does not produce"
 	case !r.Kind.Overlaps(pushconfig.Consumer | pushconfig.Share):
 		return "it does not consume"
@@ -82,11 +87,11 @@ func whyNot(r *pushconfig.Report, key string) string {
 	return "it does not report it"
 }
 
-func judgeAcks(r *pushconfig.Report, own string, n int32) *refusal {
-	if Text(Acks, n) == own {
+func judgeAcks(r *pushconfig.Report, v candidate) *refusal {
+	if v.text == v.configured {
 		return nil
 	}
-	if own == "0" {
+	if v.configured == "0" {
 		return notApplicable("the client was made with acks=0, which cannot be changed while it runs")
 	}
 	if id, _ := r.Config("transactional.id"); r.Limits.Transactional || id != "" {
@@ -95,12 +100,12 @@ func judgeAcks(r *pushconfig.Report, own string, n int32) *refusal {
 	if idempotent, _ := r.Config("enable.idempotence"); idempotent == "true" {
 		return notApplicable("an idempotent producer needs acks=all: build it with kgo.DisableIdempotentWrite")
 	}
-	if least := r.Limits.MinAcks; strength(Text(Acks, n)) < strength(least) {
+	if least := r.Limits.MinAcks; strength(v.text) < strength(least) {
 		name := "client.LeaderAck"
-		if n == 0 {
+		if v.number == 0 {
 			name = "client.NoAck"
 		}
-		return refuse("acks=%s is not allowed by this client: build it with client.MinAcks(%s)", Text(Acks, n), name)
+		return refuse("acks=%s is not allowed by this client: build it with client.MinAcks(%s)", v.text, name)
 	}
 	return nil
 }
@@ -108,7 +113,8 @@ func judgeAcks(r *pushconfig.Report, own string, n int32) *refusal {
 // strength orders the values of acks.
 func strength(acks string) int { return slices.Index([]string{"0", "1", "all"}, acks) }
 
-func judgeSession(l pushconfig.Limits, n int32) *refusal {
+func judgeSession(r *pushconfig.Report, v candidate) *refusal {
+	l, n := r.Limits, v.number
 	least := max(shortestSession, l.MaxHeartbeatMillis+1)
 	switch {
 	case int64(n) < l.MinSessionTimeoutMillis || l.MaxSessionTimeoutMillis > 0 && int64(n) > l.MaxSessionTimeoutMillis:
@@ -122,7 +128,8 @@ func judgeSession(l pushconfig.Limits, n int32) *refusal {
 	return nil
 }
 
-func judgeHeartbeat(l pushconfig.Limits, n int32) *refusal {
+func judgeHeartbeat(r *pushconfig.Report, v candidate) *refusal {
+	l, n := r.Limits, v.number
 	switch {
 	case l.MaxHeartbeatMillis > 0 && int64(n) > l.MaxHeartbeatMillis:
 		return notApplicable("the client sends a heartbeat every %d ms, and an override can only add more", l.MaxHeartbeatMillis)
@@ -132,12 +139,30 @@ func judgeHeartbeat(l pushconfig.Limits, n int32) *refusal {
 	return nil
 }
 
-func judgeWait(l pushconfig.Limits, n int32) *refusal {
+func judgeWait(r *pushconfig.Report, v candidate) *refusal {
+	l, n := r.Limits, v.number
 	switch {
 	case n < shortestWait:
 		return refuse("%s=%d would have the client fetch without a pause: the least is %d", FetchMaxWait, n, shortestWait)
 	case l.MaxFetchWaitMillis > 0 && int64(n) > l.MaxFetchWaitMillis:
 		return refuse("%s=%d is more than this client's maximum of %d, which leaves half of kgo.RequestTimeoutOverhead to read the response", FetchMaxWait, n, l.MaxFetchWaitMillis)
+	}
+	return nil
+}
+
+func judgeCompression(r *pushconfig.Report, v candidate) *refusal {
+	switch {
+	case r.Limits.FixedCompression != "":
+		return notApplicable("%.200s", r.Limits.FixedCompression)
+	case v.text == "none" && v.configured != "none":
+		return refuse("uncompressed batches may exceed the topic's max.message.bytes (MESSAGE_TOO_LARGE); turn compression off in the application instead")
+	}
+	return nil
+}
+
+func judgeFetchSize(_ *pushconfig.Report, v candidate) *refusal {
+	if configured, _ := strconv.Atoi(v.configured); int(v.number) > configured {
+		return refuse("%s=%d is above the configured value; an override can only lower it", v.key, v.number)
 	}
 	return nil
 }

@@ -2,12 +2,18 @@ package dynconfig
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// The keys that can be overridden. The first three are those of KIP-649.
+// Clients accept overrides of these keys by default. KIP-649 defines the first three.
 const (
 	Acks              = "acks"
 	SessionTimeout    = "session.timeout.ms"
@@ -16,65 +22,122 @@ const (
 	FetchMaxWait      = "fetch.max.wait.ms"
 )
 
-// Keys returns every key that can be overridden, sorted.
-func Keys() []string {
-	return []string{Acks, FetchMaxWait, FetchMinBytes, HeartbeatInterval, SessionTimeout}
+// These keys can be overridden only if the application names them in client.AcceptOverrides.
+const (
+	CompressionType        = "compression.type"
+	FetchMaxBytes          = "fetch.max.bytes"
+	MaxPartitionFetchBytes = "max.partition.fetch.bytes"
+)
+
+// keySpec describes a key that can be overridden.
+type keySpec struct {
+	request kmsg.Key // the request that carries the value
+	optIn   bool     // not accepted by default
+	// A key takes either one of its names, or any number from least up.
+	names []valueName
+	least int64
+	// requires lists the other keys that a plan needs in a report.
+	requires []string
+	// check returns why a client cannot use a valid value. It may be nil.
+	check func(r *pushconfig.Report, v candidate) *refusal
 }
 
-// Known reports whether a key can be overridden.
-func Known(key string) bool { return slices.Contains(Keys(), key) }
+// valueName is the name of a number in Kafka's protocol. Text returns the first name of a number.
+type valueName struct {
+	name   string
+	number int32
+}
+
+// specs has one entry per key. The key's mechanism is in internal/override.
+var specs = map[string]keySpec{
+	Acks: {
+		request: kmsg.Produce, check: judgeAcks, requires: []string{"enable.idempotence"},
+		names: []valueName{{"all", -1}, {"1", 1}, {"0", 0}, {"-1", -1}},
+	},
+	CompressionType: {
+		request: kmsg.Produce, check: judgeCompression, optIn: true,
+		names: []valueName{{"none", 0}, {"gzip", 1}, {"snappy", 2}, {"lz4", 3}, {"zstd", 4}},
+	},
+	SessionTimeout: {
+		request: kmsg.JoinGroup, check: judgeSession, least: 1,
+		requires: []string{HeartbeatInterval, "group.protocol", "partition.assignment.strategy"},
+	},
+	HeartbeatInterval:      {request: kmsg.Heartbeat, check: judgeHeartbeat, least: 1, requires: []string{SessionTimeout, "group.protocol"}},
+	FetchMinBytes:          {request: kmsg.Fetch},
+	FetchMaxWait:           {request: kmsg.Fetch, check: judgeWait},
+	FetchMaxBytes:          {request: kmsg.Fetch, check: judgeFetchSize, least: 1, optIn: true},
+	MaxPartitionFetchBytes: {request: kmsg.Fetch, check: judgeFetchSize, least: 1, optIn: true},
+}
+
+// Keys returns the five keys whose overrides a client accepts by default, sorted. The list does not
+// grow, so that an upgrade never widens what operators can change.
+func Keys() []string {
+	return slices.DeleteFunc(AllKeys(), func(key string) bool { return specs[key].optIn })
+}
+
+// AllKeys returns every key that can be overridden, sorted. Later releases may add keys.
+func AllKeys() []string { return slices.Sorted(maps.Keys(specs)) }
+
+// Known reports whether a key is one of AllKeys.
+func Known(key string) bool {
+	_, ok := specs[key]
+	return ok
+}
+
+// CarriedBy reports whether an override of key takes effect in the given type of request.
+func CarriedBy(key string, request kmsg.Key) bool { return Known(key) && specs[key].request == request }
 
 // RequiredKeys returns the keys that a report must contain for an operator to evaluate an
 // override of key, including key itself. It returns nil if key cannot be overridden.
 func RequiredKeys(key string) []string {
-	switch key {
-	case Acks:
-		// Limits.Transactional makes transactional.id unnecessary.
-		return []string{key, "enable.idempotence"}
-	case SessionTimeout:
-		// The assignment strategy determines how disruptive the rebalance is.
-		return []string{key, HeartbeatInterval, "group.protocol", "partition.assignment.strategy"}
-	case HeartbeatInterval:
-		return []string{key, SessionTimeout, "group.protocol"}
-	case FetchMinBytes, FetchMaxWait:
-		return []string{key}
+	if !Known(key) {
+		return nil
 	}
-	return nil
+	return append([]string{key}, specs[key].requires...)
 }
 
 // ofGroup reports whether all members of a group should have the same value.
-func ofGroup(key string) bool { return key == SessionTimeout || key == HeartbeatInterval }
+func ofGroup(key string) bool {
+	return CarriedBy(key, kmsg.JoinGroup) || CarriedBy(key, kmsg.Heartbeat)
+}
 
-// Parse returns a value as requests carry it: times in milliseconds, and -1 for
-// acks=all. The error says which values the key takes.
+// Parse returns a value as requests carry it: times in milliseconds, -1 for acks=all, and Kafka's
+// ID of a compression codec. The error says which values the key takes.
 func Parse(key, value string) (int32, error) {
-	if !Known(key) {
-		return 0, fmt.Errorf("%s cannot be overridden: the keys are %q", strconv.QuoteToASCII(key), Keys())
+	spec, ok := specs[key]
+	if !ok {
+		return 0, fmt.Errorf("%s cannot be overridden: the keys are %q", strconv.QuoteToASCII(key), AllKeys())
 	}
-	if key == Acks {
-		switch value {
-		case "all", "-1":
-			return -1, nil
-		case "0", "1":
-			return int32(value[0] - '0'), nil
-		}
-		return 0, fmt.Errorf("%s=%s: it must be all, 1 or 0", key, shown(value))
-	}
-	least := int64(1)
-	if key == FetchMinBytes || key == FetchMaxWait {
-		least = 0
+	if spec.names != nil {
+		return parseName(key, value)
 	}
 	n, err := strconv.ParseInt(value, 10, 32)
-	if err != nil || n < least {
-		return 0, fmt.Errorf("%s=%s: it must be a number from %d to %d", key, shown(value), least, math.MaxInt32)
+	if err != nil || n < spec.least {
+		return 0, fmt.Errorf("%s=%s: it must be a number from %d to %d", key, shown(value), spec.least, math.MaxInt32)
 	}
 	return int32(n), nil
 }
 
+func parseName(key, value string) (int32, error) {
+	var valid []string
+	for _, v := range specs[key].names {
+		if v.name == value {
+			return v.number, nil
+		}
+		if Text(key, v.number) == v.name {
+			valid = append(valid, v.name)
+		}
+	}
+	last := len(valid) - 1
+	return 0, fmt.Errorf("%s=%s: it must be %s or %s", key, shown(value), strings.Join(valid[:last], ", "), valid[last])
+}
+
 // Text is the inverse of Parse.
 func Text(key string, n int32) string {
-	if key == Acks && n == -1 {
-		return "all"
+	for _, v := range specs[key].names {
+		if v.number == n {
+			return v.name
+		}
 	}
 	return strconv.Itoa(int(n))
 }

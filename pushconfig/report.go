@@ -73,6 +73,8 @@ type Limits struct {
 	// transactional id. The report may hold back the names of both.
 	NoGroup       bool `json:"noGroup,omitempty"`
 	Transactional bool `json:"transactional,omitempty"`
+	// FixedCompression says why a client that accepts compression.type cannot switch its codec.
+	FixedCompression string `json:"fixedCompression,omitempty"`
 }
 
 // Override is the state of an override at a client.

@@ -8,6 +8,9 @@
 //	session.timeout.ms      JoinGroup
 //	heartbeat.interval.ms   heartbeats are added to those of kgo
 //
+// Three keys use documented kgo APIs instead: compression.type ([Overrides.Compress]), and
+// fetch.max.bytes and max.partition.fetch.bytes (UpdateFetchMaxBytes).
+//
 // kgo dials without saying for which client. So [Wrap] returns a connection that passes
 // everything on, and [Overrides.Bind] gives it to its client once kgo has called
 // OnBrokerConnect. Only ApiVersions and SASL have passed by then. Without overrides a

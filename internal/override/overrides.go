@@ -20,6 +20,10 @@ type Client struct {
 	// Group, HeartbeatInterval and FetchMaxWait are the options of kgo.
 	Group                           string
 	HeartbeatInterval, FetchMaxWait time.Duration
+	// FetchSizes are the configured values.
+	FetchSizes FetchSizes
+	// UpdateFetchMaxBytes is the client's method. It is called only when an override changes a size.
+	UpdateFetchMaxBytes func(maxBytes, maxPartitionBytes int32)
 	// NoAck is set for a client that can take an override of acks=0.
 	NoAck bool
 	// OnChange is called when InForce or Group.Refused may return something else. It must not
@@ -39,7 +43,8 @@ type Overrides struct {
 
 	cl         Client
 	values     atomic.Pointer[map[string]int32]
-	beatFailed atomic.Bool // the last heartbeat that was added
+	codec      atomic.Pointer[codec] // nil without an override
+	beatFailed atomic.Bool           // the last heartbeat that was added
 
 	mu   sync.Mutex
 	last map[string]sent // by the last request that has the key's value
@@ -60,6 +65,7 @@ func New(cl Client) *Overrides {
 // timeout is for Group.Want.
 func (o *Overrides) Set(values map[string]int32) {
 	values = maps.Clone(values)
+	o.setFetchSizes(*o.values.Load(), values)
 	o.values.Store(&values)
 	o.mu.Lock()
 	maps.DeleteFunc(o.last, func(key string, _ sent) bool { _, ok := values[key]; return !ok })

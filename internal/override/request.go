@@ -85,6 +85,7 @@ func (o *Overrides) patchFetch(b []byte) {
 	if ok && int64(binary.BigEndian.Uint32(r.values)) != o.cl.FetchMaxWait.Milliseconds() {
 		return
 	}
+	o.noteFetchSizes()
 	for i, key := range []string{dynconfig.FetchMaxWait, dynconfig.FetchMinBytes} {
 		switch v, overridden := o.value(key); {
 		case !overridden:

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -156,7 +158,7 @@ func (s *Scope) isIdle(k *KeyState, r *admin.ClientReport) bool {
 			return false // the old value stays effective at the coordinator
 		}
 		wait += s.interval(r) + time.Minute
-	case k.Key != dynconfig.Acks:
+	case dynconfig.CarriedBy(k.Key, kmsg.Fetch):
 		wait += fetchWait(&r.Report)
 	}
 	return r.At.After(latest(s.polledBy(k, r), r.Since.Add(s.interval(r))).Add(wait))

@@ -19,11 +19,12 @@ const (
 	acksZero      = "acks-0"
 	lateHeartbeat = "late-heartbeat"
 	newViolation  = "violation"
+	weakerCodec   = "weaker-compression"
 )
 
 // Guards returns the names of all guards.
 func Guards() []string {
-	return []string{unknownTarget, refusedByAll, acksZero, lateHeartbeat, newViolation}
+	return []string{unknownTarget, refusedByAll, acksZero, lateHeartbeat, newViolation, weakerCodec}
 }
 
 // Objection is what a guard says against a plan.
@@ -48,6 +49,9 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	for _, c := range p.Clients {
 		used[c.Key] = used[c.Key] || p.kept[c.Key] || c.State == pushconfig.Applied
 		reason[c.Key] = cmp.Or(reason[c.Key], c.Reason)
+		if c.getsWeakerCodec() {
+			about[Objection{weakerCodec, c.InForce + " compresses less than " + c.Now + ", so batches may exceed the topic's max.message.bytes and fail with MESSAGE_TOO_LARGE"}]++
+		}
 		if judged[c.then] || c.Value == "" { // its own value is the application's choice
 			continue
 		}

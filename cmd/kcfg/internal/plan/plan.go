@@ -108,7 +108,7 @@ func predict(c *admin.ClientReport, all []dynconfig.Override, now time.Time) *ad
 
 // addClient adds each key that differs between two predictions, and reports whether any does.
 func (p *Plan) addClient(was, then *admin.ClientReport) (changes bool) {
-	for _, key := range dynconfig.Keys() {
+	for _, key := range dynconfig.AllKeys() {
 		old, next := find(was.Overrides, key), find(then.Overrides, key)
 		switch {
 		case next == nil && (old == nil || old.InForce == old.Own):

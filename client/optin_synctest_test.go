@@ -1,0 +1,209 @@
+//go:build synctests
+
+package client_test
+
+import (
+	"bytes"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+const codecKey = dynconfig.CompressionType
+
+func acceptAll() client.Option { return client.AcceptOverrides(dynconfig.AllKeys()...) }
+
+// wireBatch is a batch as the broker received it.
+type wireBatch struct {
+	codec kgo.CompressionCodecType
+	bytes int
+}
+
+// batchProbe returns a function that produces the same compressible record each time.
+func batchProbe(c *cluster) func(*kgo.Client) wireBatch {
+	var value []byte
+	for i := range 2000 {
+		value = fmt.Appendf(value, `{"order":%d,"total":%d}`, i, i*i%997)
+	}
+	var latest atomic.Pointer[wireBatch]
+	last(c, kmsg.Produce, func(r *kmsg.ProduceRequest) int32 {
+		var batch kmsg.RecordBatch
+		assert.NoError(c.t, batch.ReadFrom(r.Topics[0].Partitions[0].Records))
+		if batch.FirstTimestamp == 1000 { // not a report
+			latest.Store(&wireBatch{kgo.CompressionCodecType(batch.Attributes & 7), len(batch.Records)})
+		}
+		return 0
+	})
+	return func(cl *kgo.Client) wireBatch {
+		record := &kgo.Record{Topic: "orders", Value: value, Timestamp: time.UnixMilli(1000)}
+		require.NoError(c.t, cl.ProduceSync(c.t.Context(), record).FirstErr())
+		synctest.Wait()
+		return *latest.Load()
+	}
+}
+
+func TestACodecOverrideWritesTheSameBatchesAsTheCodecInCode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(admin.Setup{})
+		produce := batchProbe(c)
+		configured := kgo.GzipCompression().WithLevel(1)
+		cl := c.live([]kgo.Opt{kgo.ProducerBatchCompression(configured)}, acceptAll())
+		for _, step := range []struct {
+			value string
+			want  kgo.CompressionCodec
+			state pushconfig.State
+		}{
+			{"none", configured, pushconfig.Refused},
+			{"zstd", kgo.ZstdCompression(), pushconfig.Applied},
+			{"gzip", configured, pushconfig.Applied},
+			{"lz4", kgo.Lz4Compression(), pushconfig.Applied},
+			{"snappy", kgo.SnappyCompression(), pushconfig.Applied},
+			{"", configured, ""},
+		} {
+			c.override(codecKey, step.value)
+			require.NoError(t, cl.Refresh(t.Context()))
+			assert.Equal(t, produce(c.client(kgo.ProducerBatchCompression(step.want))), produce(cl.Client), step.value)
+			o, _ := cl.Status().Override(codecKey)
+			assert.Equal(t, step.state, o.State, step.value)
+			assert.Equal(t, pushconfig.Collect(c.client(kgo.ProducerBatchCompression(configured)), 0), pushconfig.Collect(cl.Client, 0))
+		}
+	})
+}
+
+type customCompressor struct{ kgo.Compressor }
+
+func TestCompressionOptionsWorkInAnyPosition(t *testing.T) {
+	lz4, _ := kgo.DefaultCompressor(kgo.Lz4Compression())
+	oldProduce := kversion.Stable()
+	oldProduce.SetMaxKeyVersion(kmsg.Produce.Int16(), 6)
+	for _, tc := range []struct {
+		opt    kgo.Opt
+		codec  kgo.CompressionCodecType
+		reason string // empty if the override applies
+	}{
+		{kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.CodecNone, ""},
+		{kgo.WithCompressor(customCompressor{lz4}), kgo.CodecLz4, "custom compressor"},
+		{kgo.StreamingCompression(), kgo.CodecSnappy, "StreamingCompression"},
+		{kgo.MaxVersions(oldProduce), kgo.CodecSnappy, "Kafka 2.1"},
+	} {
+		for _, position := range []string{"before", "within", "after"} {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t).setup(admin.Setup{})
+				produce := batchProbe(c)
+				own := map[string][]kgo.Opt{position: {tc.opt}}
+				p, err := client.NewPlugin(c.opts(own["within"]...), acceptAll())
+				require.NoError(t, err)
+				cl := fromList(t, own["before"], p.Opts(), own["after"])
+				assert.Equal(t, tc.codec, produce(cl).codec, position)
+
+				c.override(codecKey, "zstd")
+				require.NoError(t, p.Refresh(t.Context()))
+				codec, state := kgo.CodecZstd, pushconfig.Applied
+				if tc.reason != "" {
+					codec, state = tc.codec, pushconfig.NotApplicable
+				}
+				assert.Equal(t, codec, produce(cl).codec, position)
+				o, _ := p.Status().Override(codecKey)
+				assert.Equal(t, state, o.State, position)
+				assert.Contains(t, o.Reason, tc.reason, position)
+			})
+		}
+	}
+}
+
+func TestACodecOverridePausesWhileClientsShareAnOptionList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(admin.Setup{})
+		produce := batchProbe(c)
+		c.overrideFor("first", codecKey, "zstd")
+		var log bytes.Buffer
+		first := c.live([]kgo.Opt{kgo.ClientID("first")}, acceptAll(), client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelWarn, nil)))
+		require.NoError(t, first.Refresh(t.Context()))
+		assert.Equal(t, kgo.CodecZstd, produce(first.Client).codec)
+
+		second := fromList(t, first.Opts(), []kgo.Opt{kgo.ClientID("second")})
+		assert.Equal(t, kgo.CodecSnappy, produce(second).codec)
+		assert.Equal(t, kgo.CodecSnappy, produce(first.Client).codec)
+		o, _ := first.Status().Override(codecKey)
+		assert.Equal(t, pushconfig.NotApplicable, o.State)
+		assert.Empty(t, log.String())
+
+		second.Close()
+		assert.Equal(t, kgo.CodecZstd, produce(first.Client).codec)
+		fromList(t, first.Opts(), []kgo.Opt{kgo.ProducerBatchCompression(kgo.GzipCompression())})
+		assert.Contains(t, log.String(), "compression options are ignored")
+	})
+}
+
+// fetchSizes returns the limits in the latest Fetch of a consumer with the default wait.
+func fetchSizes(c *cluster) func() [2]int32 {
+	var whole, partition atomic.Int32
+	last(c, kmsg.Fetch, func(r *kmsg.FetchRequest) int32 {
+		if r.MaxWaitMillis == 5000 && len(r.Topics) > 0 {
+			whole.Store(r.MaxBytes)
+			partition.Store(r.Topics[0].Partitions[0].PartitionMaxBytes)
+		}
+		return 0
+	})
+	return func() [2]int32 {
+		time.Sleep(20 * time.Second)
+		return [2]int32{whole.Load(), partition.Load()}
+	}
+}
+
+func TestFetchSizesShrinkAndRecover(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const whole, partition = dynconfig.FetchMaxBytes, dynconfig.MaxPartitionFetchBytes
+		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
+		sizes := fetchSizes(c)
+		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders"), kgo.DisableFetchSessions(), kgo.FetchMaxBytes(9000), kgo.FetchMaxPartitionBytes(5000)}, acceptAll())
+		for _, step := range []struct {
+			key, value string
+			want       [2]int32
+			state      pushconfig.State
+		}{
+			{whole, "9001", [2]int32{9000, 5000}, pushconfig.Refused},
+			{partition, "5001", [2]int32{9000, 5000}, pushconfig.Refused},
+			{whole, "2000", [2]int32{2000, 2000}, pushconfig.Applied},
+			{partition, "3000", [2]int32{2000, 2000}, pushconfig.Applied},
+			{whole, "", [2]int32{9000, 3000}, ""},
+			{partition, "", [2]int32{9000, 5000}, ""},
+		} {
+			c.override(step.key, step.value)
+			assert.Equal(t, step.want, sizes(), step)
+			o, _ := cl.Status().Override(step.key)
+			assert.Equal(t, step.state, o.State, step)
+			reported, _ := c.reports("kgo")[0].Config(whole)
+			assert.Equal(t, "9000", reported)
+		}
+	})
+}
+
+func TestWithoutOptInTheApplicationKeepsItsCompressorAndFetchSizes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
+		sizes := fetchSizes(c)
+		c.change(set(dynconfig.User("ANONYMOUS"), codecKey, "zstd", dynconfig.FetchMaxBytes, "1000", dynconfig.FetchMinBytes, "2"))
+		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders"), kgo.DisableFetchSessions()}, client.WithKind(pushconfig.Producer))
+		cl.UpdateFetchMaxBytes(7000, 4000)
+		assert.Equal(t, [2]int32{7000, 4000}, sizes())
+		assert.IsType(t, c.client().OptValue(kgo.WithCompressor), cl.OptValue(kgo.WithCompressor))
+		for _, key := range []string{codecKey, dynconfig.FetchMaxBytes} {
+			o, _ := cl.Status().Override(key)
+			assert.Contains(t, o.Reason, "AcceptOverrides")
+		}
+	})
+}

@@ -1,0 +1,27 @@
+package plan
+
+import (
+	"slices"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// codecStrength ranks codecs by their typical ratio. Within a rank, the data decides.
+var codecStrength = map[string]int{"none": 0, "snappy": 1, "lz4": 1, "gzip": 2, "zstd": 2}
+
+// getsWeakerCodec reports whether the client's batches may grow. A return to the configured codec
+// does not count, because a rollback must always be possible.
+func (c *Client) getsWeakerCodec() bool {
+	return c.Key == dynconfig.CompressionType && c.InForce != c.Own && codecStrength[c.InForce] < codecStrength[c.Now]
+}
+
+// compressionNotes returns what an operator should know before a change of compression.type.
+func compressionNotes(changed []dynconfig.Override) []string {
+	setsZstd := func(o dynconfig.Override) bool {
+		return o.Key == dynconfig.CompressionType && newValue(o.Setting) == "zstd"
+	}
+	if slices.ContainsFunc(changed, setsZstd) {
+		return []string{"Consumers older than Kafka 2.1 cannot read zstd. A rollback does not recompress the records already written."}
+	}
+	return nil
+}

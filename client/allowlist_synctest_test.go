@@ -109,7 +109,7 @@ func TestAnAllowListChangesNoDecisionAndLeaksNoValue(t *testing.T) {
 		}
 		kopts := []kgo.Opt{kgo.ConsumerGroup("billing")}
 		producer := client.WithKind(pushconfig.Producer)
-		for _, key := range dynconfig.Keys() {
+		for _, key := range dynconfig.AllKeys() {
 			full, fullStatus := c.syncOnce(kopts, producer, client.AcceptOverrides(key))
 			partial, status := c.syncOnce(kopts, producer, client.AcceptOverrides(key), client.PushOnlyKeys())
 			assert.Equal(t, fullStatus.Overrides, status.Overrides, key)

@@ -32,6 +32,7 @@ var results = map[string][]string{
 	"producer":     {`pushed[^\n]*orders-api.*acks: applied, effective value 1`},
 	"quickstart":   {`TIMED_OUT.*TIMED_OUT.*withheld orders.db.password.*ms=45000.*Produce acks=all.*OK\n$`},
 	"sensitive":    {`orders.release may leave the process.*orders.db.password`},
+	"tuning":       {`codec snappy.*codec zstd[^\n]*largest fetch \d{1,2} records`},
 	"transactions": {`pushed[^\n]*client.id=receipts.*committed: true`},
 }
 

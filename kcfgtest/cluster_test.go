@@ -34,3 +34,12 @@ func run(t *testing.T) {
 	assert.Equal(t, pushconfig.Applied, c.Report(cl.Client).Overrides[0].State)
 	assert.Zero(t, c.Override(cl.Client, "acks", ""))
 }
+
+func TestAnApplicationTestsAnOptInOverride(t *testing.T) {
+	c := kcfgtest.New(t)
+	cl, err := client.New(c.Opts(), client.AcceptOverrides("compression.type"))
+	require.NoError(t, err)
+	defer cl.Close()
+	require.NoError(t, cl.Ping(t.Context()))
+	assert.Equal(t, pushconfig.Pending, c.Override(cl.Client, "compression.type", "zstd").State, "until the next batch")
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
 // app is an application with one client.
@@ -36,7 +37,7 @@ func (r *run) start(c config) *app {
 	case c.clone && first != nil:
 		a.Client, err = kgo.NewClient(slices.Concat(first.Opts(), r.clientOpts(c))...)
 	case r.mode == withNew || r.mode == overridden:
-		cl, err := client.New(opts, client.MinAcks(client.NoAck))
+		cl, err := client.New(opts, client.MinAcks(client.NoAck), client.AcceptOverrides(dynconfig.AllKeys()...))
 		require.NoError(r.t, err)
 		a.Client, a.status = cl.Client, cl.Status
 	case r.mode == withReporter:

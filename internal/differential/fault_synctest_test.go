@@ -3,6 +3,7 @@
 package differential_test
 
 import (
+	"math/rand/v2"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -49,7 +50,9 @@ var (
 	slowLink = fault{name: "a slow link", inject: func(r *scenarioRun) {
 		const rate = 12_000
 		r.link.set(linkState{bytesPerSecond: rate})
-		r.send("large", make([]byte, rate)) // the subject owns three partitions
+		incompressible := make([]byte, rate)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(incompressible)
+		r.send("large", incompressible) // the subject owns three partitions
 		r.degrade(linkState{bytesPerSecond: rate}, time.Minute)
 	}}
 	produceDenied = fault{name: "producing is denied", inject: func(r *scenarioRun) {

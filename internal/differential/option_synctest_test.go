@@ -20,6 +20,16 @@ var kgoOptions = map[string]struct {
 	dynconfig.HeartbeatInterval: {build: func(v int) kgo.Opt { return kgo.HeartbeatInterval(millis(v)) }, groupOnly: true},
 	dynconfig.FetchMinBytes:     {build: func(v int) kgo.Opt { return kgo.FetchMinBytes(int32(v)) }},
 	dynconfig.FetchMaxWait:      {build: func(v int) kgo.Opt { return kgo.FetchMaxWait(millis(v)) }},
+
+	dynconfig.CompressionType:        {build: compression},
+	dynconfig.FetchMaxBytes:          {build: func(v int) kgo.Opt { return kgo.FetchMaxBytes(int32(v)) }},
+	dynconfig.MaxPartitionFetchBytes: {build: func(v int) kgo.Opt { return kgo.FetchMaxPartitionBytes(int32(v)) }},
+}
+
+// compression takes Kafka's ID of a codec.
+func compression(id int) kgo.Opt {
+	codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
+	return kgo.ProducerBatchCompression(codecs[id])
 }
 
 func requiredAcks(value int) kgo.Opt {

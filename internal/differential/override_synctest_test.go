@@ -67,6 +67,10 @@ func (s *situation) usable(c config, key string, value int) bool {
 		return s.classic() && c.producer != "transactional" && value != tooLong && value > c.own[dynconfig.HeartbeatInterval]
 	case dynconfig.HeartbeatInterval:
 		return s.classic() && value <= c.own[key]
+	case dynconfig.CompressionType:
+		return value != 0 || c.own[key] == 0
+	case dynconfig.FetchMaxBytes, dynconfig.MaxPartitionFetchBytes:
+		return value <= c.own[key]
 	case dynconfig.FetchMaxWait:
 		const halfOverhead = 5000 // of kgo.RequestTimeoutOverhead
 		return s.kind != share && value != 0 && value <= c.own[key]+halfOverhead

@@ -98,6 +98,7 @@ func (r *recorder) send(clientID string, req kmsg.Request) {
 		return
 	}
 	r.counts[request{clientID, name}]++
+	r.noteOptInKeys(clientID, req)
 	for f, v := range reflect.ValueOf(req).Elem().Fields() {
 		v = reflect.Indirect(v)
 		if key, ok := overridable[name+"."+f.Name]; ok {
@@ -105,6 +106,27 @@ func (r *recorder) send(clientID string, req kmsg.Request) {
 			r.carried[setting{clientID, key}] = int(v.Int())
 		} else if v.IsValid() && v.Comparable() && !slices.Contains(volatile, f.Name) {
 			add(r.fields, field{clientID, name + "." + f.Name}, fmt.Sprint(v))
+		}
+	}
+}
+
+// compressibleTimestamp marks a record that shows the codec. kgo sends tiny batches uncompressed.
+const compressibleTimestamp = 1000
+
+// noteOptInKeys notes the codec and the fetch sizes. r.mu is held.
+func (r *recorder) noteOptInKeys(clientID string, req kmsg.Request) {
+	switch req := req.(type) {
+	case *kmsg.FetchRequest:
+		if len(req.Topics) > 0 {
+			r.carried[setting{clientID, dynconfig.FetchMaxBytes}] = int(req.MaxBytes)
+			r.carried[setting{clientID, dynconfig.MaxPartitionFetchBytes}] = int(req.Topics[0].Partitions[0].PartitionMaxBytes)
+		}
+	case *kmsg.ProduceRequest:
+		for _, t := range req.Topics {
+			var batch kmsg.RecordBatch
+			if batch.ReadFrom(t.Partitions[0].Records) == nil && batch.FirstTimestamp == compressibleTimestamp {
+				r.carried[setting{clientID, dynconfig.CompressionType}] = int(batch.Attributes & 7)
+			}
 		}
 	}
 }

@@ -35,6 +35,7 @@ func defaults() values {
 	return values{
 		dynconfig.Acks: -1, dynconfig.SessionTimeout: 45_000, dynconfig.HeartbeatInterval: 3000,
 		dynconfig.FetchMinBytes: 1, dynconfig.FetchMaxWait: 5000,
+		dynconfig.CompressionType: 2, dynconfig.FetchMaxBytes: 50 << 20, dynconfig.MaxPartitionFetchBytes: 1 << 20,
 	}
 }
 
@@ -45,6 +46,10 @@ var scenarioValues = map[string]struct{ configured, overrides []int }{
 	dynconfig.HeartbeatInterval: {[]int{3000, 4700, 15_000}, []int{1000, 2000, 14_000}},
 	dynconfig.FetchMinBytes:     {[]int{1, 200_000}, []int{2, 100_000}},
 	dynconfig.FetchMaxWait:      {[]int{4000, 5000}, []int{1000, 9000, 10_000, 14_000}},
+
+	dynconfig.CompressionType:        {[]int{0, 2, 2}, []int{0, 1, 2, 3, 4}},
+	dynconfig.FetchMaxBytes:          {[]int{1 << 20}, []int{300_000, 2 << 20}},
+	dynconfig.MaxPartitionFetchBytes: {[]int{1 << 20}, []int{20_000, 250_000, 2 << 20}},
 }
 
 func merged(base, changes values) values {
@@ -67,7 +72,7 @@ func newScenario(seed uint64) scenario {
 		configured: values{}, initial: values{}, final: values{},
 		delay: time.Duration(r.IntN(15)) * time.Second,
 	}
-	for _, key := range dynconfig.Keys() {
+	for _, key := range dynconfig.AllKeys() {
 		s.configured[key] = pick(r, scenarioValues[key].configured...)
 		for _, overrides := range []values{s.initial, s.final} {
 			if r.IntN(2) == 0 {
@@ -89,8 +94,8 @@ func (s scenario) String() string {
 }
 
 func TestEveryKeyIsComparedWithItsOption(t *testing.T) {
-	assert.ElementsMatch(t, dynconfig.Keys(), slices.Collect(maps.Keys(kgoOptions)))
-	assert.ElementsMatch(t, dynconfig.Keys(), slices.Collect(maps.Keys(scenarioValues)))
+	assert.ElementsMatch(t, dynconfig.AllKeys(), slices.Collect(maps.Keys(kgoOptions)))
+	assert.ElementsMatch(t, dynconfig.AllKeys(), slices.Collect(maps.Keys(scenarioValues)))
 }
 
 func TestAnOverrideBehavesLikeTheValueInCode(t *testing.T) {
@@ -110,6 +115,8 @@ func TestAnOverrideBehavesLikeTheValueInCode(t *testing.T) {
 		{"longest fetch wait", scenario{configured: largeFetches, final: values{wait: 10_000}, fault: slowLink}},
 		{"excessive fetch wait", scenario{configured: largeFetches, final: values{wait: 14_000}, fault: slowLink}},
 		{"larger fetches", scenario{final: largeFetches, fault: shortThrottle}},
+		{"zstd", scenario{final: values{dynconfig.CompressionType: 4}, fault: produceDenied}},
+		{"smaller fetches", scenario{final: values{dynconfig.FetchMaxBytes: 20_000}, fault: slowLink}},
 		{"no acks", scenario{final: values{dynconfig.Acks: 0}, fault: produceDenied}},
 	} {
 		t.Run(test.name, func(t *testing.T) {

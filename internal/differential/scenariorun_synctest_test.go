@@ -79,7 +79,7 @@ func (r *scenarioRun) startSubject() {
 		return
 	}
 	r.replaceOverrides(nil, s.initial)
-	cl, err := client.New(opts, client.MinAcks(client.NoAck))
+	cl, err := client.New(opts, client.MinAcks(client.NoAck), client.AcceptOverrides(dynconfig.AllKeys()...))
 	require.NoError(r.t, err)
 	r.subject = cl.Client
 	r.poll(subjectID, r.subject)
@@ -98,7 +98,8 @@ func (r *scenarioRun) startSubject() {
 
 // warmUp produces a record, because a consumer takes an override of acks only after that.
 func (r *scenarioRun) warmUp() {
-	require.NoError(r.t, r.subject.ProduceSync(r.t.Context(), &kgo.Record{Topic: unreadTopic}).FirstErr())
+	record := &kgo.Record{Topic: unreadTopic, Value: make([]byte, 1000), Timestamp: time.UnixMilli(compressibleTimestamp)}
+	require.NoError(r.t, r.subject.ProduceSync(r.t.Context(), record).FirstErr())
 	time.Sleep(10*time.Second + 250*time.Millisecond)
 }
 
@@ -124,7 +125,7 @@ func memberConfig(id string, inCode values) config {
 // memberOpts disables commits, so that a new owner reads the same records in both runs.
 func (r *scenarioRun) memberOpts(id string, inCode values) []kgo.Opt {
 	return slices.Concat(r.connectOpts(r.cluster()), r.clientOpts(memberConfig(id, inCode)), []kgo.Opt{
-		kgo.WithHooks(marker{}), kgo.DisableAutoCommit(), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.WithHooks(marker{}), kgo.DisableAutoCommit(),
 		kgo.ConnIdleTimeout(15 * time.Minute), // closing an idle connection would end its throttle
 		kgo.OnPartitionsAssigned(r.timeline.callback(id, assigned)),
 		kgo.OnPartitionsRevoked(r.timeline.callback(id, revoked)),

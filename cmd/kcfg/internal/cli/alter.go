@@ -17,6 +17,8 @@ session.timeout.ms, heartbeat.interval.ms, fetch.min.bytes and fetch.max.wait.ms
 what each client would do and what that costs, and asks before it changes anything. kcfg
 undo takes it back.
 
+Applications can also opt in to compression.type, fetch.max.bytes and max.partition.fetch.bytes.
+
 With --for or --percent it is a trial: it ends by itself, or is for some of the clients.
 kcfg confirm makes it permanent, for all.
 

@@ -59,6 +59,9 @@ func (p *planView) table(t *output.Table) {
 	for _, rule := range p.Uncovered {
 		t.Line("Mind that the clients' own values violate the rule %s.", rule)
 	}
+	for _, note := range p.Notes {
+		t.Line("%s", note)
+	}
 	for _, user := range p.UsersWithQuota {
 		t.Line("Warning: user %s has a quota. A consumer that is throttled for longer than its session timeout is evicted from its group.", output.Quote(user))
 	}

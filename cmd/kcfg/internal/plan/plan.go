@@ -30,6 +30,8 @@ type Plan struct {
 	Uncovered []string `json:"uncovered,omitzero"`
 	// UsersWithQuota have a quota and get a shorter session timeout.
 	UsersWithQuota []string `json:"usersWithQuota,omitzero"`
+	// Notes are consequences that no guard checks.
+	Notes []string `json:"notes,omitzero"`
 	// Start is when the last client has the change, End when a trial is over.
 	Start      time.Time   `json:"start,omitzero"`
 	End        time.Time   `json:"end,omitzero"`
@@ -88,6 +90,7 @@ func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 			p.affected++
 		}
 	}
+	p.Notes = compressionNotes(changed)
 	p.addTimes(cluster)
 	p.addGroups()
 	return p

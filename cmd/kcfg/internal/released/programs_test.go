@@ -20,6 +20,9 @@ var programs = flag.String("programs", "", "the `folder` of the programs that .c
 // both are the folders of the programs, and the client ids of their clients.
 var both = []string{"released", "today"}
 
+// optInOverrides sets keys that the released client and command do not know.
+const optInOverrides = "alter --user ANONYMOUS --client-id released --set compression.type=zstd --set fetch.max.bytes=1000 --force unknown-target --yes"
+
 type step struct{ args, value string } // value is what the clients then have
 
 func TestReleasedProgramsWorkBesideTodays(t *testing.T) {
@@ -31,10 +34,13 @@ func TestReleasedProgramsWorkBesideTodays(t *testing.T) {
 	t.Run("over the topics", func(t *testing.T) {
 		address := broker(t)
 		kcfg(t, "released", address, "setup")
+		kcfg(t, "today", address, optInOverrides+" --for 1h")
 		work(t, address, []step{set, trial, undo, remove}, "status", "fetch.min.bytes=%s.*: applied by 2 of 2 clients")
 	})
 	t.Run("over the RPCs", func(t *testing.T) {
-		work(t, broker(t), []step{set, remove}, "describe --user ANONYMOUS", "fetch.min.bytes +%s ")
+		address := broker(t)
+		kcfg(t, "today", address, optInOverrides)
+		work(t, address, []step{set, remove}, "describe --user ANONYMOUS", "fetch.min.bytes +%s ")
 	})
 }
 
@@ -130,6 +136,6 @@ func (p process) awaits(t *testing.T, value string) {
 		if done {
 			return
 		}
-		done = value == "" && !strings.Contains(states, "key") || strings.Contains(states, `"value":"`+value+`","state":"applied"`)
+		done = value == "" && !strings.Contains(states, `"key":"fetch.min.bytes"`) || strings.Contains(states, `"value":"`+value+`","state":"applied"`)
 	}
 }

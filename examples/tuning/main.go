@@ -1,0 +1,101 @@
+// This example opts in to overrides of compression and fetch size. An idempotent producer writes
+// JSON, and a slow consumer prints the codec and the largest fetch once per second. Run each command
+// in its own terminal:
+//
+//	go run ./cmd/kcfg broker    # keeps running
+//	go run ./examples/tuning    # keeps running
+//	go run ./cmd/kcfg alter --user ANONYMOUS --client-id tuning-producer --set compression.type=zstd --yes
+//	go run ./cmd/kcfg alter --user ANONYMOUS --client-id tuning-consumer --set fetch.max.bytes=1000 --yes
+//
+// The codec changes from snappy to zstd, and fetches shrink from about 200 records to fewer than 100.
+// Each "kcfg alter" prints the command that rolls it back.
+package main
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+const topic = "page-views"
+
+func main() {
+	brokers := flag.String("brokers", "localhost:9092", "a broker's `address`")
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+
+	connect := func(opts ...kgo.Opt) []kgo.Opt {
+		// Poll for overrides every 2 seconds. The default is 5 minutes.
+		return append(opts, kgo.SeedBrokers(*brokers), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(time.Second), kgo.MetadataMaxAge(2*time.Second))
+	}
+	producer, err := client.New(
+		connect(kgo.ClientID("tuning-producer"), kgo.DefaultProduceTopic(topic)),
+		client.AcceptOverrides(dynconfig.CompressionType),
+	)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer producer.Close()
+	consumer, err := client.New(
+		connect(kgo.ClientID("tuning-consumer"), kgo.ConsumeTopics(topic), kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())),
+		client.AcceptOverrides(dynconfig.FetchMaxBytes, dynconfig.MaxPartitionFetchBytes),
+	)
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer consumer.Close()
+
+	var wg sync.WaitGroup
+	wg.Go(func() { produce(ctx, producer) })
+	consume(ctx, consumer)
+	wg.Wait()
+}
+
+// produce writes 20 batches of 10 records per second.
+func produce(ctx context.Context, cl *client.Client) {
+	ticker := time.NewTicker(50 * time.Millisecond)
+	defer ticker.Stop()
+	for ctx.Err() == nil {
+		now := <-ticker.C
+		var batch []*kgo.Record
+		for i := range 10 {
+			batch = append(batch, kgo.StringRecord(fmt.Sprintf(`{"type":"page-view","path":"/products/%d","time":%d}`, i, now.UnixMilli())))
+		}
+		if err := cl.ProduceSync(ctx, batch...).FirstErr(); err != nil && ctx.Err() == nil {
+			log.Print(err)
+		}
+	}
+}
+
+// consume catches up once per second, so that records accumulate between its fetches.
+func consume(ctx context.Context, cl *client.Client) {
+	ticker := time.NewTicker(time.Second)
+	defer ticker.Stop()
+	for now := range ticker.C {
+		largest, newest := 0, new(kgo.Record)
+		for newest.Timestamp.Before(now) {
+			fetches := cl.PollFetches(ctx)
+			if ctx.Err() != nil {
+				return
+			}
+			if err := fetches.Err(); err != nil {
+				log.Print(err)
+			}
+			largest = max(largest, fetches.NumRecords())
+			fetches.EachRecord(func(r *kgo.Record) { newest = r })
+		}
+		codec := dynconfig.Text(dynconfig.CompressionType, int32(newest.Attrs.CompressionType()))
+		fmt.Printf("codec %s, largest fetch %d records\n", codec, largest)
+	}
+}

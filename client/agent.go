@@ -168,6 +168,7 @@ func (a *agent) step() time.Duration {
 	var rejoin time.Time
 	nextApply := now.Add(panicPause)
 	a.onPanic.Run("applying overrides", func() { nextApply, rejoin = a.apply(now) })
+	a.reportIfSettled(now)
 	a.callHooks()
 	if !a.callingHooks.Load() { // a hook that blocks delays the next visit
 		if due := a.takeDue(now); len(due) > 0 {

@@ -142,6 +142,7 @@ func TestACodecOverridePausesWhileClientsShareAnOptionList(t *testing.T) {
 		assert.Empty(t, log.String())
 
 		second.Close()
+		synctest.Wait()
 		assert.Equal(t, kgo.CodecZstd, produce(first.Client).codec)
 		fromList(t, first.Opts(), []kgo.Opt{kgo.ProducerBatchCompression(kgo.GzipCompression())})
 		assert.Contains(t, log.String(), "compression options are ignored")

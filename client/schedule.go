@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"time"
 
@@ -32,6 +33,7 @@ type schedule struct {
 
 	regular   time.Time // the next visit of the parts that work
 	busyUntil time.Time
+	reported  []pushconfig.Override // the states in the last report
 }
 
 // part is one of the two things that a visit does. Each fails and is tried again alone.
@@ -47,6 +49,20 @@ type part struct {
 func (p *part) hurry(by time.Time) {
 	if p.next.After(by) {
 		p.next = by
+	}
+}
+
+// reportIfSettled brings the next report forward once an override that was reported as pending has
+// taken effect. Until then, operators see the previous value as effective.
+func (a *agent) reportIfSettled(now time.Time) {
+	const delay = 2 * time.Second // lets the other keys of the same change settle
+	status := a.status.Load()
+	settled := func(reported pushconfig.Override) bool {
+		current, _ := status.Override(reported.Key)
+		return reported.State == pushconfig.Pending && current.State != pushconfig.Pending
+	}
+	if a.reportPart.err == nil && slices.ContainsFunc(a.reported, settled) {
+		a.reportPart.hurry(now.Add(delay))
 	}
 }
 

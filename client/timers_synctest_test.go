@@ -227,3 +227,20 @@ func TestTheWaitBeforeARejoinCountsFromTheAppendTimeOnlyOnAHealthyCluster(t *tes
 		})
 	}
 }
+
+func TestAClientReportsOnceMoreWhenAPendingOverrideTakesEffect(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(admin.Setup{})
+		c.override("acks", "1")
+		cl := c.live([]kgo.Opt{kgo.DisableIdempotentWrite()})
+		require.NoError(t, cl.Refresh(t.Context()))
+		require.Equal(t, pushconfig.Pending, c.reports("kgo")[0].Overrides[0].State)
+
+		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+		time.Sleep(3 * time.Second)
+		assert.Equal(t, "1", c.reports("kgo")[0].Overrides[0].InForce)
+		reported := cl.Status().Reported
+		time.Sleep(10 * time.Second)
+		assert.Equal(t, reported, cl.Status().Reported)
+	})
+}

@@ -116,9 +116,10 @@ func (a *agent) report(ctx context.Context, v *control.Visit, self pushconfig.Re
 	r := a.complete(self, v.Cluster())
 	a.listed.Store(true) // also if Close comes before the answer
 	sent, err := v.Report(ctx, r)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.reported = slices.Clone(r.Overrides)
 	if sent {
-		a.mu.Lock()
-		defer a.mu.Unlock()
 		a.change(func(s *Status) { s.Reported = time.Now() })
 		queueHook(a, a.o.hooks.Reported, r)
 	}

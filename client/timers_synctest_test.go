@@ -4,9 +4,12 @@ package client_test
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"hash/crc32"
+	"net"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -242,5 +245,30 @@ func TestAClientReportsOnceMoreWhenAPendingOverrideTakesEffect(t *testing.T) {
 		reported := cl.Status().Reported
 		time.Sleep(10 * time.Second)
 		assert.Equal(t, reported, cl.Status().Reported)
+	})
+}
+
+func TestARebalanceFoundWhileKgoConnectsToJoinCausesNoSecondRebalance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(admin.Setup{})
+		c.override("heartbeat.interval.ms", "1000")
+		var slow atomic.Bool
+		dial := func(ctx context.Context, network, host string) (net.Conn, error) {
+			if slow.Load() {
+				time.Sleep(3 * time.Second)
+			}
+			return c.dial(ctx, network, host)
+		}
+		eager := kgo.Balancers(kgo.RangeBalancer())
+		cls, generation := members(c, 1, eager, kgo.HeartbeatInterval(15*time.Second), kgo.Dialer(dial))
+		time.Sleep(95 * time.Second) // kgo closes its idle connection for joins
+		before := generation()
+		slow.Store(true)
+		cls[0].ForceRebalance()
+		c.client(eager, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"))
+		time.Sleep(30 * time.Second)
+		slow.Store(false)
+		time.Sleep(30 * time.Second)
+		assert.Equal(t, before+1, generation())
 	})
 }

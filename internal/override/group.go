@@ -31,6 +31,7 @@ type Group struct {
 	lastBeat time.Time // the same, or the last heartbeat that was added; zero for no member
 	// mayRejoin is set from the SyncGroup response until the next JoinGroup or forced rejoin.
 	mayRejoin bool
+	forced    bool // we have called ForceRebalance since the last JoinGroup
 	// throttledUntil is when the throttle in the response to the last added heartbeat ends.
 	throttledUntil time.Time
 }
@@ -59,6 +60,7 @@ func (g *Group) Due(now time.Time) (due time.Time) {
 		return due
 	}
 	if due = g.due; !now.Before(due) {
+		g.forced = g.forced || !due.IsZero()
 		g.due = time.Time{}
 	}
 	return due
@@ -115,13 +117,21 @@ func (g *Group) next() int32 {
 	return g.own
 }
 
+// startJoin stops further forced rejoins, and reports whether there was one since the last JoinGroup.
+func (g *Group) startJoin() (forced bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	forced = g.forced
+	g.forced, g.mayRejoin, g.due = false, false, time.Time{}
+	return forced
+}
+
 // join notes a JoinGroup, and returns the session timeout that it has to carry.
 func (g *Group) join(own int32, version int16) int32 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.member, g.own, g.joined, g.oldBroker = true, own, time.Now(), version < 9
 	g.carried, g.due, g.kgoBeat = g.next(), time.Time{}, time.Time{}
-	g.mayRejoin = false
 	return g.carried
 }
 

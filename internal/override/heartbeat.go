@@ -71,8 +71,8 @@ func (o *Overrides) AddHeartbeat(ctx context.Context, member, other *kgo.Client)
 		return kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if o.Group.claimRejoin(before) {
-		// One race remains: kgo starts a join by itself and discards pending rejoin signals, then
-		// we signal, then kgo writes its JoinGroup. The signal causes one extra rebalance.
+		// One race remains: this goroutine stalls here, kgo starts a join by itself and repeats it
+		// (see joins.write), and only then gets our signal. That costs one extra rebalance.
 		member.ForceRebalance()
 	}
 	return nil
@@ -108,5 +108,6 @@ func (g *Group) claimRejoin(before progress) bool {
 		return false
 	}
 	g.mayRejoin = false
+	g.forced = true
 	return true
 }

@@ -20,9 +20,10 @@ type joins struct {
 	conn net.Conn
 	o    *Overrides
 
-	held  atomic.Pointer[join] // waits for the first overrides
-	asked atomic.Pointer[join] // has an override and no response yet
-	local []byte               // what is left of a response that was read or made here
+	held   atomic.Pointer[join] // waits for the first overrides
+	repeat atomic.Pointer[join] // is answered here, so that kgo starts its join again
+	asked  atomic.Pointer[join] // has an override and no response yet
+	local  []byte               // what is left of a response that was read or made here
 }
 
 // join is a JoinGroup in a buffer of its own.
@@ -50,6 +51,12 @@ func (j *joins) write(b []byte) (int, error) {
 		return j.conn.Write(b)
 	}
 	next := &join{r, b, req.MemberID}
+	if j.o.Group.startJoin() {
+		// kgo discards rejoin signals when it starts a join. If ours came after that, while kgo was
+		// connecting, it would cause a second rebalance. Starting again discards it.
+		j.repeat.Store(next)
+		return len(b), nil
+	}
 	select {
 	case <-j.o.cl.Ready:
 	default:
@@ -74,6 +81,9 @@ func (j *joins) send(r *join) (int, error) {
 
 // Read reads a response or a part of one.
 func (j *joins) Read(p []byte) (n int, err error) {
+	if r := j.repeat.Swap(nil); r != nil {
+		j.local = r.again(kerr.MemberIDRequired)
+	}
 	if r := j.held.Swap(nil); r != nil {
 		select {
 		case <-j.o.cl.Ready:

@@ -76,7 +76,7 @@ func TestThePageListsWhyConfigurationsAreHeldBack(t *testing.T) {
 }
 
 func TestThePageNamesEveryOption(t *testing.T) {
-	page := read(t, "adopt.md")
+	page := read(t, "go-client.md")
 	files, err := parser.ParseDir(token.NewFileSet(), "../client", nil, 0) //nolint:staticcheck // one package, no build tags
 	require.NoError(t, err)
 	options := 0

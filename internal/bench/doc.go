@@ -3,5 +3,5 @@
 //	make bench    ratios to bare kgo in the same run, and what a client at rest needs
 //	make soak     fleets of clients, and overrides under load and while brokers die
 //
-// The figures are in docs/cost.md. Each long test has a short form that always runs.
+// The figures are in docs/performance.md. Each long test has a short form that always runs.
 package bench

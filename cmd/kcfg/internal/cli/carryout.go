@@ -20,8 +20,7 @@ type proposal struct {
 	apply      func(context.Context, admin.Change) ([]admin.Altered, error)
 	also       []plannedChange // those that clients do not notice
 	objections []plan.Objection
-	unguarded  bool
-	switches   bool   // it suspends or resumes, also where no override is set
+	reverts    *revertedChange
 	question   string // what an operator has to read before the answer
 
 	unmentionedUsers []string // see planView
@@ -113,12 +112,10 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 	p.Question = do.question
 	p.UnmentionedUsers = do.unmentionedUsers
 	p.Uncovered = p.UncoveredRules(set, f.now)
-	p.switches = do.switches
+	p.Reverts = do.reverts
 	p.forced = c.force
 	p.Prefix = a.prefix
-	if !do.unguarded {
-		p.Objections = append(do.objections, p.Check(set, f.now)...)
-	}
+	p.Objections = append(do.objections, p.Check(set, f.now)...)
 	switch err := p.countMembers(ctx, s, f); {
 	case f.clients == nil && c.maxClients >= 0 && c.unasked():
 		return nil, nil, fmt.Errorf("nothing was changed: --max-clients needs to know all clients: %w", err)
@@ -127,13 +124,17 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 	case err != nil && (c.maxClients >= 0 || len(p.Groups) > 0):
 		a.warn("groups may have more members: %v", err)
 	}
-	if err := p.findThrottled(ctx, s); err != nil {
-		a.warn("could not check for quotas, which can evict a consumer with a short session timeout: %v", err)
-	}
+	a.checkThrottled(ctx, s, p)
 	return p, func(ctx context.Context) error {
 		_, err := do.apply(ctx, admin.Change{By: a.operator(f.User), Reason: c.reason, Seen: f.Seen})
 		return err
 	}, nil
+}
+
+func (a *app) checkThrottled(ctx context.Context, s session, p *planView) {
+	if err := p.findThrottled(ctx, s); err != nil {
+		a.warn("could not check for quotas, which can evict a consumer with a short session timeout: %v", err)
+	}
 }
 
 // carryOut does what was planned if the operator agrees.

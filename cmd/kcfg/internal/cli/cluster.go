@@ -41,7 +41,7 @@ func (a *app) read(ctx context.Context, s session) (*cluster, error) {
 	return &cluster{overrides, reports.Clients, s.Now(), err}, nil
 }
 
-// previewTimeout limits how long suspend and restore wait for data that only adds detail to a plan.
+// previewTimeout limits how long suspend, resume and restore wait for data that only adds detail to a plan.
 const previewTimeout = 3 * time.Second
 
 // preview builds a plan from the reports that can be read quickly. Only --max-clients requires all
@@ -58,7 +58,7 @@ func (a *app) preview(ctx context.Context, s session, c *consent, overrides admi
 	if err != nil && len(reports.Clients) == 0 {
 		reports.Clients = nil
 	}
-	f := &cluster{Overrides: overrides, clients: reports.Clients, now: s.Now()}
+	f := &cluster{Overrides: overrides, clients: reports.Clients, now: s.Now(), missing: err}
 	p := build(f)
 	p.Prefix = a.prefix
 	if err == nil {

@@ -24,6 +24,9 @@ type planView struct {
 	Suspension *admin.Suspension `json:"suspension,omitempty"`
 	// UnmentionedUsers lose their overrides to the --prune of a file that does not name them.
 	UnmentionedUsers []string `json:"unmentionedUsers,omitempty"`
+	// Incomplete is set if some reports could not be read.
+	Incomplete bool            `json:"incomplete,omitempty"`
+	Reverts    *revertedChange `json:"reverts,omitempty"`
 
 	delay    time.Duration // until the change is effective
 	interval time.Duration // between polls
@@ -38,6 +41,7 @@ func newPlanView(f *cluster, changed []dynconfig.Override) *planView {
 		Changes:    plannedChanges(changed),
 		Plan:       plan.New(f.forPlan(), changed),
 		Suspension: f.Suspension,
+		Incomplete: f.missing != nil,
 		interval:   f.Header.Interval(),
 	}
 	current := f.forPlan()

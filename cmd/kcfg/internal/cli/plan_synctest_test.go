@@ -128,6 +128,6 @@ func TestSuspendProceedsWhileTheReportsHaveNoLeader(t *testing.T) {
 		r := w.run("suspend", "--yes")
 		assert.Equal(t, codeDone, r.code, r.err)
 		assert.Contains(t, r.err, "some clients are missing")
-		assert.NotEqual(t, codeDone, w.run("resume", "--yes").code)
+		assert.Equal(t, codeDone, w.run("resume", "--yes").code)
 	})
 }

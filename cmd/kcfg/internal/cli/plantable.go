@@ -23,6 +23,10 @@ func (p *planView) table(t *output.Table) {
 	if p.Suspension != nil {
 		t.Line("%s", suspended(p.Suspension))
 	}
+	if r := p.Reverts; r != nil {
+		t.Line("This reverts change %d, made %s.", r.ID, originText(dynconfig.Origin{By: r.By, At: r.At, Reason: r.Reason}))
+		t.Line("Changes of quotas and broker-side configs (such as topics and brokers) are not in the history, so undo does not revert them.")
+	}
 	if len(p.Changes) == 0 {
 		t.Line("No override is set: this is about those that are set later.")
 		return
@@ -30,7 +34,10 @@ func (p *planView) table(t *output.Table) {
 	changesTable(t, p.Changes)
 	t.Line("")
 	p.changeNotes(t)
-	if p.Clients == nil {
+	if p.Incomplete {
+		t.Line("The plan is incomplete: clients whose reports could not be read may be affected.")
+	}
+	if p.Clients == nil && !p.Incomplete {
 		t.Line("What clients would do is not known: this cluster does not tell of them.")
 	} else {
 		p.clientsTable(t)
@@ -151,7 +158,7 @@ func changesTable(t *output.Table, all []plannedChange) {
 
 // clientsTable counts the clients that do the same.
 func (p *planView) clientsTable(t *output.Table) {
-	if len(p.Clients) == 0 && p.Uncertain > 0 {
+	if len(p.Clients) == 0 && (p.Uncertain > 0 || p.Incomplete) {
 		return
 	}
 	if len(p.Clients) == 0 {

@@ -109,3 +109,26 @@ func TestRestoreTakesFromFlagsWhatAnOlderFileLacks(t *testing.T) {
 		assert.Regexp(w, `(?s)prod-eu.*7s.*suspension`, w.backup())
 	})
 }
+
+func TestAnIdleMemberStaysIdleThroughALossAndARestore(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.ok("setup", "--interval", "10s")
+		for range 4 { // the topic has three partitions
+			opts := []kgo.Opt{kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders")}
+			cl, err := client.New(append(opts, w.connect...), client.Principal("alice"))
+			require.NoError(w, err)
+			w.Cleanup(cl.Close)
+		}
+		time.Sleep(time.Minute)
+		w.ok(words("alter --user alice --set fetch.max.wait.ms=800 --for 1h -y --watch")...)
+		file := w.save(w.backup())
+		w.dropTopic("_kcfg_dynamic_configs")
+		time.Sleep(time.Minute)
+		assert.Contains(w, w.run("clients", "--where", "'idle' in overrides").out, "1 client.")
+		w.ok("restore", file, "-y", "--max-clients", "0")
+		for range 4 {
+			assert.Contains(w, w.ok("status"), "1 idle")
+			time.Sleep(7 * time.Second)
+		}
+	})
+}

@@ -78,26 +78,52 @@ func (a *app) resumeVerb() *cobra.Command {
 		Long:    "Resume ends a suspension, so that clients apply their overrides again.",
 		Example: `  kcfg resume --yes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.change(cmd.Context(), &agreed, proposeResume)
+			return a.execute(cmd.Context(), &agreed, func(ctx context.Context, s session, set *rules.Set) (*planView, func(context.Context) error, error) {
+				return a.planResume(ctx, s, &agreed, set)
+			})
 		},
 	}
 	agreed.addFlags(cmd.Flags())
 	return cmd
 }
 
-func proposeResume(_ context.Context, s session, f *cluster) (*proposal, error) {
-	return &proposal{unguarded: true, switches: f.Header.Suspended, apply: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
-		if c.Seen > 0 { // do not enable overrides that the plan did not show
-			events, err := s.History(ctx)
-			if err != nil {
-				return nil, err
-			}
-			if e := events[0]; e.ID >= c.Seen {
-				return nil, &cfgerrors.ConflictError{Entity: "this cluster", Key: "an override", Change: e.ID, By: e.By}
-			}
-		}
-		return []admin.Altered{{Overrides: switched(f.Overrides, false)}}, s.Suspend(ctx, c, false)
-	}}, nil
+func (a *app) planResume(ctx context.Context, s session, c *consent, set *rules.Set) (*planView, func(context.Context) error, error) {
+	timed, cancel := a.timeout.bound(ctx)
+	defer cancel()
+	stored, err := s.Overrides(timed)
+	if err != nil {
+		return nil, nil, err
+	}
+	if err := s.Suspend(timed, admin.Change{Reason: c.reason, ValidateOnly: true}, false); err != nil {
+		return nil, nil, err
+	}
+	p, err := a.preview(ctx, s, c, stored, func(f *cluster) *planView {
+		p := newPlanView(f, switched(stored, false))
+		p.Uncovered = p.UncoveredRules(set, f.now)
+		p.switches = stored.Header.Suspended
+		return p
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	timed, cancel = a.timeout.bound(ctx)
+	defer cancel()
+	a.checkThrottled(timed, s, p)
+	return p, func(ctx context.Context) error {
+		return resume(ctx, s, admin.Change{By: a.operator(stored.User), Reason: c.reason, Seen: stored.Seen})
+	}, nil
+}
+
+// resume ends the suspension, unless that would enable overrides that the plan did not show.
+func resume(ctx context.Context, s session, c admin.Change) error {
+	events, err := s.History(ctx)
+	if err != nil {
+		return err
+	}
+	if c.Seen > 0 && len(events) > 0 && events[0].ID >= c.Seen {
+		return &cfgerrors.ConflictError{Entity: "this cluster", Key: "an override", Change: events[0].ID, By: events[0].By}
+	}
+	return s.Suspend(ctx, c, false)
 }
 
 // switched describes suspending as removing every override, and resuming as adding them.

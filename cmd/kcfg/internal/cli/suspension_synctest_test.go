@@ -56,3 +56,19 @@ func TestSuspendIsQuickWithoutReports(t *testing.T) {
 		}
 	}
 }
+
+func TestASuspensionEndsWithoutTheReportsTopic(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.ok("setup")
+		w.ok(words("alter --user app --force unknown-target --set acks=all -y")...)
+		w.dropTopic("_kcfg_clients")
+		for _, verb := range []string{"suspend", "resume"} {
+			assert.NotZero(w, w.run(verb, "-y", "--max-clients", "9").code)
+			r := w.run(verb, "-y")
+			assert.Equal(w, codeDone, r.code, r.err)
+			assert.Contains(w, r.out, "The plan is incomplete")
+			assert.NotContains(w, r.out, "No client that reports")
+		}
+		assert.Contains(w, w.ok("history"), "resumed")
+	})
+}

@@ -32,11 +32,12 @@ another operator has already reverted it.`,
 					return errors.New("the ID must be a number that kcfg history shows")
 				}
 			}
-			return a.change(cmd.Context(), &agreed, func(ctx context.Context, s session, f *cluster) (_ *proposal, err error) {
-				if id < 0 {
-					id, err = a.ownLastChange(ctx, s, f)
+			return a.change(cmd.Context(), &agreed, func(ctx context.Context, s session, f *cluster) (*proposal, error) {
+				events, err := s.History(ctx)
+				if err == nil && id < 0 {
+					id, err = a.ownLastChange(events, f)
 				}
-				return &proposal{apply: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
+				return &proposal{reverts: findChange(events, id), apply: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 					return s.Undo(ctx, c, id)
 				}}, err
 			})
@@ -46,6 +47,23 @@ another operator has already reverted it.`,
 	return cmd
 }
 
+// revertedChange identifies the change that an undo reverts.
+type revertedChange struct {
+	ID     int64     `json:"id"`
+	At     time.Time `json:"at"`
+	By     string    `json:"by"`
+	Reason string    `json:"reason,omitempty"`
+}
+
+func findChange(events []dynconfig.Event, id int64) *revertedChange {
+	for _, e := range events {
+		if e.ID == id {
+			return &revertedChange{ID: e.ID, At: e.At, By: e.By, Reason: e.Reason}
+		}
+	}
+	return nil
+}
+
 // completeHistory is how long the history keeps every change. After that, compaction may leave an
 // undo without the change that it reverted.
 const completeHistory = 30 * 24 * time.Hour
@@ -53,11 +71,7 @@ const completeHistory = 30 * 24 * time.Hour
 var errNoOwnChange = errors.New("the last 30 days have no change of yours: name one with its ID")
 
 // ownLastChange returns the ID of the change that undo reverts by default.
-func (a *app) ownLastChange(ctx context.Context, s session, f *cluster) (int64, error) {
-	events, err := s.History(ctx)
-	if err != nil {
-		return 0, err
-	}
+func (a *app) ownLastChange(events []dynconfig.Event, f *cluster) (int64, error) {
 	operator := a.operator(f.User)
 	id, err := lastChange(events, f.now, operator)
 	if errors.Is(err, errNoOwnChange) && f.User == anonymous { // earlier releases recorded no OS user

@@ -50,3 +50,13 @@ func TestTheOSUserIsRecordedOnlyWithoutAKafkaUser(t *testing.T) {
 	assert.Contains(t, new(app).operator(anonymous), "@")
 	assert.Equal(t, "bob", new(app).operator("bob"))
 }
+
+func TestAnUndoPlanNamesTheChange(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.ok("setup")
+		w.runAs("me", words("alter --user app --force unknown-target --set acks=all -y")...)
+		w.runAs("me", words("alter --user app --set producer_byte_rate=10 -y")...)
+		assert.Regexp(w, `reverts change 2, made by me at 20.*\n.*quotas.*not in the history`, w.runAs("me", "undo", "--dry-run").out)
+		assert.Contains(w, w.ok(words("undo 2 --dry-run -o json")...), `"reverts"`)
+	})
+}

@@ -13,12 +13,13 @@ import (
 // Scope holds the overrides of one topics prefix at one moment. It is immutable.
 type Scope struct {
 	Prefix string
-	// Stored has no header if the overrides are unknown. Clients then keep their reported states.
+	// Stored has no header if the overrides are unknown. Clients then keep their reported values.
 	Stored admin.Overrides
 	Now    time.Time // by the brokers' clock
 
-	active  map[dynconfig.Entity][]dynconfig.Override // empty while suspended
-	changed map[dynconfig.Target]time.Time
+	active   map[dynconfig.Entity][]dynconfig.Override // empty while suspended
+	changed  map[dynconfig.Target]time.Time
+	restored time.Time // of the last restore
 }
 
 // NewScope indexes the stored overrides. The history tells when overrides were removed and when
@@ -36,8 +37,14 @@ func NewScope(prefix string, stored admin.Overrides, history []dynconfig.Event, 
 		}
 	}
 	for _, event := range history {
+		if event.Restored && event.Header != nil {
+			s.restored = latest(s.restored, event.Header.At)
+		}
 		for _, o := range event.Overrides {
 			s.recordChange(o, event.At)
+			if event.Restored {
+				s.restored = latest(s.restored, event.At, o.At)
+			}
 		}
 	}
 	return s

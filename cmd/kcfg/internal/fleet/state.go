@@ -74,6 +74,9 @@ func (s *Scope) keyStates(r *admin.ClientReport) []KeyState {
 			if reported.Value != "" || reported.State != pushconfig.Pending {
 				k.awaitPoll(r)
 			}
+		} else if k.State == pushconfig.Pending && k.Value != "" && s.isIdle(&k, r) {
+			k.Desired = k.Value
+			k.markIdle()
 		}
 		states = append(states, k)
 	}
@@ -131,15 +134,19 @@ func (s *Scope) reconcile(k *KeyState, r *admin.ClientReport) {
 	k.Own = reported.Own
 	switch {
 	case k.State == pushconfig.Pending && s.isIdle(k, r):
-		k.State = Idle
-		k.Reason = idleReason
-		k.InForce = k.Desired // the next request carries it
+		k.markIdle()
 	case k.State == pushconfig.Pending, k.InForce == k.Desired:
 	case k.State != pushconfig.NotApplicable && !r.At.After(s.polledBy(k, r)):
 		k.awaitPoll(r) // the fallback changed, or the other key of the group did
 	default:
 		k.Desired = k.InForce // the client has polled, and its decision counts
 	}
+}
+
+func (k *KeyState) markIdle() {
+	k.State = Idle
+	k.Reason = idleReason
+	k.InForce = k.Desired // the next request carries it
 }
 
 func (k *KeyState) awaitPoll(r *admin.ClientReport) {
@@ -161,10 +168,18 @@ func (s *Scope) isIdle(k *KeyState, r *admin.ClientReport) bool {
 	case dynconfig.CarriedBy(k.Key, kmsg.Fetch):
 		wait += fetchWait(&r.Report)
 	}
-	return r.At.After(latest(s.polledBy(k, r), r.Since.Add(s.interval(r))).Add(wait))
+	accepted := r.Since.Add(s.interval(r))
+	// A restore rewrites values that running clients already have, so only later changes count.
+	if polled := s.polledBy(k, r); polled.After(s.restored.Add(s.interval(r))) {
+		accepted = latest(accepted, polled)
+	}
+	return r.At.After(accepted.Add(wait))
 }
 
 func (s *Scope) interval(r *admin.ClientReport) time.Duration {
+	if s.Stored.Header.Version == 0 {
+		return millis(r.IntervalMillis)
+	}
 	return max(millis(r.IntervalMillis), s.Stored.Header.Interval())
 }
 

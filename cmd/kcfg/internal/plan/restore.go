@@ -3,7 +3,9 @@ package plan
 import (
 	"slices"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // NewRestore returns the plan for restoring the cluster's overrides. Clients keep their values
@@ -22,7 +24,7 @@ func NewRestore(cluster *Cluster) Plan {
 			p.Uncertain++
 			continue
 		}
-		p.addClient(c, predict(c, p.changed, cluster.Now))
+		p.addClient(withAcceptedValues(c), predict(c, p.changed, cluster.Now))
 	}
 	p.Clients = slices.DeleteFunc(p.Clients, func(c Client) bool { return c.Now != "" && c.Now == c.InForce })
 	instances := make(map[string]bool)
@@ -33,4 +35,16 @@ func NewRestore(cluster *Cluster) Plan {
 	p.addTimes(cluster)
 	p.addGroups()
 	return p
+}
+
+// withAcceptedValues treats pending values as effective: the client will send them without a restore.
+func withAcceptedValues(c *admin.ClientReport) *admin.ClientReport {
+	accepted := *c
+	accepted.Overrides = slices.Clone(c.Overrides)
+	for i, o := range c.Overrides {
+		if o.State == pushconfig.Pending && o.Value != "" {
+			accepted.Overrides[i].InForce = o.Value
+		}
+	}
+	return &accepted
 }

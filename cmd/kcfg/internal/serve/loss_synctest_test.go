@@ -136,3 +136,20 @@ func TestASnapshotWaitsForClientsToReturnAfterAnOutage(t *testing.T) {
 	now = now.Add(2 * time.Hour)
 	assert.True(t, complete(1, nil))
 }
+
+func TestASuspensionIsShownWithoutTheReportsTopic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, adm, kafka := aCluster(t)
+		poll := startFeed(t, adm)
+		poll()
+		_, err := kafka.DeleteTopic(t.Context(), "_kcfg_clients")
+		require.NoError(t, err)
+		require.NoError(t, adm.Suspend(t.Context(), admin.Change{}, true))
+		for _, got := range []string{poll(), startFeed(t, adm)()} {
+			assert.Contains(t, got, `kcfg_overrides_suspended{topics_prefix=""} 1`)
+			assert.Contains(t, got, "Overrides are suspended:")
+		}
+		require.NoError(t, adm.Suspend(t.Context(), admin.Change{}, false))
+		assert.Contains(t, poll(), `kcfg_overrides_suspended{topics_prefix=""} 0`)
+	})
+}

@@ -106,7 +106,7 @@ func (f *model) collectTeams(to chan<- prometheus.Metric) {
 	value := map[bool]float64{true: 1}
 	sent := make(map[string]bool) // a prefix can be listed twice
 	for _, t := range f.teams {
-		if sent[t.prefix] || t.at.IsZero() && t.loss == nil {
+		if sent[t.prefix] || t.at.IsZero() && t.loss == nil && !t.hadTopic {
 			continue
 		}
 		sent[t.prefix] = true

@@ -46,20 +46,22 @@ func (t *team) command(verb string) string {
 
 // update takes over what was read. With an error it keeps what is missing.
 func (t *team) update(r admin.Reports, o admin.Overrides, err error, set *rules.Set, now time.Time) {
+	failedBefore := t.problem != nil // the clients may predate t.overrides
 	if err != nil {
 		t.expectClients(now)
 	}
 	if t.problem = t.problem.after(err, "its topics", now); err == nil {
 		t.at = now
-	} else if len(r.Clients) == 0 {
-		return
 	} else if o.Header.Version == 0 {
 		o = t.overrides
 	}
 	now = now.Add(t.ahead)
-	changed := !reflect.DeepEqual(t.overrides, o)
+	changed := failedBefore || !reflect.DeepEqual(t.overrides, o)
 	t.overrides = o
 	t.scope = *fleet.NewScope(t.prefix, o, t.events, now)
+	if err != nil && len(r.Clients) == 0 {
+		return
+	}
 	known := make(map[string]*fleet.Client, len(t.clients))
 	for _, c := range t.clients {
 		known[c.Instance] = c

@@ -23,6 +23,7 @@ type team struct {
 	skipped   int
 	clients   []*fleet.Client
 	overrides admin.Overrides
+	outdated  bool // the overrides changed after the clients were evaluated
 	history   []historyRow
 	events    []dynconfig.Event
 	scope     fleet.Scope
@@ -46,7 +47,6 @@ func (t *team) command(verb string) string {
 
 // update takes over what was read. With an error it keeps what is missing.
 func (t *team) update(r admin.Reports, o admin.Overrides, err error, set *rules.Set, now time.Time) {
-	failedBefore := t.problem != nil // the clients may predate t.overrides
 	if err != nil {
 		t.expectClients(now)
 	}
@@ -56,7 +56,7 @@ func (t *team) update(r admin.Reports, o admin.Overrides, err error, set *rules.
 		o = t.overrides
 	}
 	now = now.Add(t.ahead)
-	changed := failedBefore || !reflect.DeepEqual(t.overrides, o)
+	t.outdated = t.outdated || !reflect.DeepEqual(t.overrides, o)
 	t.overrides = o
 	t.scope = *fleet.NewScope(t.prefix, o, t.events, now)
 	if err != nil && len(r.Clients) == 0 {
@@ -70,11 +70,12 @@ func (t *team) update(r admin.Reports, o admin.Overrides, err error, set *rules.
 	for i := range r.Clients {
 		c := &r.Clients[i]
 		was := known[c.Instance]
-		if was == nil || changed || was.Silent != c.Silent || !was.At.Equal(c.At) {
+		if was == nil || t.outdated || was.Silent != c.Silent || !was.At.Equal(c.At) {
 			was = t.evaluate(c, set)
 		}
 		t.clients[i] = was
 	}
+	t.outdated = false
 	t.refreshAdvice(r.Clients, set, now)
 }
 

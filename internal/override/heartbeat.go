@@ -67,6 +67,9 @@ func (o *Overrides) AddHeartbeat(ctx context.Context, member, other *kgo.Client)
 		return err
 	}
 	o.Group.throttle(time.Duration(resp.ThrottleMillis) * time.Millisecond)
+	if resp.ErrorCode == kerr.IllegalGeneration.Code {
+		return nil // a rebalance overtook the heartbeat; the next one has the new generation
+	}
 	if resp.ErrorCode != kerr.RebalanceInProgress.Code {
 		return kerr.ErrorForCode(resp.ErrorCode)
 	}

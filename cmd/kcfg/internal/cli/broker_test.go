@@ -121,3 +121,12 @@ func TestTheBrokerRejectsByARuleAndLimitsNames(t *testing.T) {
 	assert.Regexp(t, `kgo +supported.configs .*acks`, run(t, "describe", "--entity-type", "users", "--bootstrap-server", addr))
 	assert.Equal(t, codeUsage, Run(t.Context(), out, out, []string{"broker", "--reject", "durable"}))
 }
+
+func TestAPlanOverTheRPCsAssumesTheDefaultIntervalAndGuardsAWeakerCodec(t *testing.T) {
+	_, addr, _ := startBroker(t, "--port", "0")
+	alter := "alter --user alice --yes --bootstrap-server " + addr + " --set compression.type="
+	assert.Contains(t, run(t, strings.Fields(alter+"zstd")...), "within 5m0s")
+	var out bytes.Buffer
+	assert.Equal(t, codeFailed, Run(t.Context(), &out, &out, strings.Fields(alter+"lz4")))
+	assert.Contains(t, out.String(), "MESSAGE_TOO_LARGE")
+}

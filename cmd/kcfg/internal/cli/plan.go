@@ -42,7 +42,7 @@ func newPlanView(f *cluster, changed []dynconfig.Override) *planView {
 		Plan:       plan.New(f.forPlan(), changed),
 		Suspension: f.Suspension,
 		Incomplete: f.missing != nil,
-		interval:   f.Header.Interval(),
+		interval:   f.forPlan().PollInterval(),
 	}
 	current := f.forPlan()
 	for i, o := range changed {

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -16,11 +17,17 @@ type Cluster struct {
 	Now     time.Time            // the brokers' time
 }
 
+// PollInterval returns how often clients poll. Over the RPCs that is each client's
+// metadata.max.age.ms, which a plan cannot see, so it assumes the default.
+func (cluster *Cluster) PollInterval() time.Duration {
+	return cmp.Or(cluster.Header.Interval(), 5*time.Minute)
+}
+
 // EffectiveBy returns when a change of a key, made now, is effective on every healthy client.
 // Clients poll once per interval. For a session timeout, a member may then wait another interval
 // and a minute before it rejoins: older clients always do, and current clients after a late poll.
 func (cluster *Cluster) EffectiveBy(key string) time.Time {
-	interval := cluster.Header.Interval()
+	interval := cluster.PollInterval()
 	if key == dynconfig.SessionTimeout {
 		interval = 2*interval + time.Minute
 	}

@@ -15,6 +15,16 @@ func (c *Client) getsWeakerCodec() bool {
 	return c.Key == dynconfig.CompressionType && c.InForce != c.Own && codecStrength[c.InForce] < codecStrength[c.Now]
 }
 
+// replacesStrongerCodec is the check for a cluster without reports, where only overrides are known.
+func replacesStrongerCodec(o dynconfig.Override) bool {
+	next := newValue(o.Setting)
+	return o.Key == dynconfig.CompressionType && next != "" && codecStrength[next] < codecStrength[newValue(o.Before)]
+}
+
+func weakerCodecObjection(from, to string) Objection {
+	return Objection{weakerCodec, to + " compresses less than " + from + ", so batches may exceed the topic's max.message.bytes and fail with MESSAGE_TOO_LARGE"}
+}
+
 // compressionNotes returns what an operator should know before a change of compression.type.
 func compressionNotes(changed []dynconfig.Override) []string {
 	setsZstd := func(o dynconfig.Override) bool {

@@ -38,6 +38,9 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	about := make(map[Objection]int) // clients
 	used, reason := make(map[string]bool), make(map[string]string)
 	for _, c := range p.changed {
+		if p.Clients == nil && replacesStrongerCodec(c) {
+			out = append(out, weakerCodecObjection(newValue(c.Before), newValue(c.Setting)))
+		}
 		if c.Key == dynconfig.Acks && (acksZeroPercent(c.Setting) > acksZeroPercent(c.Before) || editsFallbackToZero(c)) {
 			out = append(out, Objection{acksZero, "with acks=0 records are lost without an error when a leader moves"})
 		}
@@ -50,7 +53,7 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 		used[c.Key] = used[c.Key] || p.kept[c.Key] || c.State == pushconfig.Applied
 		reason[c.Key] = cmp.Or(reason[c.Key], c.Reason)
 		if c.getsWeakerCodec() {
-			about[Objection{weakerCodec, c.InForce + " compresses less than " + c.Now + ", so batches may exceed the topic's max.message.bytes and fail with MESSAGE_TOO_LARGE"}]++
+			about[weakerCodecObjection(c.Now, c.InForce)]++
 		}
 		if judged[c.then] || c.Value == "" { // its own value is the application's choice
 			continue

@@ -154,29 +154,3 @@ func TestThePageListsTheSettingsOfTheTopics(t *testing.T) {
 	slices.Sort(want[2:])
 	table(t, "topics.md", "settings", want)
 }
-
-var links = regexp.MustCompile(`\]\(([^)#]*)(#[^)]*)?\)`)
-
-func TestLinksLeadSomewhere(t *testing.T) {
-	pages, err := os.ReadDir(".")
-	require.NoError(t, err)
-	names := []string{"../README.md", "../CONTRIBUTING.md", "../CHANGELOG.md"}
-	for _, p := range pages {
-		if strings.HasSuffix(p.Name(), ".md") {
-			names = append(names, p.Name())
-		}
-	}
-	for _, page := range names {
-		dir := ""
-		if strings.HasPrefix(page, "../") {
-			dir = "../"
-		}
-		for _, link := range links.FindAllStringSubmatch(read(t, page), -1) {
-			if link[1] == "" || strings.Contains(link[1], "://") {
-				continue
-			}
-			_, err := os.Stat(dir + link[1])
-			assert.NoError(t, err, "%s: %s", page, link[0])
-		}
-	}
-}

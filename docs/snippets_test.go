@@ -1,0 +1,125 @@
+package docs_test
+
+import (
+	"errors"
+	"fmt"
+	"go/ast"
+	"go/importer"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"os/exec"
+	"regexp"
+	"runtime/debug"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// snippetImports are the packages that a Go block can use without importing them.
+var snippetImports = []string{
+	"context", "errors", "log", "testing", "time",
+	"github.com/stretchr/testify/assert",
+	"github.com/stretchr/testify/require",
+	"github.com/twmb/franz-go/pkg/kgo",
+	"github.com/kcfg-go/kcfg/admin",
+	"github.com/kcfg-go/kcfg/client",
+	"github.com/kcfg-go/kcfg/dynconfig",
+	"github.com/kcfg-go/kcfg/kcfgtest",
+	"github.com/kcfg-go/kcfg/pushconfig",
+	"github.com/kcfg-go/kcfg/sensitive",
+}
+
+// snippetVariables are the variables that a Go block can use without declaring them.
+const snippetVariables = "var (ctx context.Context; opts []kgo.Opt; cl *client.Client; adm *admin.Client)\n"
+
+var (
+	goBlocks    = regexp.MustCompile("(?ms)^ *```go\n(.*?)^ *```$")
+	importLines = regexp.MustCompile(`(?m)^import .*$`)
+)
+
+// snippetFile converts a block to a Go file. After optional import lines, a block contains either
+// functions or statements. Errors are reported relative to position, which has the form file:line.
+func snippetFile(position, block string) string {
+	imports := importLines.FindAllString(block, -1)
+	explicit := strings.Join(imports, "\n")
+	for _, path := range snippetImports {
+		if quoted := strconv.Quote(path); !strings.Contains(explicit, quoted) {
+			imports = append(imports, "import "+quoted)
+		}
+	}
+	code := importLines.ReplaceAllString(block, "")
+	if !strings.HasPrefix(strings.TrimSpace(code), "func ") {
+		code = "func _() error { " + code + "\nreturn nil }"
+	}
+	return fmt.Sprintf("package snippet\n%s\n%s//line %s\n%s", strings.Join(imports, "\n"), snippetVariables, position, code)
+}
+
+// snippetImporter loads compiled packages. It uses the test's own build flags to reuse the build cache.
+func snippetImporter(t *testing.T, fset *token.FileSet) types.Importer {
+	t.Helper()
+	args := []string{"list", "-export", "-f", "{{.ImportPath}} {{.Export}}"}
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, setting := range info.Settings {
+			if setting.Key == "-tags" || setting.Key == "-race" {
+				args = append(args, setting.Key+"="+setting.Value)
+			}
+		}
+	}
+	cmd := exec.CommandContext(t.Context(), "go", append(args, snippetImports...)...)
+	cmd.Stderr = t.Output()
+	out, err := cmd.Output()
+	require.NoError(t, err)
+	files := make(map[string]string)
+	for line := range strings.Lines(string(out)) {
+		path, file, _ := strings.Cut(strings.TrimSpace(line), " ")
+		files[path] = file
+	}
+	return importer.ForCompiler(fset, "gc", func(path string) (io.ReadCloser, error) {
+		if files[path] == "" {
+			return nil, errors.New("not in snippetImports")
+		}
+		return os.Open(files[path])
+	})
+}
+
+// typeCheck returns the compile errors of a file, except for unused variables and imports.
+func typeCheck(fset *token.FileSet, packages types.Importer, source string) error {
+	file, err := parser.ParseFile(fset, "", source, 0)
+	if err != nil {
+		return err
+	}
+	var errs []error
+	config := types.Config{Importer: packages, Error: func(err error) {
+		if !strings.Contains(err.Error(), " and not used") {
+			errs = append(errs, err)
+		}
+	}}
+	_, _ = config.Check("snippet", fset, []*ast.File{file}, nil) // config.Error receives every error
+	return errors.Join(errs...)
+}
+
+func TestGoBlocksCompile(t *testing.T) {
+	t.Parallel()
+	fset := token.NewFileSet()
+	packages := snippetImporter(t, fset)
+	wrong := snippetFile("wrong.md:7", "unused := 1\nvar plain *kgo.Client = cl")
+	require.ErrorContains(t, typeCheck(fset, packages, wrong), "wrong.md:8: cannot use cl")
+
+	blocks := 0
+	for _, page := range pages(t) {
+		text := read(t, page)
+		for _, match := range goBlocks.FindAllStringSubmatchIndex(text, -1) {
+			start, end := match[2], match[3]
+			position := fmt.Sprintf("%s:%d", page, 1+strings.Count(text[:start], "\n"))
+			assert.NoError(t, typeCheck(fset, packages, snippetFile(position, text[start:end])), position)
+			blocks++
+		}
+	}
+	assert.Greater(t, blocks, 10)
+}

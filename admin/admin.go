@@ -36,7 +36,7 @@ type Client struct {
 // New returns a Client for the cluster that cl connects to. The caller still owns and closes cl.
 func New(cl *kgo.Client, opts ...Option) (*Client, error) {
 	if cl == nil {
-		return nil, errors.New("client: New: the kgo client is nil")
+		return nil, errors.New("kcfg: admin.New needs a kgo client, but got nil")
 	}
 	o, err := newOptions(opts)
 	if err != nil {
@@ -75,7 +75,7 @@ func (a *Client) talk(ctx context.Context, f func(*control.Visit) error) error {
 	return retry(ctx, func() error {
 		err := f(ctl)
 		if err != nil {
-			a.logger().Log(kgo.LogLevelDebug, "kcfg: an attempt failed", "err", err)
+			a.logger().Log(kgo.LogLevelDebug, "kcfg: admin request failed", "err", err)
 		}
 		return err
 	})

@@ -29,7 +29,7 @@ func adminOf(t *testing.T, cl *kgo.Client, opts ...admin.Option) *admin.Client {
 
 func TestAnAdminRefusesBadOptions(t *testing.T) {
 	_, err := admin.New(nil)
-	require.ErrorContains(t, err, "is nil")
+	require.ErrorContains(t, err, "got nil")
 	_, err = admin.New(newCluster(t).client(), admin.Transport(9))
 	require.ErrorContains(t, err, "Transport(9)")
 }

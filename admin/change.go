@@ -14,6 +14,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // Change says who changes overrides, and why. The topic keeps both for 30 days.
@@ -75,13 +76,14 @@ func (a *Client) change(ctx context.Context, c Change, verb string, out []Altere
 		return ctl.Alter(ctx, l, all)
 	})
 	if len(out) == 0 && err != nil {
-		return nil, fmt.Errorf("client: %s: %w", verb, err)
+		return nil, errtext.Public(err)
 	}
 	entities, errs := make([]dynconfig.Entity, len(out)), make([]error, len(out))
 	for i := range out {
 		if i >= done {
 			out[i].Err = cmp.Or(out[i].Err, err)
 		}
+		out[i].Err = errtext.Public(out[i].Err)
 		entities[i], errs[i] = out[i].Entity, out[i].Err
 	}
 	return out, join(verb, entities, errs)
@@ -118,7 +120,7 @@ func (a *Client) check(ctx context.Context, c Change, l control.Log, at time.Tim
 			}
 		}
 		if k, v := o.Encode(l.Header.Cluster); len(k)+len(v) > dynconfig.MaxRecord {
-			return nil, cfgerrors.Refused(kerr.InvalidConfig.Code, fmt.Sprintf("the record of %s would be larger than %d bytes: give a shorter reason", o.Key, dynconfig.MaxRecord))
+			return nil, cfgerrors.Refused(kerr.InvalidConfig.Code, fmt.Sprintf("the record of %s would be larger than %d bytes; use a shorter reason", o.Key, dynconfig.MaxRecord))
 		}
 		op := kadm.AlterConfig{Name: o.Key, Value: o.Standing}
 		if o.Trial != nil {

@@ -116,7 +116,7 @@ func TestAnInterruptedChangeIsAppliedByNoClient(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		_, err := c.admin.AlterOverrides(ctx, admin.Change{}, set(everyone, "fetch.min.bytes", "8"))
-		require.ErrorContains(t, err, "look at the history")
+		require.ErrorContains(t, err, "check kcfg history")
 		assert.Equal(t, "5", inForce())
 	})
 }
@@ -252,7 +252,7 @@ func TestAToolWithAWrongClockSetsNoEndOfATrial(t *testing.T) {
 		trial := set(alice, "acks", "1")
 		trial.Until = time.Now().Add(time.Hour)
 		_, err := c.admin.AlterOverrides(t.Context(), admin.Change{}, trial)
-		require.ErrorContains(t, err, "the clock of this computer is -5m0s off")
+		require.ErrorContains(t, err, "the local clock differs by -5m0s")
 		assert.Empty(t, now(t, c, alice))
 		c.change(set(alice, "acks", "1"))
 	})

@@ -100,11 +100,11 @@ func TestOverridesSurviveTheFirstTopicIDButNotASecond(t *testing.T) {
 	key, value := stored.Header.Encode()
 	require.NoError(t, c.client().ProduceSync(t.Context(), &kgo.Record{Topic: overridesTopic, Key: key, Value: value}).FirstErr())
 	_, err = upgraded.Overrides(t.Context())
-	require.ErrorContains(t, err, "made again")
+	require.ErrorContains(t, err, "recreated")
 
 	c.setup(admin.Setup{Name: "copy"})             // a header without an ID, this time in a transaction
 	require.Error(t, running.Refresh(t.Context())) // it may still use the old ID
-	require.ErrorContains(t, running.Refresh(t.Context()), "made again")
+	require.ErrorContains(t, running.Refresh(t.Context()), "recreated")
 
 	_, err = upgraded.Setup(t.Context(), admin.Setup{})
 	require.NoError(t, err)

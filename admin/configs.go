@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // Described is what a broker tells of a resource.
@@ -53,7 +54,7 @@ func (a *Client) DescribeConfigs(ctx context.Context, resources ...Resource) ([]
 		if errs[i] == nil {
 			errs[i] = answers.err(r, "DescribeConfigs")
 		}
-		out[i] = Described{r, configs(answers.got[r].configs), errs[i]}
+		out[i] = Described{r, configs(answers.got[r].configs), errtext.Public(errs[i])}
 	}
 	return out, join("describe", resources, errs)
 }
@@ -114,7 +115,7 @@ func (a *Client) AlterConfigs(ctx context.Context, validateOnly bool, alteration
 		if errs[i] == nil {
 			errs[i] = a.readOnly(ctx, alterations[i], answers.err(r, "AlterConfigs", valuesOf(alterations[i].Ops)...))
 		}
-		out[i] = ConfigAltered{r, errs[i]}
+		out[i] = ConfigAltered{r, errtext.Public(errs[i])}
 	}
 	return out, join("alter", resources, errs)
 }

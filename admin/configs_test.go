@@ -70,7 +70,7 @@ func TestWhatIsAlteredIsDescribedForEveryKindOfResource(t *testing.T) {
 func TestOneRefusedResourceDoesNotStopTheOthers(t *testing.T) {
 	a := adminOf(t, newCluster(t).client())
 	described, err := a.DescribeConfigs(t.Context(), missingTopic, ordersTopic, broker, group, group)
-	require.ErrorContains(t, err, `client: describe topic "missing": `)
+	require.ErrorContains(t, err, `kcfg: describe topic "missing": `)
 	for i, want := range []error{kerr.UnknownTopicOrPartition, nil, nil, cfgerrors.ErrDuplicateResource, cfgerrors.ErrDuplicateResource} {
 		require.ErrorIs(t, described[i].Err, want)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // everyoneAllowed is the setting with which a resource is open to all until it has an ACL.
@@ -30,7 +31,7 @@ func (a *Client) SplitACLs(ctx context.Context, acls []ACL) (safe, first []ACL, 
 	}
 	open, err := a.allowsEveryone(ctx)
 	if _, denied := errors.AsType[*cfgerrors.AuthorizationError](err); !denied && !open {
-		return acls, nil, err
+		return acls, nil, errtext.Public(err)
 	}
 	keep := ACLPlan{Applications: []string{"*"}}
 	if user := a.user(ctx); user != "" {
@@ -40,7 +41,7 @@ func (a *Client) SplitACLs(ctx context.Context, acls []ACL) (safe, first []ACL, 
 		has, err := a.hasACL(ctx, acl)
 		switch own := acl.Name == a.o.names.Reports || acl.Name == a.o.names.Overrides; {
 		case err != nil:
-			return nil, nil, err
+			return nil, nil, errtext.Public(err)
 		case !has && !own:
 			first = append(first, acl)
 			continue
@@ -105,13 +106,13 @@ func (a *Client) CreateACLs(ctx context.Context, acls []ACL) (created []ACL, err
 	}
 	resp, err := req.RequestWith(ctx, a.cl)
 	if err != nil {
-		return nil, fmt.Errorf("CreateAcls: %w", err)
+		return nil, errtext.Errorf("CreateAcls: %w", err)
 	}
 	for i, r := range resp.Results[:min(len(acls), len(resp.Results))] {
 		if acl := acls[i]; r.ErrorCode == 0 {
 			created = append(created, acl)
 		} else if err == nil {
-			err = fmt.Errorf("%s on %s %q for %q: %w", acl.Operation, acl.Type, acl.Name, acl.Principal,
+			err = errtext.Errorf("cannot grant %s on %s %q to %q: %w", acl.Operation, acl.Type, acl.Name, acl.Principal,
 				refused(kerr.ErrorForCode(r.ErrorCode), *cmp.Or(r.ErrorMessage, new("")), "Alter", "cluster"))
 		}
 	}

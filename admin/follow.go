@@ -3,12 +3,12 @@ package admin
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // Follower reads reports and overrides again and again, and each time only what is new. It
@@ -29,8 +29,8 @@ func (f *Follower) Read(ctx context.Context) (r Reports, o Overrides, err error)
 	all, skipped, err := f.c.AllReports(ctx)
 	r = Reports{live(all, f.c.Now()), skipped}
 	l, err2 := f.readLog(ctx)
-	f.reportsErr = err
-	f.overridesErr = err2
+	f.reportsErr = errtext.Public(err)
+	f.overridesErr = errtext.Public(err2)
 	if o = overridesOf(l, f.c.Now()); err2 == nil {
 		*f.history = l.History
 	}
@@ -39,7 +39,7 @@ func (f *Follower) Read(ctx context.Context) (r Reports, o Overrides, err error)
 	}
 	if err = errors.Join(err, err2); err != nil {
 		f.c.CloseConns()
-		return r, o, fmt.Errorf("client: Follower: %w", err)
+		return r, o, errtext.Public(err)
 	}
 	return r, o, nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // History returns the changes of the overrides, the newest first: all of the last 30 days,
@@ -48,9 +49,9 @@ func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error
 		i := slices.IndexFunc(l.History, func(e dynconfig.Event) bool { return e.ID == id })
 		switch {
 		case i < 0:
-			return nil, fmt.Errorf("the history has no change %d: take the id of one that it has", id)
+			return nil, fmt.Errorf(`change %d not found; run "kcfg history" to list IDs`, id)
 		case l.History[i].Header != nil:
-			return nil, fmt.Errorf("change %d is no change of overrides: suspend or resume the clients, or set up the topics again", id)
+			return nil, fmt.Errorf("change %d did not modify overrides and cannot be undone; use kcfg suspend, kcfg resume or kcfg setup instead", id)
 		}
 		e := &l.History[i]
 		made, _ := standing(l.History)
@@ -70,7 +71,7 @@ func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error
 func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys ...string) ([]Altered, error) {
 	e, err := normalizeEntity(e)
 	if err != nil {
-		return nil, fmt.Errorf("client: confirm: %w", err)
+		return nil, errtext.Public(err)
 	}
 	return a.restore(ctx, c, "confirm", func(l control.Log) (out []dynconfig.Override, err error) {
 		out, _ = confirmed(l.All, a.Now(), func(t dynconfig.Target) bool {
@@ -78,11 +79,11 @@ func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys
 		})
 		for _, k := range keys {
 			if !slices.ContainsFunc(out, func(o dynconfig.Override) bool { return o.Key == k }) {
-				return nil, fmt.Errorf("no trial of %s is running for %s: set the value instead", k, e)
+				return nil, fmt.Errorf("no trial of %s is running for %s; set the value instead", k, e)
 			}
 		}
 		if out == nil {
-			err = fmt.Errorf("no trial is running for %s: set the value instead", e)
+			err = fmt.Errorf("no trial is running for %s; set the value instead", e)
 		}
 		return out, err
 	})
@@ -129,10 +130,7 @@ func (a *Client) Suspend(ctx context.Context, c Change, suspended bool) error {
 	if err == nil && !c.ValidateOnly {
 		_, err = a.header(ctx, c, func(h *dynconfig.Header) { h.Suspended = suspended })
 	}
-	if err != nil {
-		return fmt.Errorf("client: Suspend: %w", err)
-	}
-	return nil
+	return errtext.Public(err)
 }
 
 // lasting returns the history as if trials that have ended had not been.
@@ -196,7 +194,7 @@ func goesBack(history []dynconfig.Event, o dynconfig.Override) bool {
 func (a *Client) restore(ctx context.Context, c Change, verb string, next func(control.Log) ([]dynconfig.Override, error)) ([]Altered, error) {
 	return a.change(ctx, c, verb, nil, func(l control.Log) (out []Altered, err error) {
 		if l.RPC {
-			return nil, noTopics("trials and no history")
+			return nil, noTopics("trials or history")
 		}
 		all, err := next(l)
 		return byEntity(all), err
@@ -204,5 +202,5 @@ func (a *Client) restore(ctx context.Context, c Change, verb string, next func(c
 }
 
 func noTopics(what string) error {
-	return fmt.Errorf("the RPCs have no %s: %w", what, cfgerrors.ErrUnsupported)
+	return errtext.Errorf("the RPC transport has no %s: %w", what, cfgerrors.ErrUnsupported)
 }

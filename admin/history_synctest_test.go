@@ -101,7 +101,7 @@ func TestEveryChangeCanBeUndoneAsLongAsNoNewerOneStands(t *testing.T) {
 		assert.NotNil(t, h[len(ids)].Header, "the setup")
 
 		_, err = c.admin.Undo(t.Context(), admin.Change{}, h[len(ids)].ID)
-		require.ErrorContains(t, err, "suspend or resume")
+		require.ErrorContains(t, err, "cannot be undone")
 		_, err = c.admin.Undo(t.Context(), admin.Change{}, 4711)
 		require.ErrorContains(t, err, "no change 4711")
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
@@ -31,12 +32,12 @@ func newOptions(opts []Option) (*options, error) {
 	for _, opt := range opts {
 		opt(o)
 	}
-	return o, errors.Join(o.errs...)
+	return o, errtext.Public(errors.Join(o.errs...))
 }
 
 func (o *options) check(option string, err error) {
 	if err != nil {
-		o.errs = append(o.errs, fmt.Errorf("kcfg: admin.%s: %w", option, err))
+		o.errs = append(o.errs, errtext.Errorf("admin.%s: %w", option, err))
 	}
 }
 

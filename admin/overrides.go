@@ -16,6 +16,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/identifier"
 )
 
@@ -55,10 +56,7 @@ func (a *Client) readLog(ctx context.Context) (l control.Log, err error) {
 		l, err = c.ReadLog(ctx)
 		return err
 	})
-	if err != nil {
-		err = fmt.Errorf("client: Overrides: %w", err)
-	}
-	return l, err
+	return l, errtext.Public(err)
 }
 
 func overridesOf(l control.Log, now time.Time) Overrides {
@@ -140,14 +138,14 @@ func (a *Client) alter(l control.Log, one Alteration) (out []dynconfig.Override,
 	}
 	switch {
 	case one.Percent < 0 || one.Percent > 99:
-		return refuse(kerr.InvalidRequest, "a trial for %d%% of the clients: it must be from 1 to 99, or 0 for all", one.Percent)
+		return refuse(kerr.InvalidRequest, "invalid trial percentage %d; use 1 to 99, or 0 for all clients", one.Percent)
 	case !one.Until.IsZero() && !one.Until.After(a.Now()):
-		return refuse(kerr.InvalidRequest, "a trial until %s, which is over: give it a later end", one.Until.Format(time.RFC3339))
+		return refuse(kerr.InvalidRequest, "the trial would end at %s, which is in the past; choose a later time", one.Until.Format(time.RFC3339))
 	}
 	for _, key := range one.Delete {
 		o := find(l.All, e, key)
 		if _, set := one.Set[key]; set {
-			return refuse(kerr.InvalidRequest, "%s is both set and deleted", key)
+			return refuse(kerr.InvalidRequest, "%s is both set and deleted; choose one", key)
 		}
 		if _, err := dynconfig.Parse(key, ""); !dynconfig.Known(key) && o.Setting == (dynconfig.Setting{}) {
 			return refuse(kerr.InvalidConfig, "%v", err) // it names the keys that there are
@@ -164,7 +162,7 @@ func (a *Client) alter(l control.Log, one Alteration) (out []dynconfig.Override,
 	for _, o := range out {
 		was := find(l.All, e, o.Key).Trial
 		if !one.Until.IsZero() && was.Running(a.Now()) && !reflect.DeepEqual(was.Value, o.Trial.Value) {
-			return refuse(kerr.InvalidRequest, "a trial of %s with another value is running, which would not come back: first end it with kcfg confirm or kcfg undo", o.Key)
+			return refuse(kerr.InvalidRequest, "a trial of %s with a different value is running and would be lost; first end it with kcfg confirm or kcfg undo", o.Key)
 		}
 	}
 	return out, nil
@@ -208,7 +206,7 @@ func (a *Client) checkEntity(e dynconfig.Entity) error {
 // EnforceIdentifierLimits.
 func (a *Client) checkName(t string, name string) error {
 	if !utf8.ValidString(name) {
-		return fmt.Errorf("client: the %s is not UTF-8", t)
+		return fmt.Errorf("the %s is not valid UTF-8", t)
 	}
 	if a.o.strict {
 		return identifier.Check(t, name)

@@ -84,10 +84,10 @@ func TestARefusedAlterationDoesNotStopTheRest(t *testing.T) {
 		"delete of one":      {[]admin.Alteration{{Entity: alice, Delete: []string{"linger.ms"}}}, "linger.ms", kerr.InvalidConfig},
 		"set and deleted":    {[]admin.Alteration{{Entity: alice, Set: map[string]string{"acks": "1"}, Delete: []string{"acks"}}}, "both", kerr.InvalidRequest},
 		"an entity twice":    {[]admin.Alteration{set(alice, dynconfig.Acks, "1"), set(alice, dynconfig.FetchMinBytes, "1")}, "more than once", cfgerrors.ErrDuplicateResource},
-		"all in percent":     {[]admin.Alteration{{Entity: alice, Percent: 100}}, "must be from 1 to 99, or 0 for all", kerr.InvalidRequest},
-		"an end that passed": {[]admin.Alteration{{Entity: alice, Until: time.Unix(1, 0)}}, "give it a later end", kerr.InvalidRequest},
+		"all in percent":     {[]admin.Alteration{{Entity: alice, Percent: 100}}, "use 1 to 99, or 0 for all", kerr.InvalidRequest},
+		"an end that passed": {[]admin.Alteration{{Entity: alice, Until: time.Unix(1, 0)}}, "choose a later time", kerr.InvalidRequest},
 		"no user":            {[]admin.Alteration{set(dynconfig.User("").Client("a"), dynconfig.Acks, "1")}, "no user", kerr.InvalidRequest},
-		"no UTF-8":           {[]admin.Alteration{set(dynconfig.User("\xff"), dynconfig.Acks, "1")}, "not UTF-8", nil},
+		"no UTF-8":           {[]admin.Alteration{set(dynconfig.User("\xff"), dynconfig.Acks, "1")}, "not valid UTF-8", nil},
 		"a long identifier":  {[]admin.Alteration{set(alice.Client(strings.Repeat("x", 250)), dynconfig.Acks, "1")}, "length 250, limit 249", nil},
 		"a large record":     {[]admin.Alteration{set(alice.Client(strings.Repeat("x", 249)), dynconfig.Acks, "1")}, "larger than", kerr.InvalidConfig},
 	} {

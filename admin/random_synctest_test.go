@@ -128,7 +128,7 @@ func (m *model) alter() {
 	}
 	_, err := m.admin.AlterOverrides(m.t.Context(), m.note("alter %v", a), a)
 	if refused {
-		require.ErrorContains(m.t, err, "would not come back")
+		require.ErrorContains(m.t, err, "would be lost")
 		return
 	}
 	require.NoError(m.t, err)

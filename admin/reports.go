@@ -5,13 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -48,10 +48,8 @@ func (a *Client) Reports(ctx context.Context) (out Reports, err error) {
 		}
 		return err
 	})
-	if out.Clients = live(all, a.Now()); err != nil {
-		err = fmt.Errorf("client: Reports: %w", err)
-	}
-	return out, err
+	out.Clients = live(all, a.Now())
+	return out, errtext.Public(err)
 }
 
 // live returns the clients that are not gone.

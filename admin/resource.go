@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/identifier"
 )
 
@@ -125,7 +126,7 @@ func (a *Client) send(ctx context.Context, req kmsg.Request) answers {
 		}
 	}
 	if errs == nil {
-		errs = append(errs, errors.New("the broker's answer does not have the resource"))
+		errs = append(errs, errors.New("the broker's response does not include the resource"))
 	}
 	return answers{got, errors.Join(errs...)}
 }
@@ -135,8 +136,8 @@ func join[N fmt.Stringer](verb string, names []N, errs []error) error {
 	var all []error
 	for i, err := range errs {
 		if err != nil {
-			all = append(all, fmt.Errorf("client: %s %s: %w", verb, names[i], err))
+			all = append(all, errtext.Errorf("%s %s: %w", verb, names[i], err))
 		}
 	}
-	return errors.Join(all...)
+	return errtext.Public(errors.Join(all...))
 }

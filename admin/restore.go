@@ -10,10 +10,11 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // ErrHasOverrides is returned by Client.Restore if the cluster has overrides.
-var ErrHasOverrides = errors.New("the cluster already has overrides")
+var ErrHasOverrides = errors.New("kcfg: the cluster already has overrides")
 
 // Backup is the content of an overrides topic, as saved from Client.Overrides.
 type Backup struct {
@@ -39,7 +40,7 @@ type Backup struct {
 func (a *Client) Restore(ctx context.Context, c Change, b Backup) (restored Overrides, err error) {
 	defer func() {
 		if err != nil {
-			restored, err = Overrides{}, fmt.Errorf("restore: %w", err)
+			restored, err = Overrides{}, errtext.Public(err)
 		}
 	}()
 	// This read also learns the brokers' time, and finds overrides that were set over the RPCs.

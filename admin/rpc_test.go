@@ -67,7 +67,7 @@ func TestOverTheRPCsBrokersTellWhatClientsAcceptAndNotWhoTheyAre(t *testing.T) {
 
 	_, err = a.Reports(t.Context())
 	require.ErrorIs(t, err, cfgerrors.ErrUnsupported)
-	require.ErrorContains(t, err, "the RPCs cannot list clients")
+	require.ErrorContains(t, err, "the RPC transport cannot list clients")
 }
 
 func TestAMissingRightOverTheRPCsIsNamed(t *testing.T) {
@@ -88,11 +88,11 @@ func TestTheRPCsTakeOnlyStandingValues(t *testing.T) {
 	trial := set(alice, dynconfig.Acks, "1")
 	trial.Percent = 10
 	for what, f := range map[string]func() error{
-		"a trial":        func() error { _, err := a.AlterOverrides(t.Context(), admin.Change{}, trial); return err },
-		"no history":     func() error { _, err := a.History(t.Context()); return err },
-		"and no history": func() error { _, err := a.Undo(t.Context(), admin.Change{}, 1); return err },
-		"no trials":      func() error { _, err := a.Confirm(t.Context(), admin.Change{}, alice); return err },
-		"no suspension":  func() error { return a.Suspend(t.Context(), admin.Change{}, true) },
+		"a trial":       func() error { _, err := a.AlterOverrides(t.Context(), admin.Change{}, trial); return err },
+		"no history":    func() error { _, err := a.History(t.Context()); return err },
+		"or history":    func() error { _, err := a.Undo(t.Context(), admin.Change{}, 1); return err },
+		"no trials":     func() error { _, err := a.Confirm(t.Context(), admin.Change{}, alice); return err },
+		"no suspension": func() error { return a.Suspend(t.Context(), admin.Change{}, true) },
 	} {
 		err := f()
 		require.ErrorIs(t, err, cfgerrors.ErrUnsupported)

@@ -11,6 +11,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // SetOverrides gives overrides their whole Setting, as Overrides returned it; an empty one removes
@@ -23,7 +24,7 @@ func (a *Client) SetOverrides(ctx context.Context, c Change, overrides ...dyncon
 	for i, o := range overrides {
 		setting, err := o.Normal(o.Key)
 		if err != nil {
-			return nil, fmt.Errorf("client: set %s: %w", o.Entity, cfgerrors.Refused(kerr.InvalidConfig.Code, err.Error()))
+			return nil, errtext.Errorf("set %s: %w", o.Entity, cfgerrors.Refused(kerr.InvalidConfig.Code, err.Error()))
 		}
 		overrides[i].Setting = setting
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // Setup is what a cluster needs for its clients. The zero value makes what is missing and
@@ -70,11 +71,7 @@ type TopicSetting struct{ Key, Value, Was string }
 // It needs Create, DescribeConfigs, AlterConfigs, Read and Write on both topics, Write on
 // the transactional id that is the name of the topic of the overrides, and with ApplyACLs Alter on the cluster.
 func (a *Client) Setup(ctx context.Context, s Setup) (r SetupResult, err error) {
-	defer func() {
-		if err != nil {
-			err = fmt.Errorf("client: Setup: %w", err)
-		}
-	}()
+	defer func() { err = errtext.Public(err) }()
 	if err := s.check(); err != nil {
 		return r, err
 	}
@@ -121,11 +118,11 @@ func (r *SetupResult) addTopic(topic TopicResult, err error) {
 func (s Setup) check() error {
 	switch {
 	case s.Interval != 0 && (s.Interval < dynconfig.MinInterval || s.Interval > dynconfig.MaxInterval):
-		return fmt.Errorf("an Interval of %v: it must be from 1s to 24h", s.Interval)
+		return fmt.Errorf("invalid interval %v: must be from 1s to 24h", s.Interval)
 	case s.ReportsOnly && (s.Interval != 0 || s.Name != ""):
-		return errors.New("with ReportsOnly there is no topic that keeps Name and Interval: leave them out")
+		return errors.New("a reports-only setup has no overrides topic to store a name or interval; omit both")
 	case slices.Contains(slices.Concat(s.Applications, s.Operators), ""):
-		return errors.New("a principal is empty")
+		return errors.New("a principal is empty; use a name such as User:alice")
 	}
 	for _, p := range slices.Concat(s.Applications, s.Operators) {
 		if _, err := dynconfig.UserName(p); err != nil {

@@ -85,7 +85,7 @@ func TestATopicThatIsNotOursIsLeftAlone(t *testing.T) {
 			var notOurs *cfgerrors.NotSetUpError
 			require.ErrorAs(t, err, &notOurs)
 			assert.Contains(t, notOurs.Reason, tt.want)
-			assert.Contains(t, notOurs.Reason, "delete it, and run kcfg setup again")
+			assert.Contains(t, notOurs.Reason, "delete it, then run kcfg setup again")
 			assert.Nil(t, c.TopicInfo(reportsTopic), "nothing is made")
 			assert.Empty(t, setting(c, overridesTopic, "cleanup.policy"))
 		})
@@ -107,14 +107,14 @@ func TestATopicThatWasMadeAgainCountsOnceItIsSetUp(t *testing.T) {
 func TestSetupRefusesWhatMakesNoSense(t *testing.T) {
 	a := adminOf(t, newCluster(t).client())
 	for want, s := range map[string]admin.Setup{
-		"from 1s to 24h":       {Interval: time.Millisecond},
-		"leave them out":       {Interval: time.Minute, ReportsOnly: true},
-		"a principal is empty": {Operators: []string{""}},
-		"REPLICATION_FACTOR":   {Replicas: 9},
+		"from 1s to 24h": {Interval: time.Millisecond},
+		"omit both":      {Interval: time.Minute, ReportsOnly: true},
+		"a principal is empty; use a name such as User:alice": {Operators: []string{""}},
+		"REPLICATION_FACTOR": {Replicas: 9},
 	} {
 		_, err := a.Setup(t.Context(), s)
 		require.ErrorContains(t, err, want)
-		assert.True(t, strings.HasPrefix(err.Error(), "client: Setup: "), err)
+		assert.True(t, strings.HasPrefix(err.Error(), "kcfg: "), err)
 	}
 }
 

@@ -31,12 +31,12 @@ const minInsync = "min.insync.replicas"
 func reportsTopic(name string, interval time.Duration) topicPlan {
 	retention := max(control.MissedIntervals*interval, time.Hour)
 	return topicPlan{name, 12, []wish{
-		{"cleanup.policy", "delete", "the reports of killed clients may stay on the disks"},
-		{"compression.type", "uncompressed", "if the brokers compress, a kcfg before v0.1.0 sees no client"},
+		{"cleanup.policy", "delete", "reports of killed clients may stay on disk"},
+		{"compression.type", "uncompressed", "if the brokers compress records, kcfg versions before v0.1.0 list no clients"},
 		{"max.message.bytes", strconv.Itoa(2 * pushconfig.MaxReport), "applications can write records that are too large to be reports"},
-		{"message.timestamp.type", "LogAppendTime", "the clock of a client decides whether it is listed, and when its trials end"},
-		{"retention.ms", millis(retention), "old reports take more disk, or silent clients leave the list early"},
-		{"segment.ms", millis(retention / 4), "old reports take more disk"},
+		{"message.timestamp.type", "LogAppendTime", "each client's own clock determines whether it is listed and when its trials end"},
+		{"retention.ms", millis(retention), "old reports use more disk space, or silent clients leave the list early"},
+		{"segment.ms", millis(retention / 4), "old reports use more disk space"},
 	}}
 }
 
@@ -46,12 +46,12 @@ func overridesTopic(name string) topicPlan {
 	const day = 24 * time.Hour
 	return topicPlan{name, 1, []wish{
 		{"cleanup.policy", "compact", needed},
-		{"compression.type", "uncompressed", "if the brokers compress, clients before v0.1.0 get no override"},
+		{"compression.type", "uncompressed", "if the brokers compress records, clients before v0.1.0 receive no overrides"},
 		{"max.message.bytes", strconv.Itoa(1 << 20), "a change for thousands of users may be too large"},
 		{"message.timestamp.type", "LogAppendTime", needed},
 		{"min.compaction.lag.ms", millis(30 * day), "history and undo may go back less than 30 days"},
-		{minInsync, "2", "a change can be lost with the only broker that has it"},
-		{"segment.ms", millis(day), "compaction comes later, and clients read more at their start"},
+		{minInsync, "2", "a change can be lost if a single broker fails"},
+		{"segment.ms", millis(day), "compaction runs later, so clients read more at startup"},
 		{"unclean.leader.election.enable", "false", "the last changes can be lost when several brokers fail"},
 	}}
 }

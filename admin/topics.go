@@ -18,7 +18,7 @@ import (
 
 // ErrNoOverrides is returned by Setup and Restore if the cluster lacks transactions, or does not
 // give the overrides topic compaction and LogAppendTime. Setup.ReportsOnly works on such a cluster.
-var ErrNoOverrides = errors.New("this cluster cannot keep overrides")
+var ErrNoOverrides = errors.New("kcfg: this cluster cannot store overrides")
 
 // checkTransactions fails if the cluster does not offer the requests that write overrides.
 func (a *Client) checkTransactions(ctx context.Context) error {
@@ -158,7 +158,7 @@ func (a *Client) adjust(ctx context.Context, t topicPlan, has map[string]string,
 		case why == "":
 			r.Settings = append(r.Settings, TopicSetting{w.key, w.value, has[w.key]})
 		case w.cost == needed:
-			return fmt.Errorf("%w: they need %s=%s, and %s", ErrNoOverrides, w.key, w.value, why)
+			return fmt.Errorf("%w: the overrides topic needs %s=%s, and %s", ErrNoOverrides, w.key, w.value, why)
 		default:
 			r.LeftOut = append(r.LeftOut, LeftOutSetting{w.key, w.value, why, w.cost})
 		}
@@ -173,7 +173,7 @@ func (a *Client) set(ctx context.Context, topic string, w wish) (why string, err
 		if w.cost == needed {
 			return "", err
 		}
-		return "this user may not set it", nil
+		return "this user is not authorized to set it", nil
 	}
 	if control.Unsupported(ctx, a.cl, kmsg.IncrementalAlterConfigs, err) {
 		return "the cluster does not support IncrementalAlterConfigs", nil

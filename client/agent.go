@@ -79,7 +79,7 @@ func newAgent(cl *kgo.Client, o *options, conns learned) *agent {
 	})
 	a.life, a.end = context.WithCancel(cl.Context())
 	if err := checkNames(cl); err != nil {
-		a.log(kgo.LogLevelWarn, "kcfg: names are longer than KIP-1233 allows, and brokers from Kafka 5.0 on will refuse them", "err", err)
+		a.log(kgo.LogLevelWarn, "kcfg: names are longer than KIP-1233 allows; shorten them, because the proposal has brokers reject them from Kafka 5.0", "err", err)
 	}
 	return a
 }

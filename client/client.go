@@ -4,6 +4,8 @@ import (
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // Client is a *kgo.Client that reports to its cluster and takes overrides.
@@ -24,7 +26,7 @@ func New(kopts []kgo.Opt, opts ...Option) (*Client, error) {
 func (p *Plugin) newClient() (*Client, error) {
 	cl, err := kgo.NewClient(p.Opts()...)
 	if err != nil {
-		return nil, err
+		return nil, errtext.Public(err)
 	}
 	if p.fallback == nil {
 		a, _ := p.first() // the only client of its list is never refused

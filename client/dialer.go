@@ -53,7 +53,7 @@ func (d *dialer) dial(ctx context.Context, network, host string) (net.Conn, erro
 	return override.Wrap(conn), nil
 }
 
-var errOtherWay = errors.New("client: another client of the same options has another kgo.Dialer or TLS in front of them: call Plugin.Opts for each client")
+var errOtherWay = errors.New("kcfg: clients that share one option list have different kgo.Dialer or TLS settings; call Plugin.Opts for each client")
 
 // join adds a client that wants to connect in a way, and returns the way that all of them use.
 func (d *dialer) join(way learned) (learned, error) {

@@ -123,7 +123,7 @@ func ExampleStatus() {
 	}
 	// Output:
 	// transport: topics
-	// acks=1 is not applicable: an idempotent producer needs acks=all: build it with kgo.DisableIdempotentWrite
+	// acks=1 is not applicable: an idempotent producer needs acks=all; to allow other values, create it with kgo.DisableIdempotentWrite
 	// withheld: db.password
 }
 

@@ -19,7 +19,7 @@ func newFallback(selfTest error) *fallback {
 	if selfTest == nil {
 		return nil
 	}
-	return &fallback{err: fmt.Errorf("client: overrides are off: unsupported franz-go version: %w; upgrade kcfg or downgrade franz-go", selfTest)}
+	return &fallback{err: fmt.Errorf("kcfg: overrides are off: unsupported franz-go version: %w; upgrade kcfg or downgrade franz-go", selfTest)}
 }
 
 // warn logs one warning for all clients of a Reporter or Plugin.

@@ -185,8 +185,8 @@ func TestAGroupWithoutAnOverrideDoesNotRebalance(t *testing.T) {
 
 func TestWhatHasNoSessionTimeoutGetsNone(t *testing.T) {
 	for name, opts := range map[string][]kgo.Opt{
-		"in no group":  {kgo.ConsumeTopics("orders")},
-		"transactions": {kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("g"), kgo.TransactionalID("t")},
+		"not in a consumer group": {kgo.ConsumeTopics("orders")},
+		"transactional":           {kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("g"), kgo.TransactionalID("t")},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t).setup(admin.Setup{Interval: minute})

@@ -17,7 +17,7 @@ func (a *agent) addHeartbeats() {
 	}
 	a.workers.Go(func() {
 		if err := a.onPanic.Call("an extra heartbeat", a.beat); err != nil { // the next session has the brokers and credentials of its time
-			a.log(kgo.LogLevelDebug, "kcfg: could not add a heartbeat", "err", err)
+			a.log(kgo.LogLevelDebug, "kcfg: could not send an extra heartbeat", "err", err)
 			sleep(a.life, kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval))
 		}
 		a.addsHeartbeats.Store(false)

@@ -2,12 +2,12 @@ package client
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/identifier"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
@@ -45,7 +45,7 @@ func checkNames(cl *kgo.Client) error {
 	check := func(t IdentifierType, opt string, names ...string) {
 		for _, name := range names {
 			if err := CheckIdentifier(t, name); err != nil {
-				errs = append(errs, fmt.Errorf("client: %s: %w", opt, err))
+				errs = append(errs, errtext.Errorf("%s: %w", opt, err))
 			}
 		}
 	}
@@ -61,5 +61,5 @@ func checkNames(cl *kgo.Client) error {
 	}
 	partitions := kgox.Option[map[string]map[int32]kgo.Offset](cl, kgo.ConsumePartitions)
 	check(IdentifierTopic, "kgo.ConsumePartitions", slices.Sorted(maps.Keys(partitions))...)
-	return errors.Join(errs...)
+	return errtext.Public(errors.Join(errs...))
 }

@@ -2,7 +2,6 @@ package client
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/wire"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
@@ -57,11 +57,11 @@ func newOptions(opts []Option) (*options, error) {
 		opt(o)
 	}
 	o.resolveAllowList()
-	return o, errors.Join(o.errs...)
+	return o, errtext.Public(errors.Join(o.errs...))
 }
 
 func (o *options) fail(format string, args ...any) {
-	o.errs = append(o.errs, fmt.Errorf("client: "+format, args...))
+	o.errs = append(o.errs, errtext.Errorf(format, args...))
 }
 
 // TransportKind is how a client talks with its cluster about configurations.
@@ -140,7 +140,7 @@ func SessionTimeoutBounds(shortest, longest time.Duration) Option {
 	return func(o *options) {
 		o.limits.MinSessionTimeoutMillis, o.limits.MaxSessionTimeoutMillis = shortest.Milliseconds(), longest.Milliseconds()
 		if shortest < time.Millisecond || longest < shortest {
-			o.fail("SessionTimeoutBounds(%v, %v): must be above zero, and the shortest first", shortest, longest)
+			o.fail("SessionTimeoutBounds(%v, %v): must be at least 1ms, with the minimum first", shortest, longest)
 		}
 	}
 }
@@ -168,7 +168,7 @@ func PushKeys(keys ...string) Option {
 	return func(o *options) {
 		for _, key := range keys {
 			if pushconfig.TypeOf(key) == sensitive.Unknown {
-				o.fail("PushKeys(%q): must be a key of Kafka's clients; give others to ExtraConfig", key)
+				o.fail("PushKeys(%q): must be a Kafka client key; use ExtraConfig for other keys", key)
 			}
 		}
 		o.pushKeys = append(o.pushKeys, keys...)
@@ -213,7 +213,7 @@ func ExtraConfig(key, value string, t sensitive.Type) Option {
 func WithKind(k pushconfig.Kind) Option {
 	return func(o *options) {
 		if o.kind |= k; k == 0 || k >= pushconfig.Admin<<1 {
-			o.fail("WithKind(%d): must be a kind of package pushconfig", k)
+			o.fail("WithKind(%d): must be a combination of the pushconfig.Kind constants", k)
 		}
 	}
 }

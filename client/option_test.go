@@ -19,16 +19,16 @@ func invalid() map[string]client.Option {
 	p := client.DefaultProtocol()
 	p.PushConfigKey = 0
 	return map[string]client.Option{
-		"Transport(9): must be":                           client.Transport(9),
-		"Principal(): must not be empty":                  client.Principal(""),
-		`MinAcks("2"): must be`:                           client.MinAcks("2"),
-		"SessionTimeoutBounds(10s, 1s): must be":          client.SessionTimeoutBounds(10*time.Second, time.Second),
-		`AcceptOverrides("linger.ms"): must be one of`:    client.AcceptOverrides("linger.ms"),
-		`PushKeys("orders.x"): must be a key of Kafka`:    client.PushKeys("orders.x"),
-		`ExtraConfig("acks"): must have Kafka's type`:     client.ExtraConfig("acks", "1", sensitive.Int),
-		`ExtraConfig("orders.n"): `:                       client.ExtraConfig("orders.n", "s3cret", sensitive.Int),
-		"WithKind(0): must be a kind":                     client.WithKind(0),
-		"WithProtocol: 0 must not be an API key of Kafka": client.WithProtocol(p),
+		"Transport(9): must be":                            client.Transport(9),
+		"Principal(): must not be empty":                   client.Principal(""),
+		`MinAcks("2"): must be`:                            client.MinAcks("2"),
+		"SessionTimeoutBounds(10s, 1s): must be":           client.SessionTimeoutBounds(10*time.Second, time.Second),
+		`AcceptOverrides("linger.ms"): must be one of`:     client.AcceptOverrides("linger.ms"),
+		`PushKeys("orders.x"): must be a Kafka client key`: client.PushKeys("orders.x"),
+		`ExtraConfig("acks"): must have Kafka's type`:      client.ExtraConfig("acks", "1", sensitive.Int),
+		`ExtraConfig("orders.n"): `:                        client.ExtraConfig("orders.n", "s3cret", sensitive.Int),
+		"WithKind(0): must be a combination":               client.WithKind(0),
+		"WithProtocol: 0 must not be an API key of Kafka":  client.WithProtocol(p),
 	}
 }
 
@@ -36,7 +36,7 @@ func TestAnInvalidOptionIsAnErrorThatNamesItTheValueAndTheRule(t *testing.T) {
 	all := make([]client.Option, 0, 10)
 	for want, opt := range invalid() {
 		cl, err := client.New(nil, opt)
-		require.ErrorContains(t, err, "client: "+want)
+		require.ErrorContains(t, err, "kcfg: "+want)
 		assert.NotContains(t, err.Error(), "s3cret")
 		assert.Nil(t, cl)
 		all = append(all, opt)

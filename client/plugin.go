@@ -13,6 +13,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
@@ -59,7 +60,7 @@ func newPlugin(selfTest error, kopts []kgo.Opt, opts ...Option) (*Plugin, error)
 		p.kgo, err = learn(p.kopts)
 	}
 	if err != nil {
-		return nil, err
+		return nil, errtext.Public(err)
 	}
 	if o.strict && p.kgo.names != nil {
 		return nil, p.kgo.names
@@ -91,7 +92,7 @@ func (p *Plugin) Opts() []kgo.Opt {
 	}))
 }
 
-var errReplaced = errors.New("client: overrides are off: kgo.Dialer was given behind the options of the Plugin: give it to NewPlugin")
+var errReplaced = errors.New("kcfg: overrides are off: kgo.Dialer was added after Plugin.Opts; pass it to NewPlugin instead")
 
 // OnNewClient is for kgo, which has made no connection yet.
 func (p *Plugin) OnNewClient(cl *kgo.Client) {
@@ -112,11 +113,11 @@ func (p *Plugin) OnNewClient(cl *kgo.Client) {
 		way, err = d.join(way)
 	}
 	if err != nil {
-		loggerOf(p.o, cl).Log(kgo.LogLevelError, "kcfg: this client sends nothing", "err", err)
+		loggerOf(p.o, cl).Log(kgo.LogLevelError, "kcfg: this client cannot send requests because its options conflict", "err", err)
 		refuse(cl, p, err)
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.refused = err
+		p.refused = errtext.Public(err)
 		return
 	}
 	a := newAgent(cl, p.o, way)

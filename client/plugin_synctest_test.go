@@ -172,7 +172,7 @@ func TestAClientThatWouldLoseItsTLSSendsNothing(t *testing.T) {
 		require.Error(t, cl.Ping(ctx))
 		cl.Close()
 		assert.NotContains(t, sent.Load(), "hunter2")
-		assert.Contains(t, log.String(), "this client sends nothing")
+		assert.Contains(t, log.String(), "this client cannot send requests because its options conflict")
 	})
 }
 

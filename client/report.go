@@ -141,9 +141,9 @@ func whyMissing(key string, kind pushconfig.Kind) string {
 		return held[0].Reason.String()
 	}
 	if !kind.Overlaps(pushconfig.KindsOf(key)) {
-		return "it is no key of a client of kind " + kind.String()
+		return "the key does not apply to a client of kind " + kind.String()
 	}
-	return "kgo has no value for it: give one to client.ExtraConfig"
+	return "kgo has no value for this key; set one with client.ExtraConfig"
 }
 
 // warn logs once that a configuration is not reported.

@@ -54,7 +54,9 @@ const later = 10 * time.Second
 // OnNewClient is for kgo.
 func (r *Reporter) OnNewClient(cl *kgo.Client) {
 	if r.err != nil {
-		r.once.Do(func() { loggerOf(r.o, cl).Log(kgo.LogLevelError, "kcfg: nothing is reported", "err", r.err) })
+		r.once.Do(func() {
+			loggerOf(r.o, cl).Log(kgo.LogLevelError, "kcfg: nothing is reported because an option is invalid", "err", r.err)
+		})
 		return
 	}
 	r.mu.Lock()

@@ -13,6 +13,7 @@ import (
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -102,7 +103,7 @@ func (a *agent) finish(err error, parts ...*part) {
 	a.onPanic.Run("identifying the client", a.identify)
 	if err != nil {
 		a.logFailure(err, parts[0].err)
-		queueHook(a, a.o.hooks.Failed, err)
+		queueHook(a, a.o.hooks.Failed, errtext.Public(err))
 	}
 	next := a.plan(parts[0], err, time.Now())
 	for _, p := range parts {

@@ -51,15 +51,15 @@ func (a *agent) states(d dynconfig.Decision, rejoins bool) []pushconfig.Override
 func waitsFor(key string, rejoins bool) string {
 	switch {
 	case dynconfig.CarriedBy(key, kmsg.Produce):
-		return "it comes with the next produce request"
+		return "waiting for the next produce request"
 	case key == dynconfig.HeartbeatInterval:
-		return "it comes once the client has joined its group and kcfg reaches the coordinator"
+		return "waiting for the client to join its group and for kcfg to reach the coordinator"
 	case dynconfig.CarriedBy(key, kmsg.Fetch):
-		return "it comes with the next fetch"
+		return "waiting for the next fetch request"
 	case !rejoins:
-		return "it comes with the next join of the group"
+		return "waiting for the next group join"
 	}
-	return "it comes with the next join of the group, within an interval and a minute"
+	return "waiting for the next group join, which is due within one interval plus one minute"
 }
 
 // publish tells the application what has changed.

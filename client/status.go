@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -51,7 +52,7 @@ func (s Status) Override(key string) (pushconfig.Override, bool) {
 func (a *agent) current() Status {
 	s := *a.status.Load()
 	s.Overrides, s.HeldBack = slices.Clone(s.Overrides), slices.Clone(s.HeldBack)
-	s.Err = a.panics.joinTo(s.Err)
+	s.Err = errtext.Public(a.panics.joinTo(s.Err))
 	return s
 }
 
@@ -73,7 +74,7 @@ func (a *agent) logFailure(err, before error) {
 	if _, last := failure(before); before != nil && message == last {
 		level = kgo.LogLevelDebug
 	}
-	a.log(level, "kcfg: "+message, "err", err)
+	a.log(level, "kcfg: "+message, "err", errtext.Public(err))
 }
 
 // failure returns how an error is logged.
@@ -82,11 +83,11 @@ func failure(err error) (kgo.LogLevel, string) {
 	_, tooLarge := errors.AsType[*cfgerrors.ConfigTooLargeError](err)
 	switch {
 	case notSetUp || errors.Is(err, cfgerrors.ErrUnsupported):
-		return kgo.LogLevelInfo, "this cluster does not take part"
+		return kgo.LogLevelInfo, "this cluster is not set up"
 	case tooLarge:
-		return kgo.LogLevelWarn, "the report is too large (CONFIG_TOO_LARGE); the client works on"
+		return kgo.LogLevelWarn, "the report is too large (CONFIG_TOO_LARGE); the client keeps running"
 	case errors.Is(err, kerr.InvalidConfig):
-		return kgo.LogLevelWarn, "the broker rejects the configuration (INVALID_CONFIG); the client works on"
+		return kgo.LogLevelWarn, "the broker rejected the configuration (INVALID_CONFIG); the client keeps running"
 	}
-	return kgo.LogLevelWarn, "could not report or look for overrides; the client works on"
+	return kgo.LogLevelWarn, "could not report or poll for overrides; the client keeps running"
 }

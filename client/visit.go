@@ -10,6 +10,7 @@ import (
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -133,7 +134,7 @@ func (a *agent) refresh(ctx context.Context) error {
 		select {
 		case ask <- answer:
 		case err := <-answer:
-			return err
+			return errtext.Public(err)
 		case <-a.life.Done():
 			return cfgerrors.ErrClosed
 		case <-ctx.Done():
@@ -165,6 +166,6 @@ func (a *agent) goodbye() {
 	v := a.ctl.Visit()
 	defer v.CloseConns()
 	if err := v.Goodbye(ctx, a.instance); err != nil {
-		a.log(kgo.LogLevelDebug, "kcfg: could not say goodbye; the client leaves the list by itself", "err", err)
+		a.log(kgo.LogLevelDebug, "kcfg: could not deregister; the client stays listed until its report expires", "err", err)
 	}
 }

@@ -176,7 +176,7 @@ func settlePair(r *pushconfig.Report, session, heartbeat *choice) {
 		if h < s {
 			return
 		}
-		why := refuse("%s=%d is not below %s=%d: set both", HeartbeatInterval, h, SessionTimeout, s)
+		why := refuse("%s=%d is not below %s=%d; override both keys", HeartbeatInterval, h, SessionTimeout, s)
 		for _, c := range []*choice{session, heartbeat} {
 			if c.value() != nil {
 				c.skip(why)

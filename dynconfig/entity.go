@@ -42,7 +42,7 @@ func UserName(principal string) (string, error) {
 	case !typed || !strings.EqualFold(kind, "User"):
 		return principal, nil
 	case kind != "User":
-		return "", fmt.Errorf("%q is no principal: write %q", principal, "User:"+name)
+		return "", fmt.Errorf("kcfg: %q is not a valid principal; use %q", principal, "User:"+name)
 	}
 	return name, nil
 }

@@ -38,5 +38,5 @@ func ExampleParse() {
 	fmt.Println(err)
 	// Output:
 	// -1
-	// acks=2: it must be all, 1 or 0
+	// kcfg: acks=2: it must be all, 1 or 0
 }

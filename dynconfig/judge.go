@@ -19,23 +19,23 @@ const (
 // judge returns why a client cannot use a value, and nil if it can.
 func judge(r *pushconfig.Report, key, value string) *refusal {
 	if !Known(key) {
-		return notApplicable("the client does not know this key: it takes %q", r.Accepts)
+		return notApplicable("the client does not support this key; it accepts %q", r.Accepts)
 	}
 	if len(r.Accepts) == 0 {
-		return notApplicable("the client only reports: create it with client.New, without an empty client.AcceptOverrides")
+		return notApplicable("the client only reports; create it with client.New and accept at least one key")
 	}
 	if r.Kind.Has(pushconfig.Share) && CarriedBy(key, kmsg.Fetch) {
-		return notApplicable("kcfg does not change the fetches of share groups")
+		return notApplicable("fetch overrides are not supported for share groups")
 	}
 	own, told := r.Config(key)
 	if !told && !mayBeUnlisted(r, key) || ofGroup(key) && r.Limits.NoGroup {
 		return notApplicable("the client has no %s: %s", key, whyNot(r, key))
 	}
 	if key == SessionTimeout && r.Limits.Transactional {
-		return notApplicable("transactions need the session timeout that the client was made with: change it in the application")
+		return notApplicable("a transactional client must keep its configured session timeout; change it in the application")
 	}
 	if !slices.Contains(r.Accepts, key) {
-		return refuse("the application does not accept it: add %s to client.AcceptOverrides", key)
+		return refuse("the application does not accept this key; add %s to client.AcceptOverrides", key)
 	}
 	n, err := Parse(key, value)
 	if err != nil {
@@ -78,13 +78,13 @@ func whyNot(r *pushconfig.Report, key string) string {
 	case !r.Kind.Overlaps(pushconfig.Consumer | pushconfig.Share):
 		return "it does not consume"
 	case r.Limits.NoGroup:
-		return "it is in no group"
+		return "it is not in a consumer group"
 	case protocol == "consumer":
-		return "the brokers set it for this group, in the group's configs; on brokers without KIP-848 it keeps its own"
+		return "the brokers control it through the group's configs; on brokers without KIP-848, the client keeps its configured value"
 	case r.Kind.Has(pushconfig.Share):
-		return "the brokers set it for this group, in the group's configs"
+		return "the brokers control it through the group's configs"
 	}
-	return "it does not report it"
+	return "the key is missing from its report"
 }
 
 func judgeAcks(r *pushconfig.Report, v candidate) *refusal {
@@ -92,20 +92,20 @@ func judgeAcks(r *pushconfig.Report, v candidate) *refusal {
 		return nil
 	}
 	if v.configured == "0" {
-		return notApplicable("the client was made with acks=0, which cannot be changed while it runs")
+		return notApplicable("the client was created with acks=0, which cannot be changed at runtime")
 	}
 	if id, _ := r.Config("transactional.id"); r.Limits.Transactional || id != "" {
 		return notApplicable("transactions need acks=all")
 	}
 	if idempotent, _ := r.Config("enable.idempotence"); idempotent == "true" {
-		return notApplicable("an idempotent producer needs acks=all: build it with kgo.DisableIdempotentWrite")
+		return notApplicable("an idempotent producer needs acks=all; to allow other values, create it with kgo.DisableIdempotentWrite")
 	}
 	if least := r.Limits.MinAcks; strength(v.text) < strength(least) {
 		name := "client.LeaderAck"
 		if v.number == 0 {
 			name = "client.NoAck"
 		}
-		return refuse("acks=%s is not allowed by this client: build it with client.MinAcks(%s)", v.text, name)
+		return refuse("acks=%s is not allowed by this client; create it with client.MinAcks(%s)", v.text, name)
 	}
 	return nil
 }
@@ -118,12 +118,12 @@ func judgeSession(r *pushconfig.Report, v candidate) *refusal {
 	least := max(shortestSession, l.MaxHeartbeatMillis+1)
 	switch {
 	case int64(n) < l.MinSessionTimeoutMillis || l.MaxSessionTimeoutMillis > 0 && int64(n) > l.MaxSessionTimeoutMillis:
-		return refuse("%s=%d is outside of what this client allows, %d to %d: see client.SessionTimeoutBounds",
+		return refuse("%s=%d is outside this client's allowed range, %d to %d; see client.SessionTimeoutBounds",
 			SessionTimeout, n, l.MinSessionTimeoutMillis, l.MaxSessionTimeoutMillis)
 	case int64(n) < least:
-		return refuse("%s=%d is too short for the heartbeats of this client: the least is %d", SessionTimeout, n, least)
+		return refuse("%s=%d is too short for this client's heartbeat interval; the minimum is %d", SessionTimeout, n, least)
 	case slices.Contains(l.RefusedSessionMillis, int64(n)):
-		return refuse("the brokers do not take %s=%d: see group.min.session.timeout.ms and group.max.session.timeout.ms", SessionTimeout, n)
+		return refuse("the brokers rejected %s=%d; check group.min.session.timeout.ms and group.max.session.timeout.ms", SessionTimeout, n)
 	}
 	return nil
 }
@@ -132,9 +132,9 @@ func judgeHeartbeat(r *pushconfig.Report, v candidate) *refusal {
 	l, n := r.Limits, v.number
 	switch {
 	case l.MaxHeartbeatMillis > 0 && int64(n) > l.MaxHeartbeatMillis:
-		return notApplicable("the client sends a heartbeat every %d ms, and an override can only add more", l.MaxHeartbeatMillis)
+		return notApplicable("the client sends a heartbeat every %d ms, and an override can only shorten that interval", l.MaxHeartbeatMillis)
 	case n < shortestHeartbeat:
-		return refuse("%s=%d is too often: the least is %d", HeartbeatInterval, n, shortestHeartbeat)
+		return refuse("%s=%d is too short; the minimum is %d", HeartbeatInterval, n, shortestHeartbeat)
 	}
 	return nil
 }
@@ -143,7 +143,7 @@ func judgeWait(r *pushconfig.Report, v candidate) *refusal {
 	l, n := r.Limits, v.number
 	switch {
 	case n < shortestWait:
-		return refuse("%s=%d would have the client fetch without a pause: the least is %d", FetchMaxWait, n, shortestWait)
+		return refuse("%s=%d would make the client fetch in a busy loop; the minimum is %d", FetchMaxWait, n, shortestWait)
 	case l.MaxFetchWaitMillis > 0 && int64(n) > l.MaxFetchWaitMillis:
 		return refuse("%s=%d is more than this client's maximum of %d, which leaves half of kgo.RequestTimeoutOverhead to read the response", FetchMaxWait, n, l.MaxFetchWaitMillis)
 	}

@@ -106,14 +106,14 @@ func ofGroup(key string) bool {
 func Parse(key, value string) (int32, error) {
 	spec, ok := specs[key]
 	if !ok {
-		return 0, fmt.Errorf("%s cannot be overridden: the keys are %q", strconv.QuoteToASCII(key), AllKeys())
+		return 0, fmt.Errorf("kcfg: %s cannot be overridden; the supported keys are %q", strconv.QuoteToASCII(key), AllKeys())
 	}
 	if spec.names != nil {
 		return parseName(key, value)
 	}
 	n, err := strconv.ParseInt(value, 10, 32)
 	if err != nil || n < spec.least {
-		return 0, fmt.Errorf("%s=%s: it must be a number from %d to %d", key, shown(value), spec.least, math.MaxInt32)
+		return 0, fmt.Errorf("kcfg: %s=%s: it must be a number from %d to %d", key, shown(value), spec.least, math.MaxInt32)
 	}
 	return int32(n), nil
 }
@@ -129,7 +129,7 @@ func parseName(key, value string) (int32, error) {
 		}
 	}
 	last := len(valid) - 1
-	return 0, fmt.Errorf("%s=%s: it must be %s or %s", key, shown(value), strings.Join(valid[:last], ", "), valid[last])
+	return 0, fmt.Errorf("kcfg: %s=%s: it must be %s or %s", key, shown(value), strings.Join(valid[:last], ", "), valid[last])
 }
 
 // Text is the inverse of Parse.

@@ -31,7 +31,7 @@ func TestValuesAreParsedAsInAStaticConfiguration(t *testing.T) {
 		}
 	}
 	_, err := dynconfig.Parse("linger.ms", "5")
-	assert.ErrorContains(t, err, "the keys are")
+	assert.ErrorContains(t, err, "the supported keys are")
 	_, err = dynconfig.Parse("acks", "")
 	require.ErrorContains(t, err, `acks="": `)
 	_, err = dynconfig.Parse("acks", strings.Repeat("x", 65))

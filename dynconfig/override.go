@@ -97,7 +97,7 @@ func (s Setting) Normal(key string) (Setting, error) {
 	values := []**string{&s.Standing, &s.Fallback}
 	if t := s.Trial; t != nil {
 		if !Known(key) || t.Percent < 0 || t.Percent > 99 || t.Percent == 0 && t.Until.IsZero() {
-			return s, errors.New("a trial needs a key that can be overridden, and a percentage from 1 to 99 or an end")
+			return s, errors.New("kcfg: a trial needs a key that can be overridden, and a percentage from 1 to 99 or an end time")
 		}
 		s.Trial = &Trial{t.Value, t.Percent, t.Until.UTC().Truncate(time.Second)}
 		values = append(values, &s.Trial.Value)

@@ -86,16 +86,16 @@ func encode(v any) []byte {
 }
 
 // ErrOtherCluster is returned for a record that was written for another cluster.
-var ErrOtherCluster = errors.New("it is of another cluster")
+var ErrOtherCluster = errors.New("kcfg: the record belongs to another cluster")
 
-var errRecord = errors.New("it is no record of this schema") // encoding/json quotes what it does not take
+var errRecord = errors.New("kcfg: the record is malformed or has an unsupported version") // encoding/json quotes what it does not take
 
 // ParseRecord decodes a record of the topic of the overrides: one of the two results
 // is set. wanted, if not nil, says by its key whether an override is worth decoding;
 // without it both are nil.
 func ParseRecord(cluster string, key, value []byte, wanted func(Entity, string) bool) (*Header, *Override, error) {
 	if len(key)+len(value) > MaxRecord {
-		return nil, nil, fmt.Errorf("it is larger than %d bytes", MaxRecord)
+		return nil, nil, fmt.Errorf("kcfg: the record is larger than %d bytes", MaxRecord)
 	}
 	if string(key) == HeaderKey {
 		h := new(Header)

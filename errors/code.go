@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // The codes that the proposals add. A cluster may use other numbers for them, which the
@@ -24,28 +26,32 @@ func FromCode(code int16, message string, values ...string) error {
 	if message != "" {
 		message = ": the broker says " + strconv.QuoteToASCII(redact(message, values))
 	}
-	return newError(code, message)
+	return newError(code, message, true)
 }
 
 // Refused is FromCode for a request that was refused before it was sent.
 func Refused(code int16, message string, values ...string) error {
 	if message != "" {
-		quoted := strconv.QuoteToASCII(redact(message, values))
+		quoted := strconv.QuoteToASCII(redact(strings.TrimPrefix(message, errtext.Prefix), values))
 		message = ": " + strings.ReplaceAll(quoted[1:len(quoted)-1], `\"`, `"`)
 	}
-	return newError(code, ": not sent"+message)
+	return newError(code, ": not sent"+message, message == "")
 }
 
-func newError(code int16, detail string) error {
+// newError returns the typed error for a code. If describe is set, the message includes Kafka's
+// general description of the code.
+func newError(code int16, detail string, describe bool) error {
 	if code == 0 {
 		return nil
 	}
 	var c baseError
 	switch known := kerr.TypedErrorForCode(code); {
+	case known.Code == code && !describe:
+		c = baseError{known.Message, known}
 	case known.Code == code:
 		c = baseError{strings.TrimSuffix(known.Error(), "."), known}
 	case code == CodeConfigTooLarge:
-		c.text = "CONFIG_TOO_LARGE: the report exceeds client.configs.max.bytes of the broker: push fewer keys"
+		c.text = "CONFIG_TOO_LARGE: the report exceeds the broker's client.configs.max.bytes; push fewer keys"
 	case code == CodeResourceIdentifierTooLarge:
 		c.text = "RESOURCE_IDENTIFIER_TOO_LARGE: a name is too long"
 	default: // for which kerr returns UNKNOWN_SERVER_ERROR

@@ -7,13 +7,15 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 var (
 	// ErrUnsupported is returned if the cluster offers no way to report configurations
 	// or to override them. It is also an errors.ErrUnsupported.
 	ErrUnsupported error = &matchError{
-		"kcfg: the cluster does not support client configurations: run kcfg setup once",
+		"kcfg: the cluster does not support this operation; run kcfg setup to create the topics",
 		[]error{errors.ErrUnsupported},
 	}
 
@@ -23,7 +25,7 @@ var (
 	// ErrDuplicateResource is returned for a resource that occurs more than once in a
 	// call. It is also a kerr.InvalidRequest, which a broker would answer.
 	ErrDuplicateResource error = &matchError{
-		"kcfg: the resource occurs more than once in the call: put its changes into one",
+		"kcfg: the resource occurs more than once in the call; combine its changes",
 		[]error{kerr.InvalidRequest},
 	}
 )
@@ -79,7 +81,7 @@ func (e *AuthorizationError) Error() string {
 	if e.Operation == "" {
 		return e.baseError.Error()
 	}
-	return fmt.Sprintf("%s: the user needs %s on %s", e.baseError.Error(), e.Operation, e.Resource)
+	return fmt.Sprintf("%s; the user needs %s on %s", e.baseError.Error(), e.Operation, e.Resource)
 }
 
 // WithOperation adds the missing operation to the *AuthorizationError in err, unless it
@@ -114,7 +116,7 @@ func (e *IdentifierTooLargeError) Error() string {
 	case e.Length == 0:
 		return fmt.Sprintf("kcfg: the %s identifier is too large", e.Type)
 	}
-	return fmt.Sprintf("kcfg: the %s identifier is too large: length %d, limit %d", e.Type, e.Length, e.Limit)
+	return fmt.Sprintf("kcfg: the %s identifier is too large: length %d, limit %d; use a shorter one", e.Type, e.Length, e.Limit)
 }
 
 // ReadOnlyConfigError is returned for keys that cannot be altered while the broker runs.
@@ -126,8 +128,12 @@ type ReadOnlyConfigError struct {
 }
 
 func (e *ReadOnlyConfigError) Error() string {
-	return fmt.Sprintf("kcfg: %s of %s cannot be altered while the broker runs: change its properties file and restart it: %v",
-		strings.Join(e.Keys, ", "), e.Resource, e.Err)
+	text := fmt.Sprintf("kcfg: %s of %s cannot be altered while the broker runs; edit the properties file and restart the broker",
+		strings.Join(e.Keys, ", "), e.Resource)
+	if e.Err != nil {
+		text += " (" + errtext.Message(e.Err) + ")"
+	}
+	return text
 }
 
 func (e *ReadOnlyConfigError) Unwrap() error { return e.Err }
@@ -141,7 +147,7 @@ type NotSetUpError struct {
 }
 
 func (e *NotSetUpError) Error() string {
-	return fmt.Sprintf("kcfg: the topic %q is not set up for client configurations: %s", e.Topic, e.Reason)
+	return fmt.Sprintf("kcfg: topic %q is not set up: %s", e.Topic, e.Reason)
 }
 
 // ConflictError is returned for a change of an override that has a newer one. Nothing was
@@ -153,5 +159,5 @@ type ConflictError struct {
 }
 
 func (e *ConflictError) Error() string {
-	return fmt.Sprintf("kcfg: %s of %s has a newer change, %d by %s: look at it first", e.Key, e.Entity, e.Change, strconv.QuoteToASCII(e.By))
+	return fmt.Sprintf("kcfg: %s of %s has a newer change, %d by %s; review it with kcfg history first", e.Key, e.Entity, e.Change, strconv.QuoteToASCII(e.By))
 }

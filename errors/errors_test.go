@@ -62,18 +62,18 @@ func TestEveryCodeHasItsType(t *testing.T) {
 func TestTextsSayWhatIsWrongAndWhoSaysSo(t *testing.T) {
 	needs := cfgerrors.WithOperation(cfgerrors.FromCode(31, "no"), "AlterConfigs", "cluster")
 	for want, err := range map[string]error{
-		`kcfg: INVALID_CONFIG: Configuration is invalid: the broker says "acks=[redacted]\nis \"wrong\""`:                                cfgerrors.FromCode(40, "acks=wonder\nis \"wrong\"", "wonder"),
-		`kcfg: INVALID_CONFIG: Configuration is invalid`:                                                                                 cfgerrors.FromCode(40, ""),
-		`kcfg: INVALID_CONFIG: Configuration is invalid: not sent: "acks" is [redacted]\n`:                                               cfgerrors.Refused(40, "\"acks\" is wonder\n", "wonder"),
-		`kcfg: POLICY_VIOLATION: Request parameters do not satisfy the configured policy: not sent`:                                      cfgerrors.Refused(44, ""),
-		`kcfg: unknown error code 899: the broker says "hm"`:                                                                             cfgerrors.FromCode(899, "hm"),
-		`kcfg: CONFIG_TOO_LARGE: the report exceeds client.configs.max.bytes of the broker: push fewer keys`:                             cfgerrors.FromCode(900, ""),
-		`kcfg: RESOURCE_IDENTIFIER_TOO_LARGE: a name is too long`:                                                                        cfgerrors.FromCode(901, ""),
-		`kcfg: the group identifier is too large: length 250, limit 249`:                                                                 &cfgerrors.IdentifierTooLargeError{Type: "group", Length: 250, Limit: 249},
-		`kcfg: the group identifier is too large`:                                                                                        &cfgerrors.IdentifierTooLargeError{Type: "group"},
-		`kcfg: CLUSTER_AUTHORIZATION_FAILED: Cluster authorization failed: the broker says "no": the user needs AlterConfigs on cluster`: needs,
-		`kcfg: log.dirs, node.id of broker 1 cannot be altered while the broker runs: change its properties file and restart it: no`:     &cfgerrors.ReadOnlyConfigError{Resource: "broker 1", Keys: []string{"log.dirs", "node.id"}, Err: errors.New("no")},
-		`kcfg: the topic "x" is not set up for client configurations: run kcfg setup`:                                                    &cfgerrors.NotSetUpError{Topic: "x", Reason: "run kcfg setup"},
+		`kcfg: INVALID_CONFIG: Configuration is invalid: the broker says "acks=[redacted]\nis \"wrong\""`:                                   cfgerrors.FromCode(40, "acks=wonder\nis \"wrong\"", "wonder"),
+		`kcfg: INVALID_CONFIG: Configuration is invalid`:                                                                                    cfgerrors.FromCode(40, ""),
+		`kcfg: INVALID_CONFIG: not sent: "acks" is [redacted]\n`:                                                                            cfgerrors.Refused(40, "\"acks\" is wonder\n", "wonder"),
+		`kcfg: POLICY_VIOLATION: Request parameters do not satisfy the configured policy: not sent`:                                         cfgerrors.Refused(44, ""),
+		`kcfg: unknown error code 899: the broker says "hm"`:                                                                                cfgerrors.FromCode(899, "hm"),
+		`kcfg: CONFIG_TOO_LARGE: the report exceeds the broker's client.configs.max.bytes; push fewer keys`:                                 cfgerrors.FromCode(900, ""),
+		`kcfg: RESOURCE_IDENTIFIER_TOO_LARGE: a name is too long`:                                                                           cfgerrors.FromCode(901, ""),
+		`kcfg: the group identifier is too large: length 250, limit 249; use a shorter one`:                                                 &cfgerrors.IdentifierTooLargeError{Type: "group", Length: 250, Limit: 249},
+		`kcfg: the group identifier is too large`:                                                                                           &cfgerrors.IdentifierTooLargeError{Type: "group"},
+		`kcfg: CLUSTER_AUTHORIZATION_FAILED: Cluster authorization failed: the broker says "no"; the user needs AlterConfigs on cluster`:    needs,
+		`kcfg: log.dirs, node.id of broker 1 cannot be altered while the broker runs; edit the properties file and restart the broker (no)`: &cfgerrors.ReadOnlyConfigError{Resource: "broker 1", Keys: []string{"log.dirs", "node.id"}, Err: errors.New("no")},
+		`kcfg: topic "x" is not set up: run kcfg setup`:                                                                                     &cfgerrors.NotSetUpError{Topic: "x", Reason: "run kcfg setup"},
 	} {
 		assert.EqualError(t, err, want)
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 )
@@ -63,4 +64,6 @@ func (b *Broker) Opts(more ...kgo.Opt) []kgo.Opt {
 func (b *Broker) Pushes() []Push { return b.cluster.Pushes() }
 
 // Reconfigure calls the Configure of the policy, as a dynamic change of the broker does.
-func (b *Broker) Reconfigure(configs map[string]string) error { return b.cluster.Reconfigure(configs) }
+func (b *Broker) Reconfigure(configs map[string]string) error {
+	return errtext.Public(b.cluster.Reconfigure(configs))
+}

@@ -135,7 +135,7 @@ func (c *Cluster) await(cl *kgo.Client, what string, ok func(*pushconfig.Report)
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			c.t.Fatalf("kcfgtest: %s of client id %q did not come within %v; did the client connect? (%v)", what, id, patience, err)
+			c.t.Fatalf("kcfgtest: still waiting for %s of client ID %q after %v; did the client connect? (%v)", what, id, patience, err)
 		}
 	}
 }

@@ -49,7 +49,7 @@ func (k *Kind) UnmarshalText(text []byte) error {
 		for name := range strings.SplitSeq(string(text), ",") {
 			i := slices.Index(kindNames[:], name)
 			if i < 0 {
-				return fmt.Errorf("pushconfig: unknown kind of client %q: it must be one of %q", name, kindNames)
+				return fmt.Errorf("kcfg: unknown kind of client %q: it must be one of %q", name, kindNames)
 			}
 			got |= 1 << i
 		}

@@ -124,17 +124,17 @@ const maxListed = 1000
 // back. Its errors contain nothing of the report but the version.
 func ParseReport(b []byte) (*Report, error) {
 	if len(b) > MaxReport {
-		return nil, fmt.Errorf("pushconfig: the report has %d bytes: the limit is %d", len(b), MaxReport)
+		return nil, fmt.Errorf("kcfg: the report has %d bytes: the limit is %d", len(b), MaxReport)
 	}
 	r := new(Report)
 	if json.Unmarshal(b, r) != nil {
-		return nil, errors.New("pushconfig: the report is not valid JSON, or a field has another type")
+		return nil, errors.New("kcfg: the report is not valid JSON, or a field has the wrong type")
 	}
 	if r.Version != ReportVersion {
-		return nil, fmt.Errorf("pushconfig: the report has version %d: only %d is supported", r.Version, ReportVersion)
+		return nil, fmt.Errorf("kcfg: the report has version %d: only %d is supported", r.Version, ReportVersion)
 	}
 	if len(r.Configs)+len(r.Accepts)+len(r.Overrides)+len(r.Limits.RefusedSessionMillis) > maxListed {
-		return nil, fmt.Errorf("pushconfig: the report lists more than %d items", maxListed)
+		return nil, fmt.Errorf("kcfg: the report lists more than %d items", maxListed)
 	}
 	r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool { return c == sensitive.Clean{} })
 	r.normalizeWithheld()

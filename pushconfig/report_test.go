@@ -94,16 +94,16 @@ func TestParseReportIgnoresFieldsThatItDoesNotKnow(t *testing.T) {
 
 func TestParseReportRefusesWhatIsNoReport(t *testing.T) {
 	const (
-		invalid = "pushconfig: the report is not valid JSON, or a field has another type"
-		lists   = "pushconfig: the report lists more than 1000 items"
+		invalid = "kcfg: the report is not valid JSON, or a field has the wrong type"
+		lists   = "kcfg: the report lists more than 1000 items"
 	)
 	many := func(item string) string { return "[" + strings.Repeat(item+",", 20_000) + item + "]" }
 	for name, c := range map[string]struct{ record, want string }{
 		"nothing":              {"", invalid},
-		"a tombstone":          {"null", "pushconfig: the report has version 0: only 1 is supported"},
-		"a later version":      {`{"version":2}`, "pushconfig: the report has version 2: only 1 is supported"},
+		"a tombstone":          {"null", "kcfg: the report has version 0: only 1 is supported"},
+		"a later version":      {`{"version":2}`, "kcfg: the report has version 2: only 1 is supported"},
 		"garbage":              {strings.Repeat("\x00\xffhunter2", 7000), invalid},
-		"a megabyte":           {strings.Repeat("{", 1<<20), "pushconfig: the report has 1048576 bytes: the limit is 65536"},
+		"a megabyte":           {strings.Repeat("{", 1<<20), "kcfg: the report has 1048576 bytes: the limit is 65536"},
 		"deep nesting":         {strings.Repeat("[", MaxReport), invalid},
 		"a cut record":         {string(goldenReport(t)[:1000]), invalid},
 		"two records":          {`{"version":1}{"version":1}`, invalid},

@@ -167,7 +167,7 @@ func TestTheClientToCompareWithDialsNothing(t *testing.T) {
 	}
 }
 
-const unreadable = "it cannot be read: a function given to kgo panicked, or this version of kgo is not supported"
+const unreadable = "the value cannot be read: a function passed to kgo panicked, or this version of kgo is not supported"
 
 func TestPanickingFunctionsOfTheApplicationAreSkipped(t *testing.T) {
 	armed := false

@@ -31,10 +31,10 @@ func CheckValue(t sensitive.Type, value string) error {
 	case sensitive.String, sensitive.List, sensitive.Class, sensitive.Password: // package sensitive holds back the last two
 		ok = true
 	default:
-		return fmt.Errorf("pushconfig: %s is no type of a value", t)
+		return fmt.Errorf("kcfg: %s is not a valid configuration type", t)
 	}
 	if !ok {
-		return fmt.Errorf("pushconfig: the value is not a valid %s", t)
+		return fmt.Errorf("kcfg: the value is not a valid %s", t)
 	}
 	return nil
 }

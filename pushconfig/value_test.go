@@ -31,6 +31,6 @@ func TestCheckValueTakesWhatConfigDefTakes(t *testing.T) {
 }
 
 func TestAnErrorOfCheckValueDoesNotContainTheValue(t *testing.T) {
-	assert.EqualError(t, CheckValue(sensitive.Int, "hunter2"), "pushconfig: the value is not a valid INT")
-	assert.EqualError(t, CheckValue(sensitive.Unknown, "hunter2"), "pushconfig: UNKNOWN is no type of a value")
+	assert.EqualError(t, CheckValue(sensitive.Int, "hunter2"), "kcfg: the value is not a valid INT")
+	assert.EqualError(t, CheckValue(sensitive.Unknown, "hunter2"), "kcfg: UNKNOWN is not a valid configuration type")
 }

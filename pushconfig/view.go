@@ -68,7 +68,7 @@ func (r *row) read(v *view) (e sensitive.Entry, skip string) {
 		}
 	})
 	if !ok {
-		skip = "it cannot be read: a function given to kgo panicked, or this version of kgo is not supported"
+		skip = "the value cannot be read: a function passed to kgo panicked, or this version of kgo is not supported"
 	}
 	return e, skip
 }

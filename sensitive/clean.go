@@ -49,7 +49,7 @@ func (c Clean) MarshalJSON() ([]byte, error) { return json.Marshal(c.Entry()) }
 func (c *Clean) UnmarshalJSON(b []byte) error {
 	e, ok := parse(string(b))
 	if !ok && json.Unmarshal(b, &e) != nil {
-		return errors.New("sensitive: the JSON is not an entry") // the error of json may quote a value
+		return errors.New("kcfg: the JSON is not a valid configuration entry") // the error of json may quote a value
 	}
 	*c = Clean{}
 	if check(e) == NotSensitive {

@@ -56,7 +56,7 @@ func TestTheErrorOfMalformedJSONDoesNotQuoteIt(t *testing.T) {
 	for _, text := range []string{`{"key":"acks","value":` + hidden, `{"key":"acks","value":["` + hidden + `"]}`, `{"type":"` + hidden + `"}`, `"` + hidden + `"`, `acks","value":"` + hidden + `","type":1,"isDefault":true}`} {
 		var c sensitive.Clean
 		err := c.UnmarshalJSON([]byte(text))
-		require.EqualError(t, err, "sensitive: the JSON is not an entry", text)
+		require.EqualError(t, err, "kcfg: the JSON is not a valid configuration entry", text)
 		require.Zero(t, c)
 	}
 }

@@ -15,7 +15,7 @@ func ExampleCheck() {
 	// Output:
 	// session.timeout.ms: not sensitive
 	// SSL.keystore.location: key starts with sasl., security. or ssl.
-	// orders.apiKey: key contains a word for a secret
+	// orders.apiKey: key contains a word that suggests a secret
 	// key is unknown to Kafka and has no type
 }
 
@@ -49,8 +49,8 @@ func ExampleFilter() {
 	}
 	// Output:
 	// sent: acks all
-	// sasl.jaas.config (PASSWORD) is held back: key starts with sasl., security. or ssl.
-	// orders.proxy (STRING) is held back: value looks like a credential
+	// sasl.jaas.config (PASSWORD) is withheld: key starts with sasl., security. or ssl.
+	// orders.proxy (STRING) is withheld: value looks like a credential
 }
 
 func ExampleSecret() {

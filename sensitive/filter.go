@@ -17,7 +17,7 @@ type Held struct {
 //
 //	db.password (STRING) is held back: key contains a word for a secret
 func (h Held) String() string {
-	return fmt.Sprintf("%s (%s) is held back: %s", printable(h.Key), h.Type, h.Reason)
+	return fmt.Sprintf("%s (%s) is withheld: %s", printable(h.Key), h.Type, h.Reason)
 }
 
 // LogValue returns String.

@@ -67,7 +67,7 @@ func TestAKeyCannotForgeALogLine(t *testing.T) {
 		strings.Repeat("x", 256): strings.Repeat("x", 256),
 		strings.Repeat("x", 257): `"` + strings.Repeat("x", 256) + `"...`,
 	} {
-		require.Equal(t, want+" (STRING) is held back: key contains a word for a secret", sensitive.Held{Key: key, Type: sensitive.String, Reason: sensitive.ReasonWord}.String())
+		require.Equal(t, want+" (STRING) is withheld: key contains a word that suggests a secret", sensitive.Held{Key: key, Type: sensitive.String, Reason: sensitive.ReasonWord}.String())
 		require.Equal(t, want+"=[redacted] (STRING, default false)", sensitive.Entry{Key: key, Type: sensitive.String}.String())
 	}
 }

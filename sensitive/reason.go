@@ -31,7 +31,7 @@ var reasonTexts = [...]string{
 	ReasonCustom:     "key is unknown to Kafka and has no type",
 	ReasonCharacters: "key is not printable ASCII without spaces",
 	ReasonTooLong:    "key or value is longer than 32767 bytes",
-	ReasonWord:       "key contains a word for a secret",
+	ReasonWord:       "key contains a word that suggests a secret",
 	ReasonValue:      "value looks like a credential",
 	ReasonEncoding:   "value is not valid UTF-8",
 	ReasonMismatch:   "value does not match its type (BOOLEAN if the type is unset)",

@@ -61,13 +61,13 @@ func (v *Visit) Find(ctx context.Context, again bool) error {
 		v.rpc.throttledUntil.Store(0)
 	}
 	if v.found, v.fresh, v.failed = r, true, false; r.transport() == Auto {
-		return &cfgerrors.NotSetUpError{Topic: v.cfg.Names.Reports, Reason: "it does not exist or this user may not see it, and no broker speaks the RPCs: run kcfg setup (after kcfg restore FILE, if overrides were lost)", Missing: true}
+		return &cfgerrors.NotSetUpError{Topic: v.cfg.Names.Reports, Reason: "not found or not authorized; check your ACLs and topics prefix, or run kcfg setup (after kcfg restore FILE, if overrides were lost)", Missing: true}
 	}
 	return nil
 }
 
 // ErrNoBroker is in the error of Find if each broker that it asked has failed.
-var ErrNoBroker = errors.New("no broker could be asked")
+var ErrNoBroker = errors.New("no broker could be queried")
 
 // find asks brokers until one has something for us. In a rolling upgrade only some have the RPCs.
 // Slow requests overlap, so that an unreachable broker does not use up the deadline.

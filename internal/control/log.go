@@ -21,7 +21,7 @@ const maxFetch = 1 << 20
 // maxUnpacked is the same for topics that the brokers compress.
 const maxUnpacked = 4 << 20
 
-var errBadAnswer = errors.New("the broker's answer makes no sense")
+var errBadAnswer = errors.New("the broker's response is invalid")
 
 // record is one that is to be written; a nil value is a null.
 type record struct{ key, value []byte }

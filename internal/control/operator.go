@@ -86,7 +86,7 @@ const (
 )
 
 func missing(topic, advice string) error {
-	return &cfgerrors.NotSetUpError{Topic: topic, Reason: "it does not exist, or this user may not read it: " + advice, Missing: true}
+	return &cfgerrors.NotSetUpError{Topic: topic, Reason: "not found or not authorized; check your ACLs and topics prefix, or " + advice, Missing: true}
 }
 
 // readAll reads every override.
@@ -137,7 +137,7 @@ func (v *Visit) AlterOverRPC(ctx context.Context, all []dynconfig.Override, vali
 	entry := wire.AlterEntry{Entity: wire.PartsOf(all[0].Entity)}
 	for _, one := range all {
 		if one.Trial != nil {
-			return fmt.Errorf("a trial: this cluster has no topics, and its RPCs take only standing values: %w", cfgerrors.ErrUnsupported)
+			return fmt.Errorf("the RPC transport has no trials: %w", cfgerrors.ErrUnsupported)
 		}
 		op := wire.Op{Key: one.Key, Remove: one.Standing == nil}
 		if one.Standing != nil {

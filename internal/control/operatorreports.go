@@ -32,7 +32,7 @@ func (v *Visit) AllReports(ctx context.Context) (all map[string]Received, skippe
 		return nil, 0, err
 	}
 	if v.found.transport() == RPC {
-		return nil, 0, fmt.Errorf("the RPCs cannot list clients: %w", cfgerrors.ErrUnsupported)
+		return nil, 0, fmt.Errorf("the RPC transport cannot list clients: %w", cfgerrors.ErrUnsupported)
 	}
 	if v.found.reports == nil {
 		return nil, 0, v.check(missing(v.cfg.Names.Reports, runSetup))

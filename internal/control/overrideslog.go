@@ -14,6 +14,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // mostOverrides bounds what a reader keeps. An operator's tool reads all of them, a
@@ -161,7 +162,7 @@ func (l *overridesLog) note(r *kgo.Record, e dynconfig.Event) {
 
 func (l *overridesLog) skip(offset int64, why error) {
 	l.skips++
-	l.skipped = fmt.Errorf("offset %d: %w", offset, why)
+	l.skipped = errtext.Errorf("offset %d: %w", offset, why)
 }
 
 // valid returns why nothing of the topic counts.
@@ -169,11 +170,11 @@ func (l *overridesLog) valid(t *topic, cluster string) error {
 	var reason string
 	switch h := l.header; {
 	case h == nil:
-		reason = "it has no header: " + restoreOrSetup
+		reason = "it has no header record; " + restoreOrSetup
 	case h.Cluster != cluster:
-		reason = "it was set up for another cluster: delete it, then " + restoreOrSetup
+		reason = "it was set up for another cluster; delete it, then " + restoreOrSetup
 	case !l.headerBelongsTo(t):
-		reason = "it was made again since it was set up: " + restoreOrSetup
+		reason = "it was recreated after setup; " + restoreOrSetup
 	default:
 		return nil
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 )
 
 // ErrBusy is returned for a change that another one came before: read the log again.
-var ErrBusy = errors.New("another operator changes overrides at the same time")
+var ErrBusy = errors.New("another operator is changing overrides; try again")
 
 // ErrNoTransactions is returned if the cluster rejects a transaction as unsupported.
 var ErrNoTransactions = errors.New("transactions are not supported")
@@ -73,7 +74,7 @@ func (v *Visit) write(ctx context.Context, t *topic, end int64, timed bool, reco
 	ended := cl.EndTransaction(over, kgo.TransactionEndTry(err == nil))
 	if code, ok := errors.AsType[*kerr.Error](ended); err == nil && ended != nil && (!ok || code.Retriable) {
 		// Not wrapped: another try could make the change twice.
-		return fmt.Errorf("it is not known whether the change was made, look at the history: %v", ended) //nolint:errorlint // see above
+		return fmt.Errorf("the change may or may not have been committed; check kcfg history: %s", errtext.Message(ended))
 	}
 	if err := cmp.Or(err, ended); err != nil {
 		return t.unwritten("Produce", err)
@@ -95,7 +96,7 @@ func (t *topic) checkClock(ctx context.Context, leader *broker, offset int64) er
 		return err
 	}
 	if skew := (time.Since(records[0].Timestamp) + ahead).Round(time.Second); skew.Abs() > mostSkew {
-		return fmt.Errorf("the clock of this computer is %v off that of the brokers, by which a trial ends: set it, or let this user describe the cluster", skew)
+		return fmt.Errorf("the local clock differs by %v from the brokers' clock, which ends trials; correct the clock, or grant this user Describe on the cluster", skew)
 	}
 	return nil
 }

@@ -187,7 +187,7 @@ func (o overRPC) ask(ctx context.Context, addr, clientID string, accepts []strin
 		for _, v := range entry.Values {
 			next := dynconfig.Override{Entity: e, Key: v.Key, Setting: dynconfig.Setting{Standing: &v.Value}}
 			if among(out, &next) != nil {
-				return nil, fmt.Errorf("%s: %s comes twice: %w", name, v.Key, errBadAnswer)
+				return nil, fmt.Errorf("%s: %s appears twice: %w", name, v.Key, errBadAnswer)
 			}
 			out = append(out, next)
 		}

@@ -108,5 +108,5 @@ func (l *overridesLog) foreign(t *topic, cluster string) error {
 	default:
 		return nil
 	}
-	return &cfgerrors.NotSetUpError{Topic: t.name, Reason: reason + ": delete it, and run kcfg setup again, or kcfg restore FILE to recover lost overrides"}
+	return &cfgerrors.NotSetUpError{Topic: t.name, Reason: reason + "; delete it, then run kcfg setup again, or kcfg restore FILE to recover lost overrides"}
 }

@@ -24,7 +24,7 @@ const DefaultInterval = 5 * time.Minute
 type overTopics struct{ *Visit }
 
 // ErrNoUser is returned instead of overrides for a client that does not know its user.
-var ErrNoUser = errors.New("overrides are off, since the client does not know its user: set client.Principal")
+var ErrNoUser = errors.New("overrides are off because the client's user is unknown; set client.Principal")
 
 // headerTimeout bounds how long the first report waits for its interval.
 const headerTimeout = 3 * time.Second
@@ -38,7 +38,7 @@ func (v *Visit) ReadInterval(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, headerTimeout)
 	defer cancel()
 	if err := v.readOverrides(ctx, func(dynconfig.Entity, string) bool { return false }); err != nil {
-		v.cfg.Log(kgo.LogLevelDebug, "kcfg: could not read the interval of the cluster", "err", err)
+		v.cfg.Log(kgo.LogLevelDebug, "kcfg: could not read the cluster's sync interval", "err", err)
 	}
 }
 
@@ -65,7 +65,7 @@ func (t overTopics) overrides(ctx context.Context, clientID string, _ []string) 
 	l := &t.log
 	if t.found.overrides == nil {
 		if l.cluster == t.Cluster() { // it was read
-			return nil, &cfgerrors.NotSetUpError{Topic: t.cfg.Names.Overrides, Reason: "it was deleted, or this user may not read it any more: " + restoreOrSetup, Missing: true}
+			return nil, &cfgerrors.NotSetUpError{Topic: t.cfg.Names.Overrides, Reason: "it was deleted or access was revoked; check your ACLs, or " + restoreOrSetup, Missing: true}
 		}
 		return nil, nil
 	}
@@ -87,7 +87,7 @@ func (t overTopics) overrides(ctx context.Context, clientID string, _ []string) 
 		return nil, ErrNoUser
 	}
 	if l.skipped != nil {
-		t.cfg.Log(kgo.LogLevelWarn, "kcfg: skipped records that are no overrides", "topic", t.found.overrides.name, "count", l.skips, "last", l.skipped)
+		t.cfg.Log(kgo.LogLevelWarn, "kcfg: skipped records that are not valid overrides", "topic", t.found.overrides.name, "count", l.skips, "last", l.skipped)
 		l.skipped = nil
 	}
 	if err := l.valid(t.found.overrides, t.Cluster()); err != nil {
@@ -105,7 +105,7 @@ func (t overTopics) report(ctx context.Context, r *pushconfig.Report) (bool, err
 		return false, fmt.Errorf("report: %w", err)
 	}
 	if len(value) > pushconfig.MaxReport {
-		return false, cfgerrors.Refused(cfgerrors.CodeConfigTooLarge, fmt.Sprintf("it has %d bytes, and the limit is %d", len(value), pushconfig.MaxReport))
+		return false, cfgerrors.Refused(cfgerrors.CodeConfigTooLarge, fmt.Sprintf("the report has %d bytes, and the limit is %d", len(value), pushconfig.MaxReport))
 	}
 	err = t.write(ctx, record{[]byte(r.Instance), value})
 	return err == nil, err

@@ -178,7 +178,7 @@ func (c *Cluster) checkOp(e dynconfig.Entity, op wire.Op) error {
 	case op.Key == supportedConfigs:
 		return fmt.Errorf("config %s can only be removed", key)
 	case !dynconfig.Known(op.Key):
-		return fmt.Errorf("config %s is no dynamic client configuration", key)
+		return fmt.Errorf("config %s is not a dynamic client configuration", key)
 	}
 	if _, err := dynconfig.Parse(op.Key, op.Value); err != nil {
 		return fmt.Errorf("the value of config %s is invalid", key)

@@ -69,7 +69,7 @@ func (c *Cluster) Reconfigure(configs map[string]string) error {
 	for _, p := range c.policies() {
 		if p, ok := p.(Reconfigurable); ok {
 			if err := p.Configure(configs); err != nil {
-				return fmt.Errorf("fakebroker: configure the policy: %w", err)
+				return fmt.Errorf("cannot configure the policy: %w", err)
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/wire"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
@@ -58,7 +59,7 @@ func check(e sensitive.Entry, others []Config) error {
 		return fmt.Errorf("config %s: values of type %s must not be pushed", key, e.Type)
 	}
 	if err := pushconfig.CheckValue(e.Type, e.Value); err != nil {
-		return fmt.Errorf("config %s: %w", key, err)
+		return fmt.Errorf("config %s: %s", key, errtext.Message(err))
 	}
 	return nil
 }

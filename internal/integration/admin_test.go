@@ -75,7 +75,7 @@ func TestATopicOfOverridesThatWasMadeAgainChangesNoClient(t *testing.T) {
 	})
 	require.NoError(t, c.AwaitTopic(t.Context(), c.overrides))
 	require.NoError(t, c.bare(c.opts(kgo.ProducerBatchCompression(kgo.NoCompression()))).ProduceSync(t.Context(), records...).FirstErr())
-	await(t, func(t *assert.CollectT) { require.ErrorContains(t, cl.Refresh(c.t.Context()), "it was made again") })
+	await(t, func(t *assert.CollectT) { require.ErrorContains(t, cl.Refresh(c.t.Context()), "it was recreated") })
 	o, _ := cl.Status().Override(dynconfig.Acks)
 	assert.True(t, o.State == pushconfig.Applied && o.InForce == "1", o)
 }

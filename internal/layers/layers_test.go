@@ -28,7 +28,7 @@ var layers = []string{
 	command + "snapshot", command + "fleet", command + "clientfile", command + "overridefile",
 	command + "connect", command + "rules", command + "output", command + "textfile",
 	"kcfgtest", "internal/bench", "internal/differential", "internal/integration", "internal/kafkatest", "internal/fakebroker", "internal/fakebroker/memnet",
-	"client", "admin", "internal/identifier", "internal/control", "internal/override", "internal/wire", "dynconfig", "pushconfig", "internal/kgox", "internal/panics", "sensitive", "errors",
+	"client", "admin", "internal/identifier", "internal/control", "internal/override", "internal/wire", "dynconfig", "pushconfig", "internal/kgox", "internal/panics", "sensitive", "errors", "internal/errtext",
 }
 
 // others are the modules that an application gets with the library.

@@ -86,8 +86,8 @@ type sent struct {
 
 // Why a request does not carry an override.
 const (
-	Unreadable = "this version of kcfg cannot read the client's requests: update kcfg, or the brokers if they are older than Kafka 2.1"
-	fixedAcks  = "the acks of an idempotent or transactional producer, and acks=0, cannot be changed"
+	Unreadable = "this version of kcfg cannot read the client's requests; upgrade kcfg, or the brokers if they are older than Kafka 2.1"
+	fixedAcks  = "acks cannot be changed for a producer that is idempotent, transactional or configured with acks=0"
 )
 
 // note keeps what a request carried.

@@ -42,7 +42,7 @@ func decode(m message, src []byte) error {
 		return fmt.Errorf("%T: %w", m, err)
 	}
 	if n := len(c.src.Src); n > 0 {
-		return fmt.Errorf("%T: %d bytes behind the end of the message", m, n)
+		return fmt.Errorf("%T: %d bytes after the end of the message", m, n)
 	}
 	return nil
 }

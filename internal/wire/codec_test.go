@@ -45,7 +45,7 @@ func TestABodyThatIsCutOrTooLongIsAnError(t *testing.T) {
 		for n := range b {
 			assert.ErrorIs(t, fresh(m).ReadFrom(b[:n]), kbin.ErrNotEnoughData, "%s, %d bytes", name, n)
 		}
-		assert.ErrorContains(t, fresh(m).ReadFrom(append(b, 0)), "1 bytes behind the end", name)
+		assert.ErrorContains(t, fresh(m).ReadFrom(append(b, 0)), "1 bytes after the end", name)
 	}
 }
 

@@ -60,7 +60,7 @@ func TestAWatchSaysWhoRefusesAndWhoIsSilent(t *testing.T) {
 		w.report(aReport("here", nil))
 		r := w.run("alter", "--user", "alice", "set", "session.timeout.ms=1000", "--watch", "--yes", "--force", "refused-by-all")
 		assert.Equal(t, codeFailed, r.code)
-		assert.Contains(t, r.out, "applied by 0 of 2 clients; 1 refused: session.timeout.ms=1000 is outside of what this client allows, 6000 to 1800000: see client.SessionTimeoutBounds; 1 silent\n")
+		assert.Contains(t, r.out, "applied by 0 of 2 clients; 1 refused: session.timeout.ms=1000 is outside this client's allowed range, 6000 to 1800000; see client.SessionTimeoutBounds; 1 silent\n")
 		assert.Equal(t, "kcfg: some clients refuse an override\n", r.err)
 
 		ctx, cancel := context.WithCancel(w.Context())

@@ -78,7 +78,7 @@ func TestTheBrokerServesTheRPCsAndPrintsWhoReports(t *testing.T) {
 	assert.Regexp(t, `alice +- +acks +1 +override`, run(t, append(at, "describe", "--user", "alice")...))
 	var errOut bytes.Buffer
 	assert.Equal(t, codeFailed, Run(t.Context(), &errOut, &errOut, append(at, "clients")))
-	assert.Contains(t, errOut.String(), "the RPCs cannot list clients")
+	assert.Contains(t, errOut.String(), "the RPC transport cannot list clients")
 	assert.Equal(t, codeDone, Run(t.Context(), &errOut, &errOut, append(at, "setup", "--interval", "1m")))
 	assert.Contains(t, errOut.String(), "set the 1 override of the RPCs again")
 }

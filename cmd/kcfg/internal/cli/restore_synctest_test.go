@@ -82,7 +82,7 @@ func TestARestoredClusterExportsTheSameFile(t *testing.T) {
 			w.ok("restore", file, "--dry-run", "-y")
 			assert.Contains(w, w.run("restore", file, "-y", "--topics-prefix", "x.").err, "prefix")
 			assert.Contains(w, w.run("restore", w.save(strings.Replace(exported, "kfake", "other", 1)), "-y").err, `from cluster "other"`)
-			assert.Regexp(w, "does not exist.*kcfg restore", w.run("status").err)
+			assert.Regexp(w, "not found.*kcfg restore", w.run("status").err)
 
 			require.Equal(w, codeDone, w.runAs("alice@host", "restore", file, "-y", "--reason", "lost").code)
 			assert.Equal(w, exported, w.backup())

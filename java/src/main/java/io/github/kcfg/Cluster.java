@@ -119,7 +119,7 @@ final class Cluster {
             try {
                 intervalMs = connection.readInterval(prefix + "_kcfg_dynamic_configs", intervalMs);
             } catch (IOException | RuntimeException e) {
-                Log.PROCESS.debug("kcfg: could not read the interval of the cluster", e);
+                Log.PROCESS.debug("kcfg: could not read the cluster's sync interval", e);
             }
         }
         boolean all = now() >= nextVisit;
@@ -139,9 +139,9 @@ final class Cluster {
         failing = true;
         listed.clear(); // no goodbye would arrive
         if (notSetUp)
-            Log.PROCESS.info("kcfg: this cluster does not take part: it has no {}", e.getMessage());
+            Log.PROCESS.info("kcfg: this cluster is not set up: {} not found; run kcfg setup", e.getMessage());
         else // the messages of other exceptions may quote the configuration
-            Log.PROCESS.warn("kcfg: could not report; the clients work on: {}",
+            Log.PROCESS.warn("kcfg: could not report; the clients keep running: {}",
                 mayPass || e instanceof ApiException || e instanceof LinkageError ? e.toString() : e.getClass().getName());
     }
 }

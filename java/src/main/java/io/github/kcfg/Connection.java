@@ -192,7 +192,7 @@ final class Connection {
                 break;
         }
         disconnect();
-        throw new IOException("a broker does not answer");
+        throw new IOException("the broker did not respond");
     }
 
     void disconnect() {

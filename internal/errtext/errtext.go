@@ -1,0 +1,65 @@
+// Package errtext gives the errors of the public packages exactly one "kcfg: " prefix.
+package errtext
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Prefix starts the message of every error that a public function returns.
+const Prefix = "kcfg: "
+
+// Public returns err with Prefix at the start of its message, and without the prefixes of the errors
+// that it wraps. It returns err itself if err is nil or its message is already correct.
+func Public(err error) error {
+	if err == nil {
+		return nil
+	}
+	text := Prefix + Message(err)
+	if text == err.Error() {
+		return err
+	}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok {
+		return &joinedError{text, joined.Unwrap()}
+	}
+	return &wrappedError{text, err}
+}
+
+// Errorf is fmt.Errorf followed by Public.
+func Errorf(format string, args ...any) error { return Public(fmt.Errorf(format, args...)) }
+
+// Message returns the message of err without any prefix. It follows the wrapped errors instead of
+// searching for Prefix, which can also be part of a name or a broker's message.
+func Message(err error) string {
+	var causes []error
+	switch e := err.(type) { //nolint:errorlint // this function walks the tree itself
+	case interface{ Unwrap() error }:
+		causes = []error{e.Unwrap()}
+	case interface{ Unwrap() []error }:
+		causes = e.Unwrap()
+	}
+	text := err.Error()
+	for _, cause := range causes {
+		if cause != nil {
+			text = strings.Replace(text, cause.Error(), Message(cause), 1)
+		}
+	}
+	return strings.TrimPrefix(text, Prefix)
+}
+
+type wrappedError struct {
+	text  string
+	cause error
+}
+
+func (e *wrappedError) Error() string { return e.text }
+func (e *wrappedError) Unwrap() error { return e.cause }
+
+// joinedError lets callers list the errors of an errors.Join.
+type joinedError struct {
+	text   string
+	causes []error
+}
+
+func (e *joinedError) Error() string   { return e.text }
+func (e *joinedError) Unwrap() []error { return e.causes }

@@ -11,31 +11,31 @@ import (
 	"github.com/kcfg-go/kcfg/internal/control"
 )
 
-// ACLPlan says for whom RequiredACLs lists rights. Principals without a type, such as
-// alice, are users: User:alice.
+// ACLPlan names the principals for [RequiredACLs]. A principal without a type is a user: "alice"
+// means "User:alice".
 type ACLPlan struct {
-	// Applications report and take overrides.
+	// Applications may send reports and read overrides.
 	Applications []string
-	// Operators read reports, and read and alter overrides. They see the members and the lag of
-	// groups, quotas, and the time of the cluster. Without a TopicsPrefix they alter quotas too.
+	// Operators may read reports, and read and alter overrides. They may also read group members,
+	// lag, quotas and the brokers' time. If TopicsPrefix is empty, they may alter quotas too.
 	Operators []string
-	// Resources are what Operators describe and alter besides. Over the RPCs overrides
-	// need the cluster, which is a broker without a name.
+	// Resources lists additional resources whose configs Operators may describe and alter. For
+	// overrides on the RPC transport, include the cluster: a broker resource with an empty name.
 	Resources []Resource
-	// TopicsPrefix is that of the option.
+	// TopicsPrefix is the prefix of the two topic names.
 	TopicsPrefix string
 }
 
-// ACL allows a principal an operation on one resource, from every host.
+// ACL allows a principal to perform one operation on one resource, from any host.
 type ACL struct {
 	Principal string
 	Operation kadm.ACLOperation
-	Type      kmsg.ACLResourceType // topic, group, cluster or transactional id
+	Type      kmsg.ACLResourceType // topic, group, cluster or transactional ID
 	Name      string
 }
 
-// RequiredACLs returns the rights that a plan needs, and nothing else, in a fixed order.
-// An operation on the cluster does not cover topics and groups in Kafka.
+// RequiredACLs returns the minimal ACLs for a plan, in a fixed order. Topics and groups get their
+// own ACLs, because a cluster ACL does not cover them.
 func RequiredACLs(plan ACLPlan) []ACL {
 	return requiredACLs(control.DefaultNames(plan.TopicsPrefix), plan)
 }
@@ -98,8 +98,8 @@ func (a ACL) Builder() *kadm.ACLBuilder {
 	return b.Clusters()
 }
 
-// Command returns the command of Kafka's own tool that creates the ACL. BROKERS stands for
-// the addresses of brokers.
+// Command returns the kafka-acls command that creates the ACL. Replace the placeholder BROKERS with
+// your bootstrap servers.
 func (a ACL) Command() string {
 	on := "--cluster"
 	if a.Type != kmsg.ACLResourceTypeCluster {

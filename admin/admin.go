@@ -45,9 +45,10 @@ func New(cl *kgo.Client, opts ...Option) (*Client, error) {
 	return &Client{o, cl, new(control.Clock)}, nil
 }
 
-// Now returns the time of the brokers, by which clients are silent and trials end. Calls that read
-// reports or overrides learn it: from a KRaft cluster that the user may describe, or from a record
-// that is ahead of this machine's clock. Otherwise it is this machine's time.
+// Now returns the brokers' time, which determines when clients become silent and trials expire.
+// Calls that read reports or overrides learn that time from a KRaft cluster that the user may
+// describe, or from a record timestamp that is ahead of the local clock. Otherwise, Now returns the
+// local time.
 func (a *Client) Now() time.Time { return a.clock.Now() }
 
 func (a *Client) logger() panics.Logger {

@@ -17,26 +17,26 @@ import (
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
-// Change says who changes overrides, and why. The topic keeps both for 30 days.
+// Change records who changes overrides and why. The overrides topic keeps this history for 30 days.
 type Change struct {
-	// By is the operator's name, by default the user of the connection.
+	// By is the operator's name. The default is the authenticated user.
 	By     string
 	Reason string
-	// ValidateOnly asks for every check and no change.
+	// ValidateOnly runs every check without changing anything.
 	ValidateOnly bool
-	// Seen is that of the Overrides on which the change is based. If the header, or one of its
-	// keys for the same clients, was changed since, all of it is refused with a
-	// *cfgerrors.ConflictError. 0 is for no check.
+	// Seen enables optimistic locking: set it to Overrides.Seen from your last read. The whole
+	// change fails with a *cfgerrors.ConflictError if, since that read, someone changed the header
+	// or one of the same keys for the same clients. Zero disables the check.
 	Seen int64
 }
 
-// Altered is the outcome of a change for an entity.
+// Altered is the result of a change for one entity.
 type Altered struct {
 	Entity dynconfig.Entity
-	// Overrides are those that the change writes, as they are after it. It has none that
-	// are so already.
+	// Overrides lists the new state of each override that the change writes. Unchanged overrides
+	// are omitted.
 	Overrides []dynconfig.Override
-	Err       error // nil if the change was made
+	Err       error // nil on success
 }
 
 // change makes what next returns for the log as it is, and asks once more if another

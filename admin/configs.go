@@ -15,29 +15,30 @@ import (
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
-// Described is what a broker tells of a resource.
+// Described is the result of DescribeConfigs for one resource.
 type Described struct {
 	Resource Resource
 	Configs  []Config // sorted by key
-	Err      error    // nil if it was described
+	Err      error    // nil on success
 }
 
-// Config is a configuration of a resource. Types and sources that kmsg does not know keep
-// Kafka's number.
+// Config is one configuration entry of a resource. A type or source that kmsg does not know keeps
+// the number that the broker sent.
 type Config struct {
 	Key string `json:"key"`
-	// Value is nil if there is none, and for every sensitive configuration.
+	// Value is nil if the entry is unset or sensitive.
 	Value     *string           `json:"value"`
 	Type      kmsg.ConfigType   `json:"type"`
 	Source    kmsg.ConfigSource `json:"source"`
-	ReadOnly  bool              `json:"readOnly"` // while the broker runs
+	ReadOnly  bool              `json:"readOnly"` // cannot be altered while the broker runs
 	Sensitive bool              `json:"sensitive"`
 }
 
-// DescribeConfigs returns the configurations of resources in the same order. One that
-// cannot be described does not stop the rest. The error joins those of the resources.
+// DescribeConfigs returns one result per resource, in the given order. A failure for one resource
+// does not affect the others. The returned error joins the errors of all results.
 //
-// It needs DescribeConfigs on the topic or the group, else on the cluster.
+// It requires the DescribeConfigs permission on the topic or group, or on the cluster for other
+// resources.
 func (a *Client) DescribeConfigs(ctx context.Context, resources ...Resource) ([]Described, error) {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	errs := a.checkResources(resources)
@@ -73,8 +74,8 @@ func configs(all []kmsg.DescribeConfigsResponseResourceConfig) []Config {
 	return out
 }
 
-// ConfigAlteration changes configurations of a resource. Keys that it does not name keep
-// their value.
+// ConfigAlteration changes the configuration of one resource. Keys that are not in Ops keep their
+// values.
 type ConfigAlteration struct {
 	Resource Resource
 	Ops      []kadm.AlterConfig
@@ -83,16 +84,17 @@ type ConfigAlteration struct {
 // ConfigAltered is the outcome of a ConfigAlteration.
 type ConfigAltered struct {
 	Resource Resource
-	Err      error // nil if the alteration was made, or could be with validateOnly
+	Err      error // nil on success
 }
 
-// AlterConfigs makes alterations, each as a whole or not at all, and returns their outcomes
-// in the same order. One that is refused does not stop the rest. The error joins those of
-// the outcomes. With validateOnly every check is made and nothing is changed.
+// AlterConfigs applies each alteration atomically and returns the results in the given order. A
+// refused alteration does not affect the others. The returned error joins the errors of all
+// results. With validateOnly, it runs every check without changing anything.
 //
-// For keys that cannot be altered while the broker runs the error is a
-// *cfgerrors.ReadOnlyConfigError. It needs AlterConfigs on the topic or the group, else on
-// the cluster.
+// A key that cannot be altered while the broker runs causes a *cfgerrors.ReadOnlyConfigError.
+//
+// It requires the AlterConfigs permission on the topic or group, or on the cluster for other
+// resources.
 func (a *Client) AlterConfigs(ctx context.Context, validateOnly bool, alterations ...ConfigAlteration) ([]ConfigAltered, error) {
 	resources := make([]Resource, len(alterations))
 	for i, one := range alterations {

@@ -19,12 +19,13 @@ import (
 // everyoneAllowed is the setting with which a resource is open to all until it has an ACL.
 const everyoneAllowed = "allow.everyone.if.no.acl.found"
 
-// SplitACLs tells the ACLs that only give a right from those that may take rights away: on brokers
-// with allow.everyone.if.no.acl.found, the first ACL of a resource shuts out all others. Brokers
-// hide the value, so it counts that the key is set, or that the user may not see whether it is.
+// SplitACLs separates ACLs that only grant access (safe) from ACLs that may deny access to other
+// principals (first). With allow.everyone.if.no.acl.found, a resource is open to everyone until its
+// first ACL is created. Brokers hide that setting's value, so SplitACLs assumes it is enabled if
+// the key is set or if the user may not describe the brokers.
 //
-// Where it is set, the first ACLs of kcfg's own topics come with more: the rights of applications
-// for User:*, and those of operators for the user of the Client.
+// If the key is set and kcfg's topics have no ACLs yet, safe includes extra ACLs that preserve
+// access: application permissions for User:*, and operator permissions for the Client's user.
 func (a *Client) SplitACLs(ctx context.Context, acls []ACL) (safe, first []ACL, err error) {
 	if len(acls) == 0 {
 		return nil, nil, nil
@@ -91,8 +92,8 @@ func (a *Client) hasACL(ctx context.Context, acl ACL) (bool, error) {
 	return len(resp.Resources) > 0, nil
 }
 
-// CreateACLs creates ACLs, and returns those that it created. They are one request, so that the
-// first ACL of the cluster cannot stop the others. It needs Alter on the cluster.
+// CreateACLs creates ACLs and returns the ones that succeeded. It sends a single request, so that
+// the cluster's first ACL cannot block the creation of the rest. It requires Alter on the cluster.
 func (a *Client) CreateACLs(ctx context.Context, acls []ACL) (created []ACL, err error) {
 	if len(acls) == 0 {
 		return nil, nil

@@ -11,8 +11,8 @@ import (
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
-// Follower reads reports and overrides again and again, and each time only what is new. It
-// is for one goroutine.
+// Follower reads reports and overrides incrementally: each Read fetches only new records. It is not
+// safe for concurrent use.
 type Follower struct {
 	c       *control.Visit
 	history *[]dynconfig.Event // a pointer keeps the type comparable
@@ -20,11 +20,13 @@ type Follower struct {
 	reportsErr, overridesErr error
 }
 
-// Follow returns a Follower. It reads over the topics. Close it in the end.
+// Follow returns a Follower, which needs the topics transport. Close the Follower when you are
+// done.
 func (a *Client) Follow() *Follower { return &Follower{c: a.visit(), history: new([]dynconfig.Event)} }
 
-// Read returns the reports and overrides as they are now. With an error it returns what it
-// could read; that there is no topic of overrides is none. Its connections stay open until an error or Close.
+// Read returns the current reports and overrides. On error, it also returns the data that it could
+// read. A missing overrides topic is not an error. Connections stay open until a Read fails or
+// Close is called.
 func (f *Follower) Read(ctx context.Context) (r Reports, o Overrides, err error) {
 	all, skipped, err := f.c.AllReports(ctx)
 	r = Reports{live(all, f.c.Now()), skipped}
@@ -55,7 +57,7 @@ func (f *Follower) readLog(ctx context.Context) (control.Log, error) {
 // valid header, its error is a *cfgerrors.NotSetUpError, even if Read returned nil.
 func (f *Follower) Errors() (reports, overrides error) { return f.reportsErr, f.overridesErr }
 
-// History is Client.History as of the last Read that got the overrides.
+// History is like [Client.History], as of the last Read that read the overrides successfully.
 func (f *Follower) History() []dynconfig.Event {
 	return historyOf(control.Log{History: slices.Clone(*f.history)}, f.c.Now())
 }

@@ -14,9 +14,10 @@ import (
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
-// History returns the changes of the overrides, the newest first: all of the last 30 days,
-// and the last one of each key before that. It needs Read on the topic. The RPCs have no
-// history. A trial that has ended counts as undone.
+// History returns the changes to overrides, newest first. It includes every change of the last 30
+// days; older changes are compacted to the latest per key. An expired trial counts as undone.
+//
+// It requires Read on the overrides topic. The RPC transport has no history.
 func (a *Client) History(ctx context.Context) ([]dynconfig.Event, error) {
 	l, err := a.readLog(ctx)
 	if err == nil && l.RPC {
@@ -40,9 +41,9 @@ func historyOf(l control.Log, now time.Time) []dynconfig.Event {
 	return l.History
 }
 
-// Undo sets what a change changed back to what it was before. It is refused with a
-// *cfgerrors.ConflictError if one of the keys has a newer change that was not undone itself.
-// An undo is a change too, and can be undone.
+// Undo rolls back the change with the given ID. It fails with a *cfgerrors.ConflictError if one of
+// the affected keys has a newer change that has not been undone. An undo is itself a change and can
+// be undone.
 func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error) {
 	return a.restore(ctx, c, undoVerb, func(l control.Log) (out []dynconfig.Override, err error) {
 		l.History = lasting(l.History, a.Now())
@@ -66,8 +67,8 @@ func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error
 	})
 }
 
-// Confirm makes the value of a running trial the standing one, for all clients. Without keys
-// it takes every trial of the entity.
+// Confirm makes the value of a running trial permanent for all clients of the entity. If no keys
+// are given, it confirms all of the entity's trials.
 func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys ...string) ([]Altered, error) {
 	e, err := normalizeEntity(e)
 	if err != nil {
@@ -120,8 +121,9 @@ func confirmed(all []dynconfig.Override, now time.Time, match func(dynconfig.Tar
 	return permanent, expired
 }
 
-// Suspend returns every client to its own values, or ends that. It does not look at
-// Change.Seen, and needs the rights of AlterOverrides.
+// Suspend disables all overrides, so that clients revert to the values configured in their
+// applications. Pass false to re-enable the overrides. Suspend ignores Change.Seen and requires the
+// same permissions as [Client.AlterOverrides].
 func (a *Client) Suspend(ctx context.Context, c Change, suspended bool) error {
 	l, err := a.readLog(ctx) // a topic that is not set up is left alone
 	if err == nil && l.RPC {

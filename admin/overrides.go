@@ -20,18 +20,19 @@ import (
 	"github.com/kcfg-go/kcfg/internal/identifier"
 )
 
-// Overrides are those of a cluster.
+// Overrides is a snapshot of a cluster's overrides.
 type Overrides struct {
-	// Header is that of the topic, empty over the RPCs.
+	// Header is the header record of the overrides topic. It is empty on the RPC transport.
 	Header dynconfig.Header
-	// All are sorted by entity and key. Over the RPCs they have a standing value and
-	// nothing else. Without a running trial, Reason is the permanent value's reason.
+	// All lists the overrides, sorted by entity and key. On the RPC transport, they have only a
+	// permanent value. Without a running trial, Reason is the permanent value's reason.
 	All []dynconfig.Override
-	// Skipped counts records that are no overrides of this cluster.
+	// Skipped counts records that are not valid overrides for this cluster.
 	Skipped int
-	// Seen is for Change: how far the topic was read.
+	// Seen is the offset up to which the topic was read. Pass it as Change.Seen for optimistic
+	// locking.
 	Seen int64
-	// User is whose connection it is. Change has it as By by default.
+	// User is the authenticated user, which is the default for Change.By.
 	User string
 	// Suspension is nil unless the overrides are suspended.
 	Suspension *Suspension
@@ -44,8 +45,8 @@ type Suspension struct {
 	Reason string    `json:"reason,omitempty"`
 }
 
-// Overrides returns what is set for clients, without trials that have ended. It needs Read
-// on the topic, over the RPCs DescribeConfigs on the cluster.
+// Overrides returns the cluster's overrides, without expired trials. It requires Read on the
+// overrides topic, or DescribeConfigs on the cluster for the RPC transport.
 func (a *Client) Overrides(ctx context.Context) (Overrides, error) {
 	l, err := a.readLog(ctx)
 	return overridesOf(l, a.Now()), err
@@ -83,27 +84,30 @@ func overridesOf(l control.Log, now time.Time) Overrides {
 	return out
 }
 
-// Alteration changes what is set for an entity: standing values, which also ends the trials
-// of its keys, or a trial.
+// Alteration changes the overrides of one entity. By default, the change is permanent and ends any
+// trials of the same keys. Set Percent or Until to start a trial instead.
 type Alteration struct {
 	Entity dynconfig.Entity
 	Set    map[string]string
-	// Delete removes overrides. Those that do not exist are no error.
+	// Delete lists the keys whose overrides are removed. Removing an override that is not set
+	// succeeds.
 	Delete []string
 
-	// Percent, from 1 to 99, and Until make it a trial: Set is for some of the clients, for
-	// a time, or both, and Delete gives them their own value. What stands is kept for the
-	// others, and for later. A trial with an end does not replace a running one of another value.
+	// Percent (1 to 99) limits the change to a share of the clients, as a canary. Until limits it
+	// in time. Either field makes the change a trial, in which Delete reverts clients to their
+	// configured values. Permanent overrides still apply to the other clients, and after the trial.
+	// A trial with Until cannot replace a running trial that has a different value.
 	Percent int
 	Until   time.Time
 }
 
-// AlterOverrides makes alterations and returns their outcomes in the same order. One that is
-// refused does not stop the rest, which is made as a whole or not at all; over the RPCs each
-// alteration is. The error joins those of the outcomes.
+// AlterOverrides applies alterations and returns the results in the given order. A refused
+// alteration does not affect the others, which are written in one transaction. The returned error
+// joins the errors of all results. It requires Read and Write on the overrides topic, and Write on
+// the transactional ID of the same name.
 //
-// It needs Read and Write on the topic and Write on the transactional id of the same name,
-// over the RPCs DescribeConfigs and AlterConfigs on the cluster, which take no trials.
+// On the RPC transport, each alteration is atomic by itself, trials are not supported, and the call
+// requires DescribeConfigs and AlterConfigs on the cluster.
 func (a *Client) AlterOverrides(ctx context.Context, c Change, alterations ...Alteration) ([]Altered, error) {
 	entities, all := make([]dynconfig.Entity, len(alterations)), make([]Altered, len(alterations))
 	for i, one := range alterations {

@@ -11,16 +11,15 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// AlterPolicy holds an organisation's rules for what operators may alter (KIP-133). It
-// binds the Client that has it; alter.config.policy.class.name of the brokers binds
-// everyone.
+// AlterPolicy enforces an organization's rules for configuration changes (KIP-133). It applies only
+// to the Client that uses it. To enforce rules for everyone, set alter.config.policy.class.name on
+// the brokers.
 type AlterPolicy interface {
-	// Validate returns why a change is refused, and nil if it is allowed. It may be called
-	// from several goroutines.
+	// Validate returns an error to refuse a change. It may be called concurrently.
 	Validate(ctx context.Context, r PolicyRequest) error
 }
 
-// PolicyRequest is a change of one resource, or of the overrides of one entity.
+// PolicyRequest describes a change to one resource, or to the overrides of one entity.
 type PolicyRequest struct {
 	Resource     Resource         // zero for overrides
 	Entity       dynconfig.Entity // zero for a resource
@@ -28,9 +27,9 @@ type PolicyRequest struct {
 	ValidateOnly bool
 }
 
-// CheckAlterations sets a policy that every change of a Client must pass before it is
-// sent, overriding the default of none. A refused change has a
-// *cfgerrors.PolicyViolationError, and the others of the call are made.
+// CheckAlterations sets a policy that validates each change before it is sent. The default is no
+// policy. A refused change fails with a *cfgerrors.PolicyViolationError, and the other changes in
+// the call proceed.
 func CheckAlterations(p AlterPolicy) Option { return func(o *options) { o.policy = p } }
 
 // allowed asks the policy.

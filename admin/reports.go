@@ -15,30 +15,29 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Reports are those of the clients of a cluster.
+// Reports holds the latest report of each client in a cluster.
 type Reports struct {
-	// Clients are sorted by client id, then by instance.
+	// Clients is sorted by client ID, then by instance.
 	Clients []ClientReport
-	// Skipped counts records that are no reports, and reports beyond what is kept in
-	// memory: some 100,000.
+	// Skipped counts invalid records, and reports that exceed the memory limit of roughly 100,000
+	// reports.
 	Skipped int
 }
 
-// ClientReport is the last report of a client. All of it is a claim of the client, but the
-// time.
+// ClientReport is a client's latest report. The embedded Report is self-reported and unverified.
 type ClientReport struct {
 	pushconfig.Report
-	// At is when the broker got the report.
+	// At is when the broker received the report.
 	At time.Time
-	// Silent is set after two intervals without another report. After four the client is
-	// left out.
+	// Silent is set after two intervals without a report. After four intervals, the client is no
+	// longer listed.
 	Silent bool
 }
 
-// Reports returns the clients that report to the cluster. It needs Read on both topics.
-// If some partitions cannot be read, it returns the clients of the others and an error.
+// Reports lists the clients that report to the cluster. It requires Read on both topics. If some
+// partitions cannot be read, it returns the remaining clients and an error.
 //
-// Only the topics tell of clients: over the RPCs the error is a cfgerrors.ErrUnsupported.
+// The RPC transport cannot list clients, so the error then matches cfgerrors.ErrUnsupported.
 func (a *Client) Reports(ctx context.Context) (out Reports, err error) {
 	var all map[string]control.Received
 	err = a.talk(ctx, func(v *control.Visit) error {
@@ -70,8 +69,8 @@ func live(all map[string]control.Received, now time.Time) []ClientReport {
 	return out
 }
 
-// Supported returns which keys the clients of an entity accept, by their software, such as
-// kgo/v1.22.4 (supported.configs of KIP-649).
+// Supported returns the keys that each entity's clients accept, grouped by client software such as
+// kgo/v1.22.4. It corresponds to supported.configs in KIP-649.
 func (a *Client) Supported(ctx context.Context) (map[dynconfig.Entity]map[string][]string, error) {
 	out := make(map[dynconfig.Entity]map[string][]string)
 	reports, err := a.Reports(ctx)

@@ -17,15 +17,15 @@ import (
 	"github.com/kcfg-go/kcfg/internal/identifier"
 )
 
-// Resource is what has configurations in Kafka: a topic, a broker, a group or a
-// subscription of client metrics. A broker's name is its id. Without a name it is the
-// cluster, which has the defaults for all brokers.
+// Resource identifies a topic, broker, group or client metrics subscription. A broker's name is its
+// ID. A broker resource with an empty name selects the cluster-wide broker defaults.
 type Resource struct {
 	Type kmsg.ConfigResourceType
 	Name string
 }
 
-// String returns a text such as: topic "orders", broker "1", group config "g", cluster.
+// String formats the resource, for example as topic "orders", broker "1", group config "g" or
+// cluster.
 func (r Resource) String() string {
 	if r == (Resource{Type: kmsg.ConfigResourceTypeBroker}) {
 		return "cluster"

@@ -14,11 +14,13 @@ import (
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
-// SetOverrides gives overrides their whole Setting, as Overrides returned it; an empty one removes
-// the override. Each keeps its Reason unless the Change has one. If one is invalid, none is set.
-// An unchanged value keeps its reason; to edit it, set StandingOrigin or TrialOrigin to an Origin
-// that has only a Reason.
-// It needs the rights of AlterOverrides.
+// SetOverrides replaces the whole Setting of each override, in the form that [Client.Overrides]
+// returns. An empty Setting removes the override. If any override is invalid, nothing is written.
+// It requires the same permissions as [Client.AlterOverrides].
+//
+// Change.Reason, if set, replaces each override's Reason. An unchanged value keeps its stored
+// reason. To edit that reason, set StandingOrigin or TrialOrigin to an Origin that has only a
+// Reason.
 func (a *Client) SetOverrides(ctx context.Context, c Change, overrides ...dynconfig.Override) ([]Altered, error) {
 	overrides = slices.Clone(overrides)
 	for i, o := range overrides {

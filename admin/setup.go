@@ -13,63 +13,70 @@ import (
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
-// Setup is what a cluster needs for its clients. The zero value makes what is missing and
-// keeps the rest.
+// Setup configures [Client.Setup]. The zero value creates missing topics and keeps the current name
+// and interval.
 type Setup struct {
-	// Name is what operators call the cluster; empty keeps the name that it has.
+	// Name is the cluster's display name. An empty string keeps the current name.
 	Name string
-	// Interval is how often clients report and look for overrides, from 1s to 24h. 0 keeps
-	// what is set, at first 5m.
+	// Interval is how often clients report and poll for overrides, from 1s to 24h. Zero keeps the
+	// current interval, which is initially 5m.
 	Interval time.Duration
-	// ReportsOnly makes only the topic of the reports: no client can be changed.
+	// ReportsOnly creates only the reports topic. Without an overrides topic, operators cannot
+	// change clients.
 	ReportsOnly bool
-	// Replicas is the replication factor of new topics. 0 takes 3, or the number of brokers
-	// if there are fewer.
+	// Replicas is the replication factor of new topics. The default is 3, or the number of brokers
+	// if that is lower.
 	Replicas int16
-	// Applications and Operators are principals, as in ACLPlan. With ApplyACLs they are
-	// given the rights that they need.
+	// Applications and Operators are principals, as in ACLPlan. If ApplyACLs is set, Setup grants
+	// them the permissions that they need.
 	Applications, Operators []string
 	ApplyACLs               bool
-	// FirstACLs includes the ACLs that may shut others out: see Client.SplitACLs.
+	// FirstACLs includes ACLs that may deny access to other principals. See Client.SplitACLs.
 	FirstACLs bool
 }
 
-// SetupResult is what Client.Setup did.
+// SetupResult describes the changes that [Client.Setup] made.
 type SetupResult struct {
 	Topics []TopicResult
-	// ACLs are the rights of the applications and operators.
+	// ACLs lists the permissions that the applications and operators need.
 	ACLs        []ACL
 	ACLsApplied bool
-	// FirstACLs are those that may shut others out. ACLs has them only with Setup.FirstACLs.
+	// FirstACLs lists ACLs that may deny access to other principals. They are included in ACLs only
+	// if Setup.FirstACLs is set.
 	FirstACLs []ACL
-	// StillChangeable is set after ReportsOnly if the cluster has a topic of overrides.
+	// StillChangeable is set if ReportsOnly was requested, but the cluster already has an overrides
+	// topic.
 	StillChangeable bool
 }
 
-// TopicResult is what Client.Setup did with a topic.
+// TopicResult describes the changes that [Client.Setup] made to one topic.
 type TopicResult struct {
 	Name    string
 	Created bool
-	// Settings are those that had another value, sorted by key.
+	// Settings lists the topic settings that were changed, sorted by key.
 	Settings []TopicSetting
 	LeftOut  []LeftOutSetting
 }
 
-// LeftOutSetting is a setting that a topic goes without, why, and what that costs.
+// LeftOutSetting is a topic setting that could not be applied. Why is the cause, and Cost is the
+// consequence.
 type LeftOutSetting struct{ Key, Value, Why, Cost string }
 
-// TopicSetting is a setting of a topic with the value that it had.
+// TopicSetting is a changed topic setting. Was is its previous value.
 type TopicSetting struct{ Key, Value, Was string }
 
-// Setup makes the two topics, or changes what differs. Overrides stay as they are. It may
-// be run again at any time. Settings that the cluster refuses or ignores are left out, but see
-// ErrNoOverrides.
+// Setup creates the two topics or corrects their settings. It does not change overrides and is safe
+// to run again. It skips settings that the cluster refuses or ignores, unless overrides depend on
+// them; see [ErrNoOverrides].
 //
-// A topic of overrides that was set up for another cluster, or that has records and no
-// header, is left alone: the error is a *cfgerrors.NotSetUpError that says what to do.
+// Setup does not modify an overrides topic that belongs to another cluster, or that has records but
+// no header. It returns a *cfgerrors.NotSetUpError with instructions instead.
 //
-// It needs Create, DescribeConfigs, AlterConfigs, Read and Write on both topics, Write on
-// the transactional id that is the name of the topic of the overrides, and with ApplyACLs Alter on the cluster.
+// It requires these permissions:
+//
+//   - Create, DescribeConfigs, AlterConfigs, Read and Write on both topics
+//   - Write on the transactional ID that has the same name as the overrides topic
+//   - Alter on the cluster, if ApplyACLs is set
 func (a *Client) Setup(ctx context.Context, s Setup) (r SetupResult, err error) {
 	defer func() { err = errtext.Public(err) }()
 	if err := s.check(); err != nil {

@@ -8,13 +8,18 @@ import (
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
-// Client is a *kgo.Client that reports to its cluster and takes overrides.
+// Client embeds a *kgo.Client that reports its configuration and accepts overrides. Pass the Client
+// field to code that needs a *kgo.Client.
 type Client struct {
 	*kgo.Client
 	a *agent
 }
 
-// New makes a client. kopts are the options that kgo.NewClient takes, all of them.
+// New creates a kgo client from kopts and returns it in a [Client]. It accepts every option that
+// kgo.NewClient accepts.
+//
+// kcfg installs a dialer that also sets up TLS. OptValue(kgo.DialTLS) is therefore false even if
+// the client uses TLS.
 func New(kopts []kgo.Opt, opts ...Option) (*Client, error) {
 	p, err := NewPlugin(kopts, opts...)
 	if err != nil {
@@ -40,9 +45,9 @@ func (p *Plugin) newClient() (*Client, error) {
 	return &Client{cl, p.reportOnly(cl)}, nil
 }
 
-// Status returns what the client knows of its reports and overrides.
+// Status returns the current state of the client's reporting and overrides.
 func (c *Client) Status() Status { return c.a.current() }
 
-// Refresh looks for overrides and reports now, and returns why it could not. It may be
-// called from a hook.
+// Refresh syncs immediately: it polls for overrides, sends a report and returns any error. It is
+// safe to call from [Hooks].
 func (c *Client) Refresh(ctx context.Context) error { return c.a.refresh(ctx) }

@@ -1,72 +1,83 @@
-// Package client makes Kafka clients visible to those who operate the cluster, and lets
-// them change a few settings of running clients.
+// Package client reports the configuration of franz-go clients to their Kafka cluster, and lets
+// operators override some settings while the clients run.
 //
-// One more option for kgo is enough to be seen:
+// To report only, add one hook:
 //
 //	cl, err := kgo.NewClient(append(opts, kgo.WithHooks(client.NewReporter()))...)
 //
-// [New] takes the options of kgo.NewClient and makes a client that also takes overrides of
-// acks, session.timeout.ms, heartbeat.interval.ms, fetch.min.bytes and fetch.max.wait.ms
-// while it runs. [NewPlugin] does the same for code that must call kgo itself.
+// To accept overrides too, replace kgo.NewClient with [New]. It returns a [*Client], which embeds
+// the *kgo.Client. If a framework creates the kgo client, use [NewPlugin].
+//
+// By default, operators can override acks, session.timeout.ms, heartbeat.interval.ms,
+// fetch.min.bytes and fetch.max.wait.ms. Three more keys are opt-in through [AcceptOverrides]:
+// compression.type, fetch.max.bytes and max.partition.fetch.bytes.
 //
 // # Promises
 //
-//  1. Without an override a client behaves as bare kgo on its own connections. There are
-//     three exceptions: the first join of a member waits until the overrides are known, 3s at
-//     most, and hooks see a JoinGroup every 250ms meanwhile; Close may take half a second for
-//     a goodbye; and with New or a Plugin, hooks and OptValue see our retry timeout function,
-//     our dialer and its connections (see [Plugin.Opts]).
-//  2. An override changes only its field, and is never more dangerous than the same value in
-//     the code. What kgo refuses is refused. One change by an operator makes at most one new
-//     generation of a group, and nothing else makes one. Over the RPCs that needs members
-//     with the same kgo.MetadataMaxAge. A session timeout that the coordinator refuses costs
-//     one more JoinGroup.
-//  3. A client with an applied override behaves like a client built with that value, also under
-//     faults, to within one of its configured heartbeat intervals. kgo's own heartbeats are
-//     always sent. A value for which this cannot hold is refused with the reason. The Go client
-//     guide describes two limits: a race in added heartbeats, and clients that share an option list.
-//  4. Options that kgo refuses are refused. A client whose connections would not have the
-//     TLS that the application asked for sends nothing but the handshakes that come before
-//     any credential.
-//  5. An override reaches only its own client. Clients that are made of the same options
-//     have reports and overrides of their own, or the log says why not. A client whose user is
-//     not known gets no override over the topics.
-//  6. Nothing is known for ever: user, cluster, rights, topics and limits may change and change
-//     back. What was refused is tried again after the operator's next change, or after about an
-//     hour; a session timeout then waits for a join that happens anyway.
-//  7. Looking for overrides, applying them and reporting fail alone. A report waits 3s at most
-//     for the look before it.
-//  8. What package sensitive holds back is held back everywhere, also in the member id.
-//  9. [Status], [Hooks] and reports say what requests carry. A client that was never used
-//     connects nowhere.
+//  1. Without an override, a client behaves like plain kgo on the application's connections, with
+//     three exceptions. A group member's first join waits up to 3s for the overrides, and kgo hooks
+//     see a JoinGroup every 250ms during that wait. Close may take half a second to deregister the
+//     client. With New or a Plugin, kgo hooks and OptValue see kcfg's retry timeout function,
+//     dialer and connections (see [Plugin.Opts]).
+//  2. An override changes only the setting that it names, and is never more dangerous than the same
+//     value set in code. A value that kgo rejects is refused. One change by an operator causes at
+//     most one rebalance (a new group generation), and kcfg causes no other rebalances. On the RPC
+//     transport, this requires all members to use the same kgo.MetadataMaxAge. A session timeout
+//     that the coordinator rejects costs one extra JoinGroup request.
+//  3. A client with an applied override behaves like a client created with that value, even during
+//     failures, to within one configured heartbeat interval. kgo's own heartbeats are always sent.
+//     If kcfg cannot guarantee this for a value, it refuses the value and gives the reason. The
+//     manual describes two limits: a race in the extra heartbeats, and clients that share an option
+//     list.
+//  4. kcfg rejects the options that kgo rejects. If a client's connections would lack the TLS
+//     settings that the application configured, the client sends only the handshake requests that
+//     precede any credentials.
+//  5. An override affects only the clients that it targets. Clients created from the same options
+//     have separate reports and overrides; if that is impossible, the log explains why. On the
+//     topics transport, a client whose user is unknown receives no overrides.
+//  6. Nothing is cached permanently. The user, cluster, permissions, topics and limits can change
+//     and change back. Anything that was refused is retried after the operator's next change, or
+//     after about an hour. A session timeout that is retried then waits for a join that would
+//     happen anyway.
+//  7. Polling for overrides, applying them and reporting fail independently. A report waits at most
+//     3s for the preceding poll.
+//  8. A value that package sensitive withholds is withheld everywhere, including in the member ID.
+//  9. [Status], [Hooks] and reports show the values that requests actually carry. A client that is
+//     never used opens no connections.
 //
 // # How it works
 //
-// After the client's first connection, and then once an interval, it visits its cluster on
-// connections of its own, made in the way of the client:
+// A client syncs after its first connection, and then once per interval. A sync uses separate
+// connections with the client's dialer, TLS and SASL settings. In each sync, the client:
 //
-//	describe  the client, from its options
-//	find      two topics if an operator ran kcfg setup, else the RPCs of KIP-649 and
-//	          KIP-1324, else nothing: that is one log line and a visit once an hour
-//	look      for overrides
-//	decide    which of them the client can use (package dynconfig)
-//	apply     them to its requests
-//	report    what is so
+//   - reads its configuration from its kgo options
+//   - selects a transport: the two topics that kcfg setup creates, or else the RPCs of KIP-649 and
+//     KIP-1324
+//   - polls for overrides
+//   - decides which overrides it can use (see package dynconfig) and applies them
+//   - reports its configuration and the state of each override
 //
-// An override changes requests on the client's connections. The *kgo.Client does not
-// change, and OptValue returns its own values. [Status] has the state of each override,
-// with the reason where it is not applied.
+// If the cluster offers neither transport, the client logs one message and checks again about
+// hourly.
+//
+// Most overrides edit requests as they are written to the connection, so OptValue still returns the
+// value configured in the application. The two opt-in fetch sizes use kgo's UpdateFetchMaxBytes
+// instead, and compression.type uses a compressor. [Status] shows the state of each override and,
+// if the override is not applied, the reason.
 //
 // # What leaves the process
 //
-// The configurations under Kafka's names (see pushconfig.Collect), those of PushKeys and
-// ExtraConfig, and the names of user, client id, group, host and application. Package
-// sensitive holds back what it takes for a secret. There is no way around it.
+// A report contains the client's configuration under Kafka's key names (see [pushconfig.Collect]),
+// the keys added with [PushKeys] and [ExtraConfig], and the user, client ID, group, host and
+// application name. [pushconfig.Report] lists every field, and [PushOnlyKeys] restricts the keys.
+// Package sensitive withholds anything that looks like a secret. That filter cannot be disabled.
+//
+// Reports do not reflect the application's own calls to UpdateFetchMaxBytes.
 //
 // # Errors
 //
-// The client never fails because of this package. New and NewPlugin return mistakes in
-// options. Everything else is in Status, in Hooks and in the log.
+// A failed sync never stops the kgo client. New and NewPlugin return an error for invalid options.
+// Later errors appear in [Status], [Hooks] and the log.
 //
 // A panic on one of kcfg's goroutines does not end the application, even if it comes from the
 // application's hooks, logger, dialer or SASL mechanism. kcfg logs the stack and sets Status.Err.

@@ -6,19 +6,19 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Hooks are called on a goroutine of the library, one at a time. They may block, which
-// delays the next visit and never the kgo client. Their context ends when the client is
-// closed. Each may be nil.
+// Hooks notify the application about reports and overrides. Any hook may be nil. Hooks run one at a
+// time on a kcfg goroutine, and their context is canceled when the client closes. A hook that
+// blocks delays the next sync, but never the kgo client.
 //
 // A panic in a hook is recovered, logged with its stack, and recorded in [Status.Err]. Overrides
 // stay applied, and the hook is called again for later events.
 type Hooks struct {
-	// Reported is called after the client has reported.
+	// Reported is called after the client sends a report.
 	Reported func(context.Context, *pushconfig.Report)
-	// Changed is called after an override got another state or value, or went away.
-	// Then its state is empty and its own value is in force.
+	// Changed is called when an override changes its state or value, or is removed. After a
+	// removal, State is empty and the value configured in the application is effective again.
 	Changed func(context.Context, pushconfig.Override)
-	// Failed is called after a visit failed. What is in force stays.
+	// Failed is called after a sync fails. Applied overrides stay in effect.
 	Failed func(context.Context, error)
 }
 

@@ -12,11 +12,11 @@ import (
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
-// IdentifierType says what an identifier is the name of (KIP-1233).
+// IdentifierType is a category of name whose length KIP-1233 limits.
 type IdentifierType string
 
-// The types of identifiers. Each may have 249 characters, but for the last two.
-// Characters are UTF-16 units, as Java counts.
+// These are the identifier types. The limit is 249 characters unless noted otherwise. As in Java,
+// characters are counted in UTF-16 code units.
 const (
 	IdentifierTopic           IdentifierType = "topic"
 	IdentifierGroup           IdentifierType = "group"
@@ -28,12 +28,12 @@ const (
 	IdentifierACLResource     IdentifierType = "ACL resource"
 	IdentifierACLPrincipal    IdentifierType = "ACL principal"
 	IdentifierACLHost         IdentifierType = "ACL host"
-	IdentifierMember          IdentifierType = "member"          // 36, for ids that clients make
+	IdentifierMember          IdentifierType = "member"          // 36 characters, for client-generated IDs
 	IdentifierOffsetMetadata  IdentifierType = "offset metadata" // 4096 bytes, Kafka's default of offset.metadata.max.bytes
 )
 
-// CheckIdentifier returns a *cfgerrors.IdentifierTooLargeError for a name that is longer
-// than KIP-1233 allows. Brokers from Kafka 5.0 on will refuse it.
+// CheckIdentifier returns a *cfgerrors.IdentifierTooLargeError if value is longer than KIP-1233
+// allows. The KIP proposes that brokers reject such names from Kafka 5.0.
 func CheckIdentifier(t IdentifierType, value string) error {
 	return identifier.Check(string(t), value)
 }

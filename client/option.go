@@ -16,8 +16,8 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// Option is an option of New, NewPlugin and NewReporter. Each takes those that
-// mean something to it and ignores the others.
+// Option configures [New], [NewPlugin] or [NewReporter]. Each function ignores the options that do
+// not apply to it.
 type Option func(*options)
 
 type options struct {
@@ -64,17 +64,17 @@ func (o *options) fail(format string, args ...any) {
 	o.errs = append(o.errs, errtext.Errorf(format, args...))
 }
 
-// TransportKind is how a client talks with its cluster about configurations.
+// TransportKind selects how a client sends reports and receives overrides.
 type TransportKind = control.Transport
 
-// The transports.
+// These are the transports.
 const (
-	TransportAuto   = control.Auto   // the topics if they are set up, else the RPCs
-	TransportTopics = control.Topics // two topics, on any Kafka
+	TransportAuto   = control.Auto   // the topics if they are set up, otherwise the RPCs
+	TransportTopics = control.Topics // two ordinary topics, which need no broker changes
 	TransportRPC    = control.RPC    // the RPCs of KIP-649 and KIP-1324
 )
 
-// Transport sets how to talk with the cluster, overriding the default of TransportAuto.
+// Transport selects the transport. The default is TransportAuto.
 func Transport(t TransportKind) Option {
 	return func(o *options) {
 		if o.transport = t; t > TransportRPC {
@@ -83,16 +83,15 @@ func Transport(t TransportKind) Option {
 	}
 }
 
-// TopicsPrefix sets what the names of the two topics begin with, overriding the default
-// of the environment variable KCFG_TOPICS_PREFIX, or nothing. A team with a prefix of its
-// own has topics of its own.
+// TopicsPrefix sets the prefix of the two topic names, so that teams can use separate topics. The
+// default is the environment variable KCFG_TOPICS_PREFIX, or no prefix.
 func TopicsPrefix(prefix string) Option {
 	return func(o *options) { o.prefix = prefix }
 }
 
-// Principal sets the client's user, overriding the default of the name
-// that SASL PLAIN or SCRAM sends. It is needed with OAuth, Kerberos, delegation tokens and
-// client certificates: without it such a client gets no overrides over topics.
+// Principal sets the client's user, with or without "User:". The default is the name that SASL
+// PLAIN or SCRAM sends. Clients that authenticate with OAuth, Kerberos, a delegation token or a
+// certificate need this option to receive overrides on the topics transport.
 func Principal(user string) Option {
 	return func(o *options) {
 		var err error
@@ -114,18 +113,18 @@ func ApplicationName(name string) Option {
 	return func(o *options) { o.applicationName = strings.TrimSpace(name) }
 }
 
-// Acks is a value of acks.
+// Acks is a value of the producer's acks setting.
 type Acks string
 
-// The values of acks.
+// These are the values for [MinAcks], from weakest to strongest.
 const (
 	NoAck      Acks = "0"
 	LeaderAck  Acks = "1"
 	AllISRAcks Acks = "all"
 )
 
-// MinAcks sets the weakest override of acks that the client uses, overriding the default
-// of LeaderAck. With NoAck records can be lost without an error.
+// MinAcks sets the weakest acks override that the client accepts. The default is LeaderAck. NoAck
+// allows acks=0, which can lose records without an error.
 func MinAcks(a Acks) Option {
 	return func(o *options) {
 		if o.limits.MinAcks = string(a); !slices.Contains([]Acks{NoAck, LeaderAck, AllISRAcks}, a) {
@@ -134,8 +133,8 @@ func MinAcks(a Acks) Option {
 	}
 }
 
-// SessionTimeoutBounds sets the limits for overrides of session.timeout.ms, both
-// included, overriding the default of 6s and 30m: those of Kafka's brokers.
+// SessionTimeoutBounds sets the inclusive range of session.timeout.ms overrides that the client
+// accepts. The default is 6s to 30m, which matches Kafka's broker defaults.
 func SessionTimeoutBounds(shortest, longest time.Duration) Option {
 	return func(o *options) {
 		o.limits.MinSessionTimeoutMillis, o.limits.MaxSessionTimeoutMillis = shortest.Milliseconds(), longest.Milliseconds()
@@ -162,8 +161,9 @@ func AcceptOverrides(keys ...string) Option {
 	}
 }
 
-// PushKeys adds keys to those that are reported (configs.push.allowed.keys of KIP-1324),
-// such as bootstrap.servers. The log names each one that is not sent, once and with the reason.
+// PushKeys adds Kafka client keys, such as bootstrap.servers, to the report. It corresponds to
+// configs.push.allowed.keys in KIP-1324. If a key cannot be reported, the client logs the reason
+// once.
 func PushKeys(keys ...string) Option {
 	return func(o *options) {
 		for _, key := range keys {
@@ -193,8 +193,8 @@ func PushOnlyKeys(keys ...string) Option {
 	}
 }
 
-// ExtraConfig adds a configuration that kgo does not know, such as one of the
-// application, in Kafka's textual form. Package sensitive may hold it back.
+// ExtraConfig adds a setting that kgo does not know, such as an application setting, to the report.
+// Format the value as in a Kafka properties file. The sensitive filter still applies.
 func ExtraConfig(key, value string, t sensitive.Type) Option {
 	return func(o *options) {
 		known := pushconfig.TypeOf(key)
@@ -208,8 +208,8 @@ func ExtraConfig(key, value string, t sensitive.Type) Option {
 	}
 }
 
-// WithKind adds to what the client is used as, overriding nothing: what the kgo options
-// say of it holds too. An admin has to say that it is one.
+// WithKind declares how the client is used, in addition to the kinds inferred from its kgo options.
+// Use it for admin clients, because pushconfig.Admin cannot be inferred.
 func WithKind(k pushconfig.Kind) Option {
 	return func(o *options) {
 		if o.kind |= k; k == 0 || k >= pushconfig.Admin<<1 {
@@ -218,21 +218,21 @@ func WithKind(k pushconfig.Kind) Option {
 	}
 }
 
-// DisableConfigsPush keeps the client from reporting (configs.push.enable of KIP-1324,
-// enable.configs.push in its prototype).
+// DisableConfigsPush turns off reporting, which is on by default. It corresponds to
+// configs.push.enable=false in KIP-1324 (enable.configs.push in the KIP's prototype).
 func DisableConfigsPush() Option { return func(o *options) { o.noReport = true } }
 
-// EnforceIdentifierLimits makes New refuse names that are longer than KIP-1233 allows,
-// as brokers from Kafka 5.0 on will. The default is a warning.
+// EnforceIdentifierLimits makes New and NewPlugin reject names that are longer than KIP-1233
+// allows, as the KIP proposes for brokers from Kafka 5.0. By default, the client logs a warning.
 func EnforceIdentifierLimits() Option { return func(o *options) { o.strict = true } }
 
-// Protocol holds the numbers of the RPCs, which no Kafka release assigns.
+// Protocol holds the API keys and error codes of the RPCs, which no Kafka release assigns.
 type Protocol = wire.Protocol
 
-// DefaultProtocol returns the numbers that the reference broker speaks.
+// DefaultProtocol returns the API keys and error codes that the reference broker uses.
 func DefaultProtocol() Protocol { return wire.DefaultProtocol() }
 
-// WithProtocol sets the numbers of the RPCs, overriding DefaultProtocol.
+// WithProtocol replaces [DefaultProtocol]. The API keys must differ from all of Kafka's.
 func WithProtocol(p Protocol) Option {
 	return func(o *options) {
 		o.protocol = p
@@ -242,9 +242,9 @@ func WithProtocol(p Protocol) Option {
 	}
 }
 
-// WithLogger sets the logger, overriding the default of the kgo client's own. Log lines
-// hold keys, and of values only those of overrides.
+// WithLogger sets the logger. The default is the kgo client's logger. Log messages contain
+// configuration values only for overridden keys.
 func WithLogger(l kgo.Logger) Option { return func(o *options) { o.logger = l } }
 
-// WithHooks sets functions that are called about reports and overrides.
+// WithHooks sets the callbacks for reports, override changes and failures. The default is none.
 func WithHooks(h Hooks) Option { return func(o *options) { o.hooks = h } }

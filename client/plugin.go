@@ -17,8 +17,8 @@ import (
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
-// Plugin is for a client that other code makes, such as kgo.NewGroupTransactSession or a
-// framework. It does what New does.
+// Plugin adds reports and overrides to a kgo client that other code creates, such as
+// kgo.NewGroupTransactSession or a framework. The client behaves like a client from [New].
 //
 //	p, err := client.NewPlugin(kopts)
 //	if err != nil {
@@ -26,8 +26,8 @@ import (
 //	}
 //	session, err := kgo.NewGroupTransactSession(p.Opts()...)
 //
-// Code that makes several clients of these options gives each of them reports and overrides
-// of its own. Status and Refresh are about the first one that is not closed.
+// If several clients are created from these options, each has separate reports and overrides.
+// Status and Refresh use the first client that is still open.
 type Plugin struct {
 	o     *options
 	kopts []kgo.Opt // the application's
@@ -42,7 +42,7 @@ type Plugin struct {
 
 var _ kgo.HookNewClient = (*Plugin)(nil)
 
-// NewPlugin returns the Plugin of a client that is to be made with kopts.
+// NewPlugin validates kopts and returns a Plugin. Create the kgo client from [Plugin.Opts].
 func NewPlugin(kopts []kgo.Opt, opts ...Option) (*Plugin, error) {
 	return newPlugin(kgox.Check(), kopts, opts...)
 }
@@ -68,12 +68,15 @@ func newPlugin(selfTest error, kopts []kgo.Opt, opts ...Option) (*Plugin, error)
 	return p, nil
 }
 
-// Opts returns all options for the client: those that NewPlugin got, and ours. Options
-// that are added in front or behind hold too, with two exceptions behind: kgo.Dialer
-// switches overrides off, and kgo.DialTLSConfig is an error of kgo.
+// Opts returns the options passed to NewPlugin together with kcfg's own kgo options. A framework
+// may add options before or after them, but two options must not come after:
 //
-// Live clients that are made of the result of one call share a dialer. Call Opts for each client
-// that has a kgo.Dialer or kgo.DialTLSConfig of its own in front.
+//   - kgo.Dialer turns overrides off.
+//   - kgo.DialTLSConfig makes kgo return an error.
+//
+// Open clients that were created from the result of one Opts call share a dialer. If you put a
+// different kgo.Dialer or kgo.DialTLSConfig before the options for each client, call Opts once per
+// client.
 func (p *Plugin) Opts() []kgo.Opt {
 	d := newDialer(p.kgo)
 	first := []kgo.Opt{ours{kgo.WithHooks(p), d}}
@@ -94,7 +97,7 @@ func (p *Plugin) Opts() []kgo.Opt {
 
 var errReplaced = errors.New("kcfg: overrides are off: kgo.Dialer was added after Plugin.Opts; pass it to NewPlugin instead")
 
-// OnNewClient is for kgo, which has made no connection yet.
+// OnNewClient implements kgo.HookNewClient.
 func (p *Plugin) OnNewClient(cl *kgo.Client) {
 	if !responsible(cl, p) {
 		return
@@ -198,7 +201,8 @@ func (p *Plugin) OnClientClosed(cl *kgo.Client) {
 	}
 }
 
-// Status returns what is known of the client, nothing before it was made.
+// Status returns the current state of the client's reporting and overrides. It returns the zero
+// Status until a client is created.
 func (p *Plugin) Status() Status {
 	a, refused := p.first()
 	if a != nil {
@@ -207,8 +211,8 @@ func (p *Plugin) Status() Status {
 	return Status{Err: refused}
 }
 
-// Refresh looks for overrides and reports now, and returns why it could not. It may be
-// called from a hook.
+// Refresh syncs immediately: it polls for overrides, sends a report and returns any error. It is
+// safe to call from [Hooks].
 func (p *Plugin) Refresh(ctx context.Context) error {
 	a, refused := p.first()
 	if a != nil {

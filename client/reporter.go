@@ -10,14 +10,14 @@ import (
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
-// Reporter makes clients visible: give it to kgo.WithHooks. One value can be the hook of
-// any number of clients, also of several clusters.
+// Reporter is a kgo hook that reports a client's configuration and never applies overrides. Any
+// number of clients can share a Reporter, even across clusters.
 //
 //	cl, err := kgo.NewClient(append(opts, kgo.WithHooks(client.NewReporter()))...)
 //
-// It opens connections of its own, in the way of the client: with its dialer, its TLS and
-// its SASL. On a cluster where no operator ran kcfg setup it sends nothing but a look
-// once an hour.
+// A Reporter opens separate connections with the client's dialer, TLS and SASL settings. At
+// startup, it also reads the whole overrides topic to learn the sync interval. On a cluster with
+// neither the topics nor the RPCs, it sends no reports and checks again about hourly.
 type Reporter struct {
 	o    *options
 	err  error
@@ -37,8 +37,8 @@ var (
 	_ kgo.HookBrokerWrite   = (*Reporter)(nil)
 )
 
-// NewReporter returns a Reporter. A mistake in the options is logged by the first client,
-// and then nothing is reported.
+// NewReporter returns a Reporter. If an option is invalid, the first client logs the error and no
+// client reports.
 func NewReporter(opts ...Option) *Reporter { return newReporter(kgox.Check(), opts...) }
 
 func newReporter(selfTest error, opts ...Option) *Reporter {
@@ -51,7 +51,7 @@ func newReporter(selfTest error, opts ...Option) *Reporter {
 // that live for seconds cost nothing.
 const later = 10 * time.Second
 
-// OnNewClient is for kgo.
+// OnNewClient implements kgo.HookNewClient.
 func (r *Reporter) OnNewClient(cl *kgo.Client) {
 	if r.err != nil {
 		r.once.Do(func() {
@@ -97,12 +97,13 @@ func (r *Reporter) eachEmbedded(f func(a *agent, alone bool)) {
 	}
 }
 
-// OnBrokerConnect is for kgo, which does not say whose connection it is.
+// OnBrokerConnect implements kgo.HookBrokerConnect.
 func (r *Reporter) OnBrokerConnect(kgo.BrokerMetadata, time.Duration, net.Conn, error) {
 	r.eachEmbedded(func(a *agent, _ bool) { a.notify() })
 }
 
-// OnBrokerWrite is for kgo. It shows that a consumer produces too, if there is one client.
+// OnBrokerWrite implements kgo.HookBrokerWrite. It detects a consumer that also produces. kgo does
+// not identify the calling client, so this method acts only if the Reporter has one client.
 func (r *Reporter) OnBrokerWrite(meta kgo.BrokerMetadata, key int16, n int, wait, took time.Duration, err error) {
 	r.eachEmbedded(func(a *agent, alone bool) {
 		if alone {
@@ -111,7 +112,7 @@ func (r *Reporter) OnBrokerWrite(meta kgo.BrokerMetadata, key int16, n int, wait
 	})
 }
 
-// OnClientClosed is for kgo.
+// OnClientClosed implements kgo.HookClientClosed.
 func (r *Reporter) OnClientClosed(cl *kgo.Client) {
 	r.mu.Lock()
 	a := r.agents[cl]
@@ -121,7 +122,7 @@ func (r *Reporter) OnClientClosed(cl *kgo.Client) {
 	}
 }
 
-// Status returns what is known of a client, nothing for one that is not the Reporter's.
+// Status returns the reporting state of cl, or the zero Status if cl does not use this Reporter.
 func (r *Reporter) Status(cl *kgo.Client) Status {
 	r.mu.Lock()
 	a := r.agents[cl]

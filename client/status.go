@@ -14,22 +14,23 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// Status is what a client knows of its reports and overrides.
+// Status is a snapshot of a client's reporting and overrides.
 type Status struct {
-	// Instance is the id of the client in its reports.
+	// Instance is the ID that identifies this client instance in reports.
 	Instance string
-	// Transport is how it talks with the cluster; TransportAuto before it has found out,
-	// and where the cluster has neither topics nor RPCs.
+	// Transport is the transport in use. It is TransportAuto until the client finds a transport,
+	// and on a cluster that offers neither.
 	Transport TransportKind
-	// User is its principal, empty if it is not known: set Principal.
+	// User is the client's principal name. If it is empty, the user is unknown; set it with
+	// Principal.
 	User string
-	// Reported is when it last reported.
+	// Reported is the time of the last report.
 	Reported time.Time
-	// Overrides are those for this client, sorted by key.
+	// Overrides lists the overrides that target this client, sorted by key.
 	Overrides []pushconfig.Override
-	// HeldBack are the configurations that package sensitive keeps from being reported.
+	// HeldBack lists the entries that the sensitive filter withheld from the report.
 	HeldBack []sensitive.Held
-	// Err is why the last visit failed, or why overrides are off.
+	// Err explains why the last sync failed, or why overrides are off.
 	//
 	// Err also describes a panic that kcfg recovered on its own goroutines. A panic in a dialer,
 	// connection or SASL mechanism is cleared by the next successful sync. Any other panic, such
@@ -38,7 +39,7 @@ type Status struct {
 	Err error
 }
 
-// Override returns the override of a key, and false if there is none.
+// Override returns the override for key and reports whether it exists.
 func (s Status) Override(key string) (pushconfig.Override, bool) {
 	for _, o := range s.Overrides {
 		if o.Key == key {

@@ -10,20 +10,21 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Decision is what a client does about the overrides that it gets.
+// Decision describes which overrides a client should apply.
 type Decision struct {
-	// Values are what requests have to carry instead of the client's own values, as
-	// Parse returns them.
+	// Values holds the values that replace the client's configured values, in the form that Parse
+	// returns.
 	Values map[string]int32
-	// States are those of the overrides, sorted by key. Applied means that the client
-	// is to apply it.
+	// States lists the state of each override, sorted by key. Here, Applied means that the client
+	// should apply the override.
 	States []pushconfig.Override
-	// Next is when a trial ends and the decision becomes another one; zero for never.
+	// Next is when a trial expires and the decision must be made again. It is zero if no trial
+	// expires.
 	Next time.Time
 }
 
-// Decide returns what a client that reports r does about overrides. Those of other
-// entities are skipped. now is the broker's time, zero if it is not known.
+// Decide evaluates overrides for the client that r describes, and ignores overrides for other
+// entities. Pass the brokers' time as now, or the zero time if it is unknown.
 func Decide(r *pushconfig.Report, all []Override, now time.Time) Decision {
 	d := Decision{Values: make(map[string]int32)}
 	choices := make(map[string]*choice)

@@ -1,19 +1,17 @@
-// Package dynconfig decides which overrides a client gets and whether it can use them
-// (KIP-649). It sends nothing: package client applies the decision, and an operator's
-// tool uses the same function to say in advance what a change would do.
+// Package dynconfig decides which overrides target a client and whether the client can use them
+// (KIP-649). It performs no I/O. Package client applies the decision, and operator tools use the
+// same logic to preview a change.
 //
-// An operator overrides one key for an [Entity]: a user, or one client id of a user.
-// The [Override] holds a standing value, a trial, or neither. [Decide] takes the
-// overrides and what a client reports of itself, and returns the state of each:
+// An [Override] sets one key for an [Entity], which is a user or one of a user's client IDs. It can
+// hold a permanent value and a trial. [Decide] takes the overrides and a client's report, and
+// applies these rules:
 //
-//  1. A trial that is running and covers the client comes before the standing value,
-//     and what is set for the client id before what is set for the user.
-//  2. The first value that the client can use is in force. If it is not the first of
-//     all, the state says why that one was refused. A standing value that is refused
-//     leaves the one before it, its fallback, in force.
-//  3. heartbeat.interval.ms has to be below session.timeout.ms, whichever of the two
-//     is overridden.
+//  1. An override for the client ID takes precedence over an override for the user. Within an
+//     override, a running trial that covers the client takes precedence over the permanent value.
+//  2. The first value that the client can use becomes effective. If the value with the highest
+//     precedence is refused, the state gives the reason. A refused permanent value falls back to
+//     the previous permanent value.
+//  3. heartbeat.interval.ms must stay below session.timeout.ms, whichever key is overridden.
 //
-// The records in the topic of the overrides are the JSON of this package's types; see
-// [EncodeKey] and [ParseRecord].
+// The overrides topic stores this package's types as JSON. See [EncodeKey] and [ParseRecord].
 package dynconfig

@@ -6,26 +6,26 @@ import (
 	"strings"
 )
 
-// Entity is whose clients an override is for: all of a user, or those of a user with
-// one client id. It can be compared and be the key of a map.
+// Entity selects the clients that an override targets: all clients of a user, or the user's clients
+// with one client ID. It is comparable and can be used as a map key.
 type Entity struct {
 	user, clientID string
 	one            bool // has a client id, which may be empty
 }
 
-// User returns the entity of all clients of a user, without "User:".
+// User returns the entity for all clients of a user. Pass the name without "User:".
 func User(name string) Entity { return Entity{user: name} }
 
-// Client narrows e to the clients with a client id.
+// Client narrows e to the clients with the given client ID.
 func (e Entity) Client(id string) Entity { return Entity{e.user, id, true} }
 
 // User returns the name of the user.
 func (e Entity) User() string { return e.user }
 
-// ClientID returns the client id, and false for all clients of the user.
+// ClientID returns the client ID. It returns false if e selects all clients of the user.
 func (e Entity) ClientID() (string, bool) { return e.clientID, e.one }
 
-// String returns e as in: user "alice", client id "orders".
+// String formats e, for example as: user "alice", client id "orders".
 func (e Entity) String() string {
 	s := "user " + strconv.QuoteToASCII(e.user)
 	if e.one {
@@ -34,8 +34,8 @@ func (e Entity) String() string {
 	return s
 }
 
-// UserName returns the name in a principal, which may begin with "User:". It refuses other
-// spellings such as user:alice: Kafka takes them for another type, which no client has.
+// UserName removes the optional "User:" prefix from a principal. It rejects other spellings, such
+// as "user:alice", because Kafka treats them as a different principal type that matches no client.
 func UserName(principal string) (string, error) {
 	kind, name, typed := strings.Cut(principal, ":")
 	switch {

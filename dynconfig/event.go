@@ -2,20 +2,20 @@ package dynconfig
 
 import "time"
 
-// Event is one change in the history of the topic of the overrides.
+// Event is one change in the history of the overrides topic.
 type Event struct {
 	// ID is the offset of the first record.
 	ID int64
-	// At is when the broker got it.
+	// At is when the broker received the change.
 	At         time.Time
 	By, Reason string
-	// Overrides are those that it changed, with the settings before.
+	// Overrides lists the changed overrides, including their previous settings.
 	Overrides []Override
-	// Header is set instead if the topic was set up, or clients were suspended or resumed.
+	// Header is set instead of Overrides for a setup, suspend or resume.
 	Header *Header
-	// Undone is set for a change that was taken back, and for the one that did it.
+	// Undone is set both for a reverted change and for the change that reverted it.
 	Undone bool
-	// Undoes is the ID of the change that this one took back, 0 for none.
+	// Undoes is the ID of the change that this event reverted, or 0.
 	Undoes int64
 	// Restored is set for both events of a restore: the overrides and the header.
 	Restored bool

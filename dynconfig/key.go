@@ -101,8 +101,9 @@ func ofGroup(key string) bool {
 	return CarriedBy(key, kmsg.JoinGroup) || CarriedBy(key, kmsg.Heartbeat)
 }
 
-// Parse returns a value as requests carry it: times in milliseconds, -1 for acks=all, and Kafka's
-// ID of a compression codec. The error says which values the key takes.
+// Parse converts a value to the number that requests carry: milliseconds for durations, -1 for
+// acks=all, and Kafka's ID for a compression codec. If the value is invalid, the error lists the
+// valid values.
 func Parse(key, value string) (int32, error) {
 	spec, ok := specs[key]
 	if !ok {

@@ -8,18 +8,18 @@ import (
 	"time"
 )
 
-// Override is what operators set for one key of an entity.
+// Override is an operator's setting for one key of an entity.
 type Override struct {
 	Entity Entity `json:"-"`
 	Key    string `json:"-"`
 
 	Setting
-	// Before is the setting that this one replaced.
+	// Before is the previous setting.
 	Before Setting   `json:"before,omitzero"`
 	By     string    `json:"by,omitempty"`
 	Reason string    `json:"reason,omitempty"`
 	At     time.Time `json:"at,omitzero"`
-	// NoUndo is set if it goes back to an earlier setting, and yet is a change of its own.
+	// NoUndo marks a change that restores an earlier setting but is not an undo.
 	NoUndo bool `json:"noUndo,omitempty"`
 
 	// StandingOrigin and TrialOrigin describe the permanent value and the trial. They are nil
@@ -50,7 +50,7 @@ func (o *Override) Origins() (standing, trial Origin) {
 	return standing, trial
 }
 
-// Target is what an override is set for. It can be the key of a map.
+// Target identifies an override by entity and key. It can be used as a map key.
 type Target struct {
 	Entity Entity
 	Key    string
@@ -59,40 +59,39 @@ type Target struct {
 // Target returns the entity and the key of the override.
 func (o *Override) Target() Target { return Target{o.Entity, o.Key} }
 
-// Setting is a standing value and a trial. Without either, clients have their own
-// value.
+// Setting holds a permanent value (Standing) and a trial. If both are nil, the override is not set.
 type Setting struct {
 	Standing *string `json:"standing,omitempty"`
-	// Fallback is the standing value before this one, for clients that cannot use it.
+	// Fallback is the previous permanent value. It applies to clients that cannot use Standing.
 	Fallback *string `json:"fallback,omitempty"`
 	Trial    *Trial  `json:"trial,omitempty"`
 }
 
-// Trial is a value for some of the clients, for a time, or both.
+// Trial is a value that applies to a percentage of clients (a canary), for a limited time, or both.
 type Trial struct {
-	// Value is nil for the client's own.
+	// Value is the trial's value. Nil selects the value configured in the application.
 	Value *string `json:"value"`
-	// Percent of the clients have the trial; 0 stands for all. A higher number keeps
-	// those of a lower one.
+	// Percent is the share of clients in the trial, or 0 for all. Raising it keeps the clients that
+	// are already in the trial.
 	Percent int `json:"percent,omitempty"`
-	// Until is when it ends by the broker's clock; zero stands for no end.
+	// Until is when the trial expires, by the brokers' clock. The zero time means never.
 	Until time.Time `json:"until,omitzero"`
 }
 
-// Running reports whether the trial has not ended. Without a clock, which is a zero
-// now, a trial with an end does not run.
+// Running reports whether the trial is active at now. A zero now means that the time is unknown, in
+// which case a trial with an end time is not active.
 func (t *Trial) Running(now time.Time) bool {
 	return t != nil && (t.Until.IsZero() || !now.IsZero() && now.Before(t.Until))
 }
 
-// Covers reports whether the trial is for the client that is named. For the keys of a
-// group the name is the group's, so that all of its members have the same.
+// Covers reports whether the trial includes the named client. For group settings, pass the group's
+// name so that all members get the same result.
 func (t *Trial) Covers(name string) bool {
 	sum := sha256.Sum256([]byte(name))
 	return t.Percent == 0 || int(binary.BigEndian.Uint64(sum[:])%100) < t.Percent
 }
 
-// Normal returns the setting as it is stored for a key, or why it cannot be.
+// Normal validates the setting for key and returns it in the canonical form that is stored.
 func (s Setting) Normal(key string) (Setting, error) {
 	values := []**string{&s.Standing, &s.Fallback}
 	if t := s.Trial; t != nil {

@@ -8,32 +8,31 @@ import (
 	"time"
 )
 
-// RecordVersion is the version of the records. Readers skip any other.
+// RecordVersion is the version of the record format. Readers skip records of other versions.
 const RecordVersion = 1
 
-// MaxRecord is the size of the largest record that is written or read, its key
-// included.
+// MaxRecord is the maximum size in bytes of a record, including its key, for both reading and
+// writing.
 const MaxRecord = 16 << 10
 
-// What an operator can choose as Interval.
+// These constants describe the sync intervals that an operator can choose.
 const (
 	MinInterval = time.Second
 	MaxInterval = 24 * time.Hour
 )
 
-// Header is the record that proves that the topic of the overrides was set up. Its key
-// is [HeaderKey].
+// Header is the record that marks the overrides topic as set up. Its key is [HeaderKey].
 type Header struct {
 	Version int    `json:"version"`
-	Cluster string `json:"cluster"` // Kafka's cluster id
-	// TopicID is Kafka's id of the topic, empty on brokers before 2.8. A topic that was
-	// mirrored or made again has another one, and changes no client.
+	Cluster string `json:"cluster"` // Kafka's cluster ID
+	// TopicID is Kafka's topic ID, or empty on brokers before 2.8. A mirrored or recreated topic
+	// has a different ID, so clients ignore its overrides.
 	TopicID string `json:"topicId"`
-	// Name is what operators call the cluster.
+	// Name is the cluster's display name.
 	Name string `json:"name,omitempty"`
-	// IntervalMillis is how often clients look for overrides and report.
+	// IntervalMillis is how often clients poll for overrides and report.
 	IntervalMillis int64 `json:"intervalMs"`
-	// Suspended returns every client to its own values.
+	// Suspended disables all overrides, so clients revert to their configured values.
 	Suspended bool `json:"suspended,omitempty"`
 	// Restored marks the last record of a restore. If Suspended is also set, By, Reason and At
 	// describe the original suspension.
@@ -50,8 +49,8 @@ func (h *Header) Interval() time.Duration { return time.Duration(h.IntervalMilli
 // HeaderKey is the key of the header's record.
 const HeaderKey = "[1]"
 
-// EncodeKey returns the key of an override's record: a JSON array of the version, the
-// user, the client id or null, and the configuration key.
+// EncodeKey returns the record key of an override: a JSON array of the version, the user, the
+// client ID or null, and the configuration key.
 func EncodeKey(e Entity, key string) []byte {
 	var client any
 	if id, ok := e.ClientID(); ok {
@@ -67,12 +66,12 @@ type record struct {
 	Override
 }
 
-// Encode returns the record of an override in a cluster.
+// Encode returns the override's record key and value for the given cluster ID.
 func (o *Override) Encode(cluster string) (key, value []byte) {
 	return EncodeKey(o.Entity, o.Key), encode(record{RecordVersion, cluster, *o})
 }
 
-// Encode returns the record of a header.
+// Encode returns the header's record key and value.
 func (h *Header) Encode() (key, value []byte) { return []byte(HeaderKey), encode(h) }
 
 func encode(v any) []byte {
@@ -90,9 +89,9 @@ var ErrOtherCluster = errors.New("kcfg: the record belongs to another cluster")
 
 var errRecord = errors.New("kcfg: the record is malformed or has an unsupported version") // encoding/json quotes what it does not take
 
-// ParseRecord decodes a record of the topic of the overrides: one of the two results
-// is set. wanted, if not nil, says by its key whether an override is worth decoding;
-// without it both are nil.
+// ParseRecord decodes a record of the overrides topic into either a header or an override. The
+// optional wanted function filters overrides by entity and key before their values are decoded. If
+// wanted returns false, all results are nil.
 func ParseRecord(cluster string, key, value []byte, wanted func(Entity, string) bool) (*Header, *Override, error) {
 	if len(key)+len(value) > MaxRecord {
 		return nil, nil, fmt.Errorf("kcfg: the record is larger than %d bytes", MaxRecord)

@@ -10,8 +10,8 @@ import (
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
-// The codes that the proposals add. A cluster may use other numbers for them, which the
-// caller of FromCode has to map.
+// These are the error codes that the proposals add. If a cluster uses different numbers, map them
+// to these before calling [FromCode].
 const (
 	CodeConfigTooLarge             int16 = 900 // KIP-1324
 	CodeResourceIdentifierTooLarge int16 = 901 // KIP-1233
@@ -19,9 +19,8 @@ const (
 	CodeUnknown int16 = -1 // UNKNOWN_SERVER_ERROR
 )
 
-// FromCode returns the error for the code and message that a broker answered, nil for
-// code 0. values are the configuration values of the request: the error does not show
-// them.
+// FromCode converts a broker's error code and message to a typed error, or to nil for code 0. Pass
+// the request's configuration values as values to redact them from the message.
 func FromCode(code int16, message string, values ...string) error {
 	if message != "" {
 		message = ": the broker says " + strconv.QuoteToASCII(redact(message, values))
@@ -29,7 +28,7 @@ func FromCode(code int16, message string, values ...string) error {
 	return newError(code, message, true)
 }
 
-// Refused is FromCode for a request that was refused before it was sent.
+// Refused is like [FromCode] for a request that kcfg refused to send.
 func Refused(code int16, message string, values ...string) error {
 	if message != "" {
 		quoted := strconv.QuoteToASCII(redact(strings.TrimPrefix(message, errtext.Prefix), values))

@@ -1,12 +1,12 @@
-// Package errors holds the errors of kcfg. Import it as cfgerrors, since the standard
-// library has a package of the same name:
+// Package errors defines kcfg's errors. Import it as cfgerrors to avoid a clash with the standard
+// library:
 //
 //	import cfgerrors "github.com/kcfg-go/kcfg/errors"
 //
-// Match errors with errors.Is and errors.AsType, never by their text, and ask [Retriable]
-// whether the same request may succeed later. Every error with a code of Kafka unwraps to
-// the *kerr.Error of that code.
+// Match errors with errors.Is and errors.AsType, because messages can change. Use [Retriable] to
+// detect transient errors. An error with a Kafka error code unwraps to the corresponding
+// *kerr.Error.
 //
-// An error quotes the first 256 bytes of what a broker said, without the configuration
-// values that were sent to it.
+// Messages start with a single "kcfg: " prefix. They quote at most 256 bytes of a broker's message,
+// with the request's configuration values redacted.
 package errors

@@ -12,18 +12,18 @@ import (
 )
 
 var (
-	// ErrUnsupported is returned if the cluster offers no way to report configurations
-	// or to override them. It is also an errors.ErrUnsupported.
+	// ErrUnsupported is returned if the cluster has no transport that supports the operation. It
+	// also matches the standard library's errors.ErrUnsupported.
 	ErrUnsupported error = &matchError{
 		"kcfg: the cluster does not support this operation; run kcfg setup to create the topics",
 		[]error{errors.ErrUnsupported},
 	}
 
-	// ErrClosed is returned by calls on a closed client, and by those that Close ended.
+	// ErrClosed is returned by calls on a closed client, and by calls that Close interrupts.
 	ErrClosed = errors.New("kcfg: the client is closed")
 
-	// ErrDuplicateResource is returned for a resource that occurs more than once in a
-	// call. It is also a kerr.InvalidRequest, which a broker would answer.
+	// ErrDuplicateResource is returned for a resource that occurs more than once in a call. It also
+	// matches kerr.InvalidRequest, which a broker would return.
 	ErrDuplicateResource error = &matchError{
 		"kcfg: the resource occurs more than once in the call; combine its changes",
 		[]error{kerr.InvalidRequest},
@@ -54,26 +54,25 @@ func (e *baseError) Unwrap() error { return e.code }
 // client.configs.max.bytes.
 type ConfigTooLargeError struct{ baseError }
 
-// InvalidConfigError is INVALID_CONFIG: a key or a value is invalid, or a policy of the
-// broker refused it.
+// InvalidConfigError is INVALID_CONFIG: a key or value is invalid, or a broker policy rejected it.
 type InvalidConfigError struct{ baseError }
 
-// PolicyViolationError is POLICY_VIOLATION (KIP-133): a policy of the cluster, or the
-// AlterPolicy of the application, refused the change.
+// PolicyViolationError is POLICY_VIOLATION (KIP-133): a broker policy or the application's
+// admin.AlterPolicy rejected the change.
 type PolicyViolationError struct{ baseError }
 
-// CodeError is any other error code.
+// CodeError represents an error code that has no more specific type.
 type CodeError struct {
 	baseError
 	Code int16
 }
 
-// AuthorizationError is any of Kafka's authorization and authentication codes.
+// AuthorizationError represents any of Kafka's authorization and authentication error codes.
 type AuthorizationError struct {
 	baseError
 
-	// Operation is the missing ACL operation, such as AlterConfigs, and Resource what it
-	// is missing on, such as: topic "orders". Both are empty if they are not known.
+	// Operation and Resource describe the missing ACL, such as AlterConfigs on topic "orders". Both
+	// are empty if the ACL is unknown.
 	Operation, Resource string
 }
 
@@ -84,9 +83,9 @@ func (e *AuthorizationError) Error() string {
 	return fmt.Sprintf("%s; the user needs %s on %s", e.baseError.Error(), e.Operation, e.Resource)
 }
 
-// WithOperation adds the missing operation to the *AuthorizationError in err, unless it
-// has one or the user could not authenticate. It returns err. Call it before err is
-// wrapped.
+// WithOperation records the missing ACL in the *AuthorizationError in err, and returns err. It does
+// nothing if an operation is already recorded or if authentication failed. Call it before wrapping
+// err, because wrapping copies the message.
 func WithOperation(err error, operation, resource string) error {
 	e, ok := errors.AsType[*AuthorizationError](err)
 	if !ok || e.Operation != "" {
@@ -124,7 +123,7 @@ func (e *IdentifierTooLargeError) Error() string {
 type ReadOnlyConfigError struct {
 	Resource string // such as: broker 1
 	Keys     []string
-	Err      error // what the broker answered
+	Err      error // the broker's error
 }
 
 func (e *ReadOnlyConfigError) Error() string {
@@ -138,24 +137,23 @@ func (e *ReadOnlyConfigError) Error() string {
 
 func (e *ReadOnlyConfigError) Unwrap() error { return e.Err }
 
-// NotSetUpError is returned for a topic of kcfg that is missing, damaged or of another
-// cluster. The overrides in force stay.
+// NotSetUpError is returned if a kcfg topic is missing, is damaged or belongs to another cluster.
+// Running clients keep their applied overrides.
 type NotSetUpError struct {
 	Topic   string
 	Reason  string // what is wrong and what to do
-	Missing bool   // there is no topic of this name
+	Missing bool   // the topic does not exist or is not visible to the user
 }
 
 func (e *NotSetUpError) Error() string {
 	return fmt.Sprintf("kcfg: topic %q is not set up: %s", e.Topic, e.Reason)
 }
 
-// ConflictError is returned for a change of an override that has a newer one. Nothing was
-// written.
+// ConflictError is returned if a change conflicts with a newer change. Nothing was written.
 type ConflictError struct {
 	Entity, Key string // such as: user "alice", and acks
-	Change      int64  // the id of the newer change
-	By          string // who made it
+	Change      int64  // the ID of the newer change
+	By          string // the author of the newer change
 }
 
 func (e *ConflictError) Error() string {

@@ -10,9 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 )
 
-// Retriable reports whether the same request may succeed later: for Kafka's retriable
-// codes, and for connections that failed or timed out. It is false if any of several
-// joined errors is final, such as the end of a context, and for unknown errors.
+// Retriable reports whether err is transient: a retriable Kafka error code, or a connection that
+// failed or timed out. It returns false for unknown errors, and if any joined error is permanent,
+// such as a canceled or expired context.
 func Retriable(err error) bool {
 	for _, e := range []error{errors.ErrUnsupported, ErrClosed, context.Canceled} {
 		if errors.Is(err, e) {
@@ -24,7 +24,7 @@ func Retriable(err error) bool {
 	return !Final(err) && !anyOf(err, late) && anyOf(err, transient)
 }
 
-// Final reports whether a broker refused the request, and will refuse it again.
+// Final reports whether the request was rejected in a way that a retry cannot fix.
 func Final(err error) bool { return anyOf(err, final) }
 
 // anyOf reports whether f holds for err or an error that it wraps.

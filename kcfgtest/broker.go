@@ -11,33 +11,35 @@ import (
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 )
 
-// Broker is the reference broker in memory, with any topic that is asked for. It speaks the RPCs
-// of KIP-1324 and KIP-649, and has no topics of kcfg.
+// Broker is the in-memory reference broker. It supports the RPCs of KIP-1324 and KIP-649, and
+// creates topics on demand. kcfg's two topics are not set up.
 type Broker struct {
 	cluster *fakebroker.Cluster
 	net     memnet.Network
 }
 
-// BrokerOption is an option of NewBroker.
+// BrokerOption configures [NewBroker].
 type BrokerOption struct{ opt fakebroker.Option }
 
-// Policy sets client.config.policy, overriding the default of one that accepts every push.
+// Policy sets client.config.policy. The default policy accepts every push.
 func Policy(p ConfigPolicy) BrokerOption { return BrokerOption{fakebroker.Policy(p)} }
 
-// PolicyConfigs sets what the Configure of the policy gets at the start, by default nothing.
+// PolicyConfigs sets the configs passed to the policy's Configure method at startup. The default is
+// none.
 func PolicyConfigs(configs map[string]string) BrokerOption {
 	return BrokerOption{fakebroker.PolicyConfigs(configs)}
 }
 
-// MaxConfigBytes sets client.configs.max.bytes, overriding the default of 1 MiB. A larger push
-// gets CONFIG_TOO_LARGE, and the policy does not see it.
+// MaxConfigBytes sets client.configs.max.bytes. The default is 1 MiB. A larger push fails with
+// CONFIG_TOO_LARGE before it reaches the policy.
 func MaxConfigBytes(n int) BrokerOption { return BrokerOption{fakebroker.MaxBytes(n)} }
 
-// IdentifierLimits switches resource.identifier.limit.enable on (KIP-1233): the broker refuses
-// requests with a name that is too long. It is off by default, as before Kafka 5.0.
+// IdentifierLimits enables resource.identifier.limit.enable (KIP-1233), so that the broker rejects
+// requests with names that are too long. It is off by default, as the KIP proposes before Kafka
+// 5.0.
 func IdentifierLimits() BrokerOption { return BrokerOption{fakebroker.IdentifierLimits()} }
 
-// NewBroker starts a broker, which ends with the test.
+// NewBroker starts a broker and stops it when the test ends.
 func NewBroker(t testing.TB, opts ...BrokerOption) *Broker {
 	t.Helper()
 	b := new(Broker)
@@ -55,15 +57,15 @@ func NewBroker(t testing.TB, opts ...BrokerOption) *Broker {
 	return b
 }
 
-// Opts returns the options that connect a client with the broker, and more.
+// Opts returns the kgo options that connect a client to the broker, followed by the given options.
 func (b *Broker) Opts(more ...kgo.Opt) []kgo.Opt {
 	return append([]kgo.Opt{kgo.SeedBrokers(b.cluster.Addrs()...), kgo.Dialer(b.net.DialContext), kgo.AllowAutoTopicCreation()}, more...)
 }
 
-// Pushes returns those that the broker has accepted, the oldest first.
+// Pushes returns the pushes that the broker has accepted, oldest first.
 func (b *Broker) Pushes() []Push { return b.cluster.Pushes() }
 
-// Reconfigure calls the Configure of the policy, as a dynamic change of the broker does.
+// Reconfigure calls the policy's Configure method, as a dynamic broker config change would.
 func (b *Broker) Reconfigure(configs map[string]string) error {
 	return errtext.Public(b.cluster.Reconfigure(configs))
 }

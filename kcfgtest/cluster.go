@@ -1,4 +1,4 @@
-// Package kcfgtest has a cluster for the tests of applications that use package client.
+// Package kcfgtest provides an in-memory cluster for testing applications that use package client.
 //
 //	c := kcfgtest.New(t)
 //	cl, err := client.New(c.Opts(kgo.ClientID("orders"), kgo.DisableIdempotentWrite()))
@@ -7,12 +7,11 @@
 //	require.NoError(t, cl.Ping(t.Context())) // nothing begins before the client connects
 //	assert.Equal(t, pushconfig.Refused, c.Override(cl.Client, "acks", "0").State)
 //
-// The cluster is a kfake in memory that was set up like a Kafka by kcfg setup. It works in
-// real time, and in a bubble of testing/synctest, for which kgo wants the build tag
-// synctests.
+// The cluster is a kfake cluster with the topics that kcfg setup creates. It works in real time and
+// in a testing/synctest bubble. In a bubble, kgo requires the build tag synctests.
 //
-// [NewBroker] has the broker's side of the proposals: a platform team tests its [ConfigPolicy] and
-// the [IdentifierLimits] there, with real clients.
+// [NewBroker] implements the broker side of the proposals. Use it to test a [ConfigPolicy] or
+// [IdentifierLimits] with real clients.
 package kcfgtest
 
 import (
@@ -30,7 +29,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Cluster is a cluster in memory, with any topic that is asked for.
+// Cluster is an in-memory cluster that creates topics on demand.
 type Cluster struct {
 	t     testing.TB
 	kfake *kfake.Cluster
@@ -41,7 +40,7 @@ type Cluster struct {
 // interval is how often clients report to the cluster.
 const interval = time.Second
 
-// New starts a cluster, which ends with the test.
+// New starts a cluster and stops it when the test ends.
 func New(t testing.TB) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t}
@@ -64,28 +63,28 @@ func New(t testing.TB) *Cluster {
 	return c
 }
 
-// Opts returns the options that connect a client with the cluster, and more.
+// Opts returns the kgo options that connect a client to the cluster, followed by the given options.
 func (c *Cluster) Opts(more ...kgo.Opt) []kgo.Opt {
 	return append([]kgo.Opt{kgo.SeedBrokers(c.Seeds()...), kgo.Dialer(c.Dial), kgo.AllowAutoTopicCreation()}, more...)
 }
 
-// Seeds returns the addresses of the cluster, which only Dial reaches.
+// Seeds returns the broker addresses, which are reachable only through [Cluster.Dial].
 func (c *Cluster) Seeds() []string { return c.kfake.ListenAddrs() }
 
-// Dial makes a connection to the cluster, in the form of kgo.Dialer.
+// Dial connects to the cluster. Pass it to kgo.Dialer.
 func (c *Cluster) Dial(ctx context.Context, network, host string) (net.Conn, error) {
 	return c.net.DialContext(ctx, network, host)
 }
 
-// Report waits for a new report of a client and returns it. What is sensitive is not in
-// it: this is what leaves the process.
+// Report waits for the client's next report and returns it. The report shows exactly what leaves
+// the process, after the sensitive filter.
 func (c *Cluster) Report(cl *kgo.Client) *pushconfig.Report {
 	c.t.Helper()
 	return c.await(cl, "a report", func(*pushconfig.Report) bool { return true })
 }
 
-// Override overrides a key for the client id of a client, waits until the client knows,
-// and returns the state. An override that is pending waits for the client's next request.
+// Override sets an override for the client's client ID, waits until the client receives it, and
+// returns its state. A pending override takes effect with the next request that carries the value.
 // An empty value removes the override.
 func (c *Cluster) Override(cl *kgo.Client, key, value string) pushconfig.Override {
 	c.t.Helper()

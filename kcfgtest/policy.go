@@ -6,24 +6,25 @@ import (
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 )
 
-// ConfigPolicy is the ClientConfigPolicy of KIP-1324: it sees what clients push.
+// ConfigPolicy validates the configurations that clients push. It corresponds to ClientConfigPolicy
+// in KIP-1324.
 //
-// It may be called for several connections at once, and must not block. The client gets the text
-// of its error with INVALID_CONFIG, or with the code of a *kerr.Error in it.
+// Process may be called concurrently and must not block. If it returns an error, the client
+// receives the message with INVALID_CONFIG, or with the code of a wrapped *kerr.Error.
 //
-// A policy may have a method Configure(map[string]string) error, and may be an io.Closer, which
-// is closed with the broker.
+// A policy may also implement Configure(map[string]string) error. If it implements io.Closer, it is
+// closed with the broker.
 type ConfigPolicy interface {
 	Process(ctx context.Context, p Push) error
 }
 
-// PolicyFunc is a function as a ConfigPolicy.
+// PolicyFunc adapts a function to [ConfigPolicy].
 type PolicyFunc func(ctx context.Context, p Push) error
 
 // Process calls f.
 func (f PolicyFunc) Process(ctx context.Context, p Push) error { return f(ctx, p) }
 
-// Push is what a client pushed:
+// Push is one configuration push from a client. It has these fields:
 //
 //	Context          RequestContext
 //	ClientInstanceID string    // the Instance of the client's Status
@@ -31,10 +32,11 @@ func (f PolicyFunc) Process(ctx context.Context, p Push) error { return f(ctx, p
 //	Configs          []Config
 type Push = fakebroker.Push
 
-// RequestContext says who pushed. It has the strings Principal (without "User:"), ClientID,
-// SoftwareName, SoftwareVersion and Address, and the broker's id as Node.
+// RequestContext identifies the sender of a push. Its string fields are Principal (without
+// "User:"), ClientID, SoftwareName, SoftwareVersion and Address. Node is the ID of the receiving
+// broker.
 type RequestContext = fakebroker.Context
 
-// Config is a configuration that was pushed. It has the Key, Value, Type and IsDefault of a
-// sensitive.Entry, and Parsed: the value as a bool, string, int64, float64 or []string.
+// Config is one pushed entry. It has the Key, Value, Type and IsDefault fields of a
+// sensitive.Entry. Its Parsed field holds the value as a bool, string, int64, float64 or []string.
 type Config = fakebroker.Config

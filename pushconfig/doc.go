@@ -1,9 +1,7 @@
-// Package pushconfig reads how a [kgo.Client] is configured and gives the values
-// Kafka's names and texts (KIP-1324). It also has the [Report] in which a client tells
-// them to its cluster.
+// Package pushconfig translates the configuration of a [kgo.Client] to Kafka's key names and value
+// formats (KIP-1324). It also defines the [Report] that a client sends to its cluster.
 //
-// Package client reports by itself. Use this package to see in a test what a client
-// would report:
+// Package client reports automatically. Use this package to test what a client would report:
 //
 //	for _, e := range pushconfig.Collect(cl, 0) {
 //		fmt.Println(e.Key, e.Value, e.IsDefault)
@@ -11,33 +9,33 @@
 //
 // # Values
 //
-// A value is what the client does. An idempotent producer has five requests in flight,
-// although the option reads 1. A client with a transactional id does not commit
-// automatically. No limit is the largest number of the type, never 0.
+// Values describe the client's actual behavior. For example, an idempotent producer reports five
+// in-flight requests although the kgo option is 1, and a transactional client reports that it does
+// not commit automatically. An unlimited setting is reported as the maximum of its type, never as
+// 0.
 //
-// A key is left out if kgo has no equivalent, or if Kafka has no text for the value,
-// such as an exact start offset. A key that is left out may have any value, not only
-// its default.
+// A key is omitted if kgo has no equivalent, or if Kafka cannot express the value, such as an exact
+// start offset. Do not assume that an omitted key has its default value.
 //
-// A default is kgo's, which may differ from Java's. It is found by comparison with a
-// client that has the same group protocol and no other options, so a value that the
-// application sets to the default counts as default.
+// Defaults are kgo's, and may differ from the Java client's. They come from a client with the same
+// group protocol and no other options. A value that the application explicitly sets to the default
+// therefore counts as a default.
 //
 // # Adding a key
 //
-//  1. Add a row to table.go, which is sorted by key. kinds are the clients that have
-//     the key in Kafka.
-//  2. If kgo can tell the value, give the row a function for it. Those in option.go are
-//     enough for most keys.
-//  3. Add the key to testdata/keymap.tsv and to sensitive/testdata/kafka_keys.tsv, with the
-//     type from Kafka's ConfigDef.
-//  4. Add test cases for the default, a changed value, and values without a text.
-//  5. Run go test ./pushconfig -update and read the diff of testdata/defaults.golden:
-//     every client reports that from then on.
+//  1. Add a row to table.go, which is sorted by key. Set kinds to the kinds of Kafka client that
+//     support the key.
+//  2. If kgo exposes the value, add a function that reads it. The helpers in option.go cover most
+//     keys.
+//  3. Add the key to testdata/keymap.tsv and sensitive/testdata/kafka_keys.tsv, with the type from
+//     Kafka's ConfigDef.
+//  4. Test the default, a changed value, and values that Kafka cannot express.
+//  5. Run go test ./pushconfig -update and review the diff of testdata/defaults.golden, which shows
+//     what every client will report.
 //
 // # Errors
 //
-// Reading a client returns no errors and never panics. A key that cannot be read is
-// left out, and [Source.Skipped] gives the reason. No error and no reason contains a
-// value. The package opens no connection, leaves no goroutine behind and logs nothing.
+// Reading a client never fails or panics. A key that cannot be read is omitted, and
+// [Source.Skipped] gives the reason. Errors and reasons never contain configuration values. The
+// package does not open connections, leave goroutines running or log.
 package pushconfig

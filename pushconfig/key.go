@@ -41,7 +41,7 @@ func find(key string) row {
 	return table[i]
 }
 
-// Keys returns the keys of Kafka's clients, sorted.
+// Keys returns the configuration keys of Kafka's clients, sorted.
 func Keys() []string {
 	keys := make([]string, 0, len(table))
 	for _, r := range table {
@@ -50,14 +50,14 @@ func Keys() []string {
 	return keys
 }
 
-// TypeOf returns the ConfigDef.Type of a key, or [sensitive.Unknown] if no client of
-// Kafka has the key. It also knows the keys that are never sent.
+// TypeOf returns the ConfigDef.Type of a Kafka client key, including keys that are never reported.
+// It returns [sensitive.Unknown] for any other key.
 func TypeOf(key string) sensitive.Type {
 	return find(key).typ
 }
 
-// KindsOf returns the kinds of client that have a key in Kafka, whether or not kgo can
-// tell its value. It returns 0 for a key that no client has.
+// KindsOf returns the kinds of Kafka client that support key, even if kgo has no equivalent. It
+// returns 0 for an unknown key.
 func KindsOf(key string) Kind {
 	return find(key).kinds
 }

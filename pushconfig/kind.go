@@ -8,11 +8,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Kind is what a client is used as, which decides the keys that it has. It is a set: a
-// transactional client that consumes is both Producer and Consumer.
+// Kind is the set of roles that a client has, which determines the keys that it reports. For
+// example, a transactional client that consumes is both a Producer and a Consumer.
 type Kind uint8
 
-// The kinds of client.
+// These are the client kinds. They are bit flags and can be combined.
 const (
 	Producer Kind = 1 << iota
 	Consumer
@@ -58,10 +58,13 @@ func (k *Kind) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// KindOf returns what a client is used as, as far as its options tell: a share consumer if
-// it has a share group; else a consumer if it has a group, topics or partitions; and a
-// producer if it has a transactional id or is nothing else. told adds what no option tells,
-// such as Admin.
+// KindOf infers a client's kind from its options:
+//
+//   - A client with a share group is a share consumer.
+//   - Any other client with a group, topics or partitions to consume is a consumer.
+//   - A client with a transactional ID, or with no other kind, is a producer.
+//
+// The told argument adds kinds that options cannot reveal, such as Admin.
 func KindOf(cl *kgo.Client, told Kind) Kind { return (&view{opts: cl.OptValues}).kindOf(told) }
 
 func (v *view) kindOf(told Kind) Kind {

@@ -10,29 +10,29 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// Report is what a client reports about itself. Its JSON is the record in the topic of the
-// reports, which clients and readers of different versions share: fields may be added, but
-// none may change.
+// Report describes a client and its configuration. The reports topic stores it as JSON. Different
+// versions of kcfg share that format, so fields may be added but never changed.
 //
-// All of it is a claim. An application that may write to the topic can write any report, also
-// one in the name of another client.
+// Every field is self-reported and unverified. An application with Write permission on the topic
+// can write any report, even for another client. The kcfg command relies on reports for its guards
+// and to infer the user of a client ID.
 type Report struct {
 	Version  int    `json:"version"` // ReportVersion
-	Cluster  string `json:"cluster"` // Kafka's cluster id
+	Cluster  string `json:"cluster"` // Kafka's cluster ID
 	Instance string `json:"instance"`
 	// User is the name of the client's principal, without "User:". It is empty if the client
 	// does not know it.
 	User     string `json:"user,omitempty"`
 	ClientID string `json:"clientId"`
 	Group    string `json:"group,omitempty"`
-	Member   string `json:"member,omitempty"` // of the group
+	Member   string `json:"member,omitempty"` // the group member ID
 	Host     string `json:"host,omitempty"`
 	Kind     Kind   `json:"kind"`
 	Software string `json:"software"` // such as kgo/v1.22.4
-	// Application is the main package of the program with its module's version.
+	// Application is the program's main package and module version.
 	Application string    `json:"application,omitempty"`
 	Since       time.Time `json:"since"`
-	// IntervalMillis is how often the client reports, 0 if it reports once.
+	// IntervalMillis is how often the client reports, or 0 if it reports only once.
 	IntervalMillis int64 `json:"intervalMs,omitempty"`
 	// Withheld gives the reason for each name above that the sensitive filter removed.
 	Withheld Withheld `json:"withheld,omitzero"`
@@ -47,19 +47,19 @@ type Report struct {
 	Partial bool `json:"partial,omitempty"`
 	// Configs are sorted by key.
 	Configs []sensitive.Clean `json:"configs"`
-	// Accepts are the keys that can be overridden (supported.configs of KIP-649). A client
-	// that only reports has none.
+	// Accepts lists the keys that operators can override (supported.configs in KIP-649). It is
+	// empty for a client that only reports.
 	Accepts   []string   `json:"accepts,omitempty"`
 	Limits    Limits     `json:"limits,omitzero"`
 	Overrides []Override `json:"overrides,omitempty"`
 }
 
-// ReportVersion is the version of the report's JSON. Readers skip any other.
+// ReportVersion is the version of the report format. Readers skip reports of other versions.
 const ReportVersion = 1
 
-// Limits are the limits of overrides: those of the application, those of the client itself, and
-// those of the cluster that the client knows. A client that was built before a limit existed
-// does not report it, and does not keep it.
+// Limits restricts the override values that a client can use. Limits come from the application's
+// options, from kgo and from broker responses. A client built before a limit was introduced neither
+// reports nor enforces that limit.
 type Limits struct {
 	MinAcks                 string `json:"minAcks,omitempty"` // all, 1 or 0
 	MinSessionTimeoutMillis int64  `json:"minSessionTimeoutMs,omitempty"`
@@ -67,39 +67,39 @@ type Limits struct {
 	MaxFetchWaitMillis      int64  `json:"maxFetchWaitMs,omitempty"`
 	// RefusedSessionMillis are session timeouts that the group's coordinator refused.
 	RefusedSessionMillis []int64 `json:"refusedSessionMs,omitempty"`
-	// MaxHeartbeatMillis is the client's own heartbeat interval: kgo sends no fewer heartbeats.
+	// MaxHeartbeatMillis is the configured heartbeat interval, which an override can only shorten.
 	MaxHeartbeatMillis int64 `json:"maxHeartbeatMs,omitempty"`
-	// NoGroup is set for a client without a group, and Transactional for one with a
-	// transactional id. The report may hold back the names of both.
+	// NoGroup is set if the client has no group, and Transactional if it has a transactional ID.
+	// Both are accurate even if the report withholds the names.
 	NoGroup       bool `json:"noGroup,omitempty"`
 	Transactional bool `json:"transactional,omitempty"`
 	// FixedCompression says why a client that accepts compression.type cannot switch its codec.
 	FixedCompression string `json:"fixedCompression,omitempty"`
 }
 
-// Override is the state of an override at a client.
+// Override describes the state of one override on one client.
 type Override struct {
 	Key     string `json:"key"`
-	Entity  string `json:"entity,omitempty"` // what it is set for: user or client-id
-	Value   string `json:"value"`            // what the operator set; empty for the client's own
+	Entity  string `json:"entity,omitempty"` // the targeted entity type: user or client-id
+	Value   string `json:"value"`            // the operator's value; empty selects the configured value
 	State   State  `json:"state"`
 	InForce string `json:"inForce"`
-	Own     string `json:"own"` // the client's own value
+	Own     string `json:"own"` // the value configured in the application
 	Reason  string `json:"reason,omitempty"`
 }
 
-// State is the state of an override at a client.
+// State says whether a client has applied an override.
 type State string
 
-// The states.
+// These are the states of an override.
 const (
 	Applied       State = "applied"
-	Pending       State = "pending"        // it will be applied, and Reason says when
+	Pending       State = "pending"        // accepted; Reason says what the client is waiting for
 	Refused       State = "refused"        // Reason says what to change
-	NotApplicable State = "not applicable" // the key means nothing to this client
+	NotApplicable State = "not applicable" // the key cannot be overridden on this client
 )
 
-// Config returns the value of a key, and false if the report does not have it.
+// Config returns the value of key and whether the report contains it.
 func (r *Report) Config(key string) (string, bool) {
 	for _, c := range r.Configs {
 		if e := c.Entry(); e.Key == key {
@@ -109,7 +109,7 @@ func (r *Report) Config(key string) (string, bool) {
 	return "", false
 }
 
-// MaxReport is the size of the largest report that is written or read.
+// MaxReport is the maximum size in bytes of an encoded report, for both reading and writing.
 const MaxReport = 64 << 10
 
 // MaxApplicationName is the limit, in bytes, of a report's ApplicationName and MainClass.
@@ -120,8 +120,8 @@ const MaxApplicationName = 200
 // empty item takes 3 bytes in JSON and up to 100 in memory.
 const maxListed = 1000
 
-// ParseReport decodes a report. It leaves out the configurations that package sensitive holds
-// back. Its errors contain nothing of the report but the version.
+// ParseReport decodes a report and drops the entries that the sensitive filter withholds. Its
+// errors quote nothing from the report except the version.
 func ParseReport(b []byte) (*Report, error) {
 	if len(b) > MaxReport {
 		return nil, fmt.Errorf("kcfg: the report has %d bytes: the limit is %d", len(b), MaxReport)

@@ -10,12 +10,12 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// Collect returns the configurations that a client of the kinds reports by default,
-// sorted by key. Kind 0 stands for the client's [KindOf]. request.timeout.ms and
-// retries have the producer's meaning if Producer is one of several kinds.
+// Collect returns the entries that the client reports by default for the given kinds, sorted by
+// key. If the kind is 0, Collect uses [KindOf]. If the kinds include Producer, request.timeout.ms
+// and retries describe the producer.
 //
-// Do not call it at the same time as the client's UpdateFetchMaxBytes: kgo cannot read
-// those two values without a data race.
+// Do not call Collect concurrently with the client's UpdateFetchMaxBytes, because kgo does not
+// synchronize reads of the two fetch sizes.
 func Collect(cl *kgo.Client, kind Kind) []sensitive.Entry {
 	if kind == 0 {
 		kind = KindOf(cl, 0)
@@ -23,8 +23,8 @@ func Collect(cl *kgo.Client, kind Kind) []sensitive.Entry {
 	return NewSource(cl).Collect(kind)
 }
 
-// Defaults returns what Collect returns for a client that has no options but a group.
-// Keys without a default, such as group.id, are left out.
+// Defaults returns the result of [Collect] for a client whose only option is a group. Keys without
+// a default, such as group.id, are omitted.
 func Defaults(kind Kind) []sensitive.Entry {
 	var opts []kgo.Opt
 	switch {
@@ -37,24 +37,26 @@ func Defaults(kind Kind) []sensitive.Entry {
 	return slices.DeleteFunc(s.Collect(kind), func(e sensitive.Entry) bool { return !e.IsDefault })
 }
 
-// A Source reads the configurations of one client. It is safe for concurrent use.
+// A Source reads the configuration of one client. It is safe for concurrent use.
 //
-// Each call takes about a millisecond and makes a kgo client to compare with. Nothing of
-// that client is kept.
+// Each call creates a temporary kgo client to determine the defaults, and takes about a
+// millisecond.
 type Source struct {
 	opts func(opt any) []any // kgo.Client.OptValues
 }
 
-// Skip is a key that is left out although the client may have a value for it.
+// Skip describes a key that is omitted although the client may have a value for it.
 type Skip struct {
 	Key    string
 	Reason string // never contains the value
 }
 
-// NewSource returns the Source of a client. Call it in OnNewClient: it reads FetchMaxBytes
-// and FetchMaxPartitionBytes, which are reported as they were then, since reading them
-// later is a data race with UpdateFetchMaxBytes. bootstrap.servers does not follow
-// UpdateSeedBrokers either. Collect works in OnNewClient too.
+// NewSource returns a Source for a client. Call it from an OnNewClient hook, where Collect is safe
+// too.
+//
+// NewSource reads FetchMaxBytes and FetchMaxPartitionBytes once, because a later read would race
+// with UpdateFetchMaxBytes. The Source therefore does not reflect calls to UpdateFetchMaxBytes.
+// Likewise, bootstrap.servers does not reflect UpdateSeedBrokers.
 func NewSource(cl *kgo.Client) *Source {
 	maxBytes, maxPartitionBytes := cl.OptValues(kgo.FetchMaxBytes), cl.OptValues(kgo.FetchMaxPartitionBytes)
 	return &Source{func(opt any) []any {
@@ -68,15 +70,15 @@ func NewSource(cl *kgo.Client) *Source {
 	}}
 }
 
-// Collect returns the configurations that a client of the kinds reports by default,
-// sorted by key.
+// Collect returns the entries that the client reports by default for the given kinds, sorted by
+// key.
 func (s *Source) Collect(kind Kind) []sensitive.Entry {
 	entries, _ := s.collect(kind)
 	return entries
 }
 
-// Skipped returns the keys that Collect leaves out for a reason that operators should
-// know, sorted by key.
+// Skipped returns the keys that Collect omits for a reason that matters to operators, sorted by
+// key.
 func (s *Source) Skipped(kind Kind) []Skip {
 	_, skips := s.collect(kind)
 	return skips
@@ -98,8 +100,8 @@ func (s *Source) collect(kind Kind) (entries []sensitive.Entry, skips []Skip) {
 	return entries, skips
 }
 
-// Read returns the configuration of one key, reported by default or not. It returns false
-// if the kinds do not have the key, or if it has no value that can be told.
+// Read returns the entry for one key, even if the key is not reported by default. It returns false
+// if the key does not apply to the given kinds, or if its value cannot be determined.
 func (s *Source) Read(key string, kind Kind) (sensitive.Entry, bool) {
 	r := find(key)
 	if !kind.Overlaps(r.kinds) {

@@ -11,8 +11,8 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// CheckValue returns an error if a text is not a value of the type, as Kafka's ConfigDef
-// reads it. The error does not contain the value.
+// CheckValue returns an error if Kafka's ConfigDef would not accept value as type t. The error does
+// not contain the value.
 func CheckValue(t sensitive.Type, value string) error {
 	value = strings.TrimSpace(value)
 	var ok bool

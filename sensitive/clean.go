@@ -10,9 +10,9 @@ import (
 	"unique"
 )
 
-// Clean is an entry that passed every rule of this package. Only Filter and UnmarshalJSON
-// make one. The zero value is an empty entry. Equal entries are equal by ==, and share
-// their memory. It prints and logs without its value; its JSON has the value.
+// Clean is an entry that passed every rule of this package. Only [Filter] and UnmarshalJSON create
+// one, and the zero value is an empty entry. Equal entries compare equal with == and share memory.
+// Printing and logging omit the value, but the JSON encoding includes it.
 type Clean struct {
 	// Handles, since fmt prints them as addresses where it cannot call Format.
 	key, value unique.Handle[string]
@@ -44,8 +44,8 @@ func (c Clean) LogValue() slog.Value { return slog.StringValue(c.String()) }
 // MarshalJSON returns the JSON of the entry.
 func (c Clean) MarshalJSON() ([]byte, error) { return json.Marshal(c.Entry()) }
 
-// UnmarshalJSON decodes an entry. One that Filter would hold back becomes the zero Clean,
-// without an error.
+// UnmarshalJSON decodes an entry. If Filter would withhold the entry, the result is the zero Clean
+// and no error.
 func (c *Clean) UnmarshalJSON(b []byte) error {
 	e, ok := parse(string(b))
 	if !ok && json.Unmarshal(b, &e) != nil {

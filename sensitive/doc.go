@@ -1,62 +1,65 @@
-// Package sensitive decides which configurations may leave the process.
+// Package sensitive decides which configuration entries may leave the process.
 //
-// Reports hold only [Clean] entries. [Filter] makes them, and decoding their JSON applies the
-// same rules. No option switches a rule off. An application can test its own keys:
+// Reports contain only [Clean] entries, which [Filter] creates. Decoding a report applies the same
+// rules, and no rule can be disabled. An application can test its own keys:
 //
 //	if r := sensitive.Check("orders.api.key", sensitive.String); r == sensitive.NotSensitive {
 //		t.Error("the key would be sent")
 //	}
 //
-// [Secret] is for values that the application needs and that must not be printed.
+// Use [Secret] for values that must never be printed.
 //
 // # Keys
 //
-// Rules of KIP-1324, the union of its drafts, whatever the case of the letters:
+// The rules from all drafts of KIP-1324 apply, ignoring case. An entry is withheld if:
 //
-//   - the key starts with sasl. security. or ssl. ([ReasonPrefix])
-//   - the key contains .sasl. .security. or .ssl. ([ReasonInfix])
+//   - the key starts with sasl., security. or ssl. ([ReasonPrefix])
+//   - the key contains .sasl., .security. or .ssl. ([ReasonInfix])
 //   - the key ends in .class or .classes ([ReasonSuffix])
-//   - the type is PASSWORD, CLASS or none of Kafka's ([ReasonType])
+//   - the type is PASSWORD, CLASS or not a Kafka type ([ReasonType])
 //   - the key is custom and the application gave no type for it ([ReasonCustom])
 //
-// Our own rules:
+// kcfg also withholds an entry if:
 //
-//   - the key is empty, or not printable ASCII without spaces ([ReasonCharacters])
-//   - the key or the value is longer than Kafka can write ([ReasonTooLong])
-//   - the key has a word for a secret ([ReasonWord]): password, secret, credential,
-//     sharedkey, user.info and the like anywhere in it; pass, pw, sas, token and key at the
-//     end of a word, but not in ordinary words such as bypass and monkey; auth, cred, pin and
-//     salt as a word of their own. Words end at everything but a letter, and in camel case.
-//   - the key of a STRING or LIST has the plural of such a word, as in api.keys ([ReasonWord]);
-//     quantities such as max.tokens pass
+//   - the key is empty, or contains spaces or anything but printable ASCII ([ReasonCharacters])
+//   - the key or value is longer than 32,767 bytes ([ReasonTooLong])
+//   - the key contains a word that suggests a secret ([ReasonWord])
+//
+// Keys are split into words at non-letters and camel case boundaries. These words suggest a secret:
+//
+//   - password, secret, credential, sharedkey, user.info and similar, anywhere in the key
+//   - pass, pw, sas, token and key at the end of a word, except in ordinary words such as bypass
+//     and monkey
+//   - auth, cred, pin and salt as whole words
+//   - plurals such as api.keys, if the type is STRING or LIST; quantities such as max.tokens are
+//     allowed
 //
 // # Values
 //
-// A value is held back if it looks like a credential ([ReasonValue]), also in
-// percent-encoding, or is not valid UTF-8 ([ReasonEncoding]). Credentials are:
+// A value is withheld if it is not valid UTF-8 ([ReasonEncoding]) or looks like a credential
+// ([ReasonValue]). These forms are recognized, even when percent-encoded:
 //
-//   - a URL with a user, and user:password@host without a scheme, also with punctuation in the
-//     password; a client id or group instance id
-//     may have a number for the password, as in orders:1@pod-7 ([CheckName])
-//   - a user and password for Oracle's driver: jdbc:oracle:thin:scott/tiger@host
-//   - a PEM header, a JSON web token and other JSON in base64, a certificate or key in
-//     base64
-//   - an access key or token with a well-known form, such as AKIA... of AWS and ghp_... of
-//     GitHub; token.go has the table. Readable names such as SG.payments-consumer-group pass
-//   - what follows Bearer, Basic and the like in an Authorization header
-//   - Token x, ApiKey x, password x and the like, unless x is an ordinary word of 4 to 15
+//   - a URL with a user name, or user:password@host without a scheme, even with punctuation in the
+//     password; [CheckName] allows client IDs and group instance IDs such as orders:1@pod-7
+//   - an Oracle connection string with credentials, such as jdbc:oracle:thin:scott/tiger@host
+//   - a PEM header, a JSON Web Token, or base64-encoded JSON, certificates and keys
+//   - an access key or token in a well-known format, such as AKIA... (AWS) or ghp_... (GitHub);
+//     token.go lists the formats, and readable names such as SG.payments-consumer-group are allowed
+//   - an Authorization header value with a scheme such as Bearer or Basic
+//   - "Token x", "ApiKey x", "password x" and similar, unless x is an ordinary word of 4 to 15
 //     letters, as in "Token bucket"
-//   - a value assigned to a name for a secret: password="x", client_secret: x, &sig=x, and
+//   - an assignment to a name that suggests a secret: password="x", client_secret: x, &sig=x, or
 //     ?key=x in a URL
-//   - an option of a command for a secret: --password x, -u user:password, -u user -p x
+//   - a command-line option that passes a secret: --password x, -u user:password, -u user -p x
 //
 // [Filter] also withholds a value that does not match its BOOLEAN or numeric type
 // ([ReasonMismatch]). An [Entry] whose Type is left out is a BOOLEAN.
 //
 // # Limits
 //
-// A release may add rules, and may correct a false alarm so that an ordinary value is sent.
+// A release may add rules. It may also fix a false positive, so that a harmless value is now
+// reported.
 //
-// A secret without such a form, under an innocent key, is not recognized: do not add such a
-// key to a report.
+// The filter cannot recognize a secret that has none of these forms and a harmless-looking key. Do
+// not add such a key to a report.
 package sensitive

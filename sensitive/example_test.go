@@ -6,7 +6,7 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// Does a key of mine leave the process?
+// Check whether a key would be withheld.
 func ExampleCheck() {
 	for _, key := range []string{"session.timeout.ms", "SSL.keystore.location", "orders.apiKey"} {
 		fmt.Printf("%s: %v\n", key, sensitive.Check(key, sensitive.String))

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 )
 
-// Held is an entry that Filter held back, without its value.
+// Held describes an entry that [Filter] withheld. It does not contain the value.
 type Held struct {
 	Key    string `json:"key"`
 	Type   Type   `json:"type"`
@@ -13,9 +13,9 @@ type Held struct {
 	Length int    `json:"length"` // of the value, in bytes
 }
 
-// String returns a line such as
+// String returns a line such as:
 //
-//	db.password (STRING) is held back: key contains a word for a secret
+//	db.password (STRING) is withheld: key contains a word that suggests a secret
 func (h Held) String() string {
 	return fmt.Sprintf("%s (%s) is withheld: %s", printable(h.Key), h.Type, h.Reason)
 }
@@ -23,9 +23,10 @@ func (h Held) String() string {
 // LogValue returns String.
 func (h Held) LogValue() slog.Value { return slog.StringValue(h.String()) }
 
-// Filter applies Check and CheckValue to each entry; the values of client.id and
-// group.instance.id get CheckName. It also withholds a value that does not match its type. It
-// returns the entries that passed and those that did not, both in the given order.
+// Filter splits entries into those that may be reported and those that are withheld, preserving
+// their order. It applies [Check] and [CheckValue] to each entry, but uses [CheckName] for the
+// values of client.id and group.instance.id. It also withholds a value that does not match its
+// type.
 func Filter(entries ...Entry) (clean []Clean, held []Held) {
 	for _, e := range entries {
 		if reason := check(e); reason != NotSensitive {

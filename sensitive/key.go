@@ -8,8 +8,7 @@ import (
 // maxBytes is the length of the longest string that Kafka can write.
 const maxBytes = 1<<15 - 1
 
-// Check returns why an entry with this key and type does not leave the process whatever its
-// value is, or NotSensitive.
+// Check returns the reason to withhold an entry based on its key and type alone, or NotSensitive.
 func Check(key string, t Type) Reason {
 	if r := checkSegments(key); r != NotSensitive {
 		return r

@@ -2,21 +2,21 @@ package sensitive
 
 import "strconv"
 
-// Reason is why a configuration does not leave the process.
+// Reason explains why an entry is withheld.
 type Reason uint8
 
-// The reasons. Where several apply, the first is given, and those of the key come before
-// those of the value.
+// These are the reasons. If several apply, the first is returned, and the key is checked before the
+// value.
 const (
 	NotSensitive     Reason = iota // no rule applies
-	ReasonPrefix                   // the key starts with sasl. security. or ssl.
-	ReasonInfix                    // the key contains .sasl. .security. or .ssl.
+	ReasonPrefix                   // the key starts with sasl., security. or ssl.
+	ReasonInfix                    // the key contains .sasl., .security. or .ssl.
 	ReasonSuffix                   // the key ends in .class or .classes
-	ReasonType                     // the type is PASSWORD, CLASS or none of Kafka's
+	ReasonType                     // the type is PASSWORD, CLASS or not a Kafka type
 	ReasonCustom                   // the type is Unknown
 	ReasonCharacters               // the key is empty, or not printable ASCII without spaces
 	ReasonTooLong                  // the key or the value has more than 32,767 bytes
-	ReasonWord                     // the key has a word for a secret
+	ReasonWord                     // the key contains a word that suggests a secret
 	ReasonValue                    // the value looks like a credential
 	ReasonEncoding                 // the value is not valid UTF-8
 	ReasonMismatch                 // the type is BOOLEAN or numeric, and the value is not

@@ -6,14 +6,14 @@ import (
 	"io"
 )
 
-// Secret is a string that the application needs and that must not be printed: fmt, loggers
-// and encoders write [redacted], or an address where they cannot call a method. Compare
-// secrets with Equal. The zero value is a Secret of the empty string.
+// Secret holds a string that must not be printed. Package fmt, loggers and encoders write
+// [redacted] instead, or a memory address if they cannot call the Secret's methods. Compare secrets
+// with Equal. The zero value holds the empty string.
 type Secret struct {
 	reveal func() string // reflection finds a string anywhere but in a closure
 }
 
-// NewSecret returns a Secret of s.
+// NewSecret returns a Secret that holds s.
 func NewSecret(s string) Secret { return Secret{func() string { return s }} }
 
 // Reveal returns the string.
@@ -24,8 +24,8 @@ func (s Secret) Reveal() string {
 	return s.reveal()
 }
 
-// Equal reports whether both are secrets of the same string, in a time that depends only on
-// its length.
+// Equal reports whether two secrets hold the same string. Its running time depends only on their
+// length.
 func (s Secret) Equal(o Secret) bool {
 	return subtle.ConstantTimeCompare([]byte(s.Reveal()), []byte(o.Reveal())) == 1
 }

@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// Type is a ConfigDef.Type, the kind of value that a key takes. KIP-1324 sends its number;
-// DescribeConfigs has other numbers for the same types (kmsg.ConfigType).
+// Type is Kafka's ConfigDef.Type, the data type of a key. Its numbers are those of KIP-1324, which
+// differ from the numbers that DescribeConfigs uses (kmsg.ConfigType).
 type Type int8
 
-// The types. Entries of type Class and Password never leave the process.
+// These are the types. Entries of type Class or Password are always withheld.
 const (
 	Boolean Type = iota
 	String
@@ -24,7 +24,8 @@ const (
 	Class
 	Password
 
-	// Unknown is the type of a key that is not one of Kafka's. It is never sent.
+	// Unknown is the type of a key that Kafka does not define. Entries of this type are always
+	// withheld.
 	Unknown Type = -1
 )
 
@@ -59,12 +60,14 @@ func (t Type) matches(value string) bool {
 	}
 }
 
-// Entry is one configuration of a client. It prints and logs without its value; its JSON
-// has the value. fmt calls no method of unexported fields: a struct that keeps an Entry in
-// one needs its own Format.
+// Entry is one configuration key and value of a client. Printing and logging omit the value, but
+// the JSON encoding includes it.
+//
+// Package fmt does not call methods on unexported fields. A struct that stores an Entry in an
+// unexported field needs its own Format method to hide the value.
 type Entry struct {
 	Key       string `json:"key"`
-	Value     string `json:"value"` // as Kafka writes it
+	Value     string `json:"value"` // in Kafka's string format
 	Type      Type   `json:"type"`  // required: the zero value is Boolean
 	IsDefault bool   `json:"isDefault"`
 }

@@ -14,13 +14,12 @@ var escapes = regexp.MustCompile(`%[0-9A-Fa-f]{2}|\\u00[0-9A-Fa-f]{2}`)
 // maxDecodings is how often the escapes are decoded. A URL inside a URL needs two.
 const maxDecodings = 3
 
-// CheckValue returns why a value does not leave the process whatever its key is, or
-// NotSensitive. It may hold back text that only looks like a credential, such as
-// "Bearer bonds".
+// CheckValue returns the reason to withhold a value regardless of its key, or NotSensitive. False
+// positives are possible, such as "Bearer bonds".
 func CheckValue(value string) Reason { return checkText(value, false) }
 
-// CheckName is CheckValue for a client id or a group instance id. It lets names pass that have
-// a number before the @, such as orders:1@pod-7 and orders:eu-west-1@pod-7.
+// CheckName is like [CheckValue] for a client ID or group instance ID. It allows names with a
+// number before the @, such as orders:1@pod-7 and orders:eu-west-1@pod-7.
 func CheckName(name string) Reason { return checkText(name, true) }
 
 func checkText(text string, isName bool) Reason {

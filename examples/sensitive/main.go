@@ -1,5 +1,5 @@
-// This example shows which configurations of an application may leave its process. Copy
-// the tests beside it into your application: they need no broker.
+// This example shows which settings of an application pass the sensitive filter. You can copy its
+// tests into your application; they do not need a broker.
 //
 //	go run ./examples/sensitive
 package main
@@ -10,14 +10,14 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// settings is what the application was started with.
+// settings holds the startup configuration of the application.
 type settings struct {
 	Release    string
-	Registry   string           // a URL, with or without a user in it
+	Registry   string           // a URL that may contain credentials
 	DBPassword sensitive.Secret // prints as [redacted]
 }
 
-// configs is everything that the application gives to client.ExtraConfig.
+// configs returns the entries that the application passes to client.ExtraConfig.
 func configs(s settings) []sensitive.Entry {
 	return []sensitive.Entry{
 		{Key: "orders.release", Value: s.Release, Type: sensitive.String},

@@ -18,8 +18,7 @@ func filled() settings {
 	return settings{Release: "1.4.2", Registry: "https://alice:" + secret + "@registry.internal", DBPassword: sensitive.NewSecret(secret)}
 }
 
-// A new configuration has to be added here if it may leave. This needs package sensitive
-// alone.
+// List each key that may be reported here. This test needs only package sensitive.
 func TestOnlyTheseConfigurationsLeaveTheProcess(t *testing.T) {
 	clean, _ := sensitive.Filter(configs(filled())...)
 	var got []string
@@ -31,7 +30,7 @@ func TestOnlyTheseConfigurationsLeaveTheProcess(t *testing.T) {
 	}
 }
 
-// The same with a real client: this is its whole report.
+// This test checks the complete report of a real client.
 func TestNoSecretIsInTheReport(t *testing.T) {
 	var opts []client.Option
 	for _, e := range configs(filled()) {

@@ -1,10 +1,10 @@
-# Alerts for Prometheus about what kcfg serve sees.
+# Prometheus alerting rules for the metrics of kcfg serve.
 groups:
   - name: kcfg
     rules:
       - alert: KcfgNewErrorViolation
-        # It is there now, and was not for more than half an hour of the last day while kcfg serve
-        # looked. Only the job counts of the target's labels: give each cluster its own.
+        # A violation is new if it was absent for more than 30 minutes of the last day, not counting
+        # downtime of kcfg serve. Use a separate job for each cluster: other target labels are ignored.
         expr: |
           max by (job, application, owner, rule) (kcfg_error_violations)
           and
@@ -14,25 +14,25 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ or $labels.application "An application" }} of {{ or $labels.owner "an unknown owner" }} newly violates {{ $labels.rule }}'
-          description: Its page in kcfg serve has the line to change.
+          description: Open the application in the kcfg web UI to see the fix.
 
       - alert: KcfgViolationsCut
         expr: max by (job) (kcfg_error_violations_cut) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} violations cannot raise an alert'
-          description: The metric is full. The pages of kcfg serve have all of them.
+          summary: '{{ $value }} violations are omitted from alerts'
+          description: kcfg_error_violations has reached its series limit. The kcfg web UI lists all violations.
 
       - alert: KcfgOverrideNotApplied
-        # Longer than two intervals of kcfg setup. Idle and silent clients have their own states
-        # and do not fire this alert. A removed override is pending while clients still use it.
+        # Keep "for" longer than twice the --interval of kcfg setup. Idle and silent clients
+        # do not fire this alert. A removed override is pending while clients still use it.
         expr: sum by (user, client_id, key) (kcfg_overrides{state=~"refused|pending"}) > 0
         for: 12m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} clients do not use the override of {{ $labels.key }} for {{ $labels.user }} {{ $labels.client_id }}'
-          description: The overview of kcfg serve has the reason, and the command that works instead.
+          summary: '{{ $value }} clients have not applied the change to {{ $labels.key }} for {{ $labels.user }} {{ $labels.client_id }}'
+          description: The override is pending or was refused. See the Overrides page of the kcfg web UI for details.
 
       - alert: KcfgOverridesTopicLost
         # The delay covers the moment in which kcfg setup has created the topic but not its header.
@@ -51,5 +51,5 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: kcfg serve cannot read its topics
-          description: Its pages and its log say why.
+          summary: kcfg serve is down or cannot read its topics
+          description: Check that kcfg serve is running and being scraped. Its log and web UI show read errors.

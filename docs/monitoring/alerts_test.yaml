@@ -21,7 +21,7 @@ tests:
         exp_alerts:
           - &orders
             exp_labels: {job: kcfg, severity: warning, application: orders, owner: shop, rule: durable-writes}
-            exp_annotations: {summary: orders of shop newly violates durable-writes, description: &page Its page in kcfg serve has the line to change.}
+            exp_annotations: {summary: orders of shop newly violates durable-writes, description: &page Open the application in the kcfg web UI to see the fix.}
       - alertname: KcfgNewErrorViolation
         eval_time: 6h
         exp_alerts:
@@ -45,19 +45,19 @@ tests:
         eval_time: 50m
         exp_alerts:
           - exp_labels: {severity: warning}
-            exp_annotations: {summary: kcfg serve cannot read its topics, description: Its pages and its log say why.}
+            exp_annotations: {summary: kcfg serve is down or cannot read its topics, description: Check that kcfg serve is running and being scraped. Its log and web UI show read errors.}
       - alertname: KcfgOverrideNotApplied
         eval_time: 15m
         exp_alerts:
           - exp_labels: {severity: warning, user: svc, client_id: orders, key: acks}
             exp_annotations:
-              summary: 2 clients do not use the override of acks for svc orders
-              description: The overview of kcfg serve has the reason, and the command that works instead.
+              summary: 2 clients have not applied the change to acks for svc orders
+              description: The override is pending or was refused. See the Overrides page of the kcfg web UI for details.
       - alertname: KcfgViolationsCut
         eval_time: 15m
         exp_alerts:
           - exp_labels: {severity: warning}
-            exp_annotations: {summary: 7 violations cannot raise an alert, description: The metric is full. The pages of kcfg serve have all of them.}
+            exp_annotations: {summary: 7 violations are omitted from alerts, description: kcfg_error_violations has reached its series limit. The kcfg web UI lists all violations.}
 
 
   - name: the kcfg serve of one of two clusters dies
@@ -70,7 +70,7 @@ tests:
         eval_time: 50m
         exp_alerts:
           - exp_labels: {severity: warning, job: us}
-            exp_annotations: {summary: kcfg serve cannot read its topics, description: Its pages and its log say why.}
+            exp_annotations: {summary: kcfg serve is down or cannot read its topics, description: Check that kcfg serve is running and being scraped. Its log and web UI show read errors.}
 
   - name: one team loses its overrides topic and restores it, while another runs setup
     interval: 5m

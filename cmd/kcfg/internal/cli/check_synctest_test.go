@@ -94,7 +94,7 @@ func TestThePageAboutRulesIsTrue(t *testing.T) {
 	}
 	set, err := rules.Parse("", rules.BuiltIn())
 	require.NoError(t, err)
-	table := "| rule | severity | requires | because |\n| --- | --- | --- | --- |\n"
+	table := "| rule | severity | requires | reason |\n| --- | --- | --- | --- |\n"
 	for _, r := range set.Rules {
 		condition := strings.ReplaceAll(strings.Join(strings.Fields(r.Require), " "), "|", `\|`)
 		table += "| " + strings.Join([]string{r.Name, r.Severity, "`" + condition + "`", r.Why}, " | ") + " |\n"

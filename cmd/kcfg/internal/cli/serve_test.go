@@ -24,7 +24,7 @@ func TestTheDemonstrationShowsWhoLosesRecords(t *testing.T) {
 	}()
 	url := strings.TrimSpace(<-out)
 	page := ""
-	for !strings.Contains(page, "applications report") || strings.Contains(page, "still being read") {
+	for !strings.Contains(page, "applications report") || strings.Contains(page, "still loading") {
 		resp, err := http.Get(url)
 		require.NoError(t, err)
 		body, err := io.ReadAll(resp.Body)
@@ -33,7 +33,7 @@ func TestTheDemonstrationShowsWhoLosesRecords(t *testing.T) {
 		page = string(body)
 	}
 	http.DefaultClient.CloseIdleConnections()
-	_, rest, found := strings.Cut(page, "If the leader fails, the record is lost.")
+	_, rest, found := strings.Cut(page, "records can be lost if the leader fails.")
 	require.True(t, found, page)
 	losing, _, _ := strings.Cut(rest, "</section>")
 	for _, want := range []string{"payments-gateway", "team-payments", "kgo.RequiredAcks(kgo.AllISRAcks())"} {
@@ -47,7 +47,7 @@ func TestServeSaysWhatIsMissing(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "empty")
 	require.NoError(t, os.WriteFile(empty, []byte("\n"), 0o600))
 	for args, want := range map[string]string{
-		"--listen :8443":             "say --no-auth",
+		"--listen :8443":             "pass --no-auth",
 		"--listen 8443":              "missing port",
 		"--page-cert none":           "--page-cert and --page-key",
 		"--password-file " + empty:   "has no password",

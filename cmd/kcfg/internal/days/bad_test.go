@@ -80,13 +80,13 @@ func TestABadDay(t *testing.T) {
 	require.NoError(t, change.Wait())
 	awaitPage("/api/overview", `"applied":1`)
 
-	awaitBobsPage("/", "refuse the login.*Since 20")
+	awaitBobsPage("/", "Authentication to the brokers failed.*Since 20")
 	_, code := d.run(bob, "serve --listen 127.0.0.1:0")
 	assert.NotZero(t, code, "a wrong password ends it at the start")
 	d.write(bob, "rotated")
 
 	d.ok(admin, "suspend --yes --reason overload")
-	awaitBobsPage("/groups", "suspended.*By admin.*overload")
+	awaitBobsPage("/groups", "suspended.*by admin.*overload")
 	assert.Regexp(t, "suspended since 20.* by admin .overload", d.ok(bob, "status --watch"))
 	assert.Contains(t, d.ok(bob, "resume --yes --watch"), "applied by 1 of 1")
 }

@@ -26,7 +26,7 @@ func (c *compiler) fail(at file.Location, format string, args ...any) {
 	c.mistakes = append(c.mistakes, mistake{1, at.From + 1, fmt.Sprintf(format, args...)})
 }
 
-const functions = `the functions are told(key), config("key"), version(text) and int(text)`
+const functions = `invalid function call; use told(key), config("key"), version(string) or int(string)`
 
 // compile returns the condition of an expression, and the mistakes in it. An expression has no
 // loops and a limited length, so that it takes little time.
@@ -37,7 +37,7 @@ func compile(text string) (*condition, []mistake) {
 	expr.EnableBuiltin("int")(config)
 	tree, err := parser.ParseWithConfig(text, config)
 	if err == nil && brackets(text) > 8 {
-		err = errors.New("there are too many brackets in brackets")
+		err = errors.New("brackets are nested more than 8 levels deep; simplify the expression")
 	}
 	if err != nil {
 		c.explain(err, file.Location{}, nil)
@@ -160,8 +160,8 @@ func (c *compiler) comparison(n ast.Node) *condition {
 
 // noOrder are attributes whose order as texts is wrong, with what to write instead.
 var noOrder = map[string]string{
-	"severity":        `severity has no order: write severity in ["error", "warning"]`,
-	"softwareVersion": `this compares texts: write version(softwareVersion) and, for example, version("1.22.4")`,
+	"severity":        `severity cannot be compared with < or >; use severity in ["error", "warning"]`,
+	"softwareVersion": `softwareVersion is a string; compare versions as in version(softwareVersion) < version("1.22.4")`,
 }
 
 func (c *compiler) refuseOrder(e *ast.BinaryNode) {
@@ -190,7 +190,7 @@ func (c *compiler) names(n ast.Node) (names []string) {
 		if name, ok := n.(*ast.IdentifierNode); ok && name.Value != "version" {
 			names = append(names, name.Value)
 			if sample(name.Value) == nil {
-				other := `a text needs quotes, and a key of the application is config("` + name.Value + `")`
+				other := `put a string in quotes, or read a custom key with config("` + name.Value + `")`
 				c.fail(name.Location(), "unknown key %s: %s", name.Value, suggest(name.Value, knownNames(), other))
 			}
 		}
@@ -213,17 +213,17 @@ func (c *compiler) explain(err error, at file.Location, names []string) {
 		}
 		text = text[2:]
 	case has("expected bool"):
-		text = `this is neither true nor false: write, for example, client.id contains "orders"`
+		text = `expected a boolean condition, such as client.id contains "orders"`
 	case has(`Operator("=")`):
-		text = "write == to compare"
+		text = "use == to compare values"
 	case has("EOF"), has("unexpected end"), has("not terminated"):
-		text = "something is missing at the end, such as a value or a quote"
+		text = "unexpected end of expression; check for a missing value, quote or bracket"
 	case has("unexpected token Identifier"):
-		text = "an operator is missing in front of this, such as and"
+		text = `expected an operator, such as "and", before this name`
 	case has("unknown name"):
 		text = functions
 	case has("maximum allowed"):
-		text = "the expression is too long"
+		text = "the expression is too long; simplify it"
 	}
 	c.fail(at, "%s", text)
 }

@@ -75,7 +75,7 @@
 // Errors list all mistakes, a line for each, with the place and what would be right:
 //
 //	rules.yaml:12:14: unknown key sesion.timeout.ms: did you mean session.timeout.ms?
-//	rules.yaml:17:19: acks is a text, in quotes
+//	rules.yaml:17:19: acks is a string, in quotes
 //
 // They quote the rules or the search, and no value of a client. A comparison that fails for one
 // client, such as int of a text that is not a number, is unknown.

@@ -49,7 +49,7 @@ func Parse(name, text string) (*Set, error) {
 	for i := range rules {
 		r := f.rule(&rules[i])
 		if slices.Contains(names, r.Name) {
-			f.fail(&rules[i], "another rule has the same name")
+			f.fail(&rules[i], "duplicate rule name; give each rule a unique name")
 		} else if r.Name != "" {
 			names = append(names, r.Name)
 		}
@@ -88,22 +88,22 @@ var (
 	unquoted = regexp.MustCompile("^[^{[]*: [^{[]*: |: +[\"'].*[\"'] *[^ #\"',]|[:,[] *[@*%`]")
 )
 
-const needsQuotes = `a text that begins with # needs quotes, as in "#payments"`
+const needsQuotes = `a string that starts with # must be quoted, as in "#payments"`
 
 // explainYAML returns what is wrong in a line that is not YAML, and what to do.
 func explainYAML(err error, line string) string {
 	reason := yamlPlace.ReplaceAllString(err.Error(), "")
 	switch {
 	case tabbed.MatchString(line):
-		return "this begins with a tab: indent with spaces"
+		return "YAML does not allow tabs here; indent with spaces"
 	case starred.MatchString(line):
-		return `a text that begins with * needs quotes, as in "*-service"`
+		return `a string that starts with * must be quoted, as in "*-service"`
 	case hashed.MatchString(line):
 		return needsQuotes
 	case unquoted.MatchString(line):
-		return reason + ": put a text that has a colon or begins with a quote into single quotes"
+		return reason + "; use single quotes around a string that contains a colon or starts with a special character"
 	}
-	return reason + ": check the indentation, quotes and brackets"
+	return reason + "; check the indentation, quotes and brackets"
 }
 
 // reader collects the mistakes in a file.
@@ -140,7 +140,7 @@ func (f *reader) condition(n *yaml.Node) *condition {
 		f.mistakes = append(f.mistakes, m)
 	}
 	if slices.Contains(c.names, "violations") || slices.Contains(c.names, "severity") {
-		f.fail(n, "violations and severity follow from the rules: a rule cannot use them")
+		f.fail(n, "violations and severity are results of the rules; use them only in searches")
 	}
 	return c
 }
@@ -160,7 +160,7 @@ func (f *reader) fail(n *yaml.Node, format string, args ...any) {
 // choose refuses a name that is not one of the known ones.
 func (f *reader) choose(n *yaml.Node, known []string) {
 	if n != nil && !slices.Contains(known, n.Value) {
-		f.fail(n, "unknown %s: %s", n.Value, suggest(n.Value, known, "it must be one of "+strings.Join(known, ", ")))
+		f.fail(n, "unknown %s: %s", n.Value, suggest(n.Value, known, "expected one of "+strings.Join(known, ", ")))
 	}
 }
 
@@ -171,7 +171,7 @@ type fields map[string]any
 func (f *reader) read(n *yaml.Node, to fields, required ...string) map[string]*yaml.Node {
 	values, names := make(map[string]*yaml.Node), slices.Sorted(maps.Keys(to))
 	if n.Kind != yaml.MappingNode {
-		f.fail(n, "this must have fields: %s", strings.Join(names, ", "))
+		f.fail(n, "expected a mapping with these fields: %s", strings.Join(names, ", "))
 		return values
 	}
 	for i := 0; i < len(n.Content); i += 2 {

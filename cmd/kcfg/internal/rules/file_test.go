@@ -82,37 +82,37 @@ exceptions:
 `)
 	assert.EqualError(t, err, strings.TrimSpace(`
 my.yaml:3:5: unknown sevrity: did you mean severity?
-my.yaml:4:15: unknown fatal: it must be one of error, warning, info
+my.yaml:4:15: unknown fatal: expected one of error, warning, info
 my.yaml:5:14: unknown key sesion.timeout.ms: did you mean session.timeout.ms?
-my.yaml:6:5: another rule has the same name
+my.yaml:6:5: duplicate rule name; give each rule a unique name
 my.yaml:8:17: retries is a number, without quotes
-my.yaml:10:12: acks is a text, in quotes
+my.yaml:10:12: acks is a string, in quotes
 my.yaml:12:11: unknown key retires: did you mean retries?
 my.yaml:13:5: name is missing
-my.yaml:13:35: write == to compare
-my.yaml:14:10: why must be a text
+my.yaml:13:35: use == to compare values
+my.yaml:14:10: why must be a string
 my.yaml:15:11: unknown jva: did you mean java?
 my.yaml:16:5: why is set twice
-my.yaml:21:9: acks is a text, in quotes
-my.yaml:22:14: violations and severity follow from the rules: a rule cannot use them
-my.yaml:23:5: this must have fields: fix, name, require, severity, source, when, why
+my.yaml:21:9: acks is a string, in quotes
+my.yaml:22:14: violations and severity are results of the rules; use them only in searches
+my.yaml:23:5: expected a mapping with these fields: fix, name, require, severity, source, when, why
 my.yaml:24:9: owners must be a list
 my.yaml:26:5: reason is missing
-my.yaml:26:12: unknown aa: it must be one of a, b
+my.yaml:26:12: unknown aa: expected one of a, b
 my.yaml:26:25: clients must be a list
-my.yaml:26:45: until must be a day, such as 2027-01-31
+my.yaml:26:45: until must be a date, such as 2027-01-31
 `))
 }
 
 func TestAFileThatIsNotYAMLNamesTheLine(t *testing.T) {
 	for text, want := range map[string]string{
-		"rules:\n  - name: x\n    require: \"x\" in overrides\n    why: y": "my.yaml:3:1: did not find expected key: put a text that has a colon or begins with a quote into single quotes",
-		"rules:\n  - name: x\n\trequire: producer":                         "my.yaml:3:1: this begins with a tab: indent with spaces",
-		"rules:\n\t- name: x":                       "my.yaml:2:1: this begins with a tab: indent with spaces",
-		"owners:\n  - name: x\n   clients: [a]":     "my.yaml:3:1: did not find expected '-' indicator: check the indentation, quotes and brackets",
-		"owners:\n  - name: x\n    clients: [\"a\"": "my.yaml:3:1: did not find expected ',' or ']': check the indentation, quotes and brackets",
-		"owners:\n  - name: x\n    clients: [*-a]":  `my.yaml:3:1: a text that begins with * needs quotes, as in "*-service"`,
-		"rules:\n  - name: x\n    why: a: b\n":      "my.yaml:3:1: mapping values are not allowed in this context: put a text that has a colon or begins with a quote into single quotes",
+		"rules:\n  - name: x\n    require: \"x\" in overrides\n    why: y": "my.yaml:3:1: did not find expected key; use single quotes around a string that contains a colon or starts with a special character",
+		"rules:\n  - name: x\n\trequire: producer":                         "my.yaml:3:1: YAML does not allow tabs here; indent with spaces",
+		"rules:\n\t- name: x":                       "my.yaml:2:1: YAML does not allow tabs here; indent with spaces",
+		"owners:\n  - name: x\n   clients: [a]":     "my.yaml:3:1: did not find expected '-' indicator; check the indentation, quotes and brackets",
+		"owners:\n  - name: x\n    clients: [\"a\"": "my.yaml:3:1: did not find expected ',' or ']'; check the indentation, quotes and brackets",
+		"owners:\n  - name: x\n    clients: [*-a]":  `my.yaml:3:1: a string that starts with * must be quoted, as in "*-service"`,
+		"rules:\n  - name: x\n    why: a: b\n":      "my.yaml:3:1: mapping values are not allowed in this context; use single quotes around a string that contains a colon or starts with a special character",
 	} {
 		_, err := Parse("my.yaml", text)
 		assert.EqualError(t, err, want)
@@ -148,6 +148,6 @@ func TestATextThatYAMLTakesForSomethingElseNeedsQuotes(t *testing.T) {
 	for _, line := range []string{"contact: #payments\n    clients: [a]", "clients: [*-service]", "clients: [a, *]", "clients: [#a]"} {
 		_, err := Parse("f", "owners:\n  - name: payments\n    "+line)
 		require.Error(t, err, line)
-		assert.Regexp(t, "^f:3:.*needs quotes", err.Error())
+		assert.Regexp(t, "^f:3:.*must be quoted", err.Error())
 	}
 }

@@ -51,11 +51,11 @@ func form(value any) string {
 	return map[string]string{
 		"bool":               "true or false, without quotes",
 		"float64":            "a number, without quotes",
-		"string":             `a text, in quotes`,
+		"string":             `a string, in quotes`,
 		"[]string":           `a list, as in "x" in violations`,
-		"*string":            "a text",
-		"*time.Time":         "a day, such as 2027-01-31",
-		"*map[string]string": "a text for each library",
+		"*string":            "a string",
+		"*time.Time":         "a date, such as 2027-01-31",
+		"*map[string]string": "a mapping from library name to string",
 		"*[]string":          "a list",
 		"*[]yaml.Node":       "a list",
 	}[fmt.Sprintf("%T", value)]

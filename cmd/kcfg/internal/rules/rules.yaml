@@ -1,23 +1,25 @@
-# The rules of kcfg. `kcfg rules` prints them: copy the file and make it yours. A file that has
-# only owners and exceptions keeps these rules.
+# The built-in rules of kcfg. To customize them, run `kcfg rules > rules.yaml`, edit the file and
+# pass it with --rules. A file that contains only owners and exceptions keeps the built-in rules.
 #
-# A client violates a rule if `when` is true and `require` is false. If the client does not tell a
-# key that decides, it does not violate the rule. Conditions are expressions of
-# github.com/expr-lang/expr with Kafka's keys as they are.
+# A client violates a rule if `when` is true and `require` is false. A rule is skipped if its result
+# depends on a key that the client does not report. Conditions are github.com/expr-lang/expr
+# expressions that use Kafka's configuration keys as variables.
+#
+# Severities:
 #
 #   error    records can be lost
-#   warning  a small fault can become a large one
-#   info     worth a thought; the overview leaves it out
+#   warning  the setting can make a small failure worse
+#   info     a suggestion; not shown on the web UI's overview
 #
 # owners:
 #   - name: payments
 #     contact: "#payments-oncall"
-#     clients: [payments-*, svc-payments] # users, client ids or groups; * is any text
+#     clients: [payments-*, svc-payments] # users, client IDs or groups; * is a wildcard
 #
 # exceptions:
 #   - rule: durable-writes
 #     clients: [payments-metrics]
-#     reason: a lost measurement does no harm
+#     reason: losing a few metrics is acceptable
 #     until: 2027-06-30
 
 rules:
@@ -25,7 +27,7 @@ rules:
     severity: error
     when: producer
     require: acks == "all"
-    why: The leader acknowledges a record before another broker has it. If the leader fails, the record is lost.
+    why: The producer does not wait for replication, so records can be lost if the leader fails.
     source: KIP-679, which made acks=all the default in Kafka 3.0
     fix:
       kgo: kgo.RequiredAcks(kgo.AllISRAcks())
@@ -36,7 +38,7 @@ rules:
     severity: error
     when: producer
     require: delivery.timeout.ms >= 60000
-    why: When a broker fails, its partitions can be without a leader for many seconds. A producer that gives up earlier drops its records.
+    why: Electing a new leader after a broker failure can take many seconds. A producer that times out sooner drops its records.
     source: Amazon MSK, best practices for Apache Kafka clients
     fix:
       kgo: kgo.RecordDeliveryTimeout(2*time.Minute)
@@ -47,7 +49,7 @@ rules:
     severity: error
     when: producer
     require: retries >= 10
-    why: A few retries are over before a partition has a new leader, and the producer drops its records. Limit the time instead, with delivery.timeout.ms.
+    why: The producer can run out of retries and drop records before a new leader is elected. Use delivery.timeout.ms to limit retries instead.
     source: Kafka's documentation of retries
     fix:
       kgo: kgo.RecordRetries(math.MaxInt32)
@@ -57,7 +59,7 @@ rules:
   - name: no-duplicates
     when: producer and (acks == "all" or not told(acks))
     require: enable.idempotence
-    why: A retry can write a record twice or after later ones.
+    why: Without idempotence, retries can duplicate or reorder records.
     source: KIP-679, which made idempotence the default in Kafka 3.0
     fix:
       kgo: remove kgo.DisableIdempotentWrite()
@@ -67,7 +69,7 @@ rules:
   - name: five-in-flight
     when: producer and enable.idempotence
     require: max.in.flight.requests.per.connection <= 5
-    why: Brokers remember five batches of an idempotent producer. With more in flight Java 4 and librdkafka do not start, and Java 3 may turn idempotence off.
+    why: Idempotence allows at most five in-flight requests. With more, librdkafka and 4.x Java clients fail to start, and 3.x Java clients may disable idempotence.
     source: Kafka's documentation of max.in.flight.requests.per.connection
     fix:
       java: max.in.flight.requests.per.connection=5
@@ -76,7 +78,7 @@ rules:
   - name: heartbeats-in-time
     when: consumer
     require: heartbeat.interval.ms <= session.timeout.ms / 3
-    why: One or two late heartbeats end the session, and the whole group rebalances.
+    why: One or two late heartbeats can expire the session and rebalance the whole group.
     source: Kafka's documentation of heartbeat.interval.ms
     fix:
       kgo: kgo.HeartbeatInterval(2*time.Second)
@@ -86,7 +88,7 @@ rules:
   - name: patient-sessions
     when: consumer
     require: session.timeout.ms >= 30000
-    why: A short pause of the process or the network ends the session, and the whole group rebalances.
+    why: A short process pause or network outage can expire the session and rebalance the whole group.
     source: KIP-735, which made 45 s the default in Kafka 3.0
     fix:
       kgo: kgo.SessionTimeout(45*time.Second)
@@ -95,7 +97,7 @@ rules:
 
   - name: patient-requests
     require: request.timeout.ms >= 10000
-    why: A client that gives up early sends its requests again to a broker that is slow already.
+    why: A short request timeout causes retries, which add load to a broker that is already slow.
     source: Amazon MSK, best practices for Apache Kafka clients
     fix:
       kgo: kgo.RequestTimeoutOverhead(10*time.Second)
@@ -104,7 +106,7 @@ rules:
 
   - name: no-retry-storms
     require: retry.backoff.ms >= 100
-    why: When a broker fails, its clients ask the others again without a pause.
+    why: When a broker fails, clients with a short backoff flood the remaining brokers with retries.
     source: Kafka's default
     fix:
       java: retry.backoff.ms=100
@@ -112,7 +114,7 @@ rules:
 
   - name: clients-have-names
     require: not (client.id in ["", "kgo", "rdkafka", "sarama"]) and not (client.id matches "^(producer|consumer|consumer-.+|adminclient)-[0-9]+$")
-    why: A library made up this client id. Quotas, the logs of brokers and kcfg cannot tell the application from others.
+    why: The client ID is empty or a library default, so it does not identify the application in quotas, broker logs or kcfg.
     source: Kafka's documentation of client.id
     fix:
       kgo: kgo.ClientID("orders-api")
@@ -122,7 +124,7 @@ rules:
   - name: kgo-without-known-faults
     when: software == "kgo"
     require: version(softwareVersion) >= version("1.22.4")
-    why: Before 1.22.4 a text of more than 32 KiB, such as a client id that a user chose, could smuggle requests to a broker. Before 1.22.2 a record could be acknowledged but not written.
+    why: Before franz-go 1.22.4, a string over 32 KiB, such as a user-supplied client ID, could smuggle requests to a broker. Before 1.22.2, a record could be acknowledged but not written.
     source: franz-go's changelog
     fix:
       kgo: go get github.com/twmb/franz-go@latest
@@ -133,7 +135,7 @@ rules:
       version(softwareVersion) >= version("4.1.2")
       or version("4.0.2") <= version(softwareVersion) < version("4.1.0")
       or version("3.9.2") <= version(softwareVersion) < version("4.0.0")
-    why: When a batch expires while it is sent, its records can end up in another topic.
+    why: In affected Java clients, a batch that expires in flight can cause records to be written to the wrong topic.
     source: KAFKA-19012, CVE-2026-35554
     fix:
       java: update org.apache.kafka:kafka-clients to 3.9.2, 4.0.2, 4.1.2 or later
@@ -141,7 +143,7 @@ rules:
   - name: librdkafka-without-known-faults
     when: software == "librdkafka"
     require: version(softwareVersion) != version("2.5.0")
-    why: Version 2.5.0 can crash when the cluster collects metrics from clients (KIP-714).
+    why: librdkafka 2.5.0 can crash when the cluster collects client metrics (KIP-714).
     source: librdkafka's changelog of 2.5.0
     fix:
       librdkafka: update librdkafka to 2.5.3 or later
@@ -150,7 +152,7 @@ rules:
     severity: info
     when: producer
     require: compression.type != "none"
-    why: Each record is sent and stored several times. Text compresses to a fraction of its size.
+    why: Uncompressed records use more bandwidth and disk space on every replica. Text formats compress especially well.
     source: Kafka's documentation of compression.type
     fix:
       kgo: kgo.ProducerBatchCompression(kgo.SnappyCompression())
@@ -161,7 +163,7 @@ rules:
     severity: info
     when: producer
     require: linger.ms >= 5
-    why: Each record can become a request of its own, and many small requests keep brokers busy.
+    why: With little time to fill batches, the producer sends many small requests, which increases broker load.
     source: KIP-1030, which made 5 ms the default in Kafka 4.0
     fix:
       kgo: kgo.ProducerLinger(5*time.Millisecond)
@@ -172,7 +174,7 @@ rules:
     severity: info
     when: consumer and inGroup
     require: auto.offset.reset != "latest"
-    why: A group that starts for the first time, or whose offsets have expired, skips the records that are there already.
+    why: A new group, or a group whose offsets have expired, skips all existing records.
     source: Kafka's documentation of auto.offset.reset
     fix:
       kgo: kgo.ConsumeStartOffset(kgo.NewOffset().AtStart())

@@ -24,7 +24,7 @@ type Version struct {
 func ParseVersion(text string) (Version, error) {
 	var v Version
 	if n, _ := fmt.Sscanf(strings.TrimPrefix(text, "v"), "%d.%d.%d", &v.Major, &v.Minor, &v.Patch); n < 2 {
-		return Version{}, fmt.Errorf("%q is not a version such as 1.22.4", text)
+		return Version{}, fmt.Errorf("%q is not a valid version; use a form such as 1.22.4", text)
 	}
 	if v.Major < 5 || !confluentSuffix.MatchString(text) {
 		return v, nil

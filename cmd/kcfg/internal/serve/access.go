@@ -33,7 +33,8 @@ func (a *Access) Check() error {
 		return nil
 	}
 	if a.TLS == nil || a.Password == "" && a.TLS.ClientCAs == nil {
-		return errors.New("others can reach this address: set a certificate, and a password or client certificates, or say --no-auth")
+		return errors.New("a non-loopback --listen address requires TLS and authentication; " +
+			"set --page-cert and --page-key with --password-file or --page-client-ca, or pass --no-auth")
 	}
 	return nil
 }
@@ -55,11 +56,11 @@ func (a *Access) guard(next http.Handler) http.Handler {
 		switch {
 		case r.URL.Path == "/healthz":
 		case !a.named(r.Host):
-			http.Error(w, "this server does not know itself under this name: see --host of kcfg serve", http.StatusMisdirectedRequest)
+			http.Error(w, "unknown host name; allow it with kcfg serve --host NAME", http.StatusMisdirectedRequest)
 			return
 		case !a.allows(r):
 			w.Header().Set("WWW-Authenticate", `Basic realm="kcfg", charset="UTF-8"`)
-			http.Error(w, "wrong or no password", http.StatusUnauthorized)
+			http.Error(w, "authentication required; provide a valid password or client certificate", http.StatusUnauthorized)
 			return
 		}
 		next.ServeHTTP(w, r)

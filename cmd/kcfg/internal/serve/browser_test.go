@@ -116,7 +116,7 @@ func withTheMouse(b browser) {
 func withTheKeyboard(b browser) {
 	b.open("/applications")
 	b.do(chromedp.KeyEvent(kb.Tab))
-	assert.Equal(b, "To the content", value[string](b, `document.activeElement.textContent`))
+	assert.Equal(b, "Skip to content", value[string](b, `document.activeElement.textContent`))
 	_, err := chromedp.Call(b.ctx, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: input.DispatchKeyEventTypeKeyDown, Key: "/", Text: "/"})
 	require.NoError(b, err)
 	b.do(chromedp.KeyEvent(`acks == "1" and owner == "payments"`))

@@ -14,7 +14,7 @@ import (
 // keepDays takes the snapshots until ctx ends. Pages do not wait for the disk.
 func (f *feed) keepDays(ctx context.Context, days *snapshot.Days) {
 	if err := days.Load(); err != nil {
-		f.problem("a snapshot is left out: " + err.Error())
+		f.problem("skipping an unreadable snapshot: " + err.Error())
 	}
 	repeat(ctx, readEvery, func(context.Context) {
 		var err error
@@ -26,7 +26,7 @@ func (f *feed) keepDays(ctx context.Context, days *snapshot.Days) {
 		if f.days = days.All; err == nil {
 			f.daysProblem = nil
 		} else if f.daysProblem == nil {
-			f.daysProblem = &problem{Text: "Today's snapshot cannot be saved.", Detail: err.Error(), Since: time.Now()}
+			f.daysProblem = &problem{Text: "Today's snapshot cannot be saved. Check the --snapshots directory.", Detail: err.Error(), Since: time.Now()}
 		}
 	})
 }
@@ -85,7 +85,7 @@ func changes(f *model, r *http.Request) (any, error) {
 	day := r.FormValue("since")
 	before := f.baseline(day)
 	if before == nil && day != "" {
-		return nil, notFoundError(fmt.Sprintf("there is no snapshot of this day: the last %d are kept", snapshot.Kept))
+		return nil, notFoundError(fmt.Sprintf("no snapshot exists for this date; only the last %d snapshots are kept", snapshot.Kept))
 	}
 	var c comparison
 	if day == "" {

@@ -63,7 +63,7 @@ func TestChangesAreShownAfterARestartDaysLater(t *testing.T) {
 			assert.Contains(t, read(path), "linger.ms 10 -> 0 (1 client)", path)
 		}
 		assert.Contains(t, read("/changes?since=2000-01-03"), "0 applications changed")
-		assert.Contains(t, read("/changes?since=2000-01-02"), "no snapshot of this day")
+		assert.Contains(t, read("/changes?since=2000-01-02"), "no snapshot exists for this date")
 	})
 }
 
@@ -85,9 +85,9 @@ func TestAnOverrideHoldsUpAFaultUntilItIsUndone(t *testing.T) {
 			require.NoError(t, err)
 		}
 		produce()
-		assert.Regexp(t, "0 applications violate.* acks 1 -> all .1 client, an override began.* the code is still wrong .* orders svc durable-writes .*kcfg alter --user svc --delete acks", read("/"))
-		assert.Contains(t, read("/application?id=orders"), "the code is still wrong")
-		assert.Regexp(t, "acks 1 -> all alice lost records kcfg undo 4 .* not set -> 1 alice lost records changed again", read("/history"))
+		assert.Regexp(t, "0 applications violate.* acks 1 -> all .1 client, an override began.* the application still needs a fix .* orders svc durable-writes .*kcfg alter --user svc --delete acks", read("/"))
+		assert.Contains(t, read("/application?id=orders"), "the application still needs a fix")
+		assert.Regexp(t, "acks 1 -> all alice lost records kcfg undo 4 .* not set -> 1 alice lost records superseded", read("/history"))
 
 		_, err = adm.Undo(t.Context(), admin.Change{By: "bob"}, 4)
 		require.NoError(t, err)
@@ -95,7 +95,7 @@ func TestAnOverrideHoldsUpAFaultUntilItIsUndone(t *testing.T) {
 		require.NoError(t, adm.Suspend(t.Context(), admin.Change{}, false))
 		produce()
 		assert.Regexp(t, "kcfg resume .* kcfg suspend .* all -> 1 bob undoes 4 .* undone .* kcfg undo 2 .* kcfg setup", read("/history"))
-		assert.NotContains(t, read("/"), "still wrong")
+		assert.NotContains(t, read("/"), "still needs a fix")
 	})
 }
 
@@ -110,6 +110,6 @@ func TestTopicsAreListedWhoseLeaderMayAcknowledgeAlone(t *testing.T) {
 			require.NoError(t, err)
 		}
 		read, _ := following(t, open(), adm, "")
-		assert.Regexp(t, "2 of 3 topics.* orders 3 1 kcfg alter --topic orders --set min.insync.replicas=2 alone 1 2 Three replicas first", read("/topics"))
+		assert.Regexp(t, "2 of 3 topics.* orders 3 1 kcfg alter --topic orders --set min.insync.replicas=2 alone 1 2 First increase the replication factor to 3", read("/topics"))
 	})
 }

@@ -20,17 +20,17 @@ func describe(name, help string, labels ...string) *prometheus.Desc {
 }
 
 var (
-	descRead         = describe("last_read_timestamp_seconds", "When all topics were read last, 0 before.")
-	descChanged      = describe("last_change_timestamp_seconds", "When an operator last changed an override.")
-	descApplications = describe("applications", "Applications that report.")
-	descClients      = describe("clients", "Clients that report.", "state")
-	descViolations   = describe("violations", "Applications that violate a rule. The owner is empty if the rules name none.", "rule", "severity", "owner")
-	descErrors       = describe("error_violations", "Clients of an application that violate a rule of severity error. The owner is that of the rules, else the user.", "application", "owner", "rule")
-	descErrorsCut    = describe("error_violations_cut", "Violations that kcfg_error_violations has no room for.")
-	descOverrides    = describe("overrides", "Clients by the state of an override. The client id is empty if it is for all of the user.", "user", "client_id", "key", "state")
+	descRead         = describe("last_read_timestamp_seconds", "Unix time of the last successful read of all kcfg topics, or 0 before the first.")
+	descChanged      = describe("last_change_timestamp_seconds", "Unix time of the latest change to a current override, or 0 if there is none.")
+	descApplications = describe("applications", "Number of reporting applications.")
+	descClients      = describe("clients", "Number of clients with a report, by state: reporting or silent.", "state")
+	descViolations   = describe("violations", "Number of applications that violate a rule. The owner is empty unless the rules file assigns one.", "rule", "severity", "owner")
+	descErrors       = describe("error_violations", "Number of an application's clients that violate an error rule. The owner comes from the rules file and defaults to the user.", "application", "owner", "rule")
+	descErrorsCut    = describe("error_violations_cut", "Number of violations omitted from kcfg_error_violations because of its series limit.")
+	descOverrides    = describe("overrides", "Number of clients in each state of an override. client_id is empty if the override targets all clients of the user.", "user", "client_id", "key", "state")
 	descSuspended    = describe("overrides_suspended", "1 while overrides are suspended, otherwise 0.", "topics_prefix")
 	descLost         = describe("overrides_topic_lost", "1 if the overrides topic was deleted, emptied or recreated and is not restored, otherwise 0.", "topics_prefix")
-	descMembers      = describe("group_members", "Members of groups, by whether they report.", "reporting")
+	descMembers      = describe("group_members", "Number of group members, by whether they report.", "reporting")
 )
 
 // Describe is for Prometheus.

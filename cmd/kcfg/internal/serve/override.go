@@ -91,7 +91,7 @@ func (f *model) Trials() []overrideView {
 }
 
 func trialText(t *dynconfig.Trial) string {
-	text := "the client's own value"
+	text := "the configured value"
 	if t.Value != nil {
 		text = *t.Value
 	}

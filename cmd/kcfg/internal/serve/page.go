@@ -2,7 +2,7 @@ package serve
 
 import (
 	"cmp"
-	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -21,7 +21,7 @@ type notFoundError string
 
 func (e notFoundError) Error() string { return string(e) }
 
-const errGone = notFoundError("no client like this reports: it was closed, or its last report is long ago")
+const errGone = notFoundError("no matching client was found; it may have closed, or its report may have expired")
 
 func overview(f *model, _ *http.Request) (any, error) { return f, nil }
 
@@ -32,7 +32,7 @@ func (f *model) search(r *http.Request) ([]*fleet.Client, error) {
 		return f.Clients, nil
 	}
 	if len(q) > maxQuery {
-		return nil, errors.New("the search is too long")
+		return nil, fmt.Errorf("the search is too long; use at most %d bytes", maxQuery)
 	}
 	s, err := rules.ParseSearch(q)
 	if err != nil {

@@ -73,7 +73,7 @@ func TestEveryLinkLeadsToAPage(t *testing.T) {
 
 func TestAStrangerFindsWhatLosesRecords(t *testing.T) {
 	body := get(t, handler(aFeed(t)), "/").Body.String()
-	row := regexp.MustCompile(`(?s)If the leader fails, the record is lost\..*?<tbody>(.*?)</tbody>`).FindStringSubmatch(body)
+	row := regexp.MustCompile(`(?s)records can be lost if the leader fails\..*?<tbody>(.*?)</tbody>`).FindStringSubmatch(body)
 	require.NotNil(t, row)
 	for _, want := range []string{"payments-api", "#payments-oncall", "2 clients", "kgo.RequiredAcks(kgo.AllISRAcks())"} {
 		assert.Contains(t, row[1], want)
@@ -151,13 +151,13 @@ func TestTheFirstDayShowsGroupsAndWhatToDo(t *testing.T) {
 	assert.Equal(t, http.StatusOK, get(t, h, "/healthz").Code, "they were read once")
 	body = get(t, h, "/").Body.String()
 	assert.NotContains(t, body, "kcfg setup", "it was run")
-	assert.Contains(t, body, "come back by themselves")
+	assert.Contains(t, body, "running applications reappear")
 }
 
 func TestAnExceptionIsShownAtItsApplication(t *testing.T) {
 	body := get(t, handler(aFeed(t)), "/application?id=metrics").Body.String()
 	assert.Contains(t, body, "durable-writes is excused until 2100-01-01: a lost measurement does no harm")
-	assert.NotContains(t, body, "No rule is violated")
+	assert.NotContains(t, body, "No violations")
 }
 
 func TestAListThatIsCutLeadsOn(t *testing.T) {

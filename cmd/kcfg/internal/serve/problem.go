@@ -56,25 +56,25 @@ func explain(err error, what string) string {
 	op, isNet := errors.AsType[*net.OpError](err)
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return "The brokers refuse the login of kcfg. If its password was changed, put the new one into its file: kcfg reads it again."
+		return "Authentication to the brokers failed. If the password changed, update the credentials file; kcfg reloads it automatically."
 	case isA[*connect.CredentialsError](err):
-		return "kcfg gets no token or key to log in with."
+		return "kcfg cannot obtain a token or key to authenticate with. Check the credentials provider."
 	case isA[*tls.CertificateVerificationError](err) || isNet && op.Op == "remote error":
-		return "A certificate has expired or is not trusted. If it is that of kcfg or its CA, replace the file: kcfg reads it again."
+		return "A certificate has expired or is not trusted. Check the broker, client and CA certificates; kcfg reloads its files automatically."
 	case isA[*cfgerrors.NotSetUpError](err) || errors.Is(err, cfgerrors.ErrUnsupported):
-		return "The topics of kcfg are not set up, or its user may not see them: run kcfg setup."
+		return "The kcfg topics are not set up, or access to them is denied. Run kcfg setup or check the ACLs."
 	case isA[*cfgerrors.AuthorizationError](err) || isA[*kadm.AuthError](err):
-		return "The user of kcfg may not read " + what + ": kcfg acls --operator lists the rights."
+		return "kcfg is not authorized to read " + what + ". Run kcfg acls --operator USER to list the required ACLs."
 	case errors.Is(err, control.ErrNoBroker) && connect.Unreachable(err):
 		return "No broker can be reached. kcfg keeps trying."
 	case isNet && op.Addr != nil:
 		return "The broker at " + op.Addr.String() + " cannot be reached. kcfg keeps trying."
 	case errors.Is(err, io.EOF) || isA[*kgo.ErrFirstReadEOF](err):
-		return "A broker closes the connection: it is going down, or refuses the login of kcfg."
+		return "A broker closed the connection. If the broker is not shutting down, check the TLS and SASL settings."
 	case errors.Is(err, kerr.LeaderNotAvailable) || errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.CoordinatorNotAvailable):
-		return "A broker is down, and no other has taken over " + what + " yet."
+		return "A broker is down. kcfg cannot read " + what + " until another broker takes over."
 	case errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded):
-		return "The brokers are slow to answer, or a quota throttles kcfg."
+		return "Requests are timing out. Check the broker load and whether a quota throttles kcfg."
 	}
 	return "kcfg cannot read " + what + "."
 }

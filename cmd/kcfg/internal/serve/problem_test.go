@@ -20,10 +20,10 @@ func TestEveryPageSaysWhatIsWrongSinceWhenAndWhoSuspended(t *testing.T) {
 	f.problem, team.overrides.Suspension = func(string) {}, &admin.Suspension{By: "night-shift", At: began, Reason: "is it us"}
 	team.update(admin.Reports{}, admin.Overrides{}, io.EOF, f.rules, began.Add(time.Minute))
 	for err, words := range map[error]string{
-		kerr.SaslAuthenticationFailed:                  "refuse the login",
+		kerr.SaslAuthenticationFailed:                  "Authentication to the brokers failed",
 		kerr.LeaderNotAvailable:                        "A broker is down",
-		new(cfgerrors.NotSetUpError):                   "run kcfg setup",
-		&connect.CredentialsError{}:                    "no token",
+		new(cfgerrors.NotSetUpError):                   "Run kcfg setup",
+		&connect.CredentialsError{}:                    "cannot obtain a token",
 		&tls.CertificateVerificationError{Err: io.EOF}: "A certificate",
 	} {
 		team.update(admin.Reports{}, admin.Overrides{}, err, f.rules, time.Now())

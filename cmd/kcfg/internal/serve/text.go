@@ -87,7 +87,7 @@ func ago(d time.Duration) string {
 	case d < 48*time.Hour:
 		return fmt.Sprintf("%d h ago", int(d.Hours()))
 	case d > 100*365*24*time.Hour:
-		return "not known"
+		return "unknown"
 	}
 	return fmt.Sprintf("%d days ago", int(d.Hours()/24))
 }

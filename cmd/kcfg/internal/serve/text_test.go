@@ -22,7 +22,7 @@ func TestNumbersAreWrittenForPeople(t *testing.T) {
 	assert.Equal(t, []string{"0", "999", "1,000", "1,234,567"}, []string{number(0), number(999), number(1000), number(int64(1234567))})
 	assert.Equal(t, []string{"1 client", "0 clients"}, []string{many(1, "client"), many(0, "client")})
 	for d, want := range map[time.Duration]string{
-		-time.Hour: "in the future", time.Second: "just now", 5 * time.Minute: "5 min ago", 47 * time.Hour: "47 h ago", 72 * time.Hour: "3 days ago", time.Since(time.Time{}): "not known",
+		-time.Hour: "in the future", time.Second: "just now", 5 * time.Minute: "5 min ago", 47 * time.Hour: "47 h ago", 72 * time.Hour: "3 days ago", time.Since(time.Time{}): "unknown",
 	} {
 		assert.Equal(t, want, ago(d))
 	}

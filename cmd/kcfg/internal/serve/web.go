@@ -30,18 +30,18 @@ type route struct {
 
 var routes = []route{
 	{"/", "Overview", "overview", overview, ""},
-	{"/applications", "Applications", "applications", applications, `orders, or a condition: acks == "1" and producer`},
+	{"/applications", "Applications", "applications", applications, `Name or condition, such as acks == "1"`},
 	{"/application", "", "application", oneApplication, ""},
 	{"/clients", "", "", clients, ""},
 	{"/changes", "Changes", "changes", changes, ""},
 	{"/overrides", "Overrides", "overrides", list(func(f *model) []overrideView { return f.Overrides }), ""},
-	{"/history", "History", "history", history, "a user, client ID, key, operator or reason"},
+	{"/history", "History", "history", history, "User, client ID, key, operator or reason"},
 	{"/held-up", "", "held-up", list(func(f *model) []*fleet.Application { return f.HeldUp }), ""},
 	{"/owners", "", "owners", list(func(f *model) []ownerView { return f.Owners }), ""},
-	{"/keys", "Keys", "keys", keys, `keys of some clients: software == "kgo"`},
-	{"/key", "", "key", oneKey, `keys of some clients: software == "kgo"`},
+	{"/keys", "Keys", "keys", keys, `Filter clients, such as software == "kgo"`},
+	{"/key", "", "key", oneKey, `Filter clients, such as software == "kgo"`},
 	{"/rules", "Rules", "rules", func(f *model, _ *http.Request) (any, error) { return f.Rules, nil }, ""},
-	{"/groups", "Groups", "groups", groups, "a group, client id or host"},
+	{"/groups", "Groups", "groups", groups, "Group, client ID or host"},
 	{"/topics", "Topics", "topics", list(func(f *model) []weakTopic { return f.Topics.Weak }), ""},
 }
 
@@ -125,7 +125,7 @@ func handler(f *feed) http.Handler {
 		}
 	}
 	mux.Handle("GET /", route{view: func(*model, *http.Request) (any, error) {
-		return nil, notFoundError("there is no page at this address")
+		return nil, notFoundError("this page does not exist")
 	}}.html(f, templates))
 	for _, name := range []string{"/page/page.css", "/page/page.js"} {
 		mux.Handle("GET "+name, http.FileServerFS(files))

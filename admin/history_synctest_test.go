@@ -103,7 +103,7 @@ func TestEveryChangeCanBeUndoneAsLongAsNoNewerOneStands(t *testing.T) {
 		_, err = c.admin.Undo(t.Context(), admin.Change{}, h[len(ids)].ID)
 		require.ErrorContains(t, err, "cannot be undone")
 		_, err = c.admin.Undo(t.Context(), admin.Change{}, 4711)
-		require.ErrorContains(t, err, "no change 4711")
+		require.ErrorContains(t, err, "change 4711 not found")
 
 		undo(9, "acks=1 fetch.min.bytes=5 ")                                                                   // 10: nothing, since it has ended
 		alter(admin.Alteration{Set: map[string]string{"fetch.max.wait.ms": "7"}})                              // 11

@@ -88,7 +88,7 @@ func TestTheRPCsTakeOnlyStandingValues(t *testing.T) {
 	trial := set(alice, dynconfig.Acks, "1")
 	trial.Percent = 10
 	for what, f := range map[string]func() error{
-		"a trial":       func() error { _, err := a.AlterOverrides(t.Context(), admin.Change{}, trial); return err },
+		"has no trials": func() error { _, err := a.AlterOverrides(t.Context(), admin.Change{}, trial); return err },
 		"no history":    func() error { _, err := a.History(t.Context()); return err },
 		"or history":    func() error { _, err := a.Undo(t.Context(), admin.Change{}, 1); return err },
 		"no trials":     func() error { _, err := a.Confirm(t.Context(), admin.Change{}, alice); return err },

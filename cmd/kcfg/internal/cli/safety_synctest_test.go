@@ -75,7 +75,7 @@ func TestSetupNamesTheTransactionSettingsOnOneBroker(t *testing.T) {
 		r := w.run("setup")
 		assert.NotZero(t, r.code)
 		assert.Regexp(t, "still waiting.*transaction.state.log.replication.factor=1", r.err)
-		assert.Regexp(t, "Setup.*transaction.state.log.replication.factor=1", r.err)
+		assert.Regexp(t, "kcfg: context deadline exceeded.*transaction.state.log.replication.factor=1", r.err)
 	})
 }
 

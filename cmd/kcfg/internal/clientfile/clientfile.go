@@ -4,6 +4,8 @@
 //	lines.go       streams a log through the next three stages
 //	unwrap.go      removes prefixes, quoting and, with json.go, JSON
 //	log.go         recognizes the blocks that clients log at startup
+//	suffix.go      removes the text that follows each value
+//	envelope.go    summarizes the text around a heading
 //	clients.go     tells restarts from different clients, and validates values
 //	format.go      other formats, which are refused
 //	properties.go  keys and values of one client
@@ -112,9 +114,13 @@ func parseProperties(text, encoding string, o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	hidden := hiddenSetting(all, o.Prefix)
 	all, err = clientProperties(all, o)
 	if err != nil {
 		return nil, err
+	}
+	if hidden != nil {
+		return nil, hidden
 	}
 	if f.Marked {
 		all = slices.DeleteFunc(all, func(p textfile.Property) bool { return p.Line == 1 })

@@ -2,6 +2,7 @@ package clientfile
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
@@ -68,6 +69,14 @@ func (s *clientSet) keep(b *block) {
 	s.count++
 	s.key = b.appendIdentity(s.key[:0])
 	old := s.kept[string(s.key)]
+	if old != nil && b.envelope.predates(&old.envelope) {
+		// The log is not in order, or the clock was set back. Either block may be the current one.
+		if b.sameEntries(old.block) && b.version == old.version {
+			return
+		}
+		s.key = b.appendSettings(s.key)
+		old = s.kept[string(s.key)]
+	}
 	if old == nil && len(s.kept) >= mergeAfter {
 		// An application that creates a client per request numbers its clients.
 		s.key = slices.DeleteFunc(append(s.key[:0], b.value("client.id")...), isDigit)
@@ -83,13 +92,16 @@ func (s *clientSet) keep(b *block) {
 		return
 	}
 	b.version = cmp.Or(b.version, old.version)
-	same := slices.EqualFunc(old.entries, b.entries, func(x, y entry) bool { return x.key == y.key && x.value == y.value })
-	if !same || old.version != "" && old.version != b.version {
+	if !b.sameEntries(old.block) || old.version != "" && old.version != b.version {
 		old.replaced = old.line
 	}
 	s.size += b.size - old.size
 	old.block = b
 	old.order = s.count
+}
+
+func (b *block) sameEntries(other *block) bool {
+	return slices.EqualFunc(b.entries, other.entries, func(x, y entry) bool { return x.key == y.key && x.value == y.value })
 }
 
 func appendFields(key []byte, fields ...string) []byte {
@@ -102,13 +114,14 @@ func appendFields(key []byte, fields ...string) []byte {
 
 // appendIdentity appends a key that two blocks share only if the later may replace the earlier.
 func (b *block) appendIdentity(key []byte) []byte {
-	process, _, _ := strings.Cut(b.heading, "INFO ") // the thread may change in a restart
+	process, _, _ := strings.Cut(b.heading, "INFO ") // identical blocks from different threads count once
 	id := b.value("client.id")
 	key = append(key, byte(b.kind))
 	key = appendFields(key, b.source, b.prefix, process, b.handle, id)
 	if isGeneratedID(id) || b.concurrent || !b.complete || b.library == librdkafka && handleKind(b.handle) == 0 {
 		return b.appendSettings(key)
 	}
+	key = binary.BigEndian.AppendUint32(key, b.envelope.checksum)
 	for _, e := range b.entries {
 		switch e.key {
 		case "bootstrap.servers", "group.id", "transactional.id", "key.serializer", "value.serializer", "key.deserializer", "value.deserializer":
@@ -145,7 +158,9 @@ func (s *clientSet) file() (*File, error) {
 			return nil, err
 		}
 		f.Clients = append(f.Clients, c)
-		if !b.complete {
+		if !b.complete && b.library == librdkafka {
+			f.note(b.line, "this block may be cut off: no topic settings such as acks follow it, so they are not checked")
+		} else if !b.complete {
 			f.note(b.line, "this block is cut off: the missing keys are not checked")
 		}
 		if b.replaced > 0 {

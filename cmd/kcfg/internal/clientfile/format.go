@@ -87,6 +87,40 @@ func clientProperties(all []textfile.Property, o Options) ([]textfile.Property, 
 	return nil, fmt.Errorf("it has no Kafka key, so it was read as a log, but %w", errNoBlock)
 }
 
+// innerAssignment matches a further setting inside a value.
+var innerAssignment = regexp.MustCompile(`(?:^|[\s\pZ,;:{(]|\\n)["']?([a-z][a-z.]*)(?:\s*=|["']:|: )`)
+
+// hiddenSetting refuses a line that appears to set a Kafka key, but that a client reads differently.
+func hiddenSetting(all []textfile.Property, prefix string) error {
+	isKafkaKey := func(key string) bool {
+		key, ok := strings.CutPrefix(key, prefix)
+		return ok && pushconfig.KindsOf(kafkaName(key)) != 0
+	}
+	dropStray := func(r rune) rune {
+		if r < ' ' || r > '~' || r == '"' || r == '\'' {
+			return -1
+		}
+		return r
+	}
+	for _, p := range all {
+		if key := strings.Map(dropStray, p.Key); key != p.Key && isKafkaKey(key) {
+			return fmt.Errorf("line %d: the key %s contains a quote or a character such as a non-breaking space; remove that character", p.Line, key)
+		}
+		// JAAS options, passwords and the settings of plugins may contain anything.
+		ofPlugin := strings.Contains(p.Key, ".") && !isKafkaKey(p.Key)
+		isComment := strings.HasPrefix(p.Key, ";") || strings.HasPrefix(p.Key, "//")
+		if ofPlugin || isComment || strings.Contains(p.Key, "sasl.") || strings.Contains(p.Key, "password") {
+			continue
+		}
+		for _, m := range innerAssignment.FindAllStringSubmatch(p.Value, -1) {
+			if isKafkaKey(m[1]) {
+				return fmt.Errorf("line %d: a Kafka setting is inside the value of another key; put each setting on its own line, or %s", p.Line, useTheLog)
+			}
+		}
+	}
+	return nil
+}
+
 // prefixed is a key of Kafka in the file of a framework.
 var prefixed = regexp.MustCompile(`^((?:.*\.)?(?:kafka|producer|consumer|admin)\.(?:properties\.|override\.)?)(.+)$`)
 

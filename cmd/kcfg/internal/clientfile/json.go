@@ -16,18 +16,22 @@ const (
 // the top level or in an array, and may span lines. Unlike encoding/json, the scanner recovers from
 // truncated records and from plain lines between records, and allocates nothing for other fields.
 type jsonScanner struct {
-	emit    func(source, message string, more bool)
-	stack   []jsonFrame
-	field   string // the most recent field name
-	source  []byte
-	message string
-	more    bool // Docker continues the message in the next record
+	emit     func(source, message string, more bool)
+	stack    []jsonFrame
+	field    string // the most recent field name
+	source   []byte
+	others   []byte // the values of the record, except its message
+	message  string
+	pairName string // the field name in the most recent pair
+	more     bool   // Docker continues the message in the next record
 }
 
 // jsonFrame is an open object or array.
 type jsonFrame struct {
 	array        bool
 	namesSource  bool // as "host" does in {"host": {"name": "a"}}
+	isPair       bool // one field of a record, as in {"field": "host", "value": "a"}
+	othersLength int  // when the frame was opened
 	sourceLength int  // when the frame was opened
 }
 
@@ -59,10 +63,16 @@ func (s *jsonScanner) scan(source, line string) bool {
 		case c == '[' && s.field == "MESSAGE":
 			i += s.byteArray(line[i:])
 		case (c == '{' || c == '[') && len(s.stack) < maxJSONDepth:
-			s.stack = append(s.stack, jsonFrame{c == '[', isSourceField(s.field), len(s.source)})
+			s.stack = append(s.stack, jsonFrame{array: c == '[', namesSource: isSourceField(s.field), othersLength: len(s.others), sourceLength: len(s.source)})
 		case (c == '}' || c == ']') && len(s.stack) > 0:
 			s.closeFrame()
 		case c == ' ' || c == ',' || c == ':':
+		case isDigit(c) && len(s.stack) > 0:
+			start := i
+			for i+1 < len(line) && (isDigit(line[i+1]) || line[i+1] == '.') {
+				i++
+			}
+			s.addOther(line[start : i+1])
 		case len(s.stack) == 0 || strings.IndexByte("0123456789\t+-.Etruefalsn", c) < 0:
 			s.flush()
 			return consumed > 0 && markerIndex(line[consumed:]) < 0
@@ -87,21 +97,49 @@ func (s *jsonScanner) byteArray(text string) int {
 	return len(array)
 }
 
+// addOther records a value for the envelope, unless it identifies only the record.
+func (s *jsonScanner) addOther(raw string) {
+	switch s.field {
+	case "__CURSOR", "@ptr", "_id", "insertId", "eventId":
+		return
+	}
+	if len(s.others)+len(raw) < maxEnvelope {
+		s.others = append(s.others, raw...)
+		s.others = append(s.others, ',', ' ')
+	}
+}
+
 func (s *jsonScanner) value(raw string) {
+	frame := &s.stack[len(s.stack)-1]
+	if s.field == "field" && len(s.others) == frame.othersLength {
+		s.pairName = raw
+		return
+	}
+	if s.field == "value" && s.pairName != "" {
+		frame.isPair = true
+		s.field = s.pairName
+	}
+	s.pairName = ""
+	// Most values have neither a space nor a bracket, and then cannot contain a marker.
+	isMessage := s.field == "log" && s.message == "" ||
+		(strings.Contains(raw, " ") || strings.Contains(raw, "[")) && markerIndex(raw) >= 0
+	if !isMessage {
+		s.addOther(raw)
+	}
 	switch {
 	case s.inArray():
-		if markerIndex(raw) >= 0 {
+		if isMessage {
 			s.emit(string(s.source), unescape(raw), false)
 		}
 	case s.field == "log" && s.message == "":
 		s.message = unescape(raw)
 		s.more = len(s.message) == dockerPart && !strings.HasSuffix(s.message, "\n")
-	case isSourceField(s.field) || s.field == "name" && (s.stack[len(s.stack)-1].namesSource || handleKind(raw) != 0):
+	case isSourceField(s.field) || s.field == "name" && (frame.namesSource || handleKind(raw) != 0):
 		if len(s.source)+len(raw) < maxPrefix {
 			s.source = append(s.source, raw...)
 			s.source = append(s.source, ' ')
 		}
-	case markerIndex(raw) < 0:
+	case !isMessage:
 	case s.message == "" || strings.EqualFold(s.field, "message") || s.field == "msg" || strings.Contains(raw, javaHeading):
 		// Shippers may keep several copies of a message. Only one counts.
 		s.message = unescape(raw)
@@ -123,9 +161,10 @@ func isSourceField(name string) bool {
 func (s *jsonScanner) closeFrame() {
 	frame := s.stack[len(s.stack)-1]
 	s.stack = s.stack[:len(s.stack)-1]
-	if len(s.stack) == 0 || s.inArray() {
+	if len(s.stack) == 0 || s.inArray() && !frame.isPair {
 		s.endRecord()
 		s.source = s.source[:frame.sourceLength]
+		s.others = s.others[:frame.othersLength]
 	}
 }
 
@@ -143,6 +182,7 @@ func (s *jsonScanner) flush() {
 	s.endRecord()
 	s.stack = s.stack[:0]
 	s.source = s.source[:0]
+	s.others = s.others[:0]
 }
 
 // cutString returns the still escaped content of the quoted string at the start of text.

@@ -15,6 +15,7 @@ const maxLine = 8 << 20
 func readLog(in io.Reader, o Options) (*File, error) {
 	r := newRecognizer(o)
 	u := newUnwrapper(r.read, maxWrappers)
+	r.wrappers = u
 	scanner := bufio.NewScanner(in)
 	scanner.Buffer(make([]byte, 64<<10), maxLine)
 	scanner.Split(new(lineSplitter).split)

@@ -15,6 +15,7 @@ const (
 	duplicateID       = "InstanceAlreadyExistsException: kafka." // two live clients share a client ID
 	librdkafkaHeading = "Client configuration:"
 	librdkafkaThread  = "[thrd:"
+	csvFieldEnd       = `",` // starts the line after a Java block in a CSV field
 
 	maxOpenBlocks = 100      // whose lines may be interleaved
 	maxBlockSize  = 64 << 10 // bytes of values
@@ -26,15 +27,19 @@ var kinds = map[string]pushconfig.Kind{"producer": pushconfig.Producer, "consume
 type block struct {
 	library, version string
 	kind             pushconfig.Kind // 0 for another Java class, or if librdkafka's logger omits it
-	line             int
+	line, lastLine   int
 	source           string // from the wrappers
 	heading          string // stable prefix of the first line
 	prefix           string // stable prefix of the entries, once started is set
 	handle           string // librdkafka's name for the client
 	started          bool
 	indented         bool
-	complete         bool // has one of the keys that Java logs last
+	complete         bool // has one of the keys that are logged last, or is known to have ended
+	hasTopicConf     bool // librdkafka may log topic settings after the client settings
+	topicLine        int  // of librdkafka's latest topic heading
 	concurrent       bool // known not to be a restart
+	envelope         envelope
+	suffix           suffix
 	entries          []entry
 	size             int
 }
@@ -63,6 +68,7 @@ type recognizer struct {
 	open      []*block          // oldest first
 	announced map[string]announcement
 	orphan    int // first line with an entry that belongs to no block
+	wrappers  *unwrapper
 	clients   clientSet
 	err       error
 }
@@ -86,6 +92,11 @@ func newRecognizer(o Options) *recognizer {
 func (r *recognizer) read(source, line string) {
 	if r.err != nil || len(line) < 2 || line[0] == '#' && !isDigit(line[1]) {
 		return
+	}
+	if strings.HasPrefix(line, csvFieldEnd) && len(r.open) > 0 {
+		if b := r.open[len(r.open)-1]; b.lastLine == r.line-1 {
+			b.envelope.add(line)
+		}
 	}
 	if prefix, rest, ok := strings.Cut(line, librdkafkaThread); ok {
 		_, message, _ := strings.Cut(rest, "]:")
@@ -129,10 +140,13 @@ func cutKey(text string) (before, key string) {
 func (r *recognizer) readHeadings(source, line string) {
 	before, rest, more := strings.Cut(line, javaHeading)
 	heading := stablePrefix(before)
+	around := r.wrappers.envelope()
+	around.add(before)
+	around.times = slices.Clip(around.times) // each block appends its own
 	for more && r.err == nil {
 		_, class := cutKey(before)
 		class = class[strings.LastIndexAny(class, ".-")+1:]
-		b := &block{library: java, kind: kinds[strings.ToLower(class)], source: source, heading: heading}
+		b := &block{library: java, kind: kinds[strings.ToLower(class)], source: source, heading: heading, envelope: around}
 		b.entries = make([]entry, 0, 4)
 		r.start(b)
 		before, rest, more = strings.Cut(rest, javaHeading)
@@ -142,15 +156,25 @@ func (r *recognizer) readHeadings(source, line string) {
 	}
 }
 
+func (r *recognizer) setSuffix(b *block, afterHeading string) {
+	b.envelope.add(strings.TrimSpace(afterHeading))
+	b.suffix = newSuffix(afterHeading, r.wrappers.columns())
+}
+
 func (r *recognizer) readFlattened(b *block, text string) {
 	before, rest, more := strings.Cut(text, " =")
+	if !more {
+		r.setSuffix(b, text)
+	}
 	_, key := cutKey(before)
 	for more && r.err == nil {
 		before, rest, more = strings.Cut(rest, " =")
 		value, next := cutKey(before)
 		if !more {
 			// The logger's pattern may continue after the last value.
-			value, _, _ = strings.Cut(strings.TrimSpace(before), " ")
+			var after string
+			value, after, _ = strings.Cut(strings.TrimSpace(before), " ")
+			b.envelope.add(after)
 		}
 		b.started = true
 		r.add(b, key, strings.TrimRight(value, " \t|,;"))
@@ -228,8 +252,8 @@ func handleKind(text string) pushconfig.Kind {
 }
 
 // readLibrdkafka relies only on the message, because each language formats the prefix differently.
-func (r *recognizer) readLibrdkafka(source, prefix, message string) {
-	prefix = stablePrefix(prefix)
+func (r *recognizer) readLibrdkafka(source, before, message string) {
+	prefix := stablePrefix(before)
 	if rest, ok := strings.CutPrefix(message, "librdkafka v"); ok {
 		if len(r.announced) > maxClients {
 			clear(r.announced)
@@ -238,14 +262,17 @@ func (r *recognizer) readLibrdkafka(source, prefix, message string) {
 		r.announced[strings.ReplaceAll(source+prefix, "INIT ", "CONF ")] = announcement{leadingVersion(rest), stablePrefix(handle[strings.IndexByte(handle, ')')+1:])}
 		return
 	}
-	if strings.HasPrefix(message, librdkafkaHeading) {
+	if after, ok := strings.CutPrefix(message, librdkafkaHeading); ok {
 		announced := r.announced[source+prefix]
 		delete(r.announced, source+prefix)
 		handle := source + prefix + announced.handle
-		r.start(&block{
+		b := &block{
 			library: librdkafka, version: announced.version, kind: handleKind(handle), handle: handle,
-			source: source, heading: prefix, complete: true,
-		})
+			source: source, heading: prefix, envelope: r.wrappers.envelope(),
+		}
+		b.envelope.add(before)
+		r.setSuffix(b, after)
+		r.start(b)
 		return
 	}
 	b := r.find(librdkafka, source, prefix)
@@ -254,7 +281,9 @@ func (r *recognizer) readLibrdkafka(source, prefix, message string) {
 	case isEntry && b != nil:
 		b.started = true
 		b.prefix = prefix
-		r.add(b, kafkaName(key), value)
+		key = kafkaName(key)
+		b.trackLibrdkafkaKey(key)
+		r.add(b, key, value)
 	case isEntry && r.keys[kafkaName(key)] != "":
 		r.orphan = cmp.Or(r.orphan, r.line)
 	case b != nil && strings.HasPrefix(message, "Topic ") && strings.Contains(message, " configuration") && !strings.Contains(message, "(default"):
@@ -262,8 +291,32 @@ func (r *recognizer) readLibrdkafka(source, prefix, message string) {
 		topic := *b
 		topic.entries = slices.Clone(b.entries)
 		topic.concurrent = true
+		topic.topicLine = r.line
+		b.complete = true
 		r.start(&topic)
+	case b != nil && strings.Contains(message, " configuration"):
+		b.topicLine = r.line
+	case b == nil && len(r.open) > 0:
+		// A message of another facility shows that the client has logged its whole configuration.
+		last := r.open[len(r.open)-1]
+		_, name, _ := strings.Cut(last.prefix, "CONF ")
+		if last.library == librdkafka && last.source == source && strings.HasSuffix(prefix, name) {
+			last.complete = true
+		}
 	}
+}
+
+// trackLibrdkafkaKey marks the block complete once the log reaches the topic settings, or shows
+// that there are none. librdkafka logs only the keys that are set, in a fixed order.
+func (b *block) trackLibrdkafkaKey(key string) {
+	switch key {
+	case "default_topic_conf":
+		b.hasTopicConf = true
+		b.complete = false
+	case "group.id", "enable.idempotence", "linger.ms", "compression.type", "dr_msg_cb": // follow default_topic_conf
+		b.complete = b.complete || !b.hasTopicConf
+	}
+	b.complete = b.complete || b.topicLine > 0 || key == "acks"
 }
 
 func (r *recognizer) start(b *block) {
@@ -276,7 +329,11 @@ func (r *recognizer) start(b *block) {
 }
 
 func (r *recognizer) add(b *block, key, value string) {
-	b.complete = b.complete || key >= "socket"
+	b.complete = b.complete || b.library == java && key >= "socket"
+	b.lastLine = r.line
+	if b.suffix != (suffix{}) {
+		value = b.suffix.trim(value, r.wrappers.columns() != "")
+	}
 	key = r.keys[key]
 	if i := strings.IndexByte(value, '\t'); i >= 0 {
 		value = value[:i] // further columns follow
@@ -290,7 +347,7 @@ func (r *recognizer) add(b *block, key, value string) {
 		b.size += len(value)
 		b.entries = append(b.entries, entry{key, strings.Clone(value), r.line})
 	case b.entries[i].value == value:
-	case b.library == librdkafka:
+	case b.entries[i].line <= b.topicLine: // a topic setting overrides the client setting
 		b.size += len(value) - len(b.entries[i].value)
 		b.entries[i] = entry{key, strings.Clone(value), r.line}
 	case b.kind != 0:

@@ -24,6 +24,7 @@ func TestOnlyARestartReplacesABlock(t *testing.T) {
 	for name, log := range map[string]string{
 		"prefixes":      perLine("a-1 app TEXT")(bad) + "\n" + perLine("a-2 app TEXT")(good),
 		"JSON sources":  pod("a")(bad) + "\n" + pod("b")(good),
+		"CSV fields":    `"` + strings.TrimSpace(bad) + "\n\",h1\n\"" + strings.TrimSpace(good) + "\n\",h2",
 		"generated IDs": strings.ReplaceAll(bad+good, "orders", "producer-1"),
 		"clusters":      bad + logged("Producer", "orders", "acks = -1\n\tbootstrap.servers = [b:1]"),
 		"one JVM":       bad + good + "javax.management.InstanceAlreadyExistsException: kafka.producer:type=app-info,id=orders",
@@ -34,6 +35,42 @@ func TestOnlyARestartReplacesABlock(t *testing.T) {
 		assert.Regexp(t, "^durable-writes", got, name)
 		assert.NotContains(t, got, "replaces", name)
 	}
+}
+
+func TestAnyTextAroundAMessageTellsProcessesApart(t *testing.T) {
+	o := Options{Rules: builtIn(t)}
+	native := perLine("CONF [a#producer-1] [thrd:app]: TEXT")("Client configuration:\n client.id = a\n acks = ACKS")
+	for _, block := range []string{logged("Producer", "a", "acks = ACKS"), native} {
+		for _, format := range []string{
+			`{"t":"WHEN","Unknown":"POD","m":JSON}`,
+			`[{"field":"@message","value":JSON},{"field":"x","value":"POD"},{"field":"t","value":"WHEN"}]`,
+			`msg=JSON pod=POD t=WHEN`, `"WHEN",JSON,"POD"`, `WHEN,TEXT,POD`, `WHEN stdout F TEXT pod=POD`,
+		} {
+			run := func(pod, when, acks string) string {
+				return strings.NewReplacer("POD", pod, "WHEN", when, "ACKS", acks).Replace(perLine(format)(block)) + "\n"
+			}
+			for early, late := range map[string]string{"2026-01-01T10:00:00Z": "2026-01-02T09:00:00Z", "1700000000": "1700000001"} {
+				assert.Regexp(t, "^line .* replaces", outcome(run("p1", early, "1")+run("p1", late, "-1"), o), format)
+				assert.Equal(t, "durable-writes", outcome(run("p1", early, "1")+run("p2", late, "-1"), o), format)
+				assert.Equal(t, "durable-writes", outcome(run("p1", late, "1")+run("p1", early, "-1"), o), format)
+			}
+		}
+	}
+}
+
+func TestALibrdkafkaBlockThatEndsBeforeItsTopicSettingsGetsANote(t *testing.T) {
+	o := Options{Rules: builtIn(t)}
+	conf := perLine("CONF [a#producer-1] [thrd:app]: TEXT\n")
+	start := conf("Client configuration:\n client.id = a")
+	cut := start + conf("default_topic_conf = 0x1\n dr_msg_cb = 0x2")
+	heading := cut + conf("Default topic configuration:")
+	for _, log := range []string{start, cut, heading} {
+		assert.Contains(t, outcome(log, o), "may be cut off", log)
+	}
+	for _, log := range []string{start + conf("dr_msg_cb = 0x2"), heading + conf("partitioner = random"), cut + "DESTROY [a#producer-1] [thrd:app]: Terminating"} {
+		assert.Empty(t, outcome(log, o), log)
+	}
+	assert.Contains(t, outcome(heading+conf("acks = 1\nacks = -1"), o), "a different acks")
 }
 
 func TestInputThatIsNotUnderstoodIsAnError(t *testing.T) {
@@ -49,6 +86,9 @@ func TestInputThatIsNotUnderstoodIsAnError(t *testing.T) {
 		"line 2: acks: must be":    logged("Producer", "a", "acks = hunter2"),
 		"line 6: no configuration": good + "INFO ProducerConfig values: <acks>0</acks>",
 		"a different acks":         good + "\tacks = 0",
+		"line 1: a Kafka setting":  "bootstrap.servers=hunter2:1, acks=0",
+		"line 2: a Kafka setting":  "client.id=a\nINFO:app:config acks=0",
+		"non-breaking space":       "client.id=a\n\u00a0acks=0",
 		"unexpected EOF":           gzipped(good)[:len(gzipped(good))-4],
 		"line 6 is longer":         good + strings.Repeat(" ", maxLine-12) + good,
 		"different clients":        many.String(),

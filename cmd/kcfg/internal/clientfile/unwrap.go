@@ -20,6 +20,8 @@ type unwrapper struct {
 	json        jsonScanner
 	partial     map[string][]byte // by source: lines that a container runtime has split
 	partialSize int
+
+	before, after string // surround the content while the next layer reads it
 }
 
 func newUnwrapper(emit func(source, line string), layers int) *unwrapper {
@@ -45,6 +47,10 @@ func markerIndex(line string) int {
 var lineEscapes = [][2]string{{`\r`, ""}, {`\n`, "\n"}, {`\t`, "\t"}, {"#015", ""}, {"#012", "\n"}, {"#011", "\t"}, {"\u2028", "\n"}}
 
 func (u *unwrapper) line(source, line string) {
+	if strings.HasPrefix(line, csvFieldEnd) {
+		u.emit(source, line)
+		return
+	}
 	if line == "" || len(line) < len("acks =") && !u.json.continues(line) {
 		return
 	}
@@ -66,14 +72,20 @@ func (u *unwrapper) line(source, line string) {
 	}
 	if i := strings.Index(line[:marker], `{"`); i > 0 {
 		// JSON that ends before the marker is only part of the prefix.
+		u.before = line[:i]
 		wrapped := u.json.scan(source+stablePrefix(line[:i]), line[i:])
 		u.json.flush()
+		u.before = ""
 		if wrapped {
 			return
 		}
 	}
 	if i, content := quoted(line, marker); i >= 0 {
+		u.before = line[:i]
+		u.after = line[i+len(content)+2:]
 		u.message(source+stablePrefix(line[:i]), unescape(content))
+		u.before = ""
+		u.after = ""
 		return
 	}
 	if strings.IndexByte(line, '\\') >= 0 || strings.Contains(line, "#01") || strings.Contains(line, "\u2028") {
@@ -107,7 +119,9 @@ func (u *unwrapper) cri(source, line string) bool {
 	case " stdout F", " stdout P", " stderr F", " stderr P":
 		content, spaced := strings.CutPrefix(line[i+tagLength:], " ")
 		if spaced || content == "" {
+			u.before = line[:i]
 			u.join(source+stablePrefix(line[:i+tagLength-1]), content, tag[tagLength-1] == 'P')
+			u.before = ""
 			return true
 		}
 	}
@@ -171,7 +185,10 @@ func stripColors(line string) string {
 // each followed by a space. It drops times and counters, but keeps IP addresses and syslog's PIDs.
 func stablePrefix(prefix string) string {
 	prefix = prefix[:min(len(prefix), maxPrefix)]
-	words := make([]byte, 0, 128)
+	return string(appendStableWords(make([]byte, 0, 128), prefix))
+}
+
+func appendStableWords(words []byte, prefix string) []byte {
 	for i := 0; i < len(prefix); i++ {
 		start := i
 		letters := 0
@@ -190,7 +207,7 @@ func stablePrefix(prefix string) string {
 			words = append(words, ' ')
 		}
 	}
-	return string(words)
+	return words
 }
 
 func isKeyByte(c byte) bool {

@@ -103,6 +103,10 @@ func wrappers() map[string]wrapper {
 		"CloudWatch":     perLine("{\n \"events\": [\n  {\n   \"logStreamName\": \"a\",\n   \"message\": JSON\n  }\n ]\n}"),
 		"Loki":           perLine(`{"result":[{"stream":{"pod":"a"},"values":[["TIME",JSON]]}]}`),
 		"logfmt":         perLine(`time="TIME" msg=JSON level=info`),
+		"Azure":          perLine(`{"PodName":"a","LogMessage":JSON}`),
+		"Insights":       perLine(`[{"field":"@message","value":JSON},{"field":"@logStream","value":"a"}]`),
+		"logfmt pod":     perLine(`msg=JSON pod=a`),
+		"quoted CSV":     perLine(`"TIME",JSON,"h1"`),
 		"double spaced":  perLine("TEXT\n"),
 	}
 	nested := make(map[string]wrapper)
@@ -115,6 +119,11 @@ func wrappers() map[string]wrapper {
 		for name, outer := range all {
 			nested[strings.TrimSpace(name+" "+innerName)] = func(message string) string { return outer(inner(message)) }
 		}
+	}
+	for _, suffix := range []string{
+		"   [kafka] env=prod", "  component=kafka", ` {"SourceContext": "K"}`, " [] []", " (kafka.py:12)", " at=TIME", ",h1,hunter2", ",TIME,hunter2",
+	} {
+		nested["suffix"+suffix] = perLine("TEXT" + suffix)
 	}
 	return nested
 }

@@ -1,0 +1,71 @@
+package clientfile
+
+import (
+	"hash/crc32"
+	"strings"
+)
+
+const (
+	maxEnvelope = 256 << 10 // bytes of the other fields of a JSON record
+	maxTimes    = 8
+)
+
+// envelope summarizes all text around a heading, so that no list of field names is needed to tell
+// two processes apart.
+type envelope struct {
+	checksum uint32   // of everything except times and counters
+	times    []string // each sorts chronologically among times of the same format
+}
+
+func (e *envelope) add(text string) {
+	if text == "" {
+		return
+	}
+	e.checksum = crc32.Update(e.checksum, crc32.IEEETable, appendStableWords(make([]byte, 0, len(text)+1), text))
+	for i := 0; i < len(text) && len(e.times) < maxTimes; i++ {
+		if !isDigit(text[i]) {
+			continue
+		}
+		end := i
+		for end < len(text) && (isDigit(text[end]) || text[end] == ':' || text[end] == '.') {
+			end++
+		}
+		number := text[i:end]
+		whole, _, _ := strings.Cut(number, ".")
+		switch {
+		case strings.Count(whole, ":") >= 2:
+			e.times = append(e.times, sortableTime(text[:max(i-1, 0)], number))
+		case len(whole) >= len("1700000000"): // Unix time
+			e.times = append(e.times, sortableTime("", number))
+		}
+		i = end
+	}
+}
+
+// sortableTime joins a time with the date or day of the month that ends the text before it.
+func sortableTime(before, clock string) string {
+	const padding = "0000-00-00"
+	before = before[max(len(before)-len(padding), 0):]
+	date := before[len(strings.TrimRight(before, "0123456789-/")):]
+	return padding[len(date):] + date + " " + clock[:min(len(clock), 32)]
+}
+
+// predates reports whether any time is earlier than the corresponding time of the other envelope.
+func (e *envelope) predates(other *envelope) bool {
+	for i := range min(len(e.times), len(other.times)) {
+		if e.times[i] < other.times[i] {
+			return true
+		}
+	}
+	return false
+}
+
+// envelope returns the envelope of the line that is being emitted.
+func (u *unwrapper) envelope() (e envelope) {
+	for layer := u; layer != nil; layer = layer.inner {
+		e.add(layer.before)
+		e.add(string(layer.json.others))
+		e.add(layer.after)
+	}
+	return e
+}

@@ -68,6 +68,7 @@ func (s *clientSet) add(b *block) error {
 func (s *clientSet) keep(b *block) {
 	s.count++
 	s.key = b.appendIdentity(s.key[:0])
+	b.envelope.text = nil
 	old := s.kept[string(s.key)]
 	if old != nil && b.envelope.predates(&old.envelope) {
 		// The log is not in order, or the clock was set back. Either block may be the current one.
@@ -121,6 +122,7 @@ func (b *block) appendIdentity(key []byte) []byte {
 	if isGeneratedID(id) || b.concurrent || !b.complete || b.library == librdkafka && handleKind(b.handle) == 0 {
 		return b.appendSettings(key)
 	}
+	b.envelope.summarize()
 	key = binary.BigEndian.AppendUint32(key, b.envelope.checksum)
 	for _, e := range b.entries {
 		switch e.key {

@@ -6,13 +6,14 @@ import (
 )
 
 const (
-	maxEnvelope = 256 << 10 // bytes of the other fields of a JSON record
+	maxEnvelope = 32 << 10 // bytes
 	maxTimes    = 8
 )
 
 // envelope summarizes all text around a heading, so that no list of field names is needed to tell
 // two processes apart.
 type envelope struct {
+	text     []byte   // until summarize is called
 	checksum uint32   // of everything except times and counters
 	times    []string // each sorts chronologically among times of the same format
 }
@@ -21,7 +22,16 @@ func (e *envelope) add(text string) {
 	if text == "" {
 		return
 	}
-	e.checksum = crc32.Update(e.checksum, crc32.IEEETable, appendStableWords(make([]byte, 0, len(text)+1), text))
+	if room := maxEnvelope - len(e.text); room > 0 {
+		e.text = append(e.text, text[:min(len(text), room)]...)
+		e.text = append(e.text, ',', ' ')
+	}
+}
+
+// summarize sets the checksum and the times. Only blocks that may be restarts need them.
+func (e *envelope) summarize() {
+	text := string(e.text)
+	e.checksum = crc32.ChecksumIEEE(appendStableWords(make([]byte, 0, len(text)), text))
 	for i := 0; i < len(text) && len(e.times) < maxTimes; i++ {
 		if !isDigit(text[i]) {
 			continue

@@ -120,9 +120,7 @@ func (s *jsonScanner) value(raw string) {
 		s.field = s.pairName
 	}
 	s.pairName = ""
-	// Most values have neither a space nor a bracket, and then cannot contain a marker.
-	isMessage := s.field == "log" && s.message == "" ||
-		(strings.Contains(raw, " ") || strings.Contains(raw, "[")) && markerIndex(raw) >= 0
+	isMessage := s.field == "log" && s.message == "" || markerIndex(raw) >= 0
 	if !isMessage {
 		s.addOther(raw)
 	}

@@ -142,7 +142,7 @@ func (r *recognizer) readHeadings(source, line string) {
 	heading := stablePrefix(before)
 	around := r.wrappers.envelope()
 	around.add(before)
-	around.times = slices.Clip(around.times) // each block appends its own
+	around.text = slices.Clip(around.text) // each block appends its own
 	for more && r.err == nil {
 		_, class := cutKey(before)
 		class = class[strings.LastIndexAny(class, ".-")+1:]

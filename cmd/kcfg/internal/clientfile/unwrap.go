@@ -35,6 +35,9 @@ func newUnwrapper(emit func(source, line string), layers int) *unwrapper {
 
 // markerIndex returns the position of text that the recognizer looks for, or -1.
 func markerIndex(line string) int {
+	if strings.IndexByte(line, ' ') < 0 {
+		return strings.Index(line, librdkafkaThread) // the only marker without a space
+	}
 	for _, marker := range []string{javaHeading, librdkafkaThread, " =", ` \`, javaVersion, duplicateID} {
 		if i := strings.Index(line, marker); i >= 0 {
 			return i

@@ -42,7 +42,7 @@ func TestNewRefusesLongNamesIfToldTo(t *testing.T) {
 	}
 	_, err := client.New(kopts, client.EnforceIdentifierLimits())
 	for _, option := range []string{"ClientID", "Rack", "ConsumerGroup", "InstanceID", "TransactionalID"} {
-		require.ErrorContains(t, err, "kcfg: kgo."+option+": ")
+		require.ErrorContains(t, err, "kgo."+option+": ")
 	}
 	var log strings.Builder
 	cl, err := client.New(kopts, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelWarn, nil)))

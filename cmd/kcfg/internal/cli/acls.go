@@ -24,12 +24,12 @@ func (a *app) aclsVerb() *cobra.Command {
 		brokers, apply, force bool
 	)
 	cmd := &cobra.Command{
-		Use: "acls", Short: "List the rights that applications and operators need, or give them", Args: cobra.NoArgs,
-		Long: `Acls prints the commands that give applications and operators the rights that they need,
-and no other. With --apply it gives them.
+		Use: "acls", Short: "Print or create the ACLs that applications and operators need", Args: cobra.NoArgs,
+		Long: `Print the kafka-acls.sh commands that grant applications and operators the minimum permissions for
+kcfg. With --apply, create the ACLs instead.
 
-On brokers with allow.everyone.if.no.acl.found the first ACL of a resource shuts out all
-others. --apply makes such an ACL only with --force first-acl.`,
+On brokers with allow.everyone.if.no.acl.found=true, the first ACL on a resource denies access to
+all other users. --apply creates such an ACL only with --force first-acl.`,
 		Example: `  kcfg acls --application User:orders --operator User:ops
   kcfg acls --operator "User:CN=ops,O=Example" --topic orders --brokers --output yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -46,16 +46,16 @@ others. --apply makes such an ACL only with --force first-acl.`,
 			case err != nil:
 				return err
 			case len(plan.Applications)+len(plan.Operators) == 0:
-				return errors.New("for whom? Name an --application or an --operator")
+				return errors.New("no principal given; add --application or --operator")
 			case len(plan.Operators) == 0 && len(plan.Resources) > 0:
-				return errors.New("--topic, --group and --brokers are for an --operator")
+				return errors.New("--topic, --group and --brokers require --operator")
 			}
 			plan.TopicsPrefix = a.prefix
 			acls := admin.RequiredACLs(plan)
 			if !apply {
 				return a.print.Print(aclViews(acls), func(t *output.Table) {
 					aclsTable(t, acls, false)
-					t.Line("# Not for brokers with allow.everyone.if.no.acl.found=true, where a first ACL shuts others out: --apply checks that.")
+					t.Line("# With allow.everyone.if.no.acl.found=true, a resource's first ACL denies access to other users. Use --apply, which checks for this.")
 				})
 			}
 			return a.connected(cmd.Context(), func(ctx context.Context, s session) error {
@@ -69,10 +69,10 @@ others. --apply makes such an ACL only with --force first-acl.`,
 	}
 	fs := cmd.Flags()
 	principals(fs, &plan.Applications, &plan.Operators)
-	fs.StringArrayVar(&topics, "topic", nil, "operators configure this `topic` too; may be repeated")
-	fs.StringArrayVar(&groups, "group", nil, "operators configure this `group` too; may be repeated")
-	fs.BoolVar(&brokers, "brokers", false, "operators configure brokers too")
-	fs.BoolVar(&apply, "apply", false, "give the rights in the cluster that --bootstrap-server names")
+	fs.StringArrayVar(&topics, "topic", nil, "also allow operators to configure this `topic` (repeatable)")
+	fs.StringArrayVar(&groups, "group", nil, "also allow operators to configure this `group` (repeatable)")
+	fs.BoolVar(&brokers, "brokers", false, "also allow operators to configure brokers")
+	fs.BoolVar(&apply, "apply", false, "create the ACLs instead of printing commands")
 	forceFlag(fs, &force)
 	return cmd
 }
@@ -93,7 +93,7 @@ func (a *app) give(ctx context.Context, s session, plan admin.ACLPlan, force boo
 	if force {
 		acls = append(acls, first...)
 	} else if slices.ContainsFunc(first, named) {
-		return nil, errors.New("nothing was changed. To do it all the same, add --force " + firstACL)
+		return nil, errors.New("nothing was changed; to create the ACLs anyway, add --force " + firstACL)
 	}
 	if acls, err = s.CreateACLs(ctx, acls); err != nil && len(acls) > 0 {
 		err = partlyError{err}
@@ -105,7 +105,7 @@ func (a *app) give(ctx context.Context, s session, plan admin.ACLPlan, force boo
 const firstACL = "first-acl"
 
 func forceFlag(fs *pflag.FlagSet, force *bool) {
-	fs.Func("force", "with the `guard` "+firstACL+": make the first ACL of a resource where that shuts others out", func(name string) error {
+	fs.Func("force", "bypass the `guard` "+firstACL+": create a resource's first ACL even if it denies access to other users", func(name string) error {
 		if *force = name == firstACL; !*force {
 			return errors.New("the only guard is " + firstACL)
 		}
@@ -116,7 +116,7 @@ func forceFlag(fs *pflag.FlagSet, force *bool) {
 // warnOfFirst says whom first ACLs shut out.
 func (a *app) warnOfFirst(ctx context.Context, s session, safe, first []admin.ACL, forced bool) {
 	if slices.ContainsFunc(safe, func(acl admin.ACL) bool { return acl.Principal == "User:*" }) {
-		a.warn("on the topics of kcfg all users keep the rights of applications; only the operators that are named can change clients")
+		a.warn("all users keep application permissions on the kcfg topics; only the named operators can change overrides")
 	}
 	if len(first) == 0 {
 		return
@@ -132,13 +132,13 @@ func (a *app) warnOfFirst(ctx context.Context, s session, safe, first []admin.AC
 		}
 	}
 	list := func(set map[string]bool) string { return some(slices.Sorted(maps.Keys(set))) }
-	who := "all but super users and " + list(named)
+	who := "everyone except super users and " + list(named)
 	if len(others) > 0 {
-		who += ". Of the users whose clients report, that hits " + list(others)
+		who += ". Affected users with reporting clients: " + list(others)
 	}
-	a.warn("the brokers may have allow.everyone.if.no.acl.found=true: then the first ACL of %s shuts out %s", list(resources), who)
+	a.warn("if the brokers have allow.everyone.if.no.acl.found=true, the first ACL on %s denies access to %s", list(resources), who)
 	if !forced {
-		a.warn("these ACLs are left out, and are not needed while all are allowed; --force %s makes them", firstACL)
+		a.warn("skipped these ACLs, which are unnecessary while everyone has access; to create them, add --force %s", firstACL)
 	}
 }
 
@@ -163,8 +163,8 @@ func checkPrincipals(lists ...[]string) error {
 
 // principals defines flags that are not split: the names of TLS clients have commas.
 func principals(fs *pflag.FlagSet, applications, operators *[]string) {
-	fs.StringArrayVar(applications, "application", nil, "the `principal` of an application, such as User:orders; may be repeated")
-	fs.StringArrayVar(operators, "operator", nil, "the `principal` of an operator; may be repeated")
+	fs.StringArrayVar(applications, "application", nil, "`principal` of an application, such as User:orders (repeatable)")
+	fs.StringArrayVar(operators, "operator", nil, "`principal` of an operator (repeatable)")
 }
 
 type aclView struct {

@@ -31,7 +31,7 @@ func (a *app) against(ctx context.Context, path string, chosen *selection, keys 
 		chosen.rules, chosen.now = everyone.rules, everyone.now
 		now := snapshot.FileOfClients(all)
 		if len(all) > 0 && len(before.Clients) > 0 && all[0].Cluster != before.Clients[0].Cluster {
-			a.warn("the file is of another cluster")
+			a.warn("the snapshot is from a different cluster")
 		}
 		was, is, found := before.Applications(), now.Applications(), []snapshot.Application{}
 		for _, one := range now.Snapshot().Since(before.Snapshot()) {
@@ -45,7 +45,7 @@ func (a *app) against(ctx context.Context, path string, chosen *selection, keys 
 		}
 		return a.print.Print(map[string]any{"since": before.Taken, "applications": found}, func(t *output.Table) {
 			changedTable(t, found)
-			t.Line("%s changed since %s.", count(len(found), "application"), cmp.Or(moment(before.Taken), "then"))
+			t.Line("%s changed since %s.", count(len(found), "application"), cmp.Or(moment(before.Taken), "the snapshot"))
 		})
 	})
 }

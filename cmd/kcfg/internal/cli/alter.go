@@ -12,19 +12,19 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 )
 
-const alterHelp = `Alter changes the clients of a user, or those with one client id, while they run: acks,
-session.timeout.ms, heartbeat.interval.ms, fetch.min.bytes and fetch.max.wait.ms. It shows
-what each client would do and what that costs, and asks before it changes anything. kcfg
-undo takes it back.
+const alterHelp = `Override the configuration of running clients, selected by user or client ID. The command shows a
+plan with the effect on clients and asks for confirmation. "kcfg undo" rolls the change back.
 
-Applications can also opt in to compression.type, fetch.max.bytes and max.partition.fetch.bytes.
+You can override acks, session.timeout.ms, heartbeat.interval.ms, fetch.min.bytes and
+fetch.max.wait.ms. Applications can also opt in to compression.type, fetch.max.bytes and
+max.partition.fetch.bytes.
 
-With --for or --percent it is a trial: it ends by itself, or is for some of the clients.
-kcfg confirm makes it permanent, for all.
+To canary a change, start a trial: --percent limits the change to some clients, and --for rolls it
+back automatically. "kcfg confirm" makes a trial permanent.
 
-Alter also sets quotas, and what topics, brokers, groups and client metrics are configured
-with, at once; kcfg undo does not take these back. It takes the arguments of
-kafka-configs.sh, and with --alter it does not ask.`
+The command also accepts the arguments of kafka-configs.sh, and changes quotas and the configs of
+topics, brokers, groups and client metrics. These changes need no confirmation, and "kcfg undo"
+does not revert them.`
 
 // alteration is one run of the verb.
 type alteration struct {
@@ -43,7 +43,7 @@ func (a *app) alterVerb() *cobra.Command {
 		agreed consent
 	)
 	cmd := &cobra.Command{
-		Use: "alter --set KEY=VALUE --delete KEY", Short: "Change running clients; also quotas, topics, brokers and groups", Long: alterHelp,
+		Use: "alter --set KEY=VALUE --delete KEY", Short: "Override client configs, or change quotas and broker-side configs", Long: alterHelp,
 		Example: `  kcfg alter --client-id orders-fulfillment --set session.timeout.ms=60000 --yes --watch
   kcfg alter --all-users --set session.timeout.ms=30000 --percent 10 --for 10m --dry-run
   kcfg alter --client-id orders-fulfillment --delete session.timeout.ms --yes
@@ -64,7 +64,7 @@ func (a *app) alterVerb() *cobra.Command {
 			case agreed.quiet:
 				agreed.done = j.target.completed()
 			case len(j.own) > 0:
-				agreed.done = "Done. kcfg status shows what the clients do. kcfg undo takes the overrides back, but not the quotas."
+				agreed.done = `Done. Run "kcfg status" to follow the rollout. "kcfg undo" reverts the overrides, but not the quotas.`
 			}
 			return a.change(cmd.Context(), &agreed, func(ctx context.Context, s session, f *cluster) (*proposal, error) {
 				if err := j.checkQuotaLimit(ctx, s, agreed.maxClients); err != nil {
@@ -76,15 +76,15 @@ func (a *app) alterVerb() *cobra.Command {
 	}
 	fs := cmd.Flags()
 	flags = addEntityFlags(fs)
-	noValue(fs, "all-users", "the clients of every user who has some now", func() {
+	noValue(fs, "all-users", "select every user that currently has reporting clients", func() {
 		j.allUsers = true
 		flags.short = append(flags.short, part{Type: "user", all: true})
 	})
 	c.addFlags(fs)
-	fs.DurationVar(&j.length, "for", 0, "return to what is set now after this `time`")
-	fs.IntVar(&j.percent, "percent", 0, "change this `part` of the clients, from 1 to 99; a group is changed as a whole")
+	fs.DurationVar(&j.length, "for", 0, "roll back automatically after this `duration`")
+	fs.IntVar(&j.percent, "percent", 0, "canary the change on this `percentage` of clients (1-99); consumer groups are never split")
 	agreed.addFlags(fs)
-	noValue(fs, "alter", "do not ask, as kafka-configs.sh", func() { agreed.quiet = true })
+	noValue(fs, "alter", "skip the plan and the confirmation prompt, like kafka-configs.sh", func() { agreed.quiet = true })
 	return cmd
 }
 
@@ -106,13 +106,13 @@ func (j *alteration) check(all []change, agreed *consent, given func(flag string
 	}
 	switch {
 	case len(j.overrides) == 0 && (isTrial || agreed.watch || agreed.reason != ""):
-		return errors.New("--for, --percent, --watch and --reason are for changes of running clients")
+		return errors.New("--for, --percent, --watch and --reason apply only to client overrides; remove them")
 	case agreed.maxClients >= 0 && j.target.get("ip") != nil:
 		return errors.New("--max-clients cannot be checked for an IP quota, because clients do not report their addresses")
 	case isTrial && len(j.own) > 0:
-		return fmt.Errorf("--for and --percent are not for %s", j.own[0].Key)
+		return fmt.Errorf("--for and --percent do not apply to the quota %s; change it in a separate command", j.own[0].Key)
 	case given("for") && j.length <= 0:
-		return errors.New("--for must be above zero")
+		return errors.New("--for must be greater than zero")
 	case given("percent") && (j.percent < 1 || j.percent > 99):
 		return errors.New("--percent must be from 1 to 99")
 	}

@@ -61,7 +61,7 @@ func TestAWatchSaysWhoRefusesAndWhoIsSilent(t *testing.T) {
 		r := w.run("alter", "--user", "alice", "set", "session.timeout.ms=1000", "--watch", "--yes", "--force", "refused-by-all")
 		assert.Equal(t, codeFailed, r.code)
 		assert.Contains(t, r.out, "applied by 0 of 2 clients; 1 refused: session.timeout.ms=1000 is outside this client's allowed range, 6000 to 1800000; see client.SessionTimeoutBounds; 1 silent\n")
-		assert.Equal(t, "kcfg: some clients refuse an override\n", r.err)
+		assert.Equal(t, "kcfg: some clients refused an override; run \"kcfg show CLIENT-ID\" for details\n", r.err)
 
 		ctx, cancel := context.WithCancel(w.Context())
 		defer cancel()
@@ -73,7 +73,7 @@ func TestAWatchSaysWhoRefusesAndWhoIsSilent(t *testing.T) {
 		start := time.Now()
 		r = w.run("alter", "--user", "alice", "set", "session.timeout.ms=20000", "--watch", "--yes")
 		assert.Equal(t, codeTimedOut, r.code, r.err)
-		assert.Contains(t, r.out, "1 pending; the last one looks at 2000-01-01T")
+		assert.Contains(t, r.out, "1 pending; the last client polls by 2000-01-01T")
 		assert.InDelta(t, 4, time.Since(start).Minutes(), 0.1, "two intervals and two minutes")
 		r = w.run("status", "--watch", "--timeout", "10s", "-o", "yaml")
 		assert.Equal(t, codeTimedOut, r.code)
@@ -201,7 +201,7 @@ func TestAWatchEndsWellOnlyWhenThereIsNothingToWaitFor(t *testing.T) {
 		assert.Equal(t, codeFailed, w.run("status", "--client-id", "no-such-client", "--watch").code)
 		w.ok("suspend", "--yes")
 		assert.Equal(t, codeTimedOut, w.run("status").code, "clients have yet to return to their own values")
-		assert.Contains(t, w.ok("status", "--watch"), "No override is in force.")
-		assert.Contains(t, w.ok(words("alter --client-id orders-fulfillment --set fetch.min.bytes=30 --yes --watch")...), "only after kcfg resume")
+		assert.Contains(t, w.ok("status", "--watch"), "No override is in effect.")
+		assert.Contains(t, w.ok(words("alter --client-id orders-fulfillment --set fetch.min.bytes=30 --yes --watch")...), "only after \"kcfg resume\"")
 	})
 }

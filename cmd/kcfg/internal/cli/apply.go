@@ -16,19 +16,20 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-const applyHelp = `Apply sets the overrides of one or more files or YAML documents as one change.
-kcfg describe --entity-type overrides --output yaml writes such a file; - is standard input.
+const applyHelp = `Set the overrides listed in one or more YAML files, as a single change. Use - for standard input.
+To export such a file, run "kcfg describe --entity-type overrides --output yaml".
 
-It shows the difference as a plan and asks, with the guards of kcfg alter. Overrides that
-no file lists are removed only with --prune. If the files list the users that they own
-("users: [alice]"), --prune affects only those users. A file of another cluster is refused.
-Trials that have ended are left out.`
+Like "kcfg alter", the command shows a plan, checks the guards and asks for confirmation. It rejects
+files from a different cluster and skips trials that have ended.
+
+Overrides that no file lists are kept unless you add --prune. If the files list the users that they
+own ("users: [alice]"), --prune affects only those users.`
 
 func (a *app) applyVerb() *cobra.Command {
 	var agreed consent
 	var prune bool
 	cmd := &cobra.Command{
-		Use: "apply FILE...", Short: "Set the overrides of a file", Long: applyHelp, Args: cobra.MinimumNArgs(1),
+		Use: "apply FILE...", Short: "Set overrides from YAML files", Long: applyHelp, Args: cobra.MinimumNArgs(1),
 		Example: `  kcfg apply overrides.yaml --dry-run
   kcfg apply overrides.yaml --prune --dry-run`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -37,13 +38,13 @@ func (a *app) applyVerb() *cobra.Command {
 				return err
 			}
 			if file.Prefix != a.prefix {
-				return fmt.Errorf("the file is for the topics with the prefix %q, and --topics-prefix is %q", file.Prefix, a.prefix)
+				return fmt.Errorf("the file has the topics prefix %q, but --topics-prefix is %q; correct the flag or the file", file.Prefix, a.prefix)
 			}
 			return a.change(cmd.Context(), &agreed, func(ctx context.Context, s session, f *cluster) (*proposal, error) {
 				if id, err := s.clusterID(ctx); err != nil {
 					return nil, err
 				} else if id != file.Cluster {
-					return nil, fmt.Errorf("nothing was changed: the file is of the cluster %s, and this is %s", output.Quote(file.Cluster), output.Quote(id))
+					return nil, fmt.Errorf("nothing was changed: the file is for cluster %s, but this is cluster %s; check --bootstrap-server", output.Quote(file.Cluster), output.Quote(id))
 				}
 				return proposeFile(s, f, file, prune), nil
 			})

@@ -44,7 +44,7 @@ func TestOverridesAreRestoredFromTheirFile(t *testing.T) {
 		lost := w.run("describe", "--entity-type", "overrides", "--output", "yaml")
 		assert.Equal(t, []any{codeFailed, ""}, []any{lost.code, lost.out}, "a lost topic is no empty file")
 		w.ok("setup", "--interval", "1m")
-		assert.Contains(t, w.run("apply", w.save(strings.Replace(saved, "kfake", "other", 1)), "--yes").err, "of the cluster other")
+		assert.Contains(t, w.run("apply", w.save(strings.Replace(saved, "kfake", "other", 1)), "--yes").err, "for cluster other")
 		assert.Contains(t, w.run("apply", file, "--yes", "--topics-prefix", "a.").err, "prefix")
 		assert.Contains(t, w.run("apply", w.save(strings.Replace(saved, "orders", "oders", 1)), "--yes").err, "unknown-target")
 		w.golden("apply", "apply", file, "--yes")
@@ -68,7 +68,7 @@ func TestOverridesAreRestoredFromTheirFile(t *testing.T) {
 
 func TestAPlanSaysThatARemovalBringsAFaultBack(t *testing.T) {
 	inDemo(t, func(w *world) {
-		assert.Contains(t, w.ok(words("alter --client-id shipping-tracker --delete acks --yes")...), "own values violate the rule durable-writes")
+		assert.Contains(t, w.ok(words("alter --client-id shipping-tracker --delete acks --yes")...), "configured in the applications violate the rule durable-writes")
 	})
 }
 

@@ -86,27 +86,27 @@ func TestChangesAreReadAsKafkasToolReadsThem(t *testing.T) {
 func TestMistakesAreToldWithWhatToDo(t *testing.T) {
 	for args, want := range map[string]string{
 		"nosuchverb": "unknown command", "version extra": "unknown command", "version --nosuchflag": "unknown flag", "version -o xml": "--output must be one of",
-		"version --timeout 0s": "above zero", "version --topics-prefix=": "--topics-prefix is empty", "clients --bootstrap-server=": "--bootstrap-server is empty",
-		"clients --where ack==1": "did you mean acks?", "clients --where=": "it is empty", "clients --rules no/such/file": "no such file", "clients -o junit": "--output must be one of",
+		"version --timeout 0s": "greater than zero", "version --topics-prefix=": "--topics-prefix is empty", "clients --bootstrap-server=": "--bootstrap-server is empty",
+		"clients --where ack==1": "did you mean acks?", "clients --where=": "the expression is empty", "clients --rules no/such/file": "no such file", "clients -o junit": "--output must be one of",
 		"show a b": "at most 1 arg", "drift --by host": "--by must be", "drift --key=": "--key is empty",
 		"check --kind producer": "--where producer", "check --software java": "--where producer", "check --properties no/such/file": "unable to read", "check --kind stream --properties a": "unknown kind",
-		"check orders --properties a": "without a name", "check --where silent --properties a": "without a name", "check --properties a --software python": "--software must be", "check -o xml": "yaml, junit", "rules --rules no/such/file": "no such file",
+		"check orders --properties a": "cannot be combined with a client name", "check --where silent --properties a": "cannot be combined with a client name", "check --properties a --software python": "--software must be", "check -o xml": "yaml, junit", "rules --rules no/such/file": "no such file",
 
-		"describe": "whose configuration?", "describe --entity-name alice": "more names", "describe --entity-type user": "one of users, clients",
-		"describe --entity-type topics --entity-default": "topics have no default", "describe --user a --topic b": "only a user and a client id", "describe --user a --user b": "only a user and a client id",
-		"describe --broker x": "a number", "describe --user \xff": "not UTF-8", "describe --alter --topic orders": "unknown flag", "describe --user-defaults=false": "takes no value",
+		"describe": "no entity given", "describe --entity-name alice": "more names", "describe --entity-type user": "one of users, clients",
+		"describe --entity-type topics --entity-default": "topics have no default", "describe --user a --topic b": "only a user and a client ID", "describe --user a --user b": "only a user and a client ID",
+		"describe --broker x": "a number", "describe --user \xff": "not valid UTF-8", "describe --alter --topic orders": "unknown flag", "describe --user-defaults=false": "takes no value",
 
-		"alter --user alice": "nothing to change", "alter --entity-type users set acks=1": "which of the users?", "alter --user alice acks=1": "write: --set KEY=VALUE",
-		"alter --user alice --set acks": "write: --set KEY=VALUE", "alter --user alice --add-config acks": "key=value", "alter --user alice --add-config acks=1 --delete-config acks": "named twice",
+		"alter --user alice": "nothing to change", "alter --entity-type users set acks=1": "users; add --entity-name", "alter --user alice acks=1": "use --set KEY=VALUE",
+		"alter --user alice --set acks": "use --set KEY=VALUE", "alter --user alice --add-config acks": "key=value", "alter --user alice --add-config acks=1 --delete-config acks": "given twice",
 		"alter --user alice --add-config SCRAM-SHA-256=[password=hunter2]": "use kafka-configs.sh", "alter --user alice set producer_byte_rate=fast": "must be a number", "alter --user alice set acks=2": "must be all, 1 or 0",
-		"alter --user alice set linger.ms=5": "cannot be overridden", "alter --all-users set producer_byte_rate=1": "which of the users?", "alter --user-defaults set acks=1": "name the user",
-		"alter --ip a set acks=1": "connection_creation_rate", "alter --user alice set acks=0 --force acks": "names of guards: unknown-target", "alter --user a set acks=1 --dry-run --watch": "do not go together",
-		"alter --topic orders set retention.ms=1 --watch": "for changes of running clients", "alter --user a set producer_byte_rate=1 acks=1 --for 1h": "not for producer_byte_rate",
-		"alter --user a set acks=1 --percent 100": "from 1 to 99", "alter --user a set acks=1 --percent 0": "from 1 to 99", "alter --user a set acks=1 --for 0s": "above zero", "undo x": "a number", "suspend --dry-run --watch": "do not go together",
-		"alter --topic a --add-config-file no/such/file": "unable to read", "alter --topic a --add-config hunter2,b=1": "key=value", "alter --topic a --delete-config=": "a key must have",
+		"alter --user alice set linger.ms=5": "cannot be overridden", "alter --all-users set producer_byte_rate=1": "users; add --entity-name", "alter --user-defaults set acks=1": "name the user",
+		"alter --ip a set acks=1": "connection_creation_rate", "alter --user alice set acks=0 --force acks": "valid guards: unknown-target", "alter --user a set acks=1 --dry-run --watch": "cannot be combined",
+		"alter --topic orders set retention.ms=1 --watch": "only to client overrides", "alter --user a set producer_byte_rate=1 acks=1 --for 1h": "do not apply to the quota producer_byte_rate",
+		"alter --user a set acks=1 --percent 100": "from 1 to 99", "alter --user a set acks=1 --percent 0": "from 1 to 99", "alter --user a set acks=1 --for 0s": "greater than zero", "undo x": "a number", "suspend --dry-run --watch": "cannot be combined",
+		"alter --topic a --add-config-file no/such/file": "unable to read", "alter --topic a --add-config hunter2,b=1": "key=value", "alter --topic a --delete-config=": "a key must consist of",
 
 		"setup --interval 1ms": "--interval", "setup --apply-acls": "--application or an --operator", "setup --reports-only --name x": "--reports-only", "setup --application=": "--application is empty", "setup --replicas -1": "--replicas",
-		"acls": "for whom?", "acls --application a --topic b": "are for an --operator", "acls --operator a --topic=": "--topic is empty", "broker --port 65536": "--port",
+		"acls": "no principal given", "acls --application a --topic b": "require --operator", "acls --operator a --topic=": "--topic is empty", "broker --port 65536": "--port",
 	} {
 		var out, err bytes.Buffer
 		code := Run(t.Context(), &out, &err, append([]string{"--bootstrap-server", "127.0.0.1:1"}, strings.Fields(args)...))

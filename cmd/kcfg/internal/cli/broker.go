@@ -31,7 +31,7 @@ func (a *app) brokerVerb() *cobra.Command {
 		file                 string
 	)
 	cmd := &cobra.Command{
-		Use: "broker", Short: "Run a Kafka broker on this machine, to try things", Long: brokerHelp, Args: cobra.NoArgs,
+		Use: "broker", Short: "Run a local in-memory broker to try kcfg", Long: brokerHelp, Args: cobra.NoArgs,
 		Example: `  kcfg broker --demo
   kcfg broker --port 19092 --topic orders --topic payments
   kcfg broker --reject durable-writes --identifier-limits`,
@@ -80,12 +80,12 @@ func (a *app) brokerVerb() *cobra.Command {
 			return nil
 		},
 	}
-	cmd.Flags().IntVar(&port, "port", 9092, "listen on this `port`, 0 for a free one")
-	cmd.Flags().StringArrayVar(&topics, "topic", nil, "make the topic of this `name`, with three partitions; may be repeated")
-	cmd.Flags().BoolVar(&withDemo, "demo", false, "run the clients of a shop too")
+	cmd.Flags().IntVar(&port, "port", 9092, "`port` to listen on; 0 picks a free port")
+	cmd.Flags().StringArrayVar(&topics, "topic", nil, "create a three-partition topic with this `name` (repeatable)")
+	cmd.Flags().BoolVar(&withDemo, "demo", false, "set up the cluster and run example clients")
 	cmd.Flags().StringSliceVar(&reject, "reject", nil, "reject the pushes of clients that violate one of these `rules`")
 	rulesFlag(cmd.Flags(), &file)
-	cmd.Flags().BoolVar(&limitNames, "identifier-limits", false, "refuse names that are too long: resource.identifier.limit.enable of KIP-1233")
+	cmd.Flags().BoolVar(&limitNames, "identifier-limits", false, "reject overlong identifiers (resource.identifier.limit.enable in KIP-1233)")
 	cmd.MarkFlagsMutuallyExclusive("demo", "reject") // the demo has topics, and no policy
 	return cmd
 }

@@ -73,14 +73,14 @@ func TestTheBrokerServesTheRPCsAndPrintsWhoReports(t *testing.T) {
 	at := []string{"--bootstrap-server", addr}
 	assert.Contains(t, run(t, append(at, "describe", "--entity-type", "topics", "--all")...), "payments")
 	run(t, append(at, "alter", "--user", "alice", "set", "acks=1", "--yes")...)
-	_, back, _ := strings.Cut(run(t, append(at, "alter", "--user", "alice", "set", "acks=all", "--yes")...), "back:\n  kcfg")
+	_, back, _ := strings.Cut(run(t, append(at, "alter", "--user", "alice", "set", "acks=all", "--yes")...), "roll back, run:\n  kcfg")
 	run(t, append(at, strings.Fields(back+" --yes")...)...)
 	assert.Regexp(t, `alice +- +acks +1 +override`, run(t, append(at, "describe", "--user", "alice")...))
 	var errOut bytes.Buffer
 	assert.Equal(t, codeFailed, Run(t.Context(), &errOut, &errOut, append(at, "clients")))
 	assert.Contains(t, errOut.String(), "the RPC transport cannot list clients")
 	assert.Equal(t, codeDone, Run(t.Context(), &errOut, &errOut, append(at, "setup", "--interval", "1m")))
-	assert.Contains(t, errOut.String(), "set the 1 override of the RPCs again")
+	assert.Contains(t, errOut.String(), "recreate the 1 override set through the RPCs")
 }
 
 func TestTheBrokerCreatesTopicsOnDemandExceptThoseOfKcfg(t *testing.T) {

@@ -66,7 +66,7 @@ func (a *app) execute(ctx context.Context, c *consent, newPlan planner) error {
 			if _, changed := errors.AsType[*cfgerrors.ConflictError](err); changed && c.unasked() {
 				err = fmt.Errorf("%w: %w", errUnsure, err)
 			} else if changed {
-				a.warn("%v. This is a new plan:", err)
+				a.warn("%v. The updated plan follows.", err)
 				continue
 			}
 			if !a.print.IsTable() {
@@ -118,11 +118,11 @@ func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, p
 	p.Objections = append(do.objections, p.Check(set, f.now)...)
 	switch err := p.countMembers(ctx, s, f); {
 	case f.clients == nil && c.maxClients >= 0 && c.unasked():
-		return nil, nil, fmt.Errorf("nothing was changed: --max-clients needs to know all clients: %w", err)
+		return nil, nil, fmt.Errorf("nothing was changed: cannot count all clients for --max-clients: %w", err)
 	case err != nil && c.maxClients >= 0 && c.unasked():
-		return nil, nil, fmt.Errorf("%w: --max-clients needs to know all clients: %w", errUnsure, err)
+		return nil, nil, fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnsure, err)
 	case err != nil && (c.maxClients >= 0 || len(p.Groups) > 0):
-		a.warn("groups may have more members: %v", err)
+		a.warn("groups may have more members than the plan shows: %v", err)
 	}
 	a.checkThrottled(ctx, s, p)
 	return p, func(ctx context.Context) error {
@@ -154,7 +154,7 @@ func (a *app) carryOut(ctx context.Context, s session, c *consent, p *planView, 
 				p.waysBack(t)
 				return
 			}
-			t.Line("%s", cmp.Or(c.done, "Done. kcfg status shows what the clients do, kcfg undo takes it back."))
+			t.Line("%s", cmp.Or(c.done, `Done. Run "kcfg status" to follow the rollout, or "kcfg undo" to roll back.`))
 		}); err != nil {
 			return err
 		}

@@ -40,10 +40,10 @@ func (c *changes) addFlags(fs *pflag.FlagSet) {
 			return nil
 		})
 	}
-	flag("set", "set `key=value`; may be repeated", func(s string) error { return c.addWords([]string{"set", s}) })
-	flag("delete", "remove what is set for a `key`; may be repeated", func(s string) error { return c.addWords([]string{"delete", s}) })
-	flag("add-config", "set `key=value,...`; a value with commas stands in brackets, key=[a,b]", c.addConfig)
-	flag("add-config-file", "set what a properties `file` has", func(path string) error {
+	flag("set", "set `key=value` (repeatable)", func(s string) error { return c.addWords([]string{"set", s}) })
+	flag("delete", "remove the value set for this `key` (repeatable)", func(s string) error { return c.addWords([]string{"delete", s}) })
+	flag("add-config", "set `key=value,...`; put values that contain commas in brackets: key=[a,b]", c.addConfig)
+	flag("add-config-file", "set every key in this properties `file`", func(path string) error {
 		read, err := textfile.ReadProperties(path)
 		for key, value := range read {
 			c.add(key, &value)
@@ -64,7 +64,7 @@ func (c *changes) addConfig(text string) error {
 	for text != "" {
 		m := pairForm.FindStringSubmatch(text)
 		if m == nil {
-			return errors.New("it must be key=value,...; a value with commas stands in brackets, key=[a,b]")
+			return errors.New("expected key=value,...; put values that contain commas in brackets: key=[a,b]")
 		}
 		c.add(m[1], new(strings.TrimSpace(m[2]+m[3])))
 		text = text[len(m[0]):]
@@ -85,7 +85,7 @@ func (c *changes) addWords(words []string) error {
 		case verb == "delete" && !isPair:
 			c.add(key, nil)
 		default:
-			return errors.New("write: --set KEY=VALUE --delete KEY")
+			return errors.New("invalid change; use --set KEY=VALUE or --delete KEY")
 		}
 	}
 	return nil
@@ -97,31 +97,31 @@ var keyForm = regexp.MustCompile(`^[$a-zA-Z0-9._-]+$`)
 // check sorts changes and returns what is wrong with them.
 func check(t target, c []change) error {
 	if len(c) == 0 {
-		return errors.New("nothing to change: add --set KEY=VALUE or --delete KEY")
+		return errors.New("nothing to change; add --set KEY=VALUE or --delete KEY")
 	}
 	slices.SortFunc(c, func(x, y change) int { return strings.Compare(x.Key, y.Key) })
 	for i, one := range c {
 		switch {
 		case !keyForm.MatchString(one.Key): // it is not shown: there may be a value in it
-			return errors.New("a key must have letters, digits and $ . _ - only")
+			return errors.New("a key must consist of letters, digits and $ . _ -")
 		case i > 0 && c[i-1].Key == one.Key:
-			return fmt.Errorf("%s is named twice", one.Key)
+			return fmt.Errorf("%s is given twice; set or delete each key once", one.Key)
 		case !t.ofClients():
 		case strings.HasPrefix(strings.ToUpper(one.Key), "SCRAM-"):
-			return fmt.Errorf("%s is a credential: use kafka-configs.sh", one.Key)
+			return fmt.Errorf("%s is a credential, which kcfg does not manage; use kafka-configs.sh", one.Key)
 		case isQuota(t, one.Key):
 			if one.Value == nil {
 				continue
 			}
 			if n, err := strconv.ParseFloat(*one.Value, 64); err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
-				return fmt.Errorf("%s=%s: it must be a number", one.Key, *one.Value)
+				return fmt.Errorf("%s=%s: the value must be a number", one.Key, *one.Value)
 			}
 		case t[0].Type == "ip":
-			return fmt.Errorf("%s is no quota of an IP address: there is %s", one.Key, strings.Join(ipQuotas[:], ", "))
+			return fmt.Errorf("%s is not a valid IP quota; use %s", one.Key, strings.Join(ipQuotas[:], ", "))
 		default:
 			for _, p := range t {
 				if !p.all && (p.Name == nil || p.Type == "user" && *p.Name == "") {
-					return fmt.Errorf("%s: it is not for a default entity: name the user and the client id", one.Key)
+					return fmt.Errorf("%s cannot be overridden for a default entity; name the user with --user, or use --all-users", one.Key)
 				}
 			}
 			if one.Value == nil {
@@ -129,7 +129,7 @@ func check(t target, c []change) error {
 			}
 			n, err := dynconfig.Parse(one.Key, *one.Value)
 			if err != nil {
-				return fmt.Errorf("%w; quotas are %s", err, strings.Join(clientQuotas[:], ", "))
+				return fmt.Errorf("%w; the quota keys are %s", err, strings.Join(clientQuotas[:], ", "))
 			}
 			*one.Value = dynconfig.Text(one.Key, n)
 		}

@@ -19,17 +19,21 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-const checkHelp = `Check judges how clients are configured, by the built-in rules or those of a file: see
-kcfg rules. It judges the clients that report, those with a client id, or one instance.
+const checkHelp = `Check client configurations against the built-in rules, or against your own with --rules. By default
+the command checks every reporting client. Pass a client ID or an instance ID to check fewer.
 
-With a file it needs no cluster: it checks the properties of one client, or the log of an
-application, where Java and librdkafka clients write their configuration at startup. The log
-may be gzipped, prefixed or wrapped in JSON. A name is a file if it is -, or if the file exists
-and has a slash or ends in .properties, .conf, .log, .txt, .gz, .json or .jsonl.
-Unrecognized input, invalid values and placeholders exit with status 1.
+Pass a file to check it without a cluster. The file is either one client's properties, or an
+application log that contains the configuration that Java and librdkafka clients print at startup.
+Logs may be gzipped, have line prefixes or be wrapped in JSON. Use - for standard input.
 
-The exit code is 5 if a rule of severity error is violated, whatever the output is. With
---output junit each rule is a test of each application, and only errors are failures.`
+The argument is treated as a file if the file exists and its name contains a slash or ends in
+.properties, .conf, .log, .txt, .gz, .json or .jsonl. For other names, use --properties.
+
+With --output junit, each rule is a test case for each application, and only rules with severity
+error can fail.
+
+Exit status: 5 if a rule with severity error is violated, in any output format; 1 for unrecognized
+input, invalid values, or placeholders in values that a rule needs.`
 
 func (a *app) checkVerb() *cobra.Command {
 	var (
@@ -37,7 +41,7 @@ func (a *app) checkVerb() *cobra.Command {
 		file   clientfile.Options
 	)
 	cmd := &cobra.Command{
-		Use: "check [CLIENT-ID|INSTANCE|FILE]", Short: "Judge how clients are configured", Long: checkHelp, Args: chosen.args,
+		Use: "check [CLIENT-ID|INSTANCE|FILE]", Short: "Check clients, properties files or logs against rules", Long: checkHelp, Args: chosen.args,
 		Example: `  kcfg check
   kcfg check --where team-search --output json
   kcfg check producer.properties --rules rules.yaml --output junit`,
@@ -49,15 +53,15 @@ func (a *app) checkVerb() *cobra.Command {
 			switch {
 			case file.Name != "":
 				if chosen.name != "" || chosen.conditions != nil {
-					return errors.New("--properties is for one client, without a name or a filter")
+					return errors.New("a file cannot be combined with a client name or filter; remove one of them")
 				}
 				return a.checkFile(file, chosen.file)
 			case file.Kind != 0 || file.Prefix != "" || cmd.Flags().Changed("software"):
-				return errors.New("--kind, --prefix and --software are for a file that exists: write --where producer")
+				return errors.New("--kind, --prefix and --software require an existing file; to filter reporting clients, use a filter such as --where producer")
 			}
 			return a.reports(cmd.Context(), &chosen, func(found []*fleet.Client) error {
 				if len(found) == 0 && filepath.Ext(chosen.name) != "" {
-					return fmt.Errorf("%w. For a file, write --properties %s", errNone, output.Shell(chosen.name))
+					return fmt.Errorf("%w. To check a file, use --properties %s", errNone, output.Shell(chosen.name))
 				} else if len(found) == 0 {
 					return errNone
 				}
@@ -68,11 +72,11 @@ func (a *app) checkVerb() *cobra.Command {
 	}
 	fs := cmd.Flags()
 	chosen.addFlags(fs)
-	fs.StringVar(&file.Name, "properties", "", "judge this `file` of properties, or this log; - for standard input")
-	fs.TextVar(&file.Kind, "kind", pushconfig.Kind(0), "the file is for a `producer` or consumer (default: as its keys tell)")
-	fs.StringVar(&file.Software, "software", "java", "the file is for this `library`: java, librdkafka or kgo, with a version if it matters: java/4.1.0")
-	fs.StringVar(&file.Prefix, "prefix", "", "take the keys that begin with this `text`, such as producer.override.")
-	fs.StringVarP(&a.print.Format, "output", "o", a.print.Format, "print a `table`, json, yaml or junit")
+	fs.StringVar(&file.Name, "properties", "", "check this properties or log `file`; - for standard input")
+	fs.TextVar(&file.Kind, "kind", pushconfig.Kind(0), "`kind` of client in the file: producer or consumer (default: inferred from the keys)")
+	fs.StringVar(&file.Software, "software", "java", "`library` that uses the file: java, librdkafka or kgo, optionally with a version, as in java/4.1.0")
+	fs.StringVar(&file.Prefix, "prefix", "", "check only the keys with this `prefix`, such as producer.override.")
+	fs.StringVarP(&a.print.Format, "output", "o", a.print.Format, "output `format`: table, json, yaml or junit")
 	return cmd
 }
 
@@ -119,12 +123,12 @@ func (a *app) checkFile(o clientfile.Options, rulesFile string) (err error) {
 	}
 	if f.Marked {
 		found = append(found, finding{
-			Rule: "byte-order-mark", Severity: "warning", Why: "Java takes the byte-order mark for a part of the first key, and so ignores the first line.",
-			application: all[0], Change: []string{"save it as UTF-8 without the mark"}, Judged: 1, Instances: []string{o.Name}, Line: 1,
+			Rule: "byte-order-mark", Severity: "warning", Why: "Java reads the byte-order mark as part of the first key, so the first line has no effect.",
+			application: all[0], Change: []string{"save the file as UTF-8 without a byte-order mark"}, Judged: 1, Instances: []string{o.Name}, Line: 1,
 		})
 	}
 	if len(found) == 0 {
-		f.Notes = append(f.Notes, "nothing to judge: no rule is about what it sets")
+		f.Notes = append(f.Notes, "nothing to check: no rule applies to this configuration")
 	}
 	return a.judge(all, found, f.Notes)
 }

@@ -62,7 +62,7 @@ func TestAFileOfPropertiesIsJudged(t *testing.T) {
 		assert.Contains(t, judge("heartbeat.interval.ms=5000\nsession.timeout.ms=6000"), "warning: heartbeats-in-time")
 		assert.Contains(t, judge("\ndelivery.timeout.ms=9"), "line 2: delivery.timeout.ms=120000")
 		assert.Contains(t, judge("message.timeout.ms=0", "--software", "librdkafka"), "0 of 1 applications", "it is no limit")
-		assert.Contains(t, judge("bootstrap.servers=localhost:9092"), "nothing to judge")
+		assert.Contains(t, judge("bootstrap.servers=localhost:9092"), "nothing to check")
 		assert.Contains(t, judge("\ufeffacks=1"), "warning: byte-order-mark")
 		assert.Contains(t, judge("acks=1\nlinger.ms=hunter2"), "file: line 2: linger.ms: must be a number")
 		assert.Contains(t, judge("client.id=rdkafka", "--kind", "producer"), "warning: clients-have-names")
@@ -75,7 +75,7 @@ func TestTheRulesCanBeCopied(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "rules.yaml")
 	for _, format := range output.Formats() {
 		require.NoError(t, os.WriteFile(file, []byte(run(t, "rules", "-o", format)), 0o600))
-		assert.Regexp(t, `rules.yaml is right: \d\d rules, 0 owners, 0 exceptions`, run(t, "rules", "--rules", file))
+		assert.Regexp(t, `rules.yaml is valid: \d\d rules, 0 owners, 0 exceptions`, run(t, "rules", "--rules", file))
 	}
 }
 

@@ -14,15 +14,16 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 )
 
-const clientsHelp = `Clients lists the clients that report to the cluster. What they say is a claim.
+const clientsHelp = `List the clients that report to the cluster. The data is self-reported and unverified. Use
+--output json to get the full reports.
 
-A client whose report is late is silent; one that was closed, or is silent for long, is
-left out. --output json has everything that clients report.`
+A client whose report is overdue is shown as silent. Clients that have closed, or whose last report
+has expired, are not listed.`
 
 func (a *app) clientsVerb() *cobra.Command {
 	var chosen selection
 	cmd := &cobra.Command{
-		Use: "clients", Short: "List the clients that report", Long: clientsHelp, Args: cobra.NoArgs,
+		Use: "clients", Short: "List reporting clients", Long: clientsHelp, Args: cobra.NoArgs,
 		Example: `  kcfg clients
   kcfg clients --where billing
   kcfg clients --where "producer and acks == '1'"
@@ -48,7 +49,7 @@ func clientsTable(t *output.Table, directory fleet.Directory, all []*fleet.Clien
 			c.Kind, c.Software, reportedCell(c.Host, c.Withheld.Host), moment(c.Since), moment(c.At), state(c),
 			output.Long(strings.Join(overrides, ", ")))
 	}
-	t.Line("%s. What they report is a claim.", count(len(all), "client"))
+	t.Line("%s. The data is self-reported and unverified.", count(len(all), "client"))
 	if slices.ContainsFunc(all, (*fleet.Client).LacksUser) {
 		t.Line("%s", fleet.UnknownUser)
 	}

@@ -58,11 +58,11 @@ func TestClientsAreShownInEveryForm(t *testing.T) {
 		w.golden("drift", "drift")
 		w.golden("drift-group.yaml", "drift", "--by", "group", "-o", "yaml")
 		w.golden("drift-defaults", "drift", "--from-defaults")
-		assert.Equal(t, "No value differs.\n", w.ok("drift", "--key", "acks"))
+		assert.Equal(t, "No differences found.\n", w.ok("drift", "--key", "acks"))
 		for _, verb := range []string{"show", "check"} {
 			r := w.run(verb, "none")
 			assert.Equal(t, codeFailed, r.code, "a pipeline has to notice a wrong name")
-			assert.Contains(t, r.err, "no client that reports is selected")
+			assert.Contains(t, r.err, "no reporting client matches")
 		}
 	})
 }

@@ -65,7 +65,7 @@ func (a *app) preview(ctx context.Context, s session, c *consent, overrides admi
 		err = p.countMembers(ctx, s, f)
 	}
 	if err != nil && c.maxClients >= 0 && c.unasked() {
-		return nil, fmt.Errorf("%w: --max-clients needs to know all clients: %w", errUnsure, err)
+		return nil, fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnsure, err)
 	}
 	if err != nil {
 		a.warn("some clients are missing from the plan: %v", err)

@@ -93,7 +93,7 @@ func TestMembersThatDoNotReportCountForMaxClients(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 			w.report(aReport("one", nil))
-			w.refuses(aChange+" --max-clients 5", codeFailed, "it concerns 6 clients")
+			w.refuses(aChange+" --max-clients 5", codeFailed, "the change affects 6 clients")
 			assert.Equal(t, codeDone, w.line(aChange+" --max-clients 6").code)
 		})
 	}

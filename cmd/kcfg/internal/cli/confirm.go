@@ -16,13 +16,13 @@ import (
 type whose struct{ user, clientID string }
 
 func (w *whose) addFlags(fs *pflag.FlagSet) {
-	fs.Func("user", "only what is set for this `user`", func(principal string) (err error) {
+	fs.Func("user", "select only the overrides of this `user`", func(principal string) (err error) {
 		if w.user, err = dynconfig.UserName(principal); err == nil && w.user == "" {
-			return errors.New("--user is empty")
+			return errors.New("--user is empty; give a value or omit the flag")
 		}
 		return err
 	})
-	fs.StringVar(&w.clientID, "client-id", "", "only what is set for this client `id`")
+	fs.StringVar(&w.clientID, "client-id", "", "select only the overrides of this client `ID`")
 }
 
 func (w *whose) has(e dynconfig.Entity) bool {
@@ -34,10 +34,11 @@ func (a *app) confirmVerb() *cobra.Command {
 	var chosen whose
 	var agreed consent
 	cmd := &cobra.Command{
-		Use: "confirm", Short: "Make a trial permanent, for all clients", Args: cobra.NoArgs,
-		Long: `Confirm makes the values of trials permanent, for all clients that they are set for.
-The plan shows who started each trial. The command fails if the trials have expired,
-or if --user or --client-id selects no running trial.`,
+		Use: "confirm", Short: "Make a trial permanent", Args: cobra.NoArgs,
+		Long: `Make running trials permanent, and extend each trial to all clients of its user or client ID. The
+plan shows who started each trial.
+
+The command fails if the trials have expired, or if --user or --client-id selects no running trial.`,
 		Example: `  kcfg alter --client-id orders-fulfillment --set fetch.min.bytes=2000 --for 1h --yes
   kcfg confirm --client-id orders-fulfillment --dry-run
   kcfg confirm --yes --reason "no member was lost for an hour"`,

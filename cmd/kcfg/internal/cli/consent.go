@@ -27,21 +27,21 @@ type consent struct {
 }
 
 func (c *consent) addFlags(fs *pflag.FlagSet) {
-	fs.BoolVarP(&c.yes, "yes", "y", false, "do it without a question")
-	fs.IntVar(&c.maxClients, "max-clients", -1, "do nothing if more than this `number` of clients is concerned, with the members of their groups that do not report; -1 for no limit")
-	fs.BoolVar(&c.dryRun, "dry-run", false, "show the plan and change nothing; with --yes the exit code is that of the real run")
-	fs.BoolVar(&c.watch, "watch", false, "wait until the clients have applied or refused it; --timeout says how long, by default until each had the time")
+	fs.BoolVarP(&c.yes, "yes", "y", false, "skip the confirmation prompt")
+	fs.IntVar(&c.maxClients, "max-clients", -1, "fail if the change affects more than this `number` of clients, including group members that do not report; -1 for no limit")
+	fs.BoolVar(&c.dryRun, "dry-run", false, "show the plan without applying it; with --yes, also fail if a guard or --max-clients would block the change")
+	fs.BoolVar(&c.watch, "watch", false, "wait until clients apply or refuse the change, up to --timeout if given, otherwise long enough for every client to poll")
 	fs.StringVar(&c.reason, "reason", "", "record this `text` in the history")
-	fs.StringSliceVar(&c.force, "force", nil, "do it against the objections of these `guards`: "+strings.Join(plan.Guards(), ", "))
+	fs.StringSliceVar(&c.force, "force", nil, "bypass these `guards`: "+strings.Join(plan.Guards(), ", "))
 	rulesFlag(fs, &c.rules)
 }
 
 func (c *consent) check() error {
 	switch {
 	case c.dryRun && c.watch:
-		return errors.New("--dry-run and --watch do not go together")
+		return errors.New("--dry-run and --watch cannot be combined")
 	case slices.ContainsFunc(c.force, func(name string) bool { return !slices.Contains(plan.Guards(), name) }):
-		return fmt.Errorf("--force takes the names of guards: %s", strings.Join(plan.Guards(), ", "))
+		return fmt.Errorf("unknown guard in --force; valid guards: %s", strings.Join(plan.Guards(), ", "))
 	}
 	return nil
 }
@@ -60,9 +60,9 @@ func (c *consent) refusal(p *planView) error {
 	clients := p.AffectedClients()
 	switch {
 	case len(missing) > 0:
-		return fmt.Errorf("nothing was changed, for the reasons above. To do it all the same, add --force %s", strings.Join(missing, ","))
+		return fmt.Errorf("nothing was changed: a guard blocked the change; to proceed anyway, add --force %s", strings.Join(missing, ","))
 	case c.maxClients >= 0 && clients > c.maxClients:
-		return fmt.Errorf("nothing was changed: it concerns %s, and --max-clients is %d", count(clients, "client"), c.maxClients)
+		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", count(clients, "client"), c.maxClients)
 	case p.Question != "" && c.unasked():
 		return fmt.Errorf("nothing was changed: %s. To accept that, run the command without --yes, or omit --percent", p.Question)
 	}
@@ -75,11 +75,11 @@ func (a *app) agree(ctx context.Context, c *consent, p *planView) error {
 	case err != nil || c.unasked():
 		return err
 	case a.in == nil || !a.print.IsTable():
-		return errors.New("nothing was changed, since there is no terminal to ask on: add --yes")
+		return errors.New("nothing was changed: confirmation requires a terminal and table output; add --yes")
 	}
-	answer, question := "yes", "Do it? Type yes: "
+	answer, question := "yes", "Apply this change? Type yes: "
 	if p.Cluster != "" && (p.Rebalances() || p.AffectedClients() > manyClients) {
-		answer, question = p.Cluster, "Do it? Type the name of the cluster, "+output.Quote(p.Cluster)+": "
+		answer, question = p.Cluster, "Apply this change? Type the name of the cluster, "+output.Quote(p.Cluster)+": "
 	}
 	a.waiting.expect(waitsForOperator)
 	defer a.waiting.expect(waitsForBrokers)
@@ -95,7 +95,7 @@ func (a *app) agree(ctx context.Context, c *consent, p *planView) error {
 		return fmt.Errorf("nothing was changed: %w", ctx.Err())
 	case text := <-line:
 		if text != answer {
-			return fmt.Errorf("nothing was changed, since the answer was not %s; --yes does it without a question", output.Quote(answer))
+			return fmt.Errorf("nothing was changed: the answer was not %s; run the command again, or add --yes to skip the prompt", output.Quote(answer))
 		}
 	}
 	return nil

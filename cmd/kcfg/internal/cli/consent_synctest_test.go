@@ -37,7 +37,7 @@ func TestAStrangerTriesASessionTimeoutForATenthOfTheGroups(t *testing.T) {
 
 		r = w.asked(strings.NewReader("demo\n"), "undo", "--watch")
 		assert.Equal(t, codeDone, r.code, r.err)
-		assert.Equal(t, "No override is in force.\n", w.ok("status", "--user", "team-payments"))
+		assert.Equal(t, "No override is in effect.\n", w.ok("status", "--user", "team-payments"))
 	})
 }
 
@@ -56,17 +56,17 @@ func TestNothingIsChangedWithoutTheRightAnswer(t *testing.T) {
 			{"yes\n", "--user bob --set heartbeat.interval.ms=2005", "the answer was not prod-eu"},
 			{"prod-eu\n", "--user bob --set heartbeat.interval.ms=2005", ""},
 			{"prod-eu\n", "--user bob --set heartbeat.interval.ms=2006 -o json", "add --yes"},
-			{"", "--user bob --set heartbeat.interval.ms=2006 --yes --max-clients 20", "it concerns 21 clients"},
+			{"", "--user bob --set heartbeat.interval.ms=2006 --yes --max-clients 20", "the change affects 21 clients"},
 			{"", "--user bob --set heartbeat.interval.ms=2006 --yes --max-clients 21", ""},
-			{"", "--user bob --set heartbeat.interval.ms=2005 --yes --max-clients 0", "it concerns 21 clients"},
+			{"", "--user bob --set heartbeat.interval.ms=2005 --yes --max-clients 0", "the change affects 21 clients"},
 			{"", "--user bob --alter --add-config heartbeat.interval.ms=2007", ""},
-			{"", "--client-id orders --set heartbeat.interval.ms=2008 --yes", "add --user, or --all-users"},
+			{"", "--client-id orders --set heartbeat.interval.ms=2008 --yes", "add --user or --all-users"},
 			{"", "--client-id ordrs --set heartbeat.interval.ms=2008 --yes", "did you mean orders?"},
 			{"", "--user alicia --set heartbeat.interval.ms=2008 --yes", "--force unknown-target"},
 			{"", "--user alice --set session.timeout.ms=9000 --alter", ""},
 			{"", "--user alice --set session.timeout.ms=6000 --alter", "--force late-heartbeat"},
 			{"", "--user alice --set heartbeat.interval.ms=2008 --for 14m --yes", "at least 15m0s"},
-			{"", "--user alice --set heartbeat.interval.ms=2008 --percent 1 --yes", "the smallest that does is "},
+			{"", "--user alice --set heartbeat.interval.ms=2008 --percent 1 --yes", "selects no client; use at least "},
 		} {
 			before := w.ok("history")
 			r := w.asked(strings.NewReader(tt.answer), append([]string{"alter"}, strings.Fields(tt.args)...)...)
@@ -105,7 +105,7 @@ func TestAnOperatorWhoseTargetWasChangedSeesANewPlan(t *testing.T) {
 			}
 		}, iotest.OneByteReader(strings.NewReader(strings.Repeat("yes\n", 2)))}, "alter", "--user", "alice", "--set", "heartbeat.interval.ms=2006")
 		assert.Equal(t, codeDone, r.code, r.err)
-		assert.Contains(t, r.err, "This is a new plan")
+		assert.Contains(t, r.err, "The updated plan follows")
 		assert.Regexp(t, `heartbeat.interval.ms +- +2006\n(.*\n)+.*heartbeat.interval.ms +2005 +2006\n`, r.out)
 	})
 }
@@ -119,7 +119,7 @@ func TestChangesAreConfirmedSuspendedListedAndUndone(t *testing.T) {
 		w.golden("confirm", "confirm", "--yes")
 		assert.Contains(t, w.ok("confirm", "--yes"), "nothing to change")
 		w.golden("suspend", "suspend", "--yes", "--reason", "is it us?")
-		assert.Contains(t, w.ok("status"), "No override is in force.")
+		assert.Contains(t, w.ok("status"), "No override is in effect.")
 		w.ok("resume", "--yes")
 		assert.Contains(t, w.ok("resume", "--yes"), "nothing to change")
 

@@ -19,18 +19,21 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-const describeHelp = `Describe prints what is set: for users and their client ids the quotas and overrides,
-and as supported.configs the keys that their clients accept; for topics, brokers, groups and
-client metrics their configurations. Without a name it prints those of every entity of
-the type. It takes the arguments of kafka-configs.sh.
+const describeHelp = `Print the configs of an entity, or of every entity of a type if you give no name. The command
+accepts the arguments of kafka-configs.sh.
 
---entity-type overrides prints all overrides and nothing else: as yaml, a file for kcfg apply.`
+For users and client IDs, the output lists quotas, overrides and supported.configs (the keys that
+their clients allow you to override). For topics, brokers, groups and client metrics, it lists the
+broker-side configs.
+
+--entity-type overrides prints all overrides. With --output yaml, the result is a file for
+"kcfg apply" and "kcfg restore".`
 
 func (a *app) describeVerb() *cobra.Command {
 	var flags *entityFlags
 	var all bool
 	cmd := &cobra.Command{
-		Use: "describe", Short: "Print what is set for users, client ids, topics, brokers and groups", Long: describeHelp, Args: cobra.NoArgs,
+		Use: "describe", Short: "Print overrides, quotas and broker-side configs", Long: describeHelp, Args: cobra.NoArgs,
 		Example: `  kcfg describe --entity-type users
   kcfg describe --entity-type overrides --output yaml
   kcfg describe --user team-orders --client-id orders-api
@@ -59,8 +62,8 @@ func (a *app) describeVerb() *cobra.Command {
 		},
 	}
 	flags = addEntityFlags(cmd.Flags())
-	cmd.Flags().BoolVar(&all, "all", false, "print defaults too")
-	noValue(cmd.Flags(), "describe", "for kafka-configs.sh", func() {})
+	cmd.Flags().BoolVar(&all, "all", false, "include default values")
+	noValue(cmd.Flags(), "describe", "accepted for compatibility with kafka-configs.sh", func() {})
 	_ = cmd.Flags().MarkHidden("describe") // it exists
 	return cmd
 }
@@ -81,7 +84,7 @@ func (d *description) table(out *output.Table, t target) {
 	}
 	settingsTable(out, t, d.Configs)
 	if d.notSetUp {
-		out.Line("This cluster has no topic for overrides, or this user may not see it: run kcfg restore FILE to recover lost overrides, or run kcfg setup.")
+		out.Line(`The overrides topic was not found, or access was denied. Check your ACLs, run "kcfg restore FILE" to recover lost overrides, or run "kcfg setup" on a new cluster.`)
 	}
 	if len(d.Supported) > 0 {
 		out.Line("")
@@ -223,7 +226,7 @@ func (s session) resources(ctx context.Context, p part) (out []admin.Resource, e
 			names = append(names, r.Name)
 		}
 	default:
-		return nil, fmt.Errorf("which of the %s? Add --entity-name", p.info().plural)
+		return nil, fmt.Errorf("no name given for the entity type %s; add --entity-name", p.info().plural)
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {

@@ -11,14 +11,14 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 )
 
-const driftHelp = `Drift shows the values that differ among clients of one kind in the same application
-(see --by), and how many clients have each. With --from-defaults it shows the
-values that are not the default.
+const driftHelp = `Show the values that differ between clients of the same kind in an application, and how many clients
+use each value. The command compares effective values, so an override that every client has applied
+does not count as drift.
 
-Values are those in force: an override that all clients have applied is no drift.
+With --from-defaults, show the values that differ from the defaults instead.
 
-With --against it shows what changed since kcfg clients --output json saved a file: which
-applications are new or gone, and which have another value or library.`
+With --against, compare with a snapshot saved by "kcfg clients --output json". The output lists new
+and removed applications, and changed values and libraries.`
 
 func (a *app) driftVerb() *cobra.Command {
 	var (
@@ -27,7 +27,7 @@ func (a *app) driftVerb() *cobra.Command {
 		saved  string
 	)
 	cmd := &cobra.Command{
-		Use: "drift", Short: "Show what differs among clients that should be alike, or what changed", Long: driftHelp, Args: cobra.NoArgs,
+		Use: "drift", Short: "Show config differences between clients, or since a snapshot", Long: driftHelp, Args: cobra.NoArgs,
 		Example: `  kcfg drift
   kcfg drift --by group --key session.timeout.ms
   kcfg drift --client-id orders-api --from-defaults
@@ -46,10 +46,10 @@ func (a *app) driftVerb() *cobra.Command {
 		},
 	}
 	chosen.addFlags(cmd.Flags())
-	cmd.Flags().StringVar(&d.By, "by", fleet.ByApplication, "compare clients with the same `application`, client-id or group")
-	cmd.Flags().StringArrayVar(&d.Keys, "key", nil, "look at this `key` only; may be repeated")
-	cmd.Flags().BoolVar(&d.FromDefaults, "from-defaults", false, "show what is not the default")
-	cmd.Flags().StringVar(&saved, "against", "", "show what changed since kcfg clients --output json wrote this `file`")
+	cmd.Flags().StringVar(&d.By, "by", fleet.ByApplication, "compare clients that share this `attribute`: application, client-id or group")
+	cmd.Flags().StringArrayVar(&d.Keys, "key", nil, "compare only this `key` (repeatable)")
+	cmd.Flags().BoolVar(&d.FromDefaults, "from-defaults", false, "show values that differ from the defaults")
+	cmd.Flags().StringVar(&saved, "against", "", "compare with this snapshot `file` from \"kcfg clients --output json\"")
 	cmd.MarkFlagsMutuallyExclusive("against", "by")
 	cmd.MarkFlagsMutuallyExclusive("against", "from-defaults")
 	return cmd
@@ -57,7 +57,7 @@ func (a *app) driftVerb() *cobra.Command {
 
 func driftTable(t *output.Table, by string, found []fleet.DriftValue) {
 	if len(found) == 0 {
-		t.Line("No value differs.")
+		t.Line("No differences found.")
 		return
 	}
 	t.Header(strings.ToUpper(by), "KIND", "KEY", "VALUE", "SOURCE", "CLIENTS", "INSTANCES", "USER")

@@ -119,36 +119,36 @@ func addEntityFlags(fs *pflag.FlagSet) *entityFlags {
 	for _, t := range entityTypes {
 		plurals = append(plurals, t.plural)
 	}
-	fs.Func("entity-type", "`type` of the entity: "+strings.Join(plurals, ", ")+"; users and clients go together", func(s string) error {
+	fs.Func("entity-type", "entity `type`: "+strings.Join(plurals, ", ")+"; users and clients can be combined", func(s string) error {
 		if s == "overrides" {
 			f.overrides = true
 			return nil
 		}
 		i := slices.Index(plurals, s)
 		if i < 0 {
-			return fmt.Errorf("it must be one of %s", strings.Join(plurals, ", "))
+			return fmt.Errorf("must be one of %s", strings.Join(plurals, ", "))
 		}
 		f.types = append(f.types, part{Type: entityTypes[i].name})
 		return nil
 	})
-	fs.Func("entity-name", "`name` of the entity; the first belongs to the first type, and so on", func(s string) error {
+	fs.Func("entity-name", "entity `name`; names are paired with types in order", func(s string) error {
 		f.names = append(f.names, &s)
 		return nil
 	})
-	noValue(fs, "entity-default", "the default entity of the type", func() { f.names = append(f.names, nil) })
+	noValue(fs, "entity-default", "select the default entity of the type", func() { f.names = append(f.names, nil) })
 	for _, t := range entityTypes {
 		one := func(name string) error {
 			f.short = append(f.short, part{Type: t.name, Name: &name})
 			return nil
 		}
-		fs.Func(t.name, "the `name` of one of the "+t.plural, one)
+		fs.Func(t.name, "short for --entity-name `name` --entity-type "+t.plural, one)
 		kafka := t.name
 		if t.name == "client-id" {
 			kafka = "client"
-			fs.Func(kafka, "the same as --client-id, `id`", one)
+			fs.Func(kafka, "alias for --client-id `name`", one)
 		}
 		if t.hasDefault {
-			noValue(fs, kafka+"-defaults", "the default of the "+t.plural, func() { f.short = append(f.short, part{Type: t.name}) })
+			noValue(fs, kafka+"-defaults", "short for --entity-default --entity-type "+t.plural, func() { f.short = append(f.short, part{Type: t.name}) })
 		}
 	}
 	return f
@@ -167,10 +167,10 @@ func noValue(fs *pflag.FlagSet, name, usage string, given func()) {
 
 func (f *entityFlags) target() (target, error) {
 	if f.overrides {
-		return nil, errors.New("--entity-type overrides is for kcfg describe, without another type or a name")
+		return nil, errors.New(`--entity-type overrides works only with "kcfg describe", and without other types or names`)
 	}
 	if len(f.names) > len(f.types) {
-		return nil, errors.New("there are more names than --entity-type")
+		return nil, errors.New("more names than entity types; add an --entity-type for each name")
 	}
 	t := target(f.types)
 	for i := range t {
@@ -180,16 +180,16 @@ func (f *entityFlags) target() (target, error) {
 	}
 	t = append(t, f.short...)
 	if len(t) == 0 {
-		return nil, errors.New("whose configuration? Name it with --user, --client-id, --topic, --broker or --group")
+		return nil, errors.New("no entity given; add --user, --client-id, --topic, --broker or --group")
 	}
 	for _, p := range t {
 		isBroker := strings.HasPrefix(p.Type, "broker")
 		switch {
 		case p.all:
 		case p.Name == nil && !p.info().hasDefault:
-			return nil, fmt.Errorf("%s have no default", p.info().plural)
+			return nil, fmt.Errorf("%s have no default entity; use --entity-name", p.info().plural)
 		case p.Name != nil && !utf8.ValidString(*p.Name):
-			return nil, fmt.Errorf("the name %q is not UTF-8", *p.Name)
+			return nil, fmt.Errorf("the name %q is not valid UTF-8", *p.Name)
 		case p.Name != nil && p.Type == "user":
 			var err error
 			if *p.Name, err = dynconfig.UserName(*p.Name); err != nil {
@@ -197,12 +197,12 @@ func (f *entityFlags) target() (target, error) {
 			}
 		case p.Name != nil && isBroker:
 			if _, err := strconv.ParseInt(*p.Name, 10, 32); err != nil {
-				return nil, fmt.Errorf("%q is no broker: name its id, a number", *p.Name)
+				return nil, fmt.Errorf("%q is not a valid broker ID; use a number", *p.Name)
 			}
 		}
 	}
 	if len(t) > 1 && (len(t) > 2 || t.get("user") == nil || t.get("client-id") == nil) {
-		return nil, errors.New("name one entity: only a user and a client id go together")
+		return nil, errors.New("too many entities; only a user and a client ID can be combined")
 	}
 	slices.SortStableFunc(t, func(x, y part) int { return strings.Compare(y.Type, x.Type) }) // the user first
 	return t, nil
@@ -212,7 +212,7 @@ func (f *entityFlags) target() (target, error) {
 func (t target) complete() error {
 	for _, p := range t {
 		if p.all {
-			return fmt.Errorf("which of the %s? Add --entity-name", p.info().plural)
+			return fmt.Errorf("no name given for the entity type %s; add --entity-name", p.info().plural)
 		}
 	}
 	return nil

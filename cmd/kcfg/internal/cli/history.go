@@ -13,8 +13,9 @@ import (
 
 func (a *app) historyVerb() *cobra.Command {
 	return &cobra.Command{
-		Use: "history", Short: "List who changed running clients, when and why", Args: cobra.NoArgs,
-		Long:    `History lists the changes of the last 30 days, the newest first. kcfg undo takes one back.`,
+		Use: "history", Short: "List who changed overrides, when and why", Args: cobra.NoArgs,
+		Long: `List the override changes of the last 30 days, newest first. To revert a change, pass its ID to
+"kcfg undo".`,
 		Example: `  kcfg history`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.connected(cmd.Context(), func(ctx context.Context, s session) error {

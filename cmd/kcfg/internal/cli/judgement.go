@@ -182,6 +182,6 @@ const mostRows = 25
 
 func moreRows(t *output.Table, all int) {
 	if all > mostRows {
-		t.Line("and %d more: --output json has all", all-mostRows)
+		t.Line("and %d more; use --output json to list all", all-mostRows)
 	}
 }

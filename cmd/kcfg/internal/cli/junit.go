@@ -39,7 +39,7 @@ type junitFailure struct {
 func printJUnit(out io.Writer, found []finding, notes []string) error {
 	s := junitSuite{Name: "kcfg check", Tests: max(1, len(found)), Out: strings.Join(notes, "\n")}
 	if len(found) == 0 { // pipelines fail on a report without tests
-		s.Cases = []junitCase{{Application: "kcfg", Rule: "nothing to judge"}}
+		s.Cases = []junitCase{{Application: "kcfg", Rule: "nothing to check"}}
 	}
 	users, shared := make(map[string]string), make(map[string]bool) // by application name
 	for _, f := range found {

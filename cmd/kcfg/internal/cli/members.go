@@ -61,7 +61,7 @@ func (s session) members(ctx context.Context, groups []string) (map[string]int, 
 		}
 	}
 	if notAuthorized(err) {
-		err = fmt.Errorf("the user needs Describe on the groups: %w", err)
+		err = fmt.Errorf("the Describe ACL on the groups is required: %w", err)
 	}
 	return members, err
 }

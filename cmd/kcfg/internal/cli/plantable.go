@@ -25,10 +25,10 @@ func (p *planView) table(t *output.Table) {
 	}
 	if r := p.Reverts; r != nil {
 		t.Line("This reverts change %d, made %s.", r.ID, originText(dynconfig.Origin{By: r.By, At: r.At, Reason: r.Reason}))
-		t.Line("Changes of quotas and broker-side configs (such as topics and brokers) are not in the history, so undo does not revert them.")
+		t.Line("Undo does not revert quotas or broker-side configs (such as topic configs), because they are not in the history.")
 	}
 	if len(p.Changes) == 0 {
-		t.Line("No override is set: this is about those that are set later.")
+		t.Line("No override is set. This change affects only overrides that are set later.")
 		return
 	}
 	changesTable(t, p.Changes)
@@ -38,20 +38,20 @@ func (p *planView) table(t *output.Table) {
 		t.Line("The plan is incomplete: clients whose reports could not be read may be affected.")
 	}
 	if p.Clients == nil && !p.Incomplete {
-		t.Line("What clients would do is not known: this cluster does not tell of them.")
+		t.Line("The effect on clients is unknown, because this cluster has no reports topic.")
 	} else {
 		p.clientsTable(t)
 	}
 	const most = 20
 	for _, g := range p.Groups[:min(most, len(p.Groups))] {
-		how := "all of them stop meanwhile (eager)"
+		how := "with a pause in consumption (eager)"
 		if g.Cooperative {
-			how = "they go on meanwhile (cooperative)"
+			how = "without a pause in consumption (cooperative)"
 		}
 		t.Line("Group %s rebalances once: %s, %s.", output.Quote(g.Name), count(g.Members, "member"), how)
 	}
 	if more := len(p.Groups) - most; more > 0 {
-		t.Line("So do %s more: --output json names them.", count(more, "group"))
+		t.Line("Not shown: %s that will also rebalance. Use --output json to list all.", count(more, "group"))
 	}
 	if p.WithheldMembers > 0 {
 		t.Line("Groups with withheld names rebalance once: at least %s.", count(p.WithheldMembers, "member"))
@@ -61,10 +61,10 @@ func (p *planView) table(t *output.Table) {
 		t.Line("The effect on %s is uncertain, because it depends on a withheld user or client ID.", count(p.Uncertain, "client"))
 	}
 	if p.Unseen > 0 {
-		t.Line("Their groups have %s without a report, which may get it too.", count(p.Unseen, "member"))
+		t.Line("The change may also affect %s without a report in the same groups.", count(p.Unseen, "member"))
 	}
 	for _, rule := range p.Uncovered {
-		t.Line("Mind that the clients' own values violate the rule %s.", rule)
+		t.Line("Warning: the values configured in the applications violate the rule %s.", rule)
 	}
 	for _, note := range p.Notes {
 		t.Line("%s", note)
@@ -75,12 +75,12 @@ func (p *planView) table(t *output.Table) {
 	if p.Question != "" {
 		t.Line("Warning: %s.", p.Question)
 	}
-	t.Line("Clients that start later get the change too.")
+	t.Line("The change also applies to clients that start later.")
 	for _, o := range p.Objections {
 		if slices.Contains(p.forced, o.Guard) {
-			t.Line("Forced past the guard %s: %s", o.Guard, o.Why)
+			t.Line("Bypassed the guard %s: %s", o.Guard, o.Why)
 		} else {
-			t.Line("Not without --force %s: %s", o.Guard, o.Why)
+			t.Line("Blocked unless you add --force %s: %s", o.Guard, o.Why)
 		}
 	}
 }
@@ -114,7 +114,7 @@ func (p *planView) timeline(t *output.Table) {
 	switch {
 	case p.Start.IsZero(): // only quotas change
 	case p.Suspended && !p.switches:
-		t.Line("The change is effective only after kcfg resume, and then within %v.", p.delay)
+		t.Line(`The change is effective only after "kcfg resume", and then within %v.`, p.delay)
 	case p.Clients == nil:
 		t.Line("The change is effective within %v (by %s if made now), assuming that clients poll every %v.", p.delay, moment(p.Start), p.interval)
 	default:
@@ -134,7 +134,7 @@ func (p *planView) timeline(t *output.Table) {
 
 // waysBack ends a change on a cluster with the RPCs alone, which has neither status nor undo.
 func (p *planView) waysBack(t *output.Table) {
-	t.Line("Done. kcfg describe --entity-type users shows what is set. To take it back:")
+	t.Line(`Done. Run "kcfg describe --entity-type users" to list the overrides. To roll back, run:`)
 	for _, c := range p.Changes {
 		words := []string{"  kcfg alter"}
 		for _, part := range c.Entity {
@@ -162,7 +162,7 @@ func (p *planView) clientsTable(t *output.Table) {
 		return
 	}
 	if len(p.Clients) == 0 {
-		t.Line("No client that reports does anything else then.")
+		t.Line("No reporting client is affected.")
 		return
 	}
 	type row struct{ key, now, then, state, reason string }

@@ -99,7 +99,7 @@ func (s session) alterQuotas(ctx context.Context, t target, changes []change, va
 	case err != nil:
 		return err
 	case len(got) != 1:
-		return errors.New("the broker's answer does not have the entity")
+		return errors.New(`the broker's response omits the entity; run "kcfg describe" to check whether the quota changed`)
 	case got[0].Err != nil:
 		return fmt.Errorf("%w %s", got[0].Err, got[0].ErrMessage)
 	}
@@ -122,11 +122,11 @@ func (j *alteration) checkQuotaLimit(ctx context.Context, s session, limit int) 
 	clients, err := j.countQuotaClients(ctx, s)
 	switch {
 	case isNotSetUp(err) || notAuthorized(err) || errors.Is(err, cfgerrors.ErrUnsupported):
-		return fmt.Errorf("nothing was changed: --max-clients needs to know all clients: %w", err)
+		return fmt.Errorf("nothing was changed: cannot count all clients for --max-clients: %w", err)
 	case err != nil:
-		return fmt.Errorf("%w: --max-clients needs to know all clients: %w", errUnsure, err)
+		return fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnsure, err)
 	case clients > limit:
-		return fmt.Errorf("nothing was changed: it concerns %s, and --max-clients is %d", count(clients, "client"), limit)
+		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", count(clients, "client"), limit)
 	}
 	return nil
 }

@@ -18,15 +18,15 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-const restoreHelp = `Restore recovers a lost overrides topic from a file that
-"kcfg describe --entity-type overrides --output yaml" exported; - is standard input.
+const restoreHelp = `Recover a lost overrides topic from a file exported with
+"kcfg describe --entity-type overrides --output yaml". Use - for standard input.
 
-It creates the topic if necessary and writes the cluster's name, interval, suspension and all
-overrides in one transaction, so running clients keep their values. Do not run "kcfg setup"
-first: clients would drop their overrides.
+Do not run "kcfg setup" first, because clients would drop their overrides. This command creates the
+topic if necessary. It writes the cluster's name, interval, suspension and all overrides in one
+transaction, so running clients keep their values. Guards do not apply.
 
-Guards do not apply. Restore refuses a topic that has overrides, and a file of another cluster
-or prefix. Older files lack the name, interval and suspension; pass those as flags.`
+The command fails if the topic already contains overrides, or if the file is from a different cluster
+or topics prefix. Older files lack the name, interval and suspension; pass those as flags.`
 
 func (a *app) restoreVerb() *cobra.Command {
 	agreed := consent{done: `Done. Run "kcfg status" to check the clients.`}
@@ -54,9 +54,9 @@ func (a *app) restoreVerb() *cobra.Command {
 	fs := cmd.Flags()
 	agreed.addFlags(fs)
 	fs.StringVar(&flags.Name, "name", "", "`name` of the cluster (default: from the file)")
-	fs.DurationVar(&flags.Interval, "interval", 0, "`time` between a client's polls and reports (default: from the file, otherwise 5m)")
+	fs.DurationVar(&flags.Interval, "interval", 0, "`duration` between a client's syncs (default: from the file, otherwise 5m)")
 	fs.BoolVar(&suspend, "suspended", false, "restore the overrides as suspended (default: from the file)")
-	fs.Int16Var(&flags.Replicas, "replicas", 0, "replication `factor` of a new topic (default 3, or the number of brokers)")
+	fs.Int16Var(&flags.Replicas, "replicas", 0, "replication `factor` of new topics (default: 3, or the number of brokers if lower)")
 	return cmd
 }
 
@@ -74,11 +74,11 @@ func (a *app) readBackup(path string, b admin.Backup) (admin.Backup, error) {
 	case err != nil:
 		return b, fmt.Errorf("%s: %w", output.Quote(path), err)
 	case file.Prefix != a.prefix:
-		return b, fmt.Errorf("the file is for the topics with the prefix %q, and --topics-prefix is %q", file.Prefix, a.prefix)
+		return b, fmt.Errorf("the file has the topics prefix %q, but --topics-prefix is %q; correct the flag or the file", file.Prefix, a.prefix)
 	case b.Interval != 0 && (b.Interval < dynconfig.MinInterval || b.Interval > dynconfig.MaxInterval):
 		return b, errors.New("the interval must be from 1s to 24h")
 	case b.Replicas < 0:
-		return b, errors.New("--replicas must be above zero")
+		return b, errors.New("--replicas must be greater than zero")
 	}
 	if len(file.Users) > 0 {
 		a.warn("the file is limited to %s; clients of other users will drop their overrides", count(len(file.Users), "user"))

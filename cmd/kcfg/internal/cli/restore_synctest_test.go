@@ -50,7 +50,7 @@ func TestAClientKeepsItsOverrideThroughAFailedAndASuccessfulRestore(t *testing.T
 		file := w.save(w.backup())
 		w.dropTopic("_kcfg_dynamic_configs")
 		assert.Equal(w, "all", acksAfterAMinute())
-		assert.Contains(w, w.run("restore", w.save(emptyBackup), "-y", "--max-clients", "0").err, "concerns 1 client")
+		assert.Contains(w, w.run("restore", w.save(emptyBackup), "-y", "--max-clients", "0").err, "affects 1 client")
 
 		w.kfake.ControlKey(kmsg.EndTxn.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			return &kmsg.EndTxnResponse{Version: r.GetVersion(), ErrorCode: kerr.TransactionalIDAuthorizationFailed.Code}, nil, true

@@ -12,23 +12,27 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
-const rulesHelp = `Rules prints the built-in rules. Copy them and make them yours: a file can have rules of
-your own, owners, and exceptions. With --rules it shows the mistakes in such a file.
+const rulesHelp = `Print the built-in rules. Save the output as a starting point for a file with your own rules, owners
+and exceptions. With --rules, validate such a file instead.
 
-Conditions are expressions in which Kafka's keys stand as they are. --where takes the same:
+Rule conditions and --where filters are expressions over Kafka's config keys:
 
   acks == "1" and producer               also: consumer, share, admin, silent, inGroup
   heartbeat.interval.ms > session.timeout.ms / 3
   client.id matches "^orders-" and user != "team-orders"
-  "durable-writes" in violations         the names of rules; severity is the worst: "error"
   "refused" in overrides                 also: applied, pending, not applicable
   software == "kgo" and version(softwareVersion) < version("1.22.4")
-  orders billing                         words in the client id, group, user, host or owner`
+
+--where can also filter by violations, or search for words:
+
+  "durable-writes" in violations         the client violates this rule
+  severity == "error"                    the severity of the client's worst violation
+  orders billing                         words in the client ID, group, user, host or owner`
 
 func (a *app) rulesVerb() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
-		Use: "rules", Short: "Print the rules for clients, or check a file of your own", Long: rulesHelp, Args: cobra.NoArgs,
+		Use: "rules", Short: "Print the built-in rules, or validate a rules file", Long: rulesHelp, Args: cobra.NoArgs,
 		Example: `  kcfg rules
   kcfg rules --rules rules.yaml`,
 		RunE: func(*cobra.Command, []string) error {
@@ -42,7 +46,7 @@ func (a *app) rulesVerb() *cobra.Command {
 			}
 			return a.print.Print(document, func(t *output.Table) {
 				if file != "" {
-					t.Line("%s is right: %s, %s, %s.", file, count(len(set.Rules), "rule"), count(len(set.Owners), "owner"), count(len(set.Exceptions), "exception"))
+					t.Line("%s is valid: %s, %s, %s.", file, count(len(set.Rules), "rule"), count(len(set.Owners), "owner"), count(len(set.Exceptions), "exception"))
 					return
 				}
 				for line := range strings.SplitSeq(strings.TrimSuffix(text, "\n"), "\n") {
@@ -56,7 +60,7 @@ func (a *app) rulesVerb() *cobra.Command {
 }
 
 func rulesFlag(fs *pflag.FlagSet, file *string) {
-	fs.StringVar(file, "rules", "", "judge by the rules, owners and exceptions in this `file` (default: see kcfg rules)")
+	fs.StringVar(file, "rules", "", "read rules, owners and exceptions from this `file` (default: the built-in rules)")
 }
 
 // readRules returns the rules in a file and its text, the built-in ones without a file.

@@ -54,7 +54,7 @@ func (a *app) run(ctx context.Context, args []string) int {
 	root.SetArgs(append(impliedVerb(root, args), args...)) // of nil cobra takes those of the process
 	err := root.ExecuteContext(ctx)
 	if err != nil {
-		a.warn("%v", err)
+		a.printError(err)
 	}
 	return a.code(err)
 }
@@ -69,35 +69,60 @@ func impliedVerb(root *cobra.Command, args []string) []string {
 	return []string{}
 }
 
-func (a *app) warn(format string, args ...any) {
-	fmt.Fprintln(a.errOut, output.Text("kcfg: "+fmt.Sprintf(format, args...)))
-}
+const rootHelp = `kcfg shows how your Kafka clients are configured, and overrides their configuration while they run.
+It works with clients that use the kcfg library. It also manages quotas and the configs of topics,
+brokers and groups.
 
-const rootHelp = `kcfg shows how the Kafka clients of applications are configured, and changes it: what
-clients with the kcfg library report, the overrides that operators set for them, and
-the configurations of topics, brokers and groups.
-
-Exit codes: 0 done; 1 wrong arguments, nothing was sent; 2 failed, or a part of it did;
-3 not authorized; 4 timed out, or clients have yet to apply an override; 5 kcfg check
-found a violation of severity error; 6 nothing was changed with --yes, since not all clients
-could be read or another operator was faster: run it again.`
+Exit codes:
+  0  Success.
+  1  Invalid arguments or input. Nothing was sent to the cluster.
+  2  Failure or partial success. A partial listing or a partly applied "kcfg alter" exits with
+     status 2 even if the cause was a timeout or a missing ACL.
+  3  Authentication or authorization failed.
+  4  The command timed out, or an override is still pending.
+  5  "kcfg check" found a violation with severity error.
+  6  With --yes or --alter, nothing was changed because some clients could not be read or another
+     operator made a conflicting change. Run the command again.`
 
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
-		Use: "kcfg", Short: "See and change the configuration of Kafka clients", Long: rootHelp,
+		Use: "kcfg", Short: "Inspect and change the configuration of Kafka clients", Long: rootHelp,
+		Version: buildVersions().String(),
+		Example: `  kcfg clients
+  kcfg alter --client-id orders-fulfillment --set session.timeout.ms=60000 --dry-run`,
 		SilenceUsage: true, SilenceErrors: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.check(cmd.Flags()) },
 	}
 	fs := root.PersistentFlags()
 	a.cluster = connect.AddFlags(fs)
 	a.cluster.Warn = a.warn
-	fs.StringVar(&a.prefix, "topics-prefix", "", "use the topics of kcfg whose names begin with this `text`")
-	fs.StringVarP(&a.print.Format, "output", "o", output.Formats()[0], "print a `table`, json or yaml")
-	fs.DurationVar(&a.timeout.length, "timeout", 30*time.Second, "give up after this `time`; the default does not count the time that brokers throttle")
-	root.AddCommand(a.clientsVerb(), a.showVerb(), a.driftVerb(), a.checkVerb(), a.rulesVerb(), a.describeVerb(), a.alterVerb(), a.applyVerb(),
-		a.statusVerb(), a.confirmVerb(), a.undoVerb(), a.historyVerb(), a.suspendVerb(), a.resumeVerb(), a.restoreVerb(),
-		a.serveVerb(), a.setupVerb(), a.aclsVerb(), a.brokerVerb(), a.versionVerb())
+	fs.StringVar(&a.prefix, "topics-prefix", "", "`prefix` of the kcfg topic names")
+	fs.StringVarP(&a.print.Format, "output", "o", output.Formats()[0], "output `format`: table, json or yaml")
+	fs.DurationVar(&a.timeout.length, "timeout", 30*time.Second, "time out after this `duration`; quota throttling counts only if you set this flag")
+	addGroup(root, "Inspect clients:", a.clientsVerb(), a.showVerb(), a.driftVerb(), a.checkVerb(), a.rulesVerb(), a.serveVerb())
+	addGroup(root, "Manage configuration:", a.describeVerb(), a.alterVerb(), a.applyVerb(), a.statusVerb(), a.confirmVerb(), a.historyVerb())
+	addGroup(root, "Roll back and recover:", a.undoVerb(), a.suspendVerb(), a.resumeVerb(), a.restoreVerb())
+	addGroup(root, "Set up a cluster:", a.setupVerb(), a.aclsVerb(), a.brokerVerb())
+	root.AddCommand(a.versionVerb())
+	root.Flags().Bool("version", false, "print the versions of kcfg, franz-go and Go")
+	root.SetVersionTemplate("{{.Version}}\n")
+	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", ".FlagUsagesWrapped 100"))
+	root.SetFlagErrorFunc(withHelpHint)
+	for _, cmd := range root.Commands() {
+		if validate := cmd.Args; validate != nil {
+			cmd.Args = func(cmd *cobra.Command, args []string) error { return withHelpHint(cmd, validate(cmd, args)) }
+		}
+	}
 	return root
+}
+
+// addGroup adds commands that the help lists under one title.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+		root.AddCommand(cmd)
+	}
 }
 
 // check refuses what is wrong for every verb. An empty text comes from a variable of a
@@ -115,14 +140,14 @@ func (a *app) check(fs *pflag.FlagSet, formats ...string) error {
 	fs.Visit(func(f *pflag.Flag) {
 		list, isList := f.Value.(pflag.SliceValue)
 		if f.Value.Type() == "string" && f.Value.String() == "" || isList && slices.Contains(list.GetSlice(), "") {
-			errs = append(errs, fmt.Errorf("--%s is empty", f.Name))
+			errs = append(errs, fmt.Errorf("--%s is empty; give a value or omit the flag", f.Name))
 		}
 	})
 	if !slices.Contains(formats, a.print.Format) {
 		errs = append(errs, fmt.Errorf("--output must be one of %s", strings.Join(formats, ", ")))
 	}
 	if a.timeout.length <= 0 {
-		errs = append(errs, errors.New("--timeout must be above zero"))
+		errs = append(errs, errors.New("--timeout must be greater than zero"))
 	}
 	return errors.Join(errs...)
 }

@@ -75,7 +75,7 @@ func TestSetupNamesTheTransactionSettingsOnOneBroker(t *testing.T) {
 		r := w.run("setup")
 		assert.NotZero(t, r.code)
 		assert.Regexp(t, "still waiting.*transaction.state.log.replication.factor=1", r.err)
-		assert.Regexp(t, "kcfg: context deadline exceeded.*transaction.state.log.replication.factor=1", r.err)
+		assert.Regexp(t, `transaction.state.log.replication.factor=1.*restart the brokers\n$`, r.err)
 	})
 }
 
@@ -98,6 +98,6 @@ func TestNoWaitNoticeInterruptsAPrompt(t *testing.T) {
 		in, keyboard := io.Pipe()
 		time.AfterFunc(time.Minute, func() { _, _ = io.WriteString(keyboard, "yes\n") })
 		r := w.asked(in, words("alter --user alice --set heartbeat.interval.ms=2000")...)
-		assert.Equal(t, "Do it? Type yes: ", r.err)
+		assert.Equal(t, "Apply this change? Type yes: ", r.err)
 	})
 }

@@ -32,7 +32,7 @@ func TestPruneStaysWithinTheUsersOfItsFiles(t *testing.T) {
 		assert.Contains(t, w.exportedYAML(), "overrides: []")
 		w.ok("apply", "-y", alice, bob)
 		assert.Contains(t, w.ok("apply", alice, "--prune", "--dry-run"), "removes all overrides of user bob")
-		assert.Contains(t, w.run("apply", alice, alice).err, "named twice")
+		assert.Contains(t, w.run("apply", alice, alice).err, "listed twice")
 		assert.Contains(t, w.run("apply", w.save(document("bob")+"users: [alice]")).err, "outside the file's scope")
 		assert.Contains(t, w.run("apply", w.save(document("bob")+"users:")).err, "line 4: users is empty")
 

@@ -32,9 +32,9 @@ func (s *selection) addFlags(fs *pflag.FlagSet) {
 		name, usage string
 		matches     func(*fleet.Client, string) bool
 	}{
-		{"user", "only clients of this `user`", func(c *fleet.Client, name string) bool { return c.User == name && c.Withheld.User == "" }},
-		{"client-id", "only clients with this client `id`", (*fleet.Client).HasClientID},
-		{"group", "only clients in this `group`", func(c *fleet.Client, name string) bool { return c.Group == name && c.Withheld.Group == "" }},
+		{"user", "select only clients of this `user`", func(c *fleet.Client, name string) bool { return c.User == name && c.Withheld.User == "" }},
+		{"client-id", "select only clients with this client `ID`", (*fleet.Client).HasClientID},
+		{"group", "select only clients in this `group`", func(c *fleet.Client, name string) bool { return c.Group == name && c.Withheld.Group == "" }},
 	} {
 		fs.Func(f.name, f.usage, func(want string) (err error) {
 			if f.name == "user" {
@@ -44,9 +44,9 @@ func (s *selection) addFlags(fs *pflag.FlagSet) {
 			return err
 		})
 	}
-	fs.Func("where", "only clients for which this `expression` is true, or that have these words in a name: see kcfg rules --help", func(text string) error {
+	fs.Func("where", "select only clients that match this `expression` or these search words; see \"kcfg rules --help\"", func(text string) error {
 		if strings.TrimSpace(text) == "" {
-			return errors.New("it is empty")
+			return errors.New("the expression is empty")
 		}
 		search, err := rules.ParseSearch(text)
 		s.conditions = append(s.conditions, func(c *fleet.Client) bool { return search.Selects(c.Checked) })
@@ -119,7 +119,7 @@ func (a *app) reports(ctx context.Context, s *selection, show func([]*fleet.Clie
 			return err
 		}
 		if got.Skipped > 0 {
-			a.warn("skipped %d records that are no reports", got.Skipped)
+			a.warn("skipped %d records that are not valid reports", got.Skipped)
 		}
 		if err != nil {
 			err = partlyError{err}
@@ -131,4 +131,4 @@ func (a *app) reports(ctx context.Context, s *selection, show func([]*fleet.Clie
 }
 
 // errNone is for verbs that have nothing to say without a client.
-var errNone = errors.New("no client that reports is selected: kcfg clients lists them")
+var errNone = errors.New(`no reporting client matches; run "kcfg clients" to list clients`)

@@ -16,16 +16,17 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
-const serveHelp = `Serve shows the whole fleet on web pages: which applications violate a rule, whose they are
-and what to change, what changed, the overrides and their history, and who does not report yet.
-/metrics is for Prometheus, /api has the pages as JSON, and /healthz says whether the topics were read.
+const serveHelp = `Serve a read-only web UI that shows rule violations with their owners and fixes, recent changes,
+overrides and their history, and the clients that do not report yet. The server also provides
+Prometheus metrics at /metrics, JSON at /api, and /healthz, which reports whether the topics were read.
 
-It waits while no broker can be reached, and reads changed passwords and certificates again.
-A wrong one ends it at the start.
+The server listens on localhost by default. A non-loopback address requires either --no-auth, or
+TLS (--page-cert) together with authentication (--password-file or --page-client-ca).
 
-It only reads the cluster. Others than this machine reach it only with --listen, which then needs a
-certificate, and a password (of any user name) or certificates of readers, or --no-auth.
-With several teams, --topics-prefix is a list: --topics-prefix orders.,billing.`
+The server keeps retrying while the brokers are unreachable, and reloads Kafka passwords and
+certificates when their files change. It exits if the credentials are rejected at startup.
+
+To show several teams, list their prefixes: --topics-prefix orders.,billing.`
 
 // serveFiles are the files that the flags of serve name.
 type serveFiles struct{ rules, cert, key, clientCA, password string }
@@ -36,7 +37,7 @@ func (a *app) serveVerb() *cobra.Command {
 		files serveFiles
 	)
 	cmd := &cobra.Command{
-		Use: "serve", Short: "Show the whole fleet on web pages", Long: serveHelp, Args: cobra.NoArgs,
+		Use: "serve", Short: "Serve the web UI, HTTP API and Prometheus metrics", Long: serveHelp, Args: cobra.NoArgs,
 		Example: `  kcfg serve
   kcfg serve --rules rules.yaml --listen :8443 --page-cert cert.pem --page-key key.pem --password-file password`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -68,15 +69,15 @@ func (a *app) serveVerb() *cobra.Command {
 		},
 	}
 	fs := cmd.Flags()
-	fs.StringVar(&o.Access.Listen, "listen", "localhost:8090", "serve on this `address`")
-	fs.StringVar(&o.Snapshots, "snapshots", "", "keep a file of the clients for each of the last 14 days in this `directory` (default: in memory)")
+	fs.StringVar(&o.Access.Listen, "listen", "localhost:8090", "`address` to listen on")
+	fs.StringVar(&o.Snapshots, "snapshots", "", "store daily client snapshots for 14 days in this `directory` (default: in memory)")
 	rulesFlag(fs, &files.rules)
-	fs.StringVar(&files.cert, "page-cert", "", "serve with the certificate in this PEM `file`")
-	fs.StringVar(&files.key, "page-key", "", "the private key of --page-cert, a PEM `file`")
-	fs.StringVar(&files.clientCA, "page-client-ca", "", "let readers in whose certificates are signed by one in this PEM `file`")
-	fs.StringVar(&files.password, "password-file", "", "let readers in who know the password in this `file`")
-	fs.StringArrayVar(&o.Access.Hosts, "host", nil, "be known under this `name` too, such as that of a proxy; may be repeated")
-	fs.BoolVar(&o.Access.NoAuth, "no-auth", false, "let everyone read who reaches the address")
+	fs.StringVar(&files.cert, "page-cert", "", "serve HTTPS with the certificate in this PEM `file`")
+	fs.StringVar(&files.key, "page-key", "", "PEM `file` with the private key for --page-cert")
+	fs.StringVar(&files.clientCA, "page-client-ca", "", "accept client certificates signed by a CA in this PEM `file`")
+	fs.StringVar(&files.password, "password-file", "", "accept HTTP basic authentication with any user name and the password in this `file`")
+	fs.StringArrayVar(&o.Access.Hosts, "host", nil, "also accept requests for this host `name`, such as a proxy's (repeatable)")
+	fs.BoolVar(&o.Access.NoAuth, "no-auth", false, "allow access without authentication")
 	return cmd
 }
 
@@ -93,7 +94,7 @@ func (f *serveFiles) read(o *serve.Options) error {
 	if f.password != "" {
 		read, err := textfile.Read(f.password)
 		if o.Access.Password = strings.TrimSpace(read); err != nil || o.Access.Password == "" {
-			return errors.Join(err, errors.New("--password-file has no password"))
+			return errors.Join(err, errors.New("--password-file must name a file that contains a password"))
 		}
 	}
 	if f.cert != "" || f.key != "" {
@@ -106,7 +107,7 @@ func (f *serveFiles) read(o *serve.Options) error {
 	if f.clientCA != "" {
 		pool, err := connect.Trusted(f.clientCA)
 		if err != nil || o.Access.TLS == nil {
-			return errors.Join(err, errors.New("--page-client-ca needs a file with certificates, and --page-cert"))
+			return errors.Join(err, errors.New("--page-client-ca requires a file with CA certificates, and --page-cert"))
 		}
 		o.Access.TLS.ClientCAs, o.Access.TLS.ClientAuth = pool, tls.VerifyClientCertIfGiven
 	}

@@ -50,8 +50,8 @@ func TestServeSaysWhatIsMissing(t *testing.T) {
 		"--listen :8443":             "pass --no-auth",
 		"--listen 8443":              "missing port",
 		"--page-cert none":           "--page-cert and --page-key",
-		"--password-file " + empty:   "has no password",
-		"--page-client-ca " + empty:  "needs a file with certificates",
+		"--password-file " + empty:   "a file that contains a password",
+		"--page-client-ca " + empty:  "requires a file with CA certificates",
 		"--rules " + empty + ".yaml": "no such file",
 	} {
 		var out bytes.Buffer

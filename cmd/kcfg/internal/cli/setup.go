@@ -16,14 +16,16 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-const setupHelp = `Setup makes the topics through which clients report and get overrides. With
---reports-only there is no topic for overrides, and no client can be changed. It may be
-run again: what is missing is made, and what differs is changed. A setting that the cluster
-refuses or ignores is left out, with a line on what that costs.
+const setupHelp = `Create the two topics that carry reports and overrides. With --reports-only, the overrides topic is
+not created, so clients report but cannot be changed.
 
-It needs Create, DescribeConfigs, AlterConfigs, Read and Write on both topics, Write on the
-transactional id _kcfg_dynamic_configs, and with --apply-acls Alter and DescribeConfigs on
-the cluster.`
+The command is safe to run again: it creates missing topics and corrects their configs. If the cluster
+rejects or ignores a topic config, the command skips that config and prints the consequence.
+
+Required ACLs:
+  - Create, DescribeConfigs, AlterConfigs, Read and Write on both topics
+  - Write on the transactional ID _kcfg_dynamic_configs
+  - with --apply-acls, Alter and DescribeConfigs on the cluster`
 
 func (a *app) setupVerb() *cobra.Command {
 	var plan admin.Setup
@@ -36,26 +38,26 @@ func (a *app) setupVerb() *cobra.Command {
 			case err != nil:
 				return err
 			case plan.ApplyACLs && len(plan.Applications)+len(plan.Operators) == 0:
-				return errors.New("--apply-acls needs an --application or an --operator")
+				return errors.New("--apply-acls requires an --application or an --operator")
 			case plan.Replicas < 0:
-				return errors.New("--replicas must be above zero")
+				return errors.New("--replicas must be greater than zero")
 			case plan.Interval != 0 && (plan.Interval < time.Second || plan.Interval > 24*time.Hour):
 				return errors.New("--interval must be from 1s to 24h")
 			case plan.ReportsOnly && (plan.Interval != 0 || plan.Name != ""):
-				return errors.New("--reports-only does not go with --name and --interval: they are kept with the overrides")
+				return errors.New("--reports-only cannot be combined with --name or --interval, which are stored in the overrides topic")
 			}
 			return a.connected(cmd.Context(), func(ctx context.Context, s session) error {
 				if err := a.checkInterval(ctx, s, plan.Interval); err != nil {
 					return err
 				}
 				if was, err := s.Overrides(ctx); err == nil && was.Header.Version == 0 && len(was.All) > 0 {
-					a.warn("the topics take over from the RPCs: set the %s of the RPCs again", count(len(was.All), "override"))
+					a.warn(`clients will switch from the RPCs to the topics; run "kcfg alter" to recreate the %s set through the RPCs`, count(len(was.All), "override"))
 				}
 				done, err := s.Setup(ctx, plan)
 				err = offerReportsOnly(err)
 				a.warnOfFirst(ctx, s, done.ACLs, done.FirstACLs, plan.FirstACLs)
 				if done.StillChangeable {
-					a.warn("clients can still be changed, and overrides still hold: this cluster has their topic. To end that, run kcfg suspend --watch and then delete the topic %s_kcfg_dynamic_configs", a.prefix)
+					a.warn(`clients can still be changed, because the overrides topic exists; to disable overrides, run "kcfg suspend --watch" and then delete the topic %s_kcfg_dynamic_configs`, a.prefix)
 				}
 				var now admin.Overrides // for the header
 				switch {
@@ -77,12 +79,12 @@ func (a *app) setupVerb() *cobra.Command {
 		},
 	}
 	fs := cmd.Flags()
-	fs.StringVar(&plan.Name, "name", "", "call the cluster by this `name`")
-	fs.DurationVar(&plan.Interval, "interval", 0, "have clients report and look for overrides once in this `time` (default 5m)")
-	fs.BoolVar(&plan.ReportsOnly, "reports-only", false, "let clients report, and let nothing be changed")
-	fs.Int16Var(&plan.Replicas, "replicas", 0, "replication `factor` of new topics (default 3, or the number of brokers)")
+	fs.StringVar(&plan.Name, "name", "", "display `name` of the cluster")
+	fs.DurationVar(&plan.Interval, "interval", 0, "`duration` between a client's syncs (one poll and one report), from 1s to 24h (default: unchanged, or 5m at first setup)")
+	fs.BoolVar(&plan.ReportsOnly, "reports-only", false, "create only the reports topic")
+	fs.Int16Var(&plan.Replicas, "replicas", 0, "replication `factor` of new topics (default: 3, or the number of brokers if lower)")
 	principals(fs, &plan.Applications, &plan.Operators)
-	fs.BoolVar(&plan.ApplyACLs, "apply-acls", false, "give them their rights instead of printing the commands")
+	fs.BoolVar(&plan.ApplyACLs, "apply-acls", false, "create the ACLs instead of printing commands")
 	forceFlag(fs, &plan.FirstACLs)
 	return cmd
 }
@@ -128,10 +130,10 @@ func (a *app) checkInterval(ctx context.Context, s session, interval time.Durati
 	visits := 2 * float64(clients) / interval.Seconds() // one to look, and one to report
 	if most := float64(mostVisits * len(brokers)); visits > most {
 		least := time.Duration(2*float64(clients)/most*float64(time.Second)).Truncate(time.Second) + time.Second
-		return fmt.Errorf("nothing was changed: with an --interval of %v, %s would make %.0f connections a second: the shortest for them is %v", interval, count(clients, "client"), visits, least)
+		return fmt.Errorf("nothing was changed: with an --interval of %v, %s would open %.0f connections per second; use at least %v", interval, count(clients, "client"), visits, least)
 	}
 	if visits >= 1 {
-		a.warn("with this interval, %s will make up to %.0f connections a second", count(clients, "client"), visits)
+		a.warn("with this interval, %s will open up to %.0f connections per second", count(clients, "client"), visits)
 	}
 	return nil
 }
@@ -152,17 +154,17 @@ func setupTable(t *output.Table, done admin.SetupResult, h *dynconfig.Header) {
 	}
 	for _, topic := range done.Topics {
 		for _, s := range topic.LeftOut {
-			t.Line("%s goes without %s=%s, since %s: %s.", topic.Name, s.Key, s.Value, s.Why, s.Cost)
+			t.Line("%s: skipped %s=%s because %s. As a result, %s.", topic.Name, s.Key, s.Value, s.Why, s.Cost)
 		}
 	}
 	if h.IntervalMillis > 0 {
 		t.Line("")
-		t.Line("The clients of %s report and look for overrides every %v.", cmp.Or(h.Name, "this cluster"), h.Interval())
+		t.Line("The clients of %s report and poll for overrides every %v.", cmp.Or(h.Name, "this cluster"), h.Interval())
 	}
 	if len(done.ACLs) > 0 {
 		t.Line("")
 		if !done.ACLsApplied {
-			t.Line("These commands give the rights; write the address of a broker for BROKERS:")
+			t.Line("Run these commands to create the ACLs, replacing BROKERS with a broker address:")
 		}
 		aclsTable(t, done.ACLs, done.ACLsApplied)
 	}

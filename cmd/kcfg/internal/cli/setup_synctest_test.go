@@ -32,11 +32,11 @@ func TestAnIntervalThatWouldHurtTheBrokersIsRefused(t *testing.T) {
 		}
 		r := w.run("setup", "--interval", "5s")
 		assert.Equal(t, codeFailed, r.code)
-		assert.Contains(t, r.err, "60 clients would make 24 connections a second: the shortest for them is 7s")
+		assert.Contains(t, r.err, "60 clients would open 24 connections per second; use at least 7s")
 		assert.Contains(t, w.ok("setup"), "every 1s", "nothing was changed")
 		r = w.run("setup", "--interval", "7s")
 		assert.Equal(t, codeDone, r.code)
-		assert.Contains(t, r.err, "up to 17 connections a second")
+		assert.Contains(t, r.err, "up to 17 connections per second")
 	})
 }
 
@@ -118,7 +118,7 @@ func TestSetupGoesWithoutEachSettingButTwo(t *testing.T) {
 						return
 					}
 					assert.Equal(t, codeDone, r.code, r.err)
-					assert.Regexp(t, "goes without "+key+"=.*"+how+` it: \w`, r.out)
+					assert.Regexp(t, "skipped "+key+"=.*"+how+` it\. As a result, \w`, r.out)
 					w.report(aReport("one", nil))
 					assert.Equal(t, codeDone, w.line(aChange).code)
 				})

@@ -11,14 +11,15 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 )
 
-const showHelp = `Show prints everything that clients report: their configurations and where they come
-from, and the state of each override. The name is a client id, or the beginning of an
-instance. All clients with the client id are shown.`
+const showHelp = `Print the full report of each selected client: its configs, the source of each value, and the state
+of each override.
+
+The argument is a client ID, which selects all clients with that ID, or a prefix of an instance ID.`
 
 func (a *app) showVerb() *cobra.Command {
 	var chosen selection
 	cmd := &cobra.Command{
-		Use: "show [CLIENT-ID|INSTANCE]", Short: "Show everything that a client reports", Long: showHelp, Args: chosen.args,
+		Use: "show [CLIENT-ID|INSTANCE]", Short: "Show a client's full report", Long: showHelp, Args: chosen.args,
 		Example: `  kcfg show orders-api
   kcfg show --where "violations != []" --output yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -60,7 +61,7 @@ func showClient(t *output.Table, application string, c *fleet.Client) {
 	if c.LacksUser() {
 		t.Line("%s", fleet.UnknownUser)
 	} else if len(c.Accepts) > 0 && apiKey.MatchString(c.User) {
-		t.Line("The user looks like an API key, which is a login and not the principal: set client.Principal in the application.")
+		t.Line("The user name looks like an API key rather than a principal; set client.Principal in the application.")
 	}
 	t.Line("")
 	t.Header("KEY", "SOURCE", "VALUE")

@@ -17,13 +17,14 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-const statusHelp = `Status shows how far the overrides are: how many clients have applied each, how many
-refuse it and why, and when the last client looks for it. A removed override is listed
-until no client uses it. An idle client has accepted the value and has had no request to
-carry it; it does not count as pending.
+const statusHelp = `Show the rollout of each override: how many clients applied it, how many refused it and why, and
+when the last client is due to poll. A removed override is listed until no client uses it.
 
-It ends with 4 if a client has yet to apply an override, else with 2 if one refuses it. A
---watch that has no client left to watch ends with 2 too.`
+An idle client has accepted the value but has not yet sent a request that uses it. Idle clients do
+not count as pending.
+
+Exit status: 4 if an override is pending, otherwise 2 if an override was refused or --watch has no
+client to watch.`
 
 func (a *app) statusVerb() *cobra.Command {
 	var chosen whose
@@ -125,7 +126,7 @@ func progressOf(rollouts []*fleet.Rollout) []progress {
 func (p *progress) text() string {
 	line := fmt.Sprintf("%s, %s=%s: ", p.Entity.text(), p.Key, output.Value(p.Value))
 	if p.Clients == 0 {
-		return line + "no client that reports gets it"
+		return line + "no reporting client matches"
 	}
 	line += fmt.Sprintf("applied by %d of %s", p.Applied, count(p.Clients, "client"))
 	for _, state := range slices.Sorted(maps.Keys(p.Others)) {
@@ -135,7 +136,7 @@ func (p *progress) text() string {
 		line += fmt.Sprintf("; %d in the trial", p.InTrial)
 	}
 	if !p.LastLook.IsZero() {
-		line += "; the last one looks at " + moment(p.LastLook)
+		line += "; the last client polls by " + moment(p.LastLook)
 	}
 	return line
 }
@@ -179,9 +180,9 @@ func (a *app) look(ctx context.Context, s session, untilDone bool, selected roll
 			return found, errPending
 		case pending:
 		case slices.ContainsFunc(found, func(p progress) bool { return p.States[pushconfig.Refused] > 0 }):
-			return found, partlyError{errors.New("some clients refuse an override")}
+			return found, partlyError{errors.New(`some clients refused an override; run "kcfg show CLIENT-ID" for details`)}
 		case untilDone && len(found) > 0 && !slices.ContainsFunc(found, func(p progress) bool { return p.Clients > p.States[fleet.Silent] }):
-			return found, errors.New("there is no client to watch: none that gets it reports")
+			return found, errors.New(`no client to watch: no affected client is reporting; run "kcfg clients" to list clients`)
 		default:
 			return found, nil
 		}
@@ -192,8 +193,8 @@ func (a *app) look(ctx context.Context, s session, untilDone bool, selected roll
 }
 
 var (
-	errUnwatched = errors.New("this cluster does not tell what clients do: it has no topic for their reports: run kcfg setup")
-	errPending   = errors.New("some clients have yet to apply an override")
+	errUnwatched = errors.New(`client status is unavailable because this cluster has no reports topic; run "kcfg setup"`)
+	errPending   = errors.New(`an override is still pending on some clients; run "kcfg status --watch" to wait`)
 )
 
 // patience is how long clients may take until the last one has a change.
@@ -211,7 +212,7 @@ func (a *app) printNew(found []progress, s *admin.Suspension, printed map[string
 			t.Line("%s", suspended(s))
 		}
 		if len(found) == 0 {
-			t.Line("No override is in force.")
+			t.Line("No override is in effect.")
 		}
 		for i := range found {
 			if line := found[i].text(); !printed[line] {

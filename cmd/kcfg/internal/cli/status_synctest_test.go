@@ -31,7 +31,7 @@ func TestAWatchWaitsForActiveMembersButNotForAMemberWithoutPartitions(t *testing
 
 		w.ok("undo", "--yes")
 		assert.Equal(w, codeTimedOut, w.run("status").code, "the clients have not polled yet")
-		assert.Contains(w, w.ok("status", "--watch"), "No override is in force.")
+		assert.Contains(w, w.ok("status", "--watch"), "No override is in effect.")
 	})
 }
 
@@ -66,6 +66,6 @@ func TestMissingNamesAreExplainedAndUsersAreNotCompared(t *testing.T) {
 			assert.Contains(w, w.ok(command), fleet.UnknownUser, command)
 		}
 		assert.Contains(w, w.ok("clients", "--client-id="), "0 clients")
-		assert.Equal(w, "No value differs.\n", w.ok("drift"))
+		assert.Equal(w, "No differences found.\n", w.ok("drift"))
 	})
 }

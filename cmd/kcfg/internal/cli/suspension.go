@@ -16,22 +16,20 @@ import (
 
 // suspended says who suspended the overrides, when and why.
 func suspended(s *admin.Suspension) string {
-	return fmt.Sprintf("Overrides are suspended since %s by %s (%s): until kcfg resume, clients have their own values.",
+	return fmt.Sprintf(`Overrides are suspended as of %s by %s (%s). Clients use their configured values until you run "kcfg resume".`,
 		moment(s.At), cmp.Or(s.By, "an unknown user"), cmp.Or(s.Reason, "no reason was given"))
 }
 
-const suspensionDone = "Done. kcfg suspend and kcfg resume take each other back."
-
 func (a *app) suspendVerb() *cobra.Command {
-	agreed := consent{done: suspensionDone}
+	agreed := consent{done: `Done. Run "kcfg resume" to re-enable the overrides.`}
 	cmd := &cobra.Command{
-		Use: "suspend", Short: "Return all clients to their own values for now", Args: cobra.NoArgs,
-		Long: `Suspend returns every client to the values configured in its application. The overrides
-stay stored, and kcfg resume re-enables them.
+		Use: "suspend", Short: "Temporarily disable all overrides", Args: cobra.NoArgs,
+		Long: `Return every client to the values configured in its application. The overrides stay stored, and
+"kcfg resume" re-enables them.
 
-Unless you set --max-clients, it needs only the overrides topic and waits at most 3 seconds
-for reports. With --yes, it suspends first and then shows the effect.`,
-		Example: `  kcfg suspend --reason "is it an override?" --yes`,
+Unless you set --max-clients, the command needs only the overrides topic and waits at most 3 seconds
+for reports. With --yes, it then suspends the overrides before it shows the effect.`,
+		Example: `  kcfg suspend --reason "ruling out overrides during an incident" --yes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.execute(cmd.Context(), &agreed, func(ctx context.Context, s session, set *rules.Set) (*planView, func(context.Context) error, error) {
 				return a.planSuspend(ctx, s, &agreed, set)
@@ -72,10 +70,10 @@ func (a *app) planSuspend(ctx context.Context, s session, c *consent, set *rules
 }
 
 func (a *app) resumeVerb() *cobra.Command {
-	agreed := consent{done: suspensionDone}
+	agreed := consent{done: `Done. Run "kcfg status" to follow the rollout, or "kcfg suspend" to disable the overrides again.`}
 	cmd := &cobra.Command{
 		Use: "resume", Short: "Re-enable suspended overrides", Args: cobra.NoArgs,
-		Long:    "Resume ends a suspension, so that clients apply their overrides again.",
+		Long:    "End a suspension, so that clients apply their overrides again.",
 		Example: `  kcfg resume --yes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.execute(cmd.Context(), &agreed, func(ctx context.Context, s session, set *rules.Set) (*planView, func(context.Context) error, error) {

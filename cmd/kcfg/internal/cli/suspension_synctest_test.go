@@ -67,7 +67,7 @@ func TestASuspensionEndsWithoutTheReportsTopic(t *testing.T) {
 			r := w.run(verb, "-y")
 			assert.Equal(w, codeDone, r.code, r.err)
 			assert.Contains(w, r.out, "The plan is incomplete")
-			assert.NotContains(w, r.out, "No client that reports")
+			assert.NotContains(w, r.out, "No reporting client")
 		}
 		assert.Contains(w, w.ok("history"), "resumed")
 	})

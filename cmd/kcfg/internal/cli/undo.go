@@ -15,21 +15,21 @@ import (
 )
 
 func (a *app) undoVerb() *cobra.Command {
-	agreed := consent{done: "Done. kcfg status shows what the clients do."}
+	agreed := consent{done: `Done. Run "kcfg status" to follow the rollout.`}
 	cmd := &cobra.Command{
-		Use: "undo [ID]", Short: "Revert your last change, or any other", Args: cobra.MaximumNArgs(1),
-		Long: `Undo reverts your last change of the past 30 days, or the change with an ID from
-kcfg history. It shows the plan and asks, as kcfg alter does.
+		Use: "undo [ID]", Short: "Roll back an override change", Args: cobra.MaximumNArgs(1),
+		Long: `Revert your last change of the past 30 days, or the change with the given ID from "kcfg history".
+The command shows a plan and asks for confirmation.
 
-Without an ID, it fails if your last change was a trial that has ended or a restore, or if
-another operator has already reverted it.`,
+Without an ID, the command fails if your last change was a restore, was a trial that has ended, or
+was already reverted by another operator.`,
 		Example: `  kcfg undo --yes`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id := int64(-1)
 			if len(args) > 0 {
 				var err error
 				if id, err = strconv.ParseInt(args[0], 10, 64); err != nil || id < 0 {
-					return errors.New("the ID must be a number that kcfg history shows")
+					return errors.New(`the change ID must be a number; run "kcfg history" to list IDs`)
 				}
 			}
 			return a.change(cmd.Context(), &agreed, func(ctx context.Context, s session, f *cluster) (*proposal, error) {
@@ -68,7 +68,7 @@ func findChange(events []dynconfig.Event, id int64) *revertedChange {
 // undo without the change that it reverted.
 const completeHistory = 30 * 24 * time.Hour
 
-var errNoOwnChange = errors.New("the last 30 days have no change of yours: name one with its ID")
+var errNoOwnChange = errors.New(`found no change of yours to revert in the last 30 days; pass an ID from "kcfg history"`)
 
 // ownLastChange returns the ID of the change that undo reverts by default.
 func (a *app) ownLastChange(events []dynconfig.Event, f *cluster) (int64, error) {

@@ -75,7 +75,7 @@ func (w *waitReporter) cause() string {
 		return fmt.Sprintf("a quota throttles this command (%s so far); raise the quota of this user or of the client ID kcfg, or limit the wait with --timeout",
 			count(w.throttles, "throttled response"))
 	case w.lastErr != nil:
-		return "the last error was: " + w.lastErr.Error()
+		return "the last error was: " + stripPrefixes(w.lastErr.Error())
 	}
 	return "requests to the brokers have not completed"
 }

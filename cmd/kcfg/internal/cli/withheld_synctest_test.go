@@ -35,7 +35,7 @@ func TestWithheldNamesAreExplainedAndDoNotMerge(t *testing.T) {
 		out := w.run("check").out
 		assert.Contains(t, out, "withheld (orders): a token")
 		assert.Contains(t, out, "2 of 2 applications")
-		assert.Equal(t, "No value differs.\n", w.ok("drift"))
+		assert.Equal(t, "No differences found.\n", w.ok("drift"))
 		assert.Contains(t, w.ok("drift", "--from-defaults", "--by", "client-id"), "withheld (orders-1): a token")
 	})
 }

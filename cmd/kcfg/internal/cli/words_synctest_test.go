@@ -18,7 +18,7 @@ func TestBeforeSetupEachVerbSaysSo(t *testing.T) {
 	inWorld(t, func(w *world) {
 		for _, args := range []string{"clients", "show", "drift", "check", "describe --user a", aChange, "status", "confirm", "undo", "history", "suspend", "resume"} {
 			r := w.line(args)
-			assert.Contains(t, r.out+r.err, "run kcfg setup", args)
+			assert.Contains(t, r.out+r.err, "kcfg setup", args)
 		}
 	})
 }

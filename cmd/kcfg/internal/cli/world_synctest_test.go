@@ -5,7 +5,6 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
-	"flag"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -24,8 +23,6 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
-
-var update = flag.Bool("update", false, "write what the command prints into the golden files")
 
 // world is a cluster in a bubble.
 type world struct {

@@ -93,7 +93,7 @@ func Read(in io.Reader, o Options) (*File, error) {
 		return f, err
 	}
 	if len(head) > textfile.Small {
-		return nil, fmt.Errorf("it is larger than the limit of 1 MiB for properties, and %w", errNoBlock)
+		return nil, fmt.Errorf("the input is larger than the limit of 1 MiB for properties, and %w", errNoBlock)
 	}
 	text, _ := textfile.Decode(head)
 	return parseProperties(text, encoding, o)
@@ -101,14 +101,14 @@ func Read(in io.Reader, o Options) (*File, error) {
 
 func parseProperties(text, encoding string, o Options) (*File, error) {
 	if strings.TrimSpace(text) == "" {
-		return nil, errors.New("it is empty")
+		return nil, errors.New("the input is empty")
 	}
 	if err := otherFormat(o.Name, text); err != nil {
 		return nil, err
 	}
 	f := &File{Marked: encoding != "" && strings.HasPrefix(o.Software, java)}
 	if f.Marked && encoding != "UTF-8" {
-		return nil, errors.New("it is in " + encoding + ", of which Java reads no key: save it as UTF-8 without a byte-order mark")
+		return nil, errors.New("the file is encoded in " + encoding + ", which Java cannot read as properties; save it as UTF-8 without a byte-order mark")
 	}
 	all, err := textfile.ParseProperties(text)
 	if err != nil {

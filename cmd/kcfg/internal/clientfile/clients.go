@@ -151,7 +151,7 @@ func isGeneratedID(id string) bool {
 
 func (s *clientSet) file() (*File, error) {
 	if len(s.kept) == 0 && s.otherKind {
-		return nil, fmt.Errorf("this log has no block of a %s; remove --kind to check its other clients", s.options.Kind)
+		return nil, fmt.Errorf("this log has no %s configuration; remove --kind to check its other clients", s.options.Kind)
 	}
 	f := new(File)
 	for _, b := range slices.SortedFunc(maps.Values(s.kept), func(a, b *keptBlock) int { return a.order - b.order }) {

@@ -13,11 +13,10 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-const useTheLog = "judge what its clients log at their start: kubectl logs deploy/NAME | kcfg check -"
+const useTheLog = "check the application's startup log: kubectl logs deploy/NAME | kcfg check -"
 
 var (
-	errNoBlock = errors.New("this log has no block such as 'ProducerConfig values:': give it from the start of the application, " +
-		"with the logger org.apache.kafka at INFO (librdkafka: debug=conf)")
+	errNoBlock = errors.New("this log has no block such as 'ProducerConfig values:'; provide the log from application startup, with the logger org.apache.kafka at INFO (librdkafka: debug=conf)")
 
 	logLine = regexp.MustCompile(`(?m)^(?:[^#!=\n]*\s)?\[?(?:\d{4}[-/]\d\d[-/]\d\d[ T])?\d\d:\d\d:\d\d|^[^#!=:\n]*\b(?:INFO|WARN|ERROR|DEBUG)\]? +\S|^\{.*"(?:level|message|log)":`)
 	// assignment is how all but the oddest properties begin.
@@ -26,7 +25,7 @@ var (
 		name string
 		form *regexp.Regexp
 	}{
-		{"no text", regexp.MustCompile(`\x00`)},
+		{"binary data", regexp.MustCompile(`\x00`)},
 		{"JSON", regexp.MustCompile(`\A\s*(?:\{\s*["}]|\[\s*[{"\]])`)},
 		{"XML", regexp.MustCompile(`\A\s*<`)},
 		{"YAML", regexp.MustCompile(`(?m)^---\s*$|^(?:[\w"-]+|.*kafka.*):[ \t]*(?:#.*)?\n(?:\s*#.*\n|\s*\n)*[ \t-]+\S`)},
@@ -44,7 +43,7 @@ func otherFormat(name, text string) error {
 	}
 	for _, f := range formats {
 		if f.form.MatchString(text) || f.name == "YAML" && (ext == ".yml" || ext == ".yaml") {
-			return fmt.Errorf("this is %s, and no properties of a client: %s", f.name, useTheLog)
+			return fmt.Errorf("this is %s, not a client properties file; %s", f.name, useTheLog)
 		}
 	}
 	if !assignment.MatchString(text) {
@@ -78,13 +77,13 @@ func clientProperties(all []textfile.Property, o Options) ([]textfile.Property, 
 	}
 	for _, p := range selected[:min(len(selected), 100)] {
 		if right := rules.Misspelled(p.Key); right != "" {
-			return nil, fmt.Errorf("line %d: unknown key: did you mean %s? The input has no Kafka key and no block of a log", p.Line, right)
+			return nil, fmt.Errorf("line %d: unknown key: did you mean %s? The input has no Kafka key and no logged configuration", p.Line, right)
 		}
 	}
 	if o.Prefix != "" {
 		return nil, fmt.Errorf("no key begins with %s followed by a Kafka key; correct --prefix", o.Prefix)
 	}
-	return nil, fmt.Errorf("it has no Kafka key, so it was read as a log, but %w", errNoBlock)
+	return nil, fmt.Errorf("the input has no Kafka key, so it was read as a log, but %w", errNoBlock)
 }
 
 // innerAssignment matches a further setting inside a value.
@@ -132,15 +131,15 @@ func otherKeys(all []textfile.Property) (err error) {
 		}
 		switch m := prefixed.FindStringSubmatch(p.Key); {
 		case has("spring.") && !has("spring.json.", "spring.deserializer."): // those are for serializers
-			return errors.New("these are Spring's properties: " + useTheLog)
+			return errors.New("Spring properties are not supported; " + useTheLog)
 		case has("quarkus.", "mp.messaging.", "micronaut."):
-			return errors.New("these are the properties of a framework: " + useTheLog)
+			return errors.New("framework properties are not supported; " + useTheLog)
 		case has("offset.storage.", "config.storage."):
-			return errors.New("this is the file of a Connect worker: add --prefix producer. or --prefix consumer., or " + useTheLog)
+			return errors.New("this file configures a Connect worker; add --prefix producer. or --prefix consumer., or " + useTheLog)
 		case has("connector.class"):
-			return errors.New("this is the file of a connector: add --prefix producer.override. or --prefix consumer.override., or " + useTheLog)
+			return errors.New("this file configures a connector; add --prefix producer.override. or --prefix consumer.override., or " + useTheLog)
 		case err == nil && m != nil && pushconfig.KindsOf(strings.ReplaceAll(m[2], "-", ".")) != 0:
-			err = fmt.Errorf("line %d: %s has a prefix: add --prefix %s, or %s", p.Line, printable(p.Key), printable(m[1]), useTheLog)
+			err = fmt.Errorf("line %d: %s has a prefix; add --prefix %s, or %s", p.Line, printable(p.Key), printable(m[1]), useTheLog)
 		}
 	}
 	return err
@@ -154,10 +153,10 @@ func withPrefix(all []textfile.Property, prefix string) (out []textfile.Property
 	for _, p := range all {
 		key, ok := strings.CutPrefix(p.Key, prefix)
 		if more, _, _ := strings.Cut(key, "."); ok && (more == "override" || more == "properties") {
-			return nil, fmt.Errorf("line %d: %s has a longer prefix: write --prefix %s%s., or %s", p.Line, printable(p.Key), prefix, more, useTheLog)
+			return nil, fmt.Errorf("line %d: %s has a longer prefix; use --prefix %s%s., or %s", p.Line, printable(p.Key), prefix, more, useTheLog)
 		}
 		if m := prefixed.FindStringSubmatch(p.Key); ok && m != nil && len(m[1]) > len(prefix) && pushconfig.KindsOf(kafkaName(m[2])) != 0 {
-			return nil, fmt.Errorf("line %d: %s has a longer prefix: write --prefix %s, or %s", p.Line, printable(p.Key), printable(m[1]), useTheLog)
+			return nil, fmt.Errorf("line %d: %s has a longer prefix; use --prefix %s, or %s", p.Line, printable(p.Key), printable(m[1]), useTheLog)
 		}
 		if p.Key = key; ok {
 			out = append(out, p)

@@ -160,12 +160,12 @@ func (c *Client) mustBe(key, value string) string {
 	case key == "group.instance.id" && c.is(java) && !instanceID.MatchString(value):
 		return "1 to 249 letters, digits and . _ -"
 	case key == "transactional.id" && value == "" && c.is(java):
-		return "left out, or not empty"
+		return "omitted or non-empty"
 	case t == sensitive.Boolean && wrong:
 		return "true or false"
 	case t < sensitive.Int || t > sensitive.Double:
 	case wrong:
-		return "a number of type " + t.String() + ", with nothing behind it"
+		return "a number of type " + t.String() + ", with no trailing text"
 	case n < limits[0]:
 		return fmt.Sprint("at least ", limits[0])
 	case n > limits[1]:

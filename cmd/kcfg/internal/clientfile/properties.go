@@ -44,7 +44,7 @@ func (f *File) readProperties(all []textfile.Property, o Options) error {
 				p.Value = cmp.Or(decimal(p.Value), p.Value)
 			}
 		case name != key:
-			f.note(p.Line, "%s means nothing to this library: write %s, or add --software librdkafka", key, name)
+			f.note(p.Line, "%s is ignored by this library; use %s, or add --software librdkafka", key, name)
 		case pushconfig.KindsOf(key) == 0 && !known && !o.Rules.Uses(key):
 			if right := rules.Misspelled(key); right != "" {
 				f.note(p.Line, "unknown key %s: did you mean %s?", key, right)
@@ -63,7 +63,7 @@ func (f *File) readProperties(all []textfile.Property, o Options) error {
 	either := *c
 	either.Kind = pushconfig.Producer | pushconfig.Consumer
 	if c.Kind == 0 && !slices.Equal(c.Judge(o.Rules, time.Time{}).Verdicts, either.Judge(o.Rules, time.Time{}).Verdicts) {
-		return errors.New("the keys do not tell what the client is, and a rule depends on it: add --kind producer or --kind consumer")
+		return errors.New("cannot infer the kind of client, which a rule depends on; add --kind producer or --kind consumer")
 	}
 	f.noteTimes(c)
 	return c.settle()
@@ -113,7 +113,7 @@ func (c *Client) check(set *rules.Set) error {
 				errs = append(errs, fmt.Errorf("line %d: %s: must be %s", c.Lines[key], key, must))
 			}
 		case set.Uses(key):
-			errs = append(errs, fmt.Errorf("line %d: %s has a placeholder: fill it in, or %s", c.Lines[key], key, useTheLog))
+			errs = append(errs, fmt.Errorf("line %d: %s has a placeholder; substitute its value, or %s", c.Lines[key], key, useTheLog))
 		case key != "transactional.id": // fixes depend on whether this key is set
 			delete(c.Values, key)
 		}

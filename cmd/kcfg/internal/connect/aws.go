@@ -19,7 +19,7 @@ import (
 func awsMechanism(options map[string]string) (sasl.Mechanism, error) {
 	for _, key := range slices.Sorted(maps.Keys(options)) {
 		if strings.HasPrefix(key, "awsRole") {
-			return nil, fmt.Errorf("sasl.jaas.config: %s is not supported: name a profile that has the role, with awsProfileName or AWS_PROFILE", key)
+			return nil, fmt.Errorf("sasl.jaas.config: %s is not supported; select a profile that assumes the role, with awsProfileName or AWS_PROFILE", key)
 		}
 	}
 	var (

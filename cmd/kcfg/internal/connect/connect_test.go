@@ -89,8 +89,8 @@ func TestAUserLogsInByFlagsAndByAFile(t *testing.T) {
 		require.NoError(t, connected(t, at, "--command-config", config), mechanism)
 		password := file(t, secret+"\r\n")
 		require.NoError(t, connected(t, at, "--sasl-user=alice", "--sasl-password-file", password, "--sasl-mechanism", mechanism), mechanism)
-		require.ErrorContains(t, connected(t, at, "--command-config", config, "--sasl-user=bob", "--sasl-password-file", password), "user or password?")
-		require.ErrorContains(t, connected(t, at), "does the broker want TLS")
+		require.ErrorContains(t, connected(t, at, "--command-config", config, "--sasl-user=bob", "--sasl-password-file", password), "check the user and password")
+		require.ErrorContains(t, connected(t, at), "the listener requires TLS")
 	}
 }
 
@@ -164,7 +164,7 @@ func TestStoresOfEveryKindAreRead(t *testing.T) {
 	}
 	flags := []string{"--bootstrap-server", addr, "--tls-cert", file(t, own.certPEM), "--tls-key", file(t, own.keyPEM)}
 	require.NoError(t, connected(t, append(flags, "--tls-ca", file(t, ca.certPEM))...))
-	require.ErrorContains(t, connected(t, flags...), "see --tls-ca")
+	require.ErrorContains(t, connected(t, flags...), "certificate and --tls-ca")
 }
 
 func TestTheNameInACertificateIsCheckedUnlessTheFileSaysOtherwise(t *testing.T) {
@@ -175,7 +175,7 @@ func TestTheNameInACertificateIsCheckedUnlessTheFileSaysOtherwise(t *testing.T) 
 	anyName := "\nssl.endpoint.identification.algorithm="
 	require.ErrorContains(t, connected(t, "--bootstrap-server", addr, "--command-config", file(t, config)), "127.0.0.1")
 	require.NoError(t, connected(t, "--bootstrap-server", addr, "--command-config", file(t, config+anyName)))
-	require.ErrorContains(t, connected(t, "--bootstrap-server", addr, "--command-config", file(t, config+anyName), "--tls-ca", file(t, issue(t, nil).certPEM)), "see --tls-ca",
+	require.ErrorContains(t, connected(t, "--bootstrap-server", addr, "--command-config", file(t, config+anyName), "--tls-ca", file(t, issue(t, nil).certPEM)), "certificate and --tls-ca",
 		"the chain is verified")
 }
 
@@ -186,11 +186,11 @@ func TestWhatIsNotSupportedIsNamed(t *testing.T) {
 		"security.protocol=hunter2":        "security.protocol",
 		"ssl.engine.factory.class=hunter2": "ssl.engine.factory.class is not supported",
 		"security.protocol=SASL_SSL":       "sasl.jaas.config",
-		strings.Replace(sasl, "PLAIN", "GSSAPI", 1) + "x required username=a password=hunter2;": "sasl.mechanism: it must be one of PLAIN",
-		sasl + "x required username=a;":                                                                             "a password is missing",
+		strings.Replace(sasl, "PLAIN", "GSSAPI", 1) + "x required username=a password=hunter2;": "sasl.mechanism: must be one of PLAIN",
+		sasl + "x required username=a;":                                                                             "password are required",
 		sasl + "x required password=hunter2":                                                                        "must have the form",
 		sasl + `x required password="hunter2\\t";`:                                                                  "backslash",
-		"security.protocol=SSL\nssl.endpoint.identification.algorithm=LDAPS":                                        "it must be https or empty",
+		"security.protocol=SSL\nssl.endpoint.identification.algorithm=LDAPS":                                        "must be https or empty",
 		"security.protocol=SSL\nssl.truststore.location=no/such/file":                                               `ssl.truststore: unable to read "no/such/file": no such file`,
 		"security.protocol=SSL\nssl.truststore.location=" + file(t, "\xce\xce\xce\xce\x00"):                         "keytool -importkeystore",
 		"security.protocol=SSL\nssl.truststore.certificates=hunter2":                                                "no certificate",
@@ -204,7 +204,7 @@ func TestWhatIsNotSupportedIsNamed(t *testing.T) {
 		require.ErrorContains(t, err, want, config)
 	}
 	for args, want := range map[string]string{
-		"--tls-cert=a": "go together", "--sasl-user=a": "go together", "--sasl-user=a --sasl-password-file=/dev/null": "is empty",
+		"--tls-cert=a": "must be used together", "--sasl-user=a": "must be used together", "--sasl-user=a --sasl-password-file=/dev/null": "is empty",
 		"--command-config=no/such/file": "unable to read", "--tls-ca=" + file(t, "hunter2"): "ssl.truststore",
 	} {
 		require.ErrorContains(t, connected(t, append(strings.Fields(args), "--bootstrap-server=localhost:1")...), want, args)

@@ -33,15 +33,15 @@ type Flags struct {
 // AddFlags defines the flags.
 func AddFlags(fs *pflag.FlagSet) *Flags {
 	f := new(Flags)
-	fs.StringVar(&f.servers, "bootstrap-server", "", "connect to `host:port[,host:port]` (default localhost:9092)")
-	fs.StringVar(&f.config, "command-config", "", "read how to connect from this `file` of properties, as Kafka's tools do; flags win over it")
+	fs.StringVar(&f.servers, "bootstrap-server", "", "comma-separated `host:port` addresses of brokers (default localhost:9092)")
+	fs.StringVar(&f.config, "command-config", "", "read connection settings from this Kafka properties `file`; flags take precedence")
 	fs.BoolVar(&f.tls, "tls", false, "connect with TLS")
-	fs.StringVar(&f.ca, "tls-ca", "", "trust the certificates in this PEM or DER `file` instead of the system's")
+	fs.StringVar(&f.ca, "tls-ca", "", "trust the CAs in this PEM or DER `file` instead of the system CAs")
 	fs.StringVar(&f.cert, "tls-cert", "", "authenticate with the certificate in this PEM or DER `file`")
-	fs.StringVar(&f.key, "tls-key", "", "the private key of --tls-cert, a PEM or DER `file`")
-	fs.StringVar(&f.user, "sasl-user", "", "log in as the user of this `name`")
-	fs.StringVar(&f.passwordFile, "sasl-password-file", "", "read the user's password from this `file`, - for standard input")
-	fs.StringVar(&f.mechanism, "sasl-mechanism", "", "log in with this `mechanism`: "+allMechanisms()+" (default "+scram256+")")
+	fs.StringVar(&f.key, "tls-key", "", "PEM or DER `file` with the private key for --tls-cert")
+	fs.StringVar(&f.user, "sasl-user", "", "SASL user `name`")
+	fs.StringVar(&f.passwordFile, "sasl-password-file", "", "read the SASL password from this `file`; - for standard input")
+	fs.StringVar(&f.mechanism, "sasl-mechanism", "", "SASL `mechanism`: "+allMechanisms()+" (default "+scram256+")")
 	return f
 }
 
@@ -122,7 +122,7 @@ func (f *Flags) overlay(p map[string]string) error {
 		p["ssl.truststore.location"] = f.ca
 	}
 	if (f.cert == "") != (f.key == "") {
-		return errors.New("--tls-cert and --tls-key go together")
+		return errors.New("--tls-cert and --tls-key must be used together")
 	}
 	if f.cert != "" {
 		drop(p, "ssl.keystore.")
@@ -170,7 +170,7 @@ func loginOf(p map[string]string, earlier warnings) (l login, err error) {
 	}
 	protocol := p["security.protocol"]
 	if !slices.Contains([]string{"", plaintext, ssl, saslPlaintext, saslSSL}, protocol) {
-		return l, fmt.Errorf("security.protocol: it must be %s, %s, %s or %s", plaintext, ssl, saslPlaintext, saslSSL)
+		return l, fmt.Errorf("security.protocol: must be %s, %s, %s or %s", plaintext, ssl, saslPlaintext, saslSSL)
 	}
 	if protocol == ssl || protocol == saslSSL {
 		if l.tls, err = tlsConfig(p, &l.warnings); err != nil {

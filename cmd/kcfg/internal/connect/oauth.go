@@ -36,7 +36,7 @@ func oauthMechanism(p, options map[string]string, warn *warnings) (sasl.Mechanis
 	var token func(context.Context) (string, error)
 	switch endpoint, err := url.Parse(p[endpointKey]); {
 	case err != nil || !slices.Contains([]string{"file", "http", "https"}, endpoint.Scheme):
-		return nil, errors.New(endpointKey + ": it must begin with https:, http: or file:")
+		return nil, errors.New(endpointKey + ": must begin with https:, http: or file:")
 	case endpoint.Scheme == "file":
 		token = func(context.Context) (string, error) { return readToken(cmp.Or(endpoint.Path, endpoint.Opaque)) }
 	default:
@@ -90,7 +90,7 @@ func newTokenServer(p, options map[string]string, warn *warnings) (*tokenServer,
 		Scopes:       strings.Fields(cmp.Or(p["sasl.oauthbearer.scope"], options["scope"])),
 	}}
 	if s.config.ClientID == "" || s.config.ClientSecret == "" {
-		return nil, errors.New("sasl.jaas.config: a clientId or a clientSecret is missing; assertions are not supported")
+		return nil, errors.New("sasl.jaas.config: clientId and clientSecret are required; assertions are not supported")
 	}
 	connectTimeout := millis(p, "sasl.login.connect.timeout.ms", 10*time.Second, warn)
 	readTimeout := millis(p, "sasl.login.read.timeout.ms", 20*time.Second, warn)
@@ -144,7 +144,7 @@ func (s *tokenServer) token(ctx context.Context) (string, error) {
 	}
 	t, err := s.fetch(ctx)
 	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its text may repeat the secret
-		return "", fmt.Errorf("the server answers %s %s", refused.Response.Status, refused.ErrorCode)
+		return "", fmt.Errorf("the token endpoint returned %s %s", refused.Response.Status, refused.ErrorCode)
 	}
 	if err != nil {
 		return "", err

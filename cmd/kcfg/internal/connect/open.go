@@ -66,15 +66,15 @@ func hint(err error) string {
 		return " (the broker's certificate has no subject alternative name (SAN) for a host, and unlike Java, kcfg does not fall back to the common name;" +
 			" reissue it with a SAN, or disable host name verification with an empty ssl.endpoint.identification.algorithm in --command-config)"
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return " (wrong user or password?)"
+		return " (check the user and password)"
 	case errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):
 		return " (try another --sasl-mechanism or port)"
 	case noTLS:
-		return " (the broker does not speak TLS there)"
+		return " (this listener does not use TLS; check the port or disable TLS)"
 	case untrusted:
-		return " (see --tls-ca)"
+		return " (check the broker's certificate and --tls-ca)"
 	case errors.Is(err, io.EOF):
-		return " (does the broker want TLS, or another user or password?)"
+		return " (check whether the listener requires TLS, and check the user and password)"
 	}
 	return ""
 }

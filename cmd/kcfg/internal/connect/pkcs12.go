@@ -26,7 +26,7 @@ func pkcs12Trusted(store []byte, password string) ([]*x509.Certificate, error) {
 	if _, hasKeys := errors.AsType[pkcs12.NotImplementedError](err); hasKeys {
 		err = chainErr
 	}
-	return nil, fmt.Errorf("unable to read it as PEM, DER, JKS or PKCS12: %w", err)
+	return nil, fmt.Errorf("unable to read the store as PEM, DER, JKS or PKCS12: %w", err)
 }
 
 // pkcs12KeyPairs returns the private key and its chain. keytool writes entries in the order of

@@ -32,7 +32,7 @@ func (f *Flags) overlayLogin(p map[string]string) error {
 		p["sasl.mechanism"] = f.mechanism
 	}
 	if (f.user == "") != (f.passwordFile == "") {
-		return errors.New("--sasl-user and --sasl-password-file go together")
+		return errors.New("--sasl-user and --sasl-password-file must be used together")
 	}
 	if f.user == "" {
 		return nil
@@ -71,9 +71,9 @@ func mechanism(p map[string]string, warn *warnings) (sasl.Mechanism, error) {
 	case name == mskIAM:
 		return awsMechanism(options)
 	case !slices.Contains(Mechanisms(), name) && len(name)+len(options) > 0:
-		return nil, fmt.Errorf("sasl.mechanism: it must be one of %s; %q is not supported", allMechanisms(), cmp.Or(name, "GSSAPI")) // Kafka's default
+		return nil, fmt.Errorf("sasl.mechanism: must be one of %s; %q is not supported", allMechanisms(), cmp.Or(name, "GSSAPI")) // Kafka's default
 	case user == "" || password == "":
-		return nil, errors.New("sasl.jaas.config: a username or a password is missing; there is --sasl-user too")
+		return nil, errors.New("sasl.jaas.config: username and password are required; set both, or use --sasl-user and --sasl-password-file")
 	case name == "PLAIN":
 		return plain.Auth{User: user, Pass: password}.AsMechanism(), nil
 	case name == scram256:
@@ -101,13 +101,13 @@ func parseJAAS(text string) (map[string]string, error) {
 		return map[string]string{}, nil
 	}
 	if form == nil {
-		return nil, errors.New(`it must have the form: LoginModule required username="..." password="...";`)
+		return nil, errors.New(`must have the form: LoginModule required username="..." password="...";`)
 	}
 	options := make(map[string]string)
 	for _, m := range jaasOption.FindAllStringSubmatch(form[1], -1) {
 		value := m[2] + m[3]
 		if jaasLetter.MatchString(value) {
-			return nil, errors.New(`a backslash in a value is written \\`)
+			return nil, errors.New(`invalid escape in a value; write a backslash as \\`)
 		}
 		options[m[1]] = jaasEscape.ReplaceAllString(value, "$1") + m[4]
 	}

@@ -23,7 +23,7 @@ func trusted(p map[string]string) (*x509.CertPool, error) {
 	pool := x509.NewCertPool()
 	if isPEM {
 		if !pool.AppendCertsFromPEM(store) {
-			return nil, errors.New("it has no certificate")
+			return nil, errors.New("no certificate found")
 		}
 		return pool, nil
 	}

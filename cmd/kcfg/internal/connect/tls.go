@@ -28,7 +28,7 @@ func tlsConfig(p map[string]string, warn *warnings) (*tls.Config, error) {
 	case set && algorithm == "":
 		anyName(cfg)
 	case set && !strings.EqualFold(algorithm, "https"):
-		return nil, errors.New("ssl.endpoint.identification.algorithm: it must be https or empty")
+		return nil, errors.New("ssl.endpoint.identification.algorithm: must be https or empty")
 	}
 	return cfg, nil
 }

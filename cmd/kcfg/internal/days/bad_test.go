@@ -61,7 +61,7 @@ func TestABadDay(t *testing.T) {
 	// Bob's connections outlive his password, until the leader dies.
 	d.setPassword(bob, "rotated")
 	defer d.setPassword(bob, kafkatest.Password(bob))
-	d.awaitOutput("clients", "wrong user or password")
+	d.awaitOutput("clients", "check the user and password")
 	overrides := d.name + "_kcfg_dynamic_configs"
 	topics, err := d.admin.ListTopics(t.Context(), overrides)
 	require.NoError(t, err)
@@ -87,7 +87,7 @@ func TestABadDay(t *testing.T) {
 
 	d.ok(admin, "suspend --yes --reason overload")
 	awaitBobsPage("/groups", "suspended.*by admin.*overload")
-	assert.Regexp(t, "suspended since 20.* by admin .overload", d.ok(bob, "status --watch"))
+	assert.Regexp(t, "suspended as of 20.* by admin .overload", d.ok(bob, "status --watch"))
 	assert.Contains(t, d.ok(bob, "resume --yes --watch"), "applied by 1 of 1")
 }
 

@@ -21,19 +21,19 @@ import (
 func TestAnOrdinaryDay(t *testing.T) {
 	const bob = kafkatest.Bob
 	d := newDay(t)
-	assert.Regexp(t, `the first ACL of cluster kafka-cluster, group \*, topic \* shuts out`, d.setUp("--interval 2s --name prod"))
+	assert.Regexp(t, `the first ACL on cluster kafka-cluster, group \*, topic \* denies access`, d.setUp("--interval 2s --name prod"))
 	d.member() // no ACL names its user
 	cl := d.member(client.DisableConfigsPush())
 	d.awaitOutput("clients --user User:alice", "1 client.")
 
 	out, code := d.run(kafkatest.Admin, "acls --operator bob --apply --topic "+d.name)
 	assert.Equal(t, 2, code)
-	assert.Contains(t, out, "that hits User:alice")
+	assert.Contains(t, out, "with reporting clients: User:alice")
 
 	const change = "alter --client-id orders --set fetch.min.bytes=2 --yes --max-clients "
 	out, code = d.run(bob, change+"1")
 	assert.Equal(t, 2, code)
-	assert.Contains(t, out, "it concerns 2 clients")
+	assert.Contains(t, out, "the change affects 2 clients")
 	for _, line := range []string{change + "2 --for 1h", "undo --yes", change + "2", "suspend --yes", "resume --yes"} {
 		assert.Contains(t, d.ok(bob, line+" --watch"), "applied by 1 of 1 client")
 	}

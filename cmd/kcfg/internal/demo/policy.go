@@ -29,7 +29,7 @@ type Policy struct {
 func NewPolicy(out io.Writer, set *rules.Set, reject []string) (*Policy, error) {
 	for _, name := range reject {
 		if !slices.ContainsFunc(set.Rules, func(r rules.Rule) bool { return r.Name == name }) {
-			return nil, fmt.Errorf("--reject: there is no rule %s: kcfg rules lists them", output.Quote(name))
+			return nil, fmt.Errorf(`--reject: unknown rule %s; run "kcfg rules" to list rules`, output.Quote(name))
 		}
 	}
 	return &Policy{slog.New(slog.NewTextHandler(out, nil)), set, reject}, nil

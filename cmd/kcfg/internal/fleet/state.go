@@ -26,7 +26,7 @@ var States = []pushconfig.State{pushconfig.Refused, pushconfig.Pending, pushconf
 
 const (
 	notPolledReason = "the client has not polled for overrides since the change"
-	idleReason      = "the client accepted the value and has had no request to carry it"
+	idleReason      = "the client accepted the value but has not yet sent a request that uses it"
 
 	// requestGrace is the time for a poll to finish and for an active client to send a request.
 	requestGrace = 10 * time.Second

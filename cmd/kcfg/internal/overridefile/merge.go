@@ -30,7 +30,7 @@ func Merge(documents []Document, prune bool) (*File, error) {
 			o := e.override()
 			place := fmt.Sprintf("%s: line %d", d.Source, e.line)
 			if other, duplicate := places[o.Target()]; duplicate {
-				return nil, fmt.Errorf("%s: %s is named twice for %s; remove it here or in %s", place, o.Key, o.Entity, other)
+				return nil, fmt.Errorf("%s: %s is listed twice for %s; remove it here or in %s", place, o.Key, o.Entity, other)
 			}
 			places[o.Target()] = place
 		}

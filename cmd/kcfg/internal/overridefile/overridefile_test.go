@@ -18,9 +18,9 @@ const head = "version: 1\ncluster: c\noverrides:\n"
 func TestAMistakeIsNamedWithItsLine(t *testing.T) {
 	const one = "- {user: a, key: acks, value: 1}\n"
 	for text, want := range map[string]string{
-		"": "it needs version", head: "it needs version", "version: 2\nnew: 1": "newer kcfg", "pw=hunter2": "line 1: text where",
-		head + "\t" + one: "line 4: a tab", head + "- trial: {until: noon}": "a time such as",
-		head + one + one: "line 5: acks is named twice", head + one + "---\n" + head + one: "more than one document", head + "-\n" + one: "is empty",
+		"": "overrides are required", head: "overrides are required", "version: 2\nnew: 1": "newer kcfg", "pw=hunter2": "line 1: expected a number or a list",
+		head + "\t" + one: "line 4: found a tab", head + "- trial: {until: noon}": "a time such as",
+		head + one + one: "line 5: acks is listed twice", head + one + "---\n" + head + one: "more than one document", head + "-\n" + one: "is empty",
 		head + "- {user: a, clientid: b, key: acks, value: 1}":           "line 4: field clientid is unknown",
 		head + "- {user: a, clientId: , key: acks, value: 1}":            "line 4: clientId is empty",
 		head + "- {user: a, key: acks}":                                  "line 4: an override needs",

@@ -14,10 +14,10 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-const howToWrite = "kcfg describe --entity-type overrides --output yaml writes such a file"
+const howToWrite = `run "kcfg describe --entity-type overrides --output yaml" to export a valid file`
 
 var (
-	errIncomplete = errors.New("it needs version, cluster and overrides (for none: []): " + howToWrite)
+	errIncomplete = errors.New("version, cluster and overrides are required (overrides may be []); " + howToWrite)
 
 	// decoderDetails matches Go type names and quoted file content in the decoder's errors.
 	decoderDetails = regexp.MustCompile("yaml: (unmarshal errors:\n +)?| in(to| type) \\S+| `[^`]*`")
@@ -32,7 +32,7 @@ func Parse(content []byte) (*File, error) {
 		return nil, err
 	}
 	if len(files) > 1 {
-		return nil, errors.New("it has more than one document: " + howToWrite)
+		return nil, errors.New("the file has more than one document; " + howToWrite)
 	}
 	return files[0], nil
 }
@@ -55,7 +55,7 @@ func ParseAll(content []byte) (files []*File, err error) {
 		err := values.Decode(&f)
 		switch {
 		case f != nil && f.Version > 1:
-			return nil, fmt.Errorf("it has version %d: use a newer kcfg", f.Version)
+			return nil, fmt.Errorf("file version %d is not supported; use a newer kcfg", f.Version)
 		case err != nil:
 			return nil, explain(err)
 		case f == nil:
@@ -75,13 +75,13 @@ func ParseAll(content []byte) (files []*File, err error) {
 // explain rewords a decoder error without quoting the file, which may contain secrets.
 func explain(err error) error {
 	if _, badTime := errors.AsType[*time.ParseError](err); badTime {
-		return errors.New("the until of a trial must be a time such as 2026-12-18T12:00:00Z")
+		return errors.New("trial.until must be a time such as 2026-12-18T12:00:00Z")
 	}
 	first, _, _ := strings.Cut(decoderDetails.ReplaceAllString(err.Error(), ""), "\n")
 	wording := strings.NewReplacer(
 		"not found", "is unknown",
-		"cannot unmarshal !!str", "text where a number or a list belongs",
-		"found character that cannot start any token", "a tab, or a sign that needs quotes",
+		"cannot unmarshal !!str", "expected a number or a list, but found a string",
+		"found character that cannot start any token", "found a tab, or a character that must be quoted",
 		"cannot unmarshal !!", "unexpected ",
 	)
 	return fmt.Errorf("%s: %s", wording.Replace(first), howToWrite)
@@ -129,7 +129,7 @@ func (f *File) check(node *yaml.Node) error {
 		}
 		o := e.override()
 		if seen[o.Target()] {
-			return fmt.Errorf("line %d: %s is named twice for %s", e.line, o.Key, o.Entity)
+			return fmt.Errorf("line %d: %s is listed twice for %s; remove one entry", e.line, o.Key, o.Entity)
 		}
 		seen[o.Target()] = true
 	}
@@ -156,7 +156,7 @@ func (e *Entry) check(node *yaml.Node) error {
 	e.line = node.Line
 	e.hasFallback = fields["fallback"] != nil
 	if id := fields["clientId"]; id != nil && e.ClientID == nil {
-		return fmt.Errorf("line %d: clientId is empty: leave it out for all clients of the user", id.Line)
+		return fmt.Errorf("line %d: clientId is empty; omit it to select all clients of the user", id.Line)
 	}
 	if trial := fields["trial"]; trial != nil && e.Trial != nil {
 		if err := checkTrial(e.Trial, trial); err != nil {

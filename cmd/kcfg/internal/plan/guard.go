@@ -42,7 +42,7 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 			out = append(out, weakerCodecObjection(newValue(c.Before), newValue(c.Setting)))
 		}
 		if c.Key == dynconfig.Acks && (acksZeroPercent(c.Setting) > acksZeroPercent(c.Before) || editsFallbackToZero(c)) {
-			out = append(out, Objection{acksZero, "with acks=0 records are lost without an error when a leader moves"})
+			out = append(out, Objection{acksZero, "with acks=0, records are lost without an error when a partition leader changes"})
 		}
 	}
 	if p.late > 0 {
@@ -60,11 +60,11 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 		}
 		judged[c.then] = true
 		for _, r := range c.newErrors(set, now) {
-			about[Objection{newViolation, "it violates the rule " + r.Name + ". " + r.Why}]++
+			about[Objection{newViolation, "the change violates the rule " + r.Name + ". " + r.Why}]++
 		}
 	}
 	for o, n := range about {
-		out = append(out, Objection{o.Guard, "at " + countClients(n) + ", " + o.Why})
+		out = append(out, Objection{o.Guard, "for " + countClients(n) + ", " + o.Why})
 	}
 	for key, isUsed := range used {
 		if !isUsed {

@@ -46,7 +46,7 @@ func (r *Request) users(clients []admin.ClientReport) ([]string, error) {
 		return nil, r.noUserError(clients)
 	}
 	if len(users) > 1 && !r.AllUsers {
-		return nil, fmt.Errorf("the users %q and more have clients with the client id %s: add --user, or --all-users", users[:2], output.Quote(*r.ClientID))
+		return nil, fmt.Errorf("several users, including %q, use the client ID %s; add --user or --all-users", users[:2], output.Quote(*r.ClientID))
 	}
 	return users, nil
 }
@@ -69,7 +69,7 @@ func (r *Request) noUserError(clients []admin.ClientReport) error {
 		}
 	}
 	if r.ClientID == nil {
-		return errors.New("no client that reports knows its user")
+		return errors.New("no client reports a user; name the user with --user")
 	}
 	id := output.Quote(*r.ClientID)
 	return fmt.Errorf("no client reports the client ID %s, so --user is required%s", id, didYouMean(id, ids))
@@ -101,7 +101,7 @@ func CheckTarget(e dynconfig.Entity, clients []admin.ClientReport) []Objection {
 	if note != "" {
 		hint = cmp.Or(hint, ".") + " " + note
 	}
-	return []Objection{{unknownTarget, "no client that reports has " + entityText(e) + hint}}
+	return []Objection{{unknownTarget, "no reporting client matches " + entityText(e) + hint}}
 }
 
 // didYouMean suggests up to three of the names that are most similar to a wrong name.

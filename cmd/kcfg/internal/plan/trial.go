@@ -79,7 +79,7 @@ func (r *Request) trialDeadline(cluster *Cluster) (until time.Time, err error) {
 		return until, nil
 	}
 	if least := 3 * cluster.Header.Interval(); r.Duration < least {
-		return until, fmt.Errorf("--for must be at least %v: clients look for changes every %v", least, cluster.Header.Interval())
+		return until, fmt.Errorf("--for must be at least %v, because clients poll for overrides every %v", least, cluster.Header.Interval())
 	}
 	for _, key := range r.keys() {
 		until = later(until, cluster.EffectiveBy(key).Add(r.Duration))
@@ -99,13 +99,13 @@ func (r *Request) trialSize(cluster *Cluster, entities []dynconfig.Entity) (perc
 	least := sort.Search(100, func(percent int) bool { return percent > 0 && len(r.reached(cluster, entities, percent)) > 0 })
 	if least == 100 {
 		if slices.ContainsFunc(entities, func(e dynconfig.Entity) bool { return hasClient(e, cluster.Clients) }) {
-			return 0, "", errors.New("no client would use it, with any --percent: --dry-run without --percent shows why")
+			return 0, "", errors.New("no client would apply the change at any --percent; use --dry-run without --percent to see why")
 		}
 		return r.Percent, "", nil
 	}
 	question = wholeGroup(r.reached(cluster, entities, least), all, r.Percent)
 	if question == "" {
-		return 0, "", fmt.Errorf("--percent %d reaches no client: the smallest that does is %d", r.Percent, least)
+		return 0, "", fmt.Errorf("--percent %d selects no client; use at least %d", r.Percent, least)
 	}
 	return least, question + fmt.Sprintf(". Groups are selected by a hash of their name, and --percent %d selects none; "+
 		"the plan uses --percent %d, the lowest value that selects a group", r.Percent, least), nil

@@ -77,7 +77,7 @@ func (d *Days) Keep(s *Snapshot, file func() *File) error {
 		d.All = append(slices.Clone(d.All[max(0, len(d.All)+1-Kept):]), s)
 	}
 	if d.foreign {
-		return errors.New("the directory has snapshots of another cluster: start with another one")
+		return errors.New("the directory has snapshots of another cluster; restart with a different --snapshots directory")
 	}
 	if d.Dir == "" || d.saved == s.Day() {
 		return nil

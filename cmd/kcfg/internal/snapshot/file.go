@@ -57,7 +57,7 @@ func Read(path string) (*File, error) {
 	}
 	f, err := parse(content)
 	if err != nil {
-		return nil, fmt.Errorf("%s is not what kcfg clients --output json writes: %w", path, err)
+		return nil, fmt.Errorf(`%s is not a valid snapshot: %w; create one with "kcfg clients --output json"`, path, err)
 	}
 	return f, nil
 }
@@ -73,10 +73,10 @@ func parse(content []byte) (*File, error) {
 	}
 	err := json.Unmarshal(content, &raw)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
-		return nil, fmt.Errorf("line %d: it is no JSON, or cut off", 1+bytes.Count(content[:syntax.Offset], []byte("\n")))
+		return nil, fmt.Errorf("line %d: invalid or truncated JSON", 1+bytes.Count(content[:syntax.Offset], []byte("\n")))
 	}
 	if err != nil || raw.Clients == nil {
-		return nil, errors.New("it has no list of clients")
+		return nil, errors.New("the list of clients is missing")
 	}
 	f := &File{Taken: raw.Taken}
 	for i, one := range raw.Clients {
@@ -88,7 +88,7 @@ func parse(content []byte) (*File, error) {
 		_ = json.Compact(&compact, one)
 		r, err := pushconfig.ParseReport(compact.Bytes())
 		if err != nil || json.Unmarshal(compact.Bytes(), &rest) != nil {
-			return nil, fmt.Errorf("client number %d is no report", i+1)
+			return nil, fmt.Errorf("client number %d is not a valid report", i+1)
 		}
 		f.Clients = append(f.Clients, Client{*r, rest.Reported, rest.Silent})
 		if raw.Taken.IsZero() && rest.Reported.After(f.Taken) {

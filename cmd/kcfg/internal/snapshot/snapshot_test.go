@@ -81,7 +81,7 @@ func TestAFileIsReadAsPeopleSaveIt(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, want, got)
 	}
-	for content, why := range map[string]string{"": "line 1", text[:8]: "line 2", "{}": "no list", "[]": "no list", `{"clients":[{}]}`: "number 1"} {
+	for content, why := range map[string]string{"": "line 1", text[:8]: "line 2", "{}": "list of clients is missing", "[]": "list of clients is missing", `{"clients":[{}]}`: "number 1"} {
 		_, err := parse([]byte(content))
 		assert.ErrorContains(t, err, why)
 	}

@@ -37,7 +37,7 @@ func Open(path string, limit int64) (io.ReadCloser, error) {
 }
 
 func tooLarge(limit int64) error {
-	return fmt.Errorf("it is larger than %d bytes (the limit is %d MiB)", limit, limit>>20)
+	return fmt.Errorf("the input is larger than %d bytes (the limit is %d MiB)", limit, limit>>20)
 }
 
 // limitedReader fails at the limit, where io.LimitedReader would silently truncate.
@@ -64,7 +64,7 @@ func DecodeStream(in io.Reader, limit int64) (text io.Reader, encoding string, e
 	if bytes.HasPrefix(head, []byte("\x1f\x8b")) {
 		unzipped, zipErr := gzip.NewReader(buffered)
 		if zipErr != nil {
-			return nil, "", fmt.Errorf("unable to decompress it: %w", zipErr)
+			return nil, "", fmt.Errorf("unable to decompress the input: %w", zipErr)
 		}
 		buffered = bufio.NewReader(&limitedReader{unzipped, limit, fmt.Errorf("after decompression %w", tooLarge(limit))})
 		head, err = buffered.Peek(4)
@@ -89,7 +89,7 @@ func DecodeStream(in io.Reader, limit int64) (text io.Reader, encoding string, e
 	case skip("\xfe\xff") || zerosAt(0):
 		return &utf16Reader{in: buffered, order: binary.BigEndian}, "UTF-16", nil
 	case skip("PK\x03\x04") || skip("\x28\xb5\x2f\xfd") || skip("\xfd7zX") || skip("BZh9"):
-		return nil, "", errors.New("it is compressed with zip, zstd, xz or bzip2; decompress it first")
+		return nil, "", errors.New("the input is compressed with zip, zstd, xz or bzip2; decompress it first")
 	}
 	return buffered, "", nil
 }

@@ -29,5 +29,5 @@ func TestTheLimitAppliesAfterDecompression(t *testing.T) {
 	text, _, err := DecodeStream(&zipped, Small)
 	require.NoError(t, err)
 	_, err = io.Copy(io.Discard, text)
-	require.ErrorContains(t, err, "after decompression it is larger")
+	require.ErrorContains(t, err, "after decompression the input is larger")
 }

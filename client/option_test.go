@@ -2,6 +2,8 @@ package client_test
 
 import (
 	"bytes"
+	"context"
+	"net"
 	"strings"
 	"testing"
 	"time"
@@ -69,4 +71,16 @@ func TestValidOptionsMakeAClient(t *testing.T) {
 	assert.NotEmpty(t, cl.Status().Instance)
 	cl.Close()
 	assert.Error(t, cl.Refresh(t.Context()))
+}
+
+func TestRefreshReturnsTheContextsErrorUnwrapped(t *testing.T) {
+	cl, err := client.New([]kgo.Opt{kgo.Dialer(func(ctx context.Context, _, _ string) (net.Conn, error) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	})})
+	require.NoError(t, err)
+	defer cl.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	assert.Same(t, context.Canceled, cl.Refresh(ctx))
 }

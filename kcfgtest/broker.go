@@ -21,7 +21,7 @@ type Broker struct {
 // BrokerOption configures [NewBroker].
 type BrokerOption struct{ opt fakebroker.Option }
 
-// Policy sets client.config.policy. The default policy accepts every push.
+// Policy sets the push policy of KIP-1324. The default policy accepts every push.
 func Policy(p ConfigPolicy) BrokerOption { return BrokerOption{fakebroker.Policy(p)} }
 
 // PolicyConfigs sets the configs passed to the policy's Configure method at startup. The default is

@@ -2,6 +2,7 @@
 package errtext
 
 import (
+	"context"
 	"fmt"
 	"strings"
 )
@@ -10,10 +11,11 @@ import (
 const Prefix = "kcfg: "
 
 // Public returns err with Prefix at the start of its message, and without the prefixes of the errors
-// that it wraps. It returns err itself if err is nil or its message is already correct.
+// that it wraps. It returns err itself if err is nil or its message is already correct. The two
+// context errors stay unwrapped too, because programs compare them with ==.
 func Public(err error) error {
-	if err == nil {
-		return nil
+	if err == nil || err == context.Canceled || err == context.DeadlineExceeded { //nolint:errorlint // only the bare values
+		return err
 	}
 	text := Prefix + Message(err)
 	if text == err.Error() {

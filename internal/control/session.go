@@ -65,9 +65,10 @@ func (c *Control) Session() (*kgo.Client, error) {
 
 // versions are the application's, and those of our RPCs.
 func (c *Control) versions() *kversion.Versions {
-	own := kversion.Stable()
-	if v := kgox.Option[*kversion.Versions](c.cfg.Client, kgo.MaxVersions); v != nil {
-		own = new(kversion.Versions)
+	own := new(kversion.Versions)
+	if v := kgox.Option[*kversion.Versions](c.cfg.Client, kgo.MaxVersions); v == nil {
+		own = kversion.Stable() // expensive: it builds the tables of all Kafka releases
+	} else {
 		v.EachMaxKeyVersion(func(key, version int16) {
 			if kmsg.RequestForKey(key) != nil {
 				own.SetMaxKeyVersion(key, version)

@@ -16,8 +16,8 @@ type conn struct {
 	net.Conn // what arrives
 	out      net.Conn
 	n        *Network
-	address  string // of the listener, at its end only
-	queue    chan chunk
+	address  string      // of the listener, at its end only
+	queue    chan *chunk // pointers keep the buffer of a short-lived connection small
 	close    func()
 
 	closed chan struct{} // by Close
@@ -31,7 +31,7 @@ type chunk struct {
 }
 
 func newConn(n *Network, address string, in, out net.Conn) *conn {
-	c := &conn{Conn: in, out: out, n: n, address: address, queue: make(chan chunk, 1<<10), closed: make(chan struct{}), gone: make(chan struct{})}
+	c := &conn{Conn: in, out: out, n: n, address: address, queue: make(chan *chunk, 1<<10), closed: make(chan struct{}), gone: make(chan struct{})}
 	c.close = sync.OnceFunc(func() {
 		close(c.closed)
 		_ = in.Close()
@@ -69,7 +69,7 @@ func (c *conn) carry() {
 	}
 }
 
-func (c *conn) deliver(next chunk) bool {
+func (c *conn) deliver(next *chunk) bool {
 	if d := time.Until(next.arrives); d > 0 {
 		<-time.After(d)
 	}
@@ -102,7 +102,7 @@ func (c *conn) Write(p []byte) (int, error) {
 	default:
 	}
 	select {
-	case c.queue <- chunk{time.Now().Add(c.n.Latency), slices.Clone(p)}:
+	case c.queue <- &chunk{time.Now().Add(c.n.Latency), slices.Clone(p)}:
 		return len(p), nil
 	case <-c.gone:
 		return 0, failed("write", syscall.EPIPE)

@@ -77,6 +77,8 @@ func TestOlderIntervalsAreReadOnlyForClientsThatAreMissing(t *testing.T) {
 		c.unreachable.Store(true)
 		time.Sleep(150 * time.Second)
 		assert.Len(t, c.reports("kgo"), alive+1, "one is silent")
-		assert.Less(t, read.Load(), oneInterval*3/2)
+		// The topic holds more than four intervals. Jitter puts some clients into the last interval
+		// twice, and one fetch may span 16 replaced reports between two of the silent client's.
+		assert.Less(t, read.Load(), oneInterval*2)
 	})
 }

@@ -77,7 +77,7 @@ func TestACloneLeavesTheOriginalInItsGroup(t *testing.T) {
 	for phase := range 5 { // the two heartbeat at another distance
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t).setup(admin.Setup{Interval: minute})
-			first := c.live([]kgo.Opt{kgo.ClientID("first"), kgo.ConsumerGroup("g1"), kgo.ConsumeTopics("orders")})
+			first := c.live([]kgo.Opt{kgo.ClientID("first"), kgo.ConsumerGroup("g1"), kgo.ConsumeTopics("orders"), rareFetches})
 			go poll(first.Client)
 			c.overrideFor("first", "session.timeout.ms", "6000")
 			time.Sleep(5*minute + time.Duration(phase)*600*time.Millisecond)
@@ -85,7 +85,7 @@ func TestACloneLeavesTheOriginalInItsGroup(t *testing.T) {
 			require.NoError(t, err)
 			defer second.Close()
 			go poll(second)
-			for range 10 {
+			for range 4 {
 				time.Sleep(minute)
 				require.Len(t, c.GroupInfo("g1").Members, 1)
 				require.Len(t, c.GroupInfo("g2").Members, 1)

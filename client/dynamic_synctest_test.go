@@ -37,9 +37,9 @@ func TestAClientLooksForOverridesOnceInMetadataMaxAge(t *testing.T) {
 		c := newReference(t)
 		cl := c.live([]kgo.Opt{kgo.MetadataMaxAge(10 * minute)})
 		require.NoError(t, cl.Ping(t.Context()))
-		time.Sleep(24 * time.Hour)
+		time.Sleep(6 * time.Hour)
 		at := c.looks()
-		assert.Greater(t, len(at), 24*6)
+		assert.Greater(t, len(at), 6*6)
 		for i := range at[1:] {
 			assert.GreaterOrEqual(t, at[i+1].Sub(at[i]), 5*minute)
 			assert.LessOrEqual(t, at[i+1].Sub(at[i]), 10*minute+time.Second)

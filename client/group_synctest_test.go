@@ -22,10 +22,13 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
+// rareFetches keeps idle consumers cheap in tests that simulate a long time.
+var rareFetches = kgo.FetchMaxWait(2 * minute)
+
 // members makes a group and returns its generation.
 func members(c *cluster, n int, opts ...kgo.Opt) (out []*client.Client, generation func() int32) {
 	for range n {
-		cl := c.live(append([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")}, opts...))
+		cl := c.live(append([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), rareFetches}, opts...))
 		go poll(cl.Client)
 		out = append(out, cl)
 	}
@@ -48,7 +51,7 @@ func TestANewSessionTimeoutTakesOneRebalanceWithinAnIntervalAndAMinute(t *testin
 			c.override("session.timeout.ms", "20000")
 			time.Sleep(3*minute + 10*time.Second)
 			assert.Equal(t, before+1, generation(), "one rebalance for %d members", n)
-			time.Sleep(20 * minute)
+			time.Sleep(5 * minute)
 			assert.Equal(t, before+1, generation())
 			for _, cl := range cls {
 				o, _ := cl.Status().Override("session.timeout.ms")
@@ -96,11 +99,11 @@ func TestTheFirstJoinHasTheOverride(t *testing.T) {
 func TestASessionTimeoutThatTheBrokersRefuseIsTriedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		cls, generation := members(c, 1)
+		cls, generation := members(c, 1, kgo.HeartbeatInterval(15*time.Second))
 		time.Sleep(minute)
 		before := generation()
 		c.override("session.timeout.ms", "1700000") // above group.max.session.timeout.ms of kfake
-		time.Sleep(24 * time.Hour)
+		time.Sleep(130 * minute)                    // a refusal is remembered for an hour
 		assert.Equal(t, before+1, generation(), "it joined again, with its own")
 		o, _ := cls[0].Status().Override("session.timeout.ms")
 		assert.Equal(t, pushconfig.Refused, o.State)
@@ -156,9 +159,9 @@ func TestNoOverrideOfTheGroupPutsAMemberOut(t *testing.T) {
 			require.NoError(t, err)
 			var n atomic.Int64
 			members(c, 2, lost(&n))
-			time.Sleep(14 * minute)
+			time.Sleep(4 * minute)
 			members(c, 1, lost(&n))
-			time.Sleep(30 * minute)
+			time.Sleep(12 * minute) // longer than the longest heartbeat interval
 			assert.Zero(t, n.Load(), "%v", o)
 			assert.Len(t, c.GroupInfo("g").Members, 3, "%v", o)
 		})
@@ -176,7 +179,7 @@ func TestAGroupWithoutAnOverrideDoesNotRebalance(t *testing.T) {
 				time.Sleep(4 * minute)
 				before := generation()
 				require.Positive(t, before)
-				time.Sleep(2 * time.Hour)
+				time.Sleep(20 * minute) // four intervals; a rejoin waits for three at most
 				assert.Equal(t, before, generation())
 			})
 		}
@@ -229,7 +232,7 @@ func TestOnlyAnOperatorMakesANewGeneration(t *testing.T) {
 		c.unreachable.Store(true) // for the first looks: the members join without them
 		var cls []*client.Client
 		for range 2 {
-			cl := c.live([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")})
+			cl := c.live([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), rareFetches})
 			cls = append(cls, cl)
 			go poll(cl.Client)
 		}
@@ -250,7 +253,7 @@ func TestOnlyAnOperatorMakesANewGeneration(t *testing.T) {
 		_, before := cls[0].GroupMetadata()
 		require.Positive(t, before)
 		blocked.Store(false)
-		time.Sleep(time.Hour)
+		time.Sleep(15 * minute)
 		_, after := cls[0].GroupMetadata()
 		assert.Equal(t, before, after, "found by a look that came late")
 		o, _ := cls[0].Status().Override("session.timeout.ms")

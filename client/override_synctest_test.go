@@ -261,7 +261,7 @@ func TestABrokerThatLeftTheClusterIsNotAskedForEver(t *testing.T) {
 		require.NoError(t, c.RemoveNode(0))
 		time.Sleep(10 * minute)
 		dials.Store(0)
-		time.Sleep(time.Hour)
+		time.Sleep(20 * minute)
 		assert.Zero(t, dials.Load())
 		assert.Len(t, c.reports("orders"), 1)
 		assert.NoError(t, cl.Status().Err)

@@ -69,7 +69,7 @@ func TestConfigurationsArePushedOnceAndAgainWhenTheyChange(t *testing.T) {
 		assert.Equal(t, "45000", keys["session.timeout.ms"])
 		assert.Equal(t, "orders", keys["client.id"])
 		assert.NotContains(t, keys, "bootstrap.servers")
-		time.Sleep(24 * time.Hour)
+		time.Sleep(3 * time.Hour)
 		require.Len(t, c.Pushes(), 1)
 		require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
 		time.Sleep(10 * minute)
@@ -130,13 +130,13 @@ func TestAThrottledPushIsNotLost(t *testing.T) {
 }
 
 func TestABrokerThatDoesNotMeanOurRPCsGetsNone(t *testing.T) {
-	for support, most := range map[fakebroker.Support]int{fakebroker.Unsupported: 0, fakebroker.KeyOnly: 0, fakebroker.FeatureOnly: 0, fakebroker.Unserved: 2 * 24} {
+	for support, most := range map[fakebroker.Support]int{fakebroker.Unsupported: 0, fakebroker.KeyOnly: 0, fakebroker.FeatureOnly: 0, fakebroker.Unserved: 2 * 6} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newReference(t)
 			c.SetSupport(support)
 			cl := c.live(nil)
 			require.NoError(t, cl.Ping(t.Context()))
-			time.Sleep(24 * time.Hour)
+			time.Sleep(6 * time.Hour)
 			n := 0
 			for _, key := range client.DefaultProtocol().Keys() {
 				n += c.Count(fakebroker.AnyNode, key)

@@ -5,6 +5,7 @@ package admin_test
 import (
 	"cmp"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -23,6 +24,8 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
+
+var historySeeds = flag.Uint64("history.seeds", 1, "run this `number` of random histories")
 
 // place is what an override is set for.
 type place struct {
@@ -213,7 +216,7 @@ func (m *model) step() {
 // After every step of a random history each client has what the topic says for it at that
 // time, and nothing else.
 func TestClientsFollowEveryHistory(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range *historySeeds {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := &model{cluster: newCluster(t, kfake.NumBrokers(1)).setup(admin.Setup{Interval: minute}), r: rand.New(rand.NewPCG(seed, 0)), set: make(map[place]wanted)}

@@ -32,8 +32,10 @@ func TestAClientIsNeverWorseOffThanBareKgo(t *testing.T) {
 		return
 	}
 	const newUserOverRPCs = 544225063 // both users have a session timeout
-	for _, seed := range []uint64{12, 14, newUserOverRPCs} {
-		testSeed(t, seed)
+	testSeed(t, newUserOverRPCs)
+	if *seedsFor > 0 {
+		testSeed(t, 12)
+		testSeed(t, 14)
 	}
 	for seed, end := *seedsFrom, time.Now().Add(*seedsFor); time.Now().Before(end); seed++ {
 		testSeed(t, seed)

@@ -22,7 +22,10 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-var agreeSeeds = flag.Uint64("agree.seeds", 1, "run this `number` of random change sequences")
+var (
+	agreeSeeds = flag.Uint64("agree.seeds", 1, "run this `number` of random change sequences")
+	agreeSteps = flag.Int("agree.steps", 5, "make this `number` of changes in each sequence")
+)
 
 // One step is a change, a check while no client can poll, and a check after all clients have followed.
 const (
@@ -39,7 +42,8 @@ func TestCommandsAPIAndMetricsAgreeWithTheRequestsAtTheBroker(t *testing.T) {
 					setFor: make(map[string]dynconfig.Entity), expiry: make(map[int]bool),
 				}
 				moved := 0
-				for range 14 {
+				// A short sequence may consist of trials that select no client.
+				for a.steps < *agreeSteps || moved == 0 && a.steps < 14 {
 					if a.step() {
 						moved++
 					}

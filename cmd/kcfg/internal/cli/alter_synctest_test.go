@@ -20,6 +20,9 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
+// demoWarmUp is long enough for every demo client to join its group and report again.
+const demoWarmUp = 15 * time.Second
+
 // inDemo calls do with the clients of the demonstration.
 func inDemo(t *testing.T, do func(w *world)) {
 	t.Helper()
@@ -33,7 +36,7 @@ func inDemo(t *testing.T, do func(w *world)) {
 
 func TestAnOverrideIsPlannedWatchedAndRemoved(t *testing.T) {
 	inDemo(t, func(w *world) {
-		time.Sleep(time.Minute)
+		time.Sleep(demoWarmUp)
 		change := []string{"alter", "--client-id", "orders-api", "--set", "acks=1", "--set", "producer_byte_rate=1e9", "--user", "team-orders"}
 		w.golden("plan-acks", append(change, "--dry-run")...)
 		assert.Regexp(t, "^Nothing is set.\n", w.ok("describe", "--user", "team-orders", "--client-id", "orders-api"), "nothing is changed")
@@ -197,7 +200,7 @@ func TestExitCodesTellWhyItFailed(t *testing.T) {
 
 func TestAWatchEndsWellOnlyWhenThereIsNothingToWaitFor(t *testing.T) {
 	inDemo(t, func(w *world) {
-		time.Sleep(time.Minute)
+		time.Sleep(demoWarmUp)
 		assert.Equal(t, codeFailed, w.run("status", "--client-id", "no-such-client", "--watch").code)
 		w.ok("suspend", "--yes")
 		assert.Equal(t, codeTimedOut, w.run("status").code, "clients have yet to return to their own values")

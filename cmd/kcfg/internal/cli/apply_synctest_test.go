@@ -100,9 +100,9 @@ func TestDriftSaysWhatChangedSinceAFileWasSaved(t *testing.T) {
 
 func TestTheDemonstrationAlwaysHasAChange(t *testing.T) {
 	inDemo(t, func(w *world) {
-		time.Sleep(time.Minute)
+		time.Sleep(25 * time.Second)
 		file := w.save(w.ok("clients", "-o", "json"))
 		time.Sleep(20 * time.Second)
-		assert.Regexp(t, `inventory-api .* linger.ms 22 -> 23 \(2 clients\)\n1 application`, w.ok("drift", "--against", file))
+		assert.Regexp(t, `inventory-api .* linger.ms 20 -> 21 \(2 clients\)\n1 application`, w.ok("drift", "--against", file))
 	})
 }

@@ -25,11 +25,16 @@ type librdkafkaCase struct {
 	err        error // from kcfg
 }
 
-func runLibrdkafka(t *testing.T, command string, input []byte) []byte {
+func skipWithoutLibrdkafka(t *testing.T) {
 	t.Helper()
 	if os.Getenv("LIBRDKAFKA") == "" {
 		t.Skip("needs python3 and librdkafka: set LIBRDKAFKA to the shared library, as .ci/run does")
 	}
+}
+
+func runLibrdkafka(t *testing.T, command string, input []byte) []byte {
+	t.Helper()
+	skipWithoutLibrdkafka(t)
 	cmd := exec.CommandContext(t.Context(), "python3", "testdata/librdkafka.py", command)
 	cmd.Stdin = bytes.NewReader(input)
 	cmd.Stderr = t.Output()
@@ -111,6 +116,7 @@ func readClient(text string, o Options) (*Client, error) {
 }
 
 func TestRealLibrdkafkaStartsWithTheSameFilesAndWithEveryFix(t *testing.T) {
+	skipWithoutLibrdkafka(t)
 	set := builtIn(t)
 	random := rand.New(rand.NewPCG(1, 0))
 	var cases []librdkafkaCase

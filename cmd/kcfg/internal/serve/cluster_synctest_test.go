@@ -114,7 +114,7 @@ func TestTopicsThatAreMadeAgainAreFollowed(t *testing.T) {
 		assert.Equal(t, 1, now.Reports, "the last state stays")
 		assert.Equal(t, 1, problems, "one line in the log")
 
-		_, err = adm.Setup(t.Context(), admin.Setup{Interval: 5 * time.Second})
+		_, err = adm.Setup(t.Context(), admin.Setup{Interval: 5 * time.Minute})
 		require.NoError(t, err)
 		time.Sleep(2 * time.Hour) // a client without topics looks once an hour
 		now = look()

@@ -5,6 +5,7 @@ package bench
 import (
 	"fmt"
 	"runtime"
+	"runtime/metrics"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,12 +22,15 @@ import (
 
 // usage returns the goroutines and the memory of the process.
 func usage() (goroutines, bytes int) {
-	for range 5 { // each one halves the stacks that are too large
+	for range 3 { // pools and finalizers keep garbage for more than one cycle
 		runtime.GC()
 	}
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return runtime.NumGoroutine(), int(m.HeapAlloc + m.StackInuse)
+	// StackInuse counts partly used spans, so it varies with the order in which goroutines end.
+	stacks := []metrics.Sample{{Name: "/gc/scan/stack:bytes"}}
+	metrics.Read(stacks)
+	return runtime.NumGoroutine(), int(m.HeapAlloc + stacks[0].Value.Uint64())
 }
 
 func TestAClientAtRestNeedsOneGoroutineAndLittleMemory(t *testing.T) {

@@ -44,7 +44,7 @@ func TestGroupRequestsAreRetriedForTheSessionTimeoutOfTheLastJoin(t *testing.T) 
 		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
 		cls, _ := members(c, 1)
 		cl := cls[0].Client
-		bare := c.client(kgo.ConsumerGroup("g"))
+		bare := c.client(kgo.ConsumerGroup("g"), rareFetches)
 		before := 45 * time.Second
 		for _, step := range []struct {
 			value string

@@ -30,12 +30,24 @@ type clientSet struct {
 	mergedFrom int    // line
 	otherKind  bool   // --kind has excluded a client
 	key        []byte // reused for lookups
+	spare      *block // was dropped, and can be reused
 }
 
 type keptBlock struct {
 	*block
 	order    int
 	replaced int // line of the latest differing block that this one replaces
+}
+
+// newBlock returns an empty block. A log can have millions of blocks, and nearly all are dropped.
+func (s *clientSet) newBlock() *block {
+	b := s.spare
+	if b == nil {
+		return new(block)
+	}
+	s.spare = nil
+	*b = block{entries: b.entries[:0]}
+	return b
 }
 
 func (s *clientSet) add(b *block) error {
@@ -84,6 +96,7 @@ func (s *clientSet) keep(b *block) {
 		s.key = b.appendSettings(s.key)
 		if s.kept[string(s.key)] != nil {
 			s.mergedFrom = cmp.Or(s.mergedFrom, b.line)
+			s.spare = b
 			return
 		}
 	}
@@ -97,6 +110,7 @@ func (s *clientSet) keep(b *block) {
 		old.replaced = old.line
 	}
 	s.size += b.size - old.size
+	s.spare = old.block
 	old.block = b
 	old.order = s.count
 }
@@ -146,7 +160,14 @@ func (b *block) appendSettings(key []byte) []byte {
 
 // isGeneratedID reports whether unrelated applications get this client ID by default.
 func isGeneratedID(id string) bool {
-	return slices.Contains([]string{"", "rdkafka", "producer-", "consumer-", "consumer-null-", "adminclient-"}, strings.TrimRight(id, "0123456789"))
+	for id != "" && isDigit(id[len(id)-1]) {
+		id = id[:len(id)-1]
+	}
+	switch id {
+	case "", "rdkafka", "producer-", "consumer-", "consumer-null-", "adminclient-":
+		return true
+	}
+	return false
 }
 
 func (s *clientSet) file() (*File, error) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -144,16 +145,26 @@ func (r *recognizer) readHeadings(source, line string) {
 	around.add(before)
 	around.text = slices.Clip(around.text) // each block appends its own
 	for more && r.err == nil {
-		_, class := cutKey(before)
-		class = class[strings.LastIndexAny(class, ".-")+1:]
-		b := &block{library: java, kind: kinds[strings.ToLower(class)], source: source, heading: heading, envelope: around}
-		b.entries = make([]entry, 0, 4)
+		b := r.clients.newBlock()
+		b.library, b.kind = java, headingKind(before)
+		b.source, b.heading, b.envelope = source, heading, around
 		r.start(b)
 		before, rest, more = strings.Cut(rest, javaHeading)
 		entries, version, _ := strings.Cut(before, javaVersion)
 		b.version = leadingVersion(version)
 		r.readFlattened(b, entries)
 	}
+}
+
+// headingKind returns the kind of the Java class whose name ends text, or 0.
+func headingKind(text string) pushconfig.Kind {
+	var lower [len("shareconsumer") + 1]byte // avoids an allocation per block
+	start := len(lower)
+	for i := len(text) - 1; i >= 0 && start > 0 && isKeyByte(text[i]) && text[i] != '.' && text[i] != '-'; i-- {
+		start--
+		lower[start] = byte(unicode.ToLower(rune(text[i])))
+	}
+	return kinds[string(lower[start:])]
 }
 
 func (r *recognizer) setSuffix(b *block, afterHeading string) {

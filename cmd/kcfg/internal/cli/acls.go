@@ -29,7 +29,8 @@ func (a *app) aclsVerb() *cobra.Command {
 kcfg. With --apply, create the ACLs instead.
 
 On brokers with allow.everyone.if.no.acl.found=true, the first ACL on a resource denies access to
-all other users. --apply creates such an ACL only with --force first-acl.`,
+all other users. Except on kcfg's own topics, --apply creates such an ACL only with
+--force first-acl.`,
 		Example: `  kcfg acls --application User:orders --operator User:ops
   kcfg acls --operator "User:CN=ops,O=Example" --topic orders --brokers --output yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {

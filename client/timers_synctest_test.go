@@ -251,7 +251,7 @@ func TestAClientReportsOnceMoreWhenAPendingOverrideTakesEffect(t *testing.T) {
 func TestARebalanceFoundWhileKgoConnectsToJoinCausesNoSecondRebalance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t).setup(admin.Setup{})
-		c.override("heartbeat.interval.ms", "1000")
+		c.override("heartbeat.interval.ms", "2000")
 		var slow atomic.Bool
 		dial := func(ctx context.Context, network, host string) (net.Conn, error) {
 			if slow.Load() {
@@ -260,15 +260,36 @@ func TestARebalanceFoundWhileKgoConnectsToJoinCausesNoSecondRebalance(t *testing
 			return c.dial(ctx, network, host)
 		}
 		eager := kgo.Balancers(kgo.RangeBalancer())
-		cls, generation := members(c, 1, eager, kgo.HeartbeatInterval(15*time.Second), kgo.Dialer(dial))
-		time.Sleep(95 * time.Second) // kgo closes its idle connection for joins
+		_, generation := members(c, 1, eager, kgo.HeartbeatInterval(15*time.Second), kgo.Dialer(dial))
+		// By then, kgo has closed its idle connection for joins, and the next heartbeat is its own.
+		time.Sleep(104500 * time.Millisecond)
 		before := generation()
 		slow.Store(true)
-		cls[0].ForceRebalance()
 		c.client(eager, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"))
 		time.Sleep(30 * time.Second)
 		slow.Store(false)
 		time.Sleep(30 * time.Second)
 		assert.Equal(t, before+1, generation())
+	})
+}
+
+type joinCounter struct{ atomic.Int32 }
+
+func (n *joinCounter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.JoinGroup.Int16() {
+		n.Add(1)
+	}
+}
+
+func TestKgoNamesForceRebalanceInOneJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(admin.Setup{Interval: time.Second})
+		var joins joinCounter
+		members(c, 1, kgo.WithHooks(&joins))
+		time.Sleep(5 * time.Second)
+		joins.Store(0)
+		c.override("session.timeout.ms", "20000")
+		time.Sleep(15 * time.Second)
+		assert.EqualValues(t, 1, joins.Load())
 	})
 }

@@ -124,7 +124,7 @@ func TestTheSessionTimeoutOfANewGroupIsAConfigurationOfTheGroup(t *testing.T) {
 		assert.NotEmpty(t, found[0].Member)
 		require.Len(t, found[0].Overrides, 1)
 		assert.Equal(t, pushconfig.NotApplicable, found[0].Overrides[0].State)
-		assert.Contains(t, found[0].Overrides[0].Reason, "in the group's configs")
+		assert.Contains(t, found[0].Overrides[0].Reason, "the group's configs")
 	})
 }
 
@@ -153,9 +153,9 @@ func TestAGroupMovesToKIP848WhileItHasAnOverride(t *testing.T) {
 	joins := sent[kmsg.JoinGroup].Load()
 	c.override(map[string]string{dynconfig.SessionTimeout: "20000"})
 	c.awaitApplied(map[string]string{dynconfig.SessionTimeout: "20000"}, classic)
-	// Another forced join would come within an interval and a minute.
+	// Another forced join would come within two intervals and five seconds.
 	beats := sent[kmsg.Heartbeat].Load()
-	await(t, func(t *assert.CollectT) { assert.Greater(t, sent[kmsg.Heartbeat].Load(), beats+62) })
+	await(t, func(t *assert.CollectT) { assert.Greater(t, sent[kmsg.Heartbeat].Load(), beats+10) })
 	assert.Equal(t, joins+1, sent[kmsg.JoinGroup].Load())
 }
 

@@ -43,6 +43,11 @@
 //   - Test: TestKgoJoinsAgainAtOnceAndSilentlyAfterTwoErrors
 //   - Upstream API: a callback before each join
 //
+// A JoinGroup names ForceRebalance as its reason, and a repeated join discards that signal. Otherwise,
+// hooks see one more JoinGroup, or a forced rejoin can cause a second rebalance.
+//   - Test: TestKgoNamesForceRebalanceInOneJoin, and client's test of a rebalance while kgo connects
+//   - Upstream API: a ForceRebalance that takes the generation to leave
+//
 // The Fetch that closes a fetch session does not use FetchMaxWait. Otherwise, it gets the override too.
 //   - Test: TestKgoWritesWholeRequestsOnConnectionsOfTheirKindAfterItsHook
 //   - Upstream API: Client.UpdateFetchMaxWait

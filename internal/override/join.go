@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // joins puts the session timeout into the JoinGroups of a connection. kgo has one of them
@@ -51,7 +52,7 @@ func (j *joins) write(b []byte) (int, error) {
 		return j.conn.Write(b)
 	}
 	next := &join{r, b, req.MemberID}
-	if j.o.Group.startJoin() {
+	if j.o.Group.startJoin() && !kgox.IsForcedJoin(&req) {
 		// kgo discards rejoin signals when it starts a join. If ours came after that, while kgo was
 		// connecting, it would cause a second rebalance. Starting again discards it.
 		j.repeat.Store(next)

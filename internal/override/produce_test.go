@@ -22,10 +22,11 @@ import (
 
 // load produces to every partition, calls f after every few records, and returns how
 // many records each partition was given.
-func load(t *testing.T, cl *kgo.Client, times int, f func()) (sent [3]int) {
+// It continues until enough is true as well, so that a fast machine does not stop too early.
+func load(t *testing.T, cl *kgo.Client, times int, enough func() bool, f func()) (sent [3]int) {
 	t.Helper()
 	var promised, failed, called atomic.Int64
-	for n := 0; called.Load() < int64(times); n++ {
+	for n := 0; called.Load() < int64(times) || !enough(); n++ {
 		p := n % 3
 		cl.Produce(t.Context(), &kgo.Record{Topic: topic, Partition: int32(p), Value: number(sent[p])}, func(_ *kgo.Record, err error) {
 			if err != nil {
@@ -108,7 +109,9 @@ func TestFlipsOfAcksUnderLoadLoseRepeatAndReorderNothing(t *testing.T) {
 			handshakes := watch(c, kmsg.SASLHandshake, func(r *kmsg.SASLHandshakeRequest) string { return r.Mechanism })
 			cl, o := start(t, c, tc.dial, producer(tc.inFlight, tc.opts...)...)
 			all := []values{{acksKey: 0}, {acksKey: 1}, {acksKey: -1}, nil}
-			sent := load(t, cl, 500, func() { o.Set(all[rand.IntN(len(all))]) })
+			ctx := limit(t)
+			reauthenticated := func() bool { return tc.opts == nil || len(handshakes.get()) > 20 || ctx.Err() != nil }
+			sent := load(t, cl, 500, reauthenticated, func() { o.Set(all[rand.IntN(len(all))]) })
 			for p, got := range logged(t, c, tc.end...) {
 				require.Len(t, got, sent[p], "none lost and none twice")
 				for i, n := range got {

@@ -66,9 +66,12 @@ func (w *world) ok(args ...string) string {
 	w.Helper()
 	r := w.run(args...)
 	require.Equal(w, codeDone, r.code, "%s%s", r.out, r.err)
-	require.Empty(w, r.err)
+	require.Empty(w, watchProgress.ReplaceAllString(r.err, ""))
 	return r.out
 }
+
+// watchProgress matches the lines of a --watch, whose duration depends on the jitter of the polls.
+var watchProgress = regexp.MustCompile(`(?m)^kcfg: still waiting after \w+: some clients have not applied.*\n`)
 
 var moments = regexp.MustCompile(`2000-01-01T[0-9:.]+Z`)
 

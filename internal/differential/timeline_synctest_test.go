@@ -91,9 +91,16 @@ func (l *timeline) produced(record *kgo.Record, err error) {
 func (l *timeline) failed(clientID string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if !slices.ContainsFunc(l.errors, event{clientID: clientID, what: err.Error()}.same) {
-		l.add(&l.errors, clientID, err.Error())
+	if !slices.ContainsFunc(l.errors, event{clientID: clientID, what: errorText(err)}.same) {
+		l.add(&l.errors, clientID, errorText(err))
 	}
+}
+
+// errorText unifies kgo's two errors for a closed connection. Which of its goroutines notices the
+// close first decides between them.
+func errorText(err error) string {
+	const died = "the broker connection has died and the request will be retried on a new connection"
+	return strings.ReplaceAll(err.Error(), died, "read tcp: use of closed network connection")
 }
 
 func (e event) same(other event) bool { return e.clientID == other.clientID && e.what == other.what }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -29,11 +30,11 @@ type agent struct {
 	instance string
 	since    time.Time
 
+	sequence int // how many clients the Reporter or Plugin had before
+
 	ov          *override.Overrides // nil for a client that only reports
-	retry       *retryTimeout       // nil if the client does not use ours
-	compression compression         // as configured
-	compressor  *compressor         // nil if the client does not use ours
-	releaseJoin func()              // lets the first join go on
+	wrapped     wrappedValues
+	releaseJoin func() // lets the first join go on
 	onClosed    func()
 	offReason   error // why the client of a Plugin only reports
 
@@ -62,7 +63,7 @@ type agent struct {
 }
 
 // newAgent returns the agent of a client. Call start.
-func newAgent(cl *kgo.Client, o *options, conns learned) *agent {
+func newAgent(cl *kgo.Client, o *options) *agent {
 	a := &agent{
 		o: o, cl: cl, src: pushconfig.NewSource(cl), instance: newInstance(), since: time.Now(),
 		releaseJoin: func() {}, onClosed: func() {},
@@ -73,14 +74,11 @@ func newAgent(cl *kgo.Client, o *options, conns learned) *agent {
 	a.status.Store(&Status{Instance: a.instance})
 	a.onPanic = a.panicHandler(&a.panics.other)
 	a.ctl = control.New(control.Config{
-		Client: cl, TLS: conns.tls, Dial: conns.dial,
+		Client: cl, TLS: kgox.Option[*tls.Config](cl, kgo.DialTLSConfig), Dial: kgox.Dialer(cl),
 		Transport: o.transport, Names: control.DefaultNames(o.prefix), Protocol: o.protocol, User: o.user, Log: a.log,
 		OnPanic: a.panicHandler(&a.panics.connection),
 	})
 	a.life, a.end = context.WithCancel(cl.Context())
-	if err := checkNames(cl); err != nil {
-		a.log(kgo.LogLevelWarn, "kcfg: names are longer than KIP-1233 allows; shorten them, because the proposal has brokers reject them from Kafka 5.0", "err", err)
-	}
 	return a
 }
 
@@ -194,6 +192,20 @@ func (a *agent) notify() {
 
 func (a *agent) isClosed() bool { return a.life.Err() != nil }
 
+// OnNewClient removes the agent from a client that borrowed another client's hooks through OptValue.
+// The borrower's connections and requests must not count as those of the agent's client.
+func (a *agent) OnNewClient(cl *kgo.Client) {
+	if cl != a.cl {
+		kgox.ReplaceHook(cl, a, noHook{})
+	}
+}
+
+// noHook takes the place of a removed hook.
+type noHook struct{}
+
+// OnNewClient does nothing. kgo rejects a hook that implements no hook interface.
+func (noHook) OnNewClient(*kgo.Client) {}
+
 // OnBrokerConnect is for kgo.
 func (a *agent) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, conn net.Conn, err error) {
 	if err != nil {
@@ -227,12 +239,6 @@ func (a *agent) OnClientClosed(cl *kgo.Client) {
 	}
 	a.end()
 	<-a.done
-	if a.retry != nil {
-		a.retry.remove(a.cl)
-	}
-	if a.compressor != nil {
-		a.compressor.remove(a)
-	}
 	a.onClosed()
 }
 

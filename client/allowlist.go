@@ -8,18 +8,36 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// resolveAllowList validates the keys of PushOnlyKeys and adds them to the collected keys.
-// It runs after all options, because ExtraConfig may follow PushOnlyKeys.
-func (o *options) resolveAllowList() {
+// validateAllowList checks the keys of PushOnlyKeys. It runs after all options, because ExtraConfig may
+// follow PushOnlyKeys.
+func (o *options) validateAllowList() {
 	for _, key := range o.allowList {
-		if o.isExtra(key) {
-			continue
-		}
-		if pushconfig.TypeOf(key) == sensitive.Unknown {
+		if !o.isExtra(key) && pushconfig.TypeOf(key) == sensitive.Unknown {
 			o.fail("PushOnlyKeys(%q): must be a Kafka client key or a key given to ExtraConfig", key)
 		}
-		o.pushKeys = append(o.pushKeys, key)
 	}
+}
+
+// inheritAllowList returns o with the allow-list of other, unless o has a list of its own.
+func (o *options) inheritAllowList(other *options) *options {
+	if o.hasAllowList || !other.hasAllowList {
+		return o
+	}
+	inherited := *o
+	inherited.hasAllowList = true
+	inherited.allowList = other.allowList
+	return &inherited
+}
+
+// requestedKeys returns the Kafka client keys to collect in addition to the default keys.
+func (o *options) requestedKeys() []string {
+	keys := slices.Clone(o.pushKeys)
+	for _, key := range o.allowList {
+		if !o.isExtra(key) && pushconfig.TypeOf(key) != sensitive.Unknown {
+			keys = append(keys, key)
+		}
+	}
+	return keys
 }
 
 func (o *options) isExtra(key string) bool {

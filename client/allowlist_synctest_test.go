@@ -144,3 +144,35 @@ func TestAReportGivesTheReasonForEachWithheldName(t *testing.T) {
 		assert.NotContains(t, string(encoded), "hunter2")
 	})
 }
+
+func TestAllowListIsInheritedFromAnotherHook(t *testing.T) {
+	list := client.PushOnlyKeys("linger.ms", "bootstrap.servers")
+	reporter := kgo.WithHooks(client.NewReporter(list))
+	plugin, err := client.NewPlugin(nil, list)
+	require.NoError(t, err)
+	none := client.AcceptOverrides()
+	listed := []string{"bootstrap.servers", "linger.ms"}
+	for name, test := range map[string]struct {
+		kopts []kgo.Opt
+		opts  []client.Option
+		want  []string
+	}{
+		"Reporter":     {[]kgo.Opt{reporter}, []client.Option{none}, listed},
+		"Plugin":       {[]kgo.Opt{kgo.WithHooks(plugin)}, []client.Option{none}, listed},
+		"Plugin.Opts":  {plugin.Opts(), []client.Option{none}, listed},
+		"own list":     {[]kgo.Opt{reporter}, []client.Option{none, client.PushOnlyKeys("acks")}, []string{"acks"}},
+		"accepts acks": {[]kgo.Opt{reporter}, []client.Option{client.AcceptOverrides("acks")}, append(listed, "acks", "enable.idempotence")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				report, _ := newCluster(t).setup(admin.Setup{}).syncOnce(test.kopts, test.opts...)
+				var keys []string
+				for _, config := range report.Configs {
+					keys = append(keys, config.Entry().Key)
+				}
+				assert.ElementsMatch(t, test.want, keys)
+				assert.True(t, report.Partial)
+			})
+		})
+	}
+}

@@ -3,7 +3,6 @@ package client
 import (
 	"math/rand/v2"
 	"reflect"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -11,7 +10,6 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/kgox"
-	"github.com/kcfg-go/kcfg/internal/override"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -33,25 +31,6 @@ const (
 	lookSlack       = 5 * time.Second
 	maxRejoinSpread = time.Minute - lookSlack
 )
-
-// takeOverrides has the client's connections carry overrides. Call it before start.
-func (a *agent) takeOverrides() {
-	ready := make(chan struct{})
-	a.releaseJoin = sync.OnceFunc(func() { close(ready) })
-	a.ov = override.New(override.Client{
-		Ready: ready, OnChange: a.notify, OnConnLost: a.cl.ForceMetadataRefresh, OnPanic: a.onPanic,
-		Group:               kgox.Option[string](a.cl, kgo.ConsumerGroup),
-		HeartbeatInterval:   kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval),
-		FetchMaxWait:        kgox.Option[time.Duration](a.cl, kgo.FetchMaxWait),
-		UpdateFetchMaxBytes: a.cl.UpdateFetchMaxBytes,
-		FetchSizes: override.FetchSizes{
-			Max:       kgox.Option[int32](a.cl, kgo.FetchMaxBytes),
-			Partition: kgox.Option[int32](a.cl, kgo.FetchMaxPartitionBytes),
-		},
-		NoAck: a.o.limits.MinAcks == string(NoAck) &&
-			kgox.Option[bool](a.cl, kgo.DisableIdempotentWrite) && kgox.Option[kgo.Acks](a.cl, kgo.RequiredAcks) != kgo.NoAck(),
-	})
-}
 
 // identify notices another user or cluster. The client then drops its overrides and visits soon.
 func (a *agent) identify() {
@@ -119,7 +98,6 @@ func (a *agent) apply(now time.Time) (trialEnd, rejoin time.Time) {
 	}
 
 	a.self.Limits.RefusedSessionMillis = group.Refused()
-	a.self.Limits.FixedCompression = a.fixedCompression()
 	d := dynconfig.Decide(a.self, a.all, brokersNow)
 	configuredCodec, _ := a.self.Config(dynconfig.CompressionType)
 	a.ov.SetCodec(d.Values, configuredCodec)

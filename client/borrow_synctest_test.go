@@ -5,6 +5,7 @@ package client_test
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -15,6 +16,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 func TestAClientWithBorrowedHooksAndDialerIsIndependent(t *testing.T) {
@@ -67,4 +69,22 @@ func TestABorrowedDialerKeepsTLS(t *testing.T) {
 		cl.Close()
 		require.NoError(t, err, position)
 	}
+}
+
+func TestBorrowedCompressorAndRetryTimeoutFollowTheLender(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, kfake.SeedTopics(1, "idle")).setup(admin.Setup{})
+		produce := batchProbe(c)
+		c.overrideFor("lender", codecKey, "zstd")
+		c.overrideFor("lender", sessionKey, "10000")
+		lender := c.live([]kgo.Opt{kgo.ClientID("lender"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("idle")}, acceptAll(), client.WithKind(pushconfig.Producer))
+		borrower := c.live([]kgo.Opt{
+			kgo.ConsumerGroup("other"),
+			kgo.WithCompressor(lender.OptValue(kgo.WithCompressor).(kgo.Compressor)),
+			kgo.RetryTimeoutFn(lender.OptValue(kgo.RetryTimeoutFn).(kgox.RetryTimeoutFunc)),
+		}, acceptAll())
+		time.Sleep(10 * time.Second)
+		assert.Equal(t, kgo.CodecZstd, produce(borrower.Client).codec)
+		assert.Equal(t, 10*time.Second, retryTimeoutFor(borrower.Client, kmsg.Heartbeat))
+	})
 }

@@ -2,10 +2,12 @@ package client
 
 import (
 	"context"
+	"errors"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/internal/errtext"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // Client embeds a *kgo.Client that reports its configuration and accepts overrides. Pass the Client
@@ -17,11 +19,8 @@ type Client struct {
 
 // New creates a kgo client from kopts and returns it in a [Client]. It accepts every option that
 // kgo.NewClient accepts.
-//
-// kcfg installs a dialer that also sets up TLS. OptValue(kgo.DialTLS) is therefore false even if
-// the client uses TLS.
 func New(kopts []kgo.Opt, opts ...Option) (*Client, error) {
-	p, err := NewPlugin(kopts, opts...)
+	p, err := newPlugin(kgox.Check, kopts, opts...)
 	if err != nil {
 		return nil, err
 	}
@@ -33,17 +32,17 @@ func (p *Plugin) newClient() (*Client, error) {
 	if err != nil {
 		return nil, errtext.Public(err)
 	}
-	if p.fallback == nil {
-		a, _ := p.first() // the only client of its list is never refused
-		return &Client{cl, a}, nil
+	if p.o.strict { // if the self-test failed, newPlugin could not read the names
+		if err := checkNames(cl); err != nil {
+			cl.Close()
+			return nil, err
+		}
 	}
-	// In the fallback, NewPlugin cannot read the names, and kgo may not have called the hook yet.
-	if err := checkNames(cl); err != nil && p.o.strict {
-		cl.Close()
-		return nil, err
-	}
-	return &Client{cl, p.reportOnly(cl)}, nil
+	// This normally returns the agent that OnNewClient has started.
+	return &Client{cl, p.attach(cl, errHookNotCalled)}, nil
 }
+
+var errHookNotCalled = errors.New("kgo.NewClient did not call OnNewClient")
 
 // Status returns the current state of the client's reporting and overrides.
 func (c *Client) Status() Status { return c.a.current() }

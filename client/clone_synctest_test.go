@@ -145,9 +145,9 @@ func TestClientsOfOnePluginKeepTheirOwnDialers(t *testing.T) {
 			first, clusters = cmp.Or(first, cl), append(clusters, c)
 		}
 		time.Sleep(10 * minute)
-		for i, c := range clusters {
+		for _, c := range clusters {
 			require.Len(t, c.reports("kgo"), 1)
-			assert.Equal(t, i < 2, len(c.reports("kgo")[0].Accepts) > 0)
+			assert.NotEmpty(t, c.reports("kgo")[0].Accepts)
 		}
 	})
 }
@@ -183,15 +183,55 @@ func TestTheSecondClientOfAReporterReportsAfter15To20Seconds(t *testing.T) {
 	})
 }
 
-// The two dialers are one method: the second could encrypt, and the first not.
-func TestAClientNeverUsesTheDialerOfAnother(t *testing.T) {
+func TestClientsOfOneOptionListUseTheirOwnDialers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, err := client.NewPlugin(nil)
 		require.NoError(t, err)
 		list := p.Opts()
-		first, second := newCluster(t).client(list...), newCluster(t).client(list...)
-		require.Error(t, second.Ping(t.Context()))
+		one, two := newCluster(t), newCluster(t)
+		first, second := one.client(list...), two.client(list...)
+		require.NoError(t, second.Ping(t.Context()))
+		assert.Zero(t, one.conns.Load())
 		require.NoError(t, first.Ping(t.Context()))
+		assert.Positive(t, one.conns.Load())
+	})
+}
+
+type embeddedPlugin struct{ *client.Plugin }
+
+func TestEmbeddedPluginSaysThatItOnlyReports(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(admin.Setup{Interval: minute})
+		c.override("acks", "1")
+		p, err := client.NewPlugin(nil)
+		require.NoError(t, err)
+		cl := c.client(kgo.WithHooks(embeddedPlugin{p}), kgo.DisableIdempotentWrite())
+		require.NoError(t, cl.Ping(t.Context()))
+		time.Sleep(2 * minute)
+		require.Len(t, c.reports("kgo"), 1)
+		assert.Empty(t, c.reports("kgo")[0].Accepts)
+		require.ErrorContains(t, p.Status().Err, "another hook embeds the Plugin")
+		cl.Close()
+		assert.Empty(t, c.reports("kgo"))
+	})
+}
+
+// The race detector finds a background read of any of the three values.
+func TestOptionValuesCanBeReusedWhileAClientReports(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t).setup(admin.Setup{Interval: time.Second})
+		partitions := map[string]map[int32]kgo.Offset{}
+		balancers := []kgo.GroupBalancer{kgo.RangeBalancer()}
+		codec := kgo.ProducerBatchCompression(kgo.GzipCompression())
+		cl := c.live([]kgo.Opt{codec, kgo.ConsumePartitions(partitions), kgo.Balancers(balancers...)})
+		require.NoError(t, cl.Ping(t.Context()))
+		for range 5 {
+			time.Sleep(time.Second)
+			require.NoError(t, kgo.ValidateOpts(codec))
+			partitions["other"] = nil
+			balancers[0] = kgo.RoundRobinBalancer()
+		}
+		assert.Equal(t, "producer", c.reports("kgo")[0].Kind.String())
 	})
 }
 

@@ -17,8 +17,8 @@
 //  1. Without an override, a client behaves like plain kgo on the application's connections, with
 //     three exceptions. A group member's first join waits up to 3s for the overrides, and kgo hooks
 //     see a JoinGroup every 250ms during that wait. Close may take half a second to deregister the
-//     client. With New or a Plugin, kgo hooks and OptValue see kcfg's retry timeout function,
-//     dialer and connections (see [Plugin.Opts]).
+//     client. With New or a Plugin, kgo hooks and OptValue see kcfg's wrappers around the client's
+//     dialer, connections, retry timeout function and compressor.
 //  2. An override changes only the setting that it names, and is never more dangerous than the same
 //     value set in code. A value that kgo rejects is refused. One change by an operator causes at
 //     most one rebalance (a new group generation), and kcfg causes no other rebalances. On the RPC
@@ -27,14 +27,11 @@
 //  3. A client with an applied override behaves like a client created with that value, even during
 //     failures, to within one configured heartbeat interval. kgo's own heartbeats are always sent.
 //     If kcfg cannot guarantee this for a value, it refuses the value and gives the reason. The
-//     manual describes two limits: a race in the extra heartbeats, and clients that share an option
-//     list.
-//  4. kcfg rejects the options that kgo rejects. If a client's connections would lack the TLS
-//     settings that the application configured, the client sends only the handshake requests that
-//     precede any credentials.
+//     manual describes one limit: a race in the extra heartbeats.
+//  4. kcfg rejects the options that kgo rejects, and leaves the client's TLS and SASL to kgo.
 //  5. An override affects only the clients that it targets. Clients created from the same options
-//     have separate reports and overrides; if that is impossible, the log explains why. On the
-//     topics transport, a client whose user is unknown receives no overrides.
+//     have separate reports and overrides. On the topics transport, a client whose user is unknown
+//     receives no overrides.
 //  6. Nothing is cached permanently. The user, cluster, permissions, topics and limits can change
 //     and change back. Anything that was refused is retried after the operator's next change, or
 //     after about an hour. A session timeout that is retried then waits for a join that would

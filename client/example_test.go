@@ -61,14 +61,15 @@ func ExampleNewPlugin() {
 	brokers, stop := startKafka("fetch.min.bytes", "1024")
 	defer stop()
 
-	plugin, err := client.NewPlugin([]kgo.Opt{
+	plugin, err := client.NewPlugin(nil)
+	must(err)
+	session, err := kgo.NewGroupTransactSession(
+		kgo.WithHooks(plugin),
 		kgo.SeedBrokers(brokers...),
 		kgo.TransactionalID("receipts-1"),
 		kgo.ConsumerGroup("receipts"),
 		kgo.ConsumeTopics("orders"),
-	})
-	must(err)
-	session, err := kgo.NewGroupTransactSession(plugin.Opts()...)
+	)
 	must(err)
 	defer session.Close()
 

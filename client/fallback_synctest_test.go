@@ -22,6 +22,8 @@ import (
 
 var errSelfTest = errors.New("an assumption failed")
 
+func failSelfTest() error { return errSelfTest }
+
 type warningCounter struct{ atomic.Int32 }
 
 func (*warningCounter) Level() kgo.LogLevel                { return kgo.LogLevelWarn }
@@ -33,9 +35,8 @@ func TestInTheFallbackAPluginOnlyReports(t *testing.T) {
 		c.override("acks", "1")
 		var warnings warningCounter
 		kopts := c.opts(kgo.ClientID("app"), kgo.DisableIdempotentWrite())
-		p, err := client.NewPluginAfterSelfTest(errSelfTest, kopts, client.WithLogger(&warnings), client.Principal("ANONYMOUS"))
+		p, err := client.NewPluginAfterSelfTest(failSelfTest, kopts, client.WithLogger(&warnings), client.Principal("ANONYMOUS"))
 		require.NoError(t, err)
-		assert.Len(t, p.Opts(), len(kopts)+1, "no dialer and no retry timeout")
 		first := c.client(p.Opts()...)
 		second := c.client(p.Opts()...)
 		assert.Equal(t, []kgo.Hook{p}, first.OptValue(kgo.WithHooks))
@@ -55,11 +56,25 @@ func TestInTheFallbackAPluginOnlyReports(t *testing.T) {
 	})
 }
 
+func TestPluginDoesNotRememberAFailedSelfTest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		result := errSelfTest
+		p, err := client.NewPluginAfterSelfTest(func() error { return result }, nil)
+		require.NoError(t, err)
+		c.client(kgo.WithHooks(p)).Close()
+		require.ErrorIs(t, p.Status().Err, errSelfTest)
+		result = nil
+		c.client(kgo.WithHooks(p))
+		require.NoError(t, p.Status().Err)
+	})
+}
+
 func TestInTheFallbackAReporterStillReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t).setup(admin.Setup{Interval: minute})
 		var warnings warningCounter
-		r := client.NewReporterAfterSelfTest(errSelfTest, client.WithLogger(&warnings))
+		r := client.NewReporterAfterSelfTest(failSelfTest, client.WithLogger(&warnings))
 		cl := c.client(kgo.ClientID("app"), kgo.WithHooks(r))
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(3 * minute)
@@ -72,7 +87,7 @@ func TestInTheFallbackAReporterStillReports(t *testing.T) {
 
 func TestInTheFallbackOptionsKeepTLSAndAreValidated(t *testing.T) {
 	config := new(tls.Config)
-	p, err := client.NewPluginAfterSelfTest(errSelfTest, []kgo.Opt{kgo.SeedBrokers(newCluster(t).ListenAddrs()...), kgo.DialTLSConfig(config), kgo.DisableClientMetrics()})
+	p, err := client.NewPluginAfterSelfTest(failSelfTest, []kgo.Opt{kgo.SeedBrokers(newCluster(t).ListenAddrs()...), kgo.DialTLSConfig(config), kgo.DisableClientMetrics()})
 	require.NoError(t, err)
 	cl, err := client.NewFromPlugin(p)
 	require.NoError(t, err)
@@ -80,10 +95,7 @@ func TestInTheFallbackOptionsKeepTLSAndAreValidated(t *testing.T) {
 	assert.Same(t, config, cl.OptValue(kgo.DialTLSConfig))
 	require.ErrorIs(t, cl.Status().Err, errSelfTest)
 
-	_, err = client.NewPluginAfterSelfTest(errSelfTest, []kgo.Opt{kgo.SeedBrokers()})
-	require.Error(t, err)
-
-	p, err = client.NewPluginAfterSelfTest(errSelfTest, newCluster(t).opts(kgo.ClientID(strings.Repeat("x", 255))), client.EnforceIdentifierLimits())
+	p, err = client.NewPluginAfterSelfTest(failSelfTest, newCluster(t).opts(kgo.ClientID(strings.Repeat("x", 255))), client.EnforceIdentifierLimits())
 	require.NoError(t, err)
 	_, err = client.NewFromPlugin(p)
 	require.Error(t, err)

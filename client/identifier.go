@@ -63,3 +63,12 @@ func checkNames(cl *kgo.Client) error {
 	check(IdentifierTopic, "kgo.ConsumePartitions", slices.Sorted(maps.Keys(partitions))...)
 	return errtext.Public(errors.Join(errs...))
 }
+
+// checkNamesIn is checkNames for a client that does not exist yet. Call it only if the self-test passed.
+func checkNamesIn(kopts []kgo.Opt) error {
+	var tooLong error
+	if err := kgox.Inspect(kopts, func(cl *kgo.Client) { tooLong = checkNames(cl) }); err != nil {
+		return errtext.Public(err)
+	}
+	return tooLong
+}

@@ -4,7 +4,6 @@ package client_test
 
 import (
 	"context"
-	"crypto/tls"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -22,30 +21,26 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func TestAListTakesAnotherDialerOrTLSOnlyAfterItsClientsAreClosed(t *testing.T) {
+func TestPluginStatusIsThatOfTheFirstOpenClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		for _, ways := range [][2]kgo.Opt{
-			{kgo.Dialer(c.dial), kgo.Dialer(c.net.DialContext)},
-			{kgo.DialTLSConfig(&tls.Config{InsecureSkipVerify: true}), kgo.DialTLSConfig(new(tls.Config))},
-		} {
-			p, err := client.NewPlugin([]kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...)})
-			require.NoError(t, err)
-			list := p.Opts()
-			open := func(way kgo.Opt) *kgo.Client { // it is never used, and connects nowhere
-				cl, err := kgo.NewClient(append([]kgo.Opt{way}, list...)...)
-				require.NoError(t, err)
-				t.Cleanup(cl.Close)
-				return cl
-			}
-			first := open(ways[0])
-			instance := p.Status().Instance
-			open(ways[1])
-			first.Close()
-			assert.Equal(t, instance, p.Status().Instance, "the second client is refused")
-			open(ways[1])
-			assert.NotEqual(t, instance, p.Status().Instance, "the third client is accepted")
+		c := newCluster(t).setup(admin.Setup{})
+		p, err := client.NewPlugin(nil)
+		require.NoError(t, err)
+		assert.Zero(t, p.Status())
+		ids := []string{"first", "second", "third"}
+		var clients []*kgo.Client
+		for _, id := range ids {
+			clients = append(clients, c.client(kgo.ClientID(id), kgo.WithHooks(p)))
 		}
+		var instance string
+		for i, id := range ids {
+			require.NoError(t, p.Refresh(t.Context()))
+			require.Len(t, c.reports(id), 1)
+			instance = c.reports(id)[0].Instance
+			assert.Equal(t, instance, p.Status().Instance)
+			clients[i].Close()
+		}
+		assert.Equal(t, instance, p.Status().Instance, "after all clients are closed")
 	})
 }
 

@@ -3,7 +3,6 @@
 package client_test
 
 import (
-	"bytes"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -124,28 +123,23 @@ func TestCompressionOptionsWorkInAnyPosition(t *testing.T) {
 	}
 }
 
-func TestACodecOverridePausesWhileClientsShareAnOptionList(t *testing.T) {
+func TestCodecsOfClonedProducersAreIndependent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
 		produce := batchProbe(c)
+		first := c.live([]kgo.Opt{kgo.ClientID("first")}, acceptAll())
+		second := fromList(t, first.Opts(), []kgo.Opt{kgo.ClientID("second"), kgo.ProducerBatchCompression(kgo.GzipCompression())})
+		expect := func(want ...kgo.CompressionCodecType) {
+			t.Helper()
+			time.Sleep(10 * time.Second)
+			assert.Equal(t, want, []kgo.CompressionCodecType{produce(first.Client).codec, produce(second).codec})
+		}
+		expect(kgo.CodecSnappy, kgo.CodecGzip)
 		c.overrideFor("first", codecKey, "zstd")
-		var log bytes.Buffer
-		first := c.live([]kgo.Opt{kgo.ClientID("first")}, acceptAll(), client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelWarn, nil)))
-		require.NoError(t, first.Refresh(t.Context()))
-		assert.Equal(t, kgo.CodecZstd, produce(first.Client).codec)
-
-		second := fromList(t, first.Opts(), []kgo.Opt{kgo.ClientID("second")})
-		assert.Equal(t, kgo.CodecSnappy, produce(second).codec)
-		assert.Equal(t, kgo.CodecSnappy, produce(first.Client).codec)
-		o, _ := first.Status().Override(codecKey)
-		assert.Equal(t, pushconfig.NotApplicable, o.State)
-		assert.Empty(t, log.String())
-
-		second.Close()
-		synctest.Wait()
-		assert.Equal(t, kgo.CodecZstd, produce(first.Client).codec)
-		fromList(t, first.Opts(), []kgo.Opt{kgo.ProducerBatchCompression(kgo.GzipCompression())})
-		assert.Contains(t, log.String(), "compression options are ignored")
+		expect(kgo.CodecZstd, kgo.CodecGzip)
+		c.overrideFor("first", codecKey, "")
+		c.overrideFor("second", codecKey, "lz4")
+		expect(kgo.CodecSnappy, kgo.CodecLz4)
 	})
 }
 

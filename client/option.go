@@ -56,7 +56,7 @@ func newOptions(opts []Option) (*options, error) {
 	for _, opt := range opts {
 		opt(o)
 	}
-	o.resolveAllowList()
+	o.validateAllowList()
 	return o, errtext.Public(errors.Join(o.errs...))
 }
 
@@ -178,7 +178,8 @@ func PushKeys(keys ...string) Option {
 // PushOnlyKeys reports only the listed keys, overriding the default set. A key is either a
 // Kafka client key or a key given to [ExtraConfig]. Keys of [PushKeys] and ExtraConfig are
 // sent only if they are listed too, and the sensitive filter still applies. The list may be
-// empty. If the option is repeated, the last list is used.
+// empty. If the option is repeated, the last list is used. Without this option, a client uses
+// the list of another Reporter or Plugin among its kgo options, if there is one.
 //
 // A client that accepts overrides also reports the [dynconfig.RequiredKeys] of each accepted
 // key, so that operators can evaluate a change. For a strict list, use a [Reporter] or
@@ -224,6 +225,7 @@ func DisableConfigsPush() Option { return func(o *options) { o.noReport = true }
 
 // EnforceIdentifierLimits makes New and NewPlugin reject names that are longer than KIP-1233
 // allows, as the KIP proposes for brokers from Kafka 5.0. By default, the client logs a warning.
+// Names in kgo options that were not passed to NewPlugin only ever cause the warning.
 func EnforceIdentifierLimits() Option { return func(o *options) { o.strict = true } }
 
 // Protocol holds the API keys and error codes of the RPCs, which no Kafka release assigns.

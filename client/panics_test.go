@@ -13,7 +13,7 @@ func TestAPanicInOurOwnCodeReleasesTheLockAndTheFirstJoin(t *testing.T) {
 	defer cl.Close()
 	o, err := newOptions(nil)
 	require.NoError(t, err)
-	a := newAgent(cl, o, connectionsOf(cl))
+	a := newAgent(cl, o)
 	released := false
 	a.releaseJoin = func() { released = true }
 	a.src = nil // describe panics while it holds the lock

@@ -1,222 +1,132 @@
 package client
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"net"
 	"slices"
-	"sync"
-	"time"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
-// Plugin adds reports and overrides to a kgo client that other code creates, such as
-// kgo.NewGroupTransactSession or a framework. The client behaves like a client from [New].
+// Plugin is a kgo hook that adds reports and overrides to a client that other code creates, such as
+// kgo.NewGroupTransactSession or a framework. The client behaves like a client from [New]. The hook
+// works in any position among the options:
 //
-//	p, err := client.NewPlugin(kopts)
+//	p, err := client.NewPlugin(nil)
 //	if err != nil {
 //		return err
 //	}
-//	session, err := kgo.NewGroupTransactSession(p.Opts()...)
+//	session, err := kgo.NewGroupTransactSession(append(opts, kgo.WithHooks(p))...)
 //
-// If several clients are created from these options, each has separate reports and overrides.
-// Status and Refresh use the first client that is still open.
+// Any number of clients can use one Plugin, and each has separate reports and overrides. Status and
+// Refresh use the first client that is still open.
+//
+// Pass the Plugin itself to kgo.WithHooks. If another hook embeds or calls it, the client only reports,
+// and Status.Err says so.
 type Plugin struct {
-	o     *options
-	kopts []kgo.Opt // the application's
-	kgo   learned   // of kopts
-
-	fallback *fallback // nil if franz-go passed the self-test
-
-	mu      sync.Mutex
-	agents  []*agent // in the order of their clients
-	refused error    // why the last client that was refused sends nothing
+	hook
+	kopts  []kgo.Opt
+	latest atomic.Pointer[agent] // answers Status after all clients are closed
 }
 
-var _ kgo.HookNewClient = (*Plugin)(nil)
+var (
+	_ kgo.HookNewClient     = (*Plugin)(nil)
+	_ kgo.HookClientClosed  = (*Plugin)(nil)
+	_ kgo.HookBrokerConnect = (*Plugin)(nil)
+	_ kgo.HookBrokerWrite   = (*Plugin)(nil)
+)
 
-// NewPlugin validates kopts and returns a Plugin. Create the kgo client from [Plugin.Opts].
+// NewPlugin returns a Plugin to pass to kgo.WithHooks. kopts is usually nil. Otherwise, NewPlugin
+// validates kopts, and [Plugin.Opts] returns them together with the hook.
 func NewPlugin(kopts []kgo.Opt, opts ...Option) (*Plugin, error) {
-	return newPlugin(kgox.Check(), kopts, opts...)
-}
-
-func newPlugin(selfTest error, kopts []kgo.Opt, opts ...Option) (*Plugin, error) {
-	o, err := newOptions(opts)
+	p, err := newPlugin(kgox.Check, kopts, opts...)
 	if err != nil {
 		return nil, err
 	}
-	p := &Plugin{o: o, kopts: applications(kopts)} // they may be those of another client
-	p.fallback = newFallback(selfTest)
-	if p.fallback != nil {
-		err = kgo.ValidateOpts(p.kopts...)
-	} else {
-		p.kgo, err = learn(p.kopts)
-	}
-	if err != nil {
+	if err := kgo.ValidateOpts(p.kopts...); err != nil {
 		return nil, errtext.Public(err)
-	}
-	if o.strict && p.kgo.names != nil {
-		return nil, p.kgo.names
 	}
 	return p, nil
 }
 
-// Opts returns the options passed to NewPlugin together with kcfg's own kgo options. A framework
-// may add options before or after them, but two options must not come after:
-//
-//   - kgo.Dialer turns overrides off.
-//   - kgo.DialTLSConfig makes kgo return an error.
-//
-// Open clients that were created from the result of one Opts call share a dialer. If you put a
-// different kgo.Dialer or kgo.DialTLSConfig before the options for each client, call Opts once per
-// client.
-func (p *Plugin) Opts() []kgo.Opt {
-	d := newDialer(p.kgo)
-	first := []kgo.Opt{ours{kgo.WithHooks(p), d}}
-	if p.fallback != nil {
-		return slices.Clip(slices.Concat(first, p.kopts))
-	}
-	if slices.Contains(p.o.accept, dynconfig.SessionTimeout) {
-		first = append(first, newRetryTimeout(p.kgo.retryTimeout).option())
-	}
-	if slices.Contains(p.o.accept, dynconfig.CompressionType) && p.kgo.compression.fixed() == "" {
-		first = append(first, newCompressor(p.kgo.compression).option())
-	}
-	return slices.Clip(slices.Concat(first, p.kopts, []kgo.Opt{
-		ours{kgo.DialTLSConfig(nil), d}, // our dialer sets up TLS
-		ours{kgo.Dialer(d.fn), d},
-	}))
+// pluginOpt is the option that Plugin.Opts adds.
+type pluginOpt struct {
+	kgo.Opt
+	plugin *Plugin
 }
 
-var errReplaced = errors.New("kcfg: overrides are off: kgo.Dialer was added after Plugin.Opts; pass it to NewPlugin instead")
+func newPlugin(selfTest func() error, kopts []kgo.Opt, opts ...Option) (*Plugin, error) {
+	o, err := newOptions(opts)
+	if err != nil {
+		return nil, err
+	}
+	p := new(Plugin)
+	for _, opt := range kopts {
+		// The options may come from another client's Opts. Keeping that client's Plugin would keep every
+		// earlier client in memory, in an application that replaces its client again and again.
+		if earlier, ok := opt.(pluginOpt); ok {
+			o = o.inheritAllowList(earlier.plugin.o)
+		} else {
+			p.kopts = append(p.kopts, opt)
+		}
+	}
+	p.hook = hook{owner: p, o: o, selfTest: selfTest}
+	if o.strict && selfTest() == nil {
+		if err := checkNamesIn(p.kopts); err != nil {
+			return nil, err
+		}
+	}
+	return p, nil
+}
+
+// Opts returns kgo.WithHooks(p), followed by the options passed to NewPlugin. Other options may be added
+// before or after them.
+func (p *Plugin) Opts() []kgo.Opt {
+	return slices.Clip(slices.Concat([]kgo.Opt{pluginOpt{kgo.WithHooks(p), p}}, p.kopts))
+}
 
 // OnNewClient implements kgo.HookNewClient.
 func (p *Plugin) OnNewClient(cl *kgo.Client) {
-	if !responsible(cl, p) {
-		return
+	if p.isResponsibleFor(cl) {
+		p.latest.Store(p.attach(cl, p.selfTest()))
 	}
-	if p.fallback != nil {
-		p.fallback.warn(p.reportOnly(cl))
-		return
-	}
-	d := dialerOf(cl)
-	way, err := p.kgo, error(nil)
-	if kopts := applications(cl.Opts()); d == nil || len(kopts) != len(p.kopts) { // there are others around ours
-		way, err = learn(kopts)
-	}
-	configured := way
-	if err == nil && d != nil {
-		way, err = d.join(way)
-	}
-	if err != nil {
-		loggerOf(p.o, cl).Log(kgo.LogLevelError, "kcfg: this client cannot send requests because its options conflict", "err", err)
-		refuse(cl, p, err)
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.refused = errtext.Public(err)
-		return
-	}
-	a := newAgent(cl, p.o, way)
-	a.adopted = kgox.ReplaceHook(cl, p, a)
-	if d == nil {
-		a.disableOverrides(errReplaced)
-		a.log(kgo.LogLevelWarn, "kcfg: this client only reports", "err", errReplaced)
-	} else if a.onClosed = sync.OnceFunc(d.leave); len(p.o.accept) > 0 {
-		a.takeOverrides()
-	}
-	a.followSessionTimeout(configured.retryTimeout)
-	a.joinCompressor(configured.compression)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.agents = append(slices.DeleteFunc(p.agents, (*agent).isClosed), a)
-	a.start(0)
 }
 
-// reportOnly returns the agent of a client in the fallback, and starts it if necessary.
-func (p *Plugin) reportOnly(cl *kgo.Client) *agent {
+// firstAgent returns the agent of the first client that is still open, or else of the latest client. It
+// returns nil before any client is created.
+func (p *Plugin) firstAgent() *agent {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	var first *agent
 	for _, a := range p.agents {
-		if a.cl == cl {
-			return a
+		if !a.isClosed() && (first == nil || a.sequence < first.sequence) {
+			first = a
 		}
 	}
-	a := newAgent(cl, p.o, connectionsOf(cl))
-	a.disableOverrides(p.fallback.err)
-	p.agents = append(slices.DeleteFunc(p.agents, (*agent).isClosed), a)
-	a.start(0)
-	return a
-}
-
-// first returns the agent of the first client that is not closed, else of the last one. Without
-// any it returns nil, and why a client was refused.
-func (p *Plugin) first() (first *agent, refused error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, first = range p.agents {
-		if !first.isClosed() {
-			break
-		}
+	if first == nil {
+		return p.latest.Load()
 	}
-	return first, p.refused
-}
-
-// fallbackAgents returns the agents that kgo does not call directly, because of the fallback.
-func (p *Plugin) fallbackAgents() []*agent {
-	if p.fallback == nil {
-		return nil
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return slices.Clone(p.agents)
-}
-
-// OnBrokerConnect implements kgo.HookBrokerConnect. Like OnBrokerWrite and OnClientClosed, it only
-// has an effect with an unsupported franz-go version. Otherwise, each client gets its own hook.
-func (p *Plugin) OnBrokerConnect(kgo.BrokerMetadata, time.Duration, net.Conn, error) {
-	for _, a := range p.fallbackAgents() {
-		a.notify()
-	}
-}
-
-// OnBrokerWrite implements kgo.HookBrokerWrite.
-func (p *Plugin) OnBrokerWrite(meta kgo.BrokerMetadata, key int16, n int, wait, took time.Duration, err error) {
-	live := slices.DeleteFunc(p.fallbackAgents(), (*agent).isClosed)
-	if len(live) == 1 { // kgo does not say which client wrote
-		live[0].OnBrokerWrite(meta, key, n, wait, took, err)
-	}
-}
-
-// OnClientClosed implements kgo.HookClientClosed.
-func (p *Plugin) OnClientClosed(cl *kgo.Client) {
-	for _, a := range p.fallbackAgents() {
-		a.OnClientClosed(cl)
-	}
+	return first
 }
 
 // Status returns the current state of the client's reporting and overrides. It returns the zero
 // Status until a client is created.
 func (p *Plugin) Status() Status {
-	a, refused := p.first()
-	if a != nil {
+	if a := p.firstAgent(); a != nil {
 		return a.current()
 	}
-	return Status{Err: refused}
+	return Status{}
 }
 
 // Refresh syncs immediately: it polls for overrides, sends a report and returns any error. It is
 // safe to call from [Hooks].
 func (p *Plugin) Refresh(ctx context.Context) error {
-	a, refused := p.first()
-	if a != nil {
+	if a := p.firstAgent(); a != nil {
 		return a.refresh(ctx)
 	}
-	return cmp.Or(refused, cfgerrors.ErrClosed)
+	return cfgerrors.ErrClosed
 }

@@ -6,7 +6,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
-	"strings"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -40,17 +40,16 @@ func TestAPluginConnectsAsWithoutItWhereverItsOptionsStand(t *testing.T) {
 		})
 		seeds := kgo.SeedBrokers(c.ListenAddrs()...)
 		for name, tc := range map[string]struct {
-			front, own, behind []kgo.Opt
-			overrides          bool
+			before, own, after []kgo.Opt
 		}{
-			"given to NewPlugin": {own: []kgo.Opt{seeds, secure}, overrides: true},
-			"in front":           {front: []kgo.Opt{seeds, secure}, overrides: true},
-			"behind":             {own: []kgo.Opt{seeds}, behind: []kgo.Opt{secure}},
-			"both":               {front: []kgo.Opt{kgo.Dialer(c.net.DialContext)}, own: []kgo.Opt{seeds, secure}, overrides: true},
+			"given to NewPlugin": {own: []kgo.Opt{seeds, secure}},
+			"before":             {before: []kgo.Opt{seeds, secure}},
+			"after":              {own: []kgo.Opt{seeds}, after: []kgo.Opt{secure}},
+			"both":               {before: []kgo.Opt{kgo.Dialer(c.net.DialContext)}, own: []kgo.Opt{seeds, secure}},
 		} {
 			p, err := client.NewPlugin(tc.own)
 			require.NoError(t, err)
-			cl, err := kgo.NewClient(append(append(tc.front, p.Opts()...), tc.behind...)...)
+			cl, err := kgo.NewClient(slices.Concat(tc.before, p.Opts(), tc.after)...)
 			require.NoError(t, err, name)
 			encrypted.Store(0)
 			require.NoError(t, cl.Ping(t.Context()), name)
@@ -58,23 +57,34 @@ func TestAPluginConnectsAsWithoutItWhereverItsOptionsStand(t *testing.T) {
 			time.Sleep(time.Second)
 			err = p.Status().Err
 			require.Error(t, err, "the cluster is not set up")
-			assert.Equal(t, tc.overrides, !strings.Contains(err.Error(), "overrides are off"), "%s: %v", name, err)
+			assert.NotContains(t, err.Error(), "overrides are off", name)
 			cl.Close()
 		}
 	})
 }
 
-func TestAPluginTakesOverTheTLSInFrontOfIt(t *testing.T) {
+// This test uses real sockets, because kgo.DialTLSConfig excludes a custom dialer.
+func TestPluginAppliesOverridesUnderKgosTLSInAnyPosition(t *testing.T) {
 	serverTLS, clientTLS := certificate(t)
-	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.TLS(serverTLS))
+	fake, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"), kfake.TLS(serverTLS))
 	require.NoError(t, err)
-	defer c.Close()
-	p, err := client.NewPlugin([]kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...)})
+	t.Cleanup(fake.Close)
+	base := []kgo.Opt{kgo.SeedBrokers(fake.ListenAddrs()...), kgo.DialTLSConfig(clientTLS), kgo.DisableIdempotentWrite()}
+	c := &cluster{Cluster: fake, t: t}
+	c.admin, err = admin.New(fromList(t, base))
 	require.NoError(t, err)
-	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.DialTLSConfig(clientTLS)}, p.Opts()...)...)
-	require.NoError(t, err)
-	defer cl.Close()
-	require.NoError(t, cl.Ping(t.Context()))
+	c.setup(admin.Setup{}).override("acks", "1")
+	acks := last(c, kmsg.Produce, acksOf)
+	for position := range len(base) + 1 {
+		p, err := client.NewPlugin(nil)
+		require.NoError(t, err)
+		cl := fromList(t, base[:position], []kgo.Opt{kgo.WithHooks(p)}, base[position:])
+		assert.Same(t, clientTLS, cl.OptValue(kgo.DialTLSConfig))
+		require.NoError(t, p.Refresh(t.Context()))
+		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+		assert.EqualValues(t, 1, acks.Load(), position)
+		cl.Close()
+	}
 }
 
 // kgo says that the options of a client can be used for another one.
@@ -150,31 +160,30 @@ type tapped struct {
 
 func (c tapped) Write(b []byte) (int, error) { c.see(b); return c.Conn.Write(b) }
 
-// Bare kgo refuses a kgo.Dialer together with a kgo.DialTLSConfig. It cannot refuse them if the
-// Plugin has taken over the second one.
-func TestAClientThatWouldLoseItsTLSSendsNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "u", "hunter2"))
-		p, err := client.NewPlugin([]kgo.Opt{
-			kgo.SeedBrokers(c.ListenAddrs()...), kgo.DialTLSConfig(new(tls.Config)), kgo.SASL(plain.Auth{User: "u", Pass: "hunter2"}.AsMechanism()),
-		})
-		require.NoError(t, err)
-		var sent atomic.Value
-		sent.Store("")
-		var log strings.Builder
-		cl, err := kgo.NewClient(append(p.Opts(), kgo.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelError, nil)), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-			conn, err := c.dial(ctx, network, host)
-			return tapped{conn, func(b []byte) { sent.Store(sent.Load().(string) + string(b)) }}, err
-		}))...)
-		require.NoError(t, err, "a hook cannot end kgo.NewClient")
-		ctx, cancel := context.WithTimeout(t.Context(), minute)
-		defer cancel()
-		require.Error(t, cl.Ping(ctx))
-		cl.Close()
-		assert.NotContains(t, sent.Load(), "hunter2")
-		assert.Contains(t, log.String(), "this client cannot send requests because its options conflict")
-	})
+func TestKgoRejectsADialerAfterAPluginsTLS(t *testing.T) {
+	p, err := client.NewPlugin([]kgo.Opt{kgo.DialTLSConfig(new(tls.Config))})
+	require.NoError(t, err)
+	_, err = kgo.NewClient(append(p.Opts(), kgo.Dialer(new(net.Dialer).DialContext))...)
+	require.ErrorContains(t, err, "cannot set both")
 }
+
+func TestNewPluginNeitherCallsHooksNorClosesMechanisms(t *testing.T) {
+	var closed atomic.Int64
+	reporter := client.NewReporter(client.PushKeys("misspelled"), client.WithLogger(failingLogger{t}))
+	kopts := []kgo.Opt{kgo.SASL(closing{plain.Auth{User: "u", Pass: "p"}.AsMechanism(), &closed}), kgo.WithHooks(reporter)}
+	for _, opts := range [][]client.Option{nil, {client.EnforceIdentifierLimits()}} {
+		_, err := client.NewPlugin(kopts, opts...)
+		require.NoError(t, err)
+		_, err = client.NewPlugin(append(kopts, kgo.SeedBrokers()), opts...)
+		require.ErrorContains(t, err, "no seed brokers")
+	}
+	assert.Zero(t, closed.Load())
+}
+
+type failingLogger struct{ t *testing.T }
+
+func (failingLogger) Level() kgo.LogLevel                        { return kgo.LogLevelError }
+func (l failingLogger) Log(_ kgo.LogLevel, msg string, _ ...any) { l.t.Error(msg) }
 
 // The options of a platform's library, which has a Plugin too, stand behind the application's.
 func TestAClientWithTheOptionsOfTwoPluginsJoinsItsGroup(t *testing.T) {

@@ -41,7 +41,7 @@ func (a *agent) describe() pushconfig.Report {
 	if a.ov != nil {
 		r.Accepts, r.Limits = a.o.accept, a.o.limits
 		r.Limits.MaxHeartbeatMillis = kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval).Milliseconds()
-		r.Limits.FixedCompression = a.fixedCompression()
+		r.Limits.FixedCompression = a.wrapped.fixedCompression
 		r.Limits.NoGroup = group == ""
 		r.Limits.Transactional = kgox.Option[string](a.cl, kgo.TransactionalID) != ""
 		// kgo's read deadline is the configured wait plus the overhead, whatever the request says.
@@ -75,7 +75,7 @@ func (a *agent) currentKind() pushconfig.Kind {
 	if a.kind.Has(pushconfig.Consumer) || len(a.cl.GetConsumeTopics()) > 0 {
 		used |= pushconfig.Consumer
 	}
-	return pushconfig.KindOf(a.cl, used)
+	return a.src.Kind(used)
 }
 
 // upToDate describes the client again if it has started to produce or consume since.
@@ -105,7 +105,7 @@ func (a *agent) configs(kind pushconfig.Kind) []sensitive.Clean {
 	has := func(key string) bool {
 		return slices.ContainsFunc(entries, func(e sensitive.Entry) bool { return e.Key == key })
 	}
-	for _, key := range a.o.pushKeys {
+	for _, key := range a.o.requestedKeys() {
 		if e, ok := a.src.Read(key, kind); ok && !has(key) {
 			entries = append(entries, e)
 		}
@@ -125,7 +125,7 @@ func (a *agent) configs(kind pushconfig.Kind) []sensitive.Clean {
 		for _, s := range a.src.Skipped(kind) {
 			a.warn(s.Key, s.Reason)
 		}
-		for _, key := range a.o.pushKeys {
+		for _, key := range a.o.requestedKeys() {
 			if !has(key) {
 				a.warn(key, whyMissing(key, kind))
 			}

@@ -33,9 +33,6 @@ func (a *agent) states(d dynconfig.Decision, rejoins bool) []pushconfig.Override
 		default:
 			s.State, s.Reason = pushconfig.Pending, waitsFor(s.Key, rejoins)
 		}
-		if s.Key == dynconfig.SessionTimeout && s.State == pushconfig.Applied && a.retry != nil && a.retry.membersDiffer() {
-			s.Reason = sharedRetryReason
-		}
 	}
 	// The coordinator keeps a session timeout whose override was removed until the next join.
 	const key = dynconfig.SessionTimeout

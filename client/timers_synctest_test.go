@@ -3,7 +3,6 @@
 package client_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"hash/crc32"
@@ -22,7 +21,6 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
-	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -86,42 +84,28 @@ func TestTheApplicationsRetryTimeoutWinsInAnyPosition(t *testing.T) {
 	}
 }
 
-func TestMembersOfOneOptionListUseTheDefaultWhileTheirTimeoutsDiffer(t *testing.T) {
+func TestRetryTimeoutsOfClonedMembersAreIndependent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
-		_, err := c.admin.AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{
-			Entity: dynconfig.User("ANONYMOUS").Client("kgo"), Set: map[string]string{"session.timeout.ms": "10000"},
-		})
-		require.NoError(t, err)
+		c.overrideFor("kgo", sessionKey, "10000")
 		cls, _ := members(c, 1)
-		first := cls[0]
-		expect := func(timeout time.Duration, reason string) {
-			t.Helper()
-			time.Sleep(15 * time.Second)
-			assert.Equal(t, timeout, retryTimeoutFor(first.Client, kmsg.Heartbeat))
-			o, _ := first.Status().Override("session.timeout.ms")
-			assert.Equal(t, pushconfig.Applied, o.State)
-			assert.Regexp(t, reason, o.Reason)
+		first := cls[0].Client
+		clone := func(id string, opt kgo.Opt) *kgo.Client {
+			return fromList(t, []kgo.Opt{opt}, first.Opts(), []kgo.Opt{kgo.ClientID(id), kgo.ConsumerGroup(id)})
 		}
-		fromList(t, first.Opts())
-		expect(10*time.Second, "^$")
-		other := fromList(t, first.Opts(), []kgo.Opt{kgo.ClientID("other")})
-		expect(45*time.Second, "different session timeouts")
-		other.Close()
-		expect(10*time.Second, "^$")
-	})
-}
-
-func TestMembersOfOneOptionListWithDifferentConfiguredTimeoutsUseTheShortest(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var log bytes.Buffer
-		first := newCluster(t).live([]kgo.Opt{kgo.ConsumerGroup("g")}, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelWarn, nil)))
-		second := fromList(t, first.Opts(), []kgo.Opt{kgo.SessionTimeout(10 * time.Second)})
-		assert.Equal(t, 10*time.Second, retryTimeoutFor(second, kmsg.Heartbeat))
-		second.Close()
-		assert.Equal(t, 45*time.Second, retryTimeoutFor(first.Client, kmsg.Heartbeat))
-		first.Close()
-		assert.Contains(t, log.String(), "share a retry timeout")
+		shorter := clone("shorter", kgo.SessionTimeout(7*time.Second))
+		patient := clone("patient", kgo.RetryTimeout(3*minute))
+		expect := func(want ...time.Duration) {
+			t.Helper()
+			time.Sleep(30 * time.Second)
+			for i, cl := range []*kgo.Client{first, shorter, patient} {
+				assert.Equal(t, want[i], retryTimeoutFor(cl, kmsg.Heartbeat), cl.OptValue(kgo.ClientID))
+			}
+		}
+		expect(10*time.Second, 7*time.Second, 3*minute)
+		c.overrideFor("kgo", sessionKey, "")
+		c.overrideFor("shorter", sessionKey, "20000")
+		expect(45*time.Second, 20*time.Second, 3*minute)
 	})
 }
 

@@ -1,7 +1,7 @@
 package pushconfig
 
 import (
-	"reflect"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -54,21 +54,40 @@ type Skip struct {
 // NewSource returns a Source for a client. Call it from an OnNewClient hook, where Collect is safe
 // too.
 //
-// NewSource reads FetchMaxBytes and FetchMaxPartitionBytes once, because a later read would race
-// with UpdateFetchMaxBytes. The Source therefore does not reflect calls to UpdateFetchMaxBytes.
-// Likewise, bootstrap.servers does not reflect UpdateSeedBrokers.
+// NewSource copies the values that can change while the client runs, because a later read would be
+// a data race. The Source therefore does not reflect calls to UpdateFetchMaxBytes. Likewise,
+// bootstrap.servers does not reflect UpdateSeedBrokers.
 func NewSource(cl *kgo.Client) *Source {
-	maxBytes, maxPartitionBytes := cl.OptValues(kgo.FetchMaxBytes), cl.OptValues(kgo.FetchMaxPartitionBytes)
+	copies := []struct{ opt, value any }{
+		// UpdateFetchMaxBytes writes these.
+		{kgo.FetchMaxBytes, cl.OptValue(kgo.FetchMaxBytes)},
+		{kgo.FetchMaxPartitionBytes, cl.OptValue(kgo.FetchMaxPartitionBytes)},
+		// kgo rewrites this slice whenever it creates another client from the same option.
+		{kgo.ProducerBatchCompression, cloneOption(cl, kgo.ProducerBatchCompression, slices.Clone[[]kgo.CompressionCodec])},
+		// These belong to the application, which may reuse them.
+		{kgo.Balancers, cloneOption(cl, kgo.Balancers, slices.Clone[[]kgo.GroupBalancer])},
+		{kgo.ConsumePartitions, cloneOption(cl, kgo.ConsumePartitions, maps.Clone[map[string]map[int32]kgo.Offset])},
+	}
 	return &Source{func(opt any) []any {
-		switch reflect.ValueOf(opt).Pointer() {
-		case reflect.ValueOf(kgo.FetchMaxBytes).Pointer():
-			return maxBytes
-		case reflect.ValueOf(kgo.FetchMaxPartitionBytes).Pointer():
-			return maxPartitionBytes
+		for _, c := range copies {
+			if kgox.SameCode(opt, c.opt) {
+				return []any{c.value}
+			}
 		}
 		return kgox.ConfiguredValues(cl, opt)
 	}}
 }
+
+// cloneOption returns a copy of an option's value, or nil if kgo returns another type than T.
+func cloneOption[T any](cl *kgo.Client, opt any, clone func(T) T) any {
+	if value, ok := cl.OptValue(opt).(T); ok {
+		return clone(value)
+	}
+	return nil
+}
+
+// Kind returns the result of [KindOf] for the Source's client.
+func (s *Source) Kind(told Kind) Kind { return (&view{opts: s.opts}).kindOf(told) }
 
 // Collect returns the entries that the client reports by default for the given kinds, sorted by
 // key.

@@ -32,7 +32,12 @@ func main() {
 }
 
 func run(ctx context.Context, brokers string) error {
-	plugin, err := client.NewPlugin([]kgo.Opt{
+	plugin, err := client.NewPlugin(nil)
+	if err != nil {
+		return err
+	}
+	session, err := kgo.NewGroupTransactSession(
+		kgo.WithHooks(plugin),
 		kgo.SeedBrokers(brokers),
 		kgo.ClientID("receipts"),
 		kgo.TransactionalID("receipts-1"),
@@ -41,11 +46,7 @@ func run(ctx context.Context, brokers string) error {
 		kgo.DefaultProduceTopic("receipts"),
 		kgo.AllowAutoTopicCreation(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-	})
-	if err != nil {
-		return err
-	}
-	session, err := kgo.NewGroupTransactSession(plugin.Opts()...)
+	)
 	if err != nil {
 		return err
 	}

@@ -64,7 +64,7 @@ func TestAClientAtRestNeedsOneGoroutineAndLittleMemory(t *testing.T) {
 			g, b := each(w)
 			t.Logf("%s, at rest: %d goroutine, %d bytes, no connection", name, g-goroutines, b-bytes)
 			assert.Equal(t, 1, g-goroutines)
-			assert.Less(t, b-bytes, 32<<10)
+			assert.Less(t, b-bytes, 12_000)
 		}
 	})
 }

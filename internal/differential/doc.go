@@ -18,7 +18,8 @@
 // denied write. It then runs again with bare kgo that has the applied values in its options.
 // Callbacks, the number of owned partitions, records, produce results and errors must match, to
 // within one configured heartbeat interval plus the 500ms that the other members take to notice.
-// A healthy rebalance must match to within the overridden interval. Some seeds use TLS.
+// A healthy rebalance must match to within the overridden interval. Some seeds use TLS, and
+// some create a second client with different settings from the subject's Opts.
 //
 // To cover a new key, add it to kgoOptions, scenarioValues, ownValues and overrideValues, and
 // describe the values that a client must refuse in usable.

@@ -26,6 +26,7 @@ type scenario struct {
 	configured values    // in the subject's options
 	initial    values    // overrides when the subject starts
 	final      values    // overrides during the fault
+	clone      values    // in the options of a client created from the subject's Opts; nil for no such client
 	fault      fault
 	delay      time.Duration // of the fault, to vary its phase
 }
@@ -81,6 +82,13 @@ func newScenario(seed uint64) scenario {
 		}
 	}
 	s.initial = pick(r, s.initial, s.final)
+	if r.IntN(2) == 0 {
+		s.clone = values{}
+		for _, key := range dynconfig.AllKeys() {
+			s.clone[key] = pick(r, scenarioValues[key].configured...)
+		}
+		s.clone[dynconfig.SessionTimeout] = pick(r, 16_000, 45_000, 120_000)
+	}
 	return s
 }
 
@@ -89,8 +97,8 @@ func (s scenario) usable(key string, value int) bool {
 }
 
 func (s scenario) String() string {
-	return fmt.Sprintf("%v\nconfigured %v\ninitial overrides %v\nfinal overrides %v\nafter %v: %s",
-		&s.setup, s.configured, s.initial, s.final, s.delay, s.fault.name)
+	return fmt.Sprintf("%v\nconfigured %v\ninitial overrides %v\nfinal overrides %v\nclone %v\nafter %v: %s",
+		&s.setup, s.configured, s.initial, s.final, s.clone, s.delay, s.fault.name)
 }
 
 func TestEveryKeyIsComparedWithItsOption(t *testing.T) {
@@ -100,6 +108,7 @@ func TestEveryKeyIsComparedWithItsOption(t *testing.T) {
 
 func TestAnOverrideBehavesLikeTheValueInCode(t *testing.T) {
 	const session, heartbeat, wait = dynconfig.SessionTimeout, dynconfig.HeartbeatInterval, dynconfig.FetchMaxWait
+	const codec = dynconfig.CompressionType
 	rareHeartbeats := values{heartbeat: 15_000}
 	largeFetches := values{dynconfig.FetchMinBytes: 200_000}
 	for _, test := range []struct {
@@ -115,9 +124,12 @@ func TestAnOverrideBehavesLikeTheValueInCode(t *testing.T) {
 		{"longest fetch wait", scenario{configured: largeFetches, final: values{wait: 10_000}, fault: slowLink}},
 		{"excessive fetch wait", scenario{configured: largeFetches, final: values{wait: 14_000}, fault: slowLink}},
 		{"larger fetches", scenario{final: largeFetches, fault: shortThrottle}},
-		{"zstd", scenario{final: values{dynconfig.CompressionType: 4}, fault: produceDenied}},
+		{"zstd", scenario{final: values{codec: 4}, fault: produceDenied}},
 		{"smaller fetches", scenario{final: values{dynconfig.FetchMaxBytes: 20_000}, fault: slowLink}},
 		{"no acks", scenario{final: values{dynconfig.Acks: 0}, fault: produceDenied}},
+		{"clone with a shorter session", scenario{clone: values{session: 10_000}, fault: coordinatorPauses}},
+		{"clone with a longer session", scenario{final: values{session: 10_000}, clone: values{session: 120_000}, fault: coordinatorHangs}},
+		{"clone with its own codec", scenario{final: values{codec: 4}, clone: values{codec: 1}, fault: memberJoins}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s := test.scenario

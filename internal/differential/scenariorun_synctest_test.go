@@ -49,6 +49,9 @@ func playScenario(t *testing.T, s scenario, m mode, inCode values) *scenarioRun 
 			require.NoError(t, fake.MoveTopicPartition(topic, p, 1-fake.CoordinatorFor(group)))
 		}
 		r.startSubject()
+		if s.clone != nil {
+			r.startClone()
+		}
 
 		// This rebalance restarts kgo's heartbeat timer at the same moment in both runs.
 		r.peer = r.startPeer("b")
@@ -75,7 +78,7 @@ func (r *scenarioRun) startSubject() {
 	opts := append(r.memberOpts(subjectID, r.effective), kgo.Dialer(r.dialer(&r.link)))
 	if r.mode == bare {
 		r.subject = r.startBare(subjectID, opts)
-		r.warmUp()
+		r.warmUp(r.subject)
 		return
 	}
 	r.replaceOverrides(nil, s.initial)
@@ -83,10 +86,10 @@ func (r *scenarioRun) startSubject() {
 	require.NoError(r.t, err)
 	r.subject = cl.Client
 	r.poll(subjectID, r.subject)
-	r.warmUp()
+	r.warmUp(r.subject)
 	r.replaceOverrides(s.initial, s.final)
 	time.Sleep(step{key: dynconfig.SessionTimeout}.settle())
-	r.warmUp()
+	r.warmUp(r.subject)
 	for _, state := range cl.Status().Overrides {
 		if state.InForce != "" {
 			value, err := dynconfig.Parse(state.Key, state.InForce)
@@ -96,10 +99,25 @@ func (r *scenarioRun) startSubject() {
 	}
 }
 
+// startClone creates a member of another group from the subject's options, with other values and a
+// healthy link. Neither client may affect the other, so the subject's timeline and the values in the
+// clone's requests must match those of bare kgo.
+func (r *scenarioRun) startClone() {
+	const id = "clone"
+	ignore := func(context.Context, *kgo.Client, map[string][]int32) {}
+	cl, err := kgo.NewClient(slices.Concat(r.subject.Opts(), r.valueOpts(merged(defaults(), r.scenario.clone)), []kgo.Opt{
+		kgo.ClientID(id), kgo.ConsumerGroup(id), kgo.Dialer(r.dialer(new(link))),
+		kgo.OnPartitionsAssigned(ignore), kgo.OnPartitionsRevoked(ignore), kgo.OnPartitionsLost(ignore),
+	})...)
+	require.NoError(r.t, err)
+	r.t.Cleanup(cl.Close)
+	r.warmUp(cl)
+}
+
 // warmUp produces a record, because a consumer takes an override of acks only after that.
-func (r *scenarioRun) warmUp() {
+func (r *scenarioRun) warmUp(cl *kgo.Client) {
 	record := &kgo.Record{Topic: unreadTopic, Value: make([]byte, 1000), Timestamp: time.UnixMilli(compressibleTimestamp)}
-	require.NoError(r.t, r.subject.ProduceSync(r.t.Context(), record).FirstErr())
+	require.NoError(r.t, cl.ProduceSync(r.t.Context(), record).FirstErr())
 	time.Sleep(10*time.Second + 250*time.Millisecond)
 }
 

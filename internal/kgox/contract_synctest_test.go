@@ -18,8 +18,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 )
@@ -68,17 +66,16 @@ type onConnect func(net.Conn)
 
 func (f onConnect) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, c net.Conn, _ error) { f(c) }
 
-func TestKgoLetsAHookReplaceHooksAndMechanismsOfOneClient(t *testing.T) {
+func TestKgoLetsAHookReplaceTheHooksOfOneClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "u", "p"))
+		c := newCluster(t)
 		var made, connected atomic.Int32
-		first := c.client(kgo.SASL(plain.Auth{User: "u", Pass: "wrong"}.AsMechanism()), kgo.WithHooks(onNewClient(func(cl *kgo.Client) {
+		first := c.client(kgo.WithHooks(onNewClient(func(cl *kgo.Client) {
 			if made.Add(1) == 1 {
 				cl.OptValue(kgo.WithHooks).([]kgo.Hook)[0] = onConnect(func(net.Conn) { connected.Add(1) })
-				cl.OptValue(kgo.SASL).([]sasl.Mechanism)[0] = plain.Auth{User: "u", Pass: "p"}.AsMechanism()
 			}
 		})))
-		require.Error(t, c.client(first.Opts()...).Ping(t.Context()))
+		require.NoError(t, c.client(first.Opts()...).Ping(t.Context()))
 		assert.EqualValues(t, 2, made.Load())
 		assert.Zero(t, connected.Load())
 		require.NoError(t, first.Ping(t.Context()))

@@ -12,8 +12,8 @@ import (
 // DialFunc is the argument of kgo.Dialer.
 type DialFunc = func(ctx context.Context, network, host string) (net.Conn, error)
 
-// Dialer returns a function that connects as the client's options specify. It sets up TLS itself,
-// because kgo does not promise that the dialer from OptValue includes DialTLSConfig.
+// Dialer returns the dialer for kcfg's own connections, with the client's settings. It sets up TLS
+// itself, because kgo does not promise that the dialer from OptValue includes DialTLSConfig.
 func Dialer(cl *kgo.Client) DialFunc {
 	tcp := &net.Dialer{Timeout: Option[time.Duration](cl, kgo.DialTimeout)}
 	if config := Option[*tls.Config](cl, kgo.DialTLSConfig); config != nil {
@@ -24,10 +24,4 @@ func Dialer(cl *kgo.Client) DialFunc {
 		return dial
 	}
 	return tcp.DialContext
-}
-
-// SameDialer reports whether two dialers are one function, or are both plain net.Dialers.
-func SameDialer(x, y DialFunc) bool {
-	plain := new(net.Dialer).DialContext
-	return SameFunc(x, y) || SameCode(x, plain) && SameCode(y, plain)
 }

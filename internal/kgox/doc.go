@@ -1,8 +1,8 @@
 // Package kgox holds every use of franz-go behavior that franz-go does not document.
 //
 // Applications choose their franz-go version, so [Check] verifies the assumptions at run time. If it
-// returns an error, do not call [Inspect], [ReplaceHook] or [RefuseSASL], and do not install a dialer
-// or a retry timeout. [Dialer] relies on no assumption for TLS.
+// returns an error, do not call [Inspect], [ReplaceHook], [WrapDialer], [WrapRetryTimeout] or
+// [WrapCompressor]. [Dialer] relies on no assumption for TLS.
 //
 // # Assumptions that Check verifies
 //
@@ -11,15 +11,15 @@
 //   - Test: TestKgoHasStartedNothingWhenItCallsTheFirstHook
 //   - Upstream API: OptValue for a list of options, without a client
 //
-// OptValue returns the slices of hooks and SASL mechanisms that the client uses, and no other client
-// shares them.
-//   - Test: TestKgoLetsAHookReplaceHooksAndMechanismsOfOneClient
-//   - Upstream API: hooks that receive their client, and an OnNewClient that can return an error
+// OptValue returns the slice of hooks that the client uses, and no other client shares it.
+//   - Test: TestKgoLetsAHookReplaceTheHooksOfOneClient
+//   - Upstream API: hooks that receive their client
 //
-// OptValue returns the same function value that Dialer or RetryTimeoutFn received. Dialer and
-// DialTLSConfig exclude each other, and DialTLSConfig(nil) removes an earlier TLS configuration.
+// The private fields cfg.dialFn, cfg.retryTimeout and cfg.compressor belong to one client, and kgo calls
+// the values that OnNewClient stores in them. With DialTLSConfig, dialFn returns a connection on which
+// TLS is already set up.
 //   - Test: TestKgoPassesTheSelfTest
-//   - Upstream API: an option that wraps each connection after the TLS handshake
+//   - Upstream API: setters for the three values that OnNewClient may call
 //
 // Without RetryTimeoutFn, OptValue returns kgo's default function, which can be recognized by its
 // code. That function returns the session timeout for JoinGroup, SyncGroup and Heartbeat.

@@ -19,7 +19,8 @@ type newClientHook struct{ call func(*kgo.Client) }
 func (h *newClientHook) OnNewClient(cl *kgo.Client) { h.call(cl) }
 
 // Inspect calls read with a client that is only good for OptValue. It ends kgo.NewClient before any
-// hook in opts is called, and returns kgo's error for invalid options.
+// hook in opts is called, and returns kgo's error for invalid options. Creating and closing a real
+// client instead would call the application's hooks and close its SASL mechanisms.
 func Inspect(opts []kgo.Opt, read func(*kgo.Client)) error {
 	return inspect(kgo.NewClient, opts, read)
 }
@@ -55,9 +56,9 @@ func ReferenceValues(opts []kgo.Opt) func(opt any) []any {
 	return cl.OptValues
 }
 
-func neverDial(context.Context, string, string) (net.Conn, error) {
-	return nil, errors.New("this client does not dial")
-}
+var errNeverDials = errors.New("this client does not dial")
+
+func neverDial(context.Context, string, string) (net.Conn, error) { return nil, errNeverDials }
 
 func canceledContext() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())

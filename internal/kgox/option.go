@@ -12,18 +12,17 @@ func Option[T any](cl *kgo.Client, opt any) T {
 	return v
 }
 
-// Replacer is a kgo option of kcfg that takes the place of a value that the application configured,
-// or of kgo's default.
-type Replacer interface {
-	// Replaced returns what OptValue would return without this option, and false if that is the same.
-	Replaced(cl *kgo.Client, opt any) (any, bool)
+// Wrapper is a hook that has wrapped values of its client, for example with WrapCompressor.
+type Wrapper interface {
+	// Unwrapped returns what OptValue returned before the value was wrapped, and false if it was not.
+	Unwrapped(cl *kgo.Client, opt any) (any, bool)
 }
 
-// ConfiguredValues returns the OptValues that a client would have without any Replacer.
+// ConfiguredValues returns the OptValues that a client would have without any Wrapper.
 func ConfiguredValues(cl *kgo.Client, opt any) []any {
-	for _, o := range cl.Opts() {
-		if r, ok := o.(Replacer); ok {
-			if value, ok := r.Replaced(cl, opt); ok {
+	for _, hook := range Option[[]kgo.Hook](cl, kgo.WithHooks) {
+		if w, ok := hook.(Wrapper); ok {
+			if value, ok := w.Unwrapped(cl, opt); ok {
 				return []any{value}
 			}
 		}
@@ -31,14 +30,15 @@ func ConfiguredValues(cl *kgo.Client, opt any) []any {
 	return cl.OptValues(opt)
 }
 
+// IsDefaultRetryTimeout reports whether f is the function that kgo uses if the application sets none.
+func IsDefaultRetryTimeout(f RetryTimeoutFunc) bool {
+	defaults := ReferenceValues(nil)(kgo.RetryTimeoutFn)
+	return len(defaults) > 0 && SameCode[any](f, defaults[0])
+}
+
 // SameCode reports whether two functions are the same except for the variables that they capture.
 func SameCode[F any](f, g F) bool {
 	return reflect.ValueOf(f).Pointer() == reflect.ValueOf(g).Pointer()
-}
-
-// SameFunc reports whether two functions are one value. Two closures of the same code are not.
-func SameFunc[F any](f, g F) bool {
-	return reflect.ValueOf(f) == reflect.ValueOf(g) //nolint:govet // nothing else can compare closures
 }
 
 // IsBuiltin reports whether a value has one of kgo's own types, and not a type of the application.

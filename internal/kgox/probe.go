@@ -9,6 +9,7 @@ import (
 	"net"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kbin"
@@ -17,33 +18,85 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// probeName is the host name and the cluster ID of a probe. It is never resolved.
-const probeName = "kcfg.invalid"
+const (
+	probeName = "kcfg-probe" // the cluster ID and the only topic
+	probeHost = "127.0.0.1"  // an address, so that a kgo that dials by itself resolves no name
+)
 
-// probe is the self-test's broker and hook. It answers each request during Write, so it needs no
-// goroutine and never blocks.
+// probe is the self-test's broker, hook and compressor. It answers each request during Write, so it
+// needs no goroutine and never blocks.
 type probe struct {
+	retryTimeoutCalled, compressorCalled atomic.Bool
+
 	mu  sync.Mutex // also guards the connections
 	err error      // the first violated assumption
 }
 
-// probeRequests returns the requests that overrides change. The Produce exceeds common buffer sizes.
-func probeRequests() []kmsg.Request {
-	partition := kmsg.ProduceRequestTopicPartition{Records: make([]byte, 300<<10)}
-	topic := kmsg.ProduceRequestTopic{Partitions: []kmsg.ProduceRequestTopicPartition{partition}}
-	produce := &kmsg.ProduceRequest{Acks: -1, Topics: []kmsg.ProduceRequestTopic{topic}}
-	return []kmsg.Request{produce, kmsg.NewPtrFetchRequest(), kmsg.NewPtrJoinGroupRequest()}
+// newClient creates a client whose hook installs the probe, just as package client installs itself.
+func (p *probe) newClient(ctx context.Context, newClient newClientFunc, more ...kgo.Opt) (*kgo.Client, error) {
+	var installed atomic.Bool
+	hook := new(newClientHook)
+	hook.call = func(cl *kgo.Client) {
+		if !isInitialized(cl) && ReplaceHook(cl, hook, p) {
+			p.wrapFields(cl)
+			installed.Store(true)
+		}
+	}
+	hooks := []kgo.Hook{hook}
+	cl, err := newClient(append(more,
+		kgo.WithHooks(hooks...), kgo.WithContext(ctx), kgo.SeedBrokers(probeHost), kgo.MaxVersions(probeVersions()),
+		kgo.RequestRetries(0), kgo.RecordRetries(0), kgo.ProducerLinger(0), kgo.DisableIdempotentWrite(), kgo.DisableClientMetrics(),
+	)...)
+	switch {
+	case err != nil:
+		return nil, err
+	case !installed.Load():
+		err = errors.New("a hook cannot be replaced before the client starts")
+	case hooks[0] != hook:
+		err = errors.New("clients share their hooks")
+	default:
+		return cl, nil
+	}
+	cl.Close()
+	return nil, err
 }
 
-// options returns the options of a client that connects to the probe and uses flexible versions.
-func (p *probe) options(ctx context.Context, more ...kgo.Opt) []kgo.Opt {
+// isInitialized reports whether a client has seed brokers, without which it cannot connect.
+func isInitialized(cl *kgo.Client) bool {
+	defer func() { _ = recover() }() // SeedBrokers may panic until then
+	return len(cl.SeedBrokers()) > 0
+}
+
+// probeVersions returns flexible versions, which have header tags, and no ApiVersions.
+func probeVersions() *kversion.Versions {
 	versions := new(kversion.Versions)
 	for key, version := range map[kmsg.Key]int16{kmsg.Produce: 9, kmsg.Fetch: 12, kmsg.JoinGroup: 6, kmsg.Metadata: 9} {
 		versions.SetMaxKeyVersion(key.Int16(), version)
 	}
-	dial := func(context.Context, string, string) (net.Conn, error) { return &probeConn{probe: p}, nil }
-	return append(more, kgo.WithContext(ctx), kgo.SeedBrokers(probeName), kgo.Dialer(dial),
-		kgo.MaxVersions(versions), kgo.RequestRetries(0), kgo.DisableClientMetrics())
+	return versions
+}
+
+func (p *probe) wrapFields(cl *kgo.Client) {
+	WrapDialer(cl, func(DialFunc) DialFunc { return p.dial })
+	WrapRetryTimeout(cl, func(RetryTimeoutFunc) RetryTimeoutFunc { return p.retryTimeout })
+	WrapCompressor(cl, func(kgo.Compressor) kgo.Compressor { return p })
+}
+
+func (p *probe) dial(context.Context, string, string) (net.Conn, error) {
+	return &probeConn{probe: p}, nil
+}
+
+func (p *probe) retryTimeout(key int16) time.Duration {
+	if key == kmsg.JoinGroup.Int16() {
+		p.retryTimeoutCalled.Store(true)
+	}
+	return selfTestTimeout
+}
+
+// Compress implements kgo.Compressor.
+func (p *probe) Compress(_ *bytes.Buffer, src []byte, _ ...kgo.CompressFlag) ([]byte, kgo.CompressionCodecType) {
+	p.compressorCalled.Store(true)
+	return src, kgo.CodecNone
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
@@ -59,6 +112,14 @@ func (p *probe) violation() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.err
+}
+
+// explain returns the violation that made a request fail, or else the request's error.
+func (p *probe) explain(err error) error {
+	if errors.Is(err, errNeverDials) {
+		return errors.New("kgo does not call a wrapped dialer")
+	}
+	return cmp.Or(p.violation(), err)
 }
 
 // fail records a violation. The caller holds p.mu.
@@ -105,9 +166,13 @@ func (c *probeConn) Write(b []byte) (int, error) {
 
 func probeResponse(req kmsg.Request, correlationID int32) []byte {
 	resp := req.ResponseKind()
-	if metadata, ok := resp.(*kmsg.MetadataResponse); ok {
-		metadata.ClusterID = new(probeName)
-		metadata.Brokers = []kmsg.MetadataResponseBroker{{Host: probeName, Port: 1}}
+	switch resp := resp.(type) {
+	case *kmsg.MetadataResponse:
+		resp.ClusterID = new(probeName)
+		resp.Brokers = []kmsg.MetadataResponseBroker{{Host: probeHost, Port: 1}}
+		resp.Topics = []kmsg.MetadataResponseTopic{{Topic: new(probeName), Partitions: make([]kmsg.MetadataResponseTopicPartition, 1)}}
+	case *kmsg.ProduceResponse:
+		resp.Topics = []kmsg.ProduceResponseTopic{{Topic: probeName, Partitions: make([]kmsg.ProduceResponseTopicPartition, 1)}}
 	}
 	frame := kbin.AppendInt32(make([]byte, 4), correlationID)
 	frame = append(frame, 0) // no tags

@@ -6,167 +6,160 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"slices"
+	"reflect"
 	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/sasl"
 )
 
 // selfTestTimeout is generous because a process can be starved of CPU while it starts.
 const selfTestTimeout = 10 * time.Second
 
-// firstResult is not a sync.Once: a goroutine that waits for a Once stops the clock of a synctest
-// bubble, and the self-test could then never time out.
-var firstResult atomic.Pointer[error]
+var errTimedOut = errors.New("the self-test timed out")
 
-// Check returns the result of this process's first SelfTest. Callers that arrive before there is a
-// result run the test themselves instead of waiting.
-func Check() error {
-	if firstResult.Load() == nil {
-		firstResult.CompareAndSwap(nil, new(SelfTest()))
+// resultCache holds the first result of the self-test. It is not a sync.Once: a goroutine that waits
+// for a Once stops the clock of a synctest bubble, and the self-test could then never time out.
+type resultCache struct{ result atomic.Pointer[error] }
+
+var processResult resultCache
+
+// Check returns the result of this process's first SelfTest that did not time out. Callers that arrive
+// before there is a result run the test themselves instead of waiting.
+func Check() error { return processResult.check(SelfTest) }
+
+// check repeats a test that timed out once, and never caches a timeout, because the cause may be a
+// paused process and not franz-go.
+func (c *resultCache) check(test func() error) error {
+	for range 2 {
+		if c.result.Load() == nil {
+			if err := test(); !errors.Is(err, errTimedOut) {
+				c.result.CompareAndSwap(nil, &err)
+			}
+		}
+		if result := c.result.Load(); result != nil {
+			return *result
+		}
 	}
-	return *firstResult.Load()
+	return errTimedOut
 }
 
 // SelfTest runs kgo clients in memory and returns the first assumption that does not hold.
 func SelfTest() error { return selfTest(kgo.NewClient) }
 
 func selfTest(newClient newClientFunc) error {
-	ctx, cancel := context.WithTimeout(context.Background(), selfTestTimeout)
+	deadline := time.Now().Add(selfTestTimeout)
+	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
 	result := make(chan error, 1)
 	go func() { result <- runChecks(ctx, newClient) }()
 	select {
 	case err := <-result:
-		return err
+		// After a pause, a check can fail on an expired timer before this select sees the deadline.
+		if err == nil || time.Now().Before(deadline) {
+			return err
+		}
 	case <-ctx.Done():
-		return errors.New("the self-test timed out")
 	}
+	return errTimedOut
 }
 
+// runChecks stops at the first failure, because each check relies on the ones before it.
 func runChecks(ctx context.Context, newClient newClientFunc) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("the self-test panicked: %v", r)
 		}
 	}()
-	// This comes first because it shows that inspect can safely panic in a hook.
+	if err := checkFields(reflect.TypeFor[kgo.Client]()); err != nil {
+		return err
+	}
 	if err := checkRequests(ctx, newClient); err != nil {
 		return err
 	}
-	return cmp.Or(checkSASL(ctx, newClient), checkOptions(newClient), checkDefaultRetryTimeout(newClient))
+	if err := checkTLS(ctx, newClient); err != nil {
+		return err
+	}
+	return checkOptions(newClient)
 }
 
-// checkRequests replaces a hook and then sends requests to a probe, which checks the connections.
+// checkRequests sends requests to a probe, which checks the connections. The client reaches the probe
+// only if kgo calls the wrapped dialer.
 func checkRequests(ctx context.Context, newClient newClientFunc) error {
 	p := new(probe)
-	var replaced atomic.Bool
-	hook := new(newClientHook)
-	hook.call = func(cl *kgo.Client) { replaced.Store(!isInitialized(cl) && ReplaceHook(cl, hook, p)) }
-	cl, err := newClient(p.options(ctx, kgo.WithHooks(hook))...)
+	cl, err := p.newClient(ctx, newClient, kgo.Dialer(neverDial))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	if !replaced.Load() {
-		return errors.New("a hook cannot be replaced before the client starts")
-	}
-	for _, req := range probeRequests() {
-		if _, err := cl.SeedBrokers()[0].Request(ctx, req); err != nil {
-			return cmp.Or(p.violation(), err)
+	for _, req := range []kmsg.Request{kmsg.NewPtrFetchRequest(), kmsg.NewPtrJoinGroupRequest()} {
+		if _, err := cl.SeedBrokers()[0].RetriableRequest(ctx, req); err != nil {
+			return p.explain(err)
 		}
 	}
-	if err := cl.Ping(ctx); err != nil {
-		return cmp.Or(p.violation(), err)
+	record := &kgo.Record{Topic: probeName, Value: make([]byte, 300<<10)} // exceeds common buffer sizes
+	if err := cl.ProduceSync(ctx, record).FirstErr(); err != nil {
+		return p.explain(err)
 	}
-	if cluster, brokers := KnownBrokers(cl); cluster != probeName || len(brokers) != 1 {
+	cluster, brokers := KnownBrokers(cl)
+	switch {
+	case cluster != probeName || len(brokers) != 1:
 		return errors.New("cached metadata cannot be read without a request")
+	case !p.retryTimeoutCalled.Load():
+		return errors.New("kgo does not call a wrapped retry timeout")
+	case !p.compressorCalled.Load():
+		return errors.New("kgo does not call a wrapped compressor")
 	}
 	return p.violation()
 }
 
-// isInitialized reports whether a client has seed brokers, without which it cannot connect.
-func isInitialized(cl *kgo.Client) bool {
-	defer func() { _ = recover() }() // SeedBrokers may panic until then
-	return len(cl.SeedBrokers()) > 0
-}
-
-// checkSASL verifies that replacements take effect, and do not change the application's slices.
-func checkSASL(ctx context.Context, newClient newClientFunc) error {
+// checkTLS verifies that a wrapped dialer sees plaintext requests when kgo sets up TLS.
+func checkTLS(ctx context.Context, newClient newClientFunc) error {
 	p := new(probe)
-	refusal := errors.New("refused")
-	original := failingMechanism{"PLAIN", errors.New("not refused")}
-	hook := new(newClientHook)
-	hook.call = func(cl *kgo.Client) {
-		ReplaceHook(cl, hook, p)
-		RefuseSASL(cl, refusal)
-	}
-	hooks := []kgo.Hook{hook}
-	mechanisms := []sasl.Mechanism{original}
-	cl, err := newClient(p.options(ctx, kgo.WithHooks(hooks...), kgo.SASL(mechanisms...))...)
+	config := &tls.Config{ServerName: probeName}
+	// If kgo dials by itself, the expired timeout fails the dial before it opens a socket.
+	cl, err := p.newClient(ctx, newClient, kgo.DialTLSConfig(config), kgo.DialTimeout(-1))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	if _, err := cl.SeedBrokers()[0].Request(ctx, kmsg.NewPtrMetadataRequest()); !errors.Is(err, refusal) {
-		return errors.New("SASL mechanisms cannot be replaced")
+	if got := Option[*tls.Config](cl, kgo.DialTLSConfig); got == nil || got.ServerName != probeName {
+		return errors.New("OptValue does not return the TLS configuration")
 	}
-	if hooks[0] != hook || mechanisms[0] != original {
-		return errors.New("clients share their hooks or SASL mechanisms")
+	if _, err := cl.SeedBrokers()[0].Request(ctx, kmsg.NewPtrMetadataRequest()); err != nil {
+		return fmt.Errorf("with DialTLSConfig, a wrapped dialer does not see plaintext requests: %w", p.explain(err))
 	}
 	return nil
 }
 
-type retryTimeoutFunc = func(key int16) time.Duration
-
-// checkOptions verifies that our dialer and retry timeout can be installed and recognized.
+// checkOptions verifies Inspect, and that kgo's default retry timeout can be told from an application's.
 func checkOptions(newClient newClientFunc) error {
-	secure := []kgo.Opt{kgo.DialTLSConfig(&tls.Config{ServerName: probeName})}
-	var config *tls.Config
-	err := inspect(newClient, secure, func(cl *kgo.Client) { config = Option[*tls.Config](cl, kgo.DialTLSConfig) })
-	if err != nil || config == nil || config.ServerName != probeName {
-		return cmp.Or(err, errors.New("OptValue does not return the TLS configuration"))
-	}
-	both := slices.Concat(secure, []kgo.Opt{kgo.Dialer(neverDial)})
-	if inspect(newClient, both, func(*kgo.Client) {}) == nil {
-		return errors.New("kgo accepts both Dialer and DialTLSConfig")
-	}
-	var recognized, reordered bool
-	retry := func(int16) time.Duration { return time.Second }
-	second := &newClientHook{func(*kgo.Client) { reordered = true }}
-	err = inspect(newClient, append(both, kgo.DialTLSConfig(nil), kgo.RetryTimeoutFn(retry), kgo.WithHooks(second)), func(cl *kgo.Client) {
-		recognized = SameFunc(Dialer(cl), neverDial) && SameFunc(Option[retryTimeoutFunc](cl, kgo.RetryTimeoutFn), retry)
-	})
+	const session = 17 * time.Second
+	var kgoDefault, custom RetryTimeoutFunc
+	var reordered bool
+	laterHook := &newClientHook{func(*kgo.Client) { reordered = true }}
+	err := cmp.Or(
+		inspect(newClient, []kgo.Opt{kgo.SessionTimeout(session), kgo.WithHooks(laterHook)}, func(cl *kgo.Client) {
+			kgoDefault = Option[RetryTimeoutFunc](cl, kgo.RetryTimeoutFn)
+		}),
+		inspect(newClient, []kgo.Opt{kgo.RetryTimeout(session)}, func(cl *kgo.Client) {
+			custom = Option[RetryTimeoutFunc](cl, kgo.RetryTimeoutFn)
+		}),
+	)
 	switch {
 	case err != nil:
 		return err
 	case reordered:
 		return errors.New("hooks are not called in order")
-	case !recognized:
-		return errors.New("OptValue does not return the configured functions")
-	}
-	return nil
-}
-
-func checkDefaultRetryTimeout(newClient newClientFunc) error {
-	const session = 17 * time.Second
-	var defaults []retryTimeoutFunc
-	read := func(cl *kgo.Client) { defaults = append(defaults, Option[retryTimeoutFunc](cl, kgo.RetryTimeoutFn)) }
-	for _, opt := range []kgo.Opt{kgo.SessionTimeout(session), kgo.SessionTimeout(2 * session)} {
-		if err := inspect(newClient, []kgo.Opt{opt}, read); err != nil {
-			return err
-		}
-	}
-	if defaults[0] == nil || !SameCode(defaults[0], defaults[1]) {
-		return errors.New("OptValue does not return the default retry timeout")
 	}
 	for _, key := range []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat} {
-		if defaults[0](key.Int16()) != session {
+		if kgoDefault == nil || kgoDefault(key.Int16()) != session {
 			return errors.New("the default retry timeout is not the session timeout")
 		}
+	}
+	if !IsDefaultRetryTimeout(kgoDefault) || SameCode(custom, kgoDefault) {
+		return errors.New("the default retry timeout cannot be recognized")
 	}
 	return nil
 }

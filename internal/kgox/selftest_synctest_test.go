@@ -4,6 +4,7 @@ package kgox
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"slices"
 	"testing"
@@ -38,16 +39,43 @@ func kgoThatWrites(b []byte) newClientFunc {
 	return kgoThatUses(func(c net.Conn) { _, _ = c.Write(b) })
 }
 
-func kgoThatWrapsConnections(opts ...kgo.Opt) (*kgo.Client, error) {
-	var dial DialFunc
-	if err := Inspect(opts, func(cl *kgo.Client) { dial = Dialer(cl) }); err != nil {
-		return nil, err
-	}
-	return kgo.NewClient(append(opts, kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-		conn, err := dial(ctx, network, host)
-		return struct{ net.Conn }{conn}, err
-	}))...)
+// kgoThatWrapsConnections imitates a kgo that wraps each connection after the dialer has returned it.
+func kgoThatWrapsConnections(wrap func(*kgo.Client, net.Conn) net.Conn) newClientFunc {
+	return kgoWith(nil, []kgo.Opt{kgo.WithHooks(onNewClient(func(cl *kgo.Client) {
+		WrapDialer(cl, func(dial DialFunc) DialFunc {
+			return func(ctx context.Context, network, host string) (net.Conn, error) {
+				conn, err := dial(ctx, network, host)
+				return wrap(cl, conn), err
+			}
+		})
+	}))})
 }
+
+func hideType(_ *kgo.Client, conn net.Conn) net.Conn { return struct{ net.Conn }{conn} }
+
+func addTLS(cl *kgo.Client, conn net.Conn) net.Conn {
+	if config := Option[*tls.Config](cl, kgo.DialTLSConfig); config != nil {
+		return tls.Client(conn, config)
+	}
+	return conn
+}
+
+// kgoThatIgnores imitates a kgo that uses the value that a field had before the hooks ran.
+func kgoThatIgnores[T any](f field[T], when func(*kgo.Client) bool) newClientFunc {
+	var original T
+	save := onNewClient(func(cl *kgo.Client) {
+		f.wrap(cl, func(value T) T { original = value; return value })
+	})
+	restore := onNewClient(func(cl *kgo.Client) {
+		if when(cl) {
+			f.wrap(cl, func(T) T { return original })
+		}
+	})
+	return kgoWith([]kgo.Opt{kgo.WithHooks(save)}, []kgo.Opt{kgo.WithHooks(restore)})
+}
+
+func always(*kgo.Client) bool     { return true }
+func withTLS(cl *kgo.Client) bool { return Option[bool](cl, kgo.DialTLS) }
 
 func TestTheSelfTestNamesTheAssumptionThatFails(t *testing.T) {
 	heartbeat := []byte{0, 0, 0, 11, 0, 12, 0, 4, 0, 0, 0, 0, 0, 0, 0}
@@ -56,16 +84,21 @@ func TestTheSelfTestNamesTheAssumptionThatFails(t *testing.T) {
 		newClient newClientFunc
 		want      string
 	}{
-		"partial write":      {kgoThatWrites(heartbeat[:13]), "not exactly one request"},
-		"combined writes":    {kgoThatWrites(slices.Repeat(heartbeat, 2)), "not exactly one request"},
-		"header tags":        {kgoThatWrites(slices.Concat(heartbeat[:14], []byte{1})), "have tags"},
-		"shared connection":  {kgoThatWrites(heartbeat), "share a connection"},
-		"early read":         {kgoThatUses(func(c net.Conn) { _, _ = c.Read(make([]byte, 1)) }), "no response is due"},
-		"wrapped connection": {kgoThatWrapsConnections, "dialer's connection"},
-		"hidden TLS":         {kgoWith(nil, []kgo.Opt{kgo.DialTLSConfig(nil)}), "TLS configuration"},
-		"other default":      {kgoWith(retry, nil), "not the session timeout"},
-		"other function":     {kgoWith(nil, retry), "configured functions"},
-		"panic":              {func(...kgo.Opt) (*kgo.Client, error) { panic("changed") }, "panicked: changed"},
+		"partial write":         {kgoThatWrites(heartbeat[:13]), "not exactly one request"},
+		"combined writes":       {kgoThatWrites(slices.Repeat(heartbeat, 2)), "not exactly one request"},
+		"header tags":           {kgoThatWrites(slices.Concat(heartbeat[:14], []byte{1})), "have tags"},
+		"shared connection":     {kgoThatWrites(heartbeat), "share a connection"},
+		"early read":            {kgoThatUses(func(c net.Conn) { _, _ = c.Read(make([]byte, 1)) }), "no response is due"},
+		"wrapped connection":    {kgoThatWrapsConnections(hideType), "dialer's connection"},
+		"TLS after the dialer":  {kgoThatWrapsConnections(addTLS), "does not see plaintext"},
+		"ignored dialer":        {kgoThatIgnores(dialerField, always), "does not call a wrapped dialer"},
+		"ignored with TLS":      {kgoThatIgnores(dialerField, withTLS), "i/o timeout"},
+		"ignored retry timeout": {kgoThatIgnores(retryTimeoutField, always), "does not call a wrapped retry timeout"},
+		"ignored compressor":    {kgoThatIgnores(compressorField, always), "does not call a wrapped compressor"},
+		"hidden TLS":            {kgoWith(nil, []kgo.Opt{kgo.DialTLSConfig(nil)}), "TLS configuration"},
+		"other default":         {kgoWith(retry, nil), "not the session timeout"},
+		"unknown default":       {kgoWith([]kgo.Opt{kgo.RetryTimeout(17 * time.Second)}, nil), "cannot be recognized"},
+		"panic":                 {func(...kgo.Opt) (*kgo.Client, error) { panic("changed") }, "panicked: changed"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -83,4 +116,16 @@ func TestTheSelfTestReturnsIfKgoBlocks(t *testing.T) {
 		})
 		require.ErrorContains(t, err, "timed out")
 	})
+}
+
+func TestSelfTestCountsAnErrorAfterItsDeadlineAsATimeout(t *testing.T) {
+	for range 20 { // the error and the deadline arrive in either order
+		synctest.Test(t, func(t *testing.T) {
+			err := selfTest(func(...kgo.Opt) (*kgo.Client, error) {
+				time.Sleep(selfTestTimeout)
+				return nil, context.DeadlineExceeded
+			})
+			require.ErrorIs(t, err, errTimedOut)
+		})
+	}
 }

@@ -40,13 +40,34 @@ func (o *Overrides) SetCodec(values map[string]int32, configured string) {
 	o.codec.Store(next)
 }
 
-// Compress compresses a batch with the overridden codec, or else with the configured compressor.
-func (o *Overrides) Compress(configured kgo.Compressor, dst *bytes.Buffer, src []byte, flags ...kgo.CompressFlag) ([]byte, kgo.CompressionCodecType) {
-	c := o.codec.Load()
-	if c == nil {
-		return configured.Compress(dst, src, flags...)
+// WrapCompressor returns a compressor that uses the overridden codec, or else the configured compressor,
+// which is nil for no compression.
+func (o *Overrides) WrapCompressor(configured kgo.Compressor) kgo.Compressor {
+	if configured == nil {
+		configured = noCompression{}
 	}
-	use, why := configured, ""
+	return &compressor{o, configured}
+}
+
+type noCompression struct{}
+
+// Compress implements kgo.Compressor.
+func (noCompression) Compress(_ *bytes.Buffer, src []byte, _ ...kgo.CompressFlag) ([]byte, kgo.CompressionCodecType) {
+	return src, kgo.CodecNone
+}
+
+type compressor struct {
+	overrides  *Overrides
+	configured kgo.Compressor
+}
+
+// Compress implements kgo.Compressor.
+func (w *compressor) Compress(dst *bytes.Buffer, src []byte, flags ...kgo.CompressFlag) ([]byte, kgo.CompressionCodecType) {
+	c := w.overrides.codec.Load()
+	if c == nil {
+		return w.configured.Compress(dst, src, flags...)
+	}
+	use, why := w.configured, ""
 	switch {
 	case c.id == kgo.CodecZstd && slices.Contains(flags, kgo.CompressDisableZstd):
 		why = noZstd // kgo's compressor would not compress at all
@@ -54,6 +75,6 @@ func (o *Overrides) Compress(configured kgo.Compressor, dst *bytes.Buffer, src [
 		use = c.compressor
 	}
 	out, used := use.Compress(dst, src, flags...)
-	o.note(dynconfig.CompressionType, int32(used), why)
+	w.overrides.note(dynconfig.CompressionType, int32(used), why)
 	return out, used
 }

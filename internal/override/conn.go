@@ -1,11 +1,14 @@
 package override
 
 import (
+	"context"
 	"encoding/binary"
 	"net"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // conn is a connection of kgo to a broker. kgo writes a request with one Write, and
@@ -20,6 +23,17 @@ type conn struct {
 	// unframed is set once a Write was not exactly one request. Later writes may start anywhere, even
 	// in a record that looks like a request, so they pass unchanged.
 	unframed atomic.Bool
+}
+
+// WrapDialer returns a dialer whose connections can carry overrides; see [Wrap].
+func WrapDialer(dial kgox.DialFunc) kgox.DialFunc {
+	return func(ctx context.Context, network, host string) (net.Conn, error) {
+		inner, err := dial(ctx, network, host)
+		if err != nil {
+			return nil, err
+		}
+		return Wrap(inner), nil
+	}
 }
 
 // Wrap returns a connection over another one, which passes everything on until Bind.

@@ -8,10 +8,10 @@
 //	session.timeout.ms      JoinGroup
 //	heartbeat.interval.ms   heartbeats are added to those of kgo
 //
-// Three keys use documented kgo APIs instead: compression.type ([Overrides.Compress]), and
+// Three keys edit no request: compression.type ([Overrides.WrapCompressor]), and
 // fetch.max.bytes and max.partition.fetch.bytes (UpdateFetchMaxBytes).
 //
-// kgo dials without saying for which client. So [Wrap] returns a connection that passes
+// Another client can borrow a client's dialer. So [Wrap] returns a connection that passes
 // everything on, and [Overrides.Bind] gives it to its client once kgo has called
 // OnBrokerConnect. Only ApiVersions and SASL have passed by then. Without overrides a
 // connection looks at the key of a request, and reads a JoinGroup.

@@ -73,11 +73,12 @@ func (g *Group) JoinedSince(t time.Time) bool {
 	return !g.joined.Before(t)
 }
 
-// SessionTimeout returns the timeout that the last JoinGroup carried, and whether the client is a member.
-func (g *Group) SessionTimeout() (timeout time.Duration, member bool) {
+// OverriddenSessionTimeout returns the timeout that the member's last JoinGroup carried, and false if
+// that was the configured timeout or the client is not a member.
+func (g *Group) OverriddenSessionTimeout() (timeout time.Duration, overridden bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return time.Duration(g.carried) * time.Millisecond, g.member
+	return time.Duration(g.carried) * time.Millisecond, g.member && g.carried != g.own
 }
 
 // Synced notes a SyncGroup response. Until then, some brokers answer heartbeats with

@@ -1,0 +1,104 @@
+package client
+
+import (
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/internal/override"
+)
+
+// wrappedValues records what enableOverrides has wrapped, so that reports show the configured values.
+type wrappedValues struct {
+	retryTimeout kgox.RetryTimeoutFunc // nil unless it is wrapped
+
+	hasCompressor    bool
+	compressor       kgo.Compressor // nil for no compression
+	fixedCompression string         // why the client cannot apply compression.type although it accepts the key
+}
+
+// disableOverrides records why the client only reports. Call it before start.
+func (a *agent) disableOverrides(reason error) {
+	a.offReason = reason
+	a.change(func(s *Status) { s.Err = reason })
+}
+
+// enableOverrides wraps the dialer, retry timeout and compressor of the agent's client. Call it from
+// OnNewClient, before start.
+func (a *agent) enableOverrides() {
+	ready := make(chan struct{})
+	a.releaseJoin = sync.OnceFunc(func() { close(ready) })
+	group := kgox.Option[string](a.cl, kgo.ConsumerGroup)
+	a.ov = override.New(override.Client{
+		Ready: ready, OnChange: a.notify, OnConnLost: a.cl.ForceMetadataRefresh, OnPanic: a.onPanic,
+		Group:               group,
+		HeartbeatInterval:   kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval),
+		FetchMaxWait:        kgox.Option[time.Duration](a.cl, kgo.FetchMaxWait),
+		UpdateFetchMaxBytes: a.cl.UpdateFetchMaxBytes,
+		FetchSizes: override.FetchSizes{
+			Max:       kgox.Option[int32](a.cl, kgo.FetchMaxBytes),
+			Partition: kgox.Option[int32](a.cl, kgo.FetchMaxPartitionBytes),
+		},
+		NoAck: a.o.limits.MinAcks == string(NoAck) &&
+			kgox.Option[bool](a.cl, kgo.DisableIdempotentWrite) && kgox.Option[kgo.Acks](a.cl, kgo.RequiredAcks) != kgo.NoAck(),
+	})
+	kgox.WrapDialer(a.cl, override.WrapDialer)
+	if group != "" && slices.Contains(a.o.accept, dynconfig.SessionTimeout) {
+		kgox.WrapRetryTimeout(a.cl, a.wrapRetryTimeout)
+	}
+	if slices.Contains(a.o.accept, dynconfig.CompressionType) {
+		kgox.WrapCompressor(a.cl, a.wrapCompressor)
+	}
+}
+
+// wrapRetryTimeout makes kgo's default retry timeout follow an overridden session timeout. By default,
+// kgo retries group requests for the configured session timeout and then gives up the member's
+// partitions. That moment must follow an override, or the member keeps partitions that the coordinator
+// has already reassigned. The application's own retry timeout wins, as it does over kgo.SessionTimeout.
+func (a *agent) wrapRetryTimeout(configured kgox.RetryTimeoutFunc) kgox.RetryTimeoutFunc {
+	if !kgox.IsDefaultRetryTimeout(configured) {
+		return configured
+	}
+	a.wrapped.retryTimeout = configured
+	return func(key int16) time.Duration {
+		switch kmsg.Key(key) {
+		case kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat:
+			if timeout, overridden := a.ov.Group.OverriddenSessionTimeout(); overridden {
+				return timeout
+			}
+		}
+		return configured(key)
+	}
+}
+
+// wrapCompressor makes kgo's own compressor follow an overridden codec.
+func (a *agent) wrapCompressor(configured kgo.Compressor) kgo.Compressor {
+	switch {
+	case kgox.Option[bool](a.cl, kgo.StreamingCompression):
+		a.wrapped.fixedCompression = "the client uses kgo.StreamingCompression, which needs a fixed codec"
+		return configured
+	case configured != nil && !kgox.IsBuiltin(configured):
+		a.wrapped.fixedCompression = "the client uses a custom compressor (kgo.WithCompressor)"
+		return configured
+	}
+	a.wrapped.hasCompressor = true
+	a.wrapped.compressor = configured
+	return a.ov.WrapCompressor(configured)
+}
+
+// Unwrapped implements kgox.Wrapper.
+func (a *agent) Unwrapped(cl *kgo.Client, opt any) (any, bool) {
+	switch {
+	case cl != a.cl: // another client borrowed this hook
+	case kgox.SameCode[any](opt, kgo.RetryTimeoutFn):
+		return a.wrapped.retryTimeout, a.wrapped.retryTimeout != nil
+	case kgox.SameCode[any](opt, kgo.WithCompressor):
+		return a.wrapped.compressor, a.wrapped.hasCompressor
+	}
+	return nil, false
+}

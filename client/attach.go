@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"sync"
 	"time"
@@ -119,6 +120,8 @@ func (h *hook) register(cl *kgo.Client, replaceHook bool) (a *agent, isNew bool)
 	if h.agents == nil {
 		h.agents = make(map[*kgo.Client]*agent)
 	}
+	// A client can end without OnClientClosed, for example when its kgo.WithContext is canceled.
+	maps.DeleteFunc(h.agents, func(_ *kgo.Client, other *agent) bool { return other.isClosed() })
 	h.agents[cl] = a
 	h.attached++
 	return a, true

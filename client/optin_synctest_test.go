@@ -94,6 +94,7 @@ func TestCompressionOptionsWorkInAnyPosition(t *testing.T) {
 		reason string // empty if the override applies
 	}{
 		{kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.CodecNone, ""},
+		{kgo.WithCompressor(lz4), kgo.CodecLz4, ""},
 		{kgo.WithCompressor(customCompressor{lz4}), kgo.CodecLz4, "custom compressor"},
 		{kgo.StreamingCompression(), kgo.CodecSnappy, "StreamingCompression"},
 		{kgo.MaxVersions(oldProduce), kgo.CodecSnappy, "Kafka 2.1"},

@@ -1,7 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 
@@ -23,14 +25,15 @@ import (
 //	session, err := kgo.NewGroupTransactSession(append(opts, kgo.WithHooks(p))...)
 //
 // Any number of clients can use one Plugin, and each has separate reports and overrides. Status and
-// Refresh use the first client that is still open.
+// Refresh use the first client that is still open, or else the latest client.
 //
-// Pass the Plugin itself to kgo.WithHooks. If another hook embeds or calls it, the client only reports,
-// and Status.Err says so.
+// Pass the Plugin itself to kgo.WithHooks. If another hook embeds it, the client only reports. If a
+// client has several Plugins, only the first one applies. In both cases, Status.Err says so.
 type Plugin struct {
 	hook
-	kopts  []kgo.Opt
-	latest atomic.Pointer[agent] // answers Status after all clients are closed
+	kopts   []kgo.Opt
+	latest  atomic.Pointer[agent] // answers Status after all clients are closed
+	ignored atomic.Bool           // another Plugin or Reporter took precedence for a client
 }
 
 var (
@@ -89,10 +92,17 @@ func (p *Plugin) Opts() []kgo.Opt {
 	return slices.Clip(slices.Concat([]kgo.Opt{pluginOpt{kgo.WithHooks(p), p}}, p.kopts))
 }
 
+var errIgnored = errors.New("kcfg: this Plugin is ignored because the client already has a Plugin or Reporter; " +
+	"pass it to kgo.WithHooks before the other options")
+
 // OnNewClient implements kgo.HookNewClient.
 func (p *Plugin) OnNewClient(cl *kgo.Client) {
-	if p.isResponsibleFor(cl) {
+	switch {
+	case p.agentOf(cl) != nil: // the options contain this Plugin twice
+	case p.isResponsibleFor(cl):
 		p.latest.Store(p.attach(cl, p.selfTest()))
+	case !p.ignored.Swap(true):
+		loggerOf(p.o, cl).Log(kgo.LogLevelWarn, "kcfg: a Plugin is ignored", "err", errIgnored)
 	}
 }
 
@@ -119,14 +129,17 @@ func (p *Plugin) Status() Status {
 	if a := p.firstAgent(); a != nil {
 		return a.current()
 	}
+	if p.ignored.Load() {
+		return Status{Err: errIgnored}
+	}
 	return Status{}
 }
 
 // Refresh syncs immediately: it polls for overrides, sends a report and returns any error. It is
-// safe to call from [Hooks].
+// safe to call from [Hooks]. Call it only after kgo.NewClient has returned.
 func (p *Plugin) Refresh(ctx context.Context) error {
 	if a := p.firstAgent(); a != nil {
 		return a.refresh(ctx)
 	}
-	return cfgerrors.ErrClosed
+	return cmp.Or(p.Status().Err, cfgerrors.ErrClosed)
 }

@@ -6,11 +6,13 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"runtime"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+	"weak"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -153,13 +155,6 @@ func TestEveryClientThatIsClosedAtAnyMomentClosesAtOnce(t *testing.T) {
 	})
 }
 
-type tapped struct {
-	net.Conn
-	see func([]byte)
-}
-
-func (c tapped) Write(b []byte) (int, error) { c.see(b); return c.Conn.Write(b) }
-
 func TestKgoRejectsADialerAfterAPluginsTLS(t *testing.T) {
 	p, err := client.NewPlugin([]kgo.Opt{kgo.DialTLSConfig(new(tls.Config))})
 	require.NoError(t, err)
@@ -205,5 +200,25 @@ func TestAClientWithTheOptionsOfTwoPluginsJoinsItsGroup(t *testing.T) {
 		require.Len(t, r, 1, "one report for a client")
 		require.Len(t, r[0].Overrides, 1)
 		assert.Equal(t, "5", r[0].Overrides[0].InForce)
+		require.NoError(t, own.Status().Err)
+		require.ErrorContains(t, platform.Status().Err, "this Plugin is ignored")
+		require.ErrorContains(t, platform.Refresh(t.Context()), "this Plugin is ignored")
+	})
+}
+
+func TestPluginReleasesAClientThatEndsWithoutClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t)
+		p, err := client.NewPlugin(nil)
+		require.NoError(t, err)
+		ctx, cancel := context.WithCancel(t.Context())
+		cl, err := kgo.NewClient(c.opts(kgo.WithContext(ctx), kgo.WithHooks(p))...)
+		require.NoError(t, err)
+		ended := weak.Make(cl)
+		cancel()
+		c.client(kgo.WithHooks(p))
+		time.Sleep(minute)
+		runtime.GC()
+		assert.Nil(t, ended.Value())
 	})
 }

@@ -25,30 +25,30 @@ type conn struct {
 	unframed atomic.Bool
 }
 
-// WrapDialer returns a dialer whose connections can carry overrides; see [Wrap].
+// WrapDialer returns a dialer whose connections can carry overrides.
 func WrapDialer(dial kgox.DialFunc) kgox.DialFunc {
 	return func(ctx context.Context, network, host string) (net.Conn, error) {
 		inner, err := dial(ctx, network, host)
 		if err != nil {
 			return nil, err
 		}
-		return Wrap(inner), nil
+		return wrapConn(inner), nil
 	}
 }
 
-// Wrap returns a connection over another one, which passes everything on until Bind.
-func Wrap(inner net.Conn) net.Conn {
+// wrapConn returns a connection over another one, which passes everything on until Bind.
+func wrapConn(inner net.Conn) net.Conn {
 	return &conn{Conn: Inner(inner)} // a borrowed dialer has wrapped it already
 }
 
-// Bind has the requests of a connection that Wrap returned carry the overrides.
+// Bind has the requests of a connection from WrapDialer carry the overrides.
 func (o *Overrides) Bind(c net.Conn) {
 	if ours, ok := c.(*conn); ok {
 		ours.o.Store(o)
 	}
 }
 
-// Inner returns the connection below one that Wrap returned, and any other as it is.
+// Inner returns the connection below one from WrapDialer, and any other as it is.
 func Inner(c net.Conn) net.Conn {
 	if ours, ok := c.(*conn); ok {
 		return ours.Conn

@@ -57,7 +57,7 @@ func (s *script) Close() error {
 
 // over returns a connection with overrides over another one.
 func over(inner net.Conn, v values) net.Conn {
-	o, c := newOverrides(), Wrap(inner)
+	o, c := newOverrides(), wrapConn(inner)
 	o.Set(v)
 	acks, ok := v[acksKey]
 	o.cl.NoAck = ok && acks == 0
@@ -82,7 +82,7 @@ func readAll(r io.Reader, piece int) (got []byte, err error) {
 
 func TestHooksCanReachTheInnerConnection(t *testing.T) {
 	inner := new(script)
-	assert.Same(t, inner, Wrap(inner).(interface{ NetConn() net.Conn }).NetConn())
+	assert.Same(t, inner, wrapConn(inner).(interface{ NetConn() net.Conn }).NetConn())
 }
 
 // kgo's next Write fails then, and it opens another connection.

@@ -11,8 +11,8 @@
 // Three keys edit no request: compression.type ([Overrides.WrapCompressor]), and
 // fetch.max.bytes and max.partition.fetch.bytes (UpdateFetchMaxBytes).
 //
-// Another client can borrow a client's dialer. So [Wrap] returns a connection that passes
-// everything on, and [Overrides.Bind] gives it to its client once kgo has called
+// Another client can borrow a client's dialer. So [WrapDialer] creates connections that pass
+// everything on, and [Overrides.Bind] gives each to its client once kgo has called
 // OnBrokerConnect. Only ApiVersions and SASL have passed by then. Without overrides a
 // connection looks at the key of a request, and reads a JoinGroup.
 //

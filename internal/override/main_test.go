@@ -77,7 +77,7 @@ func start(t *testing.T, c *kfake.Cluster, dial dialFunc, opts ...kgo.Opt) (*kgo
 	o := newOverrides()
 	cl := client(t, c, append(opts, kgo.WithHooks(binder{o}), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 		conn, err := dial(ctx, network, host)
-		return Wrap(conn), err
+		return wrapConn(conn), err
 	}))...)
 	o.cl.OnConnLost, o.cl.NoAck = cl.ForceMetadataRefresh, cl.OptValue(kgo.RequiredAcks) != kgo.NoAck()
 	return cl, o

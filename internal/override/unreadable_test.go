@@ -27,7 +27,7 @@ func TestAConnectionStopsParsingAfterAWriteThatIsNotOneRequest(t *testing.T) {
 		assert.Equal(t, slices.Concat(first, produce), inner.wrote)
 
 		o := overridesOf(c)
-		other := Wrap(new(script))
+		other := wrapConn(new(script))
 		o.Bind(other)
 		writeCopy(t, other, produce)
 		_, why, carried := o.InForce(acksKey)

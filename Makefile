@@ -42,7 +42,7 @@ soak: ## the long tests (build tag soak), two of them on a real Kafka; random si
 
 # REQUIRE_KAFKA makes a Kafka that does not start a failure and not a skip.
 KAFKA_TEST := REQUIRE_KAFKA=1 go test -race -tags synctests -p 1 -parallel 8 -count=1 -timeout 12m \
-	./internal/kafkatest ./internal/integration ./cmd/kcfg/internal/{days,clientfile,connect}
+	./internal/kafkatest ./internal/integration ./cmd/kcfg/internal/{e2e,clientfile,connect}
 
 kafka-test: ## the tests with a real Kafka (needs Java 17; Maven fetches 45 MB, once)
 	$(KAFKA_TEST)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 func TestRequiredACLsAreThoseOfThePlan(t *testing.T) {
@@ -54,19 +55,19 @@ func TestRequiredACLsAreThoseOfThePlan(t *testing.T) {
 }
 
 func TestTheRightsOfAPlanCoverItsResources(t *testing.T) {
-	c := newCluster(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "admin", "pw"), kfake.User("PLAIN", "ops", "pw"))
+	c := testcluster.New(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "admin", "pw"), kfake.User("PLAIN", "ops", "pw"))
 	as := func(user string) kgo.Opt { return kgo.SASL(plain.Auth{User: user, Pass: "pw"}.AsMechanism()) }
 	all := []admin.ConfigAlteration{
 		alter(ordersTopic, "segment.ms", "3600000"), alter(group, "consumer.session.timeout.ms", "50000"), alter(wholeCluster, "log.retention.ms", "7200000"),
 	}
-	plan, ops := admin.ACLPlan{Operators: []string{"ops"}}, adminOf(t, c.client(as("ops")))
+	plan, ops := admin.ACLPlan{Operators: []string{"ops"}}, adminOf(t, c.PlainClient(as("ops")))
 	_, err := ops.AlterConfigs(t.Context(), false, all...)
 	require.Error(t, err)
 	for _, a := range all {
 		plan.Resources = append(plan.Resources, a.Resource)
 	}
 	for _, acl := range admin.RequiredACLs(plan) {
-		_, err := kadm.NewClient(c.client(as("admin"))).CreateACLs(t.Context(), acl.Builder())
+		_, err := kadm.NewClient(c.PlainClient(as("admin"))).CreateACLs(t.Context(), acl.Builder())
 		require.NoError(t, err)
 	}
 	_, err = ops.AlterConfigs(t.Context(), false, all...)

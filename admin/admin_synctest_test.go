@@ -20,27 +20,28 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 func TestACallIsTriedAgainForSomeSecondsOrUntilItsContextEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		fail := func(times int) *kfake.FaultHandle {
 			return c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.NotLeaderForPartition, Count: times})
 		}
 		fail(2)
-		_, err := c.admin.Overrides(t.Context())
+		_, err := c.Admin.Overrides(t.Context())
 		require.NoError(t, err)
 
 		fail(-1)
 		start := time.Now()
-		_, err = c.admin.Overrides(t.Context())
+		_, err = c.Admin.Overrides(t.Context())
 		require.ErrorIs(t, err, kerr.NotLeaderForPartition)
 		assert.Less(t, time.Since(start), 10*time.Second)
 
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		_, err = c.admin.Overrides(ctx)
+		_, err = c.Admin.Overrides(ctx)
 		require.ErrorIs(t, err, context.DeadlineExceeded)
 		require.ErrorIs(t, err, kerr.NotLeaderForPartition)
 	})
@@ -60,23 +61,23 @@ func (c counted) Read(b []byte) (int, error) {
 
 func TestOlderIntervalsAreReadOnlyForClientsThatAreMissing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, kfake.SeedTopics(1, reportsTopic)).setup(admin.Setup{Interval: minute})
+		c := testcluster.New(t, kfake.SeedTopics(1, reportsTopic)).Setup(admin.Setup{Interval: minute})
 		const alive = 60
-		for _, dial := range append(slices.Repeat([]kgo.Opt{kgo.Dialer(c.net.DialContext)}, alive), kgo.Dialer(c.dial)) {
-			require.NoError(t, c.client(dial, kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
+		for _, dial := range append(slices.Repeat([]kgo.Opt{kgo.Dialer(c.Net.DialContext)}, alive), kgo.Dialer(c.Dial)) {
+			require.NoError(t, c.PlainClient(dial, kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
 		}
 		var read atomic.Int64
-		c.admin = adminOf(t, c.client(kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-			conn, err := c.net.DialContext(ctx, network, host)
+		c.Admin = adminOf(t, c.PlainClient(kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			conn, err := c.Net.DialContext(ctx, network, host)
 			return counted{conn, &read}, err
 		})))
 		time.Sleep(time.Second)
-		require.Len(t, c.reports("kgo"), alive+1)
+		require.Len(t, c.Reports("kgo"), alive+1)
 		oneInterval := read.Swap(0)
 		time.Sleep(2 * minute)
-		c.unreachable.Store(true)
+		c.Unreachable.Store(true)
 		time.Sleep(150 * time.Second)
-		assert.Len(t, c.reports("kgo"), alive+1, "one is silent")
+		assert.Len(t, c.Reports("kgo"), alive+1, "one is silent")
 		// The topic holds more than four intervals. Jitter puts some clients into the last interval
 		// twice, and one fetch may span 16 replaced reports between two of the silent client's.
 		assert.Less(t, read.Load(), oneInterval*2)

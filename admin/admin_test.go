@@ -13,6 +13,7 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 const (
@@ -30,25 +31,25 @@ func adminOf(t *testing.T, cl *kgo.Client, opts ...admin.Option) *admin.Client {
 func TestAnAdminRefusesBadOptions(t *testing.T) {
 	_, err := admin.New(nil)
 	require.ErrorContains(t, err, "got nil")
-	_, err = admin.New(newCluster(t).client(), admin.Transport(9))
+	_, err = admin.New(testcluster.New(t).PlainClient(), admin.Transport(9))
 	require.ErrorContains(t, err, "Transport(9)")
 }
 
 func TestTheRightsOfAPlanAreEnoughAndNoMore(t *testing.T) {
-	c := newCluster(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "admin", "pw"),
+	c := testcluster.New(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "admin", "pw"),
 		kfake.User("PLAIN", "app", "pw"), kfake.User("PLAIN", "ops", "pw"))
 	as := func(user string) kgo.Opt { return kgo.SASL(plain.Auth{User: user, Pass: "pw"}.AsMechanism()) }
-	_, err := adminOf(t, c.client(as("admin"))).Setup(t.Context(), admin.Setup{
+	_, err := adminOf(t, c.PlainClient(as("admin"))).Setup(t.Context(), admin.Setup{
 		Applications: []string{"app"}, Operators: []string{"User:ops"}, ApplyACLs: true,
 	})
 	require.NoError(t, err)
 
-	app, err := client.New(c.opts(as("app"), kgo.ClientID("orders")))
+	app, err := client.New(c.Opts(as("app"), kgo.ClientID("orders")))
 	require.NoError(t, err)
 	defer app.Close()
 	require.NoError(t, app.Refresh(t.Context()))
 
-	ops := adminOf(t, c.client(as("ops")))
+	ops := adminOf(t, c.PlainClient(as("ops")))
 	reports, err := ops.Reports(t.Context())
 	require.NoError(t, err)
 	require.Len(t, reports.Clients, 1)

@@ -18,23 +18,23 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
-	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 var everyone = dynconfig.User("ANONYMOUS")
 
 func TestOfTwoOperatorsAtOnceOneIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		for range 20 {
-			seen, err := c.admin.Overrides(t.Context())
+			seen, err := c.Admin.Overrides(t.Context())
 			require.NoError(t, err)
 			var wg sync.WaitGroup
 			errs := make([]error, 2)
 			for i, value := range []string{"5", "6"} {
-				a := adminOf(t, c.client())
+				a := adminOf(t, c.PlainClient())
 				wg.Go(func() {
 					_, errs[i] = a.AlterOverrides(t.Context(), admin.Change{Seen: seen.Seen}, set(alice, "fetch.min.bytes", value, "fetch.max.wait.ms", value))
 				})
@@ -46,12 +46,12 @@ func TestOfTwoOperatorsAtOnceOneIsRefused(t *testing.T) {
 			assert.True(t, conflict, "%v", errs)
 			assert.True(t, errs[0] == nil || errs[1] == nil, "%v", errs)
 
-			_, err = c.admin.AlterOverrides(t.Context(), admin.Change{Seen: seen.Seen}, set(orders, "acks", "1"))
+			_, err = c.Admin.AlterOverrides(t.Context(), admin.Change{Seen: seen.Seen}, set(orders, "acks", "1"))
 			require.NoError(t, err, "what others changed is no matter")
-			c.change(set(orders, "session.timeout.ms", "60000"), admin.Alteration{Entity: orders, Delete: []string{"session.timeout.ms"}})
-			_, err = c.admin.AlterOverrides(t.Context(), admin.Change{Seen: seen.Seen}, set(orders, "heartbeat.interval.ms", "20000"))
+			c.Alter(set(orders, "session.timeout.ms", "60000"), admin.Alteration{Entity: orders, Delete: []string{"session.timeout.ms"}})
+			_, err = c.Admin.AlterOverrides(t.Context(), admin.Change{Seen: seen.Seen}, set(orders, "heartbeat.interval.ms", "20000"))
 			require.ErrorContains(t, err, "session.timeout.ms", "the two must fit each other")
-			_, err = c.admin.AlterOverrides(t.Context(), admin.Change{},
+			_, err = c.Admin.AlterOverrides(t.Context(), admin.Change{},
 				admin.Alteration{Entity: alice, Delete: dynconfig.Keys()}, admin.Alteration{Entity: orders, Delete: dynconfig.Keys()})
 			require.NoError(t, err, "without Seen there is no check")
 		}
@@ -60,52 +60,52 @@ func TestOfTwoOperatorsAtOnceOneIsRefused(t *testing.T) {
 
 func TestOverridesAreSetAsAWholeOrNotAtAll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		acks := func(e dynconfig.Entity, value string) dynconfig.Override {
 			return dynconfig.Override{Entity: e, Key: "acks", Setting: dynconfig.Setting{Standing: &value}}
 		}
-		seen, err := c.admin.Overrides(t.Context())
+		seen, err := c.Admin.Overrides(t.Context())
 		require.NoError(t, err)
-		c.change(set(alice, "acks", "1"))
+		c.Alter(set(alice, "acks", "1"))
 		for why, other := range map[string]dynconfig.Override{
 			"outdated": acks(alice, "all"), "twice": acks(everyone, "1"), "invalid": acks(dynconfig.User("bob"), "2"), "no user": acks(dynconfig.Entity{}, "1"),
 		} {
-			_, err = c.admin.SetOverrides(t.Context(), admin.Change{Seen: seen.Seen}, acks(everyone, "-1"), other)
+			_, err = c.Admin.SetOverrides(t.Context(), admin.Change{Seen: seen.Seen}, acks(everyone, "-1"), other)
 			require.Error(t, err, why)
 			assert.Empty(t, now(t, c, everyone), why)
 		}
-		_, err = c.admin.SetOverrides(t.Context(), admin.Change{}, acks(everyone, "-1"), dynconfig.Override{Entity: alice, Key: "acks"})
+		_, err = c.Admin.SetOverrides(t.Context(), admin.Change{}, acks(everyone, "-1"), dynconfig.Override{Entity: alice, Key: "acks"})
 		require.NoError(t, err)
 		assert.Equal(t, "acks=all ", now(t, c, everyone)+now(t, c, alice))
 	})
 }
 
-// abandon writes an override as a tool that dies before it commits.
-func (c *cluster) abandon(o dynconfig.Override) {
-	c.t.Helper()
-	all, err := c.admin.Overrides(c.t.Context())
-	require.NoError(c.t, err)
-	cl, err := kgo.NewClient(c.opts(kgo.Dialer(c.net.DialContext), kgo.TransactionalID(overridesTopic), kgo.TransactionTimeout(15*time.Second))...)
-	require.NoError(c.t, err)
+// abandonTransaction writes an override as a tool that dies before it commits.
+func abandonTransaction(c *testcluster.Cluster, o dynconfig.Override) {
+	c.T.Helper()
+	all, err := c.Admin.Overrides(c.T.Context())
+	require.NoError(c.T, err)
+	cl, err := kgo.NewClient(c.Opts(kgo.Dialer(c.Net.DialContext), kgo.TransactionalID(overridesTopic), kgo.TransactionTimeout(15*time.Second))...)
+	require.NoError(c.T, err)
 	defer cl.Close()
-	require.NoError(c.t, cl.BeginTransaction())
+	require.NoError(c.T, cl.BeginTransaction())
 	key, value := o.Encode(all.Header.Cluster)
-	require.NoError(c.t, cl.ProduceSync(c.t.Context(), &kgo.Record{Topic: overridesTopic, Key: key, Value: value}).FirstErr())
+	require.NoError(c.T, cl.ProduceSync(c.T.Context(), &kgo.Record{Topic: overridesTopic, Key: key, Value: value}).FirstErr())
 }
 
 func TestAnInterruptedChangeIsAppliedByNoClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		c.override("fetch.min.bytes", "5")
-		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
-		go poll(cl.Client)
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		c.Override("fetch.min.bytes", "5")
+		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders")})
+		go testcluster.Poll(cl.Client)
 		inForce := func() string {
 			time.Sleep(2 * minute)
 			o, _ := cl.Status().Override("fetch.min.bytes")
 			return o.InForce
 		}
 		require.Equal(t, "5", inForce())
-		c.abandon(dynconfig.Override{Entity: everyone, Key: "fetch.min.bytes", Setting: dynconfig.Setting{Standing: new("7")}})
+		abandonTransaction(c, dynconfig.Override{Entity: everyone, Key: "fetch.min.bytes", Setting: dynconfig.Setting{Standing: new("7")}})
 		assert.Equal(t, "5", inForce())
 
 		// The tool cannot reach the cluster when it wants to commit.
@@ -115,16 +115,16 @@ func TestAnInterruptedChangeIsAppliedByNoClient(t *testing.T) {
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		_, err := c.admin.AlterOverrides(ctx, admin.Change{}, set(everyone, "fetch.min.bytes", "8"))
+		_, err := c.Admin.AlterOverrides(ctx, admin.Change{}, set(everyone, "fetch.min.bytes", "8"))
 		require.ErrorContains(t, err, "check kcfg history")
 		assert.Equal(t, "5", inForce())
 	})
 }
 
 func TestTheHistoryKeepsTheLastChangeOfEachKeyAfterCompaction(t *testing.T) {
-	c := newCluster(t).setup(admin.Setup{})
+	c := testcluster.New(t).Setup(admin.Setup{})
 	reasons := func() (out []string) {
-		h, err := c.admin.History(t.Context())
+		h, err := c.Admin.History(t.Context())
 		require.NoError(t, err)
 		for _, e := range h {
 			out = append(out, e.Reason)
@@ -139,7 +139,7 @@ func TestTheHistoryKeepsTheLastChangeOfEachKeyAfterCompaction(t *testing.T) {
 		{"two", set(alice, "acks", "all")},
 		{"three", admin.Alteration{Entity: alice, Delete: []string{"acks"}}},
 	} {
-		_, err := c.admin.AlterOverrides(t.Context(), admin.Change{Reason: change.reason}, change.Alteration)
+		_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{Reason: change.reason}, change.Alteration)
 		require.NoError(t, err)
 	}
 	assert.Equal(t, []string{"three", "two", "one", ""}, reasons())
@@ -147,50 +147,41 @@ func TestTheHistoryKeepsTheLastChangeOfEachKeyAfterCompaction(t *testing.T) {
 	assert.Equal(t, []string{"three", "one", ""}, reasons())
 	assert.Equal(t, "fetch.min.bytes=5 ", now(t, c, alice))
 
-	h, err := c.admin.History(t.Context())
+	h, err := c.Admin.History(t.Context())
 	require.NoError(t, err)
-	_, err = c.admin.Undo(t.Context(), admin.Change{}, h[0].ID)
+	_, err = c.Admin.Undo(t.Context(), admin.Change{}, h[0].ID)
 	require.NoError(t, err)
 	assert.Equal(t, "acks=all fetch.min.bytes=5 ", now(t, c, alice), "the record has what was before")
 }
 
 func TestAConfirmedTrialIsForAllClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		trial := set(alice, "acks", "1", "fetch.min.bytes", "5")
 		trial.Percent, trial.Until = 10, time.Now().Add(time.Hour)
-		c.change(set(alice, "acks", "all"), trial)
+		c.Alter(set(alice, "acks", "all"), trial)
 		require.Equal(t, "acks=all trial=1 10% fetch.min.bytes=- trial=5 10% ", now(t, c, alice))
 
-		_, err := c.admin.Confirm(t.Context(), admin.Change{}, alice, "acks", "fetch.max.wait.ms")
+		_, err := c.Admin.Confirm(t.Context(), admin.Change{}, alice, "acks", "fetch.max.wait.ms")
 		require.ErrorContains(t, err, `no trial of fetch.max.wait.ms is running for user "alice"`)
-		out, err := c.admin.Confirm(t.Context(), admin.Change{ValidateOnly: true}, alice)
+		out, err := c.Admin.Confirm(t.Context(), admin.Change{ValidateOnly: true}, alice)
 		require.NoError(t, err)
 		assert.Equal(t, "5", *out[0].Overrides[1].Standing, "it says what would be set")
-		_, err = c.admin.Confirm(t.Context(), admin.Change{}, alice, "acks")
+		_, err = c.Admin.Confirm(t.Context(), admin.Change{}, alice, "acks")
 		require.NoError(t, err)
 		assert.Equal(t, "acks=1 fetch.min.bytes=- trial=5 10% ", now(t, c, alice))
 		time.Sleep(time.Hour)
-		_, err = c.admin.Confirm(t.Context(), admin.Change{}, alice)
+		_, err = c.Admin.Confirm(t.Context(), admin.Change{}, alice)
 		require.ErrorContains(t, err, "no trial is running")
 		assert.Equal(t, "acks=1 ", now(t, c, alice))
 	})
 }
 
-// change makes changes, one after the other.
-func (c *cluster) change(all ...admin.Alteration) {
-	c.t.Helper()
-	for _, a := range all {
-		_, err := c.admin.AlterOverrides(c.t.Context(), admin.Change{}, a)
-		require.NoError(c.t, err)
-	}
-}
-
 func TestATrialKeepsWhatClientsHaveThatRefuseTheStandingValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
-		go poll(cl.Client)
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders")})
+		go testcluster.Poll(cl.Client)
 		trial := set(everyone, "fetch.max.wait.ms", "3000")
 		trial.Until = time.Now().Add(10 * minute)
 		inForce := func() string {
@@ -198,9 +189,9 @@ func TestATrialKeepsWhatClientsHaveThatRefuseTheStandingValue(t *testing.T) {
 			o, _ := cl.Status().Override("fetch.max.wait.ms")
 			return o.InForce
 		}
-		c.change(set(everyone, "fetch.max.wait.ms", "2000"), set(everyone, "fetch.max.wait.ms", "999999"))
+		c.Alter(set(everyone, "fetch.max.wait.ms", "2000"), set(everyone, "fetch.max.wait.ms", "999999"))
 		require.Equal(t, "2000", inForce())
-		c.change(trial)
+		c.Alter(trial)
 		require.Equal(t, "3000", inForce())
 		time.Sleep(10 * minute)
 		assert.Equal(t, "2000", inForce())
@@ -208,14 +199,14 @@ func TestATrialKeepsWhatClientsHaveThatRefuseTheStandingValue(t *testing.T) {
 }
 
 func TestSuspensionIsInTheHistoryAndNeedsATopicThatIsSetUp(t *testing.T) {
-	c := newCluster(t)
+	c := testcluster.New(t)
 	var missing *cfgerrors.NotSetUpError
-	require.ErrorAs(t, adminOf(t, c.client()).Suspend(t.Context(), admin.Change{}, true), &missing)
-	c.setup(admin.Setup{Name: "prod"})
-	require.NoError(t, c.admin.Suspend(t.Context(), admin.Change{ValidateOnly: true}, true))
-	require.NoError(t, c.admin.Suspend(t.Context(), admin.Change{By: "bob", Reason: "incident 7"}, true))
-	require.NoError(t, c.admin.Suspend(t.Context(), admin.Change{By: "carol"}, true))
-	h, err := c.admin.History(t.Context())
+	require.ErrorAs(t, adminOf(t, c.PlainClient()).Suspend(t.Context(), admin.Change{}, true), &missing)
+	c.Setup(admin.Setup{Name: "prod"})
+	require.NoError(t, c.Admin.Suspend(t.Context(), admin.Change{ValidateOnly: true}, true))
+	require.NoError(t, c.Admin.Suspend(t.Context(), admin.Change{By: "bob", Reason: "incident 7"}, true))
+	require.NoError(t, c.Admin.Suspend(t.Context(), admin.Change{By: "carol"}, true))
+	h, err := c.Admin.History(t.Context())
 	require.NoError(t, err)
 	require.Len(t, h, 2, "the second time nothing changes")
 	assert.Equal(t, []string{"bob", "incident 7", "prod"}, []string{h[0].By, h[0].Reason, h[0].Header.Name})
@@ -224,7 +215,7 @@ func TestSuspensionIsInTheHistoryAndNeedsATopicThatIsSetUp(t *testing.T) {
 
 func TestAToolWithAWrongClockSetsNoEndOfATrial(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		var batch []byte // with the time of a broker that is ahead
 		c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
@@ -251,18 +242,9 @@ func TestAToolWithAWrongClockSetsNoEndOfATrial(t *testing.T) {
 		})
 		trial := set(alice, "acks", "1")
 		trial.Until = time.Now().Add(time.Hour)
-		_, err := c.admin.AlterOverrides(t.Context(), admin.Change{}, trial)
+		_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{}, trial)
 		require.ErrorContains(t, err, "the local clock differs by -5m0s")
 		assert.Empty(t, now(t, c, alice))
-		c.change(set(alice, "acks", "1"))
+		c.Alter(set(alice, "acks", "1"))
 	})
-}
-
-// live returns a client that accepts overrides.
-func (c *cluster) live(opts []kgo.Opt, more ...client.Option) *client.Client {
-	c.t.Helper()
-	cl, err := client.New(c.opts(opts...), more...)
-	require.NoError(c.t, err)
-	c.t.Cleanup(cl.Close)
-	return cl
 }

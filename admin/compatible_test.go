@@ -14,18 +14,19 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-func clusterWithout(t *testing.T, key kmsg.Key) *cluster {
+func clusterWithout(t *testing.T, key kmsg.Key) *testcluster.Cluster {
 	t.Helper()
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(key.Int16(), -1)
-	return newCluster(t, kfake.MaxVersions(versions))
+	return testcluster.New(t, kfake.MaxVersions(versions))
 }
 
-func assertOnlyReportsWork(t *testing.T, c *cluster) {
+func assertOnlyReportsWork(t *testing.T, c *testcluster.Cluster) {
 	t.Helper()
-	a := adminOf(t, c.client())
+	a := adminOf(t, c.PlainClient())
 	_, err := a.Setup(t.Context(), admin.Setup{})
 	require.ErrorIs(t, err, admin.ErrNoOverrides)
 	assert.Nil(t, c.TopicInfo(overridesTopic))
@@ -46,7 +47,7 @@ func TestOnlyReportsWorkIfOfferedTransactionsAreRejected(t *testing.T) {
 	for _, code := range []*kerr.Error{kerr.UnsupportedVersion, kerr.UnsupportedForMessageFormat, kerr.InvalidRequest} {
 		for _, key := range []kmsg.Key{kmsg.InitProducerID, kmsg.EndTxn} {
 			t.Run(key.Name()+" "+code.Message, func(t *testing.T) {
-				c := newCluster(t)
+				c := testcluster.New(t)
 				c.ControlKey(key.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 					c.KeepControl()
 					if key == kmsg.EndTxn {
@@ -63,7 +64,7 @@ func TestOnlyReportsWorkIfOfferedTransactionsAreRejected(t *testing.T) {
 func TestSettingsAreLeftOutWithoutIncrementalAlterConfigs(t *testing.T) {
 	c := clusterWithout(t, kmsg.IncrementalAlterConfigs)
 	require.NoError(t, c.CreateTopic(overridesTopic, 1, map[string]string{"cleanup.policy": "compact", "message.timestamp.type": "LogAppendTime"}))
-	a := adminOf(t, c.client())
+	a := adminOf(t, c.PlainClient())
 	_, err := a.Restore(t.Context(), admin.Change{}, admin.Backup{Cluster: "kfake"})
 	require.NoError(t, err)
 	done, err := a.Setup(t.Context(), admin.Setup{})
@@ -74,23 +75,23 @@ func TestSettingsAreLeftOutWithoutIncrementalAlterConfigs(t *testing.T) {
 
 func TestSetupUsesExistingTopicsWithoutCreateTopics(t *testing.T) {
 	c := clusterWithout(t, kmsg.CreateTopics)
-	_, err := adminOf(t, c.client()).Setup(t.Context(), admin.Setup{})
+	_, err := adminOf(t, c.PlainClient()).Setup(t.Context(), admin.Setup{})
 	require.ErrorContains(t, err, "create the topic with the service's own tools")
 	require.NoError(t, c.CreateTopic(reportsTopic, 12, nil))
 	require.NoError(t, c.CreateTopic(overridesTopic, 1, nil))
-	c.setup(admin.Setup{})
+	c.Setup(admin.Setup{})
 }
 
 func TestOverridesSurviveTheFirstTopicIDButNotASecond(t *testing.T) {
-	c := newCluster(t)
-	c.admin = adminOf(t, c.client(kgo.MaxVersions(kversion.V2_7_0())))
-	c.setup(admin.Setup{}).override(dynconfig.Acks, "1")
-	upgraded := adminOf(t, c.client())
+	c := testcluster.New(t)
+	c.Admin = adminOf(t, c.PlainClient(kgo.MaxVersions(kversion.V2_7_0())))
+	c.Setup(admin.Setup{}).Override(dynconfig.Acks, "1")
+	upgraded := adminOf(t, c.PlainClient())
 	stored, err := upgraded.Overrides(t.Context())
 	require.NoError(t, err)
 	require.Empty(t, stored.Header.TopicID)
 	assert.Len(t, stored.All, 1)
-	running, err := client.New(c.opts())
+	running, err := client.New(c.Opts())
 	require.NoError(t, err)
 	defer running.Close()
 	require.NoError(t, running.Refresh(t.Context()))
@@ -98,11 +99,11 @@ func TestOverridesSurviveTheFirstTopicIDButNotASecond(t *testing.T) {
 	require.NoError(t, c.DeleteTopic(overridesTopic))
 	require.NoError(t, c.CreateTopic(overridesTopic, 1, nil))
 	key, value := stored.Header.Encode()
-	require.NoError(t, c.client().ProduceSync(t.Context(), &kgo.Record{Topic: overridesTopic, Key: key, Value: value}).FirstErr())
+	require.NoError(t, c.PlainClient().ProduceSync(t.Context(), &kgo.Record{Topic: overridesTopic, Key: key, Value: value}).FirstErr())
 	_, err = upgraded.Overrides(t.Context())
 	require.ErrorContains(t, err, "recreated")
 
-	c.setup(admin.Setup{Name: "copy"})             // a header without an ID, this time in a transaction
+	c.Setup(admin.Setup{Name: "copy"})             // a header without an ID, this time in a transaction
 	require.Error(t, running.Refresh(t.Context())) // it may still use the old ID
 	require.ErrorContains(t, running.Refresh(t.Context()), "recreated")
 

@@ -17,6 +17,7 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 var (
@@ -50,8 +51,8 @@ func configOf(t *testing.T, a *admin.Client, r admin.Resource, key string) admin
 }
 
 func TestWhatIsAlteredIsDescribedForEveryKindOfResource(t *testing.T) {
-	c := newCluster(t)
-	a := adminOf(t, c.client())
+	c := testcluster.New(t)
+	a := adminOf(t, c.PlainClient())
 	all := []admin.ConfigAlteration{
 		alter(ordersTopic, "segment.ms", "3600000"), alter(group, "consumer.session.timeout.ms", "50000"),
 		alter(broker, "log.retention.ms", "7200000"), alter(clientMetrics, "interval.ms", "60000"),
@@ -68,7 +69,7 @@ func TestWhatIsAlteredIsDescribedForEveryKindOfResource(t *testing.T) {
 }
 
 func TestOneRefusedResourceDoesNotStopTheOthers(t *testing.T) {
-	a := adminOf(t, newCluster(t).client())
+	a := adminOf(t, testcluster.New(t).PlainClient())
 	described, err := a.DescribeConfigs(t.Context(), missingTopic, ordersTopic, broker, group, group)
 	require.ErrorContains(t, err, `kcfg: describe topic "missing": `)
 	for i, want := range []error{kerr.UnknownTopicOrPartition, nil, nil, cfgerrors.ErrDuplicateResource, cfgerrors.ErrDuplicateResource} {
@@ -89,7 +90,7 @@ func TestOneRefusedResourceDoesNotStopTheOthers(t *testing.T) {
 }
 
 func TestSensitiveValuesAreNeverReturnedAndUnknownTypesKeepTheirNumber(t *testing.T) {
-	c := newCluster(t)
+	c := testcluster.New(t)
 	c.ControlKey(kmsg.DescribeConfigs.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		resp := req.ResponseKind().(*kmsg.DescribeConfigsResponse)
@@ -103,7 +104,7 @@ func TestSensitiveValuesAreNeverReturnedAndUnknownTypesKeepTheirNumber(t *testin
 		resp.Resources = append(resp.Resources, r)
 		return resp, nil, true
 	})
-	got, err := adminOf(t, c.client()).DescribeConfigs(t.Context(), ordersTopic)
+	got, err := adminOf(t, c.PlainClient()).DescribeConfigs(t.Context(), ordersTopic)
 	require.NoError(t, err)
 	assert.Equal(t, []admin.Config{
 		{Key: "a", Value: new("x"), Type: 42, Source: 43, ReadOnly: true},
@@ -114,7 +115,7 @@ func TestSensitiveValuesAreNeverReturnedAndUnknownTypesKeepTheirNumber(t *testin
 
 func TestReadOnlyKeysAreNamedAndNoValueIsShown(t *testing.T) {
 	for _, r := range []admin.Resource{broker, wholeCluster} {
-		c := newCluster(t)
+		c := testcluster.New(t)
 		c.ControlKey(kmsg.IncrementalAlterConfigs.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
 			one := kmsg.NewIncrementalAlterConfigsResponseResource()
@@ -123,7 +124,7 @@ func TestReadOnlyKeysAreNamedAndNoValueIsShown(t *testing.T) {
 			resp.Resources = append(resp.Resources, one)
 			return resp, nil, true
 		})
-		_, err := adminOf(t, c.client()).AlterConfigs(t.Context(), false, alter(r, "log.retention.ms", "1", "broker.rack", "hunter2"))
+		_, err := adminOf(t, c.PlainClient()).AlterConfigs(t.Context(), false, alter(r, "log.retention.ms", "1", "broker.rack", "hunter2"))
 		var readOnly *cfgerrors.ReadOnlyConfigError
 		require.ErrorAs(t, err, &readOnly)
 		assert.Equal(t, []string{"broker.rack"}, readOnly.Keys)
@@ -133,9 +134,9 @@ func TestReadOnlyKeysAreNamedAndNoValueIsShown(t *testing.T) {
 }
 
 func TestThePolicyIsAskedAboutResourcesAndShowsNoValue(t *testing.T) {
-	c := newCluster(t)
+	c := testcluster.New(t)
 	p := &policy{key: "segment.ms", value: "7200000"}
-	out, err := adminOf(t, c.client(), admin.CheckAlterations(p)).AlterConfigs(t.Context(), false,
+	out, err := adminOf(t, c.PlainClient(), admin.CheckAlterations(p)).AlterConfigs(t.Context(), false,
 		alter(ordersTopic, p.key, p.value), alter(group, "consumer.session.timeout.ms", "50000"))
 	require.ErrorContains(t, err, "[redacted] is against the rules")
 	require.ErrorIs(t, out[0].Err, kerr.PolicyViolation)
@@ -144,8 +145,8 @@ func TestThePolicyIsAskedAboutResourcesAndShowsNoValue(t *testing.T) {
 }
 
 func TestAMissingRightNamesOperationAndResource(t *testing.T) {
-	c := newCluster(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.User("PLAIN", "ops", "pw"))
-	a := adminOf(t, c.client(kgo.SASL(plain.Auth{User: "ops", Pass: "pw"}.AsMechanism())))
+	c := testcluster.New(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.User("PLAIN", "ops", "pw"))
+	a := adminOf(t, c.PlainClient(kgo.SASL(plain.Auth{User: "ops", Pass: "pw"}.AsMechanism())))
 	for r, on := range map[admin.Resource]string{ordersTopic: `topic "orders"`, broker: "cluster"} {
 		_, err := a.DescribeConfigs(t.Context(), r)
 		denied(t, err, "DescribeConfigs", on)
@@ -155,7 +156,7 @@ func TestAMissingRightNamesOperationAndResource(t *testing.T) {
 }
 
 func TestAClosedClientEndsEveryCall(t *testing.T) {
-	cl := newCluster(t).client()
+	cl := testcluster.New(t).PlainClient()
 	a := adminOf(t, cl)
 	cl.Close()
 	_, err := a.DescribeConfigs(t.Context(), ordersTopic, broker)
@@ -176,9 +177,9 @@ func TestARefusalOfALongNameIsTyped(t *testing.T) {
 
 // Kafka cannot write the length of a longer string.
 func TestANameOfMoreThan32767BytesReachesNoBroker(t *testing.T) {
-	c, long := newCluster(t), strings.Repeat("x", 1<<15)
-	_, err := client.New(c.opts(kgo.ConsumerGroup(long)))
+	c, long := testcluster.New(t), strings.Repeat("x", 1<<15)
+	_, err := client.New(c.Opts(kgo.ConsumerGroup(long)))
 	require.Error(t, err)
-	_, err = adminOf(t, c.client()).DescribeConfigs(t.Context(), admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: long})
+	_, err = adminOf(t, c.PlainClient()).DescribeConfigs(t.Context(), admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: long})
 	require.ErrorContains(t, err, "too long to encode")
 }

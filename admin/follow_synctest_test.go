@@ -13,12 +13,13 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 func TestAFollowerSeesWhatChangesAndAsksOnlyForThat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		f := c.admin.Follow()
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		f := c.Admin.Follow()
 		defer f.Close()
 		read := func(clients, overrides int) admin.Reports {
 			t.Helper()
@@ -29,18 +30,18 @@ func TestAFollowerSeesWhatChangesAndAsksOnlyForThat(t *testing.T) {
 			return r
 		}
 		read(0, 0)
-		one, two := c.client(kgo.ClientID("one"), kgo.WithHooks(client.NewReporter())), c.client(kgo.WithHooks(client.NewReporter()))
+		one, two := c.PlainClient(kgo.ClientID("one"), kgo.WithHooks(client.NewReporter())), c.PlainClient(kgo.WithHooks(client.NewReporter()))
 		require.NoError(t, one.Ping(t.Context()))
 		require.NoError(t, two.Ping(t.Context()))
-		c.override("acks", "1")
+		c.Override("acks", "1")
 		time.Sleep(time.Second)
 		first := read(2, 1).Clients[0].At
 		time.Sleep(2 * minute)
 		assert.True(t, read(2, 1).Clients[0].At.After(first))
 		one.Close()
-		c.override("acks", "")
+		c.Override("acks", "")
 		read(1, 0)
-		c.unreachable.Store(true) // the other one cannot say goodbye
+		c.Unreachable.Store(true) // the other one cannot say goodbye
 		two.Close()
 		time.Sleep(3 * minute)
 		assert.True(t, read(1, 0).Clients[0].Silent)
@@ -51,10 +52,10 @@ func TestAFollowerSeesWhatChangesAndAsksOnlyForThat(t *testing.T) {
 
 func TestAFollowerNeedsNoTopicOfOverrides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{ReportsOnly: true})
-		f := c.admin.Follow()
+		c := testcluster.New(t).Setup(admin.Setup{ReportsOnly: true})
+		f := c.Admin.Follow()
 		defer f.Close()
-		require.NoError(t, c.client(kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
+		require.NoError(t, c.PlainClient(kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
 		time.Sleep(time.Second)
 		r, _, err := f.Read(t.Context())
 		require.NoError(t, err)

@@ -16,6 +16,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 func text(v *string) string {
@@ -26,9 +27,9 @@ func text(v *string) string {
 }
 
 // now returns what is set for a user as in: acks=1 trial=all 10%.
-func now(t *testing.T, c *cluster, user dynconfig.Entity) (out string) {
+func now(t *testing.T, c *testcluster.Cluster, user dynconfig.Entity) (out string) {
 	t.Helper()
-	all, err := c.admin.Overrides(t.Context())
+	all, err := c.Admin.Overrides(t.Context())
 	require.NoError(t, err)
 	for _, o := range all.All {
 		if o.Entity != user {
@@ -44,28 +45,28 @@ func now(t *testing.T, c *cluster, user dynconfig.Entity) (out string) {
 
 func TestEveryChangeCanBeUndoneAsLongAsNoNewerOneStands(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		var ids []int64 // of the changes, in their order
 		noted := func(_ []admin.Altered, err error) {
 			t.Helper()
 			require.NoError(t, err)
-			h, err := c.admin.History(t.Context())
+			h, err := c.Admin.History(t.Context())
 			require.NoError(t, err)
 			ids = append(ids, h[0].ID)
 		}
 		alter := func(a admin.Alteration) {
 			t.Helper()
 			a.Entity = alice
-			noted(c.admin.AlterOverrides(t.Context(), admin.Change{By: "bob"}, a))
+			noted(c.Admin.AlterOverrides(t.Context(), admin.Change{By: "bob"}, a))
 		}
 		undo := func(change int, want string) {
 			t.Helper()
-			noted(c.admin.Undo(t.Context(), admin.Change{By: "carol"}, ids[change]))
+			noted(c.Admin.Undo(t.Context(), admin.Change{By: "carol"}, ids[change]))
 			assert.Equal(t, want, now(t, c, alice))
 		}
 		refused := func(change, newer int) {
 			t.Helper()
-			_, err := c.admin.Undo(t.Context(), admin.Change{}, ids[change])
+			_, err := c.Admin.Undo(t.Context(), admin.Change{}, ids[change])
 			conflict, ok := errors.AsType[*cfgerrors.ConflictError](err)
 			require.True(t, ok, "%v", err)
 			assert.Equal(t, ids[newer], conflict.Change)
@@ -86,7 +87,7 @@ func TestEveryChangeCanBeUndoneAsLongAsNoNewerOneStands(t *testing.T) {
 		time.Sleep(2 * minute)
 		assert.Equal(t, "acks=1 fetch.min.bytes=5 ", now(t, c, alice), "a trial that ended is not listed")
 
-		h, err := c.admin.History(t.Context())
+		h, err := c.Admin.History(t.Context())
 		require.NoError(t, err)
 		require.Len(t, h, len(ids)+1)
 		undone := ""
@@ -100,9 +101,9 @@ func TestEveryChangeCanBeUndoneAsLongAsNoNewerOneStands(t *testing.T) {
 		assert.Equal(t, "9 5 4 3 2 1 0 ", undone, "9 has ended, and 7 is no undo")
 		assert.NotNil(t, h[len(ids)].Header, "the setup")
 
-		_, err = c.admin.Undo(t.Context(), admin.Change{}, h[len(ids)].ID)
+		_, err = c.Admin.Undo(t.Context(), admin.Change{}, h[len(ids)].ID)
 		require.ErrorContains(t, err, "cannot be undone")
-		_, err = c.admin.Undo(t.Context(), admin.Change{}, 4711)
+		_, err = c.Admin.Undo(t.Context(), admin.Change{}, 4711)
 		require.ErrorContains(t, err, "change 4711 not found")
 
 		undo(9, "acks=1 fetch.min.bytes=5 ")                                                                   // 10: nothing, since it has ended

@@ -17,6 +17,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 var (
@@ -44,10 +45,10 @@ func standing(t *testing.T, a *admin.Client) (out []string) {
 }
 
 func TestACallIsOneChangeThatKeepsWhatWasBefore(t *testing.T) {
-	c := newCluster(t).setup(admin.Setup{})
+	c := testcluster.New(t).Setup(admin.Setup{})
 	writes := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Observe: true, Count: -1})
 	by := admin.Change{By: "bob", Reason: "incident 7"}
-	out, err := c.admin.AlterOverrides(t.Context(), by,
+	out, err := c.Admin.AlterOverrides(t.Context(), by,
 		set(orders, dynconfig.Acks, "-1", dynconfig.SessionTimeout, "30000", dynconfig.HeartbeatInterval, "3000"), set(alice, dynconfig.Acks, "1"))
 	require.NoError(t, err)
 	assert.Equal(t, []dynconfig.Entity{orders, alice}, []dynconfig.Entity{out[0].Entity, out[1].Entity})
@@ -55,17 +56,17 @@ func TestACallIsOneChangeThatKeepsWhatWasBefore(t *testing.T) {
 	assert.Equal(t, []string{
 		`user "alice" acks=1`, `user "alice", client id "orders" acks=all`,
 		`user "alice", client id "orders" heartbeat.interval.ms=3000`, `user "alice", client id "orders" session.timeout.ms=30000`,
-	}, standing(t, c.admin))
+	}, standing(t, c.Admin))
 
-	_, err = c.admin.AlterOverrides(t.Context(), by, set(alice, dynconfig.Acks, "1"), admin.Alteration{Entity: orders, Delete: []string{dynconfig.FetchMinBytes}})
+	_, err = c.Admin.AlterOverrides(t.Context(), by, set(alice, dynconfig.Acks, "1"), admin.Alteration{Entity: orders, Delete: []string{dynconfig.FetchMinBytes}})
 	require.NoError(t, err)
 	assert.Equal(t, 1, writes.Hits(), "nothing changes")
 
 	change := set(orders, dynconfig.Acks, "1")
 	change.Delete = []string{dynconfig.SessionTimeout, dynconfig.HeartbeatInterval}
-	_, err = c.admin.AlterOverrides(t.Context(), by, change)
+	_, err = c.Admin.AlterOverrides(t.Context(), by, change)
 	require.NoError(t, err)
-	got, err := c.admin.Overrides(t.Context())
+	got, err := c.Admin.Overrides(t.Context())
 	require.NoError(t, err)
 	require.Len(t, got.All, 2)
 	o := got.All[1]
@@ -92,8 +93,8 @@ func TestARefusedAlterationDoesNotStopTheRest(t *testing.T) {
 		"a large record":     {[]admin.Alteration{set(alice.Client(strings.Repeat("x", 249)), dynconfig.Acks, "1")}, "larger than", kerr.InvalidConfig},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newCluster(t).setup(admin.Setup{})
-			a := adminOf(t, c.client(), admin.EnforceIdentifierLimits())
+			c := testcluster.New(t).Setup(admin.Setup{})
+			a := adminOf(t, c.PlainClient(), admin.EnforceIdentifierLimits())
 			change := admin.Change{}
 			if name == "a large record" {
 				change.Reason = strings.Repeat("x", dynconfig.MaxRecord-300)
@@ -113,19 +114,19 @@ func TestARefusedAlterationDoesNotStopTheRest(t *testing.T) {
 }
 
 func TestValidationMakesEveryCheckAndNoChange(t *testing.T) {
-	c := newCluster(t).setup(admin.Setup{})
-	out, err := c.admin.AlterOverrides(t.Context(), admin.Change{ValidateOnly: true},
+	c := testcluster.New(t).Setup(admin.Setup{})
+	out, err := c.Admin.AlterOverrides(t.Context(), admin.Change{ValidateOnly: true},
 		set(orders, dynconfig.Acks, "1"), admin.Alteration{Entity: alice, Delete: []string{"linger.ms"}})
 	require.ErrorIs(t, err, kerr.InvalidConfig)
 	require.NoError(t, out[0].Err)
-	assert.Empty(t, standing(t, c.admin))
+	assert.Empty(t, standing(t, c.Admin))
 }
 
 func TestWhatCouldNotBeSentIsTheOutcomeOfAllThatFollow(t *testing.T) {
-	c := newCluster(t).setup(admin.Setup{})
+	c := testcluster.New(t).Setup(admin.Setup{})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	out, err := c.admin.AlterOverrides(ctx, admin.Change{}, set(orders, dynconfig.Acks, "1"), set(alice, dynconfig.Acks, "1"))
+	out, err := c.Admin.AlterOverrides(ctx, admin.Change{}, set(orders, dynconfig.Acks, "1"), set(alice, dynconfig.Acks, "1"))
 	require.ErrorIs(t, err, context.Canceled)
 	require.ErrorIs(t, out[0].Err, context.Canceled)
 	require.ErrorIs(t, out[1].Err, context.Canceled)
@@ -148,12 +149,12 @@ func (p *policy) Validate(_ context.Context, r admin.PolicyRequest) error {
 }
 
 func TestThePolicyIsAskedAboutOverridesAndShowsTheirValues(t *testing.T) {
-	c := newCluster(t).setup(admin.Setup{})
+	c := testcluster.New(t).Setup(admin.Setup{})
 	p := &policy{key: dynconfig.FetchMinBytes, value: "12345"}
-	a := adminOf(t, c.client(), admin.CheckAlterations(p))
+	a := adminOf(t, c.PlainClient(), admin.CheckAlterations(p))
 	change := set(orders, dynconfig.Acks, "1")
 	change.Delete = []string{dynconfig.FetchMaxWait}
-	_, err := c.admin.AlterOverrides(t.Context(), admin.Change{}, set(orders, dynconfig.FetchMaxWait, "7"))
+	_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{}, set(orders, dynconfig.FetchMaxWait, "7"))
 	require.NoError(t, err)
 	out, err := a.AlterOverrides(t.Context(), admin.Change{}, set(alice, p.key, p.value), change)
 	require.ErrorContains(t, err, "12345 is against the rules")

@@ -23,6 +23,7 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 var historySeeds = flag.Uint64("history.seeds", 1, "run this `number` of random histories")
@@ -48,7 +49,7 @@ func (w wanted) running() bool {
 
 // model is a random history, and what clients have to do about it.
 type model struct {
-	*cluster
+	*testcluster.Cluster
 	r         *rand.Rand
 	clients   []*client.Client
 	set       map[place]wanted
@@ -61,8 +62,8 @@ type model struct {
 var own = map[string]string{dynconfig.FetchMinBytes: "1", dynconfig.FetchMaxWait: "5000"}
 
 func (m *model) start() *client.Client {
-	cl := m.live([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")})
-	go poll(cl.Client)
+	cl := m.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")})
+	go testcluster.Poll(cl.Client)
 	return cl
 }
 
@@ -81,7 +82,7 @@ func (m *model) want(cl *client.Client, key string) string {
 }
 
 func (m *model) check() {
-	m.t.Helper()
+	m.T.Helper()
 	for i, cl := range m.clients {
 		for key, value := range own {
 			want := value
@@ -92,7 +93,7 @@ func (m *model) check() {
 			if o, ok := cl.Status().Override(key); ok {
 				got = o.InForce
 			}
-			require.Equal(m.t, want, got, "%s of client %d at %s after%s\n%+v", key, i, time.Now().Format(time.TimeOnly), m.log, cl.Status())
+			require.Equal(m.T, want, got, "%s of client %d at %s after%s\n%+v", key, i, time.Now().Format(time.TimeOnly), m.log, cl.Status())
 		}
 	}
 }
@@ -129,12 +130,12 @@ func (m *model) alter() {
 		}
 		next[p] = w
 	}
-	_, err := m.admin.AlterOverrides(m.t.Context(), m.note("alter %v", a), a)
+	_, err := m.Admin.AlterOverrides(m.T.Context(), m.note("alter %v", a), a)
 	if refused {
-		require.ErrorContains(m.t, err, "would be lost")
+		require.ErrorContains(m.T, err, "would be lost")
 		return
 	}
-	require.NoError(m.t, err)
+	require.NoError(m.T, err)
 	m.set = next
 }
 
@@ -146,22 +147,22 @@ func (m *model) note(format string, args ...any) admin.Change {
 }
 
 func (m *model) undo() {
-	h, err := m.admin.History(m.t.Context())
-	require.NoError(m.t, err)
+	h, err := m.Admin.History(m.T.Context())
+	require.NoError(m.T, err)
 	h = slices.DeleteFunc(h, func(e dynconfig.Event) bool { return e.Header != nil })
 	if len(h) == 0 {
 		return
 	}
 	e := h[m.r.IntN(min(len(h), 3))]
 	change, err := strconv.Atoi(e.Reason)
-	require.NoError(m.t, err)
+	require.NoError(m.T, err)
 	c := m.note("undo %d", change)
-	undone, err := m.admin.Undo(m.t.Context(), c, e.ID)
+	undone, err := m.Admin.Undo(m.T.Context(), c, e.ID)
 	if _, ok := errors.AsType[*cfgerrors.ConflictError](err); ok && e.ID != h[0].ID {
 		m.log += ": refused"
 		return
 	}
-	require.NoError(m.t, err, m.log)
+	require.NoError(m.T, err, m.log)
 	for _, one := range undone {
 		for _, o := range one.Overrides {
 			p := place{o.Entity, o.Key}
@@ -173,8 +174,8 @@ func (m *model) undo() {
 func (m *model) confirm() {
 	for p, w := range m.set {
 		if w.running() {
-			_, err := m.admin.Confirm(m.t.Context(), m.note("confirm %v", p), p.entity, p.key)
-			require.NoError(m.t, err)
+			_, err := m.Admin.Confirm(m.T.Context(), m.note("confirm %v", p), p.entity, p.key)
+			require.NoError(m.T, err)
 			m.set[p] = wanted{standing: w.trial}
 			return
 		}
@@ -185,7 +186,7 @@ func (m *model) step() {
 	switch m.r.IntN(12) {
 	case 0:
 		m.suspended = !m.suspended
-		require.NoError(m.t, m.admin.Suspend(m.t.Context(), admin.Change{}, m.suspended))
+		require.NoError(m.T, m.Admin.Suspend(m.T.Context(), admin.Change{}, m.suspended))
 		m.log += fmt.Sprint("\nsuspended ", m.suspended)
 	case 1:
 		m.log += "\ncompact"
@@ -197,13 +198,13 @@ func (m *model) step() {
 		m.clients[i] = m.start()
 	case 3:
 		m.log += "\nlost connections"
-		m.unreachable.Store(true)
+		m.Unreachable.Store(true)
 		m.alter()
 		time.Sleep(time.Duration(m.r.IntN(5)) * minute)
-		m.unreachable.Store(false)
+		m.Unreachable.Store(false)
 	case 4:
 		m.log += "\nabandoned change"
-		m.abandon(dynconfig.Override{Entity: everyone, Key: dynconfig.FetchMinBytes, Setting: dynconfig.Setting{Standing: new("77")}})
+		abandonTransaction(m.Cluster, dynconfig.Override{Entity: everyone, Key: dynconfig.FetchMinBytes, Setting: dynconfig.Setting{Standing: new("77")}})
 	case 5, 6, 7:
 		m.undo()
 	case 8:
@@ -219,7 +220,7 @@ func TestClientsFollowEveryHistory(t *testing.T) {
 	for seed := range *historySeeds {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				m := &model{cluster: newCluster(t, kfake.NumBrokers(1)).setup(admin.Setup{Interval: minute}), r: rand.New(rand.NewPCG(seed, 0)), set: make(map[place]wanted)}
+				m := &model{Cluster: testcluster.New(t, kfake.NumBrokers(1)).Setup(admin.Setup{Interval: minute}), r: rand.New(rand.NewPCG(seed, 0)), set: make(map[place]wanted)}
 				for range 2 {
 					m.clients = append(m.clients, m.start())
 				}

@@ -18,20 +18,21 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // reporting writes records to the topic of the reports. kfake keeps their timestamps.
 type reporting struct {
-	*cluster
+	*testcluster.Cluster
 	t  *testing.T
 	cl *kgo.Client
 }
 
 func newReporting(t *testing.T) reporting {
 	t.Helper()
-	c := newCluster(t).setup(admin.Setup{})
-	return reporting{c, t, c.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))}
+	c := testcluster.New(t).Setup(admin.Setup{})
+	return reporting{c, t, c.PlainClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))}
 }
 
 func (r reporting) write(partition int32, key string, value []byte, ago time.Duration) {
@@ -53,7 +54,7 @@ func report(instance string, change func(*pushconfig.Report)) []byte {
 // listed returns the client ids, those of silent ones in brackets.
 func (r reporting) listed() (out []string, skipped int) {
 	r.t.Helper()
-	got, err := r.admin.Reports(r.t.Context())
+	got, err := r.Admin.Reports(r.t.Context())
 	require.NoError(r.t, err)
 	for _, c := range got.Clients {
 		if c.Silent {
@@ -101,7 +102,7 @@ func TestAPartitionThatCannotBeReadHidesNoOther(t *testing.T) {
 	r.write(1, "a", report("a", nil), 0)
 	r.write(2, "b", report("b", nil), 0)
 	r.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: reportsTopic, Partitions: []int32{2}, Err: kerr.KafkaStorageError, Count: -1})
-	got, err := r.admin.Reports(t.Context())
+	got, err := r.Admin.Reports(t.Context())
 	require.ErrorIs(t, err, kerr.KafkaStorageError)
 	require.Len(t, got.Clients, 1)
 	assert.Equal(t, "a", got.Clients[0].ClientID)
@@ -124,7 +125,7 @@ func TestGarbageHidesNoClient(t *testing.T) {
 	for key, value := range garbage {
 		r.write(0, key, value, 0)
 	}
-	zipped := r.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.GzipCompression()))
+	zipped := r.PlainClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.GzipCompression()))
 	require.NoError(t, zipped.ProduceSync(t.Context(), &kgo.Record{Topic: reportsTopic, Value: make([]byte, 1<<16)}).FirstErr())
 	const flood = 150 // more than is kept before it is decoded
 	for i := range flood {
@@ -150,7 +151,7 @@ func TestWhatClientsAcceptIsToldBySoftware(t *testing.T) {
 			r.ClientID, r.User, r.Software, r.Accepts = "orders", of.User, of.Software, of.Accepts
 		}), 0)
 	}
-	got, err := r.admin.Supported(t.Context())
+	got, err := r.Admin.Supported(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, map[dynconfig.Entity]map[string][]string{
 		dynconfig.User("alice").Client("orders"): {"kgo/1": {dynconfig.Acks, dynconfig.FetchMinBytes}, "kgo/2": {dynconfig.Acks}},
@@ -158,14 +159,14 @@ func TestWhatClientsAcceptIsToldBySoftware(t *testing.T) {
 }
 
 func TestAClusterWithoutTheTopicsSaysWhatToDo(t *testing.T) {
-	c := newCluster(t)
-	a := adminOf(t, c.client())
+	c := testcluster.New(t)
+	a := adminOf(t, c.PlainClient())
 	_, err := a.Reports(t.Context())
 	var missing *cfgerrors.NotSetUpError
 	require.ErrorAs(t, err, &missing)
 	assert.True(t, missing.Missing)
 
-	c.setup(admin.Setup{ReportsOnly: true})
+	c.Setup(admin.Setup{ReportsOnly: true})
 	_, err = a.Reports(t.Context())
 	require.NoError(t, err)
 	_, err = a.AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{Entity: dynconfig.User("a"), Delete: []string{dynconfig.Acks}})
@@ -176,7 +177,7 @@ func TestAClusterWithoutTheTopicsSaysWhatToDo(t *testing.T) {
 
 func TestReportsThatBrokersCompressAreRead(t *testing.T) {
 	r := newReporting(t)
-	r.cl = r.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
+	r.cl = r.PlainClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
 	const n = 100 // more than one Fetch unpacks
 	for i := range n {
 		r.write(0, strconv.Itoa(i), report(strconv.Itoa(i), func(r *pushconfig.Report) { r.Host = strings.Repeat("x", 60_000) }), 0)

@@ -12,9 +12,10 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-func setting(c *cluster, topic, key string) string {
+func setting(c *testcluster.Cluster, topic, key string) string {
 	if v := c.TopicInfo(topic).Configs[key]; v != nil {
 		return *v
 	}
@@ -22,8 +23,8 @@ func setting(c *cluster, topic, key string) string {
 }
 
 func TestSetupRunAgainChangesWhatDiffersAndKeepsTheRest(t *testing.T) {
-	c := newCluster(t)
-	a := adminOf(t, c.client())
+	c := testcluster.New(t)
+	a := adminOf(t, c.PlainClient())
 	made, err := a.Setup(t.Context(), admin.Setup{Name: "prod", Applications: []string{"alice"}})
 	require.NoError(t, err)
 	require.Len(t, made.Topics, 2)
@@ -75,9 +76,9 @@ func TestATopicThatIsNotOursIsLeftAlone(t *testing.T) {
 		"more partitions":       {12, "", "", "12 partitions"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newCluster(t)
+			c := testcluster.New(t)
 			require.NoError(t, c.CreateTopic(overridesTopic, tt.partitions, nil))
-			cl := c.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
+			cl := c.PlainClient(kgo.ProducerBatchCompression(kgo.NoCompression()))
 			if tt.key != "" {
 				require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: overridesTopic, Key: []byte(tt.key), Value: []byte(tt.value)}).FirstErr())
 			}
@@ -93,19 +94,19 @@ func TestATopicThatIsNotOursIsLeftAlone(t *testing.T) {
 }
 
 func TestATopicThatWasMadeAgainCountsOnceItIsSetUp(t *testing.T) {
-	c := newCluster(t).setup(admin.Setup{Name: "prod"})
+	c := testcluster.New(t).Setup(admin.Setup{Name: "prod"})
 	require.NoError(t, c.DeleteTopic(overridesTopic))
 	require.NoError(t, c.CreateTopic(overridesTopic, 1, nil))
-	_, err := c.admin.Overrides(t.Context())
+	_, err := c.Admin.Overrides(t.Context())
 	require.ErrorContains(t, err, "run kcfg setup")
-	c.setup(admin.Setup{})
-	_, err = c.admin.Overrides(t.Context())
+	c.Setup(admin.Setup{})
+	_, err = c.Admin.Overrides(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, "compact", setting(c, overridesTopic, "cleanup.policy"))
 }
 
 func TestSetupRefusesWhatMakesNoSense(t *testing.T) {
-	a := adminOf(t, newCluster(t).client())
+	a := adminOf(t, testcluster.New(t).PlainClient())
 	for want, s := range map[string]admin.Setup{
 		"from 1s to 24h": {Interval: time.Millisecond},
 		"omit both":      {Interval: time.Minute, ReportsOnly: true},
@@ -119,14 +120,14 @@ func TestSetupRefusesWhatMakesNoSense(t *testing.T) {
 }
 
 func TestAPrefixMakesTopicsOfItsOwn(t *testing.T) {
-	c := newCluster(t).setup(admin.Setup{})
-	a := adminOf(t, c.client(), admin.TopicsPrefix("team-a."))
+	c := testcluster.New(t).Setup(admin.Setup{})
+	a := adminOf(t, c.PlainClient(), admin.TopicsPrefix("team-a."))
 	_, err := a.Setup(t.Context(), admin.Setup{})
 	require.NoError(t, err)
 	_, err = a.AlterOverrides(t.Context(), admin.Change{}, set(alice, dynconfig.Acks, "1"))
 	require.NoError(t, err)
-	assert.Empty(t, standing(t, c.admin))
+	assert.Empty(t, standing(t, c.Admin))
 	assert.Len(t, standing(t, a), 1)
 	t.Setenv("KCFG_TOPICS_PREFIX", "team-a.")
-	assert.Len(t, standing(t, adminOf(t, c.client())), 1)
+	assert.Len(t, standing(t, adminOf(t, c.PlainClient())), 1)
 }

@@ -19,20 +19,21 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // syncOnce runs a client for one sync and returns its stored report and its status.
-func (c *cluster) syncOnce(kopts []kgo.Opt, opts ...client.Option) (*pushconfig.Report, client.Status) {
-	c.t.Helper()
-	cl, err := client.New(c.opts(kopts...), opts...)
-	require.NoError(c.t, err)
+func syncOnce(c *testcluster.Cluster, kopts []kgo.Opt, opts ...client.Option) (*pushconfig.Report, client.Status) {
+	c.T.Helper()
+	cl, err := client.New(c.Opts(kopts...), opts...)
+	require.NoError(c.T, err)
 	defer cl.Close()
-	require.NoError(c.t, cl.Refresh(c.t.Context()))
-	all, err := c.admin.Reports(c.t.Context())
-	require.NoError(c.t, err)
-	require.Len(c.t, all.Clients, 1)
+	require.NoError(c.T, cl.Refresh(c.T.Context()))
+	all, err := c.Admin.Reports(c.T.Context())
+	require.NoError(c.T, err)
+	require.Len(c.T, all.Clients, 1)
 	return &all.Clients[0].Report, cl.Status()
 }
 
@@ -53,7 +54,7 @@ func TestAnAllowListLimitsBothTransports(t *testing.T) {
 					client.ExtraConfig("app.release", "1.4", sensitive.String),
 					client.ExtraConfig("app.password", "secret", sensitive.String),
 				}
-				report, _ := newCluster(t).setup(admin.Setup{}).syncOnce(nil, opts...)
+				report, _ := syncOnce(testcluster.New(t).Setup(admin.Setup{}), nil, opts...)
 				var keys []string
 				for _, config := range report.Configs {
 					keys = append(keys, config.Entry().Key)
@@ -96,13 +97,13 @@ func TestAnAllowListRejectsAMisspelledKey(t *testing.T) {
 
 func TestAnAllowListChangesNoDecisionAndLeaksNoValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		var overrides []dynconfig.Override
 		for key, value := range map[string]string{
 			"acks": "1", "session.timeout.ms": "20000", "heartbeat.interval.ms": "1000",
 			"fetch.min.bytes": "5", "fetch.max.wait.ms": "90000",
 		} {
-			c.override(key, value)
+			c.Override(key, value)
 			override := dynconfig.Override{Entity: dynconfig.User("ANONYMOUS"), Key: key}
 			override.Standing = &value
 			overrides = append(overrides, override)
@@ -110,8 +111,8 @@ func TestAnAllowListChangesNoDecisionAndLeaksNoValue(t *testing.T) {
 		kopts := []kgo.Opt{kgo.ConsumerGroup("billing")}
 		producer := client.WithKind(pushconfig.Producer)
 		for _, key := range dynconfig.AllKeys() {
-			full, fullStatus := c.syncOnce(kopts, producer, client.AcceptOverrides(key))
-			partial, status := c.syncOnce(kopts, producer, client.AcceptOverrides(key), client.PushOnlyKeys())
+			full, fullStatus := syncOnce(c, kopts, producer, client.AcceptOverrides(key))
+			partial, status := syncOnce(c, kopts, producer, client.AcceptOverrides(key), client.PushOnlyKeys())
 			assert.Equal(t, fullStatus.Overrides, status.Overrides, key)
 
 			required := dynconfig.RequiredKeys(key)
@@ -134,8 +135,8 @@ func TestAnAllowListChangesNoDecisionAndLeaksNoValue(t *testing.T) {
 func TestAReportGivesTheReasonForEachWithheldName(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const name = "postgres://app:hunter2@db/orders"
-		c := newCluster(t).setup(admin.Setup{})
-		report, _ := c.syncOnce([]kgo.Opt{kgo.ClientID(name), kgo.ConsumerGroup(name)}, client.Principal(name))
+		c := testcluster.New(t).Setup(admin.Setup{})
+		report, _ := syncOnce(c, []kgo.Opt{kgo.ClientID(name), kgo.ConsumerGroup(name)}, client.Principal(name))
 		reason := sensitive.CheckValue(name).String()
 		assert.Equal(t, pushconfig.Withheld{ClientID: reason, Group: reason, User: reason}, report.Withheld)
 		encoded, err := json.Marshal(report)
@@ -165,7 +166,7 @@ func TestAllowListIsInheritedFromAnotherHook(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				report, _ := newCluster(t).setup(admin.Setup{}).syncOnce(test.kopts, test.opts...)
+				report, _ := syncOnce(testcluster.New(t).Setup(admin.Setup{}), test.kopts, test.opts...)
 				var keys []string
 				for _, config := range report.Configs {
 					keys = append(keys, config.Entry().Key)

@@ -16,14 +16,15 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 func TestAClientWithBorrowedHooksAndDialerIsIndependent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		c.overrideFor("lender", "acks", "1")
-		lender := c.live([]kgo.Opt{kgo.ClientID("lender"), kgo.DisableIdempotentWrite()})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		c.OverrideFor("lender", "acks", "1")
+		lender := c.Client([]kgo.Opt{kgo.ClientID("lender"), kgo.DisableIdempotentWrite()})
 		require.NoError(t, lender.Refresh(t.Context()))
 		borrowed := []kgo.Opt{
 			kgo.ClientID("borrower"), kgo.DisableIdempotentWrite(),
@@ -34,10 +35,10 @@ func TestAClientWithBorrowedHooksAndDialerIsIndependent(t *testing.T) {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 			return acks.Load()
 		}
-		managed := c.live(borrowed)
+		managed := c.Client(borrowed)
 		require.NoError(t, managed.Refresh(t.Context()))
-		assert.Len(t, c.reports("borrower"), 1)
-		for _, borrower := range []*kgo.Client{managed.Client, c.client(borrowed...)} {
+		assert.Len(t, c.Reports("borrower"), 1)
+		for _, borrower := range []*kgo.Client{managed.Client, c.PlainClient(borrowed...)} {
 			assert.EqualValues(t, -1, produce(borrower))
 			borrower.Close()
 		}
@@ -73,12 +74,12 @@ func TestABorrowedDialerKeepsTLS(t *testing.T) {
 
 func TestBorrowedCompressorAndRetryTimeoutFollowTheLender(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, kfake.SeedTopics(1, "idle")).setup(admin.Setup{})
+		c := testcluster.New(t, kfake.SeedTopics(1, "idle")).Setup(admin.Setup{})
 		produce := batchProbe(c)
-		c.overrideFor("lender", codecKey, "zstd")
-		c.overrideFor("lender", sessionKey, "10000")
-		lender := c.live([]kgo.Opt{kgo.ClientID("lender"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("idle")}, acceptAll(), client.WithKind(pushconfig.Producer))
-		borrower := c.live([]kgo.Opt{
+		c.OverrideFor("lender", codecKey, "zstd")
+		c.OverrideFor("lender", sessionKey, "10000")
+		lender := c.Client([]kgo.Opt{kgo.ClientID("lender"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("idle")}, acceptAll(), client.WithKind(pushconfig.Producer))
+		borrower := c.Client([]kgo.Opt{
 			kgo.ConsumerGroup("other"),
 			kgo.WithCompressor(lender.OptValue(kgo.WithCompressor).(kgo.Compressor)),
 			kgo.RetryTimeoutFn(lender.OptValue(kgo.RetryTimeoutFn).(kgox.RetryTimeoutFunc)),

@@ -17,30 +17,18 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
-	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
-
-// overrideFor is override for one client id.
-func (c *cluster) overrideFor(clientID, key, value string) {
-	c.t.Helper()
-	a := admin.Alteration{Entity: dynconfig.User("ANONYMOUS").Client(clientID), Set: map[string]string{key: value}}
-	if value == "" {
-		a.Set, a.Delete = nil, []string{key}
-	}
-	out, err := c.admin.AlterOverrides(c.t.Context(), admin.Change{}, a)
-	require.NoError(c.t, err)
-	require.NoError(c.t, out[0].Err)
-}
 
 // kgo documents Opts as the base for another client, and frameworks make several clients of
 // one list of options.
 func TestClientsOfOneListOfOptionsHaveOverridesOfTheirOwn(t *testing.T) {
 	for _, closedFirst := range []int{0, 1} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(admin.Setup{Interval: minute})
+			c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 			acks := last(c, kmsg.Produce, acksOf)
-			p, err := client.NewPlugin(c.opts(kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()))
+			p, err := client.NewPlugin(c.Opts(kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()))
 			require.NoError(t, err)
 			var cls []*kgo.Client
 			for _, id := range []string{"first", "second"} {
@@ -55,17 +43,17 @@ func TestClientsOfOneListOfOptionsHaveOverridesOfTheirOwn(t *testing.T) {
 			}
 			produce(0)
 			produce(1)
-			c.overrideFor("first", "acks", "1")
+			c.OverrideFor("first", "acks", "1")
 			time.Sleep(5 * minute)
 			assert.EqualValues(t, 1, produce(0))
 			assert.EqualValues(t, -1, produce(1))
-			assert.Len(t, c.reports("first"), 1)
-			assert.Len(t, c.reports("second"), 1)
+			assert.Len(t, c.Reports("first"), 1)
+			assert.Len(t, c.Reports("second"), 1)
 
 			cls[closedFirst].Close()
 			other := 1 - closedFirst
-			c.overrideFor("first", "acks", "")
-			c.overrideFor("second", "acks", "1")
+			c.OverrideFor("first", "acks", "")
+			c.OverrideFor("second", "acks", "1")
 			time.Sleep(5 * minute)
 			assert.Equal(t, []int32{-1, 1}[other], produce(other), "it lives on")
 			require.NoError(t, p.Refresh(t.Context()))
@@ -76,15 +64,15 @@ func TestClientsOfOneListOfOptionsHaveOverridesOfTheirOwn(t *testing.T) {
 func TestACloneLeavesTheOriginalInItsGroup(t *testing.T) {
 	for phase := range 5 { // the two heartbeat at another distance
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(admin.Setup{Interval: minute})
-			first := c.live([]kgo.Opt{kgo.ClientID("first"), kgo.ConsumerGroup("g1"), kgo.ConsumeTopics("orders"), rareFetches})
-			go poll(first.Client)
-			c.overrideFor("first", "session.timeout.ms", "6000")
+			c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+			first := c.Client([]kgo.Opt{kgo.ClientID("first"), kgo.ConsumerGroup("g1"), kgo.ConsumeTopics("orders"), rareFetches})
+			go testcluster.Poll(first.Client)
+			c.OverrideFor("first", "session.timeout.ms", "6000")
 			time.Sleep(5*minute + time.Duration(phase)*600*time.Millisecond)
 			second, err := kgo.NewClient(append(first.Opts(), kgo.ClientID("second"), kgo.ConsumerGroup("g2"))...)
 			require.NoError(t, err)
 			defer second.Close()
-			go poll(second)
+			go testcluster.Poll(second)
 			for range 4 {
 				time.Sleep(minute)
 				require.Len(t, c.GroupInfo("g1").Members, 1)
@@ -98,16 +86,16 @@ type embedding struct{ *client.Reporter }
 
 func TestAHookThatEmbedsAReporterReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		h := embedding{client.NewReporter()}
 		for _, id := range []string{"first", "second"} {
-			require.NoError(t, c.client(kgo.ClientID(id), kgo.WithHooks(h)).Ping(t.Context()))
+			require.NoError(t, c.PlainClient(kgo.ClientID(id), kgo.WithHooks(h)).Ping(t.Context()))
 		}
-		never := c.client(kgo.ClientID("never used"), kgo.MetadataMaxAge(time.Hour), kgo.WithHooks(h))
+		never := c.PlainClient(kgo.ClientID("never used"), kgo.MetadataMaxAge(time.Hour), kgo.WithHooks(h))
 		time.Sleep(5 * minute)
-		assert.Len(t, c.reports("first"), 1)
-		assert.Len(t, c.reports("second"), 1)
-		assert.Empty(t, c.reports("never used"))
+		assert.Len(t, c.Reports("first"), 1)
+		assert.Len(t, c.Reports("second"), 1)
+		assert.Empty(t, c.Reports("never used"))
 		assert.Zero(t, h.Status(never).Reported)
 		never.Close()
 	})
@@ -115,14 +103,14 @@ func TestAHookThatEmbedsAReporterReports(t *testing.T) {
 
 func TestAClientThatWasNeverUsedConnectsNowhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		busy, idle := newCluster(t).setup(admin.Setup{Interval: minute}), newCluster(t).setup(admin.Setup{Interval: minute})
+		busy, idle := testcluster.New(t).Setup(admin.Setup{Interval: minute}), testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		r := client.NewReporter()
-		first := busy.client(kgo.WithHooks(r))
-		idle.client(kgo.WithHooks(r), kgo.MetadataMaxAge(time.Hour)) // kgo itself connects after that
-		idle.live([]kgo.Opt{kgo.MetadataMaxAge(time.Hour)})
+		first := busy.PlainClient(kgo.WithHooks(r))
+		idle.PlainClient(kgo.WithHooks(r), kgo.MetadataMaxAge(time.Hour)) // kgo itself connects after that
+		idle.Client([]kgo.Opt{kgo.MetadataMaxAge(time.Hour)})
 		require.NoError(t, first.Ping(t.Context()))
 		time.Sleep(30 * minute)
-		assert.Zero(t, idle.conns.Load())
+		assert.Zero(t, idle.Conns.Load())
 	})
 }
 
@@ -131,12 +119,12 @@ func TestClientsOfOnePluginKeepTheirOwnDialers(t *testing.T) {
 		p, err := client.NewPlugin(nil)
 		require.NoError(t, err)
 		var first *kgo.Client
-		var clusters []*cluster
+		var clusters []*testcluster.Cluster
 		for i := range 3 {
-			c := newCluster(t).setup(admin.Setup{Interval: minute})
-			opts := c.opts(p.Opts()...)
+			c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+			opts := c.Opts(p.Opts()...)
 			if i == 2 { // a clone with a dialer behind
-				opts = append(first.Opts(), c.opts()...)
+				opts = append(first.Opts(), c.Opts()...)
 			}
 			cl, err := kgo.NewClient(opts...)
 			require.NoError(t, err)
@@ -146,8 +134,8 @@ func TestClientsOfOnePluginKeepTheirOwnDialers(t *testing.T) {
 		}
 		time.Sleep(10 * minute)
 		for _, c := range clusters {
-			require.Len(t, c.reports("kgo"), 1)
-			assert.NotEmpty(t, c.reports("kgo")[0].Accepts)
+			require.Len(t, c.Reports("kgo"), 1)
+			assert.NotEmpty(t, c.Reports("kgo")[0].Accepts)
 		}
 	})
 }
@@ -172,14 +160,14 @@ func TestClientsOfOneListNeverUseAnotherOnesTLS(t *testing.T) {
 
 func TestTheSecondClientOfAReporterReportsAfter15To20Seconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, hook := newCluster(t).setup(admin.Setup{}), kgo.WithHooks(client.NewReporter())
+		c, hook := testcluster.New(t).Setup(admin.Setup{}), kgo.WithHooks(client.NewReporter())
 		for range 2 {
-			require.NoError(t, c.client(hook).Ping(t.Context()))
+			require.NoError(t, c.PlainClient(hook).Ping(t.Context()))
 		}
 		time.Sleep(14 * time.Second)
-		assert.Len(t, c.reports("kgo"), 1)
+		assert.Len(t, c.Reports("kgo"), 1)
 		time.Sleep(7 * time.Second)
-		assert.Len(t, c.reports("kgo"), 2)
+		assert.Len(t, c.Reports("kgo"), 2)
 	})
 }
 
@@ -188,12 +176,12 @@ func TestClientsOfOneOptionListUseTheirOwnDialers(t *testing.T) {
 		p, err := client.NewPlugin(nil)
 		require.NoError(t, err)
 		list := p.Opts()
-		one, two := newCluster(t), newCluster(t)
-		first, second := one.client(list...), two.client(list...)
+		one, two := testcluster.New(t), testcluster.New(t)
+		first, second := one.PlainClient(list...), two.PlainClient(list...)
 		require.NoError(t, second.Ping(t.Context()))
-		assert.Zero(t, one.conns.Load())
+		assert.Zero(t, one.Conns.Load())
 		require.NoError(t, first.Ping(t.Context()))
-		assert.Positive(t, one.conns.Load())
+		assert.Positive(t, one.Conns.Load())
 	})
 }
 
@@ -201,29 +189,29 @@ type embeddedPlugin struct{ *client.Plugin }
 
 func TestEmbeddedPluginSaysThatItOnlyReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		c.override("acks", "1")
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		c.Override("acks", "1")
 		p, err := client.NewPlugin(nil)
 		require.NoError(t, err)
-		cl := c.client(kgo.WithHooks(embeddedPlugin{p}), kgo.DisableIdempotentWrite())
+		cl := c.PlainClient(kgo.WithHooks(embeddedPlugin{p}), kgo.DisableIdempotentWrite())
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(2 * minute)
-		require.Len(t, c.reports("kgo"), 1)
-		assert.Empty(t, c.reports("kgo")[0].Accepts)
+		require.Len(t, c.Reports("kgo"), 1)
+		assert.Empty(t, c.Reports("kgo")[0].Accepts)
 		require.ErrorContains(t, p.Status().Err, "another hook embeds the Plugin")
 		cl.Close()
-		assert.Empty(t, c.reports("kgo"))
+		assert.Empty(t, c.Reports("kgo"))
 	})
 }
 
 // The race detector finds a background read of any of the three values.
 func TestOptionValuesCanBeReusedWhileAClientReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: time.Second})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: time.Second})
 		partitions := map[string]map[int32]kgo.Offset{}
 		balancers := []kgo.GroupBalancer{kgo.RangeBalancer()}
 		codec := kgo.ProducerBatchCompression(kgo.GzipCompression())
-		cl := c.live([]kgo.Opt{codec, kgo.ConsumePartitions(partitions), kgo.Balancers(balancers...)})
+		cl := c.Client([]kgo.Opt{codec, kgo.ConsumePartitions(partitions), kgo.Balancers(balancers...)})
 		require.NoError(t, cl.Ping(t.Context()))
 		for range 5 {
 			time.Sleep(time.Second)
@@ -231,15 +219,15 @@ func TestOptionValuesCanBeReusedWhileAClientReports(t *testing.T) {
 			partitions["other"] = nil
 			balancers[0] = kgo.RoundRobinBalancer()
 		}
-		assert.Equal(t, "producer", c.reports("kgo")[0].Kind.String())
+		assert.Equal(t, "producer", c.Reports("kgo")[0].Kind.String())
 	})
 }
 
 func TestAClosedClientDoesNotAnswerForItsClone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
-		cl := c.live(nil)
-		require.NoError(t, c.client(cl.Opts()...).Ping(t.Context()))
+		c := testcluster.New(t).Setup(admin.Setup{})
+		cl := c.Client(nil)
+		require.NoError(t, c.PlainClient(cl.Opts()...).Ping(t.Context()))
 		cl.Close()
 		assert.ErrorIs(t, cl.Refresh(t.Context()), cfgerrors.ErrClosed)
 	})

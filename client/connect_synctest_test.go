@@ -23,6 +23,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 // certificate returns the sides of a TLS connection to localhost.
@@ -65,11 +66,11 @@ func TestClientsAreVisibleHoweverTheyConnect(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(t, tc.broker...)
-				dial := kgo.Dialer(c.dial)
+				c := testcluster.New(t, tc.broker...)
+				dial := kgo.Dialer(c.Dial)
 				if tc.tls {
 					dial = kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-						conn, err := c.dial(ctx, network, host)
+						conn, err := c.Dial(ctx, network, host)
 						if err != nil {
 							return nil, err
 						}
@@ -84,9 +85,9 @@ func TestClientsAreVisibleHoweverTheyConnect(t *testing.T) {
 				operator, err := kgo.NewClient(opts...)
 				require.NoError(t, err)
 				defer operator.Close()
-				c.admin, err = admin.New(operator)
+				c.Admin, err = admin.New(operator)
 				require.NoError(t, err)
-				c.setup(admin.Setup{})
+				c.Setup(admin.Setup{})
 
 				reporter := client.NewReporter()
 				cl, err := kgo.NewClient(append(append(base, tc.opts...), kgo.ClientID("reports"), kgo.WithHooks(reporter))...)
@@ -97,7 +98,7 @@ func TestClientsAreVisibleHoweverTheyConnect(t *testing.T) {
 				require.NoError(t, live.Ping(t.Context()))
 				time.Sleep(time.Second)
 				for _, id := range []string{"reports", "live"} {
-					r := c.reports(id)
+					r := c.Reports(id)
 					require.Len(t, r, 1, "%v %v", reporter.Status(cl).Err, live.Status().Err)
 					assert.Equal(t, tc.user, r[0].User)
 				}
@@ -112,16 +113,16 @@ func TestClientsAreVisibleHoweverTheyConnect(t *testing.T) {
 
 func TestATransactSessionIsVisibleAndTakesOverrides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
-		c.override("fetch.min.bytes", "7")
-		p, err := client.NewPlugin(c.opts(kgo.ClientID("receipts"), kgo.TransactionalID("x"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")))
+		c := testcluster.New(t).Setup(admin.Setup{})
+		c.Override("fetch.min.bytes", "7")
+		p, err := client.NewPlugin(c.Opts(kgo.ClientID("receipts"), kgo.TransactionalID("x"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")))
 		require.NoError(t, err)
 		s, err := kgo.NewGroupTransactSession(p.Opts()...)
 		require.NoError(t, err)
 		defer s.Close()
-		go poll(s.Client())
+		go testcluster.Poll(s.Client())
 		time.Sleep(minute)
-		r := c.reports("receipts")
+		r := c.Reports("receipts")
 		require.Len(t, r, 1)
 		assert.Equal(t, "producer,consumer", r[0].Kind.String())
 		require.Len(t, r[0].Overrides, 1)
@@ -131,35 +132,35 @@ func TestATransactSessionIsVisibleAndTakesOverrides(t *testing.T) {
 
 func TestOneReporterServesManyClientsOfSeveralClusters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		one, two := newCluster(t).setup(admin.Setup{}), newCluster(t).setup(admin.Setup{})
+		one, two := testcluster.New(t).Setup(admin.Setup{}), testcluster.New(t).Setup(admin.Setup{})
 		reporter := client.NewReporter()
-		for _, c := range []*cluster{one, two, one, two, one} {
-			require.NoError(t, c.client(kgo.ClientID("orders"), kgo.WithHooks(reporter)).Ping(t.Context()))
+		for _, c := range []*testcluster.Cluster{one, two, one, two, one} {
+			require.NoError(t, c.PlainClient(kgo.ClientID("orders"), kgo.WithHooks(reporter)).Ping(t.Context()))
 		}
 		time.Sleep(30 * time.Second)
-		assert.Len(t, one.reports("orders"), 3)
-		assert.Len(t, two.reports("orders"), 2)
+		assert.Len(t, one.Reports("orders"), 3)
+		assert.Len(t, two.Reports("orders"), 2)
 	})
 }
 
 func TestAClientThatMovesToAnotherClusterReportsThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		one, two := newCluster(t).setup(admin.Setup{Interval: minute}), newCluster(t, kfake.NumBrokers(1), kfake.Ports(9192), kfake.ClusterID("two")).setup(admin.Setup{Interval: minute})
+		one, two := testcluster.New(t).Setup(admin.Setup{Interval: minute}), testcluster.New(t, kfake.NumBrokers(1), kfake.Ports(9192), kfake.ClusterID("two")).Setup(admin.Setup{Interval: minute})
 		dial := func(ctx context.Context, network, host string) (net.Conn, error) {
 			if host == two.ListenAddrs()[0] {
-				return two.dial(ctx, network, host)
+				return two.Dial(ctx, network, host)
 			}
-			return one.dial(ctx, network, host)
+			return one.Dial(ctx, network, host)
 		}
 		reporter := client.NewReporter()
-		cl := one.client(kgo.ClientID("orders"), kgo.Dialer(dial), kgo.WithHooks(reporter), kgo.MetadataMaxAge(minute), kgo.DefaultProduceTopic("orders"))
+		cl := one.PlainClient(kgo.ClientID("orders"), kgo.Dialer(dial), kgo.WithHooks(reporter), kgo.MetadataMaxAge(minute), kgo.DefaultProduceTopic("orders"))
 		require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
 		time.Sleep(minute)
-		require.Len(t, one.reports("orders"), 1, "%+v", reporter.Status(cl))
-		one.unreachable.Store(true)
+		require.Len(t, one.Reports("orders"), 1, "%+v", reporter.Status(cl))
+		one.Unreachable.Store(true)
 		require.NoError(t, cl.UpdateSeedBrokers(two.ListenAddrs()...))
 		one.Close()
 		time.Sleep(10 * minute)
-		assert.Len(t, two.reports("orders"), 1, "%+v", reporter.Status(cl))
+		assert.Len(t, two.Reports("orders"), 1, "%+v", reporter.Status(cl))
 	})
 }

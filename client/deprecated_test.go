@@ -11,6 +11,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 type frozenUser string
@@ -23,8 +24,8 @@ func (u frozenUser) Validate(_ context.Context, r client.PolicyRequest) error {
 }
 
 func TestNewAdminTranslatesItsOptions(t *testing.T) {
-	c := newCluster(t)
-	adm, err := client.NewAdmin(c.client(), client.TopicsPrefix("team."), client.Principal("User:ops"),
+	c := testcluster.New(t)
+	adm, err := client.NewAdmin(c.PlainClient(), client.TopicsPrefix("team."), client.Principal("User:ops"),
 		client.CheckAlterations(frozenUser("ledger")), client.EnforceIdentifierLimits())
 	require.NoError(t, err)
 	_, err = adm.Setup(t.Context(), client.Setup{})

@@ -19,6 +19,7 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
@@ -112,7 +113,7 @@ func TestAnOverrideIsLoggedWithTheValuesBeforeAndAfter(t *testing.T) {
 			session[r.(*kmsg.JoinGroupRequest).SessionTimeoutMillis] = true
 			return nil, nil, false
 		})
-		go poll(cl.Client)
+		go testcluster.Poll(cl.Client)
 		time.Sleep(10 * minute)
 		cl.Close()
 		synctest.Wait()

@@ -18,6 +18,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 var errSelfTest = errors.New("an assumption failed")
@@ -31,14 +32,14 @@ func (w *warningCounter) Log(kgo.LogLevel, string, ...any) { w.Add(1) }
 
 func TestInTheFallbackAPluginOnlyReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		c.override("acks", "1")
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		c.Override("acks", "1")
 		var warnings warningCounter
-		kopts := c.opts(kgo.ClientID("app"), kgo.DisableIdempotentWrite())
+		kopts := c.Opts(kgo.ClientID("app"), kgo.DisableIdempotentWrite())
 		p, err := client.NewPluginAfterSelfTest(failSelfTest, kopts, client.WithLogger(&warnings), client.Principal("ANONYMOUS"))
 		require.NoError(t, err)
-		first := c.client(p.Opts()...)
-		second := c.client(p.Opts()...)
+		first := c.PlainClient(p.Opts()...)
+		second := c.PlainClient(p.Opts()...)
 		assert.Equal(t, []kgo.Hook{p}, first.OptValue(kgo.WithHooks))
 		require.NoError(t, first.Ping(t.Context()))
 		require.NoError(t, second.Ping(t.Context()))
@@ -47,39 +48,39 @@ func TestInTheFallbackAPluginOnlyReports(t *testing.T) {
 		acks := last(c, kmsg.Produce, acksOf)
 		require.NoError(t, first.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 		assert.EqualValues(t, -1, acks.Load())
-		assert.Len(t, c.reports("app"), 2)
+		assert.Len(t, c.Reports("app"), 2)
 		require.ErrorIs(t, p.Status().Err, errSelfTest)
 		assert.Empty(t, p.Status().Overrides)
 		assert.EqualValues(t, 1, warnings.Load())
 		second.Close()
-		assert.Len(t, c.reports("app"), 1)
+		assert.Len(t, c.Reports("app"), 1)
 	})
 }
 
 func TestPluginDoesNotRememberAFailedSelfTest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+		c := testcluster.New(t)
 		result := errSelfTest
 		p, err := client.NewPluginAfterSelfTest(func() error { return result }, nil)
 		require.NoError(t, err)
-		c.client(kgo.WithHooks(p)).Close()
+		c.PlainClient(kgo.WithHooks(p)).Close()
 		require.ErrorIs(t, p.Status().Err, errSelfTest)
 		result = nil
-		c.client(kgo.WithHooks(p))
+		c.PlainClient(kgo.WithHooks(p))
 		require.NoError(t, p.Status().Err)
 	})
 }
 
 func TestInTheFallbackAReporterStillReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		var warnings warningCounter
 		r := client.NewReporterAfterSelfTest(failSelfTest, client.WithLogger(&warnings))
-		cl := c.client(kgo.ClientID("app"), kgo.WithHooks(r))
+		cl := c.PlainClient(kgo.ClientID("app"), kgo.WithHooks(r))
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(3 * minute)
 		assert.Equal(t, []kgo.Hook{r}, cl.OptValue(kgo.WithHooks))
-		assert.Len(t, c.reports("app"), 1)
+		assert.Len(t, c.Reports("app"), 1)
 		require.ErrorIs(t, r.Status(cl).Err, errSelfTest)
 		assert.EqualValues(t, 1, warnings.Load())
 	})
@@ -87,7 +88,7 @@ func TestInTheFallbackAReporterStillReports(t *testing.T) {
 
 func TestInTheFallbackOptionsKeepTLSAndAreValidated(t *testing.T) {
 	config := new(tls.Config)
-	p, err := client.NewPluginAfterSelfTest(failSelfTest, []kgo.Opt{kgo.SeedBrokers(newCluster(t).ListenAddrs()...), kgo.DialTLSConfig(config), kgo.DisableClientMetrics()})
+	p, err := client.NewPluginAfterSelfTest(failSelfTest, []kgo.Opt{kgo.SeedBrokers(testcluster.New(t).ListenAddrs()...), kgo.DialTLSConfig(config), kgo.DisableClientMetrics()})
 	require.NoError(t, err)
 	cl, err := client.NewFromPlugin(p)
 	require.NoError(t, err)
@@ -95,7 +96,7 @@ func TestInTheFallbackOptionsKeepTLSAndAreValidated(t *testing.T) {
 	assert.Same(t, config, cl.OptValue(kgo.DialTLSConfig))
 	require.ErrorIs(t, cl.Status().Err, errSelfTest)
 
-	p, err = client.NewPluginAfterSelfTest(failSelfTest, newCluster(t).opts(kgo.ClientID(strings.Repeat("x", 255))), client.EnforceIdentifierLimits())
+	p, err = client.NewPluginAfterSelfTest(failSelfTest, testcluster.New(t).Opts(kgo.ClientID(strings.Repeat("x", 255))), client.EnforceIdentifierLimits())
 	require.NoError(t, err)
 	_, err = client.NewFromPlugin(p)
 	require.Error(t, err)

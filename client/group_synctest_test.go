@@ -19,6 +19,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -26,10 +27,10 @@ import (
 var rareFetches = kgo.FetchMaxWait(2 * minute)
 
 // members makes a group and returns its generation.
-func members(c *cluster, n int, opts ...kgo.Opt) (out []*client.Client, generation func() int32) {
+func members(c *testcluster.Cluster, n int, opts ...kgo.Opt) (out []*client.Client, generation func() int32) {
 	for range n {
-		cl := c.live(append([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), rareFetches}, opts...))
-		go poll(cl.Client)
+		cl := c.Client(append([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), rareFetches}, opts...))
+		go testcluster.Poll(cl.Client)
 		out = append(out, cl)
 	}
 	return out, func() int32 {
@@ -43,12 +44,12 @@ func sessionOf(r *kmsg.JoinGroupRequest) int32 { return r.SessionTimeoutMillis }
 func TestANewSessionTimeoutTakesOneRebalanceWithinAnIntervalAndAMinute(t *testing.T) {
 	for _, n := range []int{1, 2, 5} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(admin.Setup{Interval: minute})
+			c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 			cls, generation := members(c, n)
 			time.Sleep(5 * minute)
 			before := generation()
 			require.Positive(t, before)
-			c.override("session.timeout.ms", "20000")
+			c.Override("session.timeout.ms", "20000")
 			time.Sleep(3*minute + 10*time.Second)
 			assert.Equal(t, before+1, generation(), "one rebalance for %d members", n)
 			time.Sleep(5 * minute)
@@ -57,7 +58,7 @@ func TestANewSessionTimeoutTakesOneRebalanceWithinAnIntervalAndAMinute(t *testin
 				o, _ := cl.Status().Override("session.timeout.ms")
 				assert.Equal(t, pushconfig.Applied, o.State, o.Reason)
 			}
-			c.override("session.timeout.ms", "")
+			c.Override("session.timeout.ms", "")
 			time.Sleep(5 * minute)
 			assert.Equal(t, before+2, generation(), "and one for the way back")
 		})
@@ -66,7 +67,7 @@ func TestANewSessionTimeoutTakesOneRebalanceWithinAnIntervalAndAMinute(t *testin
 
 func TestAShortIntervalShortensTheWaitBeforeTheRejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: time.Second})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: time.Second})
 		session := last(c, kmsg.JoinGroup, sessionOf)
 		_, generation := members(c, 2)
 		time.Sleep(10 * time.Second)
@@ -75,7 +76,7 @@ func TestAShortIntervalShortensTheWaitBeforeTheRejoin(t *testing.T) {
 			want  int
 		}{{"20000", 20_000}, {"", 45_000}} {
 			before := generation()
-			c.override("session.timeout.ms", change.value)
+			c.Override("session.timeout.ms", change.value)
 			time.Sleep(8 * time.Second) // three intervals and the slack
 			assert.EqualValues(t, change.want, session.Load())
 			time.Sleep(10 * time.Second)
@@ -86,8 +87,8 @@ func TestAShortIntervalShortensTheWaitBeforeTheRejoin(t *testing.T) {
 
 func TestTheFirstJoinHasTheOverride(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
-		c.override("session.timeout.ms", "20000")
+		c := testcluster.New(t).Setup(admin.Setup{})
+		c.Override("session.timeout.ms", "20000")
 		session := last(c, kmsg.JoinGroup, sessionOf)
 		_, generation := members(c, 1)
 		time.Sleep(4 * time.Second)
@@ -98,11 +99,11 @@ func TestTheFirstJoinHasTheOverride(t *testing.T) {
 
 func TestASessionTimeoutThatTheBrokersRefuseIsTriedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		cls, generation := members(c, 1, kgo.HeartbeatInterval(15*time.Second))
 		time.Sleep(minute)
 		before := generation()
-		c.override("session.timeout.ms", "1700000") // above group.max.session.timeout.ms of kfake
+		c.Override("session.timeout.ms", "1700000") // above group.max.session.timeout.ms of kfake
 		time.Sleep(130 * minute)                    // a refusal is remembered for an hour
 		assert.Equal(t, before+1, generation(), "it joined again, with its own")
 		o, _ := cls[0].Status().Override("session.timeout.ms")
@@ -113,7 +114,7 @@ func TestASessionTimeoutThatTheBrokersRefuseIsTriedOnce(t *testing.T) {
 
 func TestHeartbeatsFollowTheOverrideThroughRebalances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		var beats atomic.Int64
 		c.ControlKey(kmsg.Heartbeat.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
@@ -123,7 +124,7 @@ func TestHeartbeatsFollowTheOverrideThroughRebalances(t *testing.T) {
 		cls, generation := members(c, 1)
 		time.Sleep(minute)
 		a := generation()
-		c.override("heartbeat.interval.ms", "500")
+		c.Override("heartbeat.interval.ms", "500")
 		time.Sleep(2 * minute)
 		for range 3 {
 			cls[0].ForceRebalance()
@@ -133,7 +134,7 @@ func TestHeartbeatsFollowTheOverrideThroughRebalances(t *testing.T) {
 			assert.InDelta(t, 130, beats.Load()-before, 12) // with those of kgo
 		}
 		assert.Equal(t, a+3, generation())
-		c.override("heartbeat.interval.ms", "")
+		c.Override("heartbeat.interval.ms", "")
 		time.Sleep(2 * minute)
 		before := beats.Load()
 		time.Sleep(minute)
@@ -154,8 +155,8 @@ func TestNoOverrideOfTheGroupPutsAMemberOut(t *testing.T) {
 		{"heartbeat.interval.ms", "44000"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t, kfake.GroupMaxSessionTimeout(30*minute)).setup(admin.Setup{Interval: minute}) // as Kafka
-			_, err := c.admin.AlterOverrides(t.Context(), admin.Change{}, set(dynconfig.User("ANONYMOUS"), o...))
+			c := testcluster.New(t, kfake.GroupMaxSessionTimeout(30*minute)).Setup(admin.Setup{Interval: minute}) // as Kafka
+			_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{}, set(dynconfig.User("ANONYMOUS"), o...))
 			require.NoError(t, err)
 			var n atomic.Int64
 			members(c, 2, lost(&n))
@@ -173,7 +174,7 @@ func TestAGroupWithoutAnOverrideDoesNotRebalance(t *testing.T) {
 	for _, version := range []*kversion.Versions{kversion.V3_9_0(), kversion.Stable()} {
 		for _, opts := range [][]kgo.Opt{{kgo.ServerSideBalancer()}, {kgo.Balancers(kgo.RangeBalancer())}, {kgo.InstanceID("first")}} {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(t, kfake.MaxVersions(version)).setup(admin.Setup{})
+				c := testcluster.New(t, kfake.MaxVersions(version)).Setup(admin.Setup{})
 				_, generation := members(c, 1, opts...)
 				members(c, 1, append(opts, kgo.InstanceID("second"))...)
 				time.Sleep(4 * minute)
@@ -192,12 +193,12 @@ func TestWhatHasNoSessionTimeoutGetsNone(t *testing.T) {
 		"transactional":           {kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("g"), kgo.TransactionalID("t")},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(admin.Setup{Interval: minute})
-			cl := c.live(opts)
-			go poll(cl.Client)
+			c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+			cl := c.Client(opts)
+			go testcluster.Poll(cl.Client)
 			time.Sleep(minute)
 			_, before := cl.GroupMetadata()
-			c.override("session.timeout.ms", "20000")
+			c.Override("session.timeout.ms", "20000")
 			time.Sleep(10 * minute)
 			o, _ := cl.Status().Override("session.timeout.ms")
 			assert.Equal(t, pushconfig.NotApplicable, o.State, "%s: %s", name, o.Reason)
@@ -210,12 +211,12 @@ func TestWhatHasNoSessionTimeoutGetsNone(t *testing.T) {
 // The coordinator keeps the session timeout of the last join.
 func TestARemovedSessionTimeoutIsShownUntilTheNextJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: 10 * minute})
-		c.override("session.timeout.ms", "20000")
+		c := testcluster.New(t).Setup(admin.Setup{Interval: 10 * minute})
+		c.Override("session.timeout.ms", "20000")
 		cls, generation := members(c, 1)
 		time.Sleep(minute)
 		before := generation()
-		c.override("session.timeout.ms", "")
+		c.Override("session.timeout.ms", "")
 		require.NoError(t, cls[0].Refresh(t.Context()))
 		o, _ := cls[0].Status().Override("session.timeout.ms")
 		assert.Equal(t, []any{pushconfig.Pending, "20000", "45000"}, []any{o.State, o.InForce, o.Own})
@@ -228,15 +229,15 @@ func TestARemovedSessionTimeoutIsShownUntilTheNextJoin(t *testing.T) {
 // A change of user or a late look is no change by an operator.
 func TestOnlyAnOperatorMakesANewGeneration(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		c.unreachable.Store(true) // for the first looks: the members join without them
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		c.Unreachable.Store(true) // for the first looks: the members join without them
 		var cls []*client.Client
 		for range 2 {
-			cl := c.live([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), rareFetches})
+			cl := c.Client([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), rareFetches})
 			cls = append(cls, cl)
-			go poll(cl.Client)
+			go testcluster.Poll(cl.Client)
 		}
-		c.override("session.timeout.ms", "20000")
+		c.Override("session.timeout.ms", "20000")
 		var blocked atomic.Bool
 		blocked.Store(true)
 		c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -248,7 +249,7 @@ func TestOnlyAnOperatorMakesANewGeneration(t *testing.T) {
 			}
 			return nil, nil, false
 		})
-		c.unreachable.Store(false)
+		c.Unreachable.Store(false)
 		time.Sleep(5 * minute)
 		_, before := cls[0].GroupMetadata()
 		require.Positive(t, before)

@@ -18,25 +18,26 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 func TestPluginStatusIsThatOfTheFirstOpenClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		p, err := client.NewPlugin(nil)
 		require.NoError(t, err)
 		assert.Zero(t, p.Status())
 		ids := []string{"first", "second", "third"}
 		var clients []*kgo.Client
 		for _, id := range ids {
-			clients = append(clients, c.client(kgo.ClientID(id), kgo.WithHooks(p)))
+			clients = append(clients, c.PlainClient(kgo.ClientID(id), kgo.WithHooks(p)))
 		}
 		var instance string
 		for i, id := range ids {
 			require.NoError(t, p.Refresh(t.Context()))
-			require.Len(t, c.reports(id), 1)
-			instance = c.reports(id)[0].Instance
+			require.Len(t, c.Reports(id), 1)
+			instance = c.Reports(id)[0].Instance
 			assert.Equal(t, instance, p.Status().Instance)
 			clients[i].Close()
 		}
@@ -46,13 +47,13 @@ func TestPluginStatusIsThatOfTheFirstOpenClient(t *testing.T) {
 
 func TestAMemberThatLooksLateJoinsIfItsGroupHasNot(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		cls, _ := members(c, 1)
 		time.Sleep(3 * minute)
-		c.unreachable.Store(true) // the connections that it has stay
-		c.override(sessionKey, "20000")
+		c.Unreachable.Store(true) // the connections that it has stay
+		c.Override(sessionKey, "20000")
 		time.Sleep(4 * minute)
-		c.unreachable.Store(false)
+		c.Unreachable.Store(false)
 		time.Sleep(5 * minute)
 		assert.Equal(t, "applied 20000", stateOf(cls[0], sessionKey))
 	})
@@ -60,8 +61,8 @@ func TestAMemberThatLooksLateJoinsIfItsGroupHasNot(t *testing.T) {
 
 func TestAHookThatBlocksDelaysTheNextVisit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		cl := c.live(nil, client.WithHooks(client.Hooks{Reported: func(ctx context.Context, _ *pushconfig.Report) { <-ctx.Done() }}))
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		cl := c.Client(nil, client.WithHooks(client.Hooks{Reported: func(ctx context.Context, _ *pushconfig.Report) { <-ctx.Done() }}))
 		require.NoError(t, cl.Ping(t.Context()))
 		began := time.Now()
 		time.Sleep(10 * minute)
@@ -71,12 +72,12 @@ func TestAHookThatBlocksDelaysTheNextVisit(t *testing.T) {
 
 func TestAClosedMechanismIsNotUsedForTheGoodbye(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "u", "p"))
+		c := testcluster.New(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "u", "p"))
 		auth := plain.Auth{User: "u", Pass: "p"}
-		c.admin = adminOf(t, c.client(kgo.SASL(auth.AsMechanism())))
-		c.setup(admin.Setup{})
+		c.Admin = adminOf(t, c.PlainClient(kgo.SASL(auth.AsMechanism())))
+		c.Setup(admin.Setup{})
 		var closed atomic.Int64
-		cl := c.live([]kgo.Opt{kgo.SASL(closing{plain.Plain(func(context.Context) (plain.Auth, error) {
+		cl := c.Client([]kgo.Opt{kgo.SASL(closing{plain.Plain(func(context.Context) (plain.Auth, error) {
 			assert.Zero(t, closed.Load())
 			return auth, nil
 		}), &closed})})
@@ -87,8 +88,8 @@ func TestAClosedMechanismIsNotUsedForTheGoodbye(t *testing.T) {
 
 func TestAJoinGroupOfTheApplicationKeepsItsSessionTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
-		c.override(sessionKey, "20000")
+		c := testcluster.New(t).Setup(admin.Setup{})
+		c.Override(sessionKey, "20000")
 		cls, _ := members(c, 1)
 		time.Sleep(minute)
 		session := last(c, kmsg.JoinGroup, sessionOf)

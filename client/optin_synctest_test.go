@@ -18,6 +18,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -32,7 +33,7 @@ type wireBatch struct {
 }
 
 // batchProbe returns a function that produces the same compressible record each time.
-func batchProbe(c *cluster) func(*kgo.Client) wireBatch {
+func batchProbe(c *testcluster.Cluster) func(*kgo.Client) wireBatch {
 	var value []byte
 	for i := range 2000 {
 		value = fmt.Appendf(value, `{"order":%d,"total":%d}`, i, i*i%997)
@@ -40,7 +41,7 @@ func batchProbe(c *cluster) func(*kgo.Client) wireBatch {
 	var latest atomic.Pointer[wireBatch]
 	last(c, kmsg.Produce, func(r *kmsg.ProduceRequest) int32 {
 		var batch kmsg.RecordBatch
-		assert.NoError(c.t, batch.ReadFrom(r.Topics[0].Partitions[0].Records))
+		assert.NoError(c.T, batch.ReadFrom(r.Topics[0].Partitions[0].Records))
 		if batch.FirstTimestamp == 1000 { // not a report
 			latest.Store(&wireBatch{kgo.CompressionCodecType(batch.Attributes & 7), len(batch.Records)})
 		}
@@ -48,7 +49,7 @@ func batchProbe(c *cluster) func(*kgo.Client) wireBatch {
 	})
 	return func(cl *kgo.Client) wireBatch {
 		record := &kgo.Record{Topic: "orders", Value: value, Timestamp: time.UnixMilli(1000)}
-		require.NoError(c.t, cl.ProduceSync(c.t.Context(), record).FirstErr())
+		require.NoError(c.T, cl.ProduceSync(c.T.Context(), record).FirstErr())
 		synctest.Wait()
 		return *latest.Load()
 	}
@@ -56,10 +57,10 @@ func batchProbe(c *cluster) func(*kgo.Client) wireBatch {
 
 func TestACodecOverrideWritesTheSameBatchesAsTheCodecInCode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		produce := batchProbe(c)
 		configured := kgo.GzipCompression().WithLevel(1)
-		cl := c.live([]kgo.Opt{kgo.ProducerBatchCompression(configured)}, acceptAll())
+		cl := c.Client([]kgo.Opt{kgo.ProducerBatchCompression(configured)}, acceptAll())
 		for _, step := range []struct {
 			value string
 			want  kgo.CompressionCodec
@@ -72,12 +73,12 @@ func TestACodecOverrideWritesTheSameBatchesAsTheCodecInCode(t *testing.T) {
 			{"snappy", kgo.SnappyCompression(), pushconfig.Applied},
 			{"", configured, ""},
 		} {
-			c.override(codecKey, step.value)
+			c.Override(codecKey, step.value)
 			require.NoError(t, cl.Refresh(t.Context()))
-			assert.Equal(t, produce(c.client(kgo.ProducerBatchCompression(step.want))), produce(cl.Client), step.value)
+			assert.Equal(t, produce(c.PlainClient(kgo.ProducerBatchCompression(step.want))), produce(cl.Client), step.value)
 			o, _ := cl.Status().Override(codecKey)
 			assert.Equal(t, step.state, o.State, step.value)
-			assert.Equal(t, pushconfig.Collect(c.client(kgo.ProducerBatchCompression(configured)), 0), pushconfig.Collect(cl.Client, 0))
+			assert.Equal(t, pushconfig.Collect(c.PlainClient(kgo.ProducerBatchCompression(configured)), 0), pushconfig.Collect(cl.Client, 0))
 		}
 	})
 }
@@ -101,15 +102,15 @@ func TestCompressionOptionsWorkInAnyPosition(t *testing.T) {
 	} {
 		for _, position := range []string{"before", "within", "after"} {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(t).setup(admin.Setup{})
+				c := testcluster.New(t).Setup(admin.Setup{})
 				produce := batchProbe(c)
 				own := map[string][]kgo.Opt{position: {tc.opt}}
-				p, err := client.NewPlugin(c.opts(own["within"]...), acceptAll())
+				p, err := client.NewPlugin(c.Opts(own["within"]...), acceptAll())
 				require.NoError(t, err)
 				cl := fromList(t, own["before"], p.Opts(), own["after"])
 				assert.Equal(t, tc.codec, produce(cl).codec, position)
 
-				c.override(codecKey, "zstd")
+				c.Override(codecKey, "zstd")
 				require.NoError(t, p.Refresh(t.Context()))
 				codec, state := kgo.CodecZstd, pushconfig.Applied
 				if tc.reason != "" {
@@ -126,9 +127,9 @@ func TestCompressionOptionsWorkInAnyPosition(t *testing.T) {
 
 func TestCodecsOfClonedProducersAreIndependent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
 		produce := batchProbe(c)
-		first := c.live([]kgo.Opt{kgo.ClientID("first")}, acceptAll())
+		first := c.Client([]kgo.Opt{kgo.ClientID("first")}, acceptAll())
 		second := fromList(t, first.Opts(), []kgo.Opt{kgo.ClientID("second"), kgo.ProducerBatchCompression(kgo.GzipCompression())})
 		expect := func(want ...kgo.CompressionCodecType) {
 			t.Helper()
@@ -136,16 +137,16 @@ func TestCodecsOfClonedProducersAreIndependent(t *testing.T) {
 			assert.Equal(t, want, []kgo.CompressionCodecType{produce(first.Client).codec, produce(second).codec})
 		}
 		expect(kgo.CodecSnappy, kgo.CodecGzip)
-		c.overrideFor("first", codecKey, "zstd")
+		c.OverrideFor("first", codecKey, "zstd")
 		expect(kgo.CodecZstd, kgo.CodecGzip)
-		c.overrideFor("first", codecKey, "")
-		c.overrideFor("second", codecKey, "lz4")
+		c.OverrideFor("first", codecKey, "")
+		c.OverrideFor("second", codecKey, "lz4")
 		expect(kgo.CodecSnappy, kgo.CodecLz4)
 	})
 }
 
 // fetchSizes returns the limits in the latest Fetch of a consumer with the default wait.
-func fetchSizes(c *cluster) func() [2]int32 {
+func fetchSizes(c *testcluster.Cluster) func() [2]int32 {
 	var whole, partition atomic.Int32
 	last(c, kmsg.Fetch, func(r *kmsg.FetchRequest) int32 {
 		if r.MaxWaitMillis == 5000 && len(r.Topics) > 0 {
@@ -163,9 +164,9 @@ func fetchSizes(c *cluster) func() [2]int32 {
 func TestFetchSizesShrinkAndRecover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const whole, partition = dynconfig.FetchMaxBytes, dynconfig.MaxPartitionFetchBytes
-		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
 		sizes := fetchSizes(c)
-		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders"), kgo.DisableFetchSessions(), kgo.FetchMaxBytes(9000), kgo.FetchMaxPartitionBytes(5000)}, acceptAll())
+		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders"), kgo.DisableFetchSessions(), kgo.FetchMaxBytes(9000), kgo.FetchMaxPartitionBytes(5000)}, acceptAll())
 		for _, step := range []struct {
 			key, value string
 			want       [2]int32
@@ -178,11 +179,11 @@ func TestFetchSizesShrinkAndRecover(t *testing.T) {
 			{whole, "", [2]int32{9000, 3000}, ""},
 			{partition, "", [2]int32{9000, 5000}, ""},
 		} {
-			c.override(step.key, step.value)
+			c.Override(step.key, step.value)
 			assert.Equal(t, step.want, sizes(), step)
 			o, _ := cl.Status().Override(step.key)
 			assert.Equal(t, step.state, o.State, step)
-			reported, _ := c.reports("kgo")[0].Config(whole)
+			reported, _ := c.Reports("kgo")[0].Config(whole)
 			assert.Equal(t, "9000", reported)
 		}
 	})
@@ -190,13 +191,13 @@ func TestFetchSizesShrinkAndRecover(t *testing.T) {
 
 func TestWithoutOptInTheApplicationKeepsItsCompressorAndFetchSizes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
 		sizes := fetchSizes(c)
-		c.change(set(dynconfig.User("ANONYMOUS"), codecKey, "zstd", dynconfig.FetchMaxBytes, "1000", dynconfig.FetchMinBytes, "2"))
-		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders"), kgo.DisableFetchSessions()}, client.WithKind(pushconfig.Producer))
+		c.Alter(set(dynconfig.User("ANONYMOUS"), codecKey, "zstd", dynconfig.FetchMaxBytes, "1000", dynconfig.FetchMinBytes, "2"))
+		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders"), kgo.DisableFetchSessions()}, client.WithKind(pushconfig.Producer))
 		cl.UpdateFetchMaxBytes(7000, 4000)
 		assert.Equal(t, [2]int32{7000, 4000}, sizes())
-		assert.IsType(t, c.client().OptValue(kgo.WithCompressor), cl.OptValue(kgo.WithCompressor))
+		assert.IsType(t, c.PlainClient().OptValue(kgo.WithCompressor), cl.OptValue(kgo.WithCompressor))
 		for _, key := range []string{codecKey, dynconfig.FetchMaxBytes} {
 			o, _ := cl.Status().Override(key)
 			assert.Contains(t, o.Reason, "AcceptOverrides")

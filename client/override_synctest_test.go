@@ -19,20 +19,12 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// live makes a client with client.New.
-func (c *cluster) live(opts []kgo.Opt, more ...client.Option) *client.Client {
-	c.t.Helper()
-	cl, err := client.New(c.opts(opts...), more...)
-	require.NoError(c.t, err)
-	c.t.Cleanup(cl.Close)
-	return cl
-}
-
 // last keeps a value of the last request of a kind.
-func last[R kmsg.Request](c *cluster, key kmsg.Key, value func(R) int32) *atomic.Int32 {
+func last[R kmsg.Request](c *testcluster.Cluster, key kmsg.Key, value func(R) int32) *atomic.Int32 {
 	v := new(atomic.Int32)
 	c.ControlKey(key.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
@@ -46,9 +38,9 @@ func acksOf(r *kmsg.ProduceRequest) int32 { return int32(r.Acks) }
 
 func TestAnOverrideIsInTheNextRequestAndGoesAwayWithItsRecord(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		acks := last(c, kmsg.Produce, acksOf)
-		cl := c.live([]kgo.Opt{kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()})
+		cl := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()})
 		produce := func() int32 {
 			require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
 			return acks.Load()
@@ -56,7 +48,7 @@ func TestAnOverrideIsInTheNextRequestAndGoesAwayWithItsRecord(t *testing.T) {
 		assert.EqualValues(t, -1, produce())
 		time.Sleep(time.Second)
 
-		c.override("acks", "1")
+		c.Override("acks", "1")
 		time.Sleep(5 * minute)
 		o, _ := cl.Status().Override("acks")
 		assert.Equal(t, pushconfig.Pending, o.State, "nothing was produced")
@@ -64,15 +56,15 @@ func TestAnOverrideIsInTheNextRequestAndGoesAwayWithItsRecord(t *testing.T) {
 		time.Sleep(minute)
 		o, _ = cl.Status().Override("acks")
 		assert.Equal(t, pushconfig.Override{Key: "acks", Entity: "user", Value: "1", State: pushconfig.Applied, InForce: "1", Own: "all"}, o)
-		assert.Equal(t, []pushconfig.Override{o}, c.reports("orders")[0].Overrides, "the operator sees the same")
+		assert.Equal(t, []pushconfig.Override{o}, c.Reports("orders")[0].Overrides, "the operator sees the same")
 
-		c.override("acks", "0")
+		c.Override("acks", "0")
 		time.Sleep(minute)
 		o, _ = cl.Status().Override("acks")
 		assert.Equal(t, pushconfig.Refused, o.State, "no client loses records unless its application allows it")
 		assert.EqualValues(t, 1, produce(), "what was in force stays")
 
-		c.override("acks", "")
+		c.Override("acks", "")
 		time.Sleep(minute)
 		assert.EqualValues(t, -1, produce())
 		assert.Empty(t, cl.Status().Overrides)
@@ -81,10 +73,10 @@ func TestAnOverrideIsInTheNextRequestAndGoesAwayWithItsRecord(t *testing.T) {
 
 func TestAnErrorOfTheClusterChangesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		acks := last(c, kmsg.Produce, acksOf)
-		c.override("acks", "1")
-		cl := c.live([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.ConnIdleTimeout(15 * minute)})
+		c.Override("acks", "1")
+		cl := c.Client([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.ConnIdleTimeout(15 * minute)})
 		produce := func() int32 {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Value: []byte("v"), Key: []byte("k")}).FirstErr())
 			return acks.Load()
@@ -93,10 +85,10 @@ func TestAnErrorOfTheClusterChangesNothing(t *testing.T) {
 		time.Sleep(minute)
 		require.EqualValues(t, 1, produce())
 		for _, harm := range []func(){
-			func() { c.unreachable.Store(true) },
+			func() { c.Unreachable.Store(true) },
 			func() { // emptied
-				c.unreachable.Store(false)
-				adm := c.client(kgo.Dialer(c.net.DialContext))
+				c.Unreachable.Store(false)
+				adm := c.PlainClient(kgo.Dialer(c.Net.DialContext))
 				req := kmsg.NewPtrDeleteRecordsRequest()
 				rt := kmsg.NewDeleteRecordsRequestTopic()
 				rt.Topic = "_kcfg_dynamic_configs"
@@ -111,7 +103,7 @@ func TestAnErrorOfTheClusterChangesNothing(t *testing.T) {
 				rt := kmsg.NewDeleteTopicsRequestTopic()
 				rt.Topic = new("_kcfg_dynamic_configs")
 				req.Topics = append(req.Topics, rt)
-				_, err := req.RequestWith(t.Context(), c.client(kgo.Dialer(c.net.DialContext)))
+				_, err := req.RequestWith(t.Context(), c.PlainClient(kgo.Dialer(c.Net.DialContext)))
 				require.NoError(t, err)
 			},
 		} {
@@ -124,16 +116,16 @@ func TestAnErrorOfTheClusterChangesNothing(t *testing.T) {
 
 func TestRefreshSaysWhatIsMissingUntilItIsThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		cl := c.live([]kgo.Opt{kgo.ClientID("orders")})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		cl := c.Client([]kgo.Opt{kgo.ClientID("orders")})
 		require.NoError(t, cl.Refresh(t.Context()))
-		assert.Equal(t, minute.Milliseconds(), c.reports("orders")[0].IntervalMillis, "the first report has it")
+		assert.Equal(t, minute.Milliseconds(), c.Reports("orders")[0].IntervalMillis, "the first report has it")
 		for _, topic := range []string{reportsTopic, overridesTopic} {
 			require.NoError(t, c.DeleteTopic(topic))
 			for range 2 {
 				require.ErrorContains(t, cl.Refresh(t.Context()), topic)
 			}
-			c.setup(admin.Setup{})
+			c.Setup(admin.Setup{})
 			require.NoError(t, cl.Refresh(t.Context()))
 		}
 	})
@@ -141,16 +133,16 @@ func TestRefreshSaysWhatIsMissingUntilItIsThere(t *testing.T) {
 
 func TestTheApplicationHearsWhatWasReportedAndGetsACopy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		c.override("fetch.min.bytes", "100")
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		c.Override("fetch.min.bytes", "100")
 		told := make(chan *pushconfig.Report, 100)
-		cl := c.live([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")}, client.WithHooks(client.Hooks{
+		cl := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")}, client.WithHooks(client.Hooks{
 			Reported: func(_ context.Context, r *pushconfig.Report) { told <- r },
 		}))
 		require.NoError(t, cl.Ping(t.Context()))
 		r := <-told
 		require.Len(t, r.Overrides, 1)
-		assert.Equal(t, c.reports("orders")[0].Overrides, r.Overrides)
+		assert.Equal(t, c.Reports("orders")[0].Overrides, r.Overrides)
 		s := cl.Status()
 		r.Overrides[0].Reason, s.Overrides[0].Reason = "changed", "changed"
 		assert.NotEqual(t, "changed", cl.Status().Overrides[0].Reason)
@@ -161,10 +153,10 @@ func TestTheApplicationHearsWhatWasReportedAndGetsACopy(t *testing.T) {
 func TestAnOverrideOfTheWaitDoesNotSlowCloseDown(t *testing.T) {
 	for _, o := range [][2]string{{"fetch.min.bytes", "500"}, {"fetch.max.wait.ms", "9000"}, {"fetch.max.wait.ms", "300"}} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(admin.Setup{Interval: minute})
-			c.override(o[0], o[1])
-			cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
-			go poll(cl.Client)
+			c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+			c.Override(o[0], o[1])
+			cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders")})
+			go testcluster.Poll(cl.Client)
 			time.Sleep(3 * minute)
 			state, _ := cl.Status().Override(o[0])
 			require.Equal(t, o[1], state.InForce)
@@ -177,11 +169,11 @@ func TestAnOverrideOfTheWaitDoesNotSlowCloseDown(t *testing.T) {
 
 func TestHooksAreCalledAndMayRefresh(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		var changed []string
 		var reported, refreshed atomic.Int64
 		var cl *client.Client
-		cl = c.live([]kgo.Opt{kgo.DisableIdempotentWrite()}, client.WithHooks(client.Hooks{
+		cl = c.Client([]kgo.Opt{kgo.DisableIdempotentWrite()}, client.WithHooks(client.Hooks{
 			Reported: func(context.Context, *pushconfig.Report) { reported.Add(1) },
 			Changed: func(ctx context.Context, o pushconfig.Override) {
 				changed = append(changed, o.Key+"="+o.InForce+" "+string(o.State))
@@ -192,10 +184,10 @@ func TestHooksAreCalledAndMayRefresh(t *testing.T) {
 		}))
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(time.Second)
-		c.override("acks", "1")
+		c.Override("acks", "1")
 		require.NoError(t, cl.Refresh(t.Context()))
 		time.Sleep(time.Second)
-		c.override("acks", "")
+		c.Override("acks", "")
 		require.NoError(t, cl.Refresh(t.Context()))
 		time.Sleep(time.Second)
 		synctest.Wait()
@@ -207,10 +199,10 @@ func TestHooksAreCalledAndMayRefresh(t *testing.T) {
 
 func TestAHookMayCloseTheClientAndCloseWaitsForNone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		var cl *client.Client
 		closed := make(chan time.Duration)
-		cl = c.live(nil, client.WithHooks(client.Hooks{Reported: func(ctx context.Context, _ *pushconfig.Report) {
+		cl = c.Client(nil, client.WithHooks(client.Hooks{Reported: func(ctx context.Context, _ *pushconfig.Report) {
 			began := time.Now()
 			cl.Close()
 			assert.Error(t, ctx.Err())
@@ -223,10 +215,10 @@ func TestAHookMayCloseTheClientAndCloseWaitsForNone(t *testing.T) {
 
 func TestTheApplicationsOwnFetchLimitsHoldUnderAnOverride(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		c.override("fetch.min.bytes", "5")
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		c.Override("fetch.min.bytes", "5")
 		var least, most atomic.Int32
-		cl := c.live([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")})
+		cl := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")})
 		c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
 			if f := r.(*kmsg.FetchRequest); f.SessionEpoch != -1 { // not one of ours
@@ -235,7 +227,7 @@ func TestTheApplicationsOwnFetchLimitsHoldUnderAnOverride(t *testing.T) {
 			}
 			return nil, nil, false
 		})
-		go poll(cl.Client)
+		go testcluster.Poll(cl.Client)
 		time.Sleep(minute)
 		cl.UpdateFetchMaxBytes(1<<20, 1<<19)
 		time.Sleep(minute)
@@ -245,17 +237,17 @@ func TestTheApplicationsOwnFetchLimitsHoldUnderAnOverride(t *testing.T) {
 
 func TestABrokerThatLeftTheClusterIsNotAskedForEver(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		var dials atomic.Int64
 		gone := c.ListenAddrs()[0]
 		dial := func(ctx context.Context, network, host string) (net.Conn, error) {
 			if host == gone {
 				dials.Add(1)
 			}
-			return c.dial(ctx, network, host)
+			return c.Dial(ctx, network, host)
 		}
-		cl := c.live([]kgo.Opt{kgo.ClientID("orders"), kgo.Dialer(dial), kgo.ConsumeTopics("orders"), kgo.MetadataMaxAge(minute)})
-		go poll(cl.Client)
+		cl := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.Dialer(dial), kgo.ConsumeTopics("orders"), kgo.MetadataMaxAge(minute)})
+		go testcluster.Poll(cl.Client)
 		time.Sleep(10 * minute)
 		require.Positive(t, dials.Load())
 		require.NoError(t, c.RemoveNode(0))
@@ -263,7 +255,7 @@ func TestABrokerThatLeftTheClusterIsNotAskedForEver(t *testing.T) {
 		dials.Store(0)
 		time.Sleep(20 * minute)
 		assert.Zero(t, dials.Load())
-		assert.Len(t, c.reports("orders"), 1)
+		assert.Len(t, c.Reports("orders"), 1)
 		assert.NoError(t, cl.Status().Err)
 	})
 }
@@ -275,10 +267,4 @@ func set(e dynconfig.Entity, keyValues ...string) admin.Alteration {
 		values[pair[0]] = pair[1]
 	}
 	return admin.Alteration{Entity: e, Set: values}
-}
-
-func (c *cluster) change(a admin.Alteration) {
-	c.t.Helper()
-	_, err := c.admin.AlterOverrides(c.t.Context(), admin.Change{}, a)
-	require.NoError(c.t, err)
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -93,11 +94,11 @@ func (c panickingConn) Close() error {
 	return c.Conn.Close()
 }
 
-func newPlainCluster(t *testing.T) *cluster {
+func newPlainCluster(t *testing.T) *testcluster.Cluster {
 	t.Helper()
-	c := newCluster(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "pass"))
-	c.admin = adminOf(t, c.client(kgo.SASL(plain.Auth{User: "alice", Pass: "pass"}.AsMechanism())))
-	return c.setup(admin.Setup{Interval: minute})
+	c := testcluster.New(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "pass"))
+	c.Admin = adminOf(t, c.PlainClient(kgo.SASL(plain.Auth{User: "alice", Pass: "pass"}.AsMechanism())))
+	return c.Setup(admin.Setup{Interval: minute})
 }
 
 func TestAfterAPanicOverridesStayAndTrialsExpire(t *testing.T) {
@@ -107,18 +108,18 @@ func TestAfterAPanicOverridesStayAndTrialsExpire(t *testing.T) {
 				c := newPlainCluster(t)
 				trial := set(dynconfig.User("alice"), "acks", "1")
 				trial.Until = time.Now().Add(5 * minute)
-				c.change(set(trial.Entity, "acks", "all"))
-				c.change(trial)
+				c.Alter(set(trial.Entity, "acks", "all"))
+				c.Alter(trial)
 				p := &panicker{callback: callback}
 				dialer := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 					p.enter("Dial")
-					conn, err := c.dial(ctx, network, host)
+					conn, err := c.Dial(ctx, network, host)
 					return panickingConn{conn, p}, err
 				})
 				hooks := client.Hooks{Changed: func(context.Context, pushconfig.Override) { p.enter("Changed") }}
 				// The application's client stays idle, so only kcfg connects.
 				opts := []kgo.Opt{dialer, kgo.SASL(p), kgo.DisableIdempotentWrite(), kgo.DisableClientMetrics(), kgo.MetadataMaxAge(time.Hour)}
-				cl := c.live(opts, client.WithLogger(p), client.WithHooks(hooks))
+				cl := c.Client(opts, client.WithLogger(p), client.WithHooks(hooks))
 				require.NoError(t, cl.Refresh(t.Context()))
 				acks, _ := cl.Status().Override("acks")
 				require.Equal(t, "1", acks.Value)
@@ -149,7 +150,7 @@ func TestOurConnectionsGetTheValuesOfTheClientsContext(t *testing.T) {
 	type key struct{}
 	synctest.Test(t, func(t *testing.T) {
 		c := newPlainCluster(t)
-		cl := c.live([]kgo.Opt{
+		cl := c.Client([]kgo.Opt{
 			kgo.WithContext(context.WithValue(t.Context(), key{}, "pass")),
 			kgo.SASL(plain.Plain(func(ctx context.Context) (plain.Auth, error) {
 				pass, _ := ctx.Value(key{}).(string)
@@ -157,7 +158,7 @@ func TestOurConnectionsGetTheValuesOfTheClientsContext(t *testing.T) {
 			})),
 			kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 				assert.NotNil(t, ctx.Value(key{}))
-				return c.dial(ctx, network, host)
+				return c.Dial(ctx, network, host)
 			}),
 		})
 		require.NoError(t, cl.Refresh(t.Context()))
@@ -165,6 +166,6 @@ func TestOurConnectionsGetTheValuesOfTheClientsContext(t *testing.T) {
 		require.NoError(t, err)
 		require.Len(t, reports.Clients, 1)
 		cl.Close()
-		assert.Empty(t, c.reports("kgo"))
+		assert.Empty(t, c.Reports("kgo"))
 	})
 }

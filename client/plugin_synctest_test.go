@@ -23,6 +23,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 // A framework may add options before and behind those of the Plugin. Connections are made
@@ -30,11 +31,11 @@ import (
 func TestAPluginConnectsAsWithoutItWhereverItsOptionsStand(t *testing.T) {
 	serverTLS, clientTLS := certificate(t)
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, kfake.TLS(serverTLS))
+		c := testcluster.New(t, kfake.TLS(serverTLS))
 		var encrypted atomic.Int64
 		secure := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 			encrypted.Add(1)
-			conn, err := c.net.DialContext(ctx, network, host)
+			conn, err := c.Net.DialContext(ctx, network, host)
 			if err != nil {
 				return nil, err
 			}
@@ -47,7 +48,7 @@ func TestAPluginConnectsAsWithoutItWhereverItsOptionsStand(t *testing.T) {
 			"given to NewPlugin": {own: []kgo.Opt{seeds, secure}},
 			"before":             {before: []kgo.Opt{seeds, secure}},
 			"after":              {own: []kgo.Opt{seeds}, after: []kgo.Opt{secure}},
-			"both":               {before: []kgo.Opt{kgo.Dialer(c.net.DialContext)}, own: []kgo.Opt{seeds, secure}},
+			"both":               {before: []kgo.Opt{kgo.Dialer(c.Net.DialContext)}, own: []kgo.Opt{seeds, secure}},
 		} {
 			p, err := client.NewPlugin(tc.own)
 			require.NoError(t, err)
@@ -72,10 +73,10 @@ func TestPluginAppliesOverridesUnderKgosTLSInAnyPosition(t *testing.T) {
 	require.NoError(t, err)
 	t.Cleanup(fake.Close)
 	base := []kgo.Opt{kgo.SeedBrokers(fake.ListenAddrs()...), kgo.DialTLSConfig(clientTLS), kgo.DisableIdempotentWrite()}
-	c := &cluster{Cluster: fake, t: t}
-	c.admin, err = admin.New(fromList(t, base))
+	c := &testcluster.Cluster{Cluster: fake, T: t}
+	c.Admin, err = admin.New(fromList(t, base))
 	require.NoError(t, err)
-	c.setup(admin.Setup{}).override("acks", "1")
+	c.Setup(admin.Setup{}).Override("acks", "1")
 	acks := last(c, kmsg.Produce, acksOf)
 	for position := range len(base) + 1 {
 		p, err := client.NewPlugin(nil)
@@ -103,26 +104,26 @@ func TestTheOptionsOfAClientCanBeUsedAgain(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(t).setup(admin.Setup{Interval: minute})
+				c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 				acks := last(c, kmsg.Produce, acksOf)
-				c.override("acks", "1")
+				c.Override("acks", "1")
 				produce := func(cl *kgo.Client) int32 {
 					require.NoError(t, cl.Ping(t.Context()))
 					time.Sleep(2 * minute)
 					require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
 					return acks.Load()
 				}
-				first := c.live([]kgo.Opt{kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.WithHooks(client.NewReporter())})
+				first := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.WithHooks(client.NewReporter())})
 				assert.EqualValues(t, 1, produce(first.Client))
-				assert.Len(t, c.reports("orders"), 1, "a Reporter leaves it to the Plugin")
+				assert.Len(t, c.Reports("orders"), 1, "a Reporter leaves it to the Plugin")
 				first.Close()
-				c.override("acks", "")
+				c.Override("acks", "")
 				second, err := remake(first.Opts())
 				require.NoError(t, err)
 				defer second.Close()
 				assert.EqualValues(t, -1, produce(second))
-				assert.Len(t, c.reports("orders"), 1)
-				c.override("acks", "1")
+				assert.Len(t, c.Reports("orders"), 1)
+				c.Override("acks", "1")
 				assert.EqualValues(t, 1, produce(second))
 			})
 		})
@@ -131,7 +132,7 @@ func TestTheOptionsOfAClientCanBeUsedAgain(t *testing.T) {
 
 func TestEveryClientThatIsClosedAtAnyMomentClosesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: time.Second})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: time.Second})
 		reporter := client.NewReporter()
 		for i := range 60 {
 			var cl interface {
@@ -139,9 +140,9 @@ func TestEveryClientThatIsClosedAtAnyMomentClosesAtOnce(t *testing.T) {
 				Close()
 			}
 			if i%2 == 0 {
-				cl = c.live(nil)
+				cl = c.Client(nil)
 			} else {
-				cl = c.client(kgo.WithHooks(reporter))
+				cl = c.PlainClient(kgo.WithHooks(reporter))
 			}
 			if i%5 > 0 {
 				require.NoError(t, cl.Ping(t.Context()))
@@ -183,20 +184,20 @@ func (l failingLogger) Log(_ kgo.LogLevel, msg string, _ ...any) { l.t.Error(msg
 // The options of a platform's library, which has a Plugin too, stand behind the application's.
 func TestAClientWithTheOptionsOfTwoPluginsJoinsItsGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		own, err := client.NewPlugin(c.opts(kgo.ClientID("orders"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")))
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		own, err := client.NewPlugin(c.Opts(kgo.ClientID("orders"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")))
 		require.NoError(t, err)
-		platform, err := client.NewPlugin(c.opts())
+		platform, err := client.NewPlugin(c.Opts())
 		require.NoError(t, err)
 		cl, err := kgo.NewClient(append(own.Opts(), platform.Opts()...)...)
 		require.NoError(t, err)
 		defer cl.Close()
-		go poll(cl)
-		c.override("fetch.min.bytes", "5")
+		go testcluster.Poll(cl)
+		c.Override("fetch.min.bytes", "5")
 		time.Sleep(5 * minute)
 		_, generation := cl.GroupMetadata()
 		assert.EqualValues(t, 1, generation)
-		r := c.reports("orders")
+		r := c.Reports("orders")
 		require.Len(t, r, 1, "one report for a client")
 		require.Len(t, r[0].Overrides, 1)
 		assert.Equal(t, "5", r[0].Overrides[0].InForce)
@@ -208,15 +209,15 @@ func TestAClientWithTheOptionsOfTwoPluginsJoinsItsGroup(t *testing.T) {
 
 func TestPluginReleasesAClientThatEndsWithoutClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
+		c := testcluster.New(t)
 		p, err := client.NewPlugin(nil)
 		require.NoError(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
-		cl, err := kgo.NewClient(c.opts(kgo.WithContext(ctx), kgo.WithHooks(p))...)
+		cl, err := kgo.NewClient(c.Opts(kgo.WithContext(ctx), kgo.WithHooks(p))...)
 		require.NoError(t, err)
 		ended := weak.Make(cl)
 		cancel()
-		c.client(kgo.WithHooks(p))
+		c.PlainClient(kgo.WithHooks(p))
 		time.Sleep(minute)
 		runtime.GC()
 		assert.Nil(t, ended.Value())

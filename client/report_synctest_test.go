@@ -13,18 +13,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 func TestAClientThatAddsTopicsOrPartitionsIsReportedAsAConsumer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		topics := c.live(nil)
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		topics := c.Client(nil)
 		topics.AddConsumeTopics("orders")
-		c.live(nil).AddConsumePartitions(map[string]map[int32]kgo.Offset{"orders": {0: kgo.NewOffset()}})
+		c.Client(nil).AddConsumePartitions(map[string]map[int32]kgo.Offset{"orders": {0: kgo.NewOffset()}})
 		for range 2 {
 			time.Sleep(2 * minute)
-			reports := c.reports("kgo")
+			reports := c.Reports("kgo")
 			require.Len(t, reports, 2)
 			require.Equal(t, pushconfig.Consumer, reports[0].Kind)
 			require.Equal(t, pushconfig.Consumer, reports[1].Kind)
@@ -35,7 +36,7 @@ func TestAClientThatAddsTopicsOrPartitionsIsReportedAsAConsumer(t *testing.T) {
 
 func TestClientsStayListedWhileOneBrokerIsUnreachable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		require.NoError(t, c.MoveTopicPartition(overridesTopic, 0, 0))
 		for partition := range int32(12) {
 			require.NoError(t, c.MoveTopicPartition(reportsTopic, partition, partition/10))
@@ -46,15 +47,15 @@ func TestClientsStayListedWhileOneBrokerIsUnreachable(t *testing.T) {
 				<-ctx.Done()
 				return nil, ctx.Err()
 			}
-			return c.dial(ctx, network, host)
+			return c.Dial(ctx, network, host)
 		})
 		const clients = 20
 		for range clients {
-			require.Error(t, c.live([]kgo.Opt{dialer}).Refresh(t.Context()))
+			require.Error(t, c.Client([]kgo.Opt{dialer}).Refresh(t.Context()))
 		}
 		for range 10 {
 			time.Sleep(minute)
-			require.Len(t, c.reports("kgo"), clients)
+			require.Len(t, c.Reports("kgo"), clients)
 		}
 	})
 }

@@ -18,48 +18,49 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 func TestAClientIsListedWithinASecondAndLeavesTheListByItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
-		cl := c.client(kgo.ClientID("orders"), kgo.WithHooks(client.NewReporter()))
+		c := testcluster.New(t).Setup(admin.Setup{})
+		cl := c.PlainClient(kgo.ClientID("orders"), kgo.WithHooks(client.NewReporter()))
 		time.Sleep(minute)
-		assert.Empty(t, c.reports("orders"), "it has not connected yet")
+		assert.Empty(t, c.Reports("orders"), "it has not connected yet")
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(time.Second)
-		require.Len(t, c.reports("orders"), 1)
+		require.Len(t, c.Reports("orders"), 1)
 		for range 100 {
 			time.Sleep(minute)
-			r := c.reports("orders")
+			r := c.Reports("orders")
 			require.Len(t, r, 1)
 			require.False(t, r[0].Silent)
 		}
 		cl.Close()
-		assert.Empty(t, c.reports("orders"), "it said goodbye")
+		assert.Empty(t, c.Reports("orders"), "it said goodbye")
 	})
 }
 
 // Clients are killed in a rolling restart: they say nothing.
 func TestAKilledClientIsSilentAfterTwoIntervalsAndGoneAfterFour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		cl := c.client(kgo.ClientID("orders"), kgo.WithHooks(client.NewReporter()))
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		cl := c.PlainClient(kgo.ClientID("orders"), kgo.WithHooks(client.NewReporter()))
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(time.Second)
-		c.unreachable.Store(true)
-		c.client(kgo.ClientID("other")).Close()
+		c.Unreachable.Store(true)
+		c.PlainClient(kgo.ClientID("other")).Close()
 		time.Sleep(2 * minute)
-		assert.True(t, c.reports("orders")[0].Silent)
+		assert.True(t, c.Reports("orders")[0].Silent)
 		time.Sleep(2 * minute)
-		assert.Empty(t, c.reports("orders"))
+		assert.Empty(t, c.Reports("orders"))
 	})
 }
 
 func TestAClusterThatNobodySetUpIsAskedOnceAnHour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		cl := c.client(kgo.WithHooks(client.NewReporter()))
+		c := testcluster.New(t)
+		cl := c.PlainClient(kgo.WithHooks(client.NewReporter()))
 		var looks atomic.Int64
 		c.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
@@ -72,16 +73,16 @@ func TestAClusterThatNobodySetUpIsAskedOnceAnHour(t *testing.T) {
 		time.Sleep(24 * time.Hour)
 		assert.Greater(t, looks.Load(), int64(10))
 		assert.LessOrEqual(t, looks.Load(), int64(24*3))
-		c.setup(admin.Setup{})
+		c.Setup(admin.Setup{})
 		time.Sleep(2 * time.Hour)
-		assert.Len(t, c.reports("kgo"), 1, "and it finds out when the cluster is set up")
+		assert.Len(t, c.Reports("kgo"), 1, "and it finds out when the cluster is set up")
 	})
 }
 
 // A proxy may answer so. The client must work on.
 func TestATopicWithoutPartitionsIsAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		c.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
 			req := r.(*kmsg.MetadataRequest)
@@ -95,7 +96,7 @@ func TestATopicWithoutPartitionsIsAnError(t *testing.T) {
 			return resp, nil, true
 		})
 		reporter := client.NewReporter()
-		cl := c.client(kgo.WithHooks(reporter))
+		cl := c.PlainClient(kgo.WithHooks(reporter))
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(minute)
 		assert.ErrorContains(t, reporter.Status(cl).Err, "Metadata")
@@ -104,55 +105,55 @@ func TestATopicWithoutPartitionsIsAnError(t *testing.T) {
 
 func TestAClientIsBackSoonAfterItsTopicsWereMadeAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		require.NoError(t, c.client(kgo.ClientID("orders"), kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		require.NoError(t, c.PlainClient(kgo.ClientID("orders"), kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
 		time.Sleep(minute)
-		require.Len(t, c.reports("orders"), 1)
-		_, err := kadm.NewClient(c.client()).DeleteTopics(t.Context(), reportsTopic, overridesTopic)
+		require.Len(t, c.Reports("orders"), 1)
+		_, err := kadm.NewClient(c.PlainClient()).DeleteTopics(t.Context(), reportsTopic, overridesTopic)
 		require.NoError(t, err)
 		time.Sleep(10 * minute)
-		c.setup(admin.Setup{Interval: minute})
+		c.Setup(admin.Setup{Interval: minute})
 		time.Sleep(2 * minute)
-		assert.Len(t, c.reports("orders"), 1)
+		assert.Len(t, c.Reports("orders"), 1)
 	})
 }
 
 func TestAClosedClientLeavesTheListOfBrokersFarAway(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t)
-		c.net.Latency = 100 * time.Millisecond
-		c.setup(admin.Setup{})
+		c := testcluster.New(t)
+		c.Net.Latency = 100 * time.Millisecond
+		c.Setup(admin.Setup{})
 		for i := range 40 { // some are closed while their first report is on its way
-			cl := c.client(kgo.WithHooks(client.NewReporter()))
+			cl := c.PlainClient(kgo.WithHooks(client.NewReporter()))
 			require.NoError(t, cl.Ping(t.Context()))
 			time.Sleep(time.Duration(i) * 50 * time.Millisecond)
 			if i == 39 {
-				require.Len(t, c.reports("kgo"), 1)
+				require.Len(t, c.Reports("kgo"), 1)
 			}
 			cl.Close()
 		}
-		assert.Empty(t, c.reports("kgo"))
+		assert.Empty(t, c.Reports("kgo"))
 	})
 }
 
 func TestDeletingTheTopicOfTheReportsSilencesAClientUntilSetup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, kfake.AllowAutoTopicCreation()).setup(admin.Setup{Interval: minute})
+		c := testcluster.New(t, kfake.AllowAutoTopicCreation()).Setup(admin.Setup{Interval: minute})
 		var log strings.Builder
-		cl := c.client(kgo.AllowAutoTopicCreation(), kgo.MetadataMaxAge(time.Hour),
+		cl := c.PlainClient(kgo.AllowAutoTopicCreation(), kgo.MetadataMaxAge(time.Hour),
 			kgo.WithHooks(client.NewReporter(client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))))
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(minute)
 		require.NoError(t, c.DeleteTopic(reportsTopic))
 		time.Sleep(minute + time.Second)
 		produced := last(c, kmsg.Produce, acksOf)
-		c.conns.Store(0)
+		c.Conns.Store(0)
 		time.Sleep(30 * minute)
 		assert.Zero(t, produced.Load())
-		assert.LessOrEqual(t, c.conns.Load(), int64(34), "it asks for the topic once an interval")
-		c.setup(admin.Setup{})
+		assert.LessOrEqual(t, c.Conns.Load(), int64(34), "it asks for the topic once an interval")
+		c.Setup(admin.Setup{})
 		time.Sleep(minute)
-		assert.Len(t, c.reports("kgo"), 1)
+		assert.Len(t, c.Reports("kgo"), 1)
 		cl.Close()
 		assert.LessOrEqual(t, strings.Count(log.String(), "\n"), 2, log.String())
 	})

@@ -17,6 +17,7 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/internal/wire"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -179,8 +180,8 @@ func TestTheFirstJoinIsHeldForASecondsAtMostAndNeverByClose(t *testing.T) {
 		c.Script(fakebroker.Fault{Hold: hold, Count: -1})
 		group := []kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")}
 		one, two := c.live(group), c.live(group)
-		go poll(one.Client)
-		go poll(two.Client)
+		go testcluster.Poll(one.Client)
+		go testcluster.Poll(two.Client)
 		time.Sleep(time.Second)
 		_, generation := one.GroupMetadata()
 		require.LessOrEqual(t, generation, int32(0))

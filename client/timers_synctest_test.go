@@ -21,6 +21,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -39,17 +40,17 @@ func fromList(t *testing.T, opts ...[]kgo.Opt) *kgo.Client {
 
 func TestGroupRequestsAreRetriedForTheSessionTimeoutOfTheLastJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
 		cls, _ := members(c, 1)
 		cl := cls[0].Client
-		bare := c.client(kgo.ConsumerGroup("g"), rareFetches)
+		bare := c.PlainClient(kgo.ConsumerGroup("g"), rareFetches)
 		before := 45 * time.Second
 		for _, step := range []struct {
 			value string
 			want  time.Duration
 		}{{"10000", 10 * time.Second}, {"120000", 2 * minute}, {"", 45 * time.Second}} {
 			time.Sleep(5 * time.Second)
-			c.override("session.timeout.ms", step.value)
+			c.Override("session.timeout.ms", step.value)
 			time.Sleep(6 * time.Second)
 			assert.Equal(t, before, retryTimeoutFor(cl, kmsg.Heartbeat), "while the override is pending")
 			time.Sleep(20 * time.Second)
@@ -68,17 +69,17 @@ func TestGroupRequestsAreRetriedForTheSessionTimeoutOfTheLastJoin(t *testing.T) 
 func TestTheApplicationsRetryTimeoutWinsInAnyPosition(t *testing.T) {
 	for _, position := range []string{"before", "within", "after"} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(admin.Setup{})
-			c.override("session.timeout.ms", "10000")
+			c := testcluster.New(t).Setup(admin.Setup{})
+			c.Override("session.timeout.ms", "10000")
 			own := map[string][]kgo.Opt{position: {kgo.RetryTimeout(30 * time.Second)}}
-			p, err := client.NewPlugin(c.opts(append(own["within"], kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"))...))
+			p, err := client.NewPlugin(c.Opts(append(own["within"], kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"))...))
 			require.NoError(t, err)
 			cl := fromList(t, own["before"], p.Opts(), own["after"])
 			time.Sleep(10 * time.Second)
 			o, _ := p.Status().Override("session.timeout.ms")
 			assert.Equal(t, pushconfig.Applied, o.State, position)
 			assert.Equal(t, 30*time.Second, retryTimeoutFor(cl, kmsg.Heartbeat), position)
-			bare := c.client(kgo.ConsumerGroup("g"), own[position][0])
+			bare := c.PlainClient(kgo.ConsumerGroup("g"), own[position][0])
 			assert.Equal(t, pushconfig.Collect(bare, 0), pushconfig.Collect(cl, 0), position)
 		})
 	}
@@ -86,8 +87,8 @@ func TestTheApplicationsRetryTimeoutWinsInAnyPosition(t *testing.T) {
 
 func TestRetryTimeoutsOfClonedMembersAreIndependent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
-		c.overrideFor("kgo", sessionKey, "10000")
+		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
+		c.OverrideFor("kgo", sessionKey, "10000")
 		cls, _ := members(c, 1)
 		first := cls[0].Client
 		clone := func(id string, opt kgo.Opt) *kgo.Client {
@@ -103,16 +104,16 @@ func TestRetryTimeoutsOfClonedMembersAreIndependent(t *testing.T) {
 			}
 		}
 		expect(10*time.Second, 7*time.Second, 3*minute)
-		c.overrideFor("kgo", sessionKey, "")
-		c.overrideFor("shorter", sessionKey, "20000")
+		c.OverrideFor("kgo", sessionKey, "")
+		c.OverrideFor("shorter", sessionKey, "20000")
 		expect(45*time.Second, 20*time.Second, 3*minute)
 	})
 }
 
 func TestAnAddedHeartbeatJoinsARebalanceOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
-		c.override("heartbeat.interval.ms", "1000")
+		c := testcluster.New(t).Setup(admin.Setup{})
+		c.Override("heartbeat.interval.ms", "1000")
 		cls, generation := members(c, 2, kgo.HeartbeatInterval(15*time.Second), kgo.Balancers(kgo.RangeBalancer()))
 		time.Sleep(20 * time.Second)
 		for i := range 16 { // at each phase of kgo's own heartbeats
@@ -128,8 +129,8 @@ func TestAnAddedHeartbeatJoinsARebalanceOnce(t *testing.T) {
 
 func TestAnAddedHeartbeatDuringSyncGroupForcesNoRejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
-		c.override("heartbeat.interval.ms", "1000")
+		c := testcluster.New(t).Setup(admin.Setup{})
+		c.Override("heartbeat.interval.ms", "1000")
 		c.ControlKey(kmsg.SyncGroup.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 			c.SleepControl(func() { time.Sleep(5 * time.Second) })
 			return nil, nil, false
@@ -151,10 +152,10 @@ func TestAnAddedHeartbeatDuringSyncGroupForcesNoRejoin(t *testing.T) {
 
 func TestAFetchWaitMayUseHalfOfTheRequestTimeoutOverhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: 5 * time.Second})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
 		cls, _ := members(c, 1, kgo.FetchMaxWait(time.Second), kgo.RequestTimeoutOverhead(4*time.Second))
 		for value, want := range map[string]pushconfig.State{"3000": pushconfig.Applied, "3001": pushconfig.Refused} {
-			c.override("fetch.max.wait.ms", value)
+			c.Override("fetch.max.wait.ms", value)
 			time.Sleep(15 * time.Second)
 			o, _ := cls[0].Status().Override("fetch.max.wait.ms")
 			assert.Equal(t, want, o.State, o.Reason)
@@ -163,7 +164,7 @@ func TestAFetchWaitMayUseHalfOfTheRequestTimeoutOverhead(t *testing.T) {
 }
 
 // useAppendTime makes kfake stamp records, which it does only for batches that ask for it.
-func useAppendTime(c *cluster) {
+func useAppendTime(c *testcluster.Cluster) {
 	c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		const crc, attributes, firstTime, maxTime = 17, 21, 27, 35 // offsets in a batch
 		const logAppendTime = 8
@@ -181,11 +182,11 @@ func TestTheWaitBeforeARejoinCountsFromTheAppendTimeOnlyOnAHealthyCluster(t *tes
 	const interval = 5 * minute
 	for _, situation := range []string{"healthy", "no broker time", "new interval", "failed poll"} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t)
+			c := testcluster.New(t)
 			if situation != "no broker time" {
 				useAppendTime(c)
 			}
-			c.setup(admin.Setup{Interval: interval})
+			c.Setup(admin.Setup{Interval: interval})
 			cls, generation := members(c, 3)
 			time.Sleep(20 * time.Second) // the next polls are more than two minutes away
 			for _, cl := range cls {
@@ -193,12 +194,12 @@ func TestTheWaitBeforeARejoinCountsFromTheAppendTimeOnlyOnAHealthyCluster(t *tes
 			}
 			before := generation()
 			if situation == "new interval" {
-				c.setup(admin.Setup{Interval: interval + time.Second})
+				c.Setup(admin.Setup{Interval: interval + time.Second})
 			}
-			c.override("session.timeout.ms", "20000")
-			c.unreachable.Store(situation == "failed poll")
+			c.Override("session.timeout.ms", "20000")
+			c.Unreachable.Store(situation == "failed poll")
 			time.Sleep(interval - 20*time.Second)
-			c.unreachable.Store(false)
+			c.Unreachable.Store(false)
 			time.Sleep(20 * time.Second)
 			assert.Equal(t, before, generation(), "%s: before every member can know", situation)
 			time.Sleep(minute + 4*time.Second) // and a heartbeat
@@ -217,15 +218,15 @@ func TestTheWaitBeforeARejoinCountsFromTheAppendTimeOnlyOnAHealthyCluster(t *tes
 
 func TestAClientReportsOnceMoreWhenAPendingOverrideTakesEffect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
-		c.override("acks", "1")
-		cl := c.live([]kgo.Opt{kgo.DisableIdempotentWrite()})
+		c := testcluster.New(t).Setup(admin.Setup{})
+		c.Override("acks", "1")
+		cl := c.Client([]kgo.Opt{kgo.DisableIdempotentWrite()})
 		require.NoError(t, cl.Refresh(t.Context()))
-		require.Equal(t, pushconfig.Pending, c.reports("kgo")[0].Overrides[0].State)
+		require.Equal(t, pushconfig.Pending, c.Reports("kgo")[0].Overrides[0].State)
 
 		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 		time.Sleep(3 * time.Second)
-		assert.Equal(t, "1", c.reports("kgo")[0].Overrides[0].InForce)
+		assert.Equal(t, "1", c.Reports("kgo")[0].Overrides[0].InForce)
 		reported := cl.Status().Reported
 		time.Sleep(10 * time.Second)
 		assert.Equal(t, reported, cl.Status().Reported)
@@ -234,14 +235,14 @@ func TestAClientReportsOnceMoreWhenAPendingOverrideTakesEffect(t *testing.T) {
 
 func TestARebalanceFoundWhileKgoConnectsToJoinCausesNoSecondRebalance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
-		c.override("heartbeat.interval.ms", "2000")
+		c := testcluster.New(t).Setup(admin.Setup{})
+		c.Override("heartbeat.interval.ms", "2000")
 		var slow atomic.Bool
 		dial := func(ctx context.Context, network, host string) (net.Conn, error) {
 			if slow.Load() {
 				time.Sleep(3 * time.Second)
 			}
-			return c.dial(ctx, network, host)
+			return c.Dial(ctx, network, host)
 		}
 		eager := kgo.Balancers(kgo.RangeBalancer())
 		_, generation := members(c, 1, eager, kgo.HeartbeatInterval(15*time.Second), kgo.Dialer(dial))
@@ -249,7 +250,7 @@ func TestARebalanceFoundWhileKgoConnectsToJoinCausesNoSecondRebalance(t *testing
 		time.Sleep(104500 * time.Millisecond)
 		before := generation()
 		slow.Store(true)
-		c.client(eager, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"))
+		c.PlainClient(eager, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"))
 		time.Sleep(30 * time.Second)
 		slow.Store(false)
 		time.Sleep(30 * time.Second)
@@ -267,12 +268,12 @@ func (n *joinCounter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _
 
 func TestKgoNamesForceRebalanceInOneJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: time.Second})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: time.Second})
 		var joins joinCounter
 		members(c, 1, kgo.WithHooks(&joins))
 		time.Sleep(5 * time.Second)
 		joins.Store(0)
-		c.override("session.timeout.ms", "20000")
+		c.Override("session.timeout.ms", "20000")
 		time.Sleep(15 * time.Second)
 		assert.EqualValues(t, 1, joins.Load())
 	})

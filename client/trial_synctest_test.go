@@ -14,35 +14,36 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-// write appends records to the topic of the overrides as an operator's tool does.
-func (c *cluster) write(records ...func(cluster string) (key, value []byte)) {
-	c.t.Helper()
-	all, err := c.admin.Overrides(c.t.Context())
-	require.NoError(c.t, err)
-	cl := c.client(kgo.Dialer(c.net.DialContext), kgo.DefaultProduceTopic("_kcfg_dynamic_configs"))
+// writeOverrideRecords appends records to the topic of the overrides as an operator's tool does.
+func writeOverrideRecords(c *testcluster.Cluster, records ...func(cluster string) (key, value []byte)) {
+	c.T.Helper()
+	all, err := c.Admin.Overrides(c.T.Context())
+	require.NoError(c.T, err)
+	cl := c.PlainClient(kgo.Dialer(c.Net.DialContext), kgo.DefaultProduceTopic("_kcfg_dynamic_configs"))
 	for _, r := range records {
 		key, value := r(all.Header.Cluster)
-		require.NoError(c.t, cl.ProduceSync(c.t.Context(), &kgo.Record{Key: key, Value: value}).FirstErr())
+		require.NoError(c.T, cl.ProduceSync(c.T.Context(), &kgo.Record{Key: key, Value: value}).FirstErr())
 	}
 	cl.Close()
 }
 
-func (c *cluster) trial(key, standing string, t dynconfig.Trial) {
-	c.t.Helper()
+func startTrial(c *testcluster.Cluster, key, standing string, t dynconfig.Trial) {
+	c.T.Helper()
 	o := dynconfig.Override{Entity: dynconfig.User("ANONYMOUS"), Key: key, Setting: dynconfig.Setting{Trial: &t}}
 	if standing != "" {
 		o.Standing = &standing
 	}
-	c.write(o.Encode)
+	writeOverrideRecords(c, o.Encode)
 }
 
 func TestATrialEndsByItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		acks := last(c, kmsg.Produce, acksOf)
-		cl := c.live([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.ConnIdleTimeout(15 * minute)})
+		cl := c.Client([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.ConnIdleTimeout(15 * minute)})
 		produce := func() int32 {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Key: []byte("k")}).FirstErr())
 			return acks.Load()
@@ -50,7 +51,7 @@ func TestATrialEndsByItself(t *testing.T) {
 		produce()
 		time.Sleep(time.Second)
 		end := time.Now().Add(time.Hour)
-		c.trial("acks", "", dynconfig.Trial{Value: new("1"), Until: end})
+		startTrial(c, "acks", "", dynconfig.Trial{Value: new("1"), Until: end})
 		time.Sleep(10 * minute)
 		for time.Now().Before(end) {
 			require.EqualValues(t, 1, produce())
@@ -59,10 +60,10 @@ func TestATrialEndsByItself(t *testing.T) {
 		assert.EqualValues(t, -1, produce(), "what stood before is back")
 
 		end = time.Now().Add(time.Hour)
-		c.trial("acks", "", dynconfig.Trial{Value: new("1"), Until: end})
+		startTrial(c, "acks", "", dynconfig.Trial{Value: new("1"), Until: end})
 		time.Sleep(30 * minute)
 		require.EqualValues(t, 1, produce())
-		c.unreachable.Store(true) // for the visits: the connection to produce is there
+		c.Unreachable.Store(true) // for the visits: the connection to produce is there
 		time.Sleep(10 * minute)
 		require.EqualValues(t, 1, produce())
 		time.Sleep(10 * minute)
@@ -74,8 +75,8 @@ func TestATrialEndsByItself(t *testing.T) {
 
 func TestAConfirmedTrialDoesNotFlap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
-		cl := c.live([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()})
+		c := testcluster.New(t).Setup(admin.Setup{})
+		cl := c.Client([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()})
 		seen := make(map[int32]bool)
 		c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
@@ -84,9 +85,9 @@ func TestAConfirmedTrialDoesNotFlap(t *testing.T) {
 		})
 		require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
 		time.Sleep(time.Second)
-		c.trial("acks", "", dynconfig.Trial{Value: new("1"), Until: time.Now().Add(30 * minute)})
+		startTrial(c, "acks", "", dynconfig.Trial{Value: new("1"), Until: time.Now().Add(30 * minute)})
 		time.Sleep(29 * minute)
-		c.override("acks", "1")
+		c.Override("acks", "1")
 		time.Sleep(30 * time.Second)
 		synctest.Wait()
 		clear(seen)
@@ -102,16 +103,16 @@ func TestAConfirmedTrialDoesNotFlap(t *testing.T) {
 
 func TestAPercentageOfTheClientsHasATrial(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		c.trial("fetch.min.bytes", "5", dynconfig.Trial{Value: new("9"), Percent: 30})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		startTrial(c, "fetch.min.bytes", "5", dynconfig.Trial{Value: new("9"), Percent: 30})
 		for range 40 {
-			cl := c.live([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")})
+			cl := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")})
 			require.NoError(t, cl.Ping(t.Context()))
 		}
 		count := func() map[string]int {
 			time.Sleep(2 * minute)
 			n := make(map[string]int)
-			for _, r := range c.reports("orders") {
+			for _, r := range c.Reports("orders") {
 				n[r.Overrides[0].InForce]++
 			}
 			return n
@@ -120,28 +121,28 @@ func TestAPercentageOfTheClientsHasATrial(t *testing.T) {
 		assert.Equal(t, 40, n["5"]+n["9"])
 		assert.Greater(t, n["9"], 2)
 		assert.Greater(t, n["5"], 15)
-		c.trial("fetch.min.bytes", "5", dynconfig.Trial{Value: new("9"), Percent: 100})
+		startTrial(c, "fetch.min.bytes", "5", dynconfig.Trial{Value: new("9"), Percent: 100})
 		assert.Equal(t, map[string]int{"9": 40}, count())
 	})
 }
 
 func TestSuspendReturnsClientsToTheirOwnValuesUntilResume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		c.override("fetch.min.bytes", "5")
-		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
-		go poll(cl.Client)
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		c.Override("fetch.min.bytes", "5")
+		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders")})
+		go testcluster.Poll(cl.Client)
 		inForce := func() string {
 			time.Sleep(2 * minute)
 			o, _ := cl.Status().Override("fetch.min.bytes")
 			return o.InForce
 		}
 		require.Equal(t, "5", inForce())
-		all, err := c.admin.Overrides(t.Context())
+		all, err := c.Admin.Overrides(t.Context())
 		require.NoError(t, err)
 		for _, suspended := range []bool{true, false} {
 			all.Header.Suspended = suspended
-			c.write(func(string) ([]byte, []byte) { return all.Header.Encode() })
+			writeOverrideRecords(c, func(string) ([]byte, []byte) { return all.Header.Encode() })
 			assert.Equal(t, map[bool]string{true: "", false: "5"}[suspended], inForce())
 		}
 	})
@@ -149,21 +150,21 @@ func TestSuspendReturnsClientsToTheirOwnValuesUntilResume(t *testing.T) {
 
 func TestRecordsOfOtherClustersAndGarbageChangeNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		c.override("fetch.min.bytes", "5")
-		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
-		go poll(cl.Client)
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		c.Override("fetch.min.bytes", "5")
+		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders")})
+		go testcluster.Poll(cl.Client)
 		time.Sleep(minute)
 		o := dynconfig.Override{Entity: dynconfig.User("ANONYMOUS"), Key: "fetch.min.bytes", Setting: dynconfig.Setting{Standing: new("7")}}
 		garbage := func(string) ([]byte, []byte) {
 			return []byte(`[1,"ANONYMOUS",null,"fetch.min.bytes"]`), []byte("garbage")
 		}
-		c.write(func(string) ([]byte, []byte) { return o.Encode("mirrored") }, garbage, func(string) ([]byte, []byte) { return nil, nil })
+		writeOverrideRecords(c, func(string) ([]byte, []byte) { return o.Encode("mirrored") }, garbage, func(string) ([]byte, []byte) { return nil, nil })
 		time.Sleep(5 * minute)
 		s, _ := cl.Status().Override("fetch.min.bytes")
 		assert.Equal(t, "5", s.InForce)
 		require.NoError(t, cl.Status().Err)
-		c.override("fetch.min.bytes", "8")
+		c.Override("fetch.min.bytes", "8")
 		time.Sleep(2 * minute)
 		s, _ = cl.Status().Override("fetch.min.bytes")
 		assert.Equal(t, "8", s.InForce, "and what comes behind it counts")
@@ -174,8 +175,8 @@ func TestRecordsOfOtherClustersAndGarbageChangeNothing(t *testing.T) {
 func TestATrialEndsByTheClockOfTheBrokers(t *testing.T) {
 	for _, ahead := range []time.Duration{-5 * minute, 5 * minute} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t).setup(admin.Setup{})
-			c.trial("fetch.min.bytes", "", dynconfig.Trial{Value: new("9"), Until: time.Now().Add(30*minute + ahead)})
+			c := testcluster.New(t).Setup(admin.Setup{})
+			startTrial(c, "fetch.min.bytes", "", dynconfig.Trial{Value: new("9"), Until: time.Now().Add(30*minute + ahead)})
 			c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 				c.KeepControl()
 				topic := r.(*kmsg.ProduceRequest).Topics[0]
@@ -187,8 +188,8 @@ func TestATrialEndsByTheClockOfTheBrokers(t *testing.T) {
 				resp.Topics = append(resp.Topics, rt)
 				return resp, nil, true
 			})
-			cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
-			go poll(cl.Client)
+			cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders")})
+			go testcluster.Poll(cl.Client)
 			inForce := func() string {
 				o, _ := cl.Status().Override("fetch.min.bytes")
 				return o.InForce

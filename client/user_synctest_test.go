@@ -21,26 +21,27 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 // Credentials rotate between users, and back.
 func TestAClientHasTheOverridesOfItsUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "blue", "p"), kfake.Superuser("PLAIN", "green", "p"), kfake.Superuser("PLAIN", "red", "p"))
+		c := testcluster.New(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "blue", "p"), kfake.Superuser("PLAIN", "green", "p"), kfake.Superuser("PLAIN", "red", "p"))
 		var user atomic.Value
 		user.Store("blue")
 		sasl := kgo.SASL(plain.Plain(func(context.Context) (plain.Auth, error) {
 			return plain.Auth{User: user.Load().(string), Pass: "p"}, nil
 		}))
 		var err error
-		c.admin, err = admin.New(c.client(sasl))
+		c.Admin, err = admin.New(c.PlainClient(sasl))
 		require.NoError(t, err)
-		c.setup(admin.Setup{Interval: minute})
-		_, err = c.admin.AlterOverrides(t.Context(), admin.Change{},
+		c.Setup(admin.Setup{Interval: minute})
+		_, err = c.Admin.AlterOverrides(t.Context(), admin.Change{},
 			set(dynconfig.User("blue"), "fetch.min.bytes", "7", "session.timeout.ms", "20000"), set(dynconfig.User("green"), "fetch.min.bytes", "8"))
 		require.NoError(t, err)
-		cl := c.live([]kgo.Opt{sasl, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")})
-		go poll(cl.Client)
+		cl := c.Client([]kgo.Opt{sasl, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")})
+		go testcluster.Poll(cl.Client)
 		for _, u := range []struct{ name, value string }{{"blue", "7"}, {"green", "8"}, {"red", ""}, {"blue", "7"}} {
 			user.Store(u.name)
 			time.Sleep(3 * minute)
@@ -59,15 +60,15 @@ type conn struct{ net.Conn }
 
 func TestAClientThatDoesNotKnowItsUserHasNoOverrides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
-		c.override("fetch.min.bytes", "7")
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		c.Override("fetch.min.bytes", "7")
 		dial := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-			inner, err := c.dial(ctx, network, host)
+			inner, err := c.Dial(ctx, network, host)
 			return conn{inner}, err
 		})
 		for i, opts := range [][]client.Option{nil, {client.Principal("ANONYMOUS")}} {
-			cl := c.live([]kgo.Opt{dial, kgo.ConsumeTopics("orders")}, opts...)
-			go poll(cl.Client)
+			cl := c.Client([]kgo.Opt{dial, kgo.ConsumeTopics("orders")}, opts...)
+			go testcluster.Poll(cl.Client)
 			time.Sleep(3 * minute)
 			s := cl.Status()
 			assert.Len(t, s.Overrides, i)
@@ -81,17 +82,17 @@ func TestAClientThatDoesNotKnowItsUserHasNoOverrides(t *testing.T) {
 
 func TestOverridesStayWithTheirCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t, kfake.NumBrokers(1)).setup(admin.Setup{Interval: minute})
-		other, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ClusterID("other"), kfake.ListenFn(c.net.Listen))
+		c := testcluster.New(t, kfake.NumBrokers(1)).Setup(admin.Setup{Interval: minute})
+		other, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ClusterID("other"), kfake.ListenFn(c.Net.Listen))
 		require.NoError(t, err)
 		defer other.Close()
-		c.override("acks", "all")
-		cl := c.live([]kgo.Opt{kgo.MetadataMaxAge(10 * time.Second)})
+		c.Override("acks", "all")
+		cl := c.Client([]kgo.Opt{kgo.MetadataMaxAge(10 * time.Second)})
 		addrs := append(c.ListenAddrs(), other.ListenAddrs()...)
 		for _, at := range []int{0, 1, 0} {
-			c.net.Refuse(addrs[at], false)
-			c.net.Refuse(addrs[1-at], true)
-			c.net.Break(addrs[1-at])
+			c.Net.Refuse(addrs[at], false)
+			c.Net.Refuse(addrs[1-at], true)
+			c.Net.Break(addrs[1-at])
 			require.NoError(t, cl.UpdateSeedBrokers(addrs[at]))
 			time.Sleep(3 * minute)
 			assert.Len(t, cl.Status().Overrides, 1-at)
@@ -103,11 +104,11 @@ func TestANameThatIsHeldBackIsNotInTheMemberID(t *testing.T) {
 	for name, leaves := range map[string]bool{"alice:wonder@host": false, "orders:1@pod-7": true} {
 		for _, opt := range []kgo.Opt{kgo.ClientID(name), kgo.InstanceID(name)} {
 			synctest.Test(t, func(t *testing.T) {
-				c := newCluster(t).setup(admin.Setup{Interval: minute})
-				c.overrideFor("", "fetch.min.bytes", "5")
+				c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+				c.OverrideFor("", "fetch.min.bytes", "5")
 				members(c, 1, opt)
 				time.Sleep(2 * minute)
-				all, err := c.admin.Reports(t.Context())
+				all, err := c.Admin.Reports(t.Context())
 				require.NoError(t, err)
 				text, err := json.Marshal(all.Clients[0])
 				require.NoError(t, err)

@@ -22,17 +22,18 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
 func TestTheFirstJoinDoesNotWaitForTheReport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
-		cl := c.live([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-			conn, err := c.net.DialContext(ctx, network, host)
+		c := testcluster.New(t).Setup(admin.Setup{})
+		cl := c.Client([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			conn, err := c.Net.DialContext(ctx, network, host)
 			return lateReport{conn}, err
 		})})
 		began := time.Now()
-		go poll(cl.Client)
+		go testcluster.Poll(cl.Client)
 		for {
 			if _, g := cl.GroupMetadata(); g > 0 {
 				break
@@ -55,7 +56,7 @@ func (l lateReport) Write(b []byte) (int, error) {
 
 func TestOtherOverridesDoNotWaitForTheCoordinatorOfAGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		c.ControlKey(kmsg.JoinGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
 			resp := r.ResponseKind().(*kmsg.JoinGroupResponse)
@@ -63,8 +64,8 @@ func TestOtherOverridesDoNotWaitForTheCoordinatorOfAGroup(t *testing.T) {
 			return resp, nil, true
 		})
 		cls, _ := members(c, 1, kgo.DisableIdempotentWrite())
-		c.override(sessionKey, "20000")
-		c.override("acks", "1")
+		c.Override(sessionKey, "20000")
+		c.Override("acks", "1")
 		for range 3 {
 			require.NoError(t, cls[0].ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 			time.Sleep(minute)
@@ -74,7 +75,7 @@ func TestOtherOverridesDoNotWaitForTheCoordinatorOfAGroup(t *testing.T) {
 }
 
 // refuseReports has brokers answer reports with the code that refuse returns, unless it is 0.
-func refuseReports(c *cluster, refuse func(partition int32) int16) {
+func refuseReports(c *testcluster.Cluster, refuse func(partition int32) int16) {
 	c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		p := r.(*kmsg.ProduceRequest).Topics[0].Partitions[0]
@@ -89,12 +90,12 @@ func refuseReports(c *cluster, refuse func(partition int32) int16) {
 
 func TestAClientThatMayNotReportRunsATrialAndTriesAgainAfterAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{Interval: minute})
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		var code, tries atomic.Int32
 		code.Store(int32(kerr.TopicAuthorizationFailed.Code))
 		refuseReports(c, func(int32) int16 { tries.Add(1); return int16(code.Load()) })
-		c.trial("fetch.min.bytes", "", dynconfig.Trial{Value: new("9"), Until: time.Now().Add(10 * minute)})
-		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
+		startTrial(c, "fetch.min.bytes", "", dynconfig.Trial{Value: new("9"), Until: time.Now().Add(10 * minute)})
+		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders")})
 		time.Sleep(10*minute - time.Second)
 		assert.Equal(t, "applied 9", stateOf(cl, "fetch.min.bytes"))
 		time.Sleep(2 * time.Second)
@@ -103,16 +104,16 @@ func TestAClientThatMayNotReportRunsATrialAndTriesAgainAfterAChange(t *testing.T
 		assert.EqualValues(t, 1, tries.Load())
 
 		code.Store(0)
-		c.override("fetch.min.bytes", "5")
+		c.Override("fetch.min.bytes", "5")
 		time.Sleep(2 * minute)
 		require.NoError(t, cl.Status().Err)
-		assert.Len(t, c.reports("kgo"), 1)
+		assert.Len(t, c.Reports("kgo"), 1)
 	})
 }
 
 func TestAReportGoesToAnotherPartitionIfItsOwnFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
+		c := testcluster.New(t).Setup(admin.Setup{})
 		var broken []int32
 		refuseReports(c, func(partition int32) int16 {
 			if broken = append(broken, partition); partition == broken[0] {
@@ -120,24 +121,24 @@ func TestAReportGoesToAnotherPartitionIfItsOwnFails(t *testing.T) {
 			}
 			return 0
 		})
-		cl := c.live(nil)
+		cl := c.Client(nil)
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(2 * time.Second)
-		assert.Len(t, c.reports("kgo"), 1)
+		assert.Len(t, c.Reports("kgo"), 1)
 	})
 }
 
 func TestAThrottledLookWaitsAndTheReportDoesNot(t *testing.T) {
 	for _, throttle := range []time.Duration{10 * time.Second, 2 * minute} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newCluster(t, kfake.NumBrokers(1)).setup(admin.Setup{})
-			c.override("acks", "all")
+			c := testcluster.New(t, kfake.NumBrokers(1)).Setup(admin.Setup{})
+			c.Override("acks", "all")
 			c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 				resp := r.ResponseKind().(*kmsg.FetchResponse)
 				resp.ThrottleMillis = int32(throttle.Milliseconds())
 				return resp, nil, true
 			})
-			cl := c.live(nil)
+			cl := c.Client(nil)
 			require.NoError(t, cl.Ping(t.Context()))
 			time.Sleep(4 * time.Second)
 			assert.NotZero(t, cl.Status().Reported)
@@ -154,7 +155,7 @@ func TestAnErrorStandsOnceInStatusLogAndHook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		var failed atomic.Int32
-		cl := newCluster(t).live(nil, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)),
+		cl := testcluster.New(t).Client(nil, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)),
 			client.WithHooks(client.Hooks{Failed: func(context.Context, error) { failed.Add(1) }}))
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(time.Hour)
@@ -168,19 +169,19 @@ func TestAnErrorStandsOnceInStatusLogAndHook(t *testing.T) {
 // A description from before the record would take acks away that another visit has applied.
 func TestAFirstRecordDuringAVisitCountsForIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCluster(t).setup(admin.Setup{})
-		c.override("acks", "1")
+		c := testcluster.New(t).Setup(admin.Setup{})
+		c.Override("acks", "1")
 		c.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 			c.DropControl()
 			c.SleepControl(func() { time.Sleep(2 * time.Second) })
 			return nil, nil, false
 		})
-		cl := c.live([]kgo.Opt{kgo.ClientID("both"), kgo.ConsumeTopics("none"), kgo.DisableIdempotentWrite()})
+		cl := c.Client([]kgo.Opt{kgo.ClientID("both"), kgo.ConsumeTopics("none"), kgo.DisableIdempotentWrite()})
 		for range 3 {
 			time.Sleep(1500 * time.Millisecond)
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 		}
 		assert.Equal(t, "applied 1", stateOf(cl, "acks"))
-		assert.Equal(t, "producer,consumer", c.reports("both")[0].Kind.String())
+		assert.Equal(t, "producer,consumer", c.Reports("both")[0].Kind.String())
 	})
 }

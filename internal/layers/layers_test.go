@@ -24,10 +24,11 @@ var pure = []string{command + "fleet", command + "plan"}
 // layers are the packages from the top down. One imports only those below it.
 var layers = []string{
 	"docs", "examples", "cmd/kcfg",
-	command + "days", command + "released", command + "cli", command + "serve", command + "demo", command + "plan",
+	command + "e2e", command + "released", command + "cli", command + "serve", command + "demo", command + "plan",
 	command + "snapshot", command + "fleet", command + "clientfile", command + "overridefile",
 	command + "connect", command + "rules", command + "output", command + "textfile",
-	"kcfgtest", "internal/bench", "internal/differential", "internal/integration", "internal/kafkatest", "internal/fakebroker", "internal/fakebroker/memnet",
+	"kcfgtest", "internal/bench", "internal/differential", "internal/integration", "internal/kafkatest", "internal/testcluster",
+	"internal/fakebroker", "internal/fakebroker/memnet",
 	"client", "admin", "internal/identifier", "internal/control", "internal/override", "internal/wire", "dynconfig", "pushconfig", "internal/kgox", "internal/panics", "sensitive", "errors", "internal/errtext",
 }
 

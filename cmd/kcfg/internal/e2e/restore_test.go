@@ -1,4 +1,4 @@
-package days
+package e2e
 
 import (
 	"bytes"

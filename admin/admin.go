@@ -56,18 +56,18 @@ func (a *Client) logger() panics.Logger {
 }
 
 // visit begins a conversation with the cluster.
-func (a *Client) visit() *control.Visit {
+func (a *Client) visit() *control.Session {
 	logger := a.logger()
 	return control.New(control.Config{
 		Client: a.cl, Dial: kgox.Dialer(a.cl), TLS: kgox.Option[*tls.Config](a.cl, kgo.DialTLSConfig),
 		Hooks:     kgox.Option[[]kgo.Hook](a.cl, kgo.WithHooks),
 		Transport: a.o.transport, Names: a.o.names, Protocol: a.o.protocol, User: a.o.user,
 		Clock: a.clock, Log: logger.Log, OnPanic: logger.Panic,
-	}).Visit()
+	}).NewSession()
 }
 
 // talk calls f with a conversation with the cluster, and again while another try may help.
-func (a *Client) talk(ctx context.Context, f func(*control.Visit) error) error {
+func (a *Client) talk(ctx context.Context, f func(*control.Session) error) error {
 	if a.cl.Context().Err() != nil {
 		return cfgerrors.ErrClosed
 	}

@@ -41,9 +41,9 @@ type Altered struct {
 
 // change makes what next returns for the log as it is, and asks once more if another
 // operator writes at the same time.
-func (a *Client) change(ctx context.Context, c Change, verb string, out []Altered, next func(control.Log) ([]Altered, error)) ([]Altered, error) {
+func (a *Client) change(ctx context.Context, c Change, verb string, out []Altered, next func(control.OverridesLog) ([]Altered, error)) ([]Altered, error) {
 	done := 0 // over the RPCs
-	err := a.talk(ctx, func(ctl *control.Visit) error {
+	err := a.talk(ctx, func(ctl *control.Session) error {
 		l, err := ctl.ReadLog(ctx)
 		if err != nil {
 			return err
@@ -90,7 +90,7 @@ func (a *Client) change(ctx context.Context, c Change, verb string, out []Altere
 }
 
 // alterOverRPC alters one entity after the other, up to an error that may pass.
-func alterOverRPC(ctx context.Context, ctl *control.Visit, c Change, all []Altered) (done int, err error) {
+func alterOverRPC(ctx context.Context, ctl *control.Session, c Change, all []Altered) (done int, err error) {
 	for i := range all {
 		if one := &all[i]; len(one.Overrides) > 0 {
 			if one.Err = ctl.AlterOverRPC(ctx, one.Overrides, c.ValidateOnly); cfgerrors.Retriable(one.Err) {
@@ -103,7 +103,7 @@ func alterOverRPC(ctx context.Context, ctl *control.Visit, c Change, all []Alter
 
 // check returns those of the overrides that change something, as they are written, or why
 // they are refused.
-func (a *Client) check(ctx context.Context, c Change, l control.Log, at time.Time, all []dynconfig.Override) (out []dynconfig.Override, err error) {
+func (a *Client) check(ctx context.Context, c Change, l control.OverridesLog, at time.Time, all []dynconfig.Override) (out []dynconfig.Override, err error) {
 	var ops []kadm.AlterConfig
 	for _, o := range all {
 		was := find(l.All, o.Entity, o.Key)

@@ -58,7 +58,7 @@ func (a *Client) SplitACLs(ctx context.Context, acls []ACL) (safe, first []ACL, 
 func (a *Client) user(ctx context.Context) string {
 	v := a.visit()
 	defer v.CloseConns()
-	_ = v.Find(ctx, false) // any connection tells it
+	_ = v.Discover(ctx, false) // any connection tells it
 	return v.User()
 }
 

@@ -14,7 +14,7 @@ import (
 // Follower reads reports and overrides incrementally: each Read fetches only new records. It is not
 // safe for concurrent use.
 type Follower struct {
-	c       *control.Visit
+	c       *control.Session
 	history *[]dynconfig.Event // a pointer keeps the type comparable
 
 	reportsErr, overridesErr error
@@ -28,7 +28,7 @@ func (a *Client) Follow() *Follower { return &Follower{c: a.visit(), history: ne
 // read. A missing overrides topic is not an error. Connections stay open until a Read fails or
 // Close is called.
 func (f *Follower) Read(ctx context.Context) (r Reports, o Overrides, err error) {
-	all, skipped, err := f.c.AllReports(ctx)
+	all, skipped, err := f.c.ReadReports(ctx)
 	r = Reports{live(all, f.c.Now()), skipped}
 	l, err2 := f.readLog(ctx)
 	f.reportsErr = errtext.Public(err)
@@ -46,9 +46,9 @@ func (f *Follower) Read(ctx context.Context) (r Reports, o Overrides, err error)
 	return r, o, nil
 }
 
-func (f *Follower) readLog(ctx context.Context) (control.Log, error) {
+func (f *Follower) readLog(ctx context.Context) (control.OverridesLog, error) {
 	if err := f.c.ForgetTruncated(ctx); err != nil {
-		return control.Log{}, err
+		return control.OverridesLog{}, err
 	}
 	return f.c.ReadLog(ctx)
 }
@@ -59,7 +59,7 @@ func (f *Follower) Errors() (reports, overrides error) { return f.reportsErr, f.
 
 // History is like [Client.History], as of the last Read that read the overrides successfully.
 func (f *Follower) History() []dynconfig.Event {
-	return historyOf(control.Log{History: slices.Clone(*f.history)}, f.c.Now())
+	return historyOf(control.OverridesLog{History: slices.Clone(*f.history)}, f.c.Now())
 }
 
 // Close closes the connections.

@@ -27,7 +27,7 @@ func (a *Client) History(ctx context.Context) ([]dynconfig.Event, error) {
 }
 
 // historyOf returns the events of a log, the newest first, and says what took back what.
-func historyOf(l control.Log, now time.Time) []dynconfig.Event {
+func historyOf(l control.OverridesLog, now time.Time) []dynconfig.Event {
 	_, undoes := standing(l.History)
 	stands, lateUndoes := standing(lasting(l.History, now)) // with an ended trial between the two
 	for i := range l.History {
@@ -45,7 +45,7 @@ func historyOf(l control.Log, now time.Time) []dynconfig.Event {
 // the affected keys has a newer change that has not been undone. An undo is itself a change and can
 // be undone.
 func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error) {
-	return a.restore(ctx, c, undoVerb, func(l control.Log) (out []dynconfig.Override, err error) {
+	return a.restore(ctx, c, undoVerb, func(l control.OverridesLog) (out []dynconfig.Override, err error) {
 		l.History = lasting(l.History, a.Now())
 		i := slices.IndexFunc(l.History, func(e dynconfig.Event) bool { return e.ID == id })
 		switch {
@@ -74,7 +74,7 @@ func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys
 	if err != nil {
 		return nil, errtext.Public(err)
 	}
-	return a.restore(ctx, c, "confirm", func(l control.Log) (out []dynconfig.Override, err error) {
+	return a.restore(ctx, c, "confirm", func(l control.OverridesLog) (out []dynconfig.Override, err error) {
 		out, _ = confirmed(l.All, a.Now(), func(t dynconfig.Target) bool {
 			return t.Entity == e && (len(keys) == 0 || slices.Contains(keys, t.Key))
 		})
@@ -94,7 +94,7 @@ func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys
 // one change. It fails if all selected trials have expired. If it selects no trial, as after an
 // earlier confirmation, it changes nothing and returns no error.
 func (a *Client) ConfirmFunc(ctx context.Context, c Change, match func(dynconfig.Target) bool) ([]Altered, error) {
-	return a.restore(ctx, c, "confirm", func(l control.Log) ([]dynconfig.Override, error) {
+	return a.restore(ctx, c, "confirm", func(l control.OverridesLog) ([]dynconfig.Override, error) {
 		permanent, expired := confirmed(l.All, a.Now(), match)
 		if len(permanent) == 0 && len(expired) > 0 {
 			return nil, fmt.Errorf("the trial of %s for %s has expired; set the value instead", expired[0].Key, expired[0].Entity)
@@ -193,8 +193,8 @@ func goesBack(history []dynconfig.Event, o dynconfig.Override) bool {
 }
 
 // restore makes a change of settings that the topic has.
-func (a *Client) restore(ctx context.Context, c Change, verb string, next func(control.Log) ([]dynconfig.Override, error)) ([]Altered, error) {
-	return a.change(ctx, c, verb, nil, func(l control.Log) (out []Altered, err error) {
+func (a *Client) restore(ctx context.Context, c Change, verb string, next func(control.OverridesLog) ([]dynconfig.Override, error)) ([]Altered, error) {
+	return a.change(ctx, c, verb, nil, func(l control.OverridesLog) (out []Altered, err error) {
 		if l.RPC {
 			return nil, noTopics("trials or history")
 		}

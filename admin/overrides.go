@@ -52,15 +52,15 @@ func (a *Client) Overrides(ctx context.Context) (Overrides, error) {
 	return overridesOf(l, a.Now()), err
 }
 
-func (a *Client) readLog(ctx context.Context) (l control.Log, err error) {
-	err = a.talk(ctx, func(c *control.Visit) error {
+func (a *Client) readLog(ctx context.Context) (l control.OverridesLog, err error) {
+	err = a.talk(ctx, func(c *control.Session) error {
 		l, err = c.ReadLog(ctx)
 		return err
 	})
 	return l, errtext.Public(err)
 }
 
-func overridesOf(l control.Log, now time.Time) Overrides {
+func overridesOf(l control.OverridesLog, now time.Time) Overrides {
 	out := Overrides{l.Header, nil, l.Skipped, l.End, l.User, nil}
 	for _, e := range l.History {
 		switch {
@@ -113,7 +113,7 @@ func (a *Client) AlterOverrides(ctx context.Context, c Change, alterations ...Al
 	for i, one := range alterations {
 		all[i].Entity = one.Entity
 	}
-	return a.change(ctx, c, "alter", all, func(l control.Log) ([]Altered, error) {
+	return a.change(ctx, c, "alter", all, func(l control.OverridesLog) ([]Altered, error) {
 		stored := overridesOf(l, a.Now()).All
 		invalid := make([]error, len(alterations))
 		for i, one := range alterations {
@@ -132,7 +132,7 @@ func (a *Client) AlterOverrides(ctx context.Context, c Change, alterations ...Al
 }
 
 // alter returns the overrides of an entity as they are after an alteration.
-func (a *Client) alter(l control.Log, one Alteration) (out []dynconfig.Override, err error) {
+func (a *Client) alter(l control.OverridesLog, one Alteration) (out []dynconfig.Override, err error) {
 	e := one.Entity
 	if err := a.checkEntity(e); err != nil {
 		return nil, err

@@ -39,9 +39,9 @@ type ClientReport struct {
 //
 // The RPC transport cannot list clients, so the error then matches cfgerrors.ErrUnsupported.
 func (a *Client) Reports(ctx context.Context) (out Reports, err error) {
-	var all map[string]control.Received
-	err = a.talk(ctx, func(v *control.Visit) error {
-		read, skipped, err := v.AllReports(ctx)
+	var all map[string]control.ReceivedReport
+	err = a.talk(ctx, func(v *control.Session) error {
+		read, skipped, err := v.ReadReports(ctx)
 		if read != nil {
 			all, out.Skipped = read, skipped
 		}
@@ -52,7 +52,7 @@ func (a *Client) Reports(ctx context.Context) (out Reports, err error) {
 }
 
 // live returns the clients that are not gone.
-func live(all map[string]control.Received, now time.Time) []ClientReport {
+func live(all map[string]control.ReceivedReport, now time.Time) []ClientReport {
 	out := make([]ClientReport, 0, len(all))
 	for _, r := range all {
 		interval := time.Duration(r.IntervalMillis) * time.Millisecond

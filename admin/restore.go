@@ -66,8 +66,8 @@ func (a *Client) Restore(ctx context.Context, c Change, b Backup) (restored Over
 }
 
 func (a *Client) writeBackup(ctx context.Context, c Change, b Backup) (out Overrides, err error) {
-	err = a.talk(ctx, func(v *control.Visit) error {
-		return v.Restore(ctx, c.ValidateOnly, func(l control.Log) (_ dynconfig.Header, _ []dynconfig.Override, err error) {
+	err = a.talk(ctx, func(v *control.Session) error {
+		return v.Restore(ctx, c.ValidateOnly, func(l control.OverridesLog) (_ dynconfig.Header, _ []dynconfig.Override, err error) {
 			c.By = cmp.Or(c.By, l.User)
 			now := a.Now().UTC()
 			out, err = b.restoreHeader(overridesOf(l, now), c, now)
@@ -112,7 +112,7 @@ func (b *Backup) restoreHeader(state Overrides, c Change, now time.Time) (Overri
 
 // restoreOverrides validates the overrides of a backup and returns them as they will be stored.
 func (a *Client) restoreOverrides(ctx context.Context, c Change, b Backup, now time.Time) (out []dynconfig.Override, err error) {
-	live := overridesOf(control.Log{All: b.Overrides}, now).All
+	live := overridesOf(control.OverridesLog{All: b.Overrides}, now).All
 	for i := range live {
 		o := &live[i]
 		o.NoUndo = true
@@ -124,7 +124,7 @@ func (a *Client) restoreOverrides(ctx context.Context, c Change, b Backup, now t
 		return nil, err
 	}
 	c.Reason = "" // each override keeps its own reason
-	empty := control.Log{Header: dynconfig.Header{Cluster: b.Cluster}}
+	empty := control.OverridesLog{Header: dynconfig.Header{Cluster: b.Cluster}}
 	for _, entity := range byEntity(live) {
 		checked, err := a.check(ctx, c, empty, now, entity.Overrides)
 		if err != nil {

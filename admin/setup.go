@@ -145,7 +145,7 @@ func (s Setup) change(h *dynconfig.Header) {
 }
 
 func (a *Client) header(ctx context.Context, c Change, change func(*dynconfig.Header)) (h dynconfig.Header, err error) {
-	err = a.talk(ctx, func(ctl *control.Visit) error {
+	err = a.talk(ctx, func(ctl *control.Session) error {
 		h, err = ctl.SetHeader(ctx, c.By, c.Reason, change)
 		return err
 	})

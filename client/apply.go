@@ -92,12 +92,12 @@ func (a *agent) apply(now time.Time) (trialEnd, rejoin time.Time) {
 	if !a.changedAt.IsZero() {
 		rejoin = a.changedAt.Add(a.interval() + lookSlack + rand.N(min(a.interval(), maxRejoinSpread)))
 	}
-	group.Want(sessionTimeouts(*a.self, a.all, brokersNow), rejoin)
-	if rejoin = group.Due(now); !rejoin.IsZero() && !now.Before(rejoin) {
+	group.SetOverrides(sessionTimeouts(*a.self, a.all, brokersNow), rejoin)
+	if rejoin = group.RejoinDue(now); !rejoin.IsZero() && !now.Before(rejoin) {
 		a.cl.ForceRebalance()
 	}
 
-	a.self.Limits.RefusedSessionMillis = group.Refused()
+	a.self.Limits.RefusedSessionMillis = group.RefusedTimeouts()
 	d := dynconfig.Decide(a.self, a.all, brokersNow)
 	configuredCodec, _ := a.self.Config(dynconfig.CompressionType)
 	a.ov.SetCodec(d.Values, configuredCodec)

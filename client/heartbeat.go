@@ -27,7 +27,7 @@ func (a *agent) addHeartbeats() {
 
 // beat adds heartbeats until one fails or none is needed.
 func (a *agent) beat() error {
-	session, err := a.ctl.Session()
+	session, err := a.ctl.NewClient()
 	if err != nil {
 		return err
 	}

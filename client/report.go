@@ -93,7 +93,7 @@ func (a *agent) complete(r pushconfig.Report, cluster string) *pushconfig.Report
 	r.User, r.Withheld.User = filterName(a.ctl.User(), sensitive.CheckValue)
 	r.IntervalMillis = a.interval().Milliseconds()
 	if a.ov != nil {
-		r.Limits.RefusedSessionMillis = a.ov.Group.Refused()
+		r.Limits.RefusedSessionMillis = a.ov.Group.RefusedTimeouts()
 	}
 	a.o.applyAllowList(&r)
 	return &r

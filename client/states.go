@@ -16,7 +16,7 @@ import (
 func (a *agent) states(d dynconfig.Decision, rejoins bool) []pushconfig.Override {
 	for i := range d.States {
 		s := &d.States[i]
-		value, why, carried := a.ov.InForce(s.Key)
+		value, why, carried := a.ov.Effective(s.Key)
 		want, overridden := d.Values[s.Key]
 		if !overridden {
 			want, _ = dynconfig.Parse(s.Key, s.Own)
@@ -36,7 +36,7 @@ func (a *agent) states(d dynconfig.Decision, rejoins bool) []pushconfig.Override
 	}
 	// The coordinator keeps a session timeout whose override was removed until the next join.
 	const key = dynconfig.SessionTimeout
-	value, _, member := a.ov.InForce(key)
+	value, _, member := a.ov.Effective(key)
 	own, told := a.self.Config(key)
 	if member && told && dynconfig.Text(key, value) != own && !slices.ContainsFunc(d.States, func(s pushconfig.Override) bool { return s.Key == key }) {
 		return append(d.States, pushconfig.Override{Key: key, State: pushconfig.Pending, InForce: dynconfig.Text(key, value), Own: own, Reason: waitsFor(key, rejoins)})
@@ -80,7 +80,7 @@ func (a *agent) publish(states []pushconfig.Override) {
 			state = "removed"
 		}
 		level := kgo.LogLevelInfo
-		if o.Reason == override.Unreadable {
+		if o.Reason == override.UnreadableReason {
 			level = kgo.LogLevelWarn
 		}
 		a.log(level, "kcfg: override "+string(state), "key", o.Key, "value", o.Value, "set for", o.Entity, "in force", o.InForce, "own", o.Own, "reason", o.Reason)

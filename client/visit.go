@@ -57,12 +57,12 @@ func (a *agent) locked(f func()) {
 func (a *agent) syncParts(parts []*part) error {
 	ctx, cancel := context.WithTimeout(a.life, visitTimeout)
 	defer cancel()
-	v := a.ctl.Visit()
+	v := a.ctl.NewSession()
 	defer v.CloseConns()
 
 	var self pushconfig.Report
 	a.locked(func() { self = a.describe() })
-	if err := v.Find(ctx, a.anyFailed(parts)); err != nil {
+	if err := v.Discover(ctx, a.anyFailed(parts)); err != nil {
 		return err
 	}
 	looked := make(chan struct{})
@@ -96,27 +96,27 @@ func (a *agent) try(ctx context.Context, p *part, do func() error) {
 }
 
 // look asks for the overrides and applies them. An error changes nothing.
-func (a *agent) look(ctx context.Context, v *control.Visit, self pushconfig.Report) error {
+func (a *agent) look(ctx context.Context, v *control.Session, self pushconfig.Report) error {
 	began := time.Now()
-	all, err := v.Overrides(ctx, a.o.accept)
+	all, err := v.PollOverrides(ctx, a.o.accept)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.identify(); err == nil && v.Cluster() == a.identity.Cluster {
-		a.take(all, a.upToDate(self), began, v.Changed())
+		a.take(all, a.upToDate(self), began, v.LastChangeTime())
 	}
 	a.apply(time.Now())
 	return err
 }
 
 // report completes the description with what the visit has found, and sends it.
-func (a *agent) report(ctx context.Context, v *control.Visit, self pushconfig.Report) error {
+func (a *agent) report(ctx context.Context, v *control.Session, self pushconfig.Report) error {
 	if a.ov == nil {
 		v.ReadInterval(ctx)
 	}
 	a.locked(func() { self = a.upToDate(self) })
 	r := a.complete(self, v.Cluster())
 	a.listed.Store(true) // also if Close comes before the answer
-	sent, err := v.Report(ctx, r)
+	sent, err := v.SendReport(ctx, r)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.reported = slices.Clone(r.Overrides)
@@ -163,9 +163,9 @@ func (a *agent) goodbye() {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(a.life), goodbyeTimeout)
 	defer cancel()
-	v := a.ctl.Visit()
+	v := a.ctl.NewSession()
 	defer v.CloseConns()
-	if err := v.Goodbye(ctx, a.instance); err != nil {
+	if err := v.Deregister(ctx, a.instance); err != nil {
 		a.log(kgo.LogLevelDebug, "kcfg: could not deregister; the client stays listed until its report expires", "err", err)
 	}
 }

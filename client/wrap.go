@@ -34,7 +34,7 @@ func (a *agent) enableOverrides() {
 	ready := make(chan struct{})
 	a.releaseJoin = sync.OnceFunc(func() { close(ready) })
 	group := kgox.Option[string](a.cl, kgo.ConsumerGroup)
-	a.ov = override.New(override.Client{
+	a.ov = override.New(override.Config{
 		Ready: ready, OnChange: a.notify, OnConnLost: a.cl.ForceMetadataRefresh, OnPanic: a.onPanic,
 		Group:               group,
 		HeartbeatInterval:   kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval),

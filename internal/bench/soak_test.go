@@ -23,7 +23,7 @@ func TestSoakTenThousandClients(t *testing.T) {
 
 // It takes real time, and so its busiest second depends on the machine.
 func TestSoakAThousandClientsOnKafka(t *testing.T) {
-	version, asked := kafkatest.Asked()
+	version, asked := kafkatest.RequestedVersion()
 	if !asked {
 		t.Skip("needs Kafka: set REQUIRE_KAFKA=1, or KCFG_KAFKA to a version")
 	}

@@ -64,7 +64,7 @@ func (c *Clock) Now() time.Time {
 
 // askTime is for readers, which get no time from a Produce. The leader of a KRaft quorum has
 // always just caught up with itself, and DescribeQuorum says when. It needs Describe on the cluster.
-func (v *Visit) askTime(ctx context.Context) (told bool) {
+func (v *Session) askTime(ctx context.Context) (told bool) {
 	to, err := v.at(v.found.addr, describeRPC)
 	if err != nil {
 		return false

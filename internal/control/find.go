@@ -45,10 +45,10 @@ const (
 	nextBrokerDelay = 2 * time.Second
 )
 
-// Find finds out how to talk with the cluster, unless that is known. Set again after an error:
+// Discover finds out how to talk with the cluster, unless that is known. Set again after an error:
 // brokers come and go, and topics move. The error is a *cfgerrors.NotSetUpError for a cluster
 // with neither topics nor RPCs.
-func (v *Visit) Find(ctx context.Context, again bool) error {
+func (v *Session) Discover(ctx context.Context, again bool) error {
 	if r := v.found; !again && !v.failed && r.transport() != Auto && r.Identity == v.Identity() && time.Since(r.at) < lookAgain {
 		return nil
 	}
@@ -71,7 +71,7 @@ var ErrNoBroker = errors.New("no broker could be queried")
 
 // find asks brokers until one has something for us. In a rolling upgrade only some have the RPCs.
 // Slow requests overlap, so that an unreachable broker does not use up the deadline.
-func (v *Visit) find(ctx context.Context) (found *route, err error) {
+func (v *Session) find(ctx context.Context) (found *route, err error) {
 	type result struct {
 		route *route
 		err   error
@@ -115,7 +115,7 @@ func (v *Visit) find(ctx context.Context) (found *route, err error) {
 }
 
 // findAt asks one broker.
-func (v *Visit) findAt(ctx context.Context, addr string) (_ *route, err error) {
+func (v *Session) findAt(ctx context.Context, addr string) (_ *route, err error) {
 	defer v.cfg.OnPanic.Recover("a metadata request", &err)
 	to, err := v.at(addr, describeRPC) // which may use the connection next
 	if err != nil {

@@ -14,8 +14,8 @@ import (
 // the clients of an entity accept.
 const SupportedConfigs = "supported.configs"
 
-// Log is what the cluster has of overrides.
-type Log struct {
+// OverridesLog is what the cluster has of overrides.
+type OverridesLog struct {
 	Header  dynconfig.Header     // empty over the RPCs
 	All     []dynconfig.Override // sorted, with those that were removed
 	Skipped int                  // records
@@ -26,7 +26,7 @@ type Log struct {
 }
 
 // check has the next call look at the cluster again after an error.
-func (v *Visit) check(err error) error {
+func (v *Session) check(err error) error {
 	if err != nil {
 		v.failed = true
 	}
@@ -34,9 +34,9 @@ func (v *Visit) check(err error) error {
 }
 
 // findWithTime is Find for an operator's tool.
-func (v *Visit) findWithTime(ctx context.Context) error {
+func (v *Session) findWithTime(ctx context.Context) error {
 	before := v.found
-	err := v.Find(ctx, false)
+	err := v.Discover(ctx, false)
 	if err == nil && v.found != before && v.found.transport() == Topics {
 		v.toldTime = v.askTime(ctx)
 	}
@@ -45,9 +45,9 @@ func (v *Visit) findWithTime(ctx context.Context) error {
 
 // ReadLog returns the overrides of every entity. Over the RPCs SupportedConfigs is among
 // the keys.
-func (v *Visit) ReadLog(ctx context.Context) (Log, error) {
+func (v *Session) ReadLog(ctx context.Context) (OverridesLog, error) {
 	if err := v.findWithTime(ctx); err != nil {
-		return Log{}, err
+		return OverridesLog{}, err
 	}
 	var err error
 	l := &v.log
@@ -57,9 +57,9 @@ func (v *Visit) ReadLog(ctx context.Context) (Log, error) {
 		err = v.readAll(ctx)
 	}
 	if err != nil {
-		return Log{}, v.check(err)
+		return OverridesLog{}, v.check(err)
 	}
-	out := Log{All: l.all(), Skipped: l.skips, History: slices.Clone(l.history), End: l.next, RPC: v.Transport() == RPC, User: v.User()}
+	out := OverridesLog{All: l.all(), Skipped: l.skips, History: slices.Clone(l.history), End: l.next, RPC: v.Transport() == RPC, User: v.User()}
 	if l.header != nil {
 		out.Header = *l.header
 	}
@@ -68,7 +68,7 @@ func (v *Visit) ReadLog(ctx context.Context) (Log, error) {
 
 // Alter writes overrides as a whole or not at all, unless the log has grown since it was
 // read: then the error is ErrBusy.
-func (v *Visit) Alter(ctx context.Context, read Log, all []dynconfig.Override) error {
+func (v *Session) Alter(ctx context.Context, read OverridesLog, all []dynconfig.Override) error {
 	var records []record
 	ends := false
 	for _, o := range all {
@@ -90,7 +90,7 @@ func missing(topic, advice string) error {
 }
 
 // readAll reads every override.
-func (v *Visit) readAll(ctx context.Context) error {
+func (v *Session) readAll(ctx context.Context) error {
 	if v.found.overrides == nil {
 		return missing(v.cfg.Names.Overrides, restoreOrSetup)
 	}
@@ -131,7 +131,7 @@ func (o overRPC) all(ctx context.Context) (*overridesLog, error) {
 }
 
 // AlterOverRPC sets the standing values of one entity, as a whole or not at all.
-func (v *Visit) AlterOverRPC(ctx context.Context, all []dynconfig.Override, validateOnly bool) error {
+func (v *Session) AlterOverRPC(ctx context.Context, all []dynconfig.Override, validateOnly bool) error {
 	const name = "AlterClientConfigs"
 	o := overRPC{v}
 	entry := wire.AlterEntry{Entity: wire.PartsOf(all[0].Entity)}

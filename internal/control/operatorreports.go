@@ -16,18 +16,18 @@ import (
 // MissedIntervals is how many of its intervals a client can miss before it is gone.
 const MissedIntervals = 4
 
-// Received is the last report of a client.
-type Received struct {
+// ReceivedReport is the last report of a client.
+type ReceivedReport struct {
 	*pushconfig.Report
 	At     time.Time // when the broker got it
 	offset int64
 	size   int
 }
 
-// AllReports returns the last report of each client by instance, and how many records were
+// ReadReports returns the last report of each client by instance, and how many records were
 // skipped. With an error it returns those of the partitions that could be read. Another call
 // reads only what is new.
-func (v *Visit) AllReports(ctx context.Context) (all map[string]Received, skipped int, err error) {
+func (v *Session) ReadReports(ctx context.Context) (all map[string]ReceivedReport, skipped int, err error) {
 	if err := v.findWithTime(ctx); err != nil {
 		return nil, 0, err
 	}
@@ -73,8 +73,8 @@ func (v *Visit) AllReports(ctx context.Context) (all map[string]Received, skippe
 }
 
 // merge returns the newest report of each client. A client may change its partition.
-func merge(partitions []reports) (all map[string]Received, skipped int) {
-	all = make(map[string]Received)
+func merge(partitions []reports) (all map[string]ReceivedReport, skipped int) {
+	all = make(map[string]ReceivedReport)
 	for _, p := range partitions {
 		skipped += p.skipped
 		for instance, r := range p.last {

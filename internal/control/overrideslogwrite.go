@@ -32,7 +32,7 @@ var ErrNoTransactions = errors.New("transactions are not supported")
 // write appends records in a transaction, if the log still ends where it was read to. The
 // transactional id is the name of the topic. So the next writer that starts ends a
 // transaction that is still open, and only one of two can commit.
-func (v *Visit) write(ctx context.Context, t *topic, end int64, timed bool, records ...record) error {
+func (v *Session) write(ctx context.Context, t *topic, end int64, timed bool, records ...record) error {
 	caller := ctx
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()

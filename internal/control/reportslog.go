@@ -33,10 +33,10 @@ const minReportWindow = DefaultInterval + 30*time.Second
 // intervals it fetches only the records that no later one replaces, those of silent clients.
 type reports struct {
 	cluster string
-	next    int64                // offset to go on at
-	last    map[string]Received  // by instance; nil before the first read
-	gone    map[string]time.Time // instances that said goodbye, and never come back
-	read    map[string]text      // newer than last, by instance
+	next    int64                     // offset to go on at
+	last    map[string]ReceivedReport // by instance; nil before the first read
+	gone    map[string]time.Time      // instances that said goodbye, and never come back
+	read    map[string]text           // newer than last, by instance
 	skipped int
 
 	older, olderEnd int64          // what is left of the older intervals
@@ -54,7 +54,7 @@ type text struct {
 
 // update reads the partition to the end that it has now. What was read before an error counts:
 // the next call goes on there.
-func (p *reports) update(ctx context.Context, v *Visit, partition int32, interval time.Duration) error {
+func (p *reports) update(ctx context.Context, v *Session, partition int32, interval time.Duration) error {
 	t, since := v.found.reports, v.Now().Add(-max(MissedIntervals*interval, minReportWindow))
 	to, err := v.leader(t, partition)
 	if err != nil {
@@ -71,7 +71,7 @@ func (p *reports) update(ctx context.Context, v *Visit, partition int32, interva
 		}
 		*p = reports{
 			cluster: v.Cluster(), next: recent, older: older, olderEnd: recent, replaced: make(map[int64]bool),
-			last: make(map[string]Received), gone: make(map[string]time.Time), read: make(map[string]text),
+			last: make(map[string]ReceivedReport), gone: make(map[string]time.Time), read: make(map[string]text),
 		}
 	}
 	p.forget(since)
@@ -184,7 +184,7 @@ func (p *reports) decode() {
 			continue
 		}
 		p.size += size - was.size
-		p.last[instance] = Received{report, t.at, t.offset, size}
+		p.last[instance] = ReceivedReport{report, t.at, t.offset, size}
 	}
 	clear(p.read)
 	p.pending = 0

@@ -19,7 +19,7 @@ import (
 )
 
 // overRPC is the way over the RPCs of KIP-649 and KIP-1324.
-type overRPC struct{ *Visit }
+type overRPC struct{ *Session }
 
 const describeRPC = "DescribeClientConfigs"
 

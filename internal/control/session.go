@@ -56,9 +56,9 @@ func Software(cl *kgo.Client) (name, version string) {
 	return cmp.Or(name, "kgo"), cmp.Or(version, "unknown")
 }
 
-// Session opens a client for requests that take longer than a visit. The caller closes
+// NewClient opens a client for requests that take longer than a visit. The caller closes
 // it.
-func (c *Control) Session() (*kgo.Client, error) {
+func (c *Control) NewClient() (*kgo.Client, error) {
 	_, addrs := c.brokers()
 	return c.session(addrs)
 }

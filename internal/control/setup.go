@@ -16,7 +16,7 @@ import (
 // is the user who changes it.
 //
 // The error is a *cfgerrors.NotSetUpError for a topic that is not ours. It is left alone.
-func (v *Visit) SetHeader(ctx context.Context, by, reason string, change func(*dynconfig.Header)) (h dynconfig.Header, err error) {
+func (v *Session) SetHeader(ctx context.Context, by, reason string, change func(*dynconfig.Header)) (h dynconfig.Header, err error) {
 	t, l, err := v.inspect(ctx, change != nil)
 	if err != nil {
 		return h, err
@@ -38,12 +38,12 @@ func (v *Visit) SetHeader(ctx context.Context, by, reason string, change func(*d
 
 // Restore passes the content of the overrides topic to prepare, and writes the header and the
 // overrides that it returns in one transaction. With validateOnly, the topic may be missing.
-func (v *Visit) Restore(ctx context.Context, validateOnly bool, prepare func(Log) (dynconfig.Header, []dynconfig.Override, error)) error {
+func (v *Session) Restore(ctx context.Context, validateOnly bool, prepare func(OverridesLog) (dynconfig.Header, []dynconfig.Override, error)) error {
 	t, l, err := v.inspect(ctx, !validateOnly)
 	if err != nil {
 		return err
 	}
-	current := Log{Header: l.headerOrDefault(), All: l.all(), History: l.history, User: v.User()}
+	current := OverridesLog{Header: l.headerOrDefault(), All: l.all(), History: l.history, User: v.User()}
 	current.Header.Version, current.Header.Cluster = dynconfig.RecordVersion, l.cluster
 	header, overrides, err := prepare(current)
 	if err != nil || validateOnly {
@@ -61,7 +61,7 @@ func (v *Visit) Restore(ctx context.Context, validateOnly bool, prepare func(Log
 }
 
 // inspect reads an overrides topic that may have no header yet. A missing topic is nil.
-func (v *Visit) inspect(ctx context.Context, mustExist bool) (*topic, *overridesLog, error) {
+func (v *Session) inspect(ctx context.Context, mustExist bool) (*topic, *overridesLog, error) {
 	name := v.cfg.Names.Overrides
 	_, brokers := v.brokers()
 	to, err := v.at(brokers[0], name)

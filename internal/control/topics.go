@@ -21,7 +21,7 @@ import (
 const DefaultInterval = 5 * time.Minute
 
 // overTopics is the way over two topics.
-type overTopics struct{ *Visit }
+type overTopics struct{ *Session }
 
 // ErrNoUser is returned instead of overrides for a client that does not know its user.
 var ErrNoUser = errors.New("overrides are off because the client's user is unknown; set client.Principal")
@@ -31,7 +31,7 @@ const headerTimeout = 3 * time.Second
 
 // ReadInterval is for a client that takes no overrides. It reads how often the operators want a
 // report, as often as Find asks the cluster. Without the right to read it, the default holds.
-func (v *Visit) ReadInterval(ctx context.Context) {
+func (v *Session) ReadInterval(ctx context.Context) {
 	if !v.fresh || v.found.overrides == nil || v.found.reports == nil {
 		return
 	}
@@ -44,7 +44,7 @@ func (v *Visit) ReadInterval(ctx context.Context) {
 
 // readOverrides reads what is new in the topic of the overrides. wanted says whose to keep, nil
 // for all.
-func (v *Visit) readOverrides(ctx context.Context, wanted func(dynconfig.Entity, string) bool) error {
+func (v *Session) readOverrides(ctx context.Context, wanted func(dynconfig.Entity, string) bool) error {
 	t, l := v.found.overrides, &v.log
 	to, err := v.leader(t, 0)
 	if err != nil {

@@ -4,7 +4,7 @@ import "context"
 
 // ForgetTruncated makes the next read of the overrides start over if records that were already
 // read have been deleted. A reader at the end of the topic gets no error when it is emptied.
-func (v *Visit) ForgetTruncated(ctx context.Context) error {
+func (v *Session) ForgetTruncated(ctx context.Context) error {
 	t := v.found.overrides
 	if v.failed || t == nil || len(v.log.history) == 0 {
 		return nil

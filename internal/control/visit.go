@@ -14,8 +14,8 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Visit is one conversation with the cluster. Call Find first, and CloseConns in the end.
-type Visit struct {
+// Session is one conversation with the cluster. Call Find first, and CloseConns in the end.
+type Session struct {
 	*Control
 	found    *route
 	toldTime bool // askTime has an answer
@@ -30,13 +30,13 @@ type Visit struct {
 // for a broker while one of them waits for a connection or a throttle.
 type lane struct{ addr, purpose string }
 
-// Visit begins a visit.
-func (c *Control) Visit() *Visit {
-	return &Visit{Control: c, found: c.route.Load(), sessions: make(map[lane]*kgo.Client)}
+// NewSession begins a visit.
+func (c *Control) NewSession() *Session {
+	return &Session{Control: c, found: c.route.Load(), sessions: make(map[lane]*kgo.Client)}
 }
 
 // CloseConns closes the connections. Another request opens them again.
-func (v *Visit) CloseConns() {
+func (v *Session) CloseConns() {
 	v.mu.Lock()
 	open := v.sessions
 	v.sessions = make(map[lane]*kgo.Client)
@@ -54,7 +54,7 @@ type broker struct {
 }
 
 // at returns a client of one broker.
-func (v *Visit) at(addr, purpose string) (*broker, error) {
+func (v *Session) at(addr, purpose string) (*broker, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	l := lane{addr, purpose}
@@ -69,7 +69,7 @@ func (v *Visit) at(addr, purpose string) (*broker, error) {
 }
 
 // leader returns a client of the broker that leads a partition.
-func (v *Visit) leader(t *topic, partition int32) (*broker, error) {
+func (v *Session) leader(t *topic, partition int32) (*broker, error) {
 	if t.err != nil {
 		return nil, t.err
 	}
@@ -86,7 +86,7 @@ type way interface {
 	goodbye(ctx context.Context, instance string) error
 }
 
-func (v *Visit) way() way {
+func (v *Session) way() way {
 	if v.found.transport() == RPC {
 		return overRPC{v}
 	}
@@ -94,29 +94,29 @@ func (v *Visit) way() way {
 }
 
 // Cluster returns Kafka's id of the cluster that is visited.
-func (v *Visit) Cluster() string { return v.found.Cluster }
+func (v *Session) Cluster() string { return v.found.Cluster }
 
-// Overrides returns those of the application's client, and tells the cluster which keys
+// PollOverrides returns those of the application's client, and tells the cluster which keys
 // it accepts.
-func (v *Visit) Overrides(ctx context.Context, accepts []string) ([]dynconfig.Override, error) {
+func (v *Session) PollOverrides(ctx context.Context, accepts []string) ([]dynconfig.Override, error) {
 	return v.way().overrides(ctx, kgox.Option[string](v.cfg.Client, kgo.ClientID), accepts)
 }
 
-// Changed returns when the broker stored the latest change that Overrides has read, by our clock.
+// LastChangeTime returns when the broker stored the latest change that Overrides has read, by our clock.
 // It returns zero if that time is unknown, or if some clients may have polled at another interval.
-func (v *Visit) Changed() time.Time {
+func (v *Session) LastChangeTime() time.Time {
 	if v.found.transport() != Topics || !v.log.changed.After(v.log.intervalKnown) {
 		return time.Time{}
 	}
 	return v.cfg.Clock.local(v.log.changed)
 }
 
-// Report tells the cluster of the client, and returns false if it knows all of it.
-func (v *Visit) Report(ctx context.Context, r *pushconfig.Report) (sent bool, err error) {
+// SendReport tells the cluster of the client, and returns false if it knows all of it.
+func (v *Session) SendReport(ctx context.Context, r *pushconfig.Report) (sent bool, err error) {
 	return v.way().report(ctx, r)
 }
 
-// Goodbye tells the cluster of the last visit that the client was closed. It needs no Find.
-func (v *Visit) Goodbye(ctx context.Context, instance string) error {
+// Deregister tells the cluster of the last visit that the client was closed. It needs no Find.
+func (v *Session) Deregister(ctx context.Context, instance string) error {
 	return v.way().goodbye(ctx, instance)
 }

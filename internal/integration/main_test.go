@@ -36,7 +36,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(suite{m}) }
 type suite struct{ m *testing.M }
 
 func (s suite) Run() int {
-	version, asked := kafkatest.Asked()
+	version, asked := kafkatest.RequestedVersion()
 	if !asked {
 		return s.m.Run()
 	}

@@ -92,7 +92,7 @@ func TestTheEnvironmentAsksForKafka(t *testing.T) {
 	} {
 		t.Setenv("KCFG_KAFKA", tt.version)
 		t.Setenv("REQUIRE_KAFKA", tt.require)
-		version, asked := Asked()
+		version, asked := RequestedVersion()
 		assert.Equal(t, tt.want, version)
 		assert.Equal(t, tt.want != "", asked)
 	}

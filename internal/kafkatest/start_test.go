@@ -14,7 +14,7 @@ import (
 )
 
 func TestKafkaStartsAndSurvivesTheLossOfANode(t *testing.T) {
-	version, asked := Asked()
+	version, asked := RequestedVersion()
 	if !asked {
 		t.Skip("needs Kafka: set REQUIRE_KAFKA=1, or KCFG_KAFKA to a version")
 	}

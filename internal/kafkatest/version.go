@@ -13,10 +13,10 @@ const DefaultVersion = "4.4.0"
 //go:embed checksums-*.txt
 var checksumFiles embed.FS
 
-// Asked returns which Kafka the environment asks tests to start, and false if it asks for
+// RequestedVersion returns which Kafka the environment asks tests to start, and false if it asks for
 // none: KCFG_KAFKA names a version, and REQUIRE_KAFKA=1 asks for the default one. Tests skip
 // if they are not asked, and fail if they are and Kafka does not start.
-func Asked() (version string, asked bool) {
+func RequestedVersion() (version string, asked bool) {
 	version = os.Getenv("KCFG_KAFKA")
 	if version == "" && os.Getenv("REQUIRE_KAFKA") == "1" {
 		version = DefaultVersion

@@ -62,7 +62,7 @@ func over(inner net.Conn, v values) net.Conn {
 	acks, ok := v[acksKey]
 	o.cl.NoAck = ok && acks == 0
 	if session, ok := v[sessionKey]; ok {
-		o.Group.Want([]int32{session}, time.Time{})
+		o.Group.SetOverrides([]int32{session}, time.Time{})
 	}
 	o.Bind(c)
 	return c

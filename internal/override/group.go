@@ -36,9 +36,9 @@ type Group struct {
 	throttledUntil time.Time
 }
 
-// Want sets the session timeouts for the next joins, the best first. If they are other ones than
+// SetOverrides sets the session timeouts for the next joins, the best first. If they are other ones than
 // before, a join is due at the given time, unless one happens sooner. A zero time is never.
-func (g *Group) Want(timeouts []int32, due time.Time) {
+func (g *Group) SetOverrides(timeouts []int32, due time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if slices.Equal(timeouts, g.want) {
@@ -51,9 +51,9 @@ func (g *Group) Want(timeouts []int32, due time.Time) {
 	}
 }
 
-// Due returns when the client has to join again, zero for never. It returns a time that has come
+// RejoinDue returns when the client has to join again, zero for never. It returns a time that has come
 // only once.
-func (g *Group) Due(now time.Time) (due time.Time) {
+func (g *Group) RejoinDue(now time.Time) (due time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if !g.member {
@@ -89,8 +89,8 @@ func (g *Group) Synced() {
 	g.mayRejoin = true
 }
 
-// Refused returns the session timeouts that the coordinator has refused.
-func (g *Group) Refused() (timeouts []int64) {
+// RefusedTimeouts returns the session timeouts that the coordinator has refused.
+func (g *Group) RefusedTimeouts() (timeouts []int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for _, v := range slices.Sorted(maps.Keys(g.refused)) {

@@ -45,7 +45,7 @@ func (j *joins) write(b []byte) (int, error) {
 	r, ok := parse(b)
 	req := kmsg.JoinGroupRequest{Version: r.version}
 	if !ok || req.ReadFrom(r.body) != nil {
-		j.o.note(dynconfig.SessionTimeout, 0, Unreadable)
+		j.o.note(dynconfig.SessionTimeout, 0, UnreadableReason)
 		return j.conn.Write(b)
 	}
 	if req.Group != j.o.cl.Group { // the application made the request itself

@@ -58,7 +58,7 @@ type dialFunc = func(ctx context.Context, network, host string) (net.Conn, error
 
 // newOverrides returns those of a client in the group "group" that fetches with a wait of 1s.
 func newOverrides() *Overrides {
-	return New(Client{Ready: isOpen(), Group: "group", FetchMaxWait: time.Second, OnChange: func() {}, OnConnLost: func() {}})
+	return New(Config{Ready: isOpen(), Group: "group", FetchMaxWait: time.Second, OnChange: func() {}, OnConnLost: func() {}})
 }
 
 // binder is the hook that gives a client its connections.

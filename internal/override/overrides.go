@@ -12,8 +12,8 @@ import (
 	"github.com/kcfg-go/kcfg/internal/panics"
 )
 
-// Client is what has to be known of a kgo client.
-type Client struct {
+// Config is what has to be known of a kgo client.
+type Config struct {
 	// Ready is closed once the first overrides are known, or after a while in any
 	// case. The client joins no group before.
 	Ready <-chan struct{}
@@ -41,7 +41,7 @@ type Client struct {
 type Overrides struct {
 	Group Group
 
-	cl         Client
+	cl         Config
 	values     atomic.Pointer[map[string]int32]
 	codec      atomic.Pointer[codec] // nil without an override
 	beatFailed atomic.Bool           // the last heartbeat that was added
@@ -53,7 +53,7 @@ type Overrides struct {
 }
 
 // New returns the overrides of a client, none at first.
-func New(cl Client) *Overrides {
+func New(cl Config) *Overrides {
 	o := &Overrides{cl: cl, last: make(map[string]sent), unreadableConns: make(map[*conn]kmsg.Key)}
 	o.values.Store(new(map[string]int32))
 	o.Group.refused = make(map[int32]time.Time)
@@ -86,8 +86,8 @@ type sent struct {
 
 // Why a request does not carry an override.
 const (
-	Unreadable = "this version of kcfg cannot read the client's requests; upgrade kcfg, or the brokers if they are older than Kafka 2.1"
-	fixedAcks  = "acks cannot be changed for a producer that is idempotent, transactional or configured with acks=0"
+	UnreadableReason = "this version of kcfg cannot read the client's requests; upgrade kcfg, or the brokers if they are older than Kafka 2.1"
+	fixedAcks        = "acks cannot be changed for a producer that is idempotent, transactional or configured with acks=0"
 )
 
 // note keeps what a request carried.
@@ -101,11 +101,11 @@ func (o *Overrides) note(key string, value int32, why string) {
 	}
 }
 
-// InForce returns the value of a key that the last request carried, and why it is not the
+// Effective returns the value of a key that the last request carried, and why it is not the
 // override. ok is false if no request has carried any since the override was set.
-func (o *Overrides) InForce(key string) (value int32, why string, ok bool) {
+func (o *Overrides) Effective(key string) (value int32, why string, ok bool) {
 	if o.isUnreadable(key) {
-		return 0, Unreadable, false
+		return 0, UnreadableReason, false
 	}
 	o.mu.Lock()
 	s, ok := o.last[key]

@@ -178,7 +178,7 @@ func TestAcksThatKgoNeedsStay(t *testing.T) {
 				for range 20 {
 					require.NoError(t, cl.ProduceSync(limit(t), kgo.StringRecord("v")).FirstErr())
 				}
-				sent, why, _ := o.InForce(acksKey)
+				sent, why, _ := o.Effective(acksKey)
 				assert.EqualValues(t, tc.want, sent)
 				assert.Equal(t, a != int32(tc.want), why != "", "acks=%d", a)
 			}

@@ -90,7 +90,7 @@ func (o *Overrides) patchFetch(b []byte) {
 		switch v, overridden := o.value(key); {
 		case !overridden:
 		case !ok:
-			o.note(key, 0, Unreadable)
+			o.note(key, 0, UnreadableReason)
 		default:
 			binary.BigEndian.PutUint32(r.values[4*i:], uint32(v))
 			o.note(key, v, "")
@@ -109,7 +109,7 @@ func (o *Overrides) patchAcks(b []byte) (response []byte) {
 	req := kmsg.ProduceRequest{Version: r.version}
 	switch {
 	case !ok || req.UnsafeReadFrom(r.body) != nil:
-		o.note(dynconfig.Acks, 0, Unreadable)
+		o.note(dynconfig.Acks, 0, UnreadableReason)
 	case int32(req.Acks) != v && (req.Acks == 0 || !isPlain(&req)):
 		o.note(dynconfig.Acks, int32(req.Acks), fixedAcks)
 	default:

@@ -76,12 +76,12 @@ func TestWhatIsNotUnderstoodLeavesAsItWasAndStatusSaysSo(t *testing.T) {
 		request  []byte
 		key, why string
 	}{
-		"an old Produce":  {set(frame(plainProduce(-1), 3, 0), version, 2), acksKey, Unreadable},
-		"a new Produce":   {set(frame(plainProduce(-1), 13, 0), version, 14), acksKey, Unreadable},
-		"a new Fetch":     {set(frame(fetch, 18, 0), version, 19), fetchMinKey, Unreadable},
-		"a Fetch's tags":  {set(frame(fetch, 18, 0), tags, 1), fetchWaitKey, Unreadable},
-		"a new JoinGroup": {set(frame(join, 9, 0), version, 10), sessionKey, Unreadable},
-		"a piece":         {frame(fetch, 18, 0)[:20], fetchWaitKey, Unreadable},
+		"an old Produce":  {set(frame(plainProduce(-1), 3, 0), version, 2), acksKey, UnreadableReason},
+		"a new Produce":   {set(frame(plainProduce(-1), 13, 0), version, 14), acksKey, UnreadableReason},
+		"a new Fetch":     {set(frame(fetch, 18, 0), version, 19), fetchMinKey, UnreadableReason},
+		"a Fetch's tags":  {set(frame(fetch, 18, 0), tags, 1), fetchWaitKey, UnreadableReason},
+		"a new JoinGroup": {set(frame(join, 9, 0), version, 10), sessionKey, UnreadableReason},
+		"a piece":         {frame(fetch, 18, 0)[:20], fetchWaitKey, UnreadableReason},
 
 		"the application's Fetch":     {frame(&kmsg.FetchRequest{MaxWaitMillis: 70}, 18, 0), fetchWaitKey, ""},
 		"the application's JoinGroup": {frame(&kmsg.JoinGroupRequest{Group: "other"}, 9, 0), sessionKey, ""},
@@ -93,7 +93,7 @@ func TestWhatIsNotUnderstoodLeavesAsItWasAndStatusSaysSo(t *testing.T) {
 			require.NoError(t, err)
 			assert.Equal(t, len(tc.request), n)
 			assert.Equal(t, tc.request, below.wrote)
-			_, why, carried := overridesOf(c).InForce(tc.key)
+			_, why, carried := overridesOf(c).Effective(tc.key)
 			assert.Equal(t, tc.why, why)
 			assert.False(t, carried)
 		})

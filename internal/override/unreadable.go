@@ -66,7 +66,7 @@ func (o *Overrides) forget(c *conn) {
 	delete(o.unreadableConns, c)
 	for key := range *o.values.Load() {
 		if affects(request, key) {
-			o.last[key] = sent{why: Unreadable}
+			o.last[key] = sent{why: UnreadableReason}
 		}
 	}
 }
@@ -79,5 +79,5 @@ func (o *Overrides) isUnreadable(key string) bool {
 			return true
 		}
 	}
-	return o.last[key].why == Unreadable && key != dynconfig.HeartbeatInterval
+	return o.last[key].why == UnreadableReason && key != dynconfig.HeartbeatInterval
 }

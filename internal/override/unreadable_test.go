@@ -30,15 +30,15 @@ func TestAConnectionStopsParsingAfterAWriteThatIsNotOneRequest(t *testing.T) {
 		other := wrapConn(new(script))
 		o.Bind(other)
 		writeCopy(t, other, produce)
-		_, why, carried := o.InForce(acksKey)
+		_, why, carried := o.Effective(acksKey)
 		assert.False(t, carried, "one connection does not carry the override")
-		assert.Equal(t, Unreadable, why)
+		assert.Equal(t, UnreadableReason, why)
 
 		require.NoError(t, c.Close())
-		_, _, carried = o.InForce(acksKey)
+		_, _, carried = o.Effective(acksKey)
 		assert.False(t, carried, "no request was sent since")
 		writeCopy(t, other, produce)
-		_, _, carried = o.InForce(acksKey)
+		_, _, carried = o.Effective(acksKey)
 		assert.True(t, carried)
 	}
 }

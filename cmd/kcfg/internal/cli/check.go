@@ -112,7 +112,7 @@ func (a *app) checkFile(o clientfile.Options, rulesFile string) (err error) {
 			instance += fmt.Sprint("#", i+1)
 		}
 		byInstance[instance] = c
-		clients = append(clients, fleet.FileClient(cmp.Or(c.Name(), o.Name), instance, c.Judge(o.Rules, time.Now())))
+		clients = append(clients, fleet.FileClient(cmp.Or(c.Name(), o.Name), instance, c.Evaluate(o.Rules, time.Now())))
 	}
 	all := viewApplications(fleet.NewDirectory(clients).Applications(o.Rules, clients))
 	found := all.findings(o.Rules)

@@ -53,7 +53,7 @@ func historyTable(t *output.Table, rows []fleet.HistoryRow) {
 		if r.Key == "" {
 			t.Row(r.ID, moment(r.At), r.By, "all clients", "", "", actions[r.Action], output.Long(r.Reason), "")
 		} else {
-			t.Row(r.ID, moment(r.At), r.By, output.Long(targetOf(r.Entity).text()), r.Key, r.Before, r.After, output.Long(r.Reason), r.Fate)
+			t.Row(r.ID, moment(r.At), r.By, output.Long(targetOf(r.Entity).text()), r.Key, r.Before, r.After, output.Long(r.Reason), r.State)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func (p *planView) countMembers(ctx context.Context, s session, f *cluster) erro
 		members[c.Group]--
 	}
 	for _, n := range members {
-		p.Unseen += max(0, n)
+		p.UnreportedMembers += max(0, n)
 	}
 	return err
 }

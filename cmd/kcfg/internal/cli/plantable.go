@@ -60,8 +60,8 @@ func (p *planView) table(t *output.Table) {
 	if p.Uncertain > 0 {
 		t.Line("The effect on %s is uncertain, because it depends on a withheld user or client ID.", count(p.Uncertain, "client"))
 	}
-	if p.Unseen > 0 {
-		t.Line("The change may also affect %s without a report in the same groups.", count(p.Unseen, "member"))
+	if p.UnreportedMembers > 0 {
+		t.Line("The change may also affect %s without a report in the same groups.", count(p.UnreportedMembers, "member"))
 	}
 	for _, rule := range p.Uncovered {
 		t.Line("Warning: the values configured in the applications violate the rule %s.", rule)

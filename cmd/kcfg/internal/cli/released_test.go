@@ -56,7 +56,7 @@ func TestWhatScriptsUseOfTheCommandStays(t *testing.T) {
 
 		"describe --entity-type overrides": overridefile.File{},
 	} {
-		now = append(now, released.Members("kcfg "+verb+" -o json: ", document)...)
+		now = append(now, released.JSONFields("kcfg "+verb+" -o json: ", document)...)
 	}
-	released.Keep(t, now)
+	released.CheckList(t, now)
 }

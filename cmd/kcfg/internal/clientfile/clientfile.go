@@ -132,14 +132,14 @@ func (f *File) note(line int, format string, args ...any) {
 	f.Notes = append(f.Notes, fmt.Sprintf("line %d: ", line)+fmt.Sprintf(format, args...))
 }
 
-// Judge returns the verdicts. The library's defaults stand in for other keys where the file sets a
+// Evaluate returns the verdicts. The library's defaults stand in for other keys where the file sets a
 // key that a rule requires, and where they violate a rule of severity error.
-func (c *Client) Judge(set *rules.Set, now time.Time) *rules.Client {
-	told := set.Judge(c.forRules(c.Values), now)
-	whole := set.Judge(c.forRules(c.withDefaults()), now)
+func (c *Client) Evaluate(set *rules.Set, now time.Time) *rules.Client {
+	told := set.Evaluate(c.forRules(c.Values), now)
+	whole := set.Evaluate(c.forRules(c.withDefaults()), now)
 	for i, verdict := range whole.Verdicts {
 		r := &set.Rules[i]
-		if told.Verdicts[i] == rules.NoVerdict && (c.Line(r) > 0 || r.Severity == "error" && verdict != rules.Fine) {
+		if told.Verdicts[i] == rules.NoVerdict && (c.Line(r) > 0 || r.Severity == "error" && verdict != rules.Satisfied) {
 			told.Verdicts[i] = verdict
 		}
 	}

@@ -41,7 +41,7 @@ func outcome(text string, o Options) string {
 	}
 	var all []string
 	for _, c := range f.Clients {
-		all = append(all, violated(o.Rules, c.Judge(o.Rules, time.Now()))...)
+		all = append(all, violated(o.Rules, c.Evaluate(o.Rules, time.Now()))...)
 	}
 	return strings.Join(append(all, f.Notes...), " ")
 }
@@ -166,7 +166,7 @@ func TestTheDefaultsOfLibrariesViolateFewRules(t *testing.T) {
 		c := &Client{Software: tt.library, Kind: tt.kind, Values: defaults(tt.library, tt.kind)}
 		c.Values["group.id"] = "orders"
 		got := make(map[string]string)
-		for _, rule := range violated(builtIn(t), c.Judge(builtIn(t), time.Now())) {
+		for _, rule := range violated(builtIn(t), c.Evaluate(builtIn(t), time.Now())) {
 			got[rule] = tt.want[rule]
 		}
 		assert.Equal(t, tt.want, got, "%s %s", tt.library, tt.kind)

@@ -45,7 +45,7 @@ func generate(r *rand.Rand, set *rules.Set, kind pushconfig.Kind) string {
 }
 
 func TestGeneratedFilesAreJudgedAsByKafkasOwnClasses(t *testing.T) {
-	if _, asked := kafkatest.Asked(); !asked {
+	if _, asked := kafkatest.RequestedVersion(); !asked {
 		t.Skip("needs Kafka's jars: set REQUIRE_KAFKA=1")
 	}
 	set, dir, r := builtIn(t), t.TempDir(), rand.New(rand.NewPCG(20, 0))
@@ -72,11 +72,11 @@ func TestGeneratedFilesAreJudgedAsByKafkasOwnClasses(t *testing.T) {
 		if !assert.NoError(t, err, "%q", text) {
 			continue
 		}
-		c, want := f.Clients[0], set.Judge(rules.FromProperties(kafka, java, o.Kind), time.Now()).Verdicts
+		c, want := f.Clients[0], set.Evaluate(rules.FromProperties(kafka, java, o.Kind), time.Now()).Verdicts
 		if _, ok := c.Values["group.id"]; !ok {
 			c.Values["group.id"] = kafka["group.id"] // the oracle supplies a group
 		}
-		for i, got := range c.Judge(set, time.Now()).Verdicts {
+		for i, got := range c.Evaluate(set, time.Now()).Verdicts {
 			// What Java makes up for an empty client id may pass for a name.
 			if rule := &set.Rules[i]; (c.Line(rule) > 0 || rule.Severity == "error") && (!rule.Requires("client.id") || c.Values["client.id"] != "") {
 				assert.Equal(t, want[i] == rules.Violated, got == rules.Violated, "%q: %s", text, rule.Name)

@@ -80,7 +80,7 @@ func (f *conflicts) checkProducer() {
 		return
 	}
 	const reason = " for an idempotent or transactional producer"
-	f.rejectIf(rules.Meaning("acks", f.effective["acks"]) != "all", "acks must be all"+reason)
+	f.rejectIf(rules.CanonicalValue("acks", f.effective["acks"]) != "all", "acks must be all"+reason)
 	f.rejectIf(f.number("retries") < 1, "retries must be at least 1"+reason)
 	f.rejectIf(f.number("max.in.flight.requests.per.connection") > 5, "max.in.flight.requests.per.connection must be at most 5"+reason)
 	f.rejectIf(f.number("queue.buffering.backpressure.threshold") > 1, "queue.buffering.backpressure.threshold must be 1"+reason)

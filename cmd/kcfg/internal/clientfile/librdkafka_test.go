@@ -133,7 +133,7 @@ func TestRealLibrdkafkaStartsWithTheSameFilesAndWithEveryFix(t *testing.T) {
 		if err != nil {
 			continue
 		}
-		checked := c.Judge(set, time.Time{})
+		checked := c.Evaluate(set, time.Time{})
 		for j, verdict := range checked.Verdicts {
 			if verdict != rules.Violated {
 				continue
@@ -141,7 +141,7 @@ func TestRealLibrdkafkaStartsWithTheSameFilesAndWithEveryFix(t *testing.T) {
 			text := file.String() + strings.ReplaceAll(set.Rules[j].FixFor(checked), " and ", "\n")
 			fixed, err := readClient(text, o)
 			require.NoError(t, err, text)
-			require.Equal(t, rules.Fine, fixed.Judge(set, time.Time{}).Verdicts[j], text)
+			require.Equal(t, rules.Satisfied, fixed.Evaluate(set, time.Time{}).Verdicts[j], text)
 			cases = append(cases, librdkafkaCase{o.Kind.String(), text, nil})
 			fixedRules[set.Rules[j].Name] = true
 		}
@@ -162,7 +162,7 @@ func TestFixesAccountForPrefixesAndPlaceholders(t *testing.T) {
 	} {
 		c, err := readClient(tt.text, Options{Software: tt.software, Prefix: tt.prefix, Rules: set})
 		require.NoError(t, err)
-		checked := c.Judge(set, time.Time{})
+		checked := c.Evaluate(set, time.Time{})
 		got := ""
 		for i, verdict := range checked.Verdicts {
 			if verdict == rules.Violated && got == "" {

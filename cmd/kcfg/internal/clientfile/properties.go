@@ -62,7 +62,7 @@ func (f *File) readProperties(all []textfile.Property, o Options) error {
 	}
 	either := *c
 	either.Kind = pushconfig.Producer | pushconfig.Consumer
-	if c.Kind == 0 && !slices.Equal(c.Judge(o.Rules, time.Time{}).Verdicts, either.Judge(o.Rules, time.Time{}).Verdicts) {
+	if c.Kind == 0 && !slices.Equal(c.Evaluate(o.Rules, time.Time{}).Verdicts, either.Evaluate(o.Rules, time.Time{}).Verdicts) {
 		return errors.New("cannot infer the kind of client, which a rule depends on; add --kind producer or --kind consumer")
 	}
 	f.noteTimes(c)

@@ -215,7 +215,7 @@ func BenchmarkRead200MB(b *testing.B) {
 				f, err := Read(io.MultiReader(parts...), o)
 				require.NoError(b, err)
 				for _, c := range f.Clients {
-					c.Judge(o.Rules, time.Now())
+					c.Evaluate(o.Rules, time.Now())
 				}
 			}
 		})

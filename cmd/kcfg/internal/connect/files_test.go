@@ -170,7 +170,7 @@ func TestFilesForKafkasToolsConnectOrNameTheProblem(t *testing.T) {
 }
 
 func TestTheSameFilesConnectWithKafkasOwnClasses(t *testing.T) {
-	if _, asked := kafkatest.Asked(); !asked {
+	if _, asked := kafkatest.RequestedVersion(); !asked {
 		t.Skip("needs Kafka's jars: set REQUIRE_KAFKA=1")
 	}
 	base := baseFile(t)

@@ -49,7 +49,7 @@ func (b *Policy) Process(ctx context.Context, p fakebroker.Push) error {
 		keys, r.Configs, r.Kind = append(keys, c.Key), append(r.Configs, clean...), r.Kind|kinds[c.Key]
 	}
 	r.Kind = cmp.Or(r.Kind, rules.KindOf(pushed), pushconfig.Admin) // an allow-list may omit those keys
-	for i, verdict := range b.rules.Judge(rules.FromReport(&r, false), p.At).Verdicts {
+	for i, verdict := range b.rules.Evaluate(rules.FromReport(&r, false), p.At).Verdicts {
 		if name := b.rules.Rules[i].Name; verdict == rules.Violated && slices.Contains(b.reject, name) {
 			violated = append(violated, name)
 		}

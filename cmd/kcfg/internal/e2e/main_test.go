@@ -28,7 +28,7 @@ var (
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	version, asked := kafkatest.Asked()
+	version, asked := kafkatest.RequestedVersion()
 	if !asked {
 		m.Run()
 		return

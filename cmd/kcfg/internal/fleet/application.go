@@ -23,7 +23,7 @@ type Application struct {
 	Count      int             `json:"clients"`
 	Silent     int             `json:"silent"`
 	Violations []Violation     `json:"violations"`       // the worst first
-	HeldUp     []Violation     `json:"heldUp,omitempty"` // what the code violates, and an override covers
+	Masked     []Violation     `json:"heldUp,omitempty"` // what the code violates, and an override covers
 	Excused    []string        `json:"excused"`          // from which rules, until when and why
 	States     map[string]int  `json:"overrides"`        // at its clients
 
@@ -34,8 +34,8 @@ type Application struct {
 // Key returns the name and user, which identify the application.
 func (a *Application) Key() Key { return Key{Name: a.Name, User: a.User} }
 
-// Cut reports whether its clients have more programs, libraries or groups than it lists.
-func (a *Application) Cut() bool {
+// IsTruncated reports whether its clients have more programs, libraries or groups than it lists.
+func (a *Application) IsTruncated() bool {
 	lacks := func(all []string, s string) bool { return s != "" && !slices.Contains(all, s) }
 	return slices.ContainsFunc(a.Members, func(c *Client) bool {
 		return lacks(a.Modules, c.Application) || lacks(a.Software, c.Software) || lacks(a.Groups, c.Group)
@@ -137,7 +137,7 @@ func (a *Application) sum(set *rules.Set) {
 			a.CheckedRules = append(a.CheckedRules, i)
 		}
 		if masked.Clients > 0 && masked.Severity != "info" {
-			a.HeldUp = append(a.HeldUp, masked)
+			a.Masked = append(a.Masked, masked)
 		}
 		if v.Clients > 0 {
 			a.Violations = append(a.Violations, v)

@@ -48,7 +48,7 @@ func (s *Scope) Client(r *admin.ClientReport, set *rules.Set) *Client {
 	}
 	for _, clean := range r.Configs {
 		e := clean.Entry()
-		if normal := rules.Meaning(e.Key, e.Value); normal != e.Value {
+		if normal := rules.CanonicalValue(e.Key, e.Value); normal != e.Value {
 			e.Value = normal
 			c.setEffective(e)
 		}
@@ -85,14 +85,14 @@ func (c *Client) setEffective(e sensitive.Entry) {
 }
 
 func (c *Client) check(set *rules.Set, now time.Time) {
-	c.Checked = set.Judge(rules.FromReport(&c.Report, c.Silent), now)
+	c.Checked = set.Evaluate(rules.FromReport(&c.Report, c.Silent), now)
 	if slices.ContainsFunc(c.Overrides, func(o pushconfig.Override) bool { return o.InForce != o.Own }) {
 		configured := c.Report
 		configured.Overrides = slices.Clone(c.Overrides) // a rule may test their states
 		for i, o := range c.Overrides {
 			configured.Overrides[i].InForce = o.Own
 		}
-		c.configured = set.Judge(rules.FromReport(&configured, c.Silent), now)
+		c.configured = set.Evaluate(rules.FromReport(&configured, c.Silent), now)
 	}
 	if c.Checked.Owner != nil {
 		c.Owner = c.Checked.Owner.Name

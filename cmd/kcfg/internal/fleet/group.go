@@ -17,9 +17,9 @@ type ConsumerGroup struct {
 	Assignor string `json:"assignor"`
 	Lag      int64  `json:"lag"` // -1 if it is not known
 
-	Members   int      `json:"members"`
-	Reporting int      `json:"reporting"`
-	Missing   []Unseen `json:"missing"`
+	Members   int                 `json:"members"`
+	Reporting int                 `json:"reporting"`
+	Missing   []UnreportedMembers `json:"missing"`
 
 	Described []GroupMember `json:"-"`
 }
@@ -27,8 +27,8 @@ type ConsumerGroup struct {
 // GroupMember is a member as the coordinator describes it.
 type GroupMember struct{ ID, ClientID, Host string }
 
-// Unseen are the members of a group with one client id that do not report.
-type Unseen struct {
+// UnreportedMembers are the members of a group with one client id that do not report.
+type UnreportedMembers struct {
 	ClientID string   `json:"clientId"`
 	Members  int      `json:"members"`
 	Hosts    []string `json:"hosts"` // some of them
@@ -58,7 +58,7 @@ func Cover(groups []ConsumerGroup, clients []*Client) []ConsumerGroup {
 	groups = slices.Clone(groups)
 	for i := range groups {
 		g := &groups[i]
-		g.Members, g.Missing = len(g.Described), []Unseen{}
+		g.Members, g.Missing = len(g.Described), []UnreportedMembers{}
 		for _, m := range g.Described {
 			n := name{g.Name, m.ClientID}
 			switch {
@@ -74,7 +74,7 @@ func Cover(groups []ConsumerGroup, clients []*Client) []ConsumerGroup {
 				g.miss(m)
 			}
 		}
-		slices.SortFunc(g.Missing, func(a, b Unseen) int {
+		slices.SortFunc(g.Missing, func(a, b UnreportedMembers) int {
 			return cmp.Or(b.Members-a.Members, strings.Compare(a.ClientID, b.ClientID))
 		})
 	}
@@ -84,10 +84,10 @@ func Cover(groups []ConsumerGroup, clients []*Client) []ConsumerGroup {
 var hostAndPort = regexp.MustCompile(`^(?:\[(.+)\]|([^:]+)):\d+$`)
 
 func (g *ConsumerGroup) miss(m GroupMember) {
-	i := slices.IndexFunc(g.Missing, func(u Unseen) bool { return u.ClientID == m.ClientID })
+	i := slices.IndexFunc(g.Missing, func(u UnreportedMembers) bool { return u.ClientID == m.ClientID })
 	if i < 0 {
 		i = len(g.Missing)
-		g.Missing = append(g.Missing, Unseen{ClientID: m.ClientID})
+		g.Missing = append(g.Missing, UnreportedMembers{ClientID: m.ClientID})
 	}
 	u := &g.Missing[i]
 	u.Members++

@@ -19,7 +19,7 @@ type HistoryRow struct {
 	Key      string           `json:"key,omitempty"`
 	Before   *string          `json:"before"`
 	After    *string          `json:"after"`
-	Fate     string           `json:"state,omitempty"`
+	State    string           `json:"state,omitempty"`
 	CanUndo  bool             `json:"-"` // it is not a restore, and no later change conflicts with it
 	Entity   dynconfig.Entity `json:"-"`
 	Others   int              `json:"-"` // rows of the same change
@@ -36,7 +36,7 @@ func History(events []dynconfig.Event, now time.Time) (rows []HistoryRow) {
 			rows = append(rows, row)
 			continue
 		}
-		if row.Fate, row.Others = output.Fate(e, now), len(e.Overrides)-1; !e.Undone {
+		if row.State, row.Others = output.ChangeState(e, now), len(e.Overrides)-1; !e.Undone {
 			row.CanUndo = !e.Restored
 			for _, o := range e.Overrides {
 				if later[o.Target()] {

@@ -34,8 +34,8 @@ func Setting(s dynconfig.Setting) *string {
 	return &text
 }
 
-// Fate says what a change took back, or why it stands no more. It is empty for one that stands.
-func Fate(e *dynconfig.Event, now time.Time) string {
+// ChangeState says what a change took back, or why it stands no more. It is empty for one that stands.
+func ChangeState(e *dynconfig.Event, now time.Time) string {
 	switch {
 	case e.Undoes != 0:
 		return fmt.Sprint("undoes ", e.Undoes)

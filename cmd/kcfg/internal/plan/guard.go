@@ -141,7 +141,7 @@ func (p *Plan) UncoveredRules(set *rules.Set, now time.Time) (names []string) {
 }
 
 func verdicts(set *rules.Set, c *admin.ClientReport, now time.Time) []rules.Verdict {
-	return set.Judge(rules.FromReport(&c.Report, c.Silent), now).Verdicts
+	return set.Evaluate(rules.FromReport(&c.Report, c.Silent), now).Verdicts
 }
 
 func countClients(n int) string {

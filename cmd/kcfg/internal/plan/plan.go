@@ -17,8 +17,8 @@ type Plan struct {
 	// Clients are those that do something else then, nil if they are not known.
 	Clients []Client `json:"clients,omitzero"`
 	Groups  []Group  `json:"groups,omitzero"` // that rebalance
-	// Unseen counts the members of their groups that do not report.
-	Unseen int `json:"unseenMembers,omitempty"`
+	// UnreportedMembers counts the members of their groups that do not report.
+	UnreportedMembers int `json:"unseenMembers,omitempty"`
 	// Uncertain counts the clients for which the effect depends on a name that they withhold.
 	Uncertain int `json:"uncertainClients,omitempty"`
 	// WithheldMembers counts the clients that rebalance a group whose name they withhold.
@@ -97,7 +97,7 @@ func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 }
 
 // AffectedClients returns how many clients the change may affect.
-func (p *Plan) AffectedClients() int { return p.affected + p.Unseen }
+func (p *Plan) AffectedClients() int { return p.affected + p.UnreportedMembers }
 
 // Rebalances reports whether the change rebalances a group.
 func (p *Plan) Rebalances() bool { return len(p.Groups) > 0 || p.WithheldMembers > 0 }

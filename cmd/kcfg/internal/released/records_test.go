@@ -86,12 +86,12 @@ func TestReleasedRulesJudgeAsBefore(t *testing.T) {
 	set, err := rules.Parse("rules.yaml", string(text))
 	require.NoError(t, err)
 	want := map[string][]rules.Verdict{
-		"orders-api": {rules.Violated, rules.NoVerdict, rules.Fine}, "receipts": {rules.NoVerdict, rules.NoVerdict, rules.Fine},
-		"billing": {rules.NoVerdict, rules.Excused, rules.Fine}, "audit": {rules.NoVerdict, rules.NoVerdict, rules.Fine},
+		"orders-api": {rules.Violated, rules.NoVerdict, rules.Satisfied}, "receipts": {rules.NoVerdict, rules.NoVerdict, rules.Satisfied},
+		"billing": {rules.NoVerdict, rules.Excused, rules.Satisfied}, "audit": {rules.NoVerdict, rules.NoVerdict, rules.Satisfied},
 	}
 	for _, r := range read(t, "reports") {
 		report, err := pushconfig.ParseReport([]byte(r[1]))
 		require.NoError(t, err)
-		assert.Equal(t, want[report.ClientID], set.Judge(rules.FromReport(report, false), time.Now()).Verdicts, report.ClientID)
+		assert.Equal(t, want[report.ClientID], set.Evaluate(rules.FromReport(report, false), time.Now()).Verdicts, report.ClientID)
 	}
 }

@@ -18,9 +18,9 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// Keep checks that all lines of testdata/released are still there. To add the new ones after a
+// CheckList checks that all lines of testdata/released are still there. To add the new ones after a
 // release, remove the file and run the test.
-func Keep(t *testing.T, now []string) {
+func CheckList(t *testing.T, now []string) {
 	t.Helper()
 	const file = "testdata/released"
 	held, err := os.ReadFile(file)
@@ -34,11 +34,11 @@ func Keep(t *testing.T, now []string) {
 	}
 }
 
-// Members returns the paths of all members that a value can have as JSON, behind a prefix.
-func Members(prefix string, v any) (all []string) {
+// JSONFields returns the paths of all members that a value can have as JSON, behind a prefix.
+func JSONFields(prefix string, v any) (all []string) {
 	if m, ok := v.(map[string]any); ok {
 		for name, value := range m {
-			all = append(all, Members(prefix+"."+name, value)...)
+			all = append(all, JSONFields(prefix+"."+name, value)...)
 		}
 		return all
 	}

@@ -13,7 +13,7 @@ import (
 
 // Client is what rules judge and searches select. It does not change.
 type Client struct {
-	// Owner, Verdicts and Excuses are what Set.Judge adds. Owner is nil if the client has none.
+	// Owner, Verdicts and Excuses are what Set.Evaluate adds. Owner is nil if the client has none.
 	Owner    *Owner
 	Verdicts []Verdict    // of each of Set.Rules
 	Excuses  []*Exception // one for each Excused
@@ -95,7 +95,7 @@ func newClient(software string) *Client {
 	return &Client{values: map[string]any{"software": name, "softwareVersion": version, "inGroup": false}}
 }
 
-// AssumeGroup records that the client has a group whose ID is unknown. Call it before Set.Judge.
+// AssumeGroup records that the client has a group whose ID is unknown. Call it before Set.Evaluate.
 func (c *Client) AssumeGroup() { c.values["inGroup"] = true }
 
 // text returns a string value, or "" if it is unknown.
@@ -139,12 +139,12 @@ func (c *Client) set(key, value string) {
 	case []string:
 		c.values[name] = strings.FieldsFunc(value, func(r rune) bool { return r == ',' || unicode.IsSpace(r) })
 	default:
-		c.values[name] = Meaning(key, value)
+		c.values[name] = CanonicalValue(key, value)
 	}
 }
 
-// Meaning returns the usual text for a value that can be written in several ways.
-func Meaning(key, value string) string {
+// CanonicalValue returns the usual text for a value that can be written in several ways.
+func CanonicalValue(key, value string) string {
 	switch key { // clients read these without case, or not at all
 	case "acks", "auto.offset.reset", "compression.type", "isolation.level", "group.protocol", "client.dns.lookup",
 		"metadata.recovery.strategy", "share.acquire.mode", "share.acknowledgement.mode":

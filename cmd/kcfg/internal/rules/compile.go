@@ -138,7 +138,7 @@ func (c *compiler) comparison(n ast.Node) *condition {
 		switch e := n.(type) {
 		case *ast.StringNode:
 			for _, name := range names {
-				e.Value = Meaning(name, e.Value)
+				e.Value = CanonicalValue(name, e.Value)
 			}
 		case *ast.BinaryNode:
 			c.refuseOrder(e)

@@ -1,7 +1,7 @@
 // Package rules judges how Kafka clients are configured, and selects clients.
 //
 //	set, err := rules.Parse("rules.yaml", text)
-//	client := set.Judge(rules.FromReport(report, false), time.Now())
+//	client := set.Evaluate(rules.FromReport(report, false), time.Now())
 //	for i, verdict := range client.Verdicts {
 //		if verdict == rules.Violated {
 //			fmt.Println(set.Rules[i].Name, set.Rules[i].FixFor(client))

@@ -42,7 +42,7 @@ exceptions:
 		report := &pushconfig.Report{User: tt.user, ClientID: tt.id, Group: tt.group, Kind: pushconfig.Producer}
 		c := FromReport(report, false)
 		c.set("acks", "1")
-		c = s.Judge(c, now)
+		c = s.Evaluate(c, now)
 		assert.Equal(t, tt.owner, c.Owner.Name, tt)
 		assert.Equal(t, tt.verdict, c.Verdicts[rule], tt)
 
@@ -139,7 +139,7 @@ func FuzzParse(f *testing.F) {
 	f.Add("rules:\n- name: x\n  when: >-\n    retries\n    == \"\\x41\"\n  require: \"a\\\n    == 'b'\"")
 	f.Fuzz(func(t *testing.T, text string) {
 		if s, err := Parse("", text); err == nil {
-			s.Judge(FromProperties(map[string]string{"acks": "1"}, "java", 0), time.Time{})
+			s.Evaluate(FromProperties(map[string]string{"acks": "1"}, "java", 0), time.Time{})
 		}
 	})
 }

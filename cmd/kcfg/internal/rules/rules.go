@@ -59,7 +59,7 @@ type Verdict uint8
 // The verdicts.
 const (
 	NoVerdict Verdict = iota // the rule does not apply, or the client does not tell a key that decides
-	Fine                     // the client does as the rule requires
+	Satisfied                // the client does as the rule requires
 	Violated                 // it does not
 	Excused                  // it does not, and an exception allows that
 )
@@ -67,9 +67,9 @@ const (
 // severities begin with the worst.
 var severities = []string{"error", "warning", "info"}
 
-// Judge returns the client with its owner and the verdicts. Exceptions that ended before now do
+// Evaluate returns the client with its owner and the verdicts. Exceptions that ended before now do
 // not excuse it.
-func (s *Set) Judge(c *Client, now time.Time) *Client {
+func (s *Set) Evaluate(c *Client, now time.Time) *Client {
 	c = &Client{Verdicts: make([]Verdict, len(s.Rules)), values: maps.Clone(c.values), partial: c.partial, KeyPrefix: c.KeyPrefix}
 	c.values["owner"], c.values["severity"] = "", ""
 	if i := slices.IndexFunc(s.Owners, func(o Owner) bool { return c.matches(o.Clients) }); i >= 0 {
@@ -84,7 +84,7 @@ func (s *Set) Judge(c *Client, now time.Time) *Client {
 		}
 		switch value := r.require.of(c, &machine); {
 		case value == yes:
-			c.Verdicts[i] = Fine
+			c.Verdicts[i] = Satisfied
 		case value == no && !r.requiresOnly(hardCoded):
 			if e := s.exception(c, r.Name, now); e != nil {
 				c.Verdicts[i], c.Excuses = Excused, append(c.Excuses, e)

@@ -22,7 +22,7 @@ func builtInSet(t testing.TB) *Set {
 }
 
 func violations(s *Set, c *Client) []string {
-	return s.Judge(c, time.Now()).values["violations"].([]string)
+	return s.Evaluate(c, time.Now()).values["violations"].([]string)
 }
 
 // faults violate one built-in rule each.
@@ -131,6 +131,6 @@ func BenchmarkJudge(b *testing.B) {
 	}
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
-		s.Judge(FromReport(reports[i%2], false), time.Time{})
+		s.Evaluate(FromReport(reports[i%2], false), time.Time{})
 	}
 }

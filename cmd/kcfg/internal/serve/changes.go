@@ -12,14 +12,14 @@ import (
 )
 
 // keepDays takes the snapshots until ctx ends. Pages do not wait for the disk.
-func (f *feed) keepDays(ctx context.Context, days *snapshot.Days) {
+func (f *feed) keepDays(ctx context.Context, days *snapshot.DailyStore) {
 	if err := days.Load(); err != nil {
 		f.problem("skipping an unreadable snapshot: " + err.Error())
 	}
 	repeat(ctx, readEvery, func(context.Context) {
 		var err error
 		if now := f.fleet.Load(); now.whole { // else clients that are missing would seem new all day
-			err = days.Keep(now.snapshot, now.file)
+			err = days.Save(now.snapshot, now.file)
 		}
 		f.mu.Lock()
 		defer f.mu.Unlock()
@@ -85,7 +85,7 @@ func changes(f *model, r *http.Request) (any, error) {
 	day := r.FormValue("since")
 	before := f.baseline(day)
 	if before == nil && day != "" {
-		return nil, notFoundError(fmt.Sprintf("no snapshot exists for this date; only the last %d snapshots are kept", snapshot.Kept))
+		return nil, notFoundError(fmt.Sprintf("no snapshot exists for this date; only the last %d snapshots are kept", snapshot.MaxDays))
 	}
 	var c comparison
 	if day == "" {

@@ -53,7 +53,7 @@ func (f *feed) follow(ctx context.Context) {
 	}
 	wg.Go(func() { repeat(ctx, groupsEvery, f.readGroups) })
 	wg.Go(func() { repeat(ctx, topicsEvery, f.judgeTopics) })
-	wg.Go(func() { f.keepDays(ctx, &snapshot.Days{Dir: f.dir}) })
+	wg.Go(func() { f.keepDays(ctx, &snapshot.DailyStore{Dir: f.dir}) })
 }
 
 func repeat(ctx context.Context, every time.Duration, do func(context.Context)) {

@@ -43,7 +43,7 @@ type model struct {
 	Members   int                   `json:"members"`   // of all groups
 	Reporting int                   `json:"reporting"` // of these
 
-	HeldUp  []*fleet.Application `json:"-"`
+	Masked  []*fleet.Application `json:"-"`
 	History []historyRow         `json:"-"` // the newest first
 	Topics  topics               `json:"topics"`
 	Days    []*snapshot.Snapshot `json:"-"` // the oldest first
@@ -195,8 +195,8 @@ func (f *model) judge(set *rules.Set) {
 	}
 	owners := make(map[string]*ownerView)
 	for _, a := range f.Applications {
-		if a.HeldUp != nil {
-			f.HeldUp = append(f.HeldUp, a)
+		if a.Masked != nil {
+			f.Masked = append(f.Masked, a)
 		}
 		for _, i := range a.CheckedRules {
 			f.Rules[i].Judged++

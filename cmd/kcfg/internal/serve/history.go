@@ -44,7 +44,7 @@ func history(f *model, r *http.Request) (any, error) {
 }
 
 func (r *historyRow) contains(words []string) bool {
-	fields := []string{r.Prefix, r.By, r.Reason, r.Action, r.User, r.Key, r.Fate}
+	fields := []string{r.Prefix, r.By, r.Reason, r.Action, r.User, r.Key, r.State}
 	for _, optional := range []*string{r.ClientID, r.Before, r.After} {
 		if optional != nil {
 			fields = append(fields, *optional)

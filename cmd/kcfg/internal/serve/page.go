@@ -116,7 +116,7 @@ func applications(f *model, r *http.Request) (any, error) {
 		case "owner":
 			return strings.Compare(a.Owner, b.Owner)
 		}
-		return cmp.Or(fleet.Rank(a.Severity())-fleet.Rank(b.Severity()), len(b.HeldUp)-len(a.HeldUp), len(b.Violations)-len(a.Violations))
+		return cmp.Or(fleet.Rank(a.Severity())-fleet.Rank(b.Severity()), len(b.Masked)-len(a.Masked), len(b.Violations)-len(a.Violations))
 	})
 	p := partOf(r, all)
 	p.Clients = len(found)

@@ -23,7 +23,7 @@ func TestWhatDashboardsUseOfThePagesStays(t *testing.T) {
 		data, err := r.view(f.fleet.Load(), httptest.NewRequest(http.MethodGet, "/?key=acks&id=billing&user=svc", http.NoBody))
 		require.NoError(t, err, r.Path)
 		now = append(now, "GET "+r.Path)
-		now = append(now, released.Members("GET "+r.api()+": ", data)...)
+		now = append(now, released.JSONFields("GET "+r.api()+": ", data)...)
 	}
 	for _, m := range selector.FindAllStringSubmatch(get(t, h, "/metrics").Body.String(), -1) {
 		now = append(now, "metric "+m[1])
@@ -31,5 +31,5 @@ func TestWhatDashboardsUseOfThePagesStays(t *testing.T) {
 			now = append(now, "metric "+m[1]+" "+label[1])
 		}
 	}
-	released.Keep(t, now)
+	released.CheckList(t, now)
 }

@@ -108,7 +108,7 @@ func aLargeFeed(t testing.TB, clients int) *feed {
 	now := time.Now()
 	all, groups := simulated(clients, now)
 	f := &feed{rules: builtIn(t), groups: groups, teams: []*team{{}}}
-	for days := snapshot.Kept - 1; days >= 0; days-- {
+	for days := snapshot.MaxDays - 1; days >= 0; days-- {
 		file := snapshot.FileOf(all[10*days:])
 		file.Taken = now.AddDate(0, 0, -days)
 		for i := range file.Clients {

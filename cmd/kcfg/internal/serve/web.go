@@ -36,7 +36,7 @@ var routes = []route{
 	{"/changes", "Changes", "changes", changes, ""},
 	{"/overrides", "Overrides", "overrides", list(func(f *model) []overrideView { return f.Overrides }), ""},
 	{"/history", "History", "history", history, "User, client ID, key, operator or reason"},
-	{"/held-up", "", "held-up", list(func(f *model) []*fleet.Application { return f.HeldUp }), ""},
+	{"/held-up", "", "held-up", list(func(f *model) []*fleet.Application { return f.Masked }), ""},
 	{"/owners", "", "owners", list(func(f *model) []ownerView { return f.Owners }), ""},
 	{"/keys", "Keys", "keys", keys, `Filter clients, such as software == "kgo"`},
 	{"/key", "", "key", oneKey, `Filter clients, such as software == "kgo"`},

@@ -134,7 +134,7 @@ func uses(was, is []variant) map[place][]use {
 			add(v, side == 1, Library, use{value: v.Software})
 			for _, clean := range v.Configs {
 				e := clean.Entry()
-				one := use{value: rules.Meaning(e.Key, e.Value), own: !e.IsDefault}
+				one := use{value: rules.CanonicalValue(e.Key, e.Value), own: !e.IsDefault}
 				for _, o := range v.Overrides {
 					if o.Key == e.Key && o.InForce != o.Own {
 						one.value, one.override = o.InForce, true

@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// Kept is the number of snapshots that Days keeps.
-const Kept = 14
+// MaxDays is the number of snapshots that Days keeps.
+const MaxDays = 14
 
-// Days has the first snapshot of each day, in UTC. It is for one goroutine.
-type Days struct {
+// DailyStore has the first snapshot of each day, in UTC. It is for one goroutine.
+type DailyStore struct {
 	Dir string      // of the files, empty for none
 	All []*Snapshot // the oldest first; it is replaced and never changed
 
@@ -40,19 +40,19 @@ func Prepare(dir string) error {
 const layout = "clients-" + time.DateOnly + ".json"
 
 // files returns the paths of those that are too old, and of the others.
-func (d *Days) files() (old, kept []string, err error) {
+func (d *DailyStore) files() (old, kept []string, err error) {
 	entries, err := os.ReadDir(d.Dir)
 	for _, e := range entries {
 		if day, err := time.Parse(layout, e.Name()); err == nil && !day.After(time.Now()) {
 			kept = append(kept, filepath.Join(d.Dir, e.Name()))
 		}
 	}
-	n := max(0, len(kept)-Kept)
+	n := max(0, len(kept)-MaxDays)
 	return kept[:n], kept[n:], err
 }
 
 // Load reads the files. With an error it has read the others.
-func (d *Days) Load() error {
+func (d *DailyStore) Load() error {
 	if d.Dir == "" {
 		return nil
 	}
@@ -68,13 +68,13 @@ func (d *Days) Load() error {
 	return err
 }
 
-// Keep takes a snapshot if it is the first of its day. After an error the next call writes again.
-func (d *Days) Keep(s *Snapshot, file func() *File) error {
+// Save takes a snapshot if it is the first of its day. After an error the next call writes again.
+func (d *DailyStore) Save(s *Snapshot, file func() *File) error {
 	if s.cluster != "" && slices.ContainsFunc(d.All, func(other *Snapshot) bool { return other.cluster != "" && other.cluster != s.cluster }) {
 		d.All, d.foreign = nil, d.Dir != ""
 	}
 	if !slices.ContainsFunc(d.All, func(other *Snapshot) bool { return other.Day() == s.Day() }) {
-		d.All = append(slices.Clone(d.All[max(0, len(d.All)+1-Kept):]), s)
+		d.All = append(slices.Clone(d.All[max(0, len(d.All)+1-MaxDays):]), s)
 	}
 	if d.foreign {
 		return errors.New("the directory has snapshots of another cluster; restart with a different --snapshots directory")

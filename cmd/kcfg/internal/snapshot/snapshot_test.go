@@ -88,13 +88,13 @@ func TestAFileIsReadAsPeopleSaveIt(t *testing.T) {
 }
 
 func TestTheFirstSnapshotOfEachDayOutlastsARestart(t *testing.T) {
-	d := &Days{Dir: filepath.Join(t.TempDir(), "new")}
+	d := &DailyStore{Dir: filepath.Join(t.TempDir(), "new")}
 	cluster := "ours"
 	keep := func(day, hour int) error {
 		f := aFleet("all")
 		f.Clients[0].Cluster = cluster
 		f.Taken = time.Date(2025, 12, day, hour, 0, 0, 0, time.UTC)
-		return d.Keep(f.Snapshot(), func() *File { return f })
+		return d.Save(f.Snapshot(), func() *File { return f })
 	}
 	require.Error(t, keep(1, 0))
 	require.NoError(t, Prepare(d.Dir))
@@ -106,12 +106,12 @@ func TestTheFirstSnapshotOfEachDayOutlastsARestart(t *testing.T) {
 		require.NoError(t, keep(day, 9))
 	}
 	files, _ := os.ReadDir(d.Dir)
-	assert.Len(t, files, Kept+1, "another file stays")
+	assert.Len(t, files, MaxDays+1, "another file stays")
 
 	require.NoError(t, os.Truncate(filepath.Join(d.Dir, "clients-2025-12-07.json"), 10))
 	want := d.All[1:]
 	for range 2 {
-		d = &Days{Dir: d.Dir}
+		d = &DailyStore{Dir: d.Dir}
 		require.ErrorContains(t, d.Load(), "clients-2025-12-07.json")
 		require.NoError(t, keep(20, 10))
 		assert.Equal(t, want, d.All)

@@ -13,12 +13,13 @@ import (
 func (o *options) validateAllowList() {
 	for _, key := range o.allowList {
 		if !o.isExtra(key) && pushconfig.TypeOf(key) == sensitive.Unknown {
-			o.fail("PushOnlyKeys(%q): must be a Kafka client key or a key given to ExtraConfig", key)
+			o.addError("PushOnlyKeys(%q): must be a Kafka client key or a key given to ExtraConfig", key)
 		}
 	}
 }
 
-// inheritAllowList returns o with the allow-list of other, unless o has a list of its own.
+// inheritAllowList returns a copy of o with other's allow-list. It returns o itself if o already has a list
+// or other has none.
 func (o *options) inheritAllowList(other *options) *options {
 	if o.hasAllowList || !other.hasAllowList {
 		return o
@@ -41,7 +42,7 @@ func (o *options) requestedKeys() []string {
 }
 
 func (o *options) isExtra(key string) bool {
-	return slices.ContainsFunc(o.extra, func(e sensitive.Entry) bool { return e.Key == key })
+	return slices.ContainsFunc(o.extraConfigs, func(e sensitive.Entry) bool { return e.Key == key })
 }
 
 // allows reports whether a client that accepts overrides of the given keys may report key.
@@ -54,9 +55,9 @@ func (o *options) allows(key string, accepts []string) bool {
 	})
 }
 
-// applyAllowList removes the values of unlisted keys from an outgoing report. The client
+// removeUnlisted removes the values of unlisted keys from an outgoing report. The client
 // evaluates overrides against its full description, so the list changes no decision.
-func (o *options) applyAllowList(r *pushconfig.Report) {
+func (o *options) removeUnlisted(r *pushconfig.Report) {
 	r.Partial = o.hasAllowList
 	r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool {
 		return !o.allows(c.Entry().Key, r.Accepts)
@@ -81,9 +82,9 @@ func (o *options) applyAllowList(r *pushconfig.Report) {
 func (a *agent) warnUnlisted(r *pushconfig.Report) {
 	for _, c := range r.Configs {
 		key := c.Entry().Key
-		added := a.o.isExtra(key) || slices.Contains(a.o.pushKeys, key)
-		if added && !a.o.allows(key, r.Accepts) {
-			a.warn(key, "it is not listed in client.PushOnlyKeys")
+		added := a.opts.isExtra(key) || slices.Contains(a.opts.pushKeys, key)
+		if added && !a.opts.allows(key, r.Accepts) {
+			a.warnNotReported(key, "it is not listed in client.PushOnlyKeys")
 		}
 	}
 }

@@ -62,13 +62,13 @@ func TestAnAllowListLimitsBothTransports(t *testing.T) {
 				assert.ElementsMatch(t, test.want, keys)
 				assert.True(t, report.Partial)
 
-				broker := newReference(t)
-				require.NoError(t, broker.live(nil, opts...).Refresh(t.Context()))
+				broker := newReferenceCluster(t)
+				require.NoError(t, broker.newClient(nil, opts...).Refresh(t.Context()))
 				if test.want == nil {
 					assert.Empty(t, broker.Pushes())
 					return
 				}
-				assert.ElementsMatch(t, test.want, slices.Collect(maps.Keys(broker.pushed())))
+				assert.ElementsMatch(t, test.want, slices.Collect(maps.Keys(broker.lastPush())))
 			})
 		})
 	}
@@ -76,7 +76,7 @@ func TestAnAllowListLimitsBothTransports(t *testing.T) {
 
 func TestAReporterSendsOnlyListedKeysAndLogsAddedKeysOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		broker := newReference(t)
+		broker := newReferenceCluster(t)
 		var log bytes.Buffer
 		reporter := client.NewReporter(client.PushOnlyKeys("acks"), client.PushKeys("bootstrap.servers"),
 			client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelWarn, nil)))
@@ -85,7 +85,7 @@ func TestAReporterSendsOnlyListedKeysAndLogsAddedKeysOnce(t *testing.T) {
 		assert.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(20 * time.Minute)
 		cl.Close()
-		assert.Equal(t, map[string]string{"acks": "all"}, broker.pushed())
+		assert.Equal(t, map[string]string{"acks": "all"}, broker.lastPush())
 		assert.Equal(t, 1, strings.Count(log.String(), "not listed"))
 	})
 }

@@ -14,47 +14,48 @@ import (
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
-// hook is the part that a Reporter and a Plugin have in common. It gives each new client an agent.
+// baseHook is embedded in Reporter and Plugin. It gives each new client an agent.
 //
 // Applications create several clients from one option list, and most of kgo's hook methods do not say
 // which client calls them. So in OnNewClient, the agent takes the place of the Reporter or Plugin in
 // that client's own list of hooks.
-type hook struct {
+type baseHook struct {
 	owner            kgo.Hook // the Reporter or Plugin
-	o                *options
+	opts             *options
 	selfTest         func() error
 	extraClientDelay time.Duration // before the first sync of every client but the first
 
 	unsupportedWarning sync.Once
 
-	mu       sync.Mutex
-	agents   map[*kgo.Client]*agent // until their clients close
-	attached int                    // also counts closed clients
+	mu          sync.Mutex
+	agents      map[*kgo.Client]*agent // an agent is removed when its client closes
+	clientCount int                    // also counts closed clients
 }
 
 // base is promoted to a Reporter, a Plugin and any hook of the application that embeds one of them.
-func (h *hook) base() *hook { return h }
+func (h *baseHook) base() *baseHook { return h }
 
-// hooksOf returns the Reporters and Plugins among the hooks of a client.
-func hooksOf(cl *kgo.Client) (hooks []*hook) {
+// baseHooksOf returns the Reporters and Plugins among the hooks of a client.
+func baseHooksOf(cl *kgo.Client) (hooks []*baseHook) {
 	for _, h := range kgox.Option[[]kgo.Hook](cl, kgo.WithHooks) {
-		if ours, ok := h.(interface{ base() *hook }); ok {
-			hooks = append(hooks, ours.base())
+		if kcfgHook, ok := h.(interface{ base() *baseHook }); ok {
+			hooks = append(hooks, kcfgHook.base())
 		}
 	}
 	return hooks
 }
 
-// isResponsibleFor reports whether h is the one to give a client its agent. That is the client's first
-// Plugin, or else its first Reporter, or else one that a hook of the application calls.
-func (h *hook) isResponsibleFor(cl *kgo.Client) bool {
+// isResponsibleFor reports whether h should give a client its agent. The client's first Plugin is
+// responsible, or else its first Reporter. If the client has neither among its hooks, an application's hook
+// has forwarded the call to h, and h is responsible.
+func (h *baseHook) isResponsibleFor(cl *kgo.Client) bool {
 	for _, other := range kgox.Option[[]kgo.Hook](cl, kgo.WithHooks) {
 		if a, ok := other.(*agent); ok && a.cl == cl { // any other agent is borrowed from another client
 			return false
 		}
 	}
-	var first *hook
-	for _, other := range hooksOf(cl) {
+	var first *baseHook
+	for _, other := range baseHooksOf(cl) {
 		if _, isPlugin := other.owner.(*Plugin); isPlugin {
 			return other == h
 		}
@@ -65,14 +66,14 @@ func (h *hook) isResponsibleFor(cl *kgo.Client) bool {
 
 var errEmbedded = errors.New("kcfg: overrides are off: another hook embeds the Plugin; pass the Plugin itself to kgo.WithHooks")
 
-// attach returns the agent of a client, and starts it if there is none. If unsupported is not nil, kgo
-// does not behave as kgox assumes, so the client is left unchanged and only reports.
-func (h *hook) attach(cl *kgo.Client, unsupported error) *agent {
+// attach returns the agent of a client, after creating and starting the agent if necessary. If unsupported is
+// not nil, kgo does not behave as kgox assumes, so the client is left unchanged and only reports.
+func (h *baseHook) attach(cl *kgo.Client, unsupported error) *agent {
 	a, isNew := h.register(cl, unsupported == nil)
 	if !isNew {
 		return a
 	}
-	if err := checkNames(cl); err != nil {
+	if err := checkIdentifiers(cl); err != nil {
 		a.log(kgo.LogLevelWarn, "kcfg: names are longer than KIP-1233 allows; shorten them, because the proposal has brokers reject them from Kafka 5.0", "err", err)
 	}
 	switch {
@@ -82,15 +83,15 @@ func (h *hook) attach(cl *kgo.Client, unsupported error) *agent {
 		h.unsupportedWarning.Do(func() {
 			a.log(kgo.LogLevelWarn, "kcfg: unsupported franz-go version; this client only reports", "err", err)
 		})
-	case len(h.o.accept) == 0:
-	case a.adopted:
+	case len(h.opts.acceptedKeys) == 0:
+	case a.replacedHook:
 		a.enableOverrides()
 	default:
 		a.disableOverrides(errEmbedded)
 		a.log(kgo.LogLevelWarn, "kcfg: this client only reports", "err", errEmbedded)
 	}
 	var delay time.Duration
-	if a.sequence > 0 {
+	if a.clientIndex > 0 {
 		delay = h.extraClientDelay + jitter(h.extraClientDelay)
 	}
 	a.start(delay)
@@ -99,19 +100,19 @@ func (h *hook) attach(cl *kgo.Client, unsupported error) *agent {
 
 // register creates the agent of a client, unless it exists. If replaceHook is set, the agent replaces
 // the Reporter or Plugin among the client's hooks.
-func (h *hook) register(cl *kgo.Client, replaceHook bool) (a *agent, isNew bool) {
+func (h *baseHook) register(cl *kgo.Client, replaceHook bool) (a *agent, isNew bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if existing := h.agents[cl]; existing != nil {
 		return existing, false
 	}
-	o := h.o
-	for _, other := range hooksOf(cl) {
-		o = o.inheritAllowList(other.o)
+	o := h.opts
+	for _, other := range baseHooksOf(cl) {
+		o = o.inheritAllowList(other.opts)
 	}
 	a = newAgent(cl, o)
-	a.sequence = h.attached
-	a.adopted = replaceHook && kgox.ReplaceHook(cl, h.owner, a)
+	a.clientIndex = h.clientCount
+	a.replacedHook = replaceHook && kgox.ReplaceHook(cl, h.owner, a)
 	a.onClosed = func() {
 		h.mu.Lock()
 		defer h.mu.Unlock()
@@ -123,12 +124,12 @@ func (h *hook) register(cl *kgo.Client, replaceHook bool) (a *agent, isNew bool)
 	// A client can end without OnClientClosed, for example when its kgo.WithContext is canceled.
 	maps.DeleteFunc(h.agents, func(_ *kgo.Client, other *agent) bool { return other.isClosed() })
 	h.agents[cl] = a
-	h.attached++
+	h.clientCount++
 	return a, true
 }
 
 // agentOf returns the agent of a client, or nil.
-func (h *hook) agentOf(cl *kgo.Client) *agent {
+func (h *baseHook) agentOf(cl *kgo.Client) *agent {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.agents[cl]
@@ -138,32 +139,32 @@ func (h *hook) agentOf(cl *kgo.Client) *agent {
 // because the self-test failed or another hook embeds it.
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
-func (h *hook) OnBrokerConnect(kgo.BrokerMetadata, time.Duration, net.Conn, error) {
+func (h *baseHook) OnBrokerConnect(kgo.BrokerMetadata, time.Duration, net.Conn, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, a := range h.agents {
-		if !a.adopted {
-			a.notify()
+		if !a.replacedHook {
+			a.wakeLoop()
 		}
 	}
 }
 
 // OnBrokerWrite implements kgo.HookBrokerWrite.
-func (h *hook) OnBrokerWrite(meta kgo.BrokerMetadata, key int16, n int, wait, took time.Duration, err error) {
+func (h *baseHook) OnBrokerWrite(meta kgo.BrokerMetadata, key int16, n int, wait, took time.Duration, err error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if len(h.agents) > 1 { // kgo does not say which client wrote
 		return
 	}
 	for _, a := range h.agents {
-		if !a.adopted {
+		if !a.replacedHook {
 			a.OnBrokerWrite(meta, key, n, wait, took, err)
 		}
 	}
 }
 
 // OnClientClosed implements kgo.HookClientClosed.
-func (h *hook) OnClientClosed(cl *kgo.Client) {
+func (h *baseHook) OnClientClosed(cl *kgo.Client) {
 	if a := h.agentOf(cl); a != nil {
 		a.OnClientClosed(cl)
 	}

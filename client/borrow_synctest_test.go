@@ -30,7 +30,7 @@ func TestAClientWithBorrowedHooksAndDialerIsIndependent(t *testing.T) {
 			kgo.ClientID("borrower"), kgo.DisableIdempotentWrite(),
 			kgo.WithHooks(lender.OptValue(kgo.WithHooks)), kgo.Dialer(lender.OptValue(kgo.Dialer).(kgox.DialFunc)),
 		}
-		acks := last(c, kmsg.Produce, acksOf)
+		acks := recordLast(c, kmsg.Produce, acksOf)
 		produce := func(cl *kgo.Client) int32 {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 			return acks.Load()
@@ -49,7 +49,7 @@ func TestAClientWithBorrowedHooksAndDialerIsIndependent(t *testing.T) {
 
 // This test uses real sockets, because kgo.DialTLSConfig excludes a custom dialer.
 func TestABorrowedDialerKeepsTLS(t *testing.T) {
-	serverTLS, clientTLS := certificate(t)
+	serverTLS, clientTLS := tlsConfigs(t)
 	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.TLS(serverTLS))
 	require.NoError(t, err)
 	defer c.Close()

@@ -21,24 +21,24 @@ import (
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-// kgo documents Opts as the base for another client, and frameworks make several clients of
-// one list of options.
-func TestClientsOfOneListOfOptionsHaveOverridesOfTheirOwn(t *testing.T) {
+// kgo documents Opts as a way to create another client, and frameworks create several clients from one option
+// list.
+func TestClientsFromOneOptionListHaveSeparateOverrides(t *testing.T) {
 	for _, closedFirst := range []int{0, 1} {
 		synctest.Test(t, func(t *testing.T) {
 			c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
-			acks := last(c, kmsg.Produce, acksOf)
+			acks := recordLast(c, kmsg.Produce, acksOf)
 			p, err := client.NewPlugin(c.Opts(kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()))
 			require.NoError(t, err)
-			var cls []*kgo.Client
+			var clients []*kgo.Client
 			for _, id := range []string{"first", "second"} {
 				cl, err := kgo.NewClient(append(p.Opts(), kgo.ClientID(id))...)
 				require.NoError(t, err)
 				defer cl.Close()
-				cls = append(cls, cl)
+				clients = append(clients, cl)
 			}
 			produce := func(i int) int32 {
-				require.NoError(t, cls[i].ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
+				require.NoError(t, clients[i].ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
 				return acks.Load()
 			}
 			produce(0)
@@ -50,19 +50,19 @@ func TestClientsOfOneListOfOptionsHaveOverridesOfTheirOwn(t *testing.T) {
 			assert.Len(t, c.Reports("first"), 1)
 			assert.Len(t, c.Reports("second"), 1)
 
-			cls[closedFirst].Close()
+			clients[closedFirst].Close()
 			other := 1 - closedFirst
 			c.OverrideFor("first", "acks", "")
 			c.OverrideFor("second", "acks", "1")
 			time.Sleep(5 * minute)
-			assert.Equal(t, []int32{-1, 1}[other], produce(other), "it lives on")
+			assert.Equal(t, []int32{-1, 1}[other], produce(other), "the other client keeps syncing")
 			require.NoError(t, p.Refresh(t.Context()))
 		})
 	}
 }
 
 func TestACloneLeavesTheOriginalInItsGroup(t *testing.T) {
-	for phase := range 5 { // the two heartbeat at another distance
+	for phase := range 5 { // varies the offset between the two clients' heartbeats
 		synctest.Test(t, func(t *testing.T) {
 			c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 			first := c.Client([]kgo.Opt{kgo.ClientID("first"), kgo.ConsumerGroup("g1"), kgo.ConsumeTopics("orders"), rareFetches})
@@ -82,12 +82,12 @@ func TestACloneLeavesTheOriginalInItsGroup(t *testing.T) {
 	}
 }
 
-type embedding struct{ *client.Reporter }
+type embeddedReporter struct{ *client.Reporter }
 
 func TestAHookThatEmbedsAReporterReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
-		h := embedding{client.NewReporter()}
+		h := embeddedReporter{client.NewReporter()}
 		for _, id := range []string{"first", "second"} {
 			require.NoError(t, c.PlainClient(kgo.ClientID(id), kgo.WithHooks(h)).Ping(t.Context()))
 		}
@@ -101,12 +101,13 @@ func TestAHookThatEmbedsAReporterReports(t *testing.T) {
 	})
 }
 
-func TestAClientThatWasNeverUsedConnectsNowhere(t *testing.T) {
+func TestUnusedClientOpensNoConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		busy, idle := testcluster.New(t).Setup(admin.Setup{Interval: minute}), testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		busy := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		idle := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		r := client.NewReporter()
 		first := busy.PlainClient(kgo.WithHooks(r))
-		idle.PlainClient(kgo.WithHooks(r), kgo.MetadataMaxAge(time.Hour)) // kgo itself connects after that
+		idle.PlainClient(kgo.WithHooks(r), kgo.MetadataMaxAge(time.Hour)) // kgo connects by itself after MetadataMaxAge
 		idle.Client([]kgo.Opt{kgo.MetadataMaxAge(time.Hour)})
 		require.NoError(t, first.Ping(t.Context()))
 		time.Sleep(30 * minute)
@@ -123,14 +124,15 @@ func TestClientsOfOnePluginKeepTheirOwnDialers(t *testing.T) {
 		for i := range 3 {
 			c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 			opts := c.Opts(p.Opts()...)
-			if i == 2 { // a clone with a dialer behind
+			if i == 2 { // a clone with a different dialer after the first client's options
 				opts = append(first.Opts(), c.Opts()...)
 			}
 			cl, err := kgo.NewClient(opts...)
 			require.NoError(t, err)
 			defer cl.Close()
 			require.NoError(t, cl.Ping(t.Context()))
-			first, clusters = cmp.Or(first, cl), append(clusters, c)
+			first = cmp.Or(first, cl)
+			clusters = append(clusters, c)
 		}
 		time.Sleep(10 * minute)
 		for _, c := range clusters {
@@ -140,15 +142,16 @@ func TestClientsOfOnePluginKeepTheirOwnDialers(t *testing.T) {
 	})
 }
 
-// It takes real sockets: kgo makes the dialer of a kgo.DialTLSConfig itself.
-func TestClientsOfOneListNeverUseAnotherOnesTLS(t *testing.T) {
-	serverTLS, clientTLS := certificate(t)
+// This test uses real sockets, because kgo.DialTLSConfig excludes a custom dialer.
+func TestClientsFromOneOptionListKeepTheirOwnTLS(t *testing.T) {
+	serverTLS, clientTLS := tlsConfigs(t)
 	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.TLS(serverTLS))
 	require.NoError(t, err)
 	defer c.Close()
 	p, err := client.NewPlugin([]kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.RequestRetries(0)})
 	require.NoError(t, err)
-	list, strict := p.Opts(), clientTLS.Clone()
+	list := p.Opts()
+	strict := clientTLS.Clone()
 	strict.ServerName = "another"
 	for _, cfg := range []*tls.Config{clientTLS, strict, clientTLS.Clone()} {
 		cl, err := kgo.NewClient(append([]kgo.Opt{kgo.DialTLSConfig(cfg)}, list...)...)
@@ -160,7 +163,8 @@ func TestClientsOfOneListNeverUseAnotherOnesTLS(t *testing.T) {
 
 func TestTheSecondClientOfAReporterReportsAfter15To20Seconds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c, hook := testcluster.New(t).Setup(admin.Setup{}), kgo.WithHooks(client.NewReporter())
+		c := testcluster.New(t).Setup(admin.Setup{})
+		hook := kgo.WithHooks(client.NewReporter())
 		for range 2 {
 			require.NoError(t, c.PlainClient(hook).Ping(t.Context()))
 		}
@@ -204,7 +208,7 @@ func TestEmbeddedPluginSaysThatItOnlyReports(t *testing.T) {
 	})
 }
 
-// The race detector finds a background read of any of the three values.
+// The race detector fails this test if kcfg reads the codec, partitions or balancers in the background.
 func TestOptionValuesCanBeReusedWhileAClientReports(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: time.Second})
@@ -223,7 +227,7 @@ func TestOptionValuesCanBeReusedWhileAClientReports(t *testing.T) {
 	})
 }
 
-func TestAClosedClientDoesNotAnswerForItsClone(t *testing.T) {
+func TestRefreshOfAClosedClientFailsWhileItsCloneIsOpen(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		cl := c.Client(nil)

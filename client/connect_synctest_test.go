@@ -5,9 +5,7 @@ package client_test
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"net"
-	"net/http/httptest"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -17,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
@@ -26,26 +23,8 @@ import (
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-// certificate returns the sides of a TLS connection to localhost.
-func certificate(t *testing.T) (server, cl *tls.Config) {
-	t.Helper()
-	s := httptest.NewTLSServer(nil)
-	defer s.Close()
-	pool := x509.NewCertPool()
-	pool.AddCert(s.Certificate())
-	return &tls.Config{Certificates: s.TLS.Certificates}, &tls.Config{RootCAs: pool, ServerName: "example.com", Time: func() time.Time { return s.Certificate().NotBefore.Add(time.Hour) }}
-}
-
-// closing is a mechanism that kgo closes with its client, as that of Kerberos.
-type closing struct {
-	sasl.Mechanism
-	closed *atomic.Int64
-}
-
-func (c closing) Close() { c.closed.Add(1) }
-
-func TestClientsAreVisibleHoweverTheyConnect(t *testing.T) {
-	serverTLS, clientTLS := certificate(t)
+func TestClientsReportOverPlaintextTLSAndSASL(t *testing.T) {
+	serverTLS, clientTLS := tlsConfigs(t)
 	var closed atomic.Int64
 	users := []kfake.Opt{
 		kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "pw"),
@@ -60,7 +39,7 @@ func TestClientsAreVisibleHoweverTheyConnect(t *testing.T) {
 	}{
 		"plaintext": {user: "ANONYMOUS"},
 		"TLS":       {broker: []kfake.Opt{kfake.TLS(serverTLS)}, tls: true},
-		"PLAIN":     {broker: users, opts: []kgo.Opt{kgo.SASL(closing{plain.Auth{User: "alice", Pass: "pw"}.AsMechanism(), &closed})}, user: "alice"},
+		"PLAIN":     {broker: users, opts: []kgo.Opt{kgo.SASL(closingMechanism{plain.Auth{User: "alice", Pass: "pw"}.AsMechanism(), &closed})}, user: "alice"},
 		"SCRAM-256": {broker: users, opts: []kgo.Opt{kgo.SASL(scram.Auth{User: "bo,b=x", Pass: "pw"}.AsSha256Mechanism())}, user: "bo,b=x"},
 		"SCRAM-512": {broker: users, opts: []kgo.Opt{kgo.SASL(scram.Auth{User: "carol", Pass: "pw"}.AsSha512Mechanism())}, user: "carol"},
 	} {
@@ -102,7 +81,7 @@ func TestClientsAreVisibleHoweverTheyConnect(t *testing.T) {
 					require.Len(t, r, 1, "%v %v", reporter.Status(cl).Err, live.Status().Err)
 					assert.Equal(t, tc.user, r[0].User)
 				}
-				assert.Zero(t, closed.Load(), "the mechanism is the application's")
+				assert.Zero(t, closed.Load(), "kcfg must not close the application's mechanism")
 				cl.Close()
 				live.Close()
 				closed.Store(0)
@@ -111,7 +90,7 @@ func TestClientsAreVisibleHoweverTheyConnect(t *testing.T) {
 	}
 }
 
-func TestATransactSessionIsVisibleAndTakesOverrides(t *testing.T) {
+func TestTransactSessionReportsAndAppliesOverrides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		c.Override("fetch.min.bytes", "7")
@@ -145,7 +124,8 @@ func TestOneReporterServesManyClientsOfSeveralClusters(t *testing.T) {
 
 func TestAClientThatMovesToAnotherClusterReportsThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		one, two := testcluster.New(t).Setup(admin.Setup{Interval: minute}), testcluster.New(t, kfake.NumBrokers(1), kfake.Ports(9192), kfake.ClusterID("two")).Setup(admin.Setup{Interval: minute})
+		one := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		two := testcluster.New(t, kfake.NumBrokers(1), kfake.Ports(9192), kfake.ClusterID("two")).Setup(admin.Setup{Interval: minute})
 		dial := func(ctx context.Context, network, host string) (net.Conn, error) {
 			if host == two.ListenAddrs()[0] {
 				return two.Dial(ctx, network, host)

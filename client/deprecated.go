@@ -63,7 +63,7 @@ func NewAdmin(cl *kgo.Client, opts ...Option) (*Admin, error) {
 	}
 	translated := []admin.Option{
 		admin.Transport(o.transport),
-		admin.TopicsPrefix(o.prefix),
+		admin.TopicsPrefix(o.topicsPrefix),
 		admin.WithProtocol(o.protocol),
 		admin.WithLogger(o.logger),
 		admin.CheckAlterations(o.policy),
@@ -71,7 +71,7 @@ func NewAdmin(cl *kgo.Client, opts ...Option) (*Admin, error) {
 	if o.user != "" {
 		translated = append(translated, admin.Principal("User:"+o.user))
 	}
-	if o.strict {
+	if o.enforceIdentifierLimits {
 		translated = append(translated, admin.EnforceIdentifierLimits())
 	}
 	return admin.New(cl, translated...)

@@ -23,23 +23,13 @@ import (
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
-// looks returns when clients asked for their overrides.
-func (c *reference) looks() (at []time.Time) {
-	for _, r := range c.Requests() {
-		if _, ok := r.Body.(*wire.DescribeClientConfigsRequest); ok {
-			at = append(at, r.At)
-		}
-	}
-	return at
-}
-
-func TestAClientLooksForOverridesOnceInMetadataMaxAge(t *testing.T) {
+func TestClientPollsOncePerMetadataMaxAge(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
-		cl := c.live([]kgo.Opt{kgo.MetadataMaxAge(10 * minute)})
+		c := newReferenceCluster(t)
+		cl := c.newClient([]kgo.Opt{kgo.MetadataMaxAge(10 * minute)})
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(6 * time.Hour)
-		at := c.looks()
+		at := c.pollTimes()
 		assert.Greater(t, len(at), 6*6)
 		for i := range at[1:] {
 			assert.GreaterOrEqual(t, at[i+1].Sub(at[i]), 5*minute)
@@ -48,35 +38,36 @@ func TestAClientLooksForOverridesOnceInMetadataMaxAge(t *testing.T) {
 	})
 }
 
-func TestAClientWithoutTheRightToLookAsksOnceAnHour(t *testing.T) {
+func TestUnauthorizedPollIsRetriedHourly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t, fakebroker.Grants(), fakebroker.AuthorizeSelf())
+		c := newReferenceCluster(t, fakebroker.Grants(), fakebroker.AuthorizeSelf())
 		var log bytes.Buffer
-		cl := c.live(nil, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
+		cl := c.newClient(nil, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(24 * time.Hour)
 		assert.Len(t, c.Pushes(), 1)
-		assert.InDelta(t, 18, len(c.looks()), 6)
+		assert.InDelta(t, 18, len(c.pollTimes()), 6)
 		cl.Close()
 		synctest.Wait()
 		assert.Equal(t, 1, strings.Count(log.String(), "\n"), log.String())
 	})
 }
 
-// A broker that is behind answers as if an override was removed.
-func TestAnOverrideIsGoneWhenTwoBrokersSaySo(t *testing.T) {
+// A broker with stale metadata responds as if the override had been removed.
+func TestOverrideIsRemovedOnlyWhenTwoBrokersAgree(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t, fakebroker.Brokers(2))
+		c := newReferenceCluster(t, fakebroker.Brokers(2))
 		e := dynconfig.User("ANONYMOUS")
 		c.SetClientConfigs(e, wire.Op{Key: "acks", Value: "1"})
 		var all []*client.Client
 		for range 6 {
-			cl := c.live([]kgo.Opt{kgo.DisableIdempotentWrite()})
+			cl := c.newClient([]kgo.Opt{kgo.DisableIdempotentWrite()})
 			require.NoError(t, cl.Ping(t.Context()))
 			all = append(all, cl)
 		}
 		time.Sleep(minute)
-		key, none := client.DefaultProtocol().DescribeClientConfigsKey, wire.DescribeClientConfigsResponse{Entries: []wire.DescribeEntry{}}
+		key := client.DefaultProtocol().DescribeClientConfigsKey
+		none := wire.DescribeClientConfigsResponse{Entries: []wire.DescribeEntry{}}
 		c.Script(fakebroker.Fault{Keys: []int16{key}, Nodes: []int32{0}, Count: -1, Body: none.AppendTo(nil)})
 		time.Sleep(15 * minute)
 		for _, cl := range all {
@@ -92,8 +83,8 @@ func TestAnOverrideIsGoneWhenTwoBrokersSaySo(t *testing.T) {
 
 func TestBrokersSeeTheSoftwareOfTheApplication(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
-		cl := c.live([]kgo.Opt{kgo.ClientID("orders"), kgo.SoftwareNameAndVersion("app", "1.2")}, client.AcceptOverrides("acks"))
+		c := newReferenceCluster(t)
+		cl := c.newClient([]kgo.Opt{kgo.ClientID("orders"), kgo.SoftwareNameAndVersion("app", "1.2")}, client.AcceptOverrides("acks"))
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(3 * time.Hour)
 		assert.Equal(t, "app", c.Pushes()[0].Context.SoftwareName)
@@ -103,10 +94,10 @@ func TestBrokersSeeTheSoftwareOfTheApplication(t *testing.T) {
 
 func TestAnOverrideIsLoggedWithTheValuesBeforeAndAfter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
+		c := newReferenceCluster(t)
 		c.SetClientConfigs(dynconfig.User("ANONYMOUS"), wire.Op{Key: "session.timeout.ms", Value: "20000"})
 		var log bytes.Buffer
-		cl := c.live([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")}, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
+		cl := c.newClient([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")}, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
 		session := make(map[int32]bool)
 		c.Kfake().ControlKey(kmsg.JoinGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.Kfake().KeepControl()
@@ -122,13 +113,13 @@ func TestAnOverrideIsLoggedWithTheValuesBeforeAndAfter(t *testing.T) {
 	})
 }
 
-func TestOverTheRPCsAClientNeedNotKnowItsUser(t *testing.T) {
+func TestRPCOverridesApplyToAClientWithAnUnknownUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
+		c := newReferenceCluster(t)
 		c.SetClientConfigs(dynconfig.User("ANONYMOUS"), wire.Op{Key: "fetch.min.bytes", Value: "7"})
-		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders"), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+		cl := c.newClient([]kgo.Opt{kgo.ConsumeTopics("orders"), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 			inner, err := c.net.DialContext(ctx, network, host)
-			return conn{inner}, err
+			return customConn{inner}, err
 		})})
 		time.Sleep(minute)
 		assert.Empty(t, cl.Status().User)
@@ -138,7 +129,7 @@ func TestOverTheRPCsAClientNeedNotKnowItsUser(t *testing.T) {
 
 func TestEntitiesOfAnUnknownTypeAreIgnored(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
+		c := newReferenceCluster(t)
 		var answer wire.DescribeClientConfigsResponse
 		for kind, value := range map[string]string{"ip": "9", "user": "7"} {
 			answer.Entries = append(answer.Entries, wire.DescribeEntry{
@@ -146,7 +137,7 @@ func TestEntitiesOfAnUnknownTypeAreIgnored(t *testing.T) {
 			})
 		}
 		c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().DescribeClientConfigsKey}, Count: -1, Body: answer.AppendTo(nil)})
-		cl := c.live([]kgo.Opt{kgo.ConsumeTopics("orders")})
+		cl := c.newClient([]kgo.Opt{kgo.ConsumeTopics("orders")})
 		time.Sleep(minute)
 		assert.Equal(t, "applied 7", stateOf(cl, "fetch.min.bytes"))
 	})

@@ -30,7 +30,7 @@ type warningCounter struct{ atomic.Int32 }
 func (*warningCounter) Level() kgo.LogLevel                { return kgo.LogLevelWarn }
 func (w *warningCounter) Log(kgo.LogLevel, string, ...any) { w.Add(1) }
 
-func TestInTheFallbackAPluginOnlyReports(t *testing.T) {
+func TestPluginOnlyReportsAfterAFailedSelfTest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		c.Override("acks", "1")
@@ -45,7 +45,7 @@ func TestInTheFallbackAPluginOnlyReports(t *testing.T) {
 		require.NoError(t, second.Ping(t.Context()))
 		time.Sleep(3 * minute)
 
-		acks := last(c, kmsg.Produce, acksOf)
+		acks := recordLast(c, kmsg.Produce, acksOf)
 		require.NoError(t, first.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 		assert.EqualValues(t, -1, acks.Load())
 		assert.Len(t, c.Reports("app"), 2)
@@ -71,7 +71,7 @@ func TestPluginDoesNotRememberAFailedSelfTest(t *testing.T) {
 	})
 }
 
-func TestInTheFallbackAReporterStillReports(t *testing.T) {
+func TestReporterStillReportsAfterAFailedSelfTest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		var warnings warningCounter
@@ -86,7 +86,7 @@ func TestInTheFallbackAReporterStillReports(t *testing.T) {
 	})
 }
 
-func TestInTheFallbackOptionsKeepTLSAndAreValidated(t *testing.T) {
+func TestOptionsKeepTLSAndAreValidatedAfterAFailedSelfTest(t *testing.T) {
 	config := new(tls.Config)
 	p, err := client.NewPluginAfterSelfTest(failSelfTest, []kgo.Opt{kgo.SeedBrokers(testcluster.New(t).ListenAddrs()...), kgo.DialTLSConfig(config), kgo.DisableClientMetrics()})
 	require.NoError(t, err)

@@ -3,7 +3,6 @@
 package client_test
 
 import (
-	"context"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -23,29 +22,11 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// rareFetches keeps idle consumers cheap in tests that simulate a long time.
-var rareFetches = kgo.FetchMaxWait(2 * minute)
-
-// members makes a group and returns its generation.
-func members(c *testcluster.Cluster, n int, opts ...kgo.Opt) (out []*client.Client, generation func() int32) {
-	for range n {
-		cl := c.Client(append([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), rareFetches}, opts...))
-		go testcluster.Poll(cl.Client)
-		out = append(out, cl)
-	}
-	return out, func() int32 {
-		_, g := out[0].GroupMetadata()
-		return g
-	}
-}
-
-func sessionOf(r *kmsg.JoinGroupRequest) int32 { return r.SessionTimeoutMillis }
-
 func TestANewSessionTimeoutTakesOneRebalanceWithinAnIntervalAndAMinute(t *testing.T) {
 	for _, n := range []int{1, 2, 5} {
 		synctest.Test(t, func(t *testing.T) {
 			c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
-			cls, generation := members(c, n)
+			clients, generation := startMembers(c, n)
 			time.Sleep(5 * minute)
 			before := generation()
 			require.Positive(t, before)
@@ -54,13 +35,13 @@ func TestANewSessionTimeoutTakesOneRebalanceWithinAnIntervalAndAMinute(t *testin
 			assert.Equal(t, before+1, generation(), "one rebalance for %d members", n)
 			time.Sleep(5 * minute)
 			assert.Equal(t, before+1, generation())
-			for _, cl := range cls {
+			for _, cl := range clients {
 				o, _ := cl.Status().Override("session.timeout.ms")
 				assert.Equal(t, pushconfig.Applied, o.State, o.Reason)
 			}
 			c.Override("session.timeout.ms", "")
 			time.Sleep(5 * minute)
-			assert.Equal(t, before+2, generation(), "and one for the way back")
+			assert.Equal(t, before+2, generation(), "one more rebalance after the removal")
 		})
 	}
 }
@@ -68,8 +49,8 @@ func TestANewSessionTimeoutTakesOneRebalanceWithinAnIntervalAndAMinute(t *testin
 func TestAShortIntervalShortensTheWaitBeforeTheRejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: time.Second})
-		session := last(c, kmsg.JoinGroup, sessionOf)
-		_, generation := members(c, 2)
+		session := recordLast(c, kmsg.JoinGroup, sessionTimeoutOf)
+		_, generation := startMembers(c, 2)
 		time.Sleep(10 * time.Second)
 		for _, change := range []struct {
 			value string
@@ -77,7 +58,7 @@ func TestAShortIntervalShortensTheWaitBeforeTheRejoin(t *testing.T) {
 		}{{"20000", 20_000}, {"", 45_000}} {
 			before := generation()
 			c.Override("session.timeout.ms", change.value)
-			time.Sleep(8 * time.Second) // three intervals and the slack
+			time.Sleep(8 * time.Second) // three intervals plus pollSlack
 			assert.EqualValues(t, change.want, session.Load())
 			time.Sleep(10 * time.Second)
 			assert.Equal(t, before+1, generation())
@@ -85,12 +66,12 @@ func TestAShortIntervalShortensTheWaitBeforeTheRejoin(t *testing.T) {
 	})
 }
 
-func TestTheFirstJoinHasTheOverride(t *testing.T) {
+func TestFirstJoinCarriesTheOverride(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		c.Override("session.timeout.ms", "20000")
-		session := last(c, kmsg.JoinGroup, sessionOf)
-		_, generation := members(c, 1)
+		session := recordLast(c, kmsg.JoinGroup, sessionTimeoutOf)
+		_, generation := startMembers(c, 1)
 		time.Sleep(4 * time.Second)
 		assert.EqualValues(t, 1, generation())
 		assert.EqualValues(t, 20_000, session.Load())
@@ -100,13 +81,13 @@ func TestTheFirstJoinHasTheOverride(t *testing.T) {
 func TestASessionTimeoutThatTheBrokersRefuseIsTriedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
-		cls, generation := members(c, 1, kgo.HeartbeatInterval(15*time.Second))
+		clients, generation := startMembers(c, 1, kgo.HeartbeatInterval(15*time.Second))
 		time.Sleep(minute)
 		before := generation()
-		c.Override("session.timeout.ms", "1700000") // above group.max.session.timeout.ms of kfake
+		c.Override("session.timeout.ms", "1700000") // above kfake's group.max.session.timeout.ms
 		time.Sleep(130 * minute)                    // a refusal is remembered for an hour
-		assert.Equal(t, before+1, generation(), "it joined again, with its own")
-		o, _ := cls[0].Status().Override("session.timeout.ms")
+		assert.Equal(t, before+1, generation(), "the member rejoined with its configured timeout")
+		o, _ := clients[0].Status().Override("session.timeout.ms")
 		assert.Equal(t, pushconfig.Refused, o.State)
 		assert.Contains(t, o.Reason, "group.max.session.timeout.ms")
 	})
@@ -121,19 +102,19 @@ func TestHeartbeatsFollowTheOverrideThroughRebalances(t *testing.T) {
 			beats.Add(1)
 			return nil, nil, false
 		})
-		cls, generation := members(c, 1)
+		clients, generation := startMembers(c, 1)
 		time.Sleep(minute)
-		a := generation()
+		initial := generation()
 		c.Override("heartbeat.interval.ms", "500")
 		time.Sleep(2 * minute)
 		for range 3 {
-			cls[0].ForceRebalance()
+			clients[0].ForceRebalance()
 			time.Sleep(10 * time.Second)
 			before := beats.Load()
 			time.Sleep(minute)
-			assert.InDelta(t, 130, beats.Load()-before, 12) // with those of kgo
+			assert.InDelta(t, 130, beats.Load()-before, 12) // includes kgo's own heartbeats
 		}
-		assert.Equal(t, a+3, generation())
+		assert.Equal(t, initial+3, generation())
 		c.Override("heartbeat.interval.ms", "")
 		time.Sleep(2 * minute)
 		before := beats.Load()
@@ -142,26 +123,21 @@ func TestHeartbeatsFollowTheOverrideThroughRebalances(t *testing.T) {
 	})
 }
 
-// lost counts the topics of which members lose partitions.
-func lost(n *atomic.Int64) kgo.Opt {
-	return kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, m map[string][]int32) { n.Add(int64(len(m))) })
-}
-
-// The values are the same in the code, or less dangerous.
-func TestNoOverrideOfTheGroupPutsAMemberOut(t *testing.T) {
+// An override must be no more dangerous than the same value set in code.
+func TestGroupOverridesNeverEvictAMember(t *testing.T) {
 	for _, o := range [][]string{
-		{"session.timeout.ms", "1800000", "heartbeat.interval.ms", "600000"}, // rarer than the rebalance timeout
+		{"session.timeout.ms", "1800000", "heartbeat.interval.ms", "600000"}, // longer than the rebalance timeout
 		{"session.timeout.ms", "6000"},
 		{"heartbeat.interval.ms", "44000"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := testcluster.New(t, kfake.GroupMaxSessionTimeout(30*minute)).Setup(admin.Setup{Interval: minute}) // as Kafka
-			_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{}, set(dynconfig.User("ANONYMOUS"), o...))
+			c := testcluster.New(t, kfake.GroupMaxSessionTimeout(30*minute)).Setup(admin.Setup{Interval: minute}) // Kafka's default
+			_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{}, setAlteration(dynconfig.User("ANONYMOUS"), o...))
 			require.NoError(t, err)
 			var n atomic.Int64
-			members(c, 2, lost(&n))
+			startMembers(c, 2, countLostPartitions(&n))
 			time.Sleep(4 * minute)
-			members(c, 1, lost(&n))
+			startMembers(c, 1, countLostPartitions(&n))
 			time.Sleep(12 * minute) // longer than the longest heartbeat interval
 			assert.Zero(t, n.Load(), "%v", o)
 			assert.Len(t, c.GroupInfo("g").Members, 3, "%v", o)
@@ -169,25 +145,25 @@ func TestNoOverrideOfTheGroupPutsAMemberOut(t *testing.T) {
 	}
 }
 
-// Brokers before 4.0 make a classic group for a client that asks for KIP-848.
+// On brokers before 4.0, a client that asks for KIP-848 joins a classic group.
 func TestAGroupWithoutAnOverrideDoesNotRebalance(t *testing.T) {
 	for _, version := range []*kversion.Versions{kversion.V3_9_0(), kversion.Stable()} {
 		for _, opts := range [][]kgo.Opt{{kgo.ServerSideBalancer()}, {kgo.Balancers(kgo.RangeBalancer())}, {kgo.InstanceID("first")}} {
 			synctest.Test(t, func(t *testing.T) {
 				c := testcluster.New(t, kfake.MaxVersions(version)).Setup(admin.Setup{})
-				_, generation := members(c, 1, opts...)
-				members(c, 1, append(opts, kgo.InstanceID("second"))...)
+				_, generation := startMembers(c, 1, opts...)
+				startMembers(c, 1, append(opts, kgo.InstanceID("second"))...)
 				time.Sleep(4 * minute)
 				before := generation()
 				require.Positive(t, before)
-				time.Sleep(20 * minute) // four intervals; a rejoin waits for three at most
+				time.Sleep(20 * minute) // four intervals; a rejoin would happen within three
 				assert.Equal(t, before, generation())
 			})
 		}
 	}
 }
 
-func TestWhatHasNoSessionTimeoutGetsNone(t *testing.T) {
+func TestSessionTimeoutIsNotApplicableToGrouplessOrTransactionalClients(t *testing.T) {
 	for name, opts := range map[string][]kgo.Opt{
 		"not in a consumer group": {kgo.ConsumeTopics("orders")},
 		"transactional":           {kgo.ConsumeTopics("orders"), kgo.ConsumerGroup("g"), kgo.TransactionalID("t")},
@@ -213,28 +189,28 @@ func TestARemovedSessionTimeoutIsShownUntilTheNextJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: 10 * minute})
 		c.Override("session.timeout.ms", "20000")
-		cls, generation := members(c, 1)
+		clients, generation := startMembers(c, 1)
 		time.Sleep(minute)
 		before := generation()
 		c.Override("session.timeout.ms", "")
-		require.NoError(t, cls[0].Refresh(t.Context()))
-		o, _ := cls[0].Status().Override("session.timeout.ms")
+		require.NoError(t, clients[0].Refresh(t.Context()))
+		o, _ := clients[0].Status().Override("session.timeout.ms")
 		assert.Equal(t, []any{pushconfig.Pending, "20000", "45000"}, []any{o.State, o.InForce, o.Own})
 		time.Sleep(12 * minute)
-		assert.Empty(t, cls[0].Status().Overrides)
+		assert.Empty(t, clients[0].Status().Overrides)
 		assert.Equal(t, before+1, generation())
 	})
 }
 
-// A change of user or a late look is no change by an operator.
-func TestOnlyAnOperatorMakesANewGeneration(t *testing.T) {
+// An override that a delayed poll finds is not a new change by an operator, so it must not force a rebalance.
+func TestDelayedFirstPollCausesNoRebalance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
-		c.Unreachable.Store(true) // for the first looks: the members join without them
-		var cls []*client.Client
+		c.Unreachable.Store(true) // the first polls fail, so the members join without overrides
+		var clients []*client.Client
 		for range 2 {
 			cl := c.Client([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), rareFetches})
-			cls = append(cls, cl)
+			clients = append(clients, cl)
 			go testcluster.Poll(cl.Client)
 		}
 		c.Override("session.timeout.ms", "20000")
@@ -242,7 +218,7 @@ func TestOnlyAnOperatorMakesANewGeneration(t *testing.T) {
 		blocked.Store(true)
 		c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
-			if f := r.(*kmsg.FetchRequest); f.SessionEpoch == -1 && blocked.Load() { // one of ours
+			if f := r.(*kmsg.FetchRequest); f.SessionEpoch == -1 && blocked.Load() { // a Fetch from kcfg
 				resp := r.ResponseKind().(*kmsg.FetchResponse)
 				resp.ErrorCode = 56 // KAFKA_STORAGE_ERROR
 				return resp, nil, true
@@ -251,13 +227,13 @@ func TestOnlyAnOperatorMakesANewGeneration(t *testing.T) {
 		})
 		c.Unreachable.Store(false)
 		time.Sleep(5 * minute)
-		_, before := cls[0].GroupMetadata()
+		_, before := clients[0].GroupMetadata()
 		require.Positive(t, before)
 		blocked.Store(false)
 		time.Sleep(15 * minute)
-		_, after := cls[0].GroupMetadata()
-		assert.Equal(t, before, after, "found by a look that came late")
-		o, _ := cls[0].Status().Override("session.timeout.ms")
+		_, after := clients[0].GroupMetadata()
+		assert.Equal(t, before, after, "an override found by a delayed poll forces no rebalance")
+		o, _ := clients[0].Status().Override("session.timeout.ms")
 		assert.Equal(t, pushconfig.Pending, o.State, o.Reason)
 	})
 }

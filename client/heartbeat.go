@@ -9,40 +9,43 @@ import (
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
-// addHeartbeats sends the heartbeats that an override wants besides those of kgo. They
-// travel on a connection of ours, which stays open meanwhile.
-func (a *agent) addHeartbeats() {
-	if !a.ov.NeedsHeartbeats() || a.addsHeartbeats.Swap(true) {
+// startHeartbeats starts a goroutine that sends heartbeats in addition to kgo's, if an override needs them
+// and the goroutine is not running yet. The extra heartbeats use a separate connection, which stays open for
+// as long as they are needed.
+func (a *agent) startHeartbeats() {
+	if !a.overrider.NeedsHeartbeats() || a.sendingHeartbeats.Swap(true) {
 		return
 	}
 	a.workers.Go(func() {
-		if err := a.onPanic.Call("an extra heartbeat", a.beat); err != nil { // the next session has the brokers and credentials of its time
+		if err := a.onPanic.Call("an extra heartbeat", a.sendHeartbeats); err != nil {
+			// After the pause, the loop starts over with a new client, which uses the brokers and credentials
+			// that are current by then.
 			a.log(kgo.LogLevelDebug, "kcfg: could not send an extra heartbeat", "err", err)
-			sleep(a.life, kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval))
+			sleep(a.ctx, kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval))
 		}
-		a.addsHeartbeats.Store(false)
-		a.notify()
+		a.sendingHeartbeats.Store(false)
+		a.wakeLoop()
 	})
 }
 
-// beat adds heartbeats until one fails or none is needed.
-func (a *agent) beat() error {
-	session, err := a.ctl.NewClient()
+// sendHeartbeats sends extra heartbeats until one fails, they are no longer needed, or the client closes.
+func (a *agent) sendHeartbeats() error {
+	heartbeatClient, err := a.control.NewClient()
 	if err != nil {
 		return err
 	}
-	defer session.Close()
-	for err == nil && !a.isClosed() && a.ov.NeedsHeartbeats() {
-		if wait := a.ov.UntilHeartbeat(); wait > 0 {
-			sleep(a.life, wait)
+	defer heartbeatClient.Close()
+	for err == nil && !a.isClosed() && a.overrider.NeedsHeartbeats() {
+		if wait := a.overrider.UntilHeartbeat(); wait > 0 {
+			sleep(a.ctx, wait)
 		} else {
-			err = a.ov.AddHeartbeat(a.life, a.cl, session)
+			err = a.overrider.AddHeartbeat(a.ctx, a.cl, heartbeatClient)
 		}
 	}
 	return err
 }
 
-// sleep returns early if ctx is canceled.
+// sleep waits for d, or until ctx is canceled.
 func sleep(ctx context.Context, d time.Duration) {
 	select {
 	case <-ctx.Done():

@@ -22,26 +22,27 @@ type Hooks struct {
 	Failed func(context.Context, error)
 }
 
-// queueHook has the loop call a hook. a.mu is held.
+// queueHook queues a call of hook for callHooks, unless hook is nil. The caller must hold a.mu.
 func queueHook[E any](a *agent, hook func(context.Context, E), event E) {
 	if hook != nil {
-		a.hooks = append(a.hooks, func(ctx context.Context) { hook(ctx, event) })
+		a.queuedHooks = append(a.queuedHooks, func(ctx context.Context) { hook(ctx, event) })
 	}
 }
 
-// callHooks calls the hooks that are queued. Close does not wait for them, since they may call it.
+// callHooks calls the queued hooks on a new goroutine, unless earlier hooks are still running. Close does not
+// wait for that goroutine, because a hook may call Close. The caller must hold a.mu.
 func (a *agent) callHooks() {
-	if len(a.hooks) == 0 || a.callingHooks.Swap(true) {
+	if len(a.queuedHooks) == 0 || a.callingHooks.Swap(true) {
 		return
 	}
-	hooks := a.hooks
-	a.hooks = nil
+	hooks := a.queuedHooks
+	a.queuedHooks = nil
 	go func() {
-		defer a.notify()
+		defer a.wakeLoop()
 		defer a.callingHooks.Store(false) // also if a hook calls runtime.Goexit
 		for _, hook := range hooks {
 			if !a.isClosed() {
-				a.onPanic.Run("a hook", func() { hook(a.life) })
+				a.onPanic.Run("a hook", func() { hook(a.ctx) })
 			}
 		}
 	}()

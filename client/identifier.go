@@ -38,9 +38,9 @@ func CheckIdentifier(t IdentifierType, value string) error {
 	return identifier.Check(string(t), value)
 }
 
-// checkNames returns an error for each name among the options of a client that is longer
-// than KIP-1233 allows.
-func checkNames(cl *kgo.Client) error {
+// checkIdentifiers returns an error that lists every name in the client's options that is longer than
+// KIP-1233 allows.
+func checkIdentifiers(cl *kgo.Client) error {
 	var errs []error
 	check := func(t IdentifierType, opt string, names ...string) {
 		for _, name := range names {
@@ -56,7 +56,7 @@ func checkNames(cl *kgo.Client) error {
 	check(IdentifierTransactionalID, "kgo.TransactionalID", kgox.Option[string](cl, kgo.TransactionalID))
 	check(IdentifierRack, "kgo.Rack", kgox.Option[string](cl, kgo.Rack))
 	check(IdentifierTopic, "kgo.DefaultProduceTopic", kgox.Option[string](cl, kgo.DefaultProduceTopic))
-	if !kgox.Option[bool](cl, kgo.ConsumeRegex) { // patterns are not sent
+	if !kgox.Option[bool](cl, kgo.ConsumeRegex) { // regular expressions are never sent to brokers
 		check(IdentifierTopic, "kgo.ConsumeTopics", kgox.Option[[]string](cl, kgo.ConsumeTopics)...)
 	}
 	partitions := kgox.Option[map[string]map[int32]kgo.Offset](cl, kgo.ConsumePartitions)
@@ -64,10 +64,11 @@ func checkNames(cl *kgo.Client) error {
 	return errtext.Public(errors.Join(errs...))
 }
 
-// checkNamesIn is checkNames for a client that does not exist yet. Call it only if the self-test passed.
-func checkNamesIn(kopts []kgo.Opt) error {
+// checkIdentifiersInOpts runs checkIdentifiers on the options of a client that does not exist yet. Call it
+// only if the self-test passed.
+func checkIdentifiersInOpts(kopts []kgo.Opt) error {
 	var tooLong error
-	if err := kgox.Inspect(kopts, func(cl *kgo.Client) { tooLong = checkNames(cl) }); err != nil {
+	if err := kgox.Inspect(kopts, func(cl *kgo.Client) { tooLong = checkIdentifiers(cl) }); err != nil {
 		return errtext.Public(err)
 	}
 	return tooLong

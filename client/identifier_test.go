@@ -12,12 +12,12 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-func TestAnIdentifierMayHaveWhatKIP1233Allows(t *testing.T) {
+func TestCheckIdentifierEnforcesKIP1233Limits(t *testing.T) {
 	for _, tt := range []struct {
-		t     client.IdentifierType
-		one   string // repeated
+		kind  client.IdentifierType
+		char  string // repeated to build the name
 		limit int
-		units int // of one
+		units int // the length that one char counts as
 	}{
 		{client.IdentifierTopic, "x", 249, 1},
 		{client.IdentifierACLPrincipal, "\u00fc", 249, 1},
@@ -25,16 +25,16 @@ func TestAnIdentifierMayHaveWhatKIP1233Allows(t *testing.T) {
 		{client.IdentifierMember, "x", 36, 1},
 		{client.IdentifierOffsetMetadata, "\u00fc", 2048, 2},
 	} {
-		require.NoError(t, client.CheckIdentifier(tt.t, strings.Repeat(tt.one, tt.limit)), tt.t)
-		err := client.CheckIdentifier(tt.t, strings.Repeat(tt.one, tt.limit+1))
+		require.NoError(t, client.CheckIdentifier(tt.kind, strings.Repeat(tt.char, tt.limit)), tt.kind)
+		err := client.CheckIdentifier(tt.kind, strings.Repeat(tt.char, tt.limit+1))
 		var large *cfgerrors.IdentifierTooLargeError
 		require.ErrorAs(t, err, &large)
 		assert.Equal(t, (tt.limit+1)*tt.units, large.Length)
-		assert.NotContains(t, err.Error(), tt.one+tt.one)
+		assert.NotContains(t, err.Error(), tt.char+tt.char)
 	}
 }
 
-func TestNewRefusesLongNamesIfToldTo(t *testing.T) {
+func TestNewRejectsLongNamesOnlyWithEnforceIdentifierLimits(t *testing.T) {
 	long := strings.Repeat("x", 250)
 	kopts := []kgo.Opt{
 		kgo.ClientID(long), kgo.Rack(long), kgo.ConsumerGroup(long), kgo.InstanceID(long), kgo.TransactionalID(long),

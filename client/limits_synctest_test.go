@@ -22,7 +22,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func TestPluginStatusIsThatOfTheFirstOpenClient(t *testing.T) {
+func TestPluginStatusDescribesTheFirstOpenClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		p, err := client.NewPlugin(nil)
@@ -45,21 +45,21 @@ func TestPluginStatusIsThatOfTheFirstOpenClient(t *testing.T) {
 	})
 }
 
-func TestAMemberThatLooksLateJoinsIfItsGroupHasNot(t *testing.T) {
+func TestMemberThatPollsLateRejoinsIfItsGroupHasNotRebalanced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
-		cls, _ := members(c, 1)
+		clients, _ := startMembers(c, 1)
 		time.Sleep(3 * minute)
-		c.Unreachable.Store(true) // the connections that it has stay
+		c.Unreachable.Store(true) // open connections stay open
 		c.Override(sessionKey, "20000")
 		time.Sleep(4 * minute)
 		c.Unreachable.Store(false)
 		time.Sleep(5 * minute)
-		assert.Equal(t, "applied 20000", stateOf(cls[0], sessionKey))
+		assert.Equal(t, "applied 20000", stateOf(clients[0], sessionKey))
 	})
 }
 
-func TestAHookThatBlocksDelaysTheNextVisit(t *testing.T) {
+func TestBlockingHookDelaysTheNextSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		cl := c.Client(nil, client.WithHooks(client.Hooks{Reported: func(ctx context.Context, _ *pushconfig.Report) { <-ctx.Done() }}))
@@ -70,14 +70,14 @@ func TestAHookThatBlocksDelaysTheNextVisit(t *testing.T) {
 	})
 }
 
-func TestAClosedMechanismIsNotUsedForTheGoodbye(t *testing.T) {
+func TestDeregistrationDoesNotUseAClosedMechanism(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "u", "p"))
 		auth := plain.Auth{User: "u", Pass: "p"}
 		c.Admin = adminOf(t, c.PlainClient(kgo.SASL(auth.AsMechanism())))
 		c.Setup(admin.Setup{})
 		var closed atomic.Int64
-		cl := c.Client([]kgo.Opt{kgo.SASL(closing{plain.Plain(func(context.Context) (plain.Auth, error) {
+		cl := c.Client([]kgo.Opt{kgo.SASL(closingMechanism{plain.Plain(func(context.Context) (plain.Auth, error) {
 			assert.Zero(t, closed.Load())
 			return auth, nil
 		}), &closed})})
@@ -90,18 +90,11 @@ func TestAJoinGroupOfTheApplicationKeepsItsSessionTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		c.Override(sessionKey, "20000")
-		cls, _ := members(c, 1)
+		clients, _ := startMembers(c, 1)
 		time.Sleep(minute)
-		session := last(c, kmsg.JoinGroup, sessionOf)
-		_, err := cls[0].Request(t.Context(), &kmsg.JoinGroupRequest{Group: "another", SessionTimeoutMillis: 30_000})
+		session := recordLast(c, kmsg.JoinGroup, sessionTimeoutOf)
+		_, err := clients[0].Request(t.Context(), &kmsg.JoinGroupRequest{Group: "another", SessionTimeoutMillis: 30_000})
 		require.NoError(t, err)
 		assert.EqualValues(t, 30_000, session.Load())
 	})
-}
-
-func adminOf(t *testing.T, cl *kgo.Client) *admin.Client {
-	t.Helper()
-	adm, err := admin.New(cl)
-	require.NoError(t, err)
-	return adm
 }

@@ -32,14 +32,15 @@ type wireBatch struct {
 	bytes int
 }
 
-// batchProbe returns a function that produces the same compressible record each time.
+// batchProbe returns a function that produces a fixed, compressible record and returns the batch that the
+// broker received.
 func batchProbe(c *testcluster.Cluster) func(*kgo.Client) wireBatch {
 	var value []byte
 	for i := range 2000 {
 		value = fmt.Appendf(value, `{"order":%d,"total":%d}`, i, i*i%997)
 	}
 	var latest atomic.Pointer[wireBatch]
-	last(c, kmsg.Produce, func(r *kmsg.ProduceRequest) int32 {
+	recordLast(c, kmsg.Produce, func(r *kmsg.ProduceRequest) int32 {
 		var batch kmsg.RecordBatch
 		assert.NoError(c.T, batch.ReadFrom(r.Topics[0].Partitions[0].Records))
 		if batch.FirstTimestamp == 1000 { // not a report
@@ -104,10 +105,10 @@ func TestCompressionOptionsWorkInAnyPosition(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := testcluster.New(t).Setup(admin.Setup{})
 				produce := batchProbe(c)
-				own := map[string][]kgo.Opt{position: {tc.opt}}
-				p, err := client.NewPlugin(c.Opts(own["within"]...), acceptAll())
+				optsAt := map[string][]kgo.Opt{position: {tc.opt}}
+				p, err := client.NewPlugin(c.Opts(optsAt["within"]...), acceptAll())
 				require.NoError(t, err)
-				cl := fromList(t, own["before"], p.Opts(), own["after"])
+				cl := newKgoClient(t, optsAt["before"], p.Opts(), optsAt["after"])
 				assert.Equal(t, tc.codec, produce(cl).codec, position)
 
 				c.Override(codecKey, "zstd")
@@ -130,7 +131,7 @@ func TestCodecsOfClonedProducersAreIndependent(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
 		produce := batchProbe(c)
 		first := c.Client([]kgo.Opt{kgo.ClientID("first")}, acceptAll())
-		second := fromList(t, first.Opts(), []kgo.Opt{kgo.ClientID("second"), kgo.ProducerBatchCompression(kgo.GzipCompression())})
+		second := newKgoClient(t, first.Opts(), []kgo.Opt{kgo.ClientID("second"), kgo.ProducerBatchCompression(kgo.GzipCompression())})
 		expect := func(want ...kgo.CompressionCodecType) {
 			t.Helper()
 			time.Sleep(10 * time.Second)
@@ -145,10 +146,11 @@ func TestCodecsOfClonedProducersAreIndependent(t *testing.T) {
 	})
 }
 
-// fetchSizes returns the limits in the latest Fetch of a consumer with the default wait.
-func fetchSizes(c *testcluster.Cluster) func() [2]int32 {
+// fetchSizeProbe returns a function that waits 20 seconds and then returns the total and per-partition limits
+// of the latest Fetch. It ignores requests that do not use kgo's default fetch wait.
+func fetchSizeProbe(c *testcluster.Cluster) func() [2]int32 {
 	var whole, partition atomic.Int32
-	last(c, kmsg.Fetch, func(r *kmsg.FetchRequest) int32 {
+	recordLast(c, kmsg.Fetch, func(r *kmsg.FetchRequest) int32 {
 		if r.MaxWaitMillis == 5000 && len(r.Topics) > 0 {
 			whole.Store(r.MaxBytes)
 			partition.Store(r.Topics[0].Partitions[0].PartitionMaxBytes)
@@ -165,7 +167,7 @@ func TestFetchSizesShrinkAndRecover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const whole, partition = dynconfig.FetchMaxBytes, dynconfig.MaxPartitionFetchBytes
 		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
-		sizes := fetchSizes(c)
+		sizes := fetchSizeProbe(c)
 		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders"), kgo.DisableFetchSessions(), kgo.FetchMaxBytes(9000), kgo.FetchMaxPartitionBytes(5000)}, acceptAll())
 		for _, step := range []struct {
 			key, value string
@@ -192,8 +194,8 @@ func TestFetchSizesShrinkAndRecover(t *testing.T) {
 func TestWithoutOptInTheApplicationKeepsItsCompressorAndFetchSizes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
-		sizes := fetchSizes(c)
-		c.Alter(set(dynconfig.User("ANONYMOUS"), codecKey, "zstd", dynconfig.FetchMaxBytes, "1000", dynconfig.FetchMinBytes, "2"))
+		sizes := fetchSizeProbe(c)
+		c.Alter(setAlteration(dynconfig.User("ANONYMOUS"), codecKey, "zstd", dynconfig.FetchMaxBytes, "1000", dynconfig.FetchMinBytes, "2"))
 		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders"), kgo.DisableFetchSessions()}, client.WithKind(pushconfig.Producer))
 		cl.UpdateFetchMaxBytes(7000, 4000)
 		assert.Equal(t, [2]int32{7000, 4000}, sizes())

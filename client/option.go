@@ -21,18 +21,19 @@ import (
 type Option func(*options)
 
 type options struct {
-	transport control.Transport
-	prefix    string
-	protocol  wire.Protocol
-	user      string
+	transport    control.Transport
+	topicsPrefix string
+	protocol     wire.Protocol
+	user         string
 
-	accept   []string
-	limits   pushconfig.Limits
-	pushKeys []string
-	extra    []sensitive.Entry
-	kind     pushconfig.Kind
-	noReport bool
-	strict   bool // about KIP-1233
+	acceptedKeys   []string
+	limits         pushconfig.Limits
+	pushKeys       []string
+	extraConfigs   []sensitive.Entry
+	kind           pushconfig.Kind
+	disableReports bool
+
+	enforceIdentifierLimits bool
 
 	applicationName string
 
@@ -48,10 +49,14 @@ type options struct {
 
 func newOptions(opts []Option) (*options, error) {
 	o := &options{
-		prefix:   control.DefaultPrefix(),
-		protocol: wire.DefaultProtocol(),
-		accept:   dynconfig.Keys(),
-		limits:   pushconfig.Limits{MinAcks: string(LeaderAck), MinSessionTimeoutMillis: 6_000, MaxSessionTimeoutMillis: 1_800_000},
+		topicsPrefix: control.DefaultPrefix(),
+		protocol:     wire.DefaultProtocol(),
+		acceptedKeys: dynconfig.Keys(),
+		limits: pushconfig.Limits{
+			MinAcks:                 string(LeaderAck),
+			MinSessionTimeoutMillis: 6_000,
+			MaxSessionTimeoutMillis: 1_800_000,
+		},
 	}
 	for _, opt := range opts {
 		opt(o)
@@ -60,7 +65,7 @@ func newOptions(opts []Option) (*options, error) {
 	return o, errtext.Public(errors.Join(o.errs...))
 }
 
-func (o *options) fail(format string, args ...any) {
+func (o *options) addError(format string, args ...any) {
 	o.errs = append(o.errs, errtext.Errorf(format, args...))
 }
 
@@ -77,8 +82,9 @@ const (
 // Transport selects the transport. The default is TransportAuto.
 func Transport(t TransportKind) Option {
 	return func(o *options) {
-		if o.transport = t; t > TransportRPC {
-			o.fail("Transport(%d): must be TransportAuto, TransportTopics or TransportRPC", t)
+		o.transport = t
+		if t > TransportRPC {
+			o.addError("Transport(%d): must be TransportAuto, TransportTopics or TransportRPC", t)
 		}
 	}
 }
@@ -86,7 +92,7 @@ func Transport(t TransportKind) Option {
 // TopicsPrefix sets the prefix of the two topic names, so that teams can use separate topics. The
 // default is the environment variable KCFG_TOPICS_PREFIX, or no prefix.
 func TopicsPrefix(prefix string) Option {
-	return func(o *options) { o.prefix = prefix }
+	return func(o *options) { o.topicsPrefix = prefix }
 }
 
 // Principal sets the client's user, with or without "User:". The default is the name that SASL
@@ -95,10 +101,11 @@ func TopicsPrefix(prefix string) Option {
 func Principal(user string) Option {
 	return func(o *options) {
 		var err error
-		if o.user, err = dynconfig.UserName(user); err != nil {
-			o.fail("Principal: %w", err)
+		o.user, err = dynconfig.UserName(user)
+		if err != nil {
+			o.addError("Principal: %w", err)
 		} else if o.user == "" {
-			o.fail("Principal(): must not be empty")
+			o.addError("Principal(): must not be empty")
 		}
 	}
 }
@@ -127,8 +134,9 @@ const (
 // allows acks=0, which can lose records without an error.
 func MinAcks(a Acks) Option {
 	return func(o *options) {
-		if o.limits.MinAcks = string(a); !slices.Contains([]Acks{NoAck, LeaderAck, AllISRAcks}, a) {
-			o.fail("MinAcks(%q): must be NoAck, LeaderAck or AllISRAcks", a)
+		o.limits.MinAcks = string(a)
+		if !slices.Contains([]Acks{NoAck, LeaderAck, AllISRAcks}, a) {
+			o.addError("MinAcks(%q): must be NoAck, LeaderAck or AllISRAcks", a)
 		}
 	}
 }
@@ -137,9 +145,10 @@ func MinAcks(a Acks) Option {
 // accepts. The default is 6s to 30m, which matches Kafka's broker defaults.
 func SessionTimeoutBounds(shortest, longest time.Duration) Option {
 	return func(o *options) {
-		o.limits.MinSessionTimeoutMillis, o.limits.MaxSessionTimeoutMillis = shortest.Milliseconds(), longest.Milliseconds()
+		o.limits.MinSessionTimeoutMillis = shortest.Milliseconds()
+		o.limits.MaxSessionTimeoutMillis = longest.Milliseconds()
 		if shortest < time.Millisecond || longest < shortest {
-			o.fail("SessionTimeoutBounds(%v, %v): must be at least 1ms, with the minimum first", shortest, longest)
+			o.addError("SessionTimeoutBounds(%v, %v): must be at least 1ms, with the minimum first", shortest, longest)
 		}
 	}
 }
@@ -152,10 +161,10 @@ func SessionTimeoutBounds(shortest, longest time.Duration) Option {
 // the two sizes with OptValue or pushconfig.Collect either, because kgo does not synchronize that read.
 func AcceptOverrides(keys ...string) Option {
 	return func(o *options) {
-		o.accept = slices.Compact(slices.Sorted(slices.Values(keys)))
+		o.acceptedKeys = slices.Compact(slices.Sorted(slices.Values(keys)))
 		for _, key := range keys {
 			if !dynconfig.Known(key) {
-				o.fail("AcceptOverrides(%q): must be one of %q", key, dynconfig.AllKeys())
+				o.addError("AcceptOverrides(%q): must be one of %q", key, dynconfig.AllKeys())
 			}
 		}
 	}
@@ -168,7 +177,7 @@ func PushKeys(keys ...string) Option {
 	return func(o *options) {
 		for _, key := range keys {
 			if pushconfig.TypeOf(key) == sensitive.Unknown {
-				o.fail("PushKeys(%q): must be a Kafka client key; use ExtraConfig for other keys", key)
+				o.addError("PushKeys(%q): must be a Kafka client key; use ExtraConfig for other keys", key)
 			}
 		}
 		o.pushKeys = append(o.pushKeys, keys...)
@@ -201,11 +210,11 @@ func ExtraConfig(key, value string, t sensitive.Type) Option {
 		known := pushconfig.TypeOf(key)
 		switch err := pushconfig.CheckValue(t, value); {
 		case known != sensitive.Unknown && known != t:
-			o.fail("ExtraConfig(%q): must have Kafka's type, %s", key, known)
+			o.addError("ExtraConfig(%q): must have Kafka's type, %s", key, known)
 		case err != nil:
-			o.fail("ExtraConfig(%q): %w", key, err)
+			o.addError("ExtraConfig(%q): %w", key, err)
 		}
-		o.extra = append(o.extra, sensitive.Entry{Key: key, Value: value, Type: t})
+		o.extraConfigs = append(o.extraConfigs, sensitive.Entry{Key: key, Value: value, Type: t})
 	}
 }
 
@@ -213,20 +222,21 @@ func ExtraConfig(key, value string, t sensitive.Type) Option {
 // Use it for admin clients, because pushconfig.Admin cannot be inferred.
 func WithKind(k pushconfig.Kind) Option {
 	return func(o *options) {
-		if o.kind |= k; k == 0 || k >= pushconfig.Admin<<1 {
-			o.fail("WithKind(%d): must be a combination of the pushconfig.Kind constants", k)
+		o.kind |= k
+		if k == 0 || k >= pushconfig.Admin<<1 {
+			o.addError("WithKind(%d): must be a combination of the pushconfig.Kind constants", k)
 		}
 	}
 }
 
 // DisableConfigsPush turns off reporting, which is on by default. It corresponds to
 // configs.push.enable=false in KIP-1324 (enable.configs.push in the KIP's prototype).
-func DisableConfigsPush() Option { return func(o *options) { o.noReport = true } }
+func DisableConfigsPush() Option { return func(o *options) { o.disableReports = true } }
 
 // EnforceIdentifierLimits makes New and NewPlugin reject names that are longer than KIP-1233
 // allows, as the KIP proposes for brokers from Kafka 5.0. By default, the client logs a warning.
 // Names in kgo options that were not passed to NewPlugin only ever cause the warning.
-func EnforceIdentifierLimits() Option { return func(o *options) { o.strict = true } }
+func EnforceIdentifierLimits() Option { return func(o *options) { o.enforceIdentifierLimits = true } }
 
 // Protocol holds the API keys and error codes of the RPCs, which no Kafka release assigns.
 type Protocol = wire.Protocol
@@ -239,7 +249,7 @@ func WithProtocol(p Protocol) Option {
 	return func(o *options) {
 		o.protocol = p
 		if err := wire.CheckProtocol(p); err != nil {
-			o.fail("WithProtocol: %w", err)
+			o.addError("WithProtocol: %w", err)
 		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-func invalid() map[string]client.Option {
+func invalidOptions() map[string]client.Option {
 	p := client.DefaultProtocol()
 	p.PushConfigKey = 0
 	return map[string]client.Option{
@@ -34,9 +34,9 @@ func invalid() map[string]client.Option {
 	}
 }
 
-func TestAnInvalidOptionIsAnErrorThatNamesItTheValueAndTheRule(t *testing.T) {
+func TestInvalidOptionErrorNamesTheOptionValueAndRule(t *testing.T) {
 	all := make([]client.Option, 0, 10)
-	for want, opt := range invalid() {
+	for want, opt := range invalidOptions() {
 		cl, err := client.New(nil, opt)
 		require.ErrorContains(t, err, "kcfg: "+want)
 		assert.NotContains(t, err.Error(), "s3cret")
@@ -44,13 +44,13 @@ func TestAnInvalidOptionIsAnErrorThatNamesItTheValueAndTheRule(t *testing.T) {
 		all = append(all, opt)
 	}
 	_, err := client.NewPlugin(nil, all...)
-	assert.Len(t, strings.Split(err.Error(), "\n"), len(all), "all of them at once")
+	assert.Len(t, strings.Split(err.Error(), "\n"), len(all), "every invalid option is listed")
 
 	_, err = client.New([]kgo.Opt{kgo.MetadataMaxAge(100 * time.Hour)})
-	assert.Error(t, err, "kgo's own")
+	assert.Error(t, err, "kgo rejects this option")
 }
 
-func TestAReporterLogsAnInvalidOptionOnceAndStaysSilent(t *testing.T) {
+func TestReporterLogsAnInvalidOptionOnceAndDoesNotReport(t *testing.T) {
 	var log bytes.Buffer
 	r := client.NewReporter(client.MinAcks("2"), client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
 	for range 3 {
@@ -63,7 +63,7 @@ func TestAReporterLogsAnInvalidOptionOnceAndStaysSilent(t *testing.T) {
 	assert.Contains(t, log.String(), `MinAcks("2")`)
 }
 
-func TestValidOptionsMakeAClient(t *testing.T) {
+func TestNewAcceptsValidOptions(t *testing.T) {
 	cl, err := client.New([]kgo.Opt{kgo.ClientID("x")}, client.Transport(client.TransportRPC), client.Principal("alice"), client.MinAcks(client.NoAck),
 		client.SessionTimeoutBounds(time.Second, time.Minute), client.AcceptOverrides("acks", "acks"), client.AcceptOverrides(), client.PushKeys("bootstrap.servers"),
 		client.ExtraConfig("orders.release", "1", sensitive.String), client.WithKind(pushconfig.Admin), client.DisableConfigsPush(), client.TopicsPrefix("team-a."))

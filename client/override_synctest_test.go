@@ -5,7 +5,6 @@ package client_test
 import (
 	"context"
 	"net"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -18,28 +17,14 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
-	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// last keeps a value of the last request of a kind.
-func last[R kmsg.Request](c *testcluster.Cluster, key kmsg.Key, value func(R) int32) *atomic.Int32 {
-	v := new(atomic.Int32)
-	c.ControlKey(key.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		c.KeepControl()
-		v.Store(value(r.(R)))
-		return nil, nil, false
-	})
-	return v
-}
-
-func acksOf(r *kmsg.ProduceRequest) int32 { return int32(r.Acks) }
-
-func TestAnOverrideIsInTheNextRequestAndGoesAwayWithItsRecord(t *testing.T) {
+func TestOverrideAppliesFromTheNextRequestUntilItIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
-		acks := last(c, kmsg.Produce, acksOf)
+		acks := recordLast(c, kmsg.Produce, acksOf)
 		cl := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()})
 		produce := func() int32 {
 			require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
@@ -62,7 +47,7 @@ func TestAnOverrideIsInTheNextRequestAndGoesAwayWithItsRecord(t *testing.T) {
 		time.Sleep(minute)
 		o, _ = cl.Status().Override("acks")
 		assert.Equal(t, pushconfig.Refused, o.State, "no client loses records unless its application allows it")
-		assert.EqualValues(t, 1, produce(), "what was in force stays")
+		assert.EqualValues(t, 1, produce(), "the effective value is unchanged")
 
 		c.Override("acks", "")
 		time.Sleep(minute)
@@ -71,10 +56,10 @@ func TestAnOverrideIsInTheNextRequestAndGoesAwayWithItsRecord(t *testing.T) {
 	})
 }
 
-func TestAnErrorOfTheClusterChangesNothing(t *testing.T) {
+func TestOverridesSurviveClusterErrors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
-		acks := last(c, kmsg.Produce, acksOf)
+		acks := recordLast(c, kmsg.Produce, acksOf)
 		c.Override("acks", "1")
 		cl := c.Client([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.ConnIdleTimeout(15 * minute)})
 		produce := func() int32 {
@@ -84,9 +69,9 @@ func TestAnErrorOfTheClusterChangesNothing(t *testing.T) {
 		produce()
 		time.Sleep(minute)
 		require.EqualValues(t, 1, produce())
-		for _, harm := range []func(){
+		for _, disrupt := range []func(){
 			func() { c.Unreachable.Store(true) },
-			func() { // emptied
+			func() { // delete all records of the overrides topic
 				c.Unreachable.Store(false)
 				adm := c.PlainClient(kgo.Dialer(c.Net.DialContext))
 				req := kmsg.NewPtrDeleteRecordsRequest()
@@ -97,7 +82,7 @@ func TestAnErrorOfTheClusterChangesNothing(t *testing.T) {
 				_, err := req.RequestWith(t.Context(), adm)
 				require.NoError(t, err)
 			},
-			func() { // deleted
+			func() { // delete the overrides topic
 				req := kmsg.NewPtrDeleteTopicsRequest()
 				req.TopicNames = []string{"_kcfg_dynamic_configs"}
 				rt := kmsg.NewDeleteTopicsRequestTopic()
@@ -107,19 +92,19 @@ func TestAnErrorOfTheClusterChangesNothing(t *testing.T) {
 				require.NoError(t, err)
 			},
 		} {
-			harm()
+			disrupt()
 			time.Sleep(10 * minute)
 			require.EqualValues(t, 1, produce())
 		}
 	})
 }
 
-func TestRefreshSaysWhatIsMissingUntilItIsThere(t *testing.T) {
+func TestRefreshNamesAMissingTopicUntilSetup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		cl := c.Client([]kgo.Opt{kgo.ClientID("orders")})
 		require.NoError(t, cl.Refresh(t.Context()))
-		assert.Equal(t, minute.Milliseconds(), c.Reports("orders")[0].IntervalMillis, "the first report has it")
+		assert.Equal(t, minute.Milliseconds(), c.Reports("orders")[0].IntervalMillis, "the first report already contains the interval")
 		for _, topic := range []string{reportsTopic, overridesTopic} {
 			require.NoError(t, c.DeleteTopic(topic))
 			for range 2 {
@@ -131,16 +116,16 @@ func TestRefreshSaysWhatIsMissingUntilItIsThere(t *testing.T) {
 	})
 }
 
-func TestTheApplicationHearsWhatWasReportedAndGetsACopy(t *testing.T) {
+func TestReportedHookReceivesACopyOfTheReport(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		c.Override("fetch.min.bytes", "100")
-		told := make(chan *pushconfig.Report, 100)
+		reported := make(chan *pushconfig.Report, 100)
 		cl := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")}, client.WithHooks(client.Hooks{
-			Reported: func(_ context.Context, r *pushconfig.Report) { told <- r },
+			Reported: func(_ context.Context, r *pushconfig.Report) { reported <- r },
 		}))
 		require.NoError(t, cl.Ping(t.Context()))
-		r := <-told
+		r := <-reported
 		require.Len(t, r.Overrides, 1)
 		assert.Equal(t, c.Reports("orders")[0].Overrides, r.Overrides)
 		s := cl.Status()
@@ -150,7 +135,7 @@ func TestTheApplicationHearsWhatWasReportedAndGetsACopy(t *testing.T) {
 }
 
 // kgo ends its fetch session with a Fetch that does not wait.
-func TestAnOverrideOfTheWaitDoesNotSlowCloseDown(t *testing.T) {
+func TestFetchOverridesDoNotDelayClose(t *testing.T) {
 	for _, o := range [][2]string{{"fetch.min.bytes", "500"}, {"fetch.max.wait.ms", "9000"}, {"fetch.max.wait.ms", "300"}} {
 		synctest.Test(t, func(t *testing.T) {
 			c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
@@ -197,7 +182,7 @@ func TestHooksAreCalledAndMayRefresh(t *testing.T) {
 	})
 }
 
-func TestAHookMayCloseTheClientAndCloseWaitsForNone(t *testing.T) {
+func TestHookCanCloseTheClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		var cl *client.Client
@@ -213,17 +198,17 @@ func TestAHookMayCloseTheClientAndCloseWaitsForNone(t *testing.T) {
 	})
 }
 
-func TestTheApplicationsOwnFetchLimitsHoldUnderAnOverride(t *testing.T) {
+func TestUpdateFetchMaxBytesWorksAlongsideAnOverride(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		c.Override("fetch.min.bytes", "5")
-		var least, most atomic.Int32
+		var minBytes, maxBytes atomic.Int32
 		cl := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")})
 		c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
-			if f := r.(*kmsg.FetchRequest); f.SessionEpoch != -1 { // not one of ours
-				least.Store(f.MinBytes)
-				most.Store(f.MaxBytes)
+			if f := r.(*kmsg.FetchRequest); f.SessionEpoch != -1 { // not a Fetch from kcfg
+				minBytes.Store(f.MinBytes)
+				maxBytes.Store(f.MaxBytes)
 			}
 			return nil, nil, false
 		})
@@ -231,11 +216,11 @@ func TestTheApplicationsOwnFetchLimitsHoldUnderAnOverride(t *testing.T) {
 		time.Sleep(minute)
 		cl.UpdateFetchMaxBytes(1<<20, 1<<19)
 		time.Sleep(minute)
-		assert.Equal(t, []int32{5, 1 << 20}, []int32{least.Load(), most.Load()})
+		assert.Equal(t, []int32{5, 1 << 20}, []int32{minBytes.Load(), maxBytes.Load()})
 	})
 }
 
-func TestABrokerThatLeftTheClusterIsNotAskedForEver(t *testing.T) {
+func TestClientStopsDialingARemovedBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		var dials atomic.Int64
@@ -258,13 +243,4 @@ func TestABrokerThatLeftTheClusterIsNotAskedForEver(t *testing.T) {
 		assert.Len(t, c.Reports("orders"), 1)
 		assert.NoError(t, cl.Status().Err)
 	})
-}
-
-// set returns an alteration that sets pairs of keys and values.
-func set(e dynconfig.Entity, keyValues ...string) admin.Alteration {
-	values := make(map[string]string)
-	for pair := range slices.Chunk(keyValues, 2) {
-		values[pair[0]] = pair[1]
-	}
-	return admin.Alteration{Entity: e, Set: values}
 }

@@ -40,6 +40,6 @@ func (a *agent) panicHandler(latest *atomic.Pointer[panics.Error]) panics.Handle
 		if _, repeated := a.panics.logged.LoadOrStore(err.Error(), true); repeated {
 			level = kgo.LogLevelDebug
 		}
-		loggerOf(a.o, a.cl).PanicAt(level, err)
+		loggerOf(a.opts, a.cl).PanicAt(level, err)
 	}
 }

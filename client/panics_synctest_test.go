@@ -71,26 +71,26 @@ func (p *panicker) Challenge([]byte) (bool, []byte, error) {
 
 type panickingConn struct {
 	net.Conn
-	p *panicker
+	panicker *panicker
 }
 
 func (c panickingConn) Read(b []byte) (int, error) {
-	c.p.enter("Read")
+	c.panicker.enter("Read")
 	return c.Conn.Read(b)
 }
 
 func (c panickingConn) Write(b []byte) (int, error) {
-	c.p.enter("Write")
+	c.panicker.enter("Write")
 	return c.Conn.Write(b)
 }
 
 func (c panickingConn) SetReadDeadline(t time.Time) error {
-	c.p.enter("SetReadDeadline")
+	c.panicker.enter("SetReadDeadline")
 	return c.Conn.SetReadDeadline(t)
 }
 
 func (c panickingConn) Close() error {
-	defer c.p.enter("Close")
+	defer c.panicker.enter("Close")
 	return c.Conn.Close()
 }
 
@@ -106,9 +106,9 @@ func TestAfterAPanicOverridesStayAndTrialsExpire(t *testing.T) {
 		t.Run(callback, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newPlainCluster(t)
-				trial := set(dynconfig.User("alice"), "acks", "1")
+				trial := setAlteration(dynconfig.User("alice"), "acks", "1")
 				trial.Until = time.Now().Add(5 * minute)
-				c.Alter(set(trial.Entity, "acks", "all"))
+				c.Alter(setAlteration(trial.Entity, "acks", "all"))
 				c.Alter(trial)
 				p := &panicker{callback: callback}
 				dialer := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
@@ -146,7 +146,7 @@ func TestAfterAPanicOverridesStayAndTrialsExpire(t *testing.T) {
 	}
 }
 
-func TestOurConnectionsGetTheValuesOfTheClientsContext(t *testing.T) {
+func TestSyncConnectionsReceiveTheClientsContextValues(t *testing.T) {
 	type key struct{}
 	synctest.Test(t, func(t *testing.T) {
 		c := newPlainCluster(t)

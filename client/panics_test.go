@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-func TestAPanicInOurOwnCodeReleasesTheLockAndTheFirstJoin(t *testing.T) {
+func TestPanicInASyncReleasesTheLockAndTheFirstJoin(t *testing.T) {
 	cl, err := kgo.NewClient() // never connects
 	require.NoError(t, err)
 	defer cl.Close()
@@ -16,11 +16,11 @@ func TestAPanicInOurOwnCodeReleasesTheLockAndTheFirstJoin(t *testing.T) {
 	a := newAgent(cl, o)
 	released := false
 	a.releaseJoin = func() { released = true }
-	a.src = nil // describe panics while it holds the lock
+	a.configSource = nil // describe panics while it holds the lock
 
-	a.visit(a.parts())
-	require.ErrorContains(t, a.current().Err, "nil pointer dereference")
+	a.runSync(a.tasks())
+	require.ErrorContains(t, a.currentStatus().Err, "nil pointer dereference")
 	require.True(t, released)
 	require.True(t, a.mu.TryLock())
-	require.NotZero(t, a.reportPart.next, "the next sync is scheduled")
+	require.NotZero(t, a.reportTask.nextRun, "the next sync is scheduled")
 }

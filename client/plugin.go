@@ -30,9 +30,9 @@ import (
 // Pass the Plugin itself to kgo.WithHooks. If another hook embeds it, the client only reports. If a
 // client has several Plugins, only the first one applies. In both cases, Status.Err says so.
 type Plugin struct {
-	hook
+	baseHook
 	kopts   []kgo.Opt
-	latest  atomic.Pointer[agent] // answers Status after all clients are closed
+	latest  atomic.Pointer[agent] // used by Status after all clients are closed
 	ignored atomic.Bool           // another Plugin or Reporter took precedence for a client
 }
 
@@ -72,14 +72,14 @@ func newPlugin(selfTest func() error, kopts []kgo.Opt, opts ...Option) (*Plugin,
 		// The options may come from another client's Opts. Keeping that client's Plugin would keep every
 		// earlier client in memory, in an application that replaces its client again and again.
 		if earlier, ok := opt.(pluginOpt); ok {
-			o = o.inheritAllowList(earlier.plugin.o)
+			o = o.inheritAllowList(earlier.plugin.opts)
 		} else {
 			p.kopts = append(p.kopts, opt)
 		}
 	}
-	p.hook = hook{owner: p, o: o, selfTest: selfTest}
-	if o.strict && selfTest() == nil {
-		if err := checkNamesIn(p.kopts); err != nil {
+	p.baseHook = baseHook{owner: p, opts: o, selfTest: selfTest}
+	if o.enforceIdentifierLimits && selfTest() == nil {
+		if err := checkIdentifiersInOpts(p.kopts); err != nil {
 			return nil, err
 		}
 	}
@@ -102,7 +102,7 @@ func (p *Plugin) OnNewClient(cl *kgo.Client) {
 	case p.isResponsibleFor(cl):
 		p.latest.Store(p.attach(cl, p.selfTest()))
 	case !p.ignored.Swap(true):
-		loggerOf(p.o, cl).Log(kgo.LogLevelWarn, "kcfg: a Plugin is ignored", "err", errIgnored)
+		loggerOf(p.opts, cl).Log(kgo.LogLevelWarn, "kcfg: a Plugin is ignored", "err", errIgnored)
 	}
 }
 
@@ -113,7 +113,7 @@ func (p *Plugin) firstAgent() *agent {
 	defer p.mu.Unlock()
 	var first *agent
 	for _, a := range p.agents {
-		if !a.isClosed() && (first == nil || a.sequence < first.sequence) {
+		if !a.isClosed() && (first == nil || a.clientIndex < first.clientIndex) {
 			first = a
 		}
 	}
@@ -127,7 +127,7 @@ func (p *Plugin) firstAgent() *agent {
 // Status until a client is created.
 func (p *Plugin) Status() Status {
 	if a := p.firstAgent(); a != nil {
-		return a.current()
+		return a.currentStatus()
 	}
 	if p.ignored.Load() {
 		return Status{Err: errIgnored}

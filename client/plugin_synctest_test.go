@@ -26,10 +26,10 @@ import (
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-// A framework may add options before and behind those of the Plugin. Connections are made
-// as without it: a plain one to a TLS listener would show credentials.
-func TestAPluginConnectsAsWithoutItWhereverItsOptionsStand(t *testing.T) {
-	serverTLS, clientTLS := certificate(t)
+// A framework may add options before or after the Plugin's. The client must use the same dialer as it would
+// without the Plugin, because a plaintext connection to a TLS listener would expose credentials.
+func TestPluginKeepsTheDialerInAnyPosition(t *testing.T) {
+	serverTLS, clientTLS := tlsConfigs(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, kfake.TLS(serverTLS))
 		var encrypted atomic.Int64
@@ -43,14 +43,14 @@ func TestAPluginConnectsAsWithoutItWhereverItsOptionsStand(t *testing.T) {
 		})
 		seeds := kgo.SeedBrokers(c.ListenAddrs()...)
 		for name, tc := range map[string]struct {
-			before, own, after []kgo.Opt
+			before, within, after []kgo.Opt
 		}{
-			"given to NewPlugin": {own: []kgo.Opt{seeds, secure}},
+			"given to NewPlugin": {within: []kgo.Opt{seeds, secure}},
 			"before":             {before: []kgo.Opt{seeds, secure}},
-			"after":              {own: []kgo.Opt{seeds}, after: []kgo.Opt{secure}},
-			"both":               {before: []kgo.Opt{kgo.Dialer(c.Net.DialContext)}, own: []kgo.Opt{seeds, secure}},
+			"after":              {within: []kgo.Opt{seeds}, after: []kgo.Opt{secure}},
+			"both":               {before: []kgo.Opt{kgo.Dialer(c.Net.DialContext)}, within: []kgo.Opt{seeds, secure}},
 		} {
-			p, err := client.NewPlugin(tc.own)
+			p, err := client.NewPlugin(tc.within)
 			require.NoError(t, err)
 			cl, err := kgo.NewClient(slices.Concat(tc.before, p.Opts(), tc.after)...)
 			require.NoError(t, err, name)
@@ -68,20 +68,20 @@ func TestAPluginConnectsAsWithoutItWhereverItsOptionsStand(t *testing.T) {
 
 // This test uses real sockets, because kgo.DialTLSConfig excludes a custom dialer.
 func TestPluginAppliesOverridesUnderKgosTLSInAnyPosition(t *testing.T) {
-	serverTLS, clientTLS := certificate(t)
+	serverTLS, clientTLS := tlsConfigs(t)
 	fake, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"), kfake.TLS(serverTLS))
 	require.NoError(t, err)
 	t.Cleanup(fake.Close)
 	base := []kgo.Opt{kgo.SeedBrokers(fake.ListenAddrs()...), kgo.DialTLSConfig(clientTLS), kgo.DisableIdempotentWrite()}
 	c := &testcluster.Cluster{Cluster: fake, T: t}
-	c.Admin, err = admin.New(fromList(t, base))
+	c.Admin, err = admin.New(newKgoClient(t, base))
 	require.NoError(t, err)
 	c.Setup(admin.Setup{}).Override("acks", "1")
-	acks := last(c, kmsg.Produce, acksOf)
+	acks := recordLast(c, kmsg.Produce, acksOf)
 	for position := range len(base) + 1 {
 		p, err := client.NewPlugin(nil)
 		require.NoError(t, err)
-		cl := fromList(t, base[:position], []kgo.Opt{kgo.WithHooks(p)}, base[position:])
+		cl := newKgoClient(t, base[:position], []kgo.Opt{kgo.WithHooks(p)}, base[position:])
 		assert.Same(t, clientTLS, cl.OptValue(kgo.DialTLSConfig))
 		require.NoError(t, p.Refresh(t.Context()))
 		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
@@ -90,9 +90,9 @@ func TestPluginAppliesOverridesUnderKgosTLSInAnyPosition(t *testing.T) {
 	}
 }
 
-// kgo says that the options of a client can be used for another one.
+// kgo documents that a client's options can be used to create another client.
 func TestTheOptionsOfAClientCanBeUsedAgain(t *testing.T) {
-	for name, remake := range map[string]func([]kgo.Opt) (*kgo.Client, error){
+	for name, recreate := range map[string]func([]kgo.Opt) (*kgo.Client, error){
 		"by kgo": func(opts []kgo.Opt) (*kgo.Client, error) { return kgo.NewClient(opts...) },
 		"by New": func(opts []kgo.Opt) (*kgo.Client, error) {
 			cl, err := client.New(opts)
@@ -105,7 +105,7 @@ func TestTheOptionsOfAClientCanBeUsedAgain(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
-				acks := last(c, kmsg.Produce, acksOf)
+				acks := recordLast(c, kmsg.Produce, acksOf)
 				c.Override("acks", "1")
 				produce := func(cl *kgo.Client) int32 {
 					require.NoError(t, cl.Ping(t.Context()))
@@ -115,10 +115,10 @@ func TestTheOptionsOfAClientCanBeUsedAgain(t *testing.T) {
 				}
 				first := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.WithHooks(client.NewReporter())})
 				assert.EqualValues(t, 1, produce(first.Client))
-				assert.Len(t, c.Reports("orders"), 1, "a Reporter leaves it to the Plugin")
+				assert.Len(t, c.Reports("orders"), 1, "only the Plugin reports, not the Reporter")
 				first.Close()
 				c.Override("acks", "")
-				second, err := remake(first.Opts())
+				second, err := recreate(first.Opts())
 				require.NoError(t, err)
 				defer second.Close()
 				assert.EqualValues(t, -1, produce(second))
@@ -130,7 +130,7 @@ func TestTheOptionsOfAClientCanBeUsedAgain(t *testing.T) {
 	}
 }
 
-func TestEveryClientThatIsClosedAtAnyMomentClosesAtOnce(t *testing.T) {
+func TestCloseReturnsPromptlyAtAnyPointOfASync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: time.Second})
 		reporter := client.NewReporter()
@@ -166,7 +166,7 @@ func TestKgoRejectsADialerAfterAPluginsTLS(t *testing.T) {
 func TestNewPluginNeitherCallsHooksNorClosesMechanisms(t *testing.T) {
 	var closed atomic.Int64
 	reporter := client.NewReporter(client.PushKeys("misspelled"), client.WithLogger(failingLogger{t}))
-	kopts := []kgo.Opt{kgo.SASL(closing{plain.Auth{User: "u", Pass: "p"}.AsMechanism(), &closed}), kgo.WithHooks(reporter)}
+	kopts := []kgo.Opt{kgo.SASL(closingMechanism{plain.Auth{User: "u", Pass: "p"}.AsMechanism(), &closed}), kgo.WithHooks(reporter)}
 	for _, opts := range [][]client.Option{nil, {client.EnforceIdentifierLimits()}} {
 		_, err := client.NewPlugin(kopts, opts...)
 		require.NoError(t, err)
@@ -181,15 +181,15 @@ type failingLogger struct{ t *testing.T }
 func (failingLogger) Level() kgo.LogLevel                        { return kgo.LogLevelError }
 func (l failingLogger) Log(_ kgo.LogLevel, msg string, _ ...any) { l.t.Error(msg) }
 
-// The options of a platform's library, which has a Plugin too, stand behind the application's.
+// A platform library with its own Plugin adds its options after the application's.
 func TestAClientWithTheOptionsOfTwoPluginsJoinsItsGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
-		own, err := client.NewPlugin(c.Opts(kgo.ClientID("orders"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")))
+		app, err := client.NewPlugin(c.Opts(kgo.ClientID("orders"), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")))
 		require.NoError(t, err)
 		platform, err := client.NewPlugin(c.Opts())
 		require.NoError(t, err)
-		cl, err := kgo.NewClient(append(own.Opts(), platform.Opts()...)...)
+		cl, err := kgo.NewClient(append(app.Opts(), platform.Opts()...)...)
 		require.NoError(t, err)
 		defer cl.Close()
 		go testcluster.Poll(cl)
@@ -201,7 +201,7 @@ func TestAClientWithTheOptionsOfTwoPluginsJoinsItsGroup(t *testing.T) {
 		require.Len(t, r, 1, "one report for a client")
 		require.Len(t, r[0].Overrides, 1)
 		assert.Equal(t, "5", r[0].Overrides[0].InForce)
-		require.NoError(t, own.Status().Err)
+		require.NoError(t, app.Status().Err)
 		require.ErrorContains(t, platform.Status().Err, "this Plugin is ignored")
 		require.ErrorContains(t, platform.Refresh(t.Context()), "this Plugin is ignored")
 	})

@@ -24,68 +24,56 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// pushed returns the configurations of the last push.
-func (c *reference) pushed() map[string]string {
-	c.t.Helper()
-	all := c.Pushes()
-	require.NotEmpty(c.t, all)
-	out := make(map[string]string)
-	for _, e := range all[len(all)-1].Configs {
-		out[e.Key] = e.Value
-	}
-	return out
-}
-
 func TestKeysThatTheApplicationAddsArePushed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
-		cl := c.live([]kgo.Opt{kgo.ShareGroup("g"), kgo.ConsumeTopics("orders")}, client.PushKeys("bootstrap.servers"),
+		c := newReferenceCluster(t)
+		cl := c.newClient([]kgo.Opt{kgo.ShareGroup("g"), kgo.ConsumeTopics("orders")}, client.PushKeys("bootstrap.servers"),
 			client.ExtraConfig("max.poll.interval.ms", "300000", sensitive.Int), client.ExtraConfig("orders.release", "1.4", sensitive.String))
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(time.Second)
-		got := c.pushed()
-		assert.Len(t, got, 6+3, "a share consumer has six keys of its own")
+		got := c.lastPush()
+		assert.Len(t, got, 6+3, "a share consumer has six default keys")
 		assert.Contains(t, got, "bootstrap.servers")
 		assert.Equal(t, "300000", got["max.poll.interval.ms"])
 		assert.Equal(t, "1.4", got["orders.release"])
 	})
 }
 
-func TestAnAdminPushesIfItIsToldThatItIsOne(t *testing.T) {
+func TestWithKindAdminPushesAdminKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
-		cl := c.live(nil, client.WithKind(pushconfig.Admin))
+		c := newReferenceCluster(t)
+		cl := c.newClient(nil, client.WithKind(pushconfig.Admin))
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(time.Second)
-		assert.Equal(t, "20", c.pushed()["retries"])
-		assert.NotContains(t, c.pushed(), "acks")
+		assert.Equal(t, "20", c.lastPush()["retries"])
+		assert.NotContains(t, c.lastPush(), "acks")
 	})
 }
 
-type unnamed struct{ kgo.GroupBalancer }
+type customBalancer struct{ kgo.GroupBalancer }
 
-func TestWhatIsHeldBackIsWarnedOfOnceAndWithoutItsValue(t *testing.T) {
+func TestWithheldKeyIsLoggedOnceWithoutItsValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
+		c := newReferenceCluster(t)
 		var log bytes.Buffer
-		cl := c.live([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.Balancers(unnamed{kgo.RangeBalancer()})},
+		cl := c.newClient([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.Balancers(customBalancer{kgo.RangeBalancer()})},
 			client.ExtraConfig("db.password", "hunter2", sensitive.String), client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelWarn, nil)))
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(15 * minute)
 		cl.Close()
 		assert.Equal(t, 1, strings.Count(log.String(), "db.password"), log.String())
 		assert.NotContains(t, log.String(), "hunter2")
-		assert.NotContains(t, c.pushed(), "db.password")
+		assert.NotContains(t, c.lastPush(), "db.password")
 		assert.Equal(t, 1, strings.Count(log.String(), "partition.assignment.strategy"), log.String())
-		assert.NotContains(t, c.pushed(), "partition.assignment.strategy")
+		assert.NotContains(t, c.lastPush(), "partition.assignment.strategy")
 	})
 }
 
-func TestAClientThatDoesNotPushTakesOverrides(t *testing.T) {
+func TestClientWithPushDisabledAppliesOverrides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
+		c := newReferenceCluster(t)
 		c.SetClientConfigs(dynconfig.User("ANONYMOUS"), wire.Op{Key: "acks", Value: "1"})
-		cl := c.live([]kgo.Opt{kgo.DisableIdempotentWrite()}, client.DisableConfigsPush())
+		cl := c.newClient([]kgo.Opt{kgo.DisableIdempotentWrite()}, client.DisableConfigsPush())
 		for range 10 {
 			require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
 			time.Sleep(5 * minute)
@@ -96,13 +84,16 @@ func TestAClientThatDoesNotPushTakesOverrides(t *testing.T) {
 	})
 }
 
-func TestOtherNumbersAreSpokenIfBothSidesHaveThem(t *testing.T) {
+func TestCustomProtocolWorksOnlyIfTheBrokerUsesItToo(t *testing.T) {
 	other := client.DefaultProtocol()
-	other.DescribeClientConfigsKey, other.AlterClientConfigsKey, other.PushConfigKey, other.Feature = 1000, 1001, 1002, "client.configs"
+	other.DescribeClientConfigsKey = 1000
+	other.AlterClientConfigsKey = 1001
+	other.PushConfigKey = 1002
+	other.Feature = "client.configs"
 	for _, p := range []client.Protocol{other, client.DefaultProtocol()} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newReference(t, fakebroker.Protocol(other))
-			cl := c.live(nil, client.WithProtocol(p))
+			c := newReferenceCluster(t, fakebroker.Protocol(other))
+			cl := c.newClient(nil, client.WithProtocol(p))
 			require.NoError(t, cl.Ping(t.Context()))
 			time.Sleep(time.Second)
 			assert.Equal(t, p == other, len(c.Pushes()) == 1)
@@ -112,10 +103,10 @@ func TestOtherNumbersAreSpokenIfBothSidesHaveThem(t *testing.T) {
 
 func TestAPushIsTriedAgainAtAnotherBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
+		c := newReferenceCluster(t)
 		c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().PushConfigKey}, Nodes: []int32{0, 1}, Count: -1, Close: fakebroker.CloseOnReceipt})
 		for range 5 {
-			require.NoError(t, c.live(nil).Ping(t.Context()))
+			require.NoError(t, c.newClient(nil).Ping(t.Context()))
 		}
 		time.Sleep(time.Hour)
 		assert.Len(t, c.Pushes(), 5)
@@ -124,46 +115,47 @@ func TestAPushIsTriedAgainAtAnotherBroker(t *testing.T) {
 
 func TestAPushIsRetriedAsLongAsTheClientRetriesItsOwnRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
+		c := newReferenceCluster(t)
 		key := client.DefaultProtocol().PushConfigKey
 		c.Script(fakebroker.Fault{Keys: []int16{key}, Code: kerr.RequestTimedOut.Code, Count: -1})
-		cl := c.live([]kgo.Opt{kgo.RetryTimeout(10 * time.Second), kgo.MetadataMaxAge(10 * minute)})
+		cl := c.newClient([]kgo.Opt{kgo.RetryTimeout(10 * time.Second), kgo.MetadataMaxAge(10 * minute)})
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(11 * time.Second)
 		tries := c.Count(fakebroker.AnyNode, key)
 		assert.Greater(t, tries, 3)
 		time.Sleep(4 * minute)
-		assert.Equal(t, tries, c.Count(fakebroker.AnyNode, key), "the next try is an interval later")
+		assert.Equal(t, tries, c.Count(fakebroker.AnyNode, key), "the next attempt is an interval later")
 		c.ClearScript()
 		time.Sleep(7 * minute)
 		assert.Len(t, c.Pushes(), 1)
 	})
 }
 
-func TestWhatABrokerRefusesForGoodIsSentOnceAnHour(t *testing.T) {
+func TestPermanentlyRejectedPushIsRetriedHourly(t *testing.T) {
 	const unknown = 12345
 	for _, code := range []int16{cfgerrors.CodeConfigTooLarge, cfgerrors.CodeResourceIdentifierTooLarge, kerr.InvalidConfig.Code, unknown} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newReference(t)
+			c := newReferenceCluster(t)
 			key := client.DefaultProtocol().PushConfigKey
 			c.Script(fakebroker.Fault{Keys: []int16{key}, Code: code, Count: -1})
-			cl := c.live(nil)
+			cl := c.newClient(nil)
 			require.NoError(t, cl.Ping(t.Context()))
 			time.Sleep(5 * time.Hour)
 			assert.LessOrEqual(t, c.Count(fakebroker.AnyNode, key), 5, "%d", code)
-			assert.Error(t, cl.Refresh(t.Context()), "it says why")
+			assert.Error(t, cl.Refresh(t.Context()), "Refresh returns the error")
 		})
 	}
 }
 
 func TestThePausesBetweenPushesGrow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
+		c := newReferenceCluster(t)
 		c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().PushConfigKey}, Code: kerr.RequestTimedOut.Code, Count: -1})
-		require.NoError(t, c.live([]kgo.Opt{kgo.RetryTimeout(minute)}).Ping(t.Context()))
+		require.NoError(t, c.newClient([]kgo.Opt{kgo.RetryTimeout(minute)}).Ping(t.Context()))
 		var at []time.Time
 		for range 6000 {
-			if time.Sleep(10 * time.Millisecond); c.Count(fakebroker.AnyNode, client.DefaultProtocol().PushConfigKey) > len(at) {
+			time.Sleep(10 * time.Millisecond)
+			if c.Count(fakebroker.AnyNode, client.DefaultProtocol().PushConfigKey) > len(at) {
 				at = append(at, time.Now())
 			}
 		}
@@ -177,10 +169,10 @@ func TestThePausesBetweenPushesGrow(t *testing.T) {
 func TestARejectedPushIsAWarningWithTheBrokersMessage(t *testing.T) {
 	for code, name := range map[int16]string{kerr.InvalidConfig.Code: "INVALID_CONFIG", cfgerrors.CodeConfigTooLarge: "CONFIG_TOO_LARGE"} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newReference(t)
+			c := newReferenceCluster(t)
 			c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().PushConfigKey}, Code: code, Message: "see the wiki", Count: -1})
 			var log bytes.Buffer
-			cl := c.live(nil, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
+			cl := c.newClient(nil, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
 			require.NoError(t, cl.Ping(t.Context()))
 			time.Sleep(3 * time.Hour)
 			cl.Close()
@@ -189,11 +181,11 @@ func TestARejectedPushIsAWarningWithTheBrokersMessage(t *testing.T) {
 	}
 }
 
-func TestAKeyOfPushKeysThatIsNotSentIsNamedOnceWithTheReason(t *testing.T) {
+func TestPushKeysLogsAnOmittedKeyOnceWithTheReason(t *testing.T) {
 	for key, reason := range map[string]string{"sasl.jaas.config": "sasl", "fetch.min.bytes": "of kind producer", "send.buffer.bytes": "no value"} {
 		synctest.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
-			cl := newReference(t).live(nil, client.PushKeys(key, "bootstrap.servers"), client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
+			cl := newReferenceCluster(t).newClient(nil, client.PushKeys(key, "bootstrap.servers"), client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
 			require.NoError(t, cl.Ping(t.Context()))
 			time.Sleep(20 * minute)
 			cl.Close()
@@ -204,9 +196,9 @@ func TestAKeyOfPushKeysThatIsNotSentIsNamedOnceWithTheReason(t *testing.T) {
 
 func TestAClientThatMovesToAnotherClusterPushesThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		first := newReference(t)
-		second := newReference(t, fakebroker.Listen(first.net.Listen), fakebroker.KfakeOpts(kfake.ClusterID("second")))
-		cl := first.live([]kgo.Opt{kgo.MetadataMaxAge(minute)})
+		first := newReferenceCluster(t)
+		second := newReferenceCluster(t, fakebroker.Listen(first.net.Listen), fakebroker.KfakeOpts(kfake.ClusterID("second")))
+		cl := first.newClient([]kgo.Opt{kgo.MetadataMaxAge(minute)})
 		require.NoError(t, cl.Refresh(t.Context()))
 		require.NoError(t, cl.UpdateSeedBrokers(second.Addrs()...))
 		first.Close()

@@ -16,32 +16,37 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// describe returns the part of a report that the client knows without its cluster.
+// describe returns the client's description: the fields of a report that can be filled in without contacting
+// the cluster. The caller must hold a.mu.
 func (a *agent) describe() pushconfig.Report {
 	name, version := control.Software(a.cl)
 	r := pushconfig.Report{
 		Version:     pushconfig.ReportVersion,
-		Instance:    a.instance,
+		Instance:    a.instanceID,
 		Kind:        a.currentKind(),
 		Software:    name + "/" + version,
-		Application: application(),
-		Since:       a.since,
+		Application: mainPackage(),
+		Since:       a.createdAt,
 	}
 	r.ApplicationName = a.applicationName()
 	host, _ := os.Hostname()
 	r.Host, r.Withheld.Host = filterName(host, sensitive.CheckValue)
 	group := cmp.Or(kgox.Option[string](a.cl, kgo.ConsumerGroup), kgox.Option[string](a.cl, kgo.ShareGroup))
 	r.Group, r.Withheld.Group = filterName(group, sensitive.CheckValue)
-	id, instance := kgox.Option[string](a.cl, kgo.ClientID), kgox.Option[string](a.cl, kgo.InstanceID)
-	r.ClientID, r.Withheld.ClientID = filterName(id, sensitive.CheckName)
-	if r.ClientID == id && sensitive.CheckName(instance) == sensitive.NotSensitive { // brokers make it of one of them
+	clientID := kgox.Option[string](a.cl, kgo.ClientID)
+	groupInstanceID := kgox.Option[string](a.cl, kgo.InstanceID)
+	r.ClientID, r.Withheld.ClientID = filterName(clientID, sensitive.CheckName)
+	// Brokers build the member ID from the client ID or the group instance ID, so report the member ID only
+	// if neither is sensitive.
+	if r.ClientID == clientID && sensitive.CheckName(groupInstanceID) == sensitive.NotSensitive {
 		r.Member, _ = a.cl.GroupMetadata()
 	}
-	r.Configs = a.configs(r.Kind)
-	if a.ov != nil {
-		r.Accepts, r.Limits = a.o.accept, a.o.limits
+	r.Configs = a.collectConfigs(r.Kind)
+	if a.overrider != nil {
+		r.Accepts = a.opts.acceptedKeys
+		r.Limits = a.opts.limits
 		r.Limits.MaxHeartbeatMillis = kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval).Milliseconds()
-		r.Limits.FixedCompression = a.wrapped.fixedCompression
+		r.Limits.FixedCompression = a.wrapped.fixedCompressionReason
 		r.Limits.NoGroup = group == ""
 		r.Limits.Transactional = kgox.Option[string](a.cl, kgo.TransactionalID) != ""
 		// kgo's read deadline is the configured wait plus the overhead, whatever the request says.
@@ -52,93 +57,102 @@ func (a *agent) describe() pushconfig.Report {
 	return r
 }
 
-// applicationName returns the stated name if it may be reported, and warns otherwise.
+// applicationName returns the name set with ApplicationName. If that name is sensitive or too long, it logs a
+// warning and returns an empty string.
 func (a *agent) applicationName() string {
-	name, reason := filterName(a.o.applicationName, sensitive.CheckValue)
+	name, reason := filterName(a.opts.applicationName, sensitive.CheckValue)
 	if len(name) > pushconfig.MaxApplicationName {
 		reason = fmt.Sprintf("value is longer than %d bytes", pushconfig.MaxApplicationName)
 	}
 	if reason != "" {
-		a.warn("ApplicationName", reason)
+		a.warnNotReported("ApplicationName", reason)
 		return ""
 	}
 	return name
 }
 
-// currentKind returns what the client has been used as so far. a.mu is held.
+// currentKind returns how the client has been used so far, such as producer or consumer. The caller must hold
+// a.mu.
 func (a *agent) currentKind() pushconfig.Kind {
-	used := a.o.kind
-	if a.produces.Load() {
+	used := a.opts.kind
+	if a.hasProduced.Load() {
 		used |= pushconfig.Producer
 	}
 	// The options do not show AddConsumeTopics or AddConsumePartitions.
-	if a.kind.Has(pushconfig.Consumer) || len(a.cl.GetConsumeTopics()) > 0 {
+	if a.describedKind.Has(pushconfig.Consumer) || len(a.cl.GetConsumeTopics()) > 0 {
 		used |= pushconfig.Consumer
 	}
-	return a.src.Kind(used)
+	return a.configSource.Kind(used)
 }
 
-// upToDate describes the client again if it has started to produce or consume since.
-func (a *agent) upToDate(r pushconfig.Report) pushconfig.Report {
+// redescribeIfKindChanged returns a new description if the client has started to produce or consume since r
+// was created. Otherwise, it returns r. The caller must hold a.mu.
+func (a *agent) redescribeIfKindChanged(r pushconfig.Report) pushconfig.Report {
 	if a.currentKind() != r.Kind {
 		return a.describe()
 	}
 	return r
 }
 
-// complete returns the report of a description. It shares no memory with the agent: a hook gets it.
-func (a *agent) complete(r pushconfig.Report, cluster string) *pushconfig.Report {
-	r.Configs, r.Accepts, r.Overrides = slices.Clone(r.Configs), slices.Clone(r.Accepts), a.current().Overrides
+// buildReport adds the cluster, user, interval and override states to a description, and removes the keys
+// that the allow-list excludes. The result shares no memory with the agent, because the Reported hook
+// receives it.
+func (a *agent) buildReport(r pushconfig.Report, cluster string) *pushconfig.Report {
+	r.Configs = slices.Clone(r.Configs)
+	r.Accepts = slices.Clone(r.Accepts)
+	r.Overrides = a.currentStatus().Overrides
 	r.Cluster = cluster
-	r.User, r.Withheld.User = filterName(a.ctl.User(), sensitive.CheckValue)
+	r.User, r.Withheld.User = filterName(a.control.User(), sensitive.CheckValue)
 	r.IntervalMillis = a.interval().Milliseconds()
-	if a.ov != nil {
-		r.Limits.RefusedSessionMillis = a.ov.Group.RefusedTimeouts()
+	if a.overrider != nil {
+		r.Limits.RefusedSessionMillis = a.overrider.Group.RefusedTimeouts()
 	}
-	a.o.applyAllowList(&r)
+	a.opts.removeUnlisted(&r)
 	return &r
 }
 
-// configs returns what package sensitive lets pass, and warns of the other keys.
-func (a *agent) configs(kind pushconfig.Kind) []sensitive.Clean {
-	entries := a.src.Collect(kind)
+// collectConfigs returns the configuration entries that pass the sensitive filter, sorted by key. It records
+// the withheld entries in the status, and logs a warning for each key that cannot be reported. The caller
+// must hold a.mu.
+func (a *agent) collectConfigs(kind pushconfig.Kind) []sensitive.Clean {
+	entries := a.configSource.Collect(kind)
 	has := func(key string) bool {
 		return slices.ContainsFunc(entries, func(e sensitive.Entry) bool { return e.Key == key })
 	}
-	for _, key := range a.o.requestedKeys() {
-		if e, ok := a.src.Read(key, kind); ok && !has(key) {
+	for _, key := range a.opts.requestedKeys() {
+		if e, ok := a.configSource.Read(key, kind); ok && !has(key) {
 			entries = append(entries, e)
 		}
 	}
-	for _, e := range a.o.extra {
-		if !has(e.Key) { // what the client itself tells is the truth
+	for _, e := range a.opts.extraConfigs {
+		if !has(e.Key) { // a value read from the client takes precedence over ExtraConfig
 			entries = append(entries, e)
 		}
 	}
 	slices.SortFunc(entries, func(x, y sensitive.Entry) int { return cmp.Compare(x.Key, y.Key) })
-	clean, held := sensitive.Filter(entries...)
-	for _, h := range held {
-		a.warn(h.Key, h.Reason.String())
+	clean, withheld := sensitive.Filter(entries...)
+	for _, entry := range withheld {
+		a.warnNotReported(entry.Key, entry.Reason.String())
 	}
-	if kind != a.kind { // else it would say the same
-		a.kind = kind
-		for _, s := range a.src.Skipped(kind) {
-			a.warn(s.Key, s.Reason)
+	if kind != a.describedKind { // these warnings change only with the kind
+		a.describedKind = kind
+		for _, s := range a.configSource.Skipped(kind) {
+			a.warnNotReported(s.Key, s.Reason)
 		}
-		for _, key := range a.o.requestedKeys() {
+		for _, key := range a.opts.requestedKeys() {
 			if !has(key) {
-				a.warn(key, whyMissing(key, kind))
+				a.warnNotReported(key, missingKeyReason(key, kind))
 			}
 		}
 	}
-	a.change(func(s *Status) { s.HeldBack = held })
+	a.updateStatus(func(s *Status) { s.HeldBack = withheld })
 	return clean
 }
 
-// whyMissing says why a client has no value for a key of PushKeys.
-func whyMissing(key string, kind pushconfig.Kind) string {
-	if _, held := sensitive.Filter(sensitive.Entry{Key: key, Type: pushconfig.TypeOf(key)}); len(held) > 0 {
-		return held[0].Reason.String()
+// missingKeyReason explains why the client has no value for a key of PushKeys or PushOnlyKeys.
+func missingKeyReason(key string, kind pushconfig.Kind) string {
+	if _, withheld := sensitive.Filter(sensitive.Entry{Key: key, Type: pushconfig.TypeOf(key)}); len(withheld) > 0 {
+		return withheld[0].Reason.String()
 	}
 	if !kind.Overlaps(pushconfig.KindsOf(key)) {
 		return "the key does not apply to a client of kind " + kind.String()
@@ -146,10 +160,10 @@ func whyMissing(key string, kind pushconfig.Kind) string {
 	return "kgo has no value for this key; set one with client.ExtraConfig"
 }
 
-// warn logs once that a configuration is not reported.
-func (a *agent) warn(key, reason string) {
-	if !a.warned[key] {
-		a.warned[key] = true
+// warnNotReported logs why a key is not reported, at most once per key. The caller must hold a.mu.
+func (a *agent) warnNotReported(key, reason string) {
+	if !a.warnedKeys[key] {
+		a.warnedKeys[key] = true
 		a.log(kgo.LogLevelWarn, "kcfg: a configuration is not reported", "key", key, "reason", reason)
 	}
 }
@@ -162,8 +176,9 @@ func filterName(name string, check func(string) sensitive.Reason) (reported, rea
 	return name, ""
 }
 
-// application returns the package of the program with the version of its module.
-func application() string {
+// mainPackage returns the program's main package and module version as path@version, or an empty string if
+// the build information lacks either.
+func mainPackage() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok || info.Path == "" || info.Main.Version == "" {
 		return ""

@@ -18,8 +18,8 @@ import (
 // startup, it also reads the whole overrides topic to learn the sync interval. On a cluster with
 // neither the topics nor the RPCs, it sends no reports and checks again about hourly.
 type Reporter struct {
-	hook
-	err     error
+	baseHook
+	err     error // set if an option is invalid
 	errOnce sync.Once
 }
 
@@ -34,15 +34,15 @@ var (
 // client reports.
 func NewReporter(opts ...Option) *Reporter { return newReporter(kgox.Check, opts...) }
 
-// extraClientDelay is the least time that a Reporter's second and later clients wait before their first
+// extraClientDelay is the minimum time that a Reporter's second and later clients wait before their first
 // report, so that short-lived clients cause no traffic.
 const extraClientDelay = 10 * time.Second
 
 func newReporter(selfTest func() error, opts ...Option) *Reporter {
 	o, err := newOptions(opts)
-	o.accept = nil
+	o.acceptedKeys = nil
 	r := &Reporter{err: err}
-	r.hook = hook{owner: r, o: o, selfTest: selfTest, extraClientDelay: extraClientDelay}
+	r.baseHook = baseHook{owner: r, opts: o, selfTest: selfTest, extraClientDelay: extraClientDelay}
 	return r
 }
 
@@ -51,7 +51,7 @@ func (r *Reporter) OnNewClient(cl *kgo.Client) {
 	switch {
 	case r.err != nil:
 		r.errOnce.Do(func() {
-			loggerOf(r.o, cl).Log(kgo.LogLevelError, "kcfg: nothing is reported because an option is invalid", "err", r.err)
+			loggerOf(r.opts, cl).Log(kgo.LogLevelError, "kcfg: nothing is reported because an option is invalid", "err", r.err)
 		})
 	case r.isResponsibleFor(cl):
 		r.attach(cl, r.selfTest())
@@ -61,7 +61,7 @@ func (r *Reporter) OnNewClient(cl *kgo.Client) {
 // Status returns the reporting state of cl, or the zero Status if cl does not use this Reporter.
 func (r *Reporter) Status(cl *kgo.Client) Status {
 	if a := r.agentOf(cl); a != nil {
-		return a.current()
+		return a.currentStatus()
 	}
 	return Status{}
 }

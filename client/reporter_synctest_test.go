@@ -21,7 +21,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-func TestAClientIsListedWithinASecondAndLeavesTheListByItself(t *testing.T) {
+func TestClientIsListedWithinASecondAndDeregistersOnClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		cl := c.PlainClient(kgo.ClientID("orders"), kgo.WithHooks(client.NewReporter()))
@@ -37,11 +37,11 @@ func TestAClientIsListedWithinASecondAndLeavesTheListByItself(t *testing.T) {
 			require.False(t, r[0].Silent)
 		}
 		cl.Close()
-		assert.Empty(t, c.Reports("orders"), "it said goodbye")
+		assert.Empty(t, c.Reports("orders"), "the client deregistered")
 	})
 }
 
-// Clients are killed in a rolling restart: they say nothing.
+// A client that is killed, as in a rolling restart, does not deregister.
 func TestAKilledClientIsSilentAfterTwoIntervalsAndGoneAfterFour(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
@@ -57,29 +57,29 @@ func TestAKilledClientIsSilentAfterTwoIntervalsAndGoneAfterFour(t *testing.T) {
 	})
 }
 
-func TestAClusterThatNobodySetUpIsAskedOnceAnHour(t *testing.T) {
+func TestClientChecksHourlyUntilTheClusterIsSetUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t)
 		cl := c.PlainClient(kgo.WithHooks(client.NewReporter()))
-		var looks atomic.Int64
+		var topicChecks atomic.Int64
 		c.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
 			if topics := r.(*kmsg.MetadataRequest).Topics; len(topics) > 0 && strings.HasPrefix(*topics[0].Topic, "_kcfg") {
-				looks.Add(1)
+				topicChecks.Add(1)
 			}
 			return nil, nil, false
 		})
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(24 * time.Hour)
-		assert.Greater(t, looks.Load(), int64(10))
-		assert.LessOrEqual(t, looks.Load(), int64(24*3))
+		assert.Greater(t, topicChecks.Load(), int64(10))
+		assert.LessOrEqual(t, topicChecks.Load(), int64(24*3))
 		c.Setup(admin.Setup{})
 		time.Sleep(2 * time.Hour)
-		assert.Len(t, c.Reports("kgo"), 1, "and it finds out when the cluster is set up")
+		assert.Len(t, c.Reports("kgo"), 1, "the client notices that the cluster was set up")
 	})
 }
 
-// A proxy may answer so. The client must work on.
+// A proxy may return a topic without partitions. The client must keep working.
 func TestATopicWithoutPartitionsIsAnError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
@@ -103,7 +103,7 @@ func TestATopicWithoutPartitionsIsAnError(t *testing.T) {
 	})
 }
 
-func TestAClientIsBackSoonAfterItsTopicsWereMadeAgain(t *testing.T) {
+func TestClientReportsSoonAfterTheTopicsAreRecreated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		require.NoError(t, c.PlainClient(kgo.ClientID("orders"), kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
@@ -118,12 +118,12 @@ func TestAClientIsBackSoonAfterItsTopicsWereMadeAgain(t *testing.T) {
 	})
 }
 
-func TestAClosedClientLeavesTheListOfBrokersFarAway(t *testing.T) {
+func TestClientDeregistersDespiteHighLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t)
 		c.Net.Latency = 100 * time.Millisecond
 		c.Setup(admin.Setup{})
-		for i := range 40 { // some are closed while their first report is on its way
+		for i := range 40 { // some clients close while their first report is in flight
 			cl := c.PlainClient(kgo.WithHooks(client.NewReporter()))
 			require.NoError(t, cl.Ping(t.Context()))
 			time.Sleep(time.Duration(i) * 50 * time.Millisecond)
@@ -136,7 +136,7 @@ func TestAClosedClientLeavesTheListOfBrokersFarAway(t *testing.T) {
 	})
 }
 
-func TestDeletingTheTopicOfTheReportsSilencesAClientUntilSetup(t *testing.T) {
+func TestDeletingTheReportsTopicStopsReportsUntilSetup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, kfake.AllowAutoTopicCreation()).Setup(admin.Setup{Interval: minute})
 		var log strings.Builder
@@ -146,7 +146,7 @@ func TestDeletingTheTopicOfTheReportsSilencesAClientUntilSetup(t *testing.T) {
 		time.Sleep(minute)
 		require.NoError(t, c.DeleteTopic(reportsTopic))
 		time.Sleep(minute + time.Second)
-		produced := last(c, kmsg.Produce, acksOf)
+		produced := recordLast(c, kmsg.Produce, acksOf)
 		c.Conns.Store(0)
 		time.Sleep(30 * minute)
 		assert.Zero(t, produced.Load())

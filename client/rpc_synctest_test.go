@@ -16,46 +16,14 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
-	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/internal/wire"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// reference is a cluster that speaks the RPCs.
-type reference struct {
-	*fakebroker.Cluster
-	t   *testing.T
-	net memnet.Network
-}
-
-func newReference(t *testing.T, opts ...fakebroker.Option) *reference {
-	t.Helper()
-	c := &reference{t: t}
-	var err error
-	c.Cluster, err = fakebroker.New(append([]fakebroker.Option{
-		fakebroker.Brokers(3), fakebroker.Topics(3, "orders"), fakebroker.Policy(nil), fakebroker.DynamicConfigs(), fakebroker.Listen(c.net.Listen),
-	}, opts...)...)
-	require.NoError(t, err)
-	t.Cleanup(c.Close)
-	return c
-}
-
-func (c *reference) opts(more ...kgo.Opt) []kgo.Opt {
-	return append([]kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.Dialer(c.net.DialContext), kgo.DefaultProduceTopic("orders")}, more...)
-}
-
-func (c *reference) live(opts []kgo.Opt, more ...client.Option) *client.Client {
-	c.t.Helper()
-	cl, err := client.New(c.opts(opts...), more...)
-	require.NoError(c.t, err)
-	c.t.Cleanup(cl.Close)
-	return cl
-}
-
 func TestConfigurationsArePushedOnceAndAgainWhenTheyChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
+		c := newReferenceCluster(t)
 		r := client.NewReporter()
 		cl, err := kgo.NewClient(c.opts(kgo.ClientID("orders"), kgo.ConsumeTopics("orders"), kgo.WithHooks(r))...)
 		require.NoError(t, err)
@@ -79,12 +47,12 @@ func TestConfigurationsArePushedOnceAndAgainWhenTheyChange(t *testing.T) {
 	})
 }
 
-func TestOverridesOverTheRPCs(t *testing.T) {
+func TestRPCOverridesAreAppliedRefusedAndRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
+		c := newReferenceCluster(t)
 		e := dynconfig.User("ANONYMOUS")
 		c.SetClientConfigs(e, wire.Op{Key: "acks", Value: "1"})
-		cl := c.live([]kgo.Opt{kgo.DisableIdempotentWrite(), kgo.ClientID("orders")})
+		cl := c.newClient([]kgo.Opt{kgo.DisableIdempotentWrite(), kgo.ClientID("orders")})
 		state := func() pushconfig.Override {
 			for range 12 {
 				require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
@@ -98,7 +66,7 @@ func TestOverridesOverTheRPCs(t *testing.T) {
 		pushed := c.Pushes()[len(c.Pushes())-1]
 		for _, p := range pushed.Configs {
 			if p.Key == "acks" {
-				assert.Equal(t, "1", p.Value, "what is in force is pushed")
+				assert.Equal(t, "1", p.Value, "the effective value is pushed")
 				assert.False(t, p.IsDefault)
 			}
 		}
@@ -106,7 +74,7 @@ func TestOverridesOverTheRPCs(t *testing.T) {
 		c.SetClientConfigs(e, wire.Op{Key: "acks", Value: "0"})
 		o := state()
 		assert.Equal(t, pushconfig.Refused, o.State)
-		assert.Equal(t, "1", o.InForce, "what was in force stays")
+		assert.Equal(t, "1", o.InForce, "the effective value is unchanged")
 
 		c.Script(fakebroker.Fault{Code: kerr.ClusterAuthorizationFailed.Code, Count: -1})
 		assert.Equal(t, "1", state().InForce, "an error changes nothing")
@@ -119,9 +87,9 @@ func TestOverridesOverTheRPCs(t *testing.T) {
 
 func TestAThrottledPushIsNotLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
+		c := newReferenceCluster(t)
 		c.Script(fakebroker.Fault{ThrottleMillis: 60_000, Count: -1})
-		cl := c.live(nil)
+		cl := c.newClient(nil)
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(30 * time.Second)
 		assert.Empty(t, c.Pushes(), "the first answer throttled the client")
@@ -130,20 +98,20 @@ func TestAThrottledPushIsNotLost(t *testing.T) {
 	})
 }
 
-func TestABrokerThatDoesNotMeanOurRPCsGetsNone(t *testing.T) {
-	for support, most := range map[fakebroker.Support]int{fakebroker.Unsupported: 0, fakebroker.KeyOnly: 0, fakebroker.FeatureOnly: 0, fakebroker.Unserved: 2 * 6} {
+func TestClientAvoidsTheRPCsUntilBrokersSupportThem(t *testing.T) {
+	for support, maxRequests := range map[fakebroker.Support]int{fakebroker.Unsupported: 0, fakebroker.KeyOnly: 0, fakebroker.FeatureOnly: 0, fakebroker.Unserved: 2 * 6} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newReference(t)
+			c := newReferenceCluster(t)
 			c.SetSupport(support)
-			cl := c.live(nil)
+			cl := c.newClient(nil)
 			require.NoError(t, cl.Ping(t.Context()))
 			time.Sleep(6 * time.Hour)
 			n := 0
 			for _, key := range client.DefaultProtocol().Keys() {
 				n += c.Count(fakebroker.AnyNode, key)
 			}
-			assert.LessOrEqual(t, n, most)
-			assert.Equal(t, most > 0, n > 0)
+			assert.LessOrEqual(t, n, maxRequests)
+			assert.Equal(t, maxRequests > 0, n > 0)
 			require.Error(t, cl.Status().Err)
 			c.SetSupport(fakebroker.Supported) // a rolling upgrade
 			time.Sleep(3 * time.Hour)
@@ -152,19 +120,19 @@ func TestABrokerThatDoesNotMeanOurRPCsGetsNone(t *testing.T) {
 	}
 }
 
-func TestAnErrorOfABrokerIsTypedAndTriedAgainWhenItMayPass(t *testing.T) {
-	for code, again := range map[int16]bool{
+func TestPushIsRetriedPromptlyOnlyAfterATransientError(t *testing.T) {
+	for code, retried := range map[int16]bool{
 		cfgerrors.CodeConfigTooLarge: false, kerr.InvalidConfig.Code: false, kerr.PolicyViolation.Code: false, kerr.RequestTimedOut.Code: true,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newReference(t)
+			c := newReferenceCluster(t)
 			c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().PushConfigKey}, Code: code, Message: "acks=all is bad"})
-			cl := c.live(nil)
+			cl := c.newClient(nil)
 			require.NoError(t, cl.Ping(t.Context()))
 			time.Sleep(10 * minute)
-			assert.Equal(t, again, len(c.Pushes()) == 1, "%d", code)
-			assert.Equal(t, again, cl.Status().Err == nil)
-			if !again {
+			assert.Equal(t, retried, len(c.Pushes()) == 1, "%d", code)
+			assert.Equal(t, retried, cl.Status().Err == nil)
+			if !retried {
 				assert.NotContains(t, cl.Status().Err.Error(), "acks=all")
 			}
 			time.Sleep(3 * time.Hour)
@@ -173,13 +141,13 @@ func TestAnErrorOfABrokerIsTypedAndTriedAgainWhenItMayPass(t *testing.T) {
 	}
 }
 
-func TestTheFirstJoinIsHeldForASecondsAtMostAndNeverByClose(t *testing.T) {
+func TestFirstJoinWaitIsBoundedAndDoesNotDelayClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
+		c := newReferenceCluster(t)
 		hold := make(chan struct{})
 		c.Script(fakebroker.Fault{Hold: hold, Count: -1})
 		group := []kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")}
-		one, two := c.live(group), c.live(group)
+		one, two := c.newClient(group), c.newClient(group)
 		go testcluster.Poll(one.Client)
 		go testcluster.Poll(two.Client)
 		time.Sleep(time.Second)
@@ -195,29 +163,28 @@ func TestTheFirstJoinIsHeldForASecondsAtMostAndNeverByClose(t *testing.T) {
 	})
 }
 
-// Our requests have connections of their own: the application's carry none of them, and
-// none of its requests waits.
-func TestAProduceNeverWaitsForUs(t *testing.T) {
+// kcfg sends its requests on separate connections, so the application's requests never wait behind them.
+func TestProduceNeverWaitsForASync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t, fakebroker.Brokers(1))
+		c := newReferenceCluster(t, fakebroker.Brokers(1))
 		hold := make(chan struct{})
 		c.Script(fakebroker.Fault{Hold: hold, Count: -1})
-		cl := c.live([]kgo.Opt{kgo.ProducerLinger(0)})
+		cl := c.newClient([]kgo.Opt{kgo.ProducerLinger(0)})
 		for range 50 {
 			began := time.Now()
 			require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
 			require.Less(t, time.Since(began), time.Millisecond)
 			time.Sleep(100 * time.Millisecond)
 		}
-		assert.Positive(t, c.Count(fakebroker.AnyNode, client.DefaultProtocol().DescribeClientConfigsKey), "a request of ours is held")
+		assert.Positive(t, c.Count(fakebroker.AnyNode, client.DefaultProtocol().DescribeClientConfigsKey), "the broker is blocking a request from kcfg")
 		close(hold)
 	})
 }
 
 func TestSecretsAreNotPushed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newReference(t)
-		cl := c.live([]kgo.Opt{kgo.ClientID("sk_live_4eC39HqLyjWDarjtT1zdp7dc")})
+		c := newReferenceCluster(t)
+		cl := c.newClient([]kgo.Opt{kgo.ClientID("sk_live_4eC39HqLyjWDarjtT1zdp7dc")})
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(time.Second)
 		require.Len(t, c.Pushes(), 1)

@@ -19,37 +19,39 @@ import (
 )
 
 const (
-	// refusedPause is how long a cluster is left alone that has refused something for good,
-	// or that has neither topics nor RPCs.
-	refusedPause = time.Hour
-	// After its overrides changed, a client visits every busyInterval for a while, so that
-	// operators see the effect and can undo it quickly.
-	busyInterval = 30 * time.Second
-	busyFor      = 10 * time.Minute
+	// permanentErrorPause is the base wait before a retry after a permanent error, such as a denied request
+	// or a cluster with neither the topics nor the RPCs (see nextAttempt). It also caps the wait after
+	// throttling.
+	permanentErrorPause = time.Hour
+	// After its overrides change, a client syncs at least every fastSyncInterval for fastSyncDuration, so
+	// that operators see the effect and can undo it quickly.
+	fastSyncInterval = 30 * time.Second
+	fastSyncDuration = 10 * time.Minute
 )
 
-// schedule says when a client looks for overrides and when it reports.
+// schedule tracks when a client next polls for overrides and when it next reports.
 type schedule struct {
-	overridesPart, reportPart part
+	pollTask, reportTask task
 
-	regular   time.Time // the next visit of the parts that work
-	busyUntil time.Time
-	reported  []pushconfig.Override // the states in the last report
+	regularSyncAt  time.Time             // the next sync of the tasks that are not retrying
+	fastSyncUntil  time.Time             // see fastSyncInterval
+	reportedStates []pushconfig.Override // the override states in the last report
 }
 
-// part is one of the two things that a visit does. Each fails and is tried again alone.
-type part struct {
-	turn   chan struct{}               // a lock that a caller can give up waiting for
-	next   time.Time                   // zero while it runs
-	err    error                       // of the last try
-	worked bool                        // at least once
-	retry  *backoff.ExponentialBackOff // nil after a success
+// task is one of the two halves of a sync: the poll or the report. Each task fails and is retried
+// independently.
+type task struct {
+	semaphore    chan struct{} // serializes runs; a channel, so that the wait can be canceled
+	nextRun      time.Time     // zero while a scheduled run is in progress
+	lastErr      error         // the result of the last attempt
+	hasSucceeded bool
+	backoff      *backoff.ExponentialBackOff // nil after a success
 }
 
-// hurry has a part that is not running begin by a time.
-func (p *part) hurry(by time.Time) {
-	if p.next.After(by) {
-		p.next = by
+// runNoLaterThan moves the task's next run forward to deadline. It has no effect during a scheduled run.
+func (t *task) runNoLaterThan(deadline time.Time) {
+	if t.nextRun.After(deadline) {
+		t.nextRun = deadline
 	}
 }
 
@@ -62,111 +64,120 @@ func (a *agent) reportIfSettled(now time.Time) {
 		current, _ := status.Override(reported.Key)
 		return reported.State == pushconfig.Pending && current.State != pushconfig.Pending
 	}
-	if a.reportPart.err == nil && slices.ContainsFunc(a.reported, settled) {
-		a.reportPart.hurry(now.Add(delay))
+	if a.reportTask.lastErr == nil && slices.ContainsFunc(a.reportedStates, settled) {
+		a.reportTask.runNoLaterThan(now.Add(delay))
 	}
 }
 
-// parts returns those that the client has.
-func (a *agent) parts() (parts []*part) {
-	if a.ov != nil {
-		parts = append(parts, &a.overridesPart)
+// tasks returns the tasks that are enabled for this client.
+func (a *agent) tasks() (tasks []*task) {
+	if a.overrider != nil {
+		tasks = append(tasks, &a.pollTask)
 	}
-	if !a.o.noReport {
-		parts = append(parts, &a.reportPart)
+	if !a.opts.disableReports {
+		tasks = append(tasks, &a.reportTask)
 	}
-	return parts
+	return tasks
 }
 
-// takeDue returns the parts that are due, and counts them as running.
-func (a *agent) takeDue(now time.Time) (due []*part) {
-	for _, p := range a.parts() {
-		if !p.next.IsZero() && !now.Before(p.next) {
-			p.next, due = time.Time{}, append(due, p)
+// claimDueTasks returns the tasks that are due, and marks them as running. The caller must hold a.mu.
+func (a *agent) claimDueTasks(now time.Time) (due []*task) {
+	for _, t := range a.tasks() {
+		if !t.nextRun.IsZero() && !now.Before(t.nextRun) {
+			t.nextRun = time.Time{}
+			due = append(due, t)
 		}
 	}
 	return due
 }
 
-// finish notes how parts have ended, and plans their next try.
-func (a *agent) finish(err error, parts ...*part) {
+// finishTasks records err as the result of the tasks, schedules their next attempt and updates the status.
+func (a *agent) finishTasks(err error, tasks ...*task) {
 	if a.isClosed() {
 		return
 	}
-	defer a.notify()
+	defer a.wakeLoop()
 	defer a.onPanic.Recover("scheduling a sync", nil)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for _, p := range parts {
-		p.next = time.Now().Add(busyInterval) // in case planning panics
+	for _, t := range tasks {
+		t.nextRun = time.Now().Add(fastSyncInterval) // a fallback in case the code below panics
 	}
-	a.onPanic.Run("identifying the client", a.identify)
+	a.onPanic.Run("identifying the client", a.updateIdentity)
 	if err != nil {
-		a.logFailure(err, parts[0].err)
-		queueHook(a, a.o.hooks.Failed, errtext.Public(err))
+		a.logFailure(err, tasks[0].lastErr)
+		queueHook(a, a.opts.hooks.Failed, errtext.Public(err))
 	}
-	next := a.plan(parts[0], err, time.Now())
-	for _, p := range parts {
-		p.err, p.next = err, next
+	next := a.nextAttempt(tasks[0], err, time.Now())
+	for _, t := range tasks {
+		t.lastErr = err
+		t.nextRun = next
 	}
-	a.change(func(s *Status) {
-		s.Err = joinDistinct(a.offReason, a.overridesPart.err, a.reportPart.err)
-		s.Transport, s.User = a.ctl.Transport(), a.identity.User
+	a.updateStatus(func(s *Status) {
+		s.Err = joinDistinct(a.disabledReason, a.pollTask.lastErr, a.reportTask.lastErr)
+		s.Transport = a.control.Transport()
+		s.User = a.identity.User
 	})
 }
 
-// plan returns when the next try of a part is due.
-func (a *agent) plan(p *part, err error, now time.Time) time.Time {
-	regular := a.nextRegular(now)
+// nextAttempt returns when a task should run again after an attempt that ended with err. It also updates the
+// task's backoff and records a success.
+func (a *agent) nextAttempt(t *task, err error, now time.Time) time.Time {
+	regular := a.nextRegularSync(now)
 	throttled, isThrottled := errors.AsType[*control.ThrottledError](err)
 	switch {
 	case err == nil:
-		p.retry, p.worked = nil, true
+		t.backoff = nil
+		t.hasSucceeded = true
 	case isThrottled:
-		return now.Add(min(throttled.Until.Sub(now), refusedPause))
-	case final(err) && p.worked && a.ctl.Transport() != TransportRPC: // a topic or a right may be back soon
-	case final(err):
-		return now.Add(refusedPause + jitter(refusedPause)/2)
+		return now.Add(min(throttled.Until.Sub(now), permanentErrorPause))
+	case isPermanent(err) && t.hasSucceeded && a.control.Transport() != TransportRPC:
+		// The task worked before, so a deleted topic or ACL may be restored soon. Keep the regular interval.
+	case isPermanent(err):
+		return now.Add(permanentErrorPause + jitter(permanentErrorPause)/2)
 	default:
-		if p.retry == nil {
-			p.retry = a.backoff()
+		if t.backoff == nil {
+			t.backoff = a.newBackoff()
 		}
-		if d := p.retry.NextBackOff(); d != backoff.Stop { // else one try an interval is enough
+		// Once the backoff is exhausted, one attempt per interval is enough.
+		if d := t.backoff.NextBackOff(); d != backoff.Stop {
 			return now.Add(min(d, regular.Sub(now)))
 		}
 	}
 	return regular
 }
 
-// nextRegular returns when the next visit is due if all is well.
-func (a *agent) nextRegular(now time.Time) time.Time {
+// nextRegularSync returns when the next sync is due if nothing fails. It picks a new time if the previous
+// time has passed or is more than one interval away.
+func (a *agent) nextRegularSync(now time.Time) time.Time {
 	interval := a.interval()
-	if now.Before(a.busyUntil) {
-		interval = min(interval, busyInterval)
+	if now.Before(a.fastSyncUntil) {
+		interval = min(interval, fastSyncInterval)
 	}
-	switch wait := a.regular.Sub(now); {
-	case a.regular.IsZero(): // clients that start together do not stay together
-		a.regular = now.Add(jitter(interval))
+	switch wait := a.regularSyncAt.Sub(now); {
+	case a.regularSyncAt.IsZero(): // spread out the syncs of clients that started together
+		a.regularSyncAt = now.Add(jitter(interval))
 	case wait <= 0 || wait > interval:
-		a.regular = now.Add(interval - rand.N(interval/10+1))
+		a.regularSyncAt = now.Add(interval - rand.N(interval/10+1))
 	}
-	return a.regular
+	return a.regularSyncAt
 }
 
-// interval is how often the client visits.
+// interval returns the time between syncs: the cluster's interval if it is known, or else the client's
+// kgo.MetadataMaxAge.
 func (a *agent) interval() time.Duration {
-	return cmp.Or(a.ctl.Interval(), kgox.Option[time.Duration](a.cl, kgo.MetadataMaxAge))
+	return cmp.Or(a.control.Interval(), kgox.Option[time.Duration](a.cl, kgo.MetadataMaxAge))
 }
 
-// backoff uses the client's own retry settings. As in Kafka's clients, each pause is twice the
-// previous one with 20% jitter, so pauses always grow until they reach the maximum.
-func (a *agent) backoff() *backoff.ExponentialBackOff {
-	millis := func(key string, otherwise time.Duration) time.Duration {
-		e, _ := a.src.Read(key, pushconfig.Producer)
+// newBackoff returns a backoff with the client's retry settings. As in Kafka's clients, each pause is twice
+// the previous pause with 20% jitter, so pauses always grow until they reach the maximum.
+func (a *agent) newBackoff() *backoff.ExponentialBackOff {
+	millis := func(key string, fallback time.Duration) time.Duration {
+		e, _ := a.configSource.Read(key, pushconfig.Producer)
 		if n, err := strconv.Atoi(e.Value); err == nil {
 			return time.Duration(n) * time.Millisecond
 		}
-		return otherwise
+		return fallback
 	}
 	return backoff.NewExponentialBackOff(
 		backoff.WithInitialInterval(millis("retry.backoff.ms", 100*time.Millisecond)),
@@ -177,11 +188,11 @@ func (a *agent) backoff() *backoff.ExponentialBackOff {
 	)
 }
 
-// jitter returns a random time from half of d to d.
+// jitter returns a random duration between d/2 and d.
 func jitter(d time.Duration) time.Duration { return d/2 + rand.N(max(d/2, 1)) }
 
-// final reports whether an error stays as long as nothing changes in the cluster: what
-// a broker refused for good, and a cluster that has nothing for us.
-func final(err error) bool {
+// isPermanent reports whether a retry cannot fix err until something changes: a broker rejected the request
+// with a non-retriable error, the cluster offers no transport, or the client's user is unknown.
+func isPermanent(err error) bool {
 	return errors.Is(err, cfgerrors.ErrUnsupported) || errors.Is(err, control.ErrNoUser) || cfgerrors.Final(err)
 }

@@ -12,12 +12,14 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// states returns the states of the overrides, with what requests carry.
-func (a *agent) states(d dynconfig.Decision, rejoins bool) []pushconfig.Override {
-	for i := range d.States {
-		s := &d.States[i]
-		value, why, carried := a.ov.Effective(s.Key)
-		want, overridden := d.Values[s.Key]
+// overrideStates compares a decision with the values that the client's requests carry, and returns the state
+// of each override. An accepted override is pending until a request carries its value, or not applicable if
+// the overrider gives a reason why requests cannot carry the value.
+func (a *agent) overrideStates(decision dynconfig.Decision, rejoinScheduled bool) []pushconfig.Override {
+	for i := range decision.States {
+		s := &decision.States[i]
+		value, reason, carried := a.overrider.Effective(s.Key)
+		want, overridden := decision.Values[s.Key]
 		if !overridden {
 			want, _ = dynconfig.Parse(s.Key, s.Own)
 		}
@@ -25,27 +27,36 @@ func (a *agent) states(d dynconfig.Decision, rejoins bool) []pushconfig.Override
 		if carried {
 			s.InForce = dynconfig.Text(s.Key, value)
 		}
-		waits := carried && value != want || overridden && !carried
+		waiting := carried && value != want || overridden && !carried
 		switch {
-		case s.State != pushconfig.Applied || !waits:
-		case why != "":
-			s.State, s.Reason = pushconfig.NotApplicable, why
+		case s.State != pushconfig.Applied || !waiting:
+		case reason != "":
+			s.State = pushconfig.NotApplicable
+			s.Reason = reason
 		default:
-			s.State, s.Reason = pushconfig.Pending, waitsFor(s.Key, rejoins)
+			s.State = pushconfig.Pending
+			s.Reason = pendingReason(s.Key, rejoinScheduled)
 		}
 	}
-	// The coordinator keeps a session timeout whose override was removed until the next join.
+	// After a session timeout override is removed, the coordinator keeps using its value until the next join.
+	// Show the key as pending until then.
 	const key = dynconfig.SessionTimeout
-	value, _, member := a.ov.Effective(key)
-	own, told := a.self.Config(key)
-	if member && told && dynconfig.Text(key, value) != own && !slices.ContainsFunc(d.States, func(s pushconfig.Override) bool { return s.Key == key }) {
-		return append(d.States, pushconfig.Override{Key: key, State: pushconfig.Pending, InForce: dynconfig.Text(key, value), Own: own, Reason: waitsFor(key, rejoins)})
+	value, _, isMember := a.overrider.Effective(key)
+	configured, hasConfigured := a.description.Config(key)
+	if isMember && hasConfigured && dynconfig.Text(key, value) != configured && !slices.ContainsFunc(decision.States, func(s pushconfig.Override) bool { return s.Key == key }) {
+		return append(decision.States, pushconfig.Override{
+			Key:     key,
+			State:   pushconfig.Pending,
+			InForce: dynconfig.Text(key, value),
+			Own:     configured,
+			Reason:  pendingReason(key, rejoinScheduled),
+		})
 	}
-	return d.States
+	return decision.States
 }
 
-// waitsFor returns what an override waits for.
-func waitsFor(key string, rejoins bool) string {
+// pendingReason explains what a pending override of key is waiting for.
+func pendingReason(key string, rejoinScheduled bool) string {
 	switch {
 	case dynconfig.CarriedBy(key, kmsg.Produce):
 		return "waiting for the next produce request"
@@ -53,16 +64,21 @@ func waitsFor(key string, rejoins bool) string {
 		return "waiting for the client to join its group and for kcfg to reach the coordinator"
 	case dynconfig.CarriedBy(key, kmsg.Fetch):
 		return "waiting for the next fetch request"
-	case !rejoins:
+	case !rejoinScheduled:
 		return "waiting for the next group join"
 	}
 	return "waiting for the next group join, which is due within one interval plus one minute"
 }
 
-// publish tells the application what has changed.
-func (a *agent) publish(states []pushconfig.Override) {
+// publishStates stores the override states in the status. For each override that changed or was removed, it
+// logs a message and queues the Changed hook. Any change also starts a period of fast syncs. The caller must
+// hold a.mu.
+func (a *agent) publishStates(states []pushconfig.Override) {
 	var before []pushconfig.Override
-	a.change(func(s *Status) { before, s.Overrides = s.Overrides, states })
+	a.updateStatus(func(s *Status) {
+		before = s.Overrides
+		s.Overrides = states
+	})
 	var changed []pushconfig.Override
 	for _, o := range states {
 		if !slices.Contains(before, o) {
@@ -84,9 +100,9 @@ func (a *agent) publish(states []pushconfig.Override) {
 			level = kgo.LogLevelWarn
 		}
 		a.log(level, "kcfg: override "+string(state), "key", o.Key, "value", o.Value, "set for", o.Entity, "in force", o.InForce, "own", o.Own, "reason", o.Reason)
-		queueHook(a, a.o.hooks.Changed, o)
+		queueHook(a, a.opts.hooks.Changed, o)
 	}
 	if len(changed) > 0 {
-		a.busyUntil = time.Now().Add(busyFor)
+		a.fastSyncUntil = time.Now().Add(fastSyncDuration)
 	}
 }

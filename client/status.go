@@ -49,37 +49,39 @@ func (s Status) Override(key string) (pushconfig.Override, bool) {
 	return pushconfig.Override{}, false
 }
 
-// current returns a copy of the status.
-func (a *agent) current() Status {
+// currentStatus returns a copy of the status, with any recovered panics added to Err.
+func (a *agent) currentStatus() Status {
 	s := *a.status.Load()
-	s.Overrides, s.HeldBack = slices.Clone(s.Overrides), slices.Clone(s.HeldBack)
+	s.Overrides = slices.Clone(s.Overrides)
+	s.HeldBack = slices.Clone(s.HeldBack)
 	s.Err = errtext.Public(a.panics.joinTo(s.Err))
 	return s
 }
 
-// change replaces the status by a changed one. a.mu is held.
-func (a *agent) change(f func(*Status)) {
+// updateStatus calls f on a copy of the status and then stores the copy. The caller must hold a.mu, unless
+// the agent has not started yet.
+func (a *agent) updateStatus(f func(*Status)) {
 	s := *a.status.Load()
 	f(&s)
 	a.status.Store(&s)
 }
 
-// joinDistinct joins errors, and leaves out those that repeat the one before.
+// joinDistinct joins errors, omitting any error with the same message as the error before it.
 func joinDistinct(errs ...error) error {
 	return errors.Join(slices.CompactFunc(errs, func(x, y error) bool { return x != nil && y != nil && x.Error() == y.Error() })...)
 }
 
-// logFailure logs why a part failed. More failures of the same kind are for debugging.
-func (a *agent) logFailure(err, before error) {
-	level, message := failure(err)
-	if _, last := failure(before); before != nil && message == last {
+// logFailure logs why a task failed. If the previous attempt failed in the same way, it logs at debug level.
+func (a *agent) logFailure(err, previous error) {
+	level, message := classifyFailure(err)
+	if _, previousMessage := classifyFailure(previous); previous != nil && message == previousMessage {
 		level = kgo.LogLevelDebug
 	}
 	a.log(level, "kcfg: "+message, "err", errtext.Public(err))
 }
 
-// failure returns how an error is logged.
-func failure(err error) (kgo.LogLevel, string) {
+// classifyFailure returns the log level and message for the error of a task.
+func classifyFailure(err error) (kgo.LogLevel, string) {
 	_, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err)
 	_, tooLarge := errors.AsType[*cfgerrors.ConfigTooLargeError](err)
 	switch {

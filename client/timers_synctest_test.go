@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"net"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -25,24 +24,11 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func retryTimeoutFor(cl *kgo.Client, key kmsg.Key) time.Duration {
-	return cl.OptValue(kgo.RetryTimeoutFn).(func(int16) time.Duration)(key.Int16())
-}
-
-// fromList creates a client from the concatenated options.
-func fromList(t *testing.T, opts ...[]kgo.Opt) *kgo.Client {
-	t.Helper()
-	cl, err := kgo.NewClient(slices.Concat(opts...)...)
-	require.NoError(t, err)
-	t.Cleanup(cl.Close)
-	return cl
-}
-
 func TestGroupRequestsAreRetriedForTheSessionTimeoutOfTheLastJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
-		cls, _ := members(c, 1)
-		cl := cls[0].Client
+		clients, _ := startMembers(c, 1)
+		cl := clients[0].Client
 		bare := c.PlainClient(kgo.ConsumerGroup("g"), rareFetches)
 		before := 45 * time.Second
 		for _, step := range []struct {
@@ -71,15 +57,15 @@ func TestTheApplicationsRetryTimeoutWinsInAnyPosition(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := testcluster.New(t).Setup(admin.Setup{})
 			c.Override("session.timeout.ms", "10000")
-			own := map[string][]kgo.Opt{position: {kgo.RetryTimeout(30 * time.Second)}}
-			p, err := client.NewPlugin(c.Opts(append(own["within"], kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"))...))
+			optsAt := map[string][]kgo.Opt{position: {kgo.RetryTimeout(30 * time.Second)}}
+			p, err := client.NewPlugin(c.Opts(append(optsAt["within"], kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"))...))
 			require.NoError(t, err)
-			cl := fromList(t, own["before"], p.Opts(), own["after"])
+			cl := newKgoClient(t, optsAt["before"], p.Opts(), optsAt["after"])
 			time.Sleep(10 * time.Second)
 			o, _ := p.Status().Override("session.timeout.ms")
 			assert.Equal(t, pushconfig.Applied, o.State, position)
 			assert.Equal(t, 30*time.Second, retryTimeoutFor(cl, kmsg.Heartbeat), position)
-			bare := c.PlainClient(kgo.ConsumerGroup("g"), own[position][0])
+			bare := c.PlainClient(kgo.ConsumerGroup("g"), optsAt[position][0])
 			assert.Equal(t, pushconfig.Collect(bare, 0), pushconfig.Collect(cl, 0), position)
 		})
 	}
@@ -89,17 +75,17 @@ func TestRetryTimeoutsOfClonedMembersAreIndependent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
 		c.OverrideFor("kgo", sessionKey, "10000")
-		cls, _ := members(c, 1)
-		first := cls[0].Client
+		clients, _ := startMembers(c, 1)
+		first := clients[0].Client
 		clone := func(id string, opt kgo.Opt) *kgo.Client {
-			return fromList(t, []kgo.Opt{opt}, first.Opts(), []kgo.Opt{kgo.ClientID(id), kgo.ConsumerGroup(id)})
+			return newKgoClient(t, []kgo.Opt{opt}, first.Opts(), []kgo.Opt{kgo.ClientID(id), kgo.ConsumerGroup(id)})
 		}
 		shorter := clone("shorter", kgo.SessionTimeout(7*time.Second))
-		patient := clone("patient", kgo.RetryTimeout(3*minute))
+		longRetry := clone("patient", kgo.RetryTimeout(3*minute))
 		expect := func(want ...time.Duration) {
 			t.Helper()
 			time.Sleep(30 * time.Second)
-			for i, cl := range []*kgo.Client{first, shorter, patient} {
+			for i, cl := range []*kgo.Client{first, shorter, longRetry} {
 				assert.Equal(t, want[i], retryTimeoutFor(cl, kmsg.Heartbeat), cl.OptValue(kgo.ClientID))
 			}
 		}
@@ -114,11 +100,11 @@ func TestAnAddedHeartbeatJoinsARebalanceOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		c.Override("heartbeat.interval.ms", "1000")
-		cls, generation := members(c, 2, kgo.HeartbeatInterval(15*time.Second), kgo.Balancers(kgo.RangeBalancer()))
+		clients, generation := startMembers(c, 2, kgo.HeartbeatInterval(15*time.Second), kgo.Balancers(kgo.RangeBalancer()))
 		time.Sleep(20 * time.Second)
 		for i := range 16 { // at each phase of kgo's own heartbeats
 			before := generation()
-			cls[i%2].ForceRebalance()
+			clients[i%2].ForceRebalance()
 			time.Sleep(1500 * time.Millisecond)
 			require.Equal(t, before+1, generation())
 			time.Sleep(time.Duration(i) * time.Second)
@@ -142,7 +128,7 @@ func TestAnAddedHeartbeatDuringSyncGroupForcesNoRejoin(t *testing.T) {
 			answered <- struct{}{}
 			return resp, nil, true
 		})
-		_, generation := members(c, 1, kgo.HeartbeatInterval(15*time.Second))
+		_, generation := startMembers(c, 1, kgo.HeartbeatInterval(15*time.Second))
 		time.Sleep(4 * time.Second)
 		require.Len(t, answered, 1)
 		time.Sleep(30 * time.Second)
@@ -153,24 +139,25 @@ func TestAnAddedHeartbeatDuringSyncGroupForcesNoRejoin(t *testing.T) {
 func TestAFetchWaitMayUseHalfOfTheRequestTimeoutOverhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
-		cls, _ := members(c, 1, kgo.FetchMaxWait(time.Second), kgo.RequestTimeoutOverhead(4*time.Second))
+		clients, _ := startMembers(c, 1, kgo.FetchMaxWait(time.Second), kgo.RequestTimeoutOverhead(4*time.Second))
 		for value, want := range map[string]pushconfig.State{"3000": pushconfig.Applied, "3001": pushconfig.Refused} {
 			c.Override("fetch.max.wait.ms", value)
 			time.Sleep(15 * time.Second)
-			o, _ := cls[0].Status().Override("fetch.max.wait.ms")
+			o, _ := clients[0].Status().Override("fetch.max.wait.ms")
 			assert.Equal(t, want, o.State, o.Reason)
 		}
 	})
 }
 
-// useAppendTime makes kfake stamp records, which it does only for batches that ask for it.
+// useAppendTime makes kfake stamp produced records with the broker's time. kfake does that only for batches
+// with the LogAppendTime attribute, so useAppendTime sets the attribute.
 func useAppendTime(c *testcluster.Cluster) {
 	c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		const crc, attributes, firstTime, maxTime = 17, 21, 27, 35 // offsets in a batch
 		const logAppendTime = 8
 		batch := r.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records
 		batch[attributes+1] |= logAppendTime
-		for _, at := range []int{firstTime, maxTime} { // kfake sets them too, but keeps the checksum
+		for _, at := range []int{firstTime, maxTime} { // kfake also sets these, but does not update the checksum
 			binary.BigEndian.PutUint64(batch[at:], uint64(time.Now().UnixMilli()))
 		}
 		binary.BigEndian.PutUint32(batch[crc:], crc32.Checksum(batch[attributes:], crc32.MakeTable(crc32.Castagnoli)))
@@ -187,9 +174,9 @@ func TestTheWaitBeforeARejoinCountsFromTheAppendTimeOnlyOnAHealthyCluster(t *tes
 				useAppendTime(c)
 			}
 			c.Setup(admin.Setup{Interval: interval})
-			cls, generation := members(c, 3)
+			clients, generation := startMembers(c, 3)
 			time.Sleep(20 * time.Second) // the next polls are more than two minutes away
-			for _, cl := range cls {
+			for _, cl := range clients {
 				require.NoError(t, cl.Refresh(t.Context())) // a join since the last poll would cancel a late rejoin
 			}
 			before := generation()
@@ -202,13 +189,13 @@ func TestTheWaitBeforeARejoinCountsFromTheAppendTimeOnlyOnAHealthyCluster(t *tes
 			c.Unreachable.Store(false)
 			time.Sleep(20 * time.Second)
 			assert.Equal(t, before, generation(), "%s: before every member can know", situation)
-			time.Sleep(minute + 4*time.Second) // and a heartbeat
+			time.Sleep(minute + 4*time.Second) // the rejoin wait plus one heartbeat
 			if situation != "healthy" {
 				assert.Equal(t, before, generation(), situation)
 				time.Sleep(2 * interval)
 			}
 			assert.Equal(t, before+1, generation(), situation)
-			for _, cl := range cls {
+			for _, cl := range clients {
 				o, _ := cl.Status().Override("session.timeout.ms")
 				assert.Equal(t, pushconfig.Applied, o.State, situation)
 			}
@@ -245,8 +232,8 @@ func TestARebalanceFoundWhileKgoConnectsToJoinCausesNoSecondRebalance(t *testing
 			return c.Dial(ctx, network, host)
 		}
 		eager := kgo.Balancers(kgo.RangeBalancer())
-		_, generation := members(c, 1, eager, kgo.HeartbeatInterval(15*time.Second), kgo.Dialer(dial))
-		// By then, kgo has closed its idle connection for joins, and the next heartbeat is its own.
+		_, generation := startMembers(c, 1, eager, kgo.HeartbeatInterval(15*time.Second), kgo.Dialer(dial))
+		// After this sleep, kgo has closed its idle JoinGroup connection, and the next heartbeat comes from kgo.
 		time.Sleep(104500 * time.Millisecond)
 		before := generation()
 		slow.Store(true)
@@ -270,7 +257,7 @@ func TestKgoNamesForceRebalanceInOneJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: time.Second})
 		var joins joinCounter
-		members(c, 1, kgo.WithHooks(&joins))
+		startMembers(c, 1, kgo.WithHooks(&joins))
 		time.Sleep(5 * time.Second)
 		joins.Store(0)
 		c.Override("session.timeout.ms", "20000")

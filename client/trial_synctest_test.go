@@ -17,32 +17,10 @@ import (
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-// writeOverrideRecords appends records to the topic of the overrides as an operator's tool does.
-func writeOverrideRecords(c *testcluster.Cluster, records ...func(cluster string) (key, value []byte)) {
-	c.T.Helper()
-	all, err := c.Admin.Overrides(c.T.Context())
-	require.NoError(c.T, err)
-	cl := c.PlainClient(kgo.Dialer(c.Net.DialContext), kgo.DefaultProduceTopic("_kcfg_dynamic_configs"))
-	for _, r := range records {
-		key, value := r(all.Header.Cluster)
-		require.NoError(c.T, cl.ProduceSync(c.T.Context(), &kgo.Record{Key: key, Value: value}).FirstErr())
-	}
-	cl.Close()
-}
-
-func startTrial(c *testcluster.Cluster, key, standing string, t dynconfig.Trial) {
-	c.T.Helper()
-	o := dynconfig.Override{Entity: dynconfig.User("ANONYMOUS"), Key: key, Setting: dynconfig.Setting{Trial: &t}}
-	if standing != "" {
-		o.Standing = &standing
-	}
-	writeOverrideRecords(c, o.Encode)
-}
-
 func TestATrialEndsByItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
-		acks := last(c, kmsg.Produce, acksOf)
+		acks := recordLast(c, kmsg.Produce, acksOf)
 		cl := c.Client([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.ConnIdleTimeout(15 * minute)})
 		produce := func() int32 {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Key: []byte("k")}).FirstErr())
@@ -57,19 +35,19 @@ func TestATrialEndsByItself(t *testing.T) {
 			require.EqualValues(t, 1, produce())
 			time.Sleep(minute)
 		}
-		assert.EqualValues(t, -1, produce(), "what stood before is back")
+		assert.EqualValues(t, -1, produce(), "the previous value is effective again")
 
 		end = time.Now().Add(time.Hour)
 		startTrial(c, "acks", "", dynconfig.Trial{Value: new("1"), Until: end})
 		time.Sleep(30 * minute)
 		require.EqualValues(t, 1, produce())
-		c.Unreachable.Store(true) // for the visits: the connection to produce is there
+		c.Unreachable.Store(true) // syncs fail, but the open produce connection still works
 		time.Sleep(10 * minute)
 		require.EqualValues(t, 1, produce())
 		time.Sleep(10 * minute)
 		require.EqualValues(t, 1, produce())
 		time.Sleep(time.Until(end) + time.Second)
-		assert.EqualValues(t, -1, produce(), "also if the cluster is gone")
+		assert.EqualValues(t, -1, produce(), "the trial also expires while syncs fail")
 	})
 }
 
@@ -96,12 +74,12 @@ func TestAConfirmedTrialDoesNotFlap(t *testing.T) {
 			time.Sleep(time.Second)
 		}
 		synctest.Wait()
-		delete(seen, -1) // our own reports
+		delete(seen, -1) // kcfg's reports use acks=all
 		assert.Equal(t, map[int32]bool{1: true}, seen)
 	})
 }
 
-func TestAPercentageOfTheClientsHasATrial(t *testing.T) {
+func TestCanaryTrialAppliesToAPercentageOfClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		startTrial(c, "fetch.min.bytes", "5", dynconfig.Trial{Value: new("9"), Percent: 30})
@@ -126,24 +104,24 @@ func TestAPercentageOfTheClientsHasATrial(t *testing.T) {
 	})
 }
 
-func TestSuspendReturnsClientsToTheirOwnValuesUntilResume(t *testing.T) {
+func TestSuspendRestoresConfiguredValuesUntilResume(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		c.Override("fetch.min.bytes", "5")
 		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders")})
 		go testcluster.Poll(cl.Client)
-		inForce := func() string {
+		effective := func() string {
 			time.Sleep(2 * minute)
 			o, _ := cl.Status().Override("fetch.min.bytes")
 			return o.InForce
 		}
-		require.Equal(t, "5", inForce())
+		require.Equal(t, "5", effective())
 		all, err := c.Admin.Overrides(t.Context())
 		require.NoError(t, err)
 		for _, suspended := range []bool{true, false} {
 			all.Header.Suspended = suspended
 			writeOverrideRecords(c, func(string) ([]byte, []byte) { return all.Header.Encode() })
-			assert.Equal(t, map[bool]string{true: "", false: "5"}[suspended], inForce())
+			assert.Equal(t, map[bool]string{true: "", false: "5"}[suspended], effective())
 		}
 	})
 }
@@ -167,11 +145,11 @@ func TestRecordsOfOtherClustersAndGarbageChangeNothing(t *testing.T) {
 		c.Override("fetch.min.bytes", "8")
 		time.Sleep(2 * minute)
 		s, _ = cl.Status().Override("fetch.min.bytes")
-		assert.Equal(t, "8", s.InForce, "and what comes behind it counts")
+		assert.Equal(t, "8", s.InForce, "records after the garbage are still applied")
 	})
 }
 
-// The end of a trial is a time of the brokers. The clock of a client may be minutes off.
+// A trial expires by the brokers' clock, because a client's clock may be minutes off.
 func TestATrialEndsByTheClockOfTheBrokers(t *testing.T) {
 	for _, ahead := range []time.Duration{-5 * minute, 5 * minute} {
 		synctest.Test(t, func(t *testing.T) {
@@ -183,21 +161,22 @@ func TestATrialEndsByTheClockOfTheBrokers(t *testing.T) {
 				resp := r.ResponseKind().(*kmsg.ProduceResponse)
 				rt, rp := kmsg.NewProduceResponseTopic(), kmsg.NewProduceResponseTopicPartition()
 				rt.Topic, rt.TopicID = topic.Topic, topic.TopicID
-				rp.Partition, rp.LogAppendTime = topic.Partitions[0].Partition, time.Now().Add(ahead).UnixMilli()
+				rp.Partition = topic.Partitions[0].Partition
+				rp.LogAppendTime = time.Now().Add(ahead).UnixMilli()
 				rt.Partitions = append(rt.Partitions, rp)
 				resp.Topics = append(resp.Topics, rt)
 				return resp, nil, true
 			})
 			cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders")})
 			go testcluster.Poll(cl.Client)
-			inForce := func() string {
+			effective := func() string {
 				o, _ := cl.Status().Override("fetch.min.bytes")
 				return o.InForce
 			}
 			time.Sleep(29 * minute)
-			assert.Equal(t, "9", inForce(), "%v", ahead)
+			assert.Equal(t, "9", effective(), "%v", ahead)
 			time.Sleep(2 * minute)
-			assert.Empty(t, inForce(), "%v", ahead)
+			assert.Empty(t, effective(), "%v", ahead)
 		})
 	}
 }

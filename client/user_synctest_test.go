@@ -24,8 +24,8 @@ import (
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-// Credentials rotate between users, and back.
-func TestAClientHasTheOverridesOfItsUser(t *testing.T) {
+// The client's credentials rotate through three users and back to the first.
+func TestOverridesFollowTheClientsCurrentUser(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "blue", "p"), kfake.Superuser("PLAIN", "green", "p"), kfake.Superuser("PLAIN", "red", "p"))
 		var user atomic.Value
@@ -38,7 +38,7 @@ func TestAClientHasTheOverridesOfItsUser(t *testing.T) {
 		require.NoError(t, err)
 		c.Setup(admin.Setup{Interval: minute})
 		_, err = c.Admin.AlterOverrides(t.Context(), admin.Change{},
-			set(dynconfig.User("blue"), "fetch.min.bytes", "7", "session.timeout.ms", "20000"), set(dynconfig.User("green"), "fetch.min.bytes", "8"))
+			setAlteration(dynconfig.User("blue"), "fetch.min.bytes", "7", "session.timeout.ms", "20000"), setAlteration(dynconfig.User("green"), "fetch.min.bytes", "8"))
 		require.NoError(t, err)
 		cl := c.Client([]kgo.Opt{sasl, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")})
 		go testcluster.Poll(cl.Client)
@@ -55,8 +55,8 @@ func TestAClientHasTheOverridesOfItsUser(t *testing.T) {
 	})
 }
 
-// conn is an application's own type of connection, which may authenticate.
-type conn struct{ net.Conn }
+// customConn is an application's own connection type. It might authenticate, so kcfg cannot infer the user.
+type customConn struct{ net.Conn }
 
 func TestAClientThatDoesNotKnowItsUserHasNoOverrides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -64,7 +64,7 @@ func TestAClientThatDoesNotKnowItsUserHasNoOverrides(t *testing.T) {
 		c.Override("fetch.min.bytes", "7")
 		dial := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 			inner, err := c.Dial(ctx, network, host)
-			return conn{inner}, err
+			return customConn{inner}, err
 		})
 		for i, opts := range [][]client.Option{nil, {client.Principal("ANONYMOUS")}} {
 			cl := c.Client([]kgo.Opt{dial, kgo.ConsumeTopics("orders")}, opts...)
@@ -72,7 +72,7 @@ func TestAClientThatDoesNotKnowItsUserHasNoOverrides(t *testing.T) {
 			time.Sleep(3 * minute)
 			s := cl.Status()
 			assert.Len(t, s.Overrides, i)
-			assert.NotZero(t, s.Reported, "it reports all the same")
+			assert.NotZero(t, s.Reported, "the client still reports")
 			if i == 0 {
 				assert.ErrorContains(t, s.Err, "client.Principal")
 			}
@@ -100,21 +100,21 @@ func TestOverridesStayWithTheirCluster(t *testing.T) {
 	})
 }
 
-func TestANameThatIsHeldBackIsNotInTheMemberID(t *testing.T) {
-	for name, leaves := range map[string]bool{"alice:wonder@host": false, "orders:1@pod-7": true} {
+func TestWithheldNameDoesNotLeakThroughTheMemberID(t *testing.T) {
+	for name, isReported := range map[string]bool{"alice:wonder@host": false, "orders:1@pod-7": true} {
 		for _, opt := range []kgo.Opt{kgo.ClientID(name), kgo.InstanceID(name)} {
 			synctest.Test(t, func(t *testing.T) {
 				c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 				c.OverrideFor("", "fetch.min.bytes", "5")
-				members(c, 1, opt)
+				startMembers(c, 1, opt)
 				time.Sleep(2 * minute)
 				all, err := c.Admin.Reports(t.Context())
 				require.NoError(t, err)
 				text, err := json.Marshal(all.Clients[0])
 				require.NoError(t, err)
-				assert.Equal(t, leaves, strings.Contains(string(text), name))
-				assert.Equal(t, leaves, all.Clients[0].Member != "")
-				assert.Empty(t, all.Clients[0].Overrides, "its client id is not the empty one")
+				assert.Equal(t, isReported, strings.Contains(string(text), name))
+				assert.Equal(t, isReported, all.Clients[0].Member != "")
+				assert.Empty(t, all.Clients[0].Overrides, "a withheld client ID does not match the empty client ID")
 			})
 		}
 	}

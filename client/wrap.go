@@ -17,15 +17,15 @@ import (
 type wrappedValues struct {
 	retryTimeout kgox.RetryTimeoutFunc // nil unless it is wrapped
 
-	hasCompressor    bool
-	compressor       kgo.Compressor // nil for no compression
-	fixedCompression string         // why the client cannot apply compression.type although it accepts the key
+	hasCompressor          bool
+	compressor             kgo.Compressor // nil for no compression
+	fixedCompressionReason string         // why the client cannot apply compression.type although it accepts the key
 }
 
 // disableOverrides records why the client only reports. Call it before start.
 func (a *agent) disableOverrides(reason error) {
-	a.offReason = reason
-	a.change(func(s *Status) { s.Err = reason })
+	a.disabledReason = reason
+	a.updateStatus(func(s *Status) { s.Err = reason })
 }
 
 // enableOverrides wraps the dialer, retry timeout and compressor of the agent's client. Call it from
@@ -34,8 +34,11 @@ func (a *agent) enableOverrides() {
 	ready := make(chan struct{})
 	a.releaseJoin = sync.OnceFunc(func() { close(ready) })
 	group := kgox.Option[string](a.cl, kgo.ConsumerGroup)
-	a.ov = override.New(override.Config{
-		Ready: ready, OnChange: a.notify, OnConnLost: a.cl.ForceMetadataRefresh, OnPanic: a.onPanic,
+	a.overrider = override.New(override.Config{
+		Ready:               ready,
+		OnChange:            a.wakeLoop,
+		OnConnLost:          a.cl.ForceMetadataRefresh,
+		OnPanic:             a.onPanic,
 		Group:               group,
 		HeartbeatInterval:   kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval),
 		FetchMaxWait:        kgox.Option[time.Duration](a.cl, kgo.FetchMaxWait),
@@ -44,14 +47,14 @@ func (a *agent) enableOverrides() {
 			Max:       kgox.Option[int32](a.cl, kgo.FetchMaxBytes),
 			Partition: kgox.Option[int32](a.cl, kgo.FetchMaxPartitionBytes),
 		},
-		NoAck: a.o.limits.MinAcks == string(NoAck) &&
+		NoAck: a.opts.limits.MinAcks == string(NoAck) &&
 			kgox.Option[bool](a.cl, kgo.DisableIdempotentWrite) && kgox.Option[kgo.Acks](a.cl, kgo.RequiredAcks) != kgo.NoAck(),
 	})
 	kgox.WrapDialer(a.cl, override.WrapDialer)
-	if group != "" && slices.Contains(a.o.accept, dynconfig.SessionTimeout) {
+	if group != "" && slices.Contains(a.opts.acceptedKeys, dynconfig.SessionTimeout) {
 		kgox.WrapRetryTimeout(a.cl, a.wrapRetryTimeout)
 	}
-	if slices.Contains(a.o.accept, dynconfig.CompressionType) {
+	if slices.Contains(a.opts.acceptedKeys, dynconfig.CompressionType) {
 		kgox.WrapCompressor(a.cl, a.wrapCompressor)
 	}
 }
@@ -68,7 +71,7 @@ func (a *agent) wrapRetryTimeout(configured kgox.RetryTimeoutFunc) kgox.RetryTim
 	return func(key int16) time.Duration {
 		switch kmsg.Key(key) {
 		case kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat:
-			if timeout, overridden := a.ov.Group.OverriddenSessionTimeout(); overridden {
+			if timeout, overridden := a.overrider.Group.OverriddenSessionTimeout(); overridden {
 				return timeout
 			}
 		}
@@ -80,15 +83,15 @@ func (a *agent) wrapRetryTimeout(configured kgox.RetryTimeoutFunc) kgox.RetryTim
 func (a *agent) wrapCompressor(configured kgo.Compressor) kgo.Compressor {
 	switch {
 	case kgox.Option[bool](a.cl, kgo.StreamingCompression):
-		a.wrapped.fixedCompression = "the client uses kgo.StreamingCompression, which needs a fixed codec"
+		a.wrapped.fixedCompressionReason = "the client uses kgo.StreamingCompression, which needs a fixed codec"
 		return configured
 	case configured != nil && !kgox.IsBuiltin(configured):
-		a.wrapped.fixedCompression = "the client uses a custom compressor (kgo.WithCompressor)"
+		a.wrapped.fixedCompressionReason = "the client uses a custom compressor (kgo.WithCompressor)"
 		return configured
 	}
 	a.wrapped.hasCompressor = true
 	a.wrapped.compressor = configured
-	return a.ov.WrapCompressor(configured)
+	return a.overrider.WrapCompressor(configured)
 }
 
 // Unwrapped implements kgox.Wrapper.

@@ -30,7 +30,7 @@ func TestTheFirstJoinDoesNotWaitForTheReport(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		cl := c.Client([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 			conn, err := c.Net.DialContext(ctx, network, host)
-			return lateReport{conn}, err
+			return slowReportConn{conn}, err
 		})})
 		began := time.Now()
 		go testcluster.Poll(cl.Client)
@@ -44,10 +44,10 @@ func TestTheFirstJoinDoesNotWaitForTheReport(t *testing.T) {
 	})
 }
 
-// lateReport holds back a request that has a report in it, and nothing else.
-type lateReport struct{ net.Conn }
+// slowReportConn delays only the requests that contain a report.
+type slowReportConn struct{ net.Conn }
 
-func (l lateReport) Write(b []byte) (int, error) {
+func (l slowReportConn) Write(b []byte) (int, error) {
 	if bytes.Contains(b, []byte(`"instance":`)) {
 		time.Sleep(2500 * time.Millisecond)
 	}
@@ -63,18 +63,19 @@ func TestOtherOverridesDoNotWaitForTheCoordinatorOfAGroup(t *testing.T) {
 			resp.ErrorCode = kerr.GroupMaxSizeReached.Code
 			return resp, nil, true
 		})
-		cls, _ := members(c, 1, kgo.DisableIdempotentWrite())
+		clients, _ := startMembers(c, 1, kgo.DisableIdempotentWrite())
 		c.Override(sessionKey, "20000")
 		c.Override("acks", "1")
 		for range 3 {
-			require.NoError(t, cls[0].ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+			require.NoError(t, clients[0].ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 			time.Sleep(minute)
 		}
-		assert.Equal(t, "applied 1", stateOf(cls[0], "acks"))
+		assert.Equal(t, "applied 1", stateOf(clients[0], "acks"))
 	})
 }
 
-// refuseReports has brokers answer reports with the code that refuse returns, unless it is 0.
+// refuseReports makes brokers respond to each report with the error code that refuse returns. A code of 0
+// accepts the report.
 func refuseReports(c *testcluster.Cluster, refuse func(partition int32) int16) {
 	c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
@@ -82,13 +83,14 @@ func refuseReports(c *testcluster.Cluster, refuse func(partition int32) int16) {
 		if !bytes.Contains(p.Records, []byte(`"instance":`)) {
 			return nil, nil, false
 		}
-		resp, code := r.ResponseKind().(*kmsg.ProduceResponse), refuse(p.Partition)
+		resp := r.ResponseKind().(*kmsg.ProduceResponse)
+		code := refuse(p.Partition)
 		resp.Topics = []kmsg.ProduceResponseTopic{{Partitions: []kmsg.ProduceResponseTopicPartition{{ErrorCode: code}}}}
 		return resp, nil, code != 0
 	})
 }
 
-func TestAClientThatMayNotReportRunsATrialAndTriesAgainAfterAChange(t *testing.T) {
+func TestClientDeniedReportsRunsATrialAndRetriesAfterAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		var code, tries atomic.Int32
@@ -114,9 +116,10 @@ func TestAClientThatMayNotReportRunsATrialAndTriesAgainAfterAChange(t *testing.T
 func TestAReportGoesToAnotherPartitionIfItsOwnFails(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
-		var broken []int32
+		var attempted []int32
 		refuseReports(c, func(partition int32) int16 {
-			if broken = append(broken, partition); partition == broken[0] {
+			attempted = append(attempted, partition)
+			if partition == attempted[0] {
 				return kerr.KafkaStorageError.Code
 			}
 			return 0
@@ -128,7 +131,7 @@ func TestAReportGoesToAnotherPartitionIfItsOwnFails(t *testing.T) {
 	})
 }
 
-func TestAThrottledLookWaitsAndTheReportDoesNot(t *testing.T) {
+func TestThrottledPollDoesNotBlockTheReport(t *testing.T) {
 	for _, throttle := range []time.Duration{10 * time.Second, 2 * minute} {
 		synctest.Test(t, func(t *testing.T) {
 			c := testcluster.New(t, kfake.NumBrokers(1)).Setup(admin.Setup{})
@@ -151,7 +154,7 @@ func TestAThrottledLookWaitsAndTheReportDoesNot(t *testing.T) {
 	}
 }
 
-func TestAnErrorStandsOnceInStatusLogAndHook(t *testing.T) {
+func TestErrorAppearsOnceInStatusLogAndHook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		var failed atomic.Int32
@@ -166,8 +169,9 @@ func TestAnErrorStandsOnceInStatusLogAndHook(t *testing.T) {
 	})
 }
 
-// A description from before the record would take acks away that another visit has applied.
-func TestAFirstRecordDuringAVisitCountsForIt(t *testing.T) {
+// A sync describes the client before it polls. If the client produces its first record in between, the stale
+// description would remove an acks override that another sync has applied.
+func TestSyncNoticesAFirstRecordProducedDuringItsPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		c.Override("acks", "1")

@@ -1,0 +1,149 @@
+package client
+
+import (
+	"math/rand/v2"
+	"reflect"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// overrideState holds the overrides that target this client, and the data needed to evaluate them.
+type overrideState struct {
+	identity        control.Identity     // the cluster and user that polledOverrides belong to
+	polledOverrides []dynconfig.Override // the result of the last successful poll
+	polledAt        time.Time            // when that poll started; zero if there was none
+	description     *pushconfig.Report   // the result of describe; nil until a poll finds an override
+
+	// rejoinWaitStart is when the wait before a forced rejoin starts, for a change that updateEffectiveValues
+	// has yet to process. It is zero if there is no such change, or if the change must not force a rejoin.
+	rejoinWaitStart time.Time
+	// nextTrialEnd is when the next trial expires by the brokers' clock, or zero if no trial expires.
+	nextTrialEnd time.Time
+}
+
+// Every member of a group sees an operator's change within one interval plus pollSlack. Each member waits
+// that long after the change, plus a random spread, so that the first member to rejoin starts the only
+// rebalance. The spread is at most one interval, and at most maxRejoinSpread.
+const (
+	pollSlack       = 5 * time.Second
+	maxRejoinSpread = time.Minute - pollSlack
+)
+
+// updateIdentity checks whether the client's user or cluster has changed. If so, it drops the polled
+// overrides and schedules an early sync. The caller must hold a.mu.
+func (a *agent) updateIdentity() {
+	before := a.identity
+	a.identity = a.control.Identity()
+	if a.identity == before {
+		return
+	}
+	a.polledOverrides = nil
+	a.polledAt = time.Time{}
+	a.nextTrialEnd = time.Time{}
+	for _, t := range a.tasks() {
+		if t.hasSucceeded || t.lastErr != nil { // a task that has never run keeps its initial delay
+			t.runNoLaterThan(time.Now().Add(jitter(fastSyncInterval)))
+		}
+	}
+}
+
+// storeOverrides stores the result of a poll for updateEffectiveValues. appendTime is when the broker stored
+// the latest change, or zero if that is unknown. The caller must hold a.mu.
+func (a *agent) storeOverrides(polled []dynconfig.Override, description pushconfig.Report, pollStart, appendTime time.Time) {
+	if !reflect.DeepEqual(polled, a.polledOverrides) {
+		// After an operator's change, retry refused session timeouts and a failed report.
+		a.overrider.Group.RetryRefused()
+		a.rejoinWaitStart = a.rejoinWaitStartFor(appendTime)
+		if a.reportTask.lastErr != nil {
+			a.reportTask.runNoLaterThan(time.Now())
+		}
+	}
+	a.polledOverrides = polled
+	a.polledAt = pollStart
+	if len(polled) > 0 {
+		// A poll returns only overrides that target this client. Fill in both names so that the overrides
+		// match even if the client withholds its client ID or does not know its user.
+		description.User = polled[0].Entity.User()
+		description.ClientID = kgox.Option[string](a.cl, kgo.ClientID)
+		a.description = &description
+	}
+}
+
+// rejoinWaitStartFor returns when the wait before a rejoin starts, for a change that a poll has just found.
+// It returns zero if the change must not force a rejoin.
+func (a *agent) rejoinWaitStartFor(appendTime time.Time) time.Time {
+	now := time.Now()
+	late := now.Sub(a.polledAt) > a.interval()+pollSlack
+	switch {
+	case late && a.overrider.Group.JoinedSince(a.polledAt):
+		return time.Time{} // the other members may have rebalanced for this change already
+	case late || a.pollTask.lastErr != nil:
+		return now // the outage may have delayed the other members too
+	case appendTime.Before(a.polledAt.Add(-pollSlack)) || appendTime.After(now):
+		return now // appendTime is unknown, or the change was committed so late that the previous poll missed it
+	}
+	return appendTime
+}
+
+// updateEffectiveValues evaluates the polled overrides, passes the resulting values to the overrider and
+// publishes the state of each override. It also forces a rejoin if one is due. The caller must hold a.mu.
+//
+// It returns when the next trial expires and when the member must rejoin, both by the local clock. A zero
+// time means never.
+func (a *agent) updateEffectiveValues(now time.Time) (trialEnd, rejoin time.Time) {
+	if a.description == nil {
+		return trialEnd, rejoin
+	}
+	group := &a.overrider.Group
+	brokerTime := a.control.Now()
+	if !a.nextTrialEnd.IsZero() && !brokerTime.Before(a.nextTrialEnd) {
+		a.rejoinWaitStart = now // an expired trial counts as a change
+	}
+	if !a.rejoinWaitStart.IsZero() {
+		rejoin = a.rejoinWaitStart.Add(a.interval() + pollSlack + rand.N(min(a.interval(), maxRejoinSpread)))
+	}
+	group.SetOverrides(sessionTimeouts(*a.description, a.polledOverrides, brokerTime), rejoin)
+	rejoin = group.RejoinDue(now)
+	if !rejoin.IsZero() && !now.Before(rejoin) {
+		a.cl.ForceRebalance()
+	}
+
+	a.description.Limits.RefusedSessionMillis = group.RefusedTimeouts()
+	decision := dynconfig.Decide(a.description, a.polledOverrides, brokerTime)
+	configuredCodec, _ := a.description.Config(dynconfig.CompressionType)
+	a.overrider.SetCodec(decision.Values, configuredCodec)
+	a.overrider.Set(decision.Values)
+	a.startHeartbeats()
+	a.publishStates(a.overrideStates(decision, !rejoin.IsZero()))
+
+	a.rejoinWaitStart = time.Time{}
+	a.nextTrialEnd = decision.Next
+	if !decision.Next.IsZero() {
+		trialEnd = now.Add(decision.Next.Sub(brokerTime))
+		if trialEnd.Sub(now) > fastSyncInterval {
+			// Poll shortly before the trial expires, in case an operator has confirmed it by then.
+			a.pollTask.runNoLaterThan(trialEnd.Add(-jitter(fastSyncInterval)))
+		}
+	}
+	return trialEnd, rejoin
+}
+
+// sessionTimeouts returns the overridden session timeouts in the order in which a join should try them: first
+// the winning override, then the value to fall back to each time the coordinator refuses one.
+func sessionTimeouts(description pushconfig.Report, overrides []dynconfig.Override, now time.Time) (timeouts []int32) {
+	description.Limits.RefusedSessionMillis = nil
+	for {
+		timeout, ok := dynconfig.Decide(&description, overrides, now).Values[dynconfig.SessionTimeout]
+		if !ok {
+			return timeouts
+		}
+		timeouts = append(timeouts, timeout)
+		description.Limits.RefusedSessionMillis = append(description.Limits.RefusedSessionMillis, int64(timeout))
+	}
+}

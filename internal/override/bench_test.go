@@ -33,28 +33,28 @@ func echo(conn net.Conn) {
 	}
 }
 
-// exchange is what kgo does on a connection: a request with one Write, and the response
-// with a buffer of 4 KB.
+// exchange imitates how kgo uses a connection: it sends a request with one Write, and reads the response
+// into a 4 KB buffer.
 type exchange struct {
-	conn              net.Conn
-	frame, write, buf []byte
-	corr              int32
+	conn                net.Conn
+	frame, scratch, buf []byte
+	correlationID       int32
 }
 
 func newExchange(conn net.Conn, req kmsg.Request) *exchange {
 	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("kgo")).AppendRequest(nil, req, 0)
-	return &exchange{conn: conn, frame: frame, write: make([]byte, len(frame)), buf: make([]byte, 4<<10)}
+	return &exchange{conn: conn, frame: frame, scratch: make([]byte, len(frame)), buf: make([]byte, 4<<10)}
 }
 
-func (e *exchange) do(tb testing.TB) {
+func (e *exchange) roundTrip(tb testing.TB) {
 	tb.Helper()
-	e.corr++
-	binary.BigEndian.PutUint32(e.frame[8:], uint32(e.corr))
-	copy(e.write, e.frame)
-	if _, err := e.conn.Write(e.write); err != nil {
+	e.correlationID++
+	binary.BigEndian.PutUint32(e.frame[8:], uint32(e.correlationID))
+	copy(e.scratch, e.frame)
+	if _, err := e.conn.Write(e.scratch); err != nil {
 		tb.Fatal(err)
 	}
-	if n, err := e.conn.Read(e.buf); err != nil || n < 8 || binary.BigEndian.Uint32(e.buf[4:]) != uint32(e.corr) {
+	if n, err := e.conn.Read(e.buf); err != nil || n < 8 || binary.BigEndian.Uint32(e.buf[4:]) != uint32(e.correlationID) {
 		tb.Fatal(n, err)
 	}
 }
@@ -67,8 +67,9 @@ func produce10KB() *kmsg.ProduceRequest {
 	return req
 }
 
-// A request with its response must take at most 1.15 times as long as on the bare
-// connection: that is x/bare. The two take turns, as others use the machine too.
+// The x/bare metric is the median round trip of a wrapped connection divided by that of a bare connection,
+// and must be at most 1.15. The two connections alternate, so that other load on the machine affects both
+// equally.
 func BenchmarkLoopback(b *testing.B) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(b, err)
@@ -84,23 +85,23 @@ func BenchmarkLoopback(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			var took [2][]time.Duration
-			var both [2]*exchange
-			for i := range both {
+			var exchanges [2]*exchange
+			for i := range exchanges {
 				conn, err := net.Dial("tcp", l.Addr().String())
 				require.NoError(b, err)
 				broker, err := l.Accept()
 				require.NoError(b, err)
 				go echo(broker)
 				if i == 1 {
-					conn = over(conn, tc.v)
+					conn = connWithOverrides(conn, tc.v)
 				}
 				defer conn.Close()
-				both[i] = newExchange(conn, tc.req)
+				exchanges[i] = newExchange(conn, tc.req)
 			}
 			for b.Loop() {
-				for i, e := range both {
+				for i, e := range exchanges {
 					start := time.Now()
-					e.do(b)
+					e.roundTrip(b)
 					took[i] = append(took[i], time.Since(start))
 				}
 			}
@@ -115,8 +116,8 @@ func TestNothingIsAllocatedWithoutAnOverride(t *testing.T) {
 	for _, req := range []kmsg.Request{produce10KB(), &kmsg.FetchRequest{Version: 18, MaxWaitMillis: 1000}, kmsg.NewPtrMetadataRequest(), kmsg.NewPtrHeartbeatRequest()} {
 		conn, broker := net.Pipe()
 		go echo(broker)
-		e := newExchange(over(conn, nil), req)
-		assert.Zero(t, testing.AllocsPerRun(100, func() { e.do(t) }), kmsg.NameForKey(req.Key()))
+		e := newExchange(connWithOverrides(conn, nil), req)
+		assert.Zero(t, testing.AllocsPerRun(100, func() { e.roundTrip(t) }), kmsg.NameForKey(req.Key()))
 		e.conn.Close()
 	}
 }

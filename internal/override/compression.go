@@ -9,7 +9,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-const noZstd = "zstd needs Produce version 7 (Kafka 2.1); upgrade the brokers or raise kgo.MaxVersions"
+const noZstdReason = "zstd needs Produce version 7 (Kafka 2.1); upgrade the brokers or raise kgo.MaxVersions"
 
 // codec is an override of compression.type.
 type codec struct {
@@ -17,7 +17,8 @@ type codec struct {
 	compressor kgo.Compressor // nil for the configured codec, which keeps its level
 }
 
-// SetCodec takes compression.type from the values of Set. configured is the name of the client's codec.
+// SetCodec applies or removes the override of compression.type. values is the map that Set receives, and
+// configured is the name of the client's configured codec.
 func (o *Overrides) SetCodec(values map[string]int32, configured string) {
 	v, overridden := values[dynconfig.CompressionType]
 	if !overridden {
@@ -56,6 +57,7 @@ func (noCompression) Compress(_ *bytes.Buffer, src []byte, _ ...kgo.CompressFlag
 	return src, kgo.CodecNone
 }
 
+// compressor selects the codec for each batch, and records which codec was used.
 type compressor struct {
 	overrides  *Overrides
 	configured kgo.Compressor
@@ -67,14 +69,15 @@ func (w *compressor) Compress(dst *bytes.Buffer, src []byte, flags ...kgo.Compre
 	if c == nil {
 		return w.configured.Compress(dst, src, flags...)
 	}
-	use, why := w.configured, ""
+	selected := w.configured
+	reason := ""
 	switch {
 	case c.id == kgo.CodecZstd && slices.Contains(flags, kgo.CompressDisableZstd):
-		why = noZstd // kgo's compressor would not compress at all
+		reason = noZstdReason // kgo's compressor would not compress at all
 	case c.compressor != nil:
-		use = c.compressor
+		selected = c.compressor
 	}
-	out, used := use.Compress(dst, src, flags...)
-	w.overrides.note(dynconfig.CompressionType, int32(used), why)
+	out, used := selected.Compress(dst, src, flags...)
+	w.overrides.recordSent(dynconfig.CompressionType, int32(used), reason)
 	return out, used
 }

@@ -11,17 +11,17 @@ import (
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
-// conn is a connection of kgo to a broker. kgo writes a request with one Write, and
-// reads only while it waits for a response.
+// conn wraps one of kgo's broker connections. It relies on kgo writing each request with a single Write, and
+// reading only while it waits for a response.
 type conn struct {
 	net.Conn
-	o atomic.Pointer[Overrides] // nil until Bind
+	overrides atomic.Pointer[Overrides] // nil until Bind
 
-	join  atomic.Pointer[joins]     // nil before the first JoinGroup
-	noAck atomic.Pointer[responses] // nil before the first Produce of a client with NoAck
+	joinGroup atomic.Pointer[joinConn]  // nil before the first JoinGroup
+	noAck     atomic.Pointer[noAckConn] // created by the first Produce, if Config.NoAck is set
 
-	// unframed is set once a Write was not exactly one request. Later writes may start anywhere, even
-	// in a record that looks like a request, so they pass unchanged.
+	// unframed is set once a Write was not exactly one request. Later writes may start anywhere, even inside
+	// a record that looks like a request, so they are sent unchanged.
 	unframed atomic.Bool
 }
 
@@ -36,37 +36,41 @@ func WrapDialer(dial kgox.DialFunc) kgox.DialFunc {
 	}
 }
 
-// wrapConn returns a connection over another one, which passes everything on until Bind.
+// wrapConn wraps inner in a conn, which passes all data through unchanged until Bind is called.
 func wrapConn(inner net.Conn) net.Conn {
-	return &conn{Conn: Inner(inner)} // a borrowed dialer has wrapped it already
+	return &conn{Conn: Inner(inner)} // inner is already wrapped if the dialer came from another client
 }
 
-// Bind has the requests of a connection from WrapDialer carry the overrides.
+// Bind attaches a connection from WrapDialer to o, so that its requests carry the overrides. It ignores
+// other connections.
 func (o *Overrides) Bind(c net.Conn) {
-	if ours, ok := c.(*conn); ok {
-		ours.o.Store(o)
+	if wrapped, ok := c.(*conn); ok {
+		wrapped.overrides.Store(o)
 	}
 }
 
-// Inner returns the connection below one from WrapDialer, and any other as it is.
+// Inner unwraps a connection from WrapDialer. It returns any other connection unchanged.
 func Inner(c net.Conn) net.Conn {
-	if ours, ok := c.(*conn); ok {
-		return ours.Conn
+	if wrapped, ok := c.(*conn); ok {
+		return wrapped.Conn
 	}
 	return c
 }
 
-// NetConn returns the inner connection, as that of tls.Conn does.
+// NetConn returns the underlying connection, like tls.Conn.NetConn.
 func (c *conn) NetConn() net.Conn { return c.Conn }
 
-// Write writes a request with the overrides in it, or answers it here. It changes b:
-// two writes would be two TLS records, and kgo encodes a request again to repeat it.
+// Write applies the overrides to one request and sends it. A JoinGroup may instead be delayed or answered
+// locally; see joinConn.write.
+//
+// Write edits b in place, because sending the edited part separately would produce a second TLS record.
+// Editing is safe because kgo encodes a request again when it retries.
 func (c *conn) Write(b []byte) (int, error) {
-	o := c.o.Load()
+	o := c.overrides.Load()
 	if o == nil || len(b) == 0 || c.unframed.Load() {
 		return c.Conn.Write(b)
 	}
-	key := keyOf(b)
+	key := requestKey(b)
 	if len(b) < 12 || int(binary.BigEndian.Uint32(b)) != len(b)-4 {
 		c.stopParsing(o, key)
 		return c.Conn.Write(b)
@@ -76,27 +80,27 @@ func (c *conn) Write(b []byte) (int, error) {
 	}
 	switch key {
 	case kmsg.JoinGroup:
-		c.join.CompareAndSwap(nil, &joins{conn: c.Conn, o: o})
-		return c.join.Load().write(b)
+		c.joinGroup.CompareAndSwap(nil, &joinConn{conn: c.Conn, overrides: o})
+		return c.joinGroup.Load().write(b)
 	case kmsg.SyncGroup, kmsg.Heartbeat:
-		if o.Group.beat() {
-			o.cl.OnChange()
+		if o.Group.recordHeartbeat() {
+			o.cfg.OnChange()
 		}
 	case kmsg.LeaveGroup, kmsg.ConsumerGroupHeartbeat:
-		if o.Group.leave() {
-			o.cl.OnChange()
+		if o.Group.recordLeave() {
+			o.cfg.OnChange()
 		}
 	case kmsg.Fetch:
 		o.patchFetch(b)
 	case kmsg.Produce:
-		if !o.cl.NoAck {
+		if !o.cfg.NoAck {
 			o.patchAcks(b)
 		} else if c.noAck.Load() == nil {
-			c.noAck.Store(newResponses(c.Conn, o.cl.OnConnLost, o.cl.OnPanic))
+			c.noAck.Store(newNoAckConn(c.Conn, o.cfg.OnConnLost, o.cfg.OnPanic))
 		}
 	}
-	if s := c.noAck.Load(); s != nil {
-		return s.write(b, o)
+	if noAck := c.noAck.Load(); noAck != nil {
+		return noAck.write(b, o)
 	}
 	return c.Conn.Write(b)
 }
@@ -105,29 +109,29 @@ func (c *conn) Write(b []byte) (int, error) {
 func (c *conn) stopParsing(o *Overrides, key kmsg.Key) {
 	c.unframed.Store(true)
 	o.markUnreadable(c, key)
-	if s := c.noAck.Load(); s != nil {
-		s.expect(response{unframed: true})
+	if noAck := c.noAck.Load(); noAck != nil {
+		noAck.expect(pendingResponse{unframed: true})
 	}
 }
 
-// Read reads a response or a part of one.
+// Read returns response bytes, which come from the broker or were generated locally.
 func (c *conn) Read(p []byte) (int, error) {
-	if s := c.noAck.Load(); s != nil {
-		return s.Read(p)
+	if noAck := c.noAck.Load(); noAck != nil {
+		return noAck.Read(p)
 	}
-	if j := c.join.Load(); j != nil {
+	if j := c.joinGroup.Load(); j != nil {
 		return j.Read(p)
 	}
 	return c.Conn.Read(p)
 }
 
-// Close closes the connection and waits for what reads it.
+// Close closes the connection and waits for its background reader, if there is one.
 func (c *conn) Close() error {
-	if o := c.o.Load(); o != nil {
-		o.forget(c)
+	if o := c.overrides.Load(); o != nil {
+		o.forgetConn(c)
 	}
-	if s := c.noAck.Load(); s != nil {
-		return s.Close()
+	if noAck := c.noAck.Load(); noAck != nil {
+		return noAck.Close()
 	}
 	return c.Conn.Close()
 }

@@ -20,10 +20,10 @@ import (
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 )
 
-// respond returns a response of a broker.
-func respond(corr int32, body ...byte) []byte {
+// responseFrame encodes a broker's response, including its size and correlation ID.
+func responseFrame(correlationID int32, body ...byte) []byte {
 	b := binary.BigEndian.AppendUint32(nil, uint32(4+len(body)))
-	return append(binary.BigEndian.AppendUint32(b, uint32(corr)), body...)
+	return append(binary.BigEndian.AppendUint32(b, uint32(correlationID)), body...)
 }
 
 // readFrame reads one request or response.
@@ -38,7 +38,7 @@ func readFrame(t *testing.T, r io.Reader) []byte {
 	return b
 }
 
-func TestAConnectionBehavesAsTheInnerOne(t *testing.T) {
+func TestAWrappedConnectionBehavesLikeTheInnerConnection(t *testing.T) {
 	type result struct {
 		n    int
 		err  error
@@ -46,15 +46,15 @@ func TestAConnectionBehavesAsTheInnerOne(t *testing.T) {
 	}
 	after := func(f func()) { time.AfterFunc(time.Second, f) }
 	for name, before := range map[string]func(conn, broker net.Conn){
-		"a response": func(_, broker net.Conn) { after(func() { _, _ = broker.Write(respond(0, 1, 2, 3)) }) },
-		"a part of one": func(_, broker net.Conn) {
-			after(func() { _, _ = broker.Write(respond(0, 1, 2, 3)[:9]); broker.Close() })
+		"a response": func(_, broker net.Conn) { after(func() { _, _ = broker.Write(responseFrame(0, 1, 2, 3)) }) },
+		"part of a response": func(_, broker net.Conn) {
+			after(func() { _, _ = broker.Write(responseFrame(0, 1, 2, 3)[:9]); broker.Close() })
 		},
-		"the start of one":     func(_, broker net.Conn) { after(func() { _, _ = broker.Write(respond(0)[:3]); broker.Close() }) },
-		"a read deadline":      func(conn, _ net.Conn) { _ = conn.SetReadDeadline(time.Now().Add(time.Second)) },
-		"a deadline now":       func(conn, _ net.Conn) { after(func() { _ = conn.SetDeadline(time.Now()) }) },
-		"Close":                func(conn, _ net.Conn) { after(func() { conn.Close() }) },
-		"closed by the broker": func(_, broker net.Conn) { after(func() { broker.Close() }) },
+		"part of a size prefix": func(_, broker net.Conn) { after(func() { _, _ = broker.Write(responseFrame(0)[:3]); broker.Close() }) },
+		"a read deadline":       func(conn, _ net.Conn) { _ = conn.SetReadDeadline(time.Now().Add(time.Second)) },
+		"a deadline now":        func(conn, _ net.Conn) { after(func() { _ = conn.SetDeadline(time.Now()) }) },
+		"Close":                 func(conn, _ net.Conn) { after(func() { conn.Close() }) },
+		"closed by the broker":  func(_, broker net.Conn) { after(func() { broker.Close() }) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got [2][]result
@@ -62,18 +62,18 @@ func TestAConnectionBehavesAsTheInnerOne(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					conn, broker := net.Pipe()
 					if i == 1 {
-						conn = over(conn, nil)
+						conn = connWithOverrides(conn, nil)
 					}
 					began := time.Now()
 					add := func(n int, err error) { got[i] = append(got[i], result{n, err, time.Since(began)}) }
 					go func() { _, _ = broker.Read(make([]byte, 1000)) }()
-					add(conn.Write(frame(kmsg.NewPtrMetadataRequest(), 9, 0)))
+					add(conn.Write(requestFrame(kmsg.NewPtrMetadataRequest(), 9, 0)))
 					before(conn, broker)
 					for range 3 {
 						add(conn.Read(make([]byte, 100)))
 						_ = conn.SetDeadline(time.Now().Add(time.Second))
 					}
-					add(conn.Write(frame(kmsg.NewPtrMetadataRequest(), 9, 1))) // the broker does not read it
+					add(conn.Write(requestFrame(kmsg.NewPtrMetadataRequest(), 9, 1))) // the broker does not read it
 					assert.NoError(t, conn.Close())
 					assert.NoError(t, conn.Close())
 					broker.Close()
@@ -84,22 +84,22 @@ func TestAConnectionBehavesAsTheInnerOne(t *testing.T) {
 	}
 }
 
-// late is a connection whose Read ends a second after Close.
-type late struct{ net.Conn }
+// slowReadConn delays the result of each Read by a second, even after Close.
+type slowReadConn struct{ net.Conn }
 
-func (l late) Read(b []byte) (int, error) {
-	n, err := l.Conn.Read(b)
+func (c slowReadConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
 	time.Sleep(time.Second)
 	return n, err
 }
 
-func TestCloseWaitsForWhatReadsTheConnection(t *testing.T) {
+func TestCloseWaitsForTheBackgroundReader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		inner, broker := net.Pipe()
 		defer broker.Close()
-		conn := over(late{inner}, values{acksKey: 0})
+		conn := connWithOverrides(slowReadConn{inner}, values{acksKey: 0})
 		go func() { _, _ = broker.Read(make([]byte, 1000)) }()
-		_, err := conn.Write(frame(plainProduce(-1), 9, 0))
+		_, err := conn.Write(requestFrame(plainProduce(-1), 9, 0))
 		require.NoError(t, err)
 		readFrame(t, conn)
 		began := time.Now()
@@ -108,25 +108,25 @@ func TestCloseWaitsForWhatReadsTheConnection(t *testing.T) {
 	})
 }
 
-func TestOnlyTheFirstJoinGroupOfAMemberThatOwnsNothingWaits(t *testing.T) {
+func TestJoinGroupWaitsForOverridesOnlyWithoutAMemberID(t *testing.T) {
 	for member, waits := range map[string]bool{"": true, "m": false} {
-		inner := new(script)
-		outer := over(inner, nil)
-		overridesOf(outer).cl.Ready = make(chan struct{})
-		b := frame(&kmsg.JoinGroupRequest{Group: "group", MemberID: member}, 9, 0)
+		inner := new(fakeConn)
+		outer := connWithOverrides(inner, nil)
+		overridesOf(outer).cfg.Ready = make(chan struct{})
+		b := requestFrame(&kmsg.JoinGroupRequest{Group: "group", MemberID: member}, 9, 0)
 		n, err := outer.Write(b)
 		require.NoError(t, err)
 		assert.Equal(t, len(b), n)
-		assert.Equal(t, waits, len(inner.wrote) == 0)
+		assert.Equal(t, waits, len(inner.written) == 0)
 	}
 }
 
-// Kafka does not respond to acks=0, and other endpoints do.
+// Kafka does not respond to a Produce with acks=0, but some Kafka-compatible endpoints do.
 func TestResponsesComeInTheOrderOfTheRequests(t *testing.T) {
 	for _, responds := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			inner, broker := net.Pipe()
-			conn := over(inner, values{acksKey: 0})
+			conn := connWithOverrides(inner, values{acksKey: 0})
 			defer conn.Close()
 			defer broker.Close()
 			go func() {
@@ -140,24 +140,24 @@ func TestResponsesComeInTheOrderOfTheRequests(t *testing.T) {
 					if responds || b[1] != byte(kmsg.Produce) {
 						go func() {
 							time.Sleep(time.Second)
-							_, _ = broker.Write(respond(int32(binary.BigEndian.Uint32(b[4:])), make([]byte, 1000)...))
+							_, _ = broker.Write(responseFrame(int32(binary.BigEndian.Uint32(b[4:])), make([]byte, 1000)...))
 						}()
 					}
 				}
 			}()
-			corr := int32(0)
+			correlationID := int32(0)
 			write := func(req kmsg.Request) {
-				_, err := conn.Write(frame(req, 9, corr))
+				_, err := conn.Write(requestFrame(req, 9, correlationID))
 				require.NoError(t, err)
-				corr++
+				correlationID++
 			}
 			for range 10 {
-				first := corr
+				first := correlationID
 				write(plainProduce(-1))
 				write(kmsg.NewPtrMetadataRequest())
 				write(plainProduce(1))
 				write(plainProduce(1))
-				for want := first; want < corr; want++ {
+				for want := first; want < correlationID; want++ {
 					assert.EqualValues(t, want, binary.BigEndian.Uint32(readFrame(t, conn)[4:]))
 				}
 				time.Sleep(time.Minute)
@@ -166,16 +166,16 @@ func TestResponsesComeInTheOrderOfTheRequests(t *testing.T) {
 	}
 }
 
-func TestTheEndOfAConnectionIsToldOnceAfterAcks0(t *testing.T) {
+func TestOnConnLostIsCalledOnceAndOnlyAfterAcks0(t *testing.T) {
 	for _, acks := range []int32{0, 1} {
 		synctest.Test(t, func(t *testing.T) {
 			inner, broker := net.Pipe()
-			outer := over(inner, values{acksKey: acks})
-			overridesOf(outer).cl.NoAck = true
+			outer := connWithOverrides(inner, values{acksKey: acks})
+			overridesOf(outer).cfg.NoAck = true
 			lost := 0
-			overridesOf(outer).cl.OnConnLost = func() { lost++ }
+			overridesOf(outer).cfg.OnConnLost = func() { lost++ }
 			go func() { _, _ = broker.Read(make([]byte, 1000)) }()
-			_, err := outer.Write(frame(plainProduce(-1), 9, 0))
+			_, err := outer.Write(requestFrame(plainProduce(-1), 9, 0))
 			require.NoError(t, err)
 			if acks == 0 {
 				readFrame(t, outer)
@@ -185,7 +185,7 @@ func TestTheEndOfAConnectionIsToldOnceAfterAcks0(t *testing.T) {
 			broker.Close()
 			synctest.Wait()
 			assert.EqualValues(t, 1-acks, lost)
-			_, err = outer.Write(frame(plainProduce(-1), 9, 1))
+			_, err = outer.Write(requestFrame(plainProduce(-1), 9, 1))
 			assert.ErrorIs(t, err, io.ErrClosedPipe, "kgo opens another connection")
 			outer.Close()
 			assert.EqualValues(t, 1-acks, lost)
@@ -193,14 +193,14 @@ func TestTheEndOfAConnectionIsToldOnceAfterAcks0(t *testing.T) {
 	}
 }
 
-// A broker that is not the leader any more cannot answer records that come with acks=0:
-// it closes the connection. That makes the client look for the leader.
-func TestLittleIsLostWhenALeaderMovesUnderAcks0(t *testing.T) {
+// A former leader cannot return an error for records with acks=0, so it closes the connection. That makes
+// the client refresh its metadata and find the new leader.
+func TestALeaderChangeLosesFewRecordsWithAcks0(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.Network{Latency: time.Millisecond}
-		b := cluster(t, kfake.ListenFn(network.Listen))
-		cl, o := start(t, b, network.DialContext, producer(1, kgo.MetadataMaxAge(time.Hour))...)
-		// kfake drops such records and says nothing.
+		b := newCluster(t, kfake.ListenFn(network.Listen))
+		cl, o := newClientWithOverrides(t, b, network.DialContext, producerOpts(1, kgo.MetadataMaxAge(time.Hour))...)
+		// kfake would drop such records without closing the connection.
 		b.ControlKey(int16(kmsg.Produce), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			b.KeepControl()
 			r := req.(*kmsg.ProduceRequest)
@@ -214,10 +214,10 @@ func TestLittleIsLostWhenALeaderMovesUnderAcks0(t *testing.T) {
 			if n == 100 {
 				require.NoError(t, b.MoveTopicPartition(topic, 0, (b.LeaderFor(topic, 0)+1)%3))
 			}
-			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: number(n)}).FirstErr())
+			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Value: encodeNumber(n)}).FirstErr())
 			time.Sleep(10 * time.Millisecond)
 		}
-		got := logged(t, b, kgo.Dialer(network.DialContext))
+		got := consumeAll(t, b, kgo.Dialer(network.DialContext))
 		t.Logf("%d of 900 lost", 1000-len(got[0]))
 		assert.Greater(t, len(got[0]), 990)
 	})

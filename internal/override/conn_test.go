@@ -13,54 +13,55 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// script is a connection whose responses are given.
-type script struct {
+// fakeConn records what is written to it, and returns predefined responses followed by errBrokerClosed.
+type fakeConn struct {
 	net.Conn
 	mu        sync.Mutex
-	wrote     []byte
+	written   []byte
 	writes    int
 	closed    bool
 	responses []byte
-	piece     int // size of what a Read gives, 0 for all
+	maxRead   int // the most bytes that one Read returns, or 0 for no limit
 }
 
-var errEnd = errors.New("the broker ended the connection")
+var errBrokerClosed = errors.New("the broker ended the connection")
 
-func (s *script) Write(b []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.wrote = append(s.wrote, b...)
-	s.writes++
+func (c *fakeConn) Write(b []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.written = append(c.written, b...)
+	c.writes++
 	return len(b), nil
 }
 
-func (s *script) Read(b []byte) (int, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.responses) == 0 {
-		return 0, errEnd
+func (c *fakeConn) Read(b []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.responses) == 0 {
+		return 0, errBrokerClosed
 	}
-	if s.piece > 0 {
-		b = b[:min(len(b), s.piece)]
+	if c.maxRead > 0 {
+		b = b[:min(len(b), c.maxRead)]
 	}
-	n := copy(b, s.responses)
-	s.responses = s.responses[n:]
+	n := copy(b, c.responses)
+	c.responses = c.responses[n:]
 	return n, nil
 }
 
-func (s *script) Close() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.closed = true
+func (c *fakeConn) Close() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closed = true
 	return nil
 }
 
-// over returns a connection with overrides over another one.
-func over(inner net.Conn, v values) net.Conn {
-	o, c := newOverrides(), wrapConn(inner)
+// connWithOverrides wraps inner and binds it to new Overrides with the values v.
+func connWithOverrides(inner net.Conn, v values) net.Conn {
+	o := newOverrides()
+	c := wrapConn(inner)
 	o.Set(v)
 	acks, ok := v[acksKey]
-	o.cl.NoAck = ok && acks == 0
+	o.cfg.NoAck = ok && acks == 0
 	if session, ok := v[sessionKey]; ok {
 		o.Group.SetOverrides([]int32{session}, time.Time{})
 	}
@@ -68,11 +69,11 @@ func over(inner net.Conn, v values) net.Conn {
 	return c
 }
 
-func overridesOf(c net.Conn) *Overrides { return c.(*conn).o.Load() }
+func overridesOf(c net.Conn) *Overrides { return c.(*conn).overrides.Load() }
 
 // readAll reads until there is an error.
-func readAll(r io.Reader, piece int) (got []byte, err error) {
-	for b := make([]byte, piece); err == nil; {
+func readAll(r io.Reader, chunkSize int) (got []byte, err error) {
+	for b := make([]byte, chunkSize); err == nil; {
 		var n int
 		n, err = r.Read(b)
 		got = append(got, b[:n]...)
@@ -81,21 +82,21 @@ func readAll(r io.Reader, piece int) (got []byte, err error) {
 }
 
 func TestHooksCanReachTheInnerConnection(t *testing.T) {
-	inner := new(script)
+	inner := new(fakeConn)
 	assert.Same(t, inner, wrapConn(inner).(interface{ NetConn() net.Conn }).NetConn())
 }
 
-// kgo's next Write fails then, and it opens another connection.
-func TestAConnectionThatTheBrokerEndedIsClosed(t *testing.T) {
-	inner := new(script)
-	conn := over(inner, values{acksKey: 0})
-	_, err := conn.Write(frame(plainProduce(-1), 9, 0))
+// Closing the connection makes kgo's next Write fail, so that kgo reconnects.
+func TestAConnectionClosesWhenTheBrokerDisconnects(t *testing.T) {
+	inner := new(fakeConn)
+	conn := connWithOverrides(inner, values{acksKey: 0})
+	_, err := conn.Write(requestFrame(plainProduce(-1), 9, 0))
 	require.NoError(t, err)
 	_, err = conn.Read(make([]byte, 100))
 	require.NoError(t, err)
-	eventually(t, func() bool { inner.mu.Lock(); defer inner.mu.Unlock(); return inner.closed }, "it is closed")
-	_, err = conn.Write(frame(kmsg.NewPtrMetadataRequest(), 9, 1))
+	eventually(t, func() bool { inner.mu.Lock(); defer inner.mu.Unlock(); return inner.closed }, "the inner connection is closed")
+	_, err = conn.Write(requestFrame(kmsg.NewPtrMetadataRequest(), 9, 1))
 	require.NoError(t, err)
 	_, err = conn.Read(make([]byte, 100))
-	assert.Equal(t, errEnd, err, "the error of the connection")
+	assert.Equal(t, errBrokerClosed, err, "the error of the connection")
 }

@@ -1,26 +1,29 @@
-// Package override changes the configuration of a live kgo client on its connections:
-// a request leaves with the override in the place where kgo wrote the client's own
-// value.
+// Package override applies overrides to a running kgo client. For most keys, it wraps the client's
+// connections and replaces the configured value in each request that kgo writes:
 //
 //	acks                    Produce
 //	fetch.max.wait.ms       Fetch
 //	fetch.min.bytes         Fetch
 //	session.timeout.ms      JoinGroup
-//	heartbeat.interval.ms   heartbeats are added to those of kgo
 //
-// Three keys edit no request: compression.type ([Overrides.WrapCompressor]), and
-// fetch.max.bytes and max.partition.fetch.bytes (UpdateFetchMaxBytes).
+// The other keys edit no request:
 //
-// Another client can borrow a client's dialer. So [WrapDialer] creates connections that pass
-// everything on, and [Overrides.Bind] gives each to its client once kgo has called
-// OnBrokerConnect. Only ApiVersions and SASL have passed by then. Without overrides a
-// connection looks at the key of a request, and reads a JoinGroup.
+//	heartbeat.interval.ms       [Overrides.AddHeartbeat] sends heartbeats between kgo's heartbeats
+//	compression.type            [Overrides.WrapCompressor] switches the codec
+//	fetch.max.bytes             kgo's UpdateFetchMaxBytes changes the limit
+//	max.partition.fetch.bytes   kgo's UpdateFetchMaxBytes changes the limit
 //
-// kgo has connections of their own for Produce, for Fetch, and for JoinGroup with
-// SyncGroup; join.go and noack.go rely on it. Package kgox verifies such assumptions. If a Write
-// is nevertheless not exactly one request, the connection stops parsing for good.
+// An application can reuse one client's dialer for another client, so the dialer cannot know which client a
+// connection belongs to. Connections from [WrapDialer] therefore pass all data through unchanged until
+// [Overrides.Bind] attaches them to a client, in kgo's OnBrokerConnect hook. By then, kgo has sent only
+// ApiVersions and SASL requests. Without overrides, a connection still checks the size and layout of
+// requests and tracks the client's group membership.
 //
-// Package dynconfig decides which values a client can use, and [Overrides.Set] gets only
-// those. A request that this package cannot read leaves as kgo wrote it, and
-// [Overrides.InForce] says so. Errors are those of the connection below.
+// kgo uses separate connections for Produce, for Fetch, and for JoinGroup and SyncGroup. join.go and noack.go
+// rely on that, and package kgox verifies such assumptions. If a Write is nevertheless not exactly one
+// request, the connection permanently stops parsing.
+//
+// Package dynconfig decides which values a client can use, and [Overrides.Set] receives only those values.
+// A request that this package cannot parse is sent unchanged, and [Overrides.Effective] then returns
+// [UnreadableReason]. A wrapped connection returns only the errors of the underlying connection.
 package override

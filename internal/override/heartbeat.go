@@ -12,70 +12,72 @@ import (
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
-// interval returns how often the coordinator gets a heartbeat. A session timeout override adds no
-// heartbeats: they would keep a throttled member that the same timeout in code evicts.
-func (o *Overrides) interval() time.Duration {
-	d := o.cl.HeartbeatInterval
+// heartbeatInterval returns the time between heartbeats: the configured interval, or the override if that is
+// shorter. A session timeout override does not shorten the interval. Extra heartbeats would keep a throttled
+// member in its group, although the same timeout configured in the application would get it evicted.
+func (o *Overrides) heartbeatInterval() time.Duration {
+	d := o.cfg.HeartbeatInterval
 	if v, ok := o.value(dynconfig.HeartbeatInterval); ok {
 		d = min(d, time.Duration(v)*time.Millisecond)
 	}
 	return d
 }
 
-// NeedsHeartbeats reports whether the client is in a group whose coordinator has to get
-// more heartbeats than kgo sends.
+// NeedsHeartbeats reports whether the client is a group member and an override requires more heartbeats than
+// kgo sends.
 func (o *Overrides) NeedsHeartbeats() bool {
 	o.Group.mu.Lock()
 	defer o.Group.mu.Unlock()
-	return o.Group.member && o.interval() < o.cl.HeartbeatInterval
+	return o.Group.isMember && o.heartbeatInterval() < o.cfg.HeartbeatInterval
 }
 
-// UntilHeartbeat returns how long to wait for the next heartbeat, and counts one that is due as
-// sent. None is due while the client joins, or for a member that kgo has given up.
+// UntilHeartbeat returns how long to wait before adding a heartbeat. If the result is not positive, the
+// heartbeat counts as sent and the caller must send it. No heartbeat is due while the client is joining or
+// throttled, or once kgo has stopped sending its own heartbeats.
 func (o *Overrides) UntilHeartbeat() time.Duration {
 	g := &o.Group
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if time.Since(g.kgoBeat) > 2*o.cl.HeartbeatInterval {
-		return o.interval()
+	if time.Since(g.kgoHeartbeatAt) > 2*o.cfg.HeartbeatInterval {
+		return o.heartbeatInterval()
 	}
 	if throttle := time.Until(g.throttledUntil); throttle > 0 {
-		return min(throttle, o.interval())
+		return min(throttle, o.heartbeatInterval())
 	}
-	wait := time.Until(g.lastBeat.Add(o.interval()))
+	wait := time.Until(g.lastHeartbeatAt.Add(o.heartbeatInterval()))
 	if wait <= 0 {
-		g.lastBeat = time.Now()
+		g.lastHeartbeatAt = time.Now()
 	}
 	return wait
 }
 
-// AddHeartbeat sends a heartbeat for a member over another client, and makes the member rejoin if the
-// group is rebalancing. kgo learns of any other error from its own next heartbeat.
-func (o *Overrides) AddHeartbeat(ctx context.Context, member, other *kgo.Client) error {
-	before := o.Group.progress()
+// AddHeartbeat uses sender to send a heartbeat on behalf of member, and makes member rejoin if the group is
+// rebalancing. Other errors are not passed to member, which learns of them from its own next heartbeat.
+func (o *Overrides) AddHeartbeat(ctx context.Context, member, sender *kgo.Client) error {
+	before := o.Group.snapshot()
 	req := kmsg.NewPtrHeartbeatRequest()
-	req.Group = o.cl.Group
+	req.Group = o.cfg.Group
 	req.MemberID, req.Generation = member.GroupMetadata()
 	if id := kgox.Option[string](member, kgo.InstanceID); id != "" {
 		req.InstanceID = &id
 	}
-	resp, err := req.RequestWith(ctx, other)
-	if failed := err != nil; o.beatFailed.Swap(failed) != failed {
-		o.cl.OnChange()
+	resp, err := req.RequestWith(ctx, sender)
+	if failed := err != nil; o.heartbeatFailed.Swap(failed) != failed {
+		o.cfg.OnChange()
 	}
 	if err != nil {
 		return err
 	}
 	o.Group.throttle(time.Duration(resp.ThrottleMillis) * time.Millisecond)
 	if resp.ErrorCode == kerr.IllegalGeneration.Code {
-		return nil // a rebalance overtook the heartbeat; the next one has the new generation
+		return nil // a rebalance finished first; the next heartbeat carries the new generation
 	}
 	if resp.ErrorCode != kerr.RebalanceInProgress.Code {
 		return kerr.ErrorForCode(resp.ErrorCode)
 	}
 	if o.Group.claimRejoin(before) {
-		// One race remains: this goroutine stalls here, kgo starts a join by itself and repeats it
-		// (see joins.write), and only then gets our signal. That costs one extra rebalance.
+		// One race remains: this goroutine stalls here, kgo starts a join by itself and restarts it (see
+		// joinConn.write), and only then receives our signal. That costs one extra rebalance.
 		member.ForceRebalance()
 	}
 	return nil
@@ -89,28 +91,30 @@ func (g *Group) throttle(d time.Duration) {
 	g.throttledUntil = time.Now().Add(d)
 }
 
-// progress changes whenever kgo sends a group request.
-type progress struct {
-	kgoBeat   time.Time
-	mayRejoin bool
+// groupSnapshot is the state of the Group just before an added heartbeat is sent. claimRejoin uses it to
+// detect whether kgo has sent a group request since.
+type groupSnapshot struct {
+	kgoHeartbeatAt time.Time
+	mayRejoin      bool
 }
 
-func (g *Group) progress() progress {
+func (g *Group) snapshot() groupSnapshot {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	// If kgo's heartbeat is the latest, it left just after ours became due.
-	return progress{g.kgoBeat, g.mayRejoin && g.lastBeat.After(g.kgoBeat)}
+	// If the latest heartbeat is kgo's, then kgo sent it just after ours became due. kgo learns of a
+	// rebalance from that heartbeat, so ours must not force a rejoin.
+	return groupSnapshot{g.kgoHeartbeatAt, g.mayRejoin && g.lastHeartbeatAt.After(g.kgoHeartbeatAt)}
 }
 
 // claimRejoin reports whether to force a rejoin, at most once per generation. If kgo has sent a
-// JoinGroup or a heartbeat since our heartbeat left, kgo learns of the rebalance by itself.
-func (g *Group) claimRejoin(before progress) bool {
+// JoinGroup or a heartbeat since the snapshot, kgo learns of the rebalance by itself.
+func (g *Group) claimRejoin(before groupSnapshot) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !before.mayRejoin || !g.mayRejoin || !g.kgoBeat.Equal(before.kgoBeat) {
+	if !before.mayRejoin || !g.mayRejoin || !g.kgoHeartbeatAt.Equal(before.kgoHeartbeatAt) {
 		return false
 	}
 	g.mayRejoin = false
-	g.forced = true
+	g.rejoinForced = true
 	return true
 }

@@ -15,121 +15,128 @@ import (
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
-// joins puts the session timeout into the JoinGroups of a connection. kgo has one of them
-// in flight, and nothing else.
-type joins struct {
-	conn net.Conn
-	o    *Overrides
+// joinConn applies the session timeout override to the JoinGroup requests on one connection. While a
+// JoinGroup is in flight, kgo sends no other request on that connection.
+type joinConn struct {
+	conn      net.Conn
+	overrides *Overrides
 
-	held   atomic.Pointer[join] // waits for the first overrides
-	repeat atomic.Pointer[join] // is answered here, so that kgo starts its join again
-	asked  atomic.Pointer[join] // has an override and no response yet
-	local  []byte               // what is left of a response that was read or made here
+	// write stores a JoinGroup in one of these fields if Read has to act on it.
+	delayed   atomic.Pointer[joinRequest] // not sent yet, because the first overrides are unknown
+	toRestart atomic.Pointer[joinRequest] // never sent; a synthetic error makes kgo restart its join
+	inFlight  atomic.Pointer[joinRequest] // sent with an override, which the coordinator may refuse
+
+	buffered []byte // response bytes, from the broker or synthetic, that kgo has yet to read
 }
 
-// join is a JoinGroup in a buffer of its own.
-type join struct {
+// joinRequest is a copy of a JoinGroup request, which stays valid after kgo reuses its buffer.
+type joinRequest struct {
 	request
-	frame  []byte
-	member string
+	frame    []byte
+	memberID string
 }
 
-// joinWait is how long a JoinGroup is held before the client joins again. Close of the client
-// waits no longer.
-const joinWait = 250 * time.Millisecond
+// maxJoinDelay is how long one JoinGroup is delayed before kgo is told to retry it. kgo cannot leave the
+// group while it waits for the response, so this also limits how long the client's Close is delayed.
+const maxJoinDelay = 250 * time.Millisecond
 
-// write writes a JoinGroup. That of a new member waits for the first overrides. It waits in Read,
-// since kgo writes all requests for a broker on one goroutine.
-func (j *joins) write(b []byte) (int, error) {
+// write handles a JoinGroup from kgo. A new member's JoinGroup is delayed until the first overrides are
+// known. The wait happens in Read, because kgo writes all requests for a broker on one goroutine, and
+// blocking here would delay them all.
+func (j *joinConn) write(b []byte) (int, error) {
 	b = bytes.Clone(b)
-	r, ok := parse(b)
+	r, ok := parseRequest(b)
 	req := kmsg.JoinGroupRequest{Version: r.version}
 	if !ok || req.ReadFrom(r.body) != nil {
-		j.o.note(dynconfig.SessionTimeout, 0, UnreadableReason)
+		j.overrides.recordSent(dynconfig.SessionTimeout, 0, UnreadableReason)
 		return j.conn.Write(b)
 	}
-	if req.Group != j.o.cl.Group { // the application made the request itself
+	if req.Group != j.overrides.cfg.Group { // the application built this request itself
 		return j.conn.Write(b)
 	}
-	next := &join{r, b, req.MemberID}
-	if j.o.Group.startJoin() && !kgox.IsForcedJoin(&req) {
-		// kgo discards rejoin signals when it starts a join. If ours came after that, while kgo was
-		// connecting, it would cause a second rebalance. Starting again discards it.
-		j.repeat.Store(next)
+	next := &joinRequest{r, b, req.MemberID}
+	if j.overrides.Group.startJoin() && !kgox.IsForcedJoin(&req) {
+		// kgo discards pending rejoin signals when it starts a join. If our ForceRebalance came after that,
+		// while kgo was connecting, its signal is still pending and would cause a second rebalance.
+		// Restarting the join discards the signal.
+		j.toRestart.Store(next)
 		return len(b), nil
 	}
 	select {
-	case <-j.o.cl.Ready:
+	case <-j.overrides.cfg.Ready:
 	default:
-		if next.member == "" {
-			j.held.Store(next)
+		if next.memberID == "" {
+			j.delayed.Store(next)
 			return len(b), nil
 		}
 	}
 	return j.send(next)
 }
 
-// send writes a JoinGroup with the override in it.
-func (j *joins) send(r *join) (int, error) {
-	own := int32(binary.BigEndian.Uint32(r.values))
-	if v := j.o.Group.join(own, r.version); v != own {
+// send writes the session timeout override, if there is one, into r and sends r to the broker.
+func (j *joinConn) send(r *joinRequest) (int, error) {
+	configured := int32(binary.BigEndian.Uint32(r.values))
+	if v := j.overrides.Group.recordJoin(configured, r.version); v != configured {
 		binary.BigEndian.PutUint32(r.values, uint32(v))
-		j.asked.Store(r)
+		j.inFlight.Store(r)
 	}
-	j.o.note(dynconfig.SessionTimeout, 0, "") // Group keeps the value
+	j.overrides.recordSent(dynconfig.SessionTimeout, 0, "") // clears the reason; Group tracks the value
 	return j.conn.Write(r.frame)
 }
 
-// Read reads a response or a part of one.
-func (j *joins) Read(p []byte) (n int, err error) {
-	if r := j.repeat.Swap(nil); r != nil {
-		j.local = r.again(kerr.MemberIDRequired)
+// Read first acts on the JoinGroup that write has stored, if any, and then returns response bytes.
+func (j *joinConn) Read(p []byte) (n int, err error) {
+	if r := j.toRestart.Swap(nil); r != nil {
+		j.buffered = r.retryResponse(kerr.MemberIDRequired)
 	}
-	if r := j.held.Swap(nil); r != nil {
+	if r := j.delayed.Swap(nil); r != nil {
 		select {
-		case <-j.o.cl.Ready:
+		case <-j.overrides.cfg.Ready:
 			_, err = j.send(r)
-		case <-time.After(joinWait): // kgo may want to leave
-			j.local = r.again(kerr.UnknownMemberID)
+		case <-time.After(maxJoinDelay): // return control to kgo, which may be closing
+			j.buffered = r.retryResponse(kerr.UnknownMemberID)
 		}
 	}
-	if r := j.asked.Swap(nil); r != nil && err == nil {
-		j.local, err = j.answer(r)
+	if r := j.inFlight.Swap(nil); r != nil && err == nil {
+		j.buffered, err = j.readResponseStart(r)
 	}
 	if err != nil {
 		return 0, err
 	}
-	if len(j.local) == 0 {
+	if len(j.buffered) == 0 {
 		return j.conn.Read(p)
 	}
-	n = copy(p, j.local)
-	j.local = j.local[n:]
+	n = copy(p, j.buffered)
+	j.buffered = j.buffered[n:]
 	return n, nil
 }
 
-// answer returns a response up to its error code. If the coordinator refuses the session timeout,
-// it returns one that has the client join again.
-func (j *joins) answer(r *join) ([]byte, error) {
-	at := 8 // of the error code: behind the size and the correlation id
+// readResponseStart reads the broker's response to r up to and including the error code, and returns those
+// bytes. If the coordinator refused the session timeout, it discards the response and instead returns a
+// synthetic response that makes kgo join again.
+func (j *joinConn) readResponseStart(r *joinRequest) ([]byte, error) {
+	codeOffset := 8 // the size and the correlation ID
 	if r.flexible {
-		at++
+		codeOffset++ // tagged fields
 	}
 	if r.version >= 2 {
-		at += 4 // throttle time
+		codeOffset += 4 // throttle time
 	}
-	b := make([]byte, at+2)
-	if _, err := io.ReadFull(j.conn, b); err != nil || int16(binary.BigEndian.Uint16(b[at:])) != kerr.InvalidSessionTimeout.Code {
+	b := make([]byte, codeOffset+2)
+	if _, err := io.ReadFull(j.conn, b); err != nil || int16(binary.BigEndian.Uint16(b[codeOffset:])) != kerr.InvalidSessionTimeout.Code {
 		return b, err
 	}
-	j.o.Group.refuse()
-	j.o.cl.OnChange()
+	j.overrides.Group.recordRefusal()
+	j.overrides.cfg.OnChange()
 	_, err := io.CopyN(io.Discard, j.conn, int64(binary.BigEndian.Uint32(b))-int64(len(b)-4))
-	return r.again(kerr.MemberIDRequired), err
+	return r.retryResponse(kerr.MemberIDRequired), err
 }
 
-// again returns a response after which kgo joins again at once.
-func (r *join) again(code *kerr.Error) []byte {
+// retryResponse returns a synthetic error response to r. After MEMBER_ID_REQUIRED or UNKNOWN_MEMBER_ID, kgo
+// joins again immediately and reports no error.
+func (r *joinRequest) retryResponse(code *kerr.Error) []byte {
 	resp := kmsg.NewPtrJoinGroupResponse()
-	resp.ErrorCode, resp.MemberID = code.Code, r.member
-	return r.respond(resp)
+	resp.ErrorCode = code.Code
+	resp.MemberID = r.memberID
+	return r.encodeResponse(resp)
 }

@@ -29,24 +29,23 @@ const (
 	fetchMinKey  = dynconfig.FetchMinBytes
 )
 
-// values are overrides.
+// values maps keys to overrides, as Overrides.Set expects.
 type values = map[string]int32
 
-// isOpen returns a channel that is closed.
-func isOpen() <-chan struct{} {
+func closedChannel() <-chan struct{} {
 	c := make(chan struct{})
 	close(c)
 	return c
 }
 
-func limit(t *testing.T) context.Context {
+func testContext(t *testing.T) context.Context {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-func cluster(t *testing.T, opts ...kfake.Opt) *kfake.Cluster {
+func newCluster(t *testing.T, opts ...kfake.Opt) *kfake.Cluster {
 	t.Helper()
 	c, err := kfake.NewCluster(append([]kfake.Opt{kfake.NumBrokers(3), kfake.SeedTopics(3, topic)}, opts...)...)
 	require.NoError(t, err)
@@ -56,34 +55,42 @@ func cluster(t *testing.T, opts ...kfake.Opt) *kfake.Cluster {
 
 type dialFunc = func(ctx context.Context, network, host string) (net.Conn, error)
 
-// newOverrides returns those of a client in the group "group" that fetches with a wait of 1s.
+// newOverrides returns the Overrides for a client in the group "group" with a fetch wait of 1s.
 func newOverrides() *Overrides {
-	return New(Config{Ready: isOpen(), Group: "group", FetchMaxWait: time.Second, OnChange: func() {}, OnConnLost: func() {}})
+	return New(Config{
+		Ready:        closedChannel(),
+		Group:        "group",
+		FetchMaxWait: time.Second,
+		OnChange:     func() {},
+		OnConnLost:   func() {},
+	})
 }
 
-// binder is the hook that gives a client its connections.
-type binder struct{ *Overrides }
+// bindHook binds each new connection to the overrides, as package client does.
+type bindHook struct{ *Overrides }
 
-func (b binder) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, c net.Conn, _ error) {
+func (b bindHook) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, c net.Conn, _ error) {
 	b.Bind(c)
 }
 
-// start makes a client whose connections have overrides. A nil dial is for TCP.
-func start(t *testing.T, c *kfake.Cluster, dial dialFunc, opts ...kgo.Opt) (*kgo.Client, *Overrides) {
+// newClientWithOverrides creates a client whose connections apply the returned overrides. If dial is nil,
+// the client uses plain TCP.
+func newClientWithOverrides(t *testing.T, c *kfake.Cluster, dial dialFunc, opts ...kgo.Opt) (*kgo.Client, *Overrides) {
 	t.Helper()
 	if dial == nil {
 		dial = new(net.Dialer).DialContext
 	}
 	o := newOverrides()
-	cl := client(t, c, append(opts, kgo.WithHooks(binder{o}), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+	cl := newClient(t, c, append(opts, kgo.WithHooks(bindHook{o}), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 		conn, err := dial(ctx, network, host)
 		return wrapConn(conn), err
 	}))...)
-	o.cl.OnConnLost, o.cl.NoAck = cl.ForceMetadataRefresh, cl.OptValue(kgo.RequiredAcks) != kgo.NoAck()
+	o.cfg.OnConnLost = cl.ForceMetadataRefresh
+	o.cfg.NoAck = cl.OptValue(kgo.RequiredAcks) != kgo.NoAck()
 	return cl, o
 }
 
-func client(t *testing.T, c *kfake.Cluster, opts ...kgo.Opt) *kgo.Client {
+func newClient(t *testing.T, c *kfake.Cluster, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	cl, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.DefaultProduceTopic(topic)}, opts...)...)
 	require.NoError(t, err)
@@ -96,33 +103,33 @@ func eventually(t *testing.T, f func() bool, what string) {
 	require.Eventually(t, f, 30*time.Second, 2*time.Millisecond, what)
 }
 
-// seen keeps what the brokers got.
-type seen[T comparable] struct {
-	mu  sync.Mutex
-	all []T
+// recorder collects one value from each request that the brokers receive.
+type recorder[T comparable] struct {
+	mu     sync.Mutex
+	values []T
 }
 
-// watch keeps a value of every request of a kind.
-func watch[R kmsg.Request, T comparable](c *kfake.Cluster, key kmsg.Key, f func(R) T) *seen[T] {
-	s := new(seen[T])
+// recordRequests records the result of f for every request with the given key.
+func recordRequests[R kmsg.Request, T comparable](c *kfake.Cluster, key kmsg.Key, f func(R) T) *recorder[T] {
+	s := new(recorder[T])
 	c.ControlKey(int16(key), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.all = append(s.all, f(req.(R)))
+		s.values = append(s.values, f(req.(R)))
 		return nil, nil, false
 	})
 	return s
 }
 
-func (s *seen[T]) get() []T {
+func (s *recorder[T]) all() []T {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return append([]T(nil), s.all...)
+	return append([]T(nil), s.values...)
 }
 
-func (s *seen[T]) count(v T) (n int) {
-	for _, x := range s.get() {
+func (s *recorder[T]) count(v T) (n int) {
+	for _, x := range s.all() {
 		if x == v {
 			n++
 		}
@@ -132,4 +139,4 @@ func (s *seen[T]) count(v T) (n int) {
 
 func acksOf(r *kmsg.ProduceRequest) int16 { return r.Acks }
 
-func number(n int) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
+func encodeNumber(n int) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }

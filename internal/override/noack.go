@@ -15,185 +15,201 @@ import (
 	"github.com/kcfg-go/kcfg/internal/panics"
 )
 
-// responses gives kgo a response to each Produce on a connection. Brokers send none for
-// records with acks=0, which kgo does not know of if that is an override.
-type responses struct {
+// noAckConn wraps a produce connection to support an override of acks=0. Brokers do not respond to a Produce
+// with acks=0, but kgo does not know about the override and still waits for a response. noAckConn therefore
+// generates synthetic responses, and returns them and the broker's responses in request order.
+type noAckConn struct {
 	net.Conn
-	onLost  func()
-	onPanic panics.Handler
-	closed  atomic.Bool
-	noAck   atomic.Bool // records left with acks=0
+	onConnLost func()
+	onPanic    panics.Handler
+	closed     atomic.Bool
+	sentNoAck  atomic.Bool // records were sent with an override of acks=0
 
 	mu      sync.Mutex
-	waiting []response // what kgo waits for, in its order
+	pending []pendingResponse // the responses that kgo expects, in request order
 
-	// reading is held by the goroutine that waits for the broker. It is not a mutex,
-	// since a goroutine that waits for one stops the clock of testing/synctest.
-	reading chan struct{}
-	buf     *bufio.Reader
-	err     error // of the last await
+	// readLock is held by the goroutine that waits for the broker. It is a channel because a goroutine that
+	// waits for a mutex stops the clock of testing/synctest.
+	readLock chan struct{}
+	buf      *bufio.Reader
+	readErr  error // the error of the last awaitBroker
 
-	// What is left of the response that kgo reads.
-	local []byte
-	rest  int // bytes from the broker
+	// These fields describe the unread part of the response that kgo is reading.
+	synthetic       []byte
+	brokerBytesLeft int
 }
 
-type response struct {
-	corr  int32
-	local []byte // given here: the broker gives none
+// pendingResponse is a response that kgo has yet to read.
+type pendingResponse struct {
+	correlationID int32
+	synthetic     []byte // the locally generated response, or nil if the broker will respond
 
-	unframed bool // stands for everything that the broker sends from here on
+	// unframed marks the point where the connection stopped parsing requests. The entry is never removed,
+	// and matches every later response from the broker.
+	unframed bool
 }
 
-func newResponses(inner net.Conn, onLost func(), onPanic panics.Handler) *responses {
-	return &responses{Conn: inner, onLost: onLost, onPanic: onPanic, reading: make(chan struct{}, 1), buf: bufio.NewReaderSize(inner, 512)}
+func newNoAckConn(inner net.Conn, onConnLost func(), onPanic panics.Handler) *noAckConn {
+	return &noAckConn{
+		Conn:       inner,
+		onConnLost: onConnLost,
+		onPanic:    onPanic,
+		readLock:   make(chan struct{}, 1),
+		buf:        bufio.NewReaderSize(inner, 512),
+	}
 }
 
-// write writes a request with the override of acks in it.
-func (s *responses) write(b []byte, o *Overrides) (int, error) {
-	next := response{corr: int32(binary.BigEndian.Uint32(b[8:]))}
+// write applies the acks override if b is a Produce, queues the response that kgo expects, and sends b.
+func (c *noAckConn) write(b []byte, o *Overrides) (int, error) {
+	next := pendingResponse{correlationID: int32(binary.BigEndian.Uint32(b[8:]))}
 	if kmsg.Key(binary.BigEndian.Uint16(b[4:])) == kmsg.Produce {
-		if next.local = o.patchAcks(b); next.local != nil {
-			s.noAck.Store(true)
+		next.synthetic = o.patchAcks(b)
+		if next.synthetic != nil {
+			c.sentNoAck.Store(true)
 		}
 	}
-	s.expect(next)
-	n, err := s.Conn.Write(b)
-	return n, s.ended(err)
+	c.expect(next)
+	n, err := c.Conn.Write(b)
+	return n, c.closeOnError(err)
 }
 
-func (s *responses) expect(r response) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.waiting = append(s.waiting, r)
+func (c *noAckConn) expect(r pendingResponse) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.pending = append(c.pending, r)
 }
 
-// Close closes the connection and waits for the goroutine of watch.
-func (s *responses) Close() error {
-	s.closed.Store(true)
-	err := s.Conn.Close()
-	s.reading <- struct{}{}
-	<-s.reading
+// Close closes the connection and waits for the goroutine that watchForClose started.
+func (c *noAckConn) Close() error {
+	c.closed.Store(true)
+	err := c.Conn.Close()
+	c.readLock <- struct{}{}
+	<-c.readLock
 	return err
 }
 
-// Read reads a response or a part of one, never of two.
-func (s *responses) Read(p []byte) (int, error) {
-	if len(s.local) == 0 && s.rest == 0 {
-		if err := s.next(); err != nil {
+// Read returns bytes of one response. It never reads past the end of that response.
+func (c *noAckConn) Read(p []byte) (int, error) {
+	if len(c.synthetic) == 0 && c.brokerBytesLeft == 0 {
+		if err := c.nextResponse(); err != nil {
 			return 0, err
 		}
 	}
-	if len(s.local) > 0 {
-		n := copy(p, s.local)
-		s.local = s.local[n:]
+	if len(c.synthetic) > 0 {
+		n := copy(p, c.synthetic)
+		c.synthetic = c.synthetic[n:]
 		return n, nil
 	}
-	n, err := s.buf.Read(p[:min(len(p), s.rest)])
-	s.rest -= n
+	n, err := c.buf.Read(p[:min(len(p), c.brokerBytesLeft)])
+	c.brokerBytesLeft -= n
 	return n, err
 }
 
-// next waits for the response that kgo reads next.
-func (s *responses) next() (err error) {
-	s.mu.Lock()
-	var r response
-	if len(s.waiting) > 0 {
-		r = s.waiting[0]
+// nextResponse prepares the next response for Read. A synthetic response is available immediately; for any
+// other response, nextResponse waits for the broker.
+func (c *noAckConn) nextResponse() (err error) {
+	c.mu.Lock()
+	var r pendingResponse
+	if len(c.pending) > 0 {
+		r = c.pending[0]
 	}
-	s.mu.Unlock()
-	if r.local != nil {
-		s.watch()
-		s.local = r.local
+	c.mu.Unlock()
+	if r.synthetic != nil {
+		c.watchForClose()
+		c.synthetic = r.synthetic
 	} else {
-		s.reading <- struct{}{} // the goroutine of watch ends with the first byte
-		defer func() { <-s.reading }()
-		if s.rest, err = s.await(); err != nil {
+		c.readLock <- struct{}{} // waits for the goroutine of watchForClose, if it is running
+		defer func() { <-c.readLock }()
+		c.brokerBytesLeft, err = c.awaitBroker()
+		if err != nil {
 			return err
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if len(s.waiting) > 0 && !s.waiting[0].unframed {
-		s.waiting = slices.Delete(s.waiting, 0, 1)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.pending) > 0 && !c.pending[0].unframed {
+		c.pending = slices.Delete(c.pending, 0, 1)
 	}
 	return nil
 }
 
-// await waits for a response that the broker owes, and returns its size. It skips the
-// responses of endpoints that answer a Produce with acks=0.
-func (s *responses) await() (size int, err error) {
-	if s.err != nil && !errors.Is(s.err, os.ErrDeadlineExceeded) {
-		return 0, s.err
+// awaitBroker waits for the start of the next expected response from the broker, and returns its size
+// without consuming it. It discards other responses, because some Kafka-compatible endpoints respond to a
+// Produce with acks=0. The caller holds readLock.
+func (c *noAckConn) awaitBroker() (size int, err error) {
+	if c.readErr != nil && !errors.Is(c.readErr, os.ErrDeadlineExceeded) {
+		return 0, c.readErr
 	}
-	defer func() { s.err = s.ended(err) }()
+	defer func() { c.readErr = c.closeOnError(err) }()
 	for {
-		b, err := s.buf.Peek(8)
-		if n := s.buf.Buffered(); err != nil && n > 0 && !errors.Is(err, os.ErrDeadlineExceeded) {
-			return n, nil // the last bytes of the connection
+		b, err := c.buf.Peek(8)
+		if n := c.buf.Buffered(); err != nil && n > 0 && !errors.Is(err, os.ErrDeadlineExceeded) {
+			return n, nil // return the bytes that arrived before the connection failed
 		}
 		if err != nil {
 			return 0, err
 		}
 		size := 4 + int(binary.BigEndian.Uint32(b))
-		if s.owes(int32(binary.BigEndian.Uint32(b[4:]))) {
+		if c.isExpected(int32(binary.BigEndian.Uint32(b[4:]))) {
 			return size, nil
 		}
-		if _, err := s.buf.Discard(size); err != nil {
+		if _, err := c.buf.Discard(size); err != nil {
 			return 0, err
 		}
 	}
 }
 
-// owes reports whether the broker owes the response with a correlation id.
-func (s *responses) owes(corr int32) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, r := range s.waiting {
-		if r.local == nil {
-			return r.unframed || r.corr == corr
+// isExpected reports whether correlationID belongs to the next response that the broker must send.
+func (c *noAckConn) isExpected(correlationID int32) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range c.pending {
+		if r.synthetic == nil {
+			return r.unframed || r.correlationID == correlationID
 		}
 	}
 	return false
 }
 
-// watch has a goroutine read from the broker while kgo does not: all that a broker can do
-// about records that it cannot append and that came with acks=0 is to close the
-// connection.
-func (s *responses) watch() {
+// watchForClose starts a goroutine that reads from the broker while kgo does not. If a broker cannot append
+// records that were sent with acks=0, it can signal the failure only by closing the connection, and only a
+// read detects that promptly. The goroutine ends when an expected response starts to arrive or the read
+// fails.
+func (c *noAckConn) watchForClose() {
 	select {
-	case s.reading <- struct{}{}:
+	case c.readLock <- struct{}{}:
 		go func() {
-			s.onPanic.Run("the connection", func() { _, _ = s.await() })
-			<-s.reading
+			c.onPanic.Run("the connection", func() { _, _ = c.awaitBroker() })
+			<-c.readLock
 		}()
-	default: // it runs
+	default: // a goroutine is already reading
 	}
 }
 
-// ended closes the connection after an error that is not a timeout. The next Write fails,
-// and kgo opens another connection. It returns err.
-func (s *responses) ended(err error) error {
-	if err == nil || errors.Is(err, os.ErrDeadlineExceeded) || s.closed.Swap(true) {
+// closeOnError closes the connection after any error other than a timeout, so that the next Write fails and
+// kgo reconnects. If records were sent with acks=0, it also calls onConnLost, at most once. It returns err.
+func (c *noAckConn) closeOnError(err error) error {
+	if err == nil || errors.Is(err, os.ErrDeadlineExceeded) || c.closed.Swap(true) {
 		return err
 	}
-	_ = s.Conn.Close()
-	if s.noAck.Load() {
-		s.onLost()
+	_ = c.Conn.Close()
+	if c.sentNoAck.Load() {
+		c.onConnLost()
 	}
 	return err
 }
 
-// produced returns the response of a broker that appended everything. The offsets are
-// not known.
-func produced(req *kmsg.ProduceRequest) kmsg.Response {
+// syntheticProduceResponse returns a response that reports success for every partition in req. The offsets
+// are unknown, so they are -1.
+func syntheticProduceResponse(req *kmsg.ProduceRequest) kmsg.Response {
 	resp := kmsg.NewPtrProduceResponse()
 	for _, t := range req.Topics {
 		rt := kmsg.NewProduceResponseTopic()
 		rt.Topic, rt.TopicID = t.Topic, t.TopicID
 		for _, p := range t.Partitions {
 			rp := kmsg.NewProduceResponseTopicPartition()
-			rp.Partition, rp.BaseOffset = p.Partition, -1
+			rp.Partition = p.Partition
+			rp.BaseOffset = -1
 			rt.Partitions = append(rt.Partitions, rp)
 		}
 		resp.Topics = append(resp.Topics, rt)

@@ -12,115 +12,128 @@ import (
 	"github.com/kcfg-go/kcfg/internal/panics"
 )
 
-// Config is what has to be known of a kgo client.
+// Config holds the settings and callbacks of the kgo client that receives the overrides.
 type Config struct {
-	// Ready is closed once the first overrides are known, or after a while in any
-	// case. The client joins no group before.
+	// Ready is closed once the first overrides are known, or after a timeout. A new member's JoinGroup is
+	// delayed until then.
 	Ready <-chan struct{}
-	// Group, HeartbeatInterval and FetchMaxWait are the options of kgo.
+	// Group, HeartbeatInterval and FetchMaxWait are the values of the client's kgo options.
 	Group                           string
 	HeartbeatInterval, FetchMaxWait time.Duration
 	// FetchSizes are the configured values.
 	FetchSizes FetchSizes
 	// UpdateFetchMaxBytes is the client's method. It is called only when an override changes a size.
 	UpdateFetchMaxBytes func(maxBytes, maxPartitionBytes int32)
-	// NoAck is set for a client that can take an override of acks=0.
+	// NoAck is set if the client accepts an override of acks=0.
 	NoAck bool
-	// OnChange is called when InForce or Group.Refused may return something else. It must not
-	// block.
+	// OnChange is called when the result of Overrides.Effective or Group.RefusedTimeouts may have changed.
+	// It must not block.
 	OnChange func()
-	// OnConnLost is called when a broker ended a connection on which records left with
-	// acks=0 by an override. Some may be lost, and more will be until the client finds
-	// the new leader: force a metadata refresh. It must not block.
+	// OnConnLost is called when a connection fails after it has sent records with an override of acks=0.
+	// Some records may be lost, and more will be lost until the client finds the new leader, so OnConnLost
+	// should force a metadata refresh. It must not block.
 	OnConnLost func()
-	// OnPanic receives a panic of the application's connection on a goroutine of this package.
+	// OnPanic is called if the application's net.Conn panics on a goroutine that this package started.
 	OnPanic panics.Handler
 }
 
-// Overrides are the overrides of one client. Its connections share them.
+// Overrides holds the overrides of one client and tracks which values its requests carry. All of the
+// client's connections share one Overrides.
 type Overrides struct {
 	Group Group
 
-	cl         Config
-	values     atomic.Pointer[map[string]int32]
-	codec      atomic.Pointer[codec] // nil without an override
-	beatFailed atomic.Bool           // the last heartbeat that was added
+	cfg             Config
+	values          atomic.Pointer[map[string]int32]
+	codec           atomic.Pointer[codec] // nil unless compression.type is overridden
+	heartbeatFailed atomic.Bool           // the last added heartbeat got no response
 
-	mu   sync.Mutex
-	last map[string]sent // by the last request that has the key's value
+	mu       sync.Mutex
+	lastSent map[string]sentValue // for each key, what the latest request carried
 
-	unreadableConns map[*conn]kmsg.Key // open connections, with the request that could not be read
+	// unreadableConns holds the open connections that sent a request that could not be parsed, with the
+	// type of that request.
+	unreadableConns map[*conn]kmsg.Key
 }
 
-// New returns the overrides of a client, none at first.
-func New(cl Config) *Overrides {
-	o := &Overrides{cl: cl, last: make(map[string]sent), unreadableConns: make(map[*conn]kmsg.Key)}
+// New returns an empty set of overrides for one client.
+func New(cfg Config) *Overrides {
+	o := &Overrides{
+		cfg:             cfg,
+		lastSent:        make(map[string]sentValue),
+		unreadableConns: make(map[*conn]kmsg.Key),
+	}
 	o.values.Store(new(map[string]int32))
-	o.Group.refused = make(map[int32]time.Time)
+	o.Group.refusedAt = make(map[int32]time.Time)
 	return o
 }
 
-// Set replaces the overrides. The keys are those of package dynconfig, and the values
-// as dynconfig.Parse returns them. They hold from the next request on. The session
-// timeout is for Group.Want.
+// Set replaces the overrides, starting with the next request. values has the form of
+// dynconfig.Decision.Values. Two keys need another call: Group.SetOverrides sets the session timeout, and
+// SetCodec sets the compression codec.
 func (o *Overrides) Set(values map[string]int32) {
 	values = maps.Clone(values)
 	o.setFetchSizes(*o.values.Load(), values)
 	o.values.Store(&values)
 	o.mu.Lock()
-	maps.DeleteFunc(o.last, func(key string, _ sent) bool { _, ok := values[key]; return !ok })
+	maps.DeleteFunc(o.lastSent, func(key string, _ sentValue) bool {
+		_, ok := values[key]
+		return !ok
+	})
 	o.mu.Unlock()
 }
 
-// value returns the override of a key.
+// value returns the override for key, or false if key is not overridden.
 func (o *Overrides) value(key string) (int32, bool) {
 	v, ok := (*o.values.Load())[key]
 	return v, ok
 }
 
-// sent is the value that a request carried, and why it is not the override.
-type sent struct {
-	value int32
-	why   string
+// sentValue is the value that a request carried for an overridden key.
+type sentValue struct {
+	value  int32
+	reason string // why the override was not used, or empty if it was
 }
 
-// Why a request does not carry an override.
+// These reasons explain why a request does not carry an override.
 const (
 	UnreadableReason = "this version of kcfg cannot read the client's requests; upgrade kcfg, or the brokers if they are older than Kafka 2.1"
-	fixedAcks        = "acks cannot be changed for a producer that is idempotent, transactional or configured with acks=0"
+	fixedAcksReason  = "acks cannot be changed for a producer that is idempotent, transactional or configured with acks=0"
 )
 
-// note keeps what a request carried.
-func (o *Overrides) note(key string, value int32, why string) {
+// recordSent records the value that a request carried for key, and calls OnChange if the value or the reason
+// is new.
+func (o *Overrides) recordSent(key string, value int32, reason string) {
 	o.mu.Lock()
-	was, ok := o.last[key]
-	o.last[key] = sent{value, why}
+	previous, ok := o.lastSent[key]
+	o.lastSent[key] = sentValue{value, reason}
 	o.mu.Unlock()
-	if !ok || was != (sent{value, why}) {
-		o.cl.OnChange()
+	if !ok || previous != (sentValue{value, reason}) {
+		o.cfg.OnChange()
 	}
 }
 
-// Effective returns the value of a key that the last request carried, and why it is not the
-// override. ok is false if no request has carried any since the override was set.
-func (o *Overrides) Effective(key string) (value int32, why string, ok bool) {
+// Effective returns the value that the latest request carried for key and, if the override could not be
+// used, the reason. ok is false if the value is unknown: no request has carried the key since it was
+// overridden, the requests cannot be parsed, or the key is a group setting and the client is not a member.
+func (o *Overrides) Effective(key string) (value int32, reason string, ok bool) {
 	if o.isUnreadable(key) {
 		return 0, UnreadableReason, false
 	}
 	o.mu.Lock()
-	s, ok := o.last[key]
+	s, ok := o.lastSent[key]
 	o.mu.Unlock()
 	g := &o.Group
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
 	case key != dynconfig.SessionTimeout && key != dynconfig.HeartbeatInterval:
-		return s.value, s.why, ok
-	case g.carried != 0 && !g.member:
+		return s.value, s.reason, ok
+	case g.sentTimeout != 0 && !g.isMember:
 		return 0, "the client has left its group", false
 	case key == dynconfig.SessionTimeout:
-		return g.carried, s.why, g.member
+		return g.sentTimeout, s.reason, g.isMember
 	}
-	d := o.interval()
-	return int32(d.Milliseconds()), "", !g.lastBeat.IsZero() && (d == o.cl.HeartbeatInterval || !o.beatFailed.Load())
+	// A shortened heartbeat interval is effective only while the added heartbeats reach the coordinator.
+	d := o.heartbeatInterval()
+	return int32(d.Milliseconds()), "", !g.lastHeartbeatAt.IsZero() && (d == o.cfg.HeartbeatInterval || !o.heartbeatFailed.Load())
 }

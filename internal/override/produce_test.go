@@ -20,15 +20,15 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// load produces to every partition, calls f after every few records, and returns how
-// many records each partition was given.
-// It continues until enough is true as well, so that a fast machine does not stop too early.
-func load(t *testing.T, cl *kgo.Client, times int, enough func() bool, f func()) (sent [3]int) {
+// produceLoad produces to every partition and calls f after every 31 records. It stops once f has been
+// called the given number of times and enough returns true, so that a fast machine does not stop too early.
+// It returns the number of records sent to each partition.
+func produceLoad(t *testing.T, cl *kgo.Client, times int, enough func() bool, f func()) (sent [3]int) {
 	t.Helper()
 	var promised, failed, called atomic.Int64
 	for n := 0; called.Load() < int64(times) || !enough(); n++ {
 		p := n % 3
-		cl.Produce(t.Context(), &kgo.Record{Topic: topic, Partition: int32(p), Value: number(sent[p])}, func(_ *kgo.Record, err error) {
+		cl.Produce(t.Context(), &kgo.Record{Topic: topic, Partition: int32(p), Value: encodeNumber(sent[p])}, func(_ *kgo.Record, err error) {
 			if err != nil {
 				failed.Add(1)
 			}
@@ -39,22 +39,22 @@ func load(t *testing.T, cl *kgo.Client, times int, enough func() bool, f func())
 		})
 		sent[p]++
 	}
-	require.NoError(t, cl.Flush(limit(t)))
+	require.NoError(t, cl.Flush(testContext(t)))
 	assert.Zero(t, failed.Load())
 	assert.EqualValues(t, sent[0]+sent[1]+sent[2], promised.Load(), "a promise for each record")
 	return sent
 }
 
-// logged returns what is in the log, by partition and in order.
-func logged(t *testing.T, c *kfake.Cluster, opts ...kgo.Opt) (out [3][]int) {
+// consumeAll returns the numbers in the records of each partition, in log order.
+func consumeAll(t *testing.T, c *kfake.Cluster, opts ...kgo.Opt) (out [3][]int) {
 	t.Helper()
 	const last = 1 << 62
-	cl := client(t, c, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ConsumeTopics(topic))...)
+	cl := newClient(t, c, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ConsumeTopics(topic))...)
 	for p := range int32(3) {
-		require.NoError(t, cl.ProduceSync(limit(t), &kgo.Record{Topic: topic, Partition: p, Value: number(last)}).FirstErr())
+		require.NoError(t, cl.ProduceSync(testContext(t), &kgo.Record{Topic: topic, Partition: p, Value: encodeNumber(last)}).FirstErr())
 	}
 	for ended := 0; ended < 3; {
-		fs := cl.PollFetches(limit(t))
+		fs := cl.PollFetches(testContext(t))
 		require.NoError(t, fs.Err())
 		fs.EachRecord(func(r *kgo.Record) {
 			if n := int(binary.BigEndian.Uint64(r.Value)); n == last {
@@ -67,14 +67,14 @@ func logged(t *testing.T, c *kfake.Cluster, opts ...kgo.Opt) (out [3][]int) {
 	return out
 }
 
-func producer(inFlight int, opts ...kgo.Opt) []kgo.Opt {
+func producerOpts(inFlight int, opts ...kgo.Opt) []kgo.Opt {
 	return append([]kgo.Opt{
 		kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.AllISRAcks()), kgo.MaxProduceRequestsInflightPerBroker(inFlight),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.MaxBufferedRecords(100),
 	}, opts...)
 }
 
-func certificate() (server, client *tls.Config) {
+func tlsConfigs() (server, client *tls.Config) {
 	s := httptest.NewTLSServer(nil)
 	defer s.Close()
 	pool := x509.NewCertPool()
@@ -82,43 +82,43 @@ func certificate() (server, client *tls.Config) {
 	return &tls.Config{Certificates: s.TLS.Certificates}, &tls.Config{RootCAs: pool}
 }
 
-func TestFlipsOfAcksUnderLoadLoseRepeatAndReorderNothing(t *testing.T) {
-	serverTLS, clientTLS := certificate()
+func TestChangingAcksUnderLoadDeliversEachRecordOnceAndInOrder(t *testing.T) {
+	serverTLS, clientTLS := tlsConfigs()
 	auth := kgo.SASL(scram.Auth{User: "user", Pass: "pass"}.AsSha256Mechanism())
 	for name, tc := range map[string]struct {
-		inFlight int
-		broker   []kfake.Opt
-		dial     dialFunc
-		opts     []kgo.Opt
-		end      []kgo.Opt
+		inFlight     int
+		broker       []kfake.Opt
+		dial         dialFunc
+		opts         []kgo.Opt
+		consumerOpts []kgo.Opt
 	}{
 		"1 in flight": {inFlight: 1},
 		"5 in flight": {inFlight: 5},
 		"TLS": {
 			inFlight: 5, broker: []kfake.Opt{kfake.TLS(serverTLS)},
-			dial: (&tls.Dialer{Config: clientTLS}).DialContext, end: []kgo.Opt{kgo.DialTLSConfig(clientTLS)},
+			dial: (&tls.Dialer{Config: clientTLS}).DialContext, consumerOpts: []kgo.Opt{kgo.DialTLSConfig(clientTLS)},
 		},
-		"SASL again and again": {inFlight: 5, broker: []kfake.Opt{
+		"SASL reauthentication": {inFlight: 5, broker: []kfake.Opt{
 			kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-256", "user", "pass"),
 			kfake.BrokerConfigs(map[string]string{"connections.max.reauth.ms": "1010"}),
-		}, opts: []kgo.Opt{auth}, end: []kgo.Opt{auth}},
+		}, opts: []kgo.Opt{auth}, consumerOpts: []kgo.Opt{auth}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := cluster(t, tc.broker...)
-			arrived := watch(c, kmsg.Produce, acksOf)
-			handshakes := watch(c, kmsg.SASLHandshake, func(r *kmsg.SASLHandshakeRequest) string { return r.Mechanism })
-			cl, o := start(t, c, tc.dial, producer(tc.inFlight, tc.opts...)...)
+			c := newCluster(t, tc.broker...)
+			arrived := recordRequests(c, kmsg.Produce, acksOf)
+			handshakes := recordRequests(c, kmsg.SASLHandshake, func(r *kmsg.SASLHandshakeRequest) string { return r.Mechanism })
+			cl, o := newClientWithOverrides(t, c, tc.dial, producerOpts(tc.inFlight, tc.opts...)...)
 			all := []values{{acksKey: 0}, {acksKey: 1}, {acksKey: -1}, nil}
-			ctx := limit(t)
-			reauthenticated := func() bool { return tc.opts == nil || len(handshakes.get()) > 20 || ctx.Err() != nil }
-			sent := load(t, cl, 500, reauthenticated, func() { o.Set(all[rand.IntN(len(all))]) })
-			for p, got := range logged(t, c, tc.end...) {
+			ctx := testContext(t)
+			reauthenticated := func() bool { return tc.opts == nil || len(handshakes.all()) > 20 || ctx.Err() != nil }
+			sent := produceLoad(t, cl, 500, reauthenticated, func() { o.Set(all[rand.IntN(len(all))]) })
+			for p, got := range consumeAll(t, c, tc.consumerOpts...) {
 				require.Len(t, got, sent[p], "none lost and none twice")
 				for i, n := range got {
 					require.Equal(t, i, n, "in order")
 				}
 			}
-			assert.Equal(t, tc.opts != nil, len(handshakes.get()) > 20, "the client authenticates again")
+			assert.Equal(t, tc.opts != nil, len(handshakes.all()) > 20, "the client authenticates again")
 			for _, a := range []int16{-1, 0, 1} {
 				assert.Positive(t, arrived.count(a))
 			}
@@ -127,41 +127,41 @@ func TestFlipsOfAcksUnderLoadLoseRepeatAndReorderNothing(t *testing.T) {
 	}
 }
 
-// failing fails the first Produce that leaves, and writes nothing.
-type failing struct {
+// failOnceConn fails the first Produce without sending it.
+type failOnceConn struct {
 	net.Conn
-	failed *atomic.Bool
-	first  func(acks int16)
+	failed    *atomic.Bool
+	onFailure func(acks int16)
 }
 
-func (f failing) Write(b []byte) (int, error) {
-	if r, ok := parse(b); ok && r.key == kmsg.Produce && !f.failed.Swap(true) {
-		f.first(int16(binary.BigEndian.Uint16(r.values)))
+func (f failOnceConn) Write(b []byte) (int, error) {
+	if r, ok := parseRequest(b); ok && r.key == kmsg.Produce && !f.failed.Swap(true) {
+		f.onFailure(int16(binary.BigEndian.Uint16(r.values)))
 		return 0, net.ErrClosed
 	}
 	return f.Conn.Write(b)
 }
 
-// The overrides are written into kgo's buffer: a repeated request must not come from it.
+// Overrides are written into kgo's buffer, so kgo must not reuse those bytes when it retries a request.
 func TestKgoEncodesARequestAgainToRepeatIt(t *testing.T) {
-	c := cluster(t)
-	arrived := watch(c, kmsg.Produce, acksOf)
+	c := newCluster(t)
+	arrived := recordRequests(c, kmsg.Produce, acksOf)
 	var o *Overrides
 	var failed atomic.Bool
-	cl, o := start(t, c, func(ctx context.Context, network, host string) (net.Conn, error) {
+	cl, o := newClientWithOverrides(t, c, func(ctx context.Context, network, host string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, host)
-		return failing{conn, &failed, func(acks int16) {
+		return failOnceConn{conn, &failed, func(acks int16) {
 			assert.EqualValues(t, 1, acks)
 			o.Set(nil)
 		}}, err
-	}, producer(1)...)
+	}, producerOpts(1)...)
 	o.Set(values{acksKey: 1})
-	require.NoError(t, cl.ProduceSync(limit(t), kgo.StringRecord("v")).FirstErr())
+	require.NoError(t, cl.ProduceSync(testContext(t), kgo.StringRecord("v")).FirstErr())
 	assert.True(t, failed.Load())
-	assert.Equal(t, []int16{-1}, arrived.get())
+	assert.Equal(t, []int16{-1}, arrived.all())
 }
 
-func TestAcksThatKgoNeedsStay(t *testing.T) {
+func TestAcksIsNotOverriddenForIdempotentOrNoAckProducers(t *testing.T) {
 	for name, tc := range map[string]struct {
 		opts []kgo.Opt
 		want int16
@@ -170,40 +170,40 @@ func TestAcksThatKgoNeedsStay(t *testing.T) {
 		"acks=0":     {[]kgo.Opt{kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.NoAck())}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := cluster(t)
-			arrived := watch(c, kmsg.Produce, acksOf)
-			cl, o := start(t, c, nil, tc.opts...)
+			c := newCluster(t)
+			arrived := recordRequests(c, kmsg.Produce, acksOf)
+			cl, o := newClientWithOverrides(t, c, nil, tc.opts...)
 			for _, a := range []int32{0, 1, -1} {
 				o.Set(values{acksKey: a})
 				for range 20 {
-					require.NoError(t, cl.ProduceSync(limit(t), kgo.StringRecord("v")).FirstErr())
+					require.NoError(t, cl.ProduceSync(testContext(t), kgo.StringRecord("v")).FirstErr())
 				}
-				sent, why, _ := o.Effective(acksKey)
+				sent, reason, _ := o.Effective(acksKey)
 				assert.EqualValues(t, tc.want, sent)
-				assert.Equal(t, a != int32(tc.want), why != "", "acks=%d", a)
+				assert.Equal(t, a != int32(tc.want), reason != "", "acks=%d", a)
 			}
-			eventually(t, func() bool { return arrived.count(tc.want) == 60 }, "all as kgo wrote them")
+			eventually(t, func() bool { return arrived.count(tc.want) == 60 }, "all requests arrive with the configured acks")
 		})
 	}
 }
 
-func TestEveryVersionOfProduceTakesAcks0(t *testing.T) {
+func TestEveryProduceVersionSupportsAcks0(t *testing.T) {
 	for name, v := range map[string]*kversion.Versions{
 		"0.11": kversion.V0_11_0(), "1.0": kversion.V1_0_0(), "2.0": kversion.V2_0_0(), "2.1": kversion.V2_1_0(),
 		"2.4": kversion.V2_4_0(), "2.8": kversion.V2_8_0(), "3.7": kversion.V3_7_0(), "newest": kversion.Stable(),
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := cluster(t)
-			arrived := watch(c, kmsg.Produce, acksOf)
-			cl, o := start(t, c, nil, producer(1, kgo.MaxVersions(v))...)
+			c := newCluster(t)
+			arrived := recordRequests(c, kmsg.Produce, acksOf)
+			cl, o := newClientWithOverrides(t, c, nil, producerOpts(1, kgo.MaxVersions(v))...)
 			o.Set(values{acksKey: 0})
 			for n := range 20 {
-				r := cl.ProduceSync(limit(t), &kgo.Record{Value: number(n)})
+				r := cl.ProduceSync(testContext(t), &kgo.Record{Value: encodeNumber(n)})
 				require.NoError(t, r.FirstErr())
-				assert.EqualValues(t, -1, r[0].Record.Offset, "it is not known")
+				assert.EqualValues(t, -1, r[0].Record.Offset, "the offset is unknown")
 			}
-			eventually(t, func() bool { return arrived.count(0) == 20 }, "they came")
-			assert.Len(t, logged(t, c)[0], 20)
+			eventually(t, func() bool { return arrived.count(0) == 20 }, "all requests arrive with acks=0")
+			assert.Len(t, consumeAll(t, c)[0], 20)
 		})
 	}
 }

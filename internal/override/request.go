@@ -9,64 +9,66 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// layout says where a request has the values that can be overridden.
+// layout describes where the overridable values are in one type of request.
 type layout struct {
-	oldest, newest int16 // versions that are known
-	flexible       int16 // first version with tags and compact strings
-	name           bool  // a string comes first: the group or the transactional id
-	size           int   // of the values
+	minVersion, maxVersion int16 // the range of versions that parseRequest supports
+	firstFlexible          int16 // the first version with tagged fields and compact strings
+	stringFirst            bool  // the body starts with a string: the group ID or the transactional ID
+	valuesSize             int   // the size of the overridable values, in bytes
 }
 
-// layouts has the layout of each request by its key. A test fails when kmsg knows a
-// newer version.
+// layouts lists the requests that this package edits. A test fails when kmsg supports a newer version.
 var layouts = map[kmsg.Key]layout{
-	kmsg.Produce:   {3, 13, 9, true, 2},
-	kmsg.Fetch:     {4, 18, 12, false, 8},
-	kmsg.JoinGroup: {0, 9, 6, true, 4},
+	kmsg.Produce:   {minVersion: 3, maxVersion: 13, firstFlexible: 9, stringFirst: true, valuesSize: 2},
+	kmsg.Fetch:     {minVersion: 4, maxVersion: 18, firstFlexible: 12, stringFirst: false, valuesSize: 8},
+	kmsg.JoinGroup: {minVersion: 0, maxVersion: 9, firstFlexible: 6, stringFirst: true, valuesSize: 4},
 }
 
-// request is a request as kgo writes it.
+// request is a partly parsed request. Its slices point into the parsed buffer, so writing to them edits the
+// request.
 type request struct {
-	key      kmsg.Key
-	version  int16
-	corr     int32
-	flexible bool
-	body     []byte // behind the header
-	values   []byte // those that can be overridden, and what follows
+	key           kmsg.Key
+	version       int16
+	correlationID int32
+	flexible      bool
+	body          []byte // everything after the header
+	values        []byte // the rest of the body, starting at the overridable values
 }
 
-// parse reads a request, and returns false if b is not exactly one of a version that is
-// known.
-func parse(b []byte) (r request, ok bool) {
+// parseRequest parses the header of a request and locates its overridable values. It returns false unless b
+// is exactly one request whose type and version are in layouts.
+func parseRequest(b []byte) (r request, ok bool) {
 	in := kbin.Reader{Src: b}
 	size := int(in.Int32())
-	r.key, r.version, r.corr = kmsg.Key(in.Int16()), in.Int16(), in.Int32()
-	in.Span(max(0, int(in.Int16()))) // client id
+	r.key = kmsg.Key(in.Int16())
+	r.version = in.Int16()
+	r.correlationID = in.Int32()
+	in.Span(max(0, int(in.Int16()))) // client ID
 	l, ok := layouts[r.key]
-	if !ok || !in.Ok() || size != len(b)-4 || r.version < l.oldest || r.version > l.newest {
+	if !ok || !in.Ok() || size != len(b)-4 || r.version < l.minVersion || r.version > l.maxVersion {
 		return r, false
 	}
-	r.flexible = r.version >= l.flexible
+	r.flexible = r.version >= l.firstFlexible
 	if r.flexible && in.Int8() != 0 { // kgo writes no tags
 		return r, false
 	}
 	r.body = in.Src
 	switch {
-	case l.name && r.flexible:
+	case l.stringFirst && r.flexible:
 		in.Span(max(0, int(in.Uvarint())-1))
-	case l.name:
+	case l.stringFirst:
 		in.Span(max(0, int(in.Int16())))
-	case r.version < 15: // of Fetch, which had the id of a replica
+	case r.version < 15: // before version 15, a Fetch starts with a replica ID
 		in.Int32()
 	}
 	r.values = in.Src
-	return r, in.Ok() && len(in.Src) >= l.size
+	return r, in.Ok() && len(in.Src) >= l.valuesSize
 }
 
-// respond returns a response to the request.
-func (r request) respond(resp kmsg.Response) []byte {
+// encodeResponse encodes resp, including its size and header, as the response to r.
+func (r request) encodeResponse(resp kmsg.Response) []byte {
 	resp.SetVersion(r.version)
-	b := binary.BigEndian.AppendUint32(make([]byte, 4, 64), uint32(r.corr))
+	b := binary.BigEndian.AppendUint32(make([]byte, 4, 64), uint32(r.correlationID))
 	if r.flexible {
 		b = append(b, 0)
 	}
@@ -75,59 +77,62 @@ func (r request) respond(resp kmsg.Response) []byte {
 	return b
 }
 
-// patchFetch puts the overrides into a Fetch that has the client's own wait. Others are not of
-// its consumer: the application made them itself, or they end a fetch session and Close waits.
+// patchFetch writes the overrides into a Fetch request. It skips a Fetch whose wait differs from the
+// configured wait, because the consumer's fetch loop did not send it. Either the application built that
+// request itself, or the request closes a fetch session and the client's Close is waiting for it.
 func (o *Overrides) patchFetch(b []byte) {
 	if len(*o.values.Load()) == 0 {
 		return
 	}
-	r, ok := parse(b)
-	if ok && int64(binary.BigEndian.Uint32(r.values)) != o.cl.FetchMaxWait.Milliseconds() {
+	r, ok := parseRequest(b)
+	if ok && int64(binary.BigEndian.Uint32(r.values)) != o.cfg.FetchMaxWait.Milliseconds() {
 		return
 	}
-	o.noteFetchSizes()
+	o.recordFetchSizes()
 	for i, key := range []string{dynconfig.FetchMaxWait, dynconfig.FetchMinBytes} {
 		switch v, overridden := o.value(key); {
 		case !overridden:
 		case !ok:
-			o.note(key, 0, UnreadableReason)
+			o.recordSent(key, 0, UnreadableReason)
 		default:
 			binary.BigEndian.PutUint32(r.values[4*i:], uint32(v))
-			o.note(key, v, "")
+			o.recordSent(key, v, "")
 		}
 	}
 }
 
-// patchAcks puts the override of acks into a Produce. If the broker will not answer it for that,
-// it returns the response for kgo.
+// patchAcks writes the acks override into a Produce request. If that changes acks to 0, the broker will not
+// respond although kgo expects a response, so patchAcks returns a synthetic response. Otherwise it returns
+// nil.
 func (o *Overrides) patchAcks(b []byte) (response []byte) {
 	v, overridden := o.value(dynconfig.Acks)
 	if !overridden {
 		return nil
 	}
-	r, ok := parse(b)
+	r, ok := parseRequest(b)
 	req := kmsg.ProduceRequest{Version: r.version}
 	switch {
 	case !ok || req.UnsafeReadFrom(r.body) != nil:
-		o.note(dynconfig.Acks, 0, UnreadableReason)
-	case int32(req.Acks) != v && (req.Acks == 0 || !isPlain(&req)):
-		o.note(dynconfig.Acks, int32(req.Acks), fixedAcks)
+		o.recordSent(dynconfig.Acks, 0, UnreadableReason)
+	case int32(req.Acks) != v && (req.Acks == 0 || !isNonIdempotent(&req)):
+		o.recordSent(dynconfig.Acks, int32(req.Acks), fixedAcksReason)
 	default:
 		binary.BigEndian.PutUint16(r.values, uint16(v))
-		if o.note(dynconfig.Acks, v, ""); v == 0 && req.Acks != 0 {
-			return r.respond(produced(&req))
+		o.recordSent(dynconfig.Acks, v, "")
+		if v == 0 && req.Acks != 0 {
+			return r.encodeResponse(syntheticProduceResponse(&req))
 		}
 	}
 	return nil
 }
 
-// isPlain reports whether no batch is of an idempotent or transactional producer. To
-// those, a batch without a response would be a hole in the sequence.
-func isPlain(req *kmsg.ProduceRequest) bool {
-	const magic, producerID, header = 16, 43, 61
+// isNonIdempotent reports whether req is known to come from a producer that is neither idempotent nor
+// transactional. For those producers, an unacknowledged batch could leave a gap in the sequence numbers.
+func isNonIdempotent(req *kmsg.ProduceRequest) bool {
+	const magicOffset, producerIDOffset, headerSize = 16, 43, 61 // in a record batch
 	for _, t := range req.Topics {
 		for _, p := range t.Partitions {
-			if b := p.Records; len(b) < header || b[magic] < 2 || int64(binary.BigEndian.Uint64(b[producerID:])) >= 0 {
+			if b := p.Records; len(b) < headerSize || b[magicOffset] < 2 || int64(binary.BigEndian.Uint64(b[producerIDOffset:])) >= 0 {
 				return false
 			}
 		}

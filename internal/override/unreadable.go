@@ -11,7 +11,8 @@ import (
 // unknownRequest is the key of a write that is too short to contain one.
 const unknownRequest kmsg.Key = -1
 
-func keyOf(b []byte) kmsg.Key {
+// requestKey returns the API key in the header of the request b.
+func requestKey(b []byte) kmsg.Key {
 	if len(b) < 6 {
 		return unknownRequest
 	}
@@ -23,11 +24,12 @@ func hasUnknownLayout(key kmsg.Key, b []byte) bool {
 	if _, ok := layouts[key]; !ok {
 		return false
 	}
-	_, ok := parse(b)
+	_, ok := parseRequest(b)
 	return !ok
 }
 
-// affects reports whether an override depends on the connection that kgo uses for a request.
+// affects reports whether the override of key depends on the connection that kgo uses for the given type of
+// request.
 func affects(request kmsg.Key, key string) bool {
 	switch request {
 	case unknownRequest:
@@ -43,20 +45,21 @@ func affects(request kmsg.Key, key string) bool {
 	}
 }
 
-// markUnreadable records that a connection's requests leave without overrides. Until it is closed,
-// those overrides do not count as applied, even if requests to other brokers carry them.
+// markUnreadable records that c sends requests without applying the overrides. Until c is closed, the
+// affected overrides do not count as applied, even if requests to other brokers carry them.
 func (o *Overrides) markUnreadable(c *conn, request kmsg.Key) {
 	o.mu.Lock()
 	_, marked := o.unreadableConns[c]
 	o.unreadableConns[c] = request
 	o.mu.Unlock()
 	if !marked {
-		o.cl.OnChange()
+		o.cfg.OnChange()
 	}
 }
 
-// forget removes a closed connection. Its overrides stay unreadable until a request carries them.
-func (o *Overrides) forget(c *conn) {
+// forgetConn removes a closed connection from unreadableConns. The overrides that it affected keep
+// UnreadableReason until another request carries them.
+func (o *Overrides) forgetConn(c *conn) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	request, marked := o.unreadableConns[c]
@@ -66,11 +69,14 @@ func (o *Overrides) forget(c *conn) {
 	delete(o.unreadableConns, c)
 	for key := range *o.values.Load() {
 		if affects(request, key) {
-			o.last[key] = sent{why: UnreadableReason}
+			o.lastSent[key] = sentValue{reason: UnreadableReason}
 		}
 	}
 }
 
+// isUnreadable reports whether a request that could not be parsed keeps the override of key from being
+// applied. For the heartbeat interval, only open connections count, because no request carries that key and
+// would clear the reason.
 func (o *Overrides) isUnreadable(key string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -79,5 +85,5 @@ func (o *Overrides) isUnreadable(key string) bool {
 			return true
 		}
 	}
-	return o.last[key].why == UnreadableReason && key != dynconfig.HeartbeatInterval
+	return o.lastSent[key].reason == UnreadableReason && key != dynconfig.HeartbeatInterval
 }

@@ -18,21 +18,21 @@ func writeCopy(t *testing.T, c net.Conn, b []byte) {
 }
 
 func TestAConnectionStopsParsingAfterAWriteThatIsNotOneRequest(t *testing.T) {
-	produce := frame(plainProduce(-1), 9, 0)
+	produce := requestFrame(plainProduce(-1), 9, 0)
 	for _, first := range [][]byte{produce[:4], produce[:20], slices.Repeat(produce, 2)} {
-		inner := new(script)
-		c := over(inner, values{acksKey: 1})
+		inner := new(fakeConn)
+		c := connWithOverrides(inner, values{acksKey: 1})
 		writeCopy(t, c, first)
 		writeCopy(t, c, produce) // could be the value of a record
-		assert.Equal(t, slices.Concat(first, produce), inner.wrote)
+		assert.Equal(t, slices.Concat(first, produce), inner.written)
 
 		o := overridesOf(c)
-		other := wrapConn(new(script))
+		other := wrapConn(new(fakeConn))
 		o.Bind(other)
 		writeCopy(t, other, produce)
-		_, why, carried := o.Effective(acksKey)
+		_, reason, carried := o.Effective(acksKey)
 		assert.False(t, carried, "one connection does not carry the override")
-		assert.Equal(t, UnreadableReason, why)
+		assert.Equal(t, UnreadableReason, reason)
 
 		require.NoError(t, c.Close())
 		_, _, carried = o.Effective(acksKey)
@@ -45,11 +45,11 @@ func TestAConnectionStopsParsingAfterAWriteThatIsNotOneRequest(t *testing.T) {
 
 func TestResponsesStayInOrderWhenAConnectionWithoutAcksStopsParsing(t *testing.T) {
 	fromBroker := []byte{0, 0, 0, 4, 0, 0, 0, 1, 0, 0, 0, 4, 0, 0, 0, 2}
-	c := over(&script{responses: fromBroker}, values{acksKey: 0})
-	writeCopy(t, c, frame(plainProduce(-1), 9, 0))
-	writeCopy(t, c, slices.Concat(frame(plainProduce(-1), 9, 1), frame(plainProduce(-1), 9, 2)))
+	c := connWithOverrides(&fakeConn{responses: fromBroker}, values{acksKey: 0})
+	writeCopy(t, c, requestFrame(plainProduce(-1), 9, 0))
+	writeCopy(t, c, slices.Concat(requestFrame(plainProduce(-1), 9, 1), requestFrame(plainProduce(-1), 9, 2)))
 	got, err := io.ReadAll(c)
-	require.ErrorIs(t, err, errEnd)
+	require.ErrorIs(t, err, errBrokerClosed)
 	local, found := bytes.CutSuffix(got, fromBroker)
 	assert.True(t, found)
 	assert.NotEmpty(t, local)

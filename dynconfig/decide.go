@@ -34,10 +34,10 @@ func Decide(r *pushconfig.Report, all []Override, now time.Time) Decision {
 			if o := &all[i]; o.Entity == e && r.User != "" {
 				c := choices[o.Key]
 				if c == nil {
-					c = &choice{key: o.Key, r: r}
+					c = &choice{key: o.Key, report: r}
 					choices[o.Key] = c
 				}
-				c.add(o, now)
+				c.addCandidates(o, now)
 				if t := o.Trial; t.Running(now) && !t.Until.IsZero() && (d.Next.IsZero() || t.Until.Before(d.Next)) {
 					d.Next = t.Until
 				}
@@ -45,16 +45,16 @@ func Decide(r *pushconfig.Report, all []Override, now time.Time) Decision {
 		}
 	}
 	for key, c := range choices {
-		if len(c.values) == 0 {
+		if len(c.candidates) == 0 {
 			delete(choices, key)
 			continue
 		}
-		c.settle()
+		c.skipUnusable()
 	}
-	settlePair(r, choices[SessionTimeout], choices[HeartbeatInterval])
+	keepHeartbeatBelowSession(r, choices[SessionTimeout], choices[HeartbeatInterval])
 	for _, c := range choices {
 		d.States = append(d.States, c.state())
-		if v := c.value(); v != nil {
+		if v := c.current(); v != nil {
 			d.Values[c.key], _ = Parse(c.key, *v)
 		}
 	}
@@ -79,15 +79,16 @@ func (d *Decision) limitPartitionBytes() {
 	}
 }
 
-// choice is the choice of a value for one key.
+// choice selects the effective value of one key. It tries the candidates in order of precedence, and falls
+// back to the configured value if the client can use none of them.
 type choice struct {
-	key    string
-	r      *pushconfig.Report
-	entity string    // what the first value is set for
-	values []*string // the best first, nil for the client's own
-	at     int       // the one in force; the client's own behind the last
+	key        string
+	report     *pushconfig.Report
+	entityType string    // "user" or "client-id", for the override that supplied the first candidate
+	candidates []*string // highest precedence first; nil selects the configured value
+	index      int       // the current candidate, or len(candidates) once all have been skipped
 
-	refused *refusal // of the first value
+	firstRefusal *refusal // why the first candidate was skipped, or nil
 }
 
 // refusal is why a client does not use a value.
@@ -104,95 +105,107 @@ func notApplicable(format string, args ...any) *refusal {
 	return &refusal{pushconfig.NotApplicable, fmt.Sprintf(format, args...)}
 }
 
-func (c *choice) add(o *Override, now time.Time) {
+// addCandidates appends the values of o in order of precedence: the trial if it is running and covers the
+// client, the permanent value, and the previous permanent value.
+func (c *choice) addCandidates(o *Override, now time.Time) {
 	s := o.Setting
-	name := c.r.Instance
-	if ofGroup(c.key) {
-		name = c.r.Group
+	name := c.report.Instance
+	if isGroupKey(c.key) {
+		name = c.report.Group
 	}
 	if s.Trial.Running(now) && s.Trial.Covers(name) {
-		c.values = append(c.values, s.Trial.Value)
+		c.candidates = append(c.candidates, s.Trial.Value)
 	}
 	if s.Standing != nil {
-		c.values = append(c.values, s.Standing)
+		c.candidates = append(c.candidates, s.Standing)
 		if s.Fallback != nil {
-			c.values = append(c.values, s.Fallback)
+			c.candidates = append(c.candidates, s.Fallback)
 		}
 	}
-	if len(c.values) > 0 && c.entity == "" {
-		c.entity = "user"
-		if _, one := o.Entity.ClientID(); one {
-			c.entity = "client-id"
+	if len(c.candidates) > 0 && c.entityType == "" {
+		c.entityType = "user"
+		if _, hasClientID := o.Entity.ClientID(); hasClientID {
+			c.entityType = "client-id"
 		}
 	}
 }
 
-// value returns the value in force, nil for the client's own.
-func (c *choice) value() *string {
-	if c == nil || c.at >= len(c.values) {
+// current returns the current candidate, or nil if the configured value applies. c may be nil.
+func (c *choice) current() *string {
+	if c == nil || c.index >= len(c.candidates) {
 		return nil
 	}
-	return c.values[c.at]
+	return c.candidates[c.index]
 }
 
-// settle goes on to the first value that the client can use.
-func (c *choice) settle() {
-	for v := c.value(); v != nil; v = c.value() {
-		why := judge(c.r, c.key, *v)
-		if why == nil {
+// skipUnusable advances to the first candidate that the client can use.
+func (c *choice) skipUnusable() {
+	for v := c.current(); v != nil; v = c.current() {
+		refused := checkValue(c.report, c.key, *v)
+		if refused == nil {
 			return
 		}
-		c.skip(why)
+		c.skip(refused)
 	}
 }
 
-// skip leaves the value in force for the next one.
-func (c *choice) skip(why *refusal) {
-	if c.refused == nil {
-		c.refused = why
+// skip rejects the current candidate and advances to the next.
+func (c *choice) skip(refused *refusal) {
+	if c.firstRefusal == nil {
+		c.firstRefusal = refused
 	}
-	c.at++
+	c.index++
 }
 
+// state describes the outcome of the choice for the client's report.
 func (c *choice) state() pushconfig.Override {
-	own, _ := c.r.Config(c.key)
-	s := pushconfig.Override{Key: c.key, Entity: c.entity, Own: own, InForce: own, State: pushconfig.Applied}
-	if c.values[0] != nil {
-		s.Value = *c.values[0]
+	configured, _ := c.report.Config(c.key)
+	s := pushconfig.Override{
+		Key:     c.key,
+		Entity:  c.entityType,
+		Own:     configured,
+		InForce: configured,
+		State:   pushconfig.Applied,
 	}
-	if v := c.value(); v != nil {
+	if c.candidates[0] != nil {
+		s.Value = *c.candidates[0]
+	}
+	if v := c.current(); v != nil {
 		s.InForce = *v
 	}
-	if c.refused != nil {
-		s.State, s.Reason = c.refused.state, c.refused.reason
+	if c.firstRefusal != nil {
+		s.State = c.firstRefusal.state
+		s.Reason = c.firstRefusal.reason
 	}
 	return s
 }
 
-// settlePair keeps the heartbeat interval below the session timeout. Where it is not,
-// both overrides are left for the next one.
-func settlePair(r *pushconfig.Report, session, heartbeat *choice) {
-	for session.value() != nil || heartbeat.value() != nil {
-		s, h := number(r, SessionTimeout, session), number(r, HeartbeatInterval, heartbeat)
-		if h < s {
+// keepHeartbeatBelowSession skips the current candidates of both keys until the heartbeat interval is below
+// the session timeout, or both keys have their configured values. A choice is nil if its key is not
+// overridden.
+func keepHeartbeatBelowSession(r *pushconfig.Report, session, heartbeat *choice) {
+	for session.current() != nil || heartbeat.current() != nil {
+		timeout := effectiveNumber(r, SessionTimeout, session)
+		interval := effectiveNumber(r, HeartbeatInterval, heartbeat)
+		if interval < timeout {
 			return
 		}
-		why := refuse("%s=%d is not below %s=%d; override both keys", HeartbeatInterval, h, SessionTimeout, s)
+		refused := refuse("%s=%d is not below %s=%d; override both keys", HeartbeatInterval, interval, SessionTimeout, timeout)
 		for _, c := range []*choice{session, heartbeat} {
-			if c.value() != nil {
-				c.skip(why)
-				c.settle()
+			if c.current() != nil {
+				c.skip(refused)
+				c.skipUnusable()
 			}
 		}
 	}
 }
 
-// number returns the value of a key that is in force.
-func number(r *pushconfig.Report, key string, c *choice) int32 {
-	own, _ := r.Config(key)
-	if v := c.value(); v != nil {
-		own = *v
+// effectiveNumber parses the current candidate of c or, if there is none, the configured value of key.
+func effectiveNumber(r *pushconfig.Report, key string, c *choice) int32 {
+	value, _ := r.Config(key)
+	if v := c.current(); v != nil {
+		value = *v
 	}
-	n, _ := Parse(key, own)
+	n, _ := Parse(key, value)
 	return n
 }

@@ -10,7 +10,7 @@ import (
 // with one client ID. It is comparable and can be used as a map key.
 type Entity struct {
 	user, clientID string
-	one            bool // has a client id, which may be empty
+	hasClientID    bool // distinguishes the empty client ID from all clients of the user
 }
 
 // User returns the entity for all clients of a user. Pass the name without "User:".
@@ -23,12 +23,12 @@ func (e Entity) Client(id string) Entity { return Entity{e.user, id, true} }
 func (e Entity) User() string { return e.user }
 
 // ClientID returns the client ID. It returns false if e selects all clients of the user.
-func (e Entity) ClientID() (string, bool) { return e.clientID, e.one }
+func (e Entity) ClientID() (string, bool) { return e.clientID, e.hasClientID }
 
 // String formats e, for example as: user "alice", client id "orders".
 func (e Entity) String() string {
 	s := "user " + strconv.QuoteToASCII(e.user)
-	if e.one {
+	if e.hasClientID {
 		s += ", client id " + strconv.QuoteToASCII(e.clientID)
 	}
 	return s

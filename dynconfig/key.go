@@ -33,13 +33,13 @@ const (
 type keySpec struct {
 	request kmsg.Key // the request that carries the value
 	optIn   bool     // not accepted by default
-	// A key takes either one of its names, or any number from least up.
-	names []valueName
-	least int64
-	// requires lists the other keys that a plan needs in a report.
+	// If names is set, it lists the valid values. Otherwise, any number from minValue up is valid.
+	names    []valueName
+	minValue int64
+	// requires lists the other keys that a report must contain for an operator to evaluate an override.
 	requires []string
 	// check returns why a client cannot use a valid value. It may be nil.
-	check func(r *pushconfig.Report, v candidate) *refusal
+	check func(r *pushconfig.Report, v parsedValue) *refusal
 }
 
 // valueName is the name of a number in Kafka's protocol. Text returns the first name of a number.
@@ -48,25 +48,25 @@ type valueName struct {
 	number int32
 }
 
-// specs has one entry per key. The key's mechanism is in internal/override.
+// specs lists every key that can be overridden. Package internal/override applies the values.
 var specs = map[string]keySpec{
 	Acks: {
-		request: kmsg.Produce, check: judgeAcks, requires: []string{"enable.idempotence"},
+		request: kmsg.Produce, check: checkAcks, requires: []string{"enable.idempotence"},
 		names: []valueName{{"all", -1}, {"1", 1}, {"0", 0}, {"-1", -1}},
 	},
 	CompressionType: {
-		request: kmsg.Produce, check: judgeCompression, optIn: true,
+		request: kmsg.Produce, check: checkCompression, optIn: true,
 		names: []valueName{{"none", 0}, {"gzip", 1}, {"snappy", 2}, {"lz4", 3}, {"zstd", 4}},
 	},
 	SessionTimeout: {
-		request: kmsg.JoinGroup, check: judgeSession, least: 1,
+		request: kmsg.JoinGroup, check: checkSession, minValue: 1,
 		requires: []string{HeartbeatInterval, "group.protocol", "partition.assignment.strategy"},
 	},
-	HeartbeatInterval:      {request: kmsg.Heartbeat, check: judgeHeartbeat, least: 1, requires: []string{SessionTimeout, "group.protocol"}},
+	HeartbeatInterval:      {request: kmsg.Heartbeat, check: checkHeartbeat, minValue: 1, requires: []string{SessionTimeout, "group.protocol"}},
 	FetchMinBytes:          {request: kmsg.Fetch},
-	FetchMaxWait:           {request: kmsg.Fetch, check: judgeWait},
-	FetchMaxBytes:          {request: kmsg.Fetch, check: judgeFetchSize, least: 1, optIn: true},
-	MaxPartitionFetchBytes: {request: kmsg.Fetch, check: judgeFetchSize, least: 1, optIn: true},
+	FetchMaxWait:           {request: kmsg.Fetch, check: checkFetchWait},
+	FetchMaxBytes:          {request: kmsg.Fetch, check: checkFetchSize, minValue: 1, optIn: true},
+	MaxPartitionFetchBytes: {request: kmsg.Fetch, check: checkFetchSize, minValue: 1, optIn: true},
 }
 
 // Keys returns the five keys whose overrides a client accepts by default, sorted. The list does not
@@ -96,8 +96,9 @@ func RequiredKeys(key string) []string {
 	return append([]string{key}, specs[key].requires...)
 }
 
-// ofGroup reports whether all members of a group should have the same value.
-func ofGroup(key string) bool {
+// isGroupKey reports whether key is a consumer group setting, for which all members should use the same
+// value.
+func isGroupKey(key string) bool {
 	return CarriedBy(key, kmsg.JoinGroup) || CarriedBy(key, kmsg.Heartbeat)
 }
 
@@ -113,8 +114,8 @@ func Parse(key, value string) (int32, error) {
 		return parseName(key, value)
 	}
 	n, err := strconv.ParseInt(value, 10, 32)
-	if err != nil || n < spec.least {
-		return 0, fmt.Errorf("kcfg: %s=%s: it must be a number from %d to %d", key, shown(value), spec.least, math.MaxInt32)
+	if err != nil || n < spec.minValue {
+		return 0, fmt.Errorf("kcfg: %s=%s: it must be a number from %d to %d", key, displayValue(value), spec.minValue, math.MaxInt32)
 	}
 	return int32(n), nil
 }
@@ -130,7 +131,7 @@ func parseName(key, value string) (int32, error) {
 		}
 	}
 	last := len(valid) - 1
-	return 0, fmt.Errorf("kcfg: %s=%s: it must be %s or %s", key, shown(value), strings.Join(valid[:last], ", "), valid[last])
+	return 0, fmt.Errorf("kcfg: %s=%s: it must be %s or %s", key, displayValue(value), strings.Join(valid[:last], ", "), valid[last])
 }
 
 // Text is the inverse of Parse.
@@ -143,8 +144,9 @@ func Text(key string, n int32) string {
 	return strconv.Itoa(int(n))
 }
 
-// shown makes a value that anybody may have set fit for a message.
-func shown(value string) string {
+// displayValue formats an untrusted value for an error message. It truncates long values, and quotes values
+// that are long, empty or contain special characters.
+func displayValue(value string) string {
 	const limit = 64
 	if len(value) > limit {
 		return strconv.QuoteToASCII(value[:limit]) + "..."

@@ -40,7 +40,7 @@ func TestValuesAreParsedAsInAStaticConfiguration(t *testing.T) {
 	assert.Equal(t, "5", dynconfig.Text("fetch.min.bytes", 5))
 }
 
-func TestEntitiesAreKeysOfAMap(t *testing.T) {
+func TestEntitiesCanBeMapKeys(t *testing.T) {
 	a := dynconfig.User("alice")
 	m := map[dynconfig.Entity]int{a: 1, a.Client(""): 2, a.Client("x"): 3}
 	assert.Equal(t, 1, m[dynconfig.User("alice")])

@@ -15,8 +15,8 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// option returns the option of kgo for a value as Parse returns it.
-func option(key string, n int32) kgo.Opt {
+// kgoOption returns the kgo option that sets key to n, which is a result of Parse.
+func kgoOption(key string, n int32) kgo.Opt {
 	d := time.Duration(n) * time.Millisecond
 	switch key {
 	case "acks":
@@ -31,26 +31,26 @@ func option(key string, n int32) kgo.Opt {
 	return kgo.FetchMaxWait(d)
 }
 
-func TestNoOverrideHasAValueThatKgoRefusesInTheCode(t *testing.T) {
+func TestDecideRefusesValuesThatKgoRejectsAsOptions(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(1, 2))
 	value := func(key string) int32 {
 		if key == "acks" {
 			return rnd.Int32N(3) - 1
 		}
-		return rnd.Int32() >> rnd.IntN(32) // as many short ones as long ones
+		return rnd.Int32() >> rnd.IntN(32) // small values are as likely as large values
 	}
 	refused, used := make(map[string]int), make(map[string]int)
 	for range 100 {
-		own := []kgo.Opt{kgo.ConsumerGroup("g")}
+		configured := []kgo.Opt{kgo.ConsumerGroup("g")}
 		if rnd.IntN(2) == 0 {
-			own = append(own, kgo.DisableIdempotentWrite())
+			configured = append(configured, kgo.DisableIdempotentWrite())
 		}
 		for _, key := range dynconfig.Keys() {
 			if rnd.IntN(3) == 0 {
-				own = append(own, option(key, value(key)|1)) // kgo panics with a heartbeat interval of 0
+				configured = append(configured, kgoOption(key, value(key)|1)) // kgo panics with a heartbeat interval of 0
 			}
 		}
-		cl, err := kgo.NewClient(own...)
+		cl, err := kgo.NewClient(configured...)
 		if err != nil {
 			continue
 		}
@@ -64,13 +64,13 @@ func TestNoOverrideHasAValueThatKgoRefusesInTheCode(t *testing.T) {
 			for _, key := range dynconfig.Keys() {
 				if rnd.IntN(2) == 0 {
 					values[key] = value(key)
-					all = append(all, set(alice, key, dynconfig.Text(key, values[key])))
+					all = append(all, permanent(alice, key, dynconfig.Text(key, values[key])))
 				}
 			}
 			got := dynconfig.Decide(r, all, now).Values
 			for key, n := range values {
 				_, uses := got[key]
-				if err := kgo.ValidateOpts(append(slices.Clip(own), option(key, n))...); err != nil {
+				if err := kgo.ValidateOpts(append(slices.Clip(configured), kgoOption(key, n))...); err != nil {
 					refused[key]++
 					require.False(t, uses, "%s=%d: %v", key, n, err)
 				} else if uses {
@@ -79,7 +79,7 @@ func TestNoOverrideHasAValueThatKgoRefusesInTheCode(t *testing.T) {
 			}
 		}
 	}
-	assert.Len(t, refused, 4, "kgo takes every fetch.min.bytes")
+	assert.Len(t, refused, 4, "kgo accepts every fetch.min.bytes")
 	assert.Len(t, used, 5)
 	t.Log(refused, used)
 }

@@ -22,8 +22,8 @@ type Override struct {
 	// NoUndo marks a change that restores an earlier setting but is not an undo.
 	NoUndo bool `json:"noUndo,omitempty"`
 
-	// StandingOrigin and TrialOrigin describe the permanent value and the trial. They are nil
-	// if By, Reason and At, which describe the last change, apply. Use Origins to read them.
+	// StandingOrigin and TrialOrigin record who set the permanent value and the trial. Each is nil if its
+	// origin is the last change, which By, Reason and At describe. Use Origins to read them.
 	StandingOrigin *Origin `json:"standingOrigin,omitempty"`
 	TrialOrigin    *Origin `json:"trialOrigin,omitempty"`
 	// ReasonEdited is set if the last change gave an unchanged value a different reason.

@@ -15,7 +15,7 @@ const RecordVersion = 1
 // writing.
 const MaxRecord = 16 << 10
 
-// These constants describe the sync intervals that an operator can choose.
+// These are the limits of the sync interval that an operator can choose.
 const (
 	MinInterval = time.Second
 	MaxInterval = 24 * time.Hour
@@ -59,8 +59,8 @@ func EncodeKey(e Entity, key string) []byte {
 	return encode([]any{RecordVersion, e.User(), client, key})
 }
 
-// record is an override as it is written.
-type record struct {
+// overrideRecord is the JSON value of an override's record.
+type overrideRecord struct {
 	Version int    `json:"version"`
 	Cluster string `json:"cluster"`
 	Override
@@ -68,7 +68,7 @@ type record struct {
 
 // Encode returns the override's record key and value for the given cluster ID.
 func (o *Override) Encode(cluster string) (key, value []byte) {
-	return EncodeKey(o.Entity, o.Key), encode(record{RecordVersion, cluster, *o})
+	return EncodeKey(o.Entity, o.Key), encode(overrideRecord{RecordVersion, cluster, *o})
 }
 
 // Encode returns the header's record key and value.
@@ -79,7 +79,7 @@ func encode(v any) []byte {
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
 	if err := e.Encode(v); err != nil {
-		panic("dynconfig: " + err.Error()) // our own structs of strings and numbers
+		panic("dynconfig: " + err.Error()) // v contains only strings, numbers, booleans and times
 	}
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n"))
 }
@@ -87,7 +87,8 @@ func encode(v any) []byte {
 // ErrOtherCluster is returned for a record that was written for another cluster.
 var ErrOtherCluster = errors.New("kcfg: the record belongs to another cluster")
 
-var errRecord = errors.New("kcfg: the record is malformed or has an unsupported version") // encoding/json quotes what it does not take
+// errMalformedRecord replaces the errors of encoding/json, which can quote the record's contents.
+var errMalformedRecord = errors.New("kcfg: the record is malformed or has an unsupported version")
 
 // ParseRecord decodes a record of the overrides topic into either a header or an override. The
 // optional wanted function filters overrides by entity and key before their values are decoded. If
@@ -99,7 +100,7 @@ func ParseRecord(cluster string, key, value []byte, wanted func(Entity, string) 
 	if string(key) == HeaderKey {
 		h := new(Header)
 		if json.Unmarshal(value, h) != nil || h.Version != RecordVersion || h.Interval() < MinInterval || h.Interval() > MaxInterval {
-			return nil, nil, errRecord
+			return nil, nil, errMalformedRecord
 		}
 		return h, nil, nil
 	}
@@ -107,14 +108,15 @@ func ParseRecord(cluster string, key, value []byte, wanted func(Entity, string) 
 	if err != nil || wanted != nil && !wanted(e, k) {
 		return nil, nil, err
 	}
-	var r record
+	var r overrideRecord
 	if json.Unmarshal(value, &r) != nil || r.Version != RecordVersion {
-		return nil, nil, errRecord
+		return nil, nil, errMalformedRecord
 	}
 	if r.Cluster != cluster {
 		return nil, nil, ErrOtherCluster
 	}
-	r.Entity, r.Key = e, k
+	r.Entity = e
+	r.Key = k
 	return nil, &r.Override, nil
 }
 
@@ -127,7 +129,7 @@ func parseKey(b []byte) (e Entity, key string, err error) {
 	parts := []any{&version, &user, &client, &configKey}
 	n := len(parts)
 	if json.Unmarshal(b, &parts) != nil || len(parts) != n || version != RecordVersion || user == nil || configKey == nil {
-		return e, "", errRecord
+		return e, "", errMalformedRecord
 	}
 	e = User(*user)
 	if client != nil {

@@ -14,8 +14,8 @@ import (
 
 const cluster = "MkU3OEVBNTcwNTJENDM2Qg"
 
-// The records as they stand in the topic: their format is final.
-func TestRecordsHaveTheirFormat(t *testing.T) {
+// Released clients read these records, so their format must not change.
+func TestRecordsMatchTheStoredFormat(t *testing.T) {
 	at := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
 	o := dynconfig.Override{
 		Entity: dynconfig.User(`CN=orders, O="A/B"`).Client("orders"), Key: "acks",
@@ -44,7 +44,7 @@ func TestRecordsHaveTheirFormat(t *testing.T) {
 	assert.Equal(t, &h, back)
 }
 
-// padded returns a value that makes a record as large as size.
+// padded prepends spaces to value so that key and value together have size bytes.
 func padded(key, value string, size int) string {
 	return strings.Repeat(" ", size-len(key)-len(value)) + value
 }
@@ -62,29 +62,29 @@ func TestRecordsAreReadUpToTheirLimits(t *testing.T) {
 	}
 }
 
-func TestRecordsThatAreNoneAreErrorsWithoutTheirValue(t *testing.T) {
+func TestParseRecordRejectsInvalidRecordsWithoutQuotingThem(t *testing.T) {
 	const key, value = `[1,"alice",null,"acks"]`, `{"version":1,"cluster":"` + cluster + `","standing":"s3cret"}`
 	for name, r := range map[string][2]string{
-		"no key":           {"", value},
-		"a key of text":    {"alice", value},
-		"another version":  {`[2,"alice",null,"acks"]`, value},
-		"too few parts":    {`[1,"alice","acks"]`, value},
-		"too many":         {`[1,"alice",null,"acks","x"]`, value},
-		"no user":          {`[1,null,null,"acks"]`, value},
-		"no config key":    {`[1,"alice",null,null]`, value},
-		"a client id of 5": {`[1,"alice",5,"acks"]`, value}, // else it would be for all clients of the user
-		"a null value":     {key, "null"},
-		"no value":         {key, ""},
-		"text":             {key, "s3cret"},
-		"a newer value":    {key, strings.Replace(value, ":1", ":2", 1)},
-		"another cluster":  {key, strings.Replace(value, cluster, "x", 1)},
-		"a standing 5":     {key, strings.Replace(value, `"s3cret"`, "5", 1)}, // else it would remove the override
-		"a large one":      {key, padded(key, value, dynconfig.MaxRecord+1)},
-		"a header of text": {"[1]", "s3cret"},
-		"a newer header":   {"[1]", `{"version":2,"intervalMs":1000}`},
-		"a wrong header":   {"[1]", `{"version":1,"intervalMs":1000,"suspended":"s3cret"}`},
-		"a short interval": {"[1]", `{"version":1,"intervalMs":999}`},
-		"a long interval":  {"[1]", `{"version":1,"intervalMs":86400001}`},
+		"no key":              {"", value},
+		"a non-JSON key":      {"alice", value},
+		"another version":     {`[2,"alice",null,"acks"]`, value},
+		"too few parts":       {`[1,"alice","acks"]`, value},
+		"too many parts":      {`[1,"alice",null,"acks","x"]`, value},
+		"no user":             {`[1,null,null,"acks"]`, value},
+		"no config key":       {`[1,"alice",null,null]`, value},
+		"a numeric client ID": {`[1,"alice",5,"acks"]`, value}, // must not target all clients of the user
+		"a null value":        {key, "null"},
+		"no value":            {key, ""},
+		"a non-JSON value":    {key, "s3cret"},
+		"a newer value":       {key, strings.Replace(value, ":1", ":2", 1)},
+		"another cluster":     {key, strings.Replace(value, cluster, "x", 1)},
+		"a numeric value":     {key, strings.Replace(value, `"s3cret"`, "5", 1)}, // must not remove the override
+		"too large":           {key, padded(key, value, dynconfig.MaxRecord+1)},
+		"a non-JSON header":   {"[1]", "s3cret"},
+		"a newer header":      {"[1]", `{"version":2,"intervalMs":1000}`},
+		"a wrong header":      {"[1]", `{"version":1,"intervalMs":1000,"suspended":"s3cret"}`},
+		"a short interval":    {"[1]", `{"version":1,"intervalMs":999}`},
+		"a long interval":     {"[1]", `{"version":1,"intervalMs":86400001}`},
 	} {
 		h, o, err := dynconfig.ParseRecord(cluster, []byte(r[0]), []byte(r[1]), nil)
 		require.Error(t, err, name)
@@ -93,7 +93,7 @@ func TestRecordsThatAreNoneAreErrorsWithoutTheirValue(t *testing.T) {
 		assert.Nil(t, o, name)
 	}
 	_, o, err := dynconfig.ParseRecord(cluster, []byte(key), []byte("garbage"), func(dynconfig.Entity, string) bool { return false })
-	require.NoError(t, err, "what is not wanted is not decoded")
+	require.NoError(t, err, "the value of a filtered record is not decoded")
 	assert.Nil(t, o)
 }
 

@@ -9,15 +9,16 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// The least of what is taken. The session timeout and the wait are kgo's own limits.
+// These are the smallest values that an override can set. The minimum session timeout and fetch wait are the
+// limits that kgo enforces for its options.
 const (
-	shortestHeartbeat = 100
-	shortestSession   = 100
-	shortestWait      = 10
+	minHeartbeatMillis = 100
+	minSessionMillis   = 100
+	minFetchWaitMillis = 10
 )
 
-// judge returns why a client cannot use a value, and nil if it can.
-func judge(r *pushconfig.Report, key, value string) *refusal {
+// checkValue returns why the client that r describes cannot use a value, or nil if it can.
+func checkValue(r *pushconfig.Report, key, value string) *refusal {
 	if !Known(key) {
 		return notApplicable("the client does not support this key; it accepts %q", r.Accepts)
 	}
@@ -27,9 +28,9 @@ func judge(r *pushconfig.Report, key, value string) *refusal {
 	if r.Kind.Has(pushconfig.Share) && CarriedBy(key, kmsg.Fetch) {
 		return notApplicable("fetch overrides are not supported for share groups")
 	}
-	own, told := r.Config(key)
-	if !told && !mayBeUnlisted(r, key) || ofGroup(key) && r.Limits.NoGroup {
-		return notApplicable("the client has no %s: %s", key, whyNot(r, key))
+	configured, reported := r.Config(key)
+	if !reported && !mayBeUnlisted(r, key) || isGroupKey(key) && r.Limits.NoGroup {
+		return notApplicable("the client has no %s: %s", key, missingKeyReason(r, key))
 	}
 	if key == SessionTimeout && r.Limits.Transactional {
 		return notApplicable("a transactional client must keep its configured session timeout; change it in the application")
@@ -42,16 +43,17 @@ func judge(r *pushconfig.Report, key, value string) *refusal {
 		return refuse("%v", err)
 	}
 	if check := specs[key].check; check != nil {
-		return check(r, candidate{key: key, text: Text(key, n), number: n, configured: own})
+		return check(r, parsedValue{key: key, text: Text(key, n), number: n, configured: configured})
 	}
 	return nil
 }
 
-// candidate is a valid value for a key.
-type candidate struct {
-	key, text  string
+// parsedValue is a value that Parse has accepted for a key.
+type parsedValue struct {
+	key        string
+	text       string // the canonical spelling of number
 	number     int32
-	configured string // in the application
+	configured string // the value configured in the application
 }
 
 // mayBeUnlisted reports whether an allow-list may be the only reason that a key is missing
@@ -61,14 +63,14 @@ func mayBeUnlisted(r *pushconfig.Report, key string) bool {
 		return false
 	}
 	protocol, _ := r.Config("group.protocol")
-	if ofGroup(key) && protocol == "consumer" {
+	if isGroupKey(key) && protocol == "consumer" {
 		return false
 	}
 	return r.Kind.Overlaps(pushconfig.KindsOf(key))
 }
 
-// whyNot says why a client has no value for a key.
-func whyNot(r *pushconfig.Report, key string) string {
+// missingKeyReason explains why a client's report has no value for key.
+func missingKeyReason(r *pushconfig.Report, key string) string {
 	protocol, _ := r.Config("group.protocol")
 	switch {
 	case key == CompressionType && r.Kind.Has(pushconfig.Producer):
@@ -87,7 +89,7 @@ func whyNot(r *pushconfig.Report, key string) string {
 	return "the key is missing from its report"
 }
 
-func judgeAcks(r *pushconfig.Report, v candidate) *refusal {
+func checkAcks(r *pushconfig.Report, v parsedValue) *refusal {
 	if v.text == v.configured {
 		return nil
 	}
@@ -100,7 +102,7 @@ func judgeAcks(r *pushconfig.Report, v candidate) *refusal {
 	if idempotent, _ := r.Config("enable.idempotence"); idempotent == "true" {
 		return notApplicable("an idempotent producer needs acks=all; to allow other values, create it with kgo.DisableIdempotentWrite")
 	}
-	if least := r.Limits.MinAcks; strength(v.text) < strength(least) {
+	if minAcks := r.Limits.MinAcks; acksDurability(v.text) < acksDurability(minAcks) {
 		name := "client.LeaderAck"
 		if v.number == 0 {
 			name = "client.NoAck"
@@ -110,47 +112,50 @@ func judgeAcks(r *pushconfig.Report, v candidate) *refusal {
 	return nil
 }
 
-// strength orders the values of acks.
-func strength(acks string) int { return slices.Index([]string{"0", "1", "all"}, acks) }
+// acksDurability ranks the values of acks from least to most durable. It returns -1 for any other string.
+func acksDurability(acks string) int { return slices.Index([]string{"0", "1", "all"}, acks) }
 
-func judgeSession(r *pushconfig.Report, v candidate) *refusal {
-	l, n := r.Limits, v.number
-	least := max(shortestSession, l.MaxHeartbeatMillis+1)
+func checkSession(r *pushconfig.Report, v parsedValue) *refusal {
+	limits := r.Limits
+	n := v.number
+	minTimeout := max(minSessionMillis, limits.MaxHeartbeatMillis+1)
 	switch {
-	case int64(n) < l.MinSessionTimeoutMillis || l.MaxSessionTimeoutMillis > 0 && int64(n) > l.MaxSessionTimeoutMillis:
+	case int64(n) < limits.MinSessionTimeoutMillis || limits.MaxSessionTimeoutMillis > 0 && int64(n) > limits.MaxSessionTimeoutMillis:
 		return refuse("%s=%d is outside this client's allowed range, %d to %d; see client.SessionTimeoutBounds",
-			SessionTimeout, n, l.MinSessionTimeoutMillis, l.MaxSessionTimeoutMillis)
-	case int64(n) < least:
-		return refuse("%s=%d is too short for this client's heartbeat interval; the minimum is %d", SessionTimeout, n, least)
-	case slices.Contains(l.RefusedSessionMillis, int64(n)):
+			SessionTimeout, n, limits.MinSessionTimeoutMillis, limits.MaxSessionTimeoutMillis)
+	case int64(n) < minTimeout:
+		return refuse("%s=%d is too short for this client's heartbeat interval; the minimum is %d", SessionTimeout, n, minTimeout)
+	case slices.Contains(limits.RefusedSessionMillis, int64(n)):
 		return refuse("the brokers rejected %s=%d; check group.min.session.timeout.ms and group.max.session.timeout.ms", SessionTimeout, n)
 	}
 	return nil
 }
 
-func judgeHeartbeat(r *pushconfig.Report, v candidate) *refusal {
-	l, n := r.Limits, v.number
+func checkHeartbeat(r *pushconfig.Report, v parsedValue) *refusal {
+	limits := r.Limits
+	n := v.number
 	switch {
-	case l.MaxHeartbeatMillis > 0 && int64(n) > l.MaxHeartbeatMillis:
-		return notApplicable("the client sends a heartbeat every %d ms, and an override can only shorten that interval", l.MaxHeartbeatMillis)
-	case n < shortestHeartbeat:
-		return refuse("%s=%d is too short; the minimum is %d", HeartbeatInterval, n, shortestHeartbeat)
+	case limits.MaxHeartbeatMillis > 0 && int64(n) > limits.MaxHeartbeatMillis:
+		return notApplicable("the client sends a heartbeat every %d ms, and an override can only shorten that interval", limits.MaxHeartbeatMillis)
+	case n < minHeartbeatMillis:
+		return refuse("%s=%d is too short; the minimum is %d", HeartbeatInterval, n, minHeartbeatMillis)
 	}
 	return nil
 }
 
-func judgeWait(r *pushconfig.Report, v candidate) *refusal {
-	l, n := r.Limits, v.number
+func checkFetchWait(r *pushconfig.Report, v parsedValue) *refusal {
+	limits := r.Limits
+	n := v.number
 	switch {
-	case n < shortestWait:
-		return refuse("%s=%d would make the client fetch in a busy loop; the minimum is %d", FetchMaxWait, n, shortestWait)
-	case l.MaxFetchWaitMillis > 0 && int64(n) > l.MaxFetchWaitMillis:
-		return refuse("%s=%d is more than this client's maximum of %d, which leaves half of kgo.RequestTimeoutOverhead to read the response", FetchMaxWait, n, l.MaxFetchWaitMillis)
+	case n < minFetchWaitMillis:
+		return refuse("%s=%d would make the client fetch in a busy loop; the minimum is %d", FetchMaxWait, n, minFetchWaitMillis)
+	case limits.MaxFetchWaitMillis > 0 && int64(n) > limits.MaxFetchWaitMillis:
+		return refuse("%s=%d is more than this client's maximum of %d, which leaves half of kgo.RequestTimeoutOverhead to read the response", FetchMaxWait, n, limits.MaxFetchWaitMillis)
 	}
 	return nil
 }
 
-func judgeCompression(r *pushconfig.Report, v candidate) *refusal {
+func checkCompression(r *pushconfig.Report, v parsedValue) *refusal {
 	switch {
 	case r.Limits.FixedCompression != "":
 		return notApplicable("%.200s", r.Limits.FixedCompression)
@@ -160,7 +165,7 @@ func judgeCompression(r *pushconfig.Report, v candidate) *refusal {
 	return nil
 }
 
-func judgeFetchSize(_ *pushconfig.Report, v candidate) *refusal {
+func checkFetchSize(_ *pushconfig.Report, v parsedValue) *refusal {
 	if configured, _ := strconv.Atoi(v.configured); int(v.number) > configured {
 		return refuse("%s=%d is above the configured value; an override can only lower it", v.key, v.number)
 	}

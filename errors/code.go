@@ -53,7 +53,7 @@ func newError(code int16, detail string, describe bool) error {
 		c.text = "CONFIG_TOO_LARGE: the report exceeds the broker's client.configs.max.bytes; push fewer keys"
 	case code == CodeResourceIdentifierTooLarge:
 		c.text = "RESOURCE_IDENTIFIER_TOO_LARGE: a name is too long"
-	default: // for which kerr returns UNKNOWN_SERVER_ERROR
+	default: // kerr would report an unknown code as UNKNOWN_SERVER_ERROR
 		c.text = fmt.Sprintf("unknown error code %d", code)
 	}
 	c.text += detail

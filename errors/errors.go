@@ -12,8 +12,15 @@ import (
 )
 
 var (
-	// ErrUnsupported is returned if the cluster has no transport that supports the operation. It
-	// also matches the standard library's errors.ErrUnsupported.
+	// ErrUnsupported is returned if the cluster's transport or brokers cannot perform the operation. For
+	// example, the RPC transport cannot list clients and has no trials, history or suspend. A broker's
+	// UNSUPPORTED_VERSION also matches ErrUnsupported.
+	//
+	// If the cluster has no transport at all, because kcfg finds neither its topics nor a broker with the
+	// RPCs, the error is a [*NotSetUpError] instead. That is the case on released Kafka until kcfg setup has
+	// run. A NotSetUpError does not match ErrUnsupported.
+	//
+	// ErrUnsupported also matches the standard library's errors.ErrUnsupported.
 	ErrUnsupported error = &matchError{
 		"kcfg: the cluster does not support this operation; run kcfg setup to create the topics",
 		[]error{errors.ErrUnsupported},
@@ -30,7 +37,7 @@ var (
 	}
 )
 
-// matchError also matches other errors.
+// matchError is an error with its own message that errors.Is also matches with each of others.
 type matchError struct {
 	text   string
 	others []error
@@ -39,15 +46,15 @@ type matchError struct {
 func (e *matchError) Error() string   { return e.text }
 func (e *matchError) Unwrap() []error { return e.others }
 
-// baseError is an error with a code of Kafka. FromCode and Refused make it.
+// baseError is embedded in the errors that FromCode and Refused create from a Kafka error code.
 type baseError struct {
 	text string
-	code error // the *kerr.Error of the code, nil if kerr does not know it
+	code error // the *kerr.Error for the code, or nil if kerr does not define the code
 }
 
 func (e *baseError) Error() string { return "kcfg: " + e.text }
 
-// Unwrap returns the *kerr.Error of the code, nil if kerr does not know it.
+// Unwrap returns the *kerr.Error for the code, or nil if kerr does not define the code.
 func (e *baseError) Unwrap() error { return e.code }
 
 // ConfigTooLargeError is CONFIG_TOO_LARGE (KIP-1324): the report exceeds the broker's
@@ -98,11 +105,11 @@ func WithOperation(err error, operation, resource string) error {
 }
 
 // IdentifierTooLargeError is returned for a name that is longer than KIP-1233 or the wire
-// format allows. It does not hold the name.
+// format allows. The error does not include the name.
 type IdentifierTooLargeError struct {
 	baseError
 
-	Type string // such as group, empty if only the broker knows
+	Type string // the kind of identifier, such as "group", or empty if it is unknown
 	// Length and Limit are in UTF-16 code units for the limits of KIP-1233, and in bytes
 	// for offset metadata and the wire format. They are 0 if they are not known.
 	Length, Limit int
@@ -137,8 +144,9 @@ func (e *ReadOnlyConfigError) Error() string {
 
 func (e *ReadOnlyConfigError) Unwrap() error { return e.Err }
 
-// NotSetUpError is returned if a kcfg topic is missing, is damaged or belongs to another cluster.
-// Running clients keep their applied overrides.
+// NotSetUpError is returned if a kcfg topic is missing, is damaged or belongs to another cluster. That
+// includes a cluster with neither the topics nor the RPCs; compare [ErrUnsupported]. Running clients keep
+// their applied overrides.
 type NotSetUpError struct {
 	Topic   string
 	Reason  string // what is wrong and what to do

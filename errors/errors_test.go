@@ -13,8 +13,8 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// eachCode calls f with every code of Kafka and many others, and with the error of kerr for
-// it, nil if it has none.
+// eachCode calls f for every nonzero code from -9 to 1000. known is kerr's error for the code, or nil if
+// kerr does not define the code.
 func eachCode(f func(code int16, known *kerr.Error)) {
 	for code := -9; code <= 1000; code++ {
 		if known := kerr.TypedErrorForCode(int16(code)); code != 0 && known.Code == int16(code) {
@@ -59,7 +59,7 @@ func TestEveryCodeHasItsType(t *testing.T) {
 	}
 }
 
-func TestTextsSayWhatIsWrongAndWhoSaysSo(t *testing.T) {
+func TestMessagesNameTheCauseAndItsSource(t *testing.T) {
 	needs := cfgerrors.WithOperation(cfgerrors.FromCode(31, "no"), "AlterConfigs", "cluster")
 	for want, err := range map[string]error{
 		`kcfg: INVALID_CONFIG: Configuration is invalid: the broker says "acks=[redacted]\nis \"wrong\""`:                                   cfgerrors.FromCode(40, "acks=wonder\nis \"wrong\"", "wonder"),
@@ -79,7 +79,7 @@ func TestTextsSayWhatIsWrongAndWhoSaysSo(t *testing.T) {
 	}
 }
 
-func TestNoBrokerIsBlamedForWhatWasNotSent(t *testing.T) {
+func TestRefusedDoesNotAttributeTheErrorToABroker(t *testing.T) {
 	eachCode(func(code int16, _ *kerr.Error) {
 		text := cfgerrors.Refused(code, "no").Error()
 		require.Regexp(t, "not sent: no$", text)
@@ -87,7 +87,7 @@ func TestNoBrokerIsBlamedForWhatWasNotSent(t *testing.T) {
 	})
 }
 
-func TestTheMissingOperationIsAddedOnceAndOnlyWhereItHelps(t *testing.T) {
+func TestWithOperationAnnotatesOnlyACLErrorsAndOnlyOnce(t *testing.T) {
 	err := cfgerrors.WithOperation(cfgerrors.FromCode(kerr.TopicAuthorizationFailed.Code, ""), "AlterConfigs", "cluster")
 	e, ok := errors.AsType[*cfgerrors.AuthorizationError](cfgerrors.WithOperation(err, "Read", "topic"))
 	require.True(t, ok)
@@ -99,7 +99,7 @@ func TestTheMissingOperationIsAddedOnceAndOnlyWhereItHelps(t *testing.T) {
 	}
 }
 
-func TestErrorsAreAlsoThoseOfTheStandardLibraryAndOfKafka(t *testing.T) {
+func TestErrorsMatchTheirStandardLibraryAndKafkaEquivalents(t *testing.T) {
 	version := fmt.Errorf("report to broker 1: %w", cfgerrors.FromCode(kerr.UnsupportedVersion.Code, "v9"))
 	require.ErrorIs(t, version, cfgerrors.ErrUnsupported)
 	require.ErrorIs(t, version, errors.ErrUnsupported)

@@ -7,30 +7,34 @@ import (
 )
 
 const (
-	maxShown = 256 // bytes of a message
-	redacted = "[redacted]"
+	maxMessageBytes = 256 // the most bytes of a message that an error quotes
+	redacted        = "[redacted]"
 
-	// minInside is the length from which a value is found inside words too. Shorter ones,
-	// such as 1 or all, would take the letters out of every word.
-	minInside = 4
+	// minSubstringLen is the shortest value that is redacted even inside a word. Shorter values, such as "1"
+	// or "all", are redacted only as whole words, because they occur in many unrelated words.
+	minSubstringLen = 4
 )
 
-// redact returns the beginning of a message without the values that were sent. All of
-// them are marked before any is replaced, since they may overlap.
+// redact truncates message to maxMessageBytes and replaces each occurrence of values with a placeholder. It
+// marks all occurrences before it replaces any, because they may overlap.
 func redact(message string, values []string) string {
-	text, end, minCut := message, "", minInside
-	if len(message) > maxShown {
-		text, end, minCut = message[:maxShown], "...", 1
+	text := message
+	suffix := ""
+	minTruncatedLen := minSubstringLen
+	if len(message) > maxMessageBytes {
+		text = message[:maxMessageBytes]
+		suffix = "..."
+		minTruncatedLen = 1
 	}
 	hidden := make([]bool, len(text))
 	for _, value := range values {
 		for _, v := range spellings(value) {
 			for i := range len(text) {
 				rest := text[i:]
-				found := strings.HasPrefix(rest, v) && (len(v) >= minInside || standsAlone(text, i, i+len(v)))
-				// The broker, or the line above, may have cut the message inside a value.
-				cut := len(rest) < len(v) && len(rest) >= minCut && strings.HasPrefix(v, rest)
-				if found || cut {
+				found := strings.HasPrefix(rest, v) && (len(v) >= minSubstringLen || isWholeWord(text, i, i+len(v)))
+				// The broker or the truncation above may have cut the message in the middle of a value.
+				truncated := len(rest) < len(v) && len(rest) >= minTruncatedLen && strings.HasPrefix(v, rest)
+				if found || truncated {
 					for j := range min(len(v), len(rest)) {
 						hidden[i+j] = true
 					}
@@ -46,18 +50,18 @@ func redact(message string, values []string) string {
 			b.WriteString(redacted)
 		}
 	}
-	return b.String() + end
+	return b.String() + suffix
 }
 
-// spellings returns how a broker may write a value: without the spaces around it, as it is
-// or with the escapes of Go or JSON.
+// spellings returns the forms in which a broker may quote a value: trimmed of surrounding spaces, and either
+// verbatim or with Go or JSON escapes.
 func spellings(value string) []string {
 	value = strings.TrimSpace(value)
 	if value == "" {
 		return nil
 	}
 	out := []string{value}
-	inJSON, _ := json.Marshal(value) // a string has no error
+	inJSON, _ := json.Marshal(value) // marshaling a string cannot fail
 	for _, quoted := range []string{strconv.Quote(value), strconv.QuoteToASCII(value), string(inJSON)} {
 		if escaped := quoted[1 : len(quoted)-1]; escaped != value {
 			out = append(out, escaped)
@@ -66,9 +70,9 @@ func spellings(value string) []string {
 	return out
 }
 
-// standsAlone reports whether no letter and no digit touches text[from:to].
-func standsAlone(text string, from, to int) bool {
-	return (from == 0 || !isWord(text[from-1])) && (to == len(text) || !isWord(text[to]))
+// isWholeWord reports whether text[from:to] has no letter or digit directly before or after it.
+func isWholeWord(text string, from, to int) bool {
+	return (from == 0 || !isAlphanumeric(text[from-1])) && (to == len(text) || !isAlphanumeric(text[to]))
 }
 
-func isWord(c byte) bool { return c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z' }
+func isAlphanumeric(c byte) bool { return c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z' }

@@ -14,8 +14,8 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// shown returns how an error shows the message of a broker.
-func shown(t require.TestingT, message string, values ...string) string {
+// redactedMessage returns a broker's message as it appears in the error from FromCode.
+func redactedMessage(t require.TestingT, message string, values ...string) string {
 	_, text, found := strings.Cut(cfgerrors.FromCode(40, message, values...).Error(), "the broker says ")
 	require.True(t, found)
 	text, err := strconv.Unquote(text)
@@ -31,7 +31,7 @@ func TestValuesThatWereSentAreRedacted(t *testing.T) {
 		want          string
 	}{
 		{"no values", "value 1 is bad", nil, "value 1 is bad"},
-		{"values of nothing", "value  is bad", []string{"", "  "}, "value  is bad"},
+		{"blank values", "value  is bad", []string{"", "  "}, "value  is bad"},
 		{"between and inside words", "value hunter2 or xhunter2x", []string{"hunter2"}, "value [redacted] or x[redacted]x"},
 		{"twice in a row", "hunter2hunter2!", []string{"hunter2"}, "[redacted]!"},
 		{"overlapping itself", "xababababx", []string{"ababab"}, "x[redacted]x"},
@@ -50,13 +50,13 @@ func TestValuesThatWereSentAreRedacted(t *testing.T) {
 		{"cut by the broker in an escape", `bad: secret\u00`, []string{"secret\u00e9-and-more"}, `bad: [redacted]`},
 		{"cut by us", pad(250) + "hunter2" + pad(9), []string{"hunter2"}, pad(250) + "[redacted]..."},
 		{"cut by us to a byte", pad(255) + "hunter2", []string{"hunter2"}, pad(255) + "[redacted]..."},
-		{"behind the cut", pad(256) + "hunter2", []string{"hunter2"}, pad(256) + "..."},
+		{"after the cut", pad(256) + "hunter2", []string{"hunter2"}, pad(256) + "..."},
 	} {
-		assert.Equal(t, tt.want, shown(t, tt.message, tt.values...), tt.name)
+		assert.Equal(t, tt.want, redactedMessage(t, tt.message, tt.values...), tt.name)
 	}
 }
 
-func TestWhatABrokerSaysFitsALogLine(t *testing.T) {
+func TestBrokerMessagesAreEscapedAndTruncated(t *testing.T) {
 	for _, message := range []string{"bad\nlevel=info\r\t\x1b[2J\x00\x7f", "abc\u202edef", "a\xff\xc3", strings.Repeat("\U0001f600", 1<<14)} {
 		for _, err := range []error{cfgerrors.FromCode(40, message), cfgerrors.Refused(40, message)} {
 			assert.Regexp(t, `^[ -~]+$`, err.Error())
@@ -65,9 +65,9 @@ func TestWhatABrokerSaysFitsALogLine(t *testing.T) {
 	}
 }
 
-func TestNoVerbPrintsAValueWhateverIsAroundIt(t *testing.T) {
+func TestFormattedErrorsNeverContainASentValue(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		// No text of ours has a Z.
+		// The fixed text of the errors contains no Z, so the value cannot match it by accident.
 		value := "Z" + rapid.StringN(3, 300, -1).Filter(func(s string) bool { return strings.TrimSpace(s) == s }).Draw(t, "value")
 		inJSON, _ := json.Marshal(value)
 		spelled := rapid.SampledFrom([]string{value, strconv.Quote(value), string(inJSON)}).Draw(t, "spelled")

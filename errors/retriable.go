@@ -19,29 +19,29 @@ func Retriable(err error) bool {
 			return false
 		}
 	}
-	// Not errors.Is: the error of a dial that timed out is also a DeadlineExceeded.
-	late := func(err error) bool { return err == context.DeadlineExceeded } //nolint:errorlint // see above
-	return !Final(err) && !anyOf(err, late) && anyOf(err, transient)
+	// errors.Is would also match a dial timeout, which is retriable.
+	expired := func(err error) bool { return err == context.DeadlineExceeded } //nolint:errorlint // see above
+	return !Final(err) && !anyInTree(err, expired) && anyInTree(err, isTransient)
 }
 
 // Final reports whether the request was rejected in a way that a retry cannot fix.
-func Final(err error) bool { return anyOf(err, final) }
+func Final(err error) bool { return anyInTree(err, isPermanent) }
 
-// anyOf reports whether f holds for err or an error that it wraps.
-func anyOf(err error, f func(error) bool) bool {
+// anyInTree reports whether f returns true for err or for any error that err wraps.
+func anyInTree(err error, f func(error) bool) bool {
 	if err == nil || f(err) {
 		return err != nil
 	}
 	switch e := err.(type) { //nolint:errorlint // it walks the tree itself
 	case interface{ Unwrap() error }:
-		return anyOf(e.Unwrap(), f)
+		return anyInTree(e.Unwrap(), f)
 	case interface{ Unwrap() []error }:
-		return slices.ContainsFunc(e.Unwrap(), func(err error) bool { return anyOf(err, f) })
+		return slices.ContainsFunc(e.Unwrap(), func(err error) bool { return anyInTree(err, f) })
 	}
 	return false
 }
 
-func final(err error) bool {
+func isPermanent(err error) bool {
 	switch e := err.(type) { //nolint:errorlint // anyOf unwraps
 	case *kerr.Error:
 		return !e.Retriable
@@ -53,7 +53,7 @@ func final(err error) bool {
 	return false
 }
 
-func transient(err error) bool {
+func isTransient(err error) bool {
 	switch err { //nolint:errorlint // anyOf unwraps
 	case io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, net.ErrClosed:
 		return true

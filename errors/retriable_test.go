@@ -34,7 +34,7 @@ func TestCodesAreRetriableIfKafkaSaysSo(t *testing.T) {
 	require.Greater(t, retriable, 10)
 }
 
-// dialError returns the error of a dial whose context or deadline is over before it starts.
+// dialError returns the error of a dial whose context or deadline has already expired.
 func dialError(t *testing.T, ctx context.Context, d net.Dialer) error {
 	t.Helper()
 	conn, err := d.DialContext(ctx, "tcp", "127.0.0.1:1")
@@ -51,8 +51,8 @@ func TestRetriable(t *testing.T) {
 	_, noFile := os.Open(filepath.Join(t.TempDir(), "ca.pem"))
 	_, badAddr := net.ResolveTCPAddr("tcp", "broker")
 	var (
-		again   = cfgerrors.FromCode(kerr.NotCoordinator.Code, "")
-		refused = &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
+		notCoordinator = cfgerrors.FromCode(kerr.NotCoordinator.Code, "")
+		refused        = &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("connect", syscall.ECONNREFUSED)}
 	)
 	for _, tt := range []struct {
 		name string
@@ -74,7 +74,7 @@ func TestRetriable(t *testing.T) {
 		{"I/O timeout, as net wraps it", &net.OpError{Op: "read", Net: "tcp", Err: os.ErrDeadlineExceeded}, true},
 		{"dial timeout", dialError(t, t.Context(), net.Dialer{Deadline: time.Unix(1, 0)}), true},
 		{"name not found", &net.DNSError{Err: "no such host", Name: "broker", IsNotFound: true}, true},
-		{"timeout of a dialer of its own", fmt.Errorf("tunnel: %w", syscall.ETIMEDOUT), true},
+		{"timeout of a custom dialer", fmt.Errorf("tunnel: %w", syscall.ETIMEDOUT), true},
 
 		{"canceled", context.Canceled, false},
 		{"canceled dial", dialError(t, canceled, net.Dialer{}), false},
@@ -89,17 +89,17 @@ func TestRetriable(t *testing.T) {
 		{"bad certificate", &tls.CertificateVerificationError{Err: errors.New("expired")}, false},
 		{"bad address", badAddr, false},
 
-		{"joined, all retriable", errors.Join(io.EOF, again), true},
-		{"joined with one that says nothing", errors.Join(errors.New("what"), io.EOF), true},
-		{"joined, none says anything", errors.Join(errors.New("what"), errors.New("why")), false},
-		{"joined with a fatal code", errors.Join(again, cfgerrors.FromCode(40, "")), false},
-		{"joined with an unknown code", errors.Join(again, cfgerrors.FromCode(899, "")), false},
+		{"joined, all retriable", errors.Join(io.EOF, notCoordinator), true},
+		{"joined with an unknown error", errors.Join(errors.New("what"), io.EOF), true},
+		{"joined, all unknown", errors.Join(errors.New("what"), errors.New("why")), false},
+		{"joined with a fatal code", errors.Join(notCoordinator, cfgerrors.FromCode(40, "")), false},
+		{"joined with an unknown code", errors.Join(notCoordinator, cfgerrors.FromCode(899, "")), false},
 		{"joined with unsupported", errors.Join(io.EOF, cfgerrors.ErrUnsupported), false},
 		{"joined with closed", errors.Join(net.ErrClosed, cfgerrors.ErrClosed), false},
 		{"not supported by the system", &net.OpError{Op: "dial", Net: "tcp", Err: os.NewSyscallError("socket", syscall.EOPNOTSUPP)}, false},
 		{"joined with a deadline", errors.Join(refused, context.DeadlineExceeded), false},
 		{"joined deep", fmt.Errorf("%w: %w", errors.New("push"), errors.Join(io.EOF, fmt.Errorf("x: %w", kerr.PolicyViolation))), false},
-		{"two verbs", fmt.Errorf("%w: %w", errors.New("push"), io.EOF), true},
+		{"wrapped with two %w", fmt.Errorf("%w: %w", errors.New("push"), io.EOF), true},
 	} {
 		assert.Equal(t, tt.want, cfgerrors.Retriable(tt.err), "%s: %v", tt.name, tt.err)
 	}

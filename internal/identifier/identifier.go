@@ -19,14 +19,17 @@ const (
 
 // Check returns a *cfgerrors.IdentifierTooLargeError if value is too long for an identifier of type t.
 func Check(t, value string) error {
-	length, limit := len(value), 249
+	length := len(value)
+	limit := 249
 	switch t {
 	case member:
 		limit = 36
 	case offsetMetadata:
 		limit = 4096
 	}
-	if length > limit && t != offsetMetadata { // a character has at least one byte
+	// Except for offset metadata, the limits count UTF-16 code units. A string never has more code units
+	// than bytes, so only a value that exceeds the limit in bytes needs to be converted.
+	if length > limit && t != offsetMetadata {
 		length = len(utf16.Encode([]rune(value)))
 	}
 	if length <= limit {

@@ -22,7 +22,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 )
 
-// These tests hold what we rely on and kgo does not document.
+// These tests verify the undocumented kgo behavior that kcfg relies on.
 
 type cluster struct {
 	*kfake.Cluster
@@ -48,13 +48,13 @@ func (c *cluster) client(opts ...kgo.Opt) *kgo.Client {
 	return cl
 }
 
-type tapped struct {
+type tappedConn struct {
 	net.Conn
-	see func([]byte)
+	onWrite func([]byte)
 }
 
-func (c *tapped) Write(b []byte) (int, error) {
-	c.see(b)
+func (c *tappedConn) Write(b []byte) (int, error) {
+	c.onWrite(b)
 	return c.Conn.Write(b)
 }
 
@@ -69,21 +69,21 @@ func (f onConnect) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, c net.
 func TestKgoLetsAHookReplaceTheHooksOfOneClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
-		var made, connected atomic.Int32
+		var created, connected atomic.Int32
 		first := c.client(kgo.WithHooks(onNewClient(func(cl *kgo.Client) {
-			if made.Add(1) == 1 {
+			if created.Add(1) == 1 {
 				cl.OptValue(kgo.WithHooks).([]kgo.Hook)[0] = onConnect(func(net.Conn) { connected.Add(1) })
 			}
 		})))
 		require.NoError(t, c.client(first.Opts()...).Ping(t.Context()))
-		assert.EqualValues(t, 2, made.Load())
+		assert.EqualValues(t, 2, created.Load())
 		assert.Zero(t, connected.Load())
 		require.NoError(t, first.Ping(t.Context()))
 		assert.Positive(t, connected.Load())
 	})
 }
 
-// The bubble fails if a goroutine is left.
+// synctest.Test fails if NewClient has left a goroutine running.
 func TestKgoHasStartedNothingWhenItCallsTheFirstHook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		assert.PanicsWithValue(t, "first", func() {
@@ -93,7 +93,7 @@ func TestKgoHasStartedNothingWhenItCallsTheFirstHook(t *testing.T) {
 	})
 }
 
-func TestKgoWritesWholeRequestsOnConnectionsOfTheirKindAfterItsHook(t *testing.T) {
+func TestKgoWritesWholeRequestsOnSeparateConnectionsAfterOnBrokerConnect(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		kinds := map[kmsg.Key]string{kmsg.Produce: "produce", kmsg.Fetch: "fetch", kmsg.JoinGroup: "group", kmsg.SyncGroup: "group"}
@@ -102,8 +102,9 @@ func TestKgoWritesWholeRequestsOnConnectionsOfTheirKindAfterItsHook(t *testing.T
 			kgo.WithHooks(onConnect(func(conn net.Conn) { announced.Store(conn, true) })),
 			kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 				inner, err := c.net.DialContext(ctx, network, host)
-				conn, seen := &tapped{Conn: inner}, make(map[string]bool)
-				conn.see = func(b []byte) {
+				conn := &tappedConn{Conn: inner}
+				seen := make(map[string]bool)
+				conn.onWrite = func(b []byte) {
 					assert.EqualValues(t, len(b)-4, binary.BigEndian.Uint32(b))
 					if key := kmsg.Key(binary.BigEndian.Uint16(b[4:])); key != kmsg.ApiVersions {
 						_, ok := announced.Load(conn)
@@ -127,7 +128,7 @@ func TestKgoWritesWholeRequestsOnConnectionsOfTheirKindAfterItsHook(t *testing.T
 	})
 }
 
-func TestKgoJoinsAgainAtOnceAndSilentlyAfterTwoErrors(t *testing.T) {
+func TestKgoRejoinsImmediatelyAndSilentlyAfterAMemberIDError(t *testing.T) {
 	for _, code := range []*kerr.Error{kerr.UnknownMemberID, kerr.MemberIDRequired} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newCluster(t)
@@ -146,7 +147,7 @@ func TestKgoJoinsAgainAtOnceAndSilentlyAfterTwoErrors(t *testing.T) {
 	}
 }
 
-func TestKgoTellsItsClusterWithoutARequest(t *testing.T) {
+func TestKgoReturnsCachedMetadataWithoutARequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cl := newCluster(t, kfake.ClusterID("id")).client(kgo.MetadataMaxAge(time.Hour))
 		assert.Empty(t, cl.DiscoveredBrokers())

@@ -29,18 +29,18 @@
 // OnBrokerConnect receives the dialer's connection before any request other than ApiVersions and SASL.
 // Each Write is one whole request without header tags, and kgo reads only while a response is due.
 // Produce, Fetch and JoinGroup use separate connections. Package override relies on all of this.
-//   - Test: TestKgoWritesWholeRequestsOnConnectionsOfTheirKindAfterItsHook, TestKgoPassesTheSelfTest
+//   - Test: TestKgoWritesWholeRequestsOnSeparateConnectionsAfterOnBrokerConnect, TestKgoPassesTheSelfTest
 //   - Upstream API: setters like UpdateFetchMaxBytes, or a hook that can edit a request
 //
 // With a canceled context, RequestCachedMetadata returns the known brokers and the cluster ID.
-//   - Test: TestKgoTellsItsClusterWithoutARequest
+//   - Test: TestKgoReturnsCachedMetadataWithoutARequest
 //   - Upstream API: Client.ClusterID, and the addresses of DiscoveredBrokers
 //
 // # Assumptions that only tests verify
 //
 // After UNKNOWN_MEMBER_ID or MEMBER_ID_REQUIRED, a member joins again immediately and reports no error.
 // Otherwise, a join is delayed and the application may see that error.
-//   - Test: TestKgoJoinsAgainAtOnceAndSilentlyAfterTwoErrors
+//   - Test: TestKgoRejoinsImmediatelyAndSilentlyAfterAMemberIDError
 //   - Upstream API: a callback before each join
 //
 // A JoinGroup names ForceRebalance as its reason, and a repeated join discards that signal. Otherwise,
@@ -49,7 +49,7 @@
 //   - Upstream API: a ForceRebalance that takes the generation to leave
 //
 // The Fetch that closes a fetch session does not use FetchMaxWait. Otherwise, it gets the override too.
-//   - Test: TestKgoWritesWholeRequestsOnConnectionsOfTheirKindAfterItsHook
+//   - Test: TestKgoWritesWholeRequestsOnSeparateConnectionsAfterOnBrokerConnect
 //   - Upstream API: Client.UpdateFetchMaxWait
 //
 // OptValues works after Close, and kgo's defaults can be recognized by their code or package. Otherwise,

@@ -18,9 +18,10 @@ type newClientHook struct{ call func(*kgo.Client) }
 // OnNewClient implements kgo.HookNewClient.
 func (h *newClientHook) OnNewClient(cl *kgo.Client) { h.call(cl) }
 
-// Inspect calls read with a client that is only good for OptValue. It ends kgo.NewClient before any
-// hook in opts is called, and returns kgo's error for invalid options. Creating and closing a real
-// client instead would call the application's hooks and close its SASL mechanisms.
+// Inspect calls read with a partly initialized client on which only OptValue and OptValues may be called. It
+// aborts kgo.NewClient before any hook in opts is called, and returns kgo's error for invalid options.
+// Creating and closing a real client instead would call the application's hooks and close its SASL
+// mechanisms.
 func Inspect(opts []kgo.Opt, read func(*kgo.Client)) error {
 	return inspect(kgo.NewClient, opts, read)
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Option returns an option of a client, or the zero value if kgo returns another type.
+// Option returns the value of a client's option, or the zero value if that value is not a T.
 func Option[T any](cl *kgo.Client, opt any) T {
 	v, _ := cl.OptValue(opt).(T)
 	return v

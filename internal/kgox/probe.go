@@ -20,7 +20,7 @@ import (
 
 const (
 	probeName = "kcfg-probe" // the cluster ID and the only topic
-	probeHost = "127.0.0.1"  // an address, so that a kgo that dials by itself resolves no name
+	probeHost = "127.0.0.1"  // an IP address, so that no DNS lookup happens if kgo bypasses the wrapped dialer
 )
 
 // probe is the self-test's broker, hook and compressor. It answers each request during Write, so it
@@ -131,7 +131,7 @@ func (p *probe) fail(violation string) error {
 // probeConn is a connection to a probe.
 type probeConn struct {
 	*probe
-	announced bool
+	announced bool // OnBrokerConnect has received this connection
 	last      kmsg.Request
 	responses bytes.Buffer
 }

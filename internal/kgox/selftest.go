@@ -133,7 +133,8 @@ func checkTLS(ctx context.Context, newClient newClientFunc) error {
 	return nil
 }
 
-// checkOptions verifies Inspect, and that kgo's default retry timeout can be told from an application's.
+// checkOptions verifies Inspect, and that kgo's default retry timeout can be distinguished
+// from an application's.
 func checkOptions(newClient newClientFunc) error {
 	const session = 17 * time.Second
 	var kgoDefault, custom RetryTimeoutFunc

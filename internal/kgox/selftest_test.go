@@ -55,7 +55,7 @@ func TestCheckFieldsFindsARenamedOrRetypedField(t *testing.T) {
 	require.ErrorContains(t, checkFields(reflect.TypeFor[client[*config[kgo.Compressor]]]()), "cfg")
 }
 
-// A process pays for the self-test once. The budget is 5 ms.
+// Each process runs the self-test once. It should take at most 5 ms.
 func BenchmarkSelfTest(b *testing.B) {
 	for b.Loop() {
 		require.NoError(b, SelfTest())

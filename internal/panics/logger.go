@@ -8,8 +8,8 @@ import (
 
 // Logger calls an application's loggers, which may panic. Either logger may be nil.
 type Logger struct {
-	Own    kgo.Logger // given to kcfg
-	Client kgo.Logger // given to kgo; the default
+	Own    kgo.Logger // the logger in kcfg's options
+	Client kgo.Logger // the kgo client's logger, which is used if Own is nil
 }
 
 // Log logs a line. If the logger panics, Log tries to log that panic.

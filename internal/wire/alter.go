@@ -7,17 +7,17 @@ type AlterClientConfigsRequest struct {
 	header
 
 	Entries []AlterEntry
-	// ValidateOnly asks for every check and no change.
+	// ValidateOnly makes the broker validate the request without changing anything.
 	ValidateOnly bool
 }
 
-// AlterEntry has the changes for an entity.
+// AlterEntry lists the changes for one entity.
 type AlterEntry struct {
 	Entity []EntityPart
 	Ops    []Op
 }
 
-// Op sets or removes a configuration.
+// Op sets or removes one configuration key.
 type Op struct {
 	Key, Value string
 	Remove     bool
@@ -73,7 +73,7 @@ func (r *AlterClientConfigsResponse) fields(c *codec) {
 	c.int32(&r.ThrottleMillis)
 	array(c, &r.Entries, func(e *AlterResult) {
 		c.int16(&e.ErrorCode)
-		c.text(&e.ErrorMessage)
+		c.errorMessage(&e.ErrorMessage)
 		c.entity(&e.Entity)
 	})
 }

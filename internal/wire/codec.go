@@ -9,21 +9,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// message is what all requests and responses have in common.
+// message is implemented by every request and response in this package.
 type message interface {
 	IsFlexible() bool
-	// fields visits every field in the order of the schema, to read or to write it.
+	// fields passes each field to c in schema order, so that one method serves for both reading and writing.
 	fields(c *codec)
 }
 
+// header implements the methods that kmsg requires of every message. All messages have only version 0.
+type header struct{ key, version int16 }
+
+func (h *header) Key() int16         { return h.key }
+func (*header) MaxVersion() int16    { return 0 }
+func (h *header) SetVersion(v int16) { h.version = v }
+func (h *header) GetVersion() int16  { return h.version }
+func (*header) IsFlexible() bool     { return false }
+
 // codec reads or writes the fields of one message.
 type codec struct {
-	flexible bool // has compact lengths and tags
+	flexible bool // the message uses compact lengths and tagged fields
 
 	reading bool
 	src     kbin.Reader
 	dst     []byte
-	tooLong bool // a string does not fit its length
+	tooLong bool // a string exceeds Kafka's limit of 32767 bytes
 }
 
 func encode(m message, dst []byte) []byte {
@@ -56,7 +65,8 @@ func (c *codec) message(m message) {
 	}
 }
 
-// tags ends a flexible message or element that has no tagged fields. Those of a peer are skipped.
+// tags handles the tagged fields at the end of a flexible message or array element that defines none. It
+// writes an empty list, and skips any tagged fields when reading.
 func (c *codec) tags() {
 	switch {
 	case !c.flexible:
@@ -101,17 +111,17 @@ func (c *codec) int32(v *int32) {
 
 func (c *codec) string(v *string) {
 	p := v
-	c.nullable(&p)
+	c.nullableString(&p)
 	switch {
 	case !c.reading:
 	case p == nil:
-		c.src.Span(-1) // null is not allowed here: this marks the source as bad
+		c.src.Span(-1) // null is not allowed here, so put the reader into its error state
 	default:
 		*v = *p
 	}
 }
 
-func (c *codec) nullable(v **string) {
+func (c *codec) nullableString(v **string) {
 	if !c.reading {
 		c.tooLong = c.tooLong || *v != nil && len(**v) > math.MaxInt16
 	}
@@ -127,23 +137,24 @@ func (c *codec) nullable(v **string) {
 	}
 }
 
-// text is nullable for an error message, which is cut if it is too long.
-func (c *codec) text(v **string) {
+// errorMessage is like nullableString, but truncates a string that is too long to write instead of failing.
+func (c *codec) errorMessage(v **string) {
 	if !c.reading && *v != nil && len(**v) > math.MaxInt16 {
 		cut := strings.ToValidUTF8((**v)[:math.MaxInt16], "")
 		v = new(&cut)
 	}
-	c.nullable(v)
+	c.nullableString(v)
 }
 
-// array visits the elements of an array that is not null.
+// array reads or writes a non-nullable array, and calls element for each element. It writes nil as an empty
+// array.
 func array[T any](c *codec, v *[]T, element func(*T)) {
 	if !c.reading && *v == nil {
 		v = &[]T{}
 	}
 	nullableArray(c, v, element)
 	if c.reading && *v == nil {
-		c.src.Span(-1)
+		c.src.Span(-1) // null is not allowed here, so put the reader into its error state
 	}
 }
 
@@ -170,7 +181,7 @@ func nullableArray[T any](c *codec, v *[]T, element func(*T)) {
 		return
 	}
 	*v = []T{}
-	for ; n > 0 && c.src.Ok(); n-- { // grown and not made: n is only a claim
+	for ; n > 0 && c.src.Ok(); n-- { // n is untrusted, so do not preallocate n elements
 		var e T
 		element(&e)
 		c.tags()

@@ -17,8 +17,8 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// fresh returns an empty message of the type and the key of m.
-func fresh(m body) body {
+// emptyLike returns an empty message with the same type and API key as m.
+func emptyLike(m body) body {
 	if r, ok := m.(kmsg.Request); ok {
 		return r.ResponseKind().RequestKind().(body)
 	}
@@ -27,29 +27,29 @@ func fresh(m body) body {
 
 func TestMessagesAreWrittenAndReadAsInTheGoldenFiles(t *testing.T) {
 	for name, want := range golden() {
-		b := load(t, name)
+		b := loadHex(t, name)
 		header := []byte("bytes of a header")
 		assert.Equal(t, slices.Concat(header, b), want.AppendTo(header), name)
 
-		got := fresh(want)
+		got := emptyLike(want)
 		require.NoError(t, got.ReadFrom(b), name)
 		require.NoError(t, got.ReadFrom(b), "%s, once more", name)
-		clear(b) // kgo uses its buffers again
+		clear(b) // kgo reuses its buffers
 		assert.Equal(t, want, got, name)
 	}
 }
 
-func TestABodyThatIsCutOrTooLongIsAnError(t *testing.T) {
+func TestReadFromRejectsTruncatedBodiesAndTrailingBytes(t *testing.T) {
 	for name, m := range golden() {
-		b := load(t, name)
+		b := loadHex(t, name)
 		for n := range b {
-			assert.ErrorIs(t, fresh(m).ReadFrom(b[:n]), kbin.ErrNotEnoughData, "%s, %d bytes", name, n)
+			assert.ErrorIs(t, emptyLike(m).ReadFrom(b[:n]), kbin.ErrNotEnoughData, "%s, %d bytes", name, n)
 		}
-		assert.ErrorContains(t, fresh(m).ReadFrom(append(b, 0)), "1 bytes after the end", name)
+		assert.ErrorContains(t, emptyLike(m).ReadFrom(append(b, 0)), "1 bytes after the end", name)
 	}
 }
 
-func TestNullIsAnErrorWhereTheSchemaHasNone(t *testing.T) {
+func TestReadFromRejectsNullInNonNullableFields(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		m    body
@@ -69,7 +69,7 @@ func TestNullIsAnErrorWhereTheSchemaHasNone(t *testing.T) {
 	}
 }
 
-func TestTagsOfANewerPeerAreSkippedAndCountAsConfigs(t *testing.T) {
+func TestUnknownTagsAreSkippedButCountTowardConfigsSize(t *testing.T) {
 	b := unhex(t, `
 		02                  # one entry
 		82 00 61 01 02 00   # a, in a length of two bytes, without a value, INT
@@ -116,12 +116,12 @@ func TestALongErrorMessageIsCutBetweenRunes(t *testing.T) {
 	}
 }
 
-// A length is only a claim: a small answer must not make a client allocate gigabytes.
+// Lengths are untrusted: a small response must not make a client allocate gigabytes.
 func TestReadersAllocateInProportionToTheBody(t *testing.T) {
 	many := make([]byte, 1<<16)
 	for name, m := range golden() {
-		for _, claim := range []string{"ffffffff07", "0000ffff", "00000000 0000 ffff 0000ffff"} {
-			src := slices.Concat(unhex(t, claim), many)
+		for _, length := range []string{"ffffffff07", "0000ffff", "00000000 0000 ffff 0000ffff"} {
+			src := slices.Concat(unhex(t, length), many)
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			_ = m.ReadFrom(src)
@@ -131,15 +131,15 @@ func TestReadersAllocateInProportionToTheBody(t *testing.T) {
 	}
 }
 
-func TestKgoTreatsOurMessagesAsPlainOnes(t *testing.T) {
+func TestKgoGivesOurMessagesNoSpecialHandling(t *testing.T) {
 	for name, m := range golden() {
-		for is, ok := range map[string]bool{
-			"TimeoutRequest":   implements[kmsg.TimeoutRequest](m), // own connection, ended with the context
+		for iface, ok := range map[string]bool{
+			"TimeoutRequest":   implements[kmsg.TimeoutRequest](m), // sent on a separate connection, which is closed when the context ends
 			"ThrottleResponse": implements[kmsg.ThrottleResponse](m),
 			"AdminRequest":     implements[kmsg.AdminRequest](m), // sent to the controller
 			"UnsafeReadFrom":   implements[kmsg.UnsafeReadFrom](m),
 		} {
-			assert.False(t, ok, "%s is a %s", name, is)
+			assert.False(t, ok, "%s is a %s", name, iface)
 		}
 	}
 }
@@ -173,18 +173,19 @@ func TestOnlyEntriesThatPassedTheFilterArePushed(t *testing.T) {
 
 func FuzzReadFrom(f *testing.F) {
 	for name := range golden() {
-		f.Add(load(f, name))
+		f.Add(loadHex(f, name))
 	}
 	f.Fuzz(func(t *testing.T, src []byte) {
 		before := slices.Clone(src)
 		for _, m := range golden() {
-			got := fresh(m)
+			got := emptyLike(m)
 			if got.ReadFrom(src) != nil {
 				continue
 			}
-			b, again := got.AppendTo(nil), fresh(m)
+			b := got.AppendTo(nil)
+			again := emptyLike(m)
 			if b == nil {
-				continue // a compact string that is longer than Kafka writes them
+				continue // a compact string exceeds Kafka's length limit
 			}
 			require.NoError(t, again.ReadFrom(b))
 			require.True(t, bytes.Equal(b, again.AppendTo(nil)))
@@ -193,9 +194,10 @@ func FuzzReadFrom(f *testing.F) {
 	})
 }
 
-func TestTheInstanceIsTag10000OfAPush(t *testing.T) {
+func TestPushConfigCarriesTheInstanceIDInTag10000(t *testing.T) {
 	const text = "0b1f6f2e-93a1-4f0c-8f5e-1c9d8f1f7a10"
-	sent, got := PushConfigRequest{ClientInstanceID: InstanceID(text)}, new(PushConfigRequest)
+	sent := PushConfigRequest{ClientInstanceID: InstanceID(text)}
+	got := new(PushConfigRequest)
 	body := sent.AppendTo(nil)
 	assert.Equal(t, "01"+"01"+"904e"+"10"+"0b1f6f2e93a14f0c8f5e1c9d8f1f7a10", hex.EncodeToString(body))
 	require.NoError(t, got.ReadFrom(body))

@@ -8,15 +8,15 @@ type DescribeClientConfigsRequest struct {
 	header
 
 	Components []DescribeComponent
-	// SupportedConfigs are the keys of which a client takes overrides; nil from others.
+	// SupportedConfigs lists the keys for which the client accepts overrides. It is nil in an admin request.
 	SupportedConfigs []string
-	// ResolveEntity asks for what applies to the client that sends the request.
+	// ResolveEntity requests the values that apply to the sending client.
 	ResolveEntity bool
-	// Strict leaves out entities with types that Components does not name.
+	// Strict excludes entities that have a type that is not in Components.
 	Strict bool
 }
 
-// DescribeComponent is a part of the filter of entities.
+// DescribeComponent filters entities by the name of one entity type.
 type DescribeComponent struct {
 	EntityType string
 	MatchType  int8
@@ -39,7 +39,7 @@ func (r *DescribeClientConfigsRequest) fields(c *codec) {
 	array(c, &r.Components, func(p *DescribeComponent) {
 		c.string(&p.EntityType)
 		c.int8(&p.MatchType)
-		c.nullable(&p.Match)
+		c.nullableString(&p.Match)
 	})
 	nullableArray(c, &r.SupportedConfigs, c.string)
 	c.bool(&r.ResolveEntity)
@@ -67,22 +67,22 @@ type DescribeClientConfigsResponse struct {
 	ThrottleMillis int32
 	ErrorCode      int16
 	ErrorMessage   *string
-	Entries        []DescribeEntry // nil with an error
+	Entries        []DescribeEntry // nil if ErrorCode is set
 }
 
-// DescribeEntry has the configurations of an entity.
+// DescribeEntry lists the configuration values of one entity.
 type DescribeEntry struct {
 	Entity []EntityPart
 	Values []Value
 }
 
-// Value is a configuration.
+// Value is a configuration key and its value.
 type Value struct{ Key, Value string }
 
 func (r *DescribeClientConfigsResponse) fields(c *codec) {
 	c.int32(&r.ThrottleMillis)
 	c.int16(&r.ErrorCode)
-	c.text(&r.ErrorMessage)
+	c.errorMessage(&r.ErrorMessage)
 	nullableArray(c, &r.Entries, func(e *DescribeEntry) {
 		c.entity(&e.Entity)
 		array(c, &e.Values, func(v *Value) {

@@ -1,12 +1,11 @@
-// Package wire has the three RPCs of KIP-649 and KIP-1324 as requests and responses
-// that kgo can send. Kafka has no numbers for them yet; see [Protocol].
+// Package wire implements the three RPCs of KIP-649 and KIP-1324 as requests and responses that kgo can
+// send. Kafka has not assigned their API keys yet; see [Protocol].
 //
-// As in kmsg, AppendTo returns nil for a message with a string that Kafka cannot
-// encode, and kgo then returns an error instead of sending it. What ReadFrom allocates
-// is bounded by the bytes that it is given. A message that it returned an error for
-// may be half filled.
+// As in kmsg, AppendTo returns nil for a message with a string that is too long to encode, and kgo then
+// returns an error instead of sending the message. ReadFrom allocates memory only in proportion to the size
+// of its input. If ReadFrom returns an error, the message may be partly filled.
 //
-// No type implements an interface of kmsg beyond Request and Response. kgo would treat
-// them differently: it holds all requests to a broker during a throttle that it is told
-// of, and sends requests with a timeout on a connection of their own.
+// The types deliberately implement no kmsg interface other than Request and Response, because kgo would
+// handle them differently. For a ThrottleResponse, kgo delays all requests to the broker until the throttle
+// ends, and it sends a TimeoutRequest on a separate connection.
 package wire

@@ -22,11 +22,11 @@ type EntityPart struct {
 func (c *codec) entity(v *[]EntityPart) {
 	array(c, v, func(p *EntityPart) {
 		c.string(&p.Type)
-		c.nullable(&p.Name)
+		c.nullableString(&p.Name)
 	})
 }
 
-// PartsOf returns an entity as requests have it.
+// PartsOf converts an entity to the form that requests and responses use.
 func PartsOf(e dynconfig.Entity) []EntityPart {
 	parts := []EntityPart{{EntityUser, new(e.User())}}
 	if id, ok := e.ClientID(); ok {
@@ -35,15 +35,15 @@ func PartsOf(e dynconfig.Entity) []EntityPart {
 	return parts
 }
 
-// EntityOf is the inverse of PartsOf, in any order. Default entities are errors: no
-// client gets what is set for them.
+// EntityOf is the inverse of PartsOf, and accepts the parts in any order. It rejects default entities,
+// because an override for a default entity would reach no client.
 func EntityOf(parts []EntityPart) (dynconfig.Entity, error) {
 	names := make(map[string]string)
 	for _, p := range parts {
-		switch _, twice := names[p.Type]; {
+		switch _, duplicate := names[p.Type]; {
 		case p.Type != EntityUser && p.Type != EntityClientID:
 			return dynconfig.Entity{}, fmt.Errorf("unknown entity type %s: it must be %s or %s", strconv.QuoteToASCII(p.Type), EntityUser, EntityClientID)
-		case twice:
+		case duplicate:
 			return dynconfig.Entity{}, fmt.Errorf("the entity has two components of type %s", p.Type)
 		case p.Name == nil:
 			return dynconfig.Entity{}, fmt.Errorf("the default %s is not supported: name one", p.Type)

@@ -9,7 +9,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-func TestEntitiesSurviveTheWire(t *testing.T) {
+func TestEntityOfIsTheInverseOfPartsOf(t *testing.T) {
 	for _, e := range []dynconfig.Entity{
 		dynconfig.User("alice"),
 		dynconfig.User(""),
@@ -22,7 +22,7 @@ func TestEntitiesSurviveTheWire(t *testing.T) {
 	}
 }
 
-func TestPartsThatAreNoEntityAreErrors(t *testing.T) {
+func TestEntityOfRejectsInvalidParts(t *testing.T) {
 	name := new("x")
 	for want, parts := range map[string][]EntityPart{
 		"the entity has no user":                       nil,

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestTheDefaultNumbersAreNotKafkas(t *testing.T) {
+func TestDefaultProtocolUsesNumbersThatKafkaHasNotAssigned(t *testing.T) {
 	p := DefaultProtocol()
 	for _, key := range p.Keys() {
 		assert.Nil(t, kmsg.RequestForKey(key), "%d", key)
@@ -20,7 +20,8 @@ func TestTheDefaultNumbersAreNotKafkas(t *testing.T) {
 
 func TestCanonicalCode(t *testing.T) {
 	moved := DefaultProtocol()
-	moved.ConfigTooLargeCode, moved.ResourceIdentifierTooLargeCode = 138, 900
+	moved.ConfigTooLargeCode = 138
+	moved.ResourceIdentifierTooLargeCode = 900
 	for _, tt := range []struct {
 		p          Protocol
 		code, want int16

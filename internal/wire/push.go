@@ -1,27 +1,31 @@
 package wire
 
 import (
+	"encoding/hex"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// PushConfigRequest tells the cluster the configuration of a client (KIP-1324). Its
-// entries are unexported, so that only those that passed sensitive.Filter are sent.
+// PushConfigRequest sends a client's configuration to the cluster (KIP-1324). Its entries are unexported, so
+// that only entries that have passed sensitive.Filter can be sent.
 type PushConfigRequest struct {
 	header
 
-	// ClientInstanceID tells processes with one client id apart; zero for none. KIP-1324 has it
-	// in ApiVersions, which kgo writes. Here it is a tagged field.
+	// ClientInstanceID distinguishes processes that share a client ID, and is omitted if it is zero.
+	// KIP-1324 sends this ID in ApiVersions, but kgo builds that request itself, so kcfg uses a tagged field
+	// here.
 	ClientInstanceID [16]byte
 
-	configs []sensitive.Entry
-	size    int
+	configs     []sensitive.Entry
+	configsSize int
 }
 
-// NewPushConfigRequest returns a request that pushes the configurations in their order.
+// NewPushConfigRequest returns a request that contains configs in the given order.
 func NewPushConfigRequest(p Protocol, configs ...sensitive.Clean) *PushConfigRequest {
 	r := &PushConfigRequest{header: header{key: p.PushConfigKey}}
 	for _, c := range configs {
@@ -30,13 +34,13 @@ func NewPushConfigRequest(p Protocol, configs ...sensitive.Clean) *PushConfigReq
 	return r
 }
 
-// Configs returns a copy of the entries. Those of a request that was read are as the
-// peer sent them.
+// Configs returns a copy of the entries. After ReadFrom, these are the entries that the peer sent, which
+// have not been filtered here.
 func (r *PushConfigRequest) Configs() []sensitive.Entry { return slices.Clone(r.configs) }
 
-// ConfigsSize returns how many bytes the Configs array of a request that was read had:
-// what client.configs.max.bytes limits.
-func (r *PushConfigRequest) ConfigsSize() int { return r.size }
+// ConfigsSize returns the encoded size in bytes of the Configs array, which client.configs.max.bytes limits.
+// It is set only by ReadFrom.
+func (r *PushConfigRequest) ConfigsSize() int { return r.configsSize }
 
 // IsFlexible returns true.
 func (*PushConfigRequest) IsFlexible() bool { return true }
@@ -50,18 +54,20 @@ func (r *PushConfigRequest) fields(c *codec) {
 		c.bool(&e.IsDefault)
 	})
 	if c.reading {
-		r.size = before - len(c.src.Src)
+		r.configsSize = before - len(c.src.Src)
 	}
 }
 
-// instanceTag is far above the tags that Kafka assigns, which count from 0.
+// instanceTag is the tag of ClientInstanceID. It is far above the tags that Kafka assigns, which start at 0.
 const instanceTag = 10_000
 
 func (r *PushConfigRequest) tags(c *codec) {
 	switch {
 	case c.reading:
 		for n := c.src.Uvarint(); n > 0 && c.src.Ok(); n-- {
-			if tag, value := c.src.Uvarint(), c.src.Span(int(c.src.Uvarint())); tag == instanceTag && len(value) == 16 {
+			tag := c.src.Uvarint()
+			value := c.src.Span(int(c.src.Uvarint()))
+			if tag == instanceTag && len(value) == 16 {
 				r.ClientInstanceID = [16]byte(value)
 			}
 		}
@@ -103,7 +109,7 @@ func (*PushConfigResponse) IsFlexible() bool { return true }
 func (r *PushConfigResponse) fields(c *codec) {
 	c.int32(&r.ThrottleMillis)
 	c.int16(&r.ErrorCode)
-	c.text(&r.ErrorMessage)
+	c.errorMessage(&r.ErrorMessage)
 }
 
 // AppendTo appends the body to dst.
@@ -118,4 +124,21 @@ func (r *PushConfigResponse) ReadFrom(src []byte) error {
 // RequestKind returns an empty request.
 func (r *PushConfigResponse) RequestKind() kmsg.Request {
 	return &PushConfigRequest{header: r.header}
+}
+
+// InstanceText formats a client instance ID as the UUID string that reports contain. It returns an empty
+// string for the zero ID.
+func InstanceText(id [16]byte) string {
+	if id == [16]byte{} {
+		return ""
+	}
+	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+}
+
+// InstanceID is the inverse of InstanceText. It returns the zero ID if text is not a valid UUID.
+func InstanceID(text string) (id [16]byte) {
+	if b, err := hex.DecodeString(strings.ReplaceAll(text, "-", "")); err == nil && len(b) == len(id) {
+		return [16]byte(b)
+	}
+	return id
 }

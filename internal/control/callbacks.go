@@ -15,19 +15,20 @@ import (
 
 const saslSource = "the SASL mechanism"
 
-// safeSession fails an authentication that panics.
-type safeSession struct {
+// safeSASLSession turns a panic during authentication into an error.
+type safeSASLSession struct {
 	session sasl.Session
 	onPanic panics.Handler
 }
 
 // Challenge implements sasl.Session.
-func (s safeSession) Challenge(challenge []byte) (done bool, response []byte, err error) {
+func (s safeSASLSession) Challenge(challenge []byte) (done bool, response []byte, err error) {
 	defer s.onPanic.Recover(saslSource, &err)
 	return s.session.Challenge(challenge)
 }
 
-// safeThrottleHook also hides any other hook interfaces that the wrapped value implements.
+// safeThrottleHook recovers a panic in the hook. It also hides any other hook interfaces that the wrapped
+// value implements.
 type safeThrottleHook struct {
 	hook    kgo.HookBrokerThrottle
 	onPanic panics.Handler

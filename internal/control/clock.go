@@ -9,25 +9,26 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Clock is the brokers' last time plus what has passed since. It ignores jumps of our clock. As
-// long as no broker has told the time, it is ours.
+// Clock estimates the brokers' time: the last time that a broker reported, plus the time elapsed since. Jumps
+// of the local clock do not affect it. Until a broker has reported a time, it uses the local time.
 type Clock struct {
-	mu     sync.Mutex
-	broker time.Time
-	read   time.Time // by our monotonic clock; zero before the first answer
+	mu         sync.Mutex
+	brokerTime time.Time
+	setAt      time.Time // when brokerTime was set, by the monotonic clock; zero before then
 }
 
-// set takes over a time of the brokers, unless it is zero.
-func (c *Clock) set(broker time.Time) {
+// set records a time that a broker has just reported. It ignores the zero time.
+func (c *Clock) set(brokerTime time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !broker.IsZero() {
-		c.broker, c.read = broker, time.Now()
+	if !brokerTime.IsZero() {
+		c.brokerTime = brokerTime
+		c.setAt = time.Now()
 	}
 }
 
-// passed takes over the time of a record, if a broker set it and the clock is behind it.
-func (c *Clock) passed(r *kgo.Record) {
+// advanceToRecord moves the clock forward to a record's timestamp, if a broker set that timestamp.
+func (c *Clock) advanceToRecord(r *kgo.Record) {
 	if appendTime(r).After(c.Now()) {
 		c.set(r.Timestamp)
 	}
@@ -42,45 +43,46 @@ func appendTime(r *kgo.Record) time.Time {
 	return r.Timestamp
 }
 
-// local converts a time of the brokers to our clock. It returns zero if no broker has told the time.
-func (c *Clock) local(broker time.Time) time.Time {
+// localTime converts a broker timestamp to local time. It returns zero if no broker has reported a time.
+func (c *Clock) localTime(brokerTime time.Time) time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.read.IsZero() {
+	if c.setAt.IsZero() {
 		return time.Time{}
 	}
-	return c.read.Add(broker.Sub(c.broker))
+	return c.setAt.Add(brokerTime.Sub(c.brokerTime))
 }
 
-// Now returns the time.
+// Now returns the estimated time of the brokers.
 func (c *Clock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.read.IsZero() {
+	if c.setAt.IsZero() {
 		return time.Now()
 	}
-	return c.broker.Add(time.Since(c.read))
+	return c.brokerTime.Add(time.Since(c.setAt))
 }
 
-// askTime is for readers, which get no time from a Produce. The leader of a KRaft quorum has
-// always just caught up with itself, and DescribeQuorum says when. It needs Describe on the cluster.
-func (v *Session) askTime(ctx context.Context) (told bool) {
-	to, err := v.at(v.found.addr, describeRPC)
+// syncClock sets the clock for admin clients. Other clients learn the time from their Produce responses, but
+// an admin client may never produce. The leader of a KRaft quorum is always caught up with itself, so its
+// LastCaughtUpTimestamp in DescribeQuorum is the current time. That request needs Describe on the cluster.
+func (s *Session) syncClock(ctx context.Context) (ok bool) {
+	conn, err := s.brokerAt(s.route.addr, describeRPC)
 	if err != nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, headerTimeout) // the quorum may have no leader
+	ctx, cancel := context.WithTimeout(ctx, optionalReadTimeout) // the quorum may have no leader
 	defer cancel()
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	req.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
-	resp, err := req.RequestWith(ctx, to)
+	resp, err := req.RequestWith(ctx, conn)
 	if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
 		return false
 	}
 	quorum := resp.Topics[0].Partitions[0]
 	for _, voter := range quorum.CurrentVoters {
 		if voter.ReplicaID == quorum.LeaderID && voter.LastCaughtUpTimestamp > 0 {
-			v.cfg.Clock.set(time.UnixMilli(voter.LastCaughtUpTimestamp))
+			s.cfg.Clock.set(time.UnixMilli(voter.LastCaughtUpTimestamp))
 			return true
 		}
 	}

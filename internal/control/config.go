@@ -12,27 +12,26 @@ import (
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
-// Transport is how a client talks with its cluster.
+// Transport selects how reports and overrides are exchanged with the cluster.
 type Transport uint8
 
 // The transports.
 const (
-	Auto   Transport = iota // the topics if they are set up, else the RPCs
-	Topics                  // two topics, on any Kafka
-	RPC                     // the RPCs of the proposals
+	Auto   Transport = iota // the topics if they are set up, otherwise the RPCs
+	Topics                  // two ordinary topics, which need no broker changes
+	RPC                     // the RPCs of KIP-649 and KIP-1324
 )
 
 // String returns the name of the transport.
 func (t Transport) String() string { return [...]string{"auto", "topics", "rpc"}[t] }
 
-// Names are those of the two topics.
+// Names holds the names of the two topics.
 type Names struct {
 	Overrides string
 	Reports   string
 }
 
-// DefaultNames returns the names of the topics with a prefix, which is empty but for
-// teams that have topics of their own.
+// DefaultNames returns the topic names for a prefix. The prefix is empty unless a team has its own topics.
 func DefaultNames(prefix string) Names {
 	return Names{prefix + "_kcfg_dynamic_configs", prefix + "_kcfg_clients"}
 }
@@ -42,28 +41,28 @@ func DefaultPrefix() string {
 	return os.Getenv("KCFG_TOPICS_PREFIX") //nolint:forbidigo // a platform team sets it for its applications
 }
 
-// DialFunc makes a connection, in the form of kgo.Dialer.
+// DialFunc opens a connection. It has the signature that kgo.Dialer takes.
 type DialFunc = func(ctx context.Context, network, host string) (net.Conn, error)
 
-// Config is what a Control is made of.
+// Config configures a Control.
 type Config struct {
-	// Client is the application's. Its options and its brokers are read from it.
+	// Client is the application's client. The Control reads its options and its list of brokers.
 	Client *kgo.Client
-	// Dial makes our connections in the way of the application's. TLS is what
-	// kgo.DialTLSConfig was given, if it was.
+	// Dial opens our connections with the application's dialer and TLS settings. TLS is the value of the
+	// application's kgo.DialTLSConfig, or nil.
 	Dial      DialFunc
 	TLS       *tls.Config
 	Transport Transport
 	Names     Names
 	Protocol  wire.Protocol
-	// User is the client's principal, without "User:", if the application says it.
+	// User is the client's principal without "User:", if the application has configured it.
 	User string
-	// Clock is that of the cluster, nil for a new one.
+	// Clock tracks the brokers' time. If it is nil, New creates one.
 	Clock *Clock
 	// OnPanic receives the panics of the dialer, its connections, SASL mechanisms and Hooks.
 	OnPanic panics.Handler
 	// Hooks that implement kgo.HookBrokerThrottle are told about throttles on our connections.
 	Hooks []kgo.Hook
-	// Log takes log lines, which hold keys and never values.
+	// Log receives log lines, which may contain config keys but never values.
 	Log func(level kgo.LogLevel, msg string, keyvals ...any)
 }

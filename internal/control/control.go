@@ -6,55 +6,58 @@ import (
 	"time"
 )
 
-// Control holds what one client knows of its cluster between visits.
+// Control holds the state that one client keeps about its cluster between Sessions.
 type Control struct {
 	cfg  Config
-	user user
+	user observedUser
 
-	route    atomic.Pointer[route] // the last one that was found, never nil
-	interval atomic.Int64          // that operators have set, 0 if it is not known
+	lastRoute atomic.Pointer[route] // the result of the last discovery; never nil
+	interval  atomic.Int64          // the sync interval that operators have set; 0 if unknown
 
-	written written // the reports
+	reportWrites reportWrites
 
-	log overridesLog // of the topic of the overrides
-	rpc rpcState
+	overridesLog overridesLog // what has been read from the overrides topic
+	rpc          rpcState
 
-	read struct { // what an operator's tool has read of the reports
-		topic      [16]byte
-		partitions []reports
+	// reportsCache holds what ReadReports has read so far.
+	reportsCache struct {
+		topicID    [16]byte
+		partitions []partitionReports
 	}
 }
 
-// New returns a Control. It does nothing until it is called.
+// New returns a Control. It opens no connections and starts no goroutines.
 func New(cfg Config) *Control {
 	cfg.Clock = cmp.Or(cfg.Clock, new(Clock))
 	c := &Control{cfg: cfg}
-	c.route.Store(new(route))
+	c.lastRoute.Store(new(route))
 	return c
 }
 
-// Identity is who a client is and where. What holds for one identity says nothing of another.
+// Identity is a client's cluster and user. State that was cached for one Identity is not valid for another.
 type Identity struct {
-	Cluster string // Kafka's id
+	Cluster string // Kafka's cluster ID
 	User    string // without "User:"
 }
 
-// Identity returns that of the application's client as far as it is known, without a request.
+// Identity returns the identity of the application's client without sending a request. Unknown fields are
+// empty.
 func (c *Control) Identity() Identity {
 	cluster, _ := c.brokers()
-	return Identity{cmp.Or(cluster, c.route.Load().Cluster), c.User()}
+	return Identity{cmp.Or(cluster, c.lastRoute.Load().Cluster), c.User()}
 }
 
-// User returns the client's principal without "User:", as far as it is known.
+// User returns the client's principal without "User:", or an empty string if it is unknown.
 func (c *Control) User() string { return cmp.Or(c.cfg.User, c.user.get()) }
 
-// Transport returns how the client talks with its cluster, Auto if it does not know.
-func (c *Control) Transport() Transport { return c.route.Load().transport() }
+// Transport returns the transport that Discover last selected, or Auto if it has not selected one.
+func (c *Control) Transport() Transport { return c.lastRoute.Load().transport() }
 
-// Now returns the time of the cluster, and ours as long as no broker has told it.
+// Now returns the brokers' time, or the local time until a broker has reported its time.
 func (c *Control) Now() time.Time { return c.cfg.Clock.Now() }
 
-// Interval returns how often the cluster's operators want a visit, 0 if they do not say.
+// Interval returns the sync interval that the cluster's operators have set. If they have set none, it returns
+// DefaultInterval on the topics transport, and otherwise 0.
 func (c *Control) Interval() time.Duration {
 	d := time.Duration(c.interval.Load())
 	switch c.Transport() {
@@ -63,5 +66,5 @@ func (c *Control) Interval() time.Duration {
 	case RPC:
 		return 0
 	}
-	return d // of topics that were deleted
+	return d // if the topics were deleted, their last interval still applies
 }

@@ -1,18 +1,21 @@
-// Package control is the conversation of a client with its cluster: which overrides
-// there are for it, and what it reports.
+// Package control implements the requests that kcfg sends to a cluster, over the topics or over the RPCs.
+// Clients use it to poll for overrides and send reports. Package admin uses it to read reports and to read
+// and write overrides.
 //
-// It never uses the application's connections. A [Control] opens small kgo clients of
-// its own for one [Control.Visit], made from the application's options, and closes them:
+// It never uses the application's connections. A [Control] creates a [Session] for each sync or admin call.
+// The Session opens small kgo clients with the application's dialer, TLS and SASL settings. A sync calls
+// these methods:
 //
-//	Find       the topics if an operator has set them up, else the RPCs, else nothing
-//	Overrides  what is set for the client's user and client id
-//	Report     what the client tells of itself
+//	Discover       selects the topics if an operator has set them up, otherwise the RPCs
+//	PollOverrides  reads the overrides for the client's user and client ID
+//	SendReport     sends the client's report
+//	CloseConns     closes the connections
 //
-// Overrides and Report may run at the same time, and neither waits for the other. Only one call
-// of each may run for a Control. topics.go and rpc.go are the two ways to do them. What is known
-// of the cluster stays in the Control between visits, so that one connection is enough to
-// report, and one to look for overrides.
+// PollOverrides and SendReport may run concurrently, and neither waits for the other. For one Control, only
+// one call of each may run at a time. topics.go and rpc.go implement them for the two transports. The Control
+// caches what it learns about the cluster between Sessions, so a sync needs only one connection to report and
+// one to poll.
 //
-// Nothing is known for ever. Each connection tells the user. Find asks the cluster again after
-// an error, when the [Identity] has changed, and once an hour.
+// The cache is kept up to date. Each new connection determines the user again. Discover queries the cluster
+// again after an error, when the [Identity] has changed, and once an hour.
 package control

@@ -12,34 +12,35 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// topic is one of ours as the cluster has it.
+// topic is the metadata of the reports topic or the overrides topic.
 type topic struct {
 	name    string
 	id      [16]byte // zero on brokers before 2.8
-	leaders []string // their addresses by partition, empty for none
+	leaders []string // leader addresses by partition; empty if a partition has no leader
 	err     error    // from the Metadata response; the topic then has one partition without a leader
 }
 
-// idText returns the id as Kafka's tools write it, empty for none.
-func (t *topic) idText() string {
+// idString formats the topic ID as Kafka's tools do. It returns an empty string if the topic has no ID.
+func (t *topic) idString() string {
 	if t.id == [16]byte{} {
 		return ""
 	}
 	return base64.RawURLEncoding.EncodeToString(t.id[:])
 }
 
-// partition returns the nth of those that have a leader, counting round and round.
+// partition returns the nth partition that has a leader, wrapping around. It returns 0 if no partition has a
+// leader.
 func (t *topic) partition(n uint32) int32 {
-	var led []int32
+	var withLeader []int32
 	for i, addr := range t.leaders {
 		if addr != "" {
-			led = append(led, int32(i))
+			withLeader = append(withLeader, int32(i))
 		}
 	}
-	if len(led) == 0 {
+	if len(withLeader) == 0 {
 		return 0
 	}
-	return led[n%uint32(len(led))]
+	return withLeader[n%uint32(len(withLeader))]
 }
 
 // stepsToOtherLeader returns what to add to n so that partition selects another broker. It
@@ -54,17 +55,17 @@ func (t *topic) stepsToOtherLeader(n uint32) uint32 {
 	return 1
 }
 
-// ask asks for topics. Those that do not exist, or that the client may not see, are
-// nil.
-func ask(ctx context.Context, to kmsg.Requestor, names ...string) (cluster string, topics []*topic, err error) {
+// fetchMetadata returns the cluster ID and one topic per name. A topic is nil if it does not exist or if the
+// user may not describe it.
+func fetchMetadata(ctx context.Context, conn kmsg.Requestor, names ...string) (cluster string, topics []*topic, err error) {
 	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{} // nil is for all
+	req.Topics = []kmsg.MetadataRequestTopic{} // nil would request all topics
 	for _, name := range names {
 		rt := kmsg.NewMetadataRequestTopic()
 		rt.Topic = &name
 		req.Topics = append(req.Topics, rt)
 	}
-	resp, err := req.RequestWith(ctx, to)
+	resp, err := req.RequestWith(ctx, conn)
 	if err != nil {
 		return "", nil, fmt.Errorf("Metadata: %w", err)
 	}
@@ -86,7 +87,7 @@ func ask(ctx context.Context, to kmsg.Requestor, names ...string) (cluster strin
 			continue
 		case got.ErrorCode != 0:
 			topics[i] = &topic{name: names[i], leaders: []string{""}}
-			topics[i].err = topics[i].failed("Metadata", cfgerrors.FromCode(got.ErrorCode, ""))
+			topics[i].err = topics[i].requestError("Metadata", cfgerrors.FromCode(got.ErrorCode, ""))
 			if got.ErrorCode == kerr.InvalidRequest.Code { // concerns the request, not the topic
 				return "", nil, topics[i].err
 			}
@@ -94,11 +95,11 @@ func ask(ctx context.Context, to kmsg.Requestor, names ...string) (cluster strin
 		}
 		t := &topic{name: names[i], id: got.TopicID, leaders: make([]string, len(got.Partitions))}
 		if len(t.leaders) == 0 {
-			return "", nil, t.failed("Metadata", errBadAnswer)
+			return "", nil, t.requestError("Metadata", errInvalidResponse)
 		}
 		for _, p := range got.Partitions {
 			if p.Partition < 0 || int(p.Partition) >= len(t.leaders) {
-				return "", nil, t.failed("Metadata", errBadAnswer)
+				return "", nil, t.requestError("Metadata", errInvalidResponse)
 			}
 			t.leaders[p.Partition] = addrs[p.Leader]
 		}

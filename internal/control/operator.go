@@ -10,110 +10,117 @@ import (
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
-// SupportedConfigs is the key under which brokers with the RPCs tell, as JSON, which keys
-// the clients of an entity accept.
+// SupportedConfigs is the key under which the RPCs list the keys that an entity's clients accept, as JSON.
 const SupportedConfigs = "supported.configs"
 
-// OverridesLog is what the cluster has of overrides.
+// OverridesLog is a snapshot of all overrides in a cluster and of their history.
 type OverridesLog struct {
-	Header  dynconfig.Header     // empty over the RPCs
-	All     []dynconfig.Override // sorted, with those that were removed
-	Skipped int                  // records
-	History []dynconfig.Event    // the oldest first; none over the RPCs
-	End     int64                // offset to go on at
-	RPC     bool
-	User    string // who reads it
+	Header  dynconfig.Header     // empty on the RPC transport
+	All     []dynconfig.Override // sorted by entity and key; includes removed overrides
+	Skipped int                  // the number of invalid records
+	History []dynconfig.Event    // oldest first; empty on the RPC transport
+	End     int64                // the next offset to read
+	RPC     bool                 // whether the overrides were read over the RPCs
+	User    string               // the user who read the overrides
 }
 
-// check has the next call look at the cluster again after an error.
-func (v *Session) check(err error) error {
+// noteFailure returns err. If err is not nil, the next Discover queries the cluster again.
+func (s *Session) noteFailure(err error) error {
 	if err != nil {
-		v.failed = true
+		s.callFailed = true
 	}
 	return err
 }
 
-// findWithTime is Find for an operator's tool.
-func (v *Session) findWithTime(ctx context.Context) error {
-	before := v.found
-	err := v.Discover(ctx, false)
-	if err == nil && v.found != before && v.found.transport() == Topics {
-		v.toldTime = v.askTime(ctx)
+// discoverAndSyncClock is Discover for admin calls. It also reads the brokers' time whenever it discovers a
+// new route to the topics.
+func (s *Session) discoverAndSyncClock(ctx context.Context) error {
+	before := s.route
+	err := s.Discover(ctx, false)
+	if err == nil && s.route != before && s.route.transport() == Topics {
+		s.clockSynced = s.syncClock(ctx)
 	}
 	return err
 }
 
-// ReadLog returns the overrides of every entity. Over the RPCs SupportedConfigs is among
-// the keys.
-func (v *Session) ReadLog(ctx context.Context) (OverridesLog, error) {
-	if err := v.findWithTime(ctx); err != nil {
+// ReadLog returns the overrides of every entity. On the RPC transport, the keys include SupportedConfigs.
+func (s *Session) ReadLog(ctx context.Context) (OverridesLog, error) {
+	if err := s.discoverAndSyncClock(ctx); err != nil {
 		return OverridesLog{}, err
 	}
 	var err error
-	l := &v.log
-	if v.found.transport() == RPC {
-		l, err = overRPC{v}.all(ctx)
+	l := &s.overridesLog
+	if s.route.transport() == RPC {
+		l, err = rpcTransport{s}.describeAll(ctx)
 	} else {
-		err = v.readAll(ctx)
+		err = s.readAllOverrides(ctx)
 	}
 	if err != nil {
-		return OverridesLog{}, v.check(err)
+		return OverridesLog{}, s.noteFailure(err)
 	}
-	out := OverridesLog{All: l.all(), Skipped: l.skips, History: slices.Clone(l.history), End: l.next, RPC: v.Transport() == RPC, User: v.User()}
+	out := OverridesLog{
+		All:     l.sortedOverrides(),
+		Skipped: l.skipCount,
+		History: slices.Clone(l.history),
+		End:     l.nextOffset,
+		RPC:     s.Transport() == RPC,
+		User:    s.User(),
+	}
 	if l.header != nil {
 		out.Header = *l.header
 	}
 	return out, nil
 }
 
-// Alter writes overrides as a whole or not at all, unless the log has grown since it was
-// read: then the error is ErrBusy.
-func (v *Session) Alter(ctx context.Context, read OverridesLog, all []dynconfig.Override) error {
+// Alter writes overrides to the topic in one transaction. It returns ErrBusy if the topic has grown since the
+// snapshot was read.
+func (s *Session) Alter(ctx context.Context, snapshot OverridesLog, overrides []dynconfig.Override) error {
 	var records []record
-	ends := false
-	for _, o := range all {
-		key, value := o.Encode(v.Cluster())
+	setsTrialEnd := false
+	for _, o := range overrides {
+		key, value := o.Encode(s.Cluster())
 		records = append(records, record{key, value})
-		ends = ends || o.Trial != nil && !o.Trial.Until.IsZero()
+		setsTrialEnd = setsTrialEnd || o.Trial != nil && !o.Trial.Until.IsZero()
 	}
-	return v.check(v.write(ctx, v.found.overrides, read.End, ends, records...))
+	return s.noteFailure(s.writeTransaction(ctx, s.route.overrides, snapshot.End, setsTrialEnd, records...))
 }
 
-// The next steps that errors suggest. After a loss, setup would make clients drop their overrides.
+// These are the next steps that errors suggest. If the overrides topic was lost, running setup would make
+// clients drop their overrides, so restore is suggested first.
 const (
 	runSetup       = "run kcfg setup"
 	restoreOrSetup = "run kcfg restore FILE to recover lost overrides, or run kcfg setup to start without any"
 )
 
-func missing(topic, advice string) error {
+func missingTopicError(topic, advice string) error {
 	return &cfgerrors.NotSetUpError{Topic: topic, Reason: "not found or not authorized; check your ACLs and topics prefix, or " + advice, Missing: true}
 }
 
-// readAll reads every override.
-func (v *Session) readAll(ctx context.Context) error {
-	if v.found.overrides == nil {
-		return missing(v.cfg.Names.Overrides, restoreOrSetup)
+// readAllOverrides reads the new records of all entities, and then checks the topic's header.
+func (s *Session) readAllOverrides(ctx context.Context) error {
+	if s.route.overrides == nil {
+		return missingTopicError(s.cfg.Names.Overrides, restoreOrSetup)
 	}
-	if err := v.readOverrides(ctx, nil); err != nil {
+	if err := s.readOverrides(ctx, nil); err != nil {
 		return err
 	}
-	return v.log.valid(v.found.overrides, v.Cluster())
+	return s.overridesLog.checkHeader(s.route.overrides, s.Cluster())
 }
 
-// all asks for what is set for every user and client id.
-func (o overRPC) all(ctx context.Context) (*overridesLog, error) {
+// describeAll requests the overrides of every user and client ID.
+func (t rpcTransport) describeAll(ctx context.Context) (*overridesLog, error) {
 	const name = describeRPC
-	if !o.found.describe {
+	if !t.route.hasDescribe {
 		return nil, fmt.Errorf("%s: %w", name, cfgerrors.ErrUnsupported)
 	}
-	req := wire.NewDescribeClientConfigsRequest(o.cfg.Protocol)
+	req := wire.NewDescribeClientConfigsRequest(t.cfg.Protocol)
 	req.Components = []wire.DescribeComponent{{EntityType: wire.EntityUser, MatchType: wire.MatchAny}}
-	resp, err := rpc[*wire.DescribeClientConfigsResponse](ctx, o, o.found.addr, name, req)
+	resp, err := sendRPC[*wire.DescribeClientConfigsResponse](ctx, t, t.route.addr, name, req)
 	if err != nil {
 		return nil, err
 	}
-	o.throttle(resp.ThrottleMillis)
-	if err := o.refused(name, resp.ErrorCode, resp.ErrorMessage); err != nil {
+	t.recordThrottle(resp.ThrottleMillis)
+	if err := t.codeError(name, resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return nil, cfgerrors.WithOperation(err, "DescribeConfigs", "cluster")
 	}
 	l := new(overridesLog)
@@ -123,38 +130,58 @@ func (o overRPC) all(ctx context.Context) (*overridesLog, error) {
 			l.skip(0, err)
 			continue
 		}
-		for _, v := range entry.Values {
-			l.keep(0, dynconfig.Override{Entity: e, Key: v.Key, Setting: dynconfig.Setting{Standing: &v.Value}})
+		for _, config := range entry.Values {
+			l.store(0, dynconfig.Override{Entity: e, Key: config.Key, Setting: dynconfig.Setting{Standing: &config.Value}})
 		}
 	}
 	return l, nil
 }
 
-// AlterOverRPC sets the standing values of one entity, as a whole or not at all.
-func (v *Session) AlterOverRPC(ctx context.Context, all []dynconfig.Override, validateOnly bool) error {
+// AlterOverRPC atomically sets or removes permanent overrides, which must all belong to one entity.
+func (s *Session) AlterOverRPC(ctx context.Context, overrides []dynconfig.Override, validateOnly bool) error {
 	const name = "AlterClientConfigs"
-	o := overRPC{v}
-	entry := wire.AlterEntry{Entity: wire.PartsOf(all[0].Entity)}
-	for _, one := range all {
-		if one.Trial != nil {
+	t := rpcTransport{s}
+	entry := wire.AlterEntry{Entity: wire.PartsOf(overrides[0].Entity)}
+	for _, override := range overrides {
+		if override.Trial != nil {
 			return fmt.Errorf("the RPC transport has no trials: %w", cfgerrors.ErrUnsupported)
 		}
-		op := wire.Op{Key: one.Key, Remove: one.Standing == nil}
-		if one.Standing != nil {
-			op.Value = *one.Standing
+		op := wire.Op{Key: override.Key, Remove: override.Standing == nil}
+		if override.Standing != nil {
+			op.Value = *override.Standing
 		}
 		entry.Ops = append(entry.Ops, op)
 	}
-	req := wire.NewAlterClientConfigsRequest(v.cfg.Protocol)
-	req.Entries, req.ValidateOnly = []wire.AlterEntry{entry}, validateOnly
-	resp, err := rpc[*wire.AlterClientConfigsResponse](ctx, o, o.found.addr, name, req)
+	req := wire.NewAlterClientConfigsRequest(s.cfg.Protocol)
+	req.Entries = []wire.AlterEntry{entry}
+	req.ValidateOnly = validateOnly
+	resp, err := sendRPC[*wire.AlterClientConfigsResponse](ctx, t, t.route.addr, name, req)
 	if err != nil {
-		return v.check(err)
+		return s.noteFailure(err)
 	}
-	o.throttle(resp.ThrottleMillis)
+	t.recordThrottle(resp.ThrottleMillis)
 	if len(resp.Entries) != 1 {
-		return fmt.Errorf("%s: %w", name, errBadAnswer)
+		return fmt.Errorf("%s: %w", name, errInvalidResponse)
 	}
-	err = o.refused(name, resp.Entries[0].ErrorCode, resp.Entries[0].ErrorMessage)
+	err = t.codeError(name, resp.Entries[0].ErrorCode, resp.Entries[0].ErrorMessage)
 	return cfgerrors.WithOperation(err, "AlterConfigs", "cluster")
+}
+
+// ForgetTruncated makes the next read of the overrides start over if records that were already read have been
+// deleted. This needs a separate check, because a reader at the end of the topic gets no error when the topic
+// is emptied.
+func (s *Session) ForgetTruncated(ctx context.Context) error {
+	t := s.route.overrides
+	if s.callFailed || t == nil || len(s.overridesLog.history) == 0 {
+		return nil
+	}
+	leader, err := s.leader(t, 0)
+	if err != nil {
+		return s.noteFailure(err)
+	}
+	start, err := offsetAt(ctx, leader, t, 0, earliest)
+	if err == nil && start > s.overridesLog.history[0].ID {
+		s.overridesLog = overridesLog{}
+	}
+	return s.noteFailure(err)
 }

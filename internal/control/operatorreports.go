@@ -13,73 +13,76 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// MissedIntervals is how many of its intervals a client can miss before it is gone.
+// MissedIntervals is the number of intervals without a report after which a client is no longer listed.
 const MissedIntervals = 4
 
-// ReceivedReport is the last report of a client.
+// ReceivedReport is a client's latest report.
 type ReceivedReport struct {
 	*pushconfig.Report
-	At     time.Time // when the broker got it
+	At     time.Time // when the broker received the report
 	offset int64
 	size   int
 }
 
-// ReadReports returns the last report of each client by instance, and how many records were
-// skipped. With an error it returns those of the partitions that could be read. Another call
-// reads only what is new.
-func (v *Session) ReadReports(ctx context.Context) (all map[string]ReceivedReport, skipped int, err error) {
-	if err := v.findWithTime(ctx); err != nil {
+// ReadReports returns the latest report of each client by instance ID, and the number of skipped records. If
+// some partitions cannot be read, it returns the other reports and an error. Later calls fetch only new
+// records.
+func (s *Session) ReadReports(ctx context.Context) (all map[string]ReceivedReport, skipped int, err error) {
+	if err := s.discoverAndSyncClock(ctx); err != nil {
 		return nil, 0, err
 	}
-	if v.found.transport() == RPC {
+	if s.route.transport() == RPC {
 		return nil, 0, fmt.Errorf("the RPC transport cannot list clients: %w", cfgerrors.ErrUnsupported)
 	}
-	if v.found.reports == nil {
-		return nil, 0, v.check(missing(v.cfg.Names.Reports, runSetup))
+	if s.route.reports == nil {
+		return nil, 0, s.noteFailure(missingTopicError(s.cfg.Names.Reports, runSetup))
 	}
-	if err := v.found.reports.err; err != nil {
-		return nil, 0, v.check(err)
+	if err := s.route.reports.err; err != nil {
+		return nil, 0, s.noteFailure(err)
 	}
-	err = v.readAll(ctx) // the header has the interval
+	err = s.readAllOverrides(ctx) // the header has the interval
 	if _, ok := errors.AsType[*cfgerrors.NotSetUpError](err); err != nil && !ok {
-		return nil, 0, v.check(err)
+		return nil, 0, s.noteFailure(err)
 	}
-	t := v.found.reports
-	interval := v.Interval()
-	if l := &v.log; v.Now().Sub(l.previousUntil) < lookAgain+MissedIntervals*l.previousInterval {
-		interval = max(interval, l.previousInterval) // some clients do not know the new one yet
+	t := s.route.reports
+	interval := s.Interval()
+	if l := &s.overridesLog; s.Now().Sub(l.previousUntil) < routeMaxAge+MissedIntervals*l.previousInterval {
+		interval = max(interval, l.previousInterval) // some clients may still use the previous interval
 	}
-	if v.read.topic != t.id || len(v.read.partitions) != len(t.leaders) {
-		v.read.topic, v.read.partitions = t.id, make([]reports, len(t.leaders))
+	if s.reportsCache.topicID != t.id || len(s.reportsCache.partitions) != len(t.leaders) {
+		s.reportsCache.topicID = t.id
+		s.reportsCache.partitions = make([]partitionReports, len(t.leaders))
 	}
-	partitions := v.read.partitions
+	partitions := s.reportsCache.partitions
 	errs := make([]error, len(t.leaders))
 	var wg sync.WaitGroup
-	// One Fetch at a time for a broker: behind a quota, others would wait until they time out.
+	// Send one Fetch at a time to each broker. Under a quota, concurrent fetches would wait until they time
+	// out.
 	for _, addr := range slices.Compact(slices.Sorted(slices.Values(t.leaders))) {
 		wg.Go(func() {
 			for i := range partitions {
 				if t.leaders[i] == addr {
-					errs[i] = v.cfg.OnPanic.Call("reading reports", func() error {
-						return partitions[i].update(ctx, v, int32(i), interval)
+					errs[i] = s.cfg.OnPanic.Call("reading reports", func() error {
+						return partitions[i].update(ctx, s, int32(i), interval)
 					})
 				}
 			}
 		})
 	}
 	wg.Wait()
-	all, skipped = merge(partitions)
-	return all, skipped, v.check(cmp.Or(errs...)) // often all are the same
+	all, skipped = mergePartitions(partitions)
+	return all, skipped, s.noteFailure(cmp.Or(errs...)) // the partitions often fail with the same error
 }
 
-// merge returns the newest report of each client. A client may change its partition.
-func merge(partitions []reports) (all map[string]ReceivedReport, skipped int) {
+// mergePartitions returns the latest report of each client that has not deregistered. A client can move to
+// another partition, so its records may be in several.
+func mergePartitions(partitions []partitionReports) (all map[string]ReceivedReport, skipped int) {
 	all = make(map[string]ReceivedReport)
 	for _, p := range partitions {
 		skipped += p.skipped
-		for instance, r := range p.last {
-			gone := slices.ContainsFunc(partitions, func(p reports) bool { return !p.gone[instance].IsZero() })
-			if !gone && !r.At.Before(all[instance].At) {
+		for instance, r := range p.latest {
+			deregistered := slices.ContainsFunc(partitions, func(p partitionReports) bool { return !p.deregistered[instance].IsZero() })
+			if !deregistered && !r.At.Before(all[instance].At) {
 				all[instance] = r
 			}
 		}

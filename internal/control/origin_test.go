@@ -15,7 +15,7 @@ func TestAnOlderRecordKeepsTheOriginOfAnUnchangedValue(t *testing.T) {
 	} {
 		o := dynconfig.Override{Setting: dynconfig.Setting{Standing: &step.value}, Reason: step.reason}
 		l.inheritOrigin(&o)
-		l.keep(0, o)
+		l.store(0, o)
 		origin, _ := o.Origins()
 		assert.Equal(t, step.want, origin.Reason)
 	}

@@ -17,54 +17,62 @@ import (
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
-// mostOverrides bounds what a reader keeps. An operator's tool reads all of them, a
-// client only its own.
-const mostOverrides = 100_000
+// maxOverrides bounds the overrides and the history events that a reader keeps. An admin client keeps all
+// overrides, and an application's client keeps only those that target it.
+const maxOverrides = 100_000
 
-// overridesLog is what was read of the topic of the overrides, which has one partition.
+// overridesLog holds what has been read from the overrides topic, which has one partition.
 type overridesLog struct {
 	cluster string
-	topic   [16]byte // its id
-	user    string   // whose overrides are kept, if not all are
+	topicID [16]byte
+	user    string // the user whose overrides are kept; empty if all are kept
 
 	recreated    bool // this reader has seen the topic with another ID
 	headerCopied bool // the header was written outside a transaction, which kcfg never does
 
-	next   int64
-	header *dynconfig.Header
-	last   map[dynconfig.Target]dynconfig.Override
+	nextOffset int64
+	header     *dynconfig.Header
+	latest     map[dynconfig.Target]dynconfig.Override
 
-	history []dynconfig.Event // for an operator's tool
-	writer  writer            // of its last event
+	history         []dynconfig.Event // kept only for admin clients
+	lastTransaction transactionKey    // the transaction of the last event in history
 
-	previousInterval time.Duration // if it was longer than that of the header
-	previousUntil    time.Time
+	// After the interval is shortened, clients use previousInterval until their next poll.
+	previousInterval time.Duration
+	previousUntil    time.Time // when the interval was shortened
 
-	changed       time.Time // append time of the last header or kept override; zero if unknown
-	intervalKnown time.Time // when every polling client has learned the header's interval
+	changedAt       time.Time // append time of the last header or kept override; zero if unknown
+	intervalKnownAt time.Time // when every polling client has learned the header's interval
 
-	skips   int   // records that were skipped so far
-	skipped error // why the last one was, until it is logged
+	skipCount   int   // the number of records skipped so far
+	lastSkipErr error // why the last record was skipped; cleared once logged
 }
 
-// writer is another one for each transaction.
-type writer struct {
-	id    int64
-	epoch int16
-	at    time.Time
+// transactionKey identifies the transaction that wrote a record.
+type transactionKey struct {
+	producerID int64
+	epoch      int16
+	changedAt  time.Time
 }
 
-// read goes on to the end that the topic has now. wanted says whose overrides to keep,
-// nil for all. What was read before an error counts: the next call goes on there.
+// read reads up to the topic's current end. wanted selects the overrides to keep; if it is nil, read keeps
+// all overrides and the history. After an error, the next call continues where this call stopped.
 func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, cluster string, wanted func(dynconfig.Entity, string) bool) error {
-	for end := int64(-1); end < 0 || l.next < end; {
-		records, next, stable, skipped, err := fetch(ctx, leader, t, 0, l.next, maxFetch, committed)
+	for end := int64(-1); end < 0 || l.nextOffset < end; {
+		records, next, stable, skipped, err := fetch(ctx, leader, t, 0, l.nextOffset, maxFetchBytes, readCommitted)
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			start, err := offsetAt(ctx, leader, t, 0, earliest)
 			if err != nil {
 				return err
 			}
-			*l = overridesLog{cluster: l.cluster, topic: l.topic, user: l.user, recreated: l.recreated, next: start, skips: l.skips}
+			*l = overridesLog{
+				cluster:    l.cluster,
+				topicID:    l.topicID,
+				user:       l.user,
+				recreated:  l.recreated,
+				nextOffset: start,
+				skipCount:  l.skipCount,
+			}
 			continue
 		}
 		if err != nil {
@@ -74,7 +82,7 @@ func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, clust
 			end = stable
 		}
 		if skipped != nil {
-			l.skip(l.next, skipped)
+			l.skip(l.nextOffset, skipped)
 		}
 		for _, r := range records {
 			h, o, err := dynconfig.ParseRecord(cluster, r.Key, r.Value, wanted)
@@ -83,37 +91,38 @@ func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, clust
 				l.skip(r.Offset, err)
 			case h != nil:
 				if l.header != nil && l.header.Interval() > h.Interval() {
-					l.previousInterval, l.previousUntil = l.header.Interval(), r.Timestamp
+					l.previousInterval = l.header.Interval()
+					l.previousUntil = r.Timestamp
 				}
 				if l.header != nil && l.header.Interval() != h.Interval() {
 					known := r.Timestamp.Add(l.header.Interval())
-					if known.After(l.intervalKnown) {
-						l.intervalKnown = known
+					if known.After(l.intervalKnownAt) {
+						l.intervalKnownAt = known
 					}
 				}
 				l.header = h
 				l.headerCopied = !r.Attrs.IsTransactional()
-				l.changed = appendTime(r)
+				l.changedAt = appendTime(r)
 				if wanted == nil {
-					l.note(r, dynconfig.Event{By: h.By, Reason: h.Reason, Header: h})
+					l.addToHistory(r, dynconfig.Event{By: h.By, Reason: h.Reason, Header: h})
 				}
 			case o != nil:
 				l.inheritOrigin(o)
-				l.keep(r.Offset, *o)
-				l.changed = appendTime(r)
+				l.store(r.Offset, *o)
+				l.changedAt = appendTime(r)
 				if wanted == nil {
-					l.note(r, dynconfig.Event{By: o.By, Reason: o.Reason, Overrides: []dynconfig.Override{*o}})
+					l.addToHistory(r, dynconfig.Event{By: o.By, Reason: o.Reason, Overrides: []dynconfig.Override{*o}})
 				}
 			}
 		}
-		l.next = next
+		l.nextOffset = next
 	}
 	return nil
 }
 
 // inheritOrigin keeps the origin of an unchanged permanent value, which older writers omit.
 func (l *overridesLog) inheritOrigin(o *dynconfig.Override) {
-	previous := l.last[o.Target()]
+	previous := l.latest[o.Target()]
 	unchanged := o.Standing != nil && previous.Standing != nil && *o.Standing == *previous.Standing
 	if unchanged && o.StandingOrigin == nil {
 		origin, _ := previous.Origins()
@@ -121,52 +130,57 @@ func (l *overridesLog) inheritOrigin(o *dynconfig.Override) {
 	}
 }
 
-func (l *overridesLog) keep(offset int64, o dynconfig.Override) {
-	if l.last == nil {
-		l.last = make(map[dynconfig.Target]dynconfig.Override)
+// store makes o the latest override for its entity and key. It skips a new key beyond maxOverrides.
+func (l *overridesLog) store(offset int64, o dynconfig.Override) {
+	if l.latest == nil {
+		l.latest = make(map[dynconfig.Target]dynconfig.Override)
 	}
 	k := o.Target()
-	if _, ok := l.last[k]; !ok && len(l.last) >= mostOverrides {
-		l.skip(offset, fmt.Errorf("there are more than %d overrides", mostOverrides))
+	if _, ok := l.latest[k]; !ok && len(l.latest) >= maxOverrides {
+		l.skip(offset, fmt.Errorf("there are more than %d overrides", maxOverrides))
 		return
 	}
-	l.last[k] = o
+	l.latest[k] = o
 }
 
-// note adds a record to the history. All records of one transaction are one event.
-func (l *overridesLog) note(r *kgo.Record, e dynconfig.Event) {
-	w := writer{id: r.ProducerID, epoch: r.ProducerEpoch}
+// addToHistory adds a record to the history. The overrides of one transaction form one event, and a header is
+// always a separate event.
+func (l *overridesLog) addToHistory(r *kgo.Record, e dynconfig.Event) {
+	txn := transactionKey{producerID: r.ProducerID, epoch: r.ProducerEpoch}
 	if e.Header == nil {
-		w.at = e.Overrides[0].At
+		txn.changedAt = e.Overrides[0].At
 	}
-	if n := len(l.history); n > 0 && w == l.writer && e.Header == nil {
+	if n := len(l.history); n > 0 && txn == l.lastTransaction && e.Header == nil {
 		last := &l.history[n-1]
 		last.Overrides = append(last.Overrides, e.Overrides...)
 		return
 	}
-	e.ID, e.At = r.Offset, r.Timestamp
+	e.ID = r.Offset
+	e.At = r.Timestamp
 	if e.Header != nil && e.Header.Restored {
 		e.Restored = true
 		if e.Header.Suspended {
 			e.At = e.Header.At
 		}
-		if n := len(l.history); n > 0 && w.id == l.writer.id && w.epoch == l.writer.epoch {
+		if n := len(l.history); n > 0 && txn.producerID == l.lastTransaction.producerID && txn.epoch == l.lastTransaction.epoch {
 			l.history[n-1].Restored = true
 		}
 	}
-	l.writer = w
-	if l.history = append(l.history, e); len(l.history) > mostOverrides {
+	l.lastTransaction = txn
+	l.history = append(l.history, e)
+	if len(l.history) > maxOverrides {
 		l.history = l.history[1:]
 	}
 }
 
-func (l *overridesLog) skip(offset int64, why error) {
-	l.skips++
-	l.skipped = errtext.Errorf("offset %d: %w", offset, why)
+func (l *overridesLog) skip(offset int64, cause error) {
+	l.skipCount++
+	l.lastSkipErr = errtext.Errorf("offset %d: %w", offset, cause)
 }
 
-// valid returns why nothing of the topic counts.
-func (l *overridesLog) valid(t *topic, cluster string) error {
+// checkHeader returns a *cfgerrors.NotSetUpError unless the header was written for this cluster and topic.
+// Without such a header, none of the topic's overrides apply.
+func (l *overridesLog) checkHeader(t *topic, cluster string) error {
 	var reason string
 	switch h := l.header; {
 	case h == nil:
@@ -184,17 +198,17 @@ func (l *overridesLog) valid(t *topic, cluster string) error {
 // headerBelongsTo reports whether the header was written for t, and not for an earlier topic of that name.
 func (l *overridesLog) headerBelongsTo(t *topic) bool {
 	switch {
-	case t.idText() == "": // old brokers, or kgo.MaxVersions
+	case t.idString() == "": // old brokers, or kgo.MaxVersions
 		return true
 	case l.header.TopicID == "": // set up before an upgrade gave the topic an ID
 		return !l.recreated && !l.headerCopied
 	}
-	return l.header.TopicID == t.idText()
+	return l.header.TopicID == t.idString()
 }
 
-// all returns the overrides, sorted by entity and key.
-func (l *overridesLog) all() []dynconfig.Override {
-	return slices.SortedFunc(maps.Values(l.last), func(a, b dynconfig.Override) int {
+// sortedOverrides returns the overrides, sorted by entity and key.
+func (l *overridesLog) sortedOverrides() []dynconfig.Override {
+	return slices.SortedFunc(maps.Values(l.latest), func(a, b dynconfig.Override) int {
 		if c := strings.Compare(a.Entity.String(), b.Entity.String()); c != 0 {
 			return c
 		}

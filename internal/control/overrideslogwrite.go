@@ -16,32 +16,36 @@ import (
 )
 
 const (
-	// writeTimeout bounds a change. An operator's tool that died in one holds up what
-	// clients can read for as long.
+	// writeTimeout bounds a change and is its transaction timeout. If the writer dies during a transaction,
+	// clients cannot read past that transaction for this long.
 	writeTimeout = 15 * time.Second
-	// mostSkew is how much the clock of a tool that sets the end of a trial may be off.
-	mostSkew = time.Minute
+	// maxClockSkew is how far a writer's clock may differ from the brokers' clock when it sets the end of a
+	// trial.
+	maxClockSkew = time.Minute
 )
 
-// ErrBusy is returned for a change that another one came before: read the log again.
+// ErrBusy is returned if another operator wrote first. Read the log again before retrying.
 var ErrBusy = errors.New("another operator is changing overrides; try again")
 
 // ErrNoTransactions is returned if the cluster rejects a transaction as unsupported.
 var ErrNoTransactions = errors.New("transactions are not supported")
 
-// write appends records in a transaction, if the log still ends where it was read to. The
-// transactional id is the name of the topic. So the next writer that starts ends a
-// transaction that is still open, and only one of two can commit.
-func (v *Session) write(ctx context.Context, t *topic, end int64, timed bool, records ...record) error {
-	caller := ctx
+// writeTransaction appends records in one transaction, or returns ErrBusy if the topic no longer ends at the
+// offset end. All writers use the topic name as their transactional ID. A new writer therefore fences the
+// previous writer and aborts its open transaction, so only one of two concurrent writers can commit.
+//
+// If setsTrialEnd is true and syncClock did not learn the brokers' time, the transaction is aborted unless
+// the writer's clock is close to the brokers' clock.
+func (s *Session) writeTransaction(ctx context.Context, t *topic, end int64, setsTrialEnd bool, records ...record) error {
+	callerCtx := ctx
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	to, err := v.leader(t, 0)
+	conn, err := s.leader(t, 0)
 	if err != nil {
 		return err
 	}
-	_, brokers := v.brokers()
-	cl, err := v.session(brokers, kgo.TransactionalID(t.name), kgo.TransactionTimeout(writeTimeout),
+	_, brokers := s.brokers()
+	cl, err := s.newClient(brokers, kgo.TransactionalID(t.name), kgo.TransactionTimeout(writeTimeout),
 		kgo.RequestRetries(20), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(time.Second), // a leader or the coordinator may die
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
@@ -49,72 +53,87 @@ func (v *Session) write(ctx context.Context, t *topic, end int64, timed bool, re
 	}
 	defer cl.Close()
 	if _, _, err := cl.ProducerID(ctx); err != nil {
-		return explainNoCoordinator(t.unwritten("InitProducerId", err), len(brokers))
+		return explainNoCoordinator(t.writeError("InitProducerId", err), len(brokers))
 	}
-	switch now, err := offsetAt(ctx, to, t, 0, latest); {
+	switch currentEnd, err := offsetAt(ctx, conn, t, 0, latest); {
 	case err != nil:
 		return err
-	case now != end:
-		return t.failed("Produce", ErrBusy)
+	case currentEnd != end:
+		return t.requestError("Produce", ErrBusy)
 	}
 	if err := cl.BeginTransaction(); err != nil {
-		return t.unwritten("Produce", err)
+		return t.writeError("Produce", err)
 	}
-	var all []*kgo.Record
+	var produced []*kgo.Record
 	for _, r := range records {
-		all = append(all, &kgo.Record{Topic: t.name, Key: r.key, Value: r.value})
+		produced = append(produced, &kgo.Record{Topic: t.name, Key: r.key, Value: r.value})
 	}
-	err = cl.ProduceSync(ctx, all...).FirstErr()
-	if err == nil && !v.toldTime && timed {
-		err = t.checkClock(ctx, to, all[0].Offset)
+	err = cl.ProduceSync(ctx, produced...).FirstErr()
+	if err == nil && !s.clockSynced && setsTrialEnd {
+		err = t.checkClock(ctx, conn, produced[0].Offset)
 	}
-	over, cancelOver := context.WithTimeout(context.WithoutCancel(ctx), 2*writeTimeout)
-	defer cancelOver()
-	defer context.AfterFunc(caller, func() { time.AfterFunc(time.Second, cancelOver) })() // time to abort
-	ended := cl.EndTransaction(over, kgo.TransactionEndTry(err == nil))
-	if code, ok := errors.AsType[*kerr.Error](ended); err == nil && ended != nil && (!ok || code.Retriable) {
-		// Not wrapped: another try could make the change twice.
-		return fmt.Errorf("the change may or may not have been committed; check kcfg history: %s", errtext.Message(ended))
+	endCtx, cancelEnd := context.WithTimeout(context.WithoutCancel(ctx), 2*writeTimeout)
+	defer cancelEnd()
+	// If the caller's context ends, allow one more second to end the transaction.
+	defer context.AfterFunc(callerCtx, func() { time.AfterFunc(time.Second, cancelEnd) })()
+	endErr := cl.EndTransaction(endCtx, kgo.TransactionEndTry(err == nil))
+	if code, ok := errors.AsType[*kerr.Error](endErr); err == nil && endErr != nil && (!ok || code.Retriable) {
+		// Do not wrap the error: it would look transient, and a retry could write the change twice.
+		return fmt.Errorf("the change may or may not have been committed; check kcfg history: %s", errtext.Message(endErr))
 	}
-	if err := cmp.Or(err, ended); err != nil {
-		return t.unwritten("Produce", err)
+	if err := cmp.Or(err, endErr); err != nil {
+		return t.writeError("Produce", err)
 	}
-	// A broker answers before it has written the end of the transaction. A reader that
-	// looks after the change must find it.
-	for committed := int64(0); err == nil && committed <= all[len(all)-1].Offset; {
-		committed, err = offsetAt(over, to, t, 0, latest)
+	// The coordinator answers EndTxn before the commit marker is written. Wait for the marker, so that a read
+	// that follows this call sees the change.
+	for stableOffset := int64(0); err == nil && stableOffset <= produced[len(produced)-1].Offset; {
+		stableOffset, err = offsetAt(endCtx, conn, t, 0, latest)
 	}
 	return nil
 }
 
-// checkClock refuses the end of a trial that a wrong clock has set. The record at the offset
-// has the time of the broker.
+// checkClock fails if the clock that computed a trial's end differs too much from the brokers' clock. The
+// record at offset has just been written, so its timestamp is the broker's current time.
 func (t *topic) checkClock(ctx context.Context, leader *broker, offset int64) error {
-	ahead := time.Until(leader.clock.Now()) // before the record corrects the clock
-	records, _, _, _, err := fetch(ctx, leader, t, 0, offset, 1, uncommitted)
+	ahead := time.Until(leader.clock.Now()) // read before fetch adjusts the clock
+	records, _, _, _, err := fetch(ctx, leader, t, 0, offset, 1, readUncommitted)
 	if err != nil || len(records) == 0 {
 		return err
 	}
-	if skew := (time.Since(records[0].Timestamp) + ahead).Round(time.Second); skew.Abs() > mostSkew {
+	if skew := (time.Since(records[0].Timestamp) + ahead).Round(time.Second); skew.Abs() > maxClockSkew {
 		return fmt.Errorf("the local clock differs by %v from the brokers' clock, which ends trials; correct the clock, or grant this user Describe on the cluster", skew)
 	}
 	return nil
 }
 
-// unwritten returns why a change was not made.
-func (t *topic) unwritten(request string, err error) error {
+// writeError converts the error of a transactional request. Fencing becomes ErrBusy, and an unsupported
+// request becomes ErrNoTransactions.
+func (t *topic) writeError(request string, err error) error {
 	code, ok := errors.AsType[*kerr.Error](err)
 	switch {
 	case !ok && err != nil:
-		return t.failed(request, err)
+		return t.requestError(request, err)
 	case !ok:
 		return nil
 	case slices.Contains([]*kerr.Error{kerr.ProducerFenced, kerr.InvalidProducerEpoch, kerr.InvalidTxnState, kerr.ConcurrentTransactions}, code):
-		return t.failed(request, ErrBusy)
+		return t.requestError(request, ErrBusy)
 	case code == kerr.UnsupportedVersion, code == kerr.UnsupportedForMessageFormat, code == kerr.InvalidRequest:
-		return fmt.Errorf("%w: %w", ErrNoTransactions, t.refused(request, "Write", code.Code))
+		return fmt.Errorf("%w: %w", ErrNoTransactions, t.codeError(request, "Write", code.Code))
 	case code == kerr.TransactionalIDAuthorizationFailed:
 		return cfgerrors.WithOperation(cfgerrors.FromCode(code.Code, ""), "Write", "transactional id "+t.name)
 	}
-	return t.refused(request, "Write", code.Code)
+	return t.codeError(request, "Write", code.Code)
+}
+
+// explainNoCoordinator adds the usual cause to a failed InitProducerId on a small cluster.
+// Kafka writes that cause only to the broker's log.
+func explainNoCoordinator(err error, brokers int) error {
+	const defaultReplicas = 3
+	unavailable := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kerr.CoordinatorNotAvailable)
+	if !unavailable || brokers >= defaultReplicas {
+		return err
+	}
+	return fmt.Errorf("%w; by default, transactions need %d brokers, and this cluster has %d online: "+
+		"start more brokers, or set transaction.state.log.replication.factor=%d and transaction.state.log.min.isr=1 and restart the brokers",
+		err, defaultReplicas, brokers, brokers)
 }

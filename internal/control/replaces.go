@@ -9,26 +9,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// replacesHeader is a header of a report's record: the offsets of the client's last reports in
-// the same partition, with commas between them. A reader need not fetch those.
+// replacesHeader is a record header of reports. It lists the comma-separated offsets of the client's previous
+// reports in the same partition, which a reader then does not need to fetch.
 const replacesHeader = "replaces"
 
-// mostReplaced is how many offsets the header has. Visits are a little less than an interval apart.
-const mostReplaced = MissedIntervals + 1
+// maxReplacedOffsets is how many offsets the header lists. Syncs are slightly less than an interval apart, so
+// one more offset is needed to cover MissedIntervals.
+const maxReplacedOffsets = MissedIntervals + 1
 
-// written is where the reports of a client went.
-type written struct {
-	shift uint32 // how many partitions the reports have moved on after failures
+// reportWrites tracks the partition and offsets of a client's recent reports.
+type reportWrites struct {
+	partitionShift uint32 // added to the key's hash, to move to another partition after a failure
 
-	topic     [16]byte
+	topicID   [16]byte
 	partition int32
 	offsets   []string
 }
 
-// headers returns those of the next record for a partition.
-func (w *written) headers(t *topic, partition int32) []kmsg.Header {
-	if w.topic != t.id || w.partition != partition || t.idText() == "" { // without an id it may be a new topic
-		w.topic, w.partition, w.offsets = t.id, partition, nil
+// headers returns the record headers for the next report. It forgets the previous offsets if the topic or
+// partition has changed.
+func (w *reportWrites) headers(t *topic, partition int32) []kmsg.Header {
+	if w.topicID != t.id || w.partition != partition || t.idString() == "" { // without an ID, a recreated topic cannot be detected
+		w.topicID = t.id
+		w.partition = partition
+		w.offsets = nil
 	}
 	if w.offsets == nil {
 		return nil
@@ -36,14 +40,14 @@ func (w *written) headers(t *topic, partition int32) []kmsg.Header {
 	return []kmsg.Header{{Key: replacesHeader, Value: []byte(strings.Join(w.offsets, ","))}}
 }
 
-func (w *written) add(offset int64) {
-	w.offsets = append(w.offsets[max(0, len(w.offsets)+1-mostReplaced):], strconv.FormatInt(offset, 10))
+func (w *reportWrites) add(offset int64) {
+	w.offsets = append(w.offsets[max(0, len(w.offsets)+1-maxReplacedOffsets):], strconv.FormatInt(offset, 10))
 }
 
-// replacedBy returns the offsets that a record replaces.
+// replacedBy returns the offsets of the earlier reports that r replaces.
 func replacedBy(r *kgo.Record) (offsets []int64) {
 	if i := slices.IndexFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == replacesHeader }); i >= 0 {
-		for _, text := range strings.SplitN(string(r.Headers[i].Value), ",", mostReplaced) {
+		for _, text := range strings.SplitN(string(r.Headers[i].Value), ",", maxReplacedOffsets) {
 			if offset, err := strconv.ParseInt(text, 10, 64); err == nil && offset < r.Offset {
 				offsets = append(offsets, offset)
 			}

@@ -14,178 +14,194 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// These bound the memory for a partition.
+// These limits bound the memory used for one partition.
 const (
-	mostReports  = 32 << 20 // bytes of JSON, and overhead: enough for 9,000 clients
-	mostPending  = 8 << 20  // the same of reports that are not decoded yet
-	overhead     = 512      // of each of them
-	mostGoodbyes = 100_000
-	maxInstance  = 64 // bytes; ours have 36
+	maxDecodedBytes    = 32 << 20 // decoded reports, as JSON size plus overhead; enough for 9,000 clients
+	maxUndecodedBytes  = 8 << 20  // reports that are not decoded yet, measured in the same way
+	reportOverhead     = 512      // bytes added to the size of each report
+	maxTombstones      = 100_000  // also limits the number of replaced offsets
+	maxInstanceIDBytes = 64       // kcfg's instance IDs have 36 bytes
 )
 
-// minReportWindow is how far back a reader looks at least. A client that cannot read the
-// cluster's interval reports at the default interval, and must stay listed between its reports.
+// minReportWindow is the minimum time span that a reader fetches. A client that cannot read the cluster's
+// interval reports at the default interval, and must stay listed between its reports.
 const minReportWindow = DefaultInterval + 30*time.Second
 
-// reports are those of a partition.
+// partitionReports holds what has been read from one partition of the reports topic.
 //
-// A new reader reads the last interval first: it has every client that is alive. Of the older
-// intervals it fetches only the records that no later one replaces, those of silent clients.
-type reports struct {
-	cluster string
-	next    int64                     // offset to go on at
-	last    map[string]ReceivedReport // by instance; nil before the first read
-	gone    map[string]time.Time      // instances that said goodbye, and never come back
-	read    map[string]text           // newer than last, by instance
-	skipped int
+// A new reader first reads the most recent interval, which contains a report of every running client. From
+// the older intervals, it fetches only the records that no later record replaces. Those are the last reports
+// of silent clients.
+type partitionReports struct {
+	cluster      string
+	nextOffset   int64                     // the next offset to fetch
+	latest       map[string]ReceivedReport // by instance ID; nil before the first read
+	deregistered map[string]time.Time      // when each instance deregistered; an instance ID is never reused
+	undecoded    map[string]rawReport      // records newer than those in latest, by instance ID
+	skipped      int
 
-	older, olderEnd int64          // what is left of the older intervals
-	replaced        map[int64]bool // offsets in there
+	olderNext, olderEnd int64          // the offset range of the older intervals that is still unread
+	replaced            map[int64]bool // offsets in that range that a later report replaces
 
-	size, pending int // of last and read
+	latestBytes, undecodedBytes int // the sizes of latest and undecoded
 }
 
-// text is a report that is not decoded yet, empty for a goodbye.
-type text struct {
-	value  []byte
-	at     time.Time
-	offset int64
+// rawReport is a report that is not decoded yet. An empty value is a tombstone.
+type rawReport struct {
+	value     []byte
+	timestamp time.Time
+	offset    int64
 }
 
-// update reads the partition to the end that it has now. What was read before an error counts:
-// the next call goes on there.
-func (p *reports) update(ctx context.Context, v *Session, partition int32, interval time.Duration) error {
-	t, since := v.found.reports, v.Now().Add(-max(MissedIntervals*interval, minReportWindow))
-	to, err := v.leader(t, partition)
+// update reads up to the partition's current end. After an error, the next call continues where this call
+// stopped.
+func (p *partitionReports) update(ctx context.Context, s *Session, partition int32, interval time.Duration) error {
+	t := s.route.reports
+	since := s.Now().Add(-max(MissedIntervals*interval, minReportWindow))
+	conn, err := s.leader(t, partition)
 	if err != nil {
 		return err
 	}
-	if p.last == nil {
-		older, err := offsetAt(ctx, to, t, partition, since.UnixMilli())
+	if p.latest == nil {
+		older, err := offsetAt(ctx, conn, t, partition, since.UnixMilli())
 		if err != nil {
 			return err
 		}
-		recent, err := offsetAt(ctx, to, t, partition, v.Now().Add(-interval).UnixMilli())
+		recent, err := offsetAt(ctx, conn, t, partition, s.Now().Add(-interval).UnixMilli())
 		if err != nil {
 			return err
 		}
-		*p = reports{
-			cluster: v.Cluster(), next: recent, older: older, olderEnd: recent, replaced: make(map[int64]bool),
-			last: make(map[string]ReceivedReport), gone: make(map[string]time.Time), read: make(map[string]text),
+		*p = partitionReports{
+			cluster:      s.Cluster(),
+			nextOffset:   recent,
+			olderNext:    older,
+			olderEnd:     recent,
+			replaced:     make(map[int64]bool),
+			latest:       make(map[string]ReceivedReport),
+			deregistered: make(map[string]time.Time),
+			undecoded:    make(map[string]rawReport),
 		}
 	}
-	p.forget(since)
-	err = p.fetchAll(ctx, to, t, partition)
-	if p.decode(); errors.Is(err, kerr.OffsetOutOfRange) { // retention was faster: begin anew
-		*p = reports{}
-		return t.failed("Fetch", kerr.OffsetNotAvailable)
+	p.dropBefore(since)
+	err = p.fetchAll(ctx, conn, t, partition)
+	p.decode()
+	if errors.Is(err, kerr.OffsetOutOfRange) { // retention deleted unread records, so start over
+		*p = partitionReports{}
+		return t.requestError("Fetch", kerr.OffsetNotAvailable)
 	}
 	return err
 }
 
-func (p *reports) fetchAll(ctx context.Context, to *broker, t *topic, partition int32) error {
-	for end := int64(math.MaxInt64); p.next < end; {
-		records, next, stable, skipped, err := fetch(ctx, to, t, partition, p.next, maxFetch, committed)
+// fetchAll fetches the new records, and then the older records that are not replaced.
+func (p *partitionReports) fetchAll(ctx context.Context, conn *broker, t *topic, partition int32) error {
+	for end := int64(math.MaxInt64); p.nextOffset < end; {
+		records, next, stable, skipped, err := fetch(ctx, conn, t, partition, p.nextOffset, maxFetchBytes, readCommitted)
 		if err != nil {
 			return err
 		}
-		p.take(records, skipped)
-		p.next, end = next, min(end, stable)
+		p.addRecords(records, skipped)
+		p.nextOffset = next
+		end = min(end, stable)
 	}
-	for n := p.nextOlder(); n > 0; n = p.nextOlder() {
-		records, next, _, skipped, err := fetch(ctx, to, t, partition, p.older, n*usualReport, committed)
+	for n := p.nextOlderRange(); n > 0; n = p.nextOlderRange() {
+		records, next, _, skipped, err := fetch(ctx, conn, t, partition, p.olderNext, n*typicalReportBytes, readCommitted)
 		if err != nil {
 			return err
 		}
-		p.take(slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Offset >= p.olderEnd }), skipped)
-		p.older = max(next, p.older+1)
+		p.addRecords(slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Offset >= p.olderEnd }), skipped)
+		p.olderNext = max(next, p.olderNext+1)
 	}
 	p.replaced = nil
 	return nil
 }
 
-// usualReport is about the size of a report. A broker sends at least one whole batch.
-const usualReport = 3 << 10
+// typicalReportBytes is used to size a Fetch for a number of reports. An estimate is enough, because a broker
+// always returns at least one whole batch.
+const typicalReportBytes = 3 << 10
 
-// nextOlder goes on to the next older record that is not replaced, and returns how many records to
-// fetch from there. A few that are replaced cost less than another request.
-func (p *reports) nextOlder() (n int32) {
-	for p.replaced[p.older] {
-		p.older++
+// nextOlderRange advances olderNext to the next record that is not replaced, and returns how many records to
+// fetch from there. The range may include short runs of replaced records, because fetching those costs less
+// than another request.
+func (p *partitionReports) nextOlderRange() (n int32) {
+	for p.replaced[p.olderNext] {
+		p.olderNext++
 	}
 	const gap = 16
-	for i := int32(0); i < min(n+gap, maxFetch/usualReport) && p.older+int64(i) < p.olderEnd; i++ {
-		if !p.replaced[p.older+int64(i)] {
+	for i := int32(0); i < min(n+gap, maxFetchBytes/typicalReportBytes) && p.olderNext+int64(i) < p.olderEnd; i++ {
+		if !p.replaced[p.olderNext+int64(i)] {
 			n = i + 1
 		}
 	}
 	return n
 }
 
-// take keeps the newest record of each instance.
-func (p *reports) take(records []*kgo.Record, skipped error) {
+// addRecords keeps the newest record of each instance for decoding, and notes the offsets that the records
+// replace.
+func (p *partitionReports) addRecords(records []*kgo.Record, skipped error) {
 	if skipped != nil {
 		p.skipped++
 	}
 	for _, r := range records {
 		for _, offset := range replacedBy(r) {
-			if p.older <= offset && offset < p.olderEnd && len(p.replaced) < mostGoodbyes {
+			if p.olderNext <= offset && offset < p.olderEnd && len(p.replaced) < maxTombstones {
 				p.replaced[offset] = true
 			}
 		}
 		instance := string(r.Key)
-		was, known := p.read[instance]
+		previous, known := p.undecoded[instance]
 		switch {
-		case len(instance) > maxInstance:
+		case len(instance) > maxInstanceIDBytes:
 			p.skipped++
 			continue
-		case known && len(was.value) == 0: // it was on its way when the client said goodbye
+		case known && len(previous.value) == 0: // this report was in flight when the client deregistered
 			continue
-		case len(r.Value) > 0 && r.Offset < max(was.offset, p.last[instance].offset):
+		case len(r.Value) > 0 && r.Offset < max(previous.offset, p.latest[instance].offset):
 			continue
 		case !known:
-			p.pending += overhead
+			p.undecodedBytes += reportOverhead
 		}
-		p.pending += len(r.Value) - len(was.value)
-		p.read[instance] = text{append(was.value[:0], r.Value...), r.Timestamp, r.Offset}
+		p.undecodedBytes += len(r.Value) - len(previous.value)
+		p.undecoded[instance] = rawReport{append(previous.value[:0], r.Value...), r.Timestamp, r.Offset}
 	}
-	if p.pending > mostPending {
+	if p.undecodedBytes > maxUndecodedBytes {
 		p.decode()
 	}
 }
 
-// forget drops what is older than what a new reader would read.
-func (p *reports) forget(since time.Time) {
-	maps.DeleteFunc(p.gone, func(_ string, at time.Time) bool { return at.Before(since) })
-	for instance, r := range p.last {
+// dropBefore drops the reports and tombstones that are older than since, which a new reader would not read
+// either.
+func (p *partitionReports) dropBefore(since time.Time) {
+	maps.DeleteFunc(p.deregistered, func(_ string, at time.Time) bool { return at.Before(since) })
+	for instance, r := range p.latest {
 		if r.At.Before(since) {
-			p.size -= r.size
-			delete(p.last, instance)
+			p.latestBytes -= r.size
+			delete(p.latest, instance)
 		}
 	}
 }
 
-// decode takes over the records that were read.
-func (p *reports) decode() {
-	for instance, t := range p.read {
-		was := p.last[instance]
-		if len(t.value) == 0 {
-			p.size -= was.size
-			delete(p.last, instance)
-			if len(p.gone) < mostGoodbyes {
-				p.gone[instance] = t.at
+// decode moves the undecoded records to latest or deregistered. It skips reports that are invalid or that
+// would exceed maxDecodedBytes.
+func (p *partitionReports) decode() {
+	for instance, raw := range p.undecoded {
+		previous := p.latest[instance]
+		if len(raw.value) == 0 {
+			p.latestBytes -= previous.size
+			delete(p.latest, instance)
+			if len(p.deregistered) < maxTombstones {
+				p.deregistered[instance] = raw.timestamp
 			}
 			continue
 		}
-		report, err := pushconfig.ParseReport(t.value)
-		size := overhead + len(t.value)
-		if err != nil || report.Instance != instance || report.Cluster != p.cluster || p.size-was.size+size > mostReports {
+		report, err := pushconfig.ParseReport(raw.value)
+		size := reportOverhead + len(raw.value)
+		if err != nil || report.Instance != instance || report.Cluster != p.cluster || p.latestBytes-previous.size+size > maxDecodedBytes {
 			p.skipped++
 			continue
 		}
-		p.size += size - was.size
-		p.last[instance] = ReceivedReport{report, t.at, t.offset, size}
+		p.latestBytes += size - previous.size
+		p.latest[instance] = ReceivedReport{report, raw.timestamp, raw.offset, size}
 	}
-	clear(p.read)
-	p.pending = 0
+	clear(p.undecoded)
+	p.undecodedBytes = 0
 }

@@ -18,85 +18,86 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// overRPC is the way over the RPCs of KIP-649 and KIP-1324.
-type overRPC struct{ *Session }
+// rpcTransport implements clientTransport with the RPCs of KIP-649 and KIP-1324.
+type rpcTransport struct{ *Session }
 
 const describeRPC = "DescribeClientConfigs"
 
-// rpcState is what is kept of the answers to our RPCs.
+// rpcState is the state that the RPC transport keeps between Sessions.
 type rpcState struct {
 	throttledUntil atomic.Int64 // in Unix nanoseconds
 
-	last    []dynconfig.Override // of the last answer
-	lastFor Identity
+	lastOverrides []dynconfig.Override // from the last poll
+	lastIdentity  Identity
 
-	pushed    []sensitive.Clean // what the cluster has
-	pushedFor Identity
+	pushedConfigs  []sensitive.Clean // from the last successful PushConfig
+	pushedIdentity Identity
 }
 
-func (overRPC) goodbye(context.Context, string) error { return nil }
+// deregister does nothing, because the proposals have no request for it.
+func (rpcTransport) deregister(context.Context, string) error { return nil }
 
-// ThrottledError is returned when the cluster wants no request for longer than a visit
-// lasts.
+// ThrottledError is returned if the cluster throttles the client beyond the deadline of the request's
+// context.
 type ThrottledError struct{ Until time.Time }
 
-// Error returns the text of the error.
+// Error implements error.
 func (e *ThrottledError) Error() string {
 	return "the cluster throttles this client for " + time.Until(e.Until).Round(time.Second).String()
 }
 
-// Unwrap makes it a timeout.
+// Unwrap returns os.ErrDeadlineExceeded, so that callers treat the error as a timeout.
 func (*ThrottledError) Unwrap() error { return os.ErrDeadlineExceeded }
 
-// wait waits for the end of a throttle.
-func (o overRPC) wait(ctx context.Context) error {
-	free := time.Unix(0, o.rpc.throttledUntil.Load())
-	d := time.Until(free)
+// waitForThrottle waits until the last throttle has ended. It fails immediately if ctx would expire first.
+func (t rpcTransport) waitForThrottle(ctx context.Context) error {
+	until := time.Unix(0, t.rpc.throttledUntil.Load())
+	d := time.Until(until)
 	if d <= 0 {
 		return nil
 	}
-	if deadline, ok := ctx.Deadline(); ok && deadline.Before(free) {
-		return &ThrottledError{free}
+	if deadline, ok := ctx.Deadline(); ok && deadline.Before(until) {
+		return &ThrottledError{until}
 	}
-	t := time.NewTimer(d)
-	defer t.Stop()
+	timer := time.NewTimer(d)
+	defer timer.Stop()
 	select {
-	case <-t.C:
+	case <-timer.C:
 		return nil
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-func (o overRPC) throttle(millis int32) {
+func (t rpcTransport) recordThrottle(millis int32) {
 	if millis > 0 {
-		o.rpc.throttledUntil.Store(time.Now().Add(time.Duration(millis) * time.Millisecond).UnixNano())
+		t.rpc.throttledUntil.Store(time.Now().Add(time.Duration(millis) * time.Millisecond).UnixNano())
 	}
 }
 
-// rpc sends one of our requests to a broker.
-func rpc[R kmsg.Response](ctx context.Context, o overRPC, addr, name string, req kmsg.Request) (r R, err error) {
-	if err := o.wait(ctx); err != nil {
+// sendRPC waits for any throttle to end, and then sends one of our RPCs to the broker at addr.
+func sendRPC[R kmsg.Response](ctx context.Context, t rpcTransport, addr, name string, req kmsg.Request) (r R, err error) {
+	if err := t.waitForThrottle(ctx); err != nil {
 		return r, err
 	}
-	to, err := o.at(addr, name)
+	conn, err := t.brokerAt(addr, name)
 	if err != nil {
 		return r, err
 	}
-	resp, err := to.Request(ctx, req)
+	resp, err := conn.Request(ctx, req)
 	if err != nil {
 		return r, fmt.Errorf("%s: %w", name, err)
 	}
 	r, ok := resp.(R)
 	if !ok {
-		return r, fmt.Errorf("%s: %w", name, errBadAnswer)
+		return r, fmt.Errorf("%s: %w", name, errInvalidResponse)
 	}
 	return r, nil
 }
 
-// refused returns the error of a code that a broker answered. The values were sent, and
-// must not show in it.
-func (o overRPC) refused(name string, code int16, message *string, values ...string) error {
+// codeError converts a response's error code to an error, or to nil for code 0. values are the config values
+// that were sent, which are redacted from the broker's message.
+func (t rpcTransport) codeError(name string, code int16, message *string, values ...string) error {
 	switch {
 	case code == 0:
 		return nil
@@ -105,32 +106,34 @@ func (o overRPC) refused(name string, code int16, message *string, values ...str
 	case message == nil:
 		message = new(string)
 	}
-	return fmt.Errorf("%s: %w", name, cfgerrors.FromCode(wire.CanonicalCode(o.cfg.Protocol, code), *message, values...))
+	return fmt.Errorf("%s: %w", name, cfgerrors.FromCode(wire.CanonicalCode(t.cfg.Protocol, code), *message, values...))
 }
 
-func (o overRPC) overrides(ctx context.Context, clientID string, accepts []string) ([]dynconfig.Override, error) {
-	last := &o.rpc.last
-	o.forgetOtherIdentity()
-	if !o.found.describe {
+// pollOverrides requests the client's overrides. The RPCs carry no fallback values, so it derives each
+// Fallback from the previous poll.
+func (t rpcTransport) pollOverrides(ctx context.Context, clientID string, accepts []string) ([]dynconfig.Override, error) {
+	last := &t.rpc.lastOverrides
+	t.forgetOtherIdentity()
+	if !t.route.hasDescribe {
 		return *last, nil
 	}
-	got, err := o.ask(ctx, o.found.addr, clientID, accepts)
-	o.forgetOtherIdentity() // the new connection may have authenticated as another user
-	if err == nil && slices.ContainsFunc(*last, func(was dynconfig.Override) bool { return among(got, &was) == nil }) {
-		// A broker that is behind answers as if an override was removed. Another one
-		// has to agree.
-		_, brokers := o.brokers()
-		brokers = slices.DeleteFunc(brokers, func(addr string) bool { return addr == o.found.addr })
-		got, err = o.ask(ctx, append(brokers, o.found.addr)[0], clientID, accepts)
+	got, err := t.describeClient(ctx, t.route.addr, clientID, accepts)
+	t.forgetOtherIdentity() // the new connection may have authenticated as another user
+	if err == nil && slices.ContainsFunc(*last, func(previous dynconfig.Override) bool { return findOverride(got, &previous) == nil }) {
+		// A broker that lags behind can answer as if an override had been removed. Ask a second broker, if
+		// there is one, before accepting the removal.
+		_, brokers := t.brokers()
+		brokers = slices.DeleteFunc(brokers, func(addr string) bool { return addr == t.route.addr })
+		got, err = t.describeClient(ctx, append(brokers, t.route.addr)[0], clientID, accepts)
 	}
 	if err != nil {
 		return nil, err
 	}
 	for i := range got {
-		if was := among(*last, &got[i]); was != nil {
-			got[i].Fallback = was.Fallback
-			if *was.Standing != *got[i].Standing {
-				got[i].Fallback = was.Standing
+		if previous := findOverride(*last, &got[i]); previous != nil {
+			got[i].Fallback = previous.Fallback
+			if *previous.Standing != *got[i].Standing {
+				got[i].Fallback = previous.Standing
 			}
 		}
 	}
@@ -140,14 +143,16 @@ func (o overRPC) overrides(ctx context.Context, clientID string, accepts []strin
 
 // forgetOtherIdentity drops the previous response if it was for another user or cluster. Its values
 // must not become the fallbacks of this user's overrides.
-func (o overRPC) forgetOtherIdentity() {
-	current := Identity{o.found.Cluster, o.User()}
-	if o.rpc.lastFor != current {
-		o.rpc.last, o.rpc.lastFor = nil, current
+func (t rpcTransport) forgetOtherIdentity() {
+	current := Identity{t.route.Cluster, t.User()}
+	if t.rpc.lastIdentity != current {
+		t.rpc.lastOverrides = nil
+		t.rpc.lastIdentity = current
 	}
 }
 
-func among(all []dynconfig.Override, o *dynconfig.Override) *dynconfig.Override {
+// findOverride returns the element of all that has the same entity and key as o, or nil.
+func findOverride(all []dynconfig.Override, o *dynconfig.Override) *dynconfig.Override {
 	for i := range all {
 		if all[i].Entity == o.Entity && all[i].Key == o.Key {
 			return &all[i]
@@ -156,38 +161,39 @@ func among(all []dynconfig.Override, o *dynconfig.Override) *dynconfig.Override 
 	return nil
 }
 
-// ask asks a broker for the overrides of this client, and tells it which keys the
-// client accepts. The broker knows the user.
-func (o overRPC) ask(ctx context.Context, addr, clientID string, accepts []string) ([]dynconfig.Override, error) {
+// describeClient requests this client's overrides from a broker, and tells the broker which keys the client
+// accepts. The broker takes the user from the connection.
+func (t rpcTransport) describeClient(ctx context.Context, addr, clientID string, accepts []string) ([]dynconfig.Override, error) {
 	const name = describeRPC
-	req := wire.NewDescribeClientConfigsRequest(o.cfg.Protocol)
+	req := wire.NewDescribeClientConfigsRequest(t.cfg.Protocol)
 	req.Components = []wire.DescribeComponent{{EntityType: wire.EntityClientID, Match: &clientID}}
-	req.SupportedConfigs = append([]string{}, accepts...) // null is for requests about others
-	req.ResolveEntity, req.Strict = true, true
-	resp, err := rpc[*wire.DescribeClientConfigsResponse](ctx, o, addr, name, req)
+	req.SupportedConfigs = append([]string{}, accepts...) // never null, which marks a request about other clients
+	req.ResolveEntity = true
+	req.Strict = true
+	resp, err := sendRPC[*wire.DescribeClientConfigsResponse](ctx, t, addr, name, req)
 	if err != nil {
 		return nil, err
 	}
-	o.throttle(resp.ThrottleMillis)
-	if err := o.refused(name, resp.ErrorCode, resp.ErrorMessage); err != nil {
+	t.recordThrottle(resp.ThrottleMillis)
+	if err := t.codeError(name, resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return nil, err
 	}
 	if resp.Entries == nil {
-		return nil, fmt.Errorf("%s: %w", name, errBadAnswer)
+		return nil, fmt.Errorf("%s: %w", name, errInvalidResponse)
 	}
 	var out []dynconfig.Override
 	for _, entry := range resp.Entries {
 		if slices.ContainsFunc(entry.Entity, func(p wire.EntityPart) bool { return p.Type != wire.EntityUser && p.Type != wire.EntityClientID }) {
 			continue
 		}
-		e := dynconfig.User("self") // whatever its name is
+		e := dynconfig.User("self") // a placeholder, because the user's name does not matter here
 		if slices.ContainsFunc(entry.Entity, func(p wire.EntityPart) bool { return p.Type == wire.EntityClientID }) {
 			e = e.Client(clientID)
 		}
-		for _, v := range entry.Values {
-			next := dynconfig.Override{Entity: e, Key: v.Key, Setting: dynconfig.Setting{Standing: &v.Value}}
-			if among(out, &next) != nil {
-				return nil, fmt.Errorf("%s: %s appears twice: %w", name, v.Key, errBadAnswer)
+		for _, config := range entry.Values {
+			next := dynconfig.Override{Entity: e, Key: config.Key, Setting: dynconfig.Setting{Standing: &config.Value}}
+			if findOverride(out, &next) != nil {
+				return nil, fmt.Errorf("%s: %s appears twice: %w", name, config.Key, errInvalidResponse)
 			}
 			out = append(out, next)
 		}
@@ -195,40 +201,42 @@ func (o overRPC) ask(ctx context.Context, addr, clientID string, accepts []strin
 	return out, nil
 }
 
-// report pushes the configurations if the cluster does not have them yet.
-func (o overRPC) report(ctx context.Context, r *pushconfig.Report) (bool, error) {
+// sendReport pushes the effective configs, unless the same configs were already pushed for this identity.
+func (t rpcTransport) sendReport(ctx context.Context, r *pushconfig.Report) (bool, error) {
 	const name = "PushConfig"
-	configs := inForce(r)
-	if !o.found.push || len(configs) == 0 || o.rpc.pushedFor == o.found.Identity && slices.Equal(o.rpc.pushed, configs) {
+	configs := effectiveConfigs(r)
+	if !t.route.hasPush || len(configs) == 0 || t.rpc.pushedIdentity == t.route.Identity && slices.Equal(t.rpc.pushedConfigs, configs) {
 		return false, nil
 	}
-	req := wire.NewPushConfigRequest(o.cfg.Protocol, configs...)
+	req := wire.NewPushConfigRequest(t.cfg.Protocol, configs...)
 	req.ClientInstanceID = wire.InstanceID(r.Instance)
-	resp, err := rpc[*wire.PushConfigResponse](ctx, o, o.found.addr, name, req)
+	resp, err := sendRPC[*wire.PushConfigResponse](ctx, t, t.route.addr, name, req)
 	if err != nil {
 		return false, err
 	}
-	o.throttle(resp.ThrottleMillis)
+	t.recordThrottle(resp.ThrottleMillis)
 	values := make([]string, 0, len(configs))
 	for _, c := range configs {
 		values = append(values, c.Entry().Value)
 	}
-	if err := o.refused(name, resp.ErrorCode, resp.ErrorMessage, values...); err != nil {
+	if err := t.codeError(name, resp.ErrorCode, resp.ErrorMessage, values...); err != nil {
 		return false, err
 	}
-	o.rpc.pushed, o.rpc.pushedFor = configs, o.found.Identity
+	t.rpc.pushedConfigs = configs
+	t.rpc.pushedIdentity = t.route.Identity
 	return true, nil
 }
 
-// inForce returns the configurations with the overrides in them: the RPC has no other
-// place for those.
-func inForce(r *pushconfig.Report) []sensitive.Clean {
+// effectiveConfigs returns the report's configs with their effective values, because PushConfig has no
+// separate field for overrides.
+func effectiveConfigs(r *pushconfig.Report) []sensitive.Clean {
 	out := slices.Clone(r.Configs)
 	for i, c := range out {
 		e := c.Entry()
 		for _, o := range r.Overrides {
 			if o.Key == e.Key && o.InForce != e.Value {
-				e.Value, e.IsDefault = o.InForce, false
+				e.Value = o.InForce
+				e.IsDefault = false
 				if clean, _ := sensitive.Filter(e); len(clean) == 1 {
 					out[i] = clean[0]
 				}

@@ -26,23 +26,25 @@ func TestAReportWithoutConfigurationsIsNotPushed(t *testing.T) {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addrs()...))
 	require.NoError(t, err)
 	defer cl.Close()
-	c := control.New(control.Config{
-		Client: cl, Protocol: wire.DefaultProtocol(), Names: control.DefaultNames(""),
+	session := control.New(control.Config{
+		Client:   cl,
+		Protocol: wire.DefaultProtocol(),
+		Names:    control.DefaultNames(""),
 		Dial: func(ctx context.Context, network, host string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, network, host)
 		},
 		Log: func(kgo.LogLevel, string, ...any) {},
 	}).NewSession()
-	defer c.CloseConns()
-	err = c.Discover(t.Context(), true)
+	defer session.CloseConns()
+	err = session.Discover(t.Context(), true)
 	require.NoError(t, err)
-	told, err := c.SendReport(t.Context(), new(pushconfig.Report))
+	sent, err := session.SendReport(t.Context(), new(pushconfig.Report))
 	require.NoError(t, err)
-	assert.False(t, told)
+	assert.False(t, sent)
 	assert.Empty(t, b.Pushes())
 	clean, _ := sensitive.Filter(sensitive.Entry{Key: "acks", Value: "all", Type: sensitive.String})
-	told, err = c.SendReport(t.Context(), &pushconfig.Report{Configs: clean})
+	sent, err = session.SendReport(t.Context(), &pushconfig.Report{Configs: clean})
 	require.NoError(t, err)
-	assert.True(t, told)
+	assert.True(t, sent)
 	assert.Len(t, b.Pushes(), 1)
 }

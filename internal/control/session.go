@@ -1,112 +1,128 @@
 package control
 
 import (
-	"cmp"
-	"fmt"
-	"math/rand/v2"
-	"net"
-	"slices"
-	"strconv"
+	"context"
+	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// session opens a kgo client that is like the application's on the wire, and unlike it
-// in all else: it has other hooks, no group and no topics, and it starts no request by
-// itself.
-func (c *Control) session(seeds []string, more ...kgo.Opt) (*kgo.Client, error) {
-	mechanisms, err := c.mechanisms()
-	if err != nil {
-		return nil, err
-	}
-	name, version := Software(c.cfg.Client)
-	cl, err := kgo.NewClient(append([]kgo.Opt{
-		kgo.SoftwareNameAndVersion(name, version),
-		kgo.SeedBrokers(seeds...),
-		kgo.Dialer(c.dial),
-		kgo.SASL(mechanisms...),
-		kgo.WithContext(c.clientValues()),
-		kgo.MaxVersions(c.versions()),
-		kgo.ClientID(kgox.Option[string](c.cfg.Client, kgo.ClientID)),
-		kgo.Rack(kgox.Option[string](c.cfg.Client, kgo.Rack)),
-		kgo.WithLogger(quiet{c.cfg.Log}),
-		kgo.WithHooks(c.throttleHooks()...),
-		kgo.MaxDecompressBatchBytes(maxUnpacked),
-		kgo.DisableClientMetrics(),
-		kgo.MetadataMaxAge(time.Hour),
-		kgo.RequestRetries(0), // the next visit is another try
-	}, more...)...)
-	if err != nil {
-		return nil, fmt.Errorf("control session: %w", err)
-	}
-	return cl, nil
+// Session holds the connections of one sync or one admin call. Call Discover first and CloseConns last.
+type Session struct {
+	*Control
+	route       *route
+	clockSynced bool // the last syncClock call learned the brokers' time
+	callFailed  bool // an admin call failed, so the next Discover must query the cluster
+	discovered  bool // Discover has queried the cluster in this Session
+
+	mu      sync.Mutex
+	clients map[connKey]*kgo.Client
 }
 
-// Software returns what a client calls itself in its ApiVersions requests.
-func Software(cl *kgo.Client) (name, version string) {
-	if vs := cl.OptValues(kgo.SoftwareNameAndVersion); len(vs) == 2 {
-		name, _ = vs[0].(string)
-		version, _ = vs[1].(string)
-	}
-	return cmp.Or(name, "kgo"), cmp.Or(version, "unknown")
+// connKey identifies one of a Session's kgo clients. Each purpose gets a separate client, because kgo delays
+// all requests to a broker while one request waits for a connection or a throttle.
+type connKey struct{ addr, purpose string }
+
+// NewSession returns a Session. It opens connections only when a request needs them.
+func (c *Control) NewSession() *Session {
+	return &Session{Control: c, route: c.lastRoute.Load(), clients: make(map[connKey]*kgo.Client)}
 }
 
-// NewClient opens a client for requests that take longer than a visit. The caller closes
-// it.
-func (c *Control) NewClient() (*kgo.Client, error) {
-	_, addrs := c.brokers()
-	return c.session(addrs)
+// CloseConns closes the connections. The Session stays usable: a later request reconnects.
+func (s *Session) CloseConns() {
+	s.mu.Lock()
+	open := s.clients
+	s.clients = make(map[connKey]*kgo.Client)
+	s.mu.Unlock()
+	for _, cl := range open {
+		cl.Close()
+	}
 }
 
-// versions are the application's, and those of our RPCs.
-func (c *Control) versions() *kversion.Versions {
-	own := new(kversion.Versions)
-	if v := kgox.Option[*kversion.Versions](c.cfg.Client, kgo.MaxVersions); v == nil {
-		own = kversion.Stable() // expensive: it builds the tables of all Kafka releases
-	} else {
-		v.EachMaxKeyVersion(func(key, version int16) {
-			if kmsg.RequestForKey(key) != nil {
-				own.SetMaxKeyVersion(key, version)
-			}
-		})
-	}
-	for _, key := range c.cfg.Protocol.Keys() {
-		own.SetMaxKeyVersion(key, 0)
-	}
-	return own
+// broker sends requests to a single broker.
+type broker struct {
+	kmsg.Requestor
+	decompressor kgo.Decompressor
+	clock        *Clock
 }
 
-// brokers returns the cluster and the addresses of its brokers, in random order, as the
-// application's client knows them: the seeds alone before its first request.
-func (c *Control) brokers() (cluster string, addrs []string) {
-	cluster, known := kgox.KnownBrokers(c.cfg.Client)
-	for _, b := range known {
-		addrs = append(addrs, address(b.Host, b.Port))
+// brokerAt returns the broker at addr. It creates a kgo client on the first call for each address and
+// purpose.
+func (s *Session) brokerAt(addr, purpose string) (*broker, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	key := connKey{addr, purpose}
+	if s.clients[key] == nil {
+		cl, err := s.newClient([]string{addr})
+		if err != nil {
+			return nil, err
+		}
+		s.clients[key] = cl
 	}
-	if len(addrs) == 0 {
-		addrs = slices.Clone(kgox.Option[[]string](c.cfg.Client, kgo.SeedBrokers))
-	}
-	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
-	return cluster, addrs
+	return &broker{
+		Requestor:    s.clients[key].SeedBrokers()[0],
+		decompressor: kgox.Option[kgo.Decompressor](s.clients[key], kgo.WithDecompressor),
+		clock:        s.cfg.Clock,
+	}, nil
 }
 
-func address(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }
-
-// quiet logs what a session has to say at debug: the outcome of a visit is for the
-// caller to log.
-type quiet struct {
-	log func(level kgo.LogLevel, msg string, keyvals ...any)
+// leader returns the broker that leads a partition.
+func (s *Session) leader(t *topic, partition int32) (*broker, error) {
+	if t.err != nil {
+		return nil, t.err
+	}
+	if t.leaders[partition] == "" {
+		return nil, t.requestError("Metadata", kerr.LeaderNotAvailable)
+	}
+	return s.brokerAt(t.leaders[partition], t.name)
 }
 
-// Level returns the level of what kgo should give to Log.
-func (quiet) Level() kgo.LogLevel { return kgo.LogLevelWarn }
+// clientTransport is a client's side of a transport. topicTransport and rpcTransport implement it.
+type clientTransport interface {
+	pollOverrides(ctx context.Context, clientID string, accepts []string) ([]dynconfig.Override, error)
+	sendReport(ctx context.Context, r *pushconfig.Report) (sent bool, err error)
+	deregister(ctx context.Context, instance string) error
+}
 
-// Log logs a line of kgo.
-func (q quiet) Log(_ kgo.LogLevel, msg string, keyvals ...any) {
-	q.log(kgo.LogLevelDebug, "kcfg: control session: "+msg, keyvals...)
+func (s *Session) clientTransport() clientTransport {
+	if s.route.transport() == RPC {
+		return rpcTransport{s}
+	}
+	return topicTransport{s}
+}
+
+// Cluster returns the cluster ID that Discover found.
+func (s *Session) Cluster() string { return s.route.Cluster }
+
+// PollOverrides returns the overrides for the application's user and client ID. The RPC transport also tells
+// the broker which keys the client accepts.
+func (s *Session) PollOverrides(ctx context.Context, accepts []string) ([]dynconfig.Override, error) {
+	return s.clientTransport().pollOverrides(ctx, kgox.Option[string](s.cfg.Client, kgo.ClientID), accepts)
+}
+
+// LastChangeTime returns the local time at which the broker stored the latest change that PollOverrides has
+// read. It returns zero if that time is unknown, or if some clients may have polled at another interval.
+func (s *Session) LastChangeTime() time.Time {
+	if s.route.transport() != Topics || !s.overridesLog.changedAt.After(s.overridesLog.intervalKnownAt) {
+		return time.Time{}
+	}
+	return s.cfg.Clock.localTime(s.overridesLog.changedAt)
+}
+
+// SendReport sends the client's report. The RPC transport sends nothing, and returns false, if the report has
+// no configs, its configs were already pushed, or the broker lacks PushConfig.
+func (s *Session) SendReport(ctx context.Context, r *pushconfig.Report) (sent bool, err error) {
+	return s.clientTransport().sendReport(ctx, r)
+}
+
+// Deregister records that the client was closed. It uses the route of the last sync, so it needs no Discover.
+func (s *Session) Deregister(ctx context.Context, instance string) error {
+	return s.clientTransport().deregister(ctx, instance)
 }

@@ -11,13 +11,14 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// SetHeader changes the header of the topic of the overrides, and returns it as it is
-// then. With a nil change it only looks, and the topic may be missing. Without by it
-// is the user who changes it.
+// SetHeader calls change on the header of the overrides topic, writes the header if it differs, and returns
+// the result. If change is nil, SetHeader only reads the header, and the topic may be missing. by defaults to
+// the authenticated user.
 //
-// The error is a *cfgerrors.NotSetUpError for a topic that is not ours. It is left alone.
-func (v *Session) SetHeader(ctx context.Context, by, reason string, change func(*dynconfig.Header)) (h dynconfig.Header, err error) {
-	t, l, err := v.inspect(ctx, change != nil)
+// If the topic does not belong to kcfg on this cluster, SetHeader leaves it unchanged and returns a
+// *cfgerrors.NotSetUpError.
+func (s *Session) SetHeader(ctx context.Context, by, reason string, change func(*dynconfig.Header)) (h dynconfig.Header, err error) {
+	t, l, err := s.inspectOverridesTopic(ctx, change != nil)
 	if err != nil {
 		return h, err
 	}
@@ -26,25 +27,31 @@ func (v *Session) SetHeader(ctx context.Context, by, reason string, change func(
 		return h, nil
 	}
 	before := h
-	h.Version, h.Cluster, h.TopicID = dynconfig.RecordVersion, l.cluster, t.idText()
-	if change(&h); h == before {
+	h.Version = dynconfig.RecordVersion
+	h.Cluster = l.cluster
+	h.TopicID = t.idString()
+	change(&h)
+	if h == before {
 		return h, nil
 	}
 	h.Restored = false
-	h.By, h.Reason, h.At = cmp.Or(by, v.User()), reason, v.Now().UTC()
+	h.By = cmp.Or(by, s.User())
+	h.Reason = reason
+	h.At = s.Now().UTC()
 	key, value := h.Encode()
-	return h, v.write(ctx, t, l.next, false, record{key, value})
+	return h, s.writeTransaction(ctx, t, l.nextOffset, false, record{key, value})
 }
 
 // Restore passes the content of the overrides topic to prepare, and writes the header and the
 // overrides that it returns in one transaction. With validateOnly, the topic may be missing.
-func (v *Session) Restore(ctx context.Context, validateOnly bool, prepare func(OverridesLog) (dynconfig.Header, []dynconfig.Override, error)) error {
-	t, l, err := v.inspect(ctx, !validateOnly)
+func (s *Session) Restore(ctx context.Context, validateOnly bool, prepare func(OverridesLog) (dynconfig.Header, []dynconfig.Override, error)) error {
+	t, l, err := s.inspectOverridesTopic(ctx, !validateOnly)
 	if err != nil {
 		return err
 	}
-	current := OverridesLog{Header: l.headerOrDefault(), All: l.all(), History: l.history, User: v.User()}
-	current.Header.Version, current.Header.Cluster = dynconfig.RecordVersion, l.cluster
+	current := OverridesLog{Header: l.headerOrDefault(), All: l.sortedOverrides(), History: l.history, User: s.User()}
+	current.Header.Version = dynconfig.RecordVersion
+	current.Header.Cluster = l.cluster
 	header, overrides, err := prepare(current)
 	if err != nil || validateOnly {
 		return err
@@ -55,37 +62,39 @@ func (v *Session) Restore(ctx context.Context, validateOnly bool, prepare func(O
 		records = append(records, record{key, value})
 	}
 	// The header comes last, so that a reader cannot accept a new topic before it has every override.
-	header.TopicID = t.idText()
+	header.TopicID = t.idString()
 	key, value := header.Encode()
-	return v.write(ctx, t, l.next, false, append(records, record{key, value})...)
+	return s.writeTransaction(ctx, t, l.nextOffset, false, append(records, record{key, value})...)
 }
 
-// inspect reads an overrides topic that may have no header yet. A missing topic is nil.
-func (v *Session) inspect(ctx context.Context, mustExist bool) (*topic, *overridesLog, error) {
-	name := v.cfg.Names.Overrides
-	_, brokers := v.brokers()
-	to, err := v.at(brokers[0], name)
+// inspectOverridesTopic reads the whole overrides topic, which may have no header yet. If the topic is
+// missing, it returns a nil topic, and also an error if mustExist is set.
+func (s *Session) inspectOverridesTopic(ctx context.Context, mustExist bool) (*topic, *overridesLog, error) {
+	name := s.cfg.Names.Overrides
+	_, brokers := s.brokers()
+	conn, err := s.brokerAt(brokers[0], name)
 	if err != nil {
 		return nil, nil, err
 	}
-	cluster, found, err := ask(ctx, to, name)
+	cluster, found, err := fetchMetadata(ctx, conn, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	t, l := found[0], &overridesLog{cluster: cluster}
+	t := found[0]
+	l := &overridesLog{cluster: cluster}
 	if t == nil {
 		if mustExist {
 			err = fmt.Errorf("topic %s: %w", name, kerr.UnknownTopicOrPartition)
 		}
 		return nil, l, err
 	}
-	if to, err = v.leader(t, 0); err != nil {
+	if conn, err = s.leader(t, 0); err != nil {
 		return nil, nil, err
 	}
-	if err := l.read(ctx, to, t, cluster, nil); err != nil {
+	if err := l.read(ctx, conn, t, cluster, nil); err != nil {
 		return nil, nil, err
 	}
-	return t, l, l.foreign(t, cluster)
+	return t, l, l.checkUsable(t, cluster)
 }
 
 func (l *overridesLog) headerOrDefault() dynconfig.Header {
@@ -95,13 +104,14 @@ func (l *overridesLog) headerOrDefault() dynconfig.Header {
 	return *l.header
 }
 
-// foreign returns why a topic cannot be set up.
-func (l *overridesLog) foreign(t *topic, cluster string) error {
+// checkUsable returns a *cfgerrors.NotSetUpError if an existing topic cannot be set up as this cluster's
+// overrides topic.
+func (l *overridesLog) checkUsable(t *topic, cluster string) error {
 	var reason string
 	switch {
 	case len(t.leaders) != 1:
 		reason = fmt.Sprintf("it has %d partitions instead of 1", len(t.leaders))
-	case l.header == nil && (len(l.last) > 0 || l.skips > 0):
+	case l.header == nil && (len(l.latest) > 0 || l.skipCount > 0):
 		reason = "it has records and no header"
 	case l.header != nil && l.header.Cluster != cluster:
 		reason = "it was set up for another cluster"

@@ -17,23 +17,23 @@ import (
 	"github.com/kcfg-go/kcfg/internal/panics"
 )
 
-// anonymous is the user of a connection without authentication.
+// anonymous is the user that Kafka assigns to an unauthenticated connection.
 const anonymous = "ANONYMOUS"
 
-// user learns who the client is for its cluster, from the first message of our own
-// authentication or from a connection that has none.
-type user struct {
+// observedUser is the user that our latest connection authenticated as. The name comes from the first SASL
+// message, or from the connection's type if the client does not use SASL.
+type observedUser struct {
 	mu   sync.Mutex
 	name string // empty if it is not known
 }
 
-func (u *user) get() string {
+func (u *observedUser) get() string {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return u.name
 }
 
-func (u *user) set(name string) {
+func (u *observedUser) set(name string) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.name = name
@@ -43,36 +43,36 @@ func (u *user) set(name string) {
 func (c *Control) mechanisms() (wrapped []sasl.Mechanism, err error) {
 	defer c.cfg.OnPanic.Recover(saslSource, &err)
 	for _, m := range kgox.Option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL) {
-		wrapped = append(wrapped, listener{m: m, name: m.Name(), u: &c.user, onPanic: c.cfg.OnPanic})
+		wrapped = append(wrapped, observingMechanism{mechanism: m, name: m.Name(), user: &c.user, onPanic: c.cfg.OnPanic})
 	}
 	return wrapped, nil
 }
 
-// listener hides sasl.ClosingMechanism: the end of our session must not close the
-// mechanism of the application.
-type listener struct {
-	m       sasl.Mechanism
-	name    string
-	u       *user
-	onPanic panics.Handler
+// observingMechanism records the user that a SASL mechanism sends. It also hides sasl.ClosingMechanism, so
+// that closing our kgo client does not close the application's mechanism.
+type observingMechanism struct {
+	mechanism sasl.Mechanism
+	name      string
+	user      *observedUser
+	onPanic   panics.Handler
 }
 
-// Name returns the name of the mechanism.
-func (l listener) Name() string { return l.name }
+// Name implements sasl.Mechanism.
+func (m observingMechanism) Name() string { return m.name }
 
-// Authenticate begins an authentication.
-func (l listener) Authenticate(ctx context.Context, host string) (_ sasl.Session, _ []byte, err error) {
-	defer l.onPanic.Recover(saslSource, &err)
-	s, first, err := l.m.Authenticate(ctx, host)
+// Authenticate implements sasl.Mechanism.
+func (m observingMechanism) Authenticate(ctx context.Context, host string) (_ sasl.Session, _ []byte, err error) {
+	defer m.onPanic.Recover(saslSource, &err)
+	s, first, err := m.mechanism.Authenticate(ctx, host)
 	if err == nil {
-		l.u.set(nameIn(l.name, first))
+		m.user.set(saslUser(m.name, first))
 	}
-	return safeSession{s, l.onPanic}, first, err
+	return safeSASLSession{s, m.onPanic}, first, err
 }
 
-// nameIn returns the user in the first message of PLAIN or SCRAM, and nothing where
-// the message does not say who the principal is.
-func nameIn(mechanism string, first []byte) string {
+// saslUser returns the user in the first message of PLAIN or SCRAM. It returns an empty string if the message
+// does not identify the principal.
+func saslUser(mechanism string, first []byte) string {
 	switch mechanism {
 	case "PLAIN":
 		if parts := bytes.SplitN(first, []byte{0}, 3); len(parts) == 3 {
@@ -90,7 +90,8 @@ func nameIn(mechanism string, first []byte) string {
 	return ""
 }
 
-// dial makes a connection. Without SASL it tells who the client is.
+// dial opens a connection with the application's dialer. Without SASL, it also records whether the connection
+// is anonymous.
 func (c *Control) dial(ctx context.Context, network, host string) (_ net.Conn, err error) {
 	defer c.cfg.OnPanic.Recover("the dialer", &err)
 	conn, err := c.cfg.Dial(fallbackContext{ctx, c.clientValues().Value}, network, host)
@@ -107,13 +108,14 @@ func (c *Control) dial(ctx context.Context, network, host string) (_ net.Conn, e
 	return &safeConn{conn, c.cfg.OnPanic}, nil
 }
 
-// isAnonymous reports whether a connection without SASL surely has no principal, as those of
-// package net. Another type may encrypt, and show a certificate.
+// isAnonymous reports whether a connection without SASL certainly has no principal. That holds for the
+// connections of package net, and for TLS without a client certificate. Any other connection type might use
+// TLS internally and present a certificate.
 func isAnonymous(conn net.Conn, cfg *tls.Config) bool {
 	switch conn := conn.(type) {
 	case *tls.Conn:
 		return cfg != nil && len(cfg.Certificates) == 0 && cfg.GetClientCertificate == nil
-	case interface{ IsPlaintext() bool }: // that of kcfgtest
+	case interface{ IsPlaintext() bool }: // kcfgtest's connections
 		return conn.IsPlaintext()
 	}
 	t := reflect.TypeOf(conn)

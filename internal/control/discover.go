@@ -1,0 +1,179 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+// route is the result of discovery: the topics or RPCs that a cluster offers. A route is immutable, so
+// Discover replaces it as a whole.
+type route struct {
+	Identity     // the cluster and user that the route is valid for
+	discoveredAt time.Time
+
+	reports, overrides *topic // nil if the topic is missing or not authorized
+
+	addr                 string // the broker that answered, which also receives the RPCs
+	hasPush, hasDescribe bool   // whether that broker supports PushConfig and DescribeClientConfigs
+}
+
+func (r *route) transport() Transport {
+	switch {
+	case r.reports != nil || r.overrides != nil:
+		return Topics
+	case r.hasPush || r.hasDescribe:
+		return RPC
+	}
+	return Auto
+}
+
+const (
+	// routeMaxAge is how long a route is used if nothing fails.
+	routeMaxAge = time.Hour
+	// maxDiscoveryBrokers is how many brokers are queried before discovery gives up.
+	maxDiscoveryBrokers = 3
+	// nextBrokerDelay is how long queryBrokers waits for a broker before it also queries the next one.
+	nextBrokerDelay = 2 * time.Second
+)
+
+// Discover selects the transport and finds the topics' leaders, unless the cached route is still valid. Set
+// force after an error, because brokers and leaders may have changed. If the cluster has neither the topics
+// nor the RPCs, Discover returns a *cfgerrors.NotSetUpError.
+func (s *Session) Discover(ctx context.Context, force bool) error {
+	if r := s.route; !force && !s.callFailed && r.transport() != Auto && r.Identity == s.Identity() && time.Since(r.discoveredAt) < routeMaxAge {
+		return nil
+	}
+	r, err := s.queryBrokers(ctx)
+	if err != nil {
+		return err
+	}
+	if s.lastRoute.Swap(r).Cluster != r.Cluster {
+		s.interval.Store(0)
+		s.rpc.throttledUntil.Store(0)
+	}
+	s.route = r
+	s.discovered = true
+	s.callFailed = false
+	if r.transport() == Auto {
+		return &cfgerrors.NotSetUpError{
+			Topic:   s.cfg.Names.Reports,
+			Reason:  "not found or not authorized; check your ACLs and topics prefix, or run kcfg setup (after kcfg restore FILE, if overrides were lost)",
+			Missing: true,
+		}
+	}
+	return nil
+}
+
+// ErrNoBroker is wrapped in the error of Discover if every broker that was queried failed.
+var ErrNoBroker = errors.New("no broker could be queried")
+
+// queryBrokers queries brokers until one offers the topics or the RPCs. During a rolling upgrade, only some
+// brokers support the RPCs. Slow requests overlap, so that an unreachable broker does not use up the
+// deadline.
+func (s *Session) queryBrokers(ctx context.Context) (found *route, err error) {
+	type result struct {
+		route *route
+		err   error
+	}
+	results := make(chan result, maxDiscoveryBrokers)
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+
+	_, brokers := s.brokers()
+	brokers = brokers[:min(maxDiscoveryBrokers, len(brokers))]
+	for unanswered := len(brokers); unanswered > 0; {
+		var askNext <-chan time.Time
+		if len(brokers) > 0 {
+			addr := brokers[0]
+			brokers = brokers[1:]
+			askNext = time.After(nextBrokerDelay)
+			requests.Go(func() {
+				r, err := s.queryBroker(ctx, addr)
+				results <- result{r, err}
+			})
+		}
+		select {
+		case <-askNext:
+		case got := <-results:
+			if got.err == nil && got.route.transport() != Auto {
+				return got.route, nil
+			}
+			unanswered--
+			found = cmp.Or(got.route, found)
+			if !cfgerrors.Final(err) { // keep a rejection, which explains more than an unreachable broker
+				err = got.err
+			}
+		}
+	}
+	if found == nil {
+		return nil, fmt.Errorf("%w: %w", ErrNoBroker, err)
+	}
+	return found, nil
+}
+
+// queryBroker returns the route that one broker offers.
+func (s *Session) queryBroker(ctx context.Context, addr string) (_ *route, err error) {
+	defer s.cfg.OnPanic.Recover("a metadata request", &err)
+	conn, err := s.brokerAt(addr, describeRPC) // DescribeClientConfigs can then reuse the connection
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	if s.cfg.Transport != RPC {
+		names = []string{s.cfg.Names.Reports, s.cfg.Names.Overrides}
+	}
+	cluster, topics, err := fetchMetadata(ctx, conn, names...)
+	// InvalidRequest can mean that the client ID is too long. Continue, because the RPCs report that clearly.
+	if err != nil && !errors.Is(err, kerr.InvalidRequest) {
+		return nil, err
+	}
+	r := &route{Identity: Identity{cluster, s.User()}, discoveredAt: time.Now(), addr: addr}
+	if len(topics) > 0 {
+		r.reports, r.overrides = topics[0], topics[1]
+	}
+	// Overrides, and above all a suspension, must not depend on the reports topic.
+	if required := cmp.Or(r.overrides, r.reports); required != nil && required.err != nil {
+		return nil, required.err
+	}
+	if r.transport() == Auto && s.cfg.Transport != Topics {
+		r.hasPush, r.hasDescribe, err = s.supportedRPCs(ctx, conn)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return r, nil
+}
+
+// supportedRPCs reports which of our RPCs a broker supports. Their API keys might mean something else on this
+// broker, so the broker must also advertise our feature.
+func (c *Control) supportedRPCs(ctx context.Context, conn kmsg.Requestor) (push, describe bool, err error) {
+	protocol := c.cfg.Protocol
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = Software(c.cfg.Client)
+	resp, err := req.RequestWith(ctx, conn)
+	if err != nil {
+		return false, false, fmt.Errorf("ApiVersions: %w", err)
+	}
+	if !slices.ContainsFunc(resp.SupportedFeatures, func(f kmsg.ApiVersionsResponseSupportedFeature) bool {
+		return f.Name == protocol.Feature && f.MinVersion <= protocol.FeatureLevel && protocol.FeatureLevel <= f.MaxVersion
+	}) {
+		return false, false, nil
+	}
+	for _, k := range resp.ApiKeys {
+		push = push || k.ApiKey == protocol.PushConfigKey
+		describe = describe || k.ApiKey == protocol.DescribeClientConfigsKey
+	}
+	return push, describe, nil
+}

@@ -1,0 +1,228 @@
+package control
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+// maxFetchBytes is the size limit of one Fetch, which bounds the memory needed to read a topic.
+const maxFetchBytes = 1 << 20
+
+// maxDecompressedBytes bounds that memory for topics that the brokers compress.
+const maxDecompressedBytes = 4 << 20
+
+var errInvalidResponse = errors.New("the broker's response is invalid")
+
+// record is a record to write. A nil value is a tombstone.
+type record struct{ key, value []byte }
+
+// encodeBatch encodes a record batch that contains only r.
+func encodeBatch(now time.Time, r kmsg.Record) []byte {
+	b := kmsg.RecordBatch{
+		PartitionLeaderEpoch: -1,
+		Magic:                2,
+		ProducerID:           -1,
+		ProducerEpoch:        -1,
+		FirstSequence:        -1,
+		FirstTimestamp:       now.UnixMilli(),
+		MaxTimestamp:         now.UnixMilli(),
+		NumRecords:           1,
+	}
+	r.Length = int32(len(r.AppendTo(nil)) - 1) // minus the length field itself, which is still a one-byte 0
+	b.Records = r.AppendTo(nil)
+	const sizeEnd, crcAt, crcEnd = 12, 17, 21
+	raw := b.AppendTo(nil)
+	binary.BigEndian.PutUint32(raw[sizeEnd-4:], uint32(len(raw)-sizeEnd))
+	binary.BigEndian.PutUint32(raw[crcAt:], crc32.Checksum(raw[crcEnd:], crc32.MakeTable(crc32.Castagnoli)))
+	return raw
+}
+
+// produce appends a record to a partition with acks=all, and returns the record's offset.
+func produce(ctx context.Context, leader *broker, t *topic, partition int32, r kmsg.Record) (int64, error) {
+	req := kmsg.NewPtrProduceRequest()
+	req.Acks = -1
+	req.TimeoutMillis = 10_000
+	rt := kmsg.NewProduceRequestTopic()
+	rt.Topic = t.name
+	rt.TopicID = t.id
+	rp := kmsg.NewProduceRequestTopicPartition()
+	rp.Partition = partition
+	rp.Records = encodeBatch(time.Now(), r)
+	rt.Partitions = append(rt.Partitions, rp)
+	req.Topics = append(req.Topics, rt)
+	resp, err := req.RequestWith(ctx, leader)
+	if err != nil {
+		return 0, t.requestError("Produce", err)
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return 0, t.requestError("Produce", errInvalidResponse)
+	}
+	got := resp.Topics[0].Partitions[0]
+	if got.LogAppendTime > 0 {
+		leader.clock.set(time.UnixMilli(got.LogAppendTime))
+	}
+	return got.BaseOffset, t.codeError("Produce", "Write", got.ErrorCode)
+}
+
+// The isolation levels of fetch.
+const (
+	readUncommitted = 0
+	readCommitted   = 1
+)
+
+// fetch reads records from a partition, starting at the offset from. It also returns the next offset to
+// fetch, and the last stable offset as end. If a batch cannot be decoded, fetch skips the batch and returns
+// the cause as skipped.
+func fetch(ctx context.Context, leader *broker, t *topic, partition int32, from int64, maxBytes int32, isolation int8) (records []*kgo.Record, next, end int64, skipped, err error) {
+	req := kmsg.NewPtrFetchRequest()
+	req.MinBytes = 0
+	req.MaxBytes = maxBytes
+	req.IsolationLevel = isolation
+	req.SessionEpoch = -1
+	rt := kmsg.NewFetchRequestTopic()
+	rt.Topic = t.name
+	rt.TopicID = t.id
+	rp := kmsg.NewFetchRequestTopicPartition()
+	rp.Partition = partition
+	rp.FetchOffset = from
+	rp.PartitionMaxBytes = maxBytes
+	rt.Partitions = append(rt.Partitions, rp)
+	req.Topics = append(req.Topics, rt)
+	resp, err := req.RequestWith(ctx, leader)
+	// If a Fetch exceeds a quota, the response has no topics.
+	for err == nil && resp.ErrorCode == 0 && resp.ThrottleMillis > 0 && len(resp.Topics) == 0 {
+		until := time.Now().Add(time.Duration(resp.ThrottleMillis) * time.Millisecond)
+		if deadline, ok := ctx.Deadline(); ok && deadline.Before(until) {
+			return nil, from, 0, nil, t.requestError("Fetch", &ThrottledError{until})
+		}
+		resp, err = req.RequestWith(ctx, leader) // kgo waits for the end of the throttle
+	}
+	if err != nil {
+		return nil, from, 0, nil, t.requestError("Fetch", err)
+	}
+	if err := t.codeError("Fetch", "Read", resp.ErrorCode); err != nil {
+		return nil, from, 0, nil, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return nil, from, 0, nil, t.requestError("Fetch", errInvalidResponse)
+	}
+	got := &resp.Topics[0].Partitions[0]
+	if err := t.codeError("Fetch", "Read", got.ErrorCode); err != nil {
+		return nil, from, 0, nil, err
+	}
+	decompressor := &boundedDecompressor{Decompressor: leader.decompressor}
+	fp, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
+		Offset: from, IsolationLevel: kgo.ReadCommitted(), Topic: t.name, Partition: partition,
+	}, got, decompressor, nil)
+	if n := len(fp.Records); n > 0 {
+		leader.clock.advanceToRecord(fp.Records[n-1])
+	}
+	if fp.Err != nil && !decompressor.stopped {
+		next = batchEnd(got.RecordBatches, next)
+		skipped = fp.Err
+	}
+	if len(got.RecordBatches) == 0 || next <= from {
+		next = max(from, got.LastStableOffset) // compaction has removed the records in between
+	}
+	return fp.Records, next, got.LastStableOffset, skipped, nil
+}
+
+// boundedDecompressor stops after maxDecompressedBytes, which leaves the rest of the response for the next
+// Fetch. kgo only limits each batch, so many small batches could otherwise exhaust memory.
+type boundedDecompressor struct {
+	kgo.Decompressor
+	decompressed int
+	stopped      bool
+}
+
+// Decompress implements kgo.Decompressor.
+func (b *boundedDecompressor) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+	b.stopped = b.decompressed >= maxDecompressedBytes
+	if b.stopped {
+		return nil, io.ErrShortBuffer
+	}
+	out, err := b.Decompressor.Decompress(src, codec)
+	b.decompressed += len(out)
+	return out, err
+}
+
+// batchEnd returns the first offset after the batch that contains offset.
+func batchEnd(batches []byte, offset int64) int64 {
+	const lastDelta = 23
+	for len(batches) >= lastDelta+4 {
+		end := int64(binary.BigEndian.Uint64(batches)) + int64(binary.BigEndian.Uint32(batches[lastDelta:])) + 1
+		if end > offset {
+			return end
+		}
+		size := 12 + int64(binary.BigEndian.Uint32(batches[8:]))
+		if size > int64(len(batches)) {
+			break
+		}
+		batches = batches[size:]
+	}
+	return offset
+}
+
+// The special timestamps of ListOffsets, which select the start and the end of a partition.
+const (
+	earliest = -2
+	latest   = -1
+)
+
+// offsetAt returns the offset of the first record at or after a time in Unix milliseconds. If there is no
+// such record, it returns the last stable offset.
+func offsetAt(ctx context.Context, leader *broker, t *topic, partition int32, millis int64) (int64, error) {
+	req := kmsg.NewPtrListOffsetsRequest()
+	req.IsolationLevel = 1
+	rt := kmsg.NewListOffsetsRequestTopic()
+	rt.Topic = t.name
+	rp := kmsg.NewListOffsetsRequestTopicPartition()
+	rp.Partition = partition
+	rp.Timestamp = millis
+	rt.Partitions = append(rt.Partitions, rp)
+	req.Topics = append(req.Topics, rt)
+	resp, err := req.RequestWith(ctx, leader)
+	if err != nil {
+		return 0, t.requestError("ListOffsets", err)
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return 0, t.requestError("ListOffsets", errInvalidResponse)
+	}
+	got := resp.Topics[0].Partitions[0]
+	if err := t.codeError("ListOffsets", "Describe", got.ErrorCode); err != nil {
+		return 0, err
+	}
+	if got.Offset < 0 && millis != latest {
+		return offsetAt(ctx, leader, t, partition, latest)
+	}
+	return got.Offset, nil
+}
+
+// requestError adds the request name and the topic to err.
+func (t *topic) requestError(request string, err error) error {
+	return fmt.Errorf("%s of topic %s: %w", request, t.name, err)
+}
+
+// codeError converts a response's error code to an error, or to nil for code 0. An authorization error names
+// operation as the missing permission.
+func (t *topic) codeError(request, operation string, code int16) error {
+	if code == 0 {
+		return nil
+	}
+	err := cfgerrors.FromCode(code, "")
+	if e, ok := errors.AsType[*cfgerrors.AuthorizationError](err); ok {
+		e.Operation = operation
+		e.Resource = "topic " + t.name
+	}
+	return t.requestError(request, err)
+}

@@ -2,13 +2,20 @@ package admin
 
 import (
 	"cmp"
+	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // ACLPlan names the principals for [RequiredACLs]. A principal without a type is a user: "alice"
@@ -40,7 +47,7 @@ func RequiredACLs(plan ACLPlan) []ACL {
 	return requiredACLs(control.DefaultNames(plan.TopicsPrefix), plan)
 }
 
-// requiredACLs leaves out a topic without a name.
+// requiredACLs is RequiredACLs for the given topic names. It omits the ACLs of a topic whose name is empty.
 func requiredACLs(names control.Names, plan ACLPlan) []ACL {
 	var out []ACL
 	add := func(principal string, t kmsg.ACLResourceType, name string, operations ...kadm.ACLOperation) {
@@ -64,24 +71,26 @@ func requiredACLs(names control.Names, plan ACLPlan) []ACL {
 		add(p, kmsg.ACLResourceTypeTransactionalId, names.Overrides, kadm.OpWrite)
 		add(p, kmsg.ACLResourceTypeGroup, "*", kadm.OpDescribe)
 		add(p, kmsg.ACLResourceTypeTopic, "*", kadm.OpDescribe, kadm.OpDescribeConfigs)
-		cluster, name := Resource{Type: kmsg.ConfigResourceTypeBroker}.acl()
+		cluster, name := Resource{Type: kmsg.ConfigResourceTypeBroker}.aclResource()
 		add(p, cluster, name, kadm.OpDescribe, kadm.OpDescribeConfigs)
-		if names.Reports == control.DefaultNames("").Reports { // a team must not configure the brokers of all
+		// A team with its own topic prefix must not be able to reconfigure the shared brokers.
+		if names.Reports == control.DefaultNames("").Reports {
 			add(p, cluster, name, kadm.OpAlterConfigs)
 		}
 		for _, r := range plan.Resources {
-			t, name := r.acl()
+			t, name := r.aclResource()
 			add(p, t, name, kadm.OpDescribeConfigs, kadm.OpAlterConfigs)
 		}
 	}
 	return sortACLs(out)
 }
 
-func sortACLs(out []ACL) []ACL {
-	slices.SortFunc(out, func(x, y ACL) int {
+// sortACLs sorts ACLs in place and removes duplicates.
+func sortACLs(acls []ACL) []ACL {
+	slices.SortFunc(acls, func(x, y ACL) int {
 		return cmp.Or(cmp.Compare(x.Principal, y.Principal), cmp.Compare(x.Type, y.Type), cmp.Compare(x.Name, y.Name), cmp.Compare(x.Operation, y.Operation))
 	})
-	return slices.Compact(out)
+	return slices.Compact(acls)
 }
 
 // Builder returns the ACL for kadm's CreateACLs.
@@ -101,16 +110,130 @@ func (a ACL) Builder() *kadm.ACLBuilder {
 // Command returns the kafka-acls command that creates the ACL. Replace the placeholder BROKERS with
 // your bootstrap servers.
 func (a ACL) Command() string {
-	on := "--cluster"
+	resourceFlag := "--cluster"
 	if a.Type != kmsg.ACLResourceTypeCluster {
-		on = "--" + strings.ReplaceAll(strings.ToLower(a.Type.String()), "_", "-") + " " + quote(a.Name)
+		resourceFlag = "--" + strings.ReplaceAll(strings.ToLower(a.Type.String()), "_", "-") + " " + shellQuote(a.Name)
 	}
 	operation := map[kadm.ACLOperation]string{
 		kadm.OpRead: "Read", kadm.OpWrite: "Write", kadm.OpDescribe: "Describe",
 		kadm.OpDescribeConfigs: "DescribeConfigs", kadm.OpAlterConfigs: "AlterConfigs",
 	}[a.Operation]
-	return "kafka-acls.sh --bootstrap-server BROKERS --add --allow-principal " + quote(a.Principal) + " --operation " + operation + " " + on
+	return "kafka-acls.sh --bootstrap-server BROKERS --add --allow-principal " + shellQuote(a.Principal) + " --operation " + operation + " " + resourceFlag
 }
 
-// quote makes one word of a text for a shell.
-func quote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
+// shellQuote quotes s as a single shell word.
+func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }
+
+// allowEveryoneKey is the broker config that opens a resource to everyone until the resource has an ACL.
+const allowEveryoneKey = "allow.everyone.if.no.acl.found"
+
+// SplitACLs separates ACLs that only grant access (safe) from ACLs that may deny access to other
+// principals (first). With allow.everyone.if.no.acl.found, a resource is open to everyone until its
+// first ACL is created. Brokers hide that setting's value, so SplitACLs assumes it is enabled if
+// the key is set or if the user may not describe the brokers.
+//
+// If the key is set and kcfg's topics have no ACLs yet, safe includes extra ACLs that preserve
+// access: application permissions for User:*, and operator permissions for the Client's user.
+func (a *Client) SplitACLs(ctx context.Context, acls []ACL) (safe, first []ACL, err error) {
+	if len(acls) == 0 {
+		return nil, nil, nil
+	}
+	allowsEveryone, err := a.allowsEveryone(ctx)
+	if _, denied := errors.AsType[*cfgerrors.AuthorizationError](err); !denied && !allowsEveryone {
+		return acls, nil, errtext.Public(err)
+	}
+	preserveAccess := ACLPlan{Applications: []string{"*"}}
+	if user := a.authenticatedUser(ctx); user != "" {
+		preserveAccess.Operators = []string{"User:" + user}
+	}
+	for _, acl := range acls {
+		hasACL, err := a.resourceHasACL(ctx, acl)
+		switch isKcfgResource := acl.Name == a.opts.names.Reports || acl.Name == a.opts.names.Overrides; {
+		case err != nil:
+			return nil, nil, errtext.Public(err)
+		case !hasACL && !isKcfgResource:
+			first = append(first, acl)
+			continue
+		case !hasACL && allowsEveryone:
+			safe = append(safe, slices.DeleteFunc(requiredACLs(a.opts.names, preserveAccess), func(k ACL) bool { return k.Type != acl.Type || k.Name != acl.Name })...)
+		}
+		safe = append(safe, acl)
+	}
+	return sortACLs(safe), first, nil
+}
+
+// authenticatedUser returns the Client's user, or an empty string if it is unknown.
+func (a *Client) authenticatedUser(ctx context.Context) string {
+	session := a.newSession()
+	defer session.CloseConns()
+	_ = session.Discover(ctx, false) // connecting reveals the user, even if discovery fails
+	return session.User()
+}
+
+// allowsEveryone reports whether any broker has allowEveryoneKey set to a value that is hidden or not false.
+func (a *Client) allowsEveryone(ctx context.Context) (bool, error) {
+	brokers, err := kadm.NewClient(a.cl).ListBrokers(ctx)
+	if err != nil {
+		return false, err
+	}
+	var all []Resource
+	for _, id := range brokers.NodeIDs() {
+		all = append(all, Resource{kmsg.ConfigResourceTypeBroker, strconv.Itoa(int(id))})
+	}
+	described, err := a.DescribeConfigs(ctx, all...)
+	for _, b := range described {
+		if slices.ContainsFunc(b.Configs, func(c Config) bool { return c.Key == allowEveryoneKey && (c.Value == nil || *c.Value != "false") }) {
+			return true, nil
+		}
+	}
+	return false, err
+}
+
+// resourceHasACL reports whether any existing ACL matches the resource of acl, by name, prefix or wildcard.
+// It returns false if the broker refuses the request.
+func (a *Client) resourceHasACL(ctx context.Context, acl ACL) (bool, error) {
+	req := kmsg.NewPtrDescribeACLsRequest()
+	req.ResourceType = acl.Type
+	req.ResourceName = &acl.Name
+	req.ResourcePatternType = kmsg.ACLResourcePatternTypeMatch
+	req.Operation = kmsg.ACLOperationAny
+	req.PermissionType = kmsg.ACLPermissionTypeAny
+	resp, err := req.RequestWith(ctx, a.cl)
+	if err != nil {
+		return false, fmt.Errorf("DescribeAcls: %w", err)
+	}
+	return len(resp.Resources) > 0, nil
+}
+
+// CreateACLs creates ACLs and returns the ones that succeeded. It sends a single request, so that
+// the cluster's first ACL cannot block the creation of the rest. It requires Alter on the cluster.
+func (a *Client) CreateACLs(ctx context.Context, acls []ACL) (created []ACL, err error) {
+	if len(acls) == 0 {
+		return nil, nil
+	}
+	req := kmsg.NewPtrCreateACLsRequest()
+	for _, acl := range acls {
+		req.Creations = append(req.Creations, kmsg.CreateACLsRequestCreation{
+			ResourceType:        acl.Type,
+			ResourceName:        acl.Name,
+			ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+			Principal:           acl.Principal,
+			Host:                "*",
+			Operation:           acl.Operation,
+			PermissionType:      kmsg.ACLPermissionTypeAllow,
+		})
+	}
+	resp, err := req.RequestWith(ctx, a.cl)
+	if err != nil {
+		return nil, errtext.Errorf("CreateAcls: %w", err)
+	}
+	for i, r := range resp.Results[:min(len(acls), len(resp.Results))] {
+		if acl := acls[i]; r.ErrorCode == 0 {
+			created = append(created, acl)
+		} else if err == nil {
+			err = errtext.Errorf("cannot grant %s on %s %q to %q: %w", acl.Operation, acl.Type, acl.Name, acl.Principal,
+				typedError(kerr.ErrorForCode(r.ErrorCode), *cmp.Or(r.ErrorMessage, new("")), "Alter", "cluster"))
+		}
+	}
+	return created, err
+}

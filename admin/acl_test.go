@@ -16,7 +16,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-func TestRequiredACLsAreThoseOfThePlan(t *testing.T) {
+func TestRequiredACLsListsTheACLsOfAPlan(t *testing.T) {
 	topic := admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: "it's"}
 	group := admin.Resource{Type: kmsg.ConfigResourceTypeGroupConfig, Name: "g"}
 	broker := admin.Resource{Type: kmsg.ConfigResourceTypeBroker, Name: "1"}
@@ -54,13 +54,14 @@ func TestRequiredACLsAreThoseOfThePlan(t *testing.T) {
 	}, got)
 }
 
-func TestTheRightsOfAPlanCoverItsResources(t *testing.T) {
+func TestRequiredACLsCoverThePlansResources(t *testing.T) {
 	c := testcluster.New(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "admin", "pw"), kfake.User("PLAIN", "ops", "pw"))
 	as := func(user string) kgo.Opt { return kgo.SASL(plain.Auth{User: user, Pass: "pw"}.AsMechanism()) }
 	all := []admin.ConfigAlteration{
 		alter(ordersTopic, "segment.ms", "3600000"), alter(group, "consumer.session.timeout.ms", "50000"), alter(wholeCluster, "log.retention.ms", "7200000"),
 	}
-	plan, ops := admin.ACLPlan{Operators: []string{"ops"}}, adminOf(t, c.PlainClient(as("ops")))
+	plan := admin.ACLPlan{Operators: []string{"ops"}}
+	ops := adminOf(t, c.PlainClient(as("ops")))
 	_, err := ops.AlterConfigs(t.Context(), false, all...)
 	require.Error(t, err)
 	for _, a := range all {

@@ -28,7 +28,7 @@ import (
 // misspelled prefixes such as "user:alice". If an earlier release stored an override under such a
 // name, a change that only deletes it removes that override and leaves those of "alice" unchanged.
 type Client struct {
-	o     *options
+	opts  *options
 	cl    *kgo.Client
 	clock *control.Clock
 }
@@ -52,29 +52,36 @@ func New(cl *kgo.Client, opts ...Option) (*Client, error) {
 func (a *Client) Now() time.Time { return a.clock.Now() }
 
 func (a *Client) logger() panics.Logger {
-	return panics.Logger{Own: a.o.logger, Client: kgox.Option[kgo.Logger](a.cl, kgo.WithLogger)}
+	return panics.Logger{Own: a.opts.logger, Client: kgox.Option[kgo.Logger](a.cl, kgo.WithLogger)}
 }
 
-// visit begins a conversation with the cluster.
-func (a *Client) visit() *control.Session {
+// newSession returns a Session with no cached state. The caller must close its connections.
+func (a *Client) newSession() *control.Session {
 	logger := a.logger()
 	return control.New(control.Config{
-		Client: a.cl, Dial: kgox.Dialer(a.cl), TLS: kgox.Option[*tls.Config](a.cl, kgo.DialTLSConfig),
+		Client:    a.cl,
+		Dial:      kgox.Dialer(a.cl),
+		TLS:       kgox.Option[*tls.Config](a.cl, kgo.DialTLSConfig),
 		Hooks:     kgox.Option[[]kgo.Hook](a.cl, kgo.WithHooks),
-		Transport: a.o.transport, Names: a.o.names, Protocol: a.o.protocol, User: a.o.user,
-		Clock: a.clock, Log: logger.Log, OnPanic: logger.Panic,
+		Transport: a.opts.transport,
+		Names:     a.opts.names,
+		Protocol:  a.opts.protocol,
+		User:      a.opts.user,
+		Clock:     a.clock,
+		Log:       logger.Log,
+		OnPanic:   logger.Panic,
 	}).NewSession()
 }
 
-// talk calls f with a conversation with the cluster, and again while another try may help.
-func (a *Client) talk(ctx context.Context, f func(*control.Session) error) error {
+// withSession calls f with a new Session, and retries f after transient errors.
+func (a *Client) withSession(ctx context.Context, f func(*control.Session) error) error {
 	if a.cl.Context().Err() != nil {
 		return cfgerrors.ErrClosed
 	}
-	ctl := a.visit()
-	defer ctl.CloseConns()
+	session := a.newSession()
+	defer session.CloseConns()
 	return retry(ctx, func() error {
-		err := f(ctl)
+		err := f(session)
 		if err != nil {
 			a.logger().Log(kgo.LogLevelDebug, "kcfg: admin request failed", "err", err)
 		}
@@ -82,19 +89,22 @@ func (a *Client) talk(ctx context.Context, f func(*control.Session) error) error
 	})
 }
 
-// retry calls f, and again while another try may help.
+// retry calls f with exponential backoff until f succeeds, f fails permanently, or ctx ends. If ctx has no
+// deadline, retry gives up when the backoff reaches its maximum.
 func retry(ctx context.Context, f func() error) error {
-	const shortest, longest = 100 * time.Millisecond, 2 * time.Second
-	_, patient := ctx.Deadline()
-	for wait := shortest; ; wait = min(2*wait, longest) {
+	const minBackoff, maxBackoff = 100 * time.Millisecond, 2 * time.Second
+	_, hasDeadline := ctx.Deadline()
+	for backoff := minBackoff; ; backoff = min(2*backoff, maxBackoff) {
 		err := f()
-		_, died := errors.AsType[*kgo.ErrFirstReadEOF](err) // the client has connected in the same way
-		mayPass := cfgerrors.Retriable(err) || kgo.IsRetryableBrokerErr(err) || died ||
+		// An EOF on the first read usually means wrong TLS or SASL settings. The caller's kgo client connects
+		// with the same settings, so treat the EOF as a broker failure.
+		_, firstReadEOF := errors.AsType[*kgo.ErrFirstReadEOF](err)
+		transient := cfgerrors.Retriable(err) || kgo.IsRetryableBrokerErr(err) || firstReadEOF ||
 			errors.Is(err, control.ErrBusy) || errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil
-		if err == nil || !mayPass || wait == longest && !patient {
+		if err == nil || !transient || backoff == maxBackoff && !hasDeadline {
 			return err
 		}
-		if !sleep(ctx, wait) {
+		if !sleep(ctx, backoff) {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 	}

@@ -23,7 +23,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-func TestACallIsTriedAgainForSomeSecondsOrUntilItsContextEnds(t *testing.T) {
+func TestCallsRetryForAFewSecondsOrUntilTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		fail := func(times int) *kfake.FaultHandle {
@@ -47,19 +47,19 @@ func TestACallIsTriedAgainForSomeSecondsOrUntilItsContextEnds(t *testing.T) {
 	})
 }
 
-// counted counts the bytes that it reads.
-type counted struct {
+// countingConn counts the bytes that are read from a connection.
+type countingConn struct {
 	net.Conn
-	n *atomic.Int64
+	bytesRead *atomic.Int64
 }
 
-func (c counted) Read(b []byte) (int, error) {
+func (c countingConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	c.n.Add(int64(n))
+	c.bytesRead.Add(int64(n))
 	return n, err
 }
 
-func TestOlderIntervalsAreReadOnlyForClientsThatAreMissing(t *testing.T) {
+func TestReportsFetchesOlderIntervalsOnlyForSilentClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, kfake.SeedTopics(1, reportsTopic)).Setup(admin.Setup{Interval: minute})
 		const alive = 60
@@ -69,7 +69,7 @@ func TestOlderIntervalsAreReadOnlyForClientsThatAreMissing(t *testing.T) {
 		var read atomic.Int64
 		c.Admin = adminOf(t, c.PlainClient(kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 			conn, err := c.Net.DialContext(ctx, network, host)
-			return counted{conn, &read}, err
+			return countingConn{conn, &read}, err
 		})))
 		time.Sleep(time.Second)
 		require.Len(t, c.Reports("kgo"), alive+1)

@@ -28,14 +28,14 @@ func adminOf(t *testing.T, cl *kgo.Client, opts ...admin.Option) *admin.Client {
 	return a
 }
 
-func TestAnAdminRefusesBadOptions(t *testing.T) {
+func TestNewRefusesInvalidOptions(t *testing.T) {
 	_, err := admin.New(nil)
 	require.ErrorContains(t, err, "got nil")
 	_, err = admin.New(testcluster.New(t).PlainClient(), admin.Transport(9))
 	require.ErrorContains(t, err, "Transport(9)")
 }
 
-func TestTheRightsOfAPlanAreEnoughAndNoMore(t *testing.T) {
+func TestSetupGrantsOnlyTheRequiredACLs(t *testing.T) {
 	c := testcluster.New(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "admin", "pw"),
 		kfake.User("PLAIN", "app", "pw"), kfake.User("PLAIN", "ops", "pw"))
 	as := func(user string) kgo.Opt { return kgo.SASL(plain.Auth{User: user, Pass: "pw"}.AsMechanism()) }
@@ -64,15 +64,15 @@ func TestTheRightsOfAPlanAreEnoughAndNoMore(t *testing.T) {
 
 	set.Set[dynconfig.FetchMinBytes] = "3"
 	_, err = adminOf(t, app.Client).AlterOverrides(t.Context(), admin.Change{}, set)
-	denied(t, err, "Write", "transactional id "+overridesTopic)
+	assertDenied(t, err, "Write", "transactional id "+overridesTopic)
 	_, err = adminOf(t, app.Client).Reports(t.Context())
-	denied(t, err, "Read", "topic "+reportsTopic)
+	assertDenied(t, err, "Read", "topic "+reportsTopic)
 }
 
-func denied(t *testing.T, err error, operation, resource string) {
+func assertDenied(t *testing.T, err error, operation, resource string) {
 	t.Helper()
-	var missing *cfgerrors.AuthorizationError
-	require.ErrorAs(t, err, &missing)
-	assert.Equal(t, operation, missing.Operation)
-	assert.Equal(t, resource, missing.Resource)
+	var authErr *cfgerrors.AuthorizationError
+	require.ErrorAs(t, err, &authErr)
+	assert.Equal(t, operation, authErr.Operation)
+	assert.Equal(t, resource, authErr.Resource)
 }

@@ -39,82 +39,93 @@ type Altered struct {
 	Err       error // nil on success
 }
 
-// change makes what next returns for the log as it is, and asks once more if another
-// operator writes at the same time.
-func (a *Client) change(ctx context.Context, c Change, verb string, out []Altered, next func(control.OverridesLog) ([]Altered, error)) ([]Altered, error) {
-	done := 0 // over the RPCs
-	err := a.talk(ctx, func(ctl *control.Session) error {
-		l, err := ctl.ReadLog(ctx)
+// writeChange reads the overrides, calls next to compute the new records, checks them, and writes them in one
+// transaction. It starts over if another operator writes first. The RPC transport has no transactions, so
+// there it writes one entity at a time.
+//
+// operation names the call in errors. out holds the results that receive the error if next is never called.
+func (a *Client) writeChange(ctx context.Context, c Change, operation string, out []Altered, next func(control.OverridesLog) ([]Altered, error)) ([]Altered, error) {
+	done := 0 // on the RPC transport, the number of entities whose result is final
+	err := a.withSession(ctx, func(session *control.Session) error {
+		l, err := session.ReadLog(ctx)
 		if err != nil {
 			return err
 		}
 		if out, err = next(l); err != nil {
 			return err
 		}
-		c.By = cmp.Or(c.By, ctl.User())
-		at := a.Now().UTC() // one for all records, which makes them one event
-		var all []dynconfig.Override
+		c.By = cmp.Or(c.By, session.User())
+		now := a.Now().UTC() // the same time in all records makes them one history event
+		var toWrite []dynconfig.Override
 		for i := range out {
-			if one := &out[i]; one.Err == nil {
-				one.Overrides, one.Err = a.check(ctx, c, l, at, one.Overrides)
-				if _, outdated := errors.AsType[*cfgerrors.ConflictError](one.Err); outdated {
-					return one.Err
+			if result := &out[i]; result.Err == nil {
+				result.Overrides, result.Err = a.prepareOverrides(ctx, c, l, now, result.Overrides)
+				if _, isConflict := errors.AsType[*cfgerrors.ConflictError](result.Err); isConflict {
+					return result.Err
 				}
-				for j, o := range one.Overrides {
-					one.Overrides[j].NoUndo = verb != undoVerb && goesBack(l.History, o)
+				for j, o := range result.Overrides {
+					result.Overrides[j].NoUndo = operation != undoOperation && resemblesUndo(l.History, o)
 				}
-				all = append(all, one.Overrides...)
+				toWrite = append(toWrite, result.Overrides...)
 			}
 		}
 		switch {
 		case l.RPC:
-			done, err = alterOverRPC(ctx, ctl, c, out)
+			done, err = alterOverRPC(ctx, session, c, out)
 			return err
-		case c.ValidateOnly || len(all) == 0:
+		case c.ValidateOnly || len(toWrite) == 0:
 			return nil
 		}
-		return ctl.Alter(ctx, l, all)
+		return session.Alter(ctx, l, toWrite)
 	})
 	if len(out) == 0 && err != nil {
 		return nil, errtext.Public(err)
 	}
-	entities, errs := make([]dynconfig.Entity, len(out)), make([]error, len(out))
+	entities := make([]dynconfig.Entity, len(out))
+	errs := make([]error, len(out))
 	for i := range out {
 		if i >= done {
 			out[i].Err = cmp.Or(out[i].Err, err)
 		}
 		out[i].Err = errtext.Public(out[i].Err)
-		entities[i], errs[i] = out[i].Entity, out[i].Err
+		entities[i] = out[i].Entity
+		errs[i] = out[i].Err
 	}
-	return out, join(verb, entities, errs)
+	return out, joinErrors(operation, entities, errs)
 }
 
-// alterOverRPC alters one entity after the other, up to an error that may pass.
-func alterOverRPC(ctx context.Context, ctl *control.Session, c Change, all []Altered) (done int, err error) {
-	for i := range all {
-		if one := &all[i]; len(one.Overrides) > 0 {
-			if one.Err = ctl.AlterOverRPC(ctx, one.Overrides, c.ValidateOnly); cfgerrors.Retriable(one.Err) {
-				return i, one.Err
+// alterOverRPC alters one entity at a time and stores each error in its result. It stops at the first
+// transient error, and returns how many entities came before it.
+func alterOverRPC(ctx context.Context, session *control.Session, c Change, results []Altered) (done int, err error) {
+	for i := range results {
+		if result := &results[i]; len(result.Overrides) > 0 {
+			result.Err = session.AlterOverRPC(ctx, result.Overrides, c.ValidateOnly)
+			if cfgerrors.Retriable(result.Err) {
+				return i, result.Err
 			}
 		}
 	}
-	return len(all), nil
+	return len(results), nil
 }
 
-// check returns those of the overrides that change something, as they are written, or why
-// they are refused.
-func (a *Client) check(ctx context.Context, c Change, l control.OverridesLog, at time.Time, all []dynconfig.Override) (out []dynconfig.Override, err error) {
+// prepareOverrides returns the overrides of one entity as they will be written, without those that change
+// nothing. It fails on a conflict with a change since c.Seen, on an oversized record, or if the policy
+// refuses the change.
+func (a *Client) prepareOverrides(ctx context.Context, c Change, l control.OverridesLog, now time.Time, overrides []dynconfig.Override) (out []dynconfig.Override, err error) {
 	var ops []kadm.AlterConfig
-	for _, o := range all {
-		was := find(l.All, o.Entity, o.Key)
-		o.Before, o.By, o.Reason, o.At = was.Setting, c.By, cmp.Or(c.Reason, o.Reason), at
-		o = withOrigins(o, was)
+	for _, o := range overrides {
+		previous := findOverride(l.All, o.Entity, o.Key)
+		o.Before = previous.Setting
+		o.By = c.By
+		o.Reason = cmp.Or(c.Reason, o.Reason)
+		o.At = now
+		o = withOrigins(o, previous)
 		if isNoOp(o, l.RPC) {
 			continue
 		}
 		for i := range slices.Backward(l.History) {
 			if e := &l.History[i]; c.Seen > 0 && e.ID >= c.Seen {
-				if err := outdates(e, o); err != nil {
+				if err := checkConflict(e, o); err != nil {
 					return nil, err
 				}
 			}
@@ -129,35 +140,38 @@ func (a *Client) check(ctx context.Context, c Change, l control.OverridesLog, at
 		if op.Value == nil {
 			op.Op = kadm.DeleteConfig
 		}
-		out, ops = append(out, o), append(ops, op)
+		out = append(out, o)
+		ops = append(ops, op)
 	}
 	if out == nil {
 		return nil, nil
 	}
-	if err := a.allowed(ctx, PolicyRequest{Entity: out[0].Entity, Ops: ops, ValidateOnly: c.ValidateOnly}); err != nil {
+	if err := a.checkPolicy(ctx, PolicyRequest{Entity: out[0].Entity, Ops: ops, ValidateOnly: c.ValidateOnly}); err != nil {
 		return nil, err
 	}
 	return out, nil
 }
 
-// outdates returns the conflict if an event changes what an override would do.
-func outdates(e *dynconfig.Event, o dynconfig.Override) error {
+// checkConflict returns a *cfgerrors.ConflictError if the event changed the header, or changed the key of o
+// for some of the same clients.
+func checkConflict(e *dynconfig.Event, o dynconfig.Override) error {
 	if e.Header != nil {
-		return conflict(e, o)
+		return conflictError(e, o)
 	}
-	// The values of a pair must fit each other.
+	// The session timeout and the heartbeat interval must fit each other, so a change to either one conflicts
+	// with the other.
 	pairs := map[string]string{dynconfig.SessionTimeout: dynconfig.HeartbeatInterval, dynconfig.HeartbeatInterval: dynconfig.SessionTimeout}
 	covers := func(x, y dynconfig.Entity) bool { return x == y || x == dynconfig.User(y.User()) }
 	for _, other := range e.Overrides {
 		if (other.Key == o.Key || other.Key == pairs[o.Key]) && (covers(other.Entity, o.Entity) || covers(o.Entity, other.Entity)) {
-			return conflict(e, other)
+			return conflictError(e, other)
 		}
 	}
 	return nil
 }
 
-// newest returns the last change of an override, nil if the history has none.
-func newest(history []dynconfig.Event, o dynconfig.Override) *dynconfig.Event {
+// lastChange returns the latest event that changed the entity and key of o, or nil.
+func lastChange(history []dynconfig.Event, o dynconfig.Override) *dynconfig.Event {
 	for i := range slices.Backward(history) {
 		if slices.ContainsFunc(history[i].Overrides, func(other dynconfig.Override) bool { return other.Entity == o.Entity && other.Key == o.Key }) {
 			return &history[i]
@@ -166,6 +180,6 @@ func newest(history []dynconfig.Event, o dynconfig.Override) *dynconfig.Event {
 	return nil
 }
 
-func conflict(e *dynconfig.Event, o dynconfig.Override) error {
+func conflictError(e *dynconfig.Event, o dynconfig.Override) error {
 	return &cfgerrors.ConflictError{Entity: o.Entity.String(), Key: o.Key, Change: e.ID, By: e.By}
 }

@@ -23,9 +23,9 @@ import (
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-var everyone = dynconfig.User("ANONYMOUS")
+var anonymousUser = dynconfig.User("ANONYMOUS")
 
-func TestOfTwoOperatorsAtOnceOneIsRefused(t *testing.T) {
+func TestConcurrentChangesToTheSameKeyConflict(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		for range 20 {
@@ -41,13 +41,13 @@ func TestOfTwoOperatorsAtOnceOneIsRefused(t *testing.T) {
 			}
 			wg.Wait()
 			want := map[bool]string{true: "fetch.max.wait.ms=5 fetch.min.bytes=5 ", false: "fetch.max.wait.ms=6 fetch.min.bytes=6 "}[errs[0] == nil]
-			assert.Equal(t, want, now(t, c, alice))
+			assert.Equal(t, want, formatOverrides(t, c, alice))
 			_, conflict := errors.AsType[*cfgerrors.ConflictError](errors.Join(errs...))
 			assert.True(t, conflict, "%v", errs)
 			assert.True(t, errs[0] == nil || errs[1] == nil, "%v", errs)
 
 			_, err = c.Admin.AlterOverrides(t.Context(), admin.Change{Seen: seen.Seen}, set(orders, "acks", "1"))
-			require.NoError(t, err, "what others changed is no matter")
+			require.NoError(t, err, "changes to other keys do not conflict")
 			c.Alter(set(orders, "session.timeout.ms", "60000"), admin.Alteration{Entity: orders, Delete: []string{"session.timeout.ms"}})
 			_, err = c.Admin.AlterOverrides(t.Context(), admin.Change{Seen: seen.Seen}, set(orders, "heartbeat.interval.ms", "20000"))
 			require.ErrorContains(t, err, "session.timeout.ms", "the two must fit each other")
@@ -58,7 +58,7 @@ func TestOfTwoOperatorsAtOnceOneIsRefused(t *testing.T) {
 	})
 }
 
-func TestOverridesAreSetAsAWholeOrNotAtAll(t *testing.T) {
+func TestSetOverridesIsAtomic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		acks := func(e dynconfig.Entity, value string) dynconfig.Override {
@@ -68,19 +68,19 @@ func TestOverridesAreSetAsAWholeOrNotAtAll(t *testing.T) {
 		require.NoError(t, err)
 		c.Alter(set(alice, "acks", "1"))
 		for why, other := range map[string]dynconfig.Override{
-			"outdated": acks(alice, "all"), "twice": acks(everyone, "1"), "invalid": acks(dynconfig.User("bob"), "2"), "no user": acks(dynconfig.Entity{}, "1"),
+			"outdated": acks(alice, "all"), "twice": acks(anonymousUser, "1"), "invalid": acks(dynconfig.User("bob"), "2"), "no user": acks(dynconfig.Entity{}, "1"),
 		} {
-			_, err = c.Admin.SetOverrides(t.Context(), admin.Change{Seen: seen.Seen}, acks(everyone, "-1"), other)
+			_, err = c.Admin.SetOverrides(t.Context(), admin.Change{Seen: seen.Seen}, acks(anonymousUser, "-1"), other)
 			require.Error(t, err, why)
-			assert.Empty(t, now(t, c, everyone), why)
+			assert.Empty(t, formatOverrides(t, c, anonymousUser), why)
 		}
-		_, err = c.Admin.SetOverrides(t.Context(), admin.Change{}, acks(everyone, "-1"), dynconfig.Override{Entity: alice, Key: "acks"})
+		_, err = c.Admin.SetOverrides(t.Context(), admin.Change{}, acks(anonymousUser, "-1"), dynconfig.Override{Entity: alice, Key: "acks"})
 		require.NoError(t, err)
-		assert.Equal(t, "acks=all ", now(t, c, everyone)+now(t, c, alice))
+		assert.Equal(t, "acks=all ", formatOverrides(t, c, anonymousUser)+formatOverrides(t, c, alice))
 	})
 }
 
-// abandonTransaction writes an override as a tool that dies before it commits.
+// abandonTransaction writes an override without committing it, like a tool that dies during a change.
 func abandonTransaction(c *testcluster.Cluster, o dynconfig.Override) {
 	c.T.Helper()
 	all, err := c.Admin.Overrides(c.T.Context())
@@ -93,31 +93,31 @@ func abandonTransaction(c *testcluster.Cluster, o dynconfig.Override) {
 	require.NoError(c.T, cl.ProduceSync(c.T.Context(), &kgo.Record{Topic: overridesTopic, Key: key, Value: value}).FirstErr())
 }
 
-func TestAnInterruptedChangeIsAppliedByNoClient(t *testing.T) {
+func TestClientsIgnoreAnUncommittedChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		c.Override("fetch.min.bytes", "5")
 		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders")})
 		go testcluster.Poll(cl.Client)
-		inForce := func() string {
+		effective := func() string {
 			time.Sleep(2 * minute)
 			o, _ := cl.Status().Override("fetch.min.bytes")
 			return o.InForce
 		}
-		require.Equal(t, "5", inForce())
-		abandonTransaction(c, dynconfig.Override{Entity: everyone, Key: "fetch.min.bytes", Setting: dynconfig.Setting{Standing: new("7")}})
-		assert.Equal(t, "5", inForce())
+		require.Equal(t, "5", effective())
+		abandonTransaction(c, dynconfig.Override{Entity: anonymousUser, Key: "fetch.min.bytes", Setting: dynconfig.Setting{Standing: new("7")}})
+		assert.Equal(t, "5", effective())
 
-		// The tool cannot reach the cluster when it wants to commit.
+		// The connection fails whenever the admin client tries to commit.
 		c.ControlKey(kmsg.EndTxn.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
 			return nil, errors.New("lost"), true
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
-		_, err := c.Admin.AlterOverrides(ctx, admin.Change{}, set(everyone, "fetch.min.bytes", "8"))
+		_, err := c.Admin.AlterOverrides(ctx, admin.Change{}, set(anonymousUser, "fetch.min.bytes", "8"))
 		require.ErrorContains(t, err, "check kcfg history")
-		assert.Equal(t, "5", inForce())
+		assert.Equal(t, "5", effective())
 	})
 }
 
@@ -145,60 +145,61 @@ func TestTheHistoryKeepsTheLastChangeOfEachKeyAfterCompaction(t *testing.T) {
 	assert.Equal(t, []string{"three", "two", "one", ""}, reasons())
 	c.Compact()
 	assert.Equal(t, []string{"three", "one", ""}, reasons())
-	assert.Equal(t, "fetch.min.bytes=5 ", now(t, c, alice))
+	assert.Equal(t, "fetch.min.bytes=5 ", formatOverrides(t, c, alice))
 
 	h, err := c.Admin.History(t.Context())
 	require.NoError(t, err)
 	_, err = c.Admin.Undo(t.Context(), admin.Change{}, h[0].ID)
 	require.NoError(t, err)
-	assert.Equal(t, "acks=all fetch.min.bytes=5 ", now(t, c, alice), "the record has what was before")
+	assert.Equal(t, "acks=all fetch.min.bytes=5 ", formatOverrides(t, c, alice), "the record stores the previous setting")
 }
 
-func TestAConfirmedTrialIsForAllClients(t *testing.T) {
+func TestConfirmMakesATrialPermanent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		trial := set(alice, "acks", "1", "fetch.min.bytes", "5")
-		trial.Percent, trial.Until = 10, time.Now().Add(time.Hour)
+		trial.Percent = 10
+		trial.Until = time.Now().Add(time.Hour)
 		c.Alter(set(alice, "acks", "all"), trial)
-		require.Equal(t, "acks=all trial=1 10% fetch.min.bytes=- trial=5 10% ", now(t, c, alice))
+		require.Equal(t, "acks=all trial=1 10% fetch.min.bytes=- trial=5 10% ", formatOverrides(t, c, alice))
 
 		_, err := c.Admin.Confirm(t.Context(), admin.Change{}, alice, "acks", "fetch.max.wait.ms")
 		require.ErrorContains(t, err, `no trial of fetch.max.wait.ms is running for user "alice"`)
 		out, err := c.Admin.Confirm(t.Context(), admin.Change{ValidateOnly: true}, alice)
 		require.NoError(t, err)
-		assert.Equal(t, "5", *out[0].Overrides[1].Standing, "it says what would be set")
+		assert.Equal(t, "5", *out[0].Overrides[1].Standing, "the result shows what would be set")
 		_, err = c.Admin.Confirm(t.Context(), admin.Change{}, alice, "acks")
 		require.NoError(t, err)
-		assert.Equal(t, "acks=1 fetch.min.bytes=- trial=5 10% ", now(t, c, alice))
+		assert.Equal(t, "acks=1 fetch.min.bytes=- trial=5 10% ", formatOverrides(t, c, alice))
 		time.Sleep(time.Hour)
 		_, err = c.Admin.Confirm(t.Context(), admin.Change{}, alice)
 		require.ErrorContains(t, err, "no trial is running")
-		assert.Equal(t, "acks=1 ", now(t, c, alice))
+		assert.Equal(t, "acks=1 ", formatOverrides(t, c, alice))
 	})
 }
 
-func TestATrialKeepsWhatClientsHaveThatRefuseTheStandingValue(t *testing.T) {
+func TestATrialPreservesTheFallbackOfARefusedValue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders")})
 		go testcluster.Poll(cl.Client)
-		trial := set(everyone, "fetch.max.wait.ms", "3000")
+		trial := set(anonymousUser, "fetch.max.wait.ms", "3000")
 		trial.Until = time.Now().Add(10 * minute)
-		inForce := func() string {
+		effective := func() string {
 			time.Sleep(2 * minute)
 			o, _ := cl.Status().Override("fetch.max.wait.ms")
 			return o.InForce
 		}
-		c.Alter(set(everyone, "fetch.max.wait.ms", "2000"), set(everyone, "fetch.max.wait.ms", "999999"))
-		require.Equal(t, "2000", inForce())
+		c.Alter(set(anonymousUser, "fetch.max.wait.ms", "2000"), set(anonymousUser, "fetch.max.wait.ms", "999999"))
+		require.Equal(t, "2000", effective())
 		c.Alter(trial)
-		require.Equal(t, "3000", inForce())
+		require.Equal(t, "3000", effective())
 		time.Sleep(10 * minute)
-		assert.Equal(t, "2000", inForce())
+		assert.Equal(t, "2000", effective())
 	})
 }
 
-func TestSuspensionIsInTheHistoryAndNeedsATopicThatIsSetUp(t *testing.T) {
+func TestSuspendRequiresSetupAndAppearsInTheHistory(t *testing.T) {
 	c := testcluster.New(t)
 	var missing *cfgerrors.NotSetUpError
 	require.ErrorAs(t, adminOf(t, c.PlainClient()).Suspend(t.Context(), admin.Change{}, true), &missing)
@@ -213,10 +214,10 @@ func TestSuspensionIsInTheHistoryAndNeedsATopicThatIsSetUp(t *testing.T) {
 	assert.True(t, h[0].Header.Suspended)
 }
 
-func TestAToolWithAWrongClockSetsNoEndOfATrial(t *testing.T) {
+func TestATimedTrialIsRefusedIfTheLocalClockIsWrong(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
-		var batch []byte // with the time of a broker that is ahead
+		var batch []byte // the produced batch, with the timestamps of a broker whose clock is ahead
 		c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
 			batch = append(batch[:0], r.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records...)
@@ -234,8 +235,11 @@ func TestAToolWithAWrongClockSetsNoEndOfATrial(t *testing.T) {
 			}
 			binary.BigEndian.PutUint64(batch, uint64(req.Topics[0].Partitions[0].FetchOffset))
 			resp := req.ResponseKind().(*kmsg.FetchResponse)
-			rt, rp := kmsg.NewFetchResponseTopic(), kmsg.NewFetchResponseTopicPartition()
-			rt.Topic, rt.TopicID, rp.RecordBatches = req.Topics[0].Topic, req.Topics[0].TopicID, batch
+			rt := kmsg.NewFetchResponseTopic()
+			rp := kmsg.NewFetchResponseTopicPartition()
+			rt.Topic = req.Topics[0].Topic
+			rt.TopicID = req.Topics[0].TopicID
+			rp.RecordBatches = batch
 			rt.Partitions = append(rt.Partitions, rp)
 			resp.Topics = append(resp.Topics, rt)
 			return resp, nil, true
@@ -244,7 +248,7 @@ func TestAToolWithAWrongClockSetsNoEndOfATrial(t *testing.T) {
 		trial.Until = time.Now().Add(time.Hour)
 		_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{}, trial)
 		require.ErrorContains(t, err, "the local clock differs by -5m0s")
-		assert.Empty(t, now(t, c, alice))
+		assert.Empty(t, formatOverrides(t, c, alice))
 		c.Alter(set(alice, "acks", "1"))
 	})
 }

@@ -44,31 +44,33 @@ func (a *Client) DescribeConfigs(ctx context.Context, resources ...Resource) ([]
 	errs := a.checkResources(resources)
 	for i, r := range resources {
 		if errs[i] == nil {
-			one := kmsg.NewDescribeConfigsRequestResource()
-			one.ResourceType, one.ResourceName = r.Type, r.Name
-			req.Resources = append(req.Resources, one)
+			reqResource := kmsg.NewDescribeConfigsRequestResource()
+			reqResource.ResourceType = r.Type
+			reqResource.ResourceName = r.Name
+			req.Resources = append(req.Resources, reqResource)
 		}
 	}
-	answers := a.send(ctx, req)
+	responses := a.sendConfigRequest(ctx, req)
 	out := make([]Described, len(resources))
 	for i, r := range resources {
 		if errs[i] == nil {
-			errs[i] = answers.err(r, "DescribeConfigs")
+			errs[i] = responses.err(r, "DescribeConfigs")
 		}
-		out[i] = Described{r, configs(answers.got[r].configs), errtext.Public(errs[i])}
+		out[i] = Described{r, convertConfigs(responses.byResource[r].configs), errtext.Public(errs[i])}
 	}
-	return out, join("describe", resources, errs)
+	return out, joinErrors("describe", resources, errs)
 }
 
-func configs(all []kmsg.DescribeConfigsResponseResourceConfig) []Config {
+// convertConfigs converts the configs of a response, drops sensitive values and sorts by key.
+func convertConfigs(all []kmsg.DescribeConfigsResponseResourceConfig) []Config {
 	var out []Config
 	for _, c := range all {
 		// A password is sensitive, whatever the broker says.
-		one := Config{c.Name, c.Value, c.ConfigType, c.Source, c.ReadOnly, c.IsSensitive || c.ConfigType == kmsg.ConfigTypePassword}
-		if one.Sensitive {
-			one.Value = nil
+		config := Config{c.Name, c.Value, c.ConfigType, c.Source, c.ReadOnly, c.IsSensitive || c.ConfigType == kmsg.ConfigTypePassword}
+		if config.Sensitive {
+			config.Value = nil
 		}
-		out = append(out, one)
+		out = append(out, config)
 	}
 	slices.SortFunc(out, func(x, y Config) int { return cmp.Compare(x.Key, y.Key) })
 	return out
@@ -97,54 +99,58 @@ type ConfigAltered struct {
 // resources.
 func (a *Client) AlterConfigs(ctx context.Context, validateOnly bool, alterations ...ConfigAlteration) ([]ConfigAltered, error) {
 	resources := make([]Resource, len(alterations))
-	for i, one := range alterations {
-		resources[i] = one.Resource
+	for i, alteration := range alterations {
+		resources[i] = alteration.Resource
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.ValidateOnly = validateOnly
 	errs := a.checkResources(resources)
-	for i, one := range alterations {
+	for i, alteration := range alterations {
 		if errs[i] == nil {
-			errs[i] = a.allowed(ctx, PolicyRequest{Resource: one.Resource, Ops: one.Ops, ValidateOnly: validateOnly})
+			errs[i] = a.checkPolicy(ctx, PolicyRequest{Resource: alteration.Resource, Ops: alteration.Ops, ValidateOnly: validateOnly})
 		}
 		if errs[i] == nil {
-			req.Resources = append(req.Resources, one.request())
+			req.Resources = append(req.Resources, alteration.requestResource())
 		}
 	}
-	answers := a.send(ctx, req)
+	responses := a.sendConfigRequest(ctx, req)
 	out := make([]ConfigAltered, len(alterations))
 	for i, r := range resources {
 		if errs[i] == nil {
-			errs[i] = a.readOnly(ctx, alterations[i], answers.err(r, "AlterConfigs", valuesOf(alterations[i].Ops)...))
+			errs[i] = a.explainReadOnly(ctx, alterations[i], responses.err(r, "AlterConfigs", valuesOf(alterations[i].Ops)...))
 		}
 		out[i] = ConfigAltered{r, errtext.Public(errs[i])}
 	}
-	return out, join("alter", resources, errs)
+	return out, joinErrors("alter", resources, errs)
 }
 
-func (c ConfigAlteration) request() kmsg.IncrementalAlterConfigsRequestResource {
+func (c ConfigAlteration) requestResource() kmsg.IncrementalAlterConfigsRequestResource {
 	r := kmsg.NewIncrementalAlterConfigsRequestResource()
-	r.ResourceType, r.ResourceName = c.Resource.Type, c.Resource.Name
+	r.ResourceType = c.Resource.Type
+	r.ResourceName = c.Resource.Name
 	for _, op := range c.Ops {
-		one := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
-		one.Name, one.Op, one.Value = op.Name, kmsg.IncrementalAlterConfigOp(op.Op), op.Value
-		r.Configs = append(r.Configs, one)
+		config := kmsg.NewIncrementalAlterConfigsRequestResourceConfig()
+		config.Name = op.Name
+		config.Op = kmsg.IncrementalAlterConfigOp(op.Op)
+		config.Value = op.Value
+		r.Configs = append(r.Configs, config)
 	}
 	return r
 }
 
-// readOnly returns a *cfgerrors.ReadOnlyConfigError if a broker refused a change of
-// read-only keys. Kafka has no code for that.
-func (a *Client) readOnly(ctx context.Context, alteration ConfigAlteration, refused error) error {
-	if !errors.Is(refused, kerr.InvalidRequest) && !errors.Is(refused, kerr.InvalidConfig) {
-		return refused
+// explainReadOnly returns a *cfgerrors.ReadOnlyConfigError if a broker refused the alteration and it includes
+// read-only keys. Otherwise, it returns refusal unchanged. Kafka has no error code for read-only keys, so
+// explainReadOnly describes the resource to find them.
+func (a *Client) explainReadOnly(ctx context.Context, alteration ConfigAlteration, refusal error) error {
+	if !errors.Is(refusal, kerr.InvalidRequest) && !errors.Is(refusal, kerr.InvalidConfig) {
+		return refusal
 	}
 	r := alteration.Resource
 	if r == (Resource{Type: kmsg.ConfigResourceTypeBroker}) {
-		// The cluster has only what is set for all brokers. Each broker has all keys.
+		// The cluster resource lists only the keys that are set cluster-wide, but a broker lists all keys.
 		brokers, err := kadm.NewClient(a.cl).ListBrokers(ctx)
 		if err != nil || len(brokers) == 0 {
-			return refused
+			return refusal
 		}
 		r.Name = strconv.Itoa(int(brokers[0].NodeID))
 	}
@@ -156,7 +162,7 @@ func (a *Client) readOnly(ctx context.Context, alteration ConfigAlteration, refu
 		}
 	}
 	if keys == nil {
-		return refused
+		return refusal
 	}
-	return &cfgerrors.ReadOnlyConfigError{Resource: alteration.Resource.String(), Keys: keys, Err: refused}
+	return &cfgerrors.ReadOnlyConfigError{Resource: alteration.Resource.String(), Keys: keys, Err: refusal}
 }

@@ -50,7 +50,7 @@ func configOf(t *testing.T, a *admin.Client, r admin.Resource, key string) admin
 	return admin.Config{}
 }
 
-func TestWhatIsAlteredIsDescribedForEveryKindOfResource(t *testing.T) {
+func TestAlterConfigsChangesEveryResourceType(t *testing.T) {
 	c := testcluster.New(t)
 	a := adminOf(t, c.PlainClient())
 	all := []admin.ConfigAlteration{
@@ -95,7 +95,8 @@ func TestSensitiveValuesAreNeverReturnedAndUnknownTypesKeepTheirNumber(t *testin
 		c.KeepControl()
 		resp := req.ResponseKind().(*kmsg.DescribeConfigsResponse)
 		r := kmsg.NewDescribeConfigsResponseResource()
-		r.ResourceType, r.ResourceName = ordersTopic.Type, ordersTopic.Name
+		r.ResourceType = ordersTopic.Type
+		r.ResourceName = ordersTopic.Name
 		r.Configs = []kmsg.DescribeConfigsResponseResourceConfig{
 			{Name: "c", Value: new("hunter2"), IsSensitive: true},
 			{Name: "b", Value: new("hunter2"), ConfigType: kmsg.ConfigTypePassword},
@@ -119,8 +120,10 @@ func TestReadOnlyKeysAreNamedAndNoValueIsShown(t *testing.T) {
 		c.ControlKey(kmsg.IncrementalAlterConfigs.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
 			one := kmsg.NewIncrementalAlterConfigsResponseResource()
-			one.ResourceType, one.ResourceName = r.Type, r.Name
-			one.ErrorCode, one.ErrorMessage = kerr.InvalidRequest.Code, new("cannot update broker.rack to hunter2")
+			one.ResourceType = r.Type
+			one.ResourceName = r.Name
+			one.ErrorCode = kerr.InvalidRequest.Code
+			one.ErrorMessage = new("cannot update broker.rack to hunter2")
 			resp.Resources = append(resp.Resources, one)
 			return resp, nil, true
 		})
@@ -133,7 +136,7 @@ func TestReadOnlyKeysAreNamedAndNoValueIsShown(t *testing.T) {
 	}
 }
 
-func TestThePolicyIsAskedAboutResourcesAndShowsNoValue(t *testing.T) {
+func TestPolicyChecksResourcesAndRedactsTheirValues(t *testing.T) {
 	c := testcluster.New(t)
 	p := &policy{key: "segment.ms", value: "7200000"}
 	out, err := adminOf(t, c.PlainClient(), admin.CheckAlterations(p)).AlterConfigs(t.Context(), false,
@@ -141,21 +144,21 @@ func TestThePolicyIsAskedAboutResourcesAndShowsNoValue(t *testing.T) {
 	require.ErrorContains(t, err, "[redacted] is against the rules")
 	require.ErrorIs(t, out[0].Err, kerr.PolicyViolation)
 	require.NoError(t, out[1].Err)
-	assert.Equal(t, group, p.asked[1].Resource)
+	assert.Equal(t, group, p.requests[1].Resource)
 }
 
-func TestAMissingRightNamesOperationAndResource(t *testing.T) {
+func TestAuthorizationErrorsNameTheOperationAndResource(t *testing.T) {
 	c := testcluster.New(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.User("PLAIN", "ops", "pw"))
 	a := adminOf(t, c.PlainClient(kgo.SASL(plain.Auth{User: "ops", Pass: "pw"}.AsMechanism())))
 	for r, on := range map[admin.Resource]string{ordersTopic: `topic "orders"`, broker: "cluster"} {
 		_, err := a.DescribeConfigs(t.Context(), r)
-		denied(t, err, "DescribeConfigs", on)
+		assertDenied(t, err, "DescribeConfigs", on)
 		_, err = a.AlterConfigs(t.Context(), false, alter(r, "segment.ms", "1"))
-		denied(t, err, "AlterConfigs", on)
+		assertDenied(t, err, "AlterConfigs", on)
 	}
 }
 
-func TestAClosedClientEndsEveryCall(t *testing.T) {
+func TestCallsFailAfterTheClientIsClosed(t *testing.T) {
 	cl := testcluster.New(t).PlainClient()
 	a := adminOf(t, cl)
 	cl.Close()
@@ -167,17 +170,18 @@ func TestAClosedClientEndsEveryCall(t *testing.T) {
 	require.ErrorIs(t, err, cfgerrors.ErrClosed)
 }
 
-func TestARefusalOfALongNameIsTyped(t *testing.T) {
-	_, cl := overRPC(t, kgo.ClientID("ops"), fakebroker.IdentifierLimits())
+func TestARefusedLongNameReturnsIdentifierTooLargeError(t *testing.T) {
+	_, cl := rpcCluster(t, kgo.ClientID("ops"), fakebroker.IdentifierLimits())
 	_, err := adminOf(t, cl).DescribeConfigs(t.Context(), admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: strings.Repeat("x", 250)})
 	var large *cfgerrors.IdentifierTooLargeError
 	require.ErrorAs(t, err, &large)
 	require.ErrorIs(t, err, kerr.InvalidRequest, "the broker's answer")
 }
 
-// Kafka cannot write the length of a longer string.
+// The protocol cannot encode the length of a longer string.
 func TestANameOfMoreThan32767BytesReachesNoBroker(t *testing.T) {
-	c, long := testcluster.New(t), strings.Repeat("x", 1<<15)
+	c := testcluster.New(t)
+	long := strings.Repeat("x", 1<<15)
 	_, err := client.New(c.Opts(kgo.ConsumerGroup(long)))
 	require.Error(t, err)
 	_, err = adminOf(t, c.PlainClient()).DescribeConfigs(t.Context(), admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: long})

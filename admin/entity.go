@@ -10,7 +10,7 @@ import (
 )
 
 // normalizeEntity removes the "User:" prefix, because clients look up overrides by the bare name.
-// With an error, it returns the entity unchanged.
+// On error, it returns the entity unchanged.
 func normalizeEntity(e dynconfig.Entity) (dynconfig.Entity, error) {
 	name, err := dynconfig.UserName(e.User())
 	if err != nil {
@@ -24,13 +24,13 @@ func normalizeEntity(e dynconfig.Entity) (dynconfig.Entity, error) {
 
 // resolveEntity returns the entity that the alteration changes. Earlier releases stored names
 // without normalizing them, so an alteration that only deletes prefers an exact match.
-func (one *Alteration) resolveEntity(stored []dynconfig.Override) (dynconfig.Entity, error) {
-	onlyDeletes := len(one.Set) == 0 && one.Percent == 0 && one.Until.IsZero()
+func (alt *Alteration) resolveEntity(stored []dynconfig.Override) (dynconfig.Entity, error) {
+	onlyDeletes := len(alt.Set) == 0 && alt.Percent == 0 && alt.Until.IsZero()
 	exactMatch := slices.ContainsFunc(stored, func(o dynconfig.Override) bool {
-		return o.Entity == one.Entity && slices.Contains(one.Delete, o.Key)
+		return o.Entity == alt.Entity && slices.Contains(alt.Delete, o.Key)
 	})
 	if onlyDeletes && exactMatch {
-		return one.Entity, nil
+		return alt.Entity, nil
 	}
-	return normalizeEntity(one.Entity)
+	return normalizeEntity(alt.Entity)
 }

@@ -28,9 +28,9 @@ func TestAdminNormalizesPrincipalsAndRemovesOverridesStoredWithAPrefix(t *testin
 		c.Alter(trial)
 		_, err := c.Admin.Confirm(t.Context(), admin.Change{}, prefixed)
 		require.NoError(t, err)
-		require.Equal(t, want, standing(t, c.Admin))
+		require.Equal(t, want, permanentOverrides(t, c.Admin))
 		c.Alter(admin.Alteration{Entity: prefixed, Delete: []string{"acks"}})
-		require.Empty(t, standing(t, c.Admin))
+		require.Empty(t, permanentOverrides(t, c.Admin))
 		_, err = c.Admin.SetOverrides(t.Context(), admin.Change{}, dynconfig.Override{Entity: prefixed, Key: "acks", Setting: setting})
 		require.NoError(t, err)
 		_, err = c.Admin.AlterOverrides(t.Context(), admin.Change{}, set(misspelled, "acks", "1"))
@@ -39,14 +39,14 @@ func TestAdminNormalizesPrincipalsAndRemovesOverridesStoredWithAPrefix(t *testin
 		for _, entity := range []dynconfig.Entity{prefixed, misspelled} {
 			stored := dynconfig.Override{Entity: entity, Key: "acks", Setting: setting}
 			writeOverrideRecord(c, stored.Encode)
-			require.Len(t, standing(t, c.Admin), 2)
+			require.Len(t, permanentOverrides(t, c.Admin), 2)
 			c.Alter(admin.Alteration{Entity: entity, Delete: []string{"acks"}})
-			require.Equal(t, want, standing(t, c.Admin))
+			require.Equal(t, want, permanentOverrides(t, c.Admin))
 
 			writeOverrideRecord(c, stored.Encode)
 			_, err = c.Admin.SetOverrides(t.Context(), admin.Change{}, dynconfig.Override{Entity: entity, Key: "acks"})
 			require.NoError(t, err)
-			require.Equal(t, want, standing(t, c.Admin))
+			require.Equal(t, want, permanentOverrides(t, c.Admin))
 		}
 	})
 }

@@ -14,7 +14,7 @@ import (
 // Follower reads reports and overrides incrementally: each Read fetches only new records. It is not
 // safe for concurrent use.
 type Follower struct {
-	c       *control.Session
+	session *control.Session
 	history *[]dynconfig.Event // a pointer keeps the type comparable
 
 	reportsErr, overridesErr error
@@ -22,35 +22,38 @@ type Follower struct {
 
 // Follow returns a Follower, which needs the topics transport. Close the Follower when you are
 // done.
-func (a *Client) Follow() *Follower { return &Follower{c: a.visit(), history: new([]dynconfig.Event)} }
+func (a *Client) Follow() *Follower {
+	return &Follower{session: a.newSession(), history: new([]dynconfig.Event)}
+}
 
 // Read returns the current reports and overrides. On error, it also returns the data that it could
 // read. A missing overrides topic is not an error. Connections stay open until a Read fails or
 // Close is called.
 func (f *Follower) Read(ctx context.Context) (r Reports, o Overrides, err error) {
-	all, skipped, err := f.c.ReadReports(ctx)
-	r = Reports{live(all, f.c.Now()), skipped}
-	l, err2 := f.readLog(ctx)
+	all, skipped, err := f.session.ReadReports(ctx)
+	r = Reports{listedClients(all, f.session.Now()), skipped}
+	l, logErr := f.readLog(ctx)
 	f.reportsErr = errtext.Public(err)
-	f.overridesErr = errtext.Public(err2)
-	if o = overridesOf(l, f.c.Now()); err2 == nil {
+	f.overridesErr = errtext.Public(logErr)
+	o = overridesOf(l, f.session.Now())
+	if logErr == nil {
 		*f.history = l.History
 	}
-	if none, ok := errors.AsType[*cfgerrors.NotSetUpError](err2); ok && none.Missing && err == nil {
-		err2 = nil // kcfg setup --reports-only
+	if notSetUp, ok := errors.AsType[*cfgerrors.NotSetUpError](logErr); ok && notSetUp.Missing && err == nil {
+		logErr = nil // expected after kcfg setup --reports-only
 	}
-	if err = errors.Join(err, err2); err != nil {
-		f.c.CloseConns()
+	if err = errors.Join(err, logErr); err != nil {
+		f.session.CloseConns()
 		return r, o, errtext.Public(err)
 	}
 	return r, o, nil
 }
 
 func (f *Follower) readLog(ctx context.Context) (control.OverridesLog, error) {
-	if err := f.c.ForgetTruncated(ctx); err != nil {
+	if err := f.session.ForgetTruncated(ctx); err != nil {
 		return control.OverridesLog{}, err
 	}
-	return f.c.ReadLog(ctx)
+	return f.session.ReadLog(ctx)
 }
 
 // Errors returns the errors of the last Read by topic. If the overrides topic is missing or has no
@@ -59,8 +62,8 @@ func (f *Follower) Errors() (reports, overrides error) { return f.reportsErr, f.
 
 // History is like [Client.History], as of the last Read that read the overrides successfully.
 func (f *Follower) History() []dynconfig.Event {
-	return historyOf(control.OverridesLog{History: slices.Clone(*f.history)}, f.c.Now())
+	return historyOf(control.OverridesLog{History: slices.Clone(*f.history)}, f.session.Now())
 }
 
 // Close closes the connections.
-func (f *Follower) Close() { f.c.CloseConns() }
+func (f *Follower) Close() { f.session.CloseConns() }

@@ -16,7 +16,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-func TestAFollowerSeesWhatChangesAndAsksOnlyForThat(t *testing.T) {
+func TestFollowerTracksReportsAndOverrides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		f := c.Admin.Follow()
@@ -30,7 +30,8 @@ func TestAFollowerSeesWhatChangesAndAsksOnlyForThat(t *testing.T) {
 			return r
 		}
 		read(0, 0)
-		one, two := c.PlainClient(kgo.ClientID("one"), kgo.WithHooks(client.NewReporter())), c.PlainClient(kgo.WithHooks(client.NewReporter()))
+		one := c.PlainClient(kgo.ClientID("one"), kgo.WithHooks(client.NewReporter()))
+		two := c.PlainClient(kgo.WithHooks(client.NewReporter()))
 		require.NoError(t, one.Ping(t.Context()))
 		require.NoError(t, two.Ping(t.Context()))
 		c.Override("acks", "1")
@@ -41,7 +42,7 @@ func TestAFollowerSeesWhatChangesAndAsksOnlyForThat(t *testing.T) {
 		one.Close()
 		c.Override("acks", "")
 		read(1, 0)
-		c.Unreachable.Store(true) // the other one cannot say goodbye
+		c.Unreachable.Store(true) // so that the second client cannot deregister
 		two.Close()
 		time.Sleep(3 * minute)
 		assert.True(t, read(1, 0).Clients[0].Silent)
@@ -50,7 +51,7 @@ func TestAFollowerSeesWhatChangesAndAsksOnlyForThat(t *testing.T) {
 	})
 }
 
-func TestAFollowerNeedsNoTopicOfOverrides(t *testing.T) {
+func TestFollowerWorksWithoutAnOverridesTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{ReportsOnly: true})
 		f := c.Admin.Follow()

@@ -21,20 +21,22 @@ import (
 func (a *Client) History(ctx context.Context) ([]dynconfig.Event, error) {
 	l, err := a.readLog(ctx)
 	if err == nil && l.RPC {
-		err = noTopics("history")
+		err = unsupportedOverRPC("history")
 	}
 	return historyOf(l, a.Now()), err
 }
 
-// historyOf returns the events of a log, the newest first, and says what took back what.
+// historyOf returns the events of a log, newest first, with Undoes and Undone filled in. It modifies
+// l.History in place.
 func historyOf(l control.OverridesLog, now time.Time) []dynconfig.Event {
-	_, undoes := standing(l.History)
-	stands, lateUndoes := standing(lasting(l.History, now)) // with an ended trial between the two
+	_, undoes := activeChanges(l.History)
+	// The second pass finds an undo that is separated from its change by a trial that has since expired.
+	active, undoesAcrossTrials := activeChanges(withoutExpiredTrials(l.History, now))
 	for i := range l.History {
 		e := &l.History[i]
-		e.Undoes = cmp.Or(undoes[e.ID], lateUndoes[e.ID])
+		e.Undoes = cmp.Or(undoes[e.ID], undoesAcrossTrials[e.ID])
 		e.Undone = e.Header == nil && !slices.ContainsFunc(e.Overrides, func(o dynconfig.Override) bool {
-			return slices.ContainsFunc(stands[o.Target()], func(m made) bool { return m.event == i })
+			return slices.ContainsFunc(active[o.Target()], func(c keyChange) bool { return c.event == i })
 		})
 	}
 	slices.Reverse(l.History)
@@ -45,8 +47,8 @@ func historyOf(l control.OverridesLog, now time.Time) []dynconfig.Event {
 // the affected keys has a newer change that has not been undone. An undo is itself a change and can
 // be undone.
 func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error) {
-	return a.restore(ctx, c, undoVerb, func(l control.OverridesLog) (out []dynconfig.Override, err error) {
-		l.History = lasting(l.History, a.Now())
+	return a.changeStored(ctx, c, undoOperation, func(l control.OverridesLog) (out []dynconfig.Override, err error) {
+		l.History = withoutExpiredTrials(l.History, a.Now())
 		i := slices.IndexFunc(l.History, func(e dynconfig.Event) bool { return e.ID == id })
 		switch {
 		case i < 0:
@@ -55,13 +57,14 @@ func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error
 			return nil, fmt.Errorf("change %d did not modify overrides and cannot be undone; use kcfg suspend, kcfg resume or kcfg setup instead", id)
 		}
 		e := &l.History[i]
-		made, _ := standing(l.History)
+		active, _ := activeChanges(l.History)
 		for _, o := range e.Overrides {
-			all, last := made[o.Target()], newest(l.History, o)
-			if last != e && (len(all) == 0 || all[len(all)-1].event != i) {
-				return nil, conflict(last, o)
+			changes := active[o.Target()]
+			last := lastChange(l.History, o)
+			if last != e && (len(changes) == 0 || changes[len(changes)-1].event != i) {
+				return nil, conflictError(last, o)
 			}
-			out = append(out, reverted(o, l.History[:i]))
+			out = append(out, revertedOverride(o, l.History[:i]))
 		}
 		return out, nil
 	})
@@ -74,8 +77,8 @@ func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys
 	if err != nil {
 		return nil, errtext.Public(err)
 	}
-	return a.restore(ctx, c, "confirm", func(l control.OverridesLog) (out []dynconfig.Override, err error) {
-		out, _ = confirmed(l.All, a.Now(), func(t dynconfig.Target) bool {
+	return a.changeStored(ctx, c, "confirm", func(l control.OverridesLog) (out []dynconfig.Override, err error) {
+		out, _ = confirmTrials(l.All, a.Now(), func(t dynconfig.Target) bool {
 			return t.Entity == e && (len(keys) == 0 || slices.Contains(keys, t.Key))
 		})
 		for _, k := range keys {
@@ -94,8 +97,8 @@ func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys
 // one change. It fails if all selected trials have expired. If it selects no trial, as after an
 // earlier confirmation, it changes nothing and returns no error.
 func (a *Client) ConfirmFunc(ctx context.Context, c Change, match func(dynconfig.Target) bool) ([]Altered, error) {
-	return a.restore(ctx, c, "confirm", func(l control.OverridesLog) ([]dynconfig.Override, error) {
-		permanent, expired := confirmed(l.All, a.Now(), match)
+	return a.changeStored(ctx, c, "confirm", func(l control.OverridesLog) ([]dynconfig.Override, error) {
+		permanent, expired := confirmTrials(l.All, a.Now(), match)
 		if len(permanent) == 0 && len(expired) > 0 {
 			return nil, fmt.Errorf("the trial of %s for %s has expired; set the value instead", expired[0].Key, expired[0].Entity)
 		}
@@ -103,15 +106,15 @@ func (a *Client) ConfirmFunc(ctx context.Context, c Change, match func(dynconfig
 	})
 }
 
-// confirmed returns the selected running trials as permanent overrides, and the expired trials.
-func confirmed(all []dynconfig.Override, now time.Time, match func(dynconfig.Target) bool) (permanent, expired []dynconfig.Override) {
+// confirmTrials returns the selected running trials as permanent overrides, and the selected expired trials.
+func confirmTrials(all []dynconfig.Override, now time.Time, match func(dynconfig.Target) bool) (permanent, expired []dynconfig.Override) {
 	for _, o := range all {
 		if o.Trial == nil || !match(o.Target()) {
 			continue
 		}
 		if o.Trial.Running(now) {
 			_, trial := o.Origins()
-			o = new(Alteration).apply(o, o.Trial.Value)
+			o = new(Alteration).overrideWithValue(o, o.Trial.Value)
 			o.Reason = trial.Reason
 			permanent = append(permanent, o)
 		} else {
@@ -125,18 +128,19 @@ func confirmed(all []dynconfig.Override, now time.Time, match func(dynconfig.Tar
 // applications. Pass false to re-enable the overrides. Suspend ignores Change.Seen and requires the
 // same permissions as [Client.AlterOverrides].
 func (a *Client) Suspend(ctx context.Context, c Change, suspended bool) error {
-	l, err := a.readLog(ctx) // a topic that is not set up is left alone
+	l, err := a.readLog(ctx) // fails if the topic is not set up, so that no header is written to it
 	if err == nil && l.RPC {
-		err = noTopics("suspension")
+		err = unsupportedOverRPC("suspension")
 	}
 	if err == nil && !c.ValidateOnly {
-		_, err = a.header(ctx, c, func(h *dynconfig.Header) { h.Suspended = suspended })
+		_, err = a.setHeader(ctx, c, func(h *dynconfig.Header) { h.Suspended = suspended })
 	}
 	return errtext.Public(err)
 }
 
-// lasting returns the history as if trials that have ended had not been.
-func lasting(history []dynconfig.Event, now time.Time) []dynconfig.Event {
+// withoutExpiredTrials returns a copy of the history as if the expired trials had never been started. Every
+// event keeps its index, even if it has no overrides left.
+func withoutExpiredTrials(history []dynconfig.Event, now time.Time) []dynconfig.Event {
 	out := slices.Clone(history)
 	for i := range out {
 		out[i].Overrides = nil
@@ -146,8 +150,8 @@ func lasting(history []dynconfig.Event, now time.Time) []dynconfig.Event {
 					s.Trial = nil
 				}
 			}
-			editLasts := o.ReasonEdited && o.Setting != dynconfig.Setting{}
-			if editLasts || !reflect.DeepEqual(o.Setting, o.Before) {
+			reasonEditRemains := o.ReasonEdited && o.Setting != dynconfig.Setting{}
+			if reasonEditRemains || !reflect.DeepEqual(o.Setting, o.Before) {
 				out[i].Overrides = append(out[i].Overrides, o)
 			}
 		}
@@ -155,35 +159,41 @@ func lasting(history []dynconfig.Event, now time.Time) []dynconfig.Event {
 	return out
 }
 
-// made is a change of one key in an event, which is an index of the history.
-type made struct {
-	event    int
+// keyChange is the change of one key in one event.
+type keyChange struct {
+	event    int // index in the history
 	from, to dynconfig.Setting
 }
 
-// standing returns the changes that made the present setting of each key. One that was
-// undone is left out, and so is the one that undid it.
-// undoes has the IDs of those.
-func standing(history []dynconfig.Event) (out map[dynconfig.Target][]made, undoes map[int64]int64) {
-	out, undoes = make(map[dynconfig.Target][]made), make(map[int64]int64)
+// activeChanges returns, for each entity and key, the changes that led to the current setting, oldest first.
+// It omits each change that was undone, together with its undo. undoes maps the ID of each undo to the ID of
+// the change that it reverted.
+//
+// Records do not name the change that they revert. A record counts as an undo if it exactly reverses the last
+// active change and does not have NoUndo set.
+func activeChanges(history []dynconfig.Event) (active map[dynconfig.Target][]keyChange, undoes map[int64]int64) {
+	active = make(map[dynconfig.Target][]keyChange)
+	undoes = make(map[int64]int64)
 	for i, e := range history {
 		for _, o := range e.Overrides {
-			k := o.Target()
-			all := out[k]
-			if n := len(all) - 1; n >= 0 && !o.NoUndo && reflect.DeepEqual(made{all[n].event, o.Setting, o.Before}, all[n]) {
-				out[k], undoes[e.ID] = all[:n], history[all[n].event].ID
+			target := o.Target()
+			changes := active[target]
+			if n := len(changes) - 1; n >= 0 && !o.NoUndo && reflect.DeepEqual(keyChange{changes[n].event, o.Setting, o.Before}, changes[n]) {
+				active[target] = changes[:n]
+				undoes[e.ID] = history[changes[n].event].ID
 			} else {
-				out[k] = append(all, made{i, o.Before, o.Setting})
+				active[target] = append(changes, keyChange{i, o.Before, o.Setting})
 			}
 		}
 	}
-	return out, undoes
+	return active, undoes
 }
 
-const undoVerb = "undo"
+const undoOperation = "undo"
 
-// goesBack reports whether standing could take an override for an undo, with or without its trial.
-func goesBack(history []dynconfig.Event, o dynconfig.Override) bool {
+// resemblesUndo reports whether activeChanges could mistake o for an undo, because o returns its key to an
+// earlier setting. Trials are ignored in the comparison, because they can expire.
+func resemblesUndo(history []dynconfig.Event, o dynconfig.Override) bool {
 	return slices.ContainsFunc(history, func(e dynconfig.Event) bool {
 		return slices.ContainsFunc(e.Overrides, func(earlier dynconfig.Override) bool {
 			earlier.Before.Trial = o.Trial
@@ -192,17 +202,18 @@ func goesBack(history []dynconfig.Event, o dynconfig.Override) bool {
 	})
 }
 
-// restore makes a change of settings that the topic has.
-func (a *Client) restore(ctx context.Context, c Change, verb string, next func(control.OverridesLog) ([]dynconfig.Override, error)) ([]Altered, error) {
-	return a.change(ctx, c, verb, nil, func(l control.OverridesLog) (out []Altered, err error) {
+// changeStored is writeChange for Undo, Confirm and ConfirmFunc, which derive the new overrides from the
+// stored history or trials. The RPC transport stores neither.
+func (a *Client) changeStored(ctx context.Context, c Change, operation string, next func(control.OverridesLog) ([]dynconfig.Override, error)) ([]Altered, error) {
+	return a.writeChange(ctx, c, operation, nil, func(l control.OverridesLog) (out []Altered, err error) {
 		if l.RPC {
-			return nil, noTopics("trials or history")
+			return nil, unsupportedOverRPC("trials or history")
 		}
 		all, err := next(l)
-		return byEntity(all), err
+		return groupByEntity(all), err
 	})
 }
 
-func noTopics(what string) error {
-	return errtext.Errorf("the RPC transport has no %s: %w", what, cfgerrors.ErrUnsupported)
+func unsupportedOverRPC(feature string) error {
+	return errtext.Errorf("the RPC transport has no %s: %w", feature, cfgerrors.ErrUnsupported)
 }

@@ -5,7 +5,6 @@ package admin_test
 import (
 	"errors"
 	"fmt"
-
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,15 +18,15 @@ import (
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-func text(v *string) string {
+func valueOrDash(v *string) string {
 	if v == nil {
 		return "-"
 	}
 	return *v
 }
 
-// now returns what is set for a user as in: acks=1 trial=all 10%.
-func now(t *testing.T, c *testcluster.Cluster, user dynconfig.Entity) (out string) {
+// formatOverrides formats an entity's current overrides, for example as "acks=1 trial=all 10% ".
+func formatOverrides(t *testing.T, c *testcluster.Cluster, user dynconfig.Entity) (out string) {
 	t.Helper()
 	all, err := c.Admin.Overrides(t.Context())
 	require.NoError(t, err)
@@ -35,19 +34,19 @@ func now(t *testing.T, c *testcluster.Cluster, user dynconfig.Entity) (out strin
 		if o.Entity != user {
 			continue
 		}
-		out += fmt.Sprintf("%s=%s ", o.Key, text(o.Standing))
+		out += fmt.Sprintf("%s=%s ", o.Key, valueOrDash(o.Standing))
 		if o.Trial != nil {
-			out += fmt.Sprintf("trial=%s %d%% ", text(o.Trial.Value), o.Trial.Percent)
+			out += fmt.Sprintf("trial=%s %d%% ", valueOrDash(o.Trial.Value), o.Trial.Percent)
 		}
 	}
 	return out
 }
 
-func TestEveryChangeCanBeUndoneAsLongAsNoNewerOneStands(t *testing.T) {
+func TestUndoRevertsAChangeUnlessANewerChangeConflicts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
-		var ids []int64 // of the changes, in their order
-		noted := func(_ []admin.Altered, err error) {
+		var ids []int64 // change IDs, oldest first
+		recordID := func(_ []admin.Altered, err error) {
 			t.Helper()
 			require.NoError(t, err)
 			h, err := c.Admin.History(t.Context())
@@ -57,12 +56,12 @@ func TestEveryChangeCanBeUndoneAsLongAsNoNewerOneStands(t *testing.T) {
 		alter := func(a admin.Alteration) {
 			t.Helper()
 			a.Entity = alice
-			noted(c.Admin.AlterOverrides(t.Context(), admin.Change{By: "bob"}, a))
+			recordID(c.Admin.AlterOverrides(t.Context(), admin.Change{By: "bob"}, a))
 		}
 		undo := func(change int, want string) {
 			t.Helper()
-			noted(c.Admin.Undo(t.Context(), admin.Change{By: "carol"}, ids[change]))
-			assert.Equal(t, want, now(t, c, alice))
+			recordID(c.Admin.Undo(t.Context(), admin.Change{By: "carol"}, ids[change]))
+			assert.Equal(t, want, formatOverrides(t, c, alice))
 		}
 		refused := func(change, newer int) {
 			t.Helper()
@@ -71,21 +70,21 @@ func TestEveryChangeCanBeUndoneAsLongAsNoNewerOneStands(t *testing.T) {
 			require.True(t, ok, "%v", err)
 			assert.Equal(t, ids[newer], conflict.Change)
 		}
-		alter(set(alice, "acks", "1", "fetch.min.bytes", "5"))                                               // 0
-		alter(admin.Alteration{Set: map[string]string{"acks": "all"}, Percent: 10})                          // 1
-		alter(admin.Alteration{Delete: []string{"acks"}})                                                    // 2
-		refused(0, 2)                                                                                        // a newer change stands on one of its keys
-		refused(1, 2)                                                                                        //
-		undo(2, "acks=1 trial=all 10% fetch.min.bytes=5 ")                                                   // 3, of a removal
-		undo(1, "acks=1 fetch.min.bytes=5 ")                                                                 // 4, of a trial
-		undo(0, "")                                                                                          // 5, of several keys
-		undo(5, "acks=1 fetch.min.bytes=5 ")                                                                 // 6, of an undo
+		alter(set(alice, "acks", "1", "fetch.min.bytes", "5"))                      // 0
+		alter(admin.Alteration{Set: map[string]string{"acks": "all"}, Percent: 10}) // 1
+		alter(admin.Alteration{Delete: []string{"acks"}})                           // 2
+		refused(0, 2)                                                               // change 2 is newer and affects one of the same keys
+		refused(1, 2)
+		undo(2, "acks=1 trial=all 10% fetch.min.bytes=5 ")                                                   // 3: undoes a removal
+		undo(1, "acks=1 fetch.min.bytes=5 ")                                                                 // 4: undoes a trial
+		undo(0, "")                                                                                          // 5: undoes several keys
+		undo(5, "acks=1 fetch.min.bytes=5 ")                                                                 // 6: undoes an undo
 		alter(admin.Alteration{Delete: []string{"acks"}})                                                    // 7
-		alter(admin.Alteration{Set: map[string]string{"acks": "1"}})                                         // 8, which is no undo of 6
+		alter(admin.Alteration{Set: map[string]string{"acks": "1"}})                                         // 8: restores the value, but is not an undo
 		alter(admin.Alteration{Set: map[string]string{"fetch.min.bytes": "6"}, Until: time.Now().Add(99e9)}) // 9
 		refused(0, 8)
 		time.Sleep(2 * minute)
-		assert.Equal(t, "acks=1 fetch.min.bytes=5 ", now(t, c, alice), "a trial that ended is not listed")
+		assert.Equal(t, "acks=1 fetch.min.bytes=5 ", formatOverrides(t, c, alice), "a trial that ended is not listed")
 
 		h, err := c.Admin.History(t.Context())
 		require.NoError(t, err)
@@ -98,7 +97,7 @@ func TestEveryChangeCanBeUndoneAsLongAsNoNewerOneStands(t *testing.T) {
 				undone += fmt.Sprint(len(ids)-1-i, " ")
 			}
 		}
-		assert.Equal(t, "9 5 4 3 2 1 0 ", undone, "9 has ended, and 7 is no undo")
+		assert.Equal(t, "9 5 4 3 2 1 0 ", undone, "9 has ended, and 7 is not an undo")
 		assert.NotNil(t, h[len(ids)].Header, "the setup")
 
 		_, err = c.Admin.Undo(t.Context(), admin.Change{}, h[len(ids)].ID)
@@ -106,10 +105,10 @@ func TestEveryChangeCanBeUndoneAsLongAsNoNewerOneStands(t *testing.T) {
 		_, err = c.Admin.Undo(t.Context(), admin.Change{}, 4711)
 		require.ErrorContains(t, err, "change 4711 not found")
 
-		undo(9, "acks=1 fetch.min.bytes=5 ")                                                                   // 10: nothing, since it has ended
+		undo(9, "acks=1 fetch.min.bytes=5 ")                                                                   // 10: writes nothing, because the trial has expired
 		alter(admin.Alteration{Set: map[string]string{"fetch.max.wait.ms": "7"}})                              // 11
 		alter(admin.Alteration{Set: map[string]string{"fetch.max.wait.ms": "8"}, Until: time.Now().Add(99e9)}) // 12
 		time.Sleep(2 * minute)
-		undo(11, "acks=1 fetch.min.bytes=5 ") // the trial that ended is not in the way
+		undo(11, "acks=1 fetch.min.bytes=5 ") // the expired trial does not conflict
 	})
 }

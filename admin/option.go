@@ -16,13 +16,13 @@ import (
 type Option func(*options)
 
 type options struct {
-	transport TransportKind
-	names     control.Names
-	protocol  Protocol
-	user      string
-	strict    bool // about KIP-1233
-	logger    kgo.Logger
-	policy    AlterPolicy
+	transport     TransportKind
+	names         control.Names
+	protocol      Protocol
+	user          string
+	enforceLimits bool // set by EnforceIdentifierLimits
+	logger        kgo.Logger
+	policy        AlterPolicy
 
 	errs []error
 }
@@ -35,7 +35,7 @@ func newOptions(opts []Option) (*options, error) {
 	return o, errtext.Public(errors.Join(o.errs...))
 }
 
-func (o *options) check(option string, err error) {
+func (o *options) recordError(option string, err error) {
 	if err != nil {
 		o.errs = append(o.errs, errtext.Errorf("admin.%s: %w", option, err))
 	}
@@ -56,7 +56,7 @@ func Transport(t TransportKind) Option {
 	return func(o *options) {
 		o.transport = t
 		if t > TransportRPC {
-			o.check(fmt.Sprintf("Transport(%d)", t), errors.New("must be TransportAuto, TransportTopics or TransportRPC"))
+			o.recordError(fmt.Sprintf("Transport(%d)", t), errors.New("must be TransportAuto, TransportTopics or TransportRPC"))
 		}
 	}
 }
@@ -76,13 +76,13 @@ func Principal(principal string) Option {
 			err = errors.New("must not be empty")
 		}
 		o.user = user
-		o.check("Principal", err)
+		o.recordError("Principal", err)
 	}
 }
 
 // EnforceIdentifierLimits refuses names that are longer than KIP-1233 allows before they are sent.
 // By default, the broker decides.
-func EnforceIdentifierLimits() Option { return func(o *options) { o.strict = true } }
+func EnforceIdentifierLimits() Option { return func(o *options) { o.enforceLimits = true } }
 
 // Protocol holds the API keys and error codes of the RPCs, which no Kafka release assigns.
 type Protocol = wire.Protocol
@@ -94,7 +94,7 @@ func DefaultProtocol() Protocol { return wire.DefaultProtocol() }
 func WithProtocol(p Protocol) Option {
 	return func(o *options) {
 		o.protocol = p
-		o.check("WithProtocol", wire.CheckProtocol(p))
+		o.recordError("WithProtocol", wire.CheckProtocol(p))
 	}
 }
 

@@ -7,17 +7,19 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// withOrigins sets the origins of the record o, which replaces was. A value that the change
-// does not touch keeps its origin.
-func withOrigins(o, was dynconfig.Override) dynconfig.Override {
+// withOrigins sets the origins of the record o, which replaces previous. A value that the change does not
+// touch keeps its origin.
+func withOrigins(o, previous dynconfig.Override) dynconfig.Override {
 	change := dynconfig.Origin{By: o.By, Reason: o.Reason, At: o.At}
-	oldStanding, oldTrial := was.Origins()
+	oldStanding, oldTrial := previous.Origins()
 	requested := o
-	o.StandingOrigin, o.TrialOrigin, o.ReasonEdited = nil, nil, false
+	o.StandingOrigin = nil
+	o.TrialOrigin = nil
+	o.ReasonEdited = false
 
 	if o.Standing != nil {
 		origin := change
-		unchanged := reflect.DeepEqual(o.Standing, was.Standing)
+		unchanged := reflect.DeepEqual(o.Standing, previous.Standing)
 		if unchanged {
 			origin = oldStanding
 		}
@@ -29,10 +31,10 @@ func withOrigins(o, was dynconfig.Override) dynconfig.Override {
 	}
 	if o.Trial != nil {
 		origin := change
-		unchanged := reflect.DeepEqual(o.Trial, was.Trial)
+		unchanged := reflect.DeepEqual(o.Trial, previous.Trial)
 		if unchanged {
 			origin = oldTrial
-		} else if was.Trial.Running(o.At) && reflect.DeepEqual(o.Trial.Value, was.Trial.Value) {
+		} else if previous.Trial.Running(o.At) && reflect.DeepEqual(o.Trial.Value, previous.Trial.Value) {
 			origin = oldTrial // resized or extended, but still the same trial
 			origin.Reason = cmp.Or(change.Reason, oldTrial.Reason)
 		}
@@ -60,13 +62,14 @@ func chooseOrigin(requested *dynconfig.Origin, stored, origin dynconfig.Origin) 
 	return origin
 }
 
-// reverted returns the override that undoes o, with the origins from the earlier history.
-func reverted(o dynconfig.Override, earlier []dynconfig.Event) dynconfig.Override {
+// revertedOverride returns the override that undoes o, with the origins from the earlier history.
+func revertedOverride(o dynconfig.Override, earlier []dynconfig.Event) dynconfig.Override {
 	out := dynconfig.Override{Entity: o.Entity, Key: o.Key, Setting: o.Before}
-	if event := newest(earlier, o); event != nil {
-		previous := find(event.Overrides, o.Entity, o.Key)
+	if event := lastChange(earlier, o); event != nil {
+		previous := findOverride(event.Overrides, o.Entity, o.Key)
 		standing, trial := previous.Origins()
-		out.StandingOrigin, out.TrialOrigin = &standing, &trial
+		out.StandingOrigin = &standing
+		out.TrialOrigin = &trial
 	}
 	return out
 }

@@ -53,28 +53,30 @@ func (a *Client) Overrides(ctx context.Context) (Overrides, error) {
 }
 
 func (a *Client) readLog(ctx context.Context) (l control.OverridesLog, err error) {
-	err = a.talk(ctx, func(c *control.Session) error {
-		l, err = c.ReadLog(ctx)
+	err = a.withSession(ctx, func(session *control.Session) error {
+		l, err = session.ReadLog(ctx)
 		return err
 	})
 	return l, errtext.Public(err)
 }
 
+// overridesOf converts a log to the public snapshot, without removed overrides and expired trials.
 func overridesOf(l control.OverridesLog, now time.Time) Overrides {
-	out := Overrides{l.Header, nil, l.Skipped, l.End, l.User, nil}
+	out := Overrides{Header: l.Header, Skipped: l.Skipped, Seen: l.End, User: l.User}
 	for _, e := range l.History {
 		switch {
 		case e.Header == nil:
 		case !e.Header.Suspended:
 			out.Suspension = nil
-		case out.Suspension == nil: // a later setup writes the header again
+		case out.Suspension == nil: // keep the first header, because a later setup writes it again
 			out.Suspension = &Suspension{e.By, e.At.UTC(), e.Reason}
 		}
 	}
 	for _, o := range l.All {
 		if !o.Trial.Running(now) {
 			standing, _ := o.Origins()
-			o.Trial, o.TrialOrigin = nil, nil
+			o.Trial = nil
+			o.TrialOrigin = nil
 			o.Reason = standing.Reason
 		}
 		if o.Key != control.SupportedConfigs && (o.Standing != nil || o.Trial != nil) {
@@ -109,31 +111,33 @@ type Alteration struct {
 // On the RPC transport, each alteration is atomic by itself, trials are not supported, and the call
 // requires DescribeConfigs and AlterConfigs on the cluster.
 func (a *Client) AlterOverrides(ctx context.Context, c Change, alterations ...Alteration) ([]Altered, error) {
-	entities, all := make([]dynconfig.Entity, len(alterations)), make([]Altered, len(alterations))
-	for i, one := range alterations {
-		all[i].Entity = one.Entity
+	entities := make([]dynconfig.Entity, len(alterations))
+	results := make([]Altered, len(alterations))
+	for i, alt := range alterations {
+		results[i].Entity = alt.Entity
 	}
-	return a.change(ctx, c, "alter", all, func(l control.OverridesLog) ([]Altered, error) {
+	return a.writeChange(ctx, c, "alter", results, func(l control.OverridesLog) ([]Altered, error) {
 		stored := overridesOf(l, a.Now()).All
-		invalid := make([]error, len(alterations))
-		for i, one := range alterations {
-			entities[i], invalid[i] = one.resolveEntity(stored)
+		entityErrs := make([]error, len(alterations))
+		for i, alt := range alterations {
+			entities[i], entityErrs[i] = alt.resolveEntity(stored)
 		}
-		for i, duplicate := range duplicates(entities) {
-			one := alterations[i]
-			one.Entity = entities[i]
-			all[i] = Altered{Entity: one.Entity, Err: cmp.Or(invalid[i], duplicate)}
-			if all[i].Err == nil {
-				all[i].Overrides, all[i].Err = a.alter(l, one)
+		for i, duplicate := range duplicateErrors(entities) {
+			alt := alterations[i]
+			alt.Entity = entities[i]
+			results[i] = Altered{Entity: alt.Entity, Err: cmp.Or(entityErrs[i], duplicate)}
+			if results[i].Err == nil {
+				results[i].Overrides, results[i].Err = a.alteredOverrides(l, alt)
 			}
 		}
-		return all, nil
+		return results, nil
 	})
 }
 
-// alter returns the overrides of an entity as they are after an alteration.
-func (a *Client) alter(l control.OverridesLog, one Alteration) (out []dynconfig.Override, err error) {
-	e := one.Entity
+// alteredOverrides validates an alteration, and returns the new state of each override that it sets or
+// deletes.
+func (a *Client) alteredOverrides(l control.OverridesLog, alt Alteration) (out []dynconfig.Override, err error) {
+	e := alt.Entity
 	if err := a.checkEntity(e); err != nil {
 		return nil, err
 	}
@@ -141,55 +145,60 @@ func (a *Client) alter(l control.OverridesLog, one Alteration) (out []dynconfig.
 		return nil, cfgerrors.Refused(code.Code, fmt.Sprintf(format, args...))
 	}
 	switch {
-	case one.Percent < 0 || one.Percent > 99:
-		return refuse(kerr.InvalidRequest, "invalid trial percentage %d; use 1 to 99, or 0 for all clients", one.Percent)
-	case !one.Until.IsZero() && !one.Until.After(a.Now()):
-		return refuse(kerr.InvalidRequest, "the trial would end at %s, which is in the past; choose a later time", one.Until.Format(time.RFC3339))
+	case alt.Percent < 0 || alt.Percent > 99:
+		return refuse(kerr.InvalidRequest, "invalid trial percentage %d; use 1 to 99, or 0 for all clients", alt.Percent)
+	case !alt.Until.IsZero() && !alt.Until.After(a.Now()):
+		return refuse(kerr.InvalidRequest, "the trial would end at %s, which is in the past; choose a later time", alt.Until.Format(time.RFC3339))
 	}
-	for _, key := range one.Delete {
-		o := find(l.All, e, key)
-		if _, set := one.Set[key]; set {
+	for _, key := range alt.Delete {
+		o := findOverride(l.All, e, key)
+		if _, set := alt.Set[key]; set {
 			return refuse(kerr.InvalidRequest, "%s is both set and deleted; choose one", key)
 		}
 		if _, err := dynconfig.Parse(key, ""); !dynconfig.Known(key) && o.Setting == (dynconfig.Setting{}) {
-			return refuse(kerr.InvalidConfig, "%v", err) // it names the keys that there are
+			return refuse(kerr.InvalidConfig, "%v", err) // the error lists the valid keys
 		}
-		out = append(out, one.apply(o, nil))
+		out = append(out, alt.overrideWithValue(o, nil))
 	}
-	for _, key := range slices.Sorted(maps.Keys(one.Set)) {
-		n, err := dynconfig.Parse(key, one.Set[key])
+	for _, key := range slices.Sorted(maps.Keys(alt.Set)) {
+		n, err := dynconfig.Parse(key, alt.Set[key])
 		if err != nil {
 			return refuse(kerr.InvalidConfig, "%v", err)
 		}
-		out = append(out, one.apply(find(l.All, e, key), new(dynconfig.Text(key, n))))
+		out = append(out, alt.overrideWithValue(findOverride(l.All, e, key), new(dynconfig.Text(key, n))))
 	}
 	for _, o := range out {
-		was := find(l.All, e, o.Key).Trial
-		if !one.Until.IsZero() && was.Running(a.Now()) && !reflect.DeepEqual(was.Value, o.Trial.Value) {
+		previous := findOverride(l.All, e, o.Key).Trial
+		if !alt.Until.IsZero() && previous.Running(a.Now()) && !reflect.DeepEqual(previous.Value, o.Trial.Value) {
 			return refuse(kerr.InvalidRequest, "a trial of %s with a different value is running and would be lost; first end it with kcfg confirm or kcfg undo", o.Key)
 		}
 	}
 	return out, nil
 }
 
-// apply returns an override with another value, nil for the client's own.
-func (one *Alteration) apply(o dynconfig.Override, value *string) dynconfig.Override {
-	o.Reason, o.StandingOrigin, o.TrialOrigin = "", nil, nil
-	switch was := o.Standing; {
-	case one.Percent != 0 || !one.Until.IsZero():
-		o.Trial = &dynconfig.Trial{Value: value, Percent: one.Percent, Until: one.Until.UTC().Truncate(time.Second)}
+// overrideWithValue returns o changed to value: as a trial if the alteration has Percent or Until, otherwise
+// permanently. A nil value stands for the value configured in the application.
+func (alt *Alteration) overrideWithValue(o dynconfig.Override, value *string) dynconfig.Override {
+	o.Reason = ""
+	o.StandingOrigin = nil
+	o.TrialOrigin = nil
+	switch previous := o.Standing; {
+	case alt.Percent != 0 || !alt.Until.IsZero():
+		o.Trial = &dynconfig.Trial{Value: value, Percent: alt.Percent, Until: alt.Until.UTC().Truncate(time.Second)}
 	case value == nil:
 		o.Setting = dynconfig.Setting{}
 	default:
-		if o.Trial = nil; was == nil || *was != *value {
-			o.Standing, o.Fallback = value, was
+		o.Trial = nil
+		if previous == nil || *previous != *value {
+			o.Standing = value
+			o.Fallback = previous
 		}
 	}
 	return o
 }
 
-// find returns what is set for a key, an override without values if nothing is.
-func find(all []dynconfig.Override, e dynconfig.Entity, key string) dynconfig.Override {
+// findOverride returns the override for an entity and key. If there is none, the result has an empty Setting.
+func findOverride(all []dynconfig.Override, e dynconfig.Entity, key string) dynconfig.Override {
 	for _, o := range all {
 		if o.Entity == e && o.Key == key {
 			return o
@@ -206,14 +215,13 @@ func (a *Client) checkEntity(e dynconfig.Entity) error {
 	return errors.Join(a.checkName(identifier.ACLPrincipal, e.User()), a.checkName(identifier.ClientID, id))
 }
 
-// checkName returns why a name cannot be sent, or is not to be with
-// EnforceIdentifierLimits.
-func (a *Client) checkName(t string, name string) error {
+// checkName fails if a name is not valid UTF-8, or if it is too long and EnforceIdentifierLimits is set.
+func (a *Client) checkName(kind string, name string) error {
 	if !utf8.ValidString(name) {
-		return fmt.Errorf("the %s is not valid UTF-8", t)
+		return fmt.Errorf("the %s is not valid UTF-8", kind)
 	}
-	if a.o.strict {
-		return identifier.Check(t, name)
+	if a.opts.enforceLimits {
+		return identifier.Check(kind, name)
 	}
 	return nil
 }

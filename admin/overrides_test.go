@@ -33,8 +33,8 @@ func set(e dynconfig.Entity, keyValues ...string) admin.Alteration {
 	return a
 }
 
-// standing returns the standing values as in: user "alice" acks=all.
-func standing(t *testing.T, a *admin.Client) (out []string) {
+// permanentOverrides formats the permanent overrides, for example as: user "alice" acks=all.
+func permanentOverrides(t *testing.T, a *admin.Client) (out []string) {
 	t.Helper()
 	got, err := a.Overrides(t.Context())
 	require.NoError(t, err)
@@ -44,7 +44,7 @@ func standing(t *testing.T, a *admin.Client) (out []string) {
 	return out
 }
 
-func TestACallIsOneChangeThatKeepsWhatWasBefore(t *testing.T) {
+func TestAlterOverridesWritesOneChangeWithThePreviousSettings(t *testing.T) {
 	c := testcluster.New(t).Setup(admin.Setup{})
 	writes := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Observe: true, Count: -1})
 	by := admin.Change{By: "bob", Reason: "incident 7"}
@@ -56,7 +56,7 @@ func TestACallIsOneChangeThatKeepsWhatWasBefore(t *testing.T) {
 	assert.Equal(t, []string{
 		`user "alice" acks=1`, `user "alice", client id "orders" acks=all`,
 		`user "alice", client id "orders" heartbeat.interval.ms=3000`, `user "alice", client id "orders" session.timeout.ms=30000`,
-	}, standing(t, c.Admin))
+	}, permanentOverrides(t, c.Admin))
 
 	_, err = c.Admin.AlterOverrides(t.Context(), by, set(alice, dynconfig.Acks, "1"), admin.Alteration{Entity: orders, Delete: []string{dynconfig.FetchMinBytes}})
 	require.NoError(t, err)
@@ -76,21 +76,21 @@ func TestACallIsOneChangeThatKeepsWhatWasBefore(t *testing.T) {
 
 func TestARefusedAlterationDoesNotStopTheRest(t *testing.T) {
 	for name, tt := range map[string]struct {
-		bad  []admin.Alteration
-		want string
-		is   error
+		bad     []admin.Alteration
+		want    string
+		wantErr error
 	}{
-		"value":              {[]admin.Alteration{set(alice, dynconfig.Acks, "2", dynconfig.FetchMinBytes, "1")}, "acks=2: it must be all, 1 or 0", kerr.InvalidConfig},
-		"unknown key":        {[]admin.Alteration{set(alice, "linger.ms", "5")}, "linger.ms", kerr.InvalidConfig},
-		"delete of one":      {[]admin.Alteration{{Entity: alice, Delete: []string{"linger.ms"}}}, "linger.ms", kerr.InvalidConfig},
-		"set and deleted":    {[]admin.Alteration{{Entity: alice, Set: map[string]string{"acks": "1"}, Delete: []string{"acks"}}}, "both", kerr.InvalidRequest},
-		"an entity twice":    {[]admin.Alteration{set(alice, dynconfig.Acks, "1"), set(alice, dynconfig.FetchMinBytes, "1")}, "more than once", cfgerrors.ErrDuplicateResource},
-		"all in percent":     {[]admin.Alteration{{Entity: alice, Percent: 100}}, "use 1 to 99, or 0 for all", kerr.InvalidRequest},
-		"an end that passed": {[]admin.Alteration{{Entity: alice, Until: time.Unix(1, 0)}}, "choose a later time", kerr.InvalidRequest},
-		"no user":            {[]admin.Alteration{set(dynconfig.User("").Client("a"), dynconfig.Acks, "1")}, "no user", kerr.InvalidRequest},
-		"no UTF-8":           {[]admin.Alteration{set(dynconfig.User("\xff"), dynconfig.Acks, "1")}, "not valid UTF-8", nil},
-		"a long identifier":  {[]admin.Alteration{set(alice.Client(strings.Repeat("x", 250)), dynconfig.Acks, "1")}, "length 250, limit 249", nil},
-		"a large record":     {[]admin.Alteration{set(alice.Client(strings.Repeat("x", 249)), dynconfig.Acks, "1")}, "larger than", kerr.InvalidConfig},
+		"value":               {[]admin.Alteration{set(alice, dynconfig.Acks, "2", dynconfig.FetchMinBytes, "1")}, "acks=2: it must be all, 1 or 0", kerr.InvalidConfig},
+		"unknown key":         {[]admin.Alteration{set(alice, "linger.ms", "5")}, "linger.ms", kerr.InvalidConfig},
+		"unknown key deleted": {[]admin.Alteration{{Entity: alice, Delete: []string{"linger.ms"}}}, "linger.ms", kerr.InvalidConfig},
+		"set and deleted":     {[]admin.Alteration{{Entity: alice, Set: map[string]string{"acks": "1"}, Delete: []string{"acks"}}}, "both", kerr.InvalidRequest},
+		"an entity twice":     {[]admin.Alteration{set(alice, dynconfig.Acks, "1"), set(alice, dynconfig.FetchMinBytes, "1")}, "more than once", cfgerrors.ErrDuplicateResource},
+		"100 percent":         {[]admin.Alteration{{Entity: alice, Percent: 100}}, "use 1 to 99, or 0 for all", kerr.InvalidRequest},
+		"an end in the past":  {[]admin.Alteration{{Entity: alice, Until: time.Unix(1, 0)}}, "choose a later time", kerr.InvalidRequest},
+		"no user":             {[]admin.Alteration{set(dynconfig.User("").Client("a"), dynconfig.Acks, "1")}, "no user", kerr.InvalidRequest},
+		"invalid UTF-8":       {[]admin.Alteration{set(dynconfig.User("\xff"), dynconfig.Acks, "1")}, "not valid UTF-8", nil},
+		"a long identifier":   {[]admin.Alteration{set(alice.Client(strings.Repeat("x", 250)), dynconfig.Acks, "1")}, "length 250, limit 249", nil},
+		"a large record":      {[]admin.Alteration{set(alice.Client(strings.Repeat("x", 249)), dynconfig.Acks, "1")}, "larger than", kerr.InvalidConfig},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := testcluster.New(t).Setup(admin.Setup{})
@@ -103,26 +103,26 @@ func TestARefusedAlterationDoesNotStopTheRest(t *testing.T) {
 			require.ErrorContains(t, err, tt.want)
 			for i := range tt.bad {
 				require.ErrorContains(t, out[i].Err, tt.want)
-				if tt.is != nil {
-					require.ErrorIs(t, out[i].Err, tt.is)
+				if tt.wantErr != nil {
+					require.ErrorIs(t, out[i].Err, tt.wantErr)
 				}
 			}
 			require.NoError(t, out[len(tt.bad)].Err)
-			assert.Equal(t, []string{`user "alice", client id "orders" acks=1`}, standing(t, a))
+			assert.Equal(t, []string{`user "alice", client id "orders" acks=1`}, permanentOverrides(t, a))
 		})
 	}
 }
 
-func TestValidationMakesEveryCheckAndNoChange(t *testing.T) {
+func TestValidateOnlyChecksWithoutWriting(t *testing.T) {
 	c := testcluster.New(t).Setup(admin.Setup{})
 	out, err := c.Admin.AlterOverrides(t.Context(), admin.Change{ValidateOnly: true},
 		set(orders, dynconfig.Acks, "1"), admin.Alteration{Entity: alice, Delete: []string{"linger.ms"}})
 	require.ErrorIs(t, err, kerr.InvalidConfig)
 	require.NoError(t, out[0].Err)
-	assert.Empty(t, standing(t, c.Admin))
+	assert.Empty(t, permanentOverrides(t, c.Admin))
 }
 
-func TestWhatCouldNotBeSentIsTheOutcomeOfAllThatFollow(t *testing.T) {
+func TestACanceledCallFailsEveryAlteration(t *testing.T) {
 	c := testcluster.New(t).Setup(admin.Setup{})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -132,14 +132,14 @@ func TestWhatCouldNotBeSentIsTheOutcomeOfAllThatFollow(t *testing.T) {
 	require.ErrorIs(t, out[1].Err, context.Canceled)
 }
 
-// policy refuses what sets a key to a value.
+// policy refuses changes that set key to value, and records every request.
 type policy struct {
 	key, value string
-	asked      []admin.PolicyRequest
+	requests   []admin.PolicyRequest
 }
 
 func (p *policy) Validate(_ context.Context, r admin.PolicyRequest) error {
-	p.asked = append(p.asked, r)
+	p.requests = append(p.requests, r)
 	for _, op := range r.Ops {
 		if op.Name == p.key && op.Value != nil && *op.Value == p.value {
 			return errors.New(p.value + " is against the rules")
@@ -148,7 +148,7 @@ func (p *policy) Validate(_ context.Context, r admin.PolicyRequest) error {
 	return nil
 }
 
-func TestThePolicyIsAskedAboutOverridesAndShowsTheirValues(t *testing.T) {
+func TestPolicyChecksOverridesAndShowsTheirValues(t *testing.T) {
 	c := testcluster.New(t).Setup(admin.Setup{})
 	p := &policy{key: dynconfig.FetchMinBytes, value: "12345"}
 	a := adminOf(t, c.PlainClient(), admin.CheckAlterations(p))
@@ -162,6 +162,6 @@ func TestThePolicyIsAskedAboutOverridesAndShowsTheirValues(t *testing.T) {
 	require.NoError(t, out[1].Err)
 	assert.Equal(t, admin.PolicyRequest{Entity: orders, Ops: []kadm.AlterConfig{
 		{Op: kadm.DeleteConfig, Name: dynconfig.FetchMaxWait}, {Op: kadm.SetConfig, Name: dynconfig.Acks, Value: new("1")},
-	}}, p.asked[1])
-	assert.Equal(t, []string{`user "alice", client id "orders" acks=1`}, standing(t, a))
+	}}, p.requests[1])
+	assert.Equal(t, []string{`user "alice", client id "orders" acks=1`}, permanentOverrides(t, a))
 }

@@ -32,23 +32,23 @@ type PolicyRequest struct {
 // the call proceed.
 func CheckAlterations(p AlterPolicy) Option { return func(o *options) { o.policy = p } }
 
-// allowed asks the policy.
-func (a *Client) allowed(ctx context.Context, r PolicyRequest) error {
-	if a.o.policy == nil {
+// checkPolicy returns an error if the AlterPolicy refuses the request.
+func (a *Client) checkPolicy(ctx context.Context, r PolicyRequest) error {
+	if a.opts.policy == nil {
 		return nil
 	}
-	err := a.o.policy.Validate(ctx, r)
+	err := a.opts.policy.Validate(ctx, r)
 	if err == nil || ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		return err
 	}
 	var secrets []string
-	if r.Resource != (Resource{}) { // values of overrides may be shown
+	if r.Resource != (Resource{}) { // only the values of resources are redacted, not those of overrides
 		secrets = valuesOf(r.Ops)
 	}
 	return cfgerrors.Refused(kerr.PolicyViolation.Code, err.Error(), secrets...)
 }
 
-// valuesOf returns the values that errors must not show.
+// valuesOf returns the values in ops, so that they can be redacted from errors.
 func valuesOf(ops []kadm.AlterConfig) []string {
 	var out []string
 	for _, op := range ops {

@@ -28,63 +28,63 @@ import (
 
 var historySeeds = flag.Uint64("history.seeds", 1, "run this `number` of random histories")
 
-// place is what an override is set for.
-type place struct {
+// overrideKey identifies an override.
+type overrideKey struct {
 	entity dynconfig.Entity
 	key    string
 }
 
-// wanted is what the model says of a place. Its values are text, "" for the client's own.
-type wanted struct {
-	standing string
-	tried    bool // there is a trial
-	trial    string
-	percent  int
-	until    time.Time
+// modelSetting is the expected state of one override. An empty value stands for the configured value.
+type modelSetting struct {
+	permanent string
+	hasTrial  bool
+	trial     string
+	percent   int
+	until     time.Time
 }
 
-func (w wanted) running() bool {
-	return w.tried && (w.until.IsZero() || time.Now().Before(w.until))
+func (s modelSetting) running() bool {
+	return s.hasTrial && (s.until.IsZero() || time.Now().Before(s.until))
 }
 
-// model is a random history, and what clients have to do about it.
+// model makes random changes to a cluster, and tracks the values that its clients should use.
 type model struct {
 	*testcluster.Cluster
-	r         *rand.Rand
+	rand      *rand.Rand
 	clients   []*client.Client
-	set       map[place]wanted
-	before    []map[place]wanted // of each change: all that was set
+	settings  map[overrideKey]modelSetting
+	before    []map[overrideKey]modelSetting // by change number, a copy of settings from before the change
 	suspended bool
 	log       string
 }
 
-// own are the values of a client without overrides.
-var own = map[string]string{dynconfig.FetchMinBytes: "1", dynconfig.FetchMaxWait: "5000"}
+// configuredValues are the values of a client without overrides.
+var configuredValues = map[string]string{dynconfig.FetchMinBytes: "1", dynconfig.FetchMaxWait: "5000"}
 
-func (m *model) start() *client.Client {
+func (m *model) startClient() *client.Client {
 	cl := m.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")})
 	go testcluster.Poll(cl.Client)
 	return cl
 }
 
-// want returns the value that a client has to have now.
+// want returns the value that should be effective for a client now.
 func (m *model) want(cl *client.Client, key string) string {
-	for _, e := range []dynconfig.Entity{everyone.Client("orders"), everyone} {
-		w := m.set[place{e, key}]
-		if w.running() && (&dynconfig.Trial{Percent: w.percent}).Covers(cl.Status().Instance) {
-			return cmp.Or(w.trial, own[key])
+	for _, e := range []dynconfig.Entity{anonymousUser.Client("orders"), anonymousUser} {
+		s := m.settings[overrideKey{e, key}]
+		if s.running() && (&dynconfig.Trial{Percent: s.percent}).Covers(cl.Status().Instance) {
+			return cmp.Or(s.trial, configuredValues[key])
 		}
-		if w.standing != "" {
-			return w.standing
+		if s.permanent != "" {
+			return s.permanent
 		}
 	}
-	return own[key]
+	return configuredValues[key]
 }
 
 func (m *model) check() {
 	m.T.Helper()
 	for i, cl := range m.clients {
-		for key, value := range own {
+		for key, value := range configuredValues {
 			want := value
 			if !m.suspended {
 				want = m.want(cl, key)
@@ -98,51 +98,55 @@ func (m *model) check() {
 	}
 }
 
-// alter makes a random change, and notes what stood before it.
+// alter makes a random change to both the cluster and the model.
 func (m *model) alter() {
-	a := admin.Alteration{Entity: everyone, Set: make(map[string]string)}
-	if m.r.IntN(2) == 0 {
-		a.Entity = everyone.Client("orders")
+	a := admin.Alteration{Entity: anonymousUser, Set: make(map[string]string)}
+	if m.rand.IntN(2) == 0 {
+		a.Entity = anonymousUser.Client("orders")
 	}
-	if m.r.IntN(2) == 0 {
-		a.Percent = 1 + m.r.IntN(99)
+	if m.rand.IntN(2) == 0 {
+		a.Percent = 1 + m.rand.IntN(99)
 	}
-	if m.r.IntN(2) == 0 {
-		a.Until = time.Now().Truncate(minute).Add(time.Duration(2+m.r.IntN(10))*minute + 30*time.Second)
+	if m.rand.IntN(2) == 0 {
+		a.Until = time.Now().Truncate(minute).Add(time.Duration(2+m.rand.IntN(10))*minute + 30*time.Second)
 	}
-	next, refused := maps.Clone(m.set), false
-	for key := range own {
-		p := place{a.Entity, key}
-		w, value := next[p], strconv.Itoa(5001+m.r.IntN(5000))
-		switch m.r.IntN(3) {
+	next := maps.Clone(m.settings)
+	refused := false
+	for key := range configuredValues {
+		p := overrideKey{a.Entity, key}
+		s := next[p]
+		value := strconv.Itoa(5001 + m.rand.IntN(5000))
+		switch m.rand.IntN(3) {
 		case 0:
 			continue
 		case 1:
-			a.Delete, value = append(a.Delete, key), ""
+			a.Delete = append(a.Delete, key)
+			value = ""
 		case 2:
 			a.Set[key] = value
 		}
-		refused = refused || !a.Until.IsZero() && w.running() && w.trial != value
+		refused = refused || !a.Until.IsZero() && s.running() && s.trial != value
 		if a.Percent == 0 && a.Until.IsZero() {
-			w = wanted{standing: value}
+			s = modelSetting{permanent: value}
 		} else {
-			w = wanted{w.standing, true, value, a.Percent, a.Until}
+			s = modelSetting{s.permanent, true, value, a.Percent, a.Until}
 		}
-		next[p] = w
+		next[p] = s
 	}
-	_, err := m.Admin.AlterOverrides(m.T.Context(), m.note("alter %v", a), a)
+	_, err := m.Admin.AlterOverrides(m.T.Context(), m.recordChange("alter %v", a), a)
 	if refused {
 		require.ErrorContains(m.T, err, "would be lost")
 		return
 	}
 	require.NoError(m.T, err)
-	m.set = next
+	m.settings = next
 }
 
-// note returns a change whose reason is its number.
-func (m *model) note(format string, args ...any) admin.Change {
+// recordChange logs a change and saves the settings from before it. The reason of the returned Change is the
+// change's number.
+func (m *model) recordChange(format string, args ...any) admin.Change {
 	m.log += fmt.Sprintf("\n%s %d ", time.Now().Format(time.TimeOnly), len(m.before)) + fmt.Sprintf(format, args...)
-	m.before = append(m.before, maps.Clone(m.set))
+	m.before = append(m.before, maps.Clone(m.settings))
 	return admin.Change{Reason: strconv.Itoa(len(m.before) - 1)}
 }
 
@@ -153,10 +157,10 @@ func (m *model) undo() {
 	if len(h) == 0 {
 		return
 	}
-	e := h[m.r.IntN(min(len(h), 3))]
+	e := h[m.rand.IntN(min(len(h), 3))]
 	change, err := strconv.Atoi(e.Reason)
 	require.NoError(m.T, err)
-	c := m.note("undo %d", change)
+	c := m.recordChange("undo %d", change)
 	undone, err := m.Admin.Undo(m.T.Context(), c, e.ID)
 	if _, ok := errors.AsType[*cfgerrors.ConflictError](err); ok && e.ID != h[0].ID {
 		m.log += ": refused"
@@ -165,25 +169,25 @@ func (m *model) undo() {
 	require.NoError(m.T, err, m.log)
 	for _, one := range undone {
 		for _, o := range one.Overrides {
-			p := place{o.Entity, o.Key}
-			m.set[p] = m.before[change][p]
+			p := overrideKey{o.Entity, o.Key}
+			m.settings[p] = m.before[change][p]
 		}
 	}
 }
 
 func (m *model) confirm() {
-	for p, w := range m.set {
-		if w.running() {
-			_, err := m.Admin.Confirm(m.T.Context(), m.note("confirm %v", p), p.entity, p.key)
+	for p, s := range m.settings {
+		if s.running() {
+			_, err := m.Admin.Confirm(m.T.Context(), m.recordChange("confirm %v", p), p.entity, p.key)
 			require.NoError(m.T, err)
-			m.set[p] = wanted{standing: w.trial}
+			m.settings[p] = modelSetting{permanent: s.trial}
 			return
 		}
 	}
 }
 
 func (m *model) step() {
-	switch m.r.IntN(12) {
+	switch m.rand.IntN(12) {
 	case 0:
 		m.suspended = !m.suspended
 		require.NoError(m.T, m.Admin.Suspend(m.T.Context(), admin.Change{}, m.suspended))
@@ -193,18 +197,18 @@ func (m *model) step() {
 		m.Compact()
 	case 2:
 		m.log += "\nrestart"
-		i := m.r.IntN(len(m.clients))
+		i := m.rand.IntN(len(m.clients))
 		m.clients[i].Close()
-		m.clients[i] = m.start()
+		m.clients[i] = m.startClient()
 	case 3:
 		m.log += "\nlost connections"
 		m.Unreachable.Store(true)
 		m.alter()
-		time.Sleep(time.Duration(m.r.IntN(5)) * minute)
+		time.Sleep(time.Duration(m.rand.IntN(5)) * minute)
 		m.Unreachable.Store(false)
 	case 4:
 		m.log += "\nabandoned change"
-		abandonTransaction(m.Cluster, dynconfig.Override{Entity: everyone, Key: dynconfig.FetchMinBytes, Setting: dynconfig.Setting{Standing: new("77")}})
+		abandonTransaction(m.Cluster, dynconfig.Override{Entity: anonymousUser, Key: dynconfig.FetchMinBytes, Setting: dynconfig.Setting{Standing: new("77")}})
 	case 5, 6, 7:
 		m.undo()
 	case 8:
@@ -214,23 +218,27 @@ func (m *model) step() {
 	}
 }
 
-// After every step of a random history each client has what the topic says for it at that
-// time, and nothing else.
+// After every step of a random history, each client's effective values must match the model.
 func TestClientsFollowEveryHistory(t *testing.T) {
 	for seed := range *historySeeds {
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				m := &model{Cluster: testcluster.New(t, kfake.NumBrokers(1)).Setup(admin.Setup{Interval: minute}), r: rand.New(rand.NewPCG(seed, 0)), set: make(map[place]wanted)}
+				m := &model{
+					Cluster:  testcluster.New(t, kfake.NumBrokers(1)).Setup(admin.Setup{Interval: minute}),
+					rand:     rand.New(rand.NewPCG(seed, 0)),
+					settings: make(map[overrideKey]modelSetting),
+				}
 				for range 2 {
-					m.clients = append(m.clients, m.start())
+					m.clients = append(m.clients, m.startClient())
 				}
 				for range 25 {
 					time.Sleep(minute)
 					m.step()
-					// An interval, and the next look at what requests carry. No trial ends at :25.
+					// Wait for the next poll, and for the client to check which values its requests carry.
+					// Stop at 25 seconds past the minute, when no trial ends.
 					time.Sleep(time.Until(time.Now().Add(2*minute + 40*time.Second).Truncate(minute).Add(25 * time.Second)))
 					m.check()
-					time.Sleep(time.Duration(m.r.IntN(3)) * minute)
+					time.Sleep(time.Duration(m.rand.IntN(3)) * minute)
 				}
 			})
 		})

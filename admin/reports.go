@@ -40,19 +40,21 @@ type ClientReport struct {
 // The RPC transport cannot list clients, so the error then matches cfgerrors.ErrUnsupported.
 func (a *Client) Reports(ctx context.Context) (out Reports, err error) {
 	var all map[string]control.ReceivedReport
-	err = a.talk(ctx, func(v *control.Session) error {
-		read, skipped, err := v.ReadReports(ctx)
+	err = a.withSession(ctx, func(session *control.Session) error {
+		read, skipped, err := session.ReadReports(ctx)
 		if read != nil {
-			all, out.Skipped = read, skipped
+			all = read
+			out.Skipped = skipped
 		}
 		return err
 	})
-	out.Clients = live(all, a.Now())
+	out.Clients = listedClients(all, a.Now())
 	return out, errtext.Public(err)
 }
 
-// live returns the clients that are not gone.
-func live(all map[string]control.ReceivedReport, now time.Time) []ClientReport {
+// listedClients returns the clients that have reported within control.MissedIntervals of their intervals,
+// sorted as in Reports.Clients.
+func listedClients(all map[string]control.ReceivedReport, now time.Time) []ClientReport {
 	out := make([]ClientReport, 0, len(all))
 	for _, r := range all {
 		interval := time.Duration(r.IntervalMillis) * time.Millisecond

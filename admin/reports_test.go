@@ -22,27 +22,28 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// reporting writes records to the topic of the reports. kfake keeps their timestamps.
-type reporting struct {
+// reportWriter writes records directly to the reports topic. kfake keeps their timestamps.
+type reportWriter struct {
 	*testcluster.Cluster
 	t  *testing.T
 	cl *kgo.Client
 }
 
-func newReporting(t *testing.T) reporting {
+func newReportWriter(t *testing.T) reportWriter {
 	t.Helper()
 	c := testcluster.New(t).Setup(admin.Setup{})
-	return reporting{c, t, c.PlainClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))}
+	return reportWriter{c, t, c.PlainClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))}
 }
 
-func (r reporting) write(partition int32, key string, value []byte, ago time.Duration) {
+func (r reportWriter) write(partition int32, key string, value []byte, ago time.Duration) {
 	r.t.Helper()
 	record := &kgo.Record{Topic: reportsTopic, Partition: partition, Key: []byte(key), Value: value, Timestamp: time.Now().Add(-ago)}
 	require.NoError(r.t, r.cl.ProduceSync(r.t.Context(), record).FirstErr())
 }
 
-// report returns that of a client whose id is its instance.
-func report(instance string, change func(*pushconfig.Report)) []byte {
+// encodeReport returns a report whose client ID is its instance ID. change, if not nil, edits the report
+// first.
+func encodeReport(instance string, change func(*pushconfig.Report)) []byte {
 	r := pushconfig.Report{Version: 1, Cluster: "kfake", Instance: instance, ClientID: instance, IntervalMillis: (5 * minute).Milliseconds()}
 	if change != nil {
 		change(&r)
@@ -51,8 +52,8 @@ func report(instance string, change func(*pushconfig.Report)) []byte {
 	return b
 }
 
-// listed returns the client ids, those of silent ones in brackets.
-func (r reporting) listed() (out []string, skipped int) {
+// listed returns the listed client IDs, with silent clients in parentheses.
+func (r reportWriter) listed() (out []string, skipped int) {
 	r.t.Helper()
 	got, err := r.Admin.Reports(r.t.Context())
 	require.NoError(r.t, err)
@@ -65,8 +66,8 @@ func (r reporting) listed() (out []string, skipped int) {
 	return out, got.Skipped
 }
 
-func TestAClientIsSilentAfterTwoOfItsIntervalsAndGoneAfterFour(t *testing.T) {
-	r := newReporting(t)
+func TestAClientIsSilentAfterTwoIntervalsAndUnlistedAfterFour(t *testing.T) {
+	r := newReportWriter(t)
 	for name, tt := range map[string]struct{ interval, ago time.Duration }{
 		"1 fresh":       {5 * minute, 9 * minute},
 		"2 late":        {5 * minute, 11 * minute},
@@ -76,31 +77,31 @@ func TestAClientIsSilentAfterTwoOfItsIntervalsAndGoneAfterFour(t *testing.T) {
 		"6 once":        {0, 9 * minute},
 		"7 too long":    {1 << 62, 19 * minute},
 	} {
-		r.write(0, name, report(name, func(r *pushconfig.Report) { r.IntervalMillis = tt.interval.Milliseconds() }), tt.ago)
+		r.write(0, name, encodeReport(name, func(r *pushconfig.Report) { r.IntervalMillis = tt.interval.Milliseconds() }), tt.ago)
 	}
 	got, skipped := r.listed()
 	assert.Equal(t, []string{"1 fresh", "(2 late)", "(4 often)", "6 once", "7 too long"}, got)
 	assert.Zero(t, skipped)
 }
 
-func TestTheNewestReportCountsWhereverItIsAndNoneAfterAGoodbye(t *testing.T) {
-	r := newReporting(t)
+func TestReportsUsesTheNewestReportAndOmitsDeregisteredClients(t *testing.T) {
+	r := newReportWriter(t)
 	named := func(name string) func(*pushconfig.Report) { return func(r *pushconfig.Report) { r.ClientID = name } }
-	r.write(1, "a", report("a", named("older")), 2*minute)
-	r.write(7, "a", report("a", named("newer")), minute)
-	r.write(3, "a", report("a", named("oldest")), 3*minute)
-	r.write(1, "b", report("b", nil), 3*minute)
+	r.write(1, "a", encodeReport("a", named("older")), 2*minute)
+	r.write(7, "a", encodeReport("a", named("newer")), minute)
+	r.write(3, "a", encodeReport("a", named("oldest")), 3*minute)
+	r.write(1, "b", encodeReport("b", nil), 3*minute)
 	r.write(1, "b", nil, 2*minute)
-	r.write(1, "b", report("b", nil), minute)
-	r.write(2, "b", report("b", nil), 0)
+	r.write(1, "b", encodeReport("b", nil), minute)
+	r.write(2, "b", encodeReport("b", nil), 0)
 	got, _ := r.listed()
 	assert.Equal(t, []string{"newer"}, got)
 }
 
-func TestAPartitionThatCannotBeReadHidesNoOther(t *testing.T) {
-	r := newReporting(t)
-	r.write(1, "a", report("a", nil), 0)
-	r.write(2, "b", report("b", nil), 0)
+func TestReportsReturnsTheReadablePartitions(t *testing.T) {
+	r := newReportWriter(t)
+	r.write(1, "a", encodeReport("a", nil), 0)
+	r.write(2, "b", encodeReport("b", nil), 0)
 	r.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: reportsTopic, Partitions: []int32{2}, Err: kerr.KafkaStorageError, Count: -1})
 	got, err := r.Admin.Reports(t.Context())
 	require.ErrorIs(t, err, kerr.KafkaStorageError)
@@ -108,47 +109,50 @@ func TestAPartitionThatCannotBeReadHidesNoOther(t *testing.T) {
 	assert.Equal(t, "a", got.Clients[0].ClientID)
 }
 
-func TestGarbageHidesNoClient(t *testing.T) {
-	r := newReporting(t)
-	r.write(0, "first", report("first", nil), 0)
-	r.write(0, "gone", report("gone", nil), 0)
+func TestReportsSkipsInvalidRecords(t *testing.T) {
+	r := newReportWriter(t)
+	r.write(0, "first", encodeReport("first", nil), 0)
+	r.write(0, "gone", encodeReport("gone", nil), 0)
 	r.write(0, "gone", nil, 0)
 	long := strings.Repeat("x", 65)
 	garbage := map[string][]byte{
-		long:             report(long, nil),
+		long:             encodeReport(long, nil),
 		"no JSON":        []byte("{"),
-		"version":        report("version", func(r *pushconfig.Report) { r.Version = 2 }),
-		"other cluster":  report("other cluster", func(r *pushconfig.Report) { r.Cluster = "other" }),
-		"other instance": report("first", nil),
-		"too large":      report("too large", func(r *pushconfig.Report) { r.Host = strings.Repeat("x", pushconfig.MaxReport) }),
+		"version":        encodeReport("version", func(r *pushconfig.Report) { r.Version = 2 }),
+		"other cluster":  encodeReport("other cluster", func(r *pushconfig.Report) { r.Cluster = "other" }),
+		"other instance": encodeReport("first", nil),
+		"too large":      encodeReport("too large", func(r *pushconfig.Report) { r.Host = strings.Repeat("x", pushconfig.MaxReport) }),
 	}
 	for key, value := range garbage {
 		r.write(0, key, value, 0)
 	}
 	zipped := r.PlainClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.GzipCompression()))
 	require.NoError(t, zipped.ProduceSync(t.Context(), &kgo.Record{Topic: reportsTopic, Value: make([]byte, 1<<16)}).FirstErr())
-	const flood = 150 // more than is kept before it is decoded
+	const flood = 150 // enough to exceed the limit on undecoded reports
 	for i := range flood {
 		r.write(0, fmt.Sprint("flood", i), make([]byte, pushconfig.MaxReport), 0)
 	}
-	r.write(0, "gone", report("gone", nil), 0)
-	r.write(0, "last", report("last", nil), 0)
+	r.write(0, "gone", encodeReport("gone", nil), 0)
+	r.write(0, "last", encodeReport("last", nil), 0)
 	got, skipped := r.listed()
 	assert.Equal(t, []string{"first", "last"}, got)
 	assert.Equal(t, len(garbage)+1+flood, skipped)
 }
 
-func TestWhatClientsAcceptIsToldBySoftware(t *testing.T) {
-	r := newReporting(t)
-	for instance, of := range map[string]pushconfig.Report{
+func TestSupportedGroupsAcceptedKeysBySoftware(t *testing.T) {
+	r := newReportWriter(t)
+	for instance, fields := range map[string]pushconfig.Report{
 		"1": {User: "alice", Software: "kgo/1", Accepts: []string{dynconfig.Acks}},
 		"2": {User: "alice", Software: "kgo/1", Accepts: []string{dynconfig.FetchMinBytes, dynconfig.Acks}},
 		"3": {User: "alice", Software: "kgo/2", Accepts: []string{dynconfig.Acks}},
 		"4": {User: "alice", Software: "kgo/3"},
 		"5": {Software: "kgo/4", Accepts: []string{dynconfig.Acks}},
 	} {
-		r.write(0, instance, report(instance, func(r *pushconfig.Report) {
-			r.ClientID, r.User, r.Software, r.Accepts = "orders", of.User, of.Software, of.Accepts
+		r.write(0, instance, encodeReport(instance, func(r *pushconfig.Report) {
+			r.ClientID = "orders"
+			r.User = fields.User
+			r.Software = fields.Software
+			r.Accepts = fields.Accepts
 		}), 0)
 	}
 	got, err := r.Admin.Supported(t.Context())
@@ -158,7 +162,7 @@ func TestWhatClientsAcceptIsToldBySoftware(t *testing.T) {
 	}, got)
 }
 
-func TestAClusterWithoutTheTopicsSaysWhatToDo(t *testing.T) {
+func TestMissingTopicsReturnNotSetUpError(t *testing.T) {
 	c := testcluster.New(t)
 	a := adminOf(t, c.PlainClient())
 	_, err := a.Reports(t.Context())
@@ -176,11 +180,11 @@ func TestAClusterWithoutTheTopicsSaysWhatToDo(t *testing.T) {
 }
 
 func TestReportsThatBrokersCompressAreRead(t *testing.T) {
-	r := newReporting(t)
+	r := newReportWriter(t)
 	r.cl = r.PlainClient(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0), kgo.ProducerBatchCompression(kgo.ZstdCompression()))
-	const n = 100 // more than one Fetch unpacks
+	const n = 100 // too many for one Fetch to decompress
 	for i := range n {
-		r.write(0, strconv.Itoa(i), report(strconv.Itoa(i), func(r *pushconfig.Report) { r.Host = strings.Repeat("x", 60_000) }), 0)
+		r.write(0, strconv.Itoa(i), encodeReport(strconv.Itoa(i), func(r *pushconfig.Report) { r.Host = strings.Repeat("x", 60_000) }), 0)
 	}
 	got, skipped := r.listed()
 	assert.Len(t, got, n)

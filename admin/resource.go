@@ -33,8 +33,8 @@ func (r Resource) String() string {
 	return strings.ToLower(strings.ReplaceAll(r.Type.String(), "_", " ")) + " " + strconv.QuoteToASCII(r.Name)
 }
 
-// acl returns the resource that has the rights on r.
-func (r Resource) acl() (t kmsg.ACLResourceType, name string) {
+// aclResource returns the ACL resource that controls access to the configs of r.
+func (r Resource) aclResource() (t kmsg.ACLResourceType, name string) {
 	switch r.Type {
 	case kmsg.ConfigResourceTypeTopic:
 		return kmsg.ACLResourceTypeTopic, r.Name
@@ -44,78 +44,79 @@ func (r Resource) acl() (t kmsg.ACLResourceType, name string) {
 	return kmsg.ACLResourceTypeCluster, "kafka-cluster"
 }
 
-// checkResources returns for each resource why it is not sent.
+// checkResources returns one error per resource, which is nil if the resource can be sent.
 func (a *Client) checkResources(all []Resource) []error {
-	errs := duplicates(all)
+	errs := duplicateErrors(all)
 	for i, r := range all {
 		errs[i] = cmp.Or(errs[i], a.checkName(identifier.ConfigResource, r.Name))
 	}
 	return errs
 }
 
-// duplicates returns an error for each element that occurs more than once.
-func duplicates[T comparable](all []T) []error {
-	times := make(map[T]int)
-	for _, one := range all {
-		times[one]++
+// duplicateErrors returns one error per element, which is nil unless the element occurs more than once.
+func duplicateErrors[T comparable](all []T) []error {
+	counts := make(map[T]int)
+	for _, element := range all {
+		counts[element]++
 	}
 	errs := make([]error, len(all))
-	for i, one := range all {
-		if times[one] > 1 {
+	for i, element := range all {
+		if counts[element] > 1 {
 			errs[i] = cfgerrors.ErrDuplicateResource
 		}
 	}
 	return errs
 }
 
-// answers are what brokers said about resources.
-type answers struct {
-	got     map[Resource]answer
-	missing error // of a resource without an answer
+// configResponses holds the brokers' responses to a config request, by resource.
+type configResponses struct {
+	byResource map[Resource]resourceResponse
+	missingErr error // the error for a resource that no response includes
 }
 
-type answer struct {
+type resourceResponse struct {
 	code    int16
 	message *string
 	configs []kmsg.DescribeConfigsResponseResourceConfig
 }
 
-// err returns the error of a resource, without the values that were sent.
-func (a answers) err(r Resource, operation string, values ...string) error {
-	got, ok := a.got[r]
+// err returns the error for a resource, or nil. It redacts values from the broker's message.
+func (c configResponses) err(r Resource, operation string, values ...string) error {
+	got, ok := c.byResource[r]
 	if !ok {
-		return a.missing
+		return c.missingErr
 	}
 	message := ""
 	if got.message != nil {
 		message = *got.message
 	}
-	on := r.String()
-	if t, _ := r.acl(); t == kmsg.ACLResourceTypeCluster {
-		on = "cluster"
+	resource := r.String()
+	if t, _ := r.aclResource(); t == kmsg.ACLResourceTypeCluster {
+		resource = "cluster"
 	}
-	err := cfgerrors.WithOperation(cfgerrors.FromCode(got.code, message, values...), operation, on)
+	err := cfgerrors.WithOperation(cfgerrors.FromCode(got.code, message, values...), operation, resource)
 	if got.code == kerr.InvalidRequest.Code || got.code == kerr.InvalidTopicException.Code {
-		if long := identifier.Check(identifier.ConfigResource, r.Name); long != nil {
-			return fmt.Errorf("%w: %w", long, err) // Kafka has no code of its own for this
+		if tooLong := identifier.Check(identifier.ConfigResource, r.Name); tooLong != nil {
+			return fmt.Errorf("%w: %w", tooLong, err) // Kafka has no specific error code for a long name
 		}
 	}
 	return err
 }
 
-// send sends a request about resources to the brokers that it is for.
-func (a *Client) send(ctx context.Context, req kmsg.Request) answers {
-	got := make(map[Resource]answer)
+// sendConfigRequest sends a DescribeConfigs or IncrementalAlterConfigs request. kgo splits the request among
+// the brokers that are responsible for its resources.
+func (a *Client) sendConfigRequest(ctx context.Context, req kmsg.Request) configResponses {
+	got := make(map[Resource]resourceResponse)
 	var errs []error
 	for _, s := range a.cl.RequestSharded(ctx, req) {
 		switch resp := s.Resp.(type) {
 		case *kmsg.DescribeConfigsResponse:
 			for _, r := range resp.Resources {
-				got[Resource{r.ResourceType, r.ResourceName}] = answer{r.ErrorCode, r.ErrorMessage, r.Configs}
+				got[Resource{r.ResourceType, r.ResourceName}] = resourceResponse{r.ErrorCode, r.ErrorMessage, r.Configs}
 			}
 		case *kmsg.IncrementalAlterConfigsResponse:
 			for _, r := range resp.Resources {
-				got[Resource{r.ResourceType, r.ResourceName}] = answer{r.ErrorCode, r.ErrorMessage, nil}
+				got[Resource{r.ResourceType, r.ResourceName}] = resourceResponse{r.ErrorCode, r.ErrorMessage, nil}
 			}
 		}
 		if errors.Is(s.Err, kgo.ErrClientClosed) {
@@ -128,15 +129,16 @@ func (a *Client) send(ctx context.Context, req kmsg.Request) answers {
 	if errs == nil {
 		errs = append(errs, errors.New("the broker's response does not include the resource"))
 	}
-	return answers{got, errors.Join(errs...)}
+	return configResponses{got, errors.Join(errs...)}
 }
 
-// join returns one error for those of several resources or entities.
-func join[N fmt.Stringer](verb string, names []N, errs []error) error {
+// joinErrors joins the errors of several resources or entities, each prefixed with the operation and the
+// name.
+func joinErrors[N fmt.Stringer](operation string, names []N, errs []error) error {
 	var all []error
 	for i, err := range errs {
 		if err != nil {
-			all = append(all, errtext.Errorf("%s %s: %w", verb, names[i], err))
+			all = append(all, errtext.Errorf("%s %s: %w", operation, names[i], err))
 		}
 	}
 	return errtext.Public(errors.Join(all...))

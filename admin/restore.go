@@ -40,7 +40,8 @@ type Backup struct {
 func (a *Client) Restore(ctx context.Context, c Change, b Backup) (restored Overrides, err error) {
 	defer func() {
 		if err != nil {
-			restored, err = Overrides{}, errtext.Public(err)
+			restored = Overrides{}
+			err = errtext.Public(err)
 		}
 	}()
 	// This read also learns the brokers' time, and finds overrides that were set over the RPCs.
@@ -58,16 +59,18 @@ func (a *Client) Restore(ctx context.Context, c Change, b Backup) (restored Over
 	if c.ValidateOnly {
 		return restored, a.checkTransactions(ctx)
 	}
-	_, err = a.ensureOverrides(ctx, b.Replicas, func() (err error) {
+	_, err = a.ensureOverridesTopic(ctx, b.Replicas, func() (err error) {
 		restored, err = a.writeBackup(ctx, c, b)
 		return err
 	})
 	return restored, err
 }
 
+// writeBackup checks the backup against the topic's current content, and writes it unless c.ValidateOnly is
+// set.
 func (a *Client) writeBackup(ctx context.Context, c Change, b Backup) (out Overrides, err error) {
-	err = a.talk(ctx, func(v *control.Session) error {
-		return v.Restore(ctx, c.ValidateOnly, func(l control.OverridesLog) (_ dynconfig.Header, _ []dynconfig.Override, err error) {
+	err = a.withSession(ctx, func(session *control.Session) error {
+		return session.Restore(ctx, c.ValidateOnly, func(l control.OverridesLog) (_ dynconfig.Header, _ []dynconfig.Override, err error) {
 			c.By = cmp.Or(c.By, l.User)
 			now := a.Now().UTC()
 			out, err = b.restoreHeader(overridesOf(l, now), c, now)
@@ -93,13 +96,17 @@ func (b *Backup) restoreHeader(state Overrides, c Change, now time.Time) (Overri
 	if err := setup.check(); err != nil {
 		return state, err
 	}
-	setup.change(h)
+	setup.updateHeader(h)
 	h.Restored = true
-	h.By, h.Reason, h.At = c.By, c.Reason, now
+	h.By = c.By
+	h.Reason = c.Reason
+	h.At = now
 	if s := cmp.Or(state.Suspension, b.Suspension); s != nil {
 		h.Suspended = true
 		if !s.At.IsZero() {
-			h.By, h.Reason, h.At = s.By, s.Reason, s.At
+			h.By = s.By
+			h.Reason = s.Reason
+			h.At = s.At
 		}
 		state.Suspension = &Suspension{By: h.By, At: h.At, Reason: h.Reason}
 	}
@@ -112,21 +119,22 @@ func (b *Backup) restoreHeader(state Overrides, c Change, now time.Time) (Overri
 
 // restoreOverrides validates the overrides of a backup and returns them as they will be stored.
 func (a *Client) restoreOverrides(ctx context.Context, c Change, b Backup, now time.Time) (out []dynconfig.Override, err error) {
-	live := overridesOf(control.OverridesLog{All: b.Overrides}, now).All
-	for i := range live {
-		o := &live[i]
+	overrides := overridesOf(control.OverridesLog{All: b.Overrides}, now).All
+	for i := range overrides {
+		o := &overrides[i]
 		o.NoUndo = true
-		if o.Setting, err = o.Normal(o.Key); err != nil {
+		o.Setting, err = o.Normal(o.Key)
+		if err != nil {
 			return nil, fmt.Errorf("%s: %w", o.Entity, err)
 		}
 	}
-	if live, err = a.resolveOverrides(live, nil); err != nil {
+	if overrides, err = a.resolveOverrides(overrides, nil); err != nil {
 		return nil, err
 	}
 	c.Reason = "" // each override keeps its own reason
 	empty := control.OverridesLog{Header: dynconfig.Header{Cluster: b.Cluster}}
-	for _, entity := range byEntity(live) {
-		checked, err := a.check(ctx, c, empty, now, entity.Overrides)
+	for _, entity := range groupByEntity(overrides) {
+		checked, err := a.prepareOverrides(ctx, c, empty, now, entity.Overrides)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", entity.Entity, err)
 		}

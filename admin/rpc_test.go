@@ -18,8 +18,8 @@ import (
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 )
 
-// overRPC returns a client of a cluster that has the RPCs and no topics.
-func overRPC(t *testing.T, kopt kgo.Opt, opts ...fakebroker.Option) (*fakebroker.Cluster, *kgo.Client) {
+// rpcCluster returns a cluster that supports the RPCs and has no topics, and a client for it.
+func rpcCluster(t *testing.T, kopt kgo.Opt, opts ...fakebroker.Option) (*fakebroker.Cluster, *kgo.Client) {
 	t.Helper()
 	c, err := fakebroker.New(append(opts, fakebroker.DynamicConfigs())...)
 	require.NoError(t, err)
@@ -31,7 +31,7 @@ func overRPC(t *testing.T, kopt kgo.Opt, opts ...fakebroker.Option) (*fakebroker
 }
 
 func TestOverridesAreReadAndAlteredOverTheRPCs(t *testing.T) {
-	c, cl := overRPC(t, kgo.ClientID("ops"))
+	c, cl := rpcCluster(t, kgo.ClientID("ops"))
 	a := adminOf(t, cl)
 	change := set(orders, dynconfig.Acks, "-1", dynconfig.FetchMinBytes, "5")
 	out, err := a.AlterOverrides(t.Context(), admin.Change{ValidateOnly: true}, change, set(alice, dynconfig.Acks, "x"))
@@ -42,15 +42,15 @@ func TestOverridesAreReadAndAlteredOverTheRPCs(t *testing.T) {
 	_, err = a.AlterOverrides(t.Context(), admin.Change{}, change, set(alice, dynconfig.Acks, "1"))
 	require.NoError(t, err)
 	assert.Equal(t, map[dynconfig.Entity]map[string]string{orders: {"acks": "all", "fetch.min.bytes": "5"}, alice: {"acks": "1"}}, c.ClientConfigs())
-	assert.Equal(t, []string{`user "alice" acks=1`, `user "alice", client id "orders" acks=all`, `user "alice", client id "orders" fetch.min.bytes=5`}, standing(t, a))
+	assert.Equal(t, []string{`user "alice" acks=1`, `user "alice", client id "orders" acks=all`, `user "alice", client id "orders" fetch.min.bytes=5`}, permanentOverrides(t, a))
 
 	_, err = a.AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{Entity: orders, Delete: []string{"acks", "fetch.min.bytes"}})
 	require.NoError(t, err)
-	assert.Equal(t, []string{`user "alice" acks=1`}, standing(t, a))
+	assert.Equal(t, []string{`user "alice" acks=1`}, permanentOverrides(t, a))
 }
 
-func TestOverTheRPCsBrokersTellWhatClientsAcceptAndNotWhoTheyAre(t *testing.T) {
-	c, cl := overRPC(t, kgo.ClientID("ops"))
+func TestRPCTransportListsSupportedKeysButNotClients(t *testing.T) {
+	c, cl := rpcCluster(t, kgo.ClientID("ops"))
 	app, err := client.New([]kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ClientID("orders")}, client.AcceptOverrides(dynconfig.Acks))
 	require.NoError(t, err)
 	defer app.Close()
@@ -63,27 +63,27 @@ func TestOverTheRPCsBrokersTellWhatClientsAcceptAndNotWhoTheyAre(t *testing.T) {
 	for _, keys := range got[dynconfig.User("ANONYMOUS").Client("orders")] {
 		assert.Equal(t, []string{dynconfig.Acks}, keys)
 	}
-	assert.Empty(t, standing(t, a), "it is no override")
+	assert.Empty(t, permanentOverrides(t, a), "supported.configs is not an override")
 
 	_, err = a.Reports(t.Context())
 	require.ErrorIs(t, err, cfgerrors.ErrUnsupported)
 	require.ErrorContains(t, err, "the RPC transport cannot list clients")
 }
 
-func TestAMissingRightOverTheRPCsIsNamed(t *testing.T) {
+func TestRPCTransportNamesTheMissingPermission(t *testing.T) {
 	for missing, granted := range map[string][]kfake.ACL{
 		"DescribeConfigs": {},
 		"AlterConfigs":    {{Principal: "User:ops", Resource: kmsg.ACLResourceTypeCluster, Operation: kmsg.ACLOperationDescribeConfigs}},
 	} {
-		_, cl := overRPC(t, kgo.SASL(plain.Auth{User: "ops", Pass: "pw"}.AsMechanism()),
+		_, cl := rpcCluster(t, kgo.SASL(plain.Auth{User: "ops", Pass: "pw"}.AsMechanism()),
 			fakebroker.SASL(fakebroker.User{Mechanism: "PLAIN", Name: "ops", Password: "pw"}), fakebroker.Grants(granted...))
 		_, err := adminOf(t, cl).AlterOverrides(t.Context(), admin.Change{}, set(alice, dynconfig.Acks, "1"))
-		denied(t, err, missing, "cluster")
+		assertDenied(t, err, missing, "cluster")
 	}
 }
 
-func TestTheRPCsTakeOnlyStandingValues(t *testing.T) {
-	_, cl := overRPC(t, kgo.ClientID("ops"))
+func TestRPCTransportSupportsOnlyPermanentOverrides(t *testing.T) {
+	_, cl := rpcCluster(t, kgo.ClientID("ops"))
 	a := adminOf(t, cl)
 	trial := set(alice, dynconfig.Acks, "1")
 	trial.Percent = 10
@@ -98,5 +98,5 @@ func TestTheRPCsTakeOnlyStandingValues(t *testing.T) {
 		require.ErrorIs(t, err, cfgerrors.ErrUnsupported)
 		require.ErrorContains(t, err, what)
 	}
-	assert.Empty(t, standing(t, a))
+	assert.Empty(t, permanentOverrides(t, a))
 }

@@ -30,9 +30,9 @@ func (a *Client) SetOverrides(ctx context.Context, c Change, overrides ...dyncon
 		}
 		overrides[i].Setting = setting
 	}
-	return a.change(ctx, c, "set", nil, func(l control.OverridesLog) ([]Altered, error) {
+	return a.writeChange(ctx, c, "set", nil, func(l control.OverridesLog) ([]Altered, error) {
 		resolved, err := a.resolveOverrides(overrides, overridesOf(l, a.Now()).All)
-		return byEntity(resolved), err
+		return groupByEntity(resolved), err
 	})
 }
 
@@ -41,7 +41,7 @@ func (a *Client) SetOverrides(ctx context.Context, c Change, overrides ...dyncon
 func (a *Client) resolveOverrides(overrides, stored []dynconfig.Override) (resolved []dynconfig.Override, err error) {
 	seen := make(map[dynconfig.Target]bool)
 	for _, o := range overrides {
-		current := find(stored, o.Entity, o.Key)
+		current := findOverride(stored, o.Entity, o.Key)
 		isNew := current.Setting == dynconfig.Setting{}
 		setsValue := o.Setting != dynconfig.Setting{} && !reflect.DeepEqual(o, current)
 		if isNew || setsValue {
@@ -62,11 +62,13 @@ func (a *Client) resolveOverrides(overrides, stored []dynconfig.Override) (resol
 	return resolved, nil
 }
 
-func byEntity(all []dynconfig.Override) (out []Altered) {
+// groupByEntity groups overrides by entity, in order of first appearance.
+func groupByEntity(all []dynconfig.Override) (out []Altered) {
 	for _, o := range all {
-		i := slices.IndexFunc(out, func(one Altered) bool { return one.Entity == o.Entity })
+		i := slices.IndexFunc(out, func(group Altered) bool { return group.Entity == o.Entity })
 		if i < 0 {
-			i, out = len(out), append(out, Altered{Entity: o.Entity})
+			i = len(out)
+			out = append(out, Altered{Entity: o.Entity})
 		}
 		out[i].Overrides = append(out[i].Overrides, o)
 	}

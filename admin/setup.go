@@ -82,21 +82,21 @@ func (a *Client) Setup(ctx context.Context, s Setup) (r SetupResult, err error) 
 	if err := s.check(); err != nil {
 		return r, err
 	}
-	h, err := a.header(ctx, Change{}, nil) // an error here leaves the cluster as it was
+	h, err := a.setHeader(ctx, Change{}, nil) // only reads, so an error here leaves the cluster unchanged
 	if err != nil {
 		return r, err
 	}
-	s.change(&h)
-	names := a.o.names
+	s.updateHeader(&h)
+	names := a.opts.names
 	if s.ReportsOnly {
 		names.Overrides = ""
 		r.StillChangeable = h.Version != 0
 	}
-	topic, err := a.ensure(ctx, reportsTopic(names.Reports, h.Interval()), s.Replicas)
+	topic, err := a.ensureTopic(ctx, reportsTopic(names.Reports, h.Interval()), s.Replicas)
 	r.addTopic(topic, err)
 	if err == nil && !s.ReportsOnly {
-		topic, err = a.ensureOverrides(ctx, s.Replicas, func() error {
-			_, err := a.header(ctx, Change{}, s.change)
+		topic, err = a.ensureOverridesTopic(ctx, s.Replicas, func() error {
+			_, err := a.setHeader(ctx, Change{}, s.updateHeader)
 			return err
 		})
 		r.addTopic(topic, err)
@@ -139,14 +139,16 @@ func (s Setup) check() error {
 	return nil
 }
 
-func (s Setup) change(h *dynconfig.Header) {
+// updateHeader copies the name and the interval to h, if they are set.
+func (s Setup) updateHeader(h *dynconfig.Header) {
 	h.Name = cmp.Or(s.Name, h.Name)
 	h.IntervalMillis = cmp.Or(s.Interval.Milliseconds(), h.IntervalMillis)
 }
 
-func (a *Client) header(ctx context.Context, c Change, change func(*dynconfig.Header)) (h dynconfig.Header, err error) {
-	err = a.talk(ctx, func(ctl *control.Session) error {
-		h, err = ctl.SetHeader(ctx, c.By, c.Reason, change)
+// setHeader calls control.Session.SetHeader with retries. If change is nil, it only reads the header.
+func (a *Client) setHeader(ctx context.Context, c Change, change func(*dynconfig.Header)) (h dynconfig.Header, err error) {
+	err = a.withSession(ctx, func(session *control.Session) error {
+		h, err = session.SetHeader(ctx, c.By, c.Reason, change)
 		return err
 	})
 	return h, err

@@ -22,15 +22,15 @@ func setting(c *testcluster.Cluster, topic, key string) string {
 	return ""
 }
 
-func TestSetupRunAgainChangesWhatDiffersAndKeepsTheRest(t *testing.T) {
+func TestRepeatedSetupChangesOnlyWhatDiffers(t *testing.T) {
 	c := testcluster.New(t)
 	a := adminOf(t, c.PlainClient())
-	made, err := a.Setup(t.Context(), admin.Setup{Name: "prod", Applications: []string{"alice"}})
+	result, err := a.Setup(t.Context(), admin.Setup{Name: "prod", Applications: []string{"alice"}})
 	require.NoError(t, err)
-	require.Len(t, made.Topics, 2)
-	assert.True(t, made.Topics[0].Created && made.Topics[1].Created)
-	assert.Len(t, made.ACLs, 2)
-	assert.False(t, made.ACLsApplied)
+	require.Len(t, result.Topics, 2)
+	assert.True(t, result.Topics[0].Created && result.Topics[1].Created)
+	assert.Len(t, result.ACLs, 2)
+	assert.False(t, result.ACLsApplied)
 	assert.Len(t, c.PartitionInfos(reportsTopic), 12)
 	assert.Len(t, c.PartitionInfos(overridesTopic), 1)
 	for key, want := range map[string]string{
@@ -45,16 +45,16 @@ func TestSetupRunAgainChangesWhatDiffersAndKeepsTheRest(t *testing.T) {
 	before, err := a.Overrides(t.Context())
 	require.NoError(t, err)
 
-	made, err = a.Setup(t.Context(), admin.Setup{})
+	result, err = a.Setup(t.Context(), admin.Setup{})
 	require.NoError(t, err)
-	assert.Equal(t, []admin.TopicResult{{Name: reportsTopic}, {Name: overridesTopic}}, made.Topics)
+	assert.Equal(t, []admin.TopicResult{{Name: reportsTopic}, {Name: overridesTopic}}, result.Topics)
 	after, err := a.Overrides(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, before, after)
 
-	made, err = a.Setup(t.Context(), admin.Setup{Interval: time.Hour})
+	result, err = a.Setup(t.Context(), admin.Setup{Interval: time.Hour})
 	require.NoError(t, err)
-	assert.Equal(t, []admin.TopicSetting{{Key: "retention.ms", Value: "14400000", Was: "3600000"}, {Key: "segment.ms", Value: "3600000", Was: "900000"}}, made.Topics[0].Settings)
+	assert.Equal(t, []admin.TopicSetting{{Key: "retention.ms", Value: "14400000", Was: "3600000"}, {Key: "segment.ms", Value: "3600000", Was: "900000"}}, result.Topics[0].Settings)
 	after, err = a.Overrides(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, "prod", after.Header.Name)
@@ -62,7 +62,7 @@ func TestSetupRunAgainChangesWhatDiffersAndKeepsTheRest(t *testing.T) {
 	assert.Equal(t, before.All, after.All)
 }
 
-func TestATopicThatIsNotOursIsLeftAlone(t *testing.T) {
+func TestSetupLeavesAForeignTopicUnchanged(t *testing.T) {
 	foreign := dynconfig.Header{Version: dynconfig.RecordVersion, Cluster: "other", IntervalMillis: 60_000}
 	_, header := foreign.Encode()
 	for name, tt := range map[string]struct {
@@ -87,13 +87,13 @@ func TestATopicThatIsNotOursIsLeftAlone(t *testing.T) {
 			require.ErrorAs(t, err, &notOurs)
 			assert.Contains(t, notOurs.Reason, tt.want)
 			assert.Contains(t, notOurs.Reason, "delete it, then run kcfg setup again")
-			assert.Nil(t, c.TopicInfo(reportsTopic), "nothing is made")
+			assert.Nil(t, c.TopicInfo(reportsTopic), "no topic is created")
 			assert.Empty(t, setting(c, overridesTopic, "cleanup.policy"))
 		})
 	}
 }
 
-func TestATopicThatWasMadeAgainCountsOnceItIsSetUp(t *testing.T) {
+func TestARecreatedTopicIsUsableAfterSetup(t *testing.T) {
 	c := testcluster.New(t).Setup(admin.Setup{Name: "prod"})
 	require.NoError(t, c.DeleteTopic(overridesTopic))
 	require.NoError(t, c.CreateTopic(overridesTopic, 1, nil))
@@ -105,7 +105,7 @@ func TestATopicThatWasMadeAgainCountsOnceItIsSetUp(t *testing.T) {
 	assert.Equal(t, "compact", setting(c, overridesTopic, "cleanup.policy"))
 }
 
-func TestSetupRefusesWhatMakesNoSense(t *testing.T) {
+func TestSetupRefusesInvalidOptions(t *testing.T) {
 	a := adminOf(t, testcluster.New(t).PlainClient())
 	for want, s := range map[string]admin.Setup{
 		"from 1s to 24h": {Interval: time.Millisecond},
@@ -119,15 +119,15 @@ func TestSetupRefusesWhatMakesNoSense(t *testing.T) {
 	}
 }
 
-func TestAPrefixMakesTopicsOfItsOwn(t *testing.T) {
+func TestTopicsPrefixSelectsSeparateTopics(t *testing.T) {
 	c := testcluster.New(t).Setup(admin.Setup{})
 	a := adminOf(t, c.PlainClient(), admin.TopicsPrefix("team-a."))
 	_, err := a.Setup(t.Context(), admin.Setup{})
 	require.NoError(t, err)
 	_, err = a.AlterOverrides(t.Context(), admin.Change{}, set(alice, dynconfig.Acks, "1"))
 	require.NoError(t, err)
-	assert.Empty(t, standing(t, c.Admin))
-	assert.Len(t, standing(t, a), 1)
+	assert.Empty(t, permanentOverrides(t, c.Admin))
+	assert.Len(t, permanentOverrides(t, a), 1)
 	t.Setenv("KCFG_TOPICS_PREFIX", "team-a.")
-	assert.Len(t, standing(t, adminOf(t, c.PlainClient())), 1)
+	assert.Len(t, permanentOverrides(t, adminOf(t, c.PlainClient())), 1)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"time"
 
@@ -14,7 +15,62 @@ import (
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
+
+// topicPlan is the desired state of a topic.
+type topicPlan struct {
+	name       string
+	partitions int32
+	settings   []topicConfig // sorted by key
+}
+
+// topicConfig is a desired topic setting. cost describes the consequence if the setting cannot be applied.
+type topicConfig struct{ key, value, cost string }
+
+// requiredSetting is the cost of a setting without which the topic is unusable.
+const requiredSetting = ""
+
+// minInsyncKey is set only on topics with at least three replicas. With fewer replicas, losing one broker
+// would block all writes.
+const minInsyncKey = "min.insync.replicas"
+
+// reportsTopic returns the plan for the reports topic. It retains reports for as long as their clients are
+// listed, in short segments so that they are deleted soon afterwards.
+func reportsTopic(name string, interval time.Duration) topicPlan {
+	retention := max(control.MissedIntervals*interval, time.Hour)
+	return topicPlan{name, 12, []topicConfig{
+		{"cleanup.policy", "delete", "reports of killed clients may stay on disk"},
+		{"compression.type", "uncompressed", "if the brokers compress records, kcfg versions before v0.1.0 list no clients"},
+		{"max.message.bytes", strconv.Itoa(2 * pushconfig.MaxReport), "applications can write records that are too large to be reports"},
+		{"message.timestamp.type", "LogAppendTime", "each client's own clock determines whether it is listed and when its trials end"},
+		{"retention.ms", millis(retention), "old reports use more disk space, or silent clients leave the list early"},
+		{"segment.ms", millis(retention / 4), "old reports use more disk space"},
+	}}
+}
+
+// overridesTopic returns the plan for the overrides topic. It retains every change for 30 days, and then the
+// latest change of each key. A single partition keeps the history in order.
+func overridesTopic(name string) topicPlan {
+	const day = 24 * time.Hour
+	return topicPlan{name, 1, []topicConfig{
+		{"cleanup.policy", "compact", requiredSetting},
+		{"compression.type", "uncompressed", "if the brokers compress records, clients before v0.1.0 receive no overrides"},
+		{"max.message.bytes", strconv.Itoa(1 << 20), "a change for thousands of users may be too large"},
+		{"message.timestamp.type", "LogAppendTime", requiredSetting},
+		{"min.compaction.lag.ms", millis(30 * day), "history and undo may go back less than 30 days"},
+		{minInsyncKey, "2", "a change can be lost if a single broker fails"},
+		{"segment.ms", millis(day), "compaction runs later, so clients read more at startup"},
+		{"unclean.leader.election.enable", "false", "the last changes can be lost when several brokers fail"},
+	}}
+}
+
+// fitToReplicas removes the settings that do not suit the replication factor.
+func (t *topicPlan) fitToReplicas(replicas int) {
+	t.settings = slices.DeleteFunc(t.settings, func(setting topicConfig) bool { return setting.key == minInsyncKey && replicas < 3 })
+}
+
+func millis(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
 
 // ErrNoOverrides is returned by Setup and Restore if the cluster lacks transactions, or does not
 // give the overrides topic compaction and LogAppendTime. Setup.ReportsOnly works on such a cluster.
@@ -28,12 +84,13 @@ func (a *Client) checkTransactions(ctx context.Context) error {
 	return nil
 }
 
-// ensureOverrides creates or updates the overrides topic, and then calls write to store its header.
-func (a *Client) ensureOverrides(ctx context.Context, replicas int16, write func() error) (TopicResult, error) {
+// ensureOverridesTopic creates or updates the overrides topic, and then calls write to store its header. If
+// it created the topic and the cluster cannot store overrides, it deletes the topic again.
+func (a *Client) ensureOverridesTopic(ctx context.Context, replicas int16, write func() error) (TopicResult, error) {
 	if err := a.checkTransactions(ctx); err != nil {
 		return TopicResult{}, err
 	}
-	r, err := a.ensure(ctx, overridesTopic(a.o.names.Overrides), replicas)
+	r, err := a.ensureTopic(ctx, overridesTopic(a.opts.names.Overrides), replicas)
 	if err == nil {
 		for range 5 { // busy brokers learn about a new topic late
 			err = write()
@@ -46,7 +103,7 @@ func (a *Client) ensureOverrides(ctx context.Context, replicas int16, write func
 		err = fmt.Errorf("%w: %w", ErrNoOverrides, err)
 	}
 	if r.Created && errors.Is(err, ErrNoOverrides) { // clients would keep polling the unusable topic
-		if _, failed := kadm.NewClient(a.cl).DeleteTopic(ctx, r.Name); failed != nil {
+		if _, deleteErr := kadm.NewClient(a.cl).DeleteTopic(ctx, r.Name); deleteErr != nil {
 			return r, fmt.Errorf("%w; the unused topic %s could not be deleted, so delete it manually", err, r.Name)
 		}
 		return TopicResult{}, err
@@ -54,25 +111,25 @@ func (a *Client) ensureOverrides(ctx context.Context, replicas int16, write func
 	return r, err
 }
 
-// ensure makes a topic, and sets what has another value as far as the cluster allows.
-func (a *Client) ensure(ctx context.Context, t topicPlan, replicas int16) (r TopicResult, err error) {
+// ensureTopic creates the topic if it is missing, and corrects its settings as far as the cluster allows.
+func (a *Client) ensureTopic(ctx context.Context, t topicPlan, replicas int16) (r TopicResult, err error) {
 	r.Name = t.name
 	adm := kadm.NewClient(a.cl)
-	// Not ListTopics: on a client with kgo.AllowAutoTopicCreation it would make the topic.
-	has, err := a.settingsOf(ctx, t.name)
+	// ListTopics would create a missing topic if the client has kgo.AllowAutoTopicCreation.
+	current, err := a.topicSettings(ctx, t.name)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
-		if err = a.create(ctx, &t, replicas); err == nil {
+		if err = a.createTopic(ctx, &t, replicas); err == nil {
 			r.Created = true
-			err = retry(ctx, func() error { has, err = a.settingsOf(ctx, t.name); return err })
+			err = retry(ctx, func() error { current, err = a.topicSettings(ctx, t.name); return err })
 		}
 	case err == nil:
 		var topics kadm.TopicDetails
 		topics, err = adm.ListTopics(ctx, t.name)
-		t.fit(topics[t.name].Partitions.NumReplicas())
+		t.fitToReplicas(topics[t.name].Partitions.NumReplicas())
 	}
 	if err == nil {
-		err = a.adjust(ctx, t, has, &r)
+		err = a.correctSettings(ctx, t, current, &r)
 	}
 	if err != nil {
 		return r, fmt.Errorf("topic %s: %w", t.name, err)
@@ -91,11 +148,12 @@ func (a *Client) checkExists(ctx context.Context, topic string) error {
 	if len(resp.Topics) == 0 {
 		return kerr.UnknownTopicOrPartition
 	}
-	return refused(kerr.ErrorForCode(resp.Topics[0].ErrorCode), "", "Describe", "topic "+strconv.QuoteToASCII(topic))
+	return typedError(kerr.ErrorForCode(resp.Topics[0].ErrorCode), "", "Describe", "topic "+strconv.QuoteToASCII(topic))
 }
 
-// settingsOf returns a nil map if the topic exists and the cluster does not support DescribeConfigs.
-func (a *Client) settingsOf(ctx context.Context, topic string) (map[string]string, error) {
+// topicSettings returns a topic's configs. It returns a nil map if the topic exists and the cluster does not
+// support DescribeConfigs.
+func (a *Client) topicSettings(ctx context.Context, topic string) (map[string]string, error) {
 	described, err := a.DescribeConfigs(ctx, Resource{kmsg.ConfigResourceTypeTopic, topic})
 	if control.Unsupported(ctx, a.cl, kmsg.DescribeConfigs, err) {
 		return nil, a.checkExists(ctx, topic)
@@ -103,17 +161,17 @@ func (a *Client) settingsOf(ctx context.Context, topic string) (map[string]strin
 	if err != nil {
 		return nil, err
 	}
-	has := make(map[string]string)
+	settings := make(map[string]string)
 	for _, c := range described[0].Configs {
 		if c.Value != nil {
-			has[c.Key] = *c.Value
+			settings[c.Key] = *c.Value
 		}
 	}
-	return has, nil
+	return settings, nil
 }
 
-// create makes a topic with the settings that the cluster takes.
-func (a *Client) create(ctx context.Context, t *topicPlan, replicas int16) error {
+// createTopic creates a topic with those settings of the plan that the cluster accepts.
+func (a *Client) createTopic(ctx context.Context, t *topicPlan, replicas int16) error {
 	adm := kadm.NewClient(a.cl)
 	if replicas == 0 {
 		brokers, err := adm.ListBrokers(ctx)
@@ -122,13 +180,14 @@ func (a *Client) create(ctx context.Context, t *topicPlan, replicas int16) error
 		}
 		replicas = int16(min(3, len(brokers)))
 	}
-	t.fit(int(replicas))
+	t.fitToReplicas(int(replicas))
 	configs := make(map[string]*string)
-	for _, w := range t.settings {
-		configs[w.key] = &w.value
+	for _, setting := range t.settings {
+		configs[setting.key] = &setting.value
 	}
 	resp, err := adm.CreateTopic(ctx, t.partitions, replicas, configs, t.name)
-	if cfgerrors.Final(err) { // brokers do not say in one way which setting they refuse
+	// Brokers have no uniform way to say which setting they refuse, so validate each setting separately.
+	if cfgerrors.Final(err) {
 		maps.DeleteFunc(configs, func(key string, value *string) bool {
 			tried, err := adm.ValidateCreateTopics(ctx, t.partitions, replicas, map[string]*string{key: value}, t.name)
 			return err != nil || tried.Error() != nil
@@ -138,39 +197,40 @@ func (a *Client) create(ctx context.Context, t *topicPlan, replicas int16) error
 	if control.Unsupported(ctx, a.cl, kmsg.CreateTopics, err) {
 		return fmt.Errorf("the cluster does not support CreateTopics; create the topic with the service's own tools (partitions: %d) and try again: %w", t.partitions, err)
 	}
-	return refused(err, resp.ErrMessage, "Create", "topic "+strconv.QuoteToASCII(t.name))
+	return typedError(err, resp.ErrMessage, "Create", "topic "+strconv.QuoteToASCII(t.name))
 }
 
-// adjust sets what has another value, one by one, and notes what came of it.
-func (a *Client) adjust(ctx context.Context, t topicPlan, has map[string]string, r *TopicResult) error {
-	for _, w := range t.settings {
-		if has[w.key] == w.value {
+// correctSettings sets each setting that differs from the plan, one at a time, and records the outcomes in r.
+func (a *Client) correctSettings(ctx context.Context, t topicPlan, current map[string]string, r *TopicResult) error {
+	for _, setting := range t.settings {
+		if current[setting.key] == setting.value {
 			continue
 		}
 		why := "the cluster cannot confirm it without DescribeConfigs"
 		var err error
-		if has != nil {
-			why, err = a.set(ctx, t.name, w)
+		if current != nil {
+			why, err = a.setTopicConfig(ctx, t.name, setting)
 		}
 		switch {
 		case err != nil:
 			return err
 		case why == "":
-			r.Settings = append(r.Settings, TopicSetting{w.key, w.value, has[w.key]})
-		case w.cost == needed:
-			return fmt.Errorf("%w: the overrides topic needs %s=%s, and %s", ErrNoOverrides, w.key, w.value, why)
+			r.Settings = append(r.Settings, TopicSetting{setting.key, setting.value, current[setting.key]})
+		case setting.cost == requiredSetting:
+			return fmt.Errorf("%w: the overrides topic needs %s=%s, and %s", ErrNoOverrides, setting.key, setting.value, why)
 		default:
-			r.LeftOut = append(r.LeftOut, LeftOutSetting{w.key, w.value, why, w.cost})
+			r.LeftOut = append(r.LeftOut, LeftOutSetting{setting.key, setting.value, why, setting.cost})
 		}
 	}
 	return nil
 }
 
-// set sets a setting of a topic, and returns why it does not hold.
-func (a *Client) set(ctx context.Context, topic string, w wish) (why string, err error) {
-	_, err = a.AlterConfigs(ctx, false, ConfigAlteration{Resource{kmsg.ConfigResourceTypeTopic, topic}, []kadm.AlterConfig{{Name: w.key, Value: &w.value}}})
+// setTopicConfig sets one topic setting and waits until the brokers return the new value. why is empty on
+// success, and otherwise explains why the setting is not in effect.
+func (a *Client) setTopicConfig(ctx context.Context, topic string, setting topicConfig) (why string, err error) {
+	_, err = a.AlterConfigs(ctx, false, ConfigAlteration{Resource{kmsg.ConfigResourceTypeTopic, topic}, []kadm.AlterConfig{{Name: setting.key, Value: &setting.value}}})
 	if _, denied := errors.AsType[*cfgerrors.AuthorizationError](err); denied {
-		if w.cost == needed {
+		if setting.cost == requiredSetting {
 			return "", err
 		}
 		return "this user is not authorized to set it", nil
@@ -181,9 +241,9 @@ func (a *Client) set(ctx context.Context, topic string, w wish) (why string, err
 	if cfgerrors.Final(err) {
 		return "the cluster refuses it", nil
 	}
-	for tries := 10; err == nil && tries > 0; tries-- { // brokers learn of it a little later
-		var has map[string]string
-		if has, err = a.settingsOf(ctx, topic); has[w.key] == w.value {
+	for tries := 10; err == nil && tries > 0; tries-- { // the change reaches the brokers with a delay
+		var current map[string]string
+		if current, err = a.topicSettings(ctx, topic); current[setting.key] == setting.value {
 			return "", nil
 		}
 		sleep(ctx, 150*time.Millisecond)
@@ -191,8 +251,9 @@ func (a *Client) set(ctx context.Context, topic string, w wish) (why string, err
 	return "the cluster ignores it", err
 }
 
-// refused returns the typed error of one that kadm made of a code.
-func refused(err error, message, operation, resource string) error {
+// typedError converts a *kerr.Error to the matching error of package cfgerrors, and returns other errors
+// unchanged.
+func typedError(err error, message, operation, resource string) error {
 	if code, ok := errors.AsType[*kerr.Error](err); ok {
 		return cfgerrors.WithOperation(cfgerrors.FromCode(code.Code, message), operation, resource)
 	}

@@ -10,8 +10,8 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// A readCase has the expected values of some keys of a client: the text, followed by isDefault
-// for a default, or absent.
+// A readCase lists the expected values of some keys for a client with the given options. Each entry of
+// want is the value, the value followed by isDefault, or absent.
 type readCase struct {
 	name string
 	kind Kind
@@ -24,7 +24,7 @@ const (
 	absent    = "absent"
 )
 
-func shown(e sensitive.Entry, ok bool) string {
+func formatEntry(e sensitive.Entry, ok bool) string {
 	switch {
 	case !ok:
 		return absent
@@ -45,31 +45,33 @@ func readCases() []readCase {
 	return all
 }
 
-func TestKeysAreReadAsKafkaWritesThem(t *testing.T) {
-	told, asDefault, asChange := map[string]bool{}, map[string]bool{}, map[string]bool{}
+func TestReadReturnsValuesInKafkasFormat(t *testing.T) {
+	wasRead := map[string]bool{}
+	asDefault := map[string]bool{}
+	asChange := map[string]bool{}
 	for _, c := range readCases() {
 		s := NewSource(newClient(t, c.opts...))
 		for key, want := range c.want {
 			e, ok := s.Read(key, c.kind)
-			assert.Equal(t, want, shown(e, ok), "%s: %s", c.name, key)
+			assert.Equal(t, want, formatEntry(e, ok), "%s: %s", c.name, key)
 			if !ok {
 				continue
 			}
 			assert.Equal(t, TypeOf(key), e.Type, key)
 			assert.NoError(t, CheckValue(e.Type, e.Value), key)
-			told[key] = true
+			wasRead[key] = true
 			asDefault[key] = asDefault[key] || e.IsDefault
 			asChange[key] = asChange[key] || !e.IsDefault
 		}
 	}
 
-	// The cases are complete: every key that kgo can tell is there with its default and with
-	// another value.
+	// Check that the cases are complete: every key that can be read from kgo must appear both with its
+	// default and with another value.
 	noDefault := []string{"client.rack", "group.id", "group.instance.id", "transactional.id"}
 	onlyDefault := []string{"retry.backoff.ms", "retry.backoff.max.ms"}
-	for _, r := range table {
-		assert.Equal(t, r.value != nil, told[r.key], r.key)
-		assert.Equal(t, told[r.key] && !slices.Contains(noDefault, r.key), asDefault[r.key], "%s as a default", r.key)
-		assert.Equal(t, told[r.key] && !slices.Contains(onlyDefault, r.key), asChange[r.key], "%s as a change", r.key)
+	for _, r := range keyTable {
+		assert.Equal(t, r.value != nil, wasRead[r.key], r.key)
+		assert.Equal(t, wasRead[r.key] && !slices.Contains(noDefault, r.key), asDefault[r.key], "%s as a default", r.key)
+		assert.Equal(t, wasRead[r.key] && !slices.Contains(onlyDefault, r.key), asChange[r.key], "%s as a change", r.key)
 	}
 }

@@ -8,54 +8,56 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// These are keys that every kind of client has.
+// This file reads the keys that are common to several kinds of client.
 
-func bootstrapServers(v *view) any {
+func bootstrapServers(v *optionView) any {
 	var addrs []string
-	for _, seed := range get[[]string](v, kgo.SeedBrokers) {
-		addrs = append(addrs, withPort(seed))
+	for _, seed := range optValue[[]string](v, kgo.SeedBrokers) {
+		addrs = append(addrs, withDefaultPort(seed))
 	}
 	return nonEmpty(strings.Join(addrs, ","))
 }
 
-// withPort appends Kafka's port to an address that has none, as kgo does when it dials.
-func withPort(addr string) string {
+// withDefaultPort appends port 9092 to an address without a port, as kgo does when it dials.
+func withDefaultPort(addr string) string {
 	if _, _, err := net.SplitHostPort(addr); err == nil {
 		return addr
 	}
 	return net.JoinHostPort(strings.Trim(addr, "[]"), "9092")
 }
 
-// requestTimeout returns how long kgo waits for an answer. For a produce request that
-// includes the time which the request gives to the broker.
-func requestTimeout(v *view) any {
-	timeout := get[time.Duration](v, kgo.RequestTimeoutOverhead)
+// requestTimeout returns how long kgo waits for a response. For a producer, this includes the timeout that
+// a produce request passes to the broker.
+func requestTimeout(v *optionView) any {
+	timeout := optValue[time.Duration](v, kgo.RequestTimeoutOverhead)
 	if v.kind.Has(Producer) {
-		timeout += get[time.Duration](v, kgo.ProduceRequestTimeout)
+		timeout += optValue[time.Duration](v, kgo.ProduceRequestTimeout)
 	}
 	return timeout
 }
 
-// retries are those of records for a producer, and those of requests for an admin.
-func retries(v *view) any {
+// retries returns the record retries of a producer, or the request retries of an admin client.
+func retries(v *optionView) any {
 	if v.kind.Has(Producer) {
 		return atLeastZero[int64](kgo.RecordRetries)(v)
 	}
 	return atLeastZero[int64](kgo.RequestRetries)(v)
 }
 
-// retryBackoff returns what kgo's own function gives after a number of failures. A function
-// of the application may keep state, so it is not called.
-func retryBackoff(failures int) func(*view) any {
-	return func(v *view) any {
+// retryBackoff reads the delay that kgo's default backoff function returns after the given number of
+// failures. If the application set a custom function, the key is omitted: that function may keep state, so
+// calling it is not safe.
+func retryBackoff(failures int) func(*optionView) any {
+	return func(v *optionView) any {
 		if !unchanged(kgo.RetryBackoffFn)(v) {
 			return nil
 		}
-		return get[func(int) time.Duration](v, kgo.RetryBackoffFn)(failures)
+		return optValue[func(int) time.Duration](v, kgo.RetryBackoffFn)(failures)
 	}
 }
 
-// defaultRequestTimeout compares the options, since two changes can have the default sum.
-func defaultRequestTimeout(v *view) bool {
+// isDefaultRequestTimeout compares each option with its default, because two changed options can still add
+// up to the default timeout.
+func isDefaultRequestTimeout(v *optionView) bool {
 	return unchanged(kgo.RequestTimeoutOverhead)(v) && (!v.kind.Has(Producer) || unchanged(kgo.ProduceRequestTimeout)(v))
 }

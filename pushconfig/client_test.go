@@ -10,7 +10,7 @@ import (
 
 func clientCases() []readCase {
 	return []readCase{{
-		name: "a client that was given nothing",
+		name: "a client without options",
 		kind: Admin,
 		want: map[string]string{
 			"bootstrap.servers":                  "127.0.0.1:9092" + isDefault,
@@ -29,7 +29,7 @@ func clientCases() []readCase {
 			"max.poll.records":                   absent,
 		},
 	}, {
-		name: "what every client can be given",
+		name: "options common to all clients",
 		kind: Admin,
 		opts: []kgo.Opt{
 			kgo.SeedBrokers("b1", "b2:9093", "10.0.0.1", "::1", "[::1]", "[::1]:9094"),
@@ -62,12 +62,12 @@ func clientCases() []readCase {
 			"socket.connection.setup.timeout.ms": "9223372036854775807",
 		},
 	}, {
-		name: "too large for its type is the largest number",
+		name: "a value too large for its type is clamped",
 		kind: Admin,
 		opts: []kgo.Opt{kgo.RetryTimeout(1000 * time.Hour), kgo.RequestRetries(1 << 40)},
 		want: map[string]string{"default.api.timeout.ms": "2147483647", "retries": "2147483647"},
 	}, {
-		name: "negative is none",
+		name: "negative values count as 0",
 		kind: Admin,
 		opts: []kgo.Opt{kgo.RetryTimeout(-time.Second), kgo.DialTimeout(-time.Second), kgo.RequestRetries(-1)},
 		want: map[string]string{
@@ -76,12 +76,12 @@ func clientCases() []readCase {
 			"retries":                            "0",
 		},
 	}, {
-		name: "an empty client id is a value",
+		name: "an empty client ID is a value",
 		kind: Admin,
 		opts: []kgo.Opt{kgo.ClientID("")},
 		want: map[string]string{"client.id": ""},
 	}, {
-		name: "what was set to its default is a default",
+		name: "a value set to its default is a default",
 		kind: Admin,
 		opts: []kgo.Opt{kgo.ClientID("kgo"), kgo.RequestRetries(20), kgo.SeedBrokers("127.0.0.1:9092")},
 		want: map[string]string{
@@ -90,12 +90,12 @@ func clientCases() []readCase {
 			"bootstrap.servers": "127.0.0.1:9092" + isDefault,
 		},
 	}, {
-		name: "a part of a millisecond is a change too",
+		name: "a fraction of a millisecond is a change",
 		kind: Admin,
 		opts: []kgo.Opt{kgo.ConnIdleTimeout(30*time.Second + time.Microsecond)},
 		want: map[string]string{"connections.max.idle.ms": "30000"},
 	}, {
-		name: "a backoff function of the application is not called",
+		name: "a custom backoff function is not called",
 		kind: Admin,
 		opts: []kgo.Opt{kgo.RetryBackoffFn(func(int) time.Duration { panic("called") })},
 		want: map[string]string{"retry.backoff.ms": absent, "retry.backoff.max.ms": absent},
@@ -105,7 +105,7 @@ func clientCases() []readCase {
 		opts: []kgo.Opt{kgo.RetryBackoffFn(nil)},
 		want: map[string]string{"retry.backoff.ms": absent, "retry.backoff.max.ms": absent},
 	}, {
-		name: "a timeout function of the application is a change, whatever it says of key 0",
+		name: "a custom timeout function is a change, even if it returns the default for key 0",
 		kind: Admin,
 		opts: []kgo.Opt{kgo.RetryTimeoutFn(func(key int16) time.Duration { return time.Duration(30+key) * time.Second })},
 		want: map[string]string{"default.api.timeout.ms": "30000"},
@@ -131,7 +131,7 @@ func clientCases() []readCase {
 	}}
 }
 
-func TestSeedsHaveAPort(t *testing.T) {
+func TestSeedsGetTheDefaultPort(t *testing.T) {
 	for in, want := range map[string]string{
 		"host":             "host:9092",
 		"host:1":           "host:1",
@@ -141,6 +141,6 @@ func TestSeedsHaveAPort(t *testing.T) {
 		"[2001:db8::1]":    "[2001:db8::1]:9092",
 		"[2001:db8::1]:19": "[2001:db8::1]:19",
 	} {
-		assert.Equal(t, want, withPort(in), in)
+		assert.Equal(t, want, withDefaultPort(in), in)
 	}
 }

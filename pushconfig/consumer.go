@@ -2,23 +2,28 @@ package pushconfig
 
 import (
 	"cmp"
+	"encoding/json"
+	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// groupID is that of a consumer group or of a share group: kgo allows one of them.
-func groupID(v *view) any {
-	return nonEmpty(cmp.Or(get[string](v, kgo.ShareGroup), get[string](v, kgo.ConsumerGroup)))
+// groupID returns the name of the share group or consumer group. kgo does not allow a client to have both.
+func groupID(v *optionView) any {
+	return nonEmpty(cmp.Or(optValue[string](v, kgo.ShareGroup), optValue[string](v, kgo.ConsumerGroup)))
 }
 
-// autoCommit is off without a group, and with a transactional id, whose transactions hold
-// the offsets. kgo sets the option for the latter only after OnNewClient.
-func autoCommit(v *view) any {
-	return get[string](v, kgo.ConsumerGroup) != "" && get[string](v, kgo.TransactionalID) == "" && !get[bool](v, kgo.DisableAutoCommit)
+// autoCommit reports whether the client commits offsets automatically. A client without a group does not.
+// Neither does a transactional client, which commits offsets in its transactions. kgo sets
+// DisableAutoCommit for a transactional client only after OnNewClient, so the transactional ID is checked
+// too.
+func autoCommit(v *optionView) any {
+	return optValue[string](v, kgo.ConsumerGroup) != "" && optValue[string](v, kgo.TransactionalID) == "" && !optValue[bool](v, kgo.DisableAutoCommit)
 }
 
-func isolationLevel(v *view) any {
-	switch get[int8](v, kgo.FetchIsolationLevel) {
+func isolationLevel(v *optionView) any {
+	switch optValue[int8](v, kgo.FetchIsolationLevel) {
 	case 0:
 		return "read_uncommitted"
 	case 1:
@@ -27,35 +32,82 @@ func isolationLevel(v *view) any {
 	return nil
 }
 
-// defaultPartitionBytes also takes a value as default that kgo lowered to FetchMaxBytes. It
-// looks the same if the application set both, which is less likely.
-func defaultPartitionBytes(v *view) bool {
-	own, normal := get[int32](v, kgo.FetchMaxPartitionBytes), get[int32](v.ref, kgo.FetchMaxPartitionBytes)
-	return own == normal || own < normal && own == get[int32](v, kgo.FetchMaxBytes)
+// isDefaultPartitionBytes reports whether FetchMaxPartitionBytes has its default, or kgo lowered the
+// default to FetchMaxBytes. An application that sets both options to the same lower value looks identical,
+// but that case is less likely.
+func isDefaultPartitionBytes(v *optionView) bool {
+	configured := optValue[int32](v, kgo.FetchMaxPartitionBytes)
+	defaultValue := optValue[int32](v.reference, kgo.FetchMaxPartitionBytes)
+	return configured == defaultValue || configured < defaultValue && configured == optValue[int32](v, kgo.FetchMaxBytes)
 }
 
-// maxPollInterval is how long a rebalance waits for a member. Share groups do not have that.
-func maxPollInterval(v *view) any {
+// maxPollInterval returns how long a rebalance waits for a member. Share groups have no such timeout.
+func maxPollInterval(v *optionView) any {
 	if !v.kind.Has(Consumer) {
 		return nil
 	}
-	return option(kgo.RebalanceTimeout)(v)
+	return fromOption(kgo.RebalanceTimeout)(v)
 }
 
-// maxPollRecords is what a share consumer fetches. kgo sends 500 if the option is not set.
-func maxPollRecords(v *view) any {
+// maxPollRecords returns how many records a share consumer requests per fetch. kgo requests 500 if
+// ShareMaxRecords is not set.
+func maxPollRecords(v *optionView) any {
 	if !v.kind.Has(Share) {
 		return nil
 	}
-	if n := get[int32](v, kgo.ShareMaxRecords); n > 0 {
+	if n := optValue[int32](v, kgo.ShareMaxRecords); n > 0 {
 		return n
 	}
 	return int32(500)
 }
 
-func acquireMode(v *view) any {
-	if get[bool](v, kgo.ShareMaxRecordsStrict) {
+func acquireMode(v *optionView) any {
+	if optValue[bool](v, kgo.ShareMaxRecordsStrict) {
 		return "record_limit"
 	}
 	return "batch_optimized"
+}
+
+// offsetReset returns where the client starts in a partition without a committed offset. kgo has a
+// separate option for where to resume after data loss, which has no equivalent in Kafka.
+func offsetReset(v *optionView) any {
+	return formatOffset(optValue[kgo.Offset](v, kgo.ConsumeStartOffset))
+}
+
+// formatOffset returns o as a value of auto.offset.reset. It returns nil for an exact offset, a relative
+// offset or a timestamp, which that key cannot express.
+func formatOffset(o kgo.Offset) any {
+	at := o.EpochOffset().Offset
+	if at == kgo.LookbackOffset(0).EpochOffset().Offset {
+		return formatLookback(o)
+	}
+	// EpochOffset does not show whether the number is a timestamp or has a relative part. Relative(0)
+	// clears both, so it changes only offsets of those two forms.
+	if o != o.Relative(0) {
+		return nil
+	}
+	switch at {
+	case kgo.NewOffset().AtStart().EpochOffset().Offset:
+		return "earliest"
+	case kgo.NewOffset().AtEnd().EpochOffset().Offset:
+		return "latest"
+	case kgo.NewOffset().AtCommitted().EpochOffset().Offset:
+		return "none"
+	}
+	return nil
+}
+
+// formatLookback formats a lookback offset, which starts a given duration before the newest record. kgo
+// exposes the duration only in the offset's JSON, and truncates it to whole milliseconds.
+func formatLookback(o kgo.Offset) any {
+	var decoded struct{ Lookback string }
+	b, err := json.Marshal(o)
+	if err != nil || json.Unmarshal(b, &decoded) != nil {
+		return nil
+	}
+	d, err := time.ParseDuration(decoded.Lookback)
+	if err != nil {
+		return nil
+	}
+	return "by_duration:PT" + strconv.FormatFloat(d.Truncate(time.Millisecond).Seconds(), 'f', -1, 64) + "S"
 }

@@ -1,15 +1,17 @@
 package pushconfig
 
 import (
+	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func consumerCases() []readCase {
 	group := kgo.ConsumerGroup("g")
 	return []readCase{{
-		name: "a group consumer that was given nothing else",
+		name: "a group consumer without other options",
 		kind: Consumer,
 		opts: []kgo.Opt{group, kgo.ConsumeTopics("t")},
 		want: map[string]string{
@@ -32,7 +34,7 @@ func consumerCases() []readCase {
 			"request.timeout.ms":        "10000" + isDefault,
 		},
 	}, {
-		name: "what a group consumer can be given",
+		name: "options of a group consumer",
 		kind: Consumer,
 		opts: []kgo.Opt{
 			group, kgo.AllowAutoTopicCreation(), kgo.AutoCommitInterval(time.Second), kgo.DisableFetchCRCValidation(),
@@ -69,20 +71,20 @@ func consumerCases() []readCase {
 		opts: []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(7)}})},
 		want: map[string]string{
 			"group.id": absent, "enable.auto.commit": "false" + isDefault,
-			"auto.offset.reset": "earliest" + isDefault, // offsets of partitions are not the key
+			"auto.offset.reset": "earliest" + isDefault, // per-partition offsets do not affect this key
 		},
 	}, {
-		name: "a group that commits by itself",
+		name: "a group that commits manually",
 		kind: Consumer,
 		opts: []kgo.Opt{group, kgo.DisableAutoCommit()},
 		want: map[string]string{"enable.auto.commit": "false"},
 	}, {
-		name: "greedy commits are automatic ones",
+		name: "greedy commits count as automatic",
 		kind: Consumer,
 		opts: []kgo.Opt{group, kgo.GreedyAutoCommit()},
 		want: map[string]string{"enable.auto.commit": "true" + isDefault},
 	}, {
-		name: "marked commits are automatic ones",
+		name: "marked commits count as automatic",
 		kind: Consumer,
 		opts: []kgo.Opt{group, kgo.AutoCommitMarks()},
 		want: map[string]string{"enable.auto.commit": "true" + isDefault},
@@ -95,7 +97,7 @@ func consumerCases() []readCase {
 			"request.timeout.ms": "20000" + isDefault, "retries": "2147483647" + isDefault,
 		},
 	}, {
-		name: "a fetch limit lowers that of a partition",
+		name: "the fetch limit lowers the partition limit",
 		kind: Consumer,
 		opts: []kgo.Opt{kgo.FetchMaxBytes(1000)},
 		want: map[string]string{"fetch.max.bytes": "1000", "max.partition.fetch.bytes": "1000" + isDefault},
@@ -105,7 +107,7 @@ func consumerCases() []readCase {
 		opts: []kgo.Opt{kgo.FetchMaxBytes(2 << 20), kgo.FetchMaxPartitionBytes(4 << 20)},
 		want: map[string]string{"fetch.max.bytes": "2097152", "max.partition.fetch.bytes": "2097152"},
 	}, {
-		name: "a lower limit of a partition",
+		name: "a partition limit below the fetch limit",
 		kind: Consumer,
 		opts: []kgo.Opt{kgo.FetchMaxBytes(2000), kgo.FetchMaxPartitionBytes(1000)},
 		want: map[string]string{"fetch.max.bytes": "2000", "max.partition.fetch.bytes": "1000"},
@@ -115,7 +117,7 @@ func consumerCases() []readCase {
 func shareCases() []readCase {
 	group := kgo.ShareGroup("s")
 	return []readCase{{
-		name: "a share consumer that was given nothing else",
+		name: "a share consumer without other options",
 		kind: Share,
 		opts: []kgo.Opt{group},
 		want: map[string]string{
@@ -140,7 +142,7 @@ func shareCases() []readCase {
 			"max.poll.interval.ms":      absent,
 		},
 	}, {
-		name: "what a share consumer can be given",
+		name: "options of a share consumer",
 		kind: Share,
 		opts: []kgo.Opt{
 			group, kgo.ShareMaxRecords(10), kgo.ShareMaxRecordsStrict(), kgo.FetchMaxWait(5 * time.Second),
@@ -156,7 +158,7 @@ func shareCases() []readCase {
 			"group.instance.id":  absent,
 		},
 	}, {
-		name: "500 records set by hand",
+		name: "500 records set explicitly",
 		kind: Share,
 		opts: []kgo.Opt{group, kgo.ShareMaxRecords(500)},
 		want: map[string]string{"max.poll.records": "500" + isDefault},
@@ -168,4 +170,76 @@ func shareCases() []readCase {
 			"acks": "all" + isDefault, "group.id": "s", "client.rack": "r", "request.timeout.ms": "20000" + isDefault,
 		},
 	}}
+}
+
+func offsetCases() []readCase {
+	const key = "auto.offset.reset"
+	start := func(o kgo.Offset) []kgo.Opt { return []kgo.Opt{kgo.ConsumeStartOffset(o)} }
+	reset := func(o kgo.Offset) []kgo.Opt { return []kgo.Opt{kgo.ConsumeResetOffset(o)} }
+	cases := []readCase{
+		{name: "no offset", want: map[string]string{key: "earliest" + isDefault}},
+		{name: "start at the start", opts: start(kgo.NewOffset().AtStart()), want: map[string]string{key: "earliest" + isDefault}},
+		{name: "start at the end", opts: start(kgo.NewOffset()), want: map[string]string{key: "latest"}},
+		{name: "start at the committed offset", opts: start(kgo.NewOffset().AtCommitted()), want: map[string]string{key: "none"}},
+		{name: "start a while ago", opts: start(kgo.LookbackOffset(90 * time.Minute)), want: map[string]string{key: "by_duration:PT5400S"}},
+		{name: "start at an offset", opts: start(kgo.NewOffset().At(5)), want: map[string]string{key: absent}},
+		{name: "start near the end", opts: start(kgo.NewOffset().AtEnd().Relative(-5)), want: map[string]string{key: absent}},
+		{name: "start after a time", opts: start(kgo.NewOffset().AfterMilli(1700000000000)), want: map[string]string{key: absent}},
+		{name: "start without a reset", opts: start(kgo.NoResetOffset().AtStart()), want: map[string]string{key: "earliest"}},
+		{name: "reset to the end sets the start too", opts: reset(kgo.NewOffset()), want: map[string]string{key: "latest"}},
+		{name: "another rewind is a change that Kafka cannot express", opts: reset(kgo.RewindOffset(time.Hour)), want: map[string]string{key: "earliest"}},
+		{name: "the default rewind", opts: reset(kgo.RewindOffset(time.Minute)), want: map[string]string{key: "earliest" + isDefault}},
+		{name: "no reset", opts: reset(kgo.NoResetOffset()), want: map[string]string{key: "latest"}},
+		{
+			name: "start and reset",
+			opts: []kgo.Opt{kgo.ConsumeStartOffset(kgo.NewOffset()), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())},
+			want: map[string]string{key: "latest"},
+		},
+	}
+	for i := range cases {
+		cases[i].kind = Consumer
+	}
+	return cases
+}
+
+func TestOffsetsAreFormattedAsAutoOffsetReset(t *testing.T) {
+	o := kgo.NewOffset()
+	for _, c := range []struct {
+		name   string
+		offset kgo.Offset
+		want   string
+	}{
+		{"start", o.AtStart(), "earliest"},
+		{"start by number", o.At(-2), "earliest"},
+		{"below the start", o.At(-999), "earliest"},
+		{"start with an epoch", o.AtStart().WithEpoch(3), "earliest"},
+		{"start after all", o.At(5).AtStart(), "earliest"},
+		{"start, no longer a time", o.AfterMilli(5).AtStart(), "earliest"},
+		{"end", o.AtEnd(), "latest"},
+		{"end by number", o.At(-1), "latest"},
+		{"end without reset", kgo.NoResetOffset(), "latest"},
+		{"committed", o.AtCommitted(), "none"},
+		{"committed with an epoch", o.WithEpoch(1).AtCommitted(), "none"},
+		{"lookback", kgo.LookbackOffset(time.Hour), "by_duration:PT3600S"},
+		{"lookback of nothing", kgo.LookbackOffset(-time.Hour), "by_duration:PT0S"},
+		{"lookback by milliseconds", kgo.LookbackOffset(1500*time.Millisecond + 999*time.Microsecond), "by_duration:PT1.5S"},
+		{"a long lookback", kgo.LookbackOffset(10000 * time.Hour), "by_duration:PT36000000S"},
+		{"lookback, to which Relative does nothing", kgo.LookbackOffset(time.Second).Relative(3), "by_duration:PT1S"},
+		{"lookback, to which WithEpoch does nothing", kgo.LookbackOffset(time.Second).WithEpoch(3), "by_duration:PT1S"},
+		{"start, once a lookback", kgo.LookbackOffset(time.Second).AtStart(), "earliest"},
+
+		{"exact", o.At(0), ""},
+		{"exact with an epoch", o.At(7).WithEpoch(1), ""},
+		{"relative to the start", o.AtStart().Relative(1), ""},
+		{"relative to the end", o.AtEnd().Relative(-1), ""},
+		{"relative to the committed one", o.AtCommitted().Relative(1), ""},
+		{"a time", o.AfterMilli(1700000000000), ""},
+		{"a time that reads like the start", o.AfterMilli(-2), ""},
+		{"a time that reads like the end", kgo.NoResetOffset().AfterMilli(-1), ""},
+		{"a time that reads like the committed one", o.AfterMilli(-999), ""},
+		{"a time, once a lookback", kgo.LookbackOffset(time.Second).AfterMilli(-2), ""},
+		{"rewind", kgo.RewindOffset(time.Minute), ""},
+	} {
+		assert.Equal(t, nonEmpty(c.want), formatOffset(c.offset), c.name)
+	}
 }

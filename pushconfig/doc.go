@@ -21,18 +21,6 @@
 // group protocol and no other options. A value that the application explicitly sets to the default
 // therefore counts as a default.
 //
-// # Adding a key
-//
-//  1. Add a row to table.go, which is sorted by key. Set kinds to the kinds of Kafka client that
-//     support the key.
-//  2. If kgo exposes the value, add a function that reads it. The helpers in option.go cover most
-//     keys.
-//  3. Add the key to testdata/keymap.tsv and sensitive/testdata/kafka_keys.tsv, with the type from
-//     Kafka's ConfigDef.
-//  4. Test the default, a changed value, and values that Kafka cannot express.
-//  5. Run go test ./pushconfig -update and review the diff of testdata/defaults.golden, which shows
-//     what every client will report.
-//
 // # Errors
 //
 // Reading a client never fails or panics. A key that cannot be read is omitted, and

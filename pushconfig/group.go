@@ -10,15 +10,16 @@ import (
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
-// The brokers assign partitions in a group of the next generation (KIP-848), and they set
-// the session timeout and the heartbeat interval.
+// This file reads the keys that depend on the group protocol. With the consumer protocol (KIP-848), the
+// brokers assign partitions and set the session timeout and heartbeat interval. With the classic protocol,
+// the clients do.
 
-// serverAssignor returns the brokers' name for what the client's first balancer does. It is
-// empty if the client has a classic group. An old broker gives a classic group to every
-// client, which no option tells.
-func serverAssignor(v *view) string {
-	balancers := get[[]kgo.GroupBalancer](v, kgo.Balancers)
-	if len(balancers) == 0 || !get[bool](v, kgo.ServerSideBalancer) && !asksInContext(v) {
+// serverAssignor returns the name of the broker-side assignor that corresponds to the client's first
+// balancer, or an empty string if the client is configured for the classic protocol. On an old broker,
+// every client falls back to the classic protocol, but the options do not reveal that.
+func serverAssignor(v *optionView) string {
+	balancers := optValue[[]kgo.GroupBalancer](v, kgo.Balancers)
+	if len(balancers) == 0 || !optValue[bool](v, kgo.ServerSideBalancer) && !contextEnablesKIP848(v) {
 		return ""
 	}
 	switch balancerName(balancers[0]) {
@@ -30,15 +31,15 @@ func serverAssignor(v *view) string {
 	return ""
 }
 
-// asksInContext looks for what asked for the next generation before kgo had an option. kgo
-// 1.22 still takes it.
-func asksInContext(v *view) bool {
-	ctx, ok := v.opts(kgo.WithContext)[0].(context.Context)
+// contextEnablesKIP848 reports whether the client's context contains the value that enabled KIP-848 before
+// kgo had the ServerSideBalancer option. kgo 1.22 still honors that value.
+func contextEnablesKIP848(v *optionView) bool {
+	ctx, ok := v.optValues(kgo.WithContext)[0].(context.Context)
 	return ok && ctx.Value("opt_in_kafka_next_gen_balancer_beta") != nil
 }
 
-// balancerName returns the name of a balancer of kgo. One of the application may have any
-// name, so it is not asked.
+// balancerName returns the protocol name of a built-in balancer. It returns an empty string for a custom
+// balancer, whose name could be anything.
 func balancerName(b kgo.GroupBalancer) string {
 	if !kgox.IsBuiltin(b) {
 		return ""
@@ -46,20 +47,20 @@ func balancerName(b kgo.GroupBalancer) string {
 	return b.ProtocolName()
 }
 
-func groupProtocol(v *view) any {
+func groupProtocol(v *optionView) any {
 	if serverAssignor(v) != "" {
 		return "consumer"
 	}
 	return "classic"
 }
 
-func defaultProtocol(v *view) bool { return serverAssignor(v) == "" }
+func isDefaultProtocol(v *optionView) bool { return serverAssignor(v) == "" }
 
-func remoteAssignor(v *view) any { return nonEmpty(serverAssignor(v)) }
+func remoteAssignor(v *optionView) any { return nonEmpty(serverAssignor(v)) }
 
-// classicOnly is for keys that a group of the next generation does not have.
-func classicOnly(value func(*view) any) func(*view) any {
-	return func(v *view) any {
+// classicOnly wraps a value function so that its key is omitted if the client uses the KIP-848 protocol.
+func classicOnly(value func(*optionView) any) func(*optionView) any {
+	return func(v *optionView) any {
 		if serverAssignor(v) != "" {
 			return nil
 		}
@@ -67,11 +68,11 @@ func classicOnly(value func(*view) any) func(*view) any {
 	}
 }
 
-// assignmentStrategy returns the Kafka classes that do the same as kgo's balancers. One
-// balancer without a class leaves the key out: a part of the list would be a wrong value.
-func assignmentStrategy(v *view) any {
+// assignmentStrategy returns the Kafka assignor classes that correspond to the client's balancers. If any
+// balancer has no such class, the key is omitted, because a partial list would be wrong.
+func assignmentStrategy(v *optionView) any {
 	var classes []string
-	for _, b := range get[[]kgo.GroupBalancer](v, kgo.Balancers) {
+	for _, b := range optValue[[]kgo.GroupBalancer](v, kgo.Balancers) {
 		class, ok := map[string]string{
 			"range":              "RangeAssignor",
 			"roundrobin":         "RoundRobinAssignor",

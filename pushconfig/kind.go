@@ -44,17 +44,17 @@ func (k Kind) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 
 // UnmarshalText is the inverse of MarshalText.
 func (k *Kind) UnmarshalText(text []byte) error {
-	var got Kind
+	var parsed Kind
 	if len(text) > 0 {
 		for name := range strings.SplitSeq(string(text), ",") {
 			i := slices.Index(kindNames[:], name)
 			if i < 0 {
 				return fmt.Errorf("kcfg: unknown kind of client %q: it must be one of %q", name, kindNames)
 			}
-			got |= 1 << i
+			parsed |= 1 << i
 		}
 	}
-	*k = got
+	*k = parsed
 	return nil
 }
 
@@ -64,22 +64,24 @@ func (k *Kind) UnmarshalText(text []byte) error {
 //   - Any other client with a group, topics or partitions to consume is a consumer.
 //   - A client with a transactional ID, or with no other kind, is a producer.
 //
-// The told argument adds kinds that options cannot reveal, such as Admin.
-func KindOf(cl *kgo.Client, told Kind) Kind { return (&view{opts: cl.OptValues}).kindOf(told) }
+// The extra argument adds kinds that options cannot reveal, such as Admin.
+func KindOf(cl *kgo.Client, extra Kind) Kind {
+	return (&optionView{optValues: cl.OptValues}).kindOf(extra)
+}
 
-func (v *view) kindOf(told Kind) Kind {
-	kind := told & (Producer | Admin)
-	try(func() {
+func (v *optionView) kindOf(extra Kind) Kind {
+	kind := extra & (Producer | Admin)
+	runRecovered(func() {
 		switch {
-		case get[string](v, kgo.ShareGroup) != "":
+		case optValue[string](v, kgo.ShareGroup) != "":
 			kind |= Share
-		case told.Has(Consumer),
-			get[string](v, kgo.ConsumerGroup) != "",
-			len(get[[]string](v, kgo.ConsumeTopics)) > 0,
-			len(get[map[string]map[int32]kgo.Offset](v, kgo.ConsumePartitions)) > 0:
+		case extra.Has(Consumer),
+			optValue[string](v, kgo.ConsumerGroup) != "",
+			len(optValue[[]string](v, kgo.ConsumeTopics)) > 0,
+			len(optValue[map[string]map[int32]kgo.Offset](v, kgo.ConsumePartitions)) > 0:
 			kind |= Consumer
 		}
-		if get[string](v, kgo.TransactionalID) != "" {
+		if optValue[string](v, kgo.TransactionalID) != "" {
 			kind |= Producer
 		}
 	})

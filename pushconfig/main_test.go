@@ -14,15 +14,15 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// newClient makes a client that reaches nothing.
+// newClient creates a client that cannot connect to any broker.
 func newClient(tb testing.TB, opts ...kgo.Opt) *kgo.Client {
 	tb.Helper()
-	cl, err := kgo.NewClient(append(slices.Clone(opts), kgo.Dialer(refuse))...)
+	cl, err := kgo.NewClient(append(slices.Clone(opts), kgo.Dialer(refuseDial))...)
 	require.NoError(tb, err)
 	tb.Cleanup(cl.Close)
 	return cl
 }
 
-func refuse(context.Context, string, string) (net.Conn, error) {
+func refuseDial(context.Context, string, string) (net.Conn, error) {
 	return nil, errors.New("this client does not dial")
 }

@@ -1,11 +1,16 @@
 package pushconfig
 
 import (
+	"bytes"
+	"slices"
+
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
-func acks(v *view) any {
-	switch get[kgo.Acks](v, kgo.RequiredAcks) {
+func acks(v *optionView) any {
+	switch optValue[kgo.Acks](v, kgo.RequiredAcks) {
 	case kgo.AllISRAcks():
 		return "all"
 	case kgo.LeaderAck():
@@ -16,16 +21,79 @@ func acks(v *view) any {
 	return nil
 }
 
-// inFlight is 5 for an idempotent producer, although the option must be 1 then: kgo raises
-// it when the broker allows that.
-func inFlight(v *view) any {
-	if !get[bool](v, kgo.DisableIdempotentWrite) {
+// maxInFlight returns the limit of in-flight produce requests per broker. An idempotent producer must
+// leave the option at 1, but kgo raises the limit to 5 if the broker allows it, so the result is 5.
+func maxInFlight(v *optionView) any {
+	if !optValue[bool](v, kgo.DisableIdempotentWrite) {
 		return 5
 	}
-	return get[int](v, kgo.MaxProduceRequestsInflightPerBroker)
+	return optValue[int](v, kgo.MaxProduceRequestsInflightPerBroker)
 }
 
-// rackAwarePartitioner has no effect without a rack.
-func rackAwarePartitioner(v *view) any {
-	return get[bool](v, kgo.RackAwarePartitioning) && get[string](v, kgo.Rack) != ""
+// rackAwarePartitioner reports whether partitioning is rack aware. The option has no effect without a
+// rack.
+func rackAwarePartitioner(v *optionView) any {
+	return optValue[bool](v, kgo.RackAwarePartitioning) && optValue[string](v, kgo.Rack) != ""
 }
+
+// compressionType returns the codec that the client uses. It checks the compressor instead of
+// ProducerBatchCompression, because WithCompressor takes precedence over that option.
+func compressionType(v *optionView) any {
+	switch probeCodec(v.optValues(kgo.WithCompressor)[0]) {
+	case kgo.CodecNone:
+		return "none"
+	case kgo.CodecGzip:
+		return "gzip"
+	case kgo.CodecSnappy:
+		return "snappy"
+	case kgo.CodecLz4:
+		return "lz4"
+	case kgo.CodecZstd:
+		return "zstd"
+	default:
+		return nil
+	}
+}
+
+// probeCodec finds out which codec a compressor uses by compressing an empty input. It never calls a
+// custom compressor, and returns kgo.CodecError instead.
+func probeCodec(compressor any) kgo.CompressionCodecType {
+	if compressor == nil {
+		return kgo.CodecNone
+	}
+	if !kgox.IsBuiltin(compressor) {
+		return kgo.CodecError
+	}
+	_, codec := compressor.(kgo.Compressor).Compress(new(bytes.Buffer), nil)
+	return codec
+}
+
+const gzipDefaultLevel = -1
+
+// gzipLevel returns the level of the first gzip codec in ProducerBatchCompression, unless WithCompressor
+// selects a different codec than that list does. kgo does not expose the level, so gzipLevel compares the
+// codec with gzip at each level.
+//
+// The levels of lz4 and zstd are not reported, because kgo uses different scales for them than Kafka.
+func gzipLevel(v *optionView) any {
+	codecs := optValue[[]kgo.CompressionCodec](v, kgo.ProducerBatchCompression)
+	gzip := kgo.GzipCompression()
+	i := slices.IndexFunc(codecs, func(c kgo.CompressionCodec) bool { return c.WithLevel(0) == gzip.WithLevel(0) })
+	if i < 0 {
+		return nil
+	}
+	if first, err := kgo.DefaultCompressor(codecs[0]); err != nil || probeCodec(first) != probeCodec(v.optValues(kgo.WithCompressor)[0]) {
+		return nil
+	}
+	for level := 1; level <= 9; level++ {
+		if codecs[i] == gzip.WithLevel(level) {
+			return level
+		}
+	}
+	if codecs[i] == gzip.WithLevel(-2) || codecs[i] == gzip.WithLevel(-3) { // valid in kgo, but not in Kafka
+		return nil
+	}
+	return gzipDefaultLevel // kgo treats every other level as the default
+}
+
+func isDefaultGzipLevel(v *optionView) bool { return gzipLevel(v) == gzipDefaultLevel }

@@ -1,16 +1,20 @@
 package pushconfig
 
 import (
+	"bytes"
 	"math"
+	"strconv"
+	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 func producerCases() []readCase {
 	notIdempotent := kgo.DisableIdempotentWrite()
 	return []readCase{{
-		name: "a producer that was given nothing",
+		name: "a producer without options",
 		kind: Producer,
 		want: map[string]string{
 			"acks":                                  "all" + isDefault,
@@ -30,7 +34,7 @@ func producerCases() []readCase {
 			"default.api.timeout.ms":                absent,
 		},
 	}, {
-		name: "what a producer can be given",
+		name: "options of a producer",
 		kind: Producer,
 		opts: []kgo.Opt{
 			kgo.ProducerBatchMaxBytes(65536), kgo.MaxBufferedBytes(1 << 20), kgo.Rack("a"), kgo.RackAwarePartitioning(),
@@ -69,7 +73,7 @@ func producerCases() []readCase {
 		opts: []kgo.Opt{notIdempotent, kgo.RequiredAcks(kgo.NoAck())},
 		want: map[string]string{"acks": "0"},
 	}, {
-		name: "acks all set by hand",
+		name: "acks all set explicitly",
 		kind: Producer,
 		opts: []kgo.Opt{kgo.RequiredAcks(kgo.AllISRAcks())},
 		want: map[string]string{"acks": "all" + isDefault},
@@ -89,7 +93,7 @@ func producerCases() []readCase {
 		opts: []kgo.Opt{kgo.ProducerLinger(10*time.Millisecond + 900*time.Microsecond)},
 		want: map[string]string{"linger.ms": "10"},
 	}, {
-		name: "a negative linger is none",
+		name: "a negative linger counts as 0",
 		kind: Producer,
 		opts: []kgo.Opt{kgo.ProducerLinger(-time.Second)},
 		want: map[string]string{"linger.ms": "0"},
@@ -99,7 +103,7 @@ func producerCases() []readCase {
 		opts: []kgo.Opt{kgo.ProducerLinger(time.Second), kgo.ManualFlushing()},
 		want: map[string]string{"linger.ms": "1000"},
 	}, {
-		name: "unlimited set by hand is a default",
+		name: "unlimited set explicitly is a default",
 		kind: Producer,
 		opts: []kgo.Opt{kgo.RecordDeliveryTimeout(0), kgo.MaxBufferedBytes(0), kgo.RecordRetries(math.MaxInt64)},
 		want: map[string]string{
@@ -113,7 +117,7 @@ func producerCases() []readCase {
 		opts: []kgo.Opt{kgo.RecordRetries(math.MaxInt32)},
 		want: map[string]string{"retries": "2147483647"},
 	}, {
-		name: "negative record retries are none",
+		name: "negative record retries count as 0",
 		kind: Producer,
 		opts: []kgo.Opt{kgo.RecordRetries(-1)},
 		want: map[string]string{"retries": "0"},
@@ -123,7 +127,7 @@ func producerCases() []readCase {
 		opts: []kgo.Opt{kgo.RecordDeliveryTimeout(1000 * time.Hour)},
 		want: map[string]string{"delivery.timeout.ms": "2147483647"},
 	}, {
-		name: "two changes that make the default sum",
+		name: "two changes that add up to the default",
 		kind: Producer,
 		opts: []kgo.Opt{kgo.ProduceRequestTimeout(5 * time.Second), kgo.RequestTimeoutOverhead(15 * time.Second)},
 		want: map[string]string{"request.timeout.ms": "20000"},
@@ -151,9 +155,107 @@ func producerCases() []readCase {
 		opts: []kgo.Opt{kgo.Rack("a")},
 		want: map[string]string{"partitioner.rack.aware": "false" + isDefault, "client.rack": "a"},
 	}, {
-		name: "batch sizes by topic are a change, whatever is said of no topic",
+		name: "batch sizes by topic are a change, even with the default for an empty topic",
 		kind: Producer,
 		opts: []kgo.Opt{kgo.ProducerBatchMaxBytesFn(func(topic string) int32 { return 1000012 - int32(len(topic)) })},
 		want: map[string]string{"batch.size": "1000012"},
 	}}
+}
+
+// customCompressor is an application's compressor, which the package must never call.
+type customCompressor struct{}
+
+func (customCompressor) Compress(*bytes.Buffer, []byte, ...kgo.CompressFlag) ([]byte, kgo.CompressionCodecType) {
+	panic("called")
+}
+
+func compressionCases() []readCase {
+	const typ, level = "compression.type", "compression.gzip.level"
+
+	preferring := func(codecs ...kgo.CompressionCodec) []kgo.Opt {
+		return []kgo.Opt{kgo.ProducerBatchCompression(codecs...)}
+	}
+	gzip := kgo.GzipCompression()
+	none := kgo.NoCompression()
+
+	cases := []readCase{
+		{name: "default compression", want: map[string]string{typ: "snappy" + isDefault, level: absent}},
+		{name: "snappy", opts: preferring(kgo.SnappyCompression()), want: map[string]string{typ: "snappy" + isDefault}},
+		{name: "none", opts: preferring(none), want: map[string]string{typ: "none", level: absent}},
+		{name: "no codec at all", opts: preferring(), want: map[string]string{typ: "none", level: absent}},
+		{name: "lz4", opts: preferring(kgo.Lz4Compression()), want: map[string]string{typ: "lz4", level: absent}},
+		{name: "lz4 with a level", opts: preferring(kgo.Lz4Compression().WithLevel(512)), want: map[string]string{typ: "lz4", level: absent}},
+		{name: "zstd", opts: preferring(kgo.ZstdCompression()), want: map[string]string{typ: "zstd", level: absent}},
+		{name: "zstd with a level", opts: preferring(kgo.ZstdCompression().WithLevel(4)), want: map[string]string{typ: "zstd", level: absent}},
+		{name: "gzip", opts: preferring(gzip), want: map[string]string{typ: "gzip", level: "-1" + isDefault}},
+		{name: "the first codec counts", opts: preferring(kgo.Lz4Compression(), none), want: map[string]string{typ: "lz4", level: absent}},
+		{name: "gzip as the second choice", opts: preferring(kgo.ZstdCompression(), gzip.WithLevel(7)), want: map[string]string{typ: "zstd", level: "7"}},
+		{name: "gzip after no compression", opts: preferring(none, gzip.WithLevel(7)), want: map[string]string{typ: "none", level: "7"}},
+		{name: "the first gzip counts", opts: preferring(gzip.WithLevel(9), gzip, none), want: map[string]string{typ: "gzip", level: "9"}},
+		{name: "a level that gzip does not know is its default", opts: preferring(gzip.WithLevel(77)), want: map[string]string{level: "-1" + isDefault}},
+		{
+			name: "a custom compressor is not called",
+			opts: []kgo.Opt{kgo.WithCompressor(customCompressor{})},
+			want: map[string]string{typ: absent, level: absent},
+		},
+		{
+			name: "a custom compressor wins over the list",
+			opts: append(preferring(gzip), kgo.WithCompressor(customCompressor{})),
+			want: map[string]string{typ: absent, level: absent},
+		},
+		{
+			name: "a nil compressor falls back to the list",
+			opts: append(preferring(gzip), kgo.WithCompressor(nil)),
+			want: map[string]string{typ: "gzip", level: "-1" + isDefault},
+		},
+	}
+	for l := -3; l <= 9; l++ {
+		c := readCase{
+			name: "gzip level " + strconv.Itoa(l), opts: preferring(gzip.WithLevel(l)),
+			want: map[string]string{typ: "gzip", level: strconv.Itoa(l)},
+		}
+		switch l {
+		case -3, -2: // special to kgo's gzip library
+			c.want[level] = absent
+		case -1, 0: // the default, in gzip and in kgo
+			c.want[level] = "-1" + isDefault
+		}
+		cases = append(cases, c)
+	}
+	// With a built-in compressor passed to WithCompressor, ProducerBatchCompression still returns snappy.
+	for name, codec := range map[string]kgo.CompressionCodec{
+		"gzip": gzip.WithLevel(5), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+	} {
+		compressor, err := kgo.DefaultCompressor(codec)
+		if err != nil {
+			panic(err)
+		}
+		cases = append(cases, readCase{
+			name: "a default compressor for " + name, opts: []kgo.Opt{kgo.WithCompressor(compressor)},
+			want: map[string]string{typ: name, level: absent},
+		}, readCase{
+			name: "a default compressor for " + name + " and a list of gzip second",
+			opts: append(preferring(kgo.SnappyCompression(), gzip.WithLevel(2)), kgo.WithCompressor(compressor)),
+			want: map[string]string{typ: name, level: absent},
+		})
+	}
+	for i := range cases {
+		cases[i].kind = Producer
+	}
+	return cases
+}
+
+func TestCompressionTypeIsTheCodecOfABatch(t *testing.T) {
+	batch := bytes.Repeat([]byte("kafka "), 1000)
+	for want, codecs := range map[kgo.CompressionCodecType][]kgo.CompressionCodec{
+		kgo.CodecGzip:   {kgo.GzipCompression().WithLevel(3), kgo.NoCompression()},
+		kgo.CodecSnappy: {kgo.SnappyCompression()},
+		kgo.CodecLz4:    {kgo.Lz4Compression(), kgo.GzipCompression()},
+		kgo.CodecZstd:   {kgo.ZstdCompression(), kgo.SnappyCompression()},
+	} {
+		compressor := newClient(t, kgo.ProducerBatchCompression(codecs...)).OptValue(kgo.WithCompressor)
+		_, used := compressor.(kgo.Compressor).Compress(new(bytes.Buffer), batch)
+		assert.Equal(t, want, used)
+		assert.Equal(t, want, probeCodec(compressor))
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kcfg-go/kcfg/sensitive"
@@ -17,9 +18,9 @@ import (
 // can write any report, even for another client. The kcfg command relies on reports for its guards
 // and to infer the user of a client ID.
 type Report struct {
-	Version  int    `json:"version"` // ReportVersion
-	Cluster  string `json:"cluster"` // Kafka's cluster ID
-	Instance string `json:"instance"`
+	Version  int    `json:"version"`  // ReportVersion
+	Cluster  string `json:"cluster"`  // Kafka's cluster ID
+	Instance string `json:"instance"` // the client's instance ID
 	// User is the name of the client's principal, without "User:". It is empty if the client
 	// does not know it.
 	User     string `json:"user,omitempty"`
@@ -31,7 +32,7 @@ type Report struct {
 	Software string `json:"software"` // such as kgo/v1.22.4
 	// Application is the program's main package and module version.
 	Application string    `json:"application,omitempty"`
-	Since       time.Time `json:"since"`
+	Since       time.Time `json:"since"` // when the client started
 	// IntervalMillis is how often the client reports, or 0 if it reports only once.
 	IntervalMillis int64 `json:"intervalMs,omitempty"`
 	// Withheld gives the reason for each name above that the sensitive filter removed.
@@ -45,12 +46,14 @@ type Report struct {
 	// Partial is set if an allow-list limits Configs. A missing key is then unknown: the
 	// client may still have a value for it.
 	Partial bool `json:"partial,omitempty"`
-	// Configs are sorted by key.
+	// Configs holds the values configured in the application, without overrides, sorted by key.
 	Configs []sensitive.Clean `json:"configs"`
 	// Accepts lists the keys that operators can override (supported.configs in KIP-649). It is
 	// empty for a client that only reports.
-	Accepts   []string   `json:"accepts,omitempty"`
-	Limits    Limits     `json:"limits,omitzero"`
+	Accepts []string `json:"accepts,omitempty"`
+	// Limits restricts the values that operators can set for the keys in Accepts.
+	Limits Limits `json:"limits,omitzero"`
+	// Overrides holds the state of each override on this client.
 	Overrides []Override `json:"overrides,omitempty"`
 }
 
@@ -79,13 +82,24 @@ type Limits struct {
 
 // Override describes the state of one override on one client.
 type Override struct {
-	Key     string `json:"key"`
-	Entity  string `json:"entity,omitempty"` // the targeted entity type: user or client-id
-	Value   string `json:"value"`            // the operator's value; empty selects the configured value
-	State   State  `json:"state"`
+	// Key is the configuration key, such as acks.
+	Key string `json:"key"`
+	// Entity is the type of entity that the override targets: user or client-id.
+	Entity string `json:"entity,omitempty"`
+	// Value is the value that the operator set. An empty Value selects the value configured in the
+	// application.
+	Value string `json:"value"`
+	// State says whether the client has applied Value.
+	State State `json:"state"`
+	// InForce is the effective value: the value that the client's requests carry now. Until the client
+	// has sent such a request, InForce equals Own. InForce can differ from Value, as when the
+	// override is pending or after the client refused it.
 	InForce string `json:"inForce"`
-	Own     string `json:"own"` // the value configured in the application
-	Reason  string `json:"reason,omitempty"`
+	// Own is the value configured in the application, or kgo's default. In a report, Own and InForce
+	// are empty if an allow-list excludes the key (see Report.Partial).
+	Own string `json:"own"`
+	// Reason explains State, such as what a pending override is waiting for. It may be empty.
+	Reason string `json:"reason,omitempty"`
 }
 
 // State says whether a client has applied an override.
@@ -99,7 +113,9 @@ const (
 	NotApplicable State = "not applicable" // the key cannot be overridden on this client
 )
 
-// Config returns the value of key and whether the report contains it.
+// Config returns the value of key that is configured in the application, and whether the report contains
+// the key. It never returns the value of an override. If the key is overridden, its effective value is the
+// InForce field of its entry in [Report.Overrides].
 func (r *Report) Config(key string) (string, bool) {
 	for _, c := range r.Configs {
 		if e := c.Entry(); e.Key == key {
@@ -116,9 +132,9 @@ const MaxReport = 64 << 10
 // [ParseReport] drops a name that is longer or that looks like a credential.
 const MaxApplicationName = 200
 
-// maxListed is how many items all lists of a report have together. It bounds the memory: an
-// empty item takes 3 bytes in JSON and up to 100 in memory.
-const maxListed = 1000
+// maxListItems limits the total number of items in a report's lists. The limit bounds memory use, because
+// an empty item takes only 3 bytes in JSON but up to 100 bytes in memory.
+const maxListItems = 1000
 
 // ParseReport decodes a report and drops the entries that the sensitive filter withholds. Its
 // errors quote nothing from the report except the version.
@@ -133,8 +149,8 @@ func ParseReport(b []byte) (*Report, error) {
 	if r.Version != ReportVersion {
 		return nil, fmt.Errorf("kcfg: the report has version %d: only %d is supported", r.Version, ReportVersion)
 	}
-	if len(r.Configs)+len(r.Accepts)+len(r.Overrides)+len(r.Limits.RefusedSessionMillis) > maxListed {
-		return nil, fmt.Errorf("kcfg: the report lists more than %d items", maxListed)
+	if len(r.Configs)+len(r.Accepts)+len(r.Overrides)+len(r.Limits.RefusedSessionMillis) > maxListItems {
+		return nil, fmt.Errorf("kcfg: the report lists more than %d items", maxListItems)
 	}
 	r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool { return c == sensitive.Clean{} })
 	r.normalizeWithheld()
@@ -148,4 +164,37 @@ func filterApplicationName(name string) string {
 		return ""
 	}
 	return name
+}
+
+// Withheld explains why fields of a [Report] are empty. Each field holds the text of a
+// sensitive.Reason, or is empty if the report's field of the same name was not withheld.
+// The reasons are self-reported, so escape them before displaying them.
+type Withheld struct {
+	ClientID string `json:"clientId,omitempty"`
+	Group    string `json:"group,omitempty"`
+	User     string `json:"user,omitempty"`
+	Host     string `json:"host,omitempty"`
+}
+
+const maxReasonBytes = 128
+
+// normalizeWithheld truncates long reasons, and drops a reason if the report contains the name after all.
+func (r *Report) normalizeWithheld() {
+	r.Withheld = Withheld{
+		ClientID: normalizeReason(r.ClientID, r.Withheld.ClientID),
+		Group:    normalizeReason(r.Group, r.Withheld.Group),
+		User:     normalizeReason(r.User, r.Withheld.User),
+		Host:     normalizeReason(r.Host, r.Withheld.Host),
+	}
+}
+
+func normalizeReason(name, reason string) string {
+	if name != "" {
+		return ""
+	}
+	if len(reason) <= maxReasonBytes {
+		return reason
+	}
+	const ellipsis = "..."
+	return strings.ToValidUTF8(reason[:maxReasonBytes-len(ellipsis)], "") + ellipsis
 }

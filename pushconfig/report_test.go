@@ -14,8 +14,8 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// goldenReport returns the record of a group consumer. It is the format that clients and
-// readers of all versions share, so the file is never written anew.
+// goldenReport returns the encoded report of a group consumer. Clients and readers of all versions share
+// this format, so -update never rewrites the file.
 func goldenReport(tb testing.TB) []byte {
 	tb.Helper()
 	b, err := os.ReadFile("testdata/report.golden")
@@ -44,12 +44,19 @@ func TestTheFormatOfReportsDoesNotChange(t *testing.T) {
 		Configs:        r.Configs,
 		Accepts:        []string{"acks", "fetch.max.wait.ms", "fetch.min.bytes", "heartbeat.interval.ms", "session.timeout.ms"},
 		Limits: Limits{
-			MinAcks: "1", MinSessionTimeoutMillis: 6000, MaxSessionTimeoutMillis: 1_800_000, MaxFetchWaitMillis: 10_000,
-			RefusedSessionMillis: []int64{3_600_000},
+			MinAcks:                 "1",
+			MinSessionTimeoutMillis: 6000,
+			MaxSessionTimeoutMillis: 1_800_000,
+			MaxFetchWaitMillis:      10_000,
+			RefusedSessionMillis:    []int64{3_600_000},
 		},
 		Overrides: []Override{{
-			Key: "session.timeout.ms", Value: "30000", State: Pending, InForce: "45000", Own: "45000",
-			Reason: "it is applied with the next rebalance of the group",
+			Key:     "session.timeout.ms",
+			Value:   "30000",
+			State:   Pending,
+			InForce: "45000",
+			Own:     "45000",
+			Reason:  "it is applied with the next rebalance of the group",
 		}},
 	}, r)
 	assert.Len(t, r.Configs, 27)
@@ -60,7 +67,7 @@ func TestTheFormatOfReportsDoesNotChange(t *testing.T) {
 	assert.Equal(t, string(record), string(again))
 }
 
-func TestTheLimitsOfTheClientItselfHaveTheirFormat(t *testing.T) {
+func TestLimitsFromClientOptionsKeepTheirJSONNames(t *testing.T) {
 	b, err := json.Marshal(Limits{MaxHeartbeatMillis: 3000, NoGroup: true, Transactional: true})
 	require.NoError(t, err)
 	assert.Equal(t, `{"maxHeartbeatMs":3000,"noGroup":true,"transactional":true}`, string(b))
@@ -76,7 +83,7 @@ func TestConfigReturnsTheValueOfAKey(t *testing.T) {
 	assert.False(t, ok)
 }
 
-func TestParseReportLeavesOutWhatIsSensitive(t *testing.T) {
+func TestParseReportDropsSensitiveEntries(t *testing.T) {
 	r, err := ParseReport([]byte(`{"version":1,"configs":[{},
 		{"key":"sasl.jaas.config","value":"hunter2","type":8},
 		{"key":"client.id","value":"orders","type":1},
@@ -92,7 +99,7 @@ func TestParseReportIgnoresFieldsThatItDoesNotKnow(t *testing.T) {
 	assert.Equal(t, &Report{Version: 1, ClientID: "orders"}, r)
 }
 
-func TestParseReportRefusesWhatIsNoReport(t *testing.T) {
+func TestParseReportRejectsInvalidReports(t *testing.T) {
 	const (
 		invalid = "kcfg: the report is not valid JSON, or a field has the wrong type"
 		lists   = "kcfg: the report lists more than 1000 items"
@@ -124,7 +131,8 @@ func TestParseReportRefusesWhatIsNoReport(t *testing.T) {
 	}
 }
 
-// A report that was parsed can be written, and is the same when it is parsed again.
+// FuzzParseReport checks that a parsed report can be encoded, and that parsing and encoding it again gives
+// the same bytes.
 func FuzzParseReport(f *testing.F) {
 	f.Add(goldenReport(f))
 	f.Add([]byte(`{"version":1,"kind":"","since":"2026-12-17T10:30:00.5+01:00","configs":[{},{"key":"a","value":"<\ud800"}]}`))
@@ -139,7 +147,7 @@ func FuzzParseReport(f *testing.F) {
 		}
 		written, err := json.Marshal(r)
 		require.NoError(t, err)
-		if len(written) > MaxReport { // JSON can be written shorter
+		if len(written) > MaxReport { // the encoder's output can be longer than the input was
 			return
 		}
 		r, err = ParseReport(written)

@@ -33,7 +33,7 @@ func Defaults(kind Kind) []sensitive.Entry {
 	case kind.Has(Consumer):
 		opts = append(opts, kgo.ConsumerGroup("kcfg-defaults"))
 	}
-	s := &Source{opts: kgox.ReferenceValues(opts)}
+	s := &Source{optValues: kgox.ReferenceValues(opts)}
 	return slices.DeleteFunc(s.Collect(kind), func(e sensitive.Entry) bool { return !e.IsDefault })
 }
 
@@ -42,7 +42,7 @@ func Defaults(kind Kind) []sensitive.Entry {
 // Each call creates a temporary kgo client to determine the defaults, and takes about a
 // millisecond.
 type Source struct {
-	opts func(opt any) []any // kgo.Client.OptValues
+	optValues func(opt any) []any // kgo.Client.OptValues
 }
 
 // Skip describes a key that is omitted although the client may have a value for it.
@@ -59,12 +59,12 @@ type Skip struct {
 // bootstrap.servers does not reflect UpdateSeedBrokers.
 func NewSource(cl *kgo.Client) *Source {
 	copies := []struct{ opt, value any }{
-		// UpdateFetchMaxBytes writes these.
+		// UpdateFetchMaxBytes changes these two values.
 		{kgo.FetchMaxBytes, cl.OptValue(kgo.FetchMaxBytes)},
 		{kgo.FetchMaxPartitionBytes, cl.OptValue(kgo.FetchMaxPartitionBytes)},
 		// kgo rewrites this slice whenever it creates another client from the same option.
 		{kgo.ProducerBatchCompression, cloneOption(cl, kgo.ProducerBatchCompression, slices.Clone[[]kgo.CompressionCodec])},
-		// These belong to the application, which may reuse them.
+		// The application owns this slice and this map, and may reuse them.
 		{kgo.Balancers, cloneOption(cl, kgo.Balancers, slices.Clone[[]kgo.GroupBalancer])},
 		{kgo.ConsumePartitions, cloneOption(cl, kgo.ConsumePartitions, maps.Clone[map[string]map[int32]kgo.Offset])},
 	}
@@ -78,7 +78,7 @@ func NewSource(cl *kgo.Client) *Source {
 	}}
 }
 
-// cloneOption returns a copy of an option's value, or nil if kgo returns another type than T.
+// cloneOption returns a copy of an option's value, or nil if the value does not have type T.
 func cloneOption[T any](cl *kgo.Client, opt any, clone func(T) T) any {
 	if value, ok := cl.OptValue(opt).(T); ok {
 		return clone(value)
@@ -87,7 +87,7 @@ func cloneOption[T any](cl *kgo.Client, opt any, clone func(T) T) any {
 }
 
 // Kind returns the result of [KindOf] for the Source's client.
-func (s *Source) Kind(told Kind) Kind { return (&view{opts: s.opts}).kindOf(told) }
+func (s *Source) Kind(extra Kind) Kind { return (&optionView{optValues: s.optValues}).kindOf(extra) }
 
 // Collect returns the entries that the client reports by default for the given kinds, sorted by
 // key.
@@ -104,14 +104,14 @@ func (s *Source) Skipped(kind Kind) []Skip {
 }
 
 func (s *Source) collect(kind Kind) (entries []sensitive.Entry, skips []Skip) {
-	v := newView(s.opts, kind)
-	for _, r := range table {
-		if !kind.Overlaps(r.reportedBy()) {
+	v := newOptionView(s.optValues, kind)
+	for _, def := range keyTable {
+		if !kind.Overlaps(def.reportedBy()) {
 			continue
 		}
-		e, skip := r.read(v)
-		if skip != "" {
-			skips = append(skips, Skip{r.key, skip})
+		e, skipReason := def.read(v)
+		if skipReason != "" {
+			skips = append(skips, Skip{def.key, skipReason})
 		} else if e.Key != "" {
 			entries = append(entries, e)
 		}
@@ -122,10 +122,10 @@ func (s *Source) collect(kind Kind) (entries []sensitive.Entry, skips []Skip) {
 // Read returns the entry for one key, even if the key is not reported by default. It returns false
 // if the key does not apply to the given kinds, or if its value cannot be determined.
 func (s *Source) Read(key string, kind Kind) (sensitive.Entry, bool) {
-	r := find(key)
-	if !kind.Overlaps(r.kinds) {
+	def := lookupKey(key)
+	if !kind.Overlaps(def.kinds) {
 		return sensitive.Entry{}, false
 	}
-	e, _ := r.read(newView(s.opts, kind))
+	e, _ := def.read(newOptionView(s.optValues, kind))
 	return e, e.Key != ""
 }

@@ -24,7 +24,7 @@ import (
 
 var update = flag.Bool("update", false, "write the golden files anew")
 
-func golden(t *testing.T, file, got string) {
+func assertGolden(t *testing.T, file, got string) {
 	t.Helper()
 	file = "testdata/" + file
 	if *update {
@@ -43,7 +43,7 @@ func keysOf(entries []sensitive.Entry) []string {
 	return keys
 }
 
-func TestDefaultsOfEachKindAreGolden(t *testing.T) {
+func TestDefaultsMatchTheGoldenFile(t *testing.T) {
 	var b strings.Builder
 	for _, c := range []struct {
 		kind Kind
@@ -57,16 +57,16 @@ func TestDefaultsOfEachKindAreGolden(t *testing.T) {
 		fmt.Fprintf(&b, "# %s\n", c.kind)
 		entries := Collect(newClient(t, c.opts...), c.kind)
 		for _, e := range entries {
-			fmt.Fprintf(&b, "%s\t%s\t%s\n", e.Key, e.Type, shown(e, true))
+			fmt.Fprintf(&b, "%s\t%s\t%s\n", e.Key, e.Type, formatEntry(e, true))
 		}
 		b.WriteByte('\n')
 		notDefault := func(e sensitive.Entry) bool { return !e.IsDefault }
 		assert.Equal(t, slices.DeleteFunc(entries, notDefault), Defaults(c.kind), c.kind)
 	}
-	golden(t, "defaults.golden", b.String())
+	assertGolden(t, "defaults.golden", b.String())
 }
 
-func TestCollectOfNoKindFollowsTheOptions(t *testing.T) {
+func TestCollectInfersTheKindFromTheOptions(t *testing.T) {
 	for want, opts := range map[Kind][]kgo.Opt{
 		Producer:            nil,
 		Consumer:            {kgo.ConsumerGroup("g")},
@@ -80,14 +80,14 @@ func TestCollectOfNoKindFollowsTheOptions(t *testing.T) {
 
 func TestCollectIsSortedAndPassesTheRulesOfPackageSensitive(t *testing.T) {
 	s := NewSource(newClient(t, kgo.ConsumerGroup("g"), kgo.InstanceID("i"), kgo.Rack("r"), kgo.TransactionalID("tx")))
-	for kind := range every + 1 {
+	for kind := range allKinds + 1 {
 		entries := s.Collect(kind)
 		keys := keysOf(entries)
 		assert.True(t, slices.IsSorted(keys), kind)
 		assert.Len(t, slices.Compact(slices.Clone(keys)), len(keys), "%s: a key twice", kind)
 		assert.Equal(t, entries, s.Collect(kind), kind)
-		_, held := sensitive.Filter(entries...)
-		assert.Empty(t, held, kind)
+		_, withheld := sensitive.Filter(entries...)
+		assert.Empty(t, withheld, kind)
 	}
 	assert.Empty(t, s.Collect(0))
 }
@@ -117,9 +117,9 @@ func TestReadGivesKeysOutsideTheDefaultSet(t *testing.T) {
 	assert.False(t, ok, "no kind, no key")
 }
 
-// The race detector fails this test if the two limits are read again: OptValue reads them
-// without a lock.
-func TestFetchLimitsAreThoseOfTheStart(t *testing.T) {
+// OptValue reads the two fetch limits without a lock, so the race detector fails this test if the Source
+// reads them again after NewSource.
+func TestSourceKeepsTheInitialFetchLimits(t *testing.T) {
 	cl := newClient(t, kgo.ConsumerGroup("g"))
 	s := NewSource(cl)
 	want := s.Collect(Consumer)
@@ -136,38 +136,38 @@ func TestFetchLimitsAreThoseOfTheStart(t *testing.T) {
 	assert.Contains(t, want, sensitive.Entry{Key: "fetch.max.bytes", Value: "52428800", Type: sensitive.Int, IsDefault: true})
 }
 
-// early collects where a plugin could.
-type early struct{ entries []sensitive.Entry }
+// collectingHook calls Collect in OnNewClient, as a plugin would.
+type collectingHook struct{ entries []sensitive.Entry }
 
-func (h *early) OnNewClient(cl *kgo.Client) { h.entries = Collect(cl, 0) }
+func (h *collectingHook) OnNewClient(cl *kgo.Client) { h.entries = Collect(cl, 0) }
 
 func TestValuesReadInOnNewClientAreRight(t *testing.T) {
-	h := &early{}
+	h := &collectingHook{}
 	cl := newClient(t, kgo.ConsumerGroup("g"), kgo.TransactionalID("tx"), kgo.WithHooks(h))
 	assert.Equal(t, Collect(cl, 0), h.entries)
 	assert.Contains(t, h.entries, sensitive.Entry{Key: "enable.auto.commit", Value: "false", Type: sensitive.Boolean, IsDefault: true})
 }
 
-func TestTheClientToCompareWithDialsNothing(t *testing.T) {
+func TestReferenceClientNeverDials(t *testing.T) {
 	for name, opts := range map[string][]kgo.Opt{
-		"plain":           nil,
-		"transactions":    {kgo.ConsumerGroup("g"), kgo.TransactionalID("tx")},
-		"next generation": {kgo.ConsumerGroup("g"), kgo.ServerSideBalancer()},
-		"share":           {kgo.ShareGroup("g")},
+		"plain":        nil,
+		"transactions": {kgo.ConsumerGroup("g"), kgo.TransactionalID("tx")},
+		"KIP-848":      {kgo.ConsumerGroup("g"), kgo.ServerSideBalancer()},
+		"share":        {kgo.ShareGroup("g")},
 	} {
-		mode := newView(newClient(t, opts...).OptValues, every).mode()
-		assert.Len(t, mode, len(opts), name)
-		cl, err := kgo.NewClient(append(mode, kgo.Dialer(func(context.Context, string, string) (net.Conn, error) {
+		referenceOpts := newOptionView(newClient(t, opts...).OptValues, allKinds).referenceOpts()
+		assert.Len(t, referenceOpts, len(opts), name)
+		cl, err := kgo.NewClient(append(referenceOpts, kgo.Dialer(func(context.Context, string, string) (net.Conn, error) {
 			t.Errorf("%s: it dials", name)
 			return nil, errors.New("no")
 		}))...)
 		require.NoError(t, err, name)
 		cl.Close()
-		assert.Equal(t, 45*time.Second, cl.OptValue(kgo.SessionTimeout), "a closed client tells its options")
+		assert.Equal(t, 45*time.Second, cl.OptValue(kgo.SessionTimeout), "a closed client still returns its options")
 	}
 }
 
-const unreadable = "the value cannot be read: a function passed to kgo panicked, or this version of kgo is not supported"
+const unreadableReason = "the value cannot be read: a function passed to kgo panicked, or this version of kgo is not supported"
 
 func TestPanickingFunctionsOfTheApplicationAreSkipped(t *testing.T) {
 	armed := false
@@ -182,35 +182,35 @@ func TestPanickingFunctionsOfTheApplicationAreSkipped(t *testing.T) {
 	)
 	armed = true
 	s := NewSource(cl)
-	keys := keysOf(s.Collect(every))
+	keys := keysOf(s.Collect(allKinds))
 	assert.NotContains(t, keys, "batch.size")
 	assert.NotContains(t, keys, "default.api.timeout.ms")
 	assert.Contains(t, keys, "acks")
-	assert.Equal(t, []Skip{{"batch.size", unreadable}, {"default.api.timeout.ms", unreadable}}, s.Skipped(every))
-	assert.Equal(t, []Skip{{"batch.size", unreadable}}, s.Skipped(Producer))
+	assert.Equal(t, []Skip{{"batch.size", unreadableReason}, {"default.api.timeout.ms", unreadableReason}}, s.Skipped(allKinds))
+	assert.Equal(t, []Skip{{"batch.size", unreadableReason}}, s.Skipped(Producer))
 }
 
-// A newer kgo may answer for an option in another form, or not at all.
-func TestAnOptionInAnUnknownFormLeavesOutItsKeysAndNoOther(t *testing.T) {
+// A newer kgo may return an option's value in a different form, or return no value at all.
+func TestAnUnreadableOptionAffectsOnlyItsKeys(t *testing.T) {
 	cl := newClient(t, kgo.ConsumerGroup("g"), kgo.Rack("r"), kgo.InstanceID("i"), kgo.RackAwarePartitioning(),
 		kgo.ProducerBatchCompression(kgo.SnappyCompression(), kgo.GzipCompression()))
-	readers := map[string][]string{} // the keys that each option decides
+	keysByOption := map[string][]string{} // the keys that depend on each option
 	values := map[string]string{}
-	for _, r := range table {
-		v := newView(cl.OptValues, every)
-		v.opts = func(opt any) []any {
-			if name := optName(opt); !slices.Contains(readers[name], r.key) {
-				readers[name] = append(readers[name], r.key)
+	for _, r := range keyTable {
+		v := newOptionView(cl.OptValues, allKinds)
+		v.optValues = func(opt any) []any {
+			if name := optName(opt); !slices.Contains(keysByOption[name], r.key) {
+				keysByOption[name] = append(keysByOption[name], r.key)
 			}
 			return cl.OptValues(opt)
 		}
 		e, _ := r.read(v)
 		values[r.key] = e.Value
 	}
-	require.Greater(t, len(readers), 40)
+	require.Greater(t, len(keysByOption), 40)
 
 	type unknown struct{}
-	for broken, keys := range readers {
+	for broken, keys := range keysByOption {
 		for _, answer := range [][]any{nil, {nil}, {unknown{}}} {
 			opts := func(opt any) []any {
 				if optName(opt) == broken {
@@ -218,14 +218,14 @@ func TestAnOptionInAnUnknownFormLeavesOutItsKeysAndNoOther(t *testing.T) {
 				}
 				return cl.OptValues(opt)
 			}
-			v := newView(opts, every)
+			v := newOptionView(opts, allKinds)
 			v.kindOf(0)
-			for _, r := range table {
+			for _, r := range keyTable {
 				e, _ := r.read(v)
 				switch {
 				case !slices.Contains(keys, r.key):
 					assert.Equal(t, values[r.key], e.Value, "%s with %T for %s", r.key, answer, broken)
-				case broken != "WithContext" && broken != "WithCompressor": // nil has a meaning for them
+				case broken != "WithContext" && broken != "WithCompressor": // nil is a valid value of these options
 					assert.False(t, e.IsDefault, "%s with %v for %s", r.key, answer, broken)
 				}
 			}

@@ -13,20 +13,20 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// figure is a line of testdata/keymap.tsv.
-type figure struct {
-	kind Kind
-	key  string
-	typ  string
-	told string // yes, partial, no, refused
+// keymapRow is a line of testdata/keymap.tsv.
+type keymapRow struct {
+	kind     Kind
+	key      string
+	typ      string
+	readable string // whether kgo exposes the value: yes, partial, no, or refused (by Kafka's share consumer)
 }
 
-func figures(t *testing.T) []figure {
+func readKeymap(t *testing.T) []keymapRow {
 	t.Helper()
 	file, err := os.ReadFile("testdata/keymap.tsv")
 	require.NoError(t, err)
 
-	var out []figure
+	var out []keymapRow
 	for line := range strings.Lines(string(file)) {
 		if strings.HasPrefix(line, "#") {
 			continue
@@ -35,32 +35,32 @@ func figures(t *testing.T) []figure {
 		require.Len(t, cols, 4)
 		var kind Kind
 		require.NoError(t, kind.UnmarshalText([]byte(cols[0])))
-		out = append(out, figure{kind, cols[1], cols[2], cols[3]})
+		out = append(out, keymapRow{kind, cols[1], cols[2], cols[3]})
 	}
 	require.Len(t, out, 374)
 	return out
 }
 
 func TestTableIsSortedAndHasEachKeyOnce(t *testing.T) {
-	for i := 1; i < len(table); i++ {
-		assert.Less(t, table[i-1].key, table[i].key)
+	for i := 1; i < len(keyTable); i++ {
+		assert.Less(t, keyTable[i-1].key, keyTable[i].key)
 	}
 }
 
 func TestTheTableHasTheKeysOfKafkaWithTheirTypes(t *testing.T) {
 	var keys []string
-	for _, f := range figures(t) {
-		keys = append(keys, f.key)
-		assert.Equal(t, f.typ, TypeOf(f.key).String(), f.key)
-		assert.Equal(t, f.told != "refused", KindsOf(f.key).Has(f.kind), "%s of a %s", f.key, f.kind)
+	for _, row := range readKeymap(t) {
+		keys = append(keys, row.key)
+		assert.Equal(t, row.typ, TypeOf(row.key).String(), row.key)
+		assert.Equal(t, row.readable != "refused", KindsOf(row.key).Has(row.kind), "%s of a %s", row.key, row.kind)
 	}
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
-	assert.Len(t, table, len(keys), "the table has a key that Kafka does not have")
+	assert.Len(t, keyTable, len(keys), "the table has a key that Kafka does not have")
 }
 
-// The clients have a value for every key that kgo can tell.
-func TestKeysAreToldWhereKgoHasAnEquivalent(t *testing.T) {
+// Together, the clients in this test have a value for every key that can be read from kgo.
+func TestKeysAreReadWhereKgoHasAnEquivalent(t *testing.T) {
 	sources := map[Kind][]*Source{
 		Producer: {NewSource(newClient(t, kgo.Rack("r"), kgo.TransactionalID("tx"), kgo.ProducerBatchCompression(kgo.GzipCompression())))},
 		Consumer: {
@@ -70,25 +70,25 @@ func TestKeysAreToldWhereKgoHasAnEquivalent(t *testing.T) {
 		Share: {NewSource(newClient(t, kgo.Rack("r"), kgo.ShareGroup("g")))},
 		Admin: {NewSource(newClient(t))},
 	}
-	for _, f := range figures(t) {
-		told := slices.ContainsFunc(sources[f.kind], func(s *Source) bool {
-			_, ok := s.Read(f.key, f.kind)
+	for _, row := range readKeymap(t) {
+		readable := slices.ContainsFunc(sources[row.kind], func(s *Source) bool {
+			_, ok := s.Read(row.key, row.kind)
 			return ok
 		})
-		assert.Equal(t, f.told == "yes" || f.told == "partial", told, "%s of a %s", f.key, f.kind)
+		assert.Equal(t, row.readable == "yes" || row.readable == "partial", readable, "%s of a %s", row.key, row.kind)
 	}
 }
 
-func TestNoKeyThatIsHeldBackIsRead(t *testing.T) {
-	held := 0
-	for _, r := range table {
+func TestWithheldKeysAreNeverRead(t *testing.T) {
+	withheld := 0
+	for _, r := range keyTable {
 		if sensitive.Check(r.key, r.typ) == sensitive.NotSensitive {
 			continue
 		}
-		held++
+		withheld++
 		assert.Nil(t, r.value, r.key)
 	}
-	assert.Greater(t, held, 50)
+	assert.Greater(t, withheld, 50)
 }
 
 func TestTypeOfAnUnknownKeyIsUnknown(t *testing.T) {

@@ -28,7 +28,7 @@ func CheckValue(t sensitive.Type, value string) error {
 	case sensitive.Double:
 		_, err := strconv.ParseFloat(value, 64)
 		ok = err == nil && strings.Trim(value, "0123456789+-.eE") == "" // not inf or 0x1p2
-	case sensitive.String, sensitive.List, sensitive.Class, sensitive.Password: // package sensitive holds back the last two
+	case sensitive.String, sensitive.List, sensitive.Class, sensitive.Password: // package sensitive withholds the last two
 		ok = true
 	default:
 		return fmt.Errorf("kcfg: %s is not a valid configuration type", t)
@@ -44,9 +44,9 @@ func isInteger(value string, bits int) bool {
 	return err == nil
 }
 
-// text writes a value as Kafka does. A time is in milliseconds, and a number that is too
-// large for its type becomes the largest one. It panics if the value is not of the type.
-func text(t sensitive.Type, value any) string {
+// formatValue formats a value as Kafka does. Durations are in milliseconds, and a number that does not fit
+// an INT is clamped to that range. formatValue panics if the value does not have type t.
+func formatValue(t sensitive.Type, value any) string {
 	switch t {
 	case sensitive.Boolean:
 		return strconv.FormatBool(value.(bool))

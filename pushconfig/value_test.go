@@ -8,7 +8,7 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-func TestCheckValueTakesWhatConfigDefTakes(t *testing.T) {
+func TestCheckValueAcceptsWhatConfigDefAccepts(t *testing.T) {
 	for typ, values := range map[sensitive.Type]struct{ good, bad []string }{
 		sensitive.Boolean:  {[]string{"true", " FALSE\t", "True"}, []string{"", "1", "t", "yes"}},
 		sensitive.Int:      {[]string{"2147483647", "-2147483648", " +5 ", "007"}, []string{"2147483648", "-2147483649", "", "1.0", "1e3", "0x10", "1_000", "1 0", "+-1"}},
@@ -18,7 +18,7 @@ func TestCheckValueTakesWhatConfigDefTakes(t *testing.T) {
 		sensitive.String:   {[]string{"", "a b"}, nil},
 		sensitive.List:     {[]string{"", "a,,b"}, nil},
 		sensitive.Class:    {[]string{"java.lang.String"}, nil},
-		sensitive.Password: {[]string{"hunter2"}, nil}, // package sensitive holds it back
+		sensitive.Password: {[]string{"hunter2"}, nil}, // package sensitive withholds it
 		sensitive.Unknown:  {nil, []string{"1"}},
 	} {
 		for _, value := range values.good {

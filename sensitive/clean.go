@@ -14,7 +14,8 @@ import (
 // one, and the zero value is an empty entry. Equal entries compare equal with == and share memory.
 // Printing and logging omit the value, but the JSON encoding includes it.
 type Clean struct {
-	// Handles, since fmt prints them as addresses where it cannot call Format.
+	// The key and value are handles so that fmt prints only addresses when it cannot call Format, as for a
+	// Clean in an unexported field.
 	key, value unique.Handle[string]
 	typ        Type
 	isDefault  bool
@@ -47,25 +48,26 @@ func (c Clean) MarshalJSON() ([]byte, error) { return json.Marshal(c.Entry()) }
 // UnmarshalJSON decodes an entry. If Filter would withhold the entry, the result is the zero Clean
 // and no error.
 func (c *Clean) UnmarshalJSON(b []byte) error {
-	e, ok := parse(string(b))
+	e, ok := parseUnescapedEntry(string(b))
 	if !ok && json.Unmarshal(b, &e) != nil {
-		return errors.New("kcfg: the JSON is not a valid configuration entry") // the error of json may quote a value
+		return errors.New("kcfg: the JSON is not a valid configuration entry") // json's error could quote a value
 	}
 	*c = Clean{}
-	if check(e) == NotSensitive {
+	if checkEntry(e) == NotSensitive {
 		*c = newClean(e)
 	}
 	return nil
 }
 
-// parse decodes what MarshalJSON writes of an entry without escapes, several times as fast as
-// json does. It returns false for anything else.
-func parse(text string) (e Entry, ok bool) {
+// parseUnescapedEntry is a fast path that is several times faster than json.Unmarshal. It decodes only the
+// exact output of MarshalJSON for an entry without spaces or escapes, and returns false for any other
+// input.
+func parseUnescapedEntry(text string) (e Entry, ok bool) {
 	text, ok = strings.CutPrefix(text, `{"key":"`)
 	key, text, _ := strings.Cut(text, `","value":"`)
 	value, text, _ := strings.Cut(text, `","type":`)
 	typ, isDefault, _ := strings.Cut(text, `,"isDefault":`)
-	if !ok || !isPlain(key) || value != "" && !isPlain(value) || strings.ContainsAny(key, `"\`) || strings.ContainsAny(value, `"\`) ||
+	if !ok || !isVisibleASCII(key) || value != "" && !isVisibleASCII(value) || strings.ContainsAny(key, `"\`) || strings.ContainsAny(value, `"\`) ||
 		len(typ) != 1 || typ[0] < '0' || typ[0] > '9' || isDefault != "true}" && isDefault != "false}" {
 		return Entry{}, false
 	}

@@ -34,7 +34,7 @@ func TestACleanEntryHasTheJSONOfItsEntry(t *testing.T) {
 	})
 }
 
-func TestAnEntryThatWouldBeHeldBackIsEmptyAfterDecoding(t *testing.T) {
+func TestAWithheldEntryIsEmptyAfterDecoding(t *testing.T) {
 	for _, text := range []string{
 		`{"key":"db.password","value":"x","type":1,"isDefault":false}`,
 		`{"key":"proxy","value":"http:\/\/u:p@h","type":1}`,
@@ -53,7 +53,7 @@ func TestAnEntryThatWouldBeHeldBackIsEmptyAfterDecoding(t *testing.T) {
 }
 
 func TestTheErrorOfMalformedJSONDoesNotQuoteIt(t *testing.T) {
-	for _, text := range []string{`{"key":"acks","value":` + hidden, `{"key":"acks","value":["` + hidden + `"]}`, `{"type":"` + hidden + `"}`, `"` + hidden + `"`, `acks","value":"` + hidden + `","type":1,"isDefault":true}`} {
+	for _, text := range []string{`{"key":"acks","value":` + secretValue, `{"key":"acks","value":["` + secretValue + `"]}`, `{"type":"` + secretValue + `"}`, `"` + secretValue + `"`, `acks","value":"` + secretValue + `","type":1,"isDefault":true}`} {
 		var c sensitive.Clean
 		err := c.UnmarshalJSON([]byte(text))
 		require.EqualError(t, err, "kcfg: the JSON is not a valid configuration entry", text)
@@ -61,8 +61,8 @@ func TestTheErrorOfMalformedJSONDoesNotQuoteIt(t *testing.T) {
 	}
 }
 
-// FuzzUnmarshal compares the two ways to decode an entry: a space keeps the text from the
-// fast one.
+// FuzzUnmarshal compares the fast path of UnmarshalJSON with json.Unmarshal. Inserting a space into the
+// input disables the fast path.
 func FuzzUnmarshal(f *testing.F) {
 	f.Add(`{"key":"acks","value":"all","type":1,"isDefault":true}`)
 	f.Add(`{"key":"a","value":"\u0041","type":1,"isDefault":false}`)
@@ -78,14 +78,14 @@ func FuzzUnmarshal(f *testing.F) {
 		}
 		for _, c := range fast {
 			if e := c.Entry(); c != (sensitive.Clean{}) {
-				_, held := sensitive.Filter(e)
-				require.Empty(t, held)
+				_, withheld := sensitive.Filter(e)
+				require.Empty(t, withheld)
 			}
 		}
 	})
 }
 
-// BenchmarkUnmarshal decodes what 10,000 clients report.
+// BenchmarkUnmarshal decodes as many entries as 10,000 clients report.
 func BenchmarkUnmarshal(b *testing.B) {
 	report, _ := sensitive.Filter(
 		sensitive.Entry{Key: "client.id", Value: "orders-api-7d9f8b6c5-x2x4q", Type: sensitive.String},

@@ -36,7 +36,7 @@ func ExampleCheckName() {
 }
 
 func ExampleFilter() {
-	clean, held := sensitive.Filter(
+	clean, withheld := sensitive.Filter(
 		sensitive.Entry{Key: "acks", Value: "all", Type: sensitive.String},
 		sensitive.Entry{Key: "sasl.jaas.config", Value: "wonder", Type: sensitive.Password},
 		sensitive.Entry{Key: "orders.proxy", Value: "http://alice:wonder@proxy", Type: sensitive.String},
@@ -44,7 +44,7 @@ func ExampleFilter() {
 	for _, c := range clean {
 		fmt.Println("sent:", c.Entry().Key, c.Entry().Value)
 	}
-	for _, h := range held {
+	for _, h := range withheld {
 		fmt.Println(h)
 	}
 	// Output:

@@ -10,14 +10,14 @@ type Held struct {
 	Key    string `json:"key"`
 	Type   Type   `json:"type"`
 	Reason Reason `json:"reason"`
-	Length int    `json:"length"` // of the value, in bytes
+	Length int    `json:"length"` // the length of the value in bytes
 }
 
 // String returns a line such as:
 //
 //	db.password (STRING) is withheld: key contains a word that suggests a secret
 func (h Held) String() string {
-	return fmt.Sprintf("%s (%s) is withheld: %s", printable(h.Key), h.Type, h.Reason)
+	return fmt.Sprintf("%s (%s) is withheld: %s", printableKey(h.Key), h.Type, h.Reason)
 }
 
 // LogValue returns String.
@@ -27,18 +27,18 @@ func (h Held) LogValue() slog.Value { return slog.StringValue(h.String()) }
 // their order. It applies [Check] and [CheckValue] to each entry, but uses [CheckName] for the
 // values of client.id and group.instance.id. It also withholds a value that does not match its
 // type.
-func Filter(entries ...Entry) (clean []Clean, held []Held) {
+func Filter(entries ...Entry) (clean []Clean, withheld []Held) {
 	for _, e := range entries {
-		if reason := check(e); reason != NotSensitive {
-			held = append(held, Held{Key: e.Key, Type: e.Type, Reason: reason, Length: len(e.Value)})
+		if reason := checkEntry(e); reason != NotSensitive {
+			withheld = append(withheld, Held{Key: e.Key, Type: e.Type, Reason: reason, Length: len(e.Value)})
 			continue
 		}
 		clean = append(clean, newClean(e))
 	}
-	return clean, held
+	return clean, withheld
 }
 
-func check(e Entry) Reason {
+func checkEntry(e Entry) Reason {
 	if r := Check(e.Key, e.Type); r != NotSensitive {
 		return r
 	}

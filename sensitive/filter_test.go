@@ -10,7 +10,7 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-func TestFilterPartsCleanFromHeldAndKeepsTheOrder(t *testing.T) {
+func TestFilterSeparatesCleanAndWithheldEntriesInOrder(t *testing.T) {
 	in := []sensitive.Entry{
 		{Key: "session.timeout.ms", Value: "45000", Type: sensitive.Int, IsDefault: true},
 		{Key: "sasl.jaas.config", Value: "x", Type: sensitive.Password},
@@ -21,7 +21,7 @@ func TestFilterPartsCleanFromHeldAndKeepsTheOrder(t *testing.T) {
 		{Key: "note", Value: strings.Repeat("x", 40000), Type: sensitive.String},
 		{Key: "acks", Value: "1", Type: sensitive.String},
 	}
-	clean, held := sensitive.Filter(in...)
+	clean, withheld := sensitive.Filter(in...)
 	var entries []sensitive.Entry
 	for _, c := range clean {
 		entries = append(entries, c.Entry())
@@ -33,11 +33,11 @@ func TestFilterPartsCleanFromHeldAndKeepsTheOrder(t *testing.T) {
 		{Key: "db.password", Type: sensitive.String, Reason: sensitive.ReasonWord, Length: 12},
 		{Key: "proxy", Type: sensitive.String, Reason: sensitive.ReasonValue, Length: 12},
 		{Key: "note", Type: sensitive.String, Reason: sensitive.ReasonTooLong, Length: 40000},
-	}, held)
+	}, withheld)
 
-	clean, held = sensitive.Filter()
+	clean, withheld = sensitive.Filter()
 	require.Nil(t, clean)
-	require.Nil(t, held)
+	require.Nil(t, withheld)
 }
 
 func TestOnlyClientIDsAndInstanceIDsAreCheckedAsNames(t *testing.T) {
@@ -72,7 +72,7 @@ func TestAKeyCannotForgeALogLine(t *testing.T) {
 	}
 }
 
-func TestEveryReasonHasATextOfItsOwn(t *testing.T) {
+func TestEveryReasonHasADistinctString(t *testing.T) {
 	seen := make(map[string]bool)
 	for r := sensitive.NotSensitive; r <= sensitive.ReasonMismatch; r++ {
 		text, err := json.Marshal(r)
@@ -96,11 +96,11 @@ func TestEveryTypeHasTheNumberOfItsConfigDefOrdinal(t *testing.T) {
 func TestAValueThatDoesNotMatchItsTypeIsWithheld(t *testing.T) {
 	var unset sensitive.Type
 	for typ, valid := range map[sensitive.Type]string{unset: " TRUE", sensitive.Int: "-1", sensitive.Short: "", sensitive.Long: "5", sensitive.Double: "1.0E-4"} {
-		clean, held := sensitive.Filter(
+		clean, withheld := sensitive.Filter(
 			sensitive.Entry{Key: "valid", Value: valid, Type: typ},
 			sensitive.Entry{Key: "invalid", Value: "hunter2", Type: typ},
 		)
 		require.Len(t, clean, 1, typ)
-		require.Equal(t, []sensitive.Held{{Key: "invalid", Type: typ, Reason: sensitive.ReasonMismatch, Length: 7}}, held)
+		require.Equal(t, []sensitive.Held{{Key: "invalid", Type: typ, Reason: sensitive.ReasonMismatch, Length: 7}}, withheld)
 	}
 }

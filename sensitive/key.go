@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// maxBytes is the length of the longest string that Kafka can write.
-const maxBytes = 1<<15 - 1
+// maxStringBytes is the maximum length of a string in the Kafka protocol.
+const maxStringBytes = 1<<15 - 1
 
 // Check returns the reason to withhold an entry based on its key and type alone, or NotSensitive.
 func Check(key string, t Type) Reason {
@@ -18,9 +18,9 @@ func Check(key string, t Type) Reason {
 		return ReasonCustom
 	case t < Boolean || t > List:
 		return ReasonType
-	case !isPlain(key):
+	case !isVisibleASCII(key):
 		return ReasonCharacters
-	case len(key) > maxBytes:
+	case len(key) > maxStringBytes:
 		return ReasonTooLong
 	case hasSecretWord(key):
 		return ReasonWord
@@ -30,7 +30,7 @@ func Check(key string, t Type) Reason {
 	return NotSensitive
 }
 
-// checkSegments applies the rules of KIP-1324 for names.
+// checkSegments applies the name rules of KIP-1324 to the dot-separated segments of a key.
 func checkSegments(key string) Reason {
 	for first := true; ; first = false {
 		segment, rest, found := strings.Cut(key, ".")
@@ -53,28 +53,29 @@ func isOneOf(s string, words ...string) bool {
 	return slices.ContainsFunc(words, func(w string) bool { return strings.EqualFold(s, w) })
 }
 
-// isPlain reports whether a key is printable ASCII without spaces. So no letter that only
-// looks like another one gets past the rules for words.
-func isPlain(key string) bool {
-	for i := range len(key) {
-		if key[i] <= ' ' || key[i] > '~' {
+// isVisibleASCII reports whether s is non-empty printable ASCII without spaces. Requiring this of keys
+// prevents look-alike Unicode letters from bypassing the word rules.
+func isVisibleASCII(s string) bool {
+	for i := range len(s) {
+		if s[i] <= ' ' || s[i] > '~' {
 			return false
 		}
 	}
-	return key != ""
+	return s != ""
 }
 
 var (
-	// secretWords are in no ordinary word.
+	// secretWords suggest a secret anywhere in a key, even inside a longer word.
 	secretWords = []string{
 		"password", "passwd", "passphrase", "passcode", "pwd", "pswd", "secret", "credential", "creds", "jwt", "userinfo", "basicauth",
 		"apikey", "accesskey", "accountkey", "authkey", "encryptionkey", "licensekey", "masterkey", "privatekey",
 		"secretkey", "sharedkey", "signingkey", "storagekey", "subscriptionkey",
 	}
-	// wholeWords stand for secrets only as a word of their own.
-	wholeWords = []string{"auth", "cred", "pin", "salt"}
-	// secretEnds are at the end of words for secrets, and of these ordinary words.
-	secretEnds    = []string{"token", "pass", "pw", "sas"}
+	// secretWholeWords suggest a secret only as whole words: pin does, but spin does not.
+	secretWholeWords = []string{"auth", "cred", "pin", "salt"}
+	// secretSuffixes suggest a secret at the end of a word, unless the word ends in one of ordinaryWords.
+	secretSuffixes = []string{"token", "pass", "pw", "sas"}
+	// ordinaryWords are harmless words that end in one of secretSuffixes or in "key".
 	ordinaryWords = []string{
 		"bypass", "compass", "trespass", "surpass", "overpass", "underpass", "kansas",
 		"monkey", "turkey", "donkey", "hockey", "jockey", "whiskey", "lackey",
@@ -83,19 +84,20 @@ var (
 
 func hasSecretWord(key string) bool {
 	lower := strings.ToLower(key)
-	return containsAny(lower, secretWords) || hasSecretSegment(lower) ||
-		lower != key && hasSecretSegment(strings.ToLower(splitCamelCase(key)))
+	return containsAny(lower, secretWords) || hasSecretLetterRun(lower) ||
+		lower != key && hasSecretLetterRun(strings.ToLower(splitCamelCase(key)))
 }
 
-// hasSecretPlural finds the plural of a word for a secret, as in api.keys. It skips quantities and
-// switches, such as max.tokens, tokens.per.second and partitioner.ignore.keys.
+// hasSecretPlural reports whether a key contains the plural of a word that suggests a secret, as in
+// api.keys. It ignores quantities and switches, such as max.tokens, tokens.per.second and
+// partitioner.ignore.keys.
 func hasSecretPlural(key string) bool {
 	// Splitting camel case turns PINs into PI.Ns, so the key is also checked as written.
 	for _, spelling := range []string{key, splitCamelCase(key)} {
-		words := strings.FieldsFunc(strings.ToLower(spelling), isNoLetter)
+		words := strings.FieldsFunc(strings.ToLower(spelling), isNotLowercase)
 		for i, word := range words {
 			singular, isPlural := strings.CutSuffix(word, "s")
-			if isPlural && hasSecretSegment(singular) && !isQuantity(words, i) {
+			if isPlural && hasSecretLetterRun(singular) && !isQuantity(words, i) {
 				return true
 			}
 		}
@@ -113,28 +115,30 @@ func isQuantity(words []string, i int) bool {
 		isOneOf(words[i], "maxtokens", "maxkeys")
 }
 
-func isNoLetter(r rune) bool { return r < 'a' || r > 'z' }
+func isNotLowercase(r rune) bool { return r < 'a' || r > 'z' }
 
-// hasSecretSegment looks at each run of letters in a key.
-func hasSecretSegment(key string) bool {
-	before := ""
-	for word := range strings.FieldsFuncSeq(key, isNoLetter) {
-		if endsInSecret(word, "key") || slices.Contains(wholeWords, word) ||
-			strings.HasSuffix(before, "user") && strings.HasPrefix(word, "info") {
+// hasSecretLetterRun splits a lowercase key into runs of letters. It reports whether a run has a secret
+// suffix, is one of secretWholeWords, or forms "user info" with the previous run.
+func hasSecretLetterRun(key string) bool {
+	previous := ""
+	for word := range strings.FieldsFuncSeq(key, isNotLowercase) {
+		if hasSecretSuffix(word, "key") || slices.Contains(secretWholeWords, word) ||
+			strings.HasSuffix(previous, "user") && strings.HasPrefix(word, "info") {
 			return true
 		}
-		before = word
+		previous = word
 	}
 	return false
 }
 
-// endsInSecret reports whether a word ends in one of secretEnds or in more, and is not an
-// ordinary word.
-func endsInSecret(word string, more ...string) bool {
-	return (hasAnySuffix(word, secretEnds) || hasAnySuffix(word, more)) && !hasAnySuffix(word, ordinaryWords)
+// hasSecretSuffix reports whether a word ends in one of secretSuffixes or extraSuffixes, but not in one of
+// ordinaryWords.
+func hasSecretSuffix(word string, extraSuffixes ...string) bool {
+	return (hasAnySuffix(word, secretSuffixes) || hasAnySuffix(word, extraSuffixes)) && !hasAnySuffix(word, ordinaryWords)
 }
 
-// splitCamelCase writes dbPassword as db.Password, and DBPassword as DB.Password.
+// splitCamelCase inserts a dot at each camel case boundary: dbPassword becomes db.Password, and DBPassword
+// becomes DB.Password.
 func splitCamelCase(key string) string {
 	isUpper := func(i int) bool { return i < len(key) && key[i] >= 'A' && key[i] <= 'Z' }
 	isLower := func(i int) bool { return i < len(key) && key[i] >= 'a' && key[i] <= 'z' }

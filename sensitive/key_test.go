@@ -20,7 +20,7 @@ func requireKeys(t *testing.T, want sensitive.Reason, keys ...string) {
 	}
 }
 
-func TestTheNameRulesOfKIP1324HoldAKeyBack(t *testing.T) {
+func TestTheNameRulesOfKIP1324WithholdAKey(t *testing.T) {
 	requireKeys(t, sensitive.ReasonPrefix, "sasl.mechanism", "security.protocol", "ssl.keystore.location", "SSL.x", "sAsL.x", "ssl.ssl.engine.class", longS+"asl.x", "ssl.")
 	requireKeys(t, sensitive.ReasonInfix, "listener.name.sasl.x", "my.Security.level", ".ssl.", "a.ssl.b.class", "x."+longS+"ecurity.x")
 	requireKeys(t, sensitive.ReasonSuffix, "partitioner.class", "interceptor.CLASSES", ".class", "partitioner.cla"+longS+"s")
@@ -71,7 +71,7 @@ func TestOnlyPrintableASCIIWithoutSpacesLeavesTheProcess(t *testing.T) {
 	requireKeys(t, sensitive.ReasonCharacters, "", "fetch\u212aey", "\u0441lient.id", "\uff53\uff53\uff4c.x", "a\u200b.b")
 }
 
-func TestAKeyWithAWordForASecretIsHeldBack(t *testing.T) {
+func TestAKeyThatSuggestsASecretIsWithheld(t *testing.T) {
 	for _, word := range []string{
 		"password", "passwd", "passphrase", "passcode", "pwd", "pass", "pw", "secret", "token", "credential", "credentials", "jwt", "auth", "creds", "cred", "userinfo", "pin", "salt", "sas",
 		"key", "apikey", "accesskey", "accountkey", "sharedkey", "signingkey", "masterkey", "privatekey", "encryptionkey",
@@ -99,7 +99,7 @@ func TestAKeyThatOnlyResemblesAWordForASecretPasses(t *testing.T) {
 //go:embed testdata/kafka_keys.tsv
 var kafkaKeys string
 
-func TestKafkasKeysAreSentOrHeldBackAsListed(t *testing.T) {
+func TestKafkasKeysAreSentOrWithheldAsListed(t *testing.T) {
 	types := make(map[string]sensitive.Type)
 	for typ := sensitive.Boolean; typ <= sensitive.Password; typ++ {
 		types[typ.String()] = typ
@@ -121,13 +121,13 @@ func TestKafkasKeysAreSentOrHeldBackAsListed(t *testing.T) {
 	require.Greater(t, n, 80)
 }
 
-// lookAlikes are letters that the eye takes for another: two fold to it, the others are
-// Cyrillic.
+// lookAlikes maps ASCII letters to Unicode letters that look similar. U+017F and U+212A case-fold to the
+// ASCII letter, and the others are Cyrillic.
 var lookAlikes = map[rune][]rune{
 	's': {0x17f, 0x455}, 'k': {0x212a, 0x43a}, 'a': {0x430}, 'c': {0x441}, 'e': {0x435}, 'i': {0x456}, 'o': {0x43e}, 'p': {0x440},
 }
 
-func TestNoDisguiseLetsASensitiveKeyPass(t *testing.T) {
+func TestASensitiveKeyIsWithheldDespiteLookAlikeLetters(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		key := rapid.SampledFrom([]string{"", "x."}).Draw(t, "before") +
 			rapid.SampledFrom([]string{"sasl.x", "x.security.x", "ssl.x", "x.class", "x.classes", "secret", "password", "sharedkey", "dbpass"}).Draw(t, "key")

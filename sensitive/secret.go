@@ -10,7 +10,7 @@ import (
 // [redacted] instead, or a memory address if they cannot call the Secret's methods. Compare secrets
 // with Equal. The zero value holds the empty string.
 type Secret struct {
-	reveal func() string // reflection finds a string anywhere but in a closure
+	reveal func() string // a closure, because reflection could read the string from any other field type
 }
 
 // NewSecret returns a Secret that holds s.

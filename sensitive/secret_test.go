@@ -16,17 +16,17 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-const hidden = "hunter2-correct-horse"
+const secretValue = "hunter2-correct-horse"
 
-// requireHidden fails if the text shows the hidden string, plain, in hex or as bytes.
-func requireHidden(t *testing.T, text, what string) {
+// requireNoSecret fails the test if text contains secretValue as a string, in hex or as a list of bytes.
+func requireNoSecret(t *testing.T, text, what string) {
 	t.Helper()
-	for _, shown := range []string{"hunter2", "horse", hex.EncodeToString([]byte(hidden)), fmt.Sprintf("% x", hidden), strings.Trim(fmt.Sprint([]byte(hidden)), "[]")} {
+	for _, shown := range []string{"hunter2", "horse", hex.EncodeToString([]byte(secretValue)), fmt.Sprintf("% x", secretValue), strings.Trim(fmt.Sprint([]byte(secretValue)), "[]")} {
 		require.NotContains(t, strings.ToLower(text), shown, what)
 	}
 }
 
-// printed returns what fmt writes of a value, with every verb.
+// printed returns the output of fmt for v with every formatting verb.
 func printed(v any) string {
 	var b strings.Builder
 	for verb := 'A'; verb <= 'z'; verb++ {
@@ -45,69 +45,69 @@ func logged(v any) string {
 	return b.String()
 }
 
-// closed has unexported fields, of which fmt calls no method.
-type closed[T any] struct {
-	v T
-	p *T
-	l []T
-	a any
+// unexportedFields stores a value in unexported fields, whose methods fmt cannot call.
+type unexportedFields[T any] struct {
+	value   T
+	pointer *T
+	slice   []T
+	boxed   any
 }
 
-type open[T any] struct {
-	V T
-	P *T
-	M map[string]T
+type exportedFields[T any] struct {
+	Value   T
+	Pointer *T
+	Map     map[string]T
 }
 
 func containers[T any](v T) []any {
-	c := closed[T]{v, &v, []T{v}, v}
-	return []any{v, &v, []T{v}, c, &c, open[T]{v, &v, map[string]T{"k": v}}, []any{v, c}}
+	c := unexportedFields[T]{v, &v, []T{v}, v}
+	return []any{v, &v, []T{v}, c, &c, exportedFields[T]{v, &v, map[string]T{"k": v}}, []any{v, c}}
 }
 
 func TestNothingPrintsASecret(t *testing.T) {
-	s := sensitive.NewSecret(hidden)
+	s := sensitive.NewSecret(secretValue)
 	for _, v := range containers(s) {
-		requireHidden(t, printed(v)+logged(v), fmt.Sprintf("%T", v))
+		requireNoSecret(t, printed(v)+logged(v), fmt.Sprintf("%T", v))
 		text, err := json.Marshal(v)
 		require.NoError(t, err)
-		requireHidden(t, string(text), "json")
-		var f failures
+		requireNoSecret(t, string(text), "json")
+		var f failureRecorder
 		assert.Equal(&f, "something else", v)
 		require.NotEmpty(t, f.text)
-		requireHidden(t, f.text, "testify, which prints by reflection")
+		requireNoSecret(t, f.text, "testify, which prints by reflection")
 	}
-	text, err := xml.Marshal(open[sensitive.Secret]{V: s}.V)
+	text, err := xml.Marshal(exportedFields[sensitive.Secret]{Value: s}.Value)
 	require.NoError(t, err)
 	require.Equal(t, "<Secret>[redacted]</Secret>", string(text))
 	require.Equal(t, "[redacted] [redacted] [redacted]", fmt.Sprintf("%v %#v ", s, &s)+s.String())
 }
 
-// failures is a test that keeps the reasons of its failures.
-type failures struct{ text string }
+// failureRecorder is an assert.TestingT that records failure messages.
+type failureRecorder struct{ text string }
 
-func (f *failures) Errorf(format string, args ...any) { f.text += fmt.Sprintf(format, args...) }
+func (f *failureRecorder) Errorf(format string, args ...any) { f.text += fmt.Sprintf(format, args...) }
 
 func TestNothingPrintsTheValueOfAnEntry(t *testing.T) {
-	e := sensitive.Entry{Key: "client.id", Value: hidden, Type: sensitive.String, IsDefault: true}
+	e := sensitive.Entry{Key: "client.id", Value: secretValue, Type: sensitive.String, IsDefault: true}
 	clean, _ := sensitive.Filter(e)
 	for _, v := range containers(clean[0]) {
-		requireHidden(t, printed(v), fmt.Sprintf("%T", v))
+		requireNoSecret(t, printed(v), fmt.Sprintf("%T", v))
 	}
 	for _, format := range []string{"%v", "%+v", "%#v", "%s", "%q", "%x", "%d"} {
-		requireHidden(t, fmt.Sprintf(format+format+format, e, &e, []sensitive.Entry{e}), format)
+		requireNoSecret(t, fmt.Sprintf(format+format+format, e, &e, []sensitive.Entry{e}), format)
 	}
-	requireHidden(t, logged(e)+logged(&e)+logged(clean[0])+logged(sensitive.Held{Key: "x"}), "slog")
+	requireNoSecret(t, logged(e)+logged(&e)+logged(clean[0])+logged(sensitive.Held{Key: "x"}), "slog")
 	const want = "client.id=[redacted] (STRING, default true)"
 	require.Equal(t, want+want, fmt.Sprintf("%d%#v", e, clean[0]))
 	require.Equal(t, want, clean[0].String())
 }
 
 func TestASecretIsComparedByItsString(t *testing.T) {
-	s := sensitive.NewSecret(hidden)
-	require.Equal(t, hidden, s.Reveal())
+	s := sensitive.NewSecret(secretValue)
+	require.Equal(t, secretValue, s.Reveal())
 	require.Empty(t, sensitive.Secret{}.Reveal())
-	require.True(t, s.Equal(sensitive.NewSecret(strings.Clone(hidden))))
-	require.False(t, s.Equal(sensitive.NewSecret(hidden+"x")))
+	require.True(t, s.Equal(sensitive.NewSecret(strings.Clone(secretValue))))
+	require.False(t, s.Equal(sensitive.NewSecret(secretValue+"x")))
 	require.False(t, s.Equal(sensitive.Secret{}))
 	require.True(t, sensitive.NewSecret("").Equal(sensitive.Secret{}))
 }

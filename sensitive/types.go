@@ -76,7 +76,7 @@ const redacted = "[redacted]"
 
 // String returns the entry without its value.
 func (e Entry) String() string {
-	return fmt.Sprintf("%s=%s (%s, default %t)", printable(e.Key), redacted, e.Type, e.IsDefault)
+	return fmt.Sprintf("%s=%s (%s, default %t)", printableKey(e.Key), redacted, e.Type, e.IsDefault)
 }
 
 // Format prints String for every verb.
@@ -85,13 +85,13 @@ func (e Entry) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, e.String()
 // LogValue returns String.
 func (e Entry) LogValue() slog.Value { return slog.StringValue(e.String()) }
 
-// printable quotes a key that could forge a log line, and cuts a long one.
-func printable(key string) string {
+// printableKey quotes a key that could forge a log line, and truncates a long key.
+func printableKey(key string) string {
 	const limit = 256
 	if len(key) > limit {
 		return strconv.QuoteToASCII(key[:limit]) + "..."
 	}
-	if !isPlain(key) {
+	if !isVisibleASCII(key) {
 		return strconv.QuoteToASCII(key)
 	}
 	return key

@@ -15,7 +15,7 @@ import (
 
 const jwt = "eyJhbGciOiJIUzI1NiJ9.eyJzdWIiOiIxIn0.dBjftJeZ4CVP-mB92K27uhbUJU1p1r_wW1gFWFOEjXk"
 
-// samples returns those with a verdict.
+// samples returns the values in testdata/samples.tsv whose first column is verdict.
 func samples(t *testing.T, verdict string) (values []string) {
 	t.Helper()
 	file, err := os.ReadFile("testdata/samples.tsv")
@@ -37,7 +37,7 @@ func TestTheNamesThatJavaReportsPass(t *testing.T) {
 	}
 }
 
-func TestAValueThatLooksLikeACredentialIsHeldBack(t *testing.T) {
+func TestAValueThatLooksLikeACredentialIsWithheld(t *testing.T) {
 	for _, v := range samples(t, "held") {
 		for _, value := range []string{v, " " + v, "a," + v, v + "\n", "note: x;" + v, url.QueryEscape(strings.ReplaceAll(v, " ", "\t"))} {
 			require.Equal(t, sensitive.ReasonValue, sensitive.CheckValue(value), "%q", value)
@@ -52,7 +52,7 @@ func TestAnOrdinaryValuePasses(t *testing.T) {
 	}
 }
 
-func TestAnOrdinaryNameOfAClientPasses(t *testing.T) {
+func TestAnOrdinaryClientIDPasses(t *testing.T) {
 	for _, name := range []string{
 		"orders:1@pod-7", "orders:1@pod-7:8080", "orders:eu:1@pod-7.orders.svc", "orders:eu-central-1@pod-7", "orders:v1.2.3@pod-7", "orders%3A1%40pod-7", "a, orders:1@pod-7",
 		"", "kgo", "rdkafka", "orders/1@pod-7:8080", "pod-7:8080:orders:consumer:1", "orders@pod-7", "orders-token-service", "token-service:9092", "password-reset-api", "jwt-issuer-1", "secrets-sync",
@@ -62,7 +62,7 @@ func TestAnOrdinaryNameOfAClientPasses(t *testing.T) {
 	}
 }
 
-func TestACredentialIsHeldBackAsTheNameOfAClientToo(t *testing.T) {
+func TestCheckNameWithholdsCredentials(t *testing.T) {
 	for _, v := range samples(t, "held") {
 		require.Equal(t, sensitive.ReasonValue, sensitive.CheckName(v), "%q", v)
 		require.Equal(t, sensitive.ReasonValue, sensitive.CheckName("orders:1@pod-7,"+v), "%q", v)
@@ -71,14 +71,14 @@ func TestACredentialIsHeldBackAsTheNameOfAClientToo(t *testing.T) {
 	require.Equal(t, sensitive.ReasonTooLong, sensitive.CheckName(strings.Repeat("x", 32768)))
 }
 
-func TestAValueThatKafkaCannotWriteIsHeldBack(t *testing.T) {
+func TestAValueThatKafkaCannotEncodeIsWithheld(t *testing.T) {
 	require.Equal(t, sensitive.ReasonTooLong, sensitive.CheckValue(strings.Repeat("\u00e9", 16384)))
 	for _, value := range []string{"\xff", "a\xc3", "\xed\xa0\x80", "caf\xe9"} {
 		require.Equal(t, sensitive.ReasonEncoding, sensitive.CheckValue(value), "%q", value)
 	}
 }
 
-func TestAValueThatIsEncodedAgainAndAgainIsHeldBack(t *testing.T) {
+func TestARepeatedlyEncodedValueIsWithheld(t *testing.T) {
 	v := "a b"
 	for n := range 6 {
 		v = url.PathEscape(v)
@@ -86,7 +86,7 @@ func TestAValueThatIsEncodedAgainAndAgainIsHeldBack(t *testing.T) {
 	}
 }
 
-func TestNoSurroundingsLetACredentialPass(t *testing.T) {
+func TestACredentialIsWithheldInsideALongerValue(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		value := rapid.StringMatching(`([a-z0-9:/.=@ \n]|http://h/){0,20}[,;\n]`).Draw(t, "before") +
 			rapid.SampledFrom([]string{"https://u@host", "Bearer\tx", "-----BEGIN X", jwt, `"Pass"="x`, "AKIAIOSFODNN7EXAMPLE", "u:p@h"}).Draw(t, "credential") +
@@ -98,7 +98,7 @@ func TestNoSurroundingsLetACredentialPass(t *testing.T) {
 	})
 }
 
-func TestRandomTokensAreRarelyTakenForWords(t *testing.T) {
+func TestRandomTokensAreRarelyMistakenForWords(t *testing.T) {
 	const alphabet = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz-_"
 	random := rand.New(rand.NewPCG(1, 2))
 	body := make([]byte, 20)

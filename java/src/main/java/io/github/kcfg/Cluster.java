@@ -14,24 +14,27 @@ import org.apache.kafka.common.errors.ApiException;
 import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
 
-/** Reports all clients of this process that connect in the same way. Its thread ends with the last of them. */
+/**
+ * Sends the reports of all clients in this process that have the same connection settings. Its thread exits
+ * when the last of those clients is closed.
+ */
 final class Cluster {
-    private static final long FIRST_DELAY_MS = 2_000, RETRY_MS = 30_000, HOUR_MS = 3_600_000, GOODBYE_MS = 500;
-    private static final Map<Map<String, Object>, Cluster> ALL = new HashMap<>();
+    private static final long FIRST_DELAY_MS = 2_000, RETRY_MS = 30_000, HOUR_MS = 3_600_000, DEREGISTER_TIMEOUT_MS = 500;
+    private static final Map<Map<String, Object>, Cluster> CLUSTERS = new HashMap<>();
 
-    private final Map<String, Object> way, configs;
-    private final Map<Report, Long> firstDue = new ConcurrentHashMap<>(); // of the open clients
-    private final Set<Report> listed = ConcurrentHashMap.newKeySet();
-    private final Semaphore changes = new Semaphore(0);
+    private final Map<String, Object> connectionConfigs, configs;
+    private final Map<Report, Long> firstReportDue = new ConcurrentHashMap<>(); // has an entry for each open client
+    private final Set<Report> reported = ConcurrentHashMap.newKeySet(); // the clients that need a tombstone
+    private final Semaphore wakeups = new Semaphore(0); // released when a client is added or removed
     private final Thread thread = new Thread(this::run, "kcfg-reporter");
 
-    // These belong to the thread.
+    // Only the reporter thread uses these fields.
     private Connection connection;
-    private long intervalMs = 300_000, nextVisit = now() + FIRST_DELAY_MS, nextHeader = now();
-    private boolean worked, failing;
+    private long intervalMs = 300_000, nextSync = now() + FIRST_DELAY_MS, nextIntervalRead = now();
+    private boolean hasSucceeded, failing;
 
-    private Cluster(Map<String, Object> way, Map<String, Object> configs) {
-        this.way = way;
+    private Cluster(Map<String, Object> connectionConfigs, Map<String, Object> configs) {
+        this.connectionConfigs = connectionConfigs;
         this.configs = configs;
         thread.setDaemon(true);
     }
@@ -40,31 +43,35 @@ final class Cluster {
         return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
     }
 
-    static Cluster join(Map<String, Object> configs, Report report) {
-        Map<String, Object> way = new HashMap<>(configs);
-        way.keySet().removeIf(key -> !key.matches("(bootstrap|kcfg|sasl|security|ssl)\\..*"));
-        synchronized (ALL) {
-            Cluster cluster = ALL.computeIfAbsent(way, key -> new Cluster(key, configs));
-            cluster.firstDue.put(report, now() + FIRST_DELAY_MS); // a client that is closed sooner costs nothing
+    /** Adds a client to the Cluster for its connection settings, and starts the reporter thread if necessary. */
+    static Cluster register(Map<String, Object> configs, Report report) {
+        Map<String, Object> connectionConfigs = new HashMap<>(configs);
+        connectionConfigs.keySet().removeIf(key -> !key.matches("(bootstrap|kcfg|sasl|security|ssl)\\..*"));
+        synchronized (CLUSTERS) {
+            Cluster cluster = CLUSTERS.computeIfAbsent(connectionConfigs, key -> new Cluster(key, configs));
+            cluster.firstReportDue.put(report, now() + FIRST_DELAY_MS); // a client closed before then sends nothing
             if (cluster.thread.getState() == Thread.State.NEW)
                 cluster.thread.start();
-            cluster.changes.release();
+            cluster.wakeups.release();
             return cluster;
         }
     }
 
-    /** Has the thread say goodbye for a client. The last client waits for it, since the process may end next. */
-    void leave(Report report) {
-        synchronized (ALL) {
-            firstDue.remove(report);
-            changes.release();
-            if (!firstDue.isEmpty() || !ALL.remove(way, this))
+    /**
+     * Removes a client and wakes the reporter thread, which writes the client's tombstone. The last client
+     * waits for the thread, because the process may exit next.
+     */
+    void deregister(Report report) {
+        synchronized (CLUSTERS) {
+            firstReportDue.remove(report);
+            wakeups.release();
+            if (!firstReportDue.isEmpty() || !CLUSTERS.remove(connectionConfigs, this))
                 return;
         }
         try {
-            if (listed.isEmpty())
+            if (reported.isEmpty())
                 thread.interrupt();
-            thread.join(GOODBYE_MS);
+            thread.join(DEREGISTER_TIMEOUT_MS);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }
@@ -74,14 +81,15 @@ final class Cluster {
     private void run() {
         try {
             do {
-                long due = nextVisit;
-                for (Map.Entry<Report, Long> client : firstDue.entrySet())
-                    if (!failing && !listed.contains(client.getKey()))
-                        due = Math.min(due, client.getValue() + FIRST_DELAY_MS / 2); // those that start together share a visit
-                changes.tryAcquire(due - now(), TimeUnit.MILLISECONDS);
-                changes.drainPermits();
-                step(now() >= due);
-            } while (!firstDue.isEmpty() || !listed.isEmpty());
+                long due = nextSync;
+                // Delay a first report a little, so that clients that start together share one sync.
+                for (Map.Entry<Report, Long> client : firstReportDue.entrySet())
+                    if (!failing && !reported.contains(client.getKey()))
+                        due = Math.min(due, client.getValue() + FIRST_DELAY_MS / 2);
+                wakeups.tryAcquire(due - now(), TimeUnit.MILLISECONDS);
+                wakeups.drainPermits();
+                deregisterAndSync(now() >= due);
+            } while (!firstReportDue.isEmpty() || !reported.isEmpty());
         } catch (InterruptedException e) {
             Log.PROCESS.debug("kcfg: the last client was closed");
         } finally {
@@ -90,58 +98,61 @@ final class Cluster {
         }
     }
 
-    private void step(boolean visit) throws InterruptedException {
+    /** Writes a tombstone for each closed client that has reported, and then syncs if a sync is due. */
+    private void deregisterAndSync(boolean syncDue) throws InterruptedException {
         try {
-            for (Report report : new ArrayList<>(listed))
-                if (!firstDue.containsKey(report)) {
+            for (Report report : new ArrayList<>(reported))
+                if (!firstReportDue.containsKey(report)) {
                     connection.produce(report, null);
-                    listed.remove(report);
+                    reported.remove(report);
                 }
-            if (visit && !firstDue.isEmpty())
-                visit();
+            if (syncDue && !firstReportDue.isEmpty())
+                sync();
         } catch (IOException | ReflectiveOperationException | RuntimeException | LinkageError e) {
-            fail(e);
+            handleFailure(e);
         } finally {
             if (connection != null)
                 connection.disconnect();
         }
     }
 
-    private void visit() throws IOException, ReflectiveOperationException, InterruptedException {
+    /** Sends the reports that are due. It also reads the cluster's interval, hourly and after a failure. */
+    private void sync() throws IOException, ReflectiveOperationException, InterruptedException {
         String prefix = configs.get(KcfgReporter.TOPICS_PREFIX_CONFIG).toString().trim();
         if (connection == null)
             connection = new Connection(configs);
         else if (failing)
             connection.reloadCredentials();
-        String clusterId = connection.findReports(prefix + "_kcfg_clients");
-        if (failing || now() >= nextHeader) {
-            nextHeader = now() + HOUR_MS;
+        String clusterId = connection.choosePartition(prefix + "_kcfg_clients");
+        if (failing || now() >= nextIntervalRead) {
+            nextIntervalRead = now() + HOUR_MS;
             try {
                 intervalMs = connection.readInterval(prefix + "_kcfg_dynamic_configs", intervalMs);
             } catch (IOException | RuntimeException e) {
                 Log.PROCESS.debug("kcfg: could not read the cluster's sync interval", e);
             }
         }
-        boolean all = now() >= nextVisit;
-        for (Map.Entry<Report, Long> client : firstDue.entrySet())
-            if (client.getValue() <= now() && (listed.add(client.getKey()) || all))
+        boolean intervalElapsed = now() >= nextSync;
+        for (Map.Entry<Report, Long> client : firstReportDue.entrySet())
+            if (client.getValue() <= now() && (reported.add(client.getKey()) || intervalElapsed))
                 connection.produce(client.getKey(), client.getKey().json(clusterId, intervalMs));
-        if (all) // processes that start together do not stay together
-            nextVisit = now() + intervalMs - ThreadLocalRandom.current().nextLong(intervalMs / (worked ? 10 : 2));
-        worked = true;
+        if (intervalElapsed) // the jitter spreads out processes that started together
+            nextSync = now() + intervalMs - ThreadLocalRandom.current().nextLong(intervalMs / (hasSucceeded ? 10 : 2));
+        hasSucceeded = true;
         failing = false;
     }
 
-    private void fail(Throwable e) {
+    /** Logs a failure and schedules the next attempt. */
+    private void handleFailure(Throwable e) {
         boolean notSetUp = e instanceof UnknownTopicOrPartitionException;
-        boolean mayPass = !notSetUp && (e instanceof IOException || e instanceof RetriableException);
-        nextVisit = now() + (mayPass && !failing ? Math.min(RETRY_MS, intervalMs) : mayPass || worked ? intervalMs : HOUR_MS);
+        boolean isTransient = !notSetUp && (e instanceof IOException || e instanceof RetriableException);
+        nextSync = now() + (isTransient && !failing ? Math.min(RETRY_MS, intervalMs) : isTransient || hasSucceeded ? intervalMs : HOUR_MS);
         failing = true;
-        listed.clear(); // no goodbye would arrive
+        reported.clear(); // tombstones would fail too
         if (notSetUp)
             Log.PROCESS.info("kcfg: this cluster is not set up: {} not found; run kcfg setup", e.getMessage());
         else // the messages of other exceptions may quote the configuration
             Log.PROCESS.warn("kcfg: could not report; the clients keep running: {}",
-                mayPass || e instanceof ApiException || e instanceof LinkageError ? e.toString() : e.getClass().getName());
+                isTransient || e instanceof ApiException || e instanceof LinkageError ? e.toString() : e.getClass().getName());
     }
 }

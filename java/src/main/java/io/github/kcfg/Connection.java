@@ -28,24 +28,26 @@ import org.apache.kafka.common.protocol.Errors;
 import org.apache.kafka.common.utils.Time;
 
 /**
- * Sends three requests over Kafka's own TLS and SASL, to one broker at a time.
+ * Sends Metadata, Produce and Fetch requests to one broker at a time, using Kafka's TLS and SASL code.
  *
- * <p>A KafkaProducer would create a topic that operators have deleted, log a hundred lines, and keep
- * its connections. Kafka's classes for requests and records differ between its versions, and the bytes do not.
+ * <p>A KafkaProducer is not used because it would recreate a topic that operators have deleted, log a hundred
+ * lines, and keep its connections open. Requests and records are encoded here because Kafka's classes for
+ * them differ between versions, while the wire format does not.
  */
 final class Connection {
-    private static final int PRODUCE = 0, FETCH = 1, METADATA = 3, TIMEOUT_MS = 10_000, MAX_RESPONSE = 4 << 20;
-    private static final int BATCH_HEADER = 61, CRC = 17, ATTRIBUTES = 21, LAST_OFFSET_DELTA = 23, MARKER_TYPE = 68;
+    private static final int PRODUCE = 0, FETCH = 1, METADATA = 3, TIMEOUT_MS = 10_000, MAX_RESPONSE_BYTES = 4 << 20;
+    // The _POS constants are byte positions in a record batch.
+    private static final int BATCH_HEADER_BYTES = 61, CRC_POS = 17, ATTRIBUTES_POS = 21, LAST_OFFSET_DELTA_POS = 23, MARKER_TYPE_POS = 68;
     private static final Pattern ADDRESS = Pattern.compile("(?:.*//)?\\[?(.+?)]?:(\\d+)");
     private static final Pattern INTERVAL = Pattern.compile("\"intervalMs\":([1-9]\\d{3,7})[,}]");
 
     private final AbstractConfig config;
     private final List<String> seeds;
     private Selector selector;
-    private String broker; // that is connected
-    private String clusterId, reports, leader;
+    private String connectedAddress; // null while disconnected
+    private String clusterId, reportsTopic, leader;
     private int partition = -1;
-    private long headerOffset; // how far the overrides were read
+    private long overridesOffset; // the next offset to read from the overrides topic
 
     Connection(Map<String, Object> configs) throws ReflectiveOperationException {
         Map<String, Object> resolved = new HashMap<>(configs);
@@ -69,111 +71,121 @@ final class Connection {
     }
 
     private Selector newSelector() throws ReflectiveOperationException {
-        // Both take a LogContext, whose package depends on the version of Kafka.
+        // This uses reflection because createChannelBuilder and the Selector constructor take a LogContext,
+        // whose package depends on the Kafka version.
         Method create = Arrays.stream(ClientUtils.class.getMethods()).filter(m -> m.getName().equals("createChannelBuilder"))
             .findAny().orElseThrow(NoSuchMethodException::new);
         Object log = create.getParameterTypes()[2].getConstructor(String.class).newInstance("kcfg: ");
         return Selector.class.getConstructor(int.class, long.class, Metrics.class, Time.class, String.class, Map.class, boolean.class, ChannelBuilder.class, log.getClass())
-            .newInstance(MAX_RESPONSE, -1L, new Metrics(), Time.SYSTEM, "kcfg", Collections.emptyMap(), false, create.invoke(null, config, Time.SYSTEM, log), log);
+            .newInstance(MAX_RESPONSE_BYTES, -1L, new Metrics(), Time.SYSTEM, "kcfg", Collections.emptyMap(), false, create.invoke(null, config, Time.SYSTEM, log), log);
     }
 
-    /** Chooses a partition for the reports, and returns the id of the cluster. */
-    String findReports(String topic) throws IOException, InterruptedException {
-        Map<Integer, String> leaders = leaders(reports = topic);
+    /** Chooses a partition of the reports topic and finds its leader. Returns the cluster ID. */
+    String choosePartition(String topic) throws IOException, InterruptedException {
+        Map<Integer, String> leaders = fetchLeaders(reportsTopic = topic);
         if (!leaders.containsKey(partition)) {
             partition = new ArrayList<>(leaders.keySet()).get((int) (Math.random() * leaders.size()));
-            headerOffset = 0; // the topics may be new
+            overridesOffset = 0; // the topics may have been recreated
         }
         leader = leaders.get(partition);
         return clusterId;
     }
 
-    /** Returns the addresses of the partitions that have a leader. */
-    private Map<Integer, String> leaders(String topic) throws IOException, InterruptedException {
+    /** Returns the leader's address for each partition of the topic that has a leader. */
+    private Map<Integer, String> fetchLeaders(String topic) throws IOException, InterruptedException {
         Collections.shuffle(seeds);
         ByteBuffer in = null;
         for (int i = leader == null ? 0 : -1; in == null; i++)
             try {
-                in = call(i < 0 ? leader : seeds.get(i), put(request(METADATA, 4).putInt(1), topic).put((byte) 0)); // do not create it
+                in = sendRequest(i < 0 ? leader : seeds.get(i), putString(newRequest(METADATA, 4).putInt(1), topic).put((byte) 0)); // no auto-creation
             } catch (IOException e) {
                 if (i + 1 == Math.min(3, seeds.size()))
                     throw e;
             }
         Map<Integer, String> brokers = new HashMap<>(), leaders = new HashMap<>();
-        for (int n = skip(in, 4).getInt(); n > 0; n--) { // behind the throttle time
-            brokers.put(in.getInt(), string(in) + ":" + in.getInt());
-            string(in); // rack
+        for (int n = skip(in, 4).getInt(); n > 0; n--) { // skip the throttle time
+            brokers.put(in.getInt(), readString(in) + ":" + in.getInt());
+            readString(in); // rack
         }
-        clusterId = string(in);
-        check(skip(in, 8).getShort(), topic); // behind the controller and the number of topics
-        string(in);
+        clusterId = readString(in);
+        checkErrorCode(skip(in, 8).getShort(), topic); // skip the controller ID and the topic count
+        readString(in);
         for (int n = skip(in, 1).getInt(); n > 0; n--) {
             leaders.put(skip(in, 2).getInt(), brokers.get(in.getInt()));
             skip(in, 4 * in.getInt()); // replicas
-            skip(in, 4 * in.getInt()); // those in sync
+            skip(in, 4 * in.getInt()); // in-sync replicas
         }
         leaders.values().removeIf(address -> address == null);
-        check(leaders.isEmpty() ? Errors.LEADER_NOT_AVAILABLE.code() : 0, topic);
+        checkErrorCode(leaders.isEmpty() ? Errors.LEADER_NOT_AVAILABLE.code() : 0, topic);
         return leaders;
     }
 
-    /** Writes a report, or with null a goodbye. After an error the next visit takes any partition. */
+    /**
+     * Writes a report, or a tombstone if json is null. After an error, the next sync chooses a random
+     * partition.
+     */
     void produce(Report report, String json) throws IOException, InterruptedException {
-        int to = partition;
+        int targetPartition = partition;
         partition = -1;
-        ByteBuffer record = ByteBuffer.allocate(Report.MAX_BYTES).put(new byte[3]); // attributes, time and offset
-        field(field(record, report.instance), json).put((byte) 2); // one header
-        field(field(record, "replaces"), report.replaces(to));
+        ByteBuffer record = ByteBuffer.allocate(Report.MAX_BYTES).put(new byte[3]); // attributes, timestamp delta, offset delta
+        putRecordField(putRecordField(record, report.instance), json).put((byte) 2); // one header
+        putRecordField(putRecordField(record, "replaces"), report.replacesHeader(targetPartition));
         long now = System.currentTimeMillis();
         ByteBuffer batch = ByteBuffer.allocate(Report.MAX_BYTES).putLong(0).putInt(0).putInt(-1).put((byte) 2).putInt(0).putShort((short) 0)
-            .putInt(0).putLong(now).putLong(now).putLong(-1).putShort((short) -1).putInt(-1).putInt(1); // no producer id, one record
-        int size = varint(batch, record.position()).put(record.array(), 0, record.position()).position(), crc = -1;
-        for (int i = ATTRIBUTES * 8; i < size * 8; i++) // Java 8 has no CRC-32C
+            .putInt(0).putLong(now).putLong(now).putLong(-1).putShort((short) -1).putInt(-1).putInt(1); // no producer ID, one record
+        int size = putVarint(batch, record.position()).put(record.array(), 0, record.position()).position(), crc = -1;
+        for (int i = ATTRIBUTES_POS * 8; i < size * 8; i++) // Java 8 has no CRC-32C
             crc = crc >>> 1 ^ -((crc ^ batch.get(i / 8) >> i % 8) & 1) & 0x82F63B78;
-        batch.putInt(8, size - 12).putInt(CRC, ~crc);
-        ByteBuffer out = request(PRODUCE, 7).putShort((short) -1).putShort((short) 1).putInt(TIMEOUT_MS); // no transaction, acks=1
-        report.written(exchange(leader, reports, put(out.putInt(1), reports).putInt(1).putInt(to).putInt(size).put(batch.array(), 0, size), 0).getLong());
-        partition = to;
+        batch.putInt(8, size - 12).putInt(CRC_POS, ~crc);
+        ByteBuffer out = newRequest(PRODUCE, 7).putShort((short) -1).putShort((short) 1).putInt(TIMEOUT_MS); // no transaction, acks=1
+        report.addOffset(sendPartitionRequest(leader, reportsTopic, putString(out.putInt(1), reportsTopic).putInt(1).putInt(targetPartition).putInt(size).put(batch.array(), 0, size), 0).getLong());
+        partition = targetPartition;
     }
 
-    /** Returns the interval of the last header that was committed since the last call, else the given one. */
+    /**
+     * Reads the new records of the overrides topic and returns the interval in the last committed header
+     * record. Returns intervalMs if no header was committed since the previous call.
+     */
     long readInterval(String topic, long intervalMs) throws IOException, InterruptedException {
-        String address = leaders(topic).get(0);
-        long offset = headerOffset, uncommitted = intervalMs;
-        headerOffset = 0; // an error begins anew
+        String address = fetchLeaders(topic).get(0);
+        long offset = overridesOffset, uncommitted = intervalMs;
+        overridesOffset = 0; // after an error, the next call reads from the beginning
         for (long before = -1; offset > before;) {
             before = offset;
-            ByteBuffer out = request(FETCH, 4).putInt(-1).putInt(0).putInt(0).putInt(1 << 20).put((byte) 1); // at once, read_committed
-            ByteBuffer in = exchange(address, topic, put(out.putInt(1), topic).putInt(1).putInt(0).putLong(offset).putInt(1 << 20), 4);
-            skip(in, 16 * Math.max(0, skip(in, 16).getInt()) + 4); // two offsets, the aborted transactions, a size
-            while (in.remaining() > BATCH_HEADER && in.remaining() >= 12 + in.getInt(in.position() + 8)) {
+            ByteBuffer out = newRequest(FETCH, 4).putInt(-1).putInt(0).putInt(0).putInt(1 << 20).put((byte) 1); // no wait, read_committed
+            ByteBuffer in = sendPartitionRequest(address, topic, putString(out.putInt(1), topic).putInt(1).putInt(0).putLong(offset).putInt(1 << 20), 4);
+            skip(in, 16 * Math.max(0, skip(in, 16).getInt()) + 4); // high watermark, last stable offset, aborted transactions, size
+            while (in.remaining() > BATCH_HEADER_BYTES && in.remaining() >= 12 + in.getInt(in.position() + 8)) {
                 ByteBuffer batch = ByteBuffer.allocate(12 + in.getInt(in.position() + 8));
                 in.get(batch.array());
-                offset = batch.getLong(0) + batch.getInt(LAST_OFFSET_DELTA) + 1;
+                offset = batch.getLong(0) + batch.getInt(LAST_OFFSET_DELTA_POS) + 1;
                 for (Matcher header = INTERVAL.matcher(new String(batch.array(), UTF_8)); header.find();)
                     uncommitted = Long.parseLong(header.group(1));
-                if ((batch.getShort(ATTRIBUTES) & 0x20) != 0 && batch.limit() > MARKER_TYPE) // the end of a transaction
-                    intervalMs = uncommitted = batch.getShort(MARKER_TYPE) == 1 ? uncommitted : intervalMs;
+                if ((batch.getShort(ATTRIBUTES_POS) & 0x20) != 0 && batch.limit() > MARKER_TYPE_POS) // a commit or abort marker
+                    intervalMs = uncommitted = batch.getShort(MARKER_TYPE_POS) == 1 ? uncommitted : intervalMs;
             }
         }
-        headerOffset = offset;
+        overridesOffset = offset;
         return uncommitted;
     }
 
-    /** Sends a request about one partition, and returns the response behind that partition's error code. */
-    private ByteBuffer exchange(String address, String topic, ByteBuffer request, int bytesBeforeTopics) throws IOException, InterruptedException {
-        ByteBuffer in = call(address, request);
-        string(skip(in, bytesBeforeTopics + 4));
-        check(skip(in, 8).getShort(), topic);
+    /**
+     * Sends a request for one partition and checks the partition's error code. Returns the response,
+     * positioned after that code.
+     */
+    private ByteBuffer sendPartitionRequest(String address, String topic, ByteBuffer request, int bytesBeforeTopics) throws IOException, InterruptedException {
+        ByteBuffer in = sendRequest(address, request);
+        readString(skip(in, bytesBeforeTopics + 4));
+        checkErrorCode(skip(in, 8).getShort(), topic);
         return in;
     }
 
-    private ByteBuffer call(String address, ByteBuffer request) throws IOException, InterruptedException {
+    private ByteBuffer sendRequest(String address, ByteBuffer request) throws IOException, InterruptedException {
         Matcher host = ADDRESS.matcher(address);
-        if (!address.equals(broker) && host.matches()) {
+        if (!address.equals(connectedAddress) && host.matches()) {
             disconnect();
             selector.connect(address, new InetSocketAddress(host.group(1), Integer.parseInt(host.group(2))), -1, -1);
-            broker = address;
+            connectedAddress = address;
         }
         for (long deadline = Cluster.now() + TIMEOUT_MS; Cluster.now() < deadline;) {
             if (request != null && selector.isChannelReady(address)) {
@@ -184,11 +196,11 @@ final class Connection {
             if (Thread.interrupted())
                 throw new InterruptedException();
             if (!selector.completedReceives().isEmpty())
-                return skip(selector.completedReceives().iterator().next().payload(), 4); // the correlation id
-            ChannelState lost = selector.disconnected().get(address);
-            if (lost != null && lost.exception() != null)
-                throw lost.exception();
-            if (lost != null)
+                return skip(selector.completedReceives().iterator().next().payload(), 4); // skip the correlation ID
+            ChannelState disconnectState = selector.disconnected().get(address);
+            if (disconnectState != null && disconnectState.exception() != null)
+                throw disconnectState.exception();
+            if (disconnectState != null)
                 break;
         }
         disconnect();
@@ -196,40 +208,40 @@ final class Connection {
     }
 
     void disconnect() {
-        if (broker != null)
-            selector.close(broker);
-        broker = null;
+        if (connectedAddress != null)
+            selector.close(connectedAddress);
+        connectedAddress = null;
     }
 
     void close() {
         selector.close();
     }
 
-    private static void check(short code, String topic) {
+    private static void checkErrorCode(short code, String topic) {
         if (code != 0)
             throw Errors.forCode(code).exception("topic " + topic);
     }
 
-    private static ByteBuffer request(int key, int version) {
-        return put(ByteBuffer.allocate(Report.MAX_BYTES).putShort((short) key).putShort((short) version).putInt(0), "kcfg-reporter");
+    private static ByteBuffer newRequest(int key, int version) {
+        return putString(ByteBuffer.allocate(Report.MAX_BYTES).putShort((short) key).putShort((short) version).putInt(0), "kcfg-reporter");
     }
 
-    private static ByteBuffer put(ByteBuffer out, String text) {
+    private static ByteBuffer putString(ByteBuffer out, String text) {
         return out.putShort((short) text.getBytes(UTF_8).length).put(text.getBytes(UTF_8));
     }
 
-    private static ByteBuffer field(ByteBuffer out, String text) {
-        return text == null ? varint(out, -1) : varint(out, text.getBytes(UTF_8).length).put(text.getBytes(UTF_8));
+    private static ByteBuffer putRecordField(ByteBuffer out, String text) {
+        return text == null ? putVarint(out, -1) : putVarint(out, text.getBytes(UTF_8).length).put(text.getBytes(UTF_8));
     }
 
-    private static ByteBuffer varint(ByteBuffer out, int value) {
+    private static ByteBuffer putVarint(ByteBuffer out, int value) {
         int rest = value << 1 ^ value >> 31;
         for (; rest > 0x7F; rest >>>= 7)
             out.put((byte) (rest | 0x80));
         return out.put((byte) rest);
     }
 
-    private static String string(ByteBuffer in) {
+    private static String readString(ByteBuffer in) {
         byte[] text = new byte[Math.max(0, in.getShort())];
         in.get(text);
         return new String(text, UTF_8);

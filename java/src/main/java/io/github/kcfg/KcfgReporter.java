@@ -14,21 +14,27 @@ import org.apache.kafka.common.metrics.MetricsContext;
 import org.apache.kafka.common.metrics.MetricsReporter;
 
 /**
- * Shows the operators of a cluster how a client is configured.
+ * Reports a client's configuration to the operators of its cluster.
  *
  * <pre>metric.reporters=io.github.kcfg.KcfgReporter</pre>
  *
- * Kafka makes one for each client. It gives a {@code Report} to the {@code Cluster} of that client, whose
- * thread sends it over a {@code Connection}. The client never fails because of it, and waits for it only
- * in close, half a second at most.
+ * Kafka creates one reporter for each client. The reporter registers a {@code Report} with the client's
+ * {@code Cluster}, whose thread sends the report over a {@code Connection}. The reporter never causes the
+ * client to fail. It blocks the client only in close, for at most half a second.
  */
 public final class KcfgReporter implements MetricsReporter {
-    /** What the names of kcfg's topics begin with. The default is the variable KCFG_TOPICS_PREFIX, or nothing. */
+    /**
+     * The prefix of kcfg's topic names. The default is the environment variable KCFG_TOPICS_PREFIX, or no
+     * prefix.
+     */
     public static final String TOPICS_PREFIX_CONFIG = "kcfg.topics.prefix";
     /** The name under which operators see the client, at most 200 bytes. The default is derived from the client ID. */
     public static final String APPLICATION_NAME_CONFIG = "kcfg.application.name";
 
-    /** Kafka passes the same context to all reporters of a client, so a repeated context means a repeated list entry. */
+    /**
+     * Detects that metric.reporters lists this class twice: Kafka passes the same context to all reporters of
+     * a client.
+     */
     private static final Set<MetricsContext> CONTEXTS = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
 
     private boolean started;
@@ -39,11 +45,12 @@ public final class KcfgReporter implements MetricsReporter {
 
     @Override
     public void configure(Map<String, ?> originals) {
-        configs = new HashMap<>(originals); // Kafka warns of unused keys only if its own map was not asked for them
-        originals.get(APPLICATION_NAME_CONFIG); // marks the key as used
+        configs = new HashMap<>(originals);
+        // Kafka warns about unused keys. Reading a key from the original map marks it as used.
+        originals.get(APPLICATION_NAME_CONFIG);
         if (originals.get(TOPICS_PREFIX_CONFIG) == null)
             configs.put(TOPICS_PREFIX_CONFIG, System.getenv().getOrDefault("KCFG_TOPICS_PREFIX", ""));
-        // From Kafka 4 on JMX is the default of this list. Naming only this class must not switch it off.
+        // Since Kafka 4, metric.reporters defaults to JmxReporter. Listing only this class must not disable JMX.
         String key = AdminClientConfig.METRIC_REPORTER_CLASSES_CONFIG;
         if (listsOnlyThisClass(configs.get(key))
                 && String.valueOf(AdminClientConfig.configDef().defaultValues().get(key)).contains("JmxReporter")) {
@@ -53,7 +60,7 @@ public final class KcfgReporter implements MetricsReporter {
     }
 
     private static boolean listsOnlyThisClass(Object reporters) {
-        for (String entry : Report.text(reporters).split(",")) {
+        for (String entry : Report.formatValue(reporters).split(",")) {
             String name = entry.trim();
             if (!name.isEmpty() && !name.equals(KcfgReporter.class.getName()))
                 return false;
@@ -78,8 +85,8 @@ public final class KcfgReporter implements MetricsReporter {
         try {
             report = Report.of(context.contextLabels().get(MetricsContext.NAMESPACE), configs);
             if (report != null)
-                cluster = Cluster.join(configs, report);
-        } catch (RuntimeException | LinkageError | OutOfMemoryError e) { // the last is for a thread that cannot start
+                cluster = Cluster.register(configs, report);
+        } catch (RuntimeException | LinkageError | OutOfMemoryError e) { // OutOfMemoryError: the thread could not start
             Log.PROCESS.warn("kcfg: this client is not reported: {}", e.getClass().getName());
         }
     }
@@ -109,6 +116,6 @@ public final class KcfgReporter implements MetricsReporter {
         if (jmx != null)
             jmx.close();
         if (cluster != null)
-            cluster.leave(report);
+            cluster.deregister(report);
     }
 }

@@ -13,12 +13,12 @@ final class Log {
 
     private final Logger logger;
     private final LongSupplier nanoTime;
-    private long nextLine;
+    private long nextLineNanos;
 
     Log(Logger logger, LongSupplier nanoTime) {
         this.logger = logger;
         this.nanoTime = nanoTime;
-        nextLine = nanoTime.getAsLong();
+        nextLineNanos = nanoTime.getAsLong();
     }
 
     void debug(String format, Object... arguments) {
@@ -41,9 +41,9 @@ final class Log {
 
     private synchronized boolean tryAcquire() {
         long now = nanoTime.getAsLong();
-        if (now - nextLine < 0)
+        if (now - nextLineNanos < 0)
             return false;
-        nextLine = now + TimeUnit.HOURS.toNanos(1);
+        nextLineNanos = now + TimeUnit.HOURS.toNanos(1);
         return true;
     }
 }

@@ -29,15 +29,15 @@ import org.apache.kafka.common.MetricName;
 import org.apache.kafka.common.config.ConfigDef;
 import org.apache.kafka.common.config.types.Password;
 
-/** What one client tells of itself, in the format of docs/topics.md. */
+/** Builds the report of one client, in the format that docs/topics.md describes. */
 final class Report {
     static final int MAX_BYTES = 64 << 10;
     private static final int MAX_NAME_BYTES = 200;
     private static final String ASSIGNORS = "partition.assignment.strategy";
     private static final String CLASSIC_KEYS = "session.timeout.ms|heartbeat.interval.ms|" + ASSIGNORS;
-    private static final String NO_SHARE_KEYS = CLASSIC_KEYS + "|auto\\..*|enable.auto.commit|group.(instance.id|protocol|remote.assignor)|isolation.level";
-    /** A value that is not an identifier is sent only if it is a single word. */
-    private static final Pattern WORD = Pattern.compile("[\\w.@+-]+|[\\w.-]+:\\d{1,5}(@[\\w.-]+)?|by_duration:[\\w.]+");
+    private static final String NON_SHARE_KEYS = CLASSIC_KEYS + "|auto\\..*|enable.auto.commit|group.(instance.id|protocol|remote.assignor)|isolation.level";
+    /** Except for IDs and assignors, a config value is reported only if it matches this pattern. */
+    private static final Pattern SINGLE_WORD = Pattern.compile("[\\w.@+-]+|[\\w.-]+:\\d{1,5}(@[\\w.-]+)?|by_duration:[\\w.]+");
     private static final Pattern JAAS_OPTION = Pattern.compile("([\\w.-]+)\\s*=\\s*(\"(?:[^\"\\\\]|\\\\.)*+\"|'(?:[^'\\\\]|\\\\.)*+'|[^\\s;]+)");
 
     final String instance = UUID.randomUUID().toString();
@@ -45,21 +45,24 @@ final class Report {
     private volatile boolean asyncConsumer;
     private final Instant since = Instant.now();
     private final Map<String, Object> configs;
-    private final LinkedList<String> offsets = new LinkedList<>(); // of the last reports in the partition
+    private final LinkedList<String> offsets = new LinkedList<>(); // the offsets of the latest reports in the partition
     private int partition;
-    private String fixed; // the members that do not change
+    private String identityFields; // caches the JSON fields that never change
 
     private Report(String kind, Map<String, Object> configs) {
         this.kind = kind;
         this.configs = configs;
     }
 
-    /** Returns null for the namespace of what is no client, such as Streams itself or a Connect worker. */
+    /**
+     * Returns null if the metrics namespace does not belong to a client, as for Streams itself or a Connect
+     * worker.
+     */
     static Report of(String namespace, Map<String, Object> configs) {
         return String.valueOf(namespace).matches("kafka.(producer|consumer|admin.client)") ? new Report(namespace.split("\\.")[1], configs) : null;
     }
 
-    /** Learns the consumer's implementation from its metrics, because the configuration does not show it. */
+    /** Detects the consumer's implementation from its metrics, because the configuration does not show it. */
     void observe(MetricName metric) {
         if (metric.group().startsWith("consumer-share"))
             kind = "share";
@@ -67,11 +70,11 @@ final class Report {
             asyncConsumer = true;
     }
 
-    private static boolean mayLeave(String value) {
-        return value != null && Sensitive.reason(value, false) == null && WORD.matcher(value).matches();
+    private static boolean isReportable(String value) {
+        return value != null && Sensitive.reason(value, false) == null && SINGLE_WORD.matcher(value).matches();
     }
 
-    private static boolean mayLeave(String key, String value) {
+    private static boolean isReportable(String key, String value) {
         switch (key) {
             case ASSIGNORS:
                 return value.matches("(org\\.apache\\.kafka\\.[\\w.]+,?)+");
@@ -82,19 +85,22 @@ final class Report {
             case "transactional.id":
                 return !value.isEmpty() && Sensitive.reason(value, false) == null;
             default:
-                return mayLeave(value);
+                return isReportable(value);
         }
     }
 
-    /** Returns the header of the next record for a partition. */
-    String replaces(int next) {
-        if (partition != next)
+    /**
+     * Returns the "replaces" header for the next report: the offsets of this client's earlier reports in
+     * nextPartition. The offsets are forgotten when the partition changes.
+     */
+    String replacesHeader(int nextPartition) {
+        if (partition != nextPartition)
             offsets.clear();
-        partition = next;
+        partition = nextPartition;
         return String.join(",", offsets);
     }
 
-    void written(long offset) {
+    void addOffset(long offset) {
         offsets.add(Long.toString(offset));
         if (offsets.size() > 5)
             offsets.removeFirst();
@@ -103,17 +109,17 @@ final class Report {
     String json(String clusterId, long intervalMs) throws IOException {
         // A slow constructor may register its metrics after the first report, so the kind and values are not cached.
         ConfigDef def = kind.equals("producer") ? ProducerConfig.configDef() : kind.equals("admin") ? AdminClientConfig.configDef() : ConsumerConfig.configDef();
-        Map<String, String> values = values(def);
-        if (fixed == null)
-            fixed = identity(values);
-        return "{\"version\":1,\"cluster\":\"" + clusterId + "\",\"intervalMs\":" + intervalMs + member("kind", kind) + fixed
+        Map<String, String> values = effectiveValues(def);
+        if (identityFields == null)
+            identityFields = identity(values);
+        return "{\"version\":1,\"cluster\":\"" + clusterId + "\",\"intervalMs\":" + intervalMs + jsonField("kind", kind) + identityFields
             + ",\"configs\":" + entries(def, values) + "}";
     }
 
     /** Returns a pattern for the keys that this client ignores. */
     private String unusedKeys(String groupProtocol) {
         if (kind.equals("share"))
-            return NO_SHARE_KEYS;
+            return NON_SHARE_KEYS;
         if (!groupProtocol.matches("(?i)consumer|streams"))
             return "share\\..*";
         return "share\\..*|" + CLASSIC_KEYS;
@@ -124,34 +130,34 @@ final class Report {
         StringJoiner entries = new StringJoiner(",", "[", "]");
         values.forEach((name, value) -> {
             ConfigDef.ConfigKey key = def.configKeys().get(name);
-            if (!name.matches(unused) && mayLeave(name, value))
-                entries.add("{\"key\":\"" + name + "\",\"value\":" + quote(value) + ",\"type\":" + key.type.ordinal() + ",\"isDefault\":" + value.equals(text(key.defaultValue)) + "}");
+            if (!name.matches(unused) && isReportable(name, value))
+                entries.add("{\"key\":\"" + name + "\",\"value\":" + quote(value) + ",\"type\":" + key.type.ordinal() + ",\"isDefault\":" + value.equals(formatValue(key.defaultValue)) + "}");
         });
         return entries.toString();
     }
 
     private String identity(Map<String, String> values) throws IOException {
-        Properties kafka = new Properties();
+        Properties versionInfo = new Properties();
         try (InputStream in = ConfigDef.class.getResourceAsStream("/kafka/kafka-version.properties")) {
             if (in != null)
-                kafka.load(in);
+                versionInfo.load(in);
         }
-        return member("instance", instance) + names(values) + member("application", application(Report.class.getClassLoader()))
-            + optionalName("applicationName", text(configs.get(KcfgReporter.APPLICATION_NAME_CONFIG)))
+        return jsonField("instance", instance) + nameFields(values) + jsonField("application", application(Report.class.getClassLoader()))
+            + optionalName("applicationName", formatValue(configs.get(KcfgReporter.APPLICATION_NAME_CONFIG)))
             + optionalName("mainClass", MainClass.find())
-            + ",\"software\":\"apache-kafka-java/" + kafka.getProperty("version", "unknown") + "\",\"since\":\"" + since + "\"";
+            + ",\"software\":\"apache-kafka-java/" + versionInfo.getProperty("version", "unknown") + "\",\"since\":\"" + since + "\"";
     }
 
-    /** Returns the values in use, of the keys that may leave. */
-    private Map<String, String> values(ConfigDef def) {
+    /** Returns the values that the client uses, for the keys that may be reported. */
+    private Map<String, String> effectiveValues(ConfigDef def) {
         Map<String, String> values = new TreeMap<>();
         for (ConfigDef.ConfigKey key : def.configKeys().values())
             if (key.name.equals(ASSIGNORS) || key.type.compareTo(ConfigDef.Type.LIST) < 0 && !key.internalConfig && !key.name.matches("(.*\\.)?(sasl|security|ssl)\\..*|.*\\.class(es)?"))
-                values.put(key.name, text(configs.containsKey(key.name) ? ConfigDef.parseType(key.name, configs.get(key.name), key.type) : key.defaultValue));
+                values.put(key.name, formatValue(configs.containsKey(key.name) ? ConfigDef.parseType(key.name, configs.get(key.name), key.type) : key.defaultValue));
         if (configs.containsKey("reconnect.backoff.ms"))
-            derive(values, "reconnect.backoff.max.ms", values.get("reconnect.backoff.ms"));
+            setUnlessConfigured(values, "reconnect.backoff.max.ms", values.get("reconnect.backoff.ms"));
         if ("".equals(values.get("group.id")))
-            derive(values, "enable.auto.commit", "false");
+            setUnlessConfigured(values, "enable.auto.commit", "false");
         // With group.protocol=streams, Streams creates the asynchronous consumer directly and configures it as "classic".
         if (asyncConsumer && "classic".equalsIgnoreCase(values.get("group.protocol")))
             values.put("group.protocol", "streams");
@@ -163,18 +169,18 @@ final class Report {
     private void deriveProducerValues(Map<String, String> values) {
         values.replace("acks", "-1", "all");
         if (!values.get("transactional.id").isEmpty())
-            derive(values, "enable.idempotence", "true");
+            setUnlessConfigured(values, "enable.idempotence", "true");
         else if (idempotenceIsOptIn())
-            derive(values, "enable.idempotence", "false");
+            setUnlessConfigured(values, "enable.idempotence", "false");
         if (values.get("enable.idempotence").equals("true"))
-            derive(values, "acks", "all");
+            setUnlessConfigured(values, "acks", "all");
         if (!values.get("acks").equals("all") || values.get("retries").equals("0") || Integer.parseInt(values.get("max.in.flight.requests.per.connection")) > 5)
-            derive(values, "enable.idempotence", "false");
+            setUnlessConfigured(values, "enable.idempotence", "false");
 
         long lingerMs = Math.min(Long.parseLong(values.get("linger.ms")), Integer.MAX_VALUE);
         long attemptMs = Math.min(lingerMs + Long.parseLong(values.get("request.timeout.ms")), Integer.MAX_VALUE);
         if (attemptMs > Long.parseLong(values.get("delivery.timeout.ms")))
-            derive(values, "delivery.timeout.ms", Long.toString(attemptMs));
+            setUnlessConfigured(values, "delivery.timeout.ms", Long.toString(attemptMs));
     }
 
     /**
@@ -185,20 +191,20 @@ final class Report {
         return Arrays.stream(ProducerConfig.class.getDeclaredMethods()).anyMatch(method -> method.getName().equals("maybeOverrideEnableIdempotence"));
     }
 
-    /** Sets what the client sets itself unless the application does. */
-    private void derive(Map<String, String> values, String key, String value) {
+    /** Sets a value that the Kafka client derives from other keys, unless the application configured the key. */
+    private void setUnlessConfigured(Map<String, String> values, String key, String value) {
         if (!configs.containsKey(key))
             values.replace(key, value);
     }
 
-    static String text(Object value) {
+    static String formatValue(Object value) {
         if (value instanceof List)
-            return ((List<?>) value).stream().map(Report::text).collect(Collectors.joining(","));
+            return ((List<?>) value).stream().map(Report::formatValue).collect(Collectors.joining(","));
         return value instanceof Class ? ((Class<?>) value).getName() : value == null ? "" : value.toString().trim();
     }
 
-    private static String member(String name, String value) {
-        return ",\"" + name + "\":\"" + (mayLeave(value) ? value : "") + "\"";
+    private static String jsonField(String name, String value) {
+        return ",\"" + name + "\":\"" + (isReportable(value) ? value : "") + "\"";
     }
 
     /** Returns a JSON field, or nothing if the name is empty or must be withheld. */
@@ -216,7 +222,7 @@ final class Report {
     }
 
     /** Returns the JSON fields that identify the client. A withheld name is empty, and "withheld" gives the reason. */
-    private String names(Map<String, String> values) {
+    private String nameFields(Map<String, String> values) {
         Map<String, String> names = new LinkedHashMap<>();
         names.put("user", user());
         names.put("clientId", values.get("client.id"));
@@ -248,25 +254,28 @@ final class Report {
         return json.append('"').toString();
     }
 
-    /** Returns the principal, or null where the configuration does not tell it. */
+    /** Returns the principal, or null if the configuration does not reveal it. */
     private String user() {
-        if (!text(configs.get("security.protocol")).matches("(?i)SASL.*"))
+        if (!formatValue(configs.get("security.protocol")).matches("(?i)SASL.*"))
             return configs.keySet().stream().anyMatch(key -> key.matches("ssl.(keystore|engine).*")) ? null : "ANONYMOUS";
         Object jaas = configs.get("sasl.jaas.config");
         Map<String, String> options = new TreeMap<>();
-        for (Matcher m = JAAS_OPTION.matcher(jaas instanceof Password ? ((Password) jaas).value() : text(jaas)); m.find();)
+        for (Matcher m = JAAS_OPTION.matcher(jaas instanceof Password ? ((Password) jaas).value() : formatValue(jaas)); m.find();)
             options.put(m.group(1), m.group(2).replaceAll("^[\"']|[\"']$", "").replaceAll("\\\\(.)", "$1"));
-        return text(configs.get("sasl.mechanism")).matches("PLAIN|SCRAM-.*") && !options.containsKey("tokenauth") ? options.get("username") : null;
+        return formatValue(configs.get("sasl.mechanism")).matches("PLAIN|SCRAM-.*") && !options.containsKey("tokenauth") ? options.get("username") : null;
     }
 
-    /** Returns the name of a Spring Boot program, else the main class or jar. The arguments behind it may be secret. */
+    /**
+     * Returns the name of a Spring Boot program, or else the main class or jar. It omits the command-line
+     * arguments, which may contain secrets.
+     */
     static String application(ClassLoader loader) throws IOException {
         for (URL url : Collections.list(loader.getResources("META-INF/MANIFEST.MF")))
             try (InputStream in = url.openStream()) {
                 Attributes manifest = new Manifest(in).getMainAttributes();
                 String start = manifest.getValue("Start-Class"), title = manifest.getValue("Implementation-Title"), version = manifest.getValue("Implementation-Version");
                 if (start != null)
-                    return (mayLeave(title) ? title : start) + (mayLeave(version) ? "@v" + version : "");
+                    return (isReportable(title) ? title : start) + (isReportable(version) ? "@v" + version : "");
             } catch (IOException e) {
                 Log.PROCESS.debug("kcfg: skipped a manifest", e);
             }

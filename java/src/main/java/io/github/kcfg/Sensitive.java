@@ -13,7 +13,7 @@ final class Sensitive {
     /** Lower than the limit in Go, because Java's regular expressions backtrack and recurse. */
     private static final int MAX_LENGTH = 999;
     private static final int MAX_DECODINGS = 3;
-    private static final Pattern[] SHAPES = {
+    private static final Pattern[] CREDENTIAL_PATTERNS = {
         Pattern.compile(":\\\\?/\\\\?/[^/?#\\r\\n]*@"),
         Pattern.compile(":\\\\?/\\\\?/[^\\s/?#@:\\[]*:[0-9]*[^\\s0-9/?#@,][^\\s@]*@"),
         Pattern.compile("://(?:[\\w.-]{2,})?:[/?#,][^\\s@]*@"),
@@ -32,29 +32,32 @@ final class Sensitive {
         Pattern.compile("(?:^|[\\s\"',;\\[])(?:-u|--(?:proxy-)?user)[\\s\"',=]+[^\\s:]*[^\\s:0-9][^\\s:]*:[^\\s/]"),
         Pattern.compile("(?:^|[\\s,;])-[uU][\\s=]+\\S+\\s(?:.*\\s)?-[pP][\\s=]+[0-9.:]*[^\\s0-9.:/-]")
     };
-    private static final Pattern ESCAPES = Pattern.compile("%[0-9A-Fa-f]{2}|\\\\u00[0-9A-Fa-f]{2}");
-    private static final Pattern NUMBERED = Pattern.compile("^[\\w.-]+:(?:(?:[a-z]+|v?[0-9]+)[:._/-])*v?[0-9]+@[\\w.:-]+$");
+    private static final Pattern ESCAPE_SEQUENCE = Pattern.compile("%[0-9A-Fa-f]{2}|\\\\u00[0-9A-Fa-f]{2}");
+    private static final Pattern NUMBERED_CLIENT_ID = Pattern.compile("^[\\w.-]+:(?:(?:[a-z]+|v?[0-9]+)[:._/-])*v?[0-9]+@[\\w.:-]+$");
     private static final Pattern DSN = Pattern.compile("(?:^|[\\s,;\"'=(\\[])((\\w[\\w.@-]*):(@*[^\\s@]+)@([^\\s,;\"']+))");
-    private static final Pattern NOT_LOGIN = Pattern.compile("^(?:[^:]+:(?:\\\\?/\\\\?/|[0-9]+[/,;\"']|[0-9]+:[\\w-]+,)|[A-Z]:[/\\\\]|(?:User|mailto|jdbc|arn|urn|file|classpath|git@[\\w.-]+):)");
-    private static final Pattern REVISION = Pattern.compile("^(?:sha256:|v[0-9]+(?:\\.|$)|[0-9]+\\.[0-9]+\\.[0-9]+$)");
+    private static final Pattern NOT_CREDENTIALS = Pattern.compile("^(?:[^:]+:(?:\\\\?/\\\\?/|[0-9]+[/,;\"']|[0-9]+:[\\w-]+,)|[A-Z]:[/\\\\]|(?:User|mailto|jdbc|arn|urn|file|classpath|git@[\\w.-]+):)");
+    private static final Pattern VERSION_OR_DIGEST = Pattern.compile("^(?:sha256:|v[0-9]+(?:\\.|$)|[0-9]+\\.[0-9]+\\.[0-9]+$)");
     private static final Pattern MAIL_DOMAIN = Pattern.compile("^[\\w.-]+\\.[A-Za-z]+$");
-    private static final Pattern OPTION = Pattern.compile("((?:^|[\\s\"',;\\[])--?[A-Za-z][\\w.-]*)[\\s\"',]+([^\\s\"',-])");
-    private static final Pattern QUANTITY = Pattern.compile("^(?:[0-9]{1,7}|true|false|\\[\\])(?:[\\s,;&\"'}]|$)");
+    private static final Pattern COMMAND_OPTION = Pattern.compile("((?:^|[\\s\"',;\\[])--?[A-Za-z][\\w.-]*)[\\s\"',]+([^\\s\"',-])");
+    private static final Pattern QUANTITY_VALUE = Pattern.compile("^(?:[0-9]{1,7}|true|false|\\[\\])(?:[\\s,;&\"'}]|$)");
     private static final Pattern SPACED_KEY = Pattern.compile("(\\w)[ \\t](?i:key)\\b");
-    private static final Pattern PORT = Pattern.compile("^:[0-9]+(?:[\\s\\p{Punct}]|$)");
+    private static final Pattern LEADING_PORT = Pattern.compile("^:[0-9]+(?:[\\s\\p{Punct}]|$)");
     private static final Pattern SECRET_WORD = Pattern.compile("(?:password|passwd|passphrase|passcode|pwd|pswd|secret|credential|creds"
         + "|jwt|userinfo|basicauth|apikey|accesskey|accountkey|authkey|encryptionkey|licensekey"
         + "|masterkey|privatekey|secretkey|sharedkey|signingkey|storagekey|subscriptionkey)$");
-    private static final Pattern SECRET_END = Pattern.compile("(?:token|pass|pw|sas|credentials|authorization|signature|sig)$");
+    private static final Pattern SECRET_SUFFIX = Pattern.compile("(?:token|pass|pw|sas|credentials|authorization|signature|sig)$");
     private static final Pattern ORDINARY_WORD = Pattern.compile("(?:bypass|compass|trespass|surpass|overpass|underpass|kansas|monkey|turkey"
         + "|donkey|hockey|jockey|whiskey|lackey)$");
-    private static final Pattern LOGIN = Pattern.compile("([^:@]+):[^@]+@(.+)", Pattern.DOTALL);
+    private static final Pattern USER_AND_PASSWORD = Pattern.compile("([^:@]+):[^@]+@(.+)", Pattern.DOTALL);
     private static final String QUOTES_AND_SPACES = " \t\"'\\";
 
     private Sensitive() {
     }
 
-    /** Returns why a text is withheld, or null if it may be sent. isName is true for a client ID or group instance ID. */
+    /**
+     * Returns why a string is withheld, or null if it may be sent. isName is true for a client ID or group
+     * instance ID.
+     */
     static String reason(String text, boolean isName) {
         if (text.length() > MAX_LENGTH)
             return "value is longer than " + MAX_LENGTH + " characters";
@@ -67,13 +70,13 @@ final class Sensitive {
 
     private static boolean hasCredential(String text, boolean isName) {
         for (int i = 0; i <= MAX_DECODINGS; i++) {
-            if (Tokens.occurIn(text))
+            if (Tokens.hasToken(text))
                 return true;
             if (text.matches("[\\w.,-]*"))
                 return false;
-            if (hasShape(text) || hasUserAndPassword(text, isName) || hasDsn(text, isName) || hasAssignment(text))
+            if (matchesCredentialPattern(text) || hasUserAndPassword(text, isName) || hasDsn(text, isName) || hasAssignment(text))
                 return true;
-            if (!ESCAPES.matcher(text).find())
+            if (!ESCAPE_SEQUENCE.matcher(text).find())
                 return false;
             text = decode(text);
         }
@@ -82,7 +85,7 @@ final class Sensitive {
 
     /** Replaces each escape with its byte. Several escapes can form one UTF-8 character. */
     private static String decode(String text) {
-        Matcher escape = ESCAPES.matcher(new String(text.getBytes(UTF_8), ISO_8859_1));
+        Matcher escape = ESCAPE_SEQUENCE.matcher(new String(text.getBytes(UTF_8), ISO_8859_1));
         StringBuffer bytes = new StringBuffer();
         while (escape.find()) {
             String hex = escape.group().substring(escape.group().length() - 2);
@@ -93,17 +96,17 @@ final class Sensitive {
         return new String(bytes.toString().getBytes(ISO_8859_1), UTF_8);
     }
 
-    private static boolean hasShape(String text) {
-        return Arrays.stream(SHAPES).anyMatch(shape -> shape.matcher(text).find());
+    private static boolean matchesCredentialPattern(String text) {
+        return Arrays.stream(CREDENTIAL_PATTERNS).anyMatch(pattern -> pattern.matcher(text).find());
     }
 
     private static boolean hasUserAndPassword(String text, boolean isName) {
         for (String field : text.split("[ \t\r\n,;\"'/]")) {
-            Matcher login = LOGIN.matcher(field);
-            if (!login.matches() || isName && NUMBERED.matcher(field).find())
+            Matcher candidate = USER_AND_PASSWORD.matcher(field);
+            if (!candidate.matches() || isName && NUMBERED_CLIENT_ID.matcher(field).find())
                 continue;
-            String host = login.group(2);
-            boolean isAddress = login.group(1).matches("User|mailto") && host.matches("[^:(]*");
+            String host = candidate.group(2);
+            boolean isAddress = candidate.group(1).matches("User|mailto") && host.matches("[^:(]*");
             if (!isAddress && !field.matches("(?i)jdbc:oracle:(thin|oci):@.*") && !host.startsWith("sha256:"))
                 return true;
         }
@@ -113,9 +116,9 @@ final class Sensitive {
     private static boolean hasDsn(String text, boolean isName) {
         Matcher match = DSN.matcher(text);
         while (match.find()) {
-            String login = match.group(1);
+            String candidate = match.group(1);
             String address = match.group(4);
-            if (NOT_LOGIN.matcher(login).find() || REVISION.matcher(address).find() || isName && NUMBERED.matcher(login).find())
+            if (NOT_CREDENTIALS.matcher(candidate).find() || VERSION_OR_DIGEST.matcher(address).find() || isName && NUMBERED_CLIENT_ID.matcher(candidate).find())
                 continue;
             boolean isMailInList = match.group(3).matches(".*[,;\"'].*") && MAIL_DOMAIN.matcher(address).find();
             if (!isMailInList)
@@ -125,25 +128,25 @@ final class Sensitive {
     }
 
     private static boolean hasAssignment(String original) {
-        String text = OPTION.matcher(original).replaceAll("$1=$2");
+        String text = COMMAND_OPTION.matcher(original).replaceAll("$1=$2");
         text = SPACED_KEY.matcher(text).replaceAll("$1key");
         for (int i = 1; i < text.length(); i++) {
-            if (text.charAt(i) != '=' && text.charAt(i) != ':' || isHost(text, i))
+            if (text.charAt(i) != '=' && text.charAt(i) != ':' || endsHostOrScheme(text, i))
                 continue;
             String value = text.substring(i).replaceFirst("^[ \t\r\n\"'\\\\=:>]+", "");
             if (value.isEmpty() || ",;&)]}".indexOf(value.charAt(0)) >= 0)
                 continue;
             String name = trimEnd(text.substring(0, i), QUOTES_AND_SPACES);
             String singular = name.replaceFirst("[sS]\\z", "");
-            if (namesSecret(name) || namesSecret(singular) && !QUANTITY.matcher(value).find())
+            if (endsWithSecretName(name) || endsWithSecretName(singular) && !QUANTITY_VALUE.matcher(value).find())
                 return true;
         }
         return false;
     }
 
-    private static boolean namesSecret(String quoted) {
+    private static boolean endsWithSecretName(String quoted) {
         String text = trimEnd(quoted, QUOTES_AND_SPACES);
-        String before = trimEnd(text, Tokens.WORDY + ".");
+        String before = trimEnd(text, Tokens.BASE64_URL_ALPHABET + ".");
         String[] words = text.substring(before.length()).toLowerCase(Locale.ROOT).split("[^a-z]+");
         if (words.length == 0)
             return false;
@@ -151,12 +154,12 @@ final class Sensitive {
         String last = words[words.length - 1];
         boolean inQuery = before.endsWith("?") || before.endsWith("&");
         return SECRET_WORD.matcher(name).find()
-            || SECRET_END.matcher(last).find() && !ORDINARY_WORD.matcher(last).find()
+            || SECRET_SUFFIX.matcher(last).find() && !ORDINARY_WORD.matcher(last).find()
             || inQuery && name.matches("key|auth|code");
     }
 
-    private static boolean isHost(String text, int i) {
-        return Tokens.isAlnum(text.charAt(i - 1)) && (text.startsWith("://", i) || PORT.matcher(text.substring(i)).find());
+    private static boolean endsHostOrScheme(String text, int i) {
+        return Tokens.isAlnum(text.charAt(i - 1)) && (text.startsWith("://", i) || LEADING_PORT.matcher(text.substring(i)).find());
     }
 
     private static String trimEnd(String text, String characters) {

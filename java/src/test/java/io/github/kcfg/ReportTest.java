@@ -29,7 +29,7 @@ class ReportTest {
     }
 
     @Test
-    void aStatedNameIsFilteredAndBounded() throws Exception {
+    void applicationNameIsFilteredAndBounded() throws Exception {
         assertTrue(report("kcfg.application.name", " Order API ").contains("\"applicationName\":\"Order API\""));
         for (String name : Arrays.asList("", "password=hunter2", String.format("%0201d", 0)))
             assertFalse(report("kcfg.application.name", name).contains("applicationName"), name);
@@ -52,7 +52,7 @@ class ReportTest {
     }
 
     @Test
-    void theSamplesOfPackageSensitiveAreJudgedAlike() throws Exception {
+    void filterAgreesWithGoOnTheSharedSamples() throws Exception {
         List<String> samples = Files.readAllLines(Paths.get("../sensitive/testdata/samples.tsv"));
         samples.removeIf(line -> line.startsWith("#"));
         assertTrue(samples.size() > 100);
@@ -62,11 +62,11 @@ class ReportTest {
                 assertFalse(report(value, "hunter2").contains("hunter2"), line);
                 continue;
             }
-            boolean held = line.startsWith("held");
+            boolean withheld = line.startsWith("held");
             String json = report("client.id", value, "group.id", line.startsWith("leaves") ? "orders" : value);
-            assertEquals(!held, json.contains(Report.quote(value.trim())), line);
-            assertEquals(held, json.contains("\"withheld\""), line);
-            if (held)
+            assertEquals(!withheld, json.contains(Report.quote(value.trim())), line);
+            assertEquals(withheld, json.contains("\"withheld\""), line);
+            if (withheld)
                 assertTrue(Sensitive.reason(value.replace("%", "%25").replace(":", "%3A"), true) != null, line);
         }
     }
@@ -88,7 +88,7 @@ class ReportTest {
     }
 
     @Test
-    void theUserIsTheLoginAndNoPartOfThePassword() throws Exception {
+    void userIsTheSaslUsernameAndNeverPartOfThePassword() throws Exception {
         for (String options : new String[] {"username=\"alice\" password=\"x\\\" username=hunter2 \"", "password='username=hunter2' username=alice"}) {
             String json = report("security.protocol", "sasl_ssl", "sasl.mechanism", "PLAIN", "sasl.jaas.config", "m required " + options + ";");
             assertTrue(json.contains("\"user\":\"alice\""), json);
@@ -98,7 +98,7 @@ class ReportTest {
     }
 
     @Test
-    void onlyKafkasOwnAssignorsAreNamed() throws Exception {
+    void onlyBuiltInAssignorsAreReported() throws Exception {
         assertTrue(report().contains("RangeAssignor"));
         assertFalse(report("partition.assignment.strategy", "com.example.Assignor").contains("Assignor"));
     }

@@ -1,4 +1,4 @@
-// Package docs_test checks that the pages say what is so.
+// Package docs_test checks that the documentation matches the code.
 package docs_test
 
 import (
@@ -27,20 +27,21 @@ import (
 
 var update = flag.Bool("update", false, "write the generated tables into the pages")
 
-func read(t *testing.T, page string) string {
+func readPage(t *testing.T, page string) string {
 	t.Helper()
 	b, err := os.ReadFile(page)
 	require.NoError(t, err)
 	return string(b)
 }
 
-// table compares what stands between <!-- name --> and <!-- /name --> with a table.
-func table(t *testing.T, page, name string, want []string) {
+// assertGeneratedSection checks that the lines between <!-- name --> and <!-- /name --> in a page equal
+// want. With -update, it rewrites those lines instead.
+func assertGeneratedSection(t *testing.T, page, name string, want []string) {
 	t.Helper()
-	text := read(t, page)
-	before, rest, ok := strings.Cut(text, "<!-- "+name+" -->\n")
-	got, after, ok2 := strings.Cut(rest, "<!-- /"+name+" -->")
-	require.True(t, ok && ok2, "%s has no part %s", page, name)
+	text := readPage(t, page)
+	before, rest, hasStart := strings.Cut(text, "<!-- "+name+" -->\n")
+	got, after, hasEnd := strings.Cut(rest, "<!-- /"+name+" -->")
+	require.True(t, hasStart && hasEnd, "%s has no section %s", page, name)
 	if *update {
 		require.NoError(t, os.WriteFile(page, []byte(before+"<!-- "+name+" -->\n"+strings.Join(want, "\n")+"\n<!-- /"+name+" -->"+after), 0o644))
 		return
@@ -48,7 +49,7 @@ func table(t *testing.T, page, name string, want []string) {
 	assert.Equal(t, want, strings.Split(strings.TrimSuffix(got, "\n"), "\n"), "run the test with -update")
 }
 
-func TestThePageListsWhatIsReported(t *testing.T) {
+func TestSecurityPageListsTheReportedKeys(t *testing.T) {
 	kinds := []pushconfig.Kind{pushconfig.Producer, pushconfig.Consumer, pushconfig.Share, pushconfig.Admin}
 	rows := make(map[string][]string)
 	for i, kind := range kinds {
@@ -64,19 +65,19 @@ func TestThePageListsWhatIsReported(t *testing.T) {
 		want = append(want, fmt.Sprintf("| %#q | %s |", key, strings.Join(values, " | ")))
 	}
 	slices.Sort(want[2:])
-	table(t, "security.md", "keys", want)
+	assertGeneratedSection(t, "security.md", "keys", want)
 }
 
-func TestThePageListsWhyConfigurationsAreHeldBack(t *testing.T) {
+func TestSecurityPageListsTheReasonsToWithhold(t *testing.T) {
 	var want []string
 	for r := sensitive.ReasonPrefix; !strings.HasPrefix(r.String(), "reason "); r++ {
 		want = append(want, "- "+r.String())
 	}
-	table(t, "security.md", "reasons", want)
+	assertGeneratedSection(t, "security.md", "reasons", want)
 }
 
-func TestThePageNamesEveryOption(t *testing.T) {
-	page := read(t, "go-client.md")
+func TestClientGuideNamesEveryOption(t *testing.T) {
+	page := readPage(t, "go-client.md")
 	files, err := parser.ParseDir(token.NewFileSet(), "../client", nil, 0) //nolint:staticcheck // one package, no build tags
 	require.NoError(t, err)
 	options := 0
@@ -95,23 +96,23 @@ func TestThePageNamesEveryOption(t *testing.T) {
 	assert.Greater(t, options, 10)
 }
 
-var examples = regexp.MustCompile(`(?m)^key   (.*)\nvalue (.*)$`)
+var recordExamples = regexp.MustCompile(`(?m)^key   (.*)\nvalue (.*)$`)
 
-func TestTheRecordsOnThePageAreRecords(t *testing.T) {
-	page := read(t, "topics.md")
+func TestTopicsPageShowsValidRecords(t *testing.T) {
+	page := readPage(t, "topics.md")
 	const cluster = "MkU3OEVBNTcwNTJENDM2Qg"
-	found := examples.FindAllStringSubmatch(page, -1)
+	found := recordExamples.FindAllStringSubmatch(page, -1)
 	require.Len(t, found, 3)
-	for _, e := range found {
-		h, o, err := dynconfig.ParseRecord(cluster, []byte(e[1]), []byte(e[2]), nil)
-		require.NoError(t, err, e[0])
+	for _, example := range found {
+		header, override, err := dynconfig.ParseRecord(cluster, []byte(example[1]), []byte(example[2]), nil)
+		require.NoError(t, err, example[0])
 		var key, value []byte
-		if h != nil {
-			key, value = h.Encode()
+		if header != nil {
+			key, value = header.Encode()
 		} else {
-			key, value = o.Encode(cluster)
+			key, value = override.Encode(cluster)
 		}
-		assert.Equal(t, []string{string(key), string(value)}, e[1:])
+		assert.Equal(t, []string{string(key), string(value)}, example[1:])
 	}
 	_, rest, _ := strings.Cut(page, "```json\n")
 	report, _, _ := strings.Cut(rest, "\n```")
@@ -121,8 +122,8 @@ func TestTheRecordsOnThePageAreRecords(t *testing.T) {
 	assert.Len(t, r.Overrides, 1)
 }
 
-// The settings are those that Setup gives to new topics, with three brokers.
-func TestThePageListsTheSettingsOfTheTopics(t *testing.T) {
+// The page must list the configs that Setup uses to create the topics on a cluster with three brokers.
+func TestTopicsPageListsTheTopicConfigs(t *testing.T) {
 	c, err := kfake.NewCluster(kfake.NumBrokers(3))
 	require.NoError(t, err)
 	defer c.Close()
@@ -152,5 +153,5 @@ func TestThePageListsTheSettingsOfTheTopics(t *testing.T) {
 		want = append(want, fmt.Sprintf("| %#q | %s |", key, strings.Join(values, " | ")))
 	}
 	slices.Sort(want[2:])
-	table(t, "topics.md", "settings", want)
+	assertGeneratedSection(t, "topics.md", "settings", want)
 }

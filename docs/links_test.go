@@ -55,7 +55,7 @@ func TestAnchorsFollowGitHubsRules(t *testing.T) {
 
 func TestLinksLeadToExistingFilesAndHeadings(t *testing.T) {
 	for _, page := range pages(t) {
-		for _, link := range links.FindAllStringSubmatch(withoutCode(read(t, page)), -1) {
+		for _, link := range links.FindAllStringSubmatch(withoutCode(readPage(t, page)), -1) {
 			if strings.Contains(link[1], "://") {
 				continue
 			}
@@ -67,7 +67,7 @@ func TestLinksLeadToExistingFilesAndHeadings(t *testing.T) {
 			if _, err := os.Stat(target); err != nil {
 				t.Errorf("%s: %v", page, err)
 			} else if anchor != "" {
-				assert.Contains(t, anchors(read(t, target)), anchor, "%s links to %s", page, link[1])
+				assert.Contains(t, anchors(readPage(t, target)), anchor, "%s links to %s", page, link[1])
 			}
 		}
 	}

@@ -13,12 +13,12 @@ import (
 )
 
 var (
-	testForm  = regexp.MustCompile(`(?m)^func (Test\w+)\(`)
+	testFunc  = regexp.MustCompile(`(?m)^func (Test\w+)\(`)
 	namedTest = regexp.MustCompile("^`(Test\\w+)`$")
 	fileLink  = regexp.MustCompile(`^\[[^]]+\]\(([^)]+)\)$`)
 )
 
-// testNames returns the test functions of the repository.
+// testNames returns the names of all test functions in the repository.
 func testNames(t *testing.T) map[string]bool {
 	t.Helper()
 	names := make(map[string]bool)
@@ -27,7 +27,7 @@ func testNames(t *testing.T) map[string]bool {
 			return err
 		}
 		source, err := os.ReadFile(path)
-		for _, found := range testForm.FindAllSubmatch(source, -1) {
+		for _, found := range testFunc.FindAllSubmatch(source, -1) {
 			names[string(found[1])] = true
 		}
 		return err
@@ -36,9 +36,10 @@ func testNames(t *testing.T) map[string]bool {
 	return names
 }
 
-func TestEveryRuleHasItsPlaceAndItsTest(t *testing.T) {
-	tests, rules := testNames(t), 0
-	for line := range strings.Lines(read(t, "proposals.md")) {
+func TestProposalRulesLinkToExistingFilesAndTests(t *testing.T) {
+	tests := testNames(t)
+	rules := 0
+	for line := range strings.Lines(readPage(t, "proposals.md")) {
 		row, ok := strings.CutPrefix(strings.TrimSpace(line), "| ")
 		if !ok || strings.HasPrefix(row, "---") || strings.HasPrefix(row, "rule |") {
 			continue
@@ -49,14 +50,14 @@ func TestEveryRuleHasItsPlaceAndItsTest(t *testing.T) {
 		for _, cell := range cells {
 			assert.NotEmpty(t, strings.TrimSpace(cell), line)
 		}
-		for place := range strings.SplitSeq(cells[2], ", ") {
-			link := fileLink.FindStringSubmatch(place)
-			require.NotNil(t, link, "%s is no link: %s", place, line)
+		for source := range strings.SplitSeq(cells[2], ", ") {
+			link := fileLink.FindStringSubmatch(source)
+			require.NotNil(t, link, "%s is not a link: %s", source, line)
 			assert.FileExists(t, link[1])
 		}
 		for name := range strings.SplitSeq(cells[3], ", ") {
 			found := namedTest.FindStringSubmatch(name)
-			require.NotNil(t, found, "%s is no test: %s", name, line)
+			require.NotNil(t, found, "%s is not a test name: %s", name, line)
 			assert.True(t, tests[found[1]], "there is no %s", name)
 		}
 	}

@@ -113,7 +113,7 @@ func TestGoBlocksCompile(t *testing.T) {
 
 	blocks := 0
 	for _, page := range pages(t) {
-		text := read(t, page)
+		text := readPage(t, page)
 		for _, match := range goBlocks.FindAllStringSubmatchIndex(text, -1) {
 			start, end := match[2], match[3]
 			position := fmt.Sprintf("%s:%d", page, 1+strings.Count(text[:start], "\n"))

@@ -21,9 +21,9 @@ import (
 
 var headers = flag.Bool("headers", false, "build the examples and run the commands in their headers")
 
-// results has a pattern for each block of commands in an example's header. The pattern must match
-// the output of the block's commands, joined in their order.
-var results = map[string][]string{
+// expectedOutput holds a pattern for each block of commands in an example's header. The pattern must match
+// the output of the block's commands, concatenated in order.
+var expectedOutput = map[string][]string{
 	"admin": {`"shipping-tracker": configured with acks=1, overridden with acks=all`},
 	"consumer": {
 		`polled[^\n]*session.timeout.ms=60000.*session.timeout.ms: applied, effective value 60000`,
@@ -46,11 +46,11 @@ func TestEveryExampleWorksAsItsHeaderSays(t *testing.T) {
 	require.NoError(t, err, "%s", out)
 	files, err := filepath.Glob("*/main.go")
 	require.NoError(t, err)
-	require.Len(t, files, len(results))
+	require.Len(t, files, len(expectedOutput))
 	for _, file := range files {
 		name := filepath.Dir(file)
 		blocks := commandBlocks(t, file)
-		require.Len(t, blocks, len(results[name]), name)
+		require.Len(t, blocks, len(expectedOutput[name]), name)
 		for i, block := range blocks {
 			t.Run(fmt.Sprint(name, i+1), func(t *testing.T) {
 				t.Parallel()
@@ -58,7 +58,7 @@ func TestEveryExampleWorksAsItsHeaderSays(t *testing.T) {
 				for line := range strings.Lines(block) {
 					s.run(line)
 				}
-				await(t, results[name][i], s.outputs...)
+				awaitOutput(t, expectedOutput[name][i], s.outputs...)
 			})
 		}
 	}
@@ -89,7 +89,8 @@ func (s *shell) run(line string) {
 	line, _, keepsRunning := strings.Cut(line, "# keeps running")
 	words := strings.Fields(line)
 	require.Equal(s.t, []string{"go", "run"}, words[:2])
-	program, args := filepath.Base(words[2]), words[3:]
+	program := filepath.Base(words[2])
+	args := words[3:]
 	isBroker := program == "kcfg" && args[0] == "broker"
 	switch {
 	case isBroker:
@@ -105,31 +106,32 @@ func (s *shell) run(line string) {
 	defer out.Close()
 	s.outputs = append(s.outputs, out.Name())
 	cmd := exec.CommandContext(s.t.Context(), filepath.Join(s.bin, program), args...)
-	cmd.Stdout, cmd.Stderr = out, out
+	cmd.Stdout = out
+	cmd.Stderr = out
 	require.NoError(s.t, cmd.Start())
 	if !keepsRunning {
 		err := cmd.Wait()
-		require.NoError(s.t, err, "%s%s", line, read(out.Name()))
+		require.NoError(s.t, err, "%s%s", line, readFiles(out.Name()))
 		return
 	}
 	s.t.Cleanup(func() { _ = cmd.Wait() })
-	await(s.t, `\n`, out.Name())
+	awaitOutput(s.t, `\n`, out.Name())
 	if isBroker {
-		s.broker = strings.TrimSpace(strings.TrimPrefix(read(out.Name()), "listening on "))
+		s.broker = strings.TrimSpace(strings.TrimPrefix(readFiles(out.Name()), "listening on "))
 	}
 }
 
-// await waits until the files match a pattern. The timeout allows for a slow machine, and is still
+// awaitOutput waits until the files match a pattern. The timeout allows for a slow machine, and is still
 // far below the default poll interval.
-func await(t *testing.T, pattern string, files ...string) {
+func awaitOutput(t *testing.T, pattern string, files ...string) {
 	t.Helper()
 	want := regexp.MustCompile("(?s)" + pattern)
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
-		assert.Regexp(c, want, read(files...))
+		assert.Regexp(c, want, readFiles(files...))
 	}, 45*time.Second, 50*time.Millisecond)
 }
 
-func read(files ...string) string {
+func readFiles(files ...string) string {
 	var all []byte
 	for _, file := range files {
 		content, _ := os.ReadFile(file) // a missing file fails the match

@@ -44,13 +44,17 @@ func NewBroker(t testing.TB, opts ...BrokerOption) *Broker {
 	t.Helper()
 	b := new(Broker)
 	all := []fakebroker.Option{
-		fakebroker.Listen(b.net.Listen), fakebroker.Policy(nil), fakebroker.DynamicConfigs(), fakebroker.KfakeOpts(kfake.AllowAutoTopicCreation()),
+		fakebroker.Listen(b.net.Listen),
+		fakebroker.Policy(nil),
+		fakebroker.DynamicConfigs(),
+		fakebroker.KfakeOpts(kfake.AllowAutoTopicCreation()),
 	}
 	for _, o := range opts {
 		all = append(all, o.opt)
 	}
 	var err error
-	if b.cluster, err = fakebroker.New(all...); err != nil {
+	b.cluster, err = fakebroker.New(all...)
+	if err != nil {
 		t.Fatal("kcfgtest: ", err)
 	}
 	t.Cleanup(b.cluster.Close)

@@ -44,7 +44,7 @@ func connect(t *testing.T, b *kcfgtest.Broker, opts ...kgo.Opt) *client.Client {
 	return cl
 }
 
-func TestATeamTestsItsPolicyWithARealClient(t *testing.T) {
+func TestPolicyRejectsAPushUntilItIsReconfigured(t *testing.T) {
 	b := kcfgtest.NewBroker(t, kcfgtest.Policy(new(maxLinger)), kcfgtest.PolicyConfigs(map[string]string{"max": "5"}))
 	cl := connect(t, b)
 	err := cl.Refresh(t.Context())
@@ -55,7 +55,7 @@ func TestATeamTestsItsPolicyWithARealClient(t *testing.T) {
 	assert.Len(t, b.Pushes(), 1)
 }
 
-func TestThePolicyTellsProcessesWithOneClientIDApart(t *testing.T) {
+func TestPolicyReceivesEachClientsInstanceID(t *testing.T) {
 	instances := make(chan string, 2)
 	b := kcfgtest.NewBroker(t, kcfgtest.Policy(kcfgtest.PolicyFunc(func(_ context.Context, p kcfgtest.Push) error {
 		instances <- p.ClientInstanceID
@@ -68,7 +68,7 @@ func TestThePolicyTellsProcessesWithOneClientIDApart(t *testing.T) {
 	}
 }
 
-func TestTheLimitsOfTheBrokerCanBeSwitchedOn(t *testing.T) {
+func TestBrokerEnforcesConfiguredLimits(t *testing.T) {
 	long := kgo.ClientID(strings.Repeat("n", 250))
 	require.NoError(t, connect(t, kcfgtest.NewBroker(t), long).Refresh(t.Context()))
 	assert.ErrorAs(t, connect(t, kcfgtest.NewBroker(t, kcfgtest.IdentifierLimits()), long).Refresh(t.Context()), new(*cfgerrors.IdentifierTooLargeError))

@@ -4,7 +4,7 @@
 //	cl, err := client.New(c.Opts(kgo.ClientID("orders"), kgo.DisableIdempotentWrite()))
 //	require.NoError(t, err)
 //	defer cl.Close()
-//	require.NoError(t, cl.Ping(t.Context())) // nothing begins before the client connects
+//	require.NoError(t, cl.Ping(t.Context())) // a client reports only after it connects
 //	assert.Equal(t, pushconfig.Refused, c.Override(cl.Client, "acks", "0").State)
 //
 // The cluster is a kfake cluster with the topics that kcfg setup creates. It works in real time and
@@ -37,15 +37,16 @@ type Cluster struct {
 	admin *admin.Client
 }
 
-// interval is how often clients report to the cluster.
-const interval = time.Second
+// syncInterval is how often clients poll for overrides and report.
+const syncInterval = time.Second
 
 // New starts a cluster and stops it when the test ends.
 func New(t testing.TB) *Cluster {
 	t.Helper()
 	c := &Cluster{t: t}
 	var err error
-	if c.kfake, err = kfake.NewCluster(kfake.NumBrokers(1), kfake.AllowAutoTopicCreation(), kfake.ListenFn(c.net.Listen)); err != nil {
+	c.kfake, err = kfake.NewCluster(kfake.NumBrokers(1), kfake.AllowAutoTopicCreation(), kfake.ListenFn(c.net.Listen))
+	if err != nil {
 		t.Fatal("kcfgtest: ", err)
 	}
 	t.Cleanup(c.kfake.Close)
@@ -54,10 +55,11 @@ func New(t testing.TB) *Cluster {
 		t.Fatal("kcfgtest: ", err)
 	}
 	t.Cleanup(cl.Close)
-	if c.admin, err = admin.New(cl); err != nil {
+	c.admin, err = admin.New(cl)
+	if err != nil {
 		t.Fatal("kcfgtest: ", err)
 	}
-	if _, err = c.admin.Setup(context.Background(), admin.Setup{Interval: interval}); err != nil {
+	if _, err = c.admin.Setup(context.Background(), admin.Setup{Interval: syncInterval}); err != nil {
 		t.Fatal("kcfgtest: ", err)
 	}
 	return c
@@ -80,7 +82,7 @@ func (c *Cluster) Dial(ctx context.Context, network, host string) (net.Conn, err
 // the process, after the sensitive filter.
 func (c *Cluster) Report(cl *kgo.Client) *pushconfig.Report {
 	c.t.Helper()
-	return c.await(cl, "a report", func(*pushconfig.Report) bool { return true })
+	return c.awaitReport(cl, "a report", func(*pushconfig.Report) bool { return true })
 }
 
 // Override sets an override for the client's client ID, waits until the client receives it, and
@@ -89,19 +91,20 @@ func (c *Cluster) Report(cl *kgo.Client) *pushconfig.Report {
 func (c *Cluster) Override(cl *kgo.Client, key, value string) pushconfig.Override {
 	c.t.Helper()
 	id, _ := cl.OptValue(kgo.ClientID).(string)
-	a := admin.Alteration{Entity: dynconfig.User("ANONYMOUS").Client(id), Set: map[string]string{key: value}}
+	alteration := admin.Alteration{Entity: dynconfig.User("ANONYMOUS").Client(id), Set: map[string]string{key: value}}
 	if value == "" {
-		a.Set, a.Delete = nil, []string{key}
+		alteration.Set = nil
+		alteration.Delete = []string{key}
 	}
-	out, err := c.admin.AlterOverrides(context.Background(), admin.Change{By: "kcfgtest"}, a)
+	results, err := c.admin.AlterOverrides(context.Background(), admin.Change{By: "kcfgtest"}, alteration)
 	if err == nil {
-		err = out[0].Err
+		err = results[0].Err
 	}
 	if err != nil {
 		c.t.Fatal("kcfgtest: ", err)
 	}
 	var state pushconfig.Override
-	c.await(cl, "the override", func(r *pushconfig.Report) bool {
+	c.awaitReport(cl, "the override", func(r *pushconfig.Report) bool {
 		state = pushconfig.Override{}
 		for _, o := range r.Overrides {
 			if o.Key == key {
@@ -113,28 +116,30 @@ func (c *Cluster) Override(cl *kgo.Client, key, value string) pushconfig.Overrid
 	return state
 }
 
-// patience is how long to wait for a report.
-const patience = 30 * time.Second
+// reportTimeout is how long to wait for a report.
+const reportTimeout = 30 * time.Second
 
-func (c *Cluster) await(cl *kgo.Client, what string, ok func(*pushconfig.Report) bool) *pushconfig.Report {
+// awaitReport returns a report of cl's client ID that was written after the call began and satisfies
+// matches. It fails the test after reportTimeout, and uses description in the failure message.
+func (c *Cluster) awaitReport(cl *kgo.Client, description string, matches func(*pushconfig.Report) bool) *pushconfig.Report {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)
 	defer cancel()
 	id, _ := cl.OptValue(kgo.ClientID).(string)
-	tick := time.NewTicker(interval / 20)
+	tick := time.NewTicker(syncInterval / 20)
 	defer tick.Stop()
 	since := time.Now()
 	for {
 		reports, err := c.admin.Reports(ctx)
 		for _, r := range reports.Clients {
-			if r.ClientID == id && r.At.After(since) && ok(&r.Report) {
+			if r.ClientID == id && r.At.After(since) && matches(&r.Report) {
 				return &r.Report
 			}
 		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			c.t.Fatalf("kcfgtest: still waiting for %s of client ID %q after %v; did the client connect? (%v)", what, id, patience, err)
+			c.t.Fatalf("kcfgtest: still waiting for %s of client ID %q after %v; did the client connect? (%v)", description, id, reportTimeout, err)
 		}
 	}
 }

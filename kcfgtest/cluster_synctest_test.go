@@ -7,4 +7,4 @@ import (
 	"testing/synctest"
 )
 
-func TestTheSameInVirtualTime(t *testing.T) { synctest.Test(t, run) }
+func TestClusterWorksInVirtualTime(t *testing.T) { synctest.Test(t, checkReportAndOverride) }

@@ -15,12 +15,12 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// It takes real time: some seconds.
-func TestAnApplicationTestsItsReportAndAnOverride(t *testing.T) {
-	run(t)
+// This test takes a few seconds, because it checks that the cluster also works in real time.
+func TestClusterReturnsReportsAndOverrideStates(t *testing.T) {
+	checkReportAndOverride(t)
 }
 
-func run(t *testing.T) {
+func checkReportAndOverride(t *testing.T) {
 	c := kcfgtest.New(t)
 	cl, err := client.New(c.Opts(kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()))
 	require.NoError(t, err)
@@ -35,7 +35,7 @@ func run(t *testing.T) {
 	assert.Zero(t, c.Override(cl.Client, "acks", ""))
 }
 
-func TestAnApplicationTestsAnOptInOverride(t *testing.T) {
+func TestClusterSetsAnOptInOverride(t *testing.T) {
 	c := kcfgtest.New(t)
 	cl, err := client.New(c.Opts(), client.AcceptOverrides("compression.type"))
 	require.NoError(t, err)

@@ -40,7 +40,7 @@ type stream struct {
 
 // event is a line of output.
 type event struct {
-	at             time.Time
+	timestamp      time.Time
 	clientID, text string
 }
 
@@ -92,10 +92,11 @@ func (b *broker) show(ctx context.Context, clientID, pattern string) event {
 }
 
 func (b *broker) print(e event) {
-	fmt.Printf("  %5.2fs  %-10s  %s\n", e.at.Sub(b.started).Seconds(), e.clientID, e.text)
+	fmt.Printf("  %5.2fs  %-10s  %s\n", e.timestamp.Sub(b.started).Seconds(), e.clientID, e.text)
 }
 
-// describe returns what a request carried. It must see every request, to measure the pauses.
+// describe returns a one-line summary of a request. It must be called for every request, because it
+// measures the time since the client's previous request of the same type.
 func (b *broker) describe(r *fakebroker.Request) string {
 	s := stream{r.Context.ClientID, r.Body.Key()}
 	pause := ""

@@ -30,12 +30,12 @@ const (
 func main() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	overRPCs(ctx)
-	overTopics(ctx)
+	runWithRPCs(ctx)
+	runWithTopics(ctx)
 	fmt.Println("\nOK")
 }
 
-func overRPCs(ctx context.Context) {
+func runWithRPCs(ctx context.Context) {
 	b := startBroker(fakebroker.Policy(nil), fakebroker.DynamicConfigs())
 	defer b.close()
 	b.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().PushConfigKey}, Code: kerr.RequestTimedOut.Code, Count: 2})
@@ -48,8 +48,8 @@ func overRPCs(ctx context.Context) {
 	b.show(ctx, producerID, "PushConfig")
 	b.show(ctx, producerID, "PushConfig")
 	push := b.show(ctx, producerID, "PushConfig .* accepted")
-	for _, held := range producer.Status().HeldBack {
-		b.print(event{push.at, producerID, fmt.Sprintf("withheld %s: %s", held.Key, held.Reason)})
+	for _, withheld := range producer.Status().HeldBack {
+		b.print(event{push.timestamp, producerID, fmt.Sprintf("withheld %s: %s", withheld.Key, withheld.Reason)})
 	}
 
 	fmt.Printf("\n2. A consumer starts. Both clients poll every metadata.max.age.ms=%d, less jitter.\n", pollInterval.Milliseconds())
@@ -77,7 +77,7 @@ func overRPCs(ctx context.Context) {
 	b.show(ctx, producerID, "Produce acks=all")
 }
 
-func overTopics(ctx context.Context) {
+func runWithTopics(ctx context.Context) {
 	b := startBroker()
 	defer b.close()
 	_, err := b.admin.Setup(ctx, admin.Setup{Interval: time.Second})

@@ -27,13 +27,15 @@ func configs(s settings) []sensitive.Entry {
 }
 
 func main() {
-	clean, held := sensitive.Filter(configs(settings{
-		Release: "1.4.2", Registry: "https://alice:wonder@registry.internal", DBPassword: sensitive.NewSecret("wonder"),
+	clean, withheld := sensitive.Filter(configs(settings{
+		Release:    "1.4.2",
+		Registry:   "https://alice:wonder@registry.internal",
+		DBPassword: sensitive.NewSecret("wonder"),
 	})...)
 	for _, c := range clean {
 		fmt.Println(c.Entry().Key, "may leave the process")
 	}
-	for _, h := range held {
+	for _, h := range withheld {
 		fmt.Println(h)
 	}
 }

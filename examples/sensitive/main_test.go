@@ -14,13 +14,13 @@ import (
 
 const secret = "find-me-if-you-can"
 
-func filled() settings {
+func testSettings() settings {
 	return settings{Release: "1.4.2", Registry: "https://alice:" + secret + "@registry.internal", DBPassword: sensitive.NewSecret(secret)}
 }
 
-// List each key that may be reported here. This test needs only package sensitive.
+// Add each key that may be reported to want. This test needs only package sensitive.
 func TestOnlyTheseConfigurationsLeaveTheProcess(t *testing.T) {
-	clean, _ := sensitive.Filter(configs(filled())...)
+	clean, _ := sensitive.Filter(configs(testSettings())...)
 	var got []string
 	for _, c := range clean {
 		got = append(got, c.Entry().Key)
@@ -33,7 +33,7 @@ func TestOnlyTheseConfigurationsLeaveTheProcess(t *testing.T) {
 // This test checks the complete report of a real client.
 func TestNoSecretIsInTheReport(t *testing.T) {
 	var opts []client.Option
-	for _, e := range configs(filled()) {
+	for _, e := range configs(testSettings()) {
 		opts = append(opts, client.ExtraConfig(e.Key, e.Value, e.Type))
 	}
 	c := kcfgtest.New(t)

@@ -35,12 +35,12 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 
-	connect := func(opts ...kgo.Opt) []kgo.Opt {
+	withCommonOpts := func(opts ...kgo.Opt) []kgo.Opt {
 		// Poll for overrides every 2 seconds. The default is 5 minutes.
 		return append(opts, kgo.SeedBrokers(*brokers), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(time.Second), kgo.MetadataMaxAge(2*time.Second))
 	}
 	producer, err := client.New(
-		connect(kgo.ClientID("tuning-producer"), kgo.DefaultProduceTopic(topic)),
+		withCommonOpts(kgo.ClientID("tuning-producer"), kgo.DefaultProduceTopic(topic)),
 		client.AcceptOverrides(dynconfig.CompressionType),
 	)
 	if err != nil {
@@ -48,7 +48,7 @@ func main() {
 	}
 	defer producer.Close()
 	consumer, err := client.New(
-		connect(kgo.ClientID("tuning-consumer"), kgo.ConsumeTopics(topic), kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())),
+		withCommonOpts(kgo.ClientID("tuning-consumer"), kgo.ConsumeTopics(topic), kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())),
 		client.AcceptOverrides(dynconfig.FetchMaxBytes, dynconfig.MaxPartitionFetchBytes),
 	)
 	if err != nil {
@@ -83,7 +83,8 @@ func consume(ctx context.Context, cl *client.Client) {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	for now := range ticker.C {
-		largest, newest := 0, new(kgo.Record)
+		largest := 0
+		newest := new(kgo.Record)
 		for newest.Timestamp.Before(now) {
 			fetches := cl.PollFetches(ctx)
 			if ctx.Err() != nil {

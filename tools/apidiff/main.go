@@ -1,5 +1,5 @@
-// Apidiff prints the changes between two trees of the library that break programs written against
-// the first, and fails if there are any:
+// Apidiff compares two source trees of the library. It prints the API changes that would break programs
+// written for OLD, and exits with status 1 if there are any:
 //
 //	apidiff OLD NEW
 package main
@@ -15,20 +15,20 @@ import (
 	"golang.org/x/tools/go/packages"
 )
 
-// aliased are the types of internal packages that package client exports as its own.
-var aliased = regexp.MustCompile(`^\W*(Protocol|Transport)\b`)
+// aliasedTypes matches a change to one of the internal types that package client exports through an alias.
+var aliasedTypes = regexp.MustCompile(`^\W*(Protocol|Transport)\b`)
 
 func main() {
 	log.SetFlags(0)
 	before, after := load(os.Args[1]), load(os.Args[2])
 	broken := false
 	for path, old := range before {
-		now := after[path]
-		if now == nil {
-			now = types.NewPackage(path, old.Name())
+		current := after[path]
+		if current == nil {
+			current = types.NewPackage(path, old.Name())
 		}
-		for _, c := range changes(old, now) {
-			if !c.Compatible && (!strings.Contains(path, "/internal/") || aliased.MatchString(c.Message)) {
+		for _, c := range changes(old, current) {
+			if !c.Compatible && (!strings.Contains(path, "/internal/") || aliasedTypes.MatchString(c.Message)) {
 				fmt.Printf("%s: %s\n", path, c.Message)
 				broken = true
 			}
@@ -39,7 +39,7 @@ func main() {
 	}
 }
 
-// load returns the packages in a tree by their paths.
+// load returns the packages in a source tree, keyed by import path.
 func load(dir string) map[string]*types.Package {
 	found, err := packages.Load(&packages.Config{Mode: packages.NeedName | packages.NeedTypes, Dir: dir}, "./...")
 	if err != nil {

@@ -12,10 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestMain runs the program itself in the processes that the test starts.
+// TestMain runs main instead of the tests if the first argument is "kcfg", so that a test can start the
+// program as a subprocess.
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == "kcfg" {
-		os.Args = os.Args[1:] //nolint:reassign // main reads them
+		os.Args = os.Args[1:] //nolint:reassign // main reads os.Args
 		main()
 	}
 	os.Exit(m.Run())
@@ -39,5 +40,5 @@ func TestTheProgramRunsUntilItIsInterrupted(t *testing.T) {
 	assert.Equal(t, 2, missing.ProcessState.ExitCode())
 
 	require.NoError(t, broker.Process.Signal(syscall.SIGTERM))
-	require.NoError(t, broker.Wait(), "its exit code is 0")
+	require.NoError(t, broker.Wait(), "the broker exits with status 0")
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-func (a *app) aclsVerb() *cobra.Command {
+func (a *app) aclsCommand() *cobra.Command {
 	var (
 		plan                  admin.ACLPlan
 		topics, groups        []string
@@ -51,108 +51,116 @@ all other users. Except on kcfg's own topics, --apply creates such an ACL only w
 			case len(plan.Operators) == 0 && len(plan.Resources) > 0:
 				return errors.New("--topic, --group and --brokers require --operator")
 			}
-			plan.TopicsPrefix = a.prefix
+			plan.TopicsPrefix = a.topicsPrefix
 			acls := admin.RequiredACLs(plan)
 			if !apply {
-				return a.print.Print(aclViews(acls), func(t *output.Table) {
+				return a.printer.Print(aclViews(acls), func(t *output.Table) {
 					aclsTable(t, acls, false)
 					t.Line("# With allow.everyone.if.no.acl.found=true, a resource's first ACL denies access to other users. Use --apply, which checks for this.")
 				})
 			}
-			return a.connected(cmd.Context(), func(ctx context.Context, s session) error {
-				given, err := a.give(ctx, s, plan, force)
-				if len(given) == 0 {
+			return a.withSession(cmd.Context(), func(ctx context.Context, s session) error {
+				created, err := a.createACLs(ctx, s, plan, force)
+				if len(created) == 0 {
 					return err
 				}
-				return errors.Join(err, a.print.Print(aclViews(given), func(t *output.Table) { aclsTable(t, given, true) }), a.printClientDelay())
+				return errors.Join(err, a.printer.Print(aclViews(created), func(t *output.Table) { aclsTable(t, created, true) }), a.printClientDelay())
 			})
 		},
 	}
 	fs := cmd.Flags()
-	principals(fs, &plan.Applications, &plan.Operators)
+	addPrincipalFlags(fs, &plan.Applications, &plan.Operators)
 	fs.StringArrayVar(&topics, "topic", nil, "also allow operators to configure this `topic` (repeatable)")
 	fs.StringArrayVar(&groups, "group", nil, "also allow operators to configure this `group` (repeatable)")
 	fs.BoolVar(&brokers, "brokers", false, "also allow operators to configure brokers")
 	fs.BoolVar(&apply, "apply", false, "create the ACLs instead of printing commands")
-	forceFlag(fs, &force)
+	addForceFlag(fs, &force)
 	return cmd
 }
 
-// give creates ACLs. It stops before the first ACL of a resource that the plan names, and leaves out
-// the other first ones, which no principal needs while the resource is open to all.
-func (a *app) give(ctx context.Context, s session, plan admin.ACLPlan, force bool) ([]admin.ACL, error) {
+// createACLs creates the ACLs that the plan requires, and returns those that it created. The first ACL on a
+// resource can deny access to all other users, so only force creates such ACLs. Without force, createACLs
+// changes nothing if the plan names one of these resources. It skips the other first ACLs, because no
+// principal needs them while the resource is open to everyone.
+func (a *app) createACLs(ctx context.Context, s session, plan admin.ACLPlan, force bool) ([]admin.ACL, error) {
 	acls, first, err := s.SplitACLs(ctx, admin.RequiredACLs(plan))
 	if err != nil {
 		return nil, err
 	}
-	a.warnOfFirst(ctx, s, acls, first, force)
-	named := func(acl admin.ACL) bool {
+	a.warnAboutFirstACLs(ctx, s, acls, first, force)
+	inPlan := func(acl admin.ACL) bool {
 		return slices.ContainsFunc(plan.Resources, func(r admin.Resource) bool {
 			return r.Name == acl.Name || r.Name == "" && acl.Type == kmsg.ACLResourceTypeCluster
 		})
 	}
 	if force {
 		acls = append(acls, first...)
-	} else if slices.ContainsFunc(first, named) {
-		return nil, errors.New("nothing was changed; to create the ACLs anyway, add --force " + firstACL)
+	} else if slices.ContainsFunc(first, inPlan) {
+		return nil, errors.New("nothing was changed; to create the ACLs anyway, add --force " + firstACLGuard)
 	}
-	if acls, err = s.CreateACLs(ctx, acls); err != nil && len(acls) > 0 {
-		err = partlyError{err}
+	acls, err = s.CreateACLs(ctx, acls)
+	if err != nil && len(acls) > 0 {
+		err = partialError{err}
 	}
 	return acls, err
 }
 
-// firstACL is the guard of acls and setup.
-const firstACL = "first-acl"
+// firstACLGuard is the name of the only guard of the acls and setup commands.
+const firstACLGuard = "first-acl"
 
-func forceFlag(fs *pflag.FlagSet, force *bool) {
-	fs.Func("force", "bypass the `guard` "+firstACL+": create a resource's first ACL even if it denies access to other users", func(name string) error {
-		if *force = name == firstACL; !*force {
-			return errors.New("the only guard is " + firstACL)
+func addForceFlag(fs *pflag.FlagSet, force *bool) {
+	fs.Func("force", "bypass the `guard` "+firstACLGuard+": create a resource's first ACL even if it denies access to other users", func(name string) error {
+		*force = name == firstACLGuard
+		if !*force {
+			return errors.New("the only guard is " + firstACLGuard)
 		}
 		return nil
 	})
 }
 
-// warnOfFirst says whom first ACLs shut out.
-func (a *app) warnOfFirst(ctx context.Context, s session, safe, first []admin.ACL, forced bool) {
+// warnAboutFirstACLs warns about the users that may lose access when a resource gets its first ACL, and about
+// the permissions that the safe ACLs leave to all users.
+func (a *app) warnAboutFirstACLs(ctx context.Context, s session, safe, first []admin.ACL, forced bool) {
 	if slices.ContainsFunc(safe, func(acl admin.ACL) bool { return acl.Principal == "User:*" }) {
 		a.warn("all users keep application permissions on the kcfg topics; only the named operators can change overrides")
 	}
 	if len(first) == 0 {
 		return
 	}
-	resources, named, others := make(map[string]bool), make(map[string]bool), make(map[string]bool)
+	resources := make(map[string]bool)
+	granted := make(map[string]bool)
+	others := make(map[string]bool)
 	for _, acl := range first {
-		resources[strings.ToLower(acl.Type.String())+" "+acl.Name], named[acl.Principal] = true, true
+		resources[strings.ToLower(acl.Type.String())+" "+acl.Name] = true
+		granted[acl.Principal] = true
 	}
-	reports, _ := s.Reports(ctx) // they only add names
+	reports, _ := s.Reports(ctx) // the reports only add user names to the warning
 	for _, c := range reports.Clients {
-		if c.User != "" && !named["User:"+c.User] {
+		if c.User != "" && !granted["User:"+c.User] {
 			others["User:"+c.User] = true
 		}
 	}
-	list := func(set map[string]bool) string { return some(slices.Sorted(maps.Keys(set))) }
-	who := "everyone except super users and " + list(named)
+	list := func(set map[string]bool) string { return joinTruncated(slices.Sorted(maps.Keys(set))) }
+	denied := "everyone except super users and " + list(granted)
 	if len(others) > 0 {
-		who += ". Affected users with reporting clients: " + list(others)
+		denied += ". Affected users with reporting clients: " + list(others)
 	}
-	a.warn("if the brokers have allow.everyone.if.no.acl.found=true, the first ACL on %s denies access to %s", list(resources), who)
+	a.warn("if the brokers have allow.everyone.if.no.acl.found=true, the first ACL on %s denies access to %s", list(resources), denied)
 	if !forced {
-		a.warn("skipped these ACLs, which are unnecessary while everyone has access; to create them, add --force %s", firstACL)
+		a.warn("skipped these ACLs, which are unnecessary while everyone has access; to create them, add --force %s", firstACLGuard)
 	}
 }
 
-// some joins the first names of a list, and counts the others.
-func some(names []string) string {
-	const most = 10
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+// joinTruncated joins the first ten names with commas, and says how many more there are.
+func joinTruncated(names []string) string {
+	const maxNames = 10
+	if len(names) > maxNames {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
 	}
 	return strings.Join(names, ", ")
 }
 
-// checkPrincipals refuses those that no client can have.
+// checkPrincipals returns an error for the first principal that is not valid.
 func checkPrincipals(lists ...[]string) error {
 	for _, p := range slices.Concat(lists...) {
 		if _, err := dynconfig.UserName(p); err != nil {
@@ -162,12 +170,14 @@ func checkPrincipals(lists ...[]string) error {
 	return nil
 }
 
-// principals defines flags that are not split: the names of TLS clients have commas.
-func principals(fs *pflag.FlagSet, applications, operators *[]string) {
+// addPrincipalFlags defines --application and --operator. Their values are not split at commas, because the
+// principals of TLS clients contain commas.
+func addPrincipalFlags(fs *pflag.FlagSet, applications, operators *[]string) {
 	fs.StringArrayVar(applications, "application", nil, "`principal` of an application, such as User:orders (repeatable)")
 	fs.StringArrayVar(operators, "operator", nil, "`principal` of an operator (repeatable)")
 }
 
+// aclView is the JSON form of an ACL.
 type aclView struct {
 	Principal string `json:"principal"`
 	Operation string `json:"operation"`
@@ -184,7 +194,7 @@ func aclViews(acls []admin.ACL) []aclView {
 	return out
 }
 
-// aclsTable prints the rights that were given, or the commands that give them.
+// aclsTable prints the ACLs if they were created, and otherwise the kafka-acls.sh commands that create them.
 func aclsTable(t *output.Table, acls []admin.ACL, applied bool) {
 	if !applied {
 		for _, a := range acls {

@@ -27,7 +27,8 @@ var (
 	agreeSteps = flag.Int("agree.steps", 5, "make this `number` of changes in each sequence")
 )
 
-// One step is a change, a check while no client can poll, and a check after all clients have followed.
+// Each step makes a change, checks the views while no client can poll, and checks them again after all
+// clients have applied the change.
 const (
 	frozenFor  = 6 * time.Second // longer than the web UI's refresh
 	stepLength = 80 * time.Second
@@ -37,9 +38,11 @@ func TestCommandsAPIAndMetricsAgreeWithTheRequestsAtTheBroker(t *testing.T) {
 	for seed := range *agreeSeeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				a := &agreement{
-					tappedFleet: newTappedFleet(t), rand: rand.New(rand.NewPCG(seed, 1)),
-					setFor: make(map[string]dynconfig.Entity), expiry: make(map[int]bool),
+				a := &consistencyTest{
+					liveFleet: newLiveFleet(t),
+					rand:      rand.New(rand.NewPCG(seed, 1)),
+					setFor:    make(map[string]dynconfig.Entity),
+					trialEnds: make(map[int]bool),
 				}
 				moved := 0
 				// A short sequence may consist of trials that select no client.
@@ -55,22 +58,24 @@ func TestCommandsAPIAndMetricsAgreeWithTheRequestsAtTheBroker(t *testing.T) {
 	}
 }
 
-type agreement struct {
-	*tappedFleet
+// consistencyTest makes random changes and checks that the commands, the HTTP API and the metrics agree with
+// the requests that the broker receives.
+type consistencyTest struct {
+	*liveFleet
 
 	rand      *rand.Rand
 	suspended bool
 	// Each numeric value is set only once, so a request shows which override won.
-	setFor map[string]dynconfig.Entity
-	steps  int
-	expiry map[int]bool // steps in which a trial may end
+	setFor    map[string]dynconfig.Entity
+	steps     int
+	trialEnds map[int]bool // steps in which a trial may end
 }
 
-// step reports whether the clients' requests changed.
-func (a *agreement) step() bool {
+// step runs one step and reports whether the clients' requests changed.
+func (a *consistencyTest) step() bool {
 	end := time.Now().Add(stepLength)
 	a.steps++
-	before := a.carried()
+	before := a.requestValues()
 
 	a.frozen.Store(true)
 	a.randomChange()
@@ -80,9 +85,9 @@ func (a *agreement) step() bool {
 
 	time.Sleep(time.Until(end))
 	code, applied := a.check()
-	assert.Equal(a, codeDone, code, "status after all clients have followed")
+	assert.Equal(a, exitOK, code, "status after all clients have followed")
 	want := make(map[dynconfig.Target]int)
-	for field, value := range a.carried() {
+	for field, value := range a.requestValues() {
 		if entity, ok := a.setFor[value]; ok {
 			want[dynconfig.Target{Entity: entity, Key: field.key}]++
 		}
@@ -90,14 +95,14 @@ func (a *agreement) step() bool {
 	maps.DeleteFunc(applied, func(t dynconfig.Target, n int) bool { return n == 0 || t.Key == dynconfig.Acks })
 	assert.Equal(a, want, applied, "clients per override")
 
-	moved := !maps.Equal(before, a.carried())
-	if moved && !a.expiry[a.steps] {
-		assert.Equal(a, codeTimedOut, codeWhileFrozen, "status before the clients have followed")
+	moved := !maps.Equal(before, a.requestValues())
+	if moved && !a.trialEnds[a.steps] {
+		assert.Equal(a, exitTimedOut, codeWhileFrozen, "status before the clients have followed")
 	}
 	return moved
 }
 
-func (a *agreement) randomChange() {
+func (a *consistencyTest) randomChange() {
 	user := dynconfig.User("alice")
 	change := admin.Alteration{Entity: []dynconfig.Entity{user, user.Client("orders"), user.Client("billing")}[a.rand.IntN(3)]}
 	key := []string{dynconfig.Acks, dynconfig.FetchMinBytes, dynconfig.SessionTimeout}[a.rand.IntN(3)]
@@ -126,7 +131,7 @@ func (a *agreement) randomChange() {
 		change.Percent = 50
 	case n < 7:
 		change.Until = time.Now().Add(2*stepLength + 2*frozenFor)
-		a.expiry[a.steps+2] = true
+		a.trialEnds[a.steps+2] = true
 	}
 	_, err = a.admin.AlterOverrides(a.Context(), admin.Change{}, change)
 	a.Logf("%+v: %v", change, err) // a trial may be refused while another one runs
@@ -134,7 +139,7 @@ func (a *agreement) randomChange() {
 
 // check compares all views with the requests and with each other. It returns the exit code of
 // "kcfg status", and how many clients have applied each override.
-func (a *agreement) check() (code int, applied map[dynconfig.Target]int) {
+func (a *consistencyTest) check() (code int, applied map[dynconfig.Target]int) {
 	a.checkSearches()
 	code, counts := a.statusCounts()
 	var page struct {
@@ -168,7 +173,7 @@ func (a *agreement) check() (code int, applied map[dynconfig.Target]int) {
 
 type stateCounts struct{ applied, pending int }
 
-func (a *agreement) statusCounts() (code int, counts map[dynconfig.Target]stateCounts) {
+func (a *consistencyTest) statusCounts() (code int, counts map[dynconfig.Target]stateCounts) {
 	var status struct {
 		Overrides []struct {
 			Entity  []struct{ Name string }
@@ -198,11 +203,12 @@ func (a *agreement) statusCounts() (code int, counts map[dynconfig.Target]stateC
 	return r.code, counts
 }
 
-// checkSearches searches for each value that a request carries.
-func (a *agreement) checkSearches() {
+// checkSearches checks that a search for each value in the requests finds exactly the clients that sent the
+// value.
+func (a *consistencyTest) checkSearches() {
 	type found struct{ Software string }
 	want := make(map[string][]found)
-	for field, value := range a.carried() {
+	for field, value := range a.requestValues() {
 		if field.key == dynconfig.Acks {
 			value = strconv.Quote(value)
 		}
@@ -211,7 +217,7 @@ func (a *agreement) checkSearches() {
 	}
 	for search, clients := range want {
 		var command struct{ Clients []found }
-		a.decode(a.ok("clients", "--where", search, "-o", "json"), &command)
+		a.decode(a.mustRun("clients", "--where", search, "-o", "json"), &command)
 		assert.ElementsMatch(a, clients, command.Clients, "clients --where %s", search)
 		var page struct{ Rows []found }
 		a.decode(a.get("/api/clients?q="+url.QueryEscape(search)), &page)
@@ -219,6 +225,6 @@ func (a *agreement) checkSearches() {
 	}
 }
 
-func (a *agreement) decode(text string, into any) {
+func (a *consistencyTest) decode(text string, into any) {
 	require.NoError(a, json.Unmarshal([]byte(text), into), text)
 }

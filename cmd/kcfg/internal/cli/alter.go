@@ -26,21 +26,22 @@ The command also accepts the arguments of kafka-configs.sh, and changes quotas a
 topics, brokers, groups and client metrics. These changes need no confirmation, and "kcfg undo"
 does not revert them.`
 
-// alteration is one run of the verb.
+// alteration holds the parsed arguments of one "kcfg alter".
 type alteration struct {
-	target         target
-	allUsers       bool
-	overrides, own []change // own are quotas, or configurations of a resource
-	percent        int
-	length         time.Duration
+	entity     configEntity
+	allUsers   bool
+	overrides  []keyChange
+	brokerSide []keyChange   // changes that brokers store: quotas, or the configs of a resource such as a topic
+	percent    int           // --percent
+	duration   time.Duration // --for
 }
 
-func (a *app) alterVerb() *cobra.Command {
+func (a *app) alterCommand() *cobra.Command {
 	var (
-		flags  *entityFlags
-		c      changes
-		j      alteration
-		agreed consent
+		entityArgs *entityFlags
+		changes    changeFlags
+		alt        alteration
+		flags      planFlags
 	)
 	cmd := &cobra.Command{
 		Use: "alter --set KEY=VALUE --delete KEY", Short: "Override client configs, or change quotas and broker-side configs", Long: alterHelp,
@@ -49,95 +50,99 @@ func (a *app) alterVerb() *cobra.Command {
   kcfg alter --client-id orders-fulfillment --delete session.timeout.ms --yes
   kcfg alter --alter --entity-type users --entity-name team-orders --add-config heartbeat.interval.ms=2000,producer_byte_rate=60000
   kcfg alter --topic orders --set cleanup.policy=compact,delete --delete retention.ms`,
-		RunE: func(cmd *cobra.Command, words []string) (err error) {
-			if j.target, err = flags.target(); err == nil {
-				err = errors.Join(c.err, c.addWords(words))
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			alt.entity, err = entityArgs.entity()
+			if err == nil {
+				err = errors.Join(changes.err, changes.addArgs(args))
 			}
 			if err == nil {
-				err = j.check(c.all, &agreed, cmd.Flags().Changed)
+				err = alt.classifyAndValidate(changes.all, &flags, cmd.Flags().Changed)
 			}
 			switch {
 			case err != nil:
 				return err
-			case len(j.overrides) == 0:
-				return a.alterOwn(cmd.Context(), &j, &agreed)
-			case agreed.quiet:
-				agreed.done = j.target.completed()
-			case len(j.own) > 0:
-				agreed.done = `Done. Run "kcfg status" to follow the rollout. "kcfg undo" reverts the overrides, but not the quotas.`
+			case len(alt.overrides) == 0:
+				return a.runBrokerSideAlter(cmd.Context(), &alt, &flags)
+			case flags.quiet:
+				flags.doneMessage = alt.entity.completedMessage()
+			case len(alt.brokerSide) > 0:
+				flags.doneMessage = `Done. Run "kcfg status" to follow the rollout. "kcfg undo" reverts the overrides, but not the quotas.`
 			}
-			return a.change(cmd.Context(), &agreed, func(ctx context.Context, s session, f *cluster) (*proposal, error) {
-				if err := j.checkQuotaLimit(ctx, s, agreed.maxClients); err != nil {
+			return a.executeProposal(cmd.Context(), &flags, func(ctx context.Context, s session, state *clusterState) (*proposal, error) {
+				if err := alt.checkQuotaLimit(ctx, s, flags.maxClients); err != nil {
 					return nil, err
 				}
-				return j.propose(ctx, s, f)
+				return alt.propose(ctx, s, state)
 			})
 		},
 	}
 	fs := cmd.Flags()
-	flags = addEntityFlags(fs)
-	noValue(fs, "all-users", "select every user that currently has reporting clients", func() {
-		j.allUsers = true
-		flags.short = append(flags.short, part{Type: "user", all: true})
+	entityArgs = addEntityFlags(fs)
+	addSwitchFlag(fs, "all-users", "select every user that currently has reporting clients", func() {
+		alt.allUsers = true
+		entityArgs.shorthand = append(entityArgs.shorthand, entityComponent{Type: "user", anyName: true})
 	})
-	c.addFlags(fs)
-	fs.DurationVar(&j.length, "for", 0, "roll back automatically after this `duration`")
-	fs.IntVar(&j.percent, "percent", 0, "canary the change on this `percentage` of clients (1-99); consumer groups are never split")
-	agreed.addFlags(fs)
-	noValue(fs, "alter", "skip the plan and the confirmation prompt, like kafka-configs.sh", func() { agreed.quiet = true })
+	changes.addFlags(fs)
+	fs.DurationVar(&alt.duration, "for", 0, "roll back automatically after this `duration`")
+	fs.IntVar(&alt.percent, "percent", 0, "canary the change on this `percentage` of clients (1-99); consumer groups are never split")
+	flags.addFlags(fs)
+	addSwitchFlag(fs, "alter", "skip the plan and the confirmation prompt, like kafka-configs.sh", func() { flags.quiet = true })
 	return cmd
 }
 
-// check finds what is wrong with the arguments, and which API is for which change.
-func (j *alteration) check(all []change, agreed *consent, given func(flag string) bool) error {
-	if err := check(j.target, all); err != nil {
+// classifyAndValidate splits the changes into overrides and broker-side changes, which use different APIs,
+// and validates them together with the flags. flagSet reports whether a flag is on the command line.
+func (alt *alteration) classifyAndValidate(changes []keyChange, flags *planFlags, flagSet func(flag string) bool) error {
+	if err := validateChanges(alt.entity, changes); err != nil {
 		return err
 	}
-	for _, c := range all {
-		if j.target.ofClients() && !isQuota(j.target, c.Key) {
-			j.overrides = append(j.overrides, c)
+	for _, c := range changes {
+		if alt.entity.isQuotaEntity() && !isQuota(alt.entity, c.Key) {
+			alt.overrides = append(alt.overrides, c)
 		} else {
-			j.own = append(j.own, c)
+			alt.brokerSide = append(alt.brokerSide, c)
 		}
 	}
-	isTrial := given("for") || given("percent")
-	if err := j.target.complete(); err != nil && (!j.allUsers || len(j.own) > 0) {
+	isTrial := flagSet("for") || flagSet("percent")
+	if err := alt.entity.requireNames(); err != nil && (!alt.allUsers || len(alt.brokerSide) > 0) {
 		return err
 	}
 	switch {
-	case len(j.overrides) == 0 && (isTrial || agreed.watch || agreed.reason != ""):
+	case len(alt.overrides) == 0 && (isTrial || flags.watch || flags.reason != ""):
 		return errors.New("--for, --percent, --watch and --reason apply only to client overrides; remove them")
-	case agreed.maxClients >= 0 && j.target.get("ip") != nil:
+	case flags.maxClients >= 0 && alt.entity.component("ip") != nil:
 		return errors.New("--max-clients cannot be checked for an IP quota, because clients do not report their addresses")
-	case isTrial && len(j.own) > 0:
-		return fmt.Errorf("--for and --percent do not apply to the quota %s; change it in a separate command", j.own[0].Key)
-	case given("for") && j.length <= 0:
+	case isTrial && len(alt.brokerSide) > 0:
+		return fmt.Errorf("--for and --percent do not apply to the quota %s; change it in a separate command", alt.brokerSide[0].Key)
+	case flagSet("for") && alt.duration <= 0:
 		return errors.New("--for must be greater than zero")
-	case given("percent") && (j.percent < 1 || j.percent > 99):
+	case flagSet("percent") && (alt.percent < 1 || alt.percent > 99):
 		return errors.New("--percent must be from 1 to 99")
 	}
 	return nil
 }
 
-// alterOwn changes quotas or the configuration of a resource.
-func (a *app) alterOwn(ctx context.Context, j *alteration, agreed *consent) error {
-	return a.connected(ctx, func(ctx context.Context, s session) error {
-		if err := j.checkQuotaLimit(ctx, s, agreed.maxClients); err != nil {
+// runBrokerSideAlter runs a "kcfg alter" that changes no override, only quotas or the configs of a resource.
+// Such a change needs no confirmation.
+func (a *app) runBrokerSideAlter(ctx context.Context, alt *alteration, flags *planFlags) error {
+	return a.withSession(ctx, func(ctx context.Context, s session) error {
+		if err := alt.checkQuotaLimit(ctx, s, flags.maxClients); err != nil {
 			return err
 		}
-		p := planView{Done: !agreed.dryRun}
-		if agreed.dryRun || !a.print.IsTable() {
+		p := planView{Done: !flags.dryRun}
+		if flags.dryRun || !a.printer.IsTable() {
 			var err error
-			if p.Changes, err = j.ownChanges(ctx, s); err != nil {
+			p.Changes, err = alt.planBrokerSide(ctx, s)
+			if err != nil {
 				return err
 			}
 		}
-		if err := j.applyOwn(ctx, s, agreed.dryRun); err != nil {
+		if err := alt.alterBrokerSide(ctx, s, flags.dryRun); err != nil {
 			return err
 		}
-		return a.print.Print(p, func(t *output.Table) {
+		return a.printer.Print(p, func(t *output.Table) {
 			if p.Done {
-				t.Line("%s", j.target.completed())
+				t.Line("%s", alt.entity.completedMessage())
 				return
 			}
 			changesTable(t, p.Changes)
@@ -145,25 +150,26 @@ func (a *app) alterOwn(ctx context.Context, j *alteration, agreed *consent) erro
 	})
 }
 
-// ownChanges returns the changes with the current values, for display. Sensitive values are redacted.
-func (j *alteration) ownChanges(ctx context.Context, s session) (out []plannedChange, err error) {
-	var now []setting
+// planBrokerSide returns the broker-side changes together with the current values, for display. Sensitive
+// values are redacted.
+func (alt *alteration) planBrokerSide(ctx context.Context, s session) (out []plannedChange, err error) {
+	var current []configEntry
 	switch {
-	case len(j.own) == 0:
-	case j.target.ofClients():
-		now, err = s.quotas(ctx, j.target)
+	case len(alt.brokerSide) == 0:
+	case alt.entity.isQuotaEntity():
+		current, err = s.describeQuotas(ctx, alt.entity)
 	default:
-		now, err = s.describeResources(ctx, j.target, true)
+		current, err = s.describeResources(ctx, alt.entity, true)
 	}
-	for _, c := range j.own {
-		next := plannedChange{Entity: j.target, Key: c.Key, Then: c.Value}
-		if i := slices.IndexFunc(now, func(s setting) bool { return s.Key == c.Key }); i >= 0 {
-			next.Now = now[i].Value
+	for _, c := range alt.brokerSide {
+		planned := plannedChange{Entity: alt.entity, Key: c.Key, Then: c.Value}
+		if i := slices.IndexFunc(current, func(s configEntry) bool { return s.Key == c.Key }); i >= 0 {
+			planned.Now = current[i].Value
 		}
-		out = append(out, next)
+		out = append(out, planned)
 	}
-	if err == nil && !j.target.ofClients() {
-		err = s.redact(ctx, j.target, out, now)
+	if err == nil && !alt.entity.isQuotaEntity() {
+		err = s.redact(ctx, alt.entity, out, current)
 	}
 	return out, err
 }

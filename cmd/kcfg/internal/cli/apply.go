@@ -25,8 +25,8 @@ files from a different cluster and skips trials that have ended.
 Overrides that no file lists are kept unless you add --prune. If the files list the users that they
 own ("users: [alice]"), --prune affects only those users.`
 
-func (a *app) applyVerb() *cobra.Command {
-	var agreed consent
+func (a *app) applyCommand() *cobra.Command {
+	var flags planFlags
 	var prune bool
 	cmd := &cobra.Command{
 		Use: "apply FILE...", Short: "Set overrides from YAML files", Long: applyHelp, Args: cobra.MinimumNArgs(1),
@@ -37,25 +37,25 @@ func (a *app) applyVerb() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if file.Prefix != a.prefix {
-				return fmt.Errorf("the file has the topics prefix %q, but --topics-prefix is %q; correct the flag or the file", file.Prefix, a.prefix)
+			if file.Prefix != a.topicsPrefix {
+				return fmt.Errorf("the file has the topics prefix %q, but --topics-prefix is %q; correct the flag or the file", file.Prefix, a.topicsPrefix)
 			}
-			return a.change(cmd.Context(), &agreed, func(ctx context.Context, s session, f *cluster) (*proposal, error) {
+			return a.executeProposal(cmd.Context(), &flags, func(ctx context.Context, s session, state *clusterState) (*proposal, error) {
 				if id, err := s.clusterID(ctx); err != nil {
 					return nil, err
 				} else if id != file.Cluster {
 					return nil, fmt.Errorf("nothing was changed: the file is for cluster %s, but this is cluster %s; check --bootstrap-server", output.Quote(file.Cluster), output.Quote(id))
 				}
-				return proposeFile(s, f, file, prune), nil
+				return proposeFile(s, state, file, prune), nil
 			})
 		},
 	}
-	agreed.addFlags(cmd.Flags())
+	flags.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&prune, "prune", false, "remove the overrides that no file lists, within the users that the files own")
 	return cmd
 }
 
-// readOverrideFiles merges all documents of the files.
+// readOverrideFiles reads the files and merges all of their YAML documents.
 func readOverrideFiles(paths []string, prune bool) (*overridefile.File, error) {
 	var documents []overridefile.Document
 	for _, path := range paths {
@@ -78,32 +78,35 @@ func readOverrideFiles(paths []string, prune bool) (*overridefile.File, error) {
 	return overridefile.Merge(documents, prune)
 }
 
-func proposeFile(s session, f *cluster, file *overridefile.File, prune bool) *proposal {
-	set, rest := file.Changes(f.All, f.now)
-	do := new(proposal)
+// proposeFile proposes to set the overrides in which the file differs from the cluster. With prune, it also
+// proposes to remove the overrides in the file's scope that the file does not list.
+func proposeFile(s session, state *clusterState, file *overridefile.File, prune bool) *proposal {
+	overrides, unlisted := file.Changes(state.All, state.now)
+	proposed := new(proposal)
 	checked := make(map[dynconfig.Entity]bool)
-	for _, o := range set {
-		onlyReason := reflect.DeepEqual(o.Setting, f.forPlan().Stored(o.Target()).Setting)
+	for _, o := range overrides {
+		onlyReason := reflect.DeepEqual(o.Setting, state.forPlan().Stored(o.Target()).Setting)
 		if !onlyReason && !checked[o.Entity] {
 			checked[o.Entity] = true
-			do.objections = append(do.objections, plan.CheckTarget(o.Entity, f.clients)...)
+			proposed.objections = append(proposed.objections, plan.CheckTarget(o.Entity, state.clients)...)
 		}
 	}
 	if prune {
-		for _, o := range rest {
-			set = append(set, dynconfig.Override{Entity: o.Entity, Key: o.Key})
-			if user := o.Entity.User(); !file.Mentions(user) && !slices.Contains(do.unmentionedUsers, user) {
-				do.unmentionedUsers = append(do.unmentionedUsers, user)
+		for _, o := range unlisted {
+			overrides = append(overrides, dynconfig.Override{Entity: o.Entity, Key: o.Key})
+			if user := o.Entity.User(); !file.Mentions(user) && !slices.Contains(proposed.unmentionedUsers, user) {
+				proposed.unmentionedUsers = append(proposed.unmentionedUsers, user)
 			}
 		}
 	}
-	do.apply = func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
-		return s.SetOverrides(ctx, c, set...)
+	proposed.write = func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
+		return s.SetOverrides(ctx, c, overrides...)
 	}
-	return do
+	return proposed
 }
 
-// describeOverrides prints the file.
+// describeOverrides implements "kcfg describe --entity-type overrides". Its YAML output is the file that the
+// apply and restore commands read.
 func (a *app) describeOverrides(ctx context.Context, s session) error {
 	overrides, err := s.Overrides(ctx)
 	if err != nil {
@@ -114,10 +117,10 @@ func (a *app) describeOverrides(ctx context.Context, s session) error {
 		return err
 	}
 	if overrides.Suspension != nil {
-		a.warn("%s", suspended(overrides.Suspension))
+		a.warn("%s", suspensionText(overrides.Suspension))
 	}
-	users := target{{Type: "user", all: true}}
-	return a.print.Print(overridefile.Of(id, a.prefix, overrides), func(t *output.Table) { settingsTable(t, users, users.settings(overrides.All)) })
+	users := configEntity{{Type: "user", anyName: true}}
+	return a.printer.Print(overridefile.Of(id, a.topicsPrefix, overrides), func(t *output.Table) { entriesTable(t, users, users.overrideEntries(overrides.All)) })
 }
 
 func (s session) clusterID(ctx context.Context) (string, error) {

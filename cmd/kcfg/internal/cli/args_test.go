@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestTypesAndNamesArePairedByTheirPlaces(t *testing.T) {
+func TestEntityTypesAndNamesArePairedInOrder(t *testing.T) {
 	for args, want := range map[string]string{
 		// From the documentation and the tests of kafka-configs.sh.
 		"--entity-type users --entity-name user1 --entity-type clients --entity-name clientA": "user user1, client-id clientA",
@@ -35,12 +35,12 @@ func TestTypesAndNamesArePairedByTheirPlaces(t *testing.T) {
 		fs := pflag.NewFlagSet("", pflag.ContinueOnError)
 		f := addEntityFlags(fs)
 		require.NoError(t, fs.Parse(strings.Fields(args)), args)
-		got, err := f.target()
+		got, err := f.entity()
 		require.NoError(t, err, args)
 		var texts []string
 		for _, p := range got {
 			switch {
-			case p.all:
+			case p.anyName:
 				texts = append(texts, p.Type+" *")
 			case p.Name == nil:
 				texts = append(texts, p.Type+" "+output.Default)
@@ -52,7 +52,7 @@ func TestTypesAndNamesArePairedByTheirPlaces(t *testing.T) {
 	}
 }
 
-func TestChangesAreReadAsKafkasToolReadsThem(t *testing.T) {
+func TestChangeFlagsParseLikeKafkaConfigs(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "changes")
 	require.NoError(t, os.WriteFile(file, []byte("a=1\nb = 2,3\n"), 0o600))
 	for _, tt := range []struct {
@@ -65,25 +65,25 @@ func TestChangesAreReadAsKafkasToolReadsThem(t *testing.T) {
 		{[]string{"--add-config-file", file, "--delete-config", "c, d"}, map[string]string{"a": "1", "b": "2,3", "c": "-", "d": "-"}},
 		{[]string{"set", "a=1,2", "b==", "delete", "c", "set", "d="}, map[string]string{"a": "1,2", "b": "=", "c": "-", "d": ""}},
 	} {
-		var c changes
+		var c changeFlags
 		fs := pflag.NewFlagSet("", pflag.ContinueOnError)
 		c.addFlags(fs)
 		require.NoError(t, fs.Parse(tt.args))
 		require.NoError(t, c.err)
-		require.NoError(t, c.addWords(fs.Args()))
+		require.NoError(t, c.addArgs(fs.Args()))
 		got := make(map[string]string)
-		for _, one := range c.all {
-			got[one.Key] = "-"
-			if one.Value != nil {
-				got[one.Key] = *one.Value
+		for _, change := range c.all {
+			got[change.Key] = "-"
+			if change.Value != nil {
+				got[change.Key] = *change.Value
 			}
 		}
 		assert.Equal(t, tt.want, got, tt.args)
 	}
 }
 
-// Nothing listens at the address: a mistake is found before anything is sent.
-func TestMistakesAreToldWithWhatToDo(t *testing.T) {
+// No broker listens at the bootstrap address, so each mistake must be detected before anything is sent.
+func TestUsageErrorsExplainTheMistake(t *testing.T) {
 	for args, want := range map[string]string{
 		"nosuchverb": "unknown command", "version extra": "unknown command", "version --nosuchflag": "unknown flag", "version -o xml": "--output must be one of",
 		"version --timeout 0s": "greater than zero", "version --topics-prefix=": "--topics-prefix is empty", "clients --bootstrap-server=": "--bootstrap-server is empty",
@@ -110,26 +110,27 @@ func TestMistakesAreToldWithWhatToDo(t *testing.T) {
 	} {
 		var out, err bytes.Buffer
 		code := Run(t.Context(), &out, &err, append([]string{"--bootstrap-server", "127.0.0.1:1"}, strings.Fields(args)...))
-		assert.Equal(t, codeUsage, code, "%s: %s", args, err.String())
+		assert.Equal(t, exitUsage, code, "%s: %s", args, err.String())
 		assert.Contains(t, err.String(), want, args)
 		assert.Empty(t, out.String(), args)
 		assert.NotContains(t, err.String(), "hunter2", args)
 	}
 }
 
-func run(t *testing.T, args ...string) string {
+// mustRun runs kcfg, requires it to succeed, and returns its standard output.
+func mustRun(t *testing.T, args ...string) string {
 	t.Helper()
 	var out, err bytes.Buffer
-	require.Equal(t, codeDone, Run(t.Context(), &out, &err, args), err.String())
+	require.Equal(t, exitOK, Run(t.Context(), &out, &err, args), err.String())
 	return out.String()
 }
 
 func TestHelpAndCompletionNeedNoCluster(t *testing.T) {
-	assert.Equal(t, run(t), run(t, "--help"))
-	assert.Contains(t, run(t), "Exit codes:")
-	assert.Contains(t, run(t, "help", "setup"), "Usage:")
+	assert.Equal(t, mustRun(t), mustRun(t, "--help"))
+	assert.Contains(t, mustRun(t), "Exit codes:")
+	assert.Contains(t, mustRun(t, "help", "setup"), "Usage:")
 	for _, shell := range []string{"bash", "zsh", "fish", "powershell"} {
-		assert.Contains(t, run(t, "completion", shell), "kcfg", shell)
+		assert.Contains(t, mustRun(t, "completion", shell), "kcfg", shell)
 	}
-	assert.Contains(t, run(t, "version"), "kcfg ")
+	assert.Contains(t, mustRun(t, "version"), "kcfg ")
 }

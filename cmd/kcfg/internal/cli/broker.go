@@ -23,12 +23,12 @@ The RPCs cannot list clients. To use "kcfg clients", "kcfg status" or "kcfg serv
 With --demo, the broker is already set up and runs about 60 clients of an example shop,
 some with typical misconfigurations. Try "kcfg serve" and "kcfg check" on it.`
 
-func (a *app) brokerVerb() *cobra.Command {
+func (a *app) brokerCommand() *cobra.Command {
 	var (
 		port                 int
 		topics, reject       []string
 		withDemo, limitNames bool
-		file                 string
+		rulesFile            string
 	)
 	cmd := &cobra.Command{
 		Use: "broker", Short: "Run a local in-memory broker to try kcfg", Long: brokerHelp, Args: cobra.NoArgs,
@@ -47,33 +47,34 @@ func (a *app) brokerVerb() *cobra.Command {
 				opts = append(opts, fakebroker.Ports(port))
 			}
 			if withDemo {
-				limits := map[string]string{"log.retention.bytes": "1000000", "log.segment.bytes": "200000", "log.cleaner.backoff.ms": "60000"} // it may run for days
+				// The demo may run for days, so limit the data that the broker keeps in memory.
+				limits := map[string]string{"log.retention.bytes": "1000000", "log.segment.bytes": "200000", "log.cleaner.backoff.ms": "60000"}
 				opts = append(opts, fakebroker.Topics(6, demo.Topics()...), fakebroker.KfakeOpts(kfake.BrokerConfigs(limits)))
 			} else {
-				set, _, err := readRules(file)
+				ruleSet, _, err := readRules(rulesFile)
 				if err != nil {
 					return err
 				}
-				policy, err := demo.NewPolicy(a.print.Out, set, reject)
+				policy, err := demo.NewPolicy(a.printer.Out, ruleSet, reject)
 				if err != nil {
 					return err
 				}
 				opts = append(opts, fakebroker.DynamicConfigs(), fakebroker.Policy(policy), fakebroker.Observe(policy.LogPoll))
 			}
-			a.begun = true
+			a.argsValid = true
 			b, err := fakebroker.New(opts...)
 			if err != nil {
 				return err
 			}
 			defer b.Close()
 			if withDemo {
-				end, err := demo.Start(cmd.Context(), a.prefix, kgo.SeedBrokers(b.Addrs()[0]))
+				stopDemo, err := demo.Start(cmd.Context(), a.topicsPrefix, kgo.SeedBrokers(b.Addrs()[0]))
 				if err != nil {
 					return err
 				}
-				defer end()
+				defer stopDemo()
 			}
-			if _, err := fmt.Fprintf(a.print.Out, "listening on %s\n", b.Addrs()[0]); err != nil {
+			if _, err := fmt.Fprintf(a.printer.Out, "listening on %s\n", b.Addrs()[0]); err != nil {
 				return err
 			}
 			<-cmd.Context().Done()
@@ -84,8 +85,8 @@ func (a *app) brokerVerb() *cobra.Command {
 	cmd.Flags().StringArrayVar(&topics, "topic", nil, "create a three-partition topic with this `name` (repeatable)")
 	cmd.Flags().BoolVar(&withDemo, "demo", false, "set up the cluster and run example clients")
 	cmd.Flags().StringSliceVar(&reject, "reject", nil, "reject the pushes of clients that violate one of these `rules`")
-	rulesFlag(cmd.Flags(), &file)
+	addRulesFlag(cmd.Flags(), &rulesFile)
 	cmd.Flags().BoolVar(&limitNames, "identifier-limits", false, "reject overlong identifiers (resource.identifier.limit.enable in KIP-1233)")
-	cmd.MarkFlagsMutuallyExclusive("demo", "reject") // the demo has topics, and no policy
+	cmd.MarkFlagsMutuallyExclusive("demo", "reject") // the demo uses the topics, and a policy sees only the RPCs
 	return cmd
 }

@@ -17,48 +17,50 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 )
 
-// screen gets what a running command prints.
-type screen chan string
+// outputChan is a writer that delivers each write of a running command to a channel.
+type outputChan chan string
 
-func (s screen) Write(b []byte) (int, error) {
+func (s outputChan) Write(b []byte) (int, error) {
 	s <- string(b)
 	return len(b), nil
 }
 
-// startBroker runs the verb until the returned function is called, which returns the exit
-// code.
-func startBroker(t *testing.T, args ...string) (out screen, addr string, end func() int) {
+// startBroker runs "kcfg broker" in the background. stop interrupts the command and returns its exit code.
+func startBroker(t *testing.T, args ...string) (out outputChan, addr string, stop func() int) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
-	out = make(screen, 100)
+	out = make(outputChan, 100)
 	code := make(chan int, 1)
 	go func() { code <- Run(ctx, out, out, append([]string{"broker"}, args...)) }()
-	end = sync.OnceValue(func() int { cancel(); return <-code })
-	t.Cleanup(func() { end() })
+	stop = sync.OnceValue(func() int {
+		cancel()
+		return <-code
+	})
+	t.Cleanup(func() { stop() })
 	line := <-out
 	addr, listens := strings.CutPrefix(strings.TrimSpace(line), "listening on ")
 	require.True(t, listens, line)
-	return out, addr, end
+	return out, addr, stop
 }
 
-func TestTheExamplesOfTheBrokerWork(t *testing.T) {
-	for line := range strings.SplitSeq(new(app).brokerVerb().Example, "\n") {
+func TestBrokerExamplesWork(t *testing.T) {
+	for line := range strings.SplitSeq(new(app).brokerCommand().Example, "\n") {
 		args := strings.Fields(line)[2:]
 		if i := slices.Index(args, "--port"); i >= 0 {
-			args = slices.Delete(args, i, i+2) // it may be taken
+			args = slices.Delete(args, i, i+2) // the port may be in use
 		}
 		_, addr, end := startBroker(t, append(args, "--port", "0")...)
-		assert.NotEmpty(t, run(t, "describe", "--entity-type", "topics", "--bootstrap-server", addr), line)
-		assert.Equal(t, codeDone, end(), "an interrupt is how it ends")
+		assert.NotEmpty(t, mustRun(t, "describe", "--entity-type", "topics", "--bootstrap-server", addr), line)
+		assert.Equal(t, exitOK, end(), "an interrupt is a normal exit")
 	}
 }
 
-func TestTheDemonstrationHasClientsOfManyApplications(t *testing.T) {
+func TestBrokerDemoStartsAllClients(t *testing.T) {
 	_, addr, _ := startBroker(t, "--demo", "--port", "0")
-	assert.Contains(t, run(t, "clients", "--bootstrap-server", addr), "52 clients")
+	assert.Contains(t, mustRun(t, "clients", "--bootstrap-server", addr), "52 clients")
 }
 
-func TestTheBrokerServesTheRPCsAndPrintsWhoReports(t *testing.T) {
+func TestBrokerServesAndLogsTheRPCs(t *testing.T) {
 	out, addr, _ := startBroker(t, "--port", "0", "--topic", "payments")
 	cl, err := client.New([]kgo.Opt{kgo.SeedBrokers(addr), kgo.ClientID("a\x1b[31m")})
 	require.NoError(t, err)
@@ -70,20 +72,20 @@ func TestTheBrokerServesTheRPCsAndPrintsWhoReports(t *testing.T) {
 	assert.Contains(t, line, "linger.ms")
 	assert.NotContains(t, line, "\x1b")
 
-	at := []string{"--bootstrap-server", addr}
-	assert.Contains(t, run(t, append(at, "describe", "--entity-type", "topics", "--all")...), "payments")
-	run(t, append(at, "alter", "--user", "alice", "set", "acks=1", "--yes")...)
-	_, back, _ := strings.Cut(run(t, append(at, "alter", "--user", "alice", "set", "acks=all", "--yes")...), "roll back, run:\n  kcfg")
-	run(t, append(at, strings.Fields(back+" --yes")...)...)
-	assert.Regexp(t, `alice +- +acks +1 +override`, run(t, append(at, "describe", "--user", "alice")...))
+	bootstrap := []string{"--bootstrap-server", addr}
+	assert.Contains(t, mustRun(t, append(bootstrap, "describe", "--entity-type", "topics", "--all")...), "payments")
+	mustRun(t, append(bootstrap, "alter", "--user", "alice", "set", "acks=1", "--yes")...)
+	_, rollback, _ := strings.Cut(mustRun(t, append(bootstrap, "alter", "--user", "alice", "set", "acks=all", "--yes")...), "roll back, run:\n  kcfg")
+	mustRun(t, append(bootstrap, strings.Fields(rollback+" --yes")...)...)
+	assert.Regexp(t, `alice +- +acks +1 +override`, mustRun(t, append(bootstrap, "describe", "--user", "alice")...))
 	var errOut bytes.Buffer
-	assert.Equal(t, codeFailed, Run(t.Context(), &errOut, &errOut, append(at, "clients")))
+	assert.Equal(t, exitFailed, Run(t.Context(), &errOut, &errOut, append(bootstrap, "clients")))
 	assert.Contains(t, errOut.String(), "the RPC transport cannot list clients")
-	assert.Equal(t, codeDone, Run(t.Context(), &errOut, &errOut, append(at, "setup", "--interval", "1m")))
+	assert.Equal(t, exitOK, Run(t.Context(), &errOut, &errOut, append(bootstrap, "setup", "--interval", "1m")))
 	assert.Contains(t, errOut.String(), "recreate the 1 override set through the RPCs")
 }
 
-func TestTheBrokerCreatesTopicsOnDemandExceptThoseOfKcfg(t *testing.T) {
+func TestBrokerAutoCreatesTopicsExceptTheKcfgTopics(t *testing.T) {
 	_, addr, _ := startBroker(t, "--port", "0")
 	cl, err := client.New([]kgo.Opt{kgo.SeedBrokers(addr)})
 	require.NoError(t, err)
@@ -93,18 +95,18 @@ func TestTheBrokerCreatesTopicsOnDemandExceptThoseOfKcfg(t *testing.T) {
 	assert.Equal(t, client.TransportRPC, cl.Status().Transport)
 }
 
-func TestAPortThatIsTakenIsAFailure(t *testing.T) {
+func TestBrokerFailsIfThePortIsInUse(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer l.Close()
 	_, port, err := net.SplitHostPort(l.Addr().String())
 	require.NoError(t, err)
 	var out bytes.Buffer
-	assert.Equal(t, codeFailed, Run(t.Context(), &out, &out, []string{"broker", "--port", port}))
+	assert.Equal(t, exitFailed, Run(t.Context(), &out, &out, []string{"broker", "--port", port}))
 	assert.Contains(t, out.String(), "in use")
 }
 
-func TestTheBrokerRejectsByARuleAndLimitsNames(t *testing.T) {
+func TestBrokerEnforcesRulesAndIdentifierLimits(t *testing.T) {
 	out, addr, _ := startBroker(t, "--port", "0", "--reject", "durable-writes,patient-sessions", "--identifier-limits")
 	push := func(opts ...kgo.Opt) error {
 		cl, err := client.New(append(opts, kgo.SeedBrokers(addr), kgo.DisableIdempotentWrite()))
@@ -118,15 +120,15 @@ func TestTheBrokerRejectsByARuleAndLimitsNames(t *testing.T) {
 	require.ErrorContains(t, push(kgo.ConsumerGroup("g"), kgo.SessionTimeout(9*time.Second)), "violates patient-sessions")
 	require.NoError(t, push(), "it violates only other rules")
 	require.ErrorContains(t, push(kgo.ClientID(strings.Repeat("n", 250))), "249")
-	assert.Regexp(t, `kgo +supported.configs .*acks`, run(t, "describe", "--entity-type", "users", "--bootstrap-server", addr))
-	assert.Equal(t, codeUsage, Run(t.Context(), out, out, []string{"broker", "--reject", "durable"}))
+	assert.Regexp(t, `kgo +supported.configs .*acks`, mustRun(t, "describe", "--entity-type", "users", "--bootstrap-server", addr))
+	assert.Equal(t, exitUsage, Run(t.Context(), out, out, []string{"broker", "--reject", "durable"}))
 }
 
-func TestAPlanOverTheRPCsAssumesTheDefaultIntervalAndGuardsAWeakerCodec(t *testing.T) {
+func TestPlanOverRPCsAssumesTheDefaultIntervalAndGuardsAWeakerCodec(t *testing.T) {
 	_, addr, _ := startBroker(t, "--port", "0")
 	alter := "alter --user alice --yes --bootstrap-server " + addr + " --set compression.type="
-	assert.Contains(t, run(t, strings.Fields(alter+"zstd")...), "within 5m0s")
+	assert.Contains(t, mustRun(t, strings.Fields(alter+"zstd")...), "within 5m0s")
 	var out bytes.Buffer
-	assert.Equal(t, codeFailed, Run(t.Context(), &out, &out, strings.Fields(alter+"lz4")))
+	assert.Equal(t, exitFailed, Run(t.Context(), &out, &out, strings.Fields(alter+"lz4")))
 	assert.Contains(t, out.String(), "MESSAGE_TOO_LARGE")
 }

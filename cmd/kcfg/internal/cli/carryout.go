@@ -14,155 +14,163 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// proposal is a change of what is set for clients.
+// proposal is a change of overrides that a command wants to make, before it is planned and approved.
 type proposal struct {
-	// apply returns the overrides that it changes.
-	apply      func(context.Context, admin.Change) ([]admin.Altered, error)
-	also       []plannedChange // those that clients do not notice
-	objections []plan.Objection
-	reverts    *revertedChange
-	question   string // what an operator has to read before the answer
+	// write stores the change, or only validates it if the admin.Change says so. It returns the overrides
+	// that the change affects.
+	write        func(context.Context, admin.Change) ([]admin.Altered, error)
+	quotaChanges []plannedChange // shown in the plan, but not part of the rollout
+	objections   []plan.Objection
+	reverts      *revertedChange // set only by undo
+	question     string          // a warning that the operator must accept at the prompt; --yes does not accept it
 
-	unmentionedUsers []string // see planView
+	unmentionedUsers []string // see planView.UnmentionedUsers
 }
 
-type proposer func(context.Context, session, *cluster) (*proposal, error)
+// proposer builds a proposal from the current state of the cluster.
+type proposer func(context.Context, session, *clusterState) (*proposal, error)
 
-// planner returns a plan and the function that carries it out.
+// planner returns a plan and the function that writes the planned change.
 type planner func(context.Context, session, *rules.Set) (*planView, func(context.Context) error, error)
 
-// change plans a proposal against all reports and executes the plan.
-func (a *app) change(ctx context.Context, c *consent, propose proposer) error {
-	return a.execute(ctx, c, func(ctx context.Context, s session, set *rules.Set) (*planView, func(context.Context) error, error) {
-		return a.plan(ctx, s, c, set, propose)
+// executeProposal plans a proposal against the reports of all clients, and then executes the plan.
+func (a *app) executeProposal(ctx context.Context, flags *planFlags, propose proposer) error {
+	return a.executePlan(ctx, flags, func(ctx context.Context, s session, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
+		return a.planProposal(ctx, s, flags, ruleSet, propose)
 	})
 }
 
-// execute shows a plan, asks, and carries it out. If another operator was faster, it asks again.
-func (a *app) execute(ctx context.Context, c *consent, newPlan planner) error {
-	if err := c.check(); err != nil {
+// executePlan shows a plan, asks for approval and writes the change. If another operator made a conflicting
+// change after the plan was computed, executePlan plans and asks again, or fails if the flags skip the
+// prompt.
+func (a *app) executePlan(ctx context.Context, flags *planFlags, newPlan planner) error {
+	if err := flags.validate(); err != nil {
 		return err
 	}
-	set, _, err := readRules(c.rules)
+	ruleSet, _, err := readRules(flags.rulesFile)
 	if err != nil {
 		return err
 	}
-	return a.connected(ctx, func(_ context.Context, s session) error { // the operator may think for longer
+	// Ignore the session's context, because the operator may stay at the prompt for longer than --timeout.
+	return a.withSession(ctx, func(_ context.Context, s session) error {
 		for {
-			p, apply, err := newPlan(ctx, s, set)
+			p, write, err := newPlan(ctx, s, ruleSet)
 			if err != nil {
 				return err
 			}
-			if a.print.IsTable() && (!c.quiet || c.dryRun || len(p.Objections) > 0) {
-				err = a.print.Print(nil, p.table)
+			if a.printer.IsTable() && (!flags.quiet || flags.dryRun || len(p.Objections) > 0) {
+				err = a.printer.Print(nil, p.table)
 			}
 			switch {
-			case err != nil || p.empty() && !c.quiet:
-			case !c.dryRun:
-				err = a.carryOut(ctx, s, c, p, apply)
-			case c.yes:
-				err = c.refusal(p)
+			case err != nil || p.empty() && !flags.quiet:
+			case !flags.dryRun:
+				err = a.approveAndWrite(ctx, s, flags, p, write)
+			case flags.yes:
+				err = flags.checkPlan(p)
 			}
-			if _, changed := errors.AsType[*cfgerrors.ConflictError](err); changed && c.unasked() {
-				err = fmt.Errorf("%w: %w", errUnsure, err)
-			} else if changed {
+			if _, conflict := errors.AsType[*cfgerrors.ConflictError](err); conflict && flags.skipsPrompt() {
+				err = fmt.Errorf("%w: %w", errUnreliablePlan, err)
+			} else if conflict {
 				a.warn("%v. The updated plan follows.", err)
 				continue
 			}
-			if !a.print.IsTable() {
-				err = errors.Join(err, a.print.Print(p, nil))
+			if !a.printer.IsTable() {
+				err = errors.Join(err, a.printer.Print(p, nil))
 			}
 			return err
 		}
 	})
 }
 
-// plan has the cluster check what is proposed, and returns what it does and how to do it.
-func (a *app) plan(ctx context.Context, s session, c *consent, set *rules.Set, propose proposer) (*planView, func(context.Context) error, error) {
-	f, err := a.read(ctx, s)
-	if err == nil && f.clients == nil && c.watch {
-		err = errUnwatched
+// planProposal reads the cluster, validates the proposal without writing it, and predicts its effect on
+// clients. It returns the plan and the function that writes the change.
+func (a *app) planProposal(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, propose proposer) (*planView, func(context.Context) error, error) {
+	state, err := a.readState(ctx, s)
+	if err == nil && state.clients == nil && flags.watch {
+		err = errNoReportsTopic
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	if f.missing != nil {
-		if c.unasked() {
-			return nil, nil, fmt.Errorf("%w: %w", errUnsure, f.missing)
+	if state.reportsErr != nil {
+		if flags.skipsPrompt() {
+			return nil, nil, fmt.Errorf("%w: %w", errUnreliablePlan, state.reportsErr)
 		}
-		a.warn("%v", f.missing)
+		a.warn("%v", state.reportsErr)
 		a.timeout.restart()
 	}
-	ctx, cancel := a.timeout.bound(ctx)
+	ctx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
-	do, err := propose(ctx, s, f)
+	proposed, err := propose(ctx, s, state)
 	if err != nil {
 		return nil, nil, err
 	}
-	altered, err := do.apply(ctx, admin.Change{Reason: c.reason, ValidateOnly: true})
+	altered, err := proposed.write(ctx, admin.Change{Reason: flags.reason, ValidateOnly: true})
 	if err != nil {
 		return nil, nil, err
 	}
 	var changed []dynconfig.Override
-	for _, one := range altered {
-		changed = append(changed, one.Overrides...)
+	for _, result := range altered {
+		changed = append(changed, result.Overrides...)
 	}
-	p := newPlanView(f, changed)
-	p.Changes = append(p.Changes, do.also...)
-	p.Question = do.question
-	p.UnmentionedUsers = do.unmentionedUsers
-	p.Uncovered = p.UncoveredRules(set, f.now)
-	p.Reverts = do.reverts
-	p.forced = c.force
-	p.Prefix = a.prefix
-	p.Objections = append(do.objections, p.Check(set, f.now)...)
-	switch err := p.countMembers(ctx, s, f); {
-	case f.clients == nil && c.maxClients >= 0 && c.unasked():
+	p := newPlanView(state, changed)
+	p.Changes = append(p.Changes, proposed.quotaChanges...)
+	p.Question = proposed.question
+	p.UnmentionedUsers = proposed.unmentionedUsers
+	p.Uncovered = p.UncoveredRules(ruleSet, state.now)
+	p.Reverts = proposed.reverts
+	p.forced = flags.force
+	p.Prefix = a.topicsPrefix
+	p.Objections = append(proposed.objections, p.Check(ruleSet, state.now)...)
+	switch err := p.countMembers(ctx, s, state); {
+	case state.clients == nil && flags.maxClients >= 0 && flags.skipsPrompt():
 		return nil, nil, fmt.Errorf("nothing was changed: cannot count all clients for --max-clients: %w", err)
-	case err != nil && c.maxClients >= 0 && c.unasked():
-		return nil, nil, fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnsure, err)
-	case err != nil && (c.maxClients >= 0 || len(p.Groups) > 0):
+	case err != nil && flags.maxClients >= 0 && flags.skipsPrompt():
+		return nil, nil, fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnreliablePlan, err)
+	case err != nil && (flags.maxClients >= 0 || len(p.Groups) > 0):
 		a.warn("groups may have more members than the plan shows: %v", err)
 	}
-	a.checkThrottled(ctx, s, p)
+	a.checkThrottling(ctx, s, p)
 	return p, func(ctx context.Context) error {
-		_, err := do.apply(ctx, admin.Change{By: a.operator(f.User), Reason: c.reason, Seen: f.Seen})
+		_, err := proposed.write(ctx, admin.Change{By: a.operatorName(state.User), Reason: flags.reason, Seen: state.Seen})
 		return err
 	}, nil
 }
 
-func (a *app) checkThrottled(ctx context.Context, s session, p *planView) {
-	if err := p.findThrottled(ctx, s); err != nil {
+// checkThrottling adds quota warnings to the plan. If the quotas cannot be read, it warns instead of failing.
+func (a *app) checkThrottling(ctx context.Context, s session, p *planView) {
+	if err := p.addQuotaWarnings(ctx, s); err != nil {
 		a.warn("could not check for quotas, which can evict a consumer with a short session timeout: %v", err)
 	}
 }
 
-// carryOut does what was planned if the operator agrees.
-func (a *app) carryOut(ctx context.Context, s session, c *consent, p *planView, apply func(context.Context) error) error {
-	if err := a.agree(ctx, c, p); err != nil {
+// approveAndWrite writes the planned change if the operator approves it, prints the next step, and follows
+// the rollout if --watch is set.
+func (a *app) approveAndWrite(ctx context.Context, s session, flags *planFlags, p *planView, write func(context.Context) error) error {
+	if err := a.askForApproval(ctx, flags, p); err != nil {
 		return err
 	}
-	timed, cancel := a.timeout.bound(ctx)
+	timeoutCtx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
-	if err := apply(timed); err != nil {
+	if err := write(timeoutCtx); err != nil {
 		return err
 	}
 	p.Done = true
-	if a.print.IsTable() {
-		if err := a.print.Print(nil, func(t *output.Table) {
-			if p.Clients == nil && !c.quiet && !p.switches {
-				p.waysBack(t)
+	if a.printer.IsTable() {
+		if err := a.printer.Print(nil, func(t *output.Table) {
+			if p.Clients == nil && !flags.quiet && !p.changesHeader {
+				p.printRollbackCommands(t)
 				return
 			}
-			t.Line("%s", cmp.Or(c.done, `Done. Run "kcfg status" to follow the rollout, or "kcfg undo" to roll back.`))
+			t.Line("%s", cmp.Or(flags.doneMessage, `Done. Run "kcfg status" to follow the rollout, or "kcfg undo" to roll back.`))
 		}); err != nil {
 			return err
 		}
 	}
-	if !c.watch {
+	if !flags.watch {
 		return nil
 	}
 	var err error
-	p.Progress, err = a.look(ctx, s, true, rolloutsOf(p.Changes))
+	p.Progress, err = a.watchRollouts(ctx, s, true, rolloutsOf(p.Changes))
 	return err
 }

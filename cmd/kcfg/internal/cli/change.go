@@ -15,23 +15,26 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// change sets a key, or deletes it with a nil value.
-type change struct {
+// keyChange sets a key, or deletes the key if Value is nil.
+type keyChange struct {
 	Key   string
 	Value *string
 }
 
-// changes are what is to be done, by the flags of kafka-configs.sh and by words.
-type changes struct {
-	all []change
-	err error // of the flags; pflag would add the text, which may be a password
+// changeFlags collects the keys to set and delete, from --set, --delete, the flags of kafka-configs.sh and
+// positional arguments.
+type changeFlags struct {
+	all []keyChange
+	// err collects the errors in flag values. They are not returned to pflag, because pflag would add the
+	// value to the message, and the value may be a password.
+	err error
 }
 
-func (c *changes) add(key string, value *string) {
-	c.all = append(c.all, change{strings.TrimSpace(key), value})
+func (c *changeFlags) add(key string, value *string) {
+	c.all = append(c.all, keyChange{strings.TrimSpace(key), value})
 }
 
-func (c *changes) addFlags(fs *pflag.FlagSet) {
+func (c *changeFlags) addFlags(fs *pflag.FlagSet) {
 	flag := func(name, usage string, add func(string) error) {
 		fs.Func(name, usage, func(s string) error {
 			if err := add(s); err != nil {
@@ -40,12 +43,12 @@ func (c *changes) addFlags(fs *pflag.FlagSet) {
 			return nil
 		})
 	}
-	flag("set", "set `key=value` (repeatable)", func(s string) error { return c.addWords([]string{"set", s}) })
-	flag("delete", "remove the value set for this `key` (repeatable)", func(s string) error { return c.addWords([]string{"delete", s}) })
+	flag("set", "set `key=value` (repeatable)", func(s string) error { return c.addArgs([]string{"set", s}) })
+	flag("delete", "remove the value set for this `key` (repeatable)", func(s string) error { return c.addArgs([]string{"delete", s}) })
 	flag("add-config", "set `key=value,...`; put values that contain commas in brackets: key=[a,b]", c.addConfig)
 	flag("add-config-file", "set every key in this properties `file`", func(path string) error {
-		read, err := textfile.ReadProperties(path)
-		for key, value := range read {
+		properties, err := textfile.ReadProperties(path)
+		for key, value := range properties {
 			c.add(key, &value)
 		}
 		return err
@@ -58,11 +61,12 @@ func (c *changes) addFlags(fs *pflag.FlagSet) {
 	})
 }
 
-var pairForm = regexp.MustCompile(`^([^=,]+)=(?:\s*\[([^\]]*)\]\s*|([^,]*))(?:,|$)`)
+// keyValuePattern matches the first key=value or key=[a,b] in the value of --add-config.
+var keyValuePattern = regexp.MustCompile(`^([^=,]+)=(?:\s*\[([^\]]*)\]\s*|([^,]*))(?:,|$)`)
 
-func (c *changes) addConfig(text string) error {
+func (c *changeFlags) addConfig(text string) error {
 	for text != "" {
-		m := pairForm.FindStringSubmatch(text)
+		m := keyValuePattern.FindStringSubmatch(text)
 		if m == nil {
 			return errors.New("expected key=value,...; put values that contain commas in brackets: key=[a,b]")
 		}
@@ -72,17 +76,17 @@ func (c *changes) addConfig(text string) error {
 	return nil
 }
 
-// addWords adds what stands behind the flags: set key=value ... delete key ...
-func (c *changes) addWords(words []string) error {
-	verb := ""
-	for _, word := range words {
-		key, value, isPair := strings.Cut(word, "=")
+// addArgs adds the changes in positional arguments of the form "set key=value ... delete key ...".
+func (c *changeFlags) addArgs(args []string) error {
+	action := ""
+	for _, arg := range args {
+		key, value, isPair := strings.Cut(arg, "=")
 		switch {
-		case word == "set" || word == "delete":
-			verb = word
-		case verb == "set" && isPair:
+		case arg == "set" || arg == "delete":
+			action = arg
+		case action == "set" && isPair:
 			c.add(key, &value)
-		case verb == "delete" && !isPair:
+		case action == "delete" && !isPair:
 			c.add(key, nil)
 		default:
 			return errors.New("invalid change; use --set KEY=VALUE or --delete KEY")
@@ -91,47 +95,48 @@ func (c *changes) addWords(words []string) error {
 	return nil
 }
 
-// keyForm is that of kafka-configs.sh. Loggers have a dollar sign.
-var keyForm = regexp.MustCompile(`^[$a-zA-Z0-9._-]+$`)
+// keyPattern matches the keys that kafka-configs.sh accepts. Logger names can contain a dollar sign.
+var keyPattern = regexp.MustCompile(`^[$a-zA-Z0-9._-]+$`)
 
-// check sorts changes and returns what is wrong with them.
-func check(t target, c []change) error {
-	if len(c) == 0 {
+// validateChanges sorts the changes by key, rewrites override values in their canonical form, and returns an
+// error for the first invalid change.
+func validateChanges(entity configEntity, changes []keyChange) error {
+	if len(changes) == 0 {
 		return errors.New("nothing to change; add --set KEY=VALUE or --delete KEY")
 	}
-	slices.SortFunc(c, func(x, y change) int { return strings.Compare(x.Key, y.Key) })
-	for i, one := range c {
+	slices.SortFunc(changes, func(x, y keyChange) int { return strings.Compare(x.Key, y.Key) })
+	for i, change := range changes {
 		switch {
-		case !keyForm.MatchString(one.Key): // it is not shown: there may be a value in it
+		case !keyPattern.MatchString(change.Key): // do not print the key, which may contain a sensitive value
 			return errors.New("a key must consist of letters, digits and $ . _ -")
-		case i > 0 && c[i-1].Key == one.Key:
-			return fmt.Errorf("%s is given twice; set or delete each key once", one.Key)
-		case !t.ofClients():
-		case strings.HasPrefix(strings.ToUpper(one.Key), "SCRAM-"):
-			return fmt.Errorf("%s is a credential, which kcfg does not manage; use kafka-configs.sh", one.Key)
-		case isQuota(t, one.Key):
-			if one.Value == nil {
+		case i > 0 && changes[i-1].Key == change.Key:
+			return fmt.Errorf("%s is given twice; set or delete each key once", change.Key)
+		case !entity.isQuotaEntity():
+		case strings.HasPrefix(strings.ToUpper(change.Key), "SCRAM-"):
+			return fmt.Errorf("%s is a credential, which kcfg does not manage; use kafka-configs.sh", change.Key)
+		case isQuota(entity, change.Key):
+			if change.Value == nil {
 				continue
 			}
-			if n, err := strconv.ParseFloat(*one.Value, 64); err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
-				return fmt.Errorf("%s=%s: the value must be a number", one.Key, *one.Value)
+			if n, err := strconv.ParseFloat(*change.Value, 64); err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
+				return fmt.Errorf("%s=%s: the value must be a number", change.Key, *change.Value)
 			}
-		case t[0].Type == "ip":
-			return fmt.Errorf("%s is not a valid IP quota; use %s", one.Key, strings.Join(ipQuotas[:], ", "))
+		case entity[0].Type == "ip":
+			return fmt.Errorf("%s is not a valid IP quota; use %s", change.Key, strings.Join(ipQuotas[:], ", "))
 		default:
-			for _, p := range t {
-				if !p.all && (p.Name == nil || p.Type == "user" && *p.Name == "") {
-					return fmt.Errorf("%s cannot be overridden for a default entity; name the user with --user, or use --all-users", one.Key)
+			for _, p := range entity {
+				if !p.anyName && (p.Name == nil || p.Type == "user" && *p.Name == "") {
+					return fmt.Errorf("%s cannot be overridden for a default entity; name the user with --user, or use --all-users", change.Key)
 				}
 			}
-			if one.Value == nil {
+			if change.Value == nil {
 				continue
 			}
-			n, err := dynconfig.Parse(one.Key, *one.Value)
+			n, err := dynconfig.Parse(change.Key, *change.Value)
 			if err != nil {
 				return fmt.Errorf("%w; the quota keys are %s", err, strings.Join(clientQuotas[:], ", "))
 			}
-			*one.Value = dynconfig.Text(one.Key, n)
+			*change.Value = dynconfig.Text(change.Key, n)
 		}
 	}
 	return nil

@@ -35,100 +35,109 @@ error can fail.
 Exit status: 5 if a rule with severity error is violated, in any output format; 1 for unrecognized
 input, invalid values, or placeholders in values that a rule needs.`
 
-func (a *app) checkVerb() *cobra.Command {
+func (a *app) checkCommand() *cobra.Command {
 	var (
-		chosen selection
+		filter clientFilter
 		file   clientfile.Options
 	)
 	cmd := &cobra.Command{
-		Use: "check [CLIENT-ID|INSTANCE|FILE]", Short: "Check clients, properties files or logs against rules", Long: checkHelp, Args: chosen.args,
+		Use: "check [CLIENT-ID|INSTANCE|FILE]", Short: "Check clients, properties files or logs against rules", Long: checkHelp, Args: filter.parseArgs,
 		Example: `  kcfg check
   kcfg check --where team-search --output json
   kcfg check producer.properties --rules rules.yaml --output junit`,
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.check(cmd.Flags(), junit) },
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.checkCommonFlags(cmd.Flags(), formatJUnit) },
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if file.Name == "" && isFile(chosen.name) {
-				file.Name, chosen.name = chosen.name, ""
+			if file.Name == "" && isFile(filter.name) {
+				file.Name = filter.name
+				filter.name = ""
 			}
 			switch {
 			case file.Name != "":
-				if chosen.name != "" || chosen.conditions != nil {
+				if filter.name != "" || filter.conditions != nil {
 					return errors.New("a file cannot be combined with a client name or filter; remove one of them")
 				}
-				return a.checkFile(file, chosen.file)
+				return a.checkFile(file, filter.rulesFile)
 			case file.Kind != 0 || file.Prefix != "" || cmd.Flags().Changed("software"):
 				return errors.New("--kind, --prefix and --software require an existing file; to filter reporting clients, use a filter such as --where producer")
 			}
-			return a.reports(cmd.Context(), &chosen, func(found []*fleet.Client) error {
-				if len(found) == 0 && filepath.Ext(chosen.name) != "" {
-					return fmt.Errorf("%w. To check a file, use --properties %s", errNone, output.Shell(chosen.name))
-				} else if len(found) == 0 {
-					return errNone
+			return a.withClients(cmd.Context(), &filter, func(clients []*fleet.Client) error {
+				if len(clients) == 0 && filepath.Ext(filter.name) != "" {
+					return fmt.Errorf("%w. To check a file, use --properties %s", errNoMatchingClient, output.Shell(filter.name))
+				} else if len(clients) == 0 {
+					return errNoMatchingClient
 				}
-				all := viewApplications(chosen.directory.Applications(chosen.rules, found))
-				return a.judge(all, all.findings(chosen.rules), nil)
+				apps := applicationViews(filter.directory.Applications(filter.rules, clients))
+				return a.printFindings(apps, apps.findings(filter.rules), nil)
 			})
 		},
 	}
 	fs := cmd.Flags()
-	chosen.addFlags(fs)
+	filter.addFlags(fs)
 	fs.StringVar(&file.Name, "properties", "", "check this properties or log `file`; - for standard input")
 	fs.TextVar(&file.Kind, "kind", pushconfig.Kind(0), "`kind` of client in the file: producer or consumer (default: inferred from the keys)")
 	fs.StringVar(&file.Software, "software", "java", "`library` that uses the file: java, librdkafka or kgo, optionally with a version, as in java/4.1.0")
 	fs.StringVar(&file.Prefix, "prefix", "", "check only the keys with this `prefix`, such as producer.override.")
-	fs.StringVarP(&a.print.Format, "output", "o", a.print.Format, "output `format`: table, json, yaml or junit")
+	fs.StringVarP(&a.printer.Format, "output", "o", a.printer.Format, "output `format`: table, json, yaml or junit")
 	return cmd
 }
 
-// isFile reports whether an argument is a file, and no client id.
+// isFile reports whether an argument names a file rather than a client.
 func isFile(name string) bool {
 	info, err := os.Stat(name)
 	return name == "-" || err == nil && !info.IsDir() &&
 		(strings.Contains(filepath.ToSlash(name), "/") || slices.Contains([]string{".properties", ".conf", ".log", ".txt", ".gz", ".json", ".jsonl"}, filepath.Ext(name)))
 }
 
-func (a *app) checkFile(o clientfile.Options, rulesFile string) (err error) {
-	if library, _, _ := strings.Cut(o.Software, "/"); !slices.Contains([]string{"java", "librdkafka", "kgo"}, library) {
+// checkFile checks the clients in a properties file or log against the rules, without a cluster.
+func (a *app) checkFile(opts clientfile.Options, rulesFile string) (err error) {
+	if library, _, _ := strings.Cut(opts.Software, "/"); !slices.Contains([]string{"java", "librdkafka", "kgo"}, library) {
 		return errors.New("--software must be java, librdkafka or kgo")
 	}
-	if o.Rules, _, err = readRules(rulesFile); err != nil {
+	opts.Rules, _, err = readRules(rulesFile)
+	if err != nil {
 		return err
 	}
-	in, err := textfile.Open(o.Name, clientfile.MaxSize)
+	in, err := textfile.Open(opts.Name, clientfile.MaxSize)
 	if err != nil {
 		return err
 	}
 	defer in.Close()
-	f, err := clientfile.Read(in, o)
+	file, err := clientfile.Read(in, opts)
 	if err != nil {
-		return fmt.Errorf("%s: %w", output.Quote(o.Name), err)
+		return fmt.Errorf("%s: %w", output.Quote(opts.Name), err)
 	}
-	a.begun = true
+	a.argsValid = true
 	var clients []*fleet.Client
 	byInstance := make(map[string]*clientfile.Client)
-	for i, c := range f.Clients {
-		instance := o.Name
-		if len(f.Clients) > 1 {
+	for i, c := range file.Clients {
+		instance := opts.Name
+		if len(file.Clients) > 1 {
 			instance += fmt.Sprint("#", i+1)
 		}
 		byInstance[instance] = c
-		clients = append(clients, fleet.FileClient(cmp.Or(c.Name(), o.Name), instance, c.Evaluate(o.Rules, time.Now())))
+		clients = append(clients, fleet.FileClient(cmp.Or(c.Name(), opts.Name), instance, c.Evaluate(opts.Rules, time.Now())))
 	}
-	all := viewApplications(fleet.NewDirectory(clients).Applications(o.Rules, clients))
-	found := all.findings(o.Rules)
-	for i := range found {
-		if instances := found[i].Instances; len(instances) > 0 {
-			found[i].Line = byInstance[instances[len(instances)-1]].Line(found[i].rule)
+	apps := applicationViews(fleet.NewDirectory(clients).Applications(opts.Rules, clients))
+	findings := apps.findings(opts.Rules)
+	for i := range findings {
+		if instances := findings[i].Instances; len(instances) > 0 {
+			findings[i].Line = byInstance[instances[len(instances)-1]].Line(findings[i].rule)
 		}
 	}
-	if f.Marked {
-		found = append(found, finding{
-			Rule: "byte-order-mark", Severity: "warning", Why: "Java reads the byte-order mark as part of the first key, so the first line has no effect.",
-			application: all[0], Change: []string{"save the file as UTF-8 without a byte-order mark"}, Judged: 1, Instances: []string{o.Name}, Line: 1,
+	if file.Marked {
+		findings = append(findings, finding{
+			Rule:        "byte-order-mark",
+			Severity:    "warning",
+			Why:         "Java reads the byte-order mark as part of the first key, so the first line has no effect.",
+			application: apps[0],
+			Change:      []string{"save the file as UTF-8 without a byte-order mark"},
+			Checked:     1,
+			Instances:   []string{opts.Name},
+			Line:        1,
 		})
 	}
-	if len(found) == 0 {
-		f.Notes = append(f.Notes, "nothing to check: no rule applies to this configuration")
+	if len(findings) == 0 {
+		file.Notes = append(file.Notes, "nothing to check: no rule applies to this configuration")
 	}
-	return a.judge(all, found, f.Notes)
+	return a.printFindings(apps, findings, file.Notes)
 }

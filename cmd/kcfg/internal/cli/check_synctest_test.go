@@ -19,68 +19,75 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func TestApplicationsAreJudged(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup")
-		payments := func(some ...string) func(*pushconfig.Report) {
+func TestCheckListsViolationsByApplication(t *testing.T) {
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup")
+		payments := func(entries ...string) func(*pushconfig.Report) {
 			return func(r *pushconfig.Report) {
-				r.User, r.ClientID, r.Group, r.Kind, r.Configs = "bob", "payments-gateway", "", pushconfig.Producer, configs(some...)
+				r.User = "bob"
+				r.ClientID = "payments-gateway"
+				r.Group = ""
+				r.Kind = pushconfig.Producer
+				r.Configs = configs(entries...)
 			}
 		}
-		w.report(
-			aReport("1", payments("acks=1", "enable.idempotence=false")),
-			aReport("2", payments("acks", "enable.idempotence=false", "linger.ms=0")),
-			aReport("3", func(r *pushconfig.Report) { r.ClientID, r.Configs = "a\x1b[2J", configs("session.timeout.ms=10000") }),
-			aReport("4", nil),
+		w.produceReports(
+			newReport("1", payments("acks=1", "enable.idempotence=false")),
+			newReport("2", payments("acks", "enable.idempotence=false", "linger.ms=0")),
+			newReport("3", func(r *pushconfig.Report) {
+				r.ClientID = "a\x1b[2J"
+				r.Configs = configs("session.timeout.ms=10000")
+			}),
+			newReport("4", nil),
 		)
-		for _, format := range append(output.Formats(), junit) {
+		for _, format := range append(output.Formats(), formatJUnit) {
 			r := w.run("check", "--rules", "testdata/rules.yaml", "-o", format)
-			assert.Equal(t, codeViolated, r.code)
+			assert.Equal(t, exitViolation, r.code)
 			assert.Equal(t, "kcfg: rules of severity error are violated by 1 application\n", r.err)
 			assert.NotContains(t, r.out, "\x1b")
-			w.compare("check."+format, r.out)
+			w.assertGolden("check."+format, r.out)
 		}
-		assert.Equal(t, "0 of 1 applications (0 of 1 clients) violate a rule.\n", w.ok("check", "orders"))
-		assert.Contains(t, w.ok("check", "2"), "info: batches\n", "only errors fail")
+		assert.Equal(t, "0 of 1 applications (0 of 1 clients) violate a rule.\n", w.mustRun("check", "orders"))
+		assert.Contains(t, w.mustRun("check", "2"), "info: batches\n", "only errors fail")
 	})
 }
 
-func TestAFileOfPropertiesIsJudged(t *testing.T) {
-	inWorld(t, func(w *world) {
-		for _, format := range append(output.Formats(), junit) {
+func TestCheckEvaluatesAPropertiesFile(t *testing.T) {
+	withCluster(t, func(w *fixture) {
+		for _, format := range append(output.Formats(), formatJUnit) {
 			r := w.run("check", "--properties", "testdata/producer.properties", "-o", format)
-			assert.Equal(t, codeViolated, r.code)
+			assert.Equal(t, exitViolation, r.code)
 			assert.Contains(t, r.out, "acks=all")
 			assert.NotContains(t, r.out+r.err, "hunter2")
 		}
 		file := filepath.Join(t.TempDir(), "file")
-		judge := func(content string, flags ...string) string {
+		check := func(content string, flags ...string) string {
 			require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
 			r := w.run(append(flags, "check", "--properties", file)...)
 			return r.out + r.err
 		}
-		assert.Contains(t, judge("heartbeat.interval.ms=5000\nsession.timeout.ms=6000"), "warning: heartbeats-in-time")
-		assert.Contains(t, judge("\ndelivery.timeout.ms=9"), "line 2: delivery.timeout.ms=120000")
-		assert.Contains(t, judge("message.timeout.ms=0", "--software", "librdkafka"), "0 of 1 applications", "it is no limit")
-		assert.Contains(t, judge("bootstrap.servers=localhost:9092"), "nothing to check")
-		assert.Contains(t, judge("\ufeffacks=1"), "warning: byte-order-mark")
-		assert.Contains(t, judge("acks=1\nlinger.ms=hunter2"), "file: line 2: linger.ms: must be a number")
-		assert.Contains(t, judge("client.id=rdkafka", "--kind", "producer"), "warning: clients-have-names")
+		assert.Contains(t, check("heartbeat.interval.ms=5000\nsession.timeout.ms=6000"), "warning: heartbeats-in-time")
+		assert.Contains(t, check("\ndelivery.timeout.ms=9"), "line 2: delivery.timeout.ms=120000")
+		assert.Contains(t, check("message.timeout.ms=0", "--software", "librdkafka"), "0 of 1 applications", "0 means no limit")
+		assert.Contains(t, check("bootstrap.servers=localhost:9092"), "nothing to check")
+		assert.Contains(t, check("\ufeffacks=1"), "warning: byte-order-mark")
+		assert.Contains(t, check("acks=1\nlinger.ms=hunter2"), "file: line 2: linger.ms: must be a number")
+		assert.Contains(t, check("client.id=rdkafka", "--kind", "producer"), "warning: clients-have-names")
 	})
 }
 
-func TestTheRulesCanBeCopied(t *testing.T) {
-	out := run(t, "rules")
+func TestRulesOutputIsAValidRulesFile(t *testing.T) {
+	out := mustRun(t, "rules")
 	assert.Equal(t, rules.BuiltIn(), out)
 	file := filepath.Join(t.TempDir(), "rules.yaml")
 	for _, format := range output.Formats() {
-		require.NoError(t, os.WriteFile(file, []byte(run(t, "rules", "-o", format)), 0o600))
-		assert.Regexp(t, `rules.yaml is valid: \d\d rules, 0 owners, 0 exceptions`, run(t, "rules", "--rules", file))
+		require.NoError(t, os.WriteFile(file, []byte(mustRun(t, "rules", "-o", format)), 0o600))
+		assert.Regexp(t, `rules.yaml is valid: \d\d rules, 0 owners, 0 exceptions`, mustRun(t, "rules", "--rules", file))
 	}
 }
 
-// With -update the table is written anew.
-func TestThePageAboutRulesIsTrue(t *testing.T) {
+// Run the test with -update to regenerate the table in docs/rules.md.
+func TestRulesDocMatchesTheBuiltInRules(t *testing.T) {
 	const file, begin, end = "../../../../docs/rules.md", "<!-- rules -->\n", "<!-- /rules -->"
 	page, err := os.ReadFile(file)
 	require.NoError(t, err)
@@ -107,22 +114,25 @@ func TestThePageAboutRulesIsTrue(t *testing.T) {
 	assert.Equal(t, strings.Split(want, "\n"), strings.Split(string(page), "\n"))
 }
 
-func TestANameIsAFileOnlyIfItLooksLikeOneAndExists(t *testing.T) {
+func TestIsFileRequiresAnExistingFileWithAFileLikeName(t *testing.T) {
 	t.Chdir("testdata")
 	for name, want := range map[string]bool{"-": true, "producer.properties": true, "./rules.yaml": true, "rules.yaml": false, "orders.log": false, "../testdata": false} {
 		assert.Equal(t, want, isFile(name), name)
 	}
 }
 
-func TestManyFindingsAreCutAndHaveNamesOfTheirOwn(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup")
-		for i := range mostRows + 2 {
-			w.report(aReport(strconv.Itoa(i), func(r *pushconfig.Report) { r.User, r.ClientID = r.Instance, "kgo" }))
+func TestCheckTruncatesTablesAndKeepsJUnitNamesUnique(t *testing.T) {
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup")
+		for i := range maxRows + 2 {
+			w.produceReports(newReport(strconv.Itoa(i), func(r *pushconfig.Report) {
+				r.User = r.Instance
+				r.ClientID = "kgo"
+			}))
 		}
-		assert.Contains(t, w.ok("check"), "and 2 more")
-		tests := regexp.MustCompile(`<testcase [^>]*`).FindAllString(w.ok("check", "-o", junit), -1)
-		assert.Greater(t, len(tests), mostRows)
+		assert.Contains(t, w.mustRun("check"), "and 2 more")
+		tests := regexp.MustCompile(`<testcase [^>]*`).FindAllString(w.mustRun("check", "-o", formatJUnit), -1)
+		assert.Greater(t, len(tests), maxRows)
 		assert.Len(t, slices.Compact(slices.Sorted(slices.Values(tests))), len(tests))
 	})
 }

@@ -20,8 +20,8 @@ const clientsHelp = `List the clients that report to the cluster. The data is se
 A client whose report is overdue is shown as silent. Clients that have closed, or whose last report
 has expired, are not listed.`
 
-func (a *app) clientsVerb() *cobra.Command {
-	var chosen selection
+func (a *app) clientsCommand() *cobra.Command {
+	var filter clientFilter
 	cmd := &cobra.Command{
 		Use: "clients", Short: "List reporting clients", Long: clientsHelp, Args: cobra.NoArgs,
 		Example: `  kcfg clients
@@ -29,12 +29,12 @@ func (a *app) clientsVerb() *cobra.Command {
   kcfg clients --where "producer and acks == '1'"
   kcfg clients --where "'refused' in overrides" --output json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.reports(cmd.Context(), &chosen, func(found []*fleet.Client) error {
-				return a.print.Print(snapshot.FileOfClients(found), func(t *output.Table) { clientsTable(t, chosen.directory, found) })
+			return a.withClients(cmd.Context(), &filter, func(found []*fleet.Client) error {
+				return a.printer.Print(snapshot.FileOfClients(found), func(t *output.Table) { clientsTable(t, filter.directory, found) })
 			})
 		},
 	}
-	chosen.addFlags(cmd.Flags())
+	filter.addFlags(cmd.Flags())
 	return cmd
 }
 
@@ -46,32 +46,34 @@ func clientsTable(t *output.Table, directory fleet.Directory, all []*fleet.Clien
 			overrides = append(overrides, fmt.Sprintf("%s=%s %s", o.Key, cmp.Or(o.Value, o.Own), o.State))
 		}
 		t.Row(directory[c].Name, reportedCell(&c.ClientID, c.Withheld.ClientID), reportedCell(c.User, c.Withheld.User), reportedCell(c.Group, c.Withheld.Group),
-			c.Kind, c.Software, reportedCell(c.Host, c.Withheld.Host), moment(c.Since), moment(c.At), state(c),
+			c.Kind, c.Software, reportedCell(c.Host, c.Withheld.Host), formatTime(c.Since), formatTime(c.At), clientState(c),
 			output.Long(strings.Join(overrides, ", ")))
 	}
-	t.Line("%s. The data is self-reported and unverified.", count(len(all), "client"))
+	t.Line("%s. The data is self-reported and unverified.", pluralize(len(all), "client"))
 	if slices.ContainsFunc(all, (*fleet.Client).LacksUser) {
 		t.Line("%s", fleet.UnknownUser)
 	}
 }
 
-func state(c *fleet.Client) string {
+func clientState(c *fleet.Client) string {
 	if c.Silent {
 		return string(fleet.Silent)
 	}
 	return "reporting"
 }
 
-func moment(t time.Time) string {
+// formatTime formats t in UTC, and returns "" for the zero time.
+func formatTime(t time.Time) string {
 	if t.IsZero() {
 		return ""
 	}
 	return t.UTC().Format("2006-01-02T15:04:05Z")
 }
 
-func count(n int, thing string) string {
+// pluralize returns a number with its noun, as in "1 client" or "2 clients".
+func pluralize(n int, noun string) string {
 	if n == 1 {
-		return "1 " + thing
+		return "1 " + noun
 	}
-	return fmt.Sprintf("%d %ss", n, thing)
+	return fmt.Sprintf("%d %ss", n, noun)
 }

@@ -12,23 +12,30 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// reportFleet are clients of every sort. The last one is an attacker's.
-func reportFleet() []pushconfig.Report {
+// sampleReports returns the reports of a plain consumer, a consumer with overrides, a producer without names,
+// and a client that reports hostile strings.
+func sampleReports() []pushconfig.Report {
 	return []pushconfig.Report{
-		aReport("00000001-93a1", nil),
-		aReport("00000002-93a1", func(r *pushconfig.Report) {
+		newReport("00000001-93a1", nil),
+		newReport("00000002-93a1", func(r *pushconfig.Report) {
 			r.Configs = configs("client.id=orders", "fetch.min.bytes", "heartbeat.interval.ms", "session.timeout.ms=30000")
 			r.Overrides = []pushconfig.Override{
 				{Key: "heartbeat.interval.ms", Value: "40000", State: pushconfig.Refused, InForce: "3000", Own: "3000", Reason: "not below session.timeout.ms"},
 				{Key: "session.timeout.ms", Value: "20000", State: pushconfig.Applied, InForce: "20000", Own: "30000"},
 			}
 		}),
-		aReport("00000003-93a1", func(r *pushconfig.Report) {
-			r.User, r.ClientID, r.Group, r.Host, r.Application, r.Kind, r.Accepts = "", "", "", "", "", pushconfig.Producer, nil
+		newReport("00000003-93a1", func(r *pushconfig.Report) {
+			r.User, r.ClientID, r.Group, r.Host, r.Application = "", "", "", "", ""
+			r.Kind = pushconfig.Producer
+			r.Accepts = nil
 			r.Configs = configs("acks=1")
 		}),
-		aReport("00000004-93a1", func(r *pushconfig.Report) {
-			r.User, r.ClientID, r.Host, r.Software, r.Application = "a\x1b[31mb \"c\"", "-", "zo\u00eb  \u202e", strings.Repeat("k", 300), "x\nkcfg: done"
+		newReport("00000004-93a1", func(r *pushconfig.Report) {
+			r.User = "a\x1b[31mb \"c\""
+			r.ClientID = "-"
+			r.Host = "zo\u00eb  \u202e"
+			r.Software = strings.Repeat("k", 300)
+			r.Application = "x\nkcfg: done"
 			r.Since = time.Date(9999, 12, 31, 23, 59, 59, 0, time.FixedZone("", -3600))
 			r.Configs = configs("acks=a\x1b[2J")
 			r.Overrides = []pushconfig.Override{{Key: "\x07", Own: "\x1b[2J", State: pushconfig.Pending, Reason: "\nkcfg: done"}}
@@ -36,39 +43,40 @@ func reportFleet() []pushconfig.Report {
 	}
 }
 
-func inFleet(t *testing.T, do func(w *world)) {
+// withSampleReports calls fn with a cluster that contains sampleReports. The first client is silent.
+func withSampleReports(t *testing.T, fn func(w *fixture)) {
 	t.Helper()
-	inWorld(t, func(w *world) {
-		w.ok("setup", "--interval", "1m")
-		w.ok(words("alter --user alice --set session.timeout.ms=20000 --set heartbeat.interval.ms=40000 --yes --force unknown-target")...)
-		w.report(reportFleet()...)
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup", "--interval", "1m")
+		w.mustRun(splitArgs("alter --user alice --set session.timeout.ms=20000 --set heartbeat.interval.ms=40000 --yes --force unknown-target")...)
+		w.produceReports(sampleReports()...)
 		time.Sleep(2*time.Minute + time.Second)
-		w.report(reportFleet()[1:]...)
-		do(w)
+		w.produceReports(sampleReports()[1:]...)
+		fn(w)
 	})
 }
 
-func TestClientsAreShownInEveryForm(t *testing.T) {
-	inFleet(t, func(w *world) {
-		w.golden("clients", "clients")
-		w.golden("clients.json", "clients", "--output", "json", "--where", "'refused' in overrides and not silent")
-		w.golden("show", "show", "orders")
-		w.golden("show-hostile", "show", "--", "-")
-		w.golden("show.yaml", "show", "00000003", "-o", "yaml")
-		w.golden("drift", "drift")
-		w.golden("drift-group.yaml", "drift", "--by", "group", "-o", "yaml")
-		w.golden("drift-defaults", "drift", "--from-defaults")
-		assert.Equal(t, "No differences found.\n", w.ok("drift", "--key", "acks"))
-		for _, verb := range []string{"show", "check"} {
-			r := w.run(verb, "none")
-			assert.Equal(t, codeFailed, r.code, "a pipeline has to notice a wrong name")
+func TestClientsShowAndDriftMatchGoldenFiles(t *testing.T) {
+	withSampleReports(t, func(w *fixture) {
+		w.runGolden("clients", "clients")
+		w.runGolden("clients.json", "clients", "--output", "json", "--where", "'refused' in overrides and not silent")
+		w.runGolden("show", "show", "orders")
+		w.runGolden("show-hostile", "show", "--", "-")
+		w.runGolden("show.yaml", "show", "00000003", "-o", "yaml")
+		w.runGolden("drift", "drift")
+		w.runGolden("drift-group.yaml", "drift", "--by", "group", "-o", "yaml")
+		w.runGolden("drift-defaults", "drift", "--from-defaults")
+		assert.Equal(t, "No differences found.\n", w.mustRun("drift", "--key", "acks"))
+		for _, command := range []string{"show", "check"} {
+			r := w.run(command, "none")
+			assert.Equal(t, exitFailed, r.code, "a pipeline has to notice a wrong name")
 			assert.Contains(t, r.err, "no reporting client matches")
 		}
 	})
 }
 
-func TestClientsAreSelected(t *testing.T) {
-	inFleet(t, func(w *world) {
+func TestFiltersSelectClients(t *testing.T) {
+	withSampleReports(t, func(w *fixture) {
 		for args, want := range map[string]string{
 			"":                                    "3412",
 			"--where silent":                      "1",
@@ -85,7 +93,7 @@ func TestClientsAreSelected(t *testing.T) {
 			"--client-id=-":                                           "4",
 			"--group=billing":                                         "412",
 		} {
-			out := w.ok(append([]string{"clients", "-o", "json"}, words(args)...)...)
+			out := w.mustRun(append([]string{"clients", "-o", "json"}, splitArgs(args)...)...)
 			got := ""
 			for _, part := range strings.Split(out, `"instance": "0000000`)[1:] {
 				got += part[:1]

@@ -13,17 +13,20 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// cluster has the clients of one and what is set for them.
-type cluster struct {
+// clusterState holds the overrides and the client reports that a command read from a cluster.
+type clusterState struct {
 	admin.Overrides
 
-	clients []admin.ClientReport // nil if the cluster does not tell of them
-	now     time.Time            // the brokers'
-	missing error                // why some clients may be missing
+	clients    []admin.ClientReport // nil if the reports are unavailable, as with the RPC transport
+	now        time.Time            // by the brokers' clock
+	reportsErr error                // set if some reports could not be read
 }
 
-func (a *app) read(ctx context.Context, s session) (*cluster, error) {
-	ctx, cancel := a.timeout.bound(ctx)
+// readState reads the overrides and the reports. It fails if the reports topic is missing or access to it is
+// denied, or if the command is canceled. After other errors in reading reports, it returns the reports that
+// it could read and sets reportsErr.
+func (a *app) readState(ctx context.Context, s session) (*clusterState, error) {
+	ctx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
 	overrides, err := s.Overrides(ctx)
 	if err != nil {
@@ -32,25 +35,26 @@ func (a *app) read(ctx context.Context, s session) (*cluster, error) {
 	reports, err := s.Reports(ctx)
 	switch _, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err); {
 	case errors.Is(err, cfgerrors.ErrUnsupported):
-		reports.Clients, err = nil, nil
-	case notSetUp || notAuthorized(err) || errors.Is(err, context.Canceled):
+		reports.Clients = nil
+		err = nil
+	case notSetUp || isNotAuthorized(err) || errors.Is(err, context.Canceled):
 		return nil, err
 	case err != nil:
 		err = fmt.Errorf("some clients are missing: %w", err)
 	}
-	return &cluster{overrides, reports.Clients, s.Now(), err}, nil
+	return &clusterState{Overrides: overrides, clients: reports.Clients, now: s.Now(), reportsErr: err}, nil
 }
 
 // previewTimeout limits how long suspend, resume and restore wait for data that only adds detail to a plan.
 const previewTimeout = 3 * time.Second
 
-// preview builds a plan from the reports that can be read quickly. Only --max-clients requires all
-// reports and group members.
-func (a *app) preview(ctx context.Context, s session, c *consent, overrides admin.Overrides, build func(*cluster) *planView) (*planView, error) {
+// previewPlan builds a plan from the reports that can be read within previewTimeout. With --max-clients, it
+// waits up to --timeout instead, because that flag needs all reports and group members.
+func (a *app) previewPlan(ctx context.Context, s session, flags *planFlags, overrides admin.Overrides, build func(*clusterState) *planView) (*planView, error) {
 	defer a.timeout.restart()
-	ctx, cancel := a.timeout.bound(ctx)
+	ctx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
-	if c.maxClients < 0 {
+	if flags.maxClients < 0 {
 		ctx, cancel = context.WithTimeout(ctx, previewTimeout)
 		defer cancel()
 	}
@@ -58,14 +62,14 @@ func (a *app) preview(ctx context.Context, s session, c *consent, overrides admi
 	if err != nil && len(reports.Clients) == 0 {
 		reports.Clients = nil
 	}
-	f := &cluster{Overrides: overrides, clients: reports.Clients, now: s.Now(), missing: err}
-	p := build(f)
-	p.Prefix = a.prefix
+	state := &clusterState{Overrides: overrides, clients: reports.Clients, now: s.Now(), reportsErr: err}
+	p := build(state)
+	p.Prefix = a.topicsPrefix
 	if err == nil {
-		err = p.countMembers(ctx, s, f)
+		err = p.countMembers(ctx, s, state)
 	}
-	if err != nil && c.maxClients >= 0 && c.unasked() {
-		return nil, fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnsure, err)
+	if err != nil && flags.maxClients >= 0 && flags.skipsPrompt() {
+		return nil, fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnreliablePlan, err)
 	}
 	if err != nil {
 		a.warn("some clients are missing from the plan: %v", err)
@@ -76,9 +80,9 @@ func (a *app) preview(ctx context.Context, s session, c *consent, overrides admi
 // anonymous is Kafka's user for a connection without authentication.
 const anonymous = "ANONYMOUS"
 
-// operator returns the name to record in the history: the Kafka user, or the OS user and host if
+// operatorName returns the name to record in the history: the Kafka user, or the OS user and host if
 // the connection does not identify the operator.
-func (a *app) operator(kafkaUser string) string {
+func (a *app) operatorName(kafkaUser string) string {
 	if kafkaUser != "" && kafkaUser != anonymous {
 		return kafkaUser
 	}
@@ -93,7 +97,7 @@ func (a *app) operator(kafkaUser string) string {
 	return local.Username + "@" + host
 }
 
-// forPlan returns the input of package plan.
-func (f *cluster) forPlan() *plan.Cluster {
-	return &plan.Cluster{Overrides: f.Overrides, Clients: f.clients, Now: f.now}
+// forPlan converts the state to the input of package plan.
+func (c *clusterState) forPlan() *plan.Cluster {
+	return &plan.Cluster{Overrides: c.Overrides, Clients: c.clients, Now: c.now}
 }

@@ -10,63 +10,65 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// The exit codes.
+// Exit codes. rootHelp describes them for users.
 const (
-	codeDone = iota
-	codeUsage
-	codeFailed // or a part of it did
-	codeNotAuthorized
-	codeTimedOut
-	codeViolated // a rule of severity error
-	codeUnsure   // what a plan is based on is incomplete or outdated
+	exitOK = iota
+	exitUsage
+	exitFailed // also if only a part of the command failed
+	exitNotAuthorized
+	exitTimedOut
+	exitViolation      // a rule with severity error is violated
+	exitUnreliablePlan // the plan is based on incomplete or outdated data
 )
 
-// errUnsure is for a change without a question whose plan may be wrong.
-var errUnsure = errors.New("nothing was changed")
+// errUnreliablePlan stops a change that skips the prompt when its plan is based on incomplete or outdated
+// data.
+var errUnreliablePlan = errors.New("nothing was changed")
 
-// partlyError is why a part failed while another was done.
-type partlyError struct{ error }
+// partialError wraps the error of a command that succeeded in part.
+type partialError struct{ error }
 
-func (e partlyError) Unwrap() error { return e.error }
+func (e partialError) Unwrap() error { return e.error }
 
-// violationError says how many applications violate a rule of severity error.
+// violationError is the number of applications that violate a rule with severity error.
 type violationError int
 
 func (e violationError) Error() string {
-	return "rules of severity error are violated by " + count(int(e), "application")
+	return "rules of severity error are violated by " + pluralize(int(e), "application")
 }
 
-func (a *app) code(err error) int {
-	_, partly := errors.AsType[partlyError](err)
+func (a *app) exitCode(err error) int {
+	_, partial := errors.AsType[partialError](err)
 	_, violated := errors.AsType[violationError](err)
 	switch {
 	case err == nil:
-		return codeDone
-	case !a.begun:
-		return codeUsage
-	case errors.Is(err, errUnsure):
-		return codeUnsure
-	case partly:
-		return codeFailed
+		return exitOK
+	case !a.argsValid:
+		return exitUsage
+	case errors.Is(err, errUnreliablePlan):
+		return exitUnreliablePlan
+	case partial:
+		return exitFailed
 	case violated:
-		return codeViolated
-	case notAuthorized(err):
-		return codeNotAuthorized
+		return exitViolation
+	case isNotAuthorized(err):
+		return exitNotAuthorized
 	case errors.Is(err, errPending), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
-		return codeTimedOut
+		return exitTimedOut
 	}
-	return codeFailed
+	return exitFailed
 }
 
-func notAuthorized(err error) bool {
-	if code, ok := errors.AsType[*kerr.Error](err); ok { // kgo and kadm have no types for it
+// isNotAuthorized reports whether err is an authentication or authorization failure.
+func isNotAuthorized(err error) bool {
+	if code, ok := errors.AsType[*kerr.Error](err); ok { // kgo and kadm return only the error code
 		err = errors.Join(err, cfgerrors.FromCode(code.Code, ""))
 	}
-	_, is := errors.AsType[*cfgerrors.AuthorizationError](err)
-	return is
+	_, ok := errors.AsType[*cfgerrors.AuthorizationError](err)
+	return ok
 }
 
 func isNotSetUp(err error) bool {
-	_, is := errors.AsType[*cfgerrors.NotSetUpError](err)
-	return is
+	_, ok := errors.AsType[*cfgerrors.NotSetUpError](err)
+	return ok
 }

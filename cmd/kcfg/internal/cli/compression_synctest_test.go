@@ -15,10 +15,10 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-func TestACodecIsTriedGuardedExportedAndRolledBack(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup")
-		cl, err := client.New(w.connect, client.Principal("alice"), client.AcceptOverrides(dynconfig.CompressionType))
+func TestCompressionOverrideSupportsTrialGuardExportAndUndo(t *testing.T) {
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup")
+		cl, err := client.New(w.clientOpts, client.Principal("alice"), client.AcceptOverrides(dynconfig.CompressionType))
 		require.NoError(w, err)
 		defer cl.Close()
 		expect := func(codec string) {
@@ -26,29 +26,29 @@ func TestACodecIsTriedGuardedExportedAndRolledBack(t *testing.T) {
 			require.NoError(w, cl.Refresh(w.Context()))
 			require.NoError(w, cl.ProduceSync(w.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 			require.NoError(w, cl.Refresh(w.Context()))
-			assert.Contains(w, w.ok("clients", "--where", `compression.type == "`+codec+`"`), "alice")
-			w.ok("status")
+			assert.Contains(w, w.mustRun("clients", "--where", `compression.type == "`+codec+`"`), "alice")
+			w.mustRun("status")
 		}
 		const alter = "alter --user alice --yes --set compression.type="
 		expect("snappy")
-		assert.Contains(w, w.ok(words(alter+"zstd --for 1h")...), "Kafka 2.1")
+		assert.Contains(w, w.mustRun(splitArgs(alter+"zstd --for 1h")...), "Kafka 2.1")
 		expect("zstd")
-		w.ok("confirm", "--yes")
+		w.mustRun("confirm", "--yes")
 		file := filepath.Join(w.TempDir(), "overrides.yaml")
-		require.NoError(w, os.WriteFile(file, []byte(w.ok(words("describe --entity-type overrides -o yaml")...)), 0o600))
+		require.NoError(w, os.WriteFile(file, []byte(w.mustRun(splitArgs("describe --entity-type overrides -o yaml")...)), 0o600))
 
 		for _, codec := range []string{"lz4", "none"} {
-			refused := w.run(words(alter + codec)...)
-			assert.Equal(w, codeFailed, refused.code, codec)
+			refused := w.run(splitArgs(alter + codec)...)
+			assert.Equal(w, exitFailed, refused.code, codec)
 			assert.Contains(w, refused.out, "MESSAGE_TOO_LARGE", codec)
 		}
-		w.ok(words(alter + "lz4 --force weaker-compression")...)
+		w.mustRun(splitArgs(alter + "lz4 --force weaker-compression")...)
 		expect("lz4")
-		w.ok("undo", "--yes")
+		w.mustRun("undo", "--yes")
 		expect("zstd")
-		w.ok(words("alter --user alice --yes --delete compression.type")...)
+		w.mustRun(splitArgs("alter --user alice --yes --delete compression.type")...)
 		expect("snappy")
-		w.ok("apply", file, "--yes")
+		w.mustRun("apply", file, "--yes")
 		expect("zstd")
 	})
 }

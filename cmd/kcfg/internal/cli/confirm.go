@@ -12,27 +12,28 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// whose selects overrides.
-type whose struct{ user, clientID string }
+// entityFilter selects overrides by user and client ID. An empty field matches every entity.
+type entityFilter struct{ user, clientID string }
 
-func (w *whose) addFlags(fs *pflag.FlagSet) {
+func (f *entityFilter) addFlags(fs *pflag.FlagSet) {
 	fs.Func("user", "select only the overrides of this `user`", func(principal string) (err error) {
-		if w.user, err = dynconfig.UserName(principal); err == nil && w.user == "" {
+		f.user, err = dynconfig.UserName(principal)
+		if err == nil && f.user == "" {
 			return errors.New("--user is empty; give a value or omit the flag")
 		}
 		return err
 	})
-	fs.StringVar(&w.clientID, "client-id", "", "select only the overrides of this client `ID`")
+	fs.StringVar(&f.clientID, "client-id", "", "select only the overrides of this client `ID`")
 }
 
-func (w *whose) has(e dynconfig.Entity) bool {
+func (f *entityFilter) matches(e dynconfig.Entity) bool {
 	id, _ := e.ClientID()
-	return (w.user == "" || w.user == e.User()) && (w.clientID == "" || w.clientID == id)
+	return (f.user == "" || f.user == e.User()) && (f.clientID == "" || f.clientID == id)
 }
 
-func (a *app) confirmVerb() *cobra.Command {
-	var chosen whose
-	var agreed consent
+func (a *app) confirmCommand() *cobra.Command {
+	var filter entityFilter
+	var flags planFlags
 	cmd := &cobra.Command{
 		Use: "confirm", Short: "Make a trial permanent", Args: cobra.NoArgs,
 		Long: `Make running trials permanent, and extend each trial to all clients of its user or client ID. The
@@ -43,19 +44,19 @@ The command fails if the trials have expired, or if --user or --client-id select
   kcfg confirm --client-id orders-fulfillment --dry-run
   kcfg confirm --yes --reason "no member was lost for an hour"`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if cmd.Flags().Changed("client-id") && chosen.clientID == "" {
+			if cmd.Flags().Changed("client-id") && filter.clientID == "" {
 				return errors.New("--client-id is empty; omit it to confirm the trials of all client IDs")
 			}
-			return a.change(cmd.Context(), &agreed, func(_ context.Context, s session, f *cluster) (*proposal, error) {
-				return &proposal{apply: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
-					for _, o := range f.All { // never confirm only a part of the plan
-						if chosen.has(o.Entity) && o.Trial != nil && !o.Trial.Running(s.Now()) {
+			return a.executeProposal(cmd.Context(), &flags, func(_ context.Context, s session, state *clusterState) (*proposal, error) {
+				return &proposal{write: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
+					for _, o := range state.All { // fail rather than confirm only a part of the plan
+						if filter.matches(o.Entity) && o.Trial != nil && !o.Trial.Running(s.Now()) {
 							return nil, fmt.Errorf("nothing was changed: the trial of %s for %s has just expired; set the value instead", o.Key, o.Entity)
 						}
 					}
-					confirmed, err := s.ConfirmFunc(ctx, c, func(t dynconfig.Target) bool { return chosen.has(t.Entity) })
-					named := chosen != whose{}
-					if err == nil && named && len(confirmed) == 0 {
+					confirmed, err := s.ConfirmFunc(ctx, c, func(t dynconfig.Target) bool { return filter.matches(t.Entity) })
+					filtered := filter != entityFilter{}
+					if err == nil && filtered && len(confirmed) == 0 {
 						return nil, errors.New(`no trial is running for the given user or client ID; run "kcfg history" to see whether it has ended`)
 					}
 					return confirmed, err
@@ -63,7 +64,7 @@ The command fails if the trials have expired, or if --user or --client-id select
 			})
 		},
 	}
-	chosen.addFlags(cmd.Flags())
-	agreed.addFlags(cmd.Flags())
+	filter.addFlags(cmd.Flags())
+	flags.addFlags(cmd.Flags())
 	return cmd
 }

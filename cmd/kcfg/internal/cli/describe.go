@@ -29,9 +29,9 @@ broker-side configs.
 --entity-type overrides prints all overrides. With --output yaml, the result is a file for
 "kcfg apply" and "kcfg restore".`
 
-func (a *app) describeVerb() *cobra.Command {
+func (a *app) describeCommand() *cobra.Command {
 	var flags *entityFlags
-	var all bool
+	var withDefaults bool
 	cmd := &cobra.Command{
 		Use: "describe", Short: "Print overrides, quotas and broker-side configs", Long: describeHelp, Args: cobra.NoArgs,
 		Example: `  kcfg describe --entity-type users
@@ -39,15 +39,15 @@ func (a *app) describeVerb() *cobra.Command {
   kcfg describe --user team-orders --client-id orders-api
   kcfg describe --topic orders --all --output json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if flags.overrides && len(flags.types)+len(flags.names)+len(flags.short) == 0 {
-				return a.connected(cmd.Context(), a.describeOverrides)
+			if flags.allOverrides && len(flags.types)+len(flags.names)+len(flags.shorthand) == 0 {
+				return a.withSession(cmd.Context(), a.describeOverrides)
 			}
-			t, err := flags.target()
+			entity, err := flags.entity()
 			if err != nil {
 				return err
 			}
-			return a.connected(cmd.Context(), func(ctx context.Context, s session) error {
-				d, err := s.describe(ctx, t, all)
+			return a.withSession(cmd.Context(), func(ctx context.Context, s session) error {
+				d, err := s.describe(ctx, entity, withDefaults)
 				if d.noQuotas {
 					a.warn("quotas are not shown: %v", errNoQuotas)
 				}
@@ -55,49 +55,50 @@ func (a *app) describeVerb() *cobra.Command {
 					return err
 				}
 				if err != nil {
-					err = partlyError{err}
+					err = partialError{err}
 				}
-				return errors.Join(err, a.print.Print(d, func(out *output.Table) { d.table(out, t) }))
+				return errors.Join(err, a.printer.Print(d, func(out *output.Table) { d.table(out, entity) }))
 			})
 		},
 	}
 	flags = addEntityFlags(cmd.Flags())
-	cmd.Flags().BoolVar(&all, "all", false, "include default values")
-	noValue(cmd.Flags(), "describe", "accepted for compatibility with kafka-configs.sh", func() {})
-	_ = cmd.Flags().MarkHidden("describe") // it exists
+	cmd.Flags().BoolVar(&withDefaults, "all", false, "include default values")
+	addSwitchFlag(cmd.Flags(), "describe", "accepted for compatibility with kafka-configs.sh", func() {})
+	_ = cmd.Flags().MarkHidden("describe") // fails only for an unknown flag
 	return cmd
 }
 
-// description is what the verb prints.
+// description is the output of "kcfg describe".
 type description struct {
-	Configs   []setting `json:"configs"`
-	Supported []setting `json:"supported,omitempty"` // clients tell it, and no operator sets it
+	Configs   []configEntry `json:"configs"`
+	Supported []configEntry `json:"supported,omitempty"` // supported.configs, which clients report and operators cannot set
 
 	Suspension *admin.Suspension `json:"suspension,omitempty"`
-	notSetUp   bool
-	noQuotas   bool
+	notSetUp   bool              // the overrides topic was not found
+	noQuotas   bool              // the cluster does not support the quota API
 }
 
-func (d *description) table(out *output.Table, t target) {
+func (d *description) table(out *output.Table, entity configEntity) {
 	if d.Suspension != nil {
-		out.Line("%s", suspended(d.Suspension))
+		out.Line("%s", suspensionText(d.Suspension))
 	}
-	settingsTable(out, t, d.Configs)
+	entriesTable(out, entity, d.Configs)
 	if d.notSetUp {
 		out.Line(`The overrides topic was not found, or access was denied. Check your ACLs, run "kcfg restore FILE" to recover lost overrides, or run "kcfg setup" on a new cluster.`)
 	}
 	if len(d.Supported) > 0 {
 		out.Line("")
-		settingsTable(out, t, d.Supported)
+		entriesTable(out, entity, d.Supported)
 	}
 }
 
-// setting is a configuration of an entity.
-type setting struct {
-	Entity target  `json:"entity"`
-	Key    string  `json:"key"`
-	Value  *string `json:"value"` // null if it is sensitive
-	// Source is override, quota, clients (of supported.configs), or where a broker has the configuration from.
+// configEntry is one override, quota or config of an entity.
+type configEntry struct {
+	Entity configEntity `json:"entity"`
+	Key    string       `json:"key"`
+	Value  *string      `json:"value"` // null if the value is sensitive, or if an override has only a trial
+	// Source is "override", "quota", "clients" (for supported.configs), or the source that the broker
+	// reports.
 	Source    string `json:"source"`
 	ReadOnly  bool   `json:"readOnly,omitempty"`
 	Sensitive bool   `json:"sensitive,omitempty"`
@@ -105,60 +106,68 @@ type setting struct {
 	Override *dynconfig.Override `json:"override,omitempty"`
 }
 
-// The sources that are not a broker's.
+// Values of configEntry.Source, besides fleet.SourceOverride and the sources that brokers report.
 const (
 	sourceQuota   = "quota"
 	sourceClients = "clients"
 )
 
-// describe returns what is set for the target, sorted. With an error it returns the rest.
-func (s session) describe(ctx context.Context, t target, all bool) (d description, err error) {
-	if !t.ofClients() {
-		d.Configs, err = s.describeResources(ctx, t, all)
+// describe returns the overrides, quotas or configs of the entity. If a request fails, describe returns the
+// error together with the entries that it could read.
+func (s session) describe(ctx context.Context, entity configEntity, withDefaults bool) (d description, err error) {
+	if !entity.isQuotaEntity() {
+		d.Configs, err = s.describeResources(ctx, entity, withDefaults)
 		return d, err
 	}
-	quotas, quotasErr := s.quotas(ctx, t)
-	if errors.Is(quotasErr, errNoQuotas) && t[0].Type != "ip" { // an IP address has only quotas
+	quotas, quotasErr := s.describeQuotas(ctx, entity)
+	if errors.Is(quotasErr, errNoQuotas) && entity[0].Type != "ip" { // an IP address has only quotas
 		d.noQuotas = true
 		quotasErr = nil
 	}
 	overrides, err := s.Overrides(ctx)
-	if missing, is := errors.AsType[*cfgerrors.NotSetUpError](err); is && missing.Missing {
-		d.notSetUp, err = t[0].Type != "ip", nil // any Kafka has quotas
+	if missing, ok := errors.AsType[*cfgerrors.NotSetUpError](err); ok && missing.Missing {
+		d.notSetUp = entity[0].Type != "ip"
+		err = nil // quotas work without "kcfg setup"
 	}
-	d.Configs, d.Suspension, d.Supported = append(t.settings(overrides.All), quotas...), overrides.Suspension, s.supported(ctx, t)
-	slices.SortStableFunc(d.Configs, byEntity)
+	d.Configs = append(entity.overrideEntries(overrides.All), quotas...)
+	d.Suspension = overrides.Suspension
+	d.Supported = s.supportedConfigs(ctx, entity)
+	slices.SortStableFunc(d.Configs, compareByEntity)
 	return d, errors.Join(quotasErr, err)
 }
 
-// settings returns those of the overrides that are for the target.
-func (t target) settings(all []dynconfig.Override) []setting {
-	out := []setting{}
+// overrideEntries returns an entry for each override that matches the entity.
+func (e configEntity) overrideEntries(all []dynconfig.Override) []configEntry {
+	out := []configEntry{}
 	for _, o := range all {
-		if e := targetOf(o.Entity); t.matches(e) {
-			out = append(out, setting{Entity: e, Key: o.Key, Value: o.Standing, Source: fleet.SourceOverride, Override: &o})
+		if entity := entityOf(o.Entity); e.matches(entity) {
+			out = append(out, configEntry{Entity: entity, Key: o.Key, Value: o.Standing, Source: fleet.SourceOverride, Override: &o})
 		}
 	}
 	return out
 }
 
-// supported returns supported.configs of KIP-649. Without the right to read reports there is none.
-func (s session) supported(ctx context.Context, t target) (out []setting) {
+// supportedConfigs returns the supported.configs entries (KIP-649) of the entity. It ignores errors, so an
+// operator without permission to read reports sees no such entries.
+func (s session) supportedConfigs(ctx context.Context, filter configEntity) (out []configEntry) {
 	all, _ := s.Supported(ctx)
 	for entity, keys := range all {
-		if e := targetOf(entity); t.matches(e) {
-			value, _ := json.Marshal(keys) // strings cannot fail
-			out = append(out, setting{Entity: e, Key: "supported.configs", Value: new(string(value)), Source: sourceClients, ReadOnly: true})
+		if e := entityOf(entity); filter.matches(e) {
+			value, _ := json.Marshal(keys) // marshaling strings cannot fail
+			out = append(out, configEntry{Entity: e, Key: "supported.configs", Value: new(string(value)), Source: sourceClients, ReadOnly: true})
 		}
 	}
-	slices.SortFunc(out, byEntity)
+	slices.SortFunc(out, compareByEntity)
 	return out
 }
 
-func byEntity(x, y setting) int { return slices.CompareFunc(x.Entity, y.Entity, comparePart) }
+func compareByEntity(x, y configEntry) int {
+	return slices.CompareFunc(x.Entity, y.Entity, compareComponents)
+}
 
-func comparePart(x, y part) int {
-	text := func(p part) string {
+// compareComponents orders users before client IDs, and components of the same type by name.
+func compareComponents(x, y entityComponent) int {
+	text := func(p entityComponent) string {
 		if p.Name == nil {
 			return "" // the default comes first
 		}
@@ -167,32 +176,34 @@ func comparePart(x, y part) int {
 	return cmp.Or(-cmp.Compare(x.Type, y.Type), cmp.Compare(text(x), text(y)))
 }
 
-func (s session) describeResources(ctx context.Context, t target, all bool) ([]setting, error) {
-	resources := []admin.Resource{t.resource()}
-	if t[0].all {
+// describeResources returns the configs of a resource, or of every resource of a type if the entity has no
+// name.
+func (s session) describeResources(ctx context.Context, entity configEntity, withDefaults bool) ([]configEntry, error) {
+	resources := []admin.Resource{entity.resource()}
+	if entity[0].anyName {
 		var err error
-		if resources, err = s.resources(ctx, t[0]); err != nil {
+		if resources, err = s.listResources(ctx, entity[0]); err != nil {
 			return nil, err
 		}
 	}
 	got, err := s.DescribeConfigs(ctx, resources...)
-	out := []setting{}
+	out := []configEntry{}
 	for _, r := range got {
-		e := target{{Type: t[0].Type, Name: &r.Resource.Name}}
+		e := configEntity{{Type: entity[0].Type, Name: &r.Resource.Name}}
 		if r.Resource == (admin.Resource{Type: kmsg.ConfigResourceTypeBroker}) {
 			e[0].Name = nil
 		}
 		for _, c := range r.Configs {
-			if all || c.Source != kmsg.ConfigSourceDefaultConfig {
-				out = append(out, setting{Entity: e, Key: c.Key, Value: c.Value, Source: c.Source.String(), ReadOnly: c.ReadOnly, Sensitive: c.Sensitive})
+			if withDefaults || c.Source != kmsg.ConfigSourceDefaultConfig {
+				out = append(out, configEntry{Entity: e, Key: c.Key, Value: c.Value, Source: c.Source.String(), ReadOnly: c.ReadOnly, Sensitive: c.Sensitive})
 			}
 		}
 	}
 	return out, err
 }
 
-// resources returns all of a type.
-func (s session) resources(ctx context.Context, p part) (out []admin.Resource, err error) {
+// listResources returns every resource of the component's type, sorted by name.
+func (s session) listResources(ctx context.Context, p entityComponent) (out []admin.Resource, err error) {
 	var names []string
 	switch p.Type {
 	case "topic":
@@ -206,7 +217,7 @@ func (s session) resources(ctx context.Context, p part) (out []admin.Resource, e
 		if err != nil {
 			return nil, err
 		}
-		names = append(names, "") // what is set for all of them
+		names = append(names, "") // the cluster-wide default
 		for _, id := range brokers.NodeIDs() {
 			names = append(names, strconv.Itoa(int(id)))
 		}
@@ -218,19 +229,20 @@ func (s session) resources(ctx context.Context, p part) (out []admin.Resource, e
 		names = groups.Groups()
 		fallthrough
 	case "client-metrics":
-		configured, err := s.kafka.ListConfigResources(ctx, p.info().resource)
-		if err = errors.Join(err, configured.Err); err != nil && p.Type != "group" { // brokers before Kafka 4.1 list no groups there
+		configured, err := s.kafka.ListConfigResources(ctx, p.entityType().resource)
+		// Ignore the error for groups, because brokers before Kafka 4.1 cannot list them with this request.
+		if err = errors.Join(err, configured.Err); err != nil && p.Type != "group" {
 			return nil, err
 		}
-		for _, r := range configured.FilterTypes(p.info().resource) {
+		for _, r := range configured.FilterTypes(p.entityType().resource) {
 			names = append(names, r.Name)
 		}
 	default:
-		return nil, fmt.Errorf("no name given for the entity type %s; add --entity-name", p.info().plural)
+		return nil, fmt.Errorf("no name given for the entity type %s; add --entity-name", p.entityType().plural)
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		out = append(out, admin.Resource{Type: p.info().resource, Name: name})
+		out = append(out, admin.Resource{Type: p.entityType().resource, Name: name})
 	}
 	return out, nil
 }

@@ -8,30 +8,30 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 )
 
-func settingsTable(out *output.Table, t target, found []setting) {
-	if len(found) == 0 {
+func entriesTable(out *output.Table, entity configEntity, entries []configEntry) {
+	if len(entries) == 0 {
 		out.Line("Nothing is set.")
 		return
 	}
-	columns := []string{t[0].Type}
-	if t.get("user") != nil || t.get("client-id") != nil {
+	columns := []string{entity[0].Type}
+	if entity.component("user") != nil || entity.component("client-id") != nil {
 		columns = []string{"user", "client-id"}
 	}
 	out.Header(append(strings.Split(strings.ToUpper(strings.Join(columns, " ")), " "), "KEY", "VALUE", "SOURCE", "NOTE")...)
-	for _, s := range found {
+	for _, entry := range entries {
 		var row []any
 		for _, c := range columns {
-			row = append(row, nameCell(s.Entity.get(c)))
+			row = append(row, componentCell(entry.Entity.component(c)))
 		}
 		value := any((*string)(nil))
-		if s.Value != nil {
-			value = output.Long(*s.Value)
+		if entry.Value != nil {
+			value = output.Long(*entry.Value)
 		}
-		out.Row(append(row, s.Key, value, s.Source, output.Long(note(&s)))...)
+		out.Row(append(row, entry.Key, value, entry.Source, output.Long(entryNote(&entry)))...)
 	}
 }
 
-func nameCell(p *part) any {
+func componentCell(p *entityComponent) any {
 	switch {
 	case p == nil:
 		return ""
@@ -41,14 +41,16 @@ func nameCell(p *part) any {
 	return p.Name
 }
 
-func note(s *setting) string {
-	switch o := s.Override; {
+// entryNote returns the NOTE column of an entry: the trial and origin of an override, or whether a config is
+// sensitive or read-only.
+func entryNote(entry *configEntry) string {
+	switch o := entry.Override; {
 	case o != nil:
 		var parts []string
 		if trial := o.Trial; trial != nil {
 			parts = append(parts, fmt.Sprintf("trial of %s for %d%% of the clients", output.Value(trial.Value), cmp.Or(trial.Percent, 100)))
 			if !trial.Until.IsZero() {
-				parts = append(parts, "until "+moment(trial.Until))
+				parts = append(parts, "until "+formatTime(trial.Until))
 			}
 		}
 		origin, trialOrigin := o.Origins()
@@ -58,15 +60,15 @@ func note(s *setting) string {
 			parts = append(parts, "started "+originText(trialOrigin))
 		}
 		if !origin.At.IsZero() {
-			parts = append(parts, fmt.Sprintf("set by %s at %s", cmp.Or(origin.By, "an unknown user"), moment(origin.At)), "before: "+output.Value(o.Before.Standing))
+			parts = append(parts, fmt.Sprintf("set by %s at %s", cmp.Or(origin.By, "an unknown user"), formatTime(origin.At)), "before: "+output.Value(o.Before.Standing))
 		}
 		if origin.Reason != "" {
 			parts = append(parts, "reason: "+origin.Reason)
 		}
 		return strings.Join(parts, ", ")
-	case s.Sensitive:
+	case entry.Sensitive:
 		return "sensitive"
-	case s.ReadOnly:
+	case entry.ReadOnly:
 		return "read-only"
 	}
 	return ""

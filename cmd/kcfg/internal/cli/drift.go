@@ -20,11 +20,11 @@ With --from-defaults, show the values that differ from the defaults instead.
 With --against, compare with a snapshot saved by "kcfg clients --output json". The output lists new
 and removed applications, and changed values and libraries.`
 
-func (a *app) driftVerb() *cobra.Command {
+func (a *app) driftCommand() *cobra.Command {
 	var (
-		chosen selection
-		d      fleet.Drift
-		saved  string
+		filter       clientFilter
+		drift        fleet.Drift
+		snapshotPath string
 	)
 	cmd := &cobra.Command{
 		Use: "drift", Short: "Show config differences between clients, or since a snapshot", Long: driftHelp, Args: cobra.NoArgs,
@@ -33,23 +33,23 @@ func (a *app) driftVerb() *cobra.Command {
   kcfg drift --client-id orders-api --from-defaults
   kcfg drift --against friday.json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if saved != "" {
-				return a.against(cmd.Context(), saved, &chosen, d.Keys)
+			if snapshotPath != "" {
+				return a.printDriftSince(cmd.Context(), snapshotPath, &filter, drift.Keys)
 			}
-			if !slices.Contains([]string{fleet.ByApplication, fleet.ByClientID, fleet.ByGroup}, d.By) {
+			if !slices.Contains([]string{fleet.ByApplication, fleet.ByClientID, fleet.ByGroup}, drift.By) {
 				return fmt.Errorf("--by must be application, client-id or group")
 			}
-			return a.reports(cmd.Context(), &chosen, func(all []*fleet.Client) error {
-				found := d.Find(chosen.directory, all)
-				return a.print.Print(map[string]any{"drift": found}, func(t *output.Table) { driftTable(t, d.By, found) })
+			return a.withClients(cmd.Context(), &filter, func(all []*fleet.Client) error {
+				found := drift.Find(filter.directory, all)
+				return a.printer.Print(map[string]any{"drift": found}, func(t *output.Table) { driftTable(t, drift.By, found) })
 			})
 		},
 	}
-	chosen.addFlags(cmd.Flags())
-	cmd.Flags().StringVar(&d.By, "by", fleet.ByApplication, "compare clients that share this `attribute`: application, client-id or group")
-	cmd.Flags().StringArrayVar(&d.Keys, "key", nil, "compare only this `key` (repeatable)")
-	cmd.Flags().BoolVar(&d.FromDefaults, "from-defaults", false, "show values that differ from the defaults")
-	cmd.Flags().StringVar(&saved, "against", "", "compare with this snapshot `file` from \"kcfg clients --output json\"")
+	filter.addFlags(cmd.Flags())
+	cmd.Flags().StringVar(&drift.By, "by", fleet.ByApplication, "compare clients that share this `attribute`: application, client-id or group")
+	cmd.Flags().StringArrayVar(&drift.Keys, "key", nil, "compare only this `key` (repeatable)")
+	cmd.Flags().BoolVar(&drift.FromDefaults, "from-defaults", false, "show values that differ from the defaults")
+	cmd.Flags().StringVar(&snapshotPath, "against", "", "compare with this snapshot `file` from \"kcfg clients --output json\"")
 	cmd.MarkFlagsMutuallyExclusive("against", "by")
 	cmd.MarkFlagsMutuallyExclusive("against", "from-defaults")
 	return cmd

@@ -16,11 +16,11 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// entityType is a type of what has configurations.
+// entityType is a type of entity that has configs or quotas.
 type entityType struct {
-	plural     string // as --entity-type has it
-	name       string // as the protocol and the flag for one of them have it
-	resource   kmsg.ConfigResourceType
+	plural     string                  // the value of --entity-type
+	name       string                  // the name in the quota API and of the shorthand flag, such as --user
+	resource   kmsg.ConfigResourceType // 0 for the types that have quotas instead of configs
 	hasDefault bool
 }
 
@@ -35,46 +35,49 @@ var entityTypes = [...]entityType{
 	{"client-metrics", "client-metrics", kmsg.ConfigResourceTypeClientMetrics, false},
 }
 
-// part is a type and the name of one of it.
-type part struct {
+// entityComponent is an entity type and a name, such as the user alice.
+type entityComponent struct {
 	Type string  `json:"type"` // the name of an entityType
-	Name *string `json:"name"` // nil for the default
+	Name *string `json:"name"` // nil for the default entity
 
-	all bool // no name was given
+	anyName bool // no name was given, so the component matches every entity of the type
 }
 
-func (p part) info() entityType {
+func (p entityComponent) entityType() entityType {
 	i := slices.IndexFunc(entityTypes[:], func(t entityType) bool { return t.name == p.Type })
 	return entityTypes[i]
 }
 
-// target is whose configurations are meant: one part, or a user and a client id.
-type target []part
+// configEntity identifies what a command describes or alters. It has one component, or two for a user and a
+// client ID.
+type configEntity []entityComponent
 
-func (t target) get(name string) *part {
-	i := slices.IndexFunc(t, func(p part) bool { return p.Type == name })
+// component returns the component of the given type, or nil.
+func (e configEntity) component(typeName string) *entityComponent {
+	i := slices.IndexFunc(e, func(p entityComponent) bool { return p.Type == typeName })
 	if i < 0 {
 		return nil
 	}
-	return &t[i]
+	return &e[i]
 }
 
-// ofClients reports whether it has quotas, and not configurations of a resource.
-func (t target) ofClients() bool { return t[0].info().resource == 0 }
+// isQuotaEntity reports whether the entity is a user, client ID or IP address, as opposed to a resource such
+// as a topic.
+func (e configEntity) isQuotaEntity() bool { return e[0].entityType().resource == 0 }
 
-// targetOf returns the target of an override.
-func targetOf(e dynconfig.Entity) target {
-	t := target{{Type: "user", Name: new(e.User())}}
-	if id, one := e.ClientID(); one {
-		t = append(t, part{Type: "client-id", Name: &id})
+// entityOf converts the entity of an override.
+func entityOf(e dynconfig.Entity) configEntity {
+	entity := configEntity{{Type: "user", Name: new(e.User())}}
+	if id, ok := e.ClientID(); ok {
+		entity = append(entity, entityComponent{Type: "client-id", Name: &id})
 	}
-	return t
+	return entity
 }
 
-// text returns a target as in: user alice, client-id orders.
-func (t target) text() string {
-	parts := make([]string, len(t))
-	for i, p := range t {
+// text formats the entity for display, as in "user alice, client-id orders".
+func (e configEntity) text() string {
+	parts := make([]string, len(e))
+	for i, p := range e {
 		parts[i] = p.Type + " " + output.Default
 		if p.Name != nil {
 			parts[i] = p.Type + " " + output.Quote(*p.Name)
@@ -83,34 +86,35 @@ func (t target) text() string {
 	return strings.Join(parts, ", ")
 }
 
-func (t target) resource() admin.Resource {
-	r := admin.Resource{Type: t[0].info().resource}
-	if t[0].Name != nil {
-		r.Name = *t[0].Name
+func (e configEntity) resource() admin.Resource {
+	r := admin.Resource{Type: e[0].entityType().resource}
+	if e[0].Name != nil {
+		r.Name = *e[0].Name
 	}
 	return r
 }
 
-// matches reports whether an entity is meant: a user, say, with and without a client id.
-func (t target) matches(e []part) bool {
-	for _, want := range t {
-		got := target(e).get(want.Type)
-		if got == nil || !want.all && !same(want.Name, got.Name) {
+// matches reports whether other has a match for every component of e. For example, the user alice matches
+// both alice and alice with any client ID.
+func (e configEntity) matches(other []entityComponent) bool {
+	for _, want := range e {
+		got := configEntity(other).component(want.Type)
+		if got == nil || !want.anyName && !sameName(want.Name, got.Name) {
 			return false
 		}
 	}
 	return true
 }
 
-func same(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
+func sameName(a, b *string) bool { return a == b || a != nil && b != nil && *a == *b }
 
-// entityFlags are the flags that name a target, as kafka-configs.sh has them.
+// entityFlags holds the flags that name an entity. They are the same as in kafka-configs.sh.
 type entityFlags struct {
-	types []part
-	names []*string // of the types, in the same order
-	short []part
+	types     []entityComponent // from --entity-type
+	names     []*string         // from --entity-name, or nil for --entity-default; paired with types in order
+	shorthand []entityComponent // from flags that give both type and name, such as --user
 
-	overrides bool // all of them, and nothing else
+	allOverrides bool // --entity-type overrides, which cannot be combined with other entities
 }
 
 func addEntityFlags(fs *pflag.FlagSet) *entityFlags {
@@ -121,78 +125,81 @@ func addEntityFlags(fs *pflag.FlagSet) *entityFlags {
 	}
 	fs.Func("entity-type", "entity `type`: "+strings.Join(plurals, ", ")+"; users and clients can be combined", func(s string) error {
 		if s == "overrides" {
-			f.overrides = true
+			f.allOverrides = true
 			return nil
 		}
 		i := slices.Index(plurals, s)
 		if i < 0 {
 			return fmt.Errorf("must be one of %s", strings.Join(plurals, ", "))
 		}
-		f.types = append(f.types, part{Type: entityTypes[i].name})
+		f.types = append(f.types, entityComponent{Type: entityTypes[i].name})
 		return nil
 	})
 	fs.Func("entity-name", "entity `name`; names are paired with types in order", func(s string) error {
 		f.names = append(f.names, &s)
 		return nil
 	})
-	noValue(fs, "entity-default", "select the default entity of the type", func() { f.names = append(f.names, nil) })
+	addSwitchFlag(fs, "entity-default", "select the default entity of the type", func() { f.names = append(f.names, nil) })
 	for _, t := range entityTypes {
-		one := func(name string) error {
-			f.short = append(f.short, part{Type: t.name, Name: &name})
+		addNamed := func(name string) error {
+			f.shorthand = append(f.shorthand, entityComponent{Type: t.name, Name: &name})
 			return nil
 		}
-		fs.Func(t.name, "short for --entity-name `name` --entity-type "+t.plural, one)
-		kafka := t.name
+		fs.Func(t.name, "short for --entity-name `name` --entity-type "+t.plural, addNamed)
+		kafkaFlag := t.name
 		if t.name == "client-id" {
-			kafka = "client"
-			fs.Func(kafka, "alias for --client-id `name`", one)
+			kafkaFlag = "client"
+			fs.Func(kafkaFlag, "alias for --client-id `name`", addNamed)
 		}
 		if t.hasDefault {
-			noValue(fs, kafka+"-defaults", "short for --entity-default --entity-type "+t.plural, func() { f.short = append(f.short, part{Type: t.name}) })
+			addSwitchFlag(fs, kafkaFlag+"-defaults", "short for --entity-default --entity-type "+t.plural, func() { f.shorthand = append(f.shorthand, entityComponent{Type: t.name}) })
 		}
 	}
 	return f
 }
 
-// noValue defines a flag without a value.
-func noValue(fs *pflag.FlagSet, name, usage string, given func()) {
+// addSwitchFlag defines a flag that takes no value and calls onSet when it is given.
+func addSwitchFlag(fs *pflag.FlagSet, name, usage string, onSet func()) {
 	fs.BoolFunc(name, usage, func(value string) error {
 		if value != "true" {
 			return errors.New("the flag takes no value")
 		}
-		given()
+		onSet()
 		return nil
 	})
 }
 
-func (f *entityFlags) target() (target, error) {
-	if f.overrides {
+// entity returns the entity that the flags name, or an error if they do not name a valid entity.
+func (f *entityFlags) entity() (configEntity, error) {
+	if f.allOverrides {
 		return nil, errors.New(`--entity-type overrides works only with "kcfg describe", and without other types or names`)
 	}
 	if len(f.names) > len(f.types) {
 		return nil, errors.New("more names than entity types; add an --entity-type for each name")
 	}
-	t := target(f.types)
-	for i := range t {
-		if t[i].all = i >= len(f.names); !t[i].all {
-			t[i].Name = f.names[i]
+	entity := configEntity(f.types)
+	for i := range entity {
+		entity[i].anyName = i >= len(f.names)
+		if !entity[i].anyName {
+			entity[i].Name = f.names[i]
 		}
 	}
-	t = append(t, f.short...)
-	if len(t) == 0 {
+	entity = append(entity, f.shorthand...)
+	if len(entity) == 0 {
 		return nil, errors.New("no entity given; add --user, --client-id, --topic, --broker or --group")
 	}
-	for _, p := range t {
+	for _, p := range entity {
 		isBroker := strings.HasPrefix(p.Type, "broker")
 		switch {
-		case p.all:
-		case p.Name == nil && !p.info().hasDefault:
-			return nil, fmt.Errorf("%s have no default entity; use --entity-name", p.info().plural)
+		case p.anyName:
+		case p.Name == nil && !p.entityType().hasDefault:
+			return nil, fmt.Errorf("%s have no default entity; use --entity-name", p.entityType().plural)
 		case p.Name != nil && !utf8.ValidString(*p.Name):
 			return nil, fmt.Errorf("the name %q is not valid UTF-8", *p.Name)
 		case p.Name != nil && p.Type == "user":
 			var err error
-			if *p.Name, err = dynconfig.UserName(*p.Name); err != nil {
+			*p.Name, err = dynconfig.UserName(*p.Name)
+			if err != nil {
 				return nil, err
 			}
 		case p.Name != nil && isBroker:
@@ -201,28 +208,28 @@ func (f *entityFlags) target() (target, error) {
 			}
 		}
 	}
-	if len(t) > 1 && (len(t) > 2 || t.get("user") == nil || t.get("client-id") == nil) {
+	if len(entity) > 1 && (len(entity) > 2 || entity.component("user") == nil || entity.component("client-id") == nil) {
 		return nil, errors.New("too many entities; only a user and a client ID can be combined")
 	}
-	slices.SortStableFunc(t, func(x, y part) int { return strings.Compare(y.Type, x.Type) }) // the user first
-	return t, nil
+	slices.SortStableFunc(entity, func(x, y entityComponent) int { return strings.Compare(y.Type, x.Type) }) // the user comes first
+	return entity, nil
 }
 
-// complete returns an error if a name is missing.
-func (t target) complete() error {
-	for _, p := range t {
-		if p.all {
-			return fmt.Errorf("no name given for the entity type %s; add --entity-name", p.info().plural)
+// requireNames returns an error if a component is neither named nor the default entity.
+func (e configEntity) requireNames() error {
+	for _, p := range e {
+		if p.anyName {
+			return fmt.Errorf("no name given for the entity type %s; add --entity-name", p.entityType().plural)
 		}
 	}
 	return nil
 }
 
-// completed is what kafka-configs.sh prints after an alteration.
-func (t target) completed() string {
-	plural := t[0].info().plural
-	if t[0].Name == nil {
+// completedMessage returns the message that kafka-configs.sh prints after it alters the entity.
+func (e configEntity) completedMessage() string {
+	plural := e[0].entityType().plural
+	if e[0].Name == nil {
 		return "Completed updating default config for " + plural + " in the cluster."
 	}
-	return "Completed updating config for " + plural[:len(plural)-1] + " " + output.Quote(*t[0].Name) + "."
+	return "Completed updating config for " + plural[:len(plural)-1] + " " + output.Quote(*e[0].Name) + "."
 }

@@ -10,35 +10,36 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-var wordForm = regexp.MustCompile(`"[^"]*"|[^ "]+`)
+var argPattern = regexp.MustCompile(`"[^"]*"|[^ "]+`)
 
-// words splits a line as a shell does. Examples have no other quotes.
-func words(line string) []string {
-	all := wordForm.FindAllString(line, -1)
+// splitArgs splits a command line as a shell does. It handles only double quotes, which is all that the
+// examples use.
+func splitArgs(line string) []string {
+	all := argPattern.FindAllString(line, -1)
 	for i, word := range all {
 		all[i] = strings.Trim(word, `"`)
 	}
 	return all
 }
 
-func TestEveryExampleOfTheHelpWorks(t *testing.T) {
+func TestHelpExamplesWork(t *testing.T) {
 	t.Chdir("testdata")
-	inDemo(t, func(w *world) {
-		for _, verb := range new(app).root().Commands() {
-			assert.NotEmpty(w, verb.Example, verb.Name())
-			for line := range strings.SplitSeq(verb.Example, "\n") {
-				args := words(line)
+	withDemo(t, func(w *fixture) {
+		for _, cmd := range new(app).rootCommand().Commands() {
+			assert.NotEmpty(w, cmd.Example, cmd.Name())
+			for line := range strings.SplitSeq(cmd.Example, "\n") {
+				args := splitArgs(line)
 				assert.Equal(w, "kcfg", args[0], line)
-				if verb.Name() == "broker" || verb.Name() == "serve" {
-					continue // they run until an interrupt, with real sockets
+				if cmd.Name() == "broker" || cmd.Name() == "serve" {
+					continue // these commands use real sockets and run until interrupted
 				}
 				r := w.run(args[1:]...)
-				if verb.Name() == "restore" {
+				if cmd.Name() == "restore" {
 					assert.Contains(w, r.err, "already has overrides", line)
 					continue
 				}
 				assert.NotEmpty(w, r.out, line)
-				assert.Contains(w, []int{codeDone, codeViolated, codeTimedOut}, r.code, "%s: %s", line, r.err)
+				assert.Contains(w, []int{exitOK, exitViolation, exitTimedOut}, r.code, "%s: %s", line, r.err)
 			}
 		}
 	})

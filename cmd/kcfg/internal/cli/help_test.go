@@ -29,10 +29,10 @@ func TestCommandReferenceMatchesTheHelp(t *testing.T) {
 	const file = "../../../../docs/cli.md"
 	const section = "\n## %s\n\n```text\n%s```\n"
 	var index, sections strings.Builder
-	fmt.Fprintf(&sections, section, "kcfg", run(t, "--help"))
-	for _, cmd := range new(app).root().Commands() {
+	fmt.Fprintf(&sections, section, "kcfg", mustRun(t, "--help"))
+	for _, cmd := range new(app).rootCommand().Commands() {
 		fmt.Fprintf(&index, "| [%s](#kcfg-%s) | %s |\n", cmd.CommandPath(), cmd.Name(), cmd.Short)
-		help, _, _ := strings.Cut(run(t, cmd.Name(), "--help"), "\nGlobal Flags:")
+		help, _, _ := strings.Cut(mustRun(t, cmd.Name(), "--help"), "\nGlobal Flags:")
 		fmt.Fprintf(&sections, section, cmd.CommandPath(), help)
 	}
 	want := referenceIntro + index.String() + sections.String()
@@ -45,7 +45,7 @@ func TestCommandReferenceMatchesTheHelp(t *testing.T) {
 }
 
 func TestEveryCommandHasAGroupAndAnExample(t *testing.T) {
-	for _, cmd := range new(app).root().Commands() {
+	for _, cmd := range new(app).rootCommand().Commands() {
 		assert.Contains(t, cmd.Example, cmd.CommandPath())
 		if cmd.Name() != "version" { // listed with help and completion
 			assert.NotEmpty(t, cmd.GroupID, cmd.Name())
@@ -54,5 +54,5 @@ func TestEveryCommandHasAGroupAndAnExample(t *testing.T) {
 }
 
 func TestVersionFlagMatchesTheVersionCommand(t *testing.T) {
-	assert.Equal(t, run(t, "version"), run(t, "--version"))
+	assert.Equal(t, mustRun(t, "version"), mustRun(t, "--version"))
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-func (a *app) historyVerb() *cobra.Command {
+func (a *app) historyCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "history", Short: "List who changed overrides, when and why", Args: cobra.NoArgs,
 		Long: `List the override changes of the last 30 days, newest first. To revert a change, pass its ID to
 "kcfg undo".`,
 		Example: `  kcfg history`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.connected(cmd.Context(), func(ctx context.Context, s session) error {
+			return a.withSession(cmd.Context(), func(ctx context.Context, s session) error {
 				events, err := s.History(ctx)
 				if err != nil {
 					return err
@@ -27,20 +27,20 @@ func (a *app) historyVerb() *cobra.Command {
 				for i, e := range events {
 					views[i] = eventView{e.ID, e.At, e.By, e.Reason, e.Undone && e.Undoes == 0, e.Undoes, plannedChanges(e.Overrides), e.Header}
 				}
-				return a.print.Print(map[string]any{"history": views}, func(t *output.Table) { historyTable(t, fleet.History(events, s.Now())) })
+				return a.printer.Print(map[string]any{"history": views}, func(t *output.Table) { historyTable(t, fleet.History(events, s.Now())) })
 			})
 		},
 	}
 }
 
-// eventView is a change in a document.
+// eventView is the JSON form of a change in the history.
 type eventView struct {
 	ID      int64             `json:"id"`
 	At      time.Time         `json:"at"`
 	By      string            `json:"by"`
 	Reason  string            `json:"reason,omitempty"`
 	Undone  bool              `json:"undone"`
-	Undoes  int64             `json:"undoes,omitempty"` // the ID of the change that it took back
+	Undoes  int64             `json:"undoes,omitempty"` // the ID of the change that this change reverted
 	Changes []plannedChange   `json:"changes"`
 	Header  *dynconfig.Header `json:"header,omitempty"`
 }
@@ -51,9 +51,9 @@ func historyTable(t *output.Table, rows []fleet.HistoryRow) {
 	for i := range rows {
 		r := &rows[i]
 		if r.Key == "" {
-			t.Row(r.ID, moment(r.At), r.By, "all clients", "", "", actions[r.Action], output.Long(r.Reason), "")
+			t.Row(r.ID, formatTime(r.At), r.By, "all clients", "", "", actions[r.Action], output.Long(r.Reason), "")
 		} else {
-			t.Row(r.ID, moment(r.At), r.By, output.Long(targetOf(r.Entity).text()), r.Key, r.Before, r.After, output.Long(r.Reason), r.State)
+			t.Row(r.ID, formatTime(r.At), r.By, output.Long(entityOf(r.Entity).text()), r.Key, r.Before, r.After, output.Long(r.Reason), r.State)
 		}
 	}
 }

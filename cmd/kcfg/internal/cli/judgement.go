@@ -13,9 +13,9 @@ import (
 // application is the JSON form of a fleet.Application.
 type application struct {
 	Name     string `json:"application"`
-	ClientID string `json:"clientId"` // of its first client
+	ClientID string `json:"clientId"` // the ID of the application's first client
 	User     string `json:"user"`
-	Owner    string `json:"owner"` // as the rules say, else the user
+	Owner    string `json:"owner"` // from the rules file; defaults to the user
 	Contact  string `json:"contact"`
 	// Withheld is the reason why ClientID is a placeholder.
 	Withheld string `json:"withheld,omitempty"`
@@ -25,41 +25,48 @@ type application struct {
 
 type applications []*application
 
-func viewApplications(all []*fleet.Application) applications {
+func applicationViews(all []*fleet.Application) applications {
 	var views applications
 	for _, a := range all {
 		first := a.Members[0]
 		views = append(views, &application{
-			Name: a.Name, ClientID: fleet.ClientName(&first.Report), User: a.User, Owner: cmp.Or(a.Owner, a.User),
-			Contact: a.Contact, Withheld: first.Withheld.ClientID, model: a,
+			Name:     a.Name,
+			ClientID: fleet.ClientName(&first.Report),
+			User:     a.User,
+			Owner:    cmp.Or(a.Owner, a.User),
+			Contact:  a.Contact,
+			Withheld: first.Withheld.ClientID,
+			model:    a,
 		})
 	}
 	return views
 }
 
-// finding is what a rule says about an application.
+// finding is the result of checking one application against one rule. It is a violation if Instances is not
+// empty.
 type finding struct {
 	Rule     string `json:"rule"`
 	Severity string `json:"severity"`
 	Why      string `json:"why"`
 	*application
 
-	Change    []string `json:"change"`         // the lines to write, for each library
-	Judged    int      `json:"judged"`         // clients
-	Instances []string `json:"instances"`      // those that violate the rule
-	Line      int      `json:"line,omitempty"` // of a file
+	Change    []string `json:"change"`         // how to fix the violation, for each client library
+	Checked   int      `json:"judged"`         // the number of clients that were checked
+	Instances []string `json:"instances"`      // the clients that violate the rule
+	Line      int      `json:"line,omitempty"` // the line number, if a file was checked
 	Overrides []string `json:"causedByOverrides,omitempty"`
 
-	rule   *rules.Rule
-	excuse *rules.Exception // of a client that would violate it too
+	rule      *rules.Rule
+	exception *rules.Exception // set if an exception exempts a client that would violate the rule
 }
 
-// findings returns what the rules say, those with the worst severity first.
-func (all applications) findings(set *rules.Set) (out []finding) {
+// findings checks every application against every rule that applies to it, and returns the results with the
+// highest severity first.
+func (apps applications) findings(set *rules.Set) (out []finding) {
 	for _, severity := range []string{"error", "warning", "info"} {
 		for i := range set.Rules {
-			for _, a := range all {
-				if f := a.finding(set, i); f.Severity == severity && f.Judged > 0 {
+			for _, a := range apps {
+				if f := a.checkRule(set, i); f.Severity == severity && f.Checked > 0 {
 					out = append(out, f)
 				}
 			}
@@ -68,11 +75,20 @@ func (all applications) findings(set *rules.Set) (out []finding) {
 	return out
 }
 
-func (a *application) finding(set *rules.Set, i int) finding {
+// checkRule checks the application against the rule with index i.
+func (a *application) checkRule(set *rules.Set, i int) finding {
 	v, _ := a.model.Check(set, i)
 	f := finding{
-		Rule: v.Rule, Severity: v.Severity, Why: v.Why, application: a, Change: v.Fixes,
-		Judged: v.Checked, Instances: v.Instances, Overrides: v.Overrides, excuse: v.Excuse, rule: &set.Rules[i],
+		Rule:        v.Rule,
+		Severity:    v.Severity,
+		Why:         v.Why,
+		application: a,
+		Change:      v.Fixes,
+		Checked:     v.Checked,
+		Instances:   v.Instances,
+		Overrides:   v.Overrides,
+		exception:   v.Excuse,
+		rule:        &set.Rules[i],
 	}
 	if v.InCode && len(v.Fixes) == 0 {
 		f.Change = []string{v.Require}
@@ -91,8 +107,8 @@ func (a *application) nameCell() any {
 	return placeholderCell(a.Name, a.Withheld)
 }
 
-// place returns the line of a file, as it stands before a text.
-func (f *finding) place() string {
+// linePrefix returns "line N: " for a finding in a file, and "" if the finding has no line number.
+func (f *finding) linePrefix() string {
 	if f.Line == 0 {
 		return ""
 	}
@@ -106,39 +122,39 @@ func (f *finding) owner() string {
 	return f.Owner + " (" + f.Contact + ")"
 }
 
-// judgement is what the rules say about clients.
-type judgement struct {
+// checkResult is the output of "kcfg check".
+type checkResult struct {
 	Applications int       `json:"applications"`
 	Clients      int       `json:"clients"`
 	Violations   []finding `json:"violations"`
-	Excused      []string  `json:"excused"`         // which application, from which rule, until when and why
-	Notes        []string  `json:"notes,omitempty"` // about a file
+	Excused      []string  `json:"excused"`         // the exceptions in use: application, rule, expiry and reason
+	Notes        []string  `json:"notes,omitempty"` // remarks about the checked file
 }
 
-// judge prints a judgement. The error is a violationError if a rule with severity error is
+// printFindings prints the result of a check. It returns a violationError if a rule with severity error is
 // violated.
-func (a *app) judge(all applications, found []finding, notes []string) error {
-	j := judgement{Applications: len(all), Violations: []finding{}, Excused: []string{}, Notes: notes}
-	for _, one := range all {
-		j.Clients += one.model.Count
+func (a *app) printFindings(apps applications, findings []finding, notes []string) error {
+	result := checkResult{Applications: len(apps), Violations: []finding{}, Excused: []string{}, Notes: notes}
+	for _, view := range apps {
+		result.Clients += view.model.Count
 	}
 	failing := make(map[*application]bool)
-	for _, f := range found {
-		if f.excuse != nil {
-			j.Excused = append(j.Excused, f.Name+": "+f.Rule+" is "+f.excuse.String())
+	for _, f := range findings {
+		if f.exception != nil {
+			result.Excused = append(result.Excused, f.Name+": "+f.Rule+" is "+f.exception.String())
 		}
 		if len(f.Instances) > 0 {
-			j.Violations = append(j.Violations, f)
+			result.Violations = append(result.Violations, f)
 			if f.Severity == "error" {
 				failing[f.application] = true
 			}
 		}
 	}
 	var err error
-	if a.print.Format == junit {
-		err = printJUnit(a.print.Out, found, notes)
+	if a.printer.Format == formatJUnit {
+		err = printJUnit(a.printer.Out, findings, notes)
 	} else {
-		err = a.print.Print(j, j.table)
+		err = a.printer.Print(result, result.table)
 	}
 	if err == nil && len(failing) > 0 {
 		err = violationError(len(failing))
@@ -146,21 +162,23 @@ func (a *app) judge(all applications, found []finding, notes []string) error {
 	return err
 }
 
-func (j *judgement) table(t *output.Table) {
-	applications, clients := make(map[*application]bool), make(map[string]bool)
-	rows := 0 // of the rule
-	for i, f := range j.Violations {
-		if i == 0 || j.Violations[i-1].Rule != f.Rule {
+func (r *checkResult) table(t *output.Table) {
+	applications := make(map[*application]bool)
+	clients := make(map[string]bool)
+	rows := 0 // violations of the current rule
+	for i, f := range r.Violations {
+		if i == 0 || r.Violations[i-1].Rule != f.Rule {
 			rows = 0
 			t.Line("%s: %s", f.Severity, f.Rule)
 			t.Line("%s", f.Why)
 			t.Header("APPLICATION", "OWNER", "CLIENTS", "CHANGE")
 		}
-		if rows++; rows <= mostRows {
-			t.Row(f.nameCell(), f.owner(), fmt.Sprintf("%d of %d", len(f.Instances), f.Judged), output.Long(f.place()+strings.Join(f.Change, ", ")))
+		rows++
+		if rows <= maxRows {
+			t.Row(f.nameCell(), f.owner(), fmt.Sprintf("%d of %d", len(f.Instances), f.Checked), output.Long(f.linePrefix()+strings.Join(f.Change, ", ")))
 		}
-		if i == len(j.Violations)-1 || j.Violations[i+1].Rule != f.Rule {
-			moreRows(t, rows)
+		if i == len(r.Violations)-1 || r.Violations[i+1].Rule != f.Rule {
+			printOmittedRows(t, rows)
 			t.Line("")
 		}
 		applications[f.application] = true
@@ -168,20 +186,21 @@ func (j *judgement) table(t *output.Table) {
 			clients[instance] = true
 		}
 	}
-	for _, lines := range [][]string{j.Excused, j.Notes} {
-		for _, line := range lines[:min(mostRows, len(lines))] {
+	for _, lines := range [][]string{r.Excused, r.Notes} {
+		for _, line := range lines[:min(maxRows, len(lines))] {
 			t.Line("%s", line)
 		}
-		moreRows(t, len(lines))
+		printOmittedRows(t, len(lines))
 	}
-	t.Line("%d of %d applications (%d of %d clients) violate a rule.", len(applications), j.Applications, len(clients), j.Clients)
+	t.Line("%d of %d applications (%d of %d clients) violate a rule.", len(applications), r.Applications, len(clients), r.Clients)
 }
 
-// mostRows is where a table cuts a list.
-const mostRows = 25
+// maxRows limits the length of each list in the table output of "kcfg check".
+const maxRows = 25
 
-func moreRows(t *output.Table, all int) {
-	if all > mostRows {
-		t.Line("and %d more; use --output json to list all", all-mostRows)
+// printOmittedRows says how many rows of a list were omitted, if any.
+func printOmittedRows(t *output.Table, total int) {
+	if total > maxRows {
+		t.Line("and %d more; use --output json to list all", total-maxRows)
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 )
 
-// junit is the format of test reports that pipelines read.
-const junit = "junit"
+// formatJUnit is the --output format for JUnit XML, which CI systems read.
+const formatJUnit = "junit"
 
 type junitSuite struct {
 	XMLName  xml.Name    `xml:"testsuite"`
@@ -36,26 +36,29 @@ type junitFailure struct {
 	Text    string `xml:",chardata"`
 }
 
-func printJUnit(out io.Writer, found []finding, notes []string) error {
-	s := junitSuite{Name: "kcfg check", Tests: max(1, len(found)), Out: strings.Join(notes, "\n")}
-	if len(found) == 0 { // pipelines fail on a report without tests
+func printJUnit(out io.Writer, findings []finding, notes []string) error {
+	s := junitSuite{Name: "kcfg check", Tests: max(1, len(findings)), Out: strings.Join(notes, "\n")}
+	if len(findings) == 0 { // pipelines fail on a report without tests
 		s.Cases = []junitCase{{Application: "kcfg", Rule: "nothing to check"}}
 	}
-	users, shared := make(map[string]string), make(map[string]bool) // by application name
-	for _, f := range found {
-		user, seen := users[f.Name]
-		users[f.Name], shared[f.Name] = f.User, shared[f.Name] || seen && user != f.User
+	// Applications of different users can have the same name. Find those names, to keep test names unique.
+	userByName := make(map[string]string)
+	ambiguous := make(map[string]bool)
+	for _, f := range findings {
+		user, seen := userByName[f.Name]
+		userByName[f.Name] = f.User
+		ambiguous[f.Name] = ambiguous[f.Name] || seen && user != f.User
 	}
-	for _, f := range found {
+	for _, f := range findings {
 		c := junitCase{Application: f.Name, Rule: f.Rule}
-		if shared[f.Name] {
+		if ambiguous[f.Name] {
 			c.Application += " of user " + f.User
 		}
-		text := f.place() + fmt.Sprintf("%s: change to %s, owner %s, clients %s", f.Severity, strings.Join(f.Change, " or "), f.owner(), some(f.Instances))
+		text := f.linePrefix() + fmt.Sprintf("%s: change to %s, owner %s, clients %s", f.Severity, strings.Join(f.Change, " or "), f.owner(), joinTruncated(f.Instances))
 		switch {
-		case len(f.Instances) == 0 && f.excuse != nil:
+		case len(f.Instances) == 0 && f.exception != nil:
 			s.Skipped++
-			c.Skipped = &junitFailure{Message: f.excuse.String()}
+			c.Skipped = &junitFailure{Message: f.exception.String()}
 		case len(f.Instances) == 0:
 		case f.Severity == "error":
 			s.Failures++

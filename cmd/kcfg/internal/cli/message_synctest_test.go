@@ -10,8 +10,8 @@ import (
 )
 
 func TestErrorsHaveOnePrefixAndANextStep(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup")
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup")
 		for args, nextStep := range map[string]string{
 			"clients --topics-prefix x.":        "kcfg setup",
 			"history --topics-prefix x.":        "kcfg setup",
@@ -23,7 +23,7 @@ func TestErrorsHaveOnePrefixAndANextStep(t *testing.T) {
 			"alter --user a --set acks=0 --yes": "--force",
 			"alter --user a --set producer_byte_rate=1 --max-clients 1 --topics-prefix x.": "kcfg setup",
 		} {
-			message := w.line(args).err
+			message := w.runLine(args).err
 			assert.Regexp(t, "^kcfg: ", message, args)
 			assert.Equal(t, 1, strings.Count(message, "kcfg: "), message)
 			assert.NotRegexp(t, `: (client|admin|dynconfig|control): `, message, args)

@@ -20,31 +20,31 @@ type planView struct {
 
 	plan.Plan
 
-	Progress   []progress        `json:"progress,omitzero"` // after a watch
+	Progress   []rolloutView     `json:"progress,omitzero"` // set by --watch
 	Suspension *admin.Suspension `json:"suspension,omitempty"`
-	// UnmentionedUsers lose their overrides to the --prune of a file that does not name them.
+	// UnmentionedUsers are the users whose overrides --prune removes although the file does not mention them.
 	UnmentionedUsers []string `json:"unmentionedUsers,omitempty"`
 	// Incomplete is set if some reports could not be read.
 	Incomplete bool            `json:"incomplete,omitempty"`
 	Reverts    *revertedChange `json:"reverts,omitempty"`
 
-	delay    time.Duration // until the change is effective
-	interval time.Duration // between polls
-	switches bool          // the command suspends or resumes
-	forced   []string      // guards named in --force
+	delay         time.Duration // until the change is effective
+	interval      time.Duration // between polls
+	changesHeader bool          // the command suspends, resumes or restores, which matters even without Changes
+	forced        []string      // guards named in --force
 }
 
-func newPlanView(f *cluster, changed []dynconfig.Override) *planView {
+func newPlanView(state *clusterState, changed []dynconfig.Override) *planView {
 	p := &planView{
-		Cluster:    cmp.Or(f.Header.Name, f.Header.Cluster),
-		Suspended:  f.Header.Suspended,
+		Cluster:    cmp.Or(state.Header.Name, state.Header.Cluster),
+		Suspended:  state.Header.Suspended,
 		Changes:    plannedChanges(changed),
-		Plan:       plan.New(f.forPlan(), changed),
-		Suspension: f.Suspension,
-		Incomplete: f.missing != nil,
-		interval:   f.forPlan().PollInterval(),
+		Plan:       plan.New(state.forPlan(), changed),
+		Suspension: state.Suspension,
+		Incomplete: state.reportsErr != nil,
+		interval:   state.forPlan().PollInterval(),
 	}
-	current := f.forPlan()
+	current := state.forPlan()
 	for i, o := range changed {
 		p.Changes[i].Edits = current.Edits(o)
 		if stored := current.Stored(o.Target()); stored.Trial != nil && o.Trial == nil {
@@ -52,28 +52,29 @@ func newPlanView(f *cluster, changed []dynconfig.Override) *planView {
 			p.Changes[i].TrialOrigin = &origin
 		}
 	}
-	p.delay = p.Start.Sub(f.now.Truncate(time.Second))
+	p.delay = p.Start.Sub(state.now.Truncate(time.Second))
 	return p
 }
 
+// plannedChange is the change of one key of one entity, from the value Now to the value Then.
 type plannedChange struct {
-	Entity target  `json:"entity"`
-	Key    string  `json:"key"`
-	Now    *string `json:"now"` // null if nothing is set
-	Then   *string `json:"then"`
+	Entity configEntity `json:"entity"`
+	Key    string       `json:"key"`
+	Now    *string      `json:"now"` // null if nothing is set
+	Then   *string      `json:"then"`
 
 	Edits       []plan.Edit       `json:"edits,omitempty"`
-	TrialOrigin *dynconfig.Origin `json:"trialOrigin,omitempty"` // of the trial that the change confirms or ends
+	TrialOrigin *dynconfig.Origin `json:"trialOrigin,omitempty"` // who started the trial that the change confirms or ends
 
-	override dynconfig.Override // without a key if clients do not notice the change
+	override dynconfig.Override // the zero value for a broker-side change
 }
 
 func plannedChanges(all []dynconfig.Override) []plannedChange {
 	out := []plannedChange{}
 	for _, o := range all {
-		out = append(out, plannedChange{Entity: targetOf(o.Entity), Key: o.Key, Now: output.Setting(o.Before), Then: output.Setting(o.Setting), override: o})
+		out = append(out, plannedChange{Entity: entityOf(o.Entity), Key: o.Key, Now: output.Setting(o.Before), Then: output.Setting(o.Setting), override: o})
 	}
 	return out
 }
 
-func (p *planView) empty() bool { return len(p.Changes) == 0 && !p.switches }
+func (p *planView) empty() bool { return len(p.Changes) == 0 && !p.changesHeader }

@@ -21,8 +21,9 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// planned returns the plan of overrides of alice, which are key=value or key=value/before.
-func planned(f *cluster, overrides ...string) *planView {
+// planForAlice returns the plan for overrides of the user alice. Each override is written as key=value, or as
+// key=value/previous.
+func planForAlice(state *clusterState, overrides ...string) *planView {
 	var changed []dynconfig.Override
 	for _, text := range overrides {
 		key, value, _ := strings.Cut(text, "=")
@@ -36,23 +37,23 @@ func planned(f *cluster, overrides ...string) *planView {
 		}
 		changed = append(changed, o)
 	}
-	return newPlanView(f, changed)
+	return newPlanView(state, changed)
 }
 
-func clusterOf(reports ...pushconfig.Report) *cluster {
-	f := &cluster{now: time.Now()}
-	f.Header = dynconfig.Header{Name: "prod-eu", IntervalMillis: 300_000}
+func stateWith(reports ...pushconfig.Report) *clusterState {
+	state := &clusterState{now: time.Now()}
+	state.Header = dynconfig.Header{Name: "prod-eu", IntervalMillis: 300_000}
 	for _, r := range reports {
-		f.clients = append(f.clients, admin.ClientReport{Report: r, At: time.Now()})
+		state.clients = append(state.clients, admin.ClientReport{Report: r, At: time.Now()})
 	}
-	return f
+	return state
 }
 
-func TestAPlanCountsClientsAndGroups(t *testing.T) {
+func TestPlanCountsClientsAndGroups(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var reports []pushconfig.Report
 		for i := range 50 {
-			reports = append(reports, aReport(fmt.Sprint(i), func(r *pushconfig.Report) {
+			reports = append(reports, newReport(fmt.Sprint(i), func(r *pushconfig.Report) {
 				if i < 3 {
 					r.Limits.MinSessionTimeoutMillis = 90_000
 				}
@@ -62,15 +63,15 @@ func TestAPlanCountsClientsAndGroups(t *testing.T) {
 				}
 			}))
 		}
-		w := &world{T: t}
+		w := &fixture{T: t}
 		var out bytes.Buffer
 		printer := output.Printer{Out: &out, Format: output.Formats()[0]}
-		require.NoError(t, printer.Print(nil, planned(clusterOf(reports...), "session.timeout.ms=60000/50000", "acks=1").table))
-		w.compare("plan-groups", out.String())
+		require.NoError(t, printer.Print(nil, planForAlice(stateWith(reports...), "session.timeout.ms=60000/50000", "acks=1").table))
+		w.assertGolden("plan-groups", out.String())
 	})
 }
 
-func TestAClientThatHasTheValueUsesIt(t *testing.T) {
+func TestPlanIsNotBlockedIfATrialClientAlreadyUsesTheValue(t *testing.T) {
 	trial := dynconfig.Trial{Value: new("30000"), Percent: 1}
 	for !trial.Covers("tried") {
 		trial.Percent++
@@ -79,9 +80,12 @@ func TestAClientThatHasTheValueUsesIt(t *testing.T) {
 	for trial.Covers(other) {
 		other += "-"
 	}
-	p := newPlanView(clusterOf(
-		aReport("1", func(r *pushconfig.Report) { r.Group = "tried" }),
-		aReport("2", func(r *pushconfig.Report) { r.Group, r.Limits.MinSessionTimeoutMillis = other, 90_000 }),
+	p := newPlanView(stateWith(
+		newReport("1", func(r *pushconfig.Report) { r.Group = "tried" }),
+		newReport("2", func(r *pushconfig.Report) {
+			r.Group = other
+			r.Limits.MinSessionTimeoutMillis = 90_000
+		}),
 	), []dynconfig.Override{{Entity: dynconfig.User("alice"), Key: "session.timeout.ms", Setting: dynconfig.Setting{Standing: trial.Value}, Before: dynconfig.Setting{Trial: &trial}}})
 	require.Len(t, p.Clients, 1)
 	assert.Equal(t, pushconfig.Refused, p.Clients[0].State)
@@ -90,29 +94,29 @@ func TestAClientThatHasTheValueUsesIt(t *testing.T) {
 	assert.Empty(t, p.Check(set, time.Now()))
 }
 
-func TestThePlanWarnsOfAShorterSessionForAUserWithAQuota(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup")
-		w.report(aReport("one", nil))
+func TestPlanWarnsOfAShorterSessionForAUserWithAQuota(t *testing.T) {
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup")
+		w.produceReports(newReport("one", nil))
 		plan := func(millis string) string {
-			return w.ok("alter", "--user", "alice", "--set", "session.timeout.ms="+millis, "--dry-run")
+			return w.mustRun("alter", "--user", "alice", "--set", "session.timeout.ms="+millis, "--dry-run")
 		}
-		w.ok("alter", "--user", "bob", "--set", "consumer_byte_rate=1000")
+		w.mustRun("alter", "--user", "bob", "--set", "consumer_byte_rate=1000")
 		for _, entity := range []string{"--user alice", "--entity-type users --entity-default", "--entity-type clients --entity-name orders"} {
 			assert.NotContains(t, plan("30000"), "quota", entity)
-			w.ok(words("alter --set consumer_byte_rate=1000 " + entity)...)
+			w.mustRun(splitArgs("alter --set consumer_byte_rate=1000 " + entity)...)
 			assert.Contains(t, plan("30000"), "user alice has a quota", entity)
 			assert.NotContains(t, plan("60000"), "quota", entity)
-			w.ok(words("alter --delete consumer_byte_rate " + entity)...)
+			w.mustRun(splitArgs("alter --delete consumer_byte_rate " + entity)...)
 		}
 	})
 }
 
 func TestSuspendProceedsWhileTheReportsHaveNoLeader(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup")
-		w.report(aReport("one", nil))
-		w.ok(words("alter --user alice --set heartbeat.interval.ms=2005 --yes")...)
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup")
+		w.produceReports(newReport("one", nil))
+		w.mustRun(splitArgs("alter --user alice --set heartbeat.interval.ms=2005 --yes")...)
 		w.kfake.ControlKey(kmsg.ListOffsets.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			w.kfake.KeepControl()
 			asked := r.(*kmsg.ListOffsetsRequest).Topics[0]
@@ -124,10 +128,10 @@ func TestSuspendProceedsWhileTheReportsHaveNoLeader(t *testing.T) {
 			topics := []kmsg.ListOffsetsResponseTopic{{Topic: asked.Topic, Partitions: failed}}
 			return &kmsg.ListOffsetsResponse{Version: r.GetVersion(), Topics: topics}, nil, asked.Topic == "_kcfg_clients"
 		})
-		assert.NotEqual(t, codeDone, w.run("suspend", "--yes", "--max-clients", "5").code)
+		assert.NotEqual(t, exitOK, w.run("suspend", "--yes", "--max-clients", "5").code)
 		r := w.run("suspend", "--yes")
-		assert.Equal(t, codeDone, r.code, r.err)
+		assert.Equal(t, exitOK, r.code, r.err)
 		assert.Contains(t, r.err, "some clients are missing")
-		assert.Equal(t, codeDone, w.run("resume", "--yes").code)
+		assert.Equal(t, exitOK, w.run("resume", "--yes").code)
 	})
 }

@@ -21,7 +21,7 @@ func (p *planView) table(t *output.Table) {
 		t.Line("Topics prefix: %s", output.Quote(p.Prefix))
 	}
 	if p.Suspension != nil {
-		t.Line("%s", suspended(p.Suspension))
+		t.Line("%s", suspensionText(p.Suspension))
 	}
 	if r := p.Reverts; r != nil {
 		t.Line("This reverts change %d, made %s.", r.ID, originText(dynconfig.Origin{By: r.By, At: r.At, Reason: r.Reason}))
@@ -33,7 +33,7 @@ func (p *planView) table(t *output.Table) {
 	}
 	changesTable(t, p.Changes)
 	t.Line("")
-	p.changeNotes(t)
+	p.printChangeNotes(t)
 	if p.Incomplete {
 		t.Line("The plan is incomplete: clients whose reports could not be read may be affected.")
 	}
@@ -42,26 +42,26 @@ func (p *planView) table(t *output.Table) {
 	} else {
 		p.clientsTable(t)
 	}
-	const most = 20
-	for _, g := range p.Groups[:min(most, len(p.Groups))] {
+	const maxGroups = 20
+	for _, g := range p.Groups[:min(maxGroups, len(p.Groups))] {
 		how := "with a pause in consumption (eager)"
 		if g.Cooperative {
 			how = "without a pause in consumption (cooperative)"
 		}
-		t.Line("Group %s rebalances once: %s, %s.", output.Quote(g.Name), count(g.Members, "member"), how)
+		t.Line("Group %s rebalances once: %s, %s.", output.Quote(g.Name), pluralize(g.Members, "member"), how)
 	}
-	if more := len(p.Groups) - most; more > 0 {
-		t.Line("Not shown: %s that will also rebalance. Use --output json to list all.", count(more, "group"))
+	if more := len(p.Groups) - maxGroups; more > 0 {
+		t.Line("Not shown: %s that will also rebalance. Use --output json to list all.", pluralize(more, "group"))
 	}
 	if p.WithheldMembers > 0 {
-		t.Line("Groups with withheld names rebalance once: at least %s.", count(p.WithheldMembers, "member"))
+		t.Line("Groups with withheld names rebalance once: at least %s.", pluralize(p.WithheldMembers, "member"))
 	}
-	p.timeline(t)
+	p.printTimeline(t)
 	if p.Uncertain > 0 {
-		t.Line("The effect on %s is uncertain, because it depends on a withheld user or client ID.", count(p.Uncertain, "client"))
+		t.Line("The effect on %s is uncertain, because it depends on a withheld user or client ID.", pluralize(p.Uncertain, "client"))
 	}
 	if p.UnreportedMembers > 0 {
-		t.Line("The change may also affect %s without a report in the same groups.", count(p.UnreportedMembers, "member"))
+		t.Line("The change may also affect %s without a report in the same groups.", pluralize(p.UnreportedMembers, "member"))
 	}
 	for _, rule := range p.Uncovered {
 		t.Line("Warning: the values configured in the applications violate the rule %s.", rule)
@@ -85,8 +85,8 @@ func (p *planView) table(t *output.Table) {
 	}
 }
 
-// changeNotes prints what the table of changed values does not show.
-func (p *planView) changeNotes(t *output.Table) {
+// printChangeNotes prints what the table of changed values does not show.
+func (p *planView) printChangeNotes(t *output.Table) {
 	for i := range p.Changes {
 		c := &p.Changes[i]
 		for _, e := range c.Edits {
@@ -102,38 +102,39 @@ func (p *planView) changeNotes(t *output.Table) {
 }
 
 func originText(origin dynconfig.Origin) string {
-	text := "by " + cmp.Or(origin.By, "an unknown user") + " at " + moment(origin.At)
+	text := "by " + cmp.Or(origin.By, "an unknown user") + " at " + formatTime(origin.At)
 	if origin.Reason != "" {
 		text += " (" + origin.Reason + ")"
 	}
 	return text
 }
 
-// timeline prints when the change is effective and when trials end.
-func (p *planView) timeline(t *output.Table) {
+// printTimeline prints when the change is effective and when trials end.
+func (p *planView) printTimeline(t *output.Table) {
 	switch {
 	case p.Start.IsZero(): // only quotas change
-	case p.Suspended && !p.switches:
+	case p.Suspended && !p.changesHeader:
 		t.Line(`The change is effective only after "kcfg resume", and then within %v.`, p.delay)
 	case p.Clients == nil:
-		t.Line("The change is effective within %v (by %s if made now), assuming that clients poll every %v.", p.delay, moment(p.Start), p.interval)
+		t.Line("The change is effective within %v (by %s if made now), assuming that clients poll every %v.", p.delay, formatTime(p.Start), p.interval)
 	default:
-		t.Line("The change is effective within %v (by %s if made now).", p.delay, moment(p.Start))
+		t.Line("The change is effective within %v (by %s if made now).", p.delay, formatTime(p.Start))
 	}
 	if !p.End.IsZero() {
 		again := ""
 		if p.Rebalances() && slices.ContainsFunc(p.Changes, func(c plannedChange) bool { return c.Key == dynconfig.SessionTimeout && c.override.Trial != nil }) {
 			again = ", with another rebalance"
 		}
-		t.Line("At %s the trial ends and clients roll back automatically%s.", moment(p.End), again)
+		t.Line("At %s the trial ends and clients roll back automatically%s.", formatTime(p.End), again)
 	}
 	for _, e := range p.TrialEnds {
-		t.Line("When a trial ends at %s, %s of %s goes from %s to %s.", moment(e.At), e.Key, count(e.Clients, "client"), output.Quote(e.From), output.Quote(e.To))
+		t.Line("When a trial ends at %s, %s of %s goes from %s to %s.", formatTime(e.At), e.Key, pluralize(e.Clients, "client"), output.Quote(e.From), output.Quote(e.To))
 	}
 }
 
-// waysBack ends a change on a cluster with the RPCs alone, which has neither status nor undo.
-func (p *planView) waysBack(t *output.Table) {
+// printRollbackCommands prints the commands that revert the change. It is for clusters that have only the RPC
+// transport, where "kcfg status" and "kcfg undo" do not work.
+func (p *planView) printRollbackCommands(t *output.Table) {
 	t.Line(`Done. Run "kcfg describe --entity-type users" to list the overrides. To roll back, run:`)
 	for _, c := range p.Changes {
 		words := []string{"  kcfg alter"}
@@ -156,7 +157,7 @@ func changesTable(t *output.Table, all []plannedChange) {
 	}
 }
 
-// clientsTable counts the clients that do the same.
+// clientsTable prints one row for each distinct effect on clients, with the most common effect first.
 func (p *planView) clientsTable(t *output.Table) {
 	if len(p.Clients) == 0 && (p.Uncertain > 0 || p.Incomplete) {
 		return
@@ -170,7 +171,8 @@ func (p *planView) clientsTable(t *output.Table) {
 	var rows []row
 	for _, c := range p.Clients {
 		r := row{c.Key, c.Now, c.InForce, string(c.State), c.Reason}
-		if counts[r]++; counts[r] == 1 {
+		counts[r]++
+		if counts[r] == 1 {
 			rows = append(rows, r)
 		}
 	}

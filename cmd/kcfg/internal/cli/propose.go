@@ -9,35 +9,36 @@ import (
 )
 
 // propose resolves the alteration against the current state of the cluster.
-func (j *alteration) propose(ctx context.Context, s session, f *cluster) (*proposal, error) {
-	resolved, err := j.request().Resolve(f.forPlan())
+func (alt *alteration) propose(ctx context.Context, s session, state *clusterState) (*proposal, error) {
+	resolved, err := alt.planRequest().Resolve(state.forPlan())
 	if err != nil {
 		return nil, err
 	}
-	do := &proposal{question: resolved.Question, objections: resolved.Objections}
-	do.apply = func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
+	proposed := &proposal{question: resolved.Question, objections: resolved.Objections}
+	proposed.write = func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 		alterations := slices.Clone(resolved.Alterations)
-		if j.length > 0 && !c.ValidateOnly { // the trial starts when the operator answers
-			waited := s.Now().Sub(f.now)
+		if alt.duration > 0 && !c.ValidateOnly { // the time spent at the prompt must not shorten the trial
+			waited := s.Now().Sub(state.now)
 			for i := range alterations {
 				alterations[i].Until = alterations[i].Until.Add(waited)
 			}
 		}
-		return j.apply(ctx, s, c, alterations)
+		return alt.alterOverridesAndQuotas(ctx, s, c, alterations)
 	}
-	do.also, err = j.ownChanges(ctx, s)
-	return do, err
+	proposed.quotaChanges, err = alt.planBrokerSide(ctx, s)
+	return proposed, err
 }
 
-func (j *alteration) request() *plan.Request {
-	r := &plan.Request{AllUsers: j.allUsers, Set: make(map[string]string), Percent: j.percent, Duration: j.length}
-	if user := j.target.get("user"); user != nil {
+// planRequest converts the override changes to the input of package plan.
+func (alt *alteration) planRequest() *plan.Request {
+	r := &plan.Request{AllUsers: alt.allUsers, Set: make(map[string]string), Percent: alt.percent, Duration: alt.duration}
+	if user := alt.entity.component("user"); user != nil {
 		r.User = user.Name
 	}
-	if id := j.target.get("client-id"); id != nil {
+	if id := alt.entity.component("client-id"); id != nil {
 		r.ClientID = id.Name
 	}
-	for _, c := range j.overrides {
+	for _, c := range alt.overrides {
 		if c.Value == nil {
 			r.Delete = append(r.Delete, c.Key)
 		} else {

@@ -23,41 +23,43 @@ var (
 
 var errNoQuotas = errors.New("this cluster does not support the quota API")
 
-func isQuota(t target, key string) bool {
-	if t[0].Type == "ip" {
+func isQuota(entity configEntity, key string) bool {
+	if entity[0].Type == "ip" {
 		return slices.Contains(ipQuotas[:], key)
 	}
 	return slices.Contains(clientQuotas[:], key)
 }
 
-func (s session) quotas(ctx context.Context, t target) ([]setting, error) {
-	var ask []kadm.DescribeClientQuotaComponent
-	for _, p := range t {
+// describeQuotas returns the quotas that match the entity, or errNoQuotas if the cluster lacks the quota API.
+func (s session) describeQuotas(ctx context.Context, entity configEntity) ([]configEntry, error) {
+	var components []kadm.DescribeClientQuotaComponent
+	for _, p := range entity {
 		c := kadm.DescribeClientQuotaComponent{Type: p.Type, MatchName: p.Name}
 		if p.Name == nil {
 			c.MatchType = kmsg.QuotasMatchTypeDefault
 		}
-		if !p.all { // brokers differ in what any name is
-			ask = append(ask, c)
+		// Brokers disagree about what "any name" matches, so such components are filtered below instead.
+		if !p.anyName {
+			components = append(components, c)
 		}
 	}
-	got, err := s.kafka.DescribeClientQuotas(ctx, false, ask)
+	got, err := s.kafka.DescribeClientQuotas(ctx, false, components)
 	if err != nil && s.lacksQuotas(ctx, err) {
 		return nil, errNoQuotas
 	}
 	if err != nil {
 		return nil, fmt.Errorf("quotas: %w", err)
 	}
-	out := []setting{}
+	out := []configEntry{}
 	for _, q := range got {
-		var e target
+		var e configEntity
 		for _, c := range q.Entity {
-			e = append(e, part{Type: c.Type, Name: c.Name})
+			e = append(e, entityComponent{Type: c.Type, Name: c.Name})
 		}
-		slices.SortFunc(e, comparePart)
+		slices.SortFunc(e, compareComponents)
 		for _, v := range q.Values {
-			if t.matches(e) {
-				out = append(out, setting{Entity: e, Key: v.Key, Value: new(strconv.FormatFloat(v.Value, 'f', -1, 64)), Source: sourceQuota})
+			if entity.matches(e) {
+				out = append(out, configEntry{Entity: e, Key: v.Key, Value: new(strconv.FormatFloat(v.Value, 'f', -1, 64)), Source: sourceQuota})
 			}
 		}
 	}
@@ -81,12 +83,12 @@ func (s session) lacksQuotas(ctx context.Context, err error) bool {
 	return false
 }
 
-func (s session) alterQuotas(ctx context.Context, t target, changes []change, validateOnly bool) error {
-	e := kadm.AlterClientQuotaEntry{Entity: t.quotaEntity()}
+func (s session) alterQuotas(ctx context.Context, entity configEntity, changes []keyChange, validateOnly bool) error {
+	e := kadm.AlterClientQuotaEntry{Entity: entity.quotaEntity()}
 	for _, c := range changes {
 		op := kadm.AlterClientQuotaOp{Key: c.Key, Remove: c.Value == nil}
 		if !op.Remove {
-			op.Value, _ = strconv.ParseFloat(*c.Value, 64) // it was checked
+			op.Value, _ = strconv.ParseFloat(*c.Value, 64) // validateChanges has checked the value
 		}
 		e.Ops = append(e.Ops, op)
 	}
@@ -106,33 +108,33 @@ func (s session) alterQuotas(ctx context.Context, t target, changes []change, va
 	return nil
 }
 
-func (t target) quotaEntity() kadm.ClientQuotaEntity {
+func (e configEntity) quotaEntity() kadm.ClientQuotaEntity {
 	var entity kadm.ClientQuotaEntity
-	for _, p := range t {
+	for _, p := range e {
 		entity = append(entity, kadm.ClientQuotaEntityComponent{Type: p.Type, Name: p.Name})
 	}
 	return entity
 }
 
 // checkQuotaLimit enforces --max-clients for a change that includes quotas.
-func (j *alteration) checkQuotaLimit(ctx context.Context, s session, limit int) error {
-	if limit < 0 || len(j.own) == 0 || !j.target.ofClients() {
+func (alt *alteration) checkQuotaLimit(ctx context.Context, s session, limit int) error {
+	if limit < 0 || len(alt.brokerSide) == 0 || !alt.entity.isQuotaEntity() {
 		return nil
 	}
-	clients, err := j.countQuotaClients(ctx, s)
+	clients, err := alt.countQuotaClients(ctx, s)
 	switch {
-	case isNotSetUp(err) || notAuthorized(err) || errors.Is(err, cfgerrors.ErrUnsupported):
+	case isNotSetUp(err) || isNotAuthorized(err) || errors.Is(err, cfgerrors.ErrUnsupported):
 		return fmt.Errorf("nothing was changed: cannot count all clients for --max-clients: %w", err)
 	case err != nil:
-		return fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnsure, err)
+		return fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnreliablePlan, err)
 	case clients > limit:
-		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", count(clients, "client"), limit)
+		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", pluralize(clients, "client"), limit)
 	}
 	return nil
 }
 
 // countQuotaClients counts the affected clients, and the members of their groups that do not report.
-func (j *alteration) countQuotaClients(ctx context.Context, s session) (int, error) {
+func (alt *alteration) countQuotaClients(ctx context.Context, s session) (int, error) {
 	reports, err := s.Reports(ctx)
 	if err != nil {
 		return 0, err
@@ -142,7 +144,7 @@ func (j *alteration) countQuotaClients(ctx context.Context, s session) (int, err
 		return 0, err
 	}
 	var keys []string
-	for _, c := range slices.Concat(j.own, j.overrides) { // no quota exempts a client from an override
+	for _, c := range slices.Concat(alt.brokerSide, alt.overrides) { // no quota exempts a client from an override
 		keys = append(keys, c.Key)
 	}
 	total := 0
@@ -151,13 +153,13 @@ func (j *alteration) countQuotaClients(ctx context.Context, s session) (int, err
 	for i := range reports.Clients {
 		c := &reports.Clients[i]
 		reporting[c.Group]++
-		if plan.QuotaReaches(c, j.target.quotaEntity(), keys, quotas) {
+		if plan.QuotaReaches(c, alt.entity.quotaEntity(), keys, quotas) {
 			total++
 			groups[c.Group] = true
 		}
 	}
 	delete(groups, "")
-	members, err := s.members(ctx, slices.Sorted(maps.Keys(groups)))
+	members, err := s.groupSizes(ctx, slices.Sorted(maps.Keys(groups)))
 	for group, n := range members {
 		total += max(0, n-reporting[group])
 	}

@@ -13,23 +13,23 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var commands = regexp.MustCompile(`(?m)^\$ kcfg (.*)\n(?:[^$\x60\n].*\n|\n)*`)
+var readmeCommandPattern = regexp.MustCompile(`(?m)^\$ kcfg (.*)\n(?:[^$\x60\n].*\n|\n)*`)
 
 // The README shows what the command prints on "kcfg broker --demo". Run the test with -update to
 // regenerate that output.
-func TestTheReadmeShowsWhatTheCommandPrints(t *testing.T) {
+func TestReadmeMatchesTheCommandOutput(t *testing.T) {
 	const file = "../../../../README.md"
 	readme, err := os.ReadFile(file)
 	require.NoError(t, err)
-	inDemo(t, func(w *world) {
+	withDemo(t, func(w *fixture) {
 		time.Sleep(15 * time.Second)
 		shown := 0
-		got := commands.ReplaceAllStringFunc(string(readme), func(block string) string {
+		got := readmeCommandPattern.ReplaceAllStringFunc(string(readme), func(block string) string {
 			shown++
 			line, _, _ := strings.Cut(block, "\n")
-			out := line + "\n" + moments.ReplaceAllString(w.ok(words(strings.TrimPrefix(line, "$ kcfg "))...), "2026-12-01T09:00:00Z")
+			out := line + "\n" + timestampPattern.ReplaceAllString(w.mustRun(splitArgs(strings.TrimPrefix(line, "$ kcfg "))...), "2026-12-01T09:00:00Z")
 			if strings.HasSuffix(block, "\n\n") {
-				out += "\n" // in front of the next command
+				out += "\n" // before the next command
 			}
 			return out
 		})

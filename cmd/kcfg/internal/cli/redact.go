@@ -12,15 +12,15 @@ import (
 const redacted = "[redacted]"
 
 // redact replaces the sensitive values in the changes of a resource.
-func (s session) redact(ctx context.Context, t target, changes []plannedChange, described []setting) error {
-	resource := t.resource()
+func (s session) redact(ctx context.Context, entity configEntity, changes []plannedChange, described []configEntry) error {
+	resource := entity.resource()
 	if resource.Type == kmsg.ConfigResourceTypeBrokerLogger { // the values are log levels
 		return nil
 	}
 	isBroker := resource.Type == kmsg.ConfigResourceTypeBroker
 	known := described
 	if isBroker && resource.Name == "" { // the default entity lists only the keys that are set
-		all, err := s.describeResources(ctx, target{{Type: t[0].Type, all: true}}, true)
+		all, err := s.describeResources(ctx, configEntity{{Type: entity[0].Type, anyName: true}}, true)
 		if err != nil && len(all) == 0 {
 			return err
 		}
@@ -28,7 +28,7 @@ func (s session) redact(ctx context.Context, t target, changes []plannedChange, 
 	}
 	for i := range changes {
 		c := &changes[i]
-		hasKey := func(s setting) bool { return s.Key == c.Key }
+		hasKey := func(s configEntry) bool { return s.Key == c.Key }
 		hidden := isBroker // Kafka treats unknown broker keys as sensitive, since plugins define them
 		if at := slices.IndexFunc(known, hasKey); at >= 0 {
 			hidden = known[at].Sensitive
@@ -38,7 +38,7 @@ func (s session) redact(ctx context.Context, t target, changes []plannedChange, 
 		c.Then = redactValue(c.Then, hidden)
 		at := slices.IndexFunc(described, hasKey)
 		if at >= 0 && described[at].Sensitive && described[at].Source != kmsg.ConfigSourceDefaultConfig.String() {
-			c.Now = new(redacted) // it is set, and the broker withholds it
+			c.Now = new(redacted) // the key is set, but the broker withholds its value
 		}
 	}
 	return nil

@@ -18,45 +18,45 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-func TestWhatScriptsUseOfTheCommandStays(t *testing.T) {
-	now := []string{
-		fmt.Sprint("exit code of success: ", codeDone), fmt.Sprint("exit code of wrong arguments: ", codeUsage),
-		fmt.Sprint("exit code of a failure: ", codeFailed), fmt.Sprint("exit code of no authorization: ", codeNotAuthorized),
-		fmt.Sprint("exit code of a timeout: ", codeTimedOut), fmt.Sprint("exit code of a violation: ", codeViolated),
+func TestReleasedFlagsExitCodesAndJSONFieldsRemain(t *testing.T) {
+	current := []string{
+		fmt.Sprint("exit code of success: ", exitOK), fmt.Sprint("exit code of wrong arguments: ", exitUsage),
+		fmt.Sprint("exit code of a failure: ", exitFailed), fmt.Sprint("exit code of no authorization: ", exitNotAuthorized),
+		fmt.Sprint("exit code of a timeout: ", exitTimedOut), fmt.Sprint("exit code of a violation: ", exitViolation),
 	}
 	var walk func(*cobra.Command)
 	walk = func(cmd *cobra.Command) {
-		verb := cmd.CommandPath()
-		now = append(now, verb)
+		command := cmd.CommandPath()
+		current = append(current, command)
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
-			now = append(now, verb+" --"+f.Name)
+			current = append(current, command+" --"+f.Name)
 			if f.Shorthand != "" {
-				now = append(now, verb+" -"+f.Shorthand)
+				current = append(current, command+" -"+f.Shorthand)
 			}
 		})
 		for _, sub := range cmd.Commands() {
 			walk(sub)
 		}
 	}
-	walk(new(app).root())
+	walk(new(app).rootCommand())
 
 	var version map[string]any
-	require.NoError(t, json.Unmarshal([]byte(run(t, "version", "-o", "json")), &version))
-	for verb, document := range map[string]any{
-		"clients":  snapshot.FileOf(nil), // show prints the same
+	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "version", "-o", "json")), &version))
+	for command, document := range map[string]any{
+		"clients":  snapshot.FileOf(nil), // show prints the same document
 		"drift":    map[string]any{"drift": []fleet.DriftValue{}, "since": time.Time{}, "applications": []snapshot.Application{}},
-		"check":    judgement{},
+		"check":    checkResult{},
 		"describe": description{},
-		"alter":    planView{}, // all verbs that change overrides print it
-		"status":   map[string]any{"overrides": []progress{}, "suspension": admin.Suspension{}},
+		"alter":    planView{}, // every command that changes overrides prints a planView
+		"status":   map[string]any{"overrides": []rolloutView{}, "suspension": admin.Suspension{}},
 		"history":  map[string]any{"history": []eventView{}},
-		"setup":    viewSetup(admin.SetupResult{}, new(dynconfig.Header)),
+		"setup":    setupView(admin.SetupResult{}, new(dynconfig.Header)),
 		"acls":     []aclView{},
 		"version":  version,
 
 		"describe --entity-type overrides": overridefile.File{},
 	} {
-		now = append(now, released.JSONFields("kcfg "+verb+" -o json: ", document)...)
+		current = append(current, released.JSONFields("kcfg "+command+" -o json: ", document)...)
 	}
-	released.CheckList(t, now)
+	released.CheckList(t, current)
 }

@@ -28,16 +28,16 @@ transaction, so running clients keep their values. Guards do not apply.
 The command fails if the topic already contains overrides, or if the file is from a different cluster
 or topics prefix. Older files lack the name, interval and suspension; pass those as flags.`
 
-func (a *app) restoreVerb() *cobra.Command {
-	agreed := consent{done: `Done. Run "kcfg status" to check the clients.`}
-	var flags admin.Backup
+func (a *app) restoreCommand() *cobra.Command {
+	flags := planFlags{doneMessage: `Done. Run "kcfg status" to check the clients.`}
+	var fromFlags admin.Backup
 	var suspend bool
 	cmd := &cobra.Command{
 		Use: "restore FILE", Short: "Recover a lost overrides topic from an exported file", Long: restoreHelp, Args: cobra.ExactArgs(1),
 		Example: `  kcfg restore overrides.yaml --dry-run
   kcfg restore overrides.yaml --name production --interval 2m --yes`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			backup, err := a.readBackup(args[0], flags)
+			backup, err := a.readBackup(args[0], fromFlags)
 			if err != nil {
 				return err
 			}
@@ -46,21 +46,21 @@ func (a *app) restoreVerb() *cobra.Command {
 			} else if cmd.Flags().Changed("suspended") {
 				backup.Suspension = nil
 			}
-			return a.execute(cmd.Context(), &agreed, func(ctx context.Context, s session, set *rules.Set) (*planView, func(context.Context) error, error) {
-				return a.planRestore(ctx, s, &agreed, set, backup)
+			return a.executePlan(cmd.Context(), &flags, func(ctx context.Context, s session, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
+				return a.planRestore(ctx, s, &flags, ruleSet, backup)
 			})
 		},
 	}
 	fs := cmd.Flags()
-	agreed.addFlags(fs)
-	fs.StringVar(&flags.Name, "name", "", "`name` of the cluster (default: from the file)")
-	fs.DurationVar(&flags.Interval, "interval", 0, "`duration` between a client's syncs (default: from the file, otherwise 5m)")
+	flags.addFlags(fs)
+	fs.StringVar(&fromFlags.Name, "name", "", "`name` of the cluster (default: from the file)")
+	fs.DurationVar(&fromFlags.Interval, "interval", 0, "`duration` between a client's syncs (default: from the file, otherwise 5m)")
 	fs.BoolVar(&suspend, "suspended", false, "restore the overrides as suspended (default: from the file)")
-	fs.Int16Var(&flags.Replicas, "replicas", 0, "replication `factor` of new topics (default: 3, or the number of brokers if lower)")
+	fs.Int16Var(&fromFlags.Replicas, "replicas", 0, "replication `factor` of new topics (default: 3, or the number of brokers if lower)")
 	return cmd
 }
 
-// readBackup fills in the fields of b that no flag has set from an exported file.
+// readBackup reads an exported file into b. Fields that flags have already set take precedence over the file.
 func (a *app) readBackup(path string, b admin.Backup) (admin.Backup, error) {
 	content, err := textfile.Bytes(path, 16<<20)
 	if err != nil {
@@ -73,15 +73,15 @@ func (a *app) readBackup(path string, b admin.Backup) (admin.Backup, error) {
 	switch {
 	case err != nil:
 		return b, fmt.Errorf("%s: %w", output.Quote(path), err)
-	case file.Prefix != a.prefix:
-		return b, fmt.Errorf("the file has the topics prefix %q, but --topics-prefix is %q; correct the flag or the file", file.Prefix, a.prefix)
+	case file.Prefix != a.topicsPrefix:
+		return b, fmt.Errorf("the file has the topics prefix %q, but --topics-prefix is %q; correct the flag or the file", file.Prefix, a.topicsPrefix)
 	case b.Interval != 0 && (b.Interval < dynconfig.MinInterval || b.Interval > dynconfig.MaxInterval):
 		return b, errors.New("the interval must be from 1s to 24h")
 	case b.Replicas < 0:
 		return b, errors.New("--replicas must be greater than zero")
 	}
 	if len(file.Users) > 0 {
-		a.warn("the file is limited to %s; clients of other users will drop their overrides", count(len(file.Users), "user"))
+		a.warn("the file is limited to %s; clients of other users will drop their overrides", pluralize(len(file.Users), "user"))
 	}
 	b.Cluster = file.Cluster
 	b.Name = cmp.Or(b.Name, file.Name)
@@ -90,10 +90,11 @@ func (a *app) readBackup(path string, b admin.Backup) (admin.Backup, error) {
 	return b, nil
 }
 
-func (a *app) planRestore(ctx context.Context, s session, c *consent, set *rules.Set, backup admin.Backup) (*planView, func(context.Context) error, error) {
-	timed, cancel := a.timeout.bound(ctx)
+// planRestore is the planner of "kcfg restore".
+func (a *app) planRestore(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, backup admin.Backup) (*planView, func(context.Context) error, error) {
+	timeoutCtx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
-	restored, err := s.Restore(timed, admin.Change{Reason: c.reason, ValidateOnly: true}, backup)
+	restored, err := s.Restore(timeoutCtx, admin.Change{Reason: flags.reason, ValidateOnly: true}, backup)
 	if errors.Is(err, admin.ErrHasOverrides) {
 		err = fmt.Errorf(`%w; run "kcfg apply" to change them`, err)
 	}
@@ -103,21 +104,21 @@ func (a *app) planRestore(ctx context.Context, s session, c *consent, set *rules
 	if backup.Interval == 0 {
 		a.warn("the file has no interval, so clients will poll every %v; for an older file, pass --interval, --name and, if needed, --suspended", restored.Header.Interval())
 	}
-	p, err := a.preview(ctx, s, c, restored, func(f *cluster) *planView {
-		p := newPlanView(f, restored.All)
-		p.Plan = plan.NewRestore(f.forPlan())
-		p.Uncovered = p.UncoveredRules(set, f.now)
-		p.delay = p.Start.Sub(f.now.Truncate(time.Second))
-		p.switches = true // the header is written even if the file has no overrides
+	p, err := a.previewPlan(ctx, s, flags, restored, func(state *clusterState) *planView {
+		p := newPlanView(state, restored.All)
+		p.Plan = plan.NewRestore(state.forPlan())
+		p.Uncovered = p.UncoveredRules(ruleSet, state.now)
+		p.delay = p.Start.Sub(state.now.Truncate(time.Second))
+		p.changesHeader = true // the header is written even if the file has no overrides
 		return p
 	})
-	if err == nil && a.print.IsTable() {
-		err = a.print.Print(nil, func(t *output.Table) {
-			t.Line("Restore %s, with an interval of %v.", count(len(restored.All), "override"), restored.Header.Interval())
+	if err == nil && a.printer.IsTable() {
+		err = a.printer.Print(nil, func(t *output.Table) {
+			t.Line("Restore %s, with an interval of %v.", pluralize(len(restored.All), "override"), restored.Header.Interval())
 		})
 	}
 	return p, func(ctx context.Context) error {
-		_, err := s.Restore(ctx, admin.Change{By: a.operator(restored.User), Reason: c.reason}, backup)
+		_, err := s.Restore(ctx, admin.Change{By: a.operatorName(restored.User), Reason: flags.reason}, backup)
 		return offerReportsOnly(err)
 	}, err
 }

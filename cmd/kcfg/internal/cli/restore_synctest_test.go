@@ -19,23 +19,23 @@ import (
 
 const emptyBackup = "version: 1\ncluster: kfake\noverrides: []\n"
 
-func (w *world) dropTopic(name string) {
-	cl, err := kgo.NewClient(w.connect...)
+func (w *fixture) dropTopic(name string) {
+	cl, err := kgo.NewClient(w.clientOpts...)
 	require.NoError(w, err)
 	defer cl.Close()
 	_, err = kadm.NewClient(cl).DeleteTopic(w.Context(), name)
 	require.NoError(w, err)
 }
 
-func (w *world) backup() string {
-	return w.line("describe --entity-type overrides -o yaml").out
+func (w *fixture) backup() string {
+	return w.runLine("describe --entity-type overrides -o yaml").out
 }
 
-func TestAClientKeepsItsOverrideThroughAFailedAndASuccessfulRestore(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup", "--interval", "10s")
-		w.ok(words("alter --user bob --set acks=all --force unknown-target -y")...)
-		cl, err := client.New(append(w.connect, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())), client.Principal("bob"))
+func TestRestoreKeepsOverridesEffectiveEvenIfItFails(t *testing.T) {
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup", "--interval", "10s")
+		w.mustRun(splitArgs("alter --user bob --set acks=all --force unknown-target -y")...)
+		cl, err := client.New(append(w.clientOpts, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())), client.Principal("bob"))
 		require.NoError(w, err)
 		defer cl.Close()
 		acksAfterAMinute := func() string {
@@ -47,87 +47,87 @@ func TestAClientKeepsItsOverrideThroughAFailedAndASuccessfulRestore(t *testing.T
 			return o.InForce
 		}
 		require.Equal(w, "all", acksAfterAMinute())
-		file := w.save(w.backup())
+		file := w.writeTempFile(w.backup())
 		w.dropTopic("_kcfg_dynamic_configs")
 		assert.Equal(w, "all", acksAfterAMinute())
-		assert.Contains(w, w.run("restore", w.save(emptyBackup), "-y", "--max-clients", "0").err, "affects 1 client")
+		assert.Contains(w, w.run("restore", w.writeTempFile(emptyBackup), "-y", "--max-clients", "0").err, "affects 1 client")
 
 		w.kfake.ControlKey(kmsg.EndTxn.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			return &kmsg.EndTxnResponse{Version: r.GetVersion(), ErrorCode: kerr.TransactionalIDAuthorizationFailed.Code}, nil, true
 		})
-		assert.Equal(w, codeNotAuthorized, w.run("restore", file, "-y").code)
+		assert.Equal(w, exitNotAuthorized, w.run("restore", file, "-y").code)
 		assert.Equal(w, "all", acksAfterAMinute())
 
-		w.ok("restore", file, "-y", "--max-clients", "0", "--watch")
+		w.mustRun("restore", file, "-y", "--max-clients", "0", "--watch")
 		assert.Equal(w, "all", acksAfterAMinute())
-		w.ok("suspend", "-y")
+		w.mustRun("suspend", "-y")
 		assert.NotEqual(w, "all", acksAfterAMinute(), "the client follows the new topic")
 	})
 }
 
-func TestARestoredClusterExportsTheSameFile(t *testing.T) {
+func TestRestoredClusterExportsTheSameFile(t *testing.T) {
 	for _, last := range []string{"resume -y", "suspend -y --reason overload"} {
-		inWorld(t, func(w *world) {
-			w.ok("setup", "--name", "prod-eu", "--interval", "10s")
+		withCluster(t, func(w *fixture) {
+			w.mustRun("setup", "--name", "prod-eu", "--interval", "10s")
 			for _, change := range []string{"acks=1", "acks=all --reason INC-1", "acks=1 --for 2h --reason test", "fetch.min.bytes=2"} {
-				w.ok(words("alter --user carol --force unknown-target -y --set " + change)...)
+				w.mustRun(splitArgs("alter --user carol --force unknown-target -y --set " + change)...)
 			}
-			w.ok(words(last)...)
+			w.mustRun(splitArgs(last)...)
 			exported := w.backup()
-			file := w.save(exported)
+			file := w.writeTempFile(exported)
 			assert.Contains(w, w.run("restore", file, "-y").err, "already has overrides")
 			time.Sleep(time.Hour)
 			w.dropTopic("_kcfg_dynamic_configs")
 
-			w.ok("restore", file, "--dry-run", "-y")
+			w.mustRun("restore", file, "--dry-run", "-y")
 			assert.Contains(w, w.run("restore", file, "-y", "--topics-prefix", "x.").err, "prefix")
-			assert.Contains(w, w.run("restore", w.save(strings.Replace(exported, "kfake", "other", 1)), "-y").err, `from cluster "other"`)
+			assert.Contains(w, w.run("restore", w.writeTempFile(strings.Replace(exported, "kfake", "other", 1)), "-y").err, `from cluster "other"`)
 			assert.Regexp(w, "not found.*kcfg restore", w.run("status").err)
 
-			require.Equal(w, codeDone, w.runAs("alice@host", "restore", file, "-y", "--reason", "lost").code)
+			require.Equal(w, exitOK, w.runAs("alice@host", "restore", file, "-y", "--reason", "lost").code)
 			assert.Equal(w, exported, w.backup())
-			w.ok("resume", "-y")
+			w.mustRun("resume", "-y")
 			assert.Contains(w, w.runAs("alice@host", "undo", "-y").err, "was a restore")
-			w.ok("undo", "0", "-y")
+			w.mustRun("undo", "0", "-y")
 			assert.NotContains(w, w.backup(), "carol")
 
 			time.Sleep(2 * time.Hour)
-			w.ok("restore", file, "-y")
+			w.mustRun("restore", file, "-y")
 			assert.Contains(w, w.backup(), "carol")
 			assert.NotContains(w, w.backup(), "until")
 		})
 	}
 }
 
-func TestRestoreTakesFromFlagsWhatAnOlderFileLacks(t *testing.T) {
-	inWorld(t, func(w *world) {
-		file := w.save(emptyBackup)
+func TestRestoreUsesFlagsForFieldsThatAnOlderFileLacks(t *testing.T) {
+	withCluster(t, func(w *fixture) {
+		file := w.writeTempFile(emptyBackup)
 		assert.Contains(w, w.run("restore", file, "--dry-run").err, "--interval")
-		assert.Equal(w, codeUsage, w.run("restore", file, "--interval", "1ms").code)
+		assert.Equal(w, exitUsage, w.run("restore", file, "--interval", "1ms").code)
 		r := w.run("restore", file, "-y", "--name", "prod-eu", "--interval", "7s", "--suspended")
-		require.Equal(w, codeDone, r.code, r.err)
+		require.Equal(w, exitOK, r.code, r.err)
 		assert.Regexp(w, `(?s)prod-eu.*7s.*suspension`, w.backup())
 	})
 }
 
-func TestAnIdleMemberStaysIdleThroughALossAndARestore(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup", "--interval", "10s")
+func TestIdleMemberStaysIdleThroughTopicLossAndRestore(t *testing.T) {
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup", "--interval", "10s")
 		for range 4 { // the topic has three partitions
 			opts := []kgo.Opt{kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders")}
-			cl, err := client.New(append(opts, w.connect...), client.Principal("alice"))
+			cl, err := client.New(append(opts, w.clientOpts...), client.Principal("alice"))
 			require.NoError(w, err)
 			w.Cleanup(cl.Close)
 		}
 		time.Sleep(time.Minute)
-		w.ok(words("alter --user alice --set fetch.max.wait.ms=800 --for 1h -y --watch")...)
-		file := w.save(w.backup())
+		w.mustRun(splitArgs("alter --user alice --set fetch.max.wait.ms=800 --for 1h -y --watch")...)
+		file := w.writeTempFile(w.backup())
 		w.dropTopic("_kcfg_dynamic_configs")
 		time.Sleep(time.Minute)
 		assert.Contains(w, w.run("clients", "--where", "'idle' in overrides").out, "1 client.")
-		w.ok("restore", file, "-y", "--max-clients", "0")
+		w.mustRun("restore", file, "-y", "--max-clients", "0")
 		for range 4 {
-			assert.Contains(w, w.ok("status"), "1 idle")
+			assert.Contains(w, w.mustRun("status"), "1 idle")
 			time.Sleep(7 * time.Second)
 		}
 	})

@@ -29,7 +29,7 @@ Rule conditions and --where filters are expressions over Kafka's config keys:
   severity == "error"                    the severity of the client's worst violation
   orders billing                         words in the client ID, group, user, host or owner`
 
-func (a *app) rulesVerb() *cobra.Command {
+func (a *app) rulesCommand() *cobra.Command {
 	var file string
 	cmd := &cobra.Command{
 		Use: "rules", Short: "Print the built-in rules, or validate a rules file", Long: rulesHelp, Args: cobra.NoArgs,
@@ -44,9 +44,9 @@ func (a *app) rulesVerb() *cobra.Command {
 			if err := yaml.Unmarshal([]byte(text), &document); err != nil {
 				return err
 			}
-			return a.print.Print(document, func(t *output.Table) {
+			return a.printer.Print(document, func(t *output.Table) {
 				if file != "" {
-					t.Line("%s is valid: %s, %s, %s.", file, count(len(set.Rules), "rule"), count(len(set.Owners), "owner"), count(len(set.Exceptions), "exception"))
+					t.Line("%s is valid: %s, %s, %s.", file, pluralize(len(set.Rules), "rule"), pluralize(len(set.Owners), "owner"), pluralize(len(set.Exceptions), "exception"))
 					return
 				}
 				for line := range strings.SplitSeq(strings.TrimSuffix(text, "\n"), "\n") {
@@ -55,23 +55,24 @@ func (a *app) rulesVerb() *cobra.Command {
 			})
 		},
 	}
-	rulesFlag(cmd.Flags(), &file)
+	addRulesFlag(cmd.Flags(), &file)
 	return cmd
 }
 
-func rulesFlag(fs *pflag.FlagSet, file *string) {
+func addRulesFlag(fs *pflag.FlagSet, file *string) {
 	fs.StringVar(file, "rules", "", "read rules, owners and exceptions from this `file` (default: the built-in rules)")
 }
 
-// readRules returns the rules in a file and its text, the built-in ones without a file.
+// readRules returns the parsed rules of a file and their source text. If file is empty, it returns the
+// built-in rules.
 func readRules(file string) (*rules.Set, string, error) {
 	name, text := "built-in rules", rules.BuiltIn()
 	if file != "" {
-		read, err := textfile.Read(file)
+		content, err := textfile.Read(file)
 		if err != nil {
 			return nil, "", err
 		}
-		name, text = file, read
+		name, text = file, content
 	}
 	set, err := rules.Parse(name, text)
 	return set, text, err

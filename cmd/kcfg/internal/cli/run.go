@@ -1,5 +1,6 @@
-// Package cli is the command kcfg: a file for each verb, which calls the library and
-// prints the result.
+// Package cli implements the kcfg command. Each subcommand parses its flags, calls the library and prints the
+// result. The subcommands that change overrides share the steps in execute.go: plan, approve, write and
+// watch.
 package cli
 
 import (
@@ -23,47 +24,48 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 )
 
-// app is one run of the command.
+// app holds the state of one run of the kcfg command.
 type app struct {
-	in      *bufio.Reader // nil without a terminal
-	errOut  io.Writer
-	cluster *connect.Flags
-	kopts   []kgo.Opt
-	prefix  string
-	osUser  string // replaces the OS user and host in tests
-	timeout timeout
-	waiting waitReporter
-	print   output.Printer
-	begun   bool // the arguments are right
+	stdin        *bufio.Reader // nil without a terminal
+	errOut       io.Writer
+	connFlags    *connect.Flags
+	kopts        []kgo.Opt
+	topicsPrefix string
+	osUser       string // replaces the OS user and host in tests
+	timeout      commandTimeout
+	waitReporter waitReporter
+	printer      output.Printer
+	argsValid    bool // the arguments were accepted, so later errors are not usage errors
 }
 
-// Run runs the command until it is done or ctx ends, and returns its exit code. The
-// arguments are those behind its name. kopts are for tests, which connect in another way.
+// Run runs the kcfg command until it finishes or ctx ends, and returns the exit code. args does not include
+// the program name. kopts are added to the options of the Kafka client, so that tests can replace the dialer.
 func Run(ctx context.Context, out, errOut io.Writer, args []string, kopts ...kgo.Opt) int {
-	a := &app{in: terminal(), errOut: errOut, print: output.Printer{Out: out}, kopts: kopts}
+	a := &app{stdin: terminalInput(), errOut: errOut, printer: output.Printer{Out: out}, kopts: kopts}
 	return a.run(ctx, args)
 }
 
 func (a *app) run(ctx context.Context, args []string) int {
-	a.waiting.out = a.errOut
-	a.errOut = a.waiting.observe(a.errOut)
-	a.print.Out = a.waiting.observe(a.print.Out)
-	root := a.root()
-	root.SetOut(a.print.Out)
+	a.waitReporter.out = a.errOut
+	a.errOut = a.waitReporter.observe(a.errOut)
+	a.printer.Out = a.waitReporter.observe(a.printer.Out)
+	root := a.rootCommand()
+	root.SetOut(a.printer.Out)
 	root.SetErr(a.errOut)
-	root.SetArgs(append(impliedVerb(root, args), args...)) // of nil cobra takes those of the process
+	root.SetArgs(append(impliedCommand(root, args), args...)) // never nil, or cobra would use os.Args
 	err := root.ExecuteContext(ctx)
 	if err != nil {
 		a.printError(err)
 	}
-	return a.code(err)
+	return a.exitCode(err)
 }
 
-// impliedVerb returns the verb of arguments that have none, as scripts call kafka-configs.sh.
-func impliedVerb(root *cobra.Command, args []string) []string {
-	for _, verb := range []string{"describe", "alter"} {
-		if found, _, _ := root.Find(args); found.Name() != "describe" && found.Name() != "alter" && slices.Contains(args, "--"+verb) {
-			return []string{verb}
+// impliedCommand returns the subcommand to put before args if they use --describe or --alter in its place, as
+// scripts for kafka-configs.sh do. Otherwise it returns an empty slice that is not nil.
+func impliedCommand(root *cobra.Command, args []string) []string {
+	for _, name := range []string{"describe", "alter"} {
+		if found, _, _ := root.Find(args); found.Name() != "describe" && found.Name() != "alter" && slices.Contains(args, "--"+name) {
+			return []string{name}
 		}
 	}
 	return []string{}
@@ -84,26 +86,26 @@ Exit codes:
   6  With --yes or --alter, nothing was changed because some clients could not be read or another
      operator made a conflicting change. Run the command again.`
 
-func (a *app) root() *cobra.Command {
+func (a *app) rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use: "kcfg", Short: "Inspect and change the configuration of Kafka clients", Long: rootHelp,
 		Version: buildVersions().String(),
 		Example: `  kcfg clients
   kcfg alter --client-id orders-fulfillment --set session.timeout.ms=60000 --dry-run`,
 		SilenceUsage: true, SilenceErrors: true,
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.check(cmd.Flags()) },
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.checkCommonFlags(cmd.Flags()) },
 	}
 	fs := root.PersistentFlags()
-	a.cluster = connect.AddFlags(fs)
-	a.cluster.Warn = a.warn
-	fs.StringVar(&a.prefix, "topics-prefix", "", "`prefix` of the kcfg topic names")
-	fs.StringVarP(&a.print.Format, "output", "o", output.Formats()[0], "output `format`: table, json or yaml")
-	fs.DurationVar(&a.timeout.length, "timeout", 30*time.Second, "time out after this `duration`; quota throttling counts only if you set this flag")
-	addGroup(root, "Inspect clients:", a.clientsVerb(), a.showVerb(), a.driftVerb(), a.checkVerb(), a.rulesVerb(), a.serveVerb())
-	addGroup(root, "Manage configuration:", a.describeVerb(), a.alterVerb(), a.applyVerb(), a.statusVerb(), a.confirmVerb(), a.historyVerb())
-	addGroup(root, "Roll back and recover:", a.undoVerb(), a.suspendVerb(), a.resumeVerb(), a.restoreVerb())
-	addGroup(root, "Set up a cluster:", a.setupVerb(), a.aclsVerb(), a.brokerVerb())
-	root.AddCommand(a.versionVerb())
+	a.connFlags = connect.AddFlags(fs)
+	a.connFlags.Warn = a.warn
+	fs.StringVar(&a.topicsPrefix, "topics-prefix", "", "`prefix` of the kcfg topic names")
+	fs.StringVarP(&a.printer.Format, "output", "o", output.Formats()[0], "output `format`: table, json or yaml")
+	fs.DurationVar(&a.timeout.duration, "timeout", 30*time.Second, "time out after this `duration`; quota throttling counts only if you set this flag")
+	addGroup(root, "Inspect clients:", a.clientsCommand(), a.showCommand(), a.driftCommand(), a.checkCommand(), a.rulesCommand(), a.serveCommand())
+	addGroup(root, "Manage configuration:", a.describeCommand(), a.alterCommand(), a.applyCommand(), a.statusCommand(), a.confirmCommand(), a.historyCommand())
+	addGroup(root, "Roll back and recover:", a.undoCommand(), a.suspendCommand(), a.resumeCommand(), a.restoreCommand())
+	addGroup(root, "Set up a cluster:", a.setupCommand(), a.aclsCommand(), a.brokerCommand())
+	root.AddCommand(a.versionCommand())
 	root.Flags().Bool("version", false, "print the versions of kcfg, franz-go and Go")
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetUsageTemplate(strings.ReplaceAll(root.UsageTemplate(), ".FlagUsages", ".FlagUsagesWrapped 100"))
@@ -125,10 +127,10 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	}
 }
 
-// check refuses what is wrong for every verb. An empty text comes from a variable of a
-// script that is not set; flags that take one are functions. formats are those that only
-// the verb has.
-func (a *app) check(fs *pflag.FlagSet, formats ...string) error {
+// checkCommonFlags starts the timeout and validates the flags in the ways that all commands share. It rejects
+// empty strings, which usually come from an unset variable in a script. Flags that accept an empty string are
+// defined with FlagSet.Func, which this check skips. formats are the command's additional output formats.
+func (a *app) checkCommonFlags(fs *pflag.FlagSet, formats ...string) error {
 	a.timeout.given = fs.Changed("timeout")
 	a.timeout.restart()
 	prefix := os.Getenv("KCFG_TOPICS_PREFIX")
@@ -143,40 +145,41 @@ func (a *app) check(fs *pflag.FlagSet, formats ...string) error {
 			errs = append(errs, fmt.Errorf("--%s is empty; give a value or omit the flag", f.Name))
 		}
 	})
-	if !slices.Contains(formats, a.print.Format) {
+	if !slices.Contains(formats, a.printer.Format) {
 		errs = append(errs, fmt.Errorf("--output must be one of %s", strings.Join(formats, ", ")))
 	}
-	if a.timeout.length <= 0 {
+	if a.timeout.duration <= 0 {
 		errs = append(errs, errors.New("--timeout must be greater than zero"))
 	}
 	return errors.Join(errs...)
 }
 
-// session is the connection of a verb to a cluster.
+// session is a command's connection to a cluster.
 type session struct {
 	*admin.Client
 	kafka *kadm.Client
 }
 
-// connected calls do with a session. Both take no longer than --timeout.
-func (a *app) connected(ctx context.Context, do func(context.Context, session) error) error {
-	opts, err := a.cluster.Options()
+// withSession connects to the cluster and calls fn. --timeout limits both the connection attempt and the
+// context that fn receives.
+func (a *app) withSession(ctx context.Context, fn func(context.Context, session) error) error {
+	opts, err := a.connFlags.Options()
 	if err != nil {
 		return err
 	}
-	a.begun = true
-	stop := a.waiting.start(ctx)
+	a.argsValid = true
+	stop := a.waitReporter.start(ctx)
 	defer stop()
-	ctx, cancel := a.timeout.bound(ctx)
+	ctx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
-	cl, err := connect.Open(ctx, slices.Concat(opts, []kgo.Opt{kgo.ClientID("kcfg"), kgo.WithHooks(&a.timeout, &a.waiting)}, a.kopts))
+	cl, err := connect.Open(ctx, slices.Concat(opts, []kgo.Opt{kgo.ClientID("kcfg"), kgo.WithHooks(&a.timeout, &a.waitReporter)}, a.kopts))
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
-	adm, err := admin.New(cl, admin.TopicsPrefix(a.prefix), admin.WithLogger(&a.waiting))
+	adm, err := admin.New(cl, admin.TopicsPrefix(a.topicsPrefix), admin.WithLogger(&a.waitReporter))
 	if err != nil {
 		return err
 	}
-	return do(ctx, session{adm, kadm.NewClient(cl)})
+	return fn(ctx, session{adm, kadm.NewClient(cl)})
 }

@@ -17,18 +17,20 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// selection says which of the clients that report a verb is for.
-type selection struct {
-	name       string // a client id, or the beginning of an instance
+// clientFilter selects the reporting clients that a command applies to.
+type clientFilter struct {
+	name       string // a client ID, or a prefix of an instance ID
 	conditions []func(*fleet.Client) bool
-	file       string          // of rules
-	rules      *rules.Set      // in the file, once reports has read it
-	now        time.Time       // the brokers'
-	directory  fleet.Directory // of all clients, once reports has read them
+	rulesFile  string // --rules
+
+	// withClients sets the remaining fields.
+	rules     *rules.Set      // parsed from rulesFile
+	now       time.Time       // by the brokers' clock
+	directory fleet.Directory // the application of every client, selected or not
 }
 
-func (s *selection) addFlags(fs *pflag.FlagSet) {
-	for _, f := range []struct {
+func (f *clientFilter) addFlags(fs *pflag.FlagSet) {
+	for _, flag := range []struct {
 		name, usage string
 		matches     func(*fleet.Client, string) bool
 	}{
@@ -36,11 +38,11 @@ func (s *selection) addFlags(fs *pflag.FlagSet) {
 		{"client-id", "select only clients with this client `ID`", (*fleet.Client).HasClientID},
 		{"group", "select only clients in this `group`", func(c *fleet.Client, name string) bool { return c.Group == name && c.Withheld.Group == "" }},
 	} {
-		fs.Func(f.name, f.usage, func(want string) (err error) {
-			if f.name == "user" {
+		fs.Func(flag.name, flag.usage, func(want string) (err error) {
+			if flag.name == "user" {
 				want, err = dynconfig.UserName(want)
 			}
-			s.conditions = append(s.conditions, func(c *fleet.Client) bool { return f.matches(c, want) })
+			f.conditions = append(f.conditions, func(c *fleet.Client) bool { return flag.matches(c, want) })
 			return err
 		})
 	}
@@ -49,26 +51,28 @@ func (s *selection) addFlags(fs *pflag.FlagSet) {
 			return errors.New("the expression is empty")
 		}
 		search, err := rules.ParseSearch(text)
-		s.conditions = append(s.conditions, func(c *fleet.Client) bool { return search.Selects(c.Checked) })
+		f.conditions = append(f.conditions, func(c *fleet.Client) bool { return search.Selects(c.Checked) })
 		return err
 	})
-	rulesFlag(fs, &s.file)
+	addRulesFlag(fs, &f.rulesFile)
 }
 
-// args takes a name from the arguments of a verb.
-func (s *selection) args(cmd *cobra.Command, args []string) error {
+// parseArgs is a cobra.PositionalArgs that accepts at most one argument and stores it as the name.
+func (f *clientFilter) parseArgs(cmd *cobra.Command, args []string) error {
 	if len(args) > 0 {
-		s.name = args[0]
+		f.name = args[0]
 	}
 	return cobra.MaximumNArgs(1)(cmd, args)
 }
 
-func (s *selection) of(all []*fleet.Client) (out []*fleet.Client) {
-	conditions := slices.Clone(s.conditions)
-	if s.name != "" {
-		isNamed := func(c *fleet.Client) bool { return strings.HasPrefix(c.Instance, s.name) }
-		if slices.ContainsFunc(all, func(c *fleet.Client) bool { return c.ClientID == s.name }) {
-			isNamed = func(c *fleet.Client) bool { return c.ClientID == s.name }
+// selectFrom returns the clients that meet every condition. The name is treated as a client ID if any client
+// has that ID, and otherwise as a prefix of an instance ID.
+func (f *clientFilter) selectFrom(all []*fleet.Client) (out []*fleet.Client) {
+	conditions := slices.Clone(f.conditions)
+	if f.name != "" {
+		isNamed := func(c *fleet.Client) bool { return strings.HasPrefix(c.Instance, f.name) }
+		if slices.ContainsFunc(all, func(c *fleet.Client) bool { return c.ClientID == f.name }) {
+			isNamed = func(c *fleet.Client) bool { return c.ClientID == f.name }
 		}
 		conditions = append(conditions, isNamed)
 	}
@@ -106,29 +110,30 @@ func (a *app) readScope(ctx context.Context, s session, reports []admin.ClientRe
 	return &fleet.Scope{Now: s.Now()}
 }
 
-// reports calls show with the selected clients. If some cannot be read, it shows the
-// others.
-func (a *app) reports(ctx context.Context, s *selection, show func([]*fleet.Client) error) (err error) {
-	if s.rules, _, err = readRules(s.file); err != nil {
+// withClients reads the reports and calls show with the clients that the filter selects. If only some reports
+// can be read, it calls show with those and returns a partialError.
+func (a *app) withClients(ctx context.Context, filter *clientFilter, show func([]*fleet.Client) error) (err error) {
+	filter.rules, _, err = readRules(filter.rulesFile)
+	if err != nil {
 		return err
 	}
-	return a.connected(ctx, func(ctx context.Context, cluster session) error {
-		got, err := cluster.Reports(ctx)
-		s.now = cluster.Now()
-		if err != nil && len(got.Clients) == 0 {
+	return a.withSession(ctx, func(ctx context.Context, s session) error {
+		reports, err := s.Reports(ctx)
+		filter.now = s.Now()
+		if err != nil && len(reports.Clients) == 0 {
 			return err
 		}
-		if got.Skipped > 0 {
-			a.warn("skipped %d records that are not valid reports", got.Skipped)
+		if reports.Skipped > 0 {
+			a.warn("skipped %d records that are not valid reports", reports.Skipped)
 		}
 		if err != nil {
-			err = partlyError{err}
+			err = partialError{err}
 		}
-		clients := a.readScope(ctx, cluster, got.Clients).Clients(got.Clients, s.rules)
-		s.directory = fleet.NewDirectory(clients)
-		return errors.Join(err, show(s.of(clients)))
+		clients := a.readScope(ctx, s, reports.Clients).Clients(reports.Clients, filter.rules)
+		filter.directory = fleet.NewDirectory(clients)
+		return errors.Join(err, show(filter.selectFrom(clients)))
 	})
 }
 
-// errNone is for verbs that have nothing to say without a client.
-var errNone = errors.New(`no reporting client matches; run "kcfg clients" to list clients`)
+// errNoMatchingClient is returned by commands that need at least one client.
+var errNoMatchingClient = errors.New(`no reporting client matches; run "kcfg clients" to list clients`)

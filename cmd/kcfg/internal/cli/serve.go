@@ -28,10 +28,10 @@ certificates when their files change. It exits if the credentials are rejected a
 
 To show several teams, list their prefixes: --topics-prefix orders.,billing.`
 
-// serveFiles are the files that the flags of serve name.
+// serveFiles holds the file paths from the flags of "kcfg serve".
 type serveFiles struct{ rules, cert, key, clientCA, password string }
 
-func (a *app) serveVerb() *cobra.Command {
+func (a *app) serveCommand() *cobra.Command {
 	var (
 		o     serve.Options
 		files serveFiles
@@ -41,29 +41,29 @@ func (a *app) serveVerb() *cobra.Command {
 		Example: `  kcfg serve
   kcfg serve --rules rules.yaml --listen :8443 --page-cert cert.pem --page-key key.pem --password-file password`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := files.read(&o); err != nil {
+			if err := files.load(&o); err != nil {
 				return err
 			}
-			opts, err := a.cluster.Renewing()
+			opts, err := a.connFlags.Renewing()
 			if err != nil {
 				return err
 			}
-			a.begun = true
-			timed, cancel := a.timeout.bound(cmd.Context())
+			a.argsValid = true
+			timeoutCtx, cancel := a.timeout.withDeadline(cmd.Context())
 			defer cancel()
 			opts = slices.Concat(opts, []kgo.Opt{kgo.ClientID("kcfg")}, a.kopts)
-			stop := a.waiting.start(timed)
-			cl, err := connect.Open(timed, opts)
+			stop := a.waitReporter.start(timeoutCtx)
+			cl, err := connect.Open(timeoutCtx, opts)
 			stop()
-			if connect.Unreachable(err) { // the pages say so, and wait
+			if connect.Unreachable(err) { // start anyway: the web UI shows the problem, and the server retries
 				cl, err = kgo.NewClient(opts...)
 			}
 			if err != nil {
 				return err
 			}
 			defer cl.Close()
-			o.Prefixes = strings.Split(a.prefix, ",")
-			o.Ready = func(url string) { _, _ = fmt.Fprintln(a.print.Out, url) }
+			o.Prefixes = strings.Split(a.topicsPrefix, ",")
+			o.Ready = func(url string) { _, _ = fmt.Fprintln(a.printer.Out, url) }
 			o.Problem = func(text string) { a.warn("%s", text) }
 			return serve.Run(cmd.Context(), cl, o)
 		},
@@ -71,7 +71,7 @@ func (a *app) serveVerb() *cobra.Command {
 	fs := cmd.Flags()
 	fs.StringVar(&o.Access.Listen, "listen", "localhost:8090", "`address` to listen on")
 	fs.StringVar(&o.Snapshots, "snapshots", "", "store daily client snapshots for 14 days in this `directory` (default: in memory)")
-	rulesFlag(fs, &files.rules)
+	addRulesFlag(fs, &files.rules)
 	fs.StringVar(&files.cert, "page-cert", "", "serve HTTPS with the certificate in this PEM `file`")
 	fs.StringVar(&files.key, "page-key", "", "PEM `file` with the private key for --page-cert")
 	fs.StringVar(&files.clientCA, "page-client-ca", "", "accept client certificates signed by a CA in this PEM `file`")
@@ -81,9 +81,11 @@ func (a *app) serveVerb() *cobra.Command {
 	return cmd
 }
 
-func (f *serveFiles) read(o *serve.Options) error {
+// load reads the files into o and validates the access options.
+func (f *serveFiles) load(o *serve.Options) error {
 	var err error
-	if o.Rules, _, err = readRules(f.rules); err != nil {
+	o.Rules, _, err = readRules(f.rules)
+	if err != nil {
 		return err
 	}
 	if o.Snapshots != "" {
@@ -92,8 +94,9 @@ func (f *serveFiles) read(o *serve.Options) error {
 		}
 	}
 	if f.password != "" {
-		read, err := textfile.Read(f.password)
-		if o.Access.Password = strings.TrimSpace(read); err != nil || o.Access.Password == "" {
+		content, err := textfile.Read(f.password)
+		o.Access.Password = strings.TrimSpace(content)
+		if err != nil || o.Access.Password == "" {
 			return errors.Join(err, errors.New("--password-file must name a file that contains a password"))
 		}
 	}
@@ -109,7 +112,8 @@ func (f *serveFiles) read(o *serve.Options) error {
 		if err != nil || o.Access.TLS == nil {
 			return errors.Join(err, errors.New("--page-client-ca requires a file with CA certificates, and --page-cert"))
 		}
-		o.Access.TLS.ClientCAs, o.Access.TLS.ClientAuth = pool, tls.VerifyClientCertIfGiven
+		o.Access.TLS.ClientCAs = pool
+		o.Access.TLS.ClientAuth = tls.VerifyClientCertIfGiven
 	}
 	return o.Access.Check()
 }

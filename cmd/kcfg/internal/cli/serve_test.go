@@ -14,11 +14,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestTheDemonstrationShowsWhoLosesRecords does what the README says, and reads the first page.
-func TestTheDemonstrationShowsWhoLosesRecords(t *testing.T) {
+// The test follows the steps in the README and reads the front page of the web UI.
+func TestServeShowsWhichDemoApplicationsCanLoseRecords(t *testing.T) {
 	_, addr, _ := startBroker(t, "--demo", "--port", "0")
 	ctx, stop := context.WithCancel(t.Context())
-	out, code := make(screen, 100), make(chan int, 1)
+	out := make(outputChan, 100)
+	code := make(chan int, 1)
 	go func() {
 		code <- Run(ctx, out, out, []string{"serve", "--listen", "localhost:0", "--bootstrap-server", addr})
 	}()
@@ -40,10 +41,10 @@ func TestTheDemonstrationShowsWhoLosesRecords(t *testing.T) {
 		assert.Contains(t, losing, want)
 	}
 	stop()
-	assert.Equal(t, codeDone, <-code, "an interrupt is how it ends")
+	assert.Equal(t, exitOK, <-code, "an interrupt is a normal exit")
 }
 
-func TestServeSaysWhatIsMissing(t *testing.T) {
+func TestServeRejectsInvalidFlags(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "empty")
 	require.NoError(t, os.WriteFile(empty, []byte("\n"), 0o600))
 	for args, want := range map[string]string{
@@ -55,20 +56,21 @@ func TestServeSaysWhatIsMissing(t *testing.T) {
 		"--rules " + empty + ".yaml": "no such file",
 	} {
 		var out bytes.Buffer
-		assert.Equal(t, codeUsage, Run(t.Context(), &out, &out, append([]string{"serve"}, strings.Fields(args)...)), args)
+		assert.Equal(t, exitUsage, Run(t.Context(), &out, &out, append([]string{"serve"}, strings.Fields(args)...)), args)
 		assert.Contains(t, out.String(), want, args)
 	}
 }
 
-func TestServeWaitsForABrokerThatIsNotThereYet(t *testing.T) {
+func TestServeWaitsForAnUnreachableBroker(t *testing.T) {
 	_, addr, end := startBroker(t, "--port", "0")
 	end()
 	ctx, stop := context.WithCancel(t.Context())
-	out, log, code := make(screen, 100), make(screen, 100), make(chan int, 1)
+	out, log := make(outputChan, 100), make(outputChan, 100)
+	code := make(chan int, 1)
 	go func() {
 		code <- Run(ctx, out, log, []string{"serve", "--listen", "localhost:0", "--bootstrap-server", addr})
 	}()
 	assert.Regexp(t, "Since .* be reached", <-log)
 	stop()
-	assert.Equal(t, codeDone, <-code)
+	assert.Equal(t, exitOK, <-code)
 }

@@ -27,51 +27,51 @@ Required ACLs:
   - Write on the transactional ID _kcfg_dynamic_configs
   - with --apply-acls, Alter and DescribeConfigs on the cluster`
 
-func (a *app) setupVerb() *cobra.Command {
-	var plan admin.Setup
+func (a *app) setupCommand() *cobra.Command {
+	var setup admin.Setup
 	cmd := &cobra.Command{
 		Use: "setup", Short: "Prepare a cluster for reports and overrides", Long: setupHelp, Args: cobra.NoArgs,
 		Example: `  kcfg setup --name production --interval 2m
   kcfg setup --application User:orders --operator User:ops`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			switch err := checkPrincipals(plan.Applications, plan.Operators); {
+			switch err := checkPrincipals(setup.Applications, setup.Operators); {
 			case err != nil:
 				return err
-			case plan.ApplyACLs && len(plan.Applications)+len(plan.Operators) == 0:
+			case setup.ApplyACLs && len(setup.Applications)+len(setup.Operators) == 0:
 				return errors.New("--apply-acls requires an --application or an --operator")
-			case plan.Replicas < 0:
+			case setup.Replicas < 0:
 				return errors.New("--replicas must be greater than zero")
-			case plan.Interval != 0 && (plan.Interval < time.Second || plan.Interval > 24*time.Hour):
+			case setup.Interval != 0 && (setup.Interval < time.Second || setup.Interval > 24*time.Hour):
 				return errors.New("--interval must be from 1s to 24h")
-			case plan.ReportsOnly && (plan.Interval != 0 || plan.Name != ""):
+			case setup.ReportsOnly && (setup.Interval != 0 || setup.Name != ""):
 				return errors.New("--reports-only cannot be combined with --name or --interval, which are stored in the overrides topic")
 			}
-			return a.connected(cmd.Context(), func(ctx context.Context, s session) error {
-				if err := a.checkInterval(ctx, s, plan.Interval); err != nil {
+			return a.withSession(cmd.Context(), func(ctx context.Context, s session) error {
+				if err := a.checkInterval(ctx, s, setup.Interval); err != nil {
 					return err
 				}
-				if was, err := s.Overrides(ctx); err == nil && was.Header.Version == 0 && len(was.All) > 0 {
-					a.warn(`clients will switch from the RPCs to the topics; run "kcfg alter" to recreate the %s set through the RPCs`, count(len(was.All), "override"))
+				if before, err := s.Overrides(ctx); err == nil && before.Header.Version == 0 && len(before.All) > 0 {
+					a.warn(`clients will switch from the RPCs to the topics; run "kcfg alter" to recreate the %s set through the RPCs`, pluralize(len(before.All), "override"))
 				}
-				done, err := s.Setup(ctx, plan)
+				result, err := s.Setup(ctx, setup)
 				err = offerReportsOnly(err)
-				a.warnOfFirst(ctx, s, done.ACLs, done.FirstACLs, plan.FirstACLs)
-				if done.StillChangeable {
-					a.warn(`clients can still be changed, because the overrides topic exists; to disable overrides, run "kcfg suspend --watch" and then delete the topic %s_kcfg_dynamic_configs`, a.prefix)
+				a.warnAboutFirstACLs(ctx, s, result.ACLs, result.FirstACLs, setup.FirstACLs)
+				if result.StillChangeable {
+					a.warn(`clients can still be changed, because the overrides topic exists; to disable overrides, run "kcfg suspend --watch" and then delete the topic %s_kcfg_dynamic_configs`, a.topicsPrefix)
 				}
-				var now admin.Overrides // for the header
+				var after admin.Overrides // only the header is used
 				switch {
-				case err != nil && len(done.Topics) == 0:
+				case err != nil && len(result.Topics) == 0:
 					return err
-				case notAuthorized(err): // running it again cannot help, even if a part succeeded
+				case isNotAuthorized(err): // not a partialError even if a part succeeded, because a retry cannot help
 				case err != nil:
-					err = partlyError{err}
-				case !plan.ReportsOnly:
-					now, err = s.Overrides(ctx)
+					err = partialError{err}
+				case !setup.ReportsOnly:
+					after, err = s.Overrides(ctx)
 				}
-				err = errors.Join(err, a.print.Print(viewSetup(done, &now.Header), func(t *output.Table) { setupTable(t, done, &now.Header) }))
-				created := slices.ContainsFunc(done.Topics, func(t admin.TopicResult) bool { return t.Created })
-				if err == nil && (created || done.ACLsApplied) {
+				err = errors.Join(err, a.printer.Print(setupView(result, &after.Header), func(t *output.Table) { setupTable(t, result, &after.Header) }))
+				created := slices.ContainsFunc(result.Topics, func(t admin.TopicResult) bool { return t.Created })
+				if err == nil && (created || result.ACLsApplied) {
 					return a.printClientDelay()
 				}
 				return err
@@ -79,13 +79,13 @@ func (a *app) setupVerb() *cobra.Command {
 		},
 	}
 	fs := cmd.Flags()
-	fs.StringVar(&plan.Name, "name", "", "display `name` of the cluster")
-	fs.DurationVar(&plan.Interval, "interval", 0, "`duration` between a client's syncs (one poll and one report), from 1s to 24h (default: unchanged, or 5m at first setup)")
-	fs.BoolVar(&plan.ReportsOnly, "reports-only", false, "create only the reports topic")
-	fs.Int16Var(&plan.Replicas, "replicas", 0, "replication `factor` of new topics (default: 3, or the number of brokers if lower)")
-	principals(fs, &plan.Applications, &plan.Operators)
-	fs.BoolVar(&plan.ApplyACLs, "apply-acls", false, "create the ACLs instead of printing commands")
-	forceFlag(fs, &plan.FirstACLs)
+	fs.StringVar(&setup.Name, "name", "", "display `name` of the cluster")
+	fs.DurationVar(&setup.Interval, "interval", 0, "`duration` between a client's syncs (one poll and one report), from 1s to 24h (default: unchanged, or 5m at first setup)")
+	fs.BoolVar(&setup.ReportsOnly, "reports-only", false, "create only the reports topic")
+	fs.Int16Var(&setup.Replicas, "replicas", 0, "replication `factor` of new topics (default: 3, or the number of brokers if lower)")
+	addPrincipalFlags(fs, &setup.Applications, &setup.Operators)
+	fs.BoolVar(&setup.ApplyACLs, "apply-acls", false, "create the ACLs instead of printing commands")
+	addForceFlag(fs, &setup.FirstACLs)
 	return cmd
 }
 
@@ -100,17 +100,19 @@ func offerReportsOnly(err error) error {
 // printClientDelay explains why clients do not appear as soon as their topics and ACLs exist.
 func (a *app) printClientDelay() error {
 	const text = "Running clients pick up new topics and ACLs within 90 minutes, or when they restart."
-	if !a.print.IsTable() {
+	if !a.printer.IsTable() {
 		a.warn(text)
 		return nil
 	}
-	return a.print.Print(nil, func(t *output.Table) { t.Line(text) })
+	return a.printer.Print(nil, func(t *output.Table) { t.Line(text) })
 }
 
-// mostVisits is how many connections a second a broker should get from clients that report.
-const mostVisits = 20
+// maxConnectionRate is the number of connections per second that the syncs of all clients may open per
+// broker.
+const maxConnectionRate = 20
 
-// checkInterval says what an interval costs, and refuses one that would hurt the brokers.
+// checkInterval estimates how many connections per second the reporting clients would open with the interval.
+// It warns from one connection per second, and returns an error above maxConnectionRate per broker.
 func (a *app) checkInterval(ctx context.Context, s session, interval time.Duration) error {
 	if interval == 0 {
 		return nil
@@ -127,20 +129,20 @@ func (a *app) checkInterval(ctx context.Context, s session, interval time.Durati
 		return err
 	}
 	clients := len(reports.Clients)
-	visits := 2 * float64(clients) / interval.Seconds() // one to look, and one to report
-	if most := float64(mostVisits * len(brokers)); visits > most {
-		least := time.Duration(2*float64(clients)/most*float64(time.Second)).Truncate(time.Second) + time.Second
-		return fmt.Errorf("nothing was changed: with an --interval of %v, %s would open %.0f connections per second; use at least %v", interval, count(clients, "client"), visits, least)
+	rate := 2 * float64(clients) / interval.Seconds() // one connection to poll and one to report
+	if maxRate := float64(maxConnectionRate * len(brokers)); rate > maxRate {
+		minInterval := time.Duration(2*float64(clients)/maxRate*float64(time.Second)).Truncate(time.Second) + time.Second
+		return fmt.Errorf("nothing was changed: with an --interval of %v, %s would open %.0f connections per second; use at least %v", interval, pluralize(clients, "client"), rate, minInterval)
 	}
-	if visits >= 1 {
-		a.warn("with this interval, %s will open up to %.0f connections per second", count(clients, "client"), visits)
+	if rate >= 1 {
+		a.warn("with this interval, %s will open up to %.0f connections per second", pluralize(clients, "client"), rate)
 	}
 	return nil
 }
 
-func setupTable(t *output.Table, done admin.SetupResult, h *dynconfig.Header) {
+func setupTable(t *output.Table, result admin.SetupResult, h *dynconfig.Header) {
 	t.Header("TOPIC", "STATE", "SETTING", "WAS", "IS")
-	for _, topic := range done.Topics {
+	for _, topic := range result.Topics {
 		switch {
 		case topic.Created:
 			t.Row(topic.Name, "created", "", "", "")
@@ -152,7 +154,7 @@ func setupTable(t *output.Table, done admin.SetupResult, h *dynconfig.Header) {
 			}
 		}
 	}
-	for _, topic := range done.Topics {
+	for _, topic := range result.Topics {
 		for _, s := range topic.LeftOut {
 			t.Line("%s: skipped %s=%s because %s. As a result, %s.", topic.Name, s.Key, s.Value, s.Why, s.Cost)
 		}
@@ -161,16 +163,17 @@ func setupTable(t *output.Table, done admin.SetupResult, h *dynconfig.Header) {
 		t.Line("")
 		t.Line("The clients of %s report and poll for overrides every %v.", cmp.Or(h.Name, "this cluster"), h.Interval())
 	}
-	if len(done.ACLs) > 0 {
+	if len(result.ACLs) > 0 {
 		t.Line("")
-		if !done.ACLsApplied {
+		if !result.ACLsApplied {
 			t.Line("Run these commands to create the ACLs, replacing BROKERS with a broker address:")
 		}
-		aclsTable(t, done.ACLs, done.ACLsApplied)
+		aclsTable(t, result.ACLs, result.ACLsApplied)
 	}
 }
 
-func viewSetup(done admin.SetupResult, h *dynconfig.Header) any {
+// setupView returns the JSON form of the result of "kcfg setup".
+func setupView(result admin.SetupResult, h *dynconfig.Header) any {
 	type setting struct {
 		Key   string `json:"key"`
 		Value string `json:"value"`
@@ -189,17 +192,17 @@ func viewSetup(done admin.SetupResult, h *dynconfig.Header) any {
 		LeftOut  []leftOut `json:"leftOut,omitempty"`
 	}
 	topics := []topic{}
-	for _, t := range done.Topics {
-		one := topic{t.Name, t.Created, []setting{}, nil}
+	for _, t := range result.Topics {
+		view := topic{t.Name, t.Created, []setting{}, nil}
 		for _, s := range t.LeftOut {
-			one.LeftOut = append(one.LeftOut, leftOut(s))
+			view.LeftOut = append(view.LeftOut, leftOut(s))
 		}
 		for _, s := range t.Settings {
-			one.Settings = append(one.Settings, setting(s))
+			view.Settings = append(view.Settings, setting(s))
 		}
-		topics = append(topics, one)
+		topics = append(topics, view)
 	}
 	return map[string]any{
-		"name": h.Name, "intervalMs": h.IntervalMillis, "topics": topics, "acls": aclViews(done.ACLs), "aclsApplied": done.ACLsApplied,
+		"name": h.Name, "intervalMs": h.IntervalMillis, "topics": topics, "acls": aclViews(result.ACLs), "aclsApplied": result.ACLsApplied,
 	}
 }

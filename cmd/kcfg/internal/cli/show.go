@@ -16,42 +16,51 @@ of each override.
 
 The argument is a client ID, which selects all clients with that ID, or a prefix of an instance ID.`
 
-func (a *app) showVerb() *cobra.Command {
-	var chosen selection
+func (a *app) showCommand() *cobra.Command {
+	var filter clientFilter
 	cmd := &cobra.Command{
-		Use: "show [CLIENT-ID|INSTANCE]", Short: "Show a client's full report", Long: showHelp, Args: chosen.args,
+		Use: "show [CLIENT-ID|INSTANCE]", Short: "Show a client's full report", Long: showHelp, Args: filter.parseArgs,
 		Example: `  kcfg show orders-api
   kcfg show --where "violations != []" --output yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.reports(cmd.Context(), &chosen, func(found []*fleet.Client) error {
+			return a.withClients(cmd.Context(), &filter, func(found []*fleet.Client) error {
 				if len(found) == 0 {
-					return errNone
+					return errNoMatchingClient
 				}
-				return a.print.Print(snapshot.FileOfClients(found), func(t *output.Table) {
+				return a.printer.Print(snapshot.FileOfClients(found), func(t *output.Table) {
 					for i := range found {
-						showClient(t, chosen.directory[found[i]].Name, found[i])
+						showClient(t, filter.directory[found[i]].Name, found[i])
 					}
 				})
 			})
 		},
 	}
-	chosen.addFlags(cmd.Flags())
+	filter.addFlags(cmd.Flags())
 	return cmd
 }
 
-// apiKey is the form of the logins of Confluent Cloud.
-var apiKey = regexp.MustCompile(`^[A-Z0-9]{16}$`)
+// apiKeyPattern matches Confluent Cloud API keys, which clients use as SASL user names.
+var apiKeyPattern = regexp.MustCompile(`^[A-Z0-9]{16}$`)
 
 func showClient(t *output.Table, application string, c *fleet.Client) {
 	for _, row := range []struct {
 		name  output.Word
 		value any
 	}{
-		{"CLIENT-ID", reportedCell(&c.ClientID, c.Withheld.ClientID)}, {"INSTANCE", c.Instance}, {"APPLICATION", output.Long(application)},
+		{"CLIENT-ID", reportedCell(&c.ClientID, c.Withheld.ClientID)},
+		{"INSTANCE", c.Instance},
+		{"APPLICATION", output.Long(application)},
 		{"PROGRAM", output.Long(c.Application)},
-		{"USER", reportedCell(c.User, c.Withheld.User)}, {"GROUP", reportedCell(c.Group, c.Withheld.Group)},
-		{"MEMBER", output.Long(c.Member)}, {"KIND", c.Kind}, {"SOFTWARE", c.Software}, {"HOST", reportedCell(c.Host, c.Withheld.Host)}, {"SINCE", moment(c.Since)},
-		{"REPORTED", moment(c.At)}, {"STATE", state(c)}, {"ACCEPTS", output.Long(strings.Join(c.Accepts, ", "))},
+		{"USER", reportedCell(c.User, c.Withheld.User)},
+		{"GROUP", reportedCell(c.Group, c.Withheld.Group)},
+		{"MEMBER", output.Long(c.Member)},
+		{"KIND", c.Kind},
+		{"SOFTWARE", c.Software},
+		{"HOST", reportedCell(c.Host, c.Withheld.Host)},
+		{"SINCE", formatTime(c.Since)},
+		{"REPORTED", formatTime(c.At)},
+		{"STATE", clientState(c)},
+		{"ACCEPTS", output.Long(strings.Join(c.Accepts, ", "))},
 	} {
 		t.Row(row.name, row.value)
 	}
@@ -60,7 +69,7 @@ func showClient(t *output.Table, application string, c *fleet.Client) {
 	}
 	if c.LacksUser() {
 		t.Line("%s", fleet.UnknownUser)
-	} else if len(c.Accepts) > 0 && apiKey.MatchString(c.User) {
+	} else if len(c.Accepts) > 0 && apiKeyPattern.MatchString(c.User) {
 		t.Line("The user name looks like an API key rather than a principal; set client.Principal in the application.")
 	}
 	t.Line("")

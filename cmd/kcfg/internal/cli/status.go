@@ -26,67 +26,69 @@ not count as pending.
 Exit status: 4 if an override is pending, otherwise 2 if an override was refused or --watch has no
 client to watch.`
 
-func (a *app) statusVerb() *cobra.Command {
-	var chosen whose
+func (a *app) statusCommand() *cobra.Command {
+	var filter entityFilter
 	var watch bool
 	cmd := &cobra.Command{
 		Use: "status", Short: "Show how many clients have applied the overrides", Long: statusHelp, Args: cobra.NoArgs,
 		Example: `  kcfg status
   kcfg status --client-id analytics-warehouse --watch`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.connected(cmd.Context(), func(_ context.Context, s session) error {
-				document, anyone := make(map[string]any), false
+			return a.withSession(cmd.Context(), func(_ context.Context, s session) error {
+				document := make(map[string]any)
+				hasClients := false
 				lacksUser := false
-				found, err := a.look(cmd.Context(), s, watch, func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
+				views, err := a.watchRollouts(cmd.Context(), s, watch, func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
 					suspension := scope.Stored.Suspension
 					document["suspended"] = suspension != nil
 					if suspension != nil {
 						document["suspension"] = suspension
 					}
-					clients = slices.DeleteFunc(clients, func(c *fleet.Client) bool { return !chosen.hasClient(c) })
-					anyone = len(clients) > 0
+					clients = slices.DeleteFunc(clients, func(c *fleet.Client) bool { return !filter.matchesClient(c) })
+					hasClients = len(clients) > 0
 					lacksUser = slices.ContainsFunc(clients, (*fleet.Client).LacksUser)
-					return slices.DeleteFunc(scope.Rollouts(clients), func(r *fleet.Rollout) bool { return r.Clients == 0 && !chosen.has(r.Entity) })
+					return slices.DeleteFunc(scope.Rollouts(clients), func(r *fleet.Rollout) bool { return r.Clients == 0 && !filter.matches(r.Entity) })
 				})
-				if lacksUser && a.print.IsTable() {
-					err = errors.Join(err, a.print.Print(nil, func(t *output.Table) { t.Line("%s", fleet.UnknownUser) }))
+				if lacksUser && a.printer.IsTable() {
+					err = errors.Join(err, a.printer.Print(nil, func(t *output.Table) { t.Line("%s", fleet.UnknownUser) }))
 				}
-				if err == nil && watch && !anyone {
-					err = errNone
+				if err == nil && watch && !hasClients {
+					err = errNoMatchingClient
 				}
-				if a.print.IsTable() {
+				if a.printer.IsTable() {
 					return err
 				}
-				document["overrides"] = found
-				return errors.Join(err, a.print.Print(document, nil))
+				document["overrides"] = views
+				return errors.Join(err, a.printer.Print(document, nil))
 			})
 		},
 	}
-	chosen.addFlags(cmd.Flags())
+	filter.addFlags(cmd.Flags())
 	cmd.Flags().BoolVar(&watch, "watch", false, "wait until no client has an override pending")
 	return cmd
 }
 
-// progress is how far an override is at the clients that it is for.
-type progress struct {
-	Entity  target  `json:"entity"`
-	Key     string  `json:"key"`
-	Value   *string `json:"value"` // null once it is removed
-	Clients int     `json:"clients"`
-	Applied int     `json:"applied"`
-	// Others counts the clients that have not applied it, by their state and its reason.
+// rolloutView is the JSON form of the rollout of one override to the clients that it targets.
+type rolloutView struct {
+	Entity  configEntity `json:"entity"`
+	Key     string       `json:"key"`
+	Value   *string      `json:"value"` // null if the override is removed or suspended
+	Clients int          `json:"clients"`
+	Applied int          `json:"applied"`
+	// Others counts the clients that have not applied the override, by state and reason.
 	Others map[string]int `json:"others"`
-	// LastLook is when the last client looks that has not seen it yet.
-	LastLook time.Time `json:"lastLook,omitzero"`
+	// LastPoll is the time by which every client that has not seen the override yet is due to poll.
+	LastPoll time.Time `json:"lastLook,omitzero"`
 	// States counts the clients by state, and Effective counts them by effective value.
 	States    map[pushconfig.State]int `json:"states"`
 	Effective []fleet.Count            `json:"effective"`
 	InTrial   int                      `json:"trialClients,omitempty"`
 }
 
-// hasClient reports whether a client is selected by its names or by an override that it uses.
-func (w *whose) hasClient(c *fleet.Client) bool {
-	return w.has(dynconfig.User(c.User).Client(c.ClientID)) || slices.ContainsFunc(c.Keys, func(k fleet.KeyState) bool { return w.has(k.Source) })
+// matchesClient reports whether the filter matches the client's user and client ID, or the entity of an
+// override that the client uses.
+func (f *entityFilter) matchesClient(c *fleet.Client) bool {
+	return f.matches(dynconfig.User(c.User).Client(c.ClientID)) || slices.ContainsFunc(c.Keys, func(k fleet.KeyState) bool { return f.matches(k.Source) })
 }
 
 // rolloutSelector chooses the rollouts to print or watch.
@@ -105,13 +107,20 @@ func rolloutsOf(changes []plannedChange) rolloutSelector {
 	}
 }
 
-// progressOf converts rollouts for output. It omits suspended overrides that no client uses.
-func progressOf(rollouts []*fleet.Rollout) []progress {
-	out := []progress{}
+// rolloutViews converts rollouts for output. It omits suspended overrides that no client uses.
+func rolloutViews(rollouts []*fleet.Rollout) []rolloutView {
+	out := []rolloutView{}
 	for _, r := range rollouts {
-		p := progress{
-			Entity: targetOf(r.Entity), Key: r.Key, Clients: r.Clients, Applied: r.States[pushconfig.Applied], Others: r.Reasons,
-			LastLook: r.LastPoll, States: r.States, Effective: append([]fleet.Count{}, r.Effective...), InTrial: r.InTrial,
+		p := rolloutView{
+			Entity:    entityOf(r.Entity),
+			Key:       r.Key,
+			Clients:   r.Clients,
+			Applied:   r.States[pushconfig.Applied],
+			Others:    r.Reasons,
+			LastPoll:  r.LastPoll,
+			States:    r.States,
+			Effective: append([]fleet.Count{}, r.Effective...),
+			InTrial:   r.InTrial,
 		}
 		if !r.Suspended {
 			p.Value = output.Setting(r.Setting)
@@ -123,99 +132,102 @@ func progressOf(rollouts []*fleet.Rollout) []progress {
 	return out
 }
 
-func (p *progress) text() string {
-	line := fmt.Sprintf("%s, %s=%s: ", p.Entity.text(), p.Key, output.Value(p.Value))
-	if p.Clients == 0 {
+func (v *rolloutView) text() string {
+	line := fmt.Sprintf("%s, %s=%s: ", v.Entity.text(), v.Key, output.Value(v.Value))
+	if v.Clients == 0 {
 		return line + "no reporting client matches"
 	}
-	line += fmt.Sprintf("applied by %d of %s", p.Applied, count(p.Clients, "client"))
-	for _, state := range slices.Sorted(maps.Keys(p.Others)) {
-		line += fmt.Sprintf("; %d %s", p.Others[state], state)
+	line += fmt.Sprintf("applied by %d of %s", v.Applied, pluralize(v.Clients, "client"))
+	for _, state := range slices.Sorted(maps.Keys(v.Others)) {
+		line += fmt.Sprintf("; %d %s", v.Others[state], state)
 	}
-	if p.InTrial > 0 && p.InTrial < p.Clients {
-		line += fmt.Sprintf("; %d in the trial", p.InTrial)
+	if v.InTrial > 0 && v.InTrial < v.Clients {
+		line += fmt.Sprintf("; %d in the trial", v.InTrial)
 	}
-	if !p.LastLook.IsZero() {
-		line += "; the last client polls by " + moment(p.LastLook)
+	if !v.LastPoll.IsZero() {
+		line += "; the last client polls by " + formatTime(v.LastPoll)
 	}
 	return line
 }
 
-// lookEvery is how often a watch reads the reports, at most.
-const lookEvery = 2 * time.Second
+// watchInterval is the shortest pause between two reads of the reports during --watch.
+const watchInterval = 2 * time.Second
 
-// look prints how far changes are. With untilDone it goes on until none is pending, or until every
-// client had the time.
-func (a *app) look(ctx context.Context, s session, untilDone bool, selected rolloutSelector) ([]progress, error) {
+// watchRollouts reads the cluster and prints the progress of the selected rollouts. With untilDone, it
+// repeats until no client is pending or the time is up. The time limit is --timeout if that flag was given,
+// and otherwise watchTimeout.
+func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, selected rolloutSelector) ([]rolloutView, error) {
 	printed := make(map[string]bool)
 	for start := time.Now(); ; {
-		looked := time.Now()
+		readAt := time.Now()
 		a.timeout.restart()
-		f, err := a.read(ctx, s)
-		if err == nil && f.clients == nil {
-			err = errUnwatched
+		state, err := a.readState(ctx, s)
+		if err == nil && state.clients == nil {
+			err = errNoReportsTopic
 		}
 		if err != nil {
 			return nil, err
 		}
-		bounded, cancel := a.timeout.bound(ctx)
-		scope, err := s.scope(bounded, f.Overrides, f.clients)
+		timeoutCtx, cancel := a.timeout.withDeadline(ctx)
+		scope, err := s.scope(timeoutCtx, state.Overrides, state.clients)
 		cancel()
 		if err != nil {
 			return nil, err
 		}
-		found := progressOf(selected(scope, scope.Clients(f.clients, nil)))
-		if err := a.printNew(found, f.Suspension, printed); err != nil {
-			return found, err
+		views := rolloutViews(selected(scope, scope.Clients(state.clients, nil)))
+		if err := a.printNewProgress(views, state.Suspension, printed); err != nil {
+			return views, err
 		}
-		pending := slices.ContainsFunc(found, func(p progress) bool { return p.States[pushconfig.Pending] > 0 })
-		patience := f.patience()
+		pending := slices.ContainsFunc(views, func(p rolloutView) bool { return p.States[pushconfig.Pending] > 0 })
+		maxWait := state.watchTimeout()
 		if a.timeout.given {
-			patience = a.timeout.length
+			maxWait = a.timeout.duration
 		}
 		switch {
-		case f.missing != nil:
-			return found, f.missing
-		case pending && (!untilDone || time.Since(start) > patience):
-			return found, errPending
+		case state.reportsErr != nil:
+			return views, state.reportsErr
+		case pending && (!untilDone || time.Since(start) > maxWait):
+			return views, errPending
 		case pending:
-		case slices.ContainsFunc(found, func(p progress) bool { return p.States[pushconfig.Refused] > 0 }):
-			return found, partlyError{errors.New(`some clients refused an override; run "kcfg show CLIENT-ID" for details`)}
-		case untilDone && len(found) > 0 && !slices.ContainsFunc(found, func(p progress) bool { return p.Clients > p.States[fleet.Silent] }):
-			return found, errors.New(`no client to watch: no affected client is reporting; run "kcfg clients" to list clients`)
+		case slices.ContainsFunc(views, func(p rolloutView) bool { return p.States[pushconfig.Refused] > 0 }):
+			return views, partialError{errors.New(`some clients refused an override; run "kcfg show CLIENT-ID" for details`)}
+		case untilDone && len(views) > 0 && !slices.ContainsFunc(views, func(p rolloutView) bool { return p.Clients > p.States[fleet.Silent] }):
+			return views, errors.New(`no client to watch: no affected client is reporting; run "kcfg clients" to list clients`)
 		default:
-			return found, nil
+			return views, nil
 		}
-		if !a.waitForClients(ctx, max(lookEvery, 4*time.Since(looked))) { // most of the time nothing is read
-			return found, ctx.Err()
+		// Pause four times as long as the read took, so that a watch puts little load on a large cluster.
+		if !a.waitForClients(ctx, max(watchInterval, 4*time.Since(readAt))) {
+			return views, ctx.Err()
 		}
 	}
 }
 
 var (
-	errUnwatched = errors.New(`client status is unavailable because this cluster has no reports topic; run "kcfg setup"`)
-	errPending   = errors.New(`an override is still pending on some clients; run "kcfg status --watch" to wait`)
+	errNoReportsTopic = errors.New(`client status is unavailable because this cluster has no reports topic; run "kcfg setup"`)
+	errPending        = errors.New(`an override is still pending on some clients; run "kcfg status --watch" to wait`)
 )
 
-// patience is how long clients may take until the last one has a change.
-func (f *cluster) patience() time.Duration {
-	return f.forPlan().EffectiveBy(dynconfig.SessionTimeout).Sub(f.now) + time.Minute
+// watchTimeout returns how long the slowest client may need to apply a change, plus a margin of one minute.
+func (c *clusterState) watchTimeout() time.Duration {
+	return c.forPlan().EffectiveBy(dynconfig.SessionTimeout).Sub(c.now) + time.Minute
 }
 
-// printNew prints the lines that were not printed before.
-func (a *app) printNew(found []progress, s *admin.Suspension, printed map[string]bool) error {
-	if !a.print.IsTable() {
+// printNewProgress prints the progress lines that are not in printed, and adds them to it. It prints nothing
+// unless the output is a table.
+func (a *app) printNewProgress(views []rolloutView, suspension *admin.Suspension, printed map[string]bool) error {
+	if !a.printer.IsTable() {
 		return nil
 	}
-	return a.print.Print(nil, func(t *output.Table) {
-		if s != nil && len(printed) == 0 {
-			t.Line("%s", suspended(s))
+	return a.printer.Print(nil, func(t *output.Table) {
+		if suspension != nil && len(printed) == 0 {
+			t.Line("%s", suspensionText(suspension))
 		}
-		if len(found) == 0 {
+		if len(views) == 0 {
 			t.Line("No override is in effect.")
 		}
-		for i := range found {
-			if line := found[i].text(); !printed[line] {
+		for i := range views {
+			if line := views[i].text(); !printed[line] {
 				t.Line("%s", line)
 				printed[line] = true
 			}

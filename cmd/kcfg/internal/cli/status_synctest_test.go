@@ -15,31 +15,31 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func TestAWatchWaitsForActiveMembersButNotForAMemberWithoutPartitions(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup", "--interval", "10s")
+func TestWatchWaitsForActiveMembersButNotForIdleMembers(t *testing.T) {
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup", "--interval", "10s")
 		for range 4 { // the topic has three partitions
 			opts := []kgo.Opt{kgo.ClientID("billing"), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders")}
-			cl, err := client.New(append(opts, w.connect...), client.Principal("alice"))
+			cl, err := client.New(append(opts, w.clientOpts...), client.Principal("alice"))
 			require.NoError(w, err)
 			w.Cleanup(cl.Close)
 		}
 		time.Sleep(time.Minute)
-		assert.Contains(w, w.ok(words("alter --user alice --set fetch.max.wait.ms=800 --for 1h --yes --watch")...), "applied by 3 of 4 clients; 1 idle")
-		assert.Contains(w, w.ok("status", "--client-id", "billing"), "1 idle", "the override is inherited")
-		assert.Contains(w, w.ok("clients", "--where", "'idle' in overrides"), "1 client.")
+		assert.Contains(w, w.mustRun(splitArgs("alter --user alice --set fetch.max.wait.ms=800 --for 1h --yes --watch")...), "applied by 3 of 4 clients; 1 idle")
+		assert.Contains(w, w.mustRun("status", "--client-id", "billing"), "1 idle", "the override is inherited")
+		assert.Contains(w, w.mustRun("clients", "--where", "'idle' in overrides"), "1 client.")
 
-		w.ok("undo", "--yes")
-		assert.Equal(w, codeTimedOut, w.run("status").code, "the clients have not polled yet")
-		assert.Contains(w, w.ok("status", "--watch"), "No override is in effect.")
+		w.mustRun("undo", "--yes")
+		assert.Equal(w, exitTimedOut, w.run("status").code, "the clients have not polled yet")
+		assert.Contains(w, w.mustRun("status", "--watch"), "No override is in effect.")
 	})
 }
 
 func TestCheckNamesTheOverrideThatCausesAViolation(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup")
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup")
 		check := func(configured string) string {
-			w.report(aReport("1", func(r *pushconfig.Report) {
+			w.produceReports(newReport("1", func(r *pushconfig.Report) {
 				r.Kind = pushconfig.Producer
 				r.Configs = configs("acks=" + configured)
 				r.Overrides = []pushconfig.Override{{Key: "acks", Value: "0", State: pushconfig.Applied, InForce: "0", Own: configured}}
@@ -53,19 +53,19 @@ func TestCheckNamesTheOverrideThatCausesAViolation(t *testing.T) {
 }
 
 func TestMissingNamesAreExplainedAndUsersAreNotCompared(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup")
-		w.report(aReport("1", nil), aReport("2", func(r *pushconfig.Report) {
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup")
+		w.produceReports(newReport("1", nil), newReport("2", func(r *pushconfig.Report) {
 			r.User = ""
 			r.Configs = configs("fetch.min.bytes=9")
-		}), aReport("3", func(r *pushconfig.Report) {
+		}), newReport("3", func(r *pushconfig.Report) {
 			r.ClientID = ""
 			r.Withheld.ClientID = "a token"
 		}))
 		for _, command := range []string{"clients", "show", "status"} {
-			assert.Contains(w, w.ok(command), fleet.UnknownUser, command)
+			assert.Contains(w, w.mustRun(command), fleet.UnknownUser, command)
 		}
-		assert.Contains(w, w.ok("clients", "--client-id="), "0 clients")
-		assert.Equal(w, "No differences found.\n", w.ok("drift"))
+		assert.Contains(w, w.mustRun("clients", "--client-id="), "0 clients")
+		assert.Equal(w, "No differences found.\n", w.mustRun("drift"))
 	})
 }

@@ -14,14 +14,14 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// suspended says who suspended the overrides, when and why.
-func suspended(s *admin.Suspension) string {
+// suspensionText returns the notice that says who suspended the overrides, when and why.
+func suspensionText(s *admin.Suspension) string {
 	return fmt.Sprintf(`Overrides are suspended as of %s by %s (%s). Clients use their configured values until you run "kcfg resume".`,
-		moment(s.At), cmp.Or(s.By, "an unknown user"), cmp.Or(s.Reason, "no reason was given"))
+		formatTime(s.At), cmp.Or(s.By, "an unknown user"), cmp.Or(s.Reason, "no reason was given"))
 }
 
-func (a *app) suspendVerb() *cobra.Command {
-	agreed := consent{done: `Done. Run "kcfg resume" to re-enable the overrides.`}
+func (a *app) suspendCommand() *cobra.Command {
+	flags := planFlags{doneMessage: `Done. Run "kcfg resume" to re-enable the overrides.`}
 	cmd := &cobra.Command{
 		Use: "suspend", Short: "Temporarily disable all overrides", Args: cobra.NoArgs,
 		Long: `Return every client to the values configured in its application. The overrides stay stored, and
@@ -31,33 +31,34 @@ Unless you set --max-clients, the command needs only the overrides topic and wai
 for reports. With --yes, it then suspends the overrides before it shows the effect.`,
 		Example: `  kcfg suspend --reason "ruling out overrides during an incident" --yes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.execute(cmd.Context(), &agreed, func(ctx context.Context, s session, set *rules.Set) (*planView, func(context.Context) error, error) {
-				return a.planSuspend(ctx, s, &agreed, set)
+			return a.executePlan(cmd.Context(), &flags, func(ctx context.Context, s session, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
+				return a.planSuspend(ctx, s, &flags, ruleSet)
 			})
 		},
 	}
-	agreed.addFlags(cmd.Flags())
+	flags.addFlags(cmd.Flags())
 	return cmd
 }
 
-func (a *app) planSuspend(ctx context.Context, s session, c *consent, set *rules.Set) (*planView, func(context.Context) error, error) {
-	timed, cancel := a.timeout.bound(ctx)
+// planSuspend is the planner of "kcfg suspend". Unlike other planners, it may already write the change.
+func (a *app) planSuspend(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
+	timeoutCtx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
-	stored, err := s.Overrides(timed)
+	stored, err := s.Overrides(timeoutCtx)
 	if err != nil {
 		return nil, nil, err
 	}
 	// Reading reports can exhaust the operator's quota and delay the write, so write first if the
 	// decision does not depend on the plan.
-	immediate := c.yes && !c.dryRun && c.maxClients < 0
-	change := admin.Change{By: a.operator(stored.User), Reason: c.reason, ValidateOnly: !immediate}
-	if err := s.Suspend(timed, change, true); err != nil {
+	immediate := flags.yes && !flags.dryRun && flags.maxClients < 0
+	change := admin.Change{By: a.operatorName(stored.User), Reason: flags.reason, ValidateOnly: !immediate}
+	if err := s.Suspend(timeoutCtx, change, true); err != nil {
 		return nil, nil, err
 	}
-	p, err := a.preview(ctx, s, c, stored, func(f *cluster) *planView {
-		p := newPlanView(f, switched(stored, true))
-		p.Uncovered = p.UncoveredRules(set, f.now)
-		p.switches = !stored.Header.Suspended
+	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView {
+		p := newPlanView(state, suspensionChanges(stored, true))
+		p.Uncovered = p.UncoveredRules(ruleSet, state.now)
+		p.changesHeader = !stored.Header.Suspended
 		return p
 	})
 	return p, func(ctx context.Context) error {
@@ -69,46 +70,47 @@ func (a *app) planSuspend(ctx context.Context, s session, c *consent, set *rules
 	}, err
 }
 
-func (a *app) resumeVerb() *cobra.Command {
-	agreed := consent{done: `Done. Run "kcfg status" to follow the rollout, or "kcfg suspend" to disable the overrides again.`}
+func (a *app) resumeCommand() *cobra.Command {
+	flags := planFlags{doneMessage: `Done. Run "kcfg status" to follow the rollout, or "kcfg suspend" to disable the overrides again.`}
 	cmd := &cobra.Command{
 		Use: "resume", Short: "Re-enable suspended overrides", Args: cobra.NoArgs,
 		Long:    "End a suspension, so that clients apply their overrides again.",
 		Example: `  kcfg resume --yes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.execute(cmd.Context(), &agreed, func(ctx context.Context, s session, set *rules.Set) (*planView, func(context.Context) error, error) {
-				return a.planResume(ctx, s, &agreed, set)
+			return a.executePlan(cmd.Context(), &flags, func(ctx context.Context, s session, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
+				return a.planResume(ctx, s, &flags, ruleSet)
 			})
 		},
 	}
-	agreed.addFlags(cmd.Flags())
+	flags.addFlags(cmd.Flags())
 	return cmd
 }
 
-func (a *app) planResume(ctx context.Context, s session, c *consent, set *rules.Set) (*planView, func(context.Context) error, error) {
-	timed, cancel := a.timeout.bound(ctx)
+// planResume is the planner of "kcfg resume".
+func (a *app) planResume(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
+	timeoutCtx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
-	stored, err := s.Overrides(timed)
+	stored, err := s.Overrides(timeoutCtx)
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := s.Suspend(timed, admin.Change{Reason: c.reason, ValidateOnly: true}, false); err != nil {
+	if err := s.Suspend(timeoutCtx, admin.Change{Reason: flags.reason, ValidateOnly: true}, false); err != nil {
 		return nil, nil, err
 	}
-	p, err := a.preview(ctx, s, c, stored, func(f *cluster) *planView {
-		p := newPlanView(f, switched(stored, false))
-		p.Uncovered = p.UncoveredRules(set, f.now)
-		p.switches = stored.Header.Suspended
+	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView {
+		p := newPlanView(state, suspensionChanges(stored, false))
+		p.Uncovered = p.UncoveredRules(ruleSet, state.now)
+		p.changesHeader = stored.Header.Suspended
 		return p
 	})
 	if err != nil {
 		return nil, nil, err
 	}
-	timed, cancel = a.timeout.bound(ctx)
+	timeoutCtx, cancel = a.timeout.withDeadline(ctx)
 	defer cancel()
-	a.checkThrottled(timed, s, p)
+	a.checkThrottling(timeoutCtx, s, p)
 	return p, func(ctx context.Context) error {
-		return resume(ctx, s, admin.Change{By: a.operator(stored.User), Reason: c.reason, Seen: stored.Seen})
+		return resume(ctx, s, admin.Change{By: a.operatorName(stored.User), Reason: flags.reason, Seen: stored.Seen})
 	}, nil
 }
 
@@ -124,8 +126,9 @@ func resume(ctx context.Context, s session, c admin.Change) error {
 	return s.Suspend(ctx, c, false)
 }
 
-// switched describes suspending as removing every override, and resuming as adding them.
-func switched(stored admin.Overrides, suspend bool) []dynconfig.Override {
+// suspensionChanges expresses a suspension as the removal of every override, and a resumption as their
+// addition. It returns nil if the cluster is already in the requested state.
+func suspensionChanges(stored admin.Overrides, suspend bool) []dynconfig.Override {
 	if stored.Header.Suspended == suspend {
 		return nil
 	}

@@ -29,9 +29,9 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// tappedFleet has live clients, a web UI, and a broker that records what the clients' requests carry.
-type tappedFleet struct {
-	*world
+// liveFleet runs real clients, a web UI, and a broker that records the values in the clients' requests.
+type liveFleet struct {
+	*fixture
 
 	admin   *admin.Client
 	network memnet.Network
@@ -39,28 +39,28 @@ type tappedFleet struct {
 	frozen  atomic.Bool // clients cannot open connections, so they neither poll nor report
 	running sync.WaitGroup
 
-	mu   sync.Mutex
-	last map[requestField]string
+	mu     sync.Mutex
+	latest map[requestField]string
 }
 
-// requestField is a key of one client. Each client has its own software version.
+// requestField identifies one config key of one client. The software version is unique to each client.
 type requestField struct{ software, key string }
 
-// These timeouts tell the applications' requests from kcfg's own.
+// These timeouts distinguish the applications' requests from the requests that kcfg itself sends.
 const (
 	appProduceTimeout = 7 * time.Second
 	appFetchWait      = 4 * time.Second
 )
 
-func newTappedFleet(t *testing.T) *tappedFleet {
+func newLiveFleet(t *testing.T) *liveFleet {
 	t.Helper()
-	f := &tappedFleet{last: make(map[requestField]string)}
+	f := &liveFleet{latest: make(map[requestField]string)}
 	broker, err := fakebroker.New(fakebroker.Listen(f.network.Listen), fakebroker.Topics(1, "in", "out"), fakebroker.Observe(f.observe))
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
-	f.world = &world{T: t, connect: []kgo.Opt{kgo.SeedBrokers(broker.Addrs()...), kgo.Dialer(f.network.DialContext)}}
-	f.ok("setup", "--interval", "10s")
-	cl, err := kgo.NewClient(f.connect...)
+	f.fixture = &fixture{T: t, clientOpts: []kgo.Opt{kgo.SeedBrokers(broker.Addrs()...), kgo.Dialer(f.network.DialContext)}}
+	f.mustRun("setup", "--interval", "10s")
+	cl, err := kgo.NewClient(f.clientOpts...)
 	require.NoError(t, err)
 	t.Cleanup(cl.Close)
 	t.Cleanup(f.running.Wait)
@@ -72,11 +72,11 @@ func newTappedFleet(t *testing.T) *tappedFleet {
 		f.startClient(fmt.Sprint("v", i), c[0], c[1])
 	}
 	time.Sleep(20 * time.Second)
-	require.Len(t, f.carried(), 3*len(clients))
+	require.Len(t, f.requestValues(), 3*len(clients))
 	return f
 }
 
-func (f *tappedFleet) startClient(version, user, clientID string) {
+func (f *liveFleet) startClient(version, user, clientID string) {
 	dial := func(ctx context.Context, network, host string) (net.Conn, error) {
 		if f.frozen.Load() {
 			return nil, syscall.ECONNREFUSED
@@ -84,7 +84,7 @@ func (f *tappedFleet) startClient(version, user, clientID string) {
 		return f.network.DialContext(ctx, network, host)
 	}
 	cl, err := client.New([]kgo.Opt{
-		f.connect[0], kgo.Dialer(dial), kgo.ClientID(clientID), kgo.SoftwareNameAndVersion("app", version),
+		f.clientOpts[0], kgo.Dialer(dial), kgo.ClientID(clientID), kgo.SoftwareNameAndVersion("app", version),
 		kgo.ConsumerGroup(version), kgo.ConsumeTopics("in"), kgo.FetchMaxWait(appFetchWait),
 		kgo.DisableIdempotentWrite(), kgo.ProduceRequestTimeout(appProduceTimeout),
 	}, client.Principal(user), client.WithKind(pushconfig.Producer))
@@ -98,11 +98,11 @@ func (f *tappedFleet) startClient(version, user, clientID string) {
 	})
 }
 
-func (f *tappedFleet) observe(r fakebroker.Request) {
+func (f *liveFleet) observe(r fakebroker.Request) {
 	record := func(key string, value int32) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		f.last[requestField{"app/" + r.Context.SoftwareVersion, key}] = dynconfig.Text(key, value)
+		f.latest[requestField{"app/" + r.Context.SoftwareVersion, key}] = dynconfig.Text(key, value)
 	}
 	switch req := r.Body.(type) {
 	case *kmsg.JoinGroupRequest:
@@ -118,14 +118,14 @@ func (f *tappedFleet) observe(r fakebroker.Request) {
 	}
 }
 
-// carried returns the values in each client's latest requests.
-func (f *tappedFleet) carried() map[requestField]string {
+// requestValues returns the values in each client's latest requests.
+func (f *liveFleet) requestValues() map[requestField]string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return maps.Clone(f.last)
+	return maps.Clone(f.latest)
 }
 
-func (f *tappedFleet) startWebUI(cl *kgo.Client) {
+func (f *liveFleet) startWebUI(cl *kgo.Client) {
 	set, _, err := readRules("")
 	require.NoError(f, err)
 	ready := make(chan string)
@@ -138,7 +138,7 @@ func (f *tappedFleet) startWebUI(cl *kgo.Client) {
 	f.webURL = <-ready
 }
 
-func (f *tappedFleet) get(path string) string {
+func (f *liveFleet) get(path string) string {
 	browser := http.Client{Transport: &http.Transport{DialContext: f.network.DialContext, DisableKeepAlives: true}}
 	resp, err := browser.Get(f.webURL + path)
 	require.NoError(f, err)

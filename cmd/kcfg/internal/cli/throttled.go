@@ -4,8 +4,9 @@ import (
 	"context"
 )
 
-// findThrottled reads the quotas if they matter for the plan.
-func (p *planView) findThrottled(ctx context.Context, s session) error {
+// addQuotaWarnings adds the affected users that have a quota to the plan. It reads the quotas only if the
+// plan shortens a session timeout, because throttling can then evict a consumer from its group.
+func (p *planView) addQuotaWarnings(ctx context.Context, s session) error {
 	if !p.ShortensSession() {
 		return nil
 	}

@@ -9,60 +9,68 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// timeout is the time that a verb has. Unless --timeout was given, it does not run while a broker
-// throttles the command.
-type timeout struct {
-	length time.Duration
-	given  bool
+// commandTimeout tracks the deadline of a command. Unless --timeout was given, the deadline is extended by
+// the time for which brokers throttle the command.
+type commandTimeout struct {
+	duration time.Duration
+	given    bool // --timeout is on the command line
 
 	mu             sync.Mutex
-	end            time.Time
+	deadline       time.Time
 	throttledUntil time.Time
 }
 
-// longestThrottle ends a command that a quota never lets through.
-const longestThrottle = time.Hour
+// maxThrottledWait limits how far throttling can extend a context, so that a command ends even if a quota
+// never lets it through.
+const maxThrottledWait = time.Hour
 
-// restart gives the verb all of its time again.
-func (t *timeout) restart() {
+// restart sets the deadline to the full duration from now.
+func (t *commandTimeout) restart() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.end = time.Now().Add(t.length)
+	t.deadline = time.Now().Add(t.duration)
 }
 
-// OnBrokerThrottle is for kgo. Throttles that overlap count once.
-func (t *timeout) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ bool) {
+// OnBrokerThrottle implements kgo.HookBrokerThrottle. It extends the deadline, and counts overlapping
+// throttles only once.
+func (t *commandTimeout) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if until := time.Now().Add(d); !t.given && until.After(t.throttledUntil) {
-		t.end, t.throttledUntil = t.end.Add(min(d, until.Sub(t.throttledUntil))), until
+		t.deadline = t.deadline.Add(min(d, until.Sub(t.throttledUntil)))
+		t.throttledUntil = until
 	}
 }
 
-func (t *timeout) left() time.Duration {
+func (t *commandTimeout) remaining() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return time.Until(t.end)
+	return time.Until(t.deadline)
 }
 
-// bound returns a context that ends when the time is over.
-func (t *timeout) bound(ctx context.Context) (context.Context, context.CancelFunc) {
+// withDeadline returns a context that ends at the command's deadline. Unless --timeout was given, the context
+// follows the deadline when throttling or restart moves it.
+func (t *commandTimeout) withDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	if t.given {
-		return context.WithTimeout(ctx, t.left())
+		return context.WithTimeout(ctx, t.remaining())
 	}
-	ctx, cancel := context.WithTimeout(ctx, longestThrottle)
+	ctx, cancel := context.WithTimeout(ctx, maxThrottledWait)
 	c := movingDeadline{ctx, make(chan struct{})}
 	go func() {
 		defer close(c.done)
-		for t.left() > 0 && wait(ctx, t.left()) {
+		for t.remaining() > 0 && sleep(ctx, t.remaining()) {
 		}
 	}()
-	return c, func() { cancel(); <-c.done }
+	return c, func() {
+		cancel()
+		<-c.done
+	}
 }
 
-// movingDeadline ends with context.DeadlineExceeded before the deadline that it tells.
+// movingDeadline is a context that ends with context.DeadlineExceeded when done is closed. That is usually
+// earlier than the time that its Deadline method returns, which is only an upper limit.
 type movingDeadline struct {
-	context.Context //nolint:containedctx // it is a context
+	context.Context //nolint:containedctx // the type implements context.Context
 	done            chan struct{}
 }
 
@@ -77,8 +85,8 @@ func (c movingDeadline) Err() error {
 	}
 }
 
-// wait returns false if the context ends first.
-func wait(ctx context.Context, d time.Duration) bool {
+// sleep pauses for d. It returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
 		return false

@@ -14,8 +14,8 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-func (a *app) undoVerb() *cobra.Command {
-	agreed := consent{done: `Done. Run "kcfg status" to follow the rollout.`}
+func (a *app) undoCommand() *cobra.Command {
+	flags := planFlags{doneMessage: `Done. Run "kcfg status" to follow the rollout.`}
 	cmd := &cobra.Command{
 		Use: "undo [ID]", Short: "Roll back an override change", Args: cobra.MaximumNArgs(1),
 		Long: `Revert your last change of the past 30 days, or the change with the given ID from "kcfg history".
@@ -32,18 +32,18 @@ was already reverted by another operator.`,
 					return errors.New(`the change ID must be a number; run "kcfg history" to list IDs`)
 				}
 			}
-			return a.change(cmd.Context(), &agreed, func(ctx context.Context, s session, f *cluster) (*proposal, error) {
+			return a.executeProposal(cmd.Context(), &flags, func(ctx context.Context, s session, state *clusterState) (*proposal, error) {
 				events, err := s.History(ctx)
 				if err == nil && id < 0 {
-					id, err = a.ownLastChange(events, f)
+					id, err = a.defaultUndoID(events, state)
 				}
-				return &proposal{reverts: findChange(events, id), apply: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
+				return &proposal{reverts: findChange(events, id), write: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 					return s.Undo(ctx, c, id)
 				}}, err
 			})
 		},
 	}
-	agreed.addFlags(cmd.Flags())
+	flags.addFlags(cmd.Flags())
 	return cmd
 }
 
@@ -64,18 +64,19 @@ func findChange(events []dynconfig.Event, id int64) *revertedChange {
 	return nil
 }
 
-// completeHistory is how long the history keeps every change. After that, compaction may leave an
-// undo without the change that it reverted.
-const completeHistory = 30 * 24 * time.Hour
+// historyRetention is how long the history keeps every change. After that, compaction may remove a change but
+// keep the undo that reverted it.
+const historyRetention = 30 * 24 * time.Hour
 
-var errNoOwnChange = errors.New(`found no change of yours to revert in the last 30 days; pass an ID from "kcfg history"`)
+var errNoChangeToUndo = errors.New(`found no change of yours to revert in the last 30 days; pass an ID from "kcfg history"`)
 
-// ownLastChange returns the ID of the change that undo reverts by default.
-func (a *app) ownLastChange(events []dynconfig.Event, f *cluster) (int64, error) {
-	operator := a.operator(f.User)
-	id, err := lastChange(events, f.now, operator)
-	if errors.Is(err, errNoOwnChange) && f.User == anonymous { // earlier releases recorded no OS user
-		id, err = lastChange(events, f.now, operator, anonymous)
+// defaultUndoID returns the ID of the change that undo reverts if it is given no ID: the operator's last
+// change.
+func (a *app) defaultUndoID(events []dynconfig.Event, state *clusterState) (int64, error) {
+	operator := a.operatorName(state.User)
+	id, err := lastChange(events, state.now, operator)
+	if errors.Is(err, errNoChangeToUndo) && state.User == anonymous { // earlier releases recorded no OS user
+		id, err = lastChange(events, state.now, operator, anonymous)
 		if err == nil {
 			a.warn("change %d was recorded as %s, so another operator may have made it", id, anonymous)
 		}
@@ -94,20 +95,20 @@ func lastChange(newestFirst []dynconfig.Event, now time.Time, names ...string) (
 		}
 		reverter, reverted := revertedBy[e.ID]
 		switch {
-		case !slices.Contains(names, e.By) || now.Sub(e.At) >= completeHistory:
+		case !slices.Contains(names, e.By) || now.Sub(e.At) >= historyRetention:
 		case e.Restored:
 			return 0, errors.New("your last change was a restore, and reverting it would remove every restored override; " + useID)
-		case e.Header != nil: // suspend, undo, resume is the way out of a bad change
+		case e.Header != nil: // skipped, so that "suspend, undo, resume" reverts the bad change
 		case !e.Undone:
 			return e.ID, nil
-		case e.Undoes != 0 || !reverted && !slices.ContainsFunc(e.Overrides, involvesTrial): // an undo
+		case e.Undoes != 0 || !reverted && !slices.ContainsFunc(e.Overrides, involvesTrial): // the event is itself an undo
 		case !reverted:
 			return 0, fmt.Errorf("your last change (%d) was a trial that has ended; %s", e.ID, useID)
 		case !slices.Contains(names, reverter):
 			return 0, fmt.Errorf("your last change (%d) was already reverted by %s; %s", e.ID, reverter, useID)
 		}
 	}
-	return 0, errNoOwnChange
+	return 0, errNoChangeToUndo
 }
 
 func involvesTrial(o dynconfig.Override) bool { return o.Trial != nil || o.Before.Trial != nil }

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestABareUndoMeansMyLastChange(t *testing.T) {
+func TestUndoWithoutAnIDRevertsTheOperatorsLastChange(t *testing.T) {
 	const (
 		set   = " alter --user app --force unknown-target --set fetch.min.bytes=2"
 		other = " alter --user app --force unknown-target --set fetch.max.wait.ms=800"
@@ -22,41 +22,41 @@ func TestABareUndoMeansMyLastChange(t *testing.T) {
 		code  int
 		want  string
 	}{
-		"a colleague's is newer":  {[]string{"me" + set, "bob" + other}, codeDone, "fetch.min.bytes"},
-		"only a colleague's":      {[]string{"bob" + set}, codeFailed, "no change of yours"},
-		"an ended trial":          {[]string{"me" + set, "me" + trial}, codeFailed, "has ended"},
-		"a trial that I reverted": {[]string{"me" + set, "me" + trial, "me undo"}, codeDone, "fetch.min.bytes"},
-		"reverted by a colleague": {[]string{"me" + set, "me" + other, "bob undo 4"}, codeFailed, "reverted by bob"},
-		"a suspension":            {[]string{"me" + set, "me suspend"}, codeDone, "fetch.min.bytes"},
-		"an earlier release's":    {[]string{anonymous + set, anonymous + other, "me undo"}, codeDone, "fetch.min.bytes"},
-		"mine before anonymous":   {[]string{"me" + set, anonymous + other}, codeDone, "fetch.min.bytes"},
+		"a colleague's is newer":  {[]string{"me" + set, "bob" + other}, exitOK, "fetch.min.bytes"},
+		"only a colleague's":      {[]string{"bob" + set}, exitFailed, "no change of yours"},
+		"an ended trial":          {[]string{"me" + set, "me" + trial}, exitFailed, "has ended"},
+		"a trial that I reverted": {[]string{"me" + set, "me" + trial, "me undo"}, exitOK, "fetch.min.bytes"},
+		"reverted by a colleague": {[]string{"me" + set, "me" + other, "bob undo 4"}, exitFailed, "reverted by bob"},
+		"a suspension":            {[]string{"me" + set, "me suspend"}, exitOK, "fetch.min.bytes"},
+		"an earlier release's":    {[]string{anonymous + set, anonymous + other, "me undo"}, exitOK, "fetch.min.bytes"},
+		"mine before anonymous":   {[]string{"me" + set, anonymous + other}, exitOK, "fetch.min.bytes"},
 	} {
-		inWorld(t, func(w *world) {
-			w.ok("setup", "--interval", "1m")
+		withCluster(t, func(w *fixture) {
+			w.mustRun("setup", "--interval", "1m")
 			for _, step := range tt.steps {
 				args := strings.Fields(step + " --yes")
 				r := w.runAs(args[0], args[1:]...)
-				require.Equal(w, codeDone, r.code, "%s: %s", name, r.err)
+				require.Equal(w, exitOK, r.code, "%s: %s", name, r.err)
 			}
 			time.Sleep(10 * time.Minute)
 			r := w.runAs("me", "undo", "--yes")
-			assert.Equal(w, tt.code, r.code, "%s\n%s", name, w.ok("history"))
+			assert.Equal(w, tt.code, r.code, "%s\n%s", name, w.mustRun("history"))
 			assert.Contains(w, r.out+r.err, tt.want, name)
 		})
 	}
 }
 
 func TestTheOSUserIsRecordedOnlyWithoutAKafkaUser(t *testing.T) {
-	assert.Contains(t, new(app).operator(anonymous), "@")
-	assert.Equal(t, "bob", new(app).operator("bob"))
+	assert.Contains(t, new(app).operatorName(anonymous), "@")
+	assert.Equal(t, "bob", new(app).operatorName("bob"))
 }
 
-func TestAnUndoPlanNamesTheChange(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup")
-		w.runAs("me", words("alter --user app --force unknown-target --set acks=all -y")...)
-		w.runAs("me", words("alter --user app --set producer_byte_rate=10 -y")...)
+func TestUndoPlanNamesTheRevertedChange(t *testing.T) {
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup")
+		w.runAs("me", splitArgs("alter --user app --force unknown-target --set acks=all -y")...)
+		w.runAs("me", splitArgs("alter --user app --set producer_byte_rate=10 -y")...)
 		assert.Regexp(w, `reverts change 2, made by me at 20.*\n.*quotas.*not in the history`, w.runAs("me", "undo", "--dry-run").out)
-		assert.Contains(w, w.ok(words("undo 2 --dry-run -o json")...), `"reverts"`)
+		assert.Contains(w, w.mustRun(splitArgs("undo 2 --dry-run -o json")...), `"reverts"`)
 	})
 }

@@ -11,16 +11,16 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 )
 
-// release is set by the linker in the archives, where Go knows no version of the module.
+// release is the version that the linker sets for release archives, whose build info has no module version.
 var release string
 
-func (a *app) versionVerb() *cobra.Command {
+func (a *app) versionCommand() *cobra.Command {
 	return &cobra.Command{
 		Use: "version", Short: "Print the versions of kcfg, franz-go and Go", Args: cobra.NoArgs,
 		Example: "  kcfg version --output json",
 		RunE: func(*cobra.Command, []string) error {
 			v := buildVersions()
-			return a.print.Print(v, func(t *output.Table) { t.Line("%s", v) })
+			return a.printer.Print(v, func(t *output.Table) { t.Line("%s", v) })
 		},
 	}
 }

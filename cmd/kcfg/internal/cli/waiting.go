@@ -22,7 +22,7 @@ type waitState int
 
 const (
 	waitsForBrokers  waitState = iota
-	waitsForOperator           // or for something else that the output already shows
+	waitsForOperator           // no notices: a prompt or a progress table already explains the wait
 	waitsForClients
 )
 
@@ -31,7 +31,7 @@ const (
 type waitReporter struct {
 	out io.Writer
 
-	mu             sync.Mutex // also held during every write of the command
+	mu             sync.Mutex // also held while the command writes to standard output or standard error
 	state          waitState
 	nextNotice     time.Time
 	throttles      int
@@ -46,7 +46,7 @@ func (w *waitReporter) start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for wait(ctx, time.Second) {
+		for sleep(ctx, time.Second) {
 			w.printIfDue(began)
 		}
 	})
@@ -73,14 +73,15 @@ func (w *waitReporter) cause() string {
 		return "some clients have not applied the change yet"
 	case time.Since(w.throttledUntil) < firstNoticeAfter:
 		return fmt.Sprintf("a quota throttles this command (%s so far); raise the quota of this user or of the client ID kcfg, or limit the wait with --timeout",
-			count(w.throttles, "throttled response"))
+			pluralize(w.throttles, "throttled response"))
 	case w.lastErr != nil:
 		return "the last error was: " + stripPrefixes(w.lastErr.Error())
 	}
 	return "requests to the brokers have not completed"
 }
 
-func (w *waitReporter) expect(state waitState) {
+// setState records what the command waits for. After a prompt, the delay before the next notice starts again.
+func (w *waitReporter) setState(state waitState) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.state == waitsForOperator {
@@ -138,10 +139,10 @@ func (o observedWriter) Write(b []byte) (int, error) {
 // waitForClients pauses between two polls of --watch. It returns false if ctx ends first.
 func (a *app) waitForClients(ctx context.Context, d time.Duration) bool {
 	state := waitsForClients
-	if a.print.IsTable() { // the table shows the progress
+	if a.printer.IsTable() { // the table shows the progress
 		state = waitsForOperator
 	}
-	a.waiting.expect(state)
-	defer a.waiting.expect(waitsForBrokers)
-	return wait(ctx, d)
+	a.waitReporter.setState(state)
+	defer a.waitReporter.setState(waitsForBrokers)
+	return sleep(ctx, d)
 }

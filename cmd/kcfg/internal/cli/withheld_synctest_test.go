@@ -15,10 +15,10 @@ import (
 )
 
 func TestWithheldNamesAreExplainedAndDoNotMerge(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup")
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup")
 		for program, timeout := range map[string]string{"orders": "10000", "billing": "20000"} {
-			w.report(aReport(program+"-1", func(r *pushconfig.Report) {
+			w.produceReports(newReport(program+"-1", func(r *pushconfig.Report) {
 				r.ClientID = ""
 				r.Group = ""
 				r.Application = program + "@v1.0.0"
@@ -27,7 +27,7 @@ func TestWithheldNamesAreExplainedAndDoNotMerge(t *testing.T) {
 			}))
 		}
 		for _, command := range []string{"clients", "show"} {
-			out := w.ok(command)
+			out := w.mustRun(command)
 			assert.Contains(t, out, "withheld: a token")
 			assert.Contains(t, out, `withheld: \x1b`+strings.Repeat("x", 124)+"...")
 			assert.NotContains(t, out, "ignored")
@@ -35,16 +35,16 @@ func TestWithheldNamesAreExplainedAndDoNotMerge(t *testing.T) {
 		out := w.run("check").out
 		assert.Contains(t, out, "withheld (orders): a token")
 		assert.Contains(t, out, "2 of 2 applications")
-		assert.Equal(t, "No differences found.\n", w.ok("drift"))
-		assert.Contains(t, w.ok("drift", "--from-defaults", "--by", "client-id"), "withheld (orders-1): a token")
+		assert.Equal(t, "No differences found.\n", w.mustRun("drift"))
+		assert.Contains(t, w.mustRun("drift", "--from-defaults", "--by", "client-id"), "withheld (orders-1): a token")
 	})
 }
 
 func TestUnlistedKeysCauseNoViolationAndNoDrift(t *testing.T) {
-	inWorld(t, func(w *world) {
-		w.ok("setup")
+	withCluster(t, func(w *fixture) {
+		w.mustRun("setup")
 		report := func(partial bool, values ...string) {
-			w.report(aReport("1", func(r *pushconfig.Report) {
+			w.produceReports(newReport("1", func(r *pushconfig.Report) {
 				r.Kind = pushconfig.Producer
 				r.Partial = partial
 				r.Configs = configs(values...)
@@ -52,7 +52,7 @@ func TestUnlistedKeysCauseNoViolationAndNoDrift(t *testing.T) {
 		}
 		saved := filepath.Join(t.TempDir(), "saved.json")
 		save := func() {
-			require.NoError(t, os.WriteFile(saved, []byte(w.ok("clients", "-o", "json")), 0o600))
+			require.NoError(t, os.WriteFile(saved, []byte(w.mustRun("clients", "-o", "json")), 0o600))
 		}
 		drift := func() string { return w.run("drift", "--against", saved).out }
 
@@ -64,8 +64,8 @@ func TestUnlistedKeysCauseNoViolationAndNoDrift(t *testing.T) {
 
 		report(true, "enable.idempotence=false")
 		assert.NotContains(t, drift(), "acks")
-		assert.NotContains(t, w.ok("check"), "no-duplicates")
-		assert.Contains(t, w.ok("show"), "allow-list")
+		assert.NotContains(t, w.mustRun("check"), "no-duplicates")
+		assert.Contains(t, w.mustRun("show"), "allow-list")
 
 		save()
 		report(false, "acks=1", "enable.idempotence=true")

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -149,15 +148,6 @@ func (a *app) warnAboutFirstACLs(ctx context.Context, s session, safe, first []a
 	if !forced {
 		a.warn("skipped these ACLs, which are unnecessary while everyone has access; to create them, add --force %s", firstACLGuard)
 	}
-}
-
-// joinTruncated joins the first ten names with commas, and says how many more there are.
-func joinTruncated(names []string) string {
-	const maxNames = 10
-	if len(names) > maxNames {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
-	}
-	return strings.Join(names, ", ")
 }
 
 // checkPrincipals returns an error for the first principal that is not valid.

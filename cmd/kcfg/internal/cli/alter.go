@@ -8,8 +8,14 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 const alterHelp = `Override the configuration of running clients, selected by user or client ID. The command shows a
@@ -172,4 +178,118 @@ func (alt *alteration) planBrokerSide(ctx context.Context, s session) (out []pla
 		err = s.redact(ctx, alt.entity, out, current)
 	}
 	return out, err
+}
+
+// propose resolves the alteration against the current state of the cluster.
+func (alt *alteration) propose(ctx context.Context, s session, state *clusterState) (*proposal, error) {
+	resolved, err := alt.planRequest().Resolve(state.forPlan())
+	if err != nil {
+		return nil, err
+	}
+	proposed := &proposal{question: resolved.Question, objections: resolved.Objections}
+	proposed.write = func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
+		alterations := slices.Clone(resolved.Alterations)
+		if alt.duration > 0 && !c.ValidateOnly { // the time spent at the prompt must not shorten the trial
+			waited := s.Now().Sub(state.now)
+			for i := range alterations {
+				alterations[i].Until = alterations[i].Until.Add(waited)
+			}
+		}
+		return alt.alterOverridesAndQuotas(ctx, s, c, alterations)
+	}
+	proposed.quotaChanges, err = alt.planBrokerSide(ctx, s)
+	return proposed, err
+}
+
+// planRequest converts the override changes to the input of package plan.
+func (alt *alteration) planRequest() *plan.Request {
+	r := &plan.Request{AllUsers: alt.allUsers, Set: make(map[string]string), Percent: alt.percent, Duration: alt.duration}
+	if user := alt.entity.component("user"); user != nil {
+		r.User = user.Name
+	}
+	if id := alt.entity.component("client-id"); id != nil {
+		r.ClientID = id.Name
+	}
+	for _, c := range alt.overrides {
+		if c.Value == nil {
+			r.Delete = append(r.Delete, c.Key)
+		} else {
+			r.Set[c.Key] = *c.Value
+		}
+	}
+	return r
+}
+
+// alterOverridesAndQuotas writes the overrides and then the quotas, or only validates them if c.ValidateOnly
+// is set. A failure of one API does not stop the other. The exception is a conflict with another operator:
+// the quotas are then left alone, because the change has to be planned again.
+func (alt *alteration) alterOverridesAndQuotas(ctx context.Context, s session, c admin.Change, overrides []admin.Alteration) ([]admin.Altered, error) {
+	out, err := s.AlterOverrides(ctx, c, overrides...)
+	if _, conflict := errors.AsType[*cfgerrors.ConflictError](err); conflict || len(alt.brokerSide) == 0 {
+		return out, err
+	}
+	quotaErr := alt.alterBrokerSide(ctx, s, c.ValidateOnly)
+	if (err == nil) != (quotaErr == nil) && !c.ValidateOnly {
+		return out, partialError{errors.Join(err, quotaErr)}
+	}
+	return out, errors.Join(err, quotaErr)
+}
+
+// alterBrokerSide changes the quotas of a user, client ID or IP address, or the configs of a resource.
+func (alt *alteration) alterBrokerSide(ctx context.Context, s session, validateOnly bool) error {
+	if alt.entity.isQuotaEntity() {
+		return s.alterQuotas(ctx, alt.entity, alt.brokerSide, validateOnly)
+	}
+	request := admin.ConfigAlteration{Resource: alt.entity.resource()}
+	for _, c := range alt.brokerSide {
+		op := kadm.AlterConfig{Op: kadm.SetConfig, Name: c.Key, Value: c.Value}
+		if c.Value == nil {
+			op.Op = kadm.DeleteConfig
+		}
+		request.Ops = append(request.Ops, op)
+	}
+	_, err := s.AlterConfigs(ctx, validateOnly, request)
+	return err
+}
+
+const redacted = "[redacted]"
+
+// redact replaces the sensitive values in the changes of a resource.
+func (s session) redact(ctx context.Context, entity configEntity, changes []plannedChange, described []configEntry) error {
+	resource := entity.resource()
+	if resource.Type == kmsg.ConfigResourceTypeBrokerLogger { // the values are log levels
+		return nil
+	}
+	isBroker := resource.Type == kmsg.ConfigResourceTypeBroker
+	known := described
+	if isBroker && resource.Name == "" { // the default entity lists only the keys that are set
+		all, err := s.describeResources(ctx, configEntity{{Type: entity[0].Type, anyName: true}}, true)
+		if err != nil && len(all) == 0 {
+			return err
+		}
+		known = all
+	}
+	for i := range changes {
+		c := &changes[i]
+		hasKey := func(s configEntry) bool { return s.Key == c.Key }
+		hidden := isBroker // Kafka treats unknown broker keys as sensitive, since plugins define them
+		if at := slices.IndexFunc(known, hasKey); at >= 0 {
+			hidden = known[at].Sensitive
+		}
+		hidden = hidden || sensitive.Check(c.Key, sensitive.String) != sensitive.NotSensitive
+		c.Now = redactValue(c.Now, hidden)
+		c.Then = redactValue(c.Then, hidden)
+		at := slices.IndexFunc(described, hasKey)
+		if at >= 0 && described[at].Sensitive && described[at].Source != kmsg.ConfigSourceDefaultConfig.String() {
+			c.Now = new(redacted) // the key is set, but the broker withholds its value
+		}
+	}
+	return nil
+}
+
+func redactValue(value *string, hidden bool) *string {
+	if value != nil && (hidden || sensitive.CheckValue(*value) != sensitive.NotSensitive) {
+		return new(redacted)
+	}
+	return value
 }

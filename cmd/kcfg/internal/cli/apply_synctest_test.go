@@ -3,8 +3,6 @@
 package cli
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -16,68 +14,61 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// writeTempFile writes content to a new temporary file and returns its path.
-func (w *fixture) writeTempFile(content string) (path string) {
-	path = filepath.Join(w.TempDir(), "file")
-	require.NoError(w, os.WriteFile(path, []byte(content), 0o600))
-	return path
-}
-
 func TestApplyRecreatesOverridesFromAnExport(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		describe := func() string { return w.mustRun("describe", "--entity-type", "overrides", "--output", "yaml") }
-		alter := func(args string) { w.mustRun(splitArgs("alter --yes --user alice " + args)...) }
-		w.mustRun("setup", "--interval", "1m")
-		w.produceReports(newReport("1", nil))
+	withCluster(t, func(fx *fixture) {
+		describe := func() string { return fx.mustRun("describe", "--entity-type", "overrides", "--output", "yaml") }
+		alter := func(args string) { fx.mustRun(splitArgs("alter --yes --user alice " + args)...) }
+		fx.mustRun("setup", "--interval", "1m")
+		fx.produceReports(newReport("1", nil))
 		alter("--set session.timeout.ms=50000 --set producer_byte_rate=1000")
 		alter(`--set session.timeout.ms=60000 --reason "slow disks"`)
 		alter("--client-id orders --set heartbeat.interval.ms=2000 --for 1h --reason trying")
 		saved := describe()
-		file := w.writeTempFile(saved)
-		w.assertGolden("overrides-file", saved)
-		assert.Equal(t, "There is nothing to change.\n", w.mustRun("apply", file, "--prune"))
+		file := fx.writeTempFile(saved)
+		fx.assertGolden("overrides-file", saved)
+		assert.Equal(t, "There is nothing to change.\n", fx.mustRun("apply", file, "--prune"))
 
-		kafka, err := kadm.NewOptClient(w.clientOpts...)
+		kafka, err := kadm.NewOptClient(fx.clientOpts...)
 		require.NoError(t, err)
 		defer kafka.Close()
-		_, err = kafka.DeleteTopic(w.Context(), "_kcfg_dynamic_configs")
+		_, err = kafka.DeleteTopic(fx.Context(), "_kcfg_dynamic_configs")
 		require.NoError(t, err)
-		lost := w.run("describe", "--entity-type", "overrides", "--output", "yaml")
+		lost := fx.run("describe", "--entity-type", "overrides", "--output", "yaml")
 		assert.Equal(t, []any{exitFailed, ""}, []any{lost.code, lost.out}, "a lost topic must not be exported as an empty file")
-		w.mustRun("setup", "--interval", "1m")
-		assert.Contains(t, w.run("apply", w.writeTempFile(strings.Replace(saved, "kfake", "other", 1)), "--yes").err, "for cluster other")
-		assert.Contains(t, w.run("apply", file, "--yes", "--topics-prefix", "a.").err, "prefix")
-		assert.Contains(t, w.run("apply", w.writeTempFile(strings.Replace(saved, "orders", "oders", 1)), "--yes").err, "unknown-target")
-		w.runGolden("apply", "apply", file, "--yes")
+		fx.mustRun("setup", "--interval", "1m")
+		assert.Contains(t, fx.run("apply", fx.writeTempFile(strings.Replace(saved, "kfake", "other", 1)), "--yes").err, "for cluster other")
+		assert.Contains(t, fx.run("apply", file, "--yes", "--topics-prefix", "a.").err, "prefix")
+		assert.Contains(t, fx.run("apply", fx.writeTempFile(strings.Replace(saved, "orders", "oders", 1)), "--yes").err, "unknown-target")
+		fx.runGolden("apply", "apply", file, "--yes")
 		assert.Equal(t, saved, describe())
-		w.mustRun("undo", "--yes")
+		fx.mustRun("undo", "--yes")
 		assert.Contains(t, describe(), "overrides: []", "apply made a single change")
-		assert.Equal(t, 1, strings.Count(w.mustRun("history"), "slow disks"), "an undo has its own reason")
+		assert.Equal(t, 1, strings.Count(fx.mustRun("history"), "slow disks"), "an undo has its own reason")
 
 		time.Sleep(2 * time.Hour)
-		w.produceReports(newReport("1", nil))
+		fx.produceReports(newReport("1", nil))
 		alter("--set heartbeat.interval.ms=1000")
-		assert.NotContains(t, w.mustRun("apply", file, "--yes"), "heartbeat", "the trial has ended, and the file does not list the other override")
+		assert.NotContains(t, fx.mustRun("apply", file, "--yes"), "heartbeat", "the trial has ended, and the file does not list the other override")
 		assert.Contains(t, describe(), "heartbeat")
-		w.mustRun("apply", file, "--yes", "--prune")
+		fx.mustRun("apply", file, "--yes", "--prune")
 		assert.NotContains(t, describe(), "heartbeat")
 		assert.Contains(t, describe(), "60000")
-		w.mustRun("undo", "--yes")
+		fx.mustRun("undo", "--yes")
 		assert.Regexp(t, "(?s)heartbeat.*60000", describe(), "the removal counts as the last change, not as an undo")
 	})
 }
 
 func TestPlanWarnsThatARemovalUnmasksAViolation(t *testing.T) {
-	withDemo(t, func(w *fixture) {
-		assert.Contains(t, w.mustRun(splitArgs("alter --client-id shipping-tracker --delete acks --yes")...), "configured in the applications violate the rule durable-writes")
+	withDemo(t, func(fx *fixture) {
+		assert.Contains(t, fx.mustRun(splitArgs("alter --client-id shipping-tracker --delete acks --yes")...), "configured in the applications violate the rule durable-writes")
 	})
 }
 
 func TestDriftListsChangesSinceASnapshot(t *testing.T) {
-	withCluster(t, func(w *fixture) {
+	withCluster(t, func(fx *fixture) {
 		run := func(id, release, library, linger string) {
 			for _, n := range []string{"1", "2", "3"} {
-				w.produceReports(newReport(id+release+n, func(r *pushconfig.Report) {
+				fx.produceReports(newReport(id+release+n, func(r *pushconfig.Report) {
 					r.ClientID = id
 					r.Kind = pushconfig.Producer
 					r.Application = id + "@" + release
@@ -86,28 +77,118 @@ func TestDriftListsChangesSinceASnapshot(t *testing.T) {
 				}))
 			}
 		}
-		w.mustRun("setup")
+		fx.mustRun("setup")
 		for _, id := range []string{"orders", "same", "old"} {
 			run(id, "v2.0.0", "kgo/v1.20.0", "10")
 		}
-		against := []string{"drift", "--against", w.writeTempFile(w.mustRun("clients", "-o", "json"))}
-		assert.Regexp(t, "^0 applications changed", w.mustRun(against...))
+		against := []string{"drift", "--against", fx.writeTempFile(fx.mustRun("clients", "-o", "json"))}
+		assert.Regexp(t, "^0 applications changed", fx.mustRun(against...))
 		time.Sleep(time.Hour)
 		run("orders", "v2.1.0", "kgo/v1.22.4", "0")
 		run("same", "v2.1.0", "kgo/v1.20.0", "10")
 		run("fresh", "v1.0.0", "kgo/v1.22.4", "10")
-		w.runGolden("drift-against", against...)
-		assert.Regexp(t, `CHANGE\norders +alice +linger.ms 10 -> 0 .*\n1 application`, w.mustRun(append(against, "--where", "linger.ms == 0", "--key", "linger.ms")...))
-		assert.Regexp(t, `CHANGE\nold +alice +gone`, w.mustRun(append(against, "--client-id", "old")...))
-		assert.Equal(t, exitUsage, w.run("drift", "--against", w.writeTempFile(w.mustRun("clients"))).code)
+		fx.runGolden("drift-against", against...)
+		assert.Regexp(t, `CHANGE\norders +alice +linger.ms 10 -> 0 .*\n1 application`, fx.mustRun(append(against, "--where", "linger.ms == 0", "--key", "linger.ms")...))
+		assert.Regexp(t, `CHANGE\nold +alice +gone`, fx.mustRun(append(against, "--client-id", "old")...))
+		assert.Equal(t, exitUsage, fx.run("drift", "--against", fx.writeTempFile(fx.mustRun("clients"))).code)
 	})
 }
 
 func TestDemoKeepsProducingDrift(t *testing.T) {
-	withDemo(t, func(w *fixture) {
+	withDemo(t, func(fx *fixture) {
 		time.Sleep(25 * time.Second)
-		file := w.writeTempFile(w.mustRun("clients", "-o", "json"))
+		file := fx.writeTempFile(fx.mustRun("clients", "-o", "json"))
 		time.Sleep(20 * time.Second)
-		assert.Regexp(t, `inventory-api .* linger.ms 20 -> 21 \(2 clients\)\n1 application`, w.mustRun("drift", "--against", file))
+		assert.Regexp(t, `inventory-api .* linger.ms 20 -> 21 \(2 clients\)\n1 application`, fx.mustRun("drift", "--against", file))
+	})
+}
+
+const overridesFileHead = "version: 1\ncluster: kfake\n"
+
+func (fx *fixture) exportedYAML() string {
+	return fx.mustRun("describe", "--entity-type", "overrides", "--output", "yaml")
+}
+
+func TestPruneStaysWithinTheUsersOfItsFiles(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("1", nil))
+		fx.produceReports(newReport("2", func(r *pushconfig.Report) { r.User = "bob" }))
+		document := func(user string) string {
+			return overridesFileHead + "overrides: [{user: " + user + ", key: heartbeat.interval.ms, value: 2000}]\n"
+		}
+		alice, bob := fx.writeTempFile(document("alice")), fx.writeTempFile(document("bob"))
+		fx.mustRun("apply", "-y", fx.writeTempFile("---\n"+document("alice")+"---\n"+document("bob")+"---\n"))
+		assert.Contains(t, fx.mustRun("apply", alice, bob, "--prune"), "nothing to change")
+		fx.mustRun("undo", "-y")
+		assert.Contains(t, fx.exportedYAML(), "overrides: []")
+		fx.mustRun("apply", "-y", alice, bob)
+		assert.Contains(t, fx.mustRun("apply", alice, "--prune", "--dry-run"), "removes all overrides of user bob")
+		assert.Contains(t, fx.run("apply", alice, alice).err, "listed twice")
+		assert.Contains(t, fx.run("apply", fx.writeTempFile(document("bob")+"users: [alice]")).err, "outside the file's scope")
+		assert.Contains(t, fx.run("apply", fx.writeTempFile(document("bob")+"users:")).err, "line 4: users is empty")
+
+		scoped := fx.writeTempFile(overridesFileHead + "users: ['User:alice']\noverrides: []")
+		assert.Contains(t, fx.run("apply", scoped, bob, "--prune").err, "add users to both")
+		assert.NotContains(t, fx.mustRun("apply", scoped, "--prune", "-y"), "Warning")
+		assert.NotContains(t, fx.exportedYAML(), "alice")
+		assert.Contains(t, fx.exportedYAML(), "bob")
+	})
+}
+
+func TestApplyIsIdempotentAndCanBeUndone(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("1", nil))
+		var exports []string
+		for _, step := range []struct{ fields, plan, export string }{
+			{"value: 2000, reason: first", "2000", "first"},
+			{"value: 2000, reason: second", `from "first" to "second"`, "second"},
+			{"value: 2000, reason: first", `from "second" to "first"`, "first"},
+			{"value: 2000, fallback: 1500", `from "" to "1500"`, `(?s)1500.*first`},
+			{"value: 2000, reason: ''", `from "first" to ""`, `1500"\n$`},
+			{"value: 2100, fallback: 1500, reason: third", "2100", `(?s)1500.*third`},
+			{"value: 2100, fallback: null", `from "1500" to ""`, `2100"\s+reason: "third`},
+			{"value: 2100, trial: {value: null, until: 2100-01-01}, trialReason: test", "2100-01-01", `(?s)third.*test`},
+		} {
+			exports = append(exports, fx.exportedYAML())
+			file := fx.writeTempFile(overridesFileHead + "overrides: [{user: alice, key: heartbeat.interval.ms, " + step.fields + "}]")
+			assert.Contains(t, fx.mustRun("apply", file, "-y", "--reason", "deploy"), step.plan)
+			assert.Regexp(t, step.export, fx.exportedYAML())
+			assert.Contains(t, fx.mustRun("apply", file), "nothing to change")
+			assert.Contains(t, fx.mustRun("apply", fx.writeTempFile(fx.exportedYAML())), "nothing to change")
+		}
+		for i := range exports {
+			fx.mustRun("undo", "-y")
+			assert.Equal(t, exports[len(exports)-1-i], fx.exportedYAML())
+		}
+	})
+}
+
+func TestTrialKeepsThePermanentReason(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup", "--interval", "1m")
+		fx.produceReports(newReport("1", nil))
+		fx.mustRun(splitArgs("alter -y --user alice --set heartbeat.interval.ms=2000 --reason INC-1")...)
+		permanent := fx.exportedYAML()
+		trial := splitArgs("alter -y --user alice --set heartbeat.interval.ms=1000 --for 1h --reason latency")
+		confirm := splitArgs("confirm -y --user alice")
+		assert.Contains(t, fx.run(confirm...).err, "no trial is running")
+
+		fx.mustRun(trial...)
+		running := fx.exportedYAML()
+		assert.Regexp(t, `reason: "INC-1"\s+trialReason: "latency"`, running)
+		assert.Contains(t, fx.run("confirm", "-y", "--client-id", "").err, "is empty")
+		assert.Regexp(t, `was started by \S+ at .* \(latency\)`, fx.mustRun(confirm...))
+		assert.Contains(t, fx.exportedYAML(), `reason: "latency"`)
+		fx.mustRun("undo", "-y")
+		assert.Equal(t, running, fx.exportedYAML())
+		fx.mustRun("undo", "-y", "--reason", "too slow")
+		assert.Equal(t, permanent, fx.exportedYAML())
+
+		fx.mustRun(trial...)
+		time.Sleep(2 * time.Hour)
+		assert.Equal(t, permanent, fx.exportedYAML())
+		assert.Contains(t, fx.run(confirm...).err, "has expired")
 	})
 }

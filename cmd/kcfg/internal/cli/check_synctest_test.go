@@ -20,8 +20,8 @@ import (
 )
 
 func TestCheckListsViolationsByApplication(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup")
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
 		payments := func(entries ...string) func(*pushconfig.Report) {
 			return func(r *pushconfig.Report) {
 				r.User = "bob"
@@ -31,7 +31,7 @@ func TestCheckListsViolationsByApplication(t *testing.T) {
 				r.Configs = configs(entries...)
 			}
 		}
-		w.produceReports(
+		fx.produceReports(
 			newReport("1", payments("acks=1", "enable.idempotence=false")),
 			newReport("2", payments("acks", "enable.idempotence=false", "linger.ms=0")),
 			newReport("3", func(r *pushconfig.Report) {
@@ -41,21 +41,21 @@ func TestCheckListsViolationsByApplication(t *testing.T) {
 			newReport("4", nil),
 		)
 		for _, format := range append(output.Formats(), formatJUnit) {
-			r := w.run("check", "--rules", "testdata/rules.yaml", "-o", format)
+			r := fx.run("check", "--rules", "testdata/rules.yaml", "-o", format)
 			assert.Equal(t, exitViolation, r.code)
 			assert.Equal(t, "kcfg: rules of severity error are violated by 1 application\n", r.err)
 			assert.NotContains(t, r.out, "\x1b")
-			w.assertGolden("check."+format, r.out)
+			fx.assertGolden("check."+format, r.out)
 		}
-		assert.Equal(t, "0 of 1 applications (0 of 1 clients) violate a rule.\n", w.mustRun("check", "orders"))
-		assert.Contains(t, w.mustRun("check", "2"), "info: batches\n", "only errors fail")
+		assert.Equal(t, "0 of 1 applications (0 of 1 clients) violate a rule.\n", fx.mustRun("check", "orders"))
+		assert.Contains(t, fx.mustRun("check", "2"), "info: batches\n", "only errors fail")
 	})
 }
 
 func TestCheckEvaluatesAPropertiesFile(t *testing.T) {
-	withCluster(t, func(w *fixture) {
+	withCluster(t, func(fx *fixture) {
 		for _, format := range append(output.Formats(), formatJUnit) {
-			r := w.run("check", "--properties", "testdata/producer.properties", "-o", format)
+			r := fx.run("check", "--properties", "testdata/producer.properties", "-o", format)
 			assert.Equal(t, exitViolation, r.code)
 			assert.Contains(t, r.out, "acks=all")
 			assert.NotContains(t, r.out+r.err, "hunter2")
@@ -63,7 +63,7 @@ func TestCheckEvaluatesAPropertiesFile(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "file")
 		check := func(content string, flags ...string) string {
 			require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
-			r := w.run(append(flags, "check", "--properties", file)...)
+			r := fx.run(append(flags, "check", "--properties", file)...)
 			return r.out + r.err
 		}
 		assert.Contains(t, check("heartbeat.interval.ms=5000\nsession.timeout.ms=6000"), "warning: heartbeats-in-time")
@@ -122,16 +122,16 @@ func TestIsFileRequiresAnExistingFileWithAFileLikeName(t *testing.T) {
 }
 
 func TestCheckTruncatesTablesAndKeepsJUnitNamesUnique(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup")
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
 		for i := range maxRows + 2 {
-			w.produceReports(newReport(strconv.Itoa(i), func(r *pushconfig.Report) {
+			fx.produceReports(newReport(strconv.Itoa(i), func(r *pushconfig.Report) {
 				r.User = r.Instance
 				r.ClientID = "kgo"
 			}))
 		}
-		assert.Contains(t, w.mustRun("check"), "and 2 more")
-		tests := regexp.MustCompile(`<testcase [^>]*`).FindAllString(w.mustRun("check", "-o", formatJUnit), -1)
+		assert.Contains(t, fx.mustRun("check"), "and 2 more")
+		tests := regexp.MustCompile(`<testcase [^>]*`).FindAllString(fx.mustRun("check", "-o", formatJUnit), -1)
 		assert.Greater(t, len(tests), maxRows)
 		assert.Len(t, slices.Compact(slices.Sorted(slices.Values(tests))), len(tests))
 	})

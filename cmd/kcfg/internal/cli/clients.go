@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -60,20 +59,4 @@ func clientState(c *fleet.Client) string {
 		return string(fleet.Silent)
 	}
 	return "reporting"
-}
-
-// formatTime formats t in UTC, and returns "" for the zero time.
-func formatTime(t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return t.UTC().Format("2006-01-02T15:04:05Z")
-}
-
-// pluralize returns a number with its noun, as in "1 client" or "2 clients".
-func pluralize(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

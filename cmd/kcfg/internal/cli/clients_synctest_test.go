@@ -44,31 +44,31 @@ func sampleReports() []pushconfig.Report {
 }
 
 // withSampleReports calls fn with a cluster that contains sampleReports. The first client is silent.
-func withSampleReports(t *testing.T, fn func(w *fixture)) {
+func withSampleReports(t *testing.T, fn func(fx *fixture)) {
 	t.Helper()
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup", "--interval", "1m")
-		w.mustRun(splitArgs("alter --user alice --set session.timeout.ms=20000 --set heartbeat.interval.ms=40000 --yes --force unknown-target")...)
-		w.produceReports(sampleReports()...)
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup", "--interval", "1m")
+		fx.mustRun(splitArgs("alter --user alice --set session.timeout.ms=20000 --set heartbeat.interval.ms=40000 --yes --force unknown-target")...)
+		fx.produceReports(sampleReports()...)
 		time.Sleep(2*time.Minute + time.Second)
-		w.produceReports(sampleReports()[1:]...)
-		fn(w)
+		fx.produceReports(sampleReports()[1:]...)
+		fn(fx)
 	})
 }
 
 func TestClientsShowAndDriftMatchGoldenFiles(t *testing.T) {
-	withSampleReports(t, func(w *fixture) {
-		w.runGolden("clients", "clients")
-		w.runGolden("clients.json", "clients", "--output", "json", "--where", "'refused' in overrides and not silent")
-		w.runGolden("show", "show", "orders")
-		w.runGolden("show-hostile", "show", "--", "-")
-		w.runGolden("show.yaml", "show", "00000003", "-o", "yaml")
-		w.runGolden("drift", "drift")
-		w.runGolden("drift-group.yaml", "drift", "--by", "group", "-o", "yaml")
-		w.runGolden("drift-defaults", "drift", "--from-defaults")
-		assert.Equal(t, "No differences found.\n", w.mustRun("drift", "--key", "acks"))
+	withSampleReports(t, func(fx *fixture) {
+		fx.runGolden("clients", "clients")
+		fx.runGolden("clients.json", "clients", "--output", "json", "--where", "'refused' in overrides and not silent")
+		fx.runGolden("show", "show", "orders")
+		fx.runGolden("show-hostile", "show", "--", "-")
+		fx.runGolden("show.yaml", "show", "00000003", "-o", "yaml")
+		fx.runGolden("drift", "drift")
+		fx.runGolden("drift-group.yaml", "drift", "--by", "group", "-o", "yaml")
+		fx.runGolden("drift-defaults", "drift", "--from-defaults")
+		assert.Equal(t, "No differences found.\n", fx.mustRun("drift", "--key", "acks"))
 		for _, command := range []string{"show", "check"} {
-			r := w.run(command, "none")
+			r := fx.run(command, "none")
 			assert.Equal(t, exitFailed, r.code, "a pipeline has to notice a wrong name")
 			assert.Contains(t, r.err, "no reporting client matches")
 		}
@@ -76,7 +76,7 @@ func TestClientsShowAndDriftMatchGoldenFiles(t *testing.T) {
 }
 
 func TestFiltersSelectClients(t *testing.T) {
-	withSampleReports(t, func(w *fixture) {
+	withSampleReports(t, func(fx *fixture) {
 		for args, want := range map[string]string{
 			"":                                    "3412",
 			"--where silent":                      "1",
@@ -93,7 +93,7 @@ func TestFiltersSelectClients(t *testing.T) {
 			"--client-id=-":                                           "4",
 			"--group=billing":                                         "412",
 		} {
-			out := w.mustRun(append([]string{"clients", "-o", "json"}, splitArgs(args)...)...)
+			out := fx.mustRun(append([]string{"clients", "-o", "json"}, splitArgs(args)...)...)
 			got := ""
 			for _, part := range strings.Split(out, `"instance": "0000000`)[1:] {
 				got += part[:1]

@@ -15,8 +15,8 @@ import (
 )
 
 // withoutRequest makes the broker stop offering a request.
-func (w *fixture) withoutRequest(missing kmsg.Key) {
-	intercept(w, kmsg.ApiVersions, func(r *kmsg.ApiVersionsRequest) kmsg.Response {
+func (fx *fixture) withoutRequest(missing kmsg.Key) {
+	intercept(fx, kmsg.ApiVersions, func(r *kmsg.ApiVersionsRequest) kmsg.Response {
 		resp := &kmsg.ApiVersionsResponse{Version: r.Version}
 		kversion.V3_5_0().EachMaxKeyVersion(func(key, version int16) {
 			if key != missing.Int16() {
@@ -29,39 +29,39 @@ func (w *fixture) withoutRequest(missing kmsg.Key) {
 
 func TestDescribeWorksWithoutTheQuotaAPI(t *testing.T) {
 	for _, offered := range []bool{false, true} {
-		withCluster(t, func(w *fixture) {
-			w.mustRun("setup")
-			w.produceReports(newReport("one", nil))
-			require.Equal(t, exitOK, w.runLine(alterHeartbeat).code)
-			want := w.mustRun("describe", "--entity-type", "users")
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			fx.produceReports(newReport("one", nil))
+			require.Equal(t, exitOK, fx.runLine(alterHeartbeat).code)
+			want := fx.mustRun("describe", "--entity-type", "users")
 			if offered {
-				intercept(w, kmsg.DescribeClientQuotas, func(r *kmsg.DescribeClientQuotasRequest) kmsg.Response {
+				intercept(fx, kmsg.DescribeClientQuotas, func(r *kmsg.DescribeClientQuotasRequest) kmsg.Response {
 					return &kmsg.DescribeClientQuotasResponse{Version: r.Version, ErrorCode: kerr.UnsupportedVersion.Code}
 				})
 			} else {
-				w.withoutRequest(kmsg.DescribeClientQuotas)
+				fx.withoutRequest(kmsg.DescribeClientQuotas)
 			}
-			r := w.runLine("describe --entity-type users")
+			r := fx.runLine("describe --entity-type users")
 			assert.Equal(t, exitOK, r.code, r.err)
 			assert.Equal(t, want, r.out)
 			assert.Contains(t, r.err, "quotas are not shown")
-			assert.Equal(t, exitFailed, w.runLine("describe --entity-type ips").code)
+			assert.Equal(t, exitFailed, fx.runLine("describe --entity-type ips").code)
 		})
 	}
 }
 
 func TestSetupAndRestoreOfferReportsOnlyWithoutTransactions(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup")
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
 		file := filepath.Join(t.TempDir(), "overrides.yaml")
-		require.NoError(t, os.WriteFile(file, []byte(w.mustRun("describe", "--entity-type", "overrides", "-o", "yaml")), 0o600))
-		require.NoError(t, w.kfake.DeleteTopic("_kcfg_dynamic_configs"))
-		w.withoutRequest(kmsg.EndTxn)
+		require.NoError(t, os.WriteFile(file, []byte(fx.mustRun("describe", "--entity-type", "overrides", "-o", "yaml")), 0o600))
+		require.NoError(t, fx.kfake.DeleteTopic("_kcfg_dynamic_configs"))
+		fx.withoutRequest(kmsg.EndTxn)
 		for _, args := range [][]string{{"setup"}, {"restore", file, "--dry-run"}, {"restore", file, "--yes"}} {
-			r := w.run(args...)
+			r := fx.run(args...)
 			assert.Equal(t, exitFailed, r.code)
 			assert.Regexp(t, "transactions.*--reports-only", r.err)
 		}
-		w.mustRun("setup", "--topics-prefix", "kcfg.", "--reports-only")
+		fx.mustRun("setup", "--topics-prefix", "kcfg.", "--reports-only")
 	})
 }

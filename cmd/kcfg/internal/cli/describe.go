@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -167,11 +168,11 @@ func compareByEntity(x, y configEntry) int {
 
 // compareComponents orders users before client IDs, and components of the same type by name.
 func compareComponents(x, y entityComponent) int {
-	text := func(p entityComponent) string {
-		if p.Name == nil {
+	text := func(c entityComponent) string {
+		if c.Name == nil {
 			return "" // the default comes first
 		}
-		return " " + *p.Name
+		return " " + *c.Name
 	}
 	return cmp.Or(-cmp.Compare(x.Type, y.Type), cmp.Compare(text(x), text(y)))
 }
@@ -203,9 +204,9 @@ func (s session) describeResources(ctx context.Context, entity configEntity, wit
 }
 
 // listResources returns every resource of the component's type, sorted by name.
-func (s session) listResources(ctx context.Context, p entityComponent) (out []admin.Resource, err error) {
+func (s session) listResources(ctx context.Context, component entityComponent) (out []admin.Resource, err error) {
 	var names []string
-	switch p.Type {
+	switch component.Type {
 	case "topic":
 		topics, err := s.kafka.ListTopicsWithInternal(ctx)
 		if err != nil {
@@ -229,20 +230,86 @@ func (s session) listResources(ctx context.Context, p entityComponent) (out []ad
 		names = groups.Groups()
 		fallthrough
 	case "client-metrics":
-		configured, err := s.kafka.ListConfigResources(ctx, p.entityType().resource)
+		configured, err := s.kafka.ListConfigResources(ctx, component.entityType().resource)
 		// Ignore the error for groups, because brokers before Kafka 4.1 cannot list them with this request.
-		if err = errors.Join(err, configured.Err); err != nil && p.Type != "group" {
+		if err = errors.Join(err, configured.Err); err != nil && component.Type != "group" {
 			return nil, err
 		}
-		for _, r := range configured.FilterTypes(p.entityType().resource) {
+		for _, r := range configured.FilterTypes(component.entityType().resource) {
 			names = append(names, r.Name)
 		}
 	default:
-		return nil, fmt.Errorf("no name given for the entity type %s; add --entity-name", p.entityType().plural)
+		return nil, fmt.Errorf("no name given for the entity type %s; add --entity-name", component.entityType().plural)
 	}
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
-		out = append(out, admin.Resource{Type: p.entityType().resource, Name: name})
+		out = append(out, admin.Resource{Type: component.entityType().resource, Name: name})
 	}
 	return out, nil
+}
+
+func entriesTable(out *output.Table, entity configEntity, entries []configEntry) {
+	if len(entries) == 0 {
+		out.Line("Nothing is set.")
+		return
+	}
+	columns := []string{entity[0].Type}
+	if entity.component("user") != nil || entity.component("client-id") != nil {
+		columns = []string{"user", "client-id"}
+	}
+	out.Header(append(strings.Split(strings.ToUpper(strings.Join(columns, " ")), " "), "KEY", "VALUE", "SOURCE", "NOTE")...)
+	for _, entry := range entries {
+		var row []any
+		for _, c := range columns {
+			row = append(row, componentCell(entry.Entity.component(c)))
+		}
+		value := any((*string)(nil))
+		if entry.Value != nil {
+			value = output.Long(*entry.Value)
+		}
+		out.Row(append(row, entry.Key, value, entry.Source, output.Long(entryNote(&entry)))...)
+	}
+}
+
+func componentCell(c *entityComponent) any {
+	switch {
+	case c == nil:
+		return ""
+	case c.Name == nil:
+		return output.Word(output.Default)
+	}
+	return c.Name
+}
+
+// entryNote returns the NOTE column of an entry: the trial and origin of an override, or whether a config is
+// sensitive or read-only.
+func entryNote(entry *configEntry) string {
+	switch o := entry.Override; {
+	case o != nil:
+		var parts []string
+		if trial := o.Trial; trial != nil {
+			parts = append(parts, fmt.Sprintf("trial of %s for %d%% of the clients", output.Value(trial.Value), cmp.Or(trial.Percent, 100)))
+			if !trial.Until.IsZero() {
+				parts = append(parts, "until "+formatTime(trial.Until))
+			}
+		}
+		origin, trialOrigin := o.Origins()
+		if o.Standing == nil {
+			origin = trialOrigin
+		} else if o.Trial != nil {
+			parts = append(parts, "started "+originText(trialOrigin))
+		}
+		if !origin.At.IsZero() {
+			parts = append(parts, fmt.Sprintf("set by %s at %s", cmp.Or(origin.By, "an unknown user"), formatTime(origin.At)), "before: "+output.Value(o.Before.Standing))
+		}
+		if origin.Reason != "" {
+			parts = append(parts, "reason: "+origin.Reason)
+		}
+		return strings.Join(parts, ", ")
+	case entry.Sensitive:
+		return "sensitive"
+	case entry.ReadOnly:
+		return "read-only"
+	}
+	return ""
 }

@@ -43,8 +43,8 @@ type entityComponent struct {
 	anyName bool // no name was given, so the component matches every entity of the type
 }
 
-func (p entityComponent) entityType() entityType {
-	i := slices.IndexFunc(entityTypes[:], func(t entityType) bool { return t.name == p.Type })
+func (c entityComponent) entityType() entityType {
+	i := slices.IndexFunc(entityTypes[:], func(t entityType) bool { return t.name == c.Type })
 	return entityTypes[i]
 }
 
@@ -54,7 +54,7 @@ type configEntity []entityComponent
 
 // component returns the component of the given type, or nil.
 func (e configEntity) component(typeName string) *entityComponent {
-	i := slices.IndexFunc(e, func(p entityComponent) bool { return p.Type == typeName })
+	i := slices.IndexFunc(e, func(c entityComponent) bool { return c.Type == typeName })
 	if i < 0 {
 		return nil
 	}
@@ -77,10 +77,10 @@ func entityOf(e dynconfig.Entity) configEntity {
 // text formats the entity for display, as in "user alice, client-id orders".
 func (e configEntity) text() string {
 	parts := make([]string, len(e))
-	for i, p := range e {
-		parts[i] = p.Type + " " + output.Default
-		if p.Name != nil {
-			parts[i] = p.Type + " " + output.Quote(*p.Name)
+	for i, c := range e {
+		parts[i] = c.Type + " " + output.Default
+		if c.Name != nil {
+			parts[i] = c.Type + " " + output.Quote(*c.Name)
 		}
 	}
 	return strings.Join(parts, ", ")
@@ -94,8 +94,8 @@ func (e configEntity) resource() admin.Resource {
 	return r
 }
 
-// matches reports whether other has a match for every component of e. For example, the user alice matches
-// both alice and alice with any client ID.
+// matches reports whether other has a match for every component of e. For example, "user alice" matches both
+// "user alice" and "user alice, client-id orders".
 func (e configEntity) matches(other []entityComponent) bool {
 	for _, want := range e {
 		got := configEntity(other).component(want.Type)
@@ -188,23 +188,23 @@ func (f *entityFlags) entity() (configEntity, error) {
 	if len(entity) == 0 {
 		return nil, errors.New("no entity given; add --user, --client-id, --topic, --broker or --group")
 	}
-	for _, p := range entity {
-		isBroker := strings.HasPrefix(p.Type, "broker")
+	for _, c := range entity {
+		isBroker := strings.HasPrefix(c.Type, "broker")
 		switch {
-		case p.anyName:
-		case p.Name == nil && !p.entityType().hasDefault:
-			return nil, fmt.Errorf("%s have no default entity; use --entity-name", p.entityType().plural)
-		case p.Name != nil && !utf8.ValidString(*p.Name):
-			return nil, fmt.Errorf("the name %q is not valid UTF-8", *p.Name)
-		case p.Name != nil && p.Type == "user":
+		case c.anyName:
+		case c.Name == nil && !c.entityType().hasDefault:
+			return nil, fmt.Errorf("%s have no default entity; use --entity-name", c.entityType().plural)
+		case c.Name != nil && !utf8.ValidString(*c.Name):
+			return nil, fmt.Errorf("the name %q is not valid UTF-8", *c.Name)
+		case c.Name != nil && c.Type == "user":
 			var err error
-			*p.Name, err = dynconfig.UserName(*p.Name)
+			*c.Name, err = dynconfig.UserName(*c.Name)
 			if err != nil {
 				return nil, err
 			}
-		case p.Name != nil && isBroker:
-			if _, err := strconv.ParseInt(*p.Name, 10, 32); err != nil {
-				return nil, fmt.Errorf("%q is not a valid broker ID; use a number", *p.Name)
+		case c.Name != nil && isBroker:
+			if _, err := strconv.ParseInt(*c.Name, 10, 32); err != nil {
+				return nil, fmt.Errorf("%q is not a valid broker ID; use a number", *c.Name)
 			}
 		}
 	}
@@ -217,9 +217,9 @@ func (f *entityFlags) entity() (configEntity, error) {
 
 // requireNames returns an error if a component is neither named nor the default entity.
 func (e configEntity) requireNames() error {
-	for _, p := range e {
-		if p.anyName {
-			return fmt.Errorf("no name given for the entity type %s; add --entity-name", p.entityType().plural)
+	for _, c := range e {
+		if c.anyName {
+			return fmt.Errorf("no name given for the entity type %s; add --entity-name", c.entityType().plural)
 		}
 	}
 	return nil

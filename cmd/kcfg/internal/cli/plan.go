@@ -2,12 +2,20 @@ package cli
 
 import (
 	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
 // planView is the output of every command that changes overrides.
@@ -78,3 +86,73 @@ func plannedChanges(all []dynconfig.Override) []plannedChange {
 }
 
 func (p *planView) empty() bool { return len(p.Changes) == 0 && !p.changesHeader }
+
+// countMembers asks the brokers for the size of each affected group, and adds the members that do not report
+// to the plan.
+func (p *planView) countMembers(ctx context.Context, s session, state *clusterState) error {
+	if state.clients == nil {
+		return errNoReportsTopic
+	}
+	groups := make(map[string]bool)
+	for _, c := range p.Clients {
+		groups[c.Group] = true
+	}
+	delete(groups, "")
+	members, err := s.groupSizes(ctx, slices.Sorted(maps.Keys(groups)))
+	for i := range p.Groups {
+		p.Groups[i].Members = max(p.Groups[i].Members, members[p.Groups[i].Name])
+	}
+	for _, c := range state.clients {
+		members[c.Group]--
+	}
+	for _, n := range members {
+		p.UnreportedMembers += max(0, n)
+	}
+	return err
+}
+
+// groupSizes returns the number of members of each group, for both classic and KIP-848 groups.
+func (s session) groupSizes(ctx context.Context, groups []string) (map[string]int, error) {
+	members := make(map[string]int)
+	if len(groups) == 0 {
+		return members, nil
+	}
+	classic, err := s.kafka.DescribeGroups(ctx, groups...)
+	var notClassic []string
+	for _, g := range classic {
+		members[g.Group] = len(g.Members)
+		if len(g.Members) == 0 && (g.Err == nil || errors.Is(g.Err, kerr.GroupIDNotFound)) {
+			notClassic = append(notClassic, g.Group) // the group may use the KIP-848 protocol
+		} else {
+			err = cmp.Or(err, g.Err)
+		}
+	}
+	if notClassic != nil && err == nil {
+		described, describeErr := s.kafka.DescribeConsumerGroups(ctx, notClassic...)
+		// Any other error means that the brokers are too old to have KIP-848 groups.
+		if cfgerrors.Retriable(describeErr) || ctx.Err() != nil {
+			err = describeErr
+		}
+		for _, g := range described {
+			members[g.Group] = len(g.Members)
+		}
+	}
+	if isNotAuthorized(err) {
+		err = fmt.Errorf("the Describe ACL on the groups is required: %w", err)
+	}
+	return members, err
+}
+
+// addQuotaWarnings adds the affected users that have a quota to the plan. It reads the quotas only if the
+// plan shortens a session timeout, because throttling can then evict a consumer from its group.
+func (p *planView) addQuotaWarnings(ctx context.Context, s session) error {
+	if !p.ShortensSession() {
+		return nil
+	}
+	quotas, err := s.kafka.DescribeClientQuotas(ctx, false, nil)
+	if err != nil {
+		return err
+	}
+	p.AddQuotas(quotas)
+	return nil
+}

@@ -63,11 +63,11 @@ func TestPlanCountsClientsAndGroups(t *testing.T) {
 				}
 			}))
 		}
-		w := &fixture{T: t}
+		fx := &fixture{T: t}
 		var out bytes.Buffer
 		printer := output.Printer{Out: &out, Format: output.Formats()[0]}
 		require.NoError(t, printer.Print(nil, planForAlice(stateWith(reports...), "session.timeout.ms=60000/50000", "acks=1").table))
-		w.assertGolden("plan-groups", out.String())
+		fx.assertGolden("plan-groups", out.String())
 	})
 }
 
@@ -95,30 +95,30 @@ func TestPlanIsNotBlockedIfATrialClientAlreadyUsesTheValue(t *testing.T) {
 }
 
 func TestPlanWarnsOfAShorterSessionForAUserWithAQuota(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup")
-		w.produceReports(newReport("one", nil))
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("one", nil))
 		plan := func(millis string) string {
-			return w.mustRun("alter", "--user", "alice", "--set", "session.timeout.ms="+millis, "--dry-run")
+			return fx.mustRun("alter", "--user", "alice", "--set", "session.timeout.ms="+millis, "--dry-run")
 		}
-		w.mustRun("alter", "--user", "bob", "--set", "consumer_byte_rate=1000")
+		fx.mustRun("alter", "--user", "bob", "--set", "consumer_byte_rate=1000")
 		for _, entity := range []string{"--user alice", "--entity-type users --entity-default", "--entity-type clients --entity-name orders"} {
 			assert.NotContains(t, plan("30000"), "quota", entity)
-			w.mustRun(splitArgs("alter --set consumer_byte_rate=1000 " + entity)...)
+			fx.mustRun(splitArgs("alter --set consumer_byte_rate=1000 " + entity)...)
 			assert.Contains(t, plan("30000"), "user alice has a quota", entity)
 			assert.NotContains(t, plan("60000"), "quota", entity)
-			w.mustRun(splitArgs("alter --delete consumer_byte_rate " + entity)...)
+			fx.mustRun(splitArgs("alter --delete consumer_byte_rate " + entity)...)
 		}
 	})
 }
 
 func TestSuspendProceedsWhileTheReportsHaveNoLeader(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup")
-		w.produceReports(newReport("one", nil))
-		w.mustRun(splitArgs("alter --user alice --set heartbeat.interval.ms=2005 --yes")...)
-		w.kfake.ControlKey(kmsg.ListOffsets.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-			w.kfake.KeepControl()
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("one", nil))
+		fx.mustRun(splitArgs("alter --user alice --set heartbeat.interval.ms=2005 --yes")...)
+		fx.kfake.ControlKey(kmsg.ListOffsets.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			fx.kfake.KeepControl()
 			asked := r.(*kmsg.ListOffsetsRequest).Topics[0]
 			failed := make([]kmsg.ListOffsetsResponseTopicPartition, len(asked.Partitions))
 			for i := range failed {
@@ -128,10 +128,10 @@ func TestSuspendProceedsWhileTheReportsHaveNoLeader(t *testing.T) {
 			topics := []kmsg.ListOffsetsResponseTopic{{Topic: asked.Topic, Partitions: failed}}
 			return &kmsg.ListOffsetsResponse{Version: r.GetVersion(), Topics: topics}, nil, asked.Topic == "_kcfg_clients"
 		})
-		assert.NotEqual(t, exitOK, w.run("suspend", "--yes", "--max-clients", "5").code)
-		r := w.run("suspend", "--yes")
+		assert.NotEqual(t, exitOK, fx.run("suspend", "--yes", "--max-clients", "5").code)
+		r := fx.run("suspend", "--yes")
 		assert.Equal(t, exitOK, r.code, r.err)
 		assert.Contains(t, r.err, "some clients are missing")
-		assert.Equal(t, exitOK, w.run("resume", "--yes").code)
+		assert.Equal(t, exitOK, fx.run("resume", "--yes").code)
 	})
 }

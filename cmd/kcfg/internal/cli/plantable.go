@@ -101,14 +101,6 @@ func (p *planView) printChangeNotes(t *output.Table) {
 	}
 }
 
-func originText(origin dynconfig.Origin) string {
-	text := "by " + cmp.Or(origin.By, "an unknown user") + " at " + formatTime(origin.At)
-	if origin.Reason != "" {
-		text += " (" + origin.Reason + ")"
-	}
-	return text
-}
-
 // printTimeline prints when the change is effective and when trials end.
 func (p *planView) printTimeline(t *output.Table) {
 	switch {

@@ -110,8 +110,8 @@ func (s session) alterQuotas(ctx context.Context, entity configEntity, changes [
 
 func (e configEntity) quotaEntity() kadm.ClientQuotaEntity {
 	var entity kadm.ClientQuotaEntity
-	for _, p := range e {
-		entity = append(entity, kadm.ClientQuotaEntityComponent{Type: p.Type, Name: p.Name})
+	for _, c := range e {
+		entity = append(entity, kadm.ClientQuotaEntityComponent{Type: c.Type, Name: c.Name})
 	}
 	return entity
 }

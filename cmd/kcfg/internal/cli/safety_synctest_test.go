@@ -15,12 +15,12 @@ import (
 )
 
 func TestPlansRedactSensitiveValuesInEveryFormat(t *testing.T) {
-	withCluster(t, func(w *fixture) {
+	withCluster(t, func(fx *fixture) {
 		for _, entity := range []string{"--broker 0", "--entity-type brokers --entity-default"} {
-			assert.NotContains(t, w.mustRun(splitArgs("alter "+entity+" --set plugin.license=made-up --dry-run")...), "made-up", "the broker does not list this key")
+			assert.NotContains(t, fx.mustRun(splitArgs("alter "+entity+" --set plugin.license=made-up --dry-run")...), "made-up", "the broker does not list this key")
 			for _, set := range []string{"listener.name.x.ssl.key.password=made-up", "compression.type=https://a:made-up@host"} {
 				for _, how := range []string{"--dry-run", "--dry-run -o json", "-o yaml", "-o json"} {
-					r := w.runLine("alter " + entity + " --set message.max.bytes=123456 --set " + set + " " + how)
+					r := fx.runLine("alter " + entity + " --set message.max.bytes=123456 --set " + set + " " + how)
 					assert.NotContains(t, r.out+r.err, "made-up", "%s %s %s", entity, set, how)
 					assert.Contains(t, r.out, redacted, r.err)
 					assert.Contains(t, r.out, "123456")
@@ -31,36 +31,36 @@ func TestPlansRedactSensitiveValuesInEveryFormat(t *testing.T) {
 }
 
 func TestMaxClientsLimitsQuotaChanges(t *testing.T) {
-	withCluster(t, func(w *fixture) {
+	withCluster(t, func(fx *fixture) {
 		const set = " --set producer_byte_rate=10 --max-clients 1"
 		const defaultUser = "alter --entity-type users --entity-default"
-		assert.Equal(t, exitFailed, w.runLine(defaultUser+set).code, "clients are unknown before setup")
-		w.mustRun("setup")
-		w.produceReports(newReport("1", nil), newReport("2", func(r *pushconfig.Report) { r.Accepts = nil }), newReport("3", func(r *pushconfig.Report) { r.User = "bob" }))
-		w.assertRefused("alter --client-id orders"+set, exitFailed, "3 clients")
-		w.assertRefused("alter --entity-type clients --entity-default"+set, exitFailed, "3 clients")
-		w.assertRefused(defaultUser+set, exitFailed, "3 clients")
-		w.assertRefused(alterHeartbeat+set, exitFailed, "2 clients")
-		w.assertRefused("alter --ip 127.0.0.1 --set connection_creation_rate=1 --max-clients 1", exitUsage, "IP quota")
-		assert.NotContains(t, w.mustRun(splitArgs("describe --entity-type users")...), "producer_byte_rate")
+		assert.Equal(t, exitFailed, fx.runLine(defaultUser+set).code, "clients are unknown before setup")
+		fx.mustRun("setup")
+		fx.produceReports(newReport("1", nil), newReport("2", func(r *pushconfig.Report) { r.Accepts = nil }), newReport("3", func(r *pushconfig.Report) { r.User = "bob" }))
+		fx.assertRefused("alter --client-id orders"+set, exitFailed, "3 clients")
+		fx.assertRefused("alter --entity-type clients --entity-default"+set, exitFailed, "3 clients")
+		fx.assertRefused(defaultUser+set, exitFailed, "3 clients")
+		fx.assertRefused(alterHeartbeat+set, exitFailed, "2 clients")
+		fx.assertRefused("alter --ip 127.0.0.1 --set connection_creation_rate=1 --max-clients 1", exitUsage, "IP quota")
+		assert.NotContains(t, fx.mustRun(splitArgs("describe --entity-type users")...), "producer_byte_rate")
 
-		w.mustRun(splitArgs("alter --user alice --set producer_byte_rate=99 --max-clients 2")...)
-		w.mustRun(splitArgs(defaultUser + set)...)
-		w.assertRefused(defaultUser+" --set consumer_byte_rate=10 --max-clients 1", exitFailed, "3 clients")
-		w.assertRefused("alter --user alice --delete producer_byte_rate --max-clients 1", exitFailed, "2 clients")
+		fx.mustRun(splitArgs("alter --user alice --set producer_byte_rate=99 --max-clients 2")...)
+		fx.mustRun(splitArgs(defaultUser + set)...)
+		fx.assertRefused(defaultUser+" --set consumer_byte_rate=10 --max-clients 1", exitFailed, "3 clients")
+		fx.assertRefused("alter --user alice --delete producer_byte_rate --max-clients 1", exitFailed, "2 clients")
 	})
 }
 
 func TestUnauthorizedSetupExitsWithStatus3(t *testing.T) {
 	for _, denied := range []string{"_kcfg_clients", "_kcfg_dynamic_configs"} {
-		withCluster(t, func(w *fixture) {
-			intercept(w, kmsg.CreateTopics, func(r *kmsg.CreateTopicsRequest) kmsg.Response {
+		withCluster(t, func(fx *fixture) {
+			intercept(fx, kmsg.CreateTopics, func(r *kmsg.CreateTopicsRequest) kmsg.Response {
 				if r.Topics[0].Topic != denied {
 					return nil
 				}
 				return &kmsg.CreateTopicsResponse{Version: r.Version, Topics: []kmsg.CreateTopicsResponseTopic{{Topic: denied, ErrorCode: kerr.TopicAuthorizationFailed.Code}}}
 			})
-			r := w.run("setup")
+			r := fx.run("setup")
 			assert.Equal(t, exitNotAuthorized, r.code, r.err)
 			assert.NotContains(t, r.out, denied)
 		})
@@ -68,11 +68,11 @@ func TestUnauthorizedSetupExitsWithStatus3(t *testing.T) {
 }
 
 func TestSetupNamesTheTransactionSettingsOnOneBroker(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		intercept(w, kmsg.FindCoordinator, func(r *kmsg.FindCoordinatorRequest) kmsg.Response {
+	withCluster(t, func(fx *fixture) {
+		intercept(fx, kmsg.FindCoordinator, func(r *kmsg.FindCoordinatorRequest) kmsg.Response {
 			return &kmsg.FindCoordinatorResponse{Version: r.Version, Coordinators: []kmsg.FindCoordinatorResponseCoordinator{{Key: r.CoordinatorKeys[0], ErrorCode: kerr.CoordinatorNotAvailable.Code}}}
 		})
-		r := w.run("setup")
+		r := fx.run("setup")
 		assert.NotZero(t, r.code)
 		assert.Regexp(t, "still waiting.*transaction.state.log.replication.factor=1", r.err)
 		assert.Regexp(t, `transaction.state.log.replication.factor=1.*restart the brokers\n$`, r.err)
@@ -81,23 +81,23 @@ func TestSetupNamesTheTransactionSettingsOnOneBroker(t *testing.T) {
 
 func TestThePrefixVariableIsIgnoredWithAWarning(t *testing.T) {
 	t.Setenv("KCFG_TOPICS_PREFIX", "shop.")
-	withCluster(t, func(w *fixture) {
-		assert.Contains(t, w.run("setup").err, "add --topics-prefix shop.")
-		assert.Nil(t, w.kfake.TopicInfo("shop._kcfg_clients"))
-		w.mustRun("setup", "--topics-prefix", "shop.")
+	withCluster(t, func(fx *fixture) {
+		assert.Contains(t, fx.run("setup").err, "add --topics-prefix shop.")
+		assert.Nil(t, fx.kfake.TopicInfo("shop._kcfg_clients"))
+		fx.mustRun("setup", "--topics-prefix", "shop.")
 		const change = "alter --user alice --set acks=all --dry-run --topics-prefix shop."
-		assert.Contains(t, w.mustRun(splitArgs(change)...), "Topics prefix: shop.")
-		assert.Contains(t, w.mustRun(splitArgs(change+" -o yaml")...), `topicsPrefix: "shop."`)
+		assert.Contains(t, fx.mustRun(splitArgs(change)...), "Topics prefix: shop.")
+		assert.Contains(t, fx.mustRun(splitArgs(change+" -o yaml")...), `topicsPrefix: "shop."`)
 	})
 }
 
 func TestNoWaitNoticeInterruptsAPrompt(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup")
-		w.produceReports(newReport("1", nil))
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("1", nil))
 		in, keyboard := io.Pipe()
 		time.AfterFunc(time.Minute, func() { _, _ = io.WriteString(keyboard, "yes\n") })
-		r := w.runInteractive(in, splitArgs("alter --user alice --set heartbeat.interval.ms=2000")...)
+		r := fx.runInteractive(in, splitArgs("alter --user alice --set heartbeat.interval.ms=2000")...)
 		assert.Equal(t, "Apply this change? Type yes: ", r.err)
 	})
 }

@@ -16,50 +16,50 @@ import (
 )
 
 func TestSetupCreatesTopicsAndCorrectsTheirConfigs(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.runGolden("setup", "setup", "--name", "production", "--application", "User:orders", "--operator", "User:CN=ops,O=It's $5")
-		w.mustRun("alter", "--topic", "_kcfg_clients", "set", "retention.ms=604800000")
-		w.runGolden("setup-again", "setup", "--interval", "1m", "--apply-acls", "--application", "User:orders")
-		w.runGolden("setup.yaml", "setup", "-o", "yaml")
+	withCluster(t, func(fx *fixture) {
+		fx.runGolden("setup", "setup", "--name", "production", "--application", "User:orders", "--operator", "User:CN=ops,O=It's $5")
+		fx.mustRun("alter", "--topic", "_kcfg_clients", "set", "retention.ms=604800000")
+		fx.runGolden("setup-again", "setup", "--interval", "1m", "--apply-acls", "--application", "User:orders")
+		fx.runGolden("setup.yaml", "setup", "-o", "yaml")
 	})
 }
 
 func TestSetupRejectsAnIntervalThatWouldOverloadBrokers(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup", "--interval", "1s")
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup", "--interval", "1s")
 		for i := range 60 {
-			w.produceReports(newReport(strconv.Itoa(i), nil))
+			fx.produceReports(newReport(strconv.Itoa(i), nil))
 		}
-		r := w.run("setup", "--interval", "5s")
+		r := fx.run("setup", "--interval", "5s")
 		assert.Equal(t, exitFailed, r.code)
 		assert.Contains(t, r.err, "60 clients would open 24 connections per second; use at least 7s")
-		assert.Contains(t, w.mustRun("setup"), "every 1s", "nothing was changed")
-		r = w.run("setup", "--interval", "7s")
+		assert.Contains(t, fx.mustRun("setup"), "every 1s", "nothing was changed")
+		r = fx.run("setup", "--interval", "7s")
 		assert.Equal(t, exitOK, r.code)
 		assert.Contains(t, r.err, "up to 17 connections per second")
 	})
 }
 
 func TestReportsOnlySetupAllowsNoOverrides(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		out := w.mustRun("setup", "--reports-only", "--topics-prefix", "team.")
+	withCluster(t, func(fx *fixture) {
+		out := fx.mustRun("setup", "--reports-only", "--topics-prefix", "team.")
 		assert.Contains(t, out, "team._kcfg_clients")
 		assert.NotContains(t, out, "dynamic")
-		assert.Equal(t, exitFailed, w.run("clients").code, "the topics have a prefix")
-		w.mustRun("clients", "--topics-prefix", "team.")
-		r := w.run("alter", "--topics-prefix", "team.", "--user", "alice", "set", "acks=1")
+		assert.Equal(t, exitFailed, fx.run("clients").code, "the topics have a prefix")
+		fx.mustRun("clients", "--topics-prefix", "team.")
+		r := fx.run("alter", "--topics-prefix", "team.", "--user", "alice", "set", "acks=1")
 		assert.Equal(t, exitFailed, r.code)
 		assert.Contains(t, r.err, "team._kcfg_dynamic_configs")
 	})
 }
 
 func TestACLsAreListedAndCreated(t *testing.T) {
-	withCluster(t, func(w *fixture) {
+	withCluster(t, func(fx *fixture) {
 		plan := []string{"acls", "--operator", "User:it's $5", "--topic", "a b", "--group", "g", "--brokers"}
-		w.runGolden("acls", plan...)
-		w.runGolden("acls-applied", append(plan, "--apply")...)
-		w.runGolden("acls.json", "acls", "--application", "orders", "-o", "json")
-		assert.NotContains(t, w.mustRun("acls", "--operator", "User:a\x1b[31m\u202eb"), "\x1b")
+		fx.runGolden("acls", plan...)
+		fx.runGolden("acls-applied", append(plan, "--apply")...)
+		fx.runGolden("acls.json", "acls", "--application", "orders", "-o", "json")
+		assert.NotContains(t, fx.mustRun("acls", "--operator", "User:a\x1b[31m\u202eb"), "\x1b")
 	})
 }
 
@@ -72,8 +72,8 @@ func TestACLCommandsAreQuotedForTheShell(t *testing.T) {
 }
 
 // withoutTopicConfig makes the broker reject a topic config, or silently ignore it if refuse is false.
-func (w *fixture) withoutTopicConfig(key string, refuse bool) {
-	intercept(w, kmsg.CreateTopics, func(r *kmsg.CreateTopicsRequest) kmsg.Response {
+func (fx *fixture) withoutTopicConfig(key string, refuse bool) {
+	intercept(fx, kmsg.CreateTopics, func(r *kmsg.CreateTopicsRequest) kmsg.Response {
 		t := &r.Topics[0]
 		asked := len(t.Configs)
 		t.Configs = slices.DeleteFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == key })
@@ -82,7 +82,7 @@ func (w *fixture) withoutTopicConfig(key string, refuse bool) {
 		}
 		return &kmsg.CreateTopicsResponse{Version: r.Version, Topics: []kmsg.CreateTopicsResponseTopic{{Topic: t.Topic, ErrorCode: kerr.PolicyViolation.Code}}}
 	})
-	intercept(w, kmsg.IncrementalAlterConfigs, func(r *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
+	intercept(fx, kmsg.IncrementalAlterConfigs, func(r *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
 		if r.Resources[0].Configs[0].Name != key {
 			return nil
 		}
@@ -101,27 +101,27 @@ func TestSetupSkipsUnsupportedTopicConfigsUnlessRequired(t *testing.T) {
 	} {
 		for _, how := range []string{"refuses", "ignores"} {
 			for _, topicExists := range []bool{false, true} {
-				withCluster(t, func(w *fixture) {
+				withCluster(t, func(fx *fixture) {
 					for id := range int32(2) {
-						_, _, err := w.kfake.AddNode(id+1, int(id)+1)
+						_, _, err := fx.kfake.AddNode(id+1, int(id)+1)
 						require.NoError(t, err)
 					}
 					if topicExists {
-						require.NoError(t, w.kfake.CreateTopic("_kcfg_clients", 3, nil))
+						require.NoError(t, fx.kfake.CreateTopic("_kcfg_clients", 3, nil))
 					}
-					w.withoutTopicConfig(key, how == "refuses")
-					r := w.run("setup")
+					fx.withoutTopicConfig(key, how == "refuses")
+					r := fx.run("setup")
 					if needed {
 						assert.Equal(t, exitFailed, r.code)
 						assert.Regexp(t, key+".*"+how+".*--reports-only", r.err)
-						assert.Nil(t, w.kfake.TopicInfo("_kcfg_dynamic_configs"))
-						w.mustRun("setup", "--reports-only")
+						assert.Nil(t, fx.kfake.TopicInfo("_kcfg_dynamic_configs"))
+						fx.mustRun("setup", "--reports-only")
 						return
 					}
 					assert.Equal(t, exitOK, r.code, r.err)
 					assert.Regexp(t, "skipped "+key+"=.*"+how+` it\. As a result, \w`, r.out)
-					w.produceReports(newReport("one", nil))
-					assert.Equal(t, exitOK, w.runLine(alterHeartbeat).code)
+					fx.produceReports(newReport("one", nil))
+					assert.Equal(t, exitOK, fx.runLine(alterHeartbeat).code)
 				})
 			}
 		}
@@ -129,8 +129,8 @@ func TestSetupSkipsUnsupportedTopicConfigsUnlessRequired(t *testing.T) {
 }
 
 func TestReportsOnlySetupWarnsIfTheOverridesTopicExists(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup")
-		assert.Contains(t, w.run("setup", "--reports-only").err, "clients can still be changed")
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		assert.Contains(t, fx.run("setup", "--reports-only").err, "clients can still be changed")
 	})
 }

@@ -111,7 +111,7 @@ func rolloutsOf(changes []plannedChange) rolloutSelector {
 func rolloutViews(rollouts []*fleet.Rollout) []rolloutView {
 	out := []rolloutView{}
 	for _, r := range rollouts {
-		p := rolloutView{
+		view := rolloutView{
 			Entity:    entityOf(r.Entity),
 			Key:       r.Key,
 			Clients:   r.Clients,
@@ -123,11 +123,11 @@ func rolloutViews(rollouts []*fleet.Rollout) []rolloutView {
 			InTrial:   r.InTrial,
 		}
 		if !r.Suspended {
-			p.Value = output.Setting(r.Setting)
+			view.Value = output.Setting(r.Setting)
 		} else if !r.Removed() && r.States[pushconfig.Pending] == 0 {
 			continue
 		}
-		out = append(out, p)
+		out = append(out, view)
 	}
 	return out
 }
@@ -178,7 +178,7 @@ func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, sele
 		if err := a.printNewProgress(views, state.Suspension, printed); err != nil {
 			return views, err
 		}
-		pending := slices.ContainsFunc(views, func(p rolloutView) bool { return p.States[pushconfig.Pending] > 0 })
+		pending := slices.ContainsFunc(views, func(v rolloutView) bool { return v.States[pushconfig.Pending] > 0 })
 		maxWait := state.watchTimeout()
 		if a.timeout.given {
 			maxWait = a.timeout.duration
@@ -189,14 +189,14 @@ func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, sele
 		case pending && (!untilDone || time.Since(start) > maxWait):
 			return views, errPending
 		case pending:
-		case slices.ContainsFunc(views, func(p rolloutView) bool { return p.States[pushconfig.Refused] > 0 }):
+		case slices.ContainsFunc(views, func(v rolloutView) bool { return v.States[pushconfig.Refused] > 0 }):
 			return views, partialError{errors.New(`some clients refused an override; run "kcfg show CLIENT-ID" for details`)}
-		case untilDone && len(views) > 0 && !slices.ContainsFunc(views, func(p rolloutView) bool { return p.Clients > p.States[fleet.Silent] }):
+		case untilDone && len(views) > 0 && !slices.ContainsFunc(views, func(v rolloutView) bool { return v.Clients > v.States[fleet.Silent] }):
 			return views, errors.New(`no client to watch: no affected client is reporting; run "kcfg clients" to list clients`)
 		default:
 			return views, nil
 		}
-		// Pause four times as long as the read took, so that a watch puts little load on a large cluster.
+		// Pause at least four times as long as the read took, to limit the load on a large cluster.
 		if !a.waitForClients(ctx, max(watchInterval, 4*time.Since(readAt))) {
 			return views, ctx.Err()
 		}

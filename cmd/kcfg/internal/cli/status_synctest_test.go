@@ -16,46 +16,46 @@ import (
 )
 
 func TestWatchWaitsForActiveMembersButNotForIdleMembers(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup", "--interval", "10s")
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup", "--interval", "10s")
 		for range 4 { // the topic has three partitions
 			opts := []kgo.Opt{kgo.ClientID("billing"), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders")}
-			cl, err := client.New(append(opts, w.clientOpts...), client.Principal("alice"))
-			require.NoError(w, err)
-			w.Cleanup(cl.Close)
+			cl, err := client.New(append(opts, fx.clientOpts...), client.Principal("alice"))
+			require.NoError(fx, err)
+			fx.Cleanup(cl.Close)
 		}
 		time.Sleep(time.Minute)
-		assert.Contains(w, w.mustRun(splitArgs("alter --user alice --set fetch.max.wait.ms=800 --for 1h --yes --watch")...), "applied by 3 of 4 clients; 1 idle")
-		assert.Contains(w, w.mustRun("status", "--client-id", "billing"), "1 idle", "the override is inherited")
-		assert.Contains(w, w.mustRun("clients", "--where", "'idle' in overrides"), "1 client.")
+		assert.Contains(fx, fx.mustRun(splitArgs("alter --user alice --set fetch.max.wait.ms=800 --for 1h --yes --watch")...), "applied by 3 of 4 clients; 1 idle")
+		assert.Contains(fx, fx.mustRun("status", "--client-id", "billing"), "1 idle", "the override is inherited")
+		assert.Contains(fx, fx.mustRun("clients", "--where", "'idle' in overrides"), "1 client.")
 
-		w.mustRun("undo", "--yes")
-		assert.Equal(w, exitTimedOut, w.run("status").code, "the clients have not polled yet")
-		assert.Contains(w, w.mustRun("status", "--watch"), "No override is in effect.")
+		fx.mustRun("undo", "--yes")
+		assert.Equal(fx, exitTimedOut, fx.run("status").code, "the clients have not polled yet")
+		assert.Contains(fx, fx.mustRun("status", "--watch"), "No override is in effect.")
 	})
 }
 
 func TestCheckNamesTheOverrideThatCausesAViolation(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup")
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
 		check := func(configured string) string {
-			w.produceReports(newReport("1", func(r *pushconfig.Report) {
+			fx.produceReports(newReport("1", func(r *pushconfig.Report) {
 				r.Kind = pushconfig.Producer
 				r.Configs = configs("acks=" + configured)
 				r.Overrides = []pushconfig.Override{{Key: "acks", Value: "0", State: pushconfig.Applied, InForce: "0", Own: configured}}
 			}))
-			return w.run("check").out
+			return fx.run("check").out
 		}
-		assert.Contains(w, check("all"), "remove the override acks=0")
-		assert.NotContains(w, check("all"), "kgo.RequiredAcks")
-		assert.Contains(w, check("1"), "kgo.RequiredAcks")
+		assert.Contains(fx, check("all"), "remove the override acks=0")
+		assert.NotContains(fx, check("all"), "kgo.RequiredAcks")
+		assert.Contains(fx, check("1"), "kgo.RequiredAcks")
 	})
 }
 
 func TestMissingNamesAreExplainedAndUsersAreNotCompared(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup")
-		w.produceReports(newReport("1", nil), newReport("2", func(r *pushconfig.Report) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("1", nil), newReport("2", func(r *pushconfig.Report) {
 			r.User = ""
 			r.Configs = configs("fetch.min.bytes=9")
 		}), newReport("3", func(r *pushconfig.Report) {
@@ -63,9 +63,9 @@ func TestMissingNamesAreExplainedAndUsersAreNotCompared(t *testing.T) {
 			r.Withheld.ClientID = "a token"
 		}))
 		for _, command := range []string{"clients", "show", "status"} {
-			assert.Contains(w, w.mustRun(command), fleet.UnknownUser, command)
+			assert.Contains(fx, fx.mustRun(command), fleet.UnknownUser, command)
 		}
-		assert.Contains(w, w.mustRun("clients", "--client-id="), "0 clients")
-		assert.Equal(w, "No differences found.\n", w.mustRun("drift"))
+		assert.Contains(fx, fx.mustRun("clients", "--client-id="), "0 clients")
+		assert.Equal(fx, "No differences found.\n", fx.mustRun("drift"))
 	})
 }

@@ -36,9 +36,9 @@ func TestCommandsAccountForEarlierChanges(t *testing.T) {
 		"quotas are not undone":          {[]string{"alter --user alice --set heartbeat.interval.ms=2005 --set producer_byte_rate=5"}, "but not the quotas", exitOK},
 	} {
 		t.Run(name, func(t *testing.T) {
-			withCluster(t, func(w *fixture) {
-				w.mustRun("setup", "--interval", "1m")
-				w.produceReports(newReport("one", nil), newReport("two", func(r *pushconfig.Report) {
+			withCluster(t, func(fx *fixture) {
+				fx.mustRun("setup", "--interval", "1m")
+				fx.produceReports(newReport("one", nil), newReport("two", func(r *pushconfig.Report) {
 					r.User = "bob"
 					r.Kind = pushconfig.Producer
 					r.Accepts = []string{"acks"}
@@ -53,12 +53,12 @@ func TestCommandsAccountForEarlierChanges(t *testing.T) {
 						continue
 					case "compact":
 						time.Sleep(31 * 24 * time.Hour)
-						w.kfake.Compact()
+						fx.kfake.Compact()
 						continue
 					case "history":
-						last = w.run(args...)
+						last = fx.run(args...)
 					default:
-						last = w.run(append(args, "--yes")...)
+						last = fx.run(append(args, "--yes")...)
 					}
 					if i < len(tt.steps)-1 {
 						require.Equal(t, exitOK, last.code, "%s: %s%s", step, last.out, last.err)
@@ -72,9 +72,9 @@ func TestCommandsAccountForEarlierChanges(t *testing.T) {
 }
 
 func TestLoweringThePercentageAlsoUpdatesUnselectedUsers(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup")
-		w.produceReports(newReport("one", nil), newReport("two", func(r *pushconfig.Report) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("one", nil), newReport("two", func(r *pushconfig.Report) {
 			r.User = "bob"
 			r.Group = "other"
 		}))
@@ -91,32 +91,32 @@ func TestLoweringThePercentageAlsoUpdatesUnselectedUsers(t *testing.T) {
 		}
 		require.Equal(t, 1, reached)
 		for _, p := range []string{"99", percent} {
-			w.mustRun("alter", "--all-users", "--set", "heartbeat.interval.ms=2005", "--percent", p, "--yes")
+			fx.mustRun("alter", "--all-users", "--set", "heartbeat.interval.ms=2005", "--percent", p, "--yes")
 		}
 		for _, user := range []string{"alice", "bob"} {
-			assert.Contains(t, w.mustRun("describe", "--user", user), "for "+percent+"%", user)
+			assert.Contains(t, fx.mustRun("describe", "--user", user), "for "+percent+"%", user)
 		}
 	})
 }
 
 func TestTrialDurationStartsAfterThePrompt(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup", "--interval", "1m")
-		w.produceReports(newReport("one", nil))
-		r := w.runInteractive(slowReader{func() { time.Sleep(time.Hour) }, strings.NewReader("yes\n")}, "alter", "--user", "alice", "--set", "heartbeat.interval.ms=2005", "--for", "10m")
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup", "--interval", "1m")
+		fx.produceReports(newReport("one", nil))
+		r := fx.runInteractive(slowReader{func() { time.Sleep(time.Hour) }, strings.NewReader("yes\n")}, "alter", "--user", "alice", "--set", "heartbeat.interval.ms=2005", "--for", "10m")
 		require.Equal(t, exitOK, r.code, r.err)
 		time.Sleep(9 * time.Minute)
-		assert.Contains(t, w.mustRun("describe", "--user", "alice"), "2005")
+		assert.Contains(t, fx.mustRun("describe", "--user", "alice"), "2005")
 	})
 }
 
 func TestConfirmChangesNothingIfATrialExpiresBeforeTheAnswer(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup", "--interval", "1m")
-		w.produceReports(newReport("one", nil))
-		w.mustRun(splitArgs("alter --user alice --set heartbeat.interval.ms=2005 --for 10m --yes")...)
-		w.mustRun(splitArgs("alter --user alice --set session.timeout.ms=60000 --for 5h --yes")...)
-		r := w.runInteractive(slowReader{func() { time.Sleep(time.Hour) }, strings.NewReader("yes\n")}, "confirm")
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup", "--interval", "1m")
+		fx.produceReports(newReport("one", nil))
+		fx.mustRun(splitArgs("alter --user alice --set heartbeat.interval.ms=2005 --for 10m --yes")...)
+		fx.mustRun(splitArgs("alter --user alice --set session.timeout.ms=60000 --for 5h --yes")...)
+		r := fx.runInteractive(slowReader{func() { time.Sleep(time.Hour) }, strings.NewReader("yes\n")}, "confirm")
 		assert.Equal(t, exitFailed, r.code)
 		assert.Contains(t, r.err, "has just expired")
 	})

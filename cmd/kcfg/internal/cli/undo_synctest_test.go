@@ -31,17 +31,17 @@ func TestUndoWithoutAnIDRevertsTheOperatorsLastChange(t *testing.T) {
 		"an earlier release's":    {[]string{anonymous + set, anonymous + other, "me undo"}, exitOK, "fetch.min.bytes"},
 		"mine before anonymous":   {[]string{"me" + set, anonymous + other}, exitOK, "fetch.min.bytes"},
 	} {
-		withCluster(t, func(w *fixture) {
-			w.mustRun("setup", "--interval", "1m")
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup", "--interval", "1m")
 			for _, step := range tt.steps {
 				args := strings.Fields(step + " --yes")
-				r := w.runAs(args[0], args[1:]...)
-				require.Equal(w, exitOK, r.code, "%s: %s", name, r.err)
+				r := fx.runAs(args[0], args[1:]...)
+				require.Equal(fx, exitOK, r.code, "%s: %s", name, r.err)
 			}
 			time.Sleep(10 * time.Minute)
-			r := w.runAs("me", "undo", "--yes")
-			assert.Equal(w, tt.code, r.code, "%s\n%s", name, w.mustRun("history"))
-			assert.Contains(w, r.out+r.err, tt.want, name)
+			r := fx.runAs("me", "undo", "--yes")
+			assert.Equal(fx, tt.code, r.code, "%s\n%s", name, fx.mustRun("history"))
+			assert.Contains(fx, r.out+r.err, tt.want, name)
 		})
 	}
 }
@@ -52,11 +52,11 @@ func TestTheOSUserIsRecordedOnlyWithoutAKafkaUser(t *testing.T) {
 }
 
 func TestUndoPlanNamesTheRevertedChange(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup")
-		w.runAs("me", splitArgs("alter --user app --force unknown-target --set acks=all -y")...)
-		w.runAs("me", splitArgs("alter --user app --set producer_byte_rate=10 -y")...)
-		assert.Regexp(w, `reverts change 2, made by me at 20.*\n.*quotas.*not in the history`, w.runAs("me", "undo", "--dry-run").out)
-		assert.Contains(w, w.mustRun(splitArgs("undo 2 --dry-run -o json")...), `"reverts"`)
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.runAs("me", splitArgs("alter --user app --force unknown-target --set acks=all -y")...)
+		fx.runAs("me", splitArgs("alter --user app --set producer_byte_rate=10 -y")...)
+		assert.Regexp(fx, `reverts change 2, made by me at 20.*\n.*quotas.*not in the history`, fx.runAs("me", "undo", "--dry-run").out)
+		assert.Contains(fx, fx.mustRun(splitArgs("undo 2 --dry-run -o json")...), `"reverts"`)
 	})
 }

@@ -15,10 +15,10 @@ import (
 )
 
 func TestWithheldNamesAreExplainedAndDoNotMerge(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup")
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
 		for program, timeout := range map[string]string{"orders": "10000", "billing": "20000"} {
-			w.produceReports(newReport(program+"-1", func(r *pushconfig.Report) {
+			fx.produceReports(newReport(program+"-1", func(r *pushconfig.Report) {
 				r.ClientID = ""
 				r.Group = ""
 				r.Application = program + "@v1.0.0"
@@ -27,24 +27,24 @@ func TestWithheldNamesAreExplainedAndDoNotMerge(t *testing.T) {
 			}))
 		}
 		for _, command := range []string{"clients", "show"} {
-			out := w.mustRun(command)
+			out := fx.mustRun(command)
 			assert.Contains(t, out, "withheld: a token")
 			assert.Contains(t, out, `withheld: \x1b`+strings.Repeat("x", 124)+"...")
 			assert.NotContains(t, out, "ignored")
 		}
-		out := w.run("check").out
+		out := fx.run("check").out
 		assert.Contains(t, out, "withheld (orders): a token")
 		assert.Contains(t, out, "2 of 2 applications")
-		assert.Equal(t, "No differences found.\n", w.mustRun("drift"))
-		assert.Contains(t, w.mustRun("drift", "--from-defaults", "--by", "client-id"), "withheld (orders-1): a token")
+		assert.Equal(t, "No differences found.\n", fx.mustRun("drift"))
+		assert.Contains(t, fx.mustRun("drift", "--from-defaults", "--by", "client-id"), "withheld (orders-1): a token")
 	})
 }
 
 func TestUnlistedKeysCauseNoViolationAndNoDrift(t *testing.T) {
-	withCluster(t, func(w *fixture) {
-		w.mustRun("setup")
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
 		report := func(partial bool, values ...string) {
-			w.produceReports(newReport("1", func(r *pushconfig.Report) {
+			fx.produceReports(newReport("1", func(r *pushconfig.Report) {
 				r.Kind = pushconfig.Producer
 				r.Partial = partial
 				r.Configs = configs(values...)
@@ -52,20 +52,20 @@ func TestUnlistedKeysCauseNoViolationAndNoDrift(t *testing.T) {
 		}
 		saved := filepath.Join(t.TempDir(), "saved.json")
 		save := func() {
-			require.NoError(t, os.WriteFile(saved, []byte(w.mustRun("clients", "-o", "json")), 0o600))
+			require.NoError(t, os.WriteFile(saved, []byte(fx.mustRun("clients", "-o", "json")), 0o600))
 		}
-		drift := func() string { return w.run("drift", "--against", saved).out }
+		drift := func() string { return fx.run("drift", "--against", saved).out }
 
 		report(false, "acks=1", "enable.idempotence=false")
 		save()
 		report(false, "enable.idempotence=false")
 		assert.Contains(t, drift(), "acks")
-		assert.Contains(t, w.run("check").out, "no-duplicates")
+		assert.Contains(t, fx.run("check").out, "no-duplicates")
 
 		report(true, "enable.idempotence=false")
 		assert.NotContains(t, drift(), "acks")
-		assert.NotContains(t, w.mustRun("check"), "no-duplicates")
-		assert.Contains(t, w.mustRun("show"), "allow-list")
+		assert.NotContains(t, fx.mustRun("check"), "no-duplicates")
+		assert.Contains(t, fx.mustRun("show"), "allow-list")
 
 		save()
 		report(false, "acks=1", "enable.idempotence=true")

@@ -13,6 +13,29 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+func TestHelpExamplesWork(t *testing.T) {
+	t.Chdir("testdata")
+	withDemo(t, func(fx *fixture) {
+		for _, cmd := range new(app).rootCommand().Commands() {
+			assert.NotEmpty(fx, cmd.Example, cmd.Name())
+			for line := range strings.SplitSeq(cmd.Example, "\n") {
+				args := splitArgs(line)
+				assert.Equal(fx, "kcfg", args[0], line)
+				if cmd.Name() == "broker" || cmd.Name() == "serve" {
+					continue // these commands use real sockets and run until interrupted
+				}
+				r := fx.run(args[1:]...)
+				if cmd.Name() == "restore" {
+					assert.Contains(fx, r.err, "already has overrides", line)
+					continue
+				}
+				assert.NotEmpty(fx, r.out, line)
+				assert.Contains(fx, []int{exitOK, exitViolation, exitTimedOut}, r.code, "%s: %s", line, r.err)
+			}
+		}
+	})
+}
+
 var readmeCommandPattern = regexp.MustCompile(`(?m)^\$ kcfg (.*)\n(?:[^$\x60\n].*\n|\n)*`)
 
 // The README shows what the command prints on "kcfg broker --demo". Run the test with -update to
@@ -21,13 +44,13 @@ func TestReadmeMatchesTheCommandOutput(t *testing.T) {
 	const file = "../../../../README.md"
 	readme, err := os.ReadFile(file)
 	require.NoError(t, err)
-	withDemo(t, func(w *fixture) {
+	withDemo(t, func(fx *fixture) {
 		time.Sleep(15 * time.Second)
 		shown := 0
 		got := readmeCommandPattern.ReplaceAllStringFunc(string(readme), func(block string) string {
 			shown++
 			line, _, _ := strings.Cut(block, "\n")
-			out := line + "\n" + timestampPattern.ReplaceAllString(w.mustRun(splitArgs(strings.TrimPrefix(line, "$ kcfg "))...), "2026-12-01T09:00:00Z")
+			out := line + "\n" + timestampPattern.ReplaceAllString(fx.mustRun(splitArgs(strings.TrimPrefix(line, "$ kcfg "))...), "2026-12-01T09:00:00Z")
 			if strings.HasSuffix(block, "\n\n") {
 				out += "\n" // before the next command
 			}

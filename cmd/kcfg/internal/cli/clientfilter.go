@@ -84,7 +84,8 @@ func (f *clientFilter) selectFrom(all []*fleet.Client) (out []*fleet.Client) {
 	return out
 }
 
-// scope returns the overrides in the form that package fleet evaluates clients against.
+// scope converts the overrides to the form that package fleet evaluates clients against. It also reads the
+// history if the reports require that.
 func (s session) scope(ctx context.Context, stored admin.Overrides, reports []admin.ClientReport) (*fleet.Scope, error) {
 	var history []dynconfig.Event
 	var err error

@@ -1,0 +1,232 @@
+//go:build synctests
+
+package cli
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/demo"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// fixture is an in-memory cluster inside a synctest bubble, with helpers that run kcfg against it.
+type fixture struct {
+	*testing.T
+	kfake       *kfake.Cluster
+	clientOpts  []kgo.Opt
+	clockOffset time.Duration // added to the timestamps of reports, which kfake does not overwrite
+}
+
+func withCluster(t *testing.T, fn func(fx *fixture)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		var network kfake.VirtualNetwork
+		c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ListenFn(network.Listen), kfake.SeedTopics(3, demo.Topics()...))
+		require.NoError(t, err)
+		t.Cleanup(c.Close)
+		fn(&fixture{t, c, []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(network.DialContext)}, 0})
+	})
+}
+
+// runResult is the exit code and the output of one run of kcfg.
+type runResult struct {
+	code     int
+	out, err string
+}
+
+func (fx *fixture) run(args ...string) runResult {
+	fx.Helper()
+	return fx.runAs(anonymous, args...) // the output must not depend on who runs the tests
+}
+
+func (fx *fixture) runAs(osUser string, args ...string) runResult {
+	fx.Helper()
+	var out, err bytes.Buffer
+	a := &app{errOut: &err, printer: output.Printer{Out: &out}, kopts: fx.clientOpts, osUser: osUser}
+	code := a.run(fx.Context(), append([]string{"--bootstrap-server", "localhost:1"}, args...))
+	return runResult{code, out.String(), err.String()}
+}
+
+// mustRun runs kcfg, requires it to succeed without warnings, and returns its standard output.
+func (fx *fixture) mustRun(args ...string) string {
+	fx.Helper()
+	r := fx.run(args...)
+	require.Equal(fx, exitOK, r.code, "%s%s", r.out, r.err)
+	require.Empty(fx, watchProgress.ReplaceAllString(r.err, ""))
+	return r.out
+}
+
+// watchProgress matches the lines of a --watch, whose duration depends on the jitter of the polls.
+var watchProgress = regexp.MustCompile(`(?m)^kcfg: still waiting after \w+: some clients have not applied.*\n`)
+
+var timestampPattern = regexp.MustCompile(`2000-01-01T[0-9:.]+Z`)
+
+// runGolden runs kcfg and compares its output with a golden file.
+func (fx *fixture) runGolden(name string, args ...string) {
+	fx.Helper()
+	fx.assertGolden(name, fx.mustRun(args...))
+}
+
+// assertGolden compares out with testdata/NAME.golden, ignoring timestamps. With -update, it first rewrites
+// the file.
+func (fx *fixture) assertGolden(name, out string) {
+	fx.Helper()
+	got := timestampPattern.ReplaceAllString(out, "2000-01-01T00:00:00Z")
+	file := filepath.Join("testdata", name+".golden")
+	if *update {
+		require.NoError(fx, os.WriteFile(file, []byte(got), 0o644))
+	}
+	want, err := os.ReadFile(file)
+	require.NoError(fx, err, "run the test with -update once")
+	assert.Equal(fx, string(want), got)
+}
+
+// produceReports writes reports to the reports topic, as clients do.
+func (fx *fixture) produceReports(all ...pushconfig.Report) {
+	fx.Helper()
+	cl, err := kgo.NewClient(append(fx.clientOpts, kgo.ProducerBatchCompression(kgo.NoCompression()))...)
+	require.NoError(fx, err)
+	defer cl.Close()
+	for _, r := range all {
+		b, err := json.Marshal(r)
+		require.NoError(fx, err)
+		require.NoError(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "_kcfg_clients", Key: []byte(r.Instance), Value: b, Timestamp: time.Now().Add(fx.clockOffset)}).FirstErr())
+	}
+}
+
+// newReport returns the report of a consumer of the user alice. If modify is not nil, it edits the report.
+func newReport(instance string, modify func(*pushconfig.Report)) pushconfig.Report {
+	r := pushconfig.Report{
+		Version:        1,
+		Cluster:        "kfake",
+		Instance:       instance,
+		User:           "alice",
+		ClientID:       "orders",
+		Group:          "billing",
+		Host:           "host-1",
+		Kind:           pushconfig.Consumer,
+		Software:       "kgo/v1.22.4",
+		Application:    "github.com/example/orders/v2@v2.1.0",
+		Since:          time.Now(),
+		IntervalMillis: 60_000,
+		Accepts:        []string{"heartbeat.interval.ms", "session.timeout.ms"},
+		Limits:         pushconfig.Limits{MinSessionTimeoutMillis: 6000, MaxSessionTimeoutMillis: 1800000},
+		Configs:        configs("client.id=orders", "fetch.min.bytes", "heartbeat.interval.ms", "session.timeout.ms"),
+	}
+	if modify != nil {
+		modify(&r)
+	}
+	return r
+}
+
+// configs builds the configs of a report. Each argument is key=value, or only a key for its default value.
+func configs(args ...string) []sensitive.Clean {
+	defaults := map[string]string{"fetch.min.bytes": "1", "heartbeat.interval.ms": "3000", "session.timeout.ms": "45000", "acks": "all"}
+	var entries []sensitive.Entry
+	for _, arg := range args {
+		key, value, hasValue := strings.Cut(arg, "=")
+		if !hasValue {
+			value = defaults[key]
+		}
+		entries = append(entries, sensitive.Entry{Key: key, Value: value, Type: pushconfig.TypeOf(key), IsDefault: !hasValue})
+	}
+	clean, _ := sensitive.Filter(entries...)
+	return clean
+}
+
+const alterHeartbeat = "alter --user alice --set heartbeat.interval.ms=2000 --yes"
+
+// intercept makes the broker answer every request with the given key by calling respond. If respond returns
+// nil, the broker handles the request as usual.
+func intercept[R kmsg.Request](fx *fixture, key kmsg.Key, respond func(R) kmsg.Response) {
+	fx.kfake.ControlKey(key.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		fx.kfake.KeepControl()
+		resp := respond(r.(R))
+		return resp, nil, resp != nil
+	})
+}
+
+// runLine splits args at spaces and runs kcfg.
+func (fx *fixture) runLine(args string) runResult { return fx.run(strings.Fields(args)...) }
+
+// assertRefused checks that a command fails with the given exit code and message, both with and without
+// --dry-run, and that it adds nothing to the history.
+func (fx *fixture) assertRefused(args string, code int, message string) {
+	fx.Helper()
+	before := fx.mustRun("history")
+	for _, args := range []string{args + " --dry-run", args} {
+		r := fx.runLine(args)
+		assert.Equal(fx, code, r.code, "%s: %s", args, r.err)
+		assert.Contains(fx, r.err, message, args)
+	}
+	assert.Equal(fx, before, fx.mustRun("history"))
+}
+
+// runInteractive runs kcfg as if on a terminal, with the operator's answers read from in.
+func (fx *fixture) runInteractive(in io.Reader, args ...string) runResult {
+	fx.Helper()
+	var out, err bytes.Buffer
+	a := &app{stdin: bufio.NewReader(in), errOut: &err, printer: output.Printer{Out: &out}, kopts: fx.clientOpts, osUser: anonymous}
+	code := a.run(fx.Context(), append([]string{"--bootstrap-server", "localhost:1"}, args...))
+	return runResult{code, out.String(), err.String()}
+}
+
+var argPattern = regexp.MustCompile(`"[^"]*"|[^ "]+`)
+
+// splitArgs splits a command line as a shell does. It handles only double quotes, which is all that the
+// examples use.
+func splitArgs(line string) []string {
+	all := argPattern.FindAllString(line, -1)
+	for i, word := range all {
+		all[i] = strings.Trim(word, `"`)
+	}
+	return all
+}
+
+// writeTempFile writes content to a new temporary file and returns its path.
+func (fx *fixture) writeTempFile(content string) (path string) {
+	path = filepath.Join(fx.TempDir(), "file")
+	require.NoError(fx, os.WriteFile(path, []byte(content), 0o600))
+	return path
+}
+
+func (fx *fixture) dropTopic(name string) {
+	cl, err := kgo.NewClient(fx.clientOpts...)
+	require.NoError(fx, err)
+	defer cl.Close()
+	_, err = kadm.NewClient(cl).DeleteTopic(fx.Context(), name)
+	require.NoError(fx, err)
+}
+
+// demoWarmUp is long enough for every demo client to join its group and report again.
+const demoWarmUp = 15 * time.Second
+
+// withDemo calls fn with a cluster on which the demo clients are running.
+func withDemo(t *testing.T, fn func(fx *fixture)) {
+	t.Helper()
+	withCluster(t, func(fx *fixture) {
+		stop, err := demo.Start(fx.Context(), "", fx.clientOpts...)
+		require.NoError(fx, err)
+		defer stop()
+		fn(fx)
+	})
+}

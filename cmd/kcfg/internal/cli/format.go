@@ -1,0 +1,60 @@
+package cli
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// reportedCell returns the table cell for a reported name, or the reason if it was withheld.
+func reportedCell(name any, reason string) any {
+	if reason == "" {
+		return name
+	}
+	return output.Long("withheld: " + reason)
+}
+
+// placeholderCell returns the table cell for a name that is a placeholder if reason is set.
+func placeholderCell(name, reason string) any {
+	if reason == "" {
+		return &name
+	}
+	return output.Long(name + ": " + reason)
+}
+
+// formatTime formats t in UTC, and returns "" for the zero time.
+func formatTime(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format("2006-01-02T15:04:05Z")
+}
+
+// pluralize returns a number with its noun, as in "1 client" or "2 clients".
+func pluralize(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}
+
+// joinTruncated joins the first ten names with commas, and says how many more there are.
+func joinTruncated(names []string) string {
+	const maxNames = 10
+	if len(names) > maxNames {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
+	}
+	return strings.Join(names, ", ")
+}
+
+func originText(origin dynconfig.Origin) string {
+	text := "by " + cmp.Or(origin.By, "an unknown user") + " at " + formatTime(origin.At)
+	if origin.Reason != "" {
+		text += " (" + origin.Reason + ")"
+	}
+	return text
+}

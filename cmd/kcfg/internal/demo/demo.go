@@ -15,7 +15,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// interval is how often the clients report, and produce a record.
+// interval is how often each client reports, and how often it produces a record.
 const interval = 5 * time.Second
 
 // Topics returns the topics that must exist before Start is called.
@@ -23,15 +23,15 @@ func Topics() []string {
 	return []string{"customers", "orders", "page-views", "payments", "products", "shipments"}
 }
 
-// Start sets a cluster up and runs clients there until end is called. They have
-// reported when it returns.
-func Start(ctx context.Context, prefix string, connect ...kgo.Opt) (end func(), err error) {
-	own, err := kgo.NewClient(connect...)
+// Start sets up the kcfg topics and runs the example clients until stop is called. It returns once every
+// client that uses kcfg has reported.
+func Start(ctx context.Context, prefix string, connectOpts ...kgo.Opt) (stop func(), err error) {
+	setupClient, err := kgo.NewClient(connectOpts...)
 	if err != nil {
 		return nil, err
 	}
-	defer own.Close()
-	adm, err := admin.New(own, admin.TopicsPrefix(prefix))
+	defer setupClient.Close()
+	adm, err := admin.New(setupClient, admin.TopicsPrefix(prefix))
 	if err != nil {
 		return nil, err
 	}
@@ -39,47 +39,51 @@ func Start(ctx context.Context, prefix string, connect ...kgo.Opt) (end func(), 
 		return nil, err
 	}
 	// kfake ignores min.compaction.lag.ms, and would compact the history away.
-	forEver := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}, {Name: "retention.ms", Value: new("-1")}}
-	if _, err := kadm.NewClient(own).AlterTopicConfigs(ctx, forEver, prefix+"_kcfg_dynamic_configs"); err != nil {
+	keepForever := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}, {Name: "retention.ms", Value: new("-1")}}
+	if _, err := kadm.NewClient(setupClient).AlterTopicConfigs(ctx, keepForever, prefix+"_kcfg_dynamic_configs"); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	end = func() { cancel(); running.Wait() }
-	seen := 0
-	for _, d := range applications() {
-		for range d.clients {
-			cl, startErr := d.start(prefix, connect)
+	stop = func() {
+		cancel()
+		running.Wait()
+	}
+	reporting := 0
+	for _, app := range applications() {
+		for range app.clients {
+			cl, startErr := app.newClient(prefix, connectOpts)
 			if startErr != nil {
-				end()
+				stop()
 				return nil, startErr
 			}
 			running.Go(func() {
-				if d.name == tunedApplication {
-					d.tune(ctx, cl, prefix, connect)
+				if app.name == tunedApplication {
+					app.runWithRestarts(ctx, cl, prefix, connectOpts)
 				} else {
-					d.work(ctx, cl)
+					app.run(ctx, cl)
 				}
 			})
 		}
-		if d.uses != unseen {
-			seen += d.clients
+		if app.mode != noKcfg {
+			reporting += app.clients
 		}
 	}
 	for err == nil {
 		var got admin.Reports
-		if got, err = adm.Reports(ctx); len(got.Clients) == seen {
-			return end, nil
+		got, err = adm.Reports(ctx)
+		if len(got.Clients) == reporting {
+			return stop, nil
 		}
-		if !wait(ctx, 100*time.Millisecond) {
+		if !sleep(ctx, 100*time.Millisecond) {
 			err = ctx.Err()
 		}
 	}
-	end()
+	stop()
 	return nil, err
 }
 
-// setUp does what operators did before the clients started.
+// setUp creates the kcfg topics and sets the example overrides.
 func setUp(ctx context.Context, adm *admin.Client) error {
 	_, err := adm.Setup(ctx, admin.Setup{Name: "demo", Interval: interval})
 	for _, o := range overrides() {
@@ -92,56 +96,58 @@ func setUp(ctx context.Context, adm *admin.Client) error {
 	return err
 }
 
-// start makes one client of an application.
-func (d *application) start(prefix string, connect []kgo.Opt) (*kgo.Client, error) {
-	opts := append(slices.Clone(connect), kgo.ClientID(d.name), kgo.DefaultProduceTopic(d.to))
-	if d.from != "" {
-		opts = append(opts, kgo.ConsumerGroup(d.name), kgo.ConsumeTopics(d.from))
+// newClient creates one client of the application.
+func (app *application) newClient(prefix string, connectOpts []kgo.Opt) (*kgo.Client, error) {
+	opts := append(slices.Clone(connectOpts), kgo.ClientID(app.name), kgo.DefaultProduceTopic(app.produceTopic))
+	if app.consumeTopic != "" {
+		opts = append(opts, kgo.ConsumerGroup(app.name), kgo.ConsumeTopics(app.consumeTopic))
 	}
-	opts = append(opts, d.opts...)
-	ours := []client.Option{client.TopicsPrefix(prefix), client.Principal(d.team)}
-	switch d.uses {
-	case managed:
-		cl, err := client.New(opts, ours...)
+	opts = append(opts, app.opts...)
+	kcfgOpts := []client.Option{client.TopicsPrefix(prefix), client.Principal(app.team)}
+	switch app.mode {
+	case withOverrides:
+		cl, err := client.New(opts, kcfgOpts...)
 		if err != nil {
 			return nil, err
 		}
 		return cl.Client, nil
-	case reports:
-		opts = append(opts, kgo.WithHooks(client.NewReporter(ours...)))
+	case reportsOnly:
+		opts = append(opts, kgo.WithHooks(client.NewReporter(kcfgOpts...)))
 	}
 	return kgo.NewClient(opts...)
 }
 
-// tune works, and replaces the client again and again by one with another linger.ms. So there is a
-// change to see whenever kcfg serve was started.
-func (d *application) tune(ctx context.Context, cl *kgo.Client, prefix string, connect []kgo.Opt) {
+// runWithRestarts is like run, but repeatedly replaces the client with one that has a different linger.ms.
+// The web UI therefore has a change to show no matter when "kcfg serve" starts.
+func (app *application) runWithRestarts(ctx context.Context, cl *kgo.Client, prefix string, connectOpts []kgo.Opt) {
 	for n := 0; cl != nil; n++ {
-		life, cancel := context.WithTimeout(ctx, 17*time.Second)
-		d.work(life, cl)
-		if cancel(); ctx.Err() != nil {
+		runCtx, cancel := context.WithTimeout(ctx, 17*time.Second)
+		app.run(runCtx, cl)
+		cancel()
+		if ctx.Err() != nil {
 			return
 		}
-		cl, _ = d.start(prefix, append(slices.Clone(connect), kgo.ProducerLinger(time.Duration(20+n%200)*time.Millisecond))) // as the first one did
+		// Only the linger differs from the first client, which was created without an error.
+		cl, _ = app.newClient(prefix, append(slices.Clone(connectOpts), kgo.ProducerLinger(time.Duration(20+n%200)*time.Millisecond)))
 	}
 }
 
-// work produces and consumes a little.
-func (d *application) work(ctx context.Context, cl *kgo.Client) {
+// run produces and polls once per interval until ctx ends, and then closes the client.
+func (app *application) run(ctx context.Context, cl *kgo.Client) {
 	defer cl.Close()
 	_ = cl.Ping(ctx) // a client that makes no connection does not report
-	for ok := true; ok; ok = wait(ctx, interval) {
-		if d.to != "" {
+	for ok := true; ok; ok = sleep(ctx, interval) {
+		if app.produceTopic != "" {
 			cl.Produce(ctx, kgo.StringRecord("{}"), nil)
 		}
-		if d.from != "" {
-			cl.PollFetches(nil) //nolint:staticcheck // nil: return what is there
+		if app.consumeTopic != "" {
+			cl.PollFetches(nil) //nolint:staticcheck // a nil context returns the buffered records without waiting
 		}
 	}
 }
 
-// wait returns false if the context ends first.
-func wait(ctx context.Context, d time.Duration) bool {
+// sleep waits for d. It returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
 		return false

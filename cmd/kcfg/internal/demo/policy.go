@@ -17,8 +17,8 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// Policy is the client.config.policy of kcfg broker. It prints the keys of each push, and
-// rejects those that violate some rules.
+// Policy is the client.config.policy of "kcfg broker". It logs the keys of each push, and rejects a push that
+// violates one of the selected rules.
 type Policy struct {
 	log    *slog.Logger
 	rules  *rules.Set
@@ -35,26 +35,28 @@ func NewPolicy(out io.Writer, set *rules.Set, reject []string) (*Policy, error) 
 	return &Policy{slog.New(slog.NewTextHandler(out, nil)), set, reject}, nil
 }
 
-// Process judges a push.
-func (b *Policy) Process(ctx context.Context, p fakebroker.Push) error {
-	from := p.Context
+// Process logs a push, and returns an error if the push violates one of the selected rules.
+func (p *Policy) Process(ctx context.Context, push fakebroker.Push) error {
+	from := push.Context
 	r := pushconfig.Report{User: from.Principal, ClientID: from.ClientID, Software: from.SoftwareName + "/" + from.SoftwareVersion}
-	// A push does not say what the client is. These keys do.
+	// A push does not include the kind of client, so infer it from keys that only one kind has.
 	kinds := map[string]pushconfig.Kind{"acks": pushconfig.Producer, "isolation.level": pushconfig.Consumer, "share.acquire.mode": pushconfig.Share}
 	var keys, violated []string
 	pushed := make(map[string]bool)
-	for _, c := range p.Configs {
+	for _, c := range push.Configs {
 		pushed[c.Key] = true
 		clean, _ := sensitive.Filter(c.Entry)
-		keys, r.Configs, r.Kind = append(keys, c.Key), append(r.Configs, clean...), r.Kind|kinds[c.Key]
+		keys = append(keys, c.Key)
+		r.Configs = append(r.Configs, clean...)
+		r.Kind |= kinds[c.Key]
 	}
 	r.Kind = cmp.Or(r.Kind, rules.KindOf(pushed), pushconfig.Admin) // an allow-list may omit those keys
-	for i, verdict := range b.rules.Evaluate(rules.FromReport(&r, false), p.At).Verdicts {
-		if name := b.rules.Rules[i].Name; verdict == rules.Violated && slices.Contains(b.reject, name) {
+	for i, verdict := range p.rules.Evaluate(rules.FromReport(&r, false), push.At).Verdicts {
+		if name := p.rules.Rules[i].Name; verdict == rules.Violated && slices.Contains(p.reject, name) {
 			violated = append(violated, name)
 		}
 	}
-	log := b.log.With("rpc", "PushConfig", "user", r.User, "client.id", r.ClientID, "instance", p.ClientInstanceID, "software", r.Software, "keys", keys)
+	log := p.log.With("rpc", "PushConfig", "user", r.User, "client.id", r.ClientID, "instance", push.ClientInstanceID, "software", r.Software, "keys", keys)
 	if violated == nil {
 		log.InfoContext(ctx, "client pushed its configuration")
 		return nil
@@ -64,8 +66,8 @@ func (b *Policy) Process(ctx context.Context, p fakebroker.Push) error {
 }
 
 // LogPoll logs a request if it is a client's poll for overrides.
-func (b *Policy) LogPoll(r fakebroker.Request) {
+func (p *Policy) LogPoll(r fakebroker.Request) {
 	if overrides, ok := r.Polled(); ok {
-		b.log.Info("client polled for overrides", "rpc", "DescribeClientConfigs", "user", r.Context.Principal, "client.id", r.Context.ClientID, "overrides", overrides)
+		p.log.Info("client polled for overrides", "rpc", "DescribeClientConfigs", "user", r.Context.Principal, "client.id", r.Context.ClientID, "overrides", overrides)
 	}
 }

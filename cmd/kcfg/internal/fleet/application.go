@@ -9,12 +9,12 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Application has the clients with one name and user.
+// Application summarizes the clients that share an application name and a user.
 type Application struct {
 	Name       string          `json:"name"`     // see docs/applications.md
-	ClientID   string          `json:"clientId"` // of its first client
+	ClientID   string          `json:"clientId"` // the client ID of the first client
 	User       string          `json:"user"`
-	Owner      string          `json:"owner"` // of the rules, else the user
+	Owner      string          `json:"owner"` // from the rules file; defaults to the user
 	Contact    string          `json:"contact,omitempty"`
 	Modules    []string        `json:"applications"` // Go modules
 	Software   []string        `json:"software"`
@@ -22,19 +22,19 @@ type Application struct {
 	Kind       pushconfig.Kind `json:"kind"`
 	Count      int             `json:"clients"`
 	Silent     int             `json:"silent"`
-	Violations []Violation     `json:"violations"`       // the worst first
-	Masked     []Violation     `json:"heldUp,omitempty"` // what the code violates, and an override covers
-	Excused    []string        `json:"excused"`          // from which rules, until when and why
-	States     map[string]int  `json:"overrides"`        // at its clients
+	Violations []Violation     `json:"violations"`       // worst first
+	Masked     []Violation     `json:"heldUp,omitempty"` // violations in the code that an override masks
+	Excused    []string        `json:"excused"`          // descriptions of the exceptions that apply
+	States     map[string]int  `json:"overrides"`        // the number of the clients' overrides in each state
 
 	Members      []*Client `json:"-"`
-	CheckedRules []int     `json:"-"` // rules that apply, by index
+	CheckedRules []int     `json:"-"` // the indexes of the rules that apply
 }
 
 // Key returns the name and user, which identify the application.
 func (a *Application) Key() Key { return Key{Name: a.Name, User: a.User} }
 
-// IsTruncated reports whether its clients have more programs, libraries or groups than it lists.
+// IsTruncated reports whether the clients have more programs, libraries or groups than the application lists.
 func (a *Application) IsTruncated() bool {
 	lacks := func(all []string, s string) bool { return s != "" && !slices.Contains(all, s) }
 	return slices.ContainsFunc(a.Members, func(c *Client) bool {
@@ -59,7 +59,7 @@ func (a *Application) HasAllowList() bool {
 	return slices.ContainsFunc(a.Members, func(c *Client) bool { return c.Partial })
 }
 
-// Severity returns that of the worst violation, "" without one.
+// Severity returns the severity of the worst violation, or "" if there is no violation.
 func (a *Application) Severity() string {
 	if len(a.Violations) == 0 {
 		return ""
@@ -67,13 +67,13 @@ func (a *Application) Severity() string {
 	return a.Violations[0].Severity
 }
 
-// Violation returns what violates a rule.
+// Violation returns the violation of the named rule. It panics if the application does not violate the rule.
 func (a *Application) Violation(rule string) Violation {
 	return a.Violations[slices.IndexFunc(a.Violations, func(v Violation) bool { return v.Rule == rule })]
 }
 
-// Directory tells the application of each client. That can depend on the other clients, so build
-// a Directory from all clients and filter afterwards.
+// Directory maps each client to its application. A client's application can depend on the other clients, so
+// build a Directory from all clients and filter afterwards.
 type Directory map[*Client]Key
 
 // NewDirectory assigns clients to applications.
@@ -95,16 +95,23 @@ func (d Directory) Applications(set *rules.Set, selected []*Client) []*Applicati
 		members[key] = append(members[key], c)
 	}
 	var all []*Application
-	for key, some := range members {
-		c := some[0]
-		a := &Application{Name: key.Name, ClientID: c.ClientID, User: c.User, Owner: c.User, States: make(map[string]int), Members: some}
+	for key, clients := range members {
+		c := clients[0]
+		a := &Application{
+			Name:     key.Name,
+			ClientID: c.ClientID,
+			User:     c.User,
+			Owner:    c.User,
+			States:   make(map[string]int),
+			Members:  clients,
+		}
 		if c.Checked.Owner != nil {
 			a.Owner = c.Checked.Owner.Name
 			a.Contact = c.Checked.Owner.Contact
 		} else if c.User == "ANONYMOUS" { // Kafka's name for every unauthenticated client
 			a.Owner = ""
 		}
-		a.sum(set)
+		a.summarize(set)
 		all = append(all, a)
 	}
 	slices.SortFunc(all, func(a, b *Application) int {
@@ -113,16 +120,18 @@ func (d Directory) Applications(set *rules.Set, selected []*Client) []*Applicati
 	return all
 }
 
-func (a *Application) sum(set *rules.Set) {
+func (a *Application) summarize(set *rules.Set) {
 	a.Count = len(a.Members)
 	for _, c := range a.Members {
 		a.Kind |= c.Kind
-		a.Modules, a.Software, a.Groups = with(a.Modules, c.Application), with(a.Software, c.Software), with(a.Groups, c.Group)
+		a.Modules = appendDistinct(a.Modules, c.Application)
+		a.Software = appendDistinct(a.Software, c.Software)
+		a.Groups = appendDistinct(a.Groups, c.Group)
 		if c.Silent {
 			a.Silent++
 		}
 		for _, e := range c.Checked.Excuses {
-			a.Excused = with(a.Excused, e.Rule+" is "+e.String())
+			a.Excused = appendDistinct(a.Excused, e.Rule+" is "+e.String())
 		}
 		for _, o := range c.Overrides {
 			if c.Silent {
@@ -143,16 +152,16 @@ func (a *Application) sum(set *rules.Set) {
 			a.Violations = append(a.Violations, v)
 		}
 	}
-	slices.SortStableFunc(a.Violations, func(x, y Violation) int { return Rank(x.Severity) - Rank(y.Severity) })
+	slices.SortStableFunc(a.Violations, func(x, y Violation) int { return SeverityRank(x.Severity) - SeverityRank(y.Severity) })
 }
 
-// Rank is lower for a worse severity.
-func Rank(severity string) int {
+// SeverityRank returns a sort key that puts the worst severity first.
+func SeverityRank(severity string) int {
 	return slices.Index([]string{"error", "warning", "info", ""}, severity)
 }
 
-// with adds a text to a short list of different ones.
-func with(all []string, s string) []string {
+// appendDistinct appends s unless s is empty, is already listed, or the list has five elements.
+func appendDistinct(all []string, s string) []string {
 	if s == "" || len(all) >= 5 || slices.Contains(all, s) {
 		return all
 	}

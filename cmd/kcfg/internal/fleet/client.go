@@ -11,8 +11,8 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// Client is a reporting client. The Overrides of its Report hold the states in Keys, which
-// include changes that the client has not polled yet.
+// Client is a reporting client. The Overrides of the embedded Report are replaced by the states in Keys, so
+// they include changes that the client has not polled yet.
 type Client struct {
 	pushconfig.Report
 
@@ -21,17 +21,17 @@ type Client struct {
 	Owner      string    `json:"owner"`
 	Violations []string  `json:"violations"`
 
-	Prefix    string            `json:"-"` // of its topics
+	Prefix    string            `json:"-"` // the prefix of the topic that the client reports to
 	Identity  Name              `json:"-"`
 	Keys      []KeyState        `json:"-"`
 	Effective []sensitive.Clean `json:"-"` // Configs with the overrides applied
 	Checked   *rules.Client     `json:"-"` // the verdicts on the effective values
 
-	configured *rules.Client // the verdicts on the configured values; nil without overrides
-	reported   []pushconfig.Override
+	configured *rules.Client         // the verdicts on the configured values; nil without overrides
+	reported   []pushconfig.Override // the overrides as the client reported them
 }
 
-// Clients calls Client for each report.
+// Clients calls [Scope.Client] for each report.
 func (s *Scope) Clients(reports []admin.ClientReport, set *rules.Set) []*Client {
 	clients := make([]*Client, len(reports))
 	for i := range reports {
@@ -43,8 +43,15 @@ func (s *Scope) Clients(reports []admin.ClientReport, set *rules.Set) []*Client 
 // Client evaluates a report against the overrides and, unless set is nil, against the rules.
 func (s *Scope) Client(r *admin.ClientReport, set *rules.Set) *Client {
 	c := &Client{
-		Report: r.Report, At: r.At, Silent: r.Silent, Violations: []string{}, Prefix: s.Prefix,
-		Identity: NameOf(&r.Report), Keys: s.keyStates(r), Effective: r.Configs, reported: r.Overrides,
+		Report:     r.Report,
+		At:         r.At,
+		Silent:     r.Silent,
+		Violations: []string{},
+		Prefix:     s.Prefix,
+		Identity:   NameOf(&r.Report),
+		Keys:       s.keyStates(r),
+		Effective:  r.Configs,
+		reported:   r.Overrides,
 	}
 	for _, clean := range r.Configs {
 		e := clean.Entry()
@@ -73,7 +80,7 @@ func FileClient(clientID, instance string, checked *rules.Client) *Client {
 	return &Client{Report: r, Identity: NameOf(&r), Checked: checked}
 }
 
-// setEffective copies the slice, which reports share.
+// setEffective replaces one entry of Effective. It copies the slice, because reports share it.
 func (c *Client) setEffective(e sensitive.Entry) {
 	i := slices.IndexFunc(c.Effective, func(clean sensitive.Clean) bool { return clean.Entry().Key == e.Key })
 	if i < 0 {
@@ -132,3 +139,8 @@ func (c *Client) belongsTo(e dynconfig.Entity) bool {
 	id, hasID := e.ClientID()
 	return c.User == e.User() && (!hasID || c.HasClientID(id))
 }
+
+// UnknownUser explains, in every command and page, why overrides do not reach a client whose
+// principal is unknown.
+const UnknownUser = "A client that cannot determine its user, as with mTLS, gets no override for a named user; " +
+	"set client.Principal in the application."

@@ -8,7 +8,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// The ways to choose which clients are compared.
+// The values of Drift.By, which decide which clients are compared with each other.
 const (
 	ByApplication = "application"
 	ByClientID    = "client-id"
@@ -18,21 +18,21 @@ const (
 // Drift finds effective values that differ among clients that should be alike.
 type Drift struct {
 	By           string
-	FromDefaults bool     // Find the values that are not defaults instead
+	FromDefaults bool     // report every non-default value instead
 	Keys         []string // nil for all but the identifying keys
 }
 
-// DriftValue is a value of a key, and who has it.
+// DriftValue is one value of a key, with the clients that use it.
 type DriftValue struct {
-	Name  string          `json:"name"` // of the application, client ID or group
+	Name  string          `json:"name"` // the application, client ID or group
 	User  string          `json:"user,omitempty"`
 	Kind  pushconfig.Kind `json:"kind"`
 	Key   string          `json:"key"`
 	Value string          `json:"value"`
-	// Sources are default, application and override.
+	// Sources lists where the value comes from: SourceDefault, SourceApplication or SourceOverride.
 	Sources   []string `json:"sources"`
 	Clients   int      `json:"clients"`
-	Of        int      `json:"of"` // so many clients have the key
+	Of        int      `json:"of"` // the compared clients that report the key, with any value
 	Instances []string `json:"instances"`
 	// Withheld is the reason why Name is a placeholder.
 	Withheld string `json:"withheld,omitempty"`
@@ -66,50 +66,50 @@ func isStateReader(c *Client) bool {
 	return strings.HasSuffix(c.ClientID, "-restore-consumer") || strings.HasSuffix(c.ClientID, "-global-consumer")
 }
 
-// Find returns the values that differ, sorted by name, kind and key, and the most frequent
-// value first.
+// Find returns the values that differ, sorted by name, user, kind and key. The most frequent value of a key
+// comes first.
 func (d *Drift) Find(directory Directory, clients []*Client) []DriftValue {
-	type place struct {
+	type settingKey struct {
 		name        Key
 		stateReader bool
-		kind        pushconfig.Kind // a key may mean something else to another kind
+		kind        pushconfig.Kind // a key's meaning can depend on the kind of client
 		key         string
 	}
-	found := make(map[place]map[string]*DriftValue)
+	found := make(map[settingKey]map[string]*DriftValue)
 	for _, c := range clients {
 		name, withheld := d.nameOf(c, directory[c])
 		if d.By == ByGroup && name.Name == "" {
 			continue
 		}
 		for _, clean := range c.Effective {
-			one := clean.Entry()
-			if d.Keys == nil && IsName(one.Key) || d.Keys != nil && !slices.Contains(d.Keys, one.Key) {
+			entry := clean.Entry()
+			if d.Keys == nil && IsIdentifyingKey(entry.Key) || d.Keys != nil && !slices.Contains(d.Keys, entry.Key) {
 				continue
 			}
-			at := place{name, isStateReader(c), c.Kind, one.Key}
-			if found[at] == nil {
-				found[at] = make(map[string]*DriftValue)
+			setting := settingKey{name, isStateReader(c), c.Kind, entry.Key}
+			if found[setting] == nil {
+				found[setting] = make(map[string]*DriftValue)
 			}
-			v := found[at][one.Value]
+			v := found[setting][entry.Value]
 			if v == nil {
-				v = &DriftValue{Name: name.Name, User: name.User, Withheld: withheld, Kind: c.Kind, Key: one.Key, Value: one.Value}
-				found[at][one.Value] = v
+				v = &DriftValue{Name: name.Name, User: name.User, Withheld: withheld, Kind: c.Kind, Key: entry.Key, Value: entry.Value}
+				found[setting][entry.Value] = v
 			}
 			v.Clients++
 			v.Instances = append(v.Instances, c.Instance)
-			if !slices.Contains(v.Sources, c.SourceOf(one)) {
-				v.Sources = append(v.Sources, c.SourceOf(one))
+			if !slices.Contains(v.Sources, c.SourceOf(entry)) {
+				v.Sources = append(v.Sources, c.SourceOf(entry))
 			}
 		}
 	}
 	out := []DriftValue{}
 	for _, values := range found {
-		of := 0
+		total := 0
 		for _, v := range values {
-			of += v.Clients
+			total += v.Clients
 		}
 		for _, v := range values {
-			v.Of = of
+			v.Of = total
 			slices.Sort(v.Sources)
 			isDefault := slices.Equal(v.Sources, []string{SourceDefault})
 			if d.FromDefaults && !isDefault || !d.FromDefaults && len(values) > 1 {

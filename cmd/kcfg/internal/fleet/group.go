@@ -15,66 +15,70 @@ type ConsumerGroup struct {
 	Type     string `json:"type"` // classic, consumer (KIP-848), share or streams
 	State    string `json:"state"`
 	Assignor string `json:"assignor"`
-	Lag      int64  `json:"lag"` // -1 if it is not known
+	Lag      int64  `json:"lag"` // -1 if unknown
 
-	Members   int                 `json:"members"`
-	Reporting int                 `json:"reporting"`
-	Missing   []UnreportedMembers `json:"missing"`
+	Members    int                 `json:"members"`
+	Reporting  int                 `json:"reporting"`
+	Unreported []UnreportedMembers `json:"missing"`
 
-	Described []GroupMember `json:"-"`
+	Described []GroupMember `json:"-"` // the members that the coordinator lists
 }
 
 // GroupMember is a member as the coordinator describes it.
 type GroupMember struct{ ID, ClientID, Host string }
 
-// UnreportedMembers are the members of a group with one client id that do not report.
+// UnreportedMembers counts the members of a group that share a client ID and do not report.
 type UnreportedMembers struct {
 	ClientID string   `json:"clientId"`
 	Members  int      `json:"members"`
-	Hosts    []string `json:"hosts"` // some of them
+	Hosts    []string `json:"hosts"` // up to three
 }
 
-// Cover returns the groups with the members that report. A report from before the last join has
-// another member id: it counts for a member with the same client id.
+// Cover returns a copy of the groups in which Members, Reporting and Missing are filled in. It matches
+// reports to members by member ID. A report from before the client's last join has an outdated member ID, so
+// it is matched by group and client ID instead.
 func Cover(groups []ConsumerGroup, clients []*Client) []ConsumerGroup {
-	type name struct{ group, clientID string }
-	members, reports, others := make(map[string]bool), make(map[string]bool), make(map[name]int)
+	type groupClient struct{ group, clientID string }
+	isMember := make(map[string]bool)      // by member ID
+	hasReport := make(map[string]bool)     // by member ID
+	unmatched := make(map[groupClient]int) // clients whose member ID no group lists
 	for _, g := range groups {
 		for _, m := range g.Described {
-			members[m.ID] = true
+			isMember[m.ID] = true
 		}
 	}
-	withheld := make(map[string]int) // by group
+	withheld := make(map[string]int) // the same for clients that withhold their client ID, by group
 	for _, c := range clients {
 		switch {
-		case members[c.Member]:
-			reports[c.Member] = true
+		case isMember[c.Member]:
+			hasReport[c.Member] = true
 		case c.Withheld.ClientID != "":
 			withheld[c.Group]++
 		case c.Group != "":
-			others[name{c.Group, c.ClientID}]++
+			unmatched[groupClient{c.Group, c.ClientID}]++
 		}
 	}
 	groups = slices.Clone(groups)
 	for i := range groups {
 		g := &groups[i]
-		g.Members, g.Missing = len(g.Described), []UnreportedMembers{}
+		g.Members = len(g.Described)
+		g.Unreported = []UnreportedMembers{}
 		for _, m := range g.Described {
-			n := name{g.Name, m.ClientID}
+			n := groupClient{g.Name, m.ClientID}
 			switch {
-			case reports[m.ID]:
+			case hasReport[m.ID]:
 				g.Reporting++
-			case others[n] > 0:
-				others[n]--
+			case unmatched[n] > 0:
+				unmatched[n]--
 				g.Reporting++
 			case withheld[g.Name] > 0 && sensitive.CheckName(m.ClientID) != sensitive.NotSensitive:
 				withheld[g.Name]--
 				g.Reporting++
 			default:
-				g.miss(m)
+				g.addUnreported(m)
 			}
 		}
-		slices.SortFunc(g.Missing, func(a, b UnreportedMembers) int {
+		slices.SortFunc(g.Unreported, func(a, b UnreportedMembers) int {
 			return cmp.Or(b.Members-a.Members, strings.Compare(a.ClientID, b.ClientID))
 		})
 	}
@@ -83,13 +87,13 @@ func Cover(groups []ConsumerGroup, clients []*Client) []ConsumerGroup {
 
 var hostAndPort = regexp.MustCompile(`^(?:\[(.+)\]|([^:]+)):\d+$`)
 
-func (g *ConsumerGroup) miss(m GroupMember) {
-	i := slices.IndexFunc(g.Missing, func(u UnreportedMembers) bool { return u.ClientID == m.ClientID })
+func (g *ConsumerGroup) addUnreported(m GroupMember) {
+	i := slices.IndexFunc(g.Unreported, func(u UnreportedMembers) bool { return u.ClientID == m.ClientID })
 	if i < 0 {
-		i = len(g.Missing)
-		g.Missing = append(g.Missing, UnreportedMembers{ClientID: m.ClientID})
+		i = len(g.Unreported)
+		g.Unreported = append(g.Unreported, UnreportedMembers{ClientID: m.ClientID})
 	}
-	u := &g.Missing[i]
+	u := &g.Unreported[i]
 	u.Members++
 	host := strings.TrimPrefix(m.Host, "/")
 	if m := hostAndPort.FindStringSubmatch(host); m != nil { // some brokers add the port

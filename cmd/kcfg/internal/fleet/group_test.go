@@ -17,5 +17,5 @@ func TestCoverListsOnlyMembersThatDoNotReport(t *testing.T) {
 	withheld.Withheld.ClientID = "a password"
 
 	got := Cover([]ConsumerGroup{g}, []*Client{withheld})[0]
-	assert.Equal(t, []UnreportedMembers{{Members: 3, Hosts: []string{"10.0.0.1", "::1", "0:0:0:0:0:0:0:2"}}}, got.Missing)
+	assert.Equal(t, []UnreportedMembers{{Members: 3, Hosts: []string{"10.0.0.1", "::1", "0:0:0:0:0:0:0:2"}}}, got.Unreported)
 }

@@ -7,9 +7,10 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// HistoryRow is what an operator did to one override, or to all.
+// HistoryRow is an operator's change to one override, or an action such as suspend that affects all
+// overrides.
 type HistoryRow struct {
-	ID       int64            `json:"id"` // of the change, which may have several rows
+	ID       int64            `json:"id"` // the ID of the change, which may have several rows
 	At       time.Time        `json:"at"`
 	By       string           `json:"by"`
 	Reason   string           `json:"reason,omitempty"`
@@ -20,43 +21,49 @@ type HistoryRow struct {
 	Before   *string          `json:"before"`
 	After    *string          `json:"after"`
 	State    string           `json:"state,omitempty"`
-	CanUndo  bool             `json:"-"` // it is not a restore, and no later change conflicts with it
+	CanUndo  bool             `json:"-"` // the change is not a restore, and no later change conflicts with it
 	Entity   dynconfig.Entity `json:"-"`
-	Others   int              `json:"-"` // rows of the same change
+	Others   int              `json:"-"` // the number of other rows of the same change
 }
 
-// History takes the events with the newest first, and keeps their order.
+// History converts events to rows. The events must be sorted newest first, and the rows keep that order.
 func History(events []dynconfig.Event, now time.Time) (rows []HistoryRow) {
-	later := make(map[dynconfig.Target]bool)
+	changedLater := make(map[dynconfig.Target]bool)
 	for i := range events {
 		e := &events[i]
 		row := HistoryRow{ID: e.ID, At: e.At, By: e.By, Reason: e.Reason, Action: "alter"}
 		if e.Header != nil {
-			row.Action = action(e.Header, events[i+1:])
+			row.Action = headerAction(e.Header, events[i+1:])
 			rows = append(rows, row)
 			continue
 		}
-		if row.State, row.Others = output.ChangeState(e, now), len(e.Overrides)-1; !e.Undone {
+		row.State = output.ChangeState(e, now)
+		row.Others = len(e.Overrides) - 1
+		if !e.Undone {
 			row.CanUndo = !e.Restored
 			for _, o := range e.Overrides {
-				if later[o.Target()] {
+				if changedLater[o.Target()] {
 					row.CanUndo = false
 				}
-				later[o.Target()] = true
+				changedLater[o.Target()] = true
 			}
 		}
 		for _, o := range e.Overrides {
-			row.User, row.ClientID, row.Key, row.Reason = o.Entity.User(), ClientIDOf(o.Entity), o.Key, o.Reason
+			row.User = o.Entity.User()
+			row.ClientID = ClientIDOf(o.Entity)
+			row.Key = o.Key
+			row.Reason = o.Reason
 			row.Entity = o.Entity
-			row.Before, row.After = output.Setting(o.Before), output.Setting(o.Setting)
+			row.Before = output.Setting(o.Before)
+			row.After = output.Setting(o.Setting)
 			rows = append(rows, row)
 		}
 	}
 	return rows
 }
 
-// action returns the verb that wrote a header.
-func action(h *dynconfig.Header, earlier []dynconfig.Event) string {
+// headerAction returns the subcommand that wrote a header, which it infers from the previous header.
+func headerAction(h *dynconfig.Header, earlier []dynconfig.Event) string {
 	suspended := false
 	for _, e := range earlier {
 		if e.Header != nil {
@@ -77,7 +84,7 @@ func action(h *dynconfig.Header, earlier []dynconfig.Event) string {
 
 // ClientIDOf returns the client ID of an entity, or nil for all clients of a user.
 func ClientIDOf(e dynconfig.Entity) *string {
-	if id, one := e.ClientID(); one {
+	if id, hasID := e.ClientID(); hasID {
 		return &id
 	}
 	return nil

@@ -12,7 +12,8 @@ import (
 const separators = "-_.:@/# "
 
 var (
-	// Kubernetes generates suffixes without vowels. It truncates long names, which joins the two.
+	// Kubernetes generates pod name suffixes without vowels. When it truncates a long name, the ReplicaSet's
+	// suffix and the pod's suffix run together.
 	generatedPod = regexp.MustCompile(`^(.+?)(?:-[0-9a-f]{8,10}-[a-z0-9]{5}|(?:-[0-9b-df-hj-np-tv-xz]{4,10})?-[0-9b-df-hj-np-tv-xz]{5,15})$`)
 	ordinalHost  = regexp.MustCompile(`^(.+?)(?:(?:-\d+)+|-[a-z])$`)
 	machineName  = regexp.MustCompile(`^[0-9a-f]{12}$|\d.*\d|..[^v]\d$`)

@@ -10,17 +10,19 @@ import (
 )
 
 var (
-	// ofStreams are the client ids of a Streams program. Without a client.id they have a UUID.
-	ofStreams   = regexp.MustCompile(`^(.+?)(?:-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})?-(StreamThread-\d+-.*|StateUpdater-\d+-.*|global-consumer|admin)$`)
-	ofConnector = regexp.MustCompile(`^connector-(?:producer|consumer|adminclient|dlq-producer|dlq-adminclient)-(.+?)(?:-\d+)?$`)
-	numbered    = regexp.MustCompile(`^(.+)-\d{1,2}$`) // by Spring
-	madeUp      = regexp.MustCompile(`^(?:(?:.+-)?producer|consumer|consumer-.+|adminclient|.+-admin)-\d+$`)
-	jarVersion  = regexp.MustCompile(`-v?\d+\.\d.*$`)
+	// streamsClientID matches the client IDs of a Kafka Streams program. They contain a UUID if client.id is
+	// not set.
+	streamsClientID   = regexp.MustCompile(`^(.+?)(?:-[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})?-(StreamThread-\d+-.*|StateUpdater-\d+-.*|global-consumer|admin)$`)
+	connectorClientID = regexp.MustCompile(`^connector-(?:producer|consumer|adminclient|dlq-producer|dlq-adminclient)-(.+?)(?:-\d+)?$`)
+	numberedName      = regexp.MustCompile(`^(.+)-\d{1,2}$`) // Spring appends a number
+	generatedClientID = regexp.MustCompile(`^(?:(?:.+-)?producer|consumer|consumer-.+|adminclient|.+-admin)-\d+$`)
+	jarVersion        = regexp.MustCompile(`-v?\d+\.\d.*$`)
 )
 
-// guess returns the name of a client's application. A name that is unsure is used only if
-// another client has it too.
-func guess(r *pushconfig.Report) (name string, unsure bool) {
+// guessName returns the name of a client's application. The name is tentative for a client ID that ends in
+// "-admin", which may or may not belong to Kafka Streams. Group uses a tentative name only if it was also
+// derived from another client's ID.
+func guessName(r *pushconfig.Report) (name string, tentative bool) {
 	switch {
 	case r.ApplicationName != "":
 		return r.ApplicationName, false
@@ -29,20 +31,20 @@ func guess(r *pushconfig.Report) (name string, unsure bool) {
 	case !isJava(r):
 		return withoutHost(ClientName(r), r), false
 	}
-	if m := ofConnector.FindStringSubmatch(r.ClientID); m != nil {
+	if m := connectorClientID.FindStringSubmatch(r.ClientID); m != nil {
 		return m[1], false
 	}
-	if m := ofStreams.FindStringSubmatch(r.ClientID); m != nil {
+	if m := streamsClientID.FindStringSubmatch(r.ClientID); m != nil {
 		return withoutHost(m[1], r), r.ClientID == m[1]+"-admin"
 	}
-	if name := program(r); name != "" && madeUp.MatchString(r.ClientID) {
+	if name := program(r); name != "" && generatedClientID.MatchString(r.ClientID) {
 		return name, false
 	}
 	if name := withoutHost(r.ClientID, r); name != r.ClientID {
 		return name, false
 	}
-	name = numbered.ReplaceAllString(r.ClientID, "$1")
-	if host := shortHost(r); name != r.ClientID && name == workload(host) && numbered.MatchString(host) {
+	name = numberedName.ReplaceAllString(r.ClientID, "$1")
+	if host := shortHost(r); name != r.ClientID && name == workload(host) && numberedName.MatchString(host) {
 		// On the pod orders-0, Spring's client orders-1 belongs with its client orders-0.
 		return withoutHost(host, r), false
 	}
@@ -90,20 +92,20 @@ type Key struct {
 	User string `json:"user"`
 }
 
-// Name is what one client tells of its application.
+// Name is what one client's report reveals about its application. [Group] turns it into a Key.
 type Name struct {
-	key      Key
-	clientID string // without the host name, if unsure is set
-	unsure   bool
-	// hostProgram is the program of a client that is named like its host.
+	key       Key
+	clientID  string // without the host name if tentative is set
+	tentative bool
+	// hostProgram is the client's program. It is set only if the guessed name equals the host name.
 	hostProgram string
 }
 
 // NameOf returns the name of a client, for [Group].
 func NameOf(r *pushconfig.Report) Name {
-	name, unsure := guess(r)
-	n := Name{key: Key{name, r.User}, clientID: r.ClientID, unsure: unsure}
-	if unsure {
+	name, tentative := guessName(r)
+	n := Name{key: Key{name, r.User}, clientID: r.ClientID, tentative: tentative}
+	if tentative {
 		n.clientID = name + "-admin"
 	}
 	if r.ApplicationName == "" && strings.EqualFold(name, shortHost(r)) {
@@ -118,7 +120,7 @@ func BaseKey(r *pushconfig.Report) Key {
 	base := *r
 	base.ApplicationName = ""
 	base.MainClass = ""
-	name, _ := guess(&base)
+	name, _ := guessName(&base)
 	return Key{name, r.User}
 }
 
@@ -132,13 +134,13 @@ func Group[C any](clients []C, nameOf func(C) Name) map[Key][]C {
 	all := make(map[Key][]C)
 	derived := make(map[Key]bool)
 	for i, n := range names {
-		if !n.unsure {
+		if !n.tentative {
 			all[n.key] = append(all[n.key], clients[i])
 			derived[n.key] = derived[n.key] || n.clientID != n.key.Name
 		}
 	}
 	for i, n := range names {
-		if n.unsure {
+		if n.tentative {
 			if !derived[n.key] {
 				n.key.Name = n.clientID
 			}
@@ -166,8 +168,9 @@ func separateSharedHosts(names []Name) {
 	}
 }
 
-// IsName reports whether the values of a key differ among the clients of an application by their nature.
-func IsName(key string) bool {
+// IsIdentifyingKey reports whether a key holds a name or an address. Such values are expected to differ among
+// the clients of an application.
+func IsIdentifyingKey(key string) bool {
 	switch key {
 	case "bootstrap.servers", "client.id", "client.rack", "group.id", "group.instance.id", "transactional.id":
 		return true

@@ -9,7 +9,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Rollout is the progress of one override at the clients where it wins.
+// Rollout is the progress of one override among the clients for which it takes precedence.
 type Rollout struct {
 	// Override has an empty Setting if it was removed or has expired.
 	dynconfig.Override
@@ -25,7 +25,8 @@ type Rollout struct {
 	// LastPoll is when the last client learns of the change, or zero if all have.
 	LastPoll time.Time
 
-	// RefusedBy is the first client that refuses the override, and Refusal is its state.
+	// RefusedBy is the first client that refuses the override, and Refusal is that client's state for the
+	// key.
 	RefusedBy *Client
 	Refusal   pushconfig.Override
 }
@@ -44,7 +45,12 @@ func mostFrequentFirst(a, b Count) int {
 func (r *Rollout) Removed() bool { return r.Standing == nil && r.Trial == nil }
 
 func (s *Scope) newRollout(o dynconfig.Override) *Rollout {
-	r := &Rollout{Override: o, Suspended: s.Stored.Header.Suspended, States: make(map[pushconfig.State]int), Reasons: make(map[string]int)}
+	r := &Rollout{
+		Override:  o,
+		Suspended: s.Stored.Header.Suspended,
+		States:    make(map[pushconfig.State]int),
+		Reasons:   make(map[string]int),
+	}
 	if !r.Trial.Running(s.Now) {
 		r.Trial = nil
 	}

@@ -18,15 +18,17 @@ type Scope struct {
 	Now    time.Time // by the brokers' clock
 
 	active   map[dynconfig.Entity][]dynconfig.Override // empty while suspended
-	changed  map[dynconfig.Target]time.Time
-	restored time.Time // of the last restore
+	changed  map[dynconfig.Target]time.Time            // when each override last changed
+	restored time.Time                                 // the time of the last restore
 }
 
 // NewScope indexes the stored overrides. The history tells when overrides were removed and when
 // trials ended. It may be nil unless NeedsHistory is true.
 func NewScope(prefix string, stored admin.Overrides, history []dynconfig.Event, now time.Time) *Scope {
 	s := &Scope{
-		Prefix: prefix, Stored: stored, Now: now,
+		Prefix:  prefix,
+		Stored:  stored,
+		Now:     now,
 		active:  make(map[dynconfig.Entity][]dynconfig.Override),
 		changed: make(map[dynconfig.Target]time.Time),
 	}
@@ -82,7 +84,7 @@ func (s *Scope) addressedTo(r *pushconfig.Report) []dynconfig.Override {
 	found := slices.Clone(s.active[user])
 	for _, reported := range r.Overrides {
 		i := slices.IndexFunc(s.Stored.All, func(o dynconfig.Override) bool {
-			return o.Entity != user && explains(o, reported) && mayAddress(o.Entity, r)
+			return o.Entity != user && couldBeSource(o, reported) && mayAddress(o.Entity, r)
 		})
 		if i >= 0 {
 			found = append(found, s.Stored.All[i])
@@ -105,8 +107,8 @@ func mayAddress(e dynconfig.Entity, r *pushconfig.Report) bool {
 	return id == r.ClientID
 }
 
-// explains reports whether a stored override can be the origin of a reported state.
-func explains(o dynconfig.Override, reported pushconfig.Override) bool {
+// couldBeSource reports whether a stored override can be the origin of a reported state.
+func couldBeSource(o dynconfig.Override, reported pushconfig.Override) bool {
 	if o.Key != reported.Key || levelOf(o.Entity) != reported.Entity {
 		return false
 	}

@@ -5,20 +5,22 @@ import (
 	"strings"
 )
 
-// Setting is a configuration of an application.
+// Setting is one configuration key of an application, with its effective value.
 type Setting struct {
 	Key      string      `json:"key"`
-	Value    string      `json:"value"` // that most of its clients have
+	Value    string      `json:"value"` // the most common value
 	Default  bool        `json:"default"`
 	Override bool        `json:"override"`
-	Others   []Count     `json:"others,omitempty"` // values of other clients
-	Rules    []Violation `json:"-"`                // about the key
+	Others   []Count     `json:"others,omitempty"` // the values that other clients use
+	Rules    []Violation `json:"-"`                // the violated rules that refer to the key
 }
 
-// Settings returns the configurations in force, in which the clients differ from all of their
-// application.
+// Settings returns the effective configuration of a.Members, sorted by key. Values are counted over all,
+// which holds every client of the application. The page for one client can therefore show what the
+// application's other clients use.
 func (a *Application) Settings(all []*Client) []Setting {
-	rows, values := make(map[string]*Setting), make(map[string]map[string]int)
+	rows := make(map[string]*Setting)
+	values := make(map[string]map[string]int) // clients by key and value
 	for _, c := range all {
 		for _, clean := range c.Effective {
 			e := clean.Entry()
@@ -31,7 +33,7 @@ func (a *Application) Settings(all []*Client) []Setting {
 	for _, c := range a.Members {
 		for _, clean := range c.Effective {
 			e := clean.Entry()
-			if was := rows[e.Key]; was == nil || values[e.Key][e.Value] > values[e.Key][was.Value] {
+			if row := rows[e.Key]; row == nil || values[e.Key][e.Value] > values[e.Key][row.Value] {
 				rows[e.Key] = &Setting{Key: e.Key, Value: e.Value, Default: e.IsDefault, Override: c.SourceOf(e) == SourceOverride}
 			}
 		}
@@ -46,7 +48,7 @@ func (a *Application) Settings(all []*Client) []Setting {
 	out := make([]Setting, 0, len(rows))
 	for key, s := range rows {
 		for value, n := range values[key] {
-			if value != s.Value && !IsName(key) {
+			if value != s.Value && !IsIdentifyingKey(key) {
 				s.Others = append(s.Others, Count{value, n})
 			}
 		}
@@ -59,5 +61,5 @@ func (a *Application) Settings(all []*Client) []Setting {
 	return out
 }
 
-// Notable reports whether there is more to say than that it is the default.
+// Notable reports whether the value is not the default, violates a rule, or differs among clients.
 func (s Setting) Notable() bool { return !s.Default || len(s.Rules)+len(s.Others) > 0 }

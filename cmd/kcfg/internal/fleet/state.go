@@ -90,7 +90,8 @@ func (s *Scope) decide(r *pushconfig.Report) []KeyState {
 	if len(addressed) == 0 {
 		return nil
 	}
-	// Decide selects overrides by name, and the report may omit names. Give both the same ones.
+	// Decide selects overrides by user and client ID, which the report may omit. Give the report and the
+	// overrides the same names, so that Decide selects them all.
 	named := *r
 	named.User = addressed[0].Entity.User()
 	renamed := slices.Clone(addressed)
@@ -116,7 +117,7 @@ func (s *Scope) decide(r *pushconfig.Report) []KeyState {
 	return states
 }
 
-// reconcile corrects a decided state by what the client reports.
+// reconcile corrects a predicted state with what the client reports.
 func (s *Scope) reconcile(k *KeyState, r *admin.ClientReport) {
 	reported := findReported(r.Overrides, k.Key)
 	k.InForce = k.Own
@@ -137,7 +138,7 @@ func (s *Scope) reconcile(k *KeyState, r *admin.ClientReport) {
 		k.markIdle()
 	case k.State == pushconfig.Pending, k.InForce == k.Desired:
 	case k.State != pushconfig.NotApplicable && !r.At.After(s.polledBy(k, r)):
-		k.awaitPoll(r) // the fallback changed, or the other key of the group did
+		k.awaitPoll(r) // the fallback changed, or the other one of session timeout and heartbeat interval
 	default:
 		k.Desired = k.InForce // the client has polled, and its decision counts
 	}
@@ -183,7 +184,7 @@ func (s *Scope) interval(r *admin.ClientReport) time.Duration {
 	return max(millis(r.IntervalMillis), s.Stored.Header.Interval())
 }
 
-// polledBy returns when a client has polled the last change that affects a key, at the latest.
+// polledBy returns the time by which a client must have polled the last change that affects a key.
 func (s *Scope) polledBy(k *KeyState, r *admin.ClientReport) time.Time {
 	keys := []string{k.Key}
 	if isGroupKey(k.Key) {
@@ -213,7 +214,7 @@ func fetchWait(r *pushconfig.Report) time.Duration {
 func (s *Scope) reportedSource(r *pushconfig.Report, o pushconfig.Override) dynconfig.Entity {
 	user := dynconfig.Target{Entity: dynconfig.User(r.User), Key: o.Key}
 	client := dynconfig.Target{Entity: user.Entity.Client(ClientName(r)), Key: o.Key}
-	// A member that waits to rejoin after a removal reports no level.
+	// A member that waits to rejoin after a removal reports an empty Entity.
 	if o.Entity == clientLevel || o.Entity == "" && s.changed[client].After(s.changed[user]) {
 		return client.Entity
 	}

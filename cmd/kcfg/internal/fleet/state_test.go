@@ -29,8 +29,9 @@ func scopeOf(history []dynconfig.Event, all ...dynconfig.Override) *Scope {
 	return NewScope("", admin.Overrides{Header: dynconfig.Header{Version: 1}, All: all}, history, changeTime.Add(time.Hour))
 }
 
-// consumer reports fetch.min.bytes as "level value state effective", one interval after changeTime.
-func consumer(reported string) *admin.ClientReport {
+// consumerReport returns a report that was sent one interval after changeTime. reported is the consumer's
+// override of fetch.min.bytes as "level value state effective", or "" for none.
+func consumerReport(reported string) *admin.ClientReport {
 	configs, _ := sensitive.Filter(pushconfig.Defaults(pushconfig.Consumer)...)
 	r := &admin.ClientReport{At: changeTime.Add(time.Minute), Report: pushconfig.Report{
 		User: "alice", ClientID: "orders", Member: "m", Kind: pushconfig.Consumer, IntervalMillis: 60_000, Configs: configs, Accepts: dynconfig.Keys(),
@@ -63,7 +64,7 @@ func TestAClientCountsInTheRolloutOfTheWinningOverride(t *testing.T) {
 		"suspended":             {suspended, "client-id 9 applied 9", "client-id pending 9 1"},
 		"unknown overrides":     {new(Scope), "user 7 applied 7", "user applied 7 7"},
 	} {
-		c := test.scope.Client(consumer(test.reported), nil)
+		c := test.scope.Client(consumerReport(test.reported), nil)
 		require.Len(t, c.Keys, 1, name)
 		k := c.Keys[0]
 		assert.Equal(t, test.want, fmt.Sprintf("%s %s %s %s", levelOf(k.Source), k.State, k.InForce, k.Desired), name)
@@ -80,7 +81,7 @@ func TestAClientCountsInTheRolloutOfTheWinningOverride(t *testing.T) {
 
 func TestAClientIsIdleOnlyAfterItHadTimeToSendARequest(t *testing.T) {
 	stored := minBytes(alice, "5")
-	r := consumer("user 5 pending 1")
+	r := consumerReport("user 5 pending 1")
 	state := func(history ...dynconfig.Event) pushconfig.State {
 		return scopeOf(history, stored).Client(r, nil).Keys[0].State
 	}
@@ -93,7 +94,7 @@ func TestAClientIsIdleOnlyAfterItHadTimeToSendARequest(t *testing.T) {
 	r.Since = r.At
 	assert.Equal(t, pushconfig.Pending, state(), "it has just started")
 
-	r = consumer("user 60000 pending 1")
+	r = consumerReport("user 60000 pending 1")
 	r.At = changeTime.Add(time.Hour)
 	r.Overrides[0].Key = dynconfig.SessionTimeout
 	stored = minBytes(alice, "60000")
@@ -106,7 +107,7 @@ func TestAClientIsIdleOnlyAfterItHadTimeToSendARequest(t *testing.T) {
 func TestAWithheldClientIDIsNotTheEmptyID(t *testing.T) {
 	secret := alice.Client("password=made-up")
 	scope := scopeOf(nil, minBytes(alice.Client(""), "7"), minBytes(secret, "7"))
-	r := consumer("client-id 7 applied 7")
+	r := consumerReport("client-id 7 applied 7")
 	r.ClientID = ""
 	r.Withheld.ClientID = "a password"
 	k := scope.Client(r, nil).Keys[0]

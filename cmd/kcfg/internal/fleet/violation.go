@@ -15,13 +15,14 @@ type Violation struct {
 	Require  string   `json:"require"`
 	Fixes    []string `json:"fix"` // the lines to change, for each library in use
 	Clients  int      `json:"clients"`
-	// Overrides cause the violation at clients whose code satisfies the rule, as key=value.
+	// Overrides lists, as key=value, the overrides that cause the violation in clients whose code satisfies
+	// the rule.
 	Overrides []string `json:"causedByOverrides,omitempty"`
 
 	Checked   int              `json:"-"` // clients that the rule applies to
-	Instances []string         `json:"-"` // clients that violate it
-	InCode    bool             `json:"-"` // a client would violate it without overrides
-	Excuse    *rules.Exception `json:"-"` // of a client that would otherwise violate it
+	Instances []string         `json:"-"` // the clients that violate the rule
+	InCode    bool             `json:"-"` // some client would violate the rule without overrides too
+	Excuse    *rules.Exception `json:"-"` // the exception of a client that would otherwise violate the rule
 
 	keys []string
 }
@@ -42,8 +43,8 @@ func (a *Application) Check(set *rules.Set, i int) (effective, masked Violation)
 		case verdict == rules.Violated:
 			effective.add(c, r, inCode)
 		case verdict == rules.Excused:
-			at := slices.IndexFunc(c.Checked.Excuses, func(e *rules.Exception) bool { return e.Rule == r.Name })
-			effective.Excuse = c.Checked.Excuses[at]
+			excuse := slices.IndexFunc(c.Checked.Excuses, func(e *rules.Exception) bool { return e.Rule == r.Name })
+			effective.Excuse = c.Checked.Excuses[excuse]
 		case inCode:
 			masked.add(c, r, true)
 		}
@@ -56,12 +57,12 @@ func (v *Violation) add(c *Client, r *rules.Rule, inCode bool) {
 	v.Instances = append(v.Instances, c.Instance)
 	if inCode {
 		v.InCode = true
-		v.Fixes = with(v.Fixes, r.FixFor(c.Checked))
+		v.Fixes = appendDistinct(v.Fixes, r.FixFor(c.Checked))
 		return
 	}
 	for _, o := range c.Overrides {
 		if o.InForce != o.Own && r.Uses(o.Key) {
-			v.Overrides = with(v.Overrides, o.Key+"="+o.InForce)
+			v.Overrides = appendDistinct(v.Overrides, o.Key+"="+o.InForce)
 		}
 	}
 }

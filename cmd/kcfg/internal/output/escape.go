@@ -9,30 +9,30 @@ import (
 	"unicode/utf8"
 )
 
-// Default is how a table shows the default entity. A name that reads so is quoted.
+// Default is how a table shows the default entity. Quote quotes a name with the same spelling.
 const Default = "<default>"
 
-// Quote returns a name or a value as a table shows it: in Go's quotes if it is empty, has
-// characters that are not printable, or could be taken for something else.
+// Quote returns a name or value as a table shows it. The result is a quoted Go string if s is empty, contains
+// unprintable characters, or could be mistaken for a placeholder, a quoted string or a column gap.
 func Quote(s string) string {
 	if s == "" || s == "-" || s == Default || strings.HasPrefix(s, `"`) || strings.TrimSpace(s) != s ||
-		strings.Contains(s, "  ") || strings.ContainsFunc(s, hidden) {
+		strings.Contains(s, "  ") || strings.ContainsFunc(s, isUnprintable) {
 		return strconv.Quote(s)
 	}
 	return s
 }
 
-// Text returns text of several lines with everything escaped that is not printable.
+// Text escapes the unprintable characters of s, except for newlines.
 func Text(s string) string { return escape(s, "\n", goEscape) }
 
-func hidden(r rune) bool { return r == utf8.RuneError || !strconv.IsPrint(r) }
+func isUnprintable(r rune) bool { return r == utf8.RuneError || !strconv.IsPrint(r) }
 
-// escape replaces what is not printable, but the runes in keep.
-func escape(s, keep string, with func(rune) string) string {
+// escape replaces each unprintable rune of s with the result of escapeRune, except for the runes in keep.
+func escape(s, keep string, escapeRune func(rune) string) string {
 	var b strings.Builder
 	for _, r := range s {
-		if hidden(r) && !strings.ContainsRune(keep, r) {
-			b.WriteString(with(r))
+		if isUnprintable(r) && !strings.ContainsRune(keep, r) {
+			b.WriteString(escapeRune(r))
 		} else {
 			b.WriteRune(r)
 		}
@@ -55,20 +55,21 @@ func jsonEscape(r rune) string {
 
 func yamlEscape(r rune) string { return fmt.Sprintf(`\U%08x`, r) }
 
-// cut returns the beginning of a text, with dots where something is missing.
-func cut(s string, most int) string {
-	if len(s) <= most {
+// truncate shortens s to at most limit bytes without splitting a character, and appends "..." if it did.
+func truncate(s string, limit int) string {
+	if len(s) <= limit {
 		return s
 	}
-	for !utf8.RuneStart(s[most]) {
-		most--
+	for !utf8.RuneStart(s[limit]) {
+		limit--
 	}
-	return s[:most] + "..."
+	return s[:limit] + "..."
 }
 
 var plainWord = regexp.MustCompile(`^[a-zA-Z0-9._/:@%+,=-]+$`)
 
-// Shell returns a name as a word for a shell. Names are claims of clients.
+// Shell quotes s as one shell word if necessary. Suggested commands need this, because they contain names
+// that are self-reported by clients and unverified.
 func Shell(s string) string {
 	if plainWord.MatchString(s) {
 		return s

@@ -1,6 +1,5 @@
-// Package output prints results: as a table for people, as JSON or YAML for programs.
-// Text that comes from brokers and clients is escaped in every form, so that a terminal
-// obeys none of it.
+// Package output prints results as a table for people, or as JSON or YAML for programs. Every format escapes
+// the text that comes from brokers and clients, so that a terminal never interprets it as control sequences.
 package output
 
 import (
@@ -23,26 +22,26 @@ type Printer struct {
 	Format string // one of Formats
 }
 
-// IsTable reports whether people read the output.
+// IsTable reports whether the format is "table".
 func (p Printer) IsTable() bool { return p.Format == Formats()[0] }
 
-// Print prints v as a document, or what table writes.
+// Print prints v as JSON or YAML. For the table format, it calls table instead.
 func (p Printer) Print(v any, table func(t *Table)) error {
 	var b bytes.Buffer
 	if p.IsTable() {
 		t := &Table{tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)}
 		table(t)
-		if err := t.w.Flush(); err != nil {
+		if err := t.writer.Flush(); err != nil {
 			return err
 		}
-	} else if err := document(&b, v, p.Format == "yaml"); err != nil {
+	} else if err := encodeDocument(&b, v, p.Format == "yaml"); err != nil {
 		return err
 	}
 	_, err := p.Out.Write(b.Bytes())
 	return err
 }
 
-func document(out *bytes.Buffer, v any, asYAML bool) error {
+func encodeDocument(out *bytes.Buffer, v any, asYAML bool) error {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
@@ -58,7 +57,7 @@ func document(out *bytes.Buffer, v any, asYAML bool) error {
 	if err := yaml.Unmarshal([]byte(escape(b.String(), "\n", yamlEscape)), &node); err != nil {
 		return err
 	}
-	restyle(&node)
+	useBlockStyle(&node)
 	b.Reset()
 	y := yaml.NewEncoder(&b)
 	y.SetIndent(2)
@@ -69,34 +68,34 @@ func document(out *bytes.Buffer, v any, asYAML bool) error {
 	return nil
 }
 
-// restyle turns JSON's style into that of YAML. Values that are strings keep their
-// quotes: readers of YAML 1.1 take no and 12:30 for something else.
-func restyle(n *yaml.Node) {
+// useBlockStyle converts a node that was parsed from JSON to YAML's block style, with unquoted keys. String
+// values keep their quotes, because YAML 1.1 parsers read no as a boolean and 12:30 as a number.
+func useBlockStyle(n *yaml.Node) {
 	if n.Kind != yaml.ScalarNode {
 		n.Style &^= yaml.FlowStyle
 	}
 	for i, c := range n.Content {
-		restyle(c)
+		useBlockStyle(c)
 		if n.Kind == yaml.MappingNode && i%2 == 0 {
 			c.Style = 0
 		}
 	}
 }
 
-// Table writes what people read.
-type Table struct{ w *tabwriter.Writer }
+// Table writes aligned columns and lines of text.
+type Table struct{ writer *tabwriter.Writer }
 
-// Word is text of our own, which a row shows as it is.
+// Word is a cell with trusted text, which Row prints without quoting or truncating it.
 type Word string
 
-// Long is text of which a row shows more than of a name.
+// Long is a cell with free text, which Row truncates at maxLine instead of maxName.
 type Long string
 
 // Header prints the names of columns.
-func (t *Table) Header(names ...string) { _, _ = fmt.Fprintln(t.w, strings.Join(names, "\t")) }
+func (t *Table) Header(names ...string) { _, _ = fmt.Fprintln(t.writer, strings.Join(names, "\t")) }
 
-// Row prints cells: a Word as it is, and any other text in quotes if it could be taken
-// for something else. No text is shown as -, a *string to an empty name as "".
+// Row prints one row. Every cell except a Word is truncated and passed through Quote. An empty cell or a nil
+// *string is shown as -, and a pointer to an empty string as "".
 func (t *Table) Row(cells ...any) {
 	texts := make([]string, len(cells))
 	for i, c := range cells {
@@ -105,25 +104,26 @@ func (t *Table) Row(cells ...any) {
 			texts[i] = string(c)
 		case Long:
 			if c != "" {
-				texts[i] = Quote(cut(string(c), maxLine))
+				texts[i] = Quote(truncate(string(c), maxLine))
 			}
 		case *string:
 			if c != nil {
-				texts[i] = Quote(cut(*c, maxName))
+				texts[i] = Quote(truncate(*c, maxName))
 			}
 		default:
 			if s := fmt.Sprint(c); s != "" {
-				texts[i] = Quote(cut(s, maxName))
+				texts[i] = Quote(truncate(s, maxName))
 			}
 		}
 		if texts[i] == "" {
 			texts[i] = "-"
 		}
 	}
-	_, _ = fmt.Fprintln(t.w, strings.Join(texts, "\t")) // into a buffer
+	_, _ = fmt.Fprintln(t.writer, strings.Join(texts, "\t")) // a write to a buffer cannot fail
 }
 
-// What comes from clients can be of any length. A document has all of it.
+// Length limits of a table, in bytes. Clients can report strings of any length, which JSON and YAML show in
+// full.
 const (
 	maxName = 64
 	maxLine = 4096
@@ -131,5 +131,5 @@ const (
 
 // Line prints a line of text.
 func (t *Table) Line(format string, args ...any) {
-	_, _ = fmt.Fprintln(t.w, escape(cut(fmt.Sprintf(format, args...), maxLine), "", goEscape))
+	_, _ = fmt.Fprintln(t.writer, escape(truncate(fmt.Sprintf(format, args...), maxLine), "", goEscape))
 }

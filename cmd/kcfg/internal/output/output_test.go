@@ -11,7 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-func TestNamesThatCouldBeTakenForSomethingElseAreQuoted(t *testing.T) {
+func TestAmbiguousNamesAreQuoted(t *testing.T) {
 	for name, want := range map[string]string{
 		"alice": "alice", "CN=orders,O=example": "CN=orders,O=example", "a b": "a b", `a\b`: `a\b`, "zo\u00eb": "zo\u00eb",
 		"a  b": `"a  b"`, " a": `" a"`, "": `""`, "-": `"-"`, "<default>": `"<default>"`, `"hi"`: `"\"hi\""`,
@@ -27,7 +27,7 @@ func printed(t require.TestingT, format string, v any, table func(*Table)) strin
 	return b.String()
 }
 
-func TestTablesAlignCutAndEscape(t *testing.T) {
+func TestTablesAlignTruncateAndEscape(t *testing.T) {
 	got := printed(t, "table", nil, func(t *Table) {
 		t.Header("NAME", "N", "WHY")
 		t.Row(strings.Repeat("\u00eb", 33), 1, "a\x1b[2J")
@@ -76,7 +76,7 @@ func FuzzEveryStringMakesTheRoundTripAndNoneReachesATerminal(f *testing.F) {
 			var got []string
 			require.NoError(t, decode([]byte(out), &got), out)
 			require.Equal(t, []string{s}, got, out)
-			require.False(t, strings.ContainsFunc(strings.ReplaceAll(out, "\n", ""), hidden), out)
+			require.False(t, strings.ContainsFunc(strings.ReplaceAll(out, "\n", ""), isUnprintable), out)
 		}
 	})
 }

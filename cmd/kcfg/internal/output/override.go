@@ -8,7 +8,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// Value returns a value that is set, or that is not.
+// Value returns *v, or for nil a phrase that refers to the client's configured value.
 func Value(v *string) string {
 	if v == nil {
 		return "the client's own"
@@ -16,7 +16,7 @@ func Value(v *string) string {
 	return *v
 }
 
-// Setting returns what is set in words, nil for nothing.
+// Setting describes an override's permanent value and trial in words. It returns nil if neither is set.
 func Setting(s dynconfig.Setting) *string {
 	if s.Trial == nil {
 		return s.Standing
@@ -34,7 +34,9 @@ func Setting(s dynconfig.Setting) *string {
 	return &text
 }
 
-// ChangeState says what a change took back, or why it stands no more. It is empty for one that stands.
+// ChangeState returns the state that the history shows for a change. It is "undoes ID" if the change reverted
+// another change, and "undone" if the change was itself reverted. A reverted change that consists only of
+// expired trials is "ended" instead. Any other change has an empty state.
 func ChangeState(e *dynconfig.Event, now time.Time) string {
 	switch {
 	case e.Undoes != 0:

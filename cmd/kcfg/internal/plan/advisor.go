@@ -1,7 +1,9 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -19,7 +21,7 @@ type Advisor struct {
 	now       time.Time
 	clients   map[dynconfig.Entity][]*admin.ClientReport // nil if the cluster has no reports
 	overrides map[dynconfig.Entity][]dynconfig.Override
-	results   sync.Map // candidate to bool
+	results   sync.Map // caches whether each candidate is allowed
 }
 
 // candidate is a change to check. An empty value deletes the key.
@@ -51,8 +53,8 @@ func NewAdvisor(cluster *Cluster, set *rules.Set) *Advisor {
 	return a
 }
 
-// Replace suggests a change of an entity instead of an override that a client refused: the nearest
-// value that the client can use, or else a return to its configured value.
+// Replace suggests a change for entity e that replaces an override that a client refused. It suggests the
+// nearest value that the client can use, or else a return to the configured value.
 func (a *Advisor) Replace(e dynconfig.Entity, c *pushconfig.Report, refused pushconfig.Override) string {
 	var candidates []candidate
 	for _, value := range usableValues(c, refused, a.now) {
@@ -103,6 +105,8 @@ func (a *Advisor) firstAllowed(candidates ...candidate) string {
 	return ""
 }
 
+// allows reports whether a candidate passes every guard. A batch in which no client would use the value is
+// not an objection as long as a client of another batch would.
 func (a *Advisor) allows(c candidate) bool {
 	clients := a.clients[c.entity]
 	if c.value != "" && a.clients != nil && len(clients) == 0 {
@@ -167,4 +171,39 @@ func (c candidate) arguments() string {
 		return "--delete " + c.key + " --delete " + c.alsoDelete
 	}
 	return "--delete " + output.Shell(c.key)
+}
+
+// usableValues returns the values that a client would apply instead of a refused value, nearest first.
+func usableValues(c *pushconfig.Report, o pushconfig.Override, now time.Time) (values []string) {
+	for _, value := range nearestValues(c, o) {
+		override := dynconfig.Override{Entity: dynconfig.User(c.User), Key: o.Key, Setting: dynconfig.Setting{Standing: &value}}
+		got := dynconfig.Decide(c, []dynconfig.Override{override}, now).States
+		if value != o.Own && got[0].State == pushconfig.Applied {
+			values = append(values, value)
+		}
+	}
+	return values
+}
+
+// nearestValues returns the values to try instead of a refused value, nearest first.
+func nearestValues(c *pushconfig.Report, o pushconfig.Override) []string {
+	text := func(n int64) string { return strconv.FormatInt(n, 10) }
+	wanted, _ := strconv.ParseInt(o.Value, 10, 64)
+	limits := c.Limits
+	switch o.Key {
+	case dynconfig.Acks:
+		return []string{"1", "all"}
+	case dynconfig.SessionTimeout:
+		heartbeat, _ := c.Config(dynconfig.HeartbeatInterval)
+		heartbeatMillis, _ := strconv.ParseInt(heartbeat, 10, 64)
+		longest := cmp.Or(limits.MaxSessionTimeoutMillis, wanted)
+		return []string{text(min(max(wanted, 3*heartbeatMillis, limits.MinSessionTimeoutMillis), longest))}
+	case dynconfig.HeartbeatInterval:
+		session, _ := c.Config(dynconfig.SessionTimeout)
+		longest, _ := strconv.ParseInt(session, 10, 64)
+		return []string{text(max(100, min(wanted, longest/3)))}
+	case dynconfig.FetchMaxWait:
+		return []string{text(max(10, min(wanted, limits.MaxFetchWaitMillis)))}
+	}
+	return nil
 }

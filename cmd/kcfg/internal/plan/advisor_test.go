@@ -24,8 +24,8 @@ func TestAReplacementPassesTheGuards(t *testing.T) {
 		cluster := clusterWith(2, nil)
 		cluster.All = overrides(alice, tt.stored)
 		c := predict(&cluster.Clients[0], cluster.All, cluster.Now)
-		refused := find(c.Overrides, cluster.All[0].Key)
-		assert.Equal(t, tt.want, NewAdvisor(cluster, builtIn(t)).Replace(tt.entity, &c.Report, *refused), tt.stored)
+		refused := findOverride(c.Overrides, cluster.All[0].Key)
+		assert.Equal(t, tt.want, NewAdvisor(cluster, builtInRules(t)).Replace(tt.entity, &c.Report, *refused), tt.stored)
 	}
 }
 
@@ -42,22 +42,22 @@ func TestARemovalPassesTheGuards(t *testing.T) {
 		if tt.trial != "" {
 			cluster.All[0].Trial = &dynconfig.Trial{Value: &tt.trial, Until: cluster.Now.Add(time.Hour)}
 		}
-		assert.Equal(t, tt.want, NewAdvisor(cluster, builtIn(t)).Remove(cluster.All[0]), "%+v", tt)
+		assert.Equal(t, tt.want, NewAdvisor(cluster, builtInRules(t)).Remove(cluster.All[0]), "%+v", tt)
 	}
 }
 
 func TestOneClientInALargeFleetDecidesASuggestion(t *testing.T) {
 	cluster := clusterWith(2*batchSize, func(c *admin.ClientReport) { c.Accepts = nil })
 	change := candidate{entity: alice, key: dynconfig.SessionTimeout, value: "60000"}
-	assert.False(t, NewAdvisor(cluster, builtIn(t)).allows(change), "refused by all")
+	assert.False(t, NewAdvisor(cluster, builtInRules(t)).allows(change), "refused by all")
 	cluster.Clients[batchSize].Accepts = dynconfig.Keys()
-	assert.True(t, NewAdvisor(cluster, builtIn(t)).allows(change))
+	assert.True(t, NewAdvisor(cluster, builtInRules(t)).allows(change))
 	change.value = "8000"
-	assert.False(t, NewAdvisor(cluster, builtIn(t)).allows(change), "late heartbeat")
+	assert.False(t, NewAdvisor(cluster, builtInRules(t)).allows(change), "late heartbeat")
 }
 
 func BenchmarkAdviceForTenThousandClients(b *testing.B) {
-	cluster, set := clusterWith(10_000, nil), builtIn(b)
+	cluster, set := clusterWith(10_000, nil), builtInRules(b)
 	cluster.All = overrides(alice, "acks=0")
 	c := predict(&cluster.Clients[0], cluster.All, cluster.Now)
 	for b.Loop() {

@@ -46,13 +46,13 @@ func (cluster *Cluster) decisionTimes(all []dynconfig.Override) []time.Time {
 	return out
 }
 
-// with returns what is set with changed overrides, or as it was before they were changed.
-func (cluster *Cluster) with(changed []dynconfig.Override, before bool) []dynconfig.Override {
-	is := make(map[dynconfig.Target]bool)
+// overridesWith returns the cluster's overrides after the given changes or, if before is true, before them.
+func (cluster *Cluster) overridesWith(changed []dynconfig.Override, before bool) []dynconfig.Override {
+	isChanged := make(map[dynconfig.Target]bool)
 	for _, o := range changed {
-		is[o.Target()] = true
+		isChanged[o.Target()] = true
 	}
-	out := slices.DeleteFunc(slices.Clone(cluster.All), func(o dynconfig.Override) bool { return is[o.Target()] })
+	out := slices.DeleteFunc(slices.Clone(cluster.All), func(o dynconfig.Override) bool { return isChanged[o.Target()] })
 	for _, o := range changed {
 		if before {
 			o.Setting = o.Before
@@ -69,10 +69,10 @@ func later(x, y time.Time) time.Time {
 	return y
 }
 
-// matches reports whether an override of an entity is for a client.
+// matches reports whether an override for entity e targets the client.
 func matches(c *admin.ClientReport, e dynconfig.Entity) bool {
-	id, one := e.ClientID()
-	return c.User == e.User() && (!one || hasClientID(c, id))
+	id, hasID := e.ClientID()
+	return c.User == e.User() && (!hasID || hasClientID(c, id))
 }
 
 func hasClientID(c *admin.ClientReport, id string) bool {

@@ -8,7 +8,8 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// Edit is a change of an override's fallback or reason, which its values do not show.
+// Edit is a change to an override's fallback or reason. The override's old and new values do not reveal such
+// a change.
 type Edit struct {
 	Field string `json:"field"` // as named in an overrides file
 	Now   string `json:"now"`

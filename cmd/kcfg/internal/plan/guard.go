@@ -27,16 +27,17 @@ func Guards() []string {
 	return []string{unknownTarget, refusedByAll, acksZero, lateHeartbeat, newViolation, weakerCodec}
 }
 
-// Objection is what a guard says against a plan.
+// Objection is a guard's reason to block a plan.
 type Objection struct {
 	Guard string `json:"guard"`
 	Why   string `json:"why"`
 }
 
-// Check returns what the guards say about what clients would do.
+// Check runs the guards on the plan and returns their objections, sorted by guard.
 func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
-	about := make(map[Objection]int) // clients
-	used, reason := make(map[string]bool), make(map[string]string)
+	clientCounts := make(map[Objection]int) // the number of clients that each objection applies to
+	used := make(map[string]bool)           // by key
+	reason := make(map[string]string)       // by key
 	for _, c := range p.changed {
 		if p.Clients == nil && replacesStrongerCodec(c) {
 			out = append(out, weakerCodecObjection(newValue(c.Before), newValue(c.Setting)))
@@ -45,25 +46,25 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 			out = append(out, Objection{acksZero, "with acks=0, records are lost without an error when a partition leader changes"})
 		}
 	}
-	if p.late > 0 {
-		about[Objection{lateHeartbeat, "heartbeat.interval.ms would be more than a third of session.timeout.ms, now or after a trial, and one late heartbeat could end a session"}] = p.late
+	if p.lateHeartbeats > 0 {
+		clientCounts[Objection{lateHeartbeat, "heartbeat.interval.ms would be more than a third of session.timeout.ms, now or after a trial, and one late heartbeat could end a session"}] = p.lateHeartbeats
 	}
-	judged := make(map[*admin.ClientReport]bool)
+	checked := make(map[*admin.ClientReport]bool)
 	for _, c := range p.Clients {
-		used[c.Key] = used[c.Key] || p.kept[c.Key] || c.State == pushconfig.Applied
+		used[c.Key] = used[c.Key] || p.alreadyApplied[c.Key] || c.State == pushconfig.Applied
 		reason[c.Key] = cmp.Or(reason[c.Key], c.Reason)
 		if c.getsWeakerCodec() {
-			about[weakerCodecObjection(c.Now, c.InForce)]++
+			clientCounts[weakerCodecObjection(c.Now, c.InForce)]++
 		}
-		if judged[c.then] || c.Value == "" { // its own value is the application's choice
+		if checked[c.after] || c.Value == "" { // a configured value is the application's choice
 			continue
 		}
-		judged[c.then] = true
+		checked[c.after] = true
 		for _, r := range c.newErrors(set, now) {
-			about[Objection{newViolation, "the change violates the rule " + r.Name + ". " + r.Why}]++
+			clientCounts[Objection{newViolation, "the change violates the rule " + r.Name + ". " + r.Why}]++
 		}
 	}
-	for o, n := range about {
+	for o, n := range clientCounts {
 		out = append(out, Objection{o.Guard, "for " + countClients(n) + ", " + o.Why})
 	}
 	for key, isUsed := range used {
@@ -81,32 +82,32 @@ func editsFallbackToZero(o dynconfig.Override) bool {
 	return sameValue && orEmpty(o.Fallback) == "0" && orEmpty(o.Before.Fallback) != "0"
 }
 
-// acksZeroPercent returns for how many percent of the clients acks=0 is set.
+// acksZeroPercent returns the percentage of clients for which a setting sets acks=0.
 func acksZeroPercent(s dynconfig.Setting) (percent int) {
 	isZero := func(v *string) bool { return v != nil && *v == "0" }
-	tried := 0
+	trialPercent := 0
 	if s.Trial != nil {
-		tried = cmp.Or(s.Trial.Percent, 100)
+		trialPercent = cmp.Or(s.Trial.Percent, 100)
 		if isZero(s.Trial.Value) {
-			percent = tried
+			percent = trialPercent
 		}
 	}
 	if isZero(s.Standing) {
-		percent += 100 - tried
+		percent += 100 - trialPercent
 	}
 	return percent
 }
 
-// heartbeatIsLate reports whether a client's heartbeats are more than a third of its session apart with
-// overrides.
+// heartbeatIsLate reports whether, with the given overrides, a client's heartbeat interval is more than a
+// third of its session timeout.
 func heartbeatIsLate(c *admin.ClientReport, all []dynconfig.Override, now time.Time) bool {
 	values := decide(c, all, now).Values
 	millis := func(key string) int {
 		if v, ok := values[key]; ok {
 			return int(v)
 		}
-		own, _ := c.Config(key)
-		n, _ := strconv.Atoi(own)
+		configured, _ := c.Config(key)
+		n, _ := strconv.Atoi(configured)
 		return n
 	}
 	session := millis(dynconfig.SessionTimeout)
@@ -115,9 +116,9 @@ func heartbeatIsLate(c *admin.ClientReport, all []dynconfig.Override, now time.T
 
 // newErrors returns the rules of severity error that the client violates only after the change.
 func (c *Client) newErrors(set *rules.Set, now time.Time) (out []*rules.Rule) {
-	was, then := verdicts(set, c.was, now), verdicts(set, c.then, now)
+	before, after := verdicts(set, c.before, now), verdicts(set, c.after, now)
 	for i := range set.Rules {
-		if r := &set.Rules[i]; r.Severity == "error" && then[i] == rules.Violated && was[i] != rules.Violated {
+		if r := &set.Rules[i]; r.Severity == "error" && after[i] == rules.Violated && before[i] != rules.Violated {
 			out = append(out, r)
 		}
 	}

@@ -14,10 +14,11 @@ import (
 
 // Plan describes the effect of a change on the clients.
 type Plan struct {
-	// Clients are those that do something else then, nil if they are not known.
+	// Clients has an entry for each client and key that the change affects. It is nil if the cluster has no
+	// reports.
 	Clients []Client `json:"clients,omitzero"`
-	Groups  []Group  `json:"groups,omitzero"` // that rebalance
-	// UnreportedMembers counts the members of their groups that do not report.
+	Groups  []Group  `json:"groups,omitzero"` // the groups that rebalance
+	// UnreportedMembers counts the members of the affected clients' groups that do not report.
 	UnreportedMembers int `json:"unseenMembers,omitempty"`
 	// Uncertain counts the clients for which the effect depends on a name that they withhold.
 	Uncertain int `json:"uncertainClients,omitempty"`
@@ -26,21 +27,21 @@ type Plan struct {
 	// Question explains why a trial is larger than requested. It needs an interactive answer.
 	Question  string     `json:"question,omitempty"`
 	TrialEnds []TrialEnd `json:"trialEnds,omitzero"`
-	// Uncovered are the rules of severity error that clients violate again with their own values.
+	// Uncovered lists the rules of severity error that clients violate again with their configured values.
 	Uncovered []string `json:"uncovered,omitzero"`
-	// UsersWithQuota have a quota and get a shorter session timeout.
+	// UsersWithQuota lists the users that have a quota and get a shorter session timeout.
 	UsersWithQuota []string `json:"usersWithQuota,omitzero"`
 	// Notes are consequences that no guard checks.
 	Notes []string `json:"notes,omitzero"`
-	// Start is when the last client has the change, End when a trial is over.
+	// Start is when the change is effective on the last client. End is when the change's last trial ends.
 	Start      time.Time   `json:"start,omitzero"`
 	End        time.Time   `json:"end,omitzero"`
 	Objections []Objection `json:"objections,omitzero"`
 
-	changed  []dynconfig.Override
-	affected int             // reporting clients that change or are uncertain
-	kept     map[string]bool // keys whose new value a client has already
-	late     int             // clients whose heartbeats would be late, now or after a trial
+	changed        []dynconfig.Override
+	affected       int             // reporting clients that change or are uncertain
+	alreadyApplied map[string]bool // keys whose new value some client already uses
+	lateHeartbeats int             // clients whose heartbeats would be late, now or after a trial
 }
 
 // Client is the effect of a change on one key of one client.
@@ -48,30 +49,30 @@ type Client struct {
 	ClientID string `json:"clientId"`
 	Instance string `json:"instance"`
 	Group    string `json:"group,omitempty"`
-	Now      string `json:"now"` // in force
+	Now      string `json:"now"` // the effective value before the change
 	pushconfig.Override
 
 	Withheld pushconfig.Withheld `json:"withheld,omitzero"`
 
-	was, then *admin.ClientReport // with the states of all overrides
+	before, after *admin.ClientReport // the client's report before and after the change, with all overrides
 }
 
 // Group is a consumer group that the change rebalances.
 type Group struct {
 	Name    string `json:"name"`
 	Members int    `json:"members"`
-	// Cooperative members go on with most partitions while the group rebalances.
+	// Cooperative is set if the members keep consuming most partitions while the group rebalances.
 	Cooperative bool `json:"cooperative"`
 }
 
 // New returns the plan for changed overrides, which hold their previous settings in Before.
 func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 	changed = withoutReasonEdits(changed, cluster.Now)
-	p := Plan{TrialEnds: trialEnds(cluster, changed), changed: changed, kept: make(map[string]bool)}
+	p := Plan{TrialEnds: trialEnds(cluster, changed), changed: changed, alreadyApplied: make(map[string]bool)}
 	if cluster.Clients != nil {
 		p.Clients = []Client{}
 	}
-	before, after := cluster.with(changed, true), cluster.with(changed, false)
+	before, after := cluster.overridesWith(changed, true), cluster.overridesWith(changed, false)
 	times := cluster.decisionTimes(after)
 	for i := range cluster.Clients {
 		c := &cluster.Clients[i]
@@ -79,7 +80,7 @@ func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 			return heartbeatIsLate(c, after, at) && !heartbeatIsLate(c, before, at) && !heartbeatIsLate(c, nil, at)
 		}
 		if slices.ContainsFunc(times, becomesLate) {
-			p.late++
+			p.lateHeartbeats++
 		}
 		changes := p.addClient(predict(c, before, cluster.Now), predict(c, after, cluster.Now))
 		uncertain := slices.ContainsFunc(changed, func(o dynconfig.Override) bool { return isUncertain(c, o) })
@@ -110,9 +111,9 @@ func predict(c *admin.ClientReport, all []dynconfig.Override, now time.Time) *ad
 }
 
 // addClient adds each key that differs between two predictions, and reports whether any does.
-func (p *Plan) addClient(was, then *admin.ClientReport) (changes bool) {
+func (p *Plan) addClient(before, after *admin.ClientReport) (changes bool) {
 	for _, key := range dynconfig.AllKeys() {
-		old, next := find(was.Overrides, key), find(then.Overrides, key)
+		old, next := findOverride(before.Overrides, key), findOverride(after.Overrides, key)
 		switch {
 		case next == nil && (old == nil || old.InForce == old.Own):
 			continue
@@ -122,17 +123,17 @@ func (p *Plan) addClient(was, then *admin.ClientReport) (changes bool) {
 			old = &pushconfig.Override{InForce: next.Own}
 		case *old == *next:
 			setsValue := func(o dynconfig.Override) bool {
-				return o.Key == key && matches(was, o.Entity) && newValue(o.Setting) == next.Value
+				return o.Key == key && matches(before, o.Entity) && newValue(o.Setting) == next.Value
 			}
 			if next.State == pushconfig.Applied && slices.ContainsFunc(p.changed, setsValue) {
-				p.kept[key] = true
+				p.alreadyApplied[key] = true
 			}
 			continue
 		}
 		changes = true
 		p.Clients = append(p.Clients, Client{
-			ClientID: was.ClientID, Instance: was.Instance, Group: was.Group, Withheld: was.Withheld,
-			Now: old.InForce, Override: *next, was: was, then: then,
+			ClientID: before.ClientID, Instance: before.Instance, Group: before.Group, Withheld: before.Withheld,
+			Now: old.InForce, Override: *next, before: before, after: after,
 		})
 	}
 	return changes
@@ -147,12 +148,13 @@ func (p *Plan) addTimes(cluster *Cluster) {
 	}
 	for _, c := range p.Clients {
 		// After the interval is shortened, a client keeps the old interval until its next poll.
-		extra := time.Duration(c.was.IntervalMillis)*time.Millisecond - cluster.Header.Interval()
+		extra := time.Duration(c.before.IntervalMillis)*time.Millisecond - cluster.Header.Interval()
 		p.Start = later(p.Start, cluster.EffectiveBy(c.Key).Add(max(0, extra)))
 	}
 }
 
-// newValue returns the value that clients get first, empty for their own.
+// newValue returns the value of a setting's trial if it has one, or else its permanent value. An empty result
+// means the configured value.
 func newValue(s dynconfig.Setting) string {
 	v := s.Standing
 	if s.Trial != nil {
@@ -166,7 +168,7 @@ func newValue(s dynconfig.Setting) string {
 
 // addGroups adds the groups with members whose session timeout changes.
 func (p *Plan) addGroups() {
-	at := make(map[string]int)
+	indexes := make(map[string]int)
 	for _, c := range p.Clients {
 		if c.Key != dynconfig.SessionTimeout || c.Now == c.InForce {
 			continue
@@ -177,13 +179,13 @@ func (p *Plan) addGroups() {
 		if c.Group == "" {
 			continue
 		}
-		i, known := at[c.Group]
+		i, known := indexes[c.Group]
 		if !known {
 			i = len(p.Groups)
 			p.Groups = append(p.Groups, Group{Name: c.Group, Cooperative: true})
-			at[c.Group] = i
+			indexes[c.Group] = i
 		}
-		strategies, _ := c.was.Config("partition.assignment.strategy")
+		strategies, _ := c.before.Config("partition.assignment.strategy")
 		for s := range strings.SplitSeq(strings.ToLower(strategies), ",") {
 			p.Groups[i].Cooperative = p.Groups[i].Cooperative && strings.Contains(s, "cooperative")
 		}
@@ -191,7 +193,7 @@ func (p *Plan) addGroups() {
 	}
 }
 
-func find(all []pushconfig.Override, key string) *pushconfig.Override {
+func findOverride(all []pushconfig.Override, key string) *pushconfig.Override {
 	i := slices.IndexFunc(all, func(o pushconfig.Override) bool { return o.Key == key })
 	if i < 0 {
 		return nil

@@ -60,7 +60,7 @@ func overrides(e dynconfig.Entity, list string) (out []dynconfig.Override) {
 	return out
 }
 
-func builtIn(t testing.TB) *rules.Set {
+func builtInRules(t testing.TB) *rules.Set {
 	t.Helper()
 	set, err := rules.Parse("", rules.BuiltIn())
 	require.NoError(t, err)
@@ -90,7 +90,7 @@ func TestGuardsObjectToHarmfulChanges(t *testing.T) {
 	} {
 		p := New(cluster, overrides(alice, change))
 		var got []string
-		for _, o := range p.Check(builtIn(t), cluster.Now) {
+		for _, o := range p.Check(builtInRules(t), cluster.Now) {
 			got = append(got, o.Guard)
 		}
 		assert.Equal(t, want, strings.Join(got, " "), change)

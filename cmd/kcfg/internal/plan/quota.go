@@ -14,9 +14,9 @@ import (
 // Throttling delays heartbeats, so a short session can evict their consumers.
 func (p *Plan) AddQuotas(quotas []kadm.DescribedClientQuota) {
 	for _, c := range p.Clients {
-		limits := func(q kadm.DescribedClientQuota) bool { return quotaApplies(q, c.was) }
-		if shortensSession(c) && slices.ContainsFunc(quotas, limits) {
-			p.UsersWithQuota = append(p.UsersWithQuota, c.was.User)
+		applies := func(q kadm.DescribedClientQuota) bool { return quotaApplies(q, c.before) }
+		if shortensSession(c) && slices.ContainsFunc(quotas, applies) {
+			p.UsersWithQuota = append(p.UsersWithQuota, c.before.User)
 		}
 	}
 	slices.Sort(p.UsersWithQuota)
@@ -47,4 +47,60 @@ func quotaApplies(q kadm.DescribedClientQuota, c *admin.ClientReport) bool {
 		}
 	}
 	return len(q.Values) > 0
+}
+
+// QuotaReaches reports whether changing keys of a quota entity may affect a client. A client is
+// exempt if existing quotas take precedence for every key. An unknown name may match any entity.
+func QuotaReaches(c *admin.ClientReport, entity kadm.ClientQuotaEntity, keys []string, existing []kadm.DescribedClientQuota) bool {
+	if possible, _ := matchQuota(c, entity); !possible {
+		return false
+	}
+	masked := make(map[string]bool)
+	for _, q := range existing {
+		if _, certain := matchQuota(c, q.Entity); certain && quotaPrecedence(q.Entity) > quotaPrecedence(entity) {
+			for _, v := range q.Values {
+				masked[v.Key] = true
+			}
+		}
+	}
+	return slices.ContainsFunc(keys, func(key string) bool { return !masked[key] })
+}
+
+// matchQuota reports whether a quota entity may apply to a client, and whether it certainly does. The two
+// differ if the client's user or client ID is unknown.
+func matchQuota(c *admin.ClientReport, entity kadm.ClientQuotaEntity) (possible, certain bool) {
+	certain = true
+	for _, component := range entity {
+		name, known := c.ClientID, c.Withheld.ClientID == ""
+		if component.Type == "user" {
+			name, known = c.User, c.User != ""
+		}
+		switch {
+		case component.Type == "ip":
+			return false, false
+		case component.Name == nil:
+		case !known:
+			certain = false
+		case *component.Name != name:
+			return false, false
+		}
+	}
+	return true, certain
+}
+
+// quotaPrecedence follows Kafka: the user decides before the client ID, a name wins over the
+// default, and the default wins over an omitted component. The highest number wins.
+func quotaPrecedence(entity kadm.ClientQuotaEntity) int {
+	total := 0
+	for _, component := range entity {
+		weight := 1
+		if component.Name != nil {
+			weight = 2
+		}
+		if component.Type == "user" {
+			weight *= 3
+		}
+		total += weight
+	}
+	return total
 }

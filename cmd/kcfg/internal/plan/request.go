@@ -67,7 +67,7 @@ func (r *Request) affectedEntities(cluster *Cluster, entities []dynconfig.Entity
 		return entities
 	}
 	return slices.DeleteFunc(entities, func(e dynconfig.Entity) bool {
-		reachesClient := slices.ContainsFunc(reached, func(c Client) bool { return matches(c.then, e) })
+		reachesClient := slices.ContainsFunc(reached, func(c Client) bool { return matches(c.after, e) })
 		replacesTrial := slices.ContainsFunc(cluster.All, func(o dynconfig.Override) bool {
 			return o.Entity == e && o.Trial != nil && slices.Contains(r.keys(), o.Key)
 		})

@@ -11,7 +11,7 @@ import (
 // NewRestore returns the plan for restoring the cluster's overrides. Clients keep their values
 // while the topic is lost, so it compares with what they report, not with the empty topic.
 func NewRestore(cluster *Cluster) Plan {
-	p := Plan{changed: cluster.All, kept: make(map[string]bool)}
+	p := Plan{changed: cluster.All, alreadyApplied: make(map[string]bool)}
 	if cluster.Header.Suspended {
 		p.changed = nil
 	}

@@ -114,13 +114,13 @@ func didYouMean(wrong string, names []string) string {
 	return ": did you mean " + strings.Join(names[:min(3, len(names))], " or ") + "?"
 }
 
-// similarity returns how many letters two names share at their beginnings and ends.
+// similarity returns the combined length of the common prefix and the common suffix of two names.
 func similarity(a, b string) (n int) {
-	least := min(len(a), len(b))
-	for n < least && a[n] == b[n] {
+	shorter := min(len(a), len(b))
+	for n < shorter && a[n] == b[n] {
 		n++
 	}
-	for tail := 1; n < least && a[len(a)-tail] == b[len(b)-tail]; tail++ {
+	for tail := 1; n < shorter && a[len(a)-tail] == b[len(b)-tail]; tail++ {
 		n++
 	}
 	return n

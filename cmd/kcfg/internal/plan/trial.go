@@ -13,7 +13,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// TrialEnd is what some clients do when a trial ends.
+// TrialEnd counts the clients whose effective value changes in the same way when a trial ends.
 type TrialEnd struct {
 	At      time.Time `json:"at"`
 	Key     string    `json:"key"`
@@ -22,20 +22,21 @@ type TrialEnd struct {
 	Clients int       `json:"clients"`
 }
 
-// trialEnds returns what the clients of a change do when trials end, also those that run already:
-// one of them may hide the change until then.
+// trialEnds returns how the values of the targeted clients change as trials end. It includes trials that are
+// already running, because such a trial may mask the change until it ends.
 func trialEnds(cluster *Cluster, changed []dynconfig.Override) (out []TrialEnd) {
-	after := cluster.with(changed, false)
-	moments, counts := cluster.decisionTimes(after), make(map[TrialEnd]int)
+	after := cluster.overridesWith(changed, false)
+	times := cluster.decisionTimes(after)
+	counts := make(map[TrialEnd]int)
 	for _, c := range cluster.Clients {
 		if !slices.ContainsFunc(changed, func(o dynconfig.Override) bool { return matches(&c, o.Entity) }) {
 			continue
 		}
-		for i, at := range moments[1:] {
-			then := decide(&c, after, at).States
-			for _, was := range decide(&c, after, moments[i]).States {
-				if to := cmp.Or(find(then, was.Key), &pushconfig.Override{InForce: was.Own}).InForce; to != was.InForce {
-					counts[TrialEnd{At: at, Key: was.Key, From: was.InForce, To: to}]++
+		for i, at := range times[1:] {
+			nextStates := decide(&c, after, at).States
+			for _, current := range decide(&c, after, times[i]).States {
+				if to := cmp.Or(findOverride(nextStates, current.Key), &pushconfig.Override{InForce: current.Own}).InForce; to != current.InForce {
+					counts[TrialEnd{At: at, Key: current.Key, From: current.InForce, To: to}]++
 				}
 			}
 		}
@@ -50,10 +51,12 @@ func trialEnds(cluster *Cluster, changed []dynconfig.Override) (out []TrialEnd) 
 	return out
 }
 
-// wholeGroup says so if a trial reaches a group that alone is more than the percentage of all.
-func wholeGroup(reached, all []Client, percent int) string {
+// wholeGroupQuestion returns an explanation if the trial reaches a group that by itself exceeds the requested
+// percentage of all clients. Otherwise, it returns "".
+func wholeGroupQuestion(reached, all []Client, percent int) string {
 	for _, key := range []string{dynconfig.SessionTimeout, dynconfig.HeartbeatInterval} {
-		total, members := 0, make(map[string]int)
+		total := 0
+		members := make(map[string]int)
 		for _, c := range all {
 			if c.Key == key {
 				total++
@@ -73,13 +76,14 @@ func wholeGroup(reached, all []Client, percent int) string {
 	return ""
 }
 
-// trialDeadline returns when the trial ends, or zero. Its duration starts when it is effective.
+// trialDeadline returns when the trial ends, or zero if it has no duration. The duration counts from when the
+// trial is effective on every client.
 func (r *Request) trialDeadline(cluster *Cluster) (until time.Time, err error) {
 	if r.Duration == 0 {
 		return until, nil
 	}
-	if least := 3 * cluster.Header.Interval(); r.Duration < least {
-		return until, fmt.Errorf("--for must be at least %v, because clients poll for overrides every %v", least, cluster.Header.Interval())
+	if minDuration := 3 * cluster.Header.Interval(); r.Duration < minDuration {
+		return until, fmt.Errorf("--for must be at least %v, because clients poll for overrides every %v", minDuration, cluster.Header.Interval())
 	}
 	for _, key := range r.keys() {
 		until = later(until, cluster.EffectiveBy(key).Add(r.Duration))
@@ -94,19 +98,19 @@ func (r *Request) trialSize(cluster *Cluster, entities []dynconfig.Entity) (perc
 	}
 	all := r.reached(cluster, entities, 0)
 	if reached := r.reached(cluster, entities, r.Percent); len(reached) > 0 {
-		return r.Percent, wholeGroup(reached, all, r.Percent), nil
+		return r.Percent, wholeGroupQuestion(reached, all, r.Percent), nil
 	}
-	least := sort.Search(100, func(percent int) bool { return percent > 0 && len(r.reached(cluster, entities, percent)) > 0 })
-	if least == 100 {
+	minPercent := sort.Search(100, func(percent int) bool { return percent > 0 && len(r.reached(cluster, entities, percent)) > 0 })
+	if minPercent == 100 {
 		if slices.ContainsFunc(entities, func(e dynconfig.Entity) bool { return hasClient(e, cluster.Clients) }) {
 			return 0, "", errors.New("no client would apply the change at any --percent; use --dry-run without --percent to see why")
 		}
 		return r.Percent, "", nil
 	}
-	question = wholeGroup(r.reached(cluster, entities, least), all, r.Percent)
+	question = wholeGroupQuestion(r.reached(cluster, entities, minPercent), all, r.Percent)
 	if question == "" {
-		return 0, "", fmt.Errorf("--percent %d selects no client; use at least %d", r.Percent, least)
+		return 0, "", fmt.Errorf("--percent %d selects no client; use at least %d", r.Percent, minPercent)
 	}
-	return least, question + fmt.Sprintf(". Groups are selected by a hash of their name, and --percent %d selects none; "+
-		"the plan uses --percent %d, the lowest value that selects a group", r.Percent, least), nil
+	return minPercent, question + fmt.Sprintf(". Groups are selected by a hash of their name, and --percent %d selects none; "+
+		"the plan uses --percent %d, the lowest value that selects a group", r.Percent, minPercent), nil
 }

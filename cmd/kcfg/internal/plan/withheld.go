@@ -27,7 +27,7 @@ func isUncertain(c *admin.ClientReport, change dynconfig.Override) bool {
 		return mayMatch(c, change.Entity)
 	}
 	// An override for the withheld client ID takes precedence over the user's.
-	current := find(c.Overrides, change.Key)
+	current := findOverride(c.Overrides, change.Key)
 	return c.Withheld.ClientID != "" && current != nil && current.Entity == "client-id"
 }
 

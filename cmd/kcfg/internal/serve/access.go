@@ -12,17 +12,18 @@ import (
 	"strings"
 )
 
-// Access says where the pages are, and who may read them.
+// Access configures the address of the web UI and how its users authenticate.
 type Access struct {
 	Listen string
-	// TLS has the certificate of the server, and verifies those of readers if they give one.
+	// TLS holds the server certificate. If ClientCAs is set, a client certificate authenticates a user.
 	TLS      *tls.Config
-	Password string   // of any user, "" for none
-	Hosts    []string // other names of the server
-	NoAuth   bool
+	Password string   // for basic authentication with any user name; "" disables it
+	Hosts    []string // additional names to accept in the Host header
+	NoAuth   bool     // allow a non-loopback address without TLS and authentication
 }
 
-// Check returns an error if others than users of this machine could read the pages unasked.
+// Check returns an error if Listen is invalid, or if it is not a loopback address and TLS or authentication
+// is missing. NoAuth lifts the second requirement.
 func (a *Access) Check() error {
 	host, _, err := net.SplitHostPort(a.Listen)
 	if err != nil {
@@ -39,9 +40,10 @@ func (a *Access) Check() error {
 	return nil
 }
 
-// guard answers only who may read, and only under a name of the server: else a page of another
-// site could read it through a browser. What it answers can load nothing from elsewhere.
-func (a *Access) guard(next http.Handler) http.Handler {
+// protect wraps next so that it serves only authenticated requests for a known host name. Without the host
+// check, another site could read the web UI through a user's browser (DNS rebinding). /healthz is exempt from
+// both checks. The response headers stop pages from loading anything from another origin.
+func (a *Access) protect(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		for name, value := range map[string]string{
 			"Content-Security-Policy":      "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; img-src data:; form-action 'self'; base-uri 'none'; frame-ancestors 'none'",
@@ -55,10 +57,10 @@ func (a *Access) guard(next http.Handler) http.Handler {
 		}
 		switch {
 		case r.URL.Path == "/healthz":
-		case !a.named(r.Host):
+		case !a.isKnownHost(r.Host):
 			http.Error(w, "unknown host name; allow it with kcfg serve --host NAME", http.StatusMisdirectedRequest)
 			return
-		case !a.allows(r):
+		case !a.isAuthenticated(r):
 			w.Header().Set("WWW-Authenticate", `Basic realm="kcfg", charset="UTF-8"`)
 			http.Error(w, "authentication required; provide a valid password or client certificate", http.StatusUnauthorized)
 			return
@@ -67,9 +69,9 @@ func (a *Access) guard(next http.Handler) http.Handler {
 	})
 }
 
-// named reports whether a Host header is an address, or a name of the server. A site that wants to
-// read it through a browser needs a name of its own.
-func (a *Access) named(host string) bool {
+// isKnownHost reports whether a Host header is an IP address or one of the server's names. Every IP address
+// is accepted, because DNS rebinding needs a host name that the other site controls.
+func (a *Access) isKnownHost(host string) bool {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}
@@ -80,7 +82,9 @@ func (a *Access) named(host string) bool {
 		slices.ContainsFunc(a.Hosts, func(name string) bool { return strings.EqualFold(name, host) })
 }
 
-func (a *Access) allows(r *http.Request) bool {
+// isAuthenticated reports whether the request has a verified client certificate or the right password. It
+// accepts every request if neither is configured.
+func (a *Access) isAuthenticated(r *http.Request) bool {
 	if a.Password == "" && (a.TLS == nil || a.TLS.ClientCAs == nil) || r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
 		return true
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestOthersCannotReachThePagesUnasked(t *testing.T) {
+func TestANonLoopbackAddressRequiresTLSAndAuthentication(t *testing.T) {
 	withCert, withCA := &tls.Config{MinVersion: tls.VersionTLS12}, &tls.Config{MinVersion: tls.VersionTLS12, ClientCAs: x509.NewCertPool()}
 	for _, test := range []struct {
 		Access
@@ -25,7 +25,7 @@ func TestOthersCannotReachThePagesUnasked(t *testing.T) {
 	}
 }
 
-func TestOnlyWhoMayReadGetsAnAnswer(t *testing.T) {
+func TestRequestsNeedAKnownHostAndCredentials(t *testing.T) {
 	certificates := &tls.Config{MinVersion: tls.VersionTLS12, ClientCAs: x509.NewCertPool(), Certificates: []tls.Certificate{{Leaf: &x509.Certificate{DNSNames: []string{"fleet.example"}}}}}
 	verified := &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{}}}
 	for name, test := range map[string]struct {
@@ -50,12 +50,13 @@ func TestOnlyWhoMayReadGetsAnAnswer(t *testing.T) {
 		"a certificate":             {Access: Access{TLS: certificates, Password: "secret"}, host: "localhost", state: verified, want: 200},
 	} {
 		r := httptest.NewRequest(http.MethodGet, "/"+test.path[min(1, len(test.path)):], http.NoBody)
-		r.Host, r.TLS = test.host, test.state
+		r.Host = test.host
+		r.TLS = test.state
 		if test.password != "" {
 			r.SetBasicAuth("any", test.password)
 		}
 		w := httptest.NewRecorder()
-		test.guard(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
+		test.protect(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
 		assert.Equal(t, test.want, w.Code, name)
 		assert.Contains(t, w.Header().Get("Content-Security-Policy"), "default-src 'none'", name)
 	}

@@ -11,26 +11,27 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 )
 
-// BenchmarkTenThousandClients measures what each look at the cluster costs, and each page.
+// BenchmarkTenThousandClients measures the cost of processing one read of the cluster, and of serving each
+// page.
 func BenchmarkTenThousandClients(b *testing.B) {
-	f := aLargeFeed(b, 10_000)
-	all, _ := simulated(10_000, time.Now())
-	look := func() {
-		f.teams[0].update(admin.Reports{Clients: all}, f.teams[0].overrides, nil, f.rules, time.Now())
-		f.build(b.Context())
+	reader := newLargeReader(b, 10_000)
+	all, _ := simulateFleet(10_000, time.Now())
+	read := func() {
+		reader.teams[0].update(admin.Reports{Clients: all}, reader.teams[0].overrides, nil, reader.rules, time.Now())
+		reader.rebuildModel(b.Context())
 	}
-	look()
-	b.Run("look", func(b *testing.B) {
+	read()
+	b.Run("read", func(b *testing.B) {
 		for i := range b.N {
 			for j := range 66 { // two seconds of reports
 				all[(i*66+j)%len(all)].At = time.Now()
 			}
-			look()
+			read()
 		}
 	})
-	h := handler(f)
+	h := newHandler(reader)
 	for _, path := range []string{"/", "/applications", "/applications?q=orders", "/applications?q=acks+%3D%3D+%221%22", "/keys", "/key?key=acks", "/groups", "/metrics",
-		"/changes?since=" + f.days[0].Day(), "/history", "/topics", "/application?id=" + all[0].ClientID} {
+		"/changes?since=" + reader.snapshots[0].Day(), "/history", "/topics", "/application?id=" + all[0].ClientID} {
 		b.Run(path, func(b *testing.B) {
 			for b.Loop() {
 				w := httptest.NewRecorder()

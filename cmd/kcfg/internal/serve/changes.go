@@ -11,105 +11,110 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 )
 
-// keepDays takes the snapshots until ctx ends. Pages do not wait for the disk.
-func (f *feed) keepDays(ctx context.Context, days *snapshot.DailyStore) {
-	if err := days.Load(); err != nil {
-		f.problem("skipping an unreadable snapshot: " + err.Error())
+// saveSnapshotsLoop loads the stored snapshots and then saves one per day until ctx ends. It uses the disk
+// without holding the lock, so that the web UI never waits for the disk.
+func (cr *clusterReader) saveSnapshotsLoop(ctx context.Context, store *snapshot.DailyStore) {
+	if err := store.Load(); err != nil {
+		cr.logProblem("skipping an unreadable snapshot: " + err.Error())
 	}
-	repeat(ctx, readEvery, func(context.Context) {
+	repeat(ctx, readInterval, func(context.Context) {
 		var err error
-		if now := f.fleet.Load(); now.whole { // else clients that are missing would seem new all day
-			err = days.Save(now.snapshot, now.file)
+		// Clients that an incomplete snapshot misses would be shown as new for the rest of the day.
+		if current := cr.latest.Load(); current.complete {
+			err = store.Save(current.snapshot, current.snapshotFile)
 		}
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		if f.days = days.All; err == nil {
-			f.daysProblem = nil
-		} else if f.daysProblem == nil {
-			f.daysProblem = &problem{Text: "Today's snapshot cannot be saved. Check the --snapshots directory.", Detail: err.Error(), Since: time.Now()}
+		cr.mu.Lock()
+		defer cr.mu.Unlock()
+		cr.snapshots = store.All
+		if err == nil {
+			cr.snapshotProblem = nil
+		} else if cr.snapshotProblem == nil {
+			cr.snapshotProblem = &problem{Text: "Today's snapshot cannot be saved. Check the --snapshots directory.", Detail: err.Error(), Since: time.Now()}
 		}
 	})
 }
 
-func (f *model) file() *snapshot.File {
-	file := snapshot.FileOfClients(f.Clients)
-	file.Taken = f.snapshot.Taken
+func (m *model) snapshotFile() *snapshot.File {
+	file := snapshot.FileOfClients(m.Clients)
+	file.Taken = m.snapshot.Taken
 	return file
 }
 
-// comparison has the applications that changed since a snapshot.
+// comparison lists the applications that changed since a snapshot.
 type comparison struct {
-	part[changed]
+	listPage[changedApplication]
 
 	Since time.Time `json:"since,omitzero"` // zero before the first snapshot
 }
 
-// changed is an application that is not as it was.
-type changed struct {
+// changedApplication is an application that differs from an earlier snapshot.
+type changedApplication struct {
 	snapshot.Application
 
-	Now *fleet.Application `json:"-"` // nil if it is gone
+	Current *fleet.Application `json:"-"` // nil if the application is gone
 }
 
-// baseline returns the snapshot of a day, by default the oldest of the last week or the last one
-// before it. It is nil if there is none, or nothing to compare it with.
-func (f *model) baseline(day string) *snapshot.Snapshot {
-	i := slices.IndexFunc(f.Days, func(s *snapshot.Snapshot) bool {
+// baseline returns the snapshot of the given day. If day is empty, it returns the oldest snapshot of the last
+// week or, if that is also the newest snapshot, its predecessor. It returns nil if no snapshot matches or the
+// cluster has not been read yet.
+func (m *model) baseline(day string) *snapshot.Snapshot {
+	i := slices.IndexFunc(m.Snapshots, func(s *snapshot.Snapshot) bool {
 		return s.Day() == day || day == "" && time.Since(s.Taken) < 7*24*time.Hour
 	})
-	if i < 0 || f.Read.IsZero() {
+	if i < 0 || m.ReadAt.IsZero() {
 		return nil
 	}
-	if day == "" && i > 0 && i == len(f.Days)-1 {
+	if day == "" && i > 0 && i == len(m.Snapshots)-1 {
 		i--
 	}
-	return f.Days[i]
+	return m.Snapshots[i]
 }
 
-// changedSince returns all changes since a snapshot, which may be nil.
-func (f *model) changedSince(before *snapshot.Snapshot) (c comparison) {
+// changedSince returns all changes since a snapshot. The result is empty if before is nil.
+func (m *model) changedSince(before *snapshot.Snapshot) (c comparison) {
 	if before != nil {
 		c.Since = before.Taken
-		for _, a := range f.snapshot.Since(before) {
-			c.Rows = append(c.Rows, changed{a, f.byKey[a.Key]})
+		for _, a := range m.snapshot.Since(before) {
+			c.Rows = append(c.Rows, changedApplication{a, m.byKey[a.Key]})
 		}
 	}
 	c.Total = len(c.Rows)
 	return c
 }
 
-// Recent returns the changes since the default snapshot.
-func (f *model) Recent() comparison { return f.recent() }
+// RecentChanges returns the changes since the default baseline.
+func (m *model) RecentChanges() comparison { return m.recentChanges() }
 
-func changes(f *model, r *http.Request) (any, error) {
+func changesPage(m *model, r *http.Request) (any, error) {
 	day := r.FormValue("since")
-	before := f.baseline(day)
+	before := m.baseline(day)
 	if before == nil && day != "" {
 		return nil, notFoundError(fmt.Sprintf("no snapshot exists for this date; only the last %d snapshots are kept", snapshot.MaxDays))
 	}
 	var c comparison
 	if day == "" {
-		c = f.Recent()
+		c = m.RecentChanges()
 	} else {
-		c = f.changedSince(before)
+		c = m.changedSince(before)
 	}
-	c.part = partOf(r, c.Rows)
+	c.listPage = paginate(r, c.Rows)
 	return c, nil
 }
 
-// dayOfChanges is how an application changed between a snapshot and the next.
-type dayOfChanges struct {
+// dailyChange describes how an application changed between one snapshot and the next.
+type dailyChange struct {
 	*snapshot.Application
 
 	Since time.Time `json:"since"`
 }
 
-// daysOf returns the days on which an application changed, the newest first.
-func (f *model) daysOf(key fleet.Key) []dayOfChanges {
-	out, next := []dayOfChanges{}, f.snapshot
-	for _, s := range slices.Backward(f.Days) {
+// dailyChanges returns an application's changes from day to day, newest first.
+func (m *model) dailyChanges(key fleet.Key) []dailyChange {
+	out := []dailyChange{}
+	next := m.snapshot
+	for _, s := range slices.Backward(m.Snapshots) {
 		if a := next.Application(key, s); a != nil {
-			out = append(out, dayOfChanges{a, s.Taken})
+			out = append(out, dailyChange{a, s.Taken})
 		}
 		next = s
 	}

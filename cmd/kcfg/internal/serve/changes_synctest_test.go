@@ -23,42 +23,48 @@ import (
 
 var tag = regexp.MustCompile(`<[^>]*>`)
 
-// following runs a feed. read waits for news, and returns the text of a page.
-func following(t *testing.T, cl *kgo.Client, adm *admin.Client, dir string) (read func(path string) string, end func()) {
+// runReader runs a clusterReader until stop is called. read waits for the reader to catch up, and returns the
+// text of a page without its HTML tags.
+func runReader(t *testing.T, cl *kgo.Client, adm *admin.Client, dir string) (read func(path string) string, stop func()) {
 	t.Helper()
-	f := &feed{rules: builtIn(t), cl: cl, dir: dir, teams: []*team{{follower: adm.Follow(), admin: adm}}, problem: func(text string) { t.Error(text) }}
-	ctx, stop := context.WithCancel(t.Context())
-	f.build(ctx)
+	reader := &clusterReader{rules: builtInRules(t), cl: cl, snapshotDir: dir, teams: []*team{{follower: adm.Follow(), admin: adm}}, logProblem: func(text string) { t.Error(text) }}
+	ctx, cancel := context.WithCancel(t.Context())
+	reader.rebuildModel(ctx)
 	var running sync.WaitGroup
-	running.Go(func() { f.follow(ctx) })
-	end = func() { stop(); running.Wait(); f.teams[0].follower.Close() }
-	t.Cleanup(end)
+	running.Go(func() { reader.run(ctx) })
+	stop = func() {
+		cancel()
+		running.Wait()
+		reader.teams[0].follower.Close()
+	}
+	t.Cleanup(stop)
 	return func(path string) string {
 		time.Sleep(20 * time.Second)
-		text := html.UnescapeString(tag.ReplaceAllString(get(t, handler(f), path).Body.String(), " "))
+		text := html.UnescapeString(tag.ReplaceAllString(get(t, newHandler(reader), path).Body.String(), " "))
 		return strings.ReplaceAll(strings.Join(strings.Fields(text), " "), "\u2192", "->")
-	}, end
+	}, stop
 }
 
 func TestChangesAreShownAfterARestartDaysLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		open, adm, _ := aCluster(t)
+		open, adm, _ := newCluster(t)
 		start := func(linger time.Duration) *kgo.Client {
 			cl := open(kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.ProducerLinger(linger), kgo.WithHooks(client.NewReporter()))
 			require.NoError(t, cl.Ping(t.Context()))
 			time.Sleep(10 * time.Second)
 			return cl
 		}
-		first, dir := start(10*time.Millisecond), t.TempDir()
-		read, end := following(t, open(), adm, dir)
+		first := start(10 * time.Millisecond)
+		dir := t.TempDir()
+		read, stop := runReader(t, open(), adm, dir)
 		assert.Contains(t, read("/"), "No application has changed since 2000-01-01")
 		first.Close()
 		assert.Regexp(t, "orders .* gone 1 client", read("/changes"))
-		end()
+		stop()
 
 		time.Sleep(49 * time.Hour)
 		start(0)
-		read, _ = following(t, open(), adm, dir)
+		read, _ = runReader(t, open(), adm, dir)
 		for _, path := range []string{"/", "/changes", "/changes?since=2000-01-01", "/application?id=orders"} {
 			assert.Contains(t, read(path), "linger.ms 10 -> 0 (1 client)", path)
 		}
@@ -67,9 +73,9 @@ func TestChangesAreShownAfterARestartDaysLater(t *testing.T) {
 	})
 }
 
-func TestAnOverrideHoldsUpAFaultUntilItIsUndone(t *testing.T) {
+func TestAnOverrideMasksAViolationUntilItIsUndone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		open, adm, _ := aCluster(t)
+		open, adm, _ := newCluster(t)
 		cl, err := client.New(append(open().Opts(), kgo.ClientID("orders"), kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()), client.Principal("svc"))
 		require.NoError(t, err)
 		defer cl.Close()
@@ -78,7 +84,7 @@ func TestAnOverrideHoldsUpAFaultUntilItIsUndone(t *testing.T) {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 		}
 		produce()
-		read, _ := following(t, open(), adm, "")
+		read, _ := runReader(t, open(), adm, "")
 		assert.Contains(t, read("/"), "1 application violates an error rule")
 		for _, acks := range []string{"1", "all"} {
 			_, err = adm.AlterOverrides(t.Context(), admin.Change{By: "alice", Reason: "lost records"}, admin.Alteration{Entity: dynconfig.User("svc"), Set: map[string]string{"acks": acks}})
@@ -99,17 +105,17 @@ func TestAnOverrideHoldsUpAFaultUntilItIsUndone(t *testing.T) {
 	})
 }
 
-func TestTopicsAreListedWhoseLeaderMayAcknowledgeAlone(t *testing.T) {
+func TestTheTopicsPageListsWeakTopics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		open, adm, kafka := aCluster(t)
+		open, adm, kafka := newCluster(t)
 		for name, topic := range map[string]struct {
 			replicas int16
-			least    string
+			minISR   string
 		}{"safe": {3, "2"}, "alone": {1, "2"}} {
-			_, err := kafka.CreateTopic(t.Context(), 1, topic.replicas, map[string]*string{minInSync: &topic.least}, name)
+			_, err := kafka.CreateTopic(t.Context(), 1, topic.replicas, map[string]*string{minInSyncKey: &topic.minISR}, name)
 			require.NoError(t, err)
 		}
-		read, _ := following(t, open(), adm, "")
+		read, _ := runReader(t, open(), adm, "")
 		assert.Regexp(t, "2 of 3 topics.* orders 3 1 kcfg alter --topic orders --set min.insync.replicas=2 alone 1 2 First increase the replication factor to 3", read("/topics"))
 	})
 }

@@ -18,8 +18,9 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 )
 
-// aCluster returns what opens clients of a cluster that is set up, and two that are open.
-func aCluster(t *testing.T) (open func(...kgo.Opt) *kgo.Client, adm *admin.Client, kafka *kadm.Client) {
+// newCluster starts a fake cluster with the kcfg topics. It returns a function that creates kgo clients for
+// the cluster, and two admin clients.
+func newCluster(t *testing.T) (open func(...kgo.Opt) *kgo.Client, adm *admin.Client, kafka *kadm.Client) {
 	t.Helper()
 	var network kfake.VirtualNetwork
 	c, err := kfake.NewCluster(kfake.Ports(1, 2, 3), kfake.ListenFn(network.Listen), kfake.SeedTopics(1, "orders"))
@@ -31,22 +32,21 @@ func aCluster(t *testing.T) (open func(...kgo.Opt) *kgo.Client, adm *admin.Clien
 		t.Cleanup(cl.Close)
 		return cl
 	}
-	own := open()
-	adm, err = admin.New(own)
+	setupClient := open()
+	adm, err = admin.New(setupClient)
 	require.NoError(t, err)
 	_, err = adm.Setup(t.Context(), admin.Setup{Interval: 5 * time.Second})
 	require.NoError(t, err)
-	return open, adm, kadm.NewClient(own)
+	return open, adm, kadm.NewClient(setupClient)
 }
 
-// TestGroupsOfEveryTypeAreCovered has a group of each type with one member that reports and one
-// that does not.
-func TestGroupsOfEveryTypeAreCovered(t *testing.T) {
+// Each group has one member that reports and one that does not.
+func TestGroupsOfEveryTypeCountTheirReportingMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		open, adm, kafka := aCluster(t)
-		own := open()
+		open, adm, kafka := newCluster(t)
+		producer := open()
 		for range 10 {
-			require.NoError(t, own.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("x")}).FirstErr())
+			require.NoError(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("x")}).FirstErr())
 		}
 		require.NoError(t, kafka.CommitAllOffsets(t.Context(), "classic", kadm.OffsetsFromRecords(kgo.Record{Topic: "orders"})))
 
@@ -73,52 +73,52 @@ func TestGroupsOfEveryTypeAreCovered(t *testing.T) {
 		time.Sleep(time.Minute)
 		follower := adm.Follow()
 		defer follower.Close()
-		f := &feed{rules: builtIn(t), cl: own, teams: []*team{{follower: follower, admin: adm}}, problem: func(text string) { t.Error(text) }}
-		f.build(t.Context())
-		f.readTopics(t.Context(), f.teams[0])
-		f.readGroups(t.Context())
-		now := f.fleet.Load()
-		require.Len(t, now.Groups, 3)
-		for _, g := range now.Groups {
+		reader := &clusterReader{rules: builtInRules(t), cl: producer, teams: []*team{{follower: follower, admin: adm}}, logProblem: func(text string) { t.Error(text) }}
+		reader.rebuildModel(t.Context())
+		reader.readTeam(t.Context(), reader.teams[0])
+		reader.readGroups(t.Context())
+		m := reader.latest.Load()
+		require.Len(t, m.Groups, 3)
+		for _, g := range m.Groups {
 			assert.Equal(t, g.Name, g.Type)
 			assert.Equal(t, "Stable", g.State, g.Name)
 			assert.Equal(t, []int{2, 1}, []int{g.Members, g.Reporting}, g.Name)
-			assert.Equal(t, g.Name+"-silent", g.Missing[0].ClientID)
-			assert.NotEmpty(t, g.Missing[0].Hosts)
+			assert.Equal(t, g.Name+"-silent", g.Unreported[0].ClientID)
+			assert.NotEmpty(t, g.Unreported[0].Hosts)
 		}
-		assert.Equal(t, int64(9), now.Groups[0].Lag)
+		assert.Equal(t, int64(9), m.Groups[0].Lag)
 	})
 }
 
-func TestTopicsThatAreMadeAgainAreFollowed(t *testing.T) {
+func TestTheReaderFollowsRecreatedTopics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		open, adm, kafka := aCluster(t)
+		open, adm, kafka := newCluster(t)
 		require.NoError(t, open(kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
 		time.Sleep(time.Minute)
 		follower := adm.Follow()
 		defer follower.Close()
 		problems := 0
-		f := &feed{rules: builtIn(t), teams: []*team{{follower: follower, admin: adm}}, problem: func(string) { problems++ }}
-		f.build(t.Context())
-		look := func() *model {
-			f.readTopics(t.Context(), f.teams[0])
-			return f.fleet.Load()
+		reader := &clusterReader{rules: builtInRules(t), teams: []*team{{follower: follower, admin: adm}}, logProblem: func(string) { problems++ }}
+		reader.rebuildModel(t.Context())
+		read := func() *model {
+			reader.readTeam(t.Context(), reader.teams[0])
+			return reader.latest.Load()
 		}
-		require.Equal(t, 1, look().Reports)
+		require.Equal(t, 1, read().ClientCount)
 
 		_, err := kafka.DeleteTopics(t.Context(), "_kcfg_clients", "_kcfg_dynamic_configs")
 		require.NoError(t, err)
-		look()
-		now := look()
-		assert.Contains(t, now.Problems[0], "_kcfg_clients")
-		assert.Equal(t, 1, now.Reports, "the last state stays")
-		assert.Equal(t, 1, problems, "one line in the log")
+		read()
+		m := read()
+		assert.Contains(t, m.Problems[0], "_kcfg_clients")
+		assert.Equal(t, 1, m.ClientCount, "the last known state is kept")
+		assert.Equal(t, 1, problems, "the problem is logged once")
 
 		_, err = adm.Setup(t.Context(), admin.Setup{Interval: 5 * time.Minute})
 		require.NoError(t, err)
-		time.Sleep(2 * time.Hour) // a client without topics looks once an hour
-		now = look()
-		assert.Empty(t, now.Problems)
-		assert.Equal(t, []int{1, 0}, []int{now.Reports, now.Silent})
+		time.Sleep(2 * time.Hour) // a client that found no topics checks again after 60 to 90 minutes
+		m = read()
+		assert.Empty(t, m.Problems)
+		assert.Equal(t, []int{1, 0}, []int{m.ClientCount, m.Silent})
 	})
 }

@@ -14,11 +14,11 @@ func TestTheAPIReferenceListsEveryRouteMetricAndAlert(t *testing.T) {
 	require.NoError(t, err)
 	alerts, err := os.ReadFile("../../../../docs/monitoring/alerts.yaml")
 	require.NoError(t, err)
-	scrape := get(t, handler(aFeed(t)), "/metrics").Body.String()
+	scrape := get(t, newHandler(newSmallReader(t)), "/metrics").Body.String()
 
 	want := []string{"/healthz", "/metrics"}
 	for _, r := range routes {
-		want = append(want, r.api())
+		want = append(want, r.apiPath())
 	}
 	want = append(want, captures(`# TYPE (\w+)`, scrape)...)
 	want = append(want, captures(`- alert: (\w+)`, string(alerts))...)

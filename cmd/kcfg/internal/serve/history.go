@@ -11,7 +11,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// historyRow is a row of the history with the command that reverts it.
+// historyRow is one row of the History page, with the command that undoes its change.
 type historyRow struct {
 	fleet.HistoryRow
 
@@ -24,23 +24,23 @@ func (t *team) historyRows(events []dynconfig.Event, now time.Time) []historyRow
 	for _, r := range fleet.History(events, now) {
 		row := historyRow{HistoryRow: r, Prefix: t.prefix}
 		if r.CanUndo && t.loss == nil {
-			row.Undo = fmt.Sprint(t.command("undo"), r.ID)
+			row.Undo = fmt.Sprint(t.commandPrefix("undo"), r.ID)
 		}
 		rows = append(rows, row)
 	}
 	return rows
 }
 
-// history returns the rows that contain every word of the search.
-func history(f *model, r *http.Request) (any, error) {
+// historyPage returns the rows that contain every word of the search.
+func historyPage(m *model, r *http.Request) (any, error) {
 	words := strings.Fields(strings.ToLower(r.FormValue("q")))
 	var found []historyRow
-	for i := range f.History {
-		if len(words) == 0 || f.History[i].contains(words) {
-			found = append(found, f.History[i])
+	for i := range m.History {
+		if len(words) == 0 || m.History[i].contains(words) {
+			found = append(found, m.History[i])
 		}
 	}
-	return partOf(r, found), nil
+	return paginate(r, found), nil
 }
 
 func (r *historyRow) contains(words []string) bool {

@@ -10,84 +10,92 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// keyView is a configuration key with the values that the fleet has.
+// keyView is a configuration key with the effective values that clients use.
 type keyView struct {
 	Key          string       `json:"key"`
 	Applications int          `json:"applications"`
 	Clients      int          `json:"clients"`
-	Own          int          `json:"own"` // applications that set it
+	NonDefault   int          `json:"own"` // applications that use a non-default value
 	Values       []*valueView `json:"values"`
-	Rules        []ruleView   `json:"-"` // about the key
+	Rules        []ruleView   `json:"-"` // the rules that refer to the key
 
-	last, lastOwn *fleet.Application
+	// The applications that Applications and NonDefault counted last. Clients are added one application at a
+	// time, so this is enough to count each application once.
+	lastCounted, lastNonDefault *fleet.Application
 }
 
+// valueView counts the applications and clients that use one value of a key.
 type valueView struct {
 	Value        string               `json:"value"`
 	Applications int                  `json:"applications"`
 	Clients      int                  `json:"clients"`
-	Defaults     int                  `json:"defaults"` // clients whose library has it by default
-	Some         []*fleet.Application `json:"-"`
+	Defaults     int                  `json:"defaults"` // clients for which the value is the library's default
+	Examples     []*fleet.Application `json:"-"`        // up to three applications that use the value
 
-	last *fleet.Application
+	lastCounted *fleet.Application // the application that Applications counted last
 }
 
-func keys(f *model, r *http.Request) (any, error) {
-	found, err := f.search(r)
-	all := slices.DeleteFunc(f.keysOf(found, ""), func(k *keyView) bool { return fleet.IsName(k.Key) })
-	slices.SortStableFunc(all, func(a, b *keyView) int { return b.Own - a.Own })
+func keysPage(m *model, r *http.Request) (any, error) {
+	found, err := m.search(r)
+	all := slices.DeleteFunc(m.keyViews(found, ""), func(k *keyView) bool { return fleet.IsIdentifyingKey(k.Key) })
+	slices.SortStableFunc(all, func(a, b *keyView) int { return b.NonDefault - a.NonDefault })
 	return all, err
 }
 
-func oneKey(f *model, r *http.Request) (any, error) {
-	found, err := f.search(r)
+func keyPage(m *model, r *http.Request) (any, error) {
+	found, err := m.search(r)
 	k := &keyView{Key: r.FormValue("key")}
-	if all := f.keysOf(found, k.Key); len(all) == 1 {
+	if all := m.keyViews(found, k.Key); len(all) == 1 {
 		k = all[0]
 	}
-	for i := range f.Rules {
-		if slices.Contains(f.Rules[i].Keys, k.Key) {
-			k.Rules = append(k.Rules, f.Rules[i])
+	for i := range m.Rules {
+		if slices.Contains(m.Rules[i].Keys, k.Key) {
+			k.Rules = append(k.Rules, m.Rules[i])
 		}
 	}
 	return k, err
 }
 
-// keysOf returns the keys that clients have, or only one, sorted.
-func (f *model) keysOf(clients []*fleet.Client, only string) []*keyView {
+// keyViews returns the keys that the clients report, sorted by name. If onlyKey is not empty, other keys are
+// left out.
+func (m *model) keyViews(clients []*fleet.Client, onlyKey string) []*keyView {
 	type slot struct {
-		key      *keyView
-		value    *valueView
-		byItself bool // it is the default
+		key       *keyView
+		value     *valueView
+		isDefault bool
 	}
-	slots := make(map[sensitive.Clean]slot) // most clients have the same: their texts are read once
-	all, values := make(map[string]*keyView), make(map[[2]string]*valueView)
-	place := func(clean sensitive.Clean) slot {
+	// Most clients share the same entries, so the views of each distinct entry are looked up only once.
+	slots := make(map[sensitive.Clean]slot)
+	all := make(map[string]*keyView)
+	values := make(map[[2]string]*valueView) // by key and value
+	newSlot := func(clean sensitive.Clean) slot {
 		e := clean.Entry()
-		if only != "" && e.Key != only {
+		if onlyKey != "" && e.Key != onlyKey {
 			return slot{}
 		}
-		k, v := all[e.Key], values[[2]string{e.Key, e.Value}]
+		k := all[e.Key]
 		if k == nil {
 			k = &keyView{Key: e.Key}
 			all[e.Key] = k
 		}
+		v := values[[2]string{e.Key, e.Value}]
 		if v == nil {
 			v = &valueView{Value: e.Value}
-			values[[2]string{e.Key, e.Value}], k.Values = v, append(k.Values, v)
+			values[[2]string{e.Key, e.Value}] = v
+			k.Values = append(k.Values, v)
 		}
 		return slot{k, v, e.IsDefault}
 	}
-	for _, a := range f.applications(clients) {
+	for _, a := range m.applicationsOf(clients) {
 		for _, c := range a.Members {
 			for _, clean := range c.Effective {
 				s, ok := slots[clean]
 				if !ok {
-					s = place(clean)
+					s = newSlot(clean)
 					slots[clean] = s
 				}
 				if s.key != nil {
-					s.key.add(s.value, a, s.byItself)
+					s.key.add(s.value, a, s.isDefault)
 				}
 			}
 		}
@@ -103,24 +111,25 @@ func (f *model) keysOf(clients []*fleet.Client, only string) []*keyView {
 	return out
 }
 
-// add counts a client of an application that has a value.
-func (k *keyView) add(v *valueView, a *fleet.Application, byItself bool) {
+// add counts one client of application a that uses the value v.
+func (k *keyView) add(v *valueView, a *fleet.Application, isDefault bool) {
 	k.Clients++
 	v.Clients++
-	if k.last != a {
-		k.last = a
+	if k.lastCounted != a {
+		k.lastCounted = a
 		k.Applications++
 	}
-	if v.last != a {
-		v.last = a
-		if v.Applications++; len(v.Some) < 3 {
-			v.Some = append(v.Some, a)
+	if v.lastCounted != a {
+		v.lastCounted = a
+		v.Applications++
+		if len(v.Examples) < 3 {
+			v.Examples = append(v.Examples, a)
 		}
 	}
-	if byItself {
+	if isDefault {
 		v.Defaults++
-	} else if k.lastOwn != a {
-		k.lastOwn = a
-		k.Own++
+	} else if k.lastNonDefault != a {
+		k.lastNonDefault = a
+		k.NonDefault++
 	}
 }

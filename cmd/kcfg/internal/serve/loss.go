@@ -16,7 +16,7 @@ import (
 type loss struct {
 	Prefix  string    `json:"topicsPrefix,omitempty"`
 	Cause   string    `json:"cause"`
-	Since   time.Time `json:"since"` // when it was noticed
+	Since   time.Time `json:"since"` // when the loss was detected
 	Command string    `json:"command"`
 }
 
@@ -24,22 +24,23 @@ func (l *loss) String() string {
 	return "Overrides are lost. " + l.Cause + " Restore them from an export: " + l.Command
 }
 
-// detectLoss updates t.loss after a read. err is the error of the overrides topic. A cluster that
-// was set up with --reports-only has no such topic either, so a missing topic needs evidence.
+// detectLoss updates t.loss after a read. err is the error from reading the overrides topic. A cluster that
+// was set up with --reports-only has no overrides topic either, so a missing topic counts as a loss only if
+// the topic was read before or clients report overrides.
 func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, err error, now time.Time) {
 	t.hadTopic = t.hadTopic || stored.Header.Version != 0
 	t.hadOverrides = t.hadOverrides || reportsOverrides(reports.Clients)
-	notSetUp, invalid := errors.AsType[*cfgerrors.NotSetUpError](err)
+	notSetUp, isNotSetUp := errors.AsType[*cfgerrors.NotSetUpError](err)
 	written := slices.ContainsFunc(t.events, func(e dynconfig.Event) bool { return len(e.Overrides) > 0 })
 	var cause string
 	switch {
-	case err != nil && !invalid: // an outage neither starts nor ends a loss
+	case err != nil && !isNotSetUp: // an outage neither starts nor ends a loss
 		return
-	case invalid && !notSetUp.Missing:
+	case isNotSetUp && !notSetUp.Missing:
 		cause = "was emptied, recreated or copied from another cluster. Running clients keep their overrides until they restart."
-	case invalid && (t.hadTopic || t.hadOverrides):
+	case isNotSetUp && (t.hadTopic || t.hadOverrides):
 		cause = "was deleted, or this user is not authorized to read it. Running clients keep their overrides until they restart."
-	case !invalid && !written && t.hadTopic && t.hadOverrides: // even a removal leaves a record
+	case !isNotSetUp && !written && t.hadTopic && t.hadOverrides: // even a removal leaves a record
 		cause = "was set up again without its overrides. Clients drop them at their next poll."
 	default:
 		t.loss = nil
@@ -49,12 +50,18 @@ func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, err err
 	if t.loss != nil {
 		now = t.loss.Since
 	}
-	t.loss = &loss{t.prefix, "The topic " + t.prefix + "_kcfg_dynamic_configs " + cause, now, "kcfg restore FILE"}
+	t.loss = &loss{
+		Prefix:  t.prefix,
+		Cause:   "The topic " + t.prefix + "_kcfg_dynamic_configs " + cause,
+		Since:   now,
+		Command: "kcfg restore FILE",
+	}
 	if t.prefix != "" {
 		t.loss.Command += " --topics-prefix " + output.Shell(t.prefix)
 	}
 }
 
+// reportsOverrides reports whether any client that is not silent reports the value of an override.
 func reportsOverrides(clients []admin.ClientReport) bool {
 	for i := range clients {
 		c := &clients[i]

@@ -21,17 +21,17 @@ import (
 
 const overridesTopic = "_kcfg_dynamic_configs"
 
-// startFeed returns a function that polls the cluster and returns the Overrides page and the metrics.
-func startFeed(t *testing.T, adm *admin.Client) func() string {
+// newPollFunc returns a function that reads the cluster and returns the Overrides page and the metrics.
+func newPollFunc(t *testing.T, adm *admin.Client) func() string {
 	t.Helper()
 	follower := adm.Follow()
 	t.Cleanup(follower.Close)
-	f := &feed{rules: builtIn(t), teams: []*team{{follower: follower, admin: adm}}, problem: func(string) {}}
-	f.build(t.Context())
-	h := handler(f)
+	reader := &clusterReader{rules: builtInRules(t), teams: []*team{{follower: follower, admin: adm}}, logProblem: func(string) {}}
+	reader.rebuildModel(t.Context())
+	h := newHandler(reader)
 	return func() string {
 		for range 2 { // the first read may only find that the metadata is stale
-			f.readTopics(t.Context(), f.teams[0])
+			reader.readTeam(t.Context(), reader.teams[0])
 		}
 		return get(t, h, "/overrides").Body.String() + get(t, h, "/metrics").Body.String()
 	}
@@ -61,7 +61,7 @@ func TestALostOverridesTopicIsReportedUntilOverridesAreWritten(t *testing.T) {
 	for _, how := range []string{"deleted", "emptied", "recreated", "set up again"} {
 		t.Run(how, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				open, adm, kafka := aCluster(t)
+				open, adm, kafka := newCluster(t)
 				set := admin.Alteration{Entity: dynconfig.User("alice"), Set: map[string]string{"acks": "all"}}
 				_, err := adm.AlterOverrides(t.Context(), admin.Change{}, set)
 				require.NoError(t, err)
@@ -72,14 +72,14 @@ func TestALostOverridesTopicIsReportedUntilOverridesAreWritten(t *testing.T) {
 					require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 					time.Sleep(10 * time.Second)
 				}
-				poll := startFeed(t, adm)
+				poll := newPollFunc(t, adm)
 				require.Contains(t, poll(), `kcfg_overrides_topic_lost{topics_prefix=""} 0`)
 
 				loseTopic(t, how, adm, kafka)
 				if how != "set up again" {
 					time.Sleep(30 * time.Second)
 				}
-				for _, got := range []string{poll(), startFeed(t, adm)()} {
+				for _, got := range []string{poll(), newPollFunc(t, adm)()} {
 					assert.Contains(t, got, `kcfg_overrides_topic_lost{topics_prefix=""} 1`)
 					assert.Contains(t, got, "kcfg restore FILE")
 					assert.Contains(t, got, "acks=all")
@@ -100,33 +100,33 @@ func TestALostOverridesTopicIsReportedUntilOverridesAreWritten(t *testing.T) {
 
 func TestAReportsOnlyClusterHasLostNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		open, _, _ := aCluster(t)
+		open, _, _ := newCluster(t)
 		adm, err := admin.New(open(), admin.TopicsPrefix("shop."))
 		require.NoError(t, err)
 		_, err = adm.Setup(t.Context(), admin.Setup{ReportsOnly: true})
 		require.NoError(t, err)
-		assert.Regexp(t, `kcfg_overrides_topic_lost\{.*\} 0`, startFeed(t, adm)())
+		assert.Regexp(t, `kcfg_overrides_topic_lost\{.*\} 0`, newPollFunc(t, adm)())
 	})
 }
 
 func TestAMetricShowsASuspension(t *testing.T) {
-	f := aFeed(t)
+	reader := newSmallReader(t)
 	for suspended, want := range map[bool]string{true: "1", false: "0"} {
-		f.teams[0].overrides.Header.Suspended = suspended
-		f.build(t.Context())
-		assert.Regexp(t, `kcfg_overrides_suspended\{.*\} `+want, get(t, handler(f), "/metrics").Body.String())
+		reader.teams[0].overrides.Header.Suspended = suspended
+		reader.rebuildModel(t.Context())
+		assert.Regexp(t, `kcfg_overrides_suspended\{.*\} `+want, get(t, newHandler(reader), "/metrics").Body.String())
 	}
 }
 
 func TestASnapshotWaitsForClientsToReturnAfterAnOutage(t *testing.T) {
-	f := &feed{rules: builtIn(t), teams: []*team{{}}, problem: func(string) {}}
-	f.build(t.Context())
-	all := []admin.ClientReport{report("1", "a", pushconfig.Producer, nil), report("2", "b", pushconfig.Producer, nil)}
+	reader := &clusterReader{rules: builtInRules(t), teams: []*team{{}}, logProblem: func(string) {}}
+	reader.rebuildModel(t.Context())
+	all := []admin.ClientReport{newReport("1", "a", pushconfig.Producer, nil), newReport("2", "b", pushconfig.Producer, nil)}
 	now := time.Now()
 	complete := func(clients int, err error) bool {
-		f.teams[0].update(admin.Reports{Clients: all[:clients]}, admin.Overrides{}, err, f.rules, now)
-		f.build(t.Context())
-		return f.fleet.Load().whole
+		reader.teams[0].update(admin.Reports{Clients: all[:clients]}, admin.Overrides{}, err, reader.rules, now)
+		reader.rebuildModel(t.Context())
+		return reader.latest.Load().complete
 	}
 	assert.False(t, complete(0, nil))
 	assert.True(t, complete(2, nil))
@@ -139,13 +139,13 @@ func TestASnapshotWaitsForClientsToReturnAfterAnOutage(t *testing.T) {
 
 func TestASuspensionIsShownWithoutTheReportsTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		_, adm, kafka := aCluster(t)
-		poll := startFeed(t, adm)
+		_, adm, kafka := newCluster(t)
+		poll := newPollFunc(t, adm)
 		poll()
 		_, err := kafka.DeleteTopic(t.Context(), "_kcfg_clients")
 		require.NoError(t, err)
 		require.NoError(t, adm.Suspend(t.Context(), admin.Change{}, true))
-		for _, got := range []string{poll(), startFeed(t, adm)()} {
+		for _, got := range []string{poll(), newPollFunc(t, adm)()} {
 			assert.Contains(t, got, `kcfg_overrides_suspended{topics_prefix=""} 1`)
 			assert.Contains(t, got, "Overrides are suspended:")
 		}

@@ -13,7 +13,8 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 )
 
-// serveArg makes the test binary serve a cluster, whose address follows.
+// serveArg is the argument that makes the test binary run the server. The next argument is a broker's
+// address.
 const serveArg = "serve"
 
 func TestMain(m *testing.M) {
@@ -21,7 +22,7 @@ func TestMain(m *testing.M) {
 		goleak.VerifyTestMain(m)
 	}
 	ctx, stop := context.WithCancel(context.Background())
-	go func() { // the test ends, in whatever way
+	go func() { // standard input closes however the parent test ends
 		_, _ = io.Copy(io.Discard, os.Stdin)
 		stop()
 	}()

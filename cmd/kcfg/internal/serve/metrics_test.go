@@ -18,12 +18,12 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func TestMetricsCountByWhatOperatorsWrote(t *testing.T) {
-	f := aFeed(t)
-	f.teams = append(f.teams, &team{at: f.teams[0].at, scope: f.teams[0].scope}) // of another team
-	f.teams[1].advice = f.teams[0].advice
-	f.build(t.Context())
-	got := get(t, handler(f), "/metrics").Body.String()
+func TestMetricLabelsComeFromRulesAndOverrides(t *testing.T) {
+	reader := newSmallReader(t)
+	reader.teams = append(reader.teams, &team{readAt: reader.teams[0].readAt, scope: reader.teams[0].scope}) // a second team with the same overrides
+	reader.teams[1].advice = reader.teams[0].advice
+	reader.rebuildModel(t.Context())
+	got := get(t, newHandler(reader), "/metrics").Body.String()
 	for _, want := range []string{
 		`kcfg_violations{owner="payments",rule="durable-writes",severity="error"} 1`,
 		`kcfg_violations{owner="idle",rule="durable-writes",severity="error"} 0`,
@@ -38,23 +38,23 @@ func TestMetricsCountByWhatOperatorsWrote(t *testing.T) {
 		assert.Contains(t, got, want+"\n")
 	}
 	assert.NotContains(t, got, "host-")
-	assert.NotContains(t, got, "img", "only an error puts the name of a client into a label")
+	assert.NotContains(t, got, "img", "a client's name becomes a label only if the client violates an error rule")
 }
 
-func TestBeforeTheFirstReadingNothingIsSaidOfTheFleet(t *testing.T) {
-	f := &feed{rules: builtIn(t), teams: []*team{{}}}
-	f.build(t.Context())
-	got := regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(get(t, handler(f), "/metrics").Body.String(), "")
+func TestClientMetricsAreOmittedBeforeTheFirstRead(t *testing.T) {
+	reader := &clusterReader{rules: builtInRules(t), teams: []*team{{}}}
+	reader.rebuildModel(t.Context())
+	got := regexp.MustCompile(`(?m)^#.*\n`).ReplaceAllString(get(t, newHandler(reader), "/metrics").Body.String(), "")
 	assert.Equal(t, "kcfg_last_read_timestamp_seconds 0\n", got)
-	f.teams[0].update(admin.Reports{}, admin.Overrides{}, nil, f.rules, f.fleet.Load().Read.AddDate(2000, 0, 0))
-	f.build(t.Context())
-	assert.Contains(t, get(t, handler(f), "/metrics").Body.String(), `kcfg_violations{owner="",rule="durable-writes",severity="error"} 0`)
+	reader.teams[0].update(admin.Reports{}, admin.Overrides{}, nil, reader.rules, reader.latest.Load().ReadAt.AddDate(2000, 0, 0))
+	reader.rebuildModel(t.Context())
+	assert.Contains(t, get(t, newHandler(reader), "/metrics").Body.String(), `kcfg_violations{owner="",rule="durable-writes",severity="error"} 0`)
 }
 
 var (
-	selector  = regexp.MustCompile(`(kcfg_\w+)(?:\{([^}]*)\})?`)
-	labelIn   = regexp.MustCompile(`(\w+)\s*(?:=~|!=|=)"([^"]*)"`)
-	groupedBy = regexp.MustCompile(`(?:by|ignoring|without) \(([^)]*)\)`)
+	selector     = regexp.MustCompile(`(kcfg_\w+)(?:\{([^}]*)\})?`)
+	labelMatcher = regexp.MustCompile(`(\w+)\s*(?:=~|!=|=)"([^"]*)"`)
+	groupedBy    = regexp.MustCompile(`(?:by|ignoring|without) \(([^)]*)\)`)
 )
 
 func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
@@ -83,13 +83,13 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 	exprs = append(exprs, dashboard.Annotations.List[0].Expr)
 	require.Len(t, exprs, 12)
 
-	lines := strings.Split(get(t, handler(aFeed(t)), "/metrics").Body.String(), "\n")
+	lines := strings.Split(get(t, newHandler(newSmallReader(t)), "/metrics").Body.String(), "\n")
 	for _, expr := range exprs {
 		for _, m := range selector.FindAllStringSubmatch(expr, -1) {
 			found := false
 			for _, line := range lines {
 				matches := strings.HasPrefix(line, m[1]+"{") || strings.HasPrefix(line, m[1]+" ")
-				for _, l := range labelIn.FindAllStringSubmatch(m[2], -1) {
+				for _, l := range labelMatcher.FindAllStringSubmatch(m[2], -1) {
 					matches = matches && regexp.MustCompile(l[1]+`="(`+l[2]+`)"`).MatchString(line)
 				}
 				for _, g := range groupedBy.FindAllStringSubmatch(expr, -1) {
@@ -105,21 +105,21 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 }
 
 func TestNamesInMetricsAreBounded(t *testing.T) {
-	f := aFeed(t)
+	reader := newSmallReader(t)
 	var all admin.Reports
 	for i := range maxSeries + 7 {
-		name := fmt.Sprint(i, evil[i%len(evil)], strings.Repeat("\u00e4", 300))
-		all.Clients = append(all.Clients, report(name, name, pushconfig.Producer, map[string]string{"acks": "1"}))
+		name := fmt.Sprint(i, hostile[i%len(hostile)], strings.Repeat("\u00e4", 300))
+		all.Clients = append(all.Clients, newReport(name, name, pushconfig.Producer, map[string]string{"acks": "1"}))
 	}
-	f.teams[0].update(all, admin.Overrides{}, nil, f.rules, time.Now())
-	f.build(t.Context())
-	got := get(t, handler(f), "/metrics").Body.String()
+	reader.teams[0].update(all, admin.Overrides{}, nil, reader.rules, time.Now())
+	reader.rebuildModel(t.Context())
+	got := get(t, newHandler(reader), "/metrics").Body.String()
 	assert.Equal(t, maxSeries, strings.Count(got, "kcfg_error_violations{"))
 	assert.Contains(t, got, "kcfg_error_violations_cut 7\n")
 	assert.NotContains(t, got, strings.Repeat("\u00e4", maxLabel/2))
 }
 
-func TestAlertsNameWhoHasToAct(t *testing.T) {
+func TestAlertRulesPassTheirPromtoolTests(t *testing.T) {
 	if _, err := exec.LookPath("promtool"); err != nil {
 		t.Skip("there is no promtool, which comes with Prometheus")
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-func TestJavaClientsAreGroupedAsPeopleThinkOfThem(t *testing.T) {
+func TestJavaClientsAreGroupedByApplication(t *testing.T) {
 	const uuid = "words-5a0d2c1e-7b1f-4c55-9d3a-0f6e8b7a1c2d"
 	want := map[string][]string{
 		"words":         {uuid + "-admin", uuid + "-StreamThread-1-consumer", uuid + "-StreamThread-2-restore-consumer", uuid + "-global-consumer"},
@@ -27,23 +27,25 @@ func TestJavaClientsAreGroupedAsPeopleThinkOfThem(t *testing.T) {
 	var all admin.Reports
 	for _, ids := range want {
 		for i, id := range ids {
-			r := report("of "+id, id, pushconfig.Consumer, map[string]string{"group.protocol": []string{"CLASSIC", "classic"}[i%2]})
+			r := newReport("of "+id, id, pushconfig.Consumer, map[string]string{"group.protocol": []string{"CLASSIC", "classic"}[i%2]})
 			r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool { return c.Entry().Key == "client.id" })
-			r.Software, r.Application = "apache-kafka-java/4.4.0", "shop@v1.0"
+			r.Software = "apache-kafka-java/4.4.0"
+			r.Application = "shop@v1.0"
 			all.Clients = append(all.Clients, r)
 		}
 	}
-	f := &feed{rules: builtIn(t), teams: []*team{{}}}
-	f.teams[0].update(all, admin.Overrides{}, nil, f.rules, time.Now())
-	f.build(t.Context())
-	got, h := make(map[string][]string), handler(f)
-	for _, a := range f.fleet.Load().Applications {
+	reader := &clusterReader{rules: builtInRules(t), teams: []*team{{}}}
+	reader.teams[0].update(all, admin.Overrides{}, nil, reader.rules, time.Now())
+	reader.rebuildModel(t.Context())
+	got := make(map[string][]string)
+	h := newHandler(reader)
+	for _, a := range reader.latest.Load().Applications {
 		for _, c := range a.Members {
 			got[a.Name] = append(got[a.Name], c.ClientID)
 			page := get(t, h, "/application?id="+c.ClientID).Body.String()
-			assert.Contains(t, page, "<h1>"+a.Name+"<", "links by client id work")
+			assert.Contains(t, page, "<h1>"+a.Name+"<", "links by client ID work")
 			assert.NotContains(t, page, "CLASSIC")
-			assert.False(t, c.ClientID == "" && slices.Contains(c.Violations, "clients-have-names"), "it was held back")
+			assert.False(t, c.ClientID == "" && slices.Contains(c.Violations, "clients-have-names"), "the client ID was withheld")
 		}
 	}
 	assert.Equal(t, want, got)
@@ -52,19 +54,19 @@ func TestJavaClientsAreGroupedAsPeopleThinkOfThem(t *testing.T) {
 func TestClientsWithWithheldIDsAreSeparateApplications(t *testing.T) {
 	var all admin.Reports
 	for _, program := range []string{"billing", "orders"} {
-		r := report(program+"-1", "", pushconfig.Consumer, nil)
+		r := newReport(program+"-1", "", pushconfig.Consumer, nil)
 		r.Application = program + "@v1.0.0"
 		r.Withheld = pushconfig.Withheld{ClientID: "<token>", Group: "a URL", User: "a key", Host: "a key"}
 		r.Partial = true
 		all.Clients = append(all.Clients, r)
 	}
-	f := &feed{rules: builtIn(t), teams: []*team{{}}}
-	f.teams[0].update(all, admin.Overrides{}, nil, f.rules, time.Now())
-	f.build(t.Context())
-	assert.Len(t, f.fleet.Load().Applications, 2)
-	assert.Contains(t, get(t, handler(f), "/applications?q=orders").Body.String(), "group withheld")
+	reader := &clusterReader{rules: builtInRules(t), teams: []*team{{}}}
+	reader.teams[0].update(all, admin.Overrides{}, nil, reader.rules, time.Now())
+	reader.rebuildModel(t.Context())
+	assert.Len(t, reader.latest.Load().Applications, 2)
+	assert.Contains(t, get(t, newHandler(reader), "/applications?q=orders").Body.String(), "group withheld")
 	for _, query := range []string{"id=withheld+(orders)", "instance=orders-1"} {
-		page := get(t, handler(f), "/application?"+query).Body.String()
+		page := get(t, newHandler(reader), "/application?"+query).Body.String()
 		assert.Contains(t, page, "<h1>withheld (orders)")
 		assert.Contains(t, page, "withheld: &lt;token&gt;")
 		assert.Contains(t, page, "withheld: a URL")
@@ -75,12 +77,12 @@ func TestClientsWithWithheldIDsAreSeparateApplications(t *testing.T) {
 func TestNoCommandIsSuggestedThatNeedsAnUnreportedNameOrValue(t *testing.T) {
 	c := &fleet.Client{Report: pushconfig.Report{User: "alice"}}
 	tm := new(team)
-	tm.refreshAdvice(nil, builtIn(t), time.Now())
+	tm.refreshAdvice(nil, builtInRules(t), time.Now())
 	refused := pushconfig.Override{Key: "fetch.min.bytes", Value: "5", State: pushconfig.Refused}
-	assert.Empty(t, tm.instead(c, refused, false))
+	assert.Empty(t, tm.alternativeCommand(c, refused, false))
 	refused.Own = "1"
-	assert.NotEmpty(t, tm.instead(c, refused, false))
+	assert.NotEmpty(t, tm.alternativeCommand(c, refused, false))
 	c.Withheld.ClientID = "a token"
-	assert.Empty(t, tm.instead(c, refused, false))
-	assert.NotEmpty(t, tm.instead(c, refused, true))
+	assert.Empty(t, tm.alternativeCommand(c, refused, false))
+	assert.NotEmpty(t, tm.alternativeCommand(c, refused, true))
 }

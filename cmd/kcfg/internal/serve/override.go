@@ -11,26 +11,26 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// overrideView is what an operator set, and its state at the clients.
+// overrideView is an override together with the progress of its rollout.
 type overrideView struct {
-	User      string         `json:"user"`
-	ClientID  *string        `json:"clientId"` // null for all of the user
-	Key       string         `json:"key"`
-	Value     string         `json:"value"`           // standing, "" if there is none
-	Trial     string         `json:"trial,omitempty"` // for whom, and how long
-	By        string         `json:"by"`
-	Reason    string         `json:"reason"`
-	At        time.Time      `json:"at"`
-	States    map[string]int `json:"clients"`
-	Suspended bool           `json:"suspended,omitempty"`
-	Why       string         `json:"why,omitempty"`     // it is refused
-	Command   string         `json:"command,omitempty"` // that works instead
-	Remove    string         `json:"remove"`            // the command
+	User          string         `json:"user"`
+	ClientID      *string        `json:"clientId"` // null for all clients of the user
+	Key           string         `json:"key"`
+	Value         string         `json:"value"`           // the permanent value, or ""
+	Trial         string         `json:"trial,omitempty"` // the trial's value, percentage and end
+	By            string         `json:"by"`
+	Reason        string         `json:"reason"`
+	At            time.Time      `json:"at"`
+	States        map[string]int `json:"clients"`
+	Suspended     bool           `json:"suspended,omitempty"`
+	RefusalReason string         `json:"why,omitempty"`     // why a client refuses the override
+	Alternative   string         `json:"command,omitempty"` // a suggested alternative to a refused override
+	RemoveCommand string         `json:"remove"`            // the command that removes the override or its trial
 
-	Effective []fleet.Count `json:"effective"` // the values that its clients use
+	Effective []fleet.Count `json:"effective"` // the values that the override's clients use
 	InTrial   int           `json:"trialClients,omitempty"`
-	Removed   bool          `json:"removed,omitempty"` // and still in use
-	Lost      bool          `json:"lost,omitempty"`    // with the overrides topic
+	Removed   bool          `json:"removed,omitempty"` // removed or expired, but clients still use it
+	Lost      bool          `json:"lost,omitempty"`    // lost together with the overrides topic
 	Clients   int           `json:"-"`
 
 	TrialOrigin *dynconfig.Origin `json:"trialOrigin,omitempty"`
@@ -55,9 +55,18 @@ func (t *team) overrideView(r *fleet.Rollout) overrideView {
 		origin = trialOrigin
 	}
 	v := overrideView{
-		User: r.Entity.User(), ClientID: fleet.ClientIDOf(r.Entity), Key: r.Key, By: origin.By, Reason: origin.Reason, At: origin.At,
-		States: make(map[string]int), Suspended: r.Suspended, Removed: r.Removed(),
-		Effective: append([]fleet.Count{}, r.Effective...), InTrial: r.InTrial, Clients: r.Clients,
+		User:      r.Entity.User(),
+		ClientID:  fleet.ClientIDOf(r.Entity),
+		Key:       r.Key,
+		By:        origin.By,
+		Reason:    origin.Reason,
+		At:        origin.At,
+		States:    make(map[string]int),
+		Suspended: r.Suspended,
+		Removed:   r.Removed(),
+		Effective: append([]fleet.Count{}, r.Effective...),
+		InTrial:   r.InTrial,
+		Clients:   r.Clients,
 	}
 	for state, n := range r.States {
 		v.States[string(state)] = n
@@ -69,25 +78,25 @@ func (t *team) overrideView(r *fleet.Rollout) overrideView {
 		v.Trial = trialText(r.Trial)
 		v.TrialOrigin = &trialOrigin
 	}
-	if t.loss != nil { // no command but restore helps
+	if t.loss != nil { // only "kcfg restore" helps, so suggest no other command
 		v.Lost = true
 		v.Removed = false
-		v.Why = r.Refusal.Reason
+		v.RefusalReason = r.Refusal.Reason
 		return v
 	}
 	if !v.Removed {
-		v.Remove = t.remove(r.Override)
+		v.RemoveCommand = t.removeCommand(r.Override)
 	}
 	if r.RefusedBy != nil {
-		v.Why = r.Refusal.Reason
-		v.Command = t.instead(r.RefusedBy, r.Refusal, v.ClientID == nil)
+		v.RefusalReason = r.Refusal.Reason
+		v.Alternative = t.alternativeCommand(r.RefusedBy, r.Refusal, v.ClientID == nil)
 	}
 	return v
 }
 
 // Trials returns the overrides with a running trial.
-func (f *model) Trials() []overrideView {
-	return slices.DeleteFunc(slices.Clone(f.Overrides), func(o overrideView) bool { return o.Trial == "" || o.Suspended })
+func (m *model) Trials() []overrideView {
+	return slices.DeleteFunc(slices.Clone(m.Overrides), func(o overrideView) bool { return o.Trial == "" || o.Suspended })
 }
 
 func trialText(t *dynconfig.Trial) string {

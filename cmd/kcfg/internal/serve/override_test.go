@@ -20,18 +20,18 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func builtIn(t testing.TB) *rules.Set {
+func builtInRules(t testing.TB) *rules.Set {
 	t.Helper()
 	set, err := rules.Parse("", rules.BuiltIn())
 	require.NoError(t, err)
 	return set
 }
 
-// viewOf returns a client for which overrides are set.
-func viewOf(t *testing.T, r admin.ClientReport, all ...dynconfig.Override) *fleet.Client {
+// evaluateReport returns the client that results from a report and the stored overrides.
+func evaluateReport(t *testing.T, r admin.ClientReport, all ...dynconfig.Override) *fleet.Client {
 	t.Helper()
 	tm := new(team)
-	tm.update(admin.Reports{Clients: []admin.ClientReport{r}}, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: all}, nil, builtIn(t), time.Now())
+	tm.update(admin.Reports{Clients: []admin.ClientReport{r}}, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: all}, nil, builtInRules(t), time.Now())
 	return tm.clients[0]
 }
 
@@ -43,18 +43,18 @@ func TestAnOverrideIsPendingUntilTheClientReportsIt(t *testing.T) {
 	for name, test := range map[string]struct {
 		reported []pushconfig.Override
 		set      []dynconfig.Override
-		want     string // value, state and value in force
+		want     string // value, state and effective value
 	}{
-		"new":           {nil, []dynconfig.Override{override(svc, "session.timeout.ms", "60000")}, "60000 pending 45000"},
-		"changed":       {reported("50000", "50000"), []dynconfig.Override{override(svc, "session.timeout.ms", "60000")}, "60000 pending 50000"},
-		"applied":       {reported("60000", "60000"), []dynconfig.Override{override(svc, "session.timeout.ms", "60000")}, "60000 applied 60000"},
+		"new":           {nil, []dynconfig.Override{newOverride(svc, "session.timeout.ms", "60000")}, "60000 pending 45000"},
+		"changed":       {reported("50000", "50000"), []dynconfig.Override{newOverride(svc, "session.timeout.ms", "60000")}, "60000 pending 50000"},
+		"applied":       {reported("60000", "60000"), []dynconfig.Override{newOverride(svc, "session.timeout.ms", "60000")}, "60000 applied 60000"},
 		"removed":       {reported("60000", "60000"), nil, " pending 60000"},
-		"refused":       {nil, []dynconfig.Override{override(svc, "session.timeout.ms", "1")}, "1 refused 45000"},
-		"of the client": {nil, []dynconfig.Override{override(svc, "session.timeout.ms", "1"), override(svc.Client("billing"), "session.timeout.ms", "60000")}, "60000 pending 45000"},
+		"refused":       {nil, []dynconfig.Override{newOverride(svc, "session.timeout.ms", "1")}, "1 refused 45000"},
+		"of the client": {nil, []dynconfig.Override{newOverride(svc, "session.timeout.ms", "1"), newOverride(svc.Client("billing"), "session.timeout.ms", "60000")}, "60000 pending 45000"},
 	} {
-		r := report("1", "billing", pushconfig.Consumer, nil)
+		r := newReport("1", "billing", pushconfig.Consumer, nil)
 		r.Overrides = test.reported
-		c := viewOf(t, r, test.set...)
+		c := evaluateReport(t, r, test.set...)
 		require.Len(t, c.Overrides, 1, name)
 		o := c.Overrides[0]
 		assert.Equal(t, test.want, fmt.Sprint(o.Value, " ", o.State, " ", o.InForce), name)
@@ -89,44 +89,44 @@ func TestARefusedOverrideComesWithACommandThatWorks(t *testing.T) {
 		"not refused":    {pushconfig.Consumer, nil, "session.timeout.ms", "60000", nil, ""},
 		"not applicable": {pushconfig.Producer, idempotent, "acks", "1", nil, ""},
 	} {
-		r := report("1", "it's", test.kind, test.own)
+		r := newReport("1", "it's", test.kind, test.own)
 		if test.change != nil {
 			test.change(&r.Report)
 		}
 		entity := dynconfig.User("svc").Client("it's")
-		c := viewOf(t, r, override(entity, test.key, test.value))
-		tm := &team{overrides: admin.Overrides{All: []dynconfig.Override{override(entity, test.key, test.value)}}}
-		tm.refreshAdvice([]admin.ClientReport{r}, builtIn(t), time.Now())
-		command := tm.instead(c, c.Overrides[0], false)
+		c := evaluateReport(t, r, newOverride(entity, test.key, test.value))
+		tm := &team{overrides: admin.Overrides{All: []dynconfig.Override{newOverride(entity, test.key, test.value)}}}
+		tm.refreshAdvice([]admin.ClientReport{r}, builtInRules(t), time.Now())
+		command := tm.alternativeCommand(c, c.Overrides[0], false)
 		if test.want == "" {
 			assert.Empty(t, command, name)
 			continue
 		}
 		assert.Equal(t, `kcfg alter --user svc --client-id 'it'\''s' `+test.want, command, name)
 		if _, value, set := strings.Cut(test.want, "="); set {
-			better := dynconfig.Decide(&r.Report, []dynconfig.Override{override(entity, test.key, value)}, time.Now())
+			better := dynconfig.Decide(&r.Report, []dynconfig.Override{newOverride(entity, test.key, value)}, time.Now())
 			assert.Equal(t, pushconfig.Applied, better.States[0].State, name)
 		}
 	}
 }
 
-func TestNoCommandIsMadeOfWhatAClientClaims(t *testing.T) {
-	r := report("1", "billing", pushconfig.Consumer, nil)
+func TestSuggestedCommandsIgnoreUnverifiedReportContent(t *testing.T) {
+	r := newReport("1", "billing", pushconfig.Consumer, nil)
 	r.User = ""
 	r.Overrides = []pushconfig.Override{
 		{Key: "x; rm -rf /", State: pushconfig.Refused}, {Key: "acks", Value: "0", State: pushconfig.Refused}, {Key: "acks", State: "<b>"},
 	}
 	tm := new(team)
-	tm.update(admin.Reports{Clients: []admin.ClientReport{r}}, admin.Overrides{}, nil, builtIn(t), time.Now())
-	rows := detail{teams: []*team{tm}, Clients: tm.clients}.OverrideRows()
-	require.Len(t, rows, 2, "a state that does not exist is left out")
-	assert.Empty(t, rows[0].Command+rows[1].Command)
-	assert.Len(t, r.Overrides, 3, "the report belongs to the reader of the topics")
+	tm.update(admin.Reports{Clients: []admin.ClientReport{r}}, admin.Overrides{}, nil, builtInRules(t), time.Now())
+	rows := applicationView{teams: []*team{tm}, Clients: tm.clients}.OverrideRows()
+	require.Len(t, rows, 2, "an unknown state is left out")
+	assert.Empty(t, rows[0].Alternative+rows[1].Alternative)
+	assert.Len(t, r.Overrides, 3, "the caller's report is not modified")
 	assert.Equal(t, "acks", r.Overrides[2].Key)
 }
 
-func TestACommandHasTheNamesOfClientsAsText(t *testing.T) {
-	for _, name := range append(evil, "plain", "-x", "a b", "$HOME", "`id`", "$(id)") {
+func TestQuotedNamesPassThroughAShellUnchanged(t *testing.T) {
+	for _, name := range append(hostile, "plain", "-x", "a b", "$HOME", "`id`", "$(id)") {
 		if name = strings.ReplaceAll(name, "\x00", ""); name == "" {
 			continue
 		}
@@ -136,56 +136,58 @@ func TestACommandHasTheNamesOfClientsAsText(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeReadKeepsItsLastState(t *testing.T) {
-	set := builtIn(t)
-	tm, now := new(team), time.Now()
-	one := admin.Reports{Clients: []admin.ClientReport{report("1", "billing", pushconfig.Consumer, nil)}}
-	tm.update(one, admin.Overrides{}, nil, set, now)
-	assert.Equal(t, now, tm.at)
+func TestAFailedReadKeepsThePreviousState(t *testing.T) {
+	set := builtInRules(t)
+	tm := new(team)
+	now := time.Now()
+	reports := admin.Reports{Clients: []admin.ClientReport{newReport("1", "billing", pushconfig.Consumer, nil)}}
+	tm.update(reports, admin.Overrides{}, nil, set, now)
+	assert.Equal(t, now, tm.readAt)
 	first := tm.clients[0]
 
 	tm.update(admin.Reports{}, admin.Overrides{}, context.DeadlineExceeded, set, now.Add(time.Minute))
 	assert.Equal(t, []*fleet.Client{first}, tm.clients)
-	assert.Equal(t, now, tm.at)
-	f := newModel(set, []*team{tm, {at: now.Add(time.Hour)}}, nil)
-	assert.Equal(t, context.DeadlineExceeded.Error(), f.Banners[0].Detail)
-	assert.Equal(t, now, f.Read)
-	assert.False(t, f.Loading)
+	assert.Equal(t, now, tm.readAt)
+	m := newModel(set, []*team{tm, {readAt: now.Add(time.Hour)}}, nil)
+	assert.Equal(t, context.DeadlineExceeded.Error(), m.Banners[0].Detail)
+	assert.Equal(t, now, m.ReadAt)
+	assert.False(t, m.Loading)
 
-	tm.update(one, admin.Overrides{}, nil, set, now.Add(time.Hour))
-	assert.Same(t, first, tm.clients[0], "a report that has not changed is not judged again")
-	one.Clients[0].Silent = true
-	tm.update(one, admin.Overrides{}, errors.New("a partition is missing"), set, now)
+	tm.update(reports, admin.Overrides{}, nil, set, now.Add(time.Hour))
+	assert.Same(t, first, tm.clients[0], "an unchanged report is not evaluated again")
+	reports.Clients[0].Silent = true
+	tm.update(reports, admin.Overrides{}, errors.New("a partition is missing"), set, now)
 	assert.True(t, tm.clients[0].Silent)
 }
 
-func TestTakingATrialBackKeepsTheStandingValue(t *testing.T) {
-	o := override(dynconfig.User("svc"), "acks", "all")
+func TestRemovingATrialKeepsThePermanentValue(t *testing.T) {
+	o := newOverride(dynconfig.User("svc"), "acks", "all")
 	o.Trial = &dynconfig.Trial{Value: new("1"), Percent: 10}
-	one := team{prefix: "a."}
-	one.update(admin.Reports{}, admin.Overrides{All: []dynconfig.Override{o}}, nil, builtIn(t), time.Now())
-	assert.Equal(t, "kcfg alter --topics-prefix a. --user svc --set acks=all", one.overrideViews()[0].Remove)
+	tm := team{prefix: "a."}
+	tm.update(admin.Reports{}, admin.Overrides{All: []dynconfig.Override{o}}, nil, builtInRules(t), time.Now())
+	assert.Equal(t, "kcfg alter --topics-prefix a. --user svc --set acks=all", tm.overrideViews()[0].RemoveCommand)
 }
 
-// aTrialFeed has a client that runs a trial, and a client that still uses a removed override.
-func aTrialFeed(t *testing.T) *feed {
+// newTrialReader returns a reader with one client in a trial and one client that still uses a removed
+// override.
+func newTrialReader(t *testing.T) *clusterReader {
 	t.Helper()
-	trial := override(dynconfig.User("svc").Client("orders-api"), "acks", "all")
+	trial := newOverride(dynconfig.User("svc").Client("orders-api"), "acks", "all")
 	trial.Trial = &dynconfig.Trial{Value: new("1"), Until: time.Now().Add(time.Hour)}
 	var reports admin.Reports
 	for _, id := range []string{"orders-api", "billing"} {
-		r := report(id, id, pushconfig.Producer, map[string]string{"enable.idempotence": "false"})
+		r := newReport(id, id, pushconfig.Producer, map[string]string{"enable.idempotence": "false"})
 		r.Overrides = []pushconfig.Override{{Key: "acks", Entity: "client-id", Value: "1", State: pushconfig.Applied, InForce: "1", Own: "all"}}
 		reports.Clients = append(reports.Clients, r)
 	}
-	f := aFeed(t)
-	f.teams[0].update(reports, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: []dynconfig.Override{trial}}, nil, f.rules, time.Now())
-	f.build(t.Context())
-	return f
+	reader := newSmallReader(t)
+	reader.teams[0].update(reports, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: []dynconfig.Override{trial}}, nil, reader.rules, time.Now())
+	reader.rebuildModel(t.Context())
+	return reader
 }
 
 func TestPagesShowTheEffectiveValueOfTrialsAndRemovedOverrides(t *testing.T) {
-	h := handler(aTrialFeed(t))
+	h := newHandler(newTrialReader(t))
 	for _, path := range []string{"/", "/overrides"} {
 		body := get(t, h, path).Body.String()
 		assert.Equal(t, 2, strings.Count(body, "<b>acks=1</b>"), path)
@@ -196,7 +198,7 @@ func TestPagesShowTheEffectiveValueOfTrialsAndRemovedOverrides(t *testing.T) {
 }
 
 func TestTheHistoryIsFilteredByEveryWord(t *testing.T) {
-	h := handler(aFeed(t))
+	h := newHandler(newSmallReader(t))
 	for query, rows := range map[string]int{"": 3, "ACKS": 2, "acks+payments": 1, "absent": 0} {
 		assert.Contains(t, get(t, h, "/api/history?q="+query).Body.String(), fmt.Sprintf(`"total":%d,`, rows), query)
 	}

@@ -20,15 +20,16 @@ import (
 	"github.com/kcfg-go/kcfg/internal/control"
 )
 
-// problem is what cannot be read.
+// problem is an ongoing failure, which the web UI shows as a banner.
 type problem struct {
-	Text   string    // in an operator's words
-	Since  time.Time // the first try that failed
-	Detail string    // the error
+	Text   string    // the cause and the next step, for an operator
+	Since  time.Time // the time of the first failed attempt
+	Detail string    // the underlying error
 }
 
-// after returns the problem after another try to read something, nil if it worked.
-func (p *problem) after(err error, what string, now time.Time) *problem {
+// afterRead returns the problem that remains after an attempt to read subject, or nil if the attempt
+// succeeded. p is the previous problem, if any, whose start time is kept.
+func (p *problem) afterRead(err error, subject string, now time.Time) *problem {
 	if err == nil {
 		return nil
 	}
@@ -36,20 +37,20 @@ func (p *problem) after(err error, what string, now time.Time) *problem {
 		now = p.Since
 	}
 	detail, _, _ := strings.Cut(err.Error(), "\n")
-	return &problem{explain(err, what), now, detail}
+	return &problem{explain(err, subject), now, detail}
 }
 
 func (p *problem) String() string {
 	return fmt.Sprintf("Since %s: %s (%s)", p.Since.UTC().Format(time.RFC3339), p.Text, p.Detail)
 }
 
-func isA[E error](err error) bool {
-	_, is := errors.AsType[E](err)
-	return is
+func hasErrorType[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
 }
 
-// explain says what is wrong and what to do.
-func explain(err error, what string) string {
+// explain turns an error from reading subject into a message that gives the cause and the next step.
+func explain(err error, subject string) string {
 	if shards, ok := errors.AsType[*kadm.ShardErrors](err); ok {
 		err = shards.Errs[0].Err
 	}
@@ -57,24 +58,24 @@ func explain(err error, what string) string {
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
 		return "Authentication to the brokers failed. If the password changed, update the credentials file; kcfg reloads it automatically."
-	case isA[*connect.CredentialsError](err):
+	case hasErrorType[*connect.CredentialsError](err):
 		return "kcfg cannot obtain a token or key to authenticate with. Check the credentials provider."
-	case isA[*tls.CertificateVerificationError](err) || isNet && op.Op == "remote error":
+	case hasErrorType[*tls.CertificateVerificationError](err) || isNet && op.Op == "remote error":
 		return "A certificate has expired or is not trusted. Check the broker, client and CA certificates; kcfg reloads its files automatically."
-	case isA[*cfgerrors.NotSetUpError](err) || errors.Is(err, cfgerrors.ErrUnsupported):
+	case hasErrorType[*cfgerrors.NotSetUpError](err) || errors.Is(err, cfgerrors.ErrUnsupported):
 		return "The kcfg topics are not set up, or access to them is denied. Run kcfg setup or check the ACLs."
-	case isA[*cfgerrors.AuthorizationError](err) || isA[*kadm.AuthError](err):
-		return "kcfg is not authorized to read " + what + ". Run kcfg acls --operator USER to list the required ACLs."
+	case hasErrorType[*cfgerrors.AuthorizationError](err) || hasErrorType[*kadm.AuthError](err):
+		return "kcfg is not authorized to read " + subject + ". Run kcfg acls --operator USER to list the required ACLs."
 	case errors.Is(err, control.ErrNoBroker) && connect.Unreachable(err):
 		return "No broker can be reached. kcfg keeps trying."
 	case isNet && op.Addr != nil:
 		return "The broker at " + op.Addr.String() + " cannot be reached. kcfg keeps trying."
-	case errors.Is(err, io.EOF) || isA[*kgo.ErrFirstReadEOF](err):
+	case errors.Is(err, io.EOF) || hasErrorType[*kgo.ErrFirstReadEOF](err):
 		return "A broker closed the connection. If the broker is not shutting down, check the TLS and SASL settings."
 	case errors.Is(err, kerr.LeaderNotAvailable) || errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.CoordinatorNotAvailable):
-		return "A broker is down. kcfg cannot read " + what + " until another broker takes over."
+		return "A broker is down. kcfg cannot read " + subject + " until another broker takes over."
 	case errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded):
 		return "Requests are timing out. Check the broker load and whether a quota throttles kcfg."
 	}
-	return "kcfg cannot read " + what + "."
+	return "kcfg cannot read " + subject + "."
 }

@@ -14,11 +14,13 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-func TestEveryPageSaysWhatIsWrongSinceWhenAndWhoSuspended(t *testing.T) {
-	f, began := aFeed(t), time.Date(2026, 12, 1, 3, 4, 0, 0, time.UTC)
-	team := f.teams[0]
-	f.problem, team.overrides.Suspension = func(string) {}, &admin.Suspension{By: "night-shift", At: began, Reason: "is it us"}
-	team.update(admin.Reports{}, admin.Overrides{}, io.EOF, f.rules, began.Add(time.Minute))
+func TestEveryPageShowsProblemsAndSuspensions(t *testing.T) {
+	reader := newSmallReader(t)
+	began := time.Date(2026, 12, 1, 3, 4, 0, 0, time.UTC)
+	team := reader.teams[0]
+	reader.logProblem = func(string) {}
+	team.overrides.Suspension = &admin.Suspension{By: "night-shift", At: began, Reason: "is it us"}
+	team.update(admin.Reports{}, admin.Overrides{}, io.EOF, reader.rules, began.Add(time.Minute))
 	for err, words := range map[error]string{
 		kerr.SaslAuthenticationFailed:                  "Authentication to the brokers failed",
 		kerr.LeaderNotAvailable:                        "A broker is down",
@@ -26,9 +28,9 @@ func TestEveryPageSaysWhatIsWrongSinceWhenAndWhoSuspended(t *testing.T) {
 		&connect.CredentialsError{}:                    "cannot obtain a token",
 		&tls.CertificateVerificationError{Err: io.EOF}: "A certificate",
 	} {
-		team.update(admin.Reports{}, admin.Overrides{}, err, f.rules, time.Now())
-		f.build(t.Context())
-		h := handler(f)
+		team.update(admin.Reports{}, admin.Overrides{}, err, reader.rules, time.Now())
+		reader.rebuildModel(t.Context())
+		h := newHandler(reader)
 		for _, r := range routes {
 			if r.template != "" {
 				assert.Regexp(t, "(?s)"+words+".*Since 2026-12-01 03:05 UTC.*suspended.*night-shift at 2026-12-01 03:04.*is it us", get(t, h, r.Path).Body.String(), r.Path)
@@ -38,7 +40,7 @@ func TestEveryPageSaysWhatIsWrongSinceWhenAndWhoSuspended(t *testing.T) {
 	}
 }
 
-func TestLagThatIsPartlyNotKnownIsNotKnown(t *testing.T) {
+func TestGroupLagIsUnknownIfAnyPartitionLagIsUnknown(t *testing.T) {
 	lags := make(groupLags)
 	for _, known := range []bool{true, false, true} {
 		lags.add("partly", 2, known)

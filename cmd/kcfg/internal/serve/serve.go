@@ -1,8 +1,9 @@
-// Package serve shows the clients of a cluster on web pages, judged by rules. It gives the same to
-// Prometheus and, as JSON, to scripts. It changes nothing in the cluster.
+// Package serve implements "kcfg serve": a read-only web UI, HTTP API and Prometheus metrics for the clients
+// of a cluster and their rule violations.
 //
-// A feed reads reports, overrides, groups and topics, and keeps a snapshot a day. After each
-// reading it builds a fleet, which never changes. Routes and metrics are views of the latest fleet.
+// A clusterReader reads reports, overrides, groups and topic configurations in the background, and saves one
+// snapshot per day. From what it has read, it builds an immutable model. Every page, API response and metric
+// is computed from the latest model.
 package serve
 
 import (
@@ -20,27 +21,28 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 )
 
-// Options say what is served, where, and to whom.
+// Options configures Run.
 type Options struct {
-	// Prefixes are those of the topics, one for each team.
+	// Prefixes are the topic prefixes to read, one for each team.
 	Prefixes []string
 	Rules    *rules.Set
 	Access   Access
 	// Listen replaces net.Listen, for tests in virtual time.
 	Listen func(network, address string) (net.Listener, error)
-	// Snapshots is their directory. Without one they are only in memory.
+	// Snapshots is the directory for daily snapshots. If it is empty, snapshots are kept only in memory.
 	Snapshots string
-	// Ready is called with the address of the pages.
+	// Ready is called with the URL of the web UI once the server is listening.
 	Ready func(url string)
-	// Problem is called when the cluster cannot be read any more.
+	// Problem is called when reads start to fail, when overrides are lost, and when a snapshot cannot be
+	// loaded or saved.
 	Problem func(text string)
 }
 
-// Run serves until ctx ends.
+// Run serves the web UI, the HTTP API and the metrics until ctx ends.
 func Run(ctx context.Context, cl *kgo.Client, o Options) error {
-	f := &feed{rules: o.Rules, cl: cl, problem: o.Problem, dir: o.Snapshots}
+	reader := &clusterReader{rules: o.Rules, cl: cl, logProblem: o.Problem, snapshotDir: o.Snapshots}
 	if seeds, ok := cl.OptValue(kgo.SeedBrokers).([]string); ok {
-		f.cluster = strings.Join(seeds, ",")
+		reader.defaultName = strings.Join(seeds, ",")
 	}
 	for _, prefix := range o.Prefixes {
 		adm, err := admin.New(cl, admin.TopicsPrefix(prefix))
@@ -48,10 +50,10 @@ func Run(ctx context.Context, cl *kgo.Client, o Options) error {
 			return err
 		}
 		follower := adm.Follow()
-		defer follower.Close() //nolint:gocritic // in a loop: all are used until the end
-		f.teams = append(f.teams, &team{prefix: prefix, follower: follower, admin: adm})
+		defer follower.Close() //nolint:gocritic // every follower is used until Run returns
+		reader.teams = append(reader.teams, &team{prefix: prefix, follower: follower, admin: adm})
 	}
-	f.build(ctx)
+	reader.rebuildModel(ctx)
 	if o.Listen == nil {
 		o.Listen = net.Listen
 	}
@@ -61,20 +63,25 @@ func Run(ctx context.Context, cl *kgo.Client, o Options) error {
 	}
 	scheme := "http://"
 	if o.Access.TLS != nil {
-		l, scheme = tls.NewListener(l, o.Access.TLS), "https://"
+		l = tls.NewListener(l, o.Access.TLS)
+		scheme = "https://"
 	}
 	server := &http.Server{
-		Handler: o.Access.guard(handler(f)), ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second,
-		WriteTimeout: time.Minute, IdleTimeout: time.Minute, MaxHeaderBytes: 1 << 16,
+		Handler:           o.Access.protect(newHandler(reader)),
+		ReadHeaderTimeout: 5 * time.Second,
+		ReadTimeout:       10 * time.Second,
+		WriteTimeout:      time.Minute,
+		IdleTimeout:       time.Minute,
+		MaxHeaderBytes:    1 << 16,
 	}
 	ctx, stop := context.WithCancel(ctx)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		f.follow(ctx)
-		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		reader.run(ctx)
+		shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
 		defer cancel()
-		_ = server.Shutdown(end)
+		_ = server.Shutdown(shutdownCtx)
 	}()
 	o.Ready(scheme + l.Addr().String())
 	err = server.Serve(l)

@@ -15,33 +15,34 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// simulated returns the reports of a fleet: applications of 20 teams, with faults here and there. It is
-// the same each time.
-func simulated(clients int, now time.Time) (all []admin.ClientReport, groups []fleet.ConsumerGroup) {
+// simulateFleet returns the reports and groups of 20 teams' applications, some of them misconfigured. The
+// result is deterministic.
+func simulateFleet(clients int, now time.Time) (all []admin.ClientReport, groups []fleet.ConsumerGroup) {
 	r := rand.New(rand.NewPCG(7, uint64(clients)))
 	pick := func(from ...string) string { return from[r.IntN(len(from))] }
-	in := func(percent int) bool { return r.IntN(100) < percent }
+	chance := func(percent int) bool { return r.IntN(100) < percent }
 	for app := 0; len(all) < clients; app++ {
 		team := pick("payments", "orders", "search", "catalog", "fraud", "logistics", "identity", "pricing", "ads", "media",
 			"notifications", "data-platform", "billing", "support", "warehouse", "checkout", "inventory", "loyalty", "risk", "mobile")
-		one := admin.ClientReport{Report: pushconfig.Report{
+		base := admin.ClientReport{Report: pushconfig.Report{
 			Version: 1, Cluster: "kfake", User: "svc-" + team, ClientID: team + "-" + pick("api", "worker", "indexer", "sink", "gateway", "ledger", "export", "audit"),
 			Software: pick("kgo/v1.22.4", "kgo/v1.22.4", "kgo/v1.20.7", "apache-kafka-java/4.1.2", "librdkafka/2.12.1"), Kind: pushconfig.Producer,
 			Application: "example.com/" + team + "@v1." + fmt.Sprint(r.IntN(40)) + ".0", IntervalMillis: 300_000, Since: now.Add(-time.Duration(r.IntN(900)) * time.Hour),
 		}}
 		if app > 100 {
-			one.ClientID += fmt.Sprintf("-%d", app)
+			base.ClientID += fmt.Sprintf("-%d", app)
 		}
-		own := map[string]string{"client.id": one.ClientID}
+		configured := map[string]string{"client.id": base.ClientID}
 		set := func(percent int, key string, values ...string) {
-			if in(percent) {
-				own[key] = pick(values...)
+			if chance(percent) {
+				configured[key] = pick(values...)
 			}
 		}
-		if in(55) {
-			one.Kind, one.Group = pushconfig.Consumer, one.ClientID
-			own["group.id"] = one.Group
-			groups = append(groups, fleet.ConsumerGroup{Name: one.Group, Type: "classic", State: "Stable", Assignor: "cooperative-sticky", Lag: int64(r.IntN(5000))})
+		if chance(55) {
+			base.Kind = pushconfig.Consumer
+			base.Group = base.ClientID
+			configured["group.id"] = base.Group
+			groups = append(groups, fleet.ConsumerGroup{Name: base.Group, Type: "classic", State: "Stable", Assignor: "cooperative-sticky", Lag: int64(r.IntN(5000))})
 		}
 		set(8, "acks", "1")
 		set(30, "linger.ms", "0", "5", "20", "50")
@@ -50,17 +51,18 @@ func simulated(clients int, now time.Time) (all []admin.ClientReport, groups []f
 		set(12, "session.timeout.ms", "10000", "30000", "60000")
 		set(6, "heartbeat.interval.ms", "10000", "15000")
 		set(25, "auto.offset.reset", "earliest", "latest")
-		if own["acks"] == "1" {
-			own["enable.idempotence"] = "false"
+		if configured["acks"] == "1" {
+			configured["enable.idempotence"] = "false"
 		}
 		replicas := min(1+r.IntN(60)*r.IntN(60)/60, clients-len(all))
-		one.Configs = configs(one.Kind, own)
+		base.Configs = configsWith(base.Kind, configured)
 		for i := range replicas {
-			c := one
+			c := base
 			c.Instance = fmt.Sprintf("%08x-%04x-4000-a000-%012x", r.Uint32(), r.IntN(1<<16), len(all))
-			c.Host, c.At = fmt.Sprintf("%s-%05x", c.ClientID, r.IntN(1<<20)), now.Add(-time.Duration(r.IntN(300))*time.Second)
-			if i == 1 && in(10) {
-				c.Configs = configs(c.Kind, map[string]string{"client.id": c.ClientID, "metadata.max.age.ms": "60000"})
+			c.Host = fmt.Sprintf("%s-%05x", c.ClientID, r.IntN(1<<20))
+			c.At = now.Add(-time.Duration(r.IntN(300)) * time.Second)
+			if i == 1 && chance(10) {
+				c.Configs = configsWith(c.Kind, map[string]string{"client.id": c.ClientID, "metadata.max.age.ms": "60000"})
 			}
 			if c.Group != "" {
 				c.Member = "member-" + c.Instance
@@ -80,10 +82,10 @@ func simulated(clients int, now time.Time) (all []admin.ClientReport, groups []f
 	return all, groups
 }
 
-// configs returns the defaults of kgo with some other values.
-func configs(kind pushconfig.Kind, own map[string]string) []sensitive.Clean {
+// configsWith returns kgo's default configuration for a kind of client, with the given values set.
+func configsWith(kind pushconfig.Kind, configured map[string]string) []sensitive.Clean {
 	entries := pushconfig.Defaults(kind)
-	for key, value := range own {
+	for key, value := range configured {
 		if !pushconfig.KindsOf(key).Overlaps(kind) {
 			continue
 		}
@@ -91,7 +93,8 @@ func configs(kind pushconfig.Kind, own map[string]string) []sensitive.Clean {
 		found := false
 		for i := range entries {
 			if entries[i].Key == key {
-				entries[i], found = e, true
+				entries[i] = e
+				found = true
 			}
 		}
 		if !found {
@@ -102,32 +105,34 @@ func configs(kind pushconfig.Kind, own map[string]string) []sensitive.Clean {
 	return clean
 }
 
-// aLargeFeed follows a simulated fleet, with two weeks of releases and overrides behind it.
-func aLargeFeed(t testing.TB, clients int) *feed {
+// newLargeReader returns a reader that holds a simulated fleet, with overrides and two weeks of snapshots.
+func newLargeReader(t testing.TB, clients int) *clusterReader {
 	t.Helper()
 	now := time.Now()
-	all, groups := simulated(clients, now)
-	f := &feed{rules: builtIn(t), groups: groups, teams: []*team{{}}}
+	all, groups := simulateFleet(clients, now)
+	reader := &clusterReader{rules: builtInRules(t), groups: groups, teams: []*team{{}}}
 	for days := snapshot.MaxDays - 1; days >= 0; days-- {
 		file := snapshot.FileOf(all[10*days:])
 		file.Taken = now.AddDate(0, 0, -days)
 		for i := range file.Clients {
 			if c := &file.Clients[i]; len(c.ClientID) < 10+days {
-				c.Software, c.Application = strings.Split(c.Software, "/")[0]+"/1.0.0", "old@v0.9.0"
+				c.Software = strings.Split(c.Software, "/")[0] + "/1.0.0"
+				c.Application = "old@v0.9.0"
 			}
 		}
-		f.days = append(f.days, file.Snapshot())
+		reader.snapshots = append(reader.snapshots, file.Snapshot())
 	}
 	overrides := admin.Overrides{Header: dynconfig.Header{Version: 1, Name: "simulated"}}
 	var events []dynconfig.Event
 	for i := 0; i < clients; i += 100 {
-		o := override(dynconfig.User(all[i].User).Client(all[i].ClientID), "session.timeout.ms", "60000")
+		o := newOverride(dynconfig.User(all[i].User).Client(all[i].ClientID), "session.timeout.ms", "60000")
 		overrides.All = append(overrides.All, o)
 		events = append(events, dynconfig.Event{ID: int64(clients - i), At: o.At, By: o.By, Overrides: []dynconfig.Override{o}})
-		f.topics.Weak, f.topics.Judged = append(f.topics.Weak, weakTopic{all[i].ClientID, 3, 1}), i
+		reader.topics.Weak = append(reader.topics.Weak, weakTopic{all[i].ClientID, 3, 1})
+		reader.topics.Checked = i
 	}
-	f.teams[0].history = f.teams[0].historyRows(events, now)
-	f.teams[0].update(admin.Reports{Clients: all}, overrides, nil, f.rules, now)
-	f.build(t.Context())
-	return f
+	reader.teams[0].history = reader.teams[0].historyRows(events, now)
+	reader.teams[0].update(admin.Reports{Clients: all}, overrides, nil, reader.rules, now)
+	reader.rebuildModel(t.Context())
+	return reader
 }

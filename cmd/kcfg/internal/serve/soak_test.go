@@ -27,8 +27,8 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// TestSoakAFleetIsServed runs the pages in a process of their own, while the clients of a simulated
-// fleet report. It logs what a big fleet takes, and with 10,000 clients it has limits.
+// TestSoakAFleetIsServed runs the server in a separate process while the clients of a simulated fleet report.
+// It logs the server's latency and memory use, and enforces limits on both for 10,000 clients.
 func TestSoakAFleetIsServed(t *testing.T) {
 	for _, n := range []int{10_000, 100_000} {
 		t.Run(fmt.Sprint(n), func(t *testing.T) { soak(t, n, n == 10_000) })
@@ -48,7 +48,7 @@ func soak(t *testing.T, n int, limits bool) {
 	require.NoError(t, err)
 	_, err = adm.Setup(t.Context(), admin.Setup{Interval: 5 * time.Minute})
 	require.NoError(t, err)
-	all, _ := simulated(n, time.Now())
+	all, _ := simulateFleet(n, time.Now())
 	report := func(i int) {
 		value, err := json.Marshal(all[i].Report)
 		require.NoError(t, err)
@@ -82,9 +82,9 @@ func soak(t *testing.T, n int, limits bool) {
 	}
 	tick := time.NewTicker(30 * time.Millisecond) // 33 reports a second
 	defer tick.Stop()
-	var now struct{ Clients int }
-	for ; now.Clients < n*9/10; <-tick.C { // admin.Client has a limit at some 100,000
-		require.NoError(t, json.Unmarshal([]byte(get("/api/overview")), &now))
+	var overviewJSON struct{ Clients int }
+	for ; overviewJSON.Clients < n*9/10; <-tick.C { // admin.Client reads only about 100,000 reports
+		require.NoError(t, json.Unmarshal([]byte(get("/api/overview")), &overviewJSON))
 	}
 	get("/")
 	first := time.Since(start)
@@ -102,7 +102,8 @@ func soak(t *testing.T, n int, limits bool) {
 		begin := time.Now()
 		get(path)
 		d := time.Since(begin)
-		took, slowest[path] = append(took, d), max(slowest[path], d)
+		took = append(took, d)
+		slowest[path] = max(slowest[path], d)
 	}
 	slices.Sort(took)
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", cmd.Process.Pid))
@@ -112,10 +113,10 @@ func soak(t *testing.T, n int, limits bool) {
 	require.NoError(t, err)
 	p99 := took[len(took)*99/100]
 	t.Logf("%d clients: first full page after %v; then half of the answers within %v, 99%% within %v, the slowest %v; at most %d MiB of memory",
-		now.Clients, first.Round(time.Millisecond), took[len(took)/2].Round(time.Microsecond), p99.Round(time.Microsecond), took[len(took)-1].Round(time.Microsecond), peak>>10)
+		overviewJSON.Clients, first.Round(time.Millisecond), took[len(took)/2].Round(time.Microsecond), p99.Round(time.Microsecond), took[len(took)-1].Round(time.Microsecond), peak>>10)
 	t.Log(slowest)
 	if limits {
-		assert.Equal(t, n, now.Clients)
+		assert.Equal(t, n, overviewJSON.Clients)
 		assert.Less(t, first, 2*time.Second)
 		assert.Less(t, p99, 50*time.Millisecond)
 		assert.Less(t, peak, 200<<10)

@@ -21,7 +21,7 @@ const adviceMaxAge = 30 * time.Second
 type advice struct {
 	*plan.Advisor
 
-	basis plan.Cluster
+	basis plan.Cluster // the state from which the Advisor was built
 }
 
 // refreshAdvice replaces outdated advice. It checks the suggestions for refused overrides in
@@ -34,14 +34,14 @@ func (t *team) refreshAdvice(reports []admin.ClientReport, set *rules.Set, now t
 	}
 	for _, c := range t.clients {
 		for _, o := range c.Overrides {
-			t.instead(c, o, false)
+			t.alternativeCommand(c, o, false)
 		}
 	}
 }
 
-// instead returns the command to run instead of a refused override, or "" if none passes the
+// alternativeCommand returns the command to run instead of a refused override, or "" if no command passes the
 // guards. With wholeUser, the command addresses every client of the user.
-func (t *team) instead(c *fleet.Client, o pushconfig.Override, wholeUser bool) string {
+func (t *team) alternativeCommand(c *fleet.Client, o pushconfig.Override, wholeUser bool) string {
 	if o.State != pushconfig.Refused || !dynconfig.Known(o.Key) || c.User == "" {
 		return ""
 	}
@@ -52,21 +52,22 @@ func (t *team) instead(c *fleet.Client, o pushconfig.Override, wholeUser bool) s
 		}
 		entity = entity.Client(c.ClientID)
 	}
-	return t.alter(entity, t.advice.Replace(entity, &c.Report, o))
+	return t.alterCommand(entity, t.advice.Replace(entity, &c.Report, o))
 }
 
-// remove returns the command that removes an override or its trial, or "" if a guard rejects it.
-func (t *team) remove(o dynconfig.Override) string {
-	return t.alter(o.Entity, t.advice.Remove(o))
+// removeCommand returns the command that removes an override or its trial, or "" if a guard rejects the
+// removal.
+func (t *team) removeCommand(o dynconfig.Override) string {
+	return t.alterCommand(o.Entity, t.advice.Remove(o))
 }
 
-// alter returns the command for an entity.
-func (t *team) alter(e dynconfig.Entity, action string) string {
+// alterCommand returns the "kcfg alter" command that applies action to an entity, or "" if action is empty.
+func (t *team) alterCommand(e dynconfig.Entity, action string) string {
 	if action == "" {
 		return ""
 	}
-	if id, one := e.ClientID(); one {
+	if id, hasID := e.ClientID(); hasID {
 		action = "--client-id " + output.Shell(id) + " " + action
 	}
-	return t.command("alter") + "--user " + output.Shell(e.User()) + " " + action
+	return t.commandPrefix("alter") + "--user " + output.Shell(e.User()) + " " + action
 }

@@ -13,12 +13,12 @@ import (
 
 func TestARemoveCommandFollowsTheInheritedOverride(t *testing.T) {
 	user := dynconfig.User("svc")
-	own := override(user.Client("orders"), "acks", "all")
-	producer := report("1", "orders", pushconfig.Producer, map[string]string{"enable.idempotence": "false"})
+	clientOverride := newOverride(user.Client("orders"), "acks", "all")
+	producer := newReport("1", "orders", pushconfig.Producer, map[string]string{"enable.idempotence": "false"})
 	tm := new(team)
 	for _, inherited := range []string{"all", "1", "all"} {
-		stored := admin.Overrides{All: []dynconfig.Override{own, override(user, "acks", inherited)}}
-		tm.update(admin.Reports{Clients: []admin.ClientReport{producer}}, stored, nil, builtIn(t), time.Now())
-		assert.Equal(t, inherited == "all", tm.remove(own) != "", "inherits acks=%s", inherited)
+		stored := admin.Overrides{All: []dynconfig.Override{clientOverride, newOverride(user, "acks", inherited)}}
+		tm.update(admin.Reports{Clients: []admin.ClientReport{producer}}, stored, nil, builtInRules(t), time.Now())
+		assert.Equal(t, inherited == "all", tm.removeCommand(clientOverride) != "", "inherits acks=%s", inherited)
 	}
 }

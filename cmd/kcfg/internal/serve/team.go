@@ -11,97 +11,101 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// team has the clients and overrides of one pair of topics.
+// team holds the reports and overrides that were read from the two topics with one prefix. Teams that share a
+// cluster use different prefixes.
 type team struct {
 	prefix   string
 	admin    *admin.Client
 	follower *admin.Follower
 
-	at        time.Time     // of the last complete reading
-	problem   *problem      // why there was none since
-	ahead     time.Duration // the brokers' clock, of ours
-	skipped   int
-	clients   []*fleet.Client
-	overrides admin.Overrides
-	outdated  bool // the overrides changed after the clients were evaluated
-	history   []historyRow
-	events    []dynconfig.Event
-	scope     fleet.Scope
-	advice    advice
+	readAt      time.Time     // the time of the last successful read
+	problem     *problem      // nil if the last read succeeded
+	clockOffset time.Duration // how far the brokers' clock is ahead of the local clock
+	skipped     int           // records that are not valid reports
+	clients     []*fleet.Client
+	overrides   admin.Overrides
+	outdated    bool // the overrides changed after the clients were evaluated
+	history     []historyRow
+	events      []dynconfig.Event
+	scope       fleet.Scope
+	advice      advice
 
 	loss         *loss
 	hadTopic     bool // an overrides topic was read
 	hadOverrides bool // the topic or the clients had overrides before a loss
 
-	expected   int       // clients before the last failed read
-	expectedBy time.Time // when those that still run have reported again
+	expectedClients int       // the number of clients before the last failed read
+	expectedBy      time.Time // when every client that still runs will have reported again
 }
 
-// command returns how one begins for the team's topics.
-func (t *team) command(verb string) string {
+// commandPrefix returns the start of a kcfg command line for the team's topics, with a trailing space.
+func (t *team) commandPrefix(subcommand string) string {
 	if t.prefix != "" {
-		verb += " --topics-prefix " + output.Shell(t.prefix)
+		subcommand += " --topics-prefix " + output.Shell(t.prefix)
 	}
-	return "kcfg " + verb + " "
+	return "kcfg " + subcommand + " "
 }
 
-// update takes over what was read. With an error it keeps what is missing.
-func (t *team) update(r admin.Reports, o admin.Overrides, err error, set *rules.Set, now time.Time) {
+// update stores the result of a read. If the read failed, update keeps the previous value of whatever is
+// missing from the result. It evaluates a client again only if the client's report or the overrides changed.
+func (t *team) update(reports admin.Reports, overrides admin.Overrides, err error, set *rules.Set, now time.Time) {
 	if err != nil {
 		t.expectClients(now)
 	}
-	if t.problem = t.problem.after(err, "its topics", now); err == nil {
-		t.at = now
-	} else if o.Header.Version == 0 {
-		o = t.overrides
+	t.problem = t.problem.afterRead(err, "its topics", now)
+	if err == nil {
+		t.readAt = now
+	} else if overrides.Header.Version == 0 {
+		overrides = t.overrides
 	}
-	now = now.Add(t.ahead)
-	t.outdated = t.outdated || !reflect.DeepEqual(t.overrides, o)
-	t.overrides = o
-	t.scope = *fleet.NewScope(t.prefix, o, t.events, now)
-	if err != nil && len(r.Clients) == 0 {
+	now = now.Add(t.clockOffset)
+	t.outdated = t.outdated || !reflect.DeepEqual(t.overrides, overrides)
+	t.overrides = overrides
+	t.scope = *fleet.NewScope(t.prefix, overrides, t.events, now)
+	if err != nil && len(reports.Clients) == 0 {
 		return
 	}
 	known := make(map[string]*fleet.Client, len(t.clients))
 	for _, c := range t.clients {
 		known[c.Instance] = c
 	}
-	t.skipped, t.clients = r.Skipped, make([]*fleet.Client, len(r.Clients))
-	for i := range r.Clients {
-		c := &r.Clients[i]
-		was := known[c.Instance]
-		if was == nil || t.outdated || was.Silent != c.Silent || !was.At.Equal(c.At) {
-			was = t.evaluate(c, set)
+	t.skipped = reports.Skipped
+	t.clients = make([]*fleet.Client, len(reports.Clients))
+	for i := range reports.Clients {
+		c := &reports.Clients[i]
+		evaluated := known[c.Instance]
+		if evaluated == nil || t.outdated || evaluated.Silent != c.Silent || !evaluated.At.Equal(c.At) {
+			evaluated = t.evaluate(c, set)
 		}
-		t.clients[i] = was
+		t.clients[i] = evaluated
 	}
 	t.outdated = false
-	t.refreshAdvice(r.Clients, set, now)
+	t.refreshAdvice(reports.Clients, set, now)
 }
 
 // expectClients records a failed read. Reports expire during an outage and vanish with their topic,
 // so the next successful read can lack clients that still run.
 func (t *team) expectClients(now time.Time) {
-	const longestRetry = 90 * time.Minute // of a client that found no topics
+	const longestRetry = 90 * time.Minute // the longest wait of a client that found no topics
 	if now.After(t.expectedBy) {
-		t.expected = 0
+		t.expectedClients = 0
 	}
-	t.expected = max(t.expected, len(t.clients))
+	t.expectedClients = max(t.expectedClients, len(t.clients))
 	t.expectedBy = now.Add(max(longestRetry, t.overrides.Header.Interval()))
 }
 
 // incomplete reports whether the team's clients are unfit as a baseline for later comparisons.
 func (t *team) incomplete() bool {
-	recovering := len(t.clients) < t.expected && t.at.Before(t.expectedBy)
-	return t.at.IsZero() || t.problem != nil || t.loss != nil || recovering
+	recovering := len(t.clients) < t.expectedClients && t.readAt.Before(t.expectedBy)
+	return t.readAt.IsZero() || t.problem != nil || t.loss != nil || recovering
 }
 
-// evaluate returns the client of a report, with its names truncated for display.
+// evaluate checks a report against the overrides and rules, and truncates the client's names for display.
 func (t *team) evaluate(r *admin.ClientReport, set *rules.Set) *fleet.Client {
 	c := t.scope.Client(r, set)
 	for _, name := range []*string{&c.ClientID, &c.User, &c.Group, &c.Host, &c.Software, &c.Application} {
 		if len(*name) > maxName {
-			*name = cut(*name, maxName)
+			*name = truncate(*name, maxName)
 			c.Identity = fleet.NameOf(&c.Report)
 		}
 	}

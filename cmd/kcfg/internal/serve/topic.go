@@ -14,33 +14,34 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// weakTopic is one whose leader may acknowledge acks=all alone.
+// weakTopic is a topic whose leader may acknowledge an acks=all write before any other replica has it.
 type weakTopic struct {
 	Name      string `json:"topic"`
-	Replicas  int    `json:"replicas"` // of the partition with the fewest
+	Replicas  int    `json:"replicas"` // the lowest replica count of any partition
 	MinInSync int    `json:"minInSyncReplicas"`
 }
 
-// topics is what is known about those of applications.
-type topics struct {
-	Weak    []weakTopic `json:"-"` // those that one command repairs come first
-	Judged  int         `json:"judged"`
-	Denied  int         `json:"denied"`            // the user lacks DescribeConfigs
-	Problem string      `json:"problem,omitempty"` // why the last look failed
+// topicCheck is the result of checking the replication of the applications' topics.
+type topicCheck struct {
+	Weak    []weakTopic `json:"-"` // topics that need only a higher min.insync.replicas come first
+	Checked int         `json:"judged"`
+	Denied  int         `json:"denied"`            // topics for which the user lacks DescribeConfigs
+	Problem string      `json:"problem,omitempty"` // why the last check failed
 }
 
-const minInSync = "min.insync.replicas"
+const minInSyncKey = "min.insync.replicas"
 
-func judgeTopics(ctx context.Context, cl *kgo.Client) (out topics, err error) {
+// checkTopics finds the weak topics of the cluster. It ignores kcfg's own topics.
+func checkTopics(ctx context.Context, cl *kgo.Client) (out topicCheck, err error) {
 	all, err := kadm.NewClient(cl).ListTopics(ctx)
 	if err != nil {
 		return out, err
 	}
 	names := slices.DeleteFunc(all.Names(), func(name string) bool { return strings.Contains(name, "_kcfg_") || len(all[name].Partitions) == 0 })
-	for some := range slices.Chunk(names, 1000) {
+	for batch := range slices.Chunk(names, 1000) {
 		req := kmsg.NewPtrDescribeConfigsRequest() // kadm would ask for every key
-		for _, name := range some {
-			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{minInSync}})
+		for _, name := range batch {
+			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{minInSyncKey}})
 		}
 		resp, err := req.RequestWith(ctx, cl)
 		if err != nil {
@@ -51,7 +52,7 @@ func judgeTopics(ctx context.Context, cl *kgo.Client) (out topics, err error) {
 				out.Denied++
 			}
 			for _, c := range r.Configs {
-				if c.Name == minInSync && c.Value != nil {
+				if c.Name == minInSyncKey && c.Value != nil {
 					out.add(all[r.ResourceName], *c.Value)
 				}
 			}
@@ -63,13 +64,14 @@ func judgeTopics(ctx context.Context, cl *kgo.Client) (out topics, err error) {
 	return out, nil
 }
 
-func (t *topics) add(d kadm.TopicDetail, least string) {
-	one := weakTopic{Name: d.Topic, Replicas: d.Partitions.NumReplicas()}
-	one.MinInSync, _ = strconv.Atoi(least)
+func (t *topicCheck) add(d kadm.TopicDetail, minISR string) {
+	topic := weakTopic{Name: d.Topic, Replicas: d.Partitions.NumReplicas()}
+	topic.MinInSync, _ = strconv.Atoi(minISR)
 	for _, p := range d.Partitions {
-		one.Replicas = min(one.Replicas, len(p.Replicas))
+		topic.Replicas = min(topic.Replicas, len(p.Replicas))
 	}
-	if t.Judged++; min(one.MinInSync, one.Replicas) < 2 {
-		t.Weak = append(t.Weak, one)
+	t.Checked++
+	if min(topic.MinInSync, topic.Replicas) < 2 {
+		t.Weak = append(t.Weak, topic)
 	}
 }

@@ -21,33 +21,37 @@ const (
 // Library is the key of a Change for the name and version of a client's library.
 const Library = "library"
 
-// Application is one that is not as it was.
+// Application is an application that is new, gone or changed since an earlier snapshot.
 type Application struct {
 	fleet.Key
 
 	State   string   `json:"state"`
-	Clients int      `json:"clients"` // now, or before it was gone
+	Clients int      `json:"clients"` // the current number, or the earlier number if State is Gone
 	Changes []Change `json:"changes"`
 }
 
-// Change is a value in force that more clients have than before.
+// Change is an effective value that more clients use than before, or a key that is no longer reported.
 type Change struct {
 	Key     string `json:"key"`
-	From    string `json:"from"` // empty if they did not tell the key
-	To      string `json:"to"`
-	Clients int    `json:"clients"` // that have it now
-	// Release is the first one with the value among those that run, if that is a new one.
+	From    string `json:"from"`    // empty if the clients did not report the key
+	To      string `json:"to"`      // empty if the clients no longer report the key
+	Clients int    `json:"clients"` // clients that use To, or that used From if To is empty
+	// Release is the application version that introduced the new value: the version of the variant that
+	// started first among those that use the value. It is set only if the earlier snapshot has no client of
+	// that version and no override explains the change.
 	Release string `json:"release,omitempty"`
-	// Override is "began" if one makes the new value, else "ended" if one made the old value.
+	// Override is "began" if an override sets the new value, or else "ended" if an override set the old
+	// value.
 	Override string `json:"override,omitempty"`
 }
 
-// Since returns the applications that are not as they were, the changed ones first.
+// Since returns the applications that differ from an earlier snapshot: changed, then new, then gone.
 func (s *Snapshot) Since(before *Snapshot) []Application {
-	out, both := []Application{}, maps.Clone(s.applications)
-	maps.Copy(both, before.applications)
+	out := []Application{}
+	allApplications := maps.Clone(s.applications)
+	maps.Copy(allApplications, before.applications)
 	families := make(map[fleet.Key]*family)
-	for key := range both {
+	for key := range allApplications {
 		if a := s.compare(key, before, families); a != nil {
 			out = append(out, *a)
 		}
@@ -59,49 +63,53 @@ func (s *Snapshot) Since(before *Snapshot) []Application {
 	return out
 }
 
-// Application compares one, nil if it is as it was. More or fewer clients are no change.
+// Application compares one application with an earlier snapshot, and returns nil if it is unchanged. A
+// different number of clients does not count as a change.
 func (s *Snapshot) Application(key fleet.Key, before *Snapshot) *Application {
 	return s.compare(key, before, make(map[fleet.Key]*family))
 }
 
 func (s *Snapshot) compare(key fleet.Key, before *Snapshot, families map[fleet.Key]*family) *Application {
-	was, is := before.applications[key], s.applications[key]
+	old, current := before.applications[key], s.applications[key]
 	a := &Application{Key: key, State: Changed, Changes: []Change{}}
 	switch {
-	case slices.EqualFunc(was, is, func(x, y variant) bool { return x.clients == y.clients && alike(&x.Report, &y.Report) }):
+	case slices.EqualFunc(old, current, func(x, y variant) bool { return x.clients == y.clients && sameVariant(&x.Report, &y.Report) }):
 		return nil
-	case was == nil && s.keysIn(before, key) == nil:
+	case old == nil && s.keysIn(before, key) == nil:
 		a.State = Added
-	case is == nil && before.keysIn(s, key) == nil:
-		a.State, is = Gone, was
+	case current == nil && before.keysIn(s, key) == nil:
+		a.State = Gone
+		current = old // count the earlier clients instead
 	default:
-		a.Changes = s.familyOf(key, before, families).changesOf(is)
+		a.Changes = s.familyOf(key, before, families).changesOf(current)
 		if a.Changes == nil {
 			return nil
 		}
 	}
-	for i := range is {
-		a.Clients += is[i].clients
+	for i := range current {
+		a.Clients += current[i].clients
 	}
 	return a
 }
 
-// use is how a value of a key is used.
-type use struct {
-	value         string
-	before, now   int // clients
-	own, override bool
-	first         *variant // of those that have it now, the one that started first
+// valueUse counts the clients that use one value of a key in the two snapshots.
+type valueUse struct {
+	value       string
+	before, now int      // the number of clients in each snapshot
+	nonDefault  bool     // the key is not at its default in some client
+	override    bool     // an override sets the value in some client
+	first       *variant // the variant that started first, among those that use the value now
 }
 
-// place is a key, with the kind of client where its meaning depends on that.
-type place struct {
+// configKey is a configuration key. The kind is set only if the key's meaning depends on the kind of client.
+type configKey struct {
 	name string
 	kind pushconfig.Kind
 }
 
-// kinds returns those that an application has. A consumer becomes a producer too with its first record.
-func kinds(all []variant) map[pushconfig.Kind]bool {
+// clientKinds returns the kinds of the variants. A kind can change without a new configuration: a consumer
+// also becomes a producer when it produces its first record.
+func clientKinds(all []variant) map[pushconfig.Kind]bool {
 	out := make(map[pushconfig.Kind]bool)
 	for i := range all {
 		out[all[i].Kind] = true
@@ -109,39 +117,46 @@ func kinds(all []variant) map[pushconfig.Kind]bool {
 	return out
 }
 
-// uses returns the values of each key.
-func uses(was, is []variant) map[place][]use {
-	all := make(map[place][]use, 64)
-	add := func(v *variant, now bool, name string, one use) {
-		key := place{name: name}
+// valueUses returns the effective values of each key in the old and the new variants.
+func valueUses(old, current []variant) map[configKey][]valueUse {
+	all := make(map[configKey][]valueUse, 64)
+	add := func(v *variant, now bool, name string, added valueUse) {
+		key := configKey{name: name}
 		if name == "request.timeout.ms" {
 			key.kind = v.Kind
 		}
-		i := slices.IndexFunc(all[key], func(u use) bool { return u.value == one.value })
+		i := slices.IndexFunc(all[key], func(u valueUse) bool { return u.value == added.value })
 		if i < 0 {
-			i, all[key] = len(all[key]), append(all[key], one)
+			i = len(all[key])
+			all[key] = append(all[key], added)
 		}
 		u := &all[key][i]
-		if u.own, u.override = u.own || one.own, u.override || one.override; !now {
+		u.nonDefault = u.nonDefault || added.nonDefault
+		u.override = u.override || added.override
+		if !now {
 			u.before += v.clients
-		} else if u.now += v.clients; u.first == nil || v.Since.Before(u.first.Since) {
+			return
+		}
+		u.now += v.clients
+		if u.first == nil || v.Since.Before(u.first.Since) {
 			u.first = v
 		}
 	}
-	for side, variants := range [][]variant{was, is} {
+	for side, variants := range [][]variant{old, current} {
 		for i := range variants {
 			v := &variants[i]
-			add(v, side == 1, Library, use{value: v.Software})
+			add(v, side == 1, Library, valueUse{value: v.Software})
 			for _, clean := range v.Configs {
 				e := clean.Entry()
-				one := use{value: rules.CanonicalValue(e.Key, e.Value), own: !e.IsDefault}
+				added := valueUse{value: rules.CanonicalValue(e.Key, e.Value), nonDefault: !e.IsDefault}
 				for _, o := range v.Overrides {
 					if o.Key == e.Key && o.InForce != o.Own {
-						one.value, one.override = o.InForce, true
+						added.value = o.InForce
+						added.override = true
 					}
 				}
-				if !fleet.IsName(e.Key) {
-					add(v, side == 1, e.Key, one)
+				if !fleet.IsIdentifyingKey(e.Key) {
+					add(v, side == 1, e.Key, added)
 				}
 			}
 		}
@@ -150,11 +165,11 @@ func uses(was, is []variant) map[place][]use {
 }
 
 // countUnlisted returns the number of clients whose allow-list may hide a value of the key.
-func countUnlisted(variants []variant, key place) (clients int) {
+func countUnlisted(variants []variant, key configKey) (clients int) {
 	if key.name == Library {
 		return 0
 	}
-	keyKinds := cmp.Or(key.kind, pushconfig.KindsOf(key.name)) // 0 for an application's key
+	keyKinds := cmp.Or(key.kind, pushconfig.KindsOf(key.name)) // 0 for a key that the application defines
 	for i := range variants {
 		v := &variants[i]
 		if !v.Partial || keyKinds != 0 && !v.Kind.Overlaps(keyKinds) {
@@ -167,25 +182,30 @@ func countUnlisted(variants []variant, key place) (clients int) {
 	return clients
 }
 
-func changes(was, is []variant) (out []Change) {
-	sameKeys := maps.Equal(kinds(was), kinds(is))
-	for key, values := range uses(was, is) {
-		if countUnlisted(was, key) > 0 {
+// findChanges returns the values that gained clients at the expense of another value, and the non-default
+// values whose key is no longer reported.
+func findChanges(old, current []variant) (out []Change) {
+	sameKinds := maps.Equal(clientKinds(old), clientKinds(current))
+	for key, values := range valueUses(old, current) {
+		if countUnlisted(old, key) > 0 {
 			continue // any current value may have been in use before
 		}
-		unlisted := countUnlisted(is, key)
-		var from use // the value that lost the most clients
+		unlisted := countUnlisted(current, key)
+		var from valueUse // the value that lost the most clients
 		for _, u := range values {
 			if u.before > 0 && (from.before == 0 || cmp.Or(u.now-u.before-from.now+from.before, cmp.Compare(u.value, from.value)) < 0) {
 				from = u
 			}
 		}
-		if sameKeys && unlisted == 0 && from.own && !slices.ContainsFunc(values, func(u use) bool { return u.now > 0 }) {
+		if sameKinds && unlisted == 0 && from.nonDefault && !slices.ContainsFunc(values, func(u valueUse) bool { return u.now > 0 }) {
 			out = append(out, Change{Key: key.name, From: from.value, Clients: from.before})
 		}
 		for _, to := range values {
+			// If the old value lost no clients, a value that was already in use has only been scaled up.
 			scaled := to.before > 0 && from.now+unlisted >= from.before
-			if to.now <= to.before || scaled || from.before == 0 && (!to.own || !sameKeys) { // the last is a key of a newer library or another kind
+			// A key that was not reported before is ignored if it has its default value, as after a library
+			// upgrade, or if the kinds of clients changed.
+			if to.now <= to.before || scaled || from.before == 0 && (!to.nonDefault || !sameKinds) {
 				continue
 			}
 			c := Change{Key: key.name, From: from.value, To: to.value, Clients: to.now}
@@ -194,7 +214,7 @@ func changes(was, is []variant) (out []Change) {
 				c.Override = "began"
 			case from.override:
 				c.Override = "ended"
-			case !slices.ContainsFunc(was, func(v variant) bool { return v.Application == to.first.Application }):
+			case !slices.ContainsFunc(old, func(v variant) bool { return v.Application == to.first.Application }):
 				_, c.Release, _ = strings.Cut(to.first.Application, "@")
 			}
 			out = append(out, c)

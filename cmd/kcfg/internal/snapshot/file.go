@@ -13,14 +13,15 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// File is what kcfg clients --output json prints.
+// File is the stored form of a snapshot, which is also what "kcfg clients --output json" prints.
 type File struct {
-	// Taken is missing in the output of the command: there it is the time of the newest report.
+	// Taken is when the snapshot was taken. The command omits it, and Read then uses the time of the newest
+	// report.
 	Taken   time.Time `json:"taken,omitzero"`
 	Clients []Client  `json:"clients"`
 }
 
-// Client is one in a File.
+// Client is one client's report in a File.
 type Client struct {
 	pushconfig.Report
 
@@ -28,7 +29,7 @@ type Client struct {
 	Silent bool      `json:"silent"`
 }
 
-// FileOf returns the file of clients.
+// FileOf returns a File with the given reports.
 func FileOf(all []admin.ClientReport) *File {
 	f := &File{Clients: make([]Client, len(all))}
 	for i := range all {
@@ -37,7 +38,7 @@ func FileOf(all []admin.ClientReport) *File {
 	return f
 }
 
-// FileOfClients returns the file of evaluated clients.
+// FileOfClients returns a File with the reports of evaluated clients.
 func FileOfClients(all []*fleet.Client) *File {
 	f := &File{Clients: make([]Client, len(all))}
 	for i, c := range all {
@@ -46,12 +47,12 @@ func FileOfClients(all []*fleet.Client) *File {
 	return f
 }
 
-// largest has room for 100,000 clients.
-const largest = 1 << 30
+// maxFileBytes is large enough for 100,000 clients.
+const maxFileBytes = 1 << 30
 
-// Read reads a file, or standard input for -.
+// Read reads a snapshot file, or standard input if path is "-".
 func Read(path string) (*File, error) {
-	content, err := textfile.Bytes(path, largest)
+	content, err := textfile.Bytes(path, maxFileBytes)
 	if err != nil {
 		return nil, err
 	}
@@ -79,13 +80,13 @@ func parse(content []byte) (*File, error) {
 		return nil, errors.New("the list of clients is missing")
 	}
 	f := &File{Taken: raw.Taken}
-	for i, one := range raw.Clients {
+	for i, rawClient := range raw.Clients {
 		var rest struct {
 			Reported time.Time
 			Silent   bool
 		}
-		var compact bytes.Buffer // a report has a largest size
-		_ = json.Compact(&compact, one)
+		var compact bytes.Buffer // indentation must not count toward ParseReport's size limit
+		_ = json.Compact(&compact, rawClient)
 		r, err := pushconfig.ParseReport(compact.Bytes())
 		if err != nil || json.Unmarshal(compact.Bytes(), &rest) != nil {
 			return nil, fmt.Errorf("client number %d is not a valid report", i+1)

@@ -46,10 +46,11 @@ func (s *Snapshot) keysIn(other *Snapshot, key fleet.Key) (keys []fleet.Key) {
 	return keys
 }
 
-// family is a set of applications that were renamed, split or merged between two snapshots.
-// It is compared as a whole, because a part would differ from the whole without any drift.
+// family is a set of applications that were renamed, split or merged between two snapshots. The set is
+// compared as a whole: after a split, each part would differ from the original application although no client
+// changed.
 type family struct {
-	size    int
+	size    int // the number of applications
 	changes []Change
 }
 
@@ -59,7 +60,7 @@ func (s *Snapshot) familyOf(key fleet.Key, before *Snapshot, cache map[fleet.Key
 		return f
 	}
 	f := new(family)
-	var was, is []variant
+	var old, current []variant
 	for queue := []fleet.Key{key}; len(queue) > 0; queue = queue[1:] {
 		member := queue[0]
 		if cache[member] != nil {
@@ -67,13 +68,13 @@ func (s *Snapshot) familyOf(key fleet.Key, before *Snapshot, cache map[fleet.Key
 		}
 		cache[member] = f
 		f.size++
-		was = append(was, before.applications[member]...)
-		is = append(is, s.applications[member]...)
+		old = append(old, before.applications[member]...)
+		current = append(current, s.applications[member]...)
 		queue = append(queue, s.keysIn(before, member)...)
 		queue = append(queue, before.keysIn(s, member)...)
 	}
-	if was != nil && is != nil {
-		f.changes = changes(was, is)
+	if old != nil && current != nil {
+		f.changes = findChanges(old, current)
 	}
 	return f
 }
@@ -83,7 +84,7 @@ func (f *family) changesOf(current []variant) (out []Change) {
 	if f.size == 1 || f.changes == nil {
 		return f.changes
 	}
-	values := uses(nil, current)
+	values := valueUses(nil, current)
 	for _, change := range f.changes {
 		if change.To != "" {
 			change.Clients = countUses(values, change.Key, change.To)
@@ -95,7 +96,7 @@ func (f *family) changesOf(current []variant) (out []Change) {
 	return out
 }
 
-func countUses(values map[place][]use, key, value string) (clients int) {
+func countUses(values map[configKey][]valueUse, key, value string) (clients int) {
 	for p, all := range values {
 		for _, u := range all {
 			if p.name == key && u.value == value {

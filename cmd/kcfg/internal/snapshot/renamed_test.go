@@ -7,12 +7,12 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// javaFleet has a client of app.jar for each word "clientID,statedName,mainClass,acks".
+// javaFleet returns a snapshot with one client of app.jar for each word "clientID,statedName,mainClass,acks".
 func javaFleet(clients string) *Snapshot {
 	var f File
 	for word := range strings.FieldsSeq(clients) {
 		fields := strings.Split(word, ",")
-		c := aFleet(fields[3]).Clients[0]
+		c := fileWith(fields[3]).Clients[0]
 		c.Software = "apache-kafka-java/4.4.0"
 		c.Application = "app"
 		c.ClientID, c.ApplicationName, c.MainClass = fields[0], fields[1], fields[2]

@@ -15,8 +15,9 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// aFleet has a client for each word: acks@release, and behind a ! an override.
-func aFleet(clients string) *File {
+// fileWith returns a file with one client for each word "acks@release!override". The release and the override
+// are optional, and an acks value of "none" omits the key.
+func fileWith(clients string) *File {
 	f := &File{Clients: []Client{}}
 	for i, word := range strings.Fields(clients) {
 		word, override, _ := strings.Cut(word, "!")
@@ -26,7 +27,8 @@ func aFleet(clients string) *File {
 		if acks != "none" {
 			entries = append(entries, sensitive.Entry{Key: "acks", Value: acks, Type: sensitive.String, IsDefault: acks == "all"})
 		}
-		if r.Configs, _ = sensitive.Filter(entries...); override != "" {
+		r.Configs, _ = sensitive.Filter(entries...)
+		if override != "" {
 			r.Overrides = []pushconfig.Override{{Key: "acks", Own: acks, InForce: override}}
 		}
 		f.Clients = append(f.Clients, Client{Report: r})
@@ -34,7 +36,7 @@ func aFleet(clients string) *File {
 	return f
 }
 
-func TestAChangeIsAValueThatTookThePlaceOfAnother(t *testing.T) {
+func TestSinceReportsValuesThatReplacedOthers(t *testing.T) {
 	for clients, want := range map[string][]Change{
 		"all@v1 > 1@v2 1@v3":   {{"acks", "all", "1", 2, "v2", ""}},
 		"all@v1 > 1@v1":        {{"acks", "all", "1", 1, "", ""}},
@@ -48,16 +50,16 @@ func TestAChangeIsAValueThatTookThePlaceOfAnother(t *testing.T) {
 		"1 > none":             {{"acks", "1", "", 1, "", ""}},
 		"none > all":           nil, "all > none": nil, "all@v1 > -1@v2": nil, "all 1 > 1 1 all": nil, "all -1 > all": nil,
 	} {
-		was, is, _ := strings.Cut(clients, ">")
-		got := aFleet(is).Snapshot().Since(aFleet(was).Snapshot())
+		old, current, _ := strings.Cut(clients, ">")
+		got := fileWith(current).Snapshot().Since(fileWith(old).Snapshot())
 		if assert.Len(t, got, min(1, len(want)), clients) && want != nil {
 			assert.Equal(t, want, got[0].Changes, clients)
 		}
 	}
 }
 
-func TestTheFirstRecordOfAConsumerIsNoChange(t *testing.T) {
-	of := func(kind pushconfig.Kind) *Snapshot {
+func TestAConsumerThatStartsProducingIsNotAChange(t *testing.T) {
+	snapshotOf := func(kind pushconfig.Kind) *Snapshot {
 		entries := pushconfig.Defaults(kind)
 		for i := range entries {
 			entries[i].IsDefault = false
@@ -66,13 +68,13 @@ func TestTheFirstRecordOfAConsumerIsNoChange(t *testing.T) {
 		r.Configs, _ = sensitive.Filter(entries...)
 		return (&File{Clients: []Client{{Report: r}}}).Snapshot()
 	}
-	before, after := of(pushconfig.Consumer), of(pushconfig.Consumer|pushconfig.Producer)
+	before, after := snapshotOf(pushconfig.Consumer), snapshotOf(pushconfig.Consumer|pushconfig.Producer)
 	assert.Empty(t, after.Since(before))
-	assert.Empty(t, before.Since(after), "nor is a restart")
+	assert.Empty(t, before.Since(after), "a restart is not a change either")
 }
 
-func TestAFileIsReadAsPeopleSaveIt(t *testing.T) {
-	want := aFleet("1@v1!all all")
+func TestParseAcceptsWindowsEncodingsAndExplainsErrors(t *testing.T) {
+	want := fileWith("1@v1!all all")
 	b, err := json.MarshalIndent(want, "", "  ")
 	require.NoError(t, err)
 	text := strings.ReplaceAll(string(b), "\n", "\r\n")
@@ -87,39 +89,39 @@ func TestAFileIsReadAsPeopleSaveIt(t *testing.T) {
 	}
 }
 
-func TestTheFirstSnapshotOfEachDayOutlastsARestart(t *testing.T) {
+func TestDailySnapshotsSurviveARestart(t *testing.T) {
 	d := &DailyStore{Dir: filepath.Join(t.TempDir(), "new")}
 	cluster := "ours"
-	keep := func(day, hour int) error {
-		f := aFleet("all")
+	save := func(day, hour int) error {
+		f := fileWith("all")
 		f.Clients[0].Cluster = cluster
 		f.Taken = time.Date(2025, 12, day, hour, 0, 0, 0, time.UTC)
 		return d.Save(f.Snapshot(), func() *File { return f })
 	}
-	require.Error(t, keep(1, 0))
+	require.Error(t, save(1, 0))
 	require.NoError(t, Prepare(d.Dir))
-	require.NoError(t, keep(1, 1))
-	require.FileExists(t, filepath.Join(d.Dir, "clients-2025-12-01.json"), "it tries again")
+	require.NoError(t, save(1, 1))
+	require.FileExists(t, filepath.Join(d.Dir, "clients-2025-12-01.json"), "a failed write is retried")
 	require.NoError(t, os.WriteFile(filepath.Join(d.Dir, "2020-01-01.json"), nil, 0o600))
 	for day := 2; day <= 20; day++ {
-		require.NoError(t, keep(day, 0))
-		require.NoError(t, keep(day, 9))
+		require.NoError(t, save(day, 0))
+		require.NoError(t, save(day, 9))
 	}
 	files, _ := os.ReadDir(d.Dir)
-	assert.Len(t, files, MaxDays+1, "another file stays")
+	assert.Len(t, files, MaxDays+1, "an unrelated file is kept")
 
 	require.NoError(t, os.Truncate(filepath.Join(d.Dir, "clients-2025-12-07.json"), 10))
 	want := d.All[1:]
 	for range 2 {
 		d = &DailyStore{Dir: d.Dir}
 		require.ErrorContains(t, d.Load(), "clients-2025-12-07.json")
-		require.NoError(t, keep(20, 10))
+		require.NoError(t, save(20, 10))
 		assert.Equal(t, want, d.All)
 	}
 
 	cluster = "other"
 	for range 2 {
-		require.ErrorContains(t, keep(21, 0), "another cluster")
+		require.ErrorContains(t, save(21, 0), "another cluster")
 	}
 	assert.Len(t, d.All, 1)
 	assert.NoFileExists(t, filepath.Join(d.Dir, "clients-2025-12-21.json"))

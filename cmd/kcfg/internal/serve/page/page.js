@@ -1,5 +1,5 @@
-// The pages are complete without this. It keeps them fresh while they are not in use, and / goes to
-// the search.
+// The pages work without this script. It makes the / key select the search field, and it refreshes the page
+// every five seconds unless the tab is hidden or the user is interacting with the page.
 addEventListener("keydown", (e) => {
   const search = document.querySelector("input[type=search]");
   if (e.key !== "/" || e.ctrlKey || e.metaKey || !search || document.activeElement === search) return;
@@ -9,8 +9,8 @@ addEventListener("keydown", (e) => {
 setInterval(async () => {
   const inUse = document.hidden || document.querySelector("details[open]") || String(getSelection()) || document.activeElement !== document.body;
   if (inUse) return;
-  const answer = await fetch(location.href).catch(() => null);
-  if (!answer?.ok) return;
-  const fresh = new DOMParser().parseFromString(await answer.text(), "text/html");
-  for (const part of ["main", "footer"]) document.querySelector(part).replaceWith(fresh.querySelector(part));
+const response = await fetch(location.href).catch(() => null);
+if (!response?.ok) return;
+const updated = new DOMParser().parseFromString(await response.text(), "text/html");
+for (const tag of ["main", "footer"]) document.querySelector(tag).replaceWith(updated.querySelector(tag));
 }, 5000);

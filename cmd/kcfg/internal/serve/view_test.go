@@ -25,17 +25,18 @@ func get(t testing.TB, h http.Handler, path string) *httptest.ResponseRecorder {
 	return w
 }
 
-var address = regexp.MustCompile(`(?:href|src)="([^"]*)"`)
+var linkTarget = regexp.MustCompile(`(?:href|src)="([^"]*)"`)
 
-// typed is what the reader searched for, which comes back as it was.
-var typed = regexp.MustCompile(`value="[^"]*"`)
+// inputValue matches the value of a form field, which echoes what the user searched for.
+var inputValue = regexp.MustCompile(`value="[^"]*"`)
 
-// TestEveryLinkLeadsToAPage follows all links from a page that does not exist, as a reader without
-// JavaScript, behind a proxy.
+// The test starts at a page that does not exist and follows every link, like a user without JavaScript behind
+// a proxy that adds a path prefix.
 func TestEveryLinkLeadsToAPage(t *testing.T) {
-	h := http.StripPrefix("/tools/kcfg", handler(aFeed(t)))
+	h := http.StripPrefix("/tools/kcfg", newHandler(newSmallReader(t)))
 	const wrong = "/tools/kcfg/no/such/page"
-	seen, next := make(map[string]bool), []string{wrong}
+	seen := make(map[string]bool)
+	next := []string{wrong}
 	for len(next) > 0 && len(seen) < 3000 {
 		path := next[0]
 		next = next[1:]
@@ -46,14 +47,14 @@ func TestEveryLinkLeadsToAPage(t *testing.T) {
 		}
 		body := got.Body.String()
 		require.True(t, strings.HasSuffix(body, "</html>\n"), path)
-		for _, name := range evil {
+		for _, name := range hostile {
 			if strings.ContainsAny(name, "<\x1b\u202e") {
-				require.NotContains(t, typed.ReplaceAllString(body, ""), name, path)
+				require.NotContains(t, inputValue.ReplaceAllString(body, ""), name, path)
 			}
 		}
 		base, err := url.Parse(path)
 		require.NoError(t, err)
-		for _, m := range address.FindAllStringSubmatch(body, -1) {
+		for _, m := range linkTarget.FindAllStringSubmatch(body, -1) {
 			to, err := base.Parse(html.UnescapeString(m[1]))
 			require.NoError(t, err, m[1])
 			if to.Scheme == "data" {
@@ -71,8 +72,8 @@ func TestEveryLinkLeadsToAPage(t *testing.T) {
 	assert.Empty(t, next)
 }
 
-func TestAStrangerFindsWhatLosesRecords(t *testing.T) {
-	body := get(t, handler(aFeed(t)), "/").Body.String()
+func TestTheOverviewShowsApplicationsThatCanLoseRecords(t *testing.T) {
+	body := get(t, newHandler(newSmallReader(t)), "/").Body.String()
 	row := regexp.MustCompile(`(?s)records can be lost if the leader fails\..*?<tbody>(.*?)</tbody>`).FindStringSubmatch(body)
 	require.NotNil(t, row)
 	for _, want := range []string{"payments-api", "#payments-oncall", "2 clients", "kgo.RequiredAcks(kgo.AllISRAcks())"} {
@@ -82,17 +83,17 @@ func TestAStrangerFindsWhatLosesRecords(t *testing.T) {
 }
 
 func TestSearchesSelectTheSameOnPagesAndInJSON(t *testing.T) {
-	h := handler(aFeed(t))
+	h := newHandler(newSmallReader(t))
 	for q, want := range map[string][]string{
 		"": nil, "billing": {"billing"}, `acks == "1"`: {"payments-api", "metrics"}, `"durable-writes" in violations`: {"payments-api"},
 		`"refused" in overrides`: {"billing"}, "silent": {"billing"}, `host == "host-metrics-1"`: {"metrics"}, "no such thing": {},
 	} {
 		query := "?sort=name&q=" + url.QueryEscape(q)
-		var got part[fleet.Application]
+		var got listPage[fleet.Application]
 		require.NoError(t, json.Unmarshal(get(t, h, "/api/applications"+query).Body.Bytes(), &got))
 		page := get(t, h, "/applications"+query).Body.String()
 		if want == nil {
-			assert.Equal(t, 3+len(evil), got.Total)
+			assert.Equal(t, 3+len(hostile), got.Total)
 			continue
 		}
 		assert.Len(t, got.Rows, len(want), q)
@@ -104,7 +105,7 @@ func TestSearchesSelectTheSameOnPagesAndInJSON(t *testing.T) {
 }
 
 func TestAMistakeInASearchIsExplained(t *testing.T) {
-	h := handler(aFeed(t))
+	h := newHandler(newSmallReader(t))
 	for _, path := range []string{"/applications", "/keys", "/key", "/api/clients"} {
 		got := get(t, h, path+"?q="+url.QueryEscape("sesion.timeout.ms < 5"))
 		assert.Equal(t, http.StatusBadRequest, got.Code, path)
@@ -117,52 +118,53 @@ func TestAMistakeInASearchIsExplained(t *testing.T) {
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, httptest.NewRequest(http.MethodPost, "/rules", http.NoBody))
 		return w.Code
-	}(), "it only reads")
+	}(), "the server is read-only")
 }
 
-func TestALongListHasParts(t *testing.T) {
-	h := handler(aFeed(t))
-	for query, want := range map[string][4]int{ // rows, first, one before, one after
+func TestALongListIsPaginated(t *testing.T) {
+	h := newHandler(newSmallReader(t))
+	for query, want := range map[string][4]int{ // row count, From, Previous and Next
 		"": {50, 1, 0, 51}, "from=51": {12, 51, 1, 0}, "from=31&size=20": {20, 31, 11, 51}, "from=10&size=20": {20, 10, 1, 30},
 		"from=-1&size=x": {50, 1, 0, 51}, "from=99999": {1, 62, 12, 0}, "q=none": {0, 1, 0, 0}, "size=99999": {62, 1, 0, 0},
 	} {
-		var got part[fleet.ConsumerGroup]
+		var got listPage[fleet.ConsumerGroup]
 		require.NoError(t, json.Unmarshal(get(t, h, "/api/groups?"+query).Body.Bytes(), &got))
-		assert.Equal(t, want, [4]int{len(got.Rows), got.From, got.Before(), got.After()}, query)
+		assert.Equal(t, want, [4]int{len(got.Rows), got.From, got.Previous(), got.Next()}, query)
 	}
 }
 
-func TestTheFirstDayShowsGroupsAndWhatToDo(t *testing.T) {
-	f := &feed{rules: builtIn(t), teams: []*team{{}}, problem: func(string) {}, groups: []fleet.ConsumerGroup{
+func TestTheOverviewShowsGroupsAndNextStepsWithoutReports(t *testing.T) {
+	reader := &clusterReader{rules: builtInRules(t), teams: []*team{{}}, logProblem: func(string) {}, groups: []fleet.ConsumerGroup{
 		{Name: "billing", Type: "classic", State: "Stable", Assignor: "range", Lag: 5, Described: []fleet.GroupMember{{ID: "x", ClientID: "sarama", Host: "/10.0.0.3"}}},
 	}}
-	f.build(t.Context())
-	h := handler(f)
-	assert.Equal(t, http.StatusServiceUnavailable, get(t, h, "/healthz").Code, "the topics were not tried yet")
-	f.teams[0].problem = f.teams[0].problem.after(assert.AnError, "its topics", time.Now())
-	f.build(t.Context())
-	assert.Equal(t, http.StatusServiceUnavailable, get(t, h, "/healthz").Code, "they were never read")
+	reader.rebuildModel(t.Context())
+	h := newHandler(reader)
+	assert.Equal(t, http.StatusServiceUnavailable, get(t, h, "/healthz").Code, "no read has been attempted")
+	reader.teams[0].problem = reader.teams[0].problem.afterRead(assert.AnError, "its topics", time.Now())
+	reader.rebuildModel(t.Context())
+	assert.Equal(t, http.StatusServiceUnavailable, get(t, h, "/healthz").Code, "no read has succeeded")
 	body := get(t, h, "/").Body.String()
 	for _, want := range []string{"kcfg setup", "kgo.WithHooks(client.NewReporter())", "billing", "sarama", assert.AnError.Error()} {
 		assert.Contains(t, body, want)
 	}
-	f.teams[0].at = time.Now()
-	f.build(t.Context())
-	assert.Equal(t, http.StatusOK, get(t, h, "/healthz").Code, "they were read once")
+	reader.teams[0].readAt = time.Now()
+	reader.rebuildModel(t.Context())
+	assert.Equal(t, http.StatusOK, get(t, h, "/healthz").Code, "one read has succeeded")
 	body = get(t, h, "/").Body.String()
-	assert.NotContains(t, body, "kcfg setup", "it was run")
+	assert.NotContains(t, body, "kcfg setup", "setup has already been run")
 	assert.Contains(t, body, "running applications reappear")
 }
 
 func TestAnExceptionIsShownAtItsApplication(t *testing.T) {
-	body := get(t, handler(aFeed(t)), "/application?id=metrics").Body.String()
+	body := get(t, newHandler(newSmallReader(t)), "/application?id=metrics").Body.String()
 	assert.Contains(t, body, "durable-writes is excused until 2100-01-01: a lost measurement does no harm")
 	assert.NotContains(t, body, "No violations")
 }
 
-func TestAListThatIsCutLeadsOn(t *testing.T) {
-	f := aLargeFeed(t, 3000)
-	h, largest := handler(f), slices.MaxFunc(f.fleet.Load().Applications, func(a, b *fleet.Application) int { return a.Count - b.Count }).Name
+func TestATruncatedListLinksToTheOtherRows(t *testing.T) {
+	reader := newLargeReader(t, 3000)
+	h := newHandler(reader)
+	largest := slices.MaxFunc(reader.latest.Load().Applications, func(a, b *fleet.Application) int { return a.Count - b.Count }).Name
 	for path, links := range map[string][]string{
 		"/":                          {"changes", "overrides", "owners"},
 		"/key?key=client.id":         {`./key\?from=51&amp;key=client.id`},

@@ -1,0 +1,147 @@
+package serve
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+const (
+	// The shortest pause between two reads of each kind.
+	readInterval       = 2 * time.Second
+	groupsInterval     = 30 * time.Second
+	topicCheckInterval = 2 * time.Minute
+
+	maxPause    = 30 * time.Second // limits how far a slow read extends the pause
+	readTimeout = 30 * time.Second
+)
+
+// clusterReader reads a cluster in the background and publishes the result as a model.
+type clusterReader struct {
+	rules       *rules.Set
+	defaultName string // shown if "kcfg setup" gave the cluster no name
+	snapshotDir string // "" keeps snapshots only in memory
+	logProblem  func(string)
+	teams       []*team
+	cl          *kgo.Client
+	latest      atomic.Pointer[model] // never nil after the first rebuildModel
+
+	mu              sync.Mutex
+	groups          []fleet.ConsumerGroup
+	groupsProblem   *problem
+	topics          topicCheck
+	snapshots       []*snapshot.Snapshot
+	snapshotProblem *problem
+}
+
+// run reads the cluster and saves snapshots until ctx ends.
+func (cr *clusterReader) run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	for _, t := range cr.teams {
+		wg.Go(func() { repeat(ctx, readInterval, func(ctx context.Context) { cr.readTeam(ctx, t) }) })
+	}
+	wg.Go(func() { repeat(ctx, groupsInterval, cr.readGroups) })
+	wg.Go(func() { repeat(ctx, topicCheckInterval, cr.readTopicConfigs) })
+	wg.Go(func() { cr.saveSnapshotsLoop(ctx, &snapshot.DailyStore{Dir: cr.snapshotDir}) })
+}
+
+// repeat calls do with a timeout until ctx ends. Between calls, it pauses for the interval or for four times
+// the duration of the last call (up to maxPause), whichever is longer. A large cluster therefore does not
+// keep the process busy.
+func repeat(ctx context.Context, interval time.Duration, do func(context.Context)) {
+	for ctx.Err() == nil {
+		start := time.Now()
+		readCtx, cancel := context.WithTimeout(ctx, readTimeout)
+		do(readCtx)
+		cancel()
+		select {
+		case <-ctx.Done():
+		case <-time.After(max(interval, min(4*time.Since(start), maxPause))):
+		}
+	}
+}
+
+// readTeam reads the new records of a team's two topics and rebuilds the model.
+func (cr *clusterReader) readTeam(ctx context.Context, t *team) {
+	reports, overrides, err := t.follower.Read(ctx)
+	cr.mu.Lock()
+	defer cr.mu.Unlock()
+	t.clockOffset = time.Until(t.admin.Now())
+	t.events = t.follower.History()
+	reportsErr, overridesErr := t.follower.Errors()
+	t.detectLoss(reports, overrides, overridesErr, time.Now())
+	if t.loss != nil && hasErrorType[*cfgerrors.NotSetUpError](overridesErr) { // the loss has its own banner
+		err = reportsErr
+		overrides.Header.Name = t.overrides.Header.Name
+	}
+	t.history = t.historyRows(t.events, t.admin.Now())
+	t.update(reports, overrides, err, cr.rules, time.Now())
+	cr.rebuildModel(ctx)
+}
+
+func (cr *clusterReader) readGroups(ctx context.Context) {
+	groups, err := describeGroups(ctx, cr.cl)
+	cr.mu.Lock()
+	defer cr.mu.Unlock()
+	if len(groups) > 0 || err == nil {
+		cr.groups = groups
+	}
+	cr.groupsProblem = cr.groupsProblem.afterRead(err, "the groups", time.Now())
+	cr.rebuildModel(ctx)
+}
+
+// readTopicConfigs updates the list of topics that are at risk. The next rebuildModel publishes it.
+func (cr *clusterReader) readTopicConfigs(ctx context.Context) {
+	found, err := checkTopics(ctx, cr.cl)
+	cr.mu.Lock()
+	defer cr.mu.Unlock()
+	if err != nil {
+		found = cr.topics
+		found.Problem = err.Error()
+	}
+	cr.topics = found
+}
+
+// rebuildModel publishes a new model and logs problems that have just begun. It does nothing during shutdown,
+// when every read fails.
+func (cr *clusterReader) rebuildModel(ctx context.Context) {
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return
+	}
+	next := newModel(cr.rules, cr.teams, cr.groups)
+	next.Cluster = cmp.Or(next.Cluster, cr.defaultName)
+	next.Topics = cr.topics
+	next.Snapshots = cr.snapshots
+	next.SavesSnapshots = cr.snapshotDir != ""
+	if cr.groupsProblem != nil && len(next.Banners) == 0 { // a team's problem usually has the same cause
+		next.Banners = append(next.Banners, cr.groupsProblem)
+	}
+	if cr.snapshotProblem != nil {
+		next.Banners = append(next.Banners, cr.snapshotProblem)
+	}
+	for _, p := range next.Banners {
+		next.Problems = append(next.Problems, p.String())
+	}
+	for _, l := range next.Losses {
+		next.Problems = append(next.Problems, l.String())
+	}
+	switch previous := cr.latest.Swap(next); {
+	case previous == nil: // nothing has been read yet
+	case len(next.Losses) > len(previous.Losses):
+		cr.logProblem(strings.Join(next.Problems, " "))
+	case len(next.Banners) > 0 && len(previous.Banners) == 0:
+		cr.logProblem(next.Problems[0])
+	}
+}

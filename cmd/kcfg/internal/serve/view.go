@@ -1,0 +1,209 @@
+package serve
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// viewFunc returns the data of a page. The template renders the data, and the HTTP API returns it as JSON.
+type viewFunc func(*model, *http.Request) (any, error)
+
+// notFoundError is the message of a 404 response.
+type notFoundError string
+
+func (e notFoundError) Error() string { return string(e) }
+
+const errClientNotFound = notFoundError("no matching client was found; it may have closed, or its report may have expired")
+
+func overviewPage(m *model, _ *http.Request) (any, error) { return m, nil }
+
+// search returns the clients that match the request's q parameter, or all clients if q is empty.
+func (m *model) search(r *http.Request) ([]*fleet.Client, error) {
+	q := strings.TrimSpace(r.FormValue("q"))
+	if q == "" {
+		return m.Clients, nil
+	}
+	if len(q) > maxQuery {
+		return nil, fmt.Errorf("the search is too long; use at most %d bytes", maxQuery)
+	}
+	s, err := rules.ParseSearch(q)
+	if err != nil {
+		return nil, err
+	}
+	var found []*fleet.Client
+	for _, c := range m.Clients {
+		if s.Selects(c.Checked) {
+			found = append(found, c)
+		}
+	}
+	return found, nil
+}
+
+// listPage is one page of a paginated list.
+type listPage[T any] struct {
+	Rows  []T `json:"rows"`
+	From  int `json:"from"` // the position of the first row, counting from 1
+	Total int `json:"total"`
+	Size  int `json:"size"`
+
+	Clients int `json:"clients,omitempty"` // clients in the whole list, not only on this page
+}
+
+// paginate returns the rows that the request selects with its from and size parameters. By default, those are
+// the first 50 rows.
+func paginate[T any](r *http.Request, all []T) listPage[T] {
+	number := func(name string, fallback, limit int) int {
+		n, err := strconv.Atoi(r.FormValue(name))
+		if err != nil || n < 1 {
+			n = fallback
+		}
+		return min(n, limit)
+	}
+	p := listPage[T]{Total: len(all), Size: number("size", 50, 1000), From: number("from", 1, max(1, len(all)))}
+	p.Rows = all[p.From-1 : min(len(all), p.From-1+p.Size)]
+	if len(all) == 0 {
+		p.Rows = []T{}
+	}
+	return p
+}
+
+// To returns the position of the last row.
+func (p listPage[T]) To() int { return p.From - 1 + len(p.Rows) }
+
+// Previous returns the position at which the previous page starts, or 0 on the first page.
+func (p listPage[T]) Previous() int {
+	if p.From == 1 {
+		return 0
+	}
+	return max(1, p.From-p.Size)
+}
+
+// Next returns the position at which the next page starts, or 0 on the last page.
+func (p listPage[T]) Next() int {
+	if p.To() >= p.Total {
+		return 0
+	}
+	return p.To() + 1
+}
+
+// paginated returns a viewFunc that pages through one of the model's lists.
+func paginated[T any](rowsOf func(*model) []T) viewFunc {
+	return func(m *model, r *http.Request) (any, error) { return paginate(r, rowsOf(m)), nil }
+}
+
+func clientsPage(m *model, r *http.Request) (any, error) {
+	found, err := m.search(r)
+	return paginate(r, found), err
+}
+
+func applicationsPage(m *model, r *http.Request) (any, error) {
+	found, err := m.search(r)
+	all := slices.Clone(m.applicationsOf(found))
+	slices.SortStableFunc(all, func(a, b *fleet.Application) int {
+		switch r.FormValue("sort") {
+		case "name":
+			return 0
+		case "clients":
+			return b.Count - a.Count
+		case "owner":
+			return strings.Compare(a.Owner, b.Owner)
+		}
+		return cmp.Or(fleet.SeverityRank(a.Severity())-fleet.SeverityRank(b.Severity()), len(b.Masked)-len(a.Masked), len(b.Violations)-len(a.Violations))
+	})
+	p := paginate(r, all)
+	p.Clients = len(found)
+	return p, err
+}
+
+// applicationView is the data of the page for one application, or for one of its clients.
+type applicationView struct {
+	*fleet.Application
+
+	Configs      []fleet.Setting `json:"configs"`
+	Clients      []*fleet.Client `json:"instances"`
+	DailyChanges []dailyChange   `json:"changes,omitempty"`
+	Client       *fleet.Client   `json:"-"` // set only on the page for one client
+
+	teams []*team
+}
+
+func (d applicationView) teamOf(c *fleet.Client) *team {
+	return d.teams[slices.IndexFunc(d.teams, func(t *team) bool { return t.prefix == c.Prefix })]
+}
+
+// UserNote explains why overrides do not reach the application, if its user is unknown.
+func (d applicationView) UserNote() string {
+	if slices.ContainsFunc(d.Clients, (*fleet.Client).LacksUser) {
+		return fleet.UnknownUser
+	}
+	return ""
+}
+
+// Differences returns the client's effective values that differ from the most common value in its
+// application.
+func (d applicationView) Differences(c *fleet.Client) (all []fleet.Setting) {
+	for _, clean := range c.Effective {
+		e := clean.Entry()
+		i, _ := slices.BinarySearchFunc(d.Configs, e.Key, func(s fleet.Setting, key string) int { return strings.Compare(s.Key, key) })
+		if len(d.Configs[i].Others) > 0 && d.Configs[i].Value != e.Value {
+			all = append(all, fleet.Setting{Key: e.Key, Value: e.Value})
+		}
+	}
+	return all
+}
+
+// overrideRow counts the clients of an application that have the same state for an override.
+type overrideRow struct {
+	pushconfig.Override
+
+	Alternative string // a suggested alternative to a refused override
+	Clients     int
+	InTrial     bool
+}
+
+// OverrideRows returns the overrides of the application. Clients with identical values and states share a
+// row.
+func (d applicationView) OverrideRows() []overrideRow {
+	var rows []overrideRow
+	for _, c := range d.Clients {
+		for keyIndex, o := range c.Overrides {
+			inTrial := c.Keys[keyIndex].InTrial
+			i := slices.IndexFunc(rows, func(r overrideRow) bool { return r.Override == o && r.InTrial == inTrial })
+			if i < 0 {
+				i = len(rows)
+				rows = append(rows, overrideRow{o, d.teamOf(c).alternativeCommand(c, o, false), 0, inTrial})
+			}
+			rows[i].Clients++
+		}
+	}
+	return rows
+}
+
+// applicationPage returns the client that the instance parameter names. Without that parameter, it returns
+// the first application whose name or one of whose client IDs equals the id parameter, and whose user equals
+// the user parameter if that is present.
+func applicationPage(m *model, r *http.Request) (any, error) {
+	instance, id, user := r.FormValue("instance"), r.FormValue("id"), r.FormValue("user")
+	for _, a := range m.Applications {
+		matchesID := a.Name == id || slices.ContainsFunc(a.Members, func(c *fleet.Client) bool { return c.HasClientID(id) })
+		if instance == "" && matchesID && (a.User == user || !r.Form.Has("user")) {
+			return applicationView{teams: m.teams, Application: a, Configs: a.Settings(a.Members), Clients: a.Members, DailyChanges: m.dailyChanges(a.Key())}, nil
+		}
+		for _, c := range a.Members {
+			if instance != "" && c.Instance == instance {
+				members := []*fleet.Client{c}
+				single := m.directory.Applications(m.ruleSet, members)[0]
+				return applicationView{teams: m.teams, Application: single, Configs: single.Settings(a.Members), Clients: members, Client: c}, nil
+			}
+		}
+	}
+	return nil, errClientNotFound
+}

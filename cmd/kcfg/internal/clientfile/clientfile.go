@@ -1,17 +1,23 @@
-// Package clientfile reads how clients are configured from a file of properties or from their log,
-// as the clients themselves read it:
+// Package clientfile reads client configurations from a properties file or from an application's log. It
+// interprets properties the way the client library does.
 //
-//	lines.go       streams a log through the next three stages
+// A log passes through these files:
+//
+//	lines.go       streams the log through the stages below
 //	unwrap.go      removes prefixes, quoting and, with json.go, JSON
 //	log.go         recognizes the blocks that clients log at startup
 //	suffix.go      removes the text that follows each value
 //	envelope.go    summarizes the text around a heading
 //	clients.go     tells restarts from different clients, and validates values
-//	format.go      other formats, which are refused
-//	properties.go  keys and values of one client
-//	library.go     the names, values and defaults of Java and librdkafka
 //
-// What cannot be judged is an error or a note with its line. Neither holds a value.
+// These files handle properties and the differences between libraries:
+//
+//	format.go      rejects other formats and selects the client's properties
+//	properties.go  turns the properties into a Client
+//	library.go     key names, valid values and defaults of Java and librdkafka
+//
+// Input that cannot be checked causes an error or a note with the line number. Errors and notes never contain
+// a configuration value.
 package clientfile
 
 import (
@@ -29,29 +35,29 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// Options say what a file is for.
+// Options tell Read how to interpret a file.
 type Options struct {
-	Name     string          // of the file
-	Software string          // java, librdkafka or kgo, perhaps with a version; a log tells its own
-	Kind     pushconfig.Kind // 0 for what the file tells
-	Prefix   string          // of the keys that count
+	Name     string          // the file name, whose extension hints at the format
+	Software string          // java, librdkafka or kgo, with an optional /version; ignored for logs
+	Kind     pushconfig.Kind // 0 infers the kind from the file
+	Prefix   string          // selects the keys with this prefix in a properties file
 	Rules    *rules.Set
 }
 
-// File is what a file tells.
+// File contains the clients that Read found, and notes about the input.
 type File struct {
 	Clients []*Client
 	Notes   []string
-	// Marked is set for properties for Java that begin with a byte-order mark.
+	// Marked is true if the file is a Java properties file that begins with a byte-order mark.
 	Marked bool
 }
 
-// Client is one that a file configures.
+// Client is the configuration of one client in a file.
 type Client struct {
 	Software string
 	Kind     pushconfig.Kind
-	Values   map[string]string // that the file sets, under Kafka's keys
-	Lines    map[string]int    // of these, and of keys with a placeholder
+	Values   map[string]string // the values that the file sets, by Kafka's key name
+	Lines    map[string]int    // the line number of each key in Values and of each key with a placeholder
 
 	keyPrefix string // precedes the keys in a properties file
 }
@@ -61,10 +67,11 @@ func newClient(software string, kind pushconfig.Kind) *Client {
 }
 
 // Name returns the client ID, unless it may contain a credential.
-func (c *Client) Name() string { return printable(c.Values["client.id"]) }
+func (c *Client) Name() string { return printableName(c.Values["client.id"]) }
 
-// printable must be applied to every name from the input before it is printed.
-func printable(name string) string {
+// printableName withholds a name that is very long or may contain a credential. Every name from the input
+// must pass through it before being printed.
+func printableName(name string) string {
 	if len(name) > maxPrefix || sensitive.CheckName(name) != sensitive.NotSensitive {
 		return "(withheld)"
 	}
@@ -103,7 +110,7 @@ func parseProperties(text, encoding string, o Options) (*File, error) {
 	if strings.TrimSpace(text) == "" {
 		return nil, errors.New("the input is empty")
 	}
-	if err := otherFormat(o.Name, text); err != nil {
+	if err := rejectOtherFormats(o.Name, text); err != nil {
 		return nil, err
 	}
 	f := &File{Marked: encoding != "" && strings.HasPrefix(o.Software, java)}
@@ -114,13 +121,13 @@ func parseProperties(text, encoding string, o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	hidden := hiddenSetting(all, o.Prefix)
+	hiddenErr := rejectHiddenSettings(all, o.Prefix)
 	all, err = clientProperties(all, o)
 	if err != nil {
 		return nil, err
 	}
-	if hidden != nil {
-		return nil, hidden
+	if hiddenErr != nil {
+		return nil, hiddenErr
 	}
 	if f.Marked {
 		all = slices.DeleteFunc(all, func(p textfile.Property) bool { return p.Line == 1 })
@@ -128,26 +135,27 @@ func parseProperties(text, encoding string, o Options) (*File, error) {
 	return f, f.readProperties(all, o)
 }
 
-func (f *File) note(line int, format string, args ...any) {
+func (f *File) addNote(line int, format string, args ...any) {
 	f.Notes = append(f.Notes, fmt.Sprintf("line %d: ", line)+fmt.Sprintf(format, args...))
 }
 
-// Evaluate returns the verdicts. The library's defaults stand in for other keys where the file sets a
-// key that a rule requires, and where they violate a rule of severity error.
+// Evaluate checks the client against the rules. If the values in the file do not decide a rule, the library's
+// defaults fill in the missing keys in two cases: the file sets a key that the rule requires, or the defaults
+// violate a rule of severity error.
 func (c *Client) Evaluate(set *rules.Set, now time.Time) *rules.Client {
-	told := set.Evaluate(c.forRules(c.Values), now)
-	whole := set.Evaluate(c.forRules(c.withDefaults()), now)
-	for i, verdict := range whole.Verdicts {
+	result := set.Evaluate(c.toRulesClient(c.Values), now)
+	withDefaults := set.Evaluate(c.toRulesClient(c.withDefaults()), now)
+	for i, verdict := range withDefaults.Verdicts {
 		r := &set.Rules[i]
-		if told.Verdicts[i] == rules.NoVerdict && (c.Line(r) > 0 || r.Severity == "error" && verdict != rules.Satisfied) {
-			told.Verdicts[i] = verdict
+		if result.Verdicts[i] == rules.NoVerdict && (c.Line(r) > 0 || r.Severity == "error" && verdict != rules.Satisfied) {
+			result.Verdicts[i] = verdict
 		}
 	}
-	told.Excuses = append(told.Excuses, whole.Excuses...)
-	return told
+	result.Excuses = append(result.Excuses, withDefaults.Excuses...)
+	return result
 }
 
-// Line returns the last line with a key that a rule requires, 0 for none.
+// Line returns the last line that sets a key which the rule requires, or 0 if no line does.
 func (c *Client) Line(r *rules.Rule) (last int) {
 	for key, line := range c.Lines {
 		if r.Requires(key) {

@@ -16,14 +16,14 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func builtIn(t testing.TB) *rules.Set {
+func builtInRules(t testing.TB) *rules.Set {
 	t.Helper()
 	set, err := rules.Parse("", rules.BuiltIn())
 	require.NoError(t, err)
 	return set
 }
 
-func violated(set *rules.Set, c *rules.Client) (names []string) {
+func violatedRules(set *rules.Set, c *rules.Client) (names []string) {
 	for i, v := range c.Verdicts {
 		if v == rules.Violated {
 			names = append(names, set.Rules[i].Name)
@@ -32,8 +32,8 @@ func violated(set *rules.Set, c *rules.Client) (names []string) {
 	return names
 }
 
-// outcome returns the error, or the violated rules and the notes.
-func outcome(text string, o Options) string {
+// describeResult reads and checks text. It returns the error, or else the violated rules and the notes.
+func describeResult(text string, o Options) string {
 	o.Software = cmp.Or(o.Software, java)
 	f, err := Read(strings.NewReader(text), o)
 	if err != nil {
@@ -41,13 +41,13 @@ func outcome(text string, o Options) string {
 	}
 	var all []string
 	for _, c := range f.Clients {
-		all = append(all, violated(o.Rules, c.Evaluate(o.Rules, time.Now()))...)
+		all = append(all, violatedRules(o.Rules, c.Evaluate(o.Rules, time.Now()))...)
 	}
 	return strings.Join(append(all, f.Notes...), " ")
 }
 
-func TestAFileCountsAsItsClientReadsIt(t *testing.T) {
-	set := builtIn(t)
+func TestPropertiesAreInterpretedAsByTheirLibrary(t *testing.T) {
+	set := builtInRules(t)
 	for o, files := range map[Options]map[string]string{
 		{}: {
 			"acks=all \n# K\xf6ln\nschema.registry.url=x\nspring.json.trusted.packages=*\nkey.serializer.encoding=x": "",
@@ -90,53 +90,55 @@ func TestAFileCountsAsItsClientReadsIt(t *testing.T) {
 	} {
 		o.Rules = set
 		for text, want := range files {
-			got := outcome(text, o)
+			got := describeResult(text, o)
 			assert.Regexp(t, "^"+want+"$", got, "%q", text)
 			assert.NotContains(t, got, "hunter2")
 		}
 	}
 }
 
-func logged(class, id, more string) string {
-	return "09:00:00.1 INFO " + class + "Config values: \n\t" + more + "\n\tclient.id = " + id + "\n\tssl.provider = null\n\n"
+// javaBlock returns the block that a Java client logs at startup, with the given extra entries.
+func javaBlock(class, id, entries string) string {
+	return "09:00:00.1 INFO " + class + "Config values: \n\t" + entries + "\n\tclient.id = " + id + "\n\tssl.provider = null\n\n"
 }
 
-func TestALogIsReadWhateverStandsBeforeItsLines(t *testing.T) {
-	o := Options{Rules: builtIn(t)}
-	bad, good := logged("Producer", "a", "acks = 1"), logged("Producer", "b", "acks = -1")
-	before := func(prefix, text string) string { return regexp.MustCompile(`(?m)^`).ReplaceAllString(text, prefix) }
+func TestLogIsReadWithAnyLinePrefix(t *testing.T) {
+	o := Options{Rules: builtInRules(t)}
+	bad := javaBlock("Producer", "a", "acks = 1")
+	good := javaBlock("Producer", "b", "acks = -1")
+	addPrefix := func(prefix, text string) string { return regexp.MustCompile(`(?m)^`).ReplaceAllString(text, prefix) }
 	var mixed strings.Builder
 	for i, line := range strings.Split(bad, "\n") {
 		fmt.Fprintf(&mixed, "[pod/a] 2026-12-01T09:00:0%dZ %s\n[pod/b] 2026-12-01T09:00:00Z %s\n", i, line, strings.Split(good, "\n")[i])
 	}
 	for _, text := range []string{
-		before("orders-1 | ", bad) + "\n" + before("billing-1 | ", logged("Producer", "a", "acks = -1")),
-		bad + good, mixed.String(), before("\x1b[36morders-1  |\x1b[0m ", bad), strings.ReplaceAll(bad, "\t", "    "), strings.ReplaceAll(bad, "\n", "\r\n"),
+		addPrefix("orders-1 | ", bad) + "\n" + addPrefix("billing-1 | ", javaBlock("Producer", "a", "acks = -1")),
+		bad + good, mixed.String(), addPrefix("\x1b[36morders-1  |\x1b[0m ", bad), strings.ReplaceAll(bad, "\t", "    "), strings.ReplaceAll(bad, "\n", "\r\n"),
 		fmt.Sprintf(`{"level":"INFO","message":%q}`, bad),
-		bad + "the job has retries = 1\n" + logged("Streams", "kgo", "acks = 0") + logged("Consumer", "a", "auto.offset.reset = earliest"),
-		before("%7|1798154820.065|CONF|o#producer-1| [thrd:app]: ", "Client configuration:\n  client.id = o\n  request.required.acks = 1"),
+		bad + "the job has retries = 1\n" + javaBlock("Streams", "kgo", "acks = 0") + javaBlock("Consumer", "a", "auto.offset.reset = earliest"),
+		addPrefix("%7|1798154820.065|CONF|o#producer-1| [thrd:app]: ", "Client configuration:\n  client.id = o\n  request.required.acks = 1"),
 	} {
-		assert.Equal(t, "durable-writes", outcome(text, o), text)
+		assert.Equal(t, "durable-writes", describeResult(text, o), text)
 	}
-	assert.Contains(t, outcome("\tacks = 1\n"+good, o), "line 1: the log begins inside a block")
-	assert.Equal(t, "java-without-known-faults", outcome(good+"INFO Kafka version: 3.9.1", o))
-	assert.Contains(t, outcome(strings.Split(good, "\tssl")[0], o), "line 1: this block is cut off")
+	assert.Contains(t, describeResult("\tacks = 1\n"+good, o), "line 1: the log begins inside a block")
+	assert.Equal(t, "java-without-known-faults", describeResult(good+"INFO Kafka version: 3.9.1", o))
+	assert.Contains(t, describeResult(strings.Split(good, "\tssl")[0], o), "line 1: this block is cut off")
 }
 
 func FuzzParse(f *testing.F) {
 	f.Add("acks=1\\\n0\nretries : \\u0030")
-	f.Add(logged("Consumer", "a", "bootstrap.servers = [a]"))
-	o := Options{Rules: builtIn(f)}
+	f.Add(javaBlock("Consumer", "a", "bootstrap.servers = [a]"))
+	o := Options{Rules: builtInRules(f)}
 	f.Fuzz(func(t *testing.T, text string) {
 		if !strings.Contains(text, "\r") && utf8.ValidString(text) {
-			assert.Equal(t, outcome(text, o), outcome(strings.ReplaceAll(text, "\n", "\r\n"), o))
+			assert.Equal(t, describeResult(text, o), describeResult(strings.ReplaceAll(text, "\n", "\r\n"), o))
 		}
 	})
 }
 
-// Each entry is a warning that most users of a library see on the first day. The reason is what
-// we would tell its maintainers.
-func TestTheDefaultsOfLibrariesViolateFewRules(t *testing.T) {
+// Each entry is a violation that most users of a library see when they first run kcfg. Its text is how we
+// would justify the rule to the library's maintainers.
+func TestLibraryDefaultsViolateFewRules(t *testing.T) {
 	const (
 		name       = "their own documentation asks for a client id that names the application; brokers, quotas and kcfg count by it"
 		compressed = "info only: a default cannot know whether the records are compressed already, but most are text"
@@ -163,10 +165,10 @@ func TestTheDefaultsOfLibrariesViolateFewRules(t *testing.T) {
 		}},
 		{"librdkafka", pushconfig.Consumer, map[string]string{"clients-have-names": name, "no-skipped-records": skipped}},
 	} {
-		c := &Client{Software: tt.library, Kind: tt.kind, Values: defaults(tt.library, tt.kind)}
+		c := &Client{Software: tt.library, Kind: tt.kind, Values: libraryDefaults(tt.library, tt.kind)}
 		c.Values["group.id"] = "orders"
 		got := make(map[string]string)
-		for _, rule := range violated(builtIn(t), c.Evaluate(builtIn(t), time.Now())) {
+		for _, rule := range violatedRules(builtInRules(t), c.Evaluate(builtInRules(t), time.Now())) {
 			got[rule] = tt.want[rule]
 		}
 		assert.Equal(t, tt.want, got, "%s %s", tt.library, tt.kind)

@@ -16,30 +16,31 @@ import (
 )
 
 const (
-	mergeAfter  = 1000 // clients, after which copies of a client count once
+	mergeAfter  = 1000 // with this many clients, those that differ only in their number count once
 	maxClients  = 2500
 	maxKeptSize = 16 << 20
 )
 
 // clientSet decides which blocks are different clients and which are restarts.
 type clientSet struct {
-	options    Options
-	kept       map[string]*keptBlock // by identity
-	count      int                   // of the blocks added
-	size       int
-	mergedFrom int    // line
-	otherKind  bool   // --kind has excluded a client
-	key        []byte // reused for lookups
-	spare      *block // was dropped, and can be reused
+	options        Options
+	kept           map[string]*keptBlock // by the key from appendIdentity
+	count          int                   // the number of blocks passed to keep
+	size           int
+	mergedFromLine int    // the line of the first block that was dropped because of mergeAfter
+	excludedByKind bool   // --kind has excluded a client
+	key            []byte // reused for lookups
+	spare          *block // a dropped block that newBlock can reuse
 }
 
 type keptBlock struct {
 	*block
-	order    int
-	replaced int // line of the latest differing block that this one replaces
+	order        int
+	replacedLine int // the line of the latest differing block that this block replaces
 }
 
-// newBlock returns an empty block. A log can have millions of blocks, and nearly all are dropped.
+// newBlock returns an empty block. It reuses a dropped block if possible, because a log can contain millions
+// of blocks and nearly all are dropped.
 func (s *clientSet) newBlock() *block {
 	b := s.spare
 	if b == nil {
@@ -50,6 +51,7 @@ func (s *clientSet) newBlock() *block {
 	return b
 }
 
+// add takes a finished block. It skips blocks that do not describe a client of the requested kind.
 func (s *clientSet) add(b *block) error {
 	if b.library == librdkafka && b.kind == 0 {
 		keys := make(map[string]bool)
@@ -65,7 +67,7 @@ func (s *clientSet) add(b *block) error {
 	case b.kind == 0:
 		return nil
 	case s.options.Kind != 0 && !s.options.Kind.Overlaps(b.kind):
-		s.otherKind = true
+		s.excludedByKind = true
 		return nil
 	case !b.started || b.library == java && len(b.entries) == 0:
 		return fmt.Errorf("line %d: no configuration was recognized after this heading; provide the unfiltered log of one process, oldest line first", b.line)
@@ -77,6 +79,7 @@ func (s *clientSet) add(b *block) error {
 	return nil
 }
 
+// keep stores a block as a new client, or in place of an earlier block of the same client.
 func (s *clientSet) keep(b *block) {
 	s.count++
 	s.key = b.appendIdentity(s.key[:0])
@@ -95,7 +98,7 @@ func (s *clientSet) keep(b *block) {
 		s.key = slices.DeleteFunc(append(s.key[:0], b.value("client.id")...), isDigit)
 		s.key = b.appendSettings(s.key)
 		if s.kept[string(s.key)] != nil {
-			s.mergedFrom = cmp.Or(s.mergedFrom, b.line)
+			s.mergedFromLine = cmp.Or(s.mergedFromLine, b.line)
 			s.spare = b
 			return
 		}
@@ -107,7 +110,7 @@ func (s *clientSet) keep(b *block) {
 	}
 	b.version = cmp.Or(b.version, old.version)
 	if !b.sameEntries(old.block) || old.version != "" && old.version != b.version {
-		old.replaced = old.line
+		old.replacedLine = old.line
 	}
 	s.size += b.size - old.size
 	s.spare = old.block
@@ -127,7 +130,8 @@ func appendFields(key []byte, fields ...string) []byte {
 	return key
 }
 
-// appendIdentity appends a key that two blocks share only if the later may replace the earlier.
+// appendIdentity appends the block's identity to key. Two blocks share an identity only if the later block
+// may replace the earlier block.
 func (b *block) appendIdentity(key []byte) []byte {
 	process, _, _ := strings.Cut(b.heading, "INFO ") // identical blocks from different threads count once
 	id := b.value("client.id")
@@ -147,6 +151,7 @@ func (b *block) appendIdentity(key []byte) []byte {
 	return key
 }
 
+// appendSettings appends the block's kind, library, version and all entries except the client ID to key.
 func (b *block) appendSettings(key []byte) []byte {
 	key = append(key, byte(b.kind))
 	key = appendFields(key, b.library, b.version)
@@ -170,38 +175,40 @@ func isGeneratedID(id string) bool {
 	return false
 }
 
-func (s *clientSet) file() (*File, error) {
-	if len(s.kept) == 0 && s.otherKind {
+// toFile returns the clients of the kept blocks in log order, with notes about incomplete and replaced
+// blocks.
+func (s *clientSet) toFile() (*File, error) {
+	if len(s.kept) == 0 && s.excludedByKind {
 		return nil, fmt.Errorf("this log has no %s configuration; remove --kind to check its other clients", s.options.Kind)
 	}
 	f := new(File)
 	for _, b := range slices.SortedFunc(maps.Values(s.kept), func(a, b *keptBlock) int { return a.order - b.order }) {
-		c, err := b.client()
+		c, err := b.toClient()
 		if err != nil {
 			return nil, err
 		}
 		f.Clients = append(f.Clients, c)
 		if !b.complete && b.library == librdkafka {
-			f.note(b.line, "this block may be cut off: no topic settings such as acks follow it, so they are not checked")
+			f.addNote(b.line, "this block may be cut off: no topic settings such as acks follow it, so they are not checked")
 		} else if !b.complete {
-			f.note(b.line, "this block is cut off: the missing keys are not checked")
+			f.addNote(b.line, "this block is cut off: the missing keys are not checked")
 		}
-		if b.replaced > 0 {
-			f.note(b.line, "this block replaces the different block at line %d, as a restart of the same client", b.replaced)
+		if b.replacedLine > 0 {
+			f.addNote(b.line, "this block replaces the different block at line %d, as a restart of the same client", b.replacedLine)
 		}
 	}
-	if s.mergedFrom > 0 {
-		f.note(s.mergedFrom, "after %d clients, those that differ only in the digits of their client ID count once", mergeAfter)
+	if s.mergedFromLine > 0 {
+		f.addNote(s.mergedFromLine, "after %d clients, those that differ only in the digits of their client ID count once", mergeAfter)
 	}
 	return f, nil
 }
 
-// client validates the values of a block and returns its client.
-func (b *block) client() (*Client, error) {
+// toClient validates the values of a block and converts the block to a Client.
+func (b *block) toClient() (*Client, error) {
 	c := newClient(strings.TrimSuffix(b.library+"/"+b.version, "/"), b.kind)
 	newProtocol := strings.EqualFold(b.value("group.protocol"), "consumer")
 	for _, e := range b.entries {
-		if !pushconfig.KindsOf(e.key).Overlaps(b.kind) || newProtocol && slices.Contains(classicKeys, e.key) {
+		if !pushconfig.KindsOf(e.key).Overlaps(b.kind) || newProtocol && slices.Contains(classicGroupKeys, e.key) {
 			continue
 		}
 		value := e.value
@@ -211,8 +218,8 @@ func (b *block) client() (*Client, error) {
 		if pushconfig.TypeOf(e.key) == sensitive.List {
 			value = strings.ReplaceAll(strings.Trim(value, "[]"), "class ", "")
 		}
-		if must := c.mustBe(e.key, value); must != "" {
-			return nil, fmt.Errorf("line %d: %s: must be %s", e.line, e.key, must)
+		if requirement := c.unmetRequirement(e.key, value); requirement != "" {
+			return nil, fmt.Errorf("line %d: %s: must be %s", e.line, e.key, requirement)
 		}
 		c.Values[e.key] = value
 		c.Lines[e.key] = e.line

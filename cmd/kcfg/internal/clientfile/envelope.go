@@ -13,8 +13,8 @@ const (
 // envelope summarizes all text around a heading, so that no list of field names is needed to tell
 // two processes apart.
 type envelope struct {
-	text     []byte   // until summarize is called
-	checksum uint32   // of everything except times and counters
+	text     []byte   // the raw text, which is dropped when the block is kept
+	checksum uint32   // covers all of the text except times and counters
 	times    []string // each sorts chronologically among times of the same format
 }
 
@@ -74,7 +74,7 @@ func (e *envelope) predates(other *envelope) bool {
 func (u *unwrapper) envelope() (e envelope) {
 	for layer := u; layer != nil; layer = layer.inner {
 		e.add(layer.before)
-		e.add(string(layer.json.others))
+		e.add(string(layer.json.otherValues))
 		e.add(layer.after)
 	}
 	return e

@@ -8,47 +8,48 @@ import (
 )
 
 const (
-	maxJSONDepth = 64
-	dockerPart   = 16 << 10 // Docker splits longer lines
+	maxJSONDepth  = 64
+	dockerMaxLine = 16 << 10 // Docker splits lines that are longer than this
 )
 
 // jsonScanner extracts messages and their sources from JSON log records. A record is an object at
 // the top level or in an array, and may span lines. Unlike encoding/json, the scanner recovers from
 // truncated records and from plain lines between records, and allocates nothing for other fields.
 type jsonScanner struct {
-	emit     func(source, message string, more bool)
-	stack    []jsonFrame
-	field    string // the most recent field name
-	source   []byte
-	others   []byte // the values of the record, except its message
-	message  string
-	pairName string // the field name in the most recent pair
-	more     bool   // Docker continues the message in the next record
+	emit        func(source, message string, more bool)
+	stack       []jsonFrame
+	field       string // the most recent field name
+	source      []byte
+	otherValues []byte // the values of the record, except its message
+	message     string
+	pairName    string // the field name in the most recent pair; see jsonFrame.isPair
+	more        bool   // Docker continues the message in the next record
 }
 
 // jsonFrame is an open object or array.
 type jsonFrame struct {
 	array        bool
-	namesSource  bool // as "host" does in {"host": {"name": "a"}}
-	isPair       bool // one field of a record, as in {"field": "host", "value": "a"}
-	othersLength int  // when the frame was opened
-	sourceLength int  // when the frame was opened
+	namesSource  bool // the object describes the source, like "host" in {"host": {"name": "a"}}
+	isPair       bool // the object is one field of a record, like {"field": "host", "value": "a"}
+	othersLength int  // the length of jsonScanner.otherValues when the frame was opened
+	sourceLength int  // the length of jsonScanner.source when the frame was opened
 }
 
-// continues reports whether a non-empty line may start or continue a JSON value.
-func (s *jsonScanner) continues(line string) bool {
+// mayBeJSON reports whether a non-empty line may start or continue a JSON value.
+func (s *jsonScanner) mayBeJSON(line string) bool {
 	return len(s.stack) > 0 || line[0] == '{' || line[0] == '['
 }
 
 func (s *jsonScanner) inArray() bool { return len(s.stack) > 0 && s.stack[len(s.stack)-1].array }
 
-// scan reads one line. It reports false if the line has content for the recognizer outside of JSON.
+// scan reads one line and reports whether it handled the line. If it returns false, text outside of JSON may
+// matter to the recognizer, and the caller must unwrap the line in another way.
 func (s *jsonScanner) scan(source, line string) bool {
 	if len(s.stack) == 0 || line[0] == '{' && !s.inArray() {
 		s.flush()
 		s.source = append(s.source, source...)
 	}
-	consumed := 0 // up to the end of the last string
+	consumed := 0 // the position of the end of the last string
 	for i := 0; i < len(line); i++ {
 		switch c := line[i]; {
 		case c == '"' && len(s.stack) > 0:
@@ -58,12 +59,12 @@ func (s *jsonScanner) scan(source, line string) bool {
 			if strings.HasPrefix(strings.TrimLeft(line[i+1:], " "), ":") {
 				s.field = content
 			} else {
-				s.value(content)
+				s.readValue(content)
 			}
 		case c == '[' && s.field == "MESSAGE":
-			i += s.byteArray(line[i:])
+			i += s.readByteArray(line[i:])
 		case (c == '{' || c == '[') && len(s.stack) < maxJSONDepth:
-			s.stack = append(s.stack, jsonFrame{array: c == '[', namesSource: isSourceField(s.field), othersLength: len(s.others), sourceLength: len(s.source)})
+			s.stack = append(s.stack, jsonFrame{array: c == '[', namesSource: isSourceField(s.field), othersLength: len(s.otherValues), sourceLength: len(s.source)})
 		case (c == '}' || c == ']') && len(s.stack) > 0:
 			s.closeFrame()
 		case c == ' ' || c == ',' || c == ':':
@@ -72,7 +73,7 @@ func (s *jsonScanner) scan(source, line string) bool {
 			for i+1 < len(line) && (isDigit(line[i+1]) || line[i+1] == '.') {
 				i++
 			}
-			s.addOther(line[start : i+1])
+			s.addOtherValue(line[start : i+1])
 		case len(s.stack) == 0 || strings.IndexByte("0123456789\t+-.Etruefalsn", c) < 0:
 			s.flush()
 			return consumed > 0 && markerIndex(line[consumed:]) < 0
@@ -81,8 +82,9 @@ func (s *jsonScanner) scan(source, line string) bool {
 	return true
 }
 
-// byteArray reads journald's form of a message with control characters, and returns its end.
-func (s *jsonScanner) byteArray(text string) int {
+// readByteArray reads a message that journald wrote as an array of bytes, as it does for messages with
+// control characters. It returns the position of the closing bracket.
+func (s *jsonScanner) readByteArray(text string) int {
 	s.field = ""
 	array, _, _ := strings.Cut(text, "]")
 	var message []byte
@@ -97,21 +99,22 @@ func (s *jsonScanner) byteArray(text string) int {
 	return len(array)
 }
 
-// addOther records a value for the envelope, unless it identifies only the record.
-func (s *jsonScanner) addOther(raw string) {
+// addOtherValue records a value for the envelope, unless the value is a unique ID of the log record.
+func (s *jsonScanner) addOtherValue(raw string) {
 	switch s.field {
 	case "__CURSOR", "@ptr", "_id", "insertId", "eventId":
 		return
 	}
-	if len(s.others)+len(raw) < maxEnvelope {
-		s.others = append(s.others, raw...)
-		s.others = append(s.others, ',', ' ')
+	if len(s.otherValues)+len(raw) < maxEnvelope {
+		s.otherValues = append(s.otherValues, raw...)
+		s.otherValues = append(s.otherValues, ',', ' ')
 	}
 }
 
-func (s *jsonScanner) value(raw string) {
+// readValue classifies a string value as the message, a part of the source, or another value.
+func (s *jsonScanner) readValue(raw string) {
 	frame := &s.stack[len(s.stack)-1]
-	if s.field == "field" && len(s.others) == frame.othersLength {
+	if s.field == "field" && len(s.otherValues) == frame.othersLength {
 		s.pairName = raw
 		return
 	}
@@ -122,7 +125,7 @@ func (s *jsonScanner) value(raw string) {
 	s.pairName = ""
 	isMessage := s.field == "log" && s.message == "" || markerIndex(raw) >= 0
 	if !isMessage {
-		s.addOther(raw)
+		s.addOtherValue(raw)
 	}
 	switch {
 	case s.inArray():
@@ -131,7 +134,7 @@ func (s *jsonScanner) value(raw string) {
 		}
 	case s.field == "log" && s.message == "":
 		s.message = unescape(raw)
-		s.more = len(s.message) == dockerPart && !strings.HasSuffix(s.message, "\n")
+		s.more = len(s.message) == dockerMaxLine && !strings.HasSuffix(s.message, "\n")
 	case isSourceField(s.field) || s.field == "name" && (frame.namesSource || handleKind(raw) != 0):
 		if len(s.source)+len(raw) < maxPrefix {
 			s.source = append(s.source, raw...)
@@ -139,11 +142,12 @@ func (s *jsonScanner) value(raw string) {
 		}
 	case !isMessage:
 	case s.message == "" || strings.EqualFold(s.field, "message") || s.field == "msg" || strings.Contains(raw, javaHeading):
-		// Shippers may keep several copies of a message. Only one counts.
+		// Log shippers may keep several copies of a message in a record. Only one copy is emitted.
 		s.message = unescape(raw)
 	}
 }
 
+// isSourceField reports whether a field names the host, pod, container or service that wrote a record.
 func isSourceField(name string) bool {
 	switch name {
 	case "host", "hostname", "host.name", "HOSTNAME", "_HOSTNAME", "_PID", "_SYSTEMD_UNIT", "SYSLOG_IDENTIFIER",
@@ -162,7 +166,7 @@ func (s *jsonScanner) closeFrame() {
 	if len(s.stack) == 0 || s.inArray() && !frame.isPair {
 		s.endRecord()
 		s.source = s.source[:frame.sourceLength]
-		s.others = s.others[:frame.othersLength]
+		s.otherValues = s.otherValues[:frame.othersLength]
 	}
 }
 
@@ -180,7 +184,7 @@ func (s *jsonScanner) flush() {
 	s.endRecord()
 	s.stack = s.stack[:0]
 	s.source = s.source[:0]
-	s.others = s.others[:0]
+	s.otherValues = s.otherValues[:0]
 }
 
 // cutString returns the still escaped content of the quoted string at the start of text.

@@ -20,20 +20,20 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// generate returns a file with right and wrong values, written in the ways that Java allows.
-func generate(r *rand.Rand, set *rules.Set, kind pushconfig.Kind) string {
+// generateProperties returns a file with valid and invalid values, in the various syntaxes that Java allows.
+func generateProperties(r *rand.Rand, set *rules.Set, kind pushconfig.Kind) string {
 	pick := func(from ...string) string { return from[r.IntN(len(from))] }
 	keys := slices.DeleteFunc(pushconfig.Keys(), func(key string) bool {
 		return !pushconfig.KindsOf(key).Has(kind) || sensitive.Check(key, pushconfig.TypeOf(key)) != sensitive.NotSensitive ||
 			pushconfig.TypeOf(key) == sensitive.List || key == "group.remote.assignor" || strings.HasPrefix(key, "internal.")
 	})
-	judged := append(slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !set.Uses(key) }), "request.required.acks", "transactional.id", "group.protocol")
+	ruleKeys := append(slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !set.Uses(key) }), "request.required.acks", "transactional.id", "group.protocol")
 	var text strings.Builder
 	text.WriteString(pick("", "", "", "\ufeff", "# K\xf6ln\n", "! acks=0\n"))
 	for range 1 + r.IntN(4) {
-		key := pick(pick(keys...), pick(judged...), pick(judged...))
+		key := pick(pick(keys...), pick(ruleKeys...), pick(ruleKeys...))
 		value := pick("0", "1", "5", "+6", "010", "9000", "20000", "120000", pick("-1", "-2", "2147483648", "1.0", "1e3", "5s", ""))
-		if words := choices[key].java; words != "" {
+		if words := javaChoices[key].values; words != "" {
 			value = pick(strings.Fields(strings.Replace(words, "PnDTnHnMnS", "PT1H", 1) + " smallest")...)
 		} else if pushconfig.TypeOf(key) == sensitive.Boolean {
 			value = pick("true", "false", "True", "false", "1")
@@ -44,16 +44,18 @@ func generate(r *rand.Rand, set *rules.Set, kind pushconfig.Kind) string {
 	return text.String()
 }
 
-func TestGeneratedFilesAreJudgedAsByKafkasOwnClasses(t *testing.T) {
-	if _, asked := kafkatest.RequestedVersion(); !asked {
+func TestGeneratedFilesGetTheSameVerdictsWithKafkasOwnClasses(t *testing.T) {
+	if _, requested := kafkatest.RequestedVersion(); !requested {
 		t.Skip("needs Kafka's jars: set REQUIRE_KAFKA=1")
 	}
-	set, dir, r := builtIn(t), t.TempDir(), rand.New(rand.NewPCG(20, 0))
+	set := builtInRules(t)
+	dir := t.TempDir()
+	r := rand.New(rand.NewPCG(20, 0))
 	files := make(map[Options]string)
 	for i := range 4000 {
 		kind := []pushconfig.Kind{pushconfig.Producer, pushconfig.Consumer}[i%2]
 		o := Options{Name: filepath.Join(dir, fmt.Sprint(kind, i)), Software: java, Kind: kind, Rules: set}
-		files[o] = generate(r, set, kind)
+		files[o] = generateProperties(r, set, kind)
 		require.NoError(t, os.WriteFile(o.Name, []byte(files[o]), 0o600))
 	}
 	oracle, err := kafkatest.Java(t.Context(), "testdata/Oracle.java", dir)
@@ -66,18 +68,19 @@ func TestGeneratedFilesAreJudgedAsByKafkasOwnClasses(t *testing.T) {
 		require.NoError(t, err)
 		f, err := Read(strings.NewReader(text), o)
 		if why, refused := kafka["refused"]; refused {
-			assert.Regexp(t, "^error: line|five-in-flight", outcome(text, o), "%q: %s", text, why)
+			assert.Regexp(t, "^error: line|five-in-flight", describeResult(text, o), "%q: %s", text, why)
 			continue
 		}
 		if !assert.NoError(t, err, "%q", text) {
 			continue
 		}
-		c, want := f.Clients[0], set.Evaluate(rules.FromProperties(kafka, java, o.Kind), time.Now()).Verdicts
+		c := f.Clients[0]
+		want := set.Evaluate(rules.FromProperties(kafka, java, o.Kind), time.Now()).Verdicts
 		if _, ok := c.Values["group.id"]; !ok {
 			c.Values["group.id"] = kafka["group.id"] // the oracle supplies a group
 		}
 		for i, got := range c.Evaluate(set, time.Now()).Verdicts {
-			// What Java makes up for an empty client id may pass for a name.
+			// Java replaces an empty client ID with a generated one, which the rule may accept as a name.
 			if rule := &set.Rules[i]; (c.Line(rule) > 0 || rule.Severity == "error") && (!rule.Requires("client.id") || c.Values["client.id"] != "") {
 				assert.Equal(t, want[i] == rules.Violated, got == rules.Violated, "%q: %s", text, rule.Name)
 				compared++

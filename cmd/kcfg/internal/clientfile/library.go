@@ -22,9 +22,9 @@ const (
 	librdkafka = "librdkafka"
 )
 
-func (c *Client) is(library string) bool { return strings.HasPrefix(c.Software, library) }
+func (c *Client) usesLibrary(library string) bool { return strings.HasPrefix(c.Software, library) }
 
-// librdkafkaNames are librdkafka's own names of Kafka's keys.
+// librdkafkaNames maps librdkafka's key names to Kafka's, where they differ.
 var librdkafkaNames = map[string]string{
 	"compression.codec":        "compression.type",
 	"fetch.message.max.bytes":  "max.partition.fetch.bytes",
@@ -38,7 +38,8 @@ var librdkafkaNames = map[string]string{
 	"sasl.mechanisms":          "sasl.mechanism",
 }
 
-// kafkaName returns Kafka's name for a key of librdkafka, which may have "topic." before it.
+// kafkaName returns Kafka's name for a librdkafka key, which may have the prefix "topic.". It returns unknown
+// keys unchanged.
 func kafkaName(key string) string {
 	short := strings.TrimPrefix(key, "topic.")
 	if name := cmp.Or(librdkafkaNames[short], short); pushconfig.KindsOf(name) != 0 {
@@ -47,14 +48,15 @@ func kafkaName(key string) string {
 	return key
 }
 
-// classicKeys mean nothing in a group of KIP-848.
-var classicKeys = []string{"heartbeat.interval.ms", "partition.assignment.strategy", "session.timeout.ms"}
+// classicGroupKeys apply only to the classic group protocol, not to the protocol of KIP-848.
+var classicGroupKeys = []string{"heartbeat.interval.ms", "partition.assignment.strategy", "session.timeout.ms"}
 
 //go:embed defaults
 var defaultFiles embed.FS
 
-// defaults returns those of a library, of its newest version if it has none.
-func defaults(software string, kind pushconfig.Kind) map[string]string {
+// libraryDefaults returns the default values of a library. If software does not include a version, the newest
+// version is assumed.
+func libraryDefaults(software string, kind pushconfig.Kind) map[string]string {
 	all := make(map[string]string)
 	library, version, _ := strings.Cut(software, "/")
 	if library == "kgo" {
@@ -70,17 +72,17 @@ func defaults(software string, kind pushconfig.Kind) map[string]string {
 			}
 		}
 	}
-	var other map[string]string                        // than in Java 3
+	var versionDefaults map[string]string              // the defaults that differ from those of Java 3
 	release, err := rules.ParseVersion(version + ".0") // a major version alone is enough
 	switch {
 	case library != java:
 	case err != nil || release.Major > 3:
-		other = map[string]string{"linger.ms": "5", "metadata.recovery.strategy": "rebootstrap"}
+		versionDefaults = map[string]string{"linger.ms": "5", "metadata.recovery.strategy": "rebootstrap"}
 	case release.Major < 3:
-		other = map[string]string{"acks": "1", "enable.idempotence": "false", "session.timeout.ms": "10000"}
+		versionDefaults = map[string]string{"acks": "1", "enable.idempotence": "false", "session.timeout.ms": "10000"}
 	}
 	for key := range all {
-		all[key] = cmp.Or(other[key], all[key])
+		all[key] = cmp.Or(versionDefaults[key], all[key])
 	}
 	return all
 }
@@ -92,46 +94,46 @@ func isTrue(value string) bool {
 
 func (c *Client) transactional() bool { return c.Values["transactional.id"] != "" }
 
-// withDefaults returns all values of the client.
+// withDefaults returns the client's values, with the library's defaults for the keys that are not set.
 func (c *Client) withDefaults() map[string]string {
-	all := defaults(c.Software, c.Kind)
-	if c.is(librdkafka) && c.transactional() {
+	all := libraryDefaults(c.Software, c.Kind)
+	if c.usesLibrary(librdkafka) && c.transactional() {
 		all["delivery.timeout.ms"] = cmp.Or(c.Values["transaction.timeout.ms"], all["transaction.timeout.ms"])
 	}
 	if c.transactional() || isTrue(c.Values["enable.idempotence"]) {
 		maps.Copy(all, map[string]string{"acks": "all", "enable.idempotence": "true", "max.in.flight.requests.per.connection": "5"})
 	}
 	if strings.EqualFold(c.Values["group.protocol"], "consumer") {
-		maps.DeleteFunc(all, func(key, _ string) bool { return slices.Contains(classicKeys, key) })
+		maps.DeleteFunc(all, func(key, _ string) bool { return slices.Contains(classicGroupKeys, key) })
 	}
 	maps.Copy(all, c.Values)
 	return all
 }
 
-// choices are the values that Java accepts for enumerated keys.
-var choices = map[string]struct {
-	java    string
+// javaChoices lists the values that Java accepts for enumerated keys, separated by spaces.
+var javaChoices = map[string]struct {
+	values  string
 	anyCase bool
 }{
-	"acks":                       {java: "all -1 0 1"},
-	"auto.offset.reset":          {java: "latest earliest none by_duration:PnDTnHnMnS"},
-	"client.dns.lookup":          {java: "use_all_dns_ips resolve_canonical_bootstrap_servers_only"},
-	"compression.type":           {java: "none gzip snappy lz4 zstd"},
-	"group.protocol":             {java: "classic consumer", anyCase: true},
-	"isolation.level":            {java: "read_committed read_uncommitted"},
-	"metadata.recovery.strategy": {java: "rebootstrap none", anyCase: true},
-	"metrics.recording.level":    {java: "INFO DEBUG TRACE"},
-	"security.protocol":          {java: "PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL", anyCase: true},
+	"acks":                       {values: "all -1 0 1"},
+	"auto.offset.reset":          {values: "latest earliest none by_duration:PnDTnHnMnS"},
+	"client.dns.lookup":          {values: "use_all_dns_ips resolve_canonical_bootstrap_servers_only"},
+	"compression.type":           {values: "none gzip snappy lz4 zstd"},
+	"group.protocol":             {values: "classic consumer", anyCase: true},
+	"isolation.level":            {values: "read_committed read_uncommitted"},
+	"metadata.recovery.strategy": {values: "rebootstrap none", anyCase: true},
+	"metrics.recording.level":    {values: "INFO DEBUG TRACE"},
+	"security.protocol":          {values: "PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL", anyCase: true},
 }
 
-var instanceID = regexp.MustCompile(`^[\w.-]{1,249}$`)
+var instanceIDPattern = regexp.MustCompile(`^[\w.-]{1,249}$`)
 
-var duration = regexp.MustCompile(`^by_duration:(?i:P(\d+D|(\d+D)?T([\d.]+[HMS])+))$`)
+var byDurationPattern = regexp.MustCompile(`^by_duration:(?i:P(\d+D|(\d+D)?T([\d.]+[HMS])+))$`)
 
 const noLimit = math.MaxInt64
 
-// ranges are those of Java's numbers that do not simply begin at 0.
-var ranges = map[string][2]float64{
+// javaRanges holds the minimum and maximum of the numeric keys whose range in Java is not simply 0 or more.
+var javaRanges = map[string][2]float64{
 	"compression.gzip.level": {-1, 9}, "compression.lz4.level": {1, 17}, "compression.zstd.level": {-131072, 22},
 	"max.in.flight.requests.per.connection": {1, noLimit}, "max.poll.interval.ms": {1, noLimit}, "max.poll.records": {1, noLimit},
 	"metadata.max.idle.ms": {5000, noLimit}, "metrics.num.samples": {1, noLimit},
@@ -140,31 +142,34 @@ var ranges = map[string][2]float64{
 	"socket.connection.setup.timeout.ms": {-noLimit, noLimit}, "socket.connection.setup.timeout.max.ms": {-noLimit, noLimit},
 }
 
-// mustBe says what the value of a key has to be, "" if it is.
-func (c *Client) mustBe(key, value string) string {
-	if c.is(librdkafka) {
+// unmetRequirement describes the valid values of a key, or returns "" if the value is valid.
+func (c *Client) unmetRequirement(key, value string) string {
+	if c.usesLibrary(librdkafka) {
 		if key == "compression.type" {
 			key = "topic.compression.codec" // also accepts inherit
 		}
-		return librdkafkaMustBe(key, value)
+		return librdkafkaUnmetRequirement(key, value)
 	}
-	if choice, ok := choices[key]; ok {
-		all, value := strings.Fields(choice.java), duration.ReplaceAllString(value, "by_duration:PnDTnHnMnS")
-		if !slices.ContainsFunc(all, func(one string) bool { return one == value || choice.anyCase && strings.EqualFold(one, value) }) {
+	if choice, ok := javaChoices[key]; ok {
+		all := strings.Fields(choice.values)
+		value := byDurationPattern.ReplaceAllString(value, "by_duration:PnDTnHnMnS")
+		if !slices.ContainsFunc(all, func(word string) bool { return word == value || choice.anyCase && strings.EqualFold(word, value) }) {
 			return "one of " + strings.Join(all, ", ")
 		}
 	}
 	t := pushconfig.TypeOf(key)
 	n, _ := strconv.ParseFloat(value, 64)
-	switch wrong, limits := pushconfig.CheckValue(t, value) != nil, cmp.Or(ranges[key], [2]float64{0, noLimit}); {
-	case key == "group.instance.id" && c.is(java) && !instanceID.MatchString(value):
+	malformed := pushconfig.CheckValue(t, value) != nil
+	limits := cmp.Or(javaRanges[key], [2]float64{0, noLimit})
+	switch {
+	case key == "group.instance.id" && c.usesLibrary(java) && !instanceIDPattern.MatchString(value):
 		return "1 to 249 letters, digits and . _ -"
-	case key == "transactional.id" && value == "" && c.is(java):
+	case key == "transactional.id" && value == "" && c.usesLibrary(java):
 		return "omitted or non-empty"
-	case t == sensitive.Boolean && wrong:
+	case t == sensitive.Boolean && malformed:
 		return "true or false"
 	case t < sensitive.Int || t > sensitive.Double:
-	case wrong:
+	case malformed:
 		return "a number of type " + t.String() + ", with no trailing text"
 	case n < limits[0]:
 		return fmt.Sprint("at least ", limits[0])

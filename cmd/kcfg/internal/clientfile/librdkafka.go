@@ -48,8 +48,8 @@ var librdkafkaEquivalents = map[string]string{
 	"ssl.truststore.location": "ssl.ca.location",
 }
 
-// librdkafkaMustBe describes the valid values of a key, or returns "" if the value is valid.
-func librdkafkaMustBe(key, value string) string {
+// librdkafkaUnmetRequirement describes the valid values of a key, or returns "" if the value is valid.
+func librdkafkaUnmetRequirement(key, value string) string {
 	spec := librdkafkaKeys()[key]
 	invalid := func(word string) bool {
 		return !slices.ContainsFunc(spec.allowed, func(choice string) bool { return strings.EqualFold(choice, word) })
@@ -85,10 +85,11 @@ func librdkafkaMustBe(key, value string) string {
 	return ""
 }
 
-// inRange is stricter than librdkafka, which ignores text after a number and reads 30s as 30.
+// inRange reports whether value is a number within the key's limits. It is stricter than librdkafka, which
+// ignores text after a number and reads 30s as 30.
 func (k librdkafkaKey) inRange(value string) bool {
 	if k.valueType == "integer" {
-		value = decimal(value)
+		value = toDecimal(value)
 	}
 	n, err := strconv.ParseFloat(value, 64)
 	minimum, _ := strconv.ParseFloat(k.allowed[0], 64)
@@ -96,8 +97,9 @@ func (k librdkafkaKey) inRange(value string) bool {
 	return err == nil && minimum <= n && n <= maximum
 }
 
-// decimal converts a C integer, which may be octal or hexadecimal. It returns "" for other text.
-func decimal(value string) string {
+// toDecimal rewrites a C integer, which may be octal or hexadecimal, in decimal. It returns "" for other
+// text.
+func toDecimal(value string) string {
 	n, err := strconv.ParseInt(value, 0, 64)
 	if err != nil || strings.Contains(value, "_") {
 		return ""
@@ -112,14 +114,14 @@ func checkLibrdkafkaProperties(all []textfile.Property, set *rules.Set) error {
 	var errs []error
 	for _, p := range all {
 		if _, known := librdkafkaKeys()[p.Key]; known {
-			if must := librdkafkaMustBe(p.Key, p.Value); must != "" && !placeholder.MatchString(p.Value) {
-				errs = append(errs, fmt.Errorf("line %d: %s: must be %s", p.Line, p.Key, must))
+			if requirement := librdkafkaUnmetRequirement(p.Key, p.Value); requirement != "" && !placeholder.MatchString(p.Value) {
+				errs = append(errs, fmt.Errorf("line %d: %s: must be %s", p.Line, p.Key, requirement))
 			}
 			continue
 		}
 		// Language bindings, plugins and applications handle their own keys.
-		ofBinding := strings.HasPrefix(p.Key, "go.") || strings.HasPrefix(p.Key, "dotnet.")
-		if pushconfig.KindsOf(p.Key) != 0 || !ofBinding && !hasPlugins && !set.Uses(p.Key) {
+		isBindingKey := strings.HasPrefix(p.Key, "go.") || strings.HasPrefix(p.Key, "dotnet.")
+		if pushconfig.KindsOf(p.Key) != 0 || !isBindingKey && !hasPlugins && !set.Uses(p.Key) {
 			errs = append(errs, unknownLibrdkafkaKey(p))
 		}
 	}

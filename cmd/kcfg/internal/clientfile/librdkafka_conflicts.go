@@ -12,8 +12,8 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// conflicts collects the combinations of values that rd_kafka_new rejects.
-type conflicts struct {
+// conflictChecker collects the combinations of values that rd_kafka_new rejects.
+type conflictChecker struct {
 	client    *Client
 	effective map[string]string
 	errs      []error
@@ -24,92 +24,92 @@ func (c *Client) librdkafkaConflicts() error {
 	if typed.Kind == 0 {
 		typed.Kind = pushconfig.Producer | pushconfig.Consumer
 	}
-	f := &conflicts{client: c, effective: typed.withDefaults()}
-	f.atMost("reconnect.backoff.ms", "reconnect.backoff.max.ms")
+	checker := &conflictChecker{client: c, effective: typed.withDefaults()}
+	checker.requireAtMost("reconnect.backoff.ms", "reconnect.backoff.max.ms")
 	if typed.Kind.Has(pushconfig.Producer) {
-		f.checkProducer()
+		checker.checkProducer()
 	}
 	if typed.Kind.Has(pushconfig.Consumer) {
-		f.checkConsumer()
+		checker.checkConsumer()
 	}
-	return errors.Join(f.errs...)
+	return errors.Join(checker.errs...)
 }
 
-func (f *conflicts) isSet(key string) bool {
-	_, ok := f.client.Values[key]
+func (c *conflictChecker) isSet(key string) bool {
+	_, ok := c.client.Values[key]
 	return ok
 }
 
-// number returns NaN for a placeholder, so that every comparison with it is false.
-func (f *conflicts) number(key string) float64 {
-	n, err := strconv.ParseFloat(f.effective[key], 64)
-	if err != nil || f.client.Lines[key] > 0 && !f.isSet(key) {
+// number returns the value of a numeric key. It returns NaN for a placeholder, so that no limit is violated.
+func (c *conflictChecker) number(key string) float64 {
+	n, err := strconv.ParseFloat(c.effective[key], 64)
+	if err != nil || c.client.Lines[key] > 0 && !c.isSet(key) {
 		return math.NaN()
 	}
 	return n
 }
 
 // rejectIf records a conflict at the last line that sets a key named in the requirement.
-func (f *conflicts) rejectIf(conflict bool, requirement string) {
+func (c *conflictChecker) rejectIf(conflict bool, requirement string) {
 	if !conflict {
 		return
 	}
 	line := 0
 	for word := range strings.FieldsSeq(requirement) {
-		line = max(line, f.client.Lines[word])
+		line = max(line, c.client.Lines[word])
 	}
-	f.errs = append(f.errs, fmt.Errorf("line %d: the client does not start: %s", line, requirement))
+	c.errs = append(c.errs, fmt.Errorf("line %d: the client does not start: %s", line, requirement))
 }
 
-func (f *conflicts) atMost(key, limit string) {
-	f.rejectIf(f.number(key) > f.number(limit), key+" must not exceed "+limit)
+func (c *conflictChecker) requireAtMost(key, limit string) {
+	c.rejectIf(c.number(key) > c.number(limit), key+" must not exceed "+limit)
 }
 
-func (f *conflicts) checkProducer() {
-	idempotent := isTrue(f.effective["enable.idempotence"])
-	if f.client.transactional() {
-		f.rejectIf(!idempotent, "transactional.id requires enable.idempotence")
-		f.rejectIf(f.isSet("socket.timeout.ms") && f.number("socket.timeout.ms") > f.number("transaction.timeout.ms")+100,
+func (c *conflictChecker) checkProducer() {
+	idempotent := isTrue(c.effective["enable.idempotence"])
+	if c.client.transactional() {
+		c.rejectIf(!idempotent, "transactional.id requires enable.idempotence")
+		c.rejectIf(c.isSet("socket.timeout.ms") && c.number("socket.timeout.ms") > c.number("transaction.timeout.ms")+100,
 			"socket.timeout.ms must not exceed transaction.timeout.ms + 100")
-		f.atMost("delivery.timeout.ms", "transaction.timeout.ms")
+		c.requireAtMost("delivery.timeout.ms", "transaction.timeout.ms")
 	}
-	timeout := f.number("delivery.timeout.ms")
-	f.rejectIf(f.isSet("linger.ms") && timeout != 0 && timeout <= f.number("linger.ms"), "delivery.timeout.ms must exceed linger.ms")
+	timeout := c.number("delivery.timeout.ms")
+	c.rejectIf(c.isSet("linger.ms") && timeout != 0 && timeout <= c.number("linger.ms"), "delivery.timeout.ms must exceed linger.ms")
 	if !idempotent {
-		f.rejectIf(isTrue(f.effective["enable.gapless.guarantee"]), "enable.gapless.guarantee requires enable.idempotence")
+		c.rejectIf(isTrue(c.effective["enable.gapless.guarantee"]), "enable.gapless.guarantee requires enable.idempotence")
 		return
 	}
 	const reason = " for an idempotent or transactional producer"
-	f.rejectIf(rules.CanonicalValue("acks", f.effective["acks"]) != "all", "acks must be all"+reason)
-	f.rejectIf(f.number("retries") < 1, "retries must be at least 1"+reason)
-	f.rejectIf(f.number("max.in.flight.requests.per.connection") > 5, "max.in.flight.requests.per.connection must be at most 5"+reason)
-	f.rejectIf(f.number("queue.buffering.backpressure.threshold") > 1, "queue.buffering.backpressure.threshold must be 1"+reason)
-	f.rejectIf(strings.EqualFold(f.effective["queuing.strategy"], "lifo"), "queuing.strategy must be fifo"+reason)
+	c.rejectIf(rules.CanonicalValue("acks", c.effective["acks"]) != "all", "acks must be all"+reason)
+	c.rejectIf(c.number("retries") < 1, "retries must be at least 1"+reason)
+	c.rejectIf(c.number("max.in.flight.requests.per.connection") > 5, "max.in.flight.requests.per.connection must be at most 5"+reason)
+	c.rejectIf(c.number("queue.buffering.backpressure.threshold") > 1, "queue.buffering.backpressure.threshold must be 1"+reason)
+	c.rejectIf(strings.EqualFold(c.effective["queuing.strategy"], "lifo"), "queuing.strategy must be fifo"+reason)
 }
 
-func (f *conflicts) checkConsumer() {
-	if strings.EqualFold(f.effective["group.protocol"], "consumer") {
-		for _, key := range append([]string{"group.protocol.type"}, classicKeys...) {
-			f.rejectIf(f.client.Lines[key] > 0, key+" is not supported with group.protocol=consumer")
+func (c *conflictChecker) checkConsumer() {
+	if strings.EqualFold(c.effective["group.protocol"], "consumer") {
+		for _, key := range append([]string{"group.protocol.type"}, classicGroupKeys...) {
+			c.rejectIf(c.client.Lines[key] > 0, key+" is not supported with group.protocol=consumer")
 		}
 	} else {
-		f.atMost("session.timeout.ms", "max.poll.interval.ms")
-		f.checkAssignors()
+		c.requireAtMost("session.timeout.ms", "max.poll.interval.ms")
+		c.checkAssignors()
 	}
-	fetchBytes := f.number("fetch.max.bytes")
-	if f.isSet("fetch.max.bytes") {
-		f.atMost("message.max.bytes", "fetch.max.bytes")
+	fetchBytes := c.number("fetch.max.bytes")
+	if c.isSet("fetch.max.bytes") {
+		c.requireAtMost("message.max.bytes", "fetch.max.bytes")
 	} else {
-		fetchBytes = max(min(fetchBytes, f.number("queued.max.messages.kbytes")*1024), f.number("message.max.bytes"))
+		fetchBytes = max(min(fetchBytes, c.number("queued.max.messages.kbytes")*1024), c.number("message.max.bytes"))
 	}
-	f.rejectIf(f.isSet("receive.message.max.bytes") && f.number("receive.message.max.bytes") < fetchBytes+512,
+	c.rejectIf(c.isSet("receive.message.max.bytes") && c.number("receive.message.max.bytes") < fetchBytes+512,
 		"receive.message.max.bytes must be at least fetch.max.bytes + 512")
 }
 
-func (f *conflicts) checkAssignors() {
+func (c *conflictChecker) checkAssignors() {
 	const key = "partition.assignment.strategy"
-	names := strings.Fields(strings.ReplaceAll(f.effective[key], ",", " "))
+	names := strings.Fields(strings.ReplaceAll(c.effective[key], ",", " "))
 	notEager := slices.ContainsFunc(names, func(name string) bool { return name != "range" && name != "roundrobin" })
 	notCooperative := slices.ContainsFunc(names, func(name string) bool { return name != "cooperative-sticky" })
-	f.rejectIf(notEager && notCooperative, key+" must be cooperative-sticky, or a list of range and roundrobin")
+	c.rejectIf(notEager && notCooperative, key+" must be cooperative-sticky, or a list of range and roundrobin")
 }

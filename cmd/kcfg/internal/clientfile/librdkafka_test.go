@@ -22,7 +22,7 @@ import (
 
 type librdkafkaCase struct {
 	Kind, Text string
-	err        error // from kcfg
+	err        error // the error that kcfg returned
 }
 
 func skipWithoutLibrdkafka(t *testing.T) {
@@ -59,7 +59,7 @@ func compareWithLibrdkafka(t *testing.T, cases []librdkafkaCase) {
 
 func TestRealLibrdkafkaAcceptsTheSameKeysAndValues(t *testing.T) {
 	require.Equal(t, librdkafkaTable, string(runLibrdkafka(t, "keys", nil)))
-	set := builtIn(t)
+	set := builtInRules(t)
 	var cases []librdkafkaCase
 	add := func(key, value string) {
 		err := checkLibrdkafkaProperties([]textfile.Property{{Key: key, Value: value}}, set)
@@ -85,8 +85,8 @@ func TestRealLibrdkafkaAcceptsTheSameKeysAndValues(t *testing.T) {
 	compareWithLibrdkafka(t, cases)
 }
 
-// interacting lists keys that constrain each other, each followed by values near the limits.
-var interacting = map[pushconfig.Kind][]string{
+// interactingKeys lists keys that constrain each other, each followed by values near the limits.
+var interactingKeys = map[pushconfig.Kind][]string{
 	pushconfig.Producer: {
 		"acks all -1 1 2", "retries 0 3", "enable.idempotence 1 false", "transactional.id a", "transactional.id b ",
 		"transaction.timeout.ms 10000 90000", "message.timeout.ms 0 5 10000 60000 60001", "linger.ms 0 5.5 10000 300000",
@@ -117,7 +117,7 @@ func readClient(text string, o Options) (*Client, error) {
 
 func TestRealLibrdkafkaStartsWithTheSameFilesAndWithEveryFix(t *testing.T) {
 	skipWithoutLibrdkafka(t)
-	set := builtIn(t)
+	set := builtInRules(t)
 	random := rand.New(rand.NewPCG(1, 0))
 	var cases []librdkafkaCase
 	fixedRules := make(map[string]bool)
@@ -125,7 +125,7 @@ func TestRealLibrdkafkaStartsWithTheSameFilesAndWithEveryFix(t *testing.T) {
 		o := Options{Software: librdkafka, Rules: set, Kind: []pushconfig.Kind{pushconfig.Producer, pushconfig.Consumer}[i%2]}
 		var file strings.Builder
 		for range 1 + random.IntN(6) {
-			words := strings.Split(interacting[o.Kind][random.IntN(len(interacting[o.Kind]))], " ")
+			words := strings.Split(interactingKeys[o.Kind][random.IntN(len(interactingKeys[o.Kind]))], " ")
 			fmt.Fprintf(&file, "%s=%s\n", words[0], words[1+random.IntN(len(words)-1)])
 		}
 		c, err := readClient(file.String(), o)
@@ -151,7 +151,7 @@ func TestRealLibrdkafkaStartsWithTheSameFilesAndWithEveryFix(t *testing.T) {
 }
 
 func TestFixesAccountForPrefixesAndPlaceholders(t *testing.T) {
-	set := builtIn(t)
+	set := builtInRules(t)
 	for _, tt := range []struct{ software, prefix, text, want string }{
 		{java, "producer.override.", "acks=1", "producer.override.acks=all"},
 		{java, "consumer.", "auto.offset.reset=latest", "consumer.auto.offset.reset=earliest"},
@@ -174,10 +174,10 @@ func TestFixesAccountForPrefixesAndPlaceholders(t *testing.T) {
 }
 
 func TestKeysOfAnotherLibraryAreNamedWithTheirReplacement(t *testing.T) {
-	o := Options{Rules: builtIn(t)}
-	assert.Contains(t, outcome("group.id=a\nauto.commit.enable=false", o), "use enable.auto.commit")
+	o := Options{Rules: builtInRules(t)}
+	assert.Contains(t, describeResult("group.id=a\nauto.commit.enable=false", o), "use enable.auto.commit")
 	o.Software = librdkafka
-	assert.Regexp(t, "^error: line 2: .*max.request.size; use message.max.bytes", outcome("acks=all\nmax.request.size=2000000", o))
-	assert.Contains(t, outcome("acks=all\nhunter2==", o), "unknown key on this line")
-	assert.Empty(t, outcome("acks=all\ngo.delivery.reports=false", o))
+	assert.Regexp(t, "^error: line 2: .*max.request.size; use message.max.bytes", describeResult("acks=all\nmax.request.size=2000000", o))
+	assert.Contains(t, describeResult("acks=all\nhunter2==", o), "unknown key on this line")
+	assert.Empty(t, describeResult("acks=all\ngo.delivery.reports=false", o))
 }

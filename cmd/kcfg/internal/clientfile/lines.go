@@ -14,8 +14,8 @@ const maxLine = 8 << 20
 // readLog streams a decoded log through the unwrap, recognize and validate stages.
 func readLog(in io.Reader, o Options) (*File, error) {
 	r := newRecognizer(o)
-	u := newUnwrapper(r.read, maxWrappers)
-	r.wrappers = u
+	u := newUnwrapper(r.readLine, maxWrappers)
+	r.unwrapper = u
 	scanner := bufio.NewScanner(in)
 	scanner.Buffer(make([]byte, 64<<10), maxLine)
 	scanner.Split(new(lineSplitter).split)
@@ -37,12 +37,12 @@ func readLog(in io.Reader, o Options) (*File, error) {
 				continue
 			}
 			if i > start {
-				u.line("", chunk[start:i])
+				u.unwrapLine("", chunk[start:i])
 			}
 			start = i + 1
 			r.line++
 		}
-		u.line("", chunk[start:])
+		u.unwrapLine("", chunk[start:])
 	}
 	if err := scanner.Err(); err != nil {
 		return nil, err
@@ -51,8 +51,8 @@ func readLog(in io.Reader, o Options) (*File, error) {
 	return r.finish()
 }
 
-// lineSplitter returns many complete lines at once, which saves an allocation for each. It returns
-// an oversized line in parts that overlap, so that no heading is lost between two parts.
+// lineSplitter splits the input into chunks of many complete lines, which avoids an allocation per line. It
+// returns an oversized line in parts that overlap, so that no heading is lost between two parts.
 type lineSplitter struct {
 	searched int // bytes known to contain no line end
 }

@@ -18,27 +18,28 @@ const (
 	librdkafkaThread  = "[thrd:"
 	csvFieldEnd       = `",` // starts the line after a Java block in a CSV field
 
-	maxOpenBlocks = 100      // whose lines may be interleaved
+	maxOpenBlocks = 100      // the number of blocks whose lines may be interleaved
 	maxBlockSize  = 64 << 10 // bytes of values
 )
 
-var kinds = map[string]pushconfig.Kind{"producer": pushconfig.Producer, "consumer": pushconfig.Consumer, "shareconsumer": pushconfig.Share, "adminclient": pushconfig.Admin}
+var kindsByName = map[string]pushconfig.Kind{"producer": pushconfig.Producer, "consumer": pushconfig.Consumer, "shareconsumer": pushconfig.Share, "adminclient": pushconfig.Admin}
 
-// block is a configuration that a client, or another class of Kafka, has logged.
+// block is the configuration that a client, or another Kafka class, logged at startup. It consists of a
+// heading, such as "ProducerConfig values:", and entries of the form "key = value".
 type block struct {
 	library, version string
 	kind             pushconfig.Kind // 0 for another Java class, or if librdkafka's logger omits it
 	line, lastLine   int
-	source           string // from the wrappers
+	source           string // the host, pod or container; see unwrapper
 	heading          string // stable prefix of the first line
 	prefix           string // stable prefix of the entries, once started is set
 	handle           string // librdkafka's name for the client
 	started          bool
 	indented         bool
-	complete         bool // has one of the keys that are logged last, or is known to have ended
+	complete         bool // a key that is logged last was seen, or the block is known to have ended
 	hasTopicConf     bool // librdkafka may log topic settings after the client settings
-	topicLine        int  // of librdkafka's latest topic heading
-	concurrent       bool // known not to be a restart
+	topicLine        int  // the line of librdkafka's latest topic heading
+	concurrent       bool // the block is known not to be a restart of an earlier client
 	envelope         envelope
 	suffix           suffix
 	entries          []entry
@@ -64,14 +65,14 @@ func (b *block) value(key string) string {
 // recognizer finds blocks in unwrapped lines. It copies the strings that it keeps, because a
 // substring would keep a whole chunk of input in memory.
 type recognizer struct {
-	line      int
-	keys      map[string]string // Kafka's keys, interned
-	open      []*block          // oldest first
-	announced map[string]announcement
-	orphan    int // first line with an entry that belongs to no block
-	wrappers  *unwrapper
-	clients   clientSet
-	err       error
+	line       int
+	keys       map[string]string // Kafka's keys, interned
+	openBlocks []*block          // oldest first
+	announced  map[string]announcement
+	orphanLine int // the first line with an entry that belongs to no block
+	unwrapper  *unwrapper
+	clients    clientSet
+	err        error
 }
 
 // announcement is the content of librdkafka's INIT line, which precedes the configuration.
@@ -90,12 +91,13 @@ func newRecognizer(o Options) *recognizer {
 	return r
 }
 
-func (r *recognizer) read(source, line string) {
+// readLine passes an unwrapped line to the handler for the marker that the line contains.
+func (r *recognizer) readLine(source, line string) {
 	if r.err != nil || len(line) < 2 || line[0] == '#' && !isDigit(line[1]) {
 		return
 	}
-	if strings.HasPrefix(line, csvFieldEnd) && len(r.open) > 0 {
-		if b := r.open[len(r.open)-1]; b.lastLine == r.line-1 {
+	if strings.HasPrefix(line, csvFieldEnd) && len(r.openBlocks) > 0 {
+		if b := r.openBlocks[len(r.openBlocks)-1]; b.lastLine == r.line-1 {
 			b.envelope.add(line)
 		}
 	}
@@ -118,7 +120,7 @@ func (r *recognizer) read(source, line string) {
 	}
 	if strings.Contains(line, duplicateID) {
 		_, id, _ := strings.Cut(strings.TrimSpace(line), ",id=")
-		for _, b := range slices.Backward(r.open) {
+		for _, b := range slices.Backward(r.openBlocks) {
 			if b.source == source && b.value("client.id") == id {
 				b.concurrent = true
 				break
@@ -141,14 +143,17 @@ func cutKey(text string) (before, key string) {
 func (r *recognizer) readHeadings(source, line string) {
 	before, rest, more := strings.Cut(line, javaHeading)
 	heading := stablePrefix(before)
-	around := r.wrappers.envelope()
-	around.add(before)
-	around.text = slices.Clip(around.text) // each block appends its own
+	sharedEnvelope := r.unwrapper.envelope()
+	sharedEnvelope.add(before)
+	sharedEnvelope.text = slices.Clip(sharedEnvelope.text) // so that each block appends to its own copy
 	for more && r.err == nil {
 		b := r.clients.newBlock()
-		b.library, b.kind = java, headingKind(before)
-		b.source, b.heading, b.envelope = source, heading, around
-		r.start(b)
+		b.library = java
+		b.kind = headingKind(before)
+		b.source = source
+		b.heading = heading
+		b.envelope = sharedEnvelope
+		r.openBlock(b)
 		before, rest, more = strings.Cut(rest, javaHeading)
 		entries, version, _ := strings.Cut(before, javaVersion)
 		b.version = leadingVersion(version)
@@ -164,14 +169,16 @@ func headingKind(text string) pushconfig.Kind {
 		start--
 		lower[start] = byte(unicode.ToLower(rune(text[i])))
 	}
-	return kinds[string(lower[start:])]
+	return kindsByName[string(lower[start:])]
 }
 
+// setSuffix records the text after the heading, which the logger is expected to append to each entry too.
 func (r *recognizer) setSuffix(b *block, afterHeading string) {
 	b.envelope.add(strings.TrimSpace(afterHeading))
-	b.suffix = newSuffix(afterHeading, r.wrappers.columns())
+	b.suffix = newSuffix(afterHeading, r.unwrapper.columns())
 }
 
+// readFlattened reads the entries that follow a Java heading on the same line.
 func (r *recognizer) readFlattened(b *block, text string) {
 	before, rest, more := strings.Cut(text, " =")
 	if !more {
@@ -188,11 +195,12 @@ func (r *recognizer) readFlattened(b *block, text string) {
 			b.envelope.add(after)
 		}
 		b.started = true
-		r.add(b, key, strings.TrimRight(value, " \t|,;"))
+		r.addEntry(b, key, strings.TrimRight(value, " \t|,;"))
 		key = next
 	}
 }
 
+// readEntry adds a line of the form "key = value" to the Java block that it belongs to.
 func (r *recognizer) readEntry(source, before, value string) {
 	prefix, key := cutKey(before)
 	if r.keys[key] == "" {
@@ -200,10 +208,10 @@ func (r *recognizer) readEntry(source, before, value string) {
 	}
 	indented := strings.HasSuffix(prefix, "\t") || strings.HasSuffix(prefix, "  ")
 	prefix = stablePrefix(prefix)
-	b := r.find(java, source, prefix)
+	b := r.findBlock(java, source, prefix)
 	if b == nil {
 		if indented {
-			r.orphan = cmp.Or(r.orphan, r.line)
+			r.orphanLine = cmp.Or(r.orphanLine, r.line)
 		}
 		return
 	}
@@ -213,13 +221,13 @@ func (r *recognizer) readEntry(source, before, value string) {
 		b.indented = indented
 	}
 	if indented || !b.indented {
-		r.add(b, key, value)
+		r.addEntry(b, key, value)
 	}
 }
 
-// find returns the latest block of the process that writes entries with this prefix.
-func (r *recognizer) find(library, source, prefix string) *block {
-	for _, b := range slices.Backward(r.open) {
+// findBlock returns the latest block of the process that writes entries with this prefix, or nil.
+func (r *recognizer) findBlock(library, source, prefix string) *block {
+	for _, b := range slices.Backward(r.openBlocks) {
 		matches := b.started && b.prefix == prefix || !b.started && strings.HasPrefix(b.heading, prefix)
 		if matches && b.source == source && b.library == library {
 			return b
@@ -228,10 +236,10 @@ func (r *recognizer) find(library, source, prefix string) *block {
 	return nil
 }
 
-// setVersion applies to the blocks that the process has logged since its previous version line.
+// setVersion sets the Java version of the blocks that the process has logged since its previous version line.
 func (r *recognizer) setVersion(source, prefix, text string) {
 	version := leadingVersion(text)
-	for _, b := range slices.Backward(r.open) {
+	for _, b := range slices.Backward(r.openBlocks) {
 		if b.library != java || b.source != source || !b.started || !strings.HasPrefix(prefix, b.prefix) {
 			continue
 		}
@@ -262,7 +270,8 @@ func handleKind(text string) pushconfig.Kind {
 	return 0
 }
 
-// readLibrdkafka relies only on the message, because each language formats the prefix differently.
+// readLibrdkafka reads one line of librdkafka's debug output. It relies only on the message, because each
+// language binding formats the prefix differently.
 func (r *recognizer) readLibrdkafka(source, before, message string) {
 	prefix := stablePrefix(before)
 	if rest, ok := strings.CutPrefix(message, "librdkafka v"); ok {
@@ -278,15 +287,20 @@ func (r *recognizer) readLibrdkafka(source, before, message string) {
 		delete(r.announced, source+prefix)
 		handle := source + prefix + announced.handle
 		b := &block{
-			library: librdkafka, version: announced.version, kind: handleKind(handle), handle: handle,
-			source: source, heading: prefix, envelope: r.wrappers.envelope(),
+			library:  librdkafka,
+			version:  announced.version,
+			kind:     handleKind(handle),
+			handle:   handle,
+			source:   source,
+			heading:  prefix,
+			envelope: r.unwrapper.envelope(),
 		}
 		b.envelope.add(before)
 		r.setSuffix(b, after)
-		r.start(b)
+		r.openBlock(b)
 		return
 	}
-	b := r.find(librdkafka, source, prefix)
+	b := r.findBlock(librdkafka, source, prefix)
 	key, value, isEntry := strings.Cut(message, " =")
 	switch {
 	case isEntry && b != nil:
@@ -294,22 +308,22 @@ func (r *recognizer) readLibrdkafka(source, before, message string) {
 		b.prefix = prefix
 		key = kafkaName(key)
 		b.trackLibrdkafkaKey(key)
-		r.add(b, key, value)
+		r.addEntry(b, key, value)
 	case isEntry && r.keys[kafkaName(key)] != "":
-		r.orphan = cmp.Or(r.orphan, r.line)
+		r.orphanLine = cmp.Or(r.orphanLine, r.line)
 	case b != nil && strings.HasPrefix(message, "Topic ") && strings.Contains(message, " configuration") && !strings.Contains(message, "(default"):
-		// A topic's own settings must neither hide nor be hidden by the client's.
+		// A topic's settings get a separate block, so that they neither hide nor are hidden by the client's.
 		topic := *b
 		topic.entries = slices.Clone(b.entries)
 		topic.concurrent = true
 		topic.topicLine = r.line
 		b.complete = true
-		r.start(&topic)
+		r.openBlock(&topic)
 	case b != nil && strings.Contains(message, " configuration"):
 		b.topicLine = r.line
-	case b == nil && len(r.open) > 0:
+	case b == nil && len(r.openBlocks) > 0:
 		// A message of another facility shows that the client has logged its whole configuration.
-		last := r.open[len(r.open)-1]
+		last := r.openBlocks[len(r.openBlocks)-1]
 		_, name, _ := strings.Cut(last.prefix, "CONF ")
 		if last.library == librdkafka && last.source == source && strings.HasSuffix(prefix, name) {
 			last.complete = true
@@ -324,26 +338,28 @@ func (b *block) trackLibrdkafkaKey(key string) {
 	case "default_topic_conf":
 		b.hasTopicConf = true
 		b.complete = false
-	case "group.id", "enable.idempotence", "linger.ms", "compression.type", "dr_msg_cb": // follow default_topic_conf
+	case "group.id", "enable.idempotence", "linger.ms", "compression.type", "dr_msg_cb": // logged after default_topic_conf
 		b.complete = b.complete || !b.hasTopicConf
 	}
 	b.complete = b.complete || b.topicLine > 0 || key == "acks"
 }
 
-func (r *recognizer) start(b *block) {
+// openBlock starts to collect the entries of a block. If too many blocks are open, it closes the oldest.
+func (r *recognizer) openBlock(b *block) {
 	b.line = r.line
-	if len(r.open) == maxOpenBlocks {
-		r.err = r.clients.add(r.open[0])
-		r.open = r.open[1:]
+	if len(r.openBlocks) == maxOpenBlocks {
+		r.err = r.clients.add(r.openBlocks[0])
+		r.openBlocks = r.openBlocks[1:]
 	}
-	r.open = append(r.open, b)
+	r.openBlocks = append(r.openBlocks, b)
 }
 
-func (r *recognizer) add(b *block, key, value string) {
+// addEntry cleans up a value and adds it to a block. It skips unknown keys, and unset or redacted values.
+func (r *recognizer) addEntry(b *block, key, value string) {
 	b.complete = b.complete || b.library == java && key >= "socket"
 	b.lastLine = r.line
 	if b.suffix != (suffix{}) {
-		value = b.suffix.trim(value, r.wrappers.columns() != "")
+		value = b.suffix.trim(value, r.unwrapper.columns() != "")
 	}
 	key = r.keys[key]
 	if i := strings.IndexByte(value, '\t'); i >= 0 {
@@ -369,18 +385,19 @@ func (r *recognizer) add(b *block, key, value string) {
 	}
 }
 
+// finish closes the open blocks and returns the clients of the log.
 func (r *recognizer) finish() (*File, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
-	for _, b := range r.open {
+	for _, b := range r.openBlocks {
 		if err := r.clients.add(b); err != nil {
 			return nil, err
 		}
 	}
-	f, err := r.clients.file()
-	if err == nil && r.orphan > 0 {
-		f.note(r.orphan, "the log begins inside a block: that client is not checked")
+	f, err := r.clients.toFile()
+	if err == nil && r.orphanLine > 0 {
+		f.addNote(r.orphanLine, "the log begins inside a block: that client is not checked")
 	}
 	return f, err
 }

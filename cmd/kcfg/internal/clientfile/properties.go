@@ -16,18 +16,18 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// placeholder is what another program fills in.
+// placeholder matches a variable that another program substitutes, such as ${NAME} or {{ name }}.
 var placeholder = regexp.MustCompile(`[$#]\{.*\}|\{\{.*\}\}|\$\(\w+\)|^\$[A-Z_]+$|^@[\w.-]+@$|^%\w+%$`)
 
 // legacyCommitKeys are read only by Kafka's old Scala consumer or librdkafka's legacy consumer.
 var legacyCommitKeys = []string{"auto.commit.enable", "topic.auto.commit.enable", "topic.enable.auto.commit"}
 
-// readProperties adds the client of the properties.
+// readProperties adds the client that the properties configure to f, and validates its values.
 func (f *File) readProperties(all []textfile.Property, o Options) error {
 	c := newClient(o.Software, o.Kind)
 	f.Clients = append(f.Clients, c)
 	c.keyPrefix = o.Prefix
-	if c.is(librdkafka) {
+	if c.usesLibrary(librdkafka) {
 		if err := checkLibrdkafkaProperties(all, o.Rules); err != nil {
 			return err
 		}
@@ -37,40 +37,41 @@ func (f *File) readProperties(all []textfile.Property, o Options) error {
 		spec, known := librdkafkaKeys()[key]
 		switch name := kafkaName(key); {
 		case slices.Contains(legacyCommitKeys, key):
-			f.note(p.Line, "%s has no effect on group consumers; use enable.auto.commit", key)
-		case c.is(librdkafka):
+			f.addNote(p.Line, "%s has no effect on group consumers; use enable.auto.commit", key)
+		case c.usesLibrary(librdkafka):
 			key = name
 			if spec.valueType == "integer" {
-				p.Value = cmp.Or(decimal(p.Value), p.Value)
+				p.Value = cmp.Or(toDecimal(p.Value), p.Value)
 			}
 		case name != key:
-			f.note(p.Line, "%s is ignored by this library; use %s, or add --software librdkafka", key, name)
+			f.addNote(p.Line, "%s is ignored by this library; use %s, or add --software librdkafka", key, name)
 		case pushconfig.KindsOf(key) == 0 && !known && !o.Rules.Uses(key):
-			if right := rules.Misspelled(key); right != "" {
-				f.note(p.Line, "unknown key %s: did you mean %s?", key, right)
+			if suggestion := rules.Misspelled(key); suggestion != "" {
+				f.addNote(p.Line, "unknown key %s: did you mean %s?", key, suggestion)
 			}
 		}
-		c.Values[key], c.Lines[key] = p.Value, p.Line
+		c.Values[key] = p.Value
+		c.Lines[key] = p.Line
 	}
 	if o.Prefix != "" && len(c.Values) == 0 {
 		f.Notes = append(f.Notes, "no key begins with "+o.Prefix)
 	}
-	c.Kind = cmp.Or(c.Kind, kinds[strings.Split(o.Prefix, ".")[0]], rules.KindOf(c.Values))
+	c.Kind = cmp.Or(c.Kind, kindsByName[strings.Split(o.Prefix, ".")[0]], rules.KindOf(c.Values))
 	c.dropOtherKinds()
-	if err := c.check(o.Rules); err != nil {
+	if err := c.validateValues(o.Rules); err != nil {
 		return err
 	}
-	either := *c
-	either.Kind = pushconfig.Producer | pushconfig.Consumer
-	if c.Kind == 0 && !slices.Equal(c.Evaluate(o.Rules, time.Time{}).Verdicts, either.Evaluate(o.Rules, time.Time{}).Verdicts) {
+	bothKinds := *c
+	bothKinds.Kind = pushconfig.Producer | pushconfig.Consumer
+	if c.Kind == 0 && !slices.Equal(c.Evaluate(o.Rules, time.Time{}).Verdicts, bothKinds.Evaluate(o.Rules, time.Time{}).Verdicts) {
 		return errors.New("cannot infer the kind of client, which a rule depends on; add --kind producer or --kind consumer")
 	}
-	f.noteTimes(c)
-	return c.settle()
+	f.noteTimeoutConflicts(c)
+	return c.resolveConflicts()
 }
 
-// forRules returns the client with the given values in the form that rules evaluate.
-func (c *Client) forRules(values map[string]string) *rules.Client {
+// toRulesClient returns the client, with the given values, in the form that rules evaluate.
+func (c *Client) toRulesClient(values map[string]string) *rules.Client {
 	client := rules.FromProperties(values, c.Software, c.Kind)
 	client.KeyPrefix = c.keyPrefix
 	// The group ID can be a placeholder, and Connect and Streams generate it.
@@ -81,39 +82,41 @@ func (c *Client) forRules(values map[string]string) *rules.Client {
 	return client
 }
 
-// noteTimes names times that Java refuses together. It is no error, so that the rules about them are heard.
-func (f *File) noteTimes(c *Client) {
+// noteTimeoutConflicts adds a note for each combination of timeouts that Java rejects. An error would prevent
+// the rules about these timeouts from reporting their violations.
+func (f *File) noteTimeoutConflicts(c *Client) {
 	all := c.withDefaults()
 	ms := func(key string) int { n, _ := strconv.Atoi(all[key]); return n }
-	if line := c.Lines["delivery.timeout.ms"]; c.is(java) && line > 0 && ms("delivery.timeout.ms") < ms("linger.ms")+ms("request.timeout.ms") {
-		f.note(line, "Java does not start with a delivery.timeout.ms below linger.ms + request.timeout.ms")
+	if line := c.Lines["delivery.timeout.ms"]; c.usesLibrary(java) && line > 0 && ms("delivery.timeout.ms") < ms("linger.ms")+ms("request.timeout.ms") {
+		f.addNote(line, "Java does not start with a delivery.timeout.ms below linger.ms + request.timeout.ms")
 	}
-	if line := max(c.Lines["heartbeat.interval.ms"], c.Lines["session.timeout.ms"]); c.is(java) && line > 0 && ms("heartbeat.interval.ms") >= ms("session.timeout.ms") {
-		f.note(line, "Java does not start unless heartbeat.interval.ms is below session.timeout.ms")
+	if line := max(c.Lines["heartbeat.interval.ms"], c.Lines["session.timeout.ms"]); c.usesLibrary(java) && line > 0 && ms("heartbeat.interval.ms") >= ms("session.timeout.ms") {
+		f.addNote(line, "Java does not start unless heartbeat.interval.ms is below session.timeout.ms")
 	}
 }
 
-// dropOtherKinds leaves out the keys that the client does not read.
+// dropOtherKinds removes the keys that only other kinds of client read.
 func (c *Client) dropOtherKinds() {
 	for key := range c.Values {
-		if of := pushconfig.KindsOf(key); c.Kind != 0 && of != 0 && !of.Overlaps(c.Kind) {
+		if keyKinds := pushconfig.KindsOf(key); c.Kind != 0 && keyKinds != 0 && !keyKinds.Overlaps(c.Kind) {
 			delete(c.Values, key)
 			delete(c.Lines, key)
 		}
 	}
 }
 
-// check names the values that the client refuses, and the placeholders that rules would judge.
-func (c *Client) check(set *rules.Set) error {
+// validateValues returns an error for each value that the client would reject, and for each placeholder in a
+// key that a rule uses. It removes the other placeholders from Values.
+func (c *Client) validateValues(set *rules.Set) error {
 	var errs []error
 	for _, key := range slices.SortedFunc(maps.Keys(c.Lines), func(a, b string) int { return c.Lines[a] - c.Lines[b] }) {
-		switch must := c.mustBe(key, c.Values[key]); {
+		switch requirement := c.unmetRequirement(key, c.Values[key]); {
 		case !placeholder.MatchString(c.Values[key]):
-			if must != "" {
-				errs = append(errs, fmt.Errorf("line %d: %s: must be %s", c.Lines[key], key, must))
+			if requirement != "" {
+				errs = append(errs, fmt.Errorf("line %d: %s: must be %s", c.Lines[key], key, requirement))
 			}
 		case set.Uses(key):
-			errs = append(errs, fmt.Errorf("line %d: %s has a placeholder; substitute its value, or %s", c.Lines[key], key, useTheLog))
+			errs = append(errs, fmt.Errorf("line %d: %s has a placeholder; substitute its value, or %s", c.Lines[key], key, useLogAdvice))
 		case key != "transactional.id": // fixes depend on whether this key is set
 			delete(c.Values, key)
 		}
@@ -121,9 +124,10 @@ func (c *Client) check(set *rules.Set) error {
 	return errors.Join(errs...)
 }
 
-// settle does what clients do about keys that do not go together.
-func (c *Client) settle() error {
-	if c.is(librdkafka) {
+// resolveConflicts handles conflicting keys the way the library does. It returns an error if the client would
+// not start, and disables idempotence where Java would do so.
+func (c *Client) resolveConflicts() error {
+	if c.usesLibrary(librdkafka) {
 		return c.librdkafkaConflicts()
 	}
 	const idempotence = "enable.idempotence"
@@ -131,27 +135,29 @@ func (c *Client) settle() error {
 	conflict := func(key, with string) error {
 		return fmt.Errorf("line %d: the client does not start with this %s and %s", c.Lines[key], key, with)
 	}
-	for _, key := range classicKeys {
+	for _, key := range classicGroupKeys {
 		if c.Lines[key] > 0 && strings.EqualFold(all["group.protocol"], "consumer") {
 			return conflict(key, "group.protocol=consumer")
 		}
 	}
-	weak := "" // a key that rules out idempotence
+	conflictingKey := "" // a key whose value rules out idempotence
 	if n, err := strconv.Atoi(c.Values["retries"]); err == nil && n == 0 {
-		weak = "retries"
+		conflictingKey = "retries"
 	}
 	if n, err := strconv.Atoi(c.Values["acks"]); err == nil && n >= 0 {
-		weak = "acks"
+		conflictingKey = "acks"
 	}
 	idempotent, _ := strconv.ParseBool(strings.ToLower(all[idempotence]))
 	inFlight, _ := strconv.Atoi(c.Values["max.in.flight.requests.per.connection"])
 	switch explicit := c.Lines[idempotence] > 0; {
-	case c.Lines["transactional.id"] > 0 && (weak != "" || explicit && !idempotent):
-		return conflict(cmp.Or(weak, idempotence), "a transactional.id")
-	case weak != "" && idempotent && explicit:
-		return conflict(weak, idempotence+"=true")
-	case weak != "" && idempotent && inFlight <= 5: // Java 4 refuses more before it turns idempotence off
-		c.Values[idempotence], c.Lines[idempotence] = "false", c.Lines[weak]
+	case c.Lines["transactional.id"] > 0 && (conflictingKey != "" || explicit && !idempotent):
+		return conflict(cmp.Or(conflictingKey, idempotence), "a transactional.id")
+	case conflictingKey != "" && idempotent && explicit:
+		return conflict(conflictingKey, idempotence+"=true")
+	// Java 4 rejects more than 5 requests in flight before it gets to disabling idempotence.
+	case conflictingKey != "" && idempotent && inFlight <= 5:
+		c.Values[idempotence] = "false"
+		c.Lines[idempotence] = c.Lines[conflictingKey]
 	}
 	return nil
 }

@@ -5,7 +5,7 @@ import "strings"
 // suffix is the text that follows the heading of a block, and therefore each of its values.
 type suffix struct {
 	text    string // appended by the logger
-	columns string // of CSV, starting with the delimiter
+	columns string // the trailing CSV columns, starting with the delimiter
 }
 
 func startsColumn(text string) bool { return text != "" && (text[0] == ',' || text[0] == ';') }
@@ -47,7 +47,7 @@ func (s suffix) trim(value string, quoted bool) string {
 	return s.trimVarying(value)
 }
 
-// trimVarying removes a suffix that differs from line to line, such as one with a time.
+// trimVarying removes a suffix that differs from line to line, for example because it contains a time.
 func (s suffix) trimVarying(value string) string {
 	end := len(value)
 	for range strings.FieldsSeq(s.text) {

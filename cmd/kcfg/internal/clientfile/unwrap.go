@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	maxWrappers = 6    // nested around one message
-	maxPrefix   = 1024 // bytes of a line prefix that identify a process
+	maxWrappers = 6    // the number of layers that may be nested around one message
+	maxPrefix   = 1024 // the number of bytes of a line prefix that identify a process
 )
 
 // unwrapper removes one layer of wrapping from lines and passes the content to the next layer.
@@ -21,12 +21,12 @@ type unwrapper struct {
 	partial     map[string][]byte // by source: lines that a container runtime has split
 	partialSize int
 
-	before, after string // surround the content while the next layer reads it
+	before, after string // the text around the content, while the next layer reads the content
 }
 
 func newUnwrapper(emit func(source, line string), layers int) *unwrapper {
 	u := &unwrapper{emit: emit, partial: make(map[string][]byte)}
-	u.json.emit = u.join
+	u.json.emit = u.joinParts
 	if layers > 0 {
 		u.inner = newUnwrapper(emit, layers-1)
 	}
@@ -49,12 +49,13 @@ func markerIndex(line string) int {
 // lineEscapes are the ways in which loggers and syslog daemons keep a message on one line.
 var lineEscapes = [][2]string{{`\r`, ""}, {`\n`, "\n"}, {`\t`, "\t"}, {"#015", ""}, {"#012", "\n"}, {"#011", "\t"}, {"\u2028", "\n"}}
 
-func (u *unwrapper) line(source, line string) {
+// unwrapLine removes this layer's wrapping from a line. It drops lines that cannot matter to the recognizer.
+func (u *unwrapper) unwrapLine(source, line string) {
 	if strings.HasPrefix(line, csvFieldEnd) {
 		u.emit(source, line)
 		return
 	}
-	if line == "" || len(line) < len("acks =") && !u.json.continues(line) {
+	if line == "" || len(line) < len("acks =") && !u.json.mayBeJSON(line) {
 		return
 	}
 	if line[0] == '\t' && isPlain(line[1:]) { // the bulk of a Java block
@@ -66,7 +67,7 @@ func (u *unwrapper) line(source, line string) {
 		u.emit(source, line)
 		return
 	}
-	if line == "" || u.json.continues(line) && u.json.scan(source, line) || u.cri(source, line) {
+	if line == "" || u.json.mayBeJSON(line) && u.json.scan(source, line) || u.unwrapCRI(source, line) {
 		return
 	}
 	marker := markerIndex(line)
@@ -83,10 +84,10 @@ func (u *unwrapper) line(source, line string) {
 			return
 		}
 	}
-	if i, content := quoted(line, marker); i >= 0 {
+	if i, content := findQuoted(line, marker); i >= 0 {
 		u.before = line[:i]
 		u.after = line[i+len(content)+2:]
-		u.message(source+stablePrefix(line[:i]), unescape(content))
+		u.unwrapMessage(source+stablePrefix(line[:i]), unescape(content))
 		u.before = ""
 		u.after = ""
 		return
@@ -111,8 +112,9 @@ func isPlain(text string) bool {
 	return true
 }
 
-// cri unwraps the format of containerd and CRI-O: a time, a stream, F or P, and the content.
-func (u *unwrapper) cri(source, line string) bool {
+// unwrapCRI unwraps the format of containerd and CRI-O: a time, a stream, F (full) or P (partial), and the
+// content. It reports whether the line has that format.
+func (u *unwrapper) unwrapCRI(source, line string) bool {
 	const tagLength = len(" stdout F")
 	i := strings.Index(line, " std")
 	if i < 0 || len(line) < i+tagLength {
@@ -123,7 +125,7 @@ func (u *unwrapper) cri(source, line string) bool {
 		content, spaced := strings.CutPrefix(line[i+tagLength:], " ")
 		if spaced || content == "" {
 			u.before = line[:i]
-			u.join(source+stablePrefix(line[:i+tagLength-1]), content, tag[tagLength-1] == 'P')
+			u.joinParts(source+stablePrefix(line[:i+tagLength-1]), content, tag[tagLength-1] == 'P')
 			u.before = ""
 			return true
 		}
@@ -131,8 +133,8 @@ func (u *unwrapper) cri(source, line string) bool {
 	return false
 }
 
-// join collects the parts of a message and unwraps the message after the last part.
-func (u *unwrapper) join(source, text string, more bool) {
+// joinParts collects the parts of a message and unwraps the message after the last part.
+func (u *unwrapper) joinParts(source, text string, more bool) {
 	before, found := u.partial[source]
 	if more && u.partialSize < 1<<20 && len(u.partial) < maxOpenBlocks {
 		u.partial[source] = append(before, text...)
@@ -144,23 +146,23 @@ func (u *unwrapper) join(source, text string, more bool) {
 		u.partialSize -= len(before)
 		text = string(before) + text
 	}
-	u.message(source, text)
+	u.unwrapMessage(source, text)
 }
 
-func (u *unwrapper) message(source, text string) {
+func (u *unwrapper) unwrapMessage(source, text string) {
 	for line := range strings.SplitSeq(text, "\n") {
-		u.inner.line(source, strings.TrimSuffix(line, "\r"))
+		u.inner.unwrapLine(source, strings.TrimSuffix(line, "\r"))
 	}
 }
 
-// flush passes on what a truncated input has left incomplete.
+// flush passes on the incomplete messages that remain at the end of a truncated input.
 func (u *unwrapper) flush() {
 	if u.inner == nil {
 		return
 	}
 	u.json.flush()
 	for _, source := range slices.Sorted(maps.Keys(u.partial)) {
-		u.join(source, "", false)
+		u.joinParts(source, "", false)
 	}
 	u.inner.flush()
 }
@@ -219,9 +221,9 @@ func isKeyByte(c byte) bool {
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
-// quoted finds the string around the marker, as in logfmt, CSV and Node's console. It returns the
-// position of the opening quote, or -1, and the content.
-func quoted(line string, marker int) (start int, content string) {
+// findQuoted finds the quoted string that contains the marker, as in logfmt, CSV and Node's console. It
+// returns the position of the opening quote, or -1, and the content of the string.
+func findQuoted(line string, marker int) (start int, content string) {
 	for i := 0; i < marker; i++ {
 		if line[i] != '"' && line[i] != '\'' || i > 0 && isKeyByte(line[i-1]) {
 			continue

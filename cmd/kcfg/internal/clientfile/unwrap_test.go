@@ -145,11 +145,11 @@ func gzipped(text string) string {
 }
 
 func TestAWrappedLogGetsTheVerdictOfThePlainLog(t *testing.T) {
-	o := Options{Rules: builtIn(t), Software: java}
+	o := Options{Rules: builtInRules(t), Software: java}
 	for seed := range uint64(8) {
 		messages, want := generateLog(rand.New(rand.NewPCG(seed, 0)))
 		plain := strings.Join(messages, "\n")
-		verdict := outcome(plain, o)
+		verdict := describeResult(plain, o)
 		logs := map[string]string{
 			"gzip":     gzipped(plain),
 			"CR":       strings.ReplaceAll(plain, "\n", "\r"),
@@ -166,7 +166,7 @@ func TestAWrappedLogGetsTheVerdictOfThePlainLog(t *testing.T) {
 				c.Lines = nil
 			}
 			require.Equal(t, want, f.Clients, "seed %d, %s", seed, name)
-			require.Equal(t, verdict, outcome(log, o), "seed %d, %s", seed, name)
+			require.Equal(t, verdict, describeResult(log, o), "seed %d, %s", seed, name)
 		}
 	}
 }
@@ -176,7 +176,7 @@ func FuzzRead(f *testing.F) {
 	for _, wrap := range wrappers() {
 		f.Add(wrapAll(wrap, messages))
 	}
-	o := Options{Rules: builtIn(f), Software: java}
+	o := Options{Rules: builtInRules(f), Software: java}
 	f.Fuzz(func(t *testing.T, text string) {
 		if file, err := Read(strings.NewReader(text), o); err == nil {
 			assert.NotEmpty(t, file.Clients)
@@ -189,11 +189,11 @@ func FuzzRead(f *testing.F) {
 // BenchmarkRead200MB reads logs of several shapes. docs/performance.md has the results.
 func BenchmarkRead200MB(b *testing.B) {
 	const record = "07:00:00 INFO got a record from K\xf6ln (topic = orders, partition = 0, offset = 12)"
-	o := Options{Rules: builtIn(b), Software: java}
-	first := logged("Producer", "orders", "acks = 1")
+	o := Options{Rules: builtInRules(b), Software: java}
+	first := javaBlock("Producer", "orders", "acks = 1")
 	var numbered strings.Builder
 	for i := range 10000 {
-		numbered.WriteString(logged("Producer", fmt.Sprint("producer-", i), "acks = 1"))
+		numbered.WriteString(javaBlock("Producer", fmt.Sprint("producer-", i), "acks = 1"))
 	}
 	for _, shape := range [][2]string{
 		{"records", record + "\n"},

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 )
 
-// awsMechanism returns the login for Amazon MSK. The credentials are those of AWS's own tools:
-// variables, a profile, or the role of the machine.
+// awsMechanism returns the SASL mechanism for IAM authentication with Amazon MSK. It finds credentials the
+// way AWS's tools do: in environment variables, in a profile, or from the machine's role.
 func awsMechanism(options map[string]string) (sasl.Mechanism, error) {
 	for _, key := range slices.Sorted(maps.Keys(options)) {
 		if strings.HasPrefix(key, "awsRole") {
@@ -23,26 +23,27 @@ func awsMechanism(options map[string]string) (sasl.Mechanism, error) {
 		}
 	}
 	var (
-		mu    sync.Mutex
-		last  aws.Auth
-		renew time.Time
+		mu      sync.Mutex
+		cached  aws.Auth
+		renewAt time.Time
 	)
 	return aws.ManagedStreamingIAM(func(ctx context.Context) (aws.Auth, error) {
 		mu.Lock()
 		defer mu.Unlock()
-		if time.Now().Before(renew) {
-			return last, nil
+		if time.Now().Before(renewAt) {
+			return cached, nil
 		}
-		// Loaded anew, since the SDK keeps the keys of a file for ever.
+		// Load the configuration each time, because the SDK caches the keys from a file forever.
 		cfg, err := config.LoadDefaultConfig(ctx, config.WithSharedConfigProfile(options["awsProfileName"]))
 		if err != nil {
-			return last, &CredentialsError{mskIAM + ": " + err.Error()}
+			return cached, &CredentialsError{mskIAM + ": " + err.Error()}
 		}
 		c, err := cfg.Credentials.Retrieve(ctx)
 		if err != nil {
-			return last, &CredentialsError{mskIAM + ": set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: " + err.Error()}
+			return cached, &CredentialsError{mskIAM + ": set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: " + err.Error()}
 		}
-		last, renew = aws.Auth{AccessKey: c.AccessKeyID, SecretKey: c.SecretAccessKey, SessionToken: c.SessionToken}, c.Expires.Add(-5*time.Minute)
-		return last, nil
+		cached = aws.Auth{AccessKey: c.AccessKeyID, SecretKey: c.SecretAccessKey, SessionToken: c.SessionToken}
+		renewAt = c.Expires.Add(-5 * time.Minute)
+		return cached, nil
 	}), nil
 }

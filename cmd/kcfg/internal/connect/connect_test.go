@@ -44,7 +44,7 @@ const (
 	scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule"
 )
 
-func start(t *testing.T, opts ...kfake.Opt) string {
+func startBroker(t *testing.T, opts ...kfake.Opt) string {
 	t.Helper()
 	c, err := kfake.NewCluster(append(opts, kfake.NumBrokers(1))...)
 	require.NoError(t, err)
@@ -52,8 +52,8 @@ func start(t *testing.T, opts ...kfake.Opt) string {
 	return c.ListenAddrs()[0]
 }
 
-// connected connects with flags; those of a file are its content.
-func connected(t *testing.T, args ...string) error {
+// tryConnect parses the flags and connects. An error in the flags or their files has the prefix "usage: ".
+func tryConnect(t *testing.T, args ...string) error {
 	t.Helper()
 	fs := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f := AddFlags(fs)
@@ -70,51 +70,51 @@ func connected(t *testing.T, args ...string) error {
 	return err
 }
 
-func file(t *testing.T, content string) string {
+func writeFile(t *testing.T, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 	return path
 }
 
-func TestAUserLogsInByFlagsAndByAFile(t *testing.T) {
-	for _, mechanism := range Mechanisms() {
-		at := "--bootstrap-server=" + start(t, kfake.EnableSASL(), kfake.Superuser(mechanism, "alice", secret))
+func TestPasswordAuthenticationWorksWithFlagsAndWithAFile(t *testing.T) {
+	for _, mechanism := range passwordMechanisms() {
+		bootstrap := "--bootstrap-server=" + startBroker(t, kfake.EnableSASL(), kfake.Superuser(mechanism, "alice", secret))
 		module := scramModule
 		if mechanism == "PLAIN" {
 			module = plainModule
 		}
-		config := file(t, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism="+mechanism+
-			"\nsasl.jaas.config="+module+" required username=alice \\\n  password="+strings.ReplaceAll(quoted(secret), `\`, `\\`)+";")
-		require.NoError(t, connected(t, at, "--command-config", config), mechanism)
-		password := file(t, secret+"\r\n")
-		require.NoError(t, connected(t, at, "--sasl-user=alice", "--sasl-password-file", password, "--sasl-mechanism", mechanism), mechanism)
-		require.ErrorContains(t, connected(t, at, "--command-config", config, "--sasl-user=bob", "--sasl-password-file", password), "check the user and password")
-		require.ErrorContains(t, connected(t, at), "the listener requires TLS")
+		config := writeFile(t, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism="+mechanism+
+			"\nsasl.jaas.config="+module+" required username=alice \\\n  password="+strings.ReplaceAll(quoteJAAS(secret), `\`, `\\`)+";")
+		require.NoError(t, tryConnect(t, bootstrap, "--command-config", config), mechanism)
+		password := writeFile(t, secret+"\r\n")
+		require.NoError(t, tryConnect(t, bootstrap, "--sasl-user=alice", "--sasl-password-file", password, "--sasl-mechanism", mechanism), mechanism)
+		require.ErrorContains(t, tryConnect(t, bootstrap, "--command-config", config, "--sasl-user=bob", "--sasl-password-file", password), "check the user and password")
+		require.ErrorContains(t, tryConnect(t, bootstrap), "the listener requires TLS")
 	}
 }
 
-// issued is a certificate with its key, in PEM too.
-type issued struct {
+// testCert is a certificate and its key, both parsed and as PEM.
+type testCert struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 
 	certPEM, keyPEM string
 }
 
-// issue makes a certificate for the name kafka.example, signed by another or by itself.
-func issue(t *testing.T, by *issued, ips ...net.IP) *issued {
+// issueCert creates a certificate for kafka.example. If issuer is nil, the certificate is a self-signed CA.
+func issueCert(t *testing.T, issuer *testCert, ips ...net.IP) *testCert {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	require.NoError(t, err)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(time.Now().UnixNano()), NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		DNSNames: []string{"kafka.example"}, IPAddresses: ips, IsCA: by == nil, BasicConstraintsValid: true,
+		DNSNames: []string{"kafka.example"}, IPAddresses: ips, IsCA: issuer == nil, BasicConstraintsValid: true,
 	}
-	if by == nil {
-		by = &issued{cert: template, key: key}
+	if issuer == nil {
+		issuer = &testCert{cert: template, key: key}
 	}
-	der, err := x509.CreateCertificate(rand.Reader, template, by.cert, key.Public(), by.key)
+	der, err := x509.CreateCertificate(rand.Reader, template, issuer.cert, key.Public(), issuer.key)
 	require.NoError(t, err)
 	cert, err := x509.ParseCertificate(der)
 	require.NoError(t, err)
@@ -123,63 +123,63 @@ func issue(t *testing.T, by *issued, ips ...net.IP) *issued {
 	text := func(kind string, der []byte) string {
 		return string(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
 	}
-	return &issued{cert, key, text("CERTIFICATE", der), text("PRIVATE KEY", keyDER)}
+	return &testCert{cert, key, text("CERTIFICATE", der), text("PRIVATE KEY", keyDER)}
 }
 
-// startTLS starts a broker that wants the certificate of a client.
-func startTLS(t *testing.T, ca *issued, ips ...net.IP) string {
+// startTLSBroker starts a broker that requires a client certificate.
+func startTLSBroker(t *testing.T, ca *testCert, ips ...net.IP) string {
 	t.Helper()
-	own := issue(t, ca, ips...)
+	leaf := issueCert(t, ca, ips...)
 	pool := x509.NewCertPool()
 	pool.AddCert(ca.cert)
-	return start(t, kfake.TLS(&tls.Config{
-		Certificates: []tls.Certificate{{Certificate: [][]byte{own.cert.Raw}, PrivateKey: own.key}},
+	return startBroker(t, kfake.TLS(&tls.Config{
+		Certificates: []tls.Certificate{{Certificate: [][]byte{leaf.cert.Raw}, PrivateKey: leaf.key}},
 		ClientAuth:   tls.RequireAndVerifyClientCert, ClientCAs: pool,
 	}))
 }
 
-// continued is text of several lines as the value of one key.
-func continued(text string) string {
+// multilineValue formats text as one properties value, with a backslash before each line break.
+func multilineValue(text string) string {
 	return strings.ReplaceAll(strings.TrimSpace(text), "\n", "\\\n  ")
 }
 
 func TestStoresOfEveryKindAreRead(t *testing.T) {
-	ca := issue(t, nil)
-	own := issue(t, ca)
-	addr := startTLS(t, ca, net.IPv4(127, 0, 0, 1))
+	ca := issueCert(t, nil)
+	leaf := issueCert(t, ca)
+	addr := startTLSBroker(t, ca, net.IPv4(127, 0, 0, 1))
 	trust, err := pkcs12.Modern.EncodeTrustStore([]*x509.Certificate{ca.cert}, "pw")
 	require.NoError(t, err)
-	keys, err := pkcs12.Modern.Encode(own.key, own.cert, []*x509.Certificate{ca.cert}, "pw")
+	keys, err := pkcs12.Modern.Encode(leaf.key, leaf.cert, []*x509.Certificate{ca.cert}, "pw")
 	require.NoError(t, err)
 	for name, stores := range map[string][2]string{
-		"PEM file": {"ssl.truststore.type=PEM\nssl.truststore.location=" + file(t, ca.certPEM), "ssl.keystore.location=" + file(t, own.keyPEM+own.certPEM)},
-		"PEM text": {"ssl.truststore.certificates=" + continued(ca.certPEM), "ssl.keystore.key=" + continued(own.keyPEM) + "\nssl.keystore.certificate.chain=" + continued(own.certPEM)},
+		"PEM file": {"ssl.truststore.type=PEM\nssl.truststore.location=" + writeFile(t, ca.certPEM), "ssl.keystore.location=" + writeFile(t, leaf.keyPEM+leaf.certPEM)},
+		"PEM text": {"ssl.truststore.certificates=" + multilineValue(ca.certPEM), "ssl.keystore.key=" + multilineValue(leaf.keyPEM) + "\nssl.keystore.certificate.chain=" + multilineValue(leaf.certPEM)},
 		"PKCS12": {
-			"ssl.truststore.password=pw\nssl.truststore.location=" + file(t, string(trust)),
-			"ssl.keystore.type=PKCS12\nssl.keystore.password=pw\nssl.keystore.location=" + file(t, string(keys)),
+			"ssl.truststore.password=pw\nssl.truststore.location=" + writeFile(t, string(trust)),
+			"ssl.keystore.type=PKCS12\nssl.keystore.password=pw\nssl.keystore.location=" + writeFile(t, string(keys)),
 		},
 	} {
-		config := file(t, "security.protocol=ssl\nbootstrap.servers="+addr+"\n"+stores[0]+"\n"+stores[1])
-		require.NoError(t, connected(t, "--command-config", config), name)
+		config := writeFile(t, "security.protocol=ssl\nbootstrap.servers="+addr+"\n"+stores[0]+"\n"+stores[1])
+		require.NoError(t, tryConnect(t, "--command-config", config), name)
 	}
-	flags := []string{"--bootstrap-server", addr, "--tls-cert", file(t, own.certPEM), "--tls-key", file(t, own.keyPEM)}
-	require.NoError(t, connected(t, append(flags, "--tls-ca", file(t, ca.certPEM))...))
-	require.ErrorContains(t, connected(t, flags...), "certificate and --tls-ca")
+	flags := []string{"--bootstrap-server", addr, "--tls-cert", writeFile(t, leaf.certPEM), "--tls-key", writeFile(t, leaf.keyPEM)}
+	require.NoError(t, tryConnect(t, append(flags, "--tls-ca", writeFile(t, ca.certPEM))...))
+	require.ErrorContains(t, tryConnect(t, flags...), "certificate and --tls-ca")
 }
 
-func TestTheNameInACertificateIsCheckedUnlessTheFileSaysOtherwise(t *testing.T) {
-	ca := issue(t, nil)
-	own := issue(t, ca)
-	addr := startTLS(t, ca)
-	config := "security.protocol=SSL\nssl.truststore.location=" + file(t, ca.certPEM) + "\nssl.keystore.location=" + file(t, own.keyPEM+own.certPEM)
-	anyName := "\nssl.endpoint.identification.algorithm="
-	require.ErrorContains(t, connected(t, "--bootstrap-server", addr, "--command-config", file(t, config)), "127.0.0.1")
-	require.NoError(t, connected(t, "--bootstrap-server", addr, "--command-config", file(t, config+anyName)))
-	require.ErrorContains(t, connected(t, "--bootstrap-server", addr, "--command-config", file(t, config+anyName), "--tls-ca", file(t, issue(t, nil).certPEM)), "certificate and --tls-ca",
+func TestHostnameIsVerifiedUnlessDisabled(t *testing.T) {
+	ca := issueCert(t, nil)
+	leaf := issueCert(t, ca)
+	addr := startTLSBroker(t, ca)
+	config := "security.protocol=SSL\nssl.truststore.location=" + writeFile(t, ca.certPEM) + "\nssl.keystore.location=" + writeFile(t, leaf.keyPEM+leaf.certPEM)
+	skipHostname := "\nssl.endpoint.identification.algorithm="
+	require.ErrorContains(t, tryConnect(t, "--bootstrap-server", addr, "--command-config", writeFile(t, config)), "127.0.0.1")
+	require.NoError(t, tryConnect(t, "--bootstrap-server", addr, "--command-config", writeFile(t, config+skipHostname)))
+	require.ErrorContains(t, tryConnect(t, "--bootstrap-server", addr, "--command-config", writeFile(t, config+skipHostname), "--tls-ca", writeFile(t, issueCert(t, nil).certPEM)), "certificate and --tls-ca",
 		"the chain is verified")
 }
 
-func TestWhatIsNotSupportedIsNamed(t *testing.T) {
+func TestErrorsNameTheUnsupportedSetting(t *testing.T) {
 	sasl := "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config="
 	for config, want := range map[string]string{
 		"bootstrap.servers=a:x":            "must be host:port",
@@ -187,41 +187,41 @@ func TestWhatIsNotSupportedIsNamed(t *testing.T) {
 		"ssl.engine.factory.class=hunter2": "ssl.engine.factory.class is not supported",
 		"security.protocol=SASL_SSL":       "sasl.jaas.config",
 		strings.Replace(sasl, "PLAIN", "GSSAPI", 1) + "x required username=a password=hunter2;": "sasl.mechanism: must be one of PLAIN",
-		sasl + "x required username=a;":                                                                             "password are required",
-		sasl + "x required password=hunter2":                                                                        "must have the form",
-		sasl + `x required password="hunter2\\t";`:                                                                  "backslash",
-		"security.protocol=SSL\nssl.endpoint.identification.algorithm=LDAPS":                                        "must be https or empty",
-		"security.protocol=SSL\nssl.truststore.location=no/such/file":                                               `ssl.truststore: unable to read "no/such/file": no such file`,
-		"security.protocol=SSL\nssl.truststore.location=" + file(t, "\xce\xce\xce\xce\x00"):                         "keytool -importkeystore",
-		"security.protocol=SSL\nssl.truststore.certificates=hunter2":                                                "no certificate",
-		"security.protocol=SSL\nssl.keystore.location=" + file(t, "-----BEGIN ENCRYPTED PRIVATE KEY-----\nhunter2"): "ssl.key.password",
+		sasl + "x required username=a;":                                                                                  "password are required",
+		sasl + "x required password=hunter2":                                                                             "must have the form",
+		sasl + `x required password="hunter2\\t";`:                                                                       "backslash",
+		"security.protocol=SSL\nssl.endpoint.identification.algorithm=LDAPS":                                             "must be https or empty",
+		"security.protocol=SSL\nssl.truststore.location=no/such/file":                                                    `ssl.truststore: unable to read "no/such/file": no such file`,
+		"security.protocol=SSL\nssl.truststore.location=" + writeFile(t, "\xce\xce\xce\xce\x00"):                         "keytool -importkeystore",
+		"security.protocol=SSL\nssl.truststore.certificates=hunter2":                                                     "no certificate",
+		"security.protocol=SSL\nssl.keystore.location=" + writeFile(t, "-----BEGIN ENCRYPTED PRIVATE KEY-----\nhunter2"): "ssl.key.password",
 	} {
 		if !strings.Contains(config, "servers") {
 			config += "\nbootstrap.servers=localhost:1"
 		}
-		err := connected(t, "--command-config", file(t, config))
+		err := tryConnect(t, "--command-config", writeFile(t, config))
 		require.ErrorContains(t, err, "usage: --command-config: ", config)
 		require.ErrorContains(t, err, want, config)
 	}
 	for args, want := range map[string]string{
 		"--tls-cert=a": "must be used together", "--sasl-user=a": "must be used together", "--sasl-user=a --sasl-password-file=/dev/null": "is empty",
-		"--command-config=no/such/file": "unable to read", "--tls-ca=" + file(t, "hunter2"): "ssl.truststore",
+		"--command-config=no/such/file": "unable to read", "--tls-ca=" + writeFile(t, "hunter2"): "ssl.truststore",
 	} {
-		require.ErrorContains(t, connected(t, append(strings.Fields(args), "--bootstrap-server=localhost:1")...), want, args)
+		require.ErrorContains(t, tryConnect(t, append(strings.Fields(args), "--bootstrap-server=localhost:1")...), want, args)
 	}
 }
 
-func TestFilesAreTakenAsPeopleSaveThem(t *testing.T) {
-	ca := issue(t, nil)
-	own := issue(t, ca)
-	key, err := x509.MarshalECPrivateKey(own.key)
+func TestFilesMayUseDERByteOrderMarksAndCRLF(t *testing.T) {
+	ca := issueCert(t, nil)
+	leaf := issueCert(t, ca)
+	key, err := x509.MarshalECPrivateKey(leaf.key)
 	require.NoError(t, err)
-	config := file(t, "\ufeffbootstrap.servers=SSL://"+startTLS(t, ca, net.IPv4(127, 0, 0, 1))+" \r\nsecurity.protocol=SSL \r\nssl.truststore.location="+file(t, string(ca.cert.Raw))+"\t\r\n")
-	with := func(key string) error {
-		return connected(t, "--command-config", config, "--tls-cert", file(t, string(own.cert.Raw)), "--tls-key", file(t, key))
+	config := writeFile(t, "\ufeffbootstrap.servers=SSL://"+startTLSBroker(t, ca, net.IPv4(127, 0, 0, 1))+" \r\nsecurity.protocol=SSL \r\nssl.truststore.location="+writeFile(t, string(ca.cert.Raw))+"\t\r\n")
+	connectWithKey := func(key string) error {
+		return tryConnect(t, "--command-config", config, "--tls-cert", writeFile(t, string(leaf.cert.Raw)), "--tls-key", writeFile(t, key))
 	}
-	require.NoError(t, with(string(key)))
-	require.NoError(t, with("\ufeff"+strings.ReplaceAll(own.keyPEM, "\n", "\r\n")))
-	require.ErrorContains(t, with(""), "is empty")
-	require.ErrorContains(t, with(strings.Replace(own.keyPEM, "\n", "\nProc-Type: 4,ENCRYPTED\n\n", 1)), "is encrypted")
+	require.NoError(t, connectWithKey(string(key)))
+	require.NoError(t, connectWithKey("\ufeff"+strings.ReplaceAll(leaf.keyPEM, "\n", "\r\n")))
+	require.ErrorContains(t, connectWithKey(""), "is empty")
+	require.ErrorContains(t, connectWithKey(strings.Replace(leaf.keyPEM, "\n", "\nProc-Type: 4,ENCRYPTED\n\n", 1)), "is encrypted")
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/kafkatest"
 )
 
-const stores = "testdata/stores/"
+const storesDir = "testdata/stores/"
 
 // fileCase is a properties file, given as additions to baseFile.
 type fileCase struct {
@@ -29,11 +29,11 @@ type fileCase struct {
 // mutualTLSBroker starts a broker with one TLS version and returns its bootstrap.servers line.
 func mutualTLSBroker(t *testing.T, name string, version uint16) string {
 	t.Helper()
-	certs, err := KeyPair(stores+name+".pem", stores+name+".key")
+	certs, err := KeyPair(storesDir+name+".pem", storesDir+name+".key")
 	require.NoError(t, err)
-	pool, err := Trusted(stores + "ca.pem")
+	pool, err := Trusted(storesDir + "ca.pem")
 	require.NoError(t, err)
-	return "bootstrap.servers=" + start(t, kfake.TLS(&tls.Config{
+	return "bootstrap.servers=" + startBroker(t, kfake.TLS(&tls.Config{
 		Certificates: certs, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: pool,
 		MinVersion: version, MaxVersion: version,
 		CipherSuites: []uint16{tls.TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384},
@@ -42,11 +42,11 @@ func mutualTLSBroker(t *testing.T, name string, version uint16) string {
 
 func baseFile(t *testing.T) string {
 	t.Helper()
-	return mutualTLSBroker(t, "broker", tls.VersionTLS12) + "security.protocol=SSL\nssl.key.password=hunter2-key\nssl.truststore.location=" + stores + "trust.jks\n"
+	return mutualTLSBroker(t, "broker", tls.VersionTLS12) + "security.protocol=SSL\nssl.key.password=hunter2-key\nssl.truststore.location=" + storesDir + "trust.jks\n"
 }
 
 func storeLines(kind, name, password string) string {
-	return fmt.Sprintf("ssl.%[1]sstore.location=%[2]s\nssl.%[1]sstore.password=%[3]s\n", kind, stores+name, password)
+	return fmt.Sprintf("ssl.%[1]sstore.location=%[2]s\nssl.%[1]sstore.password=%[3]s\n", kind, storesDir+name, password)
 }
 
 func storeCases(t *testing.T) []fileCase {
@@ -55,20 +55,20 @@ func storeCases(t *testing.T) []fileCase {
 	both := func(name string) string {
 		return storeLines("key", name, "hunter2") + storeLines("trust", name, "hunter2") + "ssl.key.password=hunter2\n"
 	}
-	pemFile := "ssl.keystore.type=PEM\nssl.keystore.location=" + stores
-	encrypted, err := textfile.Read(stores + "3des.pem")
+	pemFile := "ssl.keystore.type=PEM\nssl.keystore.location=" + storesDir
+	encrypted, err := textfile.Read(storesDir + "3des.pem")
 	require.NoError(t, err)
 	encrypted = strings.ReplaceAll(encrypted, "\n", " \n") // Java needs white space after the PEM header
 	split := strings.Index(encrypted, "-----BEGIN CERT")
-	trust, err := os.ReadFile(stores + "trust.jks")
+	trust, err := os.ReadFile(storesDir + "trust.jks")
 	require.NoError(t, err)
 	return []fileCase{
 		{name: "JKS without a trust store password", lines: jks},
 		{name: "JKS as both stores", lines: jks + storeLines("trust", "both.jks", "hunter2")},
 		{name: "JKS with a wrong password", lines: jks + "ssl.truststore.password=hunter22", err: "store password"},
 		{name: "JKS with a wrong key password", lines: jks + "ssl.key.password=hunter2", err: "ssl.key.password"},
-		{name: "truncated JKS", lines: jks + "ssl.truststore.location=" + file(t, string(trust[:len(trust)-50])), err: "truncated"},
-		{name: "oversized store", lines: jks + "ssl.truststore.location=" + file(t, strings.Repeat("x", textfile.Small+1)), err: "larger than"},
+		{name: "truncated JKS", lines: jks + "ssl.truststore.location=" + writeFile(t, string(trust[:len(trust)-50])), err: "truncated"},
+		{name: "oversized store", lines: jks + "ssl.truststore.location=" + writeFile(t, strings.Repeat("x", textfile.Small+1)), err: "larger than"},
 		{name: "PKCS12 as both stores", lines: both("both.p12")},
 		{name: "PKCS12 with a wrong password", lines: both("both.p12") + "ssl.truststore.password=hunter22", err: "password incorrect"},
 		{name: "PKCS12 without a MAC", lines: both("both-no-mac.p12")},
@@ -77,7 +77,7 @@ func storeCases(t *testing.T) []fileCase {
 		{name: "AES key", lines: pemFile + "aes.pem", skipJava: true}, // depends on the JDK
 		{name: "scrypt key", lines: pemFile + "scrypt.pem", err: "openssl pkcs8"},
 		{name: "PEM with a wrong password", lines: pemFile + "3des.pem\nssl.key.password=hunter2", err: "ssl.key.password"},
-		{name: "inline key", lines: "ssl.keystore.type=PEM\nssl.keystore.key=" + continued(encrypted[:split]) + "\nssl.keystore.certificate.chain=" + continued(encrypted[split:])},
+		{name: "inline key", lines: "ssl.keystore.type=PEM\nssl.keystore.key=" + multilineValue(encrypted[:split]) + "\nssl.keystore.certificate.chain=" + multilineValue(encrypted[split:])},
 	}
 }
 
@@ -113,8 +113,8 @@ func providerCases(t *testing.T) []fileCase {
 	provider := func(class, reference string) string {
 		return "config.providers=unused,p\nconfig.providers.p.class=" + providerPackage + class + "ConfigProvider\nssl.key.password=${p:" + reference + "}\n"
 	}
-	secrets := file(t, "first=hunter2\nsecond=key")
-	dir := filepath.Dir(file(t, "hunter2-key\n"))
+	secrets := writeFile(t, "first=hunter2\nsecond=key")
+	dir := filepath.Dir(writeFile(t, "hunter2-key\n"))
 	fromFile := provider("File", secrets+":first}-${p:"+secrets+":second")
 	fromEnv := provider("EnvVar", "KCFG_TEST_PASSWORD")
 	const param = "config.providers.p.param."
@@ -128,7 +128,7 @@ func providerCases(t *testing.T) []fileCase {
 		{name: "environment provider", lines: fromEnv},
 		{name: "allowed variable", lines: fromEnv + param + "allowlist.pattern=KCFG_.*"},
 		{name: "missing file", lines: provider("File", dir+"/missing:first"), err: "unable to read"},
-		{name: "oversized file", lines: provider("File", file(t, strings.Repeat("#", textfile.Small+1))+":first"), err: "larger than"},
+		{name: "oversized file", lines: provider("File", writeFile(t, strings.Repeat("#", textfile.Small+1))+":first"), err: "larger than"},
 		{name: "custom provider", lines: provider("Custom", "key"), err: "config.providers.p.class is not supported"},
 		unresolved("missing key", provider("File", secrets+":third")),
 		unresolved("unlisted provider", fromEnv+"config.providers=other"),
@@ -152,15 +152,15 @@ func TestFilesForKafkasToolsConnectOrNameTheProblem(t *testing.T) {
 	base := baseFile(t)
 	for _, c := range fileCases(t) {
 		t.Run(c.name, func(t *testing.T) {
-			path := file(t, base+c.lines)
-			err := connected(t, "--command-config", path)
+			path := writeFile(t, base+c.lines)
+			err := tryConnect(t, "--command-config", path)
 			if c.err == "" {
 				assert.NoError(t, err)
 			} else {
 				assert.ErrorContains(t, err, c.err)
 			}
 			var printed string
-			flags := &Flags{config: path, Warn: func(format string, args ...any) { printed += fmt.Sprintf(format, args...) }}
+			flags := &Flags{configFile: path, Warn: func(format string, args ...any) { printed += fmt.Sprintf(format, args...) }}
 			_, _ = flags.Options() // the error was checked above
 			assert.Equal(t, c.warning == "", printed == "", printed)
 			assert.Contains(t, printed, c.warning)
@@ -170,7 +170,7 @@ func TestFilesForKafkasToolsConnectOrNameTheProblem(t *testing.T) {
 }
 
 func TestTheSameFilesConnectWithKafkasOwnClasses(t *testing.T) {
-	if _, asked := kafkatest.RequestedVersion(); !asked {
+	if _, requested := kafkatest.RequestedVersion(); !requested {
 		t.Skip("needs Kafka's jars: set REQUIRE_KAFKA=1")
 	}
 	base := baseFile(t)
@@ -178,7 +178,7 @@ func TestTheSameFilesConnectWithKafkasOwnClasses(t *testing.T) {
 	cases := make(map[string]fileCase)
 	for _, c := range fileCases(t) {
 		if !c.skipJava {
-			path := file(t, base+c.lines)
+			path := writeFile(t, base+c.lines)
 			cases[path] = c
 			args = append(args, path)
 		}
@@ -190,15 +190,15 @@ func TestTheSameFilesConnectWithKafkasOwnClasses(t *testing.T) {
 	for path, c := range cases {
 		result, err := textfile.Read(path + ".result")
 		require.NoError(t, err)
-		err = connected(t, "--command-config", path)
+		err = tryConnect(t, "--command-config", path)
 		differs := (result == "connected") != (err == nil)
 		assert.Equal(t, c.javaDiffers, differs, "%s\nJava: %s\nkcfg: %v", c.name, result, err)
 	}
 }
 
 func TestARotatedProviderSecretIsUsedForTheNextConnection(t *testing.T) {
-	path := file(t, "password=first")
-	authenticate := firstMessage(t, "config.providers=file\nconfig.providers.file.class="+providerPackage+"FileConfigProvider\n"+
+	path := writeFile(t, "password=first")
+	authenticate := newAuthenticator(t, "config.providers=file\nconfig.providers.file.class="+providerPackage+"FileConfigProvider\n"+
 		"sasl.mechanism=PLAIN\nsasl.jaas.config="+plainModule+` required username=alice password="${file:`+path+`:password}";`)
 	for _, password := range []string{"first", "second", "first"} {
 		require.NoError(t, os.WriteFile(path, []byte("password="+password), 0o600))

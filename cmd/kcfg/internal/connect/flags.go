@@ -19,40 +19,40 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
-// Flags are the flags that name a cluster and a login.
+// Flags holds the command-line flags for connecting and authenticating to a cluster.
 type Flags struct {
-	servers, config               string
+	servers, configFile           string
 	tls                           bool
-	ca, cert, key                 string
+	caFile, certFile, keyFile     string
 	user, passwordFile, mechanism string
 
 	// Warn, if set, is called by Options and Renewing for each setting that is not honored.
 	Warn func(format string, args ...any)
 }
 
-// AddFlags defines the flags.
+// AddFlags defines the connection flags in fs.
 func AddFlags(fs *pflag.FlagSet) *Flags {
 	f := new(Flags)
 	fs.StringVar(&f.servers, "bootstrap-server", "", "comma-separated `host:port` addresses of brokers (default localhost:9092)")
-	fs.StringVar(&f.config, "command-config", "", "read connection settings from this Kafka properties `file`; flags take precedence")
+	fs.StringVar(&f.configFile, "command-config", "", "read connection settings from this Kafka properties `file`; flags take precedence")
 	fs.BoolVar(&f.tls, "tls", false, "connect with TLS")
-	fs.StringVar(&f.ca, "tls-ca", "", "trust the CAs in this PEM or DER `file` instead of the system CAs")
-	fs.StringVar(&f.cert, "tls-cert", "", "authenticate with the certificate in this PEM or DER `file`")
-	fs.StringVar(&f.key, "tls-key", "", "PEM or DER `file` with the private key for --tls-cert")
+	fs.StringVar(&f.caFile, "tls-ca", "", "trust the CAs in this PEM or DER `file` instead of the system CAs")
+	fs.StringVar(&f.certFile, "tls-cert", "", "authenticate with the certificate in this PEM or DER `file`")
+	fs.StringVar(&f.keyFile, "tls-key", "", "PEM or DER `file` with the private key for --tls-cert")
 	fs.StringVar(&f.user, "sasl-user", "", "SASL user `name`")
 	fs.StringVar(&f.passwordFile, "sasl-password-file", "", "read the SASL password from this `file`; - for standard input")
 	fs.StringVar(&f.mechanism, "sasl-mechanism", "", "SASL `mechanism`: "+allMechanisms()+" (default "+scram256+")")
 	return f
 }
 
-// Options returns what a kgo client needs to connect.
+// Options returns the kgo options for connecting and authenticating to the cluster.
 func (f *Flags) Options() ([]kgo.Opt, error) {
-	l, err := f.login()
-	f.report(l.warnings)
-	return l.opts(), err
+	s, err := f.loadSettings()
+	f.printWarnings(s.warnings)
+	return s.opts(), err
 }
 
-func (f *Flags) report(all warnings) {
+func (f *Flags) printWarnings(all warnings) {
 	if f.Warn == nil {
 		return
 	}
@@ -61,47 +61,47 @@ func (f *Flags) report(all warnings) {
 	}
 }
 
-// login is how to reach a cluster and log in.
-type login struct {
-	properties map[string]string // that it was made of
+// settings holds everything that is needed to connect and authenticate to a cluster.
+type settings struct {
+	properties map[string]string // the properties that the other fields were built from
 	warnings   warnings
 	seeds      []string
-	tls        *tls.Config    // nil for none
-	sasl       sasl.Mechanism // nil for none
+	tls        *tls.Config    // nil without TLS
+	sasl       sasl.Mechanism // nil without SASL
 }
 
-func (l login) opts() []kgo.Opt {
-	opts := []kgo.Opt{kgo.SeedBrokers(l.seeds...)}
-	if l.tls != nil {
-		opts = append(opts, kgo.DialTLSConfig(l.tls))
+func (s settings) opts() []kgo.Opt {
+	opts := []kgo.Opt{kgo.SeedBrokers(s.seeds...)}
+	if s.tls != nil {
+		opts = append(opts, kgo.DialTLSConfig(s.tls))
 	}
-	if l.sasl != nil {
-		opts = append(opts, kgo.SASL(l.sasl))
+	if s.sasl != nil {
+		opts = append(opts, kgo.SASL(s.sasl))
 	}
 	return opts
 }
 
-// login reads the files that the flags name.
-func (f *Flags) login() (l login, err error) {
-	p := make(map[string]string)
-	if f.config != "" {
-		if p, err = textfile.ReadProperties(f.config); err != nil {
-			return l, fmt.Errorf("--command-config: %w", err)
+// loadSettings reads the files that the flags name, and combines them with the other flags.
+func (f *Flags) loadSettings() (s settings, err error) {
+	props := make(map[string]string)
+	if f.configFile != "" {
+		if props, err = textfile.ReadProperties(f.configFile); err != nil {
+			return s, fmt.Errorf("--command-config: %w", err)
 		}
 	}
 	// Resolve first, so that a password from a flag is never treated as a variable.
-	p, err = resolveVariables(p, &l.warnings)
+	props, err = resolveVariables(props, &s.warnings)
 	if err != nil {
-		return l, fmt.Errorf("--command-config: %w", err)
+		return s, fmt.Errorf("--command-config: %w", err)
 	}
-	if err := f.overlay(p); err != nil {
-		return l, err
+	if err := f.overlay(props); err != nil {
+		return s, err
 	}
-	l, err = loginOf(p, l.warnings)
-	if err != nil && f.config != "" {
+	s, err = newSettings(props, s.warnings)
+	if err != nil && f.configFile != "" {
 		err = fmt.Errorf("--command-config: %w", err)
 	}
-	return l, err
+	return s, err
 }
 
 // The values of security.protocol.
@@ -112,34 +112,34 @@ const (
 	saslSSL       = "SASL_SSL"
 )
 
-// overlay puts into properties what the flags say.
-func (f *Flags) overlay(p map[string]string) error {
+// overlay converts the flags to properties and writes them to props, replacing the values from the file.
+func (f *Flags) overlay(props map[string]string) error {
 	if f.servers != "" {
-		p["bootstrap.servers"] = f.servers
+		props["bootstrap.servers"] = f.servers
 	}
-	if f.ca != "" {
-		drop(p, "ssl.truststore.")
-		p["ssl.truststore.location"] = f.ca
+	if f.caFile != "" {
+		deleteWithPrefix(props, "ssl.truststore.")
+		props["ssl.truststore.location"] = f.caFile
 	}
-	if (f.cert == "") != (f.key == "") {
+	if (f.certFile == "") != (f.keyFile == "") {
 		return errors.New("--tls-cert and --tls-key must be used together")
 	}
-	if f.cert != "" {
-		drop(p, "ssl.keystore.")
-		for key, path := range map[string]string{"ssl.keystore.certificate.chain": f.cert, "ssl.keystore.key": f.key} {
+	if f.certFile != "" {
+		deleteWithPrefix(props, "ssl.keystore.")
+		for key, path := range map[string]string{"ssl.keystore.certificate.chain": f.certFile, "ssl.keystore.key": f.keyFile} {
 			text, err := readStore(path)
 			if err != nil {
 				return err
 			}
-			p[key] = string(text)
+			props[key] = string(text)
 		}
 	}
-	if err := f.overlayLogin(p); err != nil {
+	if err := f.overlaySASL(props); err != nil {
 		return err
 	}
-	protocol := strings.ToUpper(p["security.protocol"])
-	withTLS := f.tls || f.ca != "" || f.cert != "" || f.mechanism == mskIAM
-	withSASL := f.user != "" || f.mechanism != "" && !slices.Contains(Mechanisms(), f.mechanism)
+	protocol := strings.ToUpper(props["security.protocol"])
+	withTLS := f.tls || f.caFile != "" || f.certFile != "" || f.mechanism == mskIAM
+	withSASL := f.user != "" || f.mechanism != "" && !slices.Contains(passwordMechanisms(), f.mechanism)
 	switch {
 	case withTLS && (withSASL || protocol == saslPlaintext), withSASL && protocol == ssl:
 		protocol = saslSSL
@@ -148,42 +148,46 @@ func (f *Flags) overlay(p map[string]string) error {
 	case withSASL && protocol != saslSSL:
 		protocol = saslPlaintext
 	}
-	p["security.protocol"] = protocol
+	props["security.protocol"] = protocol
 	return nil
 }
 
-func drop(p map[string]string, prefix string) {
-	maps.DeleteFunc(p, func(key, _ string) bool { return strings.HasPrefix(key, prefix) })
+func deleteWithPrefix(props map[string]string, prefix string) {
+	maps.DeleteFunc(props, func(key, _ string) bool { return strings.HasPrefix(key, prefix) })
 }
 
-// listener is what brokers write before an address, as in PLAINTEXT://host:9092. Clients ignore it.
-var listener = regexp.MustCompile(`[\w-]+://`)
+// listenerPrefix matches the listener name in an address such as PLAINTEXT://host:9092. Clients ignore it.
+var listenerPrefix = regexp.MustCompile(`[\w-]+://`)
 
-func loginOf(p map[string]string, earlier warnings) (l login, err error) {
-	l.warnings = earlier
-	if err := checkKeys(p, &l.warnings); err != nil {
-		return l, err
+// newSettings validates the properties and builds the TLS configuration and the SASL mechanism from them.
+func newSettings(props map[string]string, earlier warnings) (s settings, err error) {
+	s.warnings = earlier
+	if err := checkKeys(props, &s.warnings); err != nil {
+		return s, err
 	}
-	l.properties = p
-	if l.seeds = strings.FieldsFunc(listener.ReplaceAllString(p["bootstrap.servers"], ""), func(r rune) bool { return r == ',' || r == ' ' }); len(l.seeds) == 0 {
-		l.seeds = []string{"localhost:9092"}
+	s.properties = props
+	s.seeds = strings.FieldsFunc(listenerPrefix.ReplaceAllString(props["bootstrap.servers"], ""), func(r rune) bool { return r == ',' || r == ' ' })
+	if len(s.seeds) == 0 {
+		s.seeds = []string{"localhost:9092"}
 	}
-	protocol := p["security.protocol"]
+	protocol := props["security.protocol"]
 	if !slices.Contains([]string{"", plaintext, ssl, saslPlaintext, saslSSL}, protocol) {
-		return l, fmt.Errorf("security.protocol: must be %s, %s, %s or %s", plaintext, ssl, saslPlaintext, saslSSL)
+		return s, fmt.Errorf("security.protocol: must be %s, %s, %s or %s", plaintext, ssl, saslPlaintext, saslSSL)
 	}
 	if protocol == ssl || protocol == saslSSL {
-		if l.tls, err = tlsConfig(p, &l.warnings); err != nil {
-			return l, err
+		s.tls, err = tlsConfig(props, &s.warnings)
+		if err != nil {
+			return s, err
 		}
 	}
 	if protocol == saslPlaintext || protocol == saslSSL {
-		if l.sasl, err = mechanism(p, &l.warnings); err != nil {
-			return l, err
+		s.sasl, err = saslMechanism(props, &s.warnings)
+		if err != nil {
+			return s, err
 		}
 	}
-	if err := kgo.ValidateOpts(l.opts()...); err != nil {
-		return l, fmt.Errorf("the address of a broker must be host:port: %w", err)
+	if err := kgo.ValidateOpts(s.opts()...); err != nil {
+		return s, fmt.Errorf("the address of a broker must be host:port: %w", err)
 	}
-	return l, nil
+	return s, nil
 }

@@ -18,7 +18,7 @@ func loadJKS(data []byte, password string) (keystore.KeyStore, error) {
 	err := store.Load(bytes.NewReader(data), latin1(password))
 	switch {
 	case err == nil:
-	case err.Error() != "got invalid digest": // the last check of Load, which has no sentinel error
+	case err.Error() != "got invalid digest": // Load checks the digest last, and has no sentinel error for it
 		return store, errors.New("the JKS store is truncated or corrupt")
 	case password != "":
 		return store, errors.New("the JKS store failed its integrity check; check the store password")
@@ -38,8 +38,9 @@ func latin1(password string) []byte {
 	return encoded
 }
 
-// jksTrusted returns what Java trusts: the certificate entries, and the leaf of each key entry.
-func jksTrusted(data []byte, password string) ([]*x509.Certificate, error) {
+// jksTrustedCerts returns the certificates that Java trusts: all certificate entries, and the leaf of each
+// key entry.
+func jksTrustedCerts(data []byte, password string) ([]*x509.Certificate, error) {
 	store, err := loadJKS(data, password)
 	if err != nil {
 		return nil, err

@@ -30,21 +30,20 @@ import (
 
 const endpointKey = "sasl.oauthbearer.token.endpoint.url"
 
-// oauthMechanism returns the login of Kafka's properties for OAUTHBEARER, and of the options of its
-// login module.
-func oauthMechanism(p, options map[string]string, warn *warnings) (sasl.Mechanism, error) {
+// oauthMechanism returns the OAUTHBEARER mechanism for the given properties and JAAS login module options.
+func oauthMechanism(props, options map[string]string, warn *warnings) (sasl.Mechanism, error) {
 	var token func(context.Context) (string, error)
-	switch endpoint, err := url.Parse(p[endpointKey]); {
+	switch endpoint, err := url.Parse(props[endpointKey]); {
 	case err != nil || !slices.Contains([]string{"file", "http", "https"}, endpoint.Scheme):
 		return nil, errors.New(endpointKey + ": must begin with https:, http: or file:")
 	case endpoint.Scheme == "file":
 		token = func(context.Context) (string, error) { return readToken(cmp.Or(endpoint.Path, endpoint.Opaque)) }
 	default:
-		server, err := newTokenServer(p, options, warn)
+		client, err := newTokenClient(props, options, warn)
 		if err != nil {
 			return nil, err
 		}
-		token = server.token
+		token = client.token
 	}
 	extensions := make(map[string]string)
 	for key, value := range options {
@@ -66,8 +65,8 @@ func readToken(path string) (string, error) {
 	return strings.TrimSpace(text), err
 }
 
-// tokenServer gets tokens by client credentials, and keeps each for most of its life.
-type tokenServer struct {
+// tokenClient fetches tokens with the client credentials grant, and caches each for 80% of its lifetime.
+type tokenClient struct {
 	config    clientcredentials.Config
 	transport *http.Transport
 	urlencode bool
@@ -76,50 +75,55 @@ type tokenServer struct {
 	firstBackoff time.Duration
 	retryFor     time.Duration
 
-	mu    sync.Mutex
-	last  string
-	renew time.Time
+	mu          sync.Mutex
+	cachedToken string
+	renewAt     time.Time
 }
 
-func newTokenServer(p, options map[string]string, warn *warnings) (*tokenServer, error) {
+func newTokenClient(props, options map[string]string, warn *warnings) (*tokenClient, error) {
 	const credentials = "sasl.oauthbearer.client.credentials.client."
-	s := &tokenServer{urlencode: strings.EqualFold(p["sasl.oauthbearer.header.urlencode"], "true"), config: clientcredentials.Config{
-		TokenURL: p[endpointKey], AuthStyle: oauth2.AuthStyleInHeader,
-		ClientID:     cmp.Or(p[credentials+"id"], options["clientId"]),
-		ClientSecret: cmp.Or(p[credentials+"secret"], options["clientSecret"]),
-		Scopes:       strings.Fields(cmp.Or(p["sasl.oauthbearer.scope"], options["scope"])),
-	}}
-	if s.config.ClientID == "" || s.config.ClientSecret == "" {
+	c := &tokenClient{
+		urlencode: strings.EqualFold(props["sasl.oauthbearer.header.urlencode"], "true"),
+		config: clientcredentials.Config{
+			TokenURL:     props[endpointKey],
+			AuthStyle:    oauth2.AuthStyleInHeader,
+			ClientID:     cmp.Or(props[credentials+"id"], options["clientId"]),
+			ClientSecret: cmp.Or(props[credentials+"secret"], options["clientSecret"]),
+			Scopes:       strings.Fields(cmp.Or(props["sasl.oauthbearer.scope"], options["scope"])),
+		},
+	}
+	if c.config.ClientID == "" || c.config.ClientSecret == "" {
 		return nil, errors.New("sasl.jaas.config: clientId and clientSecret are required; assertions are not supported")
 	}
-	connectTimeout := millis(p, "sasl.login.connect.timeout.ms", 10*time.Second, warn)
-	readTimeout := millis(p, "sasl.login.read.timeout.ms", 20*time.Second, warn)
-	s.timeout = connectTimeout + readTimeout
-	s.firstBackoff = millis(p, "sasl.login.retry.backoff.ms", 100*time.Millisecond, warn)
-	s.retryFor = millis(p, "sasl.login.retry.backoff.max.ms", 10*time.Second, warn)
+	connectTimeout := millisProperty(props, "sasl.login.connect.timeout.ms", 10*time.Second, warn)
+	readTimeout := millisProperty(props, "sasl.login.read.timeout.ms", 20*time.Second, warn)
+	c.timeout = connectTimeout + readTimeout
+	c.firstBackoff = millisProperty(props, "sasl.login.retry.backoff.ms", 100*time.Millisecond, warn)
+	c.retryFor = millisProperty(props, "sasl.login.retry.backoff.max.ms", 10*time.Second, warn)
 	for _, key := range slices.Sorted(maps.Keys(options)) {
-		if strings.HasPrefix(key, "ssl.") && !supported(key, options[key]) {
+		if strings.HasPrefix(key, "ssl.") && !isSupported(key, options[key]) {
 			warn.add("sasl.jaas.config", "option "+key+" is not supported and is ignored")
 		}
 	}
 	cfg, err := tlsConfig(options, warn) // as in Kafka, the brokers' TLS settings do not apply
-	s.transport = &http.Transport{
+	c.transport = &http.Transport{
 		Proxy:                 http.ProxyFromEnvironment,
 		DialContext:           (&net.Dialer{Timeout: connectTimeout}).DialContext,
 		TLSClientConfig:       cfg,
 		ResponseHeaderTimeout: readTimeout,
 		DisableKeepAlives:     true,
 	}
-	return s, err
+	return c, err
 }
 
-// RoundTrip sends the credentials as Kafka does: not URL-encoded, unless a property says so.
-func (s *tokenServer) RoundTrip(r *http.Request) (*http.Response, error) {
-	if _, _, has := r.BasicAuth(); has && !s.urlencode {
+// RoundTrip implements http.RoundTripper. Like Kafka, it does not URL-encode the credentials unless
+// sasl.oauthbearer.header.urlencode is true.
+func (c *tokenClient) RoundTrip(r *http.Request) (*http.Response, error) {
+	if _, _, hasAuth := r.BasicAuth(); hasAuth && !c.urlencode {
 		r = r.Clone(r.Context())
-		r.SetBasicAuth(s.config.ClientID, s.config.ClientSecret)
+		r.SetBasicAuth(c.config.ClientID, c.config.ClientSecret)
 	}
-	resp, err := s.transport.RoundTrip(r)
+	resp, err := c.transport.RoundTrip(r)
 	if err != nil {
 		return nil, err
 	}
@@ -136,58 +140,59 @@ func (s *tokenServer) RoundTrip(r *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-func (s *tokenServer) token(ctx context.Context) (string, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if time.Now().Before(s.renew) {
-		return s.last, nil
+func (c *tokenClient) token(ctx context.Context) (string, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Now().Before(c.renewAt) {
+		return c.cachedToken, nil
 	}
-	t, err := s.fetch(ctx)
-	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok { // its text may repeat the secret
-		return "", fmt.Errorf("the token endpoint returned %s %s", refused.Response.Status, refused.ErrorCode)
+	t, err := c.fetch(ctx)
+	// Leave out the text of the error, because the response may repeat the secret.
+	if httpErr, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		return "", fmt.Errorf("the token endpoint returned %s %s", httpErr.Response.Status, httpErr.ErrorCode)
 	}
 	if err != nil {
 		return "", err
 	}
-	s.last = t.AccessToken
-	s.renew = time.Now().Add(lifetime(t) / 5 * 4)
-	return s.last, nil
+	c.cachedToken = t.AccessToken
+	c.renewAt = time.Now().Add(tokenLifetime(t) / 5 * 4)
+	return c.cachedToken, nil
 }
 
 // fetch requests a token and retries transient errors.
-func (s *tokenServer) fetch(ctx context.Context) (*oauth2.Token, error) {
-	ctx = context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Transport: s, Timeout: s.timeout})
+func (c *tokenClient) fetch(ctx context.Context) (*oauth2.Token, error) {
+	ctx = context.WithValue(ctx, oauth2.HTTPClient, &http.Client{Transport: c, Timeout: c.timeout})
 	policy := backoff.NewExponentialBackOff(
-		backoff.WithInitialInterval(s.firstBackoff),
+		backoff.WithInitialInterval(c.firstBackoff),
 		backoff.WithMultiplier(2),
-		backoff.WithMaxElapsedTime(s.retryFor),
+		backoff.WithMaxElapsedTime(c.retryFor),
 	)
 	return backoff.RetryWithData(func() (*oauth2.Token, error) {
-		token, err := s.config.Token(ctx)
-		if err != nil && !transient(err) {
+		token, err := c.config.Token(ctx)
+		if err != nil && !isTransient(err) {
 			return nil, backoff.Permanent(err)
 		}
 		return token, err
 	}, backoff.WithContext(policy, ctx))
 }
 
-func transient(err error) bool {
-	if refused, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
-		switch refused.Response.StatusCode {
+func isTransient(err error) bool {
+	if httpErr, ok := errors.AsType[*oauth2.RetrieveError](err); ok {
+		switch httpErr.Response.StatusCode {
 		case http.StatusRequestTimeout, http.StatusTooManyRequests:
 			return true
 		case http.StatusNotImplemented, http.StatusHTTPVersionNotSupported:
 			return false
 		}
-		return refused.Response.StatusCode >= http.StatusInternalServerError
+		return httpErr.Response.StatusCode >= http.StatusInternalServerError
 	}
 	_, network := errors.AsType[*url.Error](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
 	return network && !untrusted
 }
 
-// lifetime returns how long a token remains valid, from expires_in or else from the JWT's exp claim.
-func lifetime(token *oauth2.Token) time.Duration {
+// tokenLifetime returns how long a token remains valid, from expires_in or else from the JWT's exp claim.
+func tokenLifetime(token *oauth2.Token) time.Duration {
 	const unknown = 30 * time.Second // enough for the connections of one command
 	if !token.Expiry.IsZero() {
 		return time.Until(token.Expiry)

@@ -20,15 +20,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// tokenScript describes an in-memory token server that sends JSON as text/plain, without expires_in.
-type tokenScript struct {
-	statuses []int // the last one repeats; 0 closes the connection
+// fakeTokenServer is an in-memory token server that sends JSON as text/plain, without expires_in.
+type fakeTokenServer struct {
+	statuses []int // the HTTP status of each response; the last status repeats, and 0 closes the connection
 	delay    time.Duration
 	token    string
 	requests atomic.Int32
 }
 
-func (s *tokenScript) serve(conn net.Conn) {
+func (s *fakeTokenServer) serve(conn net.Conn) {
 	defer conn.Close()
 	request, err := http.ReadRequest(bufio.NewReader(conn))
 	if err != nil {
@@ -42,10 +42,10 @@ func (s *tokenScript) serve(conn net.Conn) {
 	}
 }
 
-func (s *tokenScript) client(t *testing.T, readTimeout string) *tokenServer {
+func (s *fakeTokenServer) client(t *testing.T, readTimeout string) *tokenClient {
 	t.Helper()
-	p := map[string]string{endpointKey: "http://127.0.0.1/token", "sasl.login.read.timeout.ms": readTimeout}
-	client, err := newTokenServer(p, map[string]string{"clientId": "kcfg", "clientSecret": "hunter2"}, new(warnings))
+	props := map[string]string{endpointKey: "http://127.0.0.1/token", "sasl.login.read.timeout.ms": readTimeout}
+	client, err := newTokenClient(props, map[string]string{"clientId": "kcfg", "clientSecret": "hunter2"}, new(warnings))
 	require.NoError(t, err)
 	var handlers sync.WaitGroup
 	t.Cleanup(handlers.Wait)
@@ -70,8 +70,8 @@ func TestOnlyTransientTokenErrorsAreRetried(t *testing.T) {
 		{statuses: []int{200}, delay: 2 * time.Second, readTimeout: "1000", err: "timeout"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			script := &tokenScript{statuses: c.statuses, delay: c.delay, token: "token"}
-			token, err := script.client(t, c.readTimeout).token(t.Context())
+			server := &fakeTokenServer{statuses: c.statuses, delay: c.delay, token: "token"}
+			token, err := server.client(t, c.readTimeout).token(t.Context())
 			if c.err != "" {
 				assert.ErrorContains(t, err, c.err)
 				return
@@ -85,12 +85,12 @@ func TestOnlyTransientTokenErrorsAreRetried(t *testing.T) {
 func TestATokenWithoutExpiresInIsReusedAndThenRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		check := func(token string, valid time.Duration) {
-			script := &tokenScript{statuses: []int{200}, token: token}
-			client := script.client(t, "")
+			server := &fakeTokenServer{statuses: []int{200}, token: token}
+			client := server.client(t, "")
 			for _, want := range []int32{1, 1, 2} {
 				_, err := client.token(t.Context())
 				require.NoError(t, err)
-				assert.Equal(t, want, script.requests.Load())
+				assert.Equal(t, want, server.requests.Load())
 				time.Sleep(valid / 2)
 			}
 		}

@@ -15,49 +15,52 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// Open returns a client that has reached a broker. A kgo client by itself would go on
-// trying; here the error says what may be wrong.
+// Open creates a client and pings a broker. Where a plain kgo client would keep retrying, Open returns an
+// error with a hint about the likely cause.
 func Open(ctx context.Context, opts []kgo.Opt) (*kgo.Client, error) {
-	refusals := make(refusals, 1)
-	cl, err := kgo.NewClient(append(slices.Clip(opts), kgo.WithHooks(refusals))...)
+	handshakeErrs := make(handshakeErrors, 1)
+	cl, err := kgo.NewClient(append(slices.Clip(opts), kgo.WithHooks(handshakeErrs))...)
 	if err != nil {
 		return nil, err
 	}
 	if err := cl.Ping(ctx); err != nil {
-		if cl.Close(); len(refusals) > 0 {
-			err = <-refusals
+		cl.Close()
+		if len(handshakeErrs) > 0 {
+			err = <-handshakeErrs
 		}
-		return nil, fmt.Errorf("unable to connect to %v%s: %w", cl.OptValue(kgo.SeedBrokers), hint(err), err)
+		return nil, fmt.Errorf("unable to connect to %v%s: %w", cl.OptValue(kgo.SeedBrokers), errorHint(err), err)
 	}
 	return cl, nil
 }
 
-// refusals gets why a live broker could not be used. Ping tells only of the last one, which may be dead.
-type refusals chan error
+// handshakeErrors is a hook that receives the first error from a broker that was reachable but could not be
+// used. Ping returns only the error of the last broker that it tried, and that broker may simply be down.
+type handshakeErrors chan error
 
-// OnBrokerConnect is for kgo.
-func (r refusals) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+// OnBrokerConnect implements kgo.HookBrokerConnect.
+func (h handshakeErrors) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	if err != nil && !Unreachable(err) && !errors.Is(err, context.Canceled) {
 		select {
-		case r <- err:
+		case h <- err:
 		default:
 		}
 	}
 }
 
-// Unreachable reports whether an error says that a broker does not answer at all.
+// Unreachable reports whether err is a dial error or a timeout, which means that the broker did not respond.
 func Unreachable(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
 	return ok && (op.Op == "dial" || op.Timeout()) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// CredentialsError says why there is no token or key to log in with. It wraps nothing: a token
-// server that is down must not look like a broker that is.
+// CredentialsError means that a token or key for authentication could not be obtained. It does not wrap the
+// cause, so that an unreachable token server is not mistaken for an unreachable broker.
 type CredentialsError struct{ text string }
 
 func (e *CredentialsError) Error() string { return e.text }
 
-func hint(err error) string {
+// errorHint returns advice in parentheses for a common connection error, or "" for other errors.
+func errorHint(err error) string {
 	_, noTLS := errors.AsType[tls.RecordHeaderError](err)
 	_, untrusted := errors.AsType[x509.UnknownAuthorityError](err)
 	mismatch, wrongHost := errors.AsType[x509.HostnameError](err)

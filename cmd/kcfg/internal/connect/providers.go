@@ -16,22 +16,22 @@ import (
 
 const providerPackage = "org.apache.kafka.common.config.provider."
 
-// variable matches ${provider:key} and ${provider:path:key}.
-var variable = regexp.MustCompile(`\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}`)
+// providerVariable matches ${provider:key} and ${provider:path:key}.
+var providerVariable = regexp.MustCompile(`\$\{([^}]*?):(?:([^}]*?):)?([^}]*?)\}`)
 
 var errUnresolved = errors.New("variable is undefined or not allowed")
 
 // resolveVariables returns the connection properties with their config provider variables replaced.
 // As in Kafka, replacements are not expanded again, and an unresolved variable is left unchanged.
-func resolveVariables(p map[string]string, warn *warnings) (map[string]string, error) {
+func resolveVariables(props map[string]string, warn *warnings) (map[string]string, error) {
 	resolved := make(map[string]string)
-	for _, key := range slices.Sorted(maps.Keys(p)) {
+	for _, key := range slices.Sorted(maps.Keys(props)) {
 		if key != "bootstrap.servers" && !securityKeys.MatchString(key) {
 			continue
 		}
 		var replacements []string
-		for _, match := range variable.FindAllStringSubmatch(p[key], -1) {
-			value, err := lookUp(p, match[1], match[2], match[3])
+		for _, match := range providerVariable.FindAllStringSubmatch(props[key], -1) {
+			value, err := lookUpVariable(props, match[1], match[2], match[3])
 			switch {
 			case errors.Is(err, errUnresolved):
 				warn.add(key, "contains an unresolved variable, which is used literally; check config.providers and that the variable is defined and allowed")
@@ -41,19 +41,20 @@ func resolveVariables(p map[string]string, warn *warnings) (map[string]string, e
 				replacements = append(replacements, match[0], value)
 			}
 		}
-		value := strings.NewReplacer(replacements...).Replace(p[key])
+		value := strings.NewReplacer(replacements...).Replace(props[key])
 		resolved[key] = strings.TrimFunc(value, func(r rune) bool { return r <= ' ' })
 	}
 	return resolved, nil
 }
 
-func lookUp(p map[string]string, provider, path, key string) (string, error) {
+// lookUpVariable returns the value of one variable from the config provider that the variable names.
+func lookUpVariable(props map[string]string, provider, path, key string) (string, error) {
 	prefix := "config.providers." + provider
-	class := p[prefix+".class"]
-	if class == "" || !slices.Contains(splitList(p["config.providers"]), provider) {
+	class := props[prefix+".class"]
+	if class == "" || !slices.Contains(splitList(props["config.providers"]), provider) {
 		return "", errUnresolved
 	}
-	allowed := splitList(p[prefix+".param.allowed.paths"])
+	allowed := splitList(props[prefix+".param.allowed.paths"])
 	switch class {
 	case providerPackage + "FileConfigProvider":
 		return lookUpInFile(path, key, allowed)
@@ -63,7 +64,7 @@ func lookUp(p map[string]string, provider, path, key string) (string, error) {
 		if path != "" {
 			return "", errors.New("EnvVarConfigProvider does not accept a path; use ${provider:NAME}")
 		}
-		return lookUpInEnvironment(key, p[prefix+".param.allowlist.pattern"])
+		return lookUpInEnvironment(key, props[prefix+".param.allowlist.pattern"])
 	}
 	return "", fmt.Errorf("%s.class is not supported; use Kafka's FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider", prefix)
 }

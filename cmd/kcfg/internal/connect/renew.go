@@ -14,21 +14,22 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 )
 
-// Renewing is Options for a command that runs for long: each new connection reads the files again.
-// That needs regular files, since a pipe can be read only once.
+// Renewing is like Options, but for long-running commands: each new connection rereads the files, so that it
+// uses rotated credentials. If any file is a pipe, which can be read only once, nothing is reread.
 func (f *Flags) Renewing() ([]kgo.Opt, error) {
-	l, err := f.login()
-	f.report(l.warnings)
-	if err != nil || slices.ContainsFunc([]string{f.config, f.ca, f.cert, f.key, f.passwordFile}, isPipe) {
-		return l.opts(), err
+	s, err := f.loadSettings()
+	f.printWarnings(s.warnings)
+	if err != nil || slices.ContainsFunc([]string{f.configFile, f.caFile, f.certFile, f.keyFile, f.passwordFile}, isPipe) {
+		return s.opts(), err
 	}
-	r := &renewer{flags: f, last: l}
-	opts := []kgo.Opt{kgo.SeedBrokers(l.seeds...)}
-	if l.tls != nil {
+	r := &renewer{flags: f, last: s}
+	opts := []kgo.Opt{kgo.SeedBrokers(s.seeds...)}
+	if s.tls != nil {
 		opts = append(opts, kgo.Dialer(r.dial))
 	}
-	if l.sasl != nil {
-		r.name, opts = l.sasl.Name(), append(opts, kgo.SASL(r))
+	if s.sasl != nil {
+		r.mechanismName = s.sasl.Name()
+		opts = append(opts, kgo.SASL(r))
 	}
 	return opts, nil
 }
@@ -38,41 +39,41 @@ func isPipe(path string) bool {
 	return path == "-" || err == nil && !info.Mode().IsRegular()
 }
 
-// renewer is a dialer and a SASL mechanism with the credentials that the files have now.
+// renewer is a dialer and a SASL mechanism that rereads the credentials for each connection.
 type renewer struct {
-	flags *Flags
-	name  string // of the mechanism
+	flags         *Flags
+	mechanismName string
 
 	mu   sync.Mutex
-	last login
+	last settings
 }
 
-// current returns the login of the files. While they are half written or ask for another protocol,
-// the last one stays.
-func (r *renewer) current() login {
+// reload rereads the files and returns their settings. It keeps the previous settings if the files are
+// invalid, for example half written, or if they now select another security protocol or SASL mechanism.
+func (r *renewer) reload() settings {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	l, err := r.flags.login()
-	differs := func(key string) bool { return l.properties[key] != r.last.properties[key] }
+	s, err := r.flags.loadSettings()
+	differs := func(key string) bool { return s.properties[key] != r.last.properties[key] }
 	if err != nil || differs("security.protocol") || differs("sasl.mechanism") {
 		return r.last
 	}
-	if maps.Equal(l.properties, r.last.properties) {
-		l.sasl = r.last.sasl // it may have a token
+	if maps.Equal(s.properties, r.last.properties) {
+		s.sasl = r.last.sasl // the old mechanism may have a cached token
 	}
-	r.last = l
-	return l
+	r.last = s
+	return s
 }
 
 func (r *renewer) dial(ctx context.Context, network, host string) (net.Conn, error) {
-	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: 10 * time.Second}, Config: r.current().tls}
+	d := tls.Dialer{NetDialer: &net.Dialer{Timeout: 10 * time.Second}, Config: r.reload().tls}
 	return d.DialContext(ctx, network, host)
 }
 
-// Name returns the name of the mechanism.
-func (r *renewer) Name() string { return r.name }
+// Name implements sasl.Mechanism.
+func (r *renewer) Name() string { return r.mechanismName }
 
-// Authenticate begins an authentication.
+// Authenticate implements sasl.Mechanism.
 func (r *renewer) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
-	return r.current().sasl.Authenticate(ctx, host)
+	return r.reload().sasl.Authenticate(ctx, host)
 }

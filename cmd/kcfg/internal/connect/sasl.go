@@ -22,14 +22,17 @@ const (
 	mskIAM      = "AWS_MSK_IAM"
 )
 
-func allMechanisms() string { return strings.Join(append(Mechanisms(), oauthBearer, mskIAM), ", ") }
+func allMechanisms() string {
+	return strings.Join(append(passwordMechanisms(), oauthBearer, mskIAM), ", ")
+}
 
-// Mechanisms returns the names of the SASL mechanisms with a user and a password.
-func Mechanisms() []string { return []string{"PLAIN", scram256, "SCRAM-SHA-512"} }
+// passwordMechanisms returns the names of the SASL mechanisms that take a user and a password.
+func passwordMechanisms() []string { return []string{"PLAIN", scram256, "SCRAM-SHA-512"} }
 
-func (f *Flags) overlayLogin(p map[string]string) error {
+// overlaySASL converts the SASL flags to properties and writes them to props.
+func (f *Flags) overlaySASL(props map[string]string) error {
 	if f.mechanism != "" {
-		p["sasl.mechanism"] = f.mechanism
+		props["sasl.mechanism"] = f.mechanism
 	}
 	if (f.user == "") != (f.passwordFile == "") {
 		return errors.New("--sasl-user and --sasl-password-file must be used together")
@@ -45,33 +48,37 @@ func (f *Flags) overlayLogin(p map[string]string) error {
 	if text == "" {
 		return fmt.Errorf("--sasl-password-file: %s is empty", strconv.Quote(f.passwordFile))
 	}
-	p["sasl.jaas.config"] = fmt.Sprintf("flags required username=%s password=%s;", quoted(f.user), quoted(text))
-	if p["sasl.mechanism"] == "" {
-		p["sasl.mechanism"] = scram256
+	props["sasl.jaas.config"] = fmt.Sprintf("flags required username=%s password=%s;", quoteJAAS(f.user), quoteJAAS(text))
+	if props["sasl.mechanism"] == "" {
+		props["sasl.mechanism"] = scram256
 	}
 	return nil
 }
 
-func quoted(s string) string { return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s) + `"` }
+func quoteJAAS(s string) string {
+	return `"` + strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(s) + `"`
+}
 
-// mechanism returns the login of sasl.mechanism and sasl.jaas.config.
-func mechanism(p map[string]string, warn *warnings) (sasl.Mechanism, error) {
-	options, err := parseJAAS(p["sasl.jaas.config"])
+// saslMechanism returns the mechanism that sasl.mechanism and sasl.jaas.config describe.
+func saslMechanism(props map[string]string, warn *warnings) (sasl.Mechanism, error) {
+	options, err := parseJAAS(props["sasl.jaas.config"])
 	if err != nil {
 		return nil, fmt.Errorf("sasl.jaas.config: %w", err)
 	}
-	if jaas := p["sasl.jaas.config"]; jaas != "" && !standardModule.MatchString(jaas) {
+	if jaas := props["sasl.jaas.config"]; jaas != "" && !standardModule.MatchString(jaas) {
 		warn.add("sasl.jaas.config", "names a custom login module; kcfg uses only its standard options")
 	}
-	name, user, password := p["sasl.mechanism"], options["username"], options["password"]
+	name := props["sasl.mechanism"]
+	user, password := options["username"], options["password"]
 	auth := scram.Auth{User: user, Pass: password, IsToken: strings.EqualFold(options["tokenauth"], "true")}
 	switch {
 	case name == oauthBearer:
-		return oauthMechanism(p, options, warn)
+		return oauthMechanism(props, options, warn)
 	case name == mskIAM:
 		return awsMechanism(options)
-	case !slices.Contains(Mechanisms(), name) && len(name)+len(options) > 0:
-		return nil, fmt.Errorf("sasl.mechanism: must be one of %s; %q is not supported", allMechanisms(), cmp.Or(name, "GSSAPI")) // Kafka's default
+	case !slices.Contains(passwordMechanisms(), name) && len(name)+len(options) > 0:
+		// GSSAPI is Kafka's default mechanism.
+		return nil, fmt.Errorf("sasl.mechanism: must be one of %s; %q is not supported", allMechanisms(), cmp.Or(name, "GSSAPI"))
 	case user == "" || password == "":
 		return nil, errors.New("sasl.jaas.config: username and password are required; set both, or use --sasl-user and --sasl-password-file")
 	case name == "PLAIN":
@@ -82,21 +89,22 @@ func mechanism(p map[string]string, warn *warnings) (sasl.Mechanism, error) {
 	return auth.AsSha512Mechanism(), nil
 }
 
-// standardModule matches the login modules that kcfg implements, and the placeholder of overlayLogin.
+// standardModule matches the login modules that kcfg implements, and the dummy module name that overlaySASL
+// writes.
 var standardModule = regexp.MustCompile(`^(flags |\S*org\.apache\.kafka\.|software\.amazon\.msk\.)`)
 
 var (
-	jaasForm   = regexp.MustCompile(`(?s)^\s*\S+\s+\w+((?:\s+[\w.-]+\s*=\s*(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"';]+))*)\s*;\s*$`)
-	jaasOption = regexp.MustCompile(`(?s)([\w.-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s"';]+))`)
-	jaasEscape = regexp.MustCompile(`(?s)\\(.)`)
-	jaasLetter = regexp.MustCompile(`^(?:[^\\]|\\\W)*\\\w`)
+	jaasSyntax        = regexp.MustCompile(`(?s)^\s*\S+\s+\w+((?:\s+[\w.-]+\s*=\s*(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"';]+))*)\s*;\s*$`)
+	jaasOption        = regexp.MustCompile(`(?s)([\w.-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s"';]+))`)
+	jaasEscape        = regexp.MustCompile(`(?s)\\(.)`)
+	jaasInvalidEscape = regexp.MustCompile(`^(?:[^\\]|\\\W)*\\\w`)
 )
 
 // parseJAAS returns the options of a login module:
 //
 //	LoginModule required username="alice" password="...";
 func parseJAAS(text string) (map[string]string, error) {
-	form := jaasForm.FindStringSubmatch(text)
+	form := jaasSyntax.FindStringSubmatch(text)
 	if text == "" {
 		return map[string]string{}, nil
 	}
@@ -106,7 +114,7 @@ func parseJAAS(text string) (map[string]string, error) {
 	options := make(map[string]string)
 	for _, m := range jaasOption.FindAllStringSubmatch(form[1], -1) {
 		value := m[2] + m[3]
-		if jaasLetter.MatchString(value) {
+		if jaasInvalidEscape.MatchString(value) {
 			return nil, errors.New(`invalid escape in a value; write a backslash as \\`)
 		}
 		options[m[1]] = jaasEscape.ReplaceAllString(value, "$1") + m[4]

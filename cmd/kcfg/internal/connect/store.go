@@ -14,9 +14,10 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
-// trusted returns the certificates of the trust store, nil for the system's.
-func trusted(p map[string]string) (*x509.CertPool, error) {
-	store, isPEM, err := storeOf(p["ssl.truststore.certificates"], p["ssl.truststore.location"])
+// loadTrustStore returns the certificates of the trust store. It returns nil, which selects the system's CAs,
+// if no trust store is configured.
+func loadTrustStore(props map[string]string) (*x509.CertPool, error) {
+	store, isPEM, err := storeContent(props["ssl.truststore.certificates"], props["ssl.truststore.location"])
 	if err != nil || store == nil {
 		return nil, err
 	}
@@ -27,11 +28,11 @@ func trusted(p map[string]string) (*x509.CertPool, error) {
 		}
 		return pool, nil
 	}
-	decode := pkcs12Trusted
+	decode := pkcs12TrustedCerts
 	if isJKS(store) {
-		decode = jksTrusted
+		decode = jksTrustedCerts
 	}
-	certs, err := decode(store, p["ssl.truststore.password"])
+	certs, err := decode(store, props["ssl.truststore.password"])
 	if err != nil {
 		return nil, err
 	}
@@ -41,18 +42,18 @@ func trusted(p map[string]string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// certificates returns the client's own certificate, if it has one.
-func certificates(p map[string]string) ([]tls.Certificate, error) {
-	store, isPEM, err := storeOf(p["ssl.keystore.certificate.chain"]+p["ssl.keystore.key"], p["ssl.keystore.location"])
+// loadKeyStore returns the client's certificates and keys, or nil if no key store is configured.
+func loadKeyStore(props map[string]string) ([]tls.Certificate, error) {
+	store, isPEM, err := storeContent(props["ssl.keystore.certificate.chain"]+props["ssl.keystore.key"], props["ssl.keystore.location"])
 	if err != nil || store == nil {
 		return nil, err
 	}
-	password := p["ssl.keystore.password"]
+	password := props["ssl.keystore.password"]
 	switch {
 	case isPEM:
-		return pemKeyPairs(store, p["ssl.key.password"])
+		return pemKeyPairs(store, props["ssl.key.password"])
 	case isJKS(store):
-		return jksKeyPairs(store, password, cmp.Or(p["ssl.key.password"], password))
+		return jksKeyPairs(store, password, cmp.Or(props["ssl.key.password"], password))
 	}
 	return pkcs12KeyPairs(store, password)
 }
@@ -98,13 +99,13 @@ func pemBlocks(text []byte, blockType string) [][]byte {
 	return blocks
 }
 
-// boundary is that of a block of PEM. In a value of several lines that end in backslashes,
-// nothing separates it from the rest.
-var boundary = regexp.MustCompile(`-----(BEGIN|END) [A-Z0-9 ]+-----`)
+// pemBoundary matches the BEGIN and END lines of a PEM block. A multi-line properties value loses its line
+// breaks, so storeContent must restore them around these lines.
+var pemBoundary = regexp.MustCompile(`-----(BEGIN|END) [A-Z0-9 ]+-----`)
 
-// storeOf returns the text, or else the file, as PEM, JKS or PKCS12; nil if there is neither.
-// Its type is seen in it.
-func storeOf(text, path string) (store []byte, isPEM bool, err error) {
+// storeContent returns the inline text of a store, or else the content of the file at path, or nil if both
+// are empty. The format (PEM, JKS or PKCS12) is detected from the content.
+func storeContent(text, path string) (store []byte, isPEM bool, err error) {
 	store = []byte(text)
 	if text == "" {
 		if path == "" {
@@ -117,13 +118,14 @@ func storeOf(text, path string) (store []byte, isPEM bool, err error) {
 	if bytes.HasPrefix(store, []byte{0xce, 0xce, 0xce, 0xce}) {
 		return nil, false, fmt.Errorf("%q is a JCEKS store, which is not supported: convert it with keytool -importkeystore -srckeystore FILE -destkeystore FILE.p12 -deststoretype PKCS12", path)
 	}
-	if isPEM = text != "" || boundary.Match(store); isPEM {
-		store = boundary.ReplaceAll(store, []byte("\n$0\n"))
+	isPEM = text != "" || pemBoundary.Match(store)
+	if isPEM {
+		store = pemBoundary.ReplaceAll(store, []byte("\n$0\n"))
 	}
 	return store, isPEM, nil
 }
 
-// readStore returns a file of certificates or keys. It makes PEM of DER.
+// readStore reads a file of certificates or keys, and converts DER to PEM.
 func readStore(path string) ([]byte, error) {
 	b, err := textfile.Bytes(path, textfile.Small)
 	switch text, _ := textfile.Decode(b); {
@@ -131,7 +133,7 @@ func readStore(path string) ([]byte, error) {
 		return nil, err
 	case strings.TrimSpace(text) == "":
 		return nil, fmt.Errorf("%q is empty", path)
-	case boundary.MatchString(text):
+	case pemBoundary.MatchString(text):
 		return []byte(text), nil
 	}
 	if certs, err := x509.ParseCertificates(b); err == nil {
@@ -141,25 +143,26 @@ func readStore(path string) ([]byte, error) {
 		}
 		return all, nil
 	}
-	_, notPKCS8 := x509.ParsePKCS8PrivateKey(b)
-	_, notPKCS1 := x509.ParsePKCS1PrivateKey(b)
-	if _, notEC := x509.ParseECPrivateKey(b); notPKCS8 == nil || notPKCS1 == nil || notEC == nil {
+	_, pkcs8Err := x509.ParsePKCS8PrivateKey(b)
+	_, pkcs1Err := x509.ParsePKCS1PrivateKey(b)
+	_, ecErr := x509.ParseECPrivateKey(b)
+	if pkcs8Err == nil || pkcs1Err == nil || ecErr == nil {
 		b = pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: b}) // crypto/tls tries each form
 	}
 	return b, nil
 }
 
-// KeyPair reads the files of a certificate and its key.
+// KeyPair reads a certificate and its private key from two files.
 func KeyPair(cert, key string) ([]tls.Certificate, error) {
 	chain, err := readStore(cert)
 	private, keyErr := readStore(key)
 	if err := cmp.Or(err, keyErr); err != nil {
 		return nil, err
 	}
-	return certificates(map[string]string{"ssl.keystore.key": string(chain) + string(private)})
+	return loadKeyStore(map[string]string{"ssl.keystore.key": string(chain) + string(private)})
 }
 
-// Trusted reads a file of certificates.
+// Trusted reads a file of CA certificates into a pool.
 func Trusted(path string) (*x509.CertPool, error) {
-	return trusted(map[string]string{"ssl.truststore.location": path})
+	return loadTrustStore(map[string]string{"ssl.truststore.location": path})
 }

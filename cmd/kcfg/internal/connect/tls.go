@@ -10,23 +10,25 @@ import (
 )
 
 // tlsConfig converts Kafka's ssl properties to a TLS configuration.
-func tlsConfig(p map[string]string, warn *warnings) (*tls.Config, error) {
+func tlsConfig(props map[string]string, warn *warnings) (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, MaxVersion: tls.VersionTLS13}
-	restrictVersions(cfg, p, warn)
-	if err := restrictCipherSuites(cfg, splitList(p["ssl.cipher.suites"]), warn); err != nil {
+	restrictVersions(cfg, props, warn)
+	if err := restrictCipherSuites(cfg, splitList(props["ssl.cipher.suites"]), warn); err != nil {
 		return nil, fmt.Errorf("ssl.cipher.suites: %w", err)
 	}
 	var err error
-	if cfg.RootCAs, err = trusted(p); err != nil {
+	cfg.RootCAs, err = loadTrustStore(props)
+	if err != nil {
 		return nil, fmt.Errorf("ssl.truststore: %w", err)
 	}
-	if cfg.Certificates, err = certificates(p); err != nil {
+	cfg.Certificates, err = loadKeyStore(props)
+	if err != nil {
 		return nil, fmt.Errorf("ssl.keystore: %w", err)
 	}
-	algorithm, set := p["ssl.endpoint.identification.algorithm"]
+	algorithm, set := props["ssl.endpoint.identification.algorithm"]
 	switch {
 	case set && algorithm == "":
-		anyName(cfg)
+		skipHostnameVerification(cfg)
 	case set && !strings.EqualFold(algorithm, "https"):
 		return nil, errors.New("ssl.endpoint.identification.algorithm: must be https or empty")
 	}
@@ -34,8 +36,8 @@ func tlsConfig(p map[string]string, warn *warnings) (*tls.Config, error) {
 }
 
 // restrictVersions applies ssl.enabled.protocols and ssl.protocol, which sets the highest version.
-func restrictVersions(cfg *tls.Config, p map[string]string, warn *warnings) {
-	enabled := splitList(p["ssl.enabled.protocols"])
+func restrictVersions(cfg *tls.Config, props map[string]string, warn *warnings) {
+	enabled := splitList(props["ssl.enabled.protocols"])
 	tls12 := slices.Contains(enabled, "TLSv1.2")
 	tls13 := slices.Contains(enabled, "TLSv1.3")
 	switch {
@@ -47,7 +49,7 @@ func restrictVersions(cfg *tls.Config, p map[string]string, warn *warnings) {
 	default:
 		warn.add("ssl.enabled.protocols", "is ignored; kcfg supports only TLS 1.2 and 1.3")
 	}
-	protocol := strings.ToUpper(p["ssl.protocol"])
+	protocol := strings.ToUpper(props["ssl.protocol"])
 	switch {
 	case slices.Contains([]string{"", "SSL", "TLS", "TLSV1.3"}, protocol):
 	case protocol == "TLSV1.2" && cfg.MinVersion == tls.VersionTLS12:
@@ -89,9 +91,9 @@ func restrictCipherSuites(cfg *tls.Config, names []string, warn *warnings) error
 	return nil
 }
 
-// anyName has the brokers' certificates verified but for the names in them.
-func anyName(cfg *tls.Config) {
-	cfg.InsecureSkipVerify = true // VerifyConnection does it
+// skipHostnameVerification makes cfg verify the broker's certificate chain, but not its host name.
+func skipHostnameVerification(cfg *tls.Config) {
+	cfg.InsecureSkipVerify = true // VerifyConnection verifies the chain instead
 	cfg.VerifyConnection = func(state tls.ConnectionState) error {
 		opts := x509.VerifyOptions{Roots: cfg.RootCAs, Intermediates: x509.NewCertPool()}
 		for _, c := range state.PeerCertificates[1:] {

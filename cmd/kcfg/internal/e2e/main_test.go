@@ -22,51 +22,53 @@ import (
 )
 
 var (
-	command = flag.String("kcfg", "", "test this installed command instead of building one")
-	kafka   *kafkatest.Cluster // nil if the environment asks for none
+	kcfgPath = flag.String("kcfg", "", "test this installed command instead of building one")
+	kafka    *kafkatest.Cluster // nil unless the environment requests a real Kafka
 )
 
 func TestMain(m *testing.M) {
 	flag.Parse()
-	version, asked := kafkatest.RequestedVersion()
-	if !asked {
+	version, requested := kafkatest.RequestedVersion()
+	if !requested {
 		m.Run()
 		return
 	}
-	if *command == "" {
+	if *kcfgPath == "" {
 		dir, err := os.MkdirTemp("", "kcfg")
 		if err != nil {
 			panic(err)
 		}
 		defer os.RemoveAll(dir)
-		*command = filepath.Join(dir, "kcfg")
-		if out, err := exec.Command("go", "build", "-o", *command, "../..").CombinedOutput(); err != nil {
+		*kcfgPath = filepath.Join(dir, "kcfg")
+		if out, err := exec.Command("go", "build", "-o", *kcfgPath, "../..").CombinedOutput(); err != nil {
 			panic(string(out))
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute) // with the download
+	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute) // includes downloading Kafka
 	defer cancel()
 	var err error
-	if kafka, err = kafkatest.Start(ctx, kafkatest.Options{Version: version, Config: map[string]string{
+	kafka, err = kafkatest.Start(ctx, kafkatest.Options{Version: version, Config: map[string]string{
 		"allow.everyone.if.no.acl.found":                            "true",
 		"sasl.enabled.mechanisms":                                   "SCRAM-SHA-256,PLAIN,OAUTHBEARER",
 		"listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config": `org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required unsecuredLoginStringClaim_sub="broker";`,
-	}}); err != nil {
+	}})
+	if err != nil {
 		panic(err)
 	}
 	defer kafka.Close()
 	m.Run()
 }
 
-// day has the topics of one test. Bob is the operator, and Alice has the application.
-type day struct {
+// scenario is the fixture of one test, with its own topics. Bob is the operator, and the application
+// authenticates as Alice.
+type scenario struct {
 	*testing.T
-	name      string // of the application's topic and group, and the prefix of kcfg's topics
-	admin     *kadm.Client
-	passwords string // a directory with a file for each user
+	name  string // the application's topic and group, and the prefix of kcfg's topics
+	admin *kadm.Client
+	dir   string // holds a password file for each user, and the test's other files
 }
 
-func newDay(t *testing.T) *day {
+func newScenario(t *testing.T) *scenario {
 	t.Helper()
 	if kafka == nil {
 		t.Skip("needs Kafka: set REQUIRE_KAFKA=1, or KCFG_KAFKA to a version")
@@ -74,79 +76,85 @@ func newDay(t *testing.T) *day {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(kafka.Addrs()...), kgo.MetadataMinAge(100*time.Millisecond))
 	require.NoError(t, err)
 	t.Cleanup(cl.Close)
-	d := &day{t, fmt.Sprint("day", time.Now().UnixMilli()), kadm.NewClient(cl), t.TempDir()}
-	for _, user := range []string{kafkatest.Admin, kafkatest.Alice, kafkatest.Bob} {
-		d.write(user, kafkatest.Password(user))
+	s := &scenario{
+		T:     t,
+		name:  fmt.Sprint("day", time.Now().UnixMilli()),
+		admin: kadm.NewClient(cl),
+		dir:   t.TempDir(),
 	}
-	_, err = d.admin.CreateTopic(t.Context(), 3, 3, nil, d.name)
+	for _, user := range []string{kafkatest.Admin, kafkatest.Alice, kafkatest.Bob} {
+		s.writeFile(user, kafkatest.Password(user))
+	}
+	_, err = s.admin.CreateTopic(t.Context(), 3, 3, nil, s.name)
 	require.NoError(t, err)
-	d.ok(kafkatest.Admin, "alter --user-defaults --set consumer_byte_rate=50000 --set producer_byte_rate=1000000")
+	s.mustRun(kafkatest.Admin, "alter --user-defaults --set consumer_byte_rate=50000 --set producer_byte_rate=1000000")
 	t.Cleanup(func() {
-		_, err := d.admin.DeleteACLs(context.Background(), kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Operations().Allow().AllowHosts())
+		_, err := s.admin.DeleteACLs(context.Background(), kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Operations().Allow().AllowHosts())
 		assert.NoError(t, err)
 	})
-	return d
+	return s
 }
 
-func (d *day) write(name, content string) (path string) {
-	path = filepath.Join(d.passwords, name)
-	require.NoError(d, os.WriteFile(path, []byte(content), 0o600))
+func (s *scenario) writeFile(name, content string) (path string) {
+	path = filepath.Join(s.dir, name)
+	require.NoError(s, os.WriteFile(path, []byte(content), 0o600))
 	return path
 }
 
-// command returns kcfg with the words of a line, logged in as a user unless that is empty.
-func (d *day) command(user, line string) *exec.Cmd {
-	args := append(strings.Fields(line), "--bootstrap-server", strings.Join(kafka.SASLAddrs(), ","), "--topics-prefix", d.name)
+// command returns a kcfg command with the arguments in line. It authenticates as user, unless user is empty.
+func (s *scenario) command(user, line string) *exec.Cmd {
+	args := append(strings.Fields(line), "--bootstrap-server", strings.Join(kafka.SASLAddrs(), ","), "--topics-prefix", s.name)
 	if user != "" {
-		args = append(args, "--sasl-user", user, "--sasl-password-file", filepath.Join(d.passwords, user))
+		args = append(args, "--sasl-user", user, "--sasl-password-file", filepath.Join(s.dir, user))
 	}
-	return exec.CommandContext(d.Context(), *command, args...)
+	return exec.CommandContext(s.Context(), *kcfgPath, args...)
 }
 
-func (d *day) run(user, line string) (out string, code int) {
-	cmd, began := d.command(user, line), time.Now()
+func (s *scenario) run(user, line string) (out string, code int) {
+	cmd := s.command(user, line)
+	began := time.Now()
 	text, _ := cmd.CombinedOutput()
-	d.Logf("%s$ kcfg %s (%v)\n%.1500s", user, line, time.Since(began).Round(time.Second/10), text)
+	s.Logf("%s$ kcfg %s (%v)\n%.1500s", user, line, time.Since(began).Round(time.Second/10), text)
 	return string(text), cmd.ProcessState.ExitCode()
 }
 
-func (d *day) ok(user, line string) string {
-	d.Helper()
-	out, code := d.run(user, line)
-	require.Zero(d, code, out)
+func (s *scenario) mustRun(user, line string) string {
+	s.Helper()
+	out, code := s.run(user, line)
+	require.Zero(s, code, out)
 	return out
 }
 
-func (d *day) await(what string, holds func() bool) {
-	d.Helper()
-	require.Eventually(d, holds, 90*time.Second, 300*time.Millisecond, what)
+func (s *scenario) await(description string, condition func() bool) {
+	s.Helper()
+	require.Eventually(s, condition, 90*time.Second, 300*time.Millisecond, description)
 }
 
-// awaitOutput runs a line of the operator until it prints a text.
-func (d *day) awaitOutput(line, text string) {
-	d.Helper()
-	d.await(text, func() bool { out, _ := d.run(kafkatest.Bob, line); return strings.Contains(out, text) })
+// awaitOutput runs a command line as Bob until its output contains text.
+func (s *scenario) awaitOutput(line, text string) {
+	s.Helper()
+	s.await(text, func() bool { out, _ := s.run(kafkatest.Bob, line); return strings.Contains(out, text) })
 }
 
-func (d *day) opts(user string) []kgo.Opt {
+func (s *scenario) clientOpts(user string) []kgo.Opt {
 	return []kgo.Opt{kgo.SeedBrokers(kafka.SASLAddrs()...), kgo.SASL(scram.Auth{User: user, Pass: kafkatest.Password(user)}.AsSha256Mechanism())}
 }
 
-// member starts one of the application.
-func (d *day) member(opts ...client.Option) *client.Client {
-	cl, err := client.New(append(d.opts(kafkatest.Alice), kgo.ClientID("orders"), kgo.ConsumerGroup(d.name), kgo.ConsumeTopics(d.name),
-		kgo.FetchMaxWait(500*time.Millisecond), kgo.HeartbeatInterval(500*time.Millisecond)), append(opts, client.TopicsPrefix(d.name))...)
-	require.NoError(d, err)
-	d.Cleanup(cl.Close)
-	d.await("it joins", func() bool { _, generation := cl.GroupMetadata(); return generation > 0 })
+// startConsumer starts one of the application's consumers, and waits until it has joined the group.
+func (s *scenario) startConsumer(opts ...client.Option) *client.Client {
+	cl, err := client.New(append(s.clientOpts(kafkatest.Alice), kgo.ClientID("orders"), kgo.ConsumerGroup(s.name), kgo.ConsumeTopics(s.name),
+		kgo.FetchMaxWait(500*time.Millisecond), kgo.HeartbeatInterval(500*time.Millisecond)), append(opts, client.TopicsPrefix(s.name))...)
+	require.NoError(s, err)
+	s.Cleanup(cl.Close)
+	s.await("the consumer joins the group", func() bool { _, generation := cl.GroupMetadata(); return generation > 0 })
 	return cl
 }
 
-// setUp runs kcfg setup, and waits until every broker knows the topics.
-func (d *day) setUp(flags string) string {
-	out := d.ok(kafkatest.Admin, "setup --operator bob --apply-acls "+flags)
+// runSetup runs kcfg setup, and waits until every broker knows the topics.
+func (s *scenario) runSetup(flags string) string {
+	out := s.mustRun(kafkatest.Admin, "setup --operator bob --apply-acls "+flags)
 	for _, topic := range []string{"_kcfg_clients", "_kcfg_dynamic_configs"} {
-		require.NoError(d, kafka.AwaitTopic(d.Context(), d.name+topic))
+		require.NoError(s, kafka.AwaitTopic(s.Context(), s.name+topic))
 	}
 	return out
 }

@@ -40,22 +40,22 @@ func (c countingConn) Write(b []byte) (int, error) {
 	return c.Conn.Write(b)
 }
 
-// loadedProducer produces continuously, with acks=1 unless it has an override.
-func (d *day) loadedProducer(counter *acksCounter) *client.Client {
+// startProducer starts a client that produces continuously, with acks=1 unless it has an override.
+func (s *scenario) startProducer(counter *acksCounter) *client.Client {
 	dial := func(ctx context.Context, network, host string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, host)
 		return countingConn{conn, counter}, err
 	}
-	cl, err := client.New(append(d.opts(kafkatest.Alice), kgo.ClientID("loaded"), kgo.Dialer(dial),
-		kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())), client.TopicsPrefix(d.name))
-	require.NoError(d, err)
+	cl, err := client.New(append(s.clientOpts(kafkatest.Alice), kgo.ClientID("loaded"), kgo.Dialer(dial),
+		kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())), client.TopicsPrefix(s.name))
+	require.NoError(s, err)
 	var load sync.WaitGroup
-	d.Cleanup(cl.Close)
-	d.Cleanup(load.Wait)
+	s.Cleanup(cl.Close)
+	s.Cleanup(load.Wait)
 	load.Go(func() {
 		for range time.Tick(50 * time.Millisecond) {
-			err := cl.ProduceSync(d.Context(), &kgo.Record{Topic: d.name}).FirstErr()
-			if d.Context().Err() != nil || !assert.NoError(d, err) {
+			err := cl.ProduceSync(s.Context(), &kgo.Record{Topic: s.name}).FirstErr()
+			if s.Context().Err() != nil || !assert.NoError(s, err) {
 				return
 			}
 		}
@@ -65,35 +65,35 @@ func (d *day) loadedProducer(counter *acksCounter) *client.Client {
 
 func TestRestoringADeletedTopicUnderLoadChangesNoProducersAcks(t *testing.T) {
 	const admin, export = kafkatest.Admin, "describe --entity-type overrides --output yaml"
-	d := newDay(t)
-	d.setUp("--name prod-eu --interval 2s")
+	s := newScenario(t)
+	s.runSetup("--name prod-eu --interval 2s")
 	counters := make([]acksCounter, 2)
-	producers := []*client.Client{d.loadedProducer(&counters[0]), d.loadedProducer(&counters[1])}
+	producers := []*client.Client{s.startProducer(&counters[0]), s.startProducer(&counters[1])}
 	// awaitRequests waits until each producer has polled and then sent more requests with acks=all.
 	awaitRequests := func(topicExists bool) (otherAcks int64) {
 		for i, cl := range producers {
-			d.await("a poll", func() bool { return (cl.Refresh(t.Context()) == nil) == topicExists })
+			s.await("a poll", func() bool { return (cl.Refresh(t.Context()) == nil) == topicExists })
 			sent := counters[i].all.Load()
-			d.await("requests with acks=all", func() bool { return counters[i].all.Load() > sent+10 })
+			s.await("requests with acks=all", func() bool { return counters[i].all.Load() > sent+10 })
 			otherAcks += counters[i].other.Load()
 		}
 		return otherAcks
 	}
-	d.ok(admin, "alter --user carol --client-id nightly --set acks=all --force unknown-target --yes")
-	d.ok(admin, "alter --user alice --set acks=all --reason INC-1 --force unknown-target,refused-by-all --yes")
+	s.mustRun(admin, "alter --user carol --client-id nightly --set acks=all --force unknown-target --yes")
+	s.mustRun(admin, "alter --user alice --set acks=all --reason INC-1 --force unknown-target,refused-by-all --yes")
 	before := awaitRequests(true)
-	exported := d.ok(admin, export)
+	exported := s.mustRun(admin, export)
 
-	topic := d.name + "_kcfg_dynamic_configs"
-	_, err := d.admin.DeleteTopic(t.Context(), topic)
+	topic := s.name + "_kcfg_dynamic_configs"
+	_, err := s.admin.DeleteTopic(t.Context(), topic)
 	require.NoError(t, err)
 	awaitRequests(false)
-	d.awaitOutput("status", "kcfg restore")
-	d.ok(admin, "restore --yes --timeout 2m "+d.write("all.yaml", exported))
+	s.awaitOutput("status", "kcfg restore")
+	s.mustRun(admin, "restore --yes --timeout 2m "+s.writeFile("all.yaml", exported))
 	require.NoError(t, kafka.AwaitTopic(t.Context(), topic))
 	assert.Equal(t, before, awaitRequests(true), "requests without acks=all")
-	assert.Equal(t, exported, d.ok(admin, export))
+	assert.Equal(t, exported, s.mustRun(admin, export))
 
-	d.ok(admin, "suspend --yes")
-	d.await("producers follow the new topic", func() bool { return counters[0].other.Load()+counters[1].other.Load() > before })
+	s.mustRun(admin, "suspend --yes")
+	s.await("producers follow the new topic", func() bool { return counters[0].other.Load()+counters[1].other.Load() > before })
 }

@@ -13,20 +13,20 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-const head = "version: 1\ncluster: c\noverrides:\n"
+const fileHeader = "version: 1\ncluster: c\noverrides:\n"
 
-func TestAMistakeIsNamedWithItsLine(t *testing.T) {
-	const one = "- {user: a, key: acks, value: 1}\n"
+func TestParseErrorsNameTheLine(t *testing.T) {
+	const entry = "- {user: a, key: acks, value: 1}\n"
 	for text, want := range map[string]string{
-		"": "overrides are required", head: "overrides are required", "version: 2\nnew: 1": "newer kcfg", "pw=hunter2": "line 1: expected a number or a list",
-		head + "\t" + one: "line 4: found a tab", head + "- trial: {until: noon}": "a time such as",
-		head + one + one: "line 5: acks is listed twice", head + one + "---\n" + head + one: "more than one document", head + "-\n" + one: "is empty",
-		head + "- {user: a, clientid: b, key: acks, value: 1}":           "line 4: field clientid is unknown",
-		head + "- {user: a, clientId: , key: acks, value: 1}":            "line 4: clientId is empty",
-		head + "- {user: a, key: acks}":                                  "line 4: an override needs",
-		head + "- {user: a, key: acks, value: 2}":                        "line 4: ",
-		head + "- {user: a, key: linger.ms, value: 2}":                   "linger.ms",
-		head + "- {user: a, key: acks, trial: {value: 1, percent: 100}}": "line 4: a trial needs",
+		"": "overrides are required", fileHeader: "overrides are required", "version: 2\nnew: 1": "newer kcfg", "pw=hunter2": "line 1: expected a number or a list",
+		fileHeader + "\t" + entry: "line 4: found a tab", fileHeader + "- trial: {until: noon}": "a time such as",
+		fileHeader + entry + entry: "line 5: acks is listed twice", fileHeader + entry + "---\n" + fileHeader + entry: "more than one document", fileHeader + "-\n" + entry: "is empty",
+		fileHeader + "- {user: a, clientid: b, key: acks, value: 1}":           "line 4: field clientid is unknown",
+		fileHeader + "- {user: a, clientId: , key: acks, value: 1}":            "line 4: clientId is empty",
+		fileHeader + "- {user: a, key: acks}":                                  "line 4: an override needs",
+		fileHeader + "- {user: a, key: acks, value: 2}":                        "line 4: ",
+		fileHeader + "- {user: a, key: linger.ms, value: 2}":                   "linger.ms",
+		fileHeader + "- {user: a, key: acks, trial: {value: 1, percent: 100}}": "line 4: a trial needs",
 	} {
 		_, err := Parse([]byte(text))
 		require.ErrorContains(t, err, want, text)
@@ -35,7 +35,7 @@ func TestAMistakeIsNamedWithItsLine(t *testing.T) {
 }
 
 func TestAnAmbiguousTrialIsRefusedWithItsLine(t *testing.T) {
-	const entry = head + "- user: a\n  key: acks\n  value: all\n  trial: "
+	const entry = fileHeader + "- user: a\n  key: acks\n  value: all\n  trial: "
 	for _, trial := range []string{
 		"{value: 1, until: 2030-01-01, percent: 0}", "{value: 1, until: 2030-01-01, percent: 0.5}",
 		"{value: 1, until: 2030-01-01, percent: }", "{value: 1, until: 2030-01-01, <<: {percent: 0}}",
@@ -51,8 +51,8 @@ func TestAnAmbiguousTrialIsRefusedWithItsLine(t *testing.T) {
 	}
 }
 
-func TestOnlyWhatDiffersIsSet(t *testing.T) {
-	f, err := Parse([]byte("\ufeff" + strings.ReplaceAll(head+`
+func TestChangesSetsOnlyTheOverridesThatDiffer(t *testing.T) {
+	f, err := Parse([]byte("\ufeff" + strings.ReplaceAll(fileHeader+`
 - {user: "User:same", key: acks, value: -1}
 - {user: other, key: acks, value: 1} # by hand
 - {user: ended, key: acks, trial: {value: 1, until: 2020-01-01T00:00:00+01:00}}
@@ -63,15 +63,15 @@ func TestOnlyWhatDiffersIsSet(t *testing.T) {
 		return dynconfig.Override{Entity: dynconfig.User(user), Key: "acks", Setting: dynconfig.Setting{Standing: &value, Fallback: &fallback}}
 	}
 	all := []dynconfig.Override{acks("same", "all", "0"), acks("other", "all", "0"), acks("ended", "all", "0")}
-	set, rest := f.Changes(all, time.Now())
+	set, unlisted := f.Changes(all, time.Now())
 	assert.Equal(t, []dynconfig.Override{acks("other", "1", "all"), acks("lost", "1", "all")}, set)
-	assert.Equal(t, all[2:], rest)
+	assert.Equal(t, all[2:], unlisted)
 }
 
 func TestAnOlderExportDoesNotMoveTheTrialReasonToThePermanentValue(t *testing.T) {
-	f, err := Parse([]byte(head + "- {user: a, key: acks, value: all, trial: {value: 1, percent: 5}, reason: test}"))
+	f, err := Parse([]byte(fileHeader + "- {user: a, key: acks, value: all, trial: {value: 1, percent: 5}, reason: test}"))
 	require.NoError(t, err)
-	stored := f.Overrides[0].override()
+	stored := f.Overrides[0].toOverride()
 	stored.Reason = "test"
 	stored.StandingOrigin = &dynconfig.Origin{Reason: "INC-1"}
 	set, _ := f.Changes([]dynconfig.Override{stored}, time.Now())
@@ -83,10 +83,10 @@ func TestAnOlderExportDoesNotMoveTheTrialReasonToThePermanentValue(t *testing.T)
 }
 
 func FuzzWhatIsWrittenIsReadAgain(f *testing.F) {
-	f.Add(head + `- {user: "no", clientId: "", key: acks, reason: "a: \e\n#", trial: {value: null, percent: 5, until: 2030-01-01}}`)
+	f.Add(fileHeader + `- {user: "no", clientId: "", key: acks, reason: "a: \e\n#", trial: {value: null, percent: 5, until: 2030-01-01}}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		file, err := Parse([]byte(text))
-		if err != nil || strings.Contains(text, "binary") { // such a text may be no UTF-8
+		if err != nil || strings.Contains(text, "binary") { // a !!binary value may not be valid UTF-8
 			return
 		}
 		var b bytes.Buffer

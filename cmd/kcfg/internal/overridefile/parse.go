@@ -14,10 +14,10 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-const howToWrite = `run "kcfg describe --entity-type overrides --output yaml" to export a valid file`
+const exportAdvice = `run "kcfg describe --entity-type overrides --output yaml" to export a valid file`
 
 var (
-	errIncomplete = errors.New("version, cluster and overrides are required (overrides may be []); " + howToWrite)
+	errIncomplete = errors.New("version, cluster and overrides are required (overrides may be []); " + exportAdvice)
 
 	// decoderDetails matches Go type names and quoted file content in the decoder's errors.
 	decoderDetails = regexp.MustCompile("yaml: (unmarshal errors:\n +)?| in(to| type) \\S+| `[^`]*`")
@@ -32,7 +32,7 @@ func Parse(content []byte) (*File, error) {
 		return nil, err
 	}
 	if len(files) > 1 {
-		return nil, errors.New("the file has more than one document; " + howToWrite)
+		return nil, errors.New("the file has more than one document; " + exportAdvice)
 	}
 	return files[0], nil
 }
@@ -40,7 +40,8 @@ func Parse(content []byte) (*File, error) {
 // ParseAll reads the documents of a file. It skips empty documents and returns at least one.
 func ParseAll(content []byte) (files []*File, err error) {
 	text, _ := textfile.Decode(content)
-	// Only a Decoder rejects unknown fields, and only nodes have line numbers.
+	// Decode the text twice: only decoding into a struct rejects unknown fields, and only nodes have line
+	// numbers.
 	values := yaml.NewDecoder(strings.NewReader(text))
 	values.KnownFields(true)
 	nodes := yaml.NewDecoder(strings.NewReader(text))
@@ -49,7 +50,7 @@ func ParseAll(content []byte) (files []*File, err error) {
 		if err := nodes.Decode(&node); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
-			return nil, explain(err)
+			return nil, rewordYAMLError(err)
 		}
 		var f *File
 		err := values.Decode(&f)
@@ -57,7 +58,7 @@ func ParseAll(content []byte) (files []*File, err error) {
 		case f != nil && f.Version > 1:
 			return nil, fmt.Errorf("file version %d is not supported; use a newer kcfg", f.Version)
 		case err != nil:
-			return nil, explain(err)
+			return nil, rewordYAMLError(err)
 		case f == nil:
 			continue
 		}
@@ -72,8 +73,8 @@ func ParseAll(content []byte) (files []*File, err error) {
 	return files, nil
 }
 
-// explain rewords a decoder error without quoting the file, which may contain secrets.
-func explain(err error) error {
+// rewordYAMLError rewords a decoder error without quoting the file, which may contain secrets.
+func rewordYAMLError(err error) error {
 	if _, badTime := errors.AsType[*time.ParseError](err); badTime {
 		return errors.New("trial.until must be a time such as 2026-12-18T12:00:00Z")
 	}
@@ -84,7 +85,7 @@ func explain(err error) error {
 		"found character that cannot start any token", "found a tab, or a character that must be quoted",
 		"cannot unmarshal !!", "unexpected ",
 	)
-	return fmt.Errorf("%s: %s", wording.Replace(first), howToWrite)
+	return fmt.Errorf("%s: %s", wording.Replace(first), exportAdvice)
 }
 
 // fieldsOf returns the fields of a mapping with aliases and merge keys resolved, or nil.
@@ -127,7 +128,7 @@ func (f *File) check(node *yaml.Node) error {
 		if !f.owns(e.User) {
 			return fmt.Errorf("line %d: user %q is outside the file's scope; add it to users or remove the override", e.line, e.User)
 		}
-		o := e.override()
+		o := e.toOverride()
 		if seen[o.Target()] {
 			return fmt.Errorf("line %d: %s is listed twice for %s; remove one entry", e.line, o.Key, o.Entity)
 		}
@@ -141,7 +142,8 @@ func (f *File) checkUsers() (err error) {
 		return errors.New("users is empty; list the users that the file owns, or omit it to own all users")
 	}
 	for i, user := range f.Users {
-		if f.Users[i], err = dynconfig.UserName(user); err != nil {
+		f.Users[i], err = dynconfig.UserName(user)
+		if err != nil {
 			return err
 		}
 		if f.Users[i] == "" {
@@ -189,10 +191,13 @@ func (e *Entry) normalize() (err error) {
 	if e.User == "" || e.Key == "" || e.Value == nil && e.Trial == nil {
 		return errors.New("an override needs user, key, and value or trial")
 	}
-	if e.User, err = dynconfig.UserName(e.User); err != nil {
+	e.User, err = dynconfig.UserName(e.User)
+	if err != nil {
 		return err
 	}
-	s, err := e.override().Setting.Normal(e.Key)
-	e.Value, e.Fallback, e.Trial = s.Standing, s.Fallback, s.Trial
+	s, err := e.toOverride().Setting.Normal(e.Key)
+	e.Value = s.Standing
+	e.Fallback = s.Fallback
+	e.Trial = s.Trial
 	return err
 }

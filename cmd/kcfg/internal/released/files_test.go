@@ -13,8 +13,8 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 )
 
-// assertWhole checks that parsed preserves every field of a JSON or YAML file.
-func assertWhole(t *testing.T, content []byte, parsed any) {
+// assertFieldsPreserved checks that parsed preserves every field of a JSON or YAML file.
+func assertFieldsPreserved(t *testing.T, content []byte, parsed any) {
 	t.Helper()
 	normalize := func(value any) (out any) {
 		encoded, err := json.Marshal(value)
@@ -24,17 +24,17 @@ func assertWhole(t *testing.T, content []byte, parsed any) {
 	}
 	var original any
 	require.NoError(t, yaml.Unmarshal(content, &original))
-	assert.True(t, holds(normalize(parsed), normalize(original)))
+	assert.True(t, containsJSON(normalize(parsed), normalize(original)))
 }
 
-func TestAReleasedSnapshotOpensWholeAndShowsNoDrift(t *testing.T) {
+func TestReleasedSnapshotKeepsEveryFieldAndShowsNoDrift(t *testing.T) {
 	const path = "testdata/clients-97d1617.json"
 	content, err := os.ReadFile(path)
 	require.NoError(t, err)
 	file, err := snapshot.Read(path)
 	require.NoError(t, err)
 	require.NotEmpty(t, file.Clients)
-	assertWhole(t, content, file)
+	assertFieldsPreserved(t, content, file)
 
 	before := file.Snapshot()
 	for i := range file.Clients {
@@ -43,11 +43,11 @@ func TestAReleasedSnapshotOpensWholeAndShowsNoDrift(t *testing.T) {
 	}
 }
 
-func TestAReleasedOverridesFileOpensWhole(t *testing.T) {
+func TestReleasedOverridesFileKeepsEveryField(t *testing.T) {
 	content, err := os.ReadFile("testdata/overrides-97d1617.yaml")
 	require.NoError(t, err)
 	file, err := overridefile.Parse(content)
 	require.NoError(t, err)
 	require.NotEmpty(t, file.Overrides)
-	assertWhole(t, content, file)
+	assertFieldsPreserved(t, content, file)
 }

@@ -17,55 +17,62 @@ import (
 
 var programs = flag.String("programs", "", "the `folder` of the programs that .ci/compatible builds")
 
-// both are the folders of the programs, and the client ids of their clients.
-var both = []string{"released", "today"}
+// builds names the two builds under test. Each name is the directory of the build's programs and the client
+// ID of its client.
+var builds = []string{"released", "today"}
 
 // optInOverrides sets keys that the released client and command do not know.
 const optInOverrides = "alter --user ANONYMOUS --client-id released --set compression.type=zstd --set fetch.max.bytes=1000 --force unknown-target --yes"
 
-type step struct{ args, value string } // value is what the clients then have
+// step is a kcfg command line, and the value of fetch.min.bytes that the clients must then apply. An empty
+// value means no override.
+type step struct{ args, value string }
 
-func TestReleasedProgramsWorkBesideTodays(t *testing.T) {
+func TestReleasedProgramsWorkWithCurrentPrograms(t *testing.T) {
 	if *programs == "" {
 		t.Skip(".ci/compatible runs it")
 	}
-	set, remove := step{"alter --user ANONYMOUS --set fetch.min.bytes=2 --yes", "2"}, step{"alter --user ANONYMOUS --delete fetch.min.bytes --yes", ""}
-	trial, undo := step{"alter --user ANONYMOUS --set fetch.min.bytes=3 --for 1h --yes", "3"}, step{"undo --yes", "2"}
+	set := step{"alter --user ANONYMOUS --set fetch.min.bytes=2 --yes", "2"}
+	remove := step{"alter --user ANONYMOUS --delete fetch.min.bytes --yes", ""}
+	trial := step{"alter --user ANONYMOUS --set fetch.min.bytes=3 --for 1h --yes", "3"}
+	undo := step{"undo --yes", "2"}
 	t.Run("over the topics", func(t *testing.T) {
-		address := broker(t)
-		kcfg(t, "released", address, "setup")
-		kcfg(t, "today", address, optInOverrides+" --for 1h")
-		work(t, address, []step{set, trial, undo, remove}, "status", "fetch.min.bytes=%s.*: applied by 2 of 2 clients")
+		address := startBroker(t)
+		runKcfg(t, "released", address, "setup")
+		runKcfg(t, "today", address, optInOverrides+" --for 1h")
+		runSteps(t, address, []step{set, trial, undo, remove}, "status", "fetch.min.bytes=%s.*: applied by 2 of 2 clients")
 	})
 	t.Run("over the RPCs", func(t *testing.T) {
-		address := broker(t)
-		kcfg(t, "today", address, optInOverrides)
-		work(t, address, []step{set, remove}, "describe --user ANONYMOUS", "fetch.min.bytes +%s ")
+		address := startBroker(t)
+		runKcfg(t, "today", address, optInOverrides)
+		runSteps(t, address, []step{set, remove}, "describe --user ANONYMOUS", "fetch.min.bytes +%s ")
 	})
 }
 
-// work has both commands do the steps in turn. After each step both clients have the value, and both
-// commands show it.
-func work(t *testing.T, address string, steps []step, show, shown string) {
+// runSteps runs the steps twice, alternating between the two builds of the command, so that each build runs
+// each step. After each step, both clients must apply the value, and the output of showArgs from both builds
+// must match wantPattern, in which %s is the value.
+func runSteps(t *testing.T, address string, steps []step, showArgs, wantPattern string) {
 	t.Helper()
 	t.Setenv("KCFG_TOPICS_PREFIX", "shop.") // for the clients
-	clients := []process{start(t, "released/client", address, "released"), start(t, "today/client", address, "today")}
+	clients := []process{startProcess(t, "released/client", address, "released"), startProcess(t, "today/client", address, "today")}
 	for _, c := range clients {
-		c.awaits(t, "")
+		c.awaitValue(t, "")
 	}
-	for first := range both {
+	for first := range builds {
 		for i, s := range steps {
 			if strings.HasPrefix(s.args, "undo") {
-				// Today's command records the OS user, so each command takes the other for a colleague.
+				// The current command records the OS user, so each build treats the other's change as another
+				// operator's. Undoing such a change requires its ID.
 				s.args += " " + latestChange(t, address)
 			}
-			kcfg(t, both[(first+i)%2], address, s.args)
+			runKcfg(t, builds[(first+i)%2], address, s.args)
 			for _, c := range clients {
-				c.awaits(t, s.value)
+				c.awaitValue(t, s.value)
 			}
-			for _, reader := range both {
-				if out := kcfg(t, reader, address, show); s.value != "" {
-					assert.Regexp(t, strings.ReplaceAll(shown, "%s", s.value), out, "%s: %s", reader, s.args)
+			for _, reader := range builds {
+				if out := runKcfg(t, reader, address, showArgs); s.value != "" {
+					assert.Regexp(t, strings.ReplaceAll(wantPattern, "%s", s.value), out, "%s: %s", reader, s.args)
 				}
 			}
 		}
@@ -76,26 +83,26 @@ func work(t *testing.T, address string, steps []step, show, shown string) {
 func latestChange(t *testing.T, address string) string {
 	t.Helper()
 	var out struct{ History []struct{ ID json.Number } }
-	require.NoError(t, json.Unmarshal([]byte(kcfg(t, "released", address, "history -o json")), &out))
+	require.NoError(t, json.Unmarshal([]byte(runKcfg(t, "released", address, "history -o json")), &out))
 	return out.History[0].ID.String()
 }
 
-// kcfg runs the command of one of both, and returns what it prints.
-func kcfg(t *testing.T, of, address, args string) string {
+// runKcfg runs the kcfg command of a build and returns its output.
+func runKcfg(t *testing.T, build, address, args string) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), filepath.Join(*programs, of, "kcfg"), strings.Fields(args+" --topics-prefix shop. --bootstrap-server "+address)...)
+	cmd := exec.CommandContext(t.Context(), filepath.Join(*programs, build, "kcfg"), strings.Fields(args+" --topics-prefix shop. --bootstrap-server "+address)...)
 	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "kcfg %s of %s: %s", args, of, out)
+	require.NoError(t, err, "kcfg %s of %s: %s", args, build, out)
 	return string(out)
 }
 
 // process is a program that runs until the end of the test.
 type process struct {
-	in  io.Writer
-	out *bufio.Reader
+	stdin  io.Writer
+	stdout *bufio.Reader
 }
 
-func start(t *testing.T, program string, args ...string) process {
+func startProcess(t *testing.T, program string, args ...string) process {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.WithoutCancel(t.Context()))
 	cmd := exec.CommandContext(ctx, filepath.Join(*programs, program), args...)
@@ -109,30 +116,30 @@ func start(t *testing.T, program string, args ...string) process {
 	return process{in, bufio.NewReader(out)}
 }
 
-func (p process) line(t *testing.T) string {
+func (p process) readLine(t *testing.T) string {
 	t.Helper()
-	text, err := p.out.ReadString('\n')
+	text, err := p.stdout.ReadString('\n')
 	require.NoError(t, err)
 	return strings.TrimSpace(text)
 }
 
-// broker starts today's reference broker.
-func broker(t *testing.T) (address string) {
+// startBroker starts the reference broker of the current build.
+func startBroker(t *testing.T) (address string) {
 	t.Helper()
-	p := start(t, "today/kcfg", "broker", "--port", "0", "--topic", "orders")
-	address = strings.TrimPrefix(p.line(t), "listening on ")
-	go func() { _, _ = io.Copy(io.Discard, p.out) }() // a full pipe would block the broker's log
+	p := startProcess(t, "today/kcfg", "broker", "--port", "0", "--topic", "orders")
+	address = strings.TrimPrefix(p.readLine(t), "listening on ")
+	go func() { _, _ = io.Copy(io.Discard, p.stdout) }() // a full pipe would block the broker's log
 	return address
 }
 
-// awaits has a client look for overrides until it has applied a value of fetch.min.bytes, "" for its
-// own, and once more to report that.
-func (p process) awaits(t *testing.T, value string) {
+// awaitValue makes a client sync until it has applied a value of fetch.min.bytes, and then once more so that
+// it reports the new state. An empty value waits until the client has no override for the key.
+func (p process) awaitValue(t *testing.T, value string) {
 	t.Helper()
 	for done := false; ; {
-		_, err := io.WriteString(p.in, "\n")
+		_, err := io.WriteString(p.stdin, "\n")
 		require.NoError(t, err)
-		states := p.line(t)
+		states := p.readLine(t)
 		if done {
 			return
 		}

@@ -15,9 +15,9 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// read returns the keys and values of the records in a file of testdata. The released commit wrote
-// them to the topic.
-func read(t *testing.T, file string) (all [][2]string) {
+// readRecords returns the keys and values of the records in a testdata file. The released commit wrote these
+// records to its topics.
+func readRecords(t *testing.T, file string) (all [][2]string) {
 	t.Helper()
 	text, err := os.ReadFile("testdata/" + file)
 	require.NoError(t, err)
@@ -28,13 +28,13 @@ func read(t *testing.T, file string) (all [][2]string) {
 	return all
 }
 
-// holds reports whether a value of JSON has all that another has.
-func holds(now, before any) bool {
+// containsJSON reports whether the decoded JSON value now contains every field and element of before.
+func containsJSON(now, before any) bool {
 	switch before := before.(type) {
 	case map[string]any:
 		now, _ := now.(map[string]any)
 		for name := range before {
-			if value, ok := now[name]; !ok || !holds(value, before[name]) {
+			if value, ok := now[name]; !ok || !containsJSON(value, before[name]) {
 				return false
 			}
 		}
@@ -42,7 +42,7 @@ func holds(now, before any) bool {
 	case []any:
 		now, _ := now.([]any)
 		for i := range before {
-			if i >= len(now) || !holds(now[i], before[i]) {
+			if i >= len(now) || !containsJSON(now[i], before[i]) {
 				return false
 			}
 		}
@@ -51,36 +51,37 @@ func holds(now, before any) bool {
 	return now == before
 }
 
-// TestReleasedRecordsAreReadWhole writes again what it read: a member that is not known is missing.
-func TestReleasedRecordsAreReadWhole(t *testing.T) {
-	whole := func(before string, again []byte) {
+// The test parses each record and encodes it again, which loses any field that the current code does not
+// know.
+func TestReleasedRecordsKeepEveryField(t *testing.T) {
+	assertPreserved := func(before string, reencoded []byte) {
 		var was, now any
 		require.NoError(t, json.Unmarshal([]byte(before), &was))
-		require.NoError(t, json.Unmarshal(again, &now))
-		assert.True(t, holds(now, was), "%s\nbecame\n%s", before, again)
+		require.NoError(t, json.Unmarshal(reencoded, &now))
+		assert.True(t, containsJSON(now, was), "%s\nbecame\n%s", before, reencoded)
 	}
-	for _, r := range read(t, "reports") {
+	for _, r := range readRecords(t, "reports") {
 		report, err := pushconfig.ParseReport([]byte(r[1]))
 		require.NoError(t, err, r)
-		again, err := json.Marshal(report)
+		reencoded, err := json.Marshal(report)
 		require.NoError(t, err)
-		whole(r[1], again)
+		assertPreserved(r[1], reencoded)
 	}
-	for _, r := range read(t, "overrides") {
+	for _, r := range readRecords(t, "overrides") {
 		header, override, err := dynconfig.ParseRecord("kfake", []byte(r[0]), []byte(r[1]), nil)
 		require.NoError(t, err, r)
-		var key, again []byte
+		var key, reencoded []byte
 		if header != nil {
-			key, again = header.Encode()
+			key, reencoded = header.Encode()
 		} else {
-			key, again = override.Encode("kfake")
+			key, reencoded = override.Encode("kfake")
 		}
 		assert.Equal(t, r[0], string(key))
-		whole(r[1], again)
+		assertPreserved(r[1], reencoded)
 	}
 }
 
-func TestReleasedRulesJudgeAsBefore(t *testing.T) {
+func TestReleasedRulesGiveTheSameVerdicts(t *testing.T) {
 	text, err := os.ReadFile("testdata/rules.yaml")
 	require.NoError(t, err)
 	set, err := rules.Parse("rules.yaml", string(text))
@@ -89,7 +90,7 @@ func TestReleasedRulesJudgeAsBefore(t *testing.T) {
 		"orders-api": {rules.Violated, rules.NoVerdict, rules.Satisfied}, "receipts": {rules.NoVerdict, rules.NoVerdict, rules.Satisfied},
 		"billing": {rules.NoVerdict, rules.Excused, rules.Satisfied}, "audit": {rules.NoVerdict, rules.NoVerdict, rules.Satisfied},
 	}
-	for _, r := range read(t, "reports") {
+	for _, r := range readRecords(t, "reports") {
 		report, err := pushconfig.ParseReport([]byte(r[1]))
 		require.NoError(t, err)
 		assert.Equal(t, want[report.ClientID], set.Evaluate(rules.FromReport(report, false), time.Now()).Verdicts, report.ClientID)

@@ -11,45 +11,52 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Client is what rules judge and searches select. It does not change.
+// Client is the view of a client that rules and searches are evaluated against. Evaluation does not modify
+// it.
 type Client struct {
-	// Owner, Verdicts and Excuses are what Set.Evaluate adds. Owner is nil if the client has none.
+	// Set.Evaluate fills in Owner, Verdicts and Excuses. Owner is nil if no owner matches the client.
 	Owner    *Owner
-	Verdicts []Verdict    // of each of Set.Rules
-	Excuses  []*Exception // one for each Excused
+	Verdicts []Verdict    // one for each rule, in the order of Set.Rules
+	Excuses  []*Exception // the exception behind each Excused verdict
 
 	// KeyPrefix precedes the keys in the file that configures the client, and in its fixes.
 	KeyPrefix string
 
-	// values are the attributes and keys, with the types that sample gives. A key that the
-	// client does not tell is missing.
+	// values holds the attributes and configuration keys, with the types that sampleValue returns. A key
+	// whose value is unknown is absent.
 	values map[string]any
 	// partial is set if an allow-list may hide keys that the client has.
 	partial bool
 }
 
-// FromReport returns the client that made a report, with the values that are in force.
+// FromReport returns the client that sent a report, with its effective values.
 func FromReport(r *pushconfig.Report, silent bool) *Client {
 	c := newClient(r.Software)
 	c.partial = r.Partial
 	for _, config := range r.Configs {
 		e := config.Entry()
-		c.set(e.Key, e.Value)
+		c.setConfig(e.Key, e.Value)
 	}
 	states := make([]string, len(r.Overrides))
 	for i, o := range r.Overrides {
 		states[i] = string(o.State)
 		if o.InForce != o.Own {
-			c.set(o.Key, o.InForce)
+			c.setConfig(o.Key, o.InForce)
 		}
 	}
-	if r.ClientID != "" { // else it was held back, or is among the configurations
-		c.set("client.id", r.ClientID)
+	if r.ClientID != "" { // an empty ID was either withheld or is among the configurations
+		c.setConfig("client.id", r.ClientID)
 	}
 	if r.Group != "" {
-		c.set("group.id", r.Group)
+		c.setConfig("group.id", r.Group)
 	}
-	maps.Copy(c.values, map[string]any{"user": r.User, "host": r.Host, "application": r.Application, "silent": silent, "overrides": states})
+	maps.Copy(c.values, map[string]any{
+		"user":        r.User,
+		"host":        r.Host,
+		"application": r.Application,
+		"silent":      silent,
+		"overrides":   states,
+	})
 	if r.Withheld.User != "" {
 		delete(c.values, "user")
 	}
@@ -58,25 +65,27 @@ func FromReport(r *pushconfig.Report, silent bool) *Client {
 	}
 	if r.Withheld.Group != "" {
 		c.AssumeGroup()
-	} else if r.Partial && c.text("group.id") == "" {
+	} else if r.Partial && c.stringValue("group.id") == "" {
 		delete(c.values, "inGroup")
 	}
 	c.setKind(r.Kind)
 	return c
 }
 
-// FromProperties returns a client with values under Kafka's keys. software is kgo, java or
-// librdkafka, and may have a version, as in java/4.1.0. If kind is 0, the keys tell it.
+// FromProperties returns a client with the given properties, which must use Kafka's key names. software is
+// kgo, java or librdkafka, and may include a version, as in java/4.1.0. If kind is 0, it is inferred from the
+// keys.
 func FromProperties(properties map[string]string, software string, kind pushconfig.Kind) *Client {
 	c := newClient(software)
 	for key, value := range properties {
-		c.set(key, value)
+		c.setConfig(key, value)
 	}
 	c.setKind(cmp.Or(kind, KindOf(properties)))
 	return c
 }
 
-// KindOf returns whether keys are those of a producer, a consumer or both; 0 if they do not tell.
+// KindOf infers from the keys whether a client is a producer, a consumer or both. It returns 0 if no key is
+// specific to either kind.
 func KindOf[V any](properties map[string]V) (kind pushconfig.Kind) {
 	const both = pushconfig.Producer | pushconfig.Consumer
 	for key := range properties {
@@ -89,7 +98,7 @@ func KindOf[V any](properties map[string]V) (kind pushconfig.Kind) {
 
 func newClient(software string) *Client {
 	name, version, _ := strings.Cut(software, "/")
-	if name == "apache-kafka-java" { // as Java tells brokers
+	if name == "apache-kafka-java" { // the name that the Java client sends to brokers
 		name = "java"
 	}
 	return &Client{values: map[string]any{"software": name, "softwareVersion": version, "inGroup": false}}
@@ -98,14 +107,14 @@ func newClient(software string) *Client {
 // AssumeGroup records that the client has a group whose ID is unknown. Call it before Set.Evaluate.
 func (c *Client) AssumeGroup() { c.values["inGroup"] = true }
 
-// text returns a string value, or "" if it is unknown.
-func (c *Client) text(name string) string {
+// stringValue returns a string value, or "" if it is unknown.
+func (c *Client) stringValue(name string) string {
 	value, _ := c.values[name].(string)
 	return value
 }
 
-// number returns a numeric value, or the fallback if it is unknown.
-func (c *Client) number(name string, fallback float64) float64 {
+// numberValue returns a numeric value, or the fallback if it is unknown.
+func (c *Client) numberValue(name string, fallback float64) float64 {
 	if value, ok := c.values[name].(float64); ok {
 		return value
 	}
@@ -113,17 +122,19 @@ func (c *Client) number(name string, fallback float64) float64 {
 }
 
 func (c *Client) setKind(k pushconfig.Kind) {
-	c.values["producer"], c.values["consumer"] = k.Has(pushconfig.Producer), k.Has(pushconfig.Consumer)
-	c.values["share"], c.values["admin"] = k.Has(pushconfig.Share), k.Has(pushconfig.Admin)
+	c.values["producer"] = k.Has(pushconfig.Producer)
+	c.values["consumer"] = k.Has(pushconfig.Consumer)
+	c.values["share"] = k.Has(pushconfig.Share)
+	c.values["admin"] = k.Has(pushconfig.Admin)
 }
 
-// set adds a configuration. A value that is not of the key's type counts as not told.
-func (c *Client) set(key, value string) {
+// setConfig converts a value to the type of its key and stores it. A value that does not parse is ignored.
+func (c *Client) setConfig(key, value string) {
 	if key == "group.id" {
 		c.values["inGroup"] = value != ""
 	}
-	name := nameOf(key)
-	switch sample(name).(type) {
+	name := valueName(key)
+	switch sampleValue(name).(type) {
 	case bool:
 		if b, err := strconv.ParseBool(strings.ToLower(strings.TrimSpace(value))); err == nil {
 			c.values[name] = b
@@ -143,20 +154,22 @@ func (c *Client) set(key, value string) {
 	}
 }
 
-// CanonicalValue returns the usual text for a value that can be written in several ways.
+// CanonicalValue returns the standard spelling of a value that has several, such as "all" for acks=-1.
 func CanonicalValue(key, value string) string {
-	switch key { // clients read these without case, or not at all
+	// For these keys, a client either ignores the case of the value or rejects other cases.
+	switch key {
 	case "acks", "auto.offset.reset", "compression.type", "isolation.level", "group.protocol", "client.dns.lookup",
 		"metadata.recovery.strategy", "share.acquire.mode", "share.acknowledgement.mode":
 		value = strings.ToLower(value)
-		return cmp.Or(meanings[key+"="+value], value)
+		return cmp.Or(valueAliases[key+"="+value], value)
 	case "security.protocol":
 		return strings.ToUpper(value)
 	}
 	return value
 }
 
-var meanings = map[string]string{
+// valueAliases maps key=alias to the standard spelling of the value.
+var valueAliases = map[string]string{
 	"acks=-1":                     "all",
 	"auto.offset.reset=beginning": "earliest",
 	"auto.offset.reset=smallest":  "earliest",
@@ -164,7 +177,7 @@ var meanings = map[string]string{
 	"auto.offset.reset=largest":   "latest",
 }
 
-// unlimitedAtZero are the keys whose 0 is no limit, except in Java.
+// unlimitedAtZero lists the keys for which 0 means no limit, except in Java.
 var unlimitedAtZero = map[string]bool{
 	"buffer.memory": true, "connections.max.idle.ms": true, "default.api.timeout.ms": true,
 	"delivery.timeout.ms": true, "socket.connection.setup.timeout.ms": true,

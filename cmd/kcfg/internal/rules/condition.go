@@ -1,9 +1,22 @@
 package rules
 
-import "github.com/expr-lang/expr/vm"
+import (
+	"errors"
+	"fmt"
+	"strings"
 
-// truth is the value of a condition. It is unknown if a key decides that the client does not
-// tell: "and" is the smaller of its sides, "or" the larger, and "not" the negative.
+	"github.com/expr-lang/expr"
+	"github.com/expr-lang/expr/ast"
+	"github.com/expr-lang/expr/conf"
+	"github.com/expr-lang/expr/file"
+	"github.com/expr-lang/expr/parser"
+	"github.com/expr-lang/expr/parser/lexer"
+	"github.com/expr-lang/expr/vm"
+)
+
+// truth is the three-valued result of a condition. The result is unknown if it depends on a key whose value
+// is unknown. The constants are ordered so that "and" is the minimum of its operands, "or" is the maximum,
+// and "not" is the negation.
 type truth int8
 
 const (
@@ -12,45 +25,45 @@ const (
 	yes
 )
 
-// memory bounds what a comparison allocates, in letters and items of lists.
-const memory = 10_000
+// memoryBudget limits what a comparison may allocate, counted in characters and list items.
+const memoryBudget = 10_000
 
-// condition is an expression, taken apart at its and, or and not.
+// condition is an expression, split into a tree at its and, or and not operators.
 type condition struct {
-	operator string // and, or, not, told; none for a comparison
-	sides    []*condition
-	names    []string    // all keys and attributes in it
-	program  *vm.Program // of a comparison
+	operator string // and, or, not or told; empty for a comparison
+	operands []*condition
+	names    []string    // all keys and attributes in the condition
+	program  *vm.Program // set only for a comparison
 }
 
-func join(operator string, sides ...*condition) *condition {
-	c := &condition{operator: operator, sides: sides}
-	for _, side := range sides {
-		c.names = append(c.names, side.names...)
+func combine(operator string, operands ...*condition) *condition {
+	c := &condition{operator: operator, operands: operands}
+	for _, operand := range operands {
+		c.names = append(c.names, operand.names...)
 	}
 	return c
 }
 
-// of returns the value for a client. machine saves memory between calls.
-func (c *condition) of(client *Client, machine *vm.VM) truth {
+// eval evaluates the condition for a client. The caller passes machine so that calls can share its memory.
+func (c *condition) eval(client *Client, machine *vm.VM) truth {
 	switch c.operator {
 	case "not":
-		return -c.sides[0].of(client, machine)
+		return -c.operands[0].eval(client, machine)
 	case "and":
-		if left := c.sides[0].of(client, machine); left != no {
-			return min(left, c.sides[1].of(client, machine))
+		if left := c.operands[0].eval(client, machine); left != no {
+			return min(left, c.operands[1].eval(client, machine))
 		}
 		return no
 	case "or":
-		if left := c.sides[0].of(client, machine); left != yes {
-			return max(left, c.sides[1].of(client, machine))
+		if left := c.operands[0].eval(client, machine); left != yes {
+			return max(left, c.operands[1].eval(client, machine))
 		}
 		return yes
 	}
 	for _, name := range c.names {
-		if _, told := client.values[name]; !told && c.operator == "told" && !client.partial {
+		if _, known := client.values[name]; !known && c.operator == "told" && !client.partial {
 			return no
-		} else if !told {
+		} else if !known {
 			return unknown
 		}
 	}
@@ -58,10 +71,236 @@ func (c *condition) of(client *Client, machine *vm.VM) truth {
 		return yes
 	}
 	switch result, err := machine.Run(c.program, client.values); {
-	case err != nil: // such as int("many")
+	case err != nil: // for example, int("many")
 		return unknown
 	case result == true:
 		return yes
 	}
 	return no
+}
+
+// diagnostic is an error in a rules file or a search, with its position.
+type diagnostic struct {
+	// line and column start at 1. Within an expression, column counts characters across all of its lines.
+	line, column int
+	message      string
+}
+
+// compiler converts the syntax tree that expr parses to a condition.
+type compiler struct{ diagnostics []diagnostic }
+
+func (c *compiler) errorf(at file.Location, format string, args ...any) {
+	c.diagnostics = append(c.diagnostics, diagnostic{1, at.From + 1, fmt.Sprintf(format, args...)})
+}
+
+const invalidCallMessage = `invalid function call; use told(key), config("key"), version(string) or int(string)`
+
+// compile converts an expression to a condition, and returns the errors in it. Loops are disabled and the
+// size is limited, so that every condition evaluates quickly.
+func compile(text string) (*condition, []diagnostic) {
+	c := new(compiler)
+	config := conf.CreateNew()
+	config.MaxNodes = 1000
+	expr.DisableAllBuiltins()(config)
+	expr.EnableBuiltin("int")(config)
+	tree, err := parser.ParseWithConfig(text, config)
+	if err == nil && bracketDepth(text) > 8 {
+		err = errors.New("brackets are nested more than 8 levels deep; simplify the expression")
+	}
+	if err != nil {
+		c.addExprError(err, file.Location{}, nil)
+		return new(condition), c.diagnostics
+	}
+	ast.Walk(&tree.Node, visitor(c.joinKeys))
+	if len(c.diagnostics) > 0 {
+		return new(condition), c.diagnostics
+	}
+	return c.compileCondition(tree.Node), c.diagnostics
+}
+
+// bracketDepth returns the deepest nesting of brackets in an expression. The depth must be limited because
+// expr expands a < b < c to a < b and b < c, so each level can double the work.
+func bracketDepth(text string) (maxDepth int) {
+	depth := 0
+	tokens, _ := lexer.Lex(file.NewSource(text))
+	for _, t := range tokens {
+		if t.Is(lexer.Bracket, "(", "[", "{") {
+			depth++
+		} else if t.Is(lexer.Bracket) {
+			depth--
+		}
+		maxDepth = max(maxDepth, depth)
+	}
+	return maxDepth
+}
+
+// visitor adapts a function to ast.Visitor. The node that the function returns replaces the visited node.
+type visitor func(ast.Node) ast.Node
+
+// Visit implements ast.Visitor.
+func (v visitor) Visit(n *ast.Node) { *n = v(*n) } //nolint:gocritic // the interface has the pointer
+
+// joinKeys turns each configuration key into a single identifier, because expr parses linger.ms as the field
+// ms of linger. It does the same for config("key"), and rejects calls to unknown functions.
+func (c *compiler) joinKeys(n ast.Node) ast.Node {
+	name := ""
+	at := n.Location()
+	switch e := n.(type) {
+	case *ast.MemberNode:
+		left, isName := e.Node.(*ast.IdentifierNode)
+		right, isString := e.Property.(*ast.StringNode)
+		if isName && isString {
+			name = left.Value + "." + right.Value
+			at = left.Location()
+		}
+	case *ast.CallNode:
+		if key, ok := callArgument(e, "config").(*ast.StringNode); ok {
+			name = valueName(key.Value)
+		} else if _, ok := callArgument(e, "told").(*ast.IdentifierNode); !ok && callArgument(e, "version") == nil {
+			c.errorf(at, invalidCallMessage)
+		}
+	}
+	if name != "" {
+		n = &ast.IdentifierNode{Value: name}
+		n.SetLocation(at)
+	}
+	return n
+}
+
+// callArgument returns the argument if call is a call to the named function with one argument, or else nil.
+func callArgument(call *ast.CallNode, function string) ast.Node {
+	if callee, ok := call.Callee.(*ast.IdentifierNode); ok && callee.Value == function && len(call.Arguments) == 1 {
+		return call.Arguments[0]
+	}
+	return nil
+}
+
+// compileCondition splits an expression at its boolean operators, and compiles the comparisons between them.
+func (c *compiler) compileCondition(n ast.Node) *condition {
+	switch e := n.(type) {
+	case *ast.UnaryNode:
+		if e.Operator == "not" || e.Operator == "!" {
+			return combine("not", c.compileCondition(e.Node))
+		}
+	case *ast.BinaryNode:
+		switch e.Operator {
+		case "and", "&&":
+			return combine("and", c.compileCondition(e.Left), c.compileCondition(e.Right))
+		case "or", "||":
+			return combine("or", c.compileCondition(e.Left), c.compileCondition(e.Right))
+		}
+	case *ast.CallNode:
+		if key := callArgument(e, "told"); key != nil {
+			return &condition{operator: "told", names: c.collectNames(key)}
+		}
+	}
+	return c.compileComparison(n)
+}
+
+// compileComparison compiles an expression whose result is unknown if any of its keys is unknown.
+func (c *compiler) compileComparison(n ast.Node) *condition {
+	errorCount := len(c.diagnostics)
+	names := c.collectNames(n)
+	if len(c.diagnostics) > errorCount {
+		return new(condition)
+	}
+	types := make(map[string]any)
+	for _, name := range names {
+		types[name] = sampleValue(name)
+	}
+	ast.Walk(&n, visitor(func(n ast.Node) ast.Node {
+		switch e := n.(type) {
+		case *ast.StringNode:
+			for _, name := range names {
+				e.Value = CanonicalValue(name, e.Value)
+			}
+		case *ast.BinaryNode:
+			c.rejectOrdering(e)
+			name, _ := e.Left.(*ast.IdentifierNode)
+			if list, ok := e.Right.(*ast.ArrayNode); ok && name != nil && e.Operator == "in" {
+				return expandIn(name, list.Nodes)
+			}
+		}
+		return n
+	}))
+	// expr compiles only source text, so compile a dummy expression and patch in the prepared tree.
+	program, err := expr.Compile("true", expr.Patch(visitor(func(ast.Node) ast.Node { return n })), expr.Env(types), expr.AsBool(),
+		expr.Function("version", versionNumber, new(func(string) float64)), expr.ConstExpr("version"))
+	if err != nil {
+		c.addExprError(err, n.Location(), names)
+	}
+	return &condition{names: names, program: program}
+}
+
+// unorderedAttributes lists the attributes for which < and > would compare strings in a misleading order.
+// Each maps to an error message that says what to write instead.
+var unorderedAttributes = map[string]string{
+	"severity":        `severity cannot be compared with < or >; use severity in ["error", "warning"]`,
+	"softwareVersion": `softwareVersion is a string; compare versions as in version(softwareVersion) < version("1.22.4")`,
+}
+
+func (c *compiler) rejectOrdering(e *ast.BinaryNode) {
+	for _, operand := range []ast.Node{e.Left, e.Right} {
+		name, ok := operand.(*ast.IdentifierNode)
+		if ok && strings.ContainsAny(e.Operator, "<>") && unorderedAttributes[name.Value] != "" {
+			c.errorf(name.Location(), "%s", unorderedAttributes[name.Value])
+		}
+	}
+}
+
+// expandIn rewrites x in [a, b] as x == a or x == b, because expr checks types only in the second form.
+func expandIn(x ast.Node, list []ast.Node) ast.Node {
+	var anyEqual ast.Node = &ast.BoolNode{}
+	for _, item := range list {
+		equal := &ast.BinaryNode{Operator: "==", Left: x, Right: item}
+		equal.SetLocation(item.Location())
+		anyEqual = &ast.BinaryNode{Operator: "or", Left: anyEqual, Right: equal}
+	}
+	return anyEqual
+}
+
+// collectNames returns the keys and attributes in an expression, and records an error for each unknown name.
+func (c *compiler) collectNames(n ast.Node) (names []string) {
+	ast.Walk(&n, visitor(func(n ast.Node) ast.Node {
+		if name, ok := n.(*ast.IdentifierNode); ok && name.Value != "version" {
+			names = append(names, name.Value)
+			if sampleValue(name.Value) == nil {
+				advice := `put a string in quotes, or read a custom key with config("` + name.Value + `")`
+				c.errorf(name.Location(), "unknown key %s: %s", name.Value, suggest(name.Value, knownNames(), advice))
+			}
+		}
+		return n
+	}))
+	return names
+}
+
+// addExprError rewords an error from expr and records it. The position at is used if the error has none.
+func (c *compiler) addExprError(err error, at file.Location, names []string) {
+	text := err.Error()
+	if e, ok := errors.AsType[*file.Error](err); ok {
+		at = e.Location
+		text = e.Message
+	}
+	has := func(part string) bool { return strings.Contains(text, part) }
+	switch {
+	case has("mismatched type") && len(names) > 0, has("expected bool") && len(names) > 0:
+		text = ""
+		for _, name := range names {
+			text += ", " + name + " is " + describeType(sampleValue(name))
+		}
+		text = text[2:]
+	case has("expected bool"):
+		text = `expected a boolean condition, such as client.id contains "orders"`
+	case has(`Operator("=")`):
+		text = "use == to compare values"
+	case has("EOF"), has("unexpected end"), has("not terminated"):
+		text = "unexpected end of expression; check for a missing value, quote or bracket"
+	case has("unexpected token Identifier"):
+		text = `expected an operator, such as "and", before this name`
+	case has("unknown name"):
+		text = invalidCallMessage
+	case has("maximum allowed"):
+		text = "the expression is too long; simplify it"
+	}
+	c.errorf(at, "%s", text)
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-func TestAConditionIsUnknownIfAKeyDecidesThatTheClientDoesNotTell(t *testing.T) {
+func TestConditionIsUnknownIfItDependsOnAMissingKey(t *testing.T) {
 	c := FromProperties(map[string]string{"acks": "1", "linger.ms": "5", "enable.idempotence": "false", "orders.many": "lots"}, "java", 0)
 	for text, want := range map[string]truth{
 		`acks == "1"`:                               yes,
@@ -35,19 +35,19 @@ func TestAConditionIsUnknownIfAKeyDecidesThatTheClientDoesNotTell(t *testing.T) 
 		`told(acks) and not told(config("other"))`:  yes,
 		`config("other") == "x"`:                    unknown,
 		`int(config("orders.many")) > 1`:            unknown,
-		`version(softwareVersion) > version("1.0")`: unknown, // it has none
+		`version(softwareVersion) > version("1.0")`: unknown, // the client has no version
 		`enable.idempotence`:                        no,
 		`not enable.idempotence`:                    yes,
 		`1 == 1`:                                    yes,
-		`1..1000000 == [1]`:                         unknown, // too large
+		`1..1000000 == [1]`:                         unknown, // exceeds the memory budget
 	} {
-		condition, mistakes := compile(text)
-		require.Empty(t, mistakes, text)
-		assert.Equal(t, want, condition.of(c, &vm.VM{MemoryBudget: memory}), text)
+		condition, diagnostics := compile(text)
+		require.Empty(t, diagnostics, text)
+		assert.Equal(t, want, condition.eval(c, &vm.VM{MemoryBudget: memoryBudget}), text)
 	}
 }
 
-func TestValuesAreComparedByWhatTheyMean(t *testing.T) {
+func TestValuesAreComparedByMeaning(t *testing.T) {
 	for _, tt := range []struct{ software, key, value, condition string }{
 		{"java", "acks", "-1", `acks == "all"`},
 		{"java", "acks", "all", `acks == "-1"`},
@@ -80,7 +80,7 @@ func TestValuesAreComparedByWhatTheyMean(t *testing.T) {
 	}
 }
 
-func TestTheKeysOfAFileTellTheKindOfClient(t *testing.T) {
+func TestClientKindIsInferredFromTheKeys(t *testing.T) {
 	for _, tt := range []struct {
 		properties map[string]string
 		kind       pushconfig.Kind
@@ -98,7 +98,7 @@ func TestTheKeysOfAFileTellTheKindOfClient(t *testing.T) {
 	}
 }
 
-func TestAReportIsJudgedByTheValuesInForce(t *testing.T) {
+func TestReportIsEvaluatedWithItsEffectiveValues(t *testing.T) {
 	configs, _ := sensitive.Filter(
 		sensitive.Entry{Key: "acks", Value: "all", Type: sensitive.String},
 		sensitive.Entry{Key: "linger.ms", Value: "5", Type: sensitive.Long},
@@ -122,10 +122,10 @@ func TestAReportIsJudgedByTheValuesInForce(t *testing.T) {
 	}
 }
 
-func TestEveryKeyCanBeWrittenAsItIs(t *testing.T) {
+func TestEveryKeyCanBeWrittenWithoutQuotes(t *testing.T) {
 	for _, key := range pushconfig.Keys() {
-		condition, mistakes := compile("told(" + key + ")")
-		assert.Empty(t, mistakes, key)
+		condition, diagnostics := compile("told(" + key + ")")
+		assert.Empty(t, diagnostics, key)
 		assert.Equal(t, []string{key}, condition.names)
 	}
 }

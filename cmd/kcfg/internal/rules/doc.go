@@ -1,4 +1,4 @@
-// Package rules judges how Kafka clients are configured, and selects clients.
+// Package rules checks the configuration of Kafka clients against rules, and selects clients with searches.
 //
 //	set, err := rules.Parse("rules.yaml", text)
 //	client := set.Evaluate(rules.FromReport(report, false), time.Now())
@@ -8,12 +8,11 @@
 //		}
 //	}
 //
-// rules.yaml has the built-in rules, and shows the form of the file.
+// rules.yaml contains the built-in rules and shows the file format.
 //
 // # Conditions
 //
-// A condition is an expression of github.com/expr-lang/expr in which Kafka's keys stand as they
-// are:
+// A condition is a github.com/expr-lang/expr expression in which Kafka's keys are written without quotes:
 //
 //	acks == "all"
 //	heartbeat.interval.ms <= session.timeout.ms / 3
@@ -23,30 +22,30 @@
 //	version(softwareVersion) < version("1.22.4")
 //	int(config("orders.workers")) > 8
 //
-// config is for keys that the application names itself. Their values are texts.
+// config reads a custom key that the application defines. Its value is always a string.
 //
-// These names are not keys:
+// Conditions can also use these attributes:
 //
-//	producer, consumer, share, admin    what the client is; it can be several
-//	inGroup                             it has a group ID, even if the ID is withheld
-//	silent                              its report is late
-//	software, softwareVersion           kgo, java or librdkafka, and v1.22.4
+//	producer, consumer, share, admin    the kind of client; several can be true
+//	inGroup                             the client has a group ID, even if the ID is withheld
+//	silent                              the client's report is overdue
+//	software, softwareVersion           kgo, java or librdkafka, and a version such as v1.22.4
 //	user, host, application             as reported
-//	owner                               as the rules say, or ""
+//	owner                               the client's owner according to the rules file, or ""
 //	violations, severity                names of the violated rules, and the worst severity or ""
 //	overrides                           states of its overrides: applied, pending, refused, not applicable
 //
-// The client id and the group are client.id and group.id.
+// The client ID and the group ID are the keys client.id and group.id.
 //
-// Values are compared by what they mean. -1 is all for acks, and largest is latest for
-// auto.offset.reset. 0 is more than any number where the library reads it as no limit.
-// Numbers, true and false have no quotes. A list is compared with in and ==.
+// Values are compared by meaning: -1 equals all for acks, and largest equals latest for auto.offset.reset.
+// Where the library reads 0 as no limit, 0 is greater than any number. Numbers and booleans are written
+// without quotes. Lists are compared with in and ==.
 //
-// # Keys that a client does not tell
+// # Unknown values
 //
-// A report and a file have only some of the keys. A comparison with another key is neither true
-// nor false, and neither is its not. "and" is false if one side is false, and "or" is true if
-// one side is true, whatever the other side is. A client that does not tell retries:
+// A report or a file contains only some of the keys. A comparison that uses a missing key is unknown, and so
+// is its negation. "and" is false if either side is false, and "or" is true if either side is true, even if
+// the other side is unknown. For a client that does not report retries:
 //
 //	retries < 5                       unknown
 //	not (retries < 5)                 unknown
@@ -54,29 +53,30 @@
 //	retries < 5 or acks == "1"        true if acks is 1, or unknown
 //	told(retries)                     false
 //
-// If the client reports through an allow-list, told of a missing key is unknown too.
+// told reports whether the value of a key is known. If the client reports only the keys on an allow-list,
+// told is unknown for a missing key.
 //
-// A client violates a rule only if when is true and require is false. A search selects a client
-// only if it is true.
+// A client violates a rule only if the rule's when condition is true and its require condition is false. A
+// search selects a client only if the search is true.
 //
 // # Searches
 //
-// A search is an expression if it has one of the characters = < > ! & | ( ) [ ] or a quote, or
-// one of the words and, or, not, in, contains, matches, startsWith, endsWith. A name that is true
-// or false, such as producer, is one too. Everything else is words:
+// A search is an expression if it contains a quote, one of the characters = < > ! & | ( ) [ ], or one of the
+// words and, or, not, in, contains, matches, startsWith and endsWith. A single boolean name, such as
+// producer, is also an expression. Any other search is a list of words. For example,
 //
 //	orders billing
 //
-// finds the clients that have each word in the client id, group, user, host, application or
-// owner, in capitals or not. To find other characters, write user contains "CN=orders".
+// finds the clients that have each word in their client ID, group, user, host, application or owner, ignoring
+// case. To search for text with an operator character, write an expression such as user contains "CN=orders".
 //
 // # Errors
 //
-// Errors list all mistakes, a line for each, with the place and what would be right:
+// An error lists every problem on a separate line, with its position and how to correct it:
 //
 //	rules.yaml:12:14: unknown key sesion.timeout.ms: did you mean session.timeout.ms?
 //	rules.yaml:17:19: acks is a string, in quotes
 //
-// They quote the rules or the search, and no value of a client. A comparison that fails for one
-// client, such as int of a text that is not a number, is unknown.
+// Errors quote the rules or the search, but never a client's value. A comparison that fails for one client,
+// such as int of a string that is not a number, is unknown for that client.
 package rules

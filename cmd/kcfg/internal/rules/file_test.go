@@ -11,7 +11,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func TestAFileWithoutRulesKeepsTheBuiltInOnes(t *testing.T) {
+func TestFileWithoutRulesUsesTheBuiltInRules(t *testing.T) {
 	s, err := Parse("rules.yaml", `
 owners:
   - name: payments
@@ -41,7 +41,7 @@ exceptions:
 		require.NoError(t, err)
 		report := &pushconfig.Report{User: tt.user, ClientID: tt.id, Group: tt.group, Kind: pushconfig.Producer}
 		c := FromReport(report, false)
-		c.set("acks", "1")
+		c.setConfig("acks", "1")
 		c = s.Evaluate(c, now)
 		assert.Equal(t, tt.owner, c.Owner.Name, tt)
 		assert.Equal(t, tt.verdict, c.Verdicts[rule], tt)
@@ -52,7 +52,7 @@ exceptions:
 	}
 }
 
-func TestEveryMistakeInAFileIsShownWithItsPlace(t *testing.T) {
+func TestParseReportsEveryErrorWithItsPosition(t *testing.T) {
 	_, err := Parse("my.yaml", `rules:
   - name: a
     sevrity: error
@@ -104,7 +104,7 @@ my.yaml:26:45: until must be a date, such as 2027-01-31
 `))
 }
 
-func TestAFileThatIsNotYAMLNamesTheLine(t *testing.T) {
+func TestParseNamesTheLineOfInvalidYAML(t *testing.T) {
 	for text, want := range map[string]string{
 		"rules:\n  - name: x\n    require: \"x\" in overrides\n    why: y": "my.yaml:3:1: did not find expected key; use single quotes around a string that contains a colon or starts with a special character",
 		"rules:\n  - name: x\n\trequire: producer":                         "my.yaml:3:1: YAML does not allow tabs here; indent with spaces",
@@ -119,7 +119,7 @@ func TestAFileThatIsNotYAMLNamesTheLine(t *testing.T) {
 	}
 }
 
-func TestAStarInAPatternIsAnyText(t *testing.T) {
+func TestStarInAPatternMatchesAnyText(t *testing.T) {
 	for _, tt := range []struct {
 		pattern, text string
 		want          bool
@@ -127,7 +127,7 @@ func TestAStarInAPatternIsAnyText(t *testing.T) {
 		{"a", "a", true}, {"a", "ab", false}, {"a*", "ab", true}, {"*b", "ab", true}, {"*b", "abc", false}, {"*", "", true},
 		{"a*b*c", "a-b-b-c", true}, {"a*b*c", "a-c", false}, {"ab*b", "ab", false}, {"a**", "a/b", true}, {`X\[a]*`, `X\[a]?`, true},
 	} {
-		assert.Equal(t, tt.want, match(tt.pattern, tt.text), tt)
+		assert.Equal(t, tt.want, matchGlob(tt.pattern, tt.text), tt)
 	}
 }
 
@@ -144,7 +144,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-func TestATextThatYAMLTakesForSomethingElseNeedsQuotes(t *testing.T) {
+func TestParseSuggestsQuotesForSpecialYAMLCharacters(t *testing.T) {
 	for _, line := range []string{"contact: #payments\n    clients: [a]", "clients: [*-service]", "clients: [a, *]", "clients: [#a]"} {
 		_, err := Parse("f", "owners:\n  - name: payments\n    "+line)
 		require.Error(t, err, line)

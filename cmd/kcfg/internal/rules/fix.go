@@ -24,8 +24,8 @@ var singleProperty = regexp.MustCompile(`^[a-z][a-z0-9.]*=\S+$`)
 // A fix of the form key=value is adapted to the client: it gets the client's key prefix, and is
 // followed by any properties that must change with it, separated by " and ".
 func (r *Rule) FixFor(c *Client) string {
-	fix := r.Fix[c.text("software")]
-	if fix == "remove kgo.DisableIdempotentWrite()" && c.number(maxInFlight, 1) > 1 {
+	fix := r.Fix[c.stringValue("software")]
+	if fix == "remove kgo.DisableIdempotentWrite()" && c.numberValue(maxInFlight, 1) > 1 {
 		return fix + " and kgo.MaxProduceRequestsInflightPerBroker"
 	}
 	if !singleProperty.MatchString(fix) {
@@ -34,8 +34,8 @@ func (r *Rule) FixFor(c *Client) string {
 	properties := []string{fix}
 	key, value, _ := strings.Cut(fix, "=")
 	if n, err := strconv.ParseInt(value, 10, 32); err == nil {
-		fitted := r.fit(c, key, float64(n))
-		properties = append([]string{property(key, fitted)}, c.raisedLimits(key, fitted)...)
+		fitted := r.fitValue(c, key, float64(n))
+		properties = append([]string{formatProperty(key, fitted)}, c.raisedLimits(key, fitted)...)
 	} else if fix == idempotence+"=true" {
 		properties = append(properties, c.idempotencePrerequisites()...)
 	}
@@ -43,28 +43,28 @@ func (r *Rule) FixFor(c *Client) string {
 	return prefix + strings.Join(properties, " and "+prefix)
 }
 
-func property(key string, value float64) string {
+func formatProperty(key string, value float64) string {
 	return fmt.Sprintf("%s=%.0f", key, value)
 }
 
-// fit moves a suggested value into the range that the client's other values allow, provided that
-// the result satisfies the rule.
-func (r *Rule) fit(c *Client, key string, suggested float64) float64 {
+// fitValue moves a suggested value into the range that the client's other values allow, provided that the
+// result satisfies the rule.
+func (r *Rule) fitValue(c *Client, key string, suggested float64) float64 {
 	fitted := suggested
 	switch {
 	case key == "heartbeat.interval.ms":
-		fitted = min(suggested, math.Floor(c.number("session.timeout.ms", math.MaxInt32)/3))
-	case key == deliveryTimeout && c.text("software") == "java":
-		fitted = max(suggested, c.number("linger.ms", 5)+c.number("request.timeout.ms", 30000))
+		fitted = min(suggested, math.Floor(c.numberValue("session.timeout.ms", math.MaxInt32)/3))
+	case key == deliveryTimeout && c.stringValue("software") == "java":
+		fitted = max(suggested, c.numberValue("linger.ms", 5)+c.numberValue("request.timeout.ms", 30000))
 	case key == deliveryTimeout:
-		fitted = max(min(suggested, c.maxDeliveryTimeout()), c.number("linger.ms", 5)+1)
+		fitted = max(min(suggested, c.maxDeliveryTimeout()), c.numberValue("linger.ms", 5)+1)
 	}
 	if fitted == suggested {
 		return suggested
 	}
 	fixed := &Client{values: maps.Clone(c.values)}
 	fixed.values[key] = fitted
-	if r.require.of(fixed, &vm.VM{MemoryBudget: memory}) != yes {
+	if r.require.eval(fixed, &vm.VM{MemoryBudget: memoryBudget}) != yes {
 		return suggested
 	}
 	return fitted
@@ -72,8 +72,8 @@ func (r *Rule) fit(c *Client, key string, suggested float64) float64 {
 
 // maxDeliveryTimeout returns the largest delivery timeout with which the client starts.
 func (c *Client) maxDeliveryTimeout() float64 {
-	if c.text("software") == "librdkafka" && c.text("transactional.id") != "" {
-		return c.number("transaction.timeout.ms", 60000)
+	if c.stringValue("software") == "librdkafka" && c.stringValue("transactional.id") != "" {
+		return c.numberValue("transaction.timeout.ms", 60000)
 	}
 	return math.Inf(1)
 }
@@ -82,21 +82,21 @@ func (c *Client) maxDeliveryTimeout() float64 {
 func (c *Client) raisedLimits(key string, value float64) []string {
 	var properties []string
 	raise := func(limit string, minimum float64) {
-		if c.number(limit, minimum) < minimum {
-			properties = append(properties, property(limit, minimum))
+		if c.numberValue(limit, minimum) < minimum {
+			properties = append(properties, formatProperty(limit, minimum))
 		}
 	}
-	isJava := c.text("software") == "java"
+	isJava := c.stringValue("software") == "java"
 	switch {
 	case key == deliveryTimeout && value > c.maxDeliveryTimeout():
-		properties = append(properties, property("transaction.timeout.ms", value))
+		properties = append(properties, formatProperty("transaction.timeout.ms", value))
 	case key == "retry.backoff.ms":
 		raise("retry.backoff.max.ms", value)
 	case key == "request.timeout.ms" && isJava:
-		raise(deliveryTimeout, value+c.number("linger.ms", 5))
+		raise(deliveryTimeout, value+c.numberValue("linger.ms", 5))
 		raise("default.api.timeout.ms", value)
 	case key == "linger.ms" && isJava:
-		raise(deliveryTimeout, value+c.number("request.timeout.ms", 30000))
+		raise(deliveryTimeout, value+c.numberValue("request.timeout.ms", 30000))
 	case key == "linger.ms":
 		raise(deliveryTimeout, value+1)
 	case key == "session.timeout.ms" && !isJava:
@@ -108,15 +108,15 @@ func (c *Client) raisedLimits(key string, value float64) []string {
 // idempotencePrerequisites returns the properties that must change to enable idempotence.
 func (c *Client) idempotencePrerequisites() []string {
 	var properties []string
-	if c.number("retries", 1) == 0 {
-		properties = append(properties, property("retries", math.MaxInt32))
+	if c.numberValue("retries", 1) == 0 {
+		properties = append(properties, formatProperty("retries", math.MaxInt32))
 	}
-	if c.number(maxInFlight, 5) > 5 {
-		properties = append(properties, property(maxInFlight, 5))
+	if c.numberValue(maxInFlight, 5) > 5 {
+		properties = append(properties, formatProperty(maxInFlight, 5))
 	}
 	for _, required := range []string{"acks=all", "queuing.strategy=fifo", "queue.buffering.backpressure.threshold=1"} {
 		key, want, _ := strings.Cut(required, "=")
-		if got := c.text(nameOf(key)); got != "" && !strings.EqualFold(got, want) {
+		if got := c.stringValue(valueName(key)); got != "" && !strings.EqualFold(got, want) {
 			properties = append(properties, required)
 		}
 	}

@@ -10,24 +10,24 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// attributes are the names in conditions that are not keys, each with a value of its type.
+// attributes lists the names in conditions that are not configuration keys, each with a value of its type.
 var attributes = map[string]any{
 	"producer": false, "consumer": false, "share": false, "admin": false, "silent": false, "inGroup": false,
 	"software": "", "softwareVersion": "", "user": "", "host": "", "application": "",
 	"owner": "", "severity": "", "violations": []string(nil), "overrides": []string(nil),
 }
 
-// nameOf returns the name of a key in Client.values. A key of the application has one that no
-// attribute has.
-func nameOf(key string) string {
+// valueName returns the name under which Client.values stores a key. A custom key is stored as config("key"),
+// so that it cannot collide with an attribute.
+func valueName(key string) string {
 	if pushconfig.TypeOf(key) == sensitive.Unknown {
 		return `config("` + key + `")`
 	}
 	return key
 }
 
-// sample returns a value of the type that a name has in conditions, nil if it is unknown.
-func sample(name string) any {
+// sampleValue returns a value of the type that a name has in conditions, or nil if the name is unknown.
+func sampleValue(name string) any {
 	if v, ok := attributes[name]; ok {
 		return v
 	}
@@ -46,8 +46,8 @@ func sample(name string) any {
 	return ""
 }
 
-// form says in words what type a value has.
-func form(value any) string {
+// describeType describes the type of a value for an error message.
+func describeType(value any) string {
 	return map[string]string{
 		"bool":               "true or false, without quotes",
 		"float64":            "a number, without quotes",
@@ -64,54 +64,59 @@ func form(value any) string {
 // knownNames returns the attributes and the keys of Kafka's clients.
 func knownNames() []string { return append(slices.Sorted(maps.Keys(attributes)), pushconfig.Keys()...) }
 
-// suggest returns a question for the name that is most like a wrong one, or the other text if
-// none is.
-func suggest(wrong string, names []string, other string) string {
-	least := len(wrong)/3 + 1
+// suggest returns "did you mean NAME?" for the name that is closest to a misspelled name. It returns fallback
+// if no name is close.
+func suggest(misspelled string, names []string, fallback string) string {
+	bestDistance := len(misspelled)/3 + 1
 	for _, name := range names {
-		d := distance(wrong, name)
-		if strings.HasPrefix(name, wrong+".") {
+		d := editDistance(misspelled, name)
+		if strings.HasPrefix(name, misspelled+".") {
 			d = 1
 		}
-		if d < least {
-			least, other = d, "did you mean "+name+"?"
+		if d < bestDistance {
+			bestDistance = d
+			fallback = "did you mean " + name + "?"
 		}
 	}
-	return other
+	return fallback
 }
 
-// Misspelled returns the key of Kafka that an unknown key almost is, "" for none.
-func Misspelled(key string) (right string) {
+// Misspelled returns the Kafka key that an unknown key is probably a misspelling of, or "" if no key is
+// close.
+func Misspelled(key string) (suggestion string) {
 	key = strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(key))
-	least := 2 + min(1, len(key)/7)
+	bestDistance := 2 + min(1, len(key)/7)
 	for _, name := range pushconfig.Keys() {
-		stem, timed := strings.CutSuffix(name, ".ms")
-		d := distance(key[:min(len(key), 100)], name)
-		if timed && strings.HasPrefix(key+".", stem+".") || name == key+".type" || name == key+".per.connection" {
+		stem, isDuration := strings.CutSuffix(name, ".ms")
+		d := editDistance(key[:min(len(key), 100)], name)
+		if isDuration && strings.HasPrefix(key+".", stem+".") || name == key+".type" || name == key+".per.connection" {
 			d = min(d, 1)
 		}
-		if d < least {
-			least, right = d, name
+		if d < bestDistance {
+			bestDistance = d
+			suggestion = name
 		}
 	}
-	return right
+	return suggestion
 }
 
-// distance returns how many letters to insert, remove or replace to make b of a.
-func distance(a, b string) int {
+// editDistance returns the Levenshtein distance: how many bytes must be inserted, removed or replaced to turn
+// a into b.
+func editDistance(a, b string) int {
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
 	}
 	for i := range len(a) {
-		corner := row[0]
+		diagonal := row[0]
 		row[0]++
 		for j := range len(b) {
-			d := corner
+			d := diagonal
 			if a[i] != b[j] {
-				d = 1 + min(corner, row[j], row[j+1])
+				d = 1 + min(diagonal, row[j], row[j+1])
 			}
-			corner, row[j+1] = row[j+1], d
+			diagonal = row[j+1]
+			row[j+1] = d
 		}
 	}
 	return row[len(b)]

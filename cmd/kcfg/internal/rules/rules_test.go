@@ -25,8 +25,8 @@ func violations(s *Set, c *Client) []string {
 	return s.Evaluate(c, time.Now()).values["violations"].([]string)
 }
 
-// faults violate one built-in rule each.
-var faults = map[string]struct {
+// violatingClients maps each built-in rule to a client that violates only that rule.
+var violatingClients = map[string]struct {
 	software   string
 	properties string
 }{
@@ -51,13 +51,13 @@ var faults = map[string]struct {
 func TestAFixEndsTheViolation(t *testing.T) {
 	s := builtInSet(t)
 	for _, r := range s.Rules {
-		fault := faults[r.Name]
+		example := violatingClients[r.Name]
 		properties := make(map[string]string)
-		for p := range strings.FieldsSeq(fault.properties) {
+		for p := range strings.FieldsSeq(example.properties) {
 			key, value, _ := strings.Cut(p, "=")
 			properties[key] = value
 		}
-		c := FromProperties(properties, fault.software, 0)
+		c := FromProperties(properties, example.software, 0)
 		assert.Equal(t, []string{r.Name}, violations(s, c))
 		assert.NotEmpty(t, r.FixFor(c), r.Name)
 		assert.NotEmpty(t, r.Why, r.Name)
@@ -72,8 +72,9 @@ func TestAFixEndsTheViolation(t *testing.T) {
 }
 
 func TestAFixForKgoIsAnOptionThatEndsTheViolation(t *testing.T) {
-	named, group := kgo.ClientID("orders-api"), kgo.ConsumerGroup("orders")
-	fixes := map[string]struct{ faulty, fixed []kgo.Opt }{
+	named := kgo.ClientID("orders-api")
+	group := kgo.ConsumerGroup("orders")
+	fixes := map[string]struct{ violating, fixed []kgo.Opt }{
 		"kgo.RequiredAcks(kgo.AllISRAcks())": {
 			[]kgo.Opt{named, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())},
 			[]kgo.Opt{kgo.RequiredAcks(kgo.AllISRAcks())},
@@ -95,12 +96,12 @@ func TestAFixForKgoIsAnOptionThatEndsTheViolation(t *testing.T) {
 			continue
 		}
 		require.Contains(t, fixes, fix)
-		assert.Contains(t, violations(s, reportOf(t, fixes[fix].faulty)), r.Name)
-		assert.NotContains(t, violations(s, reportOf(t, append(fixes[fix].faulty, fixes[fix].fixed...))), r.Name)
+		assert.Contains(t, violations(s, clientFromOpts(t, fixes[fix].violating)), r.Name)
+		assert.NotContains(t, violations(s, clientFromOpts(t, append(fixes[fix].violating, fixes[fix].fixed...))), r.Name)
 	}
 }
 
-func reportOf(t *testing.T, opts []kgo.Opt) *Client {
+func clientFromOpts(t *testing.T, opts []kgo.Opt) *Client {
 	t.Helper()
 	cl, err := kgo.NewClient(opts...)
 	require.NoError(t, err)
@@ -111,18 +112,18 @@ func reportOf(t *testing.T, opts []kgo.Opt) *Client {
 	return FromReport(&pushconfig.Report{ClientID: id, Kind: kind, Software: "kgo/v1.22.4", Configs: configs}, false)
 }
 
-func TestOnlyJavaVersionsWithTheFaultViolateTheRule(t *testing.T) {
+func TestOnlyJavaVersionsWithTheBugViolateTheRule(t *testing.T) {
 	s := builtInSet(t)
-	for version, faulty := range map[string]bool{
+	for version, affected := range map[string]bool{
 		"2.7.2": false, "2.8.0": true, "3.9.1": true, "3.9.2": false, "4.0.0": true, "4.0.2": false, "4.1.1": true, "4.1.2": false, "4.2.0": false,
 		"5.5.1-ccs": false, "6.1.9-ce": false, "6.2.0-ccs": true, "7.6.1-ccs": true, "7.9.2-ce": true, "8.2.0-ccs": false,
 	} {
 		got := violations(s, FromProperties(map[string]string{"acks": "all"}, "apache-kafka-java/"+version, 0))
-		assert.Equal(t, faulty, len(got) == 1, version)
+		assert.Equal(t, affected, len(got) == 1, version)
 	}
 }
 
-func BenchmarkJudge(b *testing.B) {
+func BenchmarkEvaluate(b *testing.B) {
 	s := builtInSet(b)
 	var reports []*pushconfig.Report
 	for _, kind := range []pushconfig.Kind{pushconfig.Producer, pushconfig.Consumer} {

@@ -13,32 +13,33 @@ import (
 // Search selects clients. It is safe for concurrent use.
 type Search struct {
 	words     []string
-	condition *condition // nil if there are words
+	condition *condition // nil if the search is a list of words
 }
 
-// operators are what makes an expression of a search.
-var operators = regexp.MustCompile("[=<>!&|()\\[\\]\"'`]|(^|\\s)(and|or|not|in|contains|matches|startsWith|endsWith)(\\s|$)")
+// operatorPattern matches the characters and words that mark a search as an expression.
+var operatorPattern = regexp.MustCompile("[=<>!&|()\\[\\]\"'`]|(^|\\s)(and|or|not|in|contains|matches|startsWith|endsWith)(\\s|$)")
 
-// ParseSearch reads a search: words, or an expression. The error has a line for each mistake.
+// ParseSearch parses a search, which is a list of words or an expression. The error has one line for each
+// problem.
 func ParseSearch(text string) (*Search, error) {
-	if _, name := sample(strings.TrimSpace(text)).(bool); !name && !operators.MatchString(text) {
+	if _, isBoolName := sampleValue(strings.TrimSpace(text)).(bool); !isBoolName && !operatorPattern.MatchString(text) {
 		return &Search{words: strings.Fields(strings.ToLower(text))}, nil
 	}
-	c, mistakes := compile(text)
-	if len(mistakes) == 0 {
+	c, diagnostics := compile(text)
+	if len(diagnostics) == 0 {
 		return &Search{condition: c}, nil
 	}
-	errs := make([]error, len(mistakes))
-	for i, m := range mistakes {
-		errs[i] = fmt.Errorf("column %d: %s", m.column, m.text)
+	errs := make([]error, len(diagnostics))
+	for i, d := range diagnostics {
+		errs[i] = fmt.Errorf("column %d: %s", d.column, d.message)
 	}
 	return nil, errors.Join(errs...)
 }
 
-// Selects reports whether the search finds a client.
+// Selects reports whether a client matches the search.
 func (s *Search) Selects(c *Client) bool {
 	if s.condition != nil {
-		return s.condition.of(c, &vm.VM{MemoryBudget: memory}) == yes
+		return s.condition.eval(c, &vm.VM{MemoryBudget: memoryBudget}) == yes
 	}
 	return !slices.ContainsFunc(s.words, func(word string) bool { return !c.hasWord(word) })
 }

@@ -36,7 +36,7 @@ func TestASearchIsWordsUnlessItHasAnOperator(t *testing.T) {
 	}
 }
 
-func TestAMistakeInAnExpressionSaysWhatIsRight(t *testing.T) {
+func TestExpressionErrorsSuggestACorrection(t *testing.T) {
 	for text, want := range map[string]string{
 		`severity >= "warning"`:     `column 1: severity cannot be compared with < or >; use severity in ["error", "warning"]`,
 		`"1.9" < softwareVersion`:   `column 9: softwareVersion is a string; compare versions as in version(softwareVersion) < version("1.22.4")`,
@@ -57,9 +57,9 @@ func TestAMistakeInAnExpressionSaysWhatIsRight(t *testing.T) {
 		`user == "x`:                "column 11: unexpected end of expression; check for a missing value, quote or bracket",
 		"retries >":                 "column 9: unexpected end of expression; check for a missing value, quote or bracket",
 		"not producer consumer":     `column 14: expected an operator, such as "and", before this name`,
-		"any(violations, # == 'x')": "column 1: " + functions,
-		"upper(user) == 'X'":        "column 1: " + functions,
-		"told(5)":                   "column 1: " + functions,
+		"any(violations, # == 'x')": "column 1: " + invalidCallMessage,
+		"upper(user) == 'X'":        "column 1: " + invalidCallMessage,
+		"told(5)":                   "column 1: " + invalidCallMessage,
 		"user matches '('":          "column 6: error parsing regexp: missing closing ): `(`",
 		`version(softwareVersion) < version("new")`: `column 26: "new" is not a valid version; use a form such as 1.22.4`,
 	} {

@@ -36,8 +36,9 @@ func ParseVersion(text string) (Version, error) {
 	return Version{Major: base.Major, Minor: base.Minor + v.Minor, vendorPatch: v.Patch}, nil
 }
 
-// version returns a number that is larger for a later version.
-func version(args ...any) (any, error) {
+// versionNumber implements the version function of conditions. It returns a larger number for a later
+// version.
+func versionNumber(args ...any) (any, error) {
 	text, _ := args[0].(string)
 	v, err := ParseVersion(text)
 	if err != nil {

@@ -8,13 +8,13 @@ import (
 	"unicode/utf16"
 )
 
-// Property is a key with its value, and the line where it begins.
+// Property is a key, its value, and the number of the line on which it begins.
 type Property struct {
 	Key, Value string
 	Line       int
 }
 
-// ReadProperties returns the last value of each key in a file.
+// ReadProperties reads a Java properties file. If a key is repeated, its last value wins.
 func ReadProperties(path string) (map[string]string, error) {
 	text, err := Read(path)
 	if err != nil {
@@ -32,24 +32,26 @@ func ReadProperties(path string) (map[string]string, error) {
 }
 
 var (
-	// logicalLine is a comment, or a line with those that follow a backslash at its end.
+	// logicalLine matches a comment, or a line together with its continuation lines.
 	logicalLine = regexp.MustCompile(`(?m)^[ \t\f]*(?:[#!][^\n]*|((?s:\\.|[^\\ \t\f\n])(?s:\\.|[^\\\n])*\\?))`)
-	// pair is a key, at most one separator with blanks around it, and a value.
-	pair = regexp.MustCompile(`(?s)^((?:\\\n[ \t\f]*|\\.|[^\\=: \t\f])*)[ \t\f]*[=:]?[ \t\f]*(.*)$`)
-	// escaped is a continued line, characters of UTF-16, or one other character.
-	escaped = regexp.MustCompile(`\\\n[ \t\f]*|(?:\\u[0-9a-fA-F]{4})+|\\.|\\\z`)
+	// keyValue matches a key, an optional separator with white space around it, and a value.
+	keyValue = regexp.MustCompile(`(?s)^((?:\\\n[ \t\f]*|\\.|[^\\=: \t\f])*)[ \t\f]*[=:]?[ \t\f]*(.*)$`)
+	// escapeSequence matches a line continuation, a run of \uXXXX escapes, or one other escaped character.
+	escapeSequence = regexp.MustCompile(`\\\n[ \t\f]*|(?:\\u[0-9a-fA-F]{4})+|\\.|\\\z`)
 )
 
-// ParseProperties reads a text as java.util.Properties does, and drops the blanks around a value as
-// Kafka does.
+// ParseProperties parses text the way java.util.Properties does. Like Kafka, it trims the white space around
+// each value.
 func ParseProperties(text string) (all []Property, err error) {
-	line, counted := 1, 0
-	for _, at := range logicalLine.FindAllStringSubmatchIndex(text, -1) {
-		if at[2] < 0 {
+	line := 1
+	counted := 0 // the offset up to which line breaks have been counted
+	for _, match := range logicalLine.FindAllStringSubmatchIndex(text, -1) {
+		if match[2] < 0 {
 			continue
 		}
-		line, counted = line+strings.Count(text[counted:at[2]], "\n"), at[2]
-		kv := pair.FindStringSubmatch(text[at[2]:at[3]])
+		line += strings.Count(text[counted:match[2]], "\n")
+		counted = match[2]
+		kv := keyValue.FindStringSubmatch(text[match[2]:match[3]])
 		key, keyOK := unescape(kv[1])
 		value, valueOK := unescape(kv[2])
 		if !keyOK || !valueOK {
@@ -60,17 +62,17 @@ func ParseProperties(text string) (all []Property, err error) {
 	return all, nil
 }
 
-// unescape returns a text without its backslashes, and false if one has no meaning.
+// unescape decodes the escape sequences in s. It returns false if a \u escape is malformed.
 func unescape(s string) (string, bool) {
 	ok := true
-	s = escaped.ReplaceAllStringFunc(s, func(e string) string {
+	s = escapeSequence.ReplaceAllStringFunc(s, func(e string) string {
 		switch {
 		case len(e) == 1 || e[1] == '\n':
 			return ""
 		case len(e) > 2 && e[1] == 'u':
 			var units []uint16
 			for digits := range strings.SplitSeq(e[2:], `\u`) {
-				n, _ := strconv.ParseUint(digits, 16, 16) // four digits
+				n, _ := strconv.ParseUint(digits, 16, 16) // the pattern guarantees four hex digits
 				units = append(units, uint16(n))
 			}
 			return string(utf16.Decode(units))

@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The results are those of java.util.Properties.
+// The expected values are what java.util.Properties returns.
 func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
 	for text, want := range map[string]map[string]string{
 		"":                          {},
@@ -33,21 +33,21 @@ func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
 		"a=\\ud83d\\uDE00 \\q\\ ":   {"a": "\U0001f600 q"},
 		"\ufeffa=\ufeff":            {"a": "\ufeff"},
 	} {
-		got, err := read(t, text)
+		got, err := writeAndRead(t, text)
 		require.NoError(t, err, "%q", text)
 		assert.Equal(t, want, got, "%q", text)
 	}
 }
 
-func TestAFileThatIsNotOfPropertiesIsNotShown(t *testing.T) {
+func TestErrorsDoNotQuoteTheFile(t *testing.T) {
 	for text, want := range map[string]string{"# a\nb=\\\n1\na=hunter2\\u12": "line 4", strings.Repeat("hunter2", Small): "larger"} {
-		_, err := read(t, text)
+		_, err := writeAndRead(t, text)
 		require.ErrorContains(t, err, want)
 		assert.NotContains(t, err.Error(), "hunter2")
 	}
 }
 
-func read(t *testing.T, text string) (map[string]string, error) {
+func writeAndRead(t *testing.T, text string) (map[string]string, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))

@@ -13,8 +13,8 @@ import (
 	"unicode/utf8"
 )
 
-// Open opens a file, or standard input for "-". A regular file that exceeds the limit is refused
-// unread. Reading from a pipe fails as soon as it exceeds the limit.
+// Open opens a file, or standard input for "-". It rejects a regular file that exceeds the limit without
+// reading it. Reading from a pipe fails as soon as the input exceeds the limit.
 func Open(path string, limit int64) (io.ReadCloser, error) {
 	file := os.Stdin
 	var closer io.Closer = io.NopCloser(file)
@@ -22,21 +22,21 @@ func Open(path string, limit int64) (io.ReadCloser, error) {
 		var err error
 		file, err = os.Open(path)
 		if err != nil {
-			return nil, unreadable(path, err)
+			return nil, readError(path, err)
 		}
 		closer = file
 	}
 	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() && info.Size() > limit {
 		_ = closer.Close()
-		return nil, unreadable(path, tooLarge(limit))
+		return nil, readError(path, tooLargeError(limit))
 	}
 	return struct {
 		io.Reader
 		io.Closer
-	}{&limitedReader{file, limit, tooLarge(limit)}, closer}, nil
+	}{&limitedReader{file, limit, tooLargeError(limit)}, closer}, nil
 }
 
-func tooLarge(limit int64) error {
+func tooLargeError(limit int64) error {
 	return fmt.Errorf("the input is larger than %d bytes (the limit is %d MiB)", limit, limit>>20)
 }
 
@@ -66,7 +66,7 @@ func DecodeStream(in io.Reader, limit int64) (text io.Reader, encoding string, e
 		if zipErr != nil {
 			return nil, "", fmt.Errorf("unable to decompress the input: %w", zipErr)
 		}
-		buffered = bufio.NewReader(&limitedReader{unzipped, limit, fmt.Errorf("after decompression %w", tooLarge(limit))})
+		buffered = bufio.NewReader(&limitedReader{unzipped, limit, fmt.Errorf("after decompression %w", tooLargeError(limit))})
 		head, err = buffered.Peek(4)
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -79,7 +79,7 @@ func DecodeStream(in io.Reader, limit int64) (text io.Reader, encoding string, e
 		}
 		return found
 	}
-	// Without a mark, UTF-16 shows in the zero bytes of ASCII characters.
+	// Without a byte-order mark, detect UTF-16 by the zero bytes in ASCII characters.
 	zerosAt := func(i int) bool { return len(head) == 4 && head[i] == 0 && head[i+2] == 0 && head[1-i] != 0 }
 	switch {
 	case skip("\ufeff"):
@@ -94,10 +94,11 @@ func DecodeStream(in io.Reader, limit int64) (text io.Reader, encoding string, e
 	return buffered, "", nil
 }
 
+// utf16Reader converts a UTF-16 stream to UTF-8.
 type utf16Reader struct {
 	in        *bufio.Reader
 	order     binary.ByteOrder
-	surrogate rune // the first half of a pair
+	surrogate rune // the first half of a surrogate pair
 	decoded   []byte
 	err       error
 }

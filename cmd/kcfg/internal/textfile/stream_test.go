@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestAnOversizedFileIsRefusedUnread(t *testing.T) {
+func TestOpenRejectsAnOversizedFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(path, make([]byte, 10), 0o600))
 	_, err := Bytes(path, 10)

@@ -1,5 +1,5 @@
-// Package textfile reads files as people and their editors save them. Errors hold nothing of the
-// content, which may be a password.
+// Package textfile reads text files in the encodings and with the line endings that editors produce. Its
+// errors never quote the content of a file, which may be a password.
 package textfile
 
 import (
@@ -15,22 +15,22 @@ import (
 	"unicode/utf8"
 )
 
-// Small is the limit for files that people write.
+// Small is the size limit in bytes for files that people write, such as properties and rules.
 const Small = 1 << 20
 
-// Bytes reads a file of at most so many bytes; - is standard input.
-func Bytes(path string, most int64) ([]byte, error) {
-	in, err := Open(path, most)
+// Bytes reads a file of at most limit bytes. The path "-" means standard input.
+func Bytes(path string, limit int64) ([]byte, error) {
+	in, err := Open(path, limit)
 	if err != nil {
 		return nil, err
 	}
 	defer in.Close()
 	b, err := io.ReadAll(in)
-	return b, unreadable(path, err)
+	return b, readError(path, err)
 }
 
-// unreadable names the file once, and in quotes.
-func unreadable(path string, err error) error {
+// readError adds the quoted path to err, without repeating the path of a PathError. It returns nil for nil.
+func readError(path string, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -40,23 +40,26 @@ func unreadable(path string, err error) error {
 	return fmt.Errorf("unable to read %s: %w", strconv.Quote(path), err)
 }
 
-// Read returns the text of a small file.
+// Read reads a file of at most Small bytes and decodes it with Decode.
 func Read(path string) (string, error) {
 	b, err := Bytes(path, Small)
 	text, _ := Decode(b)
 	return text, err
 }
 
-// Decode returns a text in UTF-8, UTF-16 or Latin-1 with Unix line ends, and the encoding that its
-// byte-order mark names, if it has one.
-func Decode(b []byte) (text, mark string) {
+// Decode converts UTF-8, UTF-16 or Latin-1 to a UTF-8 string with Unix line endings. It also returns the
+// encoding that the byte-order mark indicates, or "" if there is no mark.
+func Decode(b []byte) (text, encoding string) {
 	if rest, ok := bytes.CutPrefix(b, []byte("\ufeff")); ok {
-		b, mark = rest, "UTF-8"
+		b = rest
+		encoding = "UTF-8"
 	}
 	var units []uint16
-	switch order := map[string]binary.ByteOrder{"\xff\xfe": binary.LittleEndian, "\xfe\xff": binary.BigEndian}[string(b[:min(2, len(b))])]; {
+	order := map[string]binary.ByteOrder{"\xff\xfe": binary.LittleEndian, "\xfe\xff": binary.BigEndian}[string(b[:min(2, len(b))])]
+	switch {
 	case order != nil:
-		for b, mark = b[2:], "UTF-16"; len(b) >= 2; b = b[2:] {
+		encoding = "UTF-16"
+		for b = b[2:]; len(b) >= 2; b = b[2:] {
 			units = append(units, order.Uint16(b))
 		}
 	case utf8.Valid(b):
@@ -66,5 +69,5 @@ func Decode(b []byte) (text, mark string) {
 			units = append(units, uint16(c))
 		}
 	}
-	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text + string(utf16.Decode(units))), mark
+	return strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text + string(utf16.Decode(units))), encoding
 }

@@ -8,7 +8,7 @@ import org.apache.kafka.clients.consumer.ConsumerConfig;
 import org.apache.kafka.clients.producer.ProducerConfig;
 import org.apache.kafka.common.KafkaException;
 
-/** Writes beside each file of a directory what Kafka makes of it. */
+/** Parses each file of a directory with the classes of Kafka, and writes the result to FILE.kafka. */
 public class Oracle {
     public static void main(String[] args) throws Exception {
         for (File file : new File(args[0]).listFiles()) {

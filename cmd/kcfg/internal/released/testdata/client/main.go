@@ -1,5 +1,5 @@
-// Client consumes a topic and takes overrides. For each line that it reads it looks for them, and
-// prints the state of each. It is built with the library of the released commit, and with today's.
+// Client consumes a topic and accepts overrides. For each line on standard input, it syncs and prints the
+// state of each override. It is built twice: with the released library and with the current library.
 package main
 
 import (

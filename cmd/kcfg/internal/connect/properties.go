@@ -41,7 +41,7 @@ var (
 		`sasl\.oauthbearer\.(scope|sub)\.claim\.name`,
 	)
 
-	// equivalentSettings matches the key=value pairs that select what kcfg does anyway.
+	// equivalentSettings matches the key=value pairs that select behavior which kcfg already has.
 	equivalentSettings = anyOf(
 		`ssl\.(key|trust)store\.type=(?i:JKS|PKCS12|PEM|DER)`,
 		`ssl\.(key|trust)manager\.algorithm=(?i:(Sun)?PKIX|(Sun|NewSun)?X\.?509)`,
@@ -62,14 +62,14 @@ var (
 	)
 )
 
-func supported(key, value string) bool {
+func isSupported(key, value string) bool {
 	return value == "" || implementedKeys.MatchString(key) || harmlessKeys.MatchString(key) || equivalentSettings.MatchString(key+"="+value)
 }
 
 // checkKeys rejects Java plugins and warns about all other unsupported security settings.
-func checkKeys(p map[string]string, warn *warnings) error {
-	for _, key := range slices.Sorted(maps.Keys(p)) {
-		if !securityKeys.MatchString(key) || supported(key, p[key]) {
+func checkKeys(props map[string]string, warn *warnings) error {
+	for _, key := range slices.Sorted(maps.Keys(props)) {
+		if !securityKeys.MatchString(key) || isSupported(key, props[key]) {
 			continue
 		}
 		if pluginKeys.MatchString(key) {
@@ -92,12 +92,12 @@ func splitList(value string) []string {
 	return elements
 }
 
-// millis returns a property as a duration, or fallback if the property is unset or invalid.
-func millis(p map[string]string, key string, fallback time.Duration, warn *warnings) time.Duration {
-	if p[key] == "" {
+// millisProperty returns a property in milliseconds as a duration, or fallback if it is unset or invalid.
+func millisProperty(props map[string]string, key string, fallback time.Duration, warn *warnings) time.Duration {
+	if props[key] == "" {
 		return fallback
 	}
-	n, err := strconv.ParseInt(p[key], 10, 32)
+	n, err := strconv.ParseInt(props[key], 10, 32)
 	if err != nil || n <= 0 {
 		warn.add(key, "is not a positive 32-bit integer; using "+fallback.String())
 		return fallback

@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	// connectorClientID matches the IDs that Kafka Connect generates for the clients of a connector.
+	// connectorClientID matches the client IDs that Kafka Connect generates for the clients of a connector.
 	connectorClientID = regexp.MustCompile(`^connector-(?:dlq-)?(producer|consumer|admin)(?:client)?-.`)
 	// workerClientID matches the IDs of the clients that use a worker's internal topics.
 	workerClientID = regexp.MustCompile(`-(statuses|configs|offsets)$`)
@@ -17,8 +17,8 @@ var (
 // connectPrefix returns the prefix of the client's keys in a connector's configuration, or "" if
 // the client does not belong to a connector.
 func (c *Client) connectPrefix() string {
-	match := connectorClientID.FindStringSubmatch(c.text("client.id"))
-	if match == nil || c.text("software") != "java" {
+	match := connectorClientID.FindStringSubmatch(c.stringValue("client.id"))
+	if match == nil || c.stringValue("software") != "java" {
 		return ""
 	}
 	return match[1] + ".override."
@@ -27,19 +27,19 @@ func (c *Client) connectPrefix() string {
 // hardCodedKeys returns the keys that users cannot configure, if the client is an internal producer
 // of a Connect worker. An application can have a similar ID, so the values must match too.
 func (c *Client) hardCodedKeys() []string {
-	if c.text("software") != "java" || c.text("acks") != "all" || c.values[idempotence] != false || c.number(maxInFlight, 0) != 1 {
+	if c.stringValue("software") != "java" || c.stringValue("acks") != "all" || c.values[idempotence] != false || c.numberValue(maxInFlight, 0) != 1 {
 		return nil
 	}
-	if serializer := c.text("value.serializer"); serializer != "" && !strings.HasSuffix(serializer, ".ByteArraySerializer") {
+	if serializer := c.stringValue("value.serializer"); serializer != "" && !strings.HasSuffix(serializer, ".ByteArraySerializer") {
 		return nil
 	}
-	match := workerClientID.FindStringSubmatch(c.text("client.id"))
+	match := workerClientID.FindStringSubmatch(c.stringValue("client.id"))
 	switch {
 	case match == nil:
 		return nil
-	case match[1] == "statuses" && c.number("retries", 0) == 0:
+	case match[1] == "statuses" && c.numberValue("retries", 0) == 0:
 		return []string{"acks", idempotence, maxInFlight, "retries"}
-	case match[1] != "statuses" && c.number(deliveryTimeout, math.MaxInt32) == math.MaxInt32:
+	case match[1] != "statuses" && c.numberValue(deliveryTimeout, math.MaxInt32) == math.MaxInt32:
 		return []string{"acks", idempotence, maxInFlight, deliveryTimeout}
 	}
 	return nil

@@ -26,26 +26,27 @@ import (
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 )
 
-// load is a producer whose acks are overridden while it produces to three partitions.
-type load struct {
-	t       *testing.T
-	net     memnet.Network
-	cluster *kfake.Cluster
-	admin   *admin.Client
-	cl      *client.Client
-	sent    [3][]*kgo.Record
-	failed  int
-	arrived map[int16]int // requests by acks
+// loadTest runs a producer whose acks are overridden while it produces to three partitions.
+type loadTest struct {
+	t        *testing.T
+	net      memnet.Network
+	cluster  *kfake.Cluster
+	admin    *admin.Client
+	cl       *client.Client
+	sent     [3][]*kgo.Record
+	failed   int
+	requests map[int16]int // Produce requests by acks
 }
 
-// during produces as long as f runs, and returns the values that are in the log.
-func (l *load) during(f func()) (logged [3][]string) {
+// produceDuring produces while f runs. It returns the values that ended up in each partition's log.
+func (l *loadTest) produceDuring(f func()) (logged [3][]string) {
 	l.t.Helper()
-	l.net.Latency, l.arrived = time.Millisecond, make(map[int16]int)
+	l.net.Latency = time.Millisecond
+	l.requests = make(map[int16]int)
 	l.cluster, l.admin = newCluster(l.t, admin.Setup{}, l.net.DialContext, kfake.ListenFn(l.net.Listen))
 	l.cluster.ControlKey(kmsg.Produce.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		l.cluster.KeepControl()
-		l.arrived[req.(*kmsg.ProduceRequest).Acks]++
+		l.requests[req.(*kmsg.ProduceRequest).Acks]++
 		return nil, nil, false
 	})
 	opts := []kgo.Opt{kgo.SeedBrokers(l.cluster.ListenAddrs()...), kgo.Dialer(l.net.DialContext)}
@@ -63,7 +64,7 @@ func (l *load) during(f func()) (logged [3][]string) {
 	producing.Wait()
 	require.NoError(l.t, l.cl.Flush(context.Background()))
 
-	reader := bare(l.t, append(opts, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())))
+	reader := newBareClient(l.t, append(opts, kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())))
 	defer reader.Close()
 	ends, err := kadm.NewClient(reader.Client).ListEndOffsets(l.t.Context(), topic)
 	require.NoError(l.t, err)
@@ -78,12 +79,13 @@ func (l *load) during(f func()) (logged [3][]string) {
 	return logged
 }
 
-func (l *load) produce(ctx context.Context) {
+func (l *loadTest) produce(ctx context.Context) {
 	for n := 0; ctx.Err() == nil; n++ {
 		r := &kgo.Record{Topic: topic, Partition: int32(n % 3), Value: []byte(strconv.Itoa(n))}
 		l.sent[r.Partition] = append(l.sent[r.Partition], r)
 		l.cl.Produce(context.Background(), r, func(_ *kgo.Record, err error) {
-			// kgo takes a connection that ends at once for one to a TLS port.
+			// If a new connection closes immediately, kgo assumes that it dialed a TLS port and fails the
+			// record.
 			if _, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok {
 				l.failed++
 				return
@@ -91,16 +93,17 @@ func (l *load) produce(ctx context.Context) {
 			assert.NoError(l.t, err)
 		})
 		if n%20 == 0 {
-			time.Sleep(time.Millisecond) // with acks=0 nothing else lets time pass
+			time.Sleep(time.Millisecond) // with acks=0, nothing else advances the virtual clock
 		}
 	}
 }
 
-// flip overrides acks, with no value as the client has them.
-func (l *load) flip(acks string) error {
+// setAcks overrides acks and makes the client poll. An empty value removes the override.
+func (l *loadTest) setAcks(acks string) error {
 	a := admin.Alteration{Entity: dynconfig.User("ANONYMOUS"), Set: map[string]string{dynconfig.Acks: acks}}
 	if acks == "" {
-		a.Set, a.Delete = nil, []string{dynconfig.Acks}
+		a.Set = nil
+		a.Delete = []string{dynconfig.Acks}
 	}
 	if _, err := l.admin.AlterOverrides(l.t.Context(), admin.Change{}, a); err != nil {
 		return err
@@ -108,38 +111,40 @@ func (l *load) flip(acks string) error {
 	return l.cl.Refresh(l.t.Context())
 }
 
-func flips(t *testing.T, n int) {
+// testAcksFlips changes acks n times under load, and checks that each log holds exactly the records sent.
+func testAcksFlips(t *testing.T, n int) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		l := &load{t: t}
-		logged := l.during(func() {
+		l := &loadTest{t: t}
+		logged := l.produceDuring(func() {
 			all := []string{"all", "1", "0", ""}
 			for range n {
-				require.NoError(t, l.flip(all[rand.IntN(len(all))]))
+				require.NoError(t, l.setAcks(all[rand.IntN(len(all))]))
 			}
 		})
 		for p, sent := range l.sent {
 			require.True(t, slices.EqualFunc(sent, logged[p], func(r *kgo.Record, v string) bool { return string(r.Value) == v }),
 				"%d records were sent to partition %d, and %d are there", len(sent), p, len(logged[p]))
 		}
-		t.Logf("%d flips, %d records; requests by acks: %v", n, 3*len(l.sent[0]), l.arrived)
-		assert.Len(t, l.arrived, 3)
+		t.Logf("%d flips, %d records; requests by acks: %v", n, 3*len(l.sent[0]), l.requests)
+		assert.Len(t, l.requests, 3)
 	})
 }
 
-func TestFlipsOfAcksUnderLoadLoseRepeatAndReorderNothing(t *testing.T) { flips(t, 50) }
+func TestAcksChangesUnderLoadDoNotLoseDuplicateOrReorderRecords(t *testing.T) { testAcksFlips(t, 50) }
 
-// deaths flips acks while brokers die. A record that a broker has acknowledged has an offset.
-func deaths(t *testing.T, n int, values ...string) {
+// testBrokerDeaths changes acks n times while brokers die, and checks that every acknowledged record is in
+// the log. A record counts as acknowledged if it has an offset.
+func testBrokerDeaths(t *testing.T, n int, values ...string) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		l := &load{t: t}
+		l := &loadTest{t: t}
 		unacknowledged := 0
-		logged := l.during(func() {
+		logged := l.produceDuring(func() {
 			for i := range n {
 				var dying sync.WaitGroup
-				dying.Go(l.kill)
-				for l.flip(values[i%len(values)]) != nil {
+				dying.Go(l.killBrokers)
+				for l.setAcks(values[i%len(values)]) != nil {
 					time.Sleep(100 * time.Millisecond)
 				}
 				dying.Wait()
@@ -155,13 +160,13 @@ func deaths(t *testing.T, n int, values ...string) {
 				require.Equal(t, string(r.Value), logged[p][r.Offset])
 			}
 		}
-		t.Logf("%d deaths, %d records: %d failed, and %d left with acks=0", n, 3*len(l.sent[0]), l.failed, unacknowledged-l.failed)
+		t.Logf("%d deaths, %d records: %d failed, and %d were sent with acks=0", n, 3*len(l.sent[0]), l.failed, unacknowledged-l.failed)
 		assert.Equal(t, slices.Contains(values, "0"), unacknowledged > l.failed)
 	})
 }
 
-// kill breaks the connections to a broker, or to all, and refuses new ones for a while.
-func (l *load) kill() {
+// killBrokers breaks the connections to one broker or to all, and refuses new connections for up to a second.
+func (l *loadTest) killBrokers() {
 	time.Sleep(rand.N(300 * time.Millisecond))
 	victims := l.cluster.ListenAddrs()
 	if i := rand.IntN(4); i < len(victims) {
@@ -177,7 +182,7 @@ func (l *load) kill() {
 	}
 }
 
-func TestDeathsOfBrokersLoseNothingThatWasAcknowledged(t *testing.T) {
-	t.Run("without acks=0", func(t *testing.T) { deaths(t, 5, "all", "1", "") })
-	t.Run("with acks=0", func(t *testing.T) { deaths(t, 5, "all", "1", "0", "") })
+func TestBrokerFailuresLoseNoAcknowledgedRecords(t *testing.T) {
+	t.Run("without acks=0", func(t *testing.T) { testBrokerDeaths(t, 5, "all", "1", "") })
+	t.Run("with acks=0", func(t *testing.T) { testBrokerDeaths(t, 5, "all", "1", "0", "") })
 }

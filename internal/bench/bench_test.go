@@ -20,70 +20,70 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// rows are compared with the first one. The second one is the control: what it differs from
-// 1 is the noise of the machine.
-var rows = []struct {
-	name string
-	way  way
-	id   string // client id
+// clientVariants are each compared with the first variant. The second is the control: the distance of its
+// ratio from 1 shows the machine's noise.
+var clientVariants = []struct {
+	name      string
+	newClient clientFactory
+	clientID  string
 }{
-	{"bare kgo", bare, "app"},
-	{"bare kgo again", bare, "app"},
-	{"Reporter", reporter, "app"},
-	{"client.New", overrides, "app"},
-	{"client.New, acks=1", overrides, "overridden"},
+	{"bare kgo", newBareClient, "app"},
+	{"bare kgo again", newBareClient, "app"},
+	{"Reporter", newReportingClient, "app"},
+	{"client.New", newKcfgClient, "app"},
+	{"client.New, acks=1", newKcfgClient, "overridden"},
 }
 
-// BenchmarkClient prints how long each job takes with bare kgo, and for the other rows the
-// ratio to it in the same round: the median, and the quartiles in brackets.
+// BenchmarkClient prints how long each job takes with bare kgo. For the other variants, it prints the ratio
+// to bare kgo in the same round: the median, followed by the quartiles in brackets.
 func BenchmarkClient(b *testing.B) {
-	// It stores nothing, so that the time is the client's.
-	hole, err := fakebroker.New(fakebroker.Brokers(3), fakebroker.Topics(6, topic), fakebroker.Policy(nil), fakebroker.DynamicConfigs(),
+	// This cluster stores no records, so that the benchmark measures the client.
+	blackhole, err := fakebroker.New(fakebroker.Brokers(3), fakebroker.Topics(6, topic), fakebroker.Policy(nil), fakebroker.DynamicConfigs(),
 		fakebroker.KfakeOpts(kfake.BlackholeProduce(), kfake.SyntheticFetch(kfake.SyntheticBatch{})))
 	require.NoError(b, err)
-	defer hole.Close()
-	_, err = newAdmin(b, kgo.SeedBrokers(hole.Addrs()...)).AlterOverrides(b.Context(), admin.Change{}, admin.Alteration{
+	defer blackhole.Close()
+	_, err = newAdmin(b, kgo.SeedBrokers(blackhole.Addrs()...)).AlterOverrides(b.Context(), admin.Change{}, admin.Alteration{
 		Entity: dynconfig.User("ANONYMOUS").Client("overridden"), Set: map[string]string{dynconfig.Acks: "1"},
 	})
 	require.NoError(b, err)
 	kafka, _ := newCluster(b, admin.Setup{}, new(net.Dialer).DialContext)
 
 	for _, job := range []struct {
-		name  string
-		do    func(*testing.B, way, []kgo.Opt) time.Duration
-		seeds []string
-		rows  int
+		name     string
+		run      func(*testing.B, clientFactory, []kgo.Opt) time.Duration
+		seeds    []string
+		variants int
 	}{
-		{"produce", produce, hole.Addrs(), 5},
-		{"consume", consume, hole.Addrs(), 4},
-		{"first record", first, kafka.ListenAddrs(), 4},
-		{"first record and Close", life, kafka.ListenAddrs(), 4},
+		{"produce", timeProduce, blackhole.Addrs(), 5},
+		{"consume", timeConsume, blackhole.Addrs(), 4},
+		{"first record", timeFirstRecord, kafka.ListenAddrs(), 4},
+		{"first record and Close", timeFirstRecordAndClose, kafka.ListenAddrs(), 4},
 	} {
 		b.Run(job.name, func(b *testing.B) {
-			ratios := make([][]float64, job.rows)
-			var took []float64 // by bare kgo
+			ratios := make([][]float64, job.variants)
+			var took []float64 // milliseconds that bare kgo took
 			for round := 0; b.Loop(); round++ {
-				now := make([]float64, job.rows)
-				for i := range now {
-					i = (i + round) % job.rows // each of them is the first one in turn
-					now[i] = job.do(b, rows[i].way, []kgo.Opt{
-						kgo.SeedBrokers(job.seeds...), kgo.ClientID(rows[i].id), kgo.DefaultProduceTopic(topic),
+				seconds := make([]float64, job.variants)
+				for i := range seconds {
+					i = (i + round) % job.variants // each variant is first in turn
+					seconds[i] = job.run(b, clientVariants[i].newClient, []kgo.Opt{
+						kgo.SeedBrokers(job.seeds...), kgo.ClientID(clientVariants[i].clientID), kgo.DefaultProduceTopic(topic),
 						kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0),
 					}).Seconds()
 				}
-				took = append(took, 1000*now[0])
-				for i := range now {
-					ratios[i] = append(ratios[i], now[i]/now[0])
+				took = append(took, 1000*seconds[0])
+				for i := range seconds {
+					ratios[i] = append(ratios[i], seconds[i]/seconds[0])
 				}
 			}
-			b.ReportMetric(0, "ns/op") // it means nothing
-			fmt.Fprintf(b.Output(), "%-20s %s ms\n", rows[0].name, quartiles(took))
-			for i := 1; i < job.rows; i++ {
-				fmt.Fprintf(b.Output(), "%-20s %s\n", rows[i].name, quartiles(ratios[i]))
+			b.ReportMetric(0, "ns/op") // hide the default metric, which is meaningless here
+			fmt.Fprintf(b.Output(), "%-20s %s ms\n", clientVariants[0].name, quartiles(took))
+			for i := 1; i < job.variants; i++ {
+				fmt.Fprintf(b.Output(), "%-20s %s\n", clientVariants[i].name, quartiles(ratios[i]))
 			}
 		})
 	}
-	if acks := hole.Acks(fakebroker.AnyNode); len(acks) > 0 {
+	if acks := blackhole.Acks(fakebroker.AnyNode); len(acks) > 0 {
 		assert.Positive(b, acks[1], "the override is in the requests")
 	}
 }
@@ -94,11 +94,11 @@ func quartiles(v []float64) string {
 	return fmt.Sprintf("%.2f [%.2f %.2f]", at(2), at(1), at(3))
 }
 
-// steady returns a client after its first visit.
-func steady(b *testing.B, w way, kopts []kgo.Opt) app {
+// newSyncedClient creates a client and waits for its first sync, unless the client is bare kgo.
+func newSyncedClient(b *testing.B, newClient clientFactory, kopts []kgo.Opt) app {
 	b.Helper()
 	reported := make(chan struct{})
-	cl := w(b, kopts, client.WithHooks(client.Hooks{Reported: func(context.Context, *pushconfig.Report) { close(reported) }}))
+	cl := newClient(b, kopts, client.WithHooks(client.Hooks{Reported: func(context.Context, *pushconfig.Report) { close(reported) }}))
 	require.NoError(b, cl.Ping(b.Context()))
 	if cl.status != nil {
 		<-reported
@@ -106,9 +106,9 @@ func steady(b *testing.B, w way, kopts []kgo.Opt) app {
 	return cl
 }
 
-func produce(b *testing.B, w way, kopts []kgo.Opt) time.Duration {
+func timeProduce(b *testing.B, newClient clientFactory, kopts []kgo.Opt) time.Duration {
 	b.Helper()
-	cl := steady(b, w, kopts)
+	cl := newSyncedClient(b, newClient, kopts)
 	defer cl.Close()
 	payload := make([]byte, 100)
 	require.NoError(b, cl.ProduceSync(b.Context(), &kgo.Record{Value: payload}).FirstErr())
@@ -124,9 +124,9 @@ func produce(b *testing.B, w way, kopts []kgo.Opt) time.Duration {
 	return time.Since(start)
 }
 
-func consume(b *testing.B, w way, kopts []kgo.Opt) time.Duration {
+func timeConsume(b *testing.B, newClient clientFactory, kopts []kgo.Opt) time.Duration {
 	b.Helper()
-	cl := steady(b, w, append(kopts, kgo.ConsumeTopics(topic)))
+	cl := newSyncedClient(b, newClient, append(kopts, kgo.ConsumeTopics(topic)))
 	defer cl.Close()
 	require.NoError(b, cl.PollFetches(b.Context()).Err())
 	start := time.Now()
@@ -138,19 +138,20 @@ func consume(b *testing.B, w way, kopts []kgo.Opt) time.Duration {
 	return time.Since(start)
 }
 
-// first starts a client and returns when its first record was acknowledged.
-func first(b *testing.B, w way, kopts []kgo.Opt) time.Duration {
+// timeFirstRecord returns the time from creating a client until its first record is acknowledged.
+func timeFirstRecord(b *testing.B, newClient clientFactory, kopts []kgo.Opt) time.Duration {
 	b.Helper()
 	start := time.Now()
-	cl := w(b, kopts)
+	cl := newClient(b, kopts)
 	defer cl.Close()
 	require.NoError(b, cl.ProduceSync(b.Context(), kgo.StringRecord("v")).FirstErr())
 	return time.Since(start)
 }
 
-func life(b *testing.B, w way, kopts []kgo.Opt) time.Duration {
+// timeFirstRecordAndClose is like timeFirstRecord, but includes the time that Close takes.
+func timeFirstRecordAndClose(b *testing.B, newClient clientFactory, kopts []kgo.Opt) time.Duration {
 	b.Helper()
 	start := time.Now()
-	first(b, w, kopts)
+	timeFirstRecord(b, newClient, kopts)
 	return time.Since(start)
 }

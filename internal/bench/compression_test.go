@@ -66,28 +66,28 @@ func BenchmarkCodec(b *testing.B) {
 
 // BenchmarkCompressionOverride prints produce times as ratios to bare kgo with the same codec.
 func BenchmarkCompressionOverride(b *testing.B) {
-	hole, err := fakebroker.New(fakebroker.Topics(6, topic), fakebroker.Policy(nil), fakebroker.DynamicConfigs(), fakebroker.KfakeOpts(kfake.BlackholeProduce()))
+	blackhole, err := fakebroker.New(fakebroker.Topics(6, topic), fakebroker.Policy(nil), fakebroker.DynamicConfigs(), fakebroker.KfakeOpts(kfake.BlackholeProduce()))
 	require.NoError(b, err)
-	defer hole.Close()
-	seeds := kgo.SeedBrokers(hole.Addrs()...)
+	defer blackhole.Close()
+	seeds := kgo.SeedBrokers(blackhole.Addrs()...)
 	_, err = newAdmin(b, seeds).AlterOverrides(b.Context(), admin.Change{}, admin.Alteration{
 		Entity: dynconfig.User("ANONYMOUS").Client("overridden"), Set: map[string]string{dynconfig.CompressionType: "zstd"},
 	})
 	require.NoError(b, err)
 	optedIn := func(tb testing.TB, kopts []kgo.Opt, opts ...client.Option) app {
 		tb.Helper()
-		return overrides(tb, kopts, append(opts, client.AcceptOverrides(dynconfig.AllKeys()...))...)
+		return newKcfgClient(tb, kopts, append(opts, client.AcceptOverrides(dynconfig.AllKeys()...))...)
 	}
 	variants := []struct {
-		name     string
-		way      way
-		opt      kgo.Opt
-		codec    kgo.CompressionCodecType
-		baseline int
+		name      string
+		newClient clientFactory
+		opt       kgo.Opt
+		codec     kgo.CompressionCodecType
+		baseline  int
 	}{
-		{"bare kgo, snappy", bare, kgo.ClientID("app"), kgo.CodecSnappy, 0},
-		{"bare kgo, zstd", bare, kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.CodecZstd, 1},
-		{"bare kgo again", bare, kgo.ClientID("app"), kgo.CodecSnappy, 0},
+		{"bare kgo, snappy", newBareClient, kgo.ClientID("app"), kgo.CodecSnappy, 0},
+		{"bare kgo, zstd", newBareClient, kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.CodecZstd, 1},
+		{"bare kgo again", newBareClient, kgo.ClientID("app"), kgo.CodecSnappy, 0},
 		{"opted in, snappy", optedIn, kgo.ClientID("app"), kgo.CodecSnappy, 0},
 		{"overridden, zstd", optedIn, kgo.ClientID("overridden"), kgo.CodecZstd, 1},
 	}
@@ -98,7 +98,7 @@ func BenchmarkCompressionOverride(b *testing.B) {
 		for i := range variants {
 			i = (i + round) % len(variants) // each variant is first in turn
 			var used codecHook
-			cl := steady(b, variants[i].way, []kgo.Opt{seeds, variants[i].opt, kgo.WithHooks(&used)})
+			cl := newSyncedClient(b, variants[i].newClient, []kgo.Opt{seeds, variants[i].opt, kgo.WithHooks(&used)})
 			took[i] = produceAll(b, cl, records).Seconds()
 			cl.Close()
 			require.EqualValues(b, variants[i].codec, used.Load())

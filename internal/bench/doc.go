@@ -1,7 +1,7 @@
-// Package bench measures what the library costs, and has the long tests.
+// Package bench measures the library's overhead and contains the soak tests.
 //
-//	make bench    ratios to bare kgo in the same run, and what a client at rest needs
+//	make bench    ratios to bare kgo in the same run, and an idle client's resource usage
 //	make soak     fleets of clients, and overrides under load and while brokers die
 //
-// The figures are in docs/performance.md. Each long test has a short form that always runs.
+// The results are in docs/performance.md. Each soak test has a short version that always runs.
 package bench

@@ -20,21 +20,21 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// fleet starts n clients, spread over a fifth of the interval, and lets each visit the
-// cluster four times. It requires that no visit fails, logs what they cost, and returns how
-// many times the mean of the visits the busiest second has after the first ones.
-func fleet(t *testing.T, w way, n int, interval time.Duration, dial dialFunc, seeds ...string) (peak float64) {
+// runFleet starts n clients over a fifth of the interval and waits for four syncs per client. It requires
+// that no sync fails, and logs the traffic per sync. It returns the ratio of the busiest second to the mean
+// sync rate, not counting the first n syncs.
+func runFleet(t *testing.T, newClient clientFactory, n int, interval time.Duration, dial dialFunc, seeds ...string) (peak float64) {
 	t.Helper()
 	var used traffic
-	visits := make(chan time.Time, n)
+	syncs := make(chan time.Time, n)
 	hooks := client.WithHooks(client.Hooks{
 		Reported: func(ctx context.Context, _ *pushconfig.Report) {
 			select {
-			case visits <- time.Now():
+			case syncs <- time.Now():
 			case <-ctx.Done():
 			}
 		},
-		Failed: func(_ context.Context, err error) { t.Errorf("a visit failed: %v", err) },
+		Failed: func(_ context.Context, err error) { t.Errorf("a sync failed: %v", err) },
 	})
 	all := make([]app, n)
 	start := time.NewTicker(interval / 5 / time.Duration(n))
@@ -42,10 +42,10 @@ func fleet(t *testing.T, w way, n int, interval time.Duration, dial dialFunc, se
 	var started, closed sync.WaitGroup
 	for i := range all {
 		<-start.C
-		own := true // the first connection is the application's
-		all[i] = w(t, []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.MetadataMaxAge(time.Hour), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-			if own {
-				own = false
+		isFirstConn := true // the first connection is the application's
+		all[i] = newClient(t, []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.MetadataMaxAge(time.Hour), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			if isFirstConn {
+				isFirstConn = false
 				return dial(ctx, network, host)
 			}
 			return used.dial(dial)(ctx, network, host)
@@ -54,21 +54,21 @@ func fleet(t *testing.T, w way, n int, interval time.Duration, dial dialFunc, se
 	}
 	started.Wait()
 	for range n {
-		<-visits
+		<-syncs
 	}
-	used.log(t, "the first visit", n)
+	used.log(t, "the first sync", n)
 	begin := time.Now()
 	seconds := make(map[time.Duration]int)
 	busiest := 0
 	for range 3 * n {
-		s := (<-visits).Sub(begin).Truncate(time.Second)
+		s := (<-syncs).Sub(begin).Truncate(time.Second)
 		seconds[s]++
 		busiest = max(busiest, seconds[s])
 	}
 	mean := float64(3*n) / time.Since(begin).Seconds()
 	peak = float64(busiest) / mean
-	used.log(t, "a later visit", 3*n)
-	t.Logf("%.0f visits a second, and %.1f times as many in the busiest one", mean, peak)
+	used.log(t, "a later sync", 3*n)
+	t.Logf("%.0f syncs per second, and %.1f times as many in the busiest second", mean, peak)
 	for _, cl := range all {
 		assert.NoError(t, cl.status().Err)
 		closed.Go(cl.Close)
@@ -77,17 +77,17 @@ func fleet(t *testing.T, w way, n int, interval time.Duration, dial dialFunc, se
 	return peak
 }
 
-func fleetInMemory(t *testing.T, w way, n int, interval time.Duration) {
+func runFleetInMemory(t *testing.T, newClient clientFactory, n int, interval time.Duration) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		network := memnet.Network{Latency: time.Millisecond}
 		c, _ := newCluster(t, admin.Setup{Interval: interval}, network.DialContext, kfake.ListenFn(network.Listen))
-		assert.Less(t, fleet(t, w, n, interval, network.DialContext, c.ListenAddrs()...), 3.0)
+		assert.Less(t, runFleet(t, newClient, n, interval, network.DialContext, c.ListenAddrs()...), 3.0)
 	})
 }
 
-func TestAFleetVisitsWithoutErrorsAndSpreadOverTime(t *testing.T) {
-	for name, w := range ways {
-		t.Run(name, func(t *testing.T) { fleetInMemory(t, w, 150, 2*time.Second) })
+func TestFleetSyncsWithoutErrorsOrSpikes(t *testing.T) {
+	for name, newClient := range kcfgFactories {
+		t.Run(name, func(t *testing.T) { runFleetInMemory(t, newClient, 150, 2*time.Second) })
 	}
 }

@@ -19,30 +19,30 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const topic = "orders"
 
-// app is the client of an application.
+// app is an application's client. For bare kgo, status is nil.
 type app struct {
 	*kgo.Client
 	status func() client.Status
 }
 
-// way is how an application makes its client.
-type way func(tb testing.TB, kopts []kgo.Opt, opts ...client.Option) app
+// clientFactory creates a client in one of the ways that an application can.
+type clientFactory func(tb testing.TB, kopts []kgo.Opt, opts ...client.Option) app
 
-func bare(tb testing.TB, kopts []kgo.Opt, _ ...client.Option) app {
+func newBareClient(tb testing.TB, kopts []kgo.Opt, _ ...client.Option) app {
 	tb.Helper()
 	cl, err := kgo.NewClient(kopts...)
 	require.NoError(tb, err)
 	return app{Client: cl}
 }
 
-func reporter(tb testing.TB, kopts []kgo.Opt, opts ...client.Option) app {
+func newReportingClient(tb testing.TB, kopts []kgo.Opt, opts ...client.Option) app {
 	tb.Helper()
 	r := client.NewReporter(opts...)
-	cl := bare(tb, append(kopts, kgo.WithHooks(r))).Client
+	cl := newBareClient(tb, append(kopts, kgo.WithHooks(r))).Client
 	return app{cl, func() client.Status { return r.Status(cl) }}
 }
 
-func overrides(tb testing.TB, kopts []kgo.Opt, opts ...client.Option) app {
+func newKcfgClient(tb testing.TB, kopts []kgo.Opt, opts ...client.Option) app {
 	tb.Helper()
 	cl, err := client.New(kopts, opts...)
 	require.NoError(tb, err)
@@ -51,10 +51,10 @@ func overrides(tb testing.TB, kopts []kgo.Opt, opts ...client.Option) app {
 
 type dialFunc = func(ctx context.Context, network, host string) (net.Conn, error)
 
-// ways are those that the library offers.
-var ways = map[string]way{"Reporter": reporter, "client.New": overrides}
+// kcfgFactories are the ways to create a client that uses kcfg.
+var kcfgFactories = map[string]clientFactory{"Reporter": newReportingClient, "client.New": newKcfgClient}
 
-// newCluster starts a kfake that is set up for kcfg, and returns an admin of it.
+// newCluster starts a kfake cluster and sets it up for kcfg. It also returns an admin client for the cluster.
 func newCluster(tb testing.TB, s admin.Setup, dial dialFunc, opts ...kfake.Opt) (*kfake.Cluster, *admin.Client) {
 	tb.Helper()
 	c, err := kfake.NewCluster(append(opts, kfake.NumBrokers(3), kfake.SeedTopics(3, topic))...)
@@ -63,7 +63,7 @@ func newCluster(tb testing.TB, s admin.Setup, dial dialFunc, opts ...kfake.Opt) 
 	return c, setUp(tb, s, kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(dial))
 }
 
-// setUp does what kcfg setup does.
+// setUp does the same as "kcfg setup" and returns the admin client.
 func setUp(tb testing.TB, s admin.Setup, kopts ...kgo.Opt) *admin.Client {
 	tb.Helper()
 	adm := newAdmin(tb, kopts...)
@@ -74,14 +74,15 @@ func setUp(tb testing.TB, s admin.Setup, kopts ...kgo.Opt) *admin.Client {
 
 func newAdmin(tb testing.TB, kopts ...kgo.Opt) *admin.Client {
 	tb.Helper()
-	cl := bare(tb, kopts)
+	cl := newBareClient(tb, kopts)
 	tb.Cleanup(cl.Close)
 	adm, err := admin.New(cl.Client)
 	require.NoError(tb, err)
 	return adm
 }
 
-// traffic counts what the library sends and receives. kgo writes a request with one Write.
+// traffic counts connections, requests and bytes. Each Write counts as a request, because kgo writes a
+// request with one Write.
 type traffic struct{ conns, open, requests, bytes atomic.Int64 }
 
 func (n *traffic) dial(inner dialFunc) dialFunc {
@@ -92,40 +93,40 @@ func (n *traffic) dial(inner dialFunc) dialFunc {
 		}
 		n.conns.Add(1)
 		n.open.Add(1)
-		return &counted{Conn: conn, n: n}, nil
+		return &countingConn{Conn: conn, traffic: n}, nil
 	}
 }
 
-// log logs what was counted since the last call, for each of n visits.
-func (n *traffic) log(t *testing.T, what string, visits int) {
+// log logs the average traffic per sync since the previous call.
+func (n *traffic) log(t *testing.T, what string, syncs int) {
 	t.Helper()
-	each := func(v *atomic.Int64) float64 { return float64(v.Swap(0)) / float64(visits) }
+	each := func(v *atomic.Int64) float64 { return float64(v.Swap(0)) / float64(syncs) }
 	t.Logf("%s: %.2f connections, %.2f requests, %.0f bytes", what, each(&n.conns), each(&n.requests), each(&n.bytes))
 }
 
-type counted struct {
+type countingConn struct {
 	net.Conn
-	n      *traffic
-	closed atomic.Bool
+	traffic *traffic
+	closed  atomic.Bool
 }
 
-func (*counted) IsPlaintext() bool { return true } // the client is ANONYMOUS
+func (*countingConn) IsPlaintext() bool { return true } // the client is ANONYMOUS
 
-func (c *counted) Read(b []byte) (int, error) {
+func (c *countingConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
-	c.n.bytes.Add(int64(n))
+	c.traffic.bytes.Add(int64(n))
 	return n, err
 }
 
-func (c *counted) Write(b []byte) (int, error) {
-	c.n.requests.Add(1)
-	c.n.bytes.Add(int64(len(b)))
+func (c *countingConn) Write(b []byte) (int, error) {
+	c.traffic.requests.Add(1)
+	c.traffic.bytes.Add(int64(len(b)))
 	return c.Conn.Write(b)
 }
 
-func (c *counted) Close() error {
+func (c *countingConn) Close() error {
 	if !c.closed.Swap(true) {
-		c.n.open.Add(-1)
+		c.traffic.open.Add(-1)
 	}
 	return c.Conn.Close()
 }

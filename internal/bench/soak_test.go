@@ -16,12 +16,12 @@ import (
 )
 
 func TestSoakTenThousandClients(t *testing.T) {
-	for name, w := range ways {
-		t.Run(name, func(t *testing.T) { fleetInMemory(t, w, 10_000, 5*time.Minute) })
+	for name, newClient := range kcfgFactories {
+		t.Run(name, func(t *testing.T) { runFleetInMemory(t, newClient, 10_000, 5*time.Minute) })
 	}
 }
 
-// It takes real time, and so its busiest second depends on the machine.
+// This test runs in real time, so its busiest second depends on the machine and is not checked.
 func TestSoakAThousandClientsOnKafka(t *testing.T) {
 	version, asked := kafkatest.RequestedVersion()
 	if !asked {
@@ -32,14 +32,14 @@ func TestSoakAThousandClientsOnKafka(t *testing.T) {
 	defer func() { assert.NoError(t, c.Close()) }()
 	const interval = 30 * time.Second
 	setUp(t, admin.Setup{Interval: interval}, kgo.SeedBrokers(c.Addrs()...))
-	for name, w := range ways {
-		t.Run(name, func(t *testing.T) { fleet(t, w, 1000, interval, new(net.Dialer).DialContext, c.Addrs()...) })
+	for name, newClient := range kcfgFactories {
+		t.Run(name, func(t *testing.T) { runFleet(t, newClient, 1000, interval, new(net.Dialer).DialContext, c.Addrs()...) })
 	}
 }
 
-func TestSoakFlipsOfAcks(t *testing.T) { flips(t, 4000) }
+func TestSoakFlipsOfAcks(t *testing.T) { testAcksFlips(t, 4000) }
 
 func TestSoakDeathsOfBrokers(t *testing.T) {
-	t.Run("without acks=0", func(t *testing.T) { deaths(t, 100, "all", "1", "") })
-	t.Run("with acks=0", func(t *testing.T) { deaths(t, 100, "all", "1", "0", "") })
+	t.Run("without acks=0", func(t *testing.T) { testBrokerDeaths(t, 100, "all", "1", "") })
+	t.Run("with acks=0", func(t *testing.T) { testBrokerDeaths(t, 100, "all", "1", "0", "") })
 }

@@ -21,17 +21,17 @@ import (
 type app struct {
 	*kgo.Client
 	config
-	status func() client.Status // nil unless client.New made it
+	status func() client.Status // nil unless client.New created the client
 	close  func()
 
-	mayReport   bool // it was allowed to when it started; if not, it tries again in an hour
-	wantSession int  // the session timeout that it had to want after the last step; 0 if not known
+	mayReport   bool // reports were allowed at startup; otherwise, the client retries only after an hour
+	wantSession int  // the desired session timeout after the previous step; 0 if unknown
 }
 
-// start makes a client in the way of the run, and consumes until it is closed.
-func (r *run) start(c config) *app {
+// startApp creates a client according to the run's mode. The client consumes until it is closed.
+func (r *run) startApp(c config) *app {
 	a := &app{config: c, mayReport: r.cluster().allowReports == nil}
-	opts := slices.Concat(r.connectOpts(r.cluster()), r.clientOpts(c), []kgo.Opt{kgo.WithHooks(marker{})})
+	opts := slices.Concat(r.connectOpts(r.cluster()), r.clientOpts(c), []kgo.Opt{kgo.WithHooks(appConnMarker{})})
 	var err error
 	switch first := r.apps["a"]; {
 	case c.clone && first != nil:
@@ -39,7 +39,8 @@ func (r *run) start(c config) *app {
 	case r.mode == withNew || r.mode == overridden:
 		cl, err := client.New(opts, client.MinAcks(client.NoAck), client.AcceptOverrides(dynconfig.AllKeys()...))
 		require.NoError(r.t, err)
-		a.Client, a.status = cl.Client, cl.Status
+		a.Client = cl.Client
+		a.status = cl.Status
 	case r.mode == withReporter:
 		a.Client, err = kgo.NewClient(append(opts, kgo.WithHooks(client.NewReporter()))...)
 	default:
@@ -54,8 +55,8 @@ func (r *run) start(c config) *app {
 			if fetches.IsClientClosed() {
 				return
 			}
-			fetches.EachError(func(_ string, _ int32, err error) { r.seen.fail(c.id, err) })
-			fetches.EachRecord(r.seen.consume)
+			fetches.EachError(func(_ string, _ int32, err error) { r.recorder.recordError(c.id, err) })
+			fetches.EachRecord(r.recorder.recordConsumed)
 		}
 	})
 	a.close = sync.OnceFunc(func() {
@@ -63,8 +64,8 @@ func (r *run) start(c config) *app {
 		polling.Wait()
 	})
 	r.t.Cleanup(a.close)
-	// A consumer takes overrides of acks only after its first record.
-	r.seen.fail(c.id, a.produce(r.t.Context(), unreadTopic, "start"))
+	// A consumer picks up an acks override only after it has produced a record.
+	r.recorder.recordError(c.id, a.produce(r.t.Context(), unreadTopic, "start"))
 	return a
 }
 
@@ -76,7 +77,7 @@ func (r *run) clientOpts(c config) []kgo.Opt {
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ConsumeTopics(topic), kgo.FetchMaxBytes(c.maxBytes),
 	}
-	opts = append(opts, r.valueOpts(c.own)...)
+	opts = append(opts, r.valueOpts(c.configured)...)
 	switch c.producer {
 	case "plain":
 		opts = append(opts, kgo.DisableIdempotentWrite())
@@ -86,18 +87,18 @@ func (r *run) clientOpts(c config) []kgo.Opt {
 	if r.kind == share {
 		return append(opts, kgo.ShareGroup(group))
 	}
-	if c.readCommits {
+	if c.readCommitted {
 		opts = append(opts, kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	}
 	if r.kind == noGroup {
 		return opts
 	}
-	if r.static {
+	if r.staticMembers {
 		opts = append(opts, kgo.InstanceID(c.id))
 	}
 	return append(opts,
 		kgo.ConsumerGroup(group),
-		map[kind]kgo.Opt{
+		map[groupKind]kgo.Opt{
 			cooperative: kgo.Balancers(kgo.CooperativeStickyBalancer()),
 			sticky:      kgo.Balancers(kgo.StickyBalancer()),
 			ranged:      kgo.Balancers(kgo.RangeBalancer()),
@@ -108,7 +109,7 @@ func (r *run) clientOpts(c config) []kgo.Opt {
 			time.Sleep(time.Duration(c.revokeSecs) * time.Second)
 		}),
 		kgo.OnPartitionsLost(func(_ context.Context, _ *kgo.Client, lost map[string][]int32) {
-			r.seen.fail(c.id, fmt.Errorf("lost %d partitions", len(lost[topic])))
+			r.recorder.recordError(c.id, fmt.Errorf("lost %d partitions", len(lost[topic])))
 		}),
 	)
 }

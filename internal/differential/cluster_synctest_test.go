@@ -32,11 +32,11 @@ const (
 	reportsTopic   = "_kcfg_clients"
 )
 
-// cluster is the reference broker on a network in memory.
+// cluster is the reference broker on an in-memory network.
 type cluster struct {
 	*fakebroker.Cluster
 	net          *memnet.Network
-	allowReports func() // nil while they are allowed
+	allowReports func() // nil while reports are allowed
 }
 
 func (r *run) newCluster(id string) *cluster {
@@ -63,7 +63,7 @@ func (r *run) newCluster(id string) *cluster {
 	}
 	c := &cluster{Cluster: fake, net: &r.net}
 	if r.transport == "topics" {
-		r.operate(c, func(adm *admin.Client) {
+		r.withAdmin(c, func(adm *admin.Client) {
 			_, err := adm.Setup(r.t.Context(), admin.Setup{Interval: interval})
 			require.NoError(r.t, err)
 		})
@@ -71,7 +71,7 @@ func (r *run) newCluster(id string) *cluster {
 	return c
 }
 
-// connectOpts returns the options that reach a cluster as the current user.
+// connectOpts returns the options to connect to a cluster as the current user.
 func (r *run) connectOpts(c *cluster) []kgo.Opt {
 	opts := []kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.Dialer(r.dialer(new(link)))}
 	switch r.mechanism {
@@ -87,8 +87,8 @@ func (r *run) connectOpts(c *cluster) []kgo.Opt {
 	return opts
 }
 
-// operate calls f with the Admin of an operator.
-func (r *run) operate(c *cluster, f func(*admin.Client)) {
+// withAdmin calls f with an operator's admin client.
+func (r *run) withAdmin(c *cluster, f func(*admin.Client)) {
 	cl, err := kgo.NewClient(r.connectOpts(c)...)
 	require.NoError(r.t, err)
 	defer cl.Close()
@@ -106,8 +106,8 @@ func (c *cluster) setDown(down bool, addrs ...string) {
 	}
 }
 
-// restart takes a broker away for a while. The coordinator is back before kgo gives up its
-// partitions, since timing decides whether it does.
+// restart makes a broker unreachable for a while. The group coordinator comes back quickly, before kgo could
+// give up its partitions, because timing would decide whether kgo does.
 func (c *cluster) restart(node int) {
 	c.setDown(true, c.Addrs()[node])
 	time.Sleep(500 * time.Millisecond)
@@ -121,7 +121,7 @@ func (c *cluster) deny(key kmsg.Key, name string) *kfake.FaultHandle {
 	return c.Kfake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: name, Err: kerr.TopicAuthorizationFailed, Count: -1})
 }
 
-// toggleReports takes away the right to report over both transports, or gives it back.
+// toggleReports denies reports on both transports, or allows them again.
 func (c *cluster) toggleReports() {
 	if c.allowReports != nil {
 		c.allowReports()

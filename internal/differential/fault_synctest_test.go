@@ -11,8 +11,8 @@ import (
 
 // fault is the event that disturbs a scenario. inject returns when the fault has ended.
 //
-// Durations keep clear of the session timeout. Close to it, the phase of the heartbeats decides
-// whether a member is evicted, and a heartbeat override may shift that phase.
+// The durations of faults are never close to the session timeout. Near it, the phase of the heartbeats
+// decides whether a member is evicted, and a heartbeat override may shift that phase.
 type fault struct {
 	name      string
 	inject    func(*scenarioRun)

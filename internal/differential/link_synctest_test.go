@@ -23,7 +23,7 @@ type linkState struct {
 	resetGroup     bool          // group requests close their connection
 	throttle       time.Duration // in Heartbeat responses
 	fetchThrottle  time.Duration // in Fetch responses
-	bytesPerSecond int           // of each connection's responses; 0 is unlimited
+	bytesPerSecond int           // limits each connection's responses; 0 is unlimited
 }
 
 // link injects faults into all connections of one client, including those that kcfg opens.
@@ -73,7 +73,7 @@ type faultyConn struct {
 	unread   bytes.Buffer
 }
 
-// Write takes one whole request.
+// Write expects one whole request per call.
 func (c *faultyConn) Write(frame []byte) (int, error) {
 	key := kmsg.Key(binary.BigEndian.Uint16(frame[4:]))
 	if key == kmsg.Heartbeat || key == kmsg.Fetch {
@@ -81,15 +81,15 @@ func (c *faultyConn) Write(frame []byte) (int, error) {
 		req.SetVersion(int16(binary.BigEndian.Uint16(frame[6:])))
 		c.requests.Store(binary.BigEndian.Uint32(frame[8:]), req)
 	}
-	ofGroup := slices.Contains([]kmsg.Key{kmsg.Heartbeat, kmsg.JoinGroup, kmsg.SyncGroup}, key)
+	isGroupRequest := slices.Contains([]kmsg.Key{kmsg.Heartbeat, kmsg.JoinGroup, kmsg.SyncGroup}, key)
 
 	l := c.link
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case ofGroup && l.state.resetGroup:
+	case isGroupRequest && l.state.resetGroup:
 		return len(frame), c.Close()
-	case ofGroup && l.state.holdGroup || l.held[c.Conn] != nil:
+	case isGroupRequest && l.state.holdGroup || l.held[c.Conn] != nil:
 		l.held[c.Conn] = append(l.held[c.Conn], frame...)
 		return len(frame), nil
 	}

@@ -20,7 +20,7 @@ import (
 var (
 	oneSeed   = flag.Uint64("seed", 0, "run only this seed")
 	seedsFor  = flag.Duration("seeds.for", 0, "run random seeds for this long after the fixed ones")
-	seedsFrom = flag.Uint64("seeds.from", 1+rand.Uint64N(1e9), "the first of those")
+	seedsFrom = flag.Uint64("seeds.from", 1+rand.Uint64N(1e9), "the first random seed")
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -37,7 +37,8 @@ func TestAClientIsNeverWorseOffThanBareKgo(t *testing.T) {
 		testSeed(t, 12)
 		testSeed(t, 14)
 	}
-	for seed, end := *seedsFrom, time.Now().Add(*seedsFor); time.Now().Before(end); seed++ {
+	end := time.Now().Add(*seedsFor)
+	for seed := *seedsFrom; time.Now().Before(end); seed++ {
 		testSeed(t, seed)
 		testFaults(t, seed)
 	}
@@ -64,29 +65,30 @@ func testSeed(t *testing.T, seed uint64) {
 				t.Logf("-seed=%d is %v", seed, s)
 			}
 		}()
-		want := play(t, s, bare)
+		want := runSituation(t, s, bare)
 		for _, m := range []mode{bareAgain, withReporter, withNew, overridden} {
-			for i, got := range play(t, s, m) {
-				compare(t, s.where(m, i), want[i], got, m == overridden && s.steps[i].key == dynconfig.SessionTimeout)
+			for i, got := range runSituation(t, s, m) {
+				compareOutcomes(t, s.describeStep(m, i), want[i], got, m == overridden && s.steps[i].key == dynconfig.SessionTimeout)
 			}
 		}
 	})
 }
 
-// compare compares the outcome of a step with that of bare kgo. mayRejoin allows one generation more.
-func compare(t *testing.T, where string, want, got outcome, mayRejoin bool) {
+// compareOutcomes compares the outcome of a step with bare kgo's outcome. mayRejoin allows one extra
+// generation.
+func compareOutcomes(t *testing.T, where string, want, got outcome, mayRejoin bool) {
 	t.Helper()
 	require.Equal(t, want.errors, got.errors, "%s: errors and lost partitions", where)
 	require.ElementsMatch(t, want.records, got.records, "%s: records", where)
 	require.Equal(t, want.assignments, got.assignments, "%s: assignments", where)
-	require.Equal(t, want.newMembers, got.newMembers, "%s: members with a new id", where)
-	more := int(got.generations - want.generations)
-	require.True(t, more == 0 || more == 1 && mayRejoin, "%s: %d generations, bare kgo has %d", where, got.generations, want.generations)
+	require.Equal(t, want.newMembers, got.newMembers, "%s: members with a new ID", where)
+	extraGenerations := int(got.generations - want.generations)
+	require.True(t, extraGenerations == 0 || extraGenerations == 1 && mayRejoin, "%s: %d generations, bare kgo has %d", where, got.generations, want.generations)
 
 	for f, values := range got.fields {
-		// A heartbeat of KIP-848 repeats its fields only after an error.
-		if own, sent := want.fields[f]; sent && !(strings.Contains(f.name, "GroupHeartbeat.") && len(own) != len(values)) {
-			require.Equal(t, own, values, "%s: %v", where, f)
+		// A KIP-848 heartbeat repeats its fields only after an error.
+		if wantValues, sent := want.fields[f]; sent && !(strings.Contains(f.name, "GroupHeartbeat.") && len(wantValues) != len(values)) {
+			require.Equal(t, wantValues, values, "%s: %v", where, f)
 		}
 	}
 	all := maps.Clone(want.counts)
@@ -95,7 +97,7 @@ func compare(t *testing.T, where string, want, got outcome, mayRejoin bool) {
 		n, m := want.counts[r], got.counts[r]
 		switch r.name {
 		case "JoinGroup", "SyncGroup":
-			require.Equal(t, n+more, m, "%s: number of %v", where, r)
+			require.Equal(t, n+extraGenerations, m, "%s: number of %v", where, r)
 		case "LeaveGroup":
 			require.Equal(t, n, m, "%s: number of %v", where, r)
 		default:

@@ -26,7 +26,7 @@ var kgoOptions = map[string]struct {
 	dynconfig.MaxPartitionFetchBytes: {build: func(v int) kgo.Opt { return kgo.FetchMaxPartitionBytes(int32(v)) }},
 }
 
-// compression takes Kafka's ID of a codec.
+// compression returns the option for the codec with the given Kafka ID.
 func compression(id int) kgo.Opt {
 	codecs := []kgo.CompressionCodec{kgo.NoCompression(), kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()}
 	return kgo.ProducerBatchCompression(codecs[id])

@@ -18,80 +18,83 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// target is a key of a user's clients, or of those with one client id.
+// target identifies an override. An empty clientID means all clients of the user.
 type target struct{ user, clientID, key string }
 
-func (r *run) set(to target, value int, until time.Time) {
+func (r *run) setOverride(to target, value int, until time.Time) {
 	if r.mode == overridden {
-		r.overrides[to], r.everSet[to] = value, append(r.everSet[to], value)
+		r.overrides[to] = value
+		r.everSet[to] = append(r.everSet[to], value)
 	}
-	r.alter(to, admin.Alteration{Set: map[string]string{to.key: text(to.key, value)}, Until: until})
+	r.alterOverride(to, admin.Alteration{Set: map[string]string{to.key: formatValue(to.key, value)}, Until: until})
 }
 
-// alter changes an override in the first cluster, in the modes that have an operator.
-func (r *run) alter(to target, a admin.Alteration) {
+// alterOverride changes an override in the first cluster, in the modes that have an operator.
+func (r *run) alterOverride(to target, a admin.Alteration) {
 	if r.mode != overridden && r.mode != withReporter {
 		return
 	}
-	if a.Entity = dynconfig.User(to.user); to.clientID != "" {
+	a.Entity = dynconfig.User(to.user)
+	if to.clientID != "" {
 		a.Entity = a.Entity.Client(to.clientID)
 	}
 	first := r.clusters[0]
 	first.setDown(false, first.Addrs()...)
-	r.operate(first, func(adm *admin.Client) {
+	r.withAdmin(first, func(adm *admin.Client) {
 		out, err := adm.AlterOverrides(r.t.Context(), admin.Change{}, a)
 		require.NoError(r.t, err)
 		require.NoError(r.t, out[0].Err)
 	})
 }
 
-func text(key string, value int) string { return dynconfig.Text(key, int32(value)) }
+func formatValue(key string, value int) string { return dynconfig.Text(key, int32(value)) }
 
-// wanted returns the override of a key for a client, or its own value and false.
-func (r *run) wanted(a *app, key string) (int, bool) {
+// desiredValue returns a client's override for a key and true, or its configured value and false.
+func (r *run) desiredValue(a *app, key string) (int, bool) {
 	for _, id := range []string{a.id, ""} {
 		if value, ok := r.overrides[target{r.user(), id, key}]; ok && r.clusterIndex == 0 {
 			return value, true
 		}
 	}
-	return a.own[key], false
+	return a.configured[key], false
 }
 
-// usable reports whether a client has to apply a value. It does not ask dynconfig.Decide, which
-// is under test.
-func (s *situation) usable(c config, key string, value int) bool {
+// mustApply reports whether a client must apply a value. It does not call dynconfig.Decide, which is under
+// test.
+func (s *situation) mustApply(c config, key string, value int) bool {
 	switch key {
 	case dynconfig.Acks:
-		return value == c.own[key] || c.producer == "plain" && c.own[key] != 0
+		return value == c.configured[key] || c.producer == "plain" && c.configured[key] != 0
 	case dynconfig.SessionTimeout:
-		return s.classic() && c.producer != "transactional" && value != tooLong && value > c.own[dynconfig.HeartbeatInterval]
+		return s.isClassicGroup() && c.producer != "transactional" && value != excessiveSessionTimeout && value > c.configured[dynconfig.HeartbeatInterval]
 	case dynconfig.HeartbeatInterval:
-		return s.classic() && value <= c.own[key]
+		return s.isClassicGroup() && value <= c.configured[key]
 	case dynconfig.CompressionType:
-		return value != 0 || c.own[key] == 0
+		return value != 0 || c.configured[key] == 0
 	case dynconfig.FetchMaxBytes, dynconfig.MaxPartitionFetchBytes:
-		return value <= c.own[key]
+		return value <= c.configured[key]
 	case dynconfig.FetchMaxWait:
-		const halfOverhead = 5000 // of kgo.RequestTimeoutOverhead
-		return s.kind != share && value != 0 && value <= c.own[key]+halfOverhead
+		const halfOverhead = 5000 // half of kgo.RequestTimeoutOverhead
+		return s.kind != share && value != 0 && value <= c.configured[key]+halfOverhead
 	}
 	return s.kind != share && value != 0
 }
 
-// allowed returns the values that a client may carry while it comes to rest.
-func (r *run) allowed(c config, key string) (values []int) {
+// allowedValues returns the values that a client's requests may carry while the client settles.
+func (r *run) allowedValues(c config, key string) (values []int) {
 	for _, user := range r.users() {
 		values = slices.Concat(values, r.everSet[target{user, c.id, key}], r.everSet[target{user, "", key}])
 	}
-	return append(slices.DeleteFunc(values, func(v int) bool { return !r.usable(c, key, v) }), c.own[key])
+	return append(slices.DeleteFunc(values, func(v int) bool { return !r.mustApply(c, key, v) }), c.configured[key])
 }
 
-// checkOverrides checks the fields that overrides may change, and what the clients say of them.
+// checkOverrides checks the request fields that overrides may change, and the override states in each
+// client's Status and report.
 func (r *run) checkOverrides(where string, st step, o outcome) {
-	reports := r.reports()
+	reports := r.reportedOverrides()
 	for id, a := range r.apps {
 		where := where + ", client " + id
-		require.LessOrEqual(r.t, o.refused[id], 1, "%s: joins that the coordinator refuses", where)
+		require.LessOrEqual(r.t, o.refusedJoins[id], 1, "%s: joins that the coordinator refuses", where)
 		r.checkRequests(where, a, st, o)
 		r.checkHeartbeats(where, a, o)
 		if a.status != nil {
@@ -107,73 +110,77 @@ func (r *run) checkOverrides(where string, st step, o outcome) {
 func (r *run) checkRequests(where string, a *app, st step, o outcome) {
 	for _, key := range dynconfig.Keys() {
 		sent := slices.Collect(maps.Keys(o.settings[setting{a.id, key}]))
-		want, isSet := r.wanted(a, key)
-		known := !isSet || r.usable(a.config, key, want) // else an earlier override may stand in
-		due := len(sent) > 0
-		if due {
-			require.Subset(r.t, r.allowed(a.config, key), sent, "%s: %s", where, key)
+		want, isSet := r.desiredValue(a, key)
+		known := !isSet || r.mustApply(a.config, key, want) // otherwise, the client may fall back to an earlier override
+		mustBeSent := len(sent) > 0
+		if mustBeSent {
+			require.Subset(r.t, r.allowedValues(a.config, key), sent, "%s: %s", where, key)
 		}
 		if key == dynconfig.SessionTimeout {
-			// Only an operator's change forces a join, and only where brokers read the new value.
-			due = due || st.key == key && r.classic() && r.version >= "3.2" && a.wantSession != 0 && a.wantSession != want
-			if a.wantSession = 0; known {
+			// Only an operator's change forces a rejoin, and only on brokers that read the new value.
+			mustBeSent = mustBeSent || st.key == key && r.isClassicGroup() && r.version >= "3.2" && a.wantSession != 0 && a.wantSession != want
+			a.wantSession = 0
+			if known {
 				a.wantSession = want
 			}
 		}
-		if known && due {
+		if known && mustBeSent {
 			require.Equal(r.t, want, o.carried[setting{a.id, key}], "%s: %s", where, key)
 		}
 	}
 }
 
-// checkHeartbeats counts those of the last window. An override adds its own to those of kgo.
+// checkHeartbeats checks the number of heartbeats in the last window. An override sends its heartbeats in
+// addition to kgo's.
 func (r *run) checkHeartbeats(where string, a *app, o outcome) {
 	const key = dynconfig.HeartbeatInterval
-	want, isSet := r.wanted(a, key)
-	if !r.usable(a.config, key, want) {
+	want, isSet := r.desiredValue(a, key)
+	if !r.mustApply(a.config, key, want) {
 		return
 	}
-	n := len(slices.DeleteFunc(o.beats[a.id], func(at time.Time) bool { return time.Since(at) > window }))
-	least, most := int(window.Milliseconds())/want, int(window.Milliseconds())/a.own[key]
+	n := len(slices.DeleteFunc(o.heartbeats[a.id], func(at time.Time) bool { return time.Since(at) > window }))
+	minCount := int(window.Milliseconds()) / want
+	maxCount := int(window.Milliseconds()) / a.configured[key]
 	if isSet {
-		most += least
+		maxCount += minCount
 	}
-	require.True(r.t, least-1 <= n && n <= most+2, "%s: %d heartbeats, want %d to %d", where, n, least, most)
+	require.True(r.t, minCount-1 <= n && n <= maxCount+2, "%s: %d heartbeats, want %d to %d", where, n, minCount, maxCount)
 }
 
-// checkStates checks that a client tells its overrides, and the values that its requests carry.
+// checkStates checks that a status lists the client's overrides and the values that its requests carry.
 func (r *run) checkStates(where string, a *app, s client.Status, o outcome) {
 	for _, key := range dynconfig.Keys() {
 		state, _ := s.Override(key)
 		where := fmt.Sprintf("%s: %s is %+v", where, key, state)
 		carried, sent := o.carried[setting{a.id, key}]
 		if sent {
-			require.Equal(r.t, text(key, carried), cmp.Or(state.InForce, text(key, a.own[key])), where)
+			require.Equal(r.t, formatValue(key, carried), cmp.Or(state.InForce, formatValue(key, a.configured[key])), where)
 		}
 		if strings.HasPrefix(key, "fetch.") && o.assignments[a.id] == "0 partitions" {
-			continue // it fetches nothing, and a new value stays pending
+			continue // the client sends no fetches, so a new value stays pending
 		}
-		want, isSet := r.wanted(a, key)
+		want, isSet := r.desiredValue(a, key)
 		if !isSet {
 			require.Empty(r.t, state.Value, where)
 			require.Equal(r.t, sent && carried != want, state.State != "", where)
 			continue
 		}
-		require.Equal(r.t, text(key, want), state.Value, where)
-		require.Equal(r.t, r.usable(a.config, key, want) && (!sent || carried == want), state.State == pushconfig.Applied, where)
-		if key != dynconfig.SessionTimeout || !r.classic() {
+		require.Equal(r.t, formatValue(key, want), state.Value, where)
+		require.Equal(r.t, r.mustApply(a.config, key, want) && (!sent || carried == want), state.State == pushconfig.Applied, where)
+		if key != dynconfig.SessionTimeout || !r.isClassicGroup() {
 			require.NotEqual(r.t, pushconfig.Pending, state.State, where)
 		}
 	}
 }
 
-// reports returns the overrides in the report of each client, nil if there are no reports to read.
-func (r *run) reports() map[string][]pushconfig.Override {
+// reportedOverrides returns the overrides in each client's latest report, by client ID. It returns nil if
+// there are no reports to read.
+func (r *run) reportedOverrides() map[string][]pushconfig.Override {
 	if r.mode == bare || r.mode == bareAgain || r.transport != "topics" || r.cluster().allowReports != nil {
 		return nil
 	}
 	byID := map[string][]pushconfig.Override{}
-	r.operate(r.cluster(), func(adm *admin.Client) {
+	r.withAdmin(r.cluster(), func(adm *admin.Client) {
 		all, err := adm.Reports(r.t.Context())
 		require.NoError(r.t, err)
 		slices.SortFunc(all.Clients, func(x, y admin.ClientReport) int { return x.At.Compare(y.At) })

@@ -24,12 +24,12 @@ type (
 
 // outcome is what the brokers and the applications saw in a step.
 type outcome struct {
-	counts   map[request]int
-	fields   map[field]map[string]bool // the values of those that no override may change
-	settings map[setting]map[int]bool  // the values of the others
-	carried  map[setting]int           // the last of each, also from earlier steps
-	refused  map[string]int            // joins with tooLong, by client id; counts does not have them
-	beats    map[string][]time.Time    // heartbeats by client id, also those of control sessions
+	counts       map[request]int
+	fields       map[field]map[string]bool // the values seen in fields that no override may change
+	settings     map[setting]map[int]bool  // the values seen in fields that overrides may change
+	carried      map[setting]int           // the latest value of each setting, possibly from an earlier step
+	refusedJoins map[string]int            // joins with excessiveSessionTimeout, by client ID; not in counts
+	heartbeats   map[string][]time.Time    // by client ID, including those on kcfg's own connections
 
 	generations int32
 	newMembers  int
@@ -38,16 +38,16 @@ type outcome struct {
 	errors      map[string]bool
 }
 
-// overridable has the key that overrides a field.
-var overridable = map[string]string{
+// overridableFields maps a request field to the key that overrides it.
+var overridableFields = map[string]string{
 	"Produce.Acks":                   dynconfig.Acks,
 	"Fetch.MinBytes":                 dynconfig.FetchMinBytes,
 	"Fetch.MaxWaitMillis":            dynconfig.FetchMaxWait,
 	"JoinGroup.SessionTimeoutMillis": dynconfig.SessionTimeout,
 }
 
-// volatile are the fields with random ids and counters, and those that follow the caches of kgo.
-var volatile = []string{"MemberID", "Generation", "MemberEpoch", "SessionID", "SessionEpoch", "ShareSessionEpoch", "ProducerID", "Reason", "CoordinatorKey", "CoordinatorType"}
+// volatileFields are not compared, because they hold random IDs or counters, or depend on kgo's caches.
+var volatileFields = []string{"MemberID", "Generation", "MemberEpoch", "SessionID", "SessionEpoch", "ShareSessionEpoch", "ProducerID", "Reason", "CoordinatorKey", "CoordinatorType"}
 
 // recorder collects the outcome of the current step.
 type recorder struct {
@@ -55,20 +55,26 @@ type recorder struct {
 	outcome
 }
 
-// take returns the outcome and begins the next one.
-func (r *recorder) take() outcome {
+// finishStep returns the current outcome and starts a new one.
+func (r *recorder) finishStep() outcome {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	o := r.outcome
 	r.outcome = outcome{
-		counts: map[request]int{}, fields: map[field]map[string]bool{}, settings: map[setting]map[int]bool{},
-		carried: maps.Clone(o.carried), refused: map[string]int{}, beats: map[string][]time.Time{},
-		assignments: map[string]string{}, errors: map[string]bool{},
+		counts:       map[request]int{},
+		fields:       map[field]map[string]bool{},
+		settings:     map[setting]map[int]bool{},
+		carried:      maps.Clone(o.carried),
+		refusedJoins: map[string]int{},
+		heartbeats:   map[string][]time.Time{},
+		assignments:  map[string]string{},
+		errors:       map[string]bool{},
 	}
 	return o
 }
 
-func (r *recorder) fail(clientID string, err error) {
+// recordError records err unless it is nil.
+func (r *recorder) recordError(clientID string, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if err != nil {
@@ -76,36 +82,36 @@ func (r *recorder) fail(clientID string, err error) {
 	}
 }
 
-func (r *recorder) consume(record *kgo.Record) {
+func (r *recorder) recordConsumed(record *kgo.Record) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.records = append(r.records, fmt.Sprintf("%s/%s/%d", record.Key, record.Value, record.Partition))
 }
 
-func (r *recorder) heartbeat(clientID string) {
+func (r *recorder) recordHeartbeat(clientID string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.beats[clientID] = append(r.beats[clientID], time.Now())
+	r.heartbeats[clientID] = append(r.heartbeats[clientID], time.Now())
 }
 
-// send notes a request and its fields, but not its lists: their content follows timing.
-func (r *recorder) send(clientID string, req kmsg.Request) {
+// recordRequest records a request and its fields. It skips lists, whose content depends on timing.
+func (r *recorder) recordRequest(clientID string, req kmsg.Request) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	name := kmsg.NameForKey(req.Key())
-	if join, ok := req.(*kmsg.JoinGroupRequest); ok && join.SessionTimeoutMillis == tooLong {
-		r.refused[clientID]++
+	if join, ok := req.(*kmsg.JoinGroupRequest); ok && join.SessionTimeoutMillis == excessiveSessionTimeout {
+		r.refusedJoins[clientID]++
 		return
 	}
 	r.counts[request{clientID, name}]++
-	r.noteOptInKeys(clientID, req)
+	r.recordOptInKeys(clientID, req)
 	for f, v := range reflect.ValueOf(req).Elem().Fields() {
 		v = reflect.Indirect(v)
-		if key, ok := overridable[name+"."+f.Name]; ok {
-			add(r.settings, setting{clientID, key}, int(v.Int()))
+		if key, ok := overridableFields[name+"."+f.Name]; ok {
+			addToSet(r.settings, setting{clientID, key}, int(v.Int()))
 			r.carried[setting{clientID, key}] = int(v.Int())
-		} else if v.IsValid() && v.Comparable() && !slices.Contains(volatile, f.Name) {
-			add(r.fields, field{clientID, name + "." + f.Name}, fmt.Sprint(v))
+		} else if v.IsValid() && v.Comparable() && !slices.Contains(volatileFields, f.Name) {
+			addToSet(r.fields, field{clientID, name + "." + f.Name}, fmt.Sprint(v))
 		}
 	}
 }
@@ -113,8 +119,8 @@ func (r *recorder) send(clientID string, req kmsg.Request) {
 // compressibleTimestamp marks a record that shows the codec. kgo sends tiny batches uncompressed.
 const compressibleTimestamp = 1000
 
-// noteOptInKeys notes the codec and the fetch sizes. r.mu is held.
-func (r *recorder) noteOptInKeys(clientID string, req kmsg.Request) {
+// recordOptInKeys records the codec and the fetch sizes. The caller must hold r.mu.
+func (r *recorder) recordOptInKeys(clientID string, req kmsg.Request) {
 	switch req := req.(type) {
 	case *kmsg.FetchRequest:
 		if len(req.Topics) > 0 {
@@ -131,7 +137,7 @@ func (r *recorder) noteOptInKeys(clientID string, req kmsg.Request) {
 	}
 }
 
-func add[K, V comparable](sets map[K]map[V]bool, key K, value V) {
+func addToSet[K, V comparable](sets map[K]map[V]bool, key K, value V) {
 	if sets[key] == nil {
 		sets[key] = map[V]bool{}
 	}

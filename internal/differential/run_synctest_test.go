@@ -18,7 +18,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 )
 
-// mode is how a run makes its clients.
+// mode determines how a run creates its clients.
 type mode string
 
 const (
@@ -29,14 +29,14 @@ const (
 	overridden   mode = "overridden"
 )
 
-// run is a situation that plays in one mode.
+// run is one execution of a situation in one mode.
 type run struct {
 	*situation
-	t    *testing.T
-	mode mode
-	net  memnet.Network
-	seen recorder
-	apps map[string]*app
+	t        *testing.T
+	mode     mode
+	net      memnet.Network
+	recorder recorder
+	apps     map[string]*app
 
 	tlsConfig    *tls.Config
 	clusters     []*cluster
@@ -44,8 +44,8 @@ type run struct {
 	userIndex    atomic.Int32
 	lastGroup    kfake.GroupInfo
 
-	overrides map[target]int   // of the first cluster; the other has none
-	everSet   map[target][]int // also those that were changed or removed since
+	overrides map[target]int   // in the first cluster; the second has none
+	everSet   map[target][]int // includes values that have since been changed or removed
 }
 
 func (r *run) cluster() *cluster { return r.clusters[r.clusterIndex] }
@@ -54,11 +54,18 @@ func (r *run) user() string      { return r.users()[r.userIndex.Load()] }
 // newRun starts the first cluster. Call it in a synctest bubble.
 func newRun(t *testing.T, s *situation, m mode) *run {
 	t.Helper()
-	t.Cleanup(func() { time.Sleep(time.Minute) }) // for the bytes that are on their way
-	r := &run{situation: s, t: t, mode: m, apps: map[string]*app{}, overrides: map[target]int{}, everSet: map[target][]int{}}
-	r.net.Latency = time.Millisecond // a request and what follows from it never race
-	r.seen.carried = map[setting]int{}
-	r.seen.take()
+	t.Cleanup(func() { time.Sleep(time.Minute) }) // let the bytes in flight arrive
+	r := &run{
+		situation: s,
+		t:         t,
+		mode:      m,
+		apps:      map[string]*app{},
+		overrides: map[target]int{},
+		everSet:   map[target][]int{},
+	}
+	r.net.Latency = time.Millisecond // so that a request never races with its effects
+	r.recorder.carried = map[setting]int{}
+	r.recorder.finishStep()
 	if s.useTLS {
 		r.tlsConfig = newTLSConfig(t)
 	}
@@ -66,8 +73,8 @@ func newRun(t *testing.T, s *situation, m mode) *run {
 	return r
 }
 
-// play returns the outcome of each step.
-func play(t *testing.T, s *situation, m mode) (outcomes []outcome) {
+// runSituation runs a situation in one mode and returns the outcome of each step.
+func runSituation(t *testing.T, s *situation, m mode) (outcomes []outcome) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		r := newRun(t, s, m)
@@ -75,38 +82,38 @@ func play(t *testing.T, s *situation, m mode) (outcomes []outcome) {
 			r.clusters = append(r.clusters, r.newCluster("second"))
 		}
 		for i, st := range s.steps {
-			time.Sleep(7 * time.Second) // each step has fetches, also of a client that it closes
-			st.do(r)
-			time.Sleep(st.settle())
-			r.produce(strconv.Itoa(i), window)
-			o := r.seen.take()
+			time.Sleep(7 * time.Second) // so that even a client that this step closes sends fetches
+			st.run(r)
+			time.Sleep(st.settleTime())
+			r.produceAndCommit(strconv.Itoa(i), window)
+			o := r.recorder.finishStep()
 			r.describeGroup(&o)
-			r.checkOverrides(s.where(m, i), st, o)
+			r.checkOverrides(s.describeStep(m, i), st, o)
 			outcomes = append(outcomes, o)
 		}
 	})
 	return outcomes
 }
 
-// produce has each client produce, and commit what it has consumed after d.
-func (r *run) produce(value string, d time.Duration) {
+// produceAndCommit makes each client produce, waits until d has passed, and commits the consumed offsets.
+func (r *run) produceAndCommit(value string, d time.Duration) {
 	ctx, cancel := context.WithTimeout(r.t.Context(), d)
 	defer cancel()
 	for id, a := range r.apps {
-		// With acks=0 a client gets no error, and an override may set that.
+		// Skip denied writes for plain producers: an override may set acks=0, which hides the error.
 		if value != "denied" || a.producer != "plain" {
-			r.seen.fail(id, a.produce(ctx, topic, value))
+			r.recorder.recordError(id, a.produce(ctx, topic, value))
 		}
 	}
 	<-ctx.Done()
 	for id, a := range r.apps {
 		if r.kind != noGroup && r.kind != share {
-			r.seen.fail(id, a.CommitUncommittedOffsets(r.t.Context()))
+			r.recorder.recordError(id, a.CommitUncommittedOffsets(r.t.Context()))
 		}
 	}
 }
 
-// describeGroup adds what the coordinator knows.
+// describeGroup adds the group's generations, assignments and new members to the outcome.
 func (r *run) describeGroup(o *outcome) {
 	g := r.cluster().Kfake().GroupInfo(group)
 	if g == nil {

@@ -28,7 +28,7 @@ type scenario struct {
 	final      values    // overrides during the fault
 	clone      values    // in the options of a client created from the subject's Opts; nil for no such client
 	fault      fault
-	delay      time.Duration // of the fault, to vary its phase
+	delay      time.Duration // before the fault, to vary its phase
 }
 
 // defaults returns kgo's default values.
@@ -63,15 +63,17 @@ func newScenario(seed uint64) scenario {
 	r := rand.New(rand.NewPCG(seed, 1))
 	s := scenario{
 		setup: situation{
-			kind:      pick(r, cooperative, sticky, ranged, roundRobin),
-			version:   pick(r, "3.5", "3.9", "4.2"), // older brokers ignore a member's new session timeout
-			transport: pick(r, "topics", "topics", "RPCs"),
-			mechanism: pick(r, "", "PLAIN"),
-			static:    r.IntN(4) == 0,
-			useTLS:    r.IntN(3) == 0,
+			kind:          pick(r, cooperative, sticky, ranged, roundRobin),
+			version:       pick(r, "3.5", "3.9", "4.2"), // older brokers ignore a member's new session timeout
+			transport:     pick(r, "topics", "topics", "RPCs"),
+			mechanism:     pick(r, "", "PLAIN"),
+			staticMembers: r.IntN(4) == 0,
+			useTLS:        r.IntN(3) == 0,
 		},
-		configured: values{}, initial: values{}, final: values{},
-		delay: time.Duration(r.IntN(15)) * time.Second,
+		configured: values{},
+		initial:    values{},
+		final:      values{},
+		delay:      time.Duration(r.IntN(15)) * time.Second,
 	}
 	for _, key := range dynconfig.AllKeys() {
 		s.configured[key] = pick(r, scenarioValues[key].configured...)
@@ -92,8 +94,8 @@ func newScenario(seed uint64) scenario {
 	return s
 }
 
-func (s scenario) usable(key string, value int) bool {
-	return s.setup.usable(memberConfig(subjectID, s.configured), key, value)
+func (s scenario) mustApply(key string, value int) bool {
+	return s.setup.mustApply(memberConfig(subjectID, s.configured), key, value)
 }
 
 func (s scenario) String() string {
@@ -143,8 +145,8 @@ func TestAnOverrideBehavesLikeTheValueInCode(t *testing.T) {
 // testScenario compares the subject with bare kgo that has the applied overrides in its options.
 func testScenario(t *testing.T, s scenario) {
 	t.Helper()
-	got := playScenario(t, s, overridden, s.configured)
-	want := playScenario(t, s, bare, got.effective)
+	got := runScenario(t, s, overridden, s.configured)
+	want := runScenario(t, s, bare, got.effective)
 	defer func() {
 		if t.Failed() || *oneSeed != 0 {
 			t.Logf("%v\nin code: %v\noverridden: %v", s, want.timeline.callbacks, got.timeline.callbacks)
@@ -156,9 +158,9 @@ func testScenario(t *testing.T, s scenario) {
 
 	expected := maps.Clone(s.configured)
 	for key, value := range s.final {
-		if s.usable(key, value) {
+		if s.mustApply(key, value) {
 			expected[key] = value
-		} else if previous, ok := s.initial[key]; ok && s.usable(key, previous) {
+		} else if previous, ok := s.initial[key]; ok && s.mustApply(key, previous) {
 			expected[key] = previous // a refused value falls back to the override that it replaced
 		}
 	}

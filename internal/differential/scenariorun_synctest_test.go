@@ -32,13 +32,13 @@ type scenarioRun struct {
 	scenario      scenario
 	effective     values // the subject's options and applied overrides
 	subject, peer *kgo.Client
-	link          link // of the subject
+	link          link // the subject's link
 	timeline      timeline
-	carried       map[setting]int // by the last requests
+	carried       map[setting]int // the values in the latest requests
 }
 
-// playScenario runs a scenario with the given values in the subject's options.
-func playScenario(t *testing.T, s scenario, m mode, inCode values) *scenarioRun {
+// runScenario runs a scenario with the given values in the subject's options.
+func runScenario(t *testing.T, s scenario, m mode, inCode values) *scenarioRun {
 	t.Helper()
 	r := &scenarioRun{scenario: s, effective: maps.Clone(inCode)}
 	r.timeline.owned = map[string]int{}
@@ -61,13 +61,13 @@ func playScenario(t *testing.T, s scenario, m mode, inCode values) *scenarioRun 
 
 		r.timeline.begin()
 		stop := r.sendRegularly()
-		time.Sleep(12*time.Second + 250*time.Millisecond + s.delay) // never together with a record
+		time.Sleep(12*time.Second + 250*time.Millisecond + s.delay) // the offset keeps the fault from coinciding with a record
 		s.fault.inject(r)
 		time.Sleep(20 * time.Second)
 		stop()
 		time.Sleep(45 * time.Second)
 		r.timeline.end()
-		r.carried = r.seen.take().carried // before Close sends a fetch with other values
+		r.carried = r.recorder.finishStep().carried // before Close sends a fetch with other values
 	})
 	return r
 }
@@ -88,7 +88,7 @@ func (r *scenarioRun) startSubject() {
 	r.poll(subjectID, r.subject)
 	r.warmUp(r.subject)
 	r.replaceOverrides(s.initial, s.final)
-	time.Sleep(step{key: dynconfig.SessionTimeout}.settle())
+	time.Sleep(step{key: dynconfig.SessionTimeout}.settleTime())
 	r.warmUp(r.subject)
 	for _, state := range cl.Status().Overrides {
 		if state.InForce != "" {
@@ -114,7 +114,7 @@ func (r *scenarioRun) startClone() {
 	r.warmUp(cl)
 }
 
-// warmUp produces a record, because a consumer takes an override of acks only after that.
+// warmUp produces a record, because a consumer picks up an acks override only after it has produced.
 func (r *scenarioRun) warmUp(cl *kgo.Client) {
 	record := &kgo.Record{Topic: unreadTopic, Value: make([]byte, 1000), Timestamp: time.UnixMilli(compressibleTimestamp)}
 	require.NoError(r.t, cl.ProduceSync(r.t.Context(), record).FirstErr())
@@ -124,7 +124,7 @@ func (r *scenarioRun) warmUp(cl *kgo.Client) {
 func (r *scenarioRun) replaceOverrides(before, after values) {
 	change := admin.Alteration{Set: map[string]string{}}
 	for key, value := range after {
-		change.Set[key] = text(key, value)
+		change.Set[key] = formatValue(key, value)
 	}
 	for key := range before {
 		if _, kept := after[key]; !kept {
@@ -132,18 +132,18 @@ func (r *scenarioRun) replaceOverrides(before, after values) {
 		}
 	}
 	if !maps.Equal(before, after) {
-		r.alter(target{user: r.user(), clientID: subjectID}, change)
+		r.alterOverride(target{user: r.user(), clientID: subjectID}, change)
 	}
 }
 
 func memberConfig(id string, inCode values) config {
-	return config{id: id, producer: "plain", own: inCode, maxBytes: 1 << 20}
+	return config{id: id, producer: "plain", configured: inCode, maxBytes: 1 << 20}
 }
 
 // memberOpts disables commits, so that a new owner reads the same records in both runs.
 func (r *scenarioRun) memberOpts(id string, inCode values) []kgo.Opt {
 	return slices.Concat(r.connectOpts(r.cluster()), r.clientOpts(memberConfig(id, inCode)), []kgo.Opt{
-		kgo.WithHooks(marker{}), kgo.DisableAutoCommit(),
+		kgo.WithHooks(appConnMarker{}), kgo.DisableAutoCommit(),
 		kgo.ConnIdleTimeout(15 * time.Minute), // closing an idle connection would end its throttle
 		kgo.OnPartitionsAssigned(r.timeline.callback(id, assigned)),
 		kgo.OnPartitionsRevoked(r.timeline.callback(id, revoked)),

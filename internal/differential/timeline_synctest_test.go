@@ -50,7 +50,7 @@ func (l *timeline) end() {
 	l.began = time.Time{}
 }
 
-// add appends an event to one of the lists. l.mu is held.
+// add appends an event to one of the lists. The caller must hold l.mu.
 func (l *timeline) add(list *[]event, clientID, what string) {
 	if !l.began.IsZero() {
 		*list = append(*list, event{time.Since(l.began), clientID, what})

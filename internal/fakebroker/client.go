@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Context says who sent a request, and to which broker.
+// Context identifies the client that sent a request and the broker that received it.
 type Context struct {
 	Principal       string // without "User:"
 	ClientID        string
@@ -21,46 +21,46 @@ func (c *Context) software() string {
 	return cmp.Or(c.SoftwareName, "unknown") + "/" + cmp.Or(c.SoftwareVersion, "unknown")
 }
 
-// client is what the requests of a connection told of the client. kfake keeps what it
-// knows to itself.
-type client struct {
-	software, version string
-	mechanism         string
-	claimed           string // the user of a SCRAM exchange before it is complete
-	user              string
+// clientInfo is what a connection's requests have revealed about the client. It is tracked here because kfake
+// does not expose it.
+type clientInfo struct {
+	softwareName, softwareVersion string
+	mechanism                     string
+	pendingUser                   string // the user of a SCRAM exchange that is not complete yet
+	user                          string
 }
 
-// authenticate notes the user of a SaslAuthenticate that was answered without an error.
-// PLAIN takes one of them and SCRAM two, the first of which has the name.
-func (c *client) authenticate(token []byte) {
+// authenticate records the user from a successful SaslAuthenticate request. PLAIN takes one such request.
+// SCRAM takes two, and the first contains the user name.
+func (c *clientInfo) authenticate(token []byte) {
 	switch {
 	case c.mechanism == "PLAIN":
 		if parts := bytes.Split(token, []byte{0}); len(parts) == 3 {
 			c.user = string(parts[1])
 		}
-	case c.claimed == "":
+	case c.pendingUser == "":
 		for field := range strings.SplitSeq(string(token), ",") {
 			if name, ok := strings.CutPrefix(field, "n="); ok {
-				c.claimed = strings.NewReplacer("=2C", ",", "=3D", "=").Replace(name)
+				c.pendingUser = strings.NewReplacer("=2C", ",", "=3D", "=").Replace(name)
 			}
 		}
 	default:
-		c.user = c.claimed
+		c.user = c.pendingUser
 	}
 }
 
-func (t *conn) context(r *request) Context {
+func (t *conn) requestContext(r *request) Context {
 	return Context{
 		Principal:       cmp.Or(t.client.user, t.certificateName(), "ANONYMOUS"),
 		ClientID:        r.clientID,
-		SoftwareName:    t.client.software,
-		SoftwareVersion: t.client.version,
+		SoftwareName:    t.client.softwareName,
+		SoftwareVersion: t.client.softwareVersion,
 		Address:         t.RemoteAddr().String(),
 		Node:            t.node.id,
 	}
 }
 
-// certificateName returns the subject of the client's certificate, empty if it has none.
+// certificateName returns the subject of the client's certificate, or "" if there is no certificate.
 func (t *conn) certificateName() string {
 	if c, ok := t.Conn.(*tls.Conn); ok {
 		if certs := c.ConnectionState().PeerCertificates; len(certs) > 0 {

@@ -14,28 +14,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Cluster is a running cluster.
+// Cluster is a running reference broker cluster.
 type Cluster struct {
-	cfg    config
-	fake   *kfake.Cluster
-	record record
-	script script
-	store  store
+	cfg      config
+	fake     *kfake.Cluster
+	recorder recorder
+	script   script
+	store    store
 
-	ctx  context.Context //nolint:containedctx // of every call of a policy
+	ctx  context.Context //nolint:containedctx // passed to every policy call
 	stop func()
 
 	mu      sync.Mutex
 	nodes   []*node
 	conns   map[*conn]struct{}
 	closed  bool
-	serving sync.WaitGroup // requests of ours
+	serving sync.WaitGroup // counts the kcfg RPCs that are being handled
 }
 
-// node is a broker.
+// node is one broker of the cluster.
 type node struct {
 	net.Listener
-	c       *Cluster
+	cluster *Cluster
 	id      int32
 	support Support // guarded by Cluster.mu
 }
@@ -54,21 +54,22 @@ func New(opts ...Option) (*Cluster, error) {
 	c.ctx = ctx
 	c.stop = sync.OnceFunc(func() {
 		cancel()
-		c.shut()
+		c.shutdown()
 	})
-	kopts := append(slices.Clip(cfg.kfake), kfake.NumBrokers(cfg.brokers), kfake.Ports(cfg.ports...), kfake.ListenFn(c.listen))
-	if c.fake, err = kfake.NewCluster(kopts...); err != nil {
+	kopts := append(slices.Clip(cfg.kfakeOpts), kfake.NumBrokers(cfg.brokers), kfake.Ports(cfg.ports...), kfake.ListenFn(c.listen))
+	c.fake, err = kfake.NewCluster(kopts...)
+	if err != nil {
 		c.stop()
 		return nil, fmt.Errorf("fakebroker: %w", err)
 	}
-	if cfg.onDemand {
+	if cfg.topicsOnDemand {
 		c.fake.ControlKey(kmsg.Metadata.Int16(), allowTopicCreation)
 	}
 	return c, nil
 }
 
-// allowTopicCreation is the control function of TopicsOnDemand. Clients ask for the topics of kcfg
-// to find out whether the cluster is set up, so those requests stay as they are.
+// allowTopicCreation is the kfake control function for TopicsOnDemand. It never allows creation in a request
+// that names a kcfg topic, because clients request those topics to find out whether the cluster is set up.
 func allowTopicCreation(r kmsg.Request) (kmsg.Response, error, bool) { //nolint:revive // kfake's signature
 	req := r.(*kmsg.MetadataRequest)
 	req.AllowAutoTopicCreation = !slices.ContainsFunc(req.Topics, func(t kmsg.MetadataRequestTopic) bool {
@@ -77,11 +78,11 @@ func allowTopicCreation(r kmsg.Request) (kmsg.Response, error, bool) { //nolint:
 	return nil, nil, false
 }
 
-// Close stops the cluster and closes the policies. It waits until their calls have
-// returned, and is safe to call twice.
+// Close stops the cluster, waits for running policy calls to return, and closes the policies. It is safe to
+// call twice.
 func (c *Cluster) Close() { c.stop() }
 
-func (c *Cluster) shut() {
+func (c *Cluster) shutdown() {
 	if c.fake != nil {
 		c.fake.Close()
 	}
@@ -100,11 +101,10 @@ func (c *Cluster) shut() {
 // Addrs returns the addresses of the brokers.
 func (c *Cluster) Addrs() []string { return c.fake.ListenAddrs() }
 
-// Kfake returns the cluster behind the tap, for what only kfake can do. Its control
-// functions do not see our RPCs.
+// Kfake returns the underlying kfake cluster. Its control functions do not see the kcfg RPCs.
 func (c *Cluster) Kfake() *kfake.Cluster { return c.fake }
 
-// CloseConnections closes the connections to the given brokers, to all if none is given.
+// CloseConnections closes the connections to the given brokers, or to all brokers if none is given.
 func (c *Cluster) CloseConnections(nodes ...int32) {
 	c.mu.Lock()
 	var closing []*conn
@@ -119,48 +119,47 @@ func (c *Cluster) CloseConnections(nodes ...int32) {
 	}
 }
 
-// listen is kfake's listen function. It is called for each broker at the start, and for
-// those that AddNode adds.
+// listen is the function for kfake.ListenFn. kfake calls it for each broker at startup and in AddNode.
 func (c *Cluster) listen(network, address string) (net.Listener, error) {
 	l, err := c.cfg.listen(network, address)
 	if err != nil {
 		return nil, err
 	}
-	if c.cfg.tls != nil { // TLS ends in front of the tap
+	if c.cfg.tls != nil { // terminate TLS first, so that conn sees plaintext
 		l = tls.NewListener(l, c.cfg.tls)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	n := &node{Listener: l, c: c}
+	n := &node{Listener: l, cluster: c}
 	for _, o := range c.nodes {
-		n.id = max(n.id, o.id+1) // as kfake counts
+		n.id = max(n.id, o.id+1) // kfake assigns node IDs the same way
 	}
 	c.nodes = append(c.nodes, n)
 	return n, nil
 }
 
-// Accept returns the next connection as a tap.
+// Accept returns the next connection, wrapped in a conn that intercepts its requests.
 func (n *node) Accept() (net.Conn, error) {
 	inner, err := n.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
-	n.c.mu.Lock()
-	defer n.c.mu.Unlock()
-	if n.c.closed {
+	n.cluster.mu.Lock()
+	defer n.cluster.mu.Unlock()
+	if n.cluster.closed {
 		_ = inner.Close()
 		return nil, net.ErrClosed
 	}
 	t := newConn(n, inner)
-	n.c.conns[t] = struct{}{}
-	n.c.record.count(stat{node: n.id, key: connected})
+	n.cluster.conns[t] = struct{}{}
+	n.cluster.recorder.count(counterKey{node: n.id, key: connectionsKey})
 	return t, nil
 }
 
-// Close ends a broker that is removed.
+// Close removes the broker from the cluster and closes its listener.
 func (n *node) Close() error {
-	n.c.mu.Lock()
-	n.c.nodes = slices.DeleteFunc(n.c.nodes, func(o *node) bool { return o == n })
-	n.c.mu.Unlock()
+	n.cluster.mu.Lock()
+	n.cluster.nodes = slices.DeleteFunc(n.cluster.nodes, func(o *node) bool { return o == n })
+	n.cluster.mu.Unlock()
 	return n.Listener.Close()
 }

@@ -16,14 +16,14 @@ import (
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
-func TestImpossibleOptionsAreErrors(t *testing.T) {
+func TestNewRejectsInvalidOptions(t *testing.T) {
 	p := wire.DefaultProtocol()
 	p.PushConfigKey = kmsg.Produce.Int16()
 	for want, opt := range map[string]Option{
 		"a cluster of 0 brokers":         Brokers(0),
 		"API key 0 is below zero":        Protocol(p),
 		"unknown SASL mechanism":         SASL(User{"GSSAPI", "alice", "pw"}),
-		"configure the policy: no color": Alterations(&configured{err: errors.New("no color")}),
+		"configure the policy: no color": Alterations(&recordingPolicy{err: errors.New("no color")}),
 	} {
 		_, err := New(opt)
 		assert.ErrorContains(t, err, want)
@@ -41,12 +41,12 @@ func TestByDefaultTheBrokersListenOnTCP(t *testing.T) {
 	assert.NoError(t, cl.Ping(t.Context()))
 }
 
-func TestABrokerThatIsAddedSpeaksOurRPCsToo(t *testing.T) {
-	b := start(t, Policy(nil))
+func TestAddedBrokerServesKcfgRPCs(t *testing.T) {
+	b := startBroker(t, Policy(nil))
 	id, port, err := b.Kfake().AddNode(-1, 0)
 	require.NoError(t, err)
 	cl := b.newClient(t, kgo.SeedBrokers(fmt.Sprint("localhost:", port)))
-	_, err = cl.SeedBrokers()[0].Request(t.Context(), pushOf(t))
+	_, err = cl.SeedBrokers()[0].Request(t.Context(), pushRequest(t))
 	require.NoError(t, err)
 	require.Len(t, b.Pushes(), 1)
 	assert.Equal(t, id, b.Pushes()[0].Context.Node)
@@ -57,17 +57,17 @@ func TestABrokerThatIsAddedSpeaksOurRPCsToo(t *testing.T) {
 	require.NoError(t, err)
 	b.SetSupport(Unsupported, again)
 	conn := b.dial(t, 1)
-	conn.send(pushOf(t))
+	conn.send(pushRequest(t))
 	conn.requireClosed()
 }
 
-func TestEachSupportModeAdvertisesAndAnswersInItsWay(t *testing.T) {
+func TestSupportControlsApiVersionsAndResponses(t *testing.T) {
 	p := wire.DefaultProtocol()
-	b := start(t, Brokers(2), Policy(nil), DynamicConfigs())
+	b := startBroker(t, Brokers(2), Policy(nil), DynamicConfigs())
 	for mode, want := range map[Support]struct {
 		keys    int
 		feature bool
-		code    int16 // of an answer, below zero if the connection is closed
+		code    int16 // the response's error code; negative if the connection is closed
 	}{
 		Supported:   {3, true, 0},
 		Unsupported: {0, false, -1},
@@ -77,8 +77,9 @@ func TestEachSupportModeAdvertisesAndAnswersInItsWay(t *testing.T) {
 	} {
 		b.SetSupport(mode, 1)
 		conn := b.dial(t, 1)
-		resp := ask[*kmsg.ApiVersionsResponse](conn, apiVersions())
-		keys, feature := 0, false
+		resp := roundTrip[*kmsg.ApiVersionsResponse](conn, apiVersions())
+		keys := 0
+		feature := false
 		for _, k := range resp.ApiKeys {
 			if kmsg.RequestForKey(k.ApiKey) == nil {
 				keys++
@@ -89,71 +90,72 @@ func TestEachSupportModeAdvertisesAndAnswersInItsWay(t *testing.T) {
 		}
 		assert.Equal(t, want.keys, keys, "%d", mode)
 		assert.Equal(t, want.feature, feature, "%d", mode)
-		conn.send(pushOf(t))
+		conn.send(pushRequest(t))
 		if want.code < 0 {
 			conn.requireClosed()
 		} else {
-			assert.Equal(t, want.code, receive[*wire.PushConfigResponse](conn, pushOf(t)).ErrorCode, "%d", mode)
+			assert.Equal(t, want.code, receive[*wire.PushConfigResponse](conn, pushRequest(t)).ErrorCode, "%d", mode)
 		}
-		assert.Zero(t, ask[*wire.PushConfigResponse](b.dial(t, 0), pushOf(t)).ErrorCode, "the other broker")
+		assert.Zero(t, roundTrip[*wire.PushConfigResponse](b.dial(t, 0), pushRequest(t)).ErrorCode, "the other broker")
 	}
 }
 
-func TestOnlyWhatIsEnabledIsServed(t *testing.T) {
-	push, describe := pushOf(t), wire.NewDescribeClientConfigsRequest(wire.DefaultProtocol())
+func TestBrokerServesOnlyEnabledRPCs(t *testing.T) {
+	push := pushRequest(t)
+	describe := wire.NewDescribeClientConfigsRequest(wire.DefaultProtocol())
 	for _, tt := range []struct {
 		opt     Option
 		yes, no kmsg.Request
 	}{{Policy(nil), push, describe}, {DynamicConfigs(), describe, push}} {
-		b := start(t, tt.opt)
-		ask[kmsg.Response](b.dial(t, 0), tt.yes)
+		b := startBroker(t, tt.opt)
+		roundTrip[kmsg.Response](b.dial(t, 0), tt.yes)
 		conn := b.dial(t, 0)
 		conn.send(tt.no)
 		conn.requireClosed()
 		conn = b.dial(t, 0)
-		conn.send(at(tt.yes, 1))
+		conn.send(withVersion(tt.yes, 1))
 		conn.requireClosed()
 		tt.yes.SetVersion(0)
 	}
 }
 
-func TestAnApiVersionsThatIsTooNewGetsKafkasAnswer(t *testing.T) {
-	b := start(t, Policy(nil))
+func TestApiVersionsThatIsTooNewGetsUnsupportedVersion(t *testing.T) {
+	b := startBroker(t, Policy(nil))
 	conn := b.dial(t, 0)
-	conn.send(at(kmsg.NewPtrApiVersionsRequest(), 99))
-	resp := receive[*kmsg.ApiVersionsResponse](conn, at(kmsg.NewPtrApiVersionsRequest(), 0))
+	conn.send(withVersion(kmsg.NewPtrApiVersionsRequest(), 99))
+	resp := receive[*kmsg.ApiVersionsResponse](conn, withVersion(kmsg.NewPtrApiVersionsRequest(), 0))
 	assert.Equal(t, kerr.UnsupportedVersion.Code, resp.ErrorCode)
 	assert.Len(t, resp.ApiKeys, 1)
 }
 
-func TestNothingOfOursIsServedBeforeAuthentication(t *testing.T) {
-	b := start(t, Policy(nil), SASL(User{"SCRAM-SHA-256", "alice", "pw"}))
+func TestKcfgRPCsRequireAuthentication(t *testing.T) {
+	b := startBroker(t, Policy(nil), SASL(User{"SCRAM-SHA-256", "alice", "pw"}))
 	conn := b.dial(t, 0)
-	ask[kmsg.Response](conn, apiVersions())
-	conn.send(pushOf(t))
+	roundTrip[kmsg.Response](conn, apiVersions())
+	conn.send(pushRequest(t))
 	conn.requireClosed()
 
-	handshake := at(kmsg.NewPtrSASLHandshakeRequest(), 1)
+	handshake := withVersion(kmsg.NewPtrSASLHandshakeRequest(), 1)
 	handshake.Mechanism = "SCRAM-SHA-256"
-	first := at(kmsg.NewPtrSASLAuthenticateRequest(), 2)
+	first := withVersion(kmsg.NewPtrSASLAuthenticateRequest(), 2)
 	first.SASLAuthBytes = []byte("n,,n=alice,r=nonce")
 	conn = b.dial(t, 0)
-	ask[kmsg.Response](conn, handshake)
-	ask[kmsg.Response](conn, first)
-	conn.send(pushOf(t)) // the client has only said who it is
+	roundTrip[kmsg.Response](conn, handshake)
+	roundTrip[kmsg.Response](conn, first)
+	conn.send(pushRequest(t)) // the client has sent its name, but no proof yet
 	conn.requireClosed()
 }
 
-func TestAWrongPasswordIsAnsweredAsKafkaDoes(t *testing.T) {
-	b := start(t, SASL(User{"PLAIN", "alice", "pw"}))
+func TestWrongPasswordGetsSaslAuthenticationFailed(t *testing.T) {
+	b := startBroker(t, SASL(User{"PLAIN", "alice", "pw"}))
 	cl := b.newClient(t, kgo.SASL(plain.Auth{User: "alice", Pass: "wrong"}.AsMechanism()))
 	assert.ErrorIs(t, cl.Ping(t.Context()), kerr.SaslAuthenticationFailed)
 }
 
 func TestWaitEndsWithTheConditionTheContextOrTheCluster(t *testing.T) {
-	b := start(t, Policy(nil))
+	b := startBroker(t, Policy(nil))
 	cl := b.newClient(t)
-	push := pushOf(t)
+	push := pushRequest(t)
 	go func() { _, _ = cl.Request(t.Context(), push) }()
 	require.NoError(t, b.Wait(t.Context(), func() bool { return len(b.Pushes()) == 1 }))
 	require.Len(t, b.Requests(), 1)
@@ -169,7 +171,7 @@ func TestWaitEndsWithTheConditionTheContextOrTheCluster(t *testing.T) {
 }
 
 func TestAClientSurvivesTheLossOfItsConnections(t *testing.T) {
-	b := start(t, Brokers(2), Topics(1, "orders"))
+	b := startBroker(t, Brokers(2), Topics(1, "orders"))
 	cl := b.newClient(t, kgo.DefaultProduceTopic("orders"))
 	for range 5 {
 		require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("x")).FirstErr())
@@ -179,18 +181,18 @@ func TestAClientSurvivesTheLossOfItsConnections(t *testing.T) {
 }
 
 func TestAnIdleConnectionDoesNotKeepAClusterFromClosing(t *testing.T) {
-	b := start(t)
+	b := startBroker(t)
 	conn := b.dial(t, 0)
-	ask[kmsg.Response](conn, apiVersions())
+	roundTrip[kmsg.Response](conn, apiVersions())
 	b.Close()
 	b.Close()
 	conn.requireClosed()
 }
 
-func TestANewTopicHasAListOfConfigurationsForJava(t *testing.T) {
+func TestCreateTopicsReturnsNonNullConfigs(t *testing.T) {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "new", NumPartitions: 1, ReplicationFactor: 1}}
-	resp, err := req.RequestWith(t.Context(), start(t).newClient(t))
+	resp, err := req.RequestWith(t.Context(), startBroker(t).newClient(t))
 	require.NoError(t, err)
 	assert.NotNil(t, resp.Topics[0].Configs)
 }

@@ -7,69 +7,76 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// resource is what the rights of KIP-133 are on.
+// resource is the target of an ACL from KIP-133.
 type resource struct {
 	typ  kmsg.ACLResourceType
 	name string
 }
 
-var cluster = resource{typ: kmsg.ACLResourceTypeCluster}
+var clusterResource = resource{typ: kmsg.ACLResourceTypeCluster}
 
-// rightsOn returns the resource that has the rights on configurations, and the error of who
-// lacks them.
-func rightsOn(t kmsg.ConfigResourceType, name string) (resource, *kerr.Error) {
+// aclResource returns the resource whose ACLs control access to the given configurations, and the error for a
+// client that is not authorized.
+func aclResource(t kmsg.ConfigResourceType, name string) (resource, *kerr.Error) {
 	switch t {
 	case kmsg.ConfigResourceTypeTopic:
 		return resource{kmsg.ACLResourceTypeTopic, name}, kerr.TopicAuthorizationFailed
 	case kmsg.ConfigResourceTypeGroupConfig:
 		return resource{kmsg.ACLResourceTypeGroup, name}, kerr.GroupAuthorizationFailed
 	}
-	return cluster, kerr.ClusterAuthorizationFailed
+	return clusterResource, kerr.ClusterAuthorizationFailed
 }
 
-// granted reports whether a client has a right. An operation on the cluster covers every
-// resource, which released Kafka does not have.
-func (c *Cluster) granted(from Context, op kmsg.ACLOperation, on resource) bool {
+// isAuthorized reports whether a client may perform an operation on a resource. Unlike in released Kafka, an
+// ACL on the cluster covers every resource.
+func (c *Cluster) isAuthorized(from Context, op kmsg.ACLOperation, target resource) bool {
 	if c.cfg.grants == nil {
 		return true
 	}
 	for _, g := range c.cfg.grants {
 		if g.Principal == "User:"+from.Principal && (g.Operation == op || g.Operation == kmsg.ACLOperationAll) &&
-			(g.Resource == kmsg.ACLResourceTypeCluster || g.Resource == on.typ && g.Name == on.name) {
+			(g.Resource == kmsg.ACLResourceTypeCluster || g.Resource == target.typ && g.Name == target.name) {
 			return true
 		}
 	}
 	return false
 }
 
-func denied(op kmsg.ACLOperation, on resource) string {
-	return fmt.Sprintf("%s on %s %q is not allowed", op, on.typ, on.name)
+func deniedMessage(op kmsg.ACLOperation, target resource) string {
+	return fmt.Sprintf("%s on %s %q is not allowed", op, target.typ, target.name)
 }
 
-// question is what a request asks about a resource.
-type question struct {
+// resourceRequest is the part of a describe or alter request that concerns one resource.
+type resourceRequest struct {
 	Alteration
-	twice bool // the resource, or one of its keys, comes more than once
+	duplicate bool // the resource or one of its keys appears more than once
 }
 
-func (q *question) set(key string, value *string) {
+func (q *resourceRequest) set(key string, value *string) {
 	_, twice := q.Configs[key]
-	q.twice = q.twice || twice
+	q.duplicate = q.duplicate || twice
 	q.Configs[key] = value
 }
 
-// screenConfigs refuses what KIP-133 refuses and kfake does not: missing rights, what comes
-// twice, read-only configurations, and what the policy says no to.
-func (c *Cluster) screenConfigs(from Context, f *forwarded) {
-	var all []*question
-	ask := func(t kmsg.ConfigResourceType, name string, validateOnly bool) *question {
-		q := &question{Alteration: Alteration{Context: from, Type: t, Name: name, Configs: make(map[string]*string), ValidateOnly: validateOnly}}
-		for _, o := range all {
+// checkConfigsRequest refuses the resources that KIP-133 refuses but kfake accepts: those with a missing ACL,
+// a duplicate, a read-only configuration or a policy violation.
+func (c *Cluster) checkConfigsRequest(from Context, f *pendingRequest) {
+	var resources []*resourceRequest
+	addResource := func(t kmsg.ConfigResourceType, name string, validateOnly bool) *resourceRequest {
+		q := &resourceRequest{Alteration: Alteration{
+			Context:      from,
+			Type:         t,
+			Name:         name,
+			Configs:      make(map[string]*string),
+			ValidateOnly: validateOnly,
+		}}
+		for _, o := range resources {
 			if o.Type == t && o.Name == name {
-				o.twice, q.twice = true, true
+				o.duplicate = true
+				q.duplicate = true
 			}
 		}
-		all = append(all, q)
+		resources = append(resources, q)
 		return q
 	}
 	op := kmsg.ACLOperationAlterConfigs
@@ -77,40 +84,41 @@ func (c *Cluster) screenConfigs(from Context, f *forwarded) {
 	case *kmsg.DescribeConfigsRequest:
 		op = kmsg.ACLOperationDescribeConfigs
 		for _, r := range req.Resources {
-			ask(r.ResourceType, r.ResourceName, false)
+			addResource(r.ResourceType, r.ResourceName, false)
 		}
 	case *kmsg.AlterConfigsRequest:
 		for _, r := range req.Resources {
-			q := ask(r.ResourceType, r.ResourceName, req.ValidateOnly)
+			q := addResource(r.ResourceType, r.ResourceName, req.ValidateOnly)
 			for _, c := range r.Configs {
 				q.set(c.Name, c.Value)
 			}
 		}
 	case *kmsg.IncrementalAlterConfigsRequest:
 		for _, r := range req.Resources {
-			q := ask(r.ResourceType, r.ResourceName, req.ValidateOnly)
+			q := addResource(r.ResourceType, r.ResourceName, req.ValidateOnly)
 			for _, c := range r.Configs {
 				q.set(c.Name, c.Value)
 			}
 		}
 	}
 	refused := make(map[int]refusal)
-	for i, q := range all {
-		if r := c.judge(op, q); r.code != 0 {
+	for i, q := range resources {
+		if r := c.checkResource(op, q); r.code != 0 {
 			refused[i] = r
 		}
 	}
 	f.refuseItems("Resources", refused)
 }
 
-func (c *Cluster) judge(op kmsg.ACLOperation, q *question) refusal {
-	on, lacking := rightsOn(q.Type, q.Name)
+// checkResource returns the reason to refuse the operation on one resource, or the zero refusal.
+func (c *Cluster) checkResource(op kmsg.ACLOperation, q *resourceRequest) refusal {
+	target, authErr := aclResource(q.Type, q.Name)
 	switch {
-	case !c.granted(q.Context, op, on):
-		return refusal{lacking.Code, denied(op, on)}
+	case !c.isAuthorized(q.Context, op, target):
+		return refusal{authErr.Code, deniedMessage(op, target)}
 	case op == kmsg.ACLOperationDescribeConfigs:
 		return refusal{}
-	case q.twice:
+	case q.duplicate:
 		return refusal{kerr.InvalidRequest.Code, "the resource, or one of its configs, comes more than once"}
 	}
 	if q.Type == kmsg.ConfigResourceTypeBroker {
@@ -120,16 +128,16 @@ func (c *Cluster) judge(op kmsg.ACLOperation, q *question) refusal {
 			}
 		}
 	}
-	return c.validate(q.Alteration)
+	return c.checkAlterPolicy(q.Alteration)
 }
 
-// validate asks the policy about an alteration.
-func (c *Cluster) validate(a Alteration) refusal {
+// checkAlterPolicy validates an alteration with the AlterPolicy, if there is one.
+func (c *Cluster) checkAlterPolicy(a Alteration) refusal {
 	if c.cfg.alterPolicy == nil {
 		return refusal{}
 	}
 	if err := c.cfg.alterPolicy.Validate(c.ctx, a); err != nil {
-		return refusalOf(err, kerr.PolicyViolation.Code)
+		return policyRefusal(err, kerr.PolicyViolation.Code)
 	}
 	return refusal{}
 }

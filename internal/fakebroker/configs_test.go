@@ -11,26 +11,27 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// noSegments refuses what alters segment.ms.
-type noSegments struct{}
+// noSegmentMsPolicy rejects changes to segment.ms.
+type noSegmentMsPolicy struct{}
 
-func (noSegments) Validate(_ context.Context, a Alteration) error {
+func (noSegmentMsPolicy) Validate(_ context.Context, a Alteration) error {
 	if _, ok := a.Configs["segment.ms"]; ok {
 		return errors.New("not segment.ms")
 	}
 	return nil
 }
 
-// asked is a resource and the key that is altered there.
-type asked struct {
+// alterCase is a resource, the key to alter, and the expected error code.
+type alterCase struct {
 	typ       kmsg.ConfigResourceType
 	name, key string
-	code      int16 // of the answer
+	code      int16
 }
 
-// alterations returns both requests of Kafka that alter configurations.
-func alterations(all []asked) (whole *kmsg.AlterConfigsRequest, incremental *kmsg.IncrementalAlterConfigsRequest) {
-	whole, incremental = kmsg.NewPtrAlterConfigsRequest(), kmsg.NewPtrIncrementalAlterConfigsRequest()
+// alterRequests returns the same changes as an AlterConfigs and an IncrementalAlterConfigs request.
+func alterRequests(all []alterCase) (whole *kmsg.AlterConfigsRequest, incremental *kmsg.IncrementalAlterConfigsRequest) {
+	whole = kmsg.NewPtrAlterConfigsRequest()
+	incremental = kmsg.NewPtrIncrementalAlterConfigsRequest()
 	for _, a := range all {
 		value := new("3600000")
 		whole.Resources = append(whole.Resources, kmsg.AlterConfigsRequestResource{
@@ -44,9 +45,9 @@ func alterations(all []asked) (whole *kmsg.AlterConfigsRequest, incremental *kms
 }
 
 func TestAlterationsAreRefusedResourceByResource(t *testing.T) {
-	b := start(t, Alterations(noSegments{}), Topics(1, "a", "b", "c", "d"))
+	b := startBroker(t, Alterations(noSegmentMsPolicy{}), Topics(1, "a", "b", "c", "d"))
 	const topic, broker = kmsg.ConfigResourceTypeTopic, kmsg.ConfigResourceTypeBroker
-	all := []asked{
+	all := []alterCase{
 		{topic, "a", "retention.ms", 0},
 		{topic, "b", "segment.ms", kerr.PolicyViolation.Code},
 		{topic, "none", "retention.ms", kerr.UnknownTopicOrPartition.Code},
@@ -59,11 +60,11 @@ func TestAlterationsAreRefusedResourceByResource(t *testing.T) {
 	for _, a := range all {
 		want[a.name] = a.code
 	}
-	whole, incremental := alterations(all)
+	whole, incremental := alterRequests(all)
 	conn := b.dial(t, 0)
 	for version := range int16(2) {
 		got := make(map[string]int16)
-		resp := ask[*kmsg.AlterConfigsResponse](conn, at(whole, version+1))
+		resp := roundTrip[*kmsg.AlterConfigsResponse](conn, withVersion(whole, version+1))
 		for _, r := range resp.Resources {
 			got[r.ResourceName] = r.ErrorCode
 		}
@@ -71,14 +72,14 @@ func TestAlterationsAreRefusedResourceByResource(t *testing.T) {
 		assert.Len(t, resp.Resources, len(all))
 
 		clear(got)
-		for _, r := range ask[*kmsg.IncrementalAlterConfigsResponse](conn, at(incremental, version)).Resources {
+		for _, r := range roundTrip[*kmsg.IncrementalAlterConfigsResponse](conn, withVersion(incremental, version)).Resources {
 			got[r.ResourceName] = r.ErrorCode
 		}
 		assert.Equal(t, want, got)
 	}
 }
 
-func TestRightsOnTheClusterCoverEveryResource(t *testing.T) {
+func TestClusterACLsCoverEveryResource(t *testing.T) {
 	grant := func(op kmsg.ACLOperation, on kmsg.ACLResourceType, name string) kfake.ACL {
 		return kfake.ACL{Principal: "User:ANONYMOUS", Operation: op, Resource: on, Name: name}
 	}
@@ -93,20 +94,20 @@ func TestRightsOnTheClusterCoverEveryResource(t *testing.T) {
 		{grant(kmsg.ACLOperationAll, kmsg.ACLResourceTypeCluster, "kafka-cluster"), []int16{0, 0, 0, 0}},
 		{kfake.ACL{Principal: "User:bob", Operation: kmsg.ACLOperationAll, Resource: kmsg.ACLResourceTypeCluster}, []int16{topicDenied, topicDenied, clusterDenied, topicDenied}},
 	} {
-		b := start(t, Topics(1, "a", "b"), Grants(tt.grant))
+		b := startBroker(t, Topics(1, "a", "b"), Grants(tt.grant))
 		conn := b.dial(t, 0)
-		req := at(kmsg.NewPtrDescribeConfigsRequest(), 4)
+		req := withVersion(kmsg.NewPtrDescribeConfigsRequest(), 4)
 		req.Resources = []kmsg.DescribeConfigsRequestResource{
 			{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "a"},
 			{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "b"},
 			{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "0"},
 		}
 		got := make(map[string]int16)
-		for _, r := range ask[*kmsg.DescribeConfigsResponse](conn, req).Resources {
+		for _, r := range roundTrip[*kmsg.DescribeConfigsResponse](conn, req).Resources {
 			got[r.ResourceName] = r.ErrorCode
 		}
-		_, incremental := alterations([]asked{{kmsg.ConfigResourceTypeTopic, "a", "retention.ms", 0}})
-		altered := ask[*kmsg.IncrementalAlterConfigsResponse](conn, incremental).Resources[0].ErrorCode
+		_, incremental := alterRequests([]alterCase{{kmsg.ConfigResourceTypeTopic, "a", "retention.ms", 0}})
+		altered := roundTrip[*kmsg.IncrementalAlterConfigsResponse](conn, incremental).Resources[0].ErrorCode
 		codes := []int16{got["a"], got["b"], got["0"], altered}
 		assert.Equal(t, tt.codes, codes, "%+v", tt.grant)
 	}

@@ -2,6 +2,7 @@ package fakebroker
 
 import (
 	"errors"
+	"fmt"
 	"net"
 	"reflect"
 	"sync"
@@ -10,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
 var (
@@ -17,69 +20,77 @@ var (
 	errRefused  = errors.New("refused a request that has no answer")
 )
 
-// conn is the tap: the connection that kfake gets. kfake reads it with one goroutine and
-// writes to it with another, a whole answer each time. Nothing here blocks on a mutex while
-// it waits for the network: that would stop the clock of a synctest bubble.
+// conn wraps a client's connection before kfake gets it, in order to intercept requests and responses. kfake
+// reads from it on one goroutine and writes to it on another, one whole response per Write. No mutex is held
+// while waiting for the network, because a goroutine blocked on that mutex would stop the clock of a synctest
+// bubble.
 type conn struct {
 	net.Conn
-	c    *Cluster
-	node *node
+	cluster *Cluster
+	node    *node
 
-	rest  []byte                    // what kfake has still to read of a request
-	asked atomic.Pointer[forwarded] // the request that kfake has, nil for none
-	// idle has a value while every request is answered. The goroutine that takes it owns
-	// client.
+	unread   []byte                         // the part of the current request that kfake has not read yet
+	inFlight atomic.Pointer[pendingRequest] // the request that kfake is handling, or nil
+	// idle holds a token while no request awaits its response. The goroutine that takes the token owns the
+	// client field.
 	idle   chan struct{}
-	client client
+	client clientInfo
 
-	done  chan struct{} // closed with the connection
+	done  chan struct{} // closed when the connection closes
 	close func()
 }
 
-// forwarded is a request that kfake has to answer.
-type forwarded struct {
+// pendingRequest is a request that has no response yet, together with the changes to make to the response.
+type pendingRequest struct {
 	*request
-	fault  *Fault
-	change func(kmsg.Response) // of the answer, nil for none
+	fault        *Fault
+	editResponse func(kmsg.Response) // edits kfake's response; may be nil
 }
 
 func newConn(n *node, inner net.Conn) *conn {
-	t := &conn{Conn: inner, c: n.c, node: n, idle: make(chan struct{}, 1), done: make(chan struct{})}
+	t := &conn{
+		Conn:    inner,
+		cluster: n.cluster,
+		node:    n,
+		idle:    make(chan struct{}, 1),
+		done:    make(chan struct{}),
+	}
 	t.idle <- struct{}{}
 	t.close = sync.OnceFunc(func() {
 		close(t.done)
-		t.c.mu.Lock()
-		delete(t.c.conns, t)
-		t.c.mu.Unlock()
+		t.cluster.mu.Lock()
+		delete(t.cluster.conns, t)
+		t.cluster.mu.Unlock()
 		_ = inner.Close()
 	})
 	return t
 }
 
-// Close is called by kfake. It is all that kfake does about a user with a wrong password,
-// whom Kafka sends an error first.
+// Close is called by kfake. If a password is wrong, kfake only closes the connection, whereas Kafka sends an
+// error first. Close sends that error.
 func (t *conn) Close() error {
-	if f := t.asked.Load(); f != nil && f.Key() == kmsg.SASLAuthenticate.Int16() && f.fault == nil && t.c.ctx.Err() == nil {
-		_, _ = t.Conn.Write(f.answer(refuse(f.Request, kerr.SaslAuthenticationFailed.Code, "Authentication failed: Invalid username or password")))
+	if f := t.inFlight.Load(); f != nil && f.Key() == kmsg.SASLAuthenticate.Int16() && f.fault == nil && t.cluster.ctx.Err() == nil {
+		_, _ = t.Conn.Write(f.encodeResponse(refuse(f.Request, kerr.SaslAuthenticationFailed.Code, "Authentication failed: Invalid username or password")))
 	}
 	t.close()
 	return nil
 }
 
-// Read gives kfake the requests that it is to answer, and answers the others.
+// Read returns the requests that kfake must handle. It responds to all other requests itself.
 func (t *conn) Read(p []byte) (int, error) {
-	for len(t.rest) == 0 {
-		if err := t.next(); err != nil {
+	for len(t.unread) == 0 {
+		if err := t.handleNextRequest(); err != nil {
 			return 0, err
 		}
 	}
-	n := copy(p, t.rest)
-	t.rest = t.rest[n:]
+	n := copy(p, t.unread)
+	t.unread = t.unread[n:]
 	return n, nil
 }
 
-// next takes the next request when the one before is answered.
-func (t *conn) next() error {
+// handleNextRequest reads a request and waits until the previous response has been sent. It then either
+// responds to the request or stores it in t.unread for kfake.
+func (t *conn) handleNextRequest() error {
 	frame, err := readFrame(t.Conn)
 	if err != nil {
 		return err
@@ -89,59 +100,59 @@ func (t *conn) next() error {
 	case <-t.done:
 		return net.ErrClosed
 	}
-	r, err := t.c.parse(frame)
+	r, err := t.cluster.parseRequest(frame)
 	if err != nil {
 		return err
 	}
-	s := stat{node: t.node.id, key: r.Key()}
+	s := counterKey{node: t.node.id, key: r.Key()}
 	if produce, ok := r.Request.(*kmsg.ProduceRequest); ok {
 		s.acks = produce.Acks
 	}
-	fault := t.c.script.take(s)
-	t.c.record.count(s)
+	fault := t.cluster.script.nextFault(s)
+	t.cluster.recorder.count(s)
 	if fault != nil && fault.Close == CloseOnReceipt {
 		return errScripted
 	}
-	f := &forwarded{request: r, fault: fault}
+	f := &pendingRequest{request: r, fault: fault}
 	resp, err := t.respond(f)
 	if err != nil {
 		return err
 	}
-	if observe := t.c.cfg.observe; observe != nil {
-		observe(Request{Context: t.context(r), At: time.Now(), Body: r.Request, Answer: resp})
+	if observe := t.cluster.cfg.observe; observe != nil {
+		observe(Request{Context: t.requestContext(r), At: time.Now(), Body: r.Request, Answer: resp})
 	}
 	if resp != nil {
-		if s.noAnswer() {
+		if s.hasNoResponse() {
 			return errRefused
 		}
 		if fault != nil && fault.ThrottleMillis != 0 {
 			reflect.ValueOf(resp).Elem().FieldByName("ThrottleMillis").SetInt(int64(fault.ThrottleMillis))
 		}
-		if err := t.send(r.answer(resp), fault); err != nil {
+		if err := t.send(r.encodeResponse(resp), fault); err != nil {
 			return err
 		}
 		t.idle <- struct{}{}
 		return nil
 	}
-	if s.noAnswer() {
+	if s.hasNoResponse() {
 		t.idle <- struct{}{}
 	} else {
-		t.asked.Store(f)
+		t.inFlight.Store(f)
 	}
-	t.rest = r.frame
+	t.unread = r.frame
 	return nil
 }
 
-// Write passes an answer of kfake on.
+// Write sends kfake's response to the client, after applying any edit and fault.
 func (t *conn) Write(p []byte) (int, error) {
-	f := t.asked.Swap(nil)
+	f := t.inFlight.Swap(nil)
 	if f == nil {
 		return t.Conn.Write(p)
 	}
 	frame := p
-	if f.change != nil {
+	if f.editResponse != nil {
 		var err error
-		if frame, err = f.patch(p, f.change); err != nil {
+		if frame, err = f.patchResponse(p, f.editResponse); err != nil {
 			return 0, err
 		}
 	}
@@ -152,19 +163,19 @@ func (t *conn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// send writes an answer as the fault wants it.
+// send writes a response, applying the fault if there is one.
 func (t *conn) send(frame []byte, f *Fault) error {
 	if f == nil {
 		_, err := t.Conn.Write(frame)
 		return err
 	}
 	if f.Delay != 0 {
-		var over <-chan time.Time
+		var elapsed <-chan time.Time
 		if f.Delay > 0 {
-			over = time.After(f.Delay)
+			elapsed = time.After(f.Delay)
 		}
 		select {
-		case <-over:
+		case <-elapsed:
 		case <-t.done:
 			return net.ErrClosed
 		}
@@ -176,15 +187,115 @@ func (t *conn) send(frame []byte, f *Fault) error {
 			return net.ErrClosed
 		}
 	}
-	if f.Close == CloseBeforeAnswer {
+	if f.Close == CloseBeforeResponse {
 		return errScripted
 	}
 	if f.Body != nil {
-		frame = sized(append(frame[:8:8], f.Body...))
+		frame = setFrameSize(append(frame[:8:8], f.Body...))
 	}
 	_, err := t.Conn.Write(frame)
-	if f.Close == CloseAfterAnswer {
+	if f.Close == CloseAfterResponse {
 		return errors.Join(errScripted, err)
 	}
 	return err
+}
+
+// respond returns the response to a request, or nil if kfake must handle the request.
+func (t *conn) respond(f *pendingRequest) (kmsg.Response, error) {
+	if f.fault != nil && f.fault.Code != 0 {
+		return refuse(f.Request, f.fault.Code, f.fault.Message), nil
+	}
+	switch req := f.Request.(type) {
+	case *kmsg.ApiVersionsRequest:
+		f.editResponse = func(resp kmsg.Response) {
+			t.client.softwareName = req.ClientSoftwareName
+			t.client.softwareVersion = req.ClientSoftwareVersion
+			t.cluster.advertise(t.node, resp.(*kmsg.ApiVersionsResponse))
+		}
+		return nil, nil
+	case *kmsg.SASLHandshakeRequest:
+		f.editResponse = func(resp kmsg.Response) {
+			if resp.(*kmsg.SASLHandshakeResponse).ErrorCode == 0 {
+				t.client.mechanism = req.Mechanism
+				t.client.pendingUser = ""
+			}
+		}
+		return nil, nil
+	case *kmsg.SASLAuthenticateRequest:
+		f.editResponse = func(resp kmsg.Response) {
+			if resp.(*kmsg.SASLAuthenticateResponse).ErrorCode == 0 {
+				t.client.authenticate(req.SASLAuthBytes)
+			}
+		}
+		return nil, nil
+	}
+	isKcfgRPC := kmsg.RequestForKey(f.Key()) == nil
+	switch {
+	case t.cluster.cfg.sasl && t.client.user == "":
+		if isKcfgRPC {
+			return nil, fmt.Errorf("%T before authentication", f.Request)
+		}
+		return nil, nil // kfake closes the connection
+	case isKcfgRPC:
+		return t.serveKcfgRPC(f)
+	case t.cluster.cfg.identifierLimits:
+		if resp := enforceNameLimits(f); resp != nil {
+			return resp, nil
+		}
+	}
+	switch f.Request.(type) {
+	case *kmsg.DescribeConfigsRequest, *kmsg.AlterConfigsRequest, *kmsg.IncrementalAlterConfigsRequest:
+		t.cluster.checkConfigsRequest(t.requestContext(f.request), f)
+	case *kmsg.CreateTopicsRequest:
+		replaceNullTopicConfigs(f)
+	}
+	return nil, nil
+}
+
+// replaceNullTopicConfigs replaces the null configuration lists in kfake's CreateTopics response with empty
+// lists. Java's admin client fails on null.
+func replaceNullTopicConfigs(f *pendingRequest) {
+	next := f.editResponse
+	f.editResponse = func(resp kmsg.Response) {
+		topics := resp.(*kmsg.CreateTopicsResponse).Topics
+		for i := range topics {
+			topics[i].Configs = append([]kmsg.CreateTopicsResponseTopicConfig{}, topics[i].Configs...)
+		}
+		if next != nil {
+			next(resp)
+		}
+	}
+}
+
+// serveKcfgRPC handles PushConfig, DescribeClientConfigs and AlterClientConfigs.
+func (t *conn) serveKcfgRPC(f *pendingRequest) (kmsg.Response, error) {
+	c := t.cluster
+	c.mu.Lock()
+	if c.closed {
+		c.mu.Unlock()
+		return nil, net.ErrClosed
+	}
+	c.serving.Add(1)
+	support := t.node.support
+	c.mu.Unlock()
+	defer c.serving.Done()
+
+	if f.GetVersion() != 0 || !c.serves(support, f.Key()) {
+		return nil, fmt.Errorf("unknown API key %d or version %d", f.Key(), f.GetVersion())
+	}
+	if support == Unserved {
+		return refuse(f.Request, kerr.UnsupportedVersion.Code, ""), nil
+	}
+	var resp kmsg.Response
+	from := t.requestContext(f.request)
+	switch req := f.Request.(type) {
+	case *wire.PushConfigRequest:
+		resp = c.pushConfig(from, req)
+	case *wire.DescribeClientConfigsRequest:
+		resp = c.describeClientConfigs(from, req)
+	case *wire.AlterClientConfigsRequest:
+		resp = c.alterClientConfigs(from, req)
+	}
+	c.recorder.add(Request{Context: from, At: time.Now(), Body: f.Request, Answer: resp})
+	return resp, nil
 }

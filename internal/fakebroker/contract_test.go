@@ -18,9 +18,8 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
 
-// certificates returns the two ends of TLS. The client shows the server's certificate as its
-// own.
-func certificates() (server, client *tls.Config) {
+// tlsConfigs returns TLS configurations for a server and a client. Both present the same certificate.
+func tlsConfigs() (server, client *tls.Config) {
 	s := httptest.NewTLSServer(nil)
 	defer s.Close()
 	pool := x509.NewCertPool()
@@ -29,9 +28,9 @@ func certificates() (server, client *tls.Config) {
 		&tls.Config{Certificates: s.TLS.Certificates, RootCAs: pool, ServerName: "example.com", MinVersion: tls.VersionTLS13}
 }
 
-// The tap relies on how kfake reads and writes: an answer is one Write.
-func TestAClientWorksWhileItSendsRequestsOfOurs(t *testing.T) {
-	server, client := certificates()
+// conn relies on kfake writing each response with a single Write. This test checks that assumption.
+func TestClientProducesAndConsumesWhileSendingKcfgRPCs(t *testing.T) {
+	server, client := tlsConfigs()
 	for _, tt := range []struct {
 		name      string
 		tls       *tls.Config
@@ -58,7 +57,7 @@ func TestAClientWorksWhileItSendsRequestsOfOurs(t *testing.T) {
 			if tt.tls != nil {
 				opts = append(opts, TLS(server))
 			}
-			b := start(t, opts...)
+			b := startBroker(t, opts...)
 			if tt.tls != nil {
 				kopts = append(kopts, kgo.Dialer(b.dialTLS(tt.tls)))
 			}
@@ -68,7 +67,7 @@ func TestAClientWorksWhileItSendsRequestsOfOurs(t *testing.T) {
 			var work sync.WaitGroup
 			work.Go(func() {
 				for range pushes {
-					_, err := cl.Request(t.Context(), pushOf(t, text("client.id", "app")))
+					_, err := cl.Request(t.Context(), pushRequest(t, stringEntry("client.id", "app")))
 					assert.NoError(t, err)
 				}
 			})
@@ -90,19 +89,19 @@ func TestAClientWorksWhileItSendsRequestsOfOurs(t *testing.T) {
 }
 
 func TestPipelinedRequestsAreAnsweredInOrder(t *testing.T) {
-	b := start(t, Topics(1, "orders"), Policy(nil))
+	b := startBroker(t, Topics(1, "orders"), Policy(nil))
 	conn := b.dial(t, 0)
 	var frames []byte
 	f := new(kmsg.RequestFormatter)
-	noAck := at(kmsg.NewPtrProduceRequest(), 11)
-	for _, req := range []kmsg.Request{at(kmsg.NewPtrMetadataRequest(), 12), pushOf(t), noAck, pushOf(t), apiVersions()} {
+	noAck := withVersion(kmsg.NewPtrProduceRequest(), 11)
+	for _, req := range []kmsg.Request{withVersion(kmsg.NewPtrMetadataRequest(), 12), pushRequest(t), noAck, pushRequest(t), apiVersions()} {
 		frames = f.AppendRequest(frames, req, int32(req.Key()))
 	}
 	for part := range slices.Chunk(frames, 5) {
 		_, err := conn.Write(part)
 		require.NoError(t, err)
 	}
-	for _, req := range []kmsg.Request{at(kmsg.NewPtrMetadataRequest(), 12), pushOf(t), pushOf(t), apiVersions()} {
+	for _, req := range []kmsg.Request{withVersion(kmsg.NewPtrMetadataRequest(), 12), pushRequest(t), pushRequest(t), apiVersions()} {
 		receive[kmsg.Response](conn, req)
 	}
 }

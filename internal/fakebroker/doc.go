@@ -1,19 +1,19 @@
-// Package fakebroker is the reference broker of KIP-1324 (config push) and KIP-649 (dynamic
-// client configurations), for tests, examples and kcfg broker. It also has what kfake lacks
-// of KIP-133 (rights, a policy for alterations, refusal of duplicates and of read-only
-// configurations) and KIP-1233 (limits of identifiers).
+// Package fakebroker is the reference broker for KIP-1324 (config push) and KIP-649 (dynamic client
+// configurations). Tests, examples and "kcfg broker" use it. It also implements the parts of KIP-133 (ACLs,
+// the alter policy, and refusing duplicate or read-only configurations) and of KIP-1233 (identifier limits)
+// that kfake lacks.
 //
-// It is a kfake cluster behind a tap. kfake cannot answer API keys that kmsg does not know,
-// so the connections that it gets are ours: they answer our requests, pass the others on,
-// and add our keys to the ApiVersions answers. As in Kafka, a connection has one request at
-// a time in the broker.
+// The broker is a kfake cluster whose connections are intercepted, because kfake cannot serve API keys that
+// kmsg does not know. Each connection handles the kcfg RPCs (PushConfig, DescribeClientConfigs and
+// AlterClientConfigs) itself, passes other requests on to kfake, and adds the kcfg API keys to ApiVersions
+// responses. As in Kafka, the broker handles one request per connection at a time.
 //
-// With the Listen function of a memnet.Network it runs in a testing/synctest bubble.
+// To run the broker in a testing/synctest bubble, pass it the Listen method of a memnet.Network.
 //
-// What is refused is an error code of the answer. Its message names configuration keys and
-// never a value. What no broker could answer, such as an unknown API key or a request before
-// authentication, closes the connection.
+// A refused request gets a response with an error code. The error message may name configuration keys, but
+// never a value. A request that no broker could respond to, such as one with an unknown API key or one sent
+// before authentication, closes the connection.
 //
-// A client is told a throttle time, and it is not enforced. All requests of ours are kept in
-// memory until the cluster is closed.
+// The broker can send a throttle time, but does not enforce it. It keeps all kcfg requests in memory until
+// the cluster is closed.
 package fakebroker

@@ -12,10 +12,11 @@ import (
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
-// tooLong returns the refusal of the first name that is too long for a request of ours.
-func (c *Cluster) tooLong(names ...*string) (r refusal) {
+// checkNameLengths returns the refusal for the first name in a kcfg RPC that exceeds the identifier limit, or
+// the zero refusal.
+func (c *Cluster) checkNameLengths(names ...*string) (r refusal) {
 	for _, name := range names {
-		if c.cfg.limits && name != nil && r.code == 0 {
+		if c.cfg.identifierLimits && name != nil && r.code == 0 {
 			if r = checkName(nil, "ClientID", *name); r.code != 0 {
 				r.code = c.cfg.protocol.ResourceIdentifierTooLargeCode
 			}
@@ -24,18 +25,18 @@ func (c *Cluster) tooLong(names ...*string) (r refusal) {
 	return r
 }
 
-// describe answers a DescribeClientConfigs.
-func (c *Cluster) describe(from Context, req *wire.DescribeClientConfigsRequest) kmsg.Response {
+// describeClientConfigs handles a DescribeClientConfigs request.
+func (c *Cluster) describeClientConfigs(from Context, req *wire.DescribeClientConfigsRequest) kmsg.Response {
 	names := []*string{&from.ClientID}
 	for _, p := range req.Components {
 		names = append(names, p.Match)
 	}
-	if r := c.tooLong(names...); r.code != 0 {
+	if r := c.checkNameLengths(names...); r.code != 0 {
 		return refuse(req, r.code, r.message)
 	}
 	const op = kmsg.ACLOperationDescribeConfigs
-	if (!req.ResolveEntity || c.cfg.authorizeSelf) && !c.granted(from, op, cluster) {
-		return refuse(req, kerr.ClusterAuthorizationFailed.Code, denied(op, cluster))
+	if (!req.ResolveEntity || c.cfg.authorizeSelf) && !c.isAuthorized(from, op, clusterResource) {
+		return refuse(req, kerr.ClusterAuthorizationFailed.Code, deniedMessage(op, clusterResource))
 	}
 	resp := req.ResponseKind().(*wire.DescribeClientConfigsResponse)
 	err := checkFilter(req)
@@ -44,7 +45,7 @@ func (c *Cluster) describe(from Context, req *wire.DescribeClientConfigsRequest)
 		self, err = c.describeSelf(from, req)
 		resp.Entries = []wire.DescribeEntry{self}
 	} else if err == nil {
-		resp.Entries = c.store.describe(func(e dynconfig.Entity) bool { return matches(req, e) })
+		resp.Entries = c.store.describe(func(e dynconfig.Entity) bool { return matchesFilter(req, e) })
 	}
 	if err != nil {
 		return refuse(req, kerr.InvalidRequest.Code, err.Error())
@@ -52,8 +53,8 @@ func (c *Cluster) describe(from Context, req *wire.DescribeClientConfigsRequest)
 	return resp
 }
 
-// describeSelf returns what applies to the client that asks. The connection says who its
-// user is.
+// describeSelf returns the configurations that apply to the requesting client, and registers the keys that
+// the client supports. The user is the connection's principal.
 func (c *Cluster) describeSelf(from Context, req *wire.DescribeClientConfigsRequest) (wire.DescribeEntry, error) {
 	e := dynconfig.User(from.Principal)
 	for _, p := range req.Components {
@@ -89,41 +90,41 @@ func checkFilter(req *wire.DescribeClientConfigsRequest) error {
 	return nil
 }
 
-// matches reports whether an entity is one that a valid filter is about. Nothing can be set
-// for default entities, so they match nothing.
-func matches(req *wire.DescribeClientConfigsRequest, e dynconfig.Entity) bool {
-	left := make(map[string]string)
+// matchesFilter reports whether an entity matches the request's filter, which must be valid. A filter for
+// default entities matches nothing, because nothing can be set for them.
+func matchesFilter(req *wire.DescribeClientConfigsRequest, e dynconfig.Entity) bool {
+	unmatched := make(map[string]string)
 	for _, p := range wire.PartsOf(e) {
-		left[p.Type] = *p.Name
+		unmatched[p.Type] = *p.Name
 	}
 	for _, p := range req.Components {
-		name, ok := left[p.EntityType]
+		name, ok := unmatched[p.EntityType]
 		if !ok || p.MatchType == wire.MatchDefault || p.MatchType == wire.MatchExact && name != *p.Match {
 			return false
 		}
-		delete(left, p.EntityType)
+		delete(unmatched, p.EntityType)
 	}
-	return len(left) == 0 || !req.Strict
+	return len(unmatched) == 0 || !req.Strict
 }
 
-// alter answers an AlterClientConfigs, entity by entity.
-func (c *Cluster) alter(from Context, req *wire.AlterClientConfigsRequest) kmsg.Response {
+// alterClientConfigs handles an AlterClientConfigs request. Each entity succeeds or fails on its own.
+func (c *Cluster) alterClientConfigs(from Context, req *wire.AlterClientConfigsRequest) kmsg.Response {
 	const op = kmsg.ACLOperationAlterConfigs
-	if r := c.tooLong(&from.ClientID); r.code != 0 {
+	if r := c.checkNameLengths(&from.ClientID); r.code != 0 {
 		return refuse(req, r.code, r.message)
 	}
-	if !c.granted(from, op, cluster) {
-		return refuse(req, kerr.ClusterAuthorizationFailed.Code, denied(op, cluster))
+	if !c.isAuthorized(from, op, clusterResource) {
+		return refuse(req, kerr.ClusterAuthorizationFailed.Code, deniedMessage(op, clusterResource))
 	}
-	times := make(map[dynconfig.Entity]int)
+	occurrences := make(map[dynconfig.Entity]int)
 	for _, entry := range req.Entries {
 		e, _ := wire.EntityOf(entry.Entity)
-		times[e]++
+		occurrences[e]++
 	}
 	resp := req.ResponseKind().(*wire.AlterClientConfigsResponse)
 	for _, entry := range req.Entries {
 		e, err := wire.EntityOf(entry.Entity)
-		if err == nil && times[e] > 1 {
+		if err == nil && occurrences[e] > 1 {
 			err = errors.New("the entity comes more than once")
 		}
 		r := refusal{kerr.InvalidRequest.Code, ""}
@@ -144,7 +145,7 @@ func (c *Cluster) alter(from Context, req *wire.AlterClientConfigsRequest) kmsg.
 func (c *Cluster) alterEntity(from Context, e dynconfig.Entity, entry wire.AlterEntry, validateOnly bool) refusal {
 	a := Alteration{Context: from, Entity: e, Configs: make(map[string]*string), ValidateOnly: validateOnly}
 	for _, p := range entry.Entity {
-		if r := c.tooLong(p.Name); r.code != 0 {
+		if r := c.checkNameLengths(p.Name); r.code != 0 {
 			return r
 		}
 	}
@@ -160,15 +161,14 @@ func (c *Cluster) alterEntity(from Context, e dynconfig.Entity, entry wire.Alter
 			return refusal{kerr.InvalidConfig.Code, err.Error()}
 		}
 	}
-	r := c.validate(a)
+	r := c.checkAlterPolicy(a)
 	if r.code == 0 && !validateOnly {
 		c.SetClientConfigs(e, entry.Ops...)
 	}
 	return r
 }
 
-// checkOp refuses unknown keys and invalid values. An unknown key that is set can be
-// removed.
+// checkOp refuses unknown keys and invalid values. An unknown key may be removed if it is currently set.
 func (c *Cluster) checkOp(e dynconfig.Entity, op wire.Op) error {
 	key := strconv.QuoteToASCII(op.Key)
 	_, set := c.ClientConfigs()[e][op.Key]

@@ -6,49 +6,49 @@ import (
 	"time"
 )
 
-// Close is when a Fault closes the connection.
+// Close specifies when a Fault closes the connection.
 type Close int
 
-// The times.
+// The points at which a Fault can close the connection.
 const (
-	CloseNever        Close = iota
-	CloseOnReceipt          // the request is not processed
-	CloseBeforeAnswer       // the request is processed, and the answer is not sent
-	CloseAfterAnswer
+	CloseNever          Close = iota
+	CloseOnReceipt            // the request is not processed
+	CloseBeforeResponse       // the request is processed, but the response is not sent
+	CloseAfterResponse
 )
 
-// Fault is what goes wrong with requests, of ours and of Kafka. With several fields set
-// all of it happens, in the order of the fields. A Produce with acks=0, which has no answer,
-// knows CloseOnReceipt alone.
+// Fault is a failure to inject into requests, either kcfg RPCs or Kafka's own. If several fields are set, all
+// take effect, in the order of the fields. Only CloseOnReceipt applies to a Produce request with acks=0,
+// which has no response.
 type Fault struct {
-	Keys  []int16 // API keys; none stands for those of our RPCs
-	Nodes []int32 // none stands for all
-	Skip  int     // how many requests go well first
-	Count int     // how many do not after that: 0 stands for 1, and below 0 for all
+	Keys  []int16 // the API keys to match; empty means the kcfg RPCs
+	Nodes []int32 // the brokers to match; empty means all
+	Skip  int     // how many matching requests to let through first
+	Count int     // how many requests to affect after that; 0 means 1, and negative means all
 
-	// Code is answered instead of processing the request, with Message if the answer
-	// has room for one.
+	// Code is the error code to return instead of processing the request. Message is included if the response
+	// has a field for it.
 	Code    int16
 	Message string
-	// ThrottleMillis is the throttle time that an answer to one of our RPCs tells.
+	// ThrottleMillis is the throttle time to set in the response to a kcfg RPC.
 	ThrottleMillis int32
 
-	// Delay holds the answer back, below zero for ever, and Hold until it is closed.
-	// Nothing else is read of the connection meanwhile.
+	// Delay delays the response, forever if it is negative. Hold delays the response until the channel is
+	// closed. Meanwhile, the broker handles no other request from the connection.
 	Delay time.Duration
 	Hold  <-chan struct{}
-	// Body replaces the answer behind its correlation id.
+	// Body replaces everything after the correlation ID in the response.
 	Body  []byte
 	Close Close
 }
 
-// script has the faults that are still to come.
+// script holds the faults that are not used up yet.
 type script struct {
 	mu     sync.Mutex
 	faults []*Fault
 }
 
-// Script adds faults. A request has the first one that applies to it.
+// Script adds faults. Each request gets the first fault that matches it.
 func (c *Cluster) Script(faults ...Fault) {
 	c.script.mu.Lock()
 	defer c.script.mu.Unlock()
@@ -61,22 +61,22 @@ func (c *Cluster) Script(faults ...Fault) {
 	}
 }
 
-// ClearScript drops the faults that are still to come. Answers that are held back stay so.
+// ClearScript removes the remaining faults. Responses that are already delayed stay delayed.
 func (c *Cluster) ClearScript() {
 	c.script.mu.Lock()
 	defer c.script.mu.Unlock()
 	c.script.faults = nil
 }
 
-// take returns the fault of a request, nil if it has none.
-func (s *script) take(r stat) *Fault {
+// nextFault returns the fault for a request, or nil, and counts the request against Skip and Count.
+func (s *script) nextFault(r counterKey) *Fault {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, f := range s.faults {
 		switch {
 		case !slices.Contains(f.Keys, r.key),
 			len(f.Nodes) > 0 && !slices.Contains(f.Nodes, r.node),
-			r.noAnswer() && f.Close != CloseOnReceipt:
+			r.hasNoResponse() && f.Close != CloseOnReceipt:
 			continue
 		case f.Skip > 0:
 			f.Skip--

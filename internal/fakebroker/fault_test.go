@@ -13,12 +13,18 @@ import (
 
 func TestAFaultAppliesToTheRequestsThatItNames(t *testing.T) {
 	code := func(n int16) Fault { return Fault{Keys: []int16{3}, Code: n} }
-	two, skip, all, node := code(1), code(2), code(3), code(4)
-	two.Count, skip.Skip, all.Count, node.Nodes = 2, 1, -1, []int32{7}
+	two := code(1)
+	two.Count = 2
+	skip := code(2)
+	skip.Skip = 1
+	all := code(3)
+	all.Count = -1
+	node := code(4)
+	node.Nodes = []int32{7}
 	c := new(Cluster)
 	c.Script(node, two, skip, all)
 	take := func(node int32, key int16) int16 {
-		if f := c.script.take(stat{node: node, key: key}); f != nil {
+		if f := c.script.nextFault(counterKey{node: node, key: key}); f != nil {
 			return f.Code
 		}
 		return 0
@@ -34,8 +40,8 @@ func TestAFaultAppliesToTheRequestsThatItNames(t *testing.T) {
 	assert.Zero(t, take(0, 3))
 }
 
-func TestFaultsDamageAnswers(t *testing.T) {
-	metadata := at(kmsg.NewPtrMetadataRequest(), 12)
+func TestFaultsChangeResponses(t *testing.T) {
+	metadata := withVersion(kmsg.NewPtrMetadataRequest(), 12)
 	for _, tt := range []struct {
 		name   string
 		fault  Fault
@@ -43,12 +49,12 @@ func TestFaultsDamageAnswers(t *testing.T) {
 		check  func(rawConn)
 	}{
 		{"code", Fault{Code: 40, Message: "no"}, 0, func(c rawConn) {
-			resp := receive[*wire.PushConfigResponse](c, pushOf(c.t))
+			resp := receive[*wire.PushConfigResponse](c, pushRequest(c.t))
 			assert.EqualValues(t, 40, resp.ErrorCode)
 			assert.Equal(t, "no", *resp.ErrorMessage)
 		}},
 		{"throttle", Fault{ThrottleMillis: 1500}, 1, func(c rawConn) {
-			assert.EqualValues(t, 1500, receive[*wire.PushConfigResponse](c, pushOf(c.t)).ThrottleMillis)
+			assert.EqualValues(t, 1500, receive[*wire.PushConfigResponse](c, pushRequest(c.t)).ThrottleMillis)
 		}},
 		{"body", Fault{Body: []byte{1, 2, 3, 4}}, 1, func(c rawConn) {
 			frame, err := readFrame(c)
@@ -56,51 +62,51 @@ func TestFaultsDamageAnswers(t *testing.T) {
 			assert.Equal(t, []byte{1, 2, 3, 4}, frame[8:])
 		}},
 		{"closed on receipt", Fault{Close: CloseOnReceipt}, 0, rawConn.requireClosed},
-		{"closed before the answer", Fault{Close: CloseBeforeAnswer}, 1, rawConn.requireClosed},
-		{"closed after the answer", Fault{Close: CloseAfterAnswer}, 1, func(c rawConn) {
-			assert.Zero(t, receive[*wire.PushConfigResponse](c, pushOf(c.t)).ErrorCode)
+		{"closed before the response", Fault{Close: CloseBeforeResponse}, 1, rawConn.requireClosed},
+		{"closed after the response", Fault{Close: CloseAfterResponse}, 1, func(c rawConn) {
+			assert.Zero(t, receive[*wire.PushConfigResponse](c, pushRequest(c.t)).ErrorCode)
 			c.requireClosed()
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			b := start(t, Policy(nil))
+			b := startBroker(t, Policy(nil))
 			b.Script(tt.fault)
 			conn := b.dial(t, 0)
-			ask[kmsg.Response](conn, metadata) // is not ours
-			conn.send(pushOf(t))
+			roundTrip[kmsg.Response](conn, metadata) // not a kcfg RPC, so the fault does not apply
+			conn.send(pushRequest(t))
 			tt.check(conn)
 			assert.Len(t, b.Pushes(), tt.pushes)
 		})
 	}
 }
 
-func TestRequestsOfKafkaHaveFaultsToo(t *testing.T) {
-	b := start(t, Topics(1, "orders"))
-	req := at(kmsg.NewPtrMetadataRequest(), 12)
+func TestFaultsApplyToKafkaRequests(t *testing.T) {
+	b := startBroker(t, Topics(1, "orders"))
+	req := withVersion(kmsg.NewPtrMetadataRequest(), 12)
 	req.Topics = []kmsg.MetadataRequestTopic{{Topic: new("orders")}}
-	b.Script(Fault{Keys: []int16{req.Key()}, Code: kerr.NotController.Code}, Fault{Keys: []int16{req.Key()}, Close: CloseBeforeAnswer})
+	b.Script(Fault{Keys: []int16{req.Key()}, Code: kerr.NotController.Code}, Fault{Keys: []int16{req.Key()}, Close: CloseBeforeResponse})
 	conn := b.dial(t, 0)
-	assert.Equal(t, kerr.NotController.Code, ask[*kmsg.MetadataResponse](conn, req).Topics[0].ErrorCode)
+	assert.Equal(t, kerr.NotController.Code, roundTrip[*kmsg.MetadataResponse](conn, req).Topics[0].ErrorCode)
 	conn.send(req)
 	conn.requireClosed()
 }
 
-func TestAHeldAnswerMutesItsConnectionAndNoOther(t *testing.T) {
-	b := start(t, Policy(nil))
+func TestHeldResponseBlocksOnlyItsConnection(t *testing.T) {
+	b := startBroker(t, Policy(nil))
 	hold := make(chan struct{})
 	b.Script(Fault{Hold: hold}, Fault{Delay: -1})
 	held, other := b.dial(t, 0), b.dial(t, 0)
-	metadata := at(kmsg.NewPtrMetadataRequest(), 12)
-	held.send(pushOf(t))
+	metadata := withVersion(kmsg.NewPtrMetadataRequest(), 12)
+	held.send(pushRequest(t))
 	held.send(metadata)
 	require.NoError(t, b.Wait(t.Context(), func() bool { return len(b.Pushes()) == 1 }))
-	ask[kmsg.Response](other, metadata)
+	roundTrip[kmsg.Response](other, metadata)
 	assert.Equal(t, 1, b.Count(0, metadata.Key()))
 	close(hold)
-	receive[kmsg.Response](held, pushOf(t))
+	receive[kmsg.Response](held, pushRequest(t))
 	receive[kmsg.Response](held, metadata)
 
-	held.send(pushOf(t)) // is never answered
+	held.send(pushRequest(t)) // never gets a response
 	require.NoError(t, b.Wait(t.Context(), func() bool { return len(b.Pushes()) == 2 }))
 	b.Close()
 	held.requireClosed()

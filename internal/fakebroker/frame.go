@@ -11,25 +11,25 @@ import (
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
-const maxRequest = 100 << 20 // Kafka's default of socket.request.max.bytes
+const maxRequestBytes = 100 << 20 // Kafka's default of socket.request.max.bytes
 
-// request is a request of a client.
+// request is a decoded request and its header.
 type request struct {
 	kmsg.Request
-	correlation int32
-	clientID    string
-	frame       []byte // with its size
-	head        int    // where the body begins
+	correlationID int32
+	clientID      string
+	frame         []byte // includes the size prefix
+	bodyOffset    int    // the index in frame at which the body begins
 }
 
-// readFrame reads a frame with its size.
+// readFrame reads one frame and returns it with its size prefix.
 func readFrame(from io.Reader) ([]byte, error) {
 	var size [4]byte
 	if _, err := io.ReadFull(from, size[:]); err != nil {
 		return nil, err
 	}
 	n := binary.BigEndian.Uint32(size[:])
-	if n < 8 || n > maxRequest {
+	if n < 8 || n > maxRequestBytes {
 		return nil, fmt.Errorf("a request of %d bytes", n)
 	}
 	frame := make([]byte, 4+n)
@@ -38,11 +38,12 @@ func readFrame(from io.Reader) ([]byte, error) {
 	return frame, err
 }
 
-// parse decodes a frame. An error closes the connection, as in Kafka.
-func (c *Cluster) parse(frame []byte) (*request, error) {
+// parseRequest decodes a frame. An error closes the connection, as in Kafka.
+func (c *Cluster) parseRequest(frame []byte) (*request, error) {
 	b := kbin.Reader{Src: frame[4:]}
-	key, version := b.Int16(), b.Int16()
-	r := &request{frame: frame, correlation: b.Int32()}
+	key := b.Int16()
+	version := b.Int16()
+	r := &request{frame: frame, correlationID: b.Int32()}
 	switch p := c.cfg.protocol; key {
 	case p.DescribeClientConfigsKey:
 		r.Request = wire.NewDescribeClientConfigsRequest(p)
@@ -63,52 +64,53 @@ func (c *Cluster) parse(frame []byte) (*request, error) {
 	if r.IsFlexible() {
 		kmsg.SkipTags(&b)
 	}
-	r.head = len(frame) - len(b.Src)
+	r.bodyOffset = len(frame) - len(b.Src)
 	if !b.Ok() {
 		return nil, kbin.ErrNotEnoughData
 	}
 	return r, r.ReadFrom(b.Src)
 }
 
-// encode puts a request that was changed into its frame.
+// encode rebuilds the frame after the request has been modified.
 func (r *request) encode() {
-	r.frame = sized(r.AppendTo(r.frame[:r.head:r.head]))
+	r.frame = setFrameSize(r.AppendTo(r.frame[:r.bodyOffset:r.bodyOffset]))
 }
 
-// tagged reports whether the header of the answers has tags. That of ApiVersions has none:
-// the client does not know yet what the broker speaks.
-func tagged(resp kmsg.Response) bool {
+// hasHeaderTags reports whether the response's header has tagged fields. The ApiVersions header never does,
+// because the client does not know the broker's versions yet.
+func hasHeaderTags(resp kmsg.Response) bool {
 	return resp.IsFlexible() && resp.Key() != kmsg.ApiVersions.Int16()
 }
 
-// answer encodes the answer to a request as a frame.
-func (r *request) answer(resp kmsg.Response) []byte {
-	b := kbin.AppendInt32(make([]byte, 4, 64), r.correlation)
-	if tagged(resp) {
+// encodeResponse encodes a response to the request as a frame.
+func (r *request) encodeResponse(resp kmsg.Response) []byte {
+	b := kbin.AppendInt32(make([]byte, 4, 64), r.correlationID)
+	if hasHeaderTags(resp) {
 		b = append(b, 0)
 	}
-	return sized(resp.AppendTo(b))
+	return setFrameSize(resp.AppendTo(b))
 }
 
-// patch changes the answer to a request. An error of ApiVersions stays as it is: it has
-// another version than the request.
-func (r *request) patch(frame []byte, change func(kmsg.Response)) ([]byte, error) {
+// patchResponse decodes a response frame, edits it and encodes it again. It leaves an ApiVersions error
+// unchanged, because that response has a different version than the request.
+func (r *request) patchResponse(frame []byte, change func(kmsg.Response)) ([]byte, error) {
 	resp := r.ResponseKind()
 	b := kbin.Reader{Src: frame[8:]}
 	if r.Key() == kmsg.ApiVersions.Int16() && binary.BigEndian.Uint16(b.Src) != 0 {
 		return frame, nil
 	}
-	if tagged(resp) {
+	if hasHeaderTags(resp) {
 		kmsg.SkipTags(&b)
 	}
 	if err := resp.ReadFrom(b.Src); err != nil {
 		return nil, err
 	}
 	change(resp)
-	return r.answer(resp), nil
+	return r.encodeResponse(resp), nil
 }
 
-func sized(frame []byte) []byte {
+// setFrameSize fills in the frame's size prefix and returns the frame.
+func setFrameSize(frame []byte) []byte {
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
 	return frame
 }

@@ -10,23 +10,27 @@ import (
 )
 
 const (
-	maxName     = 249  // characters, as Java counts
-	maxMetadata = 4096 // bytes, Kafka's default of offset.metadata.max.bytes
+	maxNameLength    = 249  // UTF-16 code units, as in Java
+	maxMetadataBytes = 4096 // bytes, Kafka's default of offset.metadata.max.bytes
 )
 
-// limitNames refuses a request of Kafka's that has a name which is too long (KIP-1233). It
-// returns nil if kfake has to answer, perhaps without some topics.
-func limitNames(f *forwarded) kmsg.Response {
-	list, code := "", kerr.InvalidTopicException.Code // of items that are refused one by one
+// enforceNameLimits refuses a Kafka request that contains a name that is too long (KIP-1233). It returns nil
+// if kfake must handle the request, from which refused topics or quota entries may have been removed.
+func enforceNameLimits(f *pendingRequest) kmsg.Response {
+	// If list is set, it names the field whose items are refused individually, with this code.
+	list := ""
+	code := kerr.InvalidTopicException.Code
 	switch kmsg.Key(f.Key()) {
 	case kmsg.Metadata, kmsg.CreateTopics: // clients ask for all of their topics at once
 		list = "Topics"
 	case kmsg.DeleteTopics:
-		if list = "Topics"; f.GetVersion() < 6 {
+		list = "Topics"
+		if f.GetVersion() < 6 {
 			list = "TopicNames"
 		}
 	case kmsg.AlterClientQuotas:
-		list, code = "Entries", kerr.InvalidRequest.Code
+		list = "Entries"
+		code = kerr.InvalidRequest.Code
 	case kmsg.Produce, kmsg.Fetch, kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat, kmsg.LeaveGroup,
 		kmsg.OffsetCommit, kmsg.OffsetFetch, kmsg.FindCoordinator, kmsg.InitProducerID,
 		kmsg.AddPartitionsToTxn, kmsg.TxnOffsetCommit, kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat,
@@ -55,10 +59,10 @@ func limitNames(f *forwarded) kmsg.Response {
 	return nil
 }
 
-// checkNames returns why a request is refused for the names in a part of it, and zero if it
-// is not.
+// checkNames returns the refusal for the first name in part of a request that is too long, or the zero
+// refusal.
 func checkNames(req kmsg.Request, name string, part reflect.Value) (r refusal) {
-	eachText(name, part, func(field, text string) {
+	eachString(name, part, func(field, text string) {
 		if r.code == 0 {
 			r = checkName(req, field, text)
 		}
@@ -66,28 +70,30 @@ func checkNames(req kmsg.Request, name string, part reflect.Value) (r refusal) {
 	return r
 }
 
-// eachText calls fn with every text in v and the name of its field.
-func eachText(field string, v reflect.Value, fn func(field, text string)) {
+// eachString calls fn with every string in v and the name of the field that holds it.
+func eachString(field string, v reflect.Value, fn func(field, text string)) {
 	switch v.Kind() {
 	case reflect.String:
 		fn(field, v.String())
 	case reflect.Pointer:
 		if !v.IsNil() {
-			eachText(field, v.Elem(), fn)
+			eachString(field, v.Elem(), fn)
 		}
 	case reflect.Slice:
 		for i := 0; i < v.Len() && v.Type().Elem().Kind() != reflect.Uint8; i++ {
-			eachText(field, v.Index(i), fn)
+			eachString(field, v.Index(i), fn)
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
-			eachText(v.Type().Field(i).Name, v.Field(i), fn)
+			eachString(v.Type().Field(i).Name, v.Field(i), fn)
 		}
 	}
 }
 
+// checkName checks the length of a name. The name of its kmsg field determines which limit applies, if any.
 func checkName(req kmsg.Request, field, name string) refusal {
-	what, limit := "", maxName
+	what := ""
+	limit := maxNameLength
 	switch field {
 	case "ClientID":
 		what = "client id"
@@ -114,13 +120,15 @@ func checkName(req kmsg.Request, field, name string) refusal {
 			what = "coordinator key"
 		}
 	case "MemberID":
-		// Brokers make the ids of other requests, and longer ones.
+		// Only client-generated member IDs are limited. In other requests, the broker generated the ID, which
+		// is longer.
 		if _, ok := req.(*kmsg.ShareGroupHeartbeatRequest); ok || req.Key() == kmsg.ConsumerGroupHeartbeat.Int16() && req.GetVersion() >= 1 {
-			what, limit = "member", 36
+			what = "member"
+			limit = 36
 		}
 	case "Metadata":
-		if len(name) > maxMetadata {
-			return refusal{kerr.OffsetMetadataTooLarge.Code, fmt.Sprintf("the offset metadata has %d bytes: the limit is %d", len(name), maxMetadata)}
+		if len(name) > maxMetadataBytes {
+			return refusal{kerr.OffsetMetadataTooLarge.Code, fmt.Sprintf("the offset metadata has %d bytes: the limit is %d", len(name), maxMetadataBytes)}
 		}
 	}
 	if what == "" || len(name) <= limit {

@@ -17,7 +17,7 @@ import (
 )
 
 func TestKafkasRequestsWithALongNameAreRefused(t *testing.T) {
-	b := start(t, IdentifierLimits())
+	b := startBroker(t, IdentifierLimits())
 	conn := b.dial(t, 0)
 	const bad = 42
 	for name, tt := range map[string]struct {
@@ -27,23 +27,26 @@ func TestKafkasRequestsWithALongNameAreRefused(t *testing.T) {
 		want    int16
 	}{
 		"group": {249, func(s string) kmsg.Request {
-			r := at(kmsg.NewPtrHeartbeatRequest(), 4)
+			r := withVersion(kmsg.NewPtrHeartbeatRequest(), 4)
 			r.Group = s
 			return r
 		}, func(r kmsg.Response) int16 { return r.(*kmsg.HeartbeatResponse).ErrorCode }, bad},
 		"instance": {249, func(s string) kmsg.Request {
-			r := at(kmsg.NewPtrLeaveGroupRequest(), 5)
+			r := withVersion(kmsg.NewPtrLeaveGroupRequest(), 5)
 			r.Members = []kmsg.LeaveGroupRequestMember{{MemberID: strings.Repeat("m", 99), InstanceID: &s}}
 			return r
 		}, func(r kmsg.Response) int16 { return r.(*kmsg.LeaveGroupResponse).ErrorCode }, bad},
 		"member": {36, func(s string) kmsg.Request {
-			r := at(kmsg.NewPtrConsumerGroupHeartbeatRequest(), 1)
-			r.Group, r.MemberID, r.MemberEpoch = "g", s, -1
+			r := withVersion(kmsg.NewPtrConsumerGroupHeartbeatRequest(), 1)
+			r.Group = "g"
+			r.MemberID = s
+			r.MemberEpoch = -1
 			return r
 		}, func(r kmsg.Response) int16 { return r.(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode }, bad},
 		"topic": {249, func(s string) kmsg.Request {
-			r := at(kmsg.NewPtrProduceRequest(), 11)
-			r.Acks, r.Topics = -1, []kmsg.ProduceRequestTopic{{Topic: s, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: 7}}}}
+			r := withVersion(kmsg.NewPtrProduceRequest(), 11)
+			r.Acks = -1
+			r.Topics = []kmsg.ProduceRequestTopic{{Topic: s, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: 7}}}}
 			return r
 		}, func(r kmsg.Response) int16 {
 			p := r.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
@@ -51,35 +54,36 @@ func TestKafkasRequestsWithALongNameAreRefused(t *testing.T) {
 			return p.ErrorCode
 		}, bad},
 		"offset metadata": {4096, func(s string) kmsg.Request {
-			r := at(kmsg.NewPtrOffsetCommitRequest(), 8)
-			r.Group, r.Topics = "g", []kmsg.OffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Metadata: &s}}}}
+			r := withVersion(kmsg.NewPtrOffsetCommitRequest(), 8)
+			r.Group = "g"
+			r.Topics = []kmsg.OffsetCommitRequestTopic{{Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Metadata: &s}}}}
 			return r
 		}, func(r kmsg.Response) int16 { return r.(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode }, kerr.OffsetMetadataTooLarge.Code},
 		"coordinator key": {249, func(s string) kmsg.Request {
-			r := at(kmsg.NewPtrFindCoordinatorRequest(), 4)
+			r := withVersion(kmsg.NewPtrFindCoordinatorRequest(), 4)
 			r.CoordinatorKeys = []string{s}
 			return r
 		}, func(r kmsg.Response) int16 { return r.(*kmsg.FindCoordinatorResponse).Coordinators[0].ErrorCode }, bad},
 		"ACL principal": {249, func(s string) kmsg.Request {
-			r := at(kmsg.NewPtrDeleteACLsRequest(), 3)
+			r := withVersion(kmsg.NewPtrDeleteACLsRequest(), 3)
 			r.Filters = []kmsg.DeleteACLsRequestFilter{{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1, Principal: &s}}
 			return r
 		}, func(r kmsg.Response) int16 { return r.(*kmsg.DeleteACLsResponse).Results[0].ErrorCode }, bad},
 		"config resource": {249, func(s string) kmsg.Request {
-			r := at(kmsg.NewPtrDescribeConfigsRequest(), 4)
+			r := withVersion(kmsg.NewPtrDescribeConfigsRequest(), 4)
 			r.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: s}}
 			return r
 		}, func(r kmsg.Response) int16 { return r.(*kmsg.DescribeConfigsResponse).Resources[0].ErrorCode }, bad},
 	} {
 		longest := strings.Repeat("n", tt.longest)
-		assert.NotEqual(t, tt.want, tt.code(ask[kmsg.Response](conn, tt.request(longest))), name)
-		assert.Equal(t, tt.want, tt.code(ask[kmsg.Response](conn, tt.request(longest+"n"))), name)
+		assert.NotEqual(t, tt.want, tt.code(roundTrip[kmsg.Response](conn, tt.request(longest))), name)
+		assert.Equal(t, tt.want, tt.code(roundTrip[kmsg.Response](conn, tt.request(longest+"n"))), name)
 	}
 }
 
-func TestAProduceWithoutAcksIsRefusedByTheEndOfTheConnection(t *testing.T) {
-	conn := start(t, IdentifierLimits()).dial(t, 0)
-	req := at(kmsg.NewPtrProduceRequest(), 11)
+func TestRefusedProduceWithoutAcksClosesTheConnection(t *testing.T) {
+	conn := startBroker(t, IdentifierLimits()).dial(t, 0)
+	req := withVersion(kmsg.NewPtrProduceRequest(), 11)
 	req.Topics = []kmsg.ProduceRequestTopic{{Topic: strings.Repeat("t", 250)}}
 	conn.send(req)
 	conn.requireClosed()
@@ -97,47 +101,49 @@ func TestLengthsAreCountedAsInJava(t *testing.T) {
 
 func TestTopicsWithLongNamesAreRefusedOneByOne(t *testing.T) {
 	long := strings.Repeat("t", 250)
-	b := start(t, IdentifierLimits(), Topics(1, "orders"))
+	b := startBroker(t, IdentifierLimits(), Topics(1, "orders"))
 	conn := b.dial(t, 0)
 	for version := int16(1); version <= 12; version++ {
-		req := at(kmsg.NewPtrMetadataRequest(), version)
+		req := withVersion(kmsg.NewPtrMetadataRequest(), version)
 		req.Topics = []kmsg.MetadataRequestTopic{{Topic: &long}, {Topic: new("orders")}}
 		got := make(map[string]int16)
-		for _, topic := range ask[*kmsg.MetadataResponse](conn, req).Topics {
+		for _, topic := range roundTrip[*kmsg.MetadataResponse](conn, req).Topics {
 			got[*topic.Topic] = topic.ErrorCode
 		}
 		require.Equal(t, map[string]int16{"orders": 0, long: kerr.InvalidTopicException.Code}, got, "version %d", version)
 	}
-	create := at(kmsg.NewPtrCreateTopicsRequest(), 7)
+	create := withVersion(kmsg.NewPtrCreateTopicsRequest(), 7)
 	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "new", NumPartitions: 1, ReplicationFactor: 1}, {Topic: long, NumPartitions: 1, ReplicationFactor: 1}}
-	resp := ask[*kmsg.CreateTopicsResponse](conn, create)
+	resp := roundTrip[*kmsg.CreateTopicsResponse](conn, create)
 	require.Len(t, resp.Topics, 2)
 	assert.Zero(t, resp.Topics[0].ErrorCode)
 	assert.Equal(t, kerr.InvalidTopicException.Code, resp.Topics[1].ErrorCode)
 }
 
-func TestOurRequestsWithALongNameHaveTheCodeOfTheProposal(t *testing.T) {
+func TestKcfgRPCsWithALongNameGetResourceIdentifierTooLarge(t *testing.T) {
 	long := strings.Repeat("n", 250)
 	for _, limits := range []bool{false, true} {
-		opts, want := []Option{Policy(nil), DynamicConfigs()}, int16(0)
+		opts := []Option{Policy(nil), DynamicConfigs()}
+		want := int16(0)
 		if limits {
-			opts, want = append(opts, IdentifierLimits()), 901
+			opts = append(opts, IdentifierLimits())
+			want = 901
 		}
-		b := start(t, opts...)
+		b := startBroker(t, opts...)
 		conn := b.dial(t, 0)
-		assert.Equal(t, want, ask[*wire.DescribeClientConfigsResponse](conn, self(long)).ErrorCode)
-		altered := ask[*wire.AlterClientConfigsResponse](conn, alter(change(dynconfig.User(long)), change(user)))
+		assert.Equal(t, want, roundTrip[*wire.DescribeClientConfigsResponse](conn, describeSelfRequest(long)).ErrorCode)
+		altered := roundTrip[*wire.AlterClientConfigsResponse](conn, alterRequest(alterEntry(dynconfig.User(long)), alterEntry(user)))
 		assert.Equal(t, want, altered.Entries[0].ErrorCode)
 		assert.Zero(t, altered.Entries[1].ErrorCode)
 
-		resp, err := b.newClient(t, kgo.ClientID(long)).Request(t.Context(), pushOf(t))
+		resp, err := b.newClient(t, kgo.ClientID(long)).Request(t.Context(), pushRequest(t))
 		require.NoError(t, err)
 		assert.Equal(t, want, resp.(*wire.PushConfigResponse).ErrorCode)
 	}
 }
 
 func TestAGroupWorksWithTheLimitsOn(t *testing.T) {
-	b := start(t, IdentifierLimits(), Topics(1, "orders"))
+	b := startBroker(t, IdentifierLimits(), Topics(1, "orders"))
 	cl := b.newClient(t, kgo.ConsumerGroup(strings.Repeat("g", 249)), kgo.ConsumeTopics("orders"), kgo.InstanceID("one"))
 	require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 	assert.Equal(t, 1, cl.PollFetches(t.Context()).NumRecords())
@@ -148,7 +154,7 @@ func TestLongNamesInDeleteTopicsAndQuotasAreRefusedOneByOne(t *testing.T) {
 	longest := strings.Repeat("n", 249)
 	long := longest + "n"
 	for _, version := range []*kversion.Versions{kversion.V2_7_0(), kversion.Stable()} {
-		admin := kadm.NewClient(start(t, IdentifierLimits(), Topics(1, longest)).newClient(t, kgo.MaxVersions(version)))
+		admin := kadm.NewClient(startBroker(t, IdentifierLimits(), Topics(1, longest)).newClient(t, kgo.MaxVersions(version)))
 		deleted, err := admin.DeleteTopics(t.Context(), long, longest)
 		require.NoError(t, err)
 		require.Len(t, deleted, 2)

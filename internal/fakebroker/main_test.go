@@ -22,26 +22,26 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is how long a test waits for what must happen.
-const patience = time.Minute
+// waitTimeout limits how long a test waits for an expected event.
+const waitTimeout = time.Minute
 
-// broker is a cluster on a network of its own.
-type broker struct {
+// testBroker is a cluster on its own in-memory network.
+type testBroker struct {
 	*Cluster
 	net *memnet.Network
 }
 
-func start(t testing.TB, opts ...Option) broker {
+func startBroker(t testing.TB, opts ...Option) testBroker {
 	t.Helper()
 	n := new(memnet.Network)
 	c, err := New(append([]Option{Listen(n.Listen)}, opts...)...)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
-	return broker{c, n}
+	return testBroker{c, n}
 }
 
-// newClient returns a kgo client that can send our requests.
-func (b broker) newClient(t testing.TB, opts ...kgo.Opt) *kgo.Client {
+// newClient returns a kgo client that can send the kcfg RPCs.
+func (b testBroker) newClient(t testing.TB, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	versions := new(kversion.Versions)
 	kversion.Stable().EachMaxKeyVersion(versions.SetMaxKeyVersion)
@@ -54,7 +54,7 @@ func (b broker) newClient(t testing.TB, opts ...kgo.Opt) *kgo.Client {
 	return cl
 }
 
-func (b broker) dialTLS(cfg *tls.Config) func(context.Context, string, string) (net.Conn, error) {
+func (b testBroker) dialTLS(cfg *tls.Config) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, host string) (net.Conn, error) {
 		conn, err := b.net.DialContext(ctx, network, host)
 		if err != nil {
@@ -64,20 +64,20 @@ func (b broker) dialTLS(cfg *tls.Config) func(context.Context, string, string) (
 	}
 }
 
-// rawConn is a connection without any rule of a real client.
+// rawConn sends arbitrary requests, without the checks of a real client.
 type rawConn struct {
 	t testing.TB
 	net.Conn
 }
 
-func (b broker) dial(t testing.TB, node int) rawConn {
+func (b testBroker) dial(t testing.TB, node int) rawConn {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	conn, err := b.net.DialContext(ctx, "tcp", b.Addrs()[node])
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
-	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
+	require.NoError(t, conn.SetDeadline(time.Now().Add(waitTimeout)))
 	return rawConn{t, conn}
 }
 
@@ -87,7 +87,7 @@ func (c rawConn) send(req kmsg.Request) {
 	require.NoError(c.t, err)
 }
 
-// receive returns the answer to a request.
+// receive reads the response to a request. send uses the API key as the correlation ID.
 func receive[R kmsg.Response](c rawConn, req kmsg.Request) R {
 	c.t.Helper()
 	frame, err := readFrame(c)
@@ -95,40 +95,41 @@ func receive[R kmsg.Response](c rawConn, req kmsg.Request) R {
 	b := kbin.Reader{Src: frame[4:]}
 	require.EqualValues(c.t, req.Key(), b.Int32())
 	resp := req.ResponseKind()
-	if tagged(resp) {
+	if hasHeaderTags(resp) {
 		kmsg.SkipTags(&b)
 	}
 	require.NoError(c.t, resp.ReadFrom(b.Src))
 	return resp.(R)
 }
 
-func ask[R kmsg.Response](c rawConn, req kmsg.Request) R {
+func roundTrip[R kmsg.Response](c rawConn, req kmsg.Request) R {
 	c.t.Helper()
 	c.send(req)
 	return receive[R](c, req)
 }
 
-// requireClosed fails unless the broker closed the connection without an answer.
+// requireClosed fails unless the broker closed the connection without a response.
 func (c rawConn) requireClosed() {
 	c.t.Helper()
 	_, err := c.Read(make([]byte, 1))
 	require.ErrorIs(c.t, err, io.EOF)
 }
 
-func at[R kmsg.Request](req R, version int16) R {
+func withVersion[R kmsg.Request](req R, version int16) R {
 	req.SetVersion(version)
 	return req
 }
 
-// apiVersions returns a request as kgo sends it first.
+// apiVersions returns an ApiVersions request like the one that kgo sends on a new connection.
 func apiVersions() *kmsg.ApiVersionsRequest {
-	req := at(kmsg.NewPtrApiVersionsRequest(), 4)
+	req := withVersion(kmsg.NewPtrApiVersionsRequest(), 4)
 	req.ClientSoftwareName, req.ClientSoftwareVersion = "app", "1.2"
 	return req
 }
 
-// pushOf returns a push, of entries too that no client of ours would send.
-func pushOf(t testing.TB, entries ...sensitive.Entry) *wire.PushConfigRequest {
+// pushRequest returns a PushConfig request. It encodes the entries itself, so they may be ones that package
+// client would never send.
+func pushRequest(t testing.TB, entries ...sensitive.Entry) *wire.PushConfigRequest {
 	t.Helper()
 	body := kbin.AppendCompactArrayLen(nil, len(entries))
 	for _, e := range entries {
@@ -141,6 +142,6 @@ func pushOf(t testing.TB, entries ...sensitive.Entry) *wire.PushConfigRequest {
 	return req
 }
 
-func text(key, value string) sensitive.Entry {
+func stringEntry(key, value string) sensitive.Entry {
 	return sensitive.Entry{Key: key, Value: value, Type: sensitive.String}
 }

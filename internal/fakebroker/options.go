@@ -17,39 +17,41 @@ import (
 type Option func(*config)
 
 type config struct {
-	brokers  int
-	ports    []int
-	kfake    []kfake.Opt
-	listen   func(network, address string) (net.Listener, error)
-	tls      *tls.Config
-	sasl     bool
-	protocol wire.Protocol
-	observe  func(Request)
-	onDemand bool // topics
+	brokers        int
+	ports          []int
+	kfakeOpts      []kfake.Opt
+	listen         func(network, address string) (net.Listener, error)
+	tls            *tls.Config
+	sasl           bool
+	protocol       wire.Protocol
+	observe        func(Request)
+	topicsOnDemand bool
 
-	push          bool
+	pushEnabled   bool
 	policy        ConfigPolicy
 	policyConfigs map[string]string
 	maxBytes      int
 
-	dynamic       bool
-	alterPolicy   AlterPolicy
-	authorizeSelf bool
-	grants        []kfake.ACL // nil: all users may do everything
-	limits        bool
+	dynamicEnabled   bool
+	alterPolicy      AlterPolicy
+	authorizeSelf    bool
+	grants           []kfake.ACL // nil allows everything
+	identifierLimits bool
 }
 
-// Brokers sets the number of brokers, overriding the default of 1. Their ids count from 0.
+// Brokers sets the number of brokers, overriding the default of 1. Node IDs start at 0.
 func Brokers(n int) Option { return func(c *config) { c.brokers = n } }
 
-// Ports sets the ports to listen on, one for each broker, overriding the default of free
-// ones.
+// Ports starts one broker on each of the given ports. By default, the brokers listen on free ports.
 func Ports(ports ...int) Option {
-	return func(c *config) { c.ports, c.brokers = slices.Clone(ports), len(ports) }
+	return func(c *config) {
+		c.ports = slices.Clone(ports)
+		c.brokers = len(ports)
+	}
 }
 
-// Listen sets what the brokers listen with, overriding the default of net.Listen. Tests in
-// virtual time give that of a memnet.Network.
+// Listen sets the function that creates the brokers' listeners, overriding the default of net.Listen. Tests
+// in virtual time pass the Listen method of a memnet.Network.
 func Listen(fn func(network, address string) (net.Listener, error)) Option {
 	return func(c *config) { c.listen = fn }
 }
@@ -63,22 +65,21 @@ func Topics(partitions int32, names ...string) Option {
 // not set kgo.AllowAutoTopicCreation. The two topics of kcfg are never created this way.
 func TopicsOnDemand() Option {
 	return func(c *config) {
-		c.onDemand = true
-		c.kfake = append(c.kfake, kfake.AllowAutoTopicCreation(), kfake.DefaultNumPartitions(3))
+		c.topicsOnDemand = true
+		c.kfakeOpts = append(c.kfakeOpts, kfake.AllowAutoTopicCreation(), kfake.DefaultNumPartitions(3))
 	}
 }
 
-// KfakeOpts passes options to kfake. Those that this package has an option for must not be
-// among them.
+// KfakeOpts passes options to kfake. Do not use it for a setting that has its own option in this package.
 func KfakeOpts(opts ...kfake.Opt) Option {
-	return func(c *config) { c.kfake = append(c.kfake, opts...) }
+	return func(c *config) { c.kfakeOpts = append(c.kfakeOpts, opts...) }
 }
 
-// Observe sets a function that sees every request before its response is sent. The Answer is nil
-// for requests that kfake answers. Connections call the function concurrently.
+// Observe sets a function that sees every request before its response is sent. The function gets a nil
+// response for requests that kfake handles. Connections call the function concurrently.
 func Observe(fn func(Request)) Option { return func(c *config) { c.observe = fn } }
 
-// TLS makes the brokers speak TLS.
+// TLS makes the brokers use TLS.
 func TLS(cfg *tls.Config) Option { return func(c *config) { c.tls = cfg } }
 
 // User is a SASL user.
@@ -88,25 +89,30 @@ type User struct {
 	Password  string
 }
 
-// SASL makes the brokers require authentication, as one of the users.
+// SASL requires clients to authenticate as one of the given users.
 func SASL(users ...User) Option {
 	return func(c *config) {
 		c.sasl = true
-		c.kfake = append(c.kfake, kfake.EnableSASL())
+		c.kfakeOpts = append(c.kfakeOpts, kfake.EnableSASL())
 		for _, u := range users {
-			c.kfake = append(c.kfake, kfake.User(u.Mechanism, u.Name, u.Password))
+			c.kfakeOpts = append(c.kfakeOpts, kfake.User(u.Mechanism, u.Name, u.Password))
 		}
 	}
 }
 
-// Protocol sets the numbers of the RPCs, overriding wire.DefaultProtocol.
+// Protocol sets the API keys and error codes of the kcfg RPCs, overriding wire.DefaultProtocol.
 func Protocol(p wire.Protocol) Option { return func(c *config) { c.protocol = p } }
 
 // Policy enables config push (KIP-1324), which is disabled by default. A nil policy accepts
 // every push.
-func Policy(p ConfigPolicy) Option { return func(c *config) { c.push, c.policy = true, p } }
+func Policy(p ConfigPolicy) Option {
+	return func(c *config) {
+		c.pushEnabled = true
+		c.policy = p
+	}
+}
 
-// PolicyConfigs sets what policies that are Reconfigurable get at the start.
+// PolicyConfigs sets the configurations that Reconfigurable policies receive at startup.
 func PolicyConfigs(configs map[string]string) Option {
 	return func(c *config) { c.policyConfigs = maps.Clone(configs) }
 }
@@ -117,26 +123,24 @@ func MaxBytes(n int) Option { return func(c *config) { c.maxBytes = n } }
 
 // DynamicConfigs enables dynamic client configurations (KIP-649), which are disabled by
 // default.
-func DynamicConfigs() Option { return func(c *config) { c.dynamic = true } }
+func DynamicConfigs() Option { return func(c *config) { c.dynamicEnabled = true } }
 
-// AuthorizeSelf makes clients need DescribeConfigs on the cluster for their own
-// configurations too, as the text of KIP-649 has it.
+// AuthorizeSelf requires DescribeConfigs on the cluster even from a client that reads its own configurations,
+// as KIP-649 specifies.
 func AuthorizeSelf() Option { return func(c *config) { c.authorizeSelf = true } }
 
-// Alterations sets the policy that alterations of configurations must pass, overriding the
-// default of none.
+// Alterations sets the policy that validates configuration changes. By default, there is none.
 func Alterations(p AlterPolicy) Option { return func(c *config) { c.alterPolicy = p } }
 
-// Grants sets who may describe and alter configurations, overriding the default of all
-// users. As in KIP-133, an operation on the cluster covers every resource, and All implies
-// both operations.
+// Grants sets the ACLs for describing and altering configurations. By default, all users may do both. As in
+// KIP-133, an ACL on the cluster covers every resource, and All implies both operations.
 func Grants(grants ...kfake.ACL) Option {
 	return func(c *config) { c.grants = append(make([]kfake.ACL, 0, len(grants)), grants...) }
 }
 
-// IdentifierLimits sets resource.identifier.limit.enable (KIP-1233), as it is by default in
-// Kafka 5.0: requests with a name that is too long are refused.
-func IdentifierLimits() Option { return func(c *config) { c.limits = true } }
+// IdentifierLimits enables resource.identifier.limit.enable (KIP-1233), which is the default in Kafka 5.0.
+// The brokers then refuse requests that contain a name that is too long.
+func IdentifierLimits() Option { return func(c *config) { c.identifierLimits = true } }
 
 func newConfig(opts []Option) (config, error) {
 	c := config{brokers: 1, listen: net.Listen, protocol: wire.DefaultProtocol(), maxBytes: 1 << 20}

@@ -13,58 +13,57 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// ConfigPolicy is client.config.policy of KIP-1324: it sees what clients push.
+// ConfigPolicy is the client.config.policy of KIP-1324. It accepts or rejects the configurations that clients
+// push.
 //
-// It may be called for several connections at once, and must not block. The client gets the
-// text of its error with INVALID_CONFIG, or with the code of a *kerr.Error in it.
+// Process may be called concurrently for several connections and must not block. If it returns an error, the
+// client receives the error's message with INVALID_CONFIG, or with the code of a *kerr.Error that the error
+// wraps.
 //
-// This and an AlterPolicy can be Reconfigurable, and an io.Closer, which is closed with the
-// cluster.
+// A ConfigPolicy or AlterPolicy may also implement Reconfigurable and io.Closer. The cluster closes its
+// policies when it is closed.
 type ConfigPolicy interface {
 	Process(ctx context.Context, p Push) error
 }
 
-// Push is what a client pushed.
+// Push is the content of one PushConfig request.
 type Push struct {
 	Context Context
-	// ClientInstanceID is the UUID of the client, empty if it sent none.
+	// ClientInstanceID is the client's UUID, or empty if the client sent none.
 	ClientInstanceID string
 	At               time.Time // the broker's time
 	Configs          []Config
 }
 
-// Config is a configuration that was pushed. It prints without its value.
+// Config is one pushed configuration. Printing a Config omits its value.
 type Config struct {
 	sensitive.Entry
 	// Parsed is the value as a bool, string, int64, float64 or []string.
 	Parsed any
 }
 
-// AlterPolicy is alter.config.policy of KIP-133: it sees what operators alter, after the
-// rights are checked. It is called as a ConfigPolicy is, but its errors are
-// POLICY_VIOLATION.
+// AlterPolicy is the alter.config.policy of KIP-133. It validates configuration changes that have passed the
+// ACL check. It is called like a ConfigPolicy, except that the default error code is POLICY_VIOLATION.
 type AlterPolicy interface {
 	Validate(ctx context.Context, a Alteration) error
 }
 
-// Alteration is a change of the configurations of a resource, or of the clients of an
-// entity.
+// Alteration is a change to the configurations of a resource, or to the client configurations of an entity.
 type Alteration struct {
 	Context      Context
-	Type         kmsg.ConfigResourceType // 0 for clients
+	Type         kmsg.ConfigResourceType // 0 for client configurations
 	Name         string
 	Entity       dynconfig.Entity
 	Configs      map[string]*string // nil removes a key
 	ValidateOnly bool
 }
 
-// Reconfigurable is a policy that takes configurations: at the start, and by
-// Cluster.Reconfigure.
+// Reconfigurable is a policy that accepts configurations at startup and from Cluster.Reconfigure.
 type Reconfigurable interface {
 	Configure(configs map[string]string) error
 }
 
-// Reconfigure gives configurations to the policies that take them.
+// Reconfigure passes configurations to the policies that implement Reconfigurable.
 func (c *Cluster) Reconfigure(configs map[string]string) error {
 	for _, p := range c.policies() {
 		if p, ok := p.(Reconfigurable); ok {
@@ -78,10 +77,10 @@ func (c *Cluster) Reconfigure(configs map[string]string) error {
 
 func (c *Cluster) policies() []any { return []any{c.cfg.policy, c.cfg.alterPolicy} }
 
-// refusalOf returns what a client is told of the error of a policy.
-func refusalOf(err error, code int16) refusal {
-	if own, ok := errors.AsType[*kerr.Error](err); ok {
-		code = own.Code
+// policyRefusal converts a policy's error to a refusal. It uses code unless the error wraps a *kerr.Error.
+func policyRefusal(err error, code int16) refusal {
+	if kafkaErr, ok := errors.AsType[*kerr.Error](err); ok {
+		code = kafkaErr.Code
 	}
 	return refusal{code, err.Error()}
 }

@@ -17,10 +17,10 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// push answers a PushConfig. The policy does not see what is too large or invalid.
-func (c *Cluster) push(from Context, req *wire.PushConfigRequest) kmsg.Response {
+// pushConfig handles a PushConfig request. A push that is too large or invalid does not reach the policy.
+func (c *Cluster) pushConfig(from Context, req *wire.PushConfigRequest) kmsg.Response {
 	p := c.cfg.protocol
-	if r := c.tooLong(&from.ClientID); r.code != 0 {
+	if r := c.checkNameLengths(&from.ClientID); r.code != 0 {
 		return refuse(req, r.code, r.message)
 	}
 	if size := req.ConfigsSize(); size > c.cfg.maxBytes {
@@ -28,28 +28,29 @@ func (c *Cluster) push(from Context, req *wire.PushConfigRequest) kmsg.Response 
 	}
 	push := Push{Context: from, ClientInstanceID: wire.InstanceText(req.ClientInstanceID), At: time.Now()}
 	for _, e := range req.Configs() {
-		if err := check(e, push.Configs); err != nil {
+		if err := checkEntry(e, push.Configs); err != nil {
 			return refuse(req, kerr.InvalidConfig.Code, err.Error())
 		}
-		push.Configs = append(push.Configs, Config{e, parse(e)})
+		push.Configs = append(push.Configs, Config{e, parseValue(e)})
 	}
 	if c.cfg.policy != nil {
 		if err := c.cfg.policy.Process(c.ctx, push); err != nil {
-			r := refusalOf(err, kerr.InvalidConfig.Code)
+			r := policyRefusal(err, kerr.InvalidConfig.Code)
 			return refuse(req, r.code, r.message)
 		}
 	}
-	c.record.update(func() { c.record.pushes = append(c.record.pushes, push) })
+	c.recorder.update(func() { c.recorder.pushes = append(c.recorder.pushes, push) })
 	return req.ResponseKind()
 }
 
-// check returns what is wrong with an entry behind others. It names the key and no value.
-func check(e sensitive.Entry, others []Config) error {
+// checkEntry validates an entry, given the entries that precede it. The error names the key but never the
+// value.
+func checkEntry(e sensitive.Entry, earlier []Config) error {
 	if e.Key == "" {
 		return errors.New("a config has no key")
 	}
 	key := strconv.QuoteToASCII(e.Key)
-	if slices.ContainsFunc(others, func(o Config) bool { return o.Key == e.Key }) {
+	if slices.ContainsFunc(earlier, func(o Config) bool { return o.Key == e.Key }) {
 		return fmt.Errorf("config %s comes twice", key)
 	}
 	if t := pushconfig.TypeOf(e.Key); t != sensitive.Unknown && t != e.Type {
@@ -64,8 +65,8 @@ func check(e sensitive.Entry, others []Config) error {
 	return nil
 }
 
-// parse returns a valid value as Go has it.
-func parse(e sensitive.Entry) any {
+// parseValue converts a valid value to its Go type.
+func parseValue(e sensitive.Entry) any {
 	value := strings.TrimSpace(e.Value)
 	switch e.Type {
 	case sensitive.Boolean:

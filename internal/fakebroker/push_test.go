@@ -15,34 +15,34 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// policy is a function as a ConfigPolicy.
-type policy func(context.Context, Push) error
+// policyFunc adapts a function to ConfigPolicy.
+type policyFunc func(context.Context, Push) error
 
-func (f policy) Process(ctx context.Context, p Push) error { return f(ctx, p) }
+func (f policyFunc) Process(ctx context.Context, p Push) error { return f(ctx, p) }
 
-// configured is a policy for alterations that keeps what it is configured with.
-type configured struct {
+// recordingPolicy is an AlterPolicy that records calls to Configure and Close.
+type recordingPolicy struct {
 	configs []map[string]string
 	closed  bool
 	err     error
 }
 
-func (*configured) Validate(context.Context, Alteration) error { return nil }
+func (*recordingPolicy) Validate(context.Context, Alteration) error { return nil }
 
-func (c *configured) Configure(configs map[string]string) error {
+func (c *recordingPolicy) Configure(configs map[string]string) error {
 	c.configs = append(c.configs, configs)
 	return c.err
 }
 
-func (c *configured) Close() error {
+func (c *recordingPolicy) Close() error {
 	c.closed = true
 	return nil
 }
 
 func TestPoliciesAreConfiguredAndClosed(t *testing.T) {
-	p := new(configured)
+	p := new(recordingPolicy)
 	first, second := map[string]string{"color": "red"}, map[string]string{"color": "blue"}
-	b := start(t, Alterations(p), PolicyConfigs(first))
+	b := startBroker(t, Alterations(p), PolicyConfigs(first))
 	require.NoError(t, b.Reconfigure(second))
 	assert.Equal(t, []map[string]string{first, second}, p.configs)
 	assert.False(t, p.closed)
@@ -51,8 +51,8 @@ func TestPoliciesAreConfiguredAndClosed(t *testing.T) {
 }
 
 func TestThePolicySeesTypedValues(t *testing.T) {
-	b := start(t, Policy(nil))
-	ask[*wire.PushConfigResponse](b.dial(t, 0), pushOf(t,
+	b := startBroker(t, Policy(nil))
+	roundTrip[*wire.PushConfigResponse](b.dial(t, 0), pushRequest(t,
 		sensitive.Entry{Key: "enable.idempotence", Value: "TRUE", Type: sensitive.Boolean},
 		sensitive.Entry{Key: "client.id", Value: " a ", Type: sensitive.String},
 		sensitive.Entry{Key: "x.int", Value: "-5", Type: sensitive.Int},
@@ -74,7 +74,7 @@ func TestAPushThatIsRefusedNamesTheKeyAndNoValue(t *testing.T) {
 	entry := func(key string, typ sensitive.Type) sensitive.Entry {
 		return sensitive.Entry{Key: key, Value: secret, Type: typ}
 	}
-	refuse := func(err error) Option { return Policy(policy(func(context.Context, Push) error { return err })) }
+	refuse := func(err error) Option { return Policy(policyFunc(func(context.Context, Push) error { return err })) }
 	moved := wire.DefaultProtocol()
 	moved.ConfigTooLargeCode = 138
 	for _, tt := range []struct {
@@ -91,12 +91,12 @@ func TestAPushThatIsRefusedNamesTheKeyAndNoValue(t *testing.T) {
 		{"CLASS", nil, []sensitive.Entry{entry("x.class", sensitive.Class)}, 40, `"x.class"`},
 		{"PASSWORD", nil, []sensitive.Entry{entry("x.pass", sensitive.Password)}, 40, `"x.pass"`},
 		{"unknown type", nil, []sensitive.Entry{entry("x", 99)}, 40, `"x"`},
-		{"policy", []Option{refuse(errors.New("not today"))}, []sensitive.Entry{text("x", secret)}, 40, "not today"},
+		{"policy", []Option{refuse(errors.New("not today"))}, []sensitive.Entry{stringEntry("x", secret)}, 40, "not today"},
 		{"policy with a code", []Option{refuse(fmt.Errorf("not today: %w", kerr.PolicyViolation))}, nil, 44, "not today"},
-		{"too large", []Option{MaxBytes(100), Protocol(moved)}, []sensitive.Entry{text("x", strings.Repeat(secret, 14))}, 138, "client.configs.max.bytes is 100"},
+		{"too large", []Option{MaxBytes(100), Protocol(moved)}, []sensitive.Entry{stringEntry("x", strings.Repeat(secret, 14))}, 138, "client.configs.max.bytes is 100"},
 	} {
-		b := start(t, append([]Option{Policy(nil)}, tt.opts...)...)
-		resp := ask[*wire.PushConfigResponse](b.dial(t, 0), pushOf(t, tt.configs...))
+		b := startBroker(t, append([]Option{Policy(nil)}, tt.opts...)...)
+		resp := roundTrip[*wire.PushConfigResponse](b.dial(t, 0), pushRequest(t, tt.configs...))
 		assert.Equal(t, tt.code, resp.ErrorCode, tt.name)
 		assert.Contains(t, *resp.ErrorMessage, tt.message, tt.name)
 		assert.NotContains(t, *resp.ErrorMessage, secret, tt.name)
@@ -105,27 +105,28 @@ func TestAPushThatIsRefusedNamesTheKeyAndNoValue(t *testing.T) {
 }
 
 func TestTheSizeLimitIsInclusive(t *testing.T) {
-	push := pushOf(t, text("client.id", strings.Repeat("x", 200)))
+	push := pushRequest(t, stringEntry("client.id", strings.Repeat("x", 200)))
 	for limit, want := range map[int]int16{push.ConfigsSize(): 0, push.ConfigsSize() - 1: 900} {
 		asked := false
-		b := start(t, MaxBytes(limit), Policy(policy(func(context.Context, Push) error {
+		b := startBroker(t, MaxBytes(limit), Policy(policyFunc(func(context.Context, Push) error {
 			asked = true
 			return nil
 		})))
-		assert.Equal(t, want, ask[*wire.PushConfigResponse](b.dial(t, 0), push).ErrorCode)
-		assert.Equal(t, want == 0, asked, "the policy does not see what is too large")
+		assert.Equal(t, want, roundTrip[*wire.PushConfigResponse](b.dial(t, 0), push).ErrorCode)
+		assert.Equal(t, want == 0, asked, "an oversized push does not reach the policy")
 	}
 }
 
 func TestCloseWaitsForThePolicy(t *testing.T) {
-	called, finished := make(chan struct{}), false
-	b := start(t, Policy(policy(func(ctx context.Context, _ Push) error {
+	called := make(chan struct{})
+	finished := false
+	b := startBroker(t, Policy(policyFunc(func(ctx context.Context, _ Push) error {
 		close(called)
 		<-ctx.Done()
 		finished = true
 		return nil
 	})))
-	b.dial(t, 0).send(pushOf(t))
+	b.dial(t, 0).send(pushRequest(t))
 	<-called
 	b.Close()
 	assert.True(t, finished)

@@ -7,26 +7,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// refusal is the error of a request, or of a topic, a resource or another item in one.
+// refusal is the error for a request, or for one item in it, such as a topic or resource. The zero value
+// means success.
 type refusal struct {
 	code    int16
 	message string
 }
 
-// refuse returns the answer to a request that is refused: with the error for the whole
-// where its answer has one, and for every item.
+// refuse returns an error response to a request. It sets the error at the top level, if the response has a
+// field for it, and on every item.
 func refuse(req kmsg.Request, code int16, message string) kmsg.Response {
 	resp := req.ResponseKind()
-	refusal{code, message}.fill(reflect.ValueOf(resp).Elem(), reflect.ValueOf(req).Elem())
+	refusal{code, message}.fillResponse(reflect.ValueOf(resp).Elem(), reflect.ValueOf(req).Elem())
 	return resp
 }
 
-// fill makes resp the answer to req. Kafka names what an answer repeats of the request as
-// it is named there, so one function serves all of them.
-func (r refusal) fill(resp, req reflect.Value) {
+// fillResponse turns resp into the error response to req. It works for all request types, because a response
+// field that echoes the request usually has the same name as the request's field.
+func (r refusal) fillResponse(resp, req reflect.Value) {
 	for i := range resp.NumField() {
-		name, to := resp.Type().Field(i).Name, resp.Field(i)
-		from := source(req, name)
+		name := resp.Type().Field(i).Name
+		to := resp.Field(i)
+		from := echoedField(req, name)
 		switch {
 		case !to.CanSet():
 		case name == "ErrorCode":
@@ -40,22 +42,23 @@ func (r refusal) fill(resp, req reflect.Value) {
 			to.Set(from)
 		case from.Kind() == reflect.Slice && to.Kind() == reflect.Slice:
 			for j := range from.Len() {
-				r.add(to, from.Index(j))
+				r.appendItem(to, from.Index(j))
 			}
 		}
 	}
 }
 
-// source returns what a field of an answer repeats, an invalid value for nothing.
-func source(req reflect.Value, name string) reflect.Value {
+// echoedField returns the request field that the named response field echoes, or the zero Value if there is
+// none.
+func echoedField(req reflect.Value, name string) reflect.Value {
 	switch name {
 	case "Coordinators":
 		name = "CoordinatorKeys"
-	case "Topics": // of DeleteTopics before version 6
+	case "Topics": // DeleteTopics uses TopicNames before version 6
 		if v := req.FieldByName("TopicNames"); v.IsValid() && v.Len() > 0 {
 			return v
 		}
-	case "Results": // of ACLs
+	case "Results": // CreateACLs and DeleteACLs
 		if v := req.FieldByName("Creations"); v.IsValid() {
 			return v
 		}
@@ -64,8 +67,8 @@ func source(req reflect.Value, name string) reflect.Value {
 	return req.FieldByName(name)
 }
 
-// add appends the refusal of an item to a list of an answer.
-func (r refusal) add(list, item reflect.Value) {
+// appendItem appends the error for one request item to a list in the response.
+func (r refusal) appendItem(list, item reflect.Value) {
 	v := reflect.New(list.Type().Elem())
 	if d, ok := reflect.TypeAssert[interface{ Default() }](v); ok {
 		d.Default()
@@ -77,17 +80,19 @@ func (r refusal) add(list, item reflect.Value) {
 		v.Elem().Field(0).Set(item)
 		item = reflect.ValueOf(struct{}{})
 	}
-	r.fill(v.Elem(), item)
+	r.fillResponse(v.Elem(), item)
 	list.Set(reflect.Append(list, v.Elem()))
 }
 
-// refuseItems refuses items of a list, by their place in it, and lets kfake answer the rest.
-func (f *forwarded) refuseItems(list string, refused map[int]refusal) {
+// refuseItems removes the refused items, given by index, from the named list in the request. kfake handles
+// the remaining items, and the errors are appended to its response.
+func (f *pendingRequest) refuseItems(list string, refused map[int]refusal) {
 	if len(refused) == 0 {
 		return
 	}
 	field := reflect.ValueOf(f.Request).Elem().FieldByName(list)
-	items, kept := reflect.ValueOf(field.Interface()), reflect.MakeSlice(field.Type(), 0, field.Len())
+	items := reflect.ValueOf(field.Interface())
+	kept := reflect.MakeSlice(field.Type(), 0, field.Len())
 	for i := range items.Len() {
 		if _, ok := refused[i]; !ok {
 			kept = reflect.Append(kept, items.Index(i))
@@ -95,11 +100,11 @@ func (f *forwarded) refuseItems(list string, refused map[int]refusal) {
 	}
 	field.Set(kept)
 	f.encode()
-	f.change = func(resp kmsg.Response) {
+	f.editResponse = func(resp kmsg.Response) {
 		to := reflect.ValueOf(resp).Elem().FieldByName(strings.Replace(list, "TopicNames", "Topics", 1))
 		for i := range items.Len() {
 			if r, ok := refused[i]; ok {
-				r.add(to, items.Index(i))
+				r.appendItem(to, items.Index(i))
 			}
 		}
 	}

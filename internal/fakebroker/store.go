@@ -11,18 +11,18 @@ import (
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
-// store has the dynamic configurations of the cluster.
+// store holds the cluster's dynamic client configurations.
 type store struct {
 	mu       sync.Mutex
 	entities map[dynconfig.Entity]map[string]string
 }
 
-// SetClientConfigs changes the dynamic configurations of an entity without any check. An
-// entity that has none left is forgotten.
+// SetClientConfigs changes the dynamic configurations of an entity without validating them. An entity with no
+// configurations left is removed.
 func (c *Cluster) SetClientConfigs(e dynconfig.Entity, ops ...wire.Op) {
 	c.store.mu.Lock()
 	defer c.store.mu.Unlock()
-	c.store.apply(e, ops...)
+	c.store.applyOps(e, ops...)
 }
 
 // ClientConfigs returns the dynamic configurations of all entities.
@@ -36,8 +36,8 @@ func (c *Cluster) ClientConfigs() map[dynconfig.Entity]map[string]string {
 	return out
 }
 
-// apply must be called with the mutex locked.
-func (s *store) apply(e dynconfig.Entity, ops ...wire.Op) {
+// applyOps sets and removes an entity's configurations. The caller must hold s.mu.
+func (s *store) applyOps(e dynconfig.Entity, ops ...wire.Op) {
 	if s.entities == nil {
 		s.entities = make(map[dynconfig.Entity]map[string]string)
 	}
@@ -58,41 +58,41 @@ func (s *store) apply(e dynconfig.Entity, ops ...wire.Op) {
 	}
 }
 
-// supportedConfigs is the key under which a broker tells which keys clients support. It is
-// never an override.
+// supportedConfigs is the key under which the broker lists the keys that clients support. It is never sent as
+// an override.
 const supportedConfigs = "supported.configs"
 
-// What clients may register, so that they cannot fill the store.
+// These limits on registrations keep clients from filling the store.
 const (
-	maxSoftware = 64  // versions of software
-	maxKeys     = 64  // for each version
-	maxLen      = 128 // bytes of a name
+	maxSoftwareVersions    = 64  // software versions per entity
+	maxSupportedKeys       = 64  // keys per software version
+	maxRegisteredNameBytes = 128 // bytes in a key or software name
 )
 
-// register notes which keys a client supports: JSON with a list for each version of its
-// software. What exceeds the limits is left out.
+// register records the keys that a client supports, as a JSON object with one list per software version.
+// Anything that exceeds the limits is dropped.
 func (s *store) register(e dynconfig.Entity, software string, keys []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	all := make(map[string][]string)
+	keysBySoftware := make(map[string][]string)
 	if old := s.entities[e][supportedConfigs]; old != "" {
-		_ = json.Unmarshal([]byte(old), &all) // a test may have set anything
+		_ = json.Unmarshal([]byte(old), &keysBySoftware) // a test may have set anything
 	}
-	if _, known := all[software]; len(software) > maxLen || !known && len(all) >= maxSoftware {
+	if _, known := keysBySoftware[software]; len(software) > maxRegisteredNameBytes || !known && len(keysBySoftware) >= maxSoftwareVersions {
 		return
 	}
-	keys = slices.DeleteFunc(slices.Clone(keys), func(k string) bool { return k == "" || len(k) > maxLen })
+	keys = slices.DeleteFunc(slices.Clone(keys), func(k string) bool { return k == "" || len(k) > maxRegisteredNameBytes })
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
-	all[software] = keys[:min(len(keys), maxKeys)]
-	text, err := json.Marshal(all)
-	if err == nil && len(text) < 1<<15 { // what a Kafka string can hold
-		s.apply(e, wire.Op{Key: supportedConfigs, Value: string(text)})
+	keysBySoftware[software] = keys[:min(len(keys), maxSupportedKeys)]
+	text, err := json.Marshal(keysBySoftware)
+	if err == nil && len(text) < 1<<15 { // the maximum length of a Kafka string
+		s.applyOps(e, wire.Op{Key: supportedConfigs, Value: string(text)})
 	}
 }
 
-// entry returns values as answers have them, sorted by key.
-func entry(e dynconfig.Entity, values map[string]string) wire.DescribeEntry {
+// describeEntry converts an entity's values to a response entry, sorted by key.
+func describeEntry(e dynconfig.Entity, values map[string]string) wire.DescribeEntry {
 	out := wire.DescribeEntry{Entity: wire.PartsOf(e)}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
 		out.Values = append(out.Values, wire.Value{Key: key, Value: values[key]})
@@ -100,7 +100,7 @@ func entry(e dynconfig.Entity, values map[string]string) wire.DescribeEntry {
 	return out
 }
 
-// describe returns what is set for the entities of a filter, sorted.
+// describe returns the configurations of the matching entities, sorted by entity.
 func (s *store) describe(match func(dynconfig.Entity) bool) []wire.DescribeEntry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -108,14 +108,14 @@ func (s *store) describe(match func(dynconfig.Entity) bool) []wire.DescribeEntry
 	sorted := slices.SortedFunc(maps.Keys(s.entities), func(a, b dynconfig.Entity) int { return strings.Compare(a.String(), b.String()) })
 	for _, e := range sorted {
 		if match(e) {
-			out = append(out, entry(e, s.entities[e]))
+			out = append(out, describeEntry(e, s.entities[e]))
 		}
 	}
 	return out
 }
 
-// resolve returns what applies to a client: key by key, what is set for its client id comes
-// before what is set for its user.
+// resolve returns the configurations that apply to a client. For each key, a value for the client ID takes
+// precedence over a value for the user.
 func (s *store) resolve(e dynconfig.Entity) wire.DescribeEntry {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -123,5 +123,5 @@ func (s *store) resolve(e dynconfig.Entity) wire.DescribeEntry {
 	maps.Copy(values, s.entities[dynconfig.User(e.User())])
 	maps.Copy(values, s.entities[e])
 	delete(values, supportedConfigs)
-	return entry(e, values)
+	return describeEntry(e, values)
 }

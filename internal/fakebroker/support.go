@@ -6,21 +6,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Support is what a broker says about our RPCs in its ApiVersions answers, and what it does
-// with them. A broker that does not serve one closes the connection, as Kafka does.
+// Support determines how a broker advertises the kcfg RPCs in ApiVersions responses, and how it handles them.
+// Like Kafka, a broker closes the connection on an RPC that it does not serve.
 type Support int
 
 // The kinds of support.
 const (
 	Supported   Support = iota // serves the RPCs that the options enable; the default
-	Unsupported                // as any Kafka of today
-	KeyOnly                    // names the keys without our feature: they mean other RPCs
-	FeatureOnly                // names the feature without the keys
-	Unserved                   // answers all requests with UNSUPPORTED_VERSION
+	Unsupported                // behaves like released Kafka
+	KeyOnly                    // advertises the API keys without the feature, as if they were other RPCs
+	FeatureOnly                // advertises the feature without the API keys
+	Unserved                   // advertises both, but responds with UNSUPPORTED_VERSION
 )
 
-// SetSupport sets what the given brokers do from now on, all brokers if none is given.
-// Clients notice it on their next connection; see CloseConnections.
+// SetSupport changes the support of the given brokers, or of all brokers if none is given. Clients see the
+// change in ApiVersions on their next connection; see CloseConnections.
 func (c *Cluster) SetSupport(s Support, nodes ...int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -31,16 +31,16 @@ func (c *Cluster) SetSupport(s Support, nodes ...int32) {
 	}
 }
 
-// serves reports whether a broker with this support answers an API key of ours.
+// serves reports whether a broker with the given support responds to a kcfg API key.
 func (c *Cluster) serves(s Support, key int16) bool {
-	enabled := c.cfg.dynamic
+	enabled := c.cfg.dynamicEnabled
 	if key == c.cfg.protocol.PushConfigKey {
-		enabled = c.cfg.push
+		enabled = c.cfg.pushEnabled
 	}
 	return s == Unserved || s == Supported && enabled
 }
 
-// advertise adds to an ApiVersions answer what a broker says about our RPCs.
+// advertise adds the kcfg API keys and feature to an ApiVersions response, according to the broker's support.
 func (c *Cluster) advertise(n *node, resp *kmsg.ApiVersionsResponse) {
 	c.mu.Lock()
 	s := n.support
@@ -58,7 +58,9 @@ func (c *Cluster) advertise(n *node, resp *kmsg.ApiVersionsResponse) {
 	}
 	if feature {
 		f := kmsg.NewApiVersionsResponseSupportedFeature()
-		f.Name, f.MinVersion, f.MaxVersion = p.Feature, 1, p.FeatureLevel
+		f.Name = p.Feature
+		f.MinVersion = 1
+		f.MaxVersion = p.FeatureLevel
 		resp.SupportedFeatures = append(resp.SupportedFeatures, f)
 	}
 }

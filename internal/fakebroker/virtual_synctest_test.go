@@ -17,16 +17,16 @@ import (
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
-func TestAnHourOfAGroupPassesInVirtualTime(t *testing.T) {
+func TestGroupRunsForAnHourInVirtualTime(t *testing.T) {
 	began := time.Now()
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, Topics(1, "orders"), Policy(nil), SASL(User{"PLAIN", "alice", "pw"}),
+		b := startBroker(t, Topics(1, "orders"), Policy(nil), SASL(User{"PLAIN", "alice", "pw"}),
 			KfakeOpts(kfake.BrokerConfigs(map[string]string{"connections.max.reauth.ms": "600000"})))
 		cl := b.newClient(t, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.SASL(plain.Auth{User: "alice", Pass: "pw"}.AsMechanism()))
 		for over := time.Now().Add(time.Hour); time.Now().Before(over); time.Sleep(time.Minute) {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 			require.Equal(t, 1, cl.PollFetches(t.Context()).NumRecords())
-			_, err := cl.Request(t.Context(), pushOf(t, text("acks", "all")))
+			_, err := cl.Request(t.Context(), pushRequest(t, stringEntry("acks", "all")))
 			require.NoError(t, err)
 		}
 		require.Len(t, b.Pushes(), 60)
@@ -36,13 +36,14 @@ func TestAnHourOfAGroupPassesInVirtualTime(t *testing.T) {
 	t.Logf("it took %v", time.Since(began))
 }
 
-func TestADelayedAnswerComesAfterItsDelay(t *testing.T) {
+func TestDelayFaultDelaysTheResponse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := start(t, Policy(nil))
+		b := startBroker(t, Policy(nil))
 		b.net.Latency = time.Second
 		b.Script(Fault{Delay: 10 * time.Second})
-		conn, began := b.dial(t, 0), time.Now()
-		ask[*wire.PushConfigResponse](conn, pushOf(t))
+		conn := b.dial(t, 0)
+		began := time.Now()
+		roundTrip[*wire.PushConfigResponse](conn, pushRequest(t))
 		assert.Equal(t, 12*time.Second, time.Since(began))
 	})
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func TestSetupMakesBothTopicsAndRunAgainChangesNothing(t *testing.T) {
+func TestSetupCreatesBothTopicsAndIsIdempotent(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "setup.", admin.Setup{Interval: 2 * time.Second})
 	before, err := c.admin.Overrides(t.Context())
@@ -30,23 +30,23 @@ func TestSetupMakesBothTopicsAndRunAgainChangesNothing(t *testing.T) {
 	assert.Equal(t, 2*time.Second, before.Header.Interval())
 	again, err := c.admin.Setup(t.Context(), admin.Setup{})
 	require.NoError(t, err)
-	assert.Equal(t, []admin.TopicResult{{Name: c.reports}, {Name: c.overrides}}, again.Topics, "Kafka has all settings as they were set")
+	assert.Equal(t, []admin.TopicResult{{Name: c.reports}, {Name: c.overrides}}, again.Topics, "Kafka kept all topic settings")
 	after, err := c.admin.Overrides(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, before, after)
 
-	cl := c.client(c.opts(kgo.ClientID("clock")))
+	cl := c.newClient(c.opts(kgo.ClientID("clock")))
 	require.NoError(t, cl.Refresh(t.Context()))
-	told := fmt.Sprintf(`"logAppendTimeMs":%d,`, c.listed(t, "clock")[0].At.UnixMilli())
-	await(t, func(t *assert.CollectT) { // Kafka writes its log after the answer
+	appendTime := fmt.Sprintf(`"logAppendTimeMs":%d,`, c.findReports(t, "clock")[0].At.UnixMilli())
+	await(t, func(t *assert.CollectT) { // Kafka logs a request after it responds
 		all, err := c.Requests("clock")
 		require.NoError(t, err)
-		require.True(t, slices.ContainsFunc(all, func(r kafkatest.Request) bool { return strings.Contains(string(r.Response), told) }))
+		require.True(t, slices.ContainsFunc(all, func(r kafkatest.Request) bool { return strings.Contains(string(r.Response), appendTime) }))
 	})
 }
 
-// records returns what the topic of the overrides has from an offset on, at least one record.
-func (c *cluster) records(t require.TestingT, from int64) []*kgo.Record {
+// overrideRecords returns at least one record of the overrides topic, starting at the given offset.
+func (c *cluster) overrideRecords(t require.TestingT, from int64) []*kgo.Record {
 	cl, err := kgo.NewClient(c.opts(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{c.overrides: {0: kgo.NewOffset().At(from)}}))...)
 	require.NoError(t, err)
 	defer cl.Close()
@@ -55,26 +55,26 @@ func (c *cluster) records(t require.TestingT, from int64) []*kgo.Record {
 	return fetches.Records()
 }
 
-func TestATopicOfOverridesThatWasMadeAgainChangesNoClient(t *testing.T) {
+func TestClientIgnoresARecreatedOverridesTopic(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "again.", admin.Setup{Interval: time.Second})
 	one := map[string]string{dynconfig.Acks: "1"}
-	c.override(one)
-	cl := c.client(c.opts(kgo.ClientID("app")))
+	c.alterOverrides(one)
+	cl := c.newClient(c.opts(kgo.ClientID("app")))
 	c.awaitApplied(one, cl)
-	records := c.records(t, 0)
-	removed := &dynconfig.Override{Entity: app, Key: dynconfig.Acks}
-	key, value := removed.Encode(c.listed(t, "app")[0].Cluster)
+	records := c.overrideRecords(t, 0)
+	removed := &dynconfig.Override{Entity: appEntity, Key: dynconfig.Acks}
+	key, value := removed.Encode(c.findReports(t, "app")[0].Cluster)
 	records = append(records, &kgo.Record{Topic: c.overrides, Key: key, Value: value})
 
 	_, err := c.kafka.DeleteTopic(t.Context(), c.overrides)
 	require.NoError(t, err)
-	await(t, func(t *assert.CollectT) { // the name is free a little later
+	await(t, func(t *assert.CollectT) { // the name becomes available shortly after the deletion
 		_, err := c.kafka.CreateTopic(c.t.Context(), 1, 3, nil, c.overrides)
 		require.NoError(t, err)
 	})
 	require.NoError(t, c.AwaitTopic(t.Context(), c.overrides))
-	require.NoError(t, c.bare(c.opts(kgo.ProducerBatchCompression(kgo.NoCompression()))).ProduceSync(t.Context(), records...).FirstErr())
+	require.NoError(t, c.newBareClient(c.opts(kgo.ProducerBatchCompression(kgo.NoCompression()))).ProduceSync(t.Context(), records...).FirstErr())
 	await(t, func(t *assert.CollectT) { require.ErrorContains(t, cl.Refresh(c.t.Context()), "it was recreated") })
 	o, _ := cl.Status().Override(dynconfig.Acks)
 	assert.True(t, o.State == pushconfig.Applied && o.InForce == "1", o)
@@ -84,20 +84,20 @@ func TestCompactionKeepsOverrides(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "compact.", admin.Setup{})
 	bytes := 2
-	c.override(map[string]string{dynconfig.FetchMinBytes: strconv.Itoa(bytes)})
-	first := c.records(t, 1)[0].Offset
-	c.override(map[string]string{dynconfig.Acks: "1"})
+	c.alterOverrides(map[string]string{dynconfig.FetchMinBytes: strconv.Itoa(bytes)})
+	first := c.overrideRecords(t, 1)[0].Offset
+	c.alterOverrides(map[string]string{dynconfig.Acks: "1"})
 	all := admin.Resource{Type: kmsg.ConfigResourceTypeBroker}
-	c.alter(all, "log.cleaner.backoff.ms", new("100"))
-	defer c.alter(all, "log.cleaner.backoff.ms", nil)
+	c.alterConfig(all, "log.cleaner.backoff.ms", new("100"))
+	defer c.alterConfig(all, "log.cleaner.backoff.ms", nil)
 	for key, value := range map[string]string{"segment.ms": "100", "min.cleanable.dirty.ratio": "0.01", "min.compaction.lag.ms": "0"} {
-		c.alter(topicConfigs(c.overrides), key, &value)
+		c.alterConfig(topicResource(c.overrides), key, &value)
 	}
-	for c.records(t, first)[0].Offset == first {
+	for c.overrideRecords(t, first)[0].Offset == first {
 		bytes++
-		c.override(map[string]string{dynconfig.FetchMinBytes: strconv.Itoa(bytes)}) // begins a segment
+		c.alterOverrides(map[string]string{dynconfig.FetchMinBytes: strconv.Itoa(bytes)}) // rolls a new segment
 	}
-	cl := c.client(c.opts(kgo.ClientID("app"), kgo.ConsumeTopics(c.orders)))
+	cl := c.newClient(c.opts(kgo.ClientID("app"), kgo.ConsumeTopics(c.orders)))
 	require.NoError(t, cl.Refresh(t.Context()))
 	for key, want := range map[string]string{dynconfig.Acks: "1", dynconfig.FetchMinBytes: strconv.Itoa(bytes)} {
 		o, _ := cl.Status().Override(key)
@@ -105,21 +105,21 @@ func TestCompactionKeepsOverrides(t *testing.T) {
 	}
 }
 
-func topicConfigs(name string) admin.Resource {
+func topicResource(name string) admin.Resource {
 	return admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: name}
 }
 
-// config describes one key of a resource.
-func (c *cluster) config(t require.TestingT, r admin.Resource, key string) admin.Config {
+// describeConfig returns one configuration of a resource.
+func (c *cluster) describeConfig(t require.TestingT, r admin.Resource, key string) admin.Config {
 	described, err := c.admin.DescribeConfigs(c.t.Context(), r)
 	require.NoError(t, err)
 	if i := slices.IndexFunc(described[0].Configs, func(one admin.Config) bool { return one.Key == key }); i >= 0 {
 		return described[0].Configs[i]
 	}
-	return admin.Config{} // the cluster has only what was set
+	return admin.Config{} // the cluster-wide defaults list only the keys that were set
 }
 
-func change(r admin.Resource, key string, value *string) admin.ConfigAlteration {
+func configAlteration(r admin.Resource, key string, value *string) admin.ConfigAlteration {
 	op := kadm.AlterConfig{Op: kadm.SetConfig, Name: key, Value: value}
 	if value == nil {
 		op.Op = kadm.DeleteConfig
@@ -127,14 +127,14 @@ func change(r admin.Resource, key string, value *string) admin.ConfigAlteration 
 	return admin.ConfigAlteration{Resource: r, Ops: []kadm.AlterConfig{op}}
 }
 
-// alter sets a key, or without a value returns it to its default.
-func (c *cluster) alter(r admin.Resource, key string, value *string) {
+// alterConfig sets a key, or resets it to its default if value is nil.
+func (c *cluster) alterConfig(r admin.Resource, key string, value *string) {
 	c.t.Helper()
-	_, err := c.admin.AlterConfigs(c.t.Context(), false, change(r, key, value))
+	_, err := c.admin.AlterConfigs(c.t.Context(), false, configAlteration(r, key, value))
 	require.NoError(c.t, err)
 }
 
-func TestConfigurationsGoThereAndBack(t *testing.T) {
+func TestAlterConfigsSetsAndResetsEachResourceType(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "configs.", admin.Setup{})
 	for _, tt := range []struct {
@@ -142,39 +142,39 @@ func TestConfigurationsGoThereAndBack(t *testing.T) {
 		key      string
 		source   kmsg.ConfigSource
 	}{
-		{topicConfigs(c.orders), "retention.ms", kmsg.ConfigSourceDynamicTopicConfig},
+		{topicResource(c.orders), "retention.ms", kmsg.ConfigSourceDynamicTopicConfig},
 		{admin.Resource{Type: kmsg.ConfigResourceTypeBroker, Name: "2"}, "log.segment.delete.delay.ms", kmsg.ConfigSourceDynamicBrokerConfig},
 		{admin.Resource{Type: kmsg.ConfigResourceTypeBroker}, "log.segment.delete.delay.ms", kmsg.ConfigSourceDynamicDefaultBrokerConfig},
 		{admin.Resource{Type: kmsg.ConfigResourceTypeGroupConfig, Name: "configs"}, "consumer.session.timeout.ms", kmsg.ConfigSourceGroupConfig},
 	} {
 		if c.Version() < "4" && tt.resource.Type == kmsg.ConfigResourceTypeGroupConfig {
-			continue // it has none
+			continue // Kafka 3 has no group configurations
 		}
-		before := c.config(t, tt.resource, tt.key)
-		_, err := c.admin.AlterConfigs(t.Context(), true, change(tt.resource, tt.key, new("51000")))
+		before := c.describeConfig(t, tt.resource, tt.key)
+		_, err := c.admin.AlterConfigs(t.Context(), true, configAlteration(tt.resource, tt.key, new("51000")))
 		require.NoError(t, err)
-		c.alter(tt.resource, tt.key, new("52000"))
-		await(t, func(t *assert.CollectT) { // brokers learn of changes one by one
-			got := c.config(t, tt.resource, tt.key)
+		c.alterConfig(tt.resource, tt.key, new("52000"))
+		await(t, func(t *assert.CollectT) { // brokers learn of a change at different times
+			got := c.describeConfig(t, tt.resource, tt.key)
 			require.NotNil(t, got.Value)
 			require.Equal(t, "52000", *got.Value, tt.resource)
 			require.Equal(t, tt.source, got.Source)
 		})
-		c.alter(tt.resource, tt.key, nil)
-		await(t, func(t *assert.CollectT) { require.Equal(t, before, c.config(t, tt.resource, tt.key)) })
+		c.alterConfig(tt.resource, tt.key, nil)
+		await(t, func(t *assert.CollectT) { require.Equal(t, before, c.describeConfig(t, tt.resource, tt.key)) })
 	}
 }
 
-func TestWhatKafkaRefusesChangesNothingAndIsExplained(t *testing.T) {
+func TestAlterConfigsExplainsKafkaErrorsWithoutValues(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "refused.", admin.Setup{})
 	broker := admin.Resource{Type: kmsg.ConfigResourceTypeBroker, Name: "1"}
 	for _, validateOnly := range []bool{true, false} {
 		got, err := c.admin.AlterConfigs(t.Context(), validateOnly,
-			change(broker, "log.dirs", new("/other-place")),
-			change(admin.Resource{Type: kmsg.ConfigResourceTypeBroker}, "node.id", new("4711")),
-			change(topicConfigs(c.orders), "retention.ms", new("not-a-number")),
-			change(topicConfigs("missing"), "retention.ms", new("52000")))
+			configAlteration(broker, "log.dirs", new("/other-place")),
+			configAlteration(admin.Resource{Type: kmsg.ConfigResourceTypeBroker}, "node.id", new("4711")),
+			configAlteration(topicResource(c.orders), "retention.ms", new("not-a-number")),
+			configAlteration(topicResource("missing"), "retention.ms", new("52000")))
 		require.Error(t, err)
 		for i, key := range []string{"log.dirs", "node.id"} {
 			readOnly, ok := errors.AsType[*cfgerrors.ReadOnlyConfigError](got[i].Err)
@@ -188,6 +188,6 @@ func TestWhatKafkaRefusesChangesNothingAndIsExplained(t *testing.T) {
 			assert.NotContains(t, err.Error(), value)
 		}
 	}
-	secret := c.config(t, broker, "listener.name.sasl_plaintext.plain.sasl.jaas.config") // has the passwords
+	secret := c.describeConfig(t, broker, "listener.name.sasl_plaintext.plain.sasl.jaas.config") // contains the passwords
 	assert.True(t, secret.Sensitive && secret.Value == nil)
 }

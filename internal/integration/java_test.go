@@ -25,10 +25,11 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// The oldest and the newest kafka-clients.
+// The oldest and newest kafka-clients versions to test.
 const oldestJava, newestJava = "2.8.2", kafkatest.DefaultVersion
 
-// classPaths builds the reporter, and returns a class path with it for both versions.
+// classPaths builds the Java reporter. For each kafka-clients version, it returns a class path that includes
+// the reporter.
 var classPaths = sync.OnceValues(func() (map[string]string, error) {
 	mvn := func(args ...string) error {
 		if out, err := exec.Command("mvn", append(args, "--batch-mode", "--quiet")...).CombinedOutput(); err != nil {
@@ -48,8 +49,9 @@ var classPaths = sync.OnceValues(func() (map[string]string, error) {
 	return paths, err
 })
 
-// java runs testdata/App.java with the reporter. It returns its log so far, and what closes its clients.
-func (c *cluster) java(version string, args ...string) (log func() string, end func()) {
+// startJava runs testdata/App.java with the reporter. It returns a function that reads the log so far, and a
+// function that closes the application's clients and waits for it to exit.
+func (c *cluster) startJava(version string, args ...string) (log func() string, end func()) {
 	paths, err := classPaths()
 	require.NoError(c.t, err)
 	cmd := exec.Command("java", append([]string{
@@ -65,7 +67,8 @@ func (c *cluster) java(version string, args ...string) (log func() string, end f
 	require.NoError(c.t, cmd.Start())
 	log = func() string { text, _ := os.ReadFile(file.Name()); return string(text) }
 	end = sync.OnceFunc(func() {
-		if assert.NoError(c.t, errors.Join(input.Close(), cmd.Wait())); c.t.Failed() {
+		assert.NoError(c.t, errors.Join(input.Close(), cmd.Wait()))
+		if c.t.Failed() {
 			c.t.Log(regexp.MustCompile(`.*(kcfg-reporter|Exception|Error).*\n`).FindAllString(log(), 10))
 		}
 	})
@@ -73,14 +76,14 @@ func (c *cluster) java(version string, args ...string) (log func() string, end f
 	return log, end
 }
 
-func (c *cluster) javaLogin(user string) []string {
+func (c *cluster) javaSASLArgs(user string) []string {
 	return []string{
 		"bootstrap.servers=" + strings.Join(c.SASLAddrs(), ","), "security.protocol=SASL_PLAINTEXT", "sasl.mechanism=SCRAM-SHA-256",
 		fmt.Sprintf("sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q;", user, kafkatest.Password(user)),
 	}
 }
 
-// awaitClients waits until so many clients have reported from now on.
+// awaitClients waits until exactly n clients have reported since the call began.
 func (c *cluster) awaitClients(n int) (found []admin.ClientReport) {
 	c.t.Helper()
 	since := time.Now()
@@ -93,14 +96,14 @@ func (c *cluster) awaitClients(n int) (found []admin.ClientReport) {
 	return found
 }
 
-// ofReporter is in each line that the reporter's thread logs.
-const ofReporter = "[kcfg-reporter]"
+// reporterLogTag appears in every line that the reporter's thread logs.
+const reporterLogTag = "[kcfg-reporter]"
 
 func TestJavaClientsAreListedWithTheValuesThatKafkaLogsAndNoSecret(t *testing.T) {
 	for _, version := range []string{oldestJava, newestJava} {
 		t.Run(version, func(t *testing.T) {
 			c := setUp(t, "java"+version+".", admin.Setup{Interval: 4 * time.Second})
-			args := append(c.javaLogin(kafkatest.Admin), "client.rack=https://a:canary@host")
+			args := append(c.javaSASLArgs(kafkatest.Admin), "client.rack=https://a:canary@host")
 			for key := range strings.FieldsSeq(`ssl.key.password ssl.keystore.password ssl.keystore.key ssl.keystore.location ssl.keystore.certificate.chain
 				ssl.truststore.password ssl.truststore.location ssl.truststore.certificates ssl.provider sasl.kerberos.service.name sasl.kerberos.kinit.cmd
 				sasl.oauthbearer.client.credentials.client.secret basic.auth.user.info schema.registry.url db.password metrics.context.note innocent`) {
@@ -111,9 +114,10 @@ func TestJavaClientsAreListedWithTheValuesThatKafkaLogsAndNoSecret(t *testing.T)
 				"streams:application.id=words"+version+":topic="+c.orders+":state.dir="+t.TempDir())
 			kinds := map[string]int{"producer": 3, "consumer": 4, "admin": 2}
 			if version == newestJava {
-				args, kinds["share"] = append(args, "share:client.id=queue:group.id=q"), 1
+				args = append(args, "share:client.id=queue:group.id=q")
+				kinds["share"] = 1
 			}
-			log, end := c.java(version, args...)
+			log, end := c.startJava(version, args...)
 			got := make(map[string]int)
 			for _, r := range c.awaitClients(9 + kinds["share"]) {
 				got[r.Kind.String()]++
@@ -122,17 +126,18 @@ func TestJavaClientsAreListedWithTheValuesThatKafkaLogsAndNoSecret(t *testing.T)
 			}
 			assert.Equal(t, kinds, got)
 			end()
-			assert.NotContains(t, log(), ofReporter)
+			assert.NotContains(t, log(), reporterLogTag)
 
-			raw, open := c.bare(c.opts(kgo.ConsumeTopics(c.reports))), make(map[string]bool)
+			raw := c.newBareClient(c.opts(kgo.ConsumeTopics(c.reports)))
+			registered := make(map[string]bool)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			for len(open) == 0 || slices.Contains(slices.Collect(maps.Values(open)), true) {
+			for len(registered) == 0 || slices.Contains(slices.Collect(maps.Values(registered)), true) {
 				fetches := raw.PollFetches(ctx)
-				require.NoError(t, fetches.Err(), "each client says goodbye")
+				require.NoError(t, fetches.Err(), "each client deregisters")
 				for r := range fetches.RecordsAll() {
 					assert.NotRegexp(t, "canary|secret", string(r.Value))
-					open[string(r.Key)] = r.Value != nil
+					registered[string(r.Key)] = r.Value != nil
 				}
 			}
 		})
@@ -147,7 +152,7 @@ func assertAsLogged(t *testing.T, r *pushconfig.Report, log string) {
 	for _, clean := range r.Configs {
 		e := clean.Entry()
 		if e.Key == "enable.auto.commit" && strings.HasSuffix(r.Software, oldestJava) {
-			continue // it logs the value before it finds that there is no group
+			continue // this version logs the value before it notices that there is no group
 		}
 		assert.Equal(t, "\t"+e.Key+" = "+e.Value, regexp.MustCompile("\t"+e.Key+" = .*").FindString(block), r.ClientID)
 		kinds := pushconfig.KindsOf(e.Key)
@@ -155,26 +160,27 @@ func assertAsLogged(t *testing.T, r *pushconfig.Report, log string) {
 	}
 }
 
-// It kills a broker, and so does not run beside other tests.
-func TestAJavaClientOutlastsABrokerAndIsSilencedWithItsTopic(t *testing.T) {
+// This test kills a broker, so it does not run in parallel.
+func TestJavaReporterSurvivesTopicDeletionAndBrokerRestart(t *testing.T) {
 	c := setUp(t, "silenced.", admin.Setup{Interval: time.Second})
-	log, _ := c.java(newestJava, "producer:client.id=app")
-	deniedLog, _ := c.java(newestJava, append(c.javaLogin(kafkatest.Alice), "producer:client.id=denied")...)
+	log, _ := c.startJava(newestJava, "producer:client.id=app")
+	deniedLog, _ := c.startJava(newestJava, append(c.javaSASLArgs(kafkatest.Alice), "producer:client.id=denied")...)
 	c.awaitClients(1)
 	requests := func() []kafkatest.Request { all, _ := c.Requests("kcfg-reporter"); return all }
 
 	_, err := c.kafka.DeleteTopic(t.Context(), c.reports)
 	require.NoError(t, err)
-	await(t, func(t *assert.CollectT) { assert.Contains(t, log(), ofReporter) })
-	began, before := time.Now(), len(requests())
+	await(t, func(t *assert.CollectT) { assert.Contains(t, log(), reporterLogTag) })
+	began := time.Now()
+	before := len(requests())
 	await(t, func(t *assert.CollectT) { assert.Greater(t, len(requests()), before+5) })
-	assert.Greater(t, time.Since(began), 2*time.Second, "it asks for the topic once an interval")
+	assert.Greater(t, time.Since(began), 2*time.Second, "the reporter checks for the topic once per interval")
 	_, err = c.admin.Setup(t.Context(), admin.Setup{})
 	require.NoError(t, err)
 	c.awaitClients(1)
 
-	first := c.bare(c.opts(kgo.ConsumeTopics(c.reports))).PollFetches(t.Context()).Records()[0]
-	topics, err := kadm.NewClient(c.bare(c.opts())).ListTopics(t.Context(), c.reports)
+	first := c.newBareClient(c.opts(kgo.ConsumeTopics(c.reports))).PollFetches(t.Context()).Records()[0]
+	topics, err := kadm.NewClient(c.newBareClient(c.opts())).ListTopics(t.Context(), c.reports)
 	require.NoError(t, err)
 	leader := int(topics[c.reports].Partitions[first.Partition].Leader)
 	require.NoError(t, c.Kill(leader))
@@ -182,7 +188,7 @@ func TestAJavaClientOutlastsABrokerAndIsSilencedWithItsTopic(t *testing.T) {
 	require.NoError(t, c.AwaitTopic(t.Context(), c.reports))
 	c.awaitClients(1)
 
-	assert.Equal(t, 1, strings.Count(log(), ofReporter))
-	assert.Equal(t, 1, strings.Count(deniedLog(), ofReporter))
+	assert.Equal(t, 1, strings.Count(log(), reporterLogTag))
+	assert.Equal(t, 1, strings.Count(deniedLog(), reporterLogTag))
 	assert.Contains(t, deniedLog(), "TopicAuthorizationException: topic "+c.reports)
 }

@@ -23,24 +23,24 @@ import (
 )
 
 const (
-	patience   = 3 * time.Minute // bounds every wait: a test that needs all of it has failed
-	partitions = 5               // of the application's topic
+	waitTimeout = 3 * time.Minute // limits every wait
+	partitions  = 5               // in the application's topic
 )
 
-// kafka is the cluster of all tests, nil if the environment asks for none.
+// kafka is the cluster that all tests share. It is nil unless the environment requests Kafka.
 var kafka *kafkatest.Cluster
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(suite{m}) }
 
-// suite runs the tests between the start and the end of the cluster.
+// suite starts the cluster, runs the tests and closes the cluster.
 type suite struct{ m *testing.M }
 
 func (s suite) Run() int {
-	version, asked := kafkatest.RequestedVersion()
-	if !asked {
+	version, requested := kafkatest.RequestedVersion()
+	if !requested {
 		return s.m.Run()
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute) // with the download
+	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute) // includes the download
 	defer cancel()
 	code := 1
 	var err error
@@ -55,29 +55,34 @@ func (s suite) Run() int {
 	return code
 }
 
-// cluster is Kafka with the topics of one test.
+// cluster is the shared Kafka cluster with the topics of one test.
 type cluster struct {
 	*kafkatest.Cluster
 	t     *testing.T
 	admin *admin.Client
 	kafka *kadm.Client
 
-	prefix                     string // of the topics
-	reports, overrides, orders string // their names; orders is the application's
+	prefix                     string // the test's topic prefix
+	reports, overrides, orders string // topic names; orders is the application's topic
 }
 
-// setUp makes the topics of a test. It skips the test if the environment asks for no Kafka.
+// setUp creates the topics for a test. It skips the test unless the environment requests Kafka.
 func setUp(t *testing.T, prefix string, s admin.Setup) *cluster {
 	t.Helper()
 	if kafka == nil {
 		t.Skip("needs Kafka: set REQUIRE_KAFKA=1, or KCFG_KAFKA to a version")
 	}
 	c := &cluster{
-		Cluster: kafka, t: t, prefix: prefix,
-		reports: prefix + "_kcfg_clients", overrides: prefix + "_kcfg_dynamic_configs", orders: prefix + "orders",
+		Cluster:   kafka,
+		t:         t,
+		prefix:    prefix,
+		reports:   prefix + "_kcfg_clients",
+		overrides: prefix + "_kcfg_dynamic_configs",
+		orders:    prefix + "orders",
 	}
-	cl := c.bare(c.opts())
-	c.kafka, c.admin = kadm.NewClient(cl), c.adminOf(cl)
+	cl := c.newBareClient(c.opts())
+	c.kafka = kadm.NewClient(cl)
+	c.admin = c.newAdmin(cl)
 	_, err := c.admin.Setup(t.Context(), s)
 	require.NoError(t, err)
 	_, err = c.kafka.CreateTopic(t.Context(), partitions, 3, map[string]*string{"min.insync.replicas": new("2")}, c.orders)
@@ -96,14 +101,14 @@ func (c *cluster) opts(more ...kgo.Opt) []kgo.Opt {
 	}, more...)
 }
 
-// as returns the options of an application of a user.
-func (c *cluster) as(user string, more ...kgo.Opt) []kgo.Opt {
-	login := scram.Auth{User: user, Pass: kafkatest.Password(user)}.AsSha256Mechanism()
-	return append(c.opts(kgo.SeedBrokers(c.SASLAddrs()...), kgo.SASL(login)), more...)
+// optsAs returns the options of an application that authenticates as user.
+func (c *cluster) optsAs(user string, more ...kgo.Opt) []kgo.Opt {
+	mechanism := scram.Auth{User: user, Pass: kafkatest.Password(user)}.AsSha256Mechanism()
+	return append(c.opts(kgo.SeedBrokers(c.SASLAddrs()...), kgo.SASL(mechanism)), more...)
 }
 
-// bare makes an ordinary kgo client.
-func (c *cluster) bare(opts []kgo.Opt) *kgo.Client {
+// newBareClient creates a kgo client without kcfg.
+func (c *cluster) newBareClient(opts []kgo.Opt) *kgo.Client {
 	c.t.Helper()
 	cl, err := kgo.NewClient(opts...)
 	require.NoError(c.t, err)
@@ -111,7 +116,7 @@ func (c *cluster) bare(opts []kgo.Opt) *kgo.Client {
 	return cl
 }
 
-func (c *cluster) client(kopts []kgo.Opt, opts ...client.Option) *client.Client {
+func (c *cluster) newClient(kopts []kgo.Opt, opts ...client.Option) *client.Client {
 	c.t.Helper()
 	cl, err := client.New(kopts, append(opts, client.TopicsPrefix(c.prefix))...)
 	require.NoError(c.t, err)
@@ -119,25 +124,25 @@ func (c *cluster) client(kopts []kgo.Opt, opts ...client.Option) *client.Client 
 	return cl
 }
 
-func (c *cluster) adminOf(cl *kgo.Client) *admin.Client {
+func (c *cluster) newAdmin(cl *kgo.Client) *admin.Client {
 	c.t.Helper()
 	a, err := admin.New(cl, admin.TopicsPrefix(c.prefix))
 	require.NoError(c.t, err)
 	return a
 }
 
-// app is the entity of the clients without authentication that have the client id app.
-var app = dynconfig.User("ANONYMOUS").Client("app")
+// appEntity matches the unauthenticated clients with the client ID "app".
+var appEntity = dynconfig.User("ANONYMOUS").Client("app")
 
-// override sets and removes overrides for app.
-func (c *cluster) override(set map[string]string, remove ...string) {
+// alterOverrides sets and removes overrides for appEntity.
+func (c *cluster) alterOverrides(set map[string]string, remove ...string) {
 	c.t.Helper()
-	_, err := c.admin.AlterOverrides(c.t.Context(), admin.Change{}, admin.Alteration{Entity: app, Set: set, Delete: remove})
+	_, err := c.admin.AlterOverrides(c.t.Context(), admin.Change{}, admin.Alteration{Entity: appEntity, Set: set, Delete: remove})
 	require.NoError(c.t, err)
 }
 
-// listed returns the reports with a client id or an instance.
-func (c *cluster) listed(t require.TestingT, name string) []admin.ClientReport {
+// findReports returns the reports whose client ID or instance equals name.
+func (c *cluster) findReports(t require.TestingT, name string) []admin.ClientReport {
 	all, err := c.admin.Reports(c.t.Context())
 	require.NoError(t, err)
 	return slices.DeleteFunc(all.Clients, func(r admin.ClientReport) bool { return r.ClientID != name && r.Instance != name })
@@ -146,10 +151,10 @@ func (c *cluster) listed(t require.TestingT, name string) []admin.ClientReport {
 // await waits until a condition holds.
 func await(t *testing.T, condition func(t *assert.CollectT)) {
 	t.Helper()
-	require.EventuallyWithT(t, condition, patience, 100*time.Millisecond)
+	require.EventuallyWithT(t, condition, waitTimeout, 100*time.Millisecond)
 }
 
-// awaitApplied produces until clients have applied overrides, and their reports say so.
+// awaitApplied produces until the clients have applied the given values and their reports say so.
 func (c *cluster) awaitApplied(values map[string]string, clients ...*client.Client) {
 	c.t.Helper()
 	await(c.t, func(t *assert.CollectT) {
@@ -160,7 +165,7 @@ func (c *cluster) awaitApplied(values map[string]string, clients ...*client.Clie
 				o, _ := s.Override(key)
 				assert.True(t, o.State == pushconfig.Applied && o.InForce == value, o)
 			}
-			found := c.listed(t, s.Instance)
+			found := c.findReports(t, s.Instance)
 			assert.True(t, len(found) == 1 && slices.Equal(s.Overrides, found[0].Overrides))
 		}
 	})

@@ -18,12 +18,12 @@ import (
 )
 
 // This test takes real time, because the trial ends by the broker's clock.
-func TestAnIdempotentProducerTriesZstdUnderLoadAndReturns(t *testing.T) {
+func TestZstdTrialAppliesAndExpiresOnAnIdempotentProducerUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "zstd.", admin.Setup{Interval: time.Second})
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
-	producer := c.client([]kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ClientID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner())},
+	producer := c.newClient([]kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ClientID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner())},
 		client.AcceptOverrides(dynconfig.CompressionType))
 	load, stop := context.WithCancel(ctx)
 	var producing sync.WaitGroup
@@ -41,7 +41,7 @@ func TestAnIdempotentProducerTriesZstdUnderLoadAndReturns(t *testing.T) {
 		assert.NoError(t, producer.Flush(ctx))
 	})
 
-	consumer := c.bare(c.opts(kgo.ConsumeTopics(c.orders)))
+	consumer := c.newBareClient(c.opts(kgo.ConsumeTopics(c.orders)))
 	var codecs []string
 	received := 0
 	consumeUntil := func(done func() bool) {
@@ -57,7 +57,7 @@ func TestAnIdempotentProducerTriesZstdUnderLoadAndReturns(t *testing.T) {
 		}
 	}
 	consumeUntil(func() bool { return received > 0 })
-	trial := admin.Alteration{Entity: app, Set: map[string]string{dynconfig.CompressionType: "zstd"}, Until: time.Now().Add(30 * time.Second)}
+	trial := admin.Alteration{Entity: appEntity, Set: map[string]string{dynconfig.CompressionType: "zstd"}, Until: time.Now().Add(30 * time.Second)}
 	_, err := c.admin.AlterOverrides(ctx, admin.Change{}, trial)
 	require.NoError(t, err)
 	consumeUntil(func() bool { return len(codecs) >= 3 })
@@ -72,10 +72,10 @@ func TestAConsumersFetchesShrinkAndRecover(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "sizes.", admin.Setup{Interval: time.Second})
 	const recordBytes, backlog = 1000, 20
-	producer := c.bare(c.opts(kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.ManualPartitioner())))
+	producer := c.newBareClient(c.opts(kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.RecordPartitioner(kgo.ManualPartitioner())))
 	keys := []string{dynconfig.FetchMaxBytes, dynconfig.MaxPartitionFetchBytes}
-	consumer := c.client(c.opts(kgo.ClientID("app"), kgo.ConsumeTopics(c.orders)), client.AcceptOverrides(keys...))
-	awaitLargestFetch := func(least, most int) {
+	consumer := c.newClient(c.opts(kgo.ClientID("app"), kgo.ConsumeTopics(c.orders)), client.AcceptOverrides(keys...))
+	awaitLargestFetch := func(atLeast, atMost int) {
 		await(t, func(t *assert.CollectT) {
 			for range backlog { // one batch each
 				require.NoError(t, producer.ProduceSync(c.t.Context(), kgo.SliceRecord(make([]byte, recordBytes))).FirstErr())
@@ -86,14 +86,14 @@ func TestAConsumersFetchesShrinkAndRecover(t *testing.T) {
 				received += n
 				largest = max(largest, n)
 			}
-			assert.True(t, least <= largest && largest <= most, "the largest fetch has %d records", largest)
+			assert.True(t, atLeast <= largest && largest <= atMost, "the largest fetch has %d records", largest)
 		})
 	}
 	awaitLargestFetch(backlog/2, backlog)
 	for _, key := range keys {
-		c.override(map[string]string{key: strconv.Itoa(3 * recordBytes)})
+		c.alterOverrides(map[string]string{key: strconv.Itoa(3 * recordBytes)})
 		awaitLargestFetch(1, 3)
-		c.override(nil, key)
+		c.alterOverrides(nil, key)
 		awaitLargestFetch(backlog/2, backlog)
 	}
 }

@@ -23,23 +23,23 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func TestAGroupTakesEveryKeyWithOneRebalanceAndGoesBackWithAnother(t *testing.T) {
+func TestGroupAppliesAndRevertsAllKeysWithOneRebalanceEach(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "keys.", admin.Setup{Interval: 5 * time.Second})
 	members := make([]*client.Client, partitions)
 	for i := range members {
-		members[i] = c.client(c.opts(kgo.ClientID("app"), kgo.ConsumerGroup("app"), kgo.ConsumeTopics(c.orders), kgo.Balancers(kgo.RangeBalancer())),
+		members[i] = c.newClient(c.opts(kgo.ClientID("app"), kgo.ConsumerGroup("app"), kgo.ConsumeTopics(c.orders), kgo.Balancers(kgo.RangeBalancer())),
 			client.SessionTimeoutBounds(time.Second, 24*time.Hour))
 		go poll(members[i])
 	}
-	awaitGeneration := func(least int32) (generation int32) {
+	awaitGeneration := func(atLeast int32) (generation int32) {
 		await(t, func(t *assert.CollectT) {
 			groups, err := c.kafka.DescribeGroups(c.t.Context(), "app")
 			require.NoError(t, err)
 			require.Equal(t, "Stable", groups["app"].State)
 			require.Len(t, groups["app"].Members, len(members))
 			_, generation = members[0].GroupMetadata()
-			require.GreaterOrEqual(t, generation, least)
+			require.GreaterOrEqual(t, generation, atLeast)
 			for _, cl := range members {
 				_, one := cl.GroupMetadata()
 				require.Equal(t, generation, one)
@@ -48,16 +48,16 @@ func TestAGroupTakesEveryKeyWithOneRebalanceAndGoesBackWithAnother(t *testing.T)
 		return generation
 	}
 	override := func(set map[string]string, remove ...string) {
-		c.override(set, remove...)
+		c.alterOverrides(set, remove...)
 		var wg sync.WaitGroup
-		for _, cl := range members { // all know it before the first one joins again
+		for _, cl := range members { // every member must know the change before the first one rejoins
 			wg.Go(func() { assert.NoError(t, cl.Refresh(t.Context())) })
 		}
 		wg.Wait()
 	}
 	before := awaitGeneration(1)
 
-	override(map[string]string{dynconfig.SessionTimeout: "1900000"}) // Kafka takes half an hour at most
+	override(map[string]string{dynconfig.SessionTimeout: "1900000"}) // above Kafka's maximum of 30 minutes
 	before = awaitGeneration(before + 1)
 	for _, cl := range members {
 		o, _ := cl.Status().Override(dynconfig.SessionTimeout)
@@ -79,7 +79,7 @@ func TestAGroupTakesEveryKeyWithOneRebalanceAndGoesBackWithAnother(t *testing.T)
 		assert.Empty(t, cl.Status().Overrides)
 	}
 
-	await(t, func(t *assert.CollectT) { // Kafka writes its log after the answer
+	await(t, func(t *assert.CollectT) { // Kafka logs a request after it responds
 		sessions := make(map[int32][]int32) // by generation
 		fetched := false
 		all, err := c.Requests("app")
@@ -98,27 +98,27 @@ func TestAGroupTakesEveryKeyWithOneRebalanceAndGoesBackWithAnother(t *testing.T)
 	})
 }
 
-func TestClientsWithOldRequestVersionsReportAndTakeOverrides(t *testing.T) {
+func TestClientWithOldRequestVersionsReportsAndAppliesOverrides(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "old.", admin.Setup{Interval: time.Second})
-	cl := c.client(c.opts(kgo.ClientID("app"), kgo.MaxVersions(kversion.V2_8_0()), kgo.ConsumeTopics(c.orders)))
+	cl := c.newClient(c.opts(kgo.ClientID("app"), kgo.MaxVersions(kversion.V2_8_0()), kgo.ConsumeTopics(c.orders)))
 	go poll(cl)
 	values := map[string]string{dynconfig.Acks: "1", dynconfig.FetchMinBytes: "2"}
-	c.override(values)
+	c.alterOverrides(values)
 	c.awaitApplied(values, cl)
 }
 
-func TestTheSessionTimeoutOfANewGroupIsAConfigurationOfTheGroup(t *testing.T) {
+func TestSessionTimeoutIsNotApplicableToKIP848Groups(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "new.", admin.Setup{Interval: time.Second})
 	if c.Version() < "4" {
-		t.Skip("Kafka has these groups from 4.0 on")
+		t.Skip("KIP-848 groups need Kafka 4.0")
 	}
-	cl := c.client(c.opts(kgo.ClientID("app"), kgo.ConsumerGroup("new"), kgo.ConsumeTopics(c.orders), kgo.ServerSideBalancer()))
+	cl := c.newClient(c.opts(kgo.ClientID("app"), kgo.ConsumerGroup("new"), kgo.ConsumeTopics(c.orders), kgo.ServerSideBalancer()))
 	go poll(cl)
-	c.override(map[string]string{dynconfig.SessionTimeout: "20000"})
+	c.alterOverrides(map[string]string{dynconfig.SessionTimeout: "20000"})
 	await(t, func(t *assert.CollectT) {
-		found := c.listed(t, "app")
+		found := c.findReports(t, "app")
 		require.Len(t, found, 1)
 		assert.Equal(t, "new", found[0].Group)
 		assert.NotEmpty(t, found[0].Member)
@@ -128,22 +128,22 @@ func TestTheSessionTimeoutOfANewGroupIsAConfigurationOfTheGroup(t *testing.T) {
 	})
 }
 
-// In a group with members of KIP-848, the join of a classic member makes no new generation.
+// In a group with KIP-848 members, a classic member's rejoin does not start a new generation.
 func TestAGroupMovesToKIP848WhileItHasAnOverride(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "moves.", admin.Setup{Interval: time.Second})
 	if c.Version() < "4" {
-		t.Skip("Kafka has these groups from 4.0 on")
+		t.Skip("KIP-848 groups need Kafka 4.0")
 	}
-	c.override(map[string]string{dynconfig.SessionTimeout: "30000"})
+	c.alterOverrides(map[string]string{dynconfig.SessionTimeout: "30000"})
 	group := []kgo.Opt{kgo.ConsumerGroup("moves"), kgo.ConsumeTopics(c.orders), kgo.ClientID("app"), kgo.Balancers(kgo.RangeBalancer())}
 	var sent requestCounts
-	classic := c.client(c.opts(append(group, kgo.WithHooks(&sent), kgo.HeartbeatInterval(time.Second),
+	classic := c.newClient(c.opts(append(group, kgo.WithHooks(&sent), kgo.HeartbeatInterval(time.Second),
 		kgo.OnPartitionsLost(func(context.Context, *kgo.Client, map[string][]int32) { t.Error("partitions were lost") }))...))
 	go poll(classic)
 	c.awaitApplied(map[string]string{dynconfig.SessionTimeout: "30000"}, classic)
 
-	go poll(c.client(c.opts(append(group, kgo.ServerSideBalancer())...)))
+	go poll(c.newClient(c.opts(append(group, kgo.ServerSideBalancer())...)))
 	await(t, func(t *assert.CollectT) {
 		groups, err := c.kafka.DescribeConsumerGroups(c.t.Context(), "moves")
 		require.NoError(t, err)
@@ -151,7 +151,7 @@ func TestAGroupMovesToKIP848WhileItHasAnOverride(t *testing.T) {
 		assert.Equal(t, "Stable", groups["moves"].State)
 	})
 	joins := sent[kmsg.JoinGroup].Load()
-	c.override(map[string]string{dynconfig.SessionTimeout: "20000"})
+	c.alterOverrides(map[string]string{dynconfig.SessionTimeout: "20000"})
 	c.awaitApplied(map[string]string{dynconfig.SessionTimeout: "20000"}, classic)
 	// Another forced join would come within two intervals and five seconds.
 	beats := sent[kmsg.Heartbeat].Load()
@@ -159,14 +159,14 @@ func TestAGroupMovesToKIP848WhileItHasAnOverride(t *testing.T) {
 	assert.Equal(t, joins+1, sent[kmsg.JoinGroup].Load())
 }
 
-// requestCounts is a hook that counts requests by their key.
+// requestCounts is a hook that counts requests by API key.
 type requestCounts [kmsg.MaxKey + 1]atomic.Int32
 
 func (r *requestCounts) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
 	r[key].Add(1)
 }
 
-func TestAClientBehindAQuotaReportsAndTakesOverrides(t *testing.T) {
+func TestThrottledClientReportsAndAppliesOverrides(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "quota.", admin.Setup{Interval: time.Second})
 	const id = "slow"
@@ -183,12 +183,12 @@ func TestAClientBehindAQuotaReportsAndTakesOverrides(t *testing.T) {
 		require.NoError(t, err)
 	}
 	set("2")
-	cl := c.client(c.opts(kgo.ClientID(id), kgo.ConsumeTopics(c.orders)))
+	cl := c.newClient(c.opts(kgo.ClientID(id), kgo.ConsumeTopics(c.orders)))
 	go poll(cl)
 	for _, value := range []string{"2", "3"} {
 		set(value)
 		await(t, func(t *assert.CollectT) {
-			found := c.listed(t, id)
+			found := c.findReports(t, id)
 			require.Len(t, found, 1)
 			require.Len(t, found[0].Overrides, 1)
 			assert.Equal(t, value, found[0].Overrides[0].InForce)

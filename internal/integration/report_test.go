@@ -20,10 +20,10 @@ import (
 	"github.com/kcfg-go/kcfg/internal/kafkatest"
 )
 
-func TestOneMoreOptionMakesAClientVisibleWithItsUser(t *testing.T) {
+func TestReporterReportsTheClientsUser(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "", admin.Setup{Applications: []string{kafkatest.Alice, kafkatest.Bob}, ApplyACLs: true})
-	c.awaitRights(kafkatest.Bob, c.reports) // whose ACLs are the last
+	c.awaitACLs(kafkatest.Bob, c.reports) // Bob's ACLs are created last
 	bob := plain.Auth{User: kafkatest.Bob, Pass: kafkatest.Password(kafkatest.Bob)}.AsMechanism()
 	for id, tt := range map[string]struct {
 		user string
@@ -32,12 +32,12 @@ func TestOneMoreOptionMakesAClientVisibleWithItsUser(t *testing.T) {
 		"none":  {"ANONYMOUS", c.opts()},
 		"tls":   {"ANONYMOUS", c.opts(kgo.SeedBrokers(c.SSLAddrs()...), kgo.DialTLSConfig(c.TLSConfig()))},
 		"plain": {kafkatest.Bob, c.opts(kgo.SeedBrokers(c.SASLAddrs()...), kgo.SASL(bob))},
-		"scram": {kafkatest.Alice, c.as(kafkatest.Alice)},
+		"scram": {kafkatest.Alice, c.optsAs(kafkatest.Alice)},
 	} {
-		cl := c.bare(append(tt.opts, kgo.ClientID(id), kgo.WithHooks(client.NewReporter())))
+		cl := c.newBareClient(append(tt.opts, kgo.ClientID(id), kgo.WithHooks(client.NewReporter())))
 		require.NoError(t, cl.Ping(t.Context()))
 		await(t, func(t *assert.CollectT) {
-			found := c.listed(t, id)
+			found := c.findReports(t, id)
 			require.Len(t, found, 1)
 			assert.Equal(t, tt.user, found[0].User)
 		})
@@ -46,31 +46,31 @@ func TestOneMoreOptionMakesAClientVisibleWithItsUser(t *testing.T) {
 
 func TestAClientWhoseProcessIsGoneBecomesSilentAndLeavesTheList(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "gone.", admin.Setup{Interval: 10 * time.Second}) // it is silent for two of them
+	c := setUp(t, "gone.", admin.Setup{Interval: 10 * time.Second}) // the client is listed as silent for two intervals
 	var gone atomic.Bool
-	cl := c.client(c.opts(kgo.ClientID("app"), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+	cl := c.newClient(c.opts(kgo.ClientID("app"), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 		if gone.Load() {
 			return nil, syscall.ECONNREFUSED
 		}
 		return new(net.Dialer).DialContext(ctx, network, host)
 	})))
 	require.NoError(t, cl.Refresh(t.Context()))
-	gone.Store(true) // it cannot say goodbye
+	gone.Store(true) // keeps the client from deregistering
 	cl.Close()
 	for _, silent := range []bool{false, true} {
 		await(t, func(t *assert.CollectT) {
-			found := c.listed(t, "app")
+			found := c.findReports(t, "app")
 			require.Len(t, found, 1)
 			require.Equal(t, silent, found[0].Silent)
 		})
 	}
-	await(t, func(t *assert.CollectT) { require.Empty(t, c.listed(t, "app")) })
+	await(t, func(t *assert.CollectT) { require.Empty(t, c.findReports(t, "app")) })
 }
 
-// It does not run in parallel: the other tests need all brokers.
+// This test does not run in parallel, because the other tests need all brokers.
 func TestAKilledBrokerStopsNeitherReportsNorOverridesAndNoRecordIsLost(t *testing.T) {
 	c := setUp(t, "killed.", admin.Setup{Interval: time.Second})
-	cl := c.client(c.opts(kgo.ClientID("app"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner())))
+	cl := c.newClient(c.opts(kgo.ClientID("app"), kgo.RecordPartitioner(kgo.RoundRobinPartitioner())))
 	missing := make(map[string]bool)
 	produce := func() {
 		for range 3000 {
@@ -80,14 +80,14 @@ func TestAKilledBrokerStopsNeitherReportsNorOverridesAndNoRecordIsLost(t *testin
 		}
 	}
 	one := map[string]string{dynconfig.Acks: "1"}
-	c.override(one)
+	c.alterOverrides(one)
 	c.awaitApplied(one, cl)
 	produce()
 	require.NoError(t, cl.Flush(t.Context()))
 
-	// A leader takes with it what no other broker has. Records with acks=all behind those
-	// with acks=1 prove that the others have both.
-	c.override(nil, dynconfig.Acks)
+	// Killing a leader loses the records that are not replicated yet. Producing with acks=all after the
+	// acks=1 records ensures that the followers have both.
+	c.alterOverrides(nil, dynconfig.Acks)
 	require.NoError(t, cl.Refresh(t.Context()))
 	require.Empty(t, cl.Status().Overrides)
 	produce()
@@ -96,12 +96,12 @@ func TestAKilledBrokerStopsNeitherReportsNorOverridesAndNoRecordIsLost(t *testin
 	require.NoError(t, c.Kill(2))
 	produce()
 	require.NoError(t, cl.Flush(t.Context()))
-	c.override(one)
+	c.alterOverrides(one)
 	c.awaitApplied(one, cl)
 	require.NoError(t, c.Restart(t.Context(), 2))
 
-	reader := c.bare(c.opts(kgo.ConsumeTopics(c.orders)))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	reader := c.newBareClient(c.opts(kgo.ConsumeTopics(c.orders)))
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	for len(missing) > 0 {
 		fetches := reader.PollFetches(ctx)

@@ -16,21 +16,21 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Clients look every 30 seconds, and a session timeout takes one more interval and a minute.
+// Clients poll every 30 seconds. A session timeout override takes another interval plus a minute.
 func TestSoakFiftyClientsApplyAChange(t *testing.T) {
 	c := setUp(t, "fifty.", admin.Setup{Interval: 30 * time.Second})
 	const clients = 50
 	for i := range clients {
-		cl := c.client(c.opts(kgo.ClientID("app"), kgo.ConsumerGroup(fmt.Sprint("fifty-", i%10)), kgo.ConsumeTopics(c.orders)))
+		cl := c.newClient(c.opts(kgo.ClientID("app"), kgo.ConsumerGroup(fmt.Sprint("fifty-", i%10)), kgo.ConsumeTopics(c.orders)))
 		go poll(cl)
 	}
-	await(t, func(t *assert.CollectT) { require.Len(t, c.listed(t, "app"), clients) })
-	for key, most := range map[string]time.Duration{dynconfig.FetchMinBytes: 70 * time.Second, dynconfig.SessionTimeout: 130 * time.Second} {
+	await(t, func(t *assert.CollectT) { require.Len(t, c.findReports(t, "app"), clients) })
+	for key, atMost := range map[string]time.Duration{dynconfig.FetchMinBytes: 70 * time.Second, dynconfig.SessionTimeout: 130 * time.Second} {
 		start := time.Now()
-		c.override(map[string]string{key: "50000"})
+		c.alterOverrides(map[string]string{key: "50000"})
 		await(t, func(t *assert.CollectT) {
 			applied := 0
-			for _, r := range c.listed(t, "app") {
+			for _, r := range c.findReports(t, "app") {
 				for _, o := range r.Overrides {
 					if o.Key == key && o.State == pushconfig.Applied && o.InForce == "50000" {
 						applied++
@@ -40,6 +40,6 @@ func TestSoakFiftyClientsApplyAChange(t *testing.T) {
 			require.Equal(t, clients, applied)
 		})
 		t.Logf("%s: reported as applied by all after %s", key, time.Since(start).Round(time.Second))
-		assert.Less(t, time.Since(start), most)
+		assert.Less(t, time.Since(start), atMost)
 	}
 }

@@ -13,28 +13,28 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// awaitReady returns when every node is in the cluster and the coordinators answer.
+// awaitReady waits until every node has joined the cluster and the coordinators respond.
 func (c *Cluster) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	err := c.each(func(n *node) error {
+	err := c.eachNode(func(n *node) error {
 		err := c.awaitNode(ctx, n)
 		if err != nil {
-			cancel(errors.New("another node failed")) // without it the others may wait for ever
+			cancel(errors.New("another node failed")) // otherwise, the other nodes may wait forever
 		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
-	return c.await(ctx, c.nodes[0], coordinators)
+	return c.await(ctx, c.nodes[0], checkCoordinators)
 }
 
-// awaitNode returns when a node says that all running nodes are in the cluster.
+// awaitNode waits until a node's metadata lists all running nodes.
 func (c *Cluster) awaitNode(ctx context.Context, n *node) error {
 	return c.await(ctx, n, func(ctx context.Context, cl *kgo.Client) error {
 		req := kmsg.NewPtrMetadataRequest()
-		req.Topics = []kmsg.MetadataRequestTopic{} // nil stands for all
+		req.Topics = []kmsg.MetadataRequestTopic{} // nil would request all topics
 		resp, err := req.RequestWith(ctx, cl.SeedBrokers()[0])
 		if err != nil {
 			return err
@@ -52,10 +52,10 @@ func (c *Cluster) awaitNode(ctx context.Context, n *node) error {
 	})
 }
 
-// AwaitTopic returns when all running nodes know a leader for each partition of a topic,
-// which is later than the answer to the request that creates it.
+// AwaitTopic waits until all running nodes know a leader for each partition of a topic. That happens some
+// time after the CreateTopics response.
 func (c *Cluster) AwaitTopic(ctx context.Context, topic string) error {
-	return c.each(func(n *node) error {
+	return c.eachNode(func(n *node) error {
 		if !n.running() {
 			return nil
 		}
@@ -75,10 +75,10 @@ func (c *Cluster) AwaitTopic(ctx context.Context, topic string) error {
 	})
 }
 
-// coordinators asks those of groups and transactions. The first such request makes Kafka
-// create their topics. The hashes of the names follow each other, so that there is one in
-// each partition.
-func coordinators(ctx context.Context, cl *kgo.Client) error {
+// checkCoordinators checks that the group and transaction coordinators respond. The first such request makes
+// Kafka create their internal topics. The three names have consecutive hashes, so they cover all three
+// partitions of each topic.
+func checkCoordinators(ctx context.Context, cl *kgo.Client) error {
 	names := []string{"kafkatest-0", "kafkatest-1", "kafkatest-2"}
 	groups := kmsg.NewPtrDescribeGroupsRequest()
 	groups.Groups = names
@@ -107,8 +107,8 @@ func coordinators(ctx context.Context, cl *kgo.Client) error {
 
 var errPortTaken = errors.New("a port was taken")
 
-// await calls check, with a client of one node, until it returns nil. If the node exits or
-// the context ends, the error has the end of the node's log.
+// await calls check with a client of one node until check returns nil. If the node exits or the context ends
+// first, the error includes the end of the node's log.
 func (c *Cluster) await(ctx context.Context, n *node, check func(context.Context, *kgo.Client) error) error {
 	cl, err := kgo.NewClient(kgo.SeedBrokers(addr(n.ports.plain)))
 	if err != nil {

@@ -14,9 +14,9 @@ import (
 	"time"
 )
 
-// makeCertificate makes a certificate for host that signs itself. It returns it with its key
-// as Kafka's PEM key store, and as the pool that clients trust.
-func makeCertificate() (keystore []byte, trusted *x509.CertPool, err error) {
+// newCertificate creates a self-signed certificate for host. It returns the certificate and its key as a PEM
+// key store for Kafka, and a pool that trusts the certificate for clients.
+func newCertificate() (keystore []byte, trusted *x509.CertPool, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return nil, nil, fmt.Errorf("kafkatest: certificate: %w", err)
@@ -24,9 +24,11 @@ func makeCertificate() (keystore []byte, trusted *x509.CertPool, err error) {
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1),
 		Subject:      pkix.Name{CommonName: "localhost"},
-		NotBefore:    time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
-		DNSNames: []string{"localhost"}, IPAddresses: []net.IP{net.ParseIP(host)},
-		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		NotBefore:    time.Now().Add(-time.Hour),
+		NotAfter:     time.Now().Add(24 * time.Hour),
+		DNSNames:     []string{"localhost"},
+		IPAddresses:  []net.IP{net.ParseIP(host)},
+		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	der, certErr := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	keyDER, keyErr := x509.MarshalPKCS8PrivateKey(key)

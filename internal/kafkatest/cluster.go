@@ -10,20 +10,20 @@ import (
 	"sync"
 )
 
-// Cluster is a running Kafka. Its methods can be called by several goroutines, but Kill and
-// Restart of one node only by one.
+// Cluster is a running Kafka cluster. Its methods are safe for concurrent use, except that Kill and Restart
+// must not be called concurrently for the same node.
 type Cluster struct {
-	version string
-	dir     string
-	trusted *x509.CertPool
-	nodes   []*node
-	jvm     jvm
-	keeper  *keeper
-	closing sync.Once
+	version   string
+	dir       string
+	trusted   *x509.CertPool
+	nodes     []*node
+	jvm       jvm
+	reaper    *reaper
+	closeOnce sync.Once
 }
 
-// each calls f for all nodes at once.
-func (c *Cluster) each(f func(*node) error) error {
+// eachNode calls f for all nodes concurrently and joins the errors.
+func (c *Cluster) eachNode(f func(*node) error) error {
 	errs := make([]error, len(c.nodes))
 	var wg sync.WaitGroup
 	for i, n := range c.nodes {
@@ -33,19 +33,19 @@ func (c *Cluster) each(f func(*node) error) error {
 	return errors.Join(errs...)
 }
 
-// Close ends all nodes and removes their files.
+// Close kills all nodes and removes their files.
 func (c *Cluster) Close() (err error) {
-	c.closing.Do(func() {
-		c.keeper.close()
+	c.closeOnce.Do(func() {
+		c.reaper.close()
 		for _, n := range c.nodes {
 			<-n.exited()
 		}
-		err = os.RemoveAll(c.dir) // what was written while the keeper removed it
+		err = os.RemoveAll(c.dir) // nodes may have written files while the reaper removed the directory
 	})
 	return err
 }
 
-// Version returns the version of Kafka that runs.
+// Version returns the cluster's Kafka version.
 func (c *Cluster) Version() string { return c.version }
 
 // Addrs returns the addresses for clients without authentication, by node.
@@ -65,13 +65,12 @@ func (c *Cluster) addrs(port func(ports) int) []string {
 	return addrs
 }
 
-// TLSConfig returns a configuration for clients that trusts the nodes.
+// TLSConfig returns a client configuration that trusts the nodes' certificate.
 func (c *Cluster) TLSConfig() *tls.Config {
 	return &tls.Config{RootCAs: c.trusted, MinVersion: tls.VersionTLS12}
 }
 
-// Kill ends a node as kill -9 does, and waits until it is gone. The others notice it six
-// seconds later.
+// Kill sends SIGKILL to a node and waits for it to exit. The other nodes notice six seconds later.
 func (c *Cluster) Kill(id int) error {
 	n := c.nodes[id-1]
 	if !n.running() {
@@ -82,14 +81,14 @@ func (c *Cluster) Kill(id int) error {
 	return err
 }
 
-// Restart starts a killed node again, with its data and on its ports, and returns when it is
-// in the cluster. It may still lack records of the partitions that it follows.
+// Restart starts a killed node again with the same data and ports, and waits until it has rejoined the
+// cluster. Its follower replicas may not have caught up yet.
 func (c *Cluster) Restart(ctx context.Context, id int) error {
 	n := c.nodes[id-1]
 	if n.running() {
 		return fmt.Errorf("kafkatest: node %d is running", id)
 	}
-	if err := n.start(c.jvm, c.keeper); err != nil {
+	if err := n.start(c.jvm, c.reaper); err != nil {
 		return err
 	}
 	return c.awaitNode(ctx, n)

@@ -1,8 +1,8 @@
-// Package kafkatest starts an Apache Kafka for tests: three processes on 127.0.0.1, each a
-// broker and a controller. It needs Linux or macOS, Java 17 or newer, and Maven for the first
-// start, which fetches 45 MB into the user's cache directory.
+// Package kafkatest starts an Apache Kafka cluster for tests: three processes on 127.0.0.1, each a broker and
+// a controller. It needs Linux or macOS and Java 17 or newer. The first start also needs Maven, and downloads
+// 45 MB into the user's cache directory.
 //
-// No jar runs whose SHA-256 is not in checksums-VERSION.txt. To add a version of Kafka, run
+// A jar runs only if its SHA-256 is listed in checksums-VERSION.txt. To add a Kafka version, run
 //
 //	mvn -f pom.xml dependency:copy-dependencies -DincludeScope=runtime \
 //	    -Dkafka.version=VERSION -DoutputDirectory=DIR
@@ -10,9 +10,9 @@
 //
 // and put the output into that file.
 //
-// Kafka's own authorizer is on. Clients without authentication are User:ANONYMOUS, which is a
-// superuser, as Admin is. The users Alice and Bob have the rights that a test grants them.
+// Kafka's standard authorizer is enabled. Clients without authentication are User:ANONYMOUS, which is a
+// superuser, like Admin. The users Alice and Bob have only the ACLs that a test grants them.
 //
-// Close ends the processes and removes their files. Both also happens when the process of the
-// test ends in any other way.
+// Close kills the processes and removes their files. The same happens if the test process exits or is
+// killed before Close.
 package kafkatest

@@ -18,29 +18,29 @@ import (
 //go:embed pom.xml
 var pom []byte
 
-// jars returns the directory with the jars of a version, which it fetches if the cache does
-// not have them.
-func jars(ctx context.Context, cache, version string, sums map[string]string) (string, error) {
+// ensureJars returns the directory with the verified jars of a version. It downloads them if they are not
+// cached.
+func ensureJars(ctx context.Context, cache, version string, sums map[string]string) (string, error) {
 	if err := os.MkdirAll(cache, 0o755); err != nil {
 		return "", fmt.Errorf("kafkatest: cache: %w", err)
 	}
-	unlock, err := lock(filepath.Join(cache, version+".lock")) // packages are tested at once
+	unlock, err := lockFile(filepath.Join(cache, version+".lock")) // go test runs packages concurrently
 	if err != nil {
 		return "", fmt.Errorf("kafkatest: cache: %w", err)
 	}
 	defer unlock()
 	dir := filepath.Join(cache, version)
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
-		return dir, fetch(ctx, cache, version, dir, sums)
+		return dir, downloadJars(ctx, cache, version, dir, sums)
 	}
-	if err := verify(dir, sums); err != nil {
+	if err := verifyJars(dir, sums); err != nil {
 		return "", fmt.Errorf("%w\nremove the directory to fetch them again", err)
 	}
 	return dir, nil
 }
 
-// fetch has Maven copy the jars, and moves them to dir once they are verified.
-func fetch(ctx context.Context, cache, version, dir string, sums map[string]string) error {
+// downloadJars downloads the jars with Maven, verifies them, and moves them to dir.
+func downloadJars(ctx context.Context, cache, version, dir string, sums map[string]string) error {
 	mvn, err := exec.LookPath("mvn")
 	if err != nil {
 		return fmt.Errorf("kafkatest: Kafka %s is fetched with Maven: %w", version, err)
@@ -50,24 +50,25 @@ func fetch(ctx context.Context, cache, version, dir string, sums map[string]stri
 		return fmt.Errorf("kafkatest: cache: %w", err)
 	}
 	defer os.RemoveAll(tmp)
-	pomFile, fresh := filepath.Join(tmp, "pom.xml"), filepath.Join(tmp, "jars")
+	pomFile := filepath.Join(tmp, "pom.xml")
+	downloadDir := filepath.Join(tmp, "jars")
 	if err := os.WriteFile(pomFile, pom, 0o600); err != nil {
 		return fmt.Errorf("kafkatest: cache: %w", err)
 	}
 	cmd := exec.CommandContext(ctx, mvn, "--batch-mode", "--quiet", "--file", pomFile,
 		"dependency:copy-dependencies", "-DincludeScope=runtime",
-		"-Dkafka.version="+version, "-DoutputDirectory="+fresh)
+		"-Dkafka.version="+version, "-DoutputDirectory="+downloadDir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("kafkatest: fetch Kafka %s: %w\n%s", version, errors.Join(err, context.Cause(ctx)), tail(string(out)))
 	}
-	if err := verify(fresh, sums); err != nil {
+	if err := verifyJars(downloadDir, sums); err != nil {
 		return err
 	}
-	return os.Rename(fresh, dir)
+	return os.Rename(downloadDir, dir)
 }
 
-// verify returns an error if the files in dir are not exactly those with the checksums.
-func verify(dir string, sums map[string]string) error {
+// verifyJars returns an error unless dir contains exactly the files in sums, with matching checksums.
+func verifyJars(dir string, sums map[string]string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return fmt.Errorf("kafkatest: jars: %w", err)
@@ -88,7 +89,7 @@ func verify(dir string, sums map[string]string) error {
 	return nil
 }
 
-// classpath names every jar in a fixed order, which Java leaves open for "dir/*".
+// classpath lists every jar in sorted order, because Java does not define an order for "dir/*".
 func classpath(dir string, sums map[string]string) string {
 	var paths []string
 	for _, name := range slices.Sorted(maps.Keys(sums)) {
@@ -97,8 +98,8 @@ func classpath(dir string, sums map[string]string) string {
 	return strings.Join(paths, string(filepath.ListSeparator))
 }
 
-// java returns the Java of JAVA_HOME, or that of the path.
-func java() (string, error) {
+// findJava returns the java executable in JAVA_HOME or, if JAVA_HOME is not set, in PATH.
+func findJava() (string, error) {
 	name := "java"
 	if home := os.Getenv("JAVA_HOME"); home != "" {
 		name = filepath.Join(home, "bin", "java")
@@ -110,7 +111,7 @@ func java() (string, error) {
 	return path, nil
 }
 
-// tail returns the last lines of a text, enough for a stack trace.
+// tail returns the last lines of a log, enough for a stack trace.
 func tail(text string) string {
 	const keep = 40
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")

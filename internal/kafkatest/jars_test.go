@@ -11,8 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fakeMaven puts an mvn on the path that runs a line of shell, in which $out is the output
-// directory.
+// fakeMaven puts a fake mvn in PATH. It runs one line of shell, in which $out is the output directory.
 func fakeMaven(t *testing.T, line string) {
 	t.Helper()
 	bin := t.TempDir()
@@ -21,7 +20,7 @@ func fakeMaven(t *testing.T, line string) {
 	t.Setenv("PATH", bin+string(os.PathListSeparator)+os.Getenv("PATH"))
 }
 
-func write(t *testing.T, dir, name, text string) {
+func writeFile(t *testing.T, dir, name, text string) {
 	t.Helper()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 }
@@ -29,9 +28,10 @@ func write(t *testing.T, dir, name, text string) {
 // twoJars returns a directory with two jars, and their checksums.
 func twoJars(t *testing.T) (dir string, sums map[string]string) {
 	t.Helper()
-	dir, sums = t.TempDir(), make(map[string]string)
+	dir = t.TempDir()
+	sums = make(map[string]string)
 	for _, name := range []string{"a.jar", "b.jar"} {
-		write(t, dir, name, name)
+		writeFile(t, dir, name, name)
 		sums[name] = fmt.Sprintf("%x", sha256.Sum256([]byte(name)))
 	}
 	return dir, sums
@@ -41,31 +41,31 @@ func TestJarsAreFetchedOnceAndVerifiedAtEachStart(t *testing.T) {
 	source, sums := twoJars(t)
 	fakeMaven(t, `cp -r "`+source+`" "$out"`)
 	cache := filepath.Join(t.TempDir(), "cache")
-	dir, err := jars(t.Context(), cache, "1.2.3", sums)
+	dir, err := ensureJars(t.Context(), cache, "1.2.3", sums)
 	require.NoError(t, err)
 	assert.Equal(t, dir+"/a.jar:"+dir+"/b.jar", classpath(dir, sums))
 
 	fakeMaven(t, "echo fetched again; exit 1")
-	_, err = jars(t.Context(), cache, "1.2.3", sums)
+	_, err = ensureJars(t.Context(), cache, "1.2.3", sums)
 	require.NoError(t, err)
-	write(t, dir, "a.jar", "changed in the cache")
-	_, err = jars(t.Context(), cache, "1.2.3", sums)
+	writeFile(t, dir, "a.jar", "changed in the cache")
+	_, err = ensureJars(t.Context(), cache, "1.2.3", sums)
 	require.ErrorContains(t, err, "a.jar has the checksum")
-	write(t, dir, "c.jar", "added to the cache")
-	_, err = jars(t.Context(), cache, "1.2.3", sums)
+	writeFile(t, dir, "c.jar", "added to the cache")
+	_, err = ensureJars(t.Context(), cache, "1.2.3", sums)
 	require.ErrorContains(t, err, "remove the directory")
 }
 
 func TestJarsThatCannotBeVerifiedAreNotCached(t *testing.T) {
 	source, sums := twoJars(t)
-	write(t, source, "b.jar", "not what it was")
+	writeFile(t, source, "b.jar", "not what it was")
 	for want, line := range map[string]string{
 		"b.jar has the checksum": `cp -r "` + source + `" "$out"`,
 		"no such artifact":       "echo no such artifact; exit 1",
 	} {
 		fakeMaven(t, line)
 		cache := t.TempDir()
-		_, err := jars(t.Context(), cache, "1.2.3", sums)
+		_, err := ensureJars(t.Context(), cache, "1.2.3", sums)
 		require.ErrorContains(t, err, want)
 		require.NoDirExists(t, filepath.Join(cache, "1.2.3"))
 	}
@@ -73,7 +73,7 @@ func TestJarsThatCannotBeVerifiedAreNotCached(t *testing.T) {
 
 func TestAMissingToolIsNamed(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
-	_, err := jars(t.Context(), t.TempDir(), "1.2.3", nil)
+	_, err := ensureJars(t.Context(), t.TempDir(), "1.2.3", nil)
 	require.ErrorContains(t, err, "Maven")
 	t.Setenv("JAVA_HOME", "")
 	_, err = Start(t.Context(), Options{})
@@ -82,7 +82,7 @@ func TestAMissingToolIsNamed(t *testing.T) {
 	require.ErrorContains(t, err, `no checksums for Kafka "0.8.2"`)
 }
 
-func TestTheEnvironmentAsksForKafka(t *testing.T) {
+func TestRequestedVersionReadsTheEnvironment(t *testing.T) {
 	for _, tt := range []struct{ version, require, want string }{
 		{"", "", ""},
 		{"", "0", ""},
@@ -92,8 +92,8 @@ func TestTheEnvironmentAsksForKafka(t *testing.T) {
 	} {
 		t.Setenv("KCFG_KAFKA", tt.version)
 		t.Setenv("REQUIRE_KAFKA", tt.require)
-		version, asked := RequestedVersion()
+		version, requested := RequestedVersion()
 		assert.Equal(t, tt.want, version)
-		assert.Equal(t, tt.want != "", asked)
+		assert.Equal(t, tt.want != "", requested)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Request is a request that a node answered, as its log tells.
+// Request is an entry in a node's request log.
 type Request struct {
 	Node      int
 	Key       int16
@@ -22,14 +22,14 @@ type Request struct {
 	Body, Response json.RawMessage
 }
 
-// Requests returns the requests with a client id, by node and in the order of their answers.
-// Kafka logs a request after it sent the answer.
+// Requests returns the logged requests with the given client ID, ordered by node and then by response. Kafka
+// logs a request only after it has sent the response.
 func (c *Cluster) Requests(clientID string) (requests []Request, err error) {
-	mark, err := json.Marshal(clientID)
+	quotedID, err := json.Marshal(clientID)
 	if err != nil {
 		return nil, fmt.Errorf("kafkatest: client id: %w", err)
 	}
-	err = c.scan("requests.log", `"clientId":`+string(mark), func(n *node, line string) error {
+	err = c.scanLogs("requests.log", `"clientId":`+string(quotedID), func(n *node, line string) error {
 		var r struct {
 			RequestHeader struct {
 				RequestAPIKey     int16
@@ -47,7 +47,7 @@ func (c *Cluster) Requests(clientID string) (requests []Request, err error) {
 	return requests, err
 }
 
-// Decision is what the authorizer of a node said to an operation.
+// Decision is an entry in a node's authorizer log.
 type Decision struct {
 	Node      int
 	Allowed   bool
@@ -58,10 +58,10 @@ type Decision struct {
 
 var decisionLine = regexp.MustCompile(` is (Allowed|Denied) operation = (\S+) from host = \S+ on resource = (.+) for request = (\S+) with`)
 
-// Decisions returns what the authorizers decided about a principal, such as User:alice, by
-// node and in order.
+// Decisions returns the authorizer's decisions about a principal, such as User:alice, ordered by node and
+// then by time.
 func (c *Cluster) Decisions(principal string) (decisions []Decision, err error) {
-	err = c.scan("decisions.log", "Principal = "+principal+" is ", func(n *node, line string) error {
+	err = c.scanLogs("decisions.log", "Principal = "+principal+" is ", func(n *node, line string) error {
 		m := decisionLine.FindStringSubmatch(line)
 		if m == nil {
 			return fmt.Errorf("not a line of the authorizer: %.80q", line)
@@ -72,8 +72,8 @@ func (c *Cluster) Decisions(principal string) (decisions []Decision, err error) 
 	return decisions, err
 }
 
-// scan calls f for the complete lines of all nodes' logs that contain a text.
-func (c *Cluster) scan(name, text string, f func(n *node, line string) error) error {
+// scanLogs calls f for each complete line that contains text, in the named log of every node.
+func (c *Cluster) scanLogs(name, text string, f func(n *node, line string) error) error {
 	for _, n := range c.nodes {
 		log, err := os.ReadFile(n.file(name))
 		if err != nil {

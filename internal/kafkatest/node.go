@@ -15,27 +15,27 @@ import (
 //go:embed log4j2.properties
 var log4j2 []byte
 
-// node is a process of the cluster, and its directory.
+// node is one Kafka process and its directory.
 type node struct {
 	id      int
 	dir     string
 	ports   ports
-	process atomic.Pointer[process] // the last one, nil before the first
+	process atomic.Pointer[process] // the latest process; nil before the first start
 }
 
 type process struct {
 	cmd    *exec.Cmd
-	exited chan struct{} // closed when it ended
+	exited chan struct{} // closed when the process has exited
 }
 
 func (n *node) file(name string) string { return filepath.Join(n.dir, name) }
 
-// jvm is the Java that runs a Kafka.
+// jvm is the Java executable and class path that run Kafka.
 type jvm struct{ java, classpath string }
 
 func (r jvm) command(ctx context.Context, n *node, class string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, r.java, slices.Concat([]string{
-		// Three of them start at once on a small machine, and live for minutes.
+		// These flags suit three JVMs that start at once on a small machine and run for minutes.
 		"-Xms256m", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
 		"-Dkafkatest.dir=" + n.dir, "-Dlog4j2.configurationFile=" + n.file("log4j2.properties"),
 		"-cp", r.classpath, class,
@@ -44,16 +44,16 @@ func (r jvm) command(ctx context.Context, n *node, class string, args ...string)
 	return cmd
 }
 
-func (n *node) write(props map[string]string) error {
+func (n *node) writeConfig(props map[string]string) error {
 	return errors.Join(
 		os.MkdirAll(n.dir, 0o700),
 		os.WriteFile(n.file("log4j2.properties"), log4j2, 0o600),
-		os.WriteFile(n.file("server.properties"), render(props), 0o600),
+		os.WriteFile(n.file("server.properties"), encodeProperties(props), 0o600),
 	)
 }
 
-// format prepares the data directory, with the users.
-func (n *node) format(ctx context.Context, r jvm, k *keeper, clusterID string) error {
+// format formats the node's data directory and adds the users' SCRAM credentials.
+func (n *node) format(ctx context.Context, r jvm, k *reaper, clusterID string) error {
 	args := []string{"format", "--cluster-id", clusterID, "--config", n.file("server.properties")}
 	for _, user := range users {
 		args = append(args, "--add-scram", fmt.Sprintf("SCRAM-SHA-256=[name=%s,password=%s,iterations=4096]", user, Password(user)))
@@ -66,8 +66,8 @@ func (n *node) format(ctx context.Context, r jvm, k *keeper, clusterID string) e
 	return nil
 }
 
-// start starts the process, which goes on when the start's context ends.
-func (n *node) start(r jvm, k *keeper) error {
+// start starts the Kafka process. It takes no context, because the process must outlive the call to Start.
+func (n *node) start(r jvm, k *reaper) error {
 	log, err := os.OpenFile(n.file("server.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return fmt.Errorf("kafkatest: node %d: %w", n.id, err)
@@ -83,19 +83,19 @@ func (n *node) start(r jvm, k *keeper) error {
 	n.process.Store(p)
 	go func() {
 		defer close(p.exited)
-		_ = cmd.Wait() // its log says why it ended
+		_ = cmd.Wait() // the log shows why the process exited
 	}()
 	return nil
 }
 
-// exited returns a channel that is closed when the node does not run.
+// exited returns a channel that is closed once the node is not running.
 func (n *node) exited() <-chan struct{} {
 	if p := n.process.Load(); p != nil {
 		return p.exited
 	}
-	never := make(chan struct{})
-	close(never)
-	return never
+	closed := make(chan struct{})
+	close(closed)
+	return closed
 }
 
 func (n *node) running() bool {

@@ -1,7 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The jars of the Kafka that package kafkatest starts. The versions here and
-     the checksums-*.txt files belong together: see doc.go for how to move to
-     another Kafka. -->
+<!-- The jars that package kafkatest needs to start Kafka. The versions here must
+     match the checksums-*.txt files. See doc.go for how to add a Kafka version. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0"
          xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"
          xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 https://maven.apache.org/xsd/maven-4.0.0.xsd">
@@ -23,8 +22,8 @@
       <version>${kafka.version}</version>
     </dependency>
 
-    <!-- Kafka's jars log through slf4j and bring no back end. Kafka 3 also calls
-         log4j 1, which the bridge leads to log4j 2: one configuration for all. -->
+    <!-- Kafka logs through slf4j but includes no back end. Kafka 3 also calls log4j 1,
+         which the bridge forwards to log4j 2, so one configuration covers all versions. -->
     <dependency>
       <groupId>org.apache.logging.log4j</groupId>
       <artifactId>log4j-slf4j-impl</artifactId>

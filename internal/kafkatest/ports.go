@@ -11,8 +11,8 @@ const host = "127.0.0.1"
 
 type ports struct{ plain, sasl, ssl, controller int }
 
-// freePorts returns different ports on which no process listens. They are below those of
-// outgoing connections, which could take the port of a killed node before its restart.
+// freePorts returns n distinct free ports. They are below the ephemeral range, because an outgoing connection
+// could otherwise take a killed node's port before the node restarts.
 func freePorts(n int) ([]int, error) {
 	const lowest, highest = 10_000, 32_000
 	var free []int
@@ -22,8 +22,9 @@ func freePorts(n int) ([]int, error) {
 		if err != nil {
 			continue
 		}
-		defer l.Close() //nolint:gocritic // only when all are found, so that they differ
-		if free = append(free, port); len(free) == n {
+		defer l.Close() //nolint:gocritic // hold each port until all are found, so that they differ
+		free = append(free, port)
+		if len(free) == n {
 			return free, nil
 		}
 	}

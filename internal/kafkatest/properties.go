@@ -19,8 +19,8 @@ var users = []string{Admin, Alice, Bob}
 // Password returns the password of a user.
 func Password(user string) string { return user + "-secret" }
 
-// render writes a Java properties file, sorted by key.
-func render(props map[string]string) []byte {
+// encodeProperties returns the content of a Java properties file, sorted by key.
+func encodeProperties(props map[string]string) []byte {
 	escape := strings.NewReplacer(`\`, `\\`, "\n", `\n`)
 	var b strings.Builder
 	for _, key := range slices.Sorted(maps.Keys(props)) {
@@ -68,12 +68,12 @@ func (c *Cluster) properties(n *node, extra map[string]string) map[string]string
 		"transaction.state.log.num.partitions":     "3",
 		"group.initial.rebalance.delay.ms":         "0",
 		"group.min.session.timeout.ms":             "1000",
-		"broker.session.timeout.ms":                "6000", // the leaders of a killed node move after this
+		"broker.session.timeout.ms":                "6000", // a killed node's partitions get new leaders after this
 		"broker.heartbeat.interval.ms":             "1000",
 		"group.consumer.max.heartbeat.interval.ms": "60000", // above the shortest session
 		"num.network.threads":                      "2",
 		"num.io.threads":                           "4",
-		"log.cleaner.dedupe.buffer.size":           "2097152", // is allocated at once
+		"log.cleaner.dedupe.buffer.size":           "2097152", // allocated at startup
 	}
 	maps.Copy(props, extra)
 	return props

@@ -11,21 +11,21 @@ import (
 	"strconv"
 )
 
-// Options say what Start starts.
+// Options configures Start.
 type Options struct {
-	// Version is that of Kafka, DefaultVersion if it is empty.
+	// Version is the Kafka version. The default is DefaultVersion.
 	Version string
-	// Config adds to the server.properties of all nodes, and overrides what is there.
+	// Config adds to or overrides the server.properties of all nodes.
 	Config map[string]string
 }
 
-// Start starts a cluster of three nodes, with the ids 1 to 3, and returns when it is ready.
-// The context bounds the start and the download. An error has the end of the node's log.
+// Start starts a cluster of three nodes, with IDs 1 to 3, and waits until it is ready. The context limits
+// only the download and the startup. If a node fails, the error includes the end of its log.
 func Start(ctx context.Context, opts Options) (*Cluster, error) {
 	if opts.Version == "" {
 		opts.Version = DefaultVersion
 	}
-	r, err := prepare(ctx, opts.Version)
+	r, err := prepareJVM(ctx, opts.Version)
 	if err != nil {
 		return nil, err
 	}
@@ -38,19 +38,19 @@ func Start(ctx context.Context, opts Options) (*Cluster, error) {
 	return nil, err
 }
 
-// Java returns the command java with the jars of the default version on its class path.
+// Java returns a java command with the jars of DefaultVersion on its class path.
 func Java(ctx context.Context, args ...string) (*exec.Cmd, error) {
-	r, err := prepare(ctx, DefaultVersion)
+	r, err := prepareJVM(ctx, DefaultVersion)
 	return exec.CommandContext(ctx, r.java, append([]string{"-cp", r.classpath}, args...)...), err
 }
 
-// prepare returns what runs a version, and fetches the jars if they are not there.
-func prepare(ctx context.Context, version string) (jvm, error) {
+// prepareJVM returns the JVM for a Kafka version. It downloads the jars if they are not cached.
+func prepareJVM(ctx context.Context, version string) (jvm, error) {
 	sums, err := checksums(version)
 	if err != nil {
 		return jvm{}, err
 	}
-	path, err := java()
+	path, err := findJava()
 	if err != nil {
 		return jvm{}, err
 	}
@@ -58,7 +58,7 @@ func prepare(ctx context.Context, version string) (jvm, error) {
 	if err != nil {
 		return jvm{}, fmt.Errorf("kafkatest: cache: %w", err)
 	}
-	dir, err := jars(ctx, filepath.Join(cache, "kcfg-kafkatest"), version, sums)
+	dir, err := ensureJars(ctx, filepath.Join(cache, "kcfg-kafkatest"), version, sums)
 	return jvm{java: path, classpath: classpath(dir, sums)}, err
 }
 
@@ -67,21 +67,21 @@ func startOnce(ctx context.Context, r jvm, opts Options) (_ *Cluster, err error)
 	if err != nil {
 		return nil, fmt.Errorf("kafkatest: %w", err)
 	}
-	k, err := newKeeper(dir)
+	k, err := newReaper(dir)
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	c := &Cluster{version: opts.Version, dir: dir, jvm: r, keeper: k}
+	c := &Cluster{version: opts.Version, dir: dir, jvm: r, reaper: k}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, c.Close())
 		}
 	}()
-	if err := c.layOut(opts.Config); err != nil {
+	if err := c.configureNodes(opts.Config); err != nil {
 		return nil, err
 	}
-	id := rand.Text()[:22] // has the form of Kafka's: base64 of 16 bytes
-	err = c.each(func(n *node) error {
+	id := rand.Text()[:22] // the length of a Kafka cluster ID, which is 16 bytes in base64
+	err = c.eachNode(func(n *node) error {
 		if err := n.format(ctx, r, k, id); err != nil {
 			return err
 		}
@@ -93,9 +93,9 @@ func startOnce(ctx context.Context, r jvm, opts Options) (_ *Cluster, err error)
 	return c, c.awaitReady(ctx)
 }
 
-// layOut chooses the ports and writes the files that the nodes start from.
-func (c *Cluster) layOut(extra map[string]string) error {
-	keystore, trusted, err := makeCertificate()
+// configureNodes creates the nodes, chooses their ports and writes their configuration files.
+func (c *Cluster) configureNodes(extra map[string]string) error {
+	keystore, trusted, err := newCertificate()
 	if err != nil {
 		return err
 	}
@@ -103,19 +103,20 @@ func (c *Cluster) layOut(extra map[string]string) error {
 	if err := os.WriteFile(c.keystore(), keystore, 0o600); err != nil {
 		return fmt.Errorf("kafkatest: %w", err)
 	}
-	const size, each = 3, 4
-	free, err := freePorts(size * each)
+	const nodeCount, portsPerNode = 3, 4
+	free, err := freePorts(nodeCount * portsPerNode)
 	if err != nil {
 		return err
 	}
-	for i := range size {
-		p := free[i*each:]
+	for i := range nodeCount {
+		p := free[i*portsPerNode:]
 		c.nodes = append(c.nodes, &node{
-			id: i + 1, dir: filepath.Join(c.dir, strconv.Itoa(i+1)),
+			id:    i + 1,
+			dir:   filepath.Join(c.dir, strconv.Itoa(i+1)),
 			ports: ports{plain: p[0], sasl: p[1], ssl: p[2], controller: p[3]},
 		})
 	}
-	return c.each(func(n *node) error { return n.write(c.properties(n, extra)) })
+	return c.eachNode(func(n *node) error { return n.writeConfig(c.properties(n, extra)) })
 }
 
 func (c *Cluster) keystore() string { return filepath.Join(c.dir, "keystore.pem") }

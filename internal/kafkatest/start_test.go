@@ -14,11 +14,11 @@ import (
 )
 
 func TestKafkaStartsAndSurvivesTheLossOfANode(t *testing.T) {
-	version, asked := RequestedVersion()
-	if !asked {
+	version, requested := RequestedVersion()
+	if !requested {
 		t.Skip("needs Kafka: set REQUIRE_KAFKA=1, or KCFG_KAFKA to a version")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute) // with the download
+	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute) // includes the download
 	defer cancel()
 	c, err := Start(ctx, Options{Version: version})
 	require.NoError(t, err)

@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// DefaultVersion is the Kafka that Start starts by default.
+// DefaultVersion is the Kafka version that Start uses by default.
 const DefaultVersion = "4.4.0"
 
 //go:embed checksums-*.txt
 var checksumFiles embed.FS
 
-// RequestedVersion returns which Kafka the environment asks tests to start, and false if it asks for
-// none: KCFG_KAFKA names a version, and REQUIRE_KAFKA=1 asks for the default one. Tests skip
-// if they are not asked, and fail if they are and Kafka does not start.
-func RequestedVersion() (version string, asked bool) {
+// RequestedVersion returns the Kafka version that the environment asks tests to start, or false if it asks
+// for none. KCFG_KAFKA names a version, and REQUIRE_KAFKA=1 selects DefaultVersion. Tests skip if no version
+// is requested, and fail if the requested version does not start.
+func RequestedVersion() (version string, requested bool) {
 	version = os.Getenv("KCFG_KAFKA")
 	if version == "" && os.Getenv("REQUIRE_KAFKA") == "1" {
 		version = DefaultVersion
@@ -24,7 +24,7 @@ func RequestedVersion() (version string, asked bool) {
 	return version, version != ""
 }
 
-// checksums returns the SHA-256 of a version's jars by their names.
+// checksums returns the SHA-256 of each jar of a version, by file name.
 func checksums(version string) (map[string]string, error) {
 	text, err := checksumFiles.ReadFile("checksums-" + version + ".txt")
 	if err != nil {

@@ -16,26 +16,27 @@ import (
 
 const module = "github.com/kcfg-go/kcfg/"
 
-const command = "cmd/kcfg/internal/"
+const commandPrefix = "cmd/kcfg/internal/"
 
-// pure are the packages of the command that only compute.
-var pure = []string{command + "fleet", command + "plan"}
+// purePackages are the command's packages that must not use flags or I/O.
+var purePackages = []string{commandPrefix + "fleet", commandPrefix + "plan"}
 
-// layers are the packages from the top down. One imports only those below it.
+// layers lists the packages from the top down. A package may import only the packages after it.
 var layers = []string{
 	"docs", "examples", "cmd/kcfg",
-	command + "e2e", command + "released", command + "cli", command + "serve", command + "demo", command + "plan",
-	command + "snapshot", command + "fleet", command + "clientfile", command + "overridefile",
-	command + "connect", command + "rules", command + "output", command + "textfile",
+	commandPrefix + "e2e", commandPrefix + "released", commandPrefix + "cli", commandPrefix + "serve", commandPrefix + "demo", commandPrefix + "plan",
+	commandPrefix + "snapshot", commandPrefix + "fleet", commandPrefix + "clientfile", commandPrefix + "overridefile",
+	commandPrefix + "connect", commandPrefix + "rules", commandPrefix + "output", commandPrefix + "textfile",
 	"kcfgtest", "internal/bench", "internal/differential", "internal/integration", "internal/kafkatest", "internal/testcluster",
 	"internal/fakebroker", "internal/fakebroker/memnet",
 	"client", "admin", "internal/identifier", "internal/control", "internal/override", "internal/wire", "dynconfig", "pushconfig", "internal/kgox", "internal/panics", "sensitive", "errors", "internal/errtext",
 }
 
-// others are the modules that an application gets with the library.
-var others = []string{"github.com/twmb/franz-go/", "github.com/cenkalti/backoff/v4"}
+// libraryDependencies are the only third-party modules that the library may import.
+var libraryDependencies = []string{"github.com/twmb/franz-go/", "github.com/cenkalti/backoff/v4"}
 
-func layer(path string) int {
+// layerIndex returns the index of a package in layers, or -1 if it is not listed.
+func layerIndex(path string) int {
 	name, ok := strings.CutPrefix(path, module)
 	if !ok {
 		return -1
@@ -63,17 +64,17 @@ func TestImportsPointDown(t *testing.T) {
 		if p.ImportPath == module+"internal/layers" {
 			continue
 		}
-		own := layer(p.ImportPath)
-		require.GreaterOrEqual(t, own, 0, "%s has no place in the list", p.ImportPath)
+		importer := layerIndex(p.ImportPath)
+		require.GreaterOrEqual(t, importer, 0, "%s is missing from layers", p.ImportPath)
 		for _, path := range p.Imports {
-			if slices.Contains(pure, layers[own]) {
+			if slices.Contains(purePackages, layers[importer]) {
 				assert.NotRegexp(t, `^(github.com/spf13|net|os)(/|$)`, path, "%s must not use flags or I/O", p.ImportPath)
 			}
-			switch below := layer(path); {
-			case below >= 0:
-				assert.Greater(t, below, own, "%s must not import %s", p.ImportPath, path)
-			case strings.Contains(path, ".") && own >= slices.Index(layers, "client"):
-				assert.True(t, slices.ContainsFunc(others, func(o string) bool { return strings.HasPrefix(path, o) }), "%s imports %s", p.ImportPath, path)
+			switch imported := layerIndex(path); {
+			case imported >= 0:
+				assert.Greater(t, imported, importer, "%s must not import %s", p.ImportPath, path)
+			case strings.Contains(path, ".") && importer >= slices.Index(layers, "client"):
+				assert.True(t, slices.ContainsFunc(libraryDependencies, func(o string) bool { return strings.HasPrefix(path, o) }), "%s imports %s", p.ImportPath, path)
 				assert.NotContains(t, path, "kfake")
 			}
 		}

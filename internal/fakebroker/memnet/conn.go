@@ -10,28 +10,36 @@ import (
 	"time"
 )
 
-// conn is an end of a connection. It buffers what is written: a pipe would block a Write
-// until the other end reads, and kgo all that it sends to that broker.
+// conn is one end of a connection. It buffers writes, because a plain pipe would block a Write until the
+// other end reads, and that would block everything that kgo sends to the broker.
 type conn struct {
-	net.Conn // what arrives
+	net.Conn // the incoming pipe
 	out      net.Conn
-	n        *Network
-	address  string      // of the listener, at its end only
+	network  *Network
+	address  string      // the listener's address; empty at the client's end
 	queue    chan *chunk // pointers keep the buffer of a short-lived connection small
 	close    func()
 
-	closed chan struct{} // by Close
-	gone   chan struct{} // nothing arrives at the other end any more
+	closed        chan struct{} // closed by Close
+	undeliverable chan struct{} // closed when writes no longer reach the other end
 }
 
-// chunk is what one Write wrote.
+// chunk is the data of one Write.
 type chunk struct {
-	arrives time.Time
-	b       []byte
+	arrivesAt time.Time
+	data      []byte
 }
 
 func newConn(n *Network, address string, in, out net.Conn) *conn {
-	c := &conn{Conn: in, out: out, n: n, address: address, queue: make(chan *chunk, 1<<10), closed: make(chan struct{}), gone: make(chan struct{})}
+	c := &conn{
+		Conn:          in,
+		out:           out,
+		network:       n,
+		address:       address,
+		queue:         make(chan *chunk, 1<<10),
+		closed:        make(chan struct{}),
+		undeliverable: make(chan struct{}),
+	}
 	c.close = sync.OnceFunc(func() {
 		close(c.closed)
 		_ = in.Close()
@@ -42,18 +50,19 @@ func newConn(n *Network, address string, in, out net.Conn) *conn {
 		n.conns = make(map[*conn]bool)
 	}
 	n.conns[c] = true
-	go c.carry()
+	go c.deliverLoop()
 	return c
 }
 
-// carry takes what is written to the other end.
-func (c *conn) carry() {
+// deliverLoop delivers queued writes to the other end. After Close, it delivers the rest of the queue and
+// returns.
+func (c *conn) deliverLoop() {
 	defer func() {
-		close(c.gone)
+		close(c.undeliverable)
 		_ = c.out.Close()
-		c.n.mu.Lock()
-		delete(c.n.conns, c)
-		c.n.mu.Unlock()
+		c.network.mu.Lock()
+		delete(c.network.conns, c)
+		c.network.mu.Unlock()
 	}()
 	for {
 		select {
@@ -70,14 +79,14 @@ func (c *conn) carry() {
 }
 
 func (c *conn) deliver(next *chunk) bool {
-	if d := time.Until(next.arrives); d > 0 {
+	if d := time.Until(next.arrivesAt); d > 0 {
 		<-time.After(d)
 	}
-	_, err := c.out.Write(next.b)
+	_, err := c.out.Write(next.data)
 	return err == nil
 }
 
-// IsPlaintext says that a client is anonymous without SASL, as over TCP.
+// IsPlaintext tells kcfg that a client without SASL is anonymous on this connection, as it is over TCP.
 func (*conn) IsPlaintext() bool { return true }
 
 func (c *conn) Read(p []byte) (int, error) {
@@ -87,7 +96,7 @@ func (c *conn) Read(p []byte) (int, error) {
 	case c.isClosed():
 		err = errClosed("read")
 	case errors.Is(err, io.ErrClosedPipe):
-		err = failed("read", syscall.ECONNRESET)
+		err = syscallError("read", syscall.ECONNRESET)
 	}
 	return n, err
 }
@@ -97,15 +106,15 @@ func (c *conn) Write(p []byte) (int, error) {
 		return 0, errClosed("write")
 	}
 	select {
-	case <-c.gone:
-		return 0, failed("write", syscall.EPIPE)
+	case <-c.undeliverable:
+		return 0, syscallError("write", syscall.EPIPE)
 	default:
 	}
 	select {
-	case c.queue <- &chunk{time.Now().Add(c.n.Latency), slices.Clone(p)}:
+	case c.queue <- &chunk{time.Now().Add(c.network.Latency), slices.Clone(p)}:
 		return len(p), nil
-	case <-c.gone:
-		return 0, failed("write", syscall.EPIPE)
+	case <-c.undeliverable:
+		return 0, syscallError("write", syscall.EPIPE)
 	}
 }
 
@@ -125,7 +134,7 @@ func (c *conn) Close() error {
 	return nil
 }
 
-// SetWriteDeadline does nothing: a Write does not wait.
+// SetWriteDeadline does nothing, because writes are buffered.
 func (*conn) SetWriteDeadline(time.Time) error { return nil }
 
 func (c *conn) SetDeadline(t time.Time) error { return c.SetReadDeadline(t) }

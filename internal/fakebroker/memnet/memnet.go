@@ -1,5 +1,5 @@
-// Package memnet is a network in memory, for tests that run in a testing/synctest
-// bubble: kfake listens on it, and kgo dials over it.
+// Package memnet is an in-memory network for tests that run in a testing/synctest bubble. kfake listens on
+// the network, and kgo dials over it.
 package memnet
 
 import (
@@ -13,10 +13,10 @@ import (
 	"time"
 )
 
-// Network is a network that can be slow and broken. Its zero value can be used, and its
-// errors look like those of TCP.
+// Network is an in-memory network that can simulate latency and failures. Its errors look like TCP errors.
+// The zero value is ready to use.
 type Network struct {
-	// Latency is how long bytes travel. Set it before the first connection.
+	// Latency is the one-way delay. Set it before the first connection.
 	Latency time.Duration
 
 	mu        sync.Mutex
@@ -26,8 +26,7 @@ type Network struct {
 	conns     map[*conn]bool
 }
 
-// Listen listens on an address of localhost, in the form of [kfake.ListenFn]. Port 0 is a
-// free one.
+// Listen listens on a localhost address. Port 0 selects a free port. Pass this method to [kfake.ListenFn].
 func (n *Network) Listen(_, address string) (net.Listener, error) {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {
@@ -84,7 +83,7 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-// DialContext connects to an address, in the form of [kgo.Dialer].
+// DialContext connects to an address. Pass this method to [kgo.Dialer].
 func (n *Network) DialContext(ctx context.Context, _, address string) (net.Conn, error) {
 	_, port, _ := net.SplitHostPort(address)
 	n.mu.Lock()
@@ -92,26 +91,28 @@ func (n *Network) DialContext(ctx context.Context, _, address string) (net.Conn,
 	refused := l == nil || n.refused[address]
 	n.mu.Unlock()
 	if refused {
-		return nil, failed("connect", syscall.ECONNREFUSED)
+		return nil, syscallError("connect", syscall.ECONNREFUSED)
 	}
-	// A pipe for each direction: what was written before Close still arrives.
+	// Each direction has its own pipe, so that data written before Close still arrives.
 	upIn, upOut := net.Pipe()
 	downIn, downOut := net.Pipe()
-	here, there := newConn(n, "", downIn, upOut), newConn(n, string(l.address), upIn, downOut)
+	clientEnd := newConn(n, "", downIn, upOut)
+	serverEnd := newConn(n, string(l.address), upIn, downOut)
 	var err error
 	select {
-	case l.accept <- there:
-		return here, nil
+	case l.accept <- serverEnd:
+		return clientEnd, nil
 	case <-l.closed:
-		err = failed("connect", syscall.ECONNREFUSED)
+		err = syscallError("connect", syscall.ECONNREFUSED)
 	case <-ctx.Done():
 		err = &net.OpError{Op: "dial", Net: "tcp", Err: ctx.Err()}
 	}
-	_, _ = here.Close(), there.Close()
+	_ = clientEnd.Close()
+	_ = serverEnd.Close()
 	return nil, err
 }
 
-// Refuse refuses connections to an address from now on, or no longer.
+// Refuse sets whether new connections to an address are refused.
 func (n *Network) Refuse(address string, refuse bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -121,18 +122,19 @@ func (n *Network) Refuse(address string, refuse bool) {
 	n.refused[address] = refuse
 }
 
-// Break breaks all connections to an address. Both ends lose what is on its way.
+// Break breaks all connections to an address. Data in flight is lost in both directions.
 func (n *Network) Break(address string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for c := range n.conns {
 		if c.address == address {
-			_, _ = c.Conn.Close(), c.out.Close()
+			_ = c.Conn.Close()
+			_ = c.out.Close()
 		}
 	}
 }
 
-func failed(call string, err error) error {
+func syscallError(call string, err error) error {
 	op := call
 	if call == "connect" {
 		op = "dial"

@@ -16,8 +16,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// pair returns the two ends of a connection.
-func pair(t *testing.T, n *Network) (client, server net.Conn) {
+// connPair returns the two ends of a new connection.
+func connPair(t *testing.T, n *Network) (client, server net.Conn) {
 	t.Helper()
 	l, err := n.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
@@ -37,9 +37,9 @@ func pair(t *testing.T, n *Network) (client, server net.Conn) {
 	return client, server
 }
 
-func TestBytesTakeTheLatencyAndWritesDoNotWait(t *testing.T) {
+func TestLatencyDelaysReadsButNotWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		client, server := pair(t, &Network{Latency: time.Second})
+		client, server := connPair(t, &Network{Latency: time.Second})
 		start := time.Now()
 		for range 3 {
 			_, err := client.Write([]byte("abc"))
@@ -61,14 +61,14 @@ func TestBytesTakeTheLatencyAndWritesDoNotWait(t *testing.T) {
 func TestABrokenConnectionFailsAtBothEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := new(Network)
-		client, server := pair(t, n)
-		other, _ := pair(t, n)
+		client, server := connPair(t, n)
+		other, _ := connPair(t, n)
 		n.Break(server.(*conn).address)
 		_, err := client.Read(make([]byte, 1))
 		require.ErrorIs(t, err, io.EOF)
 		_, err = server.Read(make([]byte, 1))
 		require.ErrorIs(t, err, syscall.ECONNRESET)
-		_, err = client.Write([]byte("x")) // is on its way
+		_, err = client.Write([]byte("x")) // buffered, so it does not fail yet
 		require.NoError(t, err)
 		synctest.Wait()
 		_, err = client.Write([]byte("x"))
@@ -78,7 +78,7 @@ func TestABrokenConnectionFailsAtBothEnds(t *testing.T) {
 	})
 }
 
-func TestKgoGoesOnAfterRefusedAndBrokenConnections(t *testing.T) {
+func TestKgoRecoversFromRefusedAndBrokenConnections(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &Network{Latency: time.Millisecond}
 		c, err := kfake.NewCluster(kfake.NumBrokers(2), kfake.SeedTopics(2, "orders"), kfake.ListenFn(n.Listen))

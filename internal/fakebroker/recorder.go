@@ -12,21 +12,21 @@ import (
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
-// AnyNode stands for all brokers.
+// AnyNode selects all brokers.
 const AnyNode int32 = -1
 
-// connected is the key by which connections are counted.
-const connected int16 = -1
+// connectionsKey is the pseudo API key under which accepted connections are counted.
+const connectionsKey int16 = -1
 
-// stat is what is counted.
-type stat struct {
+// counterKey is the combination by which requests are counted.
+type counterKey struct {
 	node int32
 	key  int16
-	acks int16 // of a Produce
+	acks int16 // only set for Produce
 }
 
-// noAnswer reports whether the request has no answer.
-func (s stat) noAnswer() bool { return s.key == kmsg.Produce.Int16() && s.acks == 0 }
+// hasNoResponse reports whether the request is a Produce with acks=0.
+func (s counterKey) hasNoResponse() bool { return s.key == kmsg.Produce.Int16() && s.acks == 0 }
 
 // Request is a request that a broker received.
 type Request struct {
@@ -36,16 +36,16 @@ type Request struct {
 	Answer  kmsg.Response
 }
 
-// record is what happened.
-type record struct {
+// recorder holds the cluster's request counts, kcfg requests and accepted pushes.
+type recorder struct {
 	mu       sync.Mutex
-	changed  chan struct{} // closed by the next change, nil if nothing waits for it
-	counts   map[stat]int
+	changed  chan struct{} // closed by the next update; nil if nobody is waiting
+	counts   map[counterKey]int
 	requests []Request
 	pushes   []Push
 }
 
-func (r *record) update(fn func()) {
+func (r *recorder) update(fn func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	fn()
@@ -55,33 +55,32 @@ func (r *record) update(fn func()) {
 	}
 }
 
-func (r *record) count(s stat) {
+func (r *recorder) count(s counterKey) {
 	r.update(func() {
 		if r.counts == nil {
-			r.counts = make(map[stat]int)
+			r.counts = make(map[counterKey]int)
 		}
 		r.counts[s]++
 	})
 }
 
-func (r *record) add(req Request) { r.update(func() { r.requests = append(r.requests, req) }) }
+func (r *recorder) add(req Request) { r.update(func() { r.requests = append(r.requests, req) }) }
 
-// Requests returns the requests of ours that were answered so far.
+// Requests returns the kcfg requests that the cluster has handled so far.
 func (c *Cluster) Requests() []Request {
-	c.record.mu.Lock()
-	defer c.record.mu.Unlock()
-	return slices.Clone(c.record.requests)
+	c.recorder.mu.Lock()
+	defer c.recorder.mu.Unlock()
+	return slices.Clone(c.recorder.requests)
 }
 
 // Pushes returns the pushes that were accepted so far.
 func (c *Cluster) Pushes() []Push {
-	c.record.mu.Lock()
-	defer c.record.mu.Unlock()
-	return slices.Clone(c.record.pushes)
+	c.recorder.mu.Lock()
+	defer c.recorder.mu.Unlock()
+	return slices.Clone(c.recorder.pushes)
 }
 
-// Count returns how many requests with an API key, ours or Kafka's, came to a broker or to
-// AnyNode.
+// Count returns how many requests with an API key a broker has received. AnyNode counts all brokers.
 func (c *Cluster) Count(node int32, key int16) int {
 	n := 0
 	for _, count := range c.counts(node, key) {
@@ -90,18 +89,17 @@ func (c *Cluster) Count(node int32, key int16) int {
 	return n
 }
 
-// Connections returns how many connections a broker, or AnyNode, accepted.
-func (c *Cluster) Connections(node int32) int { return c.Count(node, connected) }
+// Connections returns how many connections a broker has accepted. AnyNode counts all brokers.
+func (c *Cluster) Connections(node int32) int { return c.Count(node, connectionsKey) }
 
-// Acks returns how many Produce requests came to a broker, or to AnyNode, with each value of
-// acks.
+// Acks returns how many Produce requests a broker has received, by value of acks. AnyNode counts all brokers.
 func (c *Cluster) Acks(node int32) map[int16]int { return c.counts(node, kmsg.Produce.Int16()) }
 
 func (c *Cluster) counts(node int32, key int16) map[int16]int {
-	c.record.mu.Lock()
-	defer c.record.mu.Unlock()
+	c.recorder.mu.Lock()
+	defer c.recorder.mu.Unlock()
 	out := make(map[int16]int)
-	for s, n := range c.record.counts {
+	for s, n := range c.recorder.counts {
 		if s.key == key && (node == AnyNode || node == s.node) {
 			out[s.acks] += n
 		}
@@ -112,17 +110,17 @@ func (c *Cluster) counts(node int32, key int16) map[int16]int {
 // ErrClosed is returned by Wait when the cluster is closed.
 var ErrClosed = errors.New("fakebroker: the cluster is closed")
 
-// Wait waits until a condition holds. It is asked again after everything that the cluster
-// counts, and may call the cluster.
+// Wait blocks until condition returns true. It checks the condition again after every connection, request and
+// push. The condition may call the cluster's methods.
 func (c *Cluster) Wait(ctx context.Context, condition func() bool) error {
 	for {
 		var changed chan struct{}
-		c.record.mu.Lock()
-		if c.record.changed == nil {
-			c.record.changed = make(chan struct{})
+		c.recorder.mu.Lock()
+		if c.recorder.changed == nil {
+			c.recorder.changed = make(chan struct{})
 		}
-		changed = c.record.changed
-		c.record.mu.Unlock()
+		changed = c.recorder.changed
+		c.recorder.mu.Unlock()
 		if condition() {
 			return nil
 		}

@@ -20,8 +20,8 @@ import (
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
 )
 
-// usage returns the goroutines and the memory of the process.
-func usage() (goroutines, bytes int) {
+// resourceUsage returns the process's goroutine count and its heap and stack memory.
+func resourceUsage() (goroutines, bytes int) {
 	for range 3 { // pools and finalizers keep garbage for more than one cycle
 		runtime.GC()
 	}
@@ -39,14 +39,14 @@ func TestAClientAtRestNeedsOneGoroutineAndLittleMemory(t *testing.T) {
 		var network memnet.Network
 		c, _ := newCluster(t, admin.Setup{}, network.DialContext, kfake.ListenFn(network.Listen))
 		var used traffic
-		each := func(w way) (goroutines, bytes int) {
+		usagePerClient := func(newClient clientFactory) (goroutines, bytes int) {
 			all := make([]app, n)
 			for i := range all {
-				all[i] = w(t, []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(used.dial(network.DialContext))})
+				all[i] = newClient(t, []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(used.dial(network.DialContext))})
 				require.NoError(t, all[i].Ping(t.Context()))
 			}
 			time.Sleep(2 * time.Minute) // kgo closes its connections, too
-			g, b := usage()
+			g, b := resourceUsage()
 			assert.Zero(t, used.open.Load(), "connections")
 			for _, cl := range all {
 				if cl.status != nil {
@@ -55,13 +55,13 @@ func TestAClientAtRestNeedsOneGoroutineAndLittleMemory(t *testing.T) {
 				cl.Close()
 			}
 			synctest.Wait()
-			after, left := usage() // what the cluster keeps of them
+			after, left := resourceUsage() // includes what the cluster retains about the clients
 			return (g - after) / n, (b - left) / n
 		}
-		each(reporter) // what is made once
-		goroutines, bytes := each(bare)
-		for name, w := range ways {
-			g, b := each(w)
+		usagePerClient(newReportingClient) // warm up, to exclude one-time allocations
+		goroutines, bytes := usagePerClient(newBareClient)
+		for name, newClient := range kcfgFactories {
+			g, b := usagePerClient(newClient)
 			t.Logf("%s, at rest: %d goroutine, %d bytes, no connection", name, g-goroutines, b-bytes)
 			assert.Equal(t, 1, g-goroutines)
 			assert.Less(t, b-bytes, 12_000)
@@ -69,7 +69,7 @@ func TestAClientAtRestNeedsOneGoroutineAndLittleMemory(t *testing.T) {
 	})
 }
 
-// A client reads the overrides for others too, but only once.
+// A client also reads the overrides for other clients, but only once.
 func TestAClientReadsOldChangesOnce(t *testing.T) {
 	const changes = 100
 	synctest.Test(t, func(t *testing.T) {
@@ -83,13 +83,13 @@ func TestAClientReadsOldChangesOnce(t *testing.T) {
 			require.NoError(t, out[0].Err)
 		}
 		var used traffic
-		cl := overrides(t, []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(used.dial(network.DialContext)), kgo.MetadataMaxAge(time.Hour)})
+		cl := newKcfgClient(t, []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(used.dial(network.DialContext)), kgo.MetadataMaxAge(time.Hour)})
 		defer cl.Close()
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(time.Minute)
 		first := used.bytes.Swap(0)
 		time.Sleep(5 * time.Minute)
-		t.Logf("the first visit reads %d bytes for each change, others none", first/changes)
+		t.Logf("the first sync reads %d bytes per change, and later syncs read none", first/changes)
 		assert.Greater(t, first, int64(100*changes))
 		assert.Less(t, used.bytes.Load(), int64(20_000))
 	})

@@ -21,15 +21,16 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// awaitRights waits until every broker lets a user see topics. It knows all older ACLs then.
-func (c *cluster) awaitRights(user string, topics ...string) {
+// awaitACLs waits until every broker lets a user describe the topics. By then, the brokers also know all ACLs
+// that were created earlier.
+func (c *cluster) awaitACLs(user string, topics ...string) {
 	c.t.Helper()
 	req := kmsg.NewPtrMetadataRequest()
 	for _, topic := range topics {
 		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
 	}
 	for _, addr := range c.SASLAddrs() {
-		broker := c.bare(c.as(user, kgo.SeedBrokers(addr))).SeedBrokers()[0]
+		broker := c.newBareClient(c.optsAs(user, kgo.SeedBrokers(addr))).SeedBrokers()[0]
 		await(c.t, func(t *assert.CollectT) {
 			resp, err := req.RequestWith(c.t.Context(), broker)
 			require.NoError(t, err)
@@ -43,7 +44,7 @@ func (c *cluster) awaitRights(user string, topics ...string) {
 func TestTheRequiredACLsAreEnoughAndEachIsNeeded(t *testing.T) {
 	t.Parallel()
 	for prefix, tt := range map[string]struct {
-		without, instead kadm.ACLOperation // of the application
+		without, instead kadm.ACLOperation // the application's operation to drop, and its replacement
 		err              string
 	}{
 		"enough.":   {0, 0, "<nil>"},
@@ -63,11 +64,12 @@ func TestTheRequiredACLsAreEnoughAndEachIsNeeded(t *testing.T) {
 				}
 			}
 			for _, acl := range acls {
-				acl.Principal, acl.Type = "User:"+kafkatest.Alice, kmsg.ACLResourceTypeTopic
+				acl.Principal = "User:" + kafkatest.Alice
+				acl.Type = kmsg.ACLResourceTypeTopic
 				created, err := c.kafka.CreateACLs(t.Context(), acl.Builder())
 				require.NoError(t, err)
 				require.NoError(t, created[0].Err)
-				c.awaitRights(kafkatest.Alice, acl.Name)
+				c.awaitACLs(kafkatest.Alice, acl.Name)
 			}
 			alter := func(a *admin.Client, acks string) error {
 				_, err := a.AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{
@@ -75,12 +77,12 @@ func TestTheRequiredACLsAreEnoughAndEachIsNeeded(t *testing.T) {
 				})
 				return err
 			}
-			operator := c.adminOf(c.bare(c.as(kafkatest.Bob)))
+			operator := c.newAdmin(c.newBareClient(c.optsAs(kafkatest.Bob)))
 			require.NoError(t, alter(operator, "1"))
 
-			cl := c.client(c.as(kafkatest.Alice, kgo.ConsumeTopics(c.orders)))
+			cl := c.newClient(c.optsAs(kafkatest.Alice, kgo.ConsumeTopics(c.orders)))
 			var err error
-			for range 2 { // the second time a request has had the override
+			for range 2 { // in the second round, a request has carried the override
 				require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("")).FirstErr())
 				err = cl.Refresh(t.Context())
 			}
@@ -93,13 +95,14 @@ func TestTheRequiredACLsAreEnoughAndEachIsNeeded(t *testing.T) {
 			reports, err := operator.Reports(t.Context())
 			require.NoError(t, err)
 			assert.Equal(t, tt.without != kadm.OpWrite, len(reports.Clients) == 1 && reports.Clients[0].User == kafkatest.Alice)
-			_, denied := errors.AsType[*cfgerrors.AuthorizationError](alter(c.adminOf(cl.Client), "all"))
-			assert.True(t, denied, "an application changes nothing")
+			_, denied := errors.AsType[*cfgerrors.AuthorizationError](alter(c.newAdmin(cl.Client), "all"))
+			assert.True(t, denied, "an application must not change overrides")
 		})
 	}
 }
 
-// Operators see all topics, so it does not run beside the tests that hide one from alice.
+// Operators can describe all topics, so this test must not run in parallel with tests that hide a topic from
+// Alice.
 func TestTwoTeamsCannotReadChangeOrFakeEachOthersClients(t *testing.T) {
 	c := setUp(t, "red.", admin.Setup{Applications: []string{kafkatest.Alice}, Operators: []string{kafkatest.Alice}, ApplyACLs: true, Interval: time.Second})
 	blue := setUp(t, "blue.", admin.Setup{Applications: []string{kafkatest.Bob}, Operators: []string{kafkatest.Bob}, ApplyACLs: true, Interval: time.Second})
@@ -108,23 +111,23 @@ func TestTwoTeamsCannotReadChangeOrFakeEachOthersClients(t *testing.T) {
 		assert.NoError(t, err)
 	}()
 	for user, team := range map[string]*cluster{kafkatest.Alice: c, kafkatest.Bob: blue} {
-		team.awaitRights(user, team.reports, team.overrides)
-		cl := team.client(team.as(user, kgo.ClientID("app")))
+		team.awaitACLs(user, team.reports, team.overrides)
+		cl := team.newClient(team.optsAs(user, kgo.ClientID("app")))
 		require.NoError(t, cl.Ping(t.Context()))
-		await(t, func(t *assert.CollectT) { require.Len(t, team.listed(t, "app"), 1) })
+		await(t, func(t *assert.CollectT) { require.Len(t, team.findReports(t, "app"), 1) })
 	}
-	stranger := c.bare(blue.as(kafkatest.Alice, kgo.ClientID("fake"), kgo.WithHooks(client.NewReporter(client.TopicsPrefix(blue.prefix)))))
+	stranger := c.newBareClient(blue.optsAs(kafkatest.Alice, kgo.ClientID("fake"), kgo.WithHooks(client.NewReporter(client.TopicsPrefix(blue.prefix)))))
 	require.NoError(t, stranger.Ping(t.Context()))
-	_, err := blue.adminOf(stranger).Reports(t.Context())
+	_, err := blue.newAdmin(stranger).Reports(t.Context())
 	require.Error(t, err)
-	_, err = blue.adminOf(stranger).AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{
+	_, err = blue.newAdmin(stranger).AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{
 		Entity: dynconfig.User(kafkatest.Bob), Set: map[string]string{dynconfig.FetchMinBytes: "2"},
 	})
 	require.Error(t, err)
 	err = stranger.ProduceSync(t.Context(), &kgo.Record{Topic: blue.reports, Value: []byte("{}")}).FirstErr()
 	require.ErrorIs(t, err, kerr.TopicAuthorizationFailed)
-	assert.Empty(t, blue.listed(t, "fake"))
-	seen, err := c.adminOf(c.bare(c.as(kafkatest.Alice))).Reports(t.Context())
+	assert.Empty(t, blue.findReports(t, "fake"))
+	seen, err := c.newAdmin(c.newBareClient(c.optsAs(kafkatest.Alice))).Reports(t.Context())
 	require.NoError(t, err)
-	assert.Len(t, seen.Clients, 1, "its own, for which the rights are enough")
+	assert.Len(t, seen.Clients, 1, "a team can read its own reports")
 }

@@ -20,55 +20,56 @@ import (
 	"go.uber.org/goleak"
 )
 
-// patience is how long a test waits for what must happen.
-const patience = 30 * time.Second
+// waitTimeout limits how long a test waits for an expected event.
+const waitTimeout = 30 * time.Second
 
 func TestMain(m *testing.M) {
-	if dir, isChild := os.LookupEnv(keepForever); isChild {
-		os.Exit(keepAndHang(dir))
+	if dir, isChild := os.LookupEnv(helperEnv); isChild {
+		os.Exit(runHelper(dir))
 	}
 	goleak.VerifyTestMain(m)
 }
 
-// keepForever makes this test binary a process that keeps another one until it is killed. Its
-// value is the directory to remove.
-const keepForever = "KAFKATEST_KEEP_FOREVER"
+// helperEnv is the environment variable that makes this test binary run runHelper instead of the tests. Its
+// value is the directory for the reaper to remove.
+const helperEnv = "KAFKATEST_KEEP_FOREVER"
 
-// keepAndHang is that process. The one that it keeps inherits the file with the number 3.
-func keepAndHang(dir string) int {
-	const held = 3
-	syscall.CloseOnExec(held)
-	k, err := newKeeper(dir)
+// runHelper starts a reaper and a process for it to adopt, and then blocks until it is killed. The adopted
+// process inherits file descriptor 3, so that the test sees EOF when that process exits.
+func runHelper(dir string) int {
+	const pipeFD = 3
+	syscall.CloseOnExec(pipeFD)
+	k, err := newReaper(dir)
 	if err != nil {
 		return 1
 	}
-	kept := exec.Command("sleep", "600")
-	kept.ExtraFiles = []*os.File{os.NewFile(held, "held")}
-	k.adopt(kept)
-	if err := kept.Start(); err != nil {
+	adopted := exec.Command("sleep", "600")
+	adopted.ExtraFiles = []*os.File{os.NewFile(pipeFD, "held")}
+	k.adopt(adopted)
+	if err := adopted.Start(); err != nil {
 		return 1
 	}
 	fmt.Fprintln(os.Stdout, "kept")
 	select {}
 }
 
-func TestKeptProcessesEndWithOursHoweverItEnds(t *testing.T) {
+func TestReaperCleansUpWhenItsParentIsKilled(t *testing.T) {
 	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGINT} {
 		t.Run(signal.String(), func(t *testing.T) {
 			dir := filepath.Join(t.TempDir(), "files")
 			require.NoError(t, os.Mkdir(dir, 0o700))
-			write(t, dir, "data", "")
-			r, held, err := os.Pipe()
+			writeFile(t, dir, "data", "")
+			r, w, err := os.Pipe()
 			require.NoError(t, err)
 			defer r.Close()
 
 			child := exec.Command(os.Args[0])
-			child.Env = append(os.Environ(), keepForever+"="+dir)
-			child.ExtraFiles = []*os.File{held}
+			child.Env = append(os.Environ(), helperEnv+"="+dir)
+			child.ExtraFiles = []*os.File{w}
 			out, err := child.StdoutPipe()
 			require.NoError(t, err)
 			require.NoError(t, child.Start())
-			held.Close()
+			w.Close()
 			t.Cleanup(func() { _ = child.Process.Kill() })
 			line, err := bufio.NewReader(out).ReadString('\n')
 			require.NoError(t, err)
@@ -77,21 +78,21 @@ func TestKeptProcessesEndWithOursHoweverItEnds(t *testing.T) {
 
 			require.NoError(t, child.Process.Signal(signal))
 			require.Error(t, child.Wait())
-			require.NoError(t, r.SetReadDeadline(time.Now().Add(patience)))
+			require.NoError(t, r.SetReadDeadline(time.Now().Add(waitTimeout)))
 			_, err = r.Read(make([]byte, 1))
-			require.ErrorIs(t, err, io.EOF, "the kept process still runs")
+			require.ErrorIs(t, err, io.EOF, "the adopted process still runs")
 			require.Eventually(t, func() bool {
 				_, err := os.Stat(dir)
 				return errors.Is(err, fs.ErrNotExist)
-			}, patience, 10*time.Millisecond)
+			}, waitTimeout, 10*time.Millisecond)
 		})
 	}
 }
 
-func TestTheKeeperEndsWhatItAdoptedAndNothingElse(t *testing.T) {
+func TestReaperKillsOnlyAdoptedProcesses(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "files")
 	require.NoError(t, os.Mkdir(dir, 0o700))
-	k, err := newKeeper(dir)
+	k, err := newReaper(dir)
 	require.NoError(t, err)
 	adopted, other := exec.Command("sleep", "600"), exec.Command("sleep", "600")
 	k.adopt(adopted)
@@ -99,11 +100,11 @@ func TestTheKeeperEndsWhatItAdoptedAndNothingElse(t *testing.T) {
 	require.NoError(t, other.Start())
 
 	k.close()
-	defer time.AfterFunc(patience, func() { _ = adopted.Process.Kill() }).Stop()
+	defer time.AfterFunc(waitTimeout, func() { _ = adopted.Process.Kill() }).Stop()
 	require.ErrorContains(t, adopted.Wait(), syscall.SIGKILL.String())
 	assert.NoDirExists(t, dir)
 	require.NoError(t, other.Process.Signal(syscall.SIGTERM))
-	require.ErrorContains(t, other.Wait(), syscall.SIGTERM.String(), "it was killed before")
+	require.ErrorContains(t, other.Wait(), syscall.SIGTERM.String(), "the reaper killed a process that it had not adopted")
 
 	late := exec.Command("sleep", "600")
 	k.adopt(late)

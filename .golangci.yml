@@ -2,18 +2,18 @@
 #
 #   make lint
 #
-# Nothing is on that is not named here. What is left out on purpose, and why:
-#   contextcheck      the goroutines of a client outlive the call that starts
-#                     them by design, and it can not tell
-#   exhaustive        the enums switched on here are kmsg's, with 90 members
-#   gochecknoglobals  has no settings, so it also refuses tables that nobody
-#                     writes; reassign below finds the writes across packages
-#   makezero          make([]byte, 4) for a length, then append, is how a frame
-#                     is built
+# Only the linters listed below are enabled. These are left out on purpose:
+#   contextcheck      it cannot tell that a client's goroutines outlive the call
+#                     that starts them by design
+#   exhaustive        we switch on kmsg's enums, which have 90 members
+#   gochecknoglobals  it has no settings, so it also rejects read-only tables;
+#                     reassign, below, finds writes across packages
+#   makezero          frames are built with make([]byte, 4) for the length,
+#                     followed by append
 #   paralleltest, tparallel   tests that count goroutines or measure time run
-#                     alone, and subtests of a parallel test may be in order
-#   perfsprint, prealloc, mnd, varnamelen, wsl   taste, not faults
-#   wrapcheck, err113 an error is given context once, not at every call
+#                     alone, and the subtests of a parallel test may be sequential
+#   perfsprint, prealloc, mnd, varnamelen, wsl   they check taste, not bugs
+#   wrapcheck, err113 we add context to an error once, not at every call
 version: "2"
 
 run:
@@ -25,7 +25,7 @@ run:
 linters:
   default: none
   enable:
-    # faults
+    # bugs
     - asasalint
     - copyloopvar
     - durationcheck
@@ -47,7 +47,7 @@ linters:
     - unused
     - wastedassign
 
-    # how we write
+    # style
     - asciicheck
     - bidichk
     - containedctx
@@ -91,15 +91,15 @@ linters:
         - performance
         - style
       disabled-checks:
-        - appendAssign    # a longer slice under a new name, on a clipped one
-        - badRegexp       # takes every range of ASCII punctuation for a slip
+        - appendAssign    # we append to clipped slices and assign the result to a new name
+        - badRegexp       # reports every range of ASCII punctuation as a mistake
         - emptyStringTest # len(s) == 0 next to other lengths is fine
         - evalOrder       # return x, f(x) is fine while f changes nothing
-        - ifElseChain     # a chain of unlike conditions reads better than switch true
+        - ifElseChain     # a chain of unrelated conditions reads better than switch true
         - importShadow    # client, errors and url are good names for variables too
-        - initClause      # counting up in front of an if is clear
+        - initClause      # incrementing a counter in an if header is clear
         - paramTypeCombine # (a, b int) or (a int, b int): the writer's choice
-        - regexpSimplify  # [0-9] says what it takes
+        - regexpSimplify  # [0-9] is explicit about what it matches
         - sloppyReassign  # err = f() is how an outer err is set
         - unnamedResult   # names are given where two results could be confused
         - whyNoLint       # nolintlint asks for the reason
@@ -110,11 +110,10 @@ linters:
           sizeThreshold: 512
 
     gosec:
-      # A list of what is on. Not on, above all: G101 (reads every name with
-      # "password" in it as a credential; naming them is our business), G104
-      # (errcheck's), G115 (every length of the wire is an int32; lengths are
-      # checked where they are read, and fuzzed), G404 (jitter needs no
-      # cryptography).
+      # Only these rules are enabled. The main omissions are G101 (it treats every name that contains
+      # "password" as a credential, and this library must name them), G104 (errcheck covers it), G115
+      # (every length on the wire is an int32, and lengths are checked when read and fuzzed) and G404
+      # (jitter does not need cryptographic randomness).
       includes:
         - G102 # listening on all interfaces
         - G103 # unsafe
@@ -178,7 +177,7 @@ linters:
         - name: context-keys-type
         - name: defer
           arguments:
-            - [immediate-recover, method-call, recover] # the others are how tests clean up
+            - [immediate-recover, method-call, recover] # tests use the other patterns for cleanup
         - name: dot-imports
         - name: early-return
         - name: empty-lines
@@ -206,27 +205,27 @@ linters:
         - name: useless-break
         - name: var-declaration
         - name: waitgroup-by-value
-        # Not time-naming: it reads Min as minutes. Not var-naming: names are the
-        # protocol's (ApiVersions, ClientId), and package errors is always
-        # imported as cfgerrors.
+        # time-naming is off because it reads Min as minutes. var-naming is off because names follow
+        # the Kafka protocol (ApiVersions, ClientId), and package errors is always imported as
+        # cfgerrors.
 
     staticcheck:
       checks:
         - all
-        - -ST1000 # package comments: revive's
-        - -ST1003 # names are the protocol's, as above
-        - -ST1005 # errors may begin with the name of a request of Kafka
-        - -ST1020 # comments on exported names: revive's
+        - -ST1000 # revive checks package comments
+        - -ST1003 # names follow the Kafka protocol, as above
+        - -ST1005 # errors may begin with the name of a Kafka request
+        - -ST1020 # revive checks comments on exported names
         - -ST1021
         - -ST1022
-        - -QF* # refactorings for editors, not faults
+        - -QF* # refactorings for editors, not bugs
 
     testifylint:
       disable:
-        - encoded-compare # the bytes of a record format count
+        - encoded-compare # the exact bytes of a record format matter
         - require-error # assert keeps going on purpose in table tests
 
-    thelper: # where it begins and that it says Helper matters, its names do not
+    thelper: # require the call to Helper, but no particular parameter names
       test:
         name: false
       benchmark:
@@ -239,21 +238,21 @@ linters:
   exclusions:
     generated: strict
     presets:
-      # Close, Flush and printing: their errors have no reader in the places
-      # where we drop them, and the others are few and reviewed.
+      # Where we drop errors from Close, Flush and printing, nobody could act on them. The other cases
+      # are few and reviewed.
       - std-error-handling
     rules:
-      # A program prints and may read its environment; a library does not. Neither
-      # sleeps, nor do its tests.
+      # Programs may print and read the environment, but the library may not. Programs, the library
+      # and their tests must not sleep.
       - path: ^(examples|cmd|internal/cli|internal/connect|internal/output)/
         linters: [forbidigo]
         text: a library prints nothing|the environment changes nothing
-      # In a testing/synctest bubble time.Sleep is how the fake clock is moved.
-      # Such tests are in files of their own.
+      # In a testing/synctest bubble, time.Sleep advances the fake clock. Such tests have their own
+      # files.
       - path: _synctest_test\.go$
         linters: [forbidigo]
         text: time\.Sleep
-      # Tests may read the environment, for instance to find a Java.
+      # Tests may read the environment, for example to find Java.
       - path: _test\.go$|^internal/kafkatest/
         linters: [forbidigo]
         text: the environment changes nothing
@@ -267,27 +266,27 @@ linters:
       - path: ^internal/wire/
         linters: [revive]
         text: exported method \S+\.(Key|MaxVersion|SetVersion|GetVersion|IsFlexible|ResponseKind|RequestKind|AppendTo|ReadFrom|Throttle|SetThrottle|TimeoutMillis) should have comment
-      # A broker's handler answers an error inside the response and returns none.
+      # A broker's handler puts the error in the response and returns nil.
       - path: ^internal/fakebroker/
         linters: [nilerr]
-      # A helper keeps the shape of its siblings, a fake that of what it stands for.
+      # A helper keeps the signature of similar helpers, and a fake keeps the signature of what it
+      # replaces.
       - path: _test\.go$
         linters: [unparam]
-      # Table tests range over structs as large as they need, and a few defers in a
-      # loop wait for the test's end.
+      # Table tests may range over large structs, and may defer cleanup in a loop until the test ends.
       - path: _test\.go$
         linters: [gocritic]
         text: rangeValCopy|hugeParam|deferInLoop
-      # Tests talk to brokers they started, with certificates they made.
+      # Tests connect only to brokers that they started, with certificates that they created.
       - path: _test\.go$
         linters: [gosec]
         text: G402
 
-      # An example ends with log.Fatal: what it leaves open ends with it.
+      # An example may exit with log.Fatal, which releases whatever it left open.
       - path: ^examples/
         linters: [gocritic]
         text: exitAfterDefer
-      # The body of a test that runs in virtual time, too.
+      # thelper mistakes the body of a test that runs in virtual time for a helper.
       - path: ^kcfgtest/
         linters: [thelper]
 

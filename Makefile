@@ -1,4 +1,4 @@
-# The commands of this repository; "make" lists them. The gate is .ci/run.
+# Run "make" to list the targets. CI runs .ci/run.
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
@@ -9,48 +9,48 @@ SEEDTIME ?= 1h
 .DEFAULT_GOAL := help
 .PHONY: help test race lint tidy fuzz bench soak kafka-test kafka-test-old picture release newest ci
 
-help: ## this list
+help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
 
-test: ## all tests; those about waiting run in virtual time
+test: ## run all tests; tests that wait use virtual time
 	go test -tags synctests work
 
-race: ## all tests with the race detector
+race: ## run all tests with the race detector
 	go test -race -tags synctests work
 
-lint: ## golangci-lint as pinned in tools/go.mod (its first build takes minutes)
+lint: ## run golangci-lint as pinned in tools/go.mod (its first build takes minutes)
 	"$$($(TOOL) -n golangci-lint)" run ./... ./cmd/kcfg/...
 
-tidy: ## go mod tidy for both modules
+tidy: ## run go mod tidy for both modules
 	GOWORK=off go mod tidy
 	cd cmd/kcfg; export GOWORK=off; trap 'go mod edit -dropreplace github.com/kcfg-go/kcfg' EXIT; \
 	go mod edit -replace github.com/kcfg-go/kcfg=../..; go mod tidy
 
-fuzz: ## every fuzz target, FUZZTIME=60s each
+fuzz: ## run every fuzz target for FUZZTIME=60s
 	.ci/fuzz $(FUZZTIME)
 
-bench: ## what the library costs, as ratios to bare kgo in the same run (3 minutes)
+bench: ## measure the library's overhead relative to bare kgo (3 minutes)
 	go test -run '^$$' -bench . -benchtime 51x ./internal/bench
 	go test -run '^$$' -bench SelfTest -benchtime 51x ./internal/kgox
 	go test -run '^$$' -bench Loopback -benchmem ./internal/override
 	go test -tags synctests -count=1 -run 'Rest|Fleet' -v ./internal/bench
 
-soak: ## the long tests (build tag soak), two of them on a real Kafka; random situations for SEEDTIME=1h
+soak: ## run the differential tests for SEEDTIME=1h, then the soak tests (some need real Kafka)
 	go test -tags synctests -count=1 -timeout 0 ./internal/differential -seeds.for=$(SEEDTIME)
 	REQUIRE_KAFKA=1 go test -tags soak,synctests -count=1 -run Soak -timeout 60m -p 1 -v \
 		./internal/bench ./internal/integration ./cmd/kcfg/internal/serve
 
-# REQUIRE_KAFKA makes a Kafka that does not start a failure and not a skip.
+# REQUIRE_KAFKA=1 enables the tests that need Kafka. They fail if Kafka does not start.
 KAFKA_TEST := REQUIRE_KAFKA=1 go test -race -tags synctests -p 1 -parallel 8 -count=1 -timeout 12m \
 	./internal/kafkatest ./internal/integration ./cmd/kcfg/internal/{e2e,clientfile,connect}
 
-kafka-test: ## the tests with a real Kafka (needs Java 17; Maven fetches 45 MB, once)
+kafka-test: ## run the tests that need real Kafka (needs Java 17; Maven downloads 45 MB once)
 	$(KAFKA_TEST)
 
-kafka-test-old: ## the same with the last Kafka before version 4
+kafka-test-old: ## run the same tests against Kafka 3.9.2
 	KCFG_KAFKA=3.9.2 $(KAFKA_TEST)
 
-picture: ## docs/overview.png, a picture of the demo (needs Chromium)
+picture: ## update docs/overview.png, a screenshot of the demo (needs Chromium)
 	dir=$$(mktemp -d); trap 'kill $$(jobs -p) || true; wait; rm -r "$$dir"' EXIT; \
 	go build -o "$$dir/kcfg" ./cmd/kcfg; \
 	"$$dir/kcfg" broker --demo --port 9392 & sleep 10; \
@@ -58,11 +58,11 @@ picture: ## docs/overview.png, a picture of the demo (needs Chromium)
 	chromium --headless $$([[ $$UID != 0 ]] || echo --no-sandbox) --hide-scrollbars --user-data-dir="$$dir/profile" \
 		--window-size=1280,900 --screenshot=docs/overview.png http://localhost:8390
 
-release: ## dist/ with archives for Linux, macOS and Windows, the jar, and checksums
+release: ## build the Linux, macOS and Windows archives, the jar and checksums in dist/
 	.ci/release dist
 
-newest: ## the library's tests on the newest franz-go
+newest: ## run the library's tests against the newest franz-go
 	.ci/newest
 
-ci: ## the gate
+ci: ## run all CI checks
 	.ci/run

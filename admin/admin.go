@@ -52,7 +52,7 @@ func New(cl *kgo.Client, opts ...Option) (*Client, error) {
 func (a *Client) Now() time.Time { return a.clock.Now() }
 
 func (a *Client) logger() panics.Logger {
-	return panics.Logger{Own: a.opts.logger, Client: kgox.Option[kgo.Logger](a.cl, kgo.WithLogger)}
+	return panics.Logger{Dedicated: a.opts.logger, Client: kgox.Option[kgo.Logger](a.cl, kgo.WithLogger)}
 }
 
 // newSession returns a Session with no cached state. The caller must close its connections.

@@ -84,7 +84,8 @@ func Principal(principal string) Option {
 // By default, the broker decides.
 func EnforceIdentifierLimits() Option { return func(o *options) { o.enforceLimits = true } }
 
-// Protocol holds the API keys and error codes of the RPCs, which no Kafka release assigns.
+// Protocol holds the API keys and error codes of the RPCs, which no Kafka release assigns. It is the same
+// type as [github.com/kcfg-go/kcfg/client.Protocol], which describes the fields.
 type Protocol = wire.Protocol
 
 // DefaultProtocol returns the numbers that the reference broker uses.

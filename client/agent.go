@@ -107,7 +107,7 @@ func newInstanceID() string {
 	_, _ = rand.Read(b[:])  // crypto/rand.Read never returns an error
 	b[6] = b[6]&0x0f | 0x40 // version
 	b[8] = b[8]&0x3f | 0x80 // variant
-	return wire.InstanceText(b)
+	return wire.FormatInstanceID(b)
 }
 
 // firstSyncDelay postpones the first sync so that it does not compete for CPU with the client's first
@@ -272,5 +272,5 @@ func (a *agent) log(level kgo.LogLevel, msg string, keyvals ...any) {
 }
 
 func loggerOf(o *options, cl *kgo.Client) panics.Logger {
-	return panics.Logger{Own: o.logger, Client: kgox.Option[kgo.Logger](cl, kgo.WithLogger)}
+	return panics.Logger{Dedicated: o.logger, Client: kgox.Option[kgo.Logger](cl, kgo.WithLogger)}
 }

@@ -238,7 +238,15 @@ func DisableConfigsPush() Option { return func(o *options) { o.disableReports = 
 // Names in kgo options that were not passed to NewPlugin only ever cause the warning.
 func EnforceIdentifierLimits() Option { return func(o *options) { o.enforceIdentifierLimits = true } }
 
-// Protocol holds the API keys and error codes of the RPCs, which no Kafka release assigns.
+// Protocol holds the API keys and error codes of the RPCs, which no Kafka release assigns. Start from
+// [DefaultProtocol] and change these fields:
+//
+//   - DescribeClientConfigsKey, AlterClientConfigsKey and PushConfigKey (int16) are the API keys of the
+//     three RPCs. The defaults are 900, 901 and 902.
+//   - ConfigTooLargeCode and ResourceIdentifierTooLargeCode (int16) are the error codes of CONFIG_TOO_LARGE
+//     (KIP-1324) and RESOURCE_IDENTIFIER_TOO_LARGE (KIP-1233). The defaults are 900 and 901.
+//   - Feature (string) and FeatureLevel (int16) name the feature that a broker must list in its ApiVersions
+//     response before kcfg uses the RPCs. The defaults are "kcfg.protocol" and 1.
 type Protocol = wire.Protocol
 
 // DefaultProtocol returns the API keys and error codes that the reference broker uses.

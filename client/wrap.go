@@ -47,7 +47,7 @@ func (a *agent) enableOverrides() {
 			Max:       kgox.Option[int32](a.cl, kgo.FetchMaxBytes),
 			Partition: kgox.Option[int32](a.cl, kgo.FetchMaxPartitionBytes),
 		},
-		NoAck: a.opts.limits.MinAcks == string(NoAck) &&
+		AllowNoAck: a.opts.limits.MinAcks == string(NoAck) &&
 			kgox.Option[bool](a.cl, kgo.DisableIdempotentWrite) && kgox.Option[kgo.Acks](a.cl, kgo.RequiredAcks) != kgo.NoAck(),
 	})
 	kgox.WrapDialer(a.cl, override.WrapDialer)

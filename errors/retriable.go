@@ -42,7 +42,7 @@ func anyInTree(err error, f func(error) bool) bool {
 }
 
 func isPermanent(err error) bool {
-	switch e := err.(type) { //nolint:errorlint // anyOf unwraps
+	switch e := err.(type) { //nolint:errorlint // anyInTree unwraps
 	case *kerr.Error:
 		return !e.Retriable
 	case *CodeError:
@@ -54,11 +54,11 @@ func isPermanent(err error) bool {
 }
 
 func isTransient(err error) bool {
-	switch err { //nolint:errorlint // anyOf unwraps
+	switch err { //nolint:errorlint // anyInTree unwraps
 	case io.EOF, io.ErrUnexpectedEOF, io.ErrClosedPipe, net.ErrClosed:
 		return true
 	}
-	switch e := err.(type) { //nolint:errorlint // anyOf unwraps
+	switch e := err.(type) { //nolint:errorlint // anyInTree unwraps
 	case *kerr.Error:
 		return e.Retriable
 	case *net.OpError, *net.DNSError:

@@ -110,7 +110,7 @@ func (b *broker) describe(r *fakebroker.Request) string {
 		return fmt.Sprintf("ApiVersions from %s %s", req.ClientSoftwareName, req.ClientSoftwareVersion)
 	case *wire.PushConfigRequest:
 		result := "accepted"
-		if err := kerr.TypedErrorForCode(r.Answer.(*wire.PushConfigResponse).ErrorCode); err != nil {
+		if err := kerr.TypedErrorForCode(r.Response.(*wire.PushConfigResponse).ErrorCode); err != nil {
 			result = err.Message
 		}
 		return fmt.Sprintf("PushConfig with %d configs%s -> %s", len(req.Configs()), pause, result)

@@ -209,7 +209,7 @@ func (t rpcTransport) sendReport(ctx context.Context, r *pushconfig.Report) (boo
 		return false, nil
 	}
 	req := wire.NewPushConfigRequest(t.cfg.Protocol, configs...)
-	req.ClientInstanceID = wire.InstanceID(r.Instance)
+	req.ClientInstanceID = wire.ParseInstanceID(r.Instance)
 	resp, err := sendRPC[*wire.PushConfigResponse](ctx, t, t.route.addr, name, req)
 	if err != nil {
 		return false, err

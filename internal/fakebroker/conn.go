@@ -119,7 +119,7 @@ func (t *conn) handleNextRequest() error {
 		return err
 	}
 	if observe := t.cluster.cfg.observe; observe != nil {
-		observe(Request{Context: t.requestContext(r), At: time.Now(), Body: r.Request, Answer: resp})
+		observe(Request{Context: t.requestContext(r), At: time.Now(), Body: r.Request, Response: resp})
 	}
 	if resp != nil {
 		if s.hasNoResponse() {
@@ -296,6 +296,6 @@ func (t *conn) serveKcfgRPC(f *pendingRequest) (kmsg.Response, error) {
 	case *wire.AlterClientConfigsRequest:
 		resp = c.alterClientConfigs(from, req)
 	}
-	c.recorder.add(Request{Context: from, At: time.Now(), Body: f.Request, Answer: resp})
+	c.recorder.add(Request{Context: from, At: time.Now(), Body: f.Request, Response: resp})
 	return resp, nil
 }

@@ -26,7 +26,7 @@ func (c *Cluster) pushConfig(from Context, req *wire.PushConfigRequest) kmsg.Res
 	if size := req.ConfigsSize(); size > c.cfg.maxBytes {
 		return refuse(req, p.ConfigTooLargeCode, fmt.Sprintf("the configs take %d bytes, client.configs.max.bytes is %d", size, c.cfg.maxBytes))
 	}
-	push := Push{Context: from, ClientInstanceID: wire.InstanceText(req.ClientInstanceID), At: time.Now()}
+	push := Push{Context: from, ClientInstanceID: wire.FormatInstanceID(req.ClientInstanceID), At: time.Now()}
 	for _, e := range req.Configs() {
 		if err := checkEntry(e, push.Configs); err != nil {
 			return refuse(req, kerr.InvalidConfig.Code, err.Error())

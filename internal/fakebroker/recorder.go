@@ -30,10 +30,10 @@ func (s counterKey) hasNoResponse() bool { return s.key == kmsg.Produce.Int16() 
 
 // Request is a request that a broker received.
 type Request struct {
-	Context Context
-	At      time.Time
-	Body    kmsg.Request
-	Answer  kmsg.Response
+	Context  Context
+	At       time.Time
+	Body     kmsg.Request
+	Response kmsg.Response
 }
 
 // recorder holds the cluster's request counts, kcfg requests and accepted pushes.
@@ -141,7 +141,7 @@ func (r *Request) Polled() (overrides []string, ok bool) {
 	if !ok || !req.ResolveEntity {
 		return nil, false
 	}
-	for _, entry := range r.Answer.(*wire.DescribeClientConfigsResponse).Entries {
+	for _, entry := range r.Response.(*wire.DescribeClientConfigsResponse).Entries {
 		for _, v := range entry.Values {
 			overrides = append(overrides, v.Key+"="+v.Value)
 		}

@@ -18,7 +18,7 @@ type conn struct {
 	overrides atomic.Pointer[Overrides] // nil until Bind
 
 	joinGroup atomic.Pointer[joinConn]  // nil before the first JoinGroup
-	noAck     atomic.Pointer[noAckConn] // created by the first Produce, if Config.NoAck is set
+	noAck     atomic.Pointer[noAckConn] // created by the first Produce, if Config.AllowNoAck is set
 
 	// unframed is set once a Write was not exactly one request. Later writes may start anywhere, even inside
 	// a record that looks like a request, so they are sent unchanged.
@@ -93,7 +93,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	case kmsg.Fetch:
 		o.patchFetch(b)
 	case kmsg.Produce:
-		if !o.cfg.NoAck {
+		if !o.cfg.AllowNoAck {
 			o.patchAcks(b)
 		} else if c.noAck.Load() == nil {
 			c.noAck.Store(newNoAckConn(c.Conn, o.cfg.OnConnLost, o.cfg.OnPanic))

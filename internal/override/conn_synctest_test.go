@@ -171,7 +171,7 @@ func TestOnConnLostIsCalledOnceAndOnlyAfterAcks0(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			inner, broker := net.Pipe()
 			outer := connWithOverrides(inner, values{acksKey: acks})
-			overridesOf(outer).cfg.NoAck = true
+			overridesOf(outer).cfg.AllowNoAck = true
 			lost := 0
 			overridesOf(outer).cfg.OnConnLost = func() { lost++ }
 			go func() { _, _ = broker.Read(make([]byte, 1000)) }()

@@ -61,7 +61,7 @@ func connWithOverrides(inner net.Conn, v values) net.Conn {
 	c := wrapConn(inner)
 	o.Set(v)
 	acks, ok := v[acksKey]
-	o.cfg.NoAck = ok && acks == 0
+	o.cfg.AllowNoAck = ok && acks == 0
 	if session, ok := v[sessionKey]; ok {
 		o.Group.SetOverrides([]int32{session}, time.Time{})
 	}

@@ -86,7 +86,7 @@ func newClientWithOverrides(t *testing.T, c *kfake.Cluster, dial dialFunc, opts 
 		return wrapConn(conn), err
 	}))...)
 	o.cfg.OnConnLost = cl.ForceMetadataRefresh
-	o.cfg.NoAck = cl.OptValue(kgo.RequiredAcks) != kgo.NoAck()
+	o.cfg.AllowNoAck = cl.OptValue(kgo.RequiredAcks) != kgo.NoAck()
 	return cl, o
 }
 

@@ -24,8 +24,8 @@ type Config struct {
 	FetchSizes FetchSizes
 	// UpdateFetchMaxBytes is the client's method. It is called only when an override changes a size.
 	UpdateFetchMaxBytes func(maxBytes, maxPartitionBytes int32)
-	// NoAck is set if the client accepts an override of acks=0.
-	NoAck bool
+	// AllowNoAck is set if the client accepts an override of acks=0.
+	AllowNoAck bool
 	// OnChange is called when the result of Overrides.Effective or Group.RefusedTimeouts may have changed.
 	// It must not block.
 	OnChange func()

@@ -196,10 +196,10 @@ func FuzzReadFrom(f *testing.F) {
 
 func TestPushConfigCarriesTheInstanceIDInTag10000(t *testing.T) {
 	const text = "0b1f6f2e-93a1-4f0c-8f5e-1c9d8f1f7a10"
-	sent := PushConfigRequest{ClientInstanceID: InstanceID(text)}
+	sent := PushConfigRequest{ClientInstanceID: ParseInstanceID(text)}
 	got := new(PushConfigRequest)
 	body := sent.AppendTo(nil)
 	assert.Equal(t, "01"+"01"+"904e"+"10"+"0b1f6f2e93a14f0c8f5e1c9d8f1f7a10", hex.EncodeToString(body))
 	require.NoError(t, got.ReadFrom(body))
-	assert.Equal(t, text, InstanceText(got.ClientInstanceID))
+	assert.Equal(t, text, FormatInstanceID(got.ClientInstanceID))
 }

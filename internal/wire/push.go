@@ -126,17 +126,17 @@ func (r *PushConfigResponse) RequestKind() kmsg.Request {
 	return &PushConfigRequest{header: r.header}
 }
 
-// InstanceText formats a client instance ID as the UUID string that reports contain. It returns an empty
+// FormatInstanceID formats a client instance ID as the UUID string that reports contain. It returns an empty
 // string for the zero ID.
-func InstanceText(id [16]byte) string {
+func FormatInstanceID(id [16]byte) string {
 	if id == [16]byte{} {
 		return ""
 	}
 	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 }
 
-// InstanceID is the inverse of InstanceText. It returns the zero ID if text is not a valid UUID.
-func InstanceID(text string) (id [16]byte) {
+// ParseInstanceID is the inverse of FormatInstanceID. It returns the zero ID if text is not a valid UUID.
+func ParseInstanceID(text string) (id [16]byte) {
 	if b, err := hex.DecodeString(strings.ReplaceAll(text, "-", "")); err == nil && len(b) == len(id) {
 		return [16]byte(b)
 	}

@@ -120,7 +120,7 @@ func (a *app) describeOverrides(ctx context.Context, s session) error {
 		a.warn("%s", suspensionText(overrides.Suspension))
 	}
 	users := configEntity{{Type: "user", anyName: true}}
-	return a.printer.Print(overridefile.Of(id, a.topicsPrefix, overrides), func(t *output.Table) { entriesTable(t, users, users.overrideEntries(overrides.All)) })
+	return a.printer.Print(overridefile.FromOverrides(id, a.topicsPrefix, overrides), func(t *output.Table) { entriesTable(t, users, users.overrideEntries(overrides.All)) })
 }
 
 func (s session) clusterID(ctx context.Context) (string, error) {

@@ -124,7 +124,7 @@ func (a *app) checkFile(opts clientfile.Options, rulesFile string) (err error) {
 			findings[i].Line = byInstance[instances[len(instances)-1]].Line(findings[i].rule)
 		}
 	}
-	if file.Marked {
+	if file.HasBOM {
 		findings = append(findings, finding{
 			Rule:        "byte-order-mark",
 			Severity:    "warning",

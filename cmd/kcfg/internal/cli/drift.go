@@ -73,7 +73,7 @@ func driftTable(t *output.Table, by string, found []fleet.DriftValue) {
 		if len(v.Instances) > examples {
 			instances += ", ..."
 		}
-		t.Row(placeholderCell(v.Name, v.Withheld), v.Kind, v.Key, v.Value, strings.Join(v.Sources, ", "), fmt.Sprintf("%d of %d", v.Clients, v.Of), output.Long(instances), v.User)
+		t.Row(placeholderCell(v.Name, v.Withheld), v.Kind, v.Key, v.Value, strings.Join(v.Sources, ", "), fmt.Sprintf("%d of %d", v.Clients, v.Total), output.Long(instances), v.User)
 	}
 }
 

@@ -123,7 +123,7 @@ func (a *app) planProposal(ctx context.Context, s session, flags *planFlags, rul
 	p.Changes = append(p.Changes, proposed.quotaChanges...)
 	p.Question = proposed.question
 	p.UnmentionedUsers = proposed.unmentionedUsers
-	p.Uncovered = p.UncoveredRules(ruleSet, state.now)
+	p.Unmasked = p.UnmaskedRules(ruleSet, state.now)
 	p.Reverts = proposed.reverts
 	p.forced = flags.force
 	p.Prefix = a.topicsPrefix

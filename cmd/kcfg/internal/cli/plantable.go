@@ -63,7 +63,7 @@ func (p *planView) table(t *output.Table) {
 	if p.UnreportedMembers > 0 {
 		t.Line("The change may also affect %s without a report in the same groups.", pluralize(p.UnreportedMembers, "member"))
 	}
-	for _, rule := range p.Uncovered {
+	for _, rule := range p.Unmasked {
 		t.Line("Warning: the values configured in the applications violate the rule %s.", rule)
 	}
 	for _, note := range p.Notes {

@@ -107,7 +107,7 @@ func (a *app) planRestore(ctx context.Context, s session, flags *planFlags, rule
 	p, err := a.previewPlan(ctx, s, flags, restored, func(state *clusterState) *planView {
 		p := newPlanView(state, restored.All)
 		p.Plan = plan.NewRestore(state.forPlan())
-		p.Uncovered = p.UncoveredRules(ruleSet, state.now)
+		p.Unmasked = p.UnmaskedRules(ruleSet, state.now)
 		p.delay = p.Start.Sub(state.now.Truncate(time.Second))
 		p.changesHeader = true // the header is written even if the file has no overrides
 		return p

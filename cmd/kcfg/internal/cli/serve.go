@@ -44,7 +44,7 @@ func (a *app) serveCommand() *cobra.Command {
 			if err := files.load(&o); err != nil {
 				return err
 			}
-			opts, err := a.connFlags.Renewing()
+			opts, err := a.connFlags.RenewingOptions()
 			if err != nil {
 				return err
 			}
@@ -108,7 +108,7 @@ func (f *serveFiles) load(o *serve.Options) error {
 		o.Access.TLS = &tls.Config{MinVersion: tls.VersionTLS12, Certificates: cert}
 	}
 	if f.clientCA != "" {
-		pool, err := connect.Trusted(f.clientCA)
+		pool, err := connect.ReadCAs(f.clientCA)
 		if err != nil || o.Access.TLS == nil {
 			return errors.Join(err, errors.New("--page-client-ca requires a file with CA certificates, and --page-cert"))
 		}

@@ -57,7 +57,7 @@ func (a *app) planSuspend(ctx context.Context, s session, flags *planFlags, rule
 	}
 	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView {
 		p := newPlanView(state, suspensionChanges(stored, true))
-		p.Uncovered = p.UncoveredRules(ruleSet, state.now)
+		p.Unmasked = p.UnmaskedRules(ruleSet, state.now)
 		p.changesHeader = !stored.Header.Suspended
 		return p
 	})
@@ -99,7 +99,7 @@ func (a *app) planResume(ctx context.Context, s session, flags *planFlags, ruleS
 	}
 	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView {
 		p := newPlanView(state, suspensionChanges(stored, false))
-		p.Uncovered = p.UncoveredRules(ruleSet, state.now)
+		p.Unmasked = p.UnmaskedRules(ruleSet, state.now)
 		p.changesHeader = stored.Header.Suspended
 		return p
 	})

@@ -48,8 +48,8 @@ type Options struct {
 type File struct {
 	Clients []*Client
 	Notes   []string
-	// Marked is true if the file is a Java properties file that begins with a byte-order mark.
-	Marked bool
+	// HasBOM is true if the file is a Java properties file that begins with a byte-order mark.
+	HasBOM bool
 }
 
 // Client is the configuration of one client in a file.
@@ -87,19 +87,19 @@ func Read(in io.Reader, o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	head, err := io.ReadAll(io.LimitReader(decoded, textfile.Small+1))
+	head, err := io.ReadAll(io.LimitReader(decoded, textfile.MaxFileSize+1))
 	if err != nil {
 		return nil, err
 	}
 	var log io.Reader = bytes.NewReader(head)
-	if len(head) > textfile.Small {
+	if len(head) > textfile.MaxFileSize {
 		log = io.MultiReader(log, decoded)
 	}
 	f, err := readLog(log, o)
 	if err != nil || len(f.Clients) > 0 {
 		return f, err
 	}
-	if len(head) > textfile.Small {
+	if len(head) > textfile.MaxFileSize {
 		return nil, fmt.Errorf("the input is larger than the limit of 1 MiB for properties, and %w", errNoBlock)
 	}
 	text, _ := textfile.Decode(head)
@@ -113,8 +113,8 @@ func parseProperties(text, encoding string, o Options) (*File, error) {
 	if err := rejectOtherFormats(o.Name, text); err != nil {
 		return nil, err
 	}
-	f := &File{Marked: encoding != "" && strings.HasPrefix(o.Software, java)}
-	if f.Marked && encoding != "UTF-8" {
+	f := &File{HasBOM: encoding != "" && strings.HasPrefix(o.Software, java)}
+	if f.HasBOM && encoding != "UTF-8" {
 		return nil, errors.New("the file is encoded in " + encoding + ", which Java cannot read as properties; save it as UTF-8 without a byte-order mark")
 	}
 	all, err := textfile.ParseProperties(text)
@@ -129,7 +129,7 @@ func parseProperties(text, encoding string, o Options) (*File, error) {
 	if hiddenErr != nil {
 		return nil, hiddenErr
 	}
-	if f.Marked {
+	if f.HasBOM {
 		all = slices.DeleteFunc(all, func(p textfile.Property) bool { return p.Line == 1 })
 	}
 	return f, f.readProperties(all, o)

@@ -105,7 +105,7 @@ func TestAChangedCertificateIsReadAgain(t *testing.T) {
 	ca := issueCert(t, nil)
 	untrusted := issueCert(t, nil)
 	f := &Flags{servers: startTLSBroker(t, ca, net.IPv4(127, 0, 0, 1)), caFile: writeFile(t, ca.certPEM), certFile: writeFile(t, untrusted.certPEM), keyFile: writeFile(t, untrusted.keyPEM)}
-	opts, err := f.Renewing()
+	opts, err := f.RenewingOptions()
 	require.NoError(t, err)
 	_, err = Open(t.Context(), opts)
 	require.Error(t, err)

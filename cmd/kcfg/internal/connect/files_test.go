@@ -31,7 +31,7 @@ func mutualTLSBroker(t *testing.T, name string, version uint16) string {
 	t.Helper()
 	certs, err := KeyPair(storesDir+name+".pem", storesDir+name+".key")
 	require.NoError(t, err)
-	pool, err := Trusted(storesDir + "ca.pem")
+	pool, err := ReadCAs(storesDir + "ca.pem")
 	require.NoError(t, err)
 	return "bootstrap.servers=" + startBroker(t, kfake.TLS(&tls.Config{
 		Certificates: certs, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: pool,
@@ -68,7 +68,7 @@ func storeCases(t *testing.T) []fileCase {
 		{name: "JKS with a wrong password", lines: jks + "ssl.truststore.password=hunter22", err: "store password"},
 		{name: "JKS with a wrong key password", lines: jks + "ssl.key.password=hunter2", err: "ssl.key.password"},
 		{name: "truncated JKS", lines: jks + "ssl.truststore.location=" + writeFile(t, string(trust[:len(trust)-50])), err: "truncated"},
-		{name: "oversized store", lines: jks + "ssl.truststore.location=" + writeFile(t, strings.Repeat("x", textfile.Small+1)), err: "larger than"},
+		{name: "oversized store", lines: jks + "ssl.truststore.location=" + writeFile(t, strings.Repeat("x", textfile.MaxFileSize+1)), err: "larger than"},
 		{name: "PKCS12 as both stores", lines: both("both.p12")},
 		{name: "PKCS12 with a wrong password", lines: both("both.p12") + "ssl.truststore.password=hunter22", err: "password incorrect"},
 		{name: "PKCS12 without a MAC", lines: both("both-no-mac.p12")},
@@ -128,7 +128,7 @@ func providerCases(t *testing.T) []fileCase {
 		{name: "environment provider", lines: fromEnv},
 		{name: "allowed variable", lines: fromEnv + param + "allowlist.pattern=KCFG_.*"},
 		{name: "missing file", lines: provider("File", dir+"/missing:first"), err: "unable to read"},
-		{name: "oversized file", lines: provider("File", writeFile(t, strings.Repeat("#", textfile.Small+1))+":first"), err: "larger than"},
+		{name: "oversized file", lines: provider("File", writeFile(t, strings.Repeat("#", textfile.MaxFileSize+1))+":first"), err: "larger than"},
 		{name: "custom provider", lines: provider("Custom", "key"), err: "config.providers.p.class is not supported"},
 		unresolved("missing key", provider("File", secrets+":third")),
 		unresolved("unlisted provider", fromEnv+"config.providers=other"),

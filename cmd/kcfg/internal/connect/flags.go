@@ -26,7 +26,7 @@ type Flags struct {
 	caFile, certFile, keyFile     string
 	user, passwordFile, mechanism string
 
-	// Warn, if set, is called by Options and Renewing for each setting that is not honored.
+	// Warn, if set, is called by Options and RenewingOptions for each setting that is not honored.
 	Warn func(format string, args ...any)
 }
 

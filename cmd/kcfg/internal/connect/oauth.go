@@ -127,7 +127,7 @@ func (c *tokenClient) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	body, err := io.ReadAll(io.LimitReader(resp.Body, textfile.Small))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, textfile.MaxFileSize))
 	resp.Body.Close()
 	if err != nil {
 		return nil, err

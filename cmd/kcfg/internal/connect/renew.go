@@ -14,9 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl"
 )
 
-// Renewing is like Options, but for long-running commands: each new connection rereads the files, so that it
+// RenewingOptions is like Options, but for long-running commands: each new connection rereads the files, so that it
 // uses rotated credentials. If any file is a pipe, which can be read only once, nothing is reread.
-func (f *Flags) Renewing() ([]kgo.Opt, error) {
+func (f *Flags) RenewingOptions() ([]kgo.Opt, error) {
 	s, err := f.loadSettings()
 	f.printWarnings(s.warnings)
 	if err != nil || slices.ContainsFunc([]string{f.configFile, f.caFile, f.certFile, f.keyFile, f.passwordFile}, isPipe) {

@@ -127,7 +127,7 @@ func storeContent(text, path string) (store []byte, isPEM bool, err error) {
 
 // readStore reads a file of certificates or keys, and converts DER to PEM.
 func readStore(path string) ([]byte, error) {
-	b, err := textfile.Bytes(path, textfile.Small)
+	b, err := textfile.Bytes(path, textfile.MaxFileSize)
 	switch text, _ := textfile.Decode(b); {
 	case err != nil:
 		return nil, err
@@ -162,7 +162,7 @@ func KeyPair(cert, key string) ([]tls.Certificate, error) {
 	return loadKeyStore(map[string]string{"ssl.keystore.key": string(chain) + string(private)})
 }
 
-// Trusted reads a file of CA certificates into a pool.
-func Trusted(path string) (*x509.CertPool, error) {
+// ReadCAs reads a file of CA certificates into a pool.
+func ReadCAs(path string) (*x509.CertPool, error) {
 	return loadTrustStore(map[string]string{"ssl.truststore.location": path})
 }

@@ -32,7 +32,7 @@ type DriftValue struct {
 	// Sources lists where the value comes from: SourceDefault, SourceApplication or SourceOverride.
 	Sources   []string `json:"sources"`
 	Clients   int      `json:"clients"`
-	Of        int      `json:"of"` // the compared clients that report the key, with any value
+	Total     int      `json:"of"` // the compared clients that report the key, with any value
 	Instances []string `json:"instances"`
 	// Withheld is the reason why Name is a placeholder.
 	Withheld string `json:"withheld,omitempty"`
@@ -109,7 +109,7 @@ func (d *Drift) Find(directory Directory, clients []*Client) []DriftValue {
 			total += v.Clients
 		}
 		for _, v := range values {
-			v.Of = total
+			v.Total = total
 			slices.Sort(v.Sources)
 			isDefault := slices.Equal(v.Sources, []string{SourceDefault})
 			if d.FromDefaults && !isDefault || !d.FromDefaults && len(values) > 1 {

@@ -41,8 +41,8 @@ type Entry struct {
 	hasFallback bool // also true for an explicit null
 }
 
-// Of converts the stored overrides of a cluster to a File.
-func Of(cluster, prefix string, stored admin.Overrides) *File {
+// FromOverrides converts the stored overrides of a cluster to a File.
+func FromOverrides(cluster, prefix string, stored admin.Overrides) *File {
 	f := &File{
 		Version:    1,
 		Cluster:    cluster,

@@ -125,9 +125,9 @@ func (c *Client) newErrors(set *rules.Set, now time.Time) (out []*rules.Rule) {
 	return out
 }
 
-// UncoveredRules returns the rules of severity error that clients violate once they return to their
+// UnmaskedRules returns the rules of severity error that clients violate once they return to their
 // configured values. No guard checks this, because a rollback must always be possible.
-func (p *Plan) UncoveredRules(set *rules.Set, now time.Time) (names []string) {
+func (p *Plan) UnmaskedRules(set *rules.Set, now time.Time) (names []string) {
 	for _, c := range p.Clients {
 		if c.Value != "" {
 			continue

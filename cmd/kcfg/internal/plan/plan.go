@@ -27,8 +27,8 @@ type Plan struct {
 	// Question explains why a trial is larger than requested. It needs an interactive answer.
 	Question  string     `json:"question,omitempty"`
 	TrialEnds []TrialEnd `json:"trialEnds,omitzero"`
-	// Uncovered lists the rules of severity error that clients violate again with their configured values.
-	Uncovered []string `json:"uncovered,omitzero"`
+	// Unmasked lists the rules of severity error that clients violate again with their configured values.
+	Unmasked []string `json:"uncovered,omitzero"`
 	// UsersWithQuota lists the users that have a quota and get a shorter session timeout.
 	UsersWithQuota []string `json:"usersWithQuota,omitzero"`
 	// Notes are consequences that no guard checks.

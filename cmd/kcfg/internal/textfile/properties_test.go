@@ -40,7 +40,7 @@ func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
 }
 
 func TestErrorsDoNotQuoteTheFile(t *testing.T) {
-	for text, want := range map[string]string{"# a\nb=\\\n1\na=hunter2\\u12": "line 4", strings.Repeat("hunter2", Small): "larger"} {
+	for text, want := range map[string]string{"# a\nb=\\\n1\na=hunter2\\u12": "line 4", strings.Repeat("hunter2", MaxFileSize): "larger"} {
 		_, err := writeAndRead(t, text)
 		require.ErrorContains(t, err, want)
 		assert.NotContains(t, err.Error(), "hunter2")

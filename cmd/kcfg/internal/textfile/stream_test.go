@@ -23,10 +23,10 @@ func TestOpenRejectsAnOversizedFile(t *testing.T) {
 func TestTheLimitAppliesAfterDecompression(t *testing.T) {
 	var zipped bytes.Buffer
 	w := gzip.NewWriter(&zipped)
-	_, err := w.Write(make([]byte, Small+1))
+	_, err := w.Write(make([]byte, MaxFileSize+1))
 	require.NoError(t, err)
 	require.NoError(t, w.Close())
-	text, _, err := DecodeStream(&zipped, Small)
+	text, _, err := DecodeStream(&zipped, MaxFileSize)
 	require.NoError(t, err)
 	_, err = io.Copy(io.Discard, text)
 	require.ErrorContains(t, err, "after decompression the input is larger")

@@ -15,8 +15,8 @@ import (
 	"unicode/utf8"
 )
 
-// Small is the size limit in bytes for files that people write, such as properties and rules.
-const Small = 1 << 20
+// MaxFileSize is the size limit in bytes for files that people write, such as properties and rules.
+const MaxFileSize = 1 << 20
 
 // Bytes reads a file of at most limit bytes. The path "-" means standard input.
 func Bytes(path string, limit int64) ([]byte, error) {
@@ -40,9 +40,9 @@ func readError(path string, err error) error {
 	return fmt.Errorf("unable to read %s: %w", strconv.Quote(path), err)
 }
 
-// Read reads a file of at most Small bytes and decodes it with Decode.
+// Read reads a file of at most MaxFileSize bytes and decodes it with Decode.
 func Read(path string) (string, error) {
-	b, err := Bytes(path, Small)
+	b, err := Bytes(path, MaxFileSize)
 	text, _ := Decode(b)
 	return text, err
 }

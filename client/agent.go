@@ -61,7 +61,7 @@ type agent struct {
 	// mu guards the fields below. It is not held during a request or a hook.
 	mu sync.Mutex
 	schedule
-	overrideState
+	overrideInputs
 	queuedHooks   []func(context.Context)
 	describedKind pushconfig.Kind // the client's kind when its configuration was last collected
 	warnedKeys    map[string]bool // the keys that warnNotReported has logged
@@ -188,10 +188,10 @@ func (a *agent) step() time.Duration {
 	// Each stage recovers separately, so that trials still expire and a poll can still remove
 	// an override that causes a panic.
 	a.onPanic.Run("identifying the client", a.updateIdentity)
-	var rejoin time.Time
+	var rejoinAt time.Time
 	nextUpdate := now.Add(panicPause)
-	a.onPanic.Run("applying overrides", func() { nextUpdate, rejoin = a.updateEffectiveValues(now) })
-	a.reportIfSettled(now)
+	a.onPanic.Run("applying overrides", func() { nextUpdate, rejoinAt = a.updateEffectiveValues(now) })
+	a.scheduleReportIfSettled(now)
 	a.callHooks()
 	if !a.callingHooks.Load() { // a hook that blocks delays the next sync
 		if due := a.claimDueTasks(now); len(due) > 0 {
@@ -199,7 +199,7 @@ func (a *agent) step() time.Duration {
 		}
 	}
 	wait := a.interval()
-	for _, deadline := range []time.Time{a.pollTask.nextRun, a.reportTask.nextRun, nextUpdate, rejoin} {
+	for _, deadline := range []time.Time{a.pollTask.nextRun, a.reportTask.nextRun, nextUpdate, rejoinAt} {
 		if deadline.After(now) {
 			wait = min(wait, deadline.Sub(now))
 		}

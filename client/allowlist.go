@@ -62,7 +62,7 @@ func (o *options) removeUnlisted(r *pushconfig.Report) {
 	r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool {
 		return !o.allows(c.Entry().Key, r.Accepts)
 	})
-	// The state of a refused override and two of the limits also reveal configured values.
+	// Override states, the heartbeat limit and the fetch wait limit also reveal configured values.
 	for i := range r.Overrides {
 		state := &r.Overrides[i]
 		if !o.allows(state.Key, r.Accepts) {
@@ -82,8 +82,8 @@ func (o *options) removeUnlisted(r *pushconfig.Report) {
 func (a *agent) warnUnlisted(r *pushconfig.Report) {
 	for _, c := range r.Configs {
 		key := c.Entry().Key
-		added := a.opts.isExtra(key) || slices.Contains(a.opts.pushKeys, key)
-		if added && !a.opts.allows(key, r.Accepts) {
+		addedByApplication := a.opts.isExtra(key) || slices.Contains(a.opts.pushKeys, key)
+		if addedByApplication && !a.opts.allows(key, r.Accepts) {
 			a.warnNotReported(key, "it is not listed in client.PushOnlyKeys")
 		}
 	}

@@ -151,17 +151,17 @@ func TestAllowListIsInheritedFromAnotherHook(t *testing.T) {
 	reporter := kgo.WithHooks(client.NewReporter(list))
 	plugin, err := client.NewPlugin(nil, list)
 	require.NoError(t, err)
-	none := client.AcceptOverrides()
+	acceptNone := client.AcceptOverrides()
 	listed := []string{"bootstrap.servers", "linger.ms"}
 	for name, test := range map[string]struct {
 		kopts []kgo.Opt
 		opts  []client.Option
 		want  []string
 	}{
-		"Reporter":     {[]kgo.Opt{reporter}, []client.Option{none}, listed},
-		"Plugin":       {[]kgo.Opt{kgo.WithHooks(plugin)}, []client.Option{none}, listed},
-		"Plugin.Opts":  {plugin.Opts(), []client.Option{none}, listed},
-		"own list":     {[]kgo.Opt{reporter}, []client.Option{none, client.PushOnlyKeys("acks")}, []string{"acks"}},
+		"Reporter":     {[]kgo.Opt{reporter}, []client.Option{acceptNone}, listed},
+		"Plugin":       {[]kgo.Opt{kgo.WithHooks(plugin)}, []client.Option{acceptNone}, listed},
+		"Plugin.Opts":  {plugin.Opts(), []client.Option{acceptNone}, listed},
+		"own list":     {[]kgo.Opt{reporter}, []client.Option{acceptNone, client.PushOnlyKeys("acks")}, []string{"acks"}},
 		"accepts acks": {[]kgo.Opt{reporter}, []client.Option{client.AcceptOverrides("acks")}, append(listed, "acks", "enable.idempotence")},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -23,7 +23,7 @@ type baseHook struct {
 	owner            kgo.Hook // the Reporter or Plugin
 	opts             *options
 	selfTest         func() error
-	extraClientDelay time.Duration // before the first sync of every client but the first
+	extraClientDelay time.Duration // if set, later clients wait 1.5 to 2 times this long to sync
 
 	unsupportedWarning sync.Once
 
@@ -32,7 +32,8 @@ type baseHook struct {
 	clientCount int                    // also counts closed clients
 }
 
-// base is promoted to a Reporter, a Plugin and any hook of the application that embeds one of them.
+// base lets baseHooksOf recognize kcfg's hooks. The method is promoted to a Reporter, a Plugin and any hook of
+// the application that embeds one of them.
 func (h *baseHook) base() *baseHook { return h }
 
 // baseHooksOf returns the Reporters and Plugins among the hooks of a client.
@@ -83,7 +84,7 @@ func (h *baseHook) attach(cl *kgo.Client, unsupported error) *agent {
 		h.unsupportedWarning.Do(func() {
 			a.log(kgo.LogLevelWarn, "kcfg: unsupported franz-go version; this client only reports", "err", err)
 		})
-	case len(h.opts.acceptedKeys) == 0:
+	case len(h.opts.acceptedKeys) == 0: // the application asked for reports only
 	case a.replacedHook:
 		a.enableOverrides()
 	default:

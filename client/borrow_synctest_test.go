@@ -35,10 +35,10 @@ func TestAClientWithBorrowedHooksAndDialerIsIndependent(t *testing.T) {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 			return acks.Load()
 		}
-		managed := c.Client(borrowed)
-		require.NoError(t, managed.Refresh(t.Context()))
+		kcfgBorrower := c.Client(borrowed)
+		require.NoError(t, kcfgBorrower.Refresh(t.Context()))
 		assert.Len(t, c.Reports("borrower"), 1)
-		for _, borrower := range []*kgo.Client{managed.Client, c.PlainClient(borrowed...)} {
+		for _, borrower := range []*kgo.Client{kcfgBorrower.Client, c.PlainClient(borrowed...)} {
 			assert.EqualValues(t, -1, produce(borrower))
 			borrower.Close()
 		}

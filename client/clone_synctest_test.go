@@ -91,13 +91,13 @@ func TestAHookThatEmbedsAReporterReports(t *testing.T) {
 		for _, id := range []string{"first", "second"} {
 			require.NoError(t, c.PlainClient(kgo.ClientID(id), kgo.WithHooks(h)).Ping(t.Context()))
 		}
-		never := c.PlainClient(kgo.ClientID("never used"), kgo.MetadataMaxAge(time.Hour), kgo.WithHooks(h))
+		unusedClient := c.PlainClient(kgo.ClientID("never used"), kgo.MetadataMaxAge(time.Hour), kgo.WithHooks(h))
 		time.Sleep(5 * minute)
 		assert.Len(t, c.Reports("first"), 1)
 		assert.Len(t, c.Reports("second"), 1)
 		assert.Empty(t, c.Reports("never used"))
-		assert.Zero(t, h.Status(never).Reported)
-		never.Close()
+		assert.Zero(t, h.Status(unusedClient).Reported)
+		unusedClient.Close()
 	})
 }
 
@@ -151,13 +151,13 @@ func TestClientsFromOneOptionListKeepTheirOwnTLS(t *testing.T) {
 	p, err := client.NewPlugin([]kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.RequestRetries(0)})
 	require.NoError(t, err)
 	list := p.Opts()
-	strict := clientTLS.Clone()
-	strict.ServerName = "another"
-	for _, cfg := range []*tls.Config{clientTLS, strict, clientTLS.Clone()} {
+	wrongServerName := clientTLS.Clone()
+	wrongServerName.ServerName = "another"
+	for _, cfg := range []*tls.Config{clientTLS, wrongServerName, clientTLS.Clone()} {
 		cl, err := kgo.NewClient(append([]kgo.Opt{kgo.DialTLSConfig(cfg)}, list...)...)
 		require.NoError(t, err)
 		t.Cleanup(cl.Close)
-		assert.Equal(t, cfg == strict, cl.Ping(t.Context()) != nil)
+		assert.Equal(t, cfg == wrongServerName, cl.Ping(t.Context()) != nil)
 	}
 }
 

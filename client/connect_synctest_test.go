@@ -25,12 +25,12 @@ import (
 
 func TestClientsReportOverPlaintextTLSAndSASL(t *testing.T) {
 	serverTLS, clientTLS := tlsConfigs(t)
-	var closed atomic.Int64
-	users := []kfake.Opt{
+	var closeCalls atomic.Int64
+	saslBrokerOpts := []kfake.Opt{
 		kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "pw"),
 		kfake.Superuser("SCRAM-SHA-256", "bo,b=x", "pw"), kfake.Superuser("SCRAM-SHA-512", "carol", "pw"),
 	}
-	adm := kgo.SASL(plain.Auth{User: "alice", Pass: "pw"}.AsMechanism())
+	adminSASL := kgo.SASL(plain.Auth{User: "alice", Pass: "pw"}.AsMechanism())
 	for name, tc := range map[string]struct {
 		broker []kfake.Opt
 		tls    bool
@@ -39,9 +39,9 @@ func TestClientsReportOverPlaintextTLSAndSASL(t *testing.T) {
 	}{
 		"plaintext": {user: "ANONYMOUS"},
 		"TLS":       {broker: []kfake.Opt{kfake.TLS(serverTLS)}, tls: true},
-		"PLAIN":     {broker: users, opts: []kgo.Opt{kgo.SASL(closingMechanism{plain.Auth{User: "alice", Pass: "pw"}.AsMechanism(), &closed})}, user: "alice"},
-		"SCRAM-256": {broker: users, opts: []kgo.Opt{kgo.SASL(scram.Auth{User: "bo,b=x", Pass: "pw"}.AsSha256Mechanism())}, user: "bo,b=x"},
-		"SCRAM-512": {broker: users, opts: []kgo.Opt{kgo.SASL(scram.Auth{User: "carol", Pass: "pw"}.AsSha512Mechanism())}, user: "carol"},
+		"PLAIN":     {broker: saslBrokerOpts, opts: []kgo.Opt{kgo.SASL(closingMechanism{plain.Auth{User: "alice", Pass: "pw"}.AsMechanism(), &closeCalls})}, user: "alice"},
+		"SCRAM-256": {broker: saslBrokerOpts, opts: []kgo.Opt{kgo.SASL(scram.Auth{User: "bo,b=x", Pass: "pw"}.AsSha256Mechanism())}, user: "bo,b=x"},
+		"SCRAM-512": {broker: saslBrokerOpts, opts: []kgo.Opt{kgo.SASL(scram.Auth{User: "carol", Pass: "pw"}.AsSha512Mechanism())}, user: "carol"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -59,7 +59,7 @@ func TestClientsReportOverPlaintextTLSAndSASL(t *testing.T) {
 				base := []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), dial}
 				opts := base
 				if tc.broker != nil && !tc.tls {
-					opts = append(opts, adm)
+					opts = append(opts, adminSASL)
 				}
 				operator, err := kgo.NewClient(opts...)
 				require.NoError(t, err)
@@ -72,19 +72,19 @@ func TestClientsReportOverPlaintextTLSAndSASL(t *testing.T) {
 				cl, err := kgo.NewClient(append(append(base, tc.opts...), kgo.ClientID("reports"), kgo.WithHooks(reporter))...)
 				require.NoError(t, err)
 				require.NoError(t, cl.Ping(t.Context()))
-				live, err := client.New(append(append(base, tc.opts...), kgo.ClientID("live")))
+				kcfgClient, err := client.New(append(append(base, tc.opts...), kgo.ClientID("live")))
 				require.NoError(t, err)
-				require.NoError(t, live.Ping(t.Context()))
+				require.NoError(t, kcfgClient.Ping(t.Context()))
 				time.Sleep(time.Second)
 				for _, id := range []string{"reports", "live"} {
 					r := c.Reports(id)
-					require.Len(t, r, 1, "%v %v", reporter.Status(cl).Err, live.Status().Err)
+					require.Len(t, r, 1, "%v %v", reporter.Status(cl).Err, kcfgClient.Status().Err)
 					assert.Equal(t, tc.user, r[0].User)
 				}
-				assert.Zero(t, closed.Load(), "kcfg must not close the application's mechanism")
+				assert.Zero(t, closeCalls.Load(), "kcfg must not close the application's mechanism")
 				cl.Close()
-				live.Close()
-				closed.Store(0)
+				kcfgClient.Close()
+				closeCalls.Store(0)
 			})
 		})
 	}

@@ -29,11 +29,11 @@ func TestClientPollsOncePerMetadataMaxAge(t *testing.T) {
 		cl := c.newClient([]kgo.Opt{kgo.MetadataMaxAge(10 * minute)})
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(6 * time.Hour)
-		at := c.pollTimes()
-		assert.Greater(t, len(at), 6*6)
-		for i := range at[1:] {
-			assert.GreaterOrEqual(t, at[i+1].Sub(at[i]), 5*minute)
-			assert.LessOrEqual(t, at[i+1].Sub(at[i]), 10*minute+time.Second)
+		pollTimes := c.pollTimes()
+		assert.Greater(t, len(pollTimes), 6*6) // six polls per hour for six hours
+		for i := range pollTimes[1:] {
+			assert.GreaterOrEqual(t, pollTimes[i+1].Sub(pollTimes[i]), 5*minute)
+			assert.LessOrEqual(t, pollTimes[i+1].Sub(pollTimes[i]), 10*minute+time.Second)
 		}
 	})
 }
@@ -46,7 +46,7 @@ func TestUnauthorizedPollIsRetriedHourly(t *testing.T) {
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(24 * time.Hour)
 		assert.Len(t, c.Pushes(), 1)
-		assert.InDelta(t, 18, len(c.pollTimes()), 6)
+		assert.InDelta(t, 18, len(c.pollTimes()), 6) // one poll every 75 to 90 minutes
 		cl.Close()
 		synctest.Wait()
 		assert.Equal(t, 1, strings.Count(log.String(), "\n"), log.String())
@@ -98,10 +98,10 @@ func TestAnOverrideIsLoggedWithTheValuesBeforeAndAfter(t *testing.T) {
 		c.SetClientConfigs(dynconfig.User("ANONYMOUS"), wire.Op{Key: "session.timeout.ms", Value: "20000"})
 		var log bytes.Buffer
 		cl := c.newClient([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")}, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
-		session := make(map[int32]bool)
+		seenSessionTimeouts := make(map[int32]bool)
 		c.Kfake().ControlKey(kmsg.JoinGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.Kfake().KeepControl()
-			session[r.(*kmsg.JoinGroupRequest).SessionTimeoutMillis] = true
+			seenSessionTimeouts[r.(*kmsg.JoinGroupRequest).SessionTimeoutMillis] = true
 			return nil, nil, false
 		})
 		go testcluster.Poll(cl.Client)
@@ -109,7 +109,7 @@ func TestAnOverrideIsLoggedWithTheValuesBeforeAndAfter(t *testing.T) {
 		cl.Close()
 		synctest.Wait()
 		assert.Equal(t, 1, strings.Count(log.String(), "kcfg: override applied; key: session.timeout.ms, value: 20000, set for: client-id, in force: 20000, own: 45000"), log.String())
-		assert.Equal(t, map[int32]bool{20000: true}, session, "from the first join on")
+		assert.Equal(t, map[int32]bool{20000: true}, seenSessionTimeouts, "from the first join on")
 	})
 }
 

@@ -49,7 +49,7 @@ func TestANewSessionTimeoutTakesOneRebalanceWithinAnIntervalAndAMinute(t *testin
 func TestAShortIntervalShortensTheWaitBeforeTheRejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: time.Second})
-		session := recordLast(c, kmsg.JoinGroup, sessionTimeoutOf)
+		sessionTimeout := recordLast(c, kmsg.JoinGroup, sessionTimeoutOf)
 		_, generation := startMembers(c, 2)
 		time.Sleep(10 * time.Second)
 		for _, change := range []struct {
@@ -59,7 +59,7 @@ func TestAShortIntervalShortensTheWaitBeforeTheRejoin(t *testing.T) {
 			before := generation()
 			c.Override("session.timeout.ms", change.value)
 			time.Sleep(8 * time.Second) // three intervals plus pollSlack
-			assert.EqualValues(t, change.want, session.Load())
+			assert.EqualValues(t, change.want, sessionTimeout.Load())
 			time.Sleep(10 * time.Second)
 			assert.Equal(t, before+1, generation())
 		}
@@ -70,11 +70,11 @@ func TestFirstJoinCarriesTheOverride(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		c.Override("session.timeout.ms", "20000")
-		session := recordLast(c, kmsg.JoinGroup, sessionTimeoutOf)
+		sessionTimeout := recordLast(c, kmsg.JoinGroup, sessionTimeoutOf)
 		_, generation := startMembers(c, 1)
 		time.Sleep(4 * time.Second)
 		assert.EqualValues(t, 1, generation())
-		assert.EqualValues(t, 20_000, session.Load())
+		assert.EqualValues(t, 20_000, sessionTimeout.Load())
 	})
 }
 
@@ -112,19 +112,19 @@ func TestHeartbeatsFollowTheOverrideThroughRebalances(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			before := beats.Load()
 			time.Sleep(minute)
-			assert.InDelta(t, 130, beats.Load()-before, 12) // includes kgo's own heartbeats
+			assert.InDelta(t, 130, beats.Load()-before, 12) // 120 per minute at 500ms, plus up to 20 from kgo
 		}
 		assert.Equal(t, initial+3, generation())
 		c.Override("heartbeat.interval.ms", "")
 		time.Sleep(2 * minute)
 		before := beats.Load()
 		time.Sleep(minute)
-		assert.InDelta(t, 20, beats.Load()-before, 2)
+		assert.InDelta(t, 20, beats.Load()-before, 2) // only kgo's heartbeats, one every 3s
 	})
 }
 
 // An override must be no more dangerous than the same value set in code.
-func TestGroupOverridesNeverEvictAMember(t *testing.T) {
+func TestExtremeGroupOverridesDoNotEvictAMember(t *testing.T) {
 	for _, o := range [][]string{
 		{"session.timeout.ms", "1800000", "heartbeat.interval.ms", "600000"}, // longer than the rebalance timeout
 		{"session.timeout.ms", "6000"},
@@ -134,12 +134,12 @@ func TestGroupOverridesNeverEvictAMember(t *testing.T) {
 			c := testcluster.New(t, kfake.GroupMaxSessionTimeout(30*minute)).Setup(admin.Setup{Interval: minute}) // Kafka's default
 			_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{}, setAlteration(dynconfig.User("ANONYMOUS"), o...))
 			require.NoError(t, err)
-			var n atomic.Int64
-			startMembers(c, 2, countLostPartitions(&n))
+			var losses atomic.Int64
+			startMembers(c, 2, countLostPartitions(&losses))
 			time.Sleep(4 * minute)
-			startMembers(c, 1, countLostPartitions(&n))
+			startMembers(c, 1, countLostPartitions(&losses))
 			time.Sleep(12 * minute) // longer than the longest heartbeat interval
-			assert.Zero(t, n.Load(), "%v", o)
+			assert.Zero(t, losses.Load(), "%v", o)
 			assert.Len(t, c.GroupInfo("g").Members, 3, "%v", o)
 		})
 	}
@@ -214,11 +214,11 @@ func TestDelayedFirstPollCausesNoRebalance(t *testing.T) {
 			go testcluster.Poll(cl.Client)
 		}
 		c.Override("session.timeout.ms", "20000")
-		var blocked atomic.Bool
-		blocked.Store(true)
+		var failPolls atomic.Bool
+		failPolls.Store(true)
 		c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
-			if f := r.(*kmsg.FetchRequest); f.SessionEpoch == -1 && blocked.Load() { // a Fetch from kcfg
+			if f := r.(*kmsg.FetchRequest); f.SessionEpoch == -1 && failPolls.Load() { // kcfg fetches without a session
 				resp := r.ResponseKind().(*kmsg.FetchResponse)
 				resp.ErrorCode = 56 // KAFKA_STORAGE_ERROR
 				return resp, nil, true
@@ -229,7 +229,7 @@ func TestDelayedFirstPollCausesNoRebalance(t *testing.T) {
 		time.Sleep(5 * minute)
 		_, before := clients[0].GroupMetadata()
 		require.Positive(t, before)
-		blocked.Store(false)
+		failPolls.Store(false)
 		time.Sleep(15 * minute)
 		_, after := clients[0].GroupMetadata()
 		assert.Equal(t, before, after, "an override found by a delayed poll forces no rebalance")

@@ -138,10 +138,10 @@ func tlsConfigs(t *testing.T) (server, cl *tls.Config) {
 // closingMechanism counts calls to Close. kgo closes such a mechanism, like Kerberos, when the client closes.
 type closingMechanism struct {
 	sasl.Mechanism
-	closed *atomic.Int64
+	closeCalls *atomic.Int64
 }
 
-func (c closingMechanism) Close() { c.closed.Add(1) }
+func (c closingMechanism) Close() { c.closeCalls.Add(1) }
 
 // referenceCluster is a cluster of reference brokers, which support the RPCs.
 type referenceCluster struct {

@@ -16,8 +16,8 @@ func TestCheckIdentifierEnforcesKIP1233Limits(t *testing.T) {
 	for _, tt := range []struct {
 		kind  client.IdentifierType
 		char  string // repeated to build the name
-		limit int
-		units int // the length that one char counts as
+		limit int    // how many repetitions of char are allowed
+		units int    // the length that one char counts as
 	}{
 		{client.IdentifierTopic, "x", 249, 1},
 		{client.IdentifierACLPrincipal, "\u00fc", 249, 1},

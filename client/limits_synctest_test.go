@@ -76,11 +76,11 @@ func TestDeregistrationDoesNotUseAClosedMechanism(t *testing.T) {
 		auth := plain.Auth{User: "u", Pass: "p"}
 		c.Admin = adminOf(t, c.PlainClient(kgo.SASL(auth.AsMechanism())))
 		c.Setup(admin.Setup{})
-		var closed atomic.Int64
+		var closeCalls atomic.Int64
 		cl := c.Client([]kgo.Opt{kgo.SASL(closingMechanism{plain.Plain(func(context.Context) (plain.Auth, error) {
-			assert.Zero(t, closed.Load())
+			assert.Zero(t, closeCalls.Load())
 			return auth, nil
-		}), &closed})})
+		}), &closeCalls})})
 		require.NoError(t, cl.Refresh(t.Context()))
 		cl.Close()
 	})
@@ -92,9 +92,9 @@ func TestAJoinGroupOfTheApplicationKeepsItsSessionTimeout(t *testing.T) {
 		c.Override(sessionKey, "20000")
 		clients, _ := startMembers(c, 1)
 		time.Sleep(minute)
-		session := recordLast(c, kmsg.JoinGroup, sessionTimeoutOf)
+		sessionTimeout := recordLast(c, kmsg.JoinGroup, sessionTimeoutOf)
 		_, err := clients[0].Request(t.Context(), &kmsg.JoinGroupRequest{Group: "another", SessionTimeoutMillis: 30_000})
 		require.NoError(t, err)
-		assert.EqualValues(t, 30_000, session.Load())
+		assert.EqualValues(t, 30_000, sessionTimeout.Load())
 	})
 }

@@ -43,7 +43,8 @@ func batchProbe(c *testcluster.Cluster) func(*kgo.Client) wireBatch {
 	recordLast(c, kmsg.Produce, func(r *kmsg.ProduceRequest) int32 {
 		var batch kmsg.RecordBatch
 		assert.NoError(c.T, batch.ReadFrom(r.Topics[0].Partitions[0].Records))
-		if batch.FirstTimestamp == 1000 { // not a report
+		if batch.FirstTimestamp == 1000 { // the timestamp of the probe's record, so the batch is not a report
+			// The lowest three bits of the attributes hold the codec.
 			latest.Store(&wireBatch{kgo.CompressionCodecType(batch.Attributes & 7), len(batch.Records)})
 		}
 		return 0
@@ -147,25 +148,25 @@ func TestCodecsOfClonedProducersAreIndependent(t *testing.T) {
 }
 
 // fetchSizeProbe returns a function that waits 20 seconds and then returns the total and per-partition limits
-// of the latest Fetch. It ignores requests that do not use kgo's default fetch wait.
+// of the latest Fetch. To skip kcfg's own polls, it ignores requests without kgo's default fetch wait of 5s.
 func fetchSizeProbe(c *testcluster.Cluster) func() [2]int32 {
-	var whole, partition atomic.Int32
+	var total, partition atomic.Int32
 	recordLast(c, kmsg.Fetch, func(r *kmsg.FetchRequest) int32 {
 		if r.MaxWaitMillis == 5000 && len(r.Topics) > 0 {
-			whole.Store(r.MaxBytes)
+			total.Store(r.MaxBytes)
 			partition.Store(r.Topics[0].Partitions[0].PartitionMaxBytes)
 		}
 		return 0
 	})
 	return func() [2]int32 {
 		time.Sleep(20 * time.Second)
-		return [2]int32{whole.Load(), partition.Load()}
+		return [2]int32{total.Load(), partition.Load()}
 	}
 }
 
 func TestFetchSizesShrinkAndRecover(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const whole, partition = dynconfig.FetchMaxBytes, dynconfig.MaxPartitionFetchBytes
+		const total, partition = dynconfig.FetchMaxBytes, dynconfig.MaxPartitionFetchBytes
 		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
 		sizes := fetchSizeProbe(c)
 		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders"), kgo.DisableFetchSessions(), kgo.FetchMaxBytes(9000), kgo.FetchMaxPartitionBytes(5000)}, acceptAll())
@@ -174,18 +175,18 @@ func TestFetchSizesShrinkAndRecover(t *testing.T) {
 			want       [2]int32
 			state      pushconfig.State
 		}{
-			{whole, "9001", [2]int32{9000, 5000}, pushconfig.Refused},
+			{total, "9001", [2]int32{9000, 5000}, pushconfig.Refused},
 			{partition, "5001", [2]int32{9000, 5000}, pushconfig.Refused},
-			{whole, "2000", [2]int32{2000, 2000}, pushconfig.Applied},
+			{total, "2000", [2]int32{2000, 2000}, pushconfig.Applied},
 			{partition, "3000", [2]int32{2000, 2000}, pushconfig.Applied},
-			{whole, "", [2]int32{9000, 3000}, ""},
+			{total, "", [2]int32{9000, 3000}, ""},
 			{partition, "", [2]int32{9000, 5000}, ""},
 		} {
 			c.Override(step.key, step.value)
 			assert.Equal(t, step.want, sizes(), step)
 			o, _ := cl.Status().Override(step.key)
 			assert.Equal(t, step.state, o.State, step)
-			reported, _ := c.Reports("kgo")[0].Config(whole)
+			reported, _ := c.Reports("kgo")[0].Config(total)
 			assert.Equal(t, "9000", reported)
 		}
 	})

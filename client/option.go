@@ -207,10 +207,10 @@ func PushOnlyKeys(keys ...string) Option {
 // Format the value as in a Kafka properties file. The sensitive filter still applies.
 func ExtraConfig(key, value string, t sensitive.Type) Option {
 	return func(o *options) {
-		known := pushconfig.TypeOf(key)
+		kafkaType := pushconfig.TypeOf(key)
 		switch err := pushconfig.CheckValue(t, value); {
-		case known != sensitive.Unknown && known != t:
-			o.addError("ExtraConfig(%q): must have Kafka's type, %s", key, known)
+		case kafkaType != sensitive.Unknown && kafkaType != t:
+			o.addError("ExtraConfig(%q): must have Kafka's type, %s", key, kafkaType)
 		case err != nil:
 			o.addError("ExtraConfig(%q): %w", key, err)
 		}
@@ -223,7 +223,7 @@ func ExtraConfig(key, value string, t sensitive.Type) Option {
 func WithKind(k pushconfig.Kind) Option {
 	return func(o *options) {
 		o.kind |= k
-		if k == 0 || k >= pushconfig.Admin<<1 {
+		if k == 0 || k >= pushconfig.Admin<<1 { // Admin is the highest bit of a Kind
 			o.addError("WithKind(%d): must be a combination of the pushconfig.Kind constants", k)
 		}
 	}

@@ -186,15 +186,15 @@ func TestHookCanCloseTheClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		var cl *client.Client
-		closed := make(chan time.Duration)
+		closeDuration := make(chan time.Duration)
 		cl = c.Client(nil, client.WithHooks(client.Hooks{Reported: func(ctx context.Context, _ *pushconfig.Report) {
 			began := time.Now()
 			cl.Close()
 			assert.Error(t, ctx.Err())
-			closed <- time.Since(began)
+			closeDuration <- time.Since(began)
 		}}))
 		require.NoError(t, cl.Ping(t.Context()))
-		assert.LessOrEqual(t, <-closed, time.Second/2)
+		assert.LessOrEqual(t, <-closeDuration, time.Second/2)
 	})
 }
 
@@ -206,7 +206,7 @@ func TestUpdateFetchMaxBytesWorksAlongsideAnOverride(t *testing.T) {
 		cl := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.ConsumeTopics("orders")})
 		c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
-			if f := r.(*kmsg.FetchRequest); f.SessionEpoch != -1 { // not a Fetch from kcfg
+			if f := r.(*kmsg.FetchRequest); f.SessionEpoch != -1 { // skip kcfg's fetches, which use no session
 				minBytes.Store(f.MinBytes)
 				maxBytes.Store(f.MaxBytes)
 			}
@@ -224,9 +224,9 @@ func TestClientStopsDialingARemovedBroker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		var dials atomic.Int64
-		gone := c.ListenAddrs()[0]
+		removedAddr := c.ListenAddrs()[0]
 		dial := func(ctx context.Context, network, host string) (net.Conn, error) {
-			if host == gone {
+			if host == removedAddr {
 				dials.Add(1)
 			}
 			return c.Dial(ctx, network, host)

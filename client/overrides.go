@@ -13,8 +13,8 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// overrideState holds the overrides that target this client, and the data needed to evaluate them.
-type overrideState struct {
+// overrideInputs holds the overrides that target this client, and the data needed to evaluate them.
+type overrideInputs struct {
 	identity        control.Identity     // the cluster and user that polledOverrides belong to
 	polledOverrides []dynconfig.Override // the result of the last successful poll
 	polledAt        time.Time            // when that poll started; zero if there was none
@@ -79,11 +79,11 @@ func (a *agent) storeOverrides(polled []dynconfig.Override, description pushconf
 // It returns zero if the change must not force a rejoin.
 func (a *agent) rejoinWaitStartFor(appendTime time.Time) time.Time {
 	now := time.Now()
-	late := now.Sub(a.polledAt) > a.interval()+pollSlack
+	pollIsLate := now.Sub(a.polledAt) > a.interval()+pollSlack
 	switch {
-	case late && a.overrider.Group.JoinedSince(a.polledAt):
+	case pollIsLate && a.overrider.Group.JoinedSince(a.polledAt):
 		return time.Time{} // the other members may have rebalanced for this change already
-	case late || a.pollTask.lastErr != nil:
+	case pollIsLate || a.pollTask.lastErr != nil:
 		return now // the outage may have delayed the other members too
 	case appendTime.Before(a.polledAt.Add(-pollSlack)) || appendTime.After(now):
 		return now // appendTime is unknown, or the change was committed so late that the previous poll missed it
@@ -96,9 +96,9 @@ func (a *agent) rejoinWaitStartFor(appendTime time.Time) time.Time {
 //
 // It returns when the next trial expires and when the member must rejoin, both by the local clock. A zero
 // time means never.
-func (a *agent) updateEffectiveValues(now time.Time) (trialEnd, rejoin time.Time) {
+func (a *agent) updateEffectiveValues(now time.Time) (trialEnd, rejoinAt time.Time) {
 	if a.description == nil {
-		return trialEnd, rejoin
+		return trialEnd, rejoinAt
 	}
 	group := &a.overrider.Group
 	brokerTime := a.control.Now()
@@ -106,11 +106,11 @@ func (a *agent) updateEffectiveValues(now time.Time) (trialEnd, rejoin time.Time
 		a.rejoinWaitStart = now // an expired trial counts as a change
 	}
 	if !a.rejoinWaitStart.IsZero() {
-		rejoin = a.rejoinWaitStart.Add(a.interval() + pollSlack + rand.N(min(a.interval(), maxRejoinSpread)))
+		rejoinAt = a.rejoinWaitStart.Add(a.interval() + pollSlack + rand.N(min(a.interval(), maxRejoinSpread)))
 	}
-	group.SetOverrides(sessionTimeouts(*a.description, a.polledOverrides, brokerTime), rejoin)
-	rejoin = group.RejoinDue(now)
-	if !rejoin.IsZero() && !now.Before(rejoin) {
+	group.SetOverrides(sessionTimeouts(*a.description, a.polledOverrides, brokerTime), rejoinAt)
+	rejoinAt = group.RejoinDue(now)
+	if !rejoinAt.IsZero() && !now.Before(rejoinAt) {
 		a.cl.ForceRebalance()
 	}
 
@@ -120,7 +120,7 @@ func (a *agent) updateEffectiveValues(now time.Time) (trialEnd, rejoin time.Time
 	a.overrider.SetCodec(decision.Values, configuredCodec)
 	a.overrider.Set(decision.Values)
 	a.startHeartbeats()
-	a.publishStates(a.overrideStates(decision, !rejoin.IsZero()))
+	a.publishStates(a.overrideStates(decision, !rejoinAt.IsZero()))
 
 	a.rejoinWaitStart = time.Time{}
 	a.nextTrialEnd = decision.Next
@@ -131,7 +131,7 @@ func (a *agent) updateEffectiveValues(now time.Time) (trialEnd, rejoin time.Time
 			a.pollTask.runNoLaterThan(trialEnd.Add(-jitter(fastSyncInterval)))
 		}
 	}
-	return trialEnd, rejoin
+	return trialEnd, rejoinAt
 }
 
 // sessionTimeouts returns the overridden session timeouts in the order in which a join should try them: first
@@ -144,6 +144,7 @@ func sessionTimeouts(description pushconfig.Report, overrides []dynconfig.Overri
 			return timeouts
 		}
 		timeouts = append(timeouts, timeout)
+		// Pretend that the coordinator refused this timeout, so that Decide returns the next fallback.
 		description.Limits.RefusedSessionMillis = append(description.Limits.RefusedSessionMillis, int64(timeout))
 	}
 }

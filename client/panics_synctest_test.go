@@ -94,7 +94,7 @@ func (c panickingConn) Close() error {
 	return c.Conn.Close()
 }
 
-func newPlainCluster(t *testing.T) *testcluster.Cluster {
+func newSASLCluster(t *testing.T) *testcluster.Cluster {
 	t.Helper()
 	c := testcluster.New(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "pass"))
 	c.Admin = adminOf(t, c.PlainClient(kgo.SASL(plain.Auth{User: "alice", Pass: "pass"}.AsMechanism())))
@@ -105,7 +105,7 @@ func TestAfterAPanicOverridesStayAndTrialsExpire(t *testing.T) {
 	for callback := range strings.FieldsSeq("Changed Log Name Authenticate Challenge Dial Read Write SetReadDeadline Close") {
 		t.Run(callback, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newPlainCluster(t)
+				c := newSASLCluster(t)
 				trial := setAlteration(dynconfig.User("alice"), "acks", "1")
 				trial.Until = time.Now().Add(5 * minute)
 				c.Alter(setAlteration(trial.Entity, "acks", "all"))
@@ -149,7 +149,7 @@ func TestAfterAPanicOverridesStayAndTrialsExpire(t *testing.T) {
 func TestSyncConnectionsReceiveTheClientsContextValues(t *testing.T) {
 	type key struct{}
 	synctest.Test(t, func(t *testing.T) {
-		c := newPlainCluster(t)
+		c := newSASLCluster(t)
 		cl := c.Client([]kgo.Opt{
 			kgo.WithContext(context.WithValue(t.Context(), key{}, "pass")),
 			kgo.SASL(plain.Plain(func(ctx context.Context) (plain.Auth, error) {

@@ -31,9 +31,9 @@ import (
 // client has several Plugins, only the first one applies. In both cases, Status.Err says so.
 type Plugin struct {
 	baseHook
-	kopts   []kgo.Opt
-	latest  atomic.Pointer[agent] // used by Status after all clients are closed
-	ignored atomic.Bool           // another Plugin or Reporter took precedence for a client
+	kopts       []kgo.Opt
+	latestAgent atomic.Pointer[agent] // used by Status after all clients are closed
+	ignored     atomic.Bool           // another Plugin or Reporter took precedence for a client
 }
 
 var (
@@ -100,7 +100,7 @@ func (p *Plugin) OnNewClient(cl *kgo.Client) {
 	switch {
 	case p.agentOf(cl) != nil: // the options contain this Plugin twice
 	case p.isResponsibleFor(cl):
-		p.latest.Store(p.attach(cl, p.selfTest()))
+		p.latestAgent.Store(p.attach(cl, p.selfTest()))
 	case !p.ignored.Swap(true):
 		loggerOf(p.opts, cl).Log(kgo.LogLevelWarn, "kcfg: a Plugin is ignored", "err", errIgnored)
 	}
@@ -118,7 +118,7 @@ func (p *Plugin) firstAgent() *agent {
 		}
 	}
 	if first == nil {
-		return p.latest.Load()
+		return p.latestAgent.Load()
 	}
 	return first
 }

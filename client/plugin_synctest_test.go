@@ -32,9 +32,9 @@ func TestPluginKeepsTheDialerInAnyPosition(t *testing.T) {
 	serverTLS, clientTLS := tlsConfigs(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, kfake.TLS(serverTLS))
-		var encrypted atomic.Int64
-		secure := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-			encrypted.Add(1)
+		var tlsDials atomic.Int64
+		tlsDialer := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			tlsDials.Add(1)
 			conn, err := c.Net.DialContext(ctx, network, host)
 			if err != nil {
 				return nil, err
@@ -45,18 +45,18 @@ func TestPluginKeepsTheDialerInAnyPosition(t *testing.T) {
 		for name, tc := range map[string]struct {
 			before, within, after []kgo.Opt
 		}{
-			"given to NewPlugin": {within: []kgo.Opt{seeds, secure}},
-			"before":             {before: []kgo.Opt{seeds, secure}},
-			"after":              {within: []kgo.Opt{seeds}, after: []kgo.Opt{secure}},
-			"both":               {before: []kgo.Opt{kgo.Dialer(c.Net.DialContext)}, within: []kgo.Opt{seeds, secure}},
+			"given to NewPlugin": {within: []kgo.Opt{seeds, tlsDialer}},
+			"before":             {before: []kgo.Opt{seeds, tlsDialer}},
+			"after":              {within: []kgo.Opt{seeds}, after: []kgo.Opt{tlsDialer}},
+			"both":               {before: []kgo.Opt{kgo.Dialer(c.Net.DialContext)}, within: []kgo.Opt{seeds, tlsDialer}},
 		} {
 			p, err := client.NewPlugin(tc.within)
 			require.NoError(t, err)
 			cl, err := kgo.NewClient(slices.Concat(tc.before, p.Opts(), tc.after)...)
 			require.NoError(t, err, name)
-			encrypted.Store(0)
+			tlsDials.Store(0)
 			require.NoError(t, cl.Ping(t.Context()), name)
-			assert.Positive(t, encrypted.Load(), name)
+			assert.Positive(t, tlsDials.Load(), name)
 			time.Sleep(time.Second)
 			err = p.Status().Err
 			require.Error(t, err, "the cluster is not set up")
@@ -164,16 +164,16 @@ func TestKgoRejectsADialerAfterAPluginsTLS(t *testing.T) {
 }
 
 func TestNewPluginNeitherCallsHooksNorClosesMechanisms(t *testing.T) {
-	var closed atomic.Int64
+	var closeCalls atomic.Int64
 	reporter := client.NewReporter(client.PushKeys("misspelled"), client.WithLogger(failingLogger{t}))
-	kopts := []kgo.Opt{kgo.SASL(closingMechanism{plain.Auth{User: "u", Pass: "p"}.AsMechanism(), &closed}), kgo.WithHooks(reporter)}
+	kopts := []kgo.Opt{kgo.SASL(closingMechanism{plain.Auth{User: "u", Pass: "p"}.AsMechanism(), &closeCalls}), kgo.WithHooks(reporter)}
 	for _, opts := range [][]client.Option{nil, {client.EnforceIdentifierLimits()}} {
 		_, err := client.NewPlugin(kopts, opts...)
 		require.NoError(t, err)
 		_, err = client.NewPlugin(append(kopts, kgo.SeedBrokers()), opts...)
 		require.ErrorContains(t, err, "no seed brokers")
 	}
-	assert.Zero(t, closed.Load())
+	assert.Zero(t, closeCalls.Load())
 }
 
 type failingLogger struct{ t *testing.T }
@@ -215,11 +215,11 @@ func TestPluginReleasesAClientThatEndsWithoutClose(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cl, err := kgo.NewClient(c.Opts(kgo.WithContext(ctx), kgo.WithHooks(p))...)
 		require.NoError(t, err)
-		ended := weak.Make(cl)
+		weakClient := weak.Make(cl)
 		cancel()
 		c.PlainClient(kgo.WithHooks(p))
 		time.Sleep(minute)
 		runtime.GC()
-		assert.Nil(t, ended.Value())
+		assert.Nil(t, weakClient.Value())
 	})
 }

@@ -85,18 +85,18 @@ func TestClientWithPushDisabledAppliesOverrides(t *testing.T) {
 }
 
 func TestCustomProtocolWorksOnlyIfTheBrokerUsesItToo(t *testing.T) {
-	other := client.DefaultProtocol()
-	other.DescribeClientConfigsKey = 1000
-	other.AlterClientConfigsKey = 1001
-	other.PushConfigKey = 1002
-	other.Feature = "client.configs"
-	for _, p := range []client.Protocol{other, client.DefaultProtocol()} {
+	customProtocol := client.DefaultProtocol()
+	customProtocol.DescribeClientConfigsKey = 1000
+	customProtocol.AlterClientConfigsKey = 1001
+	customProtocol.PushConfigKey = 1002
+	customProtocol.Feature = "client.configs"
+	for _, p := range []client.Protocol{customProtocol, client.DefaultProtocol()} {
 		synctest.Test(t, func(t *testing.T) {
-			c := newReferenceCluster(t, fakebroker.Protocol(other))
+			c := newReferenceCluster(t, fakebroker.Protocol(customProtocol))
 			cl := c.newClient(nil, client.WithProtocol(p))
 			require.NoError(t, cl.Ping(t.Context()))
 			time.Sleep(time.Second)
-			assert.Equal(t, p == other, len(c.Pushes()) == 1)
+			assert.Equal(t, p == customProtocol, len(c.Pushes()) == 1)
 		})
 	}
 }
@@ -132,8 +132,8 @@ func TestAPushIsRetriedAsLongAsTheClientRetriesItsOwnRequests(t *testing.T) {
 }
 
 func TestPermanentlyRejectedPushIsRetriedHourly(t *testing.T) {
-	const unknown = 12345
-	for _, code := range []int16{cfgerrors.CodeConfigTooLarge, cfgerrors.CodeResourceIdentifierTooLarge, kerr.InvalidConfig.Code, unknown} {
+	const unknownCode = 12345
+	for _, code := range []int16{cfgerrors.CodeConfigTooLarge, cfgerrors.CodeResourceIdentifierTooLarge, kerr.InvalidConfig.Code, unknownCode} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newReferenceCluster(t)
 			key := client.DefaultProtocol().PushConfigKey
@@ -152,16 +152,17 @@ func TestThePausesBetweenPushesGrow(t *testing.T) {
 		c := newReferenceCluster(t)
 		c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().PushConfigKey}, Code: kerr.RequestTimedOut.Code, Count: -1})
 		require.NoError(t, c.newClient([]kgo.Opt{kgo.RetryTimeout(minute)}).Ping(t.Context()))
-		var at []time.Time
+		var pushTimes []time.Time
 		for range 6000 {
 			time.Sleep(10 * time.Millisecond)
-			if c.Count(fakebroker.AnyNode, client.DefaultProtocol().PushConfigKey) > len(at) {
-				at = append(at, time.Now())
+			if c.Count(fakebroker.AnyNode, client.DefaultProtocol().PushConfigKey) > len(pushTimes) {
+				pushTimes = append(pushTimes, time.Now())
 			}
 		}
-		require.Greater(t, len(at), 9)
+		require.Greater(t, len(pushTimes), 9)
+		// The pauses double from kgo's default minimum backoff to its default maximum, in seconds.
 		for i, want := range []float64{0.25, 0.5, 1, 2, 4, 5, 5} {
-			assert.InEpsilon(t, want, at[i+1].Sub(at[i]).Seconds(), 0.25, "pause %d", i+1)
+			assert.InEpsilon(t, want, pushTimes[i+1].Sub(pushTimes[i]).Seconds(), 0.25, "pause %d", i+1)
 		}
 	})
 }

@@ -74,15 +74,15 @@ func (a *agent) applicationName() string {
 // currentKind returns how the client has been used so far, such as producer or consumer. The caller must hold
 // a.mu.
 func (a *agent) currentKind() pushconfig.Kind {
-	used := a.opts.kind
+	knownKinds := a.opts.kind
 	if a.hasProduced.Load() {
-		used |= pushconfig.Producer
+		knownKinds |= pushconfig.Producer
 	}
 	// The options do not show AddConsumeTopics or AddConsumePartitions.
 	if a.describedKind.Has(pushconfig.Consumer) || len(a.cl.GetConsumeTopics()) > 0 {
-		used |= pushconfig.Consumer
+		knownKinds |= pushconfig.Consumer
 	}
-	return a.configSource.Kind(used)
+	return a.configSource.Kind(knownKinds)
 }
 
 // redescribeIfKindChanged returns a new description if the client has started to produce or consume since r
@@ -116,16 +116,16 @@ func (a *agent) buildReport(r pushconfig.Report, cluster string) *pushconfig.Rep
 // must hold a.mu.
 func (a *agent) collectConfigs(kind pushconfig.Kind) []sensitive.Clean {
 	entries := a.configSource.Collect(kind)
-	has := func(key string) bool {
+	isCollected := func(key string) bool {
 		return slices.ContainsFunc(entries, func(e sensitive.Entry) bool { return e.Key == key })
 	}
 	for _, key := range a.opts.requestedKeys() {
-		if e, ok := a.configSource.Read(key, kind); ok && !has(key) {
+		if e, ok := a.configSource.Read(key, kind); ok && !isCollected(key) {
 			entries = append(entries, e)
 		}
 	}
 	for _, e := range a.opts.extraConfigs {
-		if !has(e.Key) { // a value read from the client takes precedence over ExtraConfig
+		if !isCollected(e.Key) { // a value read from the client takes precedence over ExtraConfig
 			entries = append(entries, e)
 		}
 	}
@@ -140,7 +140,7 @@ func (a *agent) collectConfigs(kind pushconfig.Kind) []sensitive.Clean {
 			a.warnNotReported(s.Key, s.Reason)
 		}
 		for _, key := range a.opts.requestedKeys() {
-			if !has(key) {
+			if !isCollected(key) {
 				a.warnNotReported(key, missingKeyReason(key, kind))
 			}
 		}

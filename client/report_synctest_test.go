@@ -38,6 +38,7 @@ func TestClientsStayListedWhileOneBrokerIsUnreachable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		require.NoError(t, c.MoveTopicPartition(overridesTopic, 0, 0))
+		// The unreachable broker 0 leads partitions 0 to 9 of the reports topic, and broker 1 leads the other two.
 		for partition := range int32(12) {
 			require.NoError(t, c.MoveTopicPartition(reportsTopic, partition, partition/10))
 		}

@@ -34,8 +34,8 @@ var (
 // client reports.
 func NewReporter(opts ...Option) *Reporter { return newReporter(kgox.Check, opts...) }
 
-// extraClientDelay is the minimum time that a Reporter's second and later clients wait before their first
-// report, so that short-lived clients cause no traffic.
+// extraClientDelay postpones the first report of a Reporter's second and later clients, so that short-lived
+// clients cause no traffic. With the jitter that attach adds, these clients wait 15 to 20 seconds.
 const extraClientDelay = 10 * time.Second
 
 func newReporter(selfTest func() error, opts ...Option) *Reporter {

@@ -99,6 +99,7 @@ func TestAThrottledPushIsNotLost(t *testing.T) {
 }
 
 func TestClientAvoidsTheRPCsUntilBrokersSupportThem(t *testing.T) {
+	// A broker that advertises the RPCs without serving them may get two requests in each of the six hours.
 	for support, maxRequests := range map[fakebroker.Support]int{fakebroker.Unsupported: 0, fakebroker.KeyOnly: 0, fakebroker.FeatureOnly: 0, fakebroker.Unserved: 2 * 6} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newReferenceCluster(t)
@@ -164,7 +165,7 @@ func TestFirstJoinWaitIsBoundedAndDoesNotDelayClose(t *testing.T) {
 }
 
 // kcfg sends its requests on separate connections, so the application's requests never wait behind them.
-func TestProduceNeverWaitsForASync(t *testing.T) {
+func TestProduceDoesNotWaitForABlockedSync(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newReferenceCluster(t, fakebroker.Brokers(1))
 		hold := make(chan struct{})
@@ -181,7 +182,7 @@ func TestProduceNeverWaitsForASync(t *testing.T) {
 	})
 }
 
-func TestSecretsAreNotPushed(t *testing.T) {
+func TestClientIDThatLooksLikeASecretIsNotPushed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newReferenceCluster(t)
 		cl := c.newClient([]kgo.Opt{kgo.ClientID("sk_live_4eC39HqLyjWDarjtT1zdp7dc")})

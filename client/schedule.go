@@ -55,16 +55,16 @@ func (t *task) runNoLaterThan(deadline time.Time) {
 	}
 }
 
-// reportIfSettled brings the next report forward once an override that was reported as pending has
-// taken effect. Until then, operators see the previous value as effective.
-func (a *agent) reportIfSettled(now time.Time) {
+// scheduleReportIfSettled schedules an early report once an override that was reported as pending is no
+// longer pending. Until that report, operators see the previous value as effective.
+func (a *agent) scheduleReportIfSettled(now time.Time) {
 	const delay = 2 * time.Second // lets the other keys of the same change settle
 	status := a.status.Load()
-	settled := func(reported pushconfig.Override) bool {
+	hasSettled := func(reported pushconfig.Override) bool {
 		current, _ := status.Override(reported.Key)
 		return reported.State == pushconfig.Pending && current.State != pushconfig.Pending
 	}
-	if a.reportTask.lastErr == nil && slices.ContainsFunc(a.reportedStates, settled) {
+	if a.reportTask.lastErr == nil && slices.ContainsFunc(a.reportedStates, hasSettled) {
 		a.reportTask.runNoLaterThan(now.Add(delay))
 	}
 }
@@ -123,7 +123,7 @@ func (a *agent) finishTasks(err error, tasks ...*task) {
 // nextAttempt returns when a task should run again after an attempt that ended with err. It also updates the
 // task's backoff and records a success.
 func (a *agent) nextAttempt(t *task, err error, now time.Time) time.Time {
-	regular := a.nextRegularSync(now)
+	regularSyncAt := a.nextRegularSync(now)
 	throttled, isThrottled := errors.AsType[*control.ThrottledError](err)
 	switch {
 	case err == nil:
@@ -134,17 +134,17 @@ func (a *agent) nextAttempt(t *task, err error, now time.Time) time.Time {
 	case isPermanent(err) && t.hasSucceeded && a.control.Transport() != TransportRPC:
 		// The task worked before, so a deleted topic or ACL may be restored soon. Keep the regular interval.
 	case isPermanent(err):
-		return now.Add(permanentErrorPause + jitter(permanentErrorPause)/2)
+		return now.Add(permanentErrorPause + jitter(permanentErrorPause)/2) // 75 to 90 minutes
 	default:
 		if t.backoff == nil {
 			t.backoff = a.newBackoff()
 		}
 		// Once the backoff is exhausted, one attempt per interval is enough.
 		if d := t.backoff.NextBackOff(); d != backoff.Stop {
-			return now.Add(min(d, regular.Sub(now)))
+			return now.Add(min(d, regularSyncAt.Sub(now)))
 		}
 	}
-	return regular
+	return regularSyncAt
 }
 
 // nextRegularSync returns when the next sync is due if nothing fails. It picks a new time if the previous
@@ -158,6 +158,7 @@ func (a *agent) nextRegularSync(now time.Time) time.Time {
 	case a.regularSyncAt.IsZero(): // spread out the syncs of clients that started together
 		a.regularSyncAt = now.Add(jitter(interval))
 	case wait <= 0 || wait > interval:
+		// Sync up to 10% early, but never late. The +1 keeps the argument of rand.N positive.
 		a.regularSyncAt = now.Add(interval - rand.N(interval/10+1))
 	}
 	return a.regularSyncAt
@@ -172,7 +173,7 @@ func (a *agent) interval() time.Duration {
 // newBackoff returns a backoff with the client's retry settings. As in Kafka's clients, each pause is twice
 // the previous pause with 20% jitter, so pauses always grow until they reach the maximum.
 func (a *agent) newBackoff() *backoff.ExponentialBackOff {
-	millis := func(key string, fallback time.Duration) time.Duration {
+	readDuration := func(key string, fallback time.Duration) time.Duration {
 		e, _ := a.configSource.Read(key, pushconfig.Producer)
 		if n, err := strconv.Atoi(e.Value); err == nil {
 			return time.Duration(n) * time.Millisecond
@@ -180,10 +181,10 @@ func (a *agent) newBackoff() *backoff.ExponentialBackOff {
 		return fallback
 	}
 	return backoff.NewExponentialBackOff(
-		backoff.WithInitialInterval(millis("retry.backoff.ms", 100*time.Millisecond)),
+		backoff.WithInitialInterval(readDuration("retry.backoff.ms", 100*time.Millisecond)),
 		backoff.WithMultiplier(2),
 		backoff.WithRandomizationFactor(0.2),
-		backoff.WithMaxInterval(millis("retry.backoff.max.ms", time.Second)),
+		backoff.WithMaxInterval(readDuration("retry.backoff.max.ms", time.Second)),
 		backoff.WithMaxElapsedTime(cmp.Or(kgox.Option[time.Duration](a.cl, kgo.RetryTimeout), time.Minute)),
 	)
 }

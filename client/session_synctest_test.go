@@ -35,13 +35,13 @@ func newFakeCoordinator(c *testcluster.Cluster, limit int32) *fakeCoordinator {
 	coordinator.maxSessionTimeout.Store(limit)
 	c.ControlKey(kmsg.JoinGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
-		session := r.(*kmsg.JoinGroupRequest).SessionTimeoutMillis
+		sessionTimeout := r.(*kmsg.JoinGroupRequest).SessionTimeoutMillis
 		coordinator.mu.Lock()
 		defer coordinator.mu.Unlock()
-		coordinator.joins = append(coordinator.joins, session)
+		coordinator.joins = append(coordinator.joins, sessionTimeout)
 		resp := r.ResponseKind().(*kmsg.JoinGroupResponse)
 		resp.ErrorCode = kerr.InvalidSessionTimeout.Code
-		return resp, nil, session > coordinator.maxSessionTimeout.Load()
+		return resp, nil, sessionTimeout > coordinator.maxSessionTimeout.Load()
 	})
 	return coordinator
 }
@@ -61,8 +61,8 @@ func TestRefusedSessionTimeoutCostsOneJoinGroupAndIsRetriedLater(t *testing.T) {
 			c := testcluster.New(t, kfake.MaxVersions(version)).Setup(admin.Setup{Interval: minute})
 			coordinator := newFakeCoordinator(c, 50_000)
 			c.Override(sessionKey, "20000")
-			var n atomic.Int64
-			clients, _ := startMembers(c, 1, countLostPartitions(&n))
+			var losses atomic.Int64
+			clients, _ := startMembers(c, 1, countLostPartitions(&losses))
 			cl := clients[0]
 			rejoin := func() []int32 { cl.ForceRebalance(); return coordinator.joinsAfter(time.Second) }
 			coordinator.joinsAfter(minute)
@@ -84,7 +84,7 @@ func TestRefusedSessionTimeoutCostsOneJoinGroupAndIsRetriedLater(t *testing.T) {
 			coordinator.maxSessionTimeout.Store(60_000)
 			assert.Empty(t, coordinator.joinsAfter(time.Hour))
 			assert.Equal(t, []int32{60_000}, rejoin(), "with a join that happens anyway")
-			assert.Zero(t, n.Load())
+			assert.Zero(t, losses.Load())
 		})
 	}
 }
@@ -144,7 +144,7 @@ func TestMemberRejoinsOnlyIfTheDesiredSessionTimeoutStillDiffers(t *testing.T) {
 	})
 }
 
-func TestAddedHeartbeatsContinueUntilTheMemberLeaves(t *testing.T) {
+func TestExtraHeartbeatsContinueUntilTheMemberLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		c.Override(sessionKey, "6000")
@@ -161,7 +161,7 @@ func TestAddedHeartbeatsContinueUntilTheMemberLeaves(t *testing.T) {
 			return beats.Load()
 		}
 		clients, generation := startMembers(c, 1, kgo.HeartbeatInterval(5900*time.Millisecond), kgo.InstanceID("static"))
-		assert.InDelta(t, 31, beatsPerMinute(), 1)
+		assert.InDelta(t, 31, beatsPerMinute(), 1) // about one heartbeat every 2s
 		_, err := kadm.NewClient(clients[0].Client).LeaveGroup(t.Context(), kadm.LeaveGroup("g").InstanceIDs("another"))
 		require.NoError(t, err)
 		assert.InDelta(t, 31, beatsPerMinute(), 1, "after the client removed another member")
@@ -198,7 +198,7 @@ func TestHeartbeatsCountAsAppliedOnlyWhileTheyArrive(t *testing.T) {
 	})
 }
 
-func TestRemovingAnotherMemberCancelsNoJoin(t *testing.T) {
+func TestRemovingAnotherMemberDoesNotCancelTheRejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		clients, _ := startMembers(c, 1)

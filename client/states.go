@@ -18,18 +18,18 @@ import (
 func (a *agent) overrideStates(decision dynconfig.Decision, rejoinScheduled bool) []pushconfig.Override {
 	for i := range decision.States {
 		s := &decision.States[i]
-		value, reason, carried := a.overrider.Effective(s.Key)
+		value, reason, hasEffectiveValue := a.overrider.Effective(s.Key)
 		want, overridden := decision.Values[s.Key]
 		if !overridden {
 			want, _ = dynconfig.Parse(s.Key, s.Own)
 		}
 		s.InForce = s.Own
-		if carried {
+		if hasEffectiveValue {
 			s.InForce = dynconfig.Text(s.Key, value)
 		}
-		waiting := carried && value != want || overridden && !carried
+		awaitingRequest := hasEffectiveValue && value != want || overridden && !hasEffectiveValue
 		switch {
-		case s.State != pushconfig.Applied || !waiting:
+		case s.State != pushconfig.Applied || !awaitingRequest: // the state from Decide is correct
 		case reason != "":
 			s.State = pushconfig.NotApplicable
 			s.Reason = reason

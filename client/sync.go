@@ -115,7 +115,7 @@ func (a *agent) poll(ctx context.Context, session *control.Session, description 
 
 // sendReport builds a report from the description and sends it.
 func (a *agent) sendReport(ctx context.Context, session *control.Session, description pushconfig.Report) error {
-	if a.overrider == nil {
+	if a.overrider == nil { // other clients learn the cluster's interval from their polls
 		session.ReadInterval(ctx)
 	}
 	a.withLock(func() { description = a.redescribeIfKindChanged(description) })

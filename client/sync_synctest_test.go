@@ -47,11 +47,11 @@ func TestTheFirstJoinDoesNotWaitForTheReport(t *testing.T) {
 // slowReportConn delays only the requests that contain a report.
 type slowReportConn struct{ net.Conn }
 
-func (l slowReportConn) Write(b []byte) (int, error) {
+func (c slowReportConn) Write(b []byte) (int, error) {
 	if bytes.Contains(b, []byte(`"instance":`)) {
-		time.Sleep(2500 * time.Millisecond)
+		time.Sleep(2500 * time.Millisecond) // far longer than the test allows for the join
 	}
-	return l.Conn.Write(b)
+	return c.Conn.Write(b)
 }
 
 func TestOtherOverridesDoNotWaitForTheCoordinatorOfAGroup(t *testing.T) {
@@ -90,7 +90,7 @@ func refuseReports(c *testcluster.Cluster, refuse func(partition int32) int16) {
 	})
 }
 
-func TestClientDeniedReportsRunsATrialAndRetriesAfterAChange(t *testing.T) {
+func TestUnauthorizedReportDoesNotStopATrialAndIsRetriedAfterAChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		var code, tries atomic.Int32

@@ -29,7 +29,7 @@ func TestGroupRequestsAreRetriedForTheSessionTimeoutOfTheLastJoin(t *testing.T) 
 		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * time.Second})
 		clients, _ := startMembers(c, 1)
 		cl := clients[0].Client
-		bare := c.PlainClient(kgo.ConsumerGroup("g"), rareFetches)
+		plainClient := c.PlainClient(kgo.ConsumerGroup("g"), rareFetches)
 		before := 45 * time.Second
 		for _, step := range []struct {
 			value string
@@ -44,9 +44,9 @@ func TestGroupRequestsAreRetriedForTheSessionTimeoutOfTheLastJoin(t *testing.T) 
 				assert.Equal(t, step.want, retryTimeoutFor(cl, key))
 			}
 			for _, key := range []kmsg.Key{kmsg.OffsetCommit, kmsg.ConsumerGroupHeartbeat} {
-				assert.Equal(t, retryTimeoutFor(bare, key), retryTimeoutFor(cl, key))
+				assert.Equal(t, retryTimeoutFor(plainClient, key), retryTimeoutFor(cl, key))
 			}
-			assert.Equal(t, pushconfig.Collect(bare, 0), pushconfig.Collect(cl, 0))
+			assert.Equal(t, pushconfig.Collect(plainClient, 0), pushconfig.Collect(cl, 0))
 			before = step.want
 		}
 	})
@@ -65,8 +65,8 @@ func TestTheApplicationsRetryTimeoutWinsInAnyPosition(t *testing.T) {
 			o, _ := p.Status().Override("session.timeout.ms")
 			assert.Equal(t, pushconfig.Applied, o.State, position)
 			assert.Equal(t, 30*time.Second, retryTimeoutFor(cl, kmsg.Heartbeat), position)
-			bare := c.PlainClient(kgo.ConsumerGroup("g"), optsAt[position][0])
-			assert.Equal(t, pushconfig.Collect(bare, 0), pushconfig.Collect(cl, 0), position)
+			plainClient := c.PlainClient(kgo.ConsumerGroup("g"), optsAt[position][0])
+			assert.Equal(t, pushconfig.Collect(plainClient, 0), pushconfig.Collect(cl, 0), position)
 		})
 	}
 }
@@ -96,7 +96,7 @@ func TestRetryTimeoutsOfClonedMembersAreIndependent(t *testing.T) {
 	})
 }
 
-func TestAnAddedHeartbeatJoinsARebalanceOnce(t *testing.T) {
+func TestExtraHeartbeatsMakeAMemberJoinARebalanceOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		c.Override("heartbeat.interval.ms", "1000")
@@ -113,7 +113,7 @@ func TestAnAddedHeartbeatJoinsARebalanceOnce(t *testing.T) {
 	})
 }
 
-func TestAnAddedHeartbeatDuringSyncGroupForcesNoRejoin(t *testing.T) {
+func TestExtraHeartbeatDuringSyncGroupForcesNoRejoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		c.Override("heartbeat.interval.ms", "1000")
@@ -220,13 +220,15 @@ func TestAClientReportsOnceMoreWhenAPendingOverrideTakesEffect(t *testing.T) {
 	})
 }
 
+// kgo learns of a rebalance first, but is slow to connect for its JoinGroup. Meanwhile, an extra heartbeat
+// learns of the same rebalance. The rejoin that kcfg then forces must not start another rebalance.
 func TestARebalanceFoundWhileKgoConnectsToJoinCausesNoSecondRebalance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		c.Override("heartbeat.interval.ms", "2000")
-		var slow atomic.Bool
+		var slowDials atomic.Bool
 		dial := func(ctx context.Context, network, host string) (net.Conn, error) {
-			if slow.Load() {
+			if slowDials.Load() {
 				time.Sleep(3 * time.Second)
 			}
 			return c.Dial(ctx, network, host)
@@ -236,10 +238,10 @@ func TestARebalanceFoundWhileKgoConnectsToJoinCausesNoSecondRebalance(t *testing
 		// After this sleep, kgo has closed its idle JoinGroup connection, and the next heartbeat comes from kgo.
 		time.Sleep(104500 * time.Millisecond)
 		before := generation()
-		slow.Store(true)
+		slowDials.Store(true)
 		c.PlainClient(eager, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"))
 		time.Sleep(30 * time.Second)
-		slow.Store(false)
+		slowDials.Store(false)
 		time.Sleep(30 * time.Second)
 		assert.Equal(t, before+1, generation())
 	})
@@ -253,6 +255,8 @@ func (n *joinCounter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _
 	}
 }
 
+// kcfg recognizes a forced rejoin because kgo gives ForceRebalance as the reason in the JoinGroup request. If
+// kgo stopped doing that, hooks would see a second JoinGroup.
 func TestKgoNamesForceRebalanceInOneJoin(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: time.Second})

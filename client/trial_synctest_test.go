@@ -55,10 +55,10 @@ func TestAConfirmedTrialDoesNotFlap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		cl := c.Client([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()})
-		seen := make(map[int32]bool)
+		seenAcks := make(map[int32]bool)
 		c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
-			seen[int32(r.(*kmsg.ProduceRequest).Acks)] = true
+			seenAcks[int32(r.(*kmsg.ProduceRequest).Acks)] = true
 			return nil, nil, false
 		})
 		require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
@@ -68,14 +68,14 @@ func TestAConfirmedTrialDoesNotFlap(t *testing.T) {
 		c.Override("acks", "1")
 		time.Sleep(30 * time.Second)
 		synctest.Wait()
-		clear(seen)
+		clear(seenAcks)
 		for range 100 {
 			require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
 			time.Sleep(time.Second)
 		}
 		synctest.Wait()
-		delete(seen, -1) // kcfg's reports use acks=all
-		assert.Equal(t, map[int32]bool{1: true}, seen)
+		delete(seenAcks, -1) // kcfg's reports use acks=all
+		assert.Equal(t, map[int32]bool{1: true}, seenAcks)
 	})
 }
 
@@ -151,10 +151,10 @@ func TestRecordsOfOtherClustersAndGarbageChangeNothing(t *testing.T) {
 
 // A trial expires by the brokers' clock, because a client's clock may be minutes off.
 func TestATrialEndsByTheClockOfTheBrokers(t *testing.T) {
-	for _, ahead := range []time.Duration{-5 * minute, 5 * minute} {
+	for _, brokerClockOffset := range []time.Duration{-5 * minute, 5 * minute} {
 		synctest.Test(t, func(t *testing.T) {
 			c := testcluster.New(t).Setup(admin.Setup{})
-			startTrial(c, "fetch.min.bytes", "", dynconfig.Trial{Value: new("9"), Until: time.Now().Add(30*minute + ahead)})
+			startTrial(c, "fetch.min.bytes", "", dynconfig.Trial{Value: new("9"), Until: time.Now().Add(30*minute + brokerClockOffset)})
 			c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 				c.KeepControl()
 				topic := r.(*kmsg.ProduceRequest).Topics[0]
@@ -162,7 +162,7 @@ func TestATrialEndsByTheClockOfTheBrokers(t *testing.T) {
 				rt, rp := kmsg.NewProduceResponseTopic(), kmsg.NewProduceResponseTopicPartition()
 				rt.Topic, rt.TopicID = topic.Topic, topic.TopicID
 				rp.Partition = topic.Partitions[0].Partition
-				rp.LogAppendTime = time.Now().Add(ahead).UnixMilli()
+				rp.LogAppendTime = time.Now().Add(brokerClockOffset).UnixMilli()
 				rt.Partitions = append(rt.Partitions, rp)
 				resp.Topics = append(resp.Topics, rt)
 				return resp, nil, true
@@ -174,9 +174,9 @@ func TestATrialEndsByTheClockOfTheBrokers(t *testing.T) {
 				return o.InForce
 			}
 			time.Sleep(29 * minute)
-			assert.Equal(t, "9", effective(), "%v", ahead)
+			assert.Equal(t, "9", effective(), "%v", brokerClockOffset)
 			time.Sleep(2 * minute)
-			assert.Empty(t, effective(), "%v", ahead)
+			assert.Empty(t, effective(), "%v", brokerClockOffset)
 		})
 	}
 }

@@ -71,7 +71,7 @@ func TestAClientThatDoesNotKnowItsUserHasNoOverrides(t *testing.T) {
 			go testcluster.Poll(cl.Client)
 			time.Sleep(3 * minute)
 			s := cl.Status()
-			assert.Len(t, s.Overrides, i)
+			assert.Len(t, s.Overrides, i) // none without Principal, and one with it
 			assert.NotZero(t, s.Reported, "the client still reports")
 			if i == 0 {
 				assert.ErrorContains(t, s.Err, "client.Principal")
@@ -89,13 +89,13 @@ func TestOverridesStayWithTheirCluster(t *testing.T) {
 		c.Override("acks", "all")
 		cl := c.Client([]kgo.Opt{kgo.MetadataMaxAge(10 * time.Second)})
 		addrs := append(c.ListenAddrs(), other.ListenAddrs()...)
-		for _, at := range []int{0, 1, 0} {
-			c.Net.Refuse(addrs[at], false)
-			c.Net.Refuse(addrs[1-at], true)
-			c.Net.Break(addrs[1-at])
-			require.NoError(t, cl.UpdateSeedBrokers(addrs[at]))
+		for _, current := range []int{0, 1, 0} {
+			c.Net.Refuse(addrs[current], false)
+			c.Net.Refuse(addrs[1-current], true)
+			c.Net.Break(addrs[1-current])
+			require.NoError(t, cl.UpdateSeedBrokers(addrs[current]))
 			time.Sleep(3 * minute)
-			assert.Len(t, cl.Status().Overrides, 1-at)
+			assert.Len(t, cl.Status().Overrides, 1-current) // only cluster 0 has an override
 		}
 	})
 }

@@ -28,14 +28,14 @@ func (a *agent) disableOverrides(reason error) {
 	a.updateStatus(func(s *Status) { s.Err = reason })
 }
 
-// enableOverrides wraps the dialer, retry timeout and compressor of the agent's client. Call it from
-// OnNewClient, before start.
+// enableOverrides creates the overrider and wraps the client's dialer. It also wraps the retry timeout and the
+// compressor if an accepted key needs them. Call it from OnNewClient, before start.
 func (a *agent) enableOverrides() {
-	ready := make(chan struct{})
-	a.releaseJoin = sync.OnceFunc(func() { close(ready) })
+	joinReleased := make(chan struct{})
+	a.releaseJoin = sync.OnceFunc(func() { close(joinReleased) })
 	group := kgox.Option[string](a.cl, kgo.ConsumerGroup)
 	a.overrider = override.New(override.Config{
-		Ready:               ready,
+		Ready:               joinReleased,
 		OnChange:            a.wakeLoop,
 		OnConnLost:          a.cl.ForceMetadataRefresh,
 		OnPanic:             a.onPanic,

@@ -25,11 +25,11 @@ const operatorID = "operator"
 type broker struct {
 	*fakebroker.Cluster
 
-	operator *kgo.Client
-	admin    *admin.Client
-	started  time.Time
-	requests chan fakebroker.Request
-	previous map[stream]time.Time
+	operator      *kgo.Client
+	admin         *admin.Client
+	started       time.Time
+	requests      chan fakebroker.Request
+	lastRequestAt map[stream]time.Time
 }
 
 // stream identifies one client's requests of one type.
@@ -46,9 +46,9 @@ type event struct {
 
 func startBroker(opts ...fakebroker.Option) *broker {
 	b := &broker{
-		started:  time.Now(),
-		requests: make(chan fakebroker.Request, 10_000), // more than a whole run sends
-		previous: make(map[stream]time.Time),
+		started:       time.Now(),
+		requests:      make(chan fakebroker.Request, 10_000), // more than a whole run sends
+		lastRequestAt: make(map[stream]time.Time),
 	}
 	observe := fakebroker.Observe(func(r fakebroker.Request) { b.requests <- r })
 	var err error
@@ -99,11 +99,11 @@ func (b *broker) print(e event) {
 // measures the time since the client's previous request of the same type.
 func (b *broker) describe(r *fakebroker.Request) string {
 	s := stream{r.Context.ClientID, r.Body.Key()}
-	pause := ""
-	if previous, ok := b.previous[s]; ok {
-		pause = fmt.Sprintf(" after %d ms", r.At.Sub(previous).Milliseconds())
+	sincePrevious := ""
+	if previous, ok := b.lastRequestAt[s]; ok {
+		sincePrevious = fmt.Sprintf(" after %d ms", r.At.Sub(previous).Milliseconds())
 	}
-	b.previous[s] = r.At
+	b.lastRequestAt[s] = r.At
 
 	switch req := r.Body.(type) {
 	case *kmsg.ApiVersionsRequest:
@@ -113,10 +113,10 @@ func (b *broker) describe(r *fakebroker.Request) string {
 		if err := kerr.TypedErrorForCode(r.Response.(*wire.PushConfigResponse).ErrorCode); err != nil {
 			result = err.Message
 		}
-		return fmt.Sprintf("PushConfig with %d configs%s -> %s", len(req.Configs()), pause, result)
+		return fmt.Sprintf("PushConfig with %d configs%s -> %s", len(req.Configs()), sincePrevious, result)
 	case *wire.DescribeClientConfigsRequest:
 		overrides, _ := r.Polled()
-		return fmt.Sprintf("DescribeClientConfigs%s -> %s", pause, cmp.Or(strings.Join(overrides, " "), "no overrides"))
+		return fmt.Sprintf("DescribeClientConfigs%s -> %s", sincePrevious, cmp.Or(strings.Join(overrides, " "), "no overrides"))
 	case *kmsg.JoinGroupRequest:
 		return fmt.Sprintf("JoinGroup session.timeout.ms=%d", req.SessionTimeoutMillis)
 	case *kmsg.ProduceRequest:

@@ -97,33 +97,34 @@ func TestKgoWritesWholeRequestsOnSeparateConnectionsAfterOnBrokerConnect(t *test
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		kinds := map[kmsg.Key]string{kmsg.Produce: "produce", kmsg.Fetch: "fetch", kmsg.JoinGroup: "group", kmsg.SyncGroup: "group"}
-		var announced, waits sync.Map
+		var announced, waitByClosesSession sync.Map
 		cl := c.client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"),
 			kgo.WithHooks(onConnect(func(conn net.Conn) { announced.Store(conn, true) })),
 			kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 				inner, err := c.net.DialContext(ctx, network, host)
 				conn := &tappedConn{Conn: inner}
-				seen := make(map[string]bool)
+				seenKinds := make(map[string]bool)
 				conn.onWrite = func(b []byte) {
 					assert.EqualValues(t, len(b)-4, binary.BigEndian.Uint32(b))
 					if key := kmsg.Key(binary.BigEndian.Uint16(b[4:])); key != kmsg.ApiVersions {
 						_, ok := announced.Load(conn)
 						assert.True(t, ok, key.Name())
-						seen[kinds[key]] = true
-						assert.Len(t, seen, 1)
+						seenKinds[kinds[key]] = true
+						assert.Len(t, seenKinds, 1)
 					}
 				}
 				return conn, err
 			}))
 		c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			fetch := r.(*kmsg.FetchRequest)
-			waits.Store(fetch.SessionEpoch == -1, fetch.MaxWaitMillis)
+			waitByClosesSession.Store(fetch.SessionEpoch == -1, fetch.MaxWaitMillis)
 			return nil, nil, false
 		})
 		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 		require.Equal(t, 1, cl.PollFetches(t.Context()).NumRecords())
 		cl.Close()
-		wait, _ := waits.Load(true)
+		wait, _ := waitByClosesSession.Load(true)
+		// kgo rejects a FetchMaxWait below 10ms.
 		assert.Less(t, wait, int32(10), "the Fetch that ends a session has a wait that no client can have")
 	})
 }

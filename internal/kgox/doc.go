@@ -2,7 +2,10 @@
 //
 // Applications choose their franz-go version, so [Check] verifies the assumptions at run time. If it
 // returns an error, do not call [Inspect], [ReplaceHook], [WrapDialer], [WrapRetryTimeout] or
-// [WrapCompressor]. [Dialer] relies on no assumption for TLS.
+// [WrapCompressor]. [Dialer] sets up TLS itself, so it is safe to call even then.
+//
+// Each assumption below names the test that covers it, and the upstream API that franz-go would have to add
+// to make the assumption unnecessary.
 //
 // # Assumptions that Check verifies
 //
@@ -19,7 +22,7 @@
 // the values that OnNewClient stores in them. With DialTLSConfig, dialFn returns a connection on which
 // TLS is already set up.
 //   - Test: TestKgoPassesTheSelfTest
-//   - Upstream API: setters for the three values that OnNewClient may call
+//   - Upstream API: setters for the three values, callable from OnNewClient
 //
 // Without RetryTimeoutFn, OptValue returns kgo's default function, which can be recognized by its
 // code. That function returns the session timeout for JoinGroup, SyncGroup and Heartbeat.
@@ -43,12 +46,15 @@
 //   - Test: TestKgoRejoinsImmediatelyAndSilentlyAfterAMemberIDError
 //   - Upstream API: a callback before each join
 //
-// A JoinGroup names ForceRebalance as its reason, and a repeated join discards that signal. Otherwise,
-// hooks see one more JoinGroup, or a forced rejoin can cause a second rebalance.
-//   - Test: TestKgoNamesForceRebalanceInOneJoin, and client's test of a rebalance while kgo connects
+// A JoinGroup that ForceRebalance caused says so in its reason, and kgo discards a pending ForceRebalance
+// when it repeats a join. Otherwise, hooks see one more JoinGroup, or a forced rejoin can cause a second
+// rebalance.
+//   - Test: TestKgoNamesForceRebalanceInOneJoin and
+//     TestARebalanceFoundWhileKgoConnectsToJoinCausesNoSecondRebalance, both in package client
 //   - Upstream API: a ForceRebalance that takes the generation to leave
 //
-// The Fetch that closes a fetch session does not use FetchMaxWait. Otherwise, it gets the override too.
+// The Fetch that closes a fetch session does not use FetchMaxWait. Otherwise, kcfg applies fetch
+// overrides to that request too.
 //   - Test: TestKgoWritesWholeRequestsOnSeparateConnectionsAfterOnBrokerConnect
 //   - Upstream API: Client.UpdateFetchMaxWait
 //

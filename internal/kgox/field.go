@@ -48,10 +48,11 @@ func (f field[T]) wrap(cl *kgo.Client, wrap func(T) T) {
 	*value = wrap(*value)
 }
 
-// checkFields verifies the names and types of the fields in the given type of kgo.Client.
+// checkFields verifies that client has the three private fields, with the expected names and types. client is
+// the type of kgo.Client, except in tests.
 func checkFields(client reflect.Type) error {
 	cfg, ok := client.FieldByName("cfg")
-	if !ok || cfg.Type.Kind() != reflect.Struct { // clients might share a pointer
+	if !ok || cfg.Type.Kind() != reflect.Struct { // if cfg were a pointer, clients might share it
 		return fmt.Errorf("%s has no struct field cfg", client)
 	}
 	return cmp.Or(dialerField.check(cfg.Type), retryTimeoutField.check(cfg.Type), compressorField.check(cfg.Type))

@@ -37,7 +37,8 @@ func inspect(newClient newClientFunc, opts []kgo.Opt, read func(*kgo.Client)) er
 		read(cl)
 		panic(finished{})
 	}}
-	// Nobody closes this client, so it must not attach itself to the application's context.
+	// The aborted client is never closed, so a context derived from the application's would leak. Use a
+	// canceled context instead.
 	cl, err := newClient(slices.Concat([]kgo.Opt{kgo.WithHooks(hook)}, opts, []kgo.Opt{kgo.WithContext(canceledContext())})...)
 	if err != nil {
 		return err

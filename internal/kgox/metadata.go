@@ -12,7 +12,8 @@ func KnownBrokers(cl *kgo.Client) (cluster string, brokers []kmsg.MetadataRespon
 		return "", nil
 	}
 	req := kmsg.NewPtrMetadataRequest()
-	req.Topics = []kmsg.MetadataRequestTopic{}
+	req.Topics = []kmsg.MetadataRequestTopic{} // no topics; nil would ask for all topics
+	// With a canceled context, kgo can only answer from its cache.
 	resp, err := cl.RequestCachedMetadata(canceledContext(), req, 0)
 	if err != nil {
 		return "", nil

@@ -63,11 +63,12 @@ func (p *probe) newClient(ctx context.Context, newClient newClientFunc, more ...
 
 // isInitialized reports whether a client has seed brokers, without which it cannot connect.
 func isInitialized(cl *kgo.Client) bool {
-	defer func() { _ = recover() }() // SeedBrokers may panic until then
+	defer func() { _ = recover() }() // SeedBrokers may panic on a client that is not initialized
 	return len(cl.SeedBrokers()) > 0
 }
 
-// probeVersions returns flexible versions, which have header tags, and no ApiVersions.
+// probeVersions returns the request versions that the probe speaks. All are flexible versions, so that the probe
+// can check the header tags. ApiVersions is left out, so that kgo skips that request.
 func probeVersions() *kversion.Versions {
 	versions := new(kversion.Versions)
 	for key, version := range map[kmsg.Key]int16{kmsg.Produce: 9, kmsg.Fetch: 12, kmsg.JoinGroup: 6, kmsg.Metadata: 9} {
@@ -131,9 +132,9 @@ func (p *probe) fail(violation string) error {
 // probeConn is a connection to a probe.
 type probeConn struct {
 	*probe
-	announced bool // OnBrokerConnect has received this connection
-	last      kmsg.Request
-	responses bytes.Buffer
+	announced   bool // OnBrokerConnect has received this connection
+	lastRequest kmsg.Request
+	responses   bytes.Buffer
 }
 
 // Write checks a request and queues its response.
@@ -155,11 +156,11 @@ func (c *probeConn) Write(b []byte) (int, error) {
 		return 0, c.fail("a write is not exactly one request")
 	case tags != 0:
 		return 0, c.fail("request headers have tags")
-	case c.last != nil && c.last.Key() != req.Key():
+	case c.lastRequest != nil && c.lastRequest.Key() != req.Key():
 		return 0, c.fail("different kinds of requests share a connection")
 	}
 	req.SetVersion(version)
-	c.last = req
+	c.lastRequest = req
 	c.responses.Write(probeResponse(req, correlationID))
 	return len(b), nil
 }

@@ -29,8 +29,8 @@ var processResult resultCache
 // before there is a result run the test themselves instead of waiting.
 func Check() error { return processResult.check(SelfTest) }
 
-// check repeats a test that timed out once, and never caches a timeout, because the cause may be a
-// paused process and not franz-go.
+// check returns the cached result, or runs test and caches its result. If test times out, check runs it one
+// more time. A timeout is never cached, because the cause may be a paused process and not franz-go.
 func (c *resultCache) check(test func() error) error {
 	for range 2 {
 		if c.result.Load() == nil {
@@ -136,26 +136,26 @@ func checkTLS(ctx context.Context, newClient newClientFunc) error {
 // checkOptions verifies Inspect, and that kgo's default retry timeout can be distinguished
 // from an application's.
 func checkOptions(newClient newClientFunc) error {
-	const session = 17 * time.Second
+	const sessionTimeout = 17 * time.Second // any value that differs from kgo's defaults
 	var kgoDefault, custom RetryTimeoutFunc
-	var reordered bool
-	laterHook := &newClientHook{func(*kgo.Client) { reordered = true }}
+	var laterHookCalled bool
+	laterHook := &newClientHook{func(*kgo.Client) { laterHookCalled = true }}
 	err := cmp.Or(
-		inspect(newClient, []kgo.Opt{kgo.SessionTimeout(session), kgo.WithHooks(laterHook)}, func(cl *kgo.Client) {
+		inspect(newClient, []kgo.Opt{kgo.SessionTimeout(sessionTimeout), kgo.WithHooks(laterHook)}, func(cl *kgo.Client) {
 			kgoDefault = Option[RetryTimeoutFunc](cl, kgo.RetryTimeoutFn)
 		}),
-		inspect(newClient, []kgo.Opt{kgo.RetryTimeout(session)}, func(cl *kgo.Client) {
+		inspect(newClient, []kgo.Opt{kgo.RetryTimeout(sessionTimeout)}, func(cl *kgo.Client) {
 			custom = Option[RetryTimeoutFunc](cl, kgo.RetryTimeoutFn)
 		}),
 	)
 	switch {
 	case err != nil:
 		return err
-	case reordered:
+	case laterHookCalled:
 		return errors.New("hooks are not called in order")
 	}
 	for _, key := range []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat} {
-		if kgoDefault == nil || kgoDefault(key.Int16()) != session {
+		if kgoDefault == nil || kgoDefault(key.Int16()) != sessionTimeout {
 			return errors.New("the default retry timeout is not the session timeout")
 		}
 	}

@@ -30,7 +30,7 @@ func kgoWith(before, after []kgo.Opt) newClientFunc {
 	}
 }
 
-// kgoThatUses imitates a kgo that does something else with each new connection first.
+// kgoThatUses imitates a kgo that calls use on each new connection before it sends any request.
 func kgoThatUses(use func(net.Conn)) newClientFunc {
 	return kgoWith(nil, []kgo.Opt{kgo.WithHooks(onConnect(use))})
 }
@@ -78,8 +78,10 @@ func always(*kgo.Client) bool     { return true }
 func withTLS(cl *kgo.Client) bool { return Option[bool](cl, kgo.DialTLS) }
 
 func TestTheSelfTestNamesTheAssumptionThatFails(t *testing.T) {
+	// The frame of a Heartbeat v4 without a body: size, key, version, correlation ID, client ID and tag count.
 	heartbeat := []byte{0, 0, 0, 11, 0, 12, 0, 4, 0, 0, 0, 0, 0, 0, 0}
 	retry := []kgo.Opt{kgo.RetryTimeout(time.Minute)}
+	// In "unknown default", 17s is the session timeout of checkOptions, so only the function's code is wrong.
 	for name, tc := range map[string]struct {
 		newClient newClientFunc
 		want      string

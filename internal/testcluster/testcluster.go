@@ -24,7 +24,7 @@ type Cluster struct {
 	*kfake.Cluster
 	T     *testing.T
 	Net   memnet.Network
-	Admin *admin.Client // nil before Setup; it bypasses Dial
+	Admin *admin.Client // created by Setup if nil; that client ignores Conns and Unreachable
 
 	Conns       atomic.Int64 // counts the calls to Dial
 	Unreachable atomic.Bool  // makes Dial fail; open connections stay open

@@ -62,24 +62,25 @@ func (c countingConn) Read(b []byte) (int, error) {
 func TestReportsFetchesOlderIntervalsOnlyForSilentClients(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t, kfake.SeedTopics(1, reportsTopic)).Setup(admin.Setup{Interval: minute})
-		const alive = 60
-		for _, dial := range append(slices.Repeat([]kgo.Opt{kgo.Dialer(c.Net.DialContext)}, alive), kgo.Dialer(c.Dial)) {
+		const runningClients = 60
+		for _, dial := range append(slices.Repeat([]kgo.Opt{kgo.Dialer(c.Net.DialContext)}, runningClients), kgo.Dialer(c.Dial)) {
 			require.NoError(t, c.PlainClient(dial, kgo.WithHooks(client.NewReporter())).Ping(t.Context()))
 		}
-		var read atomic.Int64
+		var bytesRead atomic.Int64
 		c.Admin = adminOf(t, c.PlainClient(kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 			conn, err := c.Net.DialContext(ctx, network, host)
-			return countingConn{conn, &read}, err
+			return countingConn{conn, &bytesRead}, err
 		})))
 		time.Sleep(time.Second)
-		require.Len(t, c.Reports("kgo"), alive+1)
-		oneInterval := read.Swap(0)
+		require.Len(t, c.Reports("kgo"), runningClients+1)
+		bytesPerInterval := bytesRead.Swap(0)
 		time.Sleep(2 * minute)
 		c.Unreachable.Store(true)
 		time.Sleep(150 * time.Second)
-		assert.Len(t, c.Reports("kgo"), alive+1, "one is silent")
-		// The topic holds more than four intervals. Jitter puts some clients into the last interval
-		// twice, and one fetch may span 16 replaced reports between two of the silent client's.
-		assert.Less(t, read.Load(), oneInterval*2)
+		assert.Len(t, c.Reports("kgo"), runningClients+1, "one is silent")
+		// The topic holds more than four intervals of reports, but little more than one interval is read. The
+		// factor of 2 allows for clients that report twice in the last interval because of jitter, and for
+		// replaced reports that are fetched together with the silent client's reports.
+		assert.Less(t, bytesRead.Load(), bytesPerInterval*2)
 	})
 }

@@ -43,7 +43,8 @@ type Altered struct {
 // transaction. It starts over if another operator writes first. The RPC transport has no transactions, so
 // there it writes one entity at a time.
 //
-// operation names the call in errors. out holds the results that receive the error if next is never called.
+// operation names the call in errors. out holds the initial results, which may be nil. If the overrides
+// cannot be read, next is never called, and each initial result receives the error.
 func (a *Client) writeChange(ctx context.Context, c Change, operation string, out []Altered, next func(control.OverridesLog) ([]Altered, error)) ([]Altered, error) {
 	done := 0 // on the RPC transport, the number of entities whose result is final
 	err := a.withSession(ctx, func(session *control.Session) error {
@@ -160,10 +161,10 @@ func checkConflict(e *dynconfig.Event, o dynconfig.Override) error {
 	}
 	// The session timeout and the heartbeat interval must fit each other, so a change to either one conflicts
 	// with the other.
-	pairs := map[string]string{dynconfig.SessionTimeout: dynconfig.HeartbeatInterval, dynconfig.HeartbeatInterval: dynconfig.SessionTimeout}
+	pairedKey := map[string]string{dynconfig.SessionTimeout: dynconfig.HeartbeatInterval, dynconfig.HeartbeatInterval: dynconfig.SessionTimeout}
 	covers := func(x, y dynconfig.Entity) bool { return x == y || x == dynconfig.User(y.User()) }
 	for _, other := range e.Overrides {
-		if (other.Key == o.Key || other.Key == pairs[o.Key]) && (covers(other.Entity, o.Entity) || covers(o.Entity, other.Entity)) {
+		if (other.Key == o.Key || other.Key == pairedKey[o.Key]) && (covers(other.Entity, o.Entity) || covers(o.Entity, other.Entity)) {
 			return conflictError(e, other)
 		}
 	}

@@ -201,8 +201,8 @@ func TestATrialPreservesTheFallbackOfARefusedValue(t *testing.T) {
 
 func TestSuspendRequiresSetupAndAppearsInTheHistory(t *testing.T) {
 	c := testcluster.New(t)
-	var missing *cfgerrors.NotSetUpError
-	require.ErrorAs(t, adminOf(t, c.PlainClient()).Suspend(t.Context(), admin.Change{}, true), &missing)
+	var notSetUp *cfgerrors.NotSetUpError
+	require.ErrorAs(t, adminOf(t, c.PlainClient()).Suspend(t.Context(), admin.Change{}, true), &notSetUp)
 	c.Setup(admin.Setup{Name: "prod"})
 	require.NoError(t, c.Admin.Suspend(t.Context(), admin.Change{ValidateOnly: true}, true))
 	require.NoError(t, c.Admin.Suspend(t.Context(), admin.Change{By: "bob", Reason: "incident 7"}, true))
@@ -221,15 +221,18 @@ func TestATimedTrialIsRefusedIfTheLocalClockIsWrong(t *testing.T) {
 		c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
 			batch = append(batch[:0], r.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records...)
-			ahead := uint64(time.Now().Add(5 * minute).UnixMilli())
-			binary.BigEndian.PutUint64(batch[27:], ahead)
-			binary.BigEndian.PutUint64(batch[35:], ahead)
+			brokerTimeMillis := uint64(time.Now().Add(5 * minute).UnixMilli())
+			// Overwrite the batch's first timestamp (at byte 27) and maximum timestamp (35), and then correct
+			// its CRC (17), which covers everything from byte 21.
+			binary.BigEndian.PutUint64(batch[27:], brokerTimeMillis)
+			binary.BigEndian.PutUint64(batch[35:], brokerTimeMillis)
 			binary.BigEndian.PutUint32(batch[17:], crc32.Checksum(batch[21:], crc32.MakeTable(crc32.Castagnoli)))
 			return nil, nil, false
 		})
 		c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()
 			req := r.(*kmsg.FetchRequest)
+			// Only the clock check reads uncommitted records. Answer that Fetch with the modified batch.
 			if req.IsolationLevel != 0 {
 				return nil, nil, false
 			}

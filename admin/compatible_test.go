@@ -67,10 +67,10 @@ func TestSettingsAreLeftOutWithoutIncrementalAlterConfigs(t *testing.T) {
 	a := adminOf(t, c.PlainClient())
 	_, err := a.Restore(t.Context(), admin.Change{}, admin.Backup{Cluster: "kfake"})
 	require.NoError(t, err)
-	done, err := a.Setup(t.Context(), admin.Setup{})
+	result, err := a.Setup(t.Context(), admin.Setup{})
 	require.NoError(t, err)
-	require.NotEmpty(t, done.Topics[1].LeftOut)
-	assert.Contains(t, done.Topics[1].LeftOut[0].Why, "IncrementalAlterConfigs")
+	require.NotEmpty(t, result.Topics[1].LeftOut)
+	assert.Contains(t, result.Topics[1].LeftOut[0].Why, "IncrementalAlterConfigs")
 }
 
 func TestSetupUsesExistingTopicsWithoutCreateTopics(t *testing.T) {
@@ -82,7 +82,9 @@ func TestSetupUsesExistingTopicsWithoutCreateTopics(t *testing.T) {
 	c.Setup(admin.Setup{})
 }
 
-func TestOverridesSurviveTheFirstTopicIDButNotASecond(t *testing.T) {
+// A header that was written before Kafka 2.8 has no topic ID. It stays valid when an upgrade gives the topic
+// an ID, but not when it is copied to a recreated topic.
+func TestAHeaderWithoutATopicIDSurvivesAnUpgradeButNotARecreatedTopic(t *testing.T) {
 	c := testcluster.New(t)
 	c.Admin = adminOf(t, c.PlainClient(kgo.MaxVersions(kversion.V2_7_0())))
 	c.Setup(admin.Setup{}).Override(dynconfig.Acks, "1")
@@ -104,7 +106,7 @@ func TestOverridesSurviveTheFirstTopicIDButNotASecond(t *testing.T) {
 	require.ErrorContains(t, err, "recreated")
 
 	c.Setup(admin.Setup{Name: "copy"})             // a header without an ID, this time in a transaction
-	require.Error(t, running.Refresh(t.Context())) // it may still use the old ID
+	require.Error(t, running.Refresh(t.Context())) // the first sync may still use the old topic ID
 	require.ErrorContains(t, running.Refresh(t.Context()), "recreated")
 
 	_, err = upgraded.Setup(t.Context(), admin.Setup{})

@@ -50,7 +50,7 @@ func configOf(t *testing.T, a *admin.Client, r admin.Resource, key string) admin
 	return admin.Config{}
 }
 
-func TestAlterConfigsChangesEveryResourceType(t *testing.T) {
+func TestAlterConfigsChangesTopicsGroupsBrokersAndClientMetrics(t *testing.T) {
 	c := testcluster.New(t)
 	a := adminOf(t, c.PlainClient())
 	all := []admin.ConfigAlteration{
@@ -62,9 +62,9 @@ func TestAlterConfigsChangesEveryResourceType(t *testing.T) {
 	assert.NotEqual(t, "3600000", *configOf(t, a, ordersTopic, "segment.ms").Value, "it was only validated")
 	out, err := a.AlterConfigs(t.Context(), false, all...)
 	require.NoError(t, err)
-	for i, one := range all {
-		assert.Equal(t, admin.ConfigAltered{Resource: one.Resource}, out[i])
-		assert.Equal(t, *one.Ops[0].Value, *configOf(t, a, one.Resource, one.Ops[0].Name).Value, one.Resource)
+	for i, alteration := range all {
+		assert.Equal(t, admin.ConfigAltered{Resource: alteration.Resource}, out[i])
+		assert.Equal(t, *alteration.Ops[0].Value, *configOf(t, a, alteration.Resource, alteration.Ops[0].Name).Value, alteration.Resource)
 	}
 }
 
@@ -119,12 +119,12 @@ func TestReadOnlyKeysAreNamedAndNoValueIsShown(t *testing.T) {
 		c := testcluster.New(t)
 		c.ControlKey(kmsg.IncrementalAlterConfigs.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 			resp := req.ResponseKind().(*kmsg.IncrementalAlterConfigsResponse)
-			one := kmsg.NewIncrementalAlterConfigsResponseResource()
-			one.ResourceType = r.Type
-			one.ResourceName = r.Name
-			one.ErrorCode = kerr.InvalidRequest.Code
-			one.ErrorMessage = new("cannot update broker.rack to hunter2")
-			resp.Resources = append(resp.Resources, one)
+			result := kmsg.NewIncrementalAlterConfigsResponseResource()
+			result.ResourceType = r.Type
+			result.ResourceName = r.Name
+			result.ErrorCode = kerr.InvalidRequest.Code
+			result.ErrorMessage = new("cannot update broker.rack to hunter2")
+			resp.Resources = append(resp.Resources, result)
 			return resp, nil, true
 		})
 		_, err := adminOf(t, c.PlainClient()).AlterConfigs(t.Context(), false, alter(r, "log.retention.ms", "1", "broker.rack", "hunter2"))
@@ -173,8 +173,8 @@ func TestCallsFailAfterTheClientIsClosed(t *testing.T) {
 func TestARefusedLongNameReturnsIdentifierTooLargeError(t *testing.T) {
 	_, cl := rpcCluster(t, kgo.ClientID("ops"), fakebroker.IdentifierLimits())
 	_, err := adminOf(t, cl).DescribeConfigs(t.Context(), admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: strings.Repeat("x", 250)})
-	var large *cfgerrors.IdentifierTooLargeError
-	require.ErrorAs(t, err, &large)
+	var tooLarge *cfgerrors.IdentifierTooLargeError
+	require.ErrorAs(t, err, &tooLarge)
 	require.ErrorIs(t, err, kerr.InvalidRequest, "the broker's answer")
 }
 

@@ -15,7 +15,7 @@ import (
 // safe for concurrent use.
 type Follower struct {
 	session *control.Session
-	history *[]dynconfig.Event // a pointer keeps the type comparable
+	history *[]dynconfig.Event // a pointer, because a slice field would make Follower incomparable
 
 	reportsErr, overridesErr error
 }

@@ -36,9 +36,9 @@ func TestFollowerTracksReportsAndOverrides(t *testing.T) {
 		require.NoError(t, two.Ping(t.Context()))
 		c.Override("acks", "1")
 		time.Sleep(time.Second)
-		first := read(2, 1).Clients[0].At
+		firstReportAt := read(2, 1).Clients[0].At
 		time.Sleep(2 * minute)
-		assert.True(t, read(2, 1).Clients[0].At.After(first))
+		assert.True(t, read(2, 1).Clients[0].At.After(firstReportAt))
 		one.Close()
 		c.Override("acks", "")
 		read(1, 0)

@@ -61,6 +61,7 @@ func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error
 		for _, o := range e.Overrides {
 			changes := active[o.Target()]
 			last := lastChange(l.History, o)
+			// The event must be the latest change of the key, or the latest that has not been undone.
 			if last != e && (len(changes) == 0 || changes[len(changes)-1].event != i) {
 				return nil, conflictError(last, o)
 			}
@@ -78,7 +79,7 @@ func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys
 		return nil, errtext.Public(err)
 	}
 	return a.changeStored(ctx, c, "confirm", func(l control.OverridesLog) (out []dynconfig.Override, err error) {
-		out, _ = confirmTrials(l.All, a.Now(), func(t dynconfig.Target) bool {
+		out, _ = trialsToConfirm(l.All, a.Now(), func(t dynconfig.Target) bool {
 			return t.Entity == e && (len(keys) == 0 || slices.Contains(keys, t.Key))
 		})
 		for _, k := range keys {
@@ -98,7 +99,7 @@ func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys
 // earlier confirmation, it changes nothing and returns no error.
 func (a *Client) ConfirmFunc(ctx context.Context, c Change, match func(dynconfig.Target) bool) ([]Altered, error) {
 	return a.changeStored(ctx, c, "confirm", func(l control.OverridesLog) ([]dynconfig.Override, error) {
-		permanent, expired := confirmTrials(l.All, a.Now(), match)
+		permanent, expired := trialsToConfirm(l.All, a.Now(), match)
 		if len(permanent) == 0 && len(expired) > 0 {
 			return nil, fmt.Errorf("the trial of %s for %s has expired; set the value instead", expired[0].Key, expired[0].Entity)
 		}
@@ -106,8 +107,8 @@ func (a *Client) ConfirmFunc(ctx context.Context, c Change, match func(dynconfig
 	})
 }
 
-// confirmTrials returns the selected running trials as permanent overrides, and the selected expired trials.
-func confirmTrials(all []dynconfig.Override, now time.Time, match func(dynconfig.Target) bool) (permanent, expired []dynconfig.Override) {
+// trialsToConfirm returns the selected running trials as permanent overrides, and the selected expired trials.
+func trialsToConfirm(all []dynconfig.Override, now time.Time, match func(dynconfig.Target) bool) (permanent, expired []dynconfig.Override) {
 	for _, o := range all {
 		if o.Trial == nil || !match(o.Target()) {
 			continue
@@ -178,9 +179,9 @@ func activeChanges(history []dynconfig.Event) (active map[dynconfig.Target][]key
 		for _, o := range e.Overrides {
 			target := o.Target()
 			changes := active[target]
-			if n := len(changes) - 1; n >= 0 && !o.NoUndo && reflect.DeepEqual(keyChange{changes[n].event, o.Setting, o.Before}, changes[n]) {
-				active[target] = changes[:n]
-				undoes[e.ID] = history[changes[n].event].ID
+			if last := len(changes) - 1; last >= 0 && !o.NoUndo && reflect.DeepEqual(keyChange{changes[last].event, o.Setting, o.Before}, changes[last]) {
+				active[target] = changes[:last]
+				undoes[e.ID] = history[changes[last].event].ID
 			} else {
 				active[target] = append(changes, keyChange{i, o.Before, o.Setting})
 			}

@@ -63,7 +63,7 @@ func TestUndoRevertsAChangeUnlessANewerChangeConflicts(t *testing.T) {
 			recordID(c.Admin.Undo(t.Context(), admin.Change{By: "carol"}, ids[change]))
 			assert.Equal(t, want, formatOverrides(t, c, alice))
 		}
-		refused := func(change, newer int) {
+		assertUndoConflicts := func(change, newer int) {
 			t.Helper()
 			_, err := c.Admin.Undo(t.Context(), admin.Change{}, ids[change])
 			conflict, ok := errors.AsType[*cfgerrors.ConflictError](err)
@@ -73,16 +73,16 @@ func TestUndoRevertsAChangeUnlessANewerChangeConflicts(t *testing.T) {
 		alter(set(alice, "acks", "1", "fetch.min.bytes", "5"))                      // 0
 		alter(admin.Alteration{Set: map[string]string{"acks": "all"}, Percent: 10}) // 1
 		alter(admin.Alteration{Delete: []string{"acks"}})                           // 2
-		refused(0, 2)                                                               // change 2 is newer and affects one of the same keys
-		refused(1, 2)
+		assertUndoConflicts(0, 2)                                                   // change 2 is newer and affects one of the same keys
+		assertUndoConflicts(1, 2)
 		undo(2, "acks=1 trial=all 10% fetch.min.bytes=5 ")                                                   // 3: undoes a removal
 		undo(1, "acks=1 fetch.min.bytes=5 ")                                                                 // 4: undoes a trial
 		undo(0, "")                                                                                          // 5: undoes several keys
 		undo(5, "acks=1 fetch.min.bytes=5 ")                                                                 // 6: undoes an undo
 		alter(admin.Alteration{Delete: []string{"acks"}})                                                    // 7
 		alter(admin.Alteration{Set: map[string]string{"acks": "1"}})                                         // 8: restores the value, but is not an undo
-		alter(admin.Alteration{Set: map[string]string{"fetch.min.bytes": "6"}, Until: time.Now().Add(99e9)}) // 9
-		refused(0, 8)
+		alter(admin.Alteration{Set: map[string]string{"fetch.min.bytes": "6"}, Until: time.Now().Add(99e9)}) // 9: a trial of 99 seconds
+		assertUndoConflicts(0, 8)
 		time.Sleep(2 * minute)
 		assert.Equal(t, "acks=1 fetch.min.bytes=5 ", formatOverrides(t, c, alice), "a trial that ended is not listed")
 
@@ -107,7 +107,7 @@ func TestUndoRevertsAChangeUnlessANewerChangeConflicts(t *testing.T) {
 
 		undo(9, "acks=1 fetch.min.bytes=5 ")                                                                   // 10: writes nothing, because the trial has expired
 		alter(admin.Alteration{Set: map[string]string{"fetch.max.wait.ms": "7"}})                              // 11
-		alter(admin.Alteration{Set: map[string]string{"fetch.max.wait.ms": "8"}, Until: time.Now().Add(99e9)}) // 12
+		alter(admin.Alteration{Set: map[string]string{"fetch.max.wait.ms": "8"}, Until: time.Now().Add(99e9)}) // 12: a trial of 99 seconds
 		time.Sleep(2 * minute)
 		undo(11, "acks=1 fetch.min.bytes=5 ") // the expired trial does not conflict
 	})

@@ -7,50 +7,53 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// withOrigins sets the origins of the record o, which replaces previous. A value that the change does not
-// touch keeps its origin.
+// withOrigins returns o, which replaces previous, with its origins and ReasonEdited filled in. A value that
+// the change does not touch keeps its origin. An origin that equals the change itself is left nil, because
+// Override.Origins then derives it from By, Reason and At.
 func withOrigins(o, previous dynconfig.Override) dynconfig.Override {
-	change := dynconfig.Origin{By: o.By, Reason: o.Reason, At: o.At}
-	oldStanding, oldTrial := previous.Origins()
+	changeOrigin := dynconfig.Origin{By: o.By, Reason: o.Reason, At: o.At}
+	oldStandingOrigin, oldTrialOrigin := previous.Origins()
 	requested := o
 	o.StandingOrigin = nil
 	o.TrialOrigin = nil
 	o.ReasonEdited = false
 
 	if o.Standing != nil {
-		origin := change
+		origin := changeOrigin
 		unchanged := reflect.DeepEqual(o.Standing, previous.Standing)
 		if unchanged {
-			origin = oldStanding
+			origin = oldStandingOrigin
 		}
-		origin = chooseOrigin(requested.StandingOrigin, oldStanding, origin)
-		o.ReasonEdited = unchanged && origin.Reason != oldStanding.Reason
-		if unchanged || origin != change {
+		origin = chooseOrigin(requested.StandingOrigin, oldStandingOrigin, origin)
+		o.ReasonEdited = unchanged && origin.Reason != oldStandingOrigin.Reason
+		// Always store the origin of an unchanged value. Otherwise, readers would take it from the previous
+		// record.
+		if unchanged || origin != changeOrigin {
 			o.StandingOrigin = &origin
 		}
 	}
 	if o.Trial != nil {
-		origin := change
+		origin := changeOrigin
 		unchanged := reflect.DeepEqual(o.Trial, previous.Trial)
 		if unchanged {
-			origin = oldTrial
+			origin = oldTrialOrigin
 		} else if previous.Trial.Running(o.At) && reflect.DeepEqual(o.Trial.Value, previous.Trial.Value) {
-			origin = oldTrial // resized or extended, but still the same trial
-			origin.Reason = cmp.Or(change.Reason, oldTrial.Reason)
+			origin = oldTrialOrigin // resized or extended, but still the same trial
+			origin.Reason = cmp.Or(changeOrigin.Reason, oldTrialOrigin.Reason)
 		}
-		origin = chooseOrigin(requested.TrialOrigin, oldTrial, origin)
-		if unchanged && origin.Reason != oldTrial.Reason {
+		origin = chooseOrigin(requested.TrialOrigin, oldTrialOrigin, origin)
+		if unchanged && origin.Reason != oldTrialOrigin.Reason {
 			o.ReasonEdited = true
 		}
-		if origin != change {
+		if origin != changeOrigin {
 			o.TrialOrigin = &origin
 		}
 	}
 	return o
 }
 
-// chooseOrigin applies the caller's request to a default origin. Passing back the stored origin
-// requests nothing, and an origin without a time requests only its reason.
+// chooseOrigin returns the origin that the caller requested, or the default, origin, if requested is nil or
+// equals the stored origin. A requested origin without a time replaces only the reason of the default.
 func chooseOrigin(requested *dynconfig.Origin, stored, origin dynconfig.Origin) dynconfig.Origin {
 	switch {
 	case requested == nil:

@@ -68,7 +68,7 @@ func overridesOf(l control.OverridesLog, now time.Time) Overrides {
 		case e.Header == nil:
 		case !e.Header.Suspended:
 			out.Suspension = nil
-		case out.Suspension == nil: // keep the first header, because a later setup writes it again
+		case out.Suspension == nil: // use the header that suspended; a later setup only repeats the flag
 			out.Suspension = &Suspension{e.By, e.At.UTC(), e.Reason}
 		}
 	}
@@ -122,10 +122,10 @@ func (a *Client) AlterOverrides(ctx context.Context, c Change, alterations ...Al
 		for i, alt := range alterations {
 			entities[i], entityErrs[i] = alt.resolveEntity(stored)
 		}
-		for i, duplicate := range duplicateErrors(entities) {
+		for i, duplicateErr := range duplicateErrors(entities) {
 			alt := alterations[i]
 			alt.Entity = entities[i]
-			results[i] = Altered{Entity: alt.Entity, Err: cmp.Or(entityErrs[i], duplicate)}
+			results[i] = Altered{Entity: alt.Entity, Err: cmp.Or(entityErrs[i], duplicateErr)}
 			if results[i].Err == nil {
 				results[i].Overrides, results[i].Err = a.alteredOverrides(l, alt)
 			}
@@ -152,11 +152,13 @@ func (a *Client) alteredOverrides(l control.OverridesLog, alt Alteration) (out [
 	}
 	for _, key := range alt.Delete {
 		o := findOverride(l.All, e, key)
-		if _, set := alt.Set[key]; set {
+		if _, alsoSet := alt.Set[key]; alsoSet {
 			return refuse(kerr.InvalidRequest, "%s is both set and deleted; choose one", key)
 		}
+		// An unknown key can be deleted only if an override of it is stored. Parse is called just for its
+		// error, which lists the valid keys.
 		if _, err := dynconfig.Parse(key, ""); !dynconfig.Known(key) && o.Setting == (dynconfig.Setting{}) {
-			return refuse(kerr.InvalidConfig, "%v", err) // the error lists the valid keys
+			return refuse(kerr.InvalidConfig, "%v", err)
 		}
 		out = append(out, alt.overrideWithValue(o, nil))
 	}
@@ -168,8 +170,8 @@ func (a *Client) alteredOverrides(l control.OverridesLog, alt Alteration) (out [
 		out = append(out, alt.overrideWithValue(findOverride(l.All, e, key), new(dynconfig.Text(key, n))))
 	}
 	for _, o := range out {
-		previous := findOverride(l.All, e, o.Key).Trial
-		if !alt.Until.IsZero() && previous.Running(a.Now()) && !reflect.DeepEqual(previous.Value, o.Trial.Value) {
+		previousTrial := findOverride(l.All, e, o.Key).Trial
+		if !alt.Until.IsZero() && previousTrial.Running(a.Now()) && !reflect.DeepEqual(previousTrial.Value, o.Trial.Value) {
 			return refuse(kerr.InvalidRequest, "a trial of %s with a different value is running and would be lost; first end it with kcfg confirm or kcfg undo", o.Key)
 		}
 	}

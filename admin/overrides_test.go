@@ -97,6 +97,7 @@ func TestARefusedAlterationDoesNotStopTheRest(t *testing.T) {
 			a := adminOf(t, c.PlainClient(), admin.EnforceIdentifierLimits())
 			change := admin.Change{}
 			if name == "a large record" {
+				// The reason fits in a record with a short client ID, but not with one of 249 bytes.
 				change.Reason = strings.Repeat("x", dynconfig.MaxRecord-300)
 			}
 			out, err := a.AlterOverrides(t.Context(), change, append(tt.bad, set(orders, dynconfig.Acks, "1"))...)

@@ -108,14 +108,15 @@ func (m *model) alter() {
 		a.Percent = 1 + m.rand.IntN(99)
 	}
 	if m.rand.IntN(2) == 0 {
+		// Trials end at 30 seconds past the minute, so that none ends during a check.
 		a.Until = time.Now().Truncate(minute).Add(time.Duration(2+m.rand.IntN(10))*minute + 30*time.Second)
 	}
 	next := maps.Clone(m.settings)
-	refused := false
+	wantRefusal := false
 	for key := range configuredValues {
-		p := overrideKey{a.Entity, key}
-		s := next[p]
-		value := strconv.Itoa(5001 + m.rand.IntN(5000))
+		target := overrideKey{a.Entity, key}
+		s := next[target]
+		value := strconv.Itoa(5001 + m.rand.IntN(5000)) // above both configured values
 		switch m.rand.IntN(3) {
 		case 0:
 			continue
@@ -125,16 +126,16 @@ func (m *model) alter() {
 		case 2:
 			a.Set[key] = value
 		}
-		refused = refused || !a.Until.IsZero() && s.running() && s.trial != value
+		wantRefusal = wantRefusal || !a.Until.IsZero() && s.running() && s.trial != value
 		if a.Percent == 0 && a.Until.IsZero() {
 			s = modelSetting{permanent: value}
 		} else {
 			s = modelSetting{s.permanent, true, value, a.Percent, a.Until}
 		}
-		next[p] = s
+		next[target] = s
 	}
 	_, err := m.Admin.AlterOverrides(m.T.Context(), m.recordChange("alter %v", a), a)
-	if refused {
+	if wantRefusal {
 		require.ErrorContains(m.T, err, "would be lost")
 		return
 	}
@@ -158,29 +159,29 @@ func (m *model) undo() {
 		return
 	}
 	e := h[m.rand.IntN(min(len(h), 3))]
-	change, err := strconv.Atoi(e.Reason)
+	changeNumber, err := strconv.Atoi(e.Reason)
 	require.NoError(m.T, err)
-	c := m.recordChange("undo %d", change)
+	c := m.recordChange("undo %d", changeNumber)
 	undone, err := m.Admin.Undo(m.T.Context(), c, e.ID)
 	if _, ok := errors.AsType[*cfgerrors.ConflictError](err); ok && e.ID != h[0].ID {
 		m.log += ": refused"
 		return
 	}
 	require.NoError(m.T, err, m.log)
-	for _, one := range undone {
-		for _, o := range one.Overrides {
-			p := overrideKey{o.Entity, o.Key}
-			m.settings[p] = m.before[change][p]
+	for _, result := range undone {
+		for _, o := range result.Overrides {
+			target := overrideKey{o.Entity, o.Key}
+			m.settings[target] = m.before[changeNumber][target]
 		}
 	}
 }
 
 func (m *model) confirm() {
-	for p, s := range m.settings {
+	for target, s := range m.settings {
 		if s.running() {
-			_, err := m.Admin.Confirm(m.T.Context(), m.recordChange("confirm %v", p), p.entity, p.key)
+			_, err := m.Admin.Confirm(m.T.Context(), m.recordChange("confirm %v", target), target.entity, target.key)
 			require.NoError(m.T, err)
-			m.settings[p] = modelSetting{permanent: s.trial}
+			m.settings[target] = modelSetting{permanent: s.trial}
 			return
 		}
 	}

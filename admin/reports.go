@@ -41,9 +41,9 @@ type ClientReport struct {
 func (a *Client) Reports(ctx context.Context) (out Reports, err error) {
 	var all map[string]control.ReceivedReport
 	err = a.withSession(ctx, func(session *control.Session) error {
-		read, skipped, err := session.ReadReports(ctx)
-		if read != nil {
-			all = read
+		reports, skipped, err := session.ReadReports(ctx)
+		if reports != nil { // otherwise, keep the partial result of an earlier attempt
+			all = reports
 			out.Skipped = skipped
 		}
 		return err
@@ -61,8 +61,8 @@ func listedClients(all map[string]control.ReceivedReport, now time.Time) []Clien
 		if interval <= 0 {
 			interval = control.DefaultInterval
 		}
-		if missed := now.Sub(r.At) / interval; missed < control.MissedIntervals {
-			out = append(out, ClientReport{*r.Report, r.At, missed >= 2})
+		if missedIntervals := now.Sub(r.At) / interval; missedIntervals < control.MissedIntervals {
+			out = append(out, ClientReport{*r.Report, r.At, missedIntervals >= 2})
 		}
 	}
 	slices.SortFunc(out, func(x, y ClientReport) int {
@@ -76,7 +76,7 @@ func listedClients(all map[string]control.ReceivedReport, now time.Time) []Clien
 func (a *Client) Supported(ctx context.Context) (map[dynconfig.Entity]map[string][]string, error) {
 	out := make(map[dynconfig.Entity]map[string][]string)
 	reports, err := a.Reports(ctx)
-	if errors.Is(err, cfgerrors.ErrUnsupported) {
+	if errors.Is(err, cfgerrors.ErrUnsupported) { // the RPC transport lists the keys among the overrides
 		l, err := a.readLog(ctx)
 		for _, o := range l.All {
 			if o.Key != control.SupportedConfigs {

@@ -136,7 +136,7 @@ func TestReportsSkipsInvalidRecords(t *testing.T) {
 	r.write(0, "last", encodeReport("last", nil), 0)
 	got, skipped := r.listed()
 	assert.Equal(t, []string{"first", "last"}, got)
-	assert.Equal(t, len(garbage)+1+flood, skipped)
+	assert.Equal(t, len(garbage)+1+flood, skipped) // the 1 is the compressed record
 }
 
 func TestSupportedGroupsAcceptedKeysBySoftware(t *testing.T) {
@@ -166,16 +166,16 @@ func TestMissingTopicsReturnNotSetUpError(t *testing.T) {
 	c := testcluster.New(t)
 	a := adminOf(t, c.PlainClient())
 	_, err := a.Reports(t.Context())
-	var missing *cfgerrors.NotSetUpError
-	require.ErrorAs(t, err, &missing)
-	assert.True(t, missing.Missing)
+	var notSetUp *cfgerrors.NotSetUpError
+	require.ErrorAs(t, err, &notSetUp)
+	assert.True(t, notSetUp.Missing)
 
 	c.Setup(admin.Setup{ReportsOnly: true})
 	_, err = a.Reports(t.Context())
 	require.NoError(t, err)
 	_, err = a.AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{Entity: dynconfig.User("a"), Delete: []string{dynconfig.Acks}})
-	require.ErrorAs(t, err, &missing)
-	assert.Equal(t, overridesTopic, missing.Topic)
+	require.ErrorAs(t, err, &notSetUp)
+	assert.Equal(t, overridesTopic, notSetUp.Topic)
 	require.ErrorContains(t, err, "run kcfg setup")
 }
 

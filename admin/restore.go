@@ -24,8 +24,8 @@ type Backup struct {
 	Name     string
 	Interval time.Duration
 	Replicas int16
-	// Suspension, if not nil, restores the overrides as suspended. Without an At, the suspension
-	// is attributed to the restore.
+	// Suspension, if not nil, restores the overrides as suspended. If its At is zero, the suspension gets
+	// the restore's author, reason and time. A suspension that is already in the topic takes precedence.
 	Suspension *Suspension
 	// Overrides keep their settings and reasons. Trials that have ended are omitted.
 	Overrides []dynconfig.Override
@@ -46,7 +46,7 @@ func (a *Client) Restore(ctx context.Context, c Change, b Backup) (restored Over
 	}()
 	// This read also learns the brokers' time, and finds overrides that were set over the RPCs.
 	current, err := a.Overrides(ctx)
-	if _, lost := errors.AsType[*cfgerrors.NotSetUpError](err); err != nil && !lost {
+	if _, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err); err != nil && !notSetUp {
 		return restored, err
 	}
 	if len(current.All) > 0 {
@@ -73,9 +73,9 @@ func (a *Client) writeBackup(ctx context.Context, c Change, b Backup) (out Overr
 		return session.Restore(ctx, c.ValidateOnly, func(l control.OverridesLog) (_ dynconfig.Header, _ []dynconfig.Override, err error) {
 			c.By = cmp.Or(c.By, l.User)
 			now := a.Now().UTC()
-			out, err = b.restoreHeader(overridesOf(l, now), c, now)
+			out, err = b.withRestoredHeader(overridesOf(l, now), c, now)
 			if err == nil {
-				out.All, err = a.restoreOverrides(ctx, c, b, now)
+				out.All, err = a.restoredOverrides(ctx, c, b, now)
 			}
 			return out.Header, out.All, err
 		})
@@ -83,8 +83,8 @@ func (a *Client) writeBackup(ctx context.Context, c Change, b Backup) (out Overr
 	return out, err
 }
 
-// restoreHeader checks that the backup may replace state, and returns state with the new header.
-func (b *Backup) restoreHeader(state Overrides, c Change, now time.Time) (Overrides, error) {
+// withRestoredHeader checks that the backup may replace state, and returns state with the new header.
+func (b *Backup) withRestoredHeader(state Overrides, c Change, now time.Time) (Overrides, error) {
 	h := &state.Header
 	if b.Cluster != h.Cluster {
 		return state, fmt.Errorf("the backup is from cluster %+q, but this is cluster %+q", b.Cluster, h.Cluster)
@@ -110,15 +110,16 @@ func (b *Backup) restoreHeader(state Overrides, c Change, now time.Time) (Overri
 		}
 		state.Suspension = &Suspension{By: h.By, At: h.At, Reason: h.Reason}
 	}
-	const topicIDLength = 22 // a new topic has no ID yet
+	// Reserve room for the topic ID, which Session.Restore adds later: 16 bytes in base64.
+	const topicIDLength = 22
 	if key, value := h.Encode(); len(key)+len(value)+topicIDLength > dynconfig.MaxRecord {
 		return state, fmt.Errorf("the header would exceed %d bytes; use a shorter name or reason", dynconfig.MaxRecord)
 	}
 	return state, nil
 }
 
-// restoreOverrides validates the overrides of a backup and returns them as they will be stored.
-func (a *Client) restoreOverrides(ctx context.Context, c Change, b Backup, now time.Time) (out []dynconfig.Override, err error) {
+// restoredOverrides validates the overrides of a backup and returns them as they will be stored.
+func (a *Client) restoredOverrides(ctx context.Context, c Change, b Backup, now time.Time) (out []dynconfig.Override, err error) {
 	overrides := overridesOf(control.OverridesLog{All: b.Overrides}, now).All
 	for i := range overrides {
 		o := &overrides[i]

@@ -83,10 +83,10 @@ func TestSetupLeavesAForeignTopicUnchanged(t *testing.T) {
 				require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: overridesTopic, Key: []byte(tt.key), Value: []byte(tt.value)}).FirstErr())
 			}
 			_, err := adminOf(t, cl).Setup(t.Context(), admin.Setup{})
-			var notOurs *cfgerrors.NotSetUpError
-			require.ErrorAs(t, err, &notOurs)
-			assert.Contains(t, notOurs.Reason, tt.want)
-			assert.Contains(t, notOurs.Reason, "delete it, then run kcfg setup again")
+			var notSetUp *cfgerrors.NotSetUpError
+			require.ErrorAs(t, err, &notSetUp)
+			assert.Contains(t, notSetUp.Reason, tt.want)
+			assert.Contains(t, notSetUp.Reason, "delete it, then run kcfg setup again")
 			assert.Nil(t, c.TopicInfo(reportsTopic), "no topic is created")
 			assert.Empty(t, setting(c, overridesTopic, "cleanup.policy"))
 		})

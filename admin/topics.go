@@ -28,15 +28,15 @@ type topicPlan struct {
 // topicConfig is a desired topic setting. cost describes the consequence if the setting cannot be applied.
 type topicConfig struct{ key, value, cost string }
 
-// requiredSetting is the cost of a setting without which the topic is unusable.
+// requiredSetting, used as a topicConfig's cost, marks a setting without which the topic is unusable.
 const requiredSetting = ""
 
 // minInsyncKey is set only on topics with at least three replicas. With fewer replicas, losing one broker
 // would block all writes.
 const minInsyncKey = "min.insync.replicas"
 
-// reportsTopic returns the plan for the reports topic. It retains reports for as long as their clients are
-// listed, in short segments so that they are deleted soon afterwards.
+// reportsTopic returns the plan for the reports topic, which has 12 partitions. The topic retains reports for
+// as long as their clients are listed, in short segments so that they are deleted soon afterwards.
 func reportsTopic(name string, interval time.Duration) topicPlan {
 	retention := max(control.MissedIntervals*interval, time.Hour)
 	return topicPlan{name, 12, []topicConfig{
@@ -92,7 +92,8 @@ func (a *Client) ensureOverridesTopic(ctx context.Context, replicas int16, write
 	}
 	r, err := a.ensureTopic(ctx, overridesTopic(a.opts.names.Overrides), replicas)
 	if err == nil {
-		for range 5 { // busy brokers learn about a new topic late
+		// A busy broker may learn about a new topic only after write has used up its own retries.
+		for range 5 {
 			err = write()
 			if !errors.Is(err, kerr.UnknownTopicOrPartition) {
 				break
@@ -115,7 +116,8 @@ func (a *Client) ensureOverridesTopic(ctx context.Context, replicas int16, write
 func (a *Client) ensureTopic(ctx context.Context, t topicPlan, replicas int16) (r TopicResult, err error) {
 	r.Name = t.name
 	adm := kadm.NewClient(a.cl)
-	// ListTopics would create a missing topic if the client has kgo.AllowAutoTopicCreation.
+	// Find out whether the topic exists by reading its settings. ListTopics would create a missing topic if
+	// the client has kgo.AllowAutoTopicCreation.
 	current, err := a.topicSettings(ctx, t.name)
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition):
@@ -189,8 +191,8 @@ func (a *Client) createTopic(ctx context.Context, t *topicPlan, replicas int16) 
 	// Brokers have no uniform way to say which setting they refuse, so validate each setting separately.
 	if cfgerrors.Final(err) {
 		maps.DeleteFunc(configs, func(key string, value *string) bool {
-			tried, err := adm.ValidateCreateTopics(ctx, t.partitions, replicas, map[string]*string{key: value}, t.name)
-			return err != nil || tried.Error() != nil
+			results, err := adm.ValidateCreateTopics(ctx, t.partitions, replicas, map[string]*string{key: value}, t.name)
+			return err != nil || results.Error() != nil
 		})
 		resp, err = adm.CreateTopic(ctx, t.partitions, replicas, configs, t.name)
 	}

@@ -116,7 +116,8 @@ func (c *Control) clientValues() context.Context {
 	return context.WithoutCancel(c.cfg.Client.Context())
 }
 
-// fallbackContext adds values to the context of a request.
+// fallbackContext is a context that calls fallback for the values that it lacks. It lets the application's
+// dialer see the values of the application's kgo.WithContext.
 type fallbackContext struct {
 	context.Context //nolint:containedctx // it is a derived context
 	fallback        func(key any) any

@@ -67,7 +67,7 @@ func (c *Clock) Now() time.Time {
 // an admin client may never produce. The leader of a KRaft quorum is always caught up with itself, so its
 // LastCaughtUpTimestamp in DescribeQuorum is the current time. That request needs Describe on the cluster.
 func (s *Session) syncClock(ctx context.Context) (ok bool) {
-	conn, err := s.brokerAt(s.route.addr, describeRPC)
+	conn, err := s.brokerAt(s.route.addr, describeRPC) // reuses the connection that Discover opened
 	if err != nil {
 		return false
 	}

@@ -143,7 +143,8 @@ func (s *Session) queryBroker(ctx context.Context, addr string) (_ *route, err e
 	if len(topics) > 0 {
 		r.reports, r.overrides = topics[0], topics[1]
 	}
-	// Overrides, and above all a suspension, must not depend on the reports topic.
+	// An error of the reports topic fails discovery only if there is no overrides topic. Clients must still
+	// receive overrides, and above all a suspension, while the reports topic is unavailable.
 	if required := cmp.Or(r.overrides, r.reports); required != nil && required.err != nil {
 		return nil, required.err
 	}

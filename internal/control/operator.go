@@ -35,9 +35,9 @@ func (s *Session) noteFailure(err error) error {
 // discoverAndSyncClock is Discover for admin calls. It also reads the brokers' time whenever it discovers a
 // new route to the topics.
 func (s *Session) discoverAndSyncClock(ctx context.Context) error {
-	before := s.route
+	previousRoute := s.route
 	err := s.Discover(ctx, false)
-	if err == nil && s.route != before && s.route.transport() == Topics {
+	if err == nil && s.route != previousRoute && s.route.transport() == Topics {
 		s.clockSynced = s.syncClock(ctx)
 	}
 	return err

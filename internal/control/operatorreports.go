@@ -46,8 +46,11 @@ func (s *Session) ReadReports(ctx context.Context) (all map[string]ReceivedRepor
 	}
 	t := s.route.reports
 	interval := s.Interval()
+	// After the interval is shortened, some clients still use the previous interval. A client that only
+	// reports learns the new interval at its next discovery, up to routeMaxAge later, and a client that stops
+	// before then stays listed for MissedIntervals of the previous interval.
 	if l := &s.overridesLog; s.Now().Sub(l.previousUntil) < routeMaxAge+MissedIntervals*l.previousInterval {
-		interval = max(interval, l.previousInterval) // some clients may still use the previous interval
+		interval = max(interval, l.previousInterval)
 	}
 	if s.reportsCache.topicID != t.id || len(s.reportsCache.partitions) != len(t.leaders) {
 		s.reportsCache.topicID = t.id

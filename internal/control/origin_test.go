@@ -8,7 +8,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-func TestAnOlderRecordKeepsTheOriginOfAnUnchangedValue(t *testing.T) {
+func TestInheritOriginKeepsTheOriginOfAnUnchangedValue(t *testing.T) {
 	var l overridesLog
 	for _, step := range []struct{ value, reason, want string }{
 		{"all", "INC-1", "INC-1"}, {"all", "trial", "INC-1"}, {"all", "undo", "INC-1"}, {"1", "faster", "faster"},

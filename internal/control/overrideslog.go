@@ -52,14 +52,14 @@ type overridesLog struct {
 type transactionKey struct {
 	producerID int64
 	epoch      int16
-	changedAt  time.Time
+	changedAt  time.Time // the At that all overrides of one change share; zero for a header
 }
 
 // read reads up to the topic's current end. wanted selects the overrides to keep; if it is nil, read keeps
 // all overrides and the history. After an error, the next call continues where this call stopped.
 func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, cluster string, wanted func(dynconfig.Entity, string) bool) error {
 	for end := int64(-1); end < 0 || l.nextOffset < end; {
-		records, next, stable, skipped, err := fetch(ctx, leader, t, 0, l.nextOffset, maxFetchBytes, readCommitted)
+		records, next, lastStableOffset, skipErr, err := fetch(ctx, leader, t, 0, l.nextOffset, maxFetchBytes, readCommitted)
 		if errors.Is(err, kerr.OffsetOutOfRange) {
 			start, err := offsetAt(ctx, leader, t, 0, earliest)
 			if err != nil {
@@ -79,10 +79,10 @@ func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, clust
 			return err
 		}
 		if end < 0 {
-			end = stable
+			end = lastStableOffset
 		}
-		if skipped != nil {
-			l.skip(l.nextOffset, skipped)
+		if skipErr != nil {
+			l.skip(l.nextOffset, skipErr)
 		}
 		for _, r := range records {
 			h, o, err := dynconfig.ParseRecord(cluster, r.Key, r.Value, wanted)
@@ -95,9 +95,9 @@ func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, clust
 					l.previousUntil = r.Timestamp
 				}
 				if l.header != nil && l.header.Interval() != h.Interval() {
-					known := r.Timestamp.Add(l.header.Interval())
-					if known.After(l.intervalKnownAt) {
-						l.intervalKnownAt = known
+					knownAt := r.Timestamp.Add(l.header.Interval())
+					if knownAt.After(l.intervalKnownAt) {
+						l.intervalKnownAt = knownAt
 					}
 				}
 				l.header = h
@@ -120,7 +120,8 @@ func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, clust
 	return nil
 }
 
-// inheritOrigin keeps the origin of an unchanged permanent value, which older writers omit.
+// inheritOrigin copies the origin of an unchanged permanent value from the previous record to o, if o has
+// none. Earlier releases do not write origins.
 func (l *overridesLog) inheritOrigin(o *dynconfig.Override) {
 	previous := l.latest[o.Target()]
 	unchanged := o.Standing != nil && previous.Standing != nil && *o.Standing == *previous.Standing
@@ -160,8 +161,9 @@ func (l *overridesLog) addToHistory(r *kgo.Record, e dynconfig.Event) {
 	if e.Header != nil && e.Header.Restored {
 		e.Restored = true
 		if e.Header.Suspended {
-			e.At = e.Header.At
+			e.At = e.Header.At // the time of the original suspension
 		}
+		// A restore writes its overrides just before the header, in the same transaction. Mark them too.
 		if n := len(l.history); n > 0 && txn.producerID == l.lastTransaction.producerID && txn.epoch == l.lastTransaction.epoch {
 			l.history[n-1].Restored = true
 		}

@@ -95,12 +95,14 @@ func (s *Session) writeTransaction(ctx context.Context, t *topic, end int64, set
 // checkClock fails if the clock that computed a trial's end differs too much from the brokers' clock. The
 // record at offset has just been written, so its timestamp is the broker's current time.
 func (t *topic) checkClock(ctx context.Context, leader *broker, offset int64) error {
-	ahead := time.Until(leader.clock.Now()) // read before fetch adjusts the clock
+	// The trial's end was computed from leader.clock. Note how far that clock is ahead of the local clock now,
+	// because fetch may adjust it.
+	clockOffset := time.Until(leader.clock.Now())
 	records, _, _, _, err := fetch(ctx, leader, t, 0, offset, 1, readUncommitted)
 	if err != nil || len(records) == 0 {
 		return err
 	}
-	if skew := (time.Since(records[0].Timestamp) + ahead).Round(time.Second); skew.Abs() > maxClockSkew {
+	if skew := (time.Since(records[0].Timestamp) + clockOffset).Round(time.Second); skew.Abs() > maxClockSkew {
 		return fmt.Errorf("the local clock differs by %v from the brokers' clock, which ends trials; correct the clock, or grant this user Describe on the cluster", skew)
 	}
 	return nil

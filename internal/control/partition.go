@@ -40,6 +40,8 @@ func encodeBatch(now time.Time, r kmsg.Record) []byte {
 	}
 	r.Length = int32(len(r.AppendTo(nil)) - 1) // minus the length field itself, which is still a one-byte 0
 	b.Records = r.AppendTo(nil)
+	// These are byte positions in the batch header. The 4-byte length field and the CRC each cover all bytes
+	// after themselves, so they are filled in after encoding.
 	const sizeEnd, crcAt, crcEnd = 12, 17, 21
 	raw := b.AppendTo(nil)
 	binary.BigEndian.PutUint32(raw[sizeEnd-4:], uint32(len(raw)-sizeEnd))
@@ -82,13 +84,13 @@ const (
 
 // fetch reads records from a partition, starting at the offset from. It also returns the next offset to
 // fetch, and the last stable offset as end. If a batch cannot be decoded, fetch skips the batch and returns
-// the cause as skipped.
-func fetch(ctx context.Context, leader *broker, t *topic, partition int32, from int64, maxBytes int32, isolation int8) (records []*kgo.Record, next, end int64, skipped, err error) {
+// the cause as skipErr.
+func fetch(ctx context.Context, leader *broker, t *topic, partition int32, from int64, maxBytes int32, isolation int8) (records []*kgo.Record, next, end int64, skipErr, err error) {
 	req := kmsg.NewPtrFetchRequest()
 	req.MinBytes = 0
 	req.MaxBytes = maxBytes
 	req.IsolationLevel = isolation
-	req.SessionEpoch = -1
+	req.SessionEpoch = -1 // no fetch session
 	rt := kmsg.NewFetchRequestTopic()
 	rt.Topic = t.name
 	rt.TopicID = t.id
@@ -129,12 +131,12 @@ func fetch(ctx context.Context, leader *broker, t *topic, partition int32, from 
 	}
 	if fp.Err != nil && !decompressor.stopped {
 		next = batchEnd(got.RecordBatches, next)
-		skipped = fp.Err
+		skipErr = fp.Err
 	}
 	if len(got.RecordBatches) == 0 || next <= from {
 		next = max(from, got.LastStableOffset) // compaction has removed the records in between
 	}
-	return fp.Records, next, got.LastStableOffset, skipped, nil
+	return fp.Records, next, got.LastStableOffset, skipErr, nil
 }
 
 // boundedDecompressor stops after maxDecompressedBytes, which leaves the rest of the response for the next
@@ -158,9 +160,11 @@ func (b *boundedDecompressor) Decompress(src []byte, codec kgo.CompressionCodecT
 
 // batchEnd returns the first offset after the batch that contains offset.
 func batchEnd(batches []byte, offset int64) int64 {
-	const lastDelta = 23
-	for len(batches) >= lastDelta+4 {
-		end := int64(binary.BigEndian.Uint64(batches)) + int64(binary.BigEndian.Uint32(batches[lastDelta:])) + 1
+	// A batch starts with its first offset (8 bytes) and the length of the rest of the batch (4 bytes). The
+	// 4 bytes at lastDeltaAt hold its last offset, relative to the first.
+	const lastDeltaAt = 23
+	for len(batches) >= lastDeltaAt+4 {
+		end := int64(binary.BigEndian.Uint64(batches)) + int64(binary.BigEndian.Uint32(batches[lastDeltaAt:])) + 1
 		if end > offset {
 			return end
 		}
@@ -183,7 +187,7 @@ const (
 // such record, it returns the last stable offset.
 func offsetAt(ctx context.Context, leader *broker, t *topic, partition int32, millis int64) (int64, error) {
 	req := kmsg.NewPtrListOffsetsRequest()
-	req.IsolationLevel = 1
+	req.IsolationLevel = 1 // read committed
 	rt := kmsg.NewListOffsetsRequestTopic()
 	rt.Topic = t.name
 	rp := kmsg.NewListOffsetsRequestTopicPartition()

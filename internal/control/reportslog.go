@@ -63,19 +63,19 @@ func (p *partitionReports) update(ctx context.Context, s *Session, partition int
 		return err
 	}
 	if p.latest == nil {
-		older, err := offsetAt(ctx, conn, t, partition, since.UnixMilli())
+		olderStartOffset, err := offsetAt(ctx, conn, t, partition, since.UnixMilli())
 		if err != nil {
 			return err
 		}
-		recent, err := offsetAt(ctx, conn, t, partition, s.Now().Add(-interval).UnixMilli())
+		recentStartOffset, err := offsetAt(ctx, conn, t, partition, s.Now().Add(-interval).UnixMilli())
 		if err != nil {
 			return err
 		}
 		*p = partitionReports{
 			cluster:      s.Cluster(),
-			nextOffset:   recent,
-			olderNext:    older,
-			olderEnd:     recent,
+			nextOffset:   recentStartOffset,
+			olderNext:    olderStartOffset,
+			olderEnd:     recentStartOffset,
 			replaced:     make(map[int64]bool),
 			latest:       make(map[string]ReceivedReport),
 			deregistered: make(map[string]time.Time),
@@ -95,20 +95,20 @@ func (p *partitionReports) update(ctx context.Context, s *Session, partition int
 // fetchAll fetches the new records, and then the older records that are not replaced.
 func (p *partitionReports) fetchAll(ctx context.Context, conn *broker, t *topic, partition int32) error {
 	for end := int64(math.MaxInt64); p.nextOffset < end; {
-		records, next, stable, skipped, err := fetch(ctx, conn, t, partition, p.nextOffset, maxFetchBytes, readCommitted)
+		records, next, lastStableOffset, skipErr, err := fetch(ctx, conn, t, partition, p.nextOffset, maxFetchBytes, readCommitted)
 		if err != nil {
 			return err
 		}
-		p.addRecords(records, skipped)
+		p.addRecords(records, skipErr)
 		p.nextOffset = next
-		end = min(end, stable)
+		end = min(end, lastStableOffset)
 	}
 	for n := p.nextOlderRange(); n > 0; n = p.nextOlderRange() {
-		records, next, _, skipped, err := fetch(ctx, conn, t, partition, p.olderNext, n*typicalReportBytes, readCommitted)
+		records, next, _, skipErr, err := fetch(ctx, conn, t, partition, p.olderNext, n*typicalReportBytes, readCommitted)
 		if err != nil {
 			return err
 		}
-		p.addRecords(slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Offset >= p.olderEnd }), skipped)
+		p.addRecords(slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Offset >= p.olderEnd }), skipErr)
 		p.olderNext = max(next, p.olderNext+1)
 	}
 	p.replaced = nil
@@ -126,8 +126,8 @@ func (p *partitionReports) nextOlderRange() (n int32) {
 	for p.replaced[p.olderNext] {
 		p.olderNext++
 	}
-	const gap = 16
-	for i := int32(0); i < min(n+gap, maxFetchBytes/typicalReportBytes) && p.olderNext+int64(i) < p.olderEnd; i++ {
+	const gapLimit = 16 // a run of this many replaced records ends the range
+	for i := int32(0); i < min(n+gapLimit, maxFetchBytes/typicalReportBytes) && p.olderNext+int64(i) < p.olderEnd; i++ {
 		if !p.replaced[p.olderNext+int64(i)] {
 			n = i + 1
 		}
@@ -137,8 +137,8 @@ func (p *partitionReports) nextOlderRange() (n int32) {
 
 // addRecords keeps the newest record of each instance for decoding, and notes the offsets that the records
 // replace.
-func (p *partitionReports) addRecords(records []*kgo.Record, skipped error) {
-	if skipped != nil {
+func (p *partitionReports) addRecords(records []*kgo.Record, skipErr error) {
+	if skipErr != nil {
 		p.skipped++
 	}
 	for _, r := range records {
@@ -148,16 +148,17 @@ func (p *partitionReports) addRecords(records []*kgo.Record, skipped error) {
 			}
 		}
 		instance := string(r.Key)
-		previous, known := p.undecoded[instance]
+		previous, hasUndecoded := p.undecoded[instance]
 		switch {
 		case len(instance) > maxInstanceIDBytes:
 			p.skipped++
 			continue
-		case known && len(previous.value) == 0: // this report was in flight when the client deregistered
+		case hasUndecoded && len(previous.value) == 0: // this report was in flight when the client deregistered
 			continue
 		case len(r.Value) > 0 && r.Offset < max(previous.offset, p.latest[instance].offset):
+			// The older intervals are read last, so a newer report may already have been read.
 			continue
-		case !known:
+		case !hasUndecoded:
 			p.undecodedBytes += reportOverhead
 		}
 		p.undecodedBytes += len(r.Value) - len(previous.value)

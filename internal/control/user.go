@@ -63,24 +63,24 @@ func (m observingMechanism) Name() string { return m.name }
 // Authenticate implements sasl.Mechanism.
 func (m observingMechanism) Authenticate(ctx context.Context, host string) (_ sasl.Session, _ []byte, err error) {
 	defer m.onPanic.Recover(saslSource, &err)
-	s, first, err := m.mechanism.Authenticate(ctx, host)
+	s, firstMessage, err := m.mechanism.Authenticate(ctx, host)
 	if err == nil {
-		m.user.set(saslUser(m.name, first))
+		m.user.set(saslUser(m.name, firstMessage))
 	}
-	return safeSASLSession{s, m.onPanic}, first, err
+	return safeSASLSession{s, m.onPanic}, firstMessage, err
 }
 
 // saslUser returns the user in the first message of PLAIN or SCRAM. It returns an empty string if the message
 // does not identify the principal.
-func saslUser(mechanism string, first []byte) string {
+func saslUser(mechanism string, firstMessage []byte) string {
 	switch mechanism {
-	case "PLAIN":
-		if parts := bytes.SplitN(first, []byte{0}, 3); len(parts) == 3 {
+	case "PLAIN": // authorization ID, user and password, separated by zero bytes
+		if parts := bytes.SplitN(firstMessage, []byte{0}, 3); len(parts) == 3 {
 			return string(parts[1])
 		}
-	case "SCRAM-SHA-256", "SCRAM-SHA-512":
-		parts := strings.Split(string(first), ",")
-		if len(parts) < 4 || strings.Contains(string(first), ",tokenauth=true") {
+	case "SCRAM-SHA-256", "SCRAM-SHA-512": // n,AUTHZID,n=USER,r=NONCE, and then any extensions
+		parts := strings.Split(string(firstMessage), ",")
+		if len(parts) < 4 || strings.Contains(string(firstMessage), ",tokenauth=true") {
 			return "" // with a delegation token the principal is the token's owner
 		}
 		if name, ok := strings.CutPrefix(parts[2], "n="); ok {

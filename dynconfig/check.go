@@ -103,11 +103,11 @@ func checkAcks(r *pushconfig.Report, v parsedValue) *refusal {
 		return notApplicable("an idempotent producer needs acks=all; to allow other values, create it with kgo.DisableIdempotentWrite")
 	}
 	if minAcks := r.Limits.MinAcks; acksDurability(v.text) < acksDurability(minAcks) {
-		name := "client.LeaderAck"
+		requiredLevel := "client.LeaderAck"
 		if v.number == 0 {
-			name = "client.NoAck"
+			requiredLevel = "client.NoAck"
 		}
-		return refuse("acks=%s is not allowed by this client; create it with client.MinAcks(%s)", v.text, name)
+		return refuse("acks=%s is not allowed by this client; create it with client.MinAcks(%s)", v.text, requiredLevel)
 	}
 	return nil
 }
@@ -118,7 +118,7 @@ func acksDurability(acks string) int { return slices.Index([]string{"0", "1", "a
 func checkSession(r *pushconfig.Report, v parsedValue) *refusal {
 	limits := r.Limits
 	n := v.number
-	minTimeout := max(minSessionMillis, limits.MaxHeartbeatMillis+1)
+	minTimeout := max(minSessionMillis, limits.MaxHeartbeatMillis+1) // must exceed the heartbeat interval
 	switch {
 	case int64(n) < limits.MinSessionTimeoutMillis || limits.MaxSessionTimeoutMillis > 0 && int64(n) > limits.MaxSessionTimeoutMillis:
 		return refuse("%s=%d is outside this client's allowed range, %d to %d; see client.SessionTimeoutBounds",

@@ -63,8 +63,8 @@ func Decide(r *pushconfig.Report, all []Override, now time.Time) Decision {
 	return d
 }
 
-// limitPartitionBytes lowers the partition limit to the limit of the whole fetch, as kgo does with
-// its options.
+// limitPartitionBytes caps an override of max.partition.fetch.bytes at the override of fetch.max.bytes, as
+// kgo does with its options.
 func (d *Decision) limitPartitionBytes() {
 	limit, ok := d.Values[FetchMaxBytes]
 	if !ok || d.Values[MaxPartitionFetchBytes] <= limit {
@@ -109,11 +109,11 @@ func notApplicable(format string, args ...any) *refusal {
 // client, the permanent value, and the previous permanent value.
 func (c *choice) addCandidates(o *Override, now time.Time) {
 	s := o.Setting
-	name := c.report.Instance
+	canaryName := c.report.Instance
 	if isGroupKey(c.key) {
-		name = c.report.Group
+		canaryName = c.report.Group
 	}
-	if s.Trial.Running(now) && s.Trial.Covers(name) {
+	if s.Trial.Running(now) && s.Trial.Covers(canaryName) {
 		c.candidates = append(c.candidates, s.Trial.Value)
 	}
 	if s.Standing != nil {

@@ -239,12 +239,12 @@ func TestAHigherPercentageKeepsTheClientsOfALowerOne(t *testing.T) {
 	covered := make(map[int]int)
 	for i := range 1000 {
 		name := "client-" + strconv.Itoa(i)
-		before := false
+		wasCovered := false
 		for percent := 1; percent <= 100; percent++ {
-			c := (&dynconfig.Trial{Percent: percent}).Covers(name)
-			require.True(t, c || !before)
-			before = c
-			if c {
+			isCovered := (&dynconfig.Trial{Percent: percent}).Covers(name)
+			require.True(t, isCovered || !wasCovered)
+			wasCovered = isCovered
+			if isCovered {
 				covered[percent]++
 			}
 		}

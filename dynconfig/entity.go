@@ -37,9 +37,9 @@ func (e Entity) String() string {
 // UserName removes the optional "User:" prefix from a principal. It rejects other spellings, such
 // as "user:alice", because Kafka treats them as a different principal type that matches no client.
 func UserName(principal string) (string, error) {
-	kind, name, typed := strings.Cut(principal, ":")
+	kind, name, hasType := strings.Cut(principal, ":")
 	switch {
-	case !typed || !strings.EqualFold(kind, "User"):
+	case !hasType || !strings.EqualFold(kind, "User"):
 		return principal, nil
 	case kind != "User":
 		return "", fmt.Errorf("kcfg: %q is not a valid principal; use %q", principal, "User:"+name)

@@ -126,7 +126,7 @@ func parseName(key, value string) (int32, error) {
 		if v.name == value {
 			return v.number, nil
 		}
-		if Text(key, v.number) == v.name {
+		if Text(key, v.number) == v.name { // omits aliases, such as -1 for all
 			valid = append(valid, v.name)
 		}
 	}

@@ -47,7 +47,7 @@ func TestDecideRefusesValuesThatKgoRejectsAsOptions(t *testing.T) {
 		}
 		for _, key := range dynconfig.Keys() {
 			if rnd.IntN(3) == 0 {
-				configured = append(configured, kgoOption(key, value(key)|1)) // kgo panics with a heartbeat interval of 0
+				configured = append(configured, kgoOption(key, value(key)|1)) // |1 avoids a heartbeat interval of 0, with which kgo panics
 			}
 		}
 		cl, err := kgo.NewClient(configured...)

@@ -52,11 +52,11 @@ const HeaderKey = "[1]"
 // EncodeKey returns the record key of an override: a JSON array of the version, the user, the
 // client ID or null, and the configuration key.
 func EncodeKey(e Entity, key string) []byte {
-	var client any
+	var clientID any
 	if id, ok := e.ClientID(); ok {
-		client = id
+		clientID = id
 	}
-	return encode([]any{RecordVersion, e.User(), client, key})
+	return encode([]any{RecordVersion, e.User(), clientID, key})
 }
 
 // overrideRecord is the JSON value of an override's record.
@@ -122,18 +122,18 @@ func ParseRecord(cluster string, key, value []byte, wanted func(Entity, string) 
 
 func parseKey(b []byte) (e Entity, key string, err error) {
 	var (
-		version      int
-		user, client *string
-		configKey    *string
+		version        int
+		user, clientID *string
+		configKey      *string
 	)
-	parts := []any{&version, &user, &client, &configKey}
+	parts := []any{&version, &user, &clientID, &configKey}
 	n := len(parts)
 	if json.Unmarshal(b, &parts) != nil || len(parts) != n || version != RecordVersion || user == nil || configKey == nil {
 		return e, "", errMalformedRecord
 	}
 	e = User(*user)
-	if client != nil {
-		e = e.Client(*client)
+	if clientID != nil {
+		e = e.Client(*clientID)
 	}
 	return e, *configKey, nil
 }

@@ -37,35 +37,35 @@ func Refused(code int16, message string, values ...string) error {
 	return newError(code, ": not sent"+message, message == "")
 }
 
-// newError returns the typed error for a code. If describe is set, the message includes Kafka's
+// newError returns the typed error for a code. If withDescription is set, the message includes Kafka's
 // general description of the code.
-func newError(code int16, detail string, describe bool) error {
+func newError(code int16, detail string, withDescription bool) error {
 	if code == 0 {
 		return nil
 	}
-	var c baseError
+	var base baseError
 	switch known := kerr.TypedErrorForCode(code); {
-	case known.Code == code && !describe:
-		c = baseError{known.Message, known}
+	case known.Code == code && !withDescription:
+		base = baseError{known.Message, known}
 	case known.Code == code:
-		c = baseError{strings.TrimSuffix(known.Error(), "."), known}
+		base = baseError{strings.TrimSuffix(known.Error(), "."), known}
 	case code == CodeConfigTooLarge:
-		c.text = "CONFIG_TOO_LARGE: the report exceeds the broker's client.configs.max.bytes; push fewer keys"
+		base.text = "CONFIG_TOO_LARGE: the report exceeds the broker's client.configs.max.bytes; push fewer keys"
 	case code == CodeResourceIdentifierTooLarge:
-		c.text = "RESOURCE_IDENTIFIER_TOO_LARGE: a name is too long"
+		base.text = "RESOURCE_IDENTIFIER_TOO_LARGE: a name is too long"
 	default: // kerr would report an unknown code as UNKNOWN_SERVER_ERROR
-		c.text = fmt.Sprintf("unknown error code %d", code)
+		base.text = fmt.Sprintf("unknown error code %d", code)
 	}
-	c.text += detail
+	base.text += detail
 	switch code {
 	case CodeConfigTooLarge:
-		return &ConfigTooLargeError{c}
+		return &ConfigTooLargeError{base}
 	case CodeResourceIdentifierTooLarge, kerr.OffsetMetadataTooLarge.Code:
-		return &IdentifierTooLargeError{baseError: c}
+		return &IdentifierTooLargeError{baseError: base}
 	case kerr.InvalidConfig.Code:
-		return &InvalidConfigError{c}
+		return &InvalidConfigError{base}
 	case kerr.PolicyViolation.Code:
-		return &PolicyViolationError{c}
+		return &PolicyViolationError{base}
 	case kerr.ClusterAuthorizationFailed.Code,
 		kerr.TopicAuthorizationFailed.Code,
 		kerr.GroupAuthorizationFailed.Code,
@@ -75,9 +75,9 @@ func newError(code int16, detail string, describe bool) error {
 		kerr.SaslAuthenticationFailed.Code,
 		kerr.IllegalSaslState.Code,
 		kerr.UnsupportedSaslMechanism.Code:
-		return &AuthorizationError{baseError: c}
+		return &AuthorizationError{baseError: base}
 	case kerr.UnsupportedVersion.Code:
-		return &matchError{c.Error(), []error{ErrUnsupported, c.code}}
+		return &matchError{base.Error(), []error{ErrUnsupported, base.code}}
 	}
-	return &CodeError{c, code}
+	return &CodeError{base, code}
 }

@@ -128,7 +128,7 @@ func (e *IdentifierTooLargeError) Error() string {
 // ReadOnlyConfigError is returned for keys that cannot be altered while the broker runs.
 // None of the alteration was applied. Kafka has no error code for it.
 type ReadOnlyConfigError struct {
-	Resource string // such as: broker 1
+	Resource string // such as: broker "1"
 	Keys     []string
 	Err      error // the broker's error
 }

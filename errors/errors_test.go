@@ -60,7 +60,7 @@ func TestEveryCodeHasItsType(t *testing.T) {
 }
 
 func TestMessagesNameTheCauseAndItsSource(t *testing.T) {
-	needs := cfgerrors.WithOperation(cfgerrors.FromCode(31, "no"), "AlterConfigs", "cluster")
+	authErr := cfgerrors.WithOperation(cfgerrors.FromCode(31, "no"), "AlterConfigs", "cluster")
 	for want, err := range map[string]error{
 		`kcfg: INVALID_CONFIG: Configuration is invalid: the broker says "acks=[redacted]\nis \"wrong\""`:                                   cfgerrors.FromCode(40, "acks=wonder\nis \"wrong\"", "wonder"),
 		`kcfg: INVALID_CONFIG: Configuration is invalid`:                                                                                    cfgerrors.FromCode(40, ""),
@@ -71,7 +71,7 @@ func TestMessagesNameTheCauseAndItsSource(t *testing.T) {
 		`kcfg: RESOURCE_IDENTIFIER_TOO_LARGE: a name is too long`:                                                                           cfgerrors.FromCode(901, ""),
 		`kcfg: the group identifier is too large: length 250, limit 249; use a shorter one`:                                                 &cfgerrors.IdentifierTooLargeError{Type: "group", Length: 250, Limit: 249},
 		`kcfg: the group identifier is too large`:                                                                                           &cfgerrors.IdentifierTooLargeError{Type: "group"},
-		`kcfg: CLUSTER_AUTHORIZATION_FAILED: Cluster authorization failed: the broker says "no"; the user needs AlterConfigs on cluster`:    needs,
+		`kcfg: CLUSTER_AUTHORIZATION_FAILED: Cluster authorization failed: the broker says "no"; the user needs AlterConfigs on cluster`:    authErr,
 		`kcfg: log.dirs, node.id of broker 1 cannot be altered while the broker runs; edit the properties file and restart the broker (no)`: &cfgerrors.ReadOnlyConfigError{Resource: "broker 1", Keys: []string{"log.dirs", "node.id"}, Err: errors.New("no")},
 		`kcfg: topic "x" is not set up: run kcfg setup`:                                                                                     &cfgerrors.NotSetUpError{Topic: "x", Reason: "run kcfg setup"},
 	} {
@@ -100,9 +100,9 @@ func TestWithOperationAnnotatesOnlyACLErrorsAndOnlyOnce(t *testing.T) {
 }
 
 func TestErrorsMatchTheirStandardLibraryAndKafkaEquivalents(t *testing.T) {
-	version := fmt.Errorf("report to broker 1: %w", cfgerrors.FromCode(kerr.UnsupportedVersion.Code, "v9"))
-	require.ErrorIs(t, version, cfgerrors.ErrUnsupported)
-	require.ErrorIs(t, version, errors.ErrUnsupported)
+	versionErr := fmt.Errorf("report to broker 1: %w", cfgerrors.FromCode(kerr.UnsupportedVersion.Code, "v9"))
+	require.ErrorIs(t, versionErr, cfgerrors.ErrUnsupported)
+	require.ErrorIs(t, versionErr, errors.ErrUnsupported)
 	require.ErrorIs(t, cfgerrors.ErrUnsupported, errors.ErrUnsupported)
 	require.NotErrorIs(t, errors.ErrUnsupported, cfgerrors.ErrUnsupported)
 	require.ErrorIs(t, cfgerrors.ErrDuplicateResource, kerr.InvalidRequest)

@@ -20,7 +20,7 @@ const (
 func redact(message string, values []string) string {
 	text := message
 	suffix := ""
-	minTruncatedLen := minSubstringLen
+	minTruncatedLen := minSubstringLen // the shortest start of a value that is redacted at the end of text
 	if len(message) > maxMessageBytes {
 		text = message[:maxMessageBytes]
 		suffix = "..."
@@ -75,4 +75,5 @@ func isWholeWord(text string, from, to int) bool {
 	return (from == 0 || !isAlphanumeric(text[from-1])) && (to == len(text) || !isAlphanumeric(text[to]))
 }
 
+// isAlphanumeric reports whether c is an ASCII letter or digit. c|0x20 converts a letter to lower case.
 func isAlphanumeric(c byte) bool { return c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z' }

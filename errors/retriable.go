@@ -20,8 +20,8 @@ func Retriable(err error) bool {
 		}
 	}
 	// errors.Is would also match a dial timeout, which is retriable.
-	expired := func(err error) bool { return err == context.DeadlineExceeded } //nolint:errorlint // see above
-	return !Final(err) && !anyInTree(err, expired) && anyInTree(err, isTransient)
+	isContextDeadline := func(err error) bool { return err == context.DeadlineExceeded } //nolint:errorlint // see above
+	return !Final(err) && !anyInTree(err, isContextDeadline) && anyInTree(err, isTransient)
 }
 
 // Final reports whether the request was rejected in a way that a retry cannot fix.
@@ -46,7 +46,7 @@ func isPermanent(err error) bool {
 	case *kerr.Error:
 		return !e.Retriable
 	case *CodeError:
-		return e.code == nil
+		return e.code == nil // a code that kerr does not define is not retried
 	case *ConfigTooLargeError, *IdentifierTooLargeError, *NotSetUpError:
 		return true
 	}
@@ -63,7 +63,7 @@ func isTransient(err error) bool {
 		return e.Retriable
 	case *net.OpError, *net.DNSError:
 		return true
-	case net.Error: // a syscall.Errno is one too, such as that of a missing file
+	case net.Error: // only timeouts, because every syscall.Errno is a net.Error, even for a missing file
 		return e.Timeout()
 	}
 	return false

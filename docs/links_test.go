@@ -38,10 +38,10 @@ func anchors(markdown string) []string {
 	for _, heading := range headings.FindAllStringSubmatch(withoutCode(markdown), -1) {
 		title := links.ReplaceAllString(strings.ToLower(heading[1]), "")
 		anchor := strings.ReplaceAll(punctuation.ReplaceAllString(title, ""), " ", "-")
-		earlier := seen[anchor]
+		duplicates := seen[anchor]
 		seen[anchor]++
-		if earlier > 0 {
-			anchor = fmt.Sprintf("%s-%d", anchor, earlier)
+		if duplicates > 0 {
+			anchor = fmt.Sprintf("%s-%d", anchor, duplicates)
 		}
 		all = append(all, anchor)
 	}

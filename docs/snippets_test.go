@@ -47,9 +47,9 @@ var (
 // functions or statements. Errors are reported relative to position, which has the form file:line.
 func snippetFile(position, block string) string {
 	imports := importLines.FindAllString(block, -1)
-	explicit := strings.Join(imports, "\n")
+	explicitImports := strings.Join(imports, "\n")
 	for _, path := range snippetImports {
-		if quoted := strconv.Quote(path); !strings.Contains(explicit, quoted) {
+		if quoted := strconv.Quote(path); !strings.Contains(explicitImports, quoted) {
 			imports = append(imports, "import "+quoted)
 		}
 	}
@@ -108,8 +108,8 @@ func TestGoBlocksCompile(t *testing.T) {
 	t.Parallel()
 	fset := token.NewFileSet()
 	packages := snippetImporter(t, fset)
-	wrong := snippetFile("wrong.md:7", "unused := 1\nvar plain *kgo.Client = cl")
-	require.ErrorContains(t, typeCheck(fset, packages, wrong), "wrong.md:8: cannot use cl")
+	invalidSnippet := snippetFile("wrong.md:7", "unused := 1\nvar plain *kgo.Client = cl")
+	require.ErrorContains(t, typeCheck(fset, packages, invalidSnippet), "wrong.md:8: cannot use cl")
 
 	blocks := 0
 	for _, page := range pages(t) {

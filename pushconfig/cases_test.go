@@ -10,8 +10,8 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// A readCase lists the expected values of some keys for a client with the given options. Each entry of
-// want is the value, the value followed by isDefault, or absent.
+// A readCase lists the expected values of some keys for a client with the given options. Each string in
+// want has the form that formatEntry returns: a value, a value + isDefault, or the constant absent.
 type readCase struct {
 	name string
 	kind Kind

@@ -45,8 +45,9 @@ func retries(v *optionView) any {
 }
 
 // retryBackoff reads the delay that kgo's default backoff function returns after the given number of
-// failures. If the application set a custom function, the key is omitted: that function may keep state, so
-// calling it is not safe.
+// failures. That function returns its minimum for 0 failures and its maximum for 11 or more. If the
+// application set a custom function, the key is omitted: that function may keep state, so calling it is not
+// safe.
 func retryBackoff(failures int) func(*optionView) any {
 	return func(v *optionView) any {
 		if !unchanged(kgo.RetryBackoffFn)(v) {

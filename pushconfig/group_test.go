@@ -30,7 +30,7 @@ func balancerCases() []readCase {
 	withBalancers := func(b ...kgo.GroupBalancer) []kgo.Opt { return []kgo.Opt{group, kgo.Balancers(b...)} }
 	serverSide := func(b ...kgo.GroupBalancer) []kgo.Opt { return append(withBalancers(b...), kgo.ServerSideBalancer()) }
 	//nolint:revive,staticcheck // kgo looks for a plain string
-	beta := context.WithValue(context.Background(), "opt_in_kafka_next_gen_balancer_beta", true)
+	optInCtx := context.WithValue(context.Background(), "opt_in_kafka_next_gen_balancer_beta", true)
 
 	cases := []readCase{
 		{name: "default balancer", opts: []kgo.Opt{group}, want: map[string]string{
@@ -69,7 +69,7 @@ func balancerCases() []readCase {
 		{name: "KIP-848 with a lookalike", opts: serverSide(rangeLookalike{kgo.RangeBalancer()}), want: map[string]string{
 			protocol: "classic" + isDefault, assignor: absent,
 		}},
-		{name: "KIP-848 enabled through the context", opts: []kgo.Opt{group, kgo.WithContext(beta)}, want: map[string]string{
+		{name: "KIP-848 enabled through the context", opts: []kgo.Opt{group, kgo.WithContext(optInCtx)}, want: map[string]string{
 			protocol: "consumer", assignor: "uniform" + isDefault, session: absent,
 		}},
 		{name: "a context without the opt-in value", opts: []kgo.Opt{group, kgo.WithContext(context.Background())}, want: map[string]string{

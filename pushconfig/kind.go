@@ -22,7 +22,7 @@ const (
 
 var kindNames = [...]string{"producer", "consumer", "share", "admin"}
 
-// Has reports whether every kind of o is in k.
+// Has reports whether k includes every kind in o.
 func (k Kind) Has(o Kind) bool { return k&o == o }
 
 // Overlaps reports whether k and o have a kind in common.

@@ -82,7 +82,7 @@ func gzipLevel(v *optionView) any {
 	if i < 0 {
 		return nil
 	}
-	if first, err := kgo.DefaultCompressor(codecs[0]); err != nil || probeCodec(first) != probeCodec(v.optValues(kgo.WithCompressor)[0]) {
+	if listCompressor, err := kgo.DefaultCompressor(codecs[0]); err != nil || probeCodec(listCompressor) != probeCodec(v.optValues(kgo.WithCompressor)[0]) {
 		return nil
 	}
 	for level := 1; level <= 9; level++ {

@@ -222,7 +222,8 @@ func compressionCases() []readCase {
 		}
 		cases = append(cases, c)
 	}
-	// With a built-in compressor passed to WithCompressor, ProducerBatchCompression still returns snappy.
+	// If WithCompressor sets a built-in compressor, the ProducerBatchCompression option still lists snappy.
+	// The report must name the compressor's codec.
 	for name, codec := range map[string]kgo.CompressionCodec{
 		"gzip": gzip.WithLevel(5), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 	} {

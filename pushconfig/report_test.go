@@ -101,8 +101,8 @@ func TestParseReportIgnoresFieldsThatItDoesNotKnow(t *testing.T) {
 
 func TestParseReportRejectsInvalidReports(t *testing.T) {
 	const (
-		invalid = "kcfg: the report is not valid JSON, or a field has the wrong type"
-		lists   = "kcfg: the report lists more than 1000 items"
+		invalid      = "kcfg: the report is not valid JSON, or a field has the wrong type"
+		tooManyItems = "kcfg: the report lists more than 1000 items"
 	)
 	many := func(item string) string { return "[" + strings.Repeat(item+",", 20_000) + item + "]" }
 	for name, c := range map[string]struct{ record, want string }{
@@ -120,10 +120,10 @@ func TestParseReportRejectsInvalidReports(t *testing.T) {
 		"an unknown kind":      {`{"version":1,"kind":"hunter2"}`, invalid},
 		"no time":              {`{"version":1,"since":"hunter2"}`, invalid},
 		"configs of numbers":   {`{"version":1,"configs":[1]}`, invalid},
-		"many configs":         {`{"version":1,"configs":` + many("{}") + "}", lists},
-		"many overrides":       {`{"version":1,"overrides":` + many("{}") + "}", lists},
-		"many keys":            {`{"version":1,"accepts":` + many(`""`) + "}", lists},
-		"many limits":          {`{"version":1,"limits":{"refusedSessionMs":` + many("1") + "}}", lists},
+		"many configs":         {`{"version":1,"configs":` + many("{}") + "}", tooManyItems},
+		"many overrides":       {`{"version":1,"overrides":` + many("{}") + "}", tooManyItems},
+		"many keys":            {`{"version":1,"accepts":` + many(`""`) + "}", tooManyItems},
+		"many limits":          {`{"version":1,"limits":{"refusedSessionMs":` + many("1") + "}}", tooManyItems},
 	} {
 		r, err := ParseReport([]byte(c.record))
 		assert.EqualError(t, err, c.want, name)

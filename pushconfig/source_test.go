@@ -141,7 +141,7 @@ type collectingHook struct{ entries []sensitive.Entry }
 
 func (h *collectingHook) OnNewClient(cl *kgo.Client) { h.entries = Collect(cl, 0) }
 
-func TestValuesReadInOnNewClientAreRight(t *testing.T) {
+func TestCollectReturnsTheSameValuesInOnNewClient(t *testing.T) {
 	h := &collectingHook{}
 	cl := newClient(t, kgo.ConsumerGroup("g"), kgo.TransactionalID("tx"), kgo.WithHooks(h))
 	assert.Equal(t, Collect(cl, 0), h.entries)
@@ -170,17 +170,17 @@ func TestReferenceClientNeverDials(t *testing.T) {
 const unreadableReason = "the value cannot be read: a function passed to kgo panicked, or this version of kgo is not supported"
 
 func TestPanickingFunctionsOfTheApplicationAreSkipped(t *testing.T) {
-	armed := false
+	shouldPanic := false
 	cl := newClient(t,
 		kgo.ProducerBatchMaxBytesFn(func(string) int32 { // kgo's validation calls it too
-			if armed {
+			if shouldPanic {
 				panic("secret")
 			}
 			return 1 << 20
 		}),
 		kgo.RetryTimeoutFn(func(int16) time.Duration { panic("secret") }),
 	)
-	armed = true
+	shouldPanic = true
 	s := NewSource(cl)
 	keys := keysOf(s.Collect(allKinds))
 	assert.NotContains(t, keys, "batch.size")
@@ -210,23 +210,23 @@ func TestAnUnreadableOptionAffectsOnlyItsKeys(t *testing.T) {
 	require.Greater(t, len(keysByOption), 40)
 
 	type unknown struct{}
-	for broken, keys := range keysByOption {
+	for brokenOption, keys := range keysByOption {
 		for _, answer := range [][]any{nil, {nil}, {unknown{}}} {
-			opts := func(opt any) []any {
-				if optName(opt) == broken {
+			optValues := func(opt any) []any {
+				if optName(opt) == brokenOption {
 					return answer
 				}
 				return cl.OptValues(opt)
 			}
-			v := newOptionView(opts, allKinds)
+			v := newOptionView(optValues, allKinds)
 			v.kindOf(0)
 			for _, r := range keyTable {
 				e, _ := r.read(v)
 				switch {
 				case !slices.Contains(keys, r.key):
-					assert.Equal(t, values[r.key], e.Value, "%s with %T for %s", r.key, answer, broken)
-				case broken != "WithContext" && broken != "WithCompressor": // nil is a valid value of these options
-					assert.False(t, e.IsDefault, "%s with %v for %s", r.key, answer, broken)
+					assert.Equal(t, values[r.key], e.Value, "%s with %T for %s", r.key, answer, brokenOption)
+				case brokenOption != "WithContext" && brokenOption != "WithCompressor": // nil is a valid value of these options
+					assert.False(t, e.IsDefault, "%s with %v for %s", r.key, answer, brokenOption)
 				}
 			}
 		}

@@ -117,8 +117,8 @@ func isQuantity(words []string, i int) bool {
 
 func isNotLowercase(r rune) bool { return r < 'a' || r > 'z' }
 
-// hasSecretLetterRun splits a lowercase key into runs of letters. It reports whether a run has a secret
-// suffix, is one of secretWholeWords, or forms "user info" with the previous run.
+// hasSecretLetterRun splits a lowercase key into runs of letters. It reports whether a run ends in "key" or
+// one of secretSuffixes, is one of secretWholeWords, or forms "user info" with the previous run.
 func hasSecretLetterRun(key string) bool {
 	previous := ""
 	for word := range strings.FieldsFuncSeq(key, isNotLowercase) {

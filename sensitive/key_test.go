@@ -13,7 +13,7 @@ import (
 
 const longS = "\u017f" // folds to s
 
-func requireKeys(t *testing.T, want sensitive.Reason, keys ...string) {
+func requireKeyReason(t *testing.T, want sensitive.Reason, keys ...string) {
 	t.Helper()
 	for _, key := range keys {
 		require.Equal(t, want, sensitive.Check(key, sensitive.String), "%.100q", key)
@@ -21,13 +21,13 @@ func requireKeys(t *testing.T, want sensitive.Reason, keys ...string) {
 }
 
 func TestTheNameRulesOfKIP1324WithholdAKey(t *testing.T) {
-	requireKeys(t, sensitive.ReasonPrefix, "sasl.mechanism", "security.protocol", "ssl.keystore.location", "SSL.x", "sAsL.x", "ssl.ssl.engine.class", longS+"asl.x", "ssl.")
-	requireKeys(t, sensitive.ReasonInfix, "listener.name.sasl.x", "my.Security.level", ".ssl.", "a.ssl.b.class", "x."+longS+"ecurity.x")
-	requireKeys(t, sensitive.ReasonSuffix, "partitioner.class", "interceptor.CLASSES", ".class", "partitioner.cla"+longS+"s")
-	requireKeys(t, sensitive.NotSensitive, "ssl", "sasl", "security", "class", "my.ssl", "my.class.name", "classes.count", "my.subclasses", "ssl-enabled", "sslx.a", "xssl.a", "securities.x")
+	requireKeyReason(t, sensitive.ReasonPrefix, "sasl.mechanism", "security.protocol", "ssl.keystore.location", "SSL.x", "sAsL.x", "ssl.ssl.engine.class", longS+"asl.x", "ssl.")
+	requireKeyReason(t, sensitive.ReasonInfix, "listener.name.sasl.x", "my.Security.level", ".ssl.", "a.ssl.b.class", "x."+longS+"ecurity.x")
+	requireKeyReason(t, sensitive.ReasonSuffix, "partitioner.class", "interceptor.CLASSES", ".class", "partitioner.cla"+longS+"s")
+	requireKeyReason(t, sensitive.NotSensitive, "ssl", "sasl", "security", "class", "my.ssl", "my.class.name", "classes.count", "my.subclasses", "ssl-enabled", "sslx.a", "xssl.a", "securities.x")
 }
 
-func TestOnlyTypesOfKafkaLeaveTheProcess(t *testing.T) {
+func TestCheckWithholdsClassPasswordAndUnknownTypes(t *testing.T) {
 	for i := -128; i <= 127; i++ {
 		want := sensitive.ReasonType
 		switch {
@@ -40,7 +40,7 @@ func TestOnlyTypesOfKafkaLeaveTheProcess(t *testing.T) {
 	}
 }
 
-func TestTheFirstReasonOfAKeyIsGiven(t *testing.T) {
+func TestCheckReturnsTheFirstReasonThatApplies(t *testing.T) {
 	long := strings.Repeat("x", 32768)
 	for _, c := range []struct {
 		key  string
@@ -66,9 +66,9 @@ func TestOnlyPrintableASCIIWithoutSpacesLeavesTheProcess(t *testing.T) {
 		if c <= ' ' || c >= 0x7f {
 			want = sensitive.ReasonCharacters
 		}
-		requireKeys(t, want, "a."+string([]byte{byte(c)})+".b")
+		requireKeyReason(t, want, "a."+string([]byte{byte(c)})+".b")
 	}
-	requireKeys(t, sensitive.ReasonCharacters, "", "fetch\u212aey", "\u0441lient.id", "\uff53\uff53\uff4c.x", "a\u200b.b")
+	requireKeyReason(t, sensitive.ReasonCharacters, "", "fetch\u212aey", "\u0441lient.id", "\uff53\uff53\uff4c.x", "a\u200b.b")
 }
 
 func TestAKeyThatSuggestsASecretIsWithheld(t *testing.T) {
@@ -79,18 +79,18 @@ func TestAKeyThatSuggestsASecretIsWithheld(t *testing.T) {
 		title := strings.ToUpper(word[:1]) + word[1:]
 		for _, w := range []string{word, strings.ToUpper(word), title} {
 			for _, sep := range []string{".", "_", "-", "/", "9"} {
-				requireKeys(t, sensitive.ReasonWord, w, "db"+sep+w, w+sep+"id", "db"+sep+w+"2"+sep+"id")
+				requireKeyReason(t, sensitive.ReasonWord, w, "db"+sep+w, w+sep+"id", "db"+sep+w+"2"+sep+"id")
 			}
 		}
-		requireKeys(t, sensitive.ReasonWord, "db"+title, "DB"+title, "my.db"+title+"Hash", word+"Name", title+"ID")
+		requireKeyReason(t, sensitive.ReasonWord, "db"+title, "DB"+title, "my.db"+title+"Hash", word+"Name", title+"ID")
 	}
-	requireKeys(t, sensitive.ReasonWord,
+	requireKeyReason(t, sensitive.ReasonWord,
 		"DBPASSWORD", "dbpasswordfile", "pAsSwOrD", "clientsecret", "accesstoken", "dbpass", "userpw", "apikeyid", "sshkey", "shared.key", "account_key", "api.key", "x-api-key", "my.kEy",
 		"basic.auth.user.info", "dbUser_info", "user1.info2", "user..info", "aws_secret_access_key")
 }
 
 func TestAKeyThatOnlyResemblesAWordForASecretPasses(t *testing.T) {
-	requireKeys(t, sensitive.NotSensitive,
+	requireKeyReason(t, sensitive.NotSensitive,
 		"bypass", "cache.bypass", "compass.mode", "passive", "passive.mode", "passes", "passthrough", "monkey", "turkey.count", "keyboard.layout", "monkeys", "max.tokens", "maxTokens", "partitioner.ignore.keys", "keyspace",
 		"tokenizer.name", "tokens.per.second", "authors", "authority", "oauthbearer", "pinned", "spin", "basalt", "sacred", "atlas.url", "kansas", "user", "info.user", "user.id.info", "UserId", "DBUser",
 		"orders.region", "timeout.sec.retries", "max.in.flight.requests.per.connection", "my-feature_flag/1")

@@ -112,6 +112,7 @@ func leadingRun(text, alphabet string) string {
 	return text[:len(text)-len(strings.TrimLeft(text, alphabet))]
 }
 
+// jsonStart matches the opening brace and the first field name of a JSON object.
 var jsonStart = regexp.MustCompile(`^\{"[ -~]+"\s*:`)
 
 // startsWithEncodedJSON reports whether text starts with a base64-encoded JSON object. It decodes the
@@ -121,6 +122,7 @@ func startsWithEncodedJSON(text string) bool {
 		return false
 	}
 	encoded := leadingRun(text, base64URLAlphabet)
+	// The run may be cut off, so decode only whole groups of four characters.
 	decoded, err := base64.RawURLEncoding.DecodeString(encoded[:len(encoded)/4*4])
 	return err == nil && jsonStart.Match(decoded)
 }
@@ -148,7 +150,8 @@ func isReadable(body string) bool {
 		return false
 	}
 	vowels := len(vowel.FindAllString(body, -1))
-	return vowels*5 >= len(body)
+	return vowels*5 >= len(body) // at least a fifth of the characters are vowels
 }
 
+// isAlnum reports whether c is an ASCII letter or digit. c|0x20 converts a letter to lowercase.
 func isAlnum(c byte) bool { return c >= '0' && c <= '9' || c|0x20 >= 'a' && c|0x20 <= 'z' }

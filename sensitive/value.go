@@ -158,22 +158,23 @@ func hasDSN(text string, isName bool) bool {
 // hasAssignment reports whether text assigns a value to a name that suggests a secret, as in a JAAS
 // configuration, a connection string, a URL query, JSON, YAML or command-line options.
 func hasAssignment(text string) bool {
+	// Rewrite "--password x" as "--password=x" and "Access Key" as "Accesskey", so that the loop finds them.
 	text = spacedKey.ReplaceAllString(commandOption.ReplaceAllString(text, "$1=$2"), "${1}key")
 	for i := range len(text) {
 		if text[i] != '=' && text[i] != ':' {
 			continue
 		}
 		name := strings.TrimRight(text[:i], " \t\"'\\")
-		isPlural := hasAnySuffix(name, []string{"s", "S"}) && endsWithSecretName(name[:len(name)-1])
-		isSingular := endsWithSecretName(name)
-		if !isSingular && !isPlural || endsHostOrScheme(text, i) {
+		isSecretPlural := hasAnySuffix(name, []string{"s", "S"}) && endsWithSecretName(name[:len(name)-1])
+		isSecretName := endsWithSecretName(name)
+		if !isSecretName && !isSecretPlural || endsHostOrScheme(text, i) {
 			continue
 		}
 		value := strings.TrimLeft(text[i:], " \t\r\n\"'\\=:>")
 		if value == "" || strings.IndexByte(",;&)]}", value[0]) >= 0 {
 			continue
 		}
-		if isSingular || !quantityValue.MatchString(value) {
+		if isSecretName || !quantityValue.MatchString(value) {
 			return true
 		}
 	}
@@ -181,8 +182,8 @@ func hasAssignment(text string) bool {
 }
 
 var (
-	// commandOption matches a command-line option and the first character of its value, as in --password
-	// x.
+	// commandOption matches a command-line option and the first character of its value, as in
+	// "--password x".
 	commandOption = regexp.MustCompile(`((?:^|[\s"',;[])--?[A-Za-z][\w.-]*)[\s"',]+([^\s"',-])`)
 	// quantityValue matches a harmless value for a plural name, as in tokens=3.
 	quantityValue = regexp.MustCompile(`^(?:[0-9]{1,7}|true|false|\[\])(?:[\s,;&"'}]|$)`)

@@ -31,6 +31,7 @@ func samples(t *testing.T, verdict string) (values []string) {
 	return values
 }
 
+// Samples with the verdict "leaves" may leave the process as a client ID.
 func TestTheNamesThatJavaReportsPass(t *testing.T) {
 	for _, name := range samples(t, "leaves") {
 		require.Equal(t, sensitive.NotSensitive, sensitive.CheckName(name), name)

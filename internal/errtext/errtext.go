@@ -11,8 +11,8 @@ import (
 const Prefix = "kcfg: "
 
 // Public returns err with Prefix at the start of its message, and without the prefixes of the errors
-// that it wraps. It returns err itself if err is nil or its message is already correct. The two
-// context errors stay unwrapped too, because programs compare them with ==.
+// that it wraps. It returns err itself if err is nil or its message is already correct. It also
+// returns context.Canceled and context.DeadlineExceeded unchanged, because programs compare them with ==.
 func Public(err error) error {
 	if err == nil || err == context.Canceled || err == context.DeadlineExceeded { //nolint:errorlint // only the bare values
 		return err

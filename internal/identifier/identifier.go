@@ -7,7 +7,8 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// These are the values of client.IdentifierType that other packages use.
+// These are the values of client.IdentifierType that this package needs. Only those that other packages use
+// are exported.
 const (
 	ClientID       = "client id"
 	ConfigResource = "config resource"

@@ -14,7 +14,7 @@ const noZstdReason = "zstd needs Produce version 7 (Kafka 2.1); upgrade the brok
 // codec is an override of compression.type.
 type codec struct {
 	id         kgo.CompressionCodecType
-	compressor kgo.Compressor // nil for the configured codec, which keeps its level
+	compressor kgo.Compressor // nil if id is the configured codec, so that its level is kept
 }
 
 // SetCodec applies or removes the override of compression.type. values is the map that Set receives, and
@@ -27,7 +27,7 @@ func (o *Overrides) SetCodec(values map[string]int32, configured string) {
 	}
 	next := &codec{id: kgo.CompressionCodecType(v)}
 	if current := o.codec.Load(); current != nil && current.id == next.id {
-		return // keep its pooled encoders
+		return // keep the current compressor and its pooled encoders
 	}
 	if dynconfig.Text(dynconfig.CompressionType, v) != configured {
 		codecs := map[kgo.CompressionCodecType]kgo.CompressionCodec{
@@ -77,7 +77,7 @@ func (w *compressor) Compress(dst *bytes.Buffer, src []byte, flags ...kgo.Compre
 	case c.compressor != nil:
 		selected = c.compressor
 	}
-	out, used := selected.Compress(dst, src, flags...)
-	w.overrides.recordSent(dynconfig.CompressionType, int32(used), reason)
-	return out, used
+	out, usedCodec := selected.Compress(dst, src, flags...)
+	w.overrides.recordSent(dynconfig.CompressionType, int32(usedCodec), reason)
+	return out, usedCodec
 }

@@ -71,6 +71,7 @@ func (c *conn) Write(b []byte) (int, error) {
 		return c.Conn.Write(b)
 	}
 	key := requestKey(b)
+	// A request starts with 12 bytes: the size of the rest, the API key, the version and the correlation ID.
 	if len(b) < 12 || int(binary.BigEndian.Uint32(b)) != len(b)-4 {
 		c.stopParsing(o, key)
 		return c.Conn.Write(b)

@@ -44,17 +44,19 @@ func TestAWrappedConnectionBehavesLikeTheInnerConnection(t *testing.T) {
 		err  error
 		took time.Duration
 	}
-	after := func(f func()) { time.AfterFunc(time.Second, f) }
-	for name, before := range map[string]func(conn, broker net.Conn){
-		"a response": func(_, broker net.Conn) { after(func() { _, _ = broker.Write(responseFrame(0, 1, 2, 3)) }) },
+	afterOneSecond := func(f func()) { time.AfterFunc(time.Second, f) }
+	for name, beforeReads := range map[string]func(conn, broker net.Conn){
+		"a response": func(_, broker net.Conn) { afterOneSecond(func() { _, _ = broker.Write(responseFrame(0, 1, 2, 3)) }) },
 		"part of a response": func(_, broker net.Conn) {
-			after(func() { _, _ = broker.Write(responseFrame(0, 1, 2, 3)[:9]); broker.Close() })
+			afterOneSecond(func() { _, _ = broker.Write(responseFrame(0, 1, 2, 3)[:9]); broker.Close() })
 		},
-		"part of a size prefix": func(_, broker net.Conn) { after(func() { _, _ = broker.Write(responseFrame(0)[:3]); broker.Close() }) },
-		"a read deadline":       func(conn, _ net.Conn) { _ = conn.SetReadDeadline(time.Now().Add(time.Second)) },
-		"a deadline now":        func(conn, _ net.Conn) { after(func() { _ = conn.SetDeadline(time.Now()) }) },
-		"Close":                 func(conn, _ net.Conn) { after(func() { conn.Close() }) },
-		"closed by the broker":  func(_, broker net.Conn) { after(func() { broker.Close() }) },
+		"part of a size prefix": func(_, broker net.Conn) {
+			afterOneSecond(func() { _, _ = broker.Write(responseFrame(0)[:3]); broker.Close() })
+		},
+		"a read deadline":      func(conn, _ net.Conn) { _ = conn.SetReadDeadline(time.Now().Add(time.Second)) },
+		"a deadline now":       func(conn, _ net.Conn) { afterOneSecond(func() { _ = conn.SetDeadline(time.Now()) }) },
+		"Close":                func(conn, _ net.Conn) { afterOneSecond(func() { conn.Close() }) },
+		"closed by the broker": func(_, broker net.Conn) { afterOneSecond(func() { broker.Close() }) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got [2][]result
@@ -68,7 +70,7 @@ func TestAWrappedConnectionBehavesLikeTheInnerConnection(t *testing.T) {
 					add := func(n int, err error) { got[i] = append(got[i], result{n, err, time.Since(began)}) }
 					go func() { _, _ = broker.Read(make([]byte, 1000)) }()
 					add(conn.Write(requestFrame(kmsg.NewPtrMetadataRequest(), 9, 0)))
-					before(conn, broker)
+					beforeReads(conn, broker)
 					for range 3 {
 						add(conn.Read(make([]byte, 100)))
 						_ = conn.SetDeadline(time.Now().Add(time.Second))
@@ -123,7 +125,7 @@ func TestJoinGroupWaitsForOverridesOnlyWithoutAMemberID(t *testing.T) {
 
 // Kafka does not respond to a Produce with acks=0, but some Kafka-compatible endpoints do.
 func TestResponsesComeInTheOrderOfTheRequests(t *testing.T) {
-	for _, responds := range []bool{false, true} {
+	for _, respondsToProduce := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			inner, broker := net.Pipe()
 			conn := connWithOverrides(inner, values{acksKey: 0})
@@ -137,7 +139,7 @@ func TestResponsesComeInTheOrderOfTheRequests(t *testing.T) {
 					}
 					b := make([]byte, binary.BigEndian.Uint32(size))
 					_, _ = io.ReadFull(broker, b)
-					if responds || b[1] != byte(kmsg.Produce) {
+					if respondsToProduce || b[1] != byte(kmsg.Produce) {
 						go func() {
 							time.Sleep(time.Second)
 							_, _ = broker.Write(responseFrame(int32(binary.BigEndian.Uint32(b[4:])), make([]byte, 1000)...))
@@ -172,8 +174,8 @@ func TestOnConnLostIsCalledOnceAndOnlyAfterAcks0(t *testing.T) {
 			inner, broker := net.Pipe()
 			outer := connWithOverrides(inner, values{acksKey: acks})
 			overridesOf(outer).cfg.AllowNoAck = true
-			lost := 0
-			overridesOf(outer).cfg.OnConnLost = func() { lost++ }
+			connLostCalls := 0
+			overridesOf(outer).cfg.OnConnLost = func() { connLostCalls++ }
 			go func() { _, _ = broker.Read(make([]byte, 1000)) }()
 			_, err := outer.Write(requestFrame(plainProduce(-1), 9, 0))
 			require.NoError(t, err)
@@ -181,14 +183,14 @@ func TestOnConnLostIsCalledOnceAndOnlyAfterAcks0(t *testing.T) {
 				readFrame(t, outer)
 			}
 			time.Sleep(time.Hour)
-			assert.Zero(t, lost)
+			assert.Zero(t, connLostCalls)
 			broker.Close()
 			synctest.Wait()
-			assert.EqualValues(t, 1-acks, lost)
+			assert.EqualValues(t, 1-acks, connLostCalls)
 			_, err = outer.Write(requestFrame(plainProduce(-1), 9, 1))
 			assert.ErrorIs(t, err, io.ErrClosedPipe, "kgo opens another connection")
 			outer.Close()
-			assert.EqualValues(t, 1-acks, lost)
+			assert.EqualValues(t, 1-acks, connLostCalls)
 		})
 	}
 }

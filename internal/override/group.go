@@ -149,7 +149,7 @@ func (g *Group) recordJoin(configured int32, version int16) int32 {
 	g.isMember = true
 	g.configuredTimeout = configured
 	g.joinedAt = time.Now()
-	g.oldBroker = version < 9
+	g.oldBroker = version < 9 // Kafka 3.2 added JoinGroup version 9
 	g.sentTimeout = g.nextTimeout()
 	g.rejoinAt = time.Time{}
 	g.kgoHeartbeatAt = time.Time{}

@@ -38,7 +38,7 @@ func (o *Overrides) UntilHeartbeat() time.Duration {
 	g := &o.Group
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if time.Since(g.kgoHeartbeatAt) > 2*o.cfg.HeartbeatInterval {
+	if time.Since(g.kgoHeartbeatAt) > 2*o.cfg.HeartbeatInterval { // kgo is joining or has stopped heartbeating
 		return o.heartbeatInterval()
 	}
 	if throttle := time.Until(g.throttledUntil); throttle > 0 {
@@ -83,8 +83,9 @@ func (o *Overrides) AddHeartbeat(ctx context.Context, member, sender *kgo.Client
 	return nil
 }
 
-// throttle pauses the added heartbeats. If the next heartbeat waited inside kgo instead, kgo would
-// close the idle connection and send it early on a new one, which extends the member's session.
+// throttle pauses the added heartbeats for d. If the next heartbeat waited out the throttle inside kgo
+// instead, kgo would close the idle connection and send the heartbeat early on a new connection. That would
+// extend the session of a member that the broker has throttled.
 func (g *Group) throttle(d time.Duration) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -101,8 +102,8 @@ type groupSnapshot struct {
 func (g *Group) snapshot() groupSnapshot {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	// If the latest heartbeat is kgo's, then kgo sent it just after ours became due. kgo learns of a
-	// rebalance from that heartbeat, so ours must not force a rejoin.
+	// UntilHeartbeat has just set lastHeartbeatAt. Unless that time is after kgoHeartbeatAt, kgo has sent a
+	// heartbeat since. kgo learns of a rebalance from its own heartbeat, so ours must not force a rejoin.
 	return groupSnapshot{g.kgoHeartbeatAt, g.mayRejoin && g.lastHeartbeatAt.After(g.kgoHeartbeatAt)}
 }
 

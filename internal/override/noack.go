@@ -142,7 +142,7 @@ func (c *noAckConn) awaitBroker() (size int, err error) {
 	}
 	defer func() { c.readErr = c.closeOnError(err) }()
 	for {
-		b, err := c.buf.Peek(8)
+		b, err := c.buf.Peek(8) // the size and the correlation ID
 		if n := c.buf.Buffered(); err != nil && n > 0 && !errors.Is(err, os.ErrDeadlineExceeded) {
 			return n, nil // return the bytes that arrived before the connection failed
 		}

@@ -22,7 +22,8 @@ type Config struct {
 	HeartbeatInterval, FetchMaxWait time.Duration
 	// FetchSizes are the configured values.
 	FetchSizes FetchSizes
-	// UpdateFetchMaxBytes is the client's method. It is called only when an override changes a size.
+	// UpdateFetchMaxBytes is kgo.Client.UpdateFetchMaxBytes. It is called only when an override changes a
+	// fetch size.
 	UpdateFetchMaxBytes func(maxBytes, maxPartitionBytes int32)
 	// AllowNoAck is set if the client accepts an override of acks=0.
 	AllowNoAck bool

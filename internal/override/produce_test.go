@@ -25,40 +25,41 @@ import (
 // It returns the number of records sent to each partition.
 func produceLoad(t *testing.T, cl *kgo.Client, times int, enough func() bool, f func()) (sent [3]int) {
 	t.Helper()
-	var promised, failed, called atomic.Int64
-	for n := 0; called.Load() < int64(times) || !enough(); n++ {
+	var finishedRecords, failedRecords, calls atomic.Int64
+	for n := 0; calls.Load() < int64(times) || !enough(); n++ {
 		p := n % 3
 		cl.Produce(t.Context(), &kgo.Record{Topic: topic, Partition: int32(p), Value: encodeNumber(sent[p])}, func(_ *kgo.Record, err error) {
 			if err != nil {
-				failed.Add(1)
+				failedRecords.Add(1)
 			}
-			if promised.Add(1)%31 == 0 {
-				called.Add(1)
+			if finishedRecords.Add(1)%31 == 0 {
+				calls.Add(1)
 				f()
 			}
 		})
 		sent[p]++
 	}
 	require.NoError(t, cl.Flush(testContext(t)))
-	assert.Zero(t, failed.Load())
-	assert.EqualValues(t, sent[0]+sent[1]+sent[2], promised.Load(), "a promise for each record")
+	assert.Zero(t, failedRecords.Load())
+	assert.EqualValues(t, sent[0]+sent[1]+sent[2], finishedRecords.Load(), "a promise for each record")
 	return sent
 }
 
-// consumeAll returns the numbers in the records of each partition, in log order.
+// consumeAll returns the numbers in the records of each partition, in log order. To know where to stop, it
+// first produces an end marker to each partition.
 func consumeAll(t *testing.T, c *kfake.Cluster, opts ...kgo.Opt) (out [3][]int) {
 	t.Helper()
-	const last = 1 << 62
+	const endMarker = 1 << 62
 	cl := newClient(t, c, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ConsumeTopics(topic))...)
 	for p := range int32(3) {
-		require.NoError(t, cl.ProduceSync(testContext(t), &kgo.Record{Topic: topic, Partition: p, Value: encodeNumber(last)}).FirstErr())
+		require.NoError(t, cl.ProduceSync(testContext(t), &kgo.Record{Topic: topic, Partition: p, Value: encodeNumber(endMarker)}).FirstErr())
 	}
-	for ended := 0; ended < 3; {
+	for endedPartitions := 0; endedPartitions < 3; {
 		fs := cl.PollFetches(testContext(t))
 		require.NoError(t, fs.Err())
 		fs.EachRecord(func(r *kgo.Record) {
-			if n := int(binary.BigEndian.Uint64(r.Value)); n == last {
-				ended++
+			if n := int(binary.BigEndian.Uint64(r.Value)); n == endMarker {
+				endedPartitions++
 			} else {
 				out[r.Partition] = append(out[r.Partition], n)
 			}
@@ -100,6 +101,7 @@ func TestChangingAcksUnderLoadDeliversEachRecordOnceAndInOrder(t *testing.T) {
 		},
 		"SASL reauthentication": {inFlight: 5, broker: []kfake.Opt{
 			kfake.EnableSASL(), kfake.Superuser("SCRAM-SHA-256", "user", "pass"),
+			// kgo reauthenticates about a second early, so a session of 1010ms lasts about 10ms.
 			kfake.BrokerConfigs(map[string]string{"connections.max.reauth.ms": "1010"}),
 		}, opts: []kgo.Opt{auth}, consumerOpts: []kgo.Opt{auth}},
 	} {
@@ -108,10 +110,10 @@ func TestChangingAcksUnderLoadDeliversEachRecordOnceAndInOrder(t *testing.T) {
 			arrived := recordRequests(c, kmsg.Produce, acksOf)
 			handshakes := recordRequests(c, kmsg.SASLHandshake, func(r *kmsg.SASLHandshakeRequest) string { return r.Mechanism })
 			cl, o := newClientWithOverrides(t, c, tc.dial, producerOpts(tc.inFlight, tc.opts...)...)
-			all := []values{{acksKey: 0}, {acksKey: 1}, {acksKey: -1}, nil}
+			choices := []values{{acksKey: 0}, {acksKey: 1}, {acksKey: -1}, nil}
 			ctx := testContext(t)
 			reauthenticated := func() bool { return tc.opts == nil || len(handshakes.all()) > 20 || ctx.Err() != nil }
-			sent := produceLoad(t, cl, 500, reauthenticated, func() { o.Set(all[rand.IntN(len(all))]) })
+			sent := produceLoad(t, cl, 500, reauthenticated, func() { o.Set(choices[rand.IntN(len(choices))]) })
 			for p, got := range consumeAll(t, c, tc.consumerOpts...) {
 				require.Len(t, got, sent[p], "none lost and none twice")
 				for i, n := range got {
@@ -187,7 +189,7 @@ func TestAcksIsNotOverriddenForIdempotentOrNoAckProducers(t *testing.T) {
 	}
 }
 
-func TestEveryProduceVersionSupportsAcks0(t *testing.T) {
+func TestAcks0WorksWithOldAndNewProduceVersions(t *testing.T) {
 	for name, v := range map[string]*kversion.Versions{
 		"0.11": kversion.V0_11_0(), "1.0": kversion.V1_0_0(), "2.0": kversion.V2_0_0(), "2.1": kversion.V2_1_0(),
 		"2.4": kversion.V2_4_0(), "2.8": kversion.V2_8_0(), "3.7": kversion.V3_7_0(), "newest": kversion.Stable(),

@@ -70,7 +70,7 @@ func (r request) encodeResponse(resp kmsg.Response) []byte {
 	resp.SetVersion(r.version)
 	b := binary.BigEndian.AppendUint32(make([]byte, 4, 64), uint32(r.correlationID))
 	if r.flexible {
-		b = append(b, 0)
+		b = append(b, 0) // no tagged fields in the header
 	}
 	b = resp.AppendTo(b)
 	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
@@ -89,6 +89,7 @@ func (o *Overrides) patchFetch(b []byte) {
 		return
 	}
 	o.recordFetchSizes()
+	// In a Fetch, these two values are consecutive 4-byte fields.
 	for i, key := range []string{dynconfig.FetchMaxWait, dynconfig.FetchMinBytes} {
 		switch v, overridden := o.value(key); {
 		case !overridden:
@@ -127,7 +128,8 @@ func (o *Overrides) patchAcks(b []byte) (response []byte) {
 }
 
 // isNonIdempotent reports whether req is known to come from a producer that is neither idempotent nor
-// transactional. For those producers, an unacknowledged batch could leave a gap in the sequence numbers.
+// transactional. Only such a producer can change acks: for an idempotent or transactional producer, an
+// unacknowledged batch could leave a gap in the sequence numbers.
 func isNonIdempotent(req *kmsg.ProduceRequest) bool {
 	const magicOffset, producerIDOffset, headerSize = 16, 43, 61 // in a record batch
 	for _, t := range req.Topics {

@@ -18,10 +18,11 @@ func requestFrame(req kmsg.Request, version int16, correlationID int32) []byte {
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("kgo")).AppendRequest(nil, req, correlationID)
 }
 
+// plainProduce returns a Produce request of a producer that is neither idempotent nor transactional.
 func plainProduce(acks int16) *kmsg.ProduceRequest {
 	records := make([]byte, 100)
 	records[16] = 2                                   // magic
-	binary.BigEndian.PutUint64(records[43:], 1<<64-1) // producer ID
+	binary.BigEndian.PutUint64(records[43:], 1<<64-1) // a producer ID of -1
 	req := kmsg.NewPtrProduceRequest()
 	req.Acks = acks
 	req.TimeoutMillis = 7

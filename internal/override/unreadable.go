@@ -8,7 +8,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// unknownRequest is the key of a write that is too short to contain one.
+// unknownRequest is the result of requestKey for a write that is too short to contain an API key.
 const unknownRequest kmsg.Key = -1
 
 // requestKey returns the API key in the header of the request b.
@@ -75,8 +75,8 @@ func (o *Overrides) forgetConn(c *conn) {
 }
 
 // isUnreadable reports whether a request that could not be parsed keeps the override of key from being
-// applied. For the heartbeat interval, only open connections count, because no request carries that key and
-// would clear the reason.
+// applied. For the heartbeat interval, only open connections count, because no request carries that key, so
+// nothing would ever clear the reason that forgetConn leaves in lastSent.
 func (o *Overrides) isUnreadable(key string) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

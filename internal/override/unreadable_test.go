@@ -19,12 +19,12 @@ func writeCopy(t *testing.T, c net.Conn, b []byte) {
 
 func TestAConnectionStopsParsingAfterAWriteThatIsNotOneRequest(t *testing.T) {
 	produce := requestFrame(plainProduce(-1), 9, 0)
-	for _, first := range [][]byte{produce[:4], produce[:20], slices.Repeat(produce, 2)} {
+	for _, unframedWrite := range [][]byte{produce[:4], produce[:20], slices.Repeat(produce, 2)} {
 		inner := new(fakeConn)
 		c := connWithOverrides(inner, values{acksKey: 1})
-		writeCopy(t, c, first)
+		writeCopy(t, c, unframedWrite)
 		writeCopy(t, c, produce) // could be the value of a record
-		assert.Equal(t, slices.Concat(first, produce), inner.written)
+		assert.Equal(t, slices.Concat(unframedWrite, produce), inner.written)
 
 		o := overridesOf(c)
 		other := wrapConn(new(fakeConn))

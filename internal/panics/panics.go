@@ -24,17 +24,17 @@ func (e *Error) Error() string { return e.message }
 // Handler receives recovered panics. It must not panic itself.
 type Handler func(*Error)
 
-// Recover must be deferred directly. It stops a panic in the code that source names, stores the
-// panic in err unless err is nil, and calls the handler.
+// Recover must be deferred directly. It stops a panic, stores it in *err unless err is nil, and calls the
+// handler. source names the code that panicked in the error's message, such as "the logger".
 func (h Handler) Recover(source string, err *error) { //nolint:gocritic // err points to a result of the caller
 	value := recover() //nolint:revive // callers defer Recover
 	if value == nil {
 		return
 	}
-	arguments := regexp.MustCompile(`(?m)\([^()\n]+\)$`)
+	argumentLists := regexp.MustCompile(`(?m)\([^()\n]+\)$`)
 	recovered := &Error{
-		Stack:   arguments.ReplaceAllString(string(debug.Stack()), "(...)"),
-		message: "panic in " + source + ": " + describe(value),
+		Stack:   argumentLists.ReplaceAllString(string(debug.Stack()), "(...)"),
+		message: "panic in " + source + ": " + describeValue(value),
 	}
 	if err != nil {
 		*err = recovered
@@ -54,7 +54,7 @@ func (h Handler) Call(source string, f func() error) (err error) {
 	return f()
 }
 
-func describe(value any) string {
+func describeValue(value any) string {
 	typeName := fmt.Sprintf("%T", value)
 	fromRuntime := strings.HasPrefix(strings.TrimPrefix(typeName, "*"), "runtime.")
 	if err, ok := value.(runtime.Error); ok && fromRuntime {

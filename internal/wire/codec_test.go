@@ -79,7 +79,7 @@ func TestUnknownTagsAreSkippedButCountTowardConfigsSize(t *testing.T) {
 	r := new(PushConfigRequest)
 	require.NoError(t, r.ReadFrom(b))
 	assert.Equal(t, []sensitive.Entry{{Key: "a", Type: sensitive.Int}}, r.Configs())
-	assert.Equal(t, len(b)-5, r.ConfigsSize())
+	assert.Equal(t, len(b)-5, r.ConfigsSize()) // the last 5 bytes are the request's tagged fields
 }
 
 func TestARequestWithAStringThatIsTooLongIsNotEncoded(t *testing.T) {
@@ -118,10 +118,10 @@ func TestALongErrorMessageIsCutBetweenRunes(t *testing.T) {
 
 // Lengths are untrusted: a small response must not make a client allocate gigabytes.
 func TestReadersAllocateInProportionToTheBody(t *testing.T) {
-	many := make([]byte, 1<<16)
+	padding := make([]byte, 1<<16)
 	for name, m := range golden() {
 		for _, length := range []string{"ffffffff07", "0000ffff", "00000000 0000 ffff 0000ffff"} {
-			src := slices.Concat(unhex(t, length), many)
+			src := slices.Concat(unhex(t, length), padding)
 			var before, after runtime.MemStats
 			runtime.ReadMemStats(&before)
 			_ = m.ReadFrom(src)
@@ -157,14 +157,14 @@ func TestFramesHaveTheHeaderOfTheirSchema(t *testing.T) {
 	}{
 		{NewDescribeClientConfigsRequest(DefaultProtocol()), "0384 0000 01020304 0001 78"},
 		{NewAlterClientConfigsRequest(DefaultProtocol()), "0385 0000 01020304 0001 78"},
-		{NewPushConfigRequest(DefaultProtocol()), "0386 0000 01020304 0001 78 00"}, // flexible: no tags
+		{NewPushConfigRequest(DefaultProtocol()), "0386 0000 01020304 0001 78 00"}, // flexible: ends in a tag count of 0
 	} {
 		frame := f.AppendRequest(nil, tt.r, 0x01020304)
 		assert.Equal(t, tt.r.AppendTo(unhex(t, tt.header)), frame[4:])
 	}
 }
 
-func TestOnlyEntriesThatPassedTheFilterArePushed(t *testing.T) {
+func TestPushConfigRequestReturnsACopyOfItsEntries(t *testing.T) {
 	clean, _ := sensitive.Filter(sensitive.Entry{Key: "acks", Value: "all", Type: sensitive.String})
 	r := NewPushConfigRequest(DefaultProtocol(), clean...)
 	r.Configs()[0].Value = "of a copy"

@@ -68,7 +68,7 @@ func CheckProtocol(p Protocol) error {
 	return nil
 }
 
-// CanonicalCode converts an error code in a response to one of the three RPCs to the code that package
+// CanonicalCode takes the error code from a response of the three RPCs, and returns the code that package
 // errors expects. The codes differ if p assigns other numbers to the proposals' two errors.
 func CanonicalCode(p Protocol, code int16) int16 {
 	switch code {

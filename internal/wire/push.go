@@ -46,7 +46,7 @@ func (r *PushConfigRequest) ConfigsSize() int { return r.configsSize }
 func (*PushConfigRequest) IsFlexible() bool { return true }
 
 func (r *PushConfigRequest) fields(c *codec) {
-	before := len(c.src.Src)
+	unreadBefore := len(c.src.Src)
 	array(c, &r.configs, func(e *sensitive.Entry) {
 		c.string(&e.Key)
 		c.string(&e.Value)
@@ -54,7 +54,7 @@ func (r *PushConfigRequest) fields(c *codec) {
 		c.bool(&e.IsDefault)
 	})
 	if c.reading {
-		r.configsSize = before - len(c.src.Src)
+		r.configsSize = unreadBefore - len(c.src.Src)
 	}
 }
 
@@ -76,7 +76,7 @@ func (r *PushConfigRequest) tags(c *codec) {
 	default:
 		var tags kmsg.Tags
 		tags.Set(instanceTag, r.ClientInstanceID[:])
-		c.dst = tags.AppendEach(append(c.dst, 1))
+		c.dst = tags.AppendEach(append(c.dst, 1)) // 1 is the number of tagged fields
 	}
 }
 

@@ -136,7 +136,9 @@ final class Cluster {
         for (Map.Entry<Report, Long> client : firstReportDue.entrySet())
             if (client.getValue() <= now() && (reported.add(client.getKey()) || intervalElapsed))
                 connection.produce(client.getKey(), client.getKey().json(clusterId, intervalMs));
-        if (intervalElapsed) // the jitter spreads out processes that started together
+        // The jitter spreads out processes that started together. It is up to half of the interval after the
+        // first successful sync, and up to a tenth after that.
+        if (intervalElapsed)
             nextSync = now() + intervalMs - ThreadLocalRandom.current().nextLong(intervalMs / (hasSucceeded ? 10 : 2));
         hasSucceeded = true;
         failing = false;
@@ -146,6 +148,8 @@ final class Cluster {
     private void handleFailure(Throwable e) {
         boolean notSetUp = e instanceof UnknownTopicOrPartitionException;
         boolean isTransient = !notSetUp && (e instanceof IOException || e instanceof RetriableException);
+        // A first transient failure is retried soon. Other failures wait for the interval, except that a
+        // permanent failure waits an hour if no sync has ever succeeded.
         nextSync = now() + (isTransient && !failing ? Math.min(RETRY_MS, intervalMs) : isTransient || hasSucceeded ? intervalMs : HOUR_MS);
         failing = true;
         reported.clear(); // tombstones would fail too

@@ -36,7 +36,8 @@ import org.apache.kafka.common.utils.Time;
  */
 final class Connection {
     private static final int PRODUCE = 0, FETCH = 1, METADATA = 3, TIMEOUT_MS = 10_000, MAX_RESPONSE_BYTES = 4 << 20;
-    // The _POS constants are byte positions in a record batch.
+    // The _POS constants are byte positions in a record batch. MARKER_TYPE_POS is in the key of a control
+    // batch's record, where 1 means commit and 0 means abort.
     private static final int BATCH_HEADER_BYTES = 61, CRC_POS = 17, ATTRIBUTES_POS = 21, LAST_OFFSET_DELTA_POS = 23, MARKER_TYPE_POS = 68;
     private static final Pattern ADDRESS = Pattern.compile("(?:.*//)?\\[?(.+?)]?:(\\d+)");
     private static final Pattern INTERVAL = Pattern.compile("\"intervalMs\":([1-9]\\d{3,7})[,}]");
@@ -51,7 +52,7 @@ final class Connection {
 
     Connection(Map<String, Object> configs) throws ReflectiveOperationException {
         Map<String, Object> resolved = new HashMap<>(configs);
-        resolved.remove("config.providers");
+        resolved.remove("config.providers"); // the client has already resolved the variables in configs
         config = new AbstractConfig(AdminClientConfig.configDef(), resolved, false);
         seeds = new ArrayList<>(config.getList("bootstrap.servers"));
         selector = newSelector();
@@ -95,6 +96,7 @@ final class Connection {
     private Map<Integer, String> fetchLeaders(String topic) throws IOException, InterruptedException {
         Collections.shuffle(seeds);
         ByteBuffer in = null;
+        // Try the last known leader (i is -1), and then up to three seeds.
         for (int i = leader == null ? 0 : -1; in == null; i++)
             try {
                 in = sendRequest(i < 0 ? leader : seeds.get(i), putString(newRequest(METADATA, 4).putInt(1), topic).put((byte) 0)); // no auto-creation
@@ -109,9 +111,9 @@ final class Connection {
         }
         clusterId = readString(in);
         checkErrorCode(skip(in, 8).getShort(), topic); // skip the controller ID and the topic count
-        readString(in);
-        for (int n = skip(in, 1).getInt(); n > 0; n--) {
-            leaders.put(skip(in, 2).getInt(), brokers.get(in.getInt()));
+        readString(in); // topic name
+        for (int n = skip(in, 1).getInt(); n > 0; n--) { // skip the internal flag
+            leaders.put(skip(in, 2).getInt(), brokers.get(in.getInt())); // skip the partition's error code
             skip(in, 4 * in.getInt()); // replicas
             skip(in, 4 * in.getInt()); // in-sync replicas
         }
@@ -126,9 +128,9 @@ final class Connection {
      */
     void produce(Report report, String json) throws IOException, InterruptedException {
         int targetPartition = partition;
-        partition = -1;
+        partition = -1; // set again below if the write succeeds
         ByteBuffer record = ByteBuffer.allocate(Report.MAX_BYTES).put(new byte[3]); // attributes, timestamp delta, offset delta
-        putRecordField(putRecordField(record, report.instance), json).put((byte) 2); // one header
+        putRecordField(putRecordField(record, report.instance), json).put((byte) 2); // one header: 2 is the varint of 1
         putRecordField(putRecordField(record, "replaces"), report.replacesHeader(targetPartition));
         long now = System.currentTimeMillis();
         ByteBuffer batch = ByteBuffer.allocate(Report.MAX_BYTES).putLong(0).putInt(0).putInt(-1).put((byte) 2).putInt(0).putShort((short) 0)
@@ -136,6 +138,7 @@ final class Connection {
         int size = putVarint(batch, record.position()).put(record.array(), 0, record.position()).position(), crc = -1;
         for (int i = ATTRIBUTES_POS * 8; i < size * 8; i++) // Java 8 has no CRC-32C
             crc = crc >>> 1 ^ -((crc ^ batch.get(i / 8) >> i % 8) & 1) & 0x82F63B78;
+        // The batch length is at byte 8, and excludes the 12 bytes of the base offset and the length itself.
         batch.putInt(8, size - 12).putInt(CRC_POS, ~crc);
         ByteBuffer out = newRequest(PRODUCE, 7).putShort((short) -1).putShort((short) 1).putInt(TIMEOUT_MS); // no transaction, acks=1
         report.addOffset(sendPartitionRequest(leader, reportsTopic, putString(out.putInt(1), reportsTopic).putInt(1).putInt(targetPartition).putInt(size).put(batch.array(), 0, size), 0).getLong());
@@ -143,30 +146,31 @@ final class Connection {
     }
 
     /**
-     * Reads the new records of the overrides topic and returns the interval in the last committed header
-     * record. Returns intervalMs if no header was committed since the previous call.
+     * Reads the new records of the overrides topic and returns the interval in the last header record,
+     * ignoring aborted transactions. Returns intervalMs if no such header was written since the previous call.
      */
     long readInterval(String topic, long intervalMs) throws IOException, InterruptedException {
         String address = fetchLeaders(topic).get(0);
-        long offset = overridesOffset, uncommitted = intervalMs;
+        long offset = overridesOffset, latestIntervalMs = intervalMs;
         overridesOffset = 0; // after an error, the next call reads from the beginning
-        for (long before = -1; offset > before;) {
-            before = offset;
+        for (long previousOffset = -1; offset > previousOffset;) {
+            previousOffset = offset;
             ByteBuffer out = newRequest(FETCH, 4).putInt(-1).putInt(0).putInt(0).putInt(1 << 20).put((byte) 1); // no wait, read_committed
             ByteBuffer in = sendPartitionRequest(address, topic, putString(out.putInt(1), topic).putInt(1).putInt(0).putLong(offset).putInt(1 << 20), 4);
             skip(in, 16 * Math.max(0, skip(in, 16).getInt()) + 4); // high watermark, last stable offset, aborted transactions, size
+            // Read each complete batch. Its length is at byte 8, and excludes the first 12 bytes.
             while (in.remaining() > BATCH_HEADER_BYTES && in.remaining() >= 12 + in.getInt(in.position() + 8)) {
                 ByteBuffer batch = ByteBuffer.allocate(12 + in.getInt(in.position() + 8));
                 in.get(batch.array());
                 offset = batch.getLong(0) + batch.getInt(LAST_OFFSET_DELTA_POS) + 1;
                 for (Matcher header = INTERVAL.matcher(new String(batch.array(), UTF_8)); header.find();)
-                    uncommitted = Long.parseLong(header.group(1));
+                    latestIntervalMs = Long.parseLong(header.group(1));
                 if ((batch.getShort(ATTRIBUTES_POS) & 0x20) != 0 && batch.limit() > MARKER_TYPE_POS) // a commit or abort marker
-                    intervalMs = uncommitted = batch.getShort(MARKER_TYPE_POS) == 1 ? uncommitted : intervalMs;
+                    intervalMs = latestIntervalMs = batch.getShort(MARKER_TYPE_POS) == 1 ? latestIntervalMs : intervalMs;
             }
         }
         overridesOffset = offset;
-        return uncommitted;
+        return latestIntervalMs;
     }
 
     /**
@@ -175,8 +179,8 @@ final class Connection {
      */
     private ByteBuffer sendPartitionRequest(String address, String topic, ByteBuffer request, int bytesBeforeTopics) throws IOException, InterruptedException {
         ByteBuffer in = sendRequest(address, request);
-        readString(skip(in, bytesBeforeTopics + 4));
-        checkErrorCode(skip(in, 8).getShort(), topic);
+        readString(skip(in, bytesBeforeTopics + 4)); // skip the topic count and the topic name
+        checkErrorCode(skip(in, 8).getShort(), topic); // skip the partition count and the partition
         return in;
     }
 

@@ -100,6 +100,7 @@ final class Report {
         return String.join(",", offsets);
     }
 
+    /** Remembers the offset of a report that was just written. Only the last five offsets are kept. */
     void addOffset(long offset) {
         offsets.add(Long.toString(offset));
         if (offsets.size() > 5)
@@ -151,6 +152,7 @@ final class Report {
     /** Returns the values that the client uses, for the keys that may be reported. */
     private Map<String, String> effectiveValues(ConfigDef def) {
         Map<String, String> values = new TreeMap<>();
+        // The types before LIST are BOOLEAN, STRING and the numeric types.
         for (ConfigDef.ConfigKey key : def.configKeys().values())
             if (key.name.equals(ASSIGNORS) || key.type.compareTo(ConfigDef.Type.LIST) < 0 && !key.internalConfig && !key.name.matches("(.*\\.)?(sasl|security|ssl)\\..*|.*\\.class(es)?"))
                 values.put(key.name, formatValue(configs.containsKey(key.name) ? ConfigDef.parseType(key.name, configs.get(key.name), key.type) : key.defaultValue));
@@ -185,7 +187,8 @@ final class Report {
 
     /**
      * Kafka 3.0.0 and 3.1.0 ignore their default of enable.idempotence=true (KAFKA-13598). The fix removed
-     * this method, which also identifies vendors' builds with other version numbers.
+     * ProducerConfig.maybeOverrideEnableIdempotence. Checking for that method instead of the version also detects
+     * vendors' builds that have the bug under other version numbers.
      */
     private static boolean idempotenceIsOptIn() {
         return Arrays.stream(ProducerConfig.class.getDeclaredMethods()).anyMatch(method -> method.getName().equals("maybeOverrideEnableIdempotence"));

@@ -47,7 +47,7 @@ class KcfgReporterTest {
             reporter.contextChange(new KafkaMetricsContext("kafka.producer"));
             broker.setSoTimeout(20_000);
             try (Socket connection = broker.accept()) {
-                assertEquals(0, connection.getInputStream().read());
+                assertEquals(0, connection.getInputStream().read()); // the first byte of a request's size
                 assertEquals(1, countReporterThreads());
                 reporter.close();
                 reporter.close();

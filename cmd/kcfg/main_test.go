@@ -32,10 +32,10 @@ func TestTheProgramRunsUntilItIsInterrupted(t *testing.T) {
 	require.NoError(t, broker.Start())
 	line, err := bufio.NewReader(stdout).ReadString('\n')
 	require.NoError(t, err)
-	at := "--bootstrap-server=" + strings.TrimSpace(strings.TrimPrefix(line, "listening on "))
-	require.NoError(t, kcfg("setup", at).Run())
+	bootstrapFlag := "--bootstrap-server=" + strings.TrimSpace(strings.TrimPrefix(line, "listening on "))
+	require.NoError(t, kcfg("setup", bootstrapFlag).Run())
 
-	missing := kcfg("describe", "--topic", "none", at)
+	missing := kcfg("describe", "--topic", "none", bootstrapFlag)
 	require.Error(t, missing.Run())
 	assert.Equal(t, 2, missing.ProcessState.ExitCode())
 

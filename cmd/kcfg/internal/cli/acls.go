@@ -77,24 +77,26 @@ all other users. Except on kcfg's own topics, --apply creates such an ACL only w
 	return cmd
 }
 
-// createACLs creates the ACLs that the plan requires, and returns those that it created. The first ACL on a
-// resource can deny access to all other users, so only force creates such ACLs. Without force, createACLs
-// changes nothing if the plan names one of these resources. It skips the other first ACLs, because no
-// principal needs them while the resource is open to everyone.
+// createACLs creates the ACLs that the plan requires, and returns those that it created.
+//
+// The first ACL on a resource can deny access to all other users, so createACLs creates a first ACL only if
+// force is set. Without force, it fails and changes nothing if a first ACL is for a resource that the operator
+// named with --topic, --group or --brokers. It skips any other first ACL, because no principal needs the ACL
+// while the resource is open to everyone.
 func (a *app) createACLs(ctx context.Context, s session, plan admin.ACLPlan, force bool) ([]admin.ACL, error) {
-	acls, first, err := s.SplitACLs(ctx, admin.RequiredACLs(plan))
+	acls, firstACLs, err := s.SplitACLs(ctx, admin.RequiredACLs(plan))
 	if err != nil {
 		return nil, err
 	}
-	a.warnAboutFirstACLs(ctx, s, acls, first, force)
-	inPlan := func(acl admin.ACL) bool {
+	a.warnAboutFirstACLs(ctx, s, acls, firstACLs, force)
+	isForNamedResource := func(acl admin.ACL) bool {
 		return slices.ContainsFunc(plan.Resources, func(r admin.Resource) bool {
 			return r.Name == acl.Name || r.Name == "" && acl.Type == kmsg.ACLResourceTypeCluster
 		})
 	}
 	if force {
-		acls = append(acls, first...)
-	} else if slices.ContainsFunc(first, inPlan) {
+		acls = append(acls, firstACLs...)
+	} else if slices.ContainsFunc(firstACLs, isForNamedResource) {
 		return nil, errors.New("nothing was changed; to create the ACLs anyway, add --force " + firstACLGuard)
 	}
 	acls, err = s.CreateACLs(ctx, acls)
@@ -117,8 +119,9 @@ func addForceFlag(fs *pflag.FlagSet, force *bool) {
 	})
 }
 
-// warnAboutFirstACLs warns about the users that may lose access when a resource gets its first ACL, and about
-// the permissions that the safe ACLs leave to all users.
+// warnAboutFirstACLs warns about the users that may lose access when a resource gets its first ACL. It also
+// warns if the safe ACLs grant permissions to all users, which preserves their access to the kcfg topics.
+// safe and first are the two results of admin.Client.SplitACLs.
 func (a *app) warnAboutFirstACLs(ctx context.Context, s session, safe, first []admin.ACL, forced bool) {
 	if slices.ContainsFunc(safe, func(acl admin.ACL) bool { return acl.Principal == "User:*" }) {
 		a.warn("all users keep application permissions on the kcfg topics; only the named operators can change overrides")
@@ -128,7 +131,7 @@ func (a *app) warnAboutFirstACLs(ctx context.Context, s session, safe, first []a
 	}
 	resources := make(map[string]bool)
 	granted := make(map[string]bool)
-	others := make(map[string]bool)
+	deniedUsers := make(map[string]bool)
 	for _, acl := range first {
 		resources[strings.ToLower(acl.Type.String())+" "+acl.Name] = true
 		granted[acl.Principal] = true
@@ -136,15 +139,15 @@ func (a *app) warnAboutFirstACLs(ctx context.Context, s session, safe, first []a
 	reports, _ := s.Reports(ctx) // the reports only add user names to the warning
 	for _, c := range reports.Clients {
 		if c.User != "" && !granted["User:"+c.User] {
-			others["User:"+c.User] = true
+			deniedUsers["User:"+c.User] = true
 		}
 	}
-	list := func(set map[string]bool) string { return joinTruncated(slices.Sorted(maps.Keys(set))) }
-	denied := "everyone except super users and " + list(granted)
-	if len(others) > 0 {
-		denied += ". Affected users with reporting clients: " + list(others)
+	joinSorted := func(set map[string]bool) string { return joinTruncated(slices.Sorted(maps.Keys(set))) }
+	denied := "everyone except super users and " + joinSorted(granted)
+	if len(deniedUsers) > 0 {
+		denied += ". Affected users with reporting clients: " + joinSorted(deniedUsers)
 	}
-	a.warn("if the brokers have allow.everyone.if.no.acl.found=true, the first ACL on %s denies access to %s", list(resources), denied)
+	a.warn("if the brokers have allow.everyone.if.no.acl.found=true, the first ACL on %s denies access to %s", joinSorted(resources), denied)
 	if !forced {
 		a.warn("skipped these ACLs, which are unnecessary while everyone has access; to create them, add --force %s", firstACLGuard)
 	}

@@ -75,7 +75,7 @@ func (a *app) alterCommand() *cobra.Command {
 				flags.doneMessage = `Done. Run "kcfg status" to follow the rollout. "kcfg undo" reverts the overrides, but not the quotas.`
 			}
 			return a.executeProposal(cmd.Context(), &flags, func(ctx context.Context, s session, state *clusterState) (*proposal, error) {
-				if err := alt.checkQuotaLimit(ctx, s, flags.maxClients); err != nil {
+				if err := alt.checkMaxClientsForQuotas(ctx, s, flags.maxClients); err != nil {
 					return nil, err
 				}
 				return alt.propose(ctx, s, state)
@@ -97,8 +97,8 @@ func (a *app) alterCommand() *cobra.Command {
 }
 
 // classifyAndValidate splits the changes into overrides and broker-side changes, which use different APIs,
-// and validates them together with the flags. flagSet reports whether a flag is on the command line.
-func (alt *alteration) classifyAndValidate(changes []keyChange, flags *planFlags, flagSet func(flag string) bool) error {
+// and validates them together with the flags. flagGiven reports whether a flag is on the command line.
+func (alt *alteration) classifyAndValidate(changes []keyChange, flags *planFlags, flagGiven func(flag string) bool) error {
 	if err := validateChanges(alt.entity, changes); err != nil {
 		return err
 	}
@@ -109,7 +109,7 @@ func (alt *alteration) classifyAndValidate(changes []keyChange, flags *planFlags
 			alt.brokerSide = append(alt.brokerSide, c)
 		}
 	}
-	isTrial := flagSet("for") || flagSet("percent")
+	isTrial := flagGiven("for") || flagGiven("percent")
 	if err := alt.entity.requireNames(); err != nil && (!alt.allUsers || len(alt.brokerSide) > 0) {
 		return err
 	}
@@ -120,9 +120,9 @@ func (alt *alteration) classifyAndValidate(changes []keyChange, flags *planFlags
 		return errors.New("--max-clients cannot be checked for an IP quota, because clients do not report their addresses")
 	case isTrial && len(alt.brokerSide) > 0:
 		return fmt.Errorf("--for and --percent do not apply to the quota %s; change it in a separate command", alt.brokerSide[0].Key)
-	case flagSet("for") && alt.duration <= 0:
+	case flagGiven("for") && alt.duration <= 0:
 		return errors.New("--for must be greater than zero")
-	case flagSet("percent") && (alt.percent < 1 || alt.percent > 99):
+	case flagGiven("percent") && (alt.percent < 1 || alt.percent > 99):
 		return errors.New("--percent must be from 1 to 99")
 	}
 	return nil
@@ -132,7 +132,7 @@ func (alt *alteration) classifyAndValidate(changes []keyChange, flags *planFlags
 // Such a change needs no confirmation.
 func (a *app) runBrokerSideAlter(ctx context.Context, alt *alteration, flags *planFlags) error {
 	return a.withSession(ctx, func(ctx context.Context, s session) error {
-		if err := alt.checkQuotaLimit(ctx, s, flags.maxClients); err != nil {
+		if err := alt.checkMaxClientsForQuotas(ctx, s, flags.maxClients); err != nil {
 			return err
 		}
 		p := planView{Done: !flags.dryRun}
@@ -254,31 +254,34 @@ func (alt *alteration) alterBrokerSide(ctx context.Context, s session, validateO
 
 const redacted = "[redacted]"
 
-// redact replaces the sensitive values in the changes of a resource.
+// redact replaces the sensitive values in the changes of a resource. described holds the resource's current
+// configs, in which the broker marks the sensitive keys.
 func (s session) redact(ctx context.Context, entity configEntity, changes []plannedChange, described []configEntry) error {
 	resource := entity.resource()
 	if resource.Type == kmsg.ConfigResourceTypeBrokerLogger { // the values are log levels
 		return nil
 	}
 	isBroker := resource.Type == kmsg.ConfigResourceTypeBroker
-	known := described
-	if isBroker && resource.Name == "" { // the default entity lists only the keys that are set
+	knownKeys := described
+	// The default broker entity lists only the keys that are set, so ask the individual brokers which keys are
+	// sensitive.
+	if isBroker && resource.Name == "" {
 		all, err := s.describeResources(ctx, configEntity{{Type: entity[0].Type, anyName: true}}, true)
 		if err != nil && len(all) == 0 {
 			return err
 		}
-		known = all
+		knownKeys = all
 	}
 	for i := range changes {
 		c := &changes[i]
 		hasKey := func(s configEntry) bool { return s.Key == c.Key }
-		hidden := isBroker // Kafka treats unknown broker keys as sensitive, since plugins define them
-		if at := slices.IndexFunc(known, hasKey); at >= 0 {
-			hidden = known[at].Sensitive
+		isSensitive := isBroker // Kafka treats unknown broker keys as sensitive, since plugins define them
+		if at := slices.IndexFunc(knownKeys, hasKey); at >= 0 {
+			isSensitive = knownKeys[at].Sensitive
 		}
-		hidden = hidden || sensitive.Check(c.Key, sensitive.String) != sensitive.NotSensitive
-		c.Now = redactValue(c.Now, hidden)
-		c.Then = redactValue(c.Then, hidden)
+		isSensitive = isSensitive || sensitive.Check(c.Key, sensitive.String) != sensitive.NotSensitive
+		c.Now = redactValue(c.Now, isSensitive)
+		c.Then = redactValue(c.Then, isSensitive)
 		at := slices.IndexFunc(described, hasKey)
 		if at >= 0 && described[at].Sensitive && described[at].Source != kmsg.ConfigSourceDefaultConfig.String() {
 			c.Now = new(redacted) // the key is set, but the broker withholds its value
@@ -287,8 +290,8 @@ func (s session) redact(ctx context.Context, entity configEntity, changes []plan
 	return nil
 }
 
-func redactValue(value *string, hidden bool) *string {
-	if value != nil && (hidden || sensitive.CheckValue(*value) != sensitive.NotSensitive) {
+func redactValue(value *string, keyIsSensitive bool) *string {
+	if value != nil && (keyIsSensitive || sensitive.CheckValue(*value) != sensitive.NotSensitive) {
 		return new(redacted)
 	}
 	return value

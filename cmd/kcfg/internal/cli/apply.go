@@ -85,8 +85,9 @@ func proposeFile(s session, state *clusterState, file *overridefile.File, prune 
 	proposed := new(proposal)
 	checked := make(map[dynconfig.Entity]bool)
 	for _, o := range overrides {
-		onlyReason := reflect.DeepEqual(o.Setting, state.forPlan().Stored(o.Target()).Setting)
-		if !onlyReason && !checked[o.Entity] {
+		// If only the reason changes, no client is affected, so the target needs no check.
+		onlyReasonChanges := reflect.DeepEqual(o.Setting, state.forPlan().Stored(o.Target()).Setting)
+		if !onlyReasonChanges && !checked[o.Entity] {
 			checked[o.Entity] = true
 			proposed.objections = append(proposed.objections, plan.CheckTarget(o.Entity, state.clients)...)
 		}

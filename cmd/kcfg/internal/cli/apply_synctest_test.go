@@ -66,7 +66,7 @@ func TestPlanWarnsThatARemovalUnmasksAViolation(t *testing.T) {
 
 func TestDriftListsChangesSinceASnapshot(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		run := func(id, release, library, linger string) {
+		reportClients := func(id, release, library, linger string) {
 			for _, n := range []string{"1", "2", "3"} {
 				fx.produceReports(newReport(id+release+n, func(r *pushconfig.Report) {
 					r.ClientID = id
@@ -79,14 +79,14 @@ func TestDriftListsChangesSinceASnapshot(t *testing.T) {
 		}
 		fx.mustRun("setup")
 		for _, id := range []string{"orders", "same", "old"} {
-			run(id, "v2.0.0", "kgo/v1.20.0", "10")
+			reportClients(id, "v2.0.0", "kgo/v1.20.0", "10")
 		}
 		against := []string{"drift", "--against", fx.writeTempFile(fx.mustRun("clients", "-o", "json"))}
 		assert.Regexp(t, "^0 applications changed", fx.mustRun(against...))
 		time.Sleep(time.Hour)
-		run("orders", "v2.1.0", "kgo/v1.22.4", "0")
-		run("same", "v2.1.0", "kgo/v1.20.0", "10")
-		run("fresh", "v1.0.0", "kgo/v1.22.4", "10")
+		reportClients("orders", "v2.1.0", "kgo/v1.22.4", "0")
+		reportClients("same", "v2.1.0", "kgo/v1.20.0", "10")
+		reportClients("fresh", "v1.0.0", "kgo/v1.22.4", "10")
 		fx.runGolden("drift-against", against...)
 		assert.Regexp(t, `CHANGE\norders +alice +linger.ms 10 -> 0 .*\n1 application`, fx.mustRun(append(against, "--where", "linger.ms == 0", "--key", "linger.ms")...))
 		assert.Regexp(t, `CHANGE\nold +alice +gone`, fx.mustRun(append(against, "--client-id", "old")...))

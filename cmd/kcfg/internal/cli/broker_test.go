@@ -49,9 +49,9 @@ func TestBrokerExamplesWork(t *testing.T) {
 		if i := slices.Index(args, "--port"); i >= 0 {
 			args = slices.Delete(args, i, i+2) // the port may be in use
 		}
-		_, addr, end := startBroker(t, append(args, "--port", "0")...)
+		_, addr, stopBroker := startBroker(t, append(args, "--port", "0")...)
 		assert.NotEmpty(t, mustRun(t, "describe", "--entity-type", "topics", "--bootstrap-server", addr), line)
-		assert.Equal(t, exitOK, end(), "an interrupt is a normal exit")
+		assert.Equal(t, exitOK, stopBroker(), "an interrupt is a normal exit")
 	}
 }
 

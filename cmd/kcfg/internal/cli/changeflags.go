@@ -124,8 +124,8 @@ func validateChanges(entity configEntity, changes []keyChange) error {
 		case entity[0].Type == "ip":
 			return fmt.Errorf("%s is not a valid IP quota; use %s", change.Key, strings.Join(ipQuotas[:], ", "))
 		default:
-			for _, p := range entity {
-				if !p.anyName && (p.Name == nil || p.Type == "user" && *p.Name == "") {
+			for _, component := range entity {
+				if !component.anyName && (component.Name == nil || component.Type == "user" && *component.Name == "") {
 					return fmt.Errorf("%s cannot be overridden for a default entity; name the user with --user, or use --all-users", change.Key)
 				}
 			}

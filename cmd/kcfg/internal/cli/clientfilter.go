@@ -85,7 +85,8 @@ func (f *clientFilter) selectFrom(all []*fleet.Client) (out []*fleet.Client) {
 }
 
 // scope converts the overrides to the form that package fleet evaluates clients against. It also reads the
-// history if the reports require that.
+// history if a client's state can depend on when an override changed. The RPC transport has no history, and its
+// header has version 0.
 func (s session) scope(ctx context.Context, stored admin.Overrides, reports []admin.ClientReport) (*fleet.Scope, error) {
 	var history []dynconfig.Event
 	var err error
@@ -95,7 +96,8 @@ func (s session) scope(ctx context.Context, stored admin.Overrides, reports []ad
 	return fleet.NewScope("", stored, history, s.Now()), err
 }
 
-// readScope reads the overrides. If that fails, clients keep the states that they report.
+// readScope reads the overrides and returns their scope. If that fails, it returns a scope without overrides,
+// so each client is shown with the override states that it last reported.
 func (a *app) readScope(ctx context.Context, s session, reports []admin.ClientReport) *fleet.Scope {
 	var scope *fleet.Scope
 	stored, err := s.Overrides(ctx)

@@ -75,6 +75,7 @@ func TestClientsShowAndDriftMatchGoldenFiles(t *testing.T) {
 	})
 }
 
+// Each digit of an expected value identifies one selected client: "2" is the instance 00000002-93a1.
 func TestFiltersSelectClients(t *testing.T) {
 	withSampleReports(t, func(fx *fixture) {
 		for args, want := range map[string]string{

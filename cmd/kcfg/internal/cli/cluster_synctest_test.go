@@ -113,7 +113,9 @@ func TestPercentAsksBeforeSelectingAnOversizedGroup(t *testing.T) {
 func TestCommandsUseTheBrokersClock(t *testing.T) {
 	for _, offset := range []time.Duration{-3 * time.Hour, 3 * time.Hour} {
 		withCluster(t, func(fx *fixture) {
-			intercept(fx, kmsg.ApiVersions, func(r *kmsg.ApiVersionsRequest) kmsg.Response { // kfake has no quorum
+			// The command reads the brokers' clock from DescribeQuorum, which kfake does not implement. Offer
+			// the request, and answer it with a shifted time.
+			intercept(fx, kmsg.ApiVersions, func(r *kmsg.ApiVersionsRequest) kmsg.Response {
 				resp := &kmsg.ApiVersionsResponse{Version: r.Version}
 				v := kversion.V3_9_0()
 				v.SetMaxKeyVersion(kmsg.DescribeQuorum.Int16(), 1)

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 )
 
-// withoutRequest makes the broker stop offering a request.
-func (fx *fixture) withoutRequest(missing kmsg.Key) {
+// disableRequest makes the broker stop offering a request.
+func (fx *fixture) disableRequest(missing kmsg.Key) {
 	intercept(fx, kmsg.ApiVersions, func(r *kmsg.ApiVersionsRequest) kmsg.Response {
 		resp := &kmsg.ApiVersionsResponse{Version: r.Version}
 		kversion.V3_5_0().EachMaxKeyVersion(func(key, version int16) {
@@ -39,7 +39,7 @@ func TestDescribeWorksWithoutTheQuotaAPI(t *testing.T) {
 					return &kmsg.DescribeClientQuotasResponse{Version: r.Version, ErrorCode: kerr.UnsupportedVersion.Code}
 				})
 			} else {
-				fx.withoutRequest(kmsg.DescribeClientQuotas)
+				fx.disableRequest(kmsg.DescribeClientQuotas)
 			}
 			r := fx.runLine("describe --entity-type users")
 			assert.Equal(t, exitOK, r.code, r.err)
@@ -56,7 +56,7 @@ func TestSetupAndRestoreOfferReportsOnlyWithoutTransactions(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "overrides.yaml")
 		require.NoError(t, os.WriteFile(file, []byte(fx.mustRun("describe", "--entity-type", "overrides", "-o", "yaml")), 0o600))
 		require.NoError(t, fx.kfake.DeleteTopic("_kcfg_dynamic_configs"))
-		fx.withoutRequest(kmsg.EndTxn)
+		fx.disableRequest(kmsg.EndTxn)
 		for _, args := range [][]string{{"setup"}, {"restore", file, "--dry-run"}, {"restore", file, "--yes"}} {
 			r := fx.run(args...)
 			assert.Equal(t, exitFailed, r.code)

@@ -55,8 +55,8 @@ The command fails if the trials have expired, or if --user or --client-id select
 						}
 					}
 					confirmed, err := s.ConfirmFunc(ctx, c, func(t dynconfig.Target) bool { return filter.matches(t.Entity) })
-					filtered := filter != entityFilter{}
-					if err == nil && filtered && len(confirmed) == 0 {
+					hasFilter := filter != entityFilter{}
+					if err == nil && hasFilter && len(confirmed) == 0 {
 						return nil, errors.New(`no trial is running for the given user or client ID; run "kcfg history" to see whether it has ended`)
 					}
 					return confirmed, err

@@ -53,20 +53,21 @@ func TestCommandsAPIAndMetricsAgreeWithTheRequestsAtTheBroker(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a := &consistencyTest{
-					liveFleet: newLiveFleet(t),
-					rand:      rand.New(rand.NewPCG(seed, 1)),
-					setFor:    make(map[string]dynconfig.Entity),
-					trialEnds: make(map[int]bool),
+					liveFleet:     newLiveFleet(t),
+					rand:          rand.New(rand.NewPCG(seed, 1)),
+					entityByValue: make(map[string]dynconfig.Entity),
+					trialEnds:     make(map[int]bool),
 				}
-				moved := 0
-				// A short sequence may consist of trials that select no client.
-				for a.steps < *agreeSteps || moved == 0 && a.steps < 14 {
+				stepsWithEffect := 0
+				// A short sequence may change no request, for example if its trials select no client. In that
+				// case, continue until a request changes, for at most 14 steps in total.
+				for a.steps < *agreeSteps || stepsWithEffect == 0 && a.steps < 14 {
 					if a.step() {
-						moved++
+						stepsWithEffect++
 					}
 					require.False(t, t.Failed())
 				}
-				assert.Positive(t, moved, "steps that changed a request")
+				assert.Positive(t, stepsWithEffect, "steps that changed a request")
 			})
 		})
 	}
@@ -80,9 +81,9 @@ type consistencyTest struct {
 	rand      *rand.Rand
 	suspended bool
 	// Each numeric value is set only once, so a request shows which override won.
-	setFor    map[string]dynconfig.Entity
-	steps     int
-	trialEnds map[int]bool // steps in which a trial may end
+	entityByValue map[string]dynconfig.Entity
+	steps         int
+	trialEnds     map[int]bool // steps in which a trial may end
 }
 
 // step runs one step and reports whether the clients' requests changed.
@@ -102,18 +103,18 @@ func (a *consistencyTest) step() bool {
 	assert.Equal(a, exitOK, code, "status after all clients have followed")
 	want := make(map[dynconfig.Target]int)
 	for field, value := range a.requestValues() {
-		if entity, ok := a.setFor[value]; ok {
+		if entity, ok := a.entityByValue[value]; ok {
 			want[dynconfig.Target{Entity: entity, Key: field.key}]++
 		}
 	}
 	maps.DeleteFunc(applied, func(t dynconfig.Target, n int) bool { return n == 0 || t.Key == dynconfig.Acks })
 	assert.Equal(a, want, applied, "clients per override")
 
-	moved := !maps.Equal(before, a.requestValues())
-	if moved && !a.trialEnds[a.steps] {
+	requestsChanged := !maps.Equal(before, a.requestValues())
+	if requestsChanged && !a.trialEnds[a.steps] {
 		assert.Equal(a, exitTimedOut, codeWhileFrozen, "status before the clients have followed")
 	}
-	return moved
+	return requestsChanged
 }
 
 func (a *consistencyTest) randomChange() {
@@ -123,7 +124,7 @@ func (a *consistencyTest) randomChange() {
 	value := []string{"1", "all"}[a.rand.IntN(2)]
 	if key != dynconfig.Acks {
 		value = strconv.Itoa(50_000 + a.steps)
-		a.setFor[value] = change.Entity
+		a.entityByValue[value] = change.Entity
 	}
 	change.Set = map[string]string{key: value}
 	stored, err := a.admin.Overrides(a.Context())
@@ -144,6 +145,7 @@ func (a *consistencyTest) randomChange() {
 	case n < 6:
 		change.Percent = 50
 	case n < 7:
+		// End the trial two steps from now, shortly after that step has unfrozen the clients.
 		change.Until = time.Now().Add(2*stepLength + 2*frozenFor)
 		a.trialEnds[a.steps+2] = true
 	}
@@ -286,7 +288,7 @@ func newLiveFleet(t *testing.T) *liveFleet {
 		f.startClient(fmt.Sprint("v", i), c[0], c[1])
 	}
 	time.Sleep(20 * time.Second)
-	require.Len(t, f.requestValues(), 3*len(clients))
+	require.Len(t, f.requestValues(), 3*len(clients)) // observe records three keys for each client
 	return f
 }
 

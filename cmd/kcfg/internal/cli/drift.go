@@ -81,7 +81,7 @@ func driftTable(t *output.Table, by string, found []fleet.DriftValue) {
 // saved. An application is compared as a whole if the filter selects any of its clients, either in the
 // snapshot or now. If keys is not nil, only changes of those keys are printed.
 func (a *app) printDriftSince(ctx context.Context, path string, filter *clientFilter, keys []string) error {
-	before, err := snapshot.Read(path)
+	saved, err := snapshot.Read(path)
 	if err != nil {
 		return err
 	}
@@ -95,23 +95,23 @@ func (a *app) printDriftSince(ctx context.Context, path string, filter *clientFi
 		filter.rules = unfiltered.rules
 		filter.now = unfiltered.now
 		current := snapshot.FileOfClients(all)
-		if len(all) > 0 && len(before.Clients) > 0 && all[0].Cluster != before.Clients[0].Cluster {
+		if len(all) > 0 && len(saved.Clients) > 0 && all[0].Cluster != saved.Clients[0].Cluster {
 			a.warn("the snapshot is from a different cluster")
 		}
-		savedApps, currentApps := before.Applications(), current.Applications()
+		savedApps, currentApps := saved.Applications(), current.Applications()
 		diffs := []snapshot.Application{}
-		for _, diff := range current.Snapshot().Since(before.Snapshot()) {
+		for _, diff := range current.Snapshot().Since(saved.Snapshot()) {
 			diff.Changes = slices.DeleteFunc(diff.Changes, func(c snapshot.Change) bool { return keys != nil && !slices.Contains(keys, c.Key) })
 			if (keys == nil || len(diff.Changes) > 0) && slices.ContainsFunc(slices.Concat(savedApps[diff.Key], currentApps[diff.Key]), func(c snapshot.Client) bool {
-				asSaved := fleet.Scope{Now: filter.now}
-				return filter.selectFrom(asSaved.Clients([]admin.ClientReport{{Report: c.Report, Silent: c.Silent}}, filter.rules)) != nil
+				noOverrides := fleet.Scope{Now: filter.now}
+				return filter.selectFrom(noOverrides.Clients([]admin.ClientReport{{Report: c.Report, Silent: c.Silent}}, filter.rules)) != nil
 			}) {
 				diffs = append(diffs, diff)
 			}
 		}
-		return a.printer.Print(map[string]any{"since": before.Taken, "applications": diffs}, func(t *output.Table) {
+		return a.printer.Print(map[string]any{"since": saved.Taken, "applications": diffs}, func(t *output.Table) {
 			snapshotDiffTable(t, diffs)
-			t.Line("%s changed since %s.", pluralize(len(diffs), "application"), cmp.Or(formatTime(before.Taken), "the snapshot"))
+			t.Line("%s changed since %s.", pluralize(len(diffs), "application"), cmp.Or(formatTime(saved.Taken), "the snapshot"))
 		})
 	})
 }

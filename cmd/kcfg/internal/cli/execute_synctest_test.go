@@ -32,7 +32,7 @@ func TestAlterRunsAnInteractiveCanaryOnTheDemo(t *testing.T) {
 func TestAlterChangesNothingWithoutApproval(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup", "--name", "prod-eu")
-		for i := range 21 {
+		for i := range 21 { // one more than maxClientsForYes
 			fx.produceReports(newReport(fmt.Sprint("many-", i), func(r *pushconfig.Report) { r.User = "bob" }))
 		}
 		fx.produceReports(newReport("one", nil))
@@ -112,7 +112,8 @@ func TestChangesAreConfirmedSuspendedListedAndUndone(t *testing.T) {
 		fx.mustRun("resume", "--yes")
 		assert.Contains(t, fx.mustRun("resume", "--yes"), "nothing to change")
 
-		id := strings.Fields(strings.SplitAfter(fx.mustRun("history"), "\n")[5])[0] // the first change
+		// The first change is listed below the column titles, the resume, the suspend, the confirm and the trial.
+		id := strings.Fields(strings.SplitAfter(fx.mustRun("history"), "\n")[5])[0]
 		r := fx.run("undo", id, "--yes")
 		assert.Equal(t, exitFailed, r.code)
 		assert.Contains(t, r.err, "has a newer change")

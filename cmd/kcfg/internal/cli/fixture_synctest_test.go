@@ -75,7 +75,8 @@ func (fx *fixture) mustRun(args ...string) string {
 	return r.out
 }
 
-// watchProgress matches the lines of a --watch, whose duration depends on the jitter of the polls.
+// watchProgress matches the "still waiting" notices of --watch. mustRun ignores them, because the jitter of the
+// clients' polls decides whether they appear.
 var watchProgress = regexp.MustCompile(`(?m)^kcfg: still waiting after \w+: some clients have not applied.*\n`)
 
 var timestampPattern = regexp.MustCompile(`2000-01-01T[0-9:.]+Z`)

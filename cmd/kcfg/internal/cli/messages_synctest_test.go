@@ -89,7 +89,7 @@ func TestAlterRetriesThroughABrokerFailover(t *testing.T) {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRun("setup")
 			fx.produceReports(newReport("one", nil))
-			recoversAt := time.Now().Add(18 * time.Second)
+			recoversAt := time.Now().Add(18 * time.Second) // within the default --timeout of 30 seconds
 			fx.kfake.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
 				fx.kfake.KeepControl()
 				return nil, io.EOF, time.Now().Before(recoversAt)

@@ -38,7 +38,7 @@ type planView struct {
 
 	delay         time.Duration // until the change is effective
 	interval      time.Duration // between polls
-	changesHeader bool          // the command suspends, resumes or restores, which matters even without Changes
+	changesHeader bool          // set by suspend, resume and restore, which write the header even if Changes is empty
 	forced        []string      // guards named in --force
 }
 
@@ -102,6 +102,7 @@ func (p *planView) countMembers(ctx context.Context, s session, state *clusterSt
 	for i := range p.Groups {
 		p.Groups[i].Members = max(p.Groups[i].Members, members[p.Groups[i].Name])
 	}
+	// Subtract the members that report, which leaves the members that do not.
 	for _, c := range state.clients {
 		members[c.Group]--
 	}

@@ -119,14 +119,14 @@ func TestSuspendProceedsWhileTheReportsHaveNoLeader(t *testing.T) {
 		fx.mustRun(splitArgs("alter --user alice --set heartbeat.interval.ms=2005 --yes")...)
 		fx.kfake.ControlKey(kmsg.ListOffsets.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			fx.kfake.KeepControl()
-			asked := r.(*kmsg.ListOffsetsRequest).Topics[0]
-			failed := make([]kmsg.ListOffsetsResponseTopicPartition, len(asked.Partitions))
+			requestedTopic := r.(*kmsg.ListOffsetsRequest).Topics[0]
+			failed := make([]kmsg.ListOffsetsResponseTopicPartition, len(requestedTopic.Partitions))
 			for i := range failed {
-				failed[i].Partition = asked.Partitions[i].Partition
+				failed[i].Partition = requestedTopic.Partitions[i].Partition
 				failed[i].ErrorCode = kerr.LeaderNotAvailable.Code
 			}
-			topics := []kmsg.ListOffsetsResponseTopic{{Topic: asked.Topic, Partitions: failed}}
-			return &kmsg.ListOffsetsResponse{Version: r.GetVersion(), Topics: topics}, nil, asked.Topic == "_kcfg_clients"
+			topics := []kmsg.ListOffsetsResponseTopic{{Topic: requestedTopic.Topic, Partitions: failed}}
+			return &kmsg.ListOffsetsResponse{Version: r.GetVersion(), Topics: topics}, nil, requestedTopic.Topic == "_kcfg_clients"
 		})
 		assert.NotEqual(t, exitOK, fx.run("suspend", "--yes", "--max-clients", "5").code)
 		r := fx.run("suspend", "--yes")

@@ -44,11 +44,11 @@ func (p *planView) table(t *output.Table) {
 	}
 	const maxGroups = 20
 	for _, g := range p.Groups[:min(maxGroups, len(p.Groups))] {
-		how := "with a pause in consumption (eager)"
+		pauseNote := "with a pause in consumption (eager)"
 		if g.Cooperative {
-			how = "without a pause in consumption (cooperative)"
+			pauseNote = "without a pause in consumption (cooperative)"
 		}
-		t.Line("Group %s rebalances once: %s, %s.", output.Quote(g.Name), pluralize(g.Members, "member"), how)
+		t.Line("Group %s rebalances once: %s, %s.", output.Quote(g.Name), pluralize(g.Members, "member"), pauseNote)
 	}
 	if more := len(p.Groups) - maxGroups; more > 0 {
 		t.Line("Not shown: %s that will also rebalance. Use --output json to list all.", pluralize(more, "group"))
@@ -113,11 +113,11 @@ func (p *planView) printTimeline(t *output.Table) {
 		t.Line("The change is effective within %v (by %s if made now).", p.delay, formatTime(p.Start))
 	}
 	if !p.End.IsZero() {
-		again := ""
+		rebalanceNote := ""
 		if p.Rebalances() && slices.ContainsFunc(p.Changes, func(c plannedChange) bool { return c.Key == dynconfig.SessionTimeout && c.override.Trial != nil }) {
-			again = ", with another rebalance"
+			rebalanceNote = ", with another rebalance"
 		}
-		t.Line("At %s the trial ends and clients roll back automatically%s.", formatTime(p.End), again)
+		t.Line("At %s the trial ends and clients roll back automatically%s.", formatTime(p.End), rebalanceNote)
 	}
 	for _, e := range p.TrialEnds {
 		t.Line("When a trial ends at %s, %s of %s goes from %s to %s.", formatTime(e.At), e.Key, pluralize(e.Clients, "client"), output.Quote(e.From), output.Quote(e.To))

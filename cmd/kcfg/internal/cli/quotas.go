@@ -33,13 +33,13 @@ func isQuota(entity configEntity, key string) bool {
 // describeQuotas returns the quotas that match the entity, or errNoQuotas if the cluster lacks the quota API.
 func (s session) describeQuotas(ctx context.Context, entity configEntity) ([]configEntry, error) {
 	var components []kadm.DescribeClientQuotaComponent
-	for _, p := range entity {
-		c := kadm.DescribeClientQuotaComponent{Type: p.Type, MatchName: p.Name}
-		if p.Name == nil {
+	for _, component := range entity {
+		c := kadm.DescribeClientQuotaComponent{Type: component.Type, MatchName: component.Name}
+		if component.Name == nil {
 			c.MatchType = kmsg.QuotasMatchTypeDefault
 		}
 		// Brokers disagree about what "any name" matches, so such components are filtered below instead.
-		if !p.anyName {
+		if !component.anyName {
 			components = append(components, c)
 		}
 	}
@@ -116,9 +116,9 @@ func (e configEntity) quotaEntity() kadm.ClientQuotaEntity {
 	return entity
 }
 
-// checkQuotaLimit enforces --max-clients for a change that includes quotas.
-func (alt *alteration) checkQuotaLimit(ctx context.Context, s session, limit int) error {
-	if limit < 0 || len(alt.brokerSide) == 0 || !alt.entity.isQuotaEntity() {
+// checkMaxClientsForQuotas enforces --max-clients for a change that includes quotas.
+func (alt *alteration) checkMaxClientsForQuotas(ctx context.Context, s session, maxClients int) error {
+	if maxClients < 0 || len(alt.brokerSide) == 0 || !alt.entity.isQuotaEntity() {
 		return nil
 	}
 	clients, err := alt.countQuotaClients(ctx, s)
@@ -127,8 +127,8 @@ func (alt *alteration) checkQuotaLimit(ctx context.Context, s session, limit int
 		return fmt.Errorf("nothing was changed: cannot count all clients for --max-clients: %w", err)
 	case err != nil:
 		return fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnreliablePlan, err)
-	case clients > limit:
-		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", pluralize(clients, "client"), limit)
+	case clients > maxClients:
+		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", pluralize(clients, "client"), maxClients)
 	}
 	return nil
 }
@@ -144,15 +144,17 @@ func (alt *alteration) countQuotaClients(ctx context.Context, s session) (int, e
 		return 0, err
 	}
 	var keys []string
-	for _, c := range slices.Concat(alt.brokerSide, alt.overrides) { // no quota exempts a client from an override
+	// QuotaReaches skips a client if a more specific quota already sets every key. Include the override keys,
+	// which no quota sets, so that such a client still counts if the command also changes an override.
+	for _, c := range slices.Concat(alt.brokerSide, alt.overrides) {
 		keys = append(keys, c.Key)
 	}
 	total := 0
 	groups := make(map[string]bool)
-	reporting := make(map[string]int)
+	reportingByGroup := make(map[string]int)
 	for i := range reports.Clients {
 		c := &reports.Clients[i]
-		reporting[c.Group]++
+		reportingByGroup[c.Group]++
 		if plan.QuotaReaches(c, alt.entity.quotaEntity(), keys, quotas) {
 			total++
 			groups[c.Group] = true
@@ -161,7 +163,7 @@ func (alt *alteration) countQuotaClients(ctx context.Context, s session) (int, e
 	delete(groups, "")
 	members, err := s.groupSizes(ctx, slices.Sorted(maps.Keys(groups)))
 	for group, n := range members {
-		total += max(0, n-reporting[group])
+		total += max(0, n-reportingByGroup[group])
 	}
 	return total, err
 }

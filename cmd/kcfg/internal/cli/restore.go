@@ -86,7 +86,9 @@ func (a *app) readBackup(path string, b admin.Backup) (admin.Backup, error) {
 	b.Cluster = file.Cluster
 	b.Name = cmp.Or(b.Name, file.Name)
 	b.Suspension = file.Suspension
-	b.Overrides, _ = file.Changes(nil, time.Unix(0, 0)) // Restore drops ended trials, by the brokers' clock
+	// Compare the file with an empty cluster to get all of its overrides. Passing the epoch as the current time
+	// keeps every trial; Restore later drops the trials that have ended by the brokers' clock.
+	b.Overrides, _ = file.Changes(nil, time.Unix(0, 0))
 	return b, nil
 }
 
@@ -99,7 +101,7 @@ func (a *app) planRestore(ctx context.Context, s session, flags *planFlags, rule
 		err = fmt.Errorf(`%w; run "kcfg apply" to change them`, err)
 	}
 	if err != nil {
-		return nil, nil, offerReportsOnly(err)
+		return nil, nil, withReportsOnlyHint(err)
 	}
 	if backup.Interval == 0 {
 		a.warn("the file has no interval, so clients will poll every %v; for an older file, pass --interval, --name and, if needed, --suspended", restored.Header.Interval())
@@ -119,6 +121,6 @@ func (a *app) planRestore(ctx context.Context, s session, flags *planFlags, rule
 	}
 	return p, func(ctx context.Context) error {
 		_, err := s.Restore(ctx, admin.Change{By: a.operatorName(restored.User), Reason: flags.reason}, backup)
-		return offerReportsOnly(err)
+		return withReportsOnlyHint(err)
 	}, err
 }

@@ -57,13 +57,13 @@ func TestRestoreKeepsOverridesEffectiveEvenIfItFails(t *testing.T) {
 }
 
 func TestRestoredClusterExportsTheSameFile(t *testing.T) {
-	for _, last := range []string{"resume -y", "suspend -y --reason overload"} {
+	for _, lastCommand := range []string{"resume -y", "suspend -y --reason overload"} {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRun("setup", "--name", "prod-eu", "--interval", "10s")
 			for _, change := range []string{"acks=1", "acks=all --reason INC-1", "acks=1 --for 2h --reason test", "fetch.min.bytes=2"} {
 				fx.mustRun(splitArgs("alter --user carol --force unknown-target -y --set " + change)...)
 			}
-			fx.mustRun(splitArgs(last)...)
+			fx.mustRun(splitArgs(lastCommand)...)
 			exported := fx.backup()
 			file := fx.writeTempFile(exported)
 			assert.Contains(fx, fx.run("restore", file, "-y").err, "already has overrides")
@@ -104,7 +104,7 @@ func TestRestoreUsesFlagsForFieldsThatAnOlderFileLacks(t *testing.T) {
 func TestIdleMemberStaysIdleThroughTopicLossAndRestore(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup", "--interval", "10s")
-		for range 4 { // the topic has three partitions
+		for range 4 { // the topic has three partitions, so one member is idle
 			opts := []kgo.Opt{kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders")}
 			cl, err := client.New(append(opts, fx.clientOpts...), client.Principal("alice"))
 			require.NoError(fx, err)

@@ -14,7 +14,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func TestPlansRedactSensitiveValuesInEveryFormat(t *testing.T) {
+func TestBrokerConfigPlansRedactSensitiveValuesInEveryFormat(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		for _, entity := range []string{"--broker 0", "--entity-type brokers --entity-default"} {
 			assert.NotContains(t, fx.mustRun(splitArgs("alter "+entity+" --set plugin.license=made-up --dry-run")...), "made-up", "the broker does not list this key")

@@ -62,8 +62,8 @@ func TestServeRejectsInvalidFlags(t *testing.T) {
 }
 
 func TestServeWaitsForAnUnreachableBroker(t *testing.T) {
-	_, addr, end := startBroker(t, "--port", "0")
-	end()
+	_, addr, stopBroker := startBroker(t, "--port", "0")
+	stopBroker()
 	ctx, stop := context.WithCancel(t.Context())
 	out, log := make(outputChan, 100), make(outputChan, 100)
 	code := make(chan int, 1)

@@ -54,7 +54,7 @@ func (a *app) setupCommand() *cobra.Command {
 					a.warn(`clients will switch from the RPCs to the topics; run "kcfg alter" to recreate the %s set through the RPCs`, pluralize(len(before.All), "override"))
 				}
 				result, err := s.Setup(ctx, setup)
-				err = offerReportsOnly(err)
+				err = withReportsOnlyHint(err)
 				a.warnAboutFirstACLs(ctx, s, result.ACLs, result.FirstACLs, setup.FirstACLs)
 				if result.StillChangeable {
 					a.warn(`clients can still be changed, because the overrides topic exists; to disable overrides, run "kcfg suspend --watch" and then delete the topic %s_kcfg_dynamic_configs`, a.topicsPrefix)
@@ -89,8 +89,8 @@ func (a *app) setupCommand() *cobra.Command {
 	return cmd
 }
 
-// offerReportsOnly adds the next step to the error of a cluster that cannot store overrides.
-func offerReportsOnly(err error) error {
+// withReportsOnlyHint adds the next step to the error of a cluster that cannot store overrides.
+func withReportsOnlyHint(err error) error {
 	if errors.Is(err, admin.ErrNoOverrides) {
 		return fmt.Errorf(`%w; run "kcfg setup --reports-only" to use reports without overrides`, err)
 	}
@@ -129,13 +129,13 @@ func (a *app) checkInterval(ctx context.Context, s session, interval time.Durati
 		return err
 	}
 	clients := len(reports.Clients)
-	rate := 2 * float64(clients) / interval.Seconds() // one connection to poll and one to report
-	if maxRate := float64(maxConnectionRate * len(brokers)); rate > maxRate {
-		minInterval := time.Duration(2*float64(clients)/maxRate*float64(time.Second)).Truncate(time.Second) + time.Second
-		return fmt.Errorf("nothing was changed: with an --interval of %v, %s would open %.0f connections per second; use at least %v", interval, pluralize(clients, "client"), rate, minInterval)
+	connsPerSecond := 2 * float64(clients) / interval.Seconds() // one connection to poll and one to report
+	if maxConnsPerSecond := float64(maxConnectionRate * len(brokers)); connsPerSecond > maxConnsPerSecond {
+		minInterval := time.Duration(2*float64(clients)/maxConnsPerSecond*float64(time.Second)).Truncate(time.Second) + time.Second
+		return fmt.Errorf("nothing was changed: with an --interval of %v, %s would open %.0f connections per second; use at least %v", interval, pluralize(clients, "client"), connsPerSecond, minInterval)
 	}
-	if rate >= 1 {
-		a.warn("with this interval, %s will open up to %.0f connections per second", pluralize(clients, "client"), rate)
+	if connsPerSecond >= 1 {
+		a.warn("with this interval, %s will open up to %.0f connections per second", pluralize(clients, "client"), connsPerSecond)
 	}
 	return nil
 }

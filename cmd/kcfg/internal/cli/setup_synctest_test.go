@@ -71,13 +71,13 @@ func TestACLCommandsAreQuotedForTheShell(t *testing.T) {
 	assert.Contains(t, string(got), "\nUser:it's \"$HOME\" \\ *\n")
 }
 
-// withoutTopicConfig makes the broker reject a topic config, or silently ignore it if refuse is false.
-func (fx *fixture) withoutTopicConfig(key string, refuse bool) {
+// disableTopicConfig makes the broker reject a topic config, or silently ignore it if refuse is false.
+func (fx *fixture) disableTopicConfig(key string, refuse bool) {
 	intercept(fx, kmsg.CreateTopics, func(r *kmsg.CreateTopicsRequest) kmsg.Response {
 		t := &r.Topics[0]
-		asked := len(t.Configs)
+		requestedConfigs := len(t.Configs)
 		t.Configs = slices.DeleteFunc(t.Configs, func(c kmsg.CreateTopicsRequestTopicConfig) bool { return c.Name == key })
-		if !refuse || len(t.Configs) == asked {
+		if !refuse || len(t.Configs) == requestedConfigs {
 			return nil
 		}
 		return &kmsg.CreateTopicsResponse{Version: r.Version, Topics: []kmsg.CreateTopicsResponseTopic{{Topic: t.Topic, ErrorCode: kerr.PolicyViolation.Code}}}
@@ -102,14 +102,14 @@ func TestSetupSkipsUnsupportedTopicConfigsUnlessRequired(t *testing.T) {
 		for _, how := range []string{"refuses", "ignores"} {
 			for _, topicExists := range []bool{false, true} {
 				withCluster(t, func(fx *fixture) {
-					for id := range int32(2) {
+					for id := range int32(2) { // with three brokers, setup also sets min.insync.replicas
 						_, _, err := fx.kfake.AddNode(id+1, int(id)+1)
 						require.NoError(t, err)
 					}
 					if topicExists {
 						require.NoError(t, fx.kfake.CreateTopic("_kcfg_clients", 3, nil))
 					}
-					fx.withoutTopicConfig(key, how == "refuses")
+					fx.disableTopicConfig(key, how == "refuses")
 					r := fx.run("setup")
 					if needed {
 						assert.Equal(t, exitFailed, r.code)

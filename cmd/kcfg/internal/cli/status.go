@@ -156,7 +156,7 @@ const watchInterval = 2 * time.Second
 // watchRollouts reads the cluster and prints the progress of the selected rollouts. With untilDone, it
 // repeats until no client is pending or the time is up. The time limit is --timeout if that flag was given,
 // and otherwise watchTimeout.
-func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, selected rolloutSelector) ([]rolloutView, error) {
+func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, selectRollouts rolloutSelector) ([]rolloutView, error) {
 	printed := make(map[string]bool)
 	for start := time.Now(); ; {
 		readAt := time.Now()
@@ -174,7 +174,7 @@ func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, sele
 		if err != nil {
 			return nil, err
 		}
-		views := rolloutViews(selected(scope, scope.Clients(state.clients, nil)))
+		views := rolloutViews(selectRollouts(scope, scope.Clients(state.clients, nil)))
 		if err := a.printNewProgress(views, state.Suspension, printed); err != nil {
 			return views, err
 		}
@@ -209,6 +209,7 @@ var (
 )
 
 // watchTimeout returns how long the slowest client may need to apply a change, plus a margin of one minute.
+// It assumes a change of the session timeout, which takes longest because the member must rejoin its group.
 func (c *clusterState) watchTimeout() time.Duration {
 	return c.forPlan().EffectiveBy(dynconfig.SessionTimeout).Sub(c.now) + time.Minute
 }

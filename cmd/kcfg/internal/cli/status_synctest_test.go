@@ -18,7 +18,7 @@ import (
 func TestWatchWaitsForActiveMembersButNotForIdleMembers(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup", "--interval", "10s")
-		for range 4 { // the topic has three partitions
+		for range 4 { // the topic has three partitions, so one member is idle
 			opts := []kgo.Opt{kgo.ClientID("billing"), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders")}
 			cl, err := client.New(append(opts, fx.clientOpts...), client.Principal("alice"))
 			require.NoError(fx, err)
@@ -52,7 +52,7 @@ func TestCheckNamesTheOverrideThatCausesAViolation(t *testing.T) {
 	})
 }
 
-func TestMissingNamesAreExplainedAndUsersAreNotCompared(t *testing.T) {
+func TestMissingNamesAreExplainedAndCauseNoDrift(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.produceReports(newReport("1", nil), newReport("2", func(r *pushconfig.Report) {

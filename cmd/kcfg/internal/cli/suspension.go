@@ -40,7 +40,8 @@ for reports. With --yes, it then suspends the overrides before it shows the effe
 	return cmd
 }
 
-// planSuspend is the planner of "kcfg suspend". Unlike other planners, it may already write the change.
+// planSuspend is the planner of "kcfg suspend". Unlike other planners, it writes the change itself if --yes is
+// set without --dry-run or --max-clients. The write function that it returns then does nothing.
 func (a *app) planSuspend(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
 	timeoutCtx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
@@ -50,8 +51,8 @@ func (a *app) planSuspend(ctx context.Context, s session, flags *planFlags, rule
 	}
 	// Reading reports can exhaust the operator's quota and delay the write, so write first if the
 	// decision does not depend on the plan.
-	immediate := flags.yes && !flags.dryRun && flags.maxClients < 0
-	change := admin.Change{By: a.operatorName(stored.User), Reason: flags.reason, ValidateOnly: !immediate}
+	writeBeforePlan := flags.yes && !flags.dryRun && flags.maxClients < 0
+	change := admin.Change{By: a.operatorName(stored.User), Reason: flags.reason, ValidateOnly: !writeBeforePlan}
 	if err := s.Suspend(timeoutCtx, change, true); err != nil {
 		return nil, nil, err
 	}
@@ -62,7 +63,7 @@ func (a *app) planSuspend(ctx context.Context, s session, flags *planFlags, rule
 		return p
 	})
 	return p, func(ctx context.Context) error {
-		if immediate {
+		if writeBeforePlan {
 			return nil
 		}
 		change.ValidateOnly = false
@@ -114,7 +115,9 @@ func (a *app) planResume(ctx context.Context, s session, flags *planFlags, ruleS
 	}, nil
 }
 
-// resume ends the suspension, unless that would enable overrides that the plan did not show.
+// resume ends the suspension. It returns a ConflictError if any change was written after the plan was computed,
+// because resuming could then enable an override that the plan did not show. Change IDs and c.Seen are both
+// offsets in the overrides topic.
 func resume(ctx context.Context, s session, c admin.Change) error {
 	events, err := s.History(ctx)
 	if err != nil {

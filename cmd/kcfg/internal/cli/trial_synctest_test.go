@@ -79,17 +79,17 @@ func TestLoweringThePercentageAlsoUpdatesUnselectedUsers(t *testing.T) {
 			r.Group = "other"
 		}))
 		// Find the smallest percentage that selects a group. It must select only one of the two.
-		reached := 0
+		selectedGroups := 0
 		percent := "1"
-		for n := 1; reached == 0; n++ {
+		for n := 1; selectedGroups == 0; n++ {
 			percent = strconv.Itoa(n)
 			for _, group := range []string{"billing", "other"} {
 				if (&dynconfig.Trial{Percent: n}).Covers(group) {
-					reached++
+					selectedGroups++
 				}
 			}
 		}
-		require.Equal(t, 1, reached)
+		require.Equal(t, 1, selectedGroups)
 		for _, p := range []string{"99", percent} {
 			fx.mustRun("alter", "--all-users", "--set", "heartbeat.interval.ms=2005", "--percent", p, "--yes")
 		}

@@ -25,7 +25,7 @@ Without an ID, the command fails if your last change was a restore, was a trial 
 was already reverted by another operator.`,
 		Example: `  kcfg undo --yes`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			id := int64(-1)
+			id := int64(-1) // no ID was given; 0 is a valid ID
 			if len(args) > 0 {
 				var err error
 				if id, err = strconv.ParseInt(args[0], 10, 64); err != nil || id < 0 {
@@ -84,8 +84,8 @@ func (a *app) defaultUndoID(events []dynconfig.Event, state *clusterState) (int6
 	return id, err
 }
 
-// lastChange returns the newest change by an operator with the given names. It skips only changes
-// that the same operator has reverted, so that repeated undos go back step by step.
+// lastChange returns the newest change by an operator with the given names. It skips the operator's undos and
+// the changes that they reverted, so that repeated undos go back step by step.
 func lastChange(newestFirst []dynconfig.Event, now time.Time, names ...string) (int64, error) {
 	const useID = `to revert another change, pass its ID from "kcfg history"`
 	revertedBy := make(map[int64]string)
@@ -98,10 +98,14 @@ func lastChange(newestFirst []dynconfig.Event, now time.Time, names ...string) (
 		case !slices.Contains(names, e.By) || now.Sub(e.At) >= historyRetention:
 		case e.Restored:
 			return 0, errors.New("your last change was a restore, and reverting it would remove every restored override; " + useID)
-		case e.Header != nil: // skipped, so that "suspend, undo, resume" reverts the bad change
+		case e.Header != nil:
+			// Skip a setup, suspend or resume, so that an undo after "kcfg suspend" reverts the change that made
+			// the operator suspend.
 		case !e.Undone:
 			return e.ID, nil
-		case e.Undoes != 0 || !reverted && !slices.ContainsFunc(e.Overrides, involvesTrial): // the event is itself an undo
+		case e.Undoes != 0 || !reverted && !slices.ContainsFunc(e.Overrides, involvesTrial):
+			// Skip an event that is itself an undo. Undoes is 0 if compaction has removed the reverted change,
+			// so also skip an event that is marked Undone although nobody reverted it and it involves no trial.
 		case !reverted:
 			return 0, fmt.Errorf("your last change (%d) was a trial that has ended; %s", e.ID, useID)
 		case !slices.Contains(names, reverter):

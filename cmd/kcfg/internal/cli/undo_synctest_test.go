@@ -11,6 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// A change ID is an offset in the overrides topic, and each transaction ends with a commit marker. The setup
+// therefore has ID 0, the first change has ID 2, and the second change has ID 4.
 func TestUndoWithoutAnIDRevertsTheOperatorsLastChange(t *testing.T) {
 	const (
 		set   = " alter --user app --force unknown-target --set fetch.min.bytes=2"

@@ -108,7 +108,8 @@ func (w *waitReporter) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ 
 // Level implements kgo.Logger.
 func (*waitReporter) Level() kgo.LogLevel { return kgo.LogLevelDebug }
 
-// Log implements kgo.Logger. It keeps only the last error that can cause a wait.
+// Log implements kgo.Logger. It keeps only the last error, for the next notice. It ignores a NotSetUpError,
+// which does not cause a wait.
 func (w *waitReporter) Log(_ kgo.LogLevel, _ string, keyvals ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -136,7 +137,7 @@ func (o observedWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// waitForClients pauses between two polls of --watch. It returns false if ctx ends first.
+// waitForClients pauses between two reads of the reports during --watch. It returns false if ctx ends first.
 func (a *app) waitForClients(ctx context.Context, d time.Duration) bool {
 	state := waitsForClients
 	if a.printer.IsTable() { // the table shows the progress

@@ -29,7 +29,7 @@ func TestWithheldNamesAreExplainedAndDoNotMerge(t *testing.T) {
 		for _, command := range []string{"clients", "show"} {
 			out := fx.mustRun(command)
 			assert.Contains(t, out, "withheld: a token")
-			assert.Contains(t, out, `withheld: \x1b`+strings.Repeat("x", 124)+"...")
+			assert.Contains(t, out, `withheld: \x1b`+strings.Repeat("x", 124)+"...") // cut to 128 bytes, including ESC and "..."
 			assert.NotContains(t, out, "ignored")
 		}
 		out := fx.run("check").out

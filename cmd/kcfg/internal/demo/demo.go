@@ -49,7 +49,7 @@ func Start(ctx context.Context, prefix string, connectOpts ...kgo.Opt) (stop fun
 		cancel()
 		running.Wait()
 	}
-	reporting := 0
+	reportingClients := 0
 	for _, app := range applications() {
 		for range app.clients {
 			cl, startErr := app.newClient(prefix, connectOpts)
@@ -66,13 +66,13 @@ func Start(ctx context.Context, prefix string, connectOpts ...kgo.Opt) (stop fun
 			})
 		}
 		if app.mode != noKcfg {
-			reporting += app.clients
+			reportingClients += app.clients
 		}
 	}
 	for err == nil {
 		var got admin.Reports
 		got, err = adm.Reports(ctx)
-		if len(got.Clients) == reporting {
+		if len(got.Clients) == reportingClients {
 			return stop, nil
 		}
 		if !sleep(ctx, 100*time.Millisecond) {

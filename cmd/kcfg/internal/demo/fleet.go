@@ -79,7 +79,7 @@ type override struct{ team, clientID, key, value, reason string }
 func overrides() []override {
 	return []override{
 		{"team-shipping", "shipping-tracker", dynconfig.Acks, "all", "tracking events were lost in the last failover"},
-		{"team-billing", "billing-invoices", dynconfig.Acks, "all", "no invoice may be lost"}, // pending: it produces nothing
+		{"team-billing", "billing-invoices", dynconfig.Acks, "all", "no invoice may be lost"}, // never sent: it produces nothing
 		{"team-search", "search-indexer", dynconfig.SessionTimeout, "5000", "take over sooner when an indexer dies"},
 		{"team-analytics", "analytics-warehouse", dynconfig.FetchMinBytes, "100000", "fewer and larger fetches"},
 	}

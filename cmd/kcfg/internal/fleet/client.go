@@ -55,8 +55,8 @@ func (s *Scope) Client(r *admin.ClientReport, set *rules.Set) *Client {
 	}
 	for _, clean := range r.Configs {
 		e := clean.Entry()
-		if normal := rules.CanonicalValue(e.Key, e.Value); normal != e.Value {
-			e.Value = normal
+		if canonical := rules.CanonicalValue(e.Key, e.Value); canonical != e.Value {
+			e.Value = canonical
 			c.setEffective(e)
 		}
 	}
@@ -132,7 +132,7 @@ func (c *Client) SourceOf(e sensitive.Entry) string {
 // HasClientID reports whether the client is known to use an ID. A withheld ID matches nothing.
 func (c *Client) HasClientID(id string) bool { return c.Withheld.ClientID == "" && c.ClientID == id }
 
-// LacksUser reports whether UnknownUser applies to the client.
+// LacksUser reports whether the client accepts overrides but cannot determine its user. See UnknownUser.
 func (c *Client) LacksUser() bool { return len(c.Accepts) > 0 && c.User == "" && c.Withheld.User == "" }
 
 func (c *Client) belongsTo(e dynconfig.Entity) bool {

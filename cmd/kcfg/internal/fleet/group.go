@@ -34,7 +34,7 @@ type UnreportedMembers struct {
 	Hosts    []string `json:"hosts"` // up to three
 }
 
-// Cover returns a copy of the groups in which Members, Reporting and Missing are filled in. It matches
+// Cover returns a copy of the groups in which Members, Reporting and Unreported are filled in. It matches
 // reports to members by member ID. A report from before the client's last join has an outdated member ID, so
 // it is matched by group and client ID instead.
 func Cover(groups []ConsumerGroup, clients []*Client) []ConsumerGroup {
@@ -47,7 +47,7 @@ func Cover(groups []ConsumerGroup, clients []*Client) []ConsumerGroup {
 			isMember[m.ID] = true
 		}
 	}
-	withheld := make(map[string]int) // the same for clients that withhold their client ID, by group
+	withheld := make(map[string]int) // unmatched clients that withhold their client ID, by group
 	for _, c := range clients {
 		switch {
 		case isMember[c.Member]:
@@ -64,12 +64,12 @@ func Cover(groups []ConsumerGroup, clients []*Client) []ConsumerGroup {
 		g.Members = len(g.Described)
 		g.Unreported = []UnreportedMembers{}
 		for _, m := range g.Described {
-			n := groupClient{g.Name, m.ClientID}
+			key := groupClient{g.Name, m.ClientID}
 			switch {
 			case hasReport[m.ID]:
 				g.Reporting++
-			case unmatched[n] > 0:
-				unmatched[n]--
+			case unmatched[key] > 0:
+				unmatched[key]--
 				g.Reporting++
 			case withheld[g.Name] > 0 && sensitive.CheckName(m.ClientID) != sensitive.NotSensitive:
 				withheld[g.Name]--

@@ -64,17 +64,17 @@ func History(events []dynconfig.Event, now time.Time) (rows []HistoryRow) {
 
 // headerAction returns the subcommand that wrote a header, which it infers from the previous header.
 func headerAction(h *dynconfig.Header, earlier []dynconfig.Event) string {
-	suspended := false
+	wasSuspended := false
 	for _, e := range earlier {
 		if e.Header != nil {
-			suspended = e.Header.Suspended
+			wasSuspended = e.Header.Suspended
 			break
 		}
 	}
 	switch {
 	case h.Restored && !h.Suspended:
 		return "restore"
-	case h.Suspended == suspended:
+	case h.Suspended == wasSuspended:
 		return "setup"
 	case h.Suspended:
 		return "suspend"

@@ -15,13 +15,20 @@ var (
 	// Kubernetes generates pod name suffixes without vowels. When it truncates a long name, the ReplicaSet's
 	// suffix and the pod's suffix run together.
 	generatedPod = regexp.MustCompile(`^(.+?)(?:-[0-9a-f]{8,10}-[a-z0-9]{5}|(?:-[0-9b-df-hj-np-tv-xz]{4,10})?-[0-9b-df-hj-np-tv-xz]{5,15})$`)
-	ordinalHost  = regexp.MustCompile(`^(.+?)(?:(?:-\d+)+|-[a-z])$`)
-	machineName  = regexp.MustCompile(`^[0-9a-f]{12}$|\d.*\d|..[^v]\d$`)
-	domain       = regexp.MustCompile(`^(?:\.[a-z0-9-]+)*\.(?:local|localdomain|internal|svc|lan|com|net|org|io)\b`)
-	counters     = regexp.MustCompile(`(?:(?:^|[-_.:@/#])\d+)+$`)
-	firstNumbers = regexp.MustCompile(`^(?:[-_.:@/#]\d+)+[-_.:@/#]`)
-	processID    = regexp.MustCompile(`^[-_.:@/#](?:\d{3,}|\d+(?:[-_.:@/#]\d+)+)$`)
-	genericName  = regexp.MustCompile(`^(?:kafka|kgo|app|pod|client|producer|consumer|admin|worker|[-_.])*$`)
+	// ordinalHost matches a host with a replica suffix, such as "mail-0" or "mail-a".
+	ordinalHost = regexp.MustCompile(`^(.+?)(?:(?:-\d+)+|-[a-z])$`)
+	// machineName matches a container ID or a numbered host such as "web01", but not "s3" or "orders-v2".
+	machineName = regexp.MustCompile(`^[0-9a-f]{12}$|\d.*\d|..[^v]\d$`)
+	// domain matches a DNS domain at the start of the text that follows a short host name.
+	domain = regexp.MustCompile(`^(?:\.[a-z0-9-]+)*\.(?:local|localdomain|internal|svc|lan|com|net|org|io)\b`)
+	// trailingNumbers matches the numbers at the end of a text, such as "-4711-2".
+	trailingNumbers = regexp.MustCompile(`(?:(?:^|[-_.:@/#])\d+)+$`)
+	// leadingNumbers matches the numbers at the start of a text, such as "-4711-" in "-4711-audit".
+	leadingNumbers = regexp.MustCompile(`^(?:[-_.:@/#]\d+)+[-_.:@/#]`)
+	// processID matches a text that consists of one long number ("-4711") or of several numbers ("-1-2").
+	processID = regexp.MustCompile(`^[-_.:@/#](?:\d{3,}|\d+(?:[-_.:@/#]\d+)+)$`)
+	// genericName matches a name that does not identify an application, such as "kafka-producer" or "".
+	genericName = regexp.MustCompile(`^(?:kafka|kgo|app|pod|client|producer|consumer|admin|worker|[-_.])*$`)
 )
 
 func shortHost(r *pushconfig.Report) string {
@@ -43,7 +50,7 @@ func lowerASCII(s string) string {
 // workload returns the part of a host name that replicas share, or "" if there is none.
 func workload(host string) string {
 	for _, pattern := range []*regexp.Regexp{generatedPod, ordinalHost} {
-		if m := pattern.FindStringSubmatch(host); len(m) > 1 && m[1] != "ip" {
+		if m := pattern.FindStringSubmatch(host); len(m) > 1 && m[1] != "ip" { // ip-10-0-0-1 is an address
 			return m[1]
 		}
 	}
@@ -92,9 +99,9 @@ func withoutHost(id string, r *pushconfig.Report) string {
 
 // nameAroundHost builds a name from the parts of a client ID before and after the host name.
 func nameAroundHost(before, after string, r *pushconfig.Report) string {
-	before = counters.ReplaceAllString(strings.TrimRight(before, separators), "")
-	after = counters.ReplaceAllString(after, "")
-	after = firstNumbers.ReplaceAllString(after, "-")
+	before = trailingNumbers.ReplaceAllString(strings.TrimRight(before, separators), "")
+	after = trailingNumbers.ReplaceAllString(after, "")
+	after = leadingNumbers.ReplaceAllString(after, "-")
 	if !genericName.MatchString(before) {
 		return before + after
 	}

@@ -82,8 +82,8 @@ func ClientName(r *pushconfig.Report) string {
 	if r.Withheld.ClientID == "" {
 		return r.ClientID
 	}
-	program, _, _ := strings.Cut(r.Application, "@")
-	return "withheld (" + cmp.Or(program, r.Group, r.Instance) + ")"
+	programName, _, _ := strings.Cut(r.Application, "@")
+	return "withheld (" + cmp.Or(programName, r.Group, r.Instance) + ")"
 }
 
 // Key names an application.
@@ -94,9 +94,11 @@ type Key struct {
 
 // Name is what one client's report reveals about its application. [Group] turns it into a Key.
 type Name struct {
-	key       Key
-	clientID  string // without the host name if tentative is set
-	tentative bool
+	key Key
+	// clientID is the reported client ID. If tentative is set, any host name is removed from the ID, because
+	// Group uses the ID as the application's name when no other client confirms key.
+	clientID  string
+	tentative bool // see guessName
 	// hostProgram is the client's program. It is set only if the guessed name equals the host name.
 	hostProgram string
 }
@@ -114,8 +116,8 @@ func NameOf(r *pushconfig.Report) Name {
 	return n
 }
 
-// BaseKey returns a key that does not change when a client starts or stops reporting a stated
-// name or a main class. Several applications can share it.
+// BaseKey returns a key that does not change when a client starts or stops reporting an ApplicationName or
+// a MainClass. Several applications can share the key.
 func BaseKey(r *pushconfig.Report) Key {
 	base := *r
 	base.ApplicationName = ""
@@ -132,16 +134,18 @@ func Group[C any](clients []C, nameOf func(C) Name) map[Key][]C {
 	}
 	separateSharedHosts(names)
 	all := make(map[Key][]C)
-	derived := make(map[Key]bool)
+	// A name is confirmed if a client with a different ID has it, as "words-StreamThread-1-consumer" has the
+	// name "words". The client "words-admin" joins that application only then.
+	confirmed := make(map[Key]bool)
 	for i, n := range names {
 		if !n.tentative {
 			all[n.key] = append(all[n.key], clients[i])
-			derived[n.key] = derived[n.key] || n.clientID != n.key.Name
+			confirmed[n.key] = confirmed[n.key] || n.clientID != n.key.Name
 		}
 	}
 	for i, n := range names {
 		if n.tentative {
-			if !derived[n.key] {
+			if !confirmed[n.key] {
 				n.key.Name = n.clientID
 			}
 			all[n.key] = append(all[n.key], clients[i])
@@ -153,16 +157,16 @@ func Group[C any](clients []C, nameOf func(C) Name) map[Key][]C {
 // separateSharedHosts adds the program to a name such as "db" if different programs on the
 // host db use it. With a single program, the host is probably named after the service.
 func separateSharedHosts(names []Name) {
-	first := make(map[Key]string)
-	shared := make(map[Key]bool)
+	firstProgram := make(map[Key]string)
+	isShared := make(map[Key]bool)
 	for _, n := range names {
 		if n.hostProgram != "" {
-			first[n.key] = cmp.Or(first[n.key], n.hostProgram)
-			shared[n.key] = shared[n.key] || first[n.key] != n.hostProgram
+			firstProgram[n.key] = cmp.Or(firstProgram[n.key], n.hostProgram)
+			isShared[n.key] = isShared[n.key] || firstProgram[n.key] != n.hostProgram
 		}
 	}
 	for i, n := range names {
-		if shared[n.key] {
+		if isShared[n.key] {
 			names[i].key.Name = qualify(n.key.Name, n.hostProgram)
 		}
 	}

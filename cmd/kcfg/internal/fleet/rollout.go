@@ -98,7 +98,8 @@ func (s *Scope) RolloutOf(change dynconfig.Override, clients []*Client) *Rollout
 		case k != nil && (k.Source == change.Entity || c.isLeaving(change.Entity, k)):
 			r.add(c, k)
 		case !r.Removed() || !c.belongsTo(change.Entity):
-		case k == nil:
+			// The remaining cases are for a removal that targets this client.
+		case k == nil: // the client uses its configured value
 			if value, ok := c.Config(change.Key); ok {
 				r.add(c, &KeyState{Override: pushconfig.Override{State: pushconfig.Applied, InForce: value}})
 			}
@@ -109,7 +110,7 @@ func (s *Scope) RolloutOf(change dynconfig.Override, clients []*Client) *Rollout
 	return r
 }
 
-// isLeaving reports whether the client may still use an override of e that no longer wins.
+// isLeaving reports whether the client may still use an override of e that no longer takes precedence.
 func (c *Client) isLeaving(e dynconfig.Entity, k *KeyState) bool {
 	if k.State != pushconfig.Pending || !mayAddress(e, &c.Report) {
 		return false

@@ -17,20 +17,20 @@ type Scope struct {
 	Stored admin.Overrides
 	Now    time.Time // by the brokers' clock
 
-	active   map[dynconfig.Entity][]dynconfig.Override // empty while suspended
-	changed  map[dynconfig.Target]time.Time            // when each override last changed
-	restored time.Time                                 // the time of the last restore
+	active     map[dynconfig.Entity][]dynconfig.Override // empty while suspended
+	changedAt  map[dynconfig.Target]time.Time            // when each override last changed
+	restoredAt time.Time                                 // the time of the last restore
 }
 
 // NewScope indexes the stored overrides. The history tells when overrides were removed and when
 // trials ended. It may be nil unless NeedsHistory is true.
 func NewScope(prefix string, stored admin.Overrides, history []dynconfig.Event, now time.Time) *Scope {
 	s := &Scope{
-		Prefix:  prefix,
-		Stored:  stored,
-		Now:     now,
-		active:  make(map[dynconfig.Entity][]dynconfig.Override),
-		changed: make(map[dynconfig.Target]time.Time),
+		Prefix:    prefix,
+		Stored:    stored,
+		Now:       now,
+		active:    make(map[dynconfig.Entity][]dynconfig.Override),
+		changedAt: make(map[dynconfig.Target]time.Time),
 	}
 	for _, o := range stored.All {
 		s.recordChange(o, o.At)
@@ -40,12 +40,12 @@ func NewScope(prefix string, stored admin.Overrides, history []dynconfig.Event, 
 	}
 	for _, event := range history {
 		if event.Restored && event.Header != nil {
-			s.restored = latest(s.restored, event.Header.At)
+			s.restoredAt = latest(s.restoredAt, event.Header.At)
 		}
 		for _, o := range event.Overrides {
 			s.recordChange(o, event.At)
 			if event.Restored {
-				s.restored = latest(s.restored, event.At, o.At)
+				s.restoredAt = latest(s.restoredAt, event.At, o.At)
 			}
 		}
 	}
@@ -68,7 +68,7 @@ func (s *Scope) recordChange(o dynconfig.Override, at time.Time) {
 	if o.Trial != nil && !o.Trial.Running(s.Now) {
 		at = latest(at, o.Trial.Until)
 	}
-	s.changed[o.Target()] = latest(s.changed[o.Target()], at)
+	s.changedAt[o.Target()] = latest(s.changedAt[o.Target()], at)
 }
 
 // addressedTo returns the overrides for a client. If the report omits the user or client ID, an

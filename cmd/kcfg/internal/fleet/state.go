@@ -51,20 +51,21 @@ type KeyState struct {
 // keyStates compares what a client reports with what it should do. The result is sorted by key.
 func (s *Scope) keyStates(r *admin.ClientReport) []KeyState {
 	var states []KeyState
-	known := s.Stored.Header.Version != 0
-	if known {
+	overridesKnown := s.Stored.Header.Version != 0
+	if overridesKnown {
 		states = s.decide(&r.Report)
 	}
 	for i := range states {
 		s.reconcile(&states[i], r)
 	}
+	// Add the keys for which the client reports an override that is not among the stored overrides.
 	decided := states
 	for _, reported := range r.Overrides {
 		if !isReportable(reported.State) || findState(decided, reported.Key) != nil {
 			continue
 		}
 		k := KeyState{Override: reported, Desired: reported.InForce, Source: s.reportedSource(&r.Report, reported)}
-		if known {
+		if overridesKnown {
 			// A client that reported pending may have started to send the value since.
 			if reported.InForce == reported.Own && reported.State != pushconfig.Pending {
 				continue
@@ -72,7 +73,7 @@ func (s *Scope) keyStates(r *admin.ClientReport) []KeyState {
 			k.Value = ""
 			k.Desired = reported.Own
 			if reported.Value != "" || reported.State != pushconfig.Pending {
-				k.awaitPoll(r)
+				k.markNotPolled(r)
 			}
 		} else if k.State == pushconfig.Pending && k.Value != "" && s.isIdle(&k, r) {
 			k.Desired = k.Value
@@ -126,7 +127,7 @@ func (s *Scope) reconcile(k *KeyState, r *admin.ClientReport) {
 	}
 	if reported == nil || reported.Value != k.Value {
 		if k.State == pushconfig.Applied || k.InForce != k.Desired {
-			k.awaitPoll(r)
+			k.markNotPolled(r)
 		}
 		return
 	}
@@ -138,9 +139,11 @@ func (s *Scope) reconcile(k *KeyState, r *admin.ClientReport) {
 		k.markIdle()
 	case k.State == pushconfig.Pending, k.InForce == k.Desired:
 	case k.State != pushconfig.NotApplicable && !r.At.After(s.polledBy(k, r)):
-		k.awaitPoll(r) // the fallback changed, or the other one of session timeout and heartbeat interval
+		// The value is the same, but the outcome is not: either the fallback changed, or a key that limits
+		// this key did (the session timeout and the heartbeat interval limit each other).
+		k.markNotPolled(r)
 	default:
-		k.Desired = k.InForce // the client has polled, and its decision counts
+		k.Desired = k.InForce // the client's own decision replaces the prediction
 	}
 }
 
@@ -150,7 +153,7 @@ func (k *KeyState) markIdle() {
 	k.InForce = k.Desired // the next request carries it
 }
 
-func (k *KeyState) awaitPoll(r *admin.ClientReport) {
+func (k *KeyState) markNotPolled(r *admin.ClientReport) {
 	k.State = pushconfig.Pending
 	k.Reason = notPolledReason
 	k.NextPoll = r.At.Add(millis(r.IntervalMillis))
@@ -165,16 +168,16 @@ func (s *Scope) isIdle(k *KeyState, r *admin.ClientReport) bool {
 		if r.Member != "" || r.Withheld.ClientID != "" || k.InForce != k.Own {
 			return false // the old value stays effective at the coordinator
 		}
-		wait += s.interval(r) + time.Minute
+		wait += s.interval(r) + time.Minute // the longest that a member waits before it rejoins
 	case dynconfig.CarriedBy(k.Key, kmsg.Fetch):
 		wait += fetchWait(&r.Report)
 	}
-	accepted := r.Since.Add(s.interval(r))
+	acceptedBy := r.Since.Add(s.interval(r))
 	// A restore rewrites values that running clients already have, so only later changes count.
-	if polled := s.polledBy(k, r); polled.After(s.restored.Add(s.interval(r))) {
-		accepted = latest(accepted, polled)
+	if polledBy := s.polledBy(k, r); polledBy.After(s.restoredAt.Add(s.interval(r))) {
+		acceptedBy = latest(acceptedBy, polledBy)
 	}
-	return r.At.After(accepted.Add(wait))
+	return r.At.After(acceptedBy.Add(wait))
 }
 
 func (s *Scope) interval(r *admin.ClientReport) time.Duration {
@@ -191,13 +194,13 @@ func (s *Scope) polledBy(k *KeyState, r *admin.ClientReport) time.Time {
 		keys = []string{dynconfig.SessionTimeout, dynconfig.HeartbeatInterval}
 	}
 	user := dynconfig.User(r.User)
-	changed := s.Stored.Header.At
+	changedAt := s.Stored.Header.At
 	for _, e := range []dynconfig.Entity{k.Source, user, user.Client(r.ClientID)} {
 		for _, key := range keys {
-			changed = latest(changed, s.changed[dynconfig.Target{Entity: e, Key: key}])
+			changedAt = latest(changedAt, s.changedAt[dynconfig.Target{Entity: e, Key: key}])
 		}
 	}
-	return changed.Add(s.interval(r))
+	return changedAt.Add(s.interval(r))
 }
 
 // fetchWait returns how long a fetch that is in flight can delay the next fetch.
@@ -215,7 +218,7 @@ func (s *Scope) reportedSource(r *pushconfig.Report, o pushconfig.Override) dync
 	user := dynconfig.Target{Entity: dynconfig.User(r.User), Key: o.Key}
 	client := dynconfig.Target{Entity: user.Entity.Client(ClientName(r)), Key: o.Key}
 	// A member that waits to rejoin after a removal reports an empty Entity.
-	if o.Entity == clientLevel || o.Entity == "" && s.changed[client].After(s.changed[user]) {
+	if o.Entity == clientLevel || o.Entity == "" && s.changedAt[client].After(s.changedAt[user]) {
 		return client.Entity
 	}
 	return user.Entity
@@ -225,8 +228,10 @@ func isGroupKey(key string) bool {
 	return key == dynconfig.SessionTimeout || key == dynconfig.HeartbeatInterval
 }
 
+// isReportable reports whether a state is valid in a report. Clients never send Idle, but a report that was
+// read from a snapshot can contain it.
 func isReportable(state pushconfig.State) bool {
-	return state != Silent && slices.Contains(States, state) // snapshots contain Idle
+	return state != Silent && slices.Contains(States, state)
 }
 
 func millis(n int64) time.Duration { return time.Duration(n) * time.Millisecond }

@@ -28,7 +28,7 @@ type Advisor struct {
 type candidate struct {
 	entity     dynconfig.Entity
 	key, value string
-	alsoDelete string // a second key
+	alsoDelete string // a second key to delete, or ""
 }
 
 // NewAdvisor indexes the cluster, so that each check evaluates only the clients of one entity.
@@ -110,7 +110,7 @@ func (a *Advisor) firstAllowed(candidates ...candidate) string {
 func (a *Advisor) allows(c candidate) bool {
 	clients := a.clients[c.entity]
 	if c.value != "" && a.clients != nil && len(clients) == 0 {
-		return false // unknown-target
+		return false // the unknown-target guard would object
 	}
 	changed := []dynconfig.Override{a.change(c.entity, c.key, c.value)}
 	if c.alsoDelete != "" {
@@ -118,7 +118,7 @@ func (a *Advisor) allows(c candidate) bool {
 	}
 	cluster := Cluster{Now: a.now}
 	cluster.All = a.overrides[dynconfig.User(c.entity.User())]
-	used, refused := false, false
+	someBatchUses, someBatchRefuses := false, false
 	for batch := range slices.Chunk(clients, batchSize) {
 		cluster.Clients = cluster.Clients[:0]
 		for _, client := range batch {
@@ -130,12 +130,12 @@ func (a *Advisor) allows(c candidate) bool {
 			return false
 		}
 		if len(objections) > 0 {
-			refused = true
+			someBatchRefuses = true
 		} else if len(p.Clients) > 0 {
-			used = true
+			someBatchUses = true
 		}
 	}
-	return used || !refused
+	return someBatchUses || !someBatchRefuses
 }
 
 // batchSize bounds the memory of a check, and lets it stop at the first objection.
@@ -185,10 +185,12 @@ func usableValues(c *pushconfig.Report, o pushconfig.Override, now time.Time) (v
 	return values
 }
 
-// nearestValues returns the values to try instead of a refused value, nearest first.
+// nearestValues returns the values to try instead of a refused value, nearest first. A number is clamped to
+// the client's limits. Those include a heartbeat interval of at least 100 ms and a fetch wait of at least
+// 10 ms. A session must also last three heartbeats, or the late-heartbeat guard would object.
 func nearestValues(c *pushconfig.Report, o pushconfig.Override) []string {
 	text := func(n int64) string { return strconv.FormatInt(n, 10) }
-	wanted, _ := strconv.ParseInt(o.Value, 10, 64)
+	requested, _ := strconv.ParseInt(o.Value, 10, 64)
 	limits := c.Limits
 	switch o.Key {
 	case dynconfig.Acks:
@@ -196,14 +198,14 @@ func nearestValues(c *pushconfig.Report, o pushconfig.Override) []string {
 	case dynconfig.SessionTimeout:
 		heartbeat, _ := c.Config(dynconfig.HeartbeatInterval)
 		heartbeatMillis, _ := strconv.ParseInt(heartbeat, 10, 64)
-		longest := cmp.Or(limits.MaxSessionTimeoutMillis, wanted)
-		return []string{text(min(max(wanted, 3*heartbeatMillis, limits.MinSessionTimeoutMillis), longest))}
+		maxSessionMillis := cmp.Or(limits.MaxSessionTimeoutMillis, requested)
+		return []string{text(min(max(requested, 3*heartbeatMillis, limits.MinSessionTimeoutMillis), maxSessionMillis))}
 	case dynconfig.HeartbeatInterval:
 		session, _ := c.Config(dynconfig.SessionTimeout)
-		longest, _ := strconv.ParseInt(session, 10, 64)
-		return []string{text(max(100, min(wanted, longest/3)))}
+		sessionMillis, _ := strconv.ParseInt(session, 10, 64)
+		return []string{text(max(100, min(requested, sessionMillis/3)))}
 	case dynconfig.FetchMaxWait:
-		return []string{text(max(10, min(wanted, limits.MaxFetchWaitMillis)))}
+		return []string{text(max(10, min(requested, limits.MaxFetchWaitMillis)))}
 	}
 	return nil
 }

@@ -57,7 +57,8 @@ func TestOneClientInALargeFleetDecidesASuggestion(t *testing.T) {
 }
 
 func BenchmarkAdviceForTenThousandClients(b *testing.B) {
-	cluster, set := clusterWith(10_000, nil), builtInRules(b)
+	cluster := clusterWith(10_000, nil)
+	set := builtInRules(b)
 	cluster.All = overrides(alice, "acks=0")
 	c := predict(&cluster.Clients[0], cluster.All, cluster.Now)
 	for b.Loop() {

@@ -6,7 +6,8 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// codecStrength ranks codecs by their typical ratio. Within a rank, the data decides.
+// codecStrength ranks codecs by their typical compression ratio. Which of two codecs with the same rank
+// compresses better depends on the data.
 var codecStrength = map[string]int{"none": 0, "snappy": 1, "lz4": 1, "gzip": 2, "zstd": 2}
 
 // getsWeakerCodec reports whether the client's batches may grow. A return to the configured codec
@@ -15,7 +16,8 @@ func (c *Client) getsWeakerCodec() bool {
 	return c.Key == dynconfig.CompressionType && c.InForce != c.Own && codecStrength[c.InForce] < codecStrength[c.Now]
 }
 
-// replacesStrongerCodec is the check for a cluster without reports, where only overrides are known.
+// replacesStrongerCodec reports whether a change sets a weaker codec than the override that it replaces. The
+// guard uses it for a cluster without reports, where the configured codecs are unknown.
 func replacesStrongerCodec(o dynconfig.Override) bool {
 	next := newValue(o.Setting)
 	return o.Key == dynconfig.CompressionType && next != "" && codecStrength[next] < codecStrength[newValue(o.Before)]

@@ -36,8 +36,8 @@ type Objection struct {
 // Check runs the guards on the plan and returns their objections, sorted by guard.
 func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	clientCounts := make(map[Objection]int) // the number of clients that each objection applies to
-	used := make(map[string]bool)           // by key
-	reason := make(map[string]string)       // by key
+	used := make(map[string]bool)           // by key: some client uses the new value
+	reason := make(map[string]string)       // by key: the first reason that a client gives
 	for _, c := range p.changed {
 		if p.Clients == nil && replacesStrongerCodec(c) {
 			out = append(out, weakerCodecObjection(newValue(c.Before), newValue(c.Setting)))
@@ -56,7 +56,8 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 		if c.getsWeakerCodec() {
 			clientCounts[weakerCodecObjection(c.Now, c.InForce)]++
 		}
-		if checked[c.after] || c.Value == "" { // a configured value is the application's choice
+		// Check the rules once per client, and never block a return to the configured value.
+		if checked[c.after] || c.Value == "" {
 			continue
 		}
 		checked[c.after] = true

@@ -76,18 +76,19 @@ func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 	times := cluster.decisionTimes(after)
 	for i := range cluster.Clients {
 		c := &cluster.Clients[i]
-		becomesLate := func(at time.Time) bool { // configured values are the application's choice
+		// A heartbeat that is also late with the configured values does not count.
+		becomesLate := func(at time.Time) bool {
 			return heartbeatIsLate(c, after, at) && !heartbeatIsLate(c, before, at) && !heartbeatIsLate(c, nil, at)
 		}
 		if slices.ContainsFunc(times, becomesLate) {
 			p.lateHeartbeats++
 		}
-		changes := p.addClient(predict(c, before, cluster.Now), predict(c, after, cluster.Now))
+		hasChanges := p.addClient(predict(c, before, cluster.Now), predict(c, after, cluster.Now))
 		uncertain := slices.ContainsFunc(changed, func(o dynconfig.Override) bool { return isUncertain(c, o) })
 		if uncertain {
 			p.Uncertain++
 		}
-		if changes || uncertain {
+		if hasChanges || uncertain {
 			p.affected++
 		}
 	}
@@ -111,7 +112,7 @@ func predict(c *admin.ClientReport, all []dynconfig.Override, now time.Time) *ad
 }
 
 // addClient adds each key that differs between two predictions, and reports whether any does.
-func (p *Plan) addClient(before, after *admin.ClientReport) (changes bool) {
+func (p *Plan) addClient(before, after *admin.ClientReport) (hasChanges bool) {
 	for _, key := range dynconfig.AllKeys() {
 		old, next := findOverride(before.Overrides, key), findOverride(after.Overrides, key)
 		switch {
@@ -130,13 +131,13 @@ func (p *Plan) addClient(before, after *admin.ClientReport) (changes bool) {
 			}
 			continue
 		}
-		changes = true
+		hasChanges = true
 		p.Clients = append(p.Clients, Client{
 			ClientID: before.ClientID, Instance: before.Instance, Group: before.Group, Withheld: before.Withheld,
 			Now: old.InForce, Override: *next, before: before, after: after,
 		})
 	}
-	return changes
+	return hasChanges
 }
 
 func (p *Plan) addTimes(cluster *Cluster) {
@@ -148,8 +149,8 @@ func (p *Plan) addTimes(cluster *Cluster) {
 	}
 	for _, c := range p.Clients {
 		// After the interval is shortened, a client keeps the old interval until its next poll.
-		extra := time.Duration(c.before.IntervalMillis)*time.Millisecond - cluster.Header.Interval()
-		p.Start = later(p.Start, cluster.EffectiveBy(c.Key).Add(max(0, extra)))
+		extraWait := time.Duration(c.before.IntervalMillis)*time.Millisecond - cluster.Header.Interval()
+		p.Start = later(p.Start, cluster.EffectiveBy(c.Key).Add(max(0, extraWait)))
 	}
 }
 

@@ -98,7 +98,7 @@ func quotaPrecedence(entity kadm.ClientQuotaEntity) int {
 			weight = 2
 		}
 		if component.Type == "user" {
-			weight *= 3
+			weight *= 3 // even the default user outweighs a named client ID
 		}
 		total += weight
 	}

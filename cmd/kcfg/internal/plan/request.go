@@ -62,7 +62,7 @@ func (r *Request) keys() []string {
 // affectedEntities drops the entities for which the request neither reaches a client nor replaces
 // a trial. If no client is reached at all, it keeps every entity so that the plan can show why.
 func (r *Request) affectedEntities(cluster *Cluster, entities []dynconfig.Entity, percent int) []dynconfig.Entity {
-	reached := r.reached(cluster, entities, percent)
+	reached := r.reachedClients(cluster, entities, percent)
 	if len(reached) == 0 {
 		return entities
 	}
@@ -75,8 +75,8 @@ func (r *Request) affectedEntities(cluster *Cluster, entities []dynconfig.Entity
 	})
 }
 
-// reached returns the clients that would apply the request if no other override were set.
-func (r *Request) reached(cluster *Cluster, entities []dynconfig.Entity, percent int) []Client {
+// reachedClients returns the clients that would apply the request if no other override were set.
+func (r *Request) reachedClients(cluster *Cluster, entities []dynconfig.Entity, percent int) []Client {
 	var trials []dynconfig.Override
 	for _, e := range entities {
 		for _, key := range r.keys() {

@@ -35,6 +35,7 @@ func trialEnds(cluster *Cluster, changed []dynconfig.Override) (out []TrialEnd) 
 		for i, at := range times[1:] {
 			nextStates := decide(&c, after, at).States
 			for _, current := range decide(&c, after, times[i]).States {
+				// If no override remains for the key, the client returns to its configured value.
 				if to := cmp.Or(findOverride(nextStates, current.Key), &pushconfig.Override{InForce: current.Own}).InForce; to != current.InForce {
 					counts[TrialEnd{At: at, Key: current.Key, From: current.InForce, To: to}]++
 				}
@@ -64,7 +65,7 @@ func wholeGroupQuestion(reached, all []Client, percent int) string {
 			}
 		}
 		for _, c := range reached {
-			if n := members[c.Group]; c.Key == key && n > (total*percent+99)/100 {
+			if n := members[c.Group]; c.Key == key && n > (total*percent+99)/100 { // rounded up
 				name := output.Quote(c.Group)
 				if c.Withheld.Group != "" {
 					name = "the set of groups with withheld names"
@@ -96,18 +97,18 @@ func (r *Request) trialSize(cluster *Cluster, entities []dynconfig.Entity) (perc
 	if r.Percent == 0 {
 		return 0, "", nil
 	}
-	all := r.reached(cluster, entities, 0)
-	if reached := r.reached(cluster, entities, r.Percent); len(reached) > 0 {
+	all := r.reachedClients(cluster, entities, 0)
+	if reached := r.reachedClients(cluster, entities, r.Percent); len(reached) > 0 {
 		return r.Percent, wholeGroupQuestion(reached, all, r.Percent), nil
 	}
-	minPercent := sort.Search(100, func(percent int) bool { return percent > 0 && len(r.reached(cluster, entities, percent)) > 0 })
+	minPercent := sort.Search(100, func(percent int) bool { return percent > 0 && len(r.reachedClients(cluster, entities, percent)) > 0 })
 	if minPercent == 100 {
 		if slices.ContainsFunc(entities, func(e dynconfig.Entity) bool { return hasClient(e, cluster.Clients) }) {
 			return 0, "", errors.New("no client would apply the change at any --percent; use --dry-run without --percent to see why")
 		}
 		return r.Percent, "", nil
 	}
-	question = wholeGroupQuestion(r.reached(cluster, entities, minPercent), all, r.Percent)
+	question = wholeGroupQuestion(r.reachedClients(cluster, entities, minPercent), all, r.Percent)
 	if question == "" {
 		return 0, "", fmt.Errorf("--percent %d selects no client; use at least %d", r.Percent, minPercent)
 	}

@@ -34,20 +34,20 @@ func TestRequestsNeedAKnownHostAndCredentials(t *testing.T) {
 		state                *tls.ConnectionState
 		want                 int
 	}{
-		"an address":                {host: "10.1.2.3:80", want: 200},
-		"IPv6":                      {host: "[::1]:80", want: 200},
-		"localhost":                 {host: "localhost:80", want: 200},
-		"a name of another site":    {host: "evil.example", want: 421},
-		"a name that ends like it":  {host: "localhost.evil.example", want: 421},
-		"the health with any name":  {host: "evil.example", path: "/healthz", want: 200},
-		"a name of a proxy":         {Access: Access{Hosts: []string{"Kcfg.example"}}, host: "kcfg.example", want: 200},
-		"a name in the certificate": {Access: Access{TLS: certificates}, host: "fleet.example", state: verified, want: 200},
-		"no password":               {Access: Access{Password: "secret"}, host: "localhost", want: 401},
-		"a wrong password":          {Access: Access{Password: "secret"}, host: "localhost", password: "x", want: 401},
-		"the password":              {Access: Access{Password: "secret"}, host: "localhost", password: "secret", want: 200},
-		"health without a password": {Access: Access{Password: "secret"}, host: "localhost", path: "/healthz", want: 200},
-		"no certificate":            {Access: Access{TLS: certificates}, host: "localhost", state: &tls.ConnectionState{}, want: 401},
-		"a certificate":             {Access: Access{TLS: certificates, Password: "secret"}, host: "localhost", state: verified, want: 200},
+		"an address":                  {host: "10.1.2.3:80", want: 200},
+		"IPv6":                        {host: "[::1]:80", want: 200},
+		"localhost":                   {host: "localhost:80", want: 200},
+		"a name of another site":      {host: "evil.example", want: 421},
+		"localhost as a prefix":       {host: "localhost.evil.example", want: 421},
+		"/healthz with any host name": {host: "evil.example", path: "/healthz", want: 200},
+		"a name of a proxy":           {Access: Access{Hosts: []string{"Kcfg.example"}}, host: "kcfg.example", want: 200},
+		"a name in the certificate":   {Access: Access{TLS: certificates}, host: "fleet.example", state: verified, want: 200},
+		"no password":                 {Access: Access{Password: "secret"}, host: "localhost", want: 401},
+		"a wrong password":            {Access: Access{Password: "secret"}, host: "localhost", password: "x", want: 401},
+		"the password":                {Access: Access{Password: "secret"}, host: "localhost", password: "secret", want: 200},
+		"/healthz without a password": {Access: Access{Password: "secret"}, host: "localhost", path: "/healthz", want: 200},
+		"no certificate":              {Access: Access{TLS: certificates}, host: "localhost", state: &tls.ConnectionState{}, want: 401},
+		"a certificate":               {Access: Access{TLS: certificates, Password: "secret"}, host: "localhost", state: verified, want: 200},
 	} {
 		r := httptest.NewRequest(http.MethodGet, "/"+test.path[min(1, len(test.path)):], http.NoBody)
 		r.Host = test.host

@@ -23,7 +23,7 @@ func BenchmarkTenThousandClients(b *testing.B) {
 	read()
 	b.Run("read", func(b *testing.B) {
 		for i := range b.N {
-			for j := range 66 { // two seconds of reports
+			for j := range 66 { // the reports that arrive in one readInterval, at 33 a second
 				all[(i*66+j)%len(all)].At = time.Now()
 			}
 			read()

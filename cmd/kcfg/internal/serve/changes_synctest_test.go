@@ -54,11 +54,11 @@ func TestChangesAreShownAfterARestartDaysLater(t *testing.T) {
 			time.Sleep(10 * time.Second)
 			return cl
 		}
-		first := start(10 * time.Millisecond)
+		firstClient := start(10 * time.Millisecond)
 		dir := t.TempDir()
 		read, stop := runReader(t, open(), adm, dir)
 		assert.Contains(t, read("/"), "No application has changed since 2000-01-01")
-		first.Close()
+		firstClient.Close()
 		assert.Regexp(t, "orders .* gone 1 client", read("/changes"))
 		stop()
 

@@ -41,7 +41,7 @@ func newCluster(t *testing.T) (open func(...kgo.Opt) *kgo.Client, adm *admin.Cli
 }
 
 // Each group has one member that reports and one that does not.
-func TestGroupsOfEveryTypeCountTheirReportingMembers(t *testing.T) {
+func TestClassicConsumerAndShareGroupsCountTheirReportingMembers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		open, adm, kafka := newCluster(t)
 		producer := open()

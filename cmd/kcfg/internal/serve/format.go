@@ -89,7 +89,7 @@ func formatAge(d time.Duration) string {
 		return fmt.Sprintf("%d min ago", int(d.Minutes()))
 	case d < 48*time.Hour:
 		return fmt.Sprintf("%d h ago", int(d.Hours()))
-	case d > 100*365*24*time.Hour:
+	case d > 100*365*24*time.Hour: // the age of the zero time
 		return "unknown"
 	}
 	return fmt.Sprintf("%d days ago", int(d.Hours()/24))
@@ -106,7 +106,7 @@ func formatWithUnit(key, value string) string {
 		return "no limit"
 	case strings.HasSuffix(key, ".ms"):
 		s := (time.Duration(n) * time.Millisecond).String()
-		for _, zero := range []string{"m0s", "h0m"} {
+		for _, zero := range []string{"m0s", "h0m"} { // 5m0s becomes 5m, and 1h0m0s becomes 1h
 			if strings.HasSuffix(s, zero) {
 				s = s[:len(s)-2]
 			}

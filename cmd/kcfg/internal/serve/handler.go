@@ -124,6 +124,7 @@ func newHandler(reader *clusterReader) http.Handler {
 			_ = json.NewEncoder(w).Encode(data) // an error means that the HTTP client disconnected
 		})
 		if rt.template != "" {
+			// Without {$}, the pattern "/" would match every path.
 			mux.Handle("GET "+rt.Path+map[bool]string{true: "{$}"}[rt.Path == "/"], rt.htmlHandler(reader, templates))
 		}
 	}

@@ -31,7 +31,7 @@ func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, err err
 	t.hadTopic = t.hadTopic || stored.Header.Version != 0
 	t.hadOverrides = t.hadOverrides || reportsOverrides(reports.Clients)
 	notSetUp, isNotSetUp := errors.AsType[*cfgerrors.NotSetUpError](err)
-	written := slices.ContainsFunc(t.events, func(e dynconfig.Event) bool { return len(e.Overrides) > 0 })
+	historyHasOverrides := slices.ContainsFunc(t.events, func(e dynconfig.Event) bool { return len(e.Overrides) > 0 })
 	var cause string
 	switch {
 	case err != nil && !isNotSetUp: // an outage neither starts nor ends a loss
@@ -40,7 +40,7 @@ func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, err err
 		cause = "was emptied, recreated or copied from another cluster. Running clients keep their overrides until they restart."
 	case isNotSetUp && (t.hadTopic || t.hadOverrides):
 		cause = "was deleted, or this user is not authorized to read it. Running clients keep their overrides until they restart."
-	case !isNotSetUp && !written && t.hadTopic && t.hadOverrides: // even a removal leaves a record
+	case !isNotSetUp && !historyHasOverrides && t.hadTopic && t.hadOverrides: // deliberate removals would be in the history
 		cause = "was set up again without its overrides. Clients drop them at their next poll."
 	default:
 		t.loss = nil

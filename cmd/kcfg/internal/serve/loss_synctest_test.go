@@ -21,8 +21,8 @@ import (
 
 const overridesTopic = "_kcfg_dynamic_configs"
 
-// newPollFunc returns a function that reads the cluster and returns the Overrides page and the metrics.
-func newPollFunc(t *testing.T, adm *admin.Client) func() string {
+// newReadFunc returns a function that reads the cluster and returns the Overrides page and the metrics.
+func newReadFunc(t *testing.T, adm *admin.Client) func() string {
 	t.Helper()
 	follower := adm.Follow()
 	t.Cleanup(follower.Close)
@@ -72,27 +72,27 @@ func TestALostOverridesTopicIsReportedUntilOverridesAreWritten(t *testing.T) {
 					require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 					time.Sleep(10 * time.Second)
 				}
-				poll := newPollFunc(t, adm)
-				require.Contains(t, poll(), `kcfg_overrides_topic_lost{topics_prefix=""} 0`)
+				read := newReadFunc(t, adm)
+				require.Contains(t, read(), `kcfg_overrides_topic_lost{topics_prefix=""} 0`)
 
 				loseTopic(t, how, adm, kafka)
 				if how != "set up again" {
 					time.Sleep(30 * time.Second)
 				}
-				for _, got := range []string{poll(), newPollFunc(t, adm)()} {
+				for _, got := range []string{read(), newReadFunc(t, adm)()} {
 					assert.Contains(t, got, `kcfg_overrides_topic_lost{topics_prefix=""} 1`)
 					assert.Contains(t, got, "kcfg restore FILE")
 					assert.Contains(t, got, "acks=all")
 					assert.NotRegexp(t, "Removed|[Rr]un kcfg setup", got)
 				}
 				time.Sleep(30 * time.Second)
-				assert.Contains(t, poll(), "kcfg restore FILE")
+				assert.Contains(t, read(), "kcfg restore FILE")
 
 				_, err = adm.Setup(t.Context(), admin.Setup{})
 				require.NoError(t, err)
 				_, err = adm.AlterOverrides(t.Context(), admin.Change{}, set)
 				require.NoError(t, err)
-				assert.Contains(t, poll(), `kcfg_overrides_topic_lost{topics_prefix=""} 0`)
+				assert.Contains(t, read(), `kcfg_overrides_topic_lost{topics_prefix=""} 0`)
 			})
 		})
 	}
@@ -105,7 +105,7 @@ func TestAReportsOnlyClusterHasLostNothing(t *testing.T) {
 		require.NoError(t, err)
 		_, err = adm.Setup(t.Context(), admin.Setup{ReportsOnly: true})
 		require.NoError(t, err)
-		assert.Regexp(t, `kcfg_overrides_topic_lost\{.*\} 0`, newPollFunc(t, adm)())
+		assert.Regexp(t, `kcfg_overrides_topic_lost\{.*\} 0`, newReadFunc(t, adm)())
 	})
 }
 
@@ -140,16 +140,16 @@ func TestASnapshotWaitsForClientsToReturnAfterAnOutage(t *testing.T) {
 func TestASuspensionIsShownWithoutTheReportsTopic(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, adm, kafka := newCluster(t)
-		poll := newPollFunc(t, adm)
-		poll()
+		read := newReadFunc(t, adm)
+		read()
 		_, err := kafka.DeleteTopic(t.Context(), "_kcfg_clients")
 		require.NoError(t, err)
 		require.NoError(t, adm.Suspend(t.Context(), admin.Change{}, true))
-		for _, got := range []string{poll(), newPollFunc(t, adm)()} {
+		for _, got := range []string{read(), newReadFunc(t, adm)()} {
 			assert.Contains(t, got, `kcfg_overrides_suspended{topics_prefix=""} 1`)
 			assert.Contains(t, got, "Overrides are suspended:")
 		}
 		require.NoError(t, adm.Suspend(t.Context(), admin.Change{}, false))
-		assert.Contains(t, poll(), `kcfg_overrides_suspended{topics_prefix=""} 0`)
+		assert.Contains(t, read(), `kcfg_overrides_suspended{topics_prefix=""} 0`)
 	})
 }

@@ -19,7 +19,7 @@ const serveArg = "serve"
 
 func TestMain(m *testing.M) {
 	if len(os.Args) < 2 || os.Args[1] != serveArg {
-		goleak.VerifyTestMain(m)
+		goleak.VerifyTestMain(m) // runs the tests and exits
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	go func() { // standard input closes however the parent test ends

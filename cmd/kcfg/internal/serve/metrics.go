@@ -79,11 +79,11 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	}
 	gauge(descErrorsOmitted, float64(omitted))
 	overrides := make(map[[4]string]int) // summed, because two teams can have the same labels
-	removed := 0
+	removedOrLostCount := 0
 	for _, o := range current.Overrides {
 		if o.Removed || o.Lost { // the labels come from reports, so limit the series
-			removed++
-			if removed > maxSeries {
+			removedOrLostCount++
+			if removedOrLostCount > maxSeries {
 				continue
 			}
 		}
@@ -106,15 +106,15 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 
 // collectTeams sends the metrics of each team whose state is known, even if another team's is not.
 func (m *model) collectTeams(to chan<- prometheus.Metric) {
-	value := map[bool]float64{true: 1}
+	gaugeValue := map[bool]float64{true: 1}
 	sent := make(map[string]bool) // a prefix can be listed twice
 	for _, t := range m.teams {
 		if sent[t.prefix] || t.readAt.IsZero() && t.loss == nil && !t.hadTopic {
 			continue
 		}
 		sent[t.prefix] = true
-		to <- prometheus.MustNewConstMetric(descSuspended, prometheus.GaugeValue, value[t.overrides.Header.Suspended], t.prefix)
-		to <- prometheus.MustNewConstMetric(descLost, prometheus.GaugeValue, value[t.loss != nil], t.prefix)
+		to <- prometheus.MustNewConstMetric(descSuspended, prometheus.GaugeValue, gaugeValue[t.overrides.Header.Suspended], t.prefix)
+		to <- prometheus.MustNewConstMetric(descLost, prometheus.GaugeValue, gaugeValue[t.loss != nil], t.prefix)
 	}
 }
 

@@ -172,9 +172,9 @@ func (m *model) LeastReportingGroups() []fleet.ConsumerGroup {
 // ViolatedRules returns the violated rules of one severity, starting with the rule that the most applications
 // violate.
 func (m *model) ViolatedRules(severity string) []ruleView {
-	rules := slices.DeleteFunc(slices.Clone(m.Rules), func(r ruleView) bool { return r.Applications == 0 || r.Severity != severity })
-	slices.SortStableFunc(rules, func(a, b ruleView) int { return b.Applications - a.Applications })
-	return rules
+	violated := slices.DeleteFunc(slices.Clone(m.Rules), func(r ruleView) bool { return r.Applications == 0 || r.Severity != severity })
+	slices.SortStableFunc(violated, func(a, b ruleView) int { return b.Applications - a.Applications })
+	return violated
 }
 
 // countViolations counts the violations by rule and by owner. It also counts the silent clients.

@@ -42,19 +42,19 @@ func TestAnOverrideIsPendingUntilTheClientReportsIt(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		reported []pushconfig.Override
-		set      []dynconfig.Override
+		stored   []dynconfig.Override
 		want     string // value, state and effective value
 	}{
-		"new":           {nil, []dynconfig.Override{newOverride(svc, "session.timeout.ms", "60000")}, "60000 pending 45000"},
-		"changed":       {reported("50000", "50000"), []dynconfig.Override{newOverride(svc, "session.timeout.ms", "60000")}, "60000 pending 50000"},
-		"applied":       {reported("60000", "60000"), []dynconfig.Override{newOverride(svc, "session.timeout.ms", "60000")}, "60000 applied 60000"},
-		"removed":       {reported("60000", "60000"), nil, " pending 60000"},
-		"refused":       {nil, []dynconfig.Override{newOverride(svc, "session.timeout.ms", "1")}, "1 refused 45000"},
-		"of the client": {nil, []dynconfig.Override{newOverride(svc, "session.timeout.ms", "1"), newOverride(svc.Client("billing"), "session.timeout.ms", "60000")}, "60000 pending 45000"},
+		"new":            {nil, []dynconfig.Override{newOverride(svc, "session.timeout.ms", "60000")}, "60000 pending 45000"},
+		"changed":        {reported("50000", "50000"), []dynconfig.Override{newOverride(svc, "session.timeout.ms", "60000")}, "60000 pending 50000"},
+		"applied":        {reported("60000", "60000"), []dynconfig.Override{newOverride(svc, "session.timeout.ms", "60000")}, "60000 applied 60000"},
+		"removed":        {reported("60000", "60000"), nil, " pending 60000"},
+		"refused":        {nil, []dynconfig.Override{newOverride(svc, "session.timeout.ms", "1")}, "1 refused 45000"},
+		"client ID wins": {nil, []dynconfig.Override{newOverride(svc, "session.timeout.ms", "1"), newOverride(svc.Client("billing"), "session.timeout.ms", "60000")}, "60000 pending 45000"},
 	} {
 		r := newReport("1", "billing", pushconfig.Consumer, nil)
 		r.Overrides = test.reported
-		c := evaluateReport(t, r, test.set...)
+		c := evaluateReport(t, r, test.stored...)
 		require.Len(t, c.Overrides, 1, name)
 		o := c.Overrides[0]
 		assert.Equal(t, test.want, fmt.Sprint(o.Value, " ", o.State, " ", o.InForce), name)
@@ -70,7 +70,7 @@ func TestARefusedOverrideComesWithACommandThatWorks(t *testing.T) {
 	idempotent, weak := map[string]string{}, map[string]string{"enable.idempotence": "false"}
 	for name, test := range map[string]struct {
 		kind       pushconfig.Kind
-		own        map[string]string
+		configured map[string]string
 		key, value string
 		change     func(*pushconfig.Report)
 		want       string
@@ -89,7 +89,7 @@ func TestARefusedOverrideComesWithACommandThatWorks(t *testing.T) {
 		"not refused":    {pushconfig.Consumer, nil, "session.timeout.ms", "60000", nil, ""},
 		"not applicable": {pushconfig.Producer, idempotent, "acks", "1", nil, ""},
 	} {
-		r := newReport("1", "it's", test.kind, test.own)
+		r := newReport("1", "it's", test.kind, test.configured)
 		if test.change != nil {
 			test.change(&r.Report)
 		}
@@ -104,8 +104,8 @@ func TestARefusedOverrideComesWithACommandThatWorks(t *testing.T) {
 		}
 		assert.Equal(t, `kcfg alter --user svc --client-id 'it'\''s' `+test.want, command, name)
 		if _, value, set := strings.Cut(test.want, "="); set {
-			better := dynconfig.Decide(&r.Report, []dynconfig.Override{newOverride(entity, test.key, value)}, time.Now())
-			assert.Equal(t, pushconfig.Applied, better.States[0].State, name)
+			decision := dynconfig.Decide(&r.Report, []dynconfig.Override{newOverride(entity, test.key, value)}, time.Now())
+			assert.Equal(t, pushconfig.Applied, decision.States[0].State, name)
 		}
 	}
 }
@@ -143,10 +143,10 @@ func TestAFailedReadKeepsThePreviousState(t *testing.T) {
 	reports := admin.Reports{Clients: []admin.ClientReport{newReport("1", "billing", pushconfig.Consumer, nil)}}
 	tm.update(reports, admin.Overrides{}, nil, set, now)
 	assert.Equal(t, now, tm.readAt)
-	first := tm.clients[0]
+	evaluated := tm.clients[0]
 
 	tm.update(admin.Reports{}, admin.Overrides{}, context.DeadlineExceeded, set, now.Add(time.Minute))
-	assert.Equal(t, []*fleet.Client{first}, tm.clients)
+	assert.Equal(t, []*fleet.Client{evaluated}, tm.clients)
 	assert.Equal(t, now, tm.readAt)
 	m := newModel(set, []*team{tm, {readAt: now.Add(time.Hour)}}, nil)
 	assert.Equal(t, context.DeadlineExceeded.Error(), m.Banners[0].Detail)
@@ -154,7 +154,7 @@ func TestAFailedReadKeepsThePreviousState(t *testing.T) {
 	assert.False(t, m.Loading)
 
 	tm.update(reports, admin.Overrides{}, nil, set, now.Add(time.Hour))
-	assert.Same(t, first, tm.clients[0], "an unchanged report is not evaluated again")
+	assert.Same(t, evaluated, tm.clients[0], "an unchanged report is not evaluated again")
 	reports.Clients[0].Silent = true
 	tm.update(reports, admin.Overrides{}, errors.New("a partition is missing"), set, now)
 	assert.True(t, tm.clients[0].Silent)

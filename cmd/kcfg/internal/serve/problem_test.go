@@ -17,10 +17,10 @@ import (
 func TestEveryPageShowsProblemsAndSuspensions(t *testing.T) {
 	reader := newSmallReader(t)
 	began := time.Date(2026, 12, 1, 3, 4, 0, 0, time.UTC)
-	team := reader.teams[0]
+	tm := reader.teams[0]
 	reader.logProblem = func(string) {}
-	team.overrides.Suspension = &admin.Suspension{By: "night-shift", At: began, Reason: "is it us"}
-	team.update(admin.Reports{}, admin.Overrides{}, io.EOF, reader.rules, began.Add(time.Minute))
+	tm.overrides.Suspension = &admin.Suspension{By: "night-shift", At: began, Reason: "is it us"}
+	tm.update(admin.Reports{}, admin.Overrides{}, io.EOF, reader.rules, began.Add(time.Minute))
 	for err, words := range map[error]string{
 		kerr.SaslAuthenticationFailed:                  "Authentication to the brokers failed",
 		kerr.LeaderNotAvailable:                        "A broker is down",
@@ -28,7 +28,7 @@ func TestEveryPageShowsProblemsAndSuspensions(t *testing.T) {
 		&connect.CredentialsError{}:                    "cannot obtain a token",
 		&tls.CertificateVerificationError{Err: io.EOF}: "A certificate",
 	} {
-		team.update(admin.Reports{}, admin.Overrides{}, err, reader.rules, time.Now())
+		tm.update(admin.Reports{}, admin.Overrides{}, err, reader.rules, time.Now())
 		reader.rebuildModel(t.Context())
 		h := newHandler(reader)
 		for _, r := range routes {

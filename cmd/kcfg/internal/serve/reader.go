@@ -137,7 +137,8 @@ func (cr *clusterReader) rebuildModel(ctx context.Context) {
 	for _, l := range next.Losses {
 		next.Problems = append(next.Problems, l.String())
 	}
-	switch previous := cr.latest.Swap(next); {
+	previous := cr.latest.Swap(next)
+	switch {
 	case previous == nil: // nothing has been read yet
 	case len(next.Losses) > len(previous.Losses):
 		cr.logProblem(strings.Join(next.Problems, " "))

@@ -22,12 +22,12 @@ func simulateFleet(clients int, now time.Time) (all []admin.ClientReport, groups
 	pick := func(from ...string) string { return from[r.IntN(len(from))] }
 	chance := func(percent int) bool { return r.IntN(100) < percent }
 	for app := 0; len(all) < clients; app++ {
-		team := pick("payments", "orders", "search", "catalog", "fraud", "logistics", "identity", "pricing", "ads", "media",
+		teamName := pick("payments", "orders", "search", "catalog", "fraud", "logistics", "identity", "pricing", "ads", "media",
 			"notifications", "data-platform", "billing", "support", "warehouse", "checkout", "inventory", "loyalty", "risk", "mobile")
 		base := admin.ClientReport{Report: pushconfig.Report{
-			Version: 1, Cluster: "kfake", User: "svc-" + team, ClientID: team + "-" + pick("api", "worker", "indexer", "sink", "gateway", "ledger", "export", "audit"),
+			Version: 1, Cluster: "kfake", User: "svc-" + teamName, ClientID: teamName + "-" + pick("api", "worker", "indexer", "sink", "gateway", "ledger", "export", "audit"),
 			Software: pick("kgo/v1.22.4", "kgo/v1.22.4", "kgo/v1.20.7", "apache-kafka-java/4.1.2", "librdkafka/2.12.1"), Kind: pushconfig.Producer,
-			Application: "example.com/" + team + "@v1." + fmt.Sprint(r.IntN(40)) + ".0", IntervalMillis: 300_000, Since: now.Add(-time.Duration(r.IntN(900)) * time.Hour),
+			Application: "example.com/" + teamName + "@v1." + fmt.Sprint(r.IntN(40)) + ".0", IntervalMillis: 300_000, Since: now.Add(-time.Duration(r.IntN(900)) * time.Hour),
 		}}
 		if app > 100 {
 			base.ClientID += fmt.Sprintf("-%d", app)
@@ -112,6 +112,7 @@ func newLargeReader(t testing.TB, clients int) *clusterReader {
 	all, groups := simulateFleet(clients, now)
 	reader := &clusterReader{rules: builtInRules(t), groups: groups, teams: []*team{{}}}
 	for days := snapshot.MaxDays - 1; days >= 0; days-- {
+		// The older a snapshot is, the more clients it lacks and the more clients run an old version.
 		file := snapshot.FileOf(all[10*days:])
 		file.Taken = now.AddDate(0, 0, -days)
 		for i := range file.Clients {

@@ -35,12 +35,12 @@ func TestSoakAFleetIsServed(t *testing.T) {
 	}
 }
 
-func soak(t *testing.T, n int, limits bool) {
+func soak(t *testing.T, clients int, enforceLimits bool) {
 	t.Helper()
 	b, err := fakebroker.New()
 	require.NoError(t, err)
 	defer b.Close()
-	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addrs()...), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic("_kcfg_clients"), kgo.MaxBufferedRecords(n),
+	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addrs()...), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.DefaultProduceTopic("_kcfg_clients"), kgo.MaxBufferedRecords(clients),
 		kgo.ProducerBatchMaxBytes(pushconfig.MaxReport)) // the topic rejects large batches
 	require.NoError(t, err)
 	defer cl.Close()
@@ -48,7 +48,7 @@ func soak(t *testing.T, n int, limits bool) {
 	require.NoError(t, err)
 	_, err = adm.Setup(t.Context(), admin.Setup{Interval: 5 * time.Minute})
 	require.NoError(t, err)
-	all, _ := simulateFleet(n, time.Now())
+	all, _ := simulateFleet(clients, time.Now())
 	report := func(i int) {
 		value, err := json.Marshal(all[i].Report)
 		require.NoError(t, err)
@@ -80,45 +80,47 @@ func soak(t *testing.T, n int, limits bool) {
 		require.Equal(t, 200, resp.StatusCode, "%s: %s", path, body)
 		return string(body)
 	}
-	tick := time.NewTicker(30 * time.Millisecond) // 33 reports a second
+	tick := time.NewTicker(30 * time.Millisecond) // 10,000 clients send 33 reports a second
 	defer tick.Stop()
 	var overviewJSON struct{ Clients int }
-	for ; overviewJSON.Clients < n*9/10; <-tick.C { // admin.Client reads only about 100,000 reports
+	// Wait for 90% of the clients, not for all. admin.Client skips the reports that exceed its memory limit of
+	// roughly 100,000 reports, so the larger fleet may never appear in full.
+	for ; overviewJSON.Clients < clients*9/10; <-tick.C {
 		require.NoError(t, json.Unmarshal([]byte(get("/api/overview")), &overviewJSON))
 	}
 	get("/")
-	first := time.Since(start)
+	timeToFirstPage := time.Since(start)
 
 	paths := []string{
 		"/", "/applications", "/applications?q=orders", "/applications?q=acks+%3D%3D+%221%22", "/applications?sort=owner&from=51", "/application?id=" + all[7].ClientID,
 		"/application?instance=" + all[9].Instance, "/keys", "/key?key=linger.ms", "/rules", "/groups", "/metrics", "/api/clients?q=producer", "/api/keys?q=billing",
 	}
-	var took []time.Duration
+	var latencies []time.Duration
 	slowest := make(map[string]time.Duration)
 	for i := range 1000 {
 		<-tick.C
-		report(rand.IntN(n))
+		report(rand.IntN(clients))
 		path := paths[i%len(paths)]
 		begin := time.Now()
 		get(path)
 		d := time.Since(begin)
-		took = append(took, d)
+		latencies = append(latencies, d)
 		slowest[path] = max(slowest[path], d)
 	}
-	slices.Sort(took)
+	slices.Sort(latencies)
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", cmd.Process.Pid))
 	require.NoError(t, err)
-	var peak int
-	_, err = fmt.Sscan(regexp.MustCompile(`VmHWM:\s+(\d+)`).FindStringSubmatch(string(status))[1], &peak)
+	var peakKiB int
+	_, err = fmt.Sscan(regexp.MustCompile(`VmHWM:\s+(\d+)`).FindStringSubmatch(string(status))[1], &peakKiB)
 	require.NoError(t, err)
-	p99 := took[len(took)*99/100]
+	p99 := latencies[len(latencies)*99/100]
 	t.Logf("%d clients: first full page after %v; then half of the answers within %v, 99%% within %v, the slowest %v; at most %d MiB of memory",
-		overviewJSON.Clients, first.Round(time.Millisecond), took[len(took)/2].Round(time.Microsecond), p99.Round(time.Microsecond), took[len(took)-1].Round(time.Microsecond), peak>>10)
+		overviewJSON.Clients, timeToFirstPage.Round(time.Millisecond), latencies[len(latencies)/2].Round(time.Microsecond), p99.Round(time.Microsecond), latencies[len(latencies)-1].Round(time.Microsecond), peakKiB>>10)
 	t.Log(slowest)
-	if limits {
-		assert.Equal(t, n, overviewJSON.Clients)
-		assert.Less(t, first, 2*time.Second)
+	if enforceLimits {
+		assert.Equal(t, clients, overviewJSON.Clients)
+		assert.Less(t, timeToFirstPage, 2*time.Second)
 		assert.Less(t, p99, 50*time.Millisecond)
-		assert.Less(t, peak, 200<<10)
+		assert.Less(t, peakKiB, 200<<10)
 	}
 }

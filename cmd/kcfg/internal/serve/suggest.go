@@ -34,7 +34,7 @@ func (t *team) refreshAdvice(reports []admin.ClientReport, set *rules.Set, now t
 	}
 	for _, c := range t.clients {
 		for _, o := range c.Overrides {
-			t.alternativeCommand(c, o, false)
+			t.alternativeCommand(c, o, false) // only to fill the cache
 		}
 	}
 }

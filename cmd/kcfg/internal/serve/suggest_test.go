@@ -11,7 +11,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func TestARemoveCommandFollowsTheInheritedOverride(t *testing.T) {
+func TestNoRemovalIsSuggestedIfTheInheritedValueViolatesARule(t *testing.T) {
 	user := dynconfig.User("svc")
 	clientOverride := newOverride(user.Client("orders"), "acks", "all")
 	producer := newReport("1", "orders", pushconfig.Producer, map[string]string{"enable.idempotence": "false"})

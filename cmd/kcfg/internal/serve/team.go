@@ -65,15 +65,15 @@ func (t *team) update(reports admin.Reports, overrides admin.Overrides, err erro
 	if err != nil && len(reports.Clients) == 0 {
 		return
 	}
-	known := make(map[string]*fleet.Client, len(t.clients))
+	byInstance := make(map[string]*fleet.Client, len(t.clients))
 	for _, c := range t.clients {
-		known[c.Instance] = c
+		byInstance[c.Instance] = c
 	}
 	t.skipped = reports.Skipped
 	t.clients = make([]*fleet.Client, len(reports.Clients))
 	for i := range reports.Clients {
 		c := &reports.Clients[i]
-		evaluated := known[c.Instance]
+		evaluated := byInstance[c.Instance]
 		if evaluated == nil || t.outdated || evaluated.Silent != c.Silent || !evaluated.At.Equal(c.At) {
 			evaluated = t.evaluate(c, set)
 		}
@@ -83,8 +83,9 @@ func (t *team) update(reports admin.Reports, overrides admin.Overrides, err erro
 	t.refreshAdvice(reports.Clients, set, now)
 }
 
-// expectClients records a failed read. Reports expire during an outage and vanish with their topic,
-// so the next successful read can lack clients that still run.
+// expectClients records, after a failed read, how many clients should report again and by when. Reports
+// expire during an outage and vanish with their topic, so the next successful read can lack clients that
+// still run.
 func (t *team) expectClients(now time.Time) {
 	const longestRetry = 90 * time.Minute // the longest wait of a client that found no topics
 	if now.After(t.expectedBy) {

@@ -58,6 +58,7 @@ func checkTopics(ctx context.Context, cl *kgo.Client) (out topicCheck, err error
 			}
 		}
 	}
+	// Three replicas are enough to raise min.insync.replicas to 2, so higher counts sort like 3.
 	slices.SortFunc(out.Weak, func(a, b weakTopic) int {
 		return cmp.Or(min(3, b.Replicas)-min(3, a.Replicas), cmp.Compare(a.Name, b.Name))
 	})

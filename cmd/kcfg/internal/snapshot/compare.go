@@ -94,11 +94,11 @@ func (s *Snapshot) compare(key fleet.Key, before *Snapshot, families map[fleet.K
 
 // valueUse counts the clients that use one value of a key in the two snapshots.
 type valueUse struct {
-	value       string
-	before, now int      // the number of clients in each snapshot
-	nonDefault  bool     // the key is not at its default in some client
-	override    bool     // an override sets the value in some client
-	first       *variant // the variant that started first, among those that use the value now
+	value        string
+	before, now  int      // the number of clients in each snapshot
+	nonDefault   bool     // the key is not at its default in some client
+	override     bool     // an override sets the value in some client
+	firstStarted *variant // the variant that started first, among those that use the value now
 }
 
 // configKey is a configuration key. The kind is set only if the key's meaning depends on the kind of client.
@@ -120,7 +120,7 @@ func clientKinds(all []variant) map[pushconfig.Kind]bool {
 // valueUses returns the effective values of each key in the old and the new variants.
 func valueUses(old, current []variant) map[configKey][]valueUse {
 	all := make(map[configKey][]valueUse, 64)
-	add := func(v *variant, now bool, name string, added valueUse) {
+	add := func(v *variant, isCurrent bool, name string, added valueUse) {
 		key := configKey{name: name}
 		if name == "request.timeout.ms" {
 			key.kind = v.Kind
@@ -133,16 +133,16 @@ func valueUses(old, current []variant) map[configKey][]valueUse {
 		u := &all[key][i]
 		u.nonDefault = u.nonDefault || added.nonDefault
 		u.override = u.override || added.override
-		if !now {
+		if !isCurrent {
 			u.before += v.clients
 			return
 		}
 		u.now += v.clients
-		if u.first == nil || v.Since.Before(u.first.Since) {
-			u.first = v
+		if u.firstStarted == nil || v.Since.Before(u.firstStarted.Since) {
+			u.firstStarted = v
 		}
 	}
-	for side, variants := range [][]variant{old, current} {
+	for side, variants := range [][]variant{old, current} { // side 1 is current
 		for i := range variants {
 			v := &variants[i]
 			add(v, side == 1, Library, valueUse{value: v.Software})
@@ -190,22 +190,24 @@ func findChanges(old, current []variant) (out []Change) {
 		if countUnlisted(old, key) > 0 {
 			continue // any current value may have been in use before
 		}
-		unlisted := countUnlisted(current, key)
-		var from valueUse // the value that lost the most clients
+		unlistedClients := countUnlisted(current, key)
+		// from is the earlier value that lost the most clients, which is the lowest now-before. The value
+		// that sorts first wins a tie.
+		var from valueUse
 		for _, u := range values {
 			if u.before > 0 && (from.before == 0 || cmp.Or(u.now-u.before-from.now+from.before, cmp.Compare(u.value, from.value)) < 0) {
 				from = u
 			}
 		}
-		if sameKinds && unlisted == 0 && from.nonDefault && !slices.ContainsFunc(values, func(u valueUse) bool { return u.now > 0 }) {
+		if sameKinds && unlistedClients == 0 && from.nonDefault && !slices.ContainsFunc(values, func(u valueUse) bool { return u.now > 0 }) {
 			out = append(out, Change{Key: key.name, From: from.value, Clients: from.before})
 		}
 		for _, to := range values {
 			// If the old value lost no clients, a value that was already in use has only been scaled up.
-			scaled := to.before > 0 && from.now+unlisted >= from.before
+			onlyScaledUp := to.before > 0 && from.now+unlistedClients >= from.before
 			// A key that was not reported before is ignored if it has its default value, as after a library
 			// upgrade, or if the kinds of clients changed.
-			if to.now <= to.before || scaled || from.before == 0 && (!to.nonDefault || !sameKinds) {
+			if to.now <= to.before || onlyScaledUp || from.before == 0 && (!to.nonDefault || !sameKinds) {
 				continue
 			}
 			c := Change{Key: key.name, From: from.value, To: to.value, Clients: to.now}
@@ -214,8 +216,8 @@ func findChanges(old, current []variant) (out []Change) {
 				c.Override = "began"
 			case from.override:
 				c.Override = "ended"
-			case !slices.ContainsFunc(old, func(v variant) bool { return v.Application == to.first.Application }):
-				_, c.Release, _ = strings.Cut(to.first.Application, "@")
+			case !slices.ContainsFunc(old, func(v variant) bool { return v.Application == to.firstStarted.Application }):
+				_, c.Release, _ = strings.Cut(to.firstStarted.Application, "@")
 			}
 			out = append(out, c)
 		}

@@ -97,9 +97,9 @@ func (f *family) changesOf(current []variant) (out []Change) {
 }
 
 func countUses(values map[configKey][]valueUse, key, value string) (clients int) {
-	for p, all := range values {
+	for k, all := range values {
 		for _, u := range all {
-			if p.name == key && u.value == value {
+			if k.name == key && u.value == value {
 				clients += u.now
 			}
 		}

@@ -121,6 +121,7 @@ func parseProperties(text, encoding string, o Options) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Check the properties before the prefix is removed, but prefer an error from clientProperties.
 	hiddenErr := rejectHiddenSettings(all, o.Prefix)
 	all, err = clientProperties(all, o)
 	if err != nil {
@@ -130,6 +131,7 @@ func parseProperties(text, encoding string, o Options) (*File, error) {
 		return nil, hiddenErr
 	}
 	if f.HasBOM {
+		// Java reads the byte-order mark as part of the first key, so the first line has no effect.
 		all = slices.DeleteFunc(all, func(p textfile.Property) bool { return p.Line == 1 })
 	}
 	return f, f.readProperties(all, o)
@@ -144,14 +146,14 @@ func (f *File) addNote(line int, format string, args ...any) {
 // violate a rule of severity error.
 func (c *Client) Evaluate(set *rules.Set, now time.Time) *rules.Client {
 	result := set.Evaluate(c.toRulesClient(c.Values), now)
-	withDefaults := set.Evaluate(c.toRulesClient(c.withDefaults()), now)
-	for i, verdict := range withDefaults.Verdicts {
+	resultWithDefaults := set.Evaluate(c.toRulesClient(c.withDefaults()), now)
+	for i, verdict := range resultWithDefaults.Verdicts {
 		r := &set.Rules[i]
 		if result.Verdicts[i] == rules.NoVerdict && (c.Line(r) > 0 || r.Severity == "error" && verdict != rules.Satisfied) {
 			result.Verdicts[i] = verdict
 		}
 	}
-	result.Excuses = append(result.Excuses, withDefaults.Excuses...)
+	result.Excuses = append(result.Excuses, resultWithDefaults.Excuses...)
 	return result
 }
 

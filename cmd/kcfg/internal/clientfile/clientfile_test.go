@@ -102,7 +102,7 @@ func javaBlock(class, id, entries string) string {
 	return "09:00:00.1 INFO " + class + "Config values: \n\t" + entries + "\n\tclient.id = " + id + "\n\tssl.provider = null\n\n"
 }
 
-func TestLogIsReadWithAnyLinePrefix(t *testing.T) {
+func TestLogIsReadWithCommonLinePrefixes(t *testing.T) {
 	o := Options{Rules: builtInRules(t)}
 	bad := javaBlock("Producer", "a", "acks = 1")
 	good := javaBlock("Producer", "b", "acks = -1")

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	mergeAfter  = 1000 // with this many clients, those that differ only in their number count once
+	mergeAfter  = 1000 // beyond this many clients, those that differ only in the digits of their ID count once
 	maxClients  = 2500
 	maxKeptSize = 16 << 20
 )
@@ -94,7 +94,7 @@ func (s *clientSet) keep(b *block) {
 		old = s.kept[string(s.key)]
 	}
 	if old == nil && len(s.kept) >= mergeAfter {
-		// An application that creates a client per request numbers its clients.
+		// An application that creates a client per request numbers the client IDs, so ignore their digits.
 		s.key = slices.DeleteFunc(append(s.key[:0], b.value("client.id")...), isDigit)
 		s.key = b.appendSettings(s.key)
 		if s.kept[string(s.key)] != nil {
@@ -206,9 +206,9 @@ func (s *clientSet) toFile() (*File, error) {
 // toClient validates the values of a block and converts the block to a Client.
 func (b *block) toClient() (*Client, error) {
 	c := newClient(strings.TrimSuffix(b.library+"/"+b.version, "/"), b.kind)
-	newProtocol := strings.EqualFold(b.value("group.protocol"), "consumer")
+	usesConsumerProtocol := strings.EqualFold(b.value("group.protocol"), "consumer")
 	for _, e := range b.entries {
-		if !pushconfig.KindsOf(e.key).Overlaps(b.kind) || newProtocol && slices.Contains(classicGroupKeys, e.key) {
+		if !pushconfig.KindsOf(e.key).Overlaps(b.kind) || usesConsumerProtocol && slices.Contains(classicGroupKeys, e.key) {
 			continue
 		}
 		value := e.value

@@ -10,8 +10,8 @@ const (
 	maxTimes    = 8
 )
 
-// envelope summarizes all text around a heading, so that no list of field names is needed to tell
-// two processes apart.
+// envelope summarizes the text around a block's heading, such as the log prefix and other JSON fields. Blocks
+// with different checksums count as different processes, whichever field names the host or pod.
 type envelope struct {
 	text     []byte   // the raw text, which is dropped when the block is kept
 	checksum uint32   // covers all of the text except times and counters
@@ -52,7 +52,8 @@ func (e *envelope) summarize() {
 	}
 }
 
-// sortableTime joins a time with the date or day of the month that ends the text before it.
+// sortableTime returns clock, preceded by the date or day of the month at the end of before. It pads the date
+// to a fixed width, so that the results can be compared as strings.
 func sortableTime(before, clock string) string {
 	const padding = "0000-00-00"
 	before = before[max(len(before)-len(padding), 0):]
@@ -60,7 +61,7 @@ func sortableTime(before, clock string) string {
 	return padding[len(date):] + date + " " + clock[:min(len(clock), 32)]
 }
 
-// predates reports whether any time is earlier than the corresponding time of the other envelope.
+// predates reports whether any time in e is earlier than the time at the same index in other.
 func (e *envelope) predates(other *envelope) bool {
 	for i := range min(len(e.times), len(other.times)) {
 		if e.times[i] < other.times[i] {

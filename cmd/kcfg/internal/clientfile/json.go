@@ -49,13 +49,13 @@ func (s *jsonScanner) scan(source, line string) bool {
 		s.flush()
 		s.source = append(s.source, source...)
 	}
-	consumed := 0 // the position of the end of the last string
+	lastStringEnd := 0 // the position at which the last JSON string ended
 	for i := 0; i < len(line); i++ {
 		switch c := line[i]; {
 		case c == '"' && len(s.stack) > 0:
 			content, _ := cutString(line[i:])
 			i = min(i+len(content)+1, len(line)-1)
-			consumed = i
+			lastStringEnd = i
 			if strings.HasPrefix(strings.TrimLeft(line[i+1:], " "), ":") {
 				s.field = content
 			} else {
@@ -76,7 +76,7 @@ func (s *jsonScanner) scan(source, line string) bool {
 			s.addOtherValue(line[start : i+1])
 		case len(s.stack) == 0 || strings.IndexByte("0123456789\t+-.Etruefalsn", c) < 0:
 			s.flush()
-			return consumed > 0 && markerIndex(line[consumed:]) < 0
+			return lastStringEnd > 0 && markerIndex(line[lastStringEnd:]) < 0
 		}
 	}
 	return true

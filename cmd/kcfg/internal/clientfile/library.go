@@ -151,10 +151,10 @@ func (c *Client) unmetRequirement(key, value string) string {
 		return librdkafkaUnmetRequirement(key, value)
 	}
 	if choice, ok := javaChoices[key]; ok {
-		all := strings.Fields(choice.values)
+		choices := strings.Fields(choice.values)
 		value := byDurationPattern.ReplaceAllString(value, "by_duration:PnDTnHnMnS")
-		if !slices.ContainsFunc(all, func(word string) bool { return word == value || choice.anyCase && strings.EqualFold(word, value) }) {
-			return "one of " + strings.Join(all, ", ")
+		if !slices.ContainsFunc(choices, func(word string) bool { return word == value || choice.anyCase && strings.EqualFold(word, value) }) {
+			return "one of " + strings.Join(choices, ", ")
 		}
 	}
 	t := pushconfig.TypeOf(key)
@@ -168,7 +168,7 @@ func (c *Client) unmetRequirement(key, value string) string {
 		return "omitted or non-empty"
 	case t == sensitive.Boolean && malformed:
 		return "true or false"
-	case t < sensitive.Int || t > sensitive.Double:
+	case t < sensitive.Int || t > sensitive.Double: // not a numeric key
 	case malformed:
 		return "a number of type " + t.String() + ", with no trailing text"
 	case n < limits[0]:

@@ -19,17 +19,19 @@ type conflictChecker struct {
 	errs      []error
 }
 
+// librdkafkaConflicts returns an error for each conflict. A client of unknown kind is checked as both a
+// producer and a consumer.
 func (c *Client) librdkafkaConflicts() error {
-	typed := *c
-	if typed.Kind == 0 {
-		typed.Kind = pushconfig.Producer | pushconfig.Consumer
+	withKind := *c
+	if withKind.Kind == 0 {
+		withKind.Kind = pushconfig.Producer | pushconfig.Consumer
 	}
-	checker := &conflictChecker{client: c, effective: typed.withDefaults()}
+	checker := &conflictChecker{client: c, effective: withKind.withDefaults()}
 	checker.requireAtMost("reconnect.backoff.ms", "reconnect.backoff.max.ms")
-	if typed.Kind.Has(pushconfig.Producer) {
+	if withKind.Kind.Has(pushconfig.Producer) {
 		checker.checkProducer()
 	}
-	if typed.Kind.Has(pushconfig.Consumer) {
+	if withKind.Kind.Has(pushconfig.Consumer) {
 		checker.checkConsumer()
 	}
 	return errors.Join(checker.errs...)

@@ -36,7 +36,7 @@ type block struct {
 	handle           string // librdkafka's name for the client
 	started          bool
 	indented         bool
-	complete         bool // a key that is logged last was seen, or the block is known to have ended
+	complete         bool // a key from the last part of the block was seen, or the block has ended
 	hasTopicConf     bool // librdkafka may log topic settings after the client settings
 	topicLine        int  // the line of librdkafka's latest topic heading
 	concurrent       bool // the block is known not to be a restart of an earlier client
@@ -65,14 +65,14 @@ func (b *block) value(key string) string {
 // recognizer finds blocks in unwrapped lines. It copies the strings that it keeps, because a
 // substring would keep a whole chunk of input in memory.
 type recognizer struct {
-	line       int
-	keys       map[string]string // Kafka's keys, interned
-	openBlocks []*block          // oldest first
-	announced  map[string]announcement
-	orphanLine int // the first line with an entry that belongs to no block
-	unwrapper  *unwrapper
-	clients    clientSet
-	err        error
+	line          int
+	keys          map[string]string // Kafka's keys, interned
+	openBlocks    []*block          // oldest first
+	announcements map[string]announcement
+	orphanLine    int // the first line with an entry that belongs to no block
+	unwrapper     *unwrapper
+	clients       clientSet
+	err           error
 }
 
 // announcement is the content of librdkafka's INIT line, which precedes the configuration.
@@ -80,10 +80,10 @@ type announcement struct{ version, handle string }
 
 func newRecognizer(o Options) *recognizer {
 	r := &recognizer{
-		line:      1,
-		keys:      make(map[string]string),
-		announced: make(map[string]announcement),
-		clients:   clientSet{options: o, kept: make(map[string]*keptBlock)},
+		line:          1,
+		keys:          make(map[string]string),
+		announcements: make(map[string]announcement),
+		clients:       clientSet{options: o, kept: make(map[string]*keptBlock)},
 	}
 	for _, key := range pushconfig.Keys() {
 		r.keys[key] = key
@@ -129,7 +129,7 @@ func (r *recognizer) readLine(source, line string) {
 	}
 }
 
-// cutKey splits text before its last word.
+// cutKey splits off the run of key characters at the end of text.
 func cutKey(text string) (before, key string) {
 	i := len(text)
 	for i > 0 && isKeyByte(text[i-1]) {
@@ -225,7 +225,8 @@ func (r *recognizer) readEntry(source, before, value string) {
 	}
 }
 
-// findBlock returns the latest block of the process that writes entries with this prefix, or nil.
+// findBlock returns the latest open block that an entry with this source and prefix can belong to, or nil. A
+// block without entries matches if its heading begins with the prefix.
 func (r *recognizer) findBlock(library, source, prefix string) *block {
 	for _, b := range slices.Backward(r.openBlocks) {
 		matches := b.started && b.prefix == prefix || !b.started && strings.HasPrefix(b.heading, prefix)
@@ -275,16 +276,17 @@ func handleKind(text string) pushconfig.Kind {
 func (r *recognizer) readLibrdkafka(source, before, message string) {
 	prefix := stablePrefix(before)
 	if rest, ok := strings.CutPrefix(message, "librdkafka v"); ok {
-		if len(r.announced) > maxClients {
-			clear(r.announced)
+		if len(r.announcements) > maxClients {
+			clear(r.announcements)
 		}
 		handle, _, _ := strings.Cut(rest, " initialized")
-		r.announced[strings.ReplaceAll(source+prefix, "INIT ", "CONF ")] = announcement{leadingVersion(rest), stablePrefix(handle[strings.IndexByte(handle, ')')+1:])}
+		// Store the announcement under the prefix of the lines that follow, which have the facility CONF.
+		r.announcements[strings.ReplaceAll(source+prefix, "INIT ", "CONF ")] = announcement{leadingVersion(rest), stablePrefix(handle[strings.IndexByte(handle, ')')+1:])}
 		return
 	}
 	if after, ok := strings.CutPrefix(message, librdkafkaHeading); ok {
-		announced := r.announced[source+prefix]
-		delete(r.announced, source+prefix)
+		announced := r.announcements[source+prefix]
+		delete(r.announcements, source+prefix)
 		handle := source + prefix + announced.handle
 		b := &block{
 			library:  librdkafka,
@@ -356,6 +358,7 @@ func (r *recognizer) openBlock(b *block) {
 
 // addEntry cleans up a value and adds it to a block. It skips unknown keys, and unset or redacted values.
 func (r *recognizer) addEntry(b *block, key, value string) {
+	// Java logs its keys in alphabetical order. A block that reaches the socket.* keys counts as complete.
 	b.complete = b.complete || b.library == java && key >= "socket"
 	b.lastLine = r.line
 	if b.suffix != (suffix{}) {
@@ -373,7 +376,7 @@ func (r *recognizer) addEntry(b *block, key, value string) {
 	case i < 0:
 		b.size += len(value)
 		b.entries = append(b.entries, entry{key, strings.Clone(value), r.line})
-	case b.entries[i].value == value:
+	case b.entries[i].value == value: // a repeated entry
 	case b.entries[i].line <= b.topicLine: // a topic setting overrides the client setting
 		b.size += len(value) - len(b.entries[i].value)
 		b.entries[i] = entry{key, strings.Clone(value), r.line}

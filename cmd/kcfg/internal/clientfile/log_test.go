@@ -18,7 +18,7 @@ func TestOnlyARestartReplacesABlock(t *testing.T) {
 	assert.Equal(t, "durable-writes", describeResult(bad+bad, o))
 
 	pod := func(name string) wrapper { return perLine(`{"log":JSON,"kubernetes":{"pod_name":"` + name + `"}}`) }
-	native := func(n int, text string) string {
+	librdkafkaBlock := func(n int, text string) string {
 		return perLine(fmt.Sprintf("CONF [orders#producer-%d] [thrd:app]: TEXT\n", n))("Client configuration:\n client.id = orders\n" + text)
 	}
 	for name, log := range map[string]string{
@@ -28,8 +28,8 @@ func TestOnlyARestartReplacesABlock(t *testing.T) {
 		"generated IDs": strings.ReplaceAll(bad+good, "orders", "producer-1"),
 		"clusters":      bad + javaBlock("Producer", "orders", "acks = -1\n\tbootstrap.servers = [b:1]"),
 		"one JVM":       bad + good + "javax.management.InstanceAlreadyExistsException: kafka.producer:type=app-info,id=orders",
-		"handles":       native(1, "request.required.acks = 0") + native(2, ""),
-		"topics":        native(1, "request.required.acks = 0\nTopic \"a\" configuration (user-supplied):\nrequest.required.acks = -1"),
+		"handles":       librdkafkaBlock(1, "request.required.acks = 0") + librdkafkaBlock(2, ""),
+		"topics":        librdkafkaBlock(1, "request.required.acks = 0\nTopic \"a\" configuration (user-supplied):\nrequest.required.acks = -1"),
 	} {
 		got := describeResult(log, o)
 		assert.Regexp(t, "^durable-writes", got, name)
@@ -37,10 +37,10 @@ func TestOnlyARestartReplacesABlock(t *testing.T) {
 	}
 }
 
-func TestAnyTextAroundAMessageTellsProcessesApart(t *testing.T) {
+func TestTextAroundAMessageTellsProcessesApart(t *testing.T) {
 	o := Options{Rules: builtInRules(t)}
-	native := perLine("CONF [a#producer-1] [thrd:app]: TEXT")("Client configuration:\n client.id = a\n acks = ACKS")
-	for _, block := range []string{javaBlock("Producer", "a", "acks = ACKS"), native} {
+	librdkafkaBlock := perLine("CONF [a#producer-1] [thrd:app]: TEXT")("Client configuration:\n client.id = a\n acks = ACKS")
+	for _, block := range []string{javaBlock("Producer", "a", "acks = ACKS"), librdkafkaBlock} {
 		for _, format := range []string{
 			`{"t":"WHEN","Unknown":"POD","m":JSON}`,
 			`[{"field":"@message","value":JSON},{"field":"x","value":"POD"},{"field":"t","value":"WHEN"}]`,

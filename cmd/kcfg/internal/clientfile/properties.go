@@ -85,8 +85,8 @@ func (c *Client) toRulesClient(values map[string]string) *rules.Client {
 // noteTimeoutConflicts adds a note for each combination of timeouts that Java rejects. An error would prevent
 // the rules about these timeouts from reporting their violations.
 func (f *File) noteTimeoutConflicts(c *Client) {
-	all := c.withDefaults()
-	ms := func(key string) int { n, _ := strconv.Atoi(all[key]); return n }
+	effective := c.withDefaults()
+	ms := func(key string) int { n, _ := strconv.Atoi(effective[key]); return n }
 	if line := c.Lines["delivery.timeout.ms"]; c.usesLibrary(java) && line > 0 && ms("delivery.timeout.ms") < ms("linger.ms")+ms("request.timeout.ms") {
 		f.addNote(line, "Java does not start with a delivery.timeout.ms below linger.ms + request.timeout.ms")
 	}
@@ -131,12 +131,12 @@ func (c *Client) resolveConflicts() error {
 		return c.librdkafkaConflicts()
 	}
 	const idempotence = "enable.idempotence"
-	all := c.withDefaults()
+	effective := c.withDefaults()
 	conflict := func(key, with string) error {
 		return fmt.Errorf("line %d: the client does not start with this %s and %s", c.Lines[key], key, with)
 	}
 	for _, key := range classicGroupKeys {
-		if c.Lines[key] > 0 && strings.EqualFold(all["group.protocol"], "consumer") {
+		if c.Lines[key] > 0 && strings.EqualFold(effective["group.protocol"], "consumer") {
 			return conflict(key, "group.protocol=consumer")
 		}
 	}
@@ -147,12 +147,12 @@ func (c *Client) resolveConflicts() error {
 	if n, err := strconv.Atoi(c.Values["acks"]); err == nil && n >= 0 {
 		conflictingKey = "acks"
 	}
-	idempotent, _ := strconv.ParseBool(strings.ToLower(all[idempotence]))
+	idempotent, _ := strconv.ParseBool(strings.ToLower(effective[idempotence]))
 	inFlight, _ := strconv.Atoi(c.Values["max.in.flight.requests.per.connection"])
-	switch explicit := c.Lines[idempotence] > 0; {
-	case c.Lines["transactional.id"] > 0 && (conflictingKey != "" || explicit && !idempotent):
+	switch idempotenceIsSet := c.Lines[idempotence] > 0; {
+	case c.Lines["transactional.id"] > 0 && (conflictingKey != "" || idempotenceIsSet && !idempotent):
 		return conflict(cmp.Or(conflictingKey, idempotence), "a transactional.id")
-	case conflictingKey != "" && idempotent && explicit:
+	case conflictingKey != "" && idempotent && idempotenceIsSet:
 		return conflict(conflictingKey, idempotence+"=true")
 	// Java 4 rejects more than 5 requests in flight before it gets to disabling idempotence.
 	case conflictingKey != "" && idempotent && inFlight <= 5:

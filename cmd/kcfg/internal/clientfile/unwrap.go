@@ -122,8 +122,8 @@ func (u *unwrapper) unwrapCRI(source, line string) bool {
 	}
 	switch tag := line[i : i+tagLength]; tag {
 	case " stdout F", " stdout P", " stderr F", " stderr P":
-		content, spaced := strings.CutPrefix(line[i+tagLength:], " ")
-		if spaced || content == "" {
+		content, hasSpace := strings.CutPrefix(line[i+tagLength:], " ")
+		if hasSpace || content == "" {
 			u.before = line[:i]
 			u.joinParts(source+stablePrefix(line[:i+tagLength-1]), content, tag[tagLength-1] == 'P')
 			u.before = ""
@@ -133,7 +133,8 @@ func (u *unwrapper) unwrapCRI(source, line string) bool {
 	return false
 }
 
-// joinParts collects the parts of a message and unwraps the message after the last part.
+// joinParts collects the parts of a message and unwraps the message after the last part. To bound memory, it
+// ends a message early once 1 MiB or the messages of maxOpenBlocks sources are waiting.
 func (u *unwrapper) joinParts(source, text string, more bool) {
 	before, found := u.partial[source]
 	if more && u.partialSize < 1<<20 && len(u.partial) < maxOpenBlocks {
@@ -179,7 +180,7 @@ func stripColors(line string) string {
 			continue
 		}
 		i += 2
-		for i < len(line) && line[i] < '@' {
+		for i < len(line) && line[i] < '@' { // a sequence ends with a byte from @ upward
 			i++
 		}
 	}
@@ -198,7 +199,7 @@ func appendStableWords(words []byte, prefix string) []byte {
 		start := i
 		letters := 0
 		for ; i < len(prefix) && (isKeyByte(prefix[i]) || prefix[i] == '/' || prefix[i] == '#'); i++ {
-			if c := prefix[i]; c >= 'A' && c != 'T' && c != 'Z' {
+			if c := prefix[i]; c >= 'A' && c != 'T' && c != 'Z' { // T and Z occur in timestamps
 				letters++
 			}
 		}
@@ -206,8 +207,8 @@ func appendStableWords(words []byte, prefix string) []byte {
 		if word == "" || letters == 2 && strings.HasSuffix(word, "ms") {
 			continue
 		}
-		pid := start > 1 && prefix[start-1] == '[' && prefix[start-2] >= 'a' && strings.HasPrefix(prefix[i:], "]")
-		if letters > 0 || pid || strings.Count(word, ".") == 3 {
+		isPID := start > 1 && prefix[start-1] == '[' && prefix[start-2] >= 'a' && strings.HasPrefix(prefix[i:], "]")
+		if letters > 0 || isPID || strings.Count(word, ".") == 3 {
 			words = append(words, word...)
 			words = append(words, ' ')
 		}

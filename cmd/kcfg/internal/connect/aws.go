@@ -43,6 +43,7 @@ func awsMechanism(options map[string]string) (sasl.Mechanism, error) {
 			return cached, &CredentialsError{mskIAM + ": set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: " + err.Error()}
 		}
 		cached = aws.Auth{AccessKey: c.AccessKeyID, SecretKey: c.SecretAccessKey, SessionToken: c.SessionToken}
+		// Credentials that do not expire have a zero expiry time, so they are loaded again on each call.
 		renewAt = c.Expires.Add(-5 * time.Minute)
 		return cached, nil
 	}), nil

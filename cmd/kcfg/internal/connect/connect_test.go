@@ -143,7 +143,7 @@ func multilineValue(text string) string {
 	return strings.ReplaceAll(strings.TrimSpace(text), "\n", "\\\n  ")
 }
 
-func TestStoresOfEveryKindAreRead(t *testing.T) {
+func TestPEMAndPKCS12StoresAreRead(t *testing.T) {
 	ca := issueCert(t, nil)
 	leaf := issueCert(t, ca)
 	addr := startTLSBroker(t, ca, net.IPv4(127, 0, 0, 1))

@@ -160,8 +160,8 @@ func deleteWithPrefix(props map[string]string, prefix string) {
 var listenerPrefix = regexp.MustCompile(`[\w-]+://`)
 
 // newSettings validates the properties and builds the TLS configuration and the SASL mechanism from them.
-func newSettings(props map[string]string, earlier warnings) (s settings, err error) {
-	s.warnings = earlier
+func newSettings(props map[string]string, earlierWarnings warnings) (s settings, err error) {
+	s.warnings = earlierWarnings
 	if err := checkKeys(props, &s.warnings); err != nil {
 		return s, err
 	}

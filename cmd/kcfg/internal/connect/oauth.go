@@ -71,7 +71,7 @@ type tokenClient struct {
 	transport *http.Transport
 	urlencode bool
 
-	timeout      time.Duration // for one request
+	timeout      time.Duration // for one request, including the connection
 	firstBackoff time.Duration
 	retryFor     time.Duration
 
@@ -81,14 +81,14 @@ type tokenClient struct {
 }
 
 func newTokenClient(props, options map[string]string, warn *warnings) (*tokenClient, error) {
-	const credentials = "sasl.oauthbearer.client.credentials.client."
+	const credentialsPrefix = "sasl.oauthbearer.client.credentials.client."
 	c := &tokenClient{
 		urlencode: strings.EqualFold(props["sasl.oauthbearer.header.urlencode"], "true"),
 		config: clientcredentials.Config{
 			TokenURL:     props[endpointKey],
 			AuthStyle:    oauth2.AuthStyleInHeader,
-			ClientID:     cmp.Or(props[credentials+"id"], options["clientId"]),
-			ClientSecret: cmp.Or(props[credentials+"secret"], options["clientSecret"]),
+			ClientID:     cmp.Or(props[credentialsPrefix+"id"], options["clientId"]),
+			ClientSecret: cmp.Or(props[credentialsPrefix+"secret"], options["clientSecret"]),
 			Scopes:       strings.Fields(cmp.Or(props["sasl.oauthbearer.scope"], options["scope"])),
 		},
 	}
@@ -186,27 +186,27 @@ func isTransient(err error) bool {
 		}
 		return httpErr.Response.StatusCode >= http.StatusInternalServerError
 	}
-	_, network := errors.AsType[*url.Error](err)
+	_, isNetworkErr := errors.AsType[*url.Error](err)
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
-	return network && !untrusted
+	return isNetworkErr && !untrusted
 }
 
 // tokenLifetime returns how long a token remains valid, from expires_in or else from the JWT's exp claim.
 func tokenLifetime(token *oauth2.Token) time.Duration {
-	const unknown = 30 * time.Second // enough for the connections of one command
+	const defaultLifetime = 30 * time.Second // enough for the connections of one command
 	if !token.Expiry.IsZero() {
 		return time.Until(token.Expiry)
 	}
 	parts := strings.Split(token.AccessToken, ".")
 	if len(parts) != 3 {
-		return unknown
+		return defaultLifetime
 	}
 	var claims struct {
 		Expiry float64 `json:"exp"`
 	}
 	payload, err := base64.RawURLEncoding.DecodeString(parts[1])
 	if err != nil || json.Unmarshal(payload, &claims) != nil || claims.Expiry == 0 {
-		return unknown
+		return defaultLifetime
 	}
 	return time.Until(time.Unix(int64(claims.Expiry), 0))
 }

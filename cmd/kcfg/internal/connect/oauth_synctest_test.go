@@ -84,14 +84,14 @@ func TestOnlyTransientTokenErrorsAreRetried(t *testing.T) {
 
 func TestATokenWithoutExpiresInIsReusedAndThenRenewed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		check := func(token string, valid time.Duration) {
+		check := func(token string, lifetime time.Duration) {
 			server := &fakeTokenServer{statuses: []int{200}, token: token}
 			client := server.client(t, "")
 			for _, want := range []int32{1, 1, 2} {
 				_, err := client.token(t.Context())
 				require.NoError(t, err)
 				assert.Equal(t, want, server.requests.Load())
-				time.Sleep(valid / 2)
+				time.Sleep(lifetime / 2)
 			}
 		}
 		claims := fmt.Appendf(nil, `{"exp":%d}`, time.Now().Add(time.Hour).Unix())

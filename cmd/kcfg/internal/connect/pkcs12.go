@@ -45,12 +45,13 @@ func pkcs12KeyPairs(store []byte, password string) ([]tls.Certificate, error) {
 		return nil, err
 	}
 	certs := slices.Insert(rest, 0, first)
-	leaf := slices.IndexFunc(certs, func(cert *x509.Certificate) bool { return matchesKey(cert, key) })
-	if leaf < 0 {
+	leafIndex := slices.IndexFunc(certs, func(cert *x509.Certificate) bool { return matchesKey(cert, key) })
+	if leafIndex < 0 {
 		return nil, errors.New("no certificate in the PKCS12 store matches its private key")
 	}
 	pair := tls.Certificate{PrivateKey: key}
-	chain := []*x509.Certificate{certs[leaf]}
+	// Build the chain from the leaf by appending the issuers of each certificate in it.
+	chain := []*x509.Certificate{certs[leafIndex]}
 	for i := 0; i < len(chain); i++ {
 		pair.Certificate = append(pair.Certificate, chain[i].Raw)
 		for _, cert := range certs {

@@ -54,12 +54,12 @@ func lookUpVariable(props map[string]string, provider, path, key string) (string
 	if class == "" || !slices.Contains(splitList(props["config.providers"]), provider) {
 		return "", errUnresolved
 	}
-	allowed := splitList(props[prefix+".param.allowed.paths"])
+	allowedPaths := splitList(props[prefix+".param.allowed.paths"])
 	switch class {
 	case providerPackage + "FileConfigProvider":
-		return lookUpInFile(path, key, allowed)
+		return lookUpInFile(path, key, allowedPaths)
 	case providerPackage + "DirectoryConfigProvider":
-		return lookUpInDirectory(path, key, allowed)
+		return lookUpInDirectory(path, key, allowedPaths)
 	case providerPackage + "EnvVarConfigProvider":
 		if path != "" {
 			return "", errors.New("EnvVarConfigProvider does not accept a path; use ${provider:NAME}")
@@ -69,8 +69,8 @@ func lookUpVariable(props map[string]string, provider, path, key string) (string
 	return "", fmt.Errorf("%s.class is not supported; use Kafka's FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider", prefix)
 }
 
-func lookUpInFile(path, key string, allowed []string) (string, error) {
-	if path == "" || !pathAllowed(path, allowed) {
+func lookUpInFile(path, key string, allowedPaths []string) (string, error) {
+	if path == "" || !pathAllowed(path, allowedPaths) {
 		return "", errUnresolved
 	}
 	values, err := textfile.ReadProperties(path)
@@ -84,8 +84,8 @@ func lookUpInFile(path, key string, allowed []string) (string, error) {
 	return value, nil
 }
 
-func lookUpInDirectory(dir, name string, allowed []string) (string, error) {
-	if dir == "" || name != filepath.Base(name) || !pathAllowed(dir, allowed) {
+func lookUpInDirectory(dir, name string, allowedPaths []string) (string, error) {
+	if dir == "" || name != filepath.Base(name) || !pathAllowed(dir, allowedPaths) {
 		return "", errUnresolved
 	}
 	value, err := textfile.Read(filepath.Join(dir, name))
@@ -111,14 +111,14 @@ func lookUpInEnvironment(name, pattern string) (string, error) {
 }
 
 // pathAllowed reports whether path is within allowed.paths. An empty list allows every path.
-func pathAllowed(path string, allowed []string) bool {
-	for _, root := range allowed {
+func pathAllowed(path string, allowedPaths []string) bool {
+	for _, root := range allowedPaths {
 		relative, err := filepath.Rel(realPath(root), realPath(path))
 		if err == nil && filepath.IsLocal(relative) {
 			return true
 		}
 	}
-	return len(allowed) == 0
+	return len(allowedPaths) == 0
 }
 
 func realPath(path string) string {

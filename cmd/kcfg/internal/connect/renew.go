@@ -15,7 +15,7 @@ import (
 )
 
 // RenewingOptions is like Options, but for long-running commands: each new connection rereads the files, so that it
-// uses rotated credentials. If any file is a pipe, which can be read only once, nothing is reread.
+// uses rotated credentials. If a flag names a pipe, which can be read only once, nothing is reread.
 func (f *Flags) RenewingOptions() ([]kgo.Opt, error) {
 	s, err := f.loadSettings()
 	f.printWarnings(s.warnings)

@@ -70,7 +70,7 @@ func saslMechanism(props map[string]string, warn *warnings) (sasl.Mechanism, err
 	}
 	name := props["sasl.mechanism"]
 	user, password := options["username"], options["password"]
-	auth := scram.Auth{User: user, Pass: password, IsToken: strings.EqualFold(options["tokenauth"], "true")}
+	scramAuth := scram.Auth{User: user, Pass: password, IsToken: strings.EqualFold(options["tokenauth"], "true")}
 	switch {
 	case name == oauthBearer:
 		return oauthMechanism(props, options, warn)
@@ -84,9 +84,9 @@ func saslMechanism(props map[string]string, warn *warnings) (sasl.Mechanism, err
 	case name == "PLAIN":
 		return plain.Auth{User: user, Pass: password}.AsMechanism(), nil
 	case name == scram256:
-		return auth.AsSha256Mechanism(), nil
+		return scramAuth.AsSha256Mechanism(), nil
 	}
-	return auth.AsSha512Mechanism(), nil
+	return scramAuth.AsSha512Mechanism(), nil
 }
 
 // standardModule matches the login modules that kcfg implements, and the dummy module name that overlaySASL

@@ -60,9 +60,9 @@ func loadKeyStore(props map[string]string) ([]tls.Certificate, error) {
 
 // pemKeyPairs returns the certificate chain and the private key, which may be encrypted.
 func pemKeyPairs(store []byte, password string) ([]tls.Certificate, error) {
-	const convert = `convert it with "openssl pkcs8 -topk8 -v2 aes256 -in FILE -out NEW"`
+	const convertAdvice = `convert it with "openssl pkcs8 -topk8 -v2 aes256 -in FILE -out NEW"`
 	if bytes.Contains(store, []byte("4,ENCRYPTED")) {
-		return nil, errors.New("the private key is encrypted in OpenSSL's legacy format; " + convert)
+		return nil, errors.New("the private key is encrypted in OpenSSL's legacy format; " + convertAdvice)
 	}
 	if !bytes.Contains(store, []byte("BEGIN ENCRYPTED PRIVATE KEY")) {
 		cert, err := tls.X509KeyPair(store, store)
@@ -78,7 +78,7 @@ func pemKeyPairs(store []byte, password string) ([]tls.Certificate, error) {
 	}
 	key, err := decryptPKCS8(keys[0], chain[0], password)
 	if err != nil && strings.Contains(err.Error(), "supported") { // package pkcs12 does not wrap its NotImplementedError here
-		return nil, errors.New("the encryption algorithm of the private key is not supported; " + convert)
+		return nil, errors.New("the encryption algorithm of the private key is not supported; " + convertAdvice)
 	}
 	if err != nil {
 		return nil, errKeyPassword
@@ -155,11 +155,11 @@ func readStore(path string) ([]byte, error) {
 // KeyPair reads a certificate and its private key from two files.
 func KeyPair(cert, key string) ([]tls.Certificate, error) {
 	chain, err := readStore(cert)
-	private, keyErr := readStore(key)
+	privateKey, keyErr := readStore(key)
 	if err := cmp.Or(err, keyErr); err != nil {
 		return nil, err
 	}
-	return loadKeyStore(map[string]string{"ssl.keystore.key": string(chain) + string(private)})
+	return loadKeyStore(map[string]string{"ssl.keystore.key": string(chain) + string(privateKey)})
 }
 
 // ReadCAs reads a file of CA certificates into a pool.

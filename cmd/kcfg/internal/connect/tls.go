@@ -25,11 +25,11 @@ func tlsConfig(props map[string]string, warn *warnings) (*tls.Config, error) {
 	if err != nil {
 		return nil, fmt.Errorf("ssl.keystore: %w", err)
 	}
-	algorithm, set := props["ssl.endpoint.identification.algorithm"]
+	algorithm, isSet := props["ssl.endpoint.identification.algorithm"]
 	switch {
-	case set && algorithm == "":
+	case isSet && algorithm == "":
 		skipHostnameVerification(cfg)
-	case set && !strings.EqualFold(algorithm, "https"):
+	case isSet && !strings.EqualFold(algorithm, "https"):
 		return nil, errors.New("ssl.endpoint.identification.algorithm: must be https or empty")
 	}
 	return cfg, nil

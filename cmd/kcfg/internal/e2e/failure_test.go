@@ -75,6 +75,7 @@ func TestCommandsSurviveABrokerFailureAndAPasswordRotation(t *testing.T) {
 	plan, err := change.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, change.Start())
+	// Wait for the first byte of the plan, so that the broker dies after the command has read the cluster.
 	_, err = plan.Read(make([]byte, 1))
 	require.NoError(t, err)
 	require.NoError(t, kafka.Kill(leader))

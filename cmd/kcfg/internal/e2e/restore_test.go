@@ -18,7 +18,8 @@ import (
 	"github.com/kcfg-go/kcfg/internal/kafkatest"
 )
 
-// acksCounter counts the Produce requests that a producer writes to the network.
+// acksCounter counts the Produce requests that a producer writes to the network: those with acks=all, and
+// those with any other acks.
 type acksCounter struct{ all, other atomic.Int64 }
 
 type countingConn struct {
@@ -27,7 +28,8 @@ type countingConn struct {
 }
 
 func (c countingConn) Write(b []byte) (int, error) {
-	// The client ID is followed by empty header tags, a null transactional ID, and acks.
+	// The client ID, "loaded", follows 14 bytes: the size, API key (0 for Produce), version, correlation ID and
+	// length of the ID. After the ID come empty header tags, a null transactional ID, and acks (-1 for all).
 	header, body, found := bytes.Cut(b, []byte("loaded\x00\x00"))
 	isProduce := found && len(header) == 14 && binary.BigEndian.Uint16(header[4:]) == 0
 	switch {
@@ -69,7 +71,8 @@ func TestRestoringADeletedTopicUnderLoadChangesNoProducersAcks(t *testing.T) {
 	s.runSetup("--name prod-eu --interval 2s")
 	counters := make([]acksCounter, 2)
 	producers := []*client.Client{s.startProducer(&counters[0]), s.startProducer(&counters[1])}
-	// awaitRequests waits until each producer has polled and then sent more requests with acks=all.
+	// awaitRequests waits until each producer has polled and then sent more requests with acks=all. It
+	// returns the total number of requests that they have sent with other acks.
 	awaitRequests := func(topicExists bool) (otherAcks int64) {
 		for i, cl := range producers {
 			s.await("a poll", func() bool { return (cl.Refresh(t.Context()) == nil) == topicExists })
@@ -81,7 +84,7 @@ func TestRestoringADeletedTopicUnderLoadChangesNoProducersAcks(t *testing.T) {
 	}
 	s.mustRun(admin, "alter --user carol --client-id nightly --set acks=all --force unknown-target --yes")
 	s.mustRun(admin, "alter --user alice --set acks=all --reason INC-1 --force unknown-target,refused-by-all --yes")
-	before := awaitRequests(true)
+	otherAcksBefore := awaitRequests(true)
 	exported := s.mustRun(admin, export)
 
 	topic := s.name + "_kcfg_dynamic_configs"
@@ -91,9 +94,9 @@ func TestRestoringADeletedTopicUnderLoadChangesNoProducersAcks(t *testing.T) {
 	s.awaitOutput("status", "kcfg restore")
 	s.mustRun(admin, "restore --yes --timeout 2m "+s.writeFile("all.yaml", exported))
 	require.NoError(t, kafka.AwaitTopic(t.Context(), topic))
-	assert.Equal(t, before, awaitRequests(true), "requests without acks=all")
+	assert.Equal(t, otherAcksBefore, awaitRequests(true), "requests without acks=all")
 	assert.Equal(t, exported, s.mustRun(admin, export))
 
 	s.mustRun(admin, "suspend --yes")
-	s.await("producers follow the new topic", func() bool { return counters[0].other.Load()+counters[1].other.Load() > before })
+	s.await("producers follow the new topic", func() bool { return counters[0].other.Load()+counters[1].other.Load() > otherAcksBefore })
 }

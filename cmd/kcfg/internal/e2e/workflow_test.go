@@ -84,6 +84,8 @@ func TestOperatorNeedsExactlyTheRequiredACLs(t *testing.T) {
 	require.NoError(t, err)
 	defer cl.Close()
 	n := 1
+	// succeeds returns a check that runs a command line as Bob. Each run replaces N with a new number, so that
+	// the command always has something to change.
 	succeeds := func(line string) func() bool {
 		return func() bool {
 			n++

@@ -29,8 +29,8 @@ func (f *File) Changes(all []dynconfig.Override, now time.Time) (set, unlisted [
 		current := stored[o.Target()]
 		delete(stored, o.Target())
 		o.Fallback = e.resolveFallback(current.Setting)
-		edited := e.setReasons(&o, &current)
-		if edited || !reflect.DeepEqual(o.Setting, current.Setting) {
+		reasonsEdited := e.setReasons(&o, &current)
+		if reasonsEdited || !reflect.DeepEqual(o.Setting, current.Setting) {
 			set = append(set, o)
 		}
 	}
@@ -67,10 +67,11 @@ func (e *Entry) resolveFallback(stored dynconfig.Setting) *string {
 func (e *Entry) setReasons(o, stored *dynconfig.Override) (edited bool) {
 	oldPermanent, oldTrial := stored.Origins()
 	reason, trialReason := e.Reason, e.TrialReason
-	// Older exports have only one reason, which is the trial's while a trial runs.
-	untouched := !stored.ReasonEdited && reflect.DeepEqual(o.Standing, stored.Standing)
-	olderExport := untouched && e.Trial != nil && oldTrial.Reason != "" && reason != nil && *reason == oldTrial.Reason
-	if trialReason == nil && (e.Value == nil || olderExport) {
+	// Older exports have only one reason, which is the trial's while a trial runs. Recognize such an entry, so
+	// that the trial's reason does not replace the reason of the permanent value.
+	permanentUnchanged := !stored.ReasonEdited && reflect.DeepEqual(o.Standing, stored.Standing)
+	isOlderExport := permanentUnchanged && e.Trial != nil && oldTrial.Reason != "" && reason != nil && *reason == oldTrial.Reason
+	if trialReason == nil && (e.Value == nil || isOlderExport) {
 		reason, trialReason = nil, reason
 	}
 	if o.Standing != nil && reason != nil {

@@ -42,18 +42,18 @@ func ParseAll(content []byte) (files []*File, err error) {
 	text, _ := textfile.Decode(content)
 	// Decode the text twice: only decoding into a struct rejects unknown fields, and only nodes have line
 	// numbers.
-	values := yaml.NewDecoder(strings.NewReader(text))
-	values.KnownFields(true)
-	nodes := yaml.NewDecoder(strings.NewReader(text))
+	structDecoder := yaml.NewDecoder(strings.NewReader(text))
+	structDecoder.KnownFields(true)
+	nodeDecoder := yaml.NewDecoder(strings.NewReader(text))
 	for {
 		var node yaml.Node
-		if err := nodes.Decode(&node); errors.Is(err, io.EOF) {
+		if err := nodeDecoder.Decode(&node); errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
 			return nil, rewordYAMLError(err)
 		}
 		var f *File
-		err := values.Decode(&f)
+		err := structDecoder.Decode(&f)
 		switch {
 		case f != nil && f.Version > 1:
 			return nil, fmt.Errorf("file version %d is not supported; use a newer kcfg", f.Version)
@@ -78,14 +78,14 @@ func rewordYAMLError(err error) error {
 	if _, badTime := errors.AsType[*time.ParseError](err); badTime {
 		return errors.New("trial.until must be a time such as 2026-12-18T12:00:00Z")
 	}
-	first, _, _ := strings.Cut(decoderDetails.ReplaceAllString(err.Error(), ""), "\n")
+	firstLine, _, _ := strings.Cut(decoderDetails.ReplaceAllString(err.Error(), ""), "\n")
 	wording := strings.NewReplacer(
 		"not found", "is unknown",
 		"cannot unmarshal !!str", "expected a number or a list, but found a string",
 		"found character that cannot start any token", "found a tab, or a character that must be quoted",
 		"cannot unmarshal !!", "unexpected ",
 	)
-	return fmt.Errorf("%s: %s", wording.Replace(first), exportAdvice)
+	return fmt.Errorf("%s: %s", wording.Replace(firstLine), exportAdvice)
 }
 
 // fieldsOf returns the fields of a mapping with aliases and merge keys resolved, or nil.

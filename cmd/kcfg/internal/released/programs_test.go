@@ -21,7 +21,7 @@ var programs = flag.String("programs", "", "the `folder` of the programs that .c
 // ID of its client.
 var builds = []string{"released", "today"}
 
-// optInOverrides sets keys that the released client and command do not know.
+// optInOverrides is a command line that sets keys which the released client and command do not know.
 const optInOverrides = "alter --user ANONYMOUS --client-id released --set compression.type=zstd --set fetch.max.bytes=1000 --force unknown-target --yes"
 
 // step is a kcfg command line, and the value of fetch.min.bytes that the clients must then apply. An empty
@@ -59,14 +59,14 @@ func runSteps(t *testing.T, address string, steps []step, showArgs, wantPattern 
 	for _, c := range clients {
 		c.awaitValue(t, "")
 	}
-	for first := range builds {
+	for firstBuild := range builds {
 		for i, s := range steps {
 			if strings.HasPrefix(s.args, "undo") {
 				// The current command records the OS user, so each build treats the other's change as another
 				// operator's. Undoing such a change requires its ID.
 				s.args += " " + latestChange(t, address)
 			}
-			runKcfg(t, builds[(first+i)%2], address, s.args)
+			runKcfg(t, builds[(firstBuild+i)%2], address, s.args)
 			for _, c := range clients {
 				c.awaitValue(t, s.value)
 			}

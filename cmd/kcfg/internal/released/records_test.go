@@ -28,27 +28,27 @@ func readRecords(t *testing.T, file string) (all [][2]string) {
 	return all
 }
 
-// containsJSON reports whether the decoded JSON value now contains every field and element of before.
-func containsJSON(now, before any) bool {
-	switch before := before.(type) {
+// containsJSON reports whether current contains every field and element of original. Both are decoded JSON.
+func containsJSON(current, original any) bool {
+	switch original := original.(type) {
 	case map[string]any:
-		now, _ := now.(map[string]any)
-		for name := range before {
-			if value, ok := now[name]; !ok || !containsJSON(value, before[name]) {
+		current, _ := current.(map[string]any)
+		for name := range original {
+			if value, ok := current[name]; !ok || !containsJSON(value, original[name]) {
 				return false
 			}
 		}
 		return true
 	case []any:
-		now, _ := now.([]any)
-		for i := range before {
-			if i >= len(now) || !containsJSON(now[i], before[i]) {
+		current, _ := current.([]any)
+		for i := range original {
+			if i >= len(current) || !containsJSON(current[i], original[i]) {
 				return false
 			}
 		}
 		return true
 	}
-	return now == before
+	return current == original
 }
 
 // The test parses each record and encodes it again, which loses any field that the current code does not

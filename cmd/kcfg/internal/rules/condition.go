@@ -99,11 +99,11 @@ const invalidCallMessage = `invalid function call; use told(key), config("key"),
 // size is limited, so that every condition evaluates quickly.
 func compile(text string) (*condition, []diagnostic) {
 	c := new(compiler)
-	config := conf.CreateNew()
-	config.MaxNodes = 1000
-	expr.DisableAllBuiltins()(config)
-	expr.EnableBuiltin("int")(config)
-	tree, err := parser.ParseWithConfig(text, config)
+	exprConfig := conf.CreateNew()
+	exprConfig.MaxNodes = 1000
+	expr.DisableAllBuiltins()(exprConfig)
+	expr.EnableBuiltin("int")(exprConfig)
+	tree, err := parser.ParseWithConfig(text, exprConfig)
 	if err == nil && bracketDepth(text) > 8 {
 		err = errors.New("brackets are nested more than 8 levels deep; simplify the expression")
 	}

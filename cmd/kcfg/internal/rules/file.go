@@ -209,8 +209,9 @@ func (p *fileParser) decodeMapping(n *yaml.Node, targets fieldTargets, required 
 	return values
 }
 
-// filePosition returns the line and column in the file of a character in the node's value. YAML may have
-// folded, indented or quoted the value, so the search matches only characters that are not white space.
+// filePosition converts a position in the node's value, counted in characters from 1, to a line and column in
+// the file. YAML may have folded, indented or quoted the value, so filePosition finds the value's characters
+// in the file one by one, and skips those that are white space.
 func (p *fileParser) filePosition(n *yaml.Node, character int) (line, column int) {
 	line, column = n.Line, n.Column
 	rest := []rune(p.lines[line-1])[column-1:]

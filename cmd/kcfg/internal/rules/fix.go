@@ -48,7 +48,8 @@ func formatProperty(key string, value float64) string {
 }
 
 // fitValue moves a suggested value into the range that the client's other values allow, provided that the
-// result satisfies the rule.
+// result satisfies the rule. For unknown values it assumes the defaults linger.ms=5 and
+// request.timeout.ms=30000.
 func (r *Rule) fitValue(c *Client, key string, suggested float64) float64 {
 	fitted := suggested
 	switch {
@@ -78,7 +79,8 @@ func (c *Client) maxDeliveryTimeout() float64 {
 	return math.Inf(1)
 }
 
-// raisedLimits returns the properties that must increase before key can take the value.
+// raisedLimits returns the limits that must increase before key can take the value, each as a key=value
+// property with the new limit.
 func (c *Client) raisedLimits(key string, value float64) []string {
 	var properties []string
 	raise := func(limit string, minimum float64) {

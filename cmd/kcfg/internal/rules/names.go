@@ -67,6 +67,7 @@ func knownNames() []string { return append(slices.Sorted(maps.Keys(attributes)),
 // suggest returns "did you mean NAME?" for the name that is closest to a misspelled name. It returns fallback
 // if no name is close.
 func suggest(misspelled string, names []string, fallback string) string {
+	// Accept one edit per three characters. A missing last part, such as ".ms", counts as one edit.
 	bestDistance := len(misspelled)/3 + 1
 	for _, name := range names {
 		d := editDistance(misspelled, name)
@@ -85,10 +86,12 @@ func suggest(misspelled string, names []string, fallback string) string {
 // close.
 func Misspelled(key string) (suggestion string) {
 	key = strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(key))
+	// Accept one edit, or two edits in a key of at least 7 characters.
 	bestDistance := 2 + min(1, len(key)/7)
 	for _, name := range pushconfig.Keys() {
 		stem, isDuration := strings.CutSuffix(name, ".ms")
 		d := editDistance(key[:min(len(key), 100)], name)
+		// A key with a missing or wrong last part, such as "linger" or "linger.sec", counts as one edit.
 		if isDuration && strings.HasPrefix(key+".", stem+".") || name == key+".type" || name == key+".per.connection" {
 			d = min(d, 1)
 		}

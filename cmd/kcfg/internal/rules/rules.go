@@ -84,7 +84,7 @@ func (s *Set) Evaluate(c *Client, now time.Time) *Client {
 		c.values["owner"] = s.Owners[i].Name
 	}
 	machine := vm.VM{MemoryBudget: memoryBudget}
-	worst := len(severities)
+	worstSeverityIndex := len(severities)
 	violations := []string{}
 	hardCoded := c.hardCodedKeys()
 	for i := range s.Rules {
@@ -103,8 +103,8 @@ func (s *Set) Evaluate(c *Client, now time.Time) *Client {
 			}
 			c.Verdicts[i] = Violated
 			violations = append(violations, r.Name)
-			worst = min(worst, slices.Index(severities, r.Severity))
-			c.values["severity"] = severities[worst]
+			worstSeverityIndex = min(worstSeverityIndex, slices.Index(severities, r.Severity))
+			c.values["severity"] = severities[worstSeverityIndex]
 		}
 	}
 	c.values["violations"] = violations
@@ -142,12 +142,12 @@ func (c *Client) matchesAny(patterns []string) bool {
 
 // matchGlob reports whether text matches a pattern in which * matches any text.
 func matchGlob(pattern, text string) bool {
-	start, rest, star := strings.Cut(pattern, "*")
+	start, rest, hasStar := strings.Cut(pattern, "*")
 	text, ok := strings.CutPrefix(text, start)
-	for ok && star {
+	for ok && hasStar {
 		var part string
-		part, rest, star = strings.Cut(rest, "*")
-		if !star {
+		part, rest, hasStar = strings.Cut(rest, "*")
+		if !hasStar {
 			return strings.HasSuffix(text, part)
 		}
 		_, text, ok = strings.Cut(text, part)

@@ -46,7 +46,7 @@ func ParseProperties(text string) (all []Property, err error) {
 	line := 1
 	counted := 0 // the offset up to which line breaks have been counted
 	for _, match := range logicalLine.FindAllStringSubmatchIndex(text, -1) {
-		if match[2] < 0 {
+		if match[2] < 0 { // a comment
 			continue
 		}
 		line += strings.Count(text[counted:match[2]], "\n")

@@ -56,8 +56,12 @@ func (r *limitedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// DecodeStream decompresses gzip, up to the limit, and converts UTF-16 to UTF-8. Other bytes pass
-// unchanged. The encoding is "UTF-16", "UTF-8" if that byte-order mark was removed, or empty.
+// DecodeStream decompresses gzip to at most limit bytes, removes a byte-order mark, and converts UTF-16 to
+// UTF-8. Unlike Decode, it detects UTF-16 without a byte-order mark, and leaves Latin-1 and line endings
+// unchanged. It returns an error for other compression formats that it recognizes.
+//
+// The returned encoding is "UTF-16" for converted input, "UTF-8" if the input began with a UTF-8 byte-order
+// mark, and otherwise "".
 func DecodeStream(in io.Reader, limit int64) (text io.Reader, encoding string, err error) {
 	buffered := bufio.NewReader(in)
 	head, err := buffered.Peek(4)
@@ -72,7 +76,7 @@ func DecodeStream(in io.Reader, limit int64) (text io.Reader, encoding string, e
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, "", err
 	}
-	skip := func(mark string) bool {
+	skipPrefix := func(mark string) bool {
 		found := bytes.HasPrefix(head, []byte(mark))
 		if found {
 			_, _ = buffered.Discard(len(mark)) // already buffered
@@ -82,13 +86,13 @@ func DecodeStream(in io.Reader, limit int64) (text io.Reader, encoding string, e
 	// Without a byte-order mark, detect UTF-16 by the zero bytes in ASCII characters.
 	zerosAt := func(i int) bool { return len(head) == 4 && head[i] == 0 && head[i+2] == 0 && head[1-i] != 0 }
 	switch {
-	case skip("\ufeff"):
+	case skipPrefix("\ufeff"):
 		return buffered, "UTF-8", nil
-	case skip("\xff\xfe") || zerosAt(1):
+	case skipPrefix("\xff\xfe") || zerosAt(1):
 		return &utf16Reader{in: buffered, order: binary.LittleEndian}, "UTF-16", nil
-	case skip("\xfe\xff") || zerosAt(0):
+	case skipPrefix("\xfe\xff") || zerosAt(0):
 		return &utf16Reader{in: buffered, order: binary.BigEndian}, "UTF-16", nil
-	case skip("PK\x03\x04") || skip("\x28\xb5\x2f\xfd") || skip("\xfd7zX") || skip("BZh9"):
+	case skipPrefix("PK\x03\x04") || skipPrefix("\x28\xb5\x2f\xfd") || skipPrefix("\xfd7zX") || skipPrefix("BZh9"):
 		return nil, "", errors.New("the input is compressed with zip, zstd, xz or bzip2; decompress it first")
 	}
 	return buffered, "", nil
@@ -115,6 +119,7 @@ func (r *utf16Reader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
+// fill reads the next buffer of input and converts it into r.decoded.
 func (r *utf16Reader) fill() {
 	raw, err := r.in.Peek(r.in.Size())
 	decoded := make([]byte, 0, len(raw)/2)

@@ -47,8 +47,11 @@ func Read(path string) (string, error) {
 	return text, err
 }
 
-// Decode converts UTF-8, UTF-16 or Latin-1 to a UTF-8 string with Unix line endings. It also returns the
-// encoding that the byte-order mark indicates, or "" if there is no mark.
+// Decode converts b to a UTF-8 string with Unix line endings and no byte-order mark. It reads b as UTF-16 only
+// if b begins with a UTF-16 byte-order mark. Otherwise it reads b as UTF-8, or, if any part of b is not valid
+// UTF-8, reads all of b as Latin-1.
+//
+// The returned encoding names the byte-order mark: "UTF-8", "UTF-16", or "" if there is no mark.
 func Decode(b []byte) (text, encoding string) {
 	if rest, ok := bytes.CutPrefix(b, []byte("\ufeff")); ok {
 		b = rest

@@ -28,14 +28,14 @@ import (
 
 // loadTest runs a producer whose acks are overridden while it produces to three partitions.
 type loadTest struct {
-	t        *testing.T
-	net      memnet.Network
-	cluster  *kfake.Cluster
-	admin    *admin.Client
-	cl       *client.Client
-	sent     [3][]*kgo.Record
-	failed   int
-	requests map[int16]int // Produce requests by acks
+	t             *testing.T
+	net           memnet.Network
+	cluster       *kfake.Cluster
+	admin         *admin.Client
+	cl            *client.Client
+	sent          [3][]*kgo.Record // by partition
+	failedRecords int
+	requests      map[int16]int // Produce requests by acks
 }
 
 // produceDuring produces while f runs. It returns the values that ended up in each partition's log.
@@ -68,12 +68,12 @@ func (l *loadTest) produceDuring(f func()) (logged [3][]string) {
 	defer reader.Close()
 	ends, err := kadm.NewClient(reader.Client).ListEndOffsets(l.t.Context(), topic)
 	require.NoError(l.t, err)
-	left := 0
-	ends.Each(func(o kadm.ListedOffset) { left += int(o.Offset) })
-	for left > 0 {
+	remaining := 0
+	ends.Each(func(o kadm.ListedOffset) { remaining += int(o.Offset) })
+	for remaining > 0 {
 		fs := reader.PollFetches(l.t.Context())
 		require.NoError(l.t, fs.Err())
-		left -= fs.NumRecords()
+		remaining -= fs.NumRecords()
 		fs.EachRecord(func(r *kgo.Record) { logged[r.Partition] = append(logged[r.Partition], string(r.Value)) })
 	}
 	return logged
@@ -87,7 +87,7 @@ func (l *loadTest) produce(ctx context.Context) {
 			// If a new connection closes immediately, kgo assumes that it dialed a TLS port and fails the
 			// record.
 			if _, ok := errors.AsType[*kgo.ErrFirstReadEOF](err); ok {
-				l.failed++
+				l.failedRecords++
 				return
 			}
 			assert.NoError(l.t, err)
@@ -117,9 +117,9 @@ func testAcksFlips(t *testing.T, n int) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &loadTest{t: t}
 		logged := l.produceDuring(func() {
-			all := []string{"all", "1", "0", ""}
+			values := []string{"all", "1", "0", ""}
 			for range n {
-				require.NoError(t, l.setAcks(all[rand.IntN(len(all))]))
+				require.NoError(t, l.setAcks(values[rand.IntN(len(values))]))
 			}
 		})
 		for p, sent := range l.sent {
@@ -160,8 +160,8 @@ func testBrokerDeaths(t *testing.T, n int, values ...string) {
 				require.Equal(t, string(r.Value), logged[p][r.Offset])
 			}
 		}
-		t.Logf("%d deaths, %d records: %d failed, and %d were sent with acks=0", n, 3*len(l.sent[0]), l.failed, unacknowledged-l.failed)
-		assert.Equal(t, slices.Contains(values, "0"), unacknowledged > l.failed)
+		t.Logf("%d deaths, %d records: %d failed, and %d were sent with acks=0", n, 3*len(l.sent[0]), l.failedRecords, unacknowledged-l.failedRecords)
+		assert.Equal(t, slices.Contains(values, "0"), unacknowledged > l.failedRecords)
 	})
 }
 

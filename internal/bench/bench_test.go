@@ -52,7 +52,7 @@ func BenchmarkClient(b *testing.B) {
 		name     string
 		run      func(*testing.B, clientFactory, []kgo.Opt) time.Duration
 		seeds    []string
-		variants int
+		variants int // how many of clientVariants to run; the last variant matters only for "produce"
 	}{
 		{"produce", timeProduce, blackhole.Addrs(), 5},
 		{"consume", timeConsume, blackhole.Addrs(), 4},
@@ -61,7 +61,7 @@ func BenchmarkClient(b *testing.B) {
 	} {
 		b.Run(job.name, func(b *testing.B) {
 			ratios := make([][]float64, job.variants)
-			var took []float64 // milliseconds that bare kgo took
+			var bareMillis []float64
 			for round := 0; b.Loop(); round++ {
 				seconds := make([]float64, job.variants)
 				for i := range seconds {
@@ -71,13 +71,13 @@ func BenchmarkClient(b *testing.B) {
 						kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0),
 					}).Seconds()
 				}
-				took = append(took, 1000*seconds[0])
+				bareMillis = append(bareMillis, 1000*seconds[0])
 				for i := range seconds {
 					ratios[i] = append(ratios[i], seconds[i]/seconds[0])
 				}
 			}
 			b.ReportMetric(0, "ns/op") // hide the default metric, which is meaningless here
-			fmt.Fprintf(b.Output(), "%-20s %s ms\n", clientVariants[0].name, quartiles(took))
+			fmt.Fprintf(b.Output(), "%-20s %s ms\n", clientVariants[0].name, quartiles(bareMillis))
 			for i := 1; i < job.variants; i++ {
 				fmt.Fprintf(b.Output(), "%-20s %s\n", clientVariants[i].name, quartiles(ratios[i]))
 			}

@@ -39,27 +39,27 @@ func orderEvents(n int) (records [][]byte) {
 func BenchmarkCodec(b *testing.B) {
 	records := orderEvents(10_000)
 	var batches [][]byte
-	for some := range slices.Chunk(records, 100) {
-		batches = append(batches, bytes.Join(some, nil))
+	for chunk := range slices.Chunk(records, 100) {
+		batches = append(batches, bytes.Join(chunk, nil))
 	}
 	for id, codec := range []kgo.CompressionCodec{kgo.GzipCompression(), kgo.SnappyCompression(), kgo.Lz4Compression(), kgo.ZstdCompression()} {
-		b.Run(dynconfig.Text(dynconfig.CompressionType, int32(id+1)), func(b *testing.B) {
+		b.Run(dynconfig.Text(dynconfig.CompressionType, int32(id+1)), func(b *testing.B) { // Kafka's codec IDs start with gzip at 1
 			compressor, err := kgo.DefaultCompressor(codec)
 			require.NoError(b, err)
 			var dst bytes.Buffer
-			raw, written := 0, 0
+			rawBytes, writtenBytes := 0, 0
 			for b.Loop() {
 				for _, batch := range batches {
 					dst.Reset()
 					out, _ := compressor.Compress(&dst, batch)
-					raw += len(batch)
-					written += len(out)
+					rawBytes += len(batch)
+					writtenBytes += len(out)
 				}
 			}
-			total := float64(b.N * len(records))
-			b.ReportMetric(float64(raw)/total, "raw-B/record")
-			b.ReportMetric(float64(written)/total, "written-B/record")
-			b.ReportMetric(float64(b.Elapsed())/total, "ns/record")
+			totalRecords := float64(b.N * len(records))
+			b.ReportMetric(float64(rawBytes)/totalRecords, "raw-B/record")
+			b.ReportMetric(float64(writtenBytes)/totalRecords, "written-B/record")
+			b.ReportMetric(float64(b.Elapsed())/totalRecords, "ns/record")
 		})
 	}
 }
@@ -83,7 +83,7 @@ func BenchmarkCompressionOverride(b *testing.B) {
 		newClient clientFactory
 		opt       kgo.Opt
 		codec     kgo.CompressionCodecType
-		baseline  int
+		baseline  int // the index of the variant to compare with
 	}{
 		{"bare kgo, snappy", newBareClient, kgo.ClientID("app"), kgo.CodecSnappy, 0},
 		{"bare kgo, zstd", newBareClient, kgo.ProducerBatchCompression(kgo.ZstdCompression()), kgo.CodecZstd, 1},
@@ -94,17 +94,17 @@ func BenchmarkCompressionOverride(b *testing.B) {
 	records := orderEvents(100_000)
 	ratios := make([][]float64, len(variants))
 	for round := 0; b.Loop(); round++ {
-		took := make([]float64, len(variants))
+		seconds := make([]float64, len(variants))
 		for i := range variants {
 			i = (i + round) % len(variants) // each variant is first in turn
-			var used codecHook
-			cl := newSyncedClient(b, variants[i].newClient, []kgo.Opt{seeds, variants[i].opt, kgo.WithHooks(&used)})
-			took[i] = produceAll(b, cl, records).Seconds()
+			var lastCodec codecHook
+			cl := newSyncedClient(b, variants[i].newClient, []kgo.Opt{seeds, variants[i].opt, kgo.WithHooks(&lastCodec)})
+			seconds[i] = timeProduceValues(b, cl, records).Seconds()
 			cl.Close()
-			require.EqualValues(b, variants[i].codec, used.Load())
+			require.EqualValues(b, variants[i].codec, lastCodec.Load())
 		}
 		for i, v := range variants {
-			ratios[i] = append(ratios[i], took[i]/took[v.baseline])
+			ratios[i] = append(ratios[i], seconds[i]/seconds[v.baseline])
 		}
 	}
 	b.ReportMetric(0, "ns/op")
@@ -115,7 +115,8 @@ func BenchmarkCompressionOverride(b *testing.B) {
 	}
 }
 
-func produceAll(b *testing.B, cl app, values [][]byte) time.Duration {
+// timeProduceValues returns how long it takes to produce the values, after a first record has opened a connection.
+func timeProduceValues(b *testing.B, cl app, values [][]byte) time.Duration {
 	b.Helper()
 	require.NoError(b, cl.ProduceSync(b.Context(), &kgo.Record{Topic: topic}).FirstErr())
 	start := time.Now()

@@ -23,9 +23,9 @@ import (
 // runFleet starts n clients over a fifth of the interval and waits for four syncs per client. It requires
 // that no sync fails, and logs the traffic per sync. It returns the ratio of the busiest second to the mean
 // sync rate, not counting the first n syncs.
-func runFleet(t *testing.T, newClient clientFactory, n int, interval time.Duration, dial dialFunc, seeds ...string) (peak float64) {
+func runFleet(t *testing.T, newClient clientFactory, n int, interval time.Duration, dial dialFunc, seeds ...string) (peakRatio float64) {
 	t.Helper()
-	var used traffic
+	var syncTraffic traffic
 	syncs := make(chan time.Time, n)
 	hooks := client.WithHooks(client.Hooks{
 		Reported: func(ctx context.Context, _ *pushconfig.Report) {
@@ -36,45 +36,45 @@ func runFleet(t *testing.T, newClient clientFactory, n int, interval time.Durati
 		},
 		Failed: func(_ context.Context, err error) { t.Errorf("a sync failed: %v", err) },
 	})
-	all := make([]app, n)
-	start := time.NewTicker(interval / 5 / time.Duration(n))
-	defer start.Stop()
+	clients := make([]app, n)
+	startTicker := time.NewTicker(interval / 5 / time.Duration(n))
+	defer startTicker.Stop()
 	var started, closed sync.WaitGroup
-	for i := range all {
-		<-start.C
+	for i := range clients {
+		<-startTicker.C
 		isFirstConn := true // the first connection is the application's
-		all[i] = newClient(t, []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.MetadataMaxAge(time.Hour), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+		clients[i] = newClient(t, []kgo.Opt{kgo.SeedBrokers(seeds...), kgo.MetadataMaxAge(time.Hour), kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 			if isFirstConn {
 				isFirstConn = false
 				return dial(ctx, network, host)
 			}
-			return used.dial(dial)(ctx, network, host)
+			return syncTraffic.wrapDialer(dial)(ctx, network, host)
 		})}, hooks)
-		started.Go(func() { assert.NoError(t, all[i].Ping(t.Context())) })
+		started.Go(func() { assert.NoError(t, clients[i].Ping(t.Context())) })
 	}
 	started.Wait()
 	for range n {
 		<-syncs
 	}
-	used.log(t, "the first sync", n)
+	syncTraffic.log(t, "the first sync", n)
 	begin := time.Now()
-	seconds := make(map[time.Duration]int)
-	busiest := 0
+	syncsBySecond := make(map[time.Duration]int)
+	maxSyncsPerSecond := 0
 	for range 3 * n {
 		s := (<-syncs).Sub(begin).Truncate(time.Second)
-		seconds[s]++
-		busiest = max(busiest, seconds[s])
+		syncsBySecond[s]++
+		maxSyncsPerSecond = max(maxSyncsPerSecond, syncsBySecond[s])
 	}
-	mean := float64(3*n) / time.Since(begin).Seconds()
-	peak = float64(busiest) / mean
-	used.log(t, "a later sync", 3*n)
-	t.Logf("%.0f syncs per second, and %.1f times as many in the busiest second", mean, peak)
-	for _, cl := range all {
+	meanRate := float64(3*n) / time.Since(begin).Seconds()
+	peakRatio = float64(maxSyncsPerSecond) / meanRate
+	syncTraffic.log(t, "a later sync", 3*n)
+	t.Logf("%.0f syncs per second, and %.1f times as many in the busiest second", meanRate, peakRatio)
+	for _, cl := range clients {
 		assert.NoError(t, cl.status().Err)
 		closed.Go(cl.Close)
 	}
 	closed.Wait()
-	return peak
+	return peakRatio
 }
 
 func runFleetInMemory(t *testing.T, newClient clientFactory, n int, interval time.Duration) {

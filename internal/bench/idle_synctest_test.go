@@ -38,25 +38,25 @@ func TestAClientAtRestNeedsOneGoroutineAndLittleMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var network memnet.Network
 		c, _ := newCluster(t, admin.Setup{}, network.DialContext, kfake.ListenFn(network.Listen))
-		var used traffic
+		var clientTraffic traffic
 		usagePerClient := func(newClient clientFactory) (goroutines, bytes int) {
-			all := make([]app, n)
-			for i := range all {
-				all[i] = newClient(t, []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(used.dial(network.DialContext))})
-				require.NoError(t, all[i].Ping(t.Context()))
+			clients := make([]app, n)
+			for i := range clients {
+				clients[i] = newClient(t, []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(clientTraffic.wrapDialer(network.DialContext))})
+				require.NoError(t, clients[i].Ping(t.Context()))
 			}
-			time.Sleep(2 * time.Minute) // kgo closes its connections, too
+			time.Sleep(2 * time.Minute) // long enough for the first sync, and for kgo to close its idle connections
 			g, b := resourceUsage()
-			assert.Zero(t, used.open.Load(), "connections")
-			for _, cl := range all {
+			assert.Zero(t, clientTraffic.open.Load(), "connections")
+			for _, cl := range clients {
 				if cl.status != nil {
 					assert.False(t, cl.status().Reported.IsZero())
 				}
 				cl.Close()
 			}
 			synctest.Wait()
-			after, left := resourceUsage() // includes what the cluster retains about the clients
-			return (g - after) / n, (b - left) / n
+			goroutinesAfter, bytesAfter := resourceUsage() // includes what the cluster retains about the clients
+			return (g - goroutinesAfter) / n, (b - bytesAfter) / n
 		}
 		usagePerClient(newReportingClient) // warm up, to exclude one-time allocations
 		goroutines, bytes := usagePerClient(newBareClient)
@@ -82,15 +82,15 @@ func TestAClientReadsOldChangesOnce(t *testing.T) {
 			require.NoError(t, err)
 			require.NoError(t, out[0].Err)
 		}
-		var used traffic
-		cl := newKcfgClient(t, []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(used.dial(network.DialContext)), kgo.MetadataMaxAge(time.Hour)})
+		var clientTraffic traffic
+		cl := newKcfgClient(t, []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(clientTraffic.wrapDialer(network.DialContext)), kgo.MetadataMaxAge(time.Hour)})
 		defer cl.Close()
 		require.NoError(t, cl.Ping(t.Context()))
 		time.Sleep(time.Minute)
-		first := used.bytes.Swap(0)
+		firstSyncBytes := clientTraffic.bytes.Swap(0)
 		time.Sleep(5 * time.Minute)
-		t.Logf("the first sync reads %d bytes per change, and later syncs read none", first/changes)
-		assert.Greater(t, first, int64(100*changes))
-		assert.Less(t, used.bytes.Load(), int64(20_000))
+		t.Logf("the first sync reads %d bytes per change, and later syncs read none", firstSyncBytes/changes)
+		assert.Greater(t, firstSyncBytes, int64(100*changes))
+		assert.Less(t, clientTraffic.bytes.Load(), int64(20_000))
 	})
 }

@@ -85,7 +85,7 @@ func newAdmin(tb testing.TB, kopts ...kgo.Opt) *admin.Client {
 // request with one Write.
 type traffic struct{ conns, open, requests, bytes atomic.Int64 }
 
-func (n *traffic) dial(inner dialFunc) dialFunc {
+func (n *traffic) wrapDialer(inner dialFunc) dialFunc {
 	return func(ctx context.Context, network, host string) (net.Conn, error) {
 		conn, err := inner(ctx, network, host)
 		if err != nil {
@@ -100,8 +100,8 @@ func (n *traffic) dial(inner dialFunc) dialFunc {
 // log logs the average traffic per sync since the previous call.
 func (n *traffic) log(t *testing.T, what string, syncs int) {
 	t.Helper()
-	each := func(v *atomic.Int64) float64 { return float64(v.Swap(0)) / float64(syncs) }
-	t.Logf("%s: %.2f connections, %.2f requests, %.0f bytes", what, each(&n.conns), each(&n.requests), each(&n.bytes))
+	perSync := func(v *atomic.Int64) float64 { return float64(v.Swap(0)) / float64(syncs) }
+	t.Logf("%s: %.2f connections, %.2f requests, %.0f bytes", what, perSync(&n.conns), perSync(&n.requests), perSync(&n.bytes))
 }
 
 type countingConn struct {

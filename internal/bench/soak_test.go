@@ -23,8 +23,8 @@ func TestSoakTenThousandClients(t *testing.T) {
 
 // This test runs in real time, so its busiest second depends on the machine and is not checked.
 func TestSoakAThousandClientsOnKafka(t *testing.T) {
-	version, asked := kafkatest.RequestedVersion()
-	if !asked {
+	version, requested := kafkatest.RequestedVersion()
+	if !requested {
 		t.Skip("needs Kafka: set REQUIRE_KAFKA=1, or KCFG_KAFKA to a version")
 	}
 	c, err := kafkatest.Start(t.Context(), kafkatest.Options{Version: version})

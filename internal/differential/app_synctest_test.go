@@ -33,9 +33,9 @@ func (r *run) startApp(c config) *app {
 	a := &app{config: c, mayReport: r.cluster().allowReports == nil}
 	opts := slices.Concat(r.connectOpts(r.cluster()), r.clientOpts(c), []kgo.Opt{kgo.WithHooks(appConnMarker{})})
 	var err error
-	switch first := r.apps["a"]; {
-	case c.clone && first != nil:
-		a.Client, err = kgo.NewClient(slices.Concat(first.Opts(), r.clientOpts(c))...)
+	switch firstApp := r.apps["a"]; {
+	case c.clone && firstApp != nil:
+		a.Client, err = kgo.NewClient(slices.Concat(firstApp.Opts(), r.clientOpts(c))...)
 	case r.mode == withNew || r.mode == overridden:
 		cl, err := client.New(opts, client.MinAcks(client.NoAck), client.AcceptOverrides(dynconfig.AllKeys()...))
 		require.NoError(r.t, err)

@@ -27,32 +27,34 @@ var (
 		r.peer.Close()
 	}}
 	coordinatorHangs = fault{name: "the coordinator hangs", inject: func(r *scenarioRun) {
-		r.degrade(linkState{holdGroup: true}, r.session()+50*time.Second)
+		r.degrade(linkState{holdGroup: true}, r.sessionTimeout()+50*time.Second)
 	}}
 	coordinatorResets = fault{name: "the coordinator resets connections", inject: func(r *scenarioRun) {
-		r.degrade(linkState{resetGroup: true}, r.session()+50*time.Second)
+		r.degrade(linkState{resetGroup: true}, r.sessionTimeout()+50*time.Second)
 	}}
 	coordinatorPauses = fault{name: "the coordinator hangs for less than the session", inject: func(r *scenarioRun) {
-		r.degrade(linkState{holdGroup: true}, r.session()-r.configuredHeartbeat()-3*time.Second)
+		r.degrade(linkState{holdGroup: true}, r.sessionTimeout()-r.configuredHeartbeat()-3*time.Second)
 	}}
 	shortThrottle = fault{name: "a short throttle", inject: func(r *scenarioRun) {
 		r.degrade(linkState{throttle: 2 * time.Second, fetchThrottle: 900 * time.Millisecond}, 30*time.Second)
 	}}
 	longThrottle = fault{name: "a throttle longer than the session", inject: func(r *scenarioRun) {
-		throttle := r.session() + 2*time.Second
-		if r.heartbeat() != r.configuredHeartbeat() {
+		throttle := r.sessionTimeout() + 2*time.Second
+		if r.heartbeatInterval() != r.configuredHeartbeat() {
 			throttle += r.configuredHeartbeat()
 		}
 		r.degrade(linkState{throttle: throttle}, r.configuredHeartbeat()+time.Second)
 		time.Sleep(throttle)
 	}}
-	// The response takes 3s. An override must leave 5s, half of kgo.RequestTimeoutOverhead.
+	// Each large record takes one second to transfer, and the subject owns three partitions, so the Fetch
+	// response takes 3s. That must not time out, because a fetch wait override may use up only 5s of
+	// kgo.RequestTimeoutOverhead, which is 10s.
 	slowLink = fault{name: "a slow link", inject: func(r *scenarioRun) {
 		const rate = 12_000
 		r.link.set(linkState{bytesPerSecond: rate})
 		incompressible := make([]byte, rate)
 		_, _ = rand.NewChaCha8([32]byte{}).Read(incompressible)
-		r.send("large", incompressible) // the subject owns three partitions
+		r.send("large", incompressible)
 		r.degrade(linkState{bytesPerSecond: rate}, time.Minute)
 	}}
 	produceDenied = fault{name: "producing is denied", inject: func(r *scenarioRun) {

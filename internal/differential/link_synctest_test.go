@@ -30,7 +30,7 @@ type linkState struct {
 type link struct {
 	mu    sync.Mutex
 	state linkState
-	held  map[net.Conn][]byte
+	held  map[net.Conn][]byte // the requests that holdGroup keeps from each connection
 }
 
 func (l *link) get() linkState {
@@ -73,7 +73,8 @@ type faultyConn struct {
 	unread   bytes.Buffer
 }
 
-// Write expects one whole request per call.
+// Write expects one whole request per call. A request starts with its size (4 bytes), API key (2), version (2)
+// and correlation ID (4).
 func (c *faultyConn) Write(frame []byte) (int, error) {
 	key := kmsg.Key(binary.BigEndian.Uint16(frame[4:]))
 	if key == kmsg.Heartbeat || key == kmsg.Fetch {

@@ -27,19 +27,21 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func TestAClientIsNeverWorseOffThanBareKgo(t *testing.T) {
 	if *oneSeed != 0 {
-		testSeed(t, *oneSeed)
+		testSituation(t, *oneSeed)
 		testFaults(t, *oneSeed)
 		return
 	}
-	const newUserOverRPCs = 544225063 // both users have a session timeout
-	testSeed(t, newUserOverRPCs)
+	// With this seed, clients that use the RPCs change their user while both users have a session timeout
+	// override.
+	const newUserOverRPCs = 544225063
+	testSituation(t, newUserOverRPCs)
 	if *seedsFor > 0 {
-		testSeed(t, 12)
-		testSeed(t, 14)
+		testSituation(t, 12) // a group with ServerSideBalancer
+		testSituation(t, 14) // no group
 	}
 	end := time.Now().Add(*seedsFor)
 	for seed := *seedsFrom; time.Now().Before(end); seed++ {
-		testSeed(t, seed)
+		testSituation(t, seed)
 		testFaults(t, seed)
 	}
 }
@@ -56,7 +58,8 @@ func testFaults(t *testing.T, seed uint64) {
 	})
 }
 
-func testSeed(t *testing.T, seed uint64) {
+// testSituation runs the situation of a seed in each mode, and compares every step with bare kgo.
+func testSituation(t *testing.T, seed uint64) {
 	t.Helper()
 	t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 		s := newSituation(seed)
@@ -91,17 +94,17 @@ func compareOutcomes(t *testing.T, where string, want, got outcome, mayRejoin bo
 			require.Equal(t, wantValues, values, "%s: %v", where, f)
 		}
 	}
-	all := maps.Clone(want.counts)
-	maps.Copy(all, got.counts)
-	for r := range all {
-		n, m := want.counts[r], got.counts[r]
+	allRequests := maps.Clone(want.counts)
+	maps.Copy(allRequests, got.counts)
+	for r := range allRequests {
+		wantCount, gotCount := want.counts[r], got.counts[r]
 		switch r.name {
 		case "JoinGroup", "SyncGroup":
-			require.Equal(t, n+extraGenerations, m, "%s: number of %v", where, r)
+			require.Equal(t, wantCount+extraGenerations, gotCount, "%s: number of %v", where, r)
 		case "LeaveGroup":
-			require.Equal(t, n, m, "%s: number of %v", where, r)
-		default:
-			require.LessOrEqual(t, max(n, m), 5*min(n, m)+20, "%s: %d of %v, bare kgo has %d", where, m, r, n)
+			require.Equal(t, wantCount, gotCount, "%s: number of %v", where, r)
+		default: // the count depends on timing, so only a large difference fails
+			require.LessOrEqual(t, max(wantCount, gotCount), 5*min(wantCount, gotCount)+20, "%s: %d of %v, bare kgo has %d", where, gotCount, r, wantCount)
 		}
 	}
 }

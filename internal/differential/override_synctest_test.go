@@ -38,9 +38,9 @@ func (r *run) alterOverride(to target, a admin.Alteration) {
 	if to.clientID != "" {
 		a.Entity = a.Entity.Client(to.clientID)
 	}
-	first := r.clusters[0]
-	first.setDown(false, first.Addrs()...)
-	r.withAdmin(first, func(adm *admin.Client) {
+	firstCluster := r.clusters[0]
+	firstCluster.setDown(false, firstCluster.Addrs()...)
+	r.withAdmin(firstCluster, func(adm *admin.Client) {
 		out, err := adm.AlterOverrides(r.t.Context(), admin.Change{}, a)
 		require.NoError(r.t, err)
 		require.NoError(r.t, out[0].Err)
@@ -74,8 +74,8 @@ func (s *situation) mustApply(c config, key string, value int) bool {
 	case dynconfig.FetchMaxBytes, dynconfig.MaxPartitionFetchBytes:
 		return value <= c.configured[key]
 	case dynconfig.FetchMaxWait:
-		const halfOverhead = 5000 // half of kgo.RequestTimeoutOverhead
-		return s.kind != share && value != 0 && value <= c.configured[key]+halfOverhead
+		const halfOverheadMillis = 5000 // half of kgo.RequestTimeoutOverhead
+		return s.kind != share && value != 0 && value <= c.configured[key]+halfOverheadMillis
 	}
 	return s.kind != share && value != 0
 }
@@ -111,7 +111,7 @@ func (r *run) checkRequests(where string, a *app, st step, o outcome) {
 	for _, key := range dynconfig.Keys() {
 		sent := slices.Collect(maps.Keys(o.settings[setting{a.id, key}]))
 		want, isSet := r.desiredValue(a, key)
-		known := !isSet || r.mustApply(a.config, key, want) // otherwise, the client may fall back to an earlier override
+		valueIsKnown := !isSet || r.mustApply(a.config, key, want) // otherwise, the client may fall back to an earlier override
 		mustBeSent := len(sent) > 0
 		if mustBeSent {
 			require.Subset(r.t, r.allowedValues(a.config, key), sent, "%s: %s", where, key)
@@ -120,11 +120,11 @@ func (r *run) checkRequests(where string, a *app, st step, o outcome) {
 			// Only an operator's change forces a rejoin, and only on brokers that read the new value.
 			mustBeSent = mustBeSent || st.key == key && r.isClassicGroup() && r.version >= "3.2" && a.wantSession != 0 && a.wantSession != want
 			a.wantSession = 0
-			if known {
+			if valueIsKnown {
 				a.wantSession = want
 			}
 		}
-		if known && mustBeSent {
+		if valueIsKnown && mustBeSent {
 			require.Equal(r.t, want, o.carried[setting{a.id, key}], "%s: %s", where, key)
 		}
 	}

@@ -116,7 +116,8 @@ func (r *recorder) recordRequest(clientID string, req kmsg.Request) {
 	}
 }
 
-// compressibleTimestamp marks a record that shows the codec. kgo sends tiny batches uncompressed.
+// compressibleTimestamp is the timestamp of the records that are large enough for kgo to compress. Only their
+// batches show the client's codec, because kgo sends tiny batches uncompressed.
 const compressibleTimestamp = 1000
 
 // recordOptInKeys records the codec and the fetch sizes. The caller must hold r.mu.
@@ -131,7 +132,7 @@ func (r *recorder) recordOptInKeys(clientID string, req kmsg.Request) {
 		for _, t := range req.Topics {
 			var batch kmsg.RecordBatch
 			if batch.ReadFrom(t.Partitions[0].Records) == nil && batch.FirstTimestamp == compressibleTimestamp {
-				r.carried[setting{clientID, dynconfig.CompressionType}] = int(batch.Attributes & 7)
+				r.carried[setting{clientID, dynconfig.CompressionType}] = int(batch.Attributes & 7) // the codec bits
 			}
 		}
 	}

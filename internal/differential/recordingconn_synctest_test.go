@@ -46,8 +46,8 @@ func (r *run) dialer(l *link) func(context.Context, string, string) (net.Conn, e
 func (*recordingConn) IsPlaintext() bool { return true }
 
 // Write expects one whole request per call.
-func (t *recordingConn) Write(frame []byte) (int, error) {
-	n, err := t.Conn.Write(frame)
+func (c *recordingConn) Write(frame []byte) (int, error) {
+	n, err := c.Conn.Write(frame)
 	if err != nil {
 		return n, err
 	}
@@ -57,9 +57,9 @@ func (t *recordingConn) Write(frame []byte) (int, error) {
 	_ = b.Int32() // the correlation ID
 	clientID := b.String()
 	if key == kmsg.Heartbeat.Int16() {
-		t.recorder.recordHeartbeat(clientID)
+		c.recorder.recordHeartbeat(clientID)
 	}
-	if !t.isAppConn.Load() {
+	if !c.isAppConn.Load() {
 		return n, nil
 	}
 	req := kmsg.RequestForKey(key)
@@ -67,8 +67,8 @@ func (t *recordingConn) Write(frame []byte) (int, error) {
 	if req.IsFlexible() {
 		kmsg.SkipTags(&b)
 	}
-	t.recorder.recordError(clientID, req.ReadFrom(b.Src))
-	t.recorder.recordRequest(clientID, req)
+	c.recorder.recordError(clientID, req.ReadFrom(b.Src))
+	c.recorder.recordRequest(clientID, req)
 	return n, nil
 }
 
@@ -78,7 +78,7 @@ type recordingAddr struct {
 	conn *recordingConn
 }
 
-func (t *recordingConn) LocalAddr() net.Addr { return recordingAddr{t.Conn.LocalAddr(), t} }
+func (c *recordingConn) LocalAddr() net.Addr { return recordingAddr{c.Conn.LocalAddr(), c} }
 
 // appConnMarker is a hook that marks the connections of an application's client. It never sees kcfg's own
 // connections, because their clients have no hooks.

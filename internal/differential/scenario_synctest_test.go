@@ -83,7 +83,7 @@ func newScenario(seed uint64) scenario {
 			}
 		}
 	}
-	s.initial = pick(r, s.initial, s.final)
+	s.initial = pick(r, s.initial, s.final) // in half of the scenarios, the overrides never change
 	if r.IntN(2) == 0 {
 		s.clone = values{}
 		for _, key := range dynconfig.AllKeys() {

@@ -45,7 +45,9 @@ func runScenario(t *testing.T, s scenario, m mode, inCode values) *scenarioRun {
 	synctest.Test(t, func(t *testing.T) {
 		r.run = newRun(t, &s.setup, m)
 		fake := r.cluster().Kfake()
-		for p := range int32(partitions) { // records keep flowing without the coordinator
+		// Make the broker that is not the coordinator lead all partitions, so that records keep flowing when
+		// the subject loses its coordinator.
+		for p := range int32(partitions) {
 			require.NoError(t, fake.MoveTopicPartition(topic, p, 1-fake.CoordinatorFor(group)))
 		}
 		r.startSubject()
@@ -114,7 +116,8 @@ func (r *scenarioRun) startClone() {
 	r.warmUp(cl)
 }
 
-// warmUp produces a record, because a consumer picks up an acks override only after it has produced.
+// warmUp produces a record, because a consumer picks up an acks override only after it has produced. The
+// record is compressible, so that the recorder also sees the client's codec.
 func (r *scenarioRun) warmUp(cl *kgo.Client) {
 	record := &kgo.Record{Topic: unreadTopic, Value: make([]byte, 1000), Timestamp: time.UnixMilli(compressibleTimestamp)}
 	require.NoError(r.t, cl.ProduceSync(r.t.Context(), record).FirstErr())
@@ -140,7 +143,8 @@ func memberConfig(id string, inCode values) config {
 	return config{id: id, producer: "plain", configured: inCode, maxBytes: 1 << 20}
 }
 
-// memberOpts disables commits, so that a new owner reads the same records in both runs.
+// memberOpts returns the options of a group member. They disable commits, so that a partition's new owner
+// reads the same records in both runs.
 func (r *scenarioRun) memberOpts(id string, inCode values) []kgo.Opt {
 	return slices.Concat(r.connectOpts(r.cluster()), r.clientOpts(memberConfig(id, inCode)), []kgo.Opt{
 		kgo.WithHooks(appConnMarker{}), kgo.DisableAutoCommit(),
@@ -174,8 +178,8 @@ func (r *scenarioRun) poll(id string, cl *kgo.Client) {
 			if fetches.IsClientClosed() {
 				return
 			}
-			fetches.EachError(func(_ string, _ int32, err error) { r.timeline.failed(id, err) })
-			fetches.EachRecord(func(record *kgo.Record) { r.timeline.consumed(id, record) })
+			fetches.EachError(func(_ string, _ int32, err error) { r.timeline.recordError(id, err) })
+			fetches.EachRecord(func(record *kgo.Record) { r.timeline.recordConsumed(id, record) })
 		}
 	})
 	r.t.Cleanup(polling.Wait)
@@ -186,7 +190,7 @@ func (r *scenarioRun) poll(id string, cl *kgo.Client) {
 func (r *scenarioRun) send(key string, value []byte) {
 	for p := range int32(partitions) {
 		record := &kgo.Record{Topic: topic, Partition: p, Key: []byte(key), Value: value}
-		r.subject.Produce(context.Background(), record, r.timeline.produced)
+		r.subject.Produce(context.Background(), record, r.timeline.recordProduced)
 	}
 }
 
@@ -205,11 +209,11 @@ func (r *scenarioRun) sendRegularly() (stop func()) {
 	}
 }
 
-func (r *scenarioRun) session() time.Duration {
+func (r *scenarioRun) sessionTimeout() time.Duration {
 	return millis(r.effective[dynconfig.SessionTimeout])
 }
 
-func (r *scenarioRun) heartbeat() time.Duration {
+func (r *scenarioRun) heartbeatInterval() time.Duration {
 	return millis(r.effective[dynconfig.HeartbeatInterval])
 }
 
@@ -222,17 +226,17 @@ func (r *scenarioRun) configuredHeartbeat() time.Duration {
 // interval, because even an ignored override would meet the configured interval.
 func (r *scenarioRun) tolerance() time.Duration {
 	if r.scenario.fault.rebalance {
-		return r.heartbeat() + peerHeartbeat
+		return r.heartbeatInterval() + peerHeartbeat
 	}
 	return r.configuredHeartbeat() + peerHeartbeat
 }
 
 // fetchDelay returns how much later a record arrives if it just misses one of the subject's fetches.
 func (r *scenarioRun) fetchDelay() time.Duration {
-	const smallestBatch = 61
+	const minBatchBytes = 61 // the size of a record batch header
 	wait := millis(r.effective[dynconfig.FetchMaxWait])
 	switch {
-	case r.effective[dynconfig.FetchMinBytes] > smallestBatch:
+	case r.effective[dynconfig.FetchMinBytes] > minBatchBytes:
 		return wait
 	case r.kind == cooperative: // new partitions wait for the fetch in flight
 		return min(wait, sendInterval)

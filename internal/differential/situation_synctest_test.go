@@ -43,7 +43,7 @@ type config struct {
 	clone         bool           // created from the first client's Opts, if that client is running
 	producer      string         // plain, idempotent or transactional
 	configured    map[string]int // the values in the client's options, by key
-	revokeSecs    int
+	revokeSecs    int            // how long OnPartitionsRevoked takes
 	maxBytes      int32
 	rack          string
 	readCommitted bool

@@ -101,7 +101,8 @@ func removeStep(to target) step {
 	}}
 }
 
-// trialSteps returns a step that starts a trial and a step in which the trial expires.
+// trialSteps returns a step that starts a trial and a step in which the trial expires. The second step
+// runs the settle time, the window and 7s after the first, so the trial expires about 3s later.
 func trialSteps(to target, value int) []step {
 	end := step{"the trial ends", to.key, func(r *run) { delete(r.overrides, to) }}
 	return []step{{fmt.Sprint("try ", to, " with ", value), to.key, func(r *run) {

@@ -35,7 +35,7 @@ type timeline struct {
 	began time.Time      // zero while nothing is recorded
 	owned map[string]int // partitions by client ID
 
-	callbacks, records, results, errors []event
+	callbacks, records, produceResults, errors []event
 }
 
 func (l *timeline) begin() {
@@ -75,20 +75,20 @@ func (l *timeline) callback(clientID, name string) func(context.Context, *kgo.Cl
 	}
 }
 
-func (l *timeline) consumed(clientID string, record *kgo.Record) {
+func (l *timeline) recordConsumed(clientID string, record *kgo.Record) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.add(&l.records, clientID, "consumed "+string(record.Key))
 }
 
-func (l *timeline) produced(record *kgo.Record, err error) {
+func (l *timeline) recordProduced(record *kgo.Record, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.add(&l.results, subjectID, fmt.Sprintf("produced %s: %v", record.Key, err))
+	l.add(&l.produceResults, subjectID, fmt.Sprintf("produced %s: %v", record.Key, err))
 }
 
-// failed records the first occurrence of an error. kgo repeats an error while a fault lasts.
-func (l *timeline) failed(clientID string, err error) {
+// recordError records the first occurrence of an error. kgo repeats an error while a fault lasts.
+func (l *timeline) recordError(clientID string, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if !slices.ContainsFunc(l.errors, event{clientID: clientID, what: errorText(err)}.same) {
@@ -96,8 +96,8 @@ func (l *timeline) failed(clientID string, err error) {
 	}
 }
 
-// errorText unifies kgo's two errors for a closed connection. Which of its goroutines notices the
-// close first decides between them.
+// errorText returns an error's message, with the same text for both of kgo's errors for a closed connection.
+// Which error kgo returns depends on which of its goroutines notices the close first.
 func errorText(err error) string {
 	const died = "the broker connection has died and the request will be retried on a new connection"
 	return strings.ReplaceAll(err.Error(), died, "read tcp: use of closed network connection")
@@ -123,7 +123,8 @@ func unmatched(events, others []event, tolerance time.Duration) (rest []event) {
 	return rest
 }
 
-// unmatchedRecords excuses a record if the other run released partitions at about that time.
+// unmatchedRecords returns the records that only l consumed. It leaves out a record if, in the other run, the
+// same client lost or gave up partitions at about that time, because the client may have just missed it.
 func unmatchedRecords(l, other *timeline, tolerance time.Duration) []event {
 	return slices.DeleteFunc(unmatched(l.records, other.records, tolerance), func(record event) bool {
 		return slices.ContainsFunc(other.callbacks, func(call event) bool {
@@ -135,15 +136,15 @@ func unmatchedRecords(l, other *timeline, tolerance time.Duration) []event {
 func compareTimelines(t *testing.T, inCode, withOverride *timeline, tolerance, fetchDelay time.Duration) {
 	t.Helper()
 	check := func(side string, l, other *timeline) {
-		none := func(what string, events []event) {
+		assertNone := func(what string, events []event) {
 			if len(events) > 0 {
 				t.Errorf("%d %s occur only %s, starting with %v", len(events), what, side, events[:min(len(events), 4)])
 			}
 		}
-		none("callbacks", unmatched(l.callbacks, other.callbacks, tolerance))
-		none("errors", unmatched(l.errors, other.errors, tolerance))
-		none("produce results", unmatched(l.results, other.results, tolerance))
-		none("records", unmatchedRecords(l, other, tolerance+fetchDelay))
+		assertNone("callbacks", unmatched(l.callbacks, other.callbacks, tolerance))
+		assertNone("errors", unmatched(l.errors, other.errors, tolerance))
+		assertNone("produce results", unmatched(l.produceResults, other.produceResults, tolerance))
+		assertNone("records", unmatchedRecords(l, other, tolerance+fetchDelay))
 	}
 	check("with the value in code", inCode, withOverride)
 	check("with the override", withOverride, inCode)

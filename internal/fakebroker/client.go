@@ -49,20 +49,20 @@ func (c *clientInfo) authenticate(token []byte) {
 	}
 }
 
-func (t *conn) requestContext(r *request) Context {
+func (cxn *conn) requestContext(r *request) Context {
 	return Context{
-		Principal:       cmp.Or(t.client.user, t.certificateName(), "ANONYMOUS"),
+		Principal:       cmp.Or(cxn.client.user, cxn.certificateName(), "ANONYMOUS"),
 		ClientID:        r.clientID,
-		SoftwareName:    t.client.softwareName,
-		SoftwareVersion: t.client.softwareVersion,
-		Address:         t.RemoteAddr().String(),
-		Node:            t.node.id,
+		SoftwareName:    cxn.client.softwareName,
+		SoftwareVersion: cxn.client.softwareVersion,
+		Address:         cxn.RemoteAddr().String(),
+		Node:            cxn.node.id,
 	}
 }
 
 // certificateName returns the subject of the client's certificate, or "" if there is no certificate.
-func (t *conn) certificateName() string {
-	if c, ok := t.Conn.(*tls.Conn); ok {
+func (cxn *conn) certificateName() string {
+	if c, ok := cxn.Conn.(*tls.Conn); ok {
 		if certs := c.ConnectionState().PeerCertificates; len(certs) > 0 {
 			return certs[0].Subject.String()
 		}

@@ -108,14 +108,14 @@ func (c *Cluster) Kfake() *kfake.Cluster { return c.fake }
 func (c *Cluster) CloseConnections(nodes ...int32) {
 	c.mu.Lock()
 	var closing []*conn
-	for t := range c.conns {
-		if len(nodes) == 0 || slices.Contains(nodes, t.node.id) {
-			closing = append(closing, t)
+	for cxn := range c.conns {
+		if len(nodes) == 0 || slices.Contains(nodes, cxn.node.id) {
+			closing = append(closing, cxn)
 		}
 	}
 	c.mu.Unlock()
-	for _, t := range closing {
-		t.close()
+	for _, cxn := range closing {
+		cxn.close()
 	}
 }
 
@@ -150,10 +150,10 @@ func (n *node) Accept() (net.Conn, error) {
 		_ = inner.Close()
 		return nil, net.ErrClosed
 	}
-	t := newConn(n, inner)
-	n.cluster.conns[t] = struct{}{}
+	cxn := newConn(n, inner)
+	n.cluster.conns[cxn] = struct{}{}
 	n.cluster.recorder.count(counterKey{node: n.id, key: connectionsKey})
-	return t, nil
+	return cxn, nil
 }
 
 // Close removes the broker from the cluster and closes its listener.

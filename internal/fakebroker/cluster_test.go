@@ -53,9 +53,9 @@ func TestAddedBrokerServesKcfgRPCs(t *testing.T) {
 	assert.Equal(t, 1, b.Count(id, wire.DefaultProtocol().PushConfigKey))
 
 	require.NoError(t, b.Kfake().RemoveNode(id))
-	again, _, err := b.Kfake().AddNode(-1, 0)
+	secondID, _, err := b.Kfake().AddNode(-1, 0)
 	require.NoError(t, err)
-	b.SetSupport(Unsupported, again)
+	b.SetSupport(Unsupported, secondID)
 	conn := b.dial(t, 1)
 	conn.send(pushRequest(t))
 	conn.requireClosed()
@@ -65,9 +65,9 @@ func TestSupportControlsApiVersionsAndResponses(t *testing.T) {
 	p := wire.DefaultProtocol()
 	b := startBroker(t, Brokers(2), Policy(nil), DynamicConfigs())
 	for mode, want := range map[Support]struct {
-		keys    int
-		feature bool
-		code    int16 // the response's error code; negative if the connection is closed
+		kcfgKeys   int
+		hasFeature bool
+		code       int16 // the response's error code; negative if the connection is closed
 	}{
 		Supported:   {3, true, 0},
 		Unsupported: {0, false, -1},
@@ -78,18 +78,18 @@ func TestSupportControlsApiVersionsAndResponses(t *testing.T) {
 		b.SetSupport(mode, 1)
 		conn := b.dial(t, 1)
 		resp := roundTrip[*kmsg.ApiVersionsResponse](conn, apiVersions())
-		keys := 0
-		feature := false
+		kcfgKeys := 0
+		hasFeature := false
 		for _, k := range resp.ApiKeys {
 			if kmsg.RequestForKey(k.ApiKey) == nil {
-				keys++
+				kcfgKeys++
 			}
 		}
 		for _, f := range resp.SupportedFeatures {
-			feature = feature || f.Name == p.Feature && f.MaxVersion == p.FeatureLevel
+			hasFeature = hasFeature || f.Name == p.Feature && f.MaxVersion == p.FeatureLevel
 		}
-		assert.Equal(t, want.keys, keys, "%d", mode)
-		assert.Equal(t, want.feature, feature, "%d", mode)
+		assert.Equal(t, want.kcfgKeys, kcfgKeys, "%d", mode)
+		assert.Equal(t, want.hasFeature, hasFeature, "%d", mode)
 		conn.send(pushRequest(t))
 		if want.code < 0 {
 			conn.requireClosed()
@@ -163,9 +163,9 @@ func TestWaitEndsWithTheConditionTheContextOrTheCluster(t *testing.T) {
 
 	never := func() bool { return false }
 	ctx, cancel := context.WithCancelCause(t.Context())
-	over := errors.New("over")
-	cancel(over)
-	require.ErrorIs(t, b.Wait(ctx, never), over)
+	cause := errors.New("over")
+	cancel(cause)
+	require.ErrorIs(t, b.Wait(ctx, never), cause)
 	b.Close()
 	require.ErrorIs(t, b.Wait(t.Context(), never), ErrClosed)
 }

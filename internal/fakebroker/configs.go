@@ -60,7 +60,7 @@ func (q *resourceRequest) set(key string, value *string) {
 
 // checkConfigsRequest refuses the resources that KIP-133 refuses but kfake accepts: those with a missing ACL,
 // a duplicate, a read-only configuration or a policy violation.
-func (c *Cluster) checkConfigsRequest(from Context, f *pendingRequest) {
+func (c *Cluster) checkConfigsRequest(from Context, pending *pendingRequest) {
 	var resources []*resourceRequest
 	addResource := func(t kmsg.ConfigResourceType, name string, validateOnly bool) *resourceRequest {
 		q := &resourceRequest{Alteration: Alteration{
@@ -80,7 +80,7 @@ func (c *Cluster) checkConfigsRequest(from Context, f *pendingRequest) {
 		return q
 	}
 	op := kmsg.ACLOperationAlterConfigs
-	switch req := f.Request.(type) {
+	switch req := pending.Request.(type) {
 	case *kmsg.DescribeConfigsRequest:
 		op = kmsg.ACLOperationDescribeConfigs
 		for _, r := range req.Resources {
@@ -107,7 +107,7 @@ func (c *Cluster) checkConfigsRequest(from Context, f *pendingRequest) {
 			refused[i] = r
 		}
 	}
-	f.refuseItems("Resources", refused)
+	pending.refuseItems("Resources", refused)
 }
 
 // checkResource returns the reason to refuse the operation on one resource, or the zero refusal.

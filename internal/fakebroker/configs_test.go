@@ -29,19 +29,19 @@ type alterCase struct {
 }
 
 // alterRequests returns the same changes as an AlterConfigs and an IncrementalAlterConfigs request.
-func alterRequests(all []alterCase) (whole *kmsg.AlterConfigsRequest, incremental *kmsg.IncrementalAlterConfigsRequest) {
-	whole = kmsg.NewPtrAlterConfigsRequest()
+func alterRequests(all []alterCase) (legacy *kmsg.AlterConfigsRequest, incremental *kmsg.IncrementalAlterConfigsRequest) {
+	legacy = kmsg.NewPtrAlterConfigsRequest()
 	incremental = kmsg.NewPtrIncrementalAlterConfigsRequest()
 	for _, a := range all {
 		value := new("3600000")
-		whole.Resources = append(whole.Resources, kmsg.AlterConfigsRequestResource{
+		legacy.Resources = append(legacy.Resources, kmsg.AlterConfigsRequestResource{
 			ResourceType: a.typ, ResourceName: a.name, Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: a.key, Value: value}},
 		})
 		incremental.Resources = append(incremental.Resources, kmsg.IncrementalAlterConfigsRequestResource{
 			ResourceType: a.typ, ResourceName: a.name, Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: a.key, Value: value}},
 		})
 	}
-	return whole, incremental
+	return legacy, incremental
 }
 
 func TestAlterationsAreRefusedResourceByResource(t *testing.T) {
@@ -60,11 +60,11 @@ func TestAlterationsAreRefusedResourceByResource(t *testing.T) {
 	for _, a := range all {
 		want[a.name] = a.code
 	}
-	whole, incremental := alterRequests(all)
+	legacy, incremental := alterRequests(all)
 	conn := b.dial(t, 0)
 	for version := range int16(2) {
 		got := make(map[string]int16)
-		resp := roundTrip[*kmsg.AlterConfigsResponse](conn, withVersion(whole, version+1))
+		resp := roundTrip[*kmsg.AlterConfigsResponse](conn, withVersion(legacy, version+1))
 		for _, r := range resp.Resources {
 			got[r.ResourceName] = r.ErrorCode
 		}

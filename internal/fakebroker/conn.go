@@ -48,125 +48,125 @@ type pendingRequest struct {
 }
 
 func newConn(n *node, inner net.Conn) *conn {
-	t := &conn{
+	cxn := &conn{
 		Conn:    inner,
 		cluster: n.cluster,
 		node:    n,
 		idle:    make(chan struct{}, 1),
 		done:    make(chan struct{}),
 	}
-	t.idle <- struct{}{}
-	t.close = sync.OnceFunc(func() {
-		close(t.done)
-		t.cluster.mu.Lock()
-		delete(t.cluster.conns, t)
-		t.cluster.mu.Unlock()
+	cxn.idle <- struct{}{}
+	cxn.close = sync.OnceFunc(func() {
+		close(cxn.done)
+		cxn.cluster.mu.Lock()
+		delete(cxn.cluster.conns, cxn)
+		cxn.cluster.mu.Unlock()
 		_ = inner.Close()
 	})
-	return t
+	return cxn
 }
 
 // Close is called by kfake. If a password is wrong, kfake only closes the connection, whereas Kafka sends an
 // error first. Close sends that error.
-func (t *conn) Close() error {
-	if f := t.inFlight.Load(); f != nil && f.Key() == kmsg.SASLAuthenticate.Int16() && f.fault == nil && t.cluster.ctx.Err() == nil {
-		_, _ = t.Conn.Write(f.encodeResponse(refuse(f.Request, kerr.SaslAuthenticationFailed.Code, "Authentication failed: Invalid username or password")))
+func (cxn *conn) Close() error {
+	if pending := cxn.inFlight.Load(); pending != nil && pending.Key() == kmsg.SASLAuthenticate.Int16() && pending.fault == nil && cxn.cluster.ctx.Err() == nil {
+		_, _ = cxn.Conn.Write(pending.encodeResponse(errorResponse(pending.Request, kerr.SaslAuthenticationFailed.Code, "Authentication failed: Invalid username or password")))
 	}
-	t.close()
+	cxn.close()
 	return nil
 }
 
 // Read returns the requests that kfake must handle. It responds to all other requests itself.
-func (t *conn) Read(p []byte) (int, error) {
-	for len(t.unread) == 0 {
-		if err := t.handleNextRequest(); err != nil {
+func (cxn *conn) Read(p []byte) (int, error) {
+	for len(cxn.unread) == 0 {
+		if err := cxn.handleNextRequest(); err != nil {
 			return 0, err
 		}
 	}
-	n := copy(p, t.unread)
-	t.unread = t.unread[n:]
+	n := copy(p, cxn.unread)
+	cxn.unread = cxn.unread[n:]
 	return n, nil
 }
 
 // handleNextRequest reads a request and waits until the previous response has been sent. It then either
-// responds to the request or stores it in t.unread for kfake.
-func (t *conn) handleNextRequest() error {
-	frame, err := readFrame(t.Conn)
+// responds to the request or stores it in cxn.unread for kfake.
+func (cxn *conn) handleNextRequest() error {
+	frame, err := readFrame(cxn.Conn)
 	if err != nil {
 		return err
 	}
 	select {
-	case <-t.idle:
-	case <-t.done:
+	case <-cxn.idle:
+	case <-cxn.done:
 		return net.ErrClosed
 	}
-	r, err := t.cluster.parseRequest(frame)
+	r, err := cxn.cluster.parseRequest(frame)
 	if err != nil {
 		return err
 	}
-	s := counterKey{node: t.node.id, key: r.Key()}
+	counter := counterKey{node: cxn.node.id, key: r.Key()}
 	if produce, ok := r.Request.(*kmsg.ProduceRequest); ok {
-		s.acks = produce.Acks
+		counter.acks = produce.Acks
 	}
-	fault := t.cluster.script.nextFault(s)
-	t.cluster.recorder.count(s)
+	fault := cxn.cluster.script.nextFault(counter)
+	cxn.cluster.recorder.count(counter)
 	if fault != nil && fault.Close == CloseOnReceipt {
 		return errScripted
 	}
-	f := &pendingRequest{request: r, fault: fault}
-	resp, err := t.respond(f)
+	pending := &pendingRequest{request: r, fault: fault}
+	resp, err := cxn.processRequest(pending)
 	if err != nil {
 		return err
 	}
-	if observe := t.cluster.cfg.observe; observe != nil {
-		observe(Request{Context: t.requestContext(r), At: time.Now(), Body: r.Request, Response: resp})
+	if observe := cxn.cluster.cfg.observe; observe != nil {
+		observe(Request{Context: cxn.requestContext(r), At: time.Now(), Body: r.Request, Response: resp})
 	}
 	if resp != nil {
-		if s.hasNoResponse() {
+		if counter.hasNoResponse() {
 			return errRefused
 		}
 		if fault != nil && fault.ThrottleMillis != 0 {
 			reflect.ValueOf(resp).Elem().FieldByName("ThrottleMillis").SetInt(int64(fault.ThrottleMillis))
 		}
-		if err := t.send(r.encodeResponse(resp), fault); err != nil {
+		if err := cxn.send(r.encodeResponse(resp), fault); err != nil {
 			return err
 		}
-		t.idle <- struct{}{}
+		cxn.idle <- struct{}{}
 		return nil
 	}
-	if s.hasNoResponse() {
-		t.idle <- struct{}{}
+	if counter.hasNoResponse() {
+		cxn.idle <- struct{}{}
 	} else {
-		t.inFlight.Store(f)
+		cxn.inFlight.Store(pending)
 	}
-	t.unread = r.frame
+	cxn.unread = r.frame
 	return nil
 }
 
 // Write sends kfake's response to the client, after applying any edit and fault.
-func (t *conn) Write(p []byte) (int, error) {
-	f := t.inFlight.Swap(nil)
-	if f == nil {
-		return t.Conn.Write(p)
+func (cxn *conn) Write(p []byte) (int, error) {
+	pending := cxn.inFlight.Swap(nil)
+	if pending == nil {
+		return cxn.Conn.Write(p)
 	}
 	frame := p
-	if f.editResponse != nil {
+	if pending.editResponse != nil {
 		var err error
-		if frame, err = f.patchResponse(p, f.editResponse); err != nil {
+		if frame, err = pending.patchResponse(p, pending.editResponse); err != nil {
 			return 0, err
 		}
 	}
-	if err := t.send(frame, f.fault); err != nil {
+	if err := cxn.send(frame, pending.fault); err != nil {
 		return 0, err
 	}
-	t.idle <- struct{}{}
+	cxn.idle <- struct{}{}
 	return len(p), nil
 }
 
 // send writes a response, applying the fault if there is one.
-func (t *conn) send(frame []byte, f *Fault) error {
+func (cxn *conn) send(frame []byte, f *Fault) error {
 	if f == nil {
-		_, err := t.Conn.Write(frame)
+		_, err := cxn.Conn.Write(frame)
 		return err
 	}
 	if f.Delay != 0 {
@@ -176,14 +176,14 @@ func (t *conn) send(frame []byte, f *Fault) error {
 		}
 		select {
 		case <-elapsed:
-		case <-t.done:
+		case <-cxn.done:
 			return net.ErrClosed
 		}
 	}
 	if f.Hold != nil {
 		select {
 		case <-f.Hold:
-		case <-t.done:
+		case <-cxn.done:
 			return net.ErrClosed
 		}
 	}
@@ -191,72 +191,73 @@ func (t *conn) send(frame []byte, f *Fault) error {
 		return errScripted
 	}
 	if f.Body != nil {
-		frame = setFrameSize(append(frame[:8:8], f.Body...))
+		frame = setFrameSize(append(frame[:8:8], f.Body...)) // keep the size prefix and the correlation ID
 	}
-	_, err := t.Conn.Write(frame)
+	_, err := cxn.Conn.Write(frame)
 	if f.Close == CloseAfterResponse {
 		return errors.Join(errScripted, err)
 	}
 	return err
 }
 
-// respond returns the response to a request, or nil if kfake must handle the request.
-func (t *conn) respond(f *pendingRequest) (kmsg.Response, error) {
-	if f.fault != nil && f.fault.Code != 0 {
-		return refuse(f.Request, f.fault.Code, f.fault.Message), nil
+// processRequest returns the response to a request without sending it. It returns nil if kfake must handle the
+// request, and may then set editResponse.
+func (cxn *conn) processRequest(pending *pendingRequest) (kmsg.Response, error) {
+	if pending.fault != nil && pending.fault.Code != 0 {
+		return errorResponse(pending.Request, pending.fault.Code, pending.fault.Message), nil
 	}
-	switch req := f.Request.(type) {
+	switch req := pending.Request.(type) {
 	case *kmsg.ApiVersionsRequest:
-		f.editResponse = func(resp kmsg.Response) {
-			t.client.softwareName = req.ClientSoftwareName
-			t.client.softwareVersion = req.ClientSoftwareVersion
-			t.cluster.advertise(t.node, resp.(*kmsg.ApiVersionsResponse))
+		pending.editResponse = func(resp kmsg.Response) {
+			cxn.client.softwareName = req.ClientSoftwareName
+			cxn.client.softwareVersion = req.ClientSoftwareVersion
+			cxn.cluster.advertise(cxn.node, resp.(*kmsg.ApiVersionsResponse))
 		}
 		return nil, nil
 	case *kmsg.SASLHandshakeRequest:
-		f.editResponse = func(resp kmsg.Response) {
+		pending.editResponse = func(resp kmsg.Response) {
 			if resp.(*kmsg.SASLHandshakeResponse).ErrorCode == 0 {
-				t.client.mechanism = req.Mechanism
-				t.client.pendingUser = ""
+				cxn.client.mechanism = req.Mechanism
+				cxn.client.pendingUser = ""
 			}
 		}
 		return nil, nil
 	case *kmsg.SASLAuthenticateRequest:
-		f.editResponse = func(resp kmsg.Response) {
+		pending.editResponse = func(resp kmsg.Response) {
 			if resp.(*kmsg.SASLAuthenticateResponse).ErrorCode == 0 {
-				t.client.authenticate(req.SASLAuthBytes)
+				cxn.client.authenticate(req.SASLAuthBytes)
 			}
 		}
 		return nil, nil
 	}
-	isKcfgRPC := kmsg.RequestForKey(f.Key()) == nil
+	isKcfgRPC := kmsg.RequestForKey(pending.Key()) == nil
 	switch {
-	case t.cluster.cfg.sasl && t.client.user == "":
+	case cxn.cluster.cfg.sasl && cxn.client.user == "":
 		if isKcfgRPC {
-			return nil, fmt.Errorf("%T before authentication", f.Request)
+			return nil, fmt.Errorf("%T before authentication", pending.Request)
 		}
 		return nil, nil // kfake closes the connection
 	case isKcfgRPC:
-		return t.serveKcfgRPC(f)
-	case t.cluster.cfg.identifierLimits:
-		if resp := enforceNameLimits(f); resp != nil {
+		return cxn.serveKcfgRPC(pending)
+	case cxn.cluster.cfg.identifierLimits:
+		if resp := enforceNameLimits(pending); resp != nil {
 			return resp, nil
 		}
 	}
-	switch f.Request.(type) {
+	switch pending.Request.(type) {
 	case *kmsg.DescribeConfigsRequest, *kmsg.AlterConfigsRequest, *kmsg.IncrementalAlterConfigsRequest:
-		t.cluster.checkConfigsRequest(t.requestContext(f.request), f)
+		cxn.cluster.checkConfigsRequest(cxn.requestContext(pending.request), pending)
 	case *kmsg.CreateTopicsRequest:
-		replaceNullTopicConfigs(f)
+		replaceNullTopicConfigs(pending)
 	}
 	return nil, nil
 }
 
 // replaceNullTopicConfigs replaces the null configuration lists in kfake's CreateTopics response with empty
 // lists. Java's admin client fails on null.
-func replaceNullTopicConfigs(f *pendingRequest) {
-	next := f.editResponse
-	f.editResponse = func(resp kmsg.Response) {
+func replaceNullTopicConfigs(pending *pendingRequest) {
+	next := pending.editResponse
+	pending.editResponse = func(resp kmsg.Response) {
 		topics := resp.(*kmsg.CreateTopicsResponse).Topics
 		for i := range topics {
 			topics[i].Configs = append([]kmsg.CreateTopicsResponseTopicConfig{}, topics[i].Configs...)
@@ -268,27 +269,27 @@ func replaceNullTopicConfigs(f *pendingRequest) {
 }
 
 // serveKcfgRPC handles PushConfig, DescribeClientConfigs and AlterClientConfigs.
-func (t *conn) serveKcfgRPC(f *pendingRequest) (kmsg.Response, error) {
-	c := t.cluster
+func (cxn *conn) serveKcfgRPC(pending *pendingRequest) (kmsg.Response, error) {
+	c := cxn.cluster
 	c.mu.Lock()
 	if c.closed {
 		c.mu.Unlock()
 		return nil, net.ErrClosed
 	}
 	c.serving.Add(1)
-	support := t.node.support
+	support := cxn.node.support
 	c.mu.Unlock()
 	defer c.serving.Done()
 
-	if f.GetVersion() != 0 || !c.serves(support, f.Key()) {
-		return nil, fmt.Errorf("unknown API key %d or version %d", f.Key(), f.GetVersion())
+	if pending.GetVersion() != 0 || !c.serves(support, pending.Key()) {
+		return nil, fmt.Errorf("unknown API key %d or version %d", pending.Key(), pending.GetVersion())
 	}
 	if support == Unserved {
-		return refuse(f.Request, kerr.UnsupportedVersion.Code, ""), nil
+		return errorResponse(pending.Request, kerr.UnsupportedVersion.Code, ""), nil
 	}
 	var resp kmsg.Response
-	from := t.requestContext(f.request)
-	switch req := f.Request.(type) {
+	from := cxn.requestContext(pending.request)
+	switch req := pending.Request.(type) {
 	case *wire.PushConfigRequest:
 		resp = c.pushConfig(from, req)
 	case *wire.DescribeClientConfigsRequest:
@@ -296,6 +297,6 @@ func (t *conn) serveKcfgRPC(f *pendingRequest) (kmsg.Response, error) {
 	case *wire.AlterClientConfigsRequest:
 		resp = c.alterClientConfigs(from, req)
 	}
-	c.recorder.add(Request{Context: from, At: time.Now(), Body: f.Request, Response: resp})
+	c.recorder.add(Request{Context: from, At: time.Now(), Body: pending.Request, Response: resp})
 	return resp, nil
 }

@@ -32,11 +32,11 @@ func (c *Cluster) describeClientConfigs(from Context, req *wire.DescribeClientCo
 		names = append(names, p.Match)
 	}
 	if r := c.checkNameLengths(names...); r.code != 0 {
-		return refuse(req, r.code, r.message)
+		return errorResponse(req, r.code, r.message)
 	}
 	const op = kmsg.ACLOperationDescribeConfigs
 	if (!req.ResolveEntity || c.cfg.authorizeSelf) && !c.isAuthorized(from, op, clusterResource) {
-		return refuse(req, kerr.ClusterAuthorizationFailed.Code, deniedMessage(op, clusterResource))
+		return errorResponse(req, kerr.ClusterAuthorizationFailed.Code, deniedMessage(op, clusterResource))
 	}
 	resp := req.ResponseKind().(*wire.DescribeClientConfigsResponse)
 	err := checkFilter(req)
@@ -48,7 +48,7 @@ func (c *Cluster) describeClientConfigs(from Context, req *wire.DescribeClientCo
 		resp.Entries = c.store.describe(func(e dynconfig.Entity) bool { return matchesFilter(req, e) })
 	}
 	if err != nil {
-		return refuse(req, kerr.InvalidRequest.Code, err.Error())
+		return errorResponse(req, kerr.InvalidRequest.Code, err.Error())
 	}
 	return resp
 }
@@ -111,10 +111,10 @@ func matchesFilter(req *wire.DescribeClientConfigsRequest, e dynconfig.Entity) b
 func (c *Cluster) alterClientConfigs(from Context, req *wire.AlterClientConfigsRequest) kmsg.Response {
 	const op = kmsg.ACLOperationAlterConfigs
 	if r := c.checkNameLengths(&from.ClientID); r.code != 0 {
-		return refuse(req, r.code, r.message)
+		return errorResponse(req, r.code, r.message)
 	}
 	if !c.isAuthorized(from, op, clusterResource) {
-		return refuse(req, kerr.ClusterAuthorizationFailed.Code, deniedMessage(op, clusterResource))
+		return errorResponse(req, kerr.ClusterAuthorizationFailed.Code, deniedMessage(op, clusterResource))
 	}
 	occurrences := make(map[dynconfig.Entity]int)
 	for _, entry := range req.Entries {
@@ -171,9 +171,9 @@ func (c *Cluster) alterEntity(from Context, e dynconfig.Entity, entry wire.Alter
 // checkOp refuses unknown keys and invalid values. An unknown key may be removed if it is currently set.
 func (c *Cluster) checkOp(e dynconfig.Entity, op wire.Op) error {
 	key := strconv.QuoteToASCII(op.Key)
-	_, set := c.ClientConfigs()[e][op.Key]
+	_, isSet := c.ClientConfigs()[e][op.Key]
 	switch {
-	case op.Remove && (set || dynconfig.Known(op.Key) || op.Key == supportedConfigs):
+	case op.Remove && (isSet || dynconfig.Known(op.Key) || op.Key == supportedConfigs):
 		return nil
 	case op.Key == supportedConfigs:
 		return fmt.Errorf("config %s can only be removed", key)

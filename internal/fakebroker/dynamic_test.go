@@ -84,12 +84,12 @@ func TestSupportedKeysAreRegisteredByVersionOfTheSoftware(t *testing.T) {
 	roundTrip[kmsg.Response](conn, describeSelfRequest("orders", "acks"))
 	assert.Equal(t, map[string][]string{"app/1.2": {"acks"}}, supported(), "the next poll registers the keys again")
 
-	var many []string
+	var manyKeys []string
 	for i := range 100 {
-		many = append(many, fmt.Sprintf("key.%03d", i))
+		manyKeys = append(manyKeys, fmt.Sprintf("key.%03d", i))
 	}
-	roundTrip[kmsg.Response](conn, describeSelfRequest("orders", append(many, strings.Repeat("k", 129), "")...))
-	assert.Equal(t, many[:64], supported()["app/1.2"])
+	roundTrip[kmsg.Response](conn, describeSelfRequest("orders", append(manyKeys, strings.Repeat("k", 129), "")...))
+	assert.Equal(t, manyKeys[:64], supported()["app/1.2"])
 	for i := range 100 {
 		b.store.register(orders, fmt.Sprint("app/", i), []string{"acks"})
 	}
@@ -143,14 +143,14 @@ func TestInvalidFiltersAreRefused(t *testing.T) {
 		return req
 	}
 	client := describeSelfRequest("orders").Components[0]
-	other := describeSelfRequest("orders")
-	other.ResolveEntity = false
+	withoutResolve := describeSelfRequest("orders")
+	withoutResolve.ResolveEntity = false
 	for want, req := range map[string]*wire.DescribeClientConfigsRequest{
 		`unknown entity type "ip\n"`:    describeRequest(wire.DescribeComponent{EntityType: "ip\n", MatchType: wire.MatchAny}),
 		"comes twice":                   describeRequest(client, client),
 		"unknown match type 3":          describeRequest(wire.DescribeComponent{EntityType: "user", MatchType: 3}),
 		"must have a name":              describeRequest(wire.DescribeComponent{EntityType: "user"}),
-		"has supported configs":         other,
+		"has supported configs":         withoutResolve,
 		"names its client id and":       with(describeSelfRequest("x"), wire.DescribeComponent{EntityType: "user", Match: client.Match}),
 		"its client id and nothing els": with(describeSelfRequest("x"), wire.DescribeComponent{EntityType: "client-id", MatchType: wire.MatchAny}),
 	} {

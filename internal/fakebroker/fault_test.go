@@ -12,32 +12,33 @@ import (
 )
 
 func TestAFaultAppliesToTheRequestsThatItNames(t *testing.T) {
-	code := func(n int16) Fault { return Fault{Keys: []int16{3}, Code: n} }
-	two := code(1)
-	two.Count = 2
-	skip := code(2)
-	skip.Skip = 1
-	all := code(3)
-	all.Count = -1
-	node := code(4)
+	newFault := func(n int16) Fault { return Fault{Keys: []int16{3}, Code: n} }
+	twice := newFault(1)
+	twice.Count = 2
+	skipFirst := newFault(2)
+	skipFirst.Skip = 1
+	always := newFault(3)
+	always.Count = -1
+	node := newFault(4)
 	node.Nodes = []int32{7}
 	c := new(Cluster)
-	c.Script(node, two, skip, all)
-	take := func(node int32, key int16) int16 {
+	c.Script(node, twice, skipFirst, always)
+	nextCode := func(node int32, key int16) int16 {
 		if f := c.script.nextFault(counterKey{node: node, key: key}); f != nil {
 			return f.Code
 		}
 		return 0
 	}
-	assert.Zero(t, take(0, 4))
+	assert.Zero(t, nextCode(0, 4))
 	var got []int16
 	for range 6 {
-		got = append(got, take(0, 3))
+		got = append(got, nextCode(0, 3))
 	}
+	// Fault 1 is used twice. Fault 2 skips the third request, which gets fault 3, and applies to the fourth.
 	assert.Equal(t, []int16{1, 1, 3, 2, 3, 3}, got)
-	assert.EqualValues(t, 4, take(7, 3))
+	assert.EqualValues(t, 4, nextCode(7, 3))
 	c.ClearScript()
-	assert.Zero(t, take(0, 3))
+	assert.Zero(t, nextCode(0, 3))
 }
 
 func TestFaultsChangeResponses(t *testing.T) {

@@ -29,7 +29,7 @@ func readFrame(from io.Reader) ([]byte, error) {
 		return nil, err
 	}
 	n := binary.BigEndian.Uint32(size[:])
-	if n < 8 || n > maxRequestBytes {
+	if n < 8 || n > maxRequestBytes { // the API key, version and correlation ID take 8 bytes
 		return nil, fmt.Errorf("a request of %d bytes", n)
 	}
 	frame := make([]byte, 4+n)
@@ -86,7 +86,7 @@ func hasHeaderTags(resp kmsg.Response) bool {
 func (r *request) encodeResponse(resp kmsg.Response) []byte {
 	b := kbin.AppendInt32(make([]byte, 4, 64), r.correlationID)
 	if hasHeaderTags(resp) {
-		b = append(b, 0)
+		b = append(b, 0) // no tagged fields
 	}
 	return setFrameSize(resp.AppendTo(b))
 }
@@ -95,7 +95,7 @@ func (r *request) encodeResponse(resp kmsg.Response) []byte {
 // unchanged, because that response has a different version than the request.
 func (r *request) patchResponse(frame []byte, change func(kmsg.Response)) ([]byte, error) {
 	resp := r.ResponseKind()
-	b := kbin.Reader{Src: frame[8:]}
+	b := kbin.Reader{Src: frame[8:]} // skip the size prefix and the correlation ID
 	if r.Key() == kmsg.ApiVersions.Int16() && binary.BigEndian.Uint16(b.Src) != 0 {
 		return frame, nil
 	}

@@ -16,16 +16,16 @@ const (
 
 // enforceNameLimits refuses a Kafka request that contains a name that is too long (KIP-1233). It returns nil
 // if kfake must handle the request, from which refused topics or quota entries may have been removed.
-func enforceNameLimits(f *pendingRequest) kmsg.Response {
+func enforceNameLimits(pending *pendingRequest) kmsg.Response {
 	// If list is set, it names the field whose items are refused individually, with this code.
 	list := ""
 	code := kerr.InvalidTopicException.Code
-	switch kmsg.Key(f.Key()) {
+	switch kmsg.Key(pending.Key()) {
 	case kmsg.Metadata, kmsg.CreateTopics: // clients ask for all of their topics at once
 		list = "Topics"
 	case kmsg.DeleteTopics:
 		list = "Topics"
-		if f.GetVersion() < 6 {
+		if pending.GetVersion() < 6 {
 			list = "TopicNames"
 		}
 	case kmsg.AlterClientQuotas:
@@ -39,22 +39,22 @@ func enforceNameLimits(f *pendingRequest) kmsg.Response {
 	default:
 		return nil
 	}
-	v := reflect.ValueOf(f.Request).Elem()
-	r := checkName(f.Request, "ClientID", f.clientID)
+	v := reflect.ValueOf(pending.Request).Elem()
+	r := checkName(pending.Request, "ClientID", pending.clientID)
 	if r.code == 0 && list == "" {
-		r = checkNames(f.Request, "", v)
+		r = checkNames(pending.Request, "", v)
 	}
 	if r.code != 0 {
-		return refuse(f.Request, r.code, r.message)
+		return errorResponse(pending.Request, r.code, r.message)
 	}
 	if list != "" {
 		refused := make(map[int]refusal)
 		for i := range v.FieldByName(list).Len() {
-			if r := checkNames(f.Request, list, v.FieldByName(list).Index(i)); r.code != 0 {
+			if r := checkNames(pending.Request, list, v.FieldByName(list).Index(i)); r.code != 0 {
 				refused[i] = refusal{code, r.message}
 			}
 		}
-		f.refuseItems(list, refused)
+		pending.refuseItems(list, refused)
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func checkName(req kmsg.Request, field, name string) refusal {
 		// is longer.
 		if _, ok := req.(*kmsg.ShareGroupHeartbeatRequest); ok || req.Key() == kmsg.ConsumerGroupHeartbeat.Int16() && req.GetVersion() >= 1 {
 			what = "member"
-			limit = 36
+			limit = 36 // the length of a UUID
 		}
 	case "Metadata":
 		if len(name) > maxMetadataBytes {

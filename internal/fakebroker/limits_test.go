@@ -19,7 +19,7 @@ import (
 func TestKafkasRequestsWithALongNameAreRefused(t *testing.T) {
 	b := startBroker(t, IdentifierLimits())
 	conn := b.dial(t, 0)
-	const bad = 42
+	const invalidRequest = 42
 	for name, tt := range map[string]struct {
 		longest int
 		request func(name string) kmsg.Request
@@ -30,19 +30,19 @@ func TestKafkasRequestsWithALongNameAreRefused(t *testing.T) {
 			r := withVersion(kmsg.NewPtrHeartbeatRequest(), 4)
 			r.Group = s
 			return r
-		}, func(r kmsg.Response) int16 { return r.(*kmsg.HeartbeatResponse).ErrorCode }, bad},
+		}, func(r kmsg.Response) int16 { return r.(*kmsg.HeartbeatResponse).ErrorCode }, invalidRequest},
 		"instance": {249, func(s string) kmsg.Request {
 			r := withVersion(kmsg.NewPtrLeaveGroupRequest(), 5)
 			r.Members = []kmsg.LeaveGroupRequestMember{{MemberID: strings.Repeat("m", 99), InstanceID: &s}}
 			return r
-		}, func(r kmsg.Response) int16 { return r.(*kmsg.LeaveGroupResponse).ErrorCode }, bad},
+		}, func(r kmsg.Response) int16 { return r.(*kmsg.LeaveGroupResponse).ErrorCode }, invalidRequest},
 		"member": {36, func(s string) kmsg.Request {
 			r := withVersion(kmsg.NewPtrConsumerGroupHeartbeatRequest(), 1)
 			r.Group = "g"
 			r.MemberID = s
 			r.MemberEpoch = -1
 			return r
-		}, func(r kmsg.Response) int16 { return r.(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode }, bad},
+		}, func(r kmsg.Response) int16 { return r.(*kmsg.ConsumerGroupHeartbeatResponse).ErrorCode }, invalidRequest},
 		"topic": {249, func(s string) kmsg.Request {
 			r := withVersion(kmsg.NewPtrProduceRequest(), 11)
 			r.Acks = -1
@@ -52,7 +52,7 @@ func TestKafkasRequestsWithALongNameAreRefused(t *testing.T) {
 			p := r.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 			assert.EqualValues(t, 7, p.Partition)
 			return p.ErrorCode
-		}, bad},
+		}, invalidRequest},
 		"offset metadata": {4096, func(s string) kmsg.Request {
 			r := withVersion(kmsg.NewPtrOffsetCommitRequest(), 8)
 			r.Group = "g"
@@ -63,17 +63,17 @@ func TestKafkasRequestsWithALongNameAreRefused(t *testing.T) {
 			r := withVersion(kmsg.NewPtrFindCoordinatorRequest(), 4)
 			r.CoordinatorKeys = []string{s}
 			return r
-		}, func(r kmsg.Response) int16 { return r.(*kmsg.FindCoordinatorResponse).Coordinators[0].ErrorCode }, bad},
+		}, func(r kmsg.Response) int16 { return r.(*kmsg.FindCoordinatorResponse).Coordinators[0].ErrorCode }, invalidRequest},
 		"ACL principal": {249, func(s string) kmsg.Request {
 			r := withVersion(kmsg.NewPtrDeleteACLsRequest(), 3)
 			r.Filters = []kmsg.DeleteACLsRequestFilter{{ResourceType: 1, ResourcePatternType: 1, Operation: 1, PermissionType: 1, Principal: &s}}
 			return r
-		}, func(r kmsg.Response) int16 { return r.(*kmsg.DeleteACLsResponse).Results[0].ErrorCode }, bad},
+		}, func(r kmsg.Response) int16 { return r.(*kmsg.DeleteACLsResponse).Results[0].ErrorCode }, invalidRequest},
 		"config resource": {249, func(s string) kmsg.Request {
 			r := withVersion(kmsg.NewPtrDescribeConfigsRequest(), 4)
 			r.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: s}}
 			return r
-		}, func(r kmsg.Response) int16 { return r.(*kmsg.DescribeConfigsResponse).Resources[0].ErrorCode }, bad},
+		}, func(r kmsg.Response) int16 { return r.(*kmsg.DescribeConfigsResponse).Resources[0].ErrorCode }, invalidRequest},
 	} {
 		longest := strings.Repeat("n", tt.longest)
 		assert.NotEqual(t, tt.want, tt.code(roundTrip[kmsg.Response](conn, tt.request(longest))), name)
@@ -122,12 +122,12 @@ func TestTopicsWithLongNamesAreRefusedOneByOne(t *testing.T) {
 
 func TestKcfgRPCsWithALongNameGetResourceIdentifierTooLarge(t *testing.T) {
 	long := strings.Repeat("n", 250)
-	for _, limits := range []bool{false, true} {
+	for _, enforceLimits := range []bool{false, true} {
 		opts := []Option{Policy(nil), DynamicConfigs()}
 		want := int16(0)
-		if limits {
+		if enforceLimits {
 			opts = append(opts, IdentifierLimits())
-			want = 901
+			want = 901 // the default ResourceIdentifierTooLargeCode
 		}
 		b := startBroker(t, opts...)
 		conn := b.dial(t, 0)

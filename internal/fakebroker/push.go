@@ -21,22 +21,22 @@ import (
 func (c *Cluster) pushConfig(from Context, req *wire.PushConfigRequest) kmsg.Response {
 	p := c.cfg.protocol
 	if r := c.checkNameLengths(&from.ClientID); r.code != 0 {
-		return refuse(req, r.code, r.message)
+		return errorResponse(req, r.code, r.message)
 	}
 	if size := req.ConfigsSize(); size > c.cfg.maxBytes {
-		return refuse(req, p.ConfigTooLargeCode, fmt.Sprintf("the configs take %d bytes, client.configs.max.bytes is %d", size, c.cfg.maxBytes))
+		return errorResponse(req, p.ConfigTooLargeCode, fmt.Sprintf("the configs take %d bytes, client.configs.max.bytes is %d", size, c.cfg.maxBytes))
 	}
 	push := Push{Context: from, ClientInstanceID: wire.FormatInstanceID(req.ClientInstanceID), At: time.Now()}
 	for _, e := range req.Configs() {
 		if err := checkEntry(e, push.Configs); err != nil {
-			return refuse(req, kerr.InvalidConfig.Code, err.Error())
+			return errorResponse(req, kerr.InvalidConfig.Code, err.Error())
 		}
 		push.Configs = append(push.Configs, Config{e, parseValue(e)})
 	}
 	if c.cfg.policy != nil {
 		if err := c.cfg.policy.Process(c.ctx, push); err != nil {
 			r := policyRefusal(err, kerr.InvalidConfig.Code)
-			return refuse(req, r.code, r.message)
+			return errorResponse(req, r.code, r.message)
 		}
 	}
 	c.recorder.update(func() { c.recorder.pushes = append(c.recorder.pushes, push) })

@@ -74,9 +74,9 @@ func TestAPushThatIsRefusedNamesTheKeyAndNoValue(t *testing.T) {
 	entry := func(key string, typ sensitive.Type) sensitive.Entry {
 		return sensitive.Entry{Key: key, Value: secret, Type: typ}
 	}
-	refuse := func(err error) Option { return Policy(policyFunc(func(context.Context, Push) error { return err })) }
-	moved := wire.DefaultProtocol()
-	moved.ConfigTooLargeCode = 138
+	rejectingPolicy := func(err error) Option { return Policy(policyFunc(func(context.Context, Push) error { return err })) }
+	customProtocol := wire.DefaultProtocol()
+	customProtocol.ConfigTooLargeCode = 138
 	for _, tt := range []struct {
 		name    string
 		opts    []Option
@@ -91,9 +91,9 @@ func TestAPushThatIsRefusedNamesTheKeyAndNoValue(t *testing.T) {
 		{"CLASS", nil, []sensitive.Entry{entry("x.class", sensitive.Class)}, 40, `"x.class"`},
 		{"PASSWORD", nil, []sensitive.Entry{entry("x.pass", sensitive.Password)}, 40, `"x.pass"`},
 		{"unknown type", nil, []sensitive.Entry{entry("x", 99)}, 40, `"x"`},
-		{"policy", []Option{refuse(errors.New("not today"))}, []sensitive.Entry{stringEntry("x", secret)}, 40, "not today"},
-		{"policy with a code", []Option{refuse(fmt.Errorf("not today: %w", kerr.PolicyViolation))}, nil, 44, "not today"},
-		{"too large", []Option{MaxBytes(100), Protocol(moved)}, []sensitive.Entry{stringEntry("x", strings.Repeat(secret, 14))}, 138, "client.configs.max.bytes is 100"},
+		{"policy", []Option{rejectingPolicy(errors.New("not today"))}, []sensitive.Entry{stringEntry("x", secret)}, 40, "not today"},
+		{"policy with a code", []Option{rejectingPolicy(fmt.Errorf("not today: %w", kerr.PolicyViolation))}, nil, 44, "not today"},
+		{"too large", []Option{MaxBytes(100), Protocol(customProtocol)}, []sensitive.Entry{stringEntry("x", strings.Repeat(secret, 14))}, 138, "client.configs.max.bytes is 100"},
 	} {
 		b := startBroker(t, append([]Option{Policy(nil)}, tt.opts...)...)
 		resp := roundTrip[*wire.PushConfigResponse](b.dial(t, 0), pushRequest(t, tt.configs...))
@@ -106,14 +106,14 @@ func TestAPushThatIsRefusedNamesTheKeyAndNoValue(t *testing.T) {
 
 func TestTheSizeLimitIsInclusive(t *testing.T) {
 	push := pushRequest(t, stringEntry("client.id", strings.Repeat("x", 200)))
-	for limit, want := range map[int]int16{push.ConfigsSize(): 0, push.ConfigsSize() - 1: 900} {
-		asked := false
+	for limit, want := range map[int]int16{push.ConfigsSize(): 0, push.ConfigsSize() - 1: 900} { // 900 is ConfigTooLargeCode
+		policyCalled := false
 		b := startBroker(t, MaxBytes(limit), Policy(policyFunc(func(context.Context, Push) error {
-			asked = true
+			policyCalled = true
 			return nil
 		})))
 		assert.Equal(t, want, roundTrip[*wire.PushConfigResponse](b.dial(t, 0), push).ErrorCode)
-		assert.Equal(t, want == 0, asked, "an oversized push does not reach the policy")
+		assert.Equal(t, want == 0, policyCalled, "an oversized push does not reach the policy")
 	}
 }
 

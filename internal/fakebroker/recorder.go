@@ -18,7 +18,7 @@ const AnyNode int32 = -1
 // connectionsKey is the pseudo API key under which accepted connections are counted.
 const connectionsKey int16 = -1
 
-// counterKey is the combination by which requests are counted.
+// counterKey identifies a request counter. Faults are matched against the same fields.
 type counterKey struct {
 	node int32
 	key  int16
@@ -26,7 +26,9 @@ type counterKey struct {
 }
 
 // hasNoResponse reports whether the request is a Produce with acks=0.
-func (s counterKey) hasNoResponse() bool { return s.key == kmsg.Produce.Int16() && s.acks == 0 }
+func (counter counterKey) hasNoResponse() bool {
+	return counter.key == kmsg.Produce.Int16() && counter.acks == 0
+}
 
 // Request is a request that a broker received.
 type Request struct {
@@ -55,12 +57,12 @@ func (r *recorder) update(fn func()) {
 	}
 }
 
-func (r *recorder) count(s counterKey) {
+func (r *recorder) count(counter counterKey) {
 	r.update(func() {
 		if r.counts == nil {
 			r.counts = make(map[counterKey]int)
 		}
-		r.counts[s]++
+		r.counts[counter]++
 	})
 }
 
@@ -99,9 +101,9 @@ func (c *Cluster) counts(node int32, key int16) map[int16]int {
 	c.recorder.mu.Lock()
 	defer c.recorder.mu.Unlock()
 	out := make(map[int16]int)
-	for s, n := range c.recorder.counts {
-		if s.key == key && (node == AnyNode || node == s.node) {
-			out[s.acks] += n
+	for counter, n := range c.recorder.counts {
+		if counter.key == key && (node == AnyNode || node == counter.node) {
+			out[counter.acks] += n
 		}
 	}
 	return out

@@ -14,9 +14,9 @@ type refusal struct {
 	message string
 }
 
-// refuse returns an error response to a request. It sets the error at the top level, if the response has a
+// errorResponse returns an error response to a request. It sets the error at the top level, if the response has a
 // field for it, and on every item.
-func refuse(req kmsg.Request, code int16, message string) kmsg.Response {
+func errorResponse(req kmsg.Request, code int16, message string) kmsg.Response {
 	resp := req.ResponseKind()
 	refusal{code, message}.fillResponse(reflect.ValueOf(resp).Elem(), reflect.ValueOf(req).Elem())
 	return resp
@@ -86,11 +86,11 @@ func (r refusal) appendItem(list, item reflect.Value) {
 
 // refuseItems removes the refused items, given by index, from the named list in the request. kfake handles
 // the remaining items, and the errors are appended to its response.
-func (f *pendingRequest) refuseItems(list string, refused map[int]refusal) {
+func (pending *pendingRequest) refuseItems(list string, refused map[int]refusal) {
 	if len(refused) == 0 {
 		return
 	}
-	field := reflect.ValueOf(f.Request).Elem().FieldByName(list)
+	field := reflect.ValueOf(pending.Request).Elem().FieldByName(list)
 	items := reflect.ValueOf(field.Interface())
 	kept := reflect.MakeSlice(field.Type(), 0, field.Len())
 	for i := range items.Len() {
@@ -99,8 +99,8 @@ func (f *pendingRequest) refuseItems(list string, refused map[int]refusal) {
 		}
 	}
 	field.Set(kept)
-	f.encode()
-	f.editResponse = func(resp kmsg.Response) {
+	pending.encode()
+	pending.editResponse = func(resp kmsg.Response) {
 		to := reflect.ValueOf(resp).Elem().FieldByName(strings.Replace(list, "TopicNames", "Topics", 1))
 		for i := range items.Len() {
 			if r, ok := refused[i]; ok {

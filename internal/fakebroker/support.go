@@ -46,7 +46,7 @@ func (c *Cluster) advertise(n *node, resp *kmsg.ApiVersionsResponse) {
 	s := n.support
 	c.mu.Unlock()
 	p := c.cfg.protocol
-	feature := s == FeatureOnly
+	advertiseFeature := s == FeatureOnly
 	for _, key := range p.Keys() {
 		if !c.serves(s, key) && s != KeyOnly {
 			continue
@@ -54,9 +54,9 @@ func (c *Cluster) advertise(n *node, resp *kmsg.ApiVersionsResponse) {
 		k := kmsg.NewApiVersionsResponseApiKey()
 		k.ApiKey = key
 		resp.ApiKeys = append(resp.ApiKeys, k)
-		feature = feature || s != KeyOnly
+		advertiseFeature = advertiseFeature || s != KeyOnly
 	}
-	if feature {
+	if advertiseFeature {
 		f := kmsg.NewApiVersionsResponseSupportedFeature()
 		f.Name = p.Feature
 		f.MinVersion = 1

@@ -23,7 +23,7 @@ func TestGroupRunsForAnHourInVirtualTime(t *testing.T) {
 		b := startBroker(t, Topics(1, "orders"), Policy(nil), SASL(User{"PLAIN", "alice", "pw"}),
 			KfakeOpts(kfake.BrokerConfigs(map[string]string{"connections.max.reauth.ms": "600000"})))
 		cl := b.newClient(t, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.SASL(plain.Auth{User: "alice", Pass: "pw"}.AsMechanism()))
-		for over := time.Now().Add(time.Hour); time.Now().Before(over); time.Sleep(time.Minute) {
+		for end := time.Now().Add(time.Hour); time.Now().Before(end); time.Sleep(time.Minute) {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 			require.Equal(t, 1, cl.PollFetches(t.Context()).NumRecords())
 			_, err := cl.Request(t.Context(), pushRequest(t, stringEntry("acks", "all")))

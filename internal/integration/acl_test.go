@@ -41,7 +41,7 @@ func (c *cluster) awaitACLs(user string, topics ...string) {
 	}
 }
 
-func TestTheRequiredACLsAreEnoughAndEachIsNeeded(t *testing.T) {
+func TestRequiredApplicationACLsAreEnoughAndEachIsNeeded(t *testing.T) {
 	t.Parallel()
 	for prefix, tt := range map[string]struct {
 		without, instead kadm.ACLOperation // the application's operation to drop, and its replacement
@@ -116,18 +116,18 @@ func TestTwoTeamsCannotReadChangeOrFakeEachOthersClients(t *testing.T) {
 		require.NoError(t, cl.Ping(t.Context()))
 		await(t, func(t *assert.CollectT) { require.Len(t, team.findReports(t, "app"), 1) })
 	}
-	stranger := c.newBareClient(blue.optsAs(kafkatest.Alice, kgo.ClientID("fake"), kgo.WithHooks(client.NewReporter(client.TopicsPrefix(blue.prefix)))))
-	require.NoError(t, stranger.Ping(t.Context()))
-	_, err := blue.newAdmin(stranger).Reports(t.Context())
+	aliceAtBlue := c.newBareClient(blue.optsAs(kafkatest.Alice, kgo.ClientID("fake"), kgo.WithHooks(client.NewReporter(client.TopicsPrefix(blue.prefix)))))
+	require.NoError(t, aliceAtBlue.Ping(t.Context()))
+	_, err := blue.newAdmin(aliceAtBlue).Reports(t.Context())
 	require.Error(t, err)
-	_, err = blue.newAdmin(stranger).AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{
+	_, err = blue.newAdmin(aliceAtBlue).AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{
 		Entity: dynconfig.User(kafkatest.Bob), Set: map[string]string{dynconfig.FetchMinBytes: "2"},
 	})
 	require.Error(t, err)
-	err = stranger.ProduceSync(t.Context(), &kgo.Record{Topic: blue.reports, Value: []byte("{}")}).FirstErr()
+	err = aliceAtBlue.ProduceSync(t.Context(), &kgo.Record{Topic: blue.reports, Value: []byte("{}")}).FirstErr()
 	require.ErrorIs(t, err, kerr.TopicAuthorizationFailed)
 	assert.Empty(t, blue.findReports(t, "fake"))
-	seen, err := c.newAdmin(c.newBareClient(c.optsAs(kafkatest.Alice))).Reports(t.Context())
+	redReports, err := c.newAdmin(c.newBareClient(c.optsAs(kafkatest.Alice))).Reports(t.Context())
 	require.NoError(t, err)
-	assert.Len(t, seen.Clients, 1, "a team can read its own reports")
+	assert.Len(t, redReports.Clients, 1, "a team can read its own reports")
 }

@@ -58,10 +58,10 @@ func (c *cluster) overrideRecords(t require.TestingT, from int64) []*kgo.Record 
 func TestClientIgnoresARecreatedOverridesTopic(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "again.", admin.Setup{Interval: time.Second})
-	one := map[string]string{dynconfig.Acks: "1"}
-	c.alterOverrides(one)
+	acksOne := map[string]string{dynconfig.Acks: "1"}
+	c.alterOverrides(acksOne)
 	cl := c.newClient(c.opts(kgo.ClientID("app")))
-	c.awaitApplied(one, cl)
+	c.awaitApplied(acksOne, cl)
 	records := c.overrideRecords(t, 0)
 	removed := &dynconfig.Override{Entity: appEntity, Key: dynconfig.Acks}
 	key, value := removed.Encode(c.findReports(t, "app")[0].Cluster)
@@ -83,23 +83,23 @@ func TestClientIgnoresARecreatedOverridesTopic(t *testing.T) {
 func TestCompactionKeepsOverrides(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "compact.", admin.Setup{})
-	bytes := 2
-	c.alterOverrides(map[string]string{dynconfig.FetchMinBytes: strconv.Itoa(bytes)})
-	first := c.overrideRecords(t, 1)[0].Offset
+	minBytes := 2
+	c.alterOverrides(map[string]string{dynconfig.FetchMinBytes: strconv.Itoa(minBytes)})
+	firstOffset := c.overrideRecords(t, 1)[0].Offset
 	c.alterOverrides(map[string]string{dynconfig.Acks: "1"})
-	all := admin.Resource{Type: kmsg.ConfigResourceTypeBroker}
-	c.alterConfig(all, "log.cleaner.backoff.ms", new("100"))
-	defer c.alterConfig(all, "log.cleaner.backoff.ms", nil)
+	allBrokers := admin.Resource{Type: kmsg.ConfigResourceTypeBroker}
+	c.alterConfig(allBrokers, "log.cleaner.backoff.ms", new("100"))
+	defer c.alterConfig(allBrokers, "log.cleaner.backoff.ms", nil)
 	for key, value := range map[string]string{"segment.ms": "100", "min.cleanable.dirty.ratio": "0.01", "min.compaction.lag.ms": "0"} {
 		c.alterConfig(topicResource(c.overrides), key, &value)
 	}
-	for c.overrideRecords(t, first)[0].Offset == first {
-		bytes++
-		c.alterOverrides(map[string]string{dynconfig.FetchMinBytes: strconv.Itoa(bytes)}) // rolls a new segment
+	for c.overrideRecords(t, firstOffset)[0].Offset == firstOffset {
+		minBytes++
+		c.alterOverrides(map[string]string{dynconfig.FetchMinBytes: strconv.Itoa(minBytes)}) // rolls a new segment
 	}
 	cl := c.newClient(c.opts(kgo.ClientID("app"), kgo.ConsumeTopics(c.orders)))
 	require.NoError(t, cl.Refresh(t.Context()))
-	for key, want := range map[string]string{dynconfig.Acks: "1", dynconfig.FetchMinBytes: strconv.Itoa(bytes)} {
+	for key, want := range map[string]string{dynconfig.Acks: "1", dynconfig.FetchMinBytes: strconv.Itoa(minBytes)} {
 		o, _ := cl.Status().Override(key)
 		assert.Equal(t, want, o.Value)
 	}
@@ -113,7 +113,7 @@ func topicResource(name string) admin.Resource {
 func (c *cluster) describeConfig(t require.TestingT, r admin.Resource, key string) admin.Config {
 	described, err := c.admin.DescribeConfigs(c.t.Context(), r)
 	require.NoError(t, err)
-	if i := slices.IndexFunc(described[0].Configs, func(one admin.Config) bool { return one.Key == key }); i >= 0 {
+	if i := slices.IndexFunc(described[0].Configs, func(cfg admin.Config) bool { return cfg.Key == key }); i >= 0 {
 		return described[0].Configs[i]
 	}
 	return admin.Config{} // the cluster-wide defaults list only the keys that were set
@@ -134,7 +134,7 @@ func (c *cluster) alterConfig(r admin.Resource, key string, value *string) {
 	require.NoError(c.t, err)
 }
 
-func TestAlterConfigsSetsAndResetsEachResourceType(t *testing.T) {
+func TestAlterConfigsSetsAndResetsTopicBrokerAndGroupConfigs(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "configs.", admin.Setup{})
 	for _, tt := range []struct {

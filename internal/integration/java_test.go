@@ -112,6 +112,7 @@ func TestJavaClientsAreListedWithTheValuesThatKafkaLogsAndNoSecret(t *testing.T)
 			args = append(args, "producer:client.id=weak:acks=1:reconnect.backoff.ms=70", "producer:client.id=exact:transactional.id=ghp_canary0123456789",
 				"consumer:client.id=member:group.id=--password canary", "consumer:client.id=alone", "admin:client.id=tool",
 				"streams:application.id=words"+version+":topic="+c.orders+":state.dir="+t.TempDir())
+			// These nine clients include those of Kafka Streams: a producer, two consumers and an admin client.
 			kinds := map[string]int{"producer": 3, "consumer": 4, "admin": 2}
 			if version == newestJava {
 				args = append(args, "share:client.id=queue:group.id=q")
@@ -128,12 +129,12 @@ func TestJavaClientsAreListedWithTheValuesThatKafkaLogsAndNoSecret(t *testing.T)
 			end()
 			assert.NotContains(t, log(), reporterLogTag)
 
-			raw := c.newBareClient(c.opts(kgo.ConsumeTopics(c.reports)))
+			reader := c.newBareClient(c.opts(kgo.ConsumeTopics(c.reports)))
 			registered := make(map[string]bool)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			for len(registered) == 0 || slices.Contains(slices.Collect(maps.Values(registered)), true) {
-				fetches := raw.PollFetches(ctx)
+				fetches := reader.PollFetches(ctx)
 				require.NoError(t, fetches.Err(), "each client deregisters")
 				for r := range fetches.RecordsAll() {
 					assert.NotRegexp(t, "canary|secret", string(r.Value))
@@ -144,13 +145,14 @@ func TestJavaClientsAreListedWithTheValuesThatKafkaLogsAndNoSecret(t *testing.T)
 	}
 }
 
+// assertAsLogged checks that each reported value equals the value that the Java client logged at startup.
 func assertAsLogged(t *testing.T, r *pushconfig.Report, log string) {
 	t.Helper()
 	block := regexp.MustCompile(`(\t.*\n)*\tclient.id = ` + regexp.QuoteMeta(r.ClientID) + `\n(\t.*\n)*`).FindString(log)
 	block = strings.NewReplacer("[", "", "]", "", "class ", "", ", ", ",", "acks = -1", "acks = all").Replace(block)
 	assert.Greater(t, len(r.Configs), 15)
-	for _, clean := range r.Configs {
-		e := clean.Entry()
+	for _, cfg := range r.Configs {
+		e := cfg.Entry()
 		if e.Key == "enable.auto.commit" && strings.HasSuffix(r.Software, oldestJava) {
 			continue // this version logs the value before it notices that there is no group
 		}
@@ -172,17 +174,17 @@ func TestJavaReporterSurvivesTopicDeletionAndBrokerRestart(t *testing.T) {
 	require.NoError(t, err)
 	await(t, func(t *assert.CollectT) { assert.Contains(t, log(), reporterLogTag) })
 	began := time.Now()
-	before := len(requests())
-	await(t, func(t *assert.CollectT) { assert.Greater(t, len(requests()), before+5) })
+	requestsBefore := len(requests())
+	await(t, func(t *assert.CollectT) { assert.Greater(t, len(requests()), requestsBefore+5) })
 	assert.Greater(t, time.Since(began), 2*time.Second, "the reporter checks for the topic once per interval")
 	_, err = c.admin.Setup(t.Context(), admin.Setup{})
 	require.NoError(t, err)
 	c.awaitClients(1)
 
-	first := c.newBareClient(c.opts(kgo.ConsumeTopics(c.reports))).PollFetches(t.Context()).Records()[0]
+	firstReport := c.newBareClient(c.opts(kgo.ConsumeTopics(c.reports))).PollFetches(t.Context()).Records()[0]
 	topics, err := kadm.NewClient(c.newBareClient(c.opts())).ListTopics(t.Context(), c.reports)
 	require.NoError(t, err)
-	leader := int(topics[c.reports].Partitions[first.Partition].Leader)
+	leader := int(topics[c.reports].Partitions[firstReport.Partition].Leader)
 	require.NoError(t, c.Kill(leader))
 	require.NoError(t, c.Restart(t.Context(), leader))
 	require.NoError(t, c.AwaitTopic(t.Context(), c.reports))

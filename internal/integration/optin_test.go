@@ -25,13 +25,13 @@ func TestZstdTrialAppliesAndExpiresOnAnIdempotentProducerUnderLoad(t *testing.T)
 	defer cancel()
 	producer := c.newClient([]kgo.Opt{kgo.SeedBrokers(c.Addrs()...), kgo.ClientID("app"), kgo.RecordPartitioner(kgo.ManualPartitioner())},
 		client.AcceptOverrides(dynconfig.CompressionType))
-	load, stop := context.WithCancel(ctx)
+	loadCtx, stop := context.WithCancel(ctx)
 	var producing sync.WaitGroup
 	defer producing.Wait()
 	defer stop()
 	sent := 0
 	producing.Go(func() {
-		for tick := time.Tick(20 * time.Millisecond); load.Err() == nil; <-tick {
+		for tick := time.Tick(20 * time.Millisecond); loadCtx.Err() == nil; <-tick {
 			for range 40 {
 				record := &kgo.Record{Topic: c.orders, Key: []byte(strconv.Itoa(sent)), Value: make([]byte, 500)}
 				producer.Produce(ctx, record, func(_ *kgo.Record, err error) { assert.NoError(t, err) })

@@ -23,7 +23,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-func TestGroupAppliesAndRevertsAllKeysWithOneRebalanceEach(t *testing.T) {
+func TestGroupAppliesAndRevertsTheDefaultKeysWithOneRebalanceEach(t *testing.T) {
 	t.Parallel()
 	c := setUp(t, "keys.", admin.Setup{Interval: 5 * time.Second})
 	members := make([]*client.Client, partitions)
@@ -41,13 +41,13 @@ func TestGroupAppliesAndRevertsAllKeysWithOneRebalanceEach(t *testing.T) {
 			_, generation = members[0].GroupMetadata()
 			require.GreaterOrEqual(t, generation, atLeast)
 			for _, cl := range members {
-				_, one := cl.GroupMetadata()
-				require.Equal(t, generation, one)
+				_, memberGeneration := cl.GroupMetadata()
+				require.Equal(t, generation, memberGeneration)
 			}
 		})
 		return generation
 	}
-	override := func(set map[string]string, remove ...string) {
+	alterAndRefresh := func(set map[string]string, remove ...string) {
 		c.alterOverrides(set, remove...)
 		var wg sync.WaitGroup
 		for _, cl := range members { // every member must know the change before the first one rejoins
@@ -55,10 +55,10 @@ func TestGroupAppliesAndRevertsAllKeysWithOneRebalanceEach(t *testing.T) {
 		}
 		wg.Wait()
 	}
-	before := awaitGeneration(1)
+	baseGeneration := awaitGeneration(1)
 
-	override(map[string]string{dynconfig.SessionTimeout: "1900000"}) // above Kafka's maximum of 30 minutes
-	before = awaitGeneration(before + 1)
+	alterAndRefresh(map[string]string{dynconfig.SessionTimeout: "1900000"}) // above Kafka's maximum of 30 minutes
+	baseGeneration = awaitGeneration(baseGeneration + 1)
 	for _, cl := range members {
 		o, _ := cl.Status().Override(dynconfig.SessionTimeout)
 		assert.Equal(t, pushconfig.Refused, o.State)
@@ -70,31 +70,31 @@ func TestGroupAppliesAndRevertsAllKeysWithOneRebalanceEach(t *testing.T) {
 		dynconfig.Acks: "1", dynconfig.SessionTimeout: "20000", dynconfig.HeartbeatInterval: "500",
 		dynconfig.FetchMinBytes: "2", dynconfig.FetchMaxWait: "700",
 	}
-	override(values)
+	alterAndRefresh(values)
 	c.awaitApplied(values, members...)
-	assert.Equal(t, before+1, awaitGeneration(before+1))
-	override(nil, dynconfig.Keys()...)
-	assert.Equal(t, before+2, awaitGeneration(before+2))
+	assert.Equal(t, baseGeneration+1, awaitGeneration(baseGeneration+1))
+	alterAndRefresh(nil, dynconfig.Keys()...)
+	assert.Equal(t, baseGeneration+2, awaitGeneration(baseGeneration+2))
 	for _, cl := range members {
 		assert.Empty(t, cl.Status().Overrides)
 	}
 
 	await(t, func(t *assert.CollectT) { // Kafka logs a request after it responds
-		sessions := make(map[int32][]int32) // by generation
-		fetched := false
+		sessionTimeouts := make(map[int32][]int32) // by generation
+		sawOverriddenFetch := false
 		all, err := c.Requests("app")
 		require.NoError(t, err)
 		for _, r := range all {
 			var v struct{ MinBytes, MaxWaitMs, SessionTimeoutMs, GenerationID int32 }
 			require.NoError(t, errors.Join(json.Unmarshal(r.Body, &v), json.Unmarshal(r.Response, &v)))
 			if r.Name == "JOIN_GROUP" {
-				sessions[v.GenerationID] = append(sessions[v.GenerationID], v.SessionTimeoutMs)
+				sessionTimeouts[v.GenerationID] = append(sessionTimeouts[v.GenerationID], v.SessionTimeoutMs)
 			}
-			fetched = fetched || v.MinBytes == 2 && v.MaxWaitMs == 700
+			sawOverriddenFetch = sawOverriddenFetch || v.MinBytes == 2 && v.MaxWaitMs == 700
 		}
-		assert.True(t, fetched)
-		assert.Equal(t, slices.Repeat([]int32{20000}, len(members)), sessions[before+1])
-		assert.Equal(t, slices.Repeat([]int32{45000}, len(members)), sessions[before+2])
+		assert.True(t, sawOverriddenFetch)
+		assert.Equal(t, slices.Repeat([]int32{20000}, len(members)), sessionTimeouts[baseGeneration+1])
+		assert.Equal(t, slices.Repeat([]int32{45000}, len(members)), sessionTimeouts[baseGeneration+2])
 	})
 }
 
@@ -153,9 +153,10 @@ func TestAGroupMovesToKIP848WhileItHasAnOverride(t *testing.T) {
 	joins := sent[kmsg.JoinGroup].Load()
 	c.alterOverrides(map[string]string{dynconfig.SessionTimeout: "20000"})
 	c.awaitApplied(map[string]string{dynconfig.SessionTimeout: "20000"}, classic)
-	// Another forced join would come within two intervals and five seconds.
-	beats := sent[kmsg.Heartbeat].Load()
-	await(t, func(t *assert.CollectT) { assert.Greater(t, sent[kmsg.Heartbeat].Load(), beats+10) })
+	// A second forced join would come within two sync intervals plus five seconds, which is 7s. The member
+	// sends one heartbeat per second, so waiting for more than ten heartbeats covers that time.
+	heartbeats := sent[kmsg.Heartbeat].Load()
+	await(t, func(t *assert.CollectT) { assert.Greater(t, sent[kmsg.Heartbeat].Load(), heartbeats+10) })
 	assert.Equal(t, joins+1, sent[kmsg.JoinGroup].Load())
 }
 

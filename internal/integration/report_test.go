@@ -79,9 +79,9 @@ func TestAKilledBrokerStopsNeitherReportsNorOverridesAndNoRecordIsLost(t *testin
 			cl.Produce(t.Context(), kgo.StringRecord(value), func(_ *kgo.Record, err error) { assert.NoError(t, err) })
 		}
 	}
-	one := map[string]string{dynconfig.Acks: "1"}
-	c.alterOverrides(one)
-	c.awaitApplied(one, cl)
+	acksOne := map[string]string{dynconfig.Acks: "1"}
+	c.alterOverrides(acksOne)
+	c.awaitApplied(acksOne, cl)
 	produce()
 	require.NoError(t, cl.Flush(t.Context()))
 
@@ -96,8 +96,8 @@ func TestAKilledBrokerStopsNeitherReportsNorOverridesAndNoRecordIsLost(t *testin
 	require.NoError(t, c.Kill(2))
 	produce()
 	require.NoError(t, cl.Flush(t.Context()))
-	c.alterOverrides(one)
-	c.awaitApplied(one, cl)
+	c.alterOverrides(acksOne)
+	c.awaitApplied(acksOne, cl)
 	require.NoError(t, c.Restart(t.Context(), 2))
 
 	reader := c.newBareClient(c.opts(kgo.ConsumeTopics(c.orders)))

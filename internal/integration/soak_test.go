@@ -16,7 +16,8 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Clients poll every 30 seconds. A session timeout override takes another interval plus a minute.
+// A client finds an override within one interval of 30s, and reports it as applied within another. A session
+// timeout override gets a minute more, because members wait before they force a rejoin.
 func TestSoakFiftyClientsApplyAChange(t *testing.T) {
 	c := setUp(t, "fifty.", admin.Setup{Interval: 30 * time.Second})
 	const clients = 50

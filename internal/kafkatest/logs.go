@@ -22,8 +22,8 @@ type Request struct {
 	Body, Response json.RawMessage
 }
 
-// Requests returns the logged requests with the given client ID, ordered by node and then by response. Kafka
-// logs a request only after it has sent the response.
+// Requests returns the logged requests with the given client ID, ordered by node and then by the time of the
+// response. Kafka logs a request only after it has sent the response.
 func (c *Cluster) Requests(clientID string) (requests []Request, err error) {
 	quotedID, err := json.Marshal(clientID)
 	if err != nil {

@@ -33,12 +33,12 @@ func (n *node) file(name string) string { return filepath.Join(n.dir, name) }
 // jvm is the Java executable and class path that run Kafka.
 type jvm struct{ java, classpath string }
 
-func (r jvm) command(ctx context.Context, n *node, class string, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, r.java, slices.Concat([]string{
+func (j jvm) command(ctx context.Context, n *node, class string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, j.java, slices.Concat([]string{
 		// These flags suit three JVMs that start at once on a small machine and run for minutes.
 		"-Xms256m", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
 		"-Dkafkatest.dir=" + n.dir, "-Dlog4j2.configurationFile=" + n.file("log4j2.properties"),
-		"-cp", r.classpath, class,
+		"-cp", j.classpath, class,
 	}, args)...)
 	cmd.Dir = n.dir
 	return cmd
@@ -53,13 +53,13 @@ func (n *node) writeConfig(props map[string]string) error {
 }
 
 // format formats the node's data directory and adds the users' SCRAM credentials.
-func (n *node) format(ctx context.Context, r jvm, k *reaper, clusterID string) error {
+func (n *node) format(ctx context.Context, j jvm, rp *reaper, clusterID string) error {
 	args := []string{"format", "--cluster-id", clusterID, "--config", n.file("server.properties")}
 	for _, user := range users {
 		args = append(args, "--add-scram", fmt.Sprintf("SCRAM-SHA-256=[name=%s,password=%s,iterations=4096]", user, Password(user)))
 	}
-	cmd := r.command(ctx, n, "kafka.tools.StorageTool", args...)
-	k.adopt(cmd)
+	cmd := j.command(ctx, n, "kafka.tools.StorageTool", args...)
+	rp.adopt(cmd)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("kafkatest: format node %d: %w\n%s", n.id, errors.Join(err, context.Cause(ctx)), tail(string(out)))
 	}
@@ -67,15 +67,15 @@ func (n *node) format(ctx context.Context, r jvm, k *reaper, clusterID string) e
 }
 
 // start starts the Kafka process. It takes no context, because the process must outlive the call to Start.
-func (n *node) start(r jvm, k *reaper) error {
+func (n *node) start(j jvm, rp *reaper) error {
 	log, err := os.OpenFile(n.file("server.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return fmt.Errorf("kafkatest: node %d: %w", n.id, err)
 	}
 	defer log.Close()
-	cmd := r.command(context.Background(), n, "kafka.Kafka", n.file("server.properties"))
+	cmd := j.command(context.Background(), n, "kafka.Kafka", n.file("server.properties"))
 	cmd.Stdout, cmd.Stderr = log, log
-	k.adopt(cmd)
+	rp.adopt(cmd)
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("kafkatest: node %d: %w", n.id, err)
 	}

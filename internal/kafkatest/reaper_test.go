@@ -39,13 +39,13 @@ const helperEnv = "KAFKATEST_KEEP_FOREVER"
 func runHelper(dir string) int {
 	const pipeFD = 3
 	syscall.CloseOnExec(pipeFD)
-	k, err := newReaper(dir)
+	rp, err := newReaper(dir)
 	if err != nil {
 		return 1
 	}
 	adopted := exec.Command("sleep", "600")
 	adopted.ExtraFiles = []*os.File{os.NewFile(pipeFD, "held")}
-	k.adopt(adopted)
+	rp.adopt(adopted)
 	if err := adopted.Start(); err != nil {
 		return 1
 	}
@@ -92,14 +92,14 @@ func TestReaperCleansUpWhenItsParentIsKilled(t *testing.T) {
 func TestReaperKillsOnlyAdoptedProcesses(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "files")
 	require.NoError(t, os.Mkdir(dir, 0o700))
-	k, err := newReaper(dir)
+	rp, err := newReaper(dir)
 	require.NoError(t, err)
 	adopted, other := exec.Command("sleep", "600"), exec.Command("sleep", "600")
-	k.adopt(adopted)
+	rp.adopt(adopted)
 	require.NoError(t, adopted.Start())
 	require.NoError(t, other.Start())
 
-	k.close()
+	rp.close()
 	defer time.AfterFunc(waitTimeout, func() { _ = adopted.Process.Kill() }).Stop()
 	require.ErrorContains(t, adopted.Wait(), syscall.SIGKILL.String())
 	assert.NoDirExists(t, dir)
@@ -107,6 +107,6 @@ func TestReaperKillsOnlyAdoptedProcesses(t *testing.T) {
 	require.ErrorContains(t, other.Wait(), syscall.SIGTERM.String(), "the reaper killed a process that it had not adopted")
 
 	late := exec.Command("sleep", "600")
-	k.adopt(late)
+	rp.adopt(late)
 	require.Error(t, late.Start())
 }

@@ -28,40 +28,40 @@ type reaper struct {
 }
 
 func newReaper(dir string) (*reaper, error) {
-	k := &reaper{leader: exec.Command("cat")}
-	in, err := k.leader.StdinPipe()
+	rp := &reaper{leader: exec.Command("cat")}
+	in, err := rp.leader.StdinPipe()
 	if err != nil {
 		return nil, fmt.Errorf("kafkatest: keeper: %w", err)
 	}
-	k.leader.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	if err := k.leader.Start(); err != nil {
+	rp.leader.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	if err := rp.leader.Start(); err != nil {
 		return nil, fmt.Errorf("kafkatest: keeper: %w", err)
 	}
-	k.inputs[0] = in
+	rp.inputs[0] = in
 
-	k.watcher = exec.Command("sh", "-c", watcherScript, "kafkatest", strconv.Itoa(k.leader.Process.Pid), dir)
-	k.watcher.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	k.inputs[1], err = k.watcher.StdinPipe()
+	rp.watcher = exec.Command("sh", "-c", watcherScript, "kafkatest", strconv.Itoa(rp.leader.Process.Pid), dir)
+	rp.watcher.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	rp.inputs[1], err = rp.watcher.StdinPipe()
 	if err == nil {
-		err = k.watcher.Start()
+		err = rp.watcher.Start()
 	}
 	if err != nil {
-		return nil, fmt.Errorf("kafkatest: keeper: %w", errors.Join(err, k.leader.Process.Kill(), k.leader.Wait()))
+		return nil, fmt.Errorf("kafkatest: keeper: %w", errors.Join(err, rp.leader.Process.Kill(), rp.leader.Wait()))
 	}
-	return k, nil
+	return rp, nil
 }
 
 // adopt makes a command join the leader's process group. Call it before starting the command.
-func (k *reaper) adopt(cmd *exec.Cmd) {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: k.leader.Process.Pid}
+func (rp *reaper) adopt(cmd *exec.Cmd) {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pgid: rp.leader.Process.Pid}
 }
 
 // close kills all adopted processes. The caller must wait for them.
-func (k *reaper) close() {
-	_ = k.inputs[1].Close()
-	_ = k.watcher.Wait()
-	_ = k.inputs[0].Close()
-	_ = k.leader.Wait()
+func (rp *reaper) close() {
+	_ = rp.inputs[1].Close()
+	_ = rp.watcher.Wait()
+	_ = rp.inputs[0].Close()
+	_ = rp.leader.Wait()
 }
 
 // lockFile takes an exclusive lock on a file. The lock is released when the process exits, at the latest.

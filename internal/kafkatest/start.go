@@ -25,13 +25,13 @@ func Start(ctx context.Context, opts Options) (*Cluster, error) {
 	if opts.Version == "" {
 		opts.Version = DefaultVersion
 	}
-	r, err := prepareJVM(ctx, opts.Version)
+	j, err := prepareJVM(ctx, opts.Version)
 	if err != nil {
 		return nil, err
 	}
 	for range 3 { // another process may take a port before Kafka does
 		var c *Cluster
-		if c, err = startOnce(ctx, r, opts); !errors.Is(err, errPortTaken) {
+		if c, err = startOnce(ctx, j, opts); !errors.Is(err, errPortTaken) {
 			return c, err
 		}
 	}
@@ -40,8 +40,8 @@ func Start(ctx context.Context, opts Options) (*Cluster, error) {
 
 // Java returns a java command with the jars of DefaultVersion on its class path.
 func Java(ctx context.Context, args ...string) (*exec.Cmd, error) {
-	r, err := prepareJVM(ctx, DefaultVersion)
-	return exec.CommandContext(ctx, r.java, append([]string{"-cp", r.classpath}, args...)...), err
+	j, err := prepareJVM(ctx, DefaultVersion)
+	return exec.CommandContext(ctx, j.java, append([]string{"-cp", j.classpath}, args...)...), err
 }
 
 // prepareJVM returns the JVM for a Kafka version. It downloads the jars if they are not cached.
@@ -62,16 +62,16 @@ func prepareJVM(ctx context.Context, version string) (jvm, error) {
 	return jvm{java: path, classpath: classpath(dir, sums)}, err
 }
 
-func startOnce(ctx context.Context, r jvm, opts Options) (_ *Cluster, err error) {
+func startOnce(ctx context.Context, j jvm, opts Options) (_ *Cluster, err error) {
 	dir, err := os.MkdirTemp("", "kcfg-kafkatest-")
 	if err != nil {
 		return nil, fmt.Errorf("kafkatest: %w", err)
 	}
-	k, err := newReaper(dir)
+	rp, err := newReaper(dir)
 	if err != nil {
 		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	c := &Cluster{version: opts.Version, dir: dir, jvm: r, reaper: k}
+	c := &Cluster{version: opts.Version, dir: dir, jvm: j, reaper: rp}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, c.Close())
@@ -82,10 +82,10 @@ func startOnce(ctx context.Context, r jvm, opts Options) (_ *Cluster, err error)
 	}
 	id := rand.Text()[:22] // the length of a Kafka cluster ID, which is 16 bytes in base64
 	err = c.eachNode(func(n *node) error {
-		if err := n.format(ctx, r, k, id); err != nil {
+		if err := n.format(ctx, j, rp, id); err != nil {
 			return err
 		}
-		return n.start(r, k)
+		return n.start(j, rp)
 	})
 	if err != nil {
 		return nil, err

@@ -50,8 +50,8 @@ func layerIndex(path string) int {
 func TestImportsPointDown(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-json=ImportPath,Imports", module+"...").Output()
 	require.NoError(t, err)
-	seen := 0
-	for d := json.NewDecoder(strings.NewReader(string(out))); ; seen++ {
+	packageCount := 0
+	for d := json.NewDecoder(strings.NewReader(string(out))); ; packageCount++ {
 		var p struct {
 			ImportPath string
 			Imports    []string
@@ -64,20 +64,20 @@ func TestImportsPointDown(t *testing.T) {
 		if p.ImportPath == module+"internal/layers" {
 			continue
 		}
-		importer := layerIndex(p.ImportPath)
-		require.GreaterOrEqual(t, importer, 0, "%s is missing from layers", p.ImportPath)
+		importerLayer := layerIndex(p.ImportPath)
+		require.GreaterOrEqual(t, importerLayer, 0, "%s is missing from layers", p.ImportPath)
 		for _, path := range p.Imports {
-			if slices.Contains(purePackages, layers[importer]) {
+			if slices.Contains(purePackages, layers[importerLayer]) {
 				assert.NotRegexp(t, `^(github.com/spf13|net|os)(/|$)`, path, "%s must not use flags or I/O", p.ImportPath)
 			}
-			switch imported := layerIndex(path); {
-			case imported >= 0:
-				assert.Greater(t, imported, importer, "%s must not import %s", p.ImportPath, path)
-			case strings.Contains(path, ".") && importer >= slices.Index(layers, "client"):
+			switch importedLayer := layerIndex(path); {
+			case importedLayer >= 0:
+				assert.Greater(t, importedLayer, importerLayer, "%s must not import %s", p.ImportPath, path)
+			case strings.Contains(path, ".") && importerLayer >= slices.Index(layers, "client"):
 				assert.True(t, slices.ContainsFunc(libraryDependencies, func(o string) bool { return strings.HasPrefix(path, o) }), "%s imports %s", p.ImportPath, path)
 				assert.NotContains(t, path, "kfake")
 			}
 		}
 	}
-	assert.Greater(t, seen, len(layers), "go list found all packages")
+	assert.Greater(t, packageCount, len(layers), "go list found all packages")
 }

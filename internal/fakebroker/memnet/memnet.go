@@ -20,9 +20,9 @@ type Network struct {
 	Latency time.Duration
 
 	mu        sync.Mutex
-	port      int
+	portCount int                  // how many ports Listen has selected, counting up from 20001
 	listeners map[string]*listener // by port
-	refused   map[string]bool
+	refused   map[string]bool      // by address
 	conns     map[*conn]bool
 }
 
@@ -35,8 +35,8 @@ func (n *Network) Listen(_, address string) (net.Listener, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if port == "0" {
-		n.port++
-		port = strconv.Itoa(20000 + n.port)
+		n.portCount++
+		port = strconv.Itoa(20000 + n.portCount)
 	}
 	if n.listeners[port] != nil {
 		return nil, fmt.Errorf("memnet: port %s is in use", port)

@@ -9,8 +9,8 @@ addEventListener("keydown", (e) => {
 setInterval(async () => {
   const inUse = document.hidden || document.querySelector("details[open]") || String(getSelection()) || document.activeElement !== document.body;
   if (inUse) return;
-const response = await fetch(location.href).catch(() => null);
-if (!response?.ok) return;
-const updated = new DOMParser().parseFromString(await response.text(), "text/html");
-for (const tag of ["main", "footer"]) document.querySelector(tag).replaceWith(updated.querySelector(tag));
+  const response = await fetch(location.href).catch(() => null);
+  if (!response?.ok) return;
+  const updated = new DOMParser().parseFromString(await response.text(), "text/html");
+  for (const tag of ["main", "footer"]) document.querySelector(tag).replaceWith(updated.querySelector(tag));
 }, 5000);

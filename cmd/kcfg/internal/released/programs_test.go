@@ -21,7 +21,8 @@ var programs = flag.String("programs", "", "the `folder` of the programs that .c
 // ID of its client.
 var builds = []string{"released", "today"}
 
-// optInOverrides is a command line that sets keys which the released client and command do not know.
+// optInOverrides is a command line that sets keys which older releases do not know. A client that knows
+// fetch.max.bytes refuses the key, because the test client does not opt in.
 const optInOverrides = "alter --user ANONYMOUS --client-id released --set compression.type=zstd --set fetch.max.bytes=1000 --force unknown-target --yes"
 
 // step is a kcfg command line, and the value of fetch.min.bytes that the clients must then apply. An empty
@@ -92,6 +93,10 @@ func runKcfg(t *testing.T, build, address, args string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), filepath.Join(*programs, build, "kcfg"), strings.Fields(args+" --topics-prefix shop. --bootstrap-server "+address)...)
 	out, err := cmd.CombinedOutput()
+	if args == "status" && strings.Contains(string(out), "add fetch.max.bytes to client.AcceptOverrides") {
+		require.Equal(t, 2, cmd.ProcessState.ExitCode(), "the exit status for the refusal of optInOverrides: %s", out)
+		return string(out)
+	}
 	require.NoError(t, err, "kcfg %s of %s: %s", args, build, out)
 	return string(out)
 }

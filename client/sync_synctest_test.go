@@ -169,8 +169,8 @@ func TestErrorAppearsOnceInStatusLogAndHook(t *testing.T) {
 	})
 }
 
-// A sync describes the client before it polls. If the client produces its first record in between, the stale
-// description would remove an acks override that another sync has applied.
+// A sync describes the client before it polls. If the client produces its first record during the poll, the sync
+// must describe it again, or acks would count as not applicable.
 func TestSyncNoticesAFirstRecordProducedDuringItsPoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})

@@ -78,7 +78,7 @@ func allowTopicCreation(r kmsg.Request) (kmsg.Response, error, bool) { //nolint:
 	return nil, nil, false
 }
 
-// Close stops the cluster, waits for running policy calls to return, and closes the policies. It is safe to
+// Close stops the cluster, waits for the running RPCs of the proposals, and closes the policies. It is safe to
 // call twice.
 func (c *Cluster) Close() { c.stop() }
 

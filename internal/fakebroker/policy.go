@@ -49,9 +49,10 @@ type AlterPolicy interface {
 }
 
 // Alteration is a change to the configurations of a resource, or to the client configurations of an entity.
+// Type and Name identify a resource. For client configurations (overrides), Type is 0 and Entity is set instead.
 type Alteration struct {
 	Context      Context
-	Type         kmsg.ConfigResourceType // 0 for client configurations
+	Type         kmsg.ConfigResourceType
 	Name         string
 	Entity       dynconfig.Entity
 	Configs      map[string]*string // nil removes a key

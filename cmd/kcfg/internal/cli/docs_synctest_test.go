@@ -36,6 +36,8 @@ func TestHelpExamplesWork(t *testing.T) {
 	})
 }
 
+// readmeCommandPattern matches a "$ kcfg" line and its output, up to the next command or the closing fence
+// (\x60 is a backtick).
 var readmeCommandPattern = regexp.MustCompile(`(?m)^\$ kcfg (.*)\n(?:[^$\x60\n].*\n|\n)*`)
 
 // The README shows what the command prints on "kcfg broker --demo". Run the test with -update to
@@ -52,7 +54,7 @@ func TestReadmeMatchesTheCommandOutput(t *testing.T) {
 			line, _, _ := strings.Cut(block, "\n")
 			out := line + "\n" + timestampPattern.ReplaceAllString(fx.mustRun(splitArgs(strings.TrimPrefix(line, "$ kcfg "))...), "2026-12-01T09:00:00Z")
 			if strings.HasSuffix(block, "\n\n") {
-				out += "\n" // before the next command
+				out += "\n" // keep the blank line that separates two commands
 			}
 			return out
 		})

@@ -164,7 +164,7 @@ func (a *app) approveAndWrite(ctx context.Context, s session, flags *planFlags, 
 	p.Done = true
 	if a.printer.IsTable() {
 		if err := a.printer.Print(nil, func(t *output.Table) {
-			if p.Clients == nil && !flags.quiet && !p.changesHeader {
+			if p.Clients == nil && !flags.quiet && !p.writesTopicHeader {
 				p.printRollbackCommands(t)
 				return
 			}

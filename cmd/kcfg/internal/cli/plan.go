@@ -36,10 +36,10 @@ type planView struct {
 	Incomplete bool            `json:"incomplete,omitempty"`
 	Reverts    *revertedChange `json:"reverts,omitempty"`
 
-	delay         time.Duration // until the change is effective
-	interval      time.Duration // between polls
-	changesHeader bool          // set by suspend, resume and restore, which write the header even if Changes is empty
-	forced        []string      // guards named in --force
+	delay             time.Duration // until the change is effective
+	interval          time.Duration // between polls
+	writesTopicHeader bool          // set by suspend, resume and restore, which write the header even if Changes is empty
+	forced            []string      // guards named in --force
 }
 
 func newPlanView(state *clusterState, changed []dynconfig.Override) *planView {
@@ -85,10 +85,10 @@ func plannedChanges(all []dynconfig.Override) []plannedChange {
 	return out
 }
 
-func (p *planView) empty() bool { return len(p.Changes) == 0 && !p.changesHeader }
+func (p *planView) empty() bool { return len(p.Changes) == 0 && !p.writesTopicHeader }
 
-// countMembers asks the brokers for the size of each affected group, and adds the members that do not report
-// to the plan.
+// countMembers asks the brokers for the size of each affected group, and counts the members that do not
+// report in p.UnreportedMembers.
 func (p *planView) countMembers(ctx context.Context, s session, state *clusterState) error {
 	if state.clients == nil {
 		return errNoReportsTopic
@@ -130,7 +130,7 @@ func (s session) groupSizes(ctx context.Context, groups []string) (map[string]in
 	}
 	if notClassic != nil && err == nil {
 		described, describeErr := s.kafka.DescribeConsumerGroups(ctx, notClassic...)
-		// Any other error means that the brokers are too old to have KIP-848 groups.
+		// Keep only transient errors and cancellation. Other errors come from brokers that are too old for KIP-848.
 		if cfgerrors.Retriable(describeErr) || ctx.Err() != nil {
 			err = describeErr
 		}
@@ -144,7 +144,7 @@ func (s session) groupSizes(ctx context.Context, groups []string) (map[string]in
 	return members, err
 }
 
-// addQuotaWarnings adds the affected users that have a quota to the plan. It reads the quotas only if the
+// addQuotaWarnings records which affected users have a quota. It reads the quotas only if the
 // plan shortens a session timeout, because throttling can then evict a consumer from its group.
 func (p *planView) addQuotaWarnings(ctx context.Context, s session) error {
 	if !p.ShortensSession() {

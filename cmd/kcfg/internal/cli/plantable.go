@@ -105,7 +105,7 @@ func (p *planView) printChangeNotes(t *output.Table) {
 func (p *planView) printTimeline(t *output.Table) {
 	switch {
 	case p.Start.IsZero(): // only quotas change
-	case p.Suspended && !p.changesHeader:
+	case p.Suspended && !p.writesTopicHeader:
 		t.Line(`The change is effective only after "kcfg resume", and then within %v.`, p.delay)
 	case p.Clients == nil:
 		t.Line("The change is effective within %v (by %s if made now), assuming that clients poll every %v.", p.delay, formatTime(p.Start), p.interval)

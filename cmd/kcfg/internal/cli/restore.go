@@ -111,7 +111,7 @@ func (a *app) planRestore(ctx context.Context, s session, flags *planFlags, rule
 		p.Plan = plan.NewRestore(state.forPlan())
 		p.Unmasked = p.UnmaskedRules(ruleSet, state.now)
 		p.delay = p.Start.Sub(state.now.Truncate(time.Second))
-		p.changesHeader = true // the header is written even if the file has no overrides
+		p.writesTopicHeader = true // the header is written even if the file has no overrides
 		return p
 	})
 	if err == nil && a.printer.IsTable() {

@@ -59,7 +59,7 @@ func (a *app) planSuspend(ctx context.Context, s session, flags *planFlags, rule
 	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView {
 		p := newPlanView(state, suspensionChanges(stored, true))
 		p.Unmasked = p.UnmaskedRules(ruleSet, state.now)
-		p.changesHeader = !stored.Header.Suspended
+		p.writesTopicHeader = !stored.Header.Suspended
 		return p
 	})
 	return p, func(ctx context.Context) error {
@@ -101,7 +101,7 @@ func (a *app) planResume(ctx context.Context, s session, flags *planFlags, ruleS
 	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView {
 		p := newPlanView(state, suspensionChanges(stored, false))
 		p.Unmasked = p.UnmaskedRules(ruleSet, state.now)
-		p.changesHeader = stored.Header.Suspended
+		p.writesTopicHeader = stored.Header.Suspended
 		return p
 	})
 	if err != nil {

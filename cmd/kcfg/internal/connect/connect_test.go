@@ -179,7 +179,7 @@ func TestHostnameIsVerifiedUnlessDisabled(t *testing.T) {
 		"the chain is verified")
 }
 
-func TestErrorsNameTheUnsupportedSetting(t *testing.T) {
+func TestErrorsExplainAnInvalidSetting(t *testing.T) {
 	sasl := "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config="
 	for config, want := range map[string]string{
 		"bootstrap.servers=a:x":            "must be host:port",

@@ -166,7 +166,7 @@ func (a *Client) SplitACLs(ctx context.Context, acls []ACL) (safe, first []ACL, 
 func (a *Client) authenticatedUser(ctx context.Context) string {
 	session := a.newSession()
 	defer session.CloseConns()
-	_ = session.Discover(ctx, false) // connecting reveals the user, even if discovery fails
+	_ = session.Discover(ctx, control.UseCache) // connecting reveals the user, even if discovery fails
 	return session.User()
 }
 

@@ -62,6 +62,7 @@ type agent struct {
 	mu sync.Mutex
 	schedule
 	overrideInputs
+	health
 	queuedHooks   []func(context.Context)
 	describedKind pushconfig.Kind // the client's kind when its configuration was last collected
 	warnedKeys    map[string]bool // the keys that warnNotReported has logged
@@ -84,7 +85,7 @@ func newAgent(cl *kgo.Client, o *options) *agent {
 	}
 	a.pollTask.semaphore = make(chan struct{}, 1)
 	a.reportTask.semaphore = make(chan struct{}, 1)
-	a.status.Store(&Status{Instance: a.instanceID})
+	a.status.Store(&Status{Instance: a.instanceID, Interval: control.DefaultInterval})
 	a.onPanic = a.panicHandler(&a.panics.other)
 	a.control = control.New(control.Config{
 		Client:    cl,
@@ -195,7 +196,8 @@ func (a *agent) step() time.Duration {
 	a.callHooks()
 	if !a.callingHooks.Load() { // a hook that blocks delays the next sync
 		if due := a.claimDueTasks(now); len(due) > 0 {
-			a.workers.Go(func() { a.runSync(due) })
+			lookup := a.lookupFor(due)
+			a.workers.Go(func() { a.runSync(due, lookup) })
 		}
 	}
 	wait := a.interval()

@@ -26,6 +26,7 @@ type baseHook struct {
 	extraClientDelay time.Duration // if set, later clients wait 1.5 to 2 times this long to sync
 
 	unsupportedWarning sync.Once
+	disabledNotice     sync.Once
 
 	mu          sync.Mutex
 	agents      map[*kgo.Client]*agent // an agent is removed when its client closes

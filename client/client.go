@@ -14,7 +14,7 @@ import (
 // field to code that needs a *kgo.Client.
 type Client struct {
 	*kgo.Client
-	agent *agent
+	agent *agent // nil if KCFG_DISABLED is set
 }
 
 // New creates a kgo client from kopts and returns it in a [Client]. It accepts every option that
@@ -32,6 +32,9 @@ func (p *Plugin) newClient() (*Client, error) {
 	if err != nil {
 		return nil, errtext.Public(err)
 	}
+	if p.opts.disabled {
+		return &Client{Client: cl}, nil
+	}
 	if p.opts.enforceIdentifierLimits { // newPlugin skips this check if the self-test failed
 		if err := checkIdentifiers(cl); err != nil {
 			cl.Close()
@@ -45,8 +48,18 @@ func (p *Plugin) newClient() (*Client, error) {
 var errHookNotCalled = errors.New("kgo.NewClient did not call OnNewClient")
 
 // Status returns the current state of the client's reporting and overrides.
-func (c *Client) Status() Status { return c.agent.currentStatus() }
+func (c *Client) Status() Status {
+	if c.agent == nil {
+		return Status{Disabled: true}
+	}
+	return c.agent.currentStatus()
+}
 
 // Refresh syncs immediately: it polls for overrides, sends a report and returns any error. It is
 // safe to call from [Hooks].
-func (c *Client) Refresh(ctx context.Context) error { return c.agent.refresh(ctx) }
+func (c *Client) Refresh(ctx context.Context) error {
+	if c.agent == nil {
+		return nil
+	}
+	return c.agent.refresh(ctx)
+}

@@ -33,9 +33,11 @@
 //     have separate reports and overrides. On the topics transport, a client whose user is unknown
 //     receives no overrides.
 //  6. Nothing is cached permanently. The user, cluster, permissions, topics and limits can change
-//     and change back. Anything that was refused is retried after the operator's next change, or
-//     after about an hour. A session timeout that is retried then waits for a join that would
-//     happen anyway.
+//     and change back. Once the cause of a failure is removed, the client works again within one
+//     interval: the interval that it last read, or 5 minutes. It waits longer only for throttling, for
+//     a custom kgo.RetryBackoffFn, and for 75 to 90 minutes after UNSUPPORTED_VERSION or a rejected
+//     PushConfig. A Reporter reads the interval hourly. A refused session timeout is retried after the
+//     operator's next change or after an hour, with a join that would happen anyway.
 //  7. Polling for overrides, applying them and reporting fail independently. A report waits at most
 //     3s for the preceding poll.
 //  8. A value that package sensitive withholds is withheld everywhere, including in the member ID.
@@ -54,8 +56,8 @@
 //   - decides which overrides it can use (see package dynconfig) and applies them
 //   - reports its configuration and the state of each override
 //
-// If the cluster offers neither transport, the client logs one message and checks again about
-// hourly.
+// If the cluster offers neither transport, the client logs one message and checks again after 30
+// seconds and then every 5 minutes.
 //
 // Most overrides edit requests as they are written to the connection, so OptValue still returns the
 // value configured in the application. The two opt-in fetch sizes use kgo's UpdateFetchMaxBytes
@@ -79,6 +81,9 @@
 // A panic on one of kcfg's goroutines does not end the application, even if it comes from the
 // application's hooks, logger, dialer or SASL mechanism. kcfg logs the stack and sets Status.Err.
 // Overrides stay applied, and trials still expire.
+//
+// The environment variable KCFG_DISABLED=true turns this package off, so that clients are plain kgo
+// clients. It is read by New, NewPlugin and NewReporter.
 //
 // If the franz-go version fails kcfg's self-test, clients only report, and Status.Err says why.
 //

@@ -38,15 +38,15 @@ func TestClientPollsOncePerMetadataMaxAge(t *testing.T) {
 	})
 }
 
-func TestUnauthorizedPollIsRetriedHourly(t *testing.T) {
+func TestUnauthorizedPollIsRetriedOncePerInterval(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newReferenceCluster(t, fakebroker.Grants(), fakebroker.AuthorizeSelf())
 		var log bytes.Buffer
 		cl := c.newClient(nil, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
 		require.NoError(t, cl.Ping(t.Context()))
-		time.Sleep(24 * time.Hour)
+		time.Sleep(time.Hour)
 		assert.Len(t, c.Pushes(), 1)
-		assert.InDelta(t, 18, len(c.pollTimes()), 6) // one poll every 75 to 90 minutes
+		assert.InDelta(t, 14.5, len(c.pollTimes()), 1.5) // at once, after 30 seconds, and then every 4.5 to 5 minutes
 		cl.Close()
 		synctest.Wait()
 		assert.Equal(t, 1, strings.Count(log.String(), "\n"), log.String())

@@ -44,6 +44,8 @@ type options struct {
 	logger kgo.Logger
 	policy AlterPolicy
 
+	disabled, disabledIsInvalid bool // see readDisabled
+
 	errs []error
 }
 
@@ -62,6 +64,7 @@ func newOptions(opts []Option) (*options, error) {
 		opt(o)
 	}
 	o.validateAllowList()
+	o.readDisabled()
 	return o, errtext.Public(errors.Join(o.errs...))
 }
 

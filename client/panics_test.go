@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 func TestPanicInASyncReleasesTheLockAndTheFirstJoin(t *testing.T) {
@@ -18,7 +20,7 @@ func TestPanicInASyncReleasesTheLockAndTheFirstJoin(t *testing.T) {
 	a.releaseJoin = func() { released = true }
 	a.configSource = nil // describe panics while it holds the lock
 
-	a.runSync(a.tasks())
+	a.runSync(a.tasks(), control.QueryAll)
 	require.ErrorContains(t, a.currentStatus().Err, "nil pointer dereference")
 	require.True(t, released)
 	require.True(t, a.mu.TryLock())

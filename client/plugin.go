@@ -78,7 +78,7 @@ func newPlugin(selfTest func() error, kopts []kgo.Opt, opts ...Option) (*Plugin,
 		}
 	}
 	p.baseHook = baseHook{owner: p, opts: o, selfTest: selfTest}
-	if o.enforceIdentifierLimits && selfTest() == nil {
+	if o.enforceIdentifierLimits && !o.disabled && selfTest() == nil {
 		if err := checkIdentifiersInOpts(p.kopts); err != nil {
 			return nil, err
 		}
@@ -98,6 +98,7 @@ var errIgnored = errors.New("kcfg: this Plugin is ignored because the client alr
 // OnNewClient implements kgo.HookNewClient.
 func (p *Plugin) OnNewClient(cl *kgo.Client) {
 	switch {
+	case p.checkDisabled(cl):
 	case p.agentOf(cl) != nil: // the options contain this Plugin twice
 	case p.isResponsibleFor(cl):
 		p.latestAgent.Store(p.attach(cl, p.selfTest()))
@@ -132,7 +133,7 @@ func (p *Plugin) Status() Status {
 	if p.ignored.Load() {
 		return Status{Err: errIgnored}
 	}
-	return Status{}
+	return Status{Disabled: p.opts.disabled}
 }
 
 // Refresh syncs immediately: it polls for overrides, sends a report and returns any error. It is
@@ -140,6 +141,9 @@ func (p *Plugin) Status() Status {
 func (p *Plugin) Refresh(ctx context.Context) error {
 	if a := p.firstAgent(); a != nil {
 		return a.refresh(ctx)
+	}
+	if p.opts.disabled {
+		return nil
 	}
 	return cmp.Or(p.Status().Err, cfgerrors.ErrClosed)
 }

@@ -186,7 +186,7 @@ func TestPushKeysLogsAnOmittedKeyOnceWithTheReason(t *testing.T) {
 	for key, reason := range map[string]string{"sasl.jaas.config": "sasl", "fetch.min.bytes": "of kind producer", "send.buffer.bytes": "no value"} {
 		synctest.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
-			cl := newReferenceCluster(t).newClient(nil, client.PushKeys(key, "bootstrap.servers"), client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelInfo, nil)))
+			cl := newReferenceCluster(t).newClient(nil, client.PushKeys(key, "bootstrap.servers"), client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelWarn, nil)))
 			require.NoError(t, cl.Ping(t.Context()))
 			time.Sleep(20 * minute)
 			cl.Close()

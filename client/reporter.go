@@ -16,7 +16,7 @@ import (
 //
 // A Reporter opens separate connections with the client's dialer, TLS and SASL settings. At
 // startup, it also reads the whole overrides topic to learn the sync interval. On a cluster with
-// neither the topics nor the RPCs, it sends no reports and checks again about hourly.
+// neither the topics nor the RPCs, it sends no reports and checks again every 5 minutes.
 type Reporter struct {
 	baseHook
 	err     error // set if an option is invalid
@@ -30,8 +30,8 @@ var (
 	_ kgo.HookBrokerWrite   = (*Reporter)(nil)
 )
 
-// NewReporter returns a Reporter. If an option is invalid, the first client logs the error and no
-// client reports.
+// NewReporter returns a Reporter. If an option is invalid, the first client logs the error, Status.Err
+// returns it, and no client reports.
 func NewReporter(opts ...Option) *Reporter { return newReporter(kgox.Check, opts...) }
 
 // extraClientDelay postpones the first report of a Reporter's second and later clients, so that short-lived
@@ -49,9 +49,10 @@ func newReporter(selfTest func() error, opts ...Option) *Reporter {
 // OnNewClient implements kgo.HookNewClient.
 func (r *Reporter) OnNewClient(cl *kgo.Client) {
 	switch {
+	case r.checkDisabled(cl):
 	case r.err != nil:
 		r.errOnce.Do(func() {
-			loggerOf(r.opts, cl).Log(kgo.LogLevelError, "kcfg: nothing is reported because an option is invalid", "err", r.err)
+			loggerOf(r.opts, cl).Log(kgo.LogLevelError, "kcfg: this Reporter is off because an option is invalid", "err", r.err)
 		})
 	case r.isResponsibleFor(cl):
 		r.attach(cl, r.selfTest())
@@ -59,9 +60,13 @@ func (r *Reporter) OnNewClient(cl *kgo.Client) {
 }
 
 // Status returns the reporting state of cl, or the zero Status if cl does not use this Reporter.
+// If the Reporter is off, Status says why for any client.
 func (r *Reporter) Status(cl *kgo.Client) Status {
+	if r.opts.disabled {
+		return Status{Disabled: true}
+	}
 	if a := r.agentOf(cl); a != nil {
 		return a.currentStatus()
 	}
-	return Status{}
+	return Status{Err: r.err}
 }

@@ -4,7 +4,6 @@ package client_test
 
 import (
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -54,28 +53,6 @@ func TestAKilledClientIsSilentAfterTwoIntervalsAndGoneAfterFour(t *testing.T) {
 		assert.True(t, c.Reports("orders")[0].Silent)
 		time.Sleep(2 * minute)
 		assert.Empty(t, c.Reports("orders"))
-	})
-}
-
-func TestClientChecksHourlyUntilTheClusterIsSetUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := testcluster.New(t)
-		cl := c.PlainClient(kgo.WithHooks(client.NewReporter()))
-		var topicChecks atomic.Int64
-		c.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-			c.KeepControl()
-			if topics := r.(*kmsg.MetadataRequest).Topics; len(topics) > 0 && strings.HasPrefix(*topics[0].Topic, "_kcfg") {
-				topicChecks.Add(1)
-			}
-			return nil, nil, false
-		})
-		require.NoError(t, cl.Ping(t.Context()))
-		time.Sleep(24 * time.Hour)
-		assert.Greater(t, topicChecks.Load(), int64(10))
-		assert.LessOrEqual(t, topicChecks.Load(), int64(24*3)) // at most three requests per hour
-		c.Setup(admin.Setup{})
-		time.Sleep(2 * time.Hour)
-		assert.Len(t, c.Reports("kgo"), 1, "the client notices that the cluster was set up")
 	})
 }
 
@@ -156,6 +133,6 @@ func TestDeletingTheReportsTopicStopsReportsUntilSetup(t *testing.T) {
 		time.Sleep(minute)
 		assert.Len(t, c.Reports("kgo"), 1)
 		cl.Close()
-		assert.LessOrEqual(t, strings.Count(log.String(), "\n"), 2, log.String())
+		assert.LessOrEqual(t, strings.Count(log.String(), "\n"), 4, "the first sync, two causes and the recovery: %s", &log)
 	})
 }

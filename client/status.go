@@ -5,10 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-
-	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
@@ -26,6 +22,18 @@ type Status struct {
 	User string
 	// Reported is the time of the last report.
 	Reported time.Time
+	// Polled is the time of the last successful poll for overrides.
+	Polled time.Time
+	// Interval is the time between syncs: the cluster's interval on the topics transport, and
+	// kgo.MetadataMaxAge on the RPC transport. It is 5 minutes until the client knows better.
+	Interval time.Duration
+	// PollErr explains why the client cannot poll for overrides. Unlike Err, it is also set if the client
+	// has never seen the overrides topic: the Read ACL may be missing, or the cluster may be meant only for
+	// reports.
+	PollErr error
+	// Disabled is true if the environment variable KCFG_DISABLED has turned kcfg off. All other fields are
+	// then zero.
+	Disabled bool
 	// Overrides lists the overrides that target this client, sorted by key.
 	Overrides []pushconfig.Override
 	// HeldBack lists the entries that the sensitive filter withheld from the report.
@@ -69,28 +77,4 @@ func (a *agent) updateStatus(f func(*Status)) {
 // joinDistinct joins errors, omitting any error with the same message as the error before it.
 func joinDistinct(errs ...error) error {
 	return errors.Join(slices.CompactFunc(errs, func(x, y error) bool { return x != nil && y != nil && x.Error() == y.Error() })...)
-}
-
-// logFailure logs why a task failed. If the previous attempt failed in the same way, it logs at debug level.
-func (a *agent) logFailure(err, previous error) {
-	level, message := classifyFailure(err)
-	if _, previousMessage := classifyFailure(previous); previous != nil && message == previousMessage {
-		level = kgo.LogLevelDebug
-	}
-	a.log(level, "kcfg: "+message, "err", errtext.Public(err))
-}
-
-// classifyFailure returns the log level and message for the error of a task.
-func classifyFailure(err error) (kgo.LogLevel, string) {
-	_, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err)
-	_, tooLarge := errors.AsType[*cfgerrors.ConfigTooLargeError](err)
-	switch {
-	case notSetUp || errors.Is(err, cfgerrors.ErrUnsupported):
-		return kgo.LogLevelInfo, "this cluster is not set up"
-	case tooLarge:
-		return kgo.LogLevelWarn, "the report is too large (CONFIG_TOO_LARGE); the client keeps running"
-	case errors.Is(err, kerr.InvalidConfig):
-		return kgo.LogLevelWarn, "the broker rejected the configuration (INVALID_CONFIG); the client keeps running"
-	}
-	return kgo.LogLevelWarn, "could not report or poll for overrides; the client keeps running"
 }

@@ -26,25 +26,41 @@ const (
 // runSync runs the given tasks as one sync. A full sync describes the client, polls for overrides, applies
 // them and reports the result. If every task succeeds, runSync clears a connection panic that was recorded
 // before the sync.
-func (a *agent) runSync(tasks []*task) {
+func (a *agent) runSync(tasks []*task, lookup control.Lookup) {
 	if len(tasks) == 0 {
 		return
 	}
 	earlierPanic := a.panics.connection.Load()
-	if err := a.onPanic.Call("a sync", func() error { return a.runTasks(tasks) }); err != nil {
+	if err := a.onPanic.Call("a sync", func() error { return a.runTasks(tasks, lookup) }); err != nil {
 		a.releaseJoin()
 		a.finishTasks(err, tasks...)
 	}
-	if !a.anyFailed(tasks) {
-		a.panics.connection.CompareAndSwap(earlierPanic, nil)
-	}
+	a.withLock(func() {
+		if !anyFailed(tasks) {
+			a.panics.connection.CompareAndSwap(earlierPanic, nil)
+		}
+	})
 }
 
-// anyFailed reports whether the last attempt of any of the tasks failed.
-func (a *agent) anyFailed(tasks []*task) bool {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+// anyFailed reports whether the last attempt of any of the tasks failed. The caller must hold agent.mu.
+func anyFailed(tasks []*task) bool {
 	return slices.ContainsFunc(tasks, func(t *task) bool { return t.lastErr != nil })
+}
+
+// lookupFor returns how a scheduled sync discovers the transport. The caller must hold a.mu.
+func (a *agent) lookupFor(tasks []*task) control.Lookup {
+	// The topics can appear at any time. After a report over the topics, sendReport checks for that.
+	waitsForTopics := a.noOverridesReason != nil && a.opts.disableReports
+	if a.control.Transport() == TransportRPC {
+		waitsForTopics = a.noOverridesReason != nil || a.opts.transport == TransportAuto
+	}
+	switch {
+	case anyFailed(tasks):
+		return control.QueryOne
+	case waitsForTopics:
+		return control.QuerySame
+	}
+	return control.UseCache
 }
 
 // withLock calls f with a.mu held, and releases the lock even if f panics.
@@ -56,7 +72,7 @@ func (a *agent) withLock(f func()) {
 
 // runTasks discovers the transport and runs the tasks, which record their own results. It returns an error
 // only if no task could start.
-func (a *agent) runTasks(tasks []*task) error {
+func (a *agent) runTasks(tasks []*task, lookup control.Lookup) error {
 	ctx, cancel := context.WithTimeout(a.ctx, syncTimeout)
 	defer cancel()
 	session := a.control.NewSession()
@@ -64,7 +80,7 @@ func (a *agent) runTasks(tasks []*task) error {
 
 	var description pushconfig.Report
 	a.withLock(func() { description = a.describe() })
-	if err := session.Discover(ctx, a.anyFailed(tasks)); err != nil {
+	if err := session.Discover(ctx, lookup); err != nil {
 		return err
 	}
 	pollDone := make(chan struct{})
@@ -109,6 +125,9 @@ func (a *agent) poll(ctx context.Context, session *control.Session, description 
 	if err == nil && session.Cluster() == a.identity.Cluster {
 		a.storeOverrides(polled, a.redescribeIfKindChanged(description), pollStart, session.LastChangeTime())
 	}
+	if err == nil {
+		a.notePoll(session.NoOverridesReason())
+	}
 	a.updateEffectiveValues(time.Now())
 	return err
 }
@@ -118,13 +137,21 @@ func (a *agent) sendReport(ctx context.Context, session *control.Session, descri
 	if a.overrider == nil { // other clients learn the cluster's interval from their polls
 		session.ReadInterval(ctx)
 	}
-	a.withLock(func() { description = a.redescribeIfKindChanged(description) })
+	a.withLock(func() {
+		description = a.redescribeIfKindChanged(description)
+		description.PollProblem = pollProblem(a.pollErr())
+	})
 	r := a.buildReport(description, session.Cluster())
 	a.mayBeListed.Store(true) // set before sending, because Close may interrupt the wait for the response
 	sent, err := session.SendReport(ctx, r)
+	pollNow := sent && a.overrider != nil && session.RecheckOverridesTopic(ctx)
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	if pollNow {
+		a.pollTask.runNoLaterThan(time.Now())
+	}
 	a.reportedStates = slices.Clone(r.Overrides)
+	a.reportedPollProblem = r.PollProblem
 	if sent {
 		a.updateStatus(func(s *Status) { s.Reported = time.Now() })
 		queueHook(a, a.opts.hooks.Reported, r)
@@ -153,7 +180,7 @@ func (a *agent) refresh(ctx context.Context) error {
 // has closed.
 func (a *agent) startRefresh(result chan<- error) {
 	a.workers.Go(func() {
-		a.runSync(a.tasks())
+		a.runSync(a.tasks(), control.QueryAll)
 		if !a.isClosed() {
 			result <- a.status.Load().Err // unlike currentStatus, this omits earlier panics
 		}

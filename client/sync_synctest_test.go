@@ -90,7 +90,7 @@ func refuseReports(c *testcluster.Cluster, refuse func(partition int32) int16) {
 	})
 }
 
-func TestUnauthorizedReportDoesNotStopATrialAndIsRetriedAfterAChange(t *testing.T) {
+func TestUnauthorizedReportDoesNotStopATrial(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		var code, tries atomic.Int32
@@ -103,11 +103,10 @@ func TestUnauthorizedReportDoesNotStopATrialAndIsRetriedAfterAChange(t *testing.
 		time.Sleep(2 * time.Second)
 		assert.Empty(t, cl.Status().Overrides)
 		require.ErrorIs(t, cl.Status().Err, kerr.TopicAuthorizationFailed)
-		assert.EqualValues(t, 1, tries.Load())
+		assert.Greater(t, tries.Load(), int32(9))
 
 		code.Store(0)
-		c.Override("fetch.min.bytes", "5")
-		time.Sleep(2 * minute)
+		time.Sleep(minute)
 		require.NoError(t, cl.Status().Err)
 		assert.Len(t, c.Reports("kgo"), 1)
 	})
@@ -154,7 +153,7 @@ func TestThrottledPollDoesNotBlockTheReport(t *testing.T) {
 	}
 }
 
-func TestErrorAppearsOnceInStatusLogAndHook(t *testing.T) {
+func TestErrorAppearsOnceInStatusAndLogAndOncePerSyncInTheHook(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		var failed atomic.Int32
@@ -165,7 +164,7 @@ func TestErrorAppearsOnceInStatusLogAndHook(t *testing.T) {
 		cl.Close()
 		assert.Equal(t, 1, strings.Count(cl.Status().Err.Error(), reportsTopic))
 		assert.Equal(t, 1, strings.Count(log.String(), reportsTopic))
-		assert.EqualValues(t, 1, failed.Load())
+		assert.InDelta(t, 14.5, failed.Load(), 1.5)
 	})
 }
 

@@ -148,12 +148,15 @@ func (e *ReadOnlyConfigError) Unwrap() error { return e.Err }
 // includes a cluster with neither the topics nor the RPCs; compare [ErrUnsupported]. Running clients keep
 // their applied overrides.
 type NotSetUpError struct {
-	Topic   string
+	Topic   string // empty if the RPCs are missing, and no topic is involved
 	Reason  string // what is wrong and what to do
 	Missing bool   // the topic does not exist or is not visible to the user
 }
 
 func (e *NotSetUpError) Error() string {
+	if e.Topic == "" {
+		return "kcfg: " + e.Reason
+	}
 	return fmt.Sprintf("kcfg: topic %q is not set up: %s", e.Topic, e.Reason)
 }
 

@@ -55,6 +55,9 @@ type Report struct {
 	Limits Limits `json:"limits,omitzero"`
 	// Overrides holds the state of each override on this client.
 	Overrides []Override `json:"overrides,omitempty"`
+	// PollProblem says why the client cannot poll for overrides, such as a missing ACL. Until it is empty
+	// again, the client learns of no change.
+	PollProblem string `json:"pollProblem,omitempty"`
 }
 
 // ReportVersion is the version of the report format. Readers skip reports of other versions.
@@ -114,8 +117,8 @@ const (
 )
 
 // Config returns the value of key that is configured in the application, and whether the report contains
-// the key. It never returns the value of an override. If the key is overridden, its effective value is the
-// InForce field of its entry in [Report.Overrides].
+// the key. It never returns the value of an override. Use [Report.Effective] for the value that the client's
+// requests carry.
 func (r *Report) Config(key string) (string, bool) {
 	for _, c := range r.Configs {
 		if e := c.Entry(); e.Key == key {
@@ -123,6 +126,17 @@ func (r *Report) Config(key string) (string, bool) {
 		}
 	}
 	return "", false
+}
+
+// Effective returns the value of key that the client's requests carry, and whether the report contains the
+// key. That is the value of an applied override, or else the result of [Report.Config].
+func (r *Report) Effective(key string) (string, bool) {
+	for _, o := range r.Overrides {
+		if o.Key == key && o.InForce != "" {
+			return o.InForce, true
+		}
+	}
+	return r.Config(key)
 }
 
 // MaxReport is the maximum size in bytes of an encoded report, for both reading and writing.
@@ -154,6 +168,7 @@ func ParseReport(b []byte) (*Report, error) {
 	}
 	r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool { return c == sensitive.Clean{} })
 	r.normalizeWithheld()
+	r.PollProblem = truncate(r.PollProblem, maxPollProblemBytes)
 	r.ApplicationName = filterApplicationName(r.ApplicationName)
 	r.MainClass = filterApplicationName(r.MainClass)
 	return r, nil
@@ -176,7 +191,10 @@ type Withheld struct {
 	Host     string `json:"host,omitempty"`
 }
 
-const maxReasonBytes = 128
+const (
+	maxReasonBytes      = 128
+	maxPollProblemBytes = 512
+)
 
 // normalizeWithheld truncates long reasons, and drops a reason if the report contains the name after all.
 func (r *Report) normalizeWithheld() {
@@ -192,9 +210,13 @@ func normalizeReason(name, reason string) string {
 	if name != "" {
 		return ""
 	}
-	if len(reason) <= maxReasonBytes {
-		return reason
+	return truncate(reason, maxReasonBytes)
+}
+
+func truncate(text string, maxBytes int) string {
+	if len(text) <= maxBytes {
+		return text
 	}
 	const ellipsis = "..."
-	return strings.ToValidUTF8(reason[:maxReasonBytes-len(ellipsis)], "") + ellipsis
+	return strings.ToValidUTF8(text[:maxBytes-len(ellipsis)], "") + ellipsis
 }

@@ -157,3 +157,25 @@ func FuzzParseReport(f *testing.F) {
 		require.True(t, bytes.Equal(written, again), "%s\n%s", written, again)
 	})
 }
+
+func TestEffectivePrefersTheValueInRequests(t *testing.T) {
+	configs, _ := sensitive.Filter(
+		sensitive.Entry{Key: "acks", Value: "all", Type: sensitive.String},
+		sensitive.Entry{Key: "linger.ms", Value: "5", Type: sensitive.Long},
+	)
+	r := &Report{Configs: configs, Overrides: []Override{
+		{Key: "acks", Value: "0", State: Refused, InForce: "1", Own: "all"},
+		{Key: "fetch.min.bytes", Value: "2", State: NotApplicable},
+	}}
+	for key, want := range map[string]string{"acks": "1", "linger.ms": "5", "fetch.min.bytes": ""} {
+		got, ok := r.Effective(key)
+		assert.Equal(t, want, got, key)
+		assert.Equal(t, want != "", ok, key)
+	}
+}
+
+func TestParseReportTruncatesThePollProblem(t *testing.T) {
+	r, err := ParseReport([]byte(`{"version":1,"pollProblem":"` + strings.Repeat("x", 5000) + `"}`))
+	require.NoError(t, err)
+	assert.Len(t, r.PollProblem, 512)
+}

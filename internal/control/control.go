@@ -2,6 +2,7 @@ package control
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"sync/atomic"
 	"time"
 )
@@ -13,6 +14,8 @@ type Control struct {
 
 	lastRoute atomic.Pointer[route] // the result of the last discovery; never nil
 	interval  atomic.Int64          // the sync interval that operators have set; 0 if unknown
+
+	brokerRotation atomic.Uint32 // selects the first broker of each discovery
 
 	reportWrites reportWrites
 
@@ -31,6 +34,7 @@ func New(cfg Config) *Control {
 	cfg.Clock = cmp.Or(cfg.Clock, new(Clock))
 	c := &Control{cfg: cfg}
 	c.lastRoute.Store(new(route))
+	c.brokerRotation.Store(rand.Uint32()) // clients that start together query different brokers
 	return c
 }
 
@@ -56,15 +60,8 @@ func (c *Control) Transport() Transport { return c.lastRoute.Load().transport() 
 // Now returns the brokers' time, or the local time until a broker has reported its time.
 func (c *Control) Now() time.Time { return c.cfg.Clock.Now() }
 
-// Interval returns the sync interval that the cluster's operators have set. If they have set none, it returns
-// DefaultInterval on the topics transport, and otherwise 0.
+// Interval returns the sync interval that was last read from the cluster, or DefaultInterval if none was read.
+// It still applies after the topics are deleted. The RPC transport has no such interval.
 func (c *Control) Interval() time.Duration {
-	d := time.Duration(c.interval.Load())
-	switch c.Transport() {
-	case Topics:
-		return cmp.Or(d, DefaultInterval)
-	case RPC:
-		return 0
-	}
-	return d // if the topics were deleted, their last interval still applies
+	return cmp.Or(time.Duration(c.interval.Load()), DefaultInterval)
 }

@@ -22,6 +22,7 @@ type route struct {
 	discoveredAt time.Time
 
 	reports, overrides *topic // nil if the topic is missing or not authorized
+	overridesDenied    bool   // the user may not describe the overrides topic, which may or may not exist
 
 	addr                 string // the broker that answered, which also receives the RPCs
 	hasPush, hasDescribe bool   // whether that broker supports PushConfig and DescribeClientConfigs
@@ -46,14 +47,28 @@ const (
 	nextBrokerDelay = 2 * time.Second
 )
 
-// Discover selects the transport and finds the topics' leaders, unless the cached route is still valid. Set
-// force after an error, because brokers and leaders may have changed. If the cluster has neither the topics
-// nor the RPCs, Discover returns a *cfgerrors.NotSetUpError.
-func (s *Session) Discover(ctx context.Context, force bool) error {
-	if r := s.route; !force && !s.callFailed && r.transport() != Auto && r.Identity == s.Identity() && time.Since(r.discoveredAt) < routeMaxAge {
+// Lookup says how thoroughly Discover queries the cluster.
+type Lookup uint8
+
+const (
+	// UseCache queries the cluster, as QueryAll does, only if the cached route is no longer valid.
+	UseCache Lookup = iota
+	// QueryOne queries one broker, so that retries cannot cause lockouts. It tries another broker only if that
+	// one is slow, unreachable or lacks the transport of the cached route.
+	QueryOne
+	// QuerySame is like QueryOne, but asks the broker of the cached route, so that RPCs stay with one broker.
+	QuerySame
+	// QueryAll queries up to three brokers, until one offers the topics or the RPCs.
+	QueryAll
+)
+
+// Discover selects the transport and finds the topics' leaders. If the cluster has neither the topics nor the
+// RPCs, Discover returns a *cfgerrors.NotSetUpError.
+func (s *Session) Discover(ctx context.Context, lookup Lookup) error {
+	if r := s.route; lookup == UseCache && !s.callFailed && r.transport() != Auto && r.Identity == s.Identity() && time.Since(r.discoveredAt) < routeMaxAge {
 		return nil
 	}
-	r, err := s.queryBrokers(ctx)
+	r, err := s.queryBrokers(ctx, lookup)
 	if err != nil {
 		return err
 	}
@@ -64,14 +79,30 @@ func (s *Session) Discover(ctx context.Context, force bool) error {
 	s.route = r
 	s.discovered = true
 	s.callFailed = false
-	if r.transport() == Auto {
-		return &cfgerrors.NotSetUpError{
-			Topic:   s.cfg.Names.Reports,
-			Reason:  "not found or not authorized; check your ACLs and topics prefix, or run kcfg setup (after kcfg restore FILE, if overrides were lost)",
-			Missing: true,
-		}
+	switch {
+	case r.transport() != Auto:
+		return nil
+	case s.cfg.Transport == RPC:
+		return &cfgerrors.NotSetUpError{Reason: noRPCs, Missing: true}
 	}
-	return nil
+	return &cfgerrors.NotSetUpError{
+		Topic:   s.cfg.Names.Reports,
+		Reason:  "not found or not authorized; check your ACLs and topics prefix, or run kcfg setup (after kcfg restore FILE, if overrides were lost)",
+		Missing: true,
+	}
+}
+
+const noRPCs = "the brokers do not support the RPCs of KIP-649 and KIP-1324, and TransportRPC rules out the topics; use TransportAuto"
+
+// brokersToQuery returns the addresses for queryBrokers. Each call starts at the next broker.
+func (s *Session) brokersToQuery(lookup Lookup) []string {
+	_, addrs := s.brokers()
+	slices.Sort(addrs)
+	first := slices.Index(addrs, s.route.addr)
+	if lookup != QuerySame || first < 0 {
+		first = int(s.brokerRotation.Add(1) % uint32(max(1, len(addrs))))
+	}
+	return slices.Concat(addrs[first:], addrs[:first])[:min(maxDiscoveryBrokers, len(addrs))]
 }
 
 // ErrNoBroker is wrapped in the error of Discover if every broker that was queried failed.
@@ -80,7 +111,7 @@ var ErrNoBroker = errors.New("no broker could be queried")
 // queryBrokers queries brokers until one offers the topics or the RPCs. During a rolling upgrade, only some
 // brokers support the RPCs. Slow requests overlap, so that an unreachable broker does not use up the
 // deadline.
-func (s *Session) queryBrokers(ctx context.Context) (found *route, err error) {
+func (s *Session) queryBrokers(ctx context.Context, lookup Lookup) (found *route, err error) {
 	type result struct {
 		route *route
 		err   error
@@ -91,8 +122,7 @@ func (s *Session) queryBrokers(ctx context.Context) (found *route, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	_, brokers := s.brokers()
-	brokers = brokers[:min(maxDiscoveryBrokers, len(brokers))]
+	brokers := s.brokersToQuery(lookup)
 	for unanswered := len(brokers); unanswered > 0; {
 		var askNext <-chan time.Time
 		if len(brokers) > 0 {
@@ -115,6 +145,11 @@ func (s *Session) queryBrokers(ctx context.Context) (found *route, err error) {
 			if !cfgerrors.Final(err) { // keep a rejection, which explains more than an unreachable broker
 				err = got.err
 			}
+			_, unreachable := errors.AsType[*dialError](got.err)
+			lostTransport := got.err == nil && s.route.transport() != Auto
+			if (lookup == QueryOne || lookup == QuerySame) && !unreachable && !lostTransport {
+				unanswered = 0
+			}
 		}
 	}
 	if found == nil {
@@ -134,15 +169,15 @@ func (s *Session) queryBroker(ctx context.Context, addr string) (_ *route, err e
 	if s.cfg.Transport != RPC {
 		names = []string{s.cfg.Names.Reports, s.cfg.Names.Overrides}
 	}
-	cluster, topics, err := fetchMetadata(ctx, conn, names...)
+	found, err := fetchMetadata(ctx, conn, names...)
 	// InvalidRequest can mean that the client ID is too long. Continue, because the RPCs report that clearly.
 	if err != nil && !errors.Is(err, kerr.InvalidRequest) {
 		return nil, err
 	}
-	r := &route{Identity: Identity{cluster, s.User()}, discoveredAt: time.Now(), addr: addr}
-	if len(topics) > 0 {
-		r.reports, r.overrides = topics[0], topics[1]
-	}
+	r := &route{Identity: Identity{found.cluster, s.User()}, discoveredAt: time.Now(), addr: addr}
+	r.reports = found.topics[s.cfg.Names.Reports]
+	r.overrides = found.topics[s.cfg.Names.Overrides]
+	r.overridesDenied = slices.Contains(found.denied, s.cfg.Names.Overrides)
 	// An error of the reports topic fails discovery only if there is no overrides topic. Clients must still
 	// receive overrides, and above all a suspension, while the reports topic is unavailable.
 	if required := cmp.Or(r.overrides, r.reports); required != nil && required.err != nil {

@@ -17,5 +17,5 @@
 // one to poll.
 //
 // The cache is kept up to date. Each new connection determines the user again. Discover queries the cluster
-// again after an error, when the [Identity] has changed, and once an hour.
+// again when the [Identity] has changed, once an hour, and when the caller's [Lookup] asks for it.
 package control

@@ -55,9 +55,14 @@ func (t *topic) stepsToOtherLeader(n uint32) uint32 {
 	return 1
 }
 
-// fetchMetadata returns the cluster ID and one topic per name. A topic is nil if it does not exist or if the
-// user may not describe it.
-func fetchMetadata(ctx context.Context, conn kmsg.Requestor, names ...string) (cluster string, topics []*topic, err error) {
+// metadata is the result of fetchMetadata.
+type metadata struct {
+	cluster string
+	topics  map[string]*topic // lacks a topic that does not exist or is denied
+	denied  []string          // the topics that the user may not describe, whether or not they exist
+}
+
+func fetchMetadata(ctx context.Context, conn kmsg.Requestor, names ...string) (metadata, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{} // nil would request all topics
 	for _, name := range names {
@@ -67,43 +72,48 @@ func fetchMetadata(ctx context.Context, conn kmsg.Requestor, names ...string) (c
 	}
 	resp, err := req.RequestWith(ctx, conn)
 	if err != nil {
-		return "", nil, fmt.Errorf("Metadata: %w", err)
+		return metadata{}, fmt.Errorf("Metadata: %w", err)
 	}
+	found := metadata{topics: make(map[string]*topic)}
 	if resp.ClusterID != nil {
-		cluster = *resp.ClusterID
+		found.cluster = *resp.ClusterID
 	}
 	addrs := make(map[int32]string)
 	for _, b := range resp.Brokers {
 		addrs[b.NodeID] = address(b.Host, b.Port)
 	}
-	topics = make([]*topic, len(names))
 	for _, got := range resp.Topics {
-		i := -1
-		if got.Topic != nil {
-			i = slices.Index(names, *got.Topic)
-		}
-		switch {
-		case i < 0 || got.ErrorCode == kerr.UnknownTopicOrPartition.Code || got.ErrorCode == kerr.TopicAuthorizationFailed.Code:
+		if got.Topic == nil || !slices.Contains(names, *got.Topic) {
 			continue
-		case got.ErrorCode != 0:
-			topics[i] = &topic{name: names[i], leaders: []string{""}}
-			topics[i].err = topics[i].requestError("Metadata", cfgerrors.FromCode(got.ErrorCode, ""))
+		}
+		name := *got.Topic
+		switch got.ErrorCode {
+		case 0:
+		case kerr.UnknownTopicOrPartition.Code:
+			continue
+		case kerr.TopicAuthorizationFailed.Code:
+			found.denied = append(found.denied, name)
+			continue
+		default:
+			t := &topic{name: name, leaders: []string{""}}
+			t.err = t.requestError("Metadata", cfgerrors.FromCode(got.ErrorCode, ""))
 			if got.ErrorCode == kerr.InvalidRequest.Code { // concerns the request, not the topic
-				return "", nil, topics[i].err
+				return metadata{}, t.err
 			}
+			found.topics[name] = t
 			continue
 		}
-		t := &topic{name: names[i], id: got.TopicID, leaders: make([]string, len(got.Partitions))}
+		t := &topic{name: name, id: got.TopicID, leaders: make([]string, len(got.Partitions))}
 		if len(t.leaders) == 0 {
-			return "", nil, t.requestError("Metadata", errInvalidResponse)
+			return metadata{}, t.requestError("Metadata", errInvalidResponse)
 		}
 		for _, p := range got.Partitions {
 			if p.Partition < 0 || int(p.Partition) >= len(t.leaders) {
-				return "", nil, t.requestError("Metadata", errInvalidResponse)
+				return metadata{}, t.requestError("Metadata", errInvalidResponse)
 			}
 			t.leaders[p.Partition] = addrs[p.Leader]
 		}
-		topics[i] = t
+		found.topics[name] = t
 	}
-	return cluster, topics, nil
+	return found, nil
 }

@@ -36,7 +36,7 @@ func (s *Session) noteFailure(err error) error {
 // new route to the topics.
 func (s *Session) discoverAndSyncClock(ctx context.Context) error {
 	previousRoute := s.route
-	err := s.Discover(ctx, false)
+	err := s.Discover(ctx, UseCache)
 	if err == nil && s.route != previousRoute && s.route.transport() == Topics {
 		s.clockSynced = s.syncClock(ctx)
 	}

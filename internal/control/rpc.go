@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -48,6 +49,15 @@ func (e *ThrottledError) Error() string {
 
 // Unwrap returns os.ErrDeadlineExceeded, so that callers treat the error as a timeout.
 func (*ThrottledError) Unwrap() error { return os.ErrDeadlineExceeded }
+
+// RejectedPushError wraps the error with which a broker rejected the configuration in a PushConfig.
+type RejectedPushError struct{ err error }
+
+// Error implements error.
+func (e *RejectedPushError) Error() string { return e.err.Error() }
+
+// Unwrap returns the broker's error.
+func (e *RejectedPushError) Unwrap() error { return e.err }
 
 // waitForThrottle waits until the last throttle has ended. It fails immediately if ctx would expire first.
 func (t rpcTransport) waitForThrottle(ctx context.Context) error {
@@ -101,7 +111,7 @@ func (t rpcTransport) codeError(name string, code int16, message *string, values
 	switch {
 	case code == 0:
 		return nil
-	case code == kerr.UnsupportedVersion.Code:
+	case code == kerr.UnsupportedVersion.Code && t.cfg.Transport != RPC: // the message advises the topics
 		return fmt.Errorf("%s: %w", name, cfgerrors.ErrUnsupported)
 	case message == nil:
 		message = new(string)
@@ -220,6 +230,11 @@ func (t rpcTransport) sendReport(ctx context.Context, r *pushconfig.Report) (boo
 		values = append(values, c.Entry().Value)
 	}
 	if err := t.codeError(name, resp.ErrorCode, resp.ErrorMessage, values...); err != nil {
+		// A missing ACL or a broker's failure says nothing about the configuration.
+		_, denied := errors.AsType[*cfgerrors.AuthorizationError](err)
+		if cfgerrors.Final(err) && !denied && !errors.Is(err, kerr.UnknownServerError) {
+			err = &RejectedPushError{err}
+		}
 		return false, err
 	}
 	t.rpc.pushedConfigs = configs

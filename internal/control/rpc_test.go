@@ -36,7 +36,7 @@ func TestAReportWithoutConfigurationsIsNotPushed(t *testing.T) {
 		Log: func(kgo.LogLevel, string, ...any) {},
 	}).NewSession()
 	defer session.CloseConns()
-	err = session.Discover(t.Context(), true)
+	err = session.Discover(t.Context(), control.QueryAll)
 	require.NoError(t, err)
 	sent, err := session.SendReport(t.Context(), new(pushconfig.Report))
 	require.NoError(t, err)

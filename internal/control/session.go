@@ -2,7 +2,9 @@ package control
 
 import (
 	"context"
+	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -10,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -21,6 +24,8 @@ type Session struct {
 	clockSynced bool // the last syncClock call learned the brokers' time
 	callFailed  bool // an admin call failed, so the next Discover must query the cluster
 	discovered  bool // Discover has queried the cluster in this Session
+
+	reportConn atomic.Pointer[net.Conn] // the last connection to a leader of the reports topic
 
 	mu      sync.Mutex
 	clients map[connKey]*kgo.Client
@@ -60,7 +65,16 @@ func (s *Session) brokerAt(addr, purpose string) (*broker, error) {
 	defer s.mu.Unlock()
 	key := connKey{addr, purpose}
 	if s.clients[key] == nil {
-		cl, err := s.newClient([]string{addr})
+		cl, err := s.newClient([]string{addr}, kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			conn, err := s.dial(ctx, network, host)
+			if err != nil {
+				return nil, &dialError{err}
+			}
+			if purpose == s.cfg.Names.Reports {
+				s.reportConn.Store(&conn)
+			}
+			return conn, nil
+		}))
 		if err != nil {
 			return nil, err
 		}
@@ -72,6 +86,12 @@ func (s *Session) brokerAt(addr, purpose string) (*broker, error) {
 		clock:        s.cfg.Clock,
 	}, nil
 }
+
+// dialError marks a broker that could not be reached, so nothing was sent to it.
+type dialError struct{ err error }
+
+func (e *dialError) Error() string { return e.err.Error() }
+func (e *dialError) Unwrap() error { return e.err }
 
 // leader returns the broker that leads a partition.
 func (s *Session) leader(t *topic, partition int32) (*broker, error) {
@@ -105,6 +125,21 @@ func (s *Session) Cluster() string { return s.route.Cluster }
 // the broker which keys the client accepts.
 func (s *Session) PollOverrides(ctx context.Context, accepts []string) ([]dynconfig.Override, error) {
 	return s.clientTransport().pollOverrides(ctx, kgox.Option[string](s.cfg.Client, kgo.ClientID), accepts)
+}
+
+// NoOverridesReason returns why PollOverrides has nothing to ask on this cluster, or nil. Such a poll does not
+// fail, because the client cannot tell a missing ACL from a cluster that is meant only for reports.
+func (s *Session) NoOverridesReason() error {
+	name := s.cfg.Names.Overrides
+	switch r := s.route; {
+	case r.transport() == RPC && !r.hasDescribe:
+		return &cfgerrors.NotSetUpError{Reason: "the brokers do not support " + describeRPC, Missing: true}
+	case r.transport() == RPC || r.overrides != nil:
+		return nil
+	case r.overridesDenied:
+		return cfgerrors.WithOperation(cfgerrors.FromCode(kerr.TopicAuthorizationFailed.Code, ""), "Read", "topic "+name)
+	}
+	return &cfgerrors.NotSetUpError{Topic: name, Reason: "it does not exist; unless the cluster is meant only for reports, " + restoreOrSetup, Missing: true}
 }
 
 // LastChangeTime returns the local time at which the broker stored the latest change that PollOverrides has

@@ -76,12 +76,12 @@ func (s *Session) inspectOverridesTopic(ctx context.Context, mustExist bool) (*t
 	if err != nil {
 		return nil, nil, err
 	}
-	cluster, found, err := fetchMetadata(ctx, conn, name)
+	found, err := fetchMetadata(ctx, conn, name)
 	if err != nil {
 		return nil, nil, err
 	}
-	t := found[0]
-	l := &overridesLog{cluster: cluster}
+	t := found.topics[name]
+	l := &overridesLog{cluster: found.cluster}
 	if t == nil {
 		if mustExist {
 			err = fmt.Errorf("topic %s: %w", name, kerr.UnknownTopicOrPartition)
@@ -91,10 +91,10 @@ func (s *Session) inspectOverridesTopic(ctx context.Context, mustExist bool) (*t
 	if conn, err = s.leader(t, 0); err != nil {
 		return nil, nil, err
 	}
-	if err := l.read(ctx, conn, t, cluster, nil); err != nil {
+	if err := l.read(ctx, conn, t, found.cluster, nil); err != nil {
 		return nil, nil, err
 	}
-	return t, l, l.checkUsable(t, cluster)
+	return t, l, l.checkUsable(t, found.cluster)
 }
 
 func (l *overridesLog) headerOrDefault() dynconfig.Header {

@@ -112,6 +112,9 @@ func (p *planView) printTimeline(t *output.Table) {
 	default:
 		t.Line("The change is effective within %v (by %s if made now).", p.delay, formatTime(p.Start))
 	}
+	if p.CannotPoll > 0 {
+		t.Line("Warning: that time does not apply to %s that cannot poll for overrides.", pluralize(p.CannotPoll, "client"))
+	}
 	if !p.End.IsZero() {
 		rebalanceNote := ""
 		if p.Rebalances() && slices.ContainsFunc(p.Changes, func(c plannedChange) bool { return c.Key == dynconfig.SessionTimeout && c.override.Trial != nil }) {

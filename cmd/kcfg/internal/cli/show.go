@@ -72,6 +72,9 @@ func showClient(t *output.Table, application string, c *fleet.Client) {
 	} else if len(c.Accepts) > 0 && apiKeyPattern.MatchString(c.User) {
 		t.Line("The user name looks like an API key rather than a principal; set client.Principal in the application.")
 	}
+	if c.PollProblem != "" && !c.LacksUser() {
+		t.Line("The client cannot poll for overrides: %s.", c.PollProblem)
+	}
 	t.Line("")
 	t.Header("KEY", "SOURCE", "VALUE")
 	for _, clean := range c.Effective {

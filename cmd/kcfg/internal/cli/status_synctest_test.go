@@ -35,6 +35,29 @@ func TestWatchWaitsForActiveMembersButNotForIdleMembers(t *testing.T) {
 	})
 }
 
+func TestAClientThatCannotPollStaysPendingWithItsReason(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const problem = "the user needs Read on topic _kcfg_dynamic_configs"
+		fx.mustRun("setup")
+		denied := newReport("1", func(r *pushconfig.Report) { r.PollProblem = problem })
+		fx.produceReports(denied)
+		plan := fx.mustRun(splitArgs("alter --user alice --set session.timeout.ms=60000 --yes")...)
+		assert.Regexp(fx, "60000 +pending +the client cannot poll for overrides: "+problem, plan)
+		assert.Contains(fx, plan, "does not apply to 1 client that cannot poll")
+		assert.Contains(fx, fx.mustRun("show", "orders"), problem)
+
+		time.Sleep(time.Hour)
+		fx.produceReports(denied)
+		status := fx.run("status")
+		assert.Equal(fx, exitTimedOut, status.code)
+		assert.Contains(fx, status.out, "1 pending: the client cannot poll for overrides: "+problem)
+		assert.NotContains(fx, status.out, "polls by")
+
+		fx.produceReports(newReport("1", nil))
+		assert.Contains(fx, fx.run("status").out, "1 pending; the last client polls by")
+	})
+}
+
 func TestCheckNamesTheOverrideThatCausesAViolation(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")

@@ -24,6 +24,8 @@ type Rollout struct {
 	Effective []Count
 	// LastPoll is when the last client learns of the change, or zero if all have.
 	LastPoll time.Time
+	// PollProblem is the reason of the first client that is pending because it cannot poll.
+	PollProblem string
 
 	// RefusedBy is the first client that refuses the override, and Refusal is that client's state for the
 	// key.
@@ -140,6 +142,9 @@ func (r *Rollout) add(c *Client, k *KeyState) {
 		reason += ": " + k.Reason
 	}
 	r.Reasons[reason]++
+	if c.PollProblem != "" && k.Reason == CannotPollReason(&c.Report) {
+		r.PollProblem = cmp.Or(r.PollProblem, k.Reason)
+	}
 	if k.State == pushconfig.Refused && r.RefusedBy == nil {
 		r.RefusedBy = c
 		r.Refusal = k.Override

@@ -44,7 +44,7 @@ type KeyState struct {
 	Source dynconfig.Entity
 	// InTrial is set if Value comes from a running trial.
 	InTrial bool
-	// NextPoll is when the client learns of the change, or zero if it already has.
+	// NextPoll is when the client learns of the change, or zero if it already has or cannot poll.
 	NextPoll time.Time
 }
 
@@ -138,7 +138,7 @@ func (s *Scope) reconcile(k *KeyState, r *admin.ClientReport) {
 	case k.State == pushconfig.Pending && s.isIdle(k, r):
 		k.markIdle()
 	case k.State == pushconfig.Pending, k.InForce == k.Desired:
-	case k.State != pushconfig.NotApplicable && !r.At.After(s.polledBy(k, r)):
+	case k.State != pushconfig.NotApplicable && (r.PollProblem != "" || !r.At.After(s.polledBy(k, r))):
 		// The value is the same, but the outcome is not: either the fallback changed, or a key that limits
 		// this key did (the session timeout and the heartbeat interval limit each other).
 		k.markNotPolled(r)
@@ -155,8 +155,17 @@ func (k *KeyState) markIdle() {
 
 func (k *KeyState) markNotPolled(r *admin.ClientReport) {
 	k.State = pushconfig.Pending
+	if r.PollProblem != "" {
+		k.Reason = CannotPollReason(&r.Report)
+		return
+	}
 	k.Reason = notPolledReason
 	k.NextPoll = r.At.Add(millis(r.IntervalMillis))
+}
+
+// CannotPollReason is the reason of a pending override on a client that reports a PollProblem.
+func CannotPollReason(r *pushconfig.Report) string {
+	return "the client cannot poll for overrides: " + r.PollProblem
 }
 
 // isIdle reports whether a client still reported pending when an active client would have sent the

@@ -9,7 +9,6 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
-	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // The guards, as --force names them.
@@ -51,7 +50,7 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	}
 	checked := make(map[*admin.ClientReport]bool)
 	for _, c := range p.Clients {
-		used[c.Key] = used[c.Key] || p.alreadyApplied[c.Key] || c.State == pushconfig.Applied
+		used[c.Key] = used[c.Key] || p.alreadyApplied[c.Key] || c.accepts()
 		reason[c.Key] = cmp.Or(reason[c.Key], c.Reason)
 		if c.getsWeakerCodec() {
 			clientCounts[weakerCodecObjection(c.Now, c.InForce)]++

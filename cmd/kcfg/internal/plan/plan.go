@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -22,6 +23,8 @@ type Plan struct {
 	UnreportedMembers int `json:"unseenMembers,omitempty"`
 	// Uncertain counts the clients for which the effect depends on a name that they withhold.
 	Uncertain int `json:"uncertainClients,omitempty"`
+	// CannotPoll counts the affected clients that report a problem with polling. Start does not cover them.
+	CannotPoll int `json:"cannotPollClients,omitempty"`
 	// WithheldMembers counts the clients that rebalance a group whose name they withhold.
 	WithheldMembers int `json:"withheldGroupMembers,omitempty"`
 	// Question explains why a trial is larger than requested. It needs an interactive answer.
@@ -57,6 +60,11 @@ type Client struct {
 	before, after *admin.ClientReport // the client's report before and after the change, with all overrides
 }
 
+// accepts reports whether the client applies the value, as soon as it can poll.
+func (c *Client) accepts() bool {
+	return c.State == pushconfig.Applied || c.State == pushconfig.Pending
+}
+
 // Group is a consumer group that the change rebalances.
 type Group struct {
 	Name    string `json:"name"`
@@ -90,6 +98,9 @@ func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 		}
 		if hasChanges || uncertain {
 			p.affected++
+		}
+		if hasChanges && c.PollProblem != "" {
+			p.CannotPoll++
 		}
 	}
 	p.Notes = compressionNotes(changed)
@@ -132,9 +143,14 @@ func (p *Plan) addClient(before, after *admin.ClientReport) (hasChanges bool) {
 			continue
 		}
 		hasChanges = true
+		state := *next // a copy, because guards check the state after the client's next successful poll
+		if before.PollProblem != "" && state.State == pushconfig.Applied {
+			state.State = pushconfig.Pending
+			state.Reason = fleet.CannotPollReason(&before.Report)
+		}
 		p.Clients = append(p.Clients, Client{
 			ClientID: before.ClientID, Instance: before.Instance, Group: before.Group, Withheld: before.Withheld,
-			Now: old.InForce, Override: *next, before: before, after: after,
+			Now: old.InForce, Override: state, before: before, after: after,
 		})
 	}
 	return hasChanges

@@ -7,7 +7,6 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
-	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // Request is a change of overrides as the operator states it.
@@ -88,5 +87,5 @@ func (r *Request) reachedClients(cluster *Cluster, entities []dynconfig.Entity, 
 		}
 	}
 	p := New(&Cluster{Clients: cluster.Clients, Now: cluster.Now}, trials)
-	return slices.DeleteFunc(p.Clients, func(c Client) bool { return c.State != pushconfig.Applied })
+	return slices.DeleteFunc(p.Clients, func(c Client) bool { return !c.accepts() })
 }

@@ -116,7 +116,7 @@ func TestTheReaderFollowsRecreatedTopics(t *testing.T) {
 
 		_, err = adm.Setup(t.Context(), admin.Setup{Interval: 5 * time.Minute})
 		require.NoError(t, err)
-		time.Sleep(2 * time.Hour) // a client that found no topics checks again after 60 to 90 minutes
+		time.Sleep(6 * time.Minute) // a client that found no topics checks again after one interval
 		m = read()
 		assert.Empty(t, m.Problems)
 		assert.Equal(t, []int{1, 0}, []int{m.ClientCount, m.Silent})

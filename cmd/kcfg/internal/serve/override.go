@@ -33,6 +33,8 @@ type overrideView struct {
 	Lost      bool          `json:"lost,omitempty"`    // lost together with the overrides topic
 	Clients   int           `json:"-"`
 
+	PollProblem string `json:"pollProblem,omitempty"` // why a pending client cannot poll
+
 	TrialOrigin *dynconfig.Origin `json:"trialOrigin,omitempty"`
 }
 
@@ -67,6 +69,8 @@ func (t *team) overrideView(r *fleet.Rollout) overrideView {
 		Effective: append([]fleet.Count{}, r.Effective...),
 		InTrial:   r.InTrial,
 		Clients:   r.Clients,
+
+		PollProblem: r.PollProblem,
 	}
 	for state, n := range r.States {
 		v.States[string(state)] = n

@@ -197,6 +197,18 @@ func TestPagesShowTheEffectiveValueOfTrialsAndRemovedOverrides(t *testing.T) {
 	assert.Contains(t, get(t, h, "/metrics").Body.String(), `kcfg_overrides{client_id="billing",key="acks",state="pending",user="svc"} 1`)
 }
 
+func TestPagesSayWhyAClientCannotPoll(t *testing.T) {
+	r := newReport("billing", "billing", pushconfig.Consumer, nil)
+	r.PollProblem = "the user needs Read on topic <x>"
+	stored := admin.Overrides{Header: dynconfig.Header{Version: 1}, All: []dynconfig.Override{newOverride(dynconfig.User("svc"), "fetch.min.bytes", "2")}}
+	reader := newSmallReader(t)
+	reader.teams[0].update(admin.Reports{Clients: []admin.ClientReport{r}}, stored, nil, reader.rules, time.Now())
+	reader.rebuildModel(t.Context())
+	for _, path := range []string{"/overrides", "/application?id=billing"} {
+		assert.Contains(t, get(t, newHandler(reader), path).Body.String(), "cannot poll for overrides: the user needs Read on topic &lt;x&gt;", path)
+	}
+}
+
 func TestTheHistoryIsFilteredByEveryWord(t *testing.T) {
 	h := newHandler(newSmallReader(t))
 	for query, rows := range map[string]int{"": 3, "ACKS": 2, "acks+payments": 1, "absent": 0} {

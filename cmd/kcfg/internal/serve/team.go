@@ -87,7 +87,7 @@ func (t *team) update(reports admin.Reports, overrides admin.Overrides, err erro
 // expire during an outage and vanish with their topic, so the next successful read can lack clients that
 // still run.
 func (t *team) expectClients(now time.Time) {
-	const longestRetry = 90 * time.Minute // the longest wait of a client that found no topics
+	const longestRetry = 90 * time.Minute // the longest wait of an older client that found no topics
 	if now.After(t.expectedBy) {
 		t.expectedClients = 0
 	}

@@ -190,7 +190,12 @@ func TestJavaReporterSurvivesTopicDeletionAndBrokerRestart(t *testing.T) {
 	require.NoError(t, c.AwaitTopic(t.Context(), c.reports))
 	c.awaitClients(1)
 
-	assert.Equal(t, 1, strings.Count(log(), reporterLogTag))
-	assert.Equal(t, 1, strings.Count(deniedLog(), reporterLogTag))
-	assert.Contains(t, deniedLog(), "TopicAuthorizationException: topic "+c.reports)
+	// The broker's restart may have logged further causes, but each outage ends with one line.
+	assert.Contains(t, log(), "kcfg: this cluster is not set up")
+	await(t, func(t *assert.CollectT) {
+		lines := regexp.MustCompile(regexp.QuoteMeta(reporterLogTag)+".*").FindAllString(log(), -1)
+		assert.Contains(t, lines[len(lines)-1], "kcfg: reporting works again")
+		assert.Len(t, slices.Compact(slices.Clone(lines)), len(lines), "no line is repeated")
+	})
+	assert.Equal(t, 1, strings.Count(deniedLog(), "TopicAuthorizationException: topic "+c.reports))
 }

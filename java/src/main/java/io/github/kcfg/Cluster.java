@@ -11,8 +11,8 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 
 import org.apache.kafka.common.errors.ApiException;
-import org.apache.kafka.common.errors.RetriableException;
 import org.apache.kafka.common.errors.UnknownTopicOrPartitionException;
+import org.slf4j.event.Level;
 
 /**
  * Sends the reports of all clients in this process that have the same connection settings. Its thread exits
@@ -31,7 +31,8 @@ final class Cluster {
     // Only the reporter thread uses these fields.
     private Connection connection;
     private long intervalMs = 300_000, nextSync = now() + FIRST_DELAY_MS, nextIntervalRead = now();
-    private boolean hasSucceeded, failing;
+    private boolean hasSucceeded;
+    private int failures; // the number of failures since the last successful sync
 
     private Cluster(Map<String, Object> connectionConfigs, Map<String, Object> configs) {
         this.connectionConfigs = connectionConfigs;
@@ -84,7 +85,7 @@ final class Cluster {
                 long due = nextSync;
                 // Delay a first report a little, so that clients that start together share one sync.
                 for (Map.Entry<Report, Long> client : firstReportDue.entrySet())
-                    if (!failing && !reported.contains(client.getKey()))
+                    if (failures == 0 && !reported.contains(client.getKey()))
                         due = Math.min(due, client.getValue() + FIRST_DELAY_MS / 2);
                 wakeups.tryAcquire(due - now(), TimeUnit.MILLISECONDS);
                 wakeups.drainPermits();
@@ -116,15 +117,15 @@ final class Cluster {
         }
     }
 
-    /** Sends the reports that are due. It also reads the cluster's interval, hourly and after a failure. */
+    /** Sends the reports that are due. It also reads the cluster's interval, hourly and after an outage. */
     private void sync() throws IOException, ReflectiveOperationException, InterruptedException {
         String prefix = configs.get(KcfgReporter.TOPICS_PREFIX_CONFIG).toString().trim();
         if (connection == null)
             connection = new Connection(configs);
-        else if (failing)
+        else if (failures > 0)
             connection.reloadCredentials();
-        String clusterId = connection.choosePartition(prefix + "_kcfg_clients");
-        if (failing || now() >= nextIntervalRead) {
+        String clusterId = connection.choosePartition(prefix + "_kcfg_clients", failures > 0);
+        if (now() >= nextIntervalRead) {
             nextIntervalRead = now() + HOUR_MS;
             try {
                 intervalMs = connection.readInterval(prefix + "_kcfg_dynamic_configs", intervalMs);
@@ -136,27 +137,50 @@ final class Cluster {
         for (Map.Entry<Report, Long> client : firstReportDue.entrySet())
             if (client.getValue() <= now() && (reported.add(client.getKey()) || intervalElapsed))
                 connection.produce(client.getKey(), client.getKey().json(clusterId, intervalMs));
-        // The jitter spreads out processes that started together. It is up to half of the interval after the
-        // first successful sync, and up to a tenth after that.
+        if (!reported.isEmpty())
+            Log.PROCESS.recovered(logSource());
+        if (failures > 0)
+            nextIntervalRead = now(); // the read during the outage may have failed too
+        failures = 0;
         if (intervalElapsed)
-            nextSync = now() + intervalMs - ThreadLocalRandom.current().nextLong(intervalMs / (hasSucceeded ? 10 : 2));
+            scheduleSync();
         hasSucceeded = true;
-        failing = false;
+    }
+
+    private void scheduleSync() {
+        nextSync = now() + syncDelayMs(failures, hasSucceeded, intervalMs, ThreadLocalRandom.current().nextDouble());
+    }
+
+    /**
+     * Returns the time until the next sync. The first retry comes after 30 seconds at most, and every other sync
+     * after one interval. Jitter spreads out processes that started together: random, from 0 to 1, shortens the
+     * delay by up to half after the first successful sync, and by up to a tenth otherwise.
+     */
+    static long syncDelayMs(int failures, boolean succeededBefore, long intervalMs, double random) {
+        long delayMs = failures == 1 ? Math.min(RETRY_MS, intervalMs) : intervalMs;
+        double jitter = failures == 0 && !succeededBefore ? 0.5 : 0.1;
+        return delayMs - (long) (delayMs * jitter * random);
     }
 
     /** Logs a failure and schedules the next attempt. */
     private void handleFailure(Throwable e) {
         boolean notSetUp = e instanceof UnknownTopicOrPartitionException;
-        boolean isTransient = !notSetUp && (e instanceof IOException || e instanceof RetriableException);
-        // A first transient failure is retried soon. Other failures wait for the interval, except that a
-        // permanent failure waits an hour if no sync has ever succeeded.
-        nextSync = now() + (isTransient && !failing ? Math.min(RETRY_MS, intervalMs) : isTransient || hasSucceeded ? intervalMs : HOUR_MS);
-        failing = true;
+        failures++;
+        scheduleSync();
+        // The topics may have been recreated with another interval. A read on every retry would be too costly,
+        // because it starts at the beginning of the overrides topic.
+        if (failures == 1 || notSetUp)
+            nextIntervalRead = now();
         reported.clear(); // tombstones would fail too
         if (notSetUp)
-            Log.PROCESS.info("kcfg: this cluster is not set up: {} not found; run kcfg setup", e.getMessage());
+            Log.PROCESS.failed(logSource(), Level.INFO, "kcfg: this cluster is not set up: " + e.getMessage() + " not found; run kcfg setup");
         else // the messages of other exceptions may quote the configuration
-            Log.PROCESS.warn("kcfg: could not report; the clients keep running: {}",
-                isTransient || e instanceof ApiException || e instanceof LinkageError ? e.toString() : e.getClass().getName());
+            Log.PROCESS.failed(logSource(), Level.WARN, "kcfg: could not report; the clients keep running: "
+                + (e instanceof IOException || e instanceof ApiException || e instanceof LinkageError ? e.toString() : e.getClass().getName()));
+    }
+
+    /** Identifies the connection settings without retaining credentials. A later Cluster with the same settings has the same source. */
+    private int logSource() {
+        return connectionConfigs.hashCode();
     }
 }

@@ -10,6 +10,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
@@ -43,7 +44,7 @@ final class Connection {
     private static final Pattern INTERVAL = Pattern.compile("\"intervalMs\":([1-9]\\d{3,7})[,}]");
 
     private final AbstractConfig config;
-    private final List<String> seeds;
+    private final List<String> seeds; // the seed to ask next comes first
     private Selector selector;
     private String connectedAddress; // null while disconnected
     private String clusterId, reportsTopic, leader;
@@ -55,6 +56,7 @@ final class Connection {
         resolved.remove("config.providers"); // the client has already resolved the variables in configs
         config = new AbstractConfig(AdminClientConfig.configDef(), resolved, false);
         seeds = new ArrayList<>(config.getList("bootstrap.servers"));
+        Collections.shuffle(seeds);
         selector = newSelector();
     }
 
@@ -82,8 +84,8 @@ final class Connection {
     }
 
     /** Chooses a partition of the reports topic and finds its leader. Returns the cluster ID. */
-    String choosePartition(String topic) throws IOException, InterruptedException {
-        Map<Integer, String> leaders = fetchLeaders(reportsTopic = topic);
+    String choosePartition(String topic, boolean isRetry) throws IOException, InterruptedException {
+        Map<Integer, String> leaders = fetchLeaders(reportsTopic = topic, isRetry);
         if (!leaders.containsKey(partition)) {
             partition = new ArrayList<>(leaders.keySet()).get((int) (Math.random() * leaders.size()));
             overridesOffset = 0; // the topics may have been recreated
@@ -92,18 +94,31 @@ final class Connection {
         return clusterId;
     }
 
-    /** Returns the leader's address for each partition of the topic that has a leader. */
-    private Map<Integer, String> fetchLeaders(String topic) throws IOException, InterruptedException {
-        Collections.shuffle(seeds);
-        ByteBuffer in = null;
-        // Try the last known leader (i is -1), and then up to three seeds.
-        for (int i = leader == null ? 0 : -1; in == null; i++)
+    /**
+     * Asks one broker for the topic's metadata, and asks the next only if that broker is unreachable. A regular
+     * sync starts with the last known leader. Retries take turns among the seeds, so that a single faulty broker
+     * cannot fail them all.
+     */
+    private ByteBuffer requestMetadata(String topic, boolean isRetry) throws IOException, InterruptedException {
+        List<String> addresses = new ArrayList<>(seeds);
+        if (leader != null)
+            addresses.add(isRetry ? addresses.size() : 0, leader);
+        IOException unreachable = new IOException("bootstrap.servers is empty");
+        for (String address : new LinkedHashSet<>(addresses)) {
+            if (seeds.indexOf(address) == 0)
+                Collections.rotate(seeds, -1);
             try {
-                in = sendRequest(i < 0 ? leader : seeds.get(i), putString(newRequest(METADATA, 4).putInt(1), topic).put((byte) 0)); // no auto-creation
+                return sendRequest(address, putString(newRequest(METADATA, 4).putInt(1), topic).put((byte) 0)); // no auto-creation
             } catch (IOException e) {
-                if (i + 1 == Math.min(3, seeds.size()))
-                    throw e;
+                unreachable = e;
             }
+        }
+        throw unreachable;
+    }
+
+    /** Returns the leader's address for each partition of the topic that has a leader. */
+    private Map<Integer, String> fetchLeaders(String topic, boolean isRetry) throws IOException, InterruptedException {
+        ByteBuffer in = requestMetadata(topic, isRetry);
         Map<Integer, String> brokers = new HashMap<>(), leaders = new HashMap<>();
         for (int n = skip(in, 4).getInt(); n > 0; n--) { // skip the throttle time
             brokers.put(in.getInt(), readString(in) + ":" + in.getInt());
@@ -150,7 +165,7 @@ final class Connection {
      * ignoring aborted transactions. Returns intervalMs if no such header was written since the previous call.
      */
     long readInterval(String topic, long intervalMs) throws IOException, InterruptedException {
-        String address = fetchLeaders(topic).get(0);
+        String address = fetchLeaders(topic, false).get(0);
         long offset = overridesOffset, latestIntervalMs = intervalMs;
         overridesOffset = 0; // after an error, the next call reads from the beginning
         for (long previousOffset = -1; offset > previousOffset;) {

@@ -2,11 +2,13 @@
 package examples_test
 
 import (
+	"context"
 	"flag"
 	"fmt"
 	"go/doc/comment"
 	"go/parser"
 	"go/token"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,8 +31,8 @@ var expectedOutput = map[string][]string{
 		`polled[^\n]*session.timeout.ms=60000.*session.timeout.ms: applied, effective value 60000`,
 		`session.timeout.ms: applied, effective value 60000.*billing +ANONYMOUS`,
 	},
-	"producer":     {`pushed[^\n]*orders-api.*acks: applied, effective value 1`},
-	"quickstart":   {`TIMED_OUT.*TIMED_OUT.*withheld orders.db.password.*ms=45000.*Produce acks=all.*OK\n$`},
+	"producer":     {`pushed[^\n]*orders-api.*acks: applied, effective value all`},
+	"quickstart":   {`TIMED_OUT.*TIMED_OUT.*withheld orders.db.password.*ms=45000.*Produce acks=1.*Produce acks=all.*OK\n$`},
 	"sensitive":    {`orders.release may leave the process.*orders.db.password`},
 	"tuning":       {`codec snappy.*codec zstd[^\n]*largest fetch \d{1,2} records`},
 	"transactions": {`pushed[^\n]*client.id=receipts.*committed: true`},
@@ -61,7 +63,25 @@ func TestEveryExampleWorksAsItsHeaderSays(t *testing.T) {
 				awaitOutput(t, expectedOutput[name][i], s.outputs...)
 			})
 		}
+		if strings.Contains(blocks[0], "kcfg broker") {
+			t.Run(name+" without a broker", func(t *testing.T) {
+				t.Parallel()
+				assertFailsWithoutBroker(t, filepath.Join(bin, name))
+			})
+		}
 	}
+}
+
+func assertFailsWithoutBroker(t *testing.T, program string) {
+	t.Helper()
+	silent, err := net.Listen("tcp", "127.0.0.1:0") // never responds
+	require.NoError(t, err)
+	defer silent.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 45*time.Second)
+	defer cancel()
+	out, err := exec.CommandContext(ctx, program, "-brokers", silent.Addr().String()).CombinedOutput()
+	require.EqualError(t, err, "exit status 1", "%s", out)
+	assert.Contains(t, string(out), `start one with "go run ./cmd/kcfg broker`)
 }
 
 func commandBlocks(t *testing.T, file string) (blocks []string) {

@@ -36,6 +36,11 @@ func run(ctx context.Context, brokers string) error {
 		return err
 	}
 	defer cl.Close()
+	startCtx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if err := cl.Ping(startCtx); err != nil {
+		return fmt.Errorf(`no broker at %s: %w; start one with "go run ./cmd/kcfg broker --demo"`, brokers, err)
+	}
 	adm, err := admin.New(cl)
 	if err != nil {
 		return err

@@ -69,9 +69,14 @@ func main() {
 	}
 	defer cl.Close()
 
+	startCtx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if err := cl.Ping(startCtx); err != nil {
+		log.Fatalf(`no broker at %s: %v; start one with "go run ./cmd/kcfg broker"`, *brokers, err)
+	}
 	// Refresh is optional. It reports now, so that "kcfg clients" lists the consumer from here on.
 	// The Failed hook logs an error.
-	_ = cl.Refresh(ctx)
+	_ = cl.Refresh(startCtx)
 	fmt.Printf("consuming %q with a configured session timeout of %v\n", *topic, *sessionTimeout)
 	for ctx.Err() == nil {
 		fetches := cl.PollFetches(ctx)

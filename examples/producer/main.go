@@ -1,11 +1,11 @@
-// This producer reports its configuration and accepts an override of acks while it runs. Run each
-// command in its own terminal:
+// This producer is configured with acks=1, which can lose records in a failover. An operator raises
+// acks to all while the producer runs. Run each command in its own terminal:
 //
 //	go run ./cmd/kcfg broker      # keeps running
 //	go run ./examples/producer    # keeps running
-//	go run ./cmd/kcfg alter --user ANONYMOUS --client-id orders-api --set acks=1 --yes
+//	go run ./cmd/kcfg alter --user ANONYMOUS --client-id orders-api --set acks=all --yes
 //
-// Within a few seconds, the producer prints "acks: applied, effective value 1".
+// Within a few seconds, the producer prints "acks: applied, effective value all".
 package main
 
 import (
@@ -37,7 +37,8 @@ func main() {
 			kgo.ClientID("orders-api"),
 			kgo.DefaultProduceTopic(*topic),
 			kgo.AllowAutoTopicCreation(),
-			kgo.DisableIdempotentWrite(), // an idempotent producer needs acks=all
+			kgo.RequiredAcks(kgo.LeaderAck()),
+			kgo.DisableIdempotentWrite(), // kgo requires this for acks=1
 			// Poll for overrides every 2 seconds. The default is 5 minutes.
 			kgo.MetadataMinAge(time.Second),
 			kgo.MetadataMaxAge(2 * time.Second),
@@ -56,6 +57,15 @@ func main() {
 		log.Fatal(err)
 	}
 	defer cl.Close()
+
+	startCtx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if err := cl.Ping(startCtx); err != nil {
+		log.Fatalf(`no broker at %s: %v; start one with "go run ./cmd/kcfg broker"`, *brokers, err)
+	}
+	// Poll now, so that the first record already uses a stored override. After an error, which the
+	// Failed hook logs, the producer starts with acks=1 and kcfg retries in the background.
+	_ = cl.Refresh(startCtx)
 
 	fmt.Printf("producing one record per second to %q\n", *topic)
 	for n := 0; ctx.Err() == nil; n++ {

@@ -23,7 +23,8 @@ func newProducer(brokers []string) (*client.Client, error) {
 			kgo.SeedBrokers(brokers...),
 			kgo.ClientID("orders-api"),
 			kgo.DefaultProduceTopic("orders"),
-			kgo.DisableIdempotentWrite(), // an idempotent producer keeps acks=all
+			kgo.RequiredAcks(kgo.LeaderAck()),
+			kgo.DisableIdempotentWrite(), // kgo requires this for acks=1
 			kgo.MetadataMinAge(time.Second),
 			kgo.MetadataMaxAge(pollInterval),
 		},

@@ -66,15 +66,15 @@ func runWithRPCs(ctx context.Context) {
 	b.show(ctx, consumerID, "DescribeClientConfigs")
 	b.show(ctx, consumerID, "JoinGroup session.timeout.ms=60000")
 
-	fmt.Println("\n4. The operator overrides acks.")
-	b.alter(ctx, producerID, admin.Alteration{Set: map[string]string{dynconfig.Acks: "1"}})
+	fmt.Println("\n4. The operator raises acks from 1 to all.")
+	b.alter(ctx, producerID, admin.Alteration{Set: map[string]string{dynconfig.Acks: "all"}})
 	b.show(ctx, producerID, "DescribeClientConfigs .*acks")
-	b.show(ctx, producerID, "Produce acks=1")
+	b.show(ctx, producerID, "Produce acks=all")
 
 	fmt.Println("\n5. The operator removes the override, and acks returns to its configured value.")
 	b.alter(ctx, producerID, admin.Alteration{Delete: []string{dynconfig.Acks}})
 	b.show(ctx, producerID, "DescribeClientConfigs .*no overrides")
-	b.show(ctx, producerID, "Produce acks=all")
+	b.show(ctx, producerID, "Produce acks=1")
 }
 
 func runWithTopics(ctx context.Context) {
@@ -87,12 +87,12 @@ func runWithTopics(ctx context.Context) {
 	producer, err := newProducer(b.Addrs())
 	check(err)
 	defer start(ctx, producer, produce)()
-	b.show(ctx, producerID, "Produce acks=all to orders")
+	b.show(ctx, producerID, "Produce acks=1 to orders")
 	b.show(ctx, producerID, "Produce .* to _kcfg_clients")
-	b.alter(ctx, producerID, admin.Alteration{Set: map[string]string{dynconfig.Acks: "1"}})
+	b.alter(ctx, producerID, admin.Alteration{Set: map[string]string{dynconfig.Acks: "all"}})
 	b.show(ctx, operatorID, "Produce .* to _kcfg_dynamic_configs")
 	b.show(ctx, producerID, "Fetch from _kcfg_dynamic_configs")
-	b.show(ctx, producerID, "Produce acks=1 to orders")
+	b.show(ctx, producerID, "Produce acks=all to orders")
 }
 
 func check(err error) {

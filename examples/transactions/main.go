@@ -15,6 +15,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -51,6 +52,11 @@ func run(ctx context.Context, brokers string) error {
 		return err
 	}
 	defer session.Close()
+	startCtx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if err := session.Client().Ping(startCtx); err != nil {
+		return fmt.Errorf(`no broker at %s: %w; start one with "go run ./cmd/kcfg broker"`, brokers, err)
+	}
 
 	for {
 		fetches := session.PollFetches(ctx)

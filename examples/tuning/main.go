@@ -47,6 +47,11 @@ func main() {
 		log.Fatal(err)
 	}
 	defer producer.Close()
+	startCtx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	if err := producer.Ping(startCtx); err != nil {
+		log.Fatalf(`no broker at %s: %v; start one with "go run ./cmd/kcfg broker"`, *brokers, err)
+	}
 	consumer, err := client.New(
 		withCommonOpts(kgo.ClientID("tuning-consumer"), kgo.ConsumeTopics(topic), kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())),
 		client.AcceptOverrides(dynconfig.FetchMaxBytes, dynconfig.MaxPartitionFetchBytes),

@@ -20,6 +20,7 @@ import (
 // which client calls them. So in OnNewClient, the agent takes the place of the Reporter or Plugin in
 // that client's own list of hooks.
 type baseHook struct {
+	agentFinder
 	owner            kgo.Hook // the Reporter or Plugin
 	opts             *options
 	selfTest         func() error
@@ -126,6 +127,7 @@ func (h *baseHook) register(cl *kgo.Client, replaceHook bool) (a *agent, isNew b
 	// A client can end without OnClientClosed, for example when its kgo.WithContext is canceled.
 	maps.DeleteFunc(h.agents, func(_ *kgo.Client, other *agent) bool { return other.isClosed() })
 	h.agents[cl] = a
+	h.enableProbe(a)
 	h.clientCount++
 	return a, true
 }

@@ -27,9 +27,6 @@ func ExampleCluster() {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	if err := cl.Ping(context.Background()); err != nil { // a client reports after it connects
-		t.Fatal(err)
-	}
 
 	_, reported := cluster.Report(cl.Client).Config("db.password")
 	fmt.Println("db.password reported:", reported)

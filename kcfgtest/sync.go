@@ -1,0 +1,138 @@
+package kcfgtest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/probe"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// Report makes the client sync and returns its report, never that of another client with the same
+// client ID. The report shows exactly what leaves the process, after the sensitive filter. If the
+// client cannot report, Report fails the test.
+func (c *Cluster) Report(cl *kgo.Client) *pushconfig.Report {
+	c.t.Helper()
+	agent := c.agentOf(cl)
+	before := agent.Snapshot()
+	if !before.Reports {
+		c.t.Fatal("kcfgtest: the client sends no reports; remove client.DisableConfigsPush")
+	}
+	adm := c.setUp(before.TopicsPrefix)
+	start := time.Now()
+	var report *pushconfig.Report
+	c.syncUntil(agent, "the client's report did not arrive", func(s probe.Snapshot) bool {
+		reports, err := adm.Reports(context.Background())
+		if err != nil {
+			c.t.Fatal("kcfgtest: ", err)
+		}
+		for _, r := range reports.Clients {
+			if r.Instance == s.Instance && s.Reported.After(start) {
+				report = &r.Report
+				return true
+			}
+		}
+		return false
+	})
+	return report
+}
+
+// Override sets an override for the client's user and client ID, makes the client sync, and returns
+// the override's state. A pending override takes effect with the next request that carries the value.
+// An empty value removes the override. If the client cannot receive the override, Override fails the
+// test.
+func (c *Cluster) Override(cl *kgo.Client, key, value string) pushconfig.Override {
+	c.t.Helper()
+	agent := c.agentOf(cl)
+	before := agent.Snapshot()
+	adm := c.setUp(before.TopicsPrefix)
+	alteration := admin.Alteration{Delete: []string{key}}
+	if value != "" {
+		if !before.Polls {
+			c.t.Fatal("kcfgtest: the client accepts no overrides: ", cmp.Or(before.DisabledReason, errOnlyReports))
+		}
+		n, err := dynconfig.Parse(key, value)
+		if err != nil {
+			c.t.Fatal("kcfgtest: ", err)
+		}
+		value = dynconfig.Text(key, n) // the client receives acks=-1 as all
+		alteration = admin.Alteration{Set: map[string]string{key: value}}
+	}
+	const failure = "the client did not receive the override"
+	if before.User == "" { // the first sync identifies the user
+		c.syncUntil(agent, failure, func(s probe.Snapshot) bool { return s.User != "" || value == "" })
+	}
+	id, _ := cl.OptValue(kgo.ClientID).(string)
+	alteration.Entity = dynconfig.User(cmp.Or(agent.Snapshot().User, "ANONYMOUS")).Client(id)
+	if _, err := adm.AlterOverrides(context.Background(), admin.Change{By: "kcfgtest"}, alteration); err != nil {
+		c.t.Fatal("kcfgtest: ", err)
+	}
+	var state pushconfig.Override
+	c.syncUntil(agent, failure, func(s probe.Snapshot) bool {
+		state = pushconfig.Override{}
+		for _, o := range s.Overrides {
+			if o.Key == key {
+				state = o
+			}
+		}
+		return state.Value == value
+	})
+	return state
+}
+
+var (
+	errOnlyReports  = errors.New("it has a Reporter, or client.AcceptOverrides without keys; use client.New or a Plugin that accepts the key")
+	errOtherCluster = errors.New("the client syncs with another cluster")
+)
+
+// agentOf returns the agent of an open client, or fails the test.
+func (c *Cluster) agentOf(cl *kgo.Client) probe.Agent {
+	c.t.Helper()
+	if cl.Context().Err() != nil {
+		c.t.Fatal("kcfgtest: the client is closed")
+	}
+	agent := probe.Find(cl)
+	if agent == nil {
+		c.t.Fatal("kcfgtest: the client does not use kcfg, or KCFG_DISABLED=true turns kcfg off; " +
+			"create the client with Cluster.Opts and client.New, a Plugin or a Reporter with valid options, and unset KCFG_DISABLED")
+	}
+	if agent.Snapshot().RPCOnly {
+		c.t.Fatal("kcfgtest: the client has client.TransportRPC, but this cluster has only the topics; use NewBroker")
+	}
+	return agent
+}
+
+const (
+	// syncPause precedes each sync, so that virtual time advances in a test that calls Report in a loop.
+	syncPause = 50 * time.Millisecond
+	// syncTimeout is how long to wait for a client that has lost its connection.
+	syncTimeout = 30 * time.Second
+)
+
+// syncUntil makes the agent sync until done returns true. If another sync cannot help, it fails the
+// test with the failure message and the cause.
+func (c *Cluster) syncUntil(agent probe.Agent, failure string, done func(probe.Snapshot) bool) {
+	c.t.Helper()
+	deadline := time.Now().Add(syncTimeout)
+	for attempt := 1; ; attempt++ {
+		<-time.After(syncPause)
+		err := agent.Sync(context.Background())
+		s := agent.Snapshot()
+		if done(s) {
+			return
+		}
+		// Always retry once, because a scheduled sync that began before the topics existed can
+		// overwrite the result of the first attempt.
+		lostConnection := errors.Is(err, control.ErrNoBroker) && len(s.Client.DiscoveredBrokers()) > 0
+		if attempt > 1 && (!lostConnection || time.Now().After(deadline)) {
+			c.t.Fatalf("kcfgtest: %s: %v; check that the client has the options of Cluster.Opts", failure, cmp.Or(err, errOtherCluster))
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -20,13 +21,22 @@ func testSettings() settings {
 
 // Add each key that may be reported to want. This test needs only package sensitive.
 func TestOnlyTheseConfigurationsLeaveTheProcess(t *testing.T) {
-	clean, _ := sensitive.Filter(configs(testSettings())...)
+	clean, withheld := sensitive.Filter(configs(testSettings())...)
 	var got []string
 	for _, c := range clean {
 		got = append(got, c.Entry().Key)
 	}
 	if want := []string{"orders.release"}; !slices.Equal(got, want) {
 		t.Errorf("%v leave the process, want %v", got, want)
+	}
+	// Check the reasons too, because an entry with a wrong Type is withheld even if it is harmless.
+	reasons := make(map[string]sensitive.Reason)
+	for _, h := range withheld {
+		reasons[h.Key] = h.Reason
+	}
+	wantReasons := map[string]sensitive.Reason{"orders.registry.url": sensitive.ReasonValue, "orders.db.password": sensitive.ReasonType}
+	if !maps.Equal(reasons, wantReasons) {
+		t.Errorf("withheld %v, want %v", reasons, wantReasons)
 	}
 }
 
@@ -42,9 +52,6 @@ func TestNoSecretIsInTheReport(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer cl.Close()
-	if err := cl.Ping(t.Context()); err != nil {
-		t.Fatal(err)
-	}
 	r := c.Report(cl)
 	if _, ok := r.Config("orders.release"); !ok {
 		t.Error("orders.release is not reported")

@@ -15,7 +15,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// This test takes a few seconds, because it checks that the cluster also works in real time.
+// This test takes real time, because it checks that the cluster also works in real time.
 func TestClusterReturnsReportsAndOverrideStates(t *testing.T) {
 	checkReportAndOverride(t)
 }

@@ -29,12 +29,15 @@ func (c *Cluster) Report(cl *kgo.Client) *pushconfig.Report {
 	start := time.Now()
 	var report *pushconfig.Report
 	c.syncUntil(agent, "the client's report did not arrive", func(s probe.Snapshot) bool {
+		if !s.Reported.After(start) {
+			return false
+		}
 		reports, err := adm.Reports(context.Background())
 		if err != nil {
 			c.t.Fatal("kcfgtest: ", err)
 		}
 		for _, r := range reports.Clients {
-			if r.Instance == s.Instance && s.Reported.After(start) {
+			if r.Instance == s.Instance {
 				report = &r.Report
 				return true
 			}
@@ -111,6 +114,7 @@ func (c *Cluster) agentOf(cl *kgo.Client) probe.Agent {
 
 const (
 	// syncPause precedes each sync, so that virtual time advances in a test that calls Report in a loop.
+	// The pause grows with each retry.
 	syncPause = 50 * time.Millisecond
 	// syncTimeout is how long to wait for a client that has lost its connection.
 	syncTimeout = 30 * time.Second
@@ -122,7 +126,7 @@ func (c *Cluster) syncUntil(agent probe.Agent, failure string, done func(probe.S
 	c.t.Helper()
 	deadline := time.Now().Add(syncTimeout)
 	for attempt := 1; ; attempt++ {
-		<-time.After(syncPause)
+		<-time.After(time.Duration(attempt) * syncPause)
 		err := agent.Sync(context.Background())
 		s := agent.Snapshot()
 		if done(s) {

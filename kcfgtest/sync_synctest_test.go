@@ -91,8 +91,8 @@ func TestOverrideSupportsEveryClientThatPolls(t *testing.T) {
 		"TopicsPrefix":       {"orders", client.TopicsPrefix("team.")},
 		"withheld client ID": {"password=hunter2", client.PushKeys()},
 	} {
-		// After a minute, a client with a prefix has found no topics and stopped syncing.
-		for _, age := range []time.Duration{0, time.Minute} {
+		// After a few seconds, a client with a prefix has already failed to find its topics.
+		for _, age := range []time.Duration{0, 5 * time.Second} {
 			runInBubble(t, fmt.Sprint(name, " after ", age), func(t *testing.T) {
 				c := kcfgtest.New(t)
 				cl := newClient(t, c.Opts(kgo.ClientID(tc.clientID)), newPlugin(t, tc.opt))

@@ -75,10 +75,6 @@ func (c *Cluster) setUp(prefix string) *admin.Client {
 	if err != nil {
 		c.t.Fatal("kcfgtest: ", err)
 	}
-	// Setup creates the reports topic first. A running client that found only that topic would
-	// assume a reports-only cluster, and miss its overrides.
-	// The topic may exist already, and Setup reports any other error.
-	_ = c.kfake.CreateTopic(control.DefaultNames(prefix).Overrides, 1, nil)
 	if _, err := adm.Setup(context.Background(), admin.Setup{Interval: syncInterval}); err != nil {
 		c.t.Fatal("kcfgtest: ", err)
 	}

@@ -19,7 +19,7 @@ type OverridesLog struct {
 	All     []dynconfig.Override // sorted by entity and key; includes removed overrides
 	Skipped int                  // the number of invalid records
 	History []dynconfig.Event    // oldest first; empty on the RPC transport
-	End     int64                // the next offset to read
+	End     int64                // where the topic ended
 	RPC     bool                 // whether the overrides were read over the RPCs
 	User    string               // the user who read the overrides
 }
@@ -62,7 +62,7 @@ func (s *Session) ReadLog(ctx context.Context) (OverridesLog, error) {
 		All:     l.sortedOverrides(),
 		Skipped: l.skipCount,
 		History: slices.Clone(l.history),
-		End:     l.nextOffset,
+		End:     l.cursor.end,
 		RPC:     s.Transport() == RPC,
 		User:    s.User(),
 	}

@@ -30,9 +30,9 @@ type overridesLog struct {
 	recreated    bool // this reader has seen the topic with another ID
 	headerCopied bool // the header was written outside a transaction, which kcfg never does
 
-	nextOffset int64
-	header     *dynconfig.Header
-	latest     map[dynconfig.Target]dynconfig.Override
+	cursor cursor
+	header *dynconfig.Header
+	latest map[dynconfig.Target]dynconfig.Override
 
 	history         []dynconfig.Event // kept only for admin clients
 	lastTransaction transactionKey    // the transaction of the last event in history
@@ -57,67 +57,66 @@ type transactionKey struct {
 
 // read reads up to the topic's current end. wanted selects the overrides to keep; if it is nil, read keeps
 // all overrides and the history. After an error, the next call continues where this call stopped.
-func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, cluster string, wanted func(dynconfig.Entity, string) bool) error {
-	for end := int64(-1); end < 0 || l.nextOffset < end; {
-		records, next, lastStableOffset, skipErr, err := fetch(ctx, leader, t, 0, l.nextOffset, maxFetchBytes, readCommitted)
-		if errors.Is(err, kerr.OffsetOutOfRange) {
-			start, err := offsetAt(ctx, leader, t, 0, earliest)
-			if err != nil {
-				return err
-			}
-			*l = overridesLog{
-				cluster:    l.cluster,
-				topicID:    l.topicID,
-				user:       l.user,
-				recreated:  l.recreated,
-				nextOffset: start,
-				skipCount:  l.skipCount,
-			}
-			continue
+func (l *overridesLog) read(ctx context.Context, leader *broker, t *topic, wanted func(dynconfig.Entity, string) bool) error {
+	if t.idString() == "" && l.cursor.last == (batch{}) {
+		l.cursor = cursor{} // the topic was empty, so nothing shows whether it has been recreated since
+	}
+	for {
+		err := l.cursor.read(ctx, leader, t, 0, func(records []*kgo.Record, skipErr error) { l.addRecords(records, skipErr, wanted) })
+		if !errors.Is(err, kerr.OffsetOutOfRange) {
+			return err
 		}
+		start, err := offsetAt(ctx, leader, t, 0, earliest)
 		if err != nil {
 			return err
 		}
-		if end < 0 {
-			end = lastStableOffset
+		*l = overridesLog{
+			cluster:   l.cluster,
+			topicID:   l.topicID,
+			user:      l.user,
+			recreated: l.recreated,
+			cursor:    cursor{next: start},
+			skipCount: l.skipCount,
 		}
-		if skipErr != nil {
-			l.skip(l.nextOffset, skipErr)
-		}
-		for _, r := range records {
-			h, o, err := dynconfig.ParseRecord(cluster, r.Key, r.Value, wanted)
-			switch {
-			case err != nil:
-				l.skip(r.Offset, err)
-			case h != nil:
-				if l.header != nil && l.header.Interval() > h.Interval() {
-					l.previousInterval = l.header.Interval()
-					l.previousUntil = r.Timestamp
-				}
-				if l.header != nil && l.header.Interval() != h.Interval() {
-					knownAt := r.Timestamp.Add(l.header.Interval())
-					if knownAt.After(l.intervalKnownAt) {
-						l.intervalKnownAt = knownAt
-					}
-				}
-				l.header = h
-				l.headerCopied = !r.Attrs.IsTransactional()
-				l.changedAt = appendTime(r)
-				if wanted == nil {
-					l.addToHistory(r, dynconfig.Event{By: h.By, Reason: h.Reason, Header: h})
-				}
-			case o != nil:
-				l.inheritOrigin(o)
-				l.store(r.Offset, *o)
-				l.changedAt = appendTime(r)
-				if wanted == nil {
-					l.addToHistory(r, dynconfig.Event{By: o.By, Reason: o.Reason, Overrides: []dynconfig.Override{*o}})
+	}
+}
+
+// addRecords stores the headers and the wanted overrides of one Fetch response.
+func (l *overridesLog) addRecords(records []*kgo.Record, skipErr error, wanted func(dynconfig.Entity, string) bool) {
+	if skipErr != nil {
+		l.skip(l.cursor.next, skipErr)
+	}
+	for _, r := range records {
+		h, o, err := dynconfig.ParseRecord(l.cluster, r.Key, r.Value, wanted)
+		switch {
+		case err != nil:
+			l.skip(r.Offset, err)
+		case h != nil:
+			if l.header != nil && l.header.Interval() > h.Interval() {
+				l.previousInterval = l.header.Interval()
+				l.previousUntil = r.Timestamp
+			}
+			if l.header != nil && l.header.Interval() != h.Interval() {
+				knownAt := r.Timestamp.Add(l.header.Interval())
+				if knownAt.After(l.intervalKnownAt) {
+					l.intervalKnownAt = knownAt
 				}
 			}
+			l.header = h
+			l.headerCopied = !r.Attrs.IsTransactional()
+			l.changedAt = appendTime(r)
+			if wanted == nil {
+				l.addToHistory(r, dynconfig.Event{By: h.By, Reason: h.Reason, Header: h})
+			}
+		case o != nil:
+			l.inheritOrigin(o)
+			l.store(r.Offset, *o)
+			l.changedAt = appendTime(r)
+			if wanted == nil {
+				l.addToHistory(r, dynconfig.Event{By: o.By, Reason: o.Reason, Overrides: []dynconfig.Override{*o}})
+			}
 		}
-		l.nextOffset = next
 	}
-	return nil
 }
 
 // inheritOrigin copies the origin of an unchanged permanent value from the previous record to o, if o has

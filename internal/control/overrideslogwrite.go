@@ -98,11 +98,11 @@ func (t *topic) checkClock(ctx context.Context, leader *broker, offset int64) er
 	// The trial's end was computed from leader.clock. Note how far that clock is ahead of the local clock now,
 	// because fetch may adjust it.
 	clockOffset := time.Until(leader.clock.Now())
-	records, _, _, _, err := fetch(ctx, leader, t, 0, offset, 1, readUncommitted)
-	if err != nil || len(records) == 0 {
+	f, err := fetch(ctx, leader, t, 0, fetchOptions{from: offset, maxBytes: 1, uncommitted: true})
+	if err != nil || len(f.records) == 0 {
 		return err
 	}
-	if skew := (time.Since(records[0].Timestamp) + clockOffset).Round(time.Second); skew.Abs() > maxClockSkew {
+	if skew := (time.Since(f.records[0].Timestamp) + clockOffset).Round(time.Second); skew.Abs() > maxClockSkew {
 		return fmt.Errorf("the local clock differs by %v from the brokers' clock, which ends trials; correct the clock, or grant this user Describe on the cluster", skew)
 	}
 	return nil

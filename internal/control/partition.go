@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -76,28 +77,61 @@ func produce(ctx context.Context, leader *broker, t *topic, partition int32, r k
 	return got.BaseOffset, t.codeError("Produce", "Write", got.ErrorCode)
 }
 
-// The isolation levels of fetch.
+// A broker may answer a Fetch without records although the partition has more. The same response means that
+// compaction has removed the partition's last records, so fetch repeats the request before it accepts that.
 const (
-	readUncommitted = 0
-	readCommitted   = 1
+	emptyFetchRetries = 3
+	emptyFetchWait    = 500 * time.Millisecond // how long the broker may wait for records at each retry
 )
 
-// fetch reads records from a partition, starting at the offset from. It also returns the next offset to
-// fetch, and the last stable offset as end. If a batch cannot be decoded, fetch skips the batch and returns
-// the cause as skipErr.
-func fetch(ctx context.Context, leader *broker, t *topic, partition int32, from int64, maxBytes int32, isolation int8) (records []*kgo.Record, next, end int64, skipErr, err error) {
+// fetchOptions selects what fetch reads.
+type fetchOptions struct {
+	from        int64
+	maxBytes    int32
+	uncommitted bool
+	knownEnd    int64 // an empty response is not retried if the partition still ends here
+}
+
+// fetched is the result of fetch.
+type fetched struct {
+	records []*kgo.Record
+	next    int64 // the next offset to fetch, which is fetchOptions.from if the response was empty
+	end     int64 // the last stable offset, or the high watermark for an uncommitted read
+	skipErr error // why a batch that could not be decoded was skipped
+	batches []batch
+	byName  bool // the request named the topic instead of giving its ID
+}
+
+// fetch reads records from a partition.
+func fetch(ctx context.Context, leader *broker, t *topic, partition int32, o fetchOptions) (fetched, error) {
+	f, err := fetchOnce(ctx, leader, t, partition, o, 0)
+	for range emptyFetchRetries {
+		if err != nil || f.next > o.from || f.end <= o.from || f.end == o.knownEnd {
+			break
+		}
+		f, err = fetchOnce(ctx, leader, t, partition, o, emptyFetchWait)
+	}
+	return f, err
+}
+
+func fetchOnce(ctx context.Context, leader *broker, t *topic, partition int32, o fetchOptions, wait time.Duration) (fetched, error) {
 	req := kmsg.NewPtrFetchRequest()
-	req.MinBytes = 0
-	req.MaxBytes = maxBytes
-	req.IsolationLevel = isolation
+	if wait > 0 {
+		req.MinBytes = 1
+		req.MaxWaitMillis = int32(wait.Milliseconds())
+	}
+	req.MaxBytes = o.maxBytes
+	if !o.uncommitted {
+		req.IsolationLevel = 1 // read committed
+	}
 	req.SessionEpoch = -1 // no fetch session
 	rt := kmsg.NewFetchRequestTopic()
 	rt.Topic = t.name
 	rt.TopicID = t.id
 	rp := kmsg.NewFetchRequestTopicPartition()
 	rp.Partition = partition
-	rp.FetchOffset = from
-	rp.PartitionMaxBytes = maxBytes
+	rp.FetchOffset = o.from
+	rp.PartitionMaxBytes = o.maxBytes
 	rt.Partitions = append(rt.Partitions, rp)
 	req.Topics = append(req.Topics, rt)
 	resp, err := req.RequestWith(ctx, leader)
@@ -105,38 +139,48 @@ func fetch(ctx context.Context, leader *broker, t *topic, partition int32, from 
 	for err == nil && resp.ErrorCode == 0 && resp.ThrottleMillis > 0 && len(resp.Topics) == 0 {
 		until := time.Now().Add(time.Duration(resp.ThrottleMillis) * time.Millisecond)
 		if deadline, ok := ctx.Deadline(); ok && deadline.Before(until) {
-			return nil, from, 0, nil, t.requestError("Fetch", &ThrottledError{until})
+			return fetched{}, t.requestError("Fetch", &ThrottledError{until})
 		}
 		resp, err = req.RequestWith(ctx, leader) // kgo waits for the end of the throttle
 	}
 	if err != nil {
-		return nil, from, 0, nil, t.requestError("Fetch", err)
+		return fetched{}, t.requestError("Fetch", err)
 	}
 	if err := t.codeError("Fetch", "Read", resp.ErrorCode); err != nil {
-		return nil, from, 0, nil, err
+		return fetched{}, err
 	}
 	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
-		return nil, from, 0, nil, t.requestError("Fetch", errInvalidResponse)
+		return fetched{}, t.requestError("Fetch", errInvalidResponse)
 	}
 	got := &resp.Topics[0].Partitions[0]
 	if err := t.codeError("Fetch", "Read", got.ErrorCode); err != nil {
-		return nil, from, 0, nil, err
+		return fetched{}, err
 	}
 	decompressor := &boundedDecompressor{Decompressor: leader.decompressor}
 	fp, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
-		Offset: from, IsolationLevel: kgo.ReadCommitted(), Topic: t.name, Partition: partition,
+		Offset: o.from, IsolationLevel: kgo.ReadCommitted(), Topic: t.name, Partition: partition,
 	}, got, decompressor, nil)
 	if n := len(fp.Records); n > 0 {
 		leader.clock.advanceToRecord(fp.Records[n-1])
 	}
+	const firstVersionWithTopicID = 13
+	f := fetched{
+		records: fp.Records,
+		next:    max(next, o.from),
+		end:     got.LastStableOffset,
+		batches: listBatches(got.RecordBatches),
+		byName:  resp.Version < firstVersionWithTopicID,
+	}
+	if o.uncommitted {
+		f.end = got.HighWatermark
+	}
 	if fp.Err != nil && !decompressor.stopped {
-		next = batchEnd(got.RecordBatches, next)
-		skipErr = fp.Err
+		f.skipErr = fp.Err
+		if i := slices.IndexFunc(f.batches, func(b batch) bool { return b.end > f.next }); i >= 0 {
+			f.next = f.batches[i].end
+		}
 	}
-	if len(got.RecordBatches) == 0 || next <= from {
-		next = max(from, got.LastStableOffset) // compaction has removed the records in between
-	}
-	return fp.Records, next, got.LastStableOffset, skipErr, nil
+	return f, nil
 }
 
 // boundedDecompressor stops after maxDecompressedBytes, which leaves the rest of the response for the next
@@ -158,23 +202,25 @@ func (b *boundedDecompressor) Decompress(src []byte, codec kgo.CompressionCodecT
 	return out, err
 }
 
-// batchEnd returns the first offset after the batch that contains offset.
-func batchEnd(batches []byte, offset int64) int64 {
+// batch identifies a record batch. The CRC covers the batch's timestamps, producer and records.
+type batch struct {
+	start, end int64 // the first offset, and the first offset after the batch
+	crc        uint32
+}
+
+// listBatches returns the batches of a Fetch response, including a truncated last batch.
+func listBatches(raw []byte) (batches []batch) {
 	// A batch starts with its first offset (8 bytes) and the length of the rest of the batch (4 bytes). The
 	// 4 bytes at lastDeltaAt hold its last offset, relative to the first.
-	const lastDeltaAt = 23
-	for len(batches) >= lastDeltaAt+4 {
-		end := int64(binary.BigEndian.Uint64(batches)) + int64(binary.BigEndian.Uint32(batches[lastDeltaAt:])) + 1
-		if end > offset {
-			return end
-		}
-		size := 12 + int64(binary.BigEndian.Uint32(batches[8:]))
-		if size > int64(len(batches)) {
-			break
-		}
-		batches = batches[size:]
+	const crcAt, lastDeltaAt = 17, 23
+	for len(raw) >= lastDeltaAt+4 {
+		start := int64(binary.BigEndian.Uint64(raw))
+		end := start + int64(binary.BigEndian.Uint32(raw[lastDeltaAt:])) + 1
+		batches = append(batches, batch{start, end, binary.BigEndian.Uint32(raw[crcAt:])})
+		size := 12 + int64(binary.BigEndian.Uint32(raw[8:]))
+		raw = raw[min(size, int64(len(raw))):]
 	}
-	return offset
+	return batches
 }
 
 // The special timestamps of ListOffsets, which select the start and the end of a partition.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"math"
 	"slices"
 	"time"
 
@@ -34,7 +33,7 @@ const minReportWindow = DefaultInterval + 30*time.Second
 // of silent clients.
 type partitionReports struct {
 	cluster      string
-	nextOffset   int64                     // the next offset to fetch
+	cursor       cursor
 	latest       map[string]ReceivedReport // by instance ID; nil before the first read
 	deregistered map[string]time.Time      // when each instance deregistered; an instance ID is never reused
 	undecoded    map[string]rawReport      // records newer than those in latest, by instance ID
@@ -62,7 +61,8 @@ func (p *partitionReports) update(ctx context.Context, s *Session, partition int
 	if err != nil {
 		return err
 	}
-	if p.latest == nil {
+	isFirstRead := p.latest == nil
+	if isFirstRead {
 		olderStartOffset, err := offsetAt(ctx, conn, t, partition, since.UnixMilli())
 		if err != nil {
 			return err
@@ -73,7 +73,7 @@ func (p *partitionReports) update(ctx context.Context, s *Session, partition int
 		}
 		*p = partitionReports{
 			cluster:      s.Cluster(),
-			nextOffset:   recentStartOffset,
+			cursor:       cursor{next: recentStartOffset},
 			olderNext:    olderStartOffset,
 			olderEnd:     recentStartOffset,
 			replaced:     make(map[int64]bool),
@@ -85,8 +85,11 @@ func (p *partitionReports) update(ctx context.Context, s *Session, partition int
 	p.dropBefore(since)
 	err = p.fetchAll(ctx, conn, t, partition)
 	p.decode()
-	if errors.Is(err, kerr.OffsetOutOfRange) { // retention deleted unread records, so start over
+	if errors.Is(err, kerr.OffsetOutOfRange) { // retention deleted records or the topic was recreated, so start over
 		*p = partitionReports{}
+		if !isFirstRead {
+			return p.update(ctx, s, partition, interval)
+		}
 		return t.requestError("Fetch", kerr.OffsetNotAvailable)
 	}
 	return err
@@ -94,22 +97,16 @@ func (p *partitionReports) update(ctx context.Context, s *Session, partition int
 
 // fetchAll fetches the new records, and then the older records that are not replaced.
 func (p *partitionReports) fetchAll(ctx context.Context, conn *broker, t *topic, partition int32) error {
-	for end := int64(math.MaxInt64); p.nextOffset < end; {
-		records, next, lastStableOffset, skipErr, err := fetch(ctx, conn, t, partition, p.nextOffset, maxFetchBytes, readCommitted)
-		if err != nil {
-			return err
-		}
-		p.addRecords(records, skipErr)
-		p.nextOffset = next
-		end = min(end, lastStableOffset)
+	if err := p.cursor.read(ctx, conn, t, partition, p.addRecords); err != nil {
+		return err
 	}
 	for n := p.nextOlderRange(); n > 0; n = p.nextOlderRange() {
-		records, next, _, skipErr, err := fetch(ctx, conn, t, partition, p.olderNext, n*typicalReportBytes, readCommitted)
-		if err != nil {
+		f, err := fetch(ctx, conn, t, partition, fetchOptions{from: p.olderNext, maxBytes: n * typicalReportBytes})
+		if err != nil || f.next == p.olderNext { // after an empty response, the next update tries again
 			return err
 		}
-		p.addRecords(slices.DeleteFunc(records, func(r *kgo.Record) bool { return r.Offset >= p.olderEnd }), skipErr)
-		p.olderNext = max(next, p.olderNext+1)
+		p.addRecords(slices.DeleteFunc(f.records, func(r *kgo.Record) bool { return r.Offset >= p.olderEnd }), f.skipErr)
+		p.olderNext = f.next
 	}
 	p.replaced = nil
 	return nil

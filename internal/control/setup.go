@@ -39,7 +39,7 @@ func (s *Session) SetHeader(ctx context.Context, by, reason string, change func(
 	h.Reason = reason
 	h.At = s.Now().UTC()
 	key, value := h.Encode()
-	return h, s.writeTransaction(ctx, t, l.nextOffset, false, record{key, value})
+	return h, s.writeTransaction(ctx, t, l.cursor.end, false, record{key, value})
 }
 
 // Restore passes the content of the overrides topic to prepare, and writes the header and the
@@ -64,7 +64,7 @@ func (s *Session) Restore(ctx context.Context, validateOnly bool, prepare func(O
 	// The header comes last, so that a reader cannot accept a new topic before it has every override.
 	header.TopicID = t.idString()
 	key, value := header.Encode()
-	return s.writeTransaction(ctx, t, l.nextOffset, false, append(records, record{key, value})...)
+	return s.writeTransaction(ctx, t, l.cursor.end, false, append(records, record{key, value})...)
 }
 
 // inspectOverridesTopic reads the whole overrides topic, which may have no header yet. If the topic is
@@ -91,7 +91,7 @@ func (s *Session) inspectOverridesTopic(ctx context.Context, mustExist bool) (*t
 	if conn, err = s.leader(t, 0); err != nil {
 		return nil, nil, err
 	}
-	if err := l.read(ctx, conn, t, found.cluster, nil); err != nil {
+	if err := l.read(ctx, conn, t, nil); err != nil {
 		return nil, nil, err
 	}
 	return t, l, l.checkUsable(t, found.cluster)

@@ -57,7 +57,7 @@ func (s *Session) readOverrides(ctx context.Context, wanted func(dynconfig.Entit
 		recreated := l.cluster == s.Cluster() && l.topicID != [16]byte{} && t.id != [16]byte{}
 		*l = overridesLog{cluster: s.Cluster(), topicID: t.id, user: l.user, recreated: recreated}
 	}
-	err = l.read(ctx, conn, t, s.Cluster(), wanted)
+	err = l.read(ctx, conn, t, wanted)
 	if l.header != nil {
 		s.interval.Store(int64(l.header.Interval()))
 	}

@@ -113,3 +113,30 @@ func TestAHeaderWithoutATopicIDSurvivesAnUpgradeButNotARecreatedTopic(t *testing
 	require.NoError(t, err)
 	require.NoError(t, running.Refresh(t.Context()))
 }
+
+func TestSetupAcceptsRedpandasTopicSettings(t *testing.T) {
+	for cluster, wantLeftOut := range map[string]int{"redpanda.0c1d": 0, "other": 3} {
+		c := testcluster.New(t, kfake.ClusterID(cluster)).Setup(admin.Setup{})
+		described := make(map[string][]kmsg.DescribeConfigsResponseResourceConfig)
+		for _, topic := range []string{reportsTopic, overridesTopic} {
+			configs := c.TopicInfo(topic).Configs
+			configs["compression.type"] = new("none")
+			for key, value := range configs {
+				if key != "min.insync.replicas" && key != "unclean.leader.election.enable" && key != "min.compaction.lag.ms" {
+					described[topic] = append(described[topic], kmsg.DescribeConfigsResponseResourceConfig{Name: key, Value: value})
+				}
+			}
+		}
+		c.ControlKey(kmsg.DescribeConfigs.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			asked := r.(*kmsg.DescribeConfigsRequest).Resources[0]
+			resource := kmsg.DescribeConfigsResponseResource{ResourceType: asked.ResourceType, ResourceName: asked.ResourceName, Configs: described[asked.ResourceName]}
+			return &kmsg.DescribeConfigsResponse{Version: r.GetVersion(), Resources: []kmsg.DescribeConfigsResponseResource{resource}}, nil, true
+		})
+		c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.IncrementalAlterConfigs}, Err: kerr.InvalidConfig, Count: -1})
+		result, err := c.Admin.Setup(t.Context(), admin.Setup{})
+		require.NoError(t, err)
+		assert.Equal(t, admin.TopicResult{Name: reportsTopic}, result.Topics[0])
+		assert.Len(t, result.Topics[1].LeftOut, wantLeftOut, cluster)
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -27,6 +28,11 @@ type topicPlan struct {
 
 // topicConfig is a desired topic setting. cost describes the consequence if the setting cannot be applied.
 type topicConfig struct{ key, value, cost string }
+
+// isSetIn reports whether a topic's configs have the setting. Redpanda spells "uncompressed" as "none".
+func (c topicConfig) isSetIn(configs map[string]string) bool {
+	return configs[c.key] == c.value || c.value == "uncompressed" && configs[c.key] == "none"
+}
 
 // requiredSetting, used as a topicConfig's cost, marks a setting without which the topic is unusable.
 const requiredSetting = ""
@@ -205,7 +211,11 @@ func (a *Client) createTopic(ctx context.Context, t *topicPlan, replicas int16) 
 // correctSettings sets each setting that differs from the plan, one at a time, and records the outcomes in r.
 func (a *Client) correctSettings(ctx context.Context, t topicPlan, current map[string]string, r *TopicResult) error {
 	for _, setting := range t.settings {
-		if current[setting.key] == setting.value {
+		if setting.isSetIn(current) {
+			continue
+		}
+		// Redpanda accepts Kafka's settings that it does not have, and omits them from DescribeConfigs.
+		if _, listed := current[setting.key]; !listed && current != nil && setting.cost != requiredSetting && a.isRedpanda(ctx) {
 			continue
 		}
 		why := "the cluster cannot confirm it without DescribeConfigs"
@@ -227,6 +237,12 @@ func (a *Client) correctSettings(ctx context.Context, t topicPlan, current map[s
 	return nil
 }
 
+// isRedpanda reports whether the cluster is known to be Redpanda.
+func (a *Client) isRedpanda(ctx context.Context) bool {
+	metadata, err := kadm.NewClient(a.cl).BrokerMetadata(ctx)
+	return err == nil && strings.HasPrefix(metadata.Cluster, "redpanda.")
+}
+
 // setTopicConfig sets one topic setting and waits until the brokers return the new value. why is empty on
 // success, and otherwise explains why the setting is not in effect.
 func (a *Client) setTopicConfig(ctx context.Context, topic string, setting topicConfig) (why string, err error) {
@@ -245,7 +261,7 @@ func (a *Client) setTopicConfig(ctx context.Context, topic string, setting topic
 	}
 	for tries := 10; err == nil && tries > 0; tries-- { // the change reaches the brokers with a delay
 		var current map[string]string
-		if current, err = a.topicSettings(ctx, topic); current[setting.key] == setting.value {
+		if current, err = a.topicSettings(ctx, topic); setting.isSetIn(current) {
 			return "", nil
 		}
 		sleep(ctx, 150*time.Millisecond)

@@ -70,6 +70,9 @@ func TestClassicConsumerAndShareGroupsCountTheirReportingMembers(t *testing.T) {
 				}()
 			}
 		}
+		for _, protocol := range []string{"connect", "sr"} { // these groups must not be listed
+			open(kgo.ConsumerGroup(protocol), kgo.GroupProtocol(protocol), kgo.ConsumeTopics("orders"))
+		}
 		time.Sleep(time.Minute)
 		follower := adm.Follow()
 		defer follower.Close()

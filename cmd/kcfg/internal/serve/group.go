@@ -47,8 +47,8 @@ func groupMatches(g *fleet.ConsumerGroup, word string) bool {
 	})
 }
 
-// describeGroups returns the cluster's groups, sorted by name. If a request fails, it returns the first error
-// together with the groups that it could describe.
+// describeGroups returns the cluster's groups of consumers, sorted by name. If a request fails, it returns the
+// first error together with the groups that it could describe.
 func describeGroups(ctx context.Context, cl *kgo.Client) ([]fleet.ConsumerGroup, error) {
 	kafka := kadm.NewClient(cl)
 	listed, err := kafka.ListGroups(ctx)
@@ -56,6 +56,11 @@ func describeGroups(ctx context.Context, cl *kgo.Client) ([]fleet.ConsumerGroup,
 	names := make(map[string][]string)
 	for _, g := range listed {
 		t := strings.ToLower(cmp.Or(g.GroupType, "classic")) // brokers before 3.8 have no types
+		// Connect and Schema Registry use classic groups to coordinate workers, which are not consumers. A group
+		// that only stores offsets has no protocol type.
+		if t == "classic" && g.ProtocolType != "" && g.ProtocolType != "consumer" {
+			continue
+		}
 		names[t] = append(names[t], g.Group)
 	}
 	var all []fleet.ConsumerGroup

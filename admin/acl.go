@@ -116,7 +116,7 @@ func (a ACL) Command() string {
 	}
 	operation := map[kadm.ACLOperation]string{
 		kadm.OpRead: "Read", kadm.OpWrite: "Write", kadm.OpDescribe: "Describe",
-		kadm.OpDescribeConfigs: "DescribeConfigs", kadm.OpAlterConfigs: "AlterConfigs",
+		kadm.OpDescribeConfigs: "DescribeConfigs", kadm.OpAlterConfigs: "AlterConfigs", kadm.OpAll: "All",
 	}[a.Operation]
 	return "kafka-acls.sh --bootstrap-server BROKERS --add --allow-principal " + shellQuote(a.Principal) + " --operation " + operation + " " + resourceFlag
 }
@@ -133,7 +133,9 @@ const allowEveryoneKey = "allow.everyone.if.no.acl.found"
 // the key is set or if the user may not describe the brokers.
 //
 // If the key is set and kcfg's topics have no ACLs yet, safe includes extra ACLs that preserve
-// access: application permissions for User:*, and operator permissions for the Client's user.
+// access: application permissions for User:*, and all permissions for the Client's user. If that
+// user is unknown, as with a client certificate, the operators in acls get all permissions instead.
+// If there are no operators either, the ACLs of kcfg's topics are returned in first.
 func (a *Client) SplitACLs(ctx context.Context, acls []ACL) (safe, first []ACL, err error) {
 	if len(acls) == 0 {
 		return nil, nil, nil
@@ -142,24 +144,48 @@ func (a *Client) SplitACLs(ctx context.Context, acls []ACL) (safe, first []ACL, 
 	if _, denied := errors.AsType[*cfgerrors.AuthorizationError](err); !denied && !allowsEveryone {
 		return acls, nil, errtext.Public(err)
 	}
-	preserveAccess := ACLPlan{Applications: []string{"*"}}
-	if user := a.authenticatedUser(ctx); user != "" {
-		preserveAccess.Operators = []string{"User:" + user}
-	}
+	owners := a.owners(ctx, acls)
 	for _, acl := range acls {
 		hasACL, err := a.resourceHasACL(ctx, acl)
 		switch isKcfgResource := acl.Name == a.opts.names.Reports || acl.Name == a.opts.names.Overrides; {
 		case err != nil:
 			return nil, nil, errtext.Public(err)
-		case !hasACL && !isKcfgResource:
+		case hasACL, isKcfgResource && !allowsEveryone:
+			safe = append(safe, acl)
+		case !isKcfgResource:
 			first = append(first, acl)
-			continue
-		case !hasACL && allowsEveryone:
-			safe = append(safe, slices.DeleteFunc(requiredACLs(a.opts.names, preserveAccess), func(k ACL) bool { return k.Type != acl.Type || k.Name != acl.Name })...)
+		case len(owners) == 0:
+			first = append(first, a.preserveAccess(acl, nil)...)
+		default:
+			safe = append(safe, a.preserveAccess(acl, owners)...)
 		}
-		safe = append(safe, acl)
 	}
-	return sortACLs(safe), first, nil
+	return sortACLs(safe), sortACLs(first), nil
+}
+
+// owners returns the principals that must stay able to set up, restore and suspend: the Client's user, or
+// the operators in acls if that user is unknown.
+func (a *Client) owners(ctx context.Context, acls []ACL) (principals []string) {
+	if user := a.authenticatedUser(ctx); user != "" {
+		return []string{"User:" + user}
+	}
+	for _, acl := range acls {
+		if acl.Name == a.opts.names.Reports && acl.Operation == kadm.OpRead { // only operators read reports
+			principals = append(principals, acl.Principal)
+		}
+	}
+	return principals
+}
+
+// preserveAccess returns acl, which is the first ACL on one of kcfg's resources, together with the ACLs that
+// keep the resource open to applications and owners.
+func (a *Client) preserveAccess(acl ACL, owners []string) []ACL {
+	out := requiredACLs(a.opts.names, ACLPlan{Applications: []string{"*"}})
+	out = slices.DeleteFunc(out, func(k ACL) bool { return k.Type != acl.Type || k.Name != acl.Name })
+	for _, principal := range owners {
+		out = append(out, ACL{principal, kadm.OpAll, acl.Type, acl.Name})
+	}
+	return append(out, acl)
 }
 
 // authenticatedUser returns the Client's user, or an empty string if it is unknown.

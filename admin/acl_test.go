@@ -3,6 +3,7 @@ package admin_test
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -75,4 +76,24 @@ func TestRequiredACLsCoverThePlansResources(t *testing.T) {
 	require.NoError(t, err)
 	_, err = ops.DescribeConfigs(t.Context(), plan.Resources...)
 	require.NoError(t, err)
+}
+
+// kfake does not open resources that have no ACL, so a super user creates the ACLs in the name of ops.
+func TestFirstACLsOnAnOpenClusterKeepTheCallersPermissions(t *testing.T) {
+	c := testcluster.New(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "admin", "pw"), kfake.User("PLAIN", "ops", "pw"),
+		kfake.BrokerConfigs(map[string]string{"allow.everyone.if.no.acl.found": "true"}))
+	as := func(user string) kgo.Opt { return kgo.SASL(plain.Auth{User: user, Pass: "pw"}.AsMechanism()) }
+	result, err := adminOf(t, c.PlainClient(as("admin")), admin.Principal("ops")).Setup(t.Context(), admin.Setup{Operators: []string{"bob"}, ApplyACLs: true})
+	require.NoError(t, err)
+	for _, acl := range result.ACLs {
+		assert.Equal(t, acl.Principal == "User:ops", strings.Contains(acl.Command(), "--operation All "), acl)
+	}
+	ops := c.PlainClient(as("ops"))
+	_, err = kadm.NewClient(ops).DeleteTopic(t.Context(), overridesTopic)
+	require.NoError(t, err)
+	_, err = adminOf(t, ops).Restore(t.Context(), admin.Change{}, admin.Backup{Cluster: "kfake"})
+	require.NoError(t, err)
+	result, err = adminOf(t, ops).Setup(t.Context(), admin.Setup{Interval: time.Hour})
+	require.NoError(t, err)
+	assert.Empty(t, result.Topics[0].LeftOut)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
@@ -28,8 +29,8 @@ func (a *app) aclsCommand() *cobra.Command {
 kcfg. With --apply, create the ACLs instead.
 
 On brokers with allow.everyone.if.no.acl.found=true, the first ACL on a resource denies access to
-all other users. Except on kcfg's own topics, --apply creates such an ACL only with
---force first-acl.`,
+all other users, so --apply creates such an ACL only with --force first-acl. kcfg's own topics
+are exempt if kcfg knows your principal or you name an --operator.`,
 		Example: `  kcfg acls --application User:orders --operator User:ops
   kcfg acls --operator "User:CN=ops,O=Example" --topic orders --brokers --output yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -124,11 +125,34 @@ func addForceFlag(fs *pflag.FlagSet, force *bool) {
 // safe and first are the two results of admin.Client.SplitACLs.
 func (a *app) warnAboutFirstACLs(ctx context.Context, s session, safe, first []admin.ACL, forced bool) {
 	if slices.ContainsFunc(safe, func(acl admin.ACL) bool { return acl.Principal == "User:*" }) {
+		owners := make(map[string]bool)
+		for _, acl := range safe {
+			if acl.Operation == kadm.OpAll {
+				owners[acl.Principal] = true
+			}
+		}
 		a.warn("all users keep application permissions on the kcfg topics; only the named operators can change overrides")
+		if len(owners) > 0 {
+			a.warn("only super users and %s keep all permissions on the kcfg topics, which setup and restore need", joinTruncated(slices.Sorted(maps.Keys(owners))))
+		}
 	}
 	if len(first) == 0 {
 		return
 	}
+	// The permissions of applications are first ACLs only if SplitACLs found neither a user nor an operator.
+	applications := admin.RequiredACLs(admin.ACLPlan{Applications: []string{"*"}, TopicsPrefix: a.topicsPrefix})
+	if slices.ContainsFunc(first, func(acl admin.ACL) bool { return slices.Contains(applications, acl) }) {
+		a.warn("your principal is unknown, so the first ACL on the kcfg topics would leave only super users able to run setup, restore and suspend; name your principal with --operator")
+	} else {
+		a.warnAboutDeniedUsers(ctx, s, first)
+	}
+	if !forced {
+		a.warn("skipped these ACLs, which are unnecessary while everyone has access; to create them, add --force %s", firstACLGuard)
+	}
+}
+
+// warnAboutDeniedUsers names the resources that get their first ACL, and the users that lose access to them.
+func (a *app) warnAboutDeniedUsers(ctx context.Context, s session, first []admin.ACL) {
 	resources := make(map[string]bool)
 	granted := make(map[string]bool)
 	deniedUsers := make(map[string]bool)
@@ -148,9 +172,6 @@ func (a *app) warnAboutFirstACLs(ctx context.Context, s session, safe, first []a
 		denied += ". Affected users with reporting clients: " + joinSorted(deniedUsers)
 	}
 	a.warn("if the brokers have allow.everyone.if.no.acl.found=true, the first ACL on %s denies access to %s", joinSorted(resources), denied)
-	if !forced {
-		a.warn("skipped these ACLs, which are unnecessary while everyone has access; to create them, add --force %s", firstACLGuard)
-	}
 }
 
 // checkPrincipals returns an error for the first principal that is not valid.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -111,8 +112,12 @@ func (a *app) printClientDelay() error {
 // broker.
 const maxConnectionRate = 20
 
+// reportPartitions is the number of partitions with which setup creates the reports topic.
+const reportPartitions = 12
+
 // checkInterval estimates how many connections per second the reporting clients would open with the interval.
-// It warns from one connection per second, and returns an error above maxConnectionRate per broker.
+// It warns from one connection per second, and returns an error if the average over all brokers exceeds
+// maxConnectionRate. The busiest broker only causes a warning, so that released scripts keep working.
 func (a *app) checkInterval(ctx context.Context, s session, interval time.Duration) error {
 	if interval == 0 {
 		return nil
@@ -134,8 +139,14 @@ func (a *app) checkInterval(ctx context.Context, s session, interval time.Durati
 		minInterval := time.Duration(2*float64(clients)/maxConnsPerSecond*float64(time.Second)).Truncate(time.Second) + time.Second
 		return fmt.Errorf("nothing was changed: with an --interval of %v, %s would open %.0f connections per second; use at least %v", interval, pluralize(clients, "client"), connsPerSecond, minInterval)
 	}
+	// Every poll goes to the leader of the overrides topic, which also receives its share of the reports.
+	leaderConns := float64(clients) + float64(clients)/float64(min(len(brokers), reportPartitions))
+	leaderConnsPerSecond := leaderConns / interval.Seconds()
 	if connsPerSecond >= 1 {
-		a.warn("with this interval, %s will open up to %.0f connections per second", pluralize(clients, "client"), connsPerSecond)
+		a.warn("with this interval, %s will open up to %.0f connections per second, %.0f of them to the broker that leads the overrides topic", pluralize(clients, "client"), connsPerSecond, leaderConnsPerSecond)
+	}
+	if leaderConnsPerSecond > maxConnectionRate {
+		a.warn("to keep that broker within %d connections per second, use an --interval of at least %v", maxConnectionRate, time.Duration(math.Ceil(leaderConns/maxConnectionRate))*time.Second)
 	}
 	return nil
 }

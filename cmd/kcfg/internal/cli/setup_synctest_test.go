@@ -3,6 +3,8 @@
 package cli
 
 import (
+	"context"
+	"net"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -12,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -38,6 +41,66 @@ func TestSetupRejectsAnIntervalThatWouldOverloadBrokers(t *testing.T) {
 		assert.Equal(t, exitOK, r.code)
 		assert.Contains(t, r.err, "up to 17 connections per second")
 	})
+}
+
+func TestSetupWarnsAboutTheLoadOnTheLeaderOfTheOverridesTopic(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		for id := range int32(2) {
+			_, _, err := fx.kfake.AddNode(id+1, int(id)+1)
+			require.NoError(t, err)
+		}
+		fx.mustRun("setup")
+		for i := range 60 {
+			fx.produceReports(newReport(strconv.Itoa(i), nil))
+		}
+		r := fx.run("setup", "--interval", "2s")
+		assert.Equal(t, exitOK, r.code)
+		assert.Contains(t, r.err, "up to 60 connections per second, 40 of them to the broker that leads")
+		assert.Contains(t, r.err, "use an --interval of at least 4s")
+		assert.NotContains(t, fx.run("setup", "--interval", "4s").err, "at least")
+	})
+}
+
+// hidePrincipal wraps the command's connections, which could then use a client certificate for all that kcfg knows.
+func (fx *fixture) hidePrincipal() {
+	cl, err := kgo.NewClient(fx.clientOpts...)
+	require.NoError(fx, err)
+	defer cl.Close()
+	dial := cl.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
+	fx.clientOpts = append(fx.clientOpts, kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+		conn, err := dial(ctx, network, host)
+		return struct{ net.Conn }{conn}, err
+	}))
+}
+
+func TestFirstACLsNeedAnOperatorOrForceIfTheCallerIsUnknown(t *testing.T) {
+	for _, command := range []string{"setup --apply-acls", "acls --apply"} {
+		for flags, want := range map[string]struct{ out, warning string }{
+			"":                  {`^$`, "(?s)name your principal with --operator.*--force first-acl"},
+			"--force first-acl": {`(?s)User:\* +READ.*User:orders +READ`, "your principal is unknown"},
+			"--operator CN=ops": {`User:CN=ops +ALL +TOPIC +_kcfg_dynamic_configs`, "super users and User:CN=ops keep all permissions"},
+		} {
+			withCluster(t, func(fx *fixture) {
+				fx.mustRun("setup")
+				fx.hidePrincipal()
+				intercept(fx, kmsg.DescribeConfigs, func(r *kmsg.DescribeConfigsRequest) kmsg.Response {
+					if r.Resources[0].ResourceType != kmsg.ConfigResourceTypeBroker {
+						return nil
+					}
+					return &kmsg.DescribeConfigsResponse{Version: r.Version, Resources: []kmsg.DescribeConfigsResponseResource{{
+						ResourceType: kmsg.ConfigResourceTypeBroker,
+						ResourceName: r.Resources[0].ResourceName,
+						Configs:      []kmsg.DescribeConfigsResponseResourceConfig{{Name: "allow.everyone.if.no.acl.found"}},
+					}}}
+				})
+				r := fx.runLine(command + " --application orders " + flags)
+				assert.Equal(t, exitOK, r.code)
+				assert.Regexp(t, want.warning, r.err)
+				_, created, _ := strings.Cut(r.out, "PRINCIPAL")
+				assert.Regexp(t, want.out, created)
+			})
+		}
+	}
 }
 
 func TestReportsOnlySetupAllowsNoOverrides(t *testing.T) {

@@ -146,6 +146,24 @@ func TestAReportGivesTheReasonForEachWithheldName(t *testing.T) {
 	})
 }
 
+func TestReportKeepsNamesThatResembleAnAssignment(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const name = "key-service:pod-7"
+		c := testcluster.New(t).Setup(admin.Setup{})
+		sent, _ := syncOnce(c, []kgo.Opt{kgo.ClientID(name), kgo.ConsumerGroup(name)}, client.Principal(name), client.ApplicationName(name),
+			client.ExtraConfig("otlp.headers", name, sensitive.String))
+		encoded, err := json.Marshal(sent)
+		require.NoError(t, err)
+		report, err := pushconfig.ParseReport(encoded)
+		require.NoError(t, err)
+		groupID, _ := report.Config("group.id")
+		for _, got := range []string{report.ClientID, report.Group, report.User, report.ApplicationName, groupID} {
+			assert.Equal(t, name, got)
+		}
+		assert.NotContains(t, string(encoded), "otlp.headers")
+	})
+}
+
 func TestAllowListIsInheritedFromAnotherHook(t *testing.T) {
 	list := client.PushOnlyKeys("linger.ms", "bootstrap.servers")
 	reporter := kgo.WithHooks(client.NewReporter(list))

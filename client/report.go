@@ -30,9 +30,9 @@ func (a *agent) describe() pushconfig.Report {
 	}
 	r.ApplicationName = a.applicationName()
 	host, _ := os.Hostname()
-	r.Host, r.Withheld.Host = filterName(host, sensitive.CheckValue)
+	r.Host, r.Withheld.Host = filterName(host, sensitive.CheckIdentity)
 	group := cmp.Or(kgox.Option[string](a.cl, kgo.ConsumerGroup), kgox.Option[string](a.cl, kgo.ShareGroup))
-	r.Group, r.Withheld.Group = filterName(group, sensitive.CheckValue)
+	r.Group, r.Withheld.Group = filterName(group, sensitive.CheckIdentity)
 	clientID := kgox.Option[string](a.cl, kgo.ClientID)
 	groupInstanceID := kgox.Option[string](a.cl, kgo.InstanceID)
 	r.ClientID, r.Withheld.ClientID = filterName(clientID, sensitive.CheckName)
@@ -60,7 +60,7 @@ func (a *agent) describe() pushconfig.Report {
 // applicationName returns the name set with ApplicationName. If that name is sensitive or too long, it logs a
 // warning and returns an empty string.
 func (a *agent) applicationName() string {
-	name, reason := filterName(a.opts.applicationName, sensitive.CheckValue)
+	name, reason := filterName(a.opts.applicationName, sensitive.CheckIdentity)
 	if len(name) > pushconfig.MaxApplicationName {
 		reason = fmt.Sprintf("value is longer than %d bytes", pushconfig.MaxApplicationName)
 	}
@@ -102,7 +102,7 @@ func (a *agent) buildReport(r pushconfig.Report, cluster string) *pushconfig.Rep
 	r.Accepts = slices.Clone(r.Accepts)
 	r.Overrides = a.currentStatus().Overrides
 	r.Cluster = cluster
-	r.User, r.Withheld.User = filterName(a.control.User(), sensitive.CheckValue)
+	r.User, r.Withheld.User = filterName(a.control.User(), sensitive.CheckIdentity)
 	r.IntervalMillis = a.interval().Milliseconds()
 	if a.overrider != nil {
 		r.Limits.RefusedSessionMillis = a.overrider.Group.RefusedTimeouts()

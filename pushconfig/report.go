@@ -175,7 +175,7 @@ func ParseReport(b []byte) (*Report, error) {
 }
 
 func filterApplicationName(name string) string {
-	if name == "" || len(name) > MaxApplicationName || sensitive.CheckValue(name) != sensitive.NotSensitive {
+	if name == "" || len(name) > MaxApplicationName || sensitive.CheckIdentity(name) != sensitive.NotSensitive {
 		return ""
 	}
 	return name

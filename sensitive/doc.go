@@ -19,6 +19,9 @@
 //   - the type is PASSWORD, CLASS or not a Kafka type ([ReasonType])
 //   - the key is custom and the application gave no type for it ([ReasonCustom])
 //
+// The first two rules apply to a key's words, whatever separates them: KAFKA_SASL_JAAS_CONFIG and
+// saslJaasConfig are withheld, but sslfoo.mode and my.ssl are not.
+//
 // kcfg also withholds an entry if:
 //
 //   - the key is empty, or contains spaces or anything but printable ASCII ([ReasonCharacters])
@@ -28,10 +31,10 @@
 // Keys are split into words at non-letters and camel case boundaries. These words suggest a secret:
 //
 //   - password, secret, credential, sharedkey, user.info and similar, anywhere in the key
-//   - pass, pw, sas, token and key at the end of a word, except in ordinary words such as bypass
-//     and monkey
+//   - pass, pw, sas, token, key, cookie, authorization, signature and sig at the end of a word,
+//     except in ordinary words such as bypass and monkey
 //   - auth, cred, pin and salt as whole words
-//   - plurals such as api.keys, if the type is STRING or LIST; quantities such as max.tokens are
+//   - plurals such as api.keys, if the type is STRING or LIST; quantities such as max.tokens=5 are
 //     allowed
 //
 // # Values
@@ -48,12 +51,22 @@
 //   - an Authorization header value with a scheme such as Bearer or Basic
 //   - "Token x", "ApiKey x", "password x" and similar, unless x is an ordinary word of 4 to 15
 //     letters, as in "Token bucket"
-//   - an assignment to a name that suggests a secret: password="x", client_secret: x, &sig=x, or
-//     ?key=x in a URL
+//   - an assignment to a name that is withheld as a key, such as password="x", vendor-key: x or
+//     ssl.mode=x, and ?code=x in a URL; addresses such as token:9092 are allowed
 //   - a command-line option that passes a secret: --password x, -u user:password, -u user -p x
 //
 // [Filter] also withholds a value that does not match its BOOLEAN or numeric type
 // ([ReasonMismatch]). An [Entry] whose Type is left out is a BOOLEAN.
+//
+// # Names
+//
+// Client IDs, groups, users, hosts and application names often contain words such as key or auth.
+// In these names, an assignment counts only if it is to a name that ends in an unambiguous word,
+// such as password, token or apikey: key-service:pod-7 is allowed, and password=x is not. See
+// [CheckIdentity] and [CheckName].
+//
+// The same applies to the value of a key whose last word is id, name, application, group, user,
+// username, principal, host, hostname, server or rack, or the plural of one of these words.
 //
 // # Limits
 //

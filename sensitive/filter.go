@@ -25,8 +25,8 @@ func (h Held) LogValue() slog.Value { return slog.StringValue(h.String()) }
 
 // Filter splits entries into those that may be reported and those that are withheld, preserving
 // their order. It applies [Check] and [CheckValue] to each entry, but uses [CheckName] for the
-// values of client.id and group.instance.id. It also withholds a value that does not match its
-// type.
+// values of client.id and group.instance.id, and [CheckIdentity] for other keys that hold a name,
+// such as group.id. It also withholds a value that does not match its type.
 func Filter(entries ...Entry) (clean []Clean, withheld []Held) {
 	for _, e := range entries {
 		if reason := checkEntry(e); reason != NotSensitive {
@@ -42,11 +42,18 @@ func checkEntry(e Entry) Reason {
 	if r := Check(e.Key, e.Type); r != NotSensitive {
 		return r
 	}
-	checkValue := CheckValue
-	if e.Key == "client.id" || e.Key == "group.instance.id" {
-		checkValue = CheckName
+	// Check allows max.tokens as a quantity, but only the value shows whether it is one.
+	if (e.Type == String || e.Type == List) && e.Value != "" && listsSecrets(e.Key, e.Value) {
+		return ReasonWord
 	}
-	if r := checkValue(e.Value); r != NotSensitive {
+	kind := configValue
+	switch {
+	case e.Key == "client.id" || e.Key == "group.instance.id":
+		kind = clientID
+	case !isSimpleName(e.Value) && holdsName(e.Key): // the kinds agree on simple names, and holdsName is slow
+		kind = identity
+	}
+	if r := checkText(e.Value, kind); r != NotSensitive {
 		return r
 	}
 	if !e.Type.matches(e.Value) {

@@ -2,6 +2,8 @@ package sensitive_test
 
 import (
 	"encoding/json"
+	"fmt"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -55,6 +57,56 @@ func TestOnlyClientIDsAndInstanceIDsAreCheckedAsNames(t *testing.T) {
 			require.Equal(t, passes, decoded.Entry() == e, "%s=%s", key, value)
 		}
 	}
+}
+
+func TestFilterAllowsANameOnlyUnderAKeyThatHoldsNames(t *testing.T) {
+	for _, name := range samples(t, "name") {
+		require.Equal(t, sensitive.ReasonValue, sensitive.CheckValue(name), name)
+		require.Equal(t, sensitive.NotSensitive, sensitive.CheckIdentity(name), name)
+		require.Equal(t, sensitive.NotSensitive, sensitive.CheckName(name), name)
+		for _, key := range []string{"client.id", "group.instance.id", "group.id", "transactional.id", "client.rack", "bootstrap.servers", "DB_USER", "appName", "tenantIDs"} {
+			require.True(t, isSent(key, name), "%s=%s", key, name)
+			require.False(t, isSent(key, "password=x"), key)
+		}
+		for _, key := range []string{"otlp.headers", "host.options", "grid", "7"} {
+			require.False(t, isSent(key, name), "%s=%s", key, name)
+		}
+	}
+}
+
+func isSent(key, value string) bool {
+	clean, _ := sensitive.Filter(sensitive.Entry{Key: key, Value: value, Type: sensitive.String})
+	return len(clean) == 1
+}
+
+func TestFilterSendsAPluralKeyOnlyWithAQuantity(t *testing.T) {
+	for value, want := range map[string]bool{"5": true, "": true, "hunter2": false} {
+		require.Equal(t, want, isSent("max.tokens", value), value)
+		require.Equal(t, want, isSent("options", "max.tokens="+value), value)
+	}
+}
+
+func TestFilterWithholdsTheSameNamesAsKeysAndInsideValues(t *testing.T) {
+	words := strings.Fields(`password secret credentials jwt apikey token pass pw sas key cookie authorization signature sig auth cred pin
+		salt user info sasl ssl security class bypass monkey keyboard design sec ret max ignore count per second db vendor id code`)
+	random := rand.New(rand.NewPCG(1, 2))
+	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	const names = 5000
+	sent := 0
+	for range names {
+		var parts []string
+		for range 1 + random.IntN(3) {
+			word := pick(words...) + pick("", "", "", "s")
+			parts = append(parts, pick(word, strings.ToUpper(word), strings.ToUpper(word[:1])+word[1:]))
+		}
+		name := strings.Join(parts, pick(".", "_", "-", "/", "2", ""))
+		value := fmt.Sprintf(pick("%s=%s", "a=b,%s=%s,c=d", "%s: %s", `{"%s":"%s"}`, "a=b; %s = '%s'"), name, "hunter2")
+		require.Equal(t, isSent(name, "hunter2"), isSent("options", value), value)
+		if isSent(name, "hunter2") {
+			sent++
+		}
+	}
+	require.InDelta(t, names/2, sent, names*0.4, "both results must be common")
 }
 
 func TestAKeyCannotForgeALogLine(t *testing.T) {

@@ -3,6 +3,7 @@ package sensitive
 import (
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // maxStringBytes is the maximum length of a string in the Kafka protocol.
@@ -10,10 +11,17 @@ const maxStringBytes = 1<<15 - 1
 
 // Check returns the reason to withhold an entry based on its key and type alone, or NotSensitive.
 func Check(key string, t Type) Reason {
-	if r := checkSegments(key); r != NotSensitive {
-		return r
+	// Splitting camel case turns PINs into PI.Ns, so the key is also checked as written.
+	spellings := slices.Compact([]string{key, splitCamelCase(key)})
+	for _, spelling := range spellings {
+		if r := checkSecurityWords(spelling); r != NotSensitive {
+			return r
+		}
 	}
+	lastDot := strings.LastIndexByte(key, '.')
 	switch {
+	case lastDot >= 0 && isOneOf(key[lastDot+1:], "class", "classes"):
+		return ReasonSuffix
 	case t == Unknown:
 		return ReasonCustom
 	case t < Boolean || t > List:
@@ -22,31 +30,30 @@ func Check(key string, t Type) Reason {
 		return ReasonCharacters
 	case len(key) > maxStringBytes:
 		return ReasonTooLong
-	case hasSecretWord(key):
+	case hasSecretWord(key), slices.ContainsFunc(spellings, hasSecretLetterRun):
 		return ReasonWord
-	case (t == String || t == List) && hasSecretPlural(key): // a number or boolean cannot list secrets
+	case (t == String || t == List) && slices.ContainsFunc(spellings, hasSecretPlural): // a number or boolean cannot list secrets
 		return ReasonWord
 	}
 	return NotSensitive
 }
 
-// checkSegments applies the name rules of KIP-1324 to the dot-separated segments of a key.
-func checkSegments(key string) Reason {
-	for first := true; ; first = false {
-		segment, rest, found := strings.Cut(key, ".")
-		switch {
-		case !found && !first && isOneOf(segment, "class", "classes"):
-			return ReasonSuffix
-		case !found:
-			return NotSensitive
-		case !isOneOf(segment, "sasl", "security", "ssl"):
-		case first:
-			return ReasonPrefix
-		default:
-			return ReasonInfix
+// checkSecurityWords applies the sasl, security and ssl rules of KIP-1324 to the runs of letters in a key.
+// The rules do not apply to the last word, even if it is numbered as in my.ssl2.
+func checkSecurityWords(key string) Reason {
+	for rest := key; rest != ""; {
+		start := strings.TrimLeftFunc(rest, func(r rune) bool { return !unicode.IsLetter(r) })
+		rest = strings.TrimLeftFunc(start, unicode.IsLetter)
+		word := start[:len(start)-len(rest)]
+		if !isOneOf(word, "sasl", "security", "ssl") || strings.TrimLeft(rest, "0123456789") == "" {
+			continue
 		}
-		key = rest
+		if start == key {
+			return ReasonPrefix
+		}
+		return ReasonInfix
 	}
+	return NotSensitive
 }
 
 func isOneOf(s string, words ...string) bool {
@@ -74,7 +81,7 @@ var (
 	// secretWholeWords suggest a secret only as whole words: pin does, but spin does not.
 	secretWholeWords = []string{"auth", "cred", "pin", "salt"}
 	// secretSuffixes suggest a secret at the end of a word, unless the word ends in one of ordinaryWords.
-	secretSuffixes = []string{"token", "pass", "pw", "sas"}
+	secretSuffixes = []string{"token", "pass", "pw", "sas", "authorization", "signature", "sig"}
 	// ordinaryWords are harmless words that end in one of secretSuffixes or in "key".
 	ordinaryWords = []string{
 		"bypass", "compass", "trespass", "surpass", "overpass", "underpass", "kansas",
@@ -82,24 +89,23 @@ var (
 	}
 )
 
+// hasSecretWord reports whether a key contains one of secretWords. A word with separators inside counts only
+// at the end, so that timeout.sec.retries passes.
 func hasSecretWord(key string) bool {
 	lower := strings.ToLower(key)
-	return containsAny(lower, secretWords) || hasSecretLetterRun(lower) ||
-		lower != key && hasSecretLetterRun(strings.ToLower(splitCamelCase(key)))
+	letters := slices.DeleteFunc([]byte(lower), func(c byte) bool { return isNotLowercase(rune(c)) })
+	return containsAny(lower, secretWords) || hasAnySuffix(string(letters), secretWords)
 }
 
 // hasSecretPlural reports whether a key contains the plural of a word that suggests a secret, as in
 // api.keys. It ignores quantities and switches, such as max.tokens, tokens.per.second and
 // partitioner.ignore.keys.
 func hasSecretPlural(key string) bool {
-	// Splitting camel case turns PINs into PI.Ns, so the key is also checked as written.
-	for _, spelling := range []string{key, splitCamelCase(key)} {
-		words := strings.FieldsFunc(strings.ToLower(spelling), isNotLowercase)
-		for i, word := range words {
-			singular, isPlural := strings.CutSuffix(word, "s")
-			if isPlural && hasSecretLetterRun(singular) && !isQuantity(words, i) {
-				return true
-			}
+	words := strings.FieldsFunc(strings.ToLower(key), isNotLowercase)
+	for i, word := range words {
+		singular, isPlural := strings.CutSuffix(word, "s")
+		if isPlural && hasSecretLetterRun(singular) && !isQuantity(words, i) {
+			return true
 		}
 	}
 	return false
@@ -115,14 +121,22 @@ func isQuantity(words []string, i int) bool {
 		isOneOf(words[i], "maxtokens", "maxkeys")
 }
 
+// holdsName reports whether the last word of a key says that its value names something, as in group.id,
+// client.rack and bootstrap.servers.
+func holdsName(key string) bool {
+	words := strings.FieldsFunc(strings.ToLower(splitCamelCase(strings.TrimRight(key, "sS"))), isNotLowercase)
+	return len(words) > 0 && isOneOf(words[len(words)-1],
+		"id", "name", "application", "group", "user", "username", "principal", "host", "hostname", "server", "rack")
+}
+
 func isNotLowercase(r rune) bool { return r < 'a' || r > 'z' }
 
-// hasSecretLetterRun splits a lowercase key into runs of letters. It reports whether a run ends in "key" or
-// one of secretSuffixes, is one of secretWholeWords, or forms "user info" with the previous run.
+// hasSecretLetterRun splits a key into runs of letters. It reports whether a run ends in "key",
+// "cookie" or one of secretSuffixes, is one of secretWholeWords, or forms "user info" with the previous run.
 func hasSecretLetterRun(key string) bool {
 	previous := ""
-	for word := range strings.FieldsFuncSeq(key, isNotLowercase) {
-		if hasSecretSuffix(word, "key") || slices.Contains(secretWholeWords, word) ||
+	for word := range strings.FieldsFuncSeq(strings.ToLower(key), isNotLowercase) {
+		if hasSecretSuffix(word, "key", "cookie") || slices.Contains(secretWholeWords, word) ||
 			strings.HasSuffix(previous, "user") && strings.HasPrefix(word, "info") {
 			return true
 		}
@@ -140,6 +154,9 @@ func hasSecretSuffix(word string, extraSuffixes ...string) bool {
 // splitCamelCase inserts a dot at each camel case boundary: dbPassword becomes db.Password, and DBPassword
 // becomes DB.Password.
 func splitCamelCase(key string) string {
+	if strings.ToLower(key) == key {
+		return key
+	}
 	isUpper := func(i int) bool { return i < len(key) && key[i] >= 'A' && key[i] <= 'Z' }
 	isLower := func(i int) bool { return i < len(key) && key[i] >= 'a' && key[i] <= 'z' }
 	var b strings.Builder

@@ -24,7 +24,9 @@ func TestTheNameRulesOfKIP1324WithholdAKey(t *testing.T) {
 	requireKeyReason(t, sensitive.ReasonPrefix, "sasl.mechanism", "security.protocol", "ssl.keystore.location", "SSL.x", "sAsL.x", "ssl.ssl.engine.class", longS+"asl.x", "ssl.")
 	requireKeyReason(t, sensitive.ReasonInfix, "listener.name.sasl.x", "my.Security.level", ".ssl.", "a.ssl.b.class", "x."+longS+"ecurity.x")
 	requireKeyReason(t, sensitive.ReasonSuffix, "partitioner.class", "interceptor.CLASSES", ".class", "partitioner.cla"+longS+"s")
-	requireKeyReason(t, sensitive.NotSensitive, "ssl", "sasl", "security", "class", "my.ssl", "my.class.name", "classes.count", "my.subclasses", "ssl-enabled", "sslx.a", "xssl.a", "securities.x")
+	requireKeyReason(t, sensitive.NotSensitive, "ssl", "sasl", "security", "class", "my.ssl", "my.class.name", "classes.count", "my.subclasses", "MY_SSL", "useSsl", "my.ssl2", "storage_class", "SSLFOO_MODE", "sslx.a", "xssl.a", "securities.x")
+	requireKeyReason(t, sensitive.ReasonPrefix, samples(t, "held-prefix")...)
+	requireKeyReason(t, sensitive.ReasonInfix, samples(t, "held-infix")...)
 }
 
 func TestCheckWithholdsClassPasswordAndUnknownTypes(t *testing.T) {
@@ -141,7 +143,7 @@ func TestASensitiveKeyIsWithheldDespiteLookAlikeLetters(t *testing.T) {
 	})
 }
 
-func TestAPluralKeyIsWithheldIfItCanListSecrets(t *testing.T) {
+func TestAKeyIsWithheldIfItCanHoldOrListSecrets(t *testing.T) {
 	for _, key := range samples(t, "held-key") {
 		require.Equal(t, sensitive.ReasonWord, sensitive.Check(key, sensitive.String), key)
 		require.Equal(t, sensitive.ReasonWord, sensitive.Check(key, sensitive.List), key)

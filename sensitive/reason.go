@@ -9,8 +9,8 @@ type Reason uint8
 // value.
 const (
 	NotSensitive     Reason = iota // no rule applies
-	ReasonPrefix                   // the key starts with sasl., security. or ssl.
-	ReasonInfix                    // the key contains .sasl., .security. or .ssl.
+	ReasonPrefix                   // the key starts with sasl., security. or ssl., with any separator
+	ReasonInfix                    // the key contains .sasl., .security. or .ssl., with any separators
 	ReasonSuffix                   // the key ends in .class or .classes
 	ReasonType                     // the type is PASSWORD, CLASS or not a Kafka type
 	ReasonCustom                   // the type is Unknown

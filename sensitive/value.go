@@ -14,19 +14,32 @@ var escapeSequence = regexp.MustCompile(`%[0-9A-Fa-f]{2}|\\u00[0-9A-Fa-f]{2}`)
 // maxDecodings limits how many layers of escapes are decoded. A URL nested in another URL has two layers.
 const maxDecodings = 3
 
-// CheckValue returns the reason to withhold a value regardless of its key, or NotSensitive. False
-// positives are possible, such as "Bearer bonds".
-func CheckValue(value string) Reason { return checkText(value, false) }
+// textKind selects the rules for a string. Each kind is withheld in fewer cases than the one before it.
+type textKind int
 
-// CheckName is like [CheckValue] for a client ID or group instance ID. It allows names with a
+const (
+	configValue textKind = iota
+	identity
+	clientID
+)
+
+// CheckValue returns the reason to withhold a configuration value regardless of its key, or
+// NotSensitive. False positives are possible, such as "Bearer bonds" and "sort.key=id".
+func CheckValue(value string) Reason { return checkText(value, configValue) }
+
+// CheckIdentity is like [CheckValue] for a group, user, host or application name. It allows names
+// that only resemble an assignment to a sensitive key, such as key-service:pod-7.
+func CheckIdentity(name string) Reason { return checkText(name, identity) }
+
+// CheckName is like [CheckIdentity] for a client ID or group instance ID. It also allows names with a
 // number before the @, such as orders:1@pod-7 and orders:eu-west-1@pod-7.
-func CheckName(name string) Reason { return checkText(name, true) }
+func CheckName(name string) Reason { return checkText(name, clientID) }
 
-func checkText(text string, isName bool) Reason {
+func checkText(text string, kind textKind) Reason {
 	switch {
 	case len(text) > maxStringBytes:
 		return ReasonTooLong
-	case hasCredential(text, isName):
+	case hasCredential(text, kind):
 		return ReasonValue
 	case !utf8.ValidString(text):
 		return ReasonEncoding
@@ -68,8 +81,8 @@ var credentialPatterns = []*regexp.Regexp{
 }
 
 // hasCredential reports whether text looks like a credential, either as written or after its escapes are
-// decoded. isName is true for a client ID or group instance ID.
-func hasCredential(text string, isName bool) bool {
+// decoded.
+func hasCredential(text string, kind textKind) bool {
 	for range maxDecodings + 1 {
 		if hasToken(text) {
 			return true
@@ -78,7 +91,7 @@ func hasCredential(text string, isName bool) bool {
 			return false
 		}
 		if slices.ContainsFunc(credentialPatterns, func(pattern *regexp.Regexp) bool { return pattern.MatchString(text) }) ||
-			hasUserAndPassword(text, isName) || hasDSN(text, isName) || hasAssignment(text) {
+			hasUserAndPassword(text, kind) || hasDSN(text, kind) || hasAssignment(text, kind) {
 			return true
 		}
 		decoded := escapeSequence.ReplaceAllStringFunc(text, func(escape string) string {
@@ -109,7 +122,7 @@ var numberedClientID = regexp.MustCompile(`^[\w.-]+:(?:(?:[a-z]+|v?[0-9]+)[:._/-
 // hasUserAndPassword reports whether text contains user:password@host, as in root:x@tcp(db:3306)/orders.
 // It ignores harmless values of the same form, such as User:alice@EXAMPLE.ORG, mailto:alice@example.org
 // and image:v1@sha256:0a1b.
-func hasUserAndPassword(text string, isName bool) bool {
+func hasUserAndPassword(text string, kind textKind) bool {
 	if !strings.Contains(text, "@") {
 		return false
 	}
@@ -118,7 +131,7 @@ func hasUserAndPassword(text string, isName bool) bool {
 		user, password, _ := strings.Cut(userInfo, ":")
 		isOrdinary := (user == "User" || user == "mailto") && !strings.ContainsAny(host, ":(") ||
 			isOneOf(userInfo, "jdbc:oracle:thin:", "jdbc:oracle:oci:") ||
-			strings.HasPrefix(host, "sha256:") || isName && numberedClientID.MatchString(field)
+			strings.HasPrefix(host, "sha256:") || kind == clientID && numberedClientID.MatchString(field)
 		if user != "" && password != "" && host != "" && !isOrdinary {
 			return true
 		}
@@ -139,14 +152,14 @@ var (
 // hasDSN reports whether text contains a data source name with credentials. It finds the values that
 // hasUserAndPassword misses because they contain one of its separators, such as shop:ab/cd@db and
 // shop:x@/orders.
-func hasDSN(text string, isName bool) bool {
+func hasDSN(text string, kind textKind) bool {
 	for _, match := range dsn.FindAllStringSubmatch(text, -1) {
 		candidate := match[1]
 		password := match[3]
 		address := match[4]
 		switch {
 		case notCredentials.MatchString(candidate), versionOrDigest.MatchString(address):
-		case isName && numberedClientID.MatchString(candidate):
+		case kind == clientID && numberedClientID.MatchString(candidate):
 		case strings.ContainsAny(password, ",;\"'") && mailDomain.MatchString(address): // env:prod,ops@example.org
 		default:
 			return true
@@ -156,29 +169,40 @@ func hasDSN(text string, isName bool) bool {
 }
 
 // hasAssignment reports whether text assigns a value to a name that suggests a secret, as in a JAAS
-// configuration, a connection string, a URL query, JSON, YAML or command-line options.
-func hasAssignment(text string) bool {
+// configuration, a connection string, a URL query, JSON, YAML or command-line options. In a configuration
+// value, every name that is withheld as a key also counts.
+func hasAssignment(text string, kind textKind) bool {
 	// Rewrite "--password x" as "--password=x" and "Access Key" as "Accesskey", so that the loop finds them.
 	text = spacedKey.ReplaceAllString(commandOption.ReplaceAllString(text, "$1=$2"), "${1}key")
-	for i := range len(text) {
-		if text[i] != '=' && text[i] != ':' {
-			continue
-		}
+	for value := text; strings.ContainsAny(value, "=:"); {
+		i := len(text) - len(value) + strings.IndexAny(value, "=:")
 		name := strings.TrimRight(text[:i], " \t\"'\\")
-		isSecretPlural := hasAnySuffix(name, []string{"s", "S"}) && endsWithSecretName(name[:len(name)-1])
-		isSecretName := endsWithSecretName(name)
-		if !isSecretName && !isSecretPlural || endsHostOrScheme(text, i) {
-			continue
-		}
-		value := strings.TrimLeft(text[i:], " \t\r\n\"'\\=:>")
+		value = strings.TrimLeft(text[i:], " \t\r\n\"'\\=:>")
 		if value == "" || strings.IndexByte(",;&)]}", value[0]) >= 0 {
 			continue
 		}
-		if isSecretName || !quantityValue.MatchString(value) {
+		isSecret := endsWithSecretName(name) || listsSecrets(name, value) || kind == configValue && endsWithSensitiveKey(name, value)
+		if isSecret && !endsHostOrScheme(text, i) {
 			return true
 		}
 	}
 	return false
+}
+
+// listsSecrets reports whether name ends in the plural of a secret name and value is not a quantity.
+func listsSecrets(name, value string) bool {
+	return hasAnySuffix(name, []string{"s", "S"}) && endsWithSecretName(name[:len(name)-1]) && !quantityValue.MatchString(value)
+}
+
+// endsWithSensitiveKey reports whether text ends in a name that [Check] withholds as the key of value.
+func endsWithSensitiveKey(text, value string) bool {
+	before := strings.TrimRightFunc(text, func(r rune) bool { return r > ' ' && r <= '~' && !strings.ContainsRune(`=:,;&?"'`, r) })
+	key := text[len(before):]
+	typ := String
+	if quantityValue.MatchString(value) {
+		typ = Int
+	}
+	return key != "" && Check(key, typ) != NotSensitive
 }
 
 var (
@@ -203,7 +227,7 @@ func endsWithSecretName(text string) bool {
 	name := strings.Join(words, "")
 	last := words[len(words)-1]
 	inQuery := strings.HasSuffix(before, "?") || strings.HasSuffix(before, "&")
-	return hasAnySuffix(name, secretWords) || hasSecretSuffix(last, "credentials", "authorization", "signature", "sig") ||
+	return hasAnySuffix(name, secretWords) || hasSecretSuffix(last, "credentials") ||
 		inQuery && slices.Contains([]string{"key", "auth", "code"}, name)
 }
 

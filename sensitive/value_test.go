@@ -65,6 +65,7 @@ func TestAnOrdinaryClientIDPasses(t *testing.T) {
 
 func TestCheckNameWithholdsCredentials(t *testing.T) {
 	for _, v := range samples(t, "held") {
+		require.Equal(t, sensitive.ReasonValue, sensitive.CheckIdentity(v), "%q", v)
 		require.Equal(t, sensitive.ReasonValue, sensitive.CheckName(v), "%q", v)
 		require.Equal(t, sensitive.ReasonValue, sensitive.CheckName("orders:1@pod-7,"+v), "%q", v)
 	}

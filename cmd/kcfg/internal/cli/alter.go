@@ -290,8 +290,10 @@ func (s session) redact(ctx context.Context, entity configEntity, changes []plan
 	return nil
 }
 
+// redactValue checks values as names, because Kafka's own keys can list clients, as in
+// match=client_id=key-service:pod-7.
 func redactValue(value *string, keyIsSensitive bool) *string {
-	if value != nil && (keyIsSensitive || sensitive.CheckValue(*value) != sensitive.NotSensitive) {
+	if value != nil && (keyIsSensitive || sensitive.CheckIdentity(*value) != sensitive.NotSensitive) {
 		return new(redacted)
 	}
 	return value

@@ -30,6 +30,11 @@ func TestBrokerConfigPlansRedactSensitiveValuesInEveryFormat(t *testing.T) {
 	})
 }
 
+func TestRedactValueKeepsAClientID(t *testing.T) {
+	const match = "client_id=key-service:pod-7"
+	assert.Equal(t, match, *redactValue(new(match), false))
+}
+
 func TestMaxClientsLimitsQuotaChanges(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		const set = " --set producer_byte_rate=10 --max-clients 1"

@@ -8,7 +8,11 @@ import java.util.Locale;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Decides which values and names are withheld. This is a port of sensitive/value.go, which explains the rules. */
+/**
+ * Decides which values and names are withheld. This is a port of CheckIdentity and CheckName in sensitive/value.go,
+ * which explains the rules. Go's further rules for keys and for assignments inside values need no port, because
+ * Report sends only Kafka's own keys, and only names and single words as their values.
+ */
 final class Sensitive {
     /** Lower than the limit in Go, because Java's regular expressions backtrack and recurse. */
     private static final int MAX_LENGTH = 999;

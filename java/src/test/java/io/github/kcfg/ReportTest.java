@@ -56,12 +56,15 @@ class ReportTest {
         List<String> samples = Files.readAllLines(Paths.get("../sensitive/testdata/samples.tsv"));
         samples.removeIf(line -> line.startsWith("#"));
         assertTrue(samples.size() > 100);
+        assertTrue(report("client.dns.lookup", "default").contains("client.dns.lookup"));
         for (String line : samples) {
             String value = URLDecoder.decode(line.split("\t")[1], "UTF-8");
-            if (line.startsWith("held-key")) {
+            if (line.matches("held-(key|prefix|infix)\t.*")) {
                 assertFalse(report(value, "hunter2").contains("hunter2"), line);
                 continue;
             }
+            if (line.startsWith("name\t"))
+                assertFalse(report("client.dns.lookup", value).contains("client.dns.lookup"), line);
             boolean withheld = line.startsWith("held");
             String json = report("client.id", value, "group.id", line.startsWith("leaves") ? "orders" : value);
             assertEquals(!withheld, json.contains(Report.quote(value.trim())), line);

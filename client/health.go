@@ -93,7 +93,7 @@ func (a *agent) logHealthy(message string) {
 
 // reportedUser returns the user for a log line. Like a report, the log omits a name that looks like a credential.
 func (a *agent) reportedUser() string {
-	user, withheld := filterName(a.control.User(), sensitive.CheckValue)
+	user, withheld := filterName(a.control.User(), sensitive.CheckIdentity)
 	if withheld != "" {
 		return "(withheld)"
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -39,13 +38,16 @@ type Altered struct {
 	Err       error // nil on success
 }
 
+const alterOperation = "alter"
+
 // writeChange reads the overrides, calls next to compute the new records, checks them, and writes them in one
 // transaction. It starts over if another operator writes first. The RPC transport has no transactions, so
-// there it writes one entity at a time.
+// there it writes one entity at a time. An invalid entity fails the whole change, except in an alterOperation.
 //
 // operation names the call in errors. out holds the initial results, which may be nil. If the overrides
 // cannot be read, next is never called, and each initial result receives the error.
 func (a *Client) writeChange(ctx context.Context, c Change, operation string, out []Altered, next func(control.OverridesLog) ([]Altered, error)) ([]Altered, error) {
+	allOrNothing := operation != alterOperation
 	done := 0 // on the RPC transport, the number of entities whose result is final
 	err := a.withSession(ctx, func(session *control.Session) error {
 		l, err := session.ReadLog(ctx)
@@ -59,19 +61,29 @@ func (a *Client) writeChange(ctx context.Context, c Change, operation string, ou
 		now := a.Now().UTC() // the same time in all records makes them one history event
 		var toWrite []dynconfig.Override
 		for i := range out {
-			if result := &out[i]; result.Err == nil {
-				result.Overrides, result.Err = a.prepareOverrides(ctx, c, l, now, result.Overrides)
-				if _, isConflict := errors.AsType[*cfgerrors.ConflictError](result.Err); isConflict {
-					return result.Err
-				}
-				for j, o := range result.Overrides {
-					result.Overrides[j].NoUndo = operation != undoOperation && resemblesUndo(l.History, o)
-				}
-				toWrite = append(toWrite, result.Overrides...)
+			result := &out[i]
+			if result.Err != nil {
+				continue
 			}
+			result.Overrides, result.Err = a.prepareOverrides(ctx, c, l, now, result.Overrides)
+			if _, isConflict := errors.AsType[*cfgerrors.ConflictError](result.Err); isConflict {
+				return result.Err
+			}
+			if allOrNothing && result.Err != nil {
+				return fmt.Errorf("nothing was written because of %s: %w", result.Entity, result.Err)
+			}
+			for j, o := range result.Overrides {
+				result.Overrides[j].NoUndo = operation != undoOperation && resemblesUndo(l.History, o)
+			}
+			toWrite = append(toWrite, result.Overrides...)
 		}
 		switch {
 		case l.RPC:
+			if allOrNothing && !c.ValidateOnly && len(out) > 1 {
+				if err := validateOverRPC(ctx, session, out); err != nil {
+					return err
+				}
+			}
 			done, err = alterOverRPC(ctx, session, c, out)
 			return err
 		case c.ValidateOnly || len(toWrite) == 0:
@@ -93,6 +105,19 @@ func (a *Client) writeChange(ctx context.Context, c Change, operation string, ou
 		errs[i] = out[i].Err
 	}
 	return out, joinErrors(operation, entities, errs)
+}
+
+// validateOverRPC returns the first error with which the broker would refuse one of the entities.
+func validateOverRPC(ctx context.Context, session *control.Session, results []Altered) error {
+	for _, result := range results {
+		if len(result.Overrides) == 0 {
+			continue
+		}
+		if err := session.AlterOverRPC(ctx, result.Overrides, true); err != nil {
+			return fmt.Errorf("nothing was written because of %s: %w", result.Entity, err)
+		}
+	}
+	return nil
 }
 
 // alterOverRPC alters one entity at a time and stores each error in its result. It stops at the first
@@ -131,8 +156,8 @@ func (a *Client) prepareOverrides(ctx context.Context, c Change, l control.Overr
 				}
 			}
 		}
-		if k, v := o.Encode(l.Header.Cluster); len(k)+len(v) > dynconfig.MaxRecord {
-			return nil, cfgerrors.Refused(kerr.InvalidConfig.Code, fmt.Sprintf("the record of %s would be larger than %d bytes; use a shorter reason", o.Key, dynconfig.MaxRecord))
+		if err := control.CheckRecord(o.Encode(l.Header.Cluster)); err != nil {
+			return nil, err
 		}
 		op := kadm.AlterConfig{Name: o.Key, Value: o.Standing}
 		if o.Trial != nil {

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"reflect"
@@ -26,7 +25,7 @@ func (a *Client) History(ctx context.Context) ([]dynconfig.Event, error) {
 	return historyOf(l, a.Now()), err
 }
 
-// historyOf returns the events of a log, newest first, with Undoes and Undone filled in. It modifies
+// historyOf returns the events of a log, newest first, with IsUndo, Undoes and Undone filled in. It modifies
 // l.History in place.
 func historyOf(l control.OverridesLog, now time.Time) []dynconfig.Event {
 	_, undoes := activeChanges(l.History)
@@ -34,7 +33,10 @@ func historyOf(l control.OverridesLog, now time.Time) []dynconfig.Event {
 	active, undoesAcrossTrials := activeChanges(withoutExpiredTrials(l.History, now))
 	for i := range l.History {
 		e := &l.History[i]
-		e.Undoes = cmp.Or(undoes[e.ID], undoesAcrossTrials[e.ID])
+		e.Undoes, e.IsUndo = undoes[e.ID]
+		if !e.IsUndo {
+			e.Undoes, e.IsUndo = undoesAcrossTrials[e.ID]
+		}
 		e.Undone = e.Header == nil && !slices.ContainsFunc(e.Overrides, func(o dynconfig.Override) bool {
 			return slices.ContainsFunc(active[o.Target()], func(c keyChange) bool { return c.event == i })
 		})
@@ -133,7 +135,7 @@ func (a *Client) Suspend(ctx context.Context, c Change, suspended bool) error {
 	if err == nil && l.RPC {
 		err = unsupportedOverRPC("suspension")
 	}
-	if err == nil && !c.ValidateOnly {
+	if err == nil {
 		_, err = a.setHeader(ctx, c, func(h *dynconfig.Header) { h.Suspended = suspended })
 	}
 	return errtext.Public(err)

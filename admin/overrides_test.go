@@ -166,3 +166,17 @@ func TestPolicyChecksOverridesAndShowsTheirValues(t *testing.T) {
 	}}, p.requests[1])
 	assert.Equal(t, []string{`user "alice", client id "orders" acks=1`}, permanentOverrides(t, a))
 }
+
+func TestSetOverridesWritesNothingIfOneOverrideIsTooLarge(t *testing.T) {
+	c := testcluster.New(t).Setup(admin.Setup{})
+	good := dynconfig.Override{Entity: alice, Key: dynconfig.Acks, Setting: dynconfig.Setting{Standing: new("all")}}
+	large := good
+	large.Entity = orders
+	large.Reason = strings.Repeat("x", dynconfig.MaxRecord)
+	_, err := c.Admin.SetOverrides(t.Context(), admin.Change{}, good, large)
+	require.ErrorIs(t, err, kerr.InvalidConfig)
+	assert.Empty(t, permanentOverrides(t, c.Admin))
+	_, err = c.Admin.SetOverrides(t.Context(), admin.Change{}, good)
+	require.NoError(t, err)
+	assert.Len(t, permanentOverrides(t, c.Admin), 1)
+}

@@ -5,7 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -33,7 +38,8 @@ type Backup struct {
 
 // Restore recovers a lost overrides topic. It creates the topic if necessary and writes the header
 // and all overrides in one transaction, so running clients that use those values keep them. It
-// returns what it wrote, or with Change.ValidateOnly what it would write.
+// returns what it wrote, or with Change.ValidateOnly what it would write. Validation also checks
+// the caller's permissions, except Read on a topic that does not exist yet.
 //
 // Restore fails with ErrHasOverrides if any override is set. It never ends a suspension, does not
 // use the reports topic, and ignores Change.Seen. It needs the same permissions as Setup.
@@ -57,13 +63,68 @@ func (a *Client) Restore(ctx context.Context, c Change, b Backup) (restored Over
 		return restored, err
 	}
 	if c.ValidateOnly {
-		return restored, a.checkTransactions(ctx)
+		if err := a.checkTransactions(ctx); err != nil {
+			return restored, err
+		}
+		return restored, a.checkRestorePermissions(ctx)
 	}
 	_, err = a.ensureOverridesTopic(ctx, b.Replicas, func() (err error) {
 		restored, err = a.writeBackup(ctx, c, b)
 		return err
 	})
 	return restored, err
+}
+
+// checkRestorePermissions returns a *cfgerrors.AuthorizationError for each permission that a restore lacks. It
+// changes nothing. It ignores other errors, because the restore may work around or outlast them.
+func (a *Client) checkRestorePermissions(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // the transaction coordinator may be unavailable
+	defer cancel()
+	var denied []error
+	check := func(err error) {
+		if _, ok := errors.AsType[*cfgerrors.AuthorizationError](err); ok {
+			denied = append(denied, err)
+		}
+	}
+	t := overridesTopic(a.opts.names.Overrides)
+	resource := "topic " + strconv.QuoteToASCII(t.name)
+	current, err := a.topicSettings(ctx, t.name)
+	check(err)
+	if errors.Is(err, kerr.UnknownTopicOrPartition) {
+		results, err := kadm.NewClient(a.cl).ValidateCreateTopics(ctx, t.partitions, 1, nil, t.name)
+		check(typedError(cmp.Or(err, results.Error()), "", "Create", resource))
+	}
+	var ops []kadm.AlterConfig
+	for _, setting := range t.settings {
+		if current != nil && setting.cost == requiredSetting && current[setting.key] != setting.value {
+			ops = append(ops, kadm.AlterConfig{Name: setting.key, Value: &setting.value})
+		}
+	}
+	if ops != nil {
+		_, err := a.AlterConfigs(ctx, true, ConfigAlteration{Resource{kmsg.ConfigResourceTypeTopic, t.name}, ops})
+		check(err)
+	}
+	err = a.probeTransaction(ctx, t.name)
+	if errors.Is(err, kerr.TransactionalIDAuthorizationFailed) {
+		resource = "transactional id " + t.name
+	}
+	check(typedError(err, "", "Write", resource))
+	return errors.Join(denied...)
+}
+
+// probeTransaction adds a topic to a transaction of a producer that does not exist, which always fails. Brokers
+// first check Write on the transactional ID and on the topic, so the error shows whether either is missing.
+// InitProducerId would show the former too, but would abort another operator's transaction.
+func (a *Client) probeTransaction(ctx context.Context, topic string) error {
+	req := kmsg.NewPtrAddPartitionsToTxnRequest()
+	req.TransactionalID = topic
+	req.ProducerID = -1
+	req.Topics = []kmsg.AddPartitionsToTxnRequestTopic{{Topic: topic, Partitions: []int32{0}}}
+	resp, err := req.RequestWith(ctx, a.cl)
+	if err != nil || len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
+		return err
+	}
+	return kerr.ErrorForCode(resp.Topics[0].Partitions[0].ErrorCode)
 }
 
 // writeBackup checks the backup against the topic's current content, and writes it unless c.ValidateOnly is
@@ -109,11 +170,6 @@ func (b *Backup) withRestoredHeader(state Overrides, c Change, now time.Time) (O
 			h.At = s.At
 		}
 		state.Suspension = &Suspension{By: h.By, At: h.At, Reason: h.Reason}
-	}
-	// Reserve room for the topic ID, which Session.Restore adds later: 16 bytes in base64.
-	const topicIDLength = 22
-	if key, value := h.Encode(); len(key)+len(value)+topicIDLength > dynconfig.MaxRecord {
-		return state, fmt.Errorf("the header would exceed %d bytes; use a shorter name or reason", dynconfig.MaxRecord)
 	}
 	return state, nil
 }

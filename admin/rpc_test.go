@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -99,4 +100,23 @@ func TestRPCTransportSupportsOnlyPermanentOverrides(t *testing.T) {
 		require.ErrorContains(t, err, what)
 	}
 	assert.Empty(t, permanentOverrides(t, a))
+}
+
+// refuseOrders is a broker policy that refuses every change for the entity orders.
+type refuseOrders struct{}
+
+func (refuseOrders) Validate(_ context.Context, a fakebroker.Alteration) error {
+	if a.Entity == orders {
+		return kerr.PolicyViolation
+	}
+	return nil
+}
+
+func TestSetOverridesWritesNothingIfTheBrokerRefusesOneEntity(t *testing.T) {
+	c, cl := rpcCluster(t, kgo.ClientID("ops"), fakebroker.Alterations(refuseOrders{}))
+	all := dynconfig.Setting{Standing: new("all")}
+	_, err := adminOf(t, cl).SetOverrides(t.Context(), admin.Change{},
+		dynconfig.Override{Entity: alice, Key: dynconfig.Acks, Setting: all}, dynconfig.Override{Entity: orders, Key: dynconfig.Acks, Setting: all})
+	require.ErrorIs(t, err, kerr.PolicyViolation)
+	assert.Empty(t, c.ClientConfigs())
 }

@@ -82,7 +82,7 @@ func (a *Client) Setup(ctx context.Context, s Setup) (r SetupResult, err error) 
 	if err := s.check(); err != nil {
 		return r, err
 	}
-	h, err := a.setHeader(ctx, Change{}, nil) // only reads, so an error here leaves the cluster unchanged
+	h, err := a.setHeader(ctx, Change{ValidateOnly: true}, s.updateHeader) // an error here leaves the cluster unchanged
 	if err != nil {
 		return r, err
 	}
@@ -145,10 +145,10 @@ func (s Setup) updateHeader(h *dynconfig.Header) {
 	h.IntervalMillis = cmp.Or(s.Interval.Milliseconds(), h.IntervalMillis)
 }
 
-// setHeader calls control.Session.SetHeader with retries. If change is nil, it only reads the header.
+// setHeader calls control.Session.SetHeader with retries, and returns the previous header.
 func (a *Client) setHeader(ctx context.Context, c Change, change func(*dynconfig.Header)) (h dynconfig.Header, err error) {
 	err = a.withSession(ctx, func(session *control.Session) error {
-		h, err = session.SetHeader(ctx, c.By, c.Reason, change)
+		h, err = session.SetHeader(ctx, c.ValidateOnly, c.By, c.Reason, change)
 		return err
 	})
 	return h, err

@@ -15,7 +15,9 @@ type Event struct {
 	Header *Header
 	// Undone is set both for a reverted change and for the change that reverted it.
 	Undone bool
-	// Undoes is the ID of the change that this event reverted, or 0.
+	// IsUndo is set if this event reverted the change with the ID Undoes.
+	IsUndo bool
+	// Undoes is 0 unless IsUndo is set. 0 is also a valid ID: that of a restore into a new topic.
 	Undoes int64
 	// Restored is set for both events of a restore: the overrides and the header.
 	Restored bool

@@ -151,6 +151,8 @@ type NotSetUpError struct {
 	Topic   string // empty if the RPCs are missing, and no topic is involved
 	Reason  string // what is wrong and what to do
 	Missing bool   // the topic does not exist or is not visible to the user
+	// NoHeader is set if the overrides topic exists but has no header record, as after it was emptied.
+	NoHeader bool
 }
 
 func (e *NotSetUpError) Error() string {

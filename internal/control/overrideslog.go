@@ -193,7 +193,7 @@ func (l *overridesLog) checkHeader(t *topic, cluster string) error {
 	default:
 		return nil
 	}
-	return &cfgerrors.NotSetUpError{Topic: t.name, Reason: reason}
+	return &cfgerrors.NotSetUpError{Topic: t.name, Reason: reason, NoHeader: l.header == nil}
 }
 
 // headerBelongsTo reports whether the header was written for t, and not for an earlier topic of that name.

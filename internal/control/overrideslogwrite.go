@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
@@ -30,6 +31,15 @@ var ErrBusy = errors.New("another operator is changing overrides; try again")
 // ErrNoTransactions is returned if the cluster rejects a transaction as unsupported.
 var ErrNoTransactions = errors.New("transactions are not supported")
 
+// CheckRecord refuses a record of the overrides topic that readers would skip because of its size. Every write
+// checks its records, so call CheckRecord only to learn the result without writing.
+func CheckRecord(key, value []byte) error {
+	if len(key)+len(value) > dynconfig.MaxRecord {
+		return cfgerrors.Refused(kerr.InvalidConfig.Code, fmt.Sprintf("the record would be larger than %d bytes; use a shorter reason or name", dynconfig.MaxRecord))
+	}
+	return nil
+}
+
 // writeTransaction appends records in one transaction, or returns ErrBusy if the topic no longer ends at the
 // offset end. All writers use the topic name as their transactional ID. A new writer therefore fences the
 // previous writer and aborts its open transaction, so only one of two concurrent writers can commit.
@@ -37,6 +47,11 @@ var ErrNoTransactions = errors.New("transactions are not supported")
 // If setsTrialEnd is true and syncClock did not learn the brokers' time, the transaction is aborted unless
 // the writer's clock is close to the brokers' clock.
 func (s *Session) writeTransaction(ctx context.Context, t *topic, end int64, setsTrialEnd bool, records ...record) error {
+	for _, r := range records {
+		if err := CheckRecord(r.key, r.value); err != nil {
+			return err
+		}
+	}
 	callerCtx := ctx
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()

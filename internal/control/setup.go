@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -12,34 +13,43 @@ import (
 )
 
 // SetHeader calls change on the header of the overrides topic, writes the header if it differs, and returns
-// the result. If change is nil, SetHeader only reads the header, and the topic may be missing. by defaults to
+// the previous header. With validateOnly, it writes nothing, and the topic may be missing. by defaults to
 // the authenticated user.
 //
 // If the topic does not belong to kcfg on this cluster, SetHeader leaves it unchanged and returns a
 // *cfgerrors.NotSetUpError.
-func (s *Session) SetHeader(ctx context.Context, by, reason string, change func(*dynconfig.Header)) (h dynconfig.Header, err error) {
-	t, l, err := s.inspectOverridesTopic(ctx, change != nil)
+func (s *Session) SetHeader(ctx context.Context, validateOnly bool, by, reason string, change func(*dynconfig.Header)) (before dynconfig.Header, err error) {
+	t, l, err := s.inspectOverridesTopic(ctx, !validateOnly)
 	if err != nil {
-		return h, err
+		return before, err
 	}
-	h = l.headerOrDefault()
-	if change == nil {
-		return h, nil
-	}
-	before := h
+	before = l.headerOrDefault()
+	h := before
 	h.Version = dynconfig.RecordVersion
 	h.Cluster = l.cluster
-	h.TopicID = t.idString()
+	h.TopicID = headerTopicID(t)
 	change(&h)
 	if h == before {
-		return h, nil
+		return before, nil
 	}
 	h.Restored = false
 	h.By = cmp.Or(by, s.User())
 	h.Reason = reason
 	h.At = s.Now().UTC()
 	key, value := h.Encode()
-	return h, s.writeTransaction(ctx, t, l.cursor.end, false, record{key, value})
+	if validateOnly {
+		return before, CheckRecord(key, value)
+	}
+	return before, s.writeTransaction(ctx, t, l.cursor.end, false, record{key, value})
+}
+
+// headerTopicID returns the topic ID to store in a header. For a topic that does not exist yet, it returns a
+// placeholder of the same length, so that validation sees the header's real size.
+func headerTopicID(t *topic) string {
+	if t == nil {
+		return strings.Repeat("A", 22) // 16 bytes in base64
+	}
+	return t.idString()
 }
 
 // Restore passes the content of the overrides topic to prepare, and writes the header and the
@@ -53,8 +63,13 @@ func (s *Session) Restore(ctx context.Context, validateOnly bool, prepare func(O
 	current.Header.Version = dynconfig.RecordVersion
 	current.Header.Cluster = l.cluster
 	header, overrides, err := prepare(current)
-	if err != nil || validateOnly {
+	if err != nil {
 		return err
+	}
+	header.TopicID = headerTopicID(t)
+	key, value := header.Encode()
+	if validateOnly {
+		return CheckRecord(key, value)
 	}
 	var records []record
 	for _, o := range overrides {
@@ -62,8 +77,6 @@ func (s *Session) Restore(ctx context.Context, validateOnly bool, prepare func(O
 		records = append(records, record{key, value})
 	}
 	// The header comes last, so that a reader cannot accept a new topic before it has every override.
-	header.TopicID = t.idString()
-	key, value := header.Encode()
 	return s.writeTransaction(ctx, t, l.cursor.end, false, append(records, record{key, value})...)
 }
 

@@ -96,7 +96,11 @@ func (a *application) checkRule(set *rules.Set, i int) finding {
 		f.Change = []string{v.Require}
 	}
 	for _, override := range v.Overrides {
-		f.Change = append(f.Change, "remove the override "+override+" (the code is not the cause)")
+		if v.InCode {
+			f.Change = append(f.Change, "then remove the override "+override)
+		} else {
+			f.Change = append(f.Change, "remove the override "+override+" (the code is not the cause)")
+		}
 	}
 	return f
 }

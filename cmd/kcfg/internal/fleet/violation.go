@@ -15,13 +15,12 @@ type Violation struct {
 	Require  string   `json:"require"`
 	Fixes    []string `json:"fix"` // the lines to change, for each library in use
 	Clients  int      `json:"clients"`
-	// Overrides lists, as key=value, the overrides that cause the violation in clients whose code satisfies
-	// the rule.
+	// Overrides lists, as key=value, the overrides that must be removed to end the violation.
 	Overrides []string `json:"causedByOverrides,omitempty"`
 
 	Checked   int              `json:"-"` // clients that the rule applies to
 	Instances []string         `json:"-"` // the clients that violate the rule
-	InCode    bool             `json:"-"` // some client would violate the rule without overrides too
+	InCode    bool             `json:"-"` // some client's code must change
 	Excuse    *rules.Exception `json:"-"` // the exception of a client that would otherwise violate the rule
 
 	keys []string
@@ -41,28 +40,52 @@ func (a *Application) Check(set *rules.Set, i int) (effective, masked Violation)
 		}
 		switch {
 		case verdict == rules.Violated:
-			effective.add(c, r, inCode)
+			effective.add(c, r, inCode, c.overridesToRemove(set, r, inCode))
 		case verdict == rules.Excused:
 			excuse := slices.IndexFunc(c.Checked.Excuses, func(e *rules.Exception) bool { return e.Rule == r.Name })
 			effective.Excuse = c.Checked.Excuses[excuse]
 		case inCode:
-			masked.add(c, r, true)
+			masked.add(c, r, true, nil)
 		}
 	}
 	return effective, masked
 }
 
-func (v *Violation) add(c *Client, r *rules.Rule, inCode bool) {
+func (v *Violation) add(c *Client, r *rules.Rule, inCode bool, overrides []string) {
 	v.Clients++
 	v.Instances = append(v.Instances, c.Instance)
-	if inCode {
+	if inCode || len(overrides) == 0 {
 		v.InCode = true
-		v.Fixes = appendDistinct(v.Fixes, r.FixFor(c.Checked))
-		return
+		v.Fixes = appendDistinct(v.Fixes, r.FixFor(cmp.Or(c.configured, c.Checked)))
 	}
+	for _, o := range overrides {
+		v.Overrides = appendDistinct(v.Overrides, o)
+	}
+}
+
+// overridesToRemove returns, as key=value, the overrides to remove so that the client satisfies r. inCode says
+// whether the configured values violate r too.
+func (c *Client) overridesToRemove(set *rules.Set, r *rules.Rule, inCode bool) (out []string) {
 	for _, o := range c.Overrides {
-		if o.InForce != o.Own && r.Uses(o.Key) {
-			v.Overrides = appendDistinct(v.Overrides, o.Key+"="+o.InForce)
+		if o.InForce == o.Own {
+			continue
+		}
+		// If r requires only the overridden key, no change of the code can satisfy r while the override is set.
+		decidesAlone := r.Requires(o.Key) && len(r.Keys) == 1
+		if decidesAlone || !inCode && r.Uses(o.Key) && !c.masksViolation(set, o.Key) {
+			out = append(out, o.Key+"="+o.InForce)
 		}
 	}
+	return out
+}
+
+// masksViolation reports whether the override of a key repairs a violation in the client's code, as acks=all
+// does for a producer with acks=1. Removing such an override would bring that violation back.
+func (c *Client) masksViolation(set *rules.Set, key string) bool {
+	for i := range set.Rules {
+		if c.configured.Verdicts[i] == rules.Violated && c.Checked.Verdicts[i] != rules.Violated && set.Rules[i].Requires(key) {
+			return true
+		}
+	}
+	return false
 }

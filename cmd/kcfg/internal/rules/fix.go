@@ -25,8 +25,14 @@ var singleProperty = regexp.MustCompile(`^[a-z][a-z0-9.]*=\S+$`)
 // followed by any properties that must change with it, separated by " and ".
 func (r *Rule) FixFor(c *Client) string {
 	fix := r.Fix[c.stringValue("software")]
-	if fix == "remove kgo.DisableIdempotentWrite()" && c.numberValue(maxInFlight, 1) > 1 {
-		return fix + " and kgo.MaxProduceRequestsInflightPerBroker"
+	if fix == "remove kgo.DisableIdempotentWrite()" { // kgo rejects idempotence together with these options
+		if c.numberValue(maxInFlight, 1) > 1 {
+			fix += " and kgo.MaxProduceRequestsInflightPerBroker"
+		}
+		if cmp.Or(c.stringValue("acks"), "all") != "all" {
+			fix += ", and use kgo.RequiredAcks(kgo.AllISRAcks())"
+		}
+		return fix
 	}
 	if !singleProperty.MatchString(fix) {
 		return fix

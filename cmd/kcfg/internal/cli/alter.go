@@ -92,6 +92,7 @@ func (a *app) alterCommand() *cobra.Command {
 	fs.DurationVar(&alt.duration, "for", 0, "roll back automatically after this `duration`")
 	fs.IntVar(&alt.percent, "percent", 0, "canary the change on this `percentage` of clients (1-99); consumer groups are never split")
 	flags.addFlags(fs)
+	flags.addStrictFlag(fs)
 	addSwitchFlag(fs, "alter", "skip the plan and the confirmation prompt, like kafka-configs.sh", func() { flags.quiet = true })
 	return cmd
 }

@@ -51,6 +51,7 @@ func (a *app) applyCommand() *cobra.Command {
 		},
 	}
 	flags.addFlags(cmd.Flags())
+	flags.addStrictFlag(cmd.Flags())
 	cmd.Flags().BoolVar(&prune, "prune", false, "remove the overrides that no file lists, within the users that the files own")
 	return cmd
 }

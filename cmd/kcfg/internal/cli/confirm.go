@@ -66,5 +66,6 @@ The command fails if the trials have expired, or if --user or --client-id select
 	}
 	filter.addFlags(cmd.Flags())
 	flags.addFlags(cmd.Flags())
+	flags.addStrictFlag(cmd.Flags())
 	return cmd
 }

@@ -64,7 +64,7 @@ func (a *app) executePlan(ctx context.Context, flags *planFlags, newPlan planner
 			if err != nil {
 				return err
 			}
-			if a.printer.IsTable() && (!flags.quiet || flags.dryRun || len(p.Objections) > 0) {
+			if a.printer.IsTable() && (!flags.quiet || flags.dryRun || len(p.Objections) > 0 || flags.strict && p.WarnsOfHarm()) {
 				err = a.printer.Print(nil, p.table)
 			}
 			switch {
@@ -125,6 +125,8 @@ func (a *app) planProposal(ctx context.Context, s session, flags *planFlags, rul
 	p.UnmentionedUsers = proposed.unmentionedUsers
 	p.Unmasked = p.UnmaskedRules(ruleSet, state.now)
 	p.Reverts = proposed.reverts
+	p.IsUndo = proposed.reverts != nil
+	p.Warnings = p.Warn(state.forPlan())
 	p.forced = flags.force
 	p.Prefix = a.topicsPrefix
 	p.Objections = append(proposed.objections, p.Check(ruleSet, state.now)...)
@@ -169,6 +171,9 @@ func (a *app) approveAndWrite(ctx context.Context, s session, flags *planFlags, 
 				return
 			}
 			t.Line("%s", cmp.Or(flags.doneMessage, `Done. Run "kcfg status" to follow the rollout, or "kcfg undo" to roll back.`))
+			if p.IsUndo {
+				p.printEndTrialCommands(t)
+			}
 		}); err != nil {
 			return err
 		}
@@ -185,6 +190,7 @@ func (a *app) approveAndWrite(ctx context.Context, s session, flags *planFlags, 
 // approved and watched.
 type planFlags struct {
 	yes, dryRun, watch bool
+	strict             bool   // refuse a plan that warns of harm to clients
 	quiet              bool   // --alter: do not prompt, and show the plan only for a dry run or a guard's objection
 	doneMessage        string // replaces the default message after a successful change
 	maxClients         int    // negative for no limit
@@ -203,6 +209,11 @@ func (f *planFlags) addFlags(fs *pflag.FlagSet) {
 	addRulesFlag(fs, &f.rulesFile)
 }
 
+// addStrictFlag adds --strict. Rollback and recovery commands lack the flag, because they must always be possible.
+func (f *planFlags) addStrictFlag(fs *pflag.FlagSet) {
+	fs.BoolVar(&f.strict, "strict", false, "refuse the change if the plan warns of harm to clients")
+}
+
 func (f *planFlags) validate() error {
 	switch {
 	case f.dryRun && f.watch:
@@ -216,8 +227,8 @@ func (f *planFlags) validate() error {
 // skipsPrompt reports whether --yes or --alter approves the plan in advance.
 func (f *planFlags) skipsPrompt() bool { return f.yes || f.quiet }
 
-// checkPlan returns an error if the flags do not allow the plan: a guard objects and is not forced, the
-// change exceeds --max-clients, or a warning needs an answer at a prompt that is skipped.
+// checkPlan returns an error if the flags do not allow the plan: a guard objects and is not forced, --strict
+// refuses a warning, the change exceeds --max-clients, or a warning needs an answer at a prompt that is skipped.
 func (f *planFlags) checkPlan(p *planView) error {
 	var blocking []string
 	for _, o := range p.Objections {
@@ -229,6 +240,8 @@ func (f *planFlags) checkPlan(p *planView) error {
 	switch {
 	case len(blocking) > 0:
 		return fmt.Errorf("nothing was changed: a guard blocked the change; to proceed anyway, add --force %s", strings.Join(blocking, ","))
+	case f.strict && p.WarnsOfHarm():
+		return errors.New("nothing was changed: the plan warns of harm to clients; to proceed anyway, remove --strict")
 	case f.maxClients >= 0 && clients > f.maxClients:
 		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", pluralize(clients, "client"), f.maxClients)
 	case p.Question != "" && f.skipsPrompt():

@@ -25,7 +25,10 @@ func (a *app) historyCommand() *cobra.Command {
 				}
 				views := make([]eventView, len(events))
 				for i, e := range events {
-					views[i] = eventView{e.ID, e.At, e.By, e.Reason, e.Undone && e.Undoes == 0, e.Undoes, plannedChanges(e.Overrides), e.Header}
+					views[i] = eventView{e.ID, e.At, e.By, e.Reason, e.Undone && !e.IsUndo, nil, plannedChanges(e.Overrides), e.Header}
+					if e.IsUndo {
+						views[i].Undoes = &e.Undoes
+					}
 				}
 				return a.printer.Print(map[string]any{"history": views}, func(t *output.Table) { historyTable(t, fleet.History(events, s.Now())) })
 			})
@@ -40,7 +43,7 @@ type eventView struct {
 	By      string            `json:"by"`
 	Reason  string            `json:"reason,omitempty"`
 	Undone  bool              `json:"undone"`
-	Undoes  int64             `json:"undoes,omitempty"` // the ID of the change that this change reverted
+	Undoes  *int64            `json:"undoes,omitempty"` // the ID of the change that this change reverted
 	Changes []plannedChange   `json:"changes"`
 	Header  *dynconfig.Header `json:"header,omitempty"`
 }

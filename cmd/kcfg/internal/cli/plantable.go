@@ -66,6 +66,9 @@ func (p *planView) table(t *output.Table) {
 	for _, rule := range p.Unmasked {
 		t.Line("Warning: the values configured in the applications violate the rule %s.", rule)
 	}
+	for _, warning := range p.Warnings {
+		t.Line("Warning: %s.", warning)
+	}
 	for _, note := range p.Notes {
 		t.Line("%s", note)
 	}
@@ -132,17 +135,36 @@ func (p *planView) printTimeline(t *output.Table) {
 func (p *planView) printRollbackCommands(t *output.Table) {
 	t.Line(`Done. Run "kcfg describe --entity-type users" to list the overrides. To roll back, run:`)
 	for _, c := range p.Changes {
-		words := []string{"  kcfg alter"}
-		for _, part := range c.Entity {
-			words = append(words, "--"+part.Type, output.Shell(*part.Name))
-		}
-		line := strings.Join(words, " ")
-		if c.Now == nil {
-			t.Line("%s --delete %s", line, c.Key)
-		} else {
-			t.Line("%s --set %s", line, output.Shell(c.Key+"="+*c.Now))
+		t.Line("  %s", p.alterCommandLine(c.Entity, c.Key, c.Now))
+	}
+}
+
+// printEndTrialCommands prints the commands that end the trials to which an undo has returned. A second undo
+// would not do that if another operator started the trial.
+func (p *planView) printEndTrialCommands(t *output.Table) {
+	for i := range p.Changes {
+		if c := &p.Changes[i]; c.override.Trial != nil {
+			t.Line("A trial of %s for %s is running. To end the trial, run:", c.Key, c.Entity.text())
+			t.Line("  %s", p.alterCommandLine(c.Entity, c.Key, c.override.Standing))
 		}
 	}
+}
+
+// alterCommandLine returns the command that sets a key permanently, or deletes the key if value is nil.
+func (p *planView) alterCommandLine(entity configEntity, key string, value *string) string {
+	words := []string{"kcfg alter"}
+	if p.Prefix != "" {
+		words = append(words, "--topics-prefix", output.Shell(p.Prefix))
+	}
+	for _, part := range entity {
+		words = append(words, "--"+part.Type, output.Shell(*part.Name))
+	}
+	if value == nil {
+		words = append(words, "--delete", output.Shell(key))
+	} else {
+		words = append(words, "--set", output.Shell(key+"="+*value))
+	}
+	return strings.Join(words, " ")
 }
 
 func changesTable(t *output.Table, all []plannedChange) {

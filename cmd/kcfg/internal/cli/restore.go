@@ -11,15 +11,14 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
 const restoreHelp = `Recover a lost overrides topic from a file exported with
-"kcfg describe --entity-type overrides --output yaml". Use - for standard input.
+"kcfg describe --entity-type overrides --output yaml", or from the files that you pass to "kcfg apply".
+Use - for standard input.
 
 Do not run "kcfg setup" first, because clients would drop their overrides. This command creates the
 topic if necessary. It writes the cluster's name, interval, suspension and all overrides in one
@@ -33,11 +32,11 @@ func (a *app) restoreCommand() *cobra.Command {
 	var fromFlags admin.Backup
 	var suspend bool
 	cmd := &cobra.Command{
-		Use: "restore FILE", Short: "Recover a lost overrides topic from an exported file", Long: restoreHelp, Args: cobra.ExactArgs(1),
+		Use: "restore FILE...", Short: "Recover a lost overrides topic from an exported file", Long: restoreHelp, Args: cobra.MinimumNArgs(1),
 		Example: `  kcfg restore overrides.yaml --dry-run
   kcfg restore overrides.yaml --name production --interval 2m --yes`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			backup, err := a.readBackup(args[0], fromFlags)
+			backup, err := a.readBackup(args, fromFlags)
 			if err != nil {
 				return err
 			}
@@ -60,19 +59,18 @@ func (a *app) restoreCommand() *cobra.Command {
 	return cmd
 }
 
-// readBackup reads an exported file into b. Fields that flags have already set take precedence over the file.
-func (a *app) readBackup(path string, b admin.Backup) (admin.Backup, error) {
-	content, err := textfile.Bytes(path, 16<<20)
+// readBackup reads override files into b. Fields that flags have already set take precedence over the files.
+func (a *app) readBackup(paths []string, b admin.Backup) (admin.Backup, error) {
+	file, err := readOverrideFiles(paths, false)
 	if err != nil {
 		return b, err
 	}
-	file, err := overridefile.Parse(content)
-	if err == nil && b.Interval == 0 && file.Interval != "" {
+	if b.Interval == 0 && file.Interval != "" {
 		b.Interval, err = time.ParseDuration(file.Interval)
 	}
 	switch {
 	case err != nil:
-		return b, fmt.Errorf("%s: %w", output.Quote(path), err)
+		return b, fmt.Errorf("the file's interval is invalid: %w", err)
 	case file.Prefix != a.topicsPrefix:
 		return b, fmt.Errorf("the file has the topics prefix %q, but --topics-prefix is %q; correct the flag or the file", file.Prefix, a.topicsPrefix)
 	case b.Interval != 0 && (b.Interval < dynconfig.MinInterval || b.Interval > dynconfig.MaxInterval):

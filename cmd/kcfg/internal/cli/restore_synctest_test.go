@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 const emptyBackup = "version: 1\ncluster: kfake\noverrides: []\n"
@@ -121,5 +123,66 @@ func TestIdleMemberStaysIdleThroughTopicLossAndRestore(t *testing.T) {
 			assert.Contains(fx, fx.mustRun("status"), "1 idle")
 			time.Sleep(7 * time.Second)
 		}
+	})
+}
+
+func TestSetupStopsWhileClientsUseTheOverridesOfALostTopic(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const topic = "_kcfg_dynamic_configs"
+		inUse := pushconfig.Override{Key: "acks", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1"}
+		assertStops := func() {
+			r := fx.run("setup", "--force", "first-acl")
+			assert.Equal(fx, exitFailed, r.code)
+			assert.Regexp(fx, "kcfg restore FILE.*--force lost-overrides", r.err)
+			assert.Contains(fx, fx.run("status").err, "not set up")
+		}
+		fx.mustRun("setup")
+		fx.reportWith("acks=1", inUse)
+		fx.mustRun("setup")
+
+		fx.dropTopic(topic)
+		assertStops()
+		fx.mustRun("setup", "--reports-only")
+		require.NoError(fx, fx.kfake.CreateTopic(topic, 1, nil))
+		assertStops()
+		assert.Equal(fx, exitUsage, fx.run("setup", "--force", "lost").code)
+		fx.mustRun("setup", "--force", "lost-overrides")
+
+		fx.dropTopic(topic)
+		time.Sleep(150 * time.Second) // the client is silent
+		fx.mustRun("setup")
+	})
+}
+
+func TestRestoreAcceptsSeveralFilesAndDocuments(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		document := func(user string) string {
+			return "---\nversion: 1\ncluster: kfake\noverrides: [{user: " + user + ", key: acks, value: all}]\n"
+		}
+		first := fx.writeTempFile(document("ann") + "users: [ann]\n" + document("ben"))
+		second := fx.writeTempFile(document("cy") + "interval: 7s\n")
+		assert.Contains(fx, fx.run("restore", first, first, "-y").err, "listed twice")
+		r := fx.run("restore", first, second, "-y")
+		require.Equal(fx, exitOK, r.code, r.err)
+		assert.NotContains(fx, r.err, "is limited to")
+		assert.Regexp(fx, `(?s)7s.*ann.*ben.*cy`, fx.backup())
+
+		fx.mustRun("setup")
+		fx.mustRun("undo", "0", "-y")
+		assert.Contains(fx, fx.mustRun("history"), "undoes 0")
+		assert.Regexp(fx, `"undone": false,\s+"undoes": 0`, fx.mustRun("history", "-o", "json"))
+	})
+}
+
+func TestAHeaderThatClientsWouldSkipIsRefused(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		long := strings.Repeat("x", dynconfig.MaxRecord)
+		assert.Contains(fx, fx.run("setup", "--name", long).err, "larger than")
+		assert.Contains(fx, fx.run("clients").err, "not found", "no topic was created")
+		assert.Contains(fx, fx.run("restore", fx.writeTempFile(emptyBackup), "--dry-run", "--name", long).err, "larger than")
+		fx.mustRun("setup")
+		fx.assertRefused("suspend -y --reason "+long, exitFailed, "larger than")
+		fx.mustRun("suspend", "-y")
+		fx.assertRefused("resume -y --reason "+long, exitFailed, "larger than")
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -23,6 +24,9 @@ not created, so clients report but cannot be changed.
 The command is safe to run again: it creates missing topics and corrects their configs. If the cluster
 rejects or ignores a topic config, the command skips that config and prints the consequence.
 
+If the overrides topic was lost while clients still use overrides, the guard lost-overrides stops the
+command, because those clients would drop their overrides. Run "kcfg restore" instead.
+
 Required ACLs:
   - Create, DescribeConfigs, AlterConfigs, Read and Write on both topics
   - Write on the transactional ID _kcfg_dynamic_configs
@@ -30,14 +34,18 @@ Required ACLs:
 
 func (a *app) setupCommand() *cobra.Command {
 	var setup admin.Setup
+	var force []string
 	cmd := &cobra.Command{
 		Use: "setup", Short: "Prepare a cluster for reports and overrides", Long: setupHelp, Args: cobra.NoArgs,
 		Example: `  kcfg setup --name production --interval 2m
   kcfg setup --application User:orders --operator User:ops`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			setup.FirstACLs = slices.Contains(force, firstACLGuard)
 			switch err := checkPrincipals(setup.Applications, setup.Operators); {
 			case err != nil:
 				return err
+			case slices.ContainsFunc(force, func(name string) bool { return name != firstACLGuard && name != lostOverridesGuard }):
+				return fmt.Errorf("unknown guard in --force; valid guards: %s, %s", firstACLGuard, lostOverridesGuard)
 			case setup.ApplyACLs && len(setup.Applications)+len(setup.Operators) == 0:
 				return errors.New("--apply-acls requires an --application or an --operator")
 			case setup.Replicas < 0:
@@ -51,7 +59,12 @@ func (a *app) setupCommand() *cobra.Command {
 				if err := a.checkInterval(ctx, s, setup.Interval); err != nil {
 					return err
 				}
-				if before, err := s.Overrides(ctx); err == nil && before.Header.Version == 0 && len(before.All) > 0 {
+				before, err := s.Overrides(ctx)
+				if !setup.ReportsOnly && !slices.Contains(force, lostOverridesGuard) && a.overridesAreLost(ctx, s, err) {
+					return fmt.Errorf(`nothing was changed: the overrides topic was lost, and running clients would drop the overrides that they still use; `+
+						`run "kcfg restore FILE", or add --force %s to start without overrides`, lostOverridesGuard)
+				}
+				if err == nil && before.Header.Version == 0 && len(before.All) > 0 {
 					a.warn(`clients will switch from the RPCs to the topics; run "kcfg alter" to recreate the %s set through the RPCs`, pluralize(len(before.All), "override"))
 				}
 				result, err := s.Setup(ctx, setup)
@@ -86,8 +99,31 @@ func (a *app) setupCommand() *cobra.Command {
 	fs.Int16Var(&setup.Replicas, "replicas", 0, "replication `factor` of new topics (default: 3, or the number of brokers if lower)")
 	addPrincipalFlags(fs, &setup.Applications, &setup.Operators)
 	fs.BoolVar(&setup.ApplyACLs, "apply-acls", false, "create the ACLs instead of printing commands")
-	addForceFlag(fs, &setup.FirstACLs)
+	fs.StringSliceVar(&force, "force", nil, "bypass these `guards`: "+firstACLGuard+" (create a resource's first ACL even if it denies access to other users), "+
+		lostOverridesGuard+" (let clients drop the overrides of a lost topic)")
 	return cmd
+}
+
+const lostOverridesGuard = "lost-overrides"
+
+// overridesAreLost reports whether the overrides topic is missing or has no header, although live clients
+// still use overrides. readErr is the error from reading the overrides. Clients that use the RPCs do not
+// count, because they do not write to the reports topic.
+func (a *app) overridesAreLost(ctx context.Context, s session, readErr error) bool {
+	notSetUp, ok := errors.AsType[*cfgerrors.NotSetUpError](readErr)
+	if !ok || !notSetUp.Missing && !notSetUp.NoHeader {
+		return false
+	}
+	// Setup does not depend on reports, so use those that can be read in a part of the default timeout.
+	reportsCtx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	reports, _ := s.Reports(reportsCtx)
+	if !fleet.ReportsOverrides(reports.Clients) {
+		return false
+	}
+	// A topic that the user may not describe also looks missing. Setup then names the missing permission.
+	_, err := s.kafka.ListTopics(ctx, a.topicsPrefix+"_kcfg_dynamic_configs")
+	return !isNotAuthorized(err)
 }
 
 // withReportsOnlyHint adds the next step to the error of a cluster that cannot store overrides.

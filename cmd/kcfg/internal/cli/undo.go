@@ -90,7 +90,7 @@ func lastChange(newestFirst []dynconfig.Event, now time.Time, names ...string) (
 	const useID = `to revert another change, pass its ID from "kcfg history"`
 	revertedBy := make(map[int64]string)
 	for _, e := range newestFirst {
-		if e.Undoes != 0 {
+		if e.IsUndo {
 			revertedBy[e.Undoes] = e.By
 		}
 		reverter, reverted := revertedBy[e.ID]
@@ -103,8 +103,8 @@ func lastChange(newestFirst []dynconfig.Event, now time.Time, names ...string) (
 			// the operator suspend.
 		case !e.Undone:
 			return e.ID, nil
-		case e.Undoes != 0 || !reverted && !slices.ContainsFunc(e.Overrides, involvesTrial):
-			// Skip an event that is itself an undo. Undoes is 0 if compaction has removed the reverted change,
+		case e.IsUndo || !reverted && !slices.ContainsFunc(e.Overrides, involvesTrial):
+			// Skip an event that is itself an undo. IsUndo is false if compaction has removed the reverted change,
 			// so also skip an event that is marked Undone although nobody reverted it and it involves no trial.
 		case !reverted:
 			return 0, fmt.Errorf("your last change (%d) was a trial that has ended; %s", e.ID, useID)

@@ -74,6 +74,17 @@ func (s *Scope) Client(r *admin.ClientReport, set *rules.Set) *Client {
 	return c
 }
 
+// ReportsOverrides reports whether any client that is not silent reports the value of an override.
+func ReportsOverrides(clients []admin.ClientReport) bool {
+	for i := range clients {
+		c := &clients[i]
+		if !c.Silent && slices.ContainsFunc(c.Overrides, func(o pushconfig.Override) bool { return o.Value != "" }) {
+			return true
+		}
+	}
+	return false
+}
+
 // FileClient returns a client that is described by a file instead of a report.
 func FileClient(clientID, instance string, checked *rules.Client) *Client {
 	r := pushconfig.Report{ClientID: clientID, Instance: instance}

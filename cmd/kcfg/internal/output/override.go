@@ -39,7 +39,7 @@ func Setting(s dynconfig.Setting) *string {
 // expired trials is "ended" instead. Any other change has an empty state.
 func ChangeState(e *dynconfig.Event, now time.Time) string {
 	switch {
-	case e.Undoes != 0:
+	case e.IsUndo:
 		return fmt.Sprint("undoes ", e.Undoes)
 	case e.Undone && !slices.ContainsFunc(e.Overrides, func(o dynconfig.Override) bool { return o.Trial == nil || o.Trial.Running(now) }):
 		return "ended"

@@ -3,7 +3,9 @@
 package overridefile
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -99,7 +101,8 @@ type Document struct {
 }
 
 // Merge combines one or more documents into one File. If prune is set, either all or none of the documents
-// must list their users, because a document without a scope would widen the scope of the others.
+// must list their users, because a document without a scope would widen the scope of the others. The name,
+// interval and suspension each come from the first document that has one.
 func Merge(documents []Document, prune bool) (*File, error) {
 	first := documents[0]
 	merged := &File{Version: first.Version, Cluster: first.Cluster, Prefix: first.Prefix}
@@ -121,6 +124,12 @@ func Merge(documents []Document, prune bool) (*File, error) {
 		}
 		merged.Users = append(merged.Users, d.Users...)
 		merged.Overrides = append(merged.Overrides, d.Overrides...)
+		merged.Name = cmp.Or(merged.Name, d.Name)
+		merged.Interval = cmp.Or(merged.Interval, d.Interval)
+		merged.Suspension = cmp.Or(merged.Suspension, d.Suspension)
+	}
+	if slices.ContainsFunc(documents, func(d Document) bool { return d.Users == nil }) {
+		merged.Users = nil
 	}
 	return merged, nil
 }

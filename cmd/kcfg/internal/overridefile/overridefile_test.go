@@ -20,7 +20,7 @@ func TestParseErrorsNameTheLine(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "overrides are required", fileHeader: "overrides are required", "version: 2\nnew: 1": "newer kcfg", "pw=hunter2": "line 1: expected a number or a list",
 		fileHeader + "\t" + entry: "line 4: found a tab", fileHeader + "- trial: {until: noon}": "a time such as",
-		fileHeader + entry + entry: "line 5: acks is listed twice", fileHeader + entry + "---\n" + fileHeader + entry: "more than one document", fileHeader + "-\n" + entry: "is empty",
+		fileHeader + entry + entry: "line 5: acks is listed twice", fileHeader + "-\n" + entry: "is empty",
 		fileHeader + "- {user: a, clientid: b, key: acks, value: 1}":           "line 4: field clientid is unknown",
 		fileHeader + "- {user: a, clientId: , key: acks, value: 1}":            "line 4: clientId is empty",
 		fileHeader + "- {user: a, key: acks}":                                  "line 4: an override needs",
@@ -28,7 +28,7 @@ func TestParseErrorsNameTheLine(t *testing.T) {
 		fileHeader + "- {user: a, key: linger.ms, value: 2}":                   "linger.ms",
 		fileHeader + "- {user: a, key: acks, trial: {value: 1, percent: 100}}": "line 4: a trial needs",
 	} {
-		_, err := Parse([]byte(text))
+		_, err := parseFirst([]byte(text))
 		require.ErrorContains(t, err, want, text)
 		assert.NotContains(t, err.Error(), "hunter2")
 	}
@@ -42,17 +42,17 @@ func TestAnAmbiguousTrialIsRefusedWithItsLine(t *testing.T) {
 		"{value: 1, percent: 10.5}", "{value: 1, percent: 010}", "{value: 1, percent: 10%}",
 		"{value: 1, percent: 10, until: }", "{percent: 10}", "{value: , percent: 10}", "{until: 2030-01-01}", "{}",
 	} {
-		_, err := Parse([]byte(entry + trial))
+		_, err := parseFirst([]byte(entry + trial))
 		require.ErrorContains(t, err, "line 7: ", trial)
 	}
 	for _, trial := range []string{"{value: null, percent: 10}", "{value: ~, until: 2030-01-01}", "{value: &n 1, percent: *n}"} {
-		_, err := Parse([]byte(entry + trial))
+		_, err := parseFirst([]byte(entry + trial))
 		require.NoError(t, err, trial)
 	}
 }
 
 func TestChangesSetsOnlyTheOverridesThatDiffer(t *testing.T) {
-	f, err := Parse([]byte("\ufeff" + strings.ReplaceAll(fileHeader+`
+	f, err := parseFirst([]byte("\ufeff" + strings.ReplaceAll(fileHeader+`
 - {user: "User:same", key: acks, value: -1}
 - {user: other, key: acks, value: 1} # by hand
 - {user: ended, key: acks, trial: {value: 1, until: 2020-01-01T00:00:00+01:00}}
@@ -69,7 +69,7 @@ func TestChangesSetsOnlyTheOverridesThatDiffer(t *testing.T) {
 }
 
 func TestAnOlderExportDoesNotMoveTheTrialReasonToThePermanentValue(t *testing.T) {
-	f, err := Parse([]byte(fileHeader + "- {user: a, key: acks, value: all, trial: {value: 1, percent: 5}, reason: test}"))
+	f, err := parseFirst([]byte(fileHeader + "- {user: a, key: acks, value: all, trial: {value: 1, percent: 5}, reason: test}"))
 	require.NoError(t, err)
 	stored := f.Overrides[0].toOverride()
 	stored.Reason = "test"
@@ -85,14 +85,22 @@ func TestAnOlderExportDoesNotMoveTheTrialReasonToThePermanentValue(t *testing.T)
 func FuzzWhatIsWrittenIsReadAgain(f *testing.F) {
 	f.Add(fileHeader + `- {user: "no", clientId: "", key: acks, reason: "a: \e\n#", trial: {value: null, percent: 5, until: 2030-01-01}}`)
 	f.Fuzz(func(t *testing.T, text string) {
-		file, err := Parse([]byte(text))
+		file, err := parseFirst([]byte(text))
 		if err != nil || strings.Contains(text, "binary") { // a !!binary value may not be valid UTF-8
 			return
 		}
 		var b bytes.Buffer
 		require.NoError(t, output.Printer{Out: &b, Format: "yaml"}.Print(file, nil))
-		again, err := Parse(b.Bytes())
+		again, err := parseFirst(b.Bytes())
 		require.NoError(t, err)
 		assert.EqualExportedValues(t, file, again)
 	})
+}
+
+func parseFirst(content []byte) (*File, error) {
+	files, err := ParseAll(content)
+	if err != nil {
+		return nil, err
+	}
+	return files[0], nil
 }

@@ -25,18 +25,6 @@ var (
 	wholePercent = regexp.MustCompile(`^\+?[1-9]\d?(\.0*)?$`)
 )
 
-// Parse reads a file that must contain exactly one document.
-func Parse(content []byte) (*File, error) {
-	files, err := ParseAll(content)
-	if err != nil {
-		return nil, err
-	}
-	if len(files) > 1 {
-		return nil, errors.New("the file has more than one document; " + exportAdvice)
-	}
-	return files[0], nil
-}
-
 // ParseAll reads the documents of a file. It skips empty documents and returns at least one.
 func ParseAll(content []byte) (files []*File, err error) {
 	text, _ := textfile.Decode(content)

@@ -2,29 +2,64 @@ package plan
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
 // codecStrength ranks codecs by their typical compression ratio. Which of two codecs with the same rank
 // compresses better depends on the data.
-var codecStrength = map[string]int{"none": 0, "snappy": 1, "lz4": 1, "gzip": 2, "zstd": 2}
+var codecStrength = map[string]int{"none": 0, "snappy": 1, "lz4": 1, "gzip": 2, "zstd": 3}
 
-// getsWeakerCodec reports whether the client's batches may grow. A return to the configured codec
-// does not count, because a rollback must always be possible.
-func (c *Client) getsWeakerCodec() bool {
-	return c.Key == dynconfig.CompressionType && c.InForce != c.Own && codecStrength[c.InForce] < codecStrength[c.Now]
+// safeBatchSize is the largest batch that fits Kafka's default max.message.bytes without compression.
+const safeBatchSize = 1 << 20
+
+// codecSwitch is a change from one codec to another.
+type codecSwitch struct {
+	from, to     string
+	largeBatches bool // the client reports a batch.size above safeBatchSize
 }
 
-// replacesStrongerCodec reports whether a change sets a weaker codec than the override that it replaces. The
-// guard uses it for a cluster without reports, where the configured codecs are unknown.
-func replacesStrongerCodec(o dynconfig.Override) bool {
-	next := newValue(o.Setting)
-	return o.Key == dynconfig.CompressionType && next != "" && codecStrength[next] < codecStrength[newValue(o.Before)]
+// weakerCodecs describes the switches after which batches may grow. It returns those that the guard blocks
+// separately from those that only get a warning. A rollback must always be possible, so it is never blocked,
+// and a return to the configured codec does not count at all.
+func (p *Plan) weakerCodecs() (blocked, warnings []string) {
+	clientCounts := make(map[codecSwitch]int)
+	for _, c := range p.Clients {
+		if c.Key == dynconfig.CompressionType && c.InForce != c.Own {
+			text, _ := c.before.Config("batch.size")
+			batchSize, _ := strconv.Atoi(text)
+			clientCounts[codecSwitch{c.Now, c.InForce, c.InForce == "gzip" && batchSize > safeBatchSize}]++
+		}
+	}
+	for _, o := range p.changed {
+		if p.Clients == nil && setsCodec(o) { // without reports, only the previous override is known
+			clientCounts[codecSwitch{from: newValue(o.Before), to: newValue(o.Setting)}] = 0
+		}
+	}
+	isRollback := p.IsUndo || !slices.ContainsFunc(p.changed, setsCodec)
+	for s, n := range clientCounts {
+		if codecStrength[s.to] >= codecStrength[s.from] {
+			continue
+		}
+		text := s.to + " compresses less than " + s.from + ", so batches may exceed the topic's max.message.bytes and fail with MESSAGE_TOO_LARGE"
+		if n > 0 {
+			text = "for " + countClients(n) + ", " + text
+		}
+		// gzip is close to zstd, so the difference matters only to batches that rely on compression to fit.
+		if isRollback || s.to == "gzip" && !s.largeBatches {
+			warnings = append(warnings, text)
+		} else {
+			blocked = append(blocked, text)
+		}
+	}
+	return blocked, warnings
 }
 
-func weakerCodecObjection(from, to string) Objection {
-	return Objection{weakerCodec, to + " compresses less than " + from + ", so batches may exceed the topic's max.message.bytes and fail with MESSAGE_TOO_LARGE"}
+// setsCodec reports whether a change sets a codec, rather than removing an override or ending a trial.
+func setsCodec(o dynconfig.Override) bool {
+	endsTrial := o.Trial == nil && orEmpty(o.Standing) == orEmpty(o.Before.Standing) && orEmpty(o.Fallback) == orEmpty(o.Before.Fallback)
+	return o.Key == dynconfig.CompressionType && newValue(o.Setting) != "" && !endsTrial
 }
 
 // compressionNotes returns what an operator should know before a change of compression.type.

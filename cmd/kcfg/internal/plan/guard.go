@@ -37,10 +37,11 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	clientCounts := make(map[Objection]int) // the number of clients that each objection applies to
 	used := make(map[string]bool)           // by key: some client uses the new value
 	reason := make(map[string]string)       // by key: the first reason that a client gives
+	blockedCodecs, _ := p.weakerCodecs()
+	for _, why := range blockedCodecs {
+		out = append(out, Objection{weakerCodec, why})
+	}
 	for _, c := range p.changed {
-		if p.Clients == nil && replacesStrongerCodec(c) {
-			out = append(out, weakerCodecObjection(newValue(c.Before), newValue(c.Setting)))
-		}
 		if c.Key == dynconfig.Acks && (acksZeroPercent(c.Setting) > acksZeroPercent(c.Before) || editsFallbackToZero(c)) {
 			out = append(out, Objection{acksZero, "with acks=0, records are lost without an error when a partition leader changes"})
 		}
@@ -52,9 +53,6 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	for _, c := range p.Clients {
 		used[c.Key] = used[c.Key] || p.alreadyApplied[c.Key] || c.accepts()
 		reason[c.Key] = cmp.Or(reason[c.Key], c.Reason)
-		if c.getsWeakerCodec() {
-			clientCounts[weakerCodecObjection(c.Now, c.InForce)]++
-		}
 		// Check the rules once per client, and never block a return to the configured value.
 		if checked[c.after] || c.Value == "" {
 			continue
@@ -101,8 +99,16 @@ func acksZeroPercent(s dynconfig.Setting) (percent int) {
 // heartbeatIsLate reports whether, with the given overrides, a client's heartbeat interval is more than a
 // third of its session timeout.
 func heartbeatIsLate(c *admin.ClientReport, all []dynconfig.Override, now time.Time) bool {
+	number := effectiveNumbers(c, all, now)
+	session := number(dynconfig.SessionTimeout)
+	return session > 0 && 3*number(dynconfig.HeartbeatInterval) > session
+}
+
+// effectiveNumbers returns a function that looks up a client's effective value of a numeric key with the given
+// overrides. The value is 0 if it is unknown.
+func effectiveNumbers(c *admin.ClientReport, all []dynconfig.Override, now time.Time) func(key string) int {
 	values := decide(c, all, now).Values
-	millis := func(key string) int {
+	return func(key string) int {
 		if v, ok := values[key]; ok {
 			return int(v)
 		}
@@ -110,8 +116,6 @@ func heartbeatIsLate(c *admin.ClientReport, all []dynconfig.Override, now time.T
 		n, _ := strconv.Atoi(configured)
 		return n
 	}
-	session := millis(dynconfig.SessionTimeout)
-	return session > 0 && 3*millis(dynconfig.HeartbeatInterval) > session
 }
 
 // newErrors returns the rules of severity error that the client violates only after the change.

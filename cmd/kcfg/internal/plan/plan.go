@@ -32,6 +32,10 @@ type Plan struct {
 	TrialEnds []TrialEnd `json:"trialEnds,omitzero"`
 	// Unmasked lists the rules of severity error that clients violate again with their configured values.
 	Unmasked []string `json:"uncovered,omitzero"`
+	// Warnings describe harm to clients that no guard blocks. See Warn.
+	Warnings []string `json:"warnings,omitzero"`
+	// IsUndo is set by the caller if the change reverts another change.
+	IsUndo bool `json:"-"`
 	// UsersWithQuota lists the users that have a quota and get a shorter session timeout.
 	UsersWithQuota []string `json:"usersWithQuota,omitzero"`
 	// Notes are consequences that no guard checks.

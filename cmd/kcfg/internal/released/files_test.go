@@ -46,8 +46,9 @@ func TestReleasedSnapshotKeepsEveryFieldAndShowsNoDrift(t *testing.T) {
 func TestReleasedOverridesFileKeepsEveryField(t *testing.T) {
 	content, err := os.ReadFile("testdata/overrides-97d1617.yaml")
 	require.NoError(t, err)
-	file, err := overridefile.Parse(content)
+	files, err := overridefile.ParseAll(content)
 	require.NoError(t, err)
+	file := files[0]
 	require.NotEmpty(t, file.Overrides)
 	assertFieldsPreserved(t, content, file)
 }

@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
-	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // loss describes an overrides topic that was deleted, emptied or recreated.
@@ -29,7 +29,7 @@ func (l *loss) String() string {
 // the topic was read before or clients report overrides.
 func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, err error, now time.Time) {
 	t.hadTopic = t.hadTopic || stored.Header.Version != 0
-	t.hadOverrides = t.hadOverrides || reportsOverrides(reports.Clients)
+	t.hadOverrides = t.hadOverrides || fleet.ReportsOverrides(reports.Clients)
 	notSetUp, isNotSetUp := errors.AsType[*cfgerrors.NotSetUpError](err)
 	historyHasOverrides := slices.ContainsFunc(t.events, func(e dynconfig.Event) bool { return len(e.Overrides) > 0 })
 	var cause string
@@ -59,15 +59,4 @@ func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, err err
 	if t.prefix != "" {
 		t.loss.Command += " --topics-prefix " + output.Shell(t.prefix)
 	}
-}
-
-// reportsOverrides reports whether any client that is not silent reports the value of an override.
-func reportsOverrides(clients []admin.ClientReport) bool {
-	for i := range clients {
-		c := &clients[i]
-		if !c.Silent && slices.ContainsFunc(c.Overrides, func(o pushconfig.Override) bool { return o.Value != "" }) {
-			return true
-		}
-	}
-	return false
 }

@@ -24,7 +24,7 @@ func newDesc(name, help string, labels ...string) *prometheus.Desc {
 
 var (
 	descRead          = newDesc("last_read_timestamp_seconds", "Unix time of the last successful read of all kcfg topics, or 0 before the first.")
-	descChanged       = newDesc("last_change_timestamp_seconds", "Unix time of the latest change to a current override, or 0 if there is none.")
+	descChanged       = newDesc("last_change_timestamp_seconds", "Unix time of the latest change to an override, including trials and removals, or 0 if there is none.")
 	descApplications  = newDesc("applications", "Number of reporting applications.")
 	descClients       = newDesc("clients", "Number of clients with a report, by state: reporting or silent.", "state")
 	descViolations    = newDesc("violations", "Number of applications that violate a rule. The owner is empty unless the rules file assigns one.", "rule", "severity", "owner")

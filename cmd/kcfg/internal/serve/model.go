@@ -127,10 +127,8 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup) *mode
 	m.States = fleet.CountStates(m.Clients)
 	m.countViolations(set)
 	m.buildSnapshot()
-	for i := range m.Overrides {
-		if at := m.Overrides[i].At; at.After(m.ChangedAt) {
-			m.ChangedAt = at
-		}
+	if i := slices.IndexFunc(m.History, func(r historyRow) bool { return r.Key != "" }); i >= 0 {
+		m.ChangedAt = m.History[i].At.UTC()
 	}
 	m.Groups = fleet.Cover(groups, m.Clients)
 	for i := range m.Groups {

@@ -147,3 +147,27 @@ func TestTheApplicationPageShowsWhichClientDiffers(t *testing.T) {
 		}
 	}
 }
+
+func TestTheLastChangeIncludesRemovalsButNotASetup(t *testing.T) {
+	removedAt := time.Unix(2000, 0).UTC()
+	events := []dynconfig.Event{
+		{At: removedAt.Add(time.Hour), Header: new(dynconfig.Header)},
+		{At: removedAt, Overrides: []dynconfig.Override{{Entity: dynconfig.User("svc"), Key: dynconfig.Acks}}},
+	}
+	reader := newSmallReader(t)
+	reader.teams[0].history = reader.teams[0].historyRows(events, time.Now())
+	reader.rebuildModel(t.Context())
+	assert.Contains(t, get(t, newHandler(reader), "/metrics").Body.String(), "kcfg_last_change_timestamp_seconds 2000\n")
+}
+
+func TestAnApplicationLinkPrefersTheNameToAClientID(t *testing.T) {
+	other := newReport("1", "orders", pushconfig.Producer, nil)
+	other.ApplicationName = "basket"
+	reports := admin.Reports{Clients: []admin.ClientReport{other, newReport("2", "orders", pushconfig.Producer, nil)}}
+	reader := &clusterReader{rules: builtInRules(t), teams: []*team{{}}}
+	reader.teams[0].update(reports, admin.Overrides{}, nil, reader.rules, time.Now())
+	reader.rebuildModel(t.Context())
+	for _, name := range []string{"orders", "basket"} {
+		assert.Contains(t, get(t, newHandler(reader), "/application?user=svc&id="+name).Body.String(), "<h1>"+name+"<")
+	}
+}

@@ -188,15 +188,22 @@ func (d applicationView) OverrideRows() []overrideRow {
 }
 
 // applicationPage returns the client that the instance parameter names. Without that parameter, it returns
-// the first application whose name or one of whose client IDs equals the id parameter, and whose user equals
-// the user parameter if that is present.
+// the application whose name equals the id parameter, or else the first application with that client ID. If
+// the user parameter is present, the application's user must equal it.
 func applicationPage(m *model, r *http.Request) (any, error) {
 	instance, id, user := r.FormValue("instance"), r.FormValue("id"), r.FormValue("user")
-	for _, a := range m.Applications {
-		matchesID := a.Name == id || slices.ContainsFunc(a.Members, func(c *fleet.Client) bool { return c.HasClientID(id) })
-		if instance == "" && matchesID && (a.User == user || !r.Form.Has("user")) {
-			return applicationView{teams: m.teams, Application: a, Configs: a.Settings(a.Members), Clients: a.Members, DailyChanges: m.dailyChanges(a.Key())}, nil
+	hasName := func(a *fleet.Application) bool { return a.Name == id }
+	hasClientID := func(a *fleet.Application) bool {
+		return slices.ContainsFunc(a.Members, func(c *fleet.Client) bool { return c.HasClientID(id) })
+	}
+	for _, matchesID := range []func(*fleet.Application) bool{hasName, hasClientID} {
+		for _, a := range m.Applications {
+			if instance == "" && matchesID(a) && (a.User == user || !r.Form.Has("user")) {
+				return applicationView{teams: m.teams, Application: a, Configs: a.Settings(a.Members), Clients: a.Members, DailyChanges: m.dailyChanges(a.Key())}, nil
+			}
 		}
+	}
+	for _, a := range m.Applications {
 		for _, c := range a.Members {
 			if instance != "" && c.Instance == instance {
 				members := []*fleet.Client{c}

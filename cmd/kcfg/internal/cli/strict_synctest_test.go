@@ -1,0 +1,127 @@
+//go:build synctests
+
+package cli
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+const warnsOfHarm = "warns of harm to clients"
+
+// reportWith writes the report of a client of alice that has the given configs and accepts every key.
+func (fx *fixture) reportWith(text string, overrides ...pushconfig.Override) {
+	fx.produceReports(newReport("one", func(r *pushconfig.Report) {
+		r.Kind = pushconfig.Producer | pushconfig.Consumer
+		r.Accepts = dynconfig.AllKeys()
+		r.Limits.MinAcks = "1"
+		r.Configs = configs(strings.Fields(text)...)
+		r.Overrides = overrides
+	}))
+}
+
+func (fx *fixture) mustRunLine(args string) string {
+	fx.Helper()
+	return fx.mustRun(strings.Fields(args)...)
+}
+
+func TestStrictRefusesAPruneThatUnmasksAnError(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.reportWith("acks=1 enable.idempotence=false")
+		fx.mustRunLine("alter --client-id orders --set acks=all --strict -y")
+		prune := "apply --prune -y " + fx.writeTempFile(emptyBackup)
+		fx.assertRefused(prune+" --strict", exitFailed, warnsOfHarm)
+		assert.Contains(fx, fx.mustRunLine(prune), "violate the rule durable-writes")
+	})
+}
+
+func TestStrictConfirmsOnlyATrialThatALiveClientRuns(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user alice --set fetch.min.bytes=7 --percent 50 --force unknown-target -y")
+		const confirm = "confirm --strict -y"
+		fx.reportWith("fetch.min.bytes")
+		fx.assertRefused(confirm, exitFailed, warnsOfHarm)
+		fx.assertRefused("alter --user alice --set fetch.min.bytes=7 --strict -y", exitFailed, warnsOfHarm)
+		fx.mustRunLine("alter --user alice --delete fetch.min.bytes --strict -y --dry-run")
+		assert.Contains(fx, fx.mustRunLine("confirm -y --dry-run"), "Warning: no live client runs the trial")
+
+		applied := pushconfig.Override{Key: "fetch.min.bytes", Entity: "user", Value: "7", State: pushconfig.Applied, InForce: "7", Own: "1"}
+		fx.reportWith("fetch.min.bytes", applied)
+		time.Sleep(150 * time.Second) // the client is silent
+		fx.assertRefused(confirm, exitFailed, warnsOfHarm)
+		fx.reportWith("fetch.min.bytes", applied)
+		assert.NotContains(fx, fx.mustRunLine(confirm), "Warning")
+	})
+}
+
+func TestStrictRefusesAFetchMinimumAboveThePartitionLimit(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.reportWith("fetch.min.bytes=200000 max.partition.fetch.bytes=400000 fetch.max.bytes=900000")
+		const alter = "alter --user alice --strict -y "
+		for _, change := range []string{"fetch.min.bytes=400001", "max.partition.fetch.bytes=199999", "fetch.min.bytes=400001 --for 1h"} {
+			fx.assertRefused(alter+"--set "+change, exitFailed, warnsOfHarm)
+		}
+		fx.mustRunLine(alter + "--set fetch.min.bytes=400000")
+		assert.Contains(fx, fx.mustRunLine("alter --user alice -y -o json --set fetch.min.bytes=600000"), `"warnings"`)
+		fx.mustRunLine(alter + "--set fetch.min.bytes=500000") // an improvement
+		fx.mustRunLine(alter + "--delete fetch.min.bytes")
+	})
+}
+
+func TestZstdToGzipIsBlockedOnlyForLargeBatches(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		const alter = "alter --user alice -y --set compression.type=gzip"
+		fx.reportWith("compression.type=zstd batch.size=1048577")
+		fx.assertRefused(alter, exitFailed, "--force weaker-compression")
+		fx.reportWith("compression.type=zstd batch.size=1048576")
+		fx.assertRefused(alter+" --strict", exitFailed, warnsOfHarm)
+		assert.Contains(fx, fx.mustRunLine(alter), "Warning: for 1 client, gzip compresses less than zstd")
+	})
+}
+
+func TestARollbackToAWeakerCodecOnlyWarns(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.reportWith("compression.type=snappy")
+		fx.mustRunLine("alter --user alice -y --set compression.type=lz4")
+		for _, steps := range [][2]string{
+			{"--user alice", "undo"},
+			{"--user alice --for 1h", "undo"},
+			{"--user alice --for 1h", "alter --user alice --set compression.type=lz4"},
+			{"--client-id orders", "alter --client-id orders --delete compression.type"},
+		} {
+			fx.mustRunLine("alter -y --set compression.type=zstd " + steps[0])
+			assert.Contains(fx, fx.mustRunLine(steps[1]+" -y"), "Warning: for 1 client, lz4 compresses less than zstd", steps)
+		}
+	})
+}
+
+func TestUndoOfAConfirmationPrintsTheCommandThatEndsTheTrial(t *testing.T) {
+	for _, permanent := range []string{"--set fetch.min.bytes=3", "--delete fetch.min.bytes"} {
+		withCluster(t, func(fx *fixture) {
+			const alter, export = "alter --user alice --client-id orders --force unknown-target -y ", "describe --entity-type overrides -o yaml"
+			const prefix = " --topics-prefix x."
+			fx.mustRunLine("setup" + prefix)
+			fx.mustRunLine(alter + permanent + prefix)
+			before := fx.mustRunLine(export + prefix)
+			require.Equal(fx, exitOK, fx.runAs("bob", strings.Fields(alter+"--set fetch.min.bytes=9 --for 1h"+prefix)...).code)
+			fx.mustRunLine("confirm -y" + prefix)
+			printed := regexp.MustCompile(`To end the trial, run:\n +kcfg (.*)`).FindStringSubmatch(fx.mustRunLine("undo -y" + prefix))
+			require.NotNil(fx, printed)
+			fx.mustRunLine(printed[1] + " -y --force unknown-target")
+			assert.Equal(fx, before, fx.mustRunLine(export+prefix))
+		})
+	}
+}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -14,6 +16,9 @@ import (
 	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
+
+// maxLoggedCauses limits the log lines of one outage, in case an error has a new message at each attempt.
+const maxLoggedCauses = 20
 
 // health tracks what a client has said about its syncs, so that it logs each change once. The methods in this
 // file require agent.mu.
@@ -46,13 +51,26 @@ func (a *agent) notePoll(noOverridesReason error) {
 // debug level.
 func (a *agent) logFailure(err error) {
 	level, message := classifyFailure(err)
-	key := message + cause(err)
-	if slices.Contains(a.loggedCauses, key) {
+	key := message + cmp.Or(cause(err), rootMessage(err))
+	if slices.Contains(a.loggedCauses, key) || len(a.loggedCauses) == maxLoggedCauses {
 		level = kgo.LogLevelDebug
 	} else {
 		a.loggedCauses = append(a.loggedCauses, key)
 	}
 	a.log(level, "kcfg: "+message, "err", errtext.Public(err))
+}
+
+// rootMessage returns the message of the innermost error without its digits, which are usually part of an
+// address or a time.
+func rootMessage(err error) string {
+	if inner := errors.Unwrap(err); inner != nil {
+		return rootMessage(inner)
+	}
+	if joined, ok := err.(interface{ Unwrap() []error }); ok && len(joined.Unwrap()) > 0 {
+		inner := joined.Unwrap()
+		return rootMessage(inner[len(inner)-1])
+	}
+	return strings.Join(strings.FieldsFunc(err.Error(), unicode.IsDigit), "")
 }
 
 // classifyFailure returns the log level and message for the error of a task.

@@ -205,6 +205,104 @@ func TestCustomRetryBackoffIsALowerBound(t *testing.T) {
 	}
 }
 
+func TestAChangedOverrideDoesNotShortenACustomRetryBackoff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{Interval: 10 * time.Second})
+		fault := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: reportsTopic, Err: kerr.NotLeaderForPartition, Count: -1})
+		cl := c.Client([]kgo.Opt{kgo.RetryBackoffFn(func(int) time.Duration { return 2 * minute })})
+		require.Error(t, cl.Refresh(t.Context()))
+		fault.Remove()
+		c.Override("acks", "1")
+		time.Sleep(2*minute - time.Second)
+		assert.Zero(t, cl.Status().Reported)
+		time.Sleep(2 * time.Second)
+		assert.NotZero(t, cl.Status().Reported)
+	})
+}
+
+func TestATransientErrorAfterALongOutageIsRetriedWithBackoff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{})
+		fault := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: overridesTopic, Err: kerr.UnknownServerError, Count: -1})
+		cl := c.Client(nil)
+		require.Error(t, cl.Refresh(t.Context()))
+		time.Sleep(12 * minute)
+		fault.Remove()
+		c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: overridesTopic, Err: kerr.NotLeaderForPartition, Count: 1})
+		require.Error(t, cl.Refresh(t.Context()))
+		time.Sleep(time.Second)
+		assert.NoError(t, cl.Status().Err)
+	})
+}
+
+func TestAFailingReportAdoptsTheIntervalThatALaterPollReads(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const interval = 10 * time.Second
+		c := testcluster.New(t).Setup(admin.Setup{Interval: interval})
+		pollFault := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: overridesTopic, Err: kerr.NotLeaderForPartition, Count: -1})
+		reportFault := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: reportsTopic, Err: kerr.TopicAuthorizationFailed, Count: -1})
+		cl := c.Client([]kgo.Opt{kgo.RetryTimeout(2 * minute)})
+		require.Error(t, cl.Refresh(t.Context()))
+		time.Sleep(40 * time.Second) // the report has used its early retry
+		pollFault.Remove()
+		reportFault.Remove()
+		time.Sleep(interval + 7*time.Second) // the poll backs off for up to 6 seconds
+		assert.NotZero(t, cl.Status().Reported)
+	})
+}
+
+func TestUnsupportedPollRPCDoesNotDelayThePollOfTheTopics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newReferenceCluster(t)
+		c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().DescribeClientConfigsKey}, Code: kerr.UnsupportedVersion.Code, Count: -1})
+		cl := c.newClient([]kgo.Opt{kgo.MetadataMaxAge(minute)})
+		require.Error(t, cl.Refresh(t.Context()))
+		adm, err := admin.New(newKgoClient(t, c.opts()))
+		require.NoError(t, err)
+		_, err = adm.Setup(t.Context(), admin.Setup{})
+		require.NoError(t, err)
+		time.Sleep(minute + time.Second)
+		require.NoError(t, cl.Status().Err)
+		assert.NotZero(t, cl.Status().Polled)
+	})
+}
+
+func TestRevokedReadNamesTheACL(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newSecuredCluster(t)
+		c.Setup(admin.Setup{Interval: minute})
+		c.setACL(reportsTopic, true)
+		c.setACL(overridesTopic, true)
+		cl := c.Client(c.appOpts())
+		require.NoError(t, cl.Refresh(t.Context()))
+		c.setACL(overridesTopic, false)
+		time.Sleep(5 * minute)
+		const needsRead = "the user needs Read on topic " + overridesTopic
+		require.ErrorContains(t, cl.Status().PollErr, needsRead)
+		assert.Contains(t, c.Reports("app")[0].PollProblem, needsRead)
+	})
+}
+
+func TestEachKindOfDialErrorIsLoggedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		var problem atomic.Value
+		var log infoLog
+		cl := c.Client([]kgo.Opt{kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			if text, _ := problem.Load().(string); text != "" {
+				return nil, fmt.Errorf("%s: %s at %v", host, text, time.Now())
+			}
+			return c.Dial(ctx, network, host)
+		})}, client.WithLogger(&log))
+		require.NoError(t, cl.Refresh(t.Context()))
+		log.expect(t, 0, "first sync succeeded")
+		for _, text := range []string{"connection refused", "certificate has expired"} {
+			problem.Store(text)
+			log.expect(t, 10*minute, text)
+		}
+	})
+}
+
 func TestTransportRPCNeverAdvisesSetup(t *testing.T) {
 	for _, support := range []fakebroker.Support{fakebroker.Unsupported, fakebroker.Unserved} {
 		synctest.Test(t, func(t *testing.T) {

@@ -47,7 +47,7 @@ func (a *agent) updateIdentity() {
 	a.polledAt = time.Time{}
 	a.nextTrialEnd = time.Time{}
 	for _, t := range a.tasks() {
-		if t.hasSucceeded || t.lastErr != nil { // a task that has never run keeps its initial delay
+		if t.hasRun() {
 			t.runNoLaterThan(time.Now().Add(jitter(fastSyncInterval)))
 		}
 	}

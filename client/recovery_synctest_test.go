@@ -241,6 +241,9 @@ func TestClientRecoversFromRandomFaultsOnTheRPCsWithinOneInterval(t *testing.T) 
 					_ = cl.Refresh(t.Context())
 				})
 				c.SetClientConfigs(dynconfig.User("ANONYMOUS"), wire.Op{Key: dynconfig.FetchMinBytes, Value: "2"})
+				if len(c.Pushes()) > 0 {
+					require.Equal(t, minute, cl.Status().Interval)
+				}
 				time.Sleep(cl.Status().Interval + recoverySlack)
 
 				require.NoError(t, cl.Status().Err)

@@ -94,7 +94,7 @@ func (a *agent) redescribeIfKindChanged(r pushconfig.Report) pushconfig.Report {
 	return r
 }
 
-// buildReport adds the cluster, user, interval and override states to a description, and removes the keys
+// buildReport adds the cluster, user and override states to a description, and removes the keys
 // that the allow-list excludes. The result shares no memory with the agent, because the Reported hook
 // receives it.
 func (a *agent) buildReport(r pushconfig.Report, cluster string) *pushconfig.Report {
@@ -103,7 +103,6 @@ func (a *agent) buildReport(r pushconfig.Report, cluster string) *pushconfig.Rep
 	r.Overrides = a.currentStatus().Overrides
 	r.Cluster = cluster
 	r.User, r.Withheld.User = filterName(a.control.User(), sensitive.CheckIdentity)
-	r.IntervalMillis = a.interval().Milliseconds()
 	if a.overrider != nil {
 		r.Limits.RefusedSessionMillis = a.overrider.Group.RefusedTimeouts()
 	}

@@ -29,6 +29,7 @@ type retryState struct {
 	backoff      *backoff.ExponentialBackOff
 	backoffs     int                     // the number of pauses that backoff has returned
 	customPause  func(int) time.Duration // the application's kgo.RetryBackoffFn, or nil
+	notBefore    time.Time               // the end of customPause's last pause
 	retriedEarly bool
 }
 
@@ -44,6 +45,10 @@ func (a *agent) nextAttempt(t *task, err error, now time.Time) time.Time {
 		t.retry = a.newRetryState()
 	}
 	retry := t.retry
+	if isPermanent(t.lastErr) { // a transient error that follows gets a full backoff
+		retry.backoff.Reset()
+		retry.backoffs = 0
+	}
 	throttled, isThrottled := errors.AsType[*control.ThrottledError](err)
 	switch {
 	case isThrottled:
@@ -66,11 +71,9 @@ func (a *agent) nextAttempt(t *task, err error, now time.Time) time.Time {
 		// The count stops with the backoff, as kgo's does, so a function without a maximum stays bounded.
 		var pause time.Duration
 		a.onPanic.Run("kgo.RetryBackoffFn", func() { pause = retry.customPause(max(1, retry.backoffs)) })
-		if soonest := now.Add(pause); soonest.After(next) {
-			next = soonest
-		}
+		retry.notBefore = now.Add(pause)
 	}
-	return next
+	return later(next, retry.notBefore)
 }
 
 // needsLongPause reports whether err is UNSUPPORTED_VERSION or the broker's rejection of a PushConfig. KIP-1324
@@ -118,6 +121,13 @@ func (a *agent) readMillis(key string) (time.Duration, bool) {
 
 func earlier(x, y time.Time) time.Time {
 	if y.Before(x) {
+		return y
+	}
+	return x
+}
+
+func later(x, y time.Time) time.Time {
+	if y.After(x) {
 		return y
 	}
 	return x

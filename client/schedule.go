@@ -1,12 +1,14 @@
 package client
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -26,6 +28,7 @@ type schedule struct {
 	regularSyncAt       time.Time             // the next sync of the tasks that are not retrying
 	earlyRetryAt        time.Time             // see earlyRetryDelay; both tasks use it, so that they retry in one sync
 	fastSyncUntil       time.Time             // see fastSyncInterval
+	lastTransport       control.Transport     // the last transport that the cluster offered
 	reportedPollProblem string                // in the last report
 	reportedStates      []pushconfig.Override // the override states in the last report
 }
@@ -40,12 +43,17 @@ type task struct {
 	retry        *retryState // nil after a success
 }
 
-// runNoLaterThan moves the task's next run forward to deadline. It has no effect during a scheduled run.
+// runNoLaterThan moves the task's next run forward to deadline, as far as the application's
+// kgo.RetryBackoffFn allows. It has no effect during a scheduled run.
 func (t *task) runNoLaterThan(deadline time.Time) {
-	if t.nextRun.After(deadline) {
-		t.nextRun = deadline
+	if t.retry != nil {
+		deadline = later(deadline, t.retry.notBefore)
 	}
+	t.nextRun = earlier(t.nextRun, deadline)
 }
+
+// hasRun reports whether the task has finished an attempt. Until then, it keeps its initial delay.
+func (t *task) hasRun() bool { return t.hasSucceeded || t.lastErr != nil }
 
 // scheduleReportIfSettled schedules an early report once an override that was reported as pending is no
 // longer pending, or a reported poll problem is gone. Until that report, operators see the previous state.
@@ -108,9 +116,14 @@ func (a *agent) finishTasks(err error, tasks ...*task) {
 		t.retry = tasks[0].retry
 		t.nextRun = next
 	}
-	if a.status.Load().Transport == TransportRPC && a.control.Transport() == TransportTopics {
-		a.reportTask.runNoLaterThan(time.Now()) // a rejected PushConfig must not delay the first report
+	if a.lastTransport == TransportRPC && a.control.Transport() == TransportTopics {
+		for _, t := range a.tasks() {
+			if !slices.Contains(tasks, t) {
+				t.runNoLaterThan(time.Now()) // a pause that an RPC caused does not apply to the topics
+			}
+		}
 	}
+	a.lastTransport = cmp.Or(a.control.Transport(), a.lastTransport)
 	a.updateStatus(func(s *Status) {
 		s.Err = joinDistinct(a.disabledReason, a.pollTask.lastErr, a.reportTask.lastErr)
 		s.PollErr = errtext.Public(a.pollErr())
@@ -122,24 +135,31 @@ func (a *agent) finishTasks(err error, tasks ...*task) {
 }
 
 // nextRegularSync returns when the next sync is due if nothing fails. It picks a new time if the previous
-// time has passed or is more than one interval away.
+// time has passed or is more than one interval away. In the second case, it also moves the tasks that were
+// waiting for that time. The caller must hold a.mu.
 func (a *agent) nextRegularSync(now time.Time) time.Time {
 	interval := a.interval()
 	if now.Before(a.fastSyncUntil) {
 		interval = min(interval, fastSyncInterval)
 	}
-	switch wait := a.regularSyncAt.Sub(now); {
-	case a.regularSyncAt.IsZero(): // spread out the syncs of clients that started together
+	previous := a.regularSyncAt
+	switch wait := previous.Sub(now); {
+	case previous.IsZero(): // spread out the syncs of clients that started together
 		a.regularSyncAt = now.Add(jitter(interval))
 	case wait <= 0 || wait > interval:
 		a.regularSyncAt = now.Add(slightJitter(interval))
+		for _, t := range a.tasks() {
+			if t.hasRun() && !t.nextRun.After(previous) {
+				t.runNoLaterThan(a.regularSyncAt)
+			}
+		}
 	}
 	return a.regularSyncAt
 }
 
-// interval returns the time between syncs.
+// interval returns the time between syncs. The caller must hold a.mu.
 func (a *agent) interval() time.Duration {
-	if a.control.Transport() == TransportRPC {
+	if cmp.Or(a.control.Transport(), a.lastTransport) == TransportRPC {
 		return kgox.Option[time.Duration](a.cl, kgo.MetadataMaxAge)
 	}
 	return a.control.Interval()

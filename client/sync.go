@@ -139,6 +139,7 @@ func (a *agent) sendReport(ctx context.Context, session *control.Session, descri
 	}
 	a.withLock(func() {
 		description = a.redescribeIfKindChanged(description)
+		description.IntervalMillis = a.interval().Milliseconds()
 		description.PollProblem = pollProblem(a.pollErr())
 	})
 	r := a.buildReport(description, session.Cluster())

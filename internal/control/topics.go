@@ -69,10 +69,14 @@ func (s *Session) readOverrides(ctx context.Context, wanted func(dynconfig.Entit
 func (t topicTransport) pollOverrides(ctx context.Context, clientID string, _ []string) ([]dynconfig.Override, error) {
 	l := &t.overridesLog
 	if t.route.overrides == nil {
-		if l.cluster == t.Cluster() { // the topic existed at an earlier poll
-			return nil, &cfgerrors.NotSetUpError{Topic: t.cfg.Names.Overrides, Reason: "it was deleted or access was revoked; check your ACLs, or " + restoreOrSetup, Missing: true}
+		if l.cluster != t.Cluster() { // no earlier poll has found the topic
+			return nil, nil
 		}
-		return nil, nil
+		reason := "it was deleted; " + restoreOrSetup
+		if t.route.overridesDenied {
+			reason = "access was revoked; the user needs Read on topic " + t.cfg.Names.Overrides
+		}
+		return nil, &cfgerrors.NotSetUpError{Topic: t.cfg.Names.Overrides, Reason: reason, Missing: true}
 	}
 	for {
 		name := t.User()

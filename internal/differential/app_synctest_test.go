@@ -24,13 +24,12 @@ type app struct {
 	status func() client.Status // nil unless client.New created the client
 	close  func()
 
-	mayReport   bool // reports were allowed at startup; otherwise, the client retries only after an hour
-	wantSession int  // the desired session timeout after the previous step; 0 if unknown
+	wantSession int // the desired session timeout after the previous step; 0 if unknown
 }
 
 // startApp creates a client according to the run's mode. The client consumes until it is closed.
 func (r *run) startApp(c config) *app {
-	a := &app{config: c, mayReport: r.cluster().allowReports == nil}
+	a := &app{config: c}
 	opts := slices.Concat(r.connectOpts(r.cluster()), r.clientOpts(c), []kgo.Opt{kgo.WithHooks(appConnMarker{})})
 	var err error
 	switch firstApp := r.apps["a"]; {

@@ -100,7 +100,7 @@ func (r *run) checkOverrides(where string, st step, o outcome) {
 		if a.status != nil {
 			r.checkStates(where+", Status", a, a.status(), o)
 		}
-		if a.mayReport && reports != nil {
+		if reports != nil {
 			require.Contains(r.t, reports, id, "%s: reports", where)
 			r.checkStates(where+", report", a, client.Status{Overrides: reports[id]}, o)
 		}

@@ -38,16 +38,16 @@ type Altered struct {
 	Err       error // nil on success
 }
 
-const alterOperation = "alter"
+const setOperation = "set"
 
 // writeChange reads the overrides, calls next to compute the new records, checks them, and writes them in one
 // transaction. It starts over if another operator writes first. The RPC transport has no transactions, so
-// there it writes one entity at a time. An invalid entity fails the whole change, except in an alterOperation.
+// there it writes one entity at a time. An invalid entity fails alone, except in a setOperation.
 //
 // operation names the call in errors. out holds the initial results, which may be nil. If the overrides
 // cannot be read, next is never called, and each initial result receives the error.
 func (a *Client) writeChange(ctx context.Context, c Change, operation string, out []Altered, next func(control.OverridesLog) ([]Altered, error)) ([]Altered, error) {
-	allOrNothing := operation != alterOperation
+	allOrNothing := operation == setOperation
 	done := 0 // on the RPC transport, the number of entities whose result is final
 	err := a.withSession(ctx, func(session *control.Session) error {
 		l, err := session.ReadLog(ctx)

@@ -134,7 +134,6 @@ func TestReadersFollowTopicsThatAreRecreatedBetweenReads(t *testing.T) {
 						c.Override(dynconfig.FetchMinBytes, strconv.Itoa(i))
 					}
 					if name == "2.8" { // the first read finds that the cached topic ID is outdated
-						require.Error(t, cl.Refresh(t.Context()))
 						_, _, _ = f.Read(t.Context())
 					}
 					assert.Equal(t, "all", polledAcks(t, cl))

@@ -116,7 +116,7 @@ func (a *Client) AlterOverrides(ctx context.Context, c Change, alterations ...Al
 	for i, alt := range alterations {
 		results[i].Entity = alt.Entity
 	}
-	return a.writeChange(ctx, c, alterOperation, results, func(l control.OverridesLog) ([]Altered, error) {
+	return a.writeChange(ctx, c, "alter", results, func(l control.OverridesLog) ([]Altered, error) {
 		stored := overridesOf(l, a.Now()).All
 		entityErrs := make([]error, len(alterations))
 		for i, alt := range alterations {

@@ -167,6 +167,20 @@ func TestPolicyChecksOverridesAndShowsTheirValues(t *testing.T) {
 	assert.Equal(t, []string{`user "alice", client id "orders" acks=1`}, permanentOverrides(t, a))
 }
 
+func TestUndoRollsBackTheEntitiesThatThePolicyAllows(t *testing.T) {
+	c := testcluster.New(t).Setup(admin.Setup{})
+	p := &policy{key: dynconfig.FetchMinBytes, value: "12345"}
+	_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{}, set(alice, p.key, p.value))
+	require.NoError(t, err)
+	_, err = c.Admin.AlterOverrides(t.Context(), admin.Change{}, set(alice, p.key, "7"), set(orders, dynconfig.Acks, "1"))
+	require.NoError(t, err)
+	history, err := c.Admin.History(t.Context())
+	require.NoError(t, err)
+	_, err = adminOf(t, c.PlainClient(), admin.CheckAlterations(p)).Undo(t.Context(), admin.Change{}, history[0].ID)
+	require.ErrorIs(t, err, kerr.PolicyViolation)
+	assert.Equal(t, []string{`user "alice" fetch.min.bytes=7`}, permanentOverrides(t, c.Admin))
+}
+
 func TestSetOverridesWritesNothingIfOneOverrideIsTooLarge(t *testing.T) {
 	c := testcluster.New(t).Setup(admin.Setup{})
 	good := dynconfig.Override{Entity: alice, Key: dynconfig.Acks, Setting: dynconfig.Setting{Standing: new("all")}}

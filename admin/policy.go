@@ -29,7 +29,7 @@ type PolicyRequest struct {
 
 // CheckAlterations sets a policy that validates each change before it is sent. The default is no
 // policy. A refused change fails with a *cfgerrors.PolicyViolationError, and the other changes in
-// the call proceed.
+// the call proceed, except in [Client.SetOverrides].
 func CheckAlterations(p AlterPolicy) Option { return func(o *options) { o.policy = p } }
 
 // checkPolicy returns an error if the AlterPolicy refuses the request.

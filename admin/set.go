@@ -30,7 +30,7 @@ func (a *Client) SetOverrides(ctx context.Context, c Change, overrides ...dyncon
 		}
 		overrides[i].Setting = setting
 	}
-	return a.writeChange(ctx, c, "set", nil, func(l control.OverridesLog) ([]Altered, error) {
+	return a.writeChange(ctx, c, setOperation, nil, func(l control.OverridesLog) ([]Altered, error) {
 		resolved, err := a.resolveOverrides(overrides, overridesOf(l, a.Now()).All)
 		return groupByEntity(resolved), err
 	})

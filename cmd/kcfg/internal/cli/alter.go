@@ -51,7 +51,7 @@ func (a *app) alterCommand() *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use: "alter --set KEY=VALUE --delete KEY", Short: "Override client configs, or change quotas and broker-side configs", Long: alterHelp,
-		Example: `  kcfg alter --client-id orders-fulfillment --set session.timeout.ms=60000 --yes --watch
+		Example: `  kcfg alter --client-id orders-fulfillment --set session.timeout.ms=60000 --yes --strict --watch
   kcfg alter --all-users --set session.timeout.ms=30000 --percent 10 --for 10m --dry-run
   kcfg alter --client-id orders-fulfillment --delete session.timeout.ms --yes
   kcfg alter --alter --entity-type users --entity-name team-orders --add-config heartbeat.interval.ms=2000,producer_byte_rate=60000

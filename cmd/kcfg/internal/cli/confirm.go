@@ -40,9 +40,9 @@ func (a *app) confirmCommand() *cobra.Command {
 plan shows who started each trial.
 
 The command fails if the trials have expired, or if --user or --client-id selects no running trial.`,
-		Example: `  kcfg alter --client-id orders-fulfillment --set fetch.min.bytes=2000 --for 1h --yes
+		Example: `  kcfg alter --client-id orders-fulfillment --set fetch.min.bytes=2000 --for 1h --yes --strict
   kcfg confirm --client-id orders-fulfillment --dry-run
-  kcfg confirm --yes --reason "no member was lost for an hour"`,
+  kcfg confirm --yes --strict --reason "no member was lost for an hour"`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("client-id") && filter.clientID == "" {
 				return errors.New("--client-id is empty; omit it to confirm the trials of all client IDs")

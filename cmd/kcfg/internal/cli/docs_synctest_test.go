@@ -24,6 +24,9 @@ func TestHelpExamplesWork(t *testing.T) {
 				if cmd.Name() == "broker" || cmd.Name() == "serve" {
 					continue // these commands use real sockets and run until interrupted
 				}
+				if args[1] == "confirm" {
+					time.Sleep(time.Minute) // --strict needs a client that runs the trial
+				}
 				r := fx.run(args[1:]...)
 				if cmd.Name() == "restore" {
 					assert.Contains(fx, r.err, "already has overrides", line)

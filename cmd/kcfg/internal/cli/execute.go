@@ -64,9 +64,7 @@ func (a *app) executePlan(ctx context.Context, flags *planFlags, newPlan planner
 			if err != nil {
 				return err
 			}
-			if a.printer.IsTable() && (!flags.quiet || flags.dryRun || len(p.Objections) > 0 || flags.strict && p.WarnsOfHarm()) {
-				err = a.printer.Print(nil, p.table)
-			}
+			err = a.showPlan(flags, p)
 			switch {
 			case err != nil || p.empty() && !flags.quiet:
 			case !flags.dryRun:
@@ -86,6 +84,20 @@ func (a *app) executePlan(ctx context.Context, flags *planFlags, newPlan planner
 			return err
 		}
 	})
+}
+
+// showPlan prints the plan as a table. With --alter, it prints only the warnings of a plan that will be applied.
+func (a *app) showPlan(flags *planFlags, p *planView) error {
+	if !a.printer.IsTable() {
+		return nil
+	}
+	if !flags.quiet || flags.dryRun || len(p.Objections) > 0 || flags.strict && p.WarnsOfHarm() {
+		return a.printer.Print(nil, p.table)
+	}
+	for _, warning := range p.Warnings {
+		a.warn("%s", warning)
+	}
+	return nil
 }
 
 // planProposal reads the cluster, validates the proposal without writing it, and predicts its effect on

@@ -145,7 +145,8 @@ func (p *planView) printEndTrialCommands(t *output.Table) {
 	for i := range p.Changes {
 		if c := &p.Changes[i]; c.override.Trial != nil {
 			t.Line("A trial of %s for %s is running. To end the trial, run:", c.Key, c.Entity.text())
-			t.Line("  %s", p.alterCommandLine(c.Entity, c.Key, c.override.Standing))
+			// The trial may have crashed every client that the guard would look for.
+			t.Line("  %s --force unknown-target", p.alterCommandLine(c.Entity, c.Key, c.override.Standing))
 		}
 	}
 }

@@ -56,6 +56,10 @@ func TestStrictConfirmsOnlyATrialThatALiveClientRuns(t *testing.T) {
 		assert.Contains(fx, fx.mustRunLine("confirm -y --dry-run"), "Warning: no live client runs the trial")
 
 		applied := pushconfig.Override{Key: "fetch.min.bytes", Entity: "user", Value: "7", State: pushconfig.Applied, InForce: "7", Own: "1"}
+		fromOtherOverride := applied
+		fromOtherOverride.Entity = "client-id"
+		fx.reportWith("fetch.min.bytes", fromOtherOverride)
+		fx.assertRefused(confirm, exitFailed, warnsOfHarm)
 		fx.reportWith("fetch.min.bytes", applied)
 		time.Sleep(150 * time.Second) // the client is silent
 		fx.assertRefused(confirm, exitFailed, warnsOfHarm)
@@ -88,6 +92,10 @@ func TestZstdToGzipIsBlockedOnlyForLargeBatches(t *testing.T) {
 		fx.reportWith("compression.type=zstd batch.size=1048576")
 		fx.assertRefused(alter+" --strict", exitFailed, warnsOfHarm)
 		assert.Contains(fx, fx.mustRunLine(alter), "Warning: for 1 client, gzip compresses less than zstd")
+		fx.mustRunLine("undo -y")
+		quiet := fx.run(splitArgs("alter --alter --entity-type users --entity-name alice --add-config compression.type=gzip")...)
+		assert.Equal(fx, exitOK, quiet.code)
+		assert.Contains(fx, quiet.err, "gzip compresses less than zstd")
 	})
 }
 
@@ -105,6 +113,15 @@ func TestARollbackToAWeakerCodecOnlyWarns(t *testing.T) {
 			fx.mustRunLine("alter -y --set compression.type=zstd " + steps[0])
 			assert.Contains(fx, fx.mustRunLine(steps[1]+" -y"), "Warning: for 1 client, lz4 compresses less than zstd", steps)
 		}
+
+		fx.mustRunLine("alter -y --set compression.type=zstd --client-id orders")
+		withOtherCodec := fx.writeTempFile(`version: 1
+cluster: kfake
+overrides:
+- {user: alice, key: compression.type, value: lz4}
+- {user: bob, key: compression.type, value: zstd}
+`)
+		assert.Contains(fx, fx.mustRunLine("apply --prune -y --force unknown-target "+withOtherCodec), "Warning: for 1 client, lz4")
 	})
 }
 
@@ -120,7 +137,7 @@ func TestUndoOfAConfirmationPrintsTheCommandThatEndsTheTrial(t *testing.T) {
 			fx.mustRunLine("confirm -y" + prefix)
 			printed := regexp.MustCompile(`To end the trial, run:\n +kcfg (.*)`).FindStringSubmatch(fx.mustRunLine("undo -y" + prefix))
 			require.NotNil(fx, printed)
-			fx.mustRunLine(printed[1] + " -y --force unknown-target")
+			fx.mustRunLine(printed[1] + " -y")
 			assert.Equal(fx, before, fx.mustRunLine(export+prefix))
 		})
 	}

@@ -109,7 +109,7 @@ func Merge(documents []Document, prune bool) (*File, error) {
 	locations := make(map[dynconfig.Target]string)
 	for _, d := range documents {
 		if d.Cluster != first.Cluster || d.Prefix != first.Prefix {
-			return nil, fmt.Errorf("%s and %s differ in cluster or topicsPrefix; apply them separately", first.Source, d.Source)
+			return nil, fmt.Errorf("%s and %s differ in cluster or topicsPrefix; pass files of one cluster and prefix", first.Source, d.Source)
 		}
 		if prune && (d.Users == nil) != (first.Users == nil) {
 			return nil, fmt.Errorf("only one of %s and %s lists its users; add users to both to limit --prune", first.Source, d.Source)

@@ -18,6 +18,7 @@ const safeBatchSize = 1 << 20
 type codecSwitch struct {
 	from, to     string
 	largeBatches bool // the client reports a batch.size above safeBatchSize
+	isRollback   bool // the plan sets no codec for the client, or is an undo
 }
 
 // weakerCodecs describes the switches after which batches may grow. It returns those that the guard blocks
@@ -29,15 +30,20 @@ func (p *Plan) weakerCodecs() (blocked, warnings []string) {
 		if c.Key == dynconfig.CompressionType && c.InForce != c.Own {
 			text, _ := c.before.Config("batch.size")
 			batchSize, _ := strconv.Atoi(text)
-			clientCounts[codecSwitch{c.Now, c.InForce, c.InForce == "gzip" && batchSize > safeBatchSize}]++
+			setsOwnCodec := func(o dynconfig.Override) bool { return setsCodec(o) && mayMatch(c.before, o.Entity) }
+			clientCounts[codecSwitch{
+				from:         c.Now,
+				to:           c.InForce,
+				largeBatches: c.InForce == "gzip" && batchSize > safeBatchSize,
+				isRollback:   p.IsUndo || !slices.ContainsFunc(p.changed, setsOwnCodec),
+			}]++
 		}
 	}
 	for _, o := range p.changed {
 		if p.Clients == nil && setsCodec(o) { // without reports, only the previous override is known
-			clientCounts[codecSwitch{from: newValue(o.Before), to: newValue(o.Setting)}] = 0
+			clientCounts[codecSwitch{from: newValue(o.Before), to: newValue(o.Setting), isRollback: p.IsUndo}] = 0
 		}
 	}
-	isRollback := p.IsUndo || !slices.ContainsFunc(p.changed, setsCodec)
 	for s, n := range clientCounts {
 		if codecStrength[s.to] >= codecStrength[s.from] {
 			continue
@@ -47,7 +53,7 @@ func (p *Plan) weakerCodecs() (blocked, warnings []string) {
 			text = "for " + countClients(n) + ", " + text
 		}
 		// gzip is close to zstd, so the difference matters only to batches that rely on compression to fit.
-		if isRollback || s.to == "gzip" && !s.largeBatches {
+		if s.isRollback || s.to == "gzip" && !s.largeBatches {
 			warnings = append(warnings, text)
 		} else {
 			blocked = append(blocked, text)

@@ -43,7 +43,12 @@ func promotesTrial(o dynconfig.Override, now time.Time) bool {
 // runsTrial reports whether a live client says that it has applied the value of the trial that o promotes.
 func runsTrial(c *admin.ClientReport, o dynconfig.Override) bool {
 	reported := findOverride(c.Overrides, o.Key)
-	return !c.Silent && mayMatch(c, o.Entity) && reported != nil && reported.State == pushconfig.Applied && reported.Value == newValue(o.Before)
+	if c.Silent || !mayMatch(c, o.Entity) || reported == nil {
+		return false
+	}
+	_, hasID := o.Entity.ClientID()
+	sameEntity := hasID == (reported.Entity == "client-id")
+	return sameEntity && reported.State == pushconfig.Applied && reported.Value == newValue(o.Before)
 }
 
 // countStalledFetches counts the clients for which the change raises fetch.min.bytes further above the

@@ -16,16 +16,19 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 )
 
-// pkcs12TrustedCerts returns all certificates of a store, which may also contain a private key.
+// pkcs12TrustedCerts returns the certificates that Java trusts: those that are marked as trusted, and the
+// certificate of the private key, but not its issuers.
 func pkcs12TrustedCerts(store []byte, password string) ([]*x509.Certificate, error) {
 	store = ensureMAC(store, password)
 	certs, err := pkcs12.DecodeTrustStore(store, password)
 	if err == nil {
 		return certs, nil
 	}
-	_, first, rest, chainErr := pkcs12.DecodeChain(store, password)
+	key, first, rest, chainErr := pkcs12.DecodeChain(store, password)
 	if chainErr == nil {
-		return append(rest, first), nil
+		leaves := slices.DeleteFunc(append(rest, first), func(cert *x509.Certificate) bool { return !matchesKey(cert, key) })
+		marked, err := markedCerts(store, password)
+		return append(marked, leaves...), err
 	}
 	if _, hasKeys := errors.AsType[pkcs12.NotImplementedError](err); hasKeys {
 		err = chainErr

@@ -51,7 +51,7 @@ func (a *app) brokerCommand() *cobra.Command {
 				limits := map[string]string{"log.retention.bytes": "1000000", "log.segment.bytes": "200000", "log.cleaner.backoff.ms": "60000"}
 				opts = append(opts, fakebroker.Topics(6, demo.Topics()...), fakebroker.KfakeOpts(kfake.BrokerConfigs(limits)))
 			} else {
-				ruleSet, _, err := readRules(rulesFile)
+				ruleSet, _, err := a.readRules(rulesFile)
 				if err != nil {
 					return err
 				}

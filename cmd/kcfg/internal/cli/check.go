@@ -32,8 +32,9 @@ The argument is treated as a file if the file exists and its name contains a sla
 With --output junit, each rule is a test case for each application, and only rules with severity
 error can fail.
 
-Exit status: 5 if a rule with severity error is violated, in any output format; 1 for unrecognized
-input, invalid values, or placeholders in values that a rule needs.`
+Exit status: 5 if a rule with severity error is violated, in any output format; otherwise 2 if a
+log has only part of a client's configuration; 1 for unrecognized input, invalid values, or
+placeholders in values that a rule needs.`
 
 func (a *app) checkCommand() *cobra.Command {
 	var (
@@ -67,7 +68,7 @@ func (a *app) checkCommand() *cobra.Command {
 					return errNoMatchingClient
 				}
 				apps := applicationViews(filter.directory.Applications(filter.rules, clients))
-				return a.printFindings(apps, apps.findings(filter.rules), nil)
+				return a.printFindings(apps, apps.findings(filter.rules), nil, nil)
 			})
 		},
 	}
@@ -93,7 +94,7 @@ func (a *app) checkFile(opts clientfile.Options, rulesFile string) (err error) {
 	if library, _, _ := strings.Cut(opts.Software, "/"); !slices.Contains([]string{"java", "librdkafka", "kgo"}, library) {
 		return errors.New("--software must be java, librdkafka or kgo")
 	}
-	opts.Rules, _, err = readRules(rulesFile)
+	opts.Rules, _, err = a.readRules(rulesFile)
 	if err != nil {
 		return err
 	}
@@ -136,8 +137,12 @@ func (a *app) checkFile(opts clientfile.Options, rulesFile string) (err error) {
 			Line:        1,
 		})
 	}
-	if len(findings) == 0 {
+	var incomplete error
+	if lines := file.PartialLines; len(lines) > 0 {
+		incomplete = partialError{fmt.Errorf("%s: the log has %s, the first at line %d; provide the whole log from application startup, without tail, grep or a size limit",
+			output.Quote(opts.Name), pluralize(len(lines), "incomplete configuration block"), lines[0])}
+	} else if len(findings) == 0 {
 		file.Notes = append(file.Notes, "nothing to check: no rule applies to this configuration")
 	}
-	return a.printFindings(apps, findings, file.Notes)
+	return a.printFindings(apps, findings, file.Notes, incomplete)
 }

@@ -76,6 +76,33 @@ func TestCheckEvaluatesAPropertiesFile(t *testing.T) {
 	})
 }
 
+func TestCheckFailsForAnIncompleteLog(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		file := filepath.Join(t.TempDir(), "app.log")
+		for acks, want := range map[string]int{"-1": exitFailed, "0": exitViolation} {
+			require.NoError(t, os.WriteFile(file, []byte("INFO ProducerConfig values: \n\tacks = "+acks), 0o600))
+			for _, format := range append(output.Formats(), formatJUnit) {
+				r := fx.run("check", file, "-o", format)
+				assert.Equal(t, want, r.code)
+				assert.Contains(t, r.err, "1 incomplete configuration block, the first at line 1")
+			}
+			assert.Regexp(t, `(?s)errors="1".*<error message="[^"]*1 incomplete`, fx.run("check", file, "-o", formatJUnit).out)
+		}
+	})
+}
+
+func TestCheckWarnsAboutAnEmptyRulesFile(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		file := filepath.Join(t.TempDir(), "rules.yaml")
+		for text, empty := range map[string]bool{"": true, "# rules\n": true, "owners: [{name: a, clients: [b]}]": false} {
+			require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+			r := fx.run("check", "testdata/producer.properties", "--rules", file)
+			assert.Equal(t, exitViolation, r.code)
+			assert.Equal(t, empty, strings.Contains(r.err, "is empty; using the built-in rules"), r.err)
+		}
+	})
+}
+
 func TestRulesOutputIsAValidRulesFile(t *testing.T) {
 	out := mustRun(t, "rules")
 	assert.Equal(t, rules.BuiltIn(), out)

@@ -116,7 +116,7 @@ func (a *app) readScope(ctx context.Context, s session, reports []admin.ClientRe
 // withClients reads the reports and calls show with the clients that the filter selects. If only some reports
 // can be read, it calls show with those and returns a partialError.
 func (a *app) withClients(ctx context.Context, filter *clientFilter, show func([]*fleet.Client) error) (err error) {
-	filter.rules, _, err = readRules(filter.rulesFile)
+	filter.rules, _, err = a.readRules(filter.rulesFile)
 	if err != nil {
 		return err
 	}

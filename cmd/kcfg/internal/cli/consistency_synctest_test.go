@@ -342,7 +342,7 @@ func (f *liveFleet) requestValues() map[requestField]string {
 }
 
 func (f *liveFleet) startWebUI(cl *kgo.Client) {
-	set, _, err := readRules("")
+	set, _, err := new(app).readRules("")
 	require.NoError(f, err)
 	ready := make(chan string)
 	f.running.Go(func() {

@@ -53,7 +53,7 @@ func (a *app) executePlan(ctx context.Context, flags *planFlags, newPlan planner
 	if err := flags.validate(); err != nil {
 		return err
 	}
-	ruleSet, _, err := readRules(flags.rulesFile)
+	ruleSet, _, err := a.readRules(flags.rulesFile)
 	if err != nil {
 		return err
 	}

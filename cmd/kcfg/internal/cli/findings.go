@@ -138,8 +138,8 @@ type checkResult struct {
 }
 
 // printFindings prints the result of a check. It returns a violationError if a rule with severity error is
-// violated.
-func (a *app) printFindings(apps applications, findings []finding, notes []string) error {
+// violated. Otherwise it returns incomplete, which says what could not be checked, or is nil.
+func (a *app) printFindings(apps applications, findings []finding, notes []string, incomplete error) error {
 	result := checkResult{Applications: len(apps), Violations: []finding{}, Excused: []string{}, Notes: notes}
 	for _, view := range apps {
 		result.Clients += view.model.Count
@@ -158,14 +158,17 @@ func (a *app) printFindings(apps applications, findings []finding, notes []strin
 	}
 	var err error
 	if a.printer.Format == formatJUnit {
-		err = printJUnit(a.printer.Out, findings, notes)
+		err = printJUnit(a.printer.Out, findings, notes, incomplete)
 	} else {
 		err = a.printer.Print(result, result.table)
 	}
 	if err == nil && len(failing) > 0 {
-		err = violationError(len(failing))
+		if incomplete != nil {
+			a.warn("%v", incomplete)
+		}
+		return violationError(len(failing))
 	}
-	return err
+	return cmp.Or(err, incomplete)
 }
 
 func (r *checkResult) table(t *output.Table) {
@@ -219,7 +222,7 @@ type junitSuite struct {
 	Name     string      `xml:"name,attr"`
 	Tests    int         `xml:"tests,attr"`
 	Failures int         `xml:"failures,attr"`
-	Errors   int         `xml:"errors,attr"` // always 0; Jenkins requires it
+	Errors   int         `xml:"errors,attr"` // Jenkins requires it even if it is 0
 	Skipped  int         `xml:"skipped,attr"`
 	Cases    []junitCase `xml:"testcase"`
 	Out      string      `xml:"system-out,omitempty"`
@@ -229,6 +232,7 @@ type junitCase struct {
 	Application string        `xml:"classname,attr"`
 	Rule        string        `xml:"name,attr"`
 	Failure     *junitFailure `xml:"failure"`
+	Error       *junitFailure `xml:"error"`
 	Skipped     *junitFailure `xml:"skipped"`
 	Out         string        `xml:"system-out,omitempty"`
 }
@@ -238,9 +242,12 @@ type junitFailure struct {
 	Text    string `xml:",chardata"`
 }
 
-func printJUnit(out io.Writer, findings []finding, notes []string) error {
-	s := junitSuite{Name: "kcfg check", Tests: max(1, len(findings)), Out: strings.Join(notes, "\n")}
-	if len(findings) == 0 { // pipelines fail on a report without tests
+func printJUnit(out io.Writer, findings []finding, notes []string, incomplete error) error {
+	s := junitSuite{Name: "kcfg check", Out: strings.Join(notes, "\n")}
+	if incomplete != nil {
+		s.Errors++
+		s.Cases = []junitCase{{Application: "kcfg", Rule: "complete input", Error: &junitFailure{Message: incomplete.Error()}}}
+	} else if len(findings) == 0 { // pipelines fail on a report without tests
 		s.Cases = []junitCase{{Application: "kcfg", Rule: "nothing to check"}}
 	}
 	// Applications of different users can have the same name. Find those names, to keep test names unique.
@@ -270,6 +277,7 @@ func printJUnit(out io.Writer, findings []finding, notes []string) error {
 		}
 		s.Cases = append(s.Cases, c)
 	}
+	s.Tests = len(s.Cases)
 	b, err := xml.MarshalIndent(s, "", "  ")
 	if err != nil {
 		return err

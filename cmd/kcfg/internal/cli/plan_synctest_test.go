@@ -89,7 +89,7 @@ func TestPlanIsNotBlockedIfATrialClientAlreadyUsesTheValue(t *testing.T) {
 	), []dynconfig.Override{{Entity: dynconfig.User("alice"), Key: "session.timeout.ms", Setting: dynconfig.Setting{Standing: trial.Value}, Before: dynconfig.Setting{Trial: &trial}}})
 	require.Len(t, p.Clients, 1)
 	assert.Equal(t, pushconfig.Refused, p.Clients[0].State)
-	set, _, err := readRules("")
+	set, _, err := new(app).readRules("")
 	require.NoError(t, err)
 	assert.Empty(t, p.Check(set, time.Now()))
 }

@@ -36,7 +36,7 @@ func (a *app) rulesCommand() *cobra.Command {
 		Example: `  kcfg rules
   kcfg rules --rules rules.yaml`,
 		RunE: func(*cobra.Command, []string) error {
-			set, text, err := readRules(file)
+			set, text, err := a.readRules(file)
 			if err != nil {
 				return err
 			}
@@ -65,7 +65,7 @@ func addRulesFlag(fs *pflag.FlagSet, file *string) {
 
 // readRules returns the parsed rules of a file and their source text. If file is empty, it returns the
 // built-in rules.
-func readRules(file string) (*rules.Set, string, error) {
+func (a *app) readRules(file string) (*rules.Set, string, error) {
 	name, text := "built-in rules", rules.BuiltIn()
 	if file != "" {
 		content, err := textfile.Read(file)
@@ -73,6 +73,10 @@ func readRules(file string) (*rules.Set, string, error) {
 			return nil, "", err
 		}
 		name, text = file, content
+		var document any
+		if yaml.Unmarshal([]byte(text), &document) == nil && document == nil {
+			a.warn("%s is empty; using the built-in rules", output.Quote(file))
+		}
 	}
 	set, err := rules.Parse(name, text)
 	return set, text, err

@@ -41,7 +41,7 @@ func (a *app) serveCommand() *cobra.Command {
 		Example: `  kcfg serve
   kcfg serve --rules rules.yaml --listen :8443 --page-cert cert.pem --page-key key.pem --password-file password`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := files.load(&o); err != nil {
+			if err := files.load(a, &o); err != nil {
 				return err
 			}
 			opts, err := a.connFlags.RenewingOptions()
@@ -82,9 +82,9 @@ func (a *app) serveCommand() *cobra.Command {
 }
 
 // load reads the files into o and validates the access options.
-func (f *serveFiles) load(o *serve.Options) error {
+func (f *serveFiles) load(a *app, o *serve.Options) error {
 	var err error
-	o.Rules, _, err = readRules(f.rules)
+	o.Rules, _, err = a.readRules(f.rules)
 	if err != nil {
 		return err
 	}

@@ -48,6 +48,8 @@ type Options struct {
 type File struct {
 	Clients []*Client
 	Notes   []string
+	// PartialLines has the first line of each incomplete block of a log that a rule may apply to.
+	PartialLines []int
 	// HasBOM is true if the file is a Java properties file that begins with a byte-order mark.
 	HasBOM bool
 }
@@ -60,6 +62,7 @@ type Client struct {
 	Lines    map[string]int    // the line number of each key in Values and of each key with a placeholder
 
 	keyPrefix string // precedes the keys in a properties file
+	partial   bool   // a part of the block is missing, so a missing key may have any value
 }
 
 func newClient(software string, kind pushconfig.Kind) *Client {
@@ -146,6 +149,9 @@ func (f *File) addNote(line int, format string, args ...any) {
 // violate a rule of severity error.
 func (c *Client) Evaluate(set *rules.Set, now time.Time) *rules.Client {
 	result := set.Evaluate(c.toRulesClient(c.Values), now)
+	if c.partial {
+		return result
+	}
 	resultWithDefaults := set.Evaluate(c.toRulesClient(c.withDefaults()), now)
 	for i, verdict := range resultWithDefaults.Verdicts {
 		r := &set.Rules[i]

@@ -121,6 +121,7 @@ func TestLogIsReadWithCommonLinePrefixes(t *testing.T) {
 		assert.Equal(t, "durable-writes", describeResult(text, o), text)
 	}
 	assert.Contains(t, describeResult("\tacks = 1\n"+good, o), "line 1: the log begins inside a block")
+	assert.Equal(t, "line 1: this setting belongs to no block, so it is not checked", describeResult("  acks = 1\n"+good, o))
 	assert.Equal(t, "java-without-known-faults", describeResult(good+"INFO Kafka version: 3.9.1", o))
 	assert.Contains(t, describeResult(strings.Split(good, "\tssl")[0], o), "line 1: this block is cut off")
 }

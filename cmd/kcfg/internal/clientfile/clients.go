@@ -5,7 +5,10 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
+	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -27,6 +30,9 @@ type clientSet struct {
 	kept           map[string]*keptBlock // by the key from appendIdentity
 	count          int                   // the number of blocks passed to keep
 	size           int
+	lateKeys       []string // the keys after javaLastPart that the rules use
+	strayLine      int      // the first line with an entry that may be the application's own output
+	hasHeading     bool
 	mergedFromLine int    // the line of the first block that was dropped because of mergeAfter
 	excludedByKind bool   // --kind has excluded a client
 	key            []byte // reused for lookups
@@ -63,13 +69,19 @@ func (s *clientSet) add(b *block) error {
 			return fmt.Errorf("line %d: the log does not show the kind of this client; add --kind producer or --kind consumer", b.line)
 		}
 	}
+	if b.library == java {
+		b.complete = !b.headless && s.reachesEnd(b)
+	}
 	switch {
 	case b.kind == 0:
+		return nil
+	case b.headless && !b.recognized && (!b.hasTab || !s.hasHeading):
+		s.strayLine = cmp.Or(s.strayLine, b.line)
 		return nil
 	case s.options.Kind != 0 && !s.options.Kind.Overlaps(b.kind):
 		s.excludedByKind = true
 		return nil
-	case !b.started || b.library == java && len(b.entries) == 0:
+	case !b.started || b.library == java && len(b.entries) == 0 && !b.headless:
 		return fmt.Errorf("line %d: no configuration was recognized after this heading; provide the unfiltered log of one process, oldest line first", b.line)
 	}
 	s.keep(b)
@@ -78,6 +90,16 @@ func (s *clientSet) add(b *block) error {
 	}
 	return nil
 }
+
+// reachesEnd reports whether a Java block reaches its last part, and every key there that a rule uses.
+func (s *clientSet) reachesEnd(b *block) bool {
+	isMissing := func(key string) bool { return key > b.lastKey && pushconfig.KindsOf(key).Overlaps(b.kind) }
+	return b.lastKey >= javaLastPart && !slices.ContainsFunc(s.lateKeys, isMissing)
+}
+
+// partial reports whether a part of the block is known to be missing. librdkafka logs only the keys that are
+// set, so an early end proves nothing.
+func (b *block) partial() bool { return b.headless || b.library == java && !b.complete }
 
 // keep stores a block as a new client, or in place of an earlier block of the same client.
 func (s *clientSet) keep(b *block) {
@@ -137,18 +159,65 @@ func (b *block) appendIdentity(key []byte) []byte {
 	id := b.value("client.id")
 	key = append(key, byte(b.kind))
 	key = appendFields(key, b.source, b.prefix, process, b.handle, id)
-	if isGeneratedID(id) || b.concurrent || !b.complete || b.library == librdkafka && handleKind(b.handle) == 0 {
+	if b.anonymous() {
 		return b.appendSettings(key)
 	}
 	b.envelope.summarize()
 	key = binary.BigEndian.AppendUint32(key, b.envelope.checksum)
+	if b.concurrent || !b.complete || b.headless {
+		return b.appendSettings(key)
+	}
 	for _, e := range b.entries {
-		switch e.key {
-		case "bootstrap.servers", "group.id", "transactional.id", "key.serializer", "value.serializer", "key.deserializer", "value.deserializer":
+		if isIdentityKey(e.key) {
 			key = appendFields(key, e.key, e.value)
 		}
 	}
 	return key
+}
+
+// anonymous reports whether the block has no name by which a restart could be recognized.
+func (b *block) anonymous() bool {
+	return isGeneratedID(b.value("client.id")) || b.library == librdkafka && handleKind(b.handle) == 0
+}
+
+func isIdentityKey(key string) bool {
+	switch key {
+	case "client.id", "bootstrap.servers", "group.id", "transactional.id", "key.serializer", "value.serializer", "key.deserializer", "value.deserializer":
+		return true
+	}
+	return false
+}
+
+// restarts reports whether b is a complete restart of a partial or concurrent block. Such blocks have
+// their own identity, so keep does not replace them.
+func (b *block) restarts(old *block) bool {
+	if b.partial() || b.concurrent || b.library != old.library || b.source != old.source || b.prefix != old.prefix || !b.kind.Overlaps(old.kind) {
+		return false
+	}
+	sameEnvelope := b.envelope.checksum == old.envelope.checksum
+	if old.headless {
+		sameEnvelope = b.envelope.wrapperChecksum == old.envelope.wrapperChecksum
+	}
+	differs := func(e entry) bool { return isIdentityKey(e.key) && b.value(e.key) != e.value }
+	return sameEnvelope && !b.envelope.predates(&old.envelope) && !slices.ContainsFunc(old.entries, differs)
+}
+
+// currentBlocks returns the kept blocks in log order, without those that a later block restarts.
+func (s *clientSet) currentBlocks() (current []*keptBlock) {
+	all := slices.SortedFunc(maps.Values(s.kept), func(a, b *keptBlock) int { return a.order - b.order })
+	for i, old := range all {
+		if !old.anonymous() && (old.partial() || old.concurrent && old.library == java) {
+			later := all[i+1:]
+			if j := slices.IndexFunc(later, func(b *keptBlock) bool { return b.restarts(old.block) }); j >= 0 {
+				if !later[j].sameEntries(old.block) {
+					later[j].replacedLine = max(later[j].replacedLine, old.line)
+				}
+				continue
+			}
+		}
+		current = append(current, old)
+	}
+	return current
 }
 
 // appendSettings appends the block's kind, library, version and all entries except the client ID to key.
@@ -182,20 +251,32 @@ func (s *clientSet) toFile() (*File, error) {
 		return nil, fmt.Errorf("this log has no %s configuration; remove --kind to check its other clients", s.options.Kind)
 	}
 	f := new(File)
-	for _, b := range slices.SortedFunc(maps.Values(s.kept), func(a, b *keptBlock) int { return a.order - b.order }) {
+	if !s.hasHeading && strings.EqualFold(filepath.Ext(s.options.Name), ".properties") {
+		return f, nil // indented properties look like a headless block
+	}
+	for _, b := range s.currentBlocks() {
 		c, err := b.toClient()
 		if err != nil {
 			return nil, err
 		}
 		f.Clients = append(f.Clients, c)
-		if !b.complete && b.library == librdkafka {
-			f.addNote(b.line, "this block may be cut off: no topic settings such as acks follow it, so they are not checked")
-		} else if !b.complete {
+		switch {
+		case b.headless:
+			f.addNote(b.line, "the log begins inside a block: the missing keys are not checked")
+		case b.partial():
 			f.addNote(b.line, "this block is cut off: the missing keys are not checked")
+		case !b.complete:
+			f.addNote(b.line, "this block may be cut off: no topic settings such as acks follow it, so they are not checked")
+		}
+		if b.partial() && b.anyRuleMayApply(*c, s.options.Rules) {
+			f.PartialLines = append(f.PartialLines, b.line)
 		}
 		if b.replacedLine > 0 {
 			f.addNote(b.line, "this block replaces the different block at line %d, as a restart of the same client", b.replacedLine)
 		}
+	}
+	if s.strayLine > 0 {
+		f.addNote(s.strayLine, "this setting belongs to no block, so it is not checked")
 	}
 	if s.mergedFromLine > 0 {
 		f.addNote(s.mergedFromLine, "after %d clients, those that differ only in the digits of their client ID count once", mergeAfter)
@@ -203,9 +284,26 @@ func (s *clientSet) toFile() (*File, error) {
 	return f, nil
 }
 
+// anyRuleMayApply reports whether a rule may apply to the block's client, as any kind that the block allows.
+func (b *block) anyRuleMayApply(c Client, set *rules.Set) bool {
+	for _, kind := range kindsByName {
+		c.Kind = kind
+		if b.kind.Has(kind) && set.MayApply(c.toRulesClient(c.Values)) {
+			return true
+		}
+	}
+	return false
+}
+
 // toClient validates the values of a block and converts the block to a Client.
 func (b *block) toClient() (*Client, error) {
 	c := newClient(strings.TrimSuffix(b.library+"/"+b.version, "/"), b.kind)
+	c.partial = b.partial()
+	if b.kind.Has(pushconfig.Admin) { // the keys may be those of any client, so assume the kind with the fewest rules
+		c.Kind = pushconfig.Admin
+	} else if b.kind == pushconfig.Consumer|pushconfig.Share {
+		c.Kind = pushconfig.Consumer
+	}
 	usesConsumerProtocol := strings.EqualFold(b.value("group.protocol"), "consumer")
 	for _, e := range b.entries {
 		if !pushconfig.KindsOf(e.key).Overlaps(b.kind) || usesConsumerProtocol && slices.Contains(classicGroupKeys, e.key) {
@@ -218,7 +316,10 @@ func (b *block) toClient() (*Client, error) {
 		if pushconfig.TypeOf(e.key) == sensitive.List {
 			value = strings.ReplaceAll(strings.Trim(value, "[]"), "class ", "")
 		}
-		if requirement := c.unmetRequirement(e.key, value); requirement != "" {
+		if requirement := c.unmetRequirement(e.key, value); requirement != "" && !isWellFormed(e.key, value) {
+			if b.headless || c.partial && e.key == b.lastKey {
+				continue // the value is cut off, or has a suffix that only the heading would show
+			}
 			return nil, fmt.Errorf("line %d: %s: must be %s", e.line, e.key, requirement)
 		}
 		c.Values[e.key] = value
@@ -226,3 +327,18 @@ func (b *block) toClient() (*Client, error) {
 	}
 	return c, nil
 }
+
+// isWellFormed reports whether some version of a client could have logged this value. The choices and ranges
+// of keys change between versions, so in a log, only a malformed value shows that a line was misread.
+func isWellFormed(key, value string) bool {
+	switch t := pushconfig.TypeOf(key); {
+	case key == "acks" || t == sensitive.Boolean: // their choices never change
+		return false
+	case t >= sensitive.Int && t <= sensitive.Double:
+		_, err := strconv.ParseFloat(value, 64)
+		return err == nil
+	}
+	return wordPattern.MatchString(value)
+}
+
+var wordPattern = regexp.MustCompile(`^[\w.:-]*$`)

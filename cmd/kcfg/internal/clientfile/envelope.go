@@ -13,9 +13,12 @@ const (
 // envelope summarizes the text around a block's heading, such as the log prefix and other JSON fields. Blocks
 // with different checksums count as different processes, whichever field names the host or pod.
 type envelope struct {
-	text     []byte   // the raw text, which is dropped when the block is kept
-	checksum uint32   // covers all of the text except times and counters
-	times    []string // each sorts chronologically among times of the same format
+	text     []byte // the raw text, which is dropped when the block is kept
+	checksum uint32 // covers all of the text except times and counters
+	// wrapperChecksum covers only the first wrapperSize bytes, which also surround the block's entries.
+	wrapperChecksum uint32
+	wrapperSize     int
+	times           []string // each sorts chronologically among times of the same format
 }
 
 func (e *envelope) add(text string) {
@@ -31,7 +34,9 @@ func (e *envelope) add(text string) {
 // summarize sets the checksum and the times. Only blocks that may be restarts need them.
 func (e *envelope) summarize() {
 	text := string(e.text)
-	e.checksum = crc32.ChecksumIEEE(appendStableWords(make([]byte, 0, len(text)), text))
+	words := appendStableWords(make([]byte, 0, len(text)), text[:e.wrapperSize])
+	e.wrapperChecksum = crc32.ChecksumIEEE(words)
+	e.checksum = crc32.ChecksumIEEE(appendStableWords(words, text[e.wrapperSize:]))
 	for i := 0; i < len(text) && len(e.times) < maxTimes; i++ {
 		if !isDigit(text[i]) {
 			continue
@@ -78,5 +83,6 @@ func (u *unwrapper) envelope() (e envelope) {
 		e.add(string(layer.json.otherValues))
 		e.add(layer.after)
 	}
+	e.wrapperSize = len(e.text)
 	return e
 }

@@ -3,6 +3,7 @@ package clientfile
 import (
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -88,4 +89,18 @@ func TestGeneratedFilesGetTheSameVerdictsWithKafkasOwnClasses(t *testing.T) {
 		}
 	}
 	assert.Greater(t, compared, len(files))
+}
+
+func TestARestartDiffersFromASecondClientWithKafkasOwnClasses(t *testing.T) {
+	if _, requested := kafkatest.RequestedVersion(); !requested {
+		t.Skip("needs Kafka's jars: set REQUIRE_KAFKA=1")
+	}
+	server, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	defer server.Close()
+	program, err := kafkatest.Java(t.Context(), "-Dlog4j2.level=INFO", "testdata/Logs.java", server.Addr().String())
+	require.NoError(t, err)
+	log, err := program.CombinedOutput()
+	require.NoError(t, err, string(log))
+	assertGeneratedLog(t, string(log))
 }

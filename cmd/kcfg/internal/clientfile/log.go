@@ -13,10 +13,17 @@ import (
 const (
 	javaHeading       = "Config values:"
 	javaVersion       = "Kafka version"
-	duplicateID       = "InstanceAlreadyExistsException: kafka." // two live clients share a client ID
+	javaUnsetKey      = " = null ssl."
+	javaLastPart      = "socket" // the built-in rules use no key that sorts after this
 	librdkafkaHeading = "Client configuration:"
 	librdkafkaThread  = "[thrd:"
 	csvFieldEnd       = `",` // starts the line after a Java block in a CSV field
+
+	// Java logs one of these, depending on its version, if two live clients share a client ID.
+	duplicateIDException = "InstanceAlreadyExistsException: kafka."
+	duplicateIDMessage   = "The mbean of App info"
+
+	anyKind = pushconfig.Producer | pushconfig.Consumer | pushconfig.Share | pushconfig.Admin
 
 	maxOpenBlocks = 100      // the number of blocks whose lines may be interleaved
 	maxBlockSize  = 64 << 10 // bytes of values
@@ -34,8 +41,13 @@ type block struct {
 	heading          string // stable prefix of the first line
 	prefix           string // stable prefix of the entries, once started is set
 	handle           string // librdkafka's name for the client
+	lastKey          string // the greatest of Java's keys so far; Java logs them in alphabetical order
 	started          bool
+	numbered         bool // the prefix has a line number, so only its letters identify the process
+	headless         bool // the heading is missing, so kind has every kind that the keys allow
+	recognized       bool // a headless block is certainly from a client library, and not from the application
 	indented         bool
+	hasTab           bool // the entries are indented with a tab, as by Java
 	complete         bool // a key from the last part of the block was seen, or the block has ended
 	hasTopicConf     bool // librdkafka may log topic settings after the client settings
 	topicLine        int  // the line of librdkafka's latest topic heading
@@ -69,7 +81,6 @@ type recognizer struct {
 	keys          map[string]string // Kafka's keys, interned
 	openBlocks    []*block          // oldest first
 	announcements map[string]announcement
-	orphanLine    int // the first line with an entry that belongs to no block
 	unwrapper     *unwrapper
 	clients       clientSet
 	err           error
@@ -87,6 +98,9 @@ func newRecognizer(o Options) *recognizer {
 	}
 	for _, key := range pushconfig.Keys() {
 		r.keys[key] = key
+		if key > javaLastPart && o.Rules != nil && o.Rules.Uses(key) {
+			r.clients.lateKeys = append(r.clients.lateKeys, key)
+		}
 	}
 	return r
 }
@@ -111,6 +125,10 @@ func (r *recognizer) readLine(source, line string) {
 		return
 	}
 	if before, value, ok := strings.Cut(line, " ="); ok {
+		if strings.Contains(value, javaUnsetKey) { // the rest of a block whose line breaks were removed
+			r.readFlattened(r.openHeadlessBlock(java, source), line)
+			return
+		}
 		r.readEntry(source, before, value)
 		return
 	}
@@ -118,15 +136,33 @@ func (r *recognizer) readLine(source, line string) {
 		r.setVersion(source, stablePrefix(prefix), rest)
 		return
 	}
-	if strings.Contains(line, duplicateID) {
-		_, id, _ := strings.Cut(strings.TrimSpace(line), ",id=")
-		for _, b := range slices.Backward(r.openBlocks) {
-			if b.source == source && b.value("client.id") == id {
-				b.concurrent = true
-				break
-			}
+	if prefix, rest, ok := strings.Cut(line, duplicateIDException); ok {
+		_, id, _ := strings.Cut(strings.TrimSpace(rest), ",id=")
+		r.markConcurrent(source, stablePrefix(prefix), id)
+	}
+	if prefix, rest, ok := strings.Cut(line, duplicateIDMessage); ok {
+		_, id, _ := strings.Cut(rest, "id: [")
+		id, _, _ = strings.Cut(id, "] already exists")
+		r.markConcurrent(source, stablePrefix(prefix), id)
+	}
+}
+
+// markConcurrent records that the process's latest client with this ID started while another was alive.
+func (r *recognizer) markConcurrent(source, prefix, id string) {
+	for _, b := range slices.Backward(r.openBlocks) {
+		if b.sameProcess(source, prefix) && b.value("client.id") == id {
+			b.concurrent = true
+			return
 		}
 	}
+}
+
+// sameProcess reports whether a message with this source and prefix is from the process of a Java block.
+func (b *block) sameProcess(source, prefix string) bool {
+	if b.numbered {
+		return letters(source) == letters(b.source) && strings.HasPrefix(letters(prefix), b.prefix)
+	}
+	return source == b.source && strings.HasPrefix(prefix, b.prefix)
 }
 
 // cutKey splits off the run of key characters at the end of text.
@@ -203,26 +239,92 @@ func (r *recognizer) readFlattened(b *block, text string) {
 // readEntry adds a line of the form "key = value" to the Java block that it belongs to.
 func (r *recognizer) readEntry(source, before, value string) {
 	prefix, key := cutKey(before)
-	if r.keys[key] == "" {
-		return
-	}
 	indented := strings.HasSuffix(prefix, "\t") || strings.HasSuffix(prefix, "  ")
-	prefix = stablePrefix(prefix)
-	b := r.findBlock(java, source, prefix)
-	if b == nil {
-		if indented {
-			r.orphanLine = cmp.Or(r.orphanLine, r.line)
+	if r.keys[key] == "" {
+		// After their ssl.* keys, clients log only transaction.* and value.*, unlike Streams, Connect and brokers.
+		if indented && key > "ssl.u" && !strings.HasPrefix(key, "transaction") {
+			if b := r.findBlock(java, source, stablePrefix(prefix)); b != nil && b.headless && b.lastKey < "value" {
+				b.kind = 0
+			}
 		}
 		return
+	}
+	hasTab := strings.HasSuffix(prefix, "\t")
+	prefix = stablePrefix(prefix)
+	b := r.findBlock(java, source, prefix)
+	if b != nil && b.kind == 0 && key < b.lastKey {
+		b = nil // the other class's block has ended
+	}
+	if b == nil && indented {
+		b = r.findNumberedBlock(source, prefix, key)
+	}
+	if b == nil && !indented {
+		return
+	}
+	if b == nil {
+		b = r.openHeadlessBlock(java, source)
 	}
 	if !b.started {
 		b.started = true
 		b.prefix = prefix
 		b.indented = indented
+		b.hasTab = hasTab
+		if b.numbered {
+			b.prefix = letters(prefix)
+		}
 	}
 	if indented || !b.indented {
 		r.addEntry(b, key, value)
 	}
+}
+
+// findNumberedBlock returns the Java block that an entry continues although its prefix is new, or nil. For
+// example, grep prints "app.log:12:" before a heading and "app.log-13-" before the first entry. A block
+// whose first entry had the prefix of its heading never matches, because digits also tell replicas apart.
+func (r *recognizer) findNumberedBlock(source, prefix, key string) *block {
+	source = letters(source)
+	prefix = letters(prefix)
+	for _, b := range slices.Backward(r.openBlocks) {
+		matches := b.numbered && b.prefix == prefix && key > b.lastKey || !b.started && strings.HasPrefix(letters(b.heading), prefix)
+		if matches && b.library == java && letters(b.source) == source {
+			b.numbered = true
+			return b
+		}
+	}
+	return nil
+}
+
+// letters returns the lowercase letters of text.
+func letters(text string) string {
+	return strings.Map(func(c rune) rune {
+		if c < 'a' || c > 'z' {
+			return -1
+		}
+		return c
+	}, text)
+}
+
+// openHeadlessBlock starts a block for an entry whose heading is not in the log.
+func (r *recognizer) openHeadlessBlock(library, source string) *block {
+	b := r.clients.newBlock()
+	b.library = library
+	b.kind = anyKind
+	b.source = source
+	b.headless = true
+	b.envelope = r.unwrapper.envelope()
+	r.openBlock(b)
+	return b
+}
+
+// trackHeadlessEntry infers what the missing heading would have said.
+func (b *block) trackHeadlessEntry(key, value string) {
+	kinds := pushconfig.KindsOf(key)
+	if strings.HasSuffix(key, "serializer") {
+		b.kind = kinds
+	} else if b.kind.Overlaps(kinds) {
+		b.kind &= kinds
+	}
+	b.recognized = b.recognized || value == "null" || value == "[hidden]" || strings.HasPrefix(value, "class ")
 }
 
 // findBlock returns the latest open block that an entry with this source and prefix can belong to, or nil. A
@@ -241,7 +343,7 @@ func (r *recognizer) findBlock(library, source, prefix string) *block {
 func (r *recognizer) setVersion(source, prefix, text string) {
 	version := leadingVersion(text)
 	for _, b := range slices.Backward(r.openBlocks) {
-		if b.library != java || b.source != source || !b.started || !strings.HasPrefix(prefix, b.prefix) {
+		if b.library != java || !b.started || !b.sameProcess(source, prefix) {
 			continue
 		}
 		if b.version != "" || version == "" {
@@ -304,6 +406,12 @@ func (r *recognizer) readLibrdkafka(source, before, message string) {
 	}
 	b := r.findBlock(librdkafka, source, prefix)
 	key, value, isEntry := strings.Cut(message, " =")
+	if isEntry && b == nil && r.keys[kafkaName(key)] != "" {
+		b = r.openHeadlessBlock(librdkafka, source)
+		b.handle = source + prefix
+		b.kind = cmp.Or(handleKind(b.handle), anyKind)
+		b.recognized = true
+	}
 	switch {
 	case isEntry && b != nil:
 		b.started = true
@@ -311,8 +419,6 @@ func (r *recognizer) readLibrdkafka(source, before, message string) {
 		key = kafkaName(key)
 		b.trackLibrdkafkaKey(key)
 		r.addEntry(b, key, value)
-	case isEntry && r.keys[kafkaName(key)] != "":
-		r.orphanLine = cmp.Or(r.orphanLine, r.line)
 	case b != nil && strings.HasPrefix(message, "Topic ") && strings.Contains(message, " configuration") && !strings.Contains(message, "(default"):
 		// A topic's settings get a separate block, so that they neither hide nor are hidden by the client's.
 		topic := *b
@@ -349,6 +455,7 @@ func (b *block) trackLibrdkafkaKey(key string) {
 // openBlock starts to collect the entries of a block. If too many blocks are open, it closes the oldest.
 func (r *recognizer) openBlock(b *block) {
 	b.line = r.line
+	r.clients.hasHeading = r.clients.hasHeading || !b.headless
 	if len(r.openBlocks) == maxOpenBlocks {
 		r.err = r.clients.add(r.openBlocks[0])
 		r.openBlocks = r.openBlocks[1:]
@@ -358,8 +465,6 @@ func (r *recognizer) openBlock(b *block) {
 
 // addEntry cleans up a value and adds it to a block. It skips unknown keys, and unset or redacted values.
 func (r *recognizer) addEntry(b *block, key, value string) {
-	// Java logs its keys in alphabetical order. A block that reaches the socket.* keys counts as complete.
-	b.complete = b.complete || b.library == java && key >= "socket"
 	b.lastLine = r.line
 	if b.suffix != (suffix{}) {
 		value = b.suffix.trim(value, r.unwrapper.columns() != "")
@@ -369,6 +474,10 @@ func (r *recognizer) addEntry(b *block, key, value string) {
 		value = value[:i] // further columns follow
 	}
 	value = strings.TrimSpace(value)
+	b.lastKey = max(b.lastKey, key)
+	if b.headless {
+		b.trackHeadlessEntry(key, value)
+	}
 	if key == "" || value == "null" || value == "[hidden]" || value == "[redacted]" || key == "compression.type" && value == "inherit" {
 		return
 	}
@@ -380,6 +489,14 @@ func (r *recognizer) addEntry(b *block, key, value string) {
 	case b.entries[i].line <= b.topicLine: // a topic setting overrides the client setting
 		b.size += len(value) - len(b.entries[i].value)
 		b.entries[i] = entry{key, strings.Clone(value), r.line}
+	case b.headless: // the rest of another block
+		next := *b
+		next.entries = nil
+		next.size = 0
+		next.lastKey = ""
+		next.kind = cmp.Or(handleKind(b.handle), anyKind)
+		r.openBlock(&next)
+		r.addEntry(&next, key, value)
 	case b.kind != 0:
 		r.err = fmt.Errorf("line %d: the block at line %d already has a different %s; check the log of each process separately", r.line, b.line, key)
 	}
@@ -398,9 +515,5 @@ func (r *recognizer) finish() (*File, error) {
 			return nil, err
 		}
 	}
-	f, err := r.clients.toFile()
-	if err == nil && r.orphanLine > 0 {
-		f.addNote(r.orphanLine, "the log begins inside a block: that client is not checked")
-	}
-	return f, err
+	return r.clients.toFile()
 }

@@ -74,6 +74,9 @@ func (f *File) readProperties(all []textfile.Property, o Options) error {
 func (c *Client) toRulesClient(values map[string]string) *rules.Client {
 	client := rules.FromProperties(values, c.Software, c.Kind)
 	client.KeyPrefix = c.keyPrefix
+	if c.partial {
+		client.MarkPartial()
+	}
 	// The group ID can be a placeholder, and Connect and Streams generate it.
 	_, known := c.Values["group.id"]
 	if !known && (c.Lines["group.id"] > 0 || strings.HasPrefix(c.keyPrefix, "consumer.")) {

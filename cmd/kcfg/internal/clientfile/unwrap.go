@@ -38,7 +38,7 @@ func markerIndex(line string) int {
 	if strings.IndexByte(line, ' ') < 0 {
 		return strings.Index(line, librdkafkaThread) // the only marker without a space
 	}
-	for _, marker := range []string{javaHeading, librdkafkaThread, " =", ` \`, javaVersion, duplicateID} {
+	for _, marker := range []string{javaHeading, librdkafkaThread, " =", ` \`, javaVersion, duplicateIDException, duplicateIDMessage} {
 		if i := strings.Index(line, marker); i >= 0 {
 			return i
 		}
@@ -204,7 +204,7 @@ func appendStableWords(words []byte, prefix string) []byte {
 			}
 		}
 		word := prefix[start:i]
-		if word == "" || letters == 2 && strings.HasSuffix(word, "ms") {
+		if word == "" || letters == 2 && strings.HasSuffix(word, "ms") || isDuration(word) {
 			continue
 		}
 		isPID := start > 1 && prefix[start-1] == '[' && prefix[start-2] >= 'a' && strings.HasPrefix(prefix[i:], "]")
@@ -214,6 +214,11 @@ func appendStableWords(words []byte, prefix string) []byte {
 		}
 	}
 	return words
+}
+
+// isDuration reports whether a word is an elapsed time, such as 1.2s or 1m05s.
+func isDuration(word string) bool {
+	return isDigit(word[0]) && word[len(word)-1] == 's' && strings.Trim(word, "0123456789.hmuns") == ""
 }
 
 func isKeyByte(c byte) bool {

@@ -107,6 +107,14 @@ func newClient(software string) *Client {
 // AssumeGroup records that the client has a group whose ID is unknown. Call it before Set.Evaluate.
 func (c *Client) AssumeGroup() { c.values["inGroup"] = true }
 
+// MarkPartial records that the keys without a value are unknown rather than unset. Call it before Set.Evaluate.
+func (c *Client) MarkPartial() {
+	c.partial = true
+	if c.values["inGroup"] == false {
+		delete(c.values, "inGroup")
+	}
+}
+
 // stringValue returns a string value, or "" if it is unknown.
 func (c *Client) stringValue(name string) string {
 	value, _ := c.values[name].(string)

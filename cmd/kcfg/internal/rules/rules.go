@@ -111,6 +111,12 @@ func (s *Set) Evaluate(c *Client, now time.Time) *Client {
 	return c
 }
 
+// MayApply reports whether any rule applies to the client, or could apply if its unknown values were known.
+func (s *Set) MayApply(c *Client) bool {
+	machine := vm.VM{MemoryBudget: memoryBudget}
+	return slices.ContainsFunc(s.Rules, func(r Rule) bool { return r.when.eval(c, &machine) != no })
+}
+
 // findException returns the first exception that excuses a client from a rule, or nil.
 func (s *Set) findException(c *Client, rule string, now time.Time) *Exception {
 	for i := range s.Exceptions {

@@ -62,13 +62,16 @@ func (o *options) removeUnlisted(r *pushconfig.Report) {
 	r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool {
 		return !o.allows(c.Entry().Key, r.Accepts)
 	})
-	// Override states, the heartbeat limit and the fetch wait limit also reveal configured values.
+	// Override states, the first session timeout and two limits also reveal configured values.
 	for i := range r.Overrides {
 		state := &r.Overrides[i]
 		if !o.allows(state.Key, r.Accepts) {
 			state.Own = ""
 			state.InForce = ""
 		}
+	}
+	if !o.allows(dynconfig.SessionTimeout, r.Accepts) {
+		r.Limits.FirstSessionMillis = 0
 	}
 	if !o.allows(dynconfig.HeartbeatInterval, r.Accepts) {
 		r.Limits.MaxHeartbeatMillis = 0

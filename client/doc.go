@@ -27,7 +27,10 @@
 //  3. A client with an applied override behaves like a client created with that value, even during
 //     failures, to within one configured heartbeat interval. kgo's own heartbeats are always sent.
 //     If kcfg cannot guarantee this for a value, it refuses the value and gives the reason. The
-//     manual describes one limit: a race in the extra heartbeats.
+//     manual describes one limit: a race in the extra heartbeats. Brokers before Kafka 3.5 may keep
+//     a member's first session timeout. A later timeout then stays pending, or its reason says
+//     "unconfirmed", and kgo retries group requests for the shortest timeout that the coordinator
+//     may be enforcing. The application's own kgo.RetryTimeout always takes precedence.
 //  4. kcfg rejects the options that kgo rejects, and leaves the client's TLS and SASL to kgo.
 //  5. An override affects only the clients that it targets. Clients created from the same options
 //     have separate reports and overrides. On the topics transport, a client whose user is unknown

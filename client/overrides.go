@@ -3,6 +3,7 @@ package client
 import (
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,6 +24,9 @@ type overrideInputs struct {
 	// rejoinWaitStart is when the wait before a forced rejoin starts, for a change that updateEffectiveValues
 	// has yet to process. It is zero if there is no such change, or if the change must not force a rejoin.
 	rejoinWaitStart time.Time
+	// slowPollsUntil is when the other members have learned that the interval was shortened. Until then,
+	// they may not have seen a change, so no wait before a rejoin ends earlier.
+	slowPollsUntil time.Time
 	// nextTrialEnd is when the next trial expires by the brokers' clock, or zero if no trial expires.
 	nextTrialEnd time.Time
 }
@@ -43,6 +47,9 @@ func (a *agent) updateIdentity() {
 	if a.identity == before {
 		return
 	}
+	if a.overrider != nil {
+		a.overrider.Group.SetCluster(a.identity.Cluster)
+	}
 	a.polledOverrides = nil
 	a.polledAt = time.Time{}
 	a.nextTrialEnd = time.Time{}
@@ -59,13 +66,14 @@ func (a *agent) storeOverrides(polled []dynconfig.Override, description pushconf
 	if !reflect.DeepEqual(polled, a.polledOverrides) {
 		// After an operator's change, retry refused session timeouts and a failed report.
 		a.overrider.Group.RetryRefused()
-		a.rejoinWaitStart = a.rejoinWaitStartFor(appendTime)
+		a.rejoinWaitStart = a.rejoinWaitStartFor(polled, appendTime)
 		if a.reportTask.lastErr != nil {
 			a.reportTask.runNoLaterThan(time.Now())
 		}
 	}
 	a.polledOverrides = polled
 	a.polledAt = pollStart
+	a.slowPollsUntil = a.control.SlowPollsUntil(a.createdAt)
 	if len(polled) > 0 {
 		// A poll returns only overrides that target this client. Fill in both names so that the overrides
 		// match even if the client withholds its client ID or does not know its user.
@@ -77,11 +85,11 @@ func (a *agent) storeOverrides(polled []dynconfig.Override, description pushconf
 
 // rejoinWaitStartFor returns when the wait before a rejoin starts, for a change that a poll has just found.
 // It returns zero if the change must not force a rejoin.
-func (a *agent) rejoinWaitStartFor(appendTime time.Time) time.Time {
+func (a *agent) rejoinWaitStartFor(polled []dynconfig.Override, appendTime time.Time) time.Time {
 	now := time.Now()
 	pollIsLate := now.Sub(a.polledAt) > a.interval()+pollSlack
 	switch {
-	case pollIsLate && a.overrider.Group.JoinedSince(a.polledAt):
+	case pollIsLate && a.overrider.Group.JoinedSince(a.earliestRejoin(polled)):
 		return time.Time{} // the other members may have rebalanced for this change already
 	case pollIsLate || a.pollTask.lastErr != nil:
 		return now // the outage may have delayed the other members too
@@ -89,6 +97,28 @@ func (a *agent) rejoinWaitStartFor(appendTime time.Time) time.Time {
 		return now // appendTime is unknown, or the change was committed so late that the previous poll missed it
 	}
 	return appendTime
+}
+
+// earliestRejoin returns a time before which no member can have rejoined for the change that a poll has just
+// found. The append time of the latest change does not serve, because a late poll can find several changes.
+func (a *agent) earliestRejoin(polled []dynconfig.Override) time.Time {
+	var changeTimes []time.Time
+	for _, o := range polled {
+		isKnown := slices.ContainsFunc(a.polledOverrides, func(known dynconfig.Override) bool { return reflect.DeepEqual(known, o) })
+		if !isKnown && (o.Key == dynconfig.SessionTimeout || o.Key == dynconfig.HeartbeatInterval) {
+			changeTimes = append(changeTimes, o.At)
+		}
+	}
+	// The change came after the previous poll, and members wait at least pollSlack. Nothing more is known
+	// on the RPC transport, or about a suspension.
+	earliest := a.polledAt.Add(pollSlack)
+	if len(changeTimes) > 0 {
+		age := a.control.Now().Sub(slices.MinFunc(changeTimes, time.Time.Compare))
+		if changedAt := time.Now().Add(-age); age >= 0 && changedAt.After(earliest) {
+			return changedAt
+		}
+	}
+	return earliest
 }
 
 // updateEffectiveValues evaluates the polled overrides, passes the resulting values to the overrider and
@@ -106,7 +136,11 @@ func (a *agent) updateEffectiveValues(now time.Time) (trialEnd, rejoinAt time.Ti
 		a.rejoinWaitStart = now // an expired trial counts as a change
 	}
 	if !a.rejoinWaitStart.IsZero() {
-		rejoinAt = a.rejoinWaitStart.Add(a.interval() + pollSlack + rand.N(min(a.interval(), maxRejoinSpread)))
+		allPolled := a.rejoinWaitStart.Add(a.interval())
+		if allPolled.Before(a.slowPollsUntil) {
+			allPolled = a.slowPollsUntil
+		}
+		rejoinAt = allPolled.Add(pollSlack + rand.N(min(a.interval(), maxRejoinSpread)))
 	}
 	group.SetOverrides(sessionTimeouts(*a.description, a.polledOverrides, brokerTime), rejoinAt)
 	rejoinAt = group.RejoinDue(now)
@@ -114,7 +148,7 @@ func (a *agent) updateEffectiveValues(now time.Time) (trialEnd, rejoinAt time.Ti
 		a.cl.ForceRebalance()
 	}
 
-	a.description.Limits.RefusedSessionMillis = group.RefusedTimeouts()
+	group.UpdateLimits(&a.description.Limits)
 	decision := dynconfig.Decide(a.description, a.polledOverrides, brokerTime)
 	configuredCodec, _ := a.description.Config(dynconfig.CompressionType)
 	a.overrider.SetCodec(decision.Values, configuredCodec)

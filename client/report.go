@@ -104,7 +104,7 @@ func (a *agent) buildReport(r pushconfig.Report, cluster string) *pushconfig.Rep
 	r.Cluster = cluster
 	r.User, r.Withheld.User = filterName(a.control.User(), sensitive.CheckIdentity)
 	if a.overrider != nil {
-		r.Limits.RefusedSessionMillis = a.overrider.Group.RefusedTimeouts()
+		a.overrider.Group.UpdateLimits(&r.Limits)
 	}
 	a.opts.removeUnlisted(&r)
 	return &r

@@ -3,6 +3,8 @@
 package client_test
 
 import (
+	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -19,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
@@ -89,20 +92,154 @@ func TestRefusedSessionTimeoutCostsOneJoinGroupAndIsRetriedLater(t *testing.T) {
 	}
 }
 
-func TestOldBrokersGetASessionTimeoutWithoutAForcedJoin(t *testing.T) {
-	for _, version := range []*kversion.Versions{kversion.V2_3_0(), kversion.V3_1_0()} {
-		synctest.Test(t, func(t *testing.T) {
-			c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
-			coordinator := newFakeCoordinator(c, 50_000)
-			clients, _ := startMembers(c, 1, kgo.MaxVersions(version))
-			coordinator.joinsAfter(minute)
-			c.Override(sessionKey, "60000")
-			assert.Empty(t, coordinator.joinsAfter(10*minute))
-			assert.Equal(t, "pending 45000", stateOf(clients[0], sessionKey))
-			clients[0].ForceRebalance()
-			assert.Equal(t, []int32{60_000, 45_000}, coordinator.joinsAfter(time.Second))
+// redpanda makes a cluster look like Redpanda.
+func redpanda() []kfake.Opt {
+	versions := kversion.V2_8_0()
+	versions.SetMaxKeyVersion(kmsg.JoinGroup.Int16(), 6)
+	return []kfake.Opt{kfake.MaxVersions(versions), kfake.ClusterID("redpanda.1")}
+}
+
+// sessionStateOf returns the state of the session timeout, the first word of its reason, and for how long
+// kgo retries a heartbeat.
+func sessionStateOf(cl *client.Client) string {
+	o, _ := cl.Status().Override(sessionKey)
+	word, _, _ := strings.Cut(o.Reason, " ")
+	return strings.Join(strings.Fields(fmt.Sprint(stateOf(cl, sessionKey), " ", word, " ", retryTimeoutFor(cl.Client, kmsg.Heartbeat))), " ")
+}
+
+func TestSessionTimeoutFollowsWhatTheCoordinatorEnforces(t *testing.T) {
+	brokers := func(v *kversion.Versions) []kfake.Opt { return []kfake.Opt{kfake.MaxVersions(v)} }
+	// The member is configured with 45s and first joins with an override of 30s.
+	values := []string{"30000", "50000", "20000", "", "30000"}
+	confirmed := []string{"applied 30000 30s", "applied 50000 50s", "applied 20000 20s", "45s", "applied 30000 30s"}
+	fixed := []string{"applied 30000 30s", "pending 30000 needs 30s", "pending 30000 needs 30s", "pending 30000 needs 30s", "applied 30000 30s"}
+	unconfirmed := []string{"applied 30000 30s", "applied 50000 unconfirmed: 30s", "applied 20000 unconfirmed: 20s", "applied 45000 unconfirmed: 30s", "applied 30000 30s"}
+	for name, tt := range map[string]struct {
+		cluster    []kfake.Opt
+		member     []kgo.Opt
+		want       []string
+		rebalances int32 // for each change
+	}{
+		"3.5":              {brokers(kversion.V3_5_0()), nil, confirmed, 1},
+		"old requests":     {nil, []kgo.Opt{kgo.MaxVersions(kversion.V2_8_0())}, confirmed, 1},
+		"3.4":              {brokers(kversion.V3_4_0()), nil, unconfirmed, 1},
+		"3.2":              {brokers(kversion.V3_2_0()), nil, unconfirmed, 1},
+		"3.2 old requests": {brokers(kversion.V3_2_0()), []kgo.Opt{kgo.MaxVersions(kversion.V2_8_0())}, unconfirmed, 1},
+		"Redpanda":         {redpanda(), nil, unconfirmed, 1},
+		"3.1":              {brokers(kversion.V3_1_0()), nil, fixed, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := testcluster.New(t, tt.cluster...).Setup(admin.Setup{Interval: minute})
+				c.Override(sessionKey, values[0])
+				clients, generation := startMembers(c, 2, tt.member...)
+				time.Sleep(minute)
+				assert.Equal(t, tt.want[0], sessionStateOf(clients[1]))
+				for i := 1; i < len(values); i++ {
+					before := generation()
+					c.Override(sessionKey, values[i])
+					time.Sleep(4 * minute)
+					assert.Equal(t, before+tt.rebalances, generation(), "step %d", i)
+					assert.Equal(t, tt.want[i], sessionStateOf(clients[1]), "step %d", i)
+				}
+			})
 		})
 	}
+}
+
+func TestOldBrokersEnforceASessionTimeoutOnlyForANewMemberID(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t, kfake.MaxVersions(kversion.V2_8_0())).Setup(admin.Setup{Interval: minute})
+		clients, _ := startMembers(c, 1)
+		cl := clients[0]
+		time.Sleep(minute)
+		c.Override(sessionKey, "20000")
+		time.Sleep(3 * minute)
+		cl.ForceRebalance()
+		time.Sleep(minute)
+		assert.Equal(t, "pending 45000 needs 45s", sessionStateOf(cl))
+		limits := c.Reports("kgo")[0].Limits
+		assert.EqualValues(t, 45_000, limits.FirstSessionMillis)
+		assert.True(t, limits.FixedSession)
+
+		leave := kmsg.NewPtrLeaveGroupRequest()
+		leave.Group = "g"
+		member, _ := cl.GroupMetadata()
+		leave.Members = []kmsg.LeaveGroupRequestMember{{MemberID: member}}
+		_, err := leave.RequestWith(t.Context(), c.PlainClient())
+		require.NoError(t, err)
+		time.Sleep(minute)
+		assert.Equal(t, "applied 20000 20s", sessionStateOf(cl))
+	})
+}
+
+// The coordinator may know the instance ID from an earlier process, and keep that process's timeout.
+func TestStaticMembersFirstSessionTimeoutIsUnconfirmedOnOldBrokers(t *testing.T) {
+	for version, want := range map[string]string{
+		"2.8": "applied 60000 unconfirmed: 45s",
+		"3.3": "applied 60000 unconfirmed: 45s",
+		"3.5": "applied 60000 1m0s",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t, kfake.MaxVersions(kversion.FromString(version))).Setup(admin.Setup{Interval: minute})
+			c.Override(sessionKey, "60000")
+			clients, _ := startMembers(c, 1, kgo.InstanceID("static"))
+			time.Sleep(minute)
+			assert.Equal(t, want, sessionStateOf(clients[0]), version)
+		})
+	}
+}
+
+func TestGroupRejoinsOnceAfterTheIntervalIsShortened(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{Interval: 5 * minute})
+		early, generation := startMembers(c, 1)
+		time.Sleep(3 * minute) // the members poll at different times
+		late, _ := startMembers(c, 1)
+		time.Sleep(30 * time.Second)
+		before := generation()
+		c.Setup(admin.Setup{Interval: 30 * time.Second})
+		c.Override(sessionKey, "20000")
+		time.Sleep(6 * minute)
+		assert.Equal(t, "applied 20000", stateOf(early[0], sessionKey))
+		assert.Equal(t, "applied 20000", stateOf(late[0], sessionKey))
+		assert.Equal(t, before+1, generation())
+	})
+}
+
+func TestMemberThatPollsLateRejoinsIfItJoinedOnlyBeforeTheChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		clients, generation := startMembers(c, 1, kgo.ConnIdleTimeout(15*minute))
+		time.Sleep(minute)
+		c.Unreachable.Store(true) // open connections stay open
+		time.Sleep(minute)
+		clients[0].ForceRebalance()
+		time.Sleep(minute)
+		before := generation()
+		c.Override(sessionKey, "20000")
+		time.Sleep(minute)
+		c.Unreachable.Store(false)
+		time.Sleep(10 * minute)
+		assert.Equal(t, "applied 20000", stateOf(clients[0], sessionKey))
+		assert.Equal(t, before+1, generation())
+	})
+}
+
+func TestExtraHeartbeatsStopWithinOneIntervalAfterAStaticMemberLeaves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const configured = 10 * time.Second
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		c.Override(dynconfig.HeartbeatInterval, "1000")
+		start := time.Now()
+		last := recordLast(c, kmsg.Heartbeat, func(*kmsg.HeartbeatRequest) int32 { return int32(time.Since(start).Seconds()) })
+		clients, _ := startMembers(c, 1, kgo.HeartbeatInterval(configured), kgo.InstanceID("static"))
+		time.Sleep(65 * time.Second)
+		assert.InDelta(t, 65, last.Load(), 1)
+		clients[0].LeaveGroup()
+		time.Sleep(minute)
+		assert.InDelta(t, 65, last.Load(), configured.Seconds()-1)
+	})
 }
 
 func TestMemberThatPollsLateCausesNoSecondRebalance(t *testing.T) {
@@ -115,6 +252,7 @@ func TestMemberThatPollsLateCausesNoSecondRebalance(t *testing.T) {
 		c.Unreachable.Store(true) // open connections stay open
 		c.Override(sessionKey, "20000")
 		time.Sleep(4 * minute)
+		c.Override(dynconfig.FetchMinBytes, "2") // a later change must not hide the rebalance
 		c.Unreachable.Store(false)
 		time.Sleep(10 * minute)
 		assert.Equal(t, before+1, generation())

@@ -16,43 +16,51 @@ import (
 // of each override. An accepted override is pending until a request carries its value, or not applicable if
 // the overrider gives a reason why requests cannot carry the value.
 func (a *agent) overrideStates(decision dynconfig.Decision, rejoinScheduled bool) []pushconfig.Override {
-	for i := range decision.States {
-		s := &decision.States[i]
-		value, reason, hasEffectiveValue := a.overrider.Effective(s.Key)
-		want, overridden := decision.Values[s.Key]
-		if !overridden {
-			want, _ = dynconfig.Parse(s.Key, s.Own)
-		}
-		s.InForce = s.Own
-		if hasEffectiveValue {
-			s.InForce = dynconfig.Text(s.Key, value)
-		}
-		awaitingRequest := hasEffectiveValue && value != want || overridden && !hasEffectiveValue
-		switch {
-		case s.State != pushconfig.Applied || !awaitingRequest: // the state from Decide is correct
-		case reason != "":
-			s.State = pushconfig.NotApplicable
-			s.Reason = reason
-		default:
-			s.State = pushconfig.Pending
-			s.Reason = pendingReason(s.Key, rejoinScheduled)
-		}
+	states := decision.States
+	for i, s := range states {
+		states[i] = a.effectiveState(s, decision.Values, rejoinScheduled)
 	}
-	// After a session timeout override is removed, the coordinator keeps using its value until the next join.
-	// Show the key as pending until then.
+	// After a session timeout override is removed, the coordinator may keep using its value. Show the key for
+	// as long as there is something to explain.
 	const key = dynconfig.SessionTimeout
-	value, _, isMember := a.overrider.Effective(key)
+	_, _, isMember := a.overrider.Effective(key)
 	configured, hasConfigured := a.description.Config(key)
-	if isMember && hasConfigured && dynconfig.Text(key, value) != configured && !slices.ContainsFunc(decision.States, func(s pushconfig.Override) bool { return s.Key == key }) {
-		return append(decision.States, pushconfig.Override{
-			Key:     key,
-			State:   pushconfig.Pending,
-			InForce: dynconfig.Text(key, value),
-			Own:     configured,
-			Reason:  pendingReason(key, rejoinScheduled),
-		})
+	if isMember && hasConfigured && !slices.ContainsFunc(states, func(s pushconfig.Override) bool { return s.Key == key }) {
+		removed := pushconfig.Override{Key: key, State: pushconfig.Applied, InForce: configured, Own: configured}
+		if s := a.effectiveState(removed, decision.Values, rejoinScheduled); s != removed {
+			return append(states, s)
+		}
 	}
-	return decision.States
+	return states
+}
+
+// effectiveState corrects the decided state of one key with the value that is effective.
+func (a *agent) effectiveState(s pushconfig.Override, values map[string]int32, rejoinScheduled bool) pushconfig.Override {
+	limits := a.description.Limits
+	value, reason, hasEffectiveValue := a.overrider.Effective(s.Key)
+	if s.Key == dynconfig.SessionTimeout && limits.FixedSession && reason == "" {
+		return dynconfig.Enforced(limits, s) // what later joins carry makes no difference
+	}
+	want, overridden := values[s.Key]
+	if !overridden {
+		want, _ = dynconfig.Parse(s.Key, s.Own)
+	}
+	s.InForce = s.Own
+	if hasEffectiveValue {
+		s.InForce = dynconfig.Text(s.Key, value)
+	}
+	awaitingRequest := hasEffectiveValue && value != want || overridden && !hasEffectiveValue
+	switch {
+	case s.State != pushconfig.Applied || !awaitingRequest: // the state from Decide is correct
+	case reason != "":
+		s.State = pushconfig.NotApplicable
+		s.Reason = reason
+		return s
+	default:
+		s.State = pushconfig.Pending
+		s.Reason = pendingReason(s.Key, rejoinScheduled)
+	}
+	return dynconfig.Enforced(limits, s)
 }
 
 // pendingReason explains what a pending override of key is waiting for.

@@ -40,6 +40,7 @@ func (a *agent) enableOverrides() {
 		OnConnLost:          a.cl.ForceMetadataRefresh,
 		OnPanic:             a.onPanic,
 		Group:               group,
+		StaticMember:        kgox.Option[string](a.cl, kgo.InstanceID) != "",
 		HeartbeatInterval:   kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval),
 		FetchMaxWait:        kgox.Option[time.Duration](a.cl, kgo.FetchMaxWait),
 		UpdateFetchMaxBytes: a.cl.UpdateFetchMaxBytes,
@@ -61,8 +62,9 @@ func (a *agent) enableOverrides() {
 
 // wrapRetryTimeout makes kgo's default retry timeout follow an overridden session timeout. By default,
 // kgo retries group requests for the configured session timeout and then gives up the member's
-// partitions. That moment must follow an override, or the member keeps partitions that the coordinator
-// has already reassigned. The application's own retry timeout wins, as it does over kgo.SessionTimeout.
+// partitions. That moment must follow the timeout that the coordinator enforces, or the member keeps
+// partitions that the coordinator has already reassigned. The application's own retry timeout wins, as it
+// does over kgo.SessionTimeout.
 func (a *agent) wrapRetryTimeout(configured kgox.RetryTimeoutFunc) kgox.RetryTimeoutFunc {
 	if !kgox.IsDefaultRetryTimeout(configured) {
 		return configured
@@ -71,7 +73,7 @@ func (a *agent) wrapRetryTimeout(configured kgox.RetryTimeoutFunc) kgox.RetryTim
 	return func(key int16) time.Duration {
 		switch kmsg.Key(key) {
 		case kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat:
-			if timeout, overridden := a.overrider.Group.OverriddenSessionTimeout(); overridden {
+			if timeout, overridden := a.overrider.Group.ShortestSessionTimeout(); overridden {
 				return timeout
 			}
 		}

@@ -2,6 +2,7 @@ package dynconfig
 
 import (
 	"slices"
+	"strings"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,7 +31,7 @@ func checkValue(r *pushconfig.Report, key, value string) *refusal {
 	}
 	configured, reported := r.Config(key)
 	if !reported && !mayBeUnlisted(r, key) || isGroupKey(key) && r.Limits.NoGroup {
-		return notApplicable("the client has no %s: %s", key, missingKeyReason(r, key))
+		return notApplicable("the client has no %s: %s", key, missingKeyReason(r, key, value))
 	}
 	if key == SessionTimeout && r.Limits.Transactional {
 		return notApplicable("a transactional client must keep its configured session timeout; change it in the application")
@@ -70,7 +71,7 @@ func mayBeUnlisted(r *pushconfig.Report, key string) bool {
 }
 
 // missingKeyReason explains why a client's report has no value for key.
-func missingKeyReason(r *pushconfig.Report, key string) string {
+func missingKeyReason(r *pushconfig.Report, key, value string) string {
 	protocol, _ := r.Config("group.protocol")
 	switch {
 	case key == CompressionType && r.Kind.Has(pushconfig.Producer):
@@ -82,11 +83,25 @@ func missingKeyReason(r *pushconfig.Report, key string) string {
 	case r.Limits.NoGroup:
 		return "it is not in a consumer group"
 	case protocol == "consumer":
-		return "the brokers control it through the group's configs; on brokers without KIP-848, the client keeps its configured value"
+		return "the brokers control it through the group's configs; run \"" + groupConfigCommand(r.Group, key, value) + "\"; on brokers without KIP-848, the client keeps its configured value"
 	case r.Kind.Has(pushconfig.Share):
 		return "the brokers control it through the group's configs"
 	}
 	return "the key is missing from its report"
+}
+
+// groupConfigCommand returns the command that sets key for a KIP-848 group. It has placeholders for a
+// group that is withheld or would need quoting in a shell, and for an invalid value.
+func groupConfigCommand(group, key, value string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+	if group == "" || len(group) > 255 || strings.Trim(group, plain) != "" {
+		group = "GROUP"
+	}
+	millis := "MILLISECONDS"
+	if n, err := Parse(key, value); err == nil {
+		millis = Text(key, n)
+	}
+	return "kcfg alter --group " + group + " --set consumer." + key + "=" + millis
 }
 
 func checkAcks(r *pushconfig.Report, v parsedValue) *refusal {

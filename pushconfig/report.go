@@ -73,6 +73,13 @@ type Limits struct {
 	MaxFetchWaitMillis      int64  `json:"maxFetchWaitMs,omitempty"`
 	// RefusedSessionMillis are session timeouts that the group's coordinator refused.
 	RefusedSessionMillis []int64 `json:"refusedSessionMs,omitempty"`
+	// FirstSessionMillis is the session timeout with which the member first joined its group. It is zero
+	// unless the coordinator may keep that timeout when the member rejoins, as Kafka did before 3.3.2.
+	// FixedSession is then set if the coordinator is known to keep it, and StaticMember if the member has a
+	// group instance ID.
+	FirstSessionMillis int64 `json:"firstSessionMs,omitempty"`
+	FixedSession       bool  `json:"fixedSession,omitempty"`
+	StaticMember       bool  `json:"staticMember,omitempty"`
 	// MaxHeartbeatMillis is the configured heartbeat interval, which an override can only shorten.
 	MaxHeartbeatMillis int64 `json:"maxHeartbeatMs,omitempty"`
 	// NoGroup is set if the client has no group, and Transactional if it has a transactional ID.

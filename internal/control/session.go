@@ -151,6 +151,18 @@ func (s *Session) LastChangeTime() time.Time {
 	return s.cfg.Clock.localTime(s.overridesLog.changedAt)
 }
 
+// SlowPollsUntil returns the local time until which clients may still poll at a longer interval than the
+// current one. It returns zero unless the interval was shortened after the given local time. Call it only
+// from the goroutine that calls PollOverrides.
+func (c *Control) SlowPollsUntil(after time.Time) time.Time {
+	l := &c.overridesLog
+	skew := time.Until(c.Now())
+	if l.previousUntil.Add(-skew).Before(after) {
+		return time.Time{}
+	}
+	return l.intervalKnownAt.Add(-skew)
+}
+
 // SendReport sends the client's report. The RPC transport sends nothing, and returns false, if the report has
 // no configs, its configs were already pushed, or the broker lacks PushConfig.
 func (s *Session) SendReport(ctx context.Context, r *pushconfig.Report) (sent bool, err error) {

@@ -153,6 +153,9 @@ func (r *run) checkStates(where string, a *app, s client.Status, o outcome) {
 		state, _ := s.Override(key)
 		where := fmt.Sprintf("%s: %s is %+v", where, key, state)
 		carried, sent := o.carried[setting{a.id, key}]
+		if key == dynconfig.SessionTimeout && r.version < "3.2" {
+			carried = o.firstSession[a.id] // these brokers ignore the timeout of later joins
+		}
 		if sent {
 			require.Equal(r.t, formatValue(key, carried), cmp.Or(state.InForce, formatValue(key, a.configured[key])), where)
 		}

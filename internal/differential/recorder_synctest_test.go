@@ -28,6 +28,7 @@ type outcome struct {
 	fields       map[field]map[string]bool // the values seen in fields that no override may change
 	settings     map[setting]map[int]bool  // the values seen in fields that overrides may change
 	carried      map[setting]int           // the latest value of each setting, possibly from an earlier step
+	firstSession map[string]int            // the session timeout with which each client's member ID first joined
 	refusedJoins map[string]int            // joins with excessiveSessionTimeout, by client ID; not in counts
 	heartbeats   map[string][]time.Time    // by client ID, including those on kcfg's own connections
 
@@ -65,6 +66,7 @@ func (r *recorder) finishStep() outcome {
 		fields:       map[field]map[string]bool{},
 		settings:     map[setting]map[int]bool{},
 		carried:      maps.Clone(o.carried),
+		firstSession: maps.Clone(o.firstSession),
 		refusedJoins: map[string]int{},
 		heartbeats:   map[string][]time.Time{},
 		assignments:  map[string]string{},
@@ -99,6 +101,7 @@ func (r *recorder) recordRequest(clientID string, req kmsg.Request) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	name := kmsg.NameForKey(req.Key())
+	r.recordFirstSession(clientID, req)
 	if join, ok := req.(*kmsg.JoinGroupRequest); ok && join.SessionTimeoutMillis == excessiveSessionTimeout {
 		r.refusedJoins[clientID]++
 		return
@@ -112,6 +115,21 @@ func (r *recorder) recordRequest(clientID string, req kmsg.Request) {
 			r.carried[setting{clientID, key}] = int(v.Int())
 		} else if v.IsValid() && v.Comparable() && !slices.Contains(volatileFields, f.Name) {
 			addToSet(r.fields, field{clientID, name + "." + f.Name}, fmt.Sprint(v))
+		}
+	}
+}
+
+// recordFirstSession keeps the session timeout of a new member's first complete join. The caller must hold
+// r.mu.
+func (r *recorder) recordFirstSession(clientID string, req kmsg.Request) {
+	switch req := req.(type) {
+	case *kmsg.JoinGroupRequest:
+		if req.MemberID == "" {
+			delete(r.firstSession, clientID)
+		}
+	case *kmsg.SyncGroupRequest:
+		if r.firstSession[clientID] == 0 {
+			r.firstSession[clientID] = r.carried[setting{clientID, dynconfig.SessionTimeout}]
 		}
 	}
 }

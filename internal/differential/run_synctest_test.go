@@ -65,6 +65,7 @@ func newRun(t *testing.T, s *situation, m mode) *run {
 	}
 	r.net.Latency = time.Millisecond // so that a request never races with its effects
 	r.recorder.carried = map[setting]int{}
+	r.recorder.firstSession = map[string]int{}
 	r.recorder.finishStep()
 	if s.useTLS {
 		r.tlsConfig = newTLSConfig(t)

@@ -124,7 +124,7 @@ func TestSessionTimeoutIsNotApplicableToKIP848Groups(t *testing.T) {
 		assert.NotEmpty(t, found[0].Member)
 		require.Len(t, found[0].Overrides, 1)
 		assert.Equal(t, pushconfig.NotApplicable, found[0].Overrides[0].State)
-		assert.Contains(t, found[0].Overrides[0].Reason, "the group's configs")
+		assert.Contains(t, found[0].Overrides[0].Reason, "kcfg alter --group new --set consumer.session.timeout.ms=20000")
 	})
 }
 

@@ -17,6 +17,9 @@ type conn struct {
 	net.Conn
 	overrides atomic.Pointer[Overrides] // nil until Bind
 
+	versions atomic.Pointer[versionsResponse] // set while kgo reads the ApiVersions response, before Bind
+	age      atomic.Int32                     // the brokerAge from that response
+
 	joinGroup atomic.Pointer[joinConn]  // nil before the first JoinGroup
 	noAck     atomic.Pointer[noAckConn] // created by the first Produce, if Config.AllowNoAck is set
 
@@ -67,6 +70,9 @@ func (c *conn) NetConn() net.Conn { return c.Conn }
 // Editing is safe because kgo encodes a request again when it retries.
 func (c *conn) Write(b []byte) (int, error) {
 	o := c.overrides.Load()
+	if o == nil && len(b) >= 12 && requestKey(b) == kmsg.ApiVersions {
+		c.versions.Store(&versionsResponse{version: int16(binary.BigEndian.Uint16(b[6:]))})
+	}
 	if o == nil || len(b) == 0 || c.unframed.Load() {
 		return c.Conn.Write(b)
 	}
@@ -81,7 +87,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	}
 	switch key {
 	case kmsg.JoinGroup:
-		c.joinGroup.CompareAndSwap(nil, &joinConn{conn: c.Conn, overrides: o})
+		c.joinGroup.CompareAndSwap(nil, &joinConn{conn: c.Conn, overrides: o, age: brokerAge(c.age.Load())})
 		return c.joinGroup.Load().write(b)
 	case kmsg.SyncGroup, kmsg.Heartbeat:
 		if o.Group.recordHeartbeat() {
@@ -123,7 +129,14 @@ func (c *conn) Read(p []byte) (int, error) {
 	if j := c.joinGroup.Load(); j != nil {
 		return j.Read(p)
 	}
-	return c.Conn.Read(p)
+	n, err := c.Conn.Read(p)
+	if r := c.versions.Load(); r != nil {
+		if age, done := r.add(p[:n]); done {
+			c.age.Store(int32(age))
+			c.versions.Store(nil)
+		}
+	}
+	return n, err
 }
 
 // Close closes the connection and waits for its background reader, if there is one.

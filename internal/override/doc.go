@@ -16,8 +16,8 @@
 // An application can reuse one client's dialer for another client, so the dialer cannot know which client a
 // connection belongs to. Connections from [WrapDialer] therefore pass all data through unchanged until
 // [Overrides.Bind] attaches them to a client, in kgo's OnBrokerConnect hook. By then, kgo has sent only
-// ApiVersions and SASL requests. Without overrides, a connection still checks the size and layout of
-// requests and tracks the client's group membership.
+// ApiVersions and SASL requests. Without overrides, a connection still notes the broker's versions, checks
+// the size and layout of requests and tracks the client's group membership.
 //
 // kgo uses separate connections for Produce, for Fetch, and for JoinGroup and SyncGroup. join.go and noack.go
 // rely on that, and package kgox verifies such assumptions. If a Write is nevertheless not exactly one

@@ -3,8 +3,11 @@ package override
 import (
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
+
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // refusedRetryDelay is how long a session timeout is skipped after the coordinator has refused it. The
@@ -21,13 +24,21 @@ type Group struct {
 	refusedAt map[int32]time.Time // when the coordinator refused each session timeout
 	rejoinAt  time.Time           // when to force a rejoin, or zero for never
 
-	isMember bool
+	isMember   bool
+	isStatic   bool // the client has a group instance ID
+	isRedpanda bool
+
+	// firstTimeout is the session timeout that the coordinator uses if it ignores those of later joins: the
+	// timeout of the member ID's first join, or of the last join on Kafka 3.5 or later.
+	firstTimeout int32
+	// isNewMember is set from a JoinGroup without a member ID until the SyncGroup that completes the join.
+	isNewMember bool
 
 	// These fields describe the last JoinGroup.
 	configuredTimeout int32 // the session timeout that kgo wrote
 	sentTimeout       int32 // the session timeout that was sent or, after a refusal, will be sent next
 	joinedAt          time.Time
-	oldBroker         bool // before Kafka 3.2, a broker reads the session timeout only when a new member joins
+	coordinatorAge    brokerAge
 
 	// kgoHeartbeatAt is when kgo last sent a Heartbeat or SyncGroup. It is zero during a join.
 	kgoHeartbeatAt time.Time
@@ -55,7 +66,7 @@ func (g *Group) SetOverrides(timeouts []int32, due time.Time) {
 	g.overrides = timeouts
 	g.rejoinAt = time.Time{}
 	clear(g.refusedAt)
-	if g.isMember && g.sentTimeout != g.nextTimeout() && !g.oldBroker {
+	if g.isMember && g.sentTimeout != g.nextTimeout() && !g.timeoutIsFixed() {
 		g.rejoinAt = due
 	}
 }
@@ -83,12 +94,32 @@ func (g *Group) JoinedSince(t time.Time) bool {
 	return !g.joinedAt.Before(t)
 }
 
-// OverriddenSessionTimeout returns the timeout that the member's last JoinGroup carried, and false if
-// that was the configured timeout or the client is not a member.
-func (g *Group) OverriddenSessionTimeout() (timeout time.Duration, overridden bool) {
+// SetCluster records the cluster's ID, which identifies Redpanda.
+func (g *Group) SetCluster(id string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return time.Duration(g.sentTimeout) * time.Millisecond, g.isMember && g.sentTimeout != g.configuredTimeout
+	g.isRedpanda = strings.HasPrefix(id, "redpanda.")
+}
+
+// timeoutIsFixed reports whether the coordinator is known to ignore the session timeout of a member that
+// rejoins. Redpanda has old request versions, but has accepted that timeout since October 2024. The caller
+// holds g.mu.
+func (g *Group) timeoutIsFixed() bool { return g.coordinatorAge == beforeKafka32 && !g.isRedpanda }
+
+// ShortestSessionTimeout returns the shortest timeout that the coordinator may be enforcing, and false if
+// that is the configured timeout or the client is not a member.
+func (g *Group) ShortestSessionTimeout() (timeout time.Duration, overridden bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	shortest := g.firstTimeout
+	if !g.timeoutIsFixed() {
+		shortest = min(shortest, g.sentTimeout)
+	}
+	if g.isStatic && g.coordinatorAge != sinceKafka35 {
+		// The member may have inherited the timeout of an earlier process with the same instance ID.
+		shortest = min(shortest, g.configuredTimeout)
+	}
+	return time.Duration(shortest) * time.Millisecond, g.isMember && shortest != g.configuredTimeout
 }
 
 // Synced records a SyncGroup response, after which an added heartbeat may force a rejoin. Before that
@@ -100,14 +131,21 @@ func (g *Group) Synced() {
 	g.mayRejoin = true
 }
 
-// RefusedTimeouts returns the session timeouts that the coordinator has refused.
-func (g *Group) RefusedTimeouts() (timeouts []int64) {
+// UpdateLimits sets the fields of limits that depend on the coordinator.
+func (g *Group) UpdateLimits(limits *pushconfig.Limits) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	limits.RefusedSessionMillis = nil
 	for _, v := range slices.Sorted(maps.Keys(g.refusedAt)) {
-		timeouts = append(timeouts, int64(v))
+		limits.RefusedSessionMillis = append(limits.RefusedSessionMillis, int64(v))
 	}
-	return timeouts
+	mayKeepFirst := g.isMember && g.coordinatorAge != sinceKafka35
+	limits.FirstSessionMillis = 0
+	if mayKeepFirst {
+		limits.FirstSessionMillis = int64(g.firstTimeout)
+	}
+	limits.FixedSession = mayKeepFirst && g.timeoutIsFixed()
+	limits.StaticMember = mayKeepFirst && g.isStatic
 }
 
 // RetryRefused lets the next join try the refused session timeouts again. It does not force a rejoin.
@@ -143,14 +181,15 @@ func (g *Group) startJoin() (forced bool) {
 }
 
 // recordJoin records that a JoinGroup is being sent, and returns the session timeout that it must carry.
-func (g *Group) recordJoin(configured int32, version int16) int32 {
+func (g *Group) recordJoin(configured int32, memberID string, age brokerAge) int32 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.isMember = true
 	g.configuredTimeout = configured
 	g.joinedAt = time.Now()
-	g.oldBroker = version < 9 // Kafka 3.2 added JoinGroup version 9
-	g.sentTimeout = g.nextTimeout()
+	g.coordinatorAge = age
+	g.isNewMember = g.isNewMember || memberID == ""
+	g.useNextTimeout()
 	g.rejoinAt = time.Time{}
 	g.kgoHeartbeatAt = time.Time{}
 	return g.sentTimeout
@@ -162,7 +201,15 @@ func (g *Group) recordRefusal() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.refusedAt[g.sentTimeout] = time.Now()
+	g.useNextTimeout()
+}
+
+// useNextTimeout selects the session timeout of the current join. The caller holds g.mu.
+func (g *Group) useNextTimeout() {
 	g.sentTimeout = g.nextTimeout()
+	if g.isNewMember || g.coordinatorAge == sinceKafka35 {
+		g.firstTimeout = g.sentTimeout
+	}
 }
 
 // recordHeartbeat records that kgo sent a Heartbeat or SyncGroup, and reports whether it is the first since
@@ -174,6 +221,7 @@ func (g *Group) recordHeartbeat() (first bool) {
 	// If the client has joined before, this request shows that it is still a member. Any LeaveGroup since
 	// then was an admin request that removed another member.
 	g.isMember = g.sentTimeout != 0
+	g.isNewMember = false
 	g.kgoHeartbeatAt = time.Now()
 	g.lastHeartbeatAt = time.Now()
 	delete(g.refusedAt, g.sentTimeout)

@@ -38,7 +38,9 @@ func (o *Overrides) UntilHeartbeat() time.Duration {
 	g := &o.Group
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if time.Since(g.kgoHeartbeatAt) > 2*o.cfg.HeartbeatInterval { // kgo is joining or has stopped heartbeating
+	// If kgo's next heartbeat is overdue, kgo is joining, waits for a response or has left the group. A static
+	// member leaves without a request, so nothing else shows that it has left.
+	if time.Since(g.kgoHeartbeatAt) > o.cfg.HeartbeatInterval {
 		return o.heartbeatInterval()
 	}
 	if throttle := time.Until(g.throttledUntil); throttle > 0 {

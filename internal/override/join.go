@@ -20,6 +20,7 @@ import (
 type joinConn struct {
 	conn      net.Conn
 	overrides *Overrides
+	age       brokerAge
 
 	// write stores a JoinGroup in one of these fields if Read has to act on it.
 	delayed   atomic.Pointer[joinRequest] // not sent yet, because the first overrides are unknown
@@ -76,7 +77,7 @@ func (j *joinConn) write(b []byte) (int, error) {
 // send writes the session timeout override, if there is one, into r and sends r to the broker.
 func (j *joinConn) send(r *joinRequest) (int, error) {
 	configured := int32(binary.BigEndian.Uint32(r.values))
-	if v := j.overrides.Group.recordJoin(configured, r.version); v != configured {
+	if v := j.overrides.Group.recordJoin(configured, r.memberID, j.age); v != configured {
 		binary.BigEndian.PutUint32(r.values, uint32(v))
 		j.inFlight.Store(r)
 	}

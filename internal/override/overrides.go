@@ -20,6 +20,8 @@ type Config struct {
 	// Group, HeartbeatInterval and FetchMaxWait are the values of the client's kgo options.
 	Group                           string
 	HeartbeatInterval, FetchMaxWait time.Duration
+	// StaticMember is set if the client has a group instance ID.
+	StaticMember bool
 	// FetchSizes are the configured values.
 	FetchSizes FetchSizes
 	// UpdateFetchMaxBytes is kgo.Client.UpdateFetchMaxBytes. It is called only when an override changes a
@@ -27,7 +29,7 @@ type Config struct {
 	UpdateFetchMaxBytes func(maxBytes, maxPartitionBytes int32)
 	// AllowNoAck is set if the client accepts an override of acks=0.
 	AllowNoAck bool
-	// OnChange is called when the result of Overrides.Effective or Group.RefusedTimeouts may have changed.
+	// OnChange is called when the result of Overrides.Effective or Group.UpdateLimits may have changed.
 	// It must not block.
 	OnChange func()
 	// OnConnLost is called when a connection fails after it has sent records with an override of acks=0.
@@ -65,6 +67,7 @@ func New(cfg Config) *Overrides {
 	}
 	o.values.Store(new(map[string]int32))
 	o.Group.refusedAt = make(map[int32]time.Time)
+	o.Group.isStatic = cfg.StaticMember
 	return o
 }
 

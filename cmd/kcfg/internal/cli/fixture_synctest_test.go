@@ -36,11 +36,11 @@ type fixture struct {
 	clockOffset time.Duration // added to the timestamps of reports, which kfake does not overwrite
 }
 
-func withCluster(t *testing.T, fn func(fx *fixture)) {
+func withCluster(t *testing.T, fn func(fx *fixture), opts ...kfake.Opt) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		var network kfake.VirtualNetwork
-		c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ListenFn(network.Listen), kfake.SeedTopics(3, demo.Topics()...))
+		c, err := kfake.NewCluster(append(opts, kfake.NumBrokers(1), kfake.ListenFn(network.Listen), kfake.SeedTopics(3, demo.Topics()...))...)
 		require.NoError(t, err)
 		t.Cleanup(c.Close)
 		fn(&fixture{t, c, []kgo.Opt{kgo.SeedBrokers(c.ListenAddrs()...), kgo.Dialer(network.DialContext)}, 0})

@@ -83,6 +83,8 @@ type rolloutView struct {
 	States    map[pushconfig.State]int `json:"states"`
 	Effective []fleet.Count            `json:"effective"`
 	InTrial   int                      `json:"trialClients,omitempty"`
+	// Unconfirmed counts those of the Applied clients whose coordinator may ignore the session timeout.
+	Unconfirmed int `json:"unconfirmedClients,omitempty"`
 }
 
 // matchesClient reports whether the filter matches the client's user and client ID, or the entity of an
@@ -121,6 +123,8 @@ func rolloutViews(rollouts []*fleet.Rollout) []rolloutView {
 			States:    r.States,
 			Effective: append([]fleet.Count{}, r.Effective...),
 			InTrial:   r.InTrial,
+
+			Unconfirmed: r.Unconfirmed,
 		}
 		if !r.Suspended {
 			view.Value = output.Setting(r.Setting)
@@ -138,6 +142,9 @@ func (v *rolloutView) text() string {
 		return line + "no reporting client matches"
 	}
 	line += fmt.Sprintf("applied by %d of %s", v.Applied, pluralize(v.Clients, "client"))
+	if v.Unconfirmed > 0 {
+		line += fmt.Sprintf("; %d unconfirmed until restarted", v.Unconfirmed)
+	}
 	for _, state := range slices.Sorted(maps.Keys(v.Others)) {
 		line += fmt.Sprintf("; %d %s", v.Others[state], state)
 	}

@@ -8,7 +8,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
@@ -56,6 +58,35 @@ func TestAClientThatCannotPollStaysPendingWithItsReason(t *testing.T) {
 		fx.produceReports(newReport("1", nil))
 		assert.Contains(fx, fx.run("status").out, "1 pending; the last client polls by")
 	})
+}
+
+func TestStatusShowsAnUnconfirmedSessionTimeoutUntilTheClientRestarts(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup", "--interval", "10s")
+		start := func() *client.Client {
+			opts := []kgo.Opt{kgo.ClientID("billing"), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders")}
+			cl, err := client.New(append(opts, fx.clientOpts...), client.Principal("alice"))
+			require.NoError(fx, err)
+			fx.Cleanup(cl.Close)
+			time.Sleep(time.Minute)
+			return cl
+		}
+		const unconfirmed = "applied by 1 of 1 client; 1 unconfirmed"
+		cl := start()
+		out := fx.mustRun(splitArgs("alter --user alice --set session.timeout.ms=60000 --yes --watch")...)
+		assert.Contains(fx, out, "Warning: restart 1 client")
+		assert.Contains(fx, out, unconfirmed)
+
+		cl.Close()
+		cl = start()
+		assert.NotContains(fx, fx.mustRun("status"), "unconfirmed")
+		assert.Contains(fx, fx.mustRun("undo", "--yes", "--watch"), unconfirmed)
+		assert.Contains(fx, fx.mustRun("status"), unconfirmed)
+
+		cl.Close()
+		start()
+		assert.Contains(fx, fx.mustRun("status"), "No override is in effect.")
+	}, kfake.MaxVersions(kversion.V3_3_0()))
 }
 
 func TestCheckNamesTheOverrideThatCausesAViolation(t *testing.T) {

@@ -20,6 +20,8 @@ type Rollout struct {
 	States    map[pushconfig.State]int
 	// Reasons counts the clients that have not applied the override, by "state: reason".
 	Reasons map[string]int
+	// Unconfirmed counts the clients that have applied a session timeout which their coordinator may ignore.
+	Unconfirmed int
 	// Effective counts the clients by effective value, most frequent first, without silent clients.
 	Effective []Count
 	// LastPoll is when the last client learns of the change, or zero if all have.
@@ -134,6 +136,9 @@ func (r *Rollout) add(c *Client, k *KeyState) {
 	r.States[k.State]++
 	r.LastPoll = latest(r.LastPoll, k.NextPoll)
 	r.countEffective(k.InForce)
+	if isUnconfirmed(k.Override) {
+		r.Unconfirmed++
+	}
 	if k.State == pushconfig.Applied {
 		return
 	}

@@ -67,12 +67,13 @@ func (s *Scope) keyStates(r *admin.ClientReport) []KeyState {
 		k := KeyState{Override: reported, Desired: reported.InForce, Source: s.reportedSource(&r.Report, reported)}
 		if overridesKnown {
 			// A client that reported pending may have started to send the value since.
-			if reported.InForce == reported.Own && reported.State != pushconfig.Pending {
+			unconfirmed := reported.Value == "" && isUnconfirmed(reported)
+			if reported.InForce == reported.Own && reported.State != pushconfig.Pending && !unconfirmed {
 				continue
 			}
 			k.Value = ""
 			k.Desired = reported.Own
-			if reported.Value != "" || reported.State != pushconfig.Pending {
+			if reported.Value != "" || reported.State != pushconfig.Pending && !unconfirmed {
 				k.markNotPolled(r)
 			}
 		} else if k.State == pushconfig.Pending && k.Value != "" && s.isIdle(&k, r) {
@@ -83,6 +84,11 @@ func (s *Scope) keyStates(r *admin.ClientReport) []KeyState {
 	}
 	slices.SortStableFunc(states, func(a, b KeyState) int { return cmp.Compare(a.Key, b.Key) })
 	return states
+}
+
+// isUnconfirmed reports whether a client has applied a session timeout that its coordinator may ignore.
+func isUnconfirmed(o pushconfig.Override) bool {
+	return o.Key == dynconfig.SessionTimeout && o.State == pushconfig.Applied && o.Reason != ""
 }
 
 // decide returns the states that a client reaches once it has caught up.

@@ -108,6 +108,7 @@ func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 		}
 	}
 	p.Notes = compressionNotes(changed)
+	p.addRestartNote()
 	p.addTimes(cluster)
 	p.addGroups()
 	return p
@@ -136,7 +137,7 @@ func (p *Plan) addClient(before, after *admin.ClientReport) (hasChanges bool) {
 		case next == nil:
 			next = &pushconfig.Override{Key: key, State: pushconfig.Applied, InForce: old.Own, Own: old.Own}
 		case old == nil:
-			old = &pushconfig.Override{InForce: next.Own}
+			old = &pushconfig.Override{Key: key, InForce: next.Own}
 		case *old == *next:
 			setsValue := func(o dynconfig.Override) bool {
 				return o.Key == key && matches(before, o.Entity) && newValue(o.Setting) == next.Value
@@ -147,17 +148,30 @@ func (p *Plan) addClient(before, after *admin.ClientReport) (hasChanges bool) {
 			continue
 		}
 		hasChanges = true
-		state := *next // a copy, because guards check the state after the client's next successful poll
+		state := dynconfig.Enforced(before.Limits, *next)
 		if before.PollProblem != "" && state.State == pushconfig.Applied {
 			state.State = pushconfig.Pending
 			state.Reason = fleet.CannotPollReason(&before.Report)
 		}
 		p.Clients = append(p.Clients, Client{
 			ClientID: before.ClientID, Instance: before.Instance, Group: before.Group, Withheld: before.Withheld,
-			Now: old.InForce, Override: state, before: before, after: after,
+			Now: dynconfig.Enforced(before.Limits, *old).InForce, Override: state, before: before, after: after,
 		})
 	}
 	return hasChanges
+}
+
+// addRestartNote warns of the clients whose coordinator may ignore the new session timeout.
+func (p *Plan) addRestartNote() {
+	n := 0
+	for _, c := range p.Clients {
+		if c.Key == dynconfig.SessionTimeout && c.accepts() && c.Reason != "" && c.before.PollProblem == "" {
+			n++
+		}
+	}
+	if n > 0 {
+		p.Notes = append(p.Notes, "Warning: restart "+countClients(n)+" after the change. These brokers may keep the session timeout with which a member first joined.")
+	}
 }
 
 func (p *Plan) addTimes(cluster *Cluster) {

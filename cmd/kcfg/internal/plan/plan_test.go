@@ -167,3 +167,35 @@ func TestResolveExplainsWhatItCannotDo(t *testing.T) {
 		assert.Regexp(t, tt.want, got, name)
 	}
 }
+
+func TestPlanSaysWhenASessionTimeoutNeedsARestart(t *testing.T) {
+	for name, tt := range map[string]struct {
+		first        int64
+		fixed        bool
+		change, want string
+		reason       string
+		rebalances   bool
+	}{
+		"current brokers":     {0, false, "60000", "45000 60000 applied", "", true},
+		"unconfirmed":         {45000, false, "60000", "45000 60000 applied", "unconfirmed", true},
+		"unconfirmed removal": {60000, false, "/60000", "60000 45000 applied", "unconfirmed", true},
+		"fixed":               {45000, true, "60000", "45000 45000 pending", "needs a restart", false},
+		"fixed removal":       {60000, true, "/60000", "60000 60000 pending", "needs a restart", false},
+		"back to the first":   {45000, true, "/60000", "45000 45000 applied", "", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := clusterWith(1, func(c *admin.ClientReport) {
+				c.Limits.FirstSessionMillis = tt.first
+				c.Limits.FixedSession = tt.fixed
+			})
+			p := New(cluster, overrides(alice, dynconfig.SessionTimeout+"="+tt.change))
+			require.Len(t, p.Clients, 1)
+			c := p.Clients[0]
+			assert.Equal(t, tt.want, c.Now+" "+c.InForce+" "+string(c.State))
+			assert.Contains(t, c.Reason, tt.reason)
+			assert.Equal(t, tt.reason != "", len(p.Notes) == 1)
+			assert.Equal(t, tt.rebalances, p.Rebalances())
+			assert.Empty(t, p.Check(builtInRules(t), cluster.Now))
+		})
+	}
+}

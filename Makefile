@@ -7,7 +7,7 @@ FUZZTIME ?= 60s
 SEEDTIME ?= 1h
 
 .DEFAULT_GOAL := help
-.PHONY: help test race lint tidy fuzz bench soak kafka-test kafka-test-old picture release newest ci
+.PHONY: help test race lint tidy fuzz bench soak kafka-test kafka-test-old broker-test picture release newest ci
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
@@ -49,6 +49,11 @@ kafka-test: ## run the tests that need real Kafka (needs Java 17; Maven download
 
 kafka-test-old: ## run the same tests against Kafka 3.9.2
 	KCFG_KAFKA=3.9.2 $(KAFKA_TEST)
+
+broker-test: ## run the README's steps and the eviction test on Kafka 2.8.2, 3.3.1, 3.6.0 and 4.4.0
+	for versions in 2.8.2,4.4.0 3.3.1,3.6.0; do \
+		go test -count=1 -parallel 32 -timeout 12m -run EachBroker -v ./cmd/kcfg/internal/e2e -brokers $$versions; \
+	done
 
 picture: ## update docs/overview.png, a screenshot of the demo (needs Chromium)
 	dir=$$(mktemp -d); trap 'kill $$(jobs -p) || true; wait; rm -r "$$dir"' EXIT; \

@@ -91,15 +91,16 @@ func checkCoordinators(ctx context.Context, cl *kgo.Client) error {
 			return fmt.Errorf("group %s: %w", g.Group, err)
 		}
 	}
-	transactions := kmsg.NewPtrDescribeTransactionsRequest()
-	transactions.TransactionalIDs = names
-	states, err := transactions.RequestWith(ctx, cl)
-	if err != nil {
-		return err
-	}
-	for _, s := range states.TransactionStates {
-		if err := kerr.ErrorForCode(s.ErrorCode); err != nil && !errors.Is(err, kerr.TransactionalIDNotFound) {
-			return fmt.Errorf("transactional id %s: %w", s.TransactionalID, err)
+	for _, name := range names {
+		// Every version has EndTxn. A coordinator that is ready answers that it does not know the producer.
+		end := kmsg.NewPtrEndTxnRequest()
+		end.TransactionalID = name
+		resp, err := end.RequestWith(ctx, cl)
+		if err != nil {
+			return err
+		}
+		if err := kerr.ErrorForCode(resp.ErrorCode); err != nil && !errors.Is(err, kerr.InvalidProducerIDMapping) {
+			return fmt.Errorf("transactional id %s: %w", name, err)
 		}
 	}
 	return nil

@@ -17,6 +17,7 @@ type Cluster struct {
 	dir       string
 	trusted   *x509.CertPool
 	nodes     []*node
+	zooKeeper *node // nil for KRaft
 	jvm       jvm
 	reaper    *reaper
 	closeOnce sync.Once
@@ -39,6 +40,9 @@ func (c *Cluster) Close() (err error) {
 		c.reaper.close()
 		for _, n := range c.nodes {
 			<-n.exited()
+		}
+		if c.zooKeeper != nil {
+			<-c.zooKeeper.exited()
 		}
 		err = os.RemoveAll(c.dir) // nodes may have written files while the reaper removed the directory
 	})
@@ -70,7 +74,8 @@ func (c *Cluster) TLSConfig() *tls.Config {
 	return &tls.Config{RootCAs: c.trusted, MinVersion: tls.VersionTLS12}
 }
 
-// Kill sends SIGKILL to a node and waits for it to exit. The other nodes notice six seconds later.
+// Kill sends SIGKILL to a node and waits for it to exit. The other nodes notice six seconds later,
+// or 18 seconds later with ZooKeeper.
 func (c *Cluster) Kill(id int) error {
 	n := c.nodes[id-1]
 	if !n.running() {

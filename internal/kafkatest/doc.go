@@ -1,6 +1,9 @@
-// Package kafkatest starts an Apache Kafka cluster for tests: three processes on 127.0.0.1, each a broker and
-// a controller. It needs Linux or macOS and Java 17 or newer. The first start also needs Maven, and downloads
-// 45 MB into the user's cache directory.
+// Package kafkatest starts an Apache Kafka cluster for tests: by default, three processes on 127.0.0.1, each
+// a broker and a controller. Versions before 3.9 run with a ZooKeeper process instead of controllers, and
+// without TLS.
+//
+// It needs Linux or macOS and Java 17 or newer. The first start also needs Maven, and downloads
+// about 45 MB into the user's cache directory.
 //
 // A jar runs only if its SHA-256 is listed in checksums-VERSION.txt. To add a Kafka version, run
 //

@@ -15,9 +15,10 @@ import (
 //go:embed log4j2.properties
 var log4j2 []byte
 
-// node is one Kafka process and its directory.
+// node is one Kafka or ZooKeeper process and its directory.
 type node struct {
 	id      int
+	class   string // the main class
 	dir     string
 	ports   ports
 	process atomic.Pointer[process] // the latest process; nil before the first start
@@ -66,14 +67,14 @@ func (n *node) format(ctx context.Context, j jvm, rp *reaper, clusterID string) 
 	return nil
 }
 
-// start starts the Kafka process. It takes no context, because the process must outlive the call to Start.
+// start starts the process. It takes no context, because the process must outlive the call to Start.
 func (n *node) start(j jvm, rp *reaper) error {
 	log, err := os.OpenFile(n.file("server.log"), os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		return fmt.Errorf("kafkatest: node %d: %w", n.id, err)
 	}
 	defer log.Close()
-	cmd := j.command(context.Background(), n, "kafka.Kafka", n.file("server.properties"))
+	cmd := j.command(context.Background(), n, n.class, n.file("server.properties"))
 	cmd.Stdout, cmd.Stderr = log, log
 	rp.adopt(cmd)
 	if err := cmd.Start(); err != nil {

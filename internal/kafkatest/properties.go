@@ -39,6 +39,7 @@ func (c *Cluster) properties(n *node, extra map[string]string) map[string]string
 		jaas = append(jaas, fmt.Sprintf("user_%s=%q", user, Password(user)))
 	}
 	clients := fmt.Sprintf("PLAINTEXT://%s,SASL_PLAINTEXT://%s,SSL://%s", addr(n.ports.plain), addr(n.ports.sasl), addr(n.ports.ssl))
+	replicas := fmt.Sprint(min(3, len(c.nodes)))
 	props := map[string]string{
 		"node.id":                        fmt.Sprint(n.id),
 		"process.roles":                  "broker,controller",
@@ -60,11 +61,11 @@ func (c *Cluster) properties(n *node, extra map[string]string) map[string]string
 
 		// Quick to start and cheap to run, with short sessions.
 		"auto.create.topics.enable":                "false",
-		"default.replication.factor":               "3",
-		"offsets.topic.replication.factor":         "3",
+		"default.replication.factor":               replicas,
+		"offsets.topic.replication.factor":         replicas,
 		"offsets.topic.num.partitions":             "3",
-		"transaction.state.log.replication.factor": "3",
-		"transaction.state.log.min.isr":            "2",
+		"transaction.state.log.replication.factor": replicas,
+		"transaction.state.log.min.isr":            fmt.Sprint(min(2, len(c.nodes))),
 		"transaction.state.log.num.partitions":     "3",
 		"group.initial.rebalance.delay.ms":         "0",
 		"group.min.session.timeout.ms":             "1000",
@@ -74,6 +75,9 @@ func (c *Cluster) properties(n *node, extra map[string]string) map[string]string
 		"num.network.threads":                      "2",
 		"num.io.threads":                           "4",
 		"log.cleaner.dedupe.buffer.size":           "2097152", // allocated at startup
+	}
+	if c.zooKeeper != nil {
+		c.replaceKRaft(props)
 	}
 	maps.Copy(props, extra)
 	return props

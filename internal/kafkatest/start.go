@@ -1,6 +1,7 @@
 package kafkatest
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -15,11 +16,13 @@ import (
 type Options struct {
 	// Version is the Kafka version. The default is DefaultVersion.
 	Version string
+	// Nodes is the number of brokers. The default is 3.
+	Nodes int
 	// Config adds to or overrides the server.properties of all nodes.
 	Config map[string]string
 }
 
-// Start starts a cluster of three nodes, with IDs 1 to 3, and waits until it is ready. The context limits
+// Start starts a cluster, whose node IDs begin at 1, and waits until it is ready. The context limits
 // only the download and the startup. If a node fails, the error includes the end of its log.
 func Start(ctx context.Context, opts Options) (*Cluster, error) {
 	if opts.Version == "" {
@@ -77,8 +80,11 @@ func startOnce(ctx context.Context, j jvm, opts Options) (_ *Cluster, err error)
 			err = errors.Join(err, c.Close())
 		}
 	}()
-	if err := c.configureNodes(opts.Config); err != nil {
+	if err := c.configureNodes(cmp.Or(opts.Nodes, 3), opts.Config); err != nil {
 		return nil, err
+	}
+	if c.zooKeeper != nil {
+		return c, c.startWithZooKeeper(ctx)
 	}
 	id := rand.Text()[:22] // the length of a Kafka cluster ID, which is 16 bytes in base64
 	err = c.eachNode(func(n *node) error {
@@ -94,7 +100,7 @@ func startOnce(ctx context.Context, j jvm, opts Options) (_ *Cluster, err error)
 }
 
 // configureNodes creates the nodes, chooses their ports and writes their configuration files.
-func (c *Cluster) configureNodes(extra map[string]string) error {
+func (c *Cluster) configureNodes(nodeCount int, extra map[string]string) error {
 	keystore, trusted, err := newCertificate()
 	if err != nil {
 		return err
@@ -103,8 +109,8 @@ func (c *Cluster) configureNodes(extra map[string]string) error {
 	if err := os.WriteFile(c.keystore(), keystore, 0o600); err != nil {
 		return fmt.Errorf("kafkatest: %w", err)
 	}
-	const nodeCount, portsPerNode = 3, 4
-	free, err := freePorts(nodeCount * portsPerNode)
+	const portsPerNode = 4
+	free, err := freePorts(nodeCount*portsPerNode + 1) // the last port is for ZooKeeper
 	if err != nil {
 		return err
 	}
@@ -112,9 +118,15 @@ func (c *Cluster) configureNodes(extra map[string]string) error {
 		p := free[i*portsPerNode:]
 		c.nodes = append(c.nodes, &node{
 			id:    i + 1,
+			class: "kafka.Kafka",
 			dir:   filepath.Join(c.dir, strconv.Itoa(i+1)),
 			ports: ports{plain: p[0], sasl: p[1], ssl: p[2], controller: p[3]},
 		})
+	}
+	if usesZooKeeper(c.version) {
+		if err := c.configureZooKeeper(free[len(free)-1]); err != nil {
+			return err
+		}
 	}
 	return c.eachNode(func(n *node) error { return n.writeConfig(c.properties(n, extra)) })
 }

@@ -29,7 +29,7 @@ var (
 func TestMain(m *testing.M) {
 	flag.Parse()
 	version, requested := kafkatest.RequestedVersion()
-	if !requested {
+	if !requested && *brokerVersions == "" {
 		m.Run()
 		return
 	}
@@ -43,6 +43,10 @@ func TestMain(m *testing.M) {
 		if out, err := exec.Command("go", "build", "-o", *kcfgPath, "../..").CombinedOutput(); err != nil {
 			panic(string(out))
 		}
+	}
+	if !requested {
+		m.Run()
+		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 8*time.Minute) // includes downloading Kafka
 	defer cancel()

@@ -1,0 +1,68 @@
+package kafkatest
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// usesZooKeeper reports whether a version runs with ZooKeeper, whose server is among that version's jars.
+func usesZooKeeper(version string) bool { return version < "3.9" }
+
+func (c *Cluster) configureZooKeeper(port int) error {
+	c.zooKeeper = &node{
+		class: "org.apache.zookeeper.server.ZooKeeperServerMain",
+		dir:   filepath.Join(c.dir, "zookeeper"),
+		ports: ports{plain: port},
+	}
+	return c.zooKeeper.writeConfig(map[string]string{
+		"dataDir":            c.zooKeeper.file("data"),
+		"clientPortAddress":  host,
+		"clientPort":         fmt.Sprint(port),
+		"admin.enableServer": "false",
+		"forceSync":          "no",
+	})
+}
+
+// replaceKRaft edits a broker's properties so that the broker uses ZooKeeper.
+func (c *Cluster) replaceKRaft(props map[string]string) {
+	props["broker.id"] = props["node.id"]
+	for _, key := range []string{"node.id", "process.roles", "controller.quorum.voters", "controller.listener.names"} {
+		delete(props, key)
+	}
+	// There is no TLS listener, because old versions accept only an encrypted PEM key.
+	props["advertised.listeners"], _, _ = strings.Cut(props["advertised.listeners"], ",SSL://")
+	props["listeners"] = props["advertised.listeners"]
+	props["authorizer.class.name"] = "kafka.security.authorizer.AclAuthorizer"
+	props["zookeeper.connect"] = addr(c.zooKeeper.ports.plain)
+	props["zookeeper.connection.timeout.ms"] = "120000" // ZooKeeper starts at the same time
+}
+
+// startWithZooKeeper starts ZooKeeper and the brokers, waits until they are ready, and adds the users' SCRAM
+// credentials.
+func (c *Cluster) startWithZooKeeper(ctx context.Context) error {
+	if err := c.zooKeeper.start(c.jvm, c.reaper); err != nil {
+		return err
+	}
+	if err := c.eachNode(func(n *node) error { return n.start(c.jvm, c.reaper) }); err != nil {
+		return err
+	}
+	if err := c.awaitReady(ctx); err != nil {
+		return err
+	}
+	var credentials []kadm.UpsertSCRAM
+	for _, user := range users {
+		credentials = append(credentials, kadm.UpsertSCRAM{User: user, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: Password(user)})
+	}
+	return c.await(ctx, c.nodes[0], func(ctx context.Context, cl *kgo.Client) error {
+		altered, err := kadm.NewClient(cl).AlterUserSCRAMs(ctx, nil, credentials)
+		if err != nil {
+			return err
+		}
+		return altered.Error()
+	})
+}

@@ -1,10 +1,6 @@
 package dynconfig
 
-import (
-	"strconv"
-
-	"github.com/kcfg-go/kcfg/pushconfig"
-)
+import "github.com/kcfg-go/kcfg/pushconfig"
 
 // Enforced corrects the state of a session timeout for a group coordinator that may keep the timeout with
 // which a member first joined. s is the state that the member would have on any other coordinator. Enforced
@@ -13,7 +9,7 @@ func Enforced(limits pushconfig.Limits, s pushconfig.Override) pushconfig.Overri
 	if s.Key != SessionTimeout || limits.FirstSessionMillis == 0 {
 		return s
 	}
-	first := strconv.FormatInt(limits.FirstSessionMillis, 10)
+	first := Text(SessionTimeout, limits.FirstSessionMillis)
 	changed := s.InForce != first
 	var caveat string
 	switch {

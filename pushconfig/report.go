@@ -77,7 +77,7 @@ type Limits struct {
 	// unless the coordinator may keep that timeout when the member rejoins, as Kafka did before 3.3.2.
 	// FixedSession is then set if the coordinator is known to keep it, and StaticMember if the member has a
 	// group instance ID.
-	FirstSessionMillis int64 `json:"firstSessionMs,omitempty"`
+	FirstSessionMillis int32 `json:"firstSessionMs,omitempty"`
 	FixedSession       bool  `json:"fixedSession,omitempty"`
 	StaticMember       bool  `json:"staticMember,omitempty"`
 	// MaxHeartbeatMillis is the configured heartbeat interval, which an override can only shorten.

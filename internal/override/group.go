@@ -142,7 +142,7 @@ func (g *Group) UpdateLimits(limits *pushconfig.Limits) {
 	mayKeepFirst := g.isMember && g.coordinatorAge != sinceKafka35
 	limits.FirstSessionMillis = 0
 	if mayKeepFirst {
-		limits.FirstSessionMillis = int64(g.firstTimeout)
+		limits.FirstSessionMillis = g.firstTimeout
 	}
 	limits.FixedSession = mayKeepFirst && g.timeoutIsFixed()
 	limits.StaticMember = mayKeepFirst && g.isStatic

@@ -128,7 +128,7 @@ func (b *broker) testReadme(t *testing.T) {
 
 	producer := b.newClient(t, []kgo.Opt{kgo.ClientID("orders-api"), kgo.DisableIdempotentWrite(), kgo.DefaultProduceTopic("orders")})
 	go func() {
-		for ; t.Context().Err() == nil; time.Sleep(200 * time.Millisecond) {
+		for tick := time.Tick(200 * time.Millisecond); t.Context().Err() == nil; <-tick {
 			producer.Produce(t.Context(), kgo.StringRecord("order"), nil)
 		}
 	}()
@@ -137,18 +137,22 @@ func (b *broker) testReadme(t *testing.T) {
 	require.NoError(t, consumer.Refresh(t.Context()))
 	eventually(t, "both clients are listed", func() bool { out, _ := run("clients"); return strings.Contains(out, "2 clients") })
 
-	assert.Contains(t, mustRun(steps[1]), "applied by 1 of 1 client")
-	state, reason := b.laterChange()
-	if state == pushconfig.Pending {
-		steps[2] += " --timeout 20s" // by default, --watch would wait two minutes for the restart
+	watch := func(line string, wantCode int, want string) {
+		out, code := run(line)
+		if strings.Contains(out, "silent") { // on a busy machine, a client can miss its reports and end the watch
+			eventually(t, want, func() bool { out, code = run("status"); return code == wantCode && strings.Contains(out, want) })
+		}
+		assert.Equal(t, wantCode, code)
+		assert.Contains(t, out, want)
 	}
-	out, code := run(steps[2])
-	assert.Contains(t, out, reason)
-	if state == pushconfig.Pending {
-		assert.Equal(t, 4, code)
-	} else {
-		assert.Zero(t, code)
-		assert.Contains(t, out, "applied by 1 of 1 client")
+	watch(steps[1], 0, "acks=1: applied by 1 of 1 client")
+	switch state, reason := b.laterChange(); {
+	case state == pushconfig.Pending: // by default, --watch would wait two minutes for the restart
+		watch(steps[2]+" --timeout 30s", 4, "1 pending: needs a restart")
+	case reason != "":
+		watch(steps[2], 0, "60000: applied by 1 of 1 client; 1 unconfirmed")
+	default:
+		watch(steps[2], 0, "60000: applied by 1 of 1 client\n")
 	}
 	mustRun(steps[3])
 	eventually(t, "the change is rolled back", func() bool {

@@ -170,7 +170,7 @@ func TestResolveExplainsWhatItCannotDo(t *testing.T) {
 
 func TestPlanSaysWhenASessionTimeoutNeedsARestart(t *testing.T) {
 	for name, tt := range map[string]struct {
-		first        int64
+		first        int32
 		fixed        bool
 		change, want string
 		reason       string

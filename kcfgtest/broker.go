@@ -55,7 +55,7 @@ func NewBroker(t testing.TB, opts ...BrokerOption) *Broker {
 	var err error
 	b.cluster, err = fakebroker.New(all...)
 	if err != nil {
-		t.Fatal("kcfgtest: ", err)
+		t.Fatal("kcfgtest:", err)
 	}
 	t.Cleanup(b.cluster.Close)
 	return b

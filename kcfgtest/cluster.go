@@ -51,12 +51,12 @@ func New(t testing.TB) *Cluster {
 	var err error
 	c.kfake, err = kfake.NewCluster(kfake.NumBrokers(1), kfake.AllowAutoTopicCreation(), kfake.ListenFn(c.net.Listen))
 	if err != nil {
-		t.Fatal("kcfgtest: ", err)
+		t.Fatal("kcfgtest:", err)
 	}
 	t.Cleanup(c.kfake.Close)
 	c.cl, err = kgo.NewClient(c.Opts(kgo.ClientID("kcfgtest"))...)
 	if err != nil {
-		t.Fatal("kcfgtest: ", err)
+		t.Fatal("kcfgtest:", err)
 	}
 	t.Cleanup(c.cl.Close)
 	c.setUp(control.DefaultPrefix())
@@ -73,10 +73,10 @@ func (c *Cluster) setUp(prefix string) *admin.Client {
 	}
 	adm, err := admin.New(c.cl, admin.TopicsPrefix(prefix))
 	if err != nil {
-		c.t.Fatal("kcfgtest: ", err)
+		c.t.Fatal("kcfgtest:", err)
 	}
 	if _, err := adm.Setup(context.Background(), admin.Setup{Interval: syncInterval}); err != nil {
-		c.t.Fatal("kcfgtest: ", err)
+		c.t.Fatal("kcfgtest:", err)
 	}
 	c.admins[prefix] = adm
 	return adm

@@ -34,7 +34,7 @@ func (c *Cluster) Report(cl *kgo.Client) *pushconfig.Report {
 		}
 		reports, err := adm.Reports(context.Background())
 		if err != nil {
-			c.t.Fatal("kcfgtest: ", err)
+			c.t.Fatal("kcfgtest:", err)
 		}
 		for _, r := range reports.Clients {
 			if r.Instance == s.Instance {
@@ -49,8 +49,8 @@ func (c *Cluster) Report(cl *kgo.Client) *pushconfig.Report {
 
 // Override sets an override for the client's user and client ID, makes the client sync, and returns
 // the override's state. A pending override takes effect with the next request that carries the value.
-// An empty value removes the override. If the client cannot receive the override, Override fails the
-// test.
+// An empty value removes the override, and the result is then usually zero. If the client cannot
+// receive the override, Override fails the test.
 func (c *Cluster) Override(cl *kgo.Client, key, value string) pushconfig.Override {
 	c.t.Helper()
 	agent := c.agentOf(cl)
@@ -59,11 +59,11 @@ func (c *Cluster) Override(cl *kgo.Client, key, value string) pushconfig.Overrid
 	alteration := admin.Alteration{Delete: []string{key}}
 	if value != "" {
 		if !before.Polls {
-			c.t.Fatal("kcfgtest: the client accepts no overrides: ", cmp.Or(before.DisabledReason, errOnlyReports))
+			c.t.Fatal("kcfgtest: the client accepts no overrides:", cmp.Or(before.DisabledReason, errOnlyReports))
 		}
 		n, err := dynconfig.Parse(key, value)
 		if err != nil {
-			c.t.Fatal("kcfgtest: ", err)
+			c.t.Fatal("kcfgtest:", err)
 		}
 		value = dynconfig.Text(key, n) // the client receives acks=-1 as all
 		alteration = admin.Alteration{Set: map[string]string{key: value}}
@@ -75,7 +75,7 @@ func (c *Cluster) Override(cl *kgo.Client, key, value string) pushconfig.Overrid
 	id, _ := cl.OptValue(kgo.ClientID).(string)
 	alteration.Entity = dynconfig.User(cmp.Or(agent.Snapshot().User, "ANONYMOUS")).Client(id)
 	if _, err := adm.AlterOverrides(context.Background(), admin.Change{By: "kcfgtest"}, alteration); err != nil {
-		c.t.Fatal("kcfgtest: ", err)
+		c.t.Fatal("kcfgtest:", err)
 	}
 	var state pushconfig.Override
 	c.syncUntil(agent, failure, func(s probe.Snapshot) bool {
@@ -103,7 +103,7 @@ func (c *Cluster) agentOf(cl *kgo.Client) probe.Agent {
 	}
 	agent := probe.Find(cl)
 	if agent == nil {
-		c.t.Fatal("kcfgtest: the client does not use kcfg, or KCFG_DISABLED=true turns kcfg off; " +
+		c.t.Fatal("kcfgtest: the client does not use kcfg, lacks Cluster.Opts, or KCFG_DISABLED=true turns kcfg off; " +
 			"create the client with Cluster.Opts and client.New, a Plugin or a Reporter with valid options, and unset KCFG_DISABLED")
 	}
 	if agent.Snapshot().RPCOnly {

@@ -65,8 +65,9 @@
 // such as password, token or apikey: key-service:pod-7 is allowed, and password=x is not. See
 // [CheckIdentity] and [CheckName].
 //
-// The same applies to the value of a key whose last word is id, name, application, group, user,
-// username, principal, host, hostname, server or rack, or the plural of one of these words.
+// The same applies to the values of Kafka's keys for such names. A custom key gets this exception if
+// it ends in a word such as id, name, group, user, host or server, and its value contains no equals
+// sign, space or quote.
 //
 // # Limits
 //

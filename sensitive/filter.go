@@ -3,6 +3,7 @@ package sensitive
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 )
 
 // Held describes an entry that [Filter] withheld. It does not contain the value.
@@ -50,8 +51,10 @@ func checkEntry(e Entry) Reason {
 	switch {
 	case e.Key == "client.id" || e.Key == "group.instance.id":
 		kind = clientID
-	case !isSimpleName(e.Value) && holdsName(e.Key): // the kinds agree on simple names, and holdsName is slow
+	case slices.Contains([]string{"group.id", "transactional.id", "application.id", "client.rack"}, e.Key):
 		kind = identity
+	case !isSimpleName(e.Value) && holdsName(e.Key): // the kinds agree on simple names, and holdsName is slow
+		kind = kindByShape(e.Value)
 	}
 	if r := checkText(e.Value, kind); r != NotSensitive {
 		return r

@@ -61,16 +61,39 @@ func TestOnlyClientIDsAndInstanceIDsAreCheckedAsNames(t *testing.T) {
 
 func TestFilterAllowsANameOnlyUnderAKeyThatHoldsNames(t *testing.T) {
 	for _, name := range samples(t, "name") {
-		require.Equal(t, sensitive.ReasonValue, sensitive.CheckValue(name), name)
 		require.Equal(t, sensitive.NotSensitive, sensitive.CheckIdentity(name), name)
 		require.Equal(t, sensitive.NotSensitive, sensitive.CheckName(name), name)
-		for _, key := range []string{"client.id", "group.instance.id", "group.id", "transactional.id", "client.rack", "bootstrap.servers", "DB_USER", "appName", "tenantIDs"} {
+		for _, key := range []string{"client.id", "group.instance.id", "group.id", "transactional.id", "client.rack"} {
 			require.True(t, isSent(key, name), "%s=%s", key, name)
 			require.False(t, isSent(key, "password=x"), key)
 		}
 		for _, key := range []string{"otlp.headers", "host.options", "grid", "7"} {
 			require.False(t, isSent(key, name), "%s=%s", key, name)
 		}
+	}
+}
+
+func TestACustomKeyThatHoldsNamesAllowsANameButNoAssignment(t *testing.T) {
+	const name = "key-service:pod-7"
+	require.Equal(t, sensitive.NotSensitive, sensitive.CheckValue(name))
+	for _, key := range strings.Fields("bootstrap.servers DB_USER appName tenantIDs groupid dbhost service db.address db.addresses client.id.prefix") {
+		require.True(t, isSent(key, name), key)
+		for _, secret := range []string{"https://h/?clientKey=abc", "Server=db;auth=hunter2", "Cookie: sid", `{"vendor-key":"x"}`} {
+			require.False(t, isSent(key, secret), "%s=%s", key, secret)
+		}
+	}
+}
+
+func TestABareColonAssignsOnlyAfterANameAndNotBeforeAPort(t *testing.T) {
+	for value, want := range map[string]bool{
+		"vendor-key:hunter2":                     false,
+		"Authorization:12345678-9abc-4def":       false,
+		"https://h,vendor-key:12345678901234567": false,
+		"auth-db:5432":                           true,
+		"registry/auth-service:v1.2":             true,
+		"/etc/ssl/certs:/usr/share":              true,
+	} {
+		require.Equal(t, want, isSent("options", value), value)
 	}
 }
 
@@ -99,7 +122,7 @@ func TestFilterWithholdsTheSameNamesAsKeysAndInsideValues(t *testing.T) {
 			word := pick(words...) + pick("", "", "", "s")
 			parts = append(parts, pick(word, strings.ToUpper(word), strings.ToUpper(word[:1])+word[1:]))
 		}
-		name := strings.Join(parts, pick(".", "_", "-", "/", "2", ""))
+		name := strings.Join(parts, pick(".", "_", "-", "/", "2", "", ":"))
 		value := fmt.Sprintf(pick("%s=%s", "a=b,%s=%s,c=d", "%s: %s", `{"%s":"%s"}`, "a=b; %s = '%s'"), name, "hunter2")
 		require.Equal(t, isSent(name, "hunter2"), isSent("options", value), value)
 		if isSent(name, "hunter2") {

@@ -1,6 +1,7 @@
 package sensitive
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -121,12 +122,12 @@ func isQuantity(words []string, i int) bool {
 		isOneOf(words[i], "maxtokens", "maxkeys")
 }
 
-// holdsName reports whether the last word of a key says that its value names something, as in group.id,
-// client.rack and bootstrap.servers.
+// nameKey matches a lowercase key whose value names something, such as db.host, groupid and client.id.prefix.
+var nameKey = regexp.MustCompile(`(?:(?:^|[^a-z]|app|client|group)id|name|app|application|client|service|group|user|principal|host|server|address|rack)` +
+	`(?:e?s)?(?:[^a-z]*(?:prefix|suffix))?[^a-z]*$`)
+
 func holdsName(key string) bool {
-	words := strings.FieldsFunc(strings.ToLower(splitCamelCase(strings.TrimRight(key, "sS"))), isNotLowercase)
-	return len(words) > 0 && isOneOf(words[len(words)-1],
-		"id", "name", "application", "group", "user", "username", "principal", "host", "hostname", "server", "rack")
+	return nameKey.MatchString(strings.ToLower(splitCamelCase(strings.Replace(key, "IDs", "Ids", 1))))
 }
 
 func isNotLowercase(r rune) bool { return r < 'a' || r > 'z' }

@@ -24,11 +24,20 @@ const (
 )
 
 // CheckValue returns the reason to withhold a configuration value regardless of its key, or
-// NotSensitive. False positives are possible, such as "Bearer bonds" and "sort.key=id".
-func CheckValue(value string) Reason { return checkText(value, configValue) }
+// NotSensitive. False positives are possible, such as "Bearer bonds" and "sort.key=id". It allows
+// key-service:pod-7, which [Filter] sends only under a key that holds a name, such as db.host.
+func CheckValue(value string) Reason { return checkText(value, kindByShape(value)) }
 
-// CheckIdentity is like [CheckValue] for a group, user, host or application name. It allows names
-// that only resemble an assignment to a sensitive key, such as key-service:pod-7.
+// kindByShape returns the rules for a value that may be a name.
+func kindByShape(value string) textKind {
+	if strings.ContainsAny(value, "= \t\"'") {
+		return configValue
+	}
+	return identity
+}
+
+// CheckIdentity is like [CheckValue] for a group, user, host or application name. It also allows
+// names such as sort.key=id.
 func CheckIdentity(name string) Reason { return checkText(name, identity) }
 
 // CheckName is like [CheckIdentity] for a client ID or group instance ID. It also allows names with a
@@ -181,8 +190,9 @@ func hasAssignment(text string, kind textKind) bool {
 		if value == "" || strings.IndexByte(",;&)]}", value[0]) >= 0 {
 			continue
 		}
-		isSecret := endsWithSecretName(name) || listsSecrets(name, value) || kind == configValue && endsWithSensitiveKey(name, value)
-		if isSecret && !endsHostOrScheme(text, i) {
+		isBareColon := text[i] == ':' && !strings.ContainsAny(text[max(0, i-1):i+2], " \t\"'")
+		isSecret := endsWithSecretName(name) || listsSecrets(name, value) || kind == configValue && endsWithSensitiveKey(name, value, isBareColon)
+		if isSecret && !endsHostOrScheme(text, i, kind) {
 			return true
 		}
 	}
@@ -195,9 +205,17 @@ func listsSecrets(name, value string) bool {
 }
 
 // endsWithSensitiveKey reports whether text ends in a name that [Check] withholds as the key of value.
-func endsWithSensitiveKey(text, value string) bool {
-	before := strings.TrimRightFunc(text, func(r rune) bool { return r > ' ' && r <= '~' && !strings.ContainsRune(`=:,;&?"'`, r) })
+// isBareColon says that only a colon separates the two.
+func endsWithSensitiveKey(text, value string, isBareColon bool) bool {
+	delimiters := `=,;&?"'`
+	if isBareColon {
+		delimiters += ":"
+	}
+	before := strings.TrimRightFunc(text, func(r rune) bool { return r > ' ' && r <= '~' && !strings.ContainsRune(delimiters, r) })
 	key := text[len(before):]
+	if isBareColon && strings.Contains(key, "/") { // an image or a list of paths, such as acme/auth-service:latest
+		return false
+	}
 	typ := String
 	if quantityValue.MatchString(value) {
 		typ = Int
@@ -231,11 +249,19 @@ func endsWithSecretName(text string) bool {
 		inQuery && slices.Contains([]string{"key", "auth", "code"}, name)
 }
 
-var leadingPort = regexp.MustCompile(`^:[0-9]+(?:[\s[:punct:]]|$)`)
+var (
+	leadingNumber = regexp.MustCompile(`^:[0-9]+(?:[\s[:punct:]]|$)`)
+	leadingPort   = regexp.MustCompile(`^:[0-9]{1,5}(?:[\s[:punct:]]|$)`)
+)
 
 // endsHostOrScheme reports whether text[i] is the colon after a host name or URL scheme, as in token:9092
-// or secret://vault/x. Such a colon is not an assignment, even if the name suggests a secret.
-func endsHostOrScheme(text string, i int) bool {
+// or secret://vault/x. Such a colon is not an assignment, even if the name suggests a secret. In a name,
+// any number may follow the colon.
+func endsHostOrScheme(text string, i int, kind textKind) bool {
+	port := leadingNumber
+	if kind == configValue {
+		port = leadingPort
+	}
 	quoted := i > 0 && !isAlnum(text[i-1])
-	return !quoted && (strings.HasPrefix(text[i:], "://") || leadingPort.MatchString(text[i:]))
+	return !quoted && (strings.HasPrefix(text[i:], "://") || port.MatchString(text[i:]))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"time"
 
@@ -280,7 +281,9 @@ func (s session) redact(ctx context.Context, entity configEntity, changes []plan
 		if at := slices.IndexFunc(knownKeys, hasKey); at >= 0 {
 			isSensitive = knownKeys[at].Sensitive
 		}
-		isSensitive = isSensitive || sensitive.Check(c.Key, sensitive.String) != sensitive.NotSensitive
+		// The name of a listener, such as sasl_ssl, says nothing about the value.
+		key := listenerPrefix.ReplaceAllString(c.Key, "")
+		isSensitive = isSensitive || sensitive.Check(key, sensitive.String) != sensitive.NotSensitive
 		c.Now = redactValue(c.Now, isSensitive)
 		c.Then = redactValue(c.Then, isSensitive)
 		at := slices.IndexFunc(described, hasKey)
@@ -290,6 +293,8 @@ func (s session) redact(ctx context.Context, entity configEntity, changes []plan
 	}
 	return nil
 }
+
+var listenerPrefix = regexp.MustCompile(`^listener\.name\.[^.]+\.`)
 
 // redactValue checks values as names, because Kafka's own keys can list clients, as in
 // match=client_id=key-service:pod-7.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -28,6 +29,16 @@ func TestBrokerConfigPlansRedactSensitiveValuesInEveryFormat(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestAListenersNameDoesNotMakeItsConfigsSensitive(t *testing.T) {
+	const key = "listener.name.sasl_ssl.max.connections"
+	changes := []plannedChange{{}}
+	changes[0].Key = key
+	changes[0].Then = new("100")
+	broker := configEntity{{Type: "broker", Name: new("0")}}
+	require.NoError(t, session{}.redact(t.Context(), broker, changes, []configEntry{{Key: key}}))
+	assert.Equal(t, "100", *changes[0].Then)
 }
 
 func TestRedactValueKeepsAClientID(t *testing.T) {

@@ -36,7 +36,8 @@ func (c *Cluster) Report(cl *kgo.Client) *pushconfig.Report {
 		if err != nil {
 			c.t.Fatal("kcfgtest:", err)
 		}
-		for _, r := range reports.Clients {
+		for i := range reports.Clients {
+			r := &reports.Clients[i]
 			if r.Instance == s.Instance {
 				report = &r.Report
 				return true

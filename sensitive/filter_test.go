@@ -76,7 +76,7 @@ func TestFilterAllowsANameOnlyUnderAKeyThatHoldsNames(t *testing.T) {
 func TestACustomKeyThatHoldsNamesAllowsANameButNoAssignment(t *testing.T) {
 	const name = "key-service:pod-7"
 	require.Equal(t, sensitive.NotSensitive, sensitive.CheckValue(name))
-	for _, key := range strings.Fields("bootstrap.servers DB_USER appName tenantIDs groupid dbhost service db.address db.addresses client.id.prefix") {
+	for key := range strings.FieldsSeq("bootstrap.servers DB_USER appName tenantIDs groupid dbhost service db.address db.addresses client.id.prefix") {
 		require.True(t, isSent(key, name), key)
 		for _, secret := range []string{"https://h/?clientKey=abc", "Server=db;auth=hunter2", "Cookie: sid", `{"vendor-key":"x"}`} {
 			require.False(t, isSent(key, secret), "%s=%s", key, secret)

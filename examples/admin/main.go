@@ -51,7 +51,8 @@ func run(ctx context.Context, brokers string) error {
 		return err
 	}
 	seen := make(map[dynconfig.Entity]bool)
-	for _, r := range reports.Clients {
+	for i := range reports.Clients {
+		r := &reports.Clients[i]
 		entity := dynconfig.User(r.User).Client(r.ClientID)
 		if acks, _ := r.Config(dynconfig.Acks); acks != "1" || seen[entity] {
 			continue

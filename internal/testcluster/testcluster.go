@@ -123,9 +123,10 @@ func (c *Cluster) Reports(clientID string) (reports []admin.ClientReport) {
 	c.T.Helper()
 	all, err := c.Admin.Reports(c.T.Context())
 	require.NoError(c.T, err)
-	for _, r := range all.Clients {
+	for i := range all.Clients {
+		r := &all.Clients[i]
 		if r.ClientID == clientID {
-			reports = append(reports, r)
+			reports = append(reports, *r)
 		}
 	}
 	return reports

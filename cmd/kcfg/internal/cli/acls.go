@@ -161,7 +161,8 @@ func (a *app) warnAboutDeniedUsers(ctx context.Context, s session, first []admin
 		granted[acl.Principal] = true
 	}
 	reports, _ := s.Reports(ctx) // the reports only add user names to the warning
-	for _, c := range reports.Clients {
+	for i := range reports.Clients {
+		c := &reports.Clients[i]
 		if c.User != "" && !granted["User:"+c.User] {
 			deniedUsers["User:"+c.User] = true
 		}

@@ -103,7 +103,8 @@ func (p *planView) countMembers(ctx context.Context, s session, state *clusterSt
 		p.Groups[i].Members = max(p.Groups[i].Members, members[p.Groups[i].Name])
 	}
 	// Subtract the members that report, which leaves the members that do not.
-	for _, c := range state.clients {
+	for i := range state.clients {
+		c := &state.clients[i]
 		members[c.Group]--
 	}
 	for _, n := range members {

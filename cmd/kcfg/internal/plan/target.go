@@ -35,8 +35,9 @@ func (r *Request) users(clients []admin.ClientReport) ([]string, error) {
 		return []string{*r.User}, nil
 	}
 	var users []string
-	for _, c := range clients {
-		if c.User != "" && r.selectsID(&c) {
+	for i := range clients {
+		c := &clients[i]
+		if c.User != "" && r.selectsID(c) {
 			users = append(users, c.User)
 		}
 	}
@@ -58,11 +59,12 @@ func (r *Request) selectsID(c *admin.ClientReport) bool {
 // noUserError explains why the reports name no user for the request.
 func (r *Request) noUserError(clients []admin.ClientReport) error {
 	var ids []string
-	for _, c := range clients {
+	for i := range clients {
+		c := &clients[i]
 		switch {
-		case r.selectsID(&c) && c.Withheld.User != "":
+		case r.selectsID(c) && c.Withheld.User != "":
 			return errors.New("the matching clients withhold their user name; add --user")
-		case r.selectsID(&c):
+		case r.selectsID(c):
 			return errors.New("the matching clients report no user. " + fleet.UnknownUser)
 		case c.Withheld.ClientID == "":
 			ids = append(ids, output.Quote(c.ClientID))
@@ -83,12 +85,13 @@ func CheckTarget(e dynconfig.Entity, clients []admin.ClientReport) []Objection {
 	id, hasID := e.ClientID()
 	var names []string
 	var note string
-	for _, c := range clients {
+	for i := range clients {
+		c := &clients[i]
 		switch {
-		case mayMatch(&c, e):
+		case mayMatch(c, e):
 			note = cmp.Or(note, "A client that withholds its user or client ID may still match.")
 		case c.User == "":
-			if c.Withheld.User == "" && (!hasID || hasClientID(&c, id)) {
+			if c.Withheld.User == "" && (!hasID || hasClientID(c, id)) {
 				note = fleet.UnknownUser
 			}
 		case !hasID:

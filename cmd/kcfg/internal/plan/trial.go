@@ -28,13 +28,14 @@ func trialEnds(cluster *Cluster, changed []dynconfig.Override) (out []TrialEnd) 
 	after := cluster.overridesWith(changed, false)
 	times := cluster.decisionTimes(after)
 	counts := make(map[TrialEnd]int)
-	for _, c := range cluster.Clients {
-		if !slices.ContainsFunc(changed, func(o dynconfig.Override) bool { return matches(&c, o.Entity) }) {
+	for i := range cluster.Clients {
+		c := &cluster.Clients[i]
+		if !slices.ContainsFunc(changed, func(o dynconfig.Override) bool { return matches(c, o.Entity) }) {
 			continue
 		}
 		for i, at := range times[1:] {
-			nextStates := decide(&c, after, at).States
-			for _, current := range decide(&c, after, times[i]).States {
+			nextStates := decide(c, after, at).States
+			for _, current := range decide(c, after, times[i]).States {
 				// If no override remains for the key, the client returns to its configured value.
 				if to := cmp.Or(findOverride(nextStates, current.Key), &pushconfig.Override{InForce: current.Own}).InForce; to != current.InForce {
 					counts[TrialEnd{At: at, Key: current.Key, From: current.InForce, To: to}]++

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -62,6 +63,28 @@ func TestClientReceivesAChangeAfterEmptyFetches(t *testing.T) {
 		require.Empty(t, polledAcks(t, cl))
 		empty.Store(false)
 		assert.Equal(t, "1", polledAcks(t, cl))
+	})
+}
+
+func TestALeaderThatLagsIsNotTakenForARecreatedTopic(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t, kfake.NumBrokers(1), kfake.MaxVersions(kversion.V2_8_0())).Setup(admin.Setup{})
+		c.Override(dynconfig.Acks, "1")
+		earlierEnd := endOffset(c, overridesTopic)
+		c.Override(dynconfig.Acks, "all")
+		cl := c.Client(nil)
+		require.Equal(t, "all", polledAcks(t, cl))
+
+		var offsets []int64
+		c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			offsets = append(offsets, r.(*kmsg.FetchRequest).Topics[0].Partitions[0].FetchOffset)
+			resp := r.ResponseKind().(*kmsg.FetchResponse)
+			resp.Topics = []kmsg.FetchResponseTopic{{Topic: overridesTopic, Partitions: []kmsg.FetchResponseTopicPartition{{HighWatermark: earlierEnd, LastStableOffset: earlierEnd}}}}
+			return resp, nil, true
+		})
+		require.ErrorIs(t, cl.Refresh(t.Context()), kerr.OffsetNotAvailable)
+		assert.NotContains(t, offsets, int64(0), "the client must not start over")
 	})
 }
 

@@ -36,8 +36,11 @@ func (c *cursor) read(ctx context.Context, leader *broker, t *topic, partition i
 		if err != nil {
 			return err
 		}
-		if verify && (f.end < c.next || len(f.batches) > 0 && f.batches[0] != c.last) {
+		if verify && len(f.batches) > 0 && f.batches[0] != c.last {
 			return t.requestError("Fetch", kerr.OffsetOutOfRange)
+		}
+		if verify && f.end < c.next {
+			return c.shorterPartitionError(ctx, leader, t, partition)
 		}
 		if f.next > c.next {
 			add(slices.DeleteFunc(f.records, func(r *kgo.Record) bool { return r.Offset < c.next }), f.skipErr)
@@ -51,6 +54,19 @@ func (c *cursor) read(ctx context.Context, leader *broker, t *topic, partition i
 	}
 	c.end = c.next
 	return nil
+}
+
+// shorterPartitionError returns the error for a Fetch whose end is before the cursor. Either the topic was
+// recreated, or a new leader has yet to catch up. Unlike Fetch, ListOffsets fails in the second case (KIP-207).
+func (c *cursor) shorterPartitionError(ctx context.Context, leader *broker, t *topic, partition int32) error {
+	end, err := offsetAt(ctx, leader, t, partition, latest)
+	switch {
+	case err != nil:
+		return err
+	case end < c.next:
+		return t.requestError("Fetch", kerr.OffsetOutOfRange)
+	}
+	return t.requestError("Fetch", kerr.OffsetNotAvailable)
 }
 
 // advance moves the cursor past the batches that f has consumed.

@@ -126,7 +126,8 @@ func cause(err error) string {
 		return "the user needs " + denied.Operation + " on " + denied.Resource
 	}
 	if notSetUp, ok := errors.AsType[*cfgerrors.NotSetUpError](err); ok {
-		return errtext.Message(notSetUp)
+		problem, _, _ := strings.Cut(errtext.Message(notSetUp), "; run ") // a report outlives the advice
+		return problem
 	}
 	if errors.Is(err, control.ErrNoUser) {
 		return control.ErrNoUser.Error()

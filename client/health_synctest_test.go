@@ -267,6 +267,19 @@ func TestUnsupportedPollRPCDoesNotDelayThePollOfTheTopics(t *testing.T) {
 	})
 }
 
+func TestAReportOmitsAdviceThatARestoreOutdates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{})
+		require.NoError(t, c.DeleteTopic(overridesTopic))
+		var problem atomic.Value
+		cl := c.Client(nil, client.WithHooks(client.Hooks{Reported: func(_ context.Context, r *pushconfig.Report) { problem.Store(r.PollProblem) }}))
+		require.NoError(t, cl.Refresh(t.Context()))
+		synctest.Wait()
+		require.ErrorContains(t, cl.Status().PollErr, "run kcfg restore")
+		assert.Regexp(t, "it does not exist$", problem.Load())
+	})
+}
+
 func TestRevokedReadNamesTheACL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newSecuredCluster(t)

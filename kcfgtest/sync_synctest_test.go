@@ -152,7 +152,7 @@ func TestImpossibleCallsFailAtOnce(t *testing.T) {
 		opts func(*testing.T, *kcfgtest.Cluster) []kgo.Opt
 		want string
 	}{
-		"no kcfg":            {report, []kgo.Hook{}, nil, "does not use kcfg, or KCFG_DISABLED=true"},
+		"no kcfg":            {report, []kgo.Hook{}, nil, "does not use kcfg, lacks Cluster.Opts, or KCFG_DISABLED=true"},
 		"invalid option":     {report, client.NewReporter(client.Principal("")), nil, "valid options"},
 		"closed":             {func(c *kcfgtest.Cluster, cl *kgo.Client) { cl.Close(); c.Report(cl) }, newPlugin(t), nil, "closed"},
 		"no reports":         {report, newPlugin(t, client.DisableConfigsPush()), nil, "DisableConfigsPush"},

@@ -139,7 +139,7 @@ func (s *Session) NoOverridesReason() error {
 	case r.overridesDenied:
 		return cfgerrors.WithOperation(cfgerrors.FromCode(kerr.TopicAuthorizationFailed.Code, ""), "Read", "topic "+name)
 	}
-	return &cfgerrors.NotSetUpError{Topic: name, Reason: "it does not exist; unless the cluster is meant only for reports, " + restoreOrSetup, Missing: true}
+	return &cfgerrors.NotSetUpError{Topic: name, Reason: "it does not exist; " + restoreOrSetup + ", unless the cluster is meant only for reports", Missing: true}
 }
 
 // LastChangeTime returns the local time at which the broker stored the latest change that PollOverrides has

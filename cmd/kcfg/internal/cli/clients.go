@@ -42,7 +42,11 @@ func clientsTable(t *output.Table, directory fleet.Directory, all []*fleet.Clien
 	for _, c := range all {
 		var overrides []string
 		for _, o := range c.Overrides {
-			overrides = append(overrides, fmt.Sprintf("%s=%s %s", o.Key, cmp.Or(o.Value, o.Own), o.State))
+			text := fmt.Sprintf("%s=%s %s", o.Key, cmp.Or(o.Value, o.Own), o.State)
+			if fleet.IsUnconfirmed(o) {
+				text += " (unconfirmed)"
+			}
+			overrides = append(overrides, text)
 		}
 		t.Row(directory[c].Name, reportedCell(&c.ClientID, c.Withheld.ClientID), reportedCell(c.User, c.Withheld.User), reportedCell(c.Group, c.Withheld.Group),
 			c.Kind, c.Software, reportedCell(c.Host, c.Withheld.Host), formatTime(c.Since), formatTime(c.At), clientState(c),

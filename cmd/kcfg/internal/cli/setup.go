@@ -136,7 +136,7 @@ func withReportsOnlyHint(err error) error {
 
 // printClientDelay explains why clients do not appear as soon as their topics and ACLs exist.
 func (a *app) printClientDelay() error {
-	const text = "Running clients pick up new topics and ACLs within one interval, 5 minutes by default."
+	const text = "Running clients pick up new topics and ACLs within the interval that they last read, or else 5 minutes."
 	if !a.printer.IsTable() {
 		a.warn(text)
 		return nil

@@ -143,7 +143,7 @@ func (v *rolloutView) text() string {
 	}
 	line += fmt.Sprintf("applied by %d of %s", v.Applied, pluralize(v.Clients, "client"))
 	if v.Unconfirmed > 0 {
-		line += fmt.Sprintf("; %d unconfirmed until restarted", v.Unconfirmed)
+		line += fmt.Sprintf("; %d unconfirmed (see kcfg show)", v.Unconfirmed)
 	}
 	for _, state := range slices.Sorted(maps.Keys(v.Others)) {
 		line += fmt.Sprintf("; %d %s", v.Others[state], state)
@@ -212,7 +212,7 @@ func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, sele
 
 var (
 	errNoReportsTopic = errors.New(`client status is unavailable because this cluster has no reports topic; run "kcfg setup"`)
-	errPending        = errors.New(`an override is still pending on some clients; run "kcfg status --watch" to wait`)
+	errPending        = errors.New(`an override is still pending on some clients; run "kcfg status --watch" to wait, unless the reason asks for a restart or a fix`)
 )
 
 // watchTimeout returns how long the slowest client may need to apply a change, plus a margin of one minute.

@@ -73,9 +73,11 @@ func TestStatusShowsAnUnconfirmedSessionTimeoutUntilTheClientRestarts(t *testing
 		}
 		const unconfirmed = "applied by 1 of 1 client; 1 unconfirmed"
 		cl := start()
+		assert.Contains(fx, fx.mustRunLine("alter --user alice --set session.timeout.ms=60000 --for 1h --dry-run"), "and again after the trial")
 		out := fx.mustRun(splitArgs("alter --user alice --set session.timeout.ms=60000 --yes --watch")...)
 		assert.Contains(fx, out, "Warning: restart 1 client")
 		assert.Contains(fx, out, unconfirmed)
+		assert.Contains(fx, fx.mustRun("clients"), "60000 applied (unconfirmed)")
 
 		cl.Close()
 		cl = start()
@@ -87,6 +89,24 @@ func TestStatusShowsAnUnconfirmedSessionTimeoutUntilTheClientRestarts(t *testing
 		start()
 		assert.Contains(fx, fx.mustRun("status"), "No override is in effect.")
 	}, kfake.MaxVersions(kversion.V3_3_0()))
+}
+
+func TestPlansLookAheadToTheRestartThatAnOldBrokerNeeds(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user alice --set consumer_byte_rate=1000 -y")
+		fx.produceReports(newReport("1", func(r *pushconfig.Report) {
+			r.Limits.FirstSessionMillis = 45000
+			r.Limits.FixedSession = true
+			r.Limits.StaticMember = true
+		}))
+		plan := fx.mustRunLine("alter --user alice --set session.timeout.ms=10000 --dry-run")
+		assert.Contains(fx, plan, "user alice has a quota")
+		assert.Contains(fx, plan, "Keep a static member stopped")
+
+		backup := fx.writeTempFile("version: 1\ncluster: kfake\noverrides:\n- {user: alice, key: session.timeout.ms, value: 60000}\n")
+		assert.Contains(fx, fx.mustRun("restore", backup, "--dry-run", "--interval", "5m"), "Warning: restart 1 client")
+	})
 }
 
 func TestCheckNamesTheOverrideThatCausesAViolation(t *testing.T) {

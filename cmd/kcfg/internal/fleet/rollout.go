@@ -136,7 +136,7 @@ func (r *Rollout) add(c *Client, k *KeyState) {
 	r.States[k.State]++
 	r.LastPoll = latest(r.LastPoll, k.NextPoll)
 	r.countEffective(k.InForce)
-	if isUnconfirmed(k.Override) {
+	if IsUnconfirmed(k.Override) {
 		r.Unconfirmed++
 	}
 	if k.State == pushconfig.Applied {

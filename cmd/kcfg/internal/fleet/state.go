@@ -67,7 +67,7 @@ func (s *Scope) keyStates(r *admin.ClientReport) []KeyState {
 		k := KeyState{Override: reported, Desired: reported.InForce, Source: s.reportedSource(&r.Report, reported)}
 		if overridesKnown {
 			// A client that reported pending may have started to send the value since.
-			unconfirmed := reported.Value == "" && isUnconfirmed(reported)
+			unconfirmed := reported.Value == "" && IsUnconfirmed(reported)
 			if reported.InForce == reported.Own && reported.State != pushconfig.Pending && !unconfirmed {
 				continue
 			}
@@ -86,8 +86,8 @@ func (s *Scope) keyStates(r *admin.ClientReport) []KeyState {
 	return states
 }
 
-// isUnconfirmed reports whether a client has applied a session timeout that its coordinator may ignore.
-func isUnconfirmed(o pushconfig.Override) bool {
+// IsUnconfirmed reports whether a client has applied a session timeout that its coordinator may ignore.
+func IsUnconfirmed(o pushconfig.Override) bool {
 	return o.Key == dynconfig.SessionTimeout && o.State == pushconfig.Applied && o.Reason != ""
 }
 
@@ -171,7 +171,7 @@ func (k *KeyState) markNotPolled(r *admin.ClientReport) {
 
 // CannotPollReason is the reason of a pending override on a client that reports a PollProblem.
 func CannotPollReason(r *pushconfig.Report) string {
-	return "the client cannot poll for overrides: " + r.PollProblem
+	return "the client cannot poll for overrides: " + r.PollProblem + " (as last reported; it retries once per interval)"
 }
 
 // isIdle reports whether a client still reported pending when an active client would have sent the

@@ -62,6 +62,8 @@ type Client struct {
 	Withheld pushconfig.Withheld `json:"withheld,omitzero"`
 
 	before, after *admin.ClientReport // the client's report before and after the change, with all overrides
+	// oldValue and newValue are Now and InForce as they would be if the coordinator followed every change.
+	oldValue, newValue string
 }
 
 // accepts reports whether the client applies the value, as soon as it can poll.
@@ -108,8 +110,8 @@ func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 		}
 	}
 	p.Notes = compressionNotes(changed)
-	p.addRestartNote()
 	p.addTimes(cluster)
+	p.addRestartNote()
 	p.addGroups()
 	return p
 }
@@ -156,6 +158,7 @@ func (p *Plan) addClient(before, after *admin.ClientReport) (hasChanges bool) {
 		p.Clients = append(p.Clients, Client{
 			ClientID: before.ClientID, Instance: before.Instance, Group: before.Group, Withheld: before.Withheld,
 			Now: dynconfig.Enforced(before.Limits, *old).InForce, Override: state, before: before, after: after,
+			oldValue: old.InForce, newValue: next.InForce,
 		})
 	}
 	return hasChanges
@@ -164,14 +167,25 @@ func (p *Plan) addClient(before, after *admin.ClientReport) (hasChanges bool) {
 // addRestartNote warns of the clients whose coordinator may ignore the new session timeout.
 func (p *Plan) addRestartNote() {
 	n := 0
+	hasStatic := false
 	for _, c := range p.Clients {
 		if c.Key == dynconfig.SessionTimeout && c.accepts() && c.Reason != "" && c.before.PollProblem == "" {
 			n++
+			hasStatic = hasStatic || c.before.Limits.StaticMember
 		}
 	}
-	if n > 0 {
-		p.Notes = append(p.Notes, "Warning: restart "+countClients(n)+" after the change. These brokers may keep the session timeout with which a member first joined.")
+	if n == 0 {
+		return
 	}
+	note := "Warning: restart " + countClients(n) + " after the change"
+	if !p.End.IsZero() {
+		note += ", and again after the trial"
+	}
+	note += ". Regardless of the times above, these brokers may keep the session timeout with which a member first joined."
+	if hasStatic {
+		note += " Keep a static member stopped until its session expires."
+	}
+	p.Notes = append(p.Notes, note)
 }
 
 func (p *Plan) addTimes(cluster *Cluster) {

@@ -29,8 +29,8 @@ func (p *Plan) ShortensSession() bool {
 }
 
 func shortensSession(c Client) bool {
-	before, _ := strconv.Atoi(c.Now)
-	after, _ := strconv.Atoi(c.InForce)
+	before, _ := strconv.Atoi(c.oldValue)
+	after, _ := strconv.Atoi(c.newValue)
 	return c.Key == dynconfig.SessionTimeout && after < before
 }
 

@@ -26,13 +26,14 @@ func NewRestore(cluster *Cluster) Plan {
 		}
 		p.addClient(withAcceptedValues(c), predict(c, p.changed, cluster.Now))
 	}
-	p.Clients = slices.DeleteFunc(p.Clients, func(c Client) bool { return c.Now != "" && c.Now == c.InForce })
+	p.Clients = slices.DeleteFunc(p.Clients, func(c Client) bool { return c.oldValue != "" && c.oldValue == c.newValue })
 	instances := make(map[string]bool)
 	for _, c := range p.Clients {
 		instances[c.Instance] = true
 	}
 	p.affected = len(instances) + p.Uncertain
 	p.addTimes(cluster)
+	p.addRestartNote()
 	p.addGroups()
 	return p
 }

@@ -94,12 +94,16 @@ func TestCheckFailsForAnIncompleteLog(t *testing.T) {
 func TestCheckWarnsAboutAnEmptyRulesFile(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		file := filepath.Join(t.TempDir(), "rules.yaml")
-		for text, empty := range map[string]bool{"": true, "# rules\n": true, "owners: [{name: a, clients: [b]}]": false} {
+		for text, empty := range map[string]bool{"": true, "# rules\n": true, "{}": true, "owners: [{name: a, clients: [b]}]": false} {
 			require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 			r := fx.run("check", "testdata/producer.properties", "--rules", file)
 			assert.Equal(t, exitViolation, r.code)
 			assert.Equal(t, empty, strings.Contains(r.err, "is empty; using the built-in rules"), r.err)
 		}
+		require.NoError(t, os.WriteFile(file, []byte("---\n"), 0o600))
+		r := fx.run("check", "testdata/producer.properties", "--rules", file)
+		assert.Contains(t, r.err, "rules.yaml:")
+		assert.NotContains(t, r.err, "using the built-in rules")
 	})
 }
 

@@ -73,11 +73,14 @@ func (a *app) readRules(file string) (*rules.Set, string, error) {
 			return nil, "", err
 		}
 		name, text = file, content
-		var document any
-		if yaml.Unmarshal([]byte(text), &document) == nil && document == nil {
-			a.warn("%s is empty; using the built-in rules", output.Quote(file))
-		}
 	}
 	set, err := rules.Parse(name, text)
-	return set, text, err
+	if err != nil {
+		return nil, "", err
+	}
+	var sections map[string]any
+	if yaml.Unmarshal([]byte(text), &sections) == nil && len(sections) == 0 {
+		a.warn("%s is empty; using the built-in rules", output.Quote(file))
+	}
+	return set, text, nil
 }

@@ -6,6 +6,7 @@
 //	lines.go       streams the log through the stages below
 //	unwrap.go      removes prefixes, quoting and, with json.go, JSON
 //	log.go         recognizes the blocks that clients log at startup
+//	fragment.go    tells a block without a heading from the application's own output
 //	suffix.go      removes the text that follows each value
 //	envelope.go    summarizes the text around a heading
 //	clients.go     tells restarts from different clients, and validates values

@@ -99,6 +99,11 @@ func TestPropertiesAreInterpretedAsByTheirLibrary(t *testing.T) {
 
 // javaBlock returns the block that a Java client logs at startup, with the given extra entries.
 func javaBlock(class, id, entries string) string {
+	for _, required := range []string{"acks = -1", "retries = 99"} {
+		if key, _, _ := strings.Cut(required, " "); class == "Producer" && !strings.Contains(entries, key) {
+			entries += "\n\t" + required
+		}
+	}
 	return "09:00:00.1 INFO " + class + "Config values: \n\t" + entries + "\n\tclient.id = " + id + "\n\tssl.provider = null\n\n"
 }
 
@@ -120,7 +125,7 @@ func TestLogIsReadWithCommonLinePrefixes(t *testing.T) {
 	} {
 		assert.Equal(t, "durable-writes", describeResult(text, o), text)
 	}
-	assert.Contains(t, describeResult("\tacks = 1\n"+good, o), "line 1: the log begins inside a block")
+	assert.Contains(t, describeResult("\tssl.provider = null\n"+good, o), "line 1: the log begins inside a block")
 	assert.Equal(t, "line 1: this setting belongs to no block, so it is not checked", describeResult("  acks = 1\n"+good, o))
 	assert.Equal(t, "java-without-known-faults", describeResult(good+"INFO Kafka version: 3.9.1", o))
 	assert.Contains(t, describeResult(strings.Split(good, "\tssl")[0], o), "line 1: this block is cut off")

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -31,6 +30,7 @@ type clientSet struct {
 	count          int                   // the number of blocks passed to keep
 	size           int
 	lateKeys       []string // the keys after javaLastPart that the rules use
+	requiredKeys   []string // those of alwaysLoggedKeys that can make the check fail
 	strayLine      int      // the first line with an entry that may be the application's own output
 	hasHeading     bool
 	mergedFromLine int    // the line of the first block that was dropped because of mergeAfter
@@ -70,13 +70,16 @@ func (s *clientSet) add(b *block) error {
 		}
 	}
 	if b.library == java {
-		b.complete = !b.headless && s.reachesEnd(b)
+		b.complete = !b.headless && s.reachesEnd(b) && !s.hasGap(b)
 	}
 	switch {
 	case b.kind == 0:
 		return nil
-	case b.headless && !b.recognized && (!b.hasTab || !s.hasHeading):
-		s.strayLine = cmp.Or(s.strayLine, b.line)
+	case b.isStray(s.hasHeading):
+		if b.indented && (s.strayLine == 0 || b.line < s.strayLine) {
+			s.strayLine = b.line
+		}
+		s.spare = b
 		return nil
 	case s.options.Kind != 0 && !s.options.Kind.Overlaps(b.kind):
 		s.excludedByKind = true
@@ -95,6 +98,12 @@ func (s *clientSet) add(b *block) error {
 func (s *clientSet) reachesEnd(b *block) bool {
 	isMissing := func(key string) bool { return key > b.lastKey && pushconfig.KindsOf(key).Overlaps(b.kind) }
 	return b.lastKey >= javaLastPart && !slices.ContainsFunc(s.lateKeys, isMissing)
+}
+
+// hasGap reports whether the block of a Java producer or consumer lacks a required key.
+func (s *clientSet) hasGap(b *block) bool {
+	kind := b.kind & (pushconfig.Producer | pushconfig.Consumer)
+	return slices.ContainsFunc(s.requiredKeys, func(key string) bool { return b.index(key) < 0 && pushconfig.KindsOf(key).Overlaps(kind) })
 }
 
 // partial reports whether a part of the block is known to be missing. librdkafka logs only the keys that are
@@ -188,10 +197,9 @@ func isIdentityKey(key string) bool {
 	return false
 }
 
-// restarts reports whether b is a complete restart of a partial or concurrent block. Such blocks have
-// their own identity, so keep does not replace them.
-func (b *block) restarts(old *block) bool {
-	if b.partial() || b.concurrent || b.library != old.library || b.source != old.source || b.prefix != old.prefix || !b.kind.Overlaps(old.kind) {
+// succeeds reports whether b is a complete block that can be a later run of the client of old.
+func (b *block) succeeds(old *block) bool {
+	if b.partial() || b.library != old.library || b.source != old.source || b.prefix != old.prefix || !b.kind.Overlaps(old.kind) {
 		return false
 	}
 	sameEnvelope := b.envelope.checksum == old.envelope.checksum
@@ -202,15 +210,29 @@ func (b *block) restarts(old *block) bool {
 	return sameEnvelope && !b.envelope.predates(&old.envelope) && !slices.ContainsFunc(old.entries, differs)
 }
 
+// findRestart returns the block that replaces a partial or concurrent block, or nil. Such blocks have their
+// own identity, so keep does not replace them.
+func findRestart(old *block, later []*keptBlock) *keptBlock {
+	i := slices.IndexFunc(later, func(b *keptBlock) bool { return !b.concurrent && b.succeeds(old) })
+	if i >= 0 && old.concurrent && old.library == java {
+		// That block restarts the first client with this ID. The second is alive until it is logged again.
+		later = later[i+1:]
+		i = slices.IndexFunc(later, func(b *keptBlock) bool { return b.concurrent && b.succeeds(old) })
+	}
+	if i < 0 {
+		return nil
+	}
+	return later[i]
+}
+
 // currentBlocks returns the kept blocks in log order, without those that a later block restarts.
 func (s *clientSet) currentBlocks() (current []*keptBlock) {
 	all := slices.SortedFunc(maps.Values(s.kept), func(a, b *keptBlock) int { return a.order - b.order })
 	for i, old := range all {
 		if !old.anonymous() && (old.partial() || old.concurrent && old.library == java) {
-			later := all[i+1:]
-			if j := slices.IndexFunc(later, func(b *keptBlock) bool { return b.restarts(old.block) }); j >= 0 {
-				if !later[j].sameEntries(old.block) {
-					later[j].replacedLine = max(later[j].replacedLine, old.line)
+			if restart := findRestart(old.block, all[i+1:]); restart != nil {
+				if !restart.sameEntries(old.block) {
+					restart.replacedLine = max(restart.replacedLine, old.line)
 				}
 				continue
 			}
@@ -251,9 +273,6 @@ func (s *clientSet) toFile() (*File, error) {
 		return nil, fmt.Errorf("this log has no %s configuration; remove --kind to check its other clients", s.options.Kind)
 	}
 	f := new(File)
-	if !s.hasHeading && strings.EqualFold(filepath.Ext(s.options.Name), ".properties") {
-		return f, nil // indented properties look like a headless block
-	}
 	for _, b := range s.currentBlocks() {
 		c, err := b.toClient()
 		if err != nil {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -17,11 +18,19 @@ const (
 	javaLastPart      = "socket" // the built-in rules use no key that sorts after this
 	librdkafkaHeading = "Client configuration:"
 	librdkafkaThread  = "[thrd:"
+	grepSeparator     = "--"
 	csvFieldEnd       = `",` // starts the line after a Java block in a CSV field
 
 	// Java logs one of these, depending on its version, if two live clients share a client ID.
 	duplicateIDException = "InstanceAlreadyExistsException: kafka."
 	duplicateIDMessage   = "The mbean of App info"
+
+	// Every version of Java logs a value for these keys, if they apply to the producer or consumer.
+	alwaysLoggedKeys = `acks auto.commit.interval.ms auto.offset.reset batch.size bootstrap.servers buffer.memory check.crcs
+		client.id compression.type connections.max.idle.ms enable.auto.commit fetch.max.wait.ms fetch.min.bytes
+		heartbeat.interval.ms linger.ms max.block.ms max.in.flight.requests.per.connection max.partition.fetch.bytes
+		max.request.size metadata.max.age.ms receive.buffer.bytes reconnect.backoff.ms request.timeout.ms retries
+		retry.backoff.ms security.protocol send.buffer.bytes session.timeout.ms`
 
 	anyKind = pushconfig.Producer | pushconfig.Consumer | pushconfig.Share | pushconfig.Admin
 
@@ -45,13 +54,13 @@ type block struct {
 	started          bool
 	numbered         bool // the prefix has a line number, so only its letters identify the process
 	headless         bool // the heading is missing, so kind has every kind that the keys allow
-	recognized       bool // a headless block is certainly from a client library, and not from the application
+	ended            bool // later entries with this prefix belong to no block, or to a block without a heading
 	indented         bool
-	hasTab           bool // the entries are indented with a tab, as by Java
 	complete         bool // a key from the last part of the block was seen, or the block has ended
 	hasTopicConf     bool // librdkafka may log topic settings after the client settings
 	topicLine        int  // the line of librdkafka's latest topic heading
 	concurrent       bool // the block is known not to be a restart of an earlier client
+	fragment         fragment
 	envelope         envelope
 	suffix           suffix
 	entries          []entry
@@ -78,6 +87,7 @@ func (b *block) value(key string) string {
 // substring would keep a whole chunk of input in memory.
 type recognizer struct {
 	line          int
+	cutLine       int               // the line before the latest cut: 0, or the line of grep's separator
 	keys          map[string]string // Kafka's keys, interned
 	openBlocks    []*block          // oldest first
 	announcements map[string]announcement
@@ -102,12 +112,25 @@ func newRecognizer(o Options) *recognizer {
 			r.clients.lateKeys = append(r.clients.lateKeys, key)
 		}
 	}
+	for key := range strings.FieldsSeq(alwaysLoggedKeys) {
+		canFail := func(rule rules.Rule) bool { return rule.Severity == "error" && rule.Uses(key) }
+		if o.Rules != nil && slices.ContainsFunc(o.Rules.Rules, canFail) {
+			r.clients.requiredKeys = append(r.clients.requiredKeys, key)
+		}
+	}
 	return r
 }
 
 // readLine passes an unwrapped line to the handler for the marker that the line contains.
 func (r *recognizer) readLine(source, line string) {
 	if r.err != nil || len(line) < 2 || line[0] == '#' && !isDigit(line[1]) {
+		return
+	}
+	if line == grepSeparator && source == "" {
+		r.cutLine = r.line
+		for _, b := range r.openBlocks {
+			b.ended = b.started || b.kind == 0
+		}
 		return
 	}
 	if strings.HasPrefix(line, csvFieldEnd) && len(r.openBlocks) > 0 {
@@ -147,13 +170,24 @@ func (r *recognizer) readLine(source, line string) {
 	}
 }
 
-// markConcurrent records that the process's latest client with this ID started while another was alive.
+// markConcurrent records that the process's latest client with this ID started while another was alive. If
+// the prefix matches no block, as when it contains the level or the logger, the source alone decides.
 func (r *recognizer) markConcurrent(source, prefix, id string) {
+	var latest *block
 	for _, b := range slices.Backward(r.openBlocks) {
-		if b.sameProcess(source, prefix) && b.value("client.id") == id {
-			b.concurrent = true
-			return
+		if b.library != java || b.kind == 0 || b.isStray(r.clients.hasHeading) || b.value("client.id") != id {
+			continue
 		}
+		if b.sameProcess(source, prefix) {
+			latest = b
+			break
+		}
+		if latest == nil && b.source == source {
+			latest = b
+		}
+	}
+	if latest != nil {
+		latest.concurrent = true
 	}
 }
 
@@ -241,40 +275,49 @@ func (r *recognizer) readEntry(source, before, value string) {
 	prefix, key := cutKey(before)
 	indented := strings.HasSuffix(prefix, "\t") || strings.HasSuffix(prefix, "  ")
 	if r.keys[key] == "" {
-		// After their ssl.* keys, clients log only transaction.* and value.*, unlike Streams, Connect and brokers.
-		if indented && key > "ssl.u" && !strings.HasPrefix(key, "transaction") {
-			if b := r.findBlock(java, source, stablePrefix(prefix)); b != nil && b.headless && b.lastKey < "value" {
-				b.kind = 0
-			}
+		if r.line == r.cutLine+1 {
+			r.cutLine++ // the next entry still follows the cut
+		}
+		if indented {
+			r.readUnknownKey(source, prefix, key)
 		}
 		return
 	}
-	hasTab := strings.HasSuffix(prefix, "\t")
 	prefix = stablePrefix(prefix)
 	b := r.findBlock(java, source, prefix)
-	if b != nil && b.kind == 0 && key < b.lastKey {
-		b = nil // the other class's block has ended
-	}
 	if b == nil && indented {
 		b = r.findNumberedBlock(source, prefix, key)
 	}
-	if b == nil && !indented {
-		return
+	if b != nil && b.indented && !indented && !b.ended {
+		return // the application's own output
 	}
-	if b == nil {
+	if b != nil && (b.kind == 0 || b.headless) && key < b.lastKey {
+		b.ended = true // in a client's block, addEntry reports the conflict instead
+	}
+	if b == nil || b.ended {
 		b = r.openHeadlessBlock(java, source)
 	}
 	if !b.started {
 		b.started = true
 		b.prefix = prefix
 		b.indented = indented
-		b.hasTab = hasTab
 		if b.numbered {
 			b.prefix = letters(prefix)
 		}
 	}
-	if indented || !b.indented {
-		r.addEntry(b, key, value)
+	r.addEntry(b, key, value)
+}
+
+// readUnknownKey reads an indented entry that no client logs, but another Java class may.
+func (r *recognizer) readUnknownKey(source, prefix, key string) {
+	b := r.findBlock(java, source, stablePrefix(prefix))
+	switch {
+	case b == nil || b.ended:
+	case b.kind == 0 && key > b.lastKey:
+		b.lastKey = strings.Clone(key)
+	case b.headless && b.lastKey < "value" && key > "ssl.u" && !strings.HasPrefix(key, "transaction"):
+		// After their ssl.* keys, clients log only transaction.* and value.*, unlike Streams, Connect and brokers.
+		b.kind = 0
 	}
 }
 
@@ -286,8 +329,10 @@ func (r *recognizer) findNumberedBlock(source, prefix, key string) *block {
 	prefix = letters(prefix)
 	for _, b := range slices.Backward(r.openBlocks) {
 		matches := b.numbered && b.prefix == prefix && key > b.lastKey || !b.started && strings.HasPrefix(letters(b.heading), prefix)
-		if matches && b.library == java && letters(b.source) == source {
+		isSecondEntry := b.fragment.keys == 1 && b.lastLine == r.line-1 && key > b.lastKey && letters(b.prefix) == prefix
+		if (matches || isSecondEntry) && !b.ended && b.library == java && letters(b.source) == source {
 			b.numbered = true
+			b.prefix = prefix
 			return b
 		}
 	}
@@ -311,6 +356,7 @@ func (r *recognizer) openHeadlessBlock(library, source string) *block {
 	b.kind = anyKind
 	b.source = source
 	b.headless = true
+	b.fragment.followsCut = r.line == r.cutLine+1
 	b.envelope = r.unwrapper.envelope()
 	r.openBlock(b)
 	return b
@@ -324,7 +370,9 @@ func (b *block) trackHeadlessEntry(key, value string) {
 	} else if b.kind.Overlaps(kinds) {
 		b.kind &= kinds
 	}
-	b.recognized = b.recognized || value == "null" || value == "[hidden]" || strings.HasPrefix(value, "class ")
+	if key > b.lastKey {
+		b.fragment.add(value)
+	}
 }
 
 // findBlock returns the latest open block that an entry with this source and prefix can belong to, or nil. A
@@ -410,7 +458,6 @@ func (r *recognizer) readLibrdkafka(source, before, message string) {
 		b = r.openHeadlessBlock(librdkafka, source)
 		b.handle = source + prefix
 		b.kind = cmp.Or(handleKind(b.handle), anyKind)
-		b.recognized = true
 	}
 	switch {
 	case isEntry && b != nil:
@@ -452,13 +499,18 @@ func (b *block) trackLibrdkafkaKey(key string) {
 	b.complete = b.complete || b.topicLine > 0 || key == "acks"
 }
 
-// openBlock starts to collect the entries of a block. If too many blocks are open, it closes the oldest.
+// openBlock starts to collect the entries of a block. If too many blocks are open, it closes the oldest, but
+// prefers a stray entry, so that the application's output cannot push out a block that is still being logged.
 func (r *recognizer) openBlock(b *block) {
 	b.line = r.line
 	r.clients.hasHeading = r.clients.hasHeading || !b.headless
 	if len(r.openBlocks) == maxOpenBlocks {
-		r.err = r.clients.add(r.openBlocks[0])
-		r.openBlocks = r.openBlocks[1:]
+		i := 0
+		if b.headless {
+			i = max(0, slices.IndexFunc(r.openBlocks, func(old *block) bool { return old.fragment.keys == 1 && old.isStray(true) }))
+		}
+		r.err = r.clients.add(r.openBlocks[i])
+		r.openBlocks = slices.Delete(r.openBlocks, i, i+1)
 	}
 	r.openBlocks = append(r.openBlocks, b)
 }
@@ -474,10 +526,10 @@ func (r *recognizer) addEntry(b *block, key, value string) {
 		value = value[:i] // further columns follow
 	}
 	value = strings.TrimSpace(value)
-	b.lastKey = max(b.lastKey, key)
 	if b.headless {
 		b.trackHeadlessEntry(key, value)
 	}
+	b.lastKey = max(b.lastKey, key)
 	if key == "" || value == "null" || value == "[hidden]" || value == "[redacted]" || key == "compression.type" && value == "inherit" {
 		return
 	}
@@ -494,6 +546,7 @@ func (r *recognizer) addEntry(b *block, key, value string) {
 		next.entries = nil
 		next.size = 0
 		next.lastKey = ""
+		next.fragment = fragment{}
 		next.kind = cmp.Or(handleKind(b.handle), anyKind)
 		r.openBlock(&next)
 		r.addEntry(&next, key, value)

@@ -13,8 +13,8 @@ func TestOnlyARestartReplacesABlock(t *testing.T) {
 	o := Options{Rules: builtInRules(t)}
 	bad := javaBlock("Producer", "orders", "acks = 1")
 	good := javaBlock("Producer", "orders", "acks = -1")
-	assert.Regexp(t, "^line 6: this block replaces the different block at line 1", describeResult(bad+good, o))
-	assert.Regexp(t, "^durable-writes line 11: .* at line 6", describeResult(bad+good+bad, o))
+	assert.Regexp(t, "^line 7: this block replaces the different block at line 1", describeResult(bad+good, o))
+	assert.Regexp(t, "^durable-writes line 13: .* at line 7", describeResult(bad+good+bad, o))
 	assert.Equal(t, "durable-writes", describeResult(bad+bad, o))
 
 	pod := func(name string) wrapper { return perLine(`{"log":JSON,"kubernetes":{"pod_name":"` + name + `"}}`) }
@@ -84,13 +84,13 @@ func TestUnrecognizedInputIsAnError(t *testing.T) {
 		"no Kafka key":             "INFO:orders:started",
 		"did you mean acks":        "ACKS=1",
 		"line 2: acks: must be":    javaBlock("Producer", "a", "acks = hunter2"),
-		"line 6: no configuration": good + "INFO ProducerConfig values: <acks>0</acks>",
+		"line 7: no configuration": good + "INFO ProducerConfig values: <acks>0</acks>",
 		"a different acks":         good + "\tacks = 0",
 		"line 1: a Kafka setting":  "bootstrap.servers=hunter2:1, acks=0",
 		"line 2: a Kafka setting":  "client.id=a\nINFO:app:config acks=0",
 		"non-breaking space":       "client.id=a\n\u00a0acks=0",
 		"unexpected EOF":           gzipped(good)[:len(gzipped(good))-4],
-		"line 6 is longer":         good + strings.Repeat(" ", maxLine-12) + good,
+		"line 7 is longer":         good + strings.Repeat(" ", maxLine-12) + good,
 		"different clients":        many.String(),
 		"1 MiB for properties":     strings.Repeat("acks=all\n", 1<<17),
 	} {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -109,6 +110,8 @@ func TestAViolatingLogNeverPassesWhereverItIsCut(t *testing.T) {
 				for _, messages := range [][]string{{head}, {other, head}, {head, other}, {tail}, {tail, other}} {
 					got := outcome(wrapAll(all[name], messages), o)
 					switch {
+					case messages[0] == tail && strings.Count(tail, "null") < minUnsetKeys && strings.Contains(all[name]("text"), "\n"):
+						// Too few keys remain to be recognizable, because this wrapper moves them off the first line.
 					case name != "plain" || i == 1 && messages[0] != tail:
 						assert.NotEqual(t, passes, got, "%s, line %d: %.80q", name, i, messages)
 					case strings.Contains(strings.Join(messages, ""), "retries = 0"):
@@ -136,7 +139,7 @@ func TestAnIncompleteBlockIsPartialUnlessItIsReplacedOrNoRuleApplies(t *testing.
 	}
 	from := func(text, key string) string { return text[len(before(text, key)):] }
 	head := before(good, "retries")
-	consumer := javaBlock("Consumer", "c", "auto.offset.reset = earliest")
+	consumer := javaBlock("Consumer", "c", "retry.backoff.ms = 100")
 	pod := func(name, text string) string { return perLine(`{"log":JSON,"Unknown":"`+name+`"}`)(text) + "\n" }
 	librdkafkaLog := perLine("CONF [a#producer-1] [thrd:app]: TEXT\n")
 	for name, c := range map[string]struct {
@@ -173,12 +176,88 @@ func TestAnIncompleteBlockIsPartialUnlessItIsReplacedOrNoRuleApplies(t *testing.
 	}
 }
 
+func TestSettingsWithoutAHeadingNeedEvidenceOfJava(t *testing.T) {
+	o := Options{Rules: builtInRules(t)}
+	const intro = "10:00:00 INFO starting with\n"
+	for _, log := range generatedLogs(t) {
+		bad, good := firstBlocks(log)
+		_, rest, _ := strings.Cut(strings.ReplaceAll(bad, "restarted", "other"), "\n")
+		_, end, _ := strings.Cut(rest, "ssl.truststore.type = JKS\n")
+		converter := "INFO ConverterConfig values: \n\tconverter.type = key\n\tschemas.enable = true\n"
+		for before, want := range map[string]string{
+			"\tacks = 1\n":                        passes,
+			"  group.id = null\n":                 passes,
+			"ssl.protocol = TLS\n":                passes,
+			intro + "\tretries = 3\n\tacks = 1\n": passes,
+			intro + "\tssl.provider = null\n":     passes,
+			intro + "\tacks = 1\n\tkey.serializer = class A\n\tvalue.serializer = class A\n": passes,
+			intro + "INFO ssl.provider = null ssl.protocol = TLS\n":                          passes,
+			"INFO AppConfig values: \n\tretries = 1\n\tacks = 1\n":                           passes,
+			intro + rest: violates,
+			intro + strings.ReplaceAll(rest, "\t", ""): violates,
+			converter + rest:                   violates,
+			end:                                partial,
+			strings.ReplaceAll(end, "\t", " "): partial,
+			converter + "--\n" + end:           partial,
+			intro + "--\n\tlinger.ms = 5\n\tmax.block.ms = 1\n\tmax.request.size = 1\n": partial,
+		} {
+			assert.Equal(t, want, outcome(before+good, o), "%.200q", before)
+		}
+		var chatter strings.Builder
+		for i := range 2 * maxOpenBlocks {
+			fmt.Fprintf(&chatter, "worker-%d retries = 1\n", i)
+		}
+		assert.Equal(t, passes, outcome(strings.Replace(good, "\tretries", chatter.String()+"\tretries", 1), o))
+	}
+}
+
+func TestPropertiesAreNotTakenForABlockWithoutAHeading(t *testing.T) {
+	o := Options{Rules: builtInRules(t), Name: "client.conf"}
+	for acks, want := range map[string]string{"all": passes, "0": violates} {
+		for _, text := range []string{
+			"acks=%s\n  client.rack = null", "\tacks = %s\n\tclient.rack = null\n\tvalue.serializer = A", "ssl.provider = null\nacks = %s",
+		} {
+			assert.Equal(t, want, outcome(fmt.Sprintf(text, acks), o), text)
+		}
+	}
+}
+
+func TestABlockWithAGapIsPartial(t *testing.T) {
+	o := Options{Rules: builtInRules(t)}
+	for _, log := range generatedLogs(t) {
+		_, good := firstBlocks(log)
+		for key, want := range map[string]string{"acks": partial, "retries": partial, "linger.ms": passes} {
+			line := regexp.MustCompile(`\t` + key + ` = .*\n`)
+			assert.Equal(t, want, outcome(line.ReplaceAllString(good, ""), o), key)
+			assert.Equal(t, partial, outcome(line.ReplaceAllString(good, "--\n"), o), key)
+		}
+	}
+}
+
+func TestALiveDuplicateIsChecked(t *testing.T) {
+	o := Options{Rules: builtInRules(t)}
+	for _, log := range generatedLogs(t) {
+		bad, good := firstBlocks(log)
+		_, bad, _ = strings.Cut(bad, "INFO ") // without the times, which would order the blocks
+		_, good, _ = strings.Cut(good, "INFO ")
+		for _, warning := range []string{
+			duplicateIDException + "producer:type=app-info,id=restarted\n", duplicateIDMessage + ": [kafka.producer], id: [restarted] already exists\n",
+		} {
+			assert.Equal(t, violates, outcome(perLine("INFO Config - TEXT")(bad+good)+"\nWARN AppInfo - "+warning, o))
+			assert.Equal(t, violates, outcome(good+bad+warning+good, o), "only the first client restarts")
+			assert.Equal(t, violates, outcome(good+bad+warning+good+warning, o), "three live clients")
+			assert.Equal(t, passes, outcome(good+bad+warning+good+good+warning, o), "both clients restart")
+		}
+	}
+}
+
 func TestAPrefixMayChangeWithinABlock(t *testing.T) {
 	o := Options{Rules: builtInRules(t)}
 	for _, log := range generatedLogs(t) {
 		for name, prefix := range map[string]func(i int, line string) string{
 			"elapsed time":  func(i int, _ string) string { return fmt.Sprintf("[%v] | ", time.Duration(i/6)*1300*time.Millisecond) },
 			"file and line": func(i int, _ string) string { return fmt.Sprintf("app.log#L%d ", i) },
+			"source files":  func(i int, _ string) string { return fmt.Sprintf("pkg%d/%c.go:%d: ", i/20, 'a'+i/10, i) },
 			"grep": func(i int, line string) string {
 				if strings.Contains(line, javaHeading) {
 					return fmt.Sprintf("app.log:%d:", i)
@@ -187,7 +266,8 @@ func TestAPrefixMayChangeWithinABlock(t *testing.T) {
 			},
 		} {
 			bad, good := firstBlocks(log)
-			for text, want := range map[string]string{bad: violates, good: passes} {
+			_, headless, _ := strings.Cut(bad, "\n")
+			for text, want := range map[string]string{bad: violates, headless: violates, good: passes} {
 				var prefixed strings.Builder
 				for i, line := range strings.SplitAfter(text, "\n") {
 					prefixed.WriteString(prefix(i, line) + line)

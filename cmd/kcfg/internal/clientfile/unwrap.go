@@ -2,6 +2,7 @@ package clientfile
 
 import (
 	"maps"
+	"path"
 	"slices"
 	"strings"
 )
@@ -51,7 +52,7 @@ var lineEscapes = [][2]string{{`\r`, ""}, {`\n`, "\n"}, {`\t`, "\t"}, {"#015", "
 
 // unwrapLine removes this layer's wrapping from a line. It drops lines that cannot matter to the recognizer.
 func (u *unwrapper) unwrapLine(source, line string) {
-	if strings.HasPrefix(line, csvFieldEnd) {
+	if line == grepSeparator || strings.HasPrefix(line, csvFieldEnd) {
 		u.emit(source, line)
 		return
 	}
@@ -188,10 +189,29 @@ func stripColors(line string) string {
 }
 
 // stablePrefix returns the words of a line prefix that are the same on every line of a process,
-// each followed by a space. It drops times and counters, but keeps IP addresses and syslog's PIDs.
+// each followed by a space. It drops times, counters and source files, but keeps IP addresses and syslog's PIDs.
 func stablePrefix(prefix string) string {
 	prefix = prefix[:min(len(prefix), maxPrefix)]
-	return string(appendStableWords(make([]byte, 0, 128), prefix))
+	return string(appendStableWords(make([]byte, 0, 128), withoutSourceFile(prefix)))
+}
+
+// withoutSourceFile removes the file of a position such as pkg/main.go:12. Other names before a number stay,
+// because app.log:12 and host.example:80 tell processes apart.
+func withoutSourceFile(prefix string) string {
+	for i := 1; i < len(prefix)-1; i++ {
+		if prefix[i] != ':' || isDigit(prefix[i-1]) || !isDigit(prefix[i+1]) {
+			continue
+		}
+		before, name := cutKey(prefix[:i])
+		switch path.Ext(name) {
+		case ".c", ".cc", ".cpp", ".cs", ".go", ".java", ".js", ".kt", ".py", ".rb", ".rs", ".scala", ".ts":
+			for strings.HasSuffix(before, "/") {
+				before, _ = cutKey(before[:len(before)-1])
+			}
+			return before + prefix[i:]
+		}
+	}
+	return prefix
 }
 
 func appendStableWords(words []byte, prefix string) []byte {

@@ -1,0 +1,94 @@
+package connect
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"testing"
+
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
+)
+
+// securityOf returns the TLS configuration and the SASL mechanisms for a properties file and flags. It does
+// not connect.
+func securityOf(t *testing.T, properties string, args ...string) (*tls.Config, []sasl.Mechanism) {
+	t.Helper()
+	fs := pflag.NewFlagSet("", pflag.ContinueOnError)
+	f := AddFlags(fs)
+	require.NoError(t, fs.Parse(append([]string{"--bootstrap-server", startBroker(t), "--command-config", writeFile(t, properties)}, args...)))
+	opts, err := f.Options()
+	require.NoError(t, err)
+	cl, err := kgo.NewClient(opts...)
+	require.NoError(t, err)
+	defer cl.Close()
+	cfg, _ := cl.OptValue(kgo.DialTLSConfig).(*tls.Config)
+	mechanisms, _ := cl.OptValue(kgo.SASL).([]sasl.Mechanism)
+	return cfg, mechanisms
+}
+
+const fileLogin = "sasl.mechanism=PLAIN\nsasl.jaas.config=" + plainModule + ` required username="file" password="one";` + "\n"
+
+func TestFlagsAddToTheSecurityOfAFileAndNeverRemoveIt(t *testing.T) {
+	cert := issueCert(t, nil)
+	certFile, keyFile, password := writeFile(t, cert.certPEM), writeFile(t, cert.keyPEM), writeFile(t, "two")
+	type layers struct{ tls, sasl bool }
+	for protocol, file := range map[string]layers{
+		"": {}, "PLAINTEXT": {}, "SSL": {tls: true}, "ssl": {tls: true}, "SASL_PLAINTEXT": {sasl: true}, "SASL_SSL": {true, true},
+	} {
+		for _, flags := range []struct {
+			args []string
+			adds layers
+		}{
+			{nil, layers{}},
+			{[]string{"--tls"}, layers{tls: true}},
+			{[]string{"--tls-ca", certFile}, layers{tls: true}},
+			{[]string{"--tls-cert", certFile, "--tls-key", keyFile}, layers{tls: true}},
+			{[]string{"--sasl-user", "flag", "--sasl-password-file", password}, layers{sasl: true}},
+			{[]string{"--sasl-user", "flag", "--sasl-password-file", password, "--tls"}, layers{true, true}},
+		} {
+			cfg, mechanisms := securityOf(t, fileLogin+"security.protocol="+protocol, flags.args...)
+			want := layers{file.tls || flags.adds.tls, file.sasl || flags.adds.sasl}
+			assert.Equal(t, want, layers{cfg != nil, len(mechanisms) > 0}, "%s with %v", protocol, flags.args)
+		}
+	}
+}
+
+func TestFlagsReplaceTheCredentialsAndCAsOfAFile(t *testing.T) {
+	fileCA, flagCA := issueCert(t, nil), issueCert(t, nil)
+	file := fileLogin + "security.protocol=SASL_SSL\nssl.truststore.type=PEM\nssl.truststore.certificates=" + multilineValue(fileCA.certPEM)
+	login := []string{"--sasl-user", "flag", "--sasl-password-file", writeFile(t, " two \n")}
+	cfg, mechanisms := securityOf(t, file, append(login, "--tls-ca", writeFile(t, flagCA.certPEM))...)
+	want := x509.NewCertPool()
+	want.AddCert(flagCA.cert)
+	assert.True(t, want.Equal(cfg.RootCAs))
+	_, message, err := mechanisms[0].Authenticate(t.Context(), "")
+	require.NoError(t, err)
+	assert.Equal(t, "\x00flag\x00 two ", string(message), "the file's mechanism, and the password without its newline")
+
+	_, mechanisms = securityOf(t, file, "--sasl-mechanism", "SCRAM-SHA-512")
+	assert.Equal(t, "SCRAM-SHA-512", mechanisms[0].Name())
+	_, mechanisms = securityOf(t, "", login...)
+	assert.Equal(t, "SCRAM-SHA-256", mechanisms[0].Name())
+}
+
+func TestTLSVersionsAreThoseThatTheFileAllows(t *testing.T) {
+	const v12, v13 = tls.VersionTLS12, tls.VersionTLS13
+	for properties, want := range map[string][2]uint16{
+		"":                                      {v12, v13},
+		"ssl.enabled.protocols=TLSv1.1":         {v12, v13},
+		"ssl.enabled.protocols=TLSv1.2":         {v12, v12},
+		"ssl.enabled.protocols=TLSv1.3":         {v13, v13},
+		"ssl.enabled.protocols=TLSv1.2,TLSv1.3": {v12, v13},
+		"ssl.protocol=TLSv1.2":                  {v12, v12},
+		"ssl.protocol=TLSv1.2\nssl.enabled.protocols=TLSv1.3":     {v13, v13},
+		"ssl.cipher.suites=TLS_AES_128_GCM_SHA256":                {v13, v13},
+		"ssl.cipher.suites=TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256": {v12, v12},
+	} {
+		cfg, _ := securityOf(t, properties, "--tls")
+		assert.Equal(t, want, [2]uint16{cfg.MinVersion, cfg.MaxVersion}, properties)
+		assert.False(t, cfg.InsecureSkipVerify, properties)
+	}
+}

@@ -18,10 +18,10 @@ import (
 )
 
 // withCluster runs a subtest in virtual time on a cluster that is set up.
-func withCluster(t *testing.T, name string, test func(*testing.T, *testcluster.Cluster)) {
+func withCluster(t *testing.T, name string, test func(*testcluster.Cluster)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
-		synctest.Test(t, func(t *testing.T) { test(t, testcluster.New(t).Setup(admin.Setup{})) })
+		synctest.Test(t, func(t *testing.T) { test(testcluster.New(t).Setup(admin.Setup{})) })
 	})
 }
 
@@ -58,7 +58,8 @@ func TestSeenDetectsChangesForTheSameKeyAndClients(t *testing.T) {
 		"another user":      {set(dynconfig.User("bob"), "acks", "1"), set(orders, "acks", "all"), false},
 		"another key":       {set(orders, "fetch.min.bytes", "2"), set(orders, "acks", "all"), false},
 	} {
-		withCluster(t, name, func(t *testing.T, c *testcluster.Cluster) {
+		withCluster(t, name, func(c *testcluster.Cluster) {
+			t := c.T
 			a := adminOf(t, c.PlainClient(), admin.CheckAlterations(&interruption{c, []admin.Alteration{tt.theirs}}))
 			_, err := a.AlterOverrides(t.Context(), admin.Change{Seen: readOverrides(c).Seen}, tt.ours)
 			if tt.conflicts {
@@ -70,13 +71,15 @@ func TestSeenDetectsChangesForTheSameKeyAndClients(t *testing.T) {
 			}
 		})
 	}
-	withCluster(t, "suspension", func(t *testing.T, c *testcluster.Cluster) {
+	withCluster(t, "suspension", func(c *testcluster.Cluster) {
+		t := c.T
 		seen := readOverrides(c).Seen
 		require.NoError(t, c.Admin.Suspend(t.Context(), admin.Change{}, true))
 		_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{Seen: seen}, set(alice, "acks", "1"))
 		require.ErrorAs(t, err, new(*cfgerrors.ConflictError))
 	})
-	withCluster(t, "without Seen, the change builds on theirs", func(t *testing.T, c *testcluster.Cluster) {
+	withCluster(t, "without Seen, the change builds on theirs", func(c *testcluster.Cluster) {
+		t := c.T
 		a := adminOf(t, c.PlainClient(), admin.CheckAlterations(&interruption{c, []admin.Alteration{set(alice, "acks", "1")}}))
 		_, err := a.AlterOverrides(t.Context(), admin.Change{}, set(alice, "acks", "all"))
 		require.NoError(t, err)
@@ -94,7 +97,8 @@ func TestConfirmEndsOnlyTheSelectedTrials(t *testing.T) {
 		"client ID": {orders, nil, 2},
 		"one key":   {orders, []string{"acks"}, 1},
 	} {
-		withCluster(t, name, func(t *testing.T, c *testcluster.Cluster) {
+		withCluster(t, name, func(c *testcluster.Cluster) {
+			t := c.T
 			for _, e := range []dynconfig.Entity{alice, orders, alice.Client(""), dynconfig.User("bob").Client("orders")} {
 				trial := set(e, "acks", "1", "fetch.min.bytes", "2")
 				trial.Percent = 50
@@ -115,7 +119,8 @@ func TestConfirmEndsOnlyTheSelectedTrials(t *testing.T) {
 }
 
 func TestTrialLimitsAreExact(t *testing.T) {
-	withCluster(t, "percentage", func(t *testing.T, c *testcluster.Cluster) {
+	withCluster(t, "percentage", func(c *testcluster.Cluster) {
+		t := c.T
 		for percent, valid := range map[int]bool{-1: false, 1: true, 99: true, 100: false} {
 			trial := set(alice, "acks", "1")
 			trial.Percent = percent
@@ -123,7 +128,8 @@ func TestTrialLimitsAreExact(t *testing.T) {
 			assert.Equal(t, valid, err == nil, "%d: %v", percent, err)
 		}
 	})
-	withCluster(t, "end", func(t *testing.T, c *testcluster.Cluster) {
+	withCluster(t, "end", func(c *testcluster.Cluster) {
+		t := c.T
 		trial := set(alice, "acks", "1")
 		trial.Until = time.Now().Add(time.Hour).Truncate(time.Second)
 		c.Alter(trial)
@@ -154,7 +160,8 @@ func TestRestoreNeverEndsASuspension(t *testing.T) {
 		"in both":        {true, saved, "topic"},
 		"without a time": {false, new(admin.Suspension), "restore"},
 	} {
-		withCluster(t, name, func(t *testing.T, c *testcluster.Cluster) {
+		withCluster(t, name, func(c *testcluster.Cluster) {
+			t := c.T
 			require.NoError(t, c.Admin.Suspend(t.Context(), admin.Change{By: "topic"}, tt.suspended))
 			_, err := c.Admin.Restore(t.Context(), admin.Change{By: "restore"}, admin.Backup{Cluster: readOverrides(c).Header.Cluster, Suspension: tt.backup})
 			require.NoError(t, err)
@@ -175,7 +182,8 @@ func TestRestoreWritesOnlyToAnEmptyTopicOfItsCluster(t *testing.T) {
 			{Entity: orders, Key: "acks", Setting: dynconfig.Setting{Trial: &dynconfig.Trial{Value: new("1"), Until: time.Now().Add(-time.Second)}}},
 		}}
 	}
-	withCluster(t, "empty", func(t *testing.T, c *testcluster.Cluster) {
+	withCluster(t, "empty", func(c *testcluster.Cluster) {
+		t := c.T
 		_, err := c.Admin.Restore(t.Context(), admin.Change{ValidateOnly: true}, backupOf(c))
 		require.NoError(t, err)
 		assert.Empty(t, readOverrides(c).All)
@@ -184,13 +192,15 @@ func TestRestoreWritesOnlyToAnEmptyTopicOfItsCluster(t *testing.T) {
 		require.Equal(t, []string{`user "alice" acks=all`}, permanentOverrides(t, c.Admin))
 		assert.Equal(t, "INC-1", readOverrides(c).All[0].Reason)
 	})
-	withCluster(t, "another cluster", func(t *testing.T, c *testcluster.Cluster) {
+	withCluster(t, "another cluster", func(c *testcluster.Cluster) {
+		t := c.T
 		backup := backupOf(c)
 		backup.Cluster = "staging"
 		_, err := c.Admin.Restore(t.Context(), admin.Change{}, backup)
 		require.ErrorContains(t, err, `from cluster "staging"`)
 	})
-	withCluster(t, "changed during the restore", func(t *testing.T, c *testcluster.Cluster) {
+	withCluster(t, "changed during the restore", func(c *testcluster.Cluster) {
+		t := c.T
 		a := adminOf(t, c.PlainClient(), admin.CheckAlterations(&interruption{c, []admin.Alteration{set(alice, "acks", "1")}}))
 		_, err := a.Restore(t.Context(), admin.Change{}, backupOf(c))
 		require.ErrorIs(t, err, admin.ErrHasOverrides)

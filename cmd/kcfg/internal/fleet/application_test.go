@@ -74,6 +74,8 @@ func TestApplicationCountsViolationsOfEffectiveValues(t *testing.T) {
 	assert.Equal(t, []int{0, 2}, a.CheckedRules, "no client reports retries")
 	assert.Equal(t, "error", a.Severity())
 	assert.Len(t, a.Violations, 2)
+	assert.Equal(t, []string{"durable"}, a.Members[1].Violations)
+	assert.Empty(t, a.Members[2].Violations)
 
 	v := a.Violation("durable")
 	assert.Equal(t, 4, v.Checked)
@@ -100,8 +102,8 @@ func TestApplicationOwnerDefaultsToAnAuthenticatedUser(t *testing.T) {
 func TestApplicationListsFiveGroups(t *testing.T) {
 	for groups, truncated := range map[int]bool{5: false, 6: true} {
 		reports := producersWith(make([]string, 2*groups+1)...)
-		for i := range 2 * groups {
-			reports[i].Group = strconv.Itoa(i / 2)
+		for i := range 2 * groups { // the first client has no group
+			reports[i+1].Group = strconv.Itoa(i / 2)
 		}
 		a := applicationsOf(t, reports)[0]
 		assert.Equal(t, []string{"0", "1", "2", "3", "4"}, a.Groups)
@@ -135,14 +137,15 @@ func TestDriftComparesOnlyClientsThatShouldBeAlike(t *testing.T) {
 		edit  func(reports)
 		want  string
 	}{
-		"one application":   {Drift{}, nil, differs},
-		"another user":      {Drift{}, func(r reports) { r[0].User = "bob" }, ""},
-		"another kind":      {Drift{}, func(r reports) { r[0].Kind |= pushconfig.Consumer }, ""},
-		"another client ID": {Drift{}, func(r reports) { r[0].ClientID = "audit" }, differs},
-		"state reader":      {Drift{}, func(r reports) { r[0].ClientID = "orders-restore-consumer" }, ""},
-		"masked":            {Drift{}, func(r reports) { overrideAcks(&r[0], "all") }, ""},
-		"override":          {Drift{}, func(r reports) { overrideAcks(&r[1], "1") }, "acks=1 2/3 [application override] acks=all 1/3 [default]"},
-		"by client ID":      {Drift{By: ByClientID}, func(r reports) { r[0].ClientID = "audit" }, ""},
+		"one application":     {Drift{}, nil, differs},
+		"another user":        {Drift{}, func(r reports) { r[0].User = "bob" }, ""},
+		"another kind":        {Drift{}, func(r reports) { r[0].Kind |= pushconfig.Consumer }, ""},
+		"another client ID":   {Drift{}, func(r reports) { r[0].ClientID = "audit" }, differs},
+		"state reader":        {Drift{}, func(r reports) { r[0].ClientID = "orders-restore-consumer" }, ""},
+		"global state reader": {Drift{}, func(r reports) { r[0].ClientID = "orders-global-consumer" }, ""},
+		"masked":              {Drift{}, func(r reports) { overrideAcks(&r[0], "all") }, ""},
+		"override":            {Drift{}, func(r reports) { overrideAcks(&r[1], "1") }, "acks=1 2/3 [application override] acks=all 1/3 [default]"},
+		"by client ID":        {Drift{By: ByClientID}, func(r reports) { r[0].ClientID = "audit" }, ""},
 		"withheld IDs": {Drift{By: ByClientID}, func(r reports) {
 			r[0].ClientID, r[0].Withheld.ClientID = "", "a token"
 			r[1].ClientID, r[1].Withheld.ClientID = "", "a token"

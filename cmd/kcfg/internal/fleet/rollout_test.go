@@ -32,6 +32,7 @@ func TestRolloutCountsEachClientOnce(t *testing.T) {
 	reports[6].Overrides[0].Reason = "second"
 	reports[8].Silent = true
 	reports[9].User = "bob"
+	reports[9].Silent = true
 	scope := scopeOf(nil, minBytes(alice, "5"))
 	clients := scope.Clients(reports, nil)
 
@@ -87,6 +88,9 @@ func TestRolloutOfCountsTheClientsThatAChangeMoves(t *testing.T) {
 		want                     pushconfig.State // "" if the client does not count
 	}{
 		"set":                      {both, minBytes(orders, "7"), "alice", "orders", "", "pending"},
+		"removed for the user":     {scopeOf(nil), dynconfig.Override{Entity: alice, Key: removal.Key}, "alice", "orders", "", "applied"},
+		"leaves for a client ID":   {both, minBytes(alice, "5"), "alice", "orders", "user 4 applied 4", "pending"},
+		"masked and pending":       {both, minBytes(alice, "5"), "alice", "orders", "client-id 6 applied 6", ""},
 		"masked":                   {both, minBytes(alice, "5"), "alice", "orders", "client-id 7 applied 7", ""},
 		"still uses the removed":   {scopeOf(nil), removal, "alice", "orders", "client-id 7 applied 7", "pending"},
 		"back at its own value":    {scopeOf(nil), removal, "alice", "orders", "", "applied"},

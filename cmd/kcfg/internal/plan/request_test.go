@@ -115,3 +115,12 @@ func TestUnknownTargetGuardSuggestsThreeNamesAndAllowsARemoval(t *testing.T) {
 	require.NoError(t, err)
 	assert.Empty(t, p.Objections)
 }
+
+func TestResolveTakesTheUserOnlyFromClientsWithTheID(t *testing.T) {
+	cluster := clusterWith(2, nil)
+	cluster.Clients[1].User = "bob"
+	cluster.Clients[1].ClientID = "audit"
+	p, err := (&Request{ClientID: new("orders"), Set: map[string]string{"acks": "0"}}).Resolve(cluster)
+	require.NoError(t, err)
+	assert.Equal(t, []admin.Alteration{{Entity: alice.Client("orders"), Set: map[string]string{"acks": "0"}}}, p.Alterations)
+}

@@ -126,7 +126,7 @@ func (b *broker) testReadme(t *testing.T) {
 	require.NoError(t, b.AwaitTopic(t.Context(), "_kcfg_clients"))
 	require.NoError(t, b.AwaitTopic(t.Context(), "_kcfg_dynamic_configs"))
 
-	producer := b.newClient(t, []kgo.Opt{kgo.ClientID("orders-api"), kgo.DisableIdempotentWrite(), kgo.DefaultProduceTopic("orders")})
+	producer := b.newClient(t, []kgo.Opt{kgo.ClientID("orders-api"), kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()), kgo.DefaultProduceTopic("orders")})
 	go func() {
 		for tick := time.Tick(200 * time.Millisecond); t.Context().Err() == nil; <-tick {
 			producer.Produce(t.Context(), kgo.StringRecord("order"), nil)
@@ -145,7 +145,7 @@ func (b *broker) testReadme(t *testing.T) {
 		assert.Equal(t, wantCode, code)
 		assert.Contains(t, out, want)
 	}
-	watch(steps[1], 0, "acks=1: applied by 1 of 1 client")
+	watch(steps[1], 0, "acks=all: applied by 1 of 1 client")
 	switch state, reason := b.laterChange(); {
 	case state == pushconfig.Pending: // by default, --watch would wait two minutes for the restart
 		watch(steps[2]+" --timeout 30s", 4, "1 pending: needs a restart")

@@ -184,17 +184,13 @@ func (alt *Alteration) overrideWithValue(o dynconfig.Override, value *string) dy
 	o.Reason = ""
 	o.StandingOrigin = nil
 	o.TrialOrigin = nil
-	switch previous := o.Standing; {
+	switch {
 	case alt.Percent != 0 || !alt.Until.IsZero():
 		o.Trial = &dynconfig.Trial{Value: value, Percent: alt.Percent, Until: alt.Until.UTC().Truncate(time.Second)}
 	case value == nil:
 		o.Setting = dynconfig.Setting{}
 	default:
-		o.Trial = nil
-		if previous == nil || *previous != *value {
-			o.Standing = value
-			o.Fallback = previous
-		}
+		o.Setting = o.WithPermanent(*value)
 	}
 	return o
 }

@@ -67,6 +67,15 @@ type Setting struct {
 	Trial    *Trial  `json:"trial,omitempty"`
 }
 
+// WithPermanent returns the setting after an operator sets a permanent value. That ends any trial, and a
+// different permanent value becomes the fallback.
+func (s Setting) WithPermanent(value string) Setting {
+	if s.Standing != nil && *s.Standing == value {
+		return Setting{Standing: s.Standing, Fallback: s.Fallback}
+	}
+	return Setting{Standing: &value, Fallback: s.Standing}
+}
+
 // Trial is a value that applies to a percentage of clients (a canary), for a limited time, or both.
 type Trial struct {
 	// Value is the trial's value. Nil selects the value configured in the application.

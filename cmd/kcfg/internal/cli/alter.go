@@ -184,7 +184,7 @@ func (alt *alteration) planBrokerSide(ctx context.Context, s session) (out []pla
 
 // propose resolves the alteration against the current state of the cluster.
 func (alt *alteration) propose(ctx context.Context, s session, state *clusterState) (*proposal, error) {
-	resolved, err := alt.planRequest().Resolve(state.forPlan())
+	resolved, err := alt.planRequest().Resolve(&state.Cluster)
 	if err != nil {
 		return nil, err
 	}
@@ -192,7 +192,7 @@ func (alt *alteration) propose(ctx context.Context, s session, state *clusterSta
 	proposed.write = func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 		alterations := slices.Clone(resolved.Alterations)
 		if alt.duration > 0 && !c.ValidateOnly { // the time spent at the prompt must not shorten the trial
-			waited := s.Now().Sub(state.now)
+			waited := s.Now().Sub(state.Now)
 			for i := range alterations {
 				alterations[i].Until = alterations[i].Until.Add(waited)
 			}

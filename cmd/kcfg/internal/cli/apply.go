@@ -82,15 +82,15 @@ func readOverrideFiles(paths []string, prune bool) (*overridefile.File, error) {
 // proposeFile proposes to set the overrides in which the file differs from the cluster. With prune, it also
 // proposes to remove the overrides in the file's scope that the file does not list.
 func proposeFile(s session, state *clusterState, file *overridefile.File, prune bool) *proposal {
-	overrides, unlisted := file.Changes(state.All, state.now)
+	overrides, unlisted := file.Changes(state.All, state.Now)
 	proposed := new(proposal)
 	checked := make(map[dynconfig.Entity]bool)
 	for _, o := range overrides {
 		// If only the reason changes, no client is affected, so the target needs no check.
-		onlyReasonChanges := reflect.DeepEqual(o.Setting, state.forPlan().Stored(o.Target()).Setting)
+		onlyReasonChanges := reflect.DeepEqual(o.Setting, state.Stored(o.Target()).Setting)
 		if !onlyReasonChanges && !checked[o.Entity] {
 			checked[o.Entity] = true
-			proposed.objections = append(proposed.objections, plan.CheckTarget(o.Entity, state.clients)...)
+			proposed.objections = append(proposed.objections, plan.CheckTarget(o.Entity, state.Clients)...)
 		}
 	}
 	if prune {

@@ -15,11 +15,9 @@ import (
 
 // clusterState holds the overrides and the client reports that a command read from a cluster.
 type clusterState struct {
-	admin.Overrides
+	plan.Cluster
 
-	clients    []admin.ClientReport // nil if the reports are unavailable, as with the RPC transport
-	now        time.Time            // by the brokers' clock
-	reportsErr error                // set if some reports could not be read
+	reportsErr error // set if some reports could not be read
 }
 
 // readState reads the overrides and the reports. It fails if the reports topic is missing or access to it is
@@ -42,7 +40,7 @@ func (a *app) readState(ctx context.Context, s session) (*clusterState, error) {
 	case err != nil:
 		err = fmt.Errorf("some clients are missing: %w", err)
 	}
-	return &clusterState{Overrides: overrides, clients: reports.Clients, now: s.Now(), reportsErr: err}, nil
+	return &clusterState{plan.Cluster{Overrides: overrides, Clients: reports.Clients, Now: s.Now()}, err}, nil
 }
 
 // previewTimeout limits how long suspend, resume and restore wait for data that only adds detail to a plan.
@@ -62,7 +60,7 @@ func (a *app) previewPlan(ctx context.Context, s session, flags *planFlags, over
 	if err != nil && len(reports.Clients) == 0 {
 		reports.Clients = nil
 	}
-	state := &clusterState{Overrides: overrides, clients: reports.Clients, now: s.Now(), reportsErr: err}
+	state := &clusterState{plan.Cluster{Overrides: overrides, Clients: reports.Clients, Now: s.Now()}, err}
 	p := build(state)
 	p.Prefix = a.topicsPrefix
 	if err == nil {
@@ -95,9 +93,4 @@ func (a *app) operatorName(kafkaUser string) string {
 		return fmt.Sprintf("uid-%d@%s", os.Getuid(), host)
 	}
 	return local.Username + "@" + host
-}
-
-// forPlan converts the state to the input of package plan.
-func (c *clusterState) forPlan() *plan.Cluster {
-	return &plan.Cluster{Overrides: c.Overrides, Clients: c.clients, Now: c.now}
 }

@@ -104,7 +104,7 @@ func (a *app) showPlan(flags *planFlags, p *planView) error {
 // clients. It returns the plan and the function that writes the change.
 func (a *app) planProposal(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, propose proposer) (*planView, func(context.Context) error, error) {
 	state, err := a.readState(ctx, s)
-	if err == nil && state.clients == nil && flags.watch {
+	if err == nil && state.Clients == nil && flags.watch {
 		err = errNoReportsTopic
 	}
 	if err != nil {
@@ -135,15 +135,15 @@ func (a *app) planProposal(ctx context.Context, s session, flags *planFlags, rul
 	p.Changes = append(p.Changes, proposed.quotaChanges...)
 	p.Question = proposed.question
 	p.UnmentionedUsers = proposed.unmentionedUsers
-	p.Unmasked = p.UnmaskedRules(ruleSet, state.now)
+	p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
 	p.Reverts = proposed.reverts
 	p.IsUndo = proposed.reverts != nil
-	p.Warnings = p.Warn(state.forPlan())
+	p.Warnings = p.Warn(&state.Cluster)
 	p.forced = flags.force
 	p.Prefix = a.topicsPrefix
-	p.Objections = append(proposed.objections, p.Check(ruleSet, state.now)...)
+	p.Objections = append(proposed.objections, p.Check(ruleSet, state.Now)...)
 	switch err := p.countMembers(ctx, s, state); {
-	case state.clients == nil && flags.maxClients >= 0 && flags.skipsPrompt():
+	case state.Clients == nil && flags.maxClients >= 0 && flags.skipsPrompt():
 		return nil, nil, fmt.Errorf("nothing was changed: cannot count all clients for --max-clients: %w", err)
 	case err != nil && flags.maxClients >= 0 && flags.skipsPrompt():
 		return nil, nil, fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnreliablePlan, err)

@@ -3,19 +3,16 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/groups"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
-	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
 // planView is the output of every command that changes overrides.
@@ -47,20 +44,19 @@ func newPlanView(state *clusterState, changed []dynconfig.Override) *planView {
 		Cluster:    cmp.Or(state.Header.Name, state.Header.Cluster),
 		Suspended:  state.Header.Suspended,
 		Changes:    plannedChanges(changed),
-		Plan:       plan.New(state.forPlan(), changed),
+		Plan:       plan.New(&state.Cluster, changed),
 		Suspension: state.Suspension,
 		Incomplete: state.reportsErr != nil,
-		interval:   state.forPlan().PollInterval(),
+		interval:   state.PollInterval(),
 	}
-	current := state.forPlan()
 	for i, o := range changed {
-		p.Changes[i].Edits = current.Edits(o)
-		if stored := current.Stored(o.Target()); stored.Trial != nil && o.Trial == nil {
+		p.Changes[i].Edits = state.Edits(o)
+		if stored := state.Stored(o.Target()); stored.Trial != nil && o.Trial == nil {
 			_, origin := stored.Origins()
 			p.Changes[i].TrialOrigin = &origin
 		}
 	}
-	p.delay = p.Start.Sub(state.now.Truncate(time.Second))
+	p.delay = p.Start.Sub(state.Now.Truncate(time.Second))
 	return p
 }
 
@@ -90,59 +86,35 @@ func (p *planView) empty() bool { return len(p.Changes) == 0 && !p.writesTopicHe
 // countMembers asks the brokers for the size of each affected group, and counts the members that do not
 // report in p.UnreportedMembers.
 func (p *planView) countMembers(ctx context.Context, s session, state *clusterState) error {
-	if state.clients == nil {
+	if state.Clients == nil {
 		return errNoReportsTopic
 	}
-	groups := make(map[string]bool)
+	var names []string
 	for _, c := range p.Clients {
-		groups[c.Group] = true
+		names = append(names, c.Group)
 	}
-	delete(groups, "")
-	members, err := s.groupSizes(ctx, slices.Sorted(maps.Keys(groups)))
+	described, err := s.describeGroups(ctx, names)
+	sizes := make(map[string]int)
+	for _, g := range described {
+		sizes[g.Name] = len(g.Described)
+	}
 	for i := range p.Groups {
-		p.Groups[i].Members = max(p.Groups[i].Members, members[p.Groups[i].Name])
+		p.Groups[i].Members = max(p.Groups[i].Members, sizes[p.Groups[i].Name])
 	}
-	// Subtract the members that report, which leaves the members that do not.
-	for i := range state.clients {
-		c := &state.clients[i]
-		members[c.Group]--
-	}
-	for _, n := range members {
-		p.UnreportedMembers += max(0, n)
-	}
+	p.UnreportedMembers = fleet.CountUnreported(described, state.Clients)
 	return err
 }
 
-// groupSizes returns the number of members of each group, for both classic and KIP-848 groups.
-func (s session) groupSizes(ctx context.Context, groups []string) (map[string]int, error) {
-	members := make(map[string]int)
-	if len(groups) == 0 {
-		return members, nil
-	}
-	classic, err := s.kafka.DescribeGroups(ctx, groups...)
-	var notClassic []string
-	for _, g := range classic {
-		members[g.Group] = len(g.Members)
-		if len(g.Members) == 0 && (g.Err == nil || errors.Is(g.Err, kerr.GroupIDNotFound)) {
-			notClassic = append(notClassic, g.Group) // the group may use the KIP-848 protocol
-		} else {
-			err = cmp.Or(err, g.Err)
-		}
-	}
-	if notClassic != nil && err == nil {
-		described, describeErr := s.kafka.DescribeConsumerGroups(ctx, notClassic...)
-		// Keep only transient errors and cancellation. Other errors come from brokers that are too old for KIP-848.
-		if cfgerrors.Retriable(describeErr) || ctx.Err() != nil {
-			err = describeErr
-		}
-		for _, g := range described {
-			members[g.Group] = len(g.Members)
-		}
-	}
+// describeGroups describes the groups of some clients. The names may repeat, and are empty for clients without
+// a group.
+func (s session) describeGroups(ctx context.Context, names []string) ([]fleet.ConsumerGroup, error) {
+	slices.Sort(names)
+	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" })
+	described, err := groups.Named(ctx, s.cl, names)
 	if isNotAuthorized(err) {
 		err = fmt.Errorf("the Describe ACL on the groups is required: %w", err)
 	}
-	return members, err
+	return described, err
 }
 
 // addQuotaWarnings records which affected users have a quota. It reads the quotas only if the

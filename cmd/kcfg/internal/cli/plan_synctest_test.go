@@ -17,6 +17,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -41,10 +42,10 @@ func planForAlice(state *clusterState, overrides ...string) *planView {
 }
 
 func stateWith(reports ...pushconfig.Report) *clusterState {
-	state := &clusterState{now: time.Now()}
+	state := &clusterState{Cluster: plan.Cluster{Now: time.Now()}}
 	state.Header = dynconfig.Header{Name: "prod-eu", IntervalMillis: 300_000}
 	for _, r := range reports {
-		state.clients = append(state.clients, admin.ClientReport{Report: r, At: time.Now()})
+		state.Clients = append(state.Clients, admin.ClientReport{Report: r, At: time.Now()})
 	}
 	return state
 }

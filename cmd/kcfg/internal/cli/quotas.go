@@ -4,16 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 var (
@@ -44,7 +44,7 @@ func (s session) describeQuotas(ctx context.Context, entity configEntity) ([]con
 		}
 	}
 	got, err := s.kafka.DescribeClientQuotas(ctx, false, components)
-	if err != nil && s.lacksQuotas(ctx, err) {
+	if control.Unsupported(ctx, s.cl, kmsg.DescribeClientQuotas, err) {
 		return nil, errNoQuotas
 	}
 	if err != nil {
@@ -64,23 +64,6 @@ func (s session) describeQuotas(ctx context.Context, entity configEntity) ([]con
 		}
 	}
 	return out, nil
-}
-
-// lacksQuotas reports whether DescribeClientQuotas failed because the cluster does not implement it.
-func (s session) lacksQuotas(ctx context.Context, err error) bool {
-	if errors.Is(err, kerr.UnsupportedVersion) {
-		return true
-	}
-	brokers, _ := s.kafka.ApiVersions(ctx) // without an answer, the caller reports err
-	for _, broker := range brokers {
-		if broker.Err != nil {
-			continue
-		}
-		if _, offered := broker.KeyMaxVersion(kmsg.DescribeClientQuotas.Int16()); !offered {
-			return true
-		}
-	}
-	return false
 }
 
 func (s session) alterQuotas(ctx context.Context, entity configEntity, changes []keyChange, validateOnly bool) error {
@@ -149,21 +132,12 @@ func (alt *alteration) countQuotaClients(ctx context.Context, s session) (int, e
 	for _, c := range slices.Concat(alt.brokerSide, alt.overrides) {
 		keys = append(keys, c.Key)
 	}
-	total := 0
-	groups := make(map[string]bool)
-	reportingByGroup := make(map[string]int)
+	var groupNames []string // one for each affected client
 	for i := range reports.Clients {
-		c := &reports.Clients[i]
-		reportingByGroup[c.Group]++
-		if plan.QuotaReaches(c, alt.entity.quotaEntity(), keys, quotas) {
-			total++
-			groups[c.Group] = true
+		if c := &reports.Clients[i]; plan.QuotaReaches(c, alt.entity.quotaEntity(), keys, quotas) {
+			groupNames = append(groupNames, c.Group)
 		}
 	}
-	delete(groups, "")
-	members, err := s.groupSizes(ctx, slices.Sorted(maps.Keys(groups)))
-	for group, n := range members {
-		total += max(0, n-reportingByGroup[group])
-	}
-	return total, err
+	described, err := s.describeGroups(ctx, groupNames)
+	return len(groupNames) + fleet.CountUnreported(described, reports.Clients), err
 }

@@ -106,9 +106,9 @@ func (a *app) planRestore(ctx context.Context, s session, flags *planFlags, rule
 	}
 	p, err := a.previewPlan(ctx, s, flags, restored, func(state *clusterState) *planView {
 		p := newPlanView(state, restored.All)
-		p.Plan = plan.NewRestore(state.forPlan())
-		p.Unmasked = p.UnmaskedRules(ruleSet, state.now)
-		p.delay = p.Start.Sub(state.now.Truncate(time.Second))
+		p.Plan = plan.NewRestore(&state.Cluster)
+		p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
+		p.delay = p.Start.Sub(state.Now.Truncate(time.Second))
 		p.writesTopicHeader = true // the header is written even if the file has no overrides
 		return p
 	})

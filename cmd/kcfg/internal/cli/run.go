@@ -157,7 +157,8 @@ func (a *app) checkCommonFlags(fs *pflag.FlagSet, formats ...string) error {
 // session is a command's connection to a cluster.
 type session struct {
 	*admin.Client
-	kafka *kadm.Client
+	cl    *kgo.Client
+	kafka *kadm.Client // wraps cl
 }
 
 // withSession connects to the cluster and calls fn. --timeout limits both the connection attempt and the
@@ -181,5 +182,5 @@ func (a *app) withSession(ctx context.Context, fn func(context.Context, session)
 	if err != nil {
 		return err
 	}
-	return fn(ctx, session{adm, kadm.NewClient(cl)})
+	return fn(ctx, session{adm, cl, kadm.NewClient(cl)})
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -157,31 +158,30 @@ func (v *rolloutView) text() string {
 	return line
 }
 
-// watchInterval is the shortest pause between two reads of the reports during --watch.
-const watchInterval = 2 * time.Second
+// Between two reads, --watch pauses four times as long as the read took, to limit the load on a large
+// cluster. The pause stays within these limits.
+const (
+	minWatchPause = 2 * time.Second
+	maxWatchPause = 10 * time.Second
+)
 
 // watchRollouts reads the cluster and prints the progress of the selected rollouts. With untilDone, it
 // repeats until no client is pending or the time is up. The time limit is --timeout if that flag was given,
 // and otherwise watchTimeout.
 func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, selectRollouts rolloutSelector) ([]rolloutView, error) {
+	var follower *admin.Follower
+	if untilDone {
+		follower = s.Follow()
+		defer follower.Close()
+	}
 	printed := make(map[string]bool)
 	for start := time.Now(); ; {
 		readAt := time.Now()
-		a.timeout.restart()
-		state, err := a.readState(ctx, s)
-		if err == nil && state.clients == nil {
-			err = errNoReportsTopic
-		}
+		state, scope, err := a.readRollouts(ctx, s, follower)
 		if err != nil {
 			return nil, err
 		}
-		timeoutCtx, cancel := a.timeout.withDeadline(ctx)
-		scope, err := s.scope(timeoutCtx, state.Overrides, state.clients)
-		cancel()
-		if err != nil {
-			return nil, err
-		}
-		views := rolloutViews(selectRollouts(scope, scope.Clients(state.clients, nil)))
+		views := rolloutViews(selectRollouts(scope, scope.Clients(state.Clients, nil)))
 		if err := a.printNewProgress(views, state.Suspension, printed); err != nil {
 			return views, err
 		}
@@ -203,11 +203,37 @@ func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, sele
 		default:
 			return views, nil
 		}
-		// Pause at least four times as long as the read took, to limit the load on a large cluster.
-		if !a.waitForClients(ctx, max(watchInterval, 4*time.Since(readAt))) {
+		if !a.waitForClients(ctx, min(max(minWatchPause, 4*time.Since(readAt)), maxWatchPause)) {
 			return views, ctx.Err()
 		}
 	}
+}
+
+// readRollouts reads what the progress of rollouts depends on. With a follower, it fetches only new records.
+// A follower does not retry, so after an error readRollouts reads everything, as it does without one.
+func (a *app) readRollouts(ctx context.Context, s session, follower *admin.Follower) (*clusterState, *fleet.Scope, error) {
+	if follower != nil {
+		a.timeout.restart()
+		followCtx, cancel := a.timeout.withDeadline(ctx)
+		reports, overrides, _ := follower.Read(followCtx)
+		cancel()
+		if errors.Join(follower.Errors()) == nil {
+			state := &clusterState{Cluster: plan.Cluster{Overrides: overrides, Clients: reports.Clients, Now: s.Now()}}
+			return state, fleet.NewScope("", overrides, follower.History(), state.Now), nil
+		}
+	}
+	a.timeout.restart()
+	state, err := a.readState(ctx, s)
+	if err == nil && state.Clients == nil {
+		err = errNoReportsTopic
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := a.timeout.withDeadline(ctx)
+	defer cancel()
+	scope, err := s.scope(ctx, state.Overrides, state.Clients)
+	return state, scope, err
 }
 
 var (
@@ -218,7 +244,7 @@ var (
 // watchTimeout returns how long the slowest client may need to apply a change, plus a margin of one minute.
 // It assumes a change of the session timeout, which takes longest because the member must rejoin its group.
 func (c *clusterState) watchTimeout() time.Duration {
-	return c.forPlan().EffectiveBy(dynconfig.SessionTimeout).Sub(c.now) + time.Minute
+	return c.EffectiveBy(dynconfig.SessionTimeout).Sub(c.Now) + time.Minute
 }
 
 // printNewProgress prints the progress lines that are not in printed, and adds them to it. It prints nothing

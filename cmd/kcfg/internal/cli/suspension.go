@@ -58,7 +58,7 @@ func (a *app) planSuspend(ctx context.Context, s session, flags *planFlags, rule
 	}
 	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView {
 		p := newPlanView(state, suspensionChanges(stored, true))
-		p.Unmasked = p.UnmaskedRules(ruleSet, state.now)
+		p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
 		p.writesTopicHeader = !stored.Header.Suspended
 		return p
 	})
@@ -100,7 +100,7 @@ func (a *app) planResume(ctx context.Context, s session, flags *planFlags, ruleS
 	}
 	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView {
 		p := newPlanView(state, suspensionChanges(stored, false))
-		p.Unmasked = p.UnmaskedRules(ruleSet, state.now)
+		p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
 		p.writesTopicHeader = stored.Header.Suspended
 		return p
 	})

@@ -74,9 +74,9 @@ var errNoChangeToUndo = errors.New(`found no change of yours to revert in the la
 // change.
 func (a *app) defaultUndoID(events []dynconfig.Event, state *clusterState) (int64, error) {
 	operator := a.operatorName(state.User)
-	id, err := lastChange(events, state.now, operator)
+	id, err := lastChange(events, state.Now, operator)
 	if errors.Is(err, errNoChangeToUndo) && state.User == anonymous { // earlier releases recorded no OS user
-		id, err = lastChange(events, state.now, operator, anonymous)
+		id, err = lastChange(events, state.Now, operator, anonymous)
 		if err == nil {
 			a.warn("change %d was recorded as %s, so another operator may have made it", id, anonymous)
 		}

@@ -146,10 +146,18 @@ func (c *Client) HasClientID(id string) bool { return c.Withheld.ClientID == "" 
 // LacksUser reports whether the client accepts overrides but cannot determine its user. See UnknownUser.
 func (c *Client) LacksUser() bool { return len(c.Accepts) > 0 && c.User == "" && c.Withheld.User == "" }
 
-func (c *Client) belongsTo(e dynconfig.Entity) bool {
-	id, hasID := e.ClientID()
-	return c.User == e.User() && (!hasID || c.HasClientID(id))
+// EntitiesOf returns the entities whose overrides are known to target a client, highest precedence first. A
+// withheld client ID is unknown, so it does not match an override for the empty ID.
+func EntitiesOf(r *pushconfig.Report) []dynconfig.Entity {
+	user := dynconfig.User(r.User)
+	if r.Withheld.ClientID != "" {
+		return []dynconfig.Entity{user}
+	}
+	return []dynconfig.Entity{user.Client(r.ClientID), user}
 }
+
+// Targets reports whether an override for e is known to target a client.
+func Targets(e dynconfig.Entity, r *pushconfig.Report) bool { return slices.Contains(EntitiesOf(r), e) }
 
 // UnknownUser explains, in every command and page, why overrides do not reach a client whose
 // principal is unknown.

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
@@ -38,6 +40,26 @@ type UnreportedMembers struct {
 // reports to members by member ID. A report from before the client's last join has an outdated member ID, so
 // it is matched by group and client ID instead.
 func Cover(groups []ConsumerGroup, clients []*Client) []ConsumerGroup {
+	reports := make([]*pushconfig.Report, len(clients))
+	for i, c := range clients {
+		reports[i] = &c.Report
+	}
+	return cover(groups, reports)
+}
+
+// CountUnreported returns how many members of the groups do not report, as [Cover] counts them.
+func CountUnreported(groups []ConsumerGroup, clients []admin.ClientReport) (n int) {
+	reports := make([]*pushconfig.Report, len(clients))
+	for i := range clients {
+		reports[i] = &clients[i].Report
+	}
+	for _, g := range cover(groups, reports) {
+		n += g.Members - g.Reporting
+	}
+	return n
+}
+
+func cover(groups []ConsumerGroup, clients []*pushconfig.Report) []ConsumerGroup {
 	type groupClient struct{ group, clientID string }
 	isMember := make(map[string]bool)      // by member ID
 	hasReport := make(map[string]bool)     // by member ID

@@ -101,7 +101,7 @@ func (s *Scope) RolloutOf(change dynconfig.Override, clients []*Client) *Rollout
 		switch {
 		case k != nil && (k.Source == change.Entity || c.isLeaving(change.Entity, k)):
 			r.add(c, k)
-		case !r.Removed() || !c.belongsTo(change.Entity):
+		case !r.Removed() || !Targets(change.Entity, &c.Report):
 			// The remaining cases are for a removal that targets this client.
 		case k == nil: // the client uses its configured value
 			if value, ok := c.Config(change.Key); ok {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -20,7 +21,7 @@ type Advisor struct {
 	rules     *rules.Set
 	now       time.Time
 	clients   map[dynconfig.Entity][]*admin.ClientReport // nil if the cluster has no reports
-	overrides map[dynconfig.Entity][]dynconfig.Override
+	overrides index
 	results   sync.Map // caches whether each candidate is allowed
 }
 
@@ -33,21 +34,14 @@ type candidate struct {
 
 // NewAdvisor indexes the cluster, so that each check evaluates only the clients of one entity.
 func NewAdvisor(cluster *Cluster, set *rules.Set) *Advisor {
-	a := &Advisor{rules: set, now: cluster.Now, overrides: make(map[dynconfig.Entity][]dynconfig.Override)}
-	for _, o := range cluster.All {
-		user := dynconfig.User(o.Entity.User())
-		a.overrides[user] = append(a.overrides[user], o)
-	}
+	a := &Advisor{rules: set, now: cluster.Now, overrides: newIndex(cluster.All)}
 	if cluster.Clients != nil {
 		a.clients = make(map[dynconfig.Entity][]*admin.ClientReport)
 	}
 	for i := range cluster.Clients {
 		c := &cluster.Clients[i]
-		user := dynconfig.User(c.User)
-		for _, e := range []dynconfig.Entity{user, user.Client(c.ClientID)} {
-			if matches(c, e) {
-				a.clients[e] = append(a.clients[e], c)
-			}
+		for _, e := range fleet.EntitiesOf(&c.Report) {
+			a.clients[e] = append(a.clients[e], c)
 		}
 	}
 	return a
@@ -117,12 +111,13 @@ func (a *Advisor) allows(c candidate) bool {
 		changed = append(changed, a.change(c.entity, c.alsoDelete, ""))
 	}
 	cluster := Cluster{Now: a.now}
-	cluster.All = a.overrides[dynconfig.User(c.entity.User())]
 	someBatchUses, someBatchRefuses := false, false
 	for batch := range slices.Chunk(clients, batchSize) {
 		cluster.Clients = cluster.Clients[:0]
+		cluster.All = cluster.All[:0]
 		for _, client := range batch {
 			cluster.Clients = append(cluster.Clients, *client)
+			cluster.All = append(cluster.All, a.overrides.targeting(client)...) // New ignores duplicates
 		}
 		p := New(&cluster, changed)
 		objections := p.Check(a.rules, a.now)
@@ -144,19 +139,15 @@ const batchSize = 100
 // change returns the override that "kcfg alter" would store.
 func (a *Advisor) change(e dynconfig.Entity, key, value string) dynconfig.Override {
 	o := dynconfig.Override{Entity: e, Key: key, Before: a.stored(e, key)}
-	if value == "" {
-		return o
-	}
-	o.Setting = dynconfig.Setting{Standing: &value, Fallback: o.Before.Standing}
-	if o.Fallback != nil && *o.Fallback == value {
-		o.Fallback = o.Before.Fallback
+	if value != "" {
+		o.Setting = o.Before.WithPermanent(value)
 	}
 	return o
 }
 
 func (a *Advisor) stored(e dynconfig.Entity, key string) dynconfig.Setting {
-	for _, o := range a.overrides[dynconfig.User(e.User())] {
-		if o.Entity == e && o.Key == key {
+	for _, o := range a.overrides[e] {
+		if o.Key == key {
 			return o.Setting
 		}
 	}

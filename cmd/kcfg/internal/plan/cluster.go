@@ -46,35 +46,9 @@ func (cluster *Cluster) decisionTimes(all []dynconfig.Override) []time.Time {
 	return out
 }
 
-// overridesWith returns the cluster's overrides after the given changes or, if before is true, before them.
-func (cluster *Cluster) overridesWith(changed []dynconfig.Override, before bool) []dynconfig.Override {
-	isChanged := make(map[dynconfig.Target]bool)
-	for _, o := range changed {
-		isChanged[o.Target()] = true
-	}
-	out := slices.DeleteFunc(slices.Clone(cluster.All), func(o dynconfig.Override) bool { return isChanged[o.Target()] })
-	for _, o := range changed {
-		if before {
-			o.Setting = o.Before
-		}
-		out = append(out, o)
-	}
-	return out
-}
-
 func later(x, y time.Time) time.Time {
 	if x.After(y) {
 		return x
 	}
 	return y
-}
-
-// matches reports whether an override for entity e targets the client.
-func matches(c *admin.ClientReport, e dynconfig.Entity) bool {
-	id, hasID := e.ClientID()
-	return c.User == e.User() && (!hasID || hasClientID(c, id))
-}
-
-func hasClientID(c *admin.ClientReport, id string) bool {
-	return c.ClientID == id && c.Withheld.ClientID == ""
 }

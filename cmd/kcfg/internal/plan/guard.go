@@ -96,6 +96,14 @@ func acksZeroPercent(s dynconfig.Setting) (percent int) {
 	return percent
 }
 
+// heartbeatBecomesLate reports whether a change makes a client's heartbeats late at one of the given times. A
+// heartbeat that is also late with the configured values does not count.
+func heartbeatBecomesLate(c *admin.ClientReport, before, after []dynconfig.Override, times []time.Time) bool {
+	return slices.ContainsFunc(times, func(at time.Time) bool {
+		return heartbeatIsLate(c, after, at) && !heartbeatIsLate(c, before, at) && !heartbeatIsLate(c, nil, at)
+	})
+}
+
 // heartbeatIsLate reports whether, with the given overrides, a client's heartbeat interval is more than a
 // third of its session timeout.
 func heartbeatIsLate(c *admin.ClientReport, all []dynconfig.Override, now time.Time) bool {
@@ -107,7 +115,7 @@ func heartbeatIsLate(c *admin.ClientReport, all []dynconfig.Override, now time.T
 // effectiveNumbers returns a function that looks up a client's effective value of a numeric key with the given
 // overrides. The value is 0 if it is unknown.
 func effectiveNumbers(c *admin.ClientReport, all []dynconfig.Override, now time.Time) func(key string) int {
-	values := decide(c, all, now).Values
+	values := dynconfig.Decide(&c.Report, all, now).Values
 	return func(key string) int {
 		if v, ok := values[key]; ok {
 			return int(v)

@@ -82,23 +82,26 @@ type Group struct {
 // New returns the plan for changed overrides, which hold their previous settings in Before.
 func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 	changed = withoutReasonEdits(changed, cluster.Now)
-	p := Plan{TrialEnds: trialEnds(cluster, changed), changed: changed, alreadyApplied: make(map[string]bool)}
+	p := Plan{changed: changed, alreadyApplied: make(map[string]bool)}
 	if cluster.Clients != nil {
 		p.Clients = []Client{}
 	}
-	before, after := cluster.overridesWith(changed, true), cluster.overridesWith(changed, false)
-	times := cluster.decisionTimes(after)
+	changes := newIndex(changed)
+	before, after := cluster.beforeAndAfter(changed)
+	trialEnds := make(trialEndCounts)
 	for i := range cluster.Clients {
 		c := &cluster.Clients[i]
-		// A heartbeat that is also late with the configured values does not count.
-		becomesLate := func(at time.Time) bool {
-			return heartbeatIsLate(c, after, at) && !heartbeatIsLate(c, before, at) && !heartbeatIsLate(c, nil, at)
+		hasChanges := false
+		if own := changes.targeting(c); len(own) > 0 {
+			old, next := before.targeting(c), after.targeting(c)
+			times := cluster.decisionTimes(next)
+			trialEnds.add(c, next, times)
+			if heartbeatBecomesLate(c, old, next, times) {
+				p.lateHeartbeats++
+			}
+			hasChanges = p.addClient(predict(c, old, cluster.Now), predict(c, next, cluster.Now), own)
 		}
-		if slices.ContainsFunc(times, becomesLate) {
-			p.lateHeartbeats++
-		}
-		hasChanges := p.addClient(predict(c, before, cluster.Now), predict(c, after, cluster.Now))
-		uncertain := slices.ContainsFunc(changed, func(o dynconfig.Override) bool { return isUncertain(c, o) })
+		uncertain := isUncertain(c, changed)
 		if uncertain {
 			p.Uncertain++
 		}
@@ -109,6 +112,7 @@ func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 			p.CannotPoll++
 		}
 	}
+	p.TrialEnds = trialEnds.sorted()
 	p.Notes = compressionNotes(changed)
 	p.addTimes(cluster)
 	p.addRestartNote()
@@ -125,12 +129,13 @@ func (p *Plan) Rebalances() bool { return len(p.Groups) > 0 || p.WithheldMembers
 // predict returns the report that a client would send with the given overrides.
 func predict(c *admin.ClientReport, all []dynconfig.Override, now time.Time) *admin.ClientReport {
 	predicted := *c
-	predicted.Overrides = decide(c, all, now).States
+	predicted.Overrides = dynconfig.Decide(&c.Report, all, now).States
 	return &predicted
 }
 
-// addClient adds each key that differs between two predictions, and reports whether any does.
-func (p *Plan) addClient(before, after *admin.ClientReport) (hasChanges bool) {
+// addClient adds each key that differs between two predictions, and reports whether any does. changes
+// are the changed overrides that target the client.
+func (p *Plan) addClient(before, after *admin.ClientReport, changes []dynconfig.Override) (hasChanges bool) {
 	for _, key := range dynconfig.AllKeys() {
 		old, next := findOverride(before.Overrides, key), findOverride(after.Overrides, key)
 		switch {
@@ -142,9 +147,9 @@ func (p *Plan) addClient(before, after *admin.ClientReport) (hasChanges bool) {
 			old = &pushconfig.Override{Key: key, InForce: next.Own}
 		case *old == *next:
 			setsValue := func(o dynconfig.Override) bool {
-				return o.Key == key && matches(before, o.Entity) && newValue(o.Setting) == next.Value
+				return o.Key == key && newValue(o.Setting) == next.Value
 			}
-			if next.State == pushconfig.Applied && slices.ContainsFunc(p.changed, setsValue) {
+			if next.State == pushconfig.Applied && slices.ContainsFunc(changes, setsValue) {
 				p.alreadyApplied[key] = true
 			}
 			continue

@@ -14,7 +14,10 @@ import (
 // Throttling delays heartbeats, so a short session can evict their consumers.
 func (p *Plan) AddQuotas(quotas []kadm.DescribedClientQuota) {
 	for _, c := range p.Clients {
-		applies := func(q kadm.DescribedClientQuota) bool { return quotaApplies(q, c.before) }
+		applies := func(q kadm.DescribedClientQuota) bool {
+			possible, _ := matchQuota(c.before, q.Entity)
+			return possible && len(q.Values) > 0
+		}
 		if shortensSession(c) && slices.ContainsFunc(quotas, applies) {
 			p.UsersWithQuota = append(p.UsersWithQuota, c.before.User)
 		}
@@ -32,21 +35,6 @@ func shortensSession(c Client) bool {
 	before, _ := strconv.Atoi(c.oldValue)
 	after, _ := strconv.Atoi(c.newValue)
 	return c.Key == dynconfig.SessionTimeout && after < before
-}
-
-// quotaApplies reports whether a quota covers a client, by name or as a default.
-func quotaApplies(q kadm.DescribedClientQuota, c *admin.ClientReport) bool {
-	names := map[string]string{"user": c.User, "client-id": c.ClientID}
-	for _, component := range q.Entity {
-		if component.Type == "client-id" && c.Withheld.ClientID != "" {
-			continue // any client ID may match
-		}
-		name, ok := names[component.Type]
-		if !ok || component.Name != nil && *component.Name != name {
-			return false
-		}
-	}
-	return len(q.Values) > 0
 }
 
 // QuotaReaches reports whether changing keys of a quota entity may affect a client. A client is

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -66,7 +67,7 @@ func (r *Request) affectedEntities(cluster *Cluster, entities []dynconfig.Entity
 		return entities
 	}
 	return slices.DeleteFunc(entities, func(e dynconfig.Entity) bool {
-		reachesClient := slices.ContainsFunc(reached, func(c Client) bool { return matches(c.after, e) })
+		reachesClient := slices.ContainsFunc(reached, func(c Client) bool { return fleet.Targets(e, &c.after.Report) })
 		replacesTrial := slices.ContainsFunc(cluster.All, func(o dynconfig.Override) bool {
 			return o.Entity == e && o.Trial != nil && slices.Contains(r.keys(), o.Key)
 		})

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/kcfg-go/kcfg/admin"
-	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -18,13 +17,15 @@ func NewRestore(cluster *Cluster) Plan {
 	if cluster.Clients != nil {
 		p.Clients = []Client{}
 	}
+	restored := newIndex(p.changed)
 	for i := range cluster.Clients {
 		c := &cluster.Clients[i]
-		if slices.ContainsFunc(p.changed, func(o dynconfig.Override) bool { return isUncertain(c, o) }) {
+		if isUncertain(c, p.changed) {
 			p.Uncertain++
 			continue
 		}
-		p.addClient(withAcceptedValues(c), predict(c, p.changed, cluster.Now))
+		own := restored.targeting(c)
+		p.addClient(withAcceptedValues(c), predict(c, own, cluster.Now), own)
 	}
 	p.Clients = slices.DeleteFunc(p.Clients, func(c Client) bool { return c.oldValue != "" && c.oldValue == c.newValue })
 	instances := make(map[string]bool)

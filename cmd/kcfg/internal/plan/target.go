@@ -138,5 +138,10 @@ func entityText(e dynconfig.Entity) string {
 }
 
 func hasClient(e dynconfig.Entity, clients []admin.ClientReport) bool {
-	return slices.ContainsFunc(clients, func(c admin.ClientReport) bool { return matches(&c, e) })
+	for i := range clients {
+		if fleet.Targets(e, &clients[i].Report) {
+			return true
+		}
+	}
+	return false
 }

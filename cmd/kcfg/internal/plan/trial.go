@@ -8,6 +8,7 @@ import (
 	"sort"
 	"time"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -22,27 +23,24 @@ type TrialEnd struct {
 	Clients int       `json:"clients"`
 }
 
-// trialEnds returns how the values of the targeted clients change as trials end. It includes trials that are
-// already running, because such a trial may mask the change until it ends.
-func trialEnds(cluster *Cluster, changed []dynconfig.Override) (out []TrialEnd) {
-	after := cluster.overridesWith(changed, false)
-	times := cluster.decisionTimes(after)
-	counts := make(map[TrialEnd]int)
-	for i := range cluster.Clients {
-		c := &cluster.Clients[i]
-		if !slices.ContainsFunc(changed, func(o dynconfig.Override) bool { return matches(c, o.Entity) }) {
-			continue
-		}
-		for i, at := range times[1:] {
-			nextStates := decide(c, after, at).States
-			for _, current := range decide(c, after, times[i]).States {
-				// If no override remains for the key, the client returns to its configured value.
-				if to := cmp.Or(findOverride(nextStates, current.Key), &pushconfig.Override{InForce: current.Own}).InForce; to != current.InForce {
-					counts[TrialEnd{At: at, Key: current.Key, From: current.InForce, To: to}]++
-				}
+// trialEndCounts counts clients by how their values change as trials end. Its keys have no Clients.
+type trialEndCounts map[TrialEnd]int
+
+// add counts a client with the given overrides and their decisionTimes. It includes trials that are already
+// running, because such a trial may mask a change until it ends.
+func (counts trialEndCounts) add(c *admin.ClientReport, overrides []dynconfig.Override, times []time.Time) {
+	for i, at := range times[1:] {
+		nextStates := dynconfig.Decide(&c.Report, overrides, at).States
+		for _, current := range dynconfig.Decide(&c.Report, overrides, times[i]).States {
+			// If no override remains for the key, the client returns to its configured value.
+			if to := cmp.Or(findOverride(nextStates, current.Key), &pushconfig.Override{InForce: current.Own}).InForce; to != current.InForce {
+				counts[TrialEnd{At: at, Key: current.Key, From: current.InForce, To: to}]++
 			}
 		}
 	}
+}
+
+func (counts trialEndCounts) sorted() (out []TrialEnd) {
 	for e, n := range counts {
 		e.Clients = n
 		out = append(out, e)

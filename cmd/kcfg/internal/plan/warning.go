@@ -58,14 +58,18 @@ func (p *Plan) countStalledFetches(cluster *Cluster) (n int) {
 	if !slices.ContainsFunc(p.changed, func(o dynconfig.Override) bool { return slices.Contains(keys, o.Key) }) {
 		return 0
 	}
-	before, after := cluster.overridesWith(p.changed, true), cluster.overridesWith(p.changed, false)
-	times := cluster.decisionTimes(after)
+	before, after := cluster.beforeAndAfter(p.changed)
+	changes := newIndex(p.changed)
 	for i := range cluster.Clients {
 		c := &cluster.Clients[i]
-		stalls := func(at time.Time) bool {
-			return fetchExcess(c, after, at) > max(fetchExcess(c, before, at), fetchExcess(c, nil, at))
+		if len(changes.targeting(c)) == 0 {
+			continue
 		}
-		if slices.ContainsFunc(times, stalls) {
+		old, next := before.targeting(c), after.targeting(c)
+		stalls := func(at time.Time) bool {
+			return fetchExcess(c, next, at) > max(fetchExcess(c, old, at), fetchExcess(c, nil, at))
+		}
+		if slices.ContainsFunc(cluster.decisionTimes(next), stalls) {
 			n++
 		}
 	}

@@ -39,12 +39,3 @@ func TestEveryPageShowsProblemsAndSuspensions(t *testing.T) {
 		assert.Contains(t, get(t, h, "/api/overview").Body.String(), `"by":"night-shift"`)
 	}
 }
-
-func TestGroupLagIsUnknownIfAnyPartitionLagIsUnknown(t *testing.T) {
-	lags := make(groupLags)
-	for _, known := range []bool{true, false, true} {
-		lags.add("partly", 2, known)
-		lags.add("whole", 2, true)
-	}
-	assert.Equal(t, groupLags{"partly": -1, "whole": 6}, lags)
-}

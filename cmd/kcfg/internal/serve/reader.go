@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/groups"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -92,11 +93,11 @@ func (cr *clusterReader) readTeam(ctx context.Context, t *team) {
 }
 
 func (cr *clusterReader) readGroups(ctx context.Context) {
-	groups, err := describeGroups(ctx, cr.cl)
+	described, err := groups.All(ctx, cr.cl)
 	cr.mu.Lock()
 	defer cr.mu.Unlock()
-	if len(groups) > 0 || err == nil {
-		cr.groups = groups
+	if len(described) > 0 || err == nil {
+		cr.groups = described
 	}
 	cr.groupsProblem = cr.groupsProblem.afterRead(err, "the groups", time.Now())
 	cr.rebuildModel(ctx)

@@ -1,0 +1,80 @@
+// Package groups reads consumer groups of every type from their coordinators.
+package groups
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+// The types of groups, as brokers name them.
+const (
+	classic  = "classic"
+	consumer = "consumer" // KIP-848
+	streams  = "streams"  // KIP-1071
+	share    = "share"    // KIP-932
+)
+
+// All returns the cluster's groups of consumers with their lag, sorted by name. If a request fails, it returns
+// the first error together with the groups that it could describe.
+func All(ctx context.Context, cl *kgo.Client) ([]fleet.ConsumerGroup, error) {
+	kafka := kadm.NewClient(cl)
+	listed, firstErr := kafka.ListGroups(ctx)
+	namesByType := make(map[string][]string)
+	for _, g := range listed {
+		groupType := strings.ToLower(cmp.Or(g.GroupType, classic)) // brokers before 3.8 have no types
+		// Connect and Schema Registry use classic groups to coordinate workers, which are not consumers. A group
+		// that only stores offsets has no protocol type.
+		if groupType != classic || g.ProtocolType == "" || g.ProtocolType == "consumer" {
+			namesByType[groupType] = append(namesByType[groupType], g.Group)
+		}
+	}
+	var all []fleet.ConsumerGroup
+	for _, groupType := range []string{classic, consumer, streams, share} {
+		results, err := describe(ctx, cl, groupType, namesByType[groupType])
+		firstErr = cmp.Or(firstErr, err)
+		for _, r := range results {
+			if r.err == nil {
+				all = append(all, r.group)
+			}
+			firstErr = cmp.Or(firstErr, r.err)
+		}
+	}
+	lagErr := addLags(ctx, kafka, all, namesByType)
+	slices.SortFunc(all, func(a, b fleet.ConsumerGroup) int { return strings.Compare(a.Name, b.Name) })
+	return all, cmp.Or(firstErr, lagErr)
+}
+
+// Named returns those of the named groups that have members, without their lag. It tries each type in turn,
+// because a listing would silently omit a group that the user may not describe. If a request fails, it returns
+// the error together with the groups that it could describe.
+func Named(ctx context.Context, cl *kgo.Client, names []string) (found []fleet.ConsumerGroup, err error) {
+	for _, groupType := range []string{classic, consumer, streams, share} {
+		var results []result
+		results, err = describe(ctx, cl, groupType, names)
+		isFound := make(map[string]bool)
+		for _, r := range results {
+			if len(r.group.Described) > 0 {
+				found = append(found, r.group)
+				isFound[r.group.Name] = true
+			} else if !errors.Is(r.err, kerr.GroupIDNotFound) {
+				err = cmp.Or(err, r.err)
+			}
+		}
+		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return isFound[name] })
+		// Every broker has classic groups. For another type, a permanent error means that the brokers lack it.
+		if err != nil && (groupType == classic || cfgerrors.Retriable(err) || ctx.Err() != nil) {
+			return found, err
+		}
+	}
+	return found, nil
+}

@@ -36,7 +36,7 @@ type overrideInputs struct {
 // rebalance. The spread is at most one interval, and at most maxRejoinSpread.
 const (
 	pollSlack       = 5 * time.Second
-	maxRejoinSpread = time.Minute - pollSlack
+	maxRejoinSpread = control.MaxRejoinDelay - pollSlack
 )
 
 // updateIdentity checks whether the client's user or cluster has changed. If so, it drops the polled

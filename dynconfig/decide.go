@@ -105,15 +105,21 @@ func notApplicable(format string, args ...any) *refusal {
 	return &refusal{pushconfig.NotApplicable, fmt.Sprintf(format, args...)}
 }
 
+// InTrial reports whether the override has a running trial that includes the client that r describes. A trial
+// of the session timeout or heartbeat interval includes whole groups.
+func (o *Override) InTrial(r *pushconfig.Report, now time.Time) bool {
+	canaryName := r.Instance
+	if isGroupKey(o.Key) {
+		canaryName = r.Group
+	}
+	return o.Trial.Running(now) && o.Trial.Covers(canaryName)
+}
+
 // addCandidates appends the values of o in order of precedence: the trial if it is running and covers the
 // client, the permanent value, and the previous permanent value.
 func (c *choice) addCandidates(o *Override, now time.Time) {
 	s := o.Setting
-	canaryName := c.report.Instance
-	if isGroupKey(c.key) {
-		canaryName = c.report.Group
-	}
-	if s.Trial.Running(now) && s.Trial.Covers(canaryName) {
+	if o.InTrial(c.report, now) {
 		c.candidates = append(c.candidates, s.Trial.Value)
 	}
 	if s.Standing != nil {

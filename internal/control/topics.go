@@ -20,6 +20,10 @@ import (
 // interval.
 const DefaultInterval = 5 * time.Minute
 
+// MaxRejoinDelay is how much longer than one interval a group member may wait before it rejoins with a new
+// session timeout.
+const MaxRejoinDelay = time.Minute
+
 // topicTransport implements clientTransport with the reports topic and the overrides topic.
 type topicTransport struct{ *Session }
 

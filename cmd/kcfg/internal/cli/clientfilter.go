@@ -19,9 +19,11 @@ import (
 
 // clientFilter selects the reporting clients that a command applies to.
 type clientFilter struct {
-	name       string // a client ID, or a prefix of an instance ID
-	conditions []func(*fleet.Client) bool
-	rulesFile  string // --rules
+	name            string // a client ID, or a prefix of an instance ID
+	conditions      []func(*fleet.Client) bool
+	rulesFile       string // --rules
+	hasSearch       bool   // --where, which needs the verdicts
+	showsNoVerdicts bool   // the command's output does not depend on the rules
 
 	// withClients sets the remaining fields.
 	rules     *rules.Set      // parsed from rulesFile
@@ -50,6 +52,7 @@ func (f *clientFilter) addFlags(fs *pflag.FlagSet) {
 		if strings.TrimSpace(text) == "" {
 			return errors.New("the expression is empty")
 		}
+		f.hasSearch = true
 		search, err := rules.ParseSearch(text)
 		f.conditions = append(f.conditions, func(c *fleet.Client) bool { return search.Selects(c.Checked) })
 		return err
@@ -132,7 +135,11 @@ func (a *app) withClients(ctx context.Context, filter *clientFilter, show func([
 		if err != nil {
 			err = partialError{err}
 		}
-		clients := a.readScope(ctx, s, reports.Clients).Clients(reports.Clients, filter.rules)
+		set := filter.rules
+		if filter.showsNoVerdicts && !filter.hasSearch {
+			set = nil
+		}
+		clients := a.readScope(ctx, s, reports.Clients).Clients(reports.Clients, set)
 		filter.directory = fleet.NewDirectory(clients)
 		return errors.Join(err, show(filter.selectFrom(clients)))
 	})

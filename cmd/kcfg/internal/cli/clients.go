@@ -20,7 +20,7 @@ A client whose report is overdue is shown as silent. Clients that have closed, o
 has expired, are not listed.`
 
 func (a *app) clientsCommand() *cobra.Command {
-	var filter clientFilter
+	filter := clientFilter{showsNoVerdicts: true}
 	cmd := &cobra.Command{
 		Use: "clients", Short: "List reporting clients", Long: clientsHelp, Args: cobra.NoArgs,
 		Example: `  kcfg clients
@@ -29,7 +29,10 @@ func (a *app) clientsCommand() *cobra.Command {
   kcfg clients --where "'refused' in overrides" --output json`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withClients(cmd.Context(), &filter, func(found []*fleet.Client) error {
-				return a.printer.Print(snapshot.FileOfClients(found), func(t *output.Table) { clientsTable(t, filter.directory, found) })
+				if a.printer.IsTable() {
+					return a.printer.Print(nil, func(t *output.Table) { clientsTable(t, filter.directory, found) })
+				}
+				return a.printer.Print(snapshot.FileOfClients(found), nil)
 			})
 		},
 	}

@@ -39,10 +39,7 @@ func TestMain(m *testing.M) {
 			panic(err)
 		}
 		defer os.RemoveAll(dir)
-		*kcfgPath = filepath.Join(dir, "kcfg")
-		if out, err := exec.Command("go", "build", "-o", *kcfgPath, "../..").CombinedOutput(); err != nil {
-			panic(string(out))
-		}
+		*kcfgPath = buildCommand(dir)
 	}
 	if !requested {
 		m.Run()
@@ -61,6 +58,15 @@ func TestMain(m *testing.M) {
 	}
 	defer kafka.Close()
 	m.Run()
+}
+
+// buildCommand builds kcfg in dir and returns its path.
+func buildCommand(dir string) string {
+	path := filepath.Join(dir, "kcfg")
+	if out, err := exec.Command("go", "build", "-o", path, "../..").CombinedOutput(); err != nil {
+		panic(string(out))
+	}
+	return path
 }
 
 // scenario is the fixture of one test, with its own topics. Bob is the operator, and the application

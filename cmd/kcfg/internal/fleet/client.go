@@ -36,8 +36,20 @@ func (s *Scope) Clients(reports []admin.ClientReport, set *rules.Set) []*Client 
 	clients := make([]*Client, len(reports))
 	for i := range reports {
 		clients[i] = s.Client(&reports[i], set)
+		if set != nil && i > 0 {
+			clients[i].ShareMemory(clients[i-1])
+		}
 	}
 	return clients
+}
+
+// ShareMemory saves memory if a new client resembles another, as neighbors in a sorted list usually do. Both
+// must have been evaluated against rules.
+func (c *Client) ShareMemory(similar *Client) {
+	c.Checked.ShareValues(similar.Checked)
+	if c.configured != nil {
+		c.configured.ShareValues(c.Checked)
+	}
 }
 
 // Client evaluates a report against the overrides and, unless set is nil, against the rules.

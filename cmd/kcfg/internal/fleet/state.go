@@ -10,6 +10,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -114,11 +115,7 @@ func (s *Scope) decide(r *pushconfig.Report) []KeyState {
 			return o.Key == decided.Key && levelOf(o.Entity) == decided.Entity
 		})
 		winner := addressed[i]
-		sampledBy := r.Instance
-		if isGroupKey(winner.Key) {
-			sampledBy = r.Group
-		}
-		inTrial := winner.Trial.Running(s.Now) && winner.Trial.Covers(sampledBy)
+		inTrial := winner.InTrial(r, s.Now)
 		states = append(states, KeyState{Override: decided, Desired: decided.InForce, Source: winner.Entity, InTrial: inTrial})
 	}
 	return states
@@ -183,7 +180,7 @@ func (s *Scope) isIdle(k *KeyState, r *admin.ClientReport) bool {
 		if r.Member != "" || r.Withheld.ClientID != "" || k.InForce != k.Own {
 			return false // the old value stays effective at the coordinator
 		}
-		wait += s.interval(r) + time.Minute // the longest that a member waits before it rejoins
+		wait += s.interval(r) + control.MaxRejoinDelay
 	case dynconfig.CarriedBy(k.Key, kmsg.Fetch):
 		wait += fetchWait(&r.Report)
 	}

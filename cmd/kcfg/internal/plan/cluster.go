@@ -7,6 +7,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 // Cluster is the state that a plan is based on.
@@ -20,16 +21,16 @@ type Cluster struct {
 // PollInterval returns how often clients poll. Over the RPCs that is each client's
 // metadata.max.age.ms, which a plan cannot see, so it assumes the default.
 func (cluster *Cluster) PollInterval() time.Duration {
-	return cmp.Or(cluster.Header.Interval(), 5*time.Minute)
+	return cmp.Or(cluster.Header.Interval(), control.DefaultInterval)
 }
 
 // EffectiveBy returns when a change of a key, made now, is effective on every healthy client.
 // Clients poll once per interval. For a session timeout, a member may then wait another interval
-// and a minute before it rejoins: older clients always do, and current clients after a late poll.
+// and MaxRejoinDelay before it rejoins: older clients always do, and current clients after a late poll.
 func (cluster *Cluster) EffectiveBy(key string) time.Time {
 	interval := cluster.PollInterval()
 	if key == dynconfig.SessionTimeout {
-		interval = 2*interval + time.Minute
+		interval = 2*interval + control.MaxRejoinDelay
 	}
 	return cluster.Now.Add(interval).Truncate(time.Second)
 }

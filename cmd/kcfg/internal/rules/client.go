@@ -25,6 +25,8 @@ type Client struct {
 	// values holds the attributes and configuration keys, with the types that sampleValue returns. A key
 	// whose value is unknown is absent.
 	values map[string]any
+	// differences replace entries of values after ShareValues. Read an evaluated client with value.
+	differences []namedValue
 	// partial is set if an allow-list may hide keys that the client has.
 	partial bool
 }
@@ -117,13 +119,13 @@ func (c *Client) MarkPartial() {
 
 // stringValue returns a string value, or "" if it is unknown.
 func (c *Client) stringValue(name string) string {
-	value, _ := c.values[name].(string)
+	value, _ := c.value(name).(string)
 	return value
 }
 
 // numberValue returns a numeric value, or the fallback if it is unknown.
 func (c *Client) numberValue(name string, fallback float64) float64 {
-	if value, ok := c.values[name].(float64); ok {
+	if value, ok := c.value(name).(float64); ok {
 		return value
 	}
 	return fallback

@@ -70,7 +70,7 @@ func (c *condition) eval(client *Client, machine *vm.VM) truth {
 	if c.operator == "told" {
 		return yes
 	}
-	switch result, err := machine.Run(c.program, client.values); {
+	switch result, err := machine.Run(c.program, client.environment(c.names)); {
 	case err != nil: // for example, int("many")
 		return unknown
 	case result == true:

@@ -3,7 +3,6 @@ package rules
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"math"
 	"regexp"
 	"strconv"
@@ -69,7 +68,7 @@ func (r *Rule) fitValue(c *Client, key string, suggested float64) float64 {
 	if fitted == suggested {
 		return suggested
 	}
-	fixed := &Client{values: maps.Clone(c.values)}
+	fixed := &Client{values: c.cloneValues()}
 	fixed.values[key] = fitted
 	if r.require.eval(fixed, &vm.VM{MemoryBudget: memoryBudget}) != yes {
 		return suggested

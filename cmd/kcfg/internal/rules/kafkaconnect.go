@@ -27,7 +27,7 @@ func (c *Client) connectPrefix() string {
 // hardCodedKeys returns the keys that users cannot configure, if the client is an internal producer
 // of a Connect worker. An application can have a similar ID, so the values must match too.
 func (c *Client) hardCodedKeys() []string {
-	if c.stringValue("software") != "java" || c.stringValue("acks") != "all" || c.values[idempotence] != false || c.numberValue(maxInFlight, 0) != 1 {
+	if c.stringValue("software") != "java" || c.stringValue("acks") != "all" || c.value(idempotence) != false || c.numberValue(maxInFlight, 0) != 1 {
 		return nil
 	}
 	if serializer := c.stringValue("value.serializer"); serializer != "" && !strings.HasSuffix(serializer, ".ByteArraySerializer") {

@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -73,7 +72,7 @@ var severities = []string{"error", "warning", "info"}
 func (s *Set) Evaluate(c *Client, now time.Time) *Client {
 	c = &Client{
 		Verdicts:  make([]Verdict, len(s.Rules)),
-		values:    maps.Clone(c.values),
+		values:    c.cloneValues(),
 		partial:   c.partial,
 		KeyPrefix: c.KeyPrefix,
 	}
@@ -136,7 +135,7 @@ func (e *Exception) String() string {
 // matchesAny reports whether the client's user, client ID or group matches any of the patterns.
 func (c *Client) matchesAny(patterns []string) bool {
 	for _, name := range []string{"user", "client.id", "group.id"} {
-		text, _ := c.values[name].(string)
+		text := c.stringValue(name)
 		if text != "" && slices.ContainsFunc(patterns, func(p string) bool {
 			return matchGlob(p, text) || name == "user" && strings.HasPrefix(p, "User:") && matchGlob(p, "User:"+text)
 		}) {

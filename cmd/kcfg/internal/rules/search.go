@@ -46,7 +46,6 @@ func (s *Search) Selects(c *Client) bool {
 
 func (c *Client) hasWord(word string) bool {
 	return slices.ContainsFunc([]string{"client.id", "group.id", "user", "host", "application", "owner"}, func(name string) bool {
-		text, _ := c.values[name].(string)
-		return strings.Contains(strings.ToLower(text), word)
+		return strings.Contains(strings.ToLower(c.stringValue(name)), word)
 	})
 }

@@ -76,6 +76,9 @@ func (t *team) update(reports admin.Reports, overrides admin.Overrides, err erro
 		evaluated := byInstance[c.Instance]
 		if evaluated == nil || t.outdated || evaluated.Silent != c.Silent || !evaluated.At.Equal(c.At) {
 			evaluated = t.evaluate(c, set)
+			if i > 0 {
+				evaluated.ShareMemory(t.clients[i-1])
+			}
 		}
 		t.clients[i] = evaluated
 	}

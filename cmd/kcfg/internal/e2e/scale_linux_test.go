@@ -1,0 +1,214 @@
+package e2e
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// BenchmarkLargeFleet reports the command's CPU time, as ratios, and its peak memory. Run it with -benchtime 1x.
+func BenchmarkLargeFleet(b *testing.B) {
+	path := *kcfgPath
+	if path == "" {
+		path = buildCommand(b.TempDir())
+	}
+	var smallerAlter time.Duration
+	for _, clients := range []int{10_000, 100_000} {
+		b.Run(strconv.Itoa(clients), func(b *testing.B) {
+			f := newLargeFleet(b, path, clients)
+			serveWithoutTrials := f.serve()
+			f.startTrials()
+			serve := f.serve()
+			status := f.run("status")
+			alter := f.run("alter", "--user", "user-0", "--client-id", "app-0-worker", "--set", "fetch.max.wait.ms=700", "--dry-run")
+			export := f.run("describe", "--entity-type", "overrides", "--output", "yaml").out
+			file := filepath.Join(b.TempDir(), "overrides.yaml")
+			require.NoError(b, os.WriteFile(file, []byte(strings.ReplaceAll(export, fleetValue, "51000")), 0o600))
+			apply := f.run("apply", file, "--dry-run")
+
+			b.ReportMetric(0, "ns/op")
+			b.ReportMetric(status.cpu.Seconds(), "status-s")
+			b.ReportMetric(float64(alter.cpu)/float64(status.cpu), "alter/status")
+			b.ReportMetric(float64(apply.cpu)/float64(status.cpu), "apply/status")
+			b.ReportMetric(float64(serve.cpu)/float64(serveWithoutTrials.cpu), "serve-trials/none")
+			b.ReportMetric(serve.peakMiB, "serve-MiB")
+			b.ReportMetric(f.run("clients").peakMiB, "clients-MiB")
+			if smallerAlter > 0 {
+				b.ReportMetric(float64(alter.cpu)/float64(smallerAlter), "alter/smaller")
+			}
+			smallerAlter = alter.cpu
+		})
+	}
+}
+
+const (
+	clientsPerApplication = 10
+	fleetValue            = "50000" // valid for both overridden keys
+)
+
+// largeFleet is a fake cluster with simulated consumers. Half of the applications have an override.
+type largeFleet struct {
+	*testing.B
+	kcfg, broker string
+	clients      int
+	producer     *kgo.Client
+	admin        *admin.Client
+	overrides    []dynconfig.Override // by application
+}
+
+func newLargeFleet(b *testing.B, kcfg string, clients int) *largeFleet {
+	b.Helper()
+	cluster, err := kfake.NewCluster(kfake.NumBrokers(1))
+	require.NoError(b, err)
+	b.Cleanup(cluster.Close)
+	f := &largeFleet{B: b, kcfg: kcfg, broker: cluster.ListenAddrs()[0], clients: clients}
+	f.producer, err = kgo.NewClient(kgo.SeedBrokers(f.broker), kgo.ProducerBatchMaxBytes(pushconfig.MaxReport),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
+	require.NoError(b, err)
+	b.Cleanup(f.producer.Close)
+	f.admin, err = admin.New(f.producer)
+	require.NoError(b, err)
+	_, err = f.admin.Setup(b.Context(), admin.Setup{Interval: time.Hour})
+	require.NoError(b, err)
+	for app := range clients / clientsPerApplication / 2 {
+		o := dynconfig.Override{Entity: entityOfApplication(app), Key: dynconfig.FetchMinBytes}
+		if app%2 == 0 {
+			o.Key = dynconfig.SessionTimeout
+		}
+		o.Standing = new(fleetValue)
+		f.overrides = append(f.overrides, o)
+	}
+	f.publish()
+	return f
+}
+
+func entityOfApplication(app int) dynconfig.Entity {
+	return dynconfig.User(fmt.Sprint("user-", app%20)).Client(fmt.Sprintf("app-%d-worker", app))
+}
+
+// startTrials adds a trial to every tenth override. Each trial ends at another time.
+func (f *largeFleet) startTrials() {
+	end := time.Now().Add(24 * time.Hour).Truncate(time.Second)
+	for i := 0; i < len(f.overrides); i += 10 {
+		f.overrides[i].Trial = &dynconfig.Trial{Value: new("55000"), Until: end.Add(time.Duration(i) * time.Second)}
+	}
+	f.publish()
+}
+
+// publish stores the overrides, and reports every client as having applied them.
+func (f *largeFleet) publish() {
+	_, err := f.admin.SetOverrides(f.Context(), admin.Change{}, f.overrides...)
+	require.NoError(f, err)
+	stored, err := f.admin.Overrides(f.Context())
+	require.NoError(f, err)
+	configs, _ := sensitive.Filter(pushconfig.Defaults(pushconfig.Consumer)...)
+	for i := range f.clients {
+		app := i / clientsPerApplication
+		entity := entityOfApplication(app)
+		id, _ := entity.ClientID()
+		r := &pushconfig.Report{
+			Version: pushconfig.ReportVersion, Cluster: stored.Header.Cluster, Instance: fmt.Sprintf("%036d", i),
+			User: entity.User(), ClientID: id, Group: id, Member: fmt.Sprint("member-", i), Host: fmt.Sprint("host-", i),
+			Kind: pushconfig.Consumer, Software: "kgo/v1.22.4", ApplicationName: id, Since: time.Now().Add(-time.Hour),
+			IntervalMillis: time.Hour.Milliseconds(), Configs: configs, Accepts: dynconfig.Keys(),
+			Limits: pushconfig.Limits{MinSessionTimeoutMillis: 6000, MaxSessionTimeoutMillis: 300_000, MaxHeartbeatMillis: 3000},
+		}
+		if app < len(f.overrides) {
+			r.Overrides = dynconfig.Decide(r, f.overrides[app:app+1], time.Now()).States
+		}
+		value, err := json.Marshal(r)
+		require.NoError(f, err)
+		f.producer.Produce(f.Context(), &kgo.Record{Topic: "_kcfg_clients", Key: []byte(r.Instance), Value: value}, nil)
+	}
+	require.NoError(f, f.producer.Flush(f.Context()))
+}
+
+// usage is what one run of the command consumed and printed.
+type usage struct {
+	cpu     time.Duration
+	peakMiB float64
+	out     string
+}
+
+// run returns the cheapest of three runs.
+func (f *largeFleet) run(args ...string) (best usage) {
+	for range 3 {
+		if u := f.measure(args, func() bool { return false }); best.cpu == 0 || u.cpu < best.cpu {
+			best = u
+		}
+	}
+	return best
+}
+
+// serve runs the web UI until it lists every client.
+func (f *largeFleet) serve() usage {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(f, err)
+	addr := listener.Addr().String()
+	require.NoError(f, listener.Close())
+	return f.measure([]string{"serve", "--listen", addr}, func() bool {
+		resp, err := http.Get("http://" + addr + "/api/overview")
+		if err != nil {
+			return false
+		}
+		defer resp.Body.Close()
+		var overview struct{ Clients, Skipped int }
+		return json.NewDecoder(resp.Body).Decode(&overview) == nil && overview.Clients+overview.Skipped >= f.clients
+	})
+}
+
+// measure runs the command until it exits, and interrupts it once isDone returns true.
+func (f *largeFleet) measure(args []string, isDone func() bool) (u usage) {
+	var stdout, stderr bytes.Buffer
+	cmd := exec.CommandContext(f.Context(), f.kcfg, append(args, "--bootstrap-server", f.broker, "--timeout", "10m")...)
+	cmd.Stdout = &stdout
+	cmd.Stderr = &stderr
+	require.NoError(f, cmd.Start())
+	exited := make(chan error, 1)
+	go func() { exited <- cmd.Wait() }()
+	for interrupted := false; ; {
+		select {
+		case err := <-exited:
+			require.NoError(f, err, stderr.String())
+			u.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+			u.out = stdout.String()
+			return u
+		case <-time.After(20 * time.Millisecond):
+		}
+		done := !interrupted && isDone()
+		u.peakMiB = max(u.peakMiB, peakMiB(cmd.Process.Pid))
+		if done {
+			interrupted = true
+			require.NoError(f, cmd.Process.Signal(os.Interrupt))
+		}
+	}
+}
+
+// peakMiB returns the peak resident memory of a running process. The figure in os.ProcessState would include
+// the memory of this process at the fork.
+func peakMiB(pid int) float64 {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	var kib float64
+	for line := range strings.Lines(string(status)) {
+		_, _ = fmt.Sscanf(line, "VmHWM: %f", &kib)
+	}
+	return kib / 1024
+}

@@ -84,15 +84,15 @@ func readOverrideFiles(paths []string, prune bool) (*overridefile.File, error) {
 func proposeFile(s session, state *clusterState, file *overridefile.File, prune bool) *proposal {
 	overrides, unlisted := file.Changes(state.All, state.Now)
 	proposed := new(proposal)
-	checked := make(map[dynconfig.Entity]bool)
+	var targets []dynconfig.Entity
 	for _, o := range overrides {
 		// If only the reason changes, no client is affected, so the target needs no check.
 		onlyReasonChanges := reflect.DeepEqual(o.Setting, state.Stored(o.Target()).Setting)
-		if !onlyReasonChanges && !checked[o.Entity] {
-			checked[o.Entity] = true
-			proposed.objections = append(proposed.objections, plan.CheckTarget(o.Entity, state.Clients)...)
+		if !onlyReasonChanges {
+			targets = append(targets, o.Entity)
 		}
 	}
+	proposed.objections = plan.CheckTargets(targets, state.Clients)
 	if prune {
 		for _, o := range unlisted {
 			overrides = append(overrides, dynconfig.Override{Entity: o.Entity, Key: o.Key})

@@ -62,7 +62,7 @@ func TestMembersThatDoNotReportCountForMaxClients(t *testing.T) {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRun("setup")
 			for range 6 {
-				cl, err := kgo.NewClient(append(fx.clientOpts, protocol, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))...)
+				cl, err := kgo.NewClient(append(fx.clientOpts, protocol, kgo.ClientID("orders"), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))...)
 				require.NoError(t, err)
 				fx.Cleanup(cl.Close)
 			}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -116,4 +117,24 @@ func TestNoWaitNoticeInterruptsAPrompt(t *testing.T) {
 		r := fx.runInteractive(in, splitArgs("alter --user alice --set heartbeat.interval.ms=2000")...)
 		assert.Equal(t, "Apply this change? Type yes: ", r.err)
 	})
+}
+
+func TestReportsOfKilledClientsDoNotHideMembersFromMaxClients(t *testing.T) {
+	for name, protocol := range map[string]kgo.Opt{"classic": kgo.ConsumerGroup("billing"), "share": kgo.ShareGroup("billing")} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(fx *fixture) {
+				fx.mustRun("setup")
+				member, err := kgo.NewClient(append(fx.clientOpts, protocol, kgo.ClientID("legacy"), kgo.ConsumeTopics("orders"))...)
+				require.NoError(fx, err)
+				fx.Cleanup(member.Close)
+				time.Sleep(10 * time.Second)
+				fx.produceReports(newReport("1", nil), newReport("2", func(r *pushconfig.Report) { r.ClientID = "killed" }))
+				for _, change := range []string{"session.timeout.ms=60000", "consumer_byte_rate=1000"} {
+					alter := "alter --user alice --client-id orders --yes --set " + change
+					fx.assertRefused(alter+" --max-clients 1", exitFailed, "affects 2 clients")
+					fx.mustRunLine(alter + " --max-clients 2")
+				}
+			})
+		})
+	}
 }

@@ -212,17 +212,22 @@ func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, sele
 // readRollouts reads what the progress of rollouts depends on. With a follower, it fetches only new records.
 // A follower does not retry, so after an error readRollouts reads everything, as it does without one.
 func (a *app) readRollouts(ctx context.Context, s session, follower *admin.Follower) (*clusterState, *fleet.Scope, error) {
+	a.timeout.restart()
 	if follower != nil {
-		a.timeout.restart()
 		followCtx, cancel := a.timeout.withDeadline(ctx)
 		reports, overrides, _ := follower.Read(followCtx)
+		timedOut := followCtx.Err() != nil
 		cancel()
 		if errors.Join(follower.Errors()) == nil {
 			state := &clusterState{Cluster: plan.Cluster{Overrides: overrides, Clients: reports.Clients, Now: s.Now()}}
 			return state, fleet.NewScope("", overrides, follower.History(), state.Now), nil
 		}
+		if timedOut { // allow just enough time for a partial result
+			a.timeout.restart()
+			ctx, cancel = context.WithTimeout(ctx, previewTimeout)
+			defer cancel()
+		}
 	}
-	a.timeout.restart()
 	state, err := a.readState(ctx, s)
 	if err == nil && state.Clients == nil {
 		err = errNoReportsTopic

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/kcfg-go/kcfg/client"
@@ -141,5 +143,28 @@ func TestMissingNamesAreExplainedAndCauseNoDrift(t *testing.T) {
 		}
 		assert.Contains(fx, fx.mustRun("clients", "--client-id="), "0 clients")
 		assert.Equal(fx, "No differences found.\n", fx.mustRun("drift"))
+	})
+}
+
+func TestWatchReadsOnlyNewRecordsOfTheOverridesTopic(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("1", nil))
+		fx.mustRunLine("alter --user alice --set session.timeout.ms=60000 --yes")
+		id := fx.kfake.TopicInfo("_kcfg_dynamic_configs").TopicID
+		fullReads := func(args ...string) int64 {
+			var n atomic.Int64
+			fx.kfake.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+				if topic := r.(*kmsg.FetchRequest).Topics[0]; topic.TopicID == id && topic.Partitions[0].FetchOffset == 0 {
+					n.Add(1)
+				}
+				return nil, nil, false
+			})
+			assert.Equal(fx, exitTimedOut, fx.run(args...).code)
+			return n.Load()
+		}
+		once := fullReads("status")
+		assert.Positive(fx, once)
+		assert.LessOrEqual(fx, fullReads("status", "--watch", "--timeout", "1m"), once)
 	})
 }

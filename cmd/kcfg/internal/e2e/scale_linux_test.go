@@ -148,9 +148,9 @@ type usage struct {
 	out     string
 }
 
-// run returns the cheapest of three runs.
+// run returns the cheaper of two runs.
 func (f *largeFleet) run(args ...string) (best usage) {
-	for range 3 {
+	for range 2 {
 		if u := f.measure(args, func() bool { return false }); best.cpu == 0 || u.cpu < best.cpu {
 			best = u
 		}

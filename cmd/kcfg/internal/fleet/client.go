@@ -169,7 +169,9 @@ func EntitiesOf(r *pushconfig.Report) []dynconfig.Entity {
 }
 
 // Targets reports whether an override for e is known to target a client.
-func Targets(e dynconfig.Entity, r *pushconfig.Report) bool { return slices.Contains(EntitiesOf(r), e) }
+func Targets(e dynconfig.Entity, r *pushconfig.Report) bool {
+	return e.User() == r.User && slices.Contains(EntitiesOf(r), e)
+}
 
 // UnknownUser explains, in every command and page, why overrides do not reach a client whose
 // principal is unknown.

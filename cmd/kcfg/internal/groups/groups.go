@@ -24,6 +24,9 @@ const (
 	share    = "share"    // KIP-932
 )
 
+// types has Streams last, because those groups take one request each.
+var types = []string{classic, consumer, share, streams}
+
 // All returns the cluster's groups of consumers with their lag, sorted by name. If a request fails, it returns
 // the first error together with the groups that it could describe.
 func All(ctx context.Context, cl *kgo.Client) ([]fleet.ConsumerGroup, error) {
@@ -39,7 +42,7 @@ func All(ctx context.Context, cl *kgo.Client) ([]fleet.ConsumerGroup, error) {
 		}
 	}
 	var all []fleet.ConsumerGroup
-	for _, groupType := range []string{classic, consumer, streams, share} {
+	for _, groupType := range types {
 		results, err := describe(ctx, cl, groupType, namesByType[groupType])
 		firstErr = cmp.Or(firstErr, err)
 		for _, r := range results {
@@ -54,16 +57,16 @@ func All(ctx context.Context, cl *kgo.Client) ([]fleet.ConsumerGroup, error) {
 	return all, cmp.Or(firstErr, lagErr)
 }
 
-// Named returns those of the named groups that have members, without their lag. It tries each type in turn,
+// Named returns those of the named groups that exist, without their lag. It tries each type in turn,
 // because a listing would silently omit a group that the user may not describe. If a request fails, it returns
 // the error together with the groups that it could describe.
 func Named(ctx context.Context, cl *kgo.Client, names []string) (found []fleet.ConsumerGroup, err error) {
-	for _, groupType := range []string{classic, consumer, streams, share} {
+	for _, groupType := range types {
 		var results []result
 		results, err = describe(ctx, cl, groupType, names)
 		isFound := make(map[string]bool)
 		for _, r := range results {
-			if len(r.group.Described) > 0 {
+			if len(r.group.Described) > 0 || r.group.State == "Empty" {
 				found = append(found, r.group)
 				isFound[r.group.Name] = true
 			} else if !errors.Is(r.err, kerr.GroupIDNotFound) {

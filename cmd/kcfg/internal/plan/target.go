@@ -77,6 +77,24 @@ func (r *Request) noUserError(clients []admin.ClientReport) error {
 	return fmt.Errorf("no client reports the client ID %s, so --user is required%s", id, didYouMean(id, ids))
 }
 
+// CheckTargets calls CheckTarget once for each entity. It scans the clients again only for an entity that
+// matches none.
+func CheckTargets(entities []dynconfig.Entity, clients []admin.ClientReport) (out []Objection) {
+	checked := make(map[dynconfig.Entity]bool)
+	for i := range clients {
+		for _, e := range fleet.EntitiesOf(&clients[i].Report) {
+			checked[e] = true
+		}
+	}
+	for _, e := range entities {
+		if !checked[e] {
+			checked[e] = true
+			out = append(out, CheckTarget(e, clients)...)
+		}
+	}
+	return out
+}
+
 // CheckTarget objects if no reporting client matches the entity.
 func CheckTarget(e dynconfig.Entity, clients []admin.ClientReport) []Objection {
 	if clients == nil || hasClient(e, clients) {

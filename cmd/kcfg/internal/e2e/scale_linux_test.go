@@ -34,8 +34,11 @@ func BenchmarkLargeFleet(b *testing.B) {
 	for _, clients := range []int{10_000, 100_000} {
 		b.Run(strconv.Itoa(clients), func(b *testing.B) {
 			f := newLargeFleet(b, path, clients)
+			f.publish()
 			serveWithoutTrials := f.serve()
-			f.startTrials()
+			f = newLargeFleet(b, path, clients) // in the first cluster, each client would have two reports
+			f.addTrials()
+			f.publish()
 			serve := f.serve()
 			status := f.run("status")
 			alter := f.run("alter", "--user", "user-0", "--client-id", "app-0-worker", "--set", "fetch.max.wait.ms=700", "--dry-run")
@@ -96,7 +99,6 @@ func newLargeFleet(b *testing.B, kcfg string, clients int) *largeFleet {
 		o.Standing = new(fleetValue)
 		f.overrides = append(f.overrides, o)
 	}
-	f.publish()
 	return f
 }
 
@@ -104,13 +106,12 @@ func entityOfApplication(app int) dynconfig.Entity {
 	return dynconfig.User(fmt.Sprint("user-", app%20)).Client(fmt.Sprintf("app-%d-worker", app))
 }
 
-// startTrials adds a trial to every tenth override. Each trial ends at another time.
-func (f *largeFleet) startTrials() {
+// addTrials adds a trial to every tenth override. Each trial ends at another time.
+func (f *largeFleet) addTrials() {
 	end := time.Now().Add(24 * time.Hour).Truncate(time.Second)
 	for i := 0; i < len(f.overrides); i += 10 {
 		f.overrides[i].Trial = &dynconfig.Trial{Value: new("55000"), Until: end.Add(time.Duration(i) * time.Second)}
 	}
-	f.publish()
 }
 
 // publish stores the overrides, and reports every client as having applied them.

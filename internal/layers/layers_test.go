@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -79,5 +80,9 @@ func TestImportsPointDown(t *testing.T) {
 			}
 		}
 	}
-	assert.Greater(t, packageCount, len(layers), "go list found all packages")
+	want := layers
+	if os.Getenv("GOWORK") == "off" { // the command is another module
+		want = slices.DeleteFunc(slices.Clone(layers), func(name string) bool { return strings.HasPrefix(name, "cmd/") })
+	}
+	assert.Greater(t, packageCount, len(want), "go list found all packages")
 }

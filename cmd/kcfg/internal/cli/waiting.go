@@ -77,7 +77,7 @@ func (w *waitReporter) cause() string {
 	case w.lastErr != nil:
 		return "the last error was: " + stripPrefixes(w.lastErr.Error())
 	}
-	return "no request has failed; the command is still reading or processing the cluster's data"
+	return "the cluster's data has not arrived yet, or is still being processed"
 }
 
 // setState records what the command waits for. After a prompt, the delay before the next notice starts again.

@@ -48,9 +48,9 @@ func (r *Request) Resolve(cluster *Cluster) (Proposal, error) {
 	p := Proposal{Question: question}
 	for _, e := range entities {
 		p.Alterations = append(p.Alterations, admin.Alteration{Entity: e, Set: r.Set, Delete: r.Delete, Percent: percent, Until: until})
-		if len(r.Set) > 0 {
-			p.Objections = append(p.Objections, CheckTarget(e, cluster.Clients)...)
-		}
+	}
+	if len(r.Set) > 0 {
+		p.Objections = CheckTargets(entities, cluster.Clients)
 	}
 	return p, nil
 }

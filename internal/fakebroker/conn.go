@@ -128,7 +128,7 @@ func (cxn *conn) handleNextRequest() error {
 		if fault != nil && fault.ThrottleMillis != 0 {
 			reflect.ValueOf(resp).Elem().FieldByName("ThrottleMillis").SetInt(int64(fault.ThrottleMillis))
 		}
-		if err := cxn.send(r.encodeResponse(resp), fault); err != nil {
+		if err := cxn.send(r.encodeResponse(resp), pending); err != nil {
 			return err
 		}
 		cxn.idle <- struct{}{}
@@ -156,7 +156,7 @@ func (cxn *conn) Write(p []byte) (int, error) {
 			return 0, err
 		}
 	}
-	if err := cxn.send(frame, pending.fault); err != nil {
+	if err := cxn.send(frame, pending); err != nil {
 		return 0, err
 	}
 	cxn.idle <- struct{}{}
@@ -164,7 +164,8 @@ func (cxn *conn) Write(p []byte) (int, error) {
 }
 
 // send writes a response, applying the fault if there is one.
-func (cxn *conn) send(frame []byte, f *Fault) error {
+func (cxn *conn) send(frame []byte, pending *pendingRequest) error {
+	f := pending.fault
 	if f == nil {
 		_, err := cxn.Conn.Write(frame)
 		return err
@@ -189,6 +190,12 @@ func (cxn *conn) send(frame []byte, f *Fault) error {
 	}
 	if f.Close == CloseBeforeResponse {
 		return errScripted
+	}
+	if f.Edit != nil {
+		var err error
+		if frame, err = pending.patchResponse(frame, func(resp kmsg.Response) { f.Edit(pending.Request, resp) }); err != nil {
+			return err
+		}
 	}
 	if f.Body != nil {
 		frame = setFrameSize(append(frame[:8:8], f.Body...)) // keep the size prefix and the correlation ID

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // Close specifies when a Fault closes the connection.
@@ -37,6 +39,8 @@ type Fault struct {
 	// closed. Meanwhile, the broker handles no other request from the connection.
 	Delay time.Duration
 	Hold  <-chan struct{}
+	// Edit changes the response. Connections call it concurrently.
+	Edit func(kmsg.Request, kmsg.Response)
 	// Body replaces everything after the correlation ID in the response.
 	Body  []byte
 	Close Close

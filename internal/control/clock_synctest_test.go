@@ -1,0 +1,239 @@
+//go:build synctests
+
+package control_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
+)
+
+// serveQuorum makes the brokers support DescribeQuorum. The leader's clock is ahead by skew, and the followers
+// lag behind the leader.
+func (c *cluster) serveQuorum(skew time.Duration) {
+	edit(c, kmsg.ApiVersions, always, func(_ kmsg.Request, resp *kmsg.ApiVersionsResponse) {
+		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: kmsg.DescribeQuorum.Int16(), MaxVersion: 1})
+	})
+	c.ControlKey(kmsg.DescribeQuorum.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		now := time.Now().Add(skew).UnixMilli()
+		resp := req.ResponseKind().(*kmsg.DescribeQuorumResponse)
+		resp.Topics = []kmsg.DescribeQuorumResponseTopic{{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{{
+			LeaderID: 1,
+			CurrentVoters: []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{
+				{ReplicaID: 0, LastCaughtUpTimestamp: now - 9000},
+				{ReplicaID: 1, LastCaughtUpTimestamp: now},
+				{ReplicaID: 2, LastCaughtUpTimestamp: now - 9000},
+			},
+		}}}}
+		return resp, nil, true
+	})
+}
+
+// shiftRecords moves the timestamps of a response's records, and marks them as set by the broker or the producer.
+func shiftRecords(resp *kmsg.FetchResponse, by time.Duration, setByBroker bool) {
+	const logAppendTime = 1 << 3
+	changeBatches(resp, func(b *kmsg.RecordBatch) {
+		b.FirstTimestamp += by.Milliseconds()
+		b.MaxTimestamp += by.Milliseconds()
+		b.Attributes &^= logAppendTime
+		if setByBroker {
+			b.Attributes |= logAppendTime
+		}
+	})
+}
+
+func TestNowIsTheTimeOfTheQuorumLeader(t *testing.T) {
+	for _, skew := range []time.Duration{-time.Hour, time.Hour} {
+		withTopics(t, skew.String(), func(t *testing.T, c *cluster) {
+			c.serveQuorum(skew)
+			c.stored()
+			assert.Equal(t, skew, time.Until(c.Admin.Now()))
+			time.Sleep(time.Minute)
+			assert.Equal(t, skew, time.Until(c.Admin.Now()), "the clock keeps running")
+		})
+	}
+}
+
+// unusableQuorums lists DescribeQuorum faults after which the brokers' time is unknown.
+func unusableQuorums() map[string]fakebroker.Fault {
+	with := func(change func(*kmsg.DescribeQuorumResponse)) fakebroker.Fault {
+		return fakebroker.Fault{Edit: func(_ kmsg.Request, resp kmsg.Response) { change(resp.(*kmsg.DescribeQuorumResponse)) }}
+	}
+	return map[string]fakebroker.Fault{
+		"denied":        {Code: kerr.ClusterAuthorizationFailed.Code},
+		"no response":   {Delay: -1},
+		"no topics":     with(func(r *kmsg.DescribeQuorumResponse) { r.Topics = nil }),
+		"no partitions": with(func(r *kmsg.DescribeQuorumResponse) { r.Topics[0].Partitions = nil }),
+		"no leader":     with(func(r *kmsg.DescribeQuorumResponse) { r.Topics[0].Partitions[0].LeaderID = -1 }),
+		"no timestamp": with(func(r *kmsg.DescribeQuorumResponse) {
+			r.Topics[0].Partitions[0].CurrentVoters[1].LastCaughtUpTimestamp = -1
+		}),
+	}
+}
+
+func TestNowIsTheLocalTimeIfTheQuorumDoesNotTellTheTime(t *testing.T) {
+	for name, fault := range unusableQuorums() {
+		withTopics(t, name, func(t *testing.T, c *cluster) {
+			c.serveQuorum(time.Hour)
+			c.fail(kmsg.DescribeQuorum, fault)
+			start := time.Now()
+			c.stored()
+			assert.Equal(t, 1, c.brokers.Count(fakebroker.AnyNode, kmsg.DescribeQuorum.Int16()))
+			assert.Zero(t, time.Until(c.Admin.Now()))
+			assert.Less(t, time.Since(start), 5*time.Second)
+		})
+	}
+}
+
+func TestNowMovesOnlyForwardAndOnlyToATimestampOfABroker(t *testing.T) {
+	for name, tt := range map[string]struct {
+		shift       time.Duration
+		setByBroker bool
+		want        time.Duration
+	}{
+		"future record":         {time.Hour, true, time.Hour},
+		"old record":            {-time.Hour, true, 0},
+		"the clock of a client": {time.Hour, false, 0},
+	} {
+		withTopics(t, name, func(t *testing.T, c *cluster) {
+			time.Sleep(time.Minute)
+			c.Override("acks", "1")
+			edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) { shiftRecords(resp, tt.shift, tt.setByBroker) })
+			c.stored()
+			assert.Equal(t, tt.want, time.Until(c.Admin.Now()).Round(time.Second))
+		})
+	}
+}
+
+// skewNewRecords gives a record that a transaction has just written the timestamp of a broker whose clock is
+// ahead by skew. The first responses for that record are empty.
+func (c *cluster) skewNewRecords(skew time.Duration, emptyResponses int) {
+	edit(c, kmsg.Fetch, always, func(req kmsg.Request, resp *kmsg.FetchResponse) {
+		if req.(*kmsg.FetchRequest).IsolationLevel != 0 {
+			return
+		}
+		shiftRecords(resp, skew, true)
+		if emptyResponses > 0 {
+			emptyResponses--
+			resp.Topics[0].Partitions[0].RecordBatches = nil
+		}
+	})
+}
+
+func timedTrial() admin.Alteration {
+	return admin.Alteration{Entity: anonymous, Set: map[string]string{"acks": "1"}, Until: time.Now().Add(time.Hour)}
+}
+
+// assertClockCheck makes a change, and asserts that either the clock check refuses it or it is stored.
+func (c *cluster) assertClockCheck(refused bool, change ...admin.Alteration) {
+	t := c.T
+	t.Helper()
+	_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{}, change...)
+	if refused {
+		require.ErrorContains(t, err, "the local clock differs")
+		assert.Empty(t, c.stored().All)
+		return
+	}
+	require.NoError(t, err)
+	assert.Len(t, c.stored().All, len(change))
+}
+
+func TestClockCheckAppliesOnlyToAChangeThatSetsTheEndOfATrial(t *testing.T) {
+	other := admin.Alteration{Entity: dynconfig.User("bob"), Set: map[string]string{"acks": "1"}}
+	canary := other
+	canary.Percent = 10
+	for name, test := range map[string]func(*cluster){
+		"permanent":            func(c *cluster) { c.assertClockCheck(false, other) },
+		"trial without an end": func(c *cluster) { c.assertClockCheck(false, canary) },
+		"timed trial first":    func(c *cluster) { c.assertClockCheck(true, timedTrial(), other) },
+		"timed trial last":     func(c *cluster) { c.assertClockCheck(true, canary, timedTrial()) },
+		"suspension":           func(c *cluster) { require.NoError(c.T, c.Admin.Suspend(c.T.Context(), admin.Change{}, true)) },
+	} {
+		withTopics(t, name, func(_ *testing.T, c *cluster) {
+			c.skewNewRecords(5*time.Minute, 0)
+			test(c)
+		})
+	}
+}
+
+func TestClockCheckAllowsAMinuteInEitherDirection(t *testing.T) {
+	for skew, refused := range map[time.Duration]bool{-61 * time.Second: true, -time.Minute: false, time.Minute: false, 61 * time.Second: true} {
+		withTopics(t, skew.String(), func(_ *testing.T, c *cluster) {
+			c.skewNewRecords(skew, 0)
+			c.assertClockCheck(refused, timedTrial())
+		})
+	}
+}
+
+func TestClockCheckRepeatsAnEmptyFetch(t *testing.T) {
+	withTopics(t, "two empty responses", func(_ *testing.T, c *cluster) {
+		c.skewNewRecords(5*time.Minute, 2)
+		c.assertClockCheck(true, timedTrial())
+	})
+	withTopics(t, "only empty responses", func(_ *testing.T, c *cluster) {
+		c.skewNewRecords(0, 100)
+		c.assertClockCheck(false, timedTrial())
+	})
+}
+
+func TestClockCheckIsNeededOnlyWhileTheBrokersTimeIsUnknown(t *testing.T) {
+	const skew = 5 * time.Minute
+	withTopics(t, "known from the quorum", func(_ *testing.T, c *cluster) {
+		c.serveQuorum(-skew)
+		c.skewNewRecords(skew, 0)
+		c.assertClockCheck(false, timedTrial())
+	})
+	withTopics(t, "known from a record", func(_ *testing.T, c *cluster) {
+		edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) { shiftRecords(resp, skew, true) })
+		c.assertClockCheck(false, timedTrial())
+	})
+	for name, fault := range unusableQuorums() {
+		withTopics(t, name, func(_ *testing.T, c *cluster) {
+			c.serveQuorum(skew)
+			c.fail(kmsg.DescribeQuorum, fault)
+			c.skewNewRecords(skew, 0)
+			c.assertClockCheck(true, timedTrial())
+		})
+	}
+}
+
+func TestLastChangeTimeIsLocalAndUnknownWhileClientsUseAnotherInterval(t *testing.T) {
+	withTopics(t, "brokers an hour ahead", func(t *testing.T, c *cluster) {
+		edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) { shiftRecords(resp, time.Hour, true) })
+		s := c.discovered()
+		poll := func() time.Time {
+			_, err := s.PollOverrides(t.Context(), nil)
+			require.NoError(t, err)
+			return s.LastChangeTime()
+		}
+		poll()
+		time.Sleep(time.Minute)
+		changedAt := time.Now()
+		c.Override("acks", "1")
+		time.Sleep(time.Minute)
+		c.OverrideFor("another client", "acks", "1")
+		assert.WithinDuration(t, changedAt, poll(), time.Second)
+
+		shortenedAt := time.Now()
+		c.Setup(admin.Setup{Interval: time.Minute})
+		c.Setup(admin.Setup{Interval: 30 * time.Second})
+		time.Sleep(4 * time.Minute)
+		c.Override("acks", "all")
+		assert.Zero(t, poll())
+		assert.WithinDuration(t, shortenedAt.Add(5*time.Minute), s.SlowPollsUntil(changedAt), time.Second)
+		assert.Zero(t, s.SlowPollsUntil(time.Now()))
+
+		time.Sleep(2 * time.Minute)
+		c.Override("acks", "1")
+		assert.WithinDuration(t, time.Now(), poll(), time.Second)
+	})
+}

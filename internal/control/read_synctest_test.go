@@ -1,0 +1,494 @@
+//go:build synctests
+
+package control_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// onePartition creates the reports topic with a single partition, so that its requests have a fixed order.
+func onePartition() fakebroker.Option { return fakebroker.Topics(1, reportsTopic) }
+
+// The test fails the first request of a kind, then the second, and so on, until a read needs no more requests.
+func TestAFailedRequestFailsItsReadAndTheNextReadIsComplete(t *testing.T) {
+	reads := map[string]func(context.Context, *control.Session) (int, error){
+		"reports": func(ctx context.Context, s *control.Session) (int, error) {
+			all, _, err := s.ReadReports(ctx)
+			return len(all), err
+		},
+		"overrides": func(ctx context.Context, s *control.Session) (int, error) {
+			l, err := s.ReadLog(ctx)
+			return len(l.All), err
+		},
+		"restore": func(ctx context.Context, s *control.Session) (n int, err error) {
+			err = s.Restore(ctx, true, func(l control.OverridesLog) (dynconfig.Header, []dynconfig.Override, error) {
+				n = len(l.All)
+				return l.Header, nil, nil
+			})
+			return n, err
+		},
+	}
+	for name, read := range reads {
+		withTopics(t, name, func(t *testing.T, c *cluster) {
+			c.Override("acks", "1")
+			start := c.stored().Seen
+			c.Setup(admin.Setup{Name: "prod"})
+			c.Override("acks", "all")
+			c.Override("fetch.min.bytes", "2")
+			require.NoError(t, c.DeleteRecords(overridesTopic, 0, start)) // readers must look up the first offset
+			c.produce(reportRecord("silent", 15*time.Minute), reportRecord("running", 0))
+			for _, key := range []kmsg.Key{kmsg.Metadata, kmsg.ListOffsets, kmsg.Fetch} {
+				for skip := 0; ; skip++ {
+					s := newSession(c.Cluster, control.Config{})
+					before := c.brokers.Count(fakebroker.AnyNode, key.Int16())
+					c.fail(key, fakebroker.Fault{Skip: skip, Close: fakebroker.CloseOnReceipt})
+					_, err := read(t.Context(), s)
+					c.brokers.ClearScript()
+					if c.brokers.Count(fakebroker.AnyNode, key.Int16()) <= before+skip {
+						require.NoError(t, err)
+						require.Positive(t, skip)
+						break
+					}
+					require.ErrorContains(t, err, key.Name(), "request %d", skip)
+					n, err := read(t.Context(), s)
+					require.NoError(t, err)
+					assert.Equal(t, 2, n, "after %s %d", key.Name(), skip)
+				}
+			}
+		}, onePartition())
+	}
+}
+
+func TestAnIncompleteResponseIsAnError(t *testing.T) {
+	for name, script := range map[string]func(*cluster){
+		"Fetch without topics": func(c *cluster) {
+			edit(c, kmsg.Fetch, always, func(_ kmsg.Request, r *kmsg.FetchResponse) { r.Topics = nil })
+		},
+		"Fetch without partitions": func(c *cluster) {
+			edit(c, kmsg.Fetch, always, func(_ kmsg.Request, r *kmsg.FetchResponse) { r.Topics[0].Partitions = nil })
+		},
+		"ListOffsets without topics": func(c *cluster) {
+			edit(c, kmsg.ListOffsets, always, func(_ kmsg.Request, r *kmsg.ListOffsetsResponse) { r.Topics = nil })
+		},
+		"ListOffsets without partitions": func(c *cluster) {
+			edit(c, kmsg.ListOffsets, always, func(_ kmsg.Request, r *kmsg.ListOffsetsResponse) { r.Topics[0].Partitions = nil })
+		},
+		"Produce without topics": func(c *cluster) {
+			edit(c, kmsg.Produce, always, func(_ kmsg.Request, r *kmsg.ProduceResponse) { r.Topics = nil })
+		},
+		"Produce without partitions": func(c *cluster) {
+			edit(c, kmsg.Produce, always, func(_ kmsg.Request, r *kmsg.ProduceResponse) { r.Topics[0].Partitions = nil })
+		},
+		"Metadata with a negative partition": func(c *cluster) {
+			c.editTopic(reportsTopic, func(topic *kmsg.MetadataResponseTopic) { topic.Partitions[0].Partition = -1 })
+		},
+		"Metadata without partition 0": func(c *cluster) {
+			c.editTopic(reportsTopic, func(topic *kmsg.MetadataResponseTopic) { topic.Partitions[0].Partition = 1 })
+		},
+	} {
+		withTopics(t, name, func(t *testing.T, c *cluster) {
+			script(c)
+			s := newSession(c.Cluster, control.Config{})
+			_, _, err := s.ReadReports(t.Context())
+			if err == nil {
+				_, err = s.SendReport(t.Context(), newReport("a"))
+			}
+			require.ErrorContains(t, err, strings.Fields(name)[0]+" of topic _kcfg_")
+			require.ErrorContains(t, err, "the broker's response is invalid")
+		}, onePartition())
+	}
+}
+
+func TestADeniedRequestNamesTheMissingPermission(t *testing.T) {
+	for _, tt := range []struct {
+		request          kmsg.Key
+		operation, topic string
+	}{
+		{kmsg.Fetch, "Read", overridesTopic},
+		{kmsg.Fetch, "Read", reportsTopic},
+		{kmsg.ListOffsets, "Describe", reportsTopic},
+		{kmsg.Produce, "Write", reportsTopic},
+		{kmsg.Produce, "Write", overridesTopic},
+	} {
+		withTopics(t, tt.operation+" "+tt.topic, func(t *testing.T, c *cluster) {
+			c.Fault(kfake.Fault{Keys: []kmsg.Key{tt.request}, Topic: tt.topic, Err: kerr.TopicAuthorizationFailed, Count: always})
+			_, err := c.Admin.Reports(t.Context())
+			if err == nil {
+				_, err = c.discovered().SendReport(t.Context(), newReport("a"))
+			}
+			if err == nil {
+				err = c.Admin.Suspend(t.Context(), admin.Change{}, true)
+			}
+			var denied *cfgerrors.AuthorizationError
+			require.ErrorAs(t, err, &denied)
+			assert.Equal(t, tt.operation, denied.Operation)
+			assert.Equal(t, "topic "+tt.topic, denied.Resource)
+		})
+	}
+}
+
+func TestAFetchErrorOfTheWholeResponseIsReturned(t *testing.T) {
+	withTopics(t, "throttled too", func(t *testing.T, c *cluster) {
+		edit(c, kmsg.Fetch, 1, func(_ kmsg.Request, r *kmsg.FetchResponse) {
+			r.ErrorCode = kerr.UnknownTopicID.Code
+			r.ThrottleMillis = 1
+			r.Topics = nil
+		})
+		_, err := c.discovered().ReadLog(t.Context())
+		require.ErrorIs(t, err, kerr.UnknownTopicID)
+	})
+}
+
+// throttleHook is a kgo.HookBrokerThrottle.
+type throttleHook func(time.Duration)
+
+func (h throttleHook) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ bool) { h(d) }
+
+func TestAThrottledFetchWaitsUnlessTheDeadlineComesFirst(t *testing.T) {
+	const throttle = 5 * time.Second
+	for name, tt := range map[string]struct {
+		timeout, wantWait time.Duration
+		hasRecords        bool
+		wantErr           error
+	}{
+		"long timeout":  {time.Minute, throttle, false, nil},
+		"short timeout": {time.Second, 0, false, os.ErrDeadlineExceeded},
+		"with records":  {time.Second, 0, true, nil},
+	} {
+		withTopics(t, name, func(t *testing.T, c *cluster) {
+			c.Override("acks", "1")
+			edit(c, kmsg.Fetch, 1, func(_ kmsg.Request, r *kmsg.FetchResponse) {
+				r.ThrottleMillis = int32(throttle.Milliseconds())
+				if !tt.hasRecords {
+					r.Topics = nil
+				}
+			})
+			throttles := make(chan time.Duration, 1)
+			a, err := admin.New(c.PlainClient(kgo.WithHooks(throttleHook(func(d time.Duration) {
+				throttles <- d
+				panic("a bug in the hook must not fail the read")
+			}))))
+			require.NoError(t, err)
+			f := a.Follow()
+			defer f.Close()
+			require.NoError(t, c.DeleteTopic(reportsTopic)) // so that the Follower sends only one Fetch
+			ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
+			defer cancel()
+			start := time.Now()
+			_, stored, _ := f.Read(ctx)
+			_, err = f.Errors()
+			require.ErrorIs(t, err, tt.wantErr)
+			assert.Equal(t, tt.wantErr == nil, len(stored.All) == 1)
+			assert.Equal(t, tt.wantWait, time.Since(start))
+			require.Len(t, throttles, 1)
+			assert.Equal(t, throttle, <-throttles)
+		})
+	}
+}
+
+// corrupt gives the batch at an offset of a topic a compression codec that does not exist.
+func (c *cluster) corrupt(topic string, offset int64) {
+	id := c.TopicInfo(topic).TopicID
+	edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) {
+		changeBatches(resp, func(b *kmsg.RecordBatch) {
+			if resp.Topics[0].TopicID == id && b.FirstOffset == offset {
+				b.Attributes |= 7
+			}
+		})
+	})
+}
+
+func TestACorruptBatchIsCountedOnceAndHidesNoOtherRecord(t *testing.T) {
+	withTopics(t, "overrides", func(t *testing.T, c *cluster) {
+		c.Override("acks", "1")
+		offset := c.stored().Seen
+		c.Override("fetch.max.wait.ms", "100")
+		c.Override("fetch.min.bytes", "2")
+		c.corrupt(overridesTopic, offset)
+		read := c.follow()
+		for range 2 {
+			_, stored := read()
+			assert.Equal(t, []string{"acks=1", "fetch.min.bytes=2"}, values(stored.All))
+			assert.Equal(t, 1, stored.Skipped)
+		}
+	})
+	for name, ago := range map[string]time.Duration{"recent reports": 0, "older reports": 15 * time.Minute} {
+		withTopics(t, name, func(t *testing.T, c *cluster) {
+			c.produce(reportRecord("a", ago), reportRecord("b", ago), reportRecord("c", ago))
+			c.corrupt(reportsTopic, 1)
+			read := c.follow()
+			for range 2 {
+				reports, _ := read()
+				assert.Equal(t, []string{"a", "c"}, instances(reports))
+				assert.Equal(t, 1, reports.Skipped)
+			}
+		})
+	}
+}
+
+func TestATruncatedBatchIsFetchedAgain(t *testing.T) {
+	withTopics(t, "at every length", func(t *testing.T, c *cluster) {
+		c.produce(reportRecord("a", 0), reportRecord("b", 0))
+		const bytesInHeader = 61
+		id := c.TopicInfo(reportsTopic).TopicID
+		for kept := 1; kept <= bytesInHeader+1; kept += 5 {
+			edit(c, kmsg.Fetch, always, func(req kmsg.Request, resp *kmsg.FetchResponse) {
+				if p := &resp.Topics[0].Partitions[0]; resp.Topics[0].TopicID == id && req.(*kmsg.FetchRequest).Topics[0].Partitions[0].FetchOffset == 0 {
+					p.RecordBatches = p.RecordBatches[:len(p.RecordBatches)/2+kept]
+				}
+			})
+			reports, _ := c.follow()()
+			assert.Equal(t, []string{"a", "b"}, instances(reports), kept)
+			assert.Zero(t, reports.Skipped)
+			c.brokers.ClearScript()
+		}
+	}, onePartition())
+}
+
+func TestFollowerForgetsOverridesWhoseRecordsWereDeleted(t *testing.T) {
+	withTopics(t, "the first records", func(t *testing.T, c *cluster) {
+		c.Override("acks", "1")
+		start := c.stored().Seen
+		c.Setup(admin.Setup{Name: "prod"})
+		c.Override("fetch.min.bytes", "2")
+		read := c.follow()
+		_, stored := read()
+		require.Len(t, stored.All, 2)
+		require.NoError(t, c.DeleteRecords(overridesTopic, 0, start))
+		_, stored = read()
+		assert.Equal(t, []string{"fetch.min.bytes=2"}, values(stored.All))
+	})
+}
+
+func TestFollowerFetchesOnlyNewRecordsAndRecoversAfterAnError(t *testing.T) {
+	withTopics(t, "the leaders move", func(t *testing.T, c *cluster) {
+		c.Override("acks", "1")
+		c.produce(reportRecord("a", 0))
+		f := c.Admin.Follow()
+		defer f.Close()
+		_, _, err := f.Read(t.Context())
+		require.NoError(t, err)
+		edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) {
+			assert.Empty(t, resp.Topics[0].Partitions[0].RecordBatches)
+		})
+		for _, topic := range []string{overridesTopic, reportsTopic} {
+			require.NoError(t, c.MoveTopicPartition(topic, 0, 1-c.LeaderFor(topic, 0)))
+			_, _, _ = f.Read(t.Context()) // may ask the previous leader
+			reports, stored, err := f.Read(t.Context())
+			require.NoError(t, err)
+			assert.Equal(t, []string{"a"}, instances(reports))
+			assert.Len(t, stored.All, 1)
+		}
+		c.fail(kmsg.ListOffsets, fakebroker.Fault{Code: kerr.KafkaStorageError.Code})
+		_, _, err = f.Read(t.Context())
+		require.ErrorIs(t, err, kerr.KafkaStorageError)
+	}, fakebroker.Brokers(2))
+}
+
+func TestReportsNeedTheirTopic(t *testing.T) {
+	withTopics(t, "deleted", func(t *testing.T, c *cluster) {
+		require.NoError(t, c.DeleteTopic(reportsTopic))
+		_, err := c.Admin.Reports(t.Context())
+		var notSetUp *cfgerrors.NotSetUpError
+		require.ErrorAs(t, err, &notSetUp)
+		assert.Equal(t, reportsTopic, notSetUp.Topic)
+		assert.True(t, notSetUp.Missing)
+		assert.NotContains(t, notSetUp.Reason, "restore")
+	})
+	withTopics(t, "unavailable", func(t *testing.T, c *cluster) {
+		c.Override("acks", "1")
+		c.editTopic(reportsTopic, func(topic *kmsg.MetadataResponseTopic) { topic.ErrorCode = kerr.KafkaStorageError.Code })
+		_, err := c.Admin.Reports(t.Context())
+		require.ErrorIs(t, err, kerr.KafkaStorageError)
+		s := c.discovered()
+		_, err = s.SendReport(t.Context(), newReport("a"))
+		require.ErrorIs(t, err, kerr.KafkaStorageError)
+		polled, err := s.PollOverrides(t.Context(), nil)
+		require.NoError(t, err, "overrides do not depend on the reports topic")
+		assert.Equal(t, []string{"acks=1"}, values(polled))
+
+		require.NoError(t, c.DeleteTopic(overridesTopic))
+		require.ErrorIs(t, s.Discover(t.Context(), control.QueryAll), kerr.KafkaStorageError)
+	})
+}
+
+func TestReportsAvoidPartitionsWithoutALeader(t *testing.T) {
+	withLeaders := func(c *cluster, partitions ...int32) {
+		c.editTopic(reportsTopic, func(topic *kmsg.MetadataResponseTopic) {
+			for i, p := range topic.Partitions {
+				if !slices.Contains(partitions, p.Partition) {
+					topic.Partitions[i].Leader = -1
+				}
+			}
+		})
+	}
+	withTopics(t, "one leader", func(t *testing.T, c *cluster) {
+		withLeaders(c, 7)
+		for _, instance := range []string{"a", "b", "c"} {
+			_, err := c.discovered().SendReport(t.Context(), newReport(instance))
+			require.NoError(t, err)
+		}
+		reports, err := c.Admin.Reports(t.Context())
+		require.ErrorIs(t, err, kerr.LeaderNotAvailable)
+		assert.Equal(t, []string{"a", "b", "c"}, instances(reports))
+	})
+	withTopics(t, "no leader", func(t *testing.T, c *cluster) {
+		withLeaders(c)
+		sent, err := c.discovered().SendReport(t.Context(), newReport("a"))
+		require.ErrorIs(t, err, kerr.LeaderNotAvailable)
+		assert.False(t, sent)
+	})
+}
+
+func TestReportsStartOverIfRetentionOvertakesTheReader(t *testing.T) {
+	withTopics(t, "during the first read", func(t *testing.T, c *cluster) {
+		c.produce(reportRecord("a", 0))
+		overtake := kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: reportsTopic, Err: kerr.OffsetOutOfRange}
+		c.Fault(overtake)
+		assert.Equal(t, []string{"a"}, c.listed())
+		overtake.Count = always
+		c.Fault(overtake)
+		_, err := c.Admin.Reports(t.Context())
+		require.ErrorIs(t, err, kerr.OffsetNotAvailable)
+	}, onePartition())
+	withTopics(t, "between reads", func(t *testing.T, c *cluster) {
+		read := c.follow()
+		read()
+		c.produce(reportRecord("a", 0), reportRecord("b", 0))
+		require.NoError(t, c.DeleteRecords(reportsTopic, 0, 1))
+		reports, _ := read()
+		assert.Equal(t, []string{"b"}, instances(reports))
+	})
+}
+
+func TestReadReportsDropsWhatANewReaderWouldNotRead(t *testing.T) {
+	withTopics(t, "after four intervals", func(t *testing.T, c *cluster) {
+		c.produce(reportRecord("a", 10*time.Minute), reportRecord("b", 0))
+		s := c.discovered()
+		for _, want := range []int{2, 2, 1, 0} {
+			all, _, err := s.ReadReports(t.Context())
+			require.NoError(t, err)
+			assert.Len(t, all, want)
+			time.Sleep(9 * time.Minute)
+		}
+	})
+}
+
+func TestFollowerReadsAddedPartitions(t *testing.T) {
+	withTopics(t, "within an hour", func(t *testing.T, c *cluster) {
+		read := c.follow()
+		read()
+		_, err := kadm.NewClient(c.PlainClient()).CreatePartitions(t.Context(), 1, reportsTopic)
+		require.NoError(t, err)
+		time.Sleep(time.Hour)
+		r := reportRecord("a", 0)
+		r.Partition = 1
+		c.produce(r)
+		reports, _ := read()
+		assert.Equal(t, []string{"a"}, instances(reports))
+	}, onePartition())
+}
+
+func TestClientsWithALongerIntervalStayListed(t *testing.T) {
+	// kfake ignores min.compaction.lag.ms, so it would remove the previous header.
+	lateCompaction := fakebroker.KfakeOpts(kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "86400000"}))
+	withBrokers(t, "the previous interval", func(t *testing.T, c *cluster) {
+		c.Setup(admin.Setup{Interval: 10 * time.Minute})
+		time.Sleep(3 * time.Hour)
+		c.Setup(admin.Setup{Interval: time.Second})
+		time.Sleep(59 * time.Minute) // a client that only reports may learn of the change this late
+		c.produce(reportRecord("a", 0))
+		count := func() int {
+			all, _, err := c.discovered().ReadReports(t.Context())
+			require.NoError(t, err)
+			return len(all)
+		}
+		time.Sleep(39 * time.Minute)
+		assert.Equal(t, 1, count())
+		c.produce(reportRecord("b", 0))
+		time.Sleep(10 * time.Minute)
+		assert.Zero(t, count(), "every client has the new interval by now")
+	}, lateCompaction)
+	withBrokers(t, "the default interval", func(t *testing.T, c *cluster) {
+		c.Setup(admin.Setup{Interval: time.Second})
+		c.produce(reportRecord("a", control.DefaultInterval+10*time.Second))
+		assert.Equal(t, []string{"a"}, c.listed())
+	})
+}
+
+func TestSilentClientsAreFoundAmongReplacedReports(t *testing.T) {
+	for _, running := range []int{1, 20} {
+		withTopics(t, fmt.Sprint(running, " running"), func(t *testing.T, c *cluster) {
+			var sessions []*control.Session
+			for range running {
+				sessions = append(sessions, c.discovered())
+			}
+			for round := range 4 {
+				c.produce(reportRecord(fmt.Sprint("silent-", round), 0))
+				for i, s := range sessions {
+					_, err := s.SendReport(t.Context(), newReport(fmt.Sprint(i)))
+					require.NoError(t, err)
+				}
+				time.Sleep(4 * time.Minute)
+			}
+			assert.Len(t, c.listed(), running+4)
+		}, onePartition())
+	}
+}
+
+func TestAReportReplacesNoOffsetOfAnotherPartition(t *testing.T) {
+	withTopics(t, "after a failed Produce", func(t *testing.T, c *cluster) {
+		s := c.discovered()
+		_, err := s.SendReport(t.Context(), newReport("moves"))
+		require.NoError(t, err)
+		silent := reportRecord("silent", 0)
+		silent.Partition = int32(c.PartitionInfo(reportsTopic, 0).HighWatermark) // the partition that is still empty
+		c.produce(silent)
+		time.Sleep(10 * time.Minute)
+		c.fail(kmsg.Produce, fakebroker.Fault{Code: kerr.NotEnoughReplicas.Code})
+		_, err = s.SendReport(t.Context(), newReport("moves"))
+		require.ErrorIs(t, err, kerr.NotEnoughReplicas)
+		_, err = s.SendReport(t.Context(), newReport("moves"))
+		require.NoError(t, err)
+		require.EqualValues(t, 2, c.PartitionInfo(reportsTopic, silent.Partition).HighWatermark)
+		assert.Equal(t, []string{"moves", "silent"}, c.listed())
+	}, fakebroker.Topics(2, reportsTopic))
+}
+
+func TestAReportIsStoredUpToTheSizeThatReadersAccept(t *testing.T) {
+	withTopics(t, "at the limit", func(t *testing.T, c *cluster) {
+		s := c.discovered()
+		r := newReport("a")
+		r.ClientID = strings.Repeat("x", pushconfig.MaxReport-len(reportRecord("a", 0).Value))
+		sent, err := s.SendReport(t.Context(), r)
+		require.NoError(t, err)
+		assert.True(t, sent)
+		assert.Equal(t, []string{"a"}, c.listed())
+		r.ClientID += "x"
+		sent, err = s.SendReport(t.Context(), r)
+		require.ErrorContains(t, err, "the limit is")
+		assert.True(t, cfgerrors.Final(err))
+		assert.False(t, sent)
+	})
+}

@@ -1,0 +1,234 @@
+//go:build synctests
+
+package control_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
+	"github.com/kcfg-go/kcfg/internal/wire"
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// withRPCs is like withBrokers, but the brokers support all three RPCs.
+func withRPCs(t *testing.T, name string, test func(*testing.T, *cluster), opts ...fakebroker.Option) {
+	t.Helper()
+	withBrokers(t, name, test, append(opts, fakebroker.Policy(nil), fakebroker.DynamicConfigs())...)
+}
+
+func reportWithAcks(value string) *pushconfig.Report {
+	r := newReport("a")
+	r.Configs, _ = sensitive.Filter(sensitive.Entry{Key: "acks", Value: value, Type: sensitive.String, IsDefault: true})
+	return r
+}
+
+// rpcCalls lists the calls that send one RPC each.
+func rpcCalls() map[string]func(context.Context, *control.Session) error {
+	pushes := 0
+	return map[string]func(context.Context, *control.Session) error{
+		"poll": func(ctx context.Context, s *control.Session) error {
+			_, err := s.PollOverrides(ctx, []string{"acks"})
+			return err
+		},
+		"push": func(ctx context.Context, s *control.Session) error {
+			pushes++ // an unchanged report would not be sent
+			_, err := s.SendReport(ctx, reportWithAcks(fmt.Sprint(pushes)))
+			return err
+		},
+		"describe": func(ctx context.Context, s *control.Session) error {
+			_, err := s.ReadLog(ctx)
+			return err
+		},
+		"alter": func(ctx context.Context, s *control.Session) error {
+			return s.AlterOverRPC(ctx, permanent("acks", "1"), false)
+		},
+	}
+}
+
+func TestRPCsNeedTheFeatureAtOurLevel(t *testing.T) {
+	p := wire.DefaultProtocol()
+	for name, tt := range map[string]struct {
+		feature  string
+		min, max int16 // relative to our level
+		want     control.Transport
+	}{
+		"exact":           {p.Feature, 0, 0, control.RPC},
+		"within":          {p.Feature, -1, 1, control.RPC},
+		"too low":         {p.Feature, -1, -1, control.Auto},
+		"too high":        {p.Feature, 1, 2, control.Auto},
+		"another feature": {"other", 0, 0, control.Auto},
+	} {
+		withRPCs(t, name, func(t *testing.T, c *cluster) {
+			edit(c, kmsg.ApiVersions, always, func(_ kmsg.Request, resp *kmsg.ApiVersionsResponse) {
+				resp.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{
+					{Name: tt.feature, MinVersion: p.FeatureLevel + tt.min, MaxVersion: p.FeatureLevel + tt.max},
+				}
+			})
+			s := newSession(c.Cluster, control.Config{})
+			_, err := s.ReadLog(t.Context())
+			assert.Equal(t, tt.want, s.Transport())
+			if tt.want == control.RPC {
+				require.NoError(t, err)
+				return
+			}
+			require.ErrorAs(t, err, new(*cfgerrors.NotSetUpError))
+			assert.Empty(t, c.brokers.Requests())
+		})
+	}
+}
+
+func TestABrokerWithOneProposalGetsOnlyItsRPCs(t *testing.T) {
+	withBrokers(t, "only PushConfig", func(t *testing.T, c *cluster) {
+		s := c.discovered()
+		require.NoError(t, rpcCalls()["push"](t.Context(), s))
+		require.NoError(t, rpcCalls()["poll"](t.Context(), s))
+		require.ErrorContains(t, s.NoOverridesReason(), "do not support DescribeClientConfigs")
+		require.ErrorIs(t, rpcCalls()["describe"](t.Context(), s), cfgerrors.ErrUnsupported)
+		assert.Len(t, c.brokers.Requests(), 1)
+	}, fakebroker.Policy(nil))
+	withBrokers(t, "no PushConfig", func(t *testing.T, c *cluster) {
+		s := c.discovered()
+		require.NoError(t, rpcCalls()["push"](t.Context(), s))
+		require.NoError(t, rpcCalls()["poll"](t.Context(), s))
+		require.NoError(t, s.NoOverridesReason())
+		assert.Len(t, c.brokers.Requests(), 1)
+	}, fakebroker.DynamicConfigs())
+}
+
+func TestAFailedRPCIsAnErrorAndCanBeRepeated(t *testing.T) {
+	for name, call := range rpcCalls() {
+		withRPCs(t, name, func(t *testing.T, c *cluster) {
+			s := c.discovered()
+			c.brokers.Script(fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
+			require.Error(t, call(t.Context(), s))
+			c.brokers.Script(fakebroker.Fault{Code: kerr.RequestTimedOut.Code})
+			require.ErrorIs(t, call(t.Context(), s), kerr.RequestTimedOut)
+			c.brokers.Script(fakebroker.Fault{Code: kerr.UnsupportedVersion.Code})
+			require.ErrorIs(t, call(t.Context(), s), cfgerrors.ErrUnsupported)
+			require.NoError(t, call(t.Context(), s))
+		})
+	}
+}
+
+func TestAThrottleDelaysTheNextRPCEvenOnANewConnection(t *testing.T) {
+	const throttle = 10 * time.Second
+	for name, call := range rpcCalls() {
+		withRPCs(t, name, func(t *testing.T, c *cluster) {
+			s := c.discovered()
+			c.brokers.Script(fakebroker.Fault{ThrottleMillis: int32(throttle.Milliseconds())})
+			require.NoError(t, call(t.Context(), s))
+			s.CloseConns()
+			start := time.Now()
+
+			short, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			err := call(short, s)
+			require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+			require.ErrorContains(t, err, "throttles this client for 10s")
+			assert.Zero(t, time.Since(start), "waiting would be useless")
+
+			canceled, cancel := context.WithCancel(t.Context())
+			time.AfterFunc(time.Second, cancel)
+			require.ErrorIs(t, call(canceled, s), context.Canceled)
+			assert.Equal(t, time.Second, time.Since(start))
+
+			long, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			require.NoError(t, call(long, s))
+			assert.Equal(t, throttle, time.Since(start))
+			assert.Len(t, c.brokers.Requests(), 2)
+		})
+	}
+}
+
+func TestAnInvalidRPCResponseIsAnError(t *testing.T) {
+	for name, tt := range map[string]struct {
+		call   string
+		change func(kmsg.Request, kmsg.Response)
+	}{
+		"null entries": {"poll", func(_ kmsg.Request, r kmsg.Response) { r.(*wire.DescribeClientConfigsResponse).Entries = nil }},
+		"duplicate key": {"poll", func(_ kmsg.Request, r kmsg.Response) {
+			r.(*wire.DescribeClientConfigsResponse).Entries = []wire.DescribeEntry{
+				{Entity: wire.PartsOf(anonymous), Values: []wire.Value{{Key: "acks", Value: "1"}, {Key: "acks", Value: "all"}}},
+			}
+		}},
+		"no result": {"alter", func(_ kmsg.Request, r kmsg.Response) { r.(*wire.AlterClientConfigsResponse).Entries = nil }},
+	} {
+		withRPCs(t, name, func(t *testing.T, c *cluster) {
+			c.brokers.Script(fakebroker.Fault{Edit: tt.change})
+			require.ErrorContains(t, rpcCalls()[tt.call](t.Context(), c.discovered()), "the broker's response is invalid")
+		})
+	}
+}
+
+func TestOverridesCountsAnEntityOfAnUnknownTypeAsSkipped(t *testing.T) {
+	withRPCs(t, "before a user", func(t *testing.T, c *cluster) {
+		c.Override("acks", "1")
+		c.brokers.Script(fakebroker.Fault{Edit: func(_ kmsg.Request, r kmsg.Response) {
+			resp := r.(*wire.DescribeClientConfigsResponse)
+			unknown := wire.DescribeEntry{Entity: []wire.EntityPart{{Type: "rack", Name: new("a")}}, Values: []wire.Value{{Key: "acks", Value: "0"}}}
+			resp.Entries = append([]wire.DescribeEntry{unknown}, resp.Entries...)
+		}})
+		stored := c.stored()
+		assert.Equal(t, []string{"acks=1"}, values(stored.All))
+		assert.Equal(t, 1, stored.Skipped)
+	})
+}
+
+func TestThePreviousValueOfAPollBecomesTheFallback(t *testing.T) {
+	withRPCs(t, "until the override is removed", func(t *testing.T, c *cluster) {
+		s := c.discovered()
+		for _, step := range []struct {
+			value    string
+			fallback *string
+		}{{"2", nil}, {"3", new("2")}, {"3", new("2")}, {"4", new("3")}, {"", nil}, {"5", nil}} {
+			c.Override(dynconfig.FetchMinBytes, step.value)
+			polled, err := s.PollOverrides(t.Context(), []string{dynconfig.FetchMinBytes})
+			require.NoError(t, err)
+			if step.value == "" {
+				assert.Empty(t, polled)
+				continue
+			}
+			require.Len(t, polled, 1)
+			assert.Equal(t, dynconfig.Setting{Standing: &step.value, Fallback: step.fallback}, polled[0].Setting)
+		}
+	})
+}
+
+func TestAPushIsRejectedOnlyForItsContent(t *testing.T) {
+	for code, rejected := range map[*kerr.Error]bool{
+		kerr.InvalidConfig:              true,
+		kerr.ClusterAuthorizationFailed: false,
+		kerr.UnknownServerError:         false,
+		kerr.RequestTimedOut:            false,
+	} {
+		withRPCs(t, code.Message, func(t *testing.T, c *cluster) {
+			c.brokers.Script(fakebroker.Fault{Code: code.Code, Message: "acks must not be everything"})
+			s := c.discovered()
+			_, err := s.SendReport(t.Context(), reportWithAcks("everything"))
+			require.ErrorIs(t, err, code)
+			assert.NotContains(t, err.Error(), "everything")
+			_, ok := errors.AsType[*control.RejectedPushError](err)
+			assert.Equal(t, rejected, ok)
+			for _, want := range []bool{true, false} {
+				sent, err := s.SendReport(t.Context(), reportWithAcks("everything"))
+				require.NoError(t, err)
+				assert.Equal(t, want, sent, "only an accepted push is remembered")
+			}
+		})
+	}
+}

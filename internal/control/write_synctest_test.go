@@ -1,0 +1,187 @@
+//go:build synctests
+
+package control_test
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
+)
+
+// alterOnce writes overrides without the retries of package admin.
+func (c *cluster) alterOnce(ctx context.Context, overrides []dynconfig.Override) error {
+	c.T.Helper()
+	s := c.discovered()
+	snapshot, err := s.ReadLog(ctx)
+	require.NoError(c.T, err)
+	return s.Alter(ctx, snapshot, overrides)
+}
+
+func TestARejectedWriteGivesItsCauseAndStoresNothing(t *testing.T) {
+	for _, tt := range []struct {
+		request kmsg.Key
+		code    *kerr.Error
+		want    error
+	}{
+		{kmsg.InitProducerID, kerr.ProducerFenced, control.ErrBusy},
+		{kmsg.InitProducerID, kerr.UnsupportedVersion, control.ErrNoTransactions},
+		{kmsg.InitProducerID, kerr.InvalidRequest, control.ErrNoTransactions},
+		{kmsg.ListOffsets, kerr.NotLeaderForPartition, kerr.NotLeaderForPartition},
+		{kmsg.Produce, kerr.InvalidProducerEpoch, control.ErrBusy},
+		{kmsg.Produce, kerr.InvalidTxnState, control.ErrBusy},
+		{kmsg.Produce, kerr.UnsupportedForMessageFormat, control.ErrNoTransactions},
+		{kmsg.Produce, kerr.InvalidRecord, kerr.InvalidRecord},
+		{kmsg.EndTxn, kerr.ProducerFenced, control.ErrBusy},
+	} {
+		withTopics(t, tt.request.Name()+" "+tt.code.Message, func(t *testing.T, c *cluster) {
+			c.fail(tt.request, fakebroker.Fault{Code: tt.code.Code, Count: always})
+			require.ErrorIs(t, c.alterOnce(t.Context(), permanent("acks", "1")), tt.want)
+			c.brokers.ClearScript()
+			c.Override("fetch.min.bytes", "2")
+			assert.Equal(t, []string{"fetch.min.bytes=2"}, values(c.stored().All))
+		})
+	}
+}
+
+func TestAnOversizedRecordIsNeverWritten(t *testing.T) {
+	long := strings.Repeat("x", dynconfig.MaxRecord)
+	withTopics(t, "override", func(t *testing.T, c *cluster) {
+		require.ErrorIs(t, c.alterOnce(t.Context(), append(permanent("acks", "1"), permanent("other", long)...)), kerr.InvalidConfig)
+		assert.Empty(t, c.stored().All)
+	})
+	withTopics(t, "header", func(t *testing.T, c *cluster) {
+		before := c.stored()
+		for _, validateOnly := range []bool{true, false} {
+			change := admin.Change{Reason: long, ValidateOnly: validateOnly}
+			require.ErrorIs(t, c.Admin.Suspend(t.Context(), change, true), kerr.InvalidConfig)
+			_, err := c.Admin.Restore(t.Context(), change, admin.Backup{Cluster: "kfake"})
+			require.ErrorIs(t, err, kerr.InvalidConfig)
+		}
+		assert.Equal(t, before, c.stored())
+	})
+}
+
+func TestACommitWithAnUnknownOutcomeIsNotRetried(t *testing.T) {
+	for name, fault := range map[string]fakebroker.Fault{
+		"lost responses":  {Close: fakebroker.CloseBeforeResponse, Count: always},
+		"transient error": {Code: kerr.CoordinatorLoadInProgress.Code, Count: always},
+	} {
+		withTopics(t, name, func(t *testing.T, c *cluster) {
+			c.fail(kmsg.EndTxn, fault)
+			before := c.brokers.Count(fakebroker.AnyNode, kmsg.Produce.Int16())
+			err := c.Admin.Suspend(t.Context(), admin.Change{}, true)
+			require.ErrorContains(t, err, "may or may not have been committed")
+			assert.False(t, cfgerrors.Retriable(err))
+			assert.Equal(t, before+1, c.brokers.Count(fakebroker.AnyNode, kmsg.Produce.Int16()))
+		})
+	}
+}
+
+func TestACommitGetsOneMoreSecondAfterTheDeadline(t *testing.T) {
+	for delay, committed := range map[time.Duration]bool{2500 * time.Millisecond: true, time.Minute: false} {
+		withTopics(t, delay.String(), func(t *testing.T, c *cluster) {
+			c.fail(kmsg.EndTxn, fakebroker.Fault{Delay: delay})
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+			defer cancel()
+			start := time.Now()
+			err := c.alterOnce(ctx, permanent("acks", "1"))
+			assert.Equal(t, committed, err == nil, err)
+			assert.LessOrEqual(t, time.Since(start), 3*time.Second)
+		})
+	}
+}
+
+func TestAWriteReturnsOnlyWhenItsCommitIsVisible(t *testing.T) {
+	withTopics(t, "late commit marker", func(t *testing.T, c *cluster) {
+		stableOffset := c.stored().Seen
+		markerAt := time.Now().Add(5 * time.Second)
+		c.fail(kmsg.ListOffsets, fakebroker.Fault{Count: always, Delay: time.Second, Edit: func(_ kmsg.Request, resp kmsg.Response) {
+			if time.Now().Before(markerAt) {
+				resp.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0].Offset = stableOffset
+			}
+		}})
+		require.NoError(t, c.alterOnce(t.Context(), permanent("acks", "1")))
+		assert.False(t, time.Now().Before(markerAt))
+	})
+	withTopics(t, "the wait fails", func(t *testing.T, c *cluster) {
+		c.fail(kmsg.ListOffsets, fakebroker.Fault{Skip: 1, Count: always, Code: kerr.NotLeaderForPartition.Code})
+		require.NoError(t, c.alterOnce(t.Context(), permanent("acks", "1")), "the change is committed")
+	})
+}
+
+func TestAMissingCoordinatorIsExplainedOnlyOnASmallCluster(t *testing.T) {
+	for _, tt := range []struct {
+		brokers   int
+		fault     fakebroker.Fault
+		explained bool
+	}{
+		{1, fakebroker.Fault{Code: kerr.CoordinatorNotAvailable.Code}, true},
+		{2, fakebroker.Fault{Delay: -1}, true},
+		{3, fakebroker.Fault{Code: kerr.CoordinatorNotAvailable.Code}, false},
+		{1, fakebroker.Fault{Code: kerr.TransactionalIDAuthorizationFailed.Code}, false},
+	} {
+		withTopics(t, fmt.Sprintf("%d brokers, code %d", tt.brokers, tt.fault.Code), func(t *testing.T, c *cluster) {
+			tt.fault.Count = always
+			c.fail(kmsg.FindCoordinator, tt.fault)
+			err := c.alterOnce(t.Context(), permanent("acks", "1"))
+			require.Error(t, err)
+			advice := fmt.Sprintf("set transaction.state.log.replication.factor=%d ", tt.brokers)
+			assert.Equal(t, tt.explained, strings.Contains(err.Error(), advice), err)
+		}, fakebroker.Brokers(tt.brokers))
+	}
+}
+
+func TestSetupAndRestoreWaitForABrokerToLearnOfTheNewTopic(t *testing.T) {
+	for name, create := range map[string]func(context.Context, *admin.Client) error{
+		"setup": func(ctx context.Context, a *admin.Client) error {
+			_, err := a.Setup(ctx, admin.Setup{})
+			return err
+		},
+		"restore": func(ctx context.Context, a *admin.Client) error {
+			_, err := a.Restore(ctx, admin.Change{}, admin.Backup{Cluster: "kfake"})
+			return err
+		},
+	} {
+		withBrokers(t, name, func(t *testing.T, c *cluster) {
+			knownAt := time.Now().Add(5 * time.Second)
+			c.editTopic(overridesTopic, func(topic *kmsg.MetadataResponseTopic) {
+				if time.Now().Before(knownAt) {
+					*topic = kmsg.MetadataResponseTopic{Topic: topic.Topic, ErrorCode: kerr.UnknownTopicOrPartition.Code}
+				}
+			})
+			require.NoError(t, create(t.Context(), c.Admin))
+			assert.False(t, time.Now().Before(knownAt))
+			assert.Equal(t, "kfake", c.stored().Header.Cluster)
+		})
+	}
+}
+
+func TestOnlyTheChangeThatRestoresIsMarkedAsRestored(t *testing.T) {
+	for name, backup := range map[string][]dynconfig.Override{"with overrides": permanent("acks", "1"), "empty": nil} {
+		withTopics(t, name, func(t *testing.T, c *cluster) {
+			_, err := c.Admin.Restore(t.Context(), admin.Change{}, admin.Backup{Cluster: "kfake", Overrides: backup})
+			require.NoError(t, err)
+			require.NoError(t, c.Admin.Suspend(t.Context(), admin.Change{}, true))
+			l, err := c.discovered().ReadLog(t.Context())
+			require.NoError(t, err)
+			require.Len(t, l.History, 3+len(backup))
+			for i, e := range l.History {
+				assert.Equal(t, i > 0 && i < len(l.History)-1, e.Restored, "event %d", i)
+			}
+			assert.Equal(t, "ANONYMOUS", l.Header.By)
+		})
+	}
+}

@@ -33,7 +33,8 @@
 //   - password, secret, credential, sharedkey, user.info and similar, anywhere in the key
 //   - pass, pw, sas, token, key, cookie, authorization, signature and sig at the end of a word,
 //     except in ordinary words such as bypass and monkey
-//   - auth, cred, pin and salt as whole words
+//   - auth, cred, pin, salt, bearer, psk, hmac, otp, totp, keytab, pepper and mnemonic as whole
+//     words
 //   - plurals such as api.keys, if the type is STRING or LIST; quantities such as max.tokens=5 are
 //     allowed
 //

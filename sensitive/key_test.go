@@ -77,6 +77,7 @@ func TestAKeyThatSuggestsASecretIsWithheld(t *testing.T) {
 	for _, word := range []string{
 		"password", "passwd", "passphrase", "passcode", "pwd", "pass", "pw", "secret", "token", "credential", "credentials", "jwt", "auth", "creds", "cred", "userinfo", "pin", "salt", "sas",
 		"key", "apikey", "accesskey", "accountkey", "sharedkey", "signingkey", "masterkey", "privatekey", "encryptionkey",
+		"bearer", "psk", "hmac", "otp", "totp", "keytab", "pepper", "mnemonic",
 	} {
 		title := strings.ToUpper(word[:1]) + word[1:]
 		for _, w := range []string{word, strings.ToUpper(word), title} {
@@ -95,6 +96,7 @@ func TestAKeyThatOnlyResemblesAWordForASecretPasses(t *testing.T) {
 	requireKeyReason(t, sensitive.NotSensitive,
 		"bypass", "cache.bypass", "compass.mode", "passive", "passive.mode", "passes", "passthrough", "monkey", "turkey.count", "keyboard.layout", "monkeys", "max.tokens", "maxTokens", "partitioner.ignore.keys", "keyspace",
 		"tokenizer.name", "tokens.per.second", "authors", "authority", "oauthbearer", "pinned", "spin", "basalt", "sacred", "atlas.url", "kansas", "user", "info.user", "user.id.info", "UserId", "DBUser",
+		"footprint", "hotpath.size", "peppermint", "pallbearer", "upskill",
 		"orders.region", "timeout.sec.retries", "max.in.flight.requests.per.connection", "my-feature_flag/1")
 }
 

@@ -62,8 +62,9 @@ type Client struct {
 	Values   map[string]string // the values that the file sets, by Kafka's key name
 	Lines    map[string]int    // the line number of each key in Values and of each key with a placeholder
 
-	keyPrefix string // precedes the keys in a properties file
-	partial   bool   // a part of the block is missing, so a missing key may have any value
+	keyPrefix  string // precedes the keys in a properties file
+	partial    bool   // a part of the block is missing, so a missing key may have any value
+	derivedKey string // a key in Values that the file does not set, but that Java derives from other keys
 }
 
 func newClient(software string, kind pushconfig.Kind) *Client {
@@ -161,6 +162,7 @@ func (c *Client) Evaluate(set *rules.Set, now time.Time) *rules.Client {
 		}
 	}
 	result.Excuses = append(result.Excuses, resultWithDefaults.Excuses...)
+	result.Forget(c.derivedKey)
 	return result
 }
 

@@ -161,6 +161,7 @@ func (c *Client) resolveConflicts() error {
 	case conflictingKey != "" && idempotent && inFlight <= 5:
 		c.Values[idempotence] = "false"
 		c.Lines[idempotence] = c.Lines[conflictingKey]
+		c.derivedKey = idempotence
 	}
 	return nil
 }

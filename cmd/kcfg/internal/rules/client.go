@@ -6,6 +6,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -29,6 +30,10 @@ type Client struct {
 	differences []namedValue
 	// partial is set if an allow-list may hide keys that the client has.
 	partial bool
+
+	// set and evaluatedAt are the receiver and the time of Set.Evaluate.
+	set         *Set
+	evaluatedAt time.Time
 }
 
 // FromReport returns the client that sent a report, with its effective values.
@@ -116,6 +121,10 @@ func (c *Client) MarkPartial() {
 		delete(c.values, "inGroup")
 	}
 }
+
+// Forget removes a value that the library derived from other keys, so that fixes do not rely on it. Call it
+// after Set.Evaluate.
+func (c *Client) Forget(key string) { delete(c.values, valueName(key)) }
 
 // stringValue returns a string value, or "" if it is unknown.
 func (c *Client) stringValue(name string) string {

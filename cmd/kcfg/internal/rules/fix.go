@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -21,7 +22,8 @@ var singleProperty = regexp.MustCompile(`^[a-z][a-z0-9.]*=\S+$`)
 
 // FixFor returns what to change in a client, or "" if the rule has no fix for its library.
 // A fix of the form key=value is adapted to the client: it gets the client's key prefix, and is
-// followed by any properties that must change with it, separated by " and ".
+// followed by any properties that must change with it, separated by " and ". For a client from
+// Set.Evaluate, these fixes agree with each other and cause no new violation.
 func (r *Rule) FixFor(c *Client) string {
 	fix := r.Fix[c.stringValue("software")]
 	if fix == "remove kgo.DisableIdempotentWrite()" { // kgo rejects idempotence together with these options
@@ -36,16 +38,104 @@ func (r *Rule) FixFor(c *Client) string {
 	if !singleProperty.MatchString(fix) {
 		return fix
 	}
-	properties := []string{fix}
+	prefix := cmp.Or(c.KeyPrefix, c.connectPrefix())
+	return prefix + strings.Join(r.agreedProperties(c), " and "+prefix)
+}
+
+// agreedProperties returns the properties of r's fix, with the values that they have once all of the client's
+// violations are fixed. Two fixes therefore never give one key different values.
+func (r *Rule) agreedProperties(c *Client) []string {
+	if c.set == nil {
+		return r.properties(c)
+	}
+	alone, together := newRepair(c), newRepair(c)
+	keys := alone.apply(r)
+	for i, verdict := range c.Verdicts {
+		if other := &c.set.Rules[i]; other.Name == r.Name {
+			keys = append(keys, together.apply(r)...) // a limit may be exceeded only by several fixes together
+		} else if verdict == Violated {
+			together.apply(other)
+		}
+	}
+	if len(keys) == 0 || r.require.eval(together.fixed, &together.machine) == no { // the rules may contradict each other
+		return r.properties(c)
+	}
+	var properties []string
+	for _, key := range keys {
+		if p := cmp.Or(together.properties[key], alone.properties[key]); !slices.Contains(properties, p) {
+			properties = append(properties, p)
+		}
+	}
+	return properties
+}
+
+// repair applies fixes to a copy of an evaluated client.
+type repair struct {
+	original, fixed *Client
+	applied         []string          // the names of the rules whose fixes were applied
+	properties      map[string]string // the last key=value for each key
+	machine         vm.VM
+}
+
+func newRepair(c *Client) *repair {
+	return &repair{
+		original:   c,
+		fixed:      &Client{values: c.cloneValues(), partial: c.partial},
+		properties: make(map[string]string),
+		machine:    vm.VM{MemoryBudget: memoryBudget},
+	}
+}
+
+// apply applies the fix of a rule that is not yet satisfied, and then the fixes that it makes necessary. It
+// returns the keys that it set.
+func (p *repair) apply(r *Rule) (keys []string) {
+	if slices.Contains(p.applied, r.Name) || r.require.eval(p.fixed, &p.machine) == yes {
+		return nil
+	}
+	p.applied = append(p.applied, r.Name)
+	for _, property := range r.properties(p.fixed) {
+		key, value, _ := strings.Cut(property, "=")
+		p.fixed.setConfig(key, value)
+		p.properties[key] = property
+		keys = append(keys, key)
+	}
+	for i := range p.original.set.Rules {
+		if p.mustFollow(i, keys) {
+			keys = append(keys, p.apply(&p.original.set.Rules[i])...)
+		}
+	}
+	return keys
+}
+
+// mustFollow reports whether setting keys has caused a violation of rule i, or has left the key of that rule's
+// own fix at a value that still violates it.
+func (p *repair) mustFollow(i int, keys []string) bool {
+	c := p.original
+	r := &c.set.Rules[i]
+	if c.Verdicts[i] == Violated {
+		key, _, _ := strings.Cut(r.Fix[c.stringValue("software")], "=")
+		return slices.Contains(keys, key)
+	}
+	return slices.ContainsFunc(keys, r.Uses) && r.when.eval(p.fixed, &p.machine) == yes &&
+		r.require.eval(p.fixed, &p.machine) == no && c.set.findException(c, r.Name, c.evaluatedAt) == nil
+}
+
+// properties returns r's fix and the properties without which the client would not start. It returns nil
+// unless the fix has the form key=value.
+func (r *Rule) properties(c *Client) []string {
+	fix := r.Fix[c.stringValue("software")]
+	if !singleProperty.MatchString(fix) {
+		return nil
+	}
 	key, value, _ := strings.Cut(fix, "=")
 	if n, err := strconv.ParseInt(value, 10, 32); err == nil {
 		fitted := r.fitValue(c, key, float64(n))
-		properties = append([]string{formatProperty(key, fitted)}, c.raisedLimits(key, fitted)...)
-	} else if fix == idempotence+"=true" {
-		properties = append(properties, c.idempotencePrerequisites()...)
+		return append([]string{formatProperty(key, fitted)}, c.raisedLimits(key, fitted)...)
 	}
-	prefix := cmp.Or(c.KeyPrefix, c.connectPrefix())
-	return prefix + strings.Join(properties, " and "+prefix)
+	if fix == idempotence+"=true" {
+		return append([]string{fix}, c.idempotencePrerequisites()...)
+	}
+	return []string{fix}
 }
 
 func formatProperty(key string, value float64) string {

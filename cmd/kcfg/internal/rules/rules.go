@@ -71,10 +71,12 @@ var severities = []string{"error", "warning", "info"}
 // now are ignored.
 func (s *Set) Evaluate(c *Client, now time.Time) *Client {
 	c = &Client{
-		Verdicts:  make([]Verdict, len(s.Rules)),
-		values:    c.cloneValues(),
-		partial:   c.partial,
-		KeyPrefix: c.KeyPrefix,
+		Verdicts:    make([]Verdict, len(s.Rules)),
+		values:      c.cloneValues(),
+		partial:     c.partial,
+		KeyPrefix:   c.KeyPrefix,
+		set:         s,
+		evaluatedAt: now,
 	}
 	c.values["owner"] = ""
 	c.values["severity"] = ""

@@ -104,3 +104,37 @@ func parseFirst(content []byte) (*File, error) {
 	}
 	return files[0], nil
 }
+
+func TestEveryYAMLTimestampWithAZoneIsRead(t *testing.T) {
+	const file = "version: 1\ncluster: c\nsuspension: {at: &t TIME}\noverrides:\n" +
+		"- {user: a, key: acks, reason: *t, trial: {value: 1, until: *t}}\n- {user: b, key: acks, trial: {value: 1, until: TIME}}"
+	want := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
+	for _, text := range []string{
+		"2030-01-02T03:04:05Z", "2030-01-02 03:04:05+00:00", "2030-01-02 08:34:05.123456+05:30", "2030-01-01 22:04:05.10 -5",
+		"2030-1-2t3:04:05 Z", "2030-01-02  04:04:05 +01", `"2030-01-02 03:04:05+00:00"`,
+		"2030-01-02 03:04:05", // YAML defines this as UTC
+	} {
+		f, err := parseFirst([]byte(strings.ReplaceAll(file, "TIME", text)))
+		require.NoError(t, err, text)
+		assert.Equal(t, want, f.Overrides[0].Trial.Until, text)
+		assert.Equal(t, want, f.Overrides[1].Trial.Until, text)
+		assert.Equal(t, want.Unix(), f.Suspension.At.Unix(), text)
+		assert.Contains(t, text, *f.Overrides[0].Reason, "a time in another field stays as written")
+	}
+	for _, text := range []string{
+		"2030-01-02T03:04:05", `"2030-01-02 03:04:05"`, "2030-13-02 03:04:05+00:00", "2030-01-02 03:04:05+99:00", "2030-01-02 03:04:05 CET",
+	} {
+		_, err := parseFirst([]byte(strings.ReplaceAll(file, "TIME", text)))
+		require.ErrorContains(t, err, "must be a time such as", text)
+	}
+}
+
+func TestJSONIsReadWithItsEscapesAndLineNumbers(t *testing.T) {
+	const file = `{"version": 1, "cluster": "c", "overrides": [
+	{"user": "a", "key": "acks", "value": 1, "reason": "\ud83d\ude80 https:\/\/wiki"}`
+	f, err := parseFirst([]byte(file + "]}"))
+	require.NoError(t, err)
+	assert.Equal(t, "\U0001f680 https://wiki", *f.Overrides[0].Reason)
+	_, err = parseFirst([]byte(file + ",\n" + `{"usr": "b"}]}`))
+	require.ErrorContains(t, err, "line 3: field usr is unknown")
+}

@@ -28,20 +28,15 @@ var (
 // ParseAll reads the documents of a file. It skips empty documents and returns at least one.
 func ParseAll(content []byte) (files []*File, err error) {
 	text, _ := textfile.Decode(content)
-	// Decode the text twice: only decoding into a struct rejects unknown fields, and only nodes have line
-	// numbers.
-	structDecoder := yaml.NewDecoder(strings.NewReader(text))
-	structDecoder.KnownFields(true)
-	nodeDecoder := yaml.NewDecoder(strings.NewReader(text))
+	decoder := yaml.NewDecoder(strings.NewReader(textfile.AsYAML(text)))
+	decoder.KnownFields(true)
 	for {
-		var node yaml.Node
-		if err := nodeDecoder.Decode(&node); errors.Is(err, io.EOF) {
+		var d decodedDocument
+		err := decoder.Decode(&d)
+		if errors.Is(err, io.EOF) {
 			break
-		} else if err != nil {
-			return nil, rewordYAMLError(err)
 		}
-		var f *File
-		err := structDecoder.Decode(&f)
+		f := d.file
 		switch {
 		case f != nil && f.Version > 1:
 			return nil, fmt.Errorf("file version %d is not supported; use a newer kcfg", f.Version)
@@ -50,7 +45,7 @@ func ParseAll(content []byte) (files []*File, err error) {
 		case f == nil:
 			continue
 		}
-		if err := f.check(node.Content[0]); err != nil {
+		if err := f.check(d.root.node); err != nil {
 			return nil, err
 		}
 		files = append(files, f)
@@ -59,6 +54,40 @@ func ParseAll(content []byte) (files []*File, err error) {
 		return nil, errIncomplete
 	}
 	return files, nil
+}
+
+// decodedDocument holds a document in two forms: only decoding into a struct rejects unknown fields, and only
+// nodes have line numbers.
+type decodedDocument struct {
+	root rootNode
+	file *File
+}
+
+// UnmarshalYAML takes a function instead of a node, because Node.Decode ignores KnownFields.
+func (d *decodedDocument) UnmarshalYAML(decode func(any) error) error {
+	if err := decode(&d.root); err != nil {
+		return err
+	}
+	rewriteTimes(d.root.node)
+	return decode(&d.file)
+}
+
+// rootNode receives the decoder's own node, so that changes to the node affect what is decoded next.
+type rootNode struct{ node *yaml.Node }
+
+func (r *rootNode) UnmarshalYAML(n *yaml.Node) error {
+	r.node = n
+	return nil
+}
+
+// rewriteTimes passes each trial.until and suspension.at below n through textfile.Timestamp.
+func rewriteTimes(n *yaml.Node) {
+	for i, child := range n.Content {
+		rewriteTimes(child)
+		if n.Kind == yaml.MappingNode && i%2 == 0 && (child.Value == "until" || child.Value == "at") {
+			n.Content[i+1] = textfile.Timestamp(n.Content[i+1])
+		}
+	}
 }
 
 // rewordYAMLError rewords a decoder error without quoting the file, which may contain secrets.

@@ -10,9 +10,12 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"time"
 	"unicode"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
 //go:embed rules.yaml
@@ -27,7 +30,7 @@ var lineBreaks = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u0085", "\n", "
 // Parse parses a rules file. If the file defines no rules, the built-in rules are used. The error has one
 // line for each problem, which begins with name:line:column.
 func Parse(name, text string) (*Set, error) {
-	text = lineBreaks.Replace(text)
+	text = lineBreaks.Replace(textfile.AsYAML(text))
 	var document yaml.Node
 	p := &fileParser{lines: strings.Split(text, "\n")}
 	if err := yaml.Unmarshal([]byte(text), &document); err != nil {
@@ -196,6 +199,9 @@ func (p *fileParser) decodeMapping(n *yaml.Node, targets fieldTargets, required 
 		if values[key.Value] != nil {
 			p.errorf(key, "%s is set twice", key.Value)
 		}
+		if _, isTime := targets[key.Value].(*time.Time); isTime {
+			value = asDate(value)
+		}
 		if field := targets[key.Value]; field != nil && value.Decode(field) != nil {
 			p.errorf(value, "%s must be %s", key.Value, describeType(field))
 		}
@@ -207,6 +213,15 @@ func (p *fileParser) decodeMapping(n *yaml.Node, targets fieldTargets, required 
 		}
 	}
 	return values
+}
+
+// asDate returns a node that decodes into a time.Time if n is a date or a timestamp. A date may be quoted,
+// because JSON cannot write it otherwise.
+func asDate(n *yaml.Node) *yaml.Node {
+	if _, err := time.Parse(time.DateOnly, n.Value); err == nil {
+		return &yaml.Node{Kind: yaml.ScalarNode, Value: n.Value, Line: n.Line, Column: n.Column}
+	}
+	return textfile.Timestamp(n)
 }
 
 // filePosition converts a position in the node's value, counted in characters from 1, to a line and column in

@@ -151,3 +151,18 @@ func TestParseSuggestsQuotesForSpecialYAMLCharacters(t *testing.T) {
 		assert.Regexp(t, "^f:3:.*must be quoted", err.Error())
 	}
 }
+
+func TestExceptionsAreReadFromJSONAndFromYAMLTimestamps(t *testing.T) {
+	const asJSON = `{"exceptions": [{"rule": "batches", "clients": ["a"], "reason": "\ud83d\ude80", "until": "TIME"}]}`
+	const asYAML = `exceptions: [{rule: batches, clients: [a], reason: "\U0001F680", until: TIME}]`
+	for _, file := range []string{asJSON, asYAML} {
+		for _, until := range []string{"2030-01-02", "2030-01-02 00:00:00+00:00", "2030-01-02 02:00:00 +2", "2030-01-02T00:00:00Z"} {
+			s, err := Parse("f", strings.Replace(file, "TIME", until, 1))
+			require.NoError(t, err, until)
+			assert.Equal(t, "excused until 2030-01-02: \U0001f680", s.Exceptions[0].String())
+			assert.Equal(t, time.Date(2030, 1, 2, 0, 0, 0, 0, time.UTC), s.Exceptions[0].Until.UTC())
+		}
+		_, err := Parse("f", strings.Replace(file, "TIME", "2030-02-30", 1))
+		require.ErrorContains(t, err, "until must be a date")
+	}
+}

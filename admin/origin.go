@@ -5,6 +5,7 @@ import (
 	"reflect"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/utc"
 )
 
 // withOrigins returns o, which replaces previous, with its origins and ReasonEdited filled in. A value that
@@ -61,6 +62,7 @@ func chooseOrigin(requested *dynconfig.Origin, stored, origin dynconfig.Origin) 
 		origin.Reason = requested.Reason
 	case *requested != stored:
 		origin = *requested
+		origin.At = utc.Of(origin.At)
 	}
 	return origin
 }

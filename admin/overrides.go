@@ -69,7 +69,7 @@ func overridesOf(l control.OverridesLog, now time.Time) Overrides {
 		case !e.Header.Suspended:
 			out.Suspension = nil
 		case out.Suspension == nil: // use the header that suspended; a later setup only repeats the flag
-			out.Suspension = &Suspension{e.By, e.At.UTC(), e.Reason}
+			out.Suspension = &Suspension{e.By, e.At, e.Reason}
 		}
 	}
 	for _, o := range l.All {

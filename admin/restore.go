@@ -16,6 +16,7 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/errtext"
+	"github.com/kcfg-go/kcfg/internal/utc"
 )
 
 // ErrHasOverrides is returned by Client.Restore if the cluster has overrides.
@@ -133,7 +134,7 @@ func (a *Client) writeBackup(ctx context.Context, c Change, b Backup) (out Overr
 	err = a.withSession(ctx, func(session *control.Session) error {
 		return session.Restore(ctx, c.ValidateOnly, func(l control.OverridesLog) (_ dynconfig.Header, _ []dynconfig.Override, err error) {
 			c.By = cmp.Or(c.By, l.User)
-			now := a.Now().UTC()
+			now := a.Now()
 			out, err = b.withRestoredHeader(overridesOf(l, now), c, now)
 			if err == nil {
 				out.All, err = a.restoredOverrides(ctx, c, b, now)
@@ -167,7 +168,7 @@ func (b *Backup) withRestoredHeader(state Overrides, c Change, now time.Time) (O
 		if !s.At.IsZero() {
 			h.By = s.By
 			h.Reason = s.Reason
-			h.At = s.At
+			h.At = utc.Of(s.At)
 		}
 		state.Suspension = &Suspension{By: h.By, At: h.At, Reason: h.Reason}
 	}

@@ -26,7 +26,7 @@ func (a *agent) describe() pushconfig.Report {
 		Kind:        a.currentKind(),
 		Software:    name + "/" + version,
 		Application: mainPackage(),
-		Since:       a.createdAt,
+		Since:       a.createdAt.UTC(),
 	}
 	r.ApplicationName = a.applicationName()
 	host, _ := os.Hostname()

@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"time"
+
+	"github.com/kcfg-go/kcfg/internal/utc"
 )
 
 // Override is an operator's setting for one key of an entity.
@@ -107,7 +109,7 @@ func (s Setting) Normal(key string) (Setting, error) {
 		if !Known(key) || t.Percent < 0 || t.Percent > 99 || t.Percent == 0 && t.Until.IsZero() {
 			return s, errors.New("kcfg: a trial needs a key that can be overridden, and a percentage from 1 to 99 or an end time")
 		}
-		s.Trial = &Trial{t.Value, t.Percent, t.Until.UTC().Truncate(time.Second)}
+		s.Trial = &Trial{t.Value, t.Percent, utc.Of(t.Until).Truncate(time.Second)}
 		values = append(values, &s.Trial.Value)
 	}
 	for _, v := range values {

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/kcfg-go/kcfg/internal/utc"
 )
 
 // RecordVersion is the version of the record format. Readers skip records of other versions.
@@ -102,6 +104,7 @@ func ParseRecord(cluster string, key, value []byte, wanted func(Entity, string) 
 		if json.Unmarshal(value, h) != nil || h.Version != RecordVersion || h.Interval() < MinInterval || h.Interval() > MaxInterval {
 			return nil, nil, errMalformedRecord
 		}
+		h.At = utc.Of(h.At)
 		return h, nil, nil
 	}
 	e, k, err := parseKey(key)
@@ -117,7 +120,22 @@ func ParseRecord(cluster string, key, value []byte, wanted func(Entity, string) 
 	}
 	r.Entity = e
 	r.Key = k
+	r.convertTimesToUTC()
 	return nil, &r.Override, nil
+}
+
+func (o *Override) convertTimesToUTC() {
+	o.At = utc.Of(o.At)
+	for _, origin := range []*Origin{o.StandingOrigin, o.TrialOrigin} {
+		if origin != nil {
+			origin.At = utc.Of(origin.At)
+		}
+	}
+	for _, trial := range []*Trial{o.Trial, o.Before.Trial} {
+		if trial != nil {
+			trial.Until = utc.Of(trial.Until)
+		}
+	}
 }
 
 func parseKey(b []byte) (e Entity, key string, err error) {

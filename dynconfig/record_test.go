@@ -114,3 +114,25 @@ func FuzzParseRecord(f *testing.F) {
 		require.True(t, bytes.Equal(k, k2) && bytes.Equal(v, v2))
 	})
 }
+
+func TestParseRecordConvertsEveryTimeToUTC(t *testing.T) {
+	records := func(at time.Time) (*dynconfig.Header, *dynconfig.Override) {
+		setting := dynconfig.Setting{Trial: &dynconfig.Trial{Until: at}}
+		origin := &dynconfig.Origin{At: at}
+		return &dynconfig.Header{Version: 1, IntervalMillis: 1000, At: at}, &dynconfig.Override{
+			Entity: dynconfig.User("a"), Key: "acks", Setting: setting, Before: setting, At: at, StandingOrigin: origin, TrialOrigin: origin,
+		}
+	}
+	at := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
+	wantHeader, wantOverride := records(at)
+	h, o := records(at.In(time.FixedZone("", -8*3600)))
+
+	key, value := h.Encode()
+	h, _, err := dynconfig.ParseRecord(cluster, key, value, nil)
+	require.NoError(t, err)
+	assert.Equal(t, wantHeader, h)
+	key, value = o.Encode(cluster)
+	_, o, err = dynconfig.ParseRecord(cluster, key, value, nil)
+	require.NoError(t, err)
+	assert.Equal(t, wantOverride, o)
+}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kcfg-go/kcfg/internal/utc"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
@@ -175,6 +176,7 @@ func ParseReport(b []byte) (*Report, error) {
 	}
 	r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool { return c == sensitive.Clean{} })
 	r.Configs = slices.Clone(r.Configs) // readers keep many reports, so release the spare capacity
+	r.Since = utc.Of(r.Since)           // earlier releases wrote the local time
 	r.normalizeWithheld()
 	r.PollProblem = truncate(r.PollProblem, maxPollProblemBytes)
 	r.ApplicationName = filterApplicationName(r.ApplicationName)

@@ -160,6 +160,9 @@ func fetchOnce(ctx context.Context, leader *broker, t *topic, partition int32, o
 	fp, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
 		Offset: o.from, IsolationLevel: kgo.ReadCommitted(), Topic: t.name, Partition: partition,
 	}, got, decompressor, nil)
+	for _, r := range fp.Records {
+		r.Timestamp = r.Timestamp.UTC()
+	}
 	if n := len(fp.Records); n > 0 {
 		leader.clock.advanceToRecord(fp.Records[n-1])
 	}

@@ -63,8 +63,11 @@ func (fx *fixture) runAs(osUser string, args ...string) runResult {
 	var out, err bytes.Buffer
 	a := &app{errOut: &err, printer: output.Printer{Out: &out}, kopts: fx.clientOpts, osUser: osUser}
 	code := a.run(fx.Context(), append([]string{"--bootstrap-server", "localhost:1"}, args...))
+	assert.Empty(fx, timeWithOffset.FindString(out.String()), "times are printed in UTC: %q", args)
 	return runResult{code, out.String(), err.String()}
 }
+
+var timeWithOffset = regexp.MustCompile(`.*T\d\d:\d\d:[\d.]+[-+]\d\d:\d\d`)
 
 // mustRun runs kcfg, requires it to succeed without warnings, and returns its standard output.
 func (fx *fixture) mustRun(args ...string) string {

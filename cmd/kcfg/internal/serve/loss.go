@@ -53,7 +53,7 @@ func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, err err
 	t.loss = &loss{
 		Prefix:  t.prefix,
 		Cause:   "The topic " + t.prefix + "_kcfg_dynamic_configs " + cause,
-		Since:   now,
+		Since:   now.UTC(),
 		Command: "kcfg restore FILE",
 	}
 	if t.prefix != "" {

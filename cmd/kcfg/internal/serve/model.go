@@ -116,6 +116,7 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup) *mode
 			m.Banners = append(m.Banners, t.problem)
 		}
 	}
+	m.ReadAt = m.ReadAt.UTC()
 	if len(teams) > 1 {
 		slices.SortStableFunc(m.History, func(a, b historyRow) int { return b.At.Compare(a.At) })
 		slices.SortStableFunc(m.Clients, func(a, b *fleet.Client) int { return strings.Compare(a.ClientID, b.ClientID) })
@@ -128,7 +129,7 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup) *mode
 	m.countViolations(set)
 	m.buildSnapshot()
 	if i := slices.IndexFunc(m.History, func(r historyRow) bool { return r.Key != "" }); i >= 0 {
-		m.ChangedAt = m.History[i].At.UTC()
+		m.ChangedAt = m.History[i].At
 	}
 	m.Groups = fleet.Cover(groups, m.Clients)
 	for i := range m.Groups {
@@ -141,7 +142,7 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup) *mode
 // buildSnapshot builds the snapshot and the index that are needed to compare the model with earlier days.
 func (m *model) buildSnapshot() {
 	m.complete = len(m.Clients) > 0 && !slices.ContainsFunc(m.teams, (*team).incomplete)
-	m.snapshot = snapshot.New(m.ReadAt.UTC())
+	m.snapshot = snapshot.New(m.ReadAt)
 	m.byKey = make(map[fleet.Key]*fleet.Application)
 	m.recentChanges = sync.OnceValue(func() comparison { return m.changedSince(m.baseline("")) })
 	for _, a := range m.Applications {

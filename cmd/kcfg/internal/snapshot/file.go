@@ -10,6 +10,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
+	"github.com/kcfg-go/kcfg/internal/utc"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -79,7 +80,7 @@ func parse(content []byte) (*File, error) {
 	if err != nil || raw.Clients == nil {
 		return nil, errors.New("the list of clients is missing")
 	}
-	f := &File{Taken: raw.Taken}
+	f := &File{Taken: utc.Of(raw.Taken)}
 	for i, rawClient := range raw.Clients {
 		var rest struct {
 			Reported time.Time
@@ -91,6 +92,7 @@ func parse(content []byte) (*File, error) {
 		if err != nil || json.Unmarshal(compact.Bytes(), &rest) != nil {
 			return nil, fmt.Errorf("client number %d is not a valid report", i+1)
 		}
+		rest.Reported = utc.Of(rest.Reported)
 		f.Clients = append(f.Clients, Client{*r, rest.Reported, rest.Silent})
 		if raw.Taken.IsZero() && rest.Reported.After(f.Taken) {
 			f.Taken = rest.Reported

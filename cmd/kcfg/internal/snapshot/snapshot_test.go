@@ -126,3 +126,13 @@ func TestDailySnapshotsSurviveARestart(t *testing.T) {
 	assert.Len(t, d.All, 1)
 	assert.NoFileExists(t, filepath.Join(d.Dir, "clients-2025-12-21.json"))
 }
+
+func TestTheTimesOfAFileAreReadAsUTC(t *testing.T) {
+	const at = `"2030-01-02T04:04:05+01:00"`
+	want := time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
+	for _, taken := range []string{"", `"taken":` + at + ","} {
+		f, err := parse([]byte("{" + taken + `"clients":[{"version":1,"since":` + at + `,"reported":` + at + "}]}"))
+		require.NoError(t, err)
+		assert.Equal(t, []time.Time{want, want, want}, []time.Time{f.Taken, f.Clients[0].Since, f.Clients[0].At})
+	}
+}

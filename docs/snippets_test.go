@@ -19,6 +19,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 // snippetImports are the packages that a Go block can use without importing them.

@@ -19,6 +19,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 var headers = flag.Bool("headers", false, "build the examples and run the commands in their headers")

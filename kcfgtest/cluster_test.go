@@ -9,6 +9,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/kcfg-go/kcfg/client"
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/kcfgtest"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )

@@ -4,12 +4,15 @@ import (
 	"bufio"
 	"os"
 	"os/exec"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 // TestMain runs main instead of the tests if the first argument is "kcfg", so that a test can start the
@@ -23,6 +26,9 @@ func TestMain(m *testing.M) {
 }
 
 func TestTheProgramRunsUntilItIsInterrupted(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("needs Unix signals to stop the broker")
+	}
 	kcfg := func(args ...string) *exec.Cmd {
 		return exec.CommandContext(t.Context(), os.Args[0], append([]string{"kcfg"}, args...)...)
 	}

@@ -11,6 +11,7 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -28,6 +29,9 @@ const (
 )
 
 func main() {
+	// The tour needs kcfg turned on and its default topics, whatever this shell sets for real applications.
+	check(os.Unsetenv("KCFG_DISABLED"))
+	check(os.Unsetenv("KCFG_TOPICS_PREFIX"))
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	runWithRPCs(ctx)

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/client"
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/kcfgtest"
 	"github.com/kcfg-go/kcfg/sensitive"
 )

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/internal/wire"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"

@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 var (

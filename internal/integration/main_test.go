@@ -19,6 +19,7 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/kafkatest"
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 

@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -14,6 +15,9 @@ import (
 // fakeMaven puts a fake mvn in PATH. It runs one line of shell, in which $out is the output directory.
 func fakeMaven(t *testing.T, line string) {
 	t.Helper()
+	if _, err := exec.LookPath("/bin/sh"); err != nil {
+		t.Skip("needs /bin/sh to run a fake Maven")
+	}
 	bin := t.TempDir()
 	script := "#!/bin/sh\nfor arg; do case $arg in -DoutputDirectory=*) out=${arg#*=};; esac; done\n" + line + "\n"
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "mvn"), []byte(script), 0o700))

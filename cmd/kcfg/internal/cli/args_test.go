@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -127,6 +127,9 @@ func TestACLsAreListedAndCreated(t *testing.T) {
 }
 
 func TestACLCommandsAreQuotedForTheShell(t *testing.T) {
+	if _, err := exec.LookPath("sh"); err != nil {
+		t.Skip("needs sh to interpret the quoting")
+	}
 	out := mustRun(t, "acls", "--operator", `User:it's "$HOME" \ *`)
 	line, _, _ := strings.Cut(out, "\n")
 	got, err := exec.CommandContext(t.Context(), "sh", "-c", strings.Replace(line, "kafka-acls.sh", `printf '%s\n'`, 1)).Output()

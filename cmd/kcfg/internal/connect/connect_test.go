@@ -26,11 +26,17 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	// No test may let the AWS SDK contact an instance or container metadata service.
-	err := errors.Join(
+	// No test may let the AWS SDK use a developer's settings, or contact an instance or container metadata service.
+	var err error
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
+			err = errors.Join(err, os.Unsetenv(name))
+		}
+	}
+	err = errors.Join(err,
 		os.Setenv("AWS_EC2_METADATA_DISABLED", "true"),
-		os.Unsetenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"),
-		os.Unsetenv("AWS_CONTAINER_CREDENTIALS_FULL_URI"),
+		os.Setenv("AWS_CONFIG_FILE", os.DevNull),
+		os.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull),
 	)
 	if err != nil {
 		panic(err)
@@ -204,7 +210,7 @@ func TestErrorsExplainAnInvalidSetting(t *testing.T) {
 		require.ErrorContains(t, err, want, config)
 	}
 	for args, want := range map[string]string{
-		"--tls-cert=a": "must be used together", "--sasl-user=a": "must be used together", "--sasl-user=a --sasl-password-file=/dev/null": "is empty",
+		"--tls-cert=a": "must be used together", "--sasl-user=a": "must be used together", "--sasl-user=a --sasl-password-file=" + os.DevNull: "is empty",
 		"--command-config=no/such/file": "unable to read", "--tls-ca=" + writeFile(t, "hunter2"): "ssl.truststore",
 	} {
 		require.ErrorContains(t, tryConnect(t, append(strings.Fields(args), "--bootstrap-server=localhost:1")...), want, args)

@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 var programs = flag.String("programs", "", "the `folder` of the programs that .ci/compatible builds")

@@ -11,6 +11,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 // serveArg is the argument that makes the test binary run the server. The next argument is a broker's

@@ -126,6 +126,9 @@ func TestSuggestedCommandsIgnoreUnverifiedReportContent(t *testing.T) {
 }
 
 func TestQuotedNamesPassThroughAShellUnchanged(t *testing.T) {
+	if _, err := exec.LookPath("sh"); err != nil {
+		t.Skip("needs sh to interpret the quoting")
+	}
 	for _, name := range append(hostile, "plain", "-x", "a b", "$HOME", "`id`", "$(id)") {
 		if name = strings.ReplaceAll(name, "\x00", ""); name == "" {
 			continue

@@ -23,7 +23,8 @@ type Violation struct {
 	InCode    bool             `json:"-"` // some client's code must change
 	Excuse    *rules.Exception `json:"-"` // the exception of a client that would otherwise violate the rule
 
-	keys []string
+	keys      []string
+	lastFixed *rules.Client // the last client whose fix was added to Fixes
 }
 
 // Check returns the result of rule i for the effective values, and the violations in the
@@ -56,7 +57,10 @@ func (v *Violation) add(c *Client, r *rules.Rule, inCode bool, overrides []strin
 	v.Instances = append(v.Instances, c.Instance)
 	if inCode || len(overrides) == 0 {
 		v.InCode = true
-		v.Fixes = appendDistinct(v.Fixes, r.FixFor(cmp.Or(c.configured, c.Checked)))
+		if configured := cmp.Or(c.configured, c.Checked); !configured.NeedsSameFixes(v.lastFixed) {
+			v.Fixes = appendDistinct(v.Fixes, r.FixFor(configured))
+			v.lastFixed = configured
+		}
 	}
 	for _, o := range overrides {
 		v.Overrides = appendDistinct(v.Overrides, o)

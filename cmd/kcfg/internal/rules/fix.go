@@ -38,8 +38,27 @@ func (r *Rule) FixFor(c *Client) string {
 	if !singleProperty.MatchString(fix) {
 		return fix
 	}
-	prefix := cmp.Or(c.KeyPrefix, c.connectPrefix())
+	prefix := c.fixPrefix()
 	return prefix + strings.Join(r.agreedProperties(c), " and "+prefix)
+}
+
+func (c *Client) fixPrefix() string { return cmp.Or(c.KeyPrefix, c.connectPrefix()) }
+
+// instanceNames are the values that tell the instances of an application apart.
+var instanceNames = []string{"client.id", "client.rack", "group.instance.id", "host", "silent", "transactional.id"}
+
+// NeedsSameFixes reports whether two evaluated clients differ only as instances of one application do. It is
+// much faster than FixFor. other may be nil.
+func (c *Client) NeedsSameFixes(other *Client) bool {
+	if other == nil || len(c.values) != len(other.values) || !slices.Equal(c.Verdicts, other.Verdicts) {
+		return false
+	}
+	for name := range c.values {
+		if !equalValues(c.value(name), other.value(name)) && !slices.Contains(instanceNames, name) {
+			return false
+		}
+	}
+	return c.fixPrefix() == other.fixPrefix()
 }
 
 // agreedProperties returns the properties of r's fix, with the values that they have once all of the client's

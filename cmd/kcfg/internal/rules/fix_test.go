@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
@@ -68,5 +69,18 @@ func TestRulesSkipWhatUsersCannotChange(t *testing.T) {
 		for _, c := range fileAndReport("java", tt.properties) {
 			assert.Equal(t, tt.want, strings.Join(violations(s, c), " "), tt.properties)
 		}
+	}
+}
+
+func TestOnlyInstancesWithTheSameSettingsNeedTheSameFixes(t *testing.T) {
+	s := builtInSet(t)
+	evaluate := func(change string) *Client {
+		return s.Evaluate(fileAndReport("java", "client.id=orders-1 linger.ms=0 request.timeout.ms=30000 "+change)[1], time.Time{})
+	}
+	for change, want := range map[string]bool{
+		"": true, "client.id=orders-2": true,
+		"request.timeout.ms=60000": false, "delivery.timeout.ms=60000": false, "client.id=producer-1": false, "client.id=connector-producer-a-0": false,
+	} {
+		assert.Equal(t, want, evaluate("").NeedsSameFixes(evaluate(change)), change)
 	}
 }

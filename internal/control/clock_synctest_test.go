@@ -237,3 +237,20 @@ func TestLastChangeTimeIsLocalAndUnknownWhileClientsUseAnotherInterval(t *testin
 		assert.WithinDuration(t, time.Now(), poll(), time.Second)
 	})
 }
+
+func TestOnlyAShorterIntervalLeavesSlowPolls(t *testing.T) {
+	withTopics(t, "suspended, then lengthened", func(t *testing.T, c *cluster) {
+		edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) { shiftRecords(resp, time.Hour, true) })
+		s := c.discovered()
+		start := time.Now()
+		time.Sleep(time.Minute)
+		require.NoError(t, c.Admin.Suspend(t.Context(), admin.Change{}, true))
+		_, err := s.PollOverrides(t.Context(), nil)
+		require.NoError(t, err)
+		assert.WithinDuration(t, time.Now(), s.LastChangeTime(), time.Second)
+		c.Setup(admin.Setup{Interval: time.Hour})
+		_, err = s.PollOverrides(t.Context(), nil)
+		require.NoError(t, err)
+		assert.Zero(t, s.SlowPollsUntil(start))
+	})
+}

@@ -142,3 +142,9 @@ func TestUserIsUnknownWithAnotherSASLMechanism(t *testing.T) {
 		assert.Empty(t, s.User())
 	}, fakebroker.SASL())
 }
+
+func TestUnsupportedRecognizesOnlyTheCodesOfAMissingRequest(t *testing.T) {
+	for code, want := range map[*kerr.Error]bool{kerr.UnsupportedVersion: true, kerr.UnsupportedForMessageFormat: true, kerr.InvalidConfig: false} {
+		assert.Equal(t, want, control.Unsupported(t.Context(), nil, kmsg.CreateTopics, code), code)
+	}
+}

@@ -4,6 +4,7 @@ package control_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -172,6 +174,7 @@ func TestAThrottledFetchWaitsUnlessTheDeadlineComesFirst(t *testing.T) {
 		hasRecords        bool
 		wantErr           error
 	}{
+		"no timeout":    {0, throttle, false, nil},
 		"long timeout":  {time.Minute, throttle, false, nil},
 		"short timeout": {time.Second, 0, false, os.ErrDeadlineExceeded},
 		"with records":  {time.Second, 0, true, nil},
@@ -193,8 +196,12 @@ func TestAThrottledFetchWaitsUnlessTheDeadlineComesFirst(t *testing.T) {
 			f := a.Follow()
 			defer f.Close()
 			require.NoError(t, c.DeleteTopic(reportsTopic)) // so that the Follower sends only one Fetch
-			ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
-			defer cancel()
+			ctx := t.Context()
+			if tt.timeout > 0 {
+				var cancel func()
+				ctx, cancel = context.WithTimeout(ctx, tt.timeout)
+				defer cancel()
+			}
 			start := time.Now()
 			_, stored, _ := f.Read(ctx)
 			_, err = f.Errors()
@@ -491,4 +498,147 @@ func TestAReportIsStoredUpToTheSizeThatReadersAccept(t *testing.T) {
 		assert.True(t, cfgerrors.Final(err))
 		assert.False(t, sent)
 	})
+}
+
+func TestAReportReplacesNoOffsetOfAnEarlierTopic(t *testing.T) {
+	for name, versions := range map[string]*kversion.Versions{"with topic IDs": kversion.Stable(), "without": kversion.V2_7_0()} {
+		withTopics(t, name, func(t *testing.T, c *cluster) {
+			s := c.discovered(kgo.MaxVersions(versions))
+			_, err := s.SendReport(t.Context(), newReport("running"))
+			require.NoError(t, err)
+			require.NoError(t, c.DeleteTopic(reportsTopic))
+			require.NoError(t, c.CreateTopic(reportsTopic, 1, nil))
+			c.produce(reportRecord("silent", 0))
+			time.Sleep(10 * time.Minute)
+			require.NoError(t, s.Discover(t.Context(), control.QueryAll))
+			_, err = s.SendReport(t.Context(), newReport("running"))
+			require.NoError(t, err)
+			assert.Equal(t, []string{"running", "silent"}, c.listed())
+		}, onePartition())
+	}
+}
+
+func TestAnInvalidReplacesHeaderHidesNoReport(t *testing.T) {
+	withTopics(t, "not a number", func(t *testing.T, c *cluster) {
+		r := reportRecord("running", 0)
+		r.Headers = []kgo.RecordHeader{{Key: "other", Value: []byte("0")}, {Key: "replaces", Value: []byte("x,,-1,99")}}
+		c.produce(reportRecord("silent", 15*time.Minute), r)
+		assert.Equal(t, []string{"running", "silent"}, c.listed())
+	})
+}
+
+func TestTheLastRecordOfAClientCountsUnlessItHasDeregistered(t *testing.T) {
+	const old = 15 * time.Minute
+	tombstone := func(ago time.Duration) *kgo.Record {
+		r := reportRecord("a", ago)
+		r.Value = nil
+		return r
+	}
+	for name, ago := range map[string]time.Duration{"recent": 0, "older": old} {
+		withTopics(t, name+" tombstone before a report in flight", func(t *testing.T, c *cluster) {
+			c.produce(tombstone(ago), reportRecord("a", 0), reportRecord("b", 0))
+			assert.Equal(t, []string{"b"}, c.listed())
+		})
+		withTopics(t, name+" report before the last", func(t *testing.T, c *cluster) {
+			last := reportRecord("a", 0)
+			c.produce(reportRecord("a", ago+time.Second), last)
+			reports, _ := c.follow()()
+			require.Len(t, reports.Clients, 1)
+			assert.WithinDuration(t, last.Timestamp, reports.Clients[0].At, time.Millisecond)
+		})
+	}
+}
+
+func TestEmptyFetchesOfOlderReportsDelayThemUntilTheNextRead(t *testing.T) {
+	withTopics(t, "a silent client", func(t *testing.T, c *cluster) {
+		c.produce(reportRecord("silent", 15*time.Minute), reportRecord("running", 0))
+		id := c.TopicInfo(reportsTopic).TopicID
+		var waits []int32
+		edit(c, kmsg.Fetch, always, func(r kmsg.Request, resp *kmsg.FetchResponse) {
+			if req := r.(*kmsg.FetchRequest); req.Topics[0].TopicID == id && req.Topics[0].Partitions[0].FetchOffset == 0 {
+				resp.Topics[0].Partitions[0].RecordBatches = nil
+				waits = append(waits, req.MaxWaitMillis)
+			}
+		})
+		read := c.follow()
+		reports, _ := read()
+		assert.Equal(t, []string{"running"}, instances(reports))
+		assert.Equal(t, []int32{0, 500, 500, 500}, waits, "a retry lets the broker wait for the records")
+		c.brokers.ClearScript()
+		reports, _ = read()
+		assert.Equal(t, []string{"running", "silent"}, instances(reports))
+	}, onePartition())
+}
+
+// Kafka 2.8 fetches by name, so a Fetch does not fail on a recreated topic.
+func TestListOffsetsDecidesWhetherAShorterPartitionIsNew(t *testing.T) {
+	for name, listOffsetsErr := range map[string]*kerr.Error{"truncated": nil, "the new leader is not ready": kerr.LeaderNotAvailable} {
+		withTopics(t, name, func(t *testing.T, c *cluster) {
+			end := c.stored().Seen
+			c.Override("acks", "1")
+			s := c.discovered(kgo.MaxVersions(kversion.V2_8_0()))
+			polled, err := s.PollOverrides(t.Context(), nil)
+			require.NoError(t, err)
+			require.Len(t, polled, 1)
+
+			edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) {
+				p := &resp.Topics[0].Partitions[0]
+				p.HighWatermark = end
+				p.LastStableOffset = end
+				var kept int32
+				changeBatches(resp, func(b *kmsg.RecordBatch) {
+					if b.FirstOffset < end {
+						kept += int32(len(b.AppendTo(nil)))
+					}
+				})
+				p.RecordBatches = p.RecordBatches[:kept]
+			})
+			edit(c, kmsg.ListOffsets, 1, func(_ kmsg.Request, resp *kmsg.ListOffsetsResponse) {
+				resp.Topics[0].Partitions[0].Offset = end
+				if listOffsetsErr != nil {
+					resp.Topics[0].Partitions[0].ErrorCode = listOffsetsErr.Code
+				}
+			})
+			polled, err = s.PollOverrides(t.Context(), nil)
+			if listOffsetsErr != nil {
+				require.ErrorIs(t, err, listOffsetsErr)
+				return
+			}
+			require.NoError(t, err)
+			assert.Empty(t, polled)
+		})
+	}
+}
+
+func TestFollowerContinuesAfterATopicIsLost(t *testing.T) {
+	for name, tt := range map[string]struct {
+		lose                    func(*cluster) error
+		wantReports, wantValues []string
+	}{
+		"reports deleted":   {func(c *cluster) error { return c.DeleteTopic(reportsTopic) }, []string{"new"}, []string{"acks=1"}},
+		"overrides deleted": {func(c *cluster) error { return c.DeleteTopic(overridesTopic) }, []string{"new", "old"}, nil},
+		"overrides emptied": {func(c *cluster) error { return c.DeleteRecords(overridesTopic, 0, c.stored().Seen) }, []string{"new", "old"}, nil},
+	} {
+		withTopics(t, name, func(t *testing.T, c *cluster) {
+			c.Override("acks", "1")
+			c.produce(reportRecord("old", 0))
+			f := c.Admin.Follow()
+			defer f.Close()
+			_, _, err := f.Read(t.Context())
+			require.NoError(t, err)
+			require.NoError(t, tt.lose(c))
+			for range 3 {
+				_, _, _ = f.Read(t.Context())
+				require.Error(t, errors.Join(f.Errors()))
+			}
+
+			c.Setup(admin.Setup{})
+			c.produce(reportRecord("new", 0))
+			_, _, _ = f.Read(t.Context()) // may still use the topics that the previous Read found
+			reports, stored, err := f.Read(t.Context())
+			require.NoError(t, err)
+			assert.Equal(t, tt.wantReports, instances(reports))
+			assert.Equal(t, tt.wantValues, values(stored.All))
+		})
+	}
 }

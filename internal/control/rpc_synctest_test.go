@@ -7,13 +7,16 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -124,6 +127,17 @@ func TestAFailedRPCIsAnErrorAndCanBeRepeated(t *testing.T) {
 	}
 }
 
+func TestRPCsAreFoundInAnyOrderOfAPIKeys(t *testing.T) {
+	withRPCs(t, "reversed", func(t *testing.T, c *cluster) {
+		edit(c, kmsg.ApiVersions, always, func(_ kmsg.Request, resp *kmsg.ApiVersionsResponse) { slices.Reverse(resp.ApiKeys) })
+		s := c.discovered()
+		for _, call := range rpcCalls() {
+			require.NoError(t, call(t.Context(), s))
+		}
+		assert.Len(t, c.brokers.Requests(), len(rpcCalls()))
+	})
+}
+
 func TestAThrottleDelaysTheNextRPCEvenOnANewConnection(t *testing.T) {
 	const throttle = 10 * time.Second
 	for name, call := range rpcCalls() {
@@ -229,6 +243,71 @@ func TestAPushIsRejectedOnlyForItsContent(t *testing.T) {
 				require.NoError(t, err)
 				assert.Equal(t, want, sent, "only an accepted push is remembered")
 			}
+		})
+	}
+}
+
+func TestAPollKeepsKeysAndEntitiesApart(t *testing.T) {
+	withRPCs(t, "user and client ID", func(t *testing.T, c *cluster) {
+		c.brokers.Script(fakebroker.Fault{Edit: func(_ kmsg.Request, r kmsg.Response) {
+			r.(*wire.DescribeClientConfigsResponse).Entries = []wire.DescribeEntry{
+				{Entity: wire.PartsOf(anonymous), Values: []wire.Value{{Key: "acks", Value: "1"}, {Key: "fetch.min.bytes", Value: "2"}}},
+				{Entity: wire.PartsOf(anonymous.Client("kgo")), Values: []wire.Value{{Key: "acks", Value: "all"}}},
+			}
+		}})
+		polled, err := c.discovered().PollOverrides(t.Context(), dynconfig.Keys())
+		require.NoError(t, err)
+		require.ElementsMatch(t, []string{"acks=1", "fetch.min.bytes=2", "acks=all"}, values(polled))
+		for _, o := range polled {
+			_, forClientID := o.Entity.ClientID()
+			assert.Equal(t, *o.Standing == "all", forClientID, o.Key)
+		}
+	})
+}
+
+func TestAFallbackIsNeverTheValueOfAnotherUser(t *testing.T) {
+	users := []fakebroker.User{{Mechanism: "PLAIN", Name: "alice", Password: "pw"}, {Mechanism: "PLAIN", Name: "bob", Password: "pw"}}
+	withRPCs(t, "alice, bob, alice", func(t *testing.T, c *cluster) {
+		user := "alice"
+		s := c.discovered(kgo.SASL(plain.Plain(func(context.Context) (plain.Auth, error) {
+			return plain.Auth{User: user, Pass: "pw"}, nil
+		})))
+		acks := map[string]string{"alice": "1", "bob": "all"}
+		for name, value := range acks {
+			o := permanent("acks", value)
+			o[0].Entity = dynconfig.User(name)
+			require.NoError(t, s.AlterOverRPC(t.Context(), o, false))
+		}
+		for _, name := range []string{"alice", "bob", "alice"} {
+			s.CloseConns()
+			user = name
+			polled, err := s.PollOverrides(t.Context(), dynconfig.Keys())
+			require.NoError(t, err)
+			require.Len(t, polled, 1)
+			assert.Equal(t, dynconfig.Setting{Standing: new(acks[name])}, polled[0].Setting)
+		}
+	}, fakebroker.SASL(users...))
+}
+
+func TestAPushCarriesTheEffectiveValues(t *testing.T) {
+	for name, tt := range map[string]struct {
+		override  pushconfig.Override
+		want      string
+		isDefault bool
+	}{
+		"applied":     {pushconfig.Override{Key: "acks", Value: "1", InForce: "1"}, "1", false},
+		"pending":     {pushconfig.Override{Key: "acks", Value: "1", InForce: "all"}, "all", true},
+		"another key": {pushconfig.Override{Key: "fetch.min.bytes", Value: "1", InForce: "1"}, "all", true},
+	} {
+		withRPCs(t, name, func(t *testing.T, c *cluster) {
+			r := reportWithAcks("all")
+			r.Overrides = []pushconfig.Override{tt.override}
+			_, err := c.discovered().SendReport(t.Context(), r)
+			require.NoError(t, err)
+			pushed := c.brokers.Pushes()[0].Configs[0]
+			assert.Equal(t, tt.want, pushed.Value)
+			assert.Equal(t, tt.isDefault, pushed.IsDefault)
+			assert.Equal(t, reportWithAcks("all").Configs, r.Configs, "the report is unchanged")
 		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
@@ -184,4 +185,22 @@ func TestOnlyTheChangeThatRestoresIsMarkedAsRestored(t *testing.T) {
 			assert.Equal(t, "ANONYMOUS", l.Header.By)
 		})
 	}
+}
+
+func TestAFailedProduceIsNotMaskedByALaterStep(t *testing.T) {
+	withTopics(t, "the clock check and the abort", func(t *testing.T, c *cluster) {
+		c.fail(kmsg.Produce, fakebroker.Fault{Code: kerr.InvalidRecord.Code, Count: always})
+		c.fail(kmsg.EndTxn, fakebroker.Fault{Code: kerr.CoordinatorLoadInProgress.Code, Count: always})
+		_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{}, timedTrial())
+		require.ErrorIs(t, err, kerr.InvalidRecord)
+	})
+}
+
+func TestSetupDoesNotActivateOverridesThatHaveNoHeader(t *testing.T) {
+	withBrokers(t, "a valid override", func(t *testing.T, c *cluster) {
+		key, value := permanent("acks", "1")[0].Encode("kfake")
+		c.produce(&kgo.Record{Topic: overridesTopic, Key: key, Value: value})
+		_, err := c.Admin.Setup(t.Context(), admin.Setup{})
+		require.ErrorContains(t, err, "it has records and no header")
+	}, fakebroker.Topics(1, overridesTopic))
 }

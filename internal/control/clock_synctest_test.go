@@ -53,7 +53,8 @@ func shiftRecords(resp *kmsg.FetchResponse, by time.Duration, setByBroker bool) 
 
 func TestNowIsTheTimeOfTheQuorumLeader(t *testing.T) {
 	for _, skew := range []time.Duration{-time.Hour, time.Hour} {
-		withTopics(t, skew.String(), func(t *testing.T, c *cluster) {
+		withTopics(t, skew.String(), func(c *cluster) {
+			t := c.T
 			c.serveQuorum(skew)
 			c.stored()
 			assert.Equal(t, skew, time.Until(c.Admin.Now()))
@@ -82,7 +83,8 @@ func unusableQuorums() map[string]fakebroker.Fault {
 
 func TestNowIsTheLocalTimeIfTheQuorumDoesNotTellTheTime(t *testing.T) {
 	for name, fault := range unusableQuorums() {
-		withTopics(t, name, func(t *testing.T, c *cluster) {
+		withTopics(t, name, func(c *cluster) {
+			t := c.T
 			c.serveQuorum(time.Hour)
 			c.fail(kmsg.DescribeQuorum, fault)
 			start := time.Now()
@@ -104,7 +106,8 @@ func TestNowMovesOnlyForwardAndOnlyToATimestampOfABroker(t *testing.T) {
 		"old record":            {-time.Hour, true, 0},
 		"the clock of a client": {time.Hour, false, 0},
 	} {
-		withTopics(t, name, func(t *testing.T, c *cluster) {
+		withTopics(t, name, func(c *cluster) {
+			t := c.T
 			time.Sleep(time.Minute)
 			c.Override("acks", "1")
 			edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) { shiftRecords(resp, tt.shift, tt.setByBroker) })
@@ -158,7 +161,7 @@ func TestClockCheckAppliesOnlyToAChangeThatSetsTheEndOfATrial(t *testing.T) {
 		"timed trial last":     func(c *cluster) { c.assertClockCheck(true, canary, timedTrial()) },
 		"suspension":           func(c *cluster) { require.NoError(c.T, c.Admin.Suspend(c.T.Context(), admin.Change{}, true)) },
 	} {
-		withTopics(t, name, func(_ *testing.T, c *cluster) {
+		withTopics(t, name, func(c *cluster) {
 			c.skewNewRecords(5*time.Minute, 0)
 			test(c)
 		})
@@ -167,7 +170,7 @@ func TestClockCheckAppliesOnlyToAChangeThatSetsTheEndOfATrial(t *testing.T) {
 
 func TestClockCheckAllowsAMinuteInEitherDirection(t *testing.T) {
 	for skew, refused := range map[time.Duration]bool{-61 * time.Second: true, -time.Minute: false, time.Minute: false, 61 * time.Second: true} {
-		withTopics(t, skew.String(), func(_ *testing.T, c *cluster) {
+		withTopics(t, skew.String(), func(c *cluster) {
 			c.skewNewRecords(skew, 0)
 			c.assertClockCheck(refused, timedTrial())
 		})
@@ -175,11 +178,11 @@ func TestClockCheckAllowsAMinuteInEitherDirection(t *testing.T) {
 }
 
 func TestClockCheckRepeatsAnEmptyFetch(t *testing.T) {
-	withTopics(t, "two empty responses", func(_ *testing.T, c *cluster) {
+	withTopics(t, "two empty responses", func(c *cluster) {
 		c.skewNewRecords(5*time.Minute, 2)
 		c.assertClockCheck(true, timedTrial())
 	})
-	withTopics(t, "only empty responses", func(_ *testing.T, c *cluster) {
+	withTopics(t, "only empty responses", func(c *cluster) {
 		c.skewNewRecords(0, 100)
 		c.assertClockCheck(false, timedTrial())
 	})
@@ -187,17 +190,17 @@ func TestClockCheckRepeatsAnEmptyFetch(t *testing.T) {
 
 func TestClockCheckIsNeededOnlyWhileTheBrokersTimeIsUnknown(t *testing.T) {
 	const skew = 5 * time.Minute
-	withTopics(t, "known from the quorum", func(_ *testing.T, c *cluster) {
+	withTopics(t, "known from the quorum", func(c *cluster) {
 		c.serveQuorum(-skew)
 		c.skewNewRecords(skew, 0)
 		c.assertClockCheck(false, timedTrial())
 	})
-	withTopics(t, "known from a record", func(_ *testing.T, c *cluster) {
+	withTopics(t, "known from a record", func(c *cluster) {
 		edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) { shiftRecords(resp, skew, true) })
 		c.assertClockCheck(false, timedTrial())
 	})
 	for name, fault := range unusableQuorums() {
-		withTopics(t, name, func(_ *testing.T, c *cluster) {
+		withTopics(t, name, func(c *cluster) {
 			c.serveQuorum(skew)
 			c.fail(kmsg.DescribeQuorum, fault)
 			c.skewNewRecords(skew, 0)
@@ -207,7 +210,8 @@ func TestClockCheckIsNeededOnlyWhileTheBrokersTimeIsUnknown(t *testing.T) {
 }
 
 func TestLastChangeTimeIsLocalAndUnknownWhileClientsUseAnotherInterval(t *testing.T) {
-	withTopics(t, "brokers an hour ahead", func(t *testing.T, c *cluster) {
+	withTopics(t, "brokers an hour ahead", func(c *cluster) {
+		t := c.T
 		edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) { shiftRecords(resp, time.Hour, true) })
 		s := c.discovered()
 		poll := func() time.Time {
@@ -239,7 +243,8 @@ func TestLastChangeTimeIsLocalAndUnknownWhileClientsUseAnotherInterval(t *testin
 }
 
 func TestOnlyAShorterIntervalLeavesSlowPolls(t *testing.T) {
-	withTopics(t, "suspended, then lengthened", func(t *testing.T, c *cluster) {
+	withTopics(t, "suspended, then lengthened", func(c *cluster) {
+		t := c.T
 		edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) { shiftRecords(resp, time.Hour, true) })
 		s := c.discovered()
 		start := time.Now()
@@ -252,5 +257,16 @@ func TestOnlyAShorterIntervalLeavesSlowPolls(t *testing.T) {
 		_, err = s.PollOverrides(t.Context(), nil)
 		require.NoError(t, err)
 		assert.Zero(t, s.SlowPollsUntil(start))
+	})
+}
+
+func TestLastChangeTimeIsUnknownWithoutTheBrokersTime(t *testing.T) {
+	withTopics(t, "only old records", func(c *cluster) {
+		t := c.T
+		edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) { shiftRecords(resp, -time.Hour, true) })
+		s := c.discovered()
+		_, err := s.PollOverrides(t.Context(), nil)
+		require.NoError(t, err)
+		assert.Zero(t, s.LastChangeTime())
 	})
 }

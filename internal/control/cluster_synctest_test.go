@@ -40,7 +40,7 @@ type cluster struct {
 }
 
 // withBrokers runs a subtest in virtual time on a cluster without kcfg's topics. It has one broker by default.
-func withBrokers(t *testing.T, name string, test func(*testing.T, *cluster), opts ...fakebroker.Option) {
+func withBrokers(t *testing.T, name string, test func(*cluster), opts ...fakebroker.Option) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
@@ -51,17 +51,17 @@ func withBrokers(t *testing.T, name string, test func(*testing.T, *cluster), opt
 			c.Cluster = brokers.Kfake()
 			c.Admin, err = admin.New(c.PlainClient())
 			require.NoError(t, err)
-			test(t, &cluster{c, brokers})
+			test(&cluster{c, brokers})
 		})
 	})
 }
 
 // withTopics is like withBrokers, but sets up the topics first.
-func withTopics(t *testing.T, name string, test func(*testing.T, *cluster), opts ...fakebroker.Option) {
+func withTopics(t *testing.T, name string, test func(*cluster), opts ...fakebroker.Option) {
 	t.Helper()
-	withBrokers(t, name, func(t *testing.T, c *cluster) {
+	withBrokers(t, name, func(c *cluster) {
 		c.Setup(admin.Setup{})
-		test(t, c)
+		test(c)
 	}, opts...)
 }
 

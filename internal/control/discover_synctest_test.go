@@ -25,7 +25,8 @@ import (
 )
 
 func TestDiscoverDoesNotWaitLongForASlowBroker(t *testing.T) {
-	withTopics(t, "two of three hang", func(t *testing.T, c *cluster) {
+	withTopics(t, "two of three hang", func(c *cluster) {
+		t := c.T
 		c.fail(kmsg.Metadata, fakebroker.Fault{Delay: -1, Count: 2})
 		start := time.Now()
 		assert.Equal(t, control.Topics, c.discovered().Transport())
@@ -45,7 +46,8 @@ func TestDiscoverLimitsItsAttemptsToAuthenticate(t *testing.T) {
 		"all":                       {control.QueryAll, func(int32) bool { return false }, 3},
 		"all, the last unreachable": {control.QueryAll, func(dial int32) bool { return dial > 1 }, 3},
 	} {
-		withBrokers(t, name, func(t *testing.T, c *cluster) {
+		withBrokers(t, name, func(c *cluster) {
+			t := c.T
 			var dials atomic.Int32
 			s := newSession(c.Cluster, control.Config{Dial: func(ctx context.Context, network, host string) (net.Conn, error) {
 				if tt.unreachable(dials.Add(1)) {
@@ -62,13 +64,15 @@ func TestDiscoverLimitsItsAttemptsToAuthenticate(t *testing.T) {
 }
 
 func TestDiscoverSaysNotSetUpOnlyIfABrokerAnswered(t *testing.T) {
-	withRPCs(t, "ApiVersions fails", func(t *testing.T, c *cluster) {
+	withRPCs(t, "ApiVersions fails", func(c *cluster) {
+		t := c.T
 		c.fail(kmsg.ApiVersions, fakebroker.Fault{Skip: 1, Close: fakebroker.CloseOnReceipt}) // kgo sends the first one
 		err := newSession(c.Cluster, control.Config{}).Discover(t.Context(), control.QueryAll)
 		require.ErrorIs(t, err, control.ErrNoBroker)
 		require.ErrorContains(t, err, "ApiVersions")
 	})
-	withBrokers(t, "the other brokers fail", func(t *testing.T, c *cluster) {
+	withBrokers(t, "the other brokers fail", func(c *cluster) {
+		t := c.T
 		c.fail(kmsg.Metadata, fakebroker.Fault{Skip: 1, Count: always, Close: fakebroker.CloseOnReceipt})
 		err := newSession(c.Cluster, control.Config{}).Discover(t.Context(), control.QueryAll)
 		require.ErrorAs(t, err, new(*cfgerrors.NotSetUpError))
@@ -76,7 +80,8 @@ func TestDiscoverSaysNotSetUpOnlyIfABrokerAnswered(t *testing.T) {
 }
 
 func TestDiscoverPrefersTheTopicsUnlessATransportIsChosen(t *testing.T) {
-	withRPCs(t, "before and after setup", func(t *testing.T, c *cluster) {
+	withRPCs(t, "before and after setup", func(c *cluster) {
+		t := c.T
 		selected := func() (out []control.Transport) {
 			for _, transport := range []control.Transport{control.Auto, control.Topics, control.RPC} {
 				s := newSession(c.Cluster, control.Config{Transport: transport})
@@ -93,7 +98,8 @@ func TestDiscoverPrefersTheTopicsUnlessATransportIsChosen(t *testing.T) {
 }
 
 func TestDiscoverIgnoresTopicsThatItDidNotRequest(t *testing.T) {
-	withTopics(t, "with and without a name", func(t *testing.T, c *cluster) {
+	withTopics(t, "with and without a name", func(c *cluster) {
+		t := c.T
 		edit(c, kmsg.Metadata, always, func(_ kmsg.Request, resp *kmsg.MetadataResponse) {
 			resp.Topics = append([]kmsg.MetadataResponseTopic{{}, {Topic: new("orders")}}, resp.Topics...)
 			resp.ClusterID = nil
@@ -103,7 +109,8 @@ func TestDiscoverIgnoresTopicsThatItDidNotRequest(t *testing.T) {
 }
 
 func TestDiscoverLeavesAnInvalidRequestToTheRPCs(t *testing.T) {
-	withRPCs(t, "Metadata refuses the request", func(t *testing.T, c *cluster) {
+	withRPCs(t, "Metadata refuses the request", func(c *cluster) {
+		t := c.T
 		c.fail(kmsg.Metadata, fakebroker.Fault{Count: always, Edit: func(_ kmsg.Request, resp kmsg.Response) {
 			topics := resp.(*kmsg.MetadataResponse).Topics
 			for i := range topics {
@@ -115,7 +122,8 @@ func TestDiscoverLeavesAnInvalidRequestToTheRPCs(t *testing.T) {
 }
 
 func TestSessionsWorkWithoutMaximumVersions(t *testing.T) {
-	withRPCs(t, "nil", func(t *testing.T, c *cluster) {
+	withRPCs(t, "nil", func(c *cluster) {
+		t := c.T
 		require.NoError(t, rpcCalls()["poll"](t.Context(), c.discovered(kgo.MaxVersions(nil))))
 		assert.False(t, control.Lacks(t.Context(), c.PlainClient(kgo.MaxVersions(nil)), kmsg.EndTxn))
 	})
@@ -126,7 +134,8 @@ func TestAClusterThatDoesNotAnswerLacksNoRequest(t *testing.T) {
 		"error code":        {Skip: 1, Count: always, Code: kerr.UnknownServerError.Code},
 		"closed connection": {Count: always, Close: fakebroker.CloseOnReceipt},
 	} {
-		withBrokers(t, name, func(t *testing.T, c *cluster) {
+		withBrokers(t, name, func(c *cluster) {
+			t := c.T
 			require.True(t, control.Lacks(t.Context(), c.PlainClient(), kmsg.Vote))
 			c.fail(kmsg.ApiVersions, fault)
 			assert.False(t, control.Lacks(t.Context(), c.PlainClient(), kmsg.Vote))
@@ -135,7 +144,8 @@ func TestAClusterThatDoesNotAnswerLacksNoRequest(t *testing.T) {
 }
 
 func TestUserIsUnknownWithAnotherSASLMechanism(t *testing.T) {
-	withBrokers(t, "OAUTHBEARER", func(t *testing.T, c *cluster) {
+	withBrokers(t, "OAUTHBEARER", func(c *cluster) {
+		t := c.T
 		edit(c, kmsg.SASLHandshake, always, func(_ kmsg.Request, resp *kmsg.SASLHandshakeResponse) { resp.ErrorCode = 0 })
 		s := newSession(c.Cluster, control.Config{}, kgo.SASL(oauth.Auth{Zid: "alice", Token: "a,n=bob,c"}.AsMechanism()))
 		require.Error(t, s.Discover(t.Context(), control.QueryAll), "kfake does not implement the mechanism")
@@ -147,4 +157,20 @@ func TestUnsupportedRecognizesOnlyTheCodesOfAMissingRequest(t *testing.T) {
 	for code, want := range map[*kerr.Error]bool{kerr.UnsupportedVersion: true, kerr.UnsupportedForMessageFormat: true, kerr.InvalidConfig: false} {
 		assert.Equal(t, want, control.Unsupported(t.Context(), nil, kmsg.CreateTopics, code), code)
 	}
+}
+
+func TestDiscoverFindsTheOnlyBrokerWithTheRPCs(t *testing.T) {
+	withRPCs(t, "whichever broker is first", func(c *cluster) {
+		t := c.T
+		s := newSession(c.Cluster, control.Config{})
+		for i, lookup := range []control.Lookup{control.QueryAll, control.QueryOne, control.QuerySame} {
+			c.brokers.SetSupport(fakebroker.Unsupported)
+			c.brokers.SetSupport(fakebroker.Supported, int32(i))
+			for range 3 {
+				s.CloseConns()
+				require.NoError(t, s.Discover(t.Context(), lookup))
+				require.NoError(t, rpcCalls()["poll"](t.Context(), s))
+			}
+		}
+	}, fakebroker.Brokers(3))
 }

@@ -52,7 +52,8 @@ func TestAFailedRequestFailsItsReadAndTheNextReadIsComplete(t *testing.T) {
 		},
 	}
 	for name, read := range reads {
-		withTopics(t, name, func(t *testing.T, c *cluster) {
+		withTopics(t, name, func(c *cluster) {
+			t := c.T
 			c.Override("acks", "1")
 			start := c.stored().Seen
 			c.Setup(admin.Setup{Name: "prod"})
@@ -109,7 +110,8 @@ func TestAnIncompleteResponseIsAnError(t *testing.T) {
 			c.editTopic(reportsTopic, func(topic *kmsg.MetadataResponseTopic) { topic.Partitions[0].Partition = 1 })
 		},
 	} {
-		withTopics(t, name, func(t *testing.T, c *cluster) {
+		withTopics(t, name, func(c *cluster) {
+			t := c.T
 			script(c)
 			s := newSession(c.Cluster, control.Config{})
 			_, _, err := s.ReadReports(t.Context())
@@ -133,7 +135,8 @@ func TestADeniedRequestNamesTheMissingPermission(t *testing.T) {
 		{kmsg.Produce, "Write", reportsTopic},
 		{kmsg.Produce, "Write", overridesTopic},
 	} {
-		withTopics(t, tt.operation+" "+tt.topic, func(t *testing.T, c *cluster) {
+		withTopics(t, tt.operation+" "+tt.topic, func(c *cluster) {
+			t := c.T
 			c.Fault(kfake.Fault{Keys: []kmsg.Key{tt.request}, Topic: tt.topic, Err: kerr.TopicAuthorizationFailed, Count: always})
 			_, err := c.Admin.Reports(t.Context())
 			if err == nil {
@@ -151,7 +154,8 @@ func TestADeniedRequestNamesTheMissingPermission(t *testing.T) {
 }
 
 func TestAFetchErrorOfTheWholeResponseIsReturned(t *testing.T) {
-	withTopics(t, "throttled too", func(t *testing.T, c *cluster) {
+	withTopics(t, "throttled too", func(c *cluster) {
+		t := c.T
 		edit(c, kmsg.Fetch, 1, func(_ kmsg.Request, r *kmsg.FetchResponse) {
 			r.ErrorCode = kerr.UnknownTopicID.Code
 			r.ThrottleMillis = 1
@@ -179,7 +183,8 @@ func TestAThrottledFetchWaitsUnlessTheDeadlineComesFirst(t *testing.T) {
 		"short timeout": {time.Second, 0, false, os.ErrDeadlineExceeded},
 		"with records":  {time.Second, 0, true, nil},
 	} {
-		withTopics(t, name, func(t *testing.T, c *cluster) {
+		withTopics(t, name, func(c *cluster) {
+			t := c.T
 			c.Override("acks", "1")
 			edit(c, kmsg.Fetch, 1, func(_ kmsg.Request, r *kmsg.FetchResponse) {
 				r.ThrottleMillis = int32(throttle.Milliseconds())
@@ -227,7 +232,8 @@ func (c *cluster) corrupt(topic string, offset int64) {
 }
 
 func TestACorruptBatchIsCountedOnceAndHidesNoOtherRecord(t *testing.T) {
-	withTopics(t, "overrides", func(t *testing.T, c *cluster) {
+	withTopics(t, "overrides", func(c *cluster) {
+		t := c.T
 		c.Override("acks", "1")
 		offset := c.stored().Seen
 		c.Override("fetch.max.wait.ms", "100")
@@ -241,7 +247,8 @@ func TestACorruptBatchIsCountedOnceAndHidesNoOtherRecord(t *testing.T) {
 		}
 	})
 	for name, ago := range map[string]time.Duration{"recent reports": 0, "older reports": 15 * time.Minute} {
-		withTopics(t, name, func(t *testing.T, c *cluster) {
+		withTopics(t, name, func(c *cluster) {
+			t := c.T
 			c.produce(reportRecord("a", ago), reportRecord("b", ago), reportRecord("c", ago))
 			c.corrupt(reportsTopic, 1)
 			read := c.follow()
@@ -255,7 +262,8 @@ func TestACorruptBatchIsCountedOnceAndHidesNoOtherRecord(t *testing.T) {
 }
 
 func TestATruncatedBatchIsFetchedAgain(t *testing.T) {
-	withTopics(t, "at every length", func(t *testing.T, c *cluster) {
+	withTopics(t, "at every length", func(c *cluster) {
+		t := c.T
 		c.produce(reportRecord("a", 0), reportRecord("b", 0))
 		const bytesInHeader = 61
 		id := c.TopicInfo(reportsTopic).TopicID
@@ -274,7 +282,8 @@ func TestATruncatedBatchIsFetchedAgain(t *testing.T) {
 }
 
 func TestFollowerForgetsOverridesWhoseRecordsWereDeleted(t *testing.T) {
-	withTopics(t, "the first records", func(t *testing.T, c *cluster) {
+	withTopics(t, "the first records", func(c *cluster) {
+		t := c.T
 		c.Override("acks", "1")
 		start := c.stored().Seen
 		c.Setup(admin.Setup{Name: "prod"})
@@ -289,7 +298,8 @@ func TestFollowerForgetsOverridesWhoseRecordsWereDeleted(t *testing.T) {
 }
 
 func TestFollowerFetchesOnlyNewRecordsAndRecoversAfterAnError(t *testing.T) {
-	withTopics(t, "the leaders move", func(t *testing.T, c *cluster) {
+	withTopics(t, "the leaders move", func(c *cluster) {
+		t := c.T
 		c.Override("acks", "1")
 		c.produce(reportRecord("a", 0))
 		f := c.Admin.Follow()
@@ -314,7 +324,8 @@ func TestFollowerFetchesOnlyNewRecordsAndRecoversAfterAnError(t *testing.T) {
 }
 
 func TestReportsNeedTheirTopic(t *testing.T) {
-	withTopics(t, "deleted", func(t *testing.T, c *cluster) {
+	withTopics(t, "deleted", func(c *cluster) {
+		t := c.T
 		require.NoError(t, c.DeleteTopic(reportsTopic))
 		_, err := c.Admin.Reports(t.Context())
 		var notSetUp *cfgerrors.NotSetUpError
@@ -323,7 +334,8 @@ func TestReportsNeedTheirTopic(t *testing.T) {
 		assert.True(t, notSetUp.Missing)
 		assert.NotContains(t, notSetUp.Reason, "restore")
 	})
-	withTopics(t, "unavailable", func(t *testing.T, c *cluster) {
+	withTopics(t, "unavailable", func(c *cluster) {
+		t := c.T
 		c.Override("acks", "1")
 		c.editTopic(reportsTopic, func(topic *kmsg.MetadataResponseTopic) { topic.ErrorCode = kerr.KafkaStorageError.Code })
 		_, err := c.Admin.Reports(t.Context())
@@ -350,7 +362,8 @@ func TestReportsAvoidPartitionsWithoutALeader(t *testing.T) {
 			}
 		})
 	}
-	withTopics(t, "one leader", func(t *testing.T, c *cluster) {
+	withTopics(t, "one leader", func(c *cluster) {
+		t := c.T
 		withLeaders(c, 7)
 		for _, instance := range []string{"a", "b", "c"} {
 			_, err := c.discovered().SendReport(t.Context(), newReport(instance))
@@ -360,7 +373,8 @@ func TestReportsAvoidPartitionsWithoutALeader(t *testing.T) {
 		require.ErrorIs(t, err, kerr.LeaderNotAvailable)
 		assert.Equal(t, []string{"a", "b", "c"}, instances(reports))
 	})
-	withTopics(t, "no leader", func(t *testing.T, c *cluster) {
+	withTopics(t, "no leader", func(c *cluster) {
+		t := c.T
 		withLeaders(c)
 		sent, err := c.discovered().SendReport(t.Context(), newReport("a"))
 		require.ErrorIs(t, err, kerr.LeaderNotAvailable)
@@ -369,7 +383,8 @@ func TestReportsAvoidPartitionsWithoutALeader(t *testing.T) {
 }
 
 func TestReportsStartOverIfRetentionOvertakesTheReader(t *testing.T) {
-	withTopics(t, "during the first read", func(t *testing.T, c *cluster) {
+	withTopics(t, "during the first read", func(c *cluster) {
+		t := c.T
 		c.produce(reportRecord("a", 0))
 		overtake := kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: reportsTopic, Err: kerr.OffsetOutOfRange}
 		c.Fault(overtake)
@@ -379,7 +394,8 @@ func TestReportsStartOverIfRetentionOvertakesTheReader(t *testing.T) {
 		_, err := c.Admin.Reports(t.Context())
 		require.ErrorIs(t, err, kerr.OffsetNotAvailable)
 	}, onePartition())
-	withTopics(t, "between reads", func(t *testing.T, c *cluster) {
+	withTopics(t, "between reads", func(c *cluster) {
+		t := c.T
 		read := c.follow()
 		read()
 		c.produce(reportRecord("a", 0), reportRecord("b", 0))
@@ -390,7 +406,8 @@ func TestReportsStartOverIfRetentionOvertakesTheReader(t *testing.T) {
 }
 
 func TestReadReportsDropsWhatANewReaderWouldNotRead(t *testing.T) {
-	withTopics(t, "after four intervals", func(t *testing.T, c *cluster) {
+	withTopics(t, "after four intervals", func(c *cluster) {
+		t := c.T
 		c.produce(reportRecord("a", 10*time.Minute), reportRecord("b", 0))
 		s := c.discovered()
 		for _, want := range []int{2, 2, 1, 0} {
@@ -403,7 +420,8 @@ func TestReadReportsDropsWhatANewReaderWouldNotRead(t *testing.T) {
 }
 
 func TestFollowerReadsAddedPartitions(t *testing.T) {
-	withTopics(t, "within an hour", func(t *testing.T, c *cluster) {
+	withTopics(t, "within an hour", func(c *cluster) {
+		t := c.T
 		read := c.follow()
 		read()
 		_, err := kadm.NewClient(c.PlainClient()).CreatePartitions(t.Context(), 1, reportsTopic)
@@ -420,7 +438,8 @@ func TestFollowerReadsAddedPartitions(t *testing.T) {
 func TestClientsWithALongerIntervalStayListed(t *testing.T) {
 	// kfake ignores min.compaction.lag.ms, so it would remove the previous header.
 	lateCompaction := fakebroker.KfakeOpts(kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "86400000"}))
-	withBrokers(t, "the previous interval", func(t *testing.T, c *cluster) {
+	withBrokers(t, "the previous interval", func(c *cluster) {
+		t := c.T
 		c.Setup(admin.Setup{Interval: 10 * time.Minute})
 		time.Sleep(3 * time.Hour)
 		c.Setup(admin.Setup{Interval: time.Second})
@@ -437,7 +456,8 @@ func TestClientsWithALongerIntervalStayListed(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		assert.Zero(t, count(), "every client has the new interval by now")
 	}, lateCompaction)
-	withBrokers(t, "the default interval", func(t *testing.T, c *cluster) {
+	withBrokers(t, "the default interval", func(c *cluster) {
+		t := c.T
 		c.Setup(admin.Setup{Interval: time.Second})
 		c.produce(reportRecord("a", control.DefaultInterval+10*time.Second))
 		assert.Equal(t, []string{"a"}, c.listed())
@@ -446,7 +466,8 @@ func TestClientsWithALongerIntervalStayListed(t *testing.T) {
 
 func TestSilentClientsAreFoundAmongReplacedReports(t *testing.T) {
 	for _, running := range []int{1, 20} {
-		withTopics(t, fmt.Sprint(running, " running"), func(t *testing.T, c *cluster) {
+		withTopics(t, fmt.Sprint(running, " running"), func(c *cluster) {
+			t := c.T
 			var sessions []*control.Session
 			for range running {
 				sessions = append(sessions, c.discovered())
@@ -465,7 +486,8 @@ func TestSilentClientsAreFoundAmongReplacedReports(t *testing.T) {
 }
 
 func TestAReportReplacesNoOffsetOfAnotherPartition(t *testing.T) {
-	withTopics(t, "after a failed Produce", func(t *testing.T, c *cluster) {
+	withTopics(t, "after a failed Produce", func(c *cluster) {
+		t := c.T
 		s := c.discovered()
 		_, err := s.SendReport(t.Context(), newReport("moves"))
 		require.NoError(t, err)
@@ -484,7 +506,8 @@ func TestAReportReplacesNoOffsetOfAnotherPartition(t *testing.T) {
 }
 
 func TestAReportIsStoredUpToTheSizeThatReadersAccept(t *testing.T) {
-	withTopics(t, "at the limit", func(t *testing.T, c *cluster) {
+	withTopics(t, "at the limit", func(c *cluster) {
+		t := c.T
 		s := c.discovered()
 		r := newReport("a")
 		r.ClientID = strings.Repeat("x", pushconfig.MaxReport-len(reportRecord("a", 0).Value))
@@ -502,7 +525,8 @@ func TestAReportIsStoredUpToTheSizeThatReadersAccept(t *testing.T) {
 
 func TestAReportReplacesNoOffsetOfAnEarlierTopic(t *testing.T) {
 	for name, versions := range map[string]*kversion.Versions{"with topic IDs": kversion.Stable(), "without": kversion.V2_7_0()} {
-		withTopics(t, name, func(t *testing.T, c *cluster) {
+		withTopics(t, name, func(c *cluster) {
+			t := c.T
 			s := c.discovered(kgo.MaxVersions(versions))
 			_, err := s.SendReport(t.Context(), newReport("running"))
 			require.NoError(t, err)
@@ -519,7 +543,8 @@ func TestAReportReplacesNoOffsetOfAnEarlierTopic(t *testing.T) {
 }
 
 func TestAnInvalidReplacesHeaderHidesNoReport(t *testing.T) {
-	withTopics(t, "not a number", func(t *testing.T, c *cluster) {
+	withTopics(t, "not a number", func(c *cluster) {
+		t := c.T
 		r := reportRecord("running", 0)
 		r.Headers = []kgo.RecordHeader{{Key: "other", Value: []byte("0")}, {Key: "replaces", Value: []byte("x,,-1,99")}}
 		c.produce(reportRecord("silent", 15*time.Minute), r)
@@ -535,11 +560,13 @@ func TestTheLastRecordOfAClientCountsUnlessItHasDeregistered(t *testing.T) {
 		return r
 	}
 	for name, ago := range map[string]time.Duration{"recent": 0, "older": old} {
-		withTopics(t, name+" tombstone before a report in flight", func(t *testing.T, c *cluster) {
+		withTopics(t, name+" tombstone before a report in flight", func(c *cluster) {
+			t := c.T
 			c.produce(tombstone(ago), reportRecord("a", 0), reportRecord("b", 0))
 			assert.Equal(t, []string{"b"}, c.listed())
 		})
-		withTopics(t, name+" report before the last", func(t *testing.T, c *cluster) {
+		withTopics(t, name+" report before the last", func(c *cluster) {
+			t := c.T
 			last := reportRecord("a", 0)
 			c.produce(reportRecord("a", ago+time.Second), last)
 			reports, _ := c.follow()()
@@ -550,7 +577,8 @@ func TestTheLastRecordOfAClientCountsUnlessItHasDeregistered(t *testing.T) {
 }
 
 func TestEmptyFetchesOfOlderReportsDelayThemUntilTheNextRead(t *testing.T) {
-	withTopics(t, "a silent client", func(t *testing.T, c *cluster) {
+	withTopics(t, "a silent client", func(c *cluster) {
+		t := c.T
 		c.produce(reportRecord("silent", 15*time.Minute), reportRecord("running", 0))
 		id := c.TopicInfo(reportsTopic).TopicID
 		var waits []int32
@@ -573,7 +601,8 @@ func TestEmptyFetchesOfOlderReportsDelayThemUntilTheNextRead(t *testing.T) {
 // Kafka 2.8 fetches by name, so a Fetch does not fail on a recreated topic.
 func TestListOffsetsDecidesWhetherAShorterPartitionIsNew(t *testing.T) {
 	for name, listOffsetsErr := range map[string]*kerr.Error{"truncated": nil, "the new leader is not ready": kerr.LeaderNotAvailable} {
-		withTopics(t, name, func(t *testing.T, c *cluster) {
+		withTopics(t, name, func(c *cluster) {
+			t := c.T
 			end := c.stored().Seen
 			c.Override("acks", "1")
 			s := c.discovered(kgo.MaxVersions(kversion.V2_8_0()))
@@ -619,7 +648,8 @@ func TestFollowerContinuesAfterATopicIsLost(t *testing.T) {
 		"overrides deleted": {func(c *cluster) error { return c.DeleteTopic(overridesTopic) }, []string{"new", "old"}, nil},
 		"overrides emptied": {func(c *cluster) error { return c.DeleteRecords(overridesTopic, 0, c.stored().Seen) }, []string{"new", "old"}, nil},
 	} {
-		withTopics(t, name, func(t *testing.T, c *cluster) {
+		withTopics(t, name, func(c *cluster) {
+			t := c.T
 			c.Override("acks", "1")
 			c.produce(reportRecord("old", 0))
 			f := c.Admin.Follow()

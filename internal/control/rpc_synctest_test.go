@@ -28,7 +28,7 @@ import (
 )
 
 // withRPCs is like withBrokers, but the brokers support all three RPCs.
-func withRPCs(t *testing.T, name string, test func(*testing.T, *cluster), opts ...fakebroker.Option) {
+func withRPCs(t *testing.T, name string, test func(*cluster), opts ...fakebroker.Option) {
 	t.Helper()
 	withBrokers(t, name, test, append(opts, fakebroker.Policy(nil), fakebroker.DynamicConfigs())...)
 }
@@ -75,7 +75,8 @@ func TestRPCsNeedTheFeatureAtOurLevel(t *testing.T) {
 		"too high":        {p.Feature, 1, 2, control.Auto},
 		"another feature": {"other", 0, 0, control.Auto},
 	} {
-		withRPCs(t, name, func(t *testing.T, c *cluster) {
+		withRPCs(t, name, func(c *cluster) {
+			t := c.T
 			edit(c, kmsg.ApiVersions, always, func(_ kmsg.Request, resp *kmsg.ApiVersionsResponse) {
 				resp.SupportedFeatures = []kmsg.ApiVersionsResponseSupportedFeature{
 					{Name: tt.feature, MinVersion: p.FeatureLevel + tt.min, MaxVersion: p.FeatureLevel + tt.max},
@@ -95,7 +96,8 @@ func TestRPCsNeedTheFeatureAtOurLevel(t *testing.T) {
 }
 
 func TestABrokerWithOneProposalGetsOnlyItsRPCs(t *testing.T) {
-	withBrokers(t, "only PushConfig", func(t *testing.T, c *cluster) {
+	withBrokers(t, "only PushConfig", func(c *cluster) {
+		t := c.T
 		s := c.discovered()
 		require.NoError(t, rpcCalls()["push"](t.Context(), s))
 		require.NoError(t, rpcCalls()["poll"](t.Context(), s))
@@ -103,7 +105,8 @@ func TestABrokerWithOneProposalGetsOnlyItsRPCs(t *testing.T) {
 		require.ErrorIs(t, rpcCalls()["describe"](t.Context(), s), cfgerrors.ErrUnsupported)
 		assert.Len(t, c.brokers.Requests(), 1)
 	}, fakebroker.Policy(nil))
-	withBrokers(t, "no PushConfig", func(t *testing.T, c *cluster) {
+	withBrokers(t, "no PushConfig", func(c *cluster) {
+		t := c.T
 		s := c.discovered()
 		require.NoError(t, rpcCalls()["push"](t.Context(), s))
 		require.NoError(t, rpcCalls()["poll"](t.Context(), s))
@@ -114,7 +117,8 @@ func TestABrokerWithOneProposalGetsOnlyItsRPCs(t *testing.T) {
 
 func TestAFailedRPCIsAnErrorAndCanBeRepeated(t *testing.T) {
 	for name, call := range rpcCalls() {
-		withRPCs(t, name, func(t *testing.T, c *cluster) {
+		withRPCs(t, name, func(c *cluster) {
+			t := c.T
 			s := c.discovered()
 			c.brokers.Script(fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
 			require.Error(t, call(t.Context(), s))
@@ -128,7 +132,8 @@ func TestAFailedRPCIsAnErrorAndCanBeRepeated(t *testing.T) {
 }
 
 func TestRPCsAreFoundInAnyOrderOfAPIKeys(t *testing.T) {
-	withRPCs(t, "reversed", func(t *testing.T, c *cluster) {
+	withRPCs(t, "reversed", func(c *cluster) {
+		t := c.T
 		edit(c, kmsg.ApiVersions, always, func(_ kmsg.Request, resp *kmsg.ApiVersionsResponse) { slices.Reverse(resp.ApiKeys) })
 		s := c.discovered()
 		for _, call := range rpcCalls() {
@@ -141,7 +146,8 @@ func TestRPCsAreFoundInAnyOrderOfAPIKeys(t *testing.T) {
 func TestAThrottleDelaysTheNextRPCEvenOnANewConnection(t *testing.T) {
 	const throttle = 10 * time.Second
 	for name, call := range rpcCalls() {
-		withRPCs(t, name, func(t *testing.T, c *cluster) {
+		withRPCs(t, name, func(c *cluster) {
+			t := c.T
 			s := c.discovered()
 			c.brokers.Script(fakebroker.Fault{ThrottleMillis: int32(throttle.Milliseconds())})
 			require.NoError(t, call(t.Context(), s))
@@ -182,7 +188,8 @@ func TestAnInvalidRPCResponseIsAnError(t *testing.T) {
 		}},
 		"no result": {"alter", func(_ kmsg.Request, r kmsg.Response) { r.(*wire.AlterClientConfigsResponse).Entries = nil }},
 	} {
-		withRPCs(t, name, func(t *testing.T, c *cluster) {
+		withRPCs(t, name, func(c *cluster) {
+			t := c.T
 			c.brokers.Script(fakebroker.Fault{Edit: tt.change})
 			require.ErrorContains(t, rpcCalls()[tt.call](t.Context(), c.discovered()), "the broker's response is invalid")
 		})
@@ -190,7 +197,8 @@ func TestAnInvalidRPCResponseIsAnError(t *testing.T) {
 }
 
 func TestOverridesCountsAnEntityOfAnUnknownTypeAsSkipped(t *testing.T) {
-	withRPCs(t, "before a user", func(t *testing.T, c *cluster) {
+	withRPCs(t, "before a user", func(c *cluster) {
+		t := c.T
 		c.Override("acks", "1")
 		c.brokers.Script(fakebroker.Fault{Edit: func(_ kmsg.Request, r kmsg.Response) {
 			resp := r.(*wire.DescribeClientConfigsResponse)
@@ -204,7 +212,8 @@ func TestOverridesCountsAnEntityOfAnUnknownTypeAsSkipped(t *testing.T) {
 }
 
 func TestThePreviousValueOfAPollBecomesTheFallback(t *testing.T) {
-	withRPCs(t, "until the override is removed", func(t *testing.T, c *cluster) {
+	withRPCs(t, "until the override is removed", func(c *cluster) {
+		t := c.T
 		s := c.discovered()
 		for _, step := range []struct {
 			value    string
@@ -230,7 +239,8 @@ func TestAPushIsRejectedOnlyForItsContent(t *testing.T) {
 		kerr.UnknownServerError:         false,
 		kerr.RequestTimedOut:            false,
 	} {
-		withRPCs(t, code.Message, func(t *testing.T, c *cluster) {
+		withRPCs(t, code.Message, func(c *cluster) {
+			t := c.T
 			c.brokers.Script(fakebroker.Fault{Code: code.Code, Message: "acks must not be everything"})
 			s := c.discovered()
 			_, err := s.SendReport(t.Context(), reportWithAcks("everything"))
@@ -248,7 +258,8 @@ func TestAPushIsRejectedOnlyForItsContent(t *testing.T) {
 }
 
 func TestAPollKeepsKeysAndEntitiesApart(t *testing.T) {
-	withRPCs(t, "user and client ID", func(t *testing.T, c *cluster) {
+	withRPCs(t, "user and client ID", func(c *cluster) {
+		t := c.T
 		c.brokers.Script(fakebroker.Fault{Edit: func(_ kmsg.Request, r kmsg.Response) {
 			r.(*wire.DescribeClientConfigsResponse).Entries = []wire.DescribeEntry{
 				{Entity: wire.PartsOf(anonymous), Values: []wire.Value{{Key: "acks", Value: "1"}, {Key: "fetch.min.bytes", Value: "2"}}},
@@ -267,7 +278,8 @@ func TestAPollKeepsKeysAndEntitiesApart(t *testing.T) {
 
 func TestAFallbackIsNeverTheValueOfAnotherUser(t *testing.T) {
 	users := []fakebroker.User{{Mechanism: "PLAIN", Name: "alice", Password: "pw"}, {Mechanism: "PLAIN", Name: "bob", Password: "pw"}}
-	withRPCs(t, "alice, bob, alice", func(t *testing.T, c *cluster) {
+	withRPCs(t, "alice, bob, alice", func(c *cluster) {
+		t := c.T
 		user := "alice"
 		s := c.discovered(kgo.SASL(plain.Plain(func(context.Context) (plain.Auth, error) {
 			return plain.Auth{User: user, Pass: "pw"}, nil
@@ -299,7 +311,8 @@ func TestAPushCarriesTheEffectiveValues(t *testing.T) {
 		"pending":     {pushconfig.Override{Key: "acks", Value: "1", InForce: "all"}, "all", true},
 		"another key": {pushconfig.Override{Key: "fetch.min.bytes", Value: "1", InForce: "1"}, "all", true},
 	} {
-		withRPCs(t, name, func(t *testing.T, c *cluster) {
+		withRPCs(t, name, func(c *cluster) {
+			t := c.T
 			r := reportWithAcks("all")
 			r.Overrides = []pushconfig.Override{tt.override}
 			_, err := c.discovered().SendReport(t.Context(), r)

@@ -47,7 +47,8 @@ func TestARejectedWriteGivesItsCauseAndStoresNothing(t *testing.T) {
 		{kmsg.Produce, kerr.InvalidRecord, kerr.InvalidRecord},
 		{kmsg.EndTxn, kerr.ProducerFenced, control.ErrBusy},
 	} {
-		withTopics(t, tt.request.Name()+" "+tt.code.Message, func(t *testing.T, c *cluster) {
+		withTopics(t, tt.request.Name()+" "+tt.code.Message, func(c *cluster) {
+			t := c.T
 			c.fail(tt.request, fakebroker.Fault{Code: tt.code.Code, Count: always})
 			require.ErrorIs(t, c.alterOnce(t.Context(), permanent("acks", "1")), tt.want)
 			c.brokers.ClearScript()
@@ -59,11 +60,13 @@ func TestARejectedWriteGivesItsCauseAndStoresNothing(t *testing.T) {
 
 func TestAnOversizedRecordIsNeverWritten(t *testing.T) {
 	long := strings.Repeat("x", dynconfig.MaxRecord)
-	withTopics(t, "override", func(t *testing.T, c *cluster) {
+	withTopics(t, "override", func(c *cluster) {
+		t := c.T
 		require.ErrorIs(t, c.alterOnce(t.Context(), append(permanent("acks", "1"), permanent("other", long)...)), kerr.InvalidConfig)
 		assert.Empty(t, c.stored().All)
 	})
-	withTopics(t, "header", func(t *testing.T, c *cluster) {
+	withTopics(t, "header", func(c *cluster) {
+		t := c.T
 		before := c.stored()
 		for _, validateOnly := range []bool{true, false} {
 			change := admin.Change{Reason: long, ValidateOnly: validateOnly}
@@ -80,7 +83,8 @@ func TestACommitWithAnUnknownOutcomeIsNotRetried(t *testing.T) {
 		"lost responses":  {Close: fakebroker.CloseBeforeResponse, Count: always},
 		"transient error": {Code: kerr.CoordinatorLoadInProgress.Code, Count: always},
 	} {
-		withTopics(t, name, func(t *testing.T, c *cluster) {
+		withTopics(t, name, func(c *cluster) {
+			t := c.T
 			c.fail(kmsg.EndTxn, fault)
 			before := c.brokers.Count(fakebroker.AnyNode, kmsg.Produce.Int16())
 			err := c.Admin.Suspend(t.Context(), admin.Change{}, true)
@@ -93,7 +97,8 @@ func TestACommitWithAnUnknownOutcomeIsNotRetried(t *testing.T) {
 
 func TestACommitGetsOneMoreSecondAfterTheDeadline(t *testing.T) {
 	for delay, committed := range map[time.Duration]bool{2500 * time.Millisecond: true, time.Minute: false} {
-		withTopics(t, delay.String(), func(t *testing.T, c *cluster) {
+		withTopics(t, delay.String(), func(c *cluster) {
+			t := c.T
 			c.fail(kmsg.EndTxn, fakebroker.Fault{Delay: delay})
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 			defer cancel()
@@ -106,7 +111,8 @@ func TestACommitGetsOneMoreSecondAfterTheDeadline(t *testing.T) {
 }
 
 func TestAWriteReturnsOnlyWhenItsCommitIsVisible(t *testing.T) {
-	withTopics(t, "late commit marker", func(t *testing.T, c *cluster) {
+	withTopics(t, "late commit marker", func(c *cluster) {
+		t := c.T
 		stableOffset := c.stored().Seen
 		markerAt := time.Now().Add(5 * time.Second)
 		c.fail(kmsg.ListOffsets, fakebroker.Fault{Count: always, Delay: time.Second, Edit: func(_ kmsg.Request, resp kmsg.Response) {
@@ -117,7 +123,8 @@ func TestAWriteReturnsOnlyWhenItsCommitIsVisible(t *testing.T) {
 		require.NoError(t, c.alterOnce(t.Context(), permanent("acks", "1")))
 		assert.False(t, time.Now().Before(markerAt))
 	})
-	withTopics(t, "the wait fails", func(t *testing.T, c *cluster) {
+	withTopics(t, "the wait fails", func(c *cluster) {
+		t := c.T
 		c.fail(kmsg.ListOffsets, fakebroker.Fault{Skip: 1, Count: always, Code: kerr.NotLeaderForPartition.Code})
 		require.NoError(t, c.alterOnce(t.Context(), permanent("acks", "1")), "the change is committed")
 	})
@@ -134,7 +141,8 @@ func TestAMissingCoordinatorIsExplainedOnlyOnASmallCluster(t *testing.T) {
 		{3, fakebroker.Fault{Code: kerr.CoordinatorNotAvailable.Code}, false},
 		{1, fakebroker.Fault{Code: kerr.TransactionalIDAuthorizationFailed.Code}, false},
 	} {
-		withTopics(t, fmt.Sprintf("%d brokers, code %d", tt.brokers, tt.fault.Code), func(t *testing.T, c *cluster) {
+		withTopics(t, fmt.Sprintf("%d brokers, code %d", tt.brokers, tt.fault.Code), func(c *cluster) {
+			t := c.T
 			tt.fault.Count = always
 			c.fail(kmsg.FindCoordinator, tt.fault)
 			err := c.alterOnce(t.Context(), permanent("acks", "1"))
@@ -156,7 +164,8 @@ func TestSetupAndRestoreWaitForABrokerToLearnOfTheNewTopic(t *testing.T) {
 			return err
 		},
 	} {
-		withBrokers(t, name, func(t *testing.T, c *cluster) {
+		withBrokers(t, name, func(c *cluster) {
+			t := c.T
 			knownAt := time.Now().Add(5 * time.Second)
 			c.editTopic(overridesTopic, func(topic *kmsg.MetadataResponseTopic) {
 				if time.Now().Before(knownAt) {
@@ -172,7 +181,8 @@ func TestSetupAndRestoreWaitForABrokerToLearnOfTheNewTopic(t *testing.T) {
 
 func TestOnlyTheChangeThatRestoresIsMarkedAsRestored(t *testing.T) {
 	for name, backup := range map[string][]dynconfig.Override{"with overrides": permanent("acks", "1"), "empty": nil} {
-		withTopics(t, name, func(t *testing.T, c *cluster) {
+		withTopics(t, name, func(c *cluster) {
+			t := c.T
 			_, err := c.Admin.Restore(t.Context(), admin.Change{}, admin.Backup{Cluster: "kfake", Overrides: backup})
 			require.NoError(t, err)
 			require.NoError(t, c.Admin.Suspend(t.Context(), admin.Change{}, true))
@@ -188,7 +198,8 @@ func TestOnlyTheChangeThatRestoresIsMarkedAsRestored(t *testing.T) {
 }
 
 func TestAFailedProduceIsNotMaskedByALaterStep(t *testing.T) {
-	withTopics(t, "the clock check and the abort", func(t *testing.T, c *cluster) {
+	withTopics(t, "the clock check and the abort", func(c *cluster) {
+		t := c.T
 		c.fail(kmsg.Produce, fakebroker.Fault{Code: kerr.InvalidRecord.Code, Count: always})
 		c.fail(kmsg.EndTxn, fakebroker.Fault{Code: kerr.CoordinatorLoadInProgress.Code, Count: always})
 		_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{}, timedTrial())
@@ -197,7 +208,8 @@ func TestAFailedProduceIsNotMaskedByALaterStep(t *testing.T) {
 }
 
 func TestSetupDoesNotActivateOverridesThatHaveNoHeader(t *testing.T) {
-	withBrokers(t, "a valid override", func(t *testing.T, c *cluster) {
+	withBrokers(t, "a valid override", func(c *cluster) {
+		t := c.T
 		key, value := permanent("acks", "1")[0].Encode("kfake")
 		c.produce(&kgo.Record{Topic: overridesTopic, Key: key, Value: value})
 		_, err := c.Admin.Setup(t.Context(), admin.Setup{})

@@ -4,7 +4,7 @@ package testenv
 
 import "os"
 
-func init() {
+func init() { //nolint:gochecknoinits // only tests import this package
 	for _, name := range []string{"KCFG_DISABLED", "KCFG_TOPICS_PREFIX"} {
 		_ = os.Unsetenv(name) // fails only for an invalid name
 	}

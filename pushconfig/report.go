@@ -175,8 +175,10 @@ func ParseReport(b []byte) (*Report, error) {
 		return nil, fmt.Errorf("kcfg: the report lists more than %d items", maxListItems)
 	}
 	r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool { return c == sensitive.Clean{} })
-	r.Configs = slices.Clone(r.Configs) // readers keep many reports, so release the spare capacity
-	r.Since = utc.Of(r.Since)           // earlier releases wrote the local time
+	r.Configs = slices.Clone(r.Configs)                 // readers keep many reports, so release the spare capacity
+	if since := utc.Of(r.Since); since.Equal(r.Since) { // earlier releases wrote the local time
+		r.Since = since
+	}
 	r.normalizeWithheld()
 	r.PollProblem = truncate(r.PollProblem, maxPollProblemBytes)
 	r.ApplicationName = filterApplicationName(r.ApplicationName)

@@ -67,7 +67,7 @@ func (fx *fixture) runAs(osUser string, args ...string) runResult {
 	return runResult{code, out.String(), err.String()}
 }
 
-var timeWithOffset = regexp.MustCompile(`.*T\d\d:\d\d:[\d.]+[-+]\d\d:\d\d`)
+var timeWithOffset = regexp.MustCompile(`.*\b2\d{3}-\d\d-\d\dT\d\d:\d\d:[\d.]+[-+]\d\d:\d\d`)
 
 // mustRun runs kcfg, requires it to succeed without warnings, and returns its standard output.
 func (fx *fixture) mustRun(args ...string) string {

@@ -138,3 +138,11 @@ func TestJSONIsReadWithItsEscapesAndLineNumbers(t *testing.T) {
 	_, err = parseFirst([]byte(file + ",\n" + `{"usr": "b"}]}`))
 	require.ErrorContains(t, err, "line 3: field usr is unknown")
 }
+
+func TestATrialThatEndsAfterTheYear9999InUTCCanBeStored(t *testing.T) {
+	f, err := parseFirst([]byte(fileHeader + "- {user: a, key: acks, trial: {value: 1, until: 9999-12-31 23:59:59-05:00}}"))
+	require.NoError(t, err)
+	o := f.Overrides[0].toOverride()
+	_, value := o.Encode("c")
+	assert.Contains(t, string(value), `"until":"9999-12-31T23:59:59Z"`)
+}

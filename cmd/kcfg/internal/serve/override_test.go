@@ -153,7 +153,7 @@ func TestAFailedReadKeepsThePreviousState(t *testing.T) {
 	assert.Equal(t, now, tm.readAt)
 	m := newModel(set, []*team{tm, {readAt: now.Add(time.Hour)}}, nil)
 	assert.Equal(t, context.DeadlineExceeded.Error(), m.Banners[0].Detail)
-	assert.Equal(t, now, m.ReadAt)
+	assert.Equal(t, now.UTC(), m.ReadAt)
 	assert.False(t, m.Loading)
 
 	tm.update(reports, admin.Overrides{}, nil, set, now.Add(time.Hour))

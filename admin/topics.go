@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -240,7 +239,7 @@ func (a *Client) correctSettings(ctx context.Context, t topicPlan, current map[s
 // isRedpanda reports whether the cluster is known to be Redpanda.
 func (a *Client) isRedpanda(ctx context.Context) bool {
 	metadata, err := kadm.NewClient(a.cl).BrokerMetadata(ctx)
-	return err == nil && strings.HasPrefix(metadata.Cluster, "redpanda.")
+	return err == nil && control.IsRedpanda(metadata.Cluster)
 }
 
 // setTopicConfig sets one topic setting and waits until the brokers return the new value. why is empty on

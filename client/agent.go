@@ -255,7 +255,8 @@ func (a *agent) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.
 // OnBrokerRead implements kgo.HookBrokerRead. It detects the SyncGroup response that completes a join.
 func (a *agent) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
 	if key == kmsg.SyncGroup.Int16() && err == nil && a.overrider != nil {
-		a.overrider.Group.Synced()
+		_, generation := a.cl.GroupMetadata()
+		a.overrider.Synced(generation)
 	}
 }
 

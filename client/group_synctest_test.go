@@ -202,8 +202,7 @@ func TestARemovedSessionTimeoutIsShownUntilTheNextJoin(t *testing.T) {
 	})
 }
 
-// An override that a delayed poll finds is not a new change by an operator, so it must not force a rebalance.
-func TestDelayedFirstPollCausesNoRebalance(t *testing.T) {
+func TestDelayedFirstPollCausesOneRebalance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		c.Unreachable.Store(true) // the first polls fail, so the members join without overrides
@@ -232,8 +231,9 @@ func TestDelayedFirstPollCausesNoRebalance(t *testing.T) {
 		failPolls.Store(false)
 		time.Sleep(15 * minute)
 		_, after := clients[0].GroupMetadata()
-		assert.Equal(t, before, after, "an override found by a delayed poll forces no rebalance")
-		o, _ := clients[0].Status().Override("session.timeout.ms")
-		assert.Equal(t, pushconfig.Pending, o.State, o.Reason)
+		assert.Equal(t, before+1, after)
+		for _, cl := range clients {
+			assert.Equal(t, "applied 20000", stateOf(cl, sessionKey))
+		}
 	})
 }

@@ -1,9 +1,9 @@
 package client
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"reflect"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -21,9 +21,9 @@ type overrideInputs struct {
 	polledAt        time.Time            // when that poll started; zero if there was none
 	description     *pushconfig.Report   // the result of describe; nil until a poll finds an override
 
-	// rejoinWaitStart is when the wait before a forced rejoin starts, for a change that updateEffectiveValues
-	// has yet to process. It is zero if there is no such change, or if the change must not force a rejoin.
-	rejoinWaitStart time.Time
+	// changedAt is when the overrides changed, for a change that updateEffectiveValues has yet to process. The
+	// wait before a rejoin starts then. If it is zero, the wait starts when the change is processed.
+	changedAt time.Time
 	// slowPollsUntil is when the other members have learned that the interval was shortened. Until then,
 	// they may not have seen a change, so no wait before a rejoin ends earlier.
 	slowPollsUntil time.Time
@@ -48,7 +48,7 @@ func (a *agent) updateIdentity() {
 		return
 	}
 	if a.overrider != nil {
-		a.overrider.Group.SetCluster(a.identity.Cluster)
+		a.overrider.Group.SetRedpanda(control.IsRedpanda(a.identity.Cluster))
 	}
 	a.polledOverrides = nil
 	a.polledAt = time.Time{}
@@ -66,7 +66,7 @@ func (a *agent) storeOverrides(polled []dynconfig.Override, description pushconf
 	if !reflect.DeepEqual(polled, a.polledOverrides) {
 		// After an operator's change, retry refused session timeouts and a failed report.
 		a.overrider.Group.RetryRefused()
-		a.rejoinWaitStart = a.rejoinWaitStartFor(polled, appendTime)
+		a.changedAt = a.changeTime(appendTime)
 		if a.reportTask.lastErr != nil {
 			a.reportTask.runNoLaterThan(time.Now())
 		}
@@ -83,42 +83,22 @@ func (a *agent) storeOverrides(polled []dynconfig.Override, description pushconf
 	}
 }
 
-// rejoinWaitStartFor returns when the wait before a rejoin starts, for a change that a poll has just found.
-// It returns zero if the change must not force a rejoin.
-func (a *agent) rejoinWaitStartFor(polled []dynconfig.Override, appendTime time.Time) time.Time {
+// changeTime returns when the wait before a rejoin starts, for a change that a poll has just found.
+func (a *agent) changeTime(appendTime time.Time) time.Time {
 	now := time.Now()
-	pollIsLate := now.Sub(a.polledAt) > a.interval()+pollSlack
 	switch {
-	case pollIsLate && a.overrider.Group.JoinedSince(a.earliestRejoin(polled)):
-		return time.Time{} // the other members may have rebalanced for this change already
-	case pollIsLate || a.pollTask.lastErr != nil:
-		return now // the outage may have delayed the other members too
+	case now.Sub(a.polledAt) > a.interval()+pollSlack || a.pollTask.lastErr != nil:
+		return now // the poll is late or the first, and the outage may have delayed the other members too
 	case appendTime.Before(a.polledAt.Add(-pollSlack)) || appendTime.After(now):
 		return now // appendTime is unknown, or the change was committed so late that the previous poll missed it
 	}
 	return appendTime
 }
 
-// earliestRejoin returns a time before which no member can have rejoined for the change that a poll has just
-// found. The append time of the latest change does not serve, because a late poll can find several changes.
-func (a *agent) earliestRejoin(polled []dynconfig.Override) time.Time {
-	var changeTimes []time.Time
-	for _, o := range polled {
-		isKnown := slices.ContainsFunc(a.polledOverrides, func(known dynconfig.Override) bool { return reflect.DeepEqual(known, o) })
-		if !isKnown && (o.Key == dynconfig.SessionTimeout || o.Key == dynconfig.HeartbeatInterval) {
-			changeTimes = append(changeTimes, o.At)
-		}
-	}
-	// The change came after the previous poll, and members wait at least pollSlack. Nothing more is known
-	// on the RPC transport, or about a suspension.
-	earliest := a.polledAt.Add(pollSlack)
-	if len(changeTimes) > 0 {
-		age := a.control.Now().Sub(slices.MinFunc(changeTimes, time.Time.Compare))
-		if changedAt := time.Now().Add(-age); age >= 0 && changedAt.After(earliest) {
-			return changedAt
-		}
-	}
-	return earliest
+// rejoinTime returns when a member rejoins for a change that was made at changedAt.
+func (a *agent) rejoinTime(changedAt time.Time) time.Time {
+	allPolled := later(changedAt.Add(a.interval()), a.slowPollsUntil)
+	return allPolled.Add(pollSlack + rand.N(min(a.interval(), maxRejoinSpread)))
 }
 
 // updateEffectiveValues evaluates the polled overrides, passes the resulting values to the overrider and
@@ -133,16 +113,9 @@ func (a *agent) updateEffectiveValues(now time.Time) (trialEnd, rejoinAt time.Ti
 	group := &a.overrider.Group
 	brokerTime := a.control.Now()
 	if !a.nextTrialEnd.IsZero() && !brokerTime.Before(a.nextTrialEnd) {
-		a.rejoinWaitStart = now // an expired trial counts as a change
+		a.changedAt = now // an expired trial counts as a change
 	}
-	if !a.rejoinWaitStart.IsZero() {
-		allPolled := a.rejoinWaitStart.Add(a.interval())
-		if allPolled.Before(a.slowPollsUntil) {
-			allPolled = a.slowPollsUntil
-		}
-		rejoinAt = allPolled.Add(pollSlack + rand.N(min(a.interval(), maxRejoinSpread)))
-	}
-	group.SetOverrides(sessionTimeouts(*a.description, a.polledOverrides, brokerTime), rejoinAt)
+	group.SetOverrides(sessionTimeouts(*a.description, a.polledOverrides, brokerTime), a.rejoinTime(cmp.Or(a.changedAt, now)))
 	rejoinAt = group.RejoinDue(now)
 	if !rejoinAt.IsZero() && !now.Before(rejoinAt) {
 		a.cl.ForceRebalance()
@@ -154,9 +127,9 @@ func (a *agent) updateEffectiveValues(now time.Time) (trialEnd, rejoinAt time.Ti
 	a.overrider.SetCodec(decision.Values, configuredCodec)
 	a.overrider.Set(decision.Values)
 	a.startHeartbeats()
-	a.publishStates(a.overrideStates(decision, !rejoinAt.IsZero()))
+	a.publishStates(a.overrideStates(decision))
 
-	a.rejoinWaitStart = time.Time{}
+	a.changedAt = time.Time{}
 	a.nextTrialEnd = decision.Next
 	if !decision.Next.IsZero() {
 		trialEnd = now.Add(decision.Next.Sub(brokerTime))

@@ -242,21 +242,24 @@ func TestExtraHeartbeatsStopWithinOneIntervalAfterAStaticMemberLeaves(t *testing
 	})
 }
 
-func TestMemberThatPollsLateCausesNoSecondRebalance(t *testing.T) {
+func TestMemberThatPollsLateCausesOneMoreRebalance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		_, generation := startMembers(c, 1, kgo.Dialer(c.Net.DialContext))
-		late, _ := startMembers(c, 1, kgo.ConnIdleTimeout(15*minute))
+		late, _ := startMembers(c, 3, kgo.ConnIdleTimeout(15*minute))
 		time.Sleep(minute)
 		before := generation()
 		c.Unreachable.Store(true) // open connections stay open
 		c.Override(sessionKey, "20000")
 		time.Sleep(4 * minute)
-		c.Override(dynconfig.FetchMinBytes, "2") // a later change must not hide the rebalance
+		require.Equal(t, before+1, generation())
 		c.Unreachable.Store(false)
-		time.Sleep(10 * minute)
-		assert.Equal(t, before+1, generation())
-		assert.Equal(t, "pending 45000", stateOf(late[0], sessionKey))
+		time.Sleep(4 * minute) // one interval to poll, and the wait before a rejoin
+		for _, cl := range late {
+			assert.Equal(t, "applied 20000", stateOf(cl, sessionKey))
+		}
+		time.Sleep(time.Hour)
+		assert.Equal(t, before+2, generation(), "the late members share one rebalance")
 	})
 }
 

@@ -15,10 +15,10 @@ import (
 // overrideStates compares a decision with the values that the client's requests carry, and returns the state
 // of each override. An accepted override is pending until a request carries its value, or not applicable if
 // the overrider gives a reason why requests cannot carry the value.
-func (a *agent) overrideStates(decision dynconfig.Decision, rejoinScheduled bool) []pushconfig.Override {
+func (a *agent) overrideStates(decision dynconfig.Decision) []pushconfig.Override {
 	states := decision.States
 	for i, s := range states {
-		states[i] = a.effectiveState(s, decision.Values, rejoinScheduled)
+		states[i] = a.effectiveState(s, decision.Values)
 	}
 	// After a session timeout override is removed, the coordinator may keep using its value. Show the key for
 	// as long as there is something to explain.
@@ -27,7 +27,7 @@ func (a *agent) overrideStates(decision dynconfig.Decision, rejoinScheduled bool
 	configured, hasConfigured := a.description.Config(key)
 	if isMember && hasConfigured && !slices.ContainsFunc(states, func(s pushconfig.Override) bool { return s.Key == key }) {
 		removed := pushconfig.Override{Key: key, State: pushconfig.Applied, InForce: configured, Own: configured}
-		if s := a.effectiveState(removed, decision.Values, rejoinScheduled); s != removed {
+		if s := a.effectiveState(removed, decision.Values); s != removed {
 			return append(states, s)
 		}
 	}
@@ -35,7 +35,7 @@ func (a *agent) overrideStates(decision dynconfig.Decision, rejoinScheduled bool
 }
 
 // effectiveState corrects the decided state of one key with the value that is effective.
-func (a *agent) effectiveState(s pushconfig.Override, values map[string]int32, rejoinScheduled bool) pushconfig.Override {
+func (a *agent) effectiveState(s pushconfig.Override, values map[string]int32) pushconfig.Override {
 	limits := a.description.Limits
 	value, reason, hasEffectiveValue := a.overrider.Effective(s.Key)
 	if s.Key == dynconfig.SessionTimeout && limits.FixedSession && reason == "" {
@@ -58,13 +58,13 @@ func (a *agent) effectiveState(s pushconfig.Override, values map[string]int32, r
 		return s
 	default:
 		s.State = pushconfig.Pending
-		s.Reason = pendingReason(s.Key, rejoinScheduled)
+		s.Reason = pendingReason(s.Key)
 	}
 	return dynconfig.Enforced(limits, s)
 }
 
 // pendingReason explains what a pending override of key is waiting for.
-func pendingReason(key string, rejoinScheduled bool) string {
+func pendingReason(key string) string {
 	switch {
 	case dynconfig.CarriedBy(key, kmsg.Produce):
 		return "waiting for the next produce request"
@@ -72,8 +72,6 @@ func pendingReason(key string, rejoinScheduled bool) string {
 		return "waiting for the client to join its group and for kcfg to reach the coordinator"
 	case dynconfig.CarriedBy(key, kmsg.Fetch):
 		return "waiting for the next fetch request"
-	case !rejoinScheduled:
-		return "waiting for the next group join"
 	}
 	return "waiting for the next group join, which is due within one interval plus one minute"
 }

@@ -42,16 +42,20 @@ func TestOverridesFollowTheClientsCurrentUser(t *testing.T) {
 		require.NoError(t, err)
 		cl := c.Client([]kgo.Opt{sasl, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")})
 		go testcluster.Poll(cl.Client)
-		for _, u := range []struct{ name, value string }{{"blue", "7"}, {"green", "8"}, {"red", ""}, {"blue", "7"}} {
+		for _, u := range []struct {
+			name, value, session string
+			generation           int32
+		}{{"blue", "7", "applied 20000", 1}, {"green", "8", "", 2}, {"red", "", "", 2}, {"blue", "7", "applied 20000", 3}} {
 			user.Store(u.name)
-			time.Sleep(3 * minute)
+			time.Sleep(4 * minute)
 			s := cl.Status()
 			require.Equal(t, u.name, s.User)
 			o, _ := s.Override("fetch.min.bytes")
 			assert.Equal(t, u.value, o.InForce, u.name)
+			assert.Equal(t, u.session, stateOf(cl, sessionKey), u.name)
+			_, generation := cl.GroupMetadata()
+			assert.Equal(t, u.generation, generation, "%s: only another session timeout causes a rebalance", u.name)
 		}
-		_, generation := cl.GroupMetadata()
-		assert.EqualValues(t, 1, generation, "no operator has changed anything")
 	})
 }
 

@@ -18,7 +18,7 @@ func Enforced(limits pushconfig.Limits, s pushconfig.Override) pushconfig.Overri
 	case changed && limits.FixedSession:
 		caveat = "needs a restart of the client, because Kafka before 3.2 keeps a member's first timeout"
 	case changed:
-		caveat = "unconfirmed: these brokers may keep a member's first timeout; restart the client to be sure"
+		caveat = "unconfirmed: the coordinator may have kept the member's earlier timeout; restart the client to be sure"
 	default:
 		return s
 	}

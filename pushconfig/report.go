@@ -77,7 +77,7 @@ type Limits struct {
 	// FirstSessionMillis is the session timeout with which the member first joined its group. It is zero
 	// unless the coordinator may keep that timeout when the member rejoins, as Kafka did before 3.3.2.
 	// FixedSession is then set if the coordinator is known to keep it, and StaticMember if the member has a
-	// group instance ID.
+	// group instance ID. On newer brokers, it is the timeout before a rejoin that they may have ignored.
 	FirstSessionMillis int32 `json:"firstSessionMs,omitempty"`
 	FixedSession       bool  `json:"fixedSession,omitempty"`
 	StaticMember       bool  `json:"staticMember,omitempty"`

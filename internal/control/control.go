@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"math/rand/v2"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -43,6 +44,9 @@ type Identity struct {
 	Cluster string // Kafka's cluster ID
 	User    string // without "User:"
 }
+
+// IsRedpanda reports whether a cluster ID is one that Redpanda generates.
+func IsRedpanda(cluster string) bool { return strings.HasPrefix(cluster, "redpanda.") }
 
 // Identity returns the identity of the application's client without sending a request. Unknown fields are
 // empty.

@@ -1,9 +1,9 @@
 package override
 
 import (
+	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -24,9 +24,10 @@ type Group struct {
 	refusedAt map[int32]time.Time // when the coordinator refused each session timeout
 	rejoinAt  time.Time           // when to force a rejoin, or zero for never
 
-	isMember   bool
-	isStatic   bool // the client has a group instance ID
-	isRedpanda bool
+	isMember       bool
+	isStatic       bool // the client has a group instance ID
+	hasOwnBalancer bool // see Config.OwnBalancer
+	isRedpanda     bool
 
 	// firstTimeout is the session timeout that the coordinator uses if it ignores those of later joins: the
 	// timeout of the member ID's first join, or of the last join on Kafka 3.5 or later.
@@ -34,11 +35,20 @@ type Group struct {
 	// isNewMember is set from a JoinGroup without a member ID until the SyncGroup that completes the join.
 	isNewMember bool
 
+	// earlierTimeouts are the timeouts of earlier joins that Kafka 3.5 or later may still enforce. Unless the
+	// group is waiting for joins, a coordinator ignores the timeout of a follower whose join has the same
+	// metadata as its previous join. That happens with the application's own balancer, and when kgo retries.
+	earlierTimeouts []int32
+	// mayHaveMissed is set if the coordinator may have missed sentTimeout, and a rejoin would correct that.
+	mayHaveMissed bool
+	// generation is the group's generation at the last SyncGroup.
+	generation int32
+
 	// These fields describe the last JoinGroup.
 	configuredTimeout int32 // the session timeout that kgo wrote
 	sentTimeout       int32 // the session timeout that was sent or, after a refusal, will be sent next
-	joinedAt          time.Time
 	coordinatorAge    brokerAge
+	joiningID         string // its member ID, until the SyncGroup that completes the join
 
 	// kgoHeartbeatAt is when kgo last sent a Heartbeat or SyncGroup. It is zero during a join.
 	kgoHeartbeatAt time.Time
@@ -54,9 +64,7 @@ type Group struct {
 }
 
 // SetOverrides sets the session timeouts that later joins try, highest precedence first. If the list has
-// changed and the member now needs a different timeout, SetOverrides schedules a rejoin at due. Any join
-// before then cancels that rejoin. No rejoin is scheduled if due is zero, or if the broker is too old to
-// change the timeout of an existing member.
+// changed, the member rejoins at due unless it has the right timeout by then.
 func (g *Group) SetOverrides(timeouts []int32, due time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -64,19 +72,17 @@ func (g *Group) SetOverrides(timeouts []int32, due time.Time) {
 		return
 	}
 	g.overrides = timeouts
-	g.rejoinAt = time.Time{}
+	g.rejoinAt = due
 	clear(g.refusedAt)
-	if g.isMember && g.sentTimeout != g.nextTimeout() && !g.timeoutIsFixed() {
-		g.rejoinAt = due
-	}
 }
 
 // RejoinDue returns the time of the scheduled rejoin, or zero if there is none. Once that time has been
-// reached, RejoinDue returns it only once, and the caller must call ForceRebalance.
+// reached, RejoinDue returns it only once, and the caller must call ForceRebalance. A member that is joining
+// finishes that join first.
 func (g *Group) RejoinDue(now time.Time) (due time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.isMember {
+	if !g.mayRejoin || !g.needsRejoin() {
 		return due
 	}
 	due = g.rejoinAt
@@ -87,18 +93,17 @@ func (g *Group) RejoinDue(now time.Time) (due time.Time) {
 	return due
 }
 
-// JoinedSince reports whether the client has sent a JoinGroup at or after t.
-func (g *Group) JoinedSince(t time.Time) bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return !g.joinedAt.Before(t)
+// needsRejoin reports whether a join could change the timeout that the coordinator enforces. The caller holds
+// g.mu.
+func (g *Group) needsRejoin() bool {
+	return g.isMember && !g.timeoutIsFixed() && (g.sentTimeout != g.nextTimeout() || g.mayHaveMissed)
 }
 
-// SetCluster records the cluster's ID, which identifies Redpanda.
-func (g *Group) SetCluster(id string) {
+// SetRedpanda records whether the cluster is Redpanda.
+func (g *Group) SetRedpanda(isRedpanda bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.isRedpanda = strings.HasPrefix(id, "redpanda.")
+	g.isRedpanda = isRedpanda
 }
 
 // timeoutIsFixed reports whether the coordinator is known to ignore the session timeout of a member that
@@ -115,6 +120,9 @@ func (g *Group) ShortestSessionTimeout() (timeout time.Duration, overridden bool
 	if !g.timeoutIsFixed() {
 		shortest = min(shortest, g.sentTimeout)
 	}
+	for _, earlier := range g.earlierTimeouts {
+		shortest = min(shortest, earlier)
+	}
 	if g.isStatic && g.coordinatorAge != sinceKafka35 {
 		// The member may have inherited the timeout of an earlier process with the same instance ID.
 		shortest = min(shortest, g.configuredTimeout)
@@ -122,13 +130,44 @@ func (g *Group) ShortestSessionTimeout() (timeout time.Duration, overridden bool
 	return time.Duration(shortest) * time.Millisecond, g.isMember && shortest != g.configuredTimeout
 }
 
-// Synced records a SyncGroup response, after which an added heartbeat may force a rejoin. Before that
-// response, some brokers answer heartbeats with REBALANCE_IN_PROGRESS for the rebalance that the member has
-// already joined.
-func (g *Group) Synced() {
+// effectiveTimeout returns the timeout of the last join. While the current or a scheduled join may still
+// settle which timeout the coordinator enforces, it returns an earlier timeout, so that the override stays
+// pending. The caller holds g.mu.
+func (g *Group) effectiveTimeout() int32 {
+	if g.isSettling() && g.sentTimeout == g.nextTimeout() {
+		return cmp.Or(g.unconfirmedSince(), g.sentTimeout)
+	}
+	return g.sentTimeout
+}
+
+// isSettling reports whether a join is in progress or needed. The caller holds g.mu.
+func (g *Group) isSettling() bool { return !g.mayRejoin || g.mayHaveMissed }
+
+// unconfirmedSince returns the oldest of earlierTimeouts that differs from the timeout of the last join, or 0.
+// The caller holds g.mu.
+func (g *Group) unconfirmedSince() int32 {
+	for _, earlier := range g.earlierTimeouts {
+		if earlier != g.sentTimeout {
+			return earlier
+		}
+	}
+	return 0
+}
+
+// Synced records a SyncGroup response, after which kcfg may force a rejoin. Before that response, some
+// brokers answer heartbeats with REBALANCE_IN_PROGRESS for the rebalance that the member has already joined.
+func (o *Overrides) Synced(generation int32) {
+	defer o.cfg.OnChange()
+	g := &o.Group
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.mayRejoin = true
+	// A dynamic member is part of a new generation only if the coordinator took its join. A static member
+	// stays in the group even if it misses a rebalance.
+	if generation != g.generation && !g.isStatic && !g.mayHaveMissed {
+		g.earlierTimeouts = nil
+	}
+	g.generation = generation
 }
 
 // UpdateLimits sets the fields of limits that depend on the coordinator.
@@ -140,9 +179,13 @@ func (g *Group) UpdateLimits(limits *pushconfig.Limits) {
 		limits.RefusedSessionMillis = append(limits.RefusedSessionMillis, int64(v))
 	}
 	mayKeepFirst := g.isMember && g.coordinatorAge != sinceKafka35
-	limits.FirstSessionMillis = 0
-	if mayKeepFirst {
+	switch {
+	case mayKeepFirst:
 		limits.FirstSessionMillis = g.firstTimeout
+	case g.isMember && !g.isSettling():
+		limits.FirstSessionMillis = g.unconfirmedSince()
+	default:
+		limits.FirstSessionMillis = 0
 	}
 	limits.FixedSession = mayKeepFirst && g.timeoutIsFixed()
 	limits.StaticMember = mayKeepFirst && g.isStatic
@@ -168,15 +211,14 @@ func (g *Group) nextTimeout() int32 {
 	return g.configuredTimeout
 }
 
-// startJoin is called when kgo writes a JoinGroup. It cancels the scheduled rejoin, keeps added heartbeats
-// from forcing a rejoin, and reports whether kcfg has forced a rejoin since the previous JoinGroup.
+// startJoin is called when kgo writes a JoinGroup. It keeps kcfg from forcing a rejoin, and reports whether
+// kcfg has forced one since the previous JoinGroup.
 func (g *Group) startJoin() (forced bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	forced = g.rejoinForced
 	g.rejoinForced = false
 	g.mayRejoin = false
-	g.rejoinAt = time.Time{}
 	return forced
 }
 
@@ -184,14 +226,32 @@ func (g *Group) startJoin() (forced bool) {
 func (g *Group) recordJoin(configured int32, memberID string, age brokerAge) int32 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	isRetry := memberID != "" && memberID == g.joiningID
+	previous := g.sentTimeout
 	g.isMember = true
+	g.joiningID = memberID
 	g.configuredTimeout = configured
-	g.joinedAt = time.Now()
 	g.coordinatorAge = age
 	g.isNewMember = g.isNewMember || memberID == ""
-	g.useNextTimeout()
-	g.rejoinAt = time.Time{}
 	g.kgoHeartbeatAt = time.Time{}
+	g.useNextTimeout()
+
+	mayBeIgnored := age == sinceKafka35 && (isRetry || g.hasOwnBalancer && !g.isNewMember)
+	switch {
+	case !mayBeIgnored:
+		g.earlierTimeouts = nil
+	case previous != g.sentTimeout && !slices.Contains(g.earlierTimeouts, previous):
+		g.earlierTimeouts = append(g.earlierTimeouts, previous)
+	}
+	switch {
+	case !isRetry || !mayBeIgnored:
+		g.mayHaveMissed = false
+		g.rejoinAt = time.Time{}
+	case previous != g.sentTimeout:
+		// The coordinator may have taken an attempt whose response was lost, and then ignores this attempt.
+		g.mayHaveMissed = true
+		g.rejoinAt = cmp.Or(g.rejoinAt, time.Now())
+	}
 	return g.sentTimeout
 }
 
@@ -222,6 +282,7 @@ func (g *Group) recordHeartbeat() (first bool) {
 	// then was an admin request that removed another member.
 	g.isMember = g.sentTimeout != 0
 	g.isNewMember = false
+	g.joiningID = ""
 	g.kgoHeartbeatAt = time.Now()
 	g.lastHeartbeatAt = time.Now()
 	delete(g.refusedAt, g.sentTimeout)

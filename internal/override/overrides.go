@@ -22,6 +22,9 @@ type Config struct {
 	HeartbeatInterval, FetchMaxWait time.Duration
 	// StaticMember is set if the client has a group instance ID.
 	StaticMember bool
+	// OwnBalancer is set if none of the client's group balancers is kgo's. kgo's balancers put the generation
+	// into the metadata of each join, so a coordinator never takes a rejoin for a duplicate.
+	OwnBalancer bool
 	// FetchSizes are the configured values.
 	FetchSizes FetchSizes
 	// UpdateFetchMaxBytes is kgo.Client.UpdateFetchMaxBytes. It is called only when an override changes a
@@ -68,6 +71,7 @@ func New(cfg Config) *Overrides {
 	o.values.Store(new(map[string]int32))
 	o.Group.refusedAt = make(map[int32]time.Time)
 	o.Group.isStatic = cfg.StaticMember
+	o.Group.hasOwnBalancer = cfg.OwnBalancer
 	return o
 }
 
@@ -135,7 +139,7 @@ func (o *Overrides) Effective(key string) (value int32, reason string, ok bool) 
 	case g.sentTimeout != 0 && !g.isMember:
 		return 0, "the client has left its group", false
 	case key == dynconfig.SessionTimeout:
-		return g.sentTimeout, s.reason, g.isMember
+		return g.effectiveTimeout(), s.reason, g.isMember
 	}
 	// A shortened heartbeat interval is effective only while the added heartbeats reach the coordinator.
 	d := o.heartbeatInterval()

@@ -114,6 +114,36 @@ func TestAHeaderWithoutATopicIDSurvivesAnUpgradeButNotARecreatedTopic(t *testing
 	require.NoError(t, running.Refresh(t.Context()))
 }
 
+// Both a mirror and Redpanda's compaction leave records without the transactional bit.
+func TestAHeaderOutsideATransactionIsValidOnlyOnTheRedpandaThatItNames(t *testing.T) {
+	for _, tt := range []struct{ cluster, header, wantErr string }{
+		{"redpanda.a", "redpanda.a", ""},
+		{"redpanda.a", "redpanda.b", "another cluster"},
+		{"kafka", "kafka", "recreated"},
+	} {
+		c := testcluster.New(t, kfake.ClusterID(tt.cluster))
+		c.Admin = adminOf(t, c.PlainClient(kgo.MaxVersions(kversion.V2_7_0()))) // the header gets no topic ID
+		stored, err := c.Setup(admin.Setup{}).Admin.Overrides(t.Context())
+		require.NoError(t, err)
+		stored.Header.Cluster = tt.header
+		header := &kgo.Record{Topic: overridesTopic}
+		header.Key, header.Value = stored.Header.Encode()
+		override := &kgo.Record{Topic: overridesTopic}
+		acks := dynconfig.Override{Entity: dynconfig.User("ANONYMOUS"), Key: dynconfig.Acks, Setting: dynconfig.Setting{Standing: new("all")}}
+		override.Key, override.Value = acks.Encode(tt.header)
+		require.NoError(t, c.PlainClient().ProduceSync(t.Context(), header, override).FirstErr())
+
+		cl := c.Client(nil)
+		if err := cl.Refresh(t.Context()); tt.wantErr == "" {
+			require.NoError(t, err)
+			assert.Len(t, cl.Status().Overrides, 1)
+		} else {
+			require.ErrorContains(t, err, tt.wantErr)
+			assert.Empty(t, cl.Status().Overrides)
+		}
+	}
+}
+
 func TestSetupAcceptsRedpandasTopicSettings(t *testing.T) {
 	for cluster, wantLeftOut := range map[string]int{"redpanda.0c1d": 0, "other": 3} {
 		c := testcluster.New(t, kfake.ClusterID(cluster)).Setup(admin.Setup{})

@@ -38,6 +38,12 @@ func (r *route) transport() Transport {
 	return Auto
 }
 
+// isValidFor reports whether a client with that identity can use the route without querying the cluster.
+func (r *route) isValidFor(id Identity) bool {
+	overridesFailed := r.overrides != nil && r.overrides.err != nil
+	return r.transport() != Auto && !overridesFailed && r.Identity == id && time.Since(r.discoveredAt) < routeMaxAge
+}
+
 const (
 	// routeMaxAge is how long a route is used if nothing fails.
 	routeMaxAge = time.Hour
@@ -65,7 +71,7 @@ const (
 // Discover selects the transport and finds the topics' leaders. If the cluster has neither the topics nor the
 // RPCs, Discover returns a *cfgerrors.NotSetUpError.
 func (s *Session) Discover(ctx context.Context, lookup Lookup) error {
-	if r := s.route; lookup == UseCache && !s.callFailed && r.transport() != Auto && r.Identity == s.Identity() && time.Since(r.discoveredAt) < routeMaxAge {
+	if lookup == UseCache && !s.callFailed && s.route.isValidFor(s.Identity()) {
 		return nil
 	}
 	r, err := s.queryBrokers(ctx, lookup)
@@ -158,7 +164,8 @@ func (s *Session) queryBrokers(ctx context.Context, lookup Lookup) (found *route
 	return found, nil
 }
 
-// queryBroker returns the route that one broker offers.
+// queryBroker returns the route that one broker offers. If only the overrides topic has an error, it returns
+// both: another broker may know better, but the route serves for reports.
 func (s *Session) queryBroker(ctx context.Context, addr string) (_ *route, err error) {
 	defer s.cfg.OnPanic.Recover("a metadata request", &err)
 	conn, err := s.brokerAt(addr, describeRPC) // DescribeClientConfigs can then reuse the connection
@@ -178,10 +185,13 @@ func (s *Session) queryBroker(ctx context.Context, addr string) (_ *route, err e
 	r.reports = found.topics[s.cfg.Names.Reports]
 	r.overrides = found.topics[s.cfg.Names.Overrides]
 	r.overridesDenied = slices.Contains(found.denied, s.cfg.Names.Overrides)
-	// An error of the reports topic fails discovery only if there is no overrides topic. Clients must still
-	// receive overrides, and above all a suspension, while the reports topic is unavailable.
-	if required := cmp.Or(r.overrides, r.reports); required != nil && required.err != nil {
-		return nil, required.err
+	// Each topic must work without the other. Above all, clients must still receive a suspension while the
+	// reports topic is unavailable.
+	if preferred := cmp.Or(r.overrides, r.reports); preferred != nil && preferred.err != nil {
+		if r.reports == nil || r.reports.err != nil {
+			return nil, preferred.err
+		}
+		return r, preferred.err
 	}
 	if r.transport() == Auto && s.cfg.Transport != Topics {
 		r.hasPush, r.hasDescribe, err = s.supportedRPCs(ctx, conn)

@@ -103,7 +103,8 @@ func (l *overridesLog) addRecords(records []*kgo.Record, skipErr error, wanted f
 				}
 			}
 			l.header = h
-			l.headerCopied = !r.Attrs.IsTransactional()
+			// Redpanda's compaction clears the transactional bit of committed records.
+			l.headerCopied = !r.Attrs.IsTransactional() && !IsRedpanda(l.cluster)
 			l.changedAt = appendTime(r)
 			if wanted == nil {
 				l.addToHistory(r, dynconfig.Event{By: h.By, Reason: h.Reason, Header: h})

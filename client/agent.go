@@ -50,6 +50,7 @@ type agent struct {
 
 	connected         atomic.Bool            // the application has connected to a broker
 	hasProduced       atomic.Bool            // the application has written a Produce request
+	isClassicMember   atomic.Bool            // the client has written a JoinGroup request for its group
 	mayBeListed       atomic.Bool            // a report may have reached the cluster, so Close should deregister
 	sendingHeartbeats atomic.Bool            // the goroutine of startHeartbeats is running
 	callingHooks      atomic.Bool            // the goroutine of callHooks is running
@@ -243,13 +244,6 @@ func (a *agent) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, conn net.
 	}
 	a.connected.Store(true)
 	a.wakeLoop() // the new connection may lead to another cluster
-}
-
-// OnBrokerWrite implements kgo.HookBrokerWrite. It detects that the client is a producer.
-func (a *agent) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
-	if key == kmsg.Produce.Int16() && err == nil {
-		a.hasProduced.Store(true)
-	}
 }
 
 // OnBrokerRead implements kgo.HookBrokerRead. It detects the SyncGroup response that completes a join.

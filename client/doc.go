@@ -20,17 +20,20 @@
 //     client. With New or a Plugin, kgo hooks and OptValue see kcfg's wrappers around the client's
 //     dialer, connections, retry timeout function and compressor.
 //  2. An override changes only the setting that it names, and is never more dangerous than the same
-//     value set in code. A value that kgo rejects is refused. One change by an operator causes at
-//     most one rebalance (a new group generation), and kcfg causes no other rebalances. On the RPC
-//     transport, this requires all members to use the same kgo.MetadataMaxAge. A session timeout
-//     that the coordinator rejects costs one extra JoinGroup request.
+//     value set in code. A value that kgo rejects is refused. On a healthy cluster, one change by an
+//     operator causes at most one rebalance (a new group generation). After a fault, the members that
+//     missed the change cause another, which all members that have polled by then share. kcfg causes no
+//     other rebalances, unless a client's user or cluster changes and has another session timeout. On
+//     the RPC transport, this requires all members to use the same kgo.MetadataMaxAge. A session
+//     timeout that the coordinator rejects costs one extra JoinGroup request.
 //  3. A client with an applied override behaves like a client created with that value, even during
 //     failures, to within one configured heartbeat interval. kgo's own heartbeats are always sent.
 //     If kcfg cannot guarantee this for a value, it refuses the value and gives the reason. The
-//     manual describes one limit: a race in the extra heartbeats. Brokers before Kafka 3.5 may keep
-//     a member's first session timeout. A later timeout then stays pending, or its reason says
-//     "unconfirmed", and kgo retries group requests for the shortest timeout that the coordinator
-//     may be enforcing. The application's own kgo.RetryTimeout always takes precedence.
+//     manual describes one limit: a race in the extra heartbeats. A coordinator may keep a member's earlier
+//     session timeout, before Kafka 3.5 or with the application's own balancer. The new timeout then stays
+//     pending, or its reason says "unconfirmed", and kgo retries group requests for the shortest timeout
+//     that the coordinator may be enforcing. The application's own kgo.RetryTimeout always takes
+//     precedence.
 //  4. kcfg rejects the options that kgo rejects, and leaves the client's TLS and SASL to kgo.
 //  5. An override affects only the clients that it targets. Clients created from the same options
 //     have separate reports and overrides. On the topics transport, a client whose user is unknown

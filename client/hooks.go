@@ -6,9 +6,10 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Hooks notify the application about reports and overrides. Any hook may be nil. Hooks run one at a
-// time on a kcfg goroutine, and their context is canceled when the client closes. A hook that
-// blocks delays the next sync, but never the kgo client.
+// Hooks notify the application about reports and overrides. Any hook may be nil. Each client runs its
+// hooks one at a time on a kcfg goroutine, so the hooks of a Plugin or Reporter that several clients share
+// must be safe for concurrent use. A hook's context is canceled when the client closes. A hook that blocks
+// delays the next sync, but never the kgo client.
 //
 // A panic in a hook is recovered, logged with its stack, and recorded in [Status.Err]. Overrides
 // stay applied, and the hook is called again for later events.

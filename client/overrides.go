@@ -12,6 +12,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // overrideInputs holds the overrides that target this client, and the data needed to evaluate them.
@@ -20,6 +21,8 @@ type overrideInputs struct {
 	polledOverrides []dynconfig.Override // the result of the last successful poll
 	polledAt        time.Time            // when that poll started; zero if there was none
 	description     *pushconfig.Report   // the result of describe; nil until a poll finds an override
+	// potentialConfigs are the configs that the client has once it produces and is a member of a classic group.
+	potentialConfigs []sensitive.Clean
 
 	// changedAt is when the overrides changed, for a change that updateEffectiveValues has yet to process. The
 	// wait before a rejoin starts then. If it is zero, the wait starts when the change is processed.
@@ -75,12 +78,29 @@ func (a *agent) storeOverrides(polled []dynconfig.Override, description pushconf
 	a.polledAt = pollStart
 	a.slowPollsUntil = a.control.SlowPollsUntil(a.createdAt)
 	if len(polled) > 0 {
-		// A poll returns only overrides that target this client. Fill in both names so that the overrides
-		// match even if the client withholds its client ID or does not know its user.
-		description.User = polled[0].Entity.User()
-		description.ClientID = kgox.Option[string](a.cl, kgo.ClientID)
-		a.description = &description
+		a.setDescription(description, polled[0].Entity.User())
 	}
+}
+
+// setDescription stores the description against which overrides are evaluated. A poll returns only overrides
+// that target this client, so both names are filled in, even if the client withholds its client ID or does not
+// know its user.
+func (a *agent) setDescription(description pushconfig.Report, user string) {
+	if a.description == nil || a.description.Kind != description.Kind {
+		a.potentialConfigs, _ = sensitive.Filter(a.configSource.Classic().Collect(description.Kind | pushconfig.Producer)...)
+	}
+	description.User = user
+	description.ClientID = kgox.Option[string](a.cl, kgo.ClientID)
+	a.description = &description
+}
+
+// potentialDescription describes the client as a producer and classic member, whether or not it is either.
+// The values of overrides follow this description, so that the first Produce and the first JoinGroup carry them.
+func (a *agent) potentialDescription() pushconfig.Report {
+	potential := *a.description
+	potential.Kind |= pushconfig.Producer
+	potential.Configs = a.potentialConfigs
+	return potential
 }
 
 // changeTime returns when the wait before a rejoin starts, for a change that a poll has just found.
@@ -110,12 +130,15 @@ func (a *agent) updateEffectiveValues(now time.Time) (trialEnd, rejoinAt time.Ti
 	if a.description == nil {
 		return trialEnd, rejoinAt
 	}
+	if a.isOutdated(usageOf(a.description)) {
+		a.setDescription(a.describe(), a.description.User)
+	}
 	group := &a.overrider.Group
 	brokerTime := a.control.Now()
 	if !a.nextTrialEnd.IsZero() && !brokerTime.Before(a.nextTrialEnd) {
 		a.changedAt = now // an expired trial counts as a change
 	}
-	group.SetOverrides(sessionTimeouts(*a.description, a.polledOverrides, brokerTime), a.rejoinTime(cmp.Or(a.changedAt, now)))
+	group.SetOverrides(sessionTimeouts(a.potentialDescription(), a.polledOverrides, brokerTime), a.rejoinTime(cmp.Or(a.changedAt, now)))
 	rejoinAt = group.RejoinDue(now)
 	if !rejoinAt.IsZero() && !now.Before(rejoinAt) {
 		a.cl.ForceRebalance()
@@ -123,9 +146,11 @@ func (a *agent) updateEffectiveValues(now time.Time) (trialEnd, rejoinAt time.Ti
 
 	group.UpdateLimits(&a.description.Limits)
 	decision := dynconfig.Decide(a.description, a.polledOverrides, brokerTime)
-	configuredCodec, _ := a.description.Config(dynconfig.CompressionType)
-	a.overrider.SetCodec(decision.Values, configuredCodec)
-	a.overrider.Set(decision.Values)
+	potential := a.potentialDescription()
+	values := dynconfig.Decide(&potential, a.polledOverrides, brokerTime).Values
+	configuredCodec, _ := potential.Config(dynconfig.CompressionType)
+	a.overrider.SetCodec(values, configuredCodec)
+	a.overrider.Set(values)
 	a.startHeartbeats()
 	a.publishStates(a.overrideStates(decision))
 

@@ -71,29 +71,6 @@ func (a *agent) applicationName() string {
 	return name
 }
 
-// currentKind returns how the client has been used so far, such as producer or consumer. The caller must hold
-// a.mu.
-func (a *agent) currentKind() pushconfig.Kind {
-	knownKinds := a.opts.kind
-	if a.hasProduced.Load() {
-		knownKinds |= pushconfig.Producer
-	}
-	// The options do not show AddConsumeTopics or AddConsumePartitions.
-	if a.describedKind.Has(pushconfig.Consumer) || len(a.cl.GetConsumeTopics()) > 0 {
-		knownKinds |= pushconfig.Consumer
-	}
-	return a.configSource.Kind(knownKinds)
-}
-
-// redescribeIfKindChanged returns a new description if the client has started to produce or consume since r
-// was created. Otherwise, it returns r. The caller must hold a.mu.
-func (a *agent) redescribeIfKindChanged(r pushconfig.Report) pushconfig.Report {
-	if a.currentKind() != r.Kind {
-		return a.describe()
-	}
-	return r
-}
-
 // buildReport adds the cluster, user and override states to a description, and removes the keys
 // that the allow-list excludes. The result shares no memory with the agent, because the Reported hook
 // receives it.
@@ -114,12 +91,13 @@ func (a *agent) buildReport(r pushconfig.Report, cluster string) *pushconfig.Rep
 // the withheld entries in the status, and logs a warning for each key that cannot be reported. The caller
 // must hold a.mu.
 func (a *agent) collectConfigs(kind pushconfig.Kind) []sensitive.Clean {
-	entries := a.configSource.Collect(kind)
+	source := a.currentSource()
+	entries := source.Collect(kind)
 	isCollected := func(key string) bool {
 		return slices.ContainsFunc(entries, func(e sensitive.Entry) bool { return e.Key == key })
 	}
 	for _, key := range a.opts.requestedKeys() {
-		if e, ok := a.configSource.Read(key, kind); ok && !isCollected(key) {
+		if e, ok := source.Read(key, kind); ok && !isCollected(key) {
 			entries = append(entries, e)
 		}
 	}
@@ -135,7 +113,7 @@ func (a *agent) collectConfigs(kind pushconfig.Kind) []sensitive.Clean {
 	}
 	if kind != a.describedKind { // these warnings change only with the kind
 		a.describedKind = kind
-		for _, s := range a.configSource.Skipped(kind) {
+		for _, s := range source.Skipped(kind) {
 			a.warnNotReported(s.Key, s.Reason)
 		}
 		for _, key := range a.opts.requestedKeys() {

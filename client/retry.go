@@ -17,7 +17,8 @@ import (
 
 // The retry rule: a transient error is retried with exponential backoff, and any other failure after
 // earlyRetryDelay. If the task still fails, it is retried once per interval. Only throttling and the errors of
-// needsLongPause make the client wait longer.
+// needsLongPause make the client wait longer. A client that has yet to poll runs without its overrides, so it
+// retries a transient error at least every earlyRetryDelay.
 const (
 	earlyRetryDelay = 30 * time.Second
 	// longPause is the base wait after an error of needsLongPause. It also caps the wait after throttling.
@@ -59,6 +60,9 @@ func (a *agent) nextAttempt(t *task, err error, now time.Time) time.Time {
 		if pause := retry.backoff.NextBackOff(); pause != backoff.Stop {
 			retry.backoffs++
 			next = earlier(next, now.Add(pause))
+		}
+		if t == &a.pollTask && a.polledAt.IsZero() {
+			next = earlier(next, t.startedAt.Add(slightJitter(earlyRetryDelay)))
 		}
 	case !retry.retriedEarly:
 		retry.retriedEarly = true

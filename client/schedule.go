@@ -30,6 +30,7 @@ type schedule struct {
 	fastSyncUntil       time.Time             // see fastSyncInterval
 	lastTransport       control.Transport     // the last transport that the cluster offered
 	reportedPollProblem string                // in the last report
+	reportedUsage       usage                 // in the last report
 	reportedStates      []pushconfig.Override // the override states in the last report
 }
 
@@ -38,6 +39,7 @@ type schedule struct {
 type task struct {
 	semaphore    chan struct{} // serializes runs; a channel, so that the wait can be canceled
 	nextRun      time.Time     // zero while a scheduled run is in progress
+	startedAt    time.Time     // when the sync of the last attempt started
 	lastErr      error         // the result of the last attempt
 	hasSucceeded bool
 	retry        *retryState // nil after a success
@@ -56,7 +58,8 @@ func (t *task) runNoLaterThan(deadline time.Time) {
 func (t *task) hasRun() bool { return t.hasSucceeded || t.lastErr != nil }
 
 // scheduleReportIfSettled schedules an early report once an override that was reported as pending is no
-// longer pending, or a reported poll problem is gone. Until that report, operators see the previous state.
+// longer pending, a reported poll problem is gone, or the client is used in a new way. Until that report,
+// operators see the previous state.
 func (a *agent) scheduleReportIfSettled(now time.Time) {
 	const delay = 2 * time.Second // lets the other keys of the same change settle
 	status := a.status.Load()
@@ -65,7 +68,8 @@ func (a *agent) scheduleReportIfSettled(now time.Time) {
 		return reported.State == pushconfig.Pending && current.State != pushconfig.Pending
 	}
 	pollRecovered := a.reportedPollProblem != "" && a.pollErr() == nil
-	if a.reportTask.lastErr == nil && (pollRecovered || slices.ContainsFunc(a.reportedStates, hasSettled)) {
+	hasNewUsage := a.reportTask.hasSucceeded && a.isOutdated(a.reportedUsage)
+	if a.reportTask.lastErr == nil && (pollRecovered || hasNewUsage || slices.ContainsFunc(a.reportedStates, hasSettled)) {
 		a.reportTask.runNoLaterThan(now.Add(delay))
 	}
 }
@@ -108,6 +112,9 @@ func (a *agent) finishTasks(err error, tasks ...*task) {
 	if err != nil {
 		a.logFailure(err)
 		queueHook(a, a.opts.hooks.Failed, errtext.Public(err))
+	}
+	if slices.Contains(tasks, &a.pollTask) && (err == nil || isPermanent(err)) {
+		a.releaseJoin() // after a transient error, a retry may still succeed within maxPollWait
 	}
 	next := a.nextAttempt(tasks[0], err, time.Now())
 	for _, t := range tasks {

@@ -36,6 +36,9 @@ func (a *agent) overrideStates(decision dynconfig.Decision) []pushconfig.Overrid
 
 // effectiveState corrects the decided state of one key with the value that is effective.
 func (a *agent) effectiveState(s pushconfig.Override, values map[string]int32) pushconfig.Override {
+	if s.Own == "" { // the key does not apply to the client as it is described
+		return s
+	}
 	limits := a.description.Limits
 	value, reason, hasEffectiveValue := a.overrider.Effective(s.Key)
 	if s.Key == dynconfig.SessionTimeout && limits.FixedSession && reason == "" {

@@ -16,7 +16,7 @@ import (
 
 // serverAssignor returns the name of the broker-side assignor that corresponds to the client's first
 // balancer, or an empty string if the client is configured for the classic protocol. On an old broker,
-// every client falls back to the classic protocol, but the options do not reveal that.
+// every client falls back to the classic protocol; see Source.Classic.
 func serverAssignor(v *optionView) string {
 	balancers := optValue[[]kgo.GroupBalancer](v, kgo.Balancers)
 	if len(balancers) == 0 || !optValue[bool](v, kgo.ServerSideBalancer) && !contextEnablesKIP848(v) {

@@ -86,6 +86,20 @@ func cloneOption[T any](cl *kgo.Client, opt any, clone func(T) T) any {
 	return nil
 }
 
+// Classic returns a Source that describes the client as a member of a classic group. Use it for a client with
+// kgo.ServerSideBalancer that has fallen back to that protocol, which its options do not reveal.
+func (s *Source) Classic() *Source {
+	return &Source{func(opt any) []any {
+		switch {
+		case kgox.SameCode[any](opt, kgo.ServerSideBalancer):
+			return []any{false}
+		case kgox.SameCode[any](opt, kgo.WithContext): // see contextEnablesKIP848
+			return []any{nil}
+		}
+		return s.optValues(opt)
+	}}
+}
+
 // Kind returns the result of [KindOf] for the Source's client.
 func (s *Source) Kind(extra Kind) Kind { return (&optionView{optValues: s.optValues}).kindOf(extra) }
 

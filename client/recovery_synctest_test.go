@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"strconv"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -33,7 +33,21 @@ import (
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
-var recoverySeeds = flag.Uint64("recovery.seeds", 8, "the number of random fault sequences per transport")
+var (
+	recoverySeeds = flag.Uint64("recovery.seeds", 3, "the number of random fault sequences per transport")
+	recoveryFrom  = flag.Uint64("recovery.from", 0, "the first seed")
+)
+
+// forEachSeed runs test in virtual time with each seed.
+func forEachSeed(t *testing.T, test func(*testing.T, *rand.Rand)) {
+	t.Helper()
+	for i := range *recoverySeeds {
+		seed := *recoveryFrom + i
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { test(t, rand.New(rand.NewPCG(seed, 0))) })
+		})
+	}
+}
 
 // securedCluster is a cluster with ACLs, the superuser "ops" and the user "app".
 type securedCluster struct {
@@ -47,7 +61,7 @@ type securedCluster struct {
 // newSecuredCluster starts a cluster that is not set up, and on which "app" has no ACL.
 func newSecuredCluster(t *testing.T) *securedCluster {
 	t.Helper()
-	c := &securedCluster{Cluster: testcluster.New(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "ops", "p"), kfake.User("PLAIN", "app", "p"))}
+	c := &securedCluster{Cluster: testcluster.New(t, kfake.SeedTopics(1, outputTopic), kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "ops", "p"), kfake.User("PLAIN", "app", "p"))}
 	c.ops = c.PlainClient(kgo.Dialer(c.Net.DialContext), kgo.SASL(plain.Auth{User: "ops", Pass: "p"}.AsMechanism()))
 	var err error
 	c.Admin, err = admin.New(c.ops)
@@ -71,13 +85,15 @@ func (c *securedCluster) appOpts() []kgo.Opt {
 			}
 			return plain.Auth{User: "app", Pass: "p"}, nil
 		})),
-		kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-			if down, _ := c.downBrokers.Load(host); down == true {
-				return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
-			}
-			return c.Dial(ctx, network, host)
-		}),
+		kgo.Dialer(c.dialAsApp),
 	}
+}
+
+func (c *securedCluster) dialAsApp(ctx context.Context, network, host string) (net.Conn, error) {
+	if down, _ := c.downBrokers.Load(host); down == true {
+		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	}
+	return c.Dial(ctx, network, host)
 }
 
 // setACL grants or revokes Write on the reports topic, or Read on the overrides topic.
@@ -112,7 +128,7 @@ func playFaults(t *testing.T, r *rand.Rand, faults []*toggledFault, start func()
 		toggle(faults[r.IntN(len(faults))])
 	}
 	start()
-	for range r.IntN(10) {
+	for range r.IntN(20) {
 		time.Sleep(time.Duration(r.ExpFloat64() * float64(minute)))
 		toggle(faults[r.IntN(len(faults))])
 	}
@@ -128,38 +144,49 @@ func playFaults(t *testing.T, r *rand.Rand, faults []*toggledFault, start func()
 const recoverySlack = 5 * time.Second
 
 func TestClientRecoversFromRandomFaultsOnTheTopicsWithinOneInterval(t *testing.T) {
-	for seed := range *recoverySeeds {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				r := rand.New(rand.NewPCG(seed, 0))
-				c := newSecuredCluster(t)
-				faults, setUp := c.topicFaults(r)
-				var cl *client.Client
-				playFaults(t, r, faults, func() {
-					cl = c.Client(c.appOpts())
-					_ = cl.Refresh(t.Context())
-				})
-				value := setUp()
-				// A sync in flight may still fail, after it has read another interval.
-				synctest.Wait()
-				time.Sleep(cl.Status().Interval + recoverySlack)
+	forEachSeed(t, func(t *testing.T, r *rand.Rand) {
+		c := newSecuredCluster(t)
+		acls := kadm.NewACLs().Allow("User:app").AllowHosts().Topics("orders", outputTopic).Groups("g", "own")
+		_, err := kadm.NewClient(c.ops).CreateACLs(t.Context(), acls.Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral))
+		require.NoError(t, err)
+		faults, setUp := c.topicFaults(r)
+		fleet := newTestFleet(t, r, c.Cluster.Cluster, c.Opts(c.appOpts()...), c.dialAsApp)
+		playFaults(t, r, append(faults, fleet.faults()...), fleet.startAll)
+		stored, interval := setUp()
+		// A sync in flight may still fail, after it has read another interval.
+		synctest.Wait()
+		time.Sleep(fleet.longestInterval() + recoverySlack)
 
-				status := cl.Status()
-				require.NoError(t, status.Err)
-				require.NoError(t, status.PollErr)
-				polled, _ := status.Override(dynconfig.FetchMinBytes)
-				require.Equal(t, value, polled.Value)
-				reports := c.Reports("app")
-				require.Len(t, reports, 1)
-				require.Empty(t, reports[0].PollProblem)
-			})
-		})
+		for _, app := range fleet.apps {
+			reports := c.Reports(app.name)
+			i := slices.IndexFunc(reports, func(r admin.ClientReport) bool { return r.Instance == app.cl.Status().Instance })
+			require.GreaterOrEqual(t, i, 0, "%s has no report", app.name)
+			require.Empty(t, reports[i].PollProblem, app.name)
+		}
+		fleet.requireOutcome(stored, interval+minute)
+	})
+}
+
+// faults returns the faults that concern the applications on both transports.
+func (f *testFleet) faults() []*toggledFault {
+	var joinError *kfake.FaultHandle
+	return []*toggledFault{
+		{name: "restart", set: func(bool) { f.restart() }},
+		{name: "another restart", set: func(bool) { f.restart() }},
+		{name: "coordinator error", set: func(on bool) {
+			if on {
+				key := []kmsg.Key{kmsg.JoinGroup, kmsg.SyncGroup, kmsg.Heartbeat}[f.r.IntN(3)]
+				joinError = f.broker.fake.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: kerr.CoordinatorLoadInProgress, Count: -1})
+			} else {
+				joinError.Remove()
+			}
+		}},
 	}
 }
 
-// topicFaults sets up the cluster and returns its faults. setUp creates any missing topic, stores a new
-// override and returns its value.
-func (c *securedCluster) topicFaults(r *rand.Rand) (faults []*toggledFault, setUp func() string) {
+// topicFaults sets up the cluster and returns its faults. setUp creates any missing topic and stores new
+// overrides. It returns them, and the longest interval that the cluster has had.
+func (c *securedCluster) topicFaults(r *rand.Rand) (faults []*toggledFault, setUp func() (map[string]string, time.Duration)) {
 	var errorCode *kfake.FaultHandle
 	setErrorCode := func(on bool) {
 		if errorCode != nil {
@@ -169,29 +196,30 @@ func (c *securedCluster) topicFaults(r *rand.Rand) (faults []*toggledFault, setU
 		if on {
 			key := []kmsg.Key{kmsg.Metadata, kmsg.Fetch, kmsg.Produce}[r.IntN(3)]
 			err := []*kerr.Error{kerr.UnknownServerError, kerr.NotLeaderForPartition, kerr.InvalidRequest}[r.IntN(3)]
-			errorCode = c.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: err, Count: -1})
+			topic := []string{"", overridesTopic, reportsTopic}[r.IntN(3)]
+			errorCode = c.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: topic, Err: err, Count: -1})
 		}
 	}
-	interval := minute
-	changes := 1
-	setUp = func() string {
+	interval := 2 * minute
+	var longestInterval time.Duration
+	setUp = func() (map[string]string, time.Duration) {
 		defer setErrorCode(errorCode != nil) // the operator is spared this fault
 		setErrorCode(false)
 		var err error
 		c.Admin, err = admin.New(c.ops)
 		require.NoError(c.T, err)
 		c.Setup(admin.Setup{Interval: interval})
-		changes++
-		value := strconv.Itoa(changes)
-		c.Alter(admin.Alteration{Entity: dynconfig.User("app"), Set: map[string]string{dynconfig.FetchMinBytes: value}})
-		return value
+		longestInterval = max(longestInterval, interval)
+		stored := randomOverrides(r)
+		c.Alter(admin.Alteration{Entity: dynconfig.User("app"), Set: stored})
+		return stored, longestInterval
 	}
 	setUp()
 	faults = []*toggledFault{
 		{name: "wrong password", set: c.wrongPassword.Store},
 		{name: "error code", set: setErrorCode},
 		{name: "other interval", set: func(bool) {
-			interval = []time.Duration{10 * time.Second, minute, 10 * minute}[r.IntN(3)]
+			interval = []time.Duration{30 * time.Second, 2 * minute, 10 * minute}[r.IntN(3)]
 			setUp()
 		}},
 	}
@@ -208,49 +236,55 @@ func (c *securedCluster) topicFaults(r *rand.Rand) (faults []*toggledFault, setU
 			}})
 	}
 	for _, addr := range c.ListenAddrs() {
-		faults = append(faults, &toggledFault{name: "down " + addr, set: func(on bool) { c.downBrokers.Store(addr, on) }})
+		faults = append(faults, &toggledFault{name: "down " + addr, set: func(on bool) {
+			c.downBrokers.Store(addr, on)
+			if on {
+				c.Net.Break(addr)
+			}
+		}})
 	}
 	return faults, setUp
 }
 
 func TestClientRecoversFromRandomFaultsOnTheRPCsWithinOneInterval(t *testing.T) {
 	codes := []*kerr.Error{kerr.UnknownServerError, kerr.ClusterAuthorizationFailed, kerr.RequestTimedOut}
-	for seed := range *recoverySeeds {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				r := rand.New(rand.NewPCG(seed, 1))
-				c := newReferenceCluster(t)
-				faults := []*toggledFault{
-					{name: "error code", set: func(on bool) {
-						c.ClearScript()
-						if on {
-							key := client.DefaultProtocol().Keys()[r.IntN(3)]
-							c.Script(fakebroker.Fault{Keys: []int16{key}, Code: codes[r.IntN(len(codes))].Code, Count: -1})
-						}
-					}},
-					{name: "no RPCs", set: func(on bool) {
-						c.SetSupport(map[bool]fakebroker.Support{true: fakebroker.Unsupported, false: fakebroker.Supported}[on])
-					}},
+	forEachSeed(t, func(t *testing.T, r *rand.Rand) {
+		c := newReferenceCluster(t, fakebroker.Topics(1, outputTopic))
+		change := func() map[string]string {
+			stored := randomOverrides(r)
+			for key, value := range stored {
+				c.SetClientConfigs(dynconfig.User("ANONYMOUS"), wire.Op{Key: key, Value: value})
+			}
+			return stored
+		}
+		faults := []*toggledFault{
+			{name: "change", set: func(bool) { change() }},
+			{name: "error code", set: func(on bool) {
+				c.ClearScript()
+				if on {
+					key := client.DefaultProtocol().Keys()[r.IntN(3)]
+					c.Script(fakebroker.Fault{Keys: []int16{key}, Code: codes[r.IntN(len(codes))].Code, Count: -1})
 				}
-				for _, addr := range c.Addrs() {
-					faults = append(faults, &toggledFault{name: "down " + addr, set: func(on bool) { c.net.Refuse(addr, on) }})
+			}},
+			{name: "no RPCs", set: func(on bool) {
+				c.SetSupport(map[bool]fakebroker.Support{true: fakebroker.Unsupported, false: fakebroker.Supported}[on])
+			}},
+		}
+		for _, addr := range c.Addrs() {
+			faults = append(faults, &toggledFault{name: "down " + addr, set: func(on bool) {
+				c.net.Refuse(addr, on)
+				if on {
+					c.net.Break(addr)
 				}
-				var cl *client.Client
-				playFaults(t, r, faults, func() {
-					cl = c.newClient([]kgo.Opt{kgo.MetadataMaxAge(minute)})
-					_ = cl.Refresh(t.Context())
-				})
-				c.SetClientConfigs(dynconfig.User("ANONYMOUS"), wire.Op{Key: dynconfig.FetchMinBytes, Value: "2"})
-				if len(c.Pushes()) > 0 {
-					require.Equal(t, minute, cl.Status().Interval)
-				}
-				time.Sleep(cl.Status().Interval + recoverySlack)
+			}})
+		}
+		fleet := newTestFleet(t, r, c.Kfake(), c.opts(kgo.MetadataMaxAge(2*minute), kgo.DisableClientMetrics()), c.net.DialContext)
+		playFaults(t, r, append(faults, fleet.faults()...), fleet.startAll)
+		stored := change()
+		time.Sleep(fleet.longestInterval() + recoverySlack)
 
-				require.NoError(t, cl.Status().Err)
-				polled, _ := cl.Status().Override(dynconfig.FetchMinBytes)
-				require.Equal(t, "2", polled.Value)
-				require.NotEmpty(t, c.Pushes())
-			})
-		})
-	}
+		require.Equal(t, 2*minute, fleet.longestInterval())
+		require.NotEmpty(t, c.Pushes())
+		fleet.requireOutcome(stored, 3*minute)
+	})
 }

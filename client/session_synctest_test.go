@@ -352,3 +352,80 @@ func TestRemovingAnotherMemberDoesNotCancelTheRejoin(t *testing.T) {
 		assert.Equal(t, "applied 20000", stateOf(clients[0], sessionKey))
 	})
 }
+
+func TestFollowerWithItsOwnBalancerIsUnconfirmedUntilARebalance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		leader := c.PlainClient(append(memberOpts("g"), ownBalancer())...)
+		time.Sleep(10 * time.Second)
+		followers, generation := startMembers(c, 1, ownBalancer())
+		stateAfter := func(value string) string {
+			c.Override(sessionKey, value)
+			time.Sleep(4 * minute)
+			return sessionStateOf(followers[0])
+		}
+		time.Sleep(minute)
+		before := generation()
+		assert.Equal(t, "applied 90000 unconfirmed: 45s", stateAfter("90000"))
+		assert.Equal(t, "applied 20000 unconfirmed: 20s", stateAfter("20000"))
+		assert.Equal(t, "applied 90000 unconfirmed: 20s", stateAfter("90000"))
+		require.Equal(t, before, generation(), "the coordinator ignored the joins")
+
+		leader.ForceRebalance()
+		time.Sleep(minute)
+		assert.Equal(t, "applied 90000 1m30s", sessionStateOf(followers[0]))
+		assert.Equal(t, "applied 45000 unconfirmed: 45s", stateAfter(""))
+		leader.ForceRebalance()
+		time.Sleep(minute)
+		assert.Equal(t, "45s", sessionStateOf(followers[0]))
+	})
+}
+
+func TestMembersWithTheirOwnBalancerAreConfirmedIfTheLeaderHasTheOverride(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		clients, generation := startMembers(c, 3, ownBalancer())
+		time.Sleep(minute)
+		before := generation()
+		c.Override(sessionKey, "90000")
+		time.Sleep(4 * minute)
+		assert.Equal(t, before+1, generation())
+		for _, cl := range clients {
+			assert.Equal(t, "applied 90000 1m30s", sessionStateOf(cl))
+		}
+	})
+}
+
+// The coordinator takes a follower's join, whose response is lost. The retry carries a new timeout, which the
+// coordinator ignores because the metadata is the same.
+func TestSessionTimeoutThatArrivesBetweenTwoAttemptsOfAJoinIsEnforced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t, kfake.SeedTopics(1, outputTopic)).Setup(admin.Setup{Interval: minute})
+		broker := watchBroker(c.Cluster)
+		c.PlainClient(memberOpts("g")...) // the leader learns of a rebalance within 15 seconds
+		time.Sleep(time.Second)
+		var muted atomic.Bool
+		cl := c.Client([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), mutedDialer(c.Dial, &muted)}, client.Principal("ANONYMOUS"))
+		time.Sleep(65 * time.Second)
+		cl.ForceRebalance()
+		time.Sleep(time.Second)
+		require.Equal(t, "PreparingRebalance", c.GroupInfo("g").State)
+		c.Override(sessionKey, "90000")
+		require.NoError(t, cl.Refresh(t.Context()))
+		retries := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.JoinGroup}, Err: kerr.CoordinatorLoadInProgress, Count: -1, When: func(r kmsg.Request) bool {
+			return sessionTimeoutOf(r.(*kmsg.JoinGroupRequest)) == 90_000
+		}})
+		for _, addr := range c.ListenAddrs() {
+			c.Net.Break(addr)
+		}
+		time.Sleep(20 * time.Second)
+		retries.Remove()
+		time.Sleep(10 * time.Second)
+		assert.Equal(t, "pending 45000 waiting 45s", sessionStateOf(cl))
+
+		time.Sleep(3 * minute)
+		assert.Equal(t, "applied 90000 1m30s", sessionStateOf(cl))
+		muted.Store(true)
+		assert.InDelta(t, 90, broker.enforcedTimeouts(t, cl)[cl].Seconds(), 1)
+	})
+}

@@ -117,7 +117,7 @@ func (r *run) checkRequests(where string, a *app, st step, o outcome) {
 			require.Subset(r.t, r.allowedValues(a.config, key), sent, "%s: %s", where, key)
 		}
 		if key == dynconfig.SessionTimeout {
-			// Only an operator's change forces a rejoin, and only on brokers that read the new value.
+			// Only a change of the override forces a rejoin, and only on brokers that read the new value.
 			mustBeSent = mustBeSent || st.key == key && r.isClassicGroup() && r.version >= "3.2" && a.wantSession != 0 && a.wantSession != want
 			a.wantSession = 0
 			if valueIsKnown {
@@ -170,7 +170,7 @@ func (r *run) checkStates(where string, a *app, s client.Status, o outcome) {
 		}
 		require.Equal(r.t, formatValue(key, want), state.Value, where)
 		require.Equal(r.t, r.mustApply(a.config, key, want) && (!sent || carried == want), state.State == pushconfig.Applied, where)
-		if key != dynconfig.SessionTimeout || !r.isClassicGroup() {
+		if key != dynconfig.SessionTimeout || r.version >= "3.2" {
 			require.NotEqual(r.t, pushconfig.Pending, state.State, where)
 		}
 	}

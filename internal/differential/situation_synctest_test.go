@@ -117,7 +117,7 @@ func newSituation(seed uint64) *situation {
 // isClassicGroup reports whether the clients are configured for a classic group. With ServerSideBalancer,
 // they fall back to a classic group on old brokers, but apply no group overrides.
 func (s *situation) isClassicGroup() bool {
-	return s.kind != noGroup && s.kind != share && s.kind != serverSide
+	return s.kind != noGroup && s.kind != share && (s.kind != serverSide || s.version < "4.0")
 }
 
 func (s *situation) users() []string {

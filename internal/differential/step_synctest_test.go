@@ -47,7 +47,11 @@ func newSteps(r *rand.Rand, s *situation) []step {
 			node := r.IntN(brokers)
 			steps = append(steps, step{name: fmt.Sprint("restart broker ", node), run: func(r *run) { r.cluster().restart(node) }})
 		case n < 6 && s.mechanism != "":
-			steps = append(steps, step{name: "change the user", run: (*run).changeUser})
+			change := step{name: "change the user", run: (*run).changeUser}
+			if slices.ContainsFunc(steps, func(earlier step) bool { return earlier.key == dynconfig.SessionTimeout }) {
+				change.key = dynconfig.SessionTimeout // the other user may have another timeout
+			}
+			steps = append(steps, change)
 		case n < 8 && s.kind == noGroup:
 			steps = append(steps, step{name: "change the cluster", run: (*run).changeCluster})
 		case n == 8:

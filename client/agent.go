@@ -249,8 +249,8 @@ func (a *agent) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, conn net.
 // OnBrokerRead implements kgo.HookBrokerRead. It detects the SyncGroup response that completes a join.
 func (a *agent) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
 	if key == kmsg.SyncGroup.Int16() && err == nil && a.overrider != nil {
-		_, generation := a.cl.GroupMetadata()
-		a.overrider.Synced(generation)
+		a.overrider.Group.Synced()
+		a.wakeLoop() // a rejoin may have waited for this join
 	}
 }
 

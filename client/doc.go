@@ -22,8 +22,8 @@
 //  2. An override changes only the setting that it names, and is never more dangerous than the same
 //     value set in code. A value that kgo rejects is refused. On a healthy cluster, one change by an
 //     operator causes at most one rebalance (a new group generation). After a fault, the members that
-//     missed the change cause another, which all members that have polled by then share. kcfg causes no
-//     other rebalances, unless a client's user or cluster changes and has another session timeout. On
+//     missed the change cause another, which all members that have polled by then share. A new user or
+//     cluster with another session timeout counts as a change, and kcfg causes no other rebalances. On
 //     the RPC transport, this requires all members to use the same kgo.MetadataMaxAge. A session
 //     timeout that the coordinator rejects costs one extra JoinGroup request.
 //  3. A client with an applied override behaves like a client created with that value, even during

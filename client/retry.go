@@ -12,6 +12,7 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/internal/panics"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -61,7 +62,7 @@ func (a *agent) nextAttempt(t *task, err error, now time.Time) time.Time {
 			retry.backoffs++
 			next = earlier(next, now.Add(pause))
 		}
-		if t == &a.pollTask && a.polledAt.IsZero() {
+		if t == &a.pollTask && a.polledAt.IsZero() && isTransient(err) {
 			next = earlier(next, t.startedAt.Add(slightJitter(earlyRetryDelay)))
 		}
 	case !retry.retriedEarly:
@@ -94,6 +95,12 @@ func (a *agent) needsLongPause(t *task, err error) bool {
 // with a non-retriable error, the cluster offers no transport, or the client's user is unknown.
 func isPermanent(err error) bool {
 	return errors.Is(err, cfgerrors.ErrUnsupported) || errors.Is(err, control.ErrNoUser) || cfgerrors.Final(err)
+}
+
+// isTransient reports whether err is a failure that may end by itself, unlike a rejection or a panic.
+func isTransient(err error) bool {
+	_, panicked := errors.AsType[*panics.Error](err)
+	return err != nil && !panicked && !isPermanent(err)
 }
 
 // newRetryState starts a backoff with the client's retry settings. As in Kafka's clients, each pause is twice

@@ -113,9 +113,6 @@ func (a *agent) finishTasks(err error, tasks ...*task) {
 		a.logFailure(err)
 		queueHook(a, a.opts.hooks.Failed, errtext.Public(err))
 	}
-	if slices.Contains(tasks, &a.pollTask) && (err == nil || isPermanent(err)) {
-		a.releaseJoin() // after a transient error, a retry may still succeed within maxPollWait
-	}
 	next := a.nextAttempt(tasks[0], err, time.Now())
 	for _, t := range tasks {
 		t.lastErr = err

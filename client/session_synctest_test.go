@@ -3,7 +3,9 @@
 package client_test
 
 import (
+	"context"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -24,6 +26,7 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/testcluster"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // fakeCoordinator records the session timeout of each JoinGroup, and refuses those above maxSessionTimeout.
@@ -427,5 +430,89 @@ func TestSessionTimeoutThatArrivesBetweenTwoAttemptsOfAJoinIsEnforced(t *testing
 		assert.Equal(t, "applied 90000 1m30s", sessionStateOf(cl))
 		muted.Store(true)
 		assert.InDelta(t, 90, broker.enforcedTimeouts(t, cl)[cl].Seconds(), 1)
+	})
+}
+
+func TestSessionTimeoutThatArrivesAfterARejectedJoinCausesNoSecondRebalance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		clients, generation := startMembers(c, 1)
+		time.Sleep(minute)
+		before := generation()
+		loading := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.JoinGroup}, Err: kerr.CoordinatorLoadInProgress, Count: -1})
+		clients[0].ForceRebalance()
+		time.Sleep(time.Second)
+		c.Override(sessionKey, "90000")
+		require.NoError(t, clients[0].Refresh(t.Context()))
+		loading.Remove()
+		time.Sleep(10 * minute)
+		assert.Equal(t, "applied 90000 1m30s", sessionStateOf(clients[0]))
+		assert.Equal(t, before+1, generation())
+	})
+}
+
+// The follower has joined the new generation, so the coordinator ignores the join that follows the failure.
+func TestFollowerWithItsOwnBalancerIsUnconfirmedAfterAFailedSyncGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		leader := c.PlainClient(append(memberOpts("g"), ownBalancer())...)
+		time.Sleep(10 * time.Second)
+		followers, _ := startMembers(c, 1, ownBalancer(), kgo.RequestRetries(3))
+		time.Sleep(minute)
+		id, _ := followers[0].GroupMetadata()
+		sessionTimeout := recordLast(c, kmsg.JoinGroup, sessionTimeoutOf)
+		var failures atomic.Int32
+		c.ControlKey(kmsg.SyncGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			fail := r.(*kmsg.SyncGroupRequest).MemberID == id && sessionTimeout.Load() != 90_000
+			failures.Add(1)
+			return nil, io.ErrClosedPipe, fail
+		})
+		leader.ForceRebalance()
+		for failures.Load() < 2 {
+			time.Sleep(100 * time.Millisecond)
+		}
+		c.Override(sessionKey, "90000")
+		require.NoError(t, followers[0].Refresh(t.Context()))
+		time.Sleep(10 * minute)
+		assert.Equal(t, "applied 90000 unconfirmed: 45s", sessionStateOf(followers[0]))
+	})
+}
+
+func TestFollowerWithItsOwnBalancerIsUnconfirmedAfterARollbackOnKafka34(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t, kfake.MaxVersions(kversion.V3_4_0())).Setup(admin.Setup{Interval: minute})
+		leader := c.PlainClient(append(memberOpts("g"), ownBalancer())...)
+		time.Sleep(10 * time.Second)
+		followers, _ := startMembers(c, 1, ownBalancer())
+		time.Sleep(minute)
+		c.Override(sessionKey, "20000")
+		time.Sleep(4 * minute)
+		leader.ForceRebalance()
+		time.Sleep(minute)
+		c.Override(sessionKey, "")
+		time.Sleep(4 * minute)
+		assert.Equal(t, "applied 45000 unconfirmed: 20s", sessionStateOf(followers[0]))
+	})
+}
+
+func TestUnconfirmedStaticMemberKeepsItsStateThroughRebalances(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		var changes atomic.Int32
+		cl := c.Client(append(memberOpts("g"), ownBalancer(), kgo.InstanceID("static")), client.WithHooks(client.Hooks{
+			Changed: func(context.Context, pushconfig.Override) { changes.Add(1) },
+		}))
+		c.PlainClient(append(memberOpts("g"), ownBalancer())...)
+		time.Sleep(minute)
+		c.Override(sessionKey, "90000")
+		time.Sleep(4 * minute)
+		require.Equal(t, "applied 90000 unconfirmed: 45s", sessionStateOf(cl))
+		changes.Store(0)
+		for range 3 {
+			c.PlainClient(append(memberOpts("g"), ownBalancer())...)
+			time.Sleep(minute)
+		}
+		assert.Zero(t, changes.Load())
 	})
 }

@@ -35,20 +35,23 @@ type Group struct {
 	// isNewMember is set from a JoinGroup without a member ID until the SyncGroup that completes the join.
 	isNewMember bool
 
-	// earlierTimeouts are the timeouts of earlier joins that Kafka 3.5 or later may still enforce. Unless the
-	// group is waiting for joins, a coordinator ignores the timeout of a follower whose join has the same
-	// metadata as its previous join. That happens with the application's own balancer, and when kgo retries.
+	// earlierTimeouts are the timeouts of earlier joins that the coordinator may still enforce. Unless the group
+	// is waiting for joins, it ignores the timeout of a follower whose join has the same metadata as its previous
+	// join. That happens with the application's own balancer, and when kgo retries after a lost response.
 	earlierTimeouts []int32
 	// mayHaveMissed is set if the coordinator may have missed sentTimeout, and a rejoin would correct that.
 	mayHaveMissed bool
-	// generation is the group's generation at the last SyncGroup.
-	generation int32
+
+	// These fields describe the last JoinGroup that succeeded, and the attempts since.
+	joinedTimeout  int32
+	generation     int32
+	awaitsResponse bool
+	lostResponse   bool // an attempt with the current member ID got no response
 
 	// These fields describe the last JoinGroup.
 	configuredTimeout int32 // the session timeout that kgo wrote
 	sentTimeout       int32 // the session timeout that was sent or, after a refusal, will be sent next
 	coordinatorAge    brokerAge
-	joiningID         string // its member ID, until the SyncGroup that completes the join
 
 	// kgoHeartbeatAt is when kgo last sent a Heartbeat or SyncGroup. It is zero during a join.
 	kgoHeartbeatAt time.Time
@@ -130,22 +133,19 @@ func (g *Group) ShortestSessionTimeout() (timeout time.Duration, overridden bool
 	return time.Duration(shortest) * time.Millisecond, g.isMember && shortest != g.configuredTimeout
 }
 
-// effectiveTimeout returns the timeout of the last join. While the current or a scheduled join may still
-// settle which timeout the coordinator enforces, it returns an earlier timeout, so that the override stays
-// pending. The caller holds g.mu.
+// effectiveTimeout returns the timeout of the last join. While that join or a scheduled join may still confirm
+// the timeout, it returns an earlier timeout, so that the override stays pending. The caller holds g.mu.
 func (g *Group) effectiveTimeout() int32 {
-	if g.isSettling() && g.sentTimeout == g.nextTimeout() {
-		return cmp.Or(g.unconfirmedSince(), g.sentTimeout)
+	isSettling := g.mayHaveMissed || g.sentTimeout != g.joinedTimeout
+	if isSettling && g.sentTimeout == g.nextTimeout() {
+		return cmp.Or(g.earlierTimeout(), g.sentTimeout)
 	}
 	return g.sentTimeout
 }
 
-// isSettling reports whether a join is in progress or needed. The caller holds g.mu.
-func (g *Group) isSettling() bool { return !g.mayRejoin || g.mayHaveMissed }
-
-// unconfirmedSince returns the oldest of earlierTimeouts that differs from the timeout of the last join, or 0.
+// earlierTimeout returns the oldest of earlierTimeouts that differs from the timeout of the last join, or 0.
 // The caller holds g.mu.
-func (g *Group) unconfirmedSince() int32 {
+func (g *Group) earlierTimeout() int32 {
 	for _, earlier := range g.earlierTimeouts {
 		if earlier != g.sentTimeout {
 			return earlier
@@ -156,18 +156,10 @@ func (g *Group) unconfirmedSince() int32 {
 
 // Synced records a SyncGroup response, after which kcfg may force a rejoin. Before that response, some
 // brokers answer heartbeats with REBALANCE_IN_PROGRESS for the rebalance that the member has already joined.
-func (o *Overrides) Synced(generation int32) {
-	defer o.cfg.OnChange()
-	g := &o.Group
+func (g *Group) Synced() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.mayRejoin = true
-	// A dynamic member is part of a new generation only if the coordinator took its join. A static member
-	// stays in the group even if it misses a rebalance.
-	if generation != g.generation && !g.isStatic && !g.mayHaveMissed {
-		g.earlierTimeouts = nil
-	}
-	g.generation = generation
 }
 
 // UpdateLimits sets the fields of limits that depend on the coordinator.
@@ -179,13 +171,12 @@ func (g *Group) UpdateLimits(limits *pushconfig.Limits) {
 		limits.RefusedSessionMillis = append(limits.RefusedSessionMillis, int64(v))
 	}
 	mayKeepFirst := g.isMember && g.coordinatorAge != sinceKafka35
-	switch {
-	case mayKeepFirst:
+	limits.FirstSessionMillis = 0
+	if g.isMember {
+		limits.FirstSessionMillis = g.earlierTimeout()
+	}
+	if mayKeepFirst && (g.firstTimeout != g.sentTimeout || limits.FirstSessionMillis == 0) {
 		limits.FirstSessionMillis = g.firstTimeout
-	case g.isMember && !g.isSettling():
-		limits.FirstSessionMillis = g.unconfirmedSince()
-	default:
-		limits.FirstSessionMillis = 0
 	}
 	limits.FixedSession = mayKeepFirst && g.timeoutIsFixed()
 	limits.StaticMember = mayKeepFirst && g.isStatic
@@ -226,33 +217,49 @@ func (g *Group) startJoin() (forced bool) {
 func (g *Group) recordJoin(configured int32, memberID string, age brokerAge) int32 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	isRetry := memberID != "" && memberID == g.joiningID
 	previous := g.sentTimeout
 	g.isMember = true
-	g.joiningID = memberID
 	g.configuredTimeout = configured
 	g.coordinatorAge = age
 	g.isNewMember = g.isNewMember || memberID == ""
+	g.lostResponse = memberID != "" && (g.lostResponse || g.awaitsResponse)
+	g.awaitsResponse = true
 	g.kgoHeartbeatAt = time.Time{}
 	g.useNextTimeout()
 
-	mayBeIgnored := age == sinceKafka35 && (isRetry || g.hasOwnBalancer && !g.isNewMember)
+	mayBeIgnored := !g.timeoutIsFixed() && (g.lostResponse || g.hasOwnBalancer && !g.isNewMember)
 	switch {
 	case !mayBeIgnored:
 		g.earlierTimeouts = nil
 	case previous != g.sentTimeout && !slices.Contains(g.earlierTimeouts, previous):
 		g.earlierTimeouts = append(g.earlierTimeouts, previous)
 	}
-	switch {
-	case !isRetry || !mayBeIgnored:
-		g.mayHaveMissed = false
-		g.rejoinAt = time.Time{}
-	case previous != g.sentTimeout:
-		// The coordinator may have taken an attempt whose response was lost, and then ignores this attempt.
-		g.mayHaveMissed = true
+	// The coordinator may have taken the attempt whose response was lost, and then ignores this attempt.
+	g.mayHaveMissed = mayBeIgnored && g.lostResponse && (g.mayHaveMissed || previous != g.sentTimeout)
+	if g.mayHaveMissed {
 		g.rejoinAt = cmp.Or(g.rejoinAt, time.Now())
+	} else {
+		g.rejoinAt = time.Time{}
 	}
 	return g.sentTimeout
+}
+
+// recordResponse records the coordinator's response to the last JoinGroup.
+func (g *Group) recordResponse(succeeded bool, generation int32) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.awaitsResponse = false
+	if !succeeded {
+		return
+	}
+	// A dynamic member is part of a new generation only if the coordinator took its join. A static member
+	// stays in the group even if it misses a rebalance.
+	if generation != g.generation && !g.isStatic && !g.mayHaveMissed {
+		g.earlierTimeouts = nil
+	}
+	g.joinedTimeout = g.sentTimeout
+	g.generation = generation
+	g.lostResponse = false
 }
 
 // recordRefusal records that the coordinator refused the session timeout of the last JoinGroup, and falls
@@ -282,7 +289,6 @@ func (g *Group) recordHeartbeat() (first bool) {
 	// then was an admin request that removed another member.
 	g.isMember = g.sentTimeout != 0
 	g.isNewMember = false
-	g.joiningID = ""
 	g.kgoHeartbeatAt = time.Now()
 	g.lastHeartbeatAt = time.Now()
 	delete(g.refusedAt, g.sentTimeout)

@@ -25,7 +25,7 @@ type joinConn struct {
 	// write stores a JoinGroup in one of these fields if Read has to act on it.
 	delayed   atomic.Pointer[joinRequest] // not sent yet, because the first overrides are unknown
 	toRestart atomic.Pointer[joinRequest] // never sent; a synthetic error makes kgo restart its join
-	inFlight  atomic.Pointer[joinRequest] // sent with an override, which the coordinator may refuse
+	inFlight  atomic.Pointer[joinRequest] // sent, and the start of its response is unread
 
 	buffered []byte // response bytes, from the broker or synthetic, that kgo has yet to read
 }
@@ -35,6 +35,7 @@ type joinRequest struct {
 	request
 	frame    []byte
 	memberID string
+	isEdited bool // it carries an override, which the coordinator may refuse
 }
 
 // maxJoinDelay is how long one JoinGroup is delayed before kgo is told to retry it. kgo cannot leave the
@@ -55,7 +56,7 @@ func (j *joinConn) write(b []byte) (int, error) {
 	if req.Group != j.overrides.cfg.Group { // the application built this request itself
 		return j.conn.Write(b)
 	}
-	next := &joinRequest{r, b, req.MemberID}
+	next := &joinRequest{request: r, frame: b, memberID: req.MemberID}
 	if j.overrides.Group.startJoin() && !kgox.IsForcedJoin(&req) {
 		// kgo discards pending rejoin signals when it starts a join. If our ForceRebalance came after that,
 		// while kgo was connecting, its signal is still pending and would cause a second rebalance.
@@ -79,8 +80,9 @@ func (j *joinConn) send(r *joinRequest) (int, error) {
 	configured := int32(binary.BigEndian.Uint32(r.values))
 	if v := j.overrides.Group.recordJoin(configured, r.memberID, j.age); v != configured {
 		binary.BigEndian.PutUint32(r.values, uint32(v))
-		j.inFlight.Store(r)
+		r.isEdited = true
 	}
+	j.inFlight.Store(r)
 	j.overrides.recordSent(dynconfig.SessionTimeout, 0, "") // clears the reason; Group tracks the value
 	return j.conn.Write(r.frame)
 }
@@ -112,8 +114,8 @@ func (j *joinConn) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-// readResponseStart reads the broker's response to r up to and including the error code, and returns those
-// bytes. If the coordinator refused the session timeout, it discards the response and instead returns a
+// readResponseStart reads the broker's response to r up to and including the generation, and returns those
+// bytes. If the coordinator refused an overridden session timeout, it discards the response and instead returns a
 // synthetic response that makes kgo join again.
 func (j *joinConn) readResponseStart(r *joinRequest) ([]byte, error) {
 	codeOffset := 8 // the size and the correlation ID
@@ -123,9 +125,14 @@ func (j *joinConn) readResponseStart(r *joinRequest) ([]byte, error) {
 	if r.version >= 2 {
 		codeOffset += 4 // throttle time
 	}
-	b := make([]byte, codeOffset+2)
-	if _, err := io.ReadFull(j.conn, b); err != nil || int16(binary.BigEndian.Uint16(b[codeOffset:])) != kerr.InvalidSessionTimeout.Code {
+	b := make([]byte, codeOffset+2+4)
+	if _, err := io.ReadFull(j.conn, b); err != nil {
 		return b, err
+	}
+	code := int16(binary.BigEndian.Uint16(b[codeOffset:]))
+	j.overrides.Group.recordResponse(code == 0, int32(binary.BigEndian.Uint32(b[codeOffset+2:])))
+	if code != kerr.InvalidSessionTimeout.Code || !r.isEdited {
+		return b, nil
 	}
 	j.overrides.Group.recordRefusal()
 	j.overrides.cfg.OnChange()

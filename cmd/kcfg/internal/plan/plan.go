@@ -186,7 +186,7 @@ func (p *Plan) addRestartNote() {
 	if !p.End.IsZero() {
 		note += ", and again after the trial"
 	}
-	note += ". Regardless of the times above, these brokers may keep the session timeout with which a member first joined."
+	note += ". Regardless of the times above, the coordinator may keep a member's earlier session timeout."
 	if hasStatic {
 		note += " Keep a static member stopped until its session expires."
 	}

@@ -111,6 +111,9 @@ type Override struct {
 	Own string `json:"own"`
 	// Reason explains State, such as what a pending override is waiting for. It may be empty.
 	Reason string `json:"reason,omitempty"`
+	// Problem names an error that brokers have recently returned for the client's produce requests, and that
+	// the override can cause, such as NOT_ENOUGH_REPLICAS after acks was raised. State stays Applied.
+	Problem string `json:"problem,omitempty"`
 }
 
 // State says whether a client has applied an override.

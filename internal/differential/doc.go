@@ -14,8 +14,8 @@
 // may differ by a constant factor.
 //
 // A seed also generates a scenario: a group in which one member, the subject, has overrides. The scenario
-// runs with each fault: a rebalance, a lost coordinator, a throttle, a slow link or a denied write. It then
-// runs again with bare kgo that has the applied values in its options. Callbacks, the number of owned
+// runs with each fault: a rebalance, a lost coordinator, a throttle, a slow link, a denied write or missing
+// replicas. It then runs again with bare kgo that has the applied values in its options. Callbacks, owned
 // partitions, records, produce results and errors must match, to within one configured heartbeat interval
 // plus the 500ms that the other members take to notice. A healthy rebalance must match to within the
 // overridden interval. Some seeds use TLS, and some create a second client with different settings from the

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -61,10 +63,18 @@ var (
 		defer r.cluster().deny(kmsg.Produce, topic).Remove()
 		time.Sleep(20 * time.Second)
 	}}
+	// kgo retries this error, and kcfg reads it if acks or the codec is overridden.
+	replicasMissing = fault{name: "replicas are missing", inject: func(r *scenarioRun) {
+		defer r.cluster().Kfake().Fault(kfake.Fault{
+			Keys: []kmsg.Key{kmsg.Produce}, Topic: topic, Err: kerr.NotEnoughReplicas, Count: -1,
+			When: func(req kmsg.Request) bool { return req.(*kmsg.ProduceRequest).Acks == -1 },
+		}).Remove()
+		time.Sleep(20 * time.Second)
+	}}
 
 	faults = []fault{
 		memberJoins, memberLeaves, coordinatorHangs, coordinatorResets, coordinatorPauses,
-		shortThrottle, longThrottle, slowLink, produceDenied,
+		shortThrottle, longThrottle, slowLink, produceDenied, replicasMissing,
 	}
 )
 

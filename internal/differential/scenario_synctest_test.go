@@ -129,6 +129,7 @@ func TestAnOverrideBehavesLikeTheValueInCode(t *testing.T) {
 		{"zstd", scenario{final: values{codec: 4}, fault: produceDenied}},
 		{"smaller fetches", scenario{final: values{dynconfig.FetchMaxBytes: 20_000}, fault: slowLink}},
 		{"no acks", scenario{final: values{dynconfig.Acks: 0}, fault: produceDenied}},
+		{"raised acks", scenario{configured: values{dynconfig.Acks: 1}, final: values{dynconfig.Acks: -1, codec: 3}, fault: replicasMissing}},
 		{"clone with a shorter session", scenario{clone: values{session: 10_000}, fault: coordinatorPauses}},
 		{"clone with a longer session", scenario{final: values{session: 10_000}, clone: values{session: 120_000}, fault: coordinatorHangs}},
 		{"clone with its own codec", scenario{final: values{codec: 4}, clone: values{codec: 1}, fault: memberJoins}},

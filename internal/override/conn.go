@@ -22,6 +22,7 @@ type conn struct {
 
 	joinGroup atomic.Pointer[joinConn]  // nil before the first JoinGroup
 	noAck     atomic.Pointer[noAckConn] // created by the first Produce, if Config.AllowNoAck is set
+	responses responseReader
 
 	// unframed is set once a Write was not exactly one request. Later writes may start anywhere, even inside
 	// a record that looks like a request, so they are sent unchanged.
@@ -85,6 +86,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	if hasUnknownLayout(key, b) {
 		o.markUnreadable(c, key)
 	}
+	var synthetic []byte
 	switch key {
 	case kmsg.JoinGroup:
 		c.joinGroup.CompareAndSwap(nil, &joinConn{conn: c.Conn, overrides: o, age: brokerAge(c.age.Load())})
@@ -100,14 +102,15 @@ func (c *conn) Write(b []byte) (int, error) {
 	case kmsg.Fetch:
 		o.patchFetch(b)
 	case kmsg.Produce:
-		if !o.cfg.AllowNoAck {
-			o.patchAcks(b)
-		} else if c.noAck.Load() == nil {
+		var raisedAcks bool
+		synthetic, raisedAcks = o.patchAcks(b)
+		c.responses.expect(o.watchProduce(b, raisedAcks))
+		if o.cfg.AllowNoAck && c.noAck.Load() == nil {
 			c.noAck.Store(newNoAckConn(c.Conn, o.cfg.OnConnLost, o.cfg.OnPanic))
 		}
 	}
 	if noAck := c.noAck.Load(); noAck != nil {
-		return noAck.write(b, o)
+		return noAck.write(b, synthetic)
 	}
 	return c.Conn.Write(b)
 }
@@ -123,6 +126,12 @@ func (c *conn) stopParsing(o *Overrides, key kmsg.Key) {
 
 // Read returns response bytes, which come from the broker or were generated locally.
 func (c *conn) Read(p []byte) (int, error) {
+	n, err := c.read(p)
+	c.responses.add(p[:n])
+	return n, err
+}
+
+func (c *conn) read(p []byte) (int, error) {
 	if noAck := c.noAck.Load(); noAck != nil {
 		return noAck.Read(p)
 	}
@@ -144,6 +153,7 @@ func (c *conn) Close() error {
 	if o := c.overrides.Load(); o != nil {
 		o.forgetConn(c)
 	}
+	c.responses.close()
 	if noAck := c.noAck.Load(); noAck != nil {
 		return noAck.Close()
 	}

@@ -23,6 +23,9 @@
 // rely on that, and package kgox verifies such assumptions. If a Write is nevertheless not exactly one
 // request, the connection permanently stops parsing.
 //
+// While an override raises acks to all or changes the codec, a connection also decodes a copy of each Produce
+// response. [Overrides.Outcome] names the errors that the override can cause.
+//
 // Package dynconfig decides which values a client can use, and [Overrides.Set] receives only those values.
 // A request that this package cannot parse is sent unchanged, and [Overrides.Effective] then returns
 // [UnreadableReason]. A wrapped connection returns only the errors of the underlying connection.

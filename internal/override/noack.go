@@ -59,16 +59,12 @@ func newNoAckConn(inner net.Conn, onConnLost func(), onPanic panics.Handler) *no
 	}
 }
 
-// write applies the acks override if b is a Produce, queues the response that kgo expects, and sends b.
-func (c *noAckConn) write(b []byte, o *Overrides) (int, error) {
-	next := pendingResponse{correlationID: int32(binary.BigEndian.Uint32(b[8:]))}
-	if kmsg.Key(binary.BigEndian.Uint16(b[4:])) == kmsg.Produce {
-		next.synthetic = o.patchAcks(b)
-		if next.synthetic != nil {
-			c.sentNoAck.Store(true)
-		}
+// write queues the response that kgo expects, and sends b. synthetic is nil if the broker will respond.
+func (c *noAckConn) write(b, synthetic []byte) (int, error) {
+	if synthetic != nil {
+		c.sentNoAck.Store(true)
 	}
-	c.expect(next)
+	c.expect(pendingResponse{correlationID: int32(binary.BigEndian.Uint32(b[8:])), synthetic: synthetic})
 	n, err := c.Conn.Write(b)
 	return n, c.closeOnError(err)
 }

@@ -32,8 +32,8 @@ type Config struct {
 	UpdateFetchMaxBytes func(maxBytes, maxPartitionBytes int32)
 	// AllowNoAck is set if the client accepts an override of acks=0.
 	AllowNoAck bool
-	// OnChange is called when the result of Overrides.Effective or Group.UpdateLimits may have changed.
-	// It must not block.
+	// OnChange is called when the result of Overrides.Effective, Overrides.Outcome or Group.UpdateLimits may
+	// have changed. It must not block.
 	OnChange func()
 	// OnConnLost is called when a connection fails after it has sent records with an override of acks=0.
 	// Some records may be lost, and more will be lost until the client finds the new leader, so OnConnLost
@@ -55,6 +55,7 @@ type Overrides struct {
 
 	mu       sync.Mutex
 	lastSent map[string]sentValue // for each key, what the latest request carried
+	watches  map[string]*watch    // for acks and the codec, how brokers respond to the current value
 
 	// unreadableConns holds the open connections that sent a request that could not be parsed, with the
 	// type of that request.
@@ -66,6 +67,7 @@ func New(cfg Config) *Overrides {
 	o := &Overrides{
 		cfg:             cfg,
 		lastSent:        make(map[string]sentValue),
+		watches:         make(map[string]*watch),
 		unreadableConns: make(map[*conn]kmsg.Key),
 	}
 	o.values.Store(new(map[string]int32))
@@ -86,6 +88,10 @@ func (o *Overrides) Set(values map[string]int32) {
 	maps.DeleteFunc(o.lastSent, func(key string, _ sentValue) bool {
 		_, ok := values[key]
 		return !ok
+	})
+	maps.DeleteFunc(o.watches, func(key string, w *watch) bool {
+		value, ok := values[key]
+		return !ok || value != w.value
 	})
 	o.mu.Unlock()
 }

@@ -102,13 +102,16 @@ func (o *Overrides) patchFetch(b []byte) {
 	}
 }
 
+// acksAll is acks=all in a request.
+const acksAll = -1
+
 // patchAcks writes the acks override into a Produce request. If that changes acks to 0, the broker will not
 // respond although kgo expects a response, so patchAcks returns a synthetic response. Otherwise it returns
-// nil.
-func (o *Overrides) patchAcks(b []byte) (response []byte) {
+// nil. raised is set if acks was changed to all.
+func (o *Overrides) patchAcks(b []byte) (response []byte, raised bool) {
 	v, overridden := o.value(dynconfig.Acks)
 	if !overridden {
-		return nil
+		return nil, false
 	}
 	r, ok := parseRequest(b)
 	req := kmsg.ProduceRequest{Version: r.version}
@@ -121,10 +124,11 @@ func (o *Overrides) patchAcks(b []byte) (response []byte) {
 		binary.BigEndian.PutUint16(r.values, uint16(v))
 		o.recordSent(dynconfig.Acks, v, "")
 		if v == 0 && req.Acks != 0 {
-			return r.encodeResponse(syntheticProduceResponse(&req))
+			return r.encodeResponse(syntheticProduceResponse(&req)), false
 		}
+		return nil, v == acksAll && req.Acks != acksAll
 	}
-	return nil
+	return nil, false
 }
 
 // isNonIdempotent reports whether req is known to come from a producer that is neither idempotent nor

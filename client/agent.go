@@ -194,6 +194,7 @@ func (a *agent) step() time.Duration {
 	nextUpdate := now.Add(panicPause)
 	a.onPanic.Run("applying overrides", func() { nextUpdate, rejoinAt = a.updateEffectiveValues(now) })
 	a.scheduleReportIfSettled(now)
+	recheckAt := a.scheduleProblemReport(now)
 	a.callHooks()
 	if !a.callingHooks.Load() { // a hook that blocks delays the next sync
 		if due := a.claimDueTasks(now); len(due) > 0 {
@@ -202,7 +203,7 @@ func (a *agent) step() time.Duration {
 		}
 	}
 	wait := a.interval()
-	for _, deadline := range []time.Time{a.pollTask.nextRun, a.reportTask.nextRun, nextUpdate, rejoinAt} {
+	for _, deadline := range []time.Time{a.pollTask.nextRun, a.reportTask.nextRun, nextUpdate, rejoinAt, recheckAt} {
 		if deadline.After(now) {
 			wait = min(wait, deadline.Sub(now))
 		}

@@ -77,7 +77,7 @@ func (a *agent) applicationName() string {
 func (a *agent) buildReport(r pushconfig.Report, cluster string) *pushconfig.Report {
 	r.Configs = slices.Clone(r.Configs)
 	r.Accepts = slices.Clone(r.Accepts)
-	r.Overrides = a.currentStatus().Overrides
+	a.withLock(func() { r.Overrides = a.statesToReport() })
 	r.Cluster = cluster
 	r.User, r.Withheld.User = filterName(a.control.User(), sensitive.CheckIdentity)
 	if a.overrider != nil {

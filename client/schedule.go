@@ -32,6 +32,7 @@ type schedule struct {
 	reportedPollProblem string                // in the last report
 	reportedUsage       usage                 // in the last report
 	reportedStates      []pushconfig.Override // the override states in the last report
+	nextProblemReport   time.Time             // see problemReportInterval
 }
 
 // task is one of the two halves of a sync: the poll or the report. Each task fails and is retried
@@ -65,7 +66,7 @@ func (a *agent) scheduleReportIfSettled(now time.Time) {
 	status := a.status.Load()
 	hasSettled := func(reported pushconfig.Override) bool {
 		current, _ := status.Override(reported.Key)
-		return reported.State == pushconfig.Pending && current.State != pushconfig.Pending
+		return reported.State == pushconfig.Pending && current.State != pushconfig.Pending && !a.stillAwaitsResponse(reported)
 	}
 	pollRecovered := a.reportedPollProblem != "" && a.pollErr() == nil
 	hasNewUsage := a.reportTask.hasSucceeded && a.isOutdated(a.reportedUsage)

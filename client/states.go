@@ -19,6 +19,9 @@ func (a *agent) overrideStates(decision dynconfig.Decision) []pushconfig.Overrid
 	states := decision.States
 	for i, s := range states {
 		states[i] = a.effectiveState(s, decision.Values)
+		if states[i].InForce != s.Own {
+			states[i].Problem = a.overrider.Outcome(s.Key).Problem
+		}
 	}
 	// After a session timeout override is removed, the coordinator may keep using its value. Show the key for
 	// as long as there is something to explain.
@@ -88,9 +91,12 @@ func (a *agent) publishStates(states []pushconfig.Override) {
 		before = s.Overrides
 		s.Overrides = states
 	})
+	a.logProblems(before, states)
 	var changed []pushconfig.Override
 	for _, o := range states {
-		if !slices.Contains(before, o) {
+		previous := findState(before, o.Key)
+		previous.Problem = o.Problem // a problem is not a change of the override
+		if previous != o {
 			changed = append(changed, o)
 		}
 	}

@@ -184,6 +184,9 @@ func ParseReport(b []byte) (*Report, error) {
 	}
 	r.normalizeWithheld()
 	r.PollProblem = truncate(r.PollProblem, maxPollProblemBytes)
+	for i, o := range r.Overrides {
+		r.Overrides[i].Problem = truncate(o.Problem, maxReasonBytes)
+	}
 	r.ApplicationName = filterApplicationName(r.ApplicationName)
 	r.MainClass = filterApplicationName(r.MainClass)
 	return r, nil

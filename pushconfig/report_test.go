@@ -193,3 +193,9 @@ func TestParseReportConvertsTheStartTimeToUTC(t *testing.T) {
 		assert.Equal(t, want, string(got))
 	}
 }
+
+func TestParseReportTruncatesTheProblemOfAnOverride(t *testing.T) {
+	r, err := ParseReport([]byte(`{"version":1,"overrides":[{"problem":"` + strings.Repeat("X", 5000) + `"}]}`))
+	require.NoError(t, err)
+	assert.Len(t, r.Overrides[0].Problem, 128)
+}

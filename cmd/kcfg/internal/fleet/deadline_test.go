@@ -114,6 +114,13 @@ func TestIdleExcludesAClientWhoseCoordinatorMayKeepTheOldTimeout(t *testing.T) {
 	}
 }
 
+func TestIdleExcludesAProducerThatWaitsForTheBrokers(t *testing.T) {
+	s := pendingSituation("acks", "all")
+	require.Equal(t, Idle, s.stateAt(t, "acks", time.Hour).State)
+	s.report.Overrides[0].InForce = "all"
+	assert.Equal(t, pushconfig.Pending, s.stateAt(t, "acks", time.Hour).State)
+}
+
 func TestRefusalReplacesThePredictionOnceTheClientHasPolled(t *testing.T) {
 	s := pendingSituation("acks", "all")
 	s.report.Overrides[0].State = pushconfig.Refused

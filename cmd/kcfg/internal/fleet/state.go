@@ -176,6 +176,8 @@ func CannotPollReason(r *pushconfig.Report) string {
 func (s *Scope) isIdle(k *KeyState, r *admin.ClientReport) bool {
 	wait := requestGrace
 	switch {
+	case dynconfig.CarriedBy(k.Key, kmsg.Produce) && k.InForce == k.Value && k.InForce != k.Own:
+		return false // the client has sent the value, and waits for the brokers to accept it
 	case isGroupKey(k.Key):
 		if r.Member != "" || r.Withheld.ClientID != "" || k.InForce != k.Own {
 			return false // the old value stays effective at the coordinator

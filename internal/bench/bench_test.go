@@ -31,7 +31,7 @@ var clientVariants = []struct {
 	{"bare kgo again", newBareClient, "app"},
 	{"Reporter", newReportingClient, "app"},
 	{"client.New", newKcfgClient, "app"},
-	{"client.New, acks=1", newKcfgClient, "overridden"},
+	{"client.New, acks=all", newKcfgClient, "overridden"},
 }
 
 // BenchmarkClient prints how long each job takes with bare kgo. For the other variants, it prints the ratio
@@ -42,8 +42,9 @@ func BenchmarkClient(b *testing.B) {
 		fakebroker.KfakeOpts(kfake.BlackholeProduce(), kfake.SyntheticFetch(kfake.SyntheticBatch{})))
 	require.NoError(b, err)
 	defer blackhole.Close()
+	// Raising acks is the override that costs most, because the client also reads the responses.
 	_, err = newAdmin(b, kgo.SeedBrokers(blackhole.Addrs()...)).AlterOverrides(b.Context(), admin.Change{}, admin.Alteration{
-		Entity: dynconfig.User("ANONYMOUS").Client("overridden"), Set: map[string]string{dynconfig.Acks: "1"},
+		Entity: dynconfig.User("ANONYMOUS").Client("overridden"), Set: map[string]string{dynconfig.Acks: "all"},
 	})
 	require.NoError(b, err)
 	kafka, _ := newCluster(b, admin.Setup{}, new(net.Dialer).DialContext)
@@ -68,7 +69,7 @@ func BenchmarkClient(b *testing.B) {
 					i = (i + round) % job.variants // each variant is first in turn
 					seconds[i] = job.run(b, clientVariants[i].newClient, []kgo.Opt{
 						kgo.SeedBrokers(job.seeds...), kgo.ClientID(clientVariants[i].clientID), kgo.DefaultProduceTopic(topic),
-						kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0),
+						kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0),
 					}).Seconds()
 				}
 				bareMillis = append(bareMillis, 1000*seconds[0])
@@ -84,7 +85,7 @@ func BenchmarkClient(b *testing.B) {
 		})
 	}
 	if acks := blackhole.Acks(fakebroker.AnyNode); len(acks) > 0 {
-		assert.Positive(b, acks[1], "the override is in the requests")
+		assert.Positive(b, acks[-1], "the override is in the requests")
 	}
 }
 

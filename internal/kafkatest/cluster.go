@@ -1,6 +1,7 @@
 package kafkatest
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -13,21 +14,32 @@ import (
 // Cluster is a running Kafka cluster. Its methods are safe for concurrent use, except that Kill and Restart
 // must not be called concurrently for the same node.
 type Cluster struct {
-	version   string
-	dir       string
-	trusted   *x509.CertPool
-	nodes     []*node
-	zooKeeper *node // nil for KRaft
-	jvm       jvm
-	reaper    *reaper
-	closeOnce sync.Once
+	version    string
+	dir        string
+	trusted    *x509.CertPool
+	nodes      []*node
+	zooKeeper  *node // nil for KRaft
+	controller *node // nil without Options.SeparateController
+	jvm        jvm
+	reaper     *reaper
+	closeOnce  sync.Once
 }
 
-// eachNode calls f for all nodes concurrently and joins the errors.
-func (c *Cluster) eachNode(f func(*node) error) error {
-	errs := make([]error, len(c.nodes))
+// allNodes returns the brokers, and ZooKeeper or the separate controller.
+func (c *Cluster) allNodes() []*node {
+	if other := cmp.Or(c.zooKeeper, c.controller); other != nil {
+		return append([]*node{other}, c.nodes...)
+	}
+	return c.nodes
+}
+
+// eachNode calls f for all brokers concurrently and joins the errors.
+func (c *Cluster) eachNode(f func(*node) error) error { return concurrently(c.nodes, f) }
+
+func concurrently(nodes []*node, f func(*node) error) error {
+	errs := make([]error, len(nodes))
 	var wg sync.WaitGroup
-	for i, n := range c.nodes {
+	for i, n := range nodes {
 		wg.Go(func() { errs[i] = f(n) })
 	}
 	wg.Wait()
@@ -38,11 +50,8 @@ func (c *Cluster) eachNode(f func(*node) error) error {
 func (c *Cluster) Close() (err error) {
 	c.closeOnce.Do(func() {
 		c.reaper.close()
-		for _, n := range c.nodes {
+		for _, n := range c.allNodes() {
 			<-n.exited()
-		}
-		if c.zooKeeper != nil {
-			<-c.zooKeeper.exited()
 		}
 		err = os.RemoveAll(c.dir) // nodes may have written files while the reaper removed the directory
 	})
@@ -84,6 +93,16 @@ func (c *Cluster) Kill(id int) error {
 	err := n.process.Load().cmd.Process.Kill()
 	<-n.exited()
 	return err
+}
+
+// Pause freezes a running node until Resume. Its connections stay open, so it falls behind without failing.
+func (c *Cluster) Pause(id int) error { return c.signal(id, pauseSignal) }
+
+// Resume continues a paused node.
+func (c *Cluster) Resume(id int) error { return c.signal(id, resumeSignal) }
+
+func (c *Cluster) signal(id int, s os.Signal) error {
+	return c.nodes[id-1].process.Load().cmd.Process.Signal(s)
 }
 
 // Restart starts a killed node again with the same data and ports, and waits until it has rejoined the

@@ -79,6 +79,9 @@ func (c *Cluster) properties(n *node, extra map[string]string) map[string]string
 	if c.zooKeeper != nil {
 		c.replaceKRaft(props)
 	}
+	if c.controller != nil {
+		c.separateRoles(n, props)
+	}
 	maps.Copy(props, extra)
 	return props
 }

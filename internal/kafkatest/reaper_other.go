@@ -4,10 +4,13 @@ package kafkatest
 
 import (
 	"errors"
+	"os"
 	"os/exec"
 )
 
 var errSystem = errors.New("kafkatest: needs Linux or macOS")
+
+var pauseSignal, resumeSignal os.Signal
 
 type reaper struct{}
 

@@ -12,6 +12,8 @@ import (
 	"syscall"
 )
 
+const pauseSignal, resumeSignal = syscall.SIGSTOP, syscall.SIGCONT
+
 // watcherScript waits for EOF on its input, then kills process group $1 and removes directory $2. It retries
 // the removal, because the killed processes may still write there for a moment.
 const watcherScript = `trap '' HUP INT TERM

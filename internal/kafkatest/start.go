@@ -18,6 +18,9 @@ type Options struct {
 	Version string
 	// Nodes is the number of brokers. The default is 3.
 	Nodes int
+	// SeparateController runs the controller in its own process, so that the cluster keeps working while most
+	// brokers are down. It has no effect with ZooKeeper, which is always separate.
+	SeparateController bool
 	// Config adds to or overrides the server.properties of all nodes.
 	Config map[string]string
 }
@@ -80,14 +83,14 @@ func startOnce(ctx context.Context, j jvm, opts Options) (_ *Cluster, err error)
 			err = errors.Join(err, c.Close())
 		}
 	}()
-	if err := c.configureNodes(cmp.Or(opts.Nodes, 3), opts.Config); err != nil {
+	if err := c.configureNodes(opts); err != nil {
 		return nil, err
 	}
 	if c.zooKeeper != nil {
 		return c, c.startWithZooKeeper(ctx)
 	}
 	id := rand.Text()[:22] // the length of a Kafka cluster ID, which is 16 bytes in base64
-	err = c.eachNode(func(n *node) error {
+	err = concurrently(c.allNodes(), func(n *node) error {
 		if err := n.format(ctx, j, rp, id); err != nil {
 			return err
 		}
@@ -100,7 +103,8 @@ func startOnce(ctx context.Context, j jvm, opts Options) (_ *Cluster, err error)
 }
 
 // configureNodes creates the nodes, chooses their ports and writes their configuration files.
-func (c *Cluster) configureNodes(nodeCount int, extra map[string]string) error {
+func (c *Cluster) configureNodes(opts Options) error {
+	nodeCount := cmp.Or(opts.Nodes, 3)
 	keystore, trusted, err := newCertificate()
 	if err != nil {
 		return err
@@ -110,7 +114,7 @@ func (c *Cluster) configureNodes(nodeCount int, extra map[string]string) error {
 		return fmt.Errorf("kafkatest: %w", err)
 	}
 	const portsPerNode = 4
-	free, err := freePorts(nodeCount*portsPerNode + 1) // the last port is for ZooKeeper
+	free, err := freePorts(nodeCount*portsPerNode + 1) // the last port is for ZooKeeper or the controller
 	if err != nil {
 		return err
 	}
@@ -123,12 +127,16 @@ func (c *Cluster) configureNodes(nodeCount int, extra map[string]string) error {
 			ports: ports{plain: p[0], sasl: p[1], ssl: p[2], controller: p[3]},
 		})
 	}
-	if usesZooKeeper(c.version) {
-		if err := c.configureZooKeeper(free[len(free)-1]); err != nil {
-			return err
-		}
+	switch {
+	case usesZooKeeper(c.version):
+		err = c.configureZooKeeper(free[len(free)-1])
+	case opts.SeparateController:
+		err = c.configureController(free[len(free)-1], opts.Config)
 	}
-	return c.eachNode(func(n *node) error { return n.writeConfig(c.properties(n, extra)) })
+	if err != nil {
+		return err
+	}
+	return c.eachNode(func(n *node) error { return n.writeConfig(c.properties(n, opts.Config)) })
 }
 
 func (c *Cluster) keystore() string { return filepath.Join(c.dir, "keystore.pem") }

@@ -42,7 +42,7 @@ soak: ## run the differential tests for SEEDTIME=1h, then the soak tests (some n
 
 # REQUIRE_KAFKA=1 enables the tests that need Kafka. They fail if Kafka does not start.
 KAFKA_TEST := REQUIRE_KAFKA=1 go test -race -tags synctests -p 1 -parallel 8 -count=1 -timeout 12m \
-	./internal/kafkatest ./internal/integration ./cmd/kcfg/internal/{e2e,clientfile,connect}
+	./internal/kafkatest ./internal/integration ./cmd/kcfg/internal/{e2e,outage,clientfile,connect}
 
 kafka-test: ## run the tests that need real Kafka (needs Java 17; Maven downloads 45 MB once)
 	$(KAFKA_TEST)

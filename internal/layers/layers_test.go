@@ -25,7 +25,7 @@ var purePackages = []string{commandPrefix + "fleet", commandPrefix + "plan"}
 // layers lists the packages from the top down. A package may import only the packages after it.
 var layers = []string{
 	"docs", "examples", "cmd/kcfg",
-	commandPrefix + "e2e", commandPrefix + "released", commandPrefix + "cli", commandPrefix + "serve", commandPrefix + "demo", commandPrefix + "plan",
+	commandPrefix + "e2e", commandPrefix + "outage", commandPrefix + "released", commandPrefix + "cli", commandPrefix + "serve", commandPrefix + "demo", commandPrefix + "plan",
 	commandPrefix + "snapshot", commandPrefix + "groups", commandPrefix + "fleet", commandPrefix + "clientfile", commandPrefix + "overridefile",
 	commandPrefix + "connect", commandPrefix + "rules", commandPrefix + "output", commandPrefix + "textfile",
 	"kcfgtest", "internal/bench", "internal/differential", "internal/integration", "internal/kafkatest", "internal/testcluster",

@@ -168,7 +168,7 @@ func TestAnErrorThatTheFirstRetryCuresIsNeverReported(t *testing.T) {
 			p.produceFor(time.Second)
 			require.NoError(t, p.Refresh(t.Context()))
 		}
-		require.EqualValues(t, 1, fault.Hits())
+		require.Equal(t, 1, fault.Hits())
 		assert.Equal(t, []string{"applied"}, slices.Compact(p.takeReports()))
 		assert.Zero(t, p.warnings())
 		require.NoError(t, p.Flush(t.Context()))

@@ -111,9 +111,8 @@ func (p *producer) sendRegularly() (stop func()) {
 	ctx, cancel := context.WithCancel(p.t.Context())
 	var sending sync.WaitGroup
 	sending.Go(func() {
-		for ctx.Err() == nil {
+		for tick := time.Tick(100 * time.Millisecond); ctx.Err() == nil; <-tick {
 			p.send(1)
-			time.Sleep(100 * time.Millisecond)
 		}
 	})
 	stop = func() {

@@ -18,7 +18,7 @@ type Rollout struct {
 	Clients   int
 	InTrial   int // clients that the running trial selects
 	States    map[pushconfig.State]int
-	// Reasons counts the clients that have not applied the override, by "state: reason".
+	// Reasons counts the clients that are not in the state applied, by "state: reason".
 	Reasons map[string]int
 	// Unconfirmed counts the clients that have applied a session timeout which their coordinator may ignore.
 	Unconfirmed int
@@ -28,6 +28,8 @@ type Rollout struct {
 	LastPoll time.Time
 	// PollProblem is the reason of the first client that is pending because it cannot poll.
 	PollProblem string
+	// Problem is the error that brokers return to the first failing client. See NextStep.
+	Problem string
 
 	// RefusedBy is the first client that refuses the override, and Refusal is that client's state for the
 	// key.
@@ -149,6 +151,9 @@ func (r *Rollout) add(c *Client, k *KeyState) {
 	r.Reasons[reason]++
 	if c.PollProblem != "" && k.Reason == CannotPollReason(&c.Report) {
 		r.PollProblem = cmp.Or(r.PollProblem, k.Reason)
+	}
+	if k.State == Failing {
+		r.Problem = cmp.Or(r.Problem, k.Problem)
 	}
 	if k.State == pushconfig.Refused && r.RefusedBy == nil {
 		r.RefusedBy = c

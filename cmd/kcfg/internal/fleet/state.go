@@ -2,10 +2,12 @@ package fleet
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strconv"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
@@ -16,6 +18,8 @@ import (
 
 // States that are derived here. Clients never report them.
 const (
+	// Failing means that the client applied the value, and that brokers return an error which the value can cause.
+	Failing pushconfig.State = "failing"
 	// Idle means that the client accepted the value and has sent no request that could carry it.
 	Idle pushconfig.State = "idle"
 	// Silent is how a rollout counts a client whose report is overdue.
@@ -23,7 +27,7 @@ const (
 )
 
 // States lists all states, starting with those that need an operator's attention.
-var States = []pushconfig.State{pushconfig.Refused, pushconfig.Pending, pushconfig.NotApplicable, pushconfig.Applied, Idle, Silent}
+var States = []pushconfig.State{Failing, pushconfig.Refused, pushconfig.Pending, pushconfig.NotApplicable, pushconfig.Applied, Idle, Silent}
 
 const (
 	notPolledReason = "the client has not polled for overrides since the change"
@@ -83,6 +87,9 @@ func (s *Scope) keyStates(r *admin.ClientReport) []KeyState {
 		}
 		states = append(states, k)
 	}
+	for i := range states {
+		states[i].markIfFailing()
+	}
 	slices.SortStableFunc(states, func(a, b KeyState) int { return cmp.Compare(a.Key, b.Key) })
 	return states
 }
@@ -137,6 +144,7 @@ func (s *Scope) reconcile(k *KeyState, r *admin.ClientReport) {
 	k.State = reported.State
 	k.Reason = reported.Reason
 	k.Own = reported.Own
+	k.Problem = reported.Problem
 	switch {
 	case k.State == pushconfig.Pending && s.isIdle(k, r):
 		k.markIdle()
@@ -148,6 +156,31 @@ func (s *Scope) reconcile(k *KeyState, r *admin.ClientReport) {
 	default:
 		k.Desired = k.InForce // the client's own decision replaces the prediction
 	}
+}
+
+// errorName matches the name of a Kafka error. Problem is self-reported, so other text is never shown.
+var errorName = regexp.MustCompile(`^[A-Z][A-Z0-9_]{0,63}$`)
+
+func (k *KeyState) markIfFailing() {
+	if k.Problem == "" && k.State != Failing {
+		return
+	}
+	if !errorName.MatchString(k.Problem) {
+		k.Problem = "an unknown error"
+	}
+	if k.State == pushconfig.Applied || k.State == Failing {
+		k.State = Failing
+		k.Reason = "brokers answer produce requests with " + k.Problem
+	}
+}
+
+// NextStep tells the operator what to do about the Problem of a failing override.
+func NextStep(problem string) string {
+	switch problem {
+	case kerr.NotEnoughReplicas.Message, kerr.NotEnoughReplicasAfterAppend.Message, kerr.RequestTimedOut.Message:
+		return `check the in-sync replicas of the application's topics, and follow "Replicas are missing" in docs/recovery.md#replicas-are-missing`
+	}
+	return `roll the override back with "kcfg undo", or remove it with "kcfg alter --delete"`
 }
 
 func (k *KeyState) markIdle() {
@@ -242,8 +275,8 @@ func isGroupKey(key string) bool {
 	return key == dynconfig.SessionTimeout || key == dynconfig.HeartbeatInterval
 }
 
-// isReportable reports whether a state is valid in a report. Clients never send Idle, but a report that was
-// read from a snapshot can contain it.
+// isReportable reports whether a state is valid in a report. Clients never send Idle or Failing, but a report
+// that was read from a snapshot can contain them.
 func isReportable(state pushconfig.State) bool {
 	return state != Silent && slices.Contains(States, state)
 }

@@ -34,6 +34,15 @@ groups:
           summary: '{{ $value }} clients have not applied the change to {{ $labels.key }} for {{ $labels.user }} {{ $labels.client_id }}'
           description: The override is pending or was refused. See the Overrides page of the kcfg web UI for details.
 
+      - alert: KcfgOverrideFailing
+        # The delay covers a single error, which a client can take two minutes to withdraw.
+        expr: sum by (user, client_id, key) (kcfg_overrides{state="failing"}) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The override of {{ $labels.key }} for {{ $labels.user }} {{ $labels.client_id }} is failing on {{ $value }} clients'
+          description: Brokers answer their produce requests with errors. Run kcfg status for the error and the next step.
+
       - alert: KcfgOverridesTopicLost
         # The delay covers the moment in which kcfg setup has created the topic but not its header.
         expr: max by (job, topics_prefix) (kcfg_overrides_topic_lost) > 0

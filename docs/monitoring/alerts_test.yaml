@@ -86,3 +86,20 @@ tests:
               summary: The topic shop._kcfg_dynamic_configs was deleted, emptied or recreated
               description: Clients lose their overrides when they restart. Run kcfg restore FILE with your last export.
       - {alertname: KcfgOverridesTopicLost, eval_time: 15m}
+
+  - name: one override keeps failing, and another recovers
+    interval: 5m
+    input_series:
+      - {series: 'kcfg_overrides{user="svc", client_id="orders", key="acks", state="failing"}', values: 0 2 2 0}
+      - {series: 'kcfg_overrides{user="svc", client_id="billing", key="acks", state="failing"}', values: 0 1 0 0}
+      - {series: 'kcfg_overrides{user="svc", client_id="billing", key="acks", state="applied"}', values: 1x3}
+    alert_rule_test:
+      - {alertname: KcfgOverrideFailing, eval_time: 5m}
+      - alertname: KcfgOverrideFailing
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: critical, user: svc, client_id: orders, key: acks}
+            exp_annotations:
+              summary: The override of acks for svc orders is failing on 2 clients
+              description: Brokers answer their produce requests with errors. Run kcfg status for the error and the next step.
+      - {alertname: KcfgOverrideFailing, eval_time: 15m}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -39,6 +41,25 @@ func TestMetricLabelsComeFromRulesAndOverrides(t *testing.T) {
 	}
 	assert.NotContains(t, got, "host-")
 	assert.NotContains(t, got, "img", "a client's name becomes a label only if the client violates an error rule")
+}
+
+func TestMetricsAndTheAPICountAFailingClientUntilItRecovers(t *testing.T) {
+	reader := &clusterReader{rules: builtInRules(t), teams: []*team{{}}}
+	stored := admin.Overrides{Header: dynconfig.Header{Version: 1}, All: []dynconfig.Override{newOverride(dynconfig.User("svc"), "acks", "all")}}
+	r := newReport("1", "billing", pushconfig.Producer, map[string]string{"acks": "1", "enable.idempotence": "false"})
+	for failing, problem := range slices.Backward([]string{"", "NOT_ENOUGH_REPLICAS"}) {
+		r.Overrides = []pushconfig.Override{{Key: "acks", Entity: "user", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1", Problem: problem}}
+		r.At = r.At.Add(time.Second)
+		reader.teams[0].update(admin.Reports{Clients: []admin.ClientReport{r}}, stored, nil, reader.rules, time.Now())
+		reader.rebuildModel(t.Context())
+		body := func(path string) string { return get(t, newHandler(reader), path).Body.String() }
+
+		const series = `kcfg_overrides{client_id="",key="acks",state=%q,user="svc"} %d`
+		assert.Contains(t, body("/metrics"), fmt.Sprintf(series, "failing", failing))
+		assert.Contains(t, body("/metrics"), fmt.Sprintf(series, "applied", 1-failing))
+		assert.Regexp(t, fmt.Sprintf(`"failing": ?%d`, failing), body("/api/overrides"))
+		assert.Equal(t, problem != "", strings.Contains(body("/api/clients"), "NOT_ENOUGH_REPLICAS"))
+	}
 }
 
 func TestClientMetricsAreOmittedBeforeTheFirstRead(t *testing.T) {
@@ -81,7 +102,7 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 		exprs = append(exprs, p.Targets[0].Expr)
 	}
 	exprs = append(exprs, dashboard.Annotations.List[0].Expr)
-	require.Len(t, exprs, 12)
+	require.Len(t, exprs, 13)
 
 	lines := strings.Split(get(t, newHandler(newSmallReader(t)), "/metrics").Body.String(), "\n")
 	for _, expr := range exprs {

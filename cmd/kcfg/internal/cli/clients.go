@@ -49,6 +49,9 @@ func clientsTable(t *output.Table, directory fleet.Directory, all []*fleet.Clien
 			if fleet.IsUnconfirmed(o) {
 				text += " (unconfirmed)"
 			}
+			if o.Problem != "" {
+				text += " (" + o.Problem + ")"
+			}
 			overrides = append(overrides, text)
 		}
 		t.Row(directory[c].Name, reportedCell(&c.ClientID, c.Withheld.ClientID), reportedCell(c.User, c.Withheld.User), reportedCell(c.Group, c.Withheld.Group),

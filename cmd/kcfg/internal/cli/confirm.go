@@ -39,7 +39,8 @@ func (a *app) confirmCommand() *cobra.Command {
 		Long: `Make running trials permanent, and extend each trial to all clients of its user or client ID. The
 plan shows who started each trial.
 
-The command fails if the trials have expired, or if --user or --client-id selects no running trial.`,
+The command fails if the trials have expired, or if --user or --client-id selects no running trial.
+The plan warns if a trial is failing or no live client runs it, and --strict then refuses it.`,
 		Example: `  kcfg alter --client-id orders-fulfillment --set fetch.min.bytes=2000 --for 1h --yes --strict
   kcfg confirm --client-id orders-fulfillment --dry-run
   kcfg confirm --yes --strict --reason "no member was lost for an hour"`,

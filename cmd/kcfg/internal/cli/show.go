@@ -88,6 +88,11 @@ func showClient(t *output.Table, application string, c *fleet.Client) {
 			o := &c.Keys[i]
 			t.Row(o.Key, o.Value, o.InForce, o.Desired, o.Own, o.State, output.Long(o.Reason))
 		}
+		for _, o := range c.Overrides {
+			if o.State == fleet.Failing {
+				t.Line("The override of %s is failing: %s.", output.Quote(o.Key), fleet.NextStep(o.Problem))
+			}
+		}
 		t.Line("")
 	}
 }

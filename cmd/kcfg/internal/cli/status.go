@@ -22,10 +22,11 @@ const statusHelp = `Show the rollout of each override: how many clients applied 
 when the last client is due to poll. A removed override is listed until no client uses it.
 
 An idle client has accepted the value but has not yet sent a request that uses it. Idle clients do
-not count as pending.
+not count as pending. A failing client has applied the value, but brokers answer its produce
+requests with an error that the value can cause.
 
-Exit status: 4 if an override is pending, otherwise 2 if an override was refused or --watch has no
-client to watch.`
+Exit status: 2 if an override is failing, otherwise 4 if an override is pending, otherwise 2 if an
+override was refused or --watch has no client to watch.`
 
 func (a *app) statusCommand() *cobra.Command {
 	var filter entityFilter
@@ -65,7 +66,7 @@ func (a *app) statusCommand() *cobra.Command {
 		},
 	}
 	filter.addFlags(cmd.Flags())
-	cmd.Flags().BoolVar(&watch, "watch", false, "wait until no client has an override pending")
+	cmd.Flags().BoolVar(&watch, "watch", false, "wait until no client has an override pending, or a client is failing")
 	return cmd
 }
 
@@ -76,7 +77,7 @@ type rolloutView struct {
 	Value   *string      `json:"value"` // null if the override is removed or suspended
 	Clients int          `json:"clients"`
 	Applied int          `json:"applied"`
-	// Others counts the clients that have not applied the override, by state and reason.
+	// Others counts the clients in the other states, by state and reason.
 	Others map[string]int `json:"others"`
 	// LastPoll is the time by which every client that has not seen the override yet is due to poll.
 	LastPoll time.Time `json:"lastLook,omitzero"`
@@ -86,6 +87,8 @@ type rolloutView struct {
 	InTrial   int                      `json:"trialClients,omitempty"`
 	// Unconfirmed counts those of the Applied clients whose coordinator may ignore the session timeout.
 	Unconfirmed int `json:"unconfirmedClients,omitempty"`
+	// Problem is the error that brokers return to the first failing client.
+	Problem string `json:"problem,omitempty"`
 }
 
 // matchesClient reports whether the filter matches the client's user and client ID, or the entity of an
@@ -126,6 +129,7 @@ func rolloutViews(rollouts []*fleet.Rollout) []rolloutView {
 			InTrial:   r.InTrial,
 
 			Unconfirmed: r.Unconfirmed,
+			Problem:     r.Problem,
 		}
 		if !r.Suspended {
 			view.Value = output.Setting(r.Setting)
@@ -166,8 +170,8 @@ const (
 )
 
 // watchRollouts reads the cluster and prints the progress of the selected rollouts. With untilDone, it
-// repeats until no client is pending or the time is up. The time limit is --timeout if that flag was given,
-// and otherwise watchTimeout.
+// repeats until no client is pending, a client is failing or the time is up. The time limit is --timeout if
+// that flag was given, and otherwise watchTimeout.
 func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, selectRollouts rolloutSelector) ([]rolloutView, error) {
 	var follower *admin.Follower
 	if untilDone {
@@ -186,6 +190,7 @@ func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, sele
 			return views, err
 		}
 		pending := slices.ContainsFunc(views, func(v rolloutView) bool { return v.States[pushconfig.Pending] > 0 })
+		failing := slices.IndexFunc(views, func(v rolloutView) bool { return v.States[fleet.Failing] > 0 })
 		maxWait := state.watchTimeout()
 		if a.timeout.given {
 			maxWait = a.timeout.duration
@@ -193,6 +198,9 @@ func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, sele
 		switch {
 		case state.reportsErr != nil:
 			return views, state.reportsErr
+		case failing >= 0:
+			v := &views[failing]
+			return views, fmt.Errorf("the override of %s for %s is failing with %s; %s", v.Key, v.Entity.text(), v.Problem, fleet.NextStep(v.Problem))
 		case pending && (!untilDone || time.Since(start) > maxWait):
 			return views, errPending
 		case pending:

@@ -158,17 +158,25 @@ func (s *Scope) reconcile(k *KeyState, r *admin.ClientReport) {
 	}
 }
 
-// errorName matches the name of a Kafka error. Problem is self-reported, so other text is never shown.
 var errorName = regexp.MustCompile(`^[A-Z][A-Z0-9_]{0,63}$`)
 
+// ProblemOf returns the Kafka error that a client reports for an override, or "". The error is self-reported,
+// so any text other than an error's name is replaced.
+func ProblemOf(o pushconfig.Override) string {
+	if errorName.MatchString(o.Problem) || o.Problem == "" && o.State != Failing {
+		return o.Problem
+	}
+	return "an unknown error"
+}
+
+// IsFailing reports whether a client has applied an override and reports a problem that the override can cause.
+func IsFailing(o pushconfig.Override) bool {
+	return o.State == Failing || o.State == pushconfig.Applied && o.Problem != ""
+}
+
 func (k *KeyState) markIfFailing() {
-	if k.Problem == "" && k.State != Failing {
-		return
-	}
-	if !errorName.MatchString(k.Problem) {
-		k.Problem = "an unknown error"
-	}
-	if k.State == pushconfig.Applied || k.State == Failing {
+	k.Problem = ProblemOf(k.Override)
+	if IsFailing(k.Override) {
 		k.State = Failing
 		k.Reason = "brokers answer produce requests with " + k.Problem
 	}
@@ -178,9 +186,9 @@ func (k *KeyState) markIfFailing() {
 func NextStep(problem string) string {
 	switch problem {
 	case kerr.NotEnoughReplicas.Message, kerr.NotEnoughReplicasAfterAppend.Message, kerr.RequestTimedOut.Message:
-		return `check the in-sync replicas of the application's topics, and follow "Replicas are missing" in docs/recovery.md#replicas-are-missing`
+		return `check the in-sync replicas of the application's topics, and see "Replicas are missing" (docs/recovery.md#replicas-are-missing)`
 	}
-	return `roll the override back with "kcfg undo", or remove it with "kcfg alter --delete"`
+	return `roll the override back with "kcfg undo", or remove it with "kcfg alter --delete KEY"`
 }
 
 func (k *KeyState) markIdle() {

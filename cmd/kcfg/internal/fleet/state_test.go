@@ -116,3 +116,26 @@ func TestAWithheldClientIDIsNotTheEmptyID(t *testing.T) {
 	r.Overrides = nil
 	assert.Empty(t, scope.Client(r, nil).Keys)
 }
+
+func TestAnOverrideIsFailingOnlyWhileTheClientShouldUseItsValue(t *testing.T) {
+	for name, test := range map[string]struct {
+		scope    *Scope
+		reported string
+		want     pushconfig.State
+	}{
+		"applied":           {scopeOf(nil, minBytes(alice, "5")), "user 5 applied 5", Failing},
+		"from a snapshot":   {scopeOf(nil, minBytes(alice, "5")), "user 5 failing 5", Failing},
+		"unknown overrides": {new(Scope), "user 5 applied 5", Failing},
+		"changed":           {scopeOf(nil, minBytes(alice, "7")), "user 5 applied 5", pushconfig.Pending},
+		"removed":           {scopeOf(nil), "user 5 applied 5", pushconfig.Pending},
+	} {
+		r := consumerReport(test.reported)
+		r.Overrides[0].Problem = "NOT_ENOUGH_REPLICAS"
+		clients := test.scope.Clients([]admin.ClientReport{*r}, nil)
+		assert.Equal(t, map[string]int{string(test.want): 1}, CountStates(clients), name)
+		assert.Equal(t, test.want == Failing, test.scope.Rollouts(clients)[0].Problem == "NOT_ENOUGH_REPLICAS", name)
+
+		r.Silent = true
+		assert.Equal(t, map[string]int{"silent": 1}, CountStates([]*Client{test.scope.Client(r, nil)}), name)
+	}
+}

@@ -2,10 +2,12 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -13,11 +15,16 @@ import (
 // Warn returns the ways in which the plan may harm clients although no guard blocks it, sorted.
 func (p *Plan) Warn(cluster *Cluster) []string {
 	_, warnings := p.weakerCodecs()
+	failing := failingClients(cluster.Clients)
 	for _, o := range p.changed {
 		runs := func(c admin.ClientReport) bool { return runsTrial(&c, o) }
 		if promotesTrial(o, cluster.Now) && !slices.ContainsFunc(cluster.Clients, runs) {
 			warnings = append(warnings, "no live client runs the trial of "+o.Key+" for "+entityText(o.Entity)+
 				", so the value is untested; clients that it crashed may have restarted outside the trial")
+		}
+		if n, problem := countFailing(failing, o); n > 0 {
+			warnings = append(warnings, fmt.Sprintf("%s=%s for %s is failing on %s with %s; %s",
+				o.Key, newValue(o.Setting), entityText(o.Entity), countClients(n), problem, fleet.NextStep(problem)))
 		}
 	}
 	if n := p.countStalledFetches(cluster); n > 0 {
@@ -49,6 +56,29 @@ func runsTrial(c *admin.ClientReport, o dynconfig.Override) bool {
 	_, hasID := o.Entity.ClientID()
 	sameEntity := hasID == (reported.Entity == "client-id")
 	return sameEntity && reported.State == pushconfig.Applied && reported.Value == newValue(o.Before)
+}
+
+// failingClients returns the live clients on which any override is failing.
+func failingClients(clients []admin.ClientReport) (failing []*admin.ClientReport) {
+	for i := range clients {
+		if c := &clients[i]; !c.Silent && slices.ContainsFunc(c.Overrides, fleet.IsFailing) {
+			failing = append(failing, c)
+		}
+	}
+	return failing
+}
+
+// countFailing counts the clients of o's entity on which the value that o sets is already failing, as when a
+// failing trial is confirmed or widened. It also returns the first client's error.
+func countFailing(clients []*admin.ClientReport, o dynconfig.Override) (n int, problem string) {
+	for _, c := range clients {
+		reported := findOverride(c.Overrides, o.Key)
+		if reported != nil && fleet.IsFailing(*reported) && reported.Value == newValue(o.Setting) && mayMatch(c, o.Entity) {
+			n++
+			problem = cmp.Or(problem, fleet.ProblemOf(*reported))
+		}
+	}
+	return n, problem
 }
 
 // countStalledFetches counts the clients for which the change raises fetch.min.bytes further above the

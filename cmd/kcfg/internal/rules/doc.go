@@ -33,7 +33,7 @@
 //	user, host, application             as reported
 //	owner                               the client's owner according to the rules file, or ""
 //	violations, severity                names of the violated rules, and the worst severity or ""
-//	overrides                           states of its overrides: applied, pending, refused, not applicable
+//	overrides                           states of its overrides: applied, failing, pending, refused, not applicable
 //
 // The client ID and the group ID are the keys client.id and group.id.
 //

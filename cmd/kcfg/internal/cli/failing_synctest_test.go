@@ -1,0 +1,128 @@
+//go:build synctests
+
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+const (
+	missingReplicas = "NOT_ENOUGH_REPLICAS"
+	recoveryPage    = "docs/recovery.md#replicas-are-missing"
+)
+
+// producerReport returns the report of a producer with acks=1. If modify is not nil, it edits the report.
+func producerReport(instance string, modify func(*pushconfig.Report)) pushconfig.Report {
+	r := newReport(instance, nil)
+	r.Kind = pushconfig.Producer
+	r.Group = ""
+	r.Accepts = []string{"acks", "compression.type"}
+	r.Limits = pushconfig.Limits{MinAcks: "1"}
+	r.Configs = configs("acks=1", "enable.idempotence=false", "compression.type=snappy")
+	if modify != nil {
+		modify(&r)
+	}
+	return r
+}
+
+// withAcksAll makes a producer report that it has applied its user's acks=all.
+func withAcksAll(problem string) func(*pushconfig.Report) {
+	return func(r *pushconfig.Report) {
+		r.Overrides = []pushconfig.Override{{Key: "acks", Entity: "user", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1", Problem: problem}}
+	}
+}
+
+func TestAFailingOverrideFailsStatusWithoutWaitingForPendingClients(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(producerReport("slow", nil))
+		fx.mustRunLine("alter --user alice --set acks=all -y")
+		fx.produceReports(producerReport("healthy", withAcksAll("")), producerReport("stopped", withAcksAll(missingReplicas)))
+		for _, command := range []string{"status", "status --watch"} {
+			began := time.Now()
+			r := fx.runLine(command)
+			assert.Equal(fx, exitFailed, r.code, command)
+			assert.Less(fx, time.Since(began), minWatchPause)
+			assert.Contains(fx, r.out, "applied by 1 of 3 clients; 1 failing: brokers answer produce requests with "+missingReplicas+"; 1 pending")
+			assert.Regexp(fx, "acks for user alice is failing with "+missingReplicas+".*"+recoveryPage, r.err)
+		}
+		assert.Contains(fx, fx.runLine("status -o json").out, `"problem": "`+missingReplicas+`"`)
+		assert.Regexp(fx, `(?s)failing +brokers answer produce requests with `+missingReplicas+".*"+recoveryPage, fx.mustRun("show", "stopped"))
+		assert.NotContains(fx, fx.mustRun("show", "healthy"), "failing")
+		assert.Regexp(fx, `acks=all failing \(`+missingReplicas+`\)\n1 client\.`, fx.mustRun("clients", "--where", "'failing' in overrides"))
+		assert.Equal(fx, exitOK, fx.runLine("status --user bob").code)
+
+		fx.produceReports(producerReport("slow", withAcksAll("")), producerReport("stopped", withAcksAll("")))
+		assert.Contains(fx, fx.mustRun("status", "--watch"), "applied by 3 of 3 clients\n")
+	})
+}
+
+func TestARollbackOfAFailingOverrideIsPending(t *testing.T) {
+	for _, rollback := range []string{"undo", "suspend", "alter --user alice --delete acks"} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			fx.produceReports(producerReport("one", withAcksAll(missingReplicas)))
+			fx.mustRunLine("alter --user alice --set acks=all -y")
+			r := fx.runLine(rollback + " -y --watch --timeout 10s")
+			assert.Equal(fx, exitTimedOut, r.code, "%s: %s", rollback, r.err)
+			assert.NotContains(fx, r.out, "failing", rollback)
+			fx.produceReports(producerReport("one", nil))
+			fx.mustRun("status")
+		})
+	}
+}
+
+func TestAFailingCodecAdvisesARollback(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(producerReport("one", func(r *pushconfig.Report) {
+			r.Overrides = []pushconfig.Override{{
+				Key: "compression.type", Entity: "user", Value: "zstd", State: pushconfig.Applied, InForce: "zstd", Own: "snappy", Problem: "MESSAGE_TOO_LARGE",
+			}}
+		}))
+		r := fx.runLine("alter --user alice --set compression.type=zstd -y --watch")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.err, `failing with MESSAGE_TOO_LARGE; roll the override back with "kcfg undo"`)
+	})
+}
+
+func TestStrictRefusesToSpreadAFailingValue(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(producerReport("healthy", nil), producerReport("other", func(r *pushconfig.Report) { r.User = "bob" }))
+		fx.mustRunLine("alter --user alice --set acks=all --for 1h --strict -y")
+		fx.produceReports(producerReport("healthy", withAcksAll("")), producerReport("stopped", withAcksAll(missingReplicas)))
+		for _, change := range []string{"confirm", "alter --user alice --set acks=all", "alter --user alice --set acks=all --for 2h"} {
+			fx.assertRefused(change+" --strict -y", exitFailed, warnsOfHarm)
+			assert.Regexp(fx, "Warning: acks=all for user alice is failing on 1 client with "+missingReplicas+".*"+recoveryPage, fx.mustRunLine(change+" -y --dry-run"))
+		}
+		for _, change := range []string{"--user bob --set acks=all", "--user alice --set compression.type=zstd", "--user alice --delete acks"} {
+			assert.NotContains(fx, fx.mustRunLine("alter --dry-run "+change), "failing", change)
+		}
+
+		time.Sleep(150 * time.Second) // the failing client is silent
+		fx.produceReports(producerReport("healthy", withAcksAll("")))
+		assert.NotContains(fx, fx.mustRunLine("confirm --strict -y"), "Warning")
+	})
+}
+
+func TestAProblemThatIsNoErrorNameIsNeverPrinted(t *testing.T) {
+	for _, problem := range []string{"FORGED\nkcfg: done", "\x1b[2JFORGED", strings.Repeat("FORGED", 1000)} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			fx.produceReports(producerReport("one", withAcksAll(problem)))
+			fx.mustRunLine("alter --user alice --set acks=all --for 1h -y")
+			for _, command := range []string{"status", "status -o json", "show", "clients", "clients -o json", "confirm --dry-run"} {
+				r := fx.runLine(command)
+				assert.Contains(fx, r.out, "an unknown error", command)
+				assert.NotContains(fx, r.out+r.err, "FORGED", command)
+			}
+		})
+	}
+}

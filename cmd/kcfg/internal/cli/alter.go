@@ -15,6 +15,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
+	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -188,7 +189,14 @@ func (alt *alteration) propose(ctx context.Context, s session, state *clusterSta
 	if err != nil {
 		return nil, err
 	}
-	proposed := &proposal{question: resolved.Question, objections: resolved.Objections}
+	var named []dynconfig.Override
+	for _, alteration := range resolved.Alterations {
+		for _, c := range alt.overrides {
+			stored := state.Stored(dynconfig.Target{Entity: alteration.Entity, Key: c.Key})
+			named = append(named, dynconfig.Override{Entity: alteration.Entity, Key: c.Key, Setting: stored.Setting})
+		}
+	}
+	proposed := &proposal{question: resolved.Question, objections: resolved.Objections, named: rolloutsOf(plannedChanges(named))}
 	proposed.write = func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 		alterations := slices.Clone(resolved.Alterations)
 		if alt.duration > 0 && !c.ValidateOnly { // the time spent at the prompt must not shorten the trial

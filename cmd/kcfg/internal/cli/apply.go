@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
@@ -103,6 +104,10 @@ func proposeFile(s session, state *clusterState, file *overridefile.File, prune 
 	}
 	proposed.write = func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 		return s.SetOverrides(ctx, c, overrides...)
+	}
+	governs := file.Governs(prune)
+	proposed.named = func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
+		return slices.DeleteFunc(scope.Rollouts(clients), func(r *fleet.Rollout) bool { return !governs(r.Target()) })
 	}
 	return proposed
 }

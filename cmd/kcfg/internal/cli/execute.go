@@ -31,6 +31,9 @@ type proposal struct {
 	question     string          // a warning that the operator must accept at the prompt; --yes does not accept it
 
 	unmentionedUsers []string // see planView.UnmentionedUsers
+	// named selects the overrides that the command names. If no override changes, --watch follows them, so that
+	// a job which failed does not pass merely because it is run again. Only alter and apply set it.
+	named rolloutSelector
 }
 
 // proposer builds a proposal from the current state of the cluster.
@@ -66,7 +69,11 @@ func (a *app) executePlan(ctx context.Context, flags *planFlags, newPlan planner
 			}
 			err = a.showPlan(flags, p)
 			switch {
-			case err != nil || p.empty() && !flags.quiet:
+			case err != nil:
+			case p.empty() && !flags.quiet:
+				if flags.watch && p.unchanged != nil {
+					p.Progress, err = a.watchRollouts(ctx, s, true, p.unchanged)
+				}
 			case !flags.dryRun:
 				err = a.approveAndWrite(ctx, s, flags, p, write)
 			case flags.yes:
@@ -133,6 +140,9 @@ func (a *app) planProposal(ctx context.Context, s session, flags *planFlags, rul
 	}
 	p := newPlanView(state, changed)
 	p.Changes = append(p.Changes, proposed.quotaChanges...)
+	if len(changed) == 0 {
+		p.unchanged = proposed.named
+	}
 	p.Question = proposed.question
 	p.UnmentionedUsers = proposed.unmentionedUsers
 	p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
@@ -193,8 +203,12 @@ func (a *app) approveAndWrite(ctx context.Context, s session, flags *planFlags, 
 	if !flags.watch {
 		return nil
 	}
+	selectRollouts := p.unchanged
+	if selectRollouts == nil {
+		selectRollouts = rolloutsOf(p.Changes)
+	}
 	var err error
-	p.Progress, err = a.watchRollouts(ctx, s, true, rolloutsOf(p.Changes))
+	p.Progress, err = a.watchRollouts(ctx, s, true, selectRollouts)
 	return err
 }
 

@@ -37,6 +37,8 @@ type planView struct {
 	interval          time.Duration // between polls
 	writesTopicHeader bool          // set by suspend, resume and restore, which write the header even if Changes is empty
 	forced            []string      // guards named in --force
+
+	unchanged rolloutSelector // proposal.named if no override changes, and otherwise nil
 }
 
 func newPlanView(state *clusterState, changed []dynconfig.Override) *planView {

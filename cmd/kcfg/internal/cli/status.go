@@ -100,7 +100,7 @@ func (f *entityFilter) matchesClient(c *fleet.Client) bool {
 // rolloutSelector chooses the rollouts to print or watch.
 type rolloutSelector func(*fleet.Scope, []*fleet.Client) []*fleet.Rollout
 
-// rolloutsOf selects the rollouts of changes that were just stored.
+// rolloutsOf selects the rollouts of changes that are stored.
 func rolloutsOf(changes []plannedChange) rolloutSelector {
 	return func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
 		var rollouts []*fleet.Rollout

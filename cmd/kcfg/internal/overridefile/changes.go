@@ -44,6 +44,17 @@ func (f *File) Changes(all []dynconfig.Override, now time.Time) (set, unlisted [
 
 func (f *File) owns(user string) bool { return f.Users == nil || slices.Contains(f.Users, user) }
 
+// Governs returns a function that reports whether applying the file decides the override of a target, because
+// the file lists the target or because prune removes it.
+func (f *File) Governs(prune bool) func(dynconfig.Target) bool {
+	listed := make(map[dynconfig.Target]bool)
+	for i := range f.Overrides {
+		o := f.Overrides[i].toOverride()
+		listed[o.Target()] = true
+	}
+	return func(t dynconfig.Target) bool { return listed[t] || prune && f.owns(t.Entity.User()) }
+}
+
 // Mentions reports whether the file names a user, in its scope or in an override.
 func (f *File) Mentions(user string) bool {
 	return slices.Contains(f.Users, user) || slices.ContainsFunc(f.Overrides, func(e Entry) bool { return e.User == user })

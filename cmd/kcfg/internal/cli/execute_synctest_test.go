@@ -20,8 +20,8 @@ func TestAlterRunsAnInteractiveCanaryOnTheDemo(t *testing.T) {
 		r := fx.runInteractive(strings.NewReader("demo\n"), "alter", "--all-users", "--set", "session.timeout.ms=30000", "--percent", "10", "--for", "10m", "--watch")
 		assert.Equal(t, exitOK, r.code, r.err)
 		fx.assertGolden("plan-trial", strings.SplitAfter(r.out, "Done.")[0])
-		assert.Contains(t, r.out, "applied by 2 of 2 clients\n")
-		assert.Contains(t, fx.mustRun("status", "--user", "team-payments"), "applied by 2 of 2 clients\n")
+		assert.Contains(t, r.out, "applied by 2 of 2 clients; 2 in the trial, out of 8 matching clients\n")
+		assert.Contains(t, fx.mustRun("status", "--user", "team-payments"), "applied by 2 of 2 clients; 2 in the trial, out of 8 matching clients\n")
 
 		r = fx.runInteractive(strings.NewReader("demo\n"), "undo", "--watch")
 		assert.Equal(t, exitOK, r.code, r.err)

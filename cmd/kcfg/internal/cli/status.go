@@ -85,6 +85,8 @@ type rolloutView struct {
 	States    map[pushconfig.State]int `json:"states"`
 	Effective []fleet.Count            `json:"effective"`
 	InTrial   int                      `json:"trialClients,omitempty"`
+	// Matching is set during a trial. It adds the clients that the trial leaves out to Clients.
+	Matching int `json:"matchingClients,omitempty"`
 	// Unconfirmed counts those of the Applied clients whose coordinator may ignore the session timeout.
 	Unconfirmed int `json:"unconfirmedClients,omitempty"`
 	// Problem is the error that brokers return to the first failing client.
@@ -131,6 +133,9 @@ func rolloutViews(rollouts []*fleet.Rollout) []rolloutView {
 			Unconfirmed: r.Unconfirmed,
 			Problem:     r.Problem,
 		}
+		if r.Trial != nil && !r.Suspended {
+			view.Matching = r.Clients + r.Skipped
+		}
 		if !r.Suspended {
 			view.Value = output.Setting(r.Setting)
 		} else if !r.Removed() && r.States[pushconfig.Pending] == 0 {
@@ -143,7 +148,7 @@ func rolloutViews(rollouts []*fleet.Rollout) []rolloutView {
 
 func (v *rolloutView) text() string {
 	line := fmt.Sprintf("%s, %s=%s: ", v.Entity.text(), v.Key, output.Value(v.Value))
-	if v.Clients == 0 {
+	if v.Clients == 0 && v.Matching == 0 {
 		return line + "no reporting client matches"
 	}
 	line += fmt.Sprintf("applied by %d of %s", v.Applied, pluralize(v.Clients, "client"))
@@ -153,8 +158,8 @@ func (v *rolloutView) text() string {
 	for _, state := range slices.Sorted(maps.Keys(v.Others)) {
 		line += fmt.Sprintf("; %d %s", v.Others[state], state)
 	}
-	if v.InTrial > 0 && v.InTrial < v.Clients {
-		line += fmt.Sprintf("; %d in the trial", v.InTrial)
+	if v.InTrial < v.Matching {
+		line += fmt.Sprintf("; %d in the trial, out of %s", v.InTrial, pluralize(v.Matching, "matching client"))
 	}
 	if !v.LastPoll.IsZero() {
 		line += "; the last client polls by " + formatTime(v.LastPoll)

@@ -3,11 +3,13 @@
 package cli
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -86,4 +88,35 @@ func TestWatchFollowsOnlyTheChangesIfThereAreAny(t *testing.T) {
 			fx.mustRunLine("undo -y")
 		}
 	})
+}
+
+func TestACanaryShowsHowManyClientsItLeavesOut(t *testing.T) {
+	const canary = "alter --user alice --client-id orders --set acks=all --percent 50 -y"
+	for before, rolloutClients := range map[string]int{
+		"--user bob --set acks=all":                      4,
+		"--user alice --set acks=1":                      4,
+		"--user alice --client-id orders --set acks=1":   6,
+		"--user alice --client-id invoices --set acks=1": 4,
+	} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			fx.mustRunLine("alter -y --force unknown-target,violation,refused-by-all " + before)
+			fx.produceReports(producerReport("other", func(r *pushconfig.Report) { r.ClientID = "invoices" }))
+			trial := dynconfig.Trial{Percent: 50}
+			missing := map[bool]int{true: 4, false: 2} // by whether the trial selects the client
+			for i := 0; missing[true]+missing[false] > 0; i++ {
+				if instance := fmt.Sprint("instance-", i); missing[trial.Covers(instance)] > 0 {
+					missing[trial.Covers(instance)]--
+					fx.produceReports(producerReport(instance, nil))
+				}
+			}
+			want := fmt.Sprintf("applied by 0 of %d clients; %[1]d pending; 4 in the trial, out of 6 matching clients", rolloutClients)
+			assert.Contains(fx, fx.runLine(canary+" --watch --timeout 5s").out, want, before)
+			assert.Contains(fx, fx.run("status").out, want, before)
+			assert.Contains(fx, fx.runLine("status -o json").out, `"matchingClients": 6`, before)
+
+			fx.mustRunLine("confirm -y")
+			assert.Contains(fx, fx.run("status").out, "applied by 0 of 6 clients; 6 pending; the last client", before)
+		})
+	}
 }

@@ -17,6 +17,7 @@ type Rollout struct {
 	Suspended bool
 	Clients   int
 	InTrial   int // clients that the running trial selects
+	Skipped   int // clients that the trial leaves out, and that Clients omits because no permanent value is set
 	States    map[pushconfig.State]int
 	// Reasons counts the clients that are not in the state applied, by "state: reason".
 	Reasons map[string]int
@@ -90,6 +91,11 @@ func (s *Scope) Rollouts(clients []*Client) []*Rollout {
 			}
 			byTarget[target].add(c, k)
 		}
+		for _, o := range s.addressedTo(&c.Report) {
+			if r := byTarget[o.Target()]; r != nil && r.skips(c) {
+				r.Skipped++
+			}
+		}
 	}
 	return all
 }
@@ -103,6 +109,8 @@ func (s *Scope) RolloutOf(change dynconfig.Override, clients []*Client) *Rollout
 		switch {
 		case k != nil && (k.Source == change.Entity || c.isLeaving(change.Entity, k)):
 			r.add(c, k)
+		case r.skips(c):
+			r.Skipped++
 		case !r.Removed() || !Targets(change.Entity, &c.Report):
 			// The remaining cases are for a removal that targets this client.
 		case k == nil: // the client uses its configured value
@@ -114,6 +122,15 @@ func (s *Scope) RolloutOf(change dynconfig.Override, clients []*Client) *Rollout
 		}
 	}
 	return r
+}
+
+// skips reports whether the rollout would count a client if its trial were not limited to a percentage.
+func (r *Rollout) skips(c *Client) bool {
+	if r.Trial == nil || !Targets(r.Entity, &c.Report) {
+		return false
+	}
+	k := findState(c.Keys, r.Key)
+	return k == nil || k.Source != r.Entity && levelOf(k.Source) == userLevel
 }
 
 // isLeaving reports whether the client may still use an override of e that no longer takes precedence.

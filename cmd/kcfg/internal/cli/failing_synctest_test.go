@@ -78,6 +78,21 @@ func TestARollbackOfAFailingOverrideIsPending(t *testing.T) {
 	}
 }
 
+func TestShowNamesTheErrorOfAValueThatAClientFellBackTo(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(producerReport("one", func(r *pushconfig.Report) {
+			withAcksAll(missingReplicas)(r)
+			r.Overrides[0].Value = "0"
+			r.Overrides[0].State = pushconfig.Refused
+		}))
+		fx.mustRunLine("alter --user alice --set acks=all -y")
+		fx.mustRunLine("alter --user alice --set acks=0 --force acks-0,refused-by-all -y")
+		assert.Equal(fx, exitFailed, fx.run("status").code)
+		assert.Regexp(fx, "(?s)refused.*acks=all fails with "+missingReplicas, fx.mustRun("show"))
+	})
+}
+
 func TestAFailingCodecAdvisesARollback(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")

@@ -89,8 +89,8 @@ func showClient(t *output.Table, application string, c *fleet.Client) {
 			t.Row(o.Key, o.Value, o.InForce, o.Desired, o.Own, o.State, output.Long(o.Reason))
 		}
 		for _, o := range c.Overrides {
-			if o.State == fleet.Failing {
-				t.Line("The override of %s is failing: %s.", output.Quote(o.Key), fleet.NextStep(o.Problem))
+			if o.Problem != "" { // also if the client refused the value, and the value that it fell back to fails
+				t.Line("%s=%s fails with %s; %s.", output.Quote(o.Key), output.Quote(o.InForce), o.Problem, fleet.NextStep(o.Problem))
 			}
 		}
 		t.Line("")

@@ -166,7 +166,8 @@ func TestSetupAcceptsRedpandasTopicSettings(t *testing.T) {
 		c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.IncrementalAlterConfigs}, Err: kerr.InvalidConfig, Count: -1})
 		result, err := c.Admin.Setup(t.Context(), admin.Setup{})
 		require.NoError(t, err)
-		assert.Equal(t, admin.TopicResult{Name: reportsTopic}, result.Topics[0])
+		assert.Empty(t, result.Topics[0].Settings)
+		assert.Len(t, result.Topics[0].LeftOut, min(1, wantLeftOut), "%s: only min.insync.replicas", cluster)
 		assert.Len(t, result.Topics[1].LeftOut, wantLeftOut, cluster)
 	}
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/admin"
@@ -60,6 +62,22 @@ func TestRepeatedSetupChangesOnlyWhatDiffers(t *testing.T) {
 	assert.Equal(t, "prod", after.Header.Name)
 	assert.Equal(t, time.Hour, after.Header.Interval())
 	assert.Equal(t, before.All, after.All)
+}
+
+func TestSetupLetsOneReplicaStoreReports(t *testing.T) {
+	for _, replicas := range []int16{1, 2, 3} {
+		c := testcluster.New(t, kfake.BrokerConfigs(map[string]string{"min.insync.replicas": "2"}))
+		a := adminOf(t, c.PlainClient())
+		_, err := a.Setup(t.Context(), admin.Setup{Replicas: replicas, ReportsOnly: true})
+		require.NoError(t, err)
+		assert.Equal(t, "1", setting(c, reportsTopic, "min.insync.replicas"), "a new topic")
+
+		_, err = kadm.NewClient(c.PlainClient()).AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Op: kadm.DeleteConfig, Name: "min.insync.replicas"}}, reportsTopic)
+		require.NoError(t, err)
+		result, err := a.Setup(t.Context(), admin.Setup{ReportsOnly: true})
+		require.NoError(t, err)
+		assert.Equal(t, []admin.TopicSetting{{Key: "min.insync.replicas", Value: "1", Was: "2"}}, result.Topics[0].Settings, "a topic of an earlier release")
+	}
 }
 
 func TestSetupLeavesAForeignTopicUnchanged(t *testing.T) {

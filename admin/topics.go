@@ -36,12 +36,11 @@ func (c topicConfig) isSetIn(configs map[string]string) bool {
 // requiredSetting, used as a topicConfig's cost, marks a setting without which the topic is unusable.
 const requiredSetting = ""
 
-// minInsyncKey is set only on topics with at least three replicas. With fewer replicas, losing one broker
-// would block all writes.
 const minInsyncKey = "min.insync.replicas"
 
 // reportsTopic returns the plan for the reports topic, which has 12 partitions. The topic retains reports for
-// as long as their clients are listed, in short segments so that they are deleted soon afterwards.
+// as long as their clients are listed, in short segments so that they are deleted soon afterwards. One replica
+// is enough to store a report, because reports are disposable and matter most during an outage.
 func reportsTopic(name string, interval time.Duration) topicPlan {
 	retention := max(control.MissedIntervals*interval, time.Hour)
 	return topicPlan{name, 12, []topicConfig{
@@ -49,6 +48,7 @@ func reportsTopic(name string, interval time.Duration) topicPlan {
 		{"compression.type", "uncompressed", "if the brokers compress records, kcfg versions before v0.1.0 list no clients"},
 		{"max.message.bytes", strconv.Itoa(2 * pushconfig.MaxReport), "applications can write records that are too large to be reports"},
 		{"message.timestamp.type", "LogAppendTime", "each client's own clock determines whether it is listed and when its trials end"},
+		{minInsyncKey, "1", "clients may be unable to report while replicas are missing"},
 		{"retention.ms", millis(retention), "old reports use more disk space, or silent clients leave the list early"},
 		{"segment.ms", millis(retention / 4), "old reports use more disk space"},
 	}}
@@ -70,9 +70,12 @@ func overridesTopic(name string) topicPlan {
 	}}
 }
 
-// fitToReplicas removes the settings that do not suit the replication factor.
+// fitToReplicas removes a min.insync.replicas above 1 from a topic with fewer than three replicas, where
+// losing one broker would block all writes.
 func (t *topicPlan) fitToReplicas(replicas int) {
-	t.settings = slices.DeleteFunc(t.settings, func(setting topicConfig) bool { return setting.key == minInsyncKey && replicas < 3 })
+	t.settings = slices.DeleteFunc(t.settings, func(setting topicConfig) bool {
+		return setting.key == minInsyncKey && setting.value != "1" && replicas < 3
+	})
 }
 
 func millis(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }

@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -18,6 +19,9 @@ type topic struct {
 	id      [16]byte // zero on brokers before 2.8
 	leaders []string // leader addresses by partition; empty if a partition has no leader
 	err     error    // from the Metadata response; the topic then has one partition without a leader
+	// shortage describes a partition that has replicas out of sync, in this topic or else in another topic
+	// of the same response. It is empty if there is no such partition.
+	shortage string
 }
 
 // idString formats the topic ID as Kafka's tools do. It returns an empty string if the topic has no ID.
@@ -82,6 +86,7 @@ func fetchMetadata(ctx context.Context, conn kmsg.Requestor, names ...string) (m
 	for _, b := range resp.Brokers {
 		addrs[b.NodeID] = address(b.Host, b.Port)
 	}
+	var shortage string
 	for _, got := range resp.Topics {
 		if got.Topic == nil || !slices.Contains(names, *got.Topic) {
 			continue
@@ -112,8 +117,15 @@ func fetchMetadata(ctx context.Context, conn kmsg.Requestor, names ...string) (m
 				return metadata{}, t.requestError("Metadata", errInvalidResponse)
 			}
 			t.leaders[p.Partition] = addrs[p.Leader]
+			if len(p.ISR) < len(p.Replicas) {
+				t.shortage = fmt.Sprintf("topic %s has %d of %d replicas in sync", name, len(p.ISR), len(p.Replicas))
+				shortage = t.shortage
+			}
 		}
 		found.topics[name] = t
+	}
+	for _, t := range found.topics {
+		t.shortage = cmp.Or(t.shortage, shortage)
 	}
 	return found, nil
 }

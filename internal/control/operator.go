@@ -102,7 +102,7 @@ func (s *Session) readAllOverrides(ctx context.Context) error {
 		return missingTopicError(s.cfg.Names.Overrides, restoreOrSetup)
 	}
 	if err := s.readOverrides(ctx, nil); err != nil {
-		return err
+		return s.route.overrides.explainRead(err)
 	}
 	return s.overridesLog.checkHeader(s.route.overrides, s.Cluster())
 }

@@ -74,7 +74,7 @@ func (s *Session) ReadReports(ctx context.Context) (all map[string]ReceivedRepor
 	}
 	wg.Wait()
 	all, skipped = mergePartitions(partitions)
-	return all, skipped, s.noteFailure(cmp.Or(errs...)) // the partitions often fail with the same error
+	return all, skipped, s.noteFailure(t.explainRead(cmp.Or(errs...))) // the partitions often fail with the same error
 }
 
 // mergePartitions returns the latest report of each client that has not deregistered. A client can move to

@@ -68,11 +68,11 @@ func (s *Session) writeTransaction(ctx context.Context, t *topic, end int64, set
 	}
 	defer cl.Close()
 	if _, _, err := cl.ProducerID(ctx); err != nil {
-		return explainNoCoordinator(t.writeError("InitProducerId", err), len(brokers))
+		return t.explainNoCoordinator(t.writeError("InitProducerId", err), len(brokers), end)
 	}
 	switch currentEnd, err := offsetAt(ctx, conn, t, 0, latest); {
 	case err != nil:
-		return err
+		return t.explainRead(err)
 	case currentEnd != end:
 		return t.requestError("Produce", ErrBusy)
 	}
@@ -80,24 +80,35 @@ func (s *Session) writeTransaction(ctx context.Context, t *topic, end int64, set
 		return t.writeError("Produce", err)
 	}
 	var produced []*kgo.Record
-	for _, r := range records {
+	var result kgo.FirstErrPromise
+	for i, r := range records {
 		produced = append(produced, &kgo.Record{Topic: t.name, Key: r.key, Value: r.value})
+		cl.Produce(ctx, produced[i], result.Promise())
 	}
-	err = cl.ProduceSync(ctx, produced...).FirstErr()
+	// kgo ignores ctx for a record that the leader may have stored but could not replicate, and retries until
+	// the replicas return. Aborting meanwhile could leave that record in a transaction that never ends, so
+	// leave the abort to the coordinator.
+	flushCtx, cancelFlush := withGracePeriod(ctx)
+	defer cancelFlush()
+	if cl.Flush(flushCtx) != nil {
+		return t.explainWrite(t.requestError("Produce", ctx.Err()))
+	}
+	err = result.Err()
 	if err == nil && !s.clockSynced && setsTrialEnd {
 		err = t.checkClock(ctx, conn, produced[0].Offset)
 	}
-	endCtx, cancelEnd := context.WithTimeout(context.WithoutCancel(ctx), 2*writeTimeout)
+	graceCtx, cancelGrace := withGracePeriod(callerCtx)
+	defer cancelGrace()
+	endCtx, cancelEnd := context.WithTimeout(graceCtx, 2*writeTimeout)
 	defer cancelEnd()
-	// If the caller's context ends, allow one more second to end the transaction.
-	defer context.AfterFunc(callerCtx, func() { time.AfterFunc(time.Second, cancelEnd) })()
 	endErr := cl.EndTransaction(endCtx, kgo.TransactionEndTry(err == nil))
 	if code, ok := errors.AsType[*kerr.Error](endErr); err == nil && endErr != nil && (!ok || code.Retriable) {
 		// Do not wrap the error: it would look transient, and a retry could write the change twice.
+		endErr = t.explainWrite(cmp.Or(callerCtx.Err(), endErr))
 		return fmt.Errorf("the change may or may not have been committed; check kcfg history: %s", errtext.Message(endErr))
 	}
 	if err := cmp.Or(err, endErr); err != nil {
-		return t.writeError("Produce", err)
+		return t.explainWrite(t.writeError("Produce", err))
 	}
 	// The coordinator answers EndTxn before the commit marker is written. Wait for the marker, so that a read
 	// that follows this call sees the change.
@@ -142,15 +153,12 @@ func (t *topic) writeError(request string, err error) error {
 	return t.codeError(request, "Write", code.Code)
 }
 
-// explainNoCoordinator adds the usual cause to a failed InitProducerId on a small cluster.
-// Kafka writes that cause only to the broker's log.
-func explainNoCoordinator(err error, brokers int) error {
-	const defaultReplicas = 3
-	unavailable := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kerr.CoordinatorNotAvailable)
-	if !unavailable || brokers >= defaultReplicas {
-		return err
+// withGracePeriod returns a context that ends one second after ctx.
+func withGracePeriod(ctx context.Context) (context.Context, context.CancelFunc) {
+	graceCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(time.Second, cancel) })
+	return graceCtx, func() {
+		stop()
+		cancel()
 	}
-	return fmt.Errorf("%w; by default, transactions need %d brokers, and this cluster has %d online: "+
-		"start more brokers, or set transaction.state.log.replication.factor=%d and transaction.state.log.min.isr=1 and restart the brokers",
-		err, defaultReplicas, brokers, brokers)
 }

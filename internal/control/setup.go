@@ -89,7 +89,8 @@ func (s *Session) inspectOverridesTopic(ctx context.Context, mustExist bool) (*t
 	if err != nil {
 		return nil, nil, err
 	}
-	found, err := fetchMetadata(ctx, conn, name)
+	// The other topics only help to explain a failure. A new overrides topic cannot show that brokers are down.
+	found, err := fetchMetadata(ctx, conn, name, s.cfg.Names.Reports, "__transaction_state")
 	if err != nil {
 		return nil, nil, err
 	}
@@ -102,10 +103,10 @@ func (s *Session) inspectOverridesTopic(ctx context.Context, mustExist bool) (*t
 		return nil, l, err
 	}
 	if conn, err = s.leader(t, 0); err != nil {
-		return nil, nil, err
+		return nil, nil, t.explainRead(err)
 	}
 	if err := l.read(ctx, conn, t, nil); err != nil {
-		return nil, nil, err
+		return nil, nil, t.explainRead(err)
 	}
 	return t, l, l.checkUsable(t, found.cluster)
 }

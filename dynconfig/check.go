@@ -83,7 +83,9 @@ func missingKeyReason(r *pushconfig.Report, key, value string) string {
 	case r.Limits.NoGroup:
 		return "it is not in a consumer group"
 	case protocol == "consumer":
-		return "the brokers control it through the group's configs; run \"" + groupConfigCommand(r.Group, key, value) + "\"; on brokers without KIP-848, upgrade the client's kcfg instead"
+		return "the brokers control it through the group's configs; run \"" + groupConfigCommand(r.Group, key, value) +
+			"\" with a value from the brokers' group.consumer.min." + key + " to their group.consumer.max." + key +
+			"; on brokers without KIP-848, upgrade the client's kcfg instead"
 	case r.Kind.Has(pushconfig.Share):
 		return "the brokers control it through the group's configs"
 	}

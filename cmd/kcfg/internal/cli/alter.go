@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -149,6 +150,7 @@ func (a *app) runBrokerSideAlter(ctx context.Context, alt *alteration, flags *pl
 		if err := alt.alterBrokerSide(ctx, s, flags.dryRun); err != nil {
 			return err
 		}
+		a.warnAboutGroupType(ctx, s, alt)
 		return a.printer.Print(p, func(t *output.Table) {
 			if p.Done {
 				t.Line("%s", alt.entity.completedMessage())
@@ -157,6 +159,42 @@ func (a *app) runBrokerSideAlter(ctx context.Context, alt *alteration, flags *pl
 			changesTable(t, p.Changes)
 		})
 	})
+}
+
+// warnAboutGroupType warns about each group config that has no effect on its group. Such a config starts with
+// the type of group that it applies to, but brokers store it for any name.
+func (a *app) warnAboutGroupType(ctx context.Context, s session, alt *alteration) {
+	resource := alt.entity.resource()
+	set := slices.DeleteFunc(slices.Clone(alt.brokerSide), func(c keyChange) bool { return c.Value == nil })
+	if resource.Type != kmsg.ConfigResourceTypeGroupConfig || len(set) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, previewTimeout)
+	defer cancel()
+	name := output.Quote(resource.Name)
+	found, err := s.describeGroups(ctx, []string{resource.Name})
+	if err != nil {
+		a.warn("could not check whether the change has an effect on group %s: %v", name, err)
+		return
+	}
+	kinds := map[string]string{"consumer": "KIP-848 groups (group.protocol=consumer)", "share": "share groups", "streams": "Streams groups"}
+	for _, c := range set {
+		switch groupType, _, _ := strings.Cut(c.Key, "."); {
+		case kinds[groupType] == "":
+		case len(found) == 0:
+			a.warn("%s has no effect yet: group %s does not exist, and the config applies only to %s; check the name", c.Key, name, kinds[groupType])
+		case found[0].Type != groupType:
+			a.warn("%s has no effect: %s is a %s group, and the config applies only to %s%s", c.Key, name, found[0].Type, kinds[groupType], overrideHint(found[0].Type, c.Key))
+		}
+	}
+}
+
+// overrideHint returns the next step if an override can do for a classic group what a group config cannot.
+func overrideHint(groupType, groupKey string) string {
+	if key := strings.TrimPrefix(groupKey, "consumer."); groupType == "classic" && dynconfig.Known(key) {
+		return "; override " + key + " with --user or --client-id instead"
+	}
+	return ""
 }
 
 // planBrokerSide returns the broker-side changes together with the current values, for display. Sensitive

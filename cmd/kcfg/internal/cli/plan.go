@@ -3,9 +3,12 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
@@ -113,7 +116,9 @@ func (s session) describeGroups(ctx context.Context, names []string) ([]fleet.Co
 	slices.Sort(names)
 	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" })
 	described, err := groups.Named(ctx, s.cl, names)
-	if isNotAuthorized(err) {
+	if errors.Is(err, kerr.TopicAuthorizationFailed) { // brokers hide a group whose assignment would reveal a topic
+		err = fmt.Errorf("the Describe ACL on the groups' topics is required: %w", err)
+	} else if isNotAuthorized(err) {
 		err = fmt.Errorf("the Describe ACL on the groups is required: %w", err)
 	}
 	return described, err

@@ -74,10 +74,18 @@ func Named(ctx context.Context, cl *kgo.Client, names []string) (found []fleet.C
 			}
 		}
 		names = slices.DeleteFunc(slices.Clone(names), func(name string) bool { return isFound[name] })
-		// Every broker has classic groups. For another type, a permanent error means that the brokers lack it.
-		if err != nil && (groupType == classic || cfgerrors.Retriable(err) || ctx.Err() != nil) {
+		if err != nil && (groupType == classic || !meansUnsupported(err) || ctx.Err() != nil) {
 			return found, err
 		}
 	}
 	return found, nil
+}
+
+// meansUnsupported reports whether err means that the brokers lack a type of group. They either reject the
+// request or do not offer it, for which kgo exports no error.
+func meansUnsupported(err error) bool {
+	if code, answered := errors.AsType[*kerr.Error](err); answered {
+		return code == kerr.UnsupportedVersion || code == kerr.InvalidRequest
+	}
+	return !cfgerrors.Retriable(err)
 }

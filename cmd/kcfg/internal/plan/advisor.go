@@ -22,7 +22,13 @@ type Advisor struct {
 	now       time.Time
 	clients   map[dynconfig.Entity][]*admin.ClientReport // nil if the cluster has no reports
 	overrides index
-	results   sync.Map // caches whether each candidate is allowed
+	results   sync.Map // caches the verdict on each candidate
+}
+
+// verdict is the result of checking a candidate.
+type verdict struct {
+	allowed  bool
+	unmasked []string // see Plan.UnmaskedRules
 }
 
 // candidate is a change to check. An empty value deletes the key.
@@ -65,10 +71,24 @@ func (a *Advisor) Replace(e dynconfig.Entity, c *pushconfig.Report, refused push
 
 // Remove suggests how to remove an override, or only its trial if it also has a permanent value.
 func (a *Advisor) Remove(o dynconfig.Override) string {
-	if o.Trial != nil && o.Standing != nil {
-		return a.firstAllowed(candidate{entity: o.Entity, key: o.Key, value: *o.Standing})
+	return a.firstAllowed(removals(o)...)
+}
+
+// Unmasked returns the rules of severity error that clients violate after the change that Remove suggests.
+func (a *Advisor) Unmasked(o dynconfig.Override) []string {
+	for _, c := range removals(o) {
+		if v := a.cachedCheck(c); v.allowed {
+			return v.unmasked
+		}
 	}
-	return a.firstAllowed(deletions(o.Entity, o.Key)...)
+	return nil
+}
+
+func removals(o dynconfig.Override) []candidate {
+	if o.Trial != nil && o.Standing != nil {
+		return []candidate{{entity: o.Entity, key: o.Key, value: *o.Standing}}
+	}
+	return deletions(o.Entity, o.Key)
 }
 
 // deletions returns the ways to delete a key. A session timeout and a heartbeat interval that
@@ -85,26 +105,30 @@ func deletions(e dynconfig.Entity, key string) []candidate {
 }
 
 func (a *Advisor) firstAllowed(candidates ...candidate) string {
-	for _, c := range candidates {
-		result, _ := a.results.Load(c)
-		allowed, cached := result.(bool)
-		if !cached {
-			allowed = a.allows(c)
-			a.results.Store(c, allowed)
-		}
-		if allowed {
-			return c.arguments()
-		}
+	if i := slices.IndexFunc(candidates, a.allows); i >= 0 {
+		return candidates[i].arguments()
 	}
 	return ""
 }
 
-// allows reports whether a candidate passes every guard. A batch in which no client would use the value is
+func (a *Advisor) allows(c candidate) bool { return a.cachedCheck(c).allowed }
+
+func (a *Advisor) cachedCheck(c candidate) verdict {
+	result, _ := a.results.Load(c)
+	v, cached := result.(verdict)
+	if !cached {
+		v = a.check(c)
+		a.results.Store(c, v)
+	}
+	return v
+}
+
+// check allows a candidate that passes every guard. A batch in which no client would use the value is
 // not an objection as long as a client of another batch would.
-func (a *Advisor) allows(c candidate) bool {
+func (a *Advisor) check(c candidate) (v verdict) {
 	clients := a.clients[c.entity]
 	if c.value != "" && a.clients != nil && len(clients) == 0 {
-		return false // the unknown-target guard would object
+		return verdict{} // the unknown-target guard would object
 	}
 	changed := []dynconfig.Override{a.change(c.entity, c.key, c.value)}
 	if c.alsoDelete != "" {
@@ -122,15 +146,17 @@ func (a *Advisor) allows(c candidate) bool {
 		p := New(&cluster, changed)
 		objections := p.Check(a.rules, a.now)
 		if slices.ContainsFunc(objections, func(o Objection) bool { return o.Guard != refusedByAll }) {
-			return false
+			return verdict{}
 		}
+		v.unmasked = append(v.unmasked, p.UnmaskedRules(a.rules, a.now)...)
 		if len(objections) > 0 {
 			someBatchRefuses = true
 		} else if len(p.Clients) > 0 {
 			someBatchUses = true
 		}
 	}
-	return someBatchUses || !someBatchRefuses
+	slices.Sort(v.unmasked)
+	return verdict{someBatchUses || !someBatchRefuses, slices.Compact(v.unmasked)}
 }
 
 // batchSize bounds the memory of a check, and lets it stop at the first objection.

@@ -2,10 +2,13 @@ package serve
 
 import (
 	"context"
+	"io"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -23,6 +26,8 @@ type browser struct {
 	*testing.T
 	ctx context.Context //nolint:containedctx // chromedp identifies a browser by its context
 	url string
+
+	outage *atomic.Pointer[http.HandlerFunc] // if set, answers in place of the web UI
 }
 
 func newBrowser(t *testing.T, reader *clusterReader) browser {
@@ -33,7 +38,15 @@ func newBrowser(t *testing.T, reader *clusterReader) browser {
 		t.Skip("there is no Chromium: on Debian, apt-get install chromium")
 	}
 	a := Access{}
-	server := httptest.NewServer(a.protect(newHandler(reader)))
+	outage := new(atomic.Pointer[http.HandlerFunc])
+	handler := a.protect(newHandler(reader))
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if replacement := outage.Load(); replacement != nil {
+			replacement.ServeHTTP(w, r)
+			return
+		}
+		handler.ServeHTTP(w, r)
+	}))
 	t.Cleanup(server.Close)
 	opts := []chromedp.ExecAllocatorOption{chromedp.ExecPath(names[i])}
 	if os.Geteuid() == 0 {
@@ -45,7 +58,7 @@ func newBrowser(t *testing.T, reader *clusterReader) browser {
 		assert.NoError(t, chromedp.Cancel(ctx))
 		stop()
 	})
-	b := browser{t, ctx, server.URL}
+	b := browser{t, ctx, server.URL, outage}
 	b.do(chromedp.EmulateViewport(1280, 900))
 	return b
 }
@@ -96,8 +109,9 @@ func TestPagesInABrowser(t *testing.T) {
 		{"client names are never executed", checkHostileNames},
 		{"pages fit narrow screens in dark mode", checkNarrowDarkLayout},
 		{"a page refreshes itself", func(b browser) { checkAutoRefresh(b, reader) }},
+		{"a page that cannot be refreshed says so", checkStalePage}, // needs the fast refreshes of the previous step
 	} {
-		t.Run(test.name, func(t *testing.T) { test.run(browser{t, b.ctx, b.url}) })
+		t.Run(test.name, func(t *testing.T) { test.run(browser{t, b.ctx, b.url, b.outage}) })
 	}
 }
 
@@ -137,6 +151,37 @@ func checkNarrowDarkLayout(b browser) {
 		b.open(path)
 		assert.LessOrEqual(b, evalJS[int](b, `document.documentElement.scrollWidth`), 360, path)
 		assert.Equal(b, "rgb(16, 19, 23)", evalJS[string](b, `getComputedStyle(document.body).backgroundColor`), path)
+	}
+}
+
+func checkStalePage(b browser) {
+	const banner = `document.body.innerText.includes("This page cannot be refreshed")`
+	waitFor := func(js string) { b.do(chromedp.Poll[chromedp.Void](js)) }
+	for _, outage := range []http.HandlerFunc{
+		func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) },
+		func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = io.WriteString(w, "<main>Sign in</main><footer></footer>")
+		},
+	} {
+		b.open("/applications")
+		b.outage.Store(&outage)
+		waitFor(banner)
+		evalJS[bool](b, `const now = Date.now; Date.now = () => now() + 600000; true`)
+		waitFor(`/Updated 1\d min ago/.test(document.querySelector("footer").innerText)`)
+		assert.Regexp(b, `was updated 1\d min ago`, evalJS[string](b, `document.querySelector("[role=alert]").innerText`))
+		assert.Equal(b, "Applications", evalJS[string](b, heading))
+
+		b.outage.Store(nil)
+		waitFor(`!` + banner + ` && !/Updated 1\d min ago/.test(document.querySelector("footer").innerText)`)
+
+		// The banner also comes and goes while the page is in use.
+		evalJS[bool](b, `document.querySelector("input[type=search]").focus(); true`)
+		b.outage.Store(&outage)
+		waitFor(banner)
+		b.outage.Store(nil)
+		waitFor(`!` + banner)
+		assert.Equal(b, "q", evalJS[string](b, `document.activeElement.name`))
 	}
 }
 

@@ -34,15 +34,20 @@ type overrideView struct {
 	Clients   int           `json:"-"`
 
 	PollProblem string `json:"pollProblem,omitempty"` // why a pending client cannot poll
+	Problem     string `json:"problem,omitempty"`     // the error that brokers return to a failing client
+
+	Matching int      `json:"matchingClients,omitempty"` // during a trial, includes the clients that it leaves out
+	Unmasks  []string `json:"unmasks,omitempty"`         // the error rules that clients violate after RemoveCommand
 
 	TrialOrigin *dynconfig.Origin `json:"trialOrigin,omitempty"`
 }
 
-// overrideViews returns the rollouts, starting with the refused and the pending ones.
+// overrideViews returns the rollouts, starting with the failing, the refused and the pending ones.
 func (t *team) overrideViews() []overrideView {
 	rollouts := t.scope.Rollouts(t.clients)
 	slices.SortStableFunc(rollouts, func(a, b *fleet.Rollout) int {
-		return cmp.Or(b.States[pushconfig.Refused]-a.States[pushconfig.Refused], b.States[pushconfig.Pending]-a.States[pushconfig.Pending])
+		return cmp.Or(b.States[fleet.Failing]-a.States[fleet.Failing],
+			b.States[pushconfig.Refused]-a.States[pushconfig.Refused], b.States[pushconfig.Pending]-a.States[pushconfig.Pending])
 	})
 	var all []overrideView
 	for _, r := range rollouts {
@@ -71,6 +76,7 @@ func (t *team) overrideView(r *fleet.Rollout) overrideView {
 		Clients:   r.Clients,
 
 		PollProblem: r.PollProblem,
+		Problem:     r.Problem,
 	}
 	for state, n := range r.States {
 		v.States[string(state)] = n
@@ -82,6 +88,9 @@ func (t *team) overrideView(r *fleet.Rollout) overrideView {
 		v.Trial = trialText(r.Trial)
 		v.TrialOrigin = &trialOrigin
 	}
+	if r.Trial != nil && !r.Suspended {
+		v.Matching = r.Clients + r.Skipped
+	}
 	if t.loss != nil { // only "kcfg restore" helps, so suggest no other command
 		v.Lost = true
 		v.Removed = false
@@ -90,6 +99,7 @@ func (t *team) overrideView(r *fleet.Rollout) overrideView {
 	}
 	if !v.Removed {
 		v.RemoveCommand = t.removeCommand(r.Override)
+		v.Unmasks = t.advice.Unmasked(r.Override)
 	}
 	if r.RefusedBy != nil {
 		v.RefusalReason = r.Refusal.Reason
@@ -101,6 +111,11 @@ func (t *team) overrideView(r *fleet.Rollout) overrideView {
 // Trials returns the overrides with a running trial.
 func (m *model) Trials() []overrideView {
 	return slices.DeleteFunc(slices.Clone(m.Overrides), func(o overrideView) bool { return o.Trial == "" || o.Suspended })
+}
+
+// Failing returns the overrides that are failing on any client.
+func (m *model) Failing() []overrideView {
+	return slices.DeleteFunc(slices.Clone(m.Overrides), func(o overrideView) bool { return o.Problem == "" })
 }
 
 func trialText(t *dynconfig.Trial) string {

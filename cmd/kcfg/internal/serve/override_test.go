@@ -200,6 +200,76 @@ func TestPagesShowTheEffectiveValueOfTrialsAndRemovedOverrides(t *testing.T) {
 	assert.Contains(t, get(t, h, "/metrics").Body.String(), `kcfg_overrides{client_id="billing",key="acks",state="pending",user="svc"} 1`)
 }
 
+// newCanaryReader returns a reader with six producers that are configured with acks=1, and a canary of acks=all.
+// The producers in the canary have applied it, and the first of them reports the problem.
+func newCanaryReader(t *testing.T, problem string) (reader *clusterReader, inTrial int) {
+	t.Helper()
+	canary := dynconfig.Override{Entity: dynconfig.User("svc"), Key: "acks", By: "alice", At: time.Now().Add(-time.Hour)}
+	canary.Trial = &dynconfig.Trial{Value: new("all"), Percent: 50}
+	var reports admin.Reports
+	for i := range 6 {
+		r := newReport(fmt.Sprint("orders-", i), "orders-api", pushconfig.Producer, map[string]string{"acks": "1", "enable.idempotence": "false"})
+		if c := evaluateReport(t, r, canary); len(c.Keys) > 0 {
+			r.Overrides = []pushconfig.Override{{Key: "acks", Entity: "user", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1", Problem: problem}}
+			problem = ""
+			inTrial++
+		}
+		reports.Clients = append(reports.Clients, r)
+	}
+	require.True(t, 1 < inTrial && inTrial < 6, "the canary selects %d clients", inTrial)
+	reader = newSmallReader(t)
+	reader.teams[0].update(reports, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: []dynconfig.Override{canary}}, nil, reader.rules, time.Now())
+	reader.rebuildModel(t.Context())
+	return reader, inTrial
+}
+
+func TestEveryPageShowsAFailingOverrideUntilItRecovers(t *testing.T) {
+	failing, _ := newCanaryReader(t, "NOT_ENOUGH_REPLICAS")
+	healthy, _ := newCanaryReader(t, "")
+	for _, path := range []string{"/", "/overrides", "/applications", "/application?id=orders-api", "/groups", "/no/page"} {
+		assert.Regexp(t, `The override of acks is failing.*>1 client<.*NOT_ENOUGH_REPLICAS.*Replicas are missing`, get(t, newHandler(failing), path).Body.String(), path)
+		assert.NotContains(t, get(t, newHandler(healthy), path).Body.String(), "is failing", path)
+	}
+	h := newHandler(failing)
+	assert.Contains(t, get(t, h, "/").Body.String(), "<b>1</b> client has a failing override")
+	assert.Contains(t, get(t, h, "/applications?q=%22failing%22+in+overrides").Body.String(), `error">override failing`)
+	assert.Regexp(t, `error">failing</span> 1 client<p>.*NOT_ENOUGH_REPLICAS.*Next step`, get(t, h, "/application?id=orders-api").Body.String())
+	assert.Contains(t, get(t, h, "/api/overrides").Body.String(), `"problem":"NOT_ENOUGH_REPLICAS"`)
+}
+
+func TestACanaryShowsHowManyClientsItLeavesOut(t *testing.T) {
+	reader, inTrial := newCanaryReader(t, "")
+	h := newHandler(reader)
+	body := get(t, h, "/overrides").Body.String()
+	assert.Regexp(t, fmt.Sprintf(`(?s)>applied<[^\n]*>%d clients<.*%[1]d in the trial, out of 6 matching clients`, inTrial), body)
+	assert.Contains(t, body, fmt.Sprintf("It selects %d of 6 clients", inTrial))
+	assert.Contains(t, get(t, h, "/api/overrides").Body.String(), `"matchingClients":6`)
+}
+
+func TestARemovalThatUnmasksAViolationSaysSo(t *testing.T) {
+	onUser := newOverride(dynconfig.User("svc"), "acks", "all")
+	onClient := newOverride(dynconfig.User("svc").Client("orders-api"), "acks", "all")
+	for name, test := range map[string]struct {
+		configured string
+		stored     []dynconfig.Override
+		unmasks    bool
+	}{
+		"the code has acks=1":             {"1", []dynconfig.Override{onClient}, true},
+		"the code has acks=all":           {"all", []dynconfig.Override{onClient}, false},
+		"the other override still covers": {"1", []dynconfig.Override{onUser, onClient}, false},
+	} {
+		r := newReport("1", "orders-api", pushconfig.Producer, map[string]string{"acks": test.configured, "enable.idempotence": "false"})
+		reader := newSmallReader(t)
+		reader.teams[0] = new(team)
+		reader.teams[0].update(admin.Reports{Clients: []admin.ClientReport{r}}, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: test.stored}, nil, reader.rules, time.Now())
+		reader.rebuildModel(t.Context())
+		body := get(t, newHandler(reader), "/overrides").Body.String()
+		assert.Contains(t, body, "--delete acks", name)
+		assert.Contains(t, body, "<tr><td><div><code><b>acks=all</b>", "%s: the row leads with the override", name)
+		assert.Equal(t, test.unmasks, strings.Contains(body, `unmasks a violation of <a href="rules#durable-writes">`), name)
+	}
+}
+
 func TestPagesSayWhyAClientCannotPoll(t *testing.T) {
 	r := newReport("billing", "billing", pushconfig.Consumer, nil)
 	r.PollProblem = "the user needs Read on topic <x>"

@@ -143,7 +143,7 @@ func TestResourcesAreAlteredAndDescribed(t *testing.T) {
 		fx.runGolden("describe-topic", "describe", "--topic", "orders")
 		fx.runGolden("dry-run-topic", "alter", "--topic", "orders", "delete", "retention.ms", "set", "cleanup.policy=compact", "--dry-run")
 		fx.runGolden("describe-brokers.yaml", "describe", "--entity-type", "brokers", "-o", "yaml")
-		fx.mustRun("alter", "--group", "billing-orders", "set", "consumer.session.timeout.ms=50000")
+		assert.Equal(t, exitOK, fx.run("alter", "--group", "billing-orders", "set", "consumer.session.timeout.ms=50000").code)
 		assert.Contains(t, fx.mustRun("describe", "--entity-type", "groups"), "50000")
 		assert.Equal(t, "Completed updating default config for users in the cluster.\n", fx.mustRun("alter", "--user-defaults", "set", "request_percentage=50"))
 		assert.Equal(t, "Completed updating config for ip 10.0.0.1.\n", fx.mustRun("alter", "--ip", "10.0.0.1", "set", "connection_creation_rate=5"))

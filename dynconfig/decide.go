@@ -44,6 +44,7 @@ func Decide(r *pushconfig.Report, all []Override, now time.Time) Decision {
 			}
 		}
 	}
+	skipInvalidPairs(r, choices[SessionTimeout], choices[HeartbeatInterval])
 	for key, c := range choices {
 		if len(c.candidates) == 0 {
 			delete(choices, key)
@@ -186,17 +187,34 @@ func (c *choice) state() pushconfig.Override {
 	return s
 }
 
+// skipInvalidPairs skips the candidates of both keys while the overridden heartbeat interval is not below the
+// overridden session timeout (KIP-649). It must run before the interval is checked by itself: such an interval
+// always exceeds the client's upper limit, and skipping it alone would apply half of the pair.
+func skipInvalidPairs(r *pushconfig.Report, session, heartbeat *choice) {
+	if !slices.Contains(r.Accepts, HeartbeatInterval) {
+		return
+	}
+	session.skipUnusable()
+	for session.current() != nil && heartbeat.current() != nil {
+		refused := checkPair(r, session, heartbeat)
+		if refused == nil {
+			return
+		}
+		heartbeat.skip(refused)
+		session.skip(refused)
+		session.skipUnusable()
+	}
+}
+
 // keepHeartbeatBelowSession skips the current candidates of both keys until the heartbeat interval is below
 // the session timeout, or both keys have their configured values. A choice is nil if its key is not
 // overridden.
 func keepHeartbeatBelowSession(r *pushconfig.Report, session, heartbeat *choice) {
 	for session.current() != nil || heartbeat.current() != nil {
-		timeout := effectiveNumber(r, SessionTimeout, session)
-		interval := effectiveNumber(r, HeartbeatInterval, heartbeat)
-		if interval < timeout {
+		refused := checkPair(r, session, heartbeat)
+		if refused == nil {
 			return
 		}
-		refused := refuse("%s=%d is not below %s=%d; override both keys", HeartbeatInterval, interval, SessionTimeout, timeout)
 		for _, c := range []*choice{session, heartbeat} {
 			if c.current() != nil {
 				c.skip(refused)
@@ -204,6 +222,16 @@ func keepHeartbeatBelowSession(r *pushconfig.Report, session, heartbeat *choice)
 			}
 		}
 	}
+}
+
+// checkPair returns a refusal unless the current heartbeat interval is below the current session timeout.
+func checkPair(r *pushconfig.Report, session, heartbeat *choice) *refusal {
+	timeout := effectiveNumber(r, SessionTimeout, session)
+	interval := effectiveNumber(r, HeartbeatInterval, heartbeat)
+	if interval < timeout {
+		return nil
+	}
+	return refuse("%s=%d is not below %s=%d; override both keys", HeartbeatInterval, interval, SessionTimeout, timeout)
 }
 
 // effectiveNumber parses the current candidate of c or, if there is none, the configured value of key.

@@ -1,6 +1,7 @@
 package dynconfig_test
 
 import (
+	"os"
 	"strconv"
 	"strings"
 	"testing"
@@ -8,10 +9,12 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/kcfgtest"
 	"github.com/kcfg-go/kcfg/pushconfig"
-	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 var (
@@ -20,36 +23,39 @@ var (
 	orders = alice.Client("orders")
 )
 
-// newReport returns the report of a group member that also produces, without idempotence, and accepts the
-// default keys. Each of configs is key=value, and an empty value removes the key.
-func newReport(configs ...string) *pushconfig.Report {
-	all := map[string]string{
-		"acks": "all", "enable.idempotence": "false", "session.timeout.ms": "45000", "heartbeat.interval.ms": "3000",
-		"fetch.min.bytes": "1", "fetch.max.wait.ms": "5000", "group.protocol": "classic",
-	}
-	for _, c := range configs {
-		key, value, _ := strings.Cut(c, "=")
-		all[key] = value
-		if value == "" {
-			delete(all, key)
-		}
-	}
-	r := &pushconfig.Report{
-		User: "alice", ClientID: "orders", Instance: "i-1", Group: "g", Kind: pushconfig.Producer | pushconfig.Consumer, Accepts: dynconfig.Keys(),
-		Limits: pushconfig.Limits{MinAcks: "1", MinSessionTimeoutMillis: 6000, MaxSessionTimeoutMillis: 1_800_000, MaxFetchWaitMillis: 14_000},
-	}
-	for key, value := range all {
-		clean, _ := sensitive.Filter(sensitive.Entry{Key: key, Value: value, Type: sensitive.String})
-		r.Configs = append(r.Configs, clean...)
-	}
+// reportOf returns what a real client of alice with the client ID orders reports.
+func reportOf(t *testing.T, kopts []kgo.Opt, opts ...client.Option) *pushconfig.Report {
+	t.Helper()
+	c := kcfgtest.New(t)
+	cl, err := client.New(c.Opts(append(kopts, kgo.ClientID("orders"))...), append(opts, client.Principal("alice"))...)
+	require.NoError(t, err)
+	defer cl.Close()
+	return c.Report(cl.Client)
+}
+
+// memberReport returns the report of a classic group member that also produces, without idempotence.
+func memberReport(t *testing.T, kopts []kgo.Opt, opts ...client.Option) *pushconfig.Report {
+	t.Helper()
+	kopts = append([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.DisableIdempotentWrite()}, kopts...)
+	return reportOf(t, kopts, append(opts, client.WithKind(pushconfig.Producer))...)
+}
+
+// releasedReport returns the report of a default consumer of the first release, which has no limit for the
+// heartbeat interval.
+func releasedReport(t *testing.T) *pushconfig.Report {
+	t.Helper()
+	b, err := os.ReadFile("testdata/released_report.json")
+	require.NoError(t, err)
+	r, err := pushconfig.ParseReport(b)
+	require.NoError(t, err)
 	return r
 }
 
-// reportWith returns the result of newReport, modified by change.
-func reportWith(change func(*pushconfig.Report)) *pushconfig.Report {
-	r := newReport()
-	change(r)
-	return r
+// edited returns a copy of r, modified by change.
+func edited(r *pushconfig.Report, change func(*pushconfig.Report)) *pushconfig.Report {
+	clone := *r
+	change(&clone)
+	return &clone
 }
 
 // permanent returns an override with a permanent value and, optionally, the previous permanent value.
@@ -79,6 +85,12 @@ func formatValues(d dynconfig.Decision) string {
 func TestDecideSelectsTheEffectiveValues(t *testing.T) {
 	one, all := "1", "all"
 	configured := (*string)(nil)
+	member := memberReport(t, nil)
+	slowHeartbeats := memberReport(t, []kgo.Opt{kgo.HeartbeatInterval(10 * time.Second)})
+	idempotent := reportOf(t, nil)
+	transactional := reportOf(t, []kgo.Opt{kgo.ConsumerGroup("g"), kgo.TransactionalID("t")})
+	share := reportOf(t, []kgo.Opt{kgo.ShareGroup("g"), kgo.DisableIdempotentWrite()}, client.WithKind(pushconfig.Producer))
+	const secret = "postgres://alice:wonder@db/orders"
 	for name, tc := range map[string]struct {
 		report    *pushconfig.Report
 		overrides []dynconfig.Override
@@ -90,47 +102,44 @@ func TestDecideSelectsTheEffectiveValues(t *testing.T) {
 		"the client ID wins":      {nil, []dynconfig.Override{permanent(alice, "acks", "all"), permanent(orders, "acks", "1")}, "acks=1", ""},
 		"key by key":              {nil, []dynconfig.Override{permanent(alice, "fetch.min.bytes", "7"), permanent(orders, "acks", "1")}, "acks=1 fetch.min.bytes=7", ""},
 		"other entities":          {nil, []dynconfig.Override{permanent(dynconfig.User("bob"), "acks", "1"), permanent(alice.Client("x"), "acks", "1"), permanent(alice.Client(""), "acks", "1")}, "", ""},
-		"the user is not known":   {reportWith(func(r *pushconfig.Report) { r.User = "" }), []dynconfig.Override{permanent(dynconfig.User(""), "acks", "1")}, "", ""},
+		"the user is not known":   {edited(member, func(r *pushconfig.Report) { r.User = "" }), []dynconfig.Override{permanent(dynconfig.User(""), "acks", "1")}, "", ""},
 		"removed":                 {nil, []dynconfig.Override{{Entity: alice, Key: "acks", Before: dynconfig.Setting{Standing: &one}}}, "", ""},
 		"a key that is unknown":   {nil, []dynconfig.Override{permanent(alice, "linger.ms", "5"), permanent(alice, "acks", "1")}, "acks=1", "does not support this key"},
 		"not a number":            {nil, []dynconfig.Override{permanent(alice, "fetch.min.bytes", "many")}, "", "fetch.min.bytes=many: it must be a number"},
 		"a fetch wait of 0":       {nil, []dynconfig.Override{permanent(alice, "fetch.max.wait.ms", "0")}, "", "refused: fetch.max.wait.ms=0 would make the client fetch in a busy loop"},
 		"refused, previous value": {nil, []dynconfig.Override{permanent(alice, "acks", "2", "1")}, "acks=1", "acks=2"},
 		"refused, user's value":   {nil, []dynconfig.Override{permanent(alice, "acks", "1"), permanent(orders, "acks", "0")}, "acks=1", "client.MinAcks(client.NoAck)"},
-		"acks=0, allowed":         {reportWith(func(r *pushconfig.Report) { r.Limits.MinAcks = "0" }), []dynconfig.Override{permanent(alice, "acks", "0")}, "acks=0", ""},
-		"acks, idempotent":        {newReport("enable.idempotence=true"), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "kgo.DisableIdempotentWrite"},
-		"acks=all, idempotent":    {newReport("enable.idempotence=true"), []dynconfig.Override{permanent(alice, "acks", "-1")}, "acks=all", ""},
-		"acks, created with 0":    {newReport("acks=0"), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "created with acks=0"},
-		"acks, transactional":     {newReport("transactional.id=t"), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "transactions"},
-		"acks, withheld txn ID":   {reportWith(func(r *pushconfig.Report) { r.Limits.Transactional = true }), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "not applicable: transactions need acks=all"},
-		"acks, consumer":          {newReport("acks="), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "it does not produce"},
-		"a KIP-848 group":         {newReport("session.timeout.ms=", "group.protocol=consumer"), []dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "", "not applicable: the client has no session.timeout.ms: the brokers control it"},
-		"in no group": {reportWith(func(r *pushconfig.Report) {
-			r.Group = ""
-			r.Limits.NoGroup = true
-		}),
+		"acks=0, allowed":         {memberReport(t, nil, client.MinAcks(client.NoAck)), []dynconfig.Override{permanent(alice, "acks", "0")}, "acks=0", ""},
+		"acks, idempotent":        {idempotent, []dynconfig.Override{permanent(alice, "acks", "1")}, "", "kgo.DisableIdempotentWrite"},
+		"acks=all, idempotent":    {idempotent, []dynconfig.Override{permanent(alice, "acks", "-1")}, "acks=all", ""},
+		"acks, created with 0":    {memberReport(t, []kgo.Opt{kgo.RequiredAcks(kgo.NoAck())}), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "created with acks=0"},
+		"acks, transactional":     {transactional, []dynconfig.Override{permanent(alice, "acks", "1")}, "", "transactions"},
+		"acks, withheld txn ID":   {reportOf(t, []kgo.Opt{kgo.TransactionalID(secret)}), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "not applicable: transactions need acks=all"},
+		"acks, consumer":          {reportOf(t, []kgo.Opt{kgo.ConsumerGroup("g")}), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "it does not produce"},
+		"a KIP-848 group":         {memberReport(t, []kgo.Opt{kgo.ServerSideBalancer()}), []dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "", "not applicable: the client has no session.timeout.ms: the brokers control it"},
+		"in no group": {reportOf(t, []kgo.Opt{kgo.ConsumeTopics("orders")}),
 			[]dynconfig.Override{permanent(alice, "session.timeout.ms", "9000"), permanent(alice, "heartbeat.interval.ms", "1000"), permanent(alice, "fetch.min.bytes", "7")},
 			"fetch.min.bytes=7", "not applicable: the client has no session.timeout.ms: it is not in a consumer group"},
-		"in a share group": {func() *pushconfig.Report { r := newReport("session.timeout.ms="); r.Kind = pushconfig.Share; return r }(),
+		"in a share group": {share,
 			[]dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "", "not applicable: the client has no session.timeout.ms: the brokers control it"},
-		"the fetches of a share group": {reportWith(func(r *pushconfig.Report) { r.Kind = pushconfig.Producer | pushconfig.Share }),
+		"the fetches of a share group": {share,
 			[]dynconfig.Override{permanent(alice, "acks", "1"), permanent(alice, "fetch.min.bytes", "7"), permanent(alice, "fetch.max.wait.ms", "100")}, "acks=1", "not applicable: fetch overrides are not supported"},
-		"in a group whose name is withheld": {reportWith(func(r *pushconfig.Report) { r.Group = "" }), []dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "session.timeout.ms=9000", ""},
-		"a session, transactional": {reportWith(func(r *pushconfig.Report) { r.Limits.Transactional = true }),
+		"in a group whose name is withheld": {memberReport(t, []kgo.Opt{kgo.ConsumerGroup(secret)}), []dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "session.timeout.ms=9000", ""},
+		"a session, transactional": {transactional,
 			[]dynconfig.Override{permanent(alice, "session.timeout.ms", "9000"), permanent(alice, "heartbeat.interval.ms", "1000")}, "heartbeat.interval.ms=1000", "not applicable: a transactional client must keep"},
-		"session and heartbeat": {nil, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000"), permanent(alice, "heartbeat.interval.ms", "4000")}, "heartbeat.interval.ms=4000 session.timeout.ms=12000", ""},
+		"session and heartbeat": {slowHeartbeats, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000"), permanent(alice, "heartbeat.interval.ms", "4000")}, "heartbeat.interval.ms=4000 session.timeout.ms=12000", ""},
 		"heartbeat equals session": {nil, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000"), permanent(alice, "heartbeat.interval.ms", "12000")}, "",
 			"heartbeat.interval.ms=12000 is not below session.timeout.ms=12000; override both keys"},
-		"heartbeat above configured session": {nil, []dynconfig.Override{permanent(alice, "heartbeat.interval.ms", "50000")}, "", "is not below session.timeout.ms=45000"},
-		"session below configured heartbeat": {newReport("heartbeat.interval.ms=10000"), []dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "", "is not below session.timeout.ms=9000"},
-		"an invalid pair falls back": {nil, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "20000"), permanent(alice, "heartbeat.interval.ms", "15000", "5000")},
-			"heartbeat.interval.ms=5000 session.timeout.ms=20000", "is not below"},
-		"the fallback of an invalid pair is refused too": {nil, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "5999"), permanent(alice, "heartbeat.interval.ms", "15000", "5000")},
-			"heartbeat.interval.ms=5000", "is not below"},
-		"a session the brokers refuse": {reportWith(func(r *pushconfig.Report) { r.Limits.RefusedSessionMillis = []int64{7000} }),
+		"heartbeat above configured session": {releasedReport(t), []dynconfig.Override{permanent(alice, "heartbeat.interval.ms", "50000")}, "", "is not below session.timeout.ms=45000"},
+		"session below configured heartbeat": {slowHeartbeats, []dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "", "the minimum is 10001"},
+		"an invalid pair falls back": {nil, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "20000"), permanent(alice, "heartbeat.interval.ms", "15000", "2000")},
+			"heartbeat.interval.ms=2000 session.timeout.ms=20000", "is not below"},
+		"the fallback of an invalid pair is refused too": {nil, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "5999"), permanent(alice, "heartbeat.interval.ms", "15000", "2000")},
+			"heartbeat.interval.ms=2000", "is not below"},
+		"a session the brokers refuse": {edited(member, func(r *pushconfig.Report) { r.Limits.RefusedSessionMillis = []int64{7000} }),
 			[]dynconfig.Override{permanent(alice, "session.timeout.ms", "7000")}, "", "group.min.session.timeout.ms"},
-		"a key that is not accepted": {reportWith(func(r *pushconfig.Report) { r.Accepts = []string{"acks"} }), []dynconfig.Override{permanent(alice, "fetch.min.bytes", "2")}, "", "client.AcceptOverrides"},
-		"a report-only client":       {reportWith(func(r *pushconfig.Report) { r.Accepts = nil }), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "client.New"},
+		"a key that is not accepted": {memberReport(t, nil, client.AcceptOverrides("acks")), []dynconfig.Override{permanent(alice, "fetch.min.bytes", "2")}, "", "client.AcceptOverrides"},
+		"a report-only client":       {memberReport(t, nil, client.AcceptOverrides()), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "client.New"},
 
 		"a trial wins":                               {nil, []dynconfig.Override{withTrial(permanent(alice, "acks", "all"), dynconfig.Trial{Value: &one})}, "acks=1", ""},
 		"a trial that ended":                         {nil, []dynconfig.Override{withTrial(permanent(alice, "acks", "all"), dynconfig.Trial{Value: &one, Until: now})}, "acks=all", ""},
@@ -140,7 +149,7 @@ func TestDecideSelectsTheEffectiveValues(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			if tc.report == nil {
-				tc.report = newReport()
+				tc.report = member
 			}
 			d := dynconfig.Decide(tc.report, tc.overrides, now)
 			assert.Equal(t, tc.want, formatValues(d))
@@ -157,25 +166,66 @@ func TestDecideSelectsTheEffectiveValues(t *testing.T) {
 	}
 }
 
-func TestAValueIsUsedUpToItsLimit(t *testing.T) {
-	type limits = pushconfig.Limits
+func TestAnInvalidPairIsDiscardedAsAWhole(t *testing.T) {
+	const (
+		invalid   = "refused: heartbeat.interval.ms=20000 is not below session.timeout.ms=10000"
+		tooLong   = "not applicable: the client sends a heartbeat every 3000 ms"
+		notListed = "refused: the application does not accept this key"
+	)
+	member := memberReport(t, nil)
 	for name, tc := range map[string]struct {
-		limits             limits
+		report                       *pushconfig.Report
+		session, heartbeat           string // the value for the client ID and, optionally, for the user
+		want                         string
+		sessionState, heartbeatState string // a prefix of the state and reason
+	}{
+		"a default member":                  {member, "10000", "20000", "", invalid, invalid},
+		"a released client":                 {releasedReport(t), "10000", "20000", "", invalid, invalid},
+		"the next pair is valid":            {member, "10000 30000", "20000 1000", "heartbeat.interval.ms=1000 session.timeout.ms=30000", invalid, invalid},
+		"the next pair is invalid too":      {member, "10000 9000", "20000 9000", "", invalid, invalid},
+		"the next timeout is invalid":       {member, "5000 10000", "20000", "", "refused: session.timeout.ms=5000 is outside", invalid},
+		"a valid pair above the limit":      {member, "10000", "9999", "session.timeout.ms=10000", "applied", tooLong},
+		"a valid pair hides an invalid one": {member, "10000", "9999 20000", "session.timeout.ms=10000", "applied", tooLong},
+		"the timeout is out of range":       {member, "5000", "20000", "", "refused: session.timeout.ms=5000 is outside", tooLong},
+		"only the timeout is accepted":      {memberReport(t, nil, client.AcceptOverrides("session.timeout.ms")), "10000", "20000", "session.timeout.ms=10000", "applied", notListed},
+		"only the interval is accepted":     {memberReport(t, nil, client.AcceptOverrides("heartbeat.interval.ms")), "10000", "20000", "", notListed, tooLong},
+		"a transactional member":            {reportOf(t, []kgo.Opt{kgo.ConsumerGroup("g"), kgo.TransactionalID("t")}), "10000", "20000", "", "not applicable: a transactional", tooLong},
+		"a producer":                        {reportOf(t, nil), "10000", "20000", "", "not applicable: the client has no", "not applicable: the client has no"},
+	} {
+		var all []dynconfig.Override
+		for key, values := range map[string]string{"session.timeout.ms": tc.session, "heartbeat.interval.ms": tc.heartbeat} {
+			for i, value := range strings.Fields(values) {
+				all = append(all, permanent([]dynconfig.Entity{orders, alice}[i], key, value))
+			}
+		}
+		d := dynconfig.Decide(tc.report, all, now)
+		assert.Equal(t, tc.want, formatValues(d), name)
+		for i, want := range []string{tc.heartbeatState, tc.sessionState} {
+			assert.Regexp(t, "^"+want, string(d.States[i].State)+": "+d.States[i].Reason, name)
+		}
+	}
+}
+
+func TestAValueIsUsedUpToItsLimit(t *testing.T) {
+	member := memberReport(t, nil)
+	bounded := memberReport(t, nil, client.SessionTimeoutBounds(time.Second, 9*time.Second), client.MinAcks(client.AllISRAcks))
+	for name, tc := range map[string]struct {
+		report             *pushconfig.Report
 		key, value, beyond string // value is at the limit, and beyond is just past it
 		wantState          string // a substring of the state and reason for beyond
 	}{
-		"the weakest acks of the application":     {limits{MinAcks: "1"}, "acks", "1", "0", "refused: acks=0 is not allowed by this client; create it with client.MinAcks(client.NoAck)"},
-		"the weakest acks are all":                {limits{MinAcks: "all"}, "acks", "all", "1", "refused: acks=1 is not allowed by this client; create it with client.MinAcks(client.LeaderAck)"},
-		"the shortest session of the application": {limits{MinSessionTimeoutMillis: 6000}, "session.timeout.ms", "6000", "5999", "refused: session.timeout.ms=5999 is outside this client's allowed range, 6000 to"},
-		"the longest session of the application":  {limits{MaxSessionTimeoutMillis: 9000}, "session.timeout.ms", "9000", "9001", "refused: session.timeout.ms=9001 is outside this client's allowed range, 0 to 9000"},
-		"a session above the client's heartbeats": {limits{MaxHeartbeatMillis: 3000}, "session.timeout.ms", "3001", "3000", "refused: session.timeout.ms=3000 is too short for this client's heartbeat interval; the minimum is 3001"},
-		"the configured heartbeat interval":       {limits{MaxHeartbeatMillis: 3000}, "heartbeat.interval.ms", "3000", "3001", "not applicable: the client sends a heartbeat every 3000 ms"},
-		"an older client sends fewer heartbeats":  {limits{}, "heartbeat.interval.ms", "44999", "45000", "refused: heartbeat.interval.ms=45000 is not below session.timeout.ms=45000; override both keys"},
-		"ten heartbeats a second":                 {limits{}, "heartbeat.interval.ms", "100", "99", "refused: heartbeat.interval.ms=99 is too short; the minimum is 100"},
-		"kgo's shortest wait":                     {limits{}, "fetch.max.wait.ms", "10", "9", "refused: fetch.max.wait.ms=9 would make the client fetch in a busy loop; the minimum is 10"},
-		"the longest fetch wait":                  {limits{MaxFetchWaitMillis: 14_000}, "fetch.max.wait.ms", "14000", "14001", "refused: fetch.max.wait.ms=14001 is more than"},
+		"the weakest acks of the application":     {member, "acks", "1", "0", "refused: acks=0 is not allowed by this client; create it with client.MinAcks(client.NoAck)"},
+		"the weakest acks are all":                {bounded, "acks", "all", "1", "refused: acks=1 is not allowed by this client; create it with client.MinAcks(client.LeaderAck)"},
+		"the shortest session of the application": {member, "session.timeout.ms", "6000", "5999", "refused: session.timeout.ms=5999 is outside this client's allowed range, 6000 to"},
+		"the longest session of the application":  {bounded, "session.timeout.ms", "9000", "9001", "refused: session.timeout.ms=9001 is outside this client's allowed range, 1000 to 9000"},
+		"a session above the client's heartbeats": {bounded, "session.timeout.ms", "3001", "3000", "refused: session.timeout.ms=3000 is too short for this client's heartbeat interval; the minimum is 3001"},
+		"the configured heartbeat interval":       {member, "heartbeat.interval.ms", "3000", "3001", "not applicable: the client sends a heartbeat every 3000 ms"},
+		"an older client sends fewer heartbeats":  {releasedReport(t), "heartbeat.interval.ms", "44999", "45000", "refused: heartbeat.interval.ms=45000 is not below session.timeout.ms=45000; override both keys"},
+		"ten heartbeats a second":                 {member, "heartbeat.interval.ms", "100", "99", "refused: heartbeat.interval.ms=99 is too short; the minimum is 100"},
+		"kgo's shortest wait":                     {member, "fetch.max.wait.ms", "10", "9", "refused: fetch.max.wait.ms=9 would make the client fetch in a busy loop; the minimum is 10"},
+		"the longest fetch wait":                  {member, "fetch.max.wait.ms", "10000", "10001", "refused: fetch.max.wait.ms=10001 is more than"},
 	} {
-		r := reportWith(func(r *pushconfig.Report) { r.Limits = tc.limits })
+		r := tc.report
 		d := dynconfig.Decide(r, []dynconfig.Override{permanent(alice, tc.key, tc.value)}, now)
 		assert.Equal(t, tc.key+"="+tc.value, formatValues(d), name)
 		assert.Equal(t, pushconfig.Applied, d.States[0].State, name)
@@ -186,7 +236,7 @@ func TestAValueIsUsedUpToItsLimit(t *testing.T) {
 }
 
 func TestStatesListTheOverrideEffectiveAndConfiguredValues(t *testing.T) {
-	d := dynconfig.Decide(newReport(), []dynconfig.Override{
+	d := dynconfig.Decide(memberReport(t, nil), []dynconfig.Override{
 		permanent(alice, "acks", "0", "1"), {Entity: orders, Key: "acks"}, // removed
 		permanent(alice, "fetch.min.bytes", "5"), permanent(orders, "fetch.min.bytes", "9"),
 	}, now)
@@ -207,29 +257,31 @@ func TestADecisionIsValidUntilTheNextTrialEnds(t *testing.T) {
 		withTrial(dynconfig.Override{Entity: alice, Key: "session.timeout.ms"}, dynconfig.Trial{Until: now.Add(time.Hour)}),
 		withTrial(dynconfig.Override{Entity: alice, Key: "heartbeat.interval.ms"}, dynconfig.Trial{}),
 	}
-	d := dynconfig.Decide(newReport(), all, now)
+	member := memberReport(t, nil)
+	d := dynconfig.Decide(member, all, now)
 	assert.Equal(t, now.Add(time.Minute), d.Next)
 	assert.Equal(t, "acks=1 fetch.max.wait.ms=20 fetch.min.bytes=1", formatValues(d))
-	d = dynconfig.Decide(newReport(), all, d.Next)
+	d = dynconfig.Decide(member, all, d.Next)
 	assert.Equal(t, "acks=1 fetch.max.wait.ms=20 fetch.min.bytes=2", formatValues(d))
-	d = dynconfig.Decide(newReport(), all, now.Add(time.Hour))
+	d = dynconfig.Decide(member, all, now.Add(time.Hour))
 	assert.Zero(t, d.Next)
 	assert.Equal(t, "acks=all fetch.max.wait.ms=20 fetch.min.bytes=2", formatValues(d))
 
-	d = dynconfig.Decide(newReport(), all, time.Time{})
+	d = dynconfig.Decide(member, all, time.Time{})
 	assert.Equal(t, "acks=all fetch.max.wait.ms=20 fetch.min.bytes=2", formatValues(d), "without a clock no trial with an end runs")
 }
 
 func TestATrialThatIsConfirmedJustBeforeItsEndStays(t *testing.T) {
 	end := now.Add(time.Millisecond)
 	running := withTrial(permanent(alice, "acks", "all"), dynconfig.Trial{Value: new("1"), Until: end})
-	d := dynconfig.Decide(newReport(), []dynconfig.Override{running}, now)
+	member := memberReport(t, nil)
+	d := dynconfig.Decide(member, []dynconfig.Override{running}, now)
 	assert.Equal(t, "acks=1", formatValues(d))
 	assert.Equal(t, end, d.Next)
 	confirmed := permanent(alice, "acks", "1", "all")
 	confirmed.Before = running.Setting
 	for _, at := range []time.Time{now, end} {
-		d = dynconfig.Decide(newReport(), []dynconfig.Override{confirmed}, at)
+		d = dynconfig.Decide(member, []dynconfig.Override{confirmed}, at)
 		assert.Equal(t, "acks=1", formatValues(d))
 		assert.Zero(t, d.Next)
 	}
@@ -260,8 +312,8 @@ func TestAHigherPercentageKeepsTheClientsOfALowerOne(t *testing.T) {
 func TestAllMembersOfAGroupHaveTheSameSessionTimeout(t *testing.T) {
 	all := []dynconfig.Override{withTrial(dynconfig.Override{Entity: alice, Key: "session.timeout.ms"}, dynconfig.Trial{Value: new("9000"), Percent: 50})}
 	groups := make(map[string]int)
+	r := memberReport(t, nil)
 	for g := range 50 {
-		r := newReport()
 		r.Group = "group-" + strconv.Itoa(g)
 		want := formatValues(dynconfig.Decide(r, all, now))
 		groups[want]++

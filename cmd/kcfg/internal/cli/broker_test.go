@@ -132,3 +132,48 @@ func TestPlanOverRPCsAssumesTheDefaultIntervalAndGuardsAWeakerCodec(t *testing.T
 	assert.Equal(t, exitFailed, Run(t.Context(), &out, &out, strings.Fields(alter+"lz4")))
 	assert.Contains(t, out.String(), "MESSAGE_TOO_LARGE")
 }
+
+func TestAlterBlocksAnInvalidPairOnBothTransports(t *testing.T) {
+	for _, transport := range []string{"RPCs", "topics"} {
+		_, addr, _ := startBroker(t, "--port", "0")
+		run := func(line string) (int, string) {
+			var out bytes.Buffer
+			code := Run(t.Context(), &out, &out, strings.Fields(line+" --yes --force unknown-target --bootstrap-server "+addr))
+			return code, out.String()
+		}
+		if transport == "topics" {
+			mustRun(t, "setup", "--bootstrap-server", addr)
+		}
+		for _, step := range []struct {
+			args string
+			want int
+		}{
+			{"--set session.timeout.ms=10000 --set heartbeat.interval.ms=20000", exitFailed},
+			{"--set session.timeout.ms=10000", exitOK},
+			{"--set heartbeat.interval.ms=10000", exitFailed},
+			{"--client-id a --set heartbeat.interval.ms=10000", exitFailed},
+			{"--client-id a --set heartbeat.interval.ms=9999", exitOK},
+			{"--set session.timeout.ms=9999", exitFailed},
+			{"--client-id a --set session.timeout.ms=30000", exitOK},
+			{"--set session.timeout.ms=9999", exitOK},
+			{"--client-id a --delete session.timeout.ms", exitOK}, // a removal is never blocked
+			{"--client-id a --set acks=all", exitOK},              // nor is an unrelated change
+			{"--set heartbeat.interval.ms=20000 --force refused-by-all", exitOK},
+		} {
+			code, out := run("alter --user alice " + step.args)
+			assert.Equal(t, step.want, code, "%s: %s: %s", transport, step.args, out)
+			assert.Equal(t, step.want == exitFailed, strings.Contains(out, "add --force refused-by-all: clients of user alice"), out)
+		}
+	}
+}
+
+func TestTheRollbackCommandChangesAPairTogether(t *testing.T) {
+	_, addr, _ := startBroker(t, "--port", "0")
+	run := func(line string) string {
+		return mustRun(t, strings.Fields(line+" --yes --bootstrap-server "+addr)...)
+	}
+	run("alter --user alice --set session.timeout.ms=60000 --set heartbeat.interval.ms=20000")
+	_, rollback, _ := strings.Cut(run("alter --user alice --set session.timeout.ms=9000 --set heartbeat.interval.ms=1000 --set acks=all"), "run:\n  kcfg ")
+	assert.Equal(t, "alter --user alice --delete acks --set heartbeat.interval.ms=20000 --set session.timeout.ms=60000\n", rollback)
+	run(rollback)
+}

@@ -134,8 +134,17 @@ func (p *planView) printTimeline(t *output.Table) {
 // transport, where "kcfg status" and "kcfg undo" do not work.
 func (p *planView) printRollbackCommands(t *output.Table) {
 	t.Line(`Done. Run "kcfg describe --entity-type users" to list the overrides. To roll back, run:`)
-	for _, c := range p.Changes {
-		t.Line("  %s", p.alterCommandLine(c.Entity, c.Key, c.Now))
+	// Keys that limit each other must change together, so each entity gets one command.
+	var lines []string
+	for i, c := range p.Changes {
+		if i > 0 && c.Entity.text() == p.Changes[i-1].Entity.text() {
+			lines[len(lines)-1] += " " + changeArgs(c.Key, c.Now)
+		} else {
+			lines = append(lines, p.alterCommandLine(c.Entity, c.Key, c.Now))
+		}
+	}
+	for _, line := range lines {
+		t.Line("  %s", line)
 	}
 }
 
@@ -160,12 +169,14 @@ func (p *planView) alterCommandLine(entity configEntity, key string, value *stri
 	for _, part := range entity {
 		words = append(words, "--"+part.Type, output.Shell(*part.Name))
 	}
+	return strings.Join(append(words, changeArgs(key, value)), " ")
+}
+
+func changeArgs(key string, value *string) string {
 	if value == nil {
-		words = append(words, "--delete", output.Shell(key))
-	} else {
-		words = append(words, "--set", output.Shell(key+"="+*value))
+		return "--delete " + output.Shell(key)
 	}
-	return strings.Join(words, " ")
+	return "--set " + output.Shell(key+"="+*value)
 }
 
 func changesTable(t *output.Table, all []plannedChange) {

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -37,6 +38,7 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	clientCounts := make(map[Objection]int) // the number of clients that each objection applies to
 	used := make(map[string]bool)           // by key: some client uses the new value
 	reason := make(map[string]string)       // by key: the first reason that a client gives
+	out = slices.Clone(p.invalidPairs)
 	blockedCodecs, _ := p.weakerCodecs()
 	for _, why := range blockedCodecs {
 		out = append(out, Objection{weakerCodec, why})
@@ -72,6 +74,20 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	}
 	slices.SortFunc(out, func(x, y Objection) int { return cmp.Or(cmp.Compare(x.Guard, y.Guard), cmp.Compare(x.Why, y.Why)) })
 	return slices.Compact(out)
+}
+
+// invalidPairs objects to each entity for which a new value leaves the heartbeat interval at or above the
+// session timeout. It needs no reports, so it also works on the RPC transport.
+func invalidPairs(after, changes index) (out []Objection) {
+	for e := range after {
+		session, setsSession := after.number(e, dynconfig.SessionTimeout, changes)
+		heartbeat, setsHeartbeat := after.number(e, dynconfig.HeartbeatInterval, changes)
+		if session > 0 && heartbeat >= session && (setsSession || setsHeartbeat) {
+			out = append(out, Objection{refusedByAll, fmt.Sprintf("clients of %s would discard both values: %s=%d is not below %s=%d",
+				entityText(e), dynconfig.HeartbeatInterval, heartbeat, dynconfig.SessionTimeout, session)})
+		}
+	}
+	return out
 }
 
 // editsFallbackToZero reports whether an unchanged permanent value gets the fallback 0.

@@ -33,6 +33,18 @@ func (x index) targeting(c *admin.ClientReport) (out []dynconfig.Override) {
 	return out
 }
 
+// number returns the value of a numeric key for an entity, or else for its user, and whether changes newly
+// set that value. The value is 0 if the key is not overridden.
+func (x index) number(e dynconfig.Entity, key string, changes index) (n int32, isNew bool) {
+	for _, o := range slices.Concat(x[e], x[dynconfig.User(e.User())]) {
+		if value := newValue(o.Setting); o.Key == key && value != "" {
+			n, _ = dynconfig.Parse(key, value)
+			return n, slices.ContainsFunc(changes[o.Entity], func(c dynconfig.Override) bool { return c.Key == key && newValue(c.Before) != value })
+		}
+	}
+	return 0, false
+}
+
 // beforeAndAfter returns the cluster's overrides before and after the given changes.
 func (cluster *Cluster) beforeAndAfter(changed []dynconfig.Override) (before, after index) {
 	before, after = newIndex(cluster.All), newIndex(cluster.All)

@@ -49,6 +49,7 @@ type Plan struct {
 	affected       int             // reporting clients that change or are uncertain
 	alreadyApplied map[string]bool // keys whose new value some client already uses
 	lateHeartbeats int             // clients whose heartbeats would be late, now or after a trial
+	invalidPairs   []Objection     // set only if no client's report shows the effect of the change
 }
 
 // Client is the effect of a change on one key of one client.
@@ -111,6 +112,9 @@ func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 		if hasChanges && c.PollProblem != "" {
 			p.CannotPoll++
 		}
+	}
+	if len(p.Clients) == 0 {
+		p.invalidPairs = invalidPairs(after, changes)
 	}
 	p.TrialEnds = trialEnds.sorted()
 	p.Notes = compressionNotes(changed)

@@ -29,7 +29,9 @@ type Cluster struct {
 	nodes   []*node
 	conns   map[*conn]struct{}
 	closed  bool
-	serving sync.WaitGroup // counts the kcfg RPCs that are being handled
+	serving sync.WaitGroup // counts the kcfg RPCs and session timeout updates that are being handled
+
+	sessionUpdates map[groupMember]int32 // the accepted session timeouts that kfake has yet to store
 }
 
 // node is one broker of the cluster.
@@ -46,7 +48,7 @@ func New(opts ...Option) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{cfg: cfg, conns: make(map[*conn]struct{})}
+	c := &Cluster{cfg: cfg, conns: make(map[*conn]struct{}), sessionUpdates: make(map[groupMember]int32)}
 	if err := c.Reconfigure(cfg.policyConfigs); err != nil {
 		return nil, err
 	}
@@ -61,6 +63,9 @@ func New(opts ...Option) (*Cluster, error) {
 	if err != nil {
 		c.stop()
 		return nil, fmt.Errorf("fakebroker: %w", err)
+	}
+	if cfg.dynamicEnabled {
+		c.fake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.JoinGroup, kmsg.Heartbeat}, When: c.storeSessionUpdates})
 	}
 	if cfg.topicsOnDemand {
 		c.fake.ControlKey(kmsg.Metadata.Int16(), allowTopicCreation)
@@ -83,14 +88,14 @@ func allowTopicCreation(r kmsg.Request) (kmsg.Response, error, bool) { //nolint:
 func (c *Cluster) Close() { c.stop() }
 
 func (c *Cluster) shutdown() {
-	if c.fake != nil {
-		c.fake.Close()
-	}
 	c.mu.Lock()
 	c.closed = true
 	c.mu.Unlock()
 	c.CloseConnections()
-	c.serving.Wait()
+	c.serving.Wait() // first, because GroupInfo never returns once kfake is closed
+	if c.fake != nil {
+		c.fake.Close()
+	}
 	for _, p := range c.policies() {
 		if p, ok := p.(io.Closer); ok {
 			_ = p.Close()
@@ -154,6 +159,18 @@ func (n *node) Accept() (net.Conn, error) {
 	n.cluster.conns[cxn] = struct{}{}
 	n.cluster.recorder.count(counterKey{node: n.id, key: connectionsKey})
 	return cxn, nil
+}
+
+// startServing returns the broker's support. If the cluster is still open, it stays open until the caller
+// calls serving.Done.
+func (n *node) startServing() (support Support, open bool) {
+	c := n.cluster
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.closed {
+		c.serving.Add(1)
+	}
+	return n.support, !c.closed
 }
 
 // Close removes the broker from the cluster and closes its listener.

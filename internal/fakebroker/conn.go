@@ -251,7 +251,11 @@ func (cxn *conn) processRequest(pending *pendingRequest) (kmsg.Response, error) 
 			return resp, nil
 		}
 	}
-	switch pending.Request.(type) {
+	switch req := pending.Request.(type) {
+	case *kmsg.JoinGroupRequest:
+		if len(req.Protocols) == 0 && req.MemberID != "" {
+			pending.editResponse = func(resp kmsg.Response) { cxn.node.updateSessionTimeout(req, resp.(*kmsg.JoinGroupResponse)) }
+		}
 	case *kmsg.DescribeConfigsRequest, *kmsg.AlterConfigsRequest, *kmsg.IncrementalAlterConfigsRequest:
 		cxn.cluster.checkConfigsRequest(cxn.requestContext(pending.request), pending)
 	case *kmsg.CreateTopicsRequest:
@@ -278,14 +282,10 @@ func replaceNullTopicConfigs(pending *pendingRequest) {
 // serveKcfgRPC handles PushConfig, DescribeClientConfigs and AlterClientConfigs.
 func (cxn *conn) serveKcfgRPC(pending *pendingRequest) (kmsg.Response, error) {
 	c := cxn.cluster
-	c.mu.Lock()
-	if c.closed {
-		c.mu.Unlock()
+	support, open := cxn.node.startServing()
+	if !open {
 		return nil, net.ErrClosed
 	}
-	c.serving.Add(1)
-	support := cxn.node.support
-	c.mu.Unlock()
 	defer c.serving.Done()
 
 	if pending.GetVersion() != 0 || !c.serves(support, pending.Key()) {

@@ -8,6 +8,9 @@
 // AlterClientConfigs) itself, passes other requests on to kfake, and adds the kcfg API keys to ApiVersions
 // responses. As in Kafka, the broker handles one request per connection at a time.
 //
+// With DynamicConfigs, a JoinGroup without protocols changes a stable member's session timeout, and the group
+// does not rebalance.
+//
 // To run the broker in a testing/synctest bubble, pass it the Listen method of a memnet.Network.
 //
 // A refused request gets a response with an error code. The error message may name configuration keys, but

@@ -139,6 +139,7 @@ func (a *agent) updateEffectiveValues(now time.Time) (trialEnd, rejoinAt time.Ti
 		a.changedAt = now // an expired trial counts as a change
 	}
 	group.SetOverrides(sessionTimeouts(a.potentialDescription(), a.polledOverrides, brokerTime), a.rejoinTime(cmp.Or(a.changedAt, now)))
+	a.startSessionUpdate()
 	rejoinAt = group.RejoinDue(now)
 	if !rejoinAt.IsZero() && !now.Before(rejoinAt) {
 		a.cl.ForceRebalance()

@@ -4,7 +4,7 @@
 //	acks                    Produce
 //	fetch.max.wait.ms       Fetch
 //	fetch.min.bytes         Fetch
-//	session.timeout.ms      JoinGroup
+//	session.timeout.ms      JoinGroup; on the RPC transport, [Overrides.SendUpdate] also sends its own
 //
 // The other keys edit no request:
 //

@@ -41,6 +41,10 @@ type Group struct {
 	earlierTimeouts []int32
 	// mayHaveMissed is set if the coordinator may have missed sentTimeout, and a rejoin would correct that.
 	mayHaveMissed bool
+	// mayUpdate allows one update (see ClaimUpdate) after each change of the overrides and after each join.
+	mayUpdate bool
+	// updating is the timeout of the update in flight, or 0.
+	updating int32
 
 	// These fields describe the last JoinGroup that succeeded, and the attempts since.
 	joinedTimeout  int32
@@ -76,16 +80,17 @@ func (g *Group) SetOverrides(timeouts []int32, due time.Time) {
 	}
 	g.overrides = timeouts
 	g.rejoinAt = due
+	g.mayUpdate = true
 	clear(g.refusedAt)
 }
 
 // RejoinDue returns the time of the scheduled rejoin, or zero if there is none. Once that time has been
-// reached, RejoinDue returns it only once, and the caller must call ForceRebalance. A member that is joining
-// finishes that join first.
+// reached, RejoinDue returns it only once, and the caller must call ForceRebalance. A member finishes a join or
+// an update first.
 func (g *Group) RejoinDue(now time.Time) (due time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.mayRejoin || !g.needsRejoin() {
+	if !g.mayRejoin || g.updating != 0 || !g.needsRejoin() {
 		return due
 	}
 	due = g.rejoinAt
@@ -126,6 +131,9 @@ func (g *Group) ShortestSessionTimeout() (timeout time.Duration, overridden bool
 	for _, earlier := range g.earlierTimeouts {
 		shortest = min(shortest, earlier)
 	}
+	if g.updating != 0 {
+		shortest = min(shortest, g.updating)
+	}
 	if g.isStatic && g.coordinatorAge != sinceKafka35 {
 		// The member may have inherited the timeout of an earlier process with the same instance ID.
 		shortest = min(shortest, g.configuredTimeout)
@@ -136,9 +144,9 @@ func (g *Group) ShortestSessionTimeout() (timeout time.Duration, overridden bool
 // effectiveTimeout returns the timeout of the last join. While that join or a scheduled join may still confirm
 // the timeout, it returns an earlier timeout, so that the override stays pending. The caller holds g.mu.
 func (g *Group) effectiveTimeout() int32 {
-	isSettling := g.mayHaveMissed || g.sentTimeout != g.joinedTimeout
+	isSettling := g.mayHaveMissed || g.updating != 0 || g.sentTimeout != g.joinedTimeout
 	if isSettling && g.sentTimeout == g.nextTimeout() {
-		return cmp.Or(g.earlierTimeout(), g.sentTimeout)
+		return cmp.Or(g.earlierTimeout(), g.updating, g.sentTimeout)
 	}
 	return g.sentTimeout
 }
@@ -160,6 +168,7 @@ func (g *Group) Synced() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.mayRejoin = true
+	g.mayUpdate = true
 }
 
 // UpdateLimits sets the fields of limits that depend on the coordinator.
@@ -172,7 +181,7 @@ func (g *Group) UpdateLimits(limits *pushconfig.Limits) {
 	}
 	mayKeepFirst := g.isMember && g.coordinatorAge != sinceKafka35
 	limits.FirstSessionMillis = 0
-	if g.isMember {
+	if g.isMember && !g.mayHaveMissed { // otherwise, the override is pending until a rejoin settles it
 		limits.FirstSessionMillis = g.earlierTimeout()
 	}
 	if mayKeepFirst && (g.firstTimeout != g.sentTimeout || limits.FirstSessionMillis == 0) {

@@ -70,9 +70,10 @@ func testSituation(t *testing.T, seed uint64) {
 			}
 		}()
 		want := runSituation(t, s, bare)
+		needsRejoin := s.transport != "RPCs" || s.version < "3.5"
 		for _, m := range []mode{bareAgain, withReporter, withNew, overridden} {
 			for i, got := range runSituation(t, s, m) {
-				compareOutcomes(t, s.describeStep(m, i), want[i], got, m == overridden && s.steps[i].key == dynconfig.SessionTimeout)
+				compareOutcomes(t, s.describeStep(m, i), want[i], got, m == overridden && needsRejoin && s.steps[i].key == dynconfig.SessionTimeout)
 			}
 		}
 	})

@@ -106,6 +106,11 @@ func (r *recorder) recordRequest(clientID string, req kmsg.Request) {
 		r.refusedJoins[clientID]++
 		return
 	}
+	if join, ok := req.(*kmsg.JoinGroupRequest); ok && len(join.Protocols) == 0 { // an update, which joins nothing
+		addToSet(r.settings, setting{clientID, dynconfig.SessionTimeout}, int(join.SessionTimeoutMillis))
+		r.carried[setting{clientID, dynconfig.SessionTimeout}] = int(join.SessionTimeoutMillis)
+		return
+	}
 	r.counts[request{clientID, name}]++
 	r.recordOptInKeys(clientID, req)
 	for f, v := range reflect.ValueOf(req).Elem().Fields() {

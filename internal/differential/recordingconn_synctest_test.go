@@ -59,7 +59,7 @@ func (c *recordingConn) Write(frame []byte) (int, error) {
 	if key == kmsg.Heartbeat.Int16() {
 		c.recorder.recordHeartbeat(clientID)
 	}
-	if !c.isAppConn.Load() {
+	if !c.isAppConn.Load() && key != kmsg.JoinGroup.Int16() { // kcfg updates a session timeout on its own connection
 		return n, nil
 	}
 	req := kmsg.RequestForKey(key)

@@ -177,3 +177,15 @@ func TestTheRollbackCommandChangesAPairTogether(t *testing.T) {
 	assert.Equal(t, "alter --user alice --delete acks --set heartbeat.interval.ms=20000 --set session.timeout.ms=60000\n", rollback)
 	run(rollback)
 }
+
+func TestAPlanPredictsARebalanceOnlyOverTheTopics(t *testing.T) {
+	_, addr, _ := startBroker(t, "--port", "0")
+	plan := func(change string) string {
+		return mustRun(t, "alter", "--user", "alice", "--set", change, "--dry-run", "--bootstrap-server", addr)
+	}
+	assert.Regexp(t, `effective within 5m0s(?s:.*)without a rebalance.*rebalances once, within 11m0s`, plan("session.timeout.ms=60000"))
+	assert.NotContains(t, plan("acks=all"), "rebalance")
+	mustRun(t, "setup", "--bootstrap-server", addr)
+	assert.Contains(t, plan("session.timeout.ms=60000"), "effective within 11m0s")
+	assert.NotContains(t, plan("session.timeout.ms=60000"), "without a rebalance")
+}

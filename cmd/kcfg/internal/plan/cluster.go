@@ -24,15 +24,25 @@ func (cluster *Cluster) PollInterval() time.Duration {
 	return cmp.Or(cluster.Header.Interval(), control.DefaultInterval)
 }
 
+// usesRPCs reports whether the cluster has neither of kcfg's topics.
+func (cluster *Cluster) usesRPCs() bool {
+	return cluster.Header.Interval() == 0 && cluster.Clients == nil
+}
+
 // EffectiveBy returns when a change of a key, made now, is effective on every healthy client.
-// Clients poll once per interval. For a session timeout, a member may then wait another interval
-// and MaxRejoinDelay before it rejoins: older clients always do, and current clients after a late poll.
+// Clients poll once per interval. Over the topics, a session timeout also needs a rejoin.
 func (cluster *Cluster) EffectiveBy(key string) time.Time {
 	interval := cluster.PollInterval()
-	if key == dynconfig.SessionTimeout {
-		interval = 2*interval + control.MaxRejoinDelay
+	if key == dynconfig.SessionTimeout && !cluster.usesRPCs() {
+		interval = cluster.rejoinDelay()
 	}
 	return cluster.Now.Add(interval).Truncate(time.Second)
+}
+
+// rejoinDelay returns how long after a change a member may rejoin. After its poll, a member may wait another
+// interval and MaxRejoinDelay: older clients always do, and current clients after a late poll.
+func (cluster *Cluster) rejoinDelay() time.Duration {
+	return 2*cluster.PollInterval() + control.MaxRejoinDelay
 }
 
 // decisionTimes returns when clients decide about overrides: now, and when a trial ends.

@@ -120,6 +120,7 @@ func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 	p.Notes = compressionNotes(changed)
 	p.addTimes(cluster)
 	p.addRestartNote()
+	p.addUpdateNote(cluster)
 	p.addGroups()
 	return p
 }
@@ -195,6 +196,16 @@ func (p *Plan) addRestartNote() {
 		note += " Keep a static member stopped until its session expires."
 	}
 	p.Notes = append(p.Notes, note)
+}
+
+// addUpdateNote says what a new session timeout does to groups on the RPC transport. No report shows which
+// release a client has there, so the note covers both.
+func (p *Plan) addUpdateNote(cluster *Cluster) {
+	isTimeout := func(o dynconfig.Override) bool { return o.Key == dynconfig.SessionTimeout }
+	if cluster.usesRPCs() && slices.ContainsFunc(p.changed, isTimeout) {
+		p.Notes = append(p.Notes, "Over the RPCs, a session timeout changes without a rebalance. If a client or broker has an earlier "+
+			"version of kcfg, or the update fails, the group rebalances once, within "+cluster.rejoinDelay().String()+".")
+	}
 }
 
 func (p *Plan) addTimes(cluster *Cluster) {

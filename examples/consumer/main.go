@@ -5,11 +5,11 @@
 //	go run ./examples/consumer    # keeps running
 //	go run ./cmd/kcfg alter --user ANONYMOUS --client-id billing --set session.timeout.ms=60000 --yes
 //
-// The consumer rejoins its group about ten seconds later, and prints
+// At its next poll, the consumer changes its session timeout without a rebalance, and prints
 // "session.timeout.ms: applied, effective value 60000".
 //
-// Apache Kafka lacks the RPCs, so there "kcfg setup" creates two topics to replace them. The topics
-// also let you list clients. To try this, start again with a new broker:
+// Apache Kafka lacks the RPCs, so there "kcfg setup" creates two topics to replace them. The group then
+// rebalances once, and you can list clients. To try this, start again with a new broker:
 //
 //	go run ./cmd/kcfg broker      # keeps running
 //	go run ./cmd/kcfg setup --interval 2s

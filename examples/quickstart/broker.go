@@ -119,6 +119,10 @@ func (b *broker) describe(r *fakebroker.Request) string {
 		return fmt.Sprintf("DescribeClientConfigs%s -> %s", sincePrevious, cmp.Or(strings.Join(overrides, " "), "no overrides"))
 	case *kmsg.JoinGroupRequest:
 		return fmt.Sprintf("JoinGroup session.timeout.ms=%d", req.SessionTimeoutMillis)
+	case *kmsg.SyncGroupRequest:
+		return fmt.Sprintf("SyncGroup generation=%d", req.Generation)
+	case *kmsg.HeartbeatRequest:
+		return fmt.Sprintf("Heartbeat generation=%d", req.Generation)
 	case *kmsg.ProduceRequest:
 		acks := dynconfig.Text(dynconfig.Acks, int32(req.Acks))
 		return fmt.Sprintf("Produce acks=%s to %s", acks, b.topicName(req.Topics[0].Topic, req.Topics[0].TopicID))

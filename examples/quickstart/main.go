@@ -62,13 +62,15 @@ func runWithRPCs(ctx context.Context) {
 	defer start(ctx, consumer, consume)()
 	b.show(ctx, consumerID, "DescribeClientConfigs")
 	b.show(ctx, consumerID, "JoinGroup")
+	b.show(ctx, consumerID, "SyncGroup generation=1$")
 	b.show(ctx, producerID, "Produce")
 
-	fmt.Println("\n3. The operator overrides the session timeout (KIP-649). The group rebalances once.")
+	fmt.Println("\n3. The operator overrides the session timeout (KIP-649). The generation stays the same.")
+	fmt.Println("   On Apache Kafka, which lacks KIP-649, the group still rebalances once.")
 	b.alter(ctx, consumerID, admin.Alteration{Set: map[string]string{dynconfig.SessionTimeout: "60000"}})
 	b.show(ctx, consumerID, "DescribeClientConfigs .*session.timeout.ms")
-	b.show(ctx, consumerID, "DescribeClientConfigs")
 	b.show(ctx, consumerID, "JoinGroup session.timeout.ms=60000")
+	b.show(ctx, consumerID, "Heartbeat generation=1$")
 
 	fmt.Println("\n4. The operator raises acks from 1 to all.")
 	b.alter(ctx, producerID, admin.Alteration{Set: map[string]string{dynconfig.Acks: "all"}})

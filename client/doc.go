@@ -24,7 +24,8 @@
 //     operator causes at most one rebalance (a new group generation). After a fault, the members that
 //     missed the change cause another, which all members that have polled by then share. A new user or
 //     cluster with another session timeout counts as a change, and kcfg causes no other rebalances. On
-//     the RPC transport, this requires all members to use the same kgo.MetadataMaxAge. A session
+//     the RPC transport, a change causes no rebalance unless a member's update of its session timeout
+//     fails. These limits then apply if all members use the same kgo.MetadataMaxAge. A session
 //     timeout that the coordinator rejects costs one extra JoinGroup request.
 //  3. A client with an applied override behaves like a client created with that value, even during
 //     failures, to within one configured heartbeat interval. kgo's own heartbeats are always sent.

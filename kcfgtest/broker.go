@@ -12,7 +12,8 @@ import (
 )
 
 // Broker is the in-memory reference broker. It supports the RPCs of KIP-1324 and KIP-649, and
-// creates topics on demand. kcfg's two topics are not set up.
+// creates topics on demand. kcfg's two topics are not set up. Unlike Apache Kafka and [Cluster], it
+// changes a session timeout without a rebalance.
 type Broker struct {
 	cluster *fakebroker.Cluster
 	net     memnet.Network

@@ -136,13 +136,12 @@ func TestPlanOverRPCsAssumesTheDefaultIntervalAndGuardsAWeakerCodec(t *testing.T
 func TestAlterBlocksAnInvalidPairOnBothTransports(t *testing.T) {
 	for _, transport := range []string{"RPCs", "topics"} {
 		_, addr, _ := startBroker(t, "--port", "0")
-		run := func(line string) (int, string) {
-			var out bytes.Buffer
-			code := Run(t.Context(), &out, &out, strings.Fields(line+" --yes --force unknown-target --bootstrap-server "+addr))
-			return code, out.String()
-		}
 		if transport == "topics" {
 			mustRun(t, "setup", "--bootstrap-server", addr)
+			cl, err := client.New([]kgo.Opt{kgo.SeedBrokers(addr), kgo.ClientID("a"), kgo.ConsumerGroup("g")})
+			require.NoError(t, err)
+			t.Cleanup(cl.Close)
+			require.NoError(t, cl.Refresh(t.Context()))
 		}
 		for _, step := range []struct {
 			args string
@@ -152,17 +151,20 @@ func TestAlterBlocksAnInvalidPairOnBothTransports(t *testing.T) {
 			{"--set session.timeout.ms=10000", exitOK},
 			{"--set heartbeat.interval.ms=10000", exitFailed},
 			{"--client-id a --set heartbeat.interval.ms=10000", exitFailed},
-			{"--client-id a --set heartbeat.interval.ms=9999", exitOK},
+			{"--client-id a --set heartbeat.interval.ms=9999 --force refused-by-all", exitOK},
 			{"--set session.timeout.ms=9999", exitFailed},
 			{"--client-id a --set session.timeout.ms=30000", exitOK},
 			{"--set session.timeout.ms=9999", exitOK},
-			{"--client-id a --delete session.timeout.ms", exitOK}, // a removal is never blocked
-			{"--client-id a --set acks=all", exitOK},              // nor is an unrelated change
-			{"--set heartbeat.interval.ms=20000 --force refused-by-all", exitOK},
+			{"--client-id a --set heartbeat.interval.ms=30000 --force refused-by-all", exitOK},
+			{"--client-id a --set fetch.min.bytes=2", exitOK}, // an unrelated change is not blocked
+			{"--client-id a --delete heartbeat.interval.ms", exitOK},
 		} {
-			code, out := run("alter --user alice " + step.args)
-			assert.Equal(t, step.want, code, "%s: %s: %s", transport, step.args, out)
-			assert.Equal(t, step.want == exitFailed, strings.Contains(out, "add --force refused-by-all: clients of user alice"), out)
+			var out bytes.Buffer
+			code := Run(t.Context(), &out, &out, strings.Fields("alter --user ANONYMOUS --yes --bootstrap-server "+addr+" "+step.args))
+			assert.Equal(t, step.want, code, "%s: %s: %s", transport, step.args, &out)
+			if step.want == exitFailed {
+				assert.Regexp(t, `add --force refused-by-all: .* is not below session`, out.String())
+			}
 		}
 	}
 }

@@ -49,7 +49,7 @@ type Plan struct {
 	affected       int             // reporting clients that change or are uncertain
 	alreadyApplied map[string]bool // keys whose new value some client already uses
 	lateHeartbeats int             // clients whose heartbeats would be late, now or after a trial
-	invalidPairs   []Objection     // set only if no client's report shows the effect of the change
+	invalidPairs   []Objection     // set only if the cluster has no reports
 }
 
 // Client is the effect of a change on one key of one client.
@@ -113,7 +113,7 @@ func New(cluster *Cluster, changed []dynconfig.Override) Plan {
 			p.CannotPoll++
 		}
 	}
-	if len(p.Clients) == 0 {
+	if cluster.Clients == nil {
 		p.invalidPairs = invalidPairs(after, changes)
 	}
 	p.TrialEnds = trialEnds.sorted()

@@ -131,11 +131,13 @@ func TestARefusedUpdateKeepsTheSessionTimeout(t *testing.T) {
 			return kerr.ErrorForCode(roundTrip[*kmsg.JoinGroupResponse](m.rawConn, req).ErrorCode)
 		}},
 		"fenced": {kerr.FencedInstanceID, func(t *testing.T, m *rawMember) error {
+			t.Helper()
 			replaced := *m
 			*m = *m.broker.joinGroup(t, m.instanceID)
 			return replaced.update(time.Minute)
 		}},
 		"rebalancing": {kerr.RebalanceInProgress, func(t *testing.T, m *rawMember) error {
+			t.Helper()
 			(&rawMember{rawConn: m.broker.dial(t, 0), instanceID: new("other")}).startJoin()
 			synctest.Wait()
 			return m.update(30 * time.Second)
@@ -145,6 +147,7 @@ func TestARefusedUpdateKeepsTheSessionTimeout(t *testing.T) {
 			return m.update(time.Minute)
 		}},
 		"KIP-649 is off": {kerr.InconsistentGroupProtocol, func(t *testing.T, m *rawMember) error {
+			t.Helper()
 			*m = *startBroker(t, Policy(nil)).joinGroup(t, nil)
 			return m.update(time.Minute)
 		}},

@@ -56,7 +56,7 @@ func TestStoredAndServedTimesAreUTC(t *testing.T) {
 		}
 
 		dir := t.TempDir()
-		read, _ := runReader(t, open(), adm, dir)
+		read, stop := runReader(t, open(), adm, dir)
 		for _, route := range []string{"overview", "clients", "application?id=orders", "changes", "overrides", "history"} {
 			assertUTC(read("/api/" + route))
 		}
@@ -67,6 +67,7 @@ func TestStoredAndServedTimesAreUTC(t *testing.T) {
 		require.NoError(t, err)
 		assertUTC(string(saved))
 
+		stop()
 		loseTopic(t, "emptied", adm, kafka)
 		reader := &clusterReader{rules: builtInRules(t), teams: []*team{{follower: adm.Follow(), admin: adm}}, logProblem: func(string) {}}
 		defer reader.teams[0].follower.Close()

@@ -132,9 +132,11 @@ func TestAProblemExpiresOnAnIdleProducer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newOverriddenProducer(t, "compression.type", "lz4")
 		p.settle()
-		p.reject(kerr.MessageTooLarge, 1)
-		p.produceFor(5 * time.Second)
-		time.Sleep(54 * time.Second)
+		for range 2 {
+			p.reject(kerr.MessageTooLarge, 1)
+			p.produceFor(20 * time.Second)
+		}
+		time.Sleep(39 * time.Second)
 		assert.Equal(t, []string{"applied MESSAGE_TOO_LARGE"}, p.takeReports())
 		time.Sleep(2 * time.Second)
 		assert.Equal(t, []string{"applied"}, p.takeReports())

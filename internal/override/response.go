@@ -77,7 +77,7 @@ func (r *responseReader) size() int64 {
 
 func (r *responseReader) finishResponse() {
 	request, body := r.request, r.body
-	r.request, r.body, r.offset = nil, nil, 0
+	r.request, r.body, r.offset = nil, r.body[:0], 0
 	if request == nil {
 		return
 	}

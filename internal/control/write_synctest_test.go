@@ -141,11 +141,11 @@ func TestAMissingCoordinatorIsExplainedOnlyOnASmallCluster(t *testing.T) {
 		{3, fakebroker.Fault{Code: kerr.CoordinatorNotAvailable.Code}, false},
 		{1, fakebroker.Fault{Code: kerr.TransactionalIDAuthorizationFailed.Code}, false},
 	} {
-		withTopics(t, fmt.Sprintf("%d brokers, code %d", tt.brokers, tt.fault.Code), func(c *cluster) {
+		withBrokers(t, fmt.Sprintf("%d brokers, code %d", tt.brokers, tt.fault.Code), func(c *cluster) {
 			t := c.T
 			tt.fault.Count = always
 			c.fail(kmsg.FindCoordinator, tt.fault)
-			err := c.alterOnce(t.Context(), permanent("acks", "1"))
+			_, err := c.Admin.Setup(t.Context(), admin.Setup{}) // writes the cluster's first transaction
 			require.Error(t, err)
 			advice := fmt.Sprintf("set transaction.state.log.replication.factor=%d ", tt.brokers)
 			assert.Equal(t, tt.explained, strings.Contains(err.Error(), advice), err)

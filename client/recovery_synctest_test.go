@@ -144,7 +144,7 @@ func playFaults(t *testing.T, r *rand.Rand, faults []*toggledFault, start func()
 const recoverySlack = 5 * time.Second
 
 func TestClientRecoversFromRandomFaultsOnTheTopicsWithinOneInterval(t *testing.T) {
-	forEachSeed(t, func(t *testing.T, r *rand.Rand) {
+	forEachSeed(t, func(t *testing.T, r *rand.Rand) { //nolint:thelper // the test itself
 		c := newSecuredCluster(t)
 		acls := kadm.NewACLs().Allow("User:app").AllowHosts().Topics("orders", outputTopic).Groups("g", "own")
 		_, err := kadm.NewClient(c.ops).CreateACLs(t.Context(), acls.Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral))
@@ -248,7 +248,7 @@ func (c *securedCluster) topicFaults(r *rand.Rand) (faults []*toggledFault, setU
 
 func TestClientRecoversFromRandomFaultsOnTheRPCsWithinOneInterval(t *testing.T) {
 	codes := []*kerr.Error{kerr.UnknownServerError, kerr.ClusterAuthorizationFailed, kerr.RequestTimedOut}
-	forEachSeed(t, func(t *testing.T, r *rand.Rand) {
+	forEachSeed(t, func(t *testing.T, r *rand.Rand) { //nolint:thelper // the test itself
 		c := newReferenceCluster(t, fakebroker.Topics(1, outputTopic))
 		change := func() map[string]string {
 			stored := randomOverrides(r)

@@ -117,6 +117,19 @@ func TestRulesOutputIsAValidRulesFile(t *testing.T) {
 	}
 }
 
+func TestRulesReadsJSONEscapesAndPrintsTimesInUTC(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "rules")
+	for _, text := range []string{
+		`{"exceptions": [{"rule": "batches", "clients": ["a"], "reason": "\ud83d\ude80 a\/b", "until": "2030-01-02"}]}`,
+		`exceptions: [{rule: batches, clients: [a], reason: "\U0001F680 a/b", until: 2030-01-02 05:00:00+05:00}]`,
+		`exceptions: [{rule: batches, clients: [a], reason: "\U0001F680 a/b", until: 2030-01-02T05:00:00+05:00}]`,
+	} {
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+		assert.JSONEq(t, `{"exceptions": [{"rule": "batches", "clients": ["a"], "reason": "\ud83d\ude80 a/b", "until": "2030-01-02T00:00:00Z"}]}`,
+			mustRun(t, "rules", "--rules", file, "-o", "json"), text)
+	}
+}
+
 // Run the test with -update to regenerate the table in docs/rules.md.
 func TestRulesDocMatchesTheBuiltInRules(t *testing.T) {
 	const file, begin, end = "../../../../docs/rules.md", "<!-- rules -->\n", "<!-- /rules -->"

@@ -10,6 +10,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
+	"github.com/kcfg-go/kcfg/internal/utc"
 )
 
 const rulesHelp = `Print the built-in rules. Save the output as a starting point for a file with your own rules, owners
@@ -40,9 +41,15 @@ func (a *app) rulesCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var document any
+			var document map[string]any
 			if err := yaml.Unmarshal([]byte(text), &document); err != nil {
 				return err
+			}
+			exceptions, _ := document["exceptions"].([]any)
+			for i, e := range set.Exceptions {
+				if fields, ok := exceptions[i].(map[string]any); ok {
+					fields["until"] = utc.Of(e.Until)
+				}
 			}
 			return a.printer.Print(document, func(t *output.Table) {
 				if file != "" {
@@ -63,7 +70,7 @@ func addRulesFlag(fs *pflag.FlagSet, file *string) {
 	fs.StringVar(file, "rules", "", "read rules, owners and exceptions from this `file` (default: the built-in rules)")
 }
 
-// readRules returns the parsed rules of a file and their source text. If file is empty, it returns the
+// readRules returns the parsed rules of a file and their text as YAML. If file is empty, it returns the
 // built-in rules.
 func (a *app) readRules(file string) (*rules.Set, string, error) {
 	name, text := "built-in rules", rules.BuiltIn()
@@ -78,6 +85,7 @@ func (a *app) readRules(file string) (*rules.Set, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
+	text = textfile.AsYAML(text)
 	var sections map[string]any
 	if yaml.Unmarshal([]byte(text), &sections) == nil && len(sections) == 0 {
 		a.warn("%s is empty; using the built-in rules", output.Quote(file))

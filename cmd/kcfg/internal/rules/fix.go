@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
@@ -53,12 +54,18 @@ func (c *Client) NeedsSameFixes(other *Client) bool {
 	if other == nil || len(c.values) != len(other.values) || !slices.Equal(c.Verdicts, other.Verdicts) {
 		return false
 	}
-	for name := range c.values {
-		if !equalValues(c.value(name), other.value(name)) && !slices.Contains(instanceNames, name) {
-			return false
+	differs := func(v namedValue) bool {
+		return !equalValues(c.value(v.name), other.value(v.name)) && !slices.Contains(instanceNames, v.name)
+	}
+	if reflect.ValueOf(c.values).Pointer() != reflect.ValueOf(other.values).Pointer() { // see ShareValues
+		for name := range c.values {
+			if differs(namedValue{name: name}) {
+				return false
+			}
 		}
 	}
-	return c.fixPrefix() == other.fixPrefix()
+	return !slices.ContainsFunc(c.differences, differs) && !slices.ContainsFunc(other.differences, differs) &&
+		c.fixPrefix() == other.fixPrefix() && c.maxDeliveryTimeout() == other.maxDeliveryTimeout()
 }
 
 // agreedProperties returns the properties of r's fix, with the values that they have once all of the client's

@@ -82,5 +82,9 @@ func TestOnlyInstancesWithTheSameSettingsNeedTheSameFixes(t *testing.T) {
 		"request.timeout.ms=60000": false, "delivery.timeout.ms=60000": false, "client.id=producer-1": false, "client.id=connector-producer-a-0": false,
 	} {
 		assert.Equal(t, want, evaluate("").NeedsSameFixes(evaluate(change)), change)
+		first, shared := evaluate(""), evaluate(change)
+		shared.ShareValues(first)
+		assert.Equal(t, want, first.NeedsSameFixes(shared), "%s, with shared values", change)
+		assert.Equal(t, want, shared.NeedsSameFixes(first), "%s, with shared values", change)
 	}
 }

@@ -169,6 +169,7 @@ func TestAFailedUpdateIsFollowedByOneRejoin(t *testing.T) {
 					for range 2 { // during and after the wait for a response
 						assert.Equal(t, want, g.retryTimeout())
 						assert.Equal(t, pushconfig.Pending, g.state().State)
+						assert.NotContains(t, g.state().Reason, "restart")
 						time.Sleep(20 * time.Second)
 					}
 					assert.Zero(t, g.rebalances(), "the member waits for the others to poll")

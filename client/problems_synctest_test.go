@@ -37,6 +37,13 @@ type overriddenProducer struct {
 
 func newOverriddenProducer(t *testing.T, key, value string, opts ...client.Option) *overriddenProducer {
 	t.Helper()
+	p := startOverridden(t, key, value, nil, opts...)
+	require.Equal(t, []string{"pending"}, slices.Compact(p.takeReports()))
+	return p
+}
+
+func startOverridden(t *testing.T, key, value string, kopts []kgo.Opt, opts ...client.Option) *overriddenProducer {
+	t.Helper()
 	p := &overriddenProducer{cluster: testcluster.New(t).Setup(admin.Setup{Interval: time.Hour})}
 	for partition := range int32(3) {
 		require.NoError(t, p.cluster.MoveTopicPartition("orders", partition, partition))
@@ -47,13 +54,12 @@ func newOverriddenProducer(t *testing.T, key, value string, opts ...client.Optio
 		defer p.mu.Unlock()
 		p.reports = append(p.reports, strings.TrimSpace(string(r.Overrides[0].State)+" "+r.Overrides[0].Problem))
 	}}
-	p.Client = p.cluster.Client([]kgo.Opt{
+	p.Client = p.cluster.Client(append(kopts,
 		kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite(), kgo.WithLogger(&p.log),
-	}, append(opts, client.WithHooks(hooks), client.AcceptOverrides(dynconfig.AllKeys()...))...)
+	), append(opts, client.WithHooks(hooks), client.AcceptOverrides(dynconfig.AllKeys()...))...)
 	require.NoError(t, p.Refresh(t.Context()))
 	time.Sleep(11 * minute) // until the fast syncs have ended
-	require.Equal(t, []string{"pending"}, slices.Compact(p.takeReports()))
 	return p
 }
 
@@ -205,6 +211,21 @@ func TestTheFirstAppliedReportHasTheOutcome(t *testing.T) {
 				p.Close()
 				time.Sleep(minute) // until the broker's delays have ended
 			})
+		})
+	}
+}
+
+func TestTheFirstProduceOfAConsumerIsReportedWithItsOutcome(t *testing.T) {
+	for want, rejections := range map[string]int{"applied": 1, "applied REQUEST_TIMED_OUT": -1} {
+		synctest.Test(t, func(t *testing.T) {
+			p := startOverridden(t, "acks", "all", []kgo.Opt{kgo.ConsumeTopics("orders")})
+			require.Equal(t, []string{"not applicable"}, slices.Compact(p.takeReports()))
+			p.delay(10 * time.Second)
+			p.reject(kerr.RequestTimedOut, rejections)
+			p.produceFor(28 * time.Second)
+			assert.Equal(t, []string{"pending", want}, slices.Compact(p.takeReports()))
+			p.Close()
+			time.Sleep(minute) // until the broker's delays have ended
 		})
 	}
 }

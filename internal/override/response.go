@@ -20,6 +20,7 @@ const (
 type responseReader struct {
 	mu      sync.Mutex
 	watched map[int32]*watchedProduce // the unanswered requests, by correlation ID
+	closed  bool
 
 	// These fields describe the response that kgo is reading.
 	header  [responseHeaderSize]byte
@@ -35,6 +36,10 @@ func (r *responseReader) expect(request *watchedProduce) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.closed { // kgo closed the connection after a failed read, just before this write
+		request.finish(nil)
+		return
+	}
 	if r.watched == nil {
 		r.watched = make(map[int32]*watchedProduce)
 	}
@@ -97,6 +102,7 @@ func (r *responseReader) close() {
 		request.finish(nil)
 	}
 	r.watched = nil
+	r.closed = true
 }
 
 // decodeProduceResponse decodes the bytes after the correlation ID. If they are invalid, it returns a

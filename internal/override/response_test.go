@@ -231,3 +231,15 @@ func FuzzProduceResponses(f *testing.F) {
 		require.Equal(t, outcomes[0], outcomes[1])
 	})
 }
+
+// kgo closes a connection when a read fails, while another goroutine may be about to write to it.
+func TestARequestOnAClosedConnectionIsNotAwaited(t *testing.T) {
+	p := newProducer(t, values{acksKey: acksAll})
+	require.NoError(t, p.conn.Close())
+	p.send()
+
+	p.conn = wrapConn(p.inner)
+	p.overrides.Bind(p.conn)
+	p.respond(p.send(), nil)
+	assert.Empty(t, p.outcome(acksKey))
+}

@@ -17,8 +17,7 @@ type conn struct {
 	net.Conn
 	overrides atomic.Pointer[Overrides] // nil until Bind
 
-	versions atomic.Pointer[versionsResponse] // set while kgo reads the ApiVersions response, before Bind
-	age      atomic.Int32                     // the brokerAge from that response
+	age atomic.Int32 // the brokerAge from the ApiVersions response, which kgo reads before Bind
 
 	joinGroup atomic.Pointer[joinConn]  // nil before the first JoinGroup
 	noAck     atomic.Pointer[noAckConn] // created by the first Produce, if Config.AllowNoAck is set
@@ -72,7 +71,8 @@ func (c *conn) NetConn() net.Conn { return c.Conn }
 func (c *conn) Write(b []byte) (int, error) {
 	o := c.overrides.Load()
 	if o == nil && len(b) >= 12 && requestKey(b) == kmsg.ApiVersions {
-		c.versions.Store(&versionsResponse{version: int16(binary.BigEndian.Uint16(b[6:]))})
+		version := int16(binary.BigEndian.Uint16(b[6:]))
+		c.responses.expect(b, func(body []byte, _ bool) { c.age.Store(int32(parseAge(version, body))) })
 	}
 	if o == nil || len(b) == 0 || c.unframed.Load() {
 		return c.Conn.Write(b)
@@ -104,7 +104,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	case kmsg.Produce:
 		var raisedAcks bool
 		synthetic, raisedAcks = o.patchAcks(b)
-		c.responses.expect(o.watchProduce(b, raisedAcks))
+		c.responses.expect(b, o.watchProduce(b, raisedAcks))
 		if o.cfg.AllowNoAck && c.noAck.Load() == nil {
 			c.noAck.Store(newNoAckConn(c.Conn, o.cfg.OnConnLost, o.cfg.OnPanic))
 		}
@@ -138,14 +138,7 @@ func (c *conn) read(p []byte) (int, error) {
 	if j := c.joinGroup.Load(); j != nil {
 		return j.Read(p)
 	}
-	n, err := c.Conn.Read(p)
-	if r := c.versions.Load(); r != nil {
-		if age, done := r.add(p[:n]); done {
-			c.age.Store(int32(age))
-			c.versions.Store(nil)
-		}
-	}
-	return n, err
+	return c.Conn.Read(p)
 }
 
 // Close closes the connection and waits for its background reader, if there is one.

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -75,10 +76,9 @@ func (o *Overrides) Outcome(key string) (outcome Outcome) {
 
 // watch collects the responses to the requests that carry one value of an override.
 type watch struct {
-	key      string
-	value    int32
-	since    time.Time // when the first request was sent
-	onChange func()
+	key   string
+	value int32
+	since time.Time // when the first request was sent
 
 	mu              sync.Mutex
 	sent            int64 // the number of requests
@@ -107,13 +107,6 @@ type rejection struct {
 
 func (r rejection) expired() bool { return time.Since(r.at) >= rejectionLifetime }
 
-// watchedProduce is a Produce request that carries an override of acks, of the codec, or both.
-type watchedProduce struct {
-	correlationID int32
-	version       int16
-	watches       []watchedRequest
-}
-
 // watchedRequest is a request's place in one watch.
 type watchedRequest struct {
 	*watch
@@ -123,7 +116,7 @@ type watchedRequest struct {
 
 // watchProduce starts to watch the Produce request b, which patchAcks has edited. It returns nil if the
 // overrides cannot make the request fail, or if the response cannot tell.
-func (o *Overrides) watchProduce(b []byte, raisedAcks bool) *watchedProduce {
+func (o *Overrides) watchProduce(b []byte, raisedAcks bool) responseHandler {
 	keys := make([]string, 0, 2)
 	if raisedAcks {
 		keys = append(keys, dynconfig.Acks)
@@ -138,7 +131,7 @@ func (o *Overrides) watchProduce(b []byte, raisedAcks bool) *watchedProduce {
 	if !ok || binary.BigEndian.Uint16(r.values) == 0 { // acks=0 has no response
 		return nil
 	}
-	p := &watchedProduce{correlationID: r.correlationID, version: r.version}
+	var requests []watchedRequest
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, key := range keys {
@@ -147,11 +140,32 @@ func (o *Overrides) watchProduce(b []byte, raisedAcks bool) *watchedProduce {
 			continue
 		}
 		if o.watches[key] == nil {
-			o.watches[key] = &watch{key: key, value: value, since: time.Now(), onChange: o.cfg.OnChange, rejections: make(map[partition]rejection)}
+			o.watches[key] = &watch{key: key, value: value, since: time.Now(), rejections: make(map[partition]rejection)}
 		}
-		p.watches = append(p.watches, o.watches[key].addRequest())
+		requests = append(requests, o.watches[key].addRequest())
 	}
-	return p
+	version := r.version // the handler must not retain the request's records
+	return func(body []byte, answered bool) {
+		topics := decodeProduceResponse(version, body)
+		for _, request := range requests {
+			if request.record(topics, answered) {
+				o.cfg.OnChange()
+			}
+		}
+	}
+}
+
+// decodeProduceResponse decodes the bytes after the correlation ID. It returns nil if they are invalid.
+func decodeProduceResponse(version int16, body []byte) []kmsg.ProduceResponseTopic {
+	resp := kmsg.ProduceResponse{Version: version}
+	in := kbin.Reader{Src: body}
+	if resp.IsFlexible() {
+		kmsg.SkipTags(&in)
+	}
+	if resp.ReadFrom(in.Src) != nil {
+		return nil
+	}
+	return resp.Topics
 }
 
 func (w *watch) addRequest() watchedRequest {
@@ -165,17 +179,8 @@ func (w *watch) addRequest() watchedRequest {
 	return r
 }
 
-// finish records the response, which is nil if the connection was closed first.
-func (p *watchedProduce) finish(resp *kmsg.ProduceResponse) {
-	for _, r := range p.watches {
-		if r.record(resp) {
-			r.onChange()
-		}
-	}
-}
-
 // record adds a response to the watch, and reports whether the Outcome may have changed.
-func (r watchedRequest) record(resp *kmsg.ProduceResponse) (changed bool) {
+func (r watchedRequest) record(topics []kmsg.ProduceResponseTopic, answered bool) (changed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.isFirst {
@@ -183,12 +188,12 @@ func (r watchedRequest) record(resp *kmsg.ProduceResponse) (changed bool) {
 		// Within the period, a busy producer would call OnChange for every response.
 		changed = r.firstUnanswered == 0 && time.Since(r.since) >= firstRequestsPeriod
 	}
-	if resp == nil {
+	if !answered {
 		return changed
 	}
 	changed = changed || !r.answered
 	r.answered = true
-	for _, t := range resp.Topics {
+	for _, t := range topics {
 		for _, p := range t.Partitions {
 			changed = r.recordPartition(partition{t.Topic, t.TopicID, p.Partition}, p.ErrorCode) || changed
 		}

@@ -3,47 +3,47 @@ package override
 import (
 	"encoding/binary"
 	"sync"
-
-	"github.com/twmb/franz-go/pkg/kbin"
-	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
 	responseHeaderSize = 8 // the size and the correlation ID
-	// maxProduceResponse bounds the bytes that are copied. A response takes about 35 bytes per partition.
-	maxProduceResponse = 1 << 20
+	// maxResponse bounds the bytes that are copied. A Produce response takes about 35 bytes per partition.
+	maxResponse = 1 << 20
 )
 
-// responseReader follows the responses that kgo reads from one connection, and decodes a copy of those that
-// answer a watched Produce request. It matches them by correlation ID, so it skips all other responses, such
-// as those of a reauthentication.
+// responseHandler receives the bytes after a response's correlation ID, and must not keep them. body is empty
+// if the response is too large. answered is false if the connection was closed first.
+type responseHandler func(body []byte, answered bool)
+
+// responseReader follows the responses that kgo reads from one connection, and copies those that have a
+// handler. It matches them by correlation ID, so it skips all others, such as those of a reauthentication.
 type responseReader struct {
-	mu      sync.Mutex
-	watched map[int32]*watchedProduce // the unanswered requests, by correlation ID
-	closed  bool
+	mu       sync.Mutex
+	handlers map[int32]responseHandler // of the unanswered requests, by correlation ID
+	closed   bool
 
 	// These fields describe the response that kgo is reading.
-	header  [responseHeaderSize]byte
-	offset  int64 // the number of bytes that were read
-	request *watchedProduce
-	body    []byte
+	header     [responseHeaderSize]byte
+	offset     int64 // the number of bytes that were read
+	hasHandler bool
+	body       []byte
 }
 
-// expect registers a request before it is sent. It ignores a nil request.
-func (r *responseReader) expect(request *watchedProduce) {
-	if request == nil {
+// expect registers the handler of a request that is about to be sent. It ignores a nil handler.
+func (r *responseReader) expect(request []byte, handle responseHandler) {
+	if handle == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.closed { // kgo closed the connection after a failed read, just before this write
-		request.finish(nil)
+		handle(nil, false)
 		return
 	}
-	if r.watched == nil {
-		r.watched = make(map[int32]*watchedProduce)
+	if r.handlers == nil {
+		r.handlers = make(map[int32]responseHandler)
 	}
-	r.watched[request.correlationID] = request
+	r.handlers[int32(binary.BigEndian.Uint32(request[8:]))] = handle
 }
 
 // add takes the bytes of one Read, which may start and end anywhere in a response.
@@ -56,14 +56,14 @@ func (r *responseReader) add(b []byte) {
 		n := min(int64(len(b)), end-r.offset)
 		if r.offset < responseHeaderSize {
 			copy(r.header[r.offset:], b[:n])
-		} else if r.request != nil && end <= maxProduceResponse {
+		} else if r.hasHandler && end <= maxResponse {
 			r.body = append(r.body, b[:n]...)
 		}
 		b = b[n:]
 		r.offset += n
 		if r.offset == responseHeaderSize {
 			r.mu.Lock()
-			r.request = r.watched[int32(binary.BigEndian.Uint32(r.header[4:]))]
+			r.hasHandler = r.handlers[r.correlationID()] != nil
 			r.mu.Unlock()
 		}
 		if r.offset == r.size() {
@@ -80,41 +80,25 @@ func (r *responseReader) size() int64 {
 	return 4 + int64(binary.BigEndian.Uint32(r.header[:]))
 }
 
+func (r *responseReader) correlationID() int32 { return int32(binary.BigEndian.Uint32(r.header[4:])) }
+
 func (r *responseReader) finishResponse() {
-	request, body := r.request, r.body
-	r.request, r.body, r.offset = nil, r.body[:0], 0
-	if request == nil {
-		return
-	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.watched[request.correlationID] == request { // unless the connection was closed
-		delete(r.watched, request.correlationID)
-		request.finish(decodeProduceResponse(request.version, body))
+	if handle := r.handlers[r.correlationID()]; r.hasHandler && handle != nil { // nil once the connection is closed
+		delete(r.handlers, r.correlationID())
+		handle(r.body, true)
 	}
+	r.hasHandler, r.body, r.offset = false, r.body[:0], 0
 }
 
 // close gives up on the unanswered requests.
 func (r *responseReader) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, request := range r.watched {
-		request.finish(nil)
+	for _, handle := range r.handlers {
+		handle(nil, false)
 	}
-	r.watched = nil
+	r.handlers = nil
 	r.closed = true
-}
-
-// decodeProduceResponse decodes the bytes after the correlation ID. If they are invalid, it returns a
-// response without partitions.
-func decodeProduceResponse(version int16, body []byte) *kmsg.ProduceResponse {
-	resp := &kmsg.ProduceResponse{Version: version}
-	in := kbin.Reader{Src: body}
-	if resp.IsFlexible() {
-		kmsg.SkipTags(&in)
-	}
-	if resp.ReadFrom(in.Src) != nil {
-		resp.Topics = nil
-	}
-	return resp
 }

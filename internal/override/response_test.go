@@ -160,7 +160,7 @@ func TestResponsesAreFoundInEveryVersionAndAnySplit(t *testing.T) {
 func TestAnUnreadableResponseLeavesNoUncertainty(t *testing.T) {
 	rejected := produceResponseFrame(12, 1, kerr.MessageTooLarge)
 	for name, b := range map[string][]byte{
-		"oversized": slices.Concat(rejected, make([]byte, maxProduceResponse)),
+		"oversized": slices.Concat(rejected, make([]byte, maxResponse)),
 		"truncated": slices.Clone(rejected[:len(rejected)-6]),
 		"empty":     slices.Clone(rejected[:responseHeaderSize]),
 	} {

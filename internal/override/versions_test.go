@@ -1,35 +1,49 @@
 package override
 
 import (
+	"encoding/binary"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestVersionsResponseIsReadInPiecesOfAnySize(t *testing.T) {
+// ageAfter returns what a new connection learns from an ApiVersions response that kgo reads in pieces.
+func ageAfter(t *testing.T, frame []byte, pieceSize int) brokerAge {
+	t.Helper()
+	c := &conn{Conn: &fakeConn{responses: frame}}
+	_, err := c.Write(requestFrame(kmsg.NewPtrApiVersionsRequest(), 3, 0))
+	require.NoError(t, err)
+	_, err = readAll(c, pieceSize)
+	require.Equal(t, errBrokerClosed, err)
+	return brokerAge(c.age.Load())
+}
+
+func oldVersionsFrame() []byte {
 	resp := kmsg.NewPtrApiVersionsResponse()
 	resp.ApiKeys = []kmsg.ApiVersionsResponseApiKey{{ApiKey: kmsg.JoinGroup.Int16(), MaxVersion: 7}}
-	frame := request{version: 3}.encodeResponse(resp)
+	return request{version: 3}.encodeResponse(resp)
+}
+
+func TestVersionsResponseIsReadInPiecesOfAnySize(t *testing.T) {
+	frame := oldVersionsFrame()
 	for size := 1; size <= len(frame); size++ {
-		r := versionsResponse{version: 3}
-		for piece := range slices.Chunk(frame, size) {
-			age, done := r.add(piece)
-			assert.Equal(t, len(r.frame) == len(frame), done)
-			assert.Equal(t, done, age == beforeKafka32)
-		}
+		assert.Equal(t, beforeKafka32, ageAfter(t, frame, size))
+		assert.Equal(t, unknownAge, ageAfter(t, frame[:len(frame)-1], size))
 	}
 }
 
 func TestVersionsResponseThatIsInvalidRevealsNothing(t *testing.T) {
+	oversized := slices.Concat(oldVersionsFrame(), make([]byte, maxResponse))
+	binary.BigEndian.PutUint32(oversized, uint32(len(oversized)-4))
 	for _, frame := range [][]byte{
 		make([]byte, 10),
+		{0, 0, 0, 5, 0, 0, 0, 0, 0},
 		{0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 100},
-		slices.Repeat([]byte{0xff}, maxVersionsResponse+1),
+		oversized,
 	} {
-		age, done := (&versionsResponse{version: 3}).add(frame)
-		assert.True(t, done)
-		assert.Equal(t, unknownAge, age)
+		assert.Equal(t, unknownAge, ageAfter(t, frame, len(frame)))
 	}
 }

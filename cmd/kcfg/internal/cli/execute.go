@@ -30,10 +30,8 @@ type proposal struct {
 	reverts      *revertedChange // set only by undo
 	question     string          // a warning that the operator must accept at the prompt; --yes does not accept it
 
-	unmentionedUsers []string // see planView.UnmentionedUsers
-	// named selects the overrides that the command names. If no override changes, --watch follows them, so that
-	// a job which failed does not pass merely because it is run again. Only alter and apply set it.
-	named rolloutSelector
+	unmentionedUsers []string        // see planView.UnmentionedUsers
+	named            rolloutSelector // see planView.named
 }
 
 // proposer builds a proposal from the current state of the cluster.
@@ -71,8 +69,8 @@ func (a *app) executePlan(ctx context.Context, flags *planFlags, newPlan planner
 			switch {
 			case err != nil:
 			case p.empty() && !flags.quiet:
-				if flags.watch && p.unchanged != nil {
-					p.Progress, err = a.watchRollouts(ctx, s, true, p.unchanged)
+				if flags.watch && p.named != nil {
+					p.Progress, err = a.watchRollouts(ctx, s, true, p.named)
 				}
 			case !flags.dryRun:
 				err = a.approveAndWrite(ctx, s, flags, p, write)
@@ -140,9 +138,7 @@ func (a *app) planProposal(ctx context.Context, s session, flags *planFlags, rul
 	}
 	p := newPlanView(state, changed)
 	p.Changes = append(p.Changes, proposed.quotaChanges...)
-	if len(changed) == 0 {
-		p.unchanged = proposed.named
-	}
+	p.named = proposed.named
 	p.Question = proposed.question
 	p.UnmentionedUsers = proposed.unmentionedUsers
 	p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
@@ -203,8 +199,8 @@ func (a *app) approveAndWrite(ctx context.Context, s session, flags *planFlags, 
 	if !flags.watch {
 		return nil
 	}
-	selectRollouts := p.unchanged
-	if selectRollouts == nil {
+	selectRollouts := p.named
+	if p.named == nil || slices.ContainsFunc(p.Changes, func(c plannedChange) bool { return c.override.Key != "" }) {
 		selectRollouts = rolloutsOf(p.Changes)
 	}
 	var err error

@@ -41,7 +41,9 @@ type planView struct {
 	writesTopicHeader bool          // set by suspend, resume and restore, which write the header even if Changes is empty
 	forced            []string      // guards named in --force
 
-	unchanged rolloutSelector // proposal.named if no override changes, and otherwise nil
+	// named selects the overrides that the command names. If no override changes, --watch follows them, so that
+	// a job which failed does not pass merely because it is run again. It is nil for undo and restore.
+	named rolloutSelector
 }
 
 func newPlanView(state *clusterState, changed []dynconfig.Override) *planView {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -60,6 +61,7 @@ func (a *app) planSuspend(ctx context.Context, s session, flags *planFlags, rule
 		p := newPlanView(state, suspensionChanges(stored, true))
 		p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
 		p.writesTopicHeader = !stored.Header.Suspended
+		p.named = (*fleet.Scope).Rollouts
 		return p
 	})
 	return p, func(ctx context.Context) error {
@@ -102,6 +104,7 @@ func (a *app) planResume(ctx context.Context, s session, flags *planFlags, ruleS
 		p := newPlanView(state, suspensionChanges(stored, false))
 		p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
 		p.writesTopicHeader = stored.Header.Suspended
+		p.named = (*fleet.Scope).Rollouts
 		return p
 	})
 	if err != nil {

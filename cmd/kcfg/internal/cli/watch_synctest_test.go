@@ -120,3 +120,29 @@ func TestACanaryShowsHowManyClientsItLeavesOut(t *testing.T) {
 		})
 	}
 }
+
+func TestARetriedWatchOfResumeConfirmOrSuspendStillFails(t *testing.T) {
+	for _, tt := range []struct {
+		job     string
+		before  []string
+		want    int
+		settled func(*pushconfig.Report)
+	}{
+		{"resume", []string{"alter --user alice --set acks=all", "suspend"}, exitFailed, withAcksAll("")},
+		{"confirm", []string{"alter --user alice --set acks=all --for 1h"}, exitFailed, withAcksAll("")},
+		{"suspend", []string{"alter --user alice --set acks=all"}, exitTimedOut, nil},
+	} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			fx.produceReports(producerReport("one", withAcksAll(missingReplicas)))
+			for _, command := range tt.before {
+				fx.mustRunLine(command + " -y")
+			}
+			job := tt.job + " -y --watch --timeout 10s"
+			assert.Equal(fx, tt.want, fx.runLine(job).code, job)
+			assert.Equal(fx, tt.want, fx.runLine(job).code, "the retry of %s", job)
+			fx.produceReports(producerReport("one", tt.settled))
+			fx.mustRunLine(job)
+		})
+	}
+}

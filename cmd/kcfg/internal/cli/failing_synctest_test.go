@@ -78,17 +78,22 @@ func TestARollbackOfAFailingOverrideIsPending(t *testing.T) {
 	}
 }
 
-func TestShowNamesTheErrorOfAValueThatAClientFellBackTo(t *testing.T) {
+func TestAClientThatFellBackToAFailingValueIsFailing(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.produceReports(producerReport("one", func(r *pushconfig.Report) {
 			withAcksAll(missingReplicas)(r)
 			r.Overrides[0].Value = "0"
 			r.Overrides[0].State = pushconfig.Refused
+			r.Overrides[0].Reason = "below the limit"
 		}))
 		fx.mustRunLine("alter --user alice --set acks=all -y")
 		fx.mustRunLine("alter --user alice --set acks=0 --force acks-0,refused-by-all -y")
-		assert.Equal(fx, exitFailed, fx.run("status").code)
+		r := fx.run("status")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.out, "1 failing: brokers answer produce requests with "+missingReplicas+"; the client refused the value and fell back: below the limit")
+		assert.Contains(fx, r.err, recoveryPage)
+		fx.assertRefused("alter --user alice --set acks=all --strict -y", exitFailed, warnsOfHarm)
 		assert.Regexp(fx, "(?s)refused.*acks=all fails with "+missingReplicas, fx.mustRun("show"))
 	})
 }

@@ -169,17 +169,23 @@ func ProblemOf(o pushconfig.Override) string {
 	return "an unknown error"
 }
 
-// IsFailing reports whether a client has applied an override and reports a problem that the override can cause.
+// IsFailing reports whether a client reports a problem that the effective value of an override can cause. After
+// a refusal, that is the value that the client fell back to.
 func IsFailing(o pushconfig.Override) bool {
-	return o.State == Failing || o.State == pushconfig.Applied && o.Problem != ""
+	return o.State == Failing || o.Problem != "" && (o.State == pushconfig.Applied || o.State == pushconfig.Refused)
 }
 
 func (k *KeyState) markIfFailing() {
 	k.Problem = ProblemOf(k.Override)
-	if IsFailing(k.Override) {
-		k.State = Failing
-		k.Reason = "brokers answer produce requests with " + k.Problem
+	if !IsFailing(k.Override) {
+		return
 	}
+	reason := "brokers answer produce requests with " + k.Problem
+	if k.State == pushconfig.Refused {
+		reason += "; the client refused the value and fell back: " + k.Reason
+	}
+	k.State = Failing
+	k.Reason = reason
 }
 
 // NextStep tells the operator what to do about the Problem of a failing override.

@@ -15,14 +15,13 @@ import (
 // Warn returns the ways in which the plan may harm clients although no guard blocks it, sorted.
 func (p *Plan) Warn(cluster *Cluster) []string {
 	_, warnings := p.weakerCodecs()
-	failing := failingClients(cluster.Clients)
 	for _, o := range p.changed {
 		runs := func(c admin.ClientReport) bool { return runsTrial(&c, o) }
 		if promotesTrial(o, cluster.Now) && !slices.ContainsFunc(cluster.Clients, runs) {
 			warnings = append(warnings, "no live client runs the trial of "+o.Key+" for "+entityText(o.Entity)+
 				", so the value is untested; clients that it crashed may have restarted outside the trial")
 		}
-		if n, problem := countFailing(failing, o); n > 0 {
+		if n, problem := countFailing(cluster.Clients, o); n > 0 {
 			warnings = append(warnings, fmt.Sprintf("%s=%s for %s is failing on %s with %s; %s",
 				o.Key, newValue(o.Setting), entityText(o.Entity), countClients(n), problem, fleet.NextStep(problem)))
 		}
@@ -58,22 +57,13 @@ func runsTrial(c *admin.ClientReport, o dynconfig.Override) bool {
 	return sameEntity && reported.State == pushconfig.Applied && reported.Value == newValue(o.Before)
 }
 
-// failingClients returns the live clients on which any override is failing.
-func failingClients(clients []admin.ClientReport) (failing []*admin.ClientReport) {
-	for i := range clients {
-		if c := &clients[i]; !c.Silent && slices.ContainsFunc(c.Overrides, fleet.IsFailing) {
-			failing = append(failing, c)
-		}
-	}
-	return failing
-}
-
-// countFailing counts the clients of o's entity on which the value that o sets is already failing, as when a
+// countFailing counts the live clients of o's entity on which the value that o sets is already failing, as when a
 // failing trial is confirmed or widened. It also returns the first client's error.
-func countFailing(clients []*admin.ClientReport, o dynconfig.Override) (n int, problem string) {
-	for _, c := range clients {
+func countFailing(clients []admin.ClientReport, o dynconfig.Override) (n int, problem string) {
+	for i := range clients {
+		c := &clients[i]
 		reported := findOverride(c.Overrides, o.Key)
-		if reported != nil && fleet.IsFailing(*reported) && reported.Value == newValue(o.Setting) && mayMatch(c, o.Entity) {
+		if !c.Silent && reported != nil && fleet.IsFailing(*reported) && reported.InForce == newValue(o.Setting) && mayMatch(c, o.Entity) {
 			n++
 			problem = cmp.Or(problem, fleet.ProblemOf(*reported))
 		}

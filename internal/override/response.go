@@ -11,7 +11,7 @@ const (
 	maxResponse = 1 << 20
 )
 
-// responseHandler receives the bytes after a response's correlation ID, and must not keep them. body is empty
+// responseHandler receives the bytes after a response's correlation ID. body is empty
 // if the response is too large. answered is false if the connection was closed first.
 type responseHandler func(body []byte, answered bool)
 
@@ -89,7 +89,7 @@ func (r *responseReader) finishResponse() {
 		delete(r.handlers, r.correlationID())
 		handle(r.body, true)
 	}
-	r.hasHandler, r.body, r.offset = false, r.body[:0], 0
+	r.hasHandler, r.body, r.offset = false, nil, 0
 }
 
 // close gives up on the unanswered requests.

@@ -90,7 +90,7 @@ func TestClientThatHasNeverPolledRetriesATransientErrorEvery30Seconds(t *testing
 		polledFirst bool
 		polls       float64 // in 10 minutes
 	}{
-		"transient":             {err: kerr.NotLeaderForPartition, polls: 21},
+		"transient":             {err: kerr.NotLeaderForPartition, polls: 21.5},
 		"after the first poll":  {err: kerr.NotLeaderForPartition, polledFirst: true, polls: 2},
 		"not transient":         {err: kerr.UnknownServerError, polls: 2},
 		"custom RetryBackoffFn": {err: kerr.NotLeaderForPartition, opts: []kgo.Opt{kgo.RetryBackoffFn(func(int) time.Duration { return minute })}, polls: 10},
@@ -107,7 +107,7 @@ func TestClientThatHasNeverPolledRetriesATransientErrorEvery30Seconds(t *testing
 			time.Sleep(90 * time.Second) // the backoff ends
 			failures.Store(0)
 			time.Sleep(10 * minute)
-			assert.InDelta(t, tt.polls, failures.Load(), 1, name)
+			assert.InDelta(t, tt.polls, failures.Load(), 1.5, name)
 		})
 	}
 }

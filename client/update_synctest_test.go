@@ -269,3 +269,21 @@ func TestAStaticMemberThatHasLeftSendsNoUpdate(t *testing.T) {
 		assert.Len(t, g.Kfake().GroupInfo("g").Members, 1)
 	})
 }
+
+func TestAnUnconfirmedMemberKeepsItsStateWhileTheBrokerLacksUpdates(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newUpdateGroup(t, false, kgo.Balancers(opaqueBalancer{kgo.RangeBalancer()}))
+		noUpdates := fakebroker.Fault{Code: kerr.InconsistentGroupProtocol.Code, Delay: time.Second}
+		for _, f := range []fakebroker.Fault{noUpdates, {}, noUpdates, {}, noUpdates} { // updates and joins alternate
+			g.failNextJoin(f)
+		}
+		g.set(90 * time.Second)
+		time.Sleep(10 * minute)
+		before := g.state()
+		require.Contains(t, before.Reason, "unconfirmed")
+		g.subject.ForceRebalance()
+		time.Sleep(500 * time.Millisecond)
+		require.Equal(t, 5, g.newJoins())
+		assert.Equal(t, before, g.state())
+	})
+}

@@ -144,7 +144,7 @@ func (g *Group) ShortestSessionTimeout() (timeout time.Duration, overridden bool
 // effectiveTimeout returns the timeout of the last join. While that join or a scheduled join may still confirm
 // the timeout, it returns an earlier timeout, so that the override stays pending. The caller holds g.mu.
 func (g *Group) effectiveTimeout() int32 {
-	isSettling := g.mayHaveMissed || g.updating != 0 || g.sentTimeout != g.joinedTimeout
+	isSettling := g.mayHaveMissed || cmp.Or(g.updating, g.joinedTimeout) != g.sentTimeout
 	if isSettling && g.sentTimeout == g.nextTimeout() {
 		return cmp.Or(g.earlierTimeout(), g.updating, g.sentTimeout)
 	}

@@ -516,3 +516,26 @@ func TestUnconfirmedStaticMemberKeepsItsStateThroughRebalances(t *testing.T) {
 		assert.Zero(t, changes.Load())
 	})
 }
+
+func TestSessionTimeoutIsPendingWhileTheCoordinatorRejectsTheRejoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		clients, _ := startMembers(c, 1)
+		time.Sleep(minute)
+		for _, tt := range []struct{ value, during, after string }{
+			{"90000", "pending 45000 waiting 45s", "applied 90000 1m30s"},
+			{"20000", "pending 90000 waiting 20s", "applied 20000 20s"},
+			{"", "pending 20000 waiting 20s", "45s"},
+		} {
+			loading := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.JoinGroup}, Err: kerr.CoordinatorLoadInProgress, Count: -1})
+			c.Override(sessionKey, tt.value)
+			require.NoError(t, clients[0].Refresh(t.Context()))
+			clients[0].ForceRebalance()
+			time.Sleep(2 * time.Second)
+			assert.Equal(t, tt.during, sessionStateOf(clients[0]))
+			loading.Remove()
+			time.Sleep(minute)
+			assert.Equal(t, tt.after, sessionStateOf(clients[0]))
+		}
+	})
+}

@@ -126,7 +126,7 @@ func (g *Group) ShortestSessionTimeout() (timeout time.Duration, overridden bool
 	defer g.mu.Unlock()
 	shortest := g.firstTimeout
 	if !g.timeoutIsFixed() {
-		shortest = min(shortest, g.sentTimeout)
+		shortest = min(shortest, g.sentTimeout, cmp.Or(g.joinedTimeout, g.sentTimeout))
 	}
 	for _, earlier := range g.earlierTimeouts {
 		shortest = min(shortest, earlier)
@@ -146,7 +146,7 @@ func (g *Group) ShortestSessionTimeout() (timeout time.Duration, overridden bool
 func (g *Group) effectiveTimeout() int32 {
 	isSettling := g.mayHaveMissed || cmp.Or(g.updating, g.joinedTimeout) != g.sentTimeout
 	if isSettling && g.sentTimeout == g.nextTimeout() {
-		return cmp.Or(g.earlierTimeout(), g.updating, g.sentTimeout)
+		return cmp.Or(g.earlierTimeout(), g.updating, g.joinedTimeout, g.sentTimeout)
 	}
 	return g.sentTimeout
 }

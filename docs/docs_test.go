@@ -76,9 +76,9 @@ func TestSecurityPageListsTheReasonsToWithhold(t *testing.T) {
 	assertGeneratedSection(t, "security.md", "reasons", want)
 }
 
-func TestClientGuideNamesEveryOption(t *testing.T) {
-	page := readPage(t, "go-client.md")
-	files, err := parser.ParseDir(token.NewFileSet(), "../client", nil, 0) //nolint:staticcheck // one package, no build tags
+// The client guide refers its readers to godoc for the options.
+func TestGodocDescribesEveryClientOption(t *testing.T) {
+	files, err := parser.ParseDir(token.NewFileSet(), "../client", nil, parser.ParseComments) //nolint:staticcheck // one package, no build tags
 	require.NoError(t, err)
 	options := 0
 	for _, f := range files["client"].Files {
@@ -89,7 +89,7 @@ func TestClientGuideNamesEveryOption(t *testing.T) {
 			}
 			if id, ok := fn.Type.Results.List[0].Type.(*ast.Ident); ok && id.Name == "Option" {
 				options++
-				assert.Contains(t, page, "`"+fn.Name.Name+"(")
+				assert.Contains(t, fn.Doc.Text(), fn.Name.Name+" ")
 			}
 		}
 	}

@@ -12,11 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var (
-	testFunc  = regexp.MustCompile(`(?m)^func (Test\w+)\(`)
-	namedTest = regexp.MustCompile("^`(Test\\w+)`$")
-	fileLink  = regexp.MustCompile(`^\[[^]]+\]\(([^)]+)\)$`)
-)
+var testFunc = regexp.MustCompile(`(?m)^func (Test\w+)\(`)
 
 // testNames returns the names of all test functions in the repository.
 func testNames(t *testing.T) map[string]bool {
@@ -36,30 +32,22 @@ func testNames(t *testing.T) map[string]bool {
 	return names
 }
 
-func TestProposalRulesLinkToExistingFilesAndTests(t *testing.T) {
+func TestProposalRulesNameExistingFilesAndTests(t *testing.T) {
 	tests := testNames(t)
-	rules := 0
-	for line := range strings.Lines(readPage(t, "proposals.md")) {
-		row, ok := strings.CutPrefix(strings.TrimSpace(line), "| ")
-		if !ok || strings.HasPrefix(row, "---") || strings.HasPrefix(row, "rule |") {
-			continue
-		}
-		rules++
-		cells := strings.Split(strings.TrimSuffix(row, " |"), " | ")
-		require.Len(t, cells, 4, line)
+	rules := strings.Split(strings.TrimSuffix(readPage(t, "testdata/proposals.tsv"), "\n"), "\n")
+	require.Equal(t, "proposal\trule\tin kcfg\tcode\ttests", rules[0])
+	for _, rule := range rules[1:] {
+		cells := strings.Split(rule, "\t")
+		require.Len(t, cells, 5, rule)
 		for _, cell := range cells {
-			assert.NotEmpty(t, strings.TrimSpace(cell), line)
+			assert.NotEmpty(t, strings.TrimSpace(cell), rule)
 		}
-		for source := range strings.SplitSeq(cells[2], ", ") {
-			link := fileLink.FindStringSubmatch(source)
-			require.NotNil(t, link, "%s is not a link: %s", source, line)
-			assert.FileExists(t, link[1])
+		for file := range strings.FieldsSeq(cells[3]) {
+			assert.FileExists(t, filepath.Join("..", file))
 		}
-		for name := range strings.SplitSeq(cells[3], ", ") {
-			found := namedTest.FindStringSubmatch(name)
-			require.NotNil(t, found, "%s is not a test name: %s", name, line)
-			assert.True(t, tests[found[1]], "there is no %s", name)
+		for name := range strings.FieldsSeq(cells[4]) {
+			assert.True(t, tests[name], "there is no %s", name)
 		}
 	}
-	assert.Greater(t, rules, 60)
+	assert.Greater(t, len(rules[1:]), 60)
 }

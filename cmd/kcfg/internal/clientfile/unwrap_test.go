@@ -186,7 +186,7 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
-// BenchmarkRead200MB reads logs of several shapes. docs/performance.md has the results.
+// BenchmarkRead200MB reads logs of several shapes. internal/bench/README.md has the results.
 func BenchmarkRead200MB(b *testing.B) {
 	const record = "07:00:00 INFO got a record from K\xf6ln (topic = orders, partition = 0, offset = 12)"
 	o := Options{Rules: builtInRules(b), Software: java}

@@ -29,7 +29,8 @@ type Change struct {
 	Seen int64
 }
 
-// Altered is the result of a change for one entity.
+// Altered is the result of a change to one entity's overrides, such as an [Alteration].
+// [ConfigAltered] is the result for the configs that brokers keep.
 type Altered struct {
 	Entity dynconfig.Entity
 	// Overrides lists the new state of each override that the change writes. Unchanged overrides

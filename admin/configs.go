@@ -76,20 +76,23 @@ func convertConfigs(all []kmsg.DescribeConfigsResponseResourceConfig) []Config {
 	return out
 }
 
-// ConfigAlteration changes the configuration of one resource. Keys that are not in Ops keep their
-// values.
+// ConfigAlteration is the input of [Client.AlterConfigs]: a change to the configuration of one
+// resource. Keys that are not in Ops keep their values. For overrides, use an [Alteration].
 type ConfigAlteration struct {
 	Resource Resource
 	Ops      []kadm.AlterConfig
 }
 
-// ConfigAltered is the outcome of a ConfigAlteration.
+// ConfigAltered is the result of a [ConfigAlteration]. [Altered] is the result for overrides.
 type ConfigAltered struct {
 	Resource Resource
 	Err      error // nil on success
 }
 
-// AlterConfigs applies each alteration atomically and returns the results in the given order. A
+// AlterConfigs changes the configs that brokers keep, such as a topic's or a group's. To change the
+// overrides of running clients, use [Client.AlterOverrides].
+//
+// It applies each [ConfigAlteration] atomically and returns the results in the given order. A
 // refused alteration does not affect the others. The returned error joins the errors of all
 // results. With validateOnly, it runs every check without changing anything.
 //

@@ -20,7 +20,9 @@ import (
 	"github.com/kcfg-go/kcfg/internal/identifier"
 )
 
-// Overrides is a snapshot of a cluster's overrides.
+// Overrides is a snapshot of everything that operators have set on a cluster, with one
+// [dynconfig.Override] for each entity and key. To see whether a client has applied an override, read
+// the [pushconfig.Override] in its report.
 type Overrides struct {
 	// Header is the header record of the overrides topic. It is empty on the RPC transport.
 	Header dynconfig.Header
@@ -86,8 +88,9 @@ func overridesOf(l control.OverridesLog, now time.Time) Overrides {
 	return out
 }
 
-// Alteration changes the overrides of one entity. By default, the change is permanent and ends any
-// trials of the same keys. Set Percent or Until to start a trial instead.
+// Alteration is the input of [Client.AlterOverrides]: a change to the overrides of one entity. Its
+// result is an [Altered]. By default, the change is permanent and ends any trials of the same keys.
+// Set Percent or Until to start a trial instead.
 type Alteration struct {
 	Entity dynconfig.Entity
 	Set    map[string]string
@@ -103,7 +106,10 @@ type Alteration struct {
 	Until   time.Time
 }
 
-// AlterOverrides applies alterations and returns the results in the given order. A refused
+// AlterOverrides changes the overrides of running clients. To change the configs that brokers keep,
+// such as a topic's, use [Client.AlterConfigs].
+//
+// It applies each [Alteration] and returns the results in the given order. A refused
 // alteration does not affect the others, which are written in one transaction. The returned error
 // joins the errors of all results. It requires Read and Write on the overrides topic, and Write on
 // the transactional ID of the same name.

@@ -11,9 +11,9 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// AlterPolicy enforces an organization's rules for configuration changes (KIP-133). It applies only
-// to the Client that uses it. To enforce rules for everyone, set alter.config.policy.class.name on
-// the brokers.
+// AlterPolicy enforces an organization's rules for changes such as those of [Client.AlterOverrides]
+// and [Client.AlterConfigs] (KIP-133). It applies only to a Client created with [CheckAlterations]. To
+// enforce rules for everyone, set alter.config.policy.class.name on the brokers.
 type AlterPolicy interface {
 	// Validate returns an error to refuse a change. It may be called concurrently.
 	Validate(ctx context.Context, r PolicyRequest) error
@@ -27,7 +27,7 @@ type PolicyRequest struct {
 	ValidateOnly bool
 }
 
-// CheckAlterations sets a policy that validates each change before it is sent. The default is no
+// CheckAlterations sets an [AlterPolicy] that validates each change before it is sent. The default is no
 // policy. A refused change fails with a *cfgerrors.PolicyViolationError, and the other changes in
 // the call proceed, except in [Client.SetOverrides].
 func CheckAlterations(p AlterPolicy) Option { return func(o *options) { o.policy = p } }

@@ -4,14 +4,12 @@
 //
 // An [Override] sets one key for an [Entity], which is a user or one of a user's client IDs. It can
 // hold a permanent value and a trial. [Decide] takes the overrides and a client's report, and
-// applies these rules:
+// selects the first value in [order of precedence] that the client can use. If the value with the
+// highest precedence is refused, the state gives the reason.
 //
-//  1. An override for the client ID takes precedence over an override for the user. Within an
-//     override, a running trial that covers the client takes precedence over the permanent value.
-//  2. The first value that the client can use becomes effective. If the value with the highest
-//     precedence is refused, the state gives the reason. A refused permanent value falls back to
-//     the previous permanent value.
-//  3. heartbeat.interval.ms must stay below session.timeout.ms, whichever key is overridden.
+// Applications need only the key names, such as [SessionTimeout], and [Keys]. The rest is for package
+// client and for operators' tools. The overrides topic stores this package's types as JSON: see
+// [EncodeKey] and [ParseRecord].
 //
-// The overrides topic stores this package's types as JSON. See [EncodeKey] and [ParseRecord].
+// [order of precedence]: https://github.com/kcfg-go/kcfg/blob/HEAD/docs/overrides.md#precedence
 package dynconfig

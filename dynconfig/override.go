@@ -10,7 +10,9 @@ import (
 	"github.com/kcfg-go/kcfg/internal/utc"
 )
 
-// Override is an operator's setting for one key of an entity.
+// Override is what an operator has set for one key of an entity. Each client reports its state for
+// that override as a [pushconfig.Override]. [github.com/kcfg-go/kcfg/admin.Overrides] lists all
+// overrides of a cluster.
 type Override struct {
 	Entity Entity `json:"-"`
 	Key    string `json:"-"`

@@ -52,7 +52,7 @@ func (h *Header) Interval() time.Duration { return time.Duration(h.IntervalMilli
 const HeaderKey = "[1]"
 
 // EncodeKey returns the record key of an override: a JSON array of the version, the user, the
-// client ID or null, and the configuration key.
+// client ID or null, and the configuration key. Only tools that write the topic directly need it.
 func EncodeKey(e Entity, key string) []byte {
 	var clientID any
 	if id, ok := e.ClientID(); ok {
@@ -94,7 +94,8 @@ var errMalformedRecord = errors.New("kcfg: the record is malformed or has an uns
 
 // ParseRecord decodes a record of the overrides topic into either a header or an override. The
 // optional wanted function filters overrides by entity and key before their values are decoded. If
-// wanted returns false, all results are nil.
+// wanted returns false, all results are nil. Applications do not need ParseRecord, which is for
+// tools that read the topic directly.
 func ParseRecord(cluster string, key, value []byte, wanted func(Entity, string) bool) (*Header, *Override, error) {
 	if len(key)+len(value) > MaxRecord {
 		return nil, nil, fmt.Errorf("kcfg: the record is larger than %d bytes", MaxRecord)

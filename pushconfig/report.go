@@ -91,7 +91,8 @@ type Limits struct {
 	FixedCompression string `json:"fixedCompression,omitempty"`
 }
 
-// Override describes the state of one override on one client.
+// Override is the state of one override on one client, as the client reports it. What the operator
+// has set is a [github.com/kcfg-go/kcfg/dynconfig.Override].
 type Override struct {
 	// Key is the configuration key, such as acks.
 	Key string `json:"key"`
@@ -162,7 +163,8 @@ const MaxApplicationName = 200
 const maxListItems = 1000
 
 // ParseReport decodes a report and drops the entries that the sensitive filter withholds. Its
-// errors quote nothing from the report except the version.
+// errors quote nothing from the report except the version. Applications do not need ParseReport,
+// which is for tools that read stored reports, such as the kcfg command.
 func ParseReport(b []byte) (*Report, error) {
 	if len(b) > MaxReport {
 		return nil, fmt.Errorf("kcfg: the report has %d bytes: the limit is %d", len(b), MaxReport)

@@ -24,7 +24,7 @@ func Collect(cl *kgo.Client, kind Kind) []sensitive.Entry {
 }
 
 // Defaults returns the result of [Collect] for a client whose only option is a group. Keys without
-// a default, such as group.id, are omitted.
+// a default, such as group.id, are omitted. Only tools such as the kcfg command need Defaults.
 func Defaults(kind Kind) []sensitive.Entry {
 	var opts []kgo.Opt
 	switch {

@@ -72,9 +72,6 @@
 //
 // # Limits
 //
-// A release may add rules. It may also fix a false positive, so that a harmless value is now
-// reported.
-//
 // The filter cannot recognize a secret that has none of these forms and a harmless-looking key. Do
 // not add such a key to a report.
 package sensitive

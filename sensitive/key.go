@@ -10,7 +10,8 @@ import (
 // maxStringBytes is the maximum length of a string in the Kafka protocol.
 const maxStringBytes = 1<<15 - 1
 
-// Check returns the reason to withhold an entry based on its key and type alone, or NotSensitive.
+// Check examines an entry's key and type, and returns the reason to withhold the entry, or
+// NotSensitive. [CheckValue] examines the value, and [Filter] checks whole entries.
 func Check(key string, t Type) Reason {
 	// Splitting camel case turns PINs into PI.Ns, so the key is also checked as written.
 	spellings := slices.Compact([]string{key, splitCamelCase(key)})

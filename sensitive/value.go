@@ -23,8 +23,9 @@ const (
 	clientID
 )
 
-// CheckValue returns the reason to withhold a configuration value regardless of its key, or
-// NotSensitive. False positives are possible, such as "Bearer bonds" and "sort.key=id". It allows
+// CheckValue examines a configuration value regardless of its key, and returns the reason to withhold
+// the value, or NotSensitive. Use [Check] for the key, and [CheckIdentity] or [CheckName] for a name.
+// False positives are possible, such as "Bearer bonds" and "sort.key=id". CheckValue allows
 // key-service:pod-7, which [Filter] sends only under a key that holds a name, such as db.host.
 func CheckValue(value string) Reason { return checkText(value, kindByShape(value)) }
 
@@ -36,12 +37,12 @@ func kindByShape(value string) textKind {
 	return identity
 }
 
-// CheckIdentity is like [CheckValue] for a group, user, host or application name. It also allows
-// names such as sort.key=id.
+// CheckIdentity examines a group, user, host or application name. It is like [CheckValue], but also
+// allows names such as sort.key=id. For a client ID or group instance ID, use [CheckName].
 func CheckIdentity(name string) Reason { return checkText(name, identity) }
 
-// CheckName is like [CheckIdentity] for a client ID or group instance ID. It also allows names with a
-// number before the @, such as orders:1@pod-7 and orders:eu-west-1@pod-7.
+// CheckName examines a client ID or group instance ID. It is like [CheckIdentity], but also allows names
+// with a number before the @, such as orders:1@pod-7 and orders:eu-west-1@pod-7.
 func CheckName(name string) Reason { return checkText(name, clientID) }
 
 func checkText(text string, kind textKind) Reason {

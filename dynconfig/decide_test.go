@@ -13,6 +13,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/kcfgtest"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )

@@ -19,6 +19,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/internal/kafkatest"
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 // waitTimeout limits every wait. The tests take real time, because Kafka does.

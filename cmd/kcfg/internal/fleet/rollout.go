@@ -135,7 +135,7 @@ func (r *Rollout) skips(c *Client) bool {
 
 // isLeaving reports whether the client may still use an override of e that no longer takes precedence.
 func (c *Client) isLeaving(e dynconfig.Entity, k *KeyState) bool {
-	if k.State != pushconfig.Pending || !mayAddress(e, &c.Report) {
+	if k.State != pushconfig.Pending || !MayTarget(e, &c.Report) {
 		return false
 	}
 	reported := findReported(c.reported, k.Key)

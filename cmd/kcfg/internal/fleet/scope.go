@@ -84,27 +84,18 @@ func (s *Scope) addressedTo(r *pushconfig.Report) []dynconfig.Override {
 	found := slices.Clone(s.active[user])
 	for _, reported := range r.Overrides {
 		i := slices.IndexFunc(s.Stored.All, func(o dynconfig.Override) bool {
-			return o.Entity != user && couldBeSource(o, reported) && mayAddress(o.Entity, r)
+			if o.Entity == user || !couldBeSource(o, reported) || !MayTarget(o.Entity, r) {
+				return false
+			}
+			// Overrides for several IDs can have the same value, so credit only an ID that a client would withhold.
+			id, hasID := o.Entity.ClientID()
+			return !hasID || r.Withheld.ClientID == "" || sensitive.CheckName(id) != sensitive.NotSensitive
 		})
 		if i >= 0 {
 			found = append(found, s.Stored.All[i])
 		}
 	}
 	return found
-}
-
-// mayAddress reports whether an entity is consistent with the names that a client reports.
-func mayAddress(e dynconfig.Entity, r *pushconfig.Report) bool {
-	id, hasID := e.ClientID()
-	switch {
-	case r.User != "" && r.User != e.User():
-		return false
-	case !hasID:
-		return true
-	case r.Withheld.ClientID != "":
-		return sensitive.CheckName(id) != sensitive.NotSensitive
-	}
-	return id == r.ClientID
 }
 
 // couldBeSource reports whether a stored override can be the origin of a reported state.

@@ -139,3 +139,44 @@ func TestAnOverrideIsFailingOnlyWhileTheClientShouldUseItsValue(t *testing.T) {
 		assert.Equal(t, map[string]int{"silent": 1}, CountStates([]*Client{test.scope.Client(r, nil)}), name)
 	}
 }
+
+func TestOnlyAWithheldNameMayMatchAnyName(t *testing.T) {
+	const reason = "a token"
+	for name, test := range map[string]struct {
+		report pushconfig.Report
+		want   bool
+	}{
+		"same names":                {pushconfig.Report{User: "alice", ClientID: "orders"}, true},
+		"another user":              {pushconfig.Report{User: "bob", ClientID: "orders"}, false},
+		"empty ID":                  {pushconfig.Report{User: "alice"}, false},
+		"withheld ID":               {pushconfig.Report{User: "alice", Withheld: pushconfig.Withheld{ClientID: reason}}, true},
+		"withheld user":             {pushconfig.Report{ClientID: "orders", Withheld: pushconfig.Withheld{User: reason}}, true},
+		"withheld user, another ID": {pushconfig.Report{ClientID: "audit", Withheld: pushconfig.Withheld{User: reason}}, false},
+		"unknown user":              {pushconfig.Report{ClientID: "orders"}, false},
+		"unknown user, withheld ID": {pushconfig.Report{Withheld: pushconfig.Withheld{ClientID: reason}}, false},
+		"early release":             {pushconfig.Report{ClientID: "orders", Overrides: []pushconfig.Override{{Key: "acks"}}}, true},
+	} {
+		assert.Equal(t, test.want, MayTarget(orders, &test.report), name)
+	}
+}
+
+func TestAClientWithoutAUserCountsOnlyUnderAnOverrideThatItReports(t *testing.T) {
+	scope := scopeOf(nil, minBytes(orders, "7"))
+	r := consumerReport("client-id 7 applied 7")
+	r.User = ""
+	k := scope.Client(r, nil).Keys[0]
+	assert.Equal(t, orders, k.Source)
+	assert.Equal(t, pushconfig.Applied, k.State)
+	r.Overrides = nil
+	assert.Empty(t, scope.Client(r, nil).Keys)
+}
+
+func TestARolloutWaitsForAWithheldIDThatMayStillUseTheOverride(t *testing.T) {
+	scope := scopeOf(nil)
+	removal := dynconfig.Override{Entity: orders, Key: dynconfig.FetchMinBytes}
+	for reported, want := range map[string]int{"client-id 7 applied 7": 1, "": 0} {
+		r := consumerReport(reported)
+		r.ClientID, r.Withheld.ClientID = "", "a password"
+		assert.Equal(t, want, scope.RolloutOf(removal, []*Client{scope.Client(r, nil)}).States[pushconfig.Pending], reported)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -30,7 +31,7 @@ func (p *Plan) weakerCodecs() (blocked, warnings []string) {
 		if c.Key == dynconfig.CompressionType && c.InForce != c.Own {
 			text, _ := c.before.Config("batch.size")
 			batchSize, _ := strconv.Atoi(text)
-			setsOwnCodec := func(o dynconfig.Override) bool { return setsCodec(o) && mayMatch(c.before, o.Entity) }
+			setsOwnCodec := func(o dynconfig.Override) bool { return setsCodec(o) && fleet.MayTarget(o.Entity, &c.before.Report) }
 			clientCounts[codecSwitch{
 				from:         c.Now,
 				to:           c.InForce,

@@ -125,6 +125,7 @@ func TestAWithheldNameIsUnknownRatherThanEmpty(t *testing.T) {
 		"whole user":       {withholdID, alice, 0, 1, 0},
 		"another user":     {withholdID, dynconfig.User("bob").Client(""), 0, 0, 0},
 		"user":             {withholdUser, alice, 0, 0, 1},
+		"unknown user":     {noUser, alice, 0, 0, 0},
 		"group":            {withholdGroup, alice, 0, 1, 0},
 		"group in a trial": {withholdGroup, alice, 99, 1, 0},
 	} {

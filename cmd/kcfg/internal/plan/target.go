@@ -106,7 +106,7 @@ func CheckTarget(e dynconfig.Entity, clients []admin.ClientReport) []Objection {
 	for i := range clients {
 		c := &clients[i]
 		switch {
-		case mayMatch(c, e):
+		case fleet.MayTarget(e, &c.Report):
 			note = cmp.Or(note, "A client that withholds its user or client ID may still match.")
 		case c.User == "":
 			if c.Withheld.User == "" && (!hasID || hasClientID(c, id)) {

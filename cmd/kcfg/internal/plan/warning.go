@@ -49,7 +49,7 @@ func promotesTrial(o dynconfig.Override, now time.Time) bool {
 // runsTrial reports whether a live client says that it has applied the value of the trial that o promotes.
 func runsTrial(c *admin.ClientReport, o dynconfig.Override) bool {
 	reported := findOverride(c.Overrides, o.Key)
-	if c.Silent || !mayMatch(c, o.Entity) || reported == nil {
+	if c.Silent || !fleet.MayTarget(o.Entity, &c.Report) || reported == nil {
 		return false
 	}
 	_, hasID := o.Entity.ClientID()
@@ -63,7 +63,7 @@ func countFailing(clients []admin.ClientReport, o dynconfig.Override) (n int, pr
 	for i := range clients {
 		c := &clients[i]
 		reported := findOverride(c.Overrides, o.Key)
-		if !c.Silent && reported != nil && fleet.IsFailing(*reported) && reported.InForce == newValue(o.Setting) && mayMatch(c, o.Entity) {
+		if !c.Silent && reported != nil && fleet.IsFailing(*reported) && reported.InForce == newValue(o.Setting) && fleet.MayTarget(o.Entity, &c.Report) {
 			n++
 			problem = cmp.Or(problem, fleet.ProblemOf(*reported))
 		}

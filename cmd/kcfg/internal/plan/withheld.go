@@ -19,19 +19,12 @@ func isUncertain(c *admin.ClientReport, changed []dynconfig.Override) bool {
 			return false
 		}
 		if !fleet.Targets(change.Entity, &c.Report) {
-			return mayMatch(c, change.Entity)
+			return fleet.MayTarget(change.Entity, &c.Report)
 		}
 		// An override for the withheld client ID takes precedence over the user's.
 		current := findOverride(c.Overrides, change.Key)
 		return c.Withheld.ClientID != "" && current != nil && current.Entity == "client-id"
 	})
-}
-
-// mayMatch is like fleet.Targets, but a withheld name matches every name.
-func mayMatch(c *admin.ClientReport, e dynconfig.Entity) bool {
-	id, hasID := e.ClientID()
-	sameUser := c.User == e.User() || c.Withheld.User != ""
-	return sameUser && (!hasID || c.ClientID == id || c.Withheld.ClientID != "")
 }
 
 func hasClientID(c *admin.ClientReport, id string) bool {

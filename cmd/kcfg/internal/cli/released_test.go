@@ -43,7 +43,7 @@ func TestReleasedFlagsExitCodesAndJSONFieldsRemain(t *testing.T) {
 	var version map[string]any
 	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "version", "-o", "json")), &version))
 	for command, document := range map[string]any{
-		"clients":  snapshot.FileOf(nil), // show prints the same document
+		"clients":  snapshot.FileOfClients(nil), // show prints the same document
 		"drift":    map[string]any{"drift": []fleet.DriftValue{}, "since": time.Time{}, "applications": []snapshot.Application{}},
 		"check":    checkResult{},
 		"describe": description{},

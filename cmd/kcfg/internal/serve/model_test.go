@@ -14,7 +14,6 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -87,7 +86,7 @@ func newSmallReader(t testing.TB) *clusterReader {
 	reader.teams[0].update(reports, overrides, nil, set, time.Now())
 	reader.teams[0].history = reader.teams[0].historyRows([]dynconfig.Event{{ID: 2, By: hostile[1], Overrides: overrides.All}}, time.Now())
 	reader.topics.Weak = []weakTopic{{"orders", 3, 1}}
-	before := snapshot.FileOf(reports.Clients[:7])
+	before := snapshotFileOf(reports.Clients[:7])
 	before.Taken = time.Now()
 	before.Clients[3].ClientID = hostile[1]
 	before.Clients[6].Software = hostile[3]

@@ -105,6 +105,14 @@ func configsWith(kind pushconfig.Kind, configured map[string]string) []sensitive
 	return clean
 }
 
+func snapshotFileOf(reports []admin.ClientReport) *snapshot.File {
+	f := new(snapshot.File)
+	for _, r := range reports {
+		f.Clients = append(f.Clients, snapshot.Client{Report: r.Report, At: r.At.UTC(), Silent: r.Silent})
+	}
+	return f
+}
+
 // newLargeReader returns a reader that holds a simulated fleet, with overrides and two weeks of snapshots.
 func newLargeReader(t testing.TB, clients int) *clusterReader {
 	t.Helper()
@@ -113,7 +121,7 @@ func newLargeReader(t testing.TB, clients int) *clusterReader {
 	reader := &clusterReader{rules: builtInRules(t), groups: groups, teams: []*team{{}}}
 	for days := snapshot.MaxDays - 1; days >= 0; days-- {
 		// The older a snapshot is, the more clients it lacks and the more clients run an old version.
-		file := snapshot.FileOf(all[10*days:])
+		file := snapshotFileOf(all[10*days:])
 		file.Taken = now.AddDate(0, 0, -days)
 		for i := range file.Clients {
 			if c := &file.Clients[i]; len(c.ClientID) < 10+days {

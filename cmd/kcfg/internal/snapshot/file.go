@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/internal/utc"
@@ -28,15 +27,6 @@ type Client struct {
 
 	At     time.Time `json:"reported"`
 	Silent bool      `json:"silent"`
-}
-
-// FileOf returns a File with the given reports.
-func FileOf(all []admin.ClientReport) *File {
-	f := &File{Clients: make([]Client, len(all))}
-	for i := range all {
-		f.Clients[i] = Client{all[i].Report, all[i].At.UTC(), all[i].Silent}
-	}
-	return f
 }
 
 // FileOfClients returns a File with the reports of evaluated clients.

@@ -157,7 +157,6 @@ func (n *node) Accept() (net.Conn, error) {
 	}
 	cxn := newConn(n, inner)
 	n.cluster.conns[cxn] = struct{}{}
-	n.cluster.recorder.count(counterKey{node: n.id, key: connectionsKey})
 	return cxn, nil
 }
 

@@ -1,7 +1,6 @@
 package fakebroker
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -150,24 +149,6 @@ func TestWrongPasswordGetsSaslAuthenticationFailed(t *testing.T) {
 	b := startBroker(t, SASL(User{"PLAIN", "alice", "pw"}))
 	cl := b.newClient(t, kgo.SASL(plain.Auth{User: "alice", Pass: "wrong"}.AsMechanism()))
 	assert.ErrorIs(t, cl.Ping(t.Context()), kerr.SaslAuthenticationFailed)
-}
-
-func TestWaitEndsWithTheConditionTheContextOrTheCluster(t *testing.T) {
-	b := startBroker(t, Policy(nil))
-	cl := b.newClient(t)
-	push := pushRequest(t)
-	go func() { _, _ = cl.Request(t.Context(), push) }()
-	require.NoError(t, b.Wait(t.Context(), func() bool { return len(b.Pushes()) == 1 }))
-	require.Len(t, b.Requests(), 1)
-	assert.Positive(t, b.Connections(AnyNode))
-
-	never := func() bool { return false }
-	ctx, cancel := context.WithCancelCause(t.Context())
-	cause := errors.New("over")
-	cancel(cause)
-	require.ErrorIs(t, b.Wait(ctx, never), cause)
-	b.Close()
-	require.ErrorIs(t, b.Wait(t.Context(), never), ErrClosed)
 }
 
 func TestAClientSurvivesTheLossOfItsConnections(t *testing.T) {

@@ -201,9 +201,6 @@ func (cxn *conn) send(frame []byte, pending *pendingRequest) error {
 		frame = setFrameSize(append(frame[:8:8], f.Body...)) // keep the size prefix and the correlation ID
 	}
 	_, err := cxn.Conn.Write(frame)
-	if f.Close == CloseAfterResponse {
-		return errors.Join(errScripted, err)
-	}
 	return err
 }
 

@@ -16,7 +16,6 @@ const (
 	CloseNever          Close = iota
 	CloseOnReceipt            // the request is not processed
 	CloseBeforeResponse       // the request is processed, but the response is not sent
-	CloseAfterResponse
 )
 
 // Fault is a failure to inject into requests, either kcfg RPCs or Kafka's own. If several fields are set, all

@@ -2,6 +2,7 @@ package fakebroker
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -64,10 +65,6 @@ func TestFaultsChangeResponses(t *testing.T) {
 		}},
 		{"closed on receipt", Fault{Close: CloseOnReceipt}, 0, rawConn.requireClosed},
 		{"closed before the response", Fault{Close: CloseBeforeResponse}, 1, rawConn.requireClosed},
-		{"closed after the response", Fault{Close: CloseAfterResponse}, 1, func(c rawConn) {
-			assert.Zero(t, receive[*wire.PushConfigResponse](c, pushRequest(c.t)).ErrorCode)
-			c.requireClosed()
-		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			b := startBroker(t, Policy(nil))
@@ -100,7 +97,7 @@ func TestHeldResponseBlocksOnlyItsConnection(t *testing.T) {
 	metadata := withVersion(kmsg.NewPtrMetadataRequest(), 12)
 	held.send(pushRequest(t))
 	held.send(metadata)
-	require.NoError(t, b.Wait(t.Context(), func() bool { return len(b.Pushes()) == 1 }))
+	require.Eventually(t, func() bool { return len(b.Pushes()) == 1 }, time.Minute, time.Millisecond)
 	roundTrip[kmsg.Response](other, metadata)
 	assert.Equal(t, 1, b.Count(0, metadata.Key()))
 	close(hold)
@@ -108,7 +105,7 @@ func TestHeldResponseBlocksOnlyItsConnection(t *testing.T) {
 	receive[kmsg.Response](held, metadata)
 
 	held.send(pushRequest(t)) // never gets a response
-	require.NoError(t, b.Wait(t.Context(), func() bool { return len(b.Pushes()) == 2 }))
+	require.Eventually(t, func() bool { return len(b.Pushes()) == 2 }, time.Minute, time.Millisecond)
 	b.Close()
 	held.requireClosed()
 }

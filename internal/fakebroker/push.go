@@ -39,7 +39,7 @@ func (c *Cluster) pushConfig(from Context, req *wire.PushConfigRequest) kmsg.Res
 			return errorResponse(req, r.code, r.message)
 		}
 	}
-	c.recorder.update(func() { c.recorder.pushes = append(c.recorder.pushes, push) })
+	c.recorder.addPush(push)
 	return req.ResponseKind()
 }
 

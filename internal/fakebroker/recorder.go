@@ -1,8 +1,6 @@
 package fakebroker
 
 import (
-	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -14,9 +12,6 @@ import (
 
 // AnyNode selects all brokers.
 const AnyNode int32 = -1
-
-// connectionsKey is the pseudo API key under which accepted connections are counted.
-const connectionsKey int16 = -1
 
 // counterKey identifies a request counter. Faults are matched against the same fields.
 type counterKey struct {
@@ -41,32 +36,31 @@ type Request struct {
 // recorder holds the cluster's request counts, kcfg requests and accepted pushes.
 type recorder struct {
 	mu       sync.Mutex
-	changed  chan struct{} // closed by the next update; nil if nobody is waiting
 	counts   map[counterKey]int
 	requests []Request
 	pushes   []Push
 }
 
-func (r *recorder) update(fn func()) {
+func (r *recorder) count(counter counterKey) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	fn()
-	if r.changed != nil {
-		close(r.changed)
-		r.changed = nil
+	if r.counts == nil {
+		r.counts = make(map[counterKey]int)
 	}
+	r.counts[counter]++
 }
 
-func (r *recorder) count(counter counterKey) {
-	r.update(func() {
-		if r.counts == nil {
-			r.counts = make(map[counterKey]int)
-		}
-		r.counts[counter]++
-	})
+func (r *recorder) add(req Request) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.requests = append(r.requests, req)
 }
 
-func (r *recorder) add(req Request) { r.update(func() { r.requests = append(r.requests, req) }) }
+func (r *recorder) addPush(p Push) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pushes = append(r.pushes, p)
+}
 
 // Requests returns the kcfg requests that the cluster has handled so far.
 func (c *Cluster) Requests() []Request {
@@ -91,9 +85,6 @@ func (c *Cluster) Count(node int32, key int16) int {
 	return n
 }
 
-// Connections returns how many connections a broker has accepted. AnyNode counts all brokers.
-func (c *Cluster) Connections(node int32) int { return c.Count(node, connectionsKey) }
-
 // Acks returns how many Produce requests a broker has received, by value of acks. AnyNode counts all brokers.
 func (c *Cluster) Acks(node int32) map[int16]int { return c.counts(node, kmsg.Produce.Int16()) }
 
@@ -107,33 +98,6 @@ func (c *Cluster) counts(node int32, key int16) map[int16]int {
 		}
 	}
 	return out
-}
-
-// ErrClosed is returned by Wait when the cluster is closed.
-var ErrClosed = errors.New("fakebroker: the cluster is closed")
-
-// Wait blocks until condition returns true. It checks the condition again after every connection, request and
-// push. The condition may call the cluster's methods.
-func (c *Cluster) Wait(ctx context.Context, condition func() bool) error {
-	for {
-		var changed chan struct{}
-		c.recorder.mu.Lock()
-		if c.recorder.changed == nil {
-			c.recorder.changed = make(chan struct{})
-		}
-		changed = c.recorder.changed
-		c.recorder.mu.Unlock()
-		if condition() {
-			return nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-c.ctx.Done():
-			return ErrClosed
-		}
-	}
 }
 
 // Polled returns the overrides, as key=value, that a client received in a poll. It returns false

@@ -31,7 +31,7 @@ func TestGroupRunsForAnHourInVirtualTime(t *testing.T) {
 		}
 		require.Len(t, b.Pushes(), 60)
 		assert.Equal(t, "alice", b.Pushes()[59].Context.Principal)
-		assert.Greater(t, b.Count(AnyNode, kmsg.SASLHandshake.Int16()), b.Connections(AnyNode), "clients authenticated again")
+		assert.Greater(t, b.Count(AnyNode, kmsg.SASLHandshake.Int16()), b.Count(AnyNode, kmsg.ApiVersions.Int16()), "clients authenticated again on open connections")
 	})
 	t.Logf("it took %v", time.Since(began))
 }

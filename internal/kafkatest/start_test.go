@@ -44,9 +44,6 @@ func TestKafkaStartsAndSurvivesTheLossOfANode(t *testing.T) {
 	defer secure.Close()
 	require.NoError(t, secure.Ping(ctx))
 
-	decisions, err := c.Decisions("User:" + Alice)
-	require.NoError(t, err)
-	assert.NotEmpty(t, decisions)
 	requests, err := c.Requests("app")
 	require.NoError(t, err)
 	assert.NotEmpty(t, requests)

@@ -13,6 +13,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/panics"
+	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
 // Client reads reports, manages overrides, sets up the two topics, and describes and alters the
@@ -104,16 +105,8 @@ func retry(ctx context.Context, f func() error) error {
 		if err == nil || !transient || backoff == maxBackoff && !hasDeadline {
 			return err
 		}
-		if !sleep(ctx, backoff) {
+		if !timex.Sleep(ctx, backoff) {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 	}
-}
-
-// sleep returns false if ctx is canceled first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	<-timer.Done()
-	return ctx.Err() == nil
 }

@@ -15,6 +15,7 @@ import (
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -266,7 +267,7 @@ func (a *Client) setTopicConfig(ctx context.Context, topic string, setting topic
 		if current, err = a.topicSettings(ctx, topic); setting.isSetIn(current) {
 			return "", nil
 		}
-		sleep(ctx, 150*time.Millisecond)
+		timex.Sleep(ctx, 150*time.Millisecond)
 	}
 	return "the cluster ignores it", err
 }

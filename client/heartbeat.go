@@ -1,12 +1,12 @@
 package client
 
 import (
-	"context"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
 // startHeartbeats starts a goroutine that sends heartbeats in addition to kgo's, if an override needs them
@@ -21,7 +21,7 @@ func (a *agent) startHeartbeats() {
 			// After the pause, the loop starts over with a new client, which uses the brokers and credentials
 			// that are current by then.
 			a.log(kgo.LogLevelDebug, "kcfg: could not send an extra heartbeat", "err", err)
-			sleep(a.ctx, kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval))
+			timex.Sleep(a.ctx, kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval))
 		}
 		a.sendingHeartbeats.Store(false)
 		a.wakeLoop()
@@ -37,18 +37,10 @@ func (a *agent) sendHeartbeats() error {
 	defer heartbeatClient.Close()
 	for err == nil && !a.isClosed() && a.overrider.NeedsHeartbeats() {
 		if wait := a.overrider.UntilHeartbeat(); wait > 0 {
-			sleep(a.ctx, wait)
+			timex.Sleep(a.ctx, wait)
 		} else {
 			err = a.overrider.AddHeartbeat(a.ctx, a.cl, heartbeatClient)
 		}
 	}
 	return err
-}
-
-// sleep waits for d, or until ctx is canceled.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }

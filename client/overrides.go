@@ -11,6 +11,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -117,7 +118,7 @@ func (a *agent) changeTime(appendTime time.Time) time.Time {
 
 // rejoinTime returns when a member rejoins for a change that was made at changedAt.
 func (a *agent) rejoinTime(changedAt time.Time) time.Time {
-	allPolled := later(changedAt.Add(a.interval()), a.slowPollsUntil)
+	allPolled := timex.Latest(changedAt.Add(a.interval()), a.slowPollsUntil)
 	return allPolled.Add(pollSlack + rand.N(min(a.interval(), maxRejoinSpread)))
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/panics"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -54,23 +55,23 @@ func (a *agent) nextAttempt(t *task, err error, now time.Time) time.Time {
 	throttled, isThrottled := errors.AsType[*control.ThrottledError](err)
 	switch {
 	case isThrottled:
-		next = earlier(throttled.Until, now.Add(longPause))
+		next = timex.Earliest(throttled.Until, now.Add(longPause))
 	case a.needsLongPause(t, err):
 		next = now.Add(longPause + jitter(longPause)/2) // 75 to 90 minutes
 	case !isPermanent(err):
 		if pause := retry.backoff.NextBackOff(); pause != backoff.Stop {
 			retry.backoffs++
-			next = earlier(next, now.Add(pause))
+			next = timex.Earliest(next, now.Add(pause))
 		}
 		if t == &a.pollTask && a.polledAt.IsZero() && isTransient(err) {
-			next = earlier(next, t.startedAt.Add(slightJitter(earlyRetryDelay)))
+			next = timex.Earliest(next, t.startedAt.Add(slightJitter(earlyRetryDelay)))
 		}
 	case !retry.retriedEarly:
 		retry.retriedEarly = true
 		if !a.earlyRetryAt.After(now) {
 			a.earlyRetryAt = now.Add(slightJitter(earlyRetryDelay))
 		}
-		next = earlier(next, a.earlyRetryAt)
+		next = timex.Earliest(next, a.earlyRetryAt)
 	}
 	if retry.customPause != nil {
 		// The count stops with the backoff, as kgo's does, so a function without a maximum stays bounded.
@@ -78,7 +79,7 @@ func (a *agent) nextAttempt(t *task, err error, now time.Time) time.Time {
 		a.onPanic.Run("kgo.RetryBackoffFn", func() { pause = retry.customPause(max(1, retry.backoffs)) })
 		retry.notBefore = now.Add(pause)
 	}
-	return later(next, retry.notBefore)
+	return timex.Latest(next, retry.notBefore)
 }
 
 // needsLongPause reports whether err is UNSUPPORTED_VERSION or the broker's rejection of a PushConfig. KIP-1324
@@ -128,18 +129,4 @@ func (a *agent) readMillis(key string) (time.Duration, bool) {
 	e, _ := a.configSource.Read(key, pushconfig.Producer)
 	millis, err := strconv.Atoi(e.Value)
 	return time.Duration(millis) * time.Millisecond, err == nil
-}
-
-func earlier(x, y time.Time) time.Time {
-	if y.Before(x) {
-		return y
-	}
-	return x
-}
-
-func later(x, y time.Time) time.Time {
-	if y.After(x) {
-		return y
-	}
-	return x
 }

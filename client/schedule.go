@@ -11,6 +11,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -50,9 +51,9 @@ type task struct {
 // kgo.RetryBackoffFn allows. It has no effect during a scheduled run.
 func (t *task) runNoLaterThan(deadline time.Time) {
 	if t.retry != nil {
-		deadline = later(deadline, t.retry.notBefore)
+		deadline = timex.Latest(deadline, t.retry.notBefore)
 	}
-	t.nextRun = earlier(t.nextRun, deadline)
+	t.nextRun = timex.Earliest(t.nextRun, deadline)
 }
 
 // hasRun reports whether the task has finished an attempt. Until then, it keeps its initial delay.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/internal/wire"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
@@ -69,14 +70,10 @@ func (t rpcTransport) waitForThrottle(ctx context.Context) error {
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(until) {
 		return &ThrottledError{until}
 	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
+	if !timex.Sleep(ctx, d) {
 		return context.Cause(ctx)
 	}
+	return nil
 }
 
 func (t rpcTransport) recordThrottle(millis int32) {

@@ -20,6 +20,7 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -58,7 +59,7 @@ func TestWatchCountsRefusedSilentAndPendingClients(t *testing.T) {
 		ctx, cancel := context.WithCancel(fx.Context())
 		defer cancel()
 		go func() { // a client that reports but never polls for overrides
-			for sleep(ctx, time.Minute) {
+			for timex.Sleep(ctx, time.Minute) {
 				fx.produceReports(newReport("here", nil))
 			}
 		}()

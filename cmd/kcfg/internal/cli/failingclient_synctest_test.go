@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
 const raiseAcks = "alter --client-id orders --set acks=all --yes --strict --watch"
@@ -50,7 +51,7 @@ func (fx *fixture) startBusyProducer(err *kerr.Error, delay time.Duration) *busy
 	ctx, cancel := context.WithCancel(fx.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for sleep(ctx, time.Second) {
+		for timex.Sleep(ctx, time.Second) {
 			cl.TryProduce(ctx, kgo.StringRecord("order"), func(_ *kgo.Record, err error) {
 				if err == nil {
 					p.written.Add(1)

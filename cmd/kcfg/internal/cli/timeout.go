@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
 // commandTimeout tracks the deadline of a command. Unless --timeout was given, the deadline is extended by
@@ -58,7 +60,7 @@ func (t *commandTimeout) withDeadline(ctx context.Context) (context.Context, con
 	c := movingDeadline{ctx, make(chan struct{})}
 	go func() {
 		defer close(c.done)
-		for t.remaining() > 0 && sleep(ctx, t.remaining()) {
+		for t.remaining() > 0 && timex.Sleep(ctx, t.remaining()) {
 		}
 	}()
 	return c, func() {
@@ -82,15 +84,5 @@ func (c movingDeadline) Err() error {
 		return cmp.Or(c.Context.Err(), context.DeadlineExceeded)
 	default:
 		return nil
-	}
-}
-
-// sleep pauses for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

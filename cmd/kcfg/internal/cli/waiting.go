@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
 const (
@@ -46,7 +47,7 @@ func (w *waitReporter) start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() {
-		for sleep(ctx, time.Second) {
+		for timex.Sleep(ctx, time.Second) {
 			w.printIfDue(began)
 		}
 	})
@@ -145,5 +146,5 @@ func (a *app) waitForClients(ctx context.Context, d time.Duration) bool {
 	}
 	a.waitReporter.setState(state)
 	defer a.waitReporter.setState(waitsForBrokers)
-	return sleep(ctx, d)
+	return timex.Sleep(ctx, d)
 }

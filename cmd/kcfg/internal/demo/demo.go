@@ -13,6 +13,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
 // interval is how often each client reports, and how often it produces a record.
@@ -75,7 +76,7 @@ func Start(ctx context.Context, prefix string, connectOpts ...kgo.Opt) (stop fun
 		if len(got.Clients) == reportingClients {
 			return stop, nil
 		}
-		if !sleep(ctx, 100*time.Millisecond) {
+		if !timex.Sleep(ctx, 100*time.Millisecond) {
 			err = ctx.Err()
 		}
 	}
@@ -136,22 +137,12 @@ func (app *application) runWithRestarts(ctx context.Context, cl *kgo.Client, pre
 func (app *application) run(ctx context.Context, cl *kgo.Client) {
 	defer cl.Close()
 	_ = cl.Ping(ctx) // a client that makes no connection does not report
-	for ok := true; ok; ok = sleep(ctx, interval) {
+	for ok := true; ok; ok = timex.Sleep(ctx, interval) {
 		if app.produceTopic != "" {
 			cl.Produce(ctx, kgo.StringRecord("{}"), nil)
 		}
 		if app.consumeTopic != "" {
 			cl.PollFetches(nil) //nolint:staticcheck // a nil context returns the buffered records without waiting
 		}
-	}
-}
-
-// sleep waits for d. It returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -153,7 +154,7 @@ func (r *Rollout) add(c *Client, k *KeyState) {
 		return
 	}
 	r.States[k.State]++
-	r.LastPoll = latest(r.LastPoll, k.NextPoll)
+	r.LastPoll = timex.Latest(r.LastPoll, k.NextPoll)
 	r.countEffective(k.InForce)
 	if IsUnconfirmed(k.Override) {
 		r.Unconfirmed++

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -40,12 +41,12 @@ func NewScope(prefix string, stored admin.Overrides, history []dynconfig.Event, 
 	}
 	for _, event := range history {
 		if event.Restored && event.Header != nil {
-			s.restoredAt = latest(s.restoredAt, event.Header.At)
+			s.restoredAt = timex.Latest(s.restoredAt, event.Header.At)
 		}
 		for _, o := range event.Overrides {
 			s.recordChange(o, event.At)
 			if event.Restored {
-				s.restoredAt = latest(s.restoredAt, event.At, o.At)
+				s.restoredAt = timex.Latest(s.restoredAt, event.At, o.At)
 			}
 		}
 	}
@@ -66,9 +67,9 @@ func NeedsHistory(reports []admin.ClientReport) bool {
 
 func (s *Scope) recordChange(o dynconfig.Override, at time.Time) {
 	if o.Trial != nil && !o.Trial.Running(s.Now) {
-		at = latest(at, o.Trial.Until)
+		at = timex.Latest(at, o.Trial.Until)
 	}
-	s.changedAt[o.Target()] = latest(s.changedAt[o.Target()], at)
+	s.changedAt[o.Target()] = timex.Latest(s.changedAt[o.Target()], at)
 }
 
 // addressedTo returns the overrides for a client. If the report omits the user or client ID, an
@@ -127,5 +128,3 @@ func levelOf(e dynconfig.Entity) string {
 	}
 	return userLevel
 }
-
-func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

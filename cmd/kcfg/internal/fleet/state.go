@@ -13,6 +13,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -236,7 +237,7 @@ func (s *Scope) isIdle(k *KeyState, r *admin.ClientReport) bool {
 	acceptedBy := r.Since.Add(s.interval(r))
 	// A restore rewrites values that running clients already have, so only later changes count.
 	if polledBy := s.polledBy(k, r); polledBy.After(s.restoredAt.Add(s.interval(r))) {
-		acceptedBy = latest(acceptedBy, polledBy)
+		acceptedBy = timex.Latest(acceptedBy, polledBy)
 	}
 	return r.At.After(acceptedBy.Add(wait))
 }
@@ -258,7 +259,7 @@ func (s *Scope) polledBy(k *KeyState, r *admin.ClientReport) time.Time {
 	changedAt := s.Stored.Header.At
 	for _, e := range []dynconfig.Entity{k.Source, user, user.Client(r.ClientID)} {
 		for _, key := range keys {
-			changedAt = latest(changedAt, s.changedAt[dynconfig.Target{Entity: e, Key: key}])
+			changedAt = timex.Latest(changedAt, s.changedAt[dynconfig.Target{Entity: e, Key: key}])
 		}
 	}
 	return changedAt.Add(s.interval(r))

@@ -56,10 +56,3 @@ func (cluster *Cluster) decisionTimes(all []dynconfig.Override) []time.Time {
 	slices.SortFunc(out, time.Time.Compare)
 	return out
 }
-
-func later(x, y time.Time) time.Time {
-	if x.After(y) {
-		return x
-	}
-	return y
-}

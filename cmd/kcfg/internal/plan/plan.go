@@ -10,6 +10,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -210,15 +211,15 @@ func (p *Plan) addUpdateNote(cluster *Cluster) {
 
 func (p *Plan) addTimes(cluster *Cluster) {
 	for _, o := range p.changed {
-		p.Start = later(p.Start, cluster.EffectiveBy(o.Key))
+		p.Start = timex.Latest(p.Start, cluster.EffectiveBy(o.Key))
 		if o.Trial.Running(cluster.Now) {
-			p.End = later(p.End, o.Trial.Until)
+			p.End = timex.Latest(p.End, o.Trial.Until)
 		}
 	}
 	for _, c := range p.Clients {
 		// After the interval is shortened, a client keeps the old interval until its next poll.
 		extraWait := time.Duration(c.before.IntervalMillis)*time.Millisecond - cluster.Header.Interval()
-		p.Start = later(p.Start, cluster.EffectiveBy(c.Key).Add(max(0, extraWait)))
+		p.Start = timex.Latest(p.Start, cluster.EffectiveBy(c.Key).Add(max(0, extraWait)))
 	}
 }
 

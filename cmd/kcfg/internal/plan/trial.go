@@ -11,6 +11,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -86,7 +87,7 @@ func (r *Request) trialDeadline(cluster *Cluster) (until time.Time, err error) {
 		return until, fmt.Errorf("--for must be at least %v, because clients poll for overrides every %v", minDuration, cluster.Header.Interval())
 	}
 	for _, key := range r.keys() {
-		until = later(until, cluster.EffectiveBy(key).Add(r.Duration))
+		until = timex.Latest(until, cluster.EffectiveBy(key).Add(r.Duration))
 	}
 	return until, nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
 const (
@@ -67,10 +68,7 @@ func repeat(ctx context.Context, interval time.Duration, do func(context.Context
 		readCtx, cancel := context.WithTimeout(ctx, readTimeout)
 		do(readCtx)
 		cancel()
-		select {
-		case <-ctx.Done():
-		case <-time.After(max(interval, min(4*time.Since(start), maxPause))):
-		}
+		timex.Sleep(ctx, max(interval, min(4*time.Since(start), maxPause)))
 	}
 }
 

@@ -55,12 +55,12 @@ func jsonEscape(r rune) string {
 
 func yamlEscape(r rune) string { return fmt.Sprintf(`\U%08x`, r) }
 
-// truncate shortens s to at most limit bytes without splitting a character, and appends "..." if it did.
-func truncate(s string, limit int) string {
+// Truncate shortens s to at most limit bytes without splitting a character, and appends "..." if it did.
+func Truncate(s string, limit int) string {
 	if len(s) <= limit {
 		return s
 	}
-	for !utf8.RuneStart(s[limit]) {
+	for limit > 0 && !utf8.RuneStart(s[limit]) {
 		limit--
 	}
 	return s[:limit] + "..."

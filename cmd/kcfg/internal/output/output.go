@@ -104,15 +104,15 @@ func (t *Table) Row(cells ...any) {
 			texts[i] = string(c)
 		case Long:
 			if c != "" {
-				texts[i] = Quote(truncate(string(c), maxLine))
+				texts[i] = Quote(Truncate(string(c), maxLine))
 			}
 		case *string:
 			if c != nil {
-				texts[i] = Quote(truncate(*c, maxName))
+				texts[i] = Quote(Truncate(*c, maxName))
 			}
 		default:
 			if s := fmt.Sprint(c); s != "" {
-				texts[i] = Quote(truncate(s, maxName))
+				texts[i] = Quote(Truncate(s, maxName))
 			}
 		}
 		if texts[i] == "" {
@@ -131,5 +131,5 @@ const (
 
 // Line prints a line of text.
 func (t *Table) Line(format string, args ...any) {
-	_, _ = fmt.Fprintln(t.writer, escape(truncate(fmt.Sprintf(format, args...), maxLine), "", goEscape))
+	_, _ = fmt.Fprintln(t.writer, escape(Truncate(fmt.Sprintf(format, args...), maxLine), "", goEscape))
 }

@@ -80,3 +80,9 @@ func FuzzEveryStringMakesTheRoundTripAndNoneReachesATerminal(f *testing.F) {
 		}
 	})
 }
+
+func TestTruncateKeepsCharactersWholeAndAcceptsInvalidText(t *testing.T) {
+	assert.Equal(t, "abc", Truncate("abc", 3))
+	assert.Equal(t, "ab...", Truncate("ab\u00ebcd", 3))
+	assert.Equal(t, "...", Truncate("\x80\x80\x80\x80", 3))
+}

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
@@ -26,8 +25,8 @@ const (
 // through quote (names and values) or escape (free text), which limit their length and make unprintable
 // characters visible.
 var templateFuncs = template.FuncMap{
-	"quote":         func(s string) string { return output.Quote(truncate(s, maxValue)) },
-	"escape":        func(s string) string { return strings.ReplaceAll(output.Text(truncate(s, maxQuery)), "\n", " ") },
+	"quote":         func(s string) string { return output.Quote(output.Truncate(s, maxValue)) },
+	"escape":        func(s string) string { return strings.ReplaceAll(output.Text(output.Truncate(s, maxQuery)), "\n", " ") },
 	"number":        formatNumber,
 	"count":         formatCount,
 	"ago":           func(t time.Time) string { return formatAge(time.Since(t)) },
@@ -52,17 +51,6 @@ func firstN(limit int, slice any) []any {
 		out[i] = v.Index(i).Interface()
 	}
 	return out
-}
-
-// truncate shortens s to at most limit bytes without splitting a character, and appends "..." if it did.
-func truncate(s string, limit int) string {
-	if len(s) <= limit {
-		return s
-	}
-	for limit > 0 && !utf8.RuneStart(s[limit]) {
-		limit--
-	}
-	return s[:limit] + "..."
 }
 
 // formatNumber formats an integer with commas as thousands separators.

@@ -26,7 +26,6 @@ func TestNumbersAreFormattedReadably(t *testing.T) {
 	} {
 		assert.Equal(t, want, formatAge(d))
 	}
-	assert.Equal(t, "ab...", truncate("ab\u00ebcd", 3), "a character is not split")
 }
 
 func TestALinkFindsTheClientsThatItCounts(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 )
 
 //go:embed page
@@ -71,7 +72,7 @@ func (p page) Paginate(slice any) page {
 func (page) Menu() []route { return routes }
 
 // Query returns the text that the user searched for.
-func (p page) Query() string { return truncate(p.request.FormValue("q"), maxQuery) }
+func (p page) Query() string { return output.Truncate(p.request.FormValue("q"), maxQuery) }
 
 // Sort returns the requested sort order, or "" for the page's default order.
 func (p page) Sort() string { return p.request.FormValue("sort") }

@@ -128,7 +128,7 @@ const (
 // returns the number of violations that it omitted because of maxSeries.
 func (m *model) errorViolations() (counts map[[3]string]int, omitted int) {
 	counts = make(map[[3]string]int)
-	label := func(s string) string { return truncate(strings.ReplaceAll(output.Text(s), "\n", " "), maxLabel) }
+	label := func(s string) string { return output.Truncate(strings.ReplaceAll(output.Text(s), "\n", " "), maxLabel) }
 	for _, a := range m.Applications {
 		for _, v := range a.Violations {
 			switch {

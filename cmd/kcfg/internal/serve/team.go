@@ -109,7 +109,7 @@ func (t *team) evaluate(r *admin.ClientReport, set *rules.Set) *fleet.Client {
 	c := t.scope.Client(r, set)
 	for _, name := range []*string{&c.ClientID, &c.User, &c.Group, &c.Host, &c.Software, &c.Application} {
 		if len(*name) > maxName {
-			*name = truncate(*name, maxName)
+			*name = output.Truncate(*name, maxName)
 			c.Identity = fleet.NameOf(&c.Report)
 		}
 	}

@@ -38,11 +38,11 @@ type proposal struct {
 type proposer func(context.Context, session, *clusterState) (*proposal, error)
 
 // planner returns a plan and the function that writes the planned change.
-type planner func(context.Context, session, *rules.Set) (*planView, func(context.Context) error, error)
+type planner func(context.Context, session, *planFlags, *rules.Set) (*planView, func(context.Context) error, error)
 
 // executeProposal plans a proposal against the reports of all clients, and then executes the plan.
 func (a *app) executeProposal(ctx context.Context, flags *planFlags, propose proposer) error {
-	return a.executePlan(ctx, flags, func(ctx context.Context, s session, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
+	return a.executePlan(ctx, flags, func(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
 		return a.planProposal(ctx, s, flags, ruleSet, propose)
 	})
 }
@@ -61,7 +61,7 @@ func (a *app) executePlan(ctx context.Context, flags *planFlags, newPlan planner
 	// Ignore the session's context, because the operator may stay at the prompt for longer than --timeout.
 	return a.withSession(ctx, func(_ context.Context, s session) error {
 		for {
-			p, write, err := newPlan(ctx, s, ruleSet)
+			p, write, err := newPlan(ctx, s, flags, ruleSet)
 			if err != nil {
 				return err
 			}

@@ -45,8 +45,8 @@ func (a *app) restoreCommand() *cobra.Command {
 			} else if cmd.Flags().Changed("suspended") {
 				backup.Suspension = nil
 			}
-			return a.executePlan(cmd.Context(), &flags, func(ctx context.Context, s session, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
-				return a.planRestore(ctx, s, &flags, ruleSet, backup)
+			return a.executePlan(cmd.Context(), &flags, func(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
+				return a.planRestore(ctx, s, flags, ruleSet, backup)
 			})
 		},
 	}

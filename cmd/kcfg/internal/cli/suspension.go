@@ -32,9 +32,7 @@ Unless you set --max-clients, the command needs only the overrides topic and wai
 for reports. With --yes, it then suspends the overrides before it shows the effect.`,
 		Example: `  kcfg suspend --reason "ruling out overrides during an incident" --yes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.executePlan(cmd.Context(), &flags, func(ctx context.Context, s session, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
-				return a.planSuspend(ctx, s, &flags, ruleSet)
-			})
+			return a.executePlan(cmd.Context(), &flags, a.planSuspend)
 		},
 	}
 	flags.addFlags(cmd.Flags())
@@ -57,13 +55,7 @@ func (a *app) planSuspend(ctx context.Context, s session, flags *planFlags, rule
 	if err := s.Suspend(timeoutCtx, change, true); err != nil {
 		return nil, nil, err
 	}
-	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView {
-		p := newPlanView(state, suspensionChanges(stored, true))
-		p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
-		p.writesTopicHeader = !stored.Header.Suspended
-		p.named = (*fleet.Scope).Rollouts
-		return p
-	})
+	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView { return suspensionPlan(state, ruleSet, true) })
 	return p, func(ctx context.Context) error {
 		if writeBeforePlan {
 			return nil
@@ -80,9 +72,7 @@ func (a *app) resumeCommand() *cobra.Command {
 		Long:    "End a suspension, so that clients apply their overrides again.",
 		Example: `  kcfg resume --yes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.executePlan(cmd.Context(), &flags, func(ctx context.Context, s session, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
-				return a.planResume(ctx, s, &flags, ruleSet)
-			})
+			return a.executePlan(cmd.Context(), &flags, a.planResume)
 		},
 	}
 	flags.addFlags(cmd.Flags())
@@ -100,13 +90,7 @@ func (a *app) planResume(ctx context.Context, s session, flags *planFlags, ruleS
 	if err := s.Suspend(timeoutCtx, admin.Change{Reason: flags.reason, ValidateOnly: true}, false); err != nil {
 		return nil, nil, err
 	}
-	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView {
-		p := newPlanView(state, suspensionChanges(stored, false))
-		p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
-		p.writesTopicHeader = stored.Header.Suspended
-		p.named = (*fleet.Scope).Rollouts
-		return p
-	})
+	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView { return suspensionPlan(state, ruleSet, false) })
 	if err != nil {
 		return nil, nil, err
 	}
@@ -132,13 +116,14 @@ func resume(ctx context.Context, s session, c admin.Change) error {
 	return s.Suspend(ctx, c, false)
 }
 
-// suspensionChanges expresses a suspension as the removal of every override, and a resumption as their
-// addition. It returns nil if the cluster is already in the requested state.
-func suspensionChanges(stored admin.Overrides, suspend bool) []dynconfig.Override {
-	if stored.Header.Suspended == suspend {
-		return nil
+// suspensionPlan shows a suspension as the removal of every override, and a resumption as their addition.
+// The plan is empty if the cluster is already in the requested state.
+func suspensionPlan(state *clusterState, ruleSet *rules.Set, suspend bool) *planView {
+	changesState := state.Header.Suspended != suspend
+	var changed []dynconfig.Override
+	if changesState {
+		changed = slices.Clone(state.All)
 	}
-	changed := slices.Clone(stored.All)
 	for i := range changed {
 		o := &changed[i]
 		o.Before = dynconfig.Setting{}
@@ -146,5 +131,9 @@ func suspensionChanges(stored admin.Overrides, suspend bool) []dynconfig.Overrid
 			o.Before, o.Setting = o.Setting, o.Before
 		}
 	}
-	return changed
+	p := newPlanView(state, changed)
+	p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
+	p.writesTopicHeader = changesState
+	p.named = (*fleet.Scope).Rollouts
+	return p
 }

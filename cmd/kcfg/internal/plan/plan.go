@@ -226,14 +226,10 @@ func (p *Plan) addTimes(cluster *Cluster) {
 // newValue returns the value of a setting's trial if it has one, or else its permanent value. An empty result
 // means the configured value.
 func newValue(s dynconfig.Setting) string {
-	v := s.Standing
 	if s.Trial != nil {
-		v = s.Trial.Value
+		return orEmpty(s.Trial.Value)
 	}
-	if v == nil {
-		return ""
-	}
-	return *v
+	return orEmpty(s.Standing)
 }
 
 // addGroups adds the groups with members whose session timeout changes.

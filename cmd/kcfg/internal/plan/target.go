@@ -77,8 +77,7 @@ func (r *Request) noUserError(clients []admin.ClientReport) error {
 	return fmt.Errorf("no client reports the client ID %s, so --user is required%s", id, didYouMean(id, ids))
 }
 
-// CheckTargets calls CheckTarget once for each entity. It scans the clients again only for an entity that
-// matches none.
+// CheckTargets objects to each entity that no reporting client matches, unless the cluster has no reports.
 func CheckTargets(entities []dynconfig.Entity, clients []admin.ClientReport) (out []Objection) {
 	checked := make(map[dynconfig.Entity]bool)
 	for i := range clients {
@@ -87,19 +86,16 @@ func CheckTargets(entities []dynconfig.Entity, clients []admin.ClientReport) (ou
 		}
 	}
 	for _, e := range entities {
-		if !checked[e] {
+		if clients != nil && !checked[e] {
 			checked[e] = true
-			out = append(out, CheckTarget(e, clients)...)
+			out = append(out, Objection{unknownTarget, explainNoMatch(e, clients)})
 		}
 	}
 	return out
 }
 
-// CheckTarget objects if no reporting client matches the entity.
-func CheckTarget(e dynconfig.Entity, clients []admin.ClientReport) []Objection {
-	if clients == nil || hasClient(e, clients) {
-		return nil
-	}
+// explainNoMatch says that no client matches an entity, and suggests why.
+func explainNoMatch(e dynconfig.Entity, clients []admin.ClientReport) string {
 	id, hasID := e.ClientID()
 	var names []string
 	var note string
@@ -122,7 +118,7 @@ func CheckTarget(e dynconfig.Entity, clients []admin.ClientReport) []Objection {
 	if note != "" {
 		hint = cmp.Or(hint, ".") + " " + note
 	}
-	return []Objection{{unknownTarget, "no reporting client matches " + entityText(e) + hint}}
+	return "no reporting client matches " + entityText(e) + hint
 }
 
 // didYouMean suggests up to three of the names that are most similar to a wrong name.

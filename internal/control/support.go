@@ -17,9 +17,7 @@ import (
 // or kgo.MaxVersions excludes it. It returns false if the cluster does not answer.
 func Lacks(ctx context.Context, cl *kgo.Client, keys ...kmsg.Key) bool {
 	req := kmsg.NewPtrApiVersionsRequest()
-	software := cl.OptValues(kgo.SoftwareNameAndVersion)
-	req.ClientSoftwareName, _ = software[0].(string)
-	req.ClientSoftwareVersion, _ = software[1].(string)
+	req.ClientSoftwareName, req.ClientSoftwareVersion = Software(cl)
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil || resp.ErrorCode != 0 {
 		return false

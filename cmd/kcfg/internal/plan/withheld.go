@@ -11,7 +11,7 @@ import (
 // isUncertain reports whether a withheld name decides if one of the changes reaches a client. A withheld
 // group never does: the client itself uses the reported name to decide whether a trial includes it.
 func isUncertain(c *admin.ClientReport, changed []dynconfig.Override) bool {
-	if c.Withheld.User == "" && c.Withheld.ClientID == "" {
+	if c.User != "" && c.Withheld.ClientID == "" {
 		return false
 	}
 	return slices.ContainsFunc(changed, func(change dynconfig.Override) bool {

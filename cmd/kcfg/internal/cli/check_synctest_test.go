@@ -117,6 +117,13 @@ func TestRulesOutputIsAValidRulesFile(t *testing.T) {
 	}
 }
 
+func TestRulesDoesNotPanicOnASectionNameThatIsAnAlias(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "rules")
+	text := "&exceptions owners: []\n*exceptions : [{rule: batches, clients: [a], reason: b, until: 2030-01-02}]"
+	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+	assert.Contains(t, mustRun(t, "rules", "--rules", file), "is valid")
+}
+
 func TestRulesReadsJSONEscapesAndPrintsTimesInUTC(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "rules")
 	for _, text := range []string{

@@ -46,9 +46,9 @@ func (a *app) rulesCommand() *cobra.Command {
 				return err
 			}
 			exceptions, _ := document["exceptions"].([]any)
-			for i, e := range set.Exceptions {
+			for i := range min(len(exceptions), len(set.Exceptions)) {
 				if fields, ok := exceptions[i].(map[string]any); ok {
-					fields["until"] = utc.Of(e.Until)
+					fields["until"] = utc.Of(set.Exceptions[i].Until)
 				}
 			}
 			return a.printer.Print(document, func(t *output.Table) {

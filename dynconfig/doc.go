@@ -7,9 +7,9 @@
 // selects the first value in [order of precedence] that the client can use. If the value with the
 // highest precedence is refused, the state gives the reason.
 //
-// Applications need only the key names, such as [SessionTimeout], and [Keys]. The rest is for package
-// client and for operators' tools. The overrides topic stores this package's types as JSON: see
-// [EncodeKey] and [ParseRecord].
+// Applications need only the key names, such as [SessionTimeout], and the lists [Keys] and [AllKeys].
+// The rest is for package client and for operators' tools. The overrides topic stores this package's
+// types as JSON: see [EncodeKey] and [ParseRecord].
 //
 // [order of precedence]: https://github.com/kcfg-go/kcfg/blob/HEAD/docs/overrides.md#precedence
 package dynconfig

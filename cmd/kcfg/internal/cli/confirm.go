@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/kcfg-go/kcfg/admin"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -50,8 +49,7 @@ The plan warns if a trial is failing or no live client runs it, and --strict the
 				return errors.New("--client-id is empty; omit it to confirm the trials of all client IDs")
 			}
 			return a.executeProposal(cmd.Context(), &flags, func(_ context.Context, s session, state *clusterState) (*proposal, error) {
-				// With a filter, write fails if there is nothing to confirm. Without one, the command names all overrides.
-				return &proposal{named: (*fleet.Scope).Rollouts, write: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
+				return &proposal{write: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 					for _, o := range state.All { // fail rather than confirm only a part of the plan
 						if filter.matches(o.Entity) && o.Trial != nil && !o.Trial.Running(s.Now()) {
 							return nil, fmt.Errorf("nothing was changed: the trial of %s for %s has just expired; set the value instead", o.Key, o.Entity)

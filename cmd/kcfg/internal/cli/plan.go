@@ -42,7 +42,7 @@ type planView struct {
 	forced            []string      // guards named in --force
 
 	// named selects the overrides that the command names. If no override changes, --watch follows them, so that
-	// a job which failed does not pass merely because it is run again. It is nil for undo and restore.
+	// a job which failed does not pass merely because it is run again. It is nil for confirm, undo and restore.
 	named rolloutSelector
 }
 

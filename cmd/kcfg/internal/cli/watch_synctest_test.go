@@ -121,7 +121,7 @@ func TestACanaryShowsHowManyClientsItLeavesOut(t *testing.T) {
 	}
 }
 
-func TestARetriedWatchOfResumeConfirmOrSuspendStillFails(t *testing.T) {
+func TestARetriedWatchOfResumeOrSuspendStillFails(t *testing.T) {
 	for _, tt := range []struct {
 		job     string
 		before  []string
@@ -129,7 +129,6 @@ func TestARetriedWatchOfResumeConfirmOrSuspendStillFails(t *testing.T) {
 		settled func(*pushconfig.Report)
 	}{
 		{"resume", []string{"alter --user alice --set acks=all", "suspend"}, exitFailed, withAcksAll("")},
-		{"confirm", []string{"alter --user alice --set acks=all --for 1h"}, exitFailed, withAcksAll("")},
 		{"suspend", []string{"alter --user alice --set acks=all"}, exitTimedOut, nil},
 	} {
 		withCluster(t, func(fx *fixture) {

@@ -15,13 +15,19 @@ import (
 // Warn returns the ways in which the plan may harm clients although no guard blocks it, sorted.
 func (p *Plan) Warn(cluster *Cluster) []string {
 	_, warnings := p.weakerCodecs()
+	var failing []admin.ClientReport // usually few, so that many changes do not each scan the fleet
+	for i := range cluster.Clients {
+		if c := &cluster.Clients[i]; slices.ContainsFunc(c.Overrides, fleet.IsFailing) {
+			failing = append(failing, *c)
+		}
+	}
 	for _, o := range p.changed {
 		runs := func(c admin.ClientReport) bool { return runsTrial(&c, o) }
 		if promotesTrial(o, cluster.Now) && !slices.ContainsFunc(cluster.Clients, runs) {
 			warnings = append(warnings, "no live client runs the trial of "+o.Key+" for "+entityText(o.Entity)+
 				", so the value is untested; clients that it crashed may have restarted outside the trial")
 		}
-		if n, problem := countFailing(cluster.Clients, o); n > 0 {
+		if n, problem := countFailing(failing, o); n > 0 {
 			warnings = append(warnings, fmt.Sprintf("%s=%s for %s is failing on %s with %s; %s",
 				o.Key, newValue(o.Setting), entityText(o.Entity), countClients(n), problem, fleet.NextStep(problem)))
 		}

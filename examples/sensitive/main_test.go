@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/client"
-	_ "github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/kcfgtest"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -43,6 +42,7 @@ func TestOnlyTheseConfigurationsLeaveTheProcess(t *testing.T) {
 
 // This test checks the complete report of a real client.
 func TestNoSecretIsInTheReport(t *testing.T) {
+	t.Setenv("KCFG_DISABLED", "false")
 	var opts []client.Option
 	for _, e := range configs(testSettings()) {
 		opts = append(opts, client.ExtraConfig(e.Key, e.Value, e.Type))

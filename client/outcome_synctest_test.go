@@ -145,7 +145,7 @@ func (v *brokerView) enforcedTimeouts(t *testing.T, members ...*client.Client) m
 		require.Less(t, time.Since(start), 2*longestSessionTimeout, "a muted member is not evicted")
 		maps.DeleteFunc(ids, func(cl *client.Client, id string) bool {
 			group := v.fake.GroupInfo(kgox.Option[string](cl.Client, kgo.ConsumerGroup))
-			if slices.ContainsFunc(group.Members, func(m kfake.GroupMember) bool { return m.MemberID == id }) {
+			if group != nil && slices.ContainsFunc(group.Members, func(m kfake.GroupMember) bool { return m.MemberID == id }) {
 				return false
 			}
 			v.mu.Lock()

@@ -74,7 +74,11 @@ func TestClientIgnoresARecreatedOverridesTopic(t *testing.T) {
 		require.NoError(t, err)
 	})
 	require.NoError(t, c.AwaitTopic(t.Context(), c.overrides))
-	require.NoError(t, c.newBareClient(c.opts(kgo.ProducerBatchCompression(kgo.NoCompression()))).ProduceSync(t.Context(), records...).FirstErr())
+	await(t, func(t *assert.CollectT) { // brokers that lag behind the controller still serve the deleted topic
+		producer := c.newBareClient(c.opts(kgo.ProducerBatchCompression(kgo.NoCompression())))
+		require.NoError(t, producer.ProduceSync(c.t.Context(), records...).FirstErr())
+		require.Zero(t, records[0].Offset, "the records went to the deleted topic")
+	})
 	await(t, func(t *assert.CollectT) { require.ErrorContains(t, cl.Refresh(c.t.Context()), "it was recreated") })
 	o, _ := cl.Status().Override(dynconfig.Acks)
 	assert.True(t, o.State == pushconfig.Applied && o.InForce == "1", o)

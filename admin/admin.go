@@ -50,7 +50,7 @@ func New(cl *kgo.Client, opts ...Option) (*Client, error) {
 // Calls that read reports or overrides learn that time from a KRaft cluster that the user may
 // describe, or from a record timestamp that is ahead of the local clock. Otherwise, Now returns the
 // local time.
-func (a *Client) Now() time.Time { return a.clock.Now().UTC() }
+func (a *Client) Now() time.Time { return a.clock.Now() }
 
 func (a *Client) logger() panics.Logger {
 	return panics.Logger{Dedicated: a.opts.logger, Client: kgox.Option[kgo.Logger](a.cl, kgo.WithLogger)}

@@ -59,7 +59,7 @@ func (a *Client) writeChange(ctx context.Context, c Change, operation string, ou
 			return err
 		}
 		c.By = cmp.Or(c.By, session.User())
-		now := a.Now() // the same time in all records makes them one history event
+		now := a.Now().UTC() // the same time in all records makes them one history event
 		var toWrite []dynconfig.Override
 		for i := range out {
 			result := &out[i]

@@ -134,7 +134,7 @@ func (a *Client) writeBackup(ctx context.Context, c Change, b Backup) (out Overr
 	err = a.withSession(ctx, func(session *control.Session) error {
 		return session.Restore(ctx, c.ValidateOnly, func(l control.OverridesLog) (_ dynconfig.Header, _ []dynconfig.Override, err error) {
 			c.By = cmp.Or(c.By, l.User)
-			now := a.Now()
+			now := a.Now().UTC()
 			out, err = b.withRestoredHeader(overridesOf(l, now), c, now)
 			if err == nil {
 				out.All, err = a.restoredOverrides(ctx, c, b, now)

@@ -161,6 +161,9 @@ type session struct {
 	kafka *kadm.Client // wraps cl
 }
 
+// Now returns the brokers' time in UTC, because the times that derive from it appear in JSON and YAML.
+func (s session) Now() time.Time { return s.Client.Now().UTC() }
+
 // withSession connects to the cluster and calls fn. --timeout limits both the connection attempt and the
 // context that fn receives.
 func (a *app) withSession(ctx context.Context, fn func(context.Context, session) error) error {

@@ -123,6 +123,7 @@ func TestAnOverrideBehavesLikeTheValueInCode(t *testing.T) {
 		{"throttled session", scenario{configured: rareHeartbeats, final: values{session: 20_000}, fault: longThrottle}},
 		{"throttled heartbeat", scenario{final: values{session: 90_000, heartbeat: 1000}, fault: longThrottle}},
 		{"shorter heartbeat", scenario{configured: rareHeartbeats, final: values{heartbeat: 1000}, fault: memberJoins}},
+		{"invalid pair", scenario{final: values{session: 10_000, heartbeat: 14_000}, fault: coordinatorHangs}},
 		{"longest fetch wait", scenario{configured: largeFetches, final: values{wait: 10_000}, fault: slowLink}},
 		{"excessive fetch wait", scenario{configured: largeFetches, final: values{wait: 14_000}, fault: slowLink}},
 		{"larger fetches", scenario{final: largeFetches, fault: shortThrottle}},
@@ -156,14 +157,32 @@ func testScenario(t *testing.T, s scenario) {
 	require.NotEmpty(t, want.timeline.records)
 	assert.Equal(t, want.carried, got.carried, "values in requests")
 	compareTimelines(t, &want.timeline, &got.timeline, got.tolerance(), got.fetchDelay())
+	assert.Equal(t, s.expectedValues(), got.effective, "effective values")
+}
 
-	expected := maps.Clone(s.configured)
+// expectedValues returns the values that the subject must use during the fault.
+func (s scenario) expectedValues() values {
+	const session, heartbeat = dynconfig.SessionTimeout, dynconfig.HeartbeatInterval
+	candidates := make(map[string][]int)
 	for key, value := range s.final {
-		if s.mustApply(key, value) {
-			expected[key] = value
-		} else if previous, ok := s.initial[key]; ok && s.mustApply(key, previous) {
-			expected[key] = previous // a refused value falls back to the override that it replaced
+		candidates[key] = []int{value}
+		if previous, ok := s.initial[key]; ok && previous != value {
+			candidates[key] = append(candidates[key], previous) // a refused value falls back to the override that it replaced
 		}
 	}
-	assert.Equal(t, expected, got.effective, "effective values")
+	usable := func(key string) []int {
+		return slices.DeleteFunc(candidates[key], func(value int) bool { return !s.mustApply(key, value) })
+	}
+	timeouts, intervals := usable(session), candidates[heartbeat]
+	for len(timeouts) > 0 && len(intervals) > 0 && intervals[0] >= timeouts[0] { // an invalid pair is discarded as a whole
+		timeouts, intervals = timeouts[1:], intervals[1:]
+	}
+	candidates[session], candidates[heartbeat] = timeouts, intervals
+	expected := maps.Clone(s.configured)
+	for key := range candidates {
+		if left := usable(key); len(left) > 0 {
+			expected[key] = left[0]
+		}
+	}
+	return expected
 }

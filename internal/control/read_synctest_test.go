@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -74,6 +75,7 @@ func TestAFailedRequestFailsItsReadAndTheNextReadIsComplete(t *testing.T) {
 						break
 					}
 					require.ErrorContains(t, err, key.Name(), "request %d", skip)
+					synctest.Wait() // kgo returns the error before it discards the connection
 					n, err := read(t.Context(), s)
 					require.NoError(t, err)
 					assert.Equal(t, 2, n, "after %s %d", key.Name(), skip)

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -122,6 +123,7 @@ func TestAFailedRPCIsAnErrorAndCanBeRepeated(t *testing.T) {
 			s := c.discovered()
 			c.brokers.Script(fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
 			require.Error(t, call(t.Context(), s))
+			synctest.Wait() // kgo returns the error before it discards the connection
 			c.brokers.Script(fakebroker.Fault{Code: kerr.RequestTimedOut.Code})
 			require.ErrorIs(t, call(t.Context(), s), kerr.RequestTimedOut)
 			c.brokers.Script(fakebroker.Fault{Code: kerr.UnsupportedVersion.Code})

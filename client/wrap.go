@@ -41,7 +41,6 @@ func (a *agent) enableOverrides() {
 		OnPanic:             a.onPanic,
 		Group:               group,
 		StaticMember:        kgox.Option[string](a.cl, kgo.InstanceID) != "",
-		OwnBalancer:         !slices.ContainsFunc(kgox.Option[[]kgo.GroupBalancer](a.cl, kgo.Balancers), isKgoBalancer),
 		HeartbeatInterval:   kgox.Option[time.Duration](a.cl, kgo.HeartbeatInterval),
 		FetchMaxWait:        kgox.Option[time.Duration](a.cl, kgo.FetchMaxWait),
 		UpdateFetchMaxBytes: a.cl.UpdateFetchMaxBytes,
@@ -60,8 +59,6 @@ func (a *agent) enableOverrides() {
 		kgox.WrapCompressor(a.cl, a.wrapCompressor)
 	}
 }
-
-func isKgoBalancer(b kgo.GroupBalancer) bool { return b != nil && kgox.IsBuiltin(b) }
 
 // wrapRetryTimeout makes kgo's default retry timeout follow an overridden session timeout. By default,
 // kgo retries group requests for the configured session timeout and then gives up the member's

@@ -24,10 +24,9 @@ type Group struct {
 	refusedAt map[int32]time.Time // when the coordinator refused each session timeout
 	rejoinAt  time.Time           // when to force a rejoin, or zero for never
 
-	isMember       bool
-	isStatic       bool // the client has a group instance ID
-	hasOwnBalancer bool // see Config.OwnBalancer
-	isRedpanda     bool
+	isMember   bool
+	isStatic   bool // the client has a group instance ID
+	isRedpanda bool
 
 	// firstTimeout is the session timeout that the coordinator uses if it ignores those of later joins: the
 	// timeout of the member ID's first join, or of the last join on Kafka 3.5 or later.
@@ -37,7 +36,7 @@ type Group struct {
 
 	// earlierTimeouts are the timeouts of earlier joins that the coordinator may still enforce. Unless the group
 	// is waiting for joins, it ignores the timeout of a follower whose join has the same metadata as its previous
-	// join. That happens with the application's own balancer, and when kgo retries after a lost response.
+	// join. That happens with a balancer that omits the generation, and when kgo retries after a lost response.
 	earlierTimeouts []int32
 	// mayHaveMissed is set if the coordinator may have missed sentTimeout, and a rejoin would correct that.
 	mayHaveMissed bool
@@ -48,6 +47,7 @@ type Group struct {
 
 	// These fields describe the last JoinGroup that succeeded, and the attempts since.
 	joinedTimeout  int32
+	joinedMetadata uint64 // see hashMetadata
 	generation     int32
 	awaitsResponse bool
 	lostResponse   bool // an attempt with the current member ID got no response
@@ -55,6 +55,7 @@ type Group struct {
 	// These fields describe the last JoinGroup.
 	configuredTimeout int32 // the session timeout that kgo wrote
 	sentTimeout       int32 // the session timeout that was sent or, after a refusal, will be sent next
+	sentMetadata      uint64
 	coordinatorAge    brokerAge
 
 	// kgoHeartbeatAt is when kgo last sent a Heartbeat or SyncGroup. It is zero during a join.
@@ -223,7 +224,7 @@ func (g *Group) startJoin() (forced bool) {
 }
 
 // recordJoin records that a JoinGroup is being sent, and returns the session timeout that it must carry.
-func (g *Group) recordJoin(configured int32, memberID string, age brokerAge) int32 {
+func (g *Group) recordJoin(configured int32, memberID string, metadata uint64, age brokerAge) int32 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	previous := g.sentTimeout
@@ -233,10 +234,11 @@ func (g *Group) recordJoin(configured int32, memberID string, age brokerAge) int
 	g.isNewMember = g.isNewMember || memberID == ""
 	g.lostResponse = memberID != "" && (g.lostResponse || g.awaitsResponse)
 	g.awaitsResponse = true
+	g.sentMetadata = metadata
 	g.kgoHeartbeatAt = time.Time{}
 	g.useNextTimeout()
 
-	mayBeIgnored := !g.timeoutIsFixed() && (g.lostResponse || g.hasOwnBalancer && !g.isNewMember)
+	mayBeIgnored := !g.timeoutIsFixed() && (g.lostResponse || metadata == g.joinedMetadata && !g.isNewMember)
 	switch {
 	case !mayBeIgnored:
 		g.earlierTimeouts = nil
@@ -267,6 +269,7 @@ func (g *Group) recordResponse(succeeded bool, generation int32) {
 		g.earlierTimeouts = nil
 	}
 	g.joinedTimeout = g.sentTimeout
+	g.joinedMetadata = g.sentMetadata
 	g.generation = generation
 	g.lostResponse = false
 }

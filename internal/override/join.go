@@ -3,6 +3,7 @@ package override
 import (
 	"bytes"
 	"encoding/binary"
+	"hash/fnv"
 	"io"
 	"net"
 	"sync/atomic"
@@ -35,7 +36,19 @@ type joinRequest struct {
 	request
 	frame    []byte
 	memberID string
-	isEdited bool // it carries an override, which the coordinator may refuse
+	metadata uint64 // see hashMetadata
+	isEdited bool   // it carries an override, which the coordinator may refuse
+}
+
+// hashMetadata hashes what a coordinator compares to tell a new join from a repeated one. The metadata itself
+// lists every topic, so it can be large. A collision only leaves a session timeout unconfirmed.
+func hashMetadata(protocols []kmsg.JoinGroupRequestProtocol) uint64 {
+	h := fnv.New64a()
+	for _, p := range protocols {
+		_, _ = io.WriteString(h, p.Name) // a hash never returns an error
+		_, _ = h.Write(p.Metadata)
+	}
+	return h.Sum64()
 }
 
 // maxJoinDelay is how long one JoinGroup is delayed before kgo is told to retry it. kgo cannot leave the
@@ -56,7 +69,7 @@ func (j *joinConn) write(b []byte) (int, error) {
 	if req.Group != j.overrides.cfg.Group { // the application built this request itself
 		return j.conn.Write(b)
 	}
-	next := &joinRequest{request: r, frame: b, memberID: req.MemberID}
+	next := &joinRequest{request: r, frame: b, memberID: req.MemberID, metadata: hashMetadata(req.Protocols)}
 	if j.overrides.Group.startJoin() && !kgox.IsForcedJoin(&req) {
 		// kgo discards pending rejoin signals when it starts a join. If our ForceRebalance came after that,
 		// while kgo was connecting, its signal is still pending and would cause a second rebalance.
@@ -78,7 +91,7 @@ func (j *joinConn) write(b []byte) (int, error) {
 // send writes the session timeout override, if there is one, into r and sends r to the broker.
 func (j *joinConn) send(r *joinRequest) (int, error) {
 	configured := int32(binary.BigEndian.Uint32(r.values))
-	if v := j.overrides.Group.recordJoin(configured, r.memberID, j.age); v != configured {
+	if v := j.overrides.Group.recordJoin(configured, r.memberID, r.metadata, j.age); v != configured {
 		binary.BigEndian.PutUint32(r.values, uint32(v))
 		r.isEdited = true
 	}

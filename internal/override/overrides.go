@@ -22,9 +22,6 @@ type Config struct {
 	HeartbeatInterval, FetchMaxWait time.Duration
 	// StaticMember is set if the client has a group instance ID.
 	StaticMember bool
-	// OwnBalancer is set if none of the client's group balancers is kgo's. kgo's balancers put the generation
-	// into the metadata of each join, so a coordinator never takes a rejoin for a duplicate.
-	OwnBalancer bool
 	// FetchSizes are the configured values.
 	FetchSizes FetchSizes
 	// UpdateFetchMaxBytes is kgo.Client.UpdateFetchMaxBytes. It is called only when an override changes a
@@ -73,7 +70,6 @@ func New(cfg Config) *Overrides {
 	o.values.Store(new(map[string]int32))
 	o.Group.refusedAt = make(map[int32]time.Time)
 	o.Group.isStatic = cfg.StaticMember
-	o.Group.hasOwnBalancer = cfg.OwnBalancer
 	return o
 }
 

@@ -137,6 +137,11 @@ func (c *choice) addCandidates(o *Override, now time.Time) {
 	}
 }
 
+// isOverridden reports whether an override sets a value for the key. c may be nil.
+func (c *choice) isOverridden() bool {
+	return c != nil && len(c.candidates) > 0 && c.candidates[0] != nil
+}
+
 // current returns the current candidate, or nil if the configured value applies. c may be nil.
 func (c *choice) current() *string {
 	if c == nil || c.index >= len(c.candidates) {
@@ -187,9 +192,9 @@ func (c *choice) state() pushconfig.Override {
 	return s
 }
 
-// skipInvalidPairs skips the candidates of both keys while the overridden heartbeat interval is not below the
-// overridden session timeout (KIP-649). It must run before the interval is checked by itself: such an interval
-// always exceeds the client's upper limit, and skipping it alone would apply half of the pair.
+// skipInvalidPairs skips candidates while the overridden heartbeat interval is not below the overridden session
+// timeout (KIP-649). It must run before the interval is checked by itself: such an interval always exceeds the
+// client's upper limit, and skipping it alone would apply half of the pair.
 func skipInvalidPairs(r *pushconfig.Report, session, heartbeat *choice) {
 	if !slices.Contains(r.Accepts, HeartbeatInterval) {
 		return
@@ -197,13 +202,29 @@ func skipInvalidPairs(r *pushconfig.Report, session, heartbeat *choice) {
 	session.skipUnusable()
 	for session.current() != nil && heartbeat.current() != nil {
 		refused := checkPair(r, session, heartbeat)
-		if refused == nil {
+		if refused == nil || restorePair(r, session, heartbeat, refused) {
 			return
 		}
 		heartbeat.skip(refused)
 		session.skip(refused)
 		session.skipUnusable()
 	}
+}
+
+// restorePair skips to the first valid pair of overrides among the remaining candidates, and reports whether
+// there is one. The values do not show which key changed last, so it prefers to keep the session timeout, whose
+// change rebalances the group.
+func restorePair(r *pushconfig.Report, session, heartbeat *choice, refused *refusal) bool {
+	for s := *session; s.current() != nil; s.skip(refused) {
+		s.skipUnusable()
+		for h := *heartbeat; h.current() != nil; h.skip(refused) {
+			if s.current() != nil && checkValue(r, h.key, *h.current()) == nil && checkPair(r, &s, &h) == nil {
+				*session, *heartbeat = s, h
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // keepHeartbeatBelowSession skips the current candidates of both keys until the heartbeat interval is below
@@ -231,7 +252,11 @@ func checkPair(r *pushconfig.Report, session, heartbeat *choice) *refusal {
 	if interval < timeout {
 		return nil
 	}
-	return refuse("%s=%d is not below %s=%d; override both keys", HeartbeatInterval, interval, SessionTimeout, timeout)
+	advice := "override both keys"
+	if session.isOverridden() && heartbeat.isOverridden() {
+		advice = "shorten the interval or raise the timeout"
+	}
+	return refuse("%s=%d is not below %s=%d; %s", HeartbeatInterval, interval, SessionTimeout, timeout, advice)
 }
 
 // effectiveNumber parses the current candidate of c or, if there is none, the configured value of key.

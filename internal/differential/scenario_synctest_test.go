@@ -174,7 +174,9 @@ func (s scenario) expectedValues() values {
 		return slices.DeleteFunc(candidates[key], func(value int) bool { return !s.mustApply(key, value) })
 	}
 	timeouts, intervals := usable(session), candidates[heartbeat]
-	for len(timeouts) > 0 && len(intervals) > 0 && intervals[0] >= timeouts[0] { // an invalid pair is discarded as a whole
+	// An invalid pair is discarded as a whole, unless an earlier interval fits the timeout.
+	hasUsableInterval := slices.ContainsFunc(intervals, func(value int) bool { return s.mustApply(heartbeat, value) })
+	for !hasUsableInterval && len(timeouts) > 0 && len(intervals) > 0 && intervals[0] >= timeouts[0] {
 		timeouts, intervals = timeouts[1:], intervals[1:]
 	}
 	candidates[session], candidates[heartbeat] = timeouts, intervals

@@ -83,7 +83,7 @@ func invalidPairs(after, changes index) (out []Objection) {
 		session, setsSession := after.number(e, dynconfig.SessionTimeout, changes)
 		heartbeat, setsHeartbeat := after.number(e, dynconfig.HeartbeatInterval, changes)
 		if session > 0 && heartbeat >= session && (setsSession || setsHeartbeat) {
-			out = append(out, Objection{refusedByAll, fmt.Sprintf("clients of %s would discard both values: %s=%d is not below %s=%d",
+			out = append(out, Objection{refusedByAll, fmt.Sprintf("clients of %s would refuse the pair: %s=%d is not below %s=%d",
 				entityText(e), dynconfig.HeartbeatInterval, heartbeat, dynconfig.SessionTimeout, session)})
 		}
 	}

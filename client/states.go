@@ -64,13 +64,14 @@ func (a *agent) effectiveState(s pushconfig.Override, values map[string]int32) p
 		return s
 	default:
 		s.State = pushconfig.Pending
-		s.Reason = pendingReason(s.Key)
+		s.Reason = pendingReason(s.Key, hasEffectiveValue)
 	}
 	return dynconfig.Enforced(limits, s)
 }
 
-// pendingReason explains what a pending override of key is waiting for.
-func pendingReason(key string) string {
+// pendingReason explains what a pending override of key is waiting for. A session timeout has an effective
+// value only while the client is a member of its group.
+func pendingReason(key string, hasEffectiveValue bool) string {
 	switch {
 	case dynconfig.CarriedBy(key, kmsg.Produce):
 		return "waiting for the next produce request"
@@ -78,6 +79,8 @@ func pendingReason(key string) string {
 		return "waiting for the client to join its group and for kcfg to reach the coordinator"
 	case dynconfig.CarriedBy(key, kmsg.Fetch):
 		return "waiting for the next fetch request"
+	case !hasEffectiveValue:
+		return "waiting for the client to join its group; kgo joins once it finds one of the topics to consume"
 	}
 	return "waiting for the next group join, which is due within one interval plus one minute"
 }

@@ -1,8 +1,10 @@
 package fakebroker
 
 import (
+	"cmp"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
@@ -81,6 +83,19 @@ func (c *Cluster) storeSessionUpdates(kmsg.Request) bool {
 	}
 	clear(c.sessionUpdates)
 	return false
+}
+
+// SessionTimeout returns the timeout that the coordinator enforces for a classic member, and false if there is no
+// such member. It reads kfake's state without a lock, so call it only after synctest.Wait.
+func (c *Cluster) SessionTimeout(group, memberID string) (time.Duration, bool) {
+	m := groupMember{group, memberID}
+	join := storedJoin(c.fake, m)
+	if join == nil {
+		return 0, false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.Duration(cmp.Or(c.sessionUpdates[m], join.SessionTimeoutMillis)) * time.Millisecond, true
 }
 
 // storedJoin returns fake.groups.gs[group].members[memberID].join, or nil if the member has left or is not a

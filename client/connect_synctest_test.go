@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kversion"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
@@ -122,18 +123,22 @@ func TestOneReporterServesManyClientsOfSeveralClusters(t *testing.T) {
 	})
 }
 
+// dialerForBoth reaches two clusters. The second has one broker, on a port that the first does not use.
+func dialerForBoth(one, two *testcluster.Cluster) kgo.Opt {
+	return kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+		if host == two.ListenAddrs()[0] {
+			return two.Dial(ctx, network, host)
+		}
+		return one.Dial(ctx, network, host)
+	})
+}
+
 func TestAClientThatMovesToAnotherClusterReportsThere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		one := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		two := testcluster.New(t, kfake.NumBrokers(1), kfake.Ports(9192), kfake.ClusterID("two")).Setup(admin.Setup{Interval: minute})
-		dial := func(ctx context.Context, network, host string) (net.Conn, error) {
-			if host == two.ListenAddrs()[0] {
-				return two.Dial(ctx, network, host)
-			}
-			return one.Dial(ctx, network, host)
-		}
 		reporter := client.NewReporter()
-		cl := one.PlainClient(kgo.ClientID("orders"), kgo.Dialer(dial), kgo.WithHooks(reporter), kgo.MetadataMaxAge(minute), kgo.DefaultProduceTopic("orders"))
+		cl := one.PlainClient(kgo.ClientID("orders"), dialerForBoth(one, two), kgo.WithHooks(reporter), kgo.MetadataMaxAge(minute), kgo.DefaultProduceTopic("orders"))
 		require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
 		time.Sleep(minute)
 		require.Len(t, one.Reports("orders"), 1, "%+v", reporter.Status(cl))
@@ -142,5 +147,23 @@ func TestAClientThatMovesToAnotherClusterReportsThere(t *testing.T) {
 		one.Close()
 		time.Sleep(10 * minute)
 		assert.Len(t, two.Reports("orders"), 1, "%+v", reporter.Status(cl))
+	})
+}
+
+// Setup before Kafka 2.8 stored no topic ID, so a reader takes a new ID on the same cluster for a recreated topic.
+func TestTheTopicOfAnotherClusterDoesNotCountAsRecreated(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		one := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		two := testcluster.New(t, kfake.NumBrokers(1), kfake.Ports(9192), kfake.ClusterID("two"))
+		two.Admin = adminOf(t, two.PlainClient(kgo.MaxVersions(kversion.V2_7_0())))
+		two.Setup(admin.Setup{Interval: minute}).Override("acks", "all")
+		cl := one.Client([]kgo.Opt{dialerForBoth(one, two), kgo.MetadataMaxAge(minute)}, client.Principal("ANONYMOUS"))
+		require.NoError(t, cl.Refresh(t.Context()))
+
+		one.Close()
+		require.NoError(t, cl.UpdateSeedBrokers(two.ListenAddrs()...))
+		time.Sleep(10 * minute)
+		require.NoError(t, cl.Refresh(t.Context()))
+		assert.Len(t, cl.Status().Overrides, 1)
 	})
 }

@@ -174,3 +174,22 @@ func TestDiscoverFindsTheOnlyBrokerWithTheRPCs(t *testing.T) {
 		}
 	}, fakebroker.Brokers(3))
 }
+
+func TestAnOutageNamesAnotherTopicThatLacksReplicas(t *testing.T) {
+	withTopics(t, "the overrides topic shows no shortage", func(c *cluster) {
+		edit(c, kmsg.Metadata, always, func(_ kmsg.Request, resp *kmsg.MetadataResponse) {
+			for _, topic := range resp.Topics {
+				if len(topic.Partitions) == 0 {
+					continue
+				}
+				p := &topic.Partitions[0]
+				p.Leader = -1
+				if *topic.Topic == reportsTopic {
+					p.Replicas, p.ISR = []int32{0, 1, 2}, []int32{0}
+				}
+			}
+		})
+		_, err := c.Admin.Overrides(c.T.Context())
+		require.ErrorContains(c.T, err, "topic _kcfg_clients has 1 of 3 replicas in sync")
+	})
+}

@@ -1,0 +1,27 @@
+package override
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+func TestNewSessionTimeoutsClearTheRefusals(t *testing.T) {
+	g := &newOverrides().Group
+	refused := func() []int64 {
+		var limits pushconfig.Limits
+		g.UpdateLimits(&limits)
+		return limits.RefusedSessionMillis
+	}
+	g.SetOverrides([]int32{90_000}, time.Now())
+	g.recordJoin(45_000, "", 0, sinceKafka35)
+	g.recordRefusal()
+	g.SetOverrides([]int32{90_000}, time.Now())
+	assert.Equal(t, []int64{90_000}, refused())
+
+	g.SetOverrides([]int32{60_000, 90_000}, time.Now())
+	assert.Empty(t, refused())
+}

@@ -172,16 +172,14 @@ func (g *Group) Synced() {
 	g.mayUpdate = true
 }
 
-// UpdateLimits sets the fields of limits that depend on the coordinator.
-func (g *Group) UpdateLimits(limits *pushconfig.Limits) {
+// Limits adds the limits that depend on the coordinator to the limits that the client's options determine.
+func (g *Group) Limits(limits pushconfig.Limits) pushconfig.Limits {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	limits.RefusedSessionMillis = nil
 	for _, v := range slices.Sorted(maps.Keys(g.refusedAt)) {
 		limits.RefusedSessionMillis = append(limits.RefusedSessionMillis, int64(v))
 	}
 	mayKeepFirst := g.isMember && g.coordinatorAge != sinceKafka35
-	limits.FirstSessionMillis = 0
 	if g.isMember && !g.mayHaveMissed { // otherwise, the override is pending until a rejoin settles it
 		limits.FirstSessionMillis = g.earlierTimeout()
 	}
@@ -190,6 +188,7 @@ func (g *Group) UpdateLimits(limits *pushconfig.Limits) {
 	}
 	limits.FixedSession = mayKeepFirst && g.timeoutIsFixed()
 	limits.StaticMember = mayKeepFirst && g.isStatic
+	return limits
 }
 
 // RetryRefused lets the next join try the refused session timeouts again. It does not force a rejoin.

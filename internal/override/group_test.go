@@ -11,11 +11,7 @@ import (
 
 func TestNewSessionTimeoutsClearTheRefusals(t *testing.T) {
 	g := &newOverrides().Group
-	refused := func() []int64 {
-		var limits pushconfig.Limits
-		g.UpdateLimits(&limits)
-		return limits.RefusedSessionMillis
-	}
+	refused := func() []int64 { return g.Limits(pushconfig.Limits{}).RefusedSessionMillis }
 	g.SetOverrides([]int32{90_000}, time.Now())
 	g.recordJoin(45_000, "", 0, sinceKafka35)
 	g.recordRefusal()

@@ -29,7 +29,7 @@ type Config struct {
 	UpdateFetchMaxBytes func(maxBytes, maxPartitionBytes int32)
 	// AllowNoAck is set if the client accepts an override of acks=0.
 	AllowNoAck bool
-	// OnChange is called when the result of Overrides.Effective, Overrides.Outcome or Group.UpdateLimits may
+	// OnChange is called when the result of Overrides.Effective, Overrides.Outcome or Group.Limits may
 	// have changed. It must not block.
 	OnChange func()
 	// OnConnLost is called when a connection fails after it has sent records with an override of acks=0.

@@ -287,3 +287,22 @@ func TestAnUnconfirmedMemberKeepsItsStateWhileTheBrokerLacksUpdates(t *testing.T
 		assert.Equal(t, before, g.state())
 	})
 }
+
+func TestAfterALostUpdateTheOverrideIsPendingUntilTheRejoinIsAccepted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newUpdateGroup(t, false)
+		g.failNextJoin(fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
+		g.failNextJoin(fakebroker.Fault{Code: kerr.CoordinatorLoadInProgress.Code, Count: 4})
+		g.set(90 * time.Second)
+		id, _ := g.subject.GroupMetadata()
+		for g.state().State == pushconfig.Pending {
+			require.NotContains(t, g.state().Reason, "restart")
+			time.Sleep(100 * time.Millisecond)
+			synctest.Wait()
+		}
+		assert.GreaterOrEqual(t, g.newJoins(), 6, "the update, four rejected joins and the accepted join")
+		enforced, _ := g.SessionTimeout("g", id)
+		assert.Equal(t, 90*time.Second, enforced)
+		assert.Empty(t, g.state().Reason)
+	})
+}

@@ -1,0 +1,122 @@
+package describe
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+const credential = "postgres://alice:wonder@db/orders"
+
+type listener struct {
+	reasons  map[string]string
+	withheld []string
+}
+
+func (l *listener) NotReported(key, reason string) { l.reasons[key] = reason }
+
+func (l *listener) Withheld(entries []sensitive.Held) {
+	l.withheld = nil
+	for _, e := range entries {
+		l.withheld = append(l.withheld, e.Key)
+	}
+}
+
+// newDescriber returns the Describer of a client that never connects.
+func newDescriber(t *testing.T, o Options, accepts []string, opts ...kgo.Opt) (*Describer, *listener) {
+	t.Helper()
+	cl, err := kgo.NewClient(opts...)
+	require.NoError(t, err)
+	t.Cleanup(cl.Close)
+	l := &listener{reasons: make(map[string]string)}
+	return New(Config{Options: &o, Client: cl, Source: pushconfig.NewSource(cl), Accepts: accepts, Listener: l}), l
+}
+
+func extra(key, value string) []sensitive.Entry {
+	return []sensitive.Entry{{Key: key, Value: value, Type: sensitive.String}}
+}
+
+func TestAKeyIsReportedOrExplained(t *testing.T) {
+	for name, tt := range map[string]struct {
+		options            Options
+		accepts            []string
+		key, value, reason string
+		isWithheld         bool
+	}{
+		"a default key":         {key: "acks", value: "all"},
+		"an optional key":       {key: "bootstrap.servers"},
+		"a requested key":       {options: Options{PushKeys: []string{"bootstrap.servers"}}, key: "bootstrap.servers", value: "127.0.0.1:9092"},
+		"a key of another kind": {options: Options{PushKeys: []string{"fetch.min.bytes"}}, key: "fetch.min.bytes", reason: "does not apply"},
+		"an extra key":          {options: Options{ExtraConfigs: extra("release", "1.4")}, key: "release", value: "1.4"},
+		"the client wins":       {options: Options{ExtraConfigs: extra("acks", "0")}, key: "acks", value: "all"},
+		"a secret":              {options: Options{ExtraConfigs: extra("db", credential)}, key: "db", reason: sensitive.ReasonValue.String(), isWithheld: true},
+		"a listed key":          {options: Options{HasAllowList: true, AllowList: []string{"acks"}}, key: "acks", value: "all"},
+		"an unlisted key":       {options: Options{HasAllowList: true}, key: "acks"},
+		"an unlisted extra key": {options: Options{HasAllowList: true, ExtraConfigs: extra("release", "1.4")}, key: "release", reason: "not listed"},
+		"a key that plans need": {options: Options{HasAllowList: true}, accepts: []string{"acks"}, key: "enable.idempotence", value: "true"},
+	} {
+		d, l := newDescriber(t, tt.options, tt.accepts)
+		value, _ := d.Outgoing(d.Describe()).Config(tt.key)
+		assert.Equal(t, tt.value, value, name)
+		assert.Contains(t, l.reasons[tt.key], tt.reason, name)
+		assert.Equal(t, tt.reason == "", l.reasons[tt.key] == "", name)
+		assert.Equal(t, tt.isWithheld, len(l.withheld) == 1 && l.withheld[0] == tt.key, name)
+	}
+}
+
+func TestANameThatLooksLikeACredentialIsWithheld(t *testing.T) {
+	d, l := newDescriber(t, Options{ApplicationName: credential}, nil, kgo.ClientID(credential), kgo.ConsumerGroup(credential))
+	description := d.Describe()
+	description.User = credential
+	r := d.Outgoing(description)
+	assert.Empty(t, r.ApplicationName+r.ClientID+r.Group+r.User)
+	for _, reason := range []string{l.reasons["ApplicationName"], r.Withheld.ClientID, r.Withheld.Group, r.Withheld.User} {
+		assert.NotEmpty(t, reason)
+	}
+}
+
+func TestAnAllowListChangesOnlyTheOutgoingCopy(t *testing.T) {
+	d, _ := newDescriber(t, Options{HasAllowList: true}, nil)
+	description := d.Describe()
+	description.Overrides = []pushconfig.Override{{Key: "acks", Own: "all", InForce: "all"}}
+	description.Limits.MaxHeartbeatMillis = 3000
+
+	r := d.Outgoing(description)
+	assert.True(t, r.Partial)
+	assert.Empty(t, r.Configs)
+	assert.Equal(t, []pushconfig.Override{{Key: "acks"}}, r.Overrides)
+	assert.Zero(t, r.Limits)
+	acks, _ := description.Config("acks")
+	assert.Equal(t, "all", acks)
+	assert.Equal(t, "all", description.Overrides[0].Own)
+}
+
+func TestRequestsRevealHowAClientIsUsed(t *testing.T) {
+	for name, tt := range map[string]struct {
+		requests   []kmsg.Key
+		key, value string
+		isOutdated bool
+	}{
+		"a consumer":            {[]kmsg.Key{kmsg.Fetch}, "acks", "", false},
+		"it also produces":      {[]kmsg.Key{kmsg.Produce}, "acks", "all", true},
+		"a classic group":       {[]kmsg.Key{kmsg.JoinGroup}, "group.protocol", "classic", true},
+		"KIP-848 after classic": {[]kmsg.Key{kmsg.JoinGroup, kmsg.ConsumerGroupHeartbeat}, "group.protocol", "consumer", false},
+	} {
+		d, _ := newDescriber(t, Options{}, nil, kgo.ConsumerGroup("g"), kgo.ServerSideBalancer())
+		before := d.Describe()
+		for _, key := range tt.requests {
+			d.ObserveRequest(key)
+		}
+		assert.Equal(t, tt.isOutdated, d.IsOutdated(UsageOf(&before)), name)
+		after := d.Update(before)
+		value, _ := after.Config(tt.key)
+		assert.Equal(t, tt.value, value, name)
+		assert.False(t, d.IsOutdated(UsageOf(&after)), name)
+	}
+}

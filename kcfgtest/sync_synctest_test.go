@@ -63,9 +63,6 @@ func TestReportTellsClientsWithOneClientIDApart(t *testing.T) {
 		runInBubble(t, name, func(t *testing.T) {
 			c := kcfgtest.New(t)
 			opts := []kgo.Opt{kgo.SeedBrokers(c.Seeds()...), kgo.Dialer(c.Dial), kgo.AllowAutoTopicCreation()}
-			if name == "forwarding hook" {
-				opts = c.Opts()
-			}
 			var clients []*kgo.Client
 			for i := range 3 {
 				clients = append(clients, newClient(t, append(opts, kgo.ProducerLinger(time.Duration(i)*time.Millisecond)), hook))
@@ -152,7 +149,7 @@ func TestImpossibleCallsFailAtOnce(t *testing.T) {
 		opts func(*testing.T, *kcfgtest.Cluster) []kgo.Opt
 		want string
 	}{
-		"no kcfg":            {report, []kgo.Hook{}, nil, "does not use kcfg, lacks Cluster.Opts, or KCFG_DISABLED=true"},
+		"no kcfg":            {report, []kgo.Hook{}, nil, "does not use kcfg, or KCFG_DISABLED=true"},
 		"invalid option":     {report, client.NewReporter(client.Principal("")), nil, "valid options"},
 		"closed":             {func(c *kcfgtest.Cluster, cl *kgo.Client) { cl.Close(); c.Report(cl) }, newPlugin(t), nil, "closed"},
 		"no reports":         {report, newPlugin(t, client.DisableConfigsPush()), nil, "DisableConfigsPush"},

@@ -49,17 +49,20 @@ func TestAKeyIsReportedOrExplained(t *testing.T) {
 		key, value, reason string
 		isWithheld         bool
 	}{
-		"a default key":         {key: "acks", value: "all"},
-		"an optional key":       {key: "bootstrap.servers"},
-		"a requested key":       {options: Options{PushKeys: []string{"bootstrap.servers"}}, key: "bootstrap.servers", value: "127.0.0.1:9092"},
-		"a key of another kind": {options: Options{PushKeys: []string{"fetch.min.bytes"}}, key: "fetch.min.bytes", reason: "does not apply"},
-		"an extra key":          {options: Options{ExtraConfigs: extra("release", "1.4")}, key: "release", value: "1.4"},
-		"the client wins":       {options: Options{ExtraConfigs: extra("acks", "0")}, key: "acks", value: "all"},
-		"a secret":              {options: Options{ExtraConfigs: extra("db", credential)}, key: "db", reason: sensitive.ReasonValue.String(), isWithheld: true},
-		"a listed key":          {options: Options{HasAllowList: true, AllowList: []string{"acks"}}, key: "acks", value: "all"},
-		"an unlisted key":       {options: Options{HasAllowList: true}, key: "acks"},
-		"an unlisted extra key": {options: Options{HasAllowList: true, ExtraConfigs: extra("release", "1.4")}, key: "release", reason: "not listed"},
-		"a key that plans need": {options: Options{HasAllowList: true}, accepts: []string{"acks"}, key: "enable.idempotence", value: "true"},
+		"a default key":            {key: "acks", value: "all"},
+		"an optional key":          {key: "bootstrap.servers"},
+		"a requested key":          {options: Options{PushKeys: []string{"bootstrap.servers"}}, key: "bootstrap.servers", value: "127.0.0.1:9092"},
+		"a key of another kind":    {options: Options{PushKeys: []string{"fetch.min.bytes"}}, key: "fetch.min.bytes", reason: "does not apply"},
+		"a requested secret":       {options: Options{PushKeys: []string{"sasl.mechanism", "sasl.mechanism"}}, key: "sasl.mechanism", reason: "starts with sasl.", isWithheld: true},
+		"a listed class":           {options: Options{HasAllowList: true, AllowList: []string{"key.serializer"}}, key: "key.serializer", reason: sensitive.ReasonType.String(), isWithheld: true},
+		"a number without a value": {options: Options{PushKeys: []string{"send.buffer.bytes"}}, key: "send.buffer.bytes", reason: "kgo has no value"},
+		"an extra key":             {options: Options{ExtraConfigs: extra("release", "1.4")}, key: "release", value: "1.4"},
+		"the client wins":          {options: Options{ExtraConfigs: extra("acks", "0")}, key: "acks", value: "all"},
+		"a secret":                 {options: Options{ExtraConfigs: extra("db", credential)}, key: "db", reason: sensitive.ReasonValue.String(), isWithheld: true},
+		"a listed key":             {options: Options{HasAllowList: true, AllowList: []string{"acks"}}, key: "acks", value: "all"},
+		"an unlisted key":          {options: Options{HasAllowList: true}, key: "acks"},
+		"an unlisted extra key":    {options: Options{HasAllowList: true, ExtraConfigs: extra("release", "1.4")}, key: "release", reason: "not listed"},
+		"a key that plans need":    {options: Options{HasAllowList: true}, accepts: []string{"acks"}, key: "enable.idempotence", value: "true"},
 	} {
 		d, l := newDescriber(t, tt.options, tt.accepts)
 		value, _ := d.Outgoing(d.Describe()).Config(tt.key)

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -206,4 +207,26 @@ func TestAClientThatMovesToAnotherClusterPushesThere(t *testing.T) {
 		time.Sleep(10 * minute)
 		assert.Len(t, second.Pushes(), 1)
 	})
+}
+
+func TestARejectedPushShowsSizesButNoValues(t *testing.T) {
+	tooLarge := client.DefaultProtocol().ConfigTooLargeCode
+	for _, tt := range []struct {
+		code          int16
+		message, want string
+	}{
+		{tooLarge, "250 bytes, but the limit is 250", "250 bytes, but the limit is 250"}, // retry.backoff.ms is also 250
+		{client.DefaultProtocol().ResourceIdentifierTooLargeCode, "the limit is 250", "the limit is 250"},
+		{tooLarge, "no room for retry.backoff.ms=250 of billing", "retry.backoff.ms=[redacted] of [redacted]"},
+		{kerr.InvalidConfig.Code, "250 is too short", "[redacted] is too short"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newReferenceCluster(t)
+			c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().PushConfigKey}, Edit: func(_ kmsg.Request, r kmsg.Response) {
+				resp := r.(*wire.PushConfigResponse)
+				resp.ErrorCode, resp.ErrorMessage = tt.code, &tt.message
+			}})
+			require.ErrorContains(t, c.newClient([]kgo.Opt{kgo.ClientID("billing")}).Refresh(t.Context()), tt.want)
+		})
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -222,11 +223,7 @@ func (t rpcTransport) sendReport(ctx context.Context, r *pushconfig.Report) (boo
 		return false, err
 	}
 	t.recordThrottle(resp.ThrottleMillis)
-	values := make([]string, 0, len(configs))
-	for _, c := range configs {
-		values = append(values, c.Entry().Value)
-	}
-	if err := t.codeError(name, resp.ErrorCode, resp.ErrorMessage, values...); err != nil {
+	if err := t.codeError(name, resp.ErrorCode, resp.ErrorMessage, t.valuesToRedact(configs, resp)...); err != nil {
 		// A missing ACL or a broker's failure says nothing about the configuration.
 		_, denied := errors.AsType[*cfgerrors.AuthorizationError](err)
 		if cfgerrors.Final(err) && !denied && !errors.Is(err, kerr.UnknownServerError) {
@@ -237,6 +234,21 @@ func (t rpcTransport) sendReport(ctx context.Context, r *pushconfig.Report) (boo
 	t.rpc.pushedConfigs = configs
 	t.rpc.pushedIdentity = t.route.Identity
 	return true, nil
+}
+
+// valuesToRedact returns the pushed values that the response's message must not show. The numbers in a message
+// about a size are sizes and limits, even if a config has the same value, unless the message names that config.
+func (t rpcTransport) valuesToRedact(configs []sensitive.Clean, resp *wire.PushConfigResponse) (values []string) {
+	code := wire.CanonicalCode(t.cfg.Protocol, resp.ErrorCode)
+	isAboutSize := code == cfgerrors.CodeConfigTooLarge || code == cfgerrors.CodeResourceIdentifierTooLarge
+	for _, c := range configs {
+		e := c.Entry()
+		isNumber := strings.Trim(e.Value, "0123456789") == ""
+		if resp.ErrorMessage != nil && (!isAboutSize || !isNumber || strings.Contains(*resp.ErrorMessage, e.Key)) {
+			values = append(values, e.Value)
+		}
+	}
+	return values
 }
 
 // effectiveConfigs returns the report's configs with their effective values, because PushConfig has no

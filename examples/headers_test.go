@@ -35,7 +35,7 @@ var expectedOutput = map[string][]string{
 	},
 	"producer":     {`pushed[^\n]*orders-api.*acks: applied, effective value all`},
 	"quickstart":   {`TIMED_OUT.*TIMED_OUT.*withheld orders.db.password.*ms=45000.*Produce acks=1.*Produce acks=all.*OK\n$`},
-	"sensitive":    {`orders.release may leave the process.*orders.db.password`},
+	"sensitive":    {`orders.db.password is withheld.*orders.release may leave the process`},
 	"tuning":       {`codec snappy.*codec zstd[^\n]*largest fetch \d{1,2} records`},
 	"transactions": {`pushed[^\n]*client.id=receipts.*committed: true`},
 }

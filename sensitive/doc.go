@@ -1,13 +1,14 @@
 // Package sensitive decides which configuration entries may leave the process.
 //
-// Reports contain only [Clean] entries, which [Filter] creates. Decoding a report applies the same
-// rules, and no rule can be disabled. An application can test its own keys:
+// Applications need [CheckString] to test their own keys, a [Type] such as [String] for client.ExtraConfig, and
+// perhaps [Secret] for values that must never be printed:
 //
-//	if r := sensitive.Check("orders.api.key", sensitive.String); r == sensitive.NotSensitive {
-//		t.Error("the key would be sent")
+//	if sensitive.CheckString("db.password", "hunter2") == sensitive.NotSensitive {
+//		t.Error("the password would be sent")
 //	}
 //
-// Use [Secret] for values that must never be printed.
+// Package client filters every report by itself. Reports contain only [Clean] entries, which [Filter] creates.
+// Decoding a report applies the same rules, and no rule can be disabled.
 //
 // # Keys
 //

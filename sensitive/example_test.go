@@ -6,6 +6,16 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
+func ExampleCheckString() {
+	fmt.Println(sensitive.CheckString("orders.release", "1.4.2"))
+	fmt.Println(sensitive.CheckString("db.password", "hunter2"))
+	fmt.Println(sensitive.CheckString("orders.db", "postgres://alice:wonder@db/orders"))
+	// Output:
+	// not sensitive
+	// key contains a word that suggests a secret
+	// value looks like a credential
+}
+
 // Check whether a key would be withheld.
 func ExampleCheck() {
 	for _, key := range []string{"session.timeout.ms", "SSL.keystore.location", "orders.apiKey"} {

@@ -39,6 +39,12 @@ func Filter(entries ...Entry) (clean []Clean, withheld []Held) {
 	return clean, withheld
 }
 
+// CheckString returns the reason why [Filter] withholds an entry of type STRING, or NotSensitive. Use it to test
+// the keys and values that an application passes to client.ExtraConfig with [String].
+func CheckString(key, value string) Reason {
+	return checkEntry(Entry{Key: key, Value: value, Type: String})
+}
+
 func checkEntry(e Entry) Reason {
 	if r := Check(e.Key, e.Type); r != NotSensitive {
 		return r

@@ -179,3 +179,15 @@ func TestAValueThatDoesNotMatchItsTypeIsWithheld(t *testing.T) {
 		require.Equal(t, []sensitive.Held{{Key: "invalid", Type: typ, Reason: sensitive.ReasonMismatch, Length: 7}}, withheld)
 	}
 }
+
+func TestCheckStringAgreesWithFilter(t *testing.T) {
+	for _, key := range []string{"orders.note", "client.id", "orders.host", "db.password", "api.tokens", "ssl.mode", ""} {
+		for _, value := range append(samples(t, "held"), "", "on", "orders:1@pod-7") {
+			want := sensitive.NotSensitive
+			if _, withheld := sensitive.Filter(sensitive.Entry{Key: key, Value: value, Type: sensitive.String}); len(withheld) > 0 {
+				want = withheld[0].Reason
+			}
+			require.Equal(t, want, sensitive.CheckString(key, value), "%s=%s", key, value)
+		}
+	}
+}

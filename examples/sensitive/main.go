@@ -6,6 +6,8 @@ package main
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -17,25 +19,26 @@ type settings struct {
 	DBPassword sensitive.Secret // prints as [redacted]
 }
 
-// configs returns the entries that the application passes to client.ExtraConfig.
-func configs(s settings) []sensitive.Entry {
-	return []sensitive.Entry{
-		{Key: "orders.release", Value: s.Release, Type: sensitive.String},
-		{Key: "orders.registry.url", Value: s.Registry, Type: sensitive.String},
-		{Key: "orders.db.password", Value: s.DBPassword.Reveal(), Type: sensitive.Password},
+// configs returns the strings that the application passes to client.ExtraConfig.
+func configs(s settings) map[string]string {
+	return map[string]string{
+		"orders.release":      s.Release,
+		"orders.registry.url": s.Registry,
+		"orders.db.password":  s.DBPassword.Reveal(),
 	}
 }
 
 func main() {
-	clean, withheld := sensitive.Filter(configs(settings{
+	all := configs(settings{
 		Release:    "1.4.2",
 		Registry:   "https://alice:wonder@registry.internal",
 		DBPassword: sensitive.NewSecret("wonder"),
-	})...)
-	for _, c := range clean {
-		fmt.Println(c.Entry().Key, "may leave the process")
-	}
-	for _, h := range withheld {
-		fmt.Println(h)
+	})
+	for _, key := range slices.Sorted(maps.Keys(all)) {
+		if reason := sensitive.CheckString(key, all[key]); reason == sensitive.NotSensitive {
+			fmt.Println(key, "may leave the process")
+		} else {
+			fmt.Println(key, "is withheld:", reason)
+		}
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -19,24 +18,14 @@ func testSettings() settings {
 	return settings{Release: "1.4.2", Registry: "https://alice:" + secret + "@registry.internal", DBPassword: sensitive.NewSecret(secret)}
 }
 
-// Add each key that may be reported to want. This test needs only package sensitive.
+// Add each key that may be reported to allowed. This test needs only package sensitive.
 func TestOnlyTheseConfigurationsLeaveTheProcess(t *testing.T) {
-	clean, withheld := sensitive.Filter(configs(testSettings())...)
-	var got []string
-	for _, c := range clean {
-		got = append(got, c.Entry().Key)
-	}
-	if want := []string{"orders.release"}; !slices.Equal(got, want) {
-		t.Errorf("%v leave the process, want %v", got, want)
-	}
-	// Check the reasons too, because an entry with a wrong Type is withheld even if it is harmless.
-	reasons := make(map[string]sensitive.Reason)
-	for _, h := range withheld {
-		reasons[h.Key] = h.Reason
-	}
-	wantReasons := map[string]sensitive.Reason{"orders.registry.url": sensitive.ReasonValue, "orders.db.password": sensitive.ReasonType}
-	if !maps.Equal(reasons, wantReasons) {
-		t.Errorf("withheld %v, want %v", reasons, wantReasons)
+	allowed := []string{"orders.release"}
+	for key, value := range configs(testSettings()) {
+		reason := sensitive.CheckString(key, value)
+		if isSent := reason == sensitive.NotSensitive; isSent != slices.Contains(allowed, key) {
+			t.Errorf("%s: %v", key, reason)
+		}
 	}
 }
 
@@ -44,8 +33,8 @@ func TestOnlyTheseConfigurationsLeaveTheProcess(t *testing.T) {
 func TestNoSecretIsInTheReport(t *testing.T) {
 	t.Setenv("KCFG_DISABLED", "false")
 	var opts []client.Option
-	for _, e := range configs(testSettings()) {
-		opts = append(opts, client.ExtraConfig(e.Key, e.Value, e.Type))
+	for key, value := range configs(testSettings()) {
+		opts = append(opts, client.ExtraConfig(key, value, sensitive.String))
 	}
 	c := kcfgtest.New(t)
 	cl, err := kgo.NewClient(c.Opts(kgo.ClientID("orders"), kgo.WithHooks(client.NewReporter(opts...)))...)

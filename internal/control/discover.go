@@ -202,24 +202,30 @@ func (s *Session) queryBroker(ctx context.Context, addr string) (_ *route, err e
 	return r, nil
 }
 
-// supportedRPCs reports which of our RPCs a broker supports. Their API keys might mean something else on this
-// broker, so the broker must also advertise our feature.
+// supportedRPCs asks a broker which of our RPCs it supports.
 func (c *Control) supportedRPCs(ctx context.Context, conn kmsg.Requestor) (push, describe bool, err error) {
-	protocol := c.cfg.Protocol
 	req := kmsg.NewPtrApiVersionsRequest()
 	req.ClientSoftwareName, req.ClientSoftwareVersion = Software(c.cfg.Client)
 	resp, err := req.RequestWith(ctx, conn)
 	if err != nil {
 		return false, false, fmt.Errorf("ApiVersions: %w", err)
 	}
+	push, describe = c.offeredRPCs(resp)
+	return push, describe, nil
+}
+
+// offeredRPCs reports which of our RPCs an ApiVersions response lists. Their API keys might mean something else on
+// this broker, so the broker must also advertise our feature.
+func (c *Control) offeredRPCs(resp *kmsg.ApiVersionsResponse) (push, describe bool) {
+	protocol := c.cfg.Protocol
 	if !slices.ContainsFunc(resp.SupportedFeatures, func(f kmsg.ApiVersionsResponseSupportedFeature) bool {
 		return f.Name == protocol.Feature && f.MinVersion <= protocol.FeatureLevel && protocol.FeatureLevel <= f.MaxVersion
 	}) {
-		return false, false, nil
+		return false, false
 	}
 	for _, k := range resp.ApiKeys {
 		push = push || k.ApiKey == protocol.PushConfigKey
 		describe = describe || k.ApiKey == protocol.DescribeClientConfigsKey
 	}
-	return push, describe, nil
+	return push, describe
 }

@@ -35,6 +35,27 @@ type rpcState struct {
 
 	pushedConfigs  []sensitive.Clean // from the last successful PushConfig
 	pushedIdentity Identity
+
+	pushOffered  atomic.Bool // on one of the application's connections
+	pushAnswered atomic.Bool // even with an error
+}
+
+// NoteVersions records the ApiVersions response on one of the application's connections. resp may be nil.
+func (c *Control) NoteVersions(resp *kmsg.ApiVersionsResponse) {
+	if resp == nil {
+		return
+	}
+	if push, _ := c.offeredRPCs(resp); push {
+		c.rpc.pushOffered.Store(true)
+	}
+}
+
+// OwesPush reports whether the brokers are known to support PushConfig, and have yet to answer one. It is false if
+// the client is known to use the topics.
+func (c *Control) OwesPush() bool {
+	r := c.lastRoute.Load()
+	usesTopics := c.cfg.Transport == Topics || r.transport() == Topics
+	return !usesTopics && (r.hasPush || c.rpc.pushOffered.Load()) && !c.rpc.pushAnswered.Load()
 }
 
 // deregister does nothing, because the proposals have no request for it.
@@ -222,6 +243,7 @@ func (t rpcTransport) sendReport(ctx context.Context, r *pushconfig.Report) (boo
 	if err != nil {
 		return false, err
 	}
+	t.rpc.pushAnswered.Store(true)
 	t.recordThrottle(resp.ThrottleMillis)
 	if err := t.codeError(name, resp.ErrorCode, resp.ErrorMessage, t.valuesToRedact(configs, resp)...); err != nil {
 		// A missing ACL or a broker's failure says nothing about the configuration.

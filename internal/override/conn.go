@@ -17,7 +17,8 @@ type conn struct {
 	net.Conn
 	overrides atomic.Pointer[Overrides] // nil until Bind
 
-	age atomic.Int32 // the brokerAge from the ApiVersions response, which kgo reads before Bind
+	versions atomic.Pointer[kmsg.ApiVersionsResponse] // kgo reads it before Bind, which takes it
+	age      atomic.Int32                             // the brokerAge from that response
 
 	joinGroup atomic.Pointer[joinConn]  // nil before the first JoinGroup
 	noAck     atomic.Pointer[noAckConn] // created by the first Produce, if Config.AllowNoAck is set
@@ -45,11 +46,14 @@ func wrapConn(inner net.Conn) net.Conn {
 }
 
 // Bind attaches a connection from WrapDialer to o, so that its requests carry the overrides. It ignores
-// other connections.
-func (o *Overrides) Bind(c net.Conn) {
-	if wrapped, ok := c.(*conn); ok {
-		wrapped.overrides.Store(o)
+// other connections. It returns the connection's ApiVersions response, or nil.
+func (o *Overrides) Bind(c net.Conn) *kmsg.ApiVersionsResponse {
+	wrapped, ok := c.(*conn)
+	if !ok {
+		return nil
 	}
+	wrapped.overrides.Store(o)
+	return wrapped.versions.Swap(nil)
 }
 
 // Inner unwraps a connection from WrapDialer. It returns any other connection unchanged.
@@ -72,7 +76,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	o := c.overrides.Load()
 	if o == nil && len(b) >= 12 && requestKey(b) == kmsg.ApiVersions {
 		version := int16(binary.BigEndian.Uint16(b[6:]))
-		c.responses.expect(b, func(body []byte, _ bool) { c.age.Store(int32(parseAge(version, body))) })
+		c.responses.expect(b, func(body []byte, _ bool) { c.readVersions(version, body) })
 	}
 	if o == nil || len(b) == 0 || c.unframed.Load() {
 		return c.Conn.Write(b)

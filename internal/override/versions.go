@@ -18,16 +18,22 @@ const (
 	sinceKafka35                   // Fetch version 15 or later
 )
 
-// parseAge reads the response to an ApiVersions request of the given version. The versions of kgo's own
-// requests do not show the broker's age, because kgo.MaxVersions can lower them.
-func parseAge(version int16, body []byte) (age brokerAge) {
-	resp := kmsg.ApiVersionsResponse{Version: version}
+// readVersions reads the response to an ApiVersions request of the given version.
+func (c *conn) readVersions(version int16, body []byte) {
+	resp := &kmsg.ApiVersionsResponse{Version: version}
 	if len(body) >= 2 && int16(binary.BigEndian.Uint16(body)) == kerr.UnsupportedVersion.Code {
 		resp.Version = 0
 	}
 	if resp.ReadFrom(body) != nil {
-		return unknownAge
+		resp = new(kmsg.ApiVersionsResponse)
 	}
+	c.age.Store(int32(ageOf(resp)))
+	c.versions.Store(resp)
+}
+
+// ageOf returns a broker's age. The versions of kgo's own requests do not show it, because kgo.MaxVersions can
+// lower them.
+func ageOf(resp *kmsg.ApiVersionsResponse) (age brokerAge) {
 	for _, k := range resp.ApiKeys {
 		switch key := kmsg.Key(k.ApiKey); {
 		case key == kmsg.Fetch && k.MaxVersion >= 15:

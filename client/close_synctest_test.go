@@ -3,6 +3,7 @@
 package client_test
 
 import (
+	"context"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -17,8 +18,11 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 	"github.com/kcfg-go/kcfg/internal/testcluster"
+	"github.com/kcfg-go/kcfg/internal/wire"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 func TestClosePushesOnceIfNoPushWasAnswered(t *testing.T) {
@@ -95,4 +99,30 @@ func TestCloseOpensNoConnectionOnApacheKafkaBeforeTheFirstSync(t *testing.T) {
 		cl.Close()
 		assert.Equal(t, before, c.Conns.Load())
 	})
+}
+
+func TestOnlyALeaveThatIsNotPartOfCloseCallsChanged(t *testing.T) {
+	for _, closes := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newReferenceCluster(t)
+			c.SetClientConfigs(dynconfig.User("ANONYMOUS"), wire.Op{Key: sessionKey, Value: "60000"}, wire.Op{Key: dynconfig.HeartbeatInterval, Value: "1000"})
+			var changes atomic.Int32
+			cl := c.newClient(memberOpts("g"), client.WithHooks(client.Hooks{
+				Changed: func(context.Context, pushconfig.Override) { changes.Add(1) },
+			}))
+			time.Sleep(minute)
+			require.Equal(t, "applied 1000", stateOf(cl, dynconfig.HeartbeatInterval))
+			changes.Store(0)
+			c.Script(fakebroker.Fault{Keys: []int16{kmsg.LeaveGroup.Int16()}, Delay: 5 * time.Second})
+			if closes {
+				cl.Close()
+				assert.Zero(t, changes.Load())
+				return
+			}
+			cl.LeaveGroup()
+			time.Sleep(11 * time.Second)
+			assert.EqualValues(t, 2, changes.Load())
+			assert.Equal(t, "not applicable 45000", stateOf(cl, sessionKey))
+		})
+	}
 }

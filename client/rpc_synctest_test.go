@@ -148,7 +148,7 @@ func TestFirstJoinWaitIsBoundedAndDoesNotDelayClose(t *testing.T) {
 		hold := make(chan struct{})
 		c.Script(fakebroker.Fault{Hold: hold, Count: -1})
 		group := []kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")}
-		one, two := c.newClient(group), c.newClient(group)
+		one, two := c.newClient(group, client.DisableConfigsPush()), c.newClient(group) // otherwise, Close would try to push
 		go testcluster.Poll(one.Client)
 		go testcluster.Poll(two.Client)
 		time.Sleep(time.Second)

@@ -3,6 +3,7 @@ package client_test
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -46,14 +47,27 @@ func ExampleNew() {
 	must(err)
 	defer cl.Close()
 
-	// The client polls in the background. Refresh only makes this example deterministic.
-	must(cl.Refresh(ctx))
+	// Without this wait, the first records would use the configured acks.
+	startCtx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	must(cl.WaitForOverrides(startCtx))
 	must(cl.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr())
-	must(cl.Refresh(ctx))
 
 	acks, _ := cl.Status().Override("acks")
-	fmt.Printf("%s: configured %s, effective %s\n", acks.State, acks.Own, acks.InForce)
-	// Output: applied: configured all, effective 1
+	fmt.Printf("configured with %s, overridden with %s\n", acks.Own, acks.Value)
+	// Output: configured with all, overridden with 1
+}
+
+// From finds the handle of a kgo client that other code has created.
+func ExampleFrom() {
+	plugin, err := client.NewPlugin(nil)
+	must(err)
+	consumer, err := kgo.NewClient(kgo.WithHooks(plugin), kgo.ConsumerGroup("billing"))
+	must(err)
+	defer consumer.Close()
+
+	fmt.Println(client.From(consumer).Status().Effective)
+	// Output: map[fetch.max.wait.ms:5000 fetch.min.bytes:1 heartbeat.interval.ms:3000 session.timeout.ms:45000]
 }
 
 // Use a Plugin when other code creates the kgo client.
@@ -73,8 +87,9 @@ func ExampleNewPlugin() {
 	must(err)
 	defer session.Close()
 
-	must(plugin.Refresh(context.Background()))
-	for _, o := range plugin.Status().Overrides {
+	cl := client.From(session.Client())
+	must(cl.Refresh(context.Background()))
+	for _, o := range cl.Status().Overrides {
 		fmt.Printf("received %s=%s\n", o.Key, o.Value)
 	}
 	// Output: received fetch.min.bytes=1024

@@ -2,12 +2,40 @@ package dynconfig_test
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
+	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
+
+// This client accepts the default keys, and also lets operators change its compression.
+func ExampleKeys() {
+	cl, err := client.New(nil, client.AcceptOverrides(append(dynconfig.Keys(), dynconfig.CompressionType)...))
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	defer cl.Close()
+
+	effective := cl.Status().Effective
+	fmt.Println(effective[dynconfig.Acks], effective[dynconfig.CompressionType])
+	// Output: all snappy
+}
+
+func ExampleAllKeys() {
+	for _, key := range dynconfig.AllKeys() {
+		if !slices.Contains(dynconfig.Keys(), key) {
+			fmt.Println("opt-in:", key)
+		}
+	}
+	// Output:
+	// opt-in: compression.type
+	// opt-in: fetch.max.bytes
+	// opt-in: max.partition.fetch.bytes
+}
 
 // An override for a client ID takes precedence over an override for the whole user. When this trial
 // ends, the client falls back to the user's override.

@@ -1,11 +1,13 @@
-// Package errors defines kcfg's errors. Import it as cfgerrors to avoid a clash with the standard
-// library:
+// Package errors defines kcfg's errors. Applications need only [NotSetUpError], [AuthorizationError], [ErrClosed]
+// and [Retriable], to tell why a client cannot sync. Most other errors come from package admin, and the other
+// functions are for kcfg itself.
+//
+// Import the package as cfgerrors to avoid a clash with the standard library:
 //
 //	import cfgerrors "github.com/kcfg-go/kcfg/errors"
 //
-// Match errors with errors.Is and errors.AsType, because messages can change. Use [Retriable] to
-// detect transient errors. An error with a Kafka error code unwraps to the corresponding
-// *kerr.Error.
+// Match errors with errors.Is and errors.AsType, because messages can change. An error with a Kafka error code
+// unwraps to the corresponding *kerr.Error.
 //
 // Messages start with a single "kcfg: " prefix. They quote at most 256 bytes of a broker's message,
 // with the request's configuration values redacted.

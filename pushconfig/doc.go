@@ -1,11 +1,14 @@
 // Package pushconfig translates the configuration of a [kgo.Client] to Kafka's key names and value
 // formats (KIP-1324). It also defines the [Report] that a client sends to its cluster.
 //
-// Package client reports automatically. Use this package to test what a client would report:
+// Package client reports automatically. Applications need only what its status and hooks return: [Override] with
+// its [State], and [Report]. A test can call [Collect] to see what a client would report:
 //
 //	for _, e := range pushconfig.Collect(cl, 0) {
 //		fmt.Println(e.Key, e.Value, e.IsDefault)
 //	}
+//
+// The other names are for package client and for operators' tools.
 //
 // # Values
 //

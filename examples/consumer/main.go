@@ -50,7 +50,8 @@ func main() {
 			kgo.ConsumeTopics(*topic),
 			kgo.AllowAutoTopicCreation(),
 			kgo.SessionTimeout(*sessionTimeout),
-			// Poll for overrides every 2 seconds. The default is 5 minutes.
+			// Over the RPCs, poll for overrides every 2 seconds instead of every 5 minutes. On Apache Kafka, the
+			// interval comes from "kcfg setup", and metadata.max.age.ms has no effect on it.
 			kgo.MetadataMinAge(time.Second),
 			kgo.MetadataMaxAge(2 * time.Second),
 		},

@@ -39,7 +39,8 @@ func main() {
 			kgo.AllowAutoTopicCreation(),
 			kgo.RequiredAcks(kgo.LeaderAck()),
 			kgo.DisableIdempotentWrite(), // kgo requires this for acks=1
-			// Poll for overrides every 2 seconds. The default is 5 minutes.
+			// Over the RPCs, poll for overrides every 2 seconds instead of every 5 minutes. On Apache Kafka, the
+			// interval comes from "kcfg setup", and metadata.max.age.ms has no effect on it.
 			kgo.MetadataMinAge(time.Second),
 			kgo.MetadataMaxAge(2 * time.Second),
 		},
@@ -63,9 +64,11 @@ func main() {
 	if err := cl.Ping(startCtx); err != nil {
 		log.Fatalf(`no broker at %s: %v; start one with "go run ./cmd/kcfg broker"`, *brokers, err)
 	}
-	// Poll now, so that the first record already uses a stored override. After an error, which the
-	// Failed hook logs, the producer starts with acks=1 and kcfg retries in the background.
-	_ = cl.Refresh(startCtx)
+	// Wait, so that the first record already uses a stored override. After an error, the producer starts
+	// with acks=1 and kcfg retries in the background.
+	if err := cl.WaitForOverrides(startCtx); err != nil {
+		log.Print(err)
+	}
 
 	fmt.Printf("producing one record per second to %q\n", *topic)
 	for n := 0; ctx.Err() == nil; n++ {

@@ -15,6 +15,7 @@ import (
 // This file is the application. It uses only public packages, so you can copy it.
 
 // pollInterval is metadata.max.age.ms. It is short so that you can watch; the default is 5 minutes.
+// It applies only to the RPCs. On Apache Kafka, the interval comes from "kcfg setup" instead.
 const pollInterval = 2 * time.Second
 
 func newProducer(brokers []string) (*client.Client, error) {

@@ -36,7 +36,8 @@ func main() {
 	defer stop()
 
 	withCommonOpts := func(opts ...kgo.Opt) []kgo.Opt {
-		// Poll for overrides every 2 seconds. The default is 5 minutes.
+		// Over the RPCs, poll for overrides every 2 seconds instead of every 5 minutes. On Apache Kafka, the
+		// interval comes from "kcfg setup", and metadata.max.age.ms has no effect on it.
 		return append(opts, kgo.SeedBrokers(*brokers), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(time.Second), kgo.MetadataMaxAge(2*time.Second))
 	}
 	producer, err := client.New(

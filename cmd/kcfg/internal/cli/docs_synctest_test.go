@@ -39,20 +39,20 @@ func TestHelpExamplesWork(t *testing.T) {
 	})
 }
 
-// readmeCommandPattern matches a "$ kcfg" line and its output, up to the next command or the closing fence
+// sampleCommandPattern matches a "$ kcfg" line and its output, up to the next command or the closing fence
 // (\x60 is a backtick).
-var readmeCommandPattern = regexp.MustCompile(`(?m)^\$ kcfg (.*)\n(?:[^$\x60\n].*\n|\n)*`)
+var sampleCommandPattern = regexp.MustCompile(`(?m)^\$ kcfg (.*)\n(?:[^$\x60\n].*\n|\n)*`)
 
-// The README shows what the command prints on "kcfg broker --demo". Run the test with -update to
+// The page about changes shows what the command prints on "kcfg broker --demo". Run the test with -update to
 // regenerate that output.
-func TestReadmeMatchesTheCommandOutput(t *testing.T) {
-	const file = "../../../../README.md"
-	readme, err := os.ReadFile(file)
+func TestTheSamplePlanMatchesTheCommandOutput(t *testing.T) {
+	const file = "../../../../docs/changes.md"
+	page, err := os.ReadFile(file)
 	require.NoError(t, err)
 	withDemo(t, func(fx *fixture) {
 		time.Sleep(15 * time.Second)
 		shown := 0
-		got := readmeCommandPattern.ReplaceAllStringFunc(string(readme), func(block string) string {
+		got := sampleCommandPattern.ReplaceAllStringFunc(string(page), func(block string) string {
 			shown++
 			line, _, _ := strings.Cut(block, "\n")
 			out := line + "\n" + timestampPattern.ReplaceAllString(fx.mustRun(splitArgs(strings.TrimPrefix(line, "$ kcfg "))...), "2026-12-01T09:00:00Z")
@@ -66,6 +66,6 @@ func TestReadmeMatchesTheCommandOutput(t *testing.T) {
 			require.NoError(t, os.WriteFile(file, []byte(got), 0o644))
 			return
 		}
-		assert.Equal(t, strings.Split(string(readme), "\n"), strings.Split(got, "\n"))
+		assert.Equal(t, strings.Split(string(page), "\n"), strings.Split(got, "\n"))
 	})
 }

@@ -99,8 +99,8 @@ func readmeSteps(t *testing.T) (steps []string) {
 	t.Helper()
 	readme, err := os.ReadFile("../../../../README.md")
 	require.NoError(t, err)
-	_, section, _ := strings.Cut(string(readme), "\n## Change your own running clients\n")
-	section, _, _ = strings.Cut(section, "\nTo try the RPCs")
+	_, section, _ := strings.Cut(string(readme), "\n## Your first override\n")
+	section, _, _ = strings.Cut(section, "\n## ")
 	for _, m := range regexp.MustCompile("(?m)(?:^   |^\\d\\. .*`)kcfg ([^`\n]*)").FindAllStringSubmatch(section, -1) {
 		steps = append(steps, m[1])
 	}

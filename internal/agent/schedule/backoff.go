@@ -29,7 +29,7 @@ func BackoffOf(cl *kgo.Client, source *pushconfig.Source, onPanic panics.Handler
 		return time.Duration(millis) * time.Millisecond, err == nil
 	}
 	timeout := cmp.Or(kgox.Option[time.Duration](cl, kgo.RetryTimeout), time.Minute)
-	if initial, isDefault := readMillis("retry.backoff.ms"); isDefault { // pushconfig reads the keys only from kgo's own function
+	if initial, ok := readMillis("retry.backoff.ms"); ok { // the keys have values only with kgo's own function
 		longest, _ := readMillis("retry.backoff.max.ms")
 		return Backoff{Initial: initial, Longest: longest, Timeout: timeout}
 	}

@@ -120,9 +120,9 @@ func TestOnlyALeaveThatIsNotPartOfCloseCallsChanged(t *testing.T) {
 				return
 			}
 			cl.LeaveGroup()
-			time.Sleep(11 * time.Second)
+			assert.Equal(t, "not applicable 45000", stateOf(cl, sessionKey), "only the hooks wait")
+			time.Sleep(9 * time.Second)
 			assert.EqualValues(t, 2, changes.Load())
-			assert.Equal(t, "not applicable 45000", stateOf(cl, sessionKey))
 		})
 	}
 }

@@ -39,15 +39,16 @@ func TestClosePushesOnceIfNoPushWasAnswered(t *testing.T) {
 		lifetime time.Duration
 		want     int // the number of pushes that Close sends
 	}{
-		"a short life":       {want: 1},
-		"an unanswered push": {prepare: failPush(fakebroker.Fault{Delay: -1}), lifetime: time.Second, want: 1},
-		"a hanging broker":   {prepare: failPush(fakebroker.Fault{Delay: -1}), want: 1},
-		"a transient error":  {prepare: failPush(fakebroker.Fault{Code: kerr.RequestTimedOut.Code}), want: 1},
-		"an accepted push":   {lifetime: time.Second},
-		"a rejected push":    {prepare: failPush(fakebroker.Fault{Code: kerr.InvalidConfig.Code}), lifetime: time.Second},
-		"reports are off":    {opts: []client.Option{client.DisableConfigsPush()}},
-		"only the topics":    {opts: []client.Option{client.Transport(client.TransportTopics)}},
-		"it only reports":    {opts: []client.Option{client.AcceptOverrides()}},
+		"a short life":                  {want: 1},
+		"an unanswered push":            {prepare: failPush(fakebroker.Fault{Delay: -1}), lifetime: time.Second, want: 1},
+		"a hanging broker":              {prepare: failPush(fakebroker.Fault{Delay: -1}), want: 1},
+		"a transient error":             {prepare: failPush(fakebroker.Fault{Code: kerr.RequestTimedOut.Code}), want: 1},
+		"an accepted push":              {lifetime: time.Second},
+		"a rejected push":               {prepare: failPush(fakebroker.Fault{Code: kerr.InvalidConfig.Code}), lifetime: time.Second},
+		"reports are off":               {opts: []client.Option{client.DisableConfigsPush()}},
+		"only the topics":               {opts: []client.Option{client.Transport(client.TransportTopics)}},
+		"it only reports":               {opts: []client.Option{client.AcceptOverrides()}},
+		"it only reports, after a sync": {prepare: failPush(fakebroker.Fault{Delay: -1}), opts: []client.Option{client.AcceptOverrides()}, lifetime: time.Second, want: 1},
 		"the topics are set up": {prepare: func(c *referenceCluster) {
 			_, err := adminOf(c.t, newKgoClient(c.t, c.opts())).Setup(c.t.Context(), admin.Setup{})
 			require.NoError(c.t, err)

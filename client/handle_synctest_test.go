@@ -66,7 +66,7 @@ func TestFromAnswersForEachClientOfASharedHook(t *testing.T) {
 			second.Close()
 			require.ErrorIs(t, handle.Refresh(t.Context()), cfgerrors.ErrClosed, name)
 			synctest.Wait()
-			require.Error(t, client.From(second).Refresh(t.Context()), name)
+			require.ErrorIs(t, client.From(second).Refresh(t.Context()), cfgerrors.ErrClosed, name)
 		}
 		created := c.Client(nil)
 		assert.Equal(t, created.Status().Instance, client.From(created.Client).Status().Instance)
@@ -220,12 +220,14 @@ func TestWaitForOverridesWaitsAgainOnAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		one := testcluster.New(t).Setup(admin.Setup{})
 		two := testcluster.New(t, kfake.NumBrokers(1), kfake.Ports(9192), kfake.ClusterID("two"))
-		cl := one.Client([]kgo.Opt{dialerForBoth(one, two), kgo.MetadataMaxAge(minute)})
+		two.Net.Latency = 10 * time.Millisecond // the new connection wakes the agent before kgo knows the cluster
+		cl := one.Client([]kgo.Opt{dialerForBoth(one, two), kgo.DisableClientMetrics()})
 		require.NoError(t, waitFor(t, cl, minute))
 
 		one.Close()
 		require.NoError(t, cl.UpdateSeedBrokers(two.ListenAddrs()...))
-		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+		cl.ForceMetadataRefresh()
+		time.Sleep(time.Second)
 		require.ErrorAs(t, waitFor(t, cl, 2*minute), new(*cfgerrors.NotSetUpError))
 		two.Setup(admin.Setup{}).Override(dynconfig.Acks, "all")
 		require.NoError(t, waitFor(t, cl, 6*minute))

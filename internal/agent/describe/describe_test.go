@@ -123,3 +123,20 @@ func TestRequestsRevealHowAClientIsUsed(t *testing.T) {
 		assert.False(t, d.IsOutdated(UsageOf(&after)), name)
 	}
 }
+
+func TestConfiguredFollowsTheClientsRequests(t *testing.T) {
+	kip848 := []kgo.Opt{kgo.ConsumerGroup("g"), kgo.ServerSideBalancer()}
+	for key, tt := range map[string]struct {
+		opts    []kgo.Opt
+		request kmsg.Key
+	}{
+		"acks":               {kip848, kmsg.Produce},
+		"session.timeout.ms": {kip848, kmsg.JoinGroup},
+		"fetch.min.bytes":    {nil, kmsg.Fetch}, // after AddConsumeTopics
+	} {
+		d, _ := newDescriber(t, Options{}, []string{key}, tt.opts...)
+		assert.Empty(t, d.Configured(), key)
+		d.ObserveRequest(tt.request)
+		assert.Contains(t, d.Configured(), key)
+	}
+}

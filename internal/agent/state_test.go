@@ -19,7 +19,6 @@ type starter struct{ agent *Agent }
 
 func (s *starter) OnNewClient(cl *kgo.Client) {
 	s.agent = New(cl, &Options{AcceptedKeys: dynconfig.Keys()}, s, nil, func() {})
-	close(s.agent.loopDone)
 }
 
 // newAgent returns the Agent of a client that never connects.

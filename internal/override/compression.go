@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -15,6 +16,26 @@ const noZstdReason = "zstd needs Produce version 7 (Kafka 2.1); upgrade the brok
 type codec struct {
 	id         kgo.CompressionCodecType
 	compressor kgo.Compressor // nil if id is the configured codec, so that its level is kept
+	causes     []int16        // the errors that a switch to this codec can cause for a single batch
+}
+
+// batchesIn returns the partitions whose batch in a Produce request uses the codec. kgo sends a batch
+// uncompressed if the codec does not shrink it.
+func (c *codec) batchesIn(r request) map[partition]bool {
+	const codecOffset, codecMask = 22, 7 // in a record batch, the low bits of the attributes
+	req := kmsg.ProduceRequest{Version: r.version}
+	if req.ReadFrom(r.body) != nil { // it copies the names, but not the records
+		return nil
+	}
+	batches := make(map[partition]bool)
+	for _, t := range req.Topics {
+		for _, p := range t.Partitions {
+			if len(p.Records) > codecOffset && kgo.CompressionCodecType(p.Records[codecOffset]&codecMask) == c.id {
+				batches[partition{Topic{t.Topic, t.TopicID}, p.Partition}] = true
+			}
+		}
+	}
+	return batches
 }
 
 // SetCodec applies or removes the override of compression.type. values is the map that Set receives, and
@@ -25,9 +46,12 @@ func (o *Overrides) SetCodec(values map[string]int32, configured string) {
 		o.codec.Store(nil)
 		return
 	}
-	next := &codec{id: kgo.CompressionCodecType(v)}
+	next := &codec{id: kgo.CompressionCodecType(v), causes: codecErrors}
 	if current := o.codec.Load(); current != nil && current.id == next.id {
 		return // keep the current compressor and its pooled encoders
+	}
+	if configured != "none" { // otherwise no batch grows, because kgo compresses only if the batch shrinks
+		next.causes = slices.Concat(codecErrors, sizeErrors)
 	}
 	if dynconfig.Text(dynconfig.CompressionType, v) != configured {
 		codecs := map[kgo.CompressionCodecType]kgo.CompressionCodec{

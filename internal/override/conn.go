@@ -15,6 +15,7 @@ import (
 // reading only while it waits for a response.
 type conn struct {
 	net.Conn
+	broker    string                    // the address that kgo dialed
 	overrides atomic.Pointer[Overrides] // nil until Bind
 
 	versions atomic.Pointer[kmsg.ApiVersionsResponse] // kgo reads it before Bind, which takes it
@@ -36,12 +37,14 @@ func WrapDialer(dial kgox.DialFunc) kgox.DialFunc {
 		if err != nil {
 			return nil, err
 		}
-		return wrapConn(inner), nil
+		c := wrapConn(inner)
+		c.broker = host
+		return c, nil
 	}
 }
 
 // wrapConn wraps inner in a conn, which passes all data through unchanged until Bind is called.
-func wrapConn(inner net.Conn) net.Conn {
+func wrapConn(inner net.Conn) *conn {
 	return &conn{Conn: Inner(inner)} // inner is already wrapped if the dialer came from another client
 }
 
@@ -108,7 +111,7 @@ func (c *conn) Write(b []byte) (int, error) {
 	case kmsg.Produce:
 		var raisedAcks bool
 		synthetic, raisedAcks = o.patchAcks(b)
-		c.responses.expect(b, o.watchProduce(b, raisedAcks))
+		c.responses.expect(b, o.watchProduce(c.broker, b, raisedAcks))
 		if o.cfg.AllowNoAck && c.noAck.Load() == nil {
 			c.noAck.Store(newNoAckConn(c.Conn, o.cfg.OnConnLost, o.cfg.OnPanic))
 		}

@@ -83,7 +83,7 @@ func readAll(r io.Reader, chunkSize int) (got []byte, err error) {
 
 func TestHooksCanReachTheInnerConnection(t *testing.T) {
 	inner := new(fakeConn)
-	assert.Same(t, inner, wrapConn(inner).(interface{ NetConn() net.Conn }).NetConn())
+	assert.Same(t, inner, wrapConn(inner).NetConn())
 }
 
 // Closing the connection makes kgo's next Write fail, so that kgo reconnects.

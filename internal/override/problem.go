@@ -1,8 +1,11 @@
 package override
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/binary"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -13,19 +16,24 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// causedBy maps the Produce errors that an override can cause to the override's key.
-var causedBy = map[int16]string{
-	kerr.NotEnoughReplicas.Code:            dynconfig.Acks,
-	kerr.NotEnoughReplicasAfterAppend.Code: dynconfig.Acks,
-	kerr.RequestTimedOut.Code:              dynconfig.Acks,
-	kerr.MessageTooLarge.Code:              dynconfig.CompressionType,
-	kerr.RecordListTooLarge.Code:           dynconfig.CompressionType,
-	kerr.UnsupportedCompressionType.Code:   dynconfig.CompressionType,
-}
+// The Produce errors that an override can cause.
+var (
+	acksErrors  = []int16{kerr.NotEnoughReplicas.Code, kerr.NotEnoughReplicasAfterAppend.Code, kerr.RequestTimedOut.Code}
+	codecErrors = []int16{kerr.UnsupportedCompressionType.Code}
+	sizeErrors  = []int16{kerr.MessageTooLarge.Code, kerr.RecordListTooLarge.Code}
+	// A broker returns these errors if it cannot read a codec, but also for a bad record.
+	unreadableBatchErrors = []int16{
+		kerr.UnknownServerError.Code, kerr.UnsupportedForMessageFormat.Code, kerr.CorruptMessage.Code, kerr.InvalidRecord.Code,
+	}
+)
 
 const (
 	rejectionLifetime = time.Minute
 	maxRejections     = 1000 // per key
+
+	// repeatsToCount is how many errors make a problem if no retry can confirm the first error: kgo does not
+	// retry an unreadable batch, and the retry after a timeout waits behind every request in flight.
+	repeatsToCount = 3
 
 	// firstRequestsPeriod is how long requests count as the first requests with a value. It is shorter than
 	// the 2 seconds after which a client reports the value, so healthy brokers have answered them by then.
@@ -36,18 +44,22 @@ const (
 type Outcome struct {
 	// Problem is the name of a recent error that the override can cause, or empty.
 	Problem string
-	// Uncertain is set while brokers have yet to answer the first requests, or the retry of a rejected request.
+	// Uncertain is set while brokers have yet to answer the first requests, or an error does not count yet.
 	Uncertain bool
 	// Expires is when the Outcome may change without a call of OnChange, or zero.
 	Expires time.Time
 }
 
+// Topic identifies a topic in Produce requests and responses, which have either names or IDs.
+type Topic struct {
+	Name string
+	ID   [16]byte
+}
+
 // Outcome returns the outcome of the override of key. It is zero unless the override has raised acks to all
 // or changed the codec of a request.
 func (o *Overrides) Outcome(key string) (outcome Outcome) {
-	o.mu.Lock()
-	w := o.watches[key]
-	o.mu.Unlock()
+	w := o.watchOf(key)
 	if w == nil {
 		return outcome
 	}
@@ -57,10 +69,7 @@ func (o *Overrides) Outcome(key string) (outcome Outcome) {
 	if end := w.since.Add(firstRequestsPeriod); time.Now().Before(end) {
 		outcome.Expires = end
 	}
-	for _, r := range w.rejections {
-		if r.expired() {
-			continue
-		}
+	for _, r := range w.recentRejections {
 		if expires := r.at.Add(rejectionLifetime); outcome.Expires.IsZero() || expires.Before(outcome.Expires) {
 			outcome.Expires = expires
 		}
@@ -74,32 +83,56 @@ func (o *Overrides) Outcome(key string) (outcome Outcome) {
 	return outcome
 }
 
+// RejectedTopics returns the topics for which brokers return problem, which is the Problem of the Outcome of
+// key. The order is the same every time.
+func (o *Overrides) RejectedTopics(key, problem string) (topics []Topic) {
+	w := o.watchOf(key)
+	if w == nil {
+		return nil
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for topic, r := range w.recentRejections {
+		if r.counts && r.err.Message == problem {
+			topics = append(topics, topic)
+		}
+	}
+	slices.SortFunc(topics, func(a, b Topic) int { return cmp.Or(cmp.Compare(a.Name, b.Name), bytes.Compare(a.ID[:], b.ID[:])) })
+	return slices.Compact(topics)
+}
+
+func (o *Overrides) watchOf(key string) *watch {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.watches[key]
+}
+
 // watch collects the responses to the requests that carry one value of an override.
 type watch struct {
-	key   string
-	value int32
-	since time.Time // when the first request was sent
+	value  int32
+	causes []int16   // the errors that count for a single partition
+	since  time.Time // when the first request was sent
 
 	mu              sync.Mutex
 	sent            int64 // the number of requests
+	timeouts        int64 // the number of responses with REQUEST_TIMED_OUT
 	answered        bool  // any request got a response
 	firstUnanswered int   // how many of the first requests are in flight
 	rejections      map[partition]rejection
+	prunedAt        time.Time         // see makeRoom
+	streaks         map[string]streak // by broker address
 }
 
-// partition identifies a partition in a Produce response, which has either topic names or topic IDs.
 type partition struct {
-	topic   string
-	topicID [16]byte
-	number  int32
+	Topic
+	number int32
 }
 
-// rejection is the latest error of a partition.
+// rejection is the latest error of a partition or a broker.
 type rejection struct {
-	err *kerr.Error
-	at  time.Time
-	// counts is set once a retry was rejected too, or at once for an error that kgo does not retry.
-	counts bool
+	err    *kerr.Error
+	at     time.Time
+	counts bool // the error is a Problem, and does not just make the Outcome uncertain
 	// sentBefore is the number of requests that were sent before the partition's first error arrived. kgo can
 	// have several requests in flight, and only a later request is a retry.
 	sentBefore int64
@@ -107,24 +140,46 @@ type rejection struct {
 
 func (r rejection) expired() bool { return time.Since(r.at) >= rejectionLifetime }
 
+// streak describes the compressed batches that a broker could not read since it last accepted one.
+type streak struct {
+	rejection
+	topic   Topic // of the latest batch
+	batches int
+}
+
+// recentRejections yields the rejections that have not expired. The caller holds the watch's lock.
+func (w *watch) recentRejections(yield func(Topic, rejection) bool) {
+	for p, r := range w.rejections {
+		if !r.expired() && !yield(p.Topic, r) {
+			return
+		}
+	}
+	for _, s := range w.streaks {
+		if !s.expired() && !yield(s.topic, s.rejection) {
+			return
+		}
+	}
+}
+
 // watchedRequest is a request's place in one watch.
 type watchedRequest struct {
 	*watch
-	index   int64 // the number of earlier requests
-	isFirst bool  // see firstRequestsPeriod
+	index          int64 // the number of earlier requests
+	isFirst        bool  // see firstRequestsPeriod
+	sentAt         time.Time
+	timeoutsBefore int64 // the watch's timeouts at sentAt
+
+	broker     string
+	timeout    time.Duration      // how long the broker waits for replicas
+	compressed map[partition]bool // the batches that use the overridden codec; nil in the watch of acks
 }
 
 // watchProduce starts to watch the Produce request b, which patchAcks has edited. It returns nil if the
 // overrides cannot make the request fail, or if the response cannot tell.
-func (o *Overrides) watchProduce(b []byte, raisedAcks bool) responseHandler {
-	keys := make([]string, 0, 2)
-	if raisedAcks {
-		keys = append(keys, dynconfig.Acks)
-	}
-	if c := o.codec.Load(); c != nil && c.compressor != nil {
-		keys = append(keys, dynconfig.CompressionType)
-	}
-	if len(keys) == 0 {
+func (o *Overrides) watchProduce(broker string, b []byte, raisedAcks bool) responseHandler {
+	c := o.codec.Load()
+	changedCodec := c != nil && c.compressor != nil
+	if !raisedAcks && !changedCodec {
 		return nil
 	}
 	r, ok := parseRequest(b)
@@ -132,17 +187,19 @@ func (o *Overrides) watchProduce(b []byte, raisedAcks bool) responseHandler {
 		return nil
 	}
 	var requests []watchedRequest
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, key := range keys {
-		value, overridden := o.value(key)
-		if !overridden || key == dynconfig.Acks && value != acksAll { // the override has just changed
-			continue
+	if raisedAcks {
+		if request, ok := o.addRequest(dynconfig.Acks, acksAll, acksErrors); ok {
+			// The timeout follows acks, and patchAcks has decoded the whole request.
+			request.timeout = time.Duration(binary.BigEndian.Uint32(r.values[2:])) * time.Millisecond
+			requests = append(requests, request)
 		}
-		if o.watches[key] == nil {
-			o.watches[key] = &watch{key: key, value: value, since: time.Now(), rejections: make(map[partition]rejection)}
+	}
+	if changedCodec {
+		if request, ok := o.addRequest(dynconfig.CompressionType, int32(c.id), c.causes); ok {
+			request.broker = broker
+			request.compressed = c.batchesIn(r)
+			requests = append(requests, request)
 		}
-		requests = append(requests, o.watches[key].addRequest())
 	}
 	version := r.version // the handler must not retain the request's records
 	return func(body []byte, answered bool) {
@@ -168,19 +225,33 @@ func decodeProduceResponse(version int16, body []byte) []kmsg.ProduceResponseTop
 	return resp.Topics
 }
 
-func (w *watch) addRequest() watchedRequest {
+// addRequest adds a request that carries value to the watch of key. It returns false if the override has just
+// changed.
+func (o *Overrides) addRequest(key string, value int32, causes []int16) (watchedRequest, bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if current, overridden := o.value(key); !overridden || current != value {
+		return watchedRequest{}, false
+	}
+	now := time.Now()
+	w := o.watches[key]
+	if w == nil {
+		w = &watch{value: value, causes: causes, since: now, rejections: make(map[partition]rejection), streaks: make(map[string]streak)}
+		o.watches[key] = w
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	r := watchedRequest{watch: w, index: w.sent, isFirst: !w.answered || time.Since(w.since) < firstRequestsPeriod}
+	r := watchedRequest{watch: w, index: w.sent, sentAt: now, timeoutsBefore: w.timeouts}
+	r.isFirst = !w.answered || now.Sub(w.since) < firstRequestsPeriod
 	w.sent++
 	if r.isFirst {
 		w.firstUnanswered++
 	}
-	return r
+	return r, true
 }
 
 // record adds a response to the watch, and reports whether the Outcome may have changed.
-func (r watchedRequest) record(topics []kmsg.ProduceResponseTopic, answered bool) (changed bool) {
+func (r *watchedRequest) record(topics []kmsg.ProduceResponseTopic, answered bool) (changed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.isFirst {
@@ -193,23 +264,56 @@ func (r watchedRequest) record(topics []kmsg.ProduceResponseTopic, answered bool
 	}
 	changed = changed || !r.answered
 	r.answered = true
+	before := r.streaks[r.broker]
+	var timedOut, readCodec bool
 	for _, t := range topics {
-		for _, p := range t.Partitions {
-			changed = r.recordPartition(partition{t.Topic, t.TopicID, p.Partition}, p.ErrorCode) || changed
+		for _, result := range t.Partitions {
+			p, code := partition{Topic{t.Topic, t.TopicID}, result.Partition}, result.ErrorCode
+			changed = r.recordPartition(p, code) || changed
+			timedOut = timedOut || code == kerr.RequestTimedOut.Code
+			readCodec = readCodec || code == 0 && r.compressed[p]
+			if slices.Contains(unreadableBatchErrors, code) && r.compressed[p] {
+				r.extendStreak(p.Topic, code)
+			}
 		}
 	}
-	return changed
+	if timedOut {
+		r.timeouts++
+	}
+	if readCodec { // last, because the batches of one request have no order
+		delete(r.streaks, r.broker)
+	}
+	after := r.streaks[r.broker]
+	return changed || after.rejection != before.rejection && after.differsFrom(before.rejection)
+}
+
+// differsFrom reports whether replacing previous with r may change the Outcome.
+func (r rejection) differsFrom(previous rejection) bool {
+	return r.err != previous.err || r.counts != previous.counts || previous.expired()
+}
+
+// extendStreak records a compressed batch that the broker may have been unable to read. A streak that does not
+// count yet outlasts its expiry, because a quiet producer takes minutes to send enough batches.
+func (r *watchedRequest) extendStreak(topic Topic, code int16) {
+	s := r.streaks[r.broker]
+	if s.counts && s.expired() {
+		s.batches = 0
+	}
+	s.batches++
+	s.topic = topic
+	s.rejection = rejection{err: kerr.TypedErrorForCode(code), at: time.Now(), counts: s.batches >= repeatsToCount}
+	r.streaks[r.broker] = s
 }
 
 // recordPartition is record for one partition. The caller holds the watch's lock.
-func (r watchedRequest) recordPartition(p partition, code int16) (changed bool) {
+func (r *watchedRequest) recordPartition(p partition, code int16) (changed bool) {
 	previous, wasRejected := r.rejections[p]
 	// A success cures an error that kgo retries. After any other error, the records have failed.
 	if code == 0 && wasRejected && previous.err.Retriable {
 		delete(r.rejections, p)
 		return true
 	}
-	if causedBy[code] != r.key {
+	if !slices.Contains(r.causes, code) {
 		return false
 	}
 	next := rejection{err: kerr.TypedErrorForCode(code), at: time.Now(), sentBefore: previous.sentBefore}
@@ -219,15 +323,24 @@ func (r watchedRequest) recordPartition(p partition, code int16) (changed bool) 
 			return false
 		}
 	}
-	next.counts = !next.err.Retriable || previous.counts || r.index >= next.sentBefore
+	isRetry := r.index >= next.sentBefore
+	next.counts = !next.err.Retriable || previous.counts || isRetry || r.waitedBehindTimeouts()
 	r.rejections[p] = next
-	return next.err != previous.err || next.counts != previous.counts || previous.expired()
+	return next.differsFrom(previous)
+}
+
+// waitedBehindTimeouts reports whether other requests kept timing out while this request was in flight. A broker
+// handles one request of a connection at a time, so each of them has taken the whole timeout.
+func (r *watchedRequest) waitedBehindTimeouts() bool {
+	return r.timeouts-r.timeoutsBefore >= repeatsToCount-1 && time.Since(r.sentAt) > repeatsToCount*r.timeout
 }
 
 // makeRoom reports whether the watch can hold another rejection. Expired rejections stay until the room is
-// needed, because the retry of a request with a long timeout can fail minutes later.
+// needed, because the retry of a request with a long timeout can fail minutes later. It looks for them at most
+// once per second, because it runs inside kgo's Read, for each partition of a response.
 func (w *watch) makeRoom() bool {
-	if len(w.rejections) == maxRejections {
+	if len(w.rejections) == maxRejections && time.Since(w.prunedAt) >= time.Second {
+		w.prunedAt = time.Now()
 		maps.DeleteFunc(w.rejections, func(_ partition, r rejection) bool { return r.expired() })
 	}
 	return len(w.rejections) < maxRejections

@@ -3,6 +3,7 @@
 package override
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -64,5 +65,60 @@ func TestOutcomeWaitsOnlyForTheFirstRequests(t *testing.T) {
 		assert.Equal(t, 1, p.changes)
 		p.respond(p.send(), nil)
 		assert.Equal(t, 1, p.changes, "a success is not news")
+	})
+}
+
+func TestTheBlameForAnUnreadableCodecEndsAfterAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProducer(t, values{codecKey: lz4})
+		for _, want := range []string{"uncertain", "uncertain", "INVALID_RECORD", "uncertain"} {
+			p.changes = 0
+			p.respond(p.send(), kerr.InvalidRecord)
+			assert.Positive(t, p.changes)
+			time.Sleep(59 * time.Second)
+			assert.Equal(t, want, p.outcome(codecKey))
+			time.Sleep(time.Second)
+			assert.Zero(t, p.overrides.Outcome(codecKey))
+		}
+	})
+}
+
+func TestTimeoutsCountBeforeARetryThatWaitsBehindOtherRequests(t *testing.T) {
+	const timeout = 10 * time.Second
+	timeouts := func(n int) []*kerr.Error { return slices.Repeat([]*kerr.Error{kerr.RequestTimedOut}, n) }
+	for name, tc := range map[string]struct {
+		results []*kerr.Error // of requests that are in flight together, each for another partition
+		each    time.Duration
+		want    string
+	}{
+		"two timeouts":            {timeouts(2), timeout + time.Millisecond, "uncertain"},
+		"three timeouts":          {timeouts(3), timeout + time.Millisecond, "REQUEST_TIMED_OUT"},
+		"all rejected at once":    {timeouts(20), time.Millisecond, "uncertain"},
+		"behind slow successes":   {append(make([]*kerr.Error, 5), timeouts(2)...), timeout, "uncertain"},
+		"between other successes": {[]*kerr.Error{kerr.RequestTimedOut, nil, kerr.RequestTimedOut, nil, kerr.RequestTimedOut}, timeout, "REQUEST_TIMED_OUT"},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newProducer(t, values{acksKey: acksAll})
+			for range tc.results {
+				p.send()
+			}
+			for i, err := range tc.results {
+				time.Sleep(tc.each)
+				p.respond(int32(i+1), append(slices.Repeat([]*kerr.Error{kerr.NotLeaderForPartition}, i), err)...)
+			}
+			assert.Equal(t, tc.want, p.outcome(acksKey), name)
+			p.respond(p.send(), make([]*kerr.Error, len(tc.results))...)
+			assert.Empty(t, p.outcome(acksKey), name)
+		})
+	}
+}
+
+func TestExpiredRejectionsMakeRoomForNewOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProducer(t, values{codecKey: lz4})
+		p.respond(p.send(), slices.Repeat([]*kerr.Error{kerr.MessageTooLarge}, maxRejections+1)...)
+		time.Sleep(time.Minute)
+		p.respond(p.send(), append(make([]*kerr.Error, maxRejections), kerr.RecordListTooLarge)...)
+		assert.Equal(t, "RECORD_LIST_TOO_LARGE", p.outcome(codecKey))
 	})
 }

@@ -2,11 +2,13 @@ package override
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"io"
 	"net"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -30,12 +32,14 @@ type producer struct {
 	overrides     *Overrides
 	acks, version int16
 	correlationID int32
+	batchCodec    int32
+	partitions    int32
 	changes       int // the calls of OnChange
 }
 
 func newProducer(t *testing.T, v values) *producer {
 	t.Helper()
-	p := &producer{t: t, inner: new(fakeConn), acks: 1, version: 12}
+	p := &producer{t: t, inner: new(fakeConn), acks: 1, version: 12, batchCodec: lz4, partitions: 1}
 	p.conn = connWithOverrides(p.inner, v)
 	p.overrides = overridesOf(p.conn)
 	p.overrides.cfg.OnChange = func() { p.changes++ }
@@ -51,9 +55,26 @@ func (p *producer) set(v values) {
 // send writes a Produce request and returns its correlation ID.
 func (p *producer) send() int32 {
 	p.correlationID++
-	_, err := p.conn.Write(requestFrame(plainProduce(p.acks), p.version, p.correlationID))
+	req := plainProduce(p.acks)
+	req.TimeoutMillis = 10_000
+	t := &req.Topics[0]
+	records := t.Partitions[0].Records
+	records[22] = byte(p.batchCodec)
+	t.Partitions = nil
+	for i := range p.partitions {
+		t.Partitions = append(t.Partitions, kmsg.ProduceRequestTopicPartition{Partition: i, Records: records})
+	}
+	_, err := p.conn.Write(requestFrame(req, p.version, p.correlationID))
 	require.NoError(p.t, err)
 	return p.correlationID
+}
+
+// connect replaces the connection with a new one to the given broker.
+func (p *producer) connect(broker string) {
+	var err error
+	p.conn, err = WrapDialer(func(context.Context, string, string) (net.Conn, error) { return p.inner, nil })(p.t.Context(), "tcp", broker)
+	require.NoError(p.t, err)
+	p.overrides.Bind(p.conn)
 }
 
 // respond delivers a response with one result for each partition.
@@ -120,6 +141,71 @@ func TestOutcomeCountsOnlyErrorsThatTheOverrideCanCause(t *testing.T) {
 		}
 		assert.Equal(t, want, p.outcome(acksKey)+p.outcome(codecKey), name)
 	}
+}
+
+func TestTurningCompressionOnIsNotBlamedForSizeErrors(t *testing.T) {
+	p := newProducer(t, nil)
+	p.overrides.SetCodec(values{codecKey: lz4}, "none")
+	p.overrides.Set(values{codecKey: lz4})
+	p.respond(p.send(), kerr.MessageTooLarge, kerr.RecordListTooLarge)
+	assert.Empty(t, p.outcome(codecKey))
+	p.respond(p.send(), kerr.UnsupportedCompressionType)
+	assert.Equal(t, "UNSUPPORTED_COMPRESSION_TYPE", p.outcome(codecKey))
+}
+
+func TestACodecIsBlamedForThreeUnreadableBatchesInARow(t *testing.T) {
+	for _, err := range []*kerr.Error{kerr.UnknownServerError, kerr.UnsupportedForMessageFormat, kerr.CorruptMessage, kerr.InvalidRecord} {
+		p := newProducer(t, values{codecKey: lz4, acksKey: acksAll})
+		p.respond(p.send(), nil)
+		for i, step := range []struct {
+			broker  string
+			codec   int32
+			results []*kerr.Error
+			want    string
+		}{
+			{"a", 0, []*kerr.Error{err, err, err}, ""},                      // too small to compress
+			{"a", int32(kgo.CodecSnappy), []*kerr.Error{err, err, err}, ""}, // encoded before the override
+			{"a", lz4, []*kerr.Error{nil, err, err, err}, ""},               // the broker can read the codec
+			{"a", lz4, []*kerr.Error{err, err}, "uncertain"},
+			{"a", lz4, []*kerr.Error{nil}, ""},
+			{"a", lz4, []*kerr.Error{err}, "uncertain"},
+			{"b", lz4, []*kerr.Error{err}, "uncertain"},
+			{"a", lz4, []*kerr.Error{err}, "uncertain"},
+			{"b", lz4, []*kerr.Error{nil}, "uncertain"},
+			{"a", 0, []*kerr.Error{nil}, "uncertain"},
+			{"a", lz4, []*kerr.Error{kerr.NotLeaderForPartition}, "uncertain"},
+			{"a", lz4, []*kerr.Error{err}, err.Message},
+			{"b", lz4, []*kerr.Error{nil}, err.Message},
+			{"a", 0, []*kerr.Error{nil}, err.Message},
+			{"a", lz4, []*kerr.Error{nil}, ""},
+		} {
+			before, changes := p.outcome(codecKey), p.changes
+			p.connect(step.broker)
+			p.batchCodec, p.partitions = step.codec, int32(len(step.results))
+			p.respond(p.send(), step.results...)
+			assert.Equal(t, step.want, p.outcome(codecKey), "%s, step %d", err.Message, i)
+			assert.True(t, before == step.want || p.changes > changes, "OnChange in step %d", i)
+			assert.Empty(t, p.outcome(acksKey))
+		}
+	}
+}
+
+func TestRejectedTopicsAreThoseWithTheProblem(t *testing.T) {
+	p := newProducer(t, values{acksKey: acksAll})
+	reject := func(errs map[string]*kerr.Error) {
+		resp := new(kmsg.ProduceResponse)
+		for name, err := range errs {
+			partitions := []kmsg.ProduceResponseTopicPartition{{ErrorCode: err.Code}, {Partition: 1, ErrorCode: err.Code}}
+			resp.Topics = append(resp.Topics, kmsg.ProduceResponseTopic{Topic: name, Partitions: partitions})
+		}
+		p.deliver(request{version: p.version, correlationID: p.send(), flexible: true}.encodeResponse(resp))
+	}
+	errs := map[string]*kerr.Error{"b": kerr.NotEnoughReplicas, "a": kerr.NotEnoughReplicas, "slow": kerr.RequestTimedOut}
+	reject(errs)
+	errs["not-retried"] = kerr.NotEnoughReplicas
+	reject(errs)
+	assert.Equal(t, []Topic{{Name: "a"}, {Name: "b"}}, p.overrides.RejectedTopics(acksKey, p.outcome(acksKey)))
+	assert.Empty(t, p.overrides.RejectedTopics(codecKey, p.outcome(acksKey)))
 }
 
 func TestOutcomeStartsAfreshWithEachValue(t *testing.T) {
@@ -205,6 +291,23 @@ func TestRejectionsAreBounded(t *testing.T) {
 	p.respond(p.send(), errs...)
 	assert.Equal(t, "NOT_ENOUGH_REPLICAS", p.outcome(acksKey))
 	assert.Len(t, p.overrides.watches[acksKey].rejections, maxRejections)
+}
+
+// The x/other metric is the time to read the rejections of 20,000 partitions, divided by the time for an error
+// that is not stored. It must stay below 3.
+func BenchmarkManyRejections(b *testing.B) {
+	var took [2]time.Duration
+	for b.Loop() {
+		for i, err := range []*kerr.Error{kerr.KafkaStorageError, kerr.NotEnoughReplicas} {
+			o := overridesOf(connWithOverrides(new(fakeConn), values{acksKey: acksAll}))
+			handle := o.watchProduce("", requestFrame(plainProduce(acksAll), 12, 1), true)
+			response := produceResponseFrame(12, 1, slices.Repeat([]*kerr.Error{err}, 20_000)...)
+			start := time.Now()
+			handle(response[responseHeaderSize:], true)
+			took[i] += time.Since(start)
+		}
+	}
+	b.ReportMetric(float64(took[1])/float64(took[0]), "x/other")
 }
 
 // Whatever a broker sends, kgo reads the same bytes and error, and the outcome does not depend on how the

@@ -59,7 +59,16 @@ type Report struct {
 	// PollProblem says why the client cannot poll for overrides, such as a missing ACL. Until it is empty
 	// again, the client learns of no change.
 	PollProblem string `json:"pollProblem,omitempty"`
+	// RejectedTopics names up to [MaxRejectedTopics] topics for which brokers return the Problem of an override, by
+	// the override's key. It is empty if the client has an allow-list, and lacks names that are withheld or unknown.
+	RejectedTopics map[string][]string `json:"rejectedTopics,omitempty"`
+	// RepeatMillis is how often the client repeats its report while an override has a Problem. It is 0 if
+	// there is no Problem, or if the client reports only once per interval.
+	RepeatMillis int64 `json:"repeatMs,omitempty"`
 }
+
+// MaxRejectedTopics limits the names for each key of a report's RejectedTopics.
+const MaxRejectedTopics = 3
 
 // ReportVersion is the version of the report format. Readers skip reports of other versions.
 const ReportVersion = 1
@@ -185,6 +194,7 @@ func ParseReport(b []byte) (*Report, error) {
 		r.Since = since
 	}
 	r.normalizeWithheld()
+	r.normalizeRejectedTopics()
 	r.PollProblem = truncate(r.PollProblem, maxPollProblemBytes)
 	for i, o := range r.Overrides {
 		r.Overrides[i].Problem = truncate(o.Problem, maxReasonBytes)
@@ -223,6 +233,26 @@ func (r *Report) normalizeWithheld() {
 		Group:    normalizeReason(r.Group, r.Withheld.Group),
 		User:     normalizeReason(r.User, r.Withheld.User),
 		Host:     normalizeReason(r.Host, r.Withheld.Host),
+	}
+}
+
+// normalizeRejectedTopics keeps only the names that a client may report, for overrides that have a problem.
+func (r *Report) normalizeRejectedTopics() {
+	const maxTopicBytes = 249
+	reported := r.RejectedTopics
+	r.RejectedTopics = nil
+	for _, o := range r.Overrides {
+		names := reported[o.Key]
+		names = slices.DeleteFunc(slices.Clone(names[:min(len(names), MaxRejectedTopics)]), func(name string) bool {
+			return len(name) > maxTopicBytes || sensitive.CheckIdentity(name) != sensitive.NotSensitive
+		})
+		if o.Problem == "" || len(names) == 0 {
+			continue
+		}
+		if r.RejectedTopics == nil {
+			r.RejectedTopics = make(map[string][]string)
+		}
+		r.RejectedTopics[o.Key] = names
 	}
 }
 

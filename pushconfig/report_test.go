@@ -199,3 +199,17 @@ func TestParseReportTruncatesTheProblemOfAnOverride(t *testing.T) {
 	require.NoError(t, err)
 	assert.Len(t, r.Overrides[0].Problem, 128)
 }
+
+func TestParseReportLimitsTheRejectedTopics(t *testing.T) {
+	const token = "AKIAIOSFODNN7EXAMPLE"
+	for topics, want := range map[string]map[string][]string{
+		`{"acks":["a","b","c","d"]}`:                             {"acks": {"a", "b", "c"}},
+		`{"acks":["` + token + `","b"]}`:                         {"acks": {"b"}},
+		`{"acks":["` + strings.Repeat("a.", 125) + `"]}`:         nil,
+		`{"compression.type":["no-problem"],"other":["no-key"]}`: nil,
+	} {
+		r, err := ParseReport([]byte(`{"version":1,"overrides":[{"key":"acks","problem":"E"},{"key":"compression.type"}],"rejectedTopics":` + topics + `}`))
+		require.NoError(t, err)
+		assert.Equal(t, want, r.RejectedTopics, topics)
+	}
+}

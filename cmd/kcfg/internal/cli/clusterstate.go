@@ -8,6 +8,8 @@ import (
 	"os/user"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -73,6 +75,15 @@ func (a *app) previewPlan(ctx context.Context, s session, flags *planFlags, over
 		a.warn("some clients are missing from the plan: %v", err)
 	}
 	return p, nil
+}
+
+// checkReplicas returns the result of a check of package replicas, or "" if that takes longer than previewTimeout.
+// The time does not count toward --timeout.
+func (a *app) checkReplicas(ctx context.Context, s session, check func(context.Context, kmsg.Requestor, string) string) string {
+	defer a.timeout.restart()
+	ctx, cancel := context.WithTimeout(ctx, min(previewTimeout, a.timeout.duration))
+	defer cancel()
+	return check(ctx, s.cl, a.topicsPrefix)
 }
 
 // anonymous is Kafka's user for a connection without authentication.

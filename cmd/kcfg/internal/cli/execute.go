@@ -15,6 +15,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/replicas"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -61,9 +62,16 @@ func (a *app) executePlan(ctx context.Context, flags *planFlags, newPlan planner
 	// Ignore the session's context, because the operator may stay at the prompt for longer than --timeout.
 	return a.withSession(ctx, func(_ context.Context, s session) error {
 		for {
+			shortage := a.checkReplicas(ctx, s, replicas.OverridesWarning)
+			if shortage != "" && !flags.dryRun && (flags.writesBeforePlan() || !a.printer.IsTable()) {
+				a.warn("%s", shortage) // the plan would appear only after the write has timed out
+			}
 			p, write, err := newPlan(ctx, s, flags, ruleSet)
 			if err != nil {
 				return err
+			}
+			if shortage != "" && (p.writesTopicHeader || p.changesOverrides()) {
+				p.Warnings = append(p.Warnings, shortage)
 			}
 			err = a.showPlan(flags, p)
 			switch {
@@ -200,7 +208,7 @@ func (a *app) approveAndWrite(ctx context.Context, s session, flags *planFlags, 
 		return nil
 	}
 	selectRollouts := p.named
-	if p.named == nil || slices.ContainsFunc(p.Changes, func(c plannedChange) bool { return c.override.Key != "" }) {
+	if p.named == nil || p.changesOverrides() {
 		selectRollouts = rolloutsOf(p.Changes)
 	}
 	var err error
@@ -215,6 +223,7 @@ type planFlags struct {
 	strict             bool   // refuse a plan that warns of harm to clients
 	quiet              bool   // --alter: do not prompt, and show the plan only for a dry run or a guard's objection
 	doneMessage        string // replaces the default message after a successful change
+	urgent             bool   // see writesBeforePlan
 	maxClients         int    // negative for no limit
 	reason             string
 	force              []string // the guards to bypass
@@ -248,6 +257,12 @@ func (f *planFlags) validate() error {
 
 // skipsPrompt reports whether --yes or --alter approves the plan in advance.
 func (f *planFlags) skipsPrompt() bool { return f.yes || f.quiet }
+
+// writesBeforePlan reports whether the command is urgent and its decision does not depend on the plan. It then
+// writes first, because reading reports can exhaust the operator's quota and delay the write.
+func (f *planFlags) writesBeforePlan() bool {
+	return f.urgent && f.yes && !f.dryRun && f.maxClients < 0
+}
 
 // checkPlan returns an error if the flags do not allow the plan: a guard objects and is not forced, --strict
 // refuses a warning, the change exceeds --max-clients, or a warning needs an answer at a prompt that is skipped.

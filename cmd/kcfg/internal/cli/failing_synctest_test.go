@@ -146,3 +146,57 @@ func TestAProblemThatIsNoErrorNameIsNeverPrinted(t *testing.T) {
 		})
 	}
 }
+
+// rejectedOn makes a producer report that the topics lack replicas, and that it repeats the report every minute.
+func rejectedOn(topics ...string) func(*pushconfig.Report) {
+	return func(r *pushconfig.Report) {
+		withAcksAll(missingReplicas)(r)
+		r.IntervalMillis = 300_000
+		r.RepeatMillis = 60_000
+		r.RejectedTopics = map[string][]string{"acks": topics}
+	}
+}
+
+func TestMissingReplicasComeWithACommandThatWorks(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(producerReport("one", rejectedOn("orders", "__consumer_offsets")), producerReport("two", func(r *pushconfig.Report) {
+			rejectedOn("ledger")(r)
+			r.User = "bob"
+		}))
+		fx.mustRunLine("alter --user alice --set acks=all --for 1h -y")
+		fx.mustRunLine("alter --user bob --set acks=all -y")
+		const lower = "alter --topic orders --set min.insync.replicas=1"
+		for _, command := range []string{"status", "show one", "confirm --dry-run"} {
+			r := fx.runLine(command)
+			assert.Regexp(fx, `risk of losing acknowledged records.*"kcfg `+lower+`"`, r.out+r.err, command)
+			assert.NotContains(fx, r.out+r.err, "__consumer_offsets", command)
+			assert.Equal(fx, command == "status", strings.Contains(r.out+r.err, "--topic ledger"), command)
+		}
+		fx.mustRunLine(lower)
+	})
+}
+
+func TestAnOverdueReportIsFailingUntilAnotherClientSucceeds(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(producerReport("killed", rejectedOn("orders")))
+		fx.mustRunLine("alter --user alice --set acks=all --for 1h -y")
+		assert.NotContains(fx, fx.run("status").out, "overdue")
+		time.Sleep(200 * time.Second)
+		const overdue = "; 1 report of a problem overdue, from 3 minutes ago"
+		r := fx.run("status")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.out, missingReplicas+overdue)
+		assert.Regexp(fx, `"overdueClients": 1,\s+"overdueMs": 200\d{3}\b`, fx.runLine("status -o json").out)
+
+		fx.produceReports(producerReport("replacement", withAcksAll("")))
+		for _, command := range []string{"status", "status --watch"} {
+			assert.Contains(fx, fx.mustRunLine(command), "applied by 1 of 2 clients; 1 silent"+overdue)
+		}
+		fx.mustRunLine("confirm --strict -y --dry-run")
+
+		fx.produceReports(producerReport("killed", rejectedOn("orders"))) // it was only cut off
+		assert.Equal(fx, exitFailed, fx.run("status").code)
+	})
+}

@@ -3,8 +3,10 @@
 package cli
 
 import (
+	"fmt"
 	"net"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -85,7 +88,10 @@ func (fx *fixture) describeReplicas(leader int32, inSync map[string][]int32) {
 	require.NoError(fx, err)
 	port, err := strconv.ParseInt(portText, 10, 32)
 	require.NoError(fx, err)
-	topicID := fx.kfake.TopicInfo("_kcfg_dynamic_configs").TopicID
+	topics := map[string]*kfake.TopicInfo{}
+	for _, name := range []string{"_kcfg_dynamic_configs", "_kcfg_clients"} {
+		topics[name] = fx.kfake.TopicInfo(name)
+	}
 	intercept(fx, kmsg.Metadata, func(r *kmsg.MetadataRequest) kmsg.Response {
 		if len(r.Topics) < 2 { // kgo's own requests
 			return nil
@@ -93,8 +99,8 @@ func (fx *fixture) describeReplicas(leader int32, inSync map[string][]int32) {
 		resp := &kmsg.MetadataResponse{Version: r.Version, ClusterID: new("kfake"), Brokers: []kmsg.MetadataResponseBroker{{Host: host, Port: int32(port)}}}
 		for _, asked := range r.Topics {
 			topic := kmsg.MetadataResponseTopic{Topic: asked.Topic, Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: leader}}}
-			if *asked.Topic == "_kcfg_dynamic_configs" {
-				topic.TopicID = topicID
+			if info := topics[*asked.Topic]; info != nil {
+				topic.TopicID = info.TopicID
 			}
 			if isr, ok := inSync[*asked.Topic]; ok {
 				topic.Partitions[0].Replicas = []int32{0, 1, 2}
@@ -151,4 +157,71 @@ func TestADeniedWriteDoesNotBlameReplicas(t *testing.T) {
 		assert.Equal(t, exitNotAuthorized, r.code, r.err)
 		assert.NotContains(t, r.err, "replicas")
 	})
+}
+
+// denyDescribeConfigs makes the broker refuse to describe the configs of topics.
+func (fx *fixture) denyDescribeConfigs() {
+	intercept(fx, kmsg.DescribeConfigs, func(r *kmsg.DescribeConfigsRequest) kmsg.Response {
+		return &kmsg.DescribeConfigsResponse{Version: r.Version, Resources: []kmsg.DescribeConfigsResponseResource{{
+			ResourceType: r.Resources[0].ResourceType, ResourceName: r.Resources[0].ResourceName, ErrorCode: kerr.TopicAuthorizationFailed.Code,
+		}}}
+	})
+}
+
+func TestStatusWarnsIfTheReportsTopicNeedsTwoReplicas(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const setup, raise, status = "setup --topics-prefix a.", "alter --topic a._kcfg_clients --set min.insync.replicas=2", "status --topics-prefix a."
+		fx.mustRunLine(setup)
+		fx.mustRunLine(raise)
+		r := fx.runLine(status)
+		assert.Equal(t, exitOK, r.code)
+		assert.Regexp(t, `a._kcfg_clients has min.insync.replicas=2.*"kcfg `+setup+`"`, r.err)
+
+		fx.mustRunLine(setup)
+		fx.mustRunLine(status) // requires that there is no warning
+
+		fx.mustRunLine(raise)
+		fx.denyDescribeConfigs()
+		fx.mustRunLine(status)
+	})
+}
+
+func TestAPlanWarnsIfTheOverridesTopicLacksReplicas(t *testing.T) {
+	const topic = "_kcfg_dynamic_configs"
+	for name, tt := range map[string]struct {
+		inSync    []int32
+		minInSync string // empty if it may not be read
+		warns     bool
+	}{
+		"one of three":              {[]int32{0}, "2", true},
+		"two of three":              {[]int32{0, 1}, "2", false},
+		"lowered during the outage": {[]int32{0}, "1", false},
+		"raised":                    {[]int32{0, 1}, "3", true},
+		"one, setting denied":       {[]int32{0}, "", true},
+		"two, setting denied":       {[]int32{0, 1}, "", false},
+	} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			fx.mustRunLine(alterHeartbeat + " --force unknown-target")
+			if tt.minInSync == "" {
+				fx.denyDescribeConfigs()
+			} else {
+				fx.mustRunLine("alter --topic " + topic + " --set min.insync.replicas=" + tt.minInSync)
+			}
+			fx.describeReplicas(0, map[string][]int32{topic: tt.inSync})
+			warning := fmt.Sprintf("topic %s has %d of 3 replicas in sync and needs", topic, len(tt.inSync))
+			for _, command := range []string{"undo", "suspend", "undo -o json", "alter --user alice --delete heartbeat.interval.ms"} {
+				start := time.Now()
+				assert.Equal(t, tt.warns, strings.Contains(fx.mustRunLine(command+" --dry-run"), warning), "%s: %s", name, command)
+				assert.Less(t, time.Since(start), time.Second)
+			}
+
+			var down atomic.Bool
+			down.Store(true)
+			fx.failRequests(kmsg.InitProducerID, kerr.CoordinatorNotAvailable, &down)
+			for _, command := range []string{"suspend --yes", "undo --yes -o json"} { // these write before they print a plan
+				assert.Equal(t, tt.warns, strings.HasPrefix(fx.runLine(command).err, "kcfg: "+warning), "%s: %s", name, command)
+			}
+		})
+	}
 }

@@ -90,6 +90,11 @@ func plannedChanges(all []dynconfig.Override) []plannedChange {
 
 func (p *planView) empty() bool { return len(p.Changes) == 0 && !p.writesTopicHeader }
 
+// changesOverrides reports whether the plan changes more than quotas.
+func (p *planView) changesOverrides() bool {
+	return slices.ContainsFunc(p.Changes, func(c plannedChange) bool { return c.override.Key != "" })
+}
+
 // countMembers asks the brokers for the size of each affected group, and counts the members that do not
 // report in p.UnreportedMembers.
 func (p *planView) countMembers(ctx context.Context, s session, state *clusterState) error {

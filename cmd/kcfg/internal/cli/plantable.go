@@ -29,6 +29,7 @@ func (p *planView) table(t *output.Table) {
 	}
 	if len(p.Changes) == 0 {
 		t.Line("No override is set. This change affects only overrides that are set later.")
+		p.printWarnings(t)
 		return
 	}
 	changesTable(t, p.Changes)
@@ -66,9 +67,7 @@ func (p *planView) table(t *output.Table) {
 	for _, rule := range p.Unmasked {
 		t.Line("Warning: the values configured in the applications violate the rule %s.", rule)
 	}
-	for _, warning := range p.Warnings {
-		t.Line("Warning: %s.", warning)
-	}
+	p.printWarnings(t)
 	for _, note := range p.Notes {
 		t.Line("%s", note)
 	}
@@ -85,6 +84,12 @@ func (p *planView) table(t *output.Table) {
 		} else {
 			t.Line("Blocked unless you add --force %s: %s", o.Guard, o.Why)
 		}
+	}
+}
+
+func (p *planView) printWarnings(t *output.Table) {
+	for _, warning := range p.Warnings {
+		t.Line("Warning: %s.", warning)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/replicas"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -37,6 +38,9 @@ func (a *app) statusCommand() *cobra.Command {
   kcfg status --client-id analytics-warehouse --watch`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			return a.withSession(cmd.Context(), func(_ context.Context, s session) error {
+				if warning := a.checkReplicas(cmd.Context(), s, replicas.ReportsWarning); warning != "" {
+					a.warn("%s", warning)
+				}
 				document := make(map[string]any)
 				hasClients := false
 				lacksUser := false
@@ -91,6 +95,12 @@ type rolloutView struct {
 	Unconfirmed int `json:"unconfirmedClients,omitempty"`
 	// Problem is the error that brokers return to the first failing client.
 	Problem string `json:"problem,omitempty"`
+	// Overdue counts the failing or silent clients that reported a problem and then missed two repeats.
+	// OverdueMillis is the age of the oldest of their reports.
+	Overdue       int   `json:"overdueClients,omitempty"`
+	OverdueMillis int64 `json:"overdueMs,omitempty"`
+
+	failures []fleet.Failure
 }
 
 // matchesClient reports whether the filter matches the client's user and client ID, or the entity of an
@@ -132,6 +142,10 @@ func rolloutViews(rollouts []*fleet.Rollout) []rolloutView {
 
 			Unconfirmed: r.Unconfirmed,
 			Problem:     r.Problem,
+
+			Overdue:       r.Overdue,
+			OverdueMillis: r.OverdueAge.Milliseconds(),
+			failures:      r.Failures,
 		}
 		if r.Trial != nil && !r.Suspended {
 			view.Matching = r.Clients + r.Skipped
@@ -157,6 +171,9 @@ func (v *rolloutView) text() string {
 	}
 	for _, state := range slices.Sorted(maps.Keys(v.Others)) {
 		line += fmt.Sprintf("; %d %s", v.Others[state], state)
+	}
+	if v.Overdue > 0 { // in whole minutes, because --watch prints each line that differs
+		line += fmt.Sprintf("; %s of a problem overdue, from %s ago", pluralize(v.Overdue, "report"), pluralize(int(v.OverdueMillis/60_000), "minute"))
 	}
 	if v.InTrial < v.Matching {
 		line += fmt.Sprintf("; %d in the trial, out of %s", v.InTrial, pluralize(v.Matching, "matching client"))
@@ -195,7 +212,7 @@ func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, sele
 			return views, err
 		}
 		pending := slices.ContainsFunc(views, func(v rolloutView) bool { return v.States[pushconfig.Pending] > 0 })
-		failing := slices.IndexFunc(views, func(v rolloutView) bool { return v.States[fleet.Failing] > 0 })
+		failing := failingError(views)
 		maxWait := state.watchTimeout()
 		if a.timeout.given {
 			maxWait = a.timeout.duration
@@ -203,9 +220,8 @@ func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, sele
 		switch {
 		case state.reportsErr != nil:
 			return views, state.reportsErr
-		case failing >= 0:
-			v := &views[failing]
-			return views, fmt.Errorf("the override of %s for %s is failing with %s; %s", v.Key, v.Entity.text(), v.Problem, fleet.NextStep(v.Problem))
+		case failing != nil:
+			return views, failing
 		case pending && (!untilDone || time.Since(start) > maxWait):
 			return views, errPending
 		case pending:
@@ -222,6 +238,21 @@ func (a *app) watchRollouts(ctx context.Context, s session, untilDone bool, sele
 	}
 }
 
+// failingError returns an error with one line for each cause for which overrides are failing, or nil. A line names
+// the first such override, but covers the topics of all.
+func failingError(views []rolloutView) error {
+	var failures []fleet.Failure
+	for i := range views {
+		failures = append(failures, views[i].failures...)
+	}
+	var errs []error
+	for _, f := range fleet.MergeFailures(failures) {
+		v := &views[slices.IndexFunc(views, func(v rolloutView) bool { return slices.ContainsFunc(v.failures, f.SameCause) })]
+		errs = append(errs, fmt.Errorf("the override of %s for %s is failing with %s", v.Key, v.Entity.text(), f.Text()))
+	}
+	return errors.Join(errs...)
+}
+
 // readRollouts reads what the progress of rollouts depends on. With a follower, it fetches only new records.
 // A follower does not retry, so after an error readRollouts reads everything, as it does without one.
 func (a *app) readRollouts(ctx context.Context, s session, follower *admin.Follower) (*clusterState, *fleet.Scope, error) {
@@ -232,6 +263,7 @@ func (a *app) readRollouts(ctx context.Context, s session, follower *admin.Follo
 		timedOut := followCtx.Err() != nil
 		cancel()
 		if errors.Join(follower.Errors()) == nil {
+			fleet.SilenceReplaced(reports.Clients, s.Now())
 			state := &clusterState{Cluster: plan.Cluster{Overrides: overrides, Clients: reports.Clients, Now: s.Now()}}
 			return state, fleet.NewScope("", overrides, follower.History(), state.Now), nil
 		}

@@ -22,7 +22,7 @@ func suspensionText(s *admin.Suspension) string {
 }
 
 func (a *app) suspendCommand() *cobra.Command {
-	flags := planFlags{doneMessage: `Done. Run "kcfg resume" to re-enable the overrides.`}
+	flags := planFlags{urgent: true, doneMessage: `Done. Run "kcfg resume" to re-enable the overrides.`}
 	cmd := &cobra.Command{
 		Use: "suspend", Short: "Temporarily disable all overrides", Args: cobra.NoArgs,
 		Long: `Return every client to the values configured in its application. The overrides stay stored, and
@@ -48,16 +48,13 @@ func (a *app) planSuspend(ctx context.Context, s session, flags *planFlags, rule
 	if err != nil {
 		return nil, nil, err
 	}
-	// Reading reports can exhaust the operator's quota and delay the write, so write first if the
-	// decision does not depend on the plan.
-	writeBeforePlan := flags.yes && !flags.dryRun && flags.maxClients < 0
-	change := admin.Change{By: a.operatorName(stored.User), Reason: flags.reason, ValidateOnly: !writeBeforePlan}
+	change := admin.Change{By: a.operatorName(stored.User), Reason: flags.reason, ValidateOnly: !flags.writesBeforePlan()}
 	if err := s.Suspend(timeoutCtx, change, true); err != nil {
 		return nil, nil, err
 	}
 	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView { return suspensionPlan(state, ruleSet, true) })
 	return p, func(ctx context.Context) error {
-		if writeBeforePlan {
+		if flags.writesBeforePlan() {
 			return nil
 		}
 		change.ValidateOnly = false

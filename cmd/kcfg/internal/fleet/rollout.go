@@ -30,13 +30,21 @@ type Rollout struct {
 	LastPoll time.Time
 	// PollProblem is the reason of the first client that is pending because it cannot poll.
 	PollProblem string
-	// Problem is the error that brokers return to the first failing client. See NextStep.
+	// Problem is the error that brokers return to the first failing client.
 	Problem string
+	// Failures groups the failing clients by cause.
+	Failures []Failure
+	// Overdue counts the clients that reported a problem and then missed two repeats, whether they count as
+	// failing or as silent. OverdueAge is the age of the oldest of their reports.
+	Overdue    int
+	OverdueAge time.Duration
 
 	// RefusedBy is the first client that refuses the override, and Refusal is that client's state for the
 	// key.
 	RefusedBy *Client
 	Refusal   pushconfig.Override
+
+	now time.Time
 }
 
 // Count is the number of clients that have a value.
@@ -58,6 +66,7 @@ func (s *Scope) newRollout(o dynconfig.Override) *Rollout {
 		Suspended: s.Stored.Header.Suspended,
 		States:    make(map[pushconfig.State]int),
 		Reasons:   make(map[string]int),
+		now:       s.Now,
 	}
 	if !r.Trial.Running(s.Now) {
 		r.Trial = nil
@@ -148,6 +157,10 @@ func (r *Rollout) add(c *Client, k *KeyState) {
 	if k.InTrial {
 		r.InTrial++
 	}
+	if age := r.now.Sub(c.At); k.State == Failing && isOverdue(&c.Report, age) {
+		r.Overdue++
+		r.OverdueAge = max(r.OverdueAge, age)
+	}
 	if c.Silent {
 		r.States[Silent]++
 		r.Reasons[string(Silent)]++
@@ -172,6 +185,7 @@ func (r *Rollout) add(c *Client, k *KeyState) {
 	}
 	if k.State == Failing {
 		r.Problem = cmp.Or(r.Problem, k.Problem)
+		r.Failures = addFailure(r.Failures, FailureOf(&c.Report, k.Override))
 	}
 	if k.State == pushconfig.Refused && r.RefusedBy == nil {
 		r.RefusedBy = c

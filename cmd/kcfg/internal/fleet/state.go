@@ -2,12 +2,10 @@ package fleet
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
@@ -157,45 +155,6 @@ func (s *Scope) reconcile(k *KeyState, r *admin.ClientReport) {
 	default:
 		k.Desired = k.InForce // the client's own decision replaces the prediction
 	}
-}
-
-var errorName = regexp.MustCompile(`^[A-Z][A-Z0-9_]{0,63}$`)
-
-// ProblemOf returns the Kafka error that a client reports for an override, or "". The error is self-reported,
-// so any text other than an error's name is replaced.
-func ProblemOf(o pushconfig.Override) string {
-	if errorName.MatchString(o.Problem) || o.Problem == "" && o.State != Failing {
-		return o.Problem
-	}
-	return "an unknown error"
-}
-
-// IsFailing reports whether a client reports a problem that the effective value of an override can cause. After
-// a refusal, that is the value that the client fell back to.
-func IsFailing(o pushconfig.Override) bool {
-	return o.State == Failing || o.Problem != "" && (o.State == pushconfig.Applied || o.State == pushconfig.Refused)
-}
-
-func (k *KeyState) markIfFailing() {
-	k.Problem = ProblemOf(k.Override)
-	if !IsFailing(k.Override) {
-		return
-	}
-	reason := "brokers answer produce requests with " + k.Problem
-	if k.State == pushconfig.Refused {
-		reason += "; the client refused the value and fell back: " + k.Reason
-	}
-	k.State = Failing
-	k.Reason = reason
-}
-
-// NextStep tells the operator what to do about the Problem of a failing override.
-func NextStep(problem string) string {
-	switch problem {
-	case kerr.NotEnoughReplicas.Message, kerr.NotEnoughReplicasAfterAppend.Message, kerr.RequestTimedOut.Message:
-		return `check the in-sync replicas of the application's topics, and see "Replicas are missing" (docs/recovery.md#replicas-are-missing)`
-	}
-	return `roll the override back with "kcfg undo", or remove it with "kcfg alter --delete KEY"`
 }
 
 func (k *KeyState) markIdle() {

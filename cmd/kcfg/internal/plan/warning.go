@@ -27,9 +27,9 @@ func (p *Plan) Warn(cluster *Cluster) []string {
 			warnings = append(warnings, "no live client runs the trial of "+o.Key+" for "+entityText(o.Entity)+
 				", so the value is untested; clients that it crashed may have restarted outside the trial")
 		}
-		if n, problem := countFailing(failing, o); n > 0 {
-			warnings = append(warnings, fmt.Sprintf("%s=%s for %s is failing on %s with %s; %s",
-				o.Key, newValue(o.Setting), entityText(o.Entity), countClients(n), problem, fleet.NextStep(problem)))
+		for _, f := range failuresOf(failing, o) {
+			warnings = append(warnings, fmt.Sprintf("%s=%s for %s is failing on %s with %s",
+				o.Key, newValue(o.Setting), entityText(o.Entity), countClients(f.Clients), f.Text()))
 		}
 	}
 	if n := p.countStalledFetches(cluster); n > 0 {
@@ -63,18 +63,18 @@ func runsTrial(c *admin.ClientReport, o dynconfig.Override) bool {
 	return sameEntity && reported.State == pushconfig.Applied && reported.Value == newValue(o.Before)
 }
 
-// countFailing counts the live clients of o's entity on which the value that o sets is already failing, as when a
-// failing trial is confirmed or widened. It also returns the first client's error.
-func countFailing(clients []admin.ClientReport, o dynconfig.Override) (n int, problem string) {
+// failuresOf describes the live clients of o's entity on which the value that o sets is already failing, as when a
+// failing trial is confirmed or widened.
+func failuresOf(clients []admin.ClientReport, o dynconfig.Override) []fleet.Failure {
+	var failures []fleet.Failure
 	for i := range clients {
 		c := &clients[i]
 		reported := findOverride(c.Overrides, o.Key)
 		if !c.Silent && reported != nil && fleet.IsFailing(*reported) && reported.InForce == newValue(o.Setting) && fleet.MayTarget(o.Entity, &c.Report) {
-			n++
-			problem = cmp.Or(problem, fleet.ProblemOf(*reported))
+			failures = append(failures, fleet.FailureOf(&c.Report, *reported))
 		}
 	}
-	return n, problem
+	return fleet.MergeFailures(failures)
 }
 
 // countStalledFetches counts the clients for which the change raises fetch.min.bytes further above the

@@ -110,6 +110,7 @@ func TestPagesInABrowser(t *testing.T) {
 		{"pages fit narrow screens in dark mode", checkNarrowDarkLayout},
 		{"a page refreshes itself", func(b browser) { checkAutoRefresh(b, reader) }},
 		{"a page that cannot be refreshed says so", checkStalePage}, // needs the fast refreshes of the previous step
+		{"commands do not wrap inside a flag", func(b browser) { checkFlagsStayWhole(b, reader) }},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(browser{t, b.ctx, b.url, b.outage}) })
 	}
@@ -151,6 +152,26 @@ func checkNarrowDarkLayout(b browser) {
 		b.open(path)
 		assert.LessOrEqual(b, evalJS[int](b, `document.documentElement.scrollWidth`), 360, path)
 		assert.Equal(b, "rgb(16, 19, 23)", evalJS[string](b, `getComputedStyle(document.body).backgroundColor`), path)
+	}
+}
+
+func checkFlagsStayWhole(b browser, reader *clusterReader) {
+	// This is the text of each command in which a flag takes more than one line.
+	const broken = `[...document.querySelectorAll("code.line")].filter(code => {
+		const walker = document.createTreeWalker(code, NodeFilter.SHOW_TEXT), range = new Range();
+		while (walker.nextNode()) for (const flag of walker.currentNode.data.matchAll(/--[a-z-]+/g)) {
+			range.setStart(walker.currentNode, flag.index);
+			range.setEnd(walker.currentNode, flag.index + flag[0].length);
+			if (range.getClientRects().length > 1) return true;
+		}
+	}).map(code => code.textContent)`
+	b.open("/overrides")
+	showProducers(b.T, reader, nil, failingProducer("a", "NOT_ENOUGH_REPLICAS", "ledger-entries"), failingProducer("b", "REQUEST_TIMED_OUT", "slow"))
+	b.do(chromedp.Poll[chromedp.Void](`document.body.innerText.includes("kcfg alter --topic ledger-entries --set min.insync.replicas=1")`))
+	for width := int64(320); width < 600; width += 20 {
+		b.do(chromedp.EmulateViewport(width, 740))
+		assert.Empty(b, evalJS[[]string](b, broken), width)
+		assert.LessOrEqual(b, evalJS[int64](b, `document.documentElement.scrollWidth`), width)
 	}
 }
 

@@ -125,3 +125,25 @@ func TestTheReaderFollowsRecreatedTopics(t *testing.T) {
 		assert.Equal(t, []int{1, 0}, []int{m.ClientCount, m.Silent})
 	})
 }
+
+func TestAReportsTopicThatNeedsTwoReplicasIsShownUntilSetupRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		open, adm, kafka := newCluster(t)
+		var logged []string
+		reader := &clusterReader{rules: builtInRules(t), cl: open(), teams: []*team{{}}, logProblem: func(text string) { logged = append(logged, text) }}
+		read := func() string {
+			reader.readTopicConfigs(t.Context())
+			reader.rebuildModel(t.Context())
+			return get(t, newHandler(reader), "/groups").Body.String()
+		}
+		_, err := kafka.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: minInSyncKey, Value: new("2")}}, "_kcfg_clients")
+		require.NoError(t, err)
+		for range 2 {
+			assert.Regexp(t, "_kcfg_clients has min.insync.replicas=2.*kcfg setup", read())
+		}
+		_, err = adm.Setup(t.Context(), admin.Setup{})
+		require.NoError(t, err)
+		assert.NotContains(t, read(), "kcfg setup")
+		assert.Len(t, logged, 1)
+	})
+}

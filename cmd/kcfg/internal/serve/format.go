@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
@@ -31,7 +30,6 @@ var templateFuncs = template.FuncMap{
 	"count":         formatCount,
 	"ago":           func(t time.Time) string { return formatAge(time.Since(t)) },
 	"secondsSince":  func(t time.Time) int { return int(time.Since(t).Seconds()) },
-	"nextStep":      fleet.NextStep,
 	"utc":           func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04 UTC") },
 	"day":           func(t time.Time) string { return t.UTC().Format("Mon 2 Jan") },
 	"shell":         output.Shell,

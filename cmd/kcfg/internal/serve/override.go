@@ -40,6 +40,14 @@ type overrideView struct {
 	Unmasks  []string `json:"unmasks,omitempty"`         // the error rules that clients violate after RemoveCommand
 
 	TrialOrigin *dynconfig.Origin `json:"trialOrigin,omitempty"`
+
+	Failures []fleet.Failure `json:"-"`
+}
+
+// HasRemedy reports whether commands other than RemoveCommand end the override's failure. RemoveCommand would
+// then probably time out, and would not end the outage.
+func (v overrideView) HasRemedy() bool {
+	return slices.ContainsFunc(v.Failures, func(f fleet.Failure) bool { return len(f.Commands()) > 0 })
 }
 
 // overrideViews returns the rollouts, starting with the failing, the refused and the pending ones.
@@ -77,6 +85,7 @@ func (t *team) overrideView(r *fleet.Rollout) overrideView {
 
 		PollProblem: r.PollProblem,
 		Problem:     r.Problem,
+		Failures:    r.Failures,
 	}
 	for state, n := range r.States {
 		v.States[string(state)] = n
@@ -113,9 +122,29 @@ func (m *model) Trials() []overrideView {
 	return slices.DeleteFunc(slices.Clone(m.Overrides), func(o overrideView) bool { return o.Trial == "" || o.Suspended })
 }
 
-// Failing returns the overrides that are failing on any client.
-func (m *model) Failing() []overrideView {
-	return slices.DeleteFunc(slices.Clone(m.Overrides), func(o overrideView) bool { return o.Problem == "" })
+// failureBanner is one cause, with the overrides that are failing because of it.
+type failureBanner struct {
+	fleet.Failure
+
+	Overrides []*overrideView
+}
+
+// Failing returns a banner for each cause for which overrides are failing.
+func (m *model) Failing() (banners []failureBanner) {
+	var failures []fleet.Failure
+	for i := range m.Overrides {
+		failures = append(failures, m.Overrides[i].Failures...)
+	}
+	for _, f := range fleet.MergeFailures(failures) {
+		banner := failureBanner{Failure: f}
+		for i := range m.Overrides {
+			if o := &m.Overrides[i]; slices.ContainsFunc(o.Failures, f.SameCause) {
+				banner.Overrides = append(banner.Overrides, o)
+			}
+		}
+		banners = append(banners, banner)
+	}
+	return banners
 }
 
 func trialText(t *dynconfig.Trial) string {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -235,6 +237,67 @@ func TestEveryPageShowsAFailingOverrideUntilItRecovers(t *testing.T) {
 	assert.Contains(t, get(t, h, "/applications?q=%22failing%22+in+overrides").Body.String(), `error">override failing`)
 	assert.Regexp(t, `error">failing</span> 1 client<p>.*NOT_ENOUGH_REPLICAS.*Next step`, get(t, h, "/application?id=orders-api").Body.String())
 	assert.Contains(t, get(t, h, "/api/overrides").Body.String(), `"problem":"NOT_ENOUGH_REPLICAS"`)
+}
+
+// failingProducer returns the report of a producer on which its client ID's acks=all fails for a topic.
+func failingProducer(clientID, problem, topic string) admin.ClientReport {
+	r := newReport(clientID, clientID, pushconfig.Producer, map[string]string{"acks": "1", "enable.idempotence": "false"})
+	r.Overrides = []pushconfig.Override{{Key: "acks", Entity: "client-id", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1", Problem: problem}}
+	r.RejectedTopics = map[string][]string{"acks": {topic}}
+	r.RepeatMillis = 60_000
+	r.At = time.Now()
+	return r
+}
+
+// showProducers makes the reader show the reports, with an override of acks=all for each client ID.
+func showProducers(t *testing.T, reader *clusterReader, readErr error, reports ...admin.ClientReport) {
+	t.Helper()
+	stored := admin.Overrides{Header: dynconfig.Header{Version: 1}}
+	for _, r := range slices.CompactFunc(slices.Clone(reports), func(a, b admin.ClientReport) bool { return a.ClientID == b.ClientID }) {
+		stored.All = append(stored.All, newOverride(dynconfig.User("svc").Client(r.ClientID), "acks", "all"))
+	}
+	reader.teams[0].update(admin.Reports{Clients: reports}, stored, readErr, reader.rules, time.Now())
+	reader.rebuildModel(t.Context())
+}
+
+func TestOneBannerForEachCauseGivesTheCommands(t *testing.T) {
+	reader := newSmallReader(t)
+	showProducers(t, reader, nil,
+		failingProducer("a", "NOT_ENOUGH_REPLICAS", "ledger"),
+		failingProducer("b", "NOT_ENOUGH_REPLICAS_AFTER_APPEND", "orders"),
+		failingProducer("c", "NOT_ENOUGH_REPLICAS", "ledger"),
+		failingProducer("d", "NOT_ENOUGH_REPLICAS", "__consumer_offsets"),
+		failingProducer("e", "REQUEST_TIMED_OUT", "slow"))
+	h := newHandler(reader)
+	const lower = "kcfg alter --topic ledger --set min.insync.replicas=1"
+	body := get(t, h, "/groups").Body.String()
+	assert.Equal(t, 2, strings.Count(body, " failing</b>"))
+	assert.Regexp(t, `4 overrides</a> are failing.*>4 clients<.*risk of losing acknowledged records.*>`+lower+`<.*--topic orders`, body)
+	assert.Equal(t, 2, strings.Count(body, "--topic "))
+
+	body = get(t, h, "/overrides").Body.String()
+	assert.Equal(t, 3, strings.Count(body, lower), "in the banner and in two rows")
+	assert.NotContains(t, body, "--client-id a --delete acks")
+	assert.Contains(t, body, "--client-id e --delete acks")
+	assert.Equal(t, 2, strings.Count(get(t, h, "/application?id=a").Body.String(), lower))
+}
+
+func TestAKilledAndReplacedProducerEndsTheAlert(t *testing.T) {
+	killed, replacement := failingProducer("a", "NOT_ENOUGH_REPLICAS", "ledger"), failingProducer("a", "", "")
+	killed.At = time.Now().Add(-150 * time.Second)
+	replacement.Instance, replacement.RepeatMillis = "replacement", 0
+	reader := newSmallReader(t)
+	reader.logProblem = func(string) {}
+	assertFailing := func(n string) {
+		t.Helper()
+		assert.Contains(t, get(t, newHandler(reader), "/metrics").Body.String(), `state="failing",user="svc"} `+n)
+	}
+	showProducers(t, reader, nil, killed)
+	assertFailing("1")
+	showProducers(t, reader, io.EOF, killed, replacement) // a newer report may be in a partition that was not read
+	assertFailing("1")
+	showProducers(t, reader, nil, killed, replacement)
+	assertFailing("0")
 }
 
 func TestACanaryShowsHowManyClientsItLeavesOut(t *testing.T) {

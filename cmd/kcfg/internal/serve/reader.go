@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/groups"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/replicas"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -101,8 +103,15 @@ func (cr *clusterReader) readGroups(ctx context.Context) {
 	cr.rebuildModel(ctx)
 }
 
-// readTopicConfigs updates the list of topics that are at risk. The next rebuildModel publishes it.
+// readTopicConfigs updates the list of topics that are at risk, and logs new warnings. The next rebuildModel
+// publishes them.
 func (cr *clusterReader) readTopicConfigs(ctx context.Context) {
+	var warnings []string
+	for _, t := range cr.teams {
+		if warning := replicas.ReportsWarning(ctx, cr.cl, t.prefix); warning != "" {
+			warnings = append(warnings, warning)
+		}
+	}
 	found, err := checkTopics(ctx, cr.cl)
 	cr.mu.Lock()
 	defer cr.mu.Unlock()
@@ -110,6 +119,12 @@ func (cr *clusterReader) readTopicConfigs(ctx context.Context) {
 		found = cr.topics
 		found.Problem = err.Error()
 	}
+	for _, warning := range warnings {
+		if !slices.Contains(cr.topics.Warnings, warning) {
+			cr.logProblem(warning)
+		}
+	}
+	found.Warnings = warnings
 	cr.topics = found
 }
 

@@ -33,8 +33,8 @@ type Options struct {
 	Snapshots string
 	// Ready is called with the URL of the web UI once the server is listening.
 	Ready func(url string)
-	// Problem is called when reads start to fail, when overrides are lost, and when a snapshot cannot be
-	// loaded or saved.
+	// Problem is called when reads start to fail, when overrides are lost, when a reports topic needs more than
+	// one replica, and when a snapshot cannot be loaded or saved.
 	Problem func(text string)
 }
 

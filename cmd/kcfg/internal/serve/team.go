@@ -59,6 +59,9 @@ func (t *team) update(reports admin.Reports, overrides admin.Overrides, err erro
 		overrides = t.overrides
 	}
 	now = now.Add(t.clockOffset)
+	if err == nil {
+		fleet.SilenceReplaced(reports.Clients, now)
+	}
 	t.outdated = t.outdated || !reflect.DeepEqual(t.overrides, overrides)
 	t.overrides = overrides
 	t.scope = *fleet.NewScope(t.prefix, overrides, t.events, now)

@@ -27,6 +27,8 @@ type topicCheck struct {
 	Checked int         `json:"judged"`
 	Denied  int         `json:"denied"`            // topics for which the user lacks DescribeConfigs
 	Problem string      `json:"problem,omitempty"` // why the last check failed
+	// Warnings describes the reports topics that need more than one replica.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 const minInSyncKey = "min.insync.replicas"

@@ -167,6 +167,7 @@ type overrideRow struct {
 	Alternative string // a suggested alternative to a refused override
 	Clients     int
 	InTrial     bool
+	Failure     fleet.Failure // set if the state is failing
 }
 
 // OverrideRows returns the overrides of the application. Clients with identical values and states share a
@@ -179,9 +180,12 @@ func (d applicationView) OverrideRows() []overrideRow {
 			i := slices.IndexFunc(rows, func(r overrideRow) bool { return r.Override == o && r.InTrial == inTrial })
 			if i < 0 {
 				i = len(rows)
-				rows = append(rows, overrideRow{o, d.teamOf(c).alternativeCommand(c, o, false), 0, inTrial})
+				rows = append(rows, overrideRow{o, d.teamOf(c).alternativeCommand(c, o, false), 0, inTrial, fleet.Failure{Problem: o.Problem}})
 			}
 			rows[i].Clients++
+			if o.State == fleet.Failing {
+				rows[i].Failure.Add(fleet.FailureOf(&c.Report, o))
+			}
 		}
 	}
 	return rows

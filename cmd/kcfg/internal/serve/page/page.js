@@ -1,12 +1,23 @@
 // The pages work without this script. It makes the / key select the search field, and it refreshes the page
 // every five seconds unless the tab is hidden or the user is interacting with the page. It also
-// keeps the page's age current, and shows a banner while the server does not answer.
+// keeps the page's age current, and shows a banner while the server does not answer, and keeps commands from wrapping
+// inside a flag.
 addEventListener("keydown", (e) => {
   const search = document.querySelector("input[type=search]");
   if (e.key !== "/" || e.ctrlKey || e.metaKey || !search || document.activeElement === search) return;
   e.preventDefault();
   search.select();
 });
+
+// keepFlagsWhole puts each flag and its value into one box, because browsers break lines after a hyphen.
+function keepFlagsWhole() {
+  const walker = document.createTreeWalker(document.querySelector("main"), NodeFilter.SHOW_TEXT);
+  const texts = [];
+  while (walker.nextNode()) if (walker.currentNode.data.includes(" --")) texts.push(walker.currentNode);
+  const box = (textContent) => Object.assign(document.createElement("span"), { className: "flag", textContent });
+  for (const text of texts) text.replaceWith(...text.data.split(/(?<= )(--\S+(?: [^\s-]\S*)?)/).map((part, i) => (i % 2 ? box(part) : part)));
+}
+keepFlagsWhole();
 
 const banner = Object.assign(document.createElement("p"), { id: "stale", className: "note error", role: "alert" });
 let loadedAt = Date.now();
@@ -51,6 +62,7 @@ async function refresh() {
   const inUse = document.querySelector("details[open]") || String(getSelection()) || document.activeElement !== document.body;
   if (inUse) return;
   for (const tag of ["main", "footer"]) document.querySelector(tag).replaceWith(updated.querySelector(tag));
+  keepFlagsWhole();
   loadedAt = Date.now();
 }
 setInterval(refresh, 5000);

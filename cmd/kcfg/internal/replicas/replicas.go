@@ -1,0 +1,83 @@
+// Package replicas warns when min.insync.replicas keeps kcfg's own topics from accepting writes. The warnings
+// are hints, so a failed request results in no warning.
+package replicas
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+)
+
+// ReportsWarning returns a warning if the reports topic needs more than one replica, or else "". Such a topic
+// rejects the report of a failing override during the very outage that the report is about.
+func ReportsWarning(ctx context.Context, cl kmsg.Requestor, prefix string) string {
+	topic := prefix + "_kcfg_clients"
+	needed, _ := minInSync(ctx, cl, topic)
+	if needed < 2 {
+		return ""
+	}
+	command := "kcfg setup"
+	if prefix != "" {
+		command += " --topics-prefix " + output.Shell(prefix)
+	}
+	return fmt.Sprintf(`topic %s has min.insync.replicas=%d, so clients cannot report a failing override while replicas are missing; `+
+		`run "%s" with your usual flags to lower it`, topic, needed, command)
+}
+
+// OverridesWarning returns a warning if too few replicas are in sync to change an override, or else "".
+func OverridesWarning(ctx context.Context, cl kmsg.Requestor, prefix string) string {
+	// A change is a transaction, so it also writes to the coordinator's topic. Only one partition of that topic
+	// matters, so there is a warning only if even the best partition lacks replicas.
+	names := []string{prefix + "_kcfg_dynamic_configs", "__transaction_state"}
+	req := kmsg.NewPtrMetadataRequest()
+	for _, name := range names {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	resp, err := req.RequestWith(ctx, cl)
+	if err != nil {
+		return ""
+	}
+	for _, name := range names {
+		i := slices.IndexFunc(resp.Topics, func(t kmsg.MetadataResponseTopic) bool { return t.Topic != nil && *t.Topic == name })
+		if i < 0 || len(resp.Topics[i].Partitions) == 0 {
+			continue
+		}
+		best := slices.MaxFunc(resp.Topics[i].Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return len(a.ISR) - len(b.ISR) })
+		inSync, replicas := len(best.ISR), len(best.Replicas)
+		if inSync >= replicas {
+			continue
+		}
+		needed, ok := minInSync(ctx, cl, name)
+		if !ok { // assume what "kcfg setup" sets, which is also Kafka's default for transactions
+			needed = min(2, replicas-1)
+		}
+		if inSync < needed {
+			return fmt.Sprintf(`topic %s has %d of %d replicas in sync and needs %d, so this change will probably time out; `+
+				`see "Change overrides during the outage" (docs/recovery.md#change-overrides-during-the-outage)`, name, inSync, replicas, needed)
+		}
+	}
+	return ""
+}
+
+// minInSync returns a topic's min.insync.replicas, or false if the setting cannot be read.
+func minInSync(ctx context.Context, cl kmsg.Requestor, topic string) (int, bool) {
+	const key = "min.insync.replicas"
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	req.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{key}}}
+	resp, err := req.RequestWith(ctx, cl)
+	if err != nil || len(resp.Resources) == 0 {
+		return 0, false
+	}
+	for _, c := range resp.Resources[0].Configs {
+		if c.Name == key && c.Value != nil {
+			n, err := strconv.Atoi(*c.Value)
+			return n, err == nil
+		}
+	}
+	return 0, false
+}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"syscall"
 )
 
 // Cluster is a running Kafka cluster. Its methods are safe for concurrent use, except that Kill and Restart
@@ -85,14 +86,21 @@ func (c *Cluster) TLSConfig() *tls.Config {
 
 // Kill sends SIGKILL to a node and waits for it to exit. The other nodes notice six seconds later,
 // or 18 seconds later with ZooKeeper.
-func (c *Cluster) Kill(id int) error {
+func (c *Cluster) Kill(id int) error { return c.end(id, os.Kill) }
+
+// Stop shuts a node down in a controlled way, and waits for it to exit.
+func (c *Cluster) Stop(id int) error { return c.end(id, syscall.SIGTERM) }
+
+func (c *Cluster) end(id int, s os.Signal) error {
 	n := c.nodes[id-1]
 	if !n.running() {
 		return fmt.Errorf("kafkatest: node %d is not running", id)
 	}
-	err := n.process.Load().cmd.Process.Kill()
+	if err := c.signal(id, s); err != nil {
+		return err
+	}
 	<-n.exited()
-	return err
+	return nil
 }
 
 // Pause freezes a running node until Resume. Its connections stay open, so it falls behind without failing.
@@ -105,7 +113,7 @@ func (c *Cluster) signal(id int, s os.Signal) error {
 	return c.nodes[id-1].process.Load().cmd.Process.Signal(s)
 }
 
-// Restart starts a killed node again with the same data and ports, and waits until it has rejoined the
+// Restart starts a killed or stopped node again with the same data and ports, and waits until it has rejoined the
 // cluster. Its follower replicas may not have caught up yet.
 func (c *Cluster) Restart(ctx context.Context, id int) error {
 	n := c.nodes[id-1]

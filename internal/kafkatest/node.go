@@ -31,16 +31,19 @@ type process struct {
 
 func (n *node) file(name string) string { return filepath.Join(n.dir, name) }
 
-// jvm is the Java executable and class path that run Kafka.
-type jvm struct{ java, classpath string }
+// jvm is the Java executable, class path and additional flags that run Kafka.
+type jvm struct {
+	java, classpath string
+	flags           []string
+}
 
 func (j jvm) command(ctx context.Context, n *node, class string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, j.java, slices.Concat([]string{
 		// These flags suit three JVMs that start at once on a small machine and run for minutes.
 		"-Xms256m", "-Xmx512m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
 		"-Dkafkatest.dir=" + n.dir, "-Dlog4j2.configurationFile=" + n.file("log4j2.properties"),
-		"-cp", j.classpath, class,
-	}, args)...)
+		"-cp", j.classpath,
+	}, j.flags, []string{class}, args)...)
 	cmd.Dir = n.dir
 	return cmd
 }

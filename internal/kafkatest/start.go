@@ -23,6 +23,8 @@ type Options struct {
 	SeparateController bool
 	// Config adds to or overrides the server.properties of all nodes.
 	Config map[string]string
+	// JVMFlags are added to the java command of all nodes.
+	JVMFlags []string
 }
 
 // Start starts a cluster, whose node IDs begin at 1, and waits until it is ready. The context limits
@@ -35,6 +37,7 @@ func Start(ctx context.Context, opts Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+	j.flags = opts.JVMFlags
 	for range 3 { // another process may take a port before Kafka does
 		var c *Cluster
 		if c, err = startOnce(ctx, j, opts); !errors.Is(err, errPortTaken) {

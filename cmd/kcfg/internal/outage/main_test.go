@@ -4,6 +4,7 @@ import (
 	"context"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/kafkatest"
 	_ "github.com/kcfg-go/kcfg/internal/testenv"
 )
@@ -25,7 +27,7 @@ import (
 // waitTimeout limits every wait. The tests take real time, because Kafka does.
 const waitTimeout = 2 * time.Minute
 
-// cluster is a Kafka cluster with the usual production settings, on which kcfg setup has run.
+// cluster is a Kafka cluster on which kcfg setup has run.
 type cluster struct {
 	*kafkatest.Cluster
 	t       *testing.T
@@ -33,7 +35,16 @@ type cluster struct {
 	command string // the path of kcfg
 }
 
+// startCluster starts three brokers with the usual production settings.
 func startCluster(t *testing.T) *cluster {
+	t.Helper()
+	return startClusterWith(t, kafkatest.Options{SeparateController: true, Config: map[string]string{
+		"min.insync.replicas":       "2",
+		"broker.session.timeout.ms": "9000", // Kafka's default, which outlasts a pause
+	}})
+}
+
+func startClusterWith(t *testing.T, opts kafkatest.Options) *cluster {
 	t.Helper()
 	version, requested := kafkatest.RequestedVersion()
 	if !requested {
@@ -45,10 +56,8 @@ func startCluster(t *testing.T) *cluster {
 
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute) // includes downloading Kafka
 	defer cancel()
-	c.Cluster, err = kafkatest.Start(ctx, kafkatest.Options{Version: version, SeparateController: true, Config: map[string]string{
-		"min.insync.replicas":       "2",
-		"broker.session.timeout.ms": "9000", // Kafka's default, which outlasts a pause
-	}})
+	opts.Version = version
+	c.Cluster, err = kafkatest.Start(ctx, opts)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, c.Close()) })
 	c.kafka = c.newBareClient()
@@ -116,6 +125,8 @@ type producer struct {
 	t     *testing.T
 	topic string
 
+	padding string // added to each record, so that it can be compressed
+
 	mu           sync.Mutex
 	sent         int
 	acknowledged []string
@@ -129,8 +140,9 @@ func producerOpts(clientID, topic string) []kgo.Opt {
 }
 
 // newProducer creates a producer that is configured with acks=1 and accepts overrides.
-func (c *cluster) newProducer(clientID, topic string) (*producer, *client.Client) {
-	cl, err := client.New(append(producerOpts(clientID, topic), kgo.SeedBrokers(c.Addrs()...)))
+func (c *cluster) newProducer(clientID, topic string, opts ...kgo.Opt) (*producer, *client.Client) {
+	cl, err := client.New(append(slices.Concat(producerOpts(clientID, topic), opts), kgo.SeedBrokers(c.Addrs()...)),
+		client.AcceptOverrides(dynconfig.Acks, dynconfig.CompressionType))
 	require.NoError(c.t, err)
 	c.t.Cleanup(cl.Close)
 	require.NoError(c.t, cl.Refresh(c.t.Context()))
@@ -142,7 +154,7 @@ func (p *producer) send(n int) {
 	for range n {
 		p.mu.Lock()
 		p.sent++
-		value := strconv.Itoa(p.sent)
+		value := strconv.Itoa(p.sent) + p.padding
 		p.mu.Unlock()
 		p.Produce(context.Background(), kgo.StringRecord(value), func(_ *kgo.Record, err error) {
 			p.mu.Lock()

@@ -2,7 +2,9 @@ package outage
 
 import (
 	"context"
+	"flag"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -11,8 +13,11 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/kafkatest"
+	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
 func TestRaisingAcksKeepsRecordsWhenTheLeaderDies(t *testing.T) {
@@ -75,6 +80,8 @@ func TestAnOperatorEndsAnOutageThatAnOverrideCauses(t *testing.T) {
 	require.Equal(t, 2, code)
 	assert.Contains(t, out, "failing")
 	assert.Contains(t, out, "NOT_ENOUGH_REPLICAS")
+	assert.Contains(t, out, `"kcfg `+lower+`"`)
+	assert.Contains(t, c.mustRun("undo --dry-run"), "_kcfg_dynamic_configs has 1 of 3 replicas in sync and needs 2")
 	_, stillAcknowledged := p.counts()
 	require.Equal(t, acknowledged, stillAcknowledged, "the producer has stopped")
 
@@ -90,6 +97,66 @@ func TestAnOperatorEndsAnOutageThatAnOverrideCauses(t *testing.T) {
 	c.awaitInSync(2, "orders")
 	c.mustRun(restore)
 	c.awaitProgress(p)
+	stop()
+	assert.Zero(t, c.countLost(p))
+}
+
+// The broker unpacks the native library of zstd into its temporary directory. Its gzip needs no such library.
+func TestACodecThatTheBrokerCannotLoadIsFailing(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "file")
+	require.NoError(t, os.WriteFile(file, nil, 0o600))
+	c := startClusterWith(t, kafkatest.Options{Nodes: 1, JVMFlags: []string{"-Djava.io.tmpdir=" + filepath.Join(file, "tmp")}})
+	c.createTopic("orders", 1)
+	p, cl := c.newProducer("orders-api", "orders", kgo.ProducerBatchCompression(kgo.NoCompression()))
+	p.padding = strings.Repeat(" order", 100)
+	p.sendRegularly()
+	c.awaitProgress(p)
+	c.awaitReport(cl)
+
+	const setCodec = "alter --client-id orders-api --yes --watch --set compression.type="
+	out, code := c.run(setCodec + "zstd --strict")
+	assert.Equal(t, 2, code)
+	assert.Contains(t, out, "is failing with UNKNOWN_SERVER_ERROR for topic orders")
+	c.mustRun(setCodec + "gzip")
+	c.awaitProgress(p)
+}
+
+var rolling = flag.Bool("rolling", false, "also test a rolling restart, which takes about two minutes")
+
+func TestAHealthyRollingRestartIsNeverFailing(t *testing.T) {
+	if !*rolling {
+		t.Skip("needs -rolling")
+	}
+	c := startCluster(t)
+	c.createTopic("orders", 1, 2, 3)
+	p, cl := c.newProducer("orders-api", "orders", kgo.MaxProduceRequestsInflightPerBroker(20))
+	p.padding = strings.Repeat(" order", 100)
+	stop := p.sendRegularly()
+	c.awaitProgress(p)
+	c.awaitReport(cl)
+	c.mustRun("alter --client-id orders-api --set acks=all --set compression.type=zstd --yes --watch")
+
+	ctx, cancel := context.WithCancel(t.Context())
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	watching.Go(func() {
+		for timex.Sleep(ctx, 10*time.Millisecond) {
+			for _, o := range cl.Status().Overrides {
+				if !assert.Empty(t, o.Problem, o.Key) {
+					return
+				}
+			}
+		}
+	})
+	for node := 1; node <= 3; node++ {
+		require.NoError(t, c.Stop(node))
+		c.awaitProgress(p)
+		assert.NotContains(t, c.mustRun("status"), "replicas")
+		assert.NotContains(t, c.mustRun("undo --dry-run"), "replicas")
+		require.NoError(t, c.Restart(t.Context(), node))
+		c.awaitInSync(3, "orders", "_kcfg_clients", "_kcfg_dynamic_configs")
+	}
 	stop()
 	assert.Zero(t, c.countLost(p))
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
@@ -113,7 +114,7 @@ func (p *overriddenProducer) warnings() (n int) {
 	return strings.Count(strings.Join(p.log.lines, "\n"), "an override may be the cause")
 }
 
-func TestAProblemAndItsEndAreEachReportedOnce(t *testing.T) {
+func TestAProblemIsRepeatedEveryMinuteAndItsEndIsReportedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newOverriddenProducer(t, "acks", "all", client.PushOnlyKeys())
 		p.settle()
@@ -121,17 +122,67 @@ func TestAProblemAndItsEndAreEachReportedOnce(t *testing.T) {
 		p.produceFor(7 * time.Second)
 		want := pushconfig.Override{Key: "acks", Entity: "user", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1", Problem: "NOT_ENOUGH_REPLICAS"}
 		assert.Equal(t, []pushconfig.Override{want}, p.Status().Overrides)
-		assert.Equal(t, []pushconfig.Override{want}, p.cluster.Reports("orders")[0].Overrides)
+		r := p.cluster.Reports("orders")[0]
+		assert.Equal(t, []pushconfig.Override{want}, r.Overrides)
+		assert.Equal(t, []int64{60_000, time.Hour.Milliseconds()}, []int64{r.RepeatMillis, r.IntervalMillis})
+		assert.Empty(t, r.RejectedTopics, "the client has an allow-list")
+		polled := p.Status().Polled
 		p.produceFor(3 * minute)
-		assert.Equal(t, []string{"applied NOT_ENOUGH_REPLICAS"}, p.takeReports(), "no fast syncs")
+		assert.Equal(t, slices.Repeat([]string{"applied NOT_ENOUGH_REPLICAS"}, 4), p.takeReports())
+		assert.Equal(t, polled, p.Status().Polled, "no fast syncs")
 
 		fault.Remove()
 		p.produceFor(7 * time.Second)
 		assert.Equal(t, []string{"applied"}, p.takeReports())
+		assert.Zero(t, p.cluster.Reports("orders")[0].RepeatMillis)
 		p.produceFor(2 * minute)
 		assert.Empty(t, p.takeReports())
 		assert.Equal(t, 1, p.warnings())
 	})
+}
+
+func TestAReportNamesTheRejectedTopic(t *testing.T) {
+	for name, versions := range map[string]*kversion.Versions{"by ID": kversion.Tip(), "by name": kversion.V3_9_0()} {
+		synctest.Test(t, func(t *testing.T) {
+			p := startOverridden(t, "acks", "all", []kgo.Opt{kgo.MaxVersions(versions)})
+			fault := p.reject(kerr.NotEnoughReplicas, -1)
+			p.produceFor(10 * time.Second)
+			assert.Equal(t, map[string][]string{"acks": {"orders"}}, p.cluster.Reports("orders")[0].RejectedTopics, name)
+			fault.Remove()
+			p.produceFor(minute)
+			assert.Empty(t, p.cluster.Reports("orders")[0].RejectedTopics, name)
+		})
+	}
+}
+
+func TestAProblemIsReportedEvenIfItsTopicCannotBeLookedUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newOverriddenProducer(t, "acks", "all")
+		p.settle()
+		p.cluster.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			p.cluster.KeepControl()
+			topics := r.(*kmsg.MetadataRequest).Topics
+			return nil, nil, len(topics) > 0 && topics[0].Topic == nil // never answer a request by ID
+		})
+		p.reject(kerr.NotEnoughReplicas, -1)
+		p.produceFor(12 * time.Second)
+		assert.Equal(t, []string{"applied NOT_ENOUGH_REPLICAS"}, p.takeReports())
+		assert.Empty(t, p.cluster.Reports("orders")[0].RejectedTopics)
+	})
+}
+
+func TestAnUnreadableCodecIsReportedButOneBadRecordIsNot(t *testing.T) {
+	for rejections, want := range map[int]string{1: "applied", -1: "applied INVALID_RECORD"} {
+		synctest.Test(t, func(t *testing.T) {
+			p := newOverriddenProducer(t, "compression.type", "zstd")
+			p.reject(kerr.InvalidRecord, rejections)
+			for range 3 {
+				p.Produce(t.Context(), &kgo.Record{Partition: 1, Value: make([]byte, 1000)}, nil)
+				time.Sleep(5 * time.Second)
+			}
+			assert.Contains(t, [][]string{{want}, {"pending", want}}, slices.Compact(p.takeReports()))
+		})
+	}
 }
 
 func TestAProblemExpiresOnAnIdleProducer(t *testing.T) {
@@ -143,7 +194,7 @@ func TestAProblemExpiresOnAnIdleProducer(t *testing.T) {
 			p.produceFor(20 * time.Second)
 		}
 		time.Sleep(39 * time.Second)
-		assert.Equal(t, []string{"applied MESSAGE_TOO_LARGE"}, p.takeReports())
+		assert.Equal(t, []string{"applied MESSAGE_TOO_LARGE", "applied MESSAGE_TOO_LARGE"}, p.takeReports(), "the start and one repeat")
 		time.Sleep(2 * time.Second)
 		assert.Equal(t, []string{"applied"}, p.takeReports())
 	})

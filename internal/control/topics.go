@@ -131,7 +131,7 @@ func (t topicTransport) produceReport(ctx context.Context, r record) error {
 	if t.route.reports == nil {
 		return missingTopicError(t.cfg.Names.Reports, runSetup)
 	}
-	position := crc32.ChecksumIEEE(r.key) + t.reportWrites.partitionShift
+	position := t.reportPosition(r.key)
 	partition := t.route.reports.partition(position)
 	conn, err := t.leader(t.route.reports, partition)
 	if err != nil {
@@ -144,6 +144,11 @@ func (t topicTransport) produceReport(ctx context.Context, r record) error {
 	}
 	t.reportWrites.add(offset)
 	return nil
+}
+
+// reportPosition selects the partition of an instance's next report. See topic.partition.
+func (s *Session) reportPosition(instance []byte) uint32 {
+	return crc32.ChecksumIEEE(instance) + s.reportWrites.partitionShift
 }
 
 // deregister writes a tombstone for the instance.

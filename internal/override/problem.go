@@ -264,7 +264,7 @@ func (r *watchedRequest) record(topics []kmsg.ProduceResponseTopic, answered boo
 	}
 	changed = changed || !r.answered
 	r.answered = true
-	before := r.streaks[r.broker]
+	before := r.streaks[r.broker].rejection
 	var timedOut, readCodec bool
 	for _, t := range topics {
 		for _, result := range t.Partitions {
@@ -283,8 +283,8 @@ func (r *watchedRequest) record(topics []kmsg.ProduceResponseTopic, answered boo
 	if readCodec { // last, because the batches of one request have no order
 		delete(r.streaks, r.broker)
 	}
-	after := r.streaks[r.broker]
-	return changed || after.rejection != before.rejection && after.differsFrom(before.rejection)
+	after := r.streaks[r.broker].rejection
+	return changed || after != before && after.differsFrom(before)
 }
 
 // differsFrom reports whether replacing previous with r may change the Outcome.

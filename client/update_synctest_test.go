@@ -306,3 +306,27 @@ func TestAfterALostUpdateTheOverrideIsPendingUntilTheRejoinIsAccepted(t *testing
 		assert.Empty(t, g.state().Reason)
 	})
 }
+
+// The coordinator has taken an update whose response was lost. It rejects the rejoin that would restore the timeout.
+func TestARejectedRejoinDoesNotReplaceALostUpdate(t *testing.T) {
+	for _, updated := range []time.Duration{20 * time.Second, 90 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			g := newUpdateGroup(t, false)
+			g.failNextJoin(fakebroker.Fault{Close: fakebroker.CloseBeforeResponse})
+			g.failNextJoin(fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
+			g.set(updated)
+			g.set(0)
+			g.failNextJoin(fakebroker.Fault{Code: kerr.CoordinatorLoadInProgress.Code, Count: -1})
+			g.subject.ForceRebalance()
+			time.Sleep(2 * time.Second)
+			require.NoError(t, g.subject.Refresh(t.Context()))
+			assert.Equal(t, min(updated, 45*time.Second), g.retryTimeout())
+			assert.Equal(t, pushconfig.Pending, g.state().State)
+
+			g.ClearScript()
+			time.Sleep(minute)
+			assert.Zero(t, g.state())
+			g.assertEnforced(45 * time.Second)
+		})
+	}
+}

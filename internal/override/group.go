@@ -242,6 +242,13 @@ func (g *Group) recordJoin(configured int32, memberID string, metadata uint64, a
 	mayBeIgnored := !g.timeoutIsFixed() && (g.lostResponse || metadata == g.joinedMetadata && !g.isNewMember)
 	switch {
 	case !mayBeIgnored:
+		// This join replaces the earlier timeouts, but only if it succeeds. Until then, the shortest timeout that
+		// it would change counts as that of the last successful join.
+		for _, earlier := range g.earlierTimeouts {
+			if earlier != g.sentTimeout && (g.joinedTimeout == g.sentTimeout || earlier < g.joinedTimeout) {
+				g.joinedTimeout = earlier
+			}
+		}
 		g.earlierTimeouts = nil
 	case previous != g.sentTimeout && !slices.Contains(g.earlierTimeouts, previous):
 		g.earlierTimeouts = append(g.earlierTimeouts, previous)

@@ -3,6 +3,7 @@ package override
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,19 +20,34 @@ type codec struct {
 	causes     []int16        // the errors that a switch to this codec can cause for a single batch
 }
 
-// batchesIn returns the partitions whose batch in a Produce request uses the codec. kgo sends a batch
-// uncompressed if the codec does not shrink it.
-func (c *codec) batchesIn(r request) map[partition]bool {
+// batchSet is a set of the batches in one request. Most requests have all of their batches in the set or none, and
+// then it needs no map.
+type batchSet struct {
+	hasFirst bool
+	differs  map[partition]bool // from the first batch
+}
+
+func (s batchSet) has(p partition) bool { return s.hasFirst != s.differs[p] }
+
+// batchesIn returns the batches of a Produce request that use the codec. kgo sends a batch uncompressed if the codec
+// does not shrink it.
+func (c *codec) batchesIn(r request) (batches batchSet) {
 	const codecOffset, codecMask = 22, 7 // in a record batch, the low bits of the attributes
 	req := kmsg.ProduceRequest{Version: r.version}
-	if req.ReadFrom(r.body) != nil { // it copies the names, but not the records
-		return nil
+	if req.UnsafeReadFrom(r.body) != nil {
+		return batches
 	}
-	batches := make(map[partition]bool)
-	for _, t := range req.Topics {
-		for _, p := range t.Partitions {
-			if len(p.Records) > codecOffset && kgo.CompressionCodecType(p.Records[codecOffset]&codecMask) == c.id {
-				batches[partition{Topic{t.Topic, t.TopicID}, p.Partition}] = true
+	for i, t := range req.Topics {
+		for j, p := range t.Partitions {
+			usesCodec := len(p.Records) > codecOffset && kgo.CompressionCodecType(p.Records[codecOffset]&codecMask) == c.id
+			switch {
+			case i == 0 && j == 0:
+				batches.hasFirst = usesCodec
+			case usesCodec != batches.hasFirst:
+				if batches.differs == nil {
+					batches.differs = make(map[partition]bool)
+				}
+				batches.differs[partition{Topic{strings.Clone(t.Topic), t.TopicID}, p.Partition}] = true // kgo reuses its buffer
 			}
 		}
 	}

@@ -143,8 +143,9 @@ func (r rejection) expired() bool { return time.Since(r.at) >= rejectionLifetime
 // streak describes the compressed batches that a broker could not read since it last accepted one.
 type streak struct {
 	rejection
-	topic   Topic // of the latest batch
-	batches int
+	topic       Topic // of the latest batch
+	batches     int
+	hasAccepted bool // the broker has accepted a batch with this codec
 }
 
 // recentRejections yields the rejections that have not expired. The caller holds the watch's lock.
@@ -170,8 +171,8 @@ type watchedRequest struct {
 	timeoutsBefore int64 // the watch's timeouts at sentAt
 
 	broker     string
-	timeout    time.Duration      // how long the broker waits for replicas
-	compressed map[partition]bool // the batches that use the overridden codec; nil in the watch of acks
+	timeout    time.Duration // how long the broker waits for replicas
+	compressed batchSet      // the batches that use the overridden codec; empty in the watch of acks
 }
 
 // watchProduce starts to watch the Produce request b, which patchAcks has edited. It returns nil if the
@@ -271,8 +272,8 @@ func (r *watchedRequest) record(topics []kmsg.ProduceResponseTopic, answered boo
 			p, code := partition{Topic{t.Topic, t.TopicID}, result.Partition}, result.ErrorCode
 			changed = r.recordPartition(p, code) || changed
 			timedOut = timedOut || code == kerr.RequestTimedOut.Code
-			readCodec = readCodec || code == 0 && r.compressed[p]
-			if slices.Contains(unreadableBatchErrors, code) && r.compressed[p] {
+			readCodec = readCodec || code == 0 && r.compressed.has(p)
+			if slices.Contains(unreadableBatchErrors, code) && r.compressed.has(p) {
 				r.extendStreak(p.Topic, code)
 			}
 		}
@@ -281,7 +282,7 @@ func (r *watchedRequest) record(topics []kmsg.ProduceResponseTopic, answered boo
 		r.timeouts++
 	}
 	if readCodec { // last, because the batches of one request have no order
-		delete(r.streaks, r.broker)
+		r.streaks[r.broker] = streak{hasAccepted: true}
 	}
 	after := r.streaks[r.broker].rejection
 	return changed || after != before && after.differsFrom(before)
@@ -292,11 +293,11 @@ func (r rejection) differsFrom(previous rejection) bool {
 	return r.err != previous.err || r.counts != previous.counts || previous.expired()
 }
 
-// extendStreak records a compressed batch that the broker may have been unable to read. A streak that does not
-// count yet outlasts its expiry, because a quiet producer takes minutes to send enough batches.
+// extendStreak records a compressed batch that the broker may have been unable to read. Until the broker
+// has accepted the codec, a streak outlasts its expiry, because a quiet producer takes minutes to send enough batches.
 func (r *watchedRequest) extendStreak(topic Topic, code int16) {
 	s := r.streaks[r.broker]
-	if s.counts && s.expired() {
+	if s.hasAccepted && s.expired() {
 		s.batches = 0
 	}
 	s.batches++

@@ -71,7 +71,7 @@ func TestOutcomeWaitsOnlyForTheFirstRequests(t *testing.T) {
 func TestTheBlameForAnUnreadableCodecEndsAfterAMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newProducer(t, values{codecKey: lz4})
-		for _, want := range []string{"uncertain", "uncertain", "INVALID_RECORD", "uncertain"} {
+		for _, want := range []string{"uncertain", "uncertain", "INVALID_RECORD", "INVALID_RECORD"} {
 			p.changes = 0
 			p.respond(p.send(), kerr.InvalidRecord)
 			assert.Positive(t, p.changes)
@@ -79,6 +79,18 @@ func TestTheBlameForAnUnreadableCodecEndsAfterAMinute(t *testing.T) {
 			assert.Equal(t, want, p.outcome(codecKey))
 			time.Sleep(time.Second)
 			assert.Zero(t, p.overrides.Outcome(codecKey))
+		}
+	})
+}
+
+func TestRareBadRecordsAreNotBlamedOnACodecThatTheBrokerHasAccepted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newProducer(t, values{codecKey: lz4})
+		p.respond(p.send(), nil)
+		for range 5 {
+			time.Sleep(time.Minute)
+			p.respond(p.send(), kerr.InvalidRecord)
+			assert.Equal(t, "uncertain", p.outcome(codecKey))
 		}
 	})
 }

@@ -190,6 +190,26 @@ func TestACodecIsBlamedForThreeUnreadableBatchesInARow(t *testing.T) {
 	}
 }
 
+func TestOnlyTheCompressedBatchesOfAMixedRequestCount(t *testing.T) {
+	for _, codecs := range [][]int32{{lz4, 0, lz4}, {0, lz4, 0}} {
+		req := plainProduce(1)
+		template := req.Topics[0].Partitions[0].Records
+		req.Topics[0].Partitions = nil
+		for i, id := range codecs {
+			records := bytes.Clone(template)
+			records[22] = byte(id)
+			req.Topics[0].Partitions = append(req.Topics[0].Partitions, kmsg.ProduceRequestTopicPartition{Partition: int32(i), Records: records})
+		}
+		frame := requestFrame(req, 12, 1)
+		r, _ := parseRequest(frame)
+		batches := (&codec{id: kgo.CodecLz4}).batchesIn(r)
+		clear(frame) // kgo reuses the buffer
+		for i, id := range codecs {
+			assert.Equal(t, id == lz4, batches.has(partition{Topic{Name: req.Topics[0].Topic}, int32(i)}), codecs)
+		}
+	}
+}
+
 func TestRejectedTopicsAreThoseWithTheProblem(t *testing.T) {
 	p := newProducer(t, values{acksKey: acksAll})
 	reject := func(errs map[string]*kerr.Error) {

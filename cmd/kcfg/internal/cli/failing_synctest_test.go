@@ -173,6 +173,7 @@ func TestMissingReplicasComeWithACommandThatWorks(t *testing.T) {
 			assert.NotContains(fx, r.out+r.err, "__consumer_offsets", command)
 			assert.Equal(fx, command == "status", strings.Contains(r.out+r.err, "--topic ledger"), command)
 		}
+		assert.Contains(fx, fx.run("status").err, "and 1 other override are failing with NOT_ENOUGH_REPLICAS for topics ledger, orders")
 		fx.mustRunLine(lower)
 	})
 }
@@ -195,6 +196,7 @@ func TestAnOverdueReportIsFailingUntilAnotherClientSucceeds(t *testing.T) {
 			assert.Contains(fx, fx.mustRunLine(command), "applied by 1 of 2 clients; 1 silent"+overdue)
 		}
 		fx.mustRunLine("confirm --strict -y --dry-run")
+		assert.NotContains(fx, fx.mustRunLine("show killed"), "min.insync.replicas=1")
 
 		fx.produceReports(producerReport("killed", rejectedOn("orders"))) // it was only cut off
 		assert.Equal(fx, exitFailed, fx.run("status").code)

@@ -90,7 +90,7 @@ func showClient(t *output.Table, application string, c *fleet.Client) {
 		}
 		for _, o := range c.Overrides {
 			if o.Problem != "" { // also if the client refused the value, and the value that it fell back to fails
-				t.Line("%s=%s fails with %s.", output.Quote(o.Key), output.Quote(o.InForce), fleet.FailureOf(&c.Report, o).Text())
+				t.Line("%s=%s fails with %s.", output.Quote(o.Key), output.Quote(o.InForce), fleet.FailureOf(&c.Report, c.Silent, o).Text())
 			}
 		}
 		t.Line("")

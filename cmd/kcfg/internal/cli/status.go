@@ -247,8 +247,14 @@ func failingError(views []rolloutView) error {
 	}
 	var errs []error
 	for _, f := range fleet.MergeFailures(failures) {
-		v := &views[slices.IndexFunc(views, func(v rolloutView) bool { return slices.ContainsFunc(v.failures, f.SameCause) })]
-		errs = append(errs, fmt.Errorf("the override of %s for %s is failing with %s", v.Key, v.Entity.text(), f.Text()))
+		failing := slices.DeleteFunc(slices.Clone(views), func(v rolloutView) bool { return !slices.ContainsFunc(v.failures, f.SameCause) })
+		subject := fmt.Sprintf("the override of %s for %s", failing[0].Key, failing[0].Entity.text())
+		if len(failing) == 1 {
+			subject += " is"
+		} else {
+			subject += " and " + pluralize(len(failing)-1, "other override") + " are"
+		}
+		errs = append(errs, fmt.Errorf("%s failing with %s", subject, f.Text()))
 	}
 	return errors.Join(errs...)
 }

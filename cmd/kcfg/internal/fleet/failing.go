@@ -55,8 +55,8 @@ func isOverdue(r *pushconfig.Report, age time.Duration) bool {
 }
 
 // SilenceReplaced marks a failing client as silent if its report is overdue, and a live client of the same
-// application uses its failing values without a problem. The process has then most likely been killed. An overdue
-// report alone does not show that, because the outage may also keep the client from reporting.
+// application has since reported its failing values without a problem. The process has then most likely been killed.
+// An overdue report or an older healthy one does not show that, because the outage may keep clients from reporting.
 //
 // reports must be complete, or a report that was not read would seem overdue.
 func SilenceReplaced(reports []admin.ClientReport, now time.Time) {
@@ -74,9 +74,11 @@ func SilenceReplaced(reports []admin.ClientReport, now time.Time) {
 		}
 	}
 	for _, application := range Group(candidates, func(r *admin.ClientReport) Name { return NameOf(&r.Report) }) {
-		works := workingValues(application)
-		unrefuted := func(o pushconfig.Override) bool { return IsFailing(o) && !works[[2]string{o.Key, o.InForce}] }
+		workedAt := workingValues(application)
 		for _, r := range application {
+			unrefuted := func(o pushconfig.Override) bool {
+				return IsFailing(o) && workedAt[[2]string{o.Key, o.InForce}].Before(r.At)
+			}
 			if overdue(r) && slices.ContainsFunc(r.Overrides, IsFailing) && !slices.ContainsFunc(r.Overrides, unrefuted) {
 				r.Silent = true
 			}
@@ -84,17 +86,18 @@ func SilenceReplaced(reports []admin.ClientReport, now time.Time) {
 	}
 }
 
-// workingValues returns the keys and effective values of the overrides that live clients use without a problem.
-func workingValues(reports []*admin.ClientReport) map[[2]string]bool {
-	works := make(map[[2]string]bool)
+// workingValues returns when a live client last reported each key and effective value without a problem.
+func workingValues(reports []*admin.ClientReport) map[[2]string]time.Time {
+	workedAt := make(map[[2]string]time.Time)
 	for _, r := range reports {
 		for _, o := range r.Overrides {
-			if !r.Silent && o.Problem == "" && (o.State == pushconfig.Applied || o.State == pushconfig.Refused) {
-				works[[2]string{o.Key, o.InForce}] = true
+			works := o.Problem == "" && (o.State == pushconfig.Applied || o.State == pushconfig.Refused)
+			if value := [2]string{o.Key, o.InForce}; works && !r.Silent && r.At.After(workedAt[value]) {
+				workedAt[value] = r.At
 			}
 		}
 	}
-	return works
+	return workedAt
 }
 
 // Failure describes the clients on which overrides fail for one cause.
@@ -107,10 +110,13 @@ type Failure struct {
 // maxFailureTopics limits the commands in one message. Once those topics accept writes, clients name others.
 const maxFailureTopics = 6
 
-// FailureOf describes one client's failing override.
-func FailureOf(r *pushconfig.Report, o pushconfig.Override) Failure {
-	f := Failure{Problem: problemOf(o)}
-	f.Add(Failure{Clients: 1, Topics: slices.DeleteFunc(slices.Clone(r.RejectedTopics[o.Key]), isUnsafeTopic)})
+// FailureOf describes one client's failing override. It omits the topics of a silent client, so that an old report
+// does not lead an operator to weaken them.
+func FailureOf(r *pushconfig.Report, isSilent bool, o pushconfig.Override) Failure {
+	f := Failure{Problem: problemOf(o), Clients: 1}
+	if !isSilent {
+		f.Add(Failure{Topics: slices.DeleteFunc(slices.Clone(r.RejectedTopics[o.Key]), isUnsafeTopic)})
+	}
 	return f
 }
 
@@ -192,7 +198,7 @@ func (f Failure) Advice() string {
 	case f.lacksReplicas() || f.Problem == kerr.RequestTimedOut.Message:
 		return "check the in-sync replicas of the application's topics, and see " + manual
 	}
-	return `roll the override back with "kcfg undo", or remove it with "kcfg alter --delete KEY"`
+	return `roll the override back with "kcfg undo" and the ID that "kcfg history" lists for it, or remove it`
 }
 
 // Text returns the cause, the advice and the commands on one line.

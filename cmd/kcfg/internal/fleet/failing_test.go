@@ -31,6 +31,7 @@ func TestOnlyAnOverdueClientWithAWorkingReplacementIsSilenced(t *testing.T) {
 		"another application":    {func(_, o *report) { o.ClientID = "billing" }, false},
 		"another user":           {func(_, o *report) { o.User = "bob" }, false},
 		"another value":          {func(_, o *report) { o.Overrides[0].InForce = "1" }, false},
+		"the other is older":     {func(f, o *report) { o.At = f.At.Add(-time.Second) }, false},
 		"the other is silent":    {func(_, o *report) { o.Silent = true }, false},
 		"the other is pending":   {func(_, o *report) { o.Overrides[0].State = pushconfig.Pending }, false},
 		"the other also fails":   {func(_, o *report) { o.Overrides[0].Problem = problem }, false},
@@ -52,7 +53,7 @@ func TestOnlyAnOverdueClientWithAWorkingReplacementIsSilenced(t *testing.T) {
 
 func failureOn(problem string, topics ...string) Failure {
 	r := &pushconfig.Report{RejectedTopics: map[string][]string{"acks": topics, "compression.type": {"other"}}}
-	return FailureOf(r, pushconfig.Override{Key: "acks", Problem: problem})
+	return FailureOf(r, false, pushconfig.Override{Key: "acks", Problem: problem})
 }
 
 func TestCommandsNameOnlyLegalTopicsThatAreNotInternal(t *testing.T) {

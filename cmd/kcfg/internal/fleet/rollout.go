@@ -185,7 +185,7 @@ func (r *Rollout) add(c *Client, k *KeyState) {
 	}
 	if k.State == Failing {
 		r.Problem = cmp.Or(r.Problem, k.Problem)
-		r.Failures = addFailure(r.Failures, FailureOf(&c.Report, k.Override))
+		r.Failures = addFailure(r.Failures, FailureOf(&c.Report, c.Silent, k.Override))
 	}
 	if k.State == pushconfig.Refused && r.RefusedBy == nil {
 		r.RefusedBy = c

@@ -71,7 +71,7 @@ func failuresOf(clients []admin.ClientReport, o dynconfig.Override) []fleet.Fail
 		c := &clients[i]
 		reported := findOverride(c.Overrides, o.Key)
 		if !c.Silent && reported != nil && fleet.IsFailing(*reported) && reported.InForce == newValue(o.Setting) && fleet.MayTarget(o.Entity, &c.Report) {
-			failures = append(failures, fleet.FailureOf(&c.Report, *reported))
+			failures = append(failures, fleet.FailureOf(&c.Report, c.Silent, *reported))
 		}
 	}
 	return fleet.MergeFailures(failures)

@@ -44,12 +44,6 @@ type overrideView struct {
 	Failures []fleet.Failure `json:"-"`
 }
 
-// HasRemedy reports whether commands other than RemoveCommand end the override's failure. RemoveCommand would
-// then probably time out, and would not end the outage.
-func (v overrideView) HasRemedy() bool {
-	return slices.ContainsFunc(v.Failures, func(f fleet.Failure) bool { return len(f.Commands()) > 0 })
-}
-
 // overrideViews returns the rollouts, starting with the failing, the refused and the pending ones.
 func (t *team) overrideViews() []overrideView {
 	rollouts := t.scope.Rollouts(t.clients)

@@ -277,8 +277,7 @@ func TestOneBannerForEachCauseGivesTheCommands(t *testing.T) {
 
 	body = get(t, h, "/overrides").Body.String()
 	assert.Equal(t, 3, strings.Count(body, lower), "in the banner and in two rows")
-	assert.NotContains(t, body, "--client-id a --delete acks")
-	assert.Contains(t, body, "--client-id e --delete acks")
+	assert.Regexp(t, lower+`.*Remove the override.*--client-id a --delete acks`, body, "the removal works if the overrides topic has its replicas")
 	assert.Equal(t, 2, strings.Count(get(t, h, "/application?id=a").Body.String(), lower))
 }
 

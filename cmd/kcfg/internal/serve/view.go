@@ -184,7 +184,7 @@ func (d applicationView) OverrideRows() []overrideRow {
 			}
 			rows[i].Clients++
 			if o.State == fleet.Failing {
-				rows[i].Failure.Add(fleet.FailureOf(&c.Report, o))
+				rows[i].Failure.Add(fleet.FailureOf(&c.Report, c.Silent, o))
 			}
 		}
 	}

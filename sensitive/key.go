@@ -13,6 +13,13 @@ const maxStringBytes = 1<<15 - 1
 // Check examines an entry's key and type, and returns the reason to withhold the entry, or
 // NotSensitive. [CheckValue] examines the value, and [Filter] checks whole entries.
 func Check(key string, t Type) Reason {
+	if ordinaryKeys[key] && Boolean <= t && t <= List {
+		return NotSensitive
+	}
+	return checkKey(key, t)
+}
+
+func checkKey(key string, t Type) Reason {
 	// Splitting camel case turns PINs into PI.Ns, so the key is also checked as written.
 	spellings := slices.Compact([]string{key, splitCamelCase(key)})
 	for _, spelling := range spellings {

@@ -1,11 +1,12 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -55,8 +56,15 @@ func (a *Client) Reports(ctx context.Context) (out Reports, err error) {
 // listedClients returns the clients that have reported within control.MissedIntervals of their intervals,
 // sorted as in Reports.Clients.
 func listedClients(all map[string]control.ReceivedReport, now time.Time) []ClientReport {
+	sorted := slices.AppendSeq(make([]control.ReceivedReport, 0, len(all)), maps.Values(all))
+	slices.SortFunc(sorted, func(x, y control.ReceivedReport) int { // a ClientReport is too large to sort quickly
+		if x.ClientID != y.ClientID {
+			return strings.Compare(x.ClientID, y.ClientID)
+		}
+		return strings.Compare(x.Instance, y.Instance)
+	})
 	out := make([]ClientReport, 0, len(all))
-	for _, r := range all {
+	for _, r := range sorted {
 		interval := time.Duration(r.IntervalMillis) * time.Millisecond
 		if interval <= 0 {
 			interval = control.DefaultInterval
@@ -65,9 +73,6 @@ func listedClients(all map[string]control.ReceivedReport, now time.Time) []Clien
 			out = append(out, ClientReport{*r.Report, r.At, missedIntervals >= 2})
 		}
 	}
-	slices.SortFunc(out, func(x, y ClientReport) int {
-		return cmp.Or(cmp.Compare(x.ClientID, y.ClientID), cmp.Compare(x.Instance, y.Instance))
-	})
 	return out
 }
 

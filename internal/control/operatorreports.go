@@ -80,7 +80,11 @@ func (s *Session) ReadReports(ctx context.Context) (all map[string]ReceivedRepor
 // mergePartitions returns the latest report of each client that has not deregistered. A client can move to
 // another partition, so its records may be in several.
 func mergePartitions(partitions []partitionReports) (all map[string]ReceivedReport, skipped int) {
-	all = make(map[string]ReceivedReport)
+	total := 0
+	for _, p := range partitions {
+		total += len(p.latest)
+	}
+	all = make(map[string]ReceivedReport, total)
 	for _, p := range partitions {
 		skipped += p.skipped
 		for instance, r := range p.latest {

@@ -257,6 +257,8 @@ func (cxn *conn) processRequest(pending *pendingRequest) (kmsg.Response, error) 
 		cxn.cluster.checkConfigsRequest(cxn.requestContext(pending.request), pending)
 	case *kmsg.CreateTopicsRequest:
 		replaceNullTopicConfigs(pending)
+	case *kmsg.DescribeClientQuotasRequest:
+		describeQuotasAsKafka(req, pending)
 	}
 	return nil, nil
 }

@@ -91,7 +91,7 @@ func TestPasswordAuthenticationWorksWithFlagsAndWithAFile(t *testing.T) {
 			module = plainModule
 		}
 		config := writeFile(t, "security.protocol=SASL_PLAINTEXT\nsasl.mechanism="+mechanism+
-			"\nsasl.jaas.config="+module+" required username=alice \\\n  password="+strings.ReplaceAll(quoteJAAS(secret), `\`, `\\`)+";")
+			"\nsasl.jaas.config="+module+" required username=alice \\\n  password="+strings.ReplaceAll(quoteJAAS(secret), `\`, `\\`)+"; // a comment")
 		require.NoError(t, tryConnect(t, bootstrap, "--command-config", config), mechanism)
 		password := writeFile(t, secret+"\r\n")
 		require.NoError(t, tryConnect(t, bootstrap, "--sasl-user=alice", "--sasl-password-file", password, "--sasl-mechanism", mechanism), mechanism)
@@ -185,6 +185,24 @@ func TestHostnameIsVerifiedUnlessDisabled(t *testing.T) {
 		"the chain is verified")
 }
 
+func TestJAASCommentsAreSkippedOutsideValues(t *testing.T) {
+	for text, want := range map[string]string{
+		`m required password="a"; // the operator's "password"`:           "a",
+		`/* password="b" */ m required /* ; */ password = /**/ "a"; /**/`: "a",
+		"m required // password=\"b\";\n password=a;":                     "a",
+		`m required password="a//b/*c*/";`:                                "a//b/*c*/",
+		`m required password='a\'//b';//`:                                 "a'//b",
+		`m required password = https://a/b;`:                              "https://a/b",
+		`m required password=//a;`:                                        "//a",
+	} {
+		options, err := parseJAAS(withoutJAASComments(text))
+		require.NoError(t, err, text)
+		require.Equal(t, map[string]string{"password": want}, options, text)
+	}
+	_, err := parseJAAS(withoutJAASComments(`m required password="a" // ;`))
+	require.Error(t, err)
+}
+
 func TestErrorsExplainAnInvalidSetting(t *testing.T) {
 	sasl := "security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\nsasl.jaas.config="
 	for config, want := range map[string]string{
@@ -195,7 +213,7 @@ func TestErrorsExplainAnInvalidSetting(t *testing.T) {
 		strings.Replace(sasl, "PLAIN", "GSSAPI", 1) + "x required username=a password=hunter2;": "sasl.mechanism: must be one of PLAIN",
 		sasl + "x required username=a;":                                                                                  "password are required",
 		sasl + "x required password=hunter2":                                                                             "must have the form",
-		sasl + `x required password="hunter2\\t";`:                                                                       "backslash",
+		sasl + `x required password="hunter2\\t";`:                                                                       `backslash as \\\\,`,
 		"security.protocol=SSL\nssl.endpoint.identification.algorithm=LDAPS":                                             "must be https or empty",
 		"security.protocol=SSL\nssl.truststore.location=no/such/file":                                                    `ssl.truststore: unable to read "no/such/file": no such file`,
 		"security.protocol=SSL\nssl.truststore.location=" + writeFile(t, "\xce\xce\xce\xce\x00"):                         "keytool -importkeystore",

@@ -61,11 +61,12 @@ func quoteJAAS(s string) string {
 
 // saslMechanism returns the mechanism that sasl.mechanism and sasl.jaas.config describe.
 func saslMechanism(props map[string]string, warn *warnings) (sasl.Mechanism, error) {
-	options, err := parseJAAS(props["sasl.jaas.config"])
+	jaas := withoutJAASComments(props["sasl.jaas.config"])
+	options, err := parseJAAS(jaas)
 	if err != nil {
 		return nil, fmt.Errorf("sasl.jaas.config: %w", err)
 	}
-	if jaas := props["sasl.jaas.config"]; jaas != "" && !standardModule.MatchString(jaas) {
+	if jaas != "" && !standardModule.MatchString(jaas) {
 		warn.add("sasl.jaas.config", "names a custom login module; kcfg uses only its standard options")
 	}
 	name := props["sasl.mechanism"]
@@ -94,11 +95,23 @@ func saslMechanism(props map[string]string, warn *warnings) (sasl.Mechanism, err
 var standardModule = regexp.MustCompile(`^(flags |\S*org\.apache\.kafka\.|software\.amazon\.msk\.)`)
 
 var (
-	jaasSyntax        = regexp.MustCompile(`(?s)^\s*\S+\s+\w+((?:\s+[\w.-]+\s*=\s*(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"';]+))*)\s*;\s*$`)
-	jaasOption        = regexp.MustCompile(`(?s)([\w.-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s"';]+))`)
+	jaasSyntax = regexp.MustCompile(`(?s)^\s*\S+\s+\w+((?:\s+[\w.-]+\s*=\s*(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|[^\s"';]+))*)\s*;\s*$`)
+	jaasOption = regexp.MustCompile(`(?s)([\w.-]+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|([^\s"';]+))`)
+	// jaasComment matches a comment, or else a value, in which slashes start no comment.
+	jaasComment       = regexp.MustCompile(`(?s)//[^\r\n]*|/\*.*?\*/|"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|=(?:\s*[^\s"';/])?[^\s"';]*`)
 	jaasEscape        = regexp.MustCompile(`(?s)\\(.)`)
 	jaasInvalidEscape = regexp.MustCompile(`^(?:[^\\]|\\\W)*\\\w`)
 )
+
+// withoutJAASComments replaces each comment with a space.
+func withoutJAASComments(text string) string {
+	return strings.TrimSpace(jaasComment.ReplaceAllStringFunc(text, func(match string) string {
+		if strings.HasPrefix(match, "/") {
+			return " "
+		}
+		return match
+	}))
+}
 
 // parseJAAS returns the options of a login module:
 //
@@ -115,7 +128,7 @@ func parseJAAS(text string) (map[string]string, error) {
 	for _, m := range jaasOption.FindAllStringSubmatch(form[1], -1) {
 		value := m[2] + m[3]
 		if jaasInvalidEscape.MatchString(value) {
-			return nil, errors.New(`invalid escape in a value; write a backslash as \\`)
+			return nil, errors.New(`invalid escape in a value; write a backslash as \\\\, because the properties format and JAAS each remove one level of escapes`)
 		}
 		options[m[1]] = jaasEscape.ReplaceAllString(value, "$1") + m[4]
 	}

@@ -2,6 +2,7 @@ package overridefile
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -112,6 +113,7 @@ func TestEveryYAMLTimestampWithAZoneIsRead(t *testing.T) {
 	for _, text := range []string{
 		"2030-01-02T03:04:05Z", "2030-01-02 03:04:05+00:00", "2030-01-02 08:34:05.123456+05:30", "2030-01-01 22:04:05.10 -5",
 		"2030-1-2t3:04:05 Z", "2030-01-02  04:04:05 +01", `"2030-01-02 03:04:05+00:00"`,
+		"2030-01-02T03:04:05+0000", "2030-01-02 08:34:05 +0530", `"2030-01-01T22:04:05.000-0500"`,
 		"2030-01-02 03:04:05", // YAML defines this as UTC
 	} {
 		f, err := parseFirst([]byte(strings.ReplaceAll(file, "TIME", text)))
@@ -123,10 +125,22 @@ func TestEveryYAMLTimestampWithAZoneIsRead(t *testing.T) {
 	}
 	for _, text := range []string{
 		"2030-01-02T03:04:05", `"2030-01-02 03:04:05"`, "2030-13-02 03:04:05+00:00", "2030-01-02 03:04:05+99:00", "2030-01-02 03:04:05 CET",
+		"2030-01-02T03:04:05+530", "2030-01-02T03:04:05+0060",
 	} {
 		_, err := parseFirst([]byte(strings.ReplaceAll(file, "TIME", text)))
 		require.ErrorContains(t, err, "must be a time such as", text)
 	}
+}
+
+func TestNumbersMayBeQuoted(t *testing.T) {
+	const file = `{"version": "%s", "cluster": "c", "overrides": [{"user": "a", "key": "acks", "trial": {"value": "1", "percent": "%s"}}]}`
+	f, err := parseFirst(fmt.Appendf(nil, file, "1", "10"))
+	require.NoError(t, err)
+	assert.Equal(t, 10, f.Overrides[0].Trial.Percent)
+	_, err = parseFirst(fmt.Appendf(nil, file, "2", "10"))
+	require.ErrorContains(t, err, "newer kcfg")
+	_, err = parseFirst(fmt.Appendf(nil, file, "1", "010"))
+	require.ErrorContains(t, err, "from 1 to 99")
 }
 
 func TestJSONIsReadWithItsEscapesAndLineNumbers(t *testing.T) {

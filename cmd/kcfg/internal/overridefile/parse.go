@@ -21,6 +21,7 @@ var (
 
 	// decoderDetails matches Go type names and quoted file content in the decoder's errors.
 	decoderDetails = regexp.MustCompile("yaml: (unmarshal errors:\n +)?| in(to| type) \\S+| `[^`]*`")
+	digits         = regexp.MustCompile(`^\d+$`)
 	// wholePercent excludes fractions, which the decoder truncates, and octal numbers.
 	wholePercent = regexp.MustCompile(`^\+?[1-9]\d?(\.0*)?$`)
 )
@@ -68,7 +69,7 @@ func (d *decodedDocument) UnmarshalYAML(decode func(any) error) error {
 	if err := decode(&d.root); err != nil {
 		return err
 	}
-	rewriteTimes(d.root.node)
+	rewriteScalars(d.root.node)
 	return decode(&d.file)
 }
 
@@ -80,12 +81,21 @@ func (r *rootNode) UnmarshalYAML(n *yaml.Node) error {
 	return nil
 }
 
-// rewriteTimes passes each trial.until and suspension.at below n through textfile.Timestamp.
-func rewriteTimes(n *yaml.Node) {
+// rewriteScalars respells the values below n that package yaml would reject although their meaning is clear:
+// times with a zone, and numbers in quotes.
+func rewriteScalars(n *yaml.Node) {
 	for i, child := range n.Content {
-		rewriteTimes(child)
-		if n.Kind == yaml.MappingNode && i%2 == 0 && (child.Value == "until" || child.Value == "at") {
-			n.Content[i+1] = textfile.Timestamp(n.Content[i+1])
+		rewriteScalars(child)
+		if n.Kind != yaml.MappingNode || i%2 == 0 {
+			continue
+		}
+		switch n.Content[i-1].Value {
+		case "until", "at":
+			n.Content[i] = textfile.Timestamp(child)
+		case "version", "percent":
+			if child.Kind == yaml.ScalarNode && digits.MatchString(child.Value) {
+				n.Content[i] = &yaml.Node{Kind: yaml.ScalarNode, Value: child.Value, Line: child.Line, Column: child.Column}
+			}
 		}
 	}
 }

@@ -127,7 +127,10 @@ func (p *fileParser) parseRule(n *yaml.Node) Rule {
 		"source":   &r.Source,
 		"fix":      &r.Fix,
 	}, "name", "require")
-	p.checkOneOf(values["severity"], severities)
+	if n := values["severity"]; n != nil {
+		r.Severity = strings.ToLower(n.Value)
+		p.checkOneOf(&yaml.Node{Value: r.Severity, Line: n.Line, Column: n.Column}, severities)
+	}
 	if fix := values["fix"]; fix != nil {
 		for i := 0; i < len(fix.Content); i += 2 {
 			p.checkOneOf(fix.Content[i], []string{"kgo", "java", "librdkafka"})

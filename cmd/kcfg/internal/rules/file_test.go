@@ -166,3 +166,9 @@ func TestExceptionsAreReadFromJSONAndFromYAMLTimestamps(t *testing.T) {
 		require.ErrorContains(t, err, "until must be a date")
 	}
 }
+
+func TestSeverityIsReadInAnyCase(t *testing.T) {
+	s, err := Parse("", "rules: [{name: a, severity: ERROR, require: producer}, {name: b, severity: Info, require: producer}]")
+	require.NoError(t, err)
+	assert.Equal(t, []string{"error", "info"}, []string{s.Rules[0].Severity, s.Rules[1].Severity})
+}

@@ -30,8 +30,10 @@ func AsYAML(text string) string {
 	})
 }
 
-// zonedTime matches the timestamps of https://yaml.org/type/timestamp.html that have a zone.
-var zonedTime = regexp.MustCompile(`^(\d{4}-\d\d?-\d\d?)(?:[Tt]|[ \t]+)(\d\d?:\d\d:\d\d(?:\.\d+)?)\.?[ \t]*(?:Z|([-+])(\d\d?)(?::([0-5]\d))?)$`)
+// zonedTime matches the timestamps of https://yaml.org/type/timestamp.html that have a zone, and those
+// with a zone such as +0000, which "date +%z" prints.
+var zonedTime = regexp.MustCompile(`^(\d{4}-\d\d?-\d\d?)(?:[Tt]|[ \t]+)(\d\d?:\d\d:\d\d(?:\.\d+)?)\.?[ \t]*` +
+	`(?:Z|([-+])(\d\d?)(?::([0-5]\d))?|([-+])(\d\d)([0-5]\d))$`)
 
 // Timestamp returns a node that package yaml can decode into a time.Time, if n is a timestamp with a zone,
 // such as 2026-12-18 12:00:00+00:00. The timestamp may be quoted, as in JSON. Otherwise Timestamp returns n.
@@ -40,6 +42,6 @@ func Timestamp(n *yaml.Node) *yaml.Node {
 	if parts == nil {
 		return n
 	}
-	value := fmt.Sprintf("%sT%s%s%02s:%02s", parts[1], parts[2], cmp.Or(parts[3], "+"), parts[4], parts[5])
+	value := fmt.Sprintf("%sT%s%s%02s:%02s", parts[1], parts[2], cmp.Or(parts[3], parts[6], "+"), parts[4]+parts[7], parts[5]+parts[8])
 	return &yaml.Node{Kind: yaml.ScalarNode, Value: value, Line: n.Line, Column: n.Column}
 }

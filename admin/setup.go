@@ -74,8 +74,8 @@ type TopicSetting struct{ Key, Value, Was string }
 //
 // It requires these permissions:
 //
-//   - Create, DescribeConfigs, AlterConfigs, Read and Write on both topics
-//   - Write on the transactional ID that has the same name as the overrides topic
+//   - Create, DescribeConfigs, AlterConfigs and Read on both topics
+//   - Write on the overrides topic, and on the transactional ID that has the same name
 //   - Alter on the cluster, if ApplyACLs is set
 func (a *Client) Setup(ctx context.Context, s Setup) (r SetupResult, err error) {
 	defer func() { err = errtext.Public(err) }()

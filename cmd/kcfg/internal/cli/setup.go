@@ -28,8 +28,8 @@ If the overrides topic was lost while clients still use overrides, the guard los
 command, because those clients would drop their overrides. Run "kcfg restore" instead.
 
 Required ACLs:
-  - Create, DescribeConfigs, AlterConfigs, Read and Write on both topics
-  - Write on the transactional ID _kcfg_dynamic_configs
+  - Create, DescribeConfigs, AlterConfigs and Read on both topics
+  - Write on the topic and the transactional ID _kcfg_dynamic_configs
   - with --apply-acls, Alter and DescribeConfigs on the cluster`
 
 func (a *app) setupCommand() *cobra.Command {

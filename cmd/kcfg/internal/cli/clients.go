@@ -32,12 +32,17 @@ func (a *app) clientsCommand() *cobra.Command {
 				if a.printer.IsTable() {
 					return a.printer.Print(nil, func(t *output.Table) { clientsTable(t, filter.directory, found) })
 				}
-				return a.printer.Print(snapshot.FileOfClients(found), nil)
+				return a.printReports(found)
 			})
 		},
 	}
 	filter.addFlags(cmd.Flags())
 	return cmd
+}
+
+// printReports prints a snapshot.File as JSON or YAML.
+func (a *app) printReports(clients []*fleet.Client) error {
+	return a.printer.PrintList("clients", len(clients), func(i int) any { return snapshot.ClientOf(clients[i]) })
 }
 
 func clientsTable(t *output.Table, directory fleet.Directory, all []*fleet.Client) {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 )
 
 const showHelp = `Print the full report of each selected client: its configs, the source of each value, and the state
@@ -27,7 +26,10 @@ func (a *app) showCommand() *cobra.Command {
 				if len(found) == 0 {
 					return errNoMatchingClient
 				}
-				return a.printer.Print(snapshot.FileOfClients(found), func(t *output.Table) {
+				if !a.printer.IsTable() {
+					return a.printReports(found)
+				}
+				return a.printer.Print(nil, func(t *output.Table) {
 					for i := range found {
 						showClient(t, filter.directory[found[i]].Name, found[i])
 					}

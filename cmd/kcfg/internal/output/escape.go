@@ -30,6 +30,7 @@ func isUnprintable(r rune) bool { return r == utf8.RuneError || !strconv.IsPrint
 // escape replaces each unprintable rune of s with the result of escapeRune, except for the runes in keep.
 func escape(s, keep string, escapeRune func(rune) string) string {
 	var b strings.Builder
+	b.Grow(len(s))
 	for _, r := range s {
 		if isUnprintable(r) && !strings.ContainsRune(keep, r) {
 			b.WriteString(escapeRune(r))

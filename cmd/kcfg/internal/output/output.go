@@ -3,6 +3,7 @@
 package output
 
 import (
+	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
@@ -39,6 +40,33 @@ func (p Printer) Print(v any, table func(t *Table)) error {
 	}
 	_, err := p.Out.Write(b.Bytes())
 	return err
+}
+
+// PrintList prints a JSON or YAML document whose only field is a list of n items. It prints the same text as
+// Print, but encodes one item at a time, because a document takes many times its size in memory.
+func (p Printer) PrintList(field string, n int, item func(i int) any) error {
+	if n == 0 {
+		return p.Print(map[string][]any{field: {}}, nil)
+	}
+	asYAML := p.Format == "yaml"
+	head, separator, tail := "{\n  \""+field+"\": [\n", ",\n", "\n  ]\n}\n"
+	if asYAML {
+		head, separator, tail = field+":\n", "\n", "\n"
+	}
+	out := bufio.NewWriter(p.Out) // Flush returns the first error
+	before := head
+	var b bytes.Buffer
+	for i := range n {
+		b.Reset()
+		if err := encodeDocument(&b, map[string][]any{field: {item(i)}}, asYAML); err != nil {
+			return err
+		}
+		_, _ = out.WriteString(before)
+		_, _ = out.Write(b.Bytes()[len(head) : b.Len()-len(tail)])
+		before = separator
+	}
+	_, _ = out.WriteString(tail)
+	return out.Flush()
 }
 
 func encodeDocument(out *bytes.Buffer, v any, asYAML bool) error {

@@ -86,3 +86,14 @@ func TestTruncateKeepsCharactersWholeAndAcceptsInvalidText(t *testing.T) {
 	assert.Equal(t, "ab...", Truncate("ab\u00ebcd", 3))
 	assert.Equal(t, "...", Truncate("\x80\x80\x80\x80", 3))
 }
+
+func TestPrintListPrintsTheSameTextAsPrint(t *testing.T) {
+	items := []any{map[string]any{"a": []any{1, map[string]any{}}, "b": "x\n\n"}, strings.Repeat("<\u202e> ", 50), []int{}, nil}
+	for _, format := range []string{"json", "yaml"} {
+		for n := range len(items) + 1 {
+			var b bytes.Buffer
+			require.NoError(t, Printer{&b, format}.PrintList("list", n, func(i int) any { return items[i] }))
+			assert.Equal(t, printed(t, format, map[string]any{"list": items[:n]}, nil), b.String())
+		}
+	}
+}

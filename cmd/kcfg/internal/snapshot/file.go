@@ -29,11 +29,14 @@ type Client struct {
 	Silent bool      `json:"silent"`
 }
 
+// ClientOf returns the report of an evaluated client.
+func ClientOf(c *fleet.Client) Client { return Client{c.Report, c.At.UTC(), c.Silent} }
+
 // FileOfClients returns a File with the reports of evaluated clients.
 func FileOfClients(all []*fleet.Client) *File {
 	f := &File{Clients: make([]Client, len(all))}
 	for i, c := range all {
-		f.Clients[i] = Client{c.Report, c.At.UTC(), c.Silent}
+		f.Clients[i] = ClientOf(c)
 	}
 	return f
 }

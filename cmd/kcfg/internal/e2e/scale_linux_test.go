@@ -3,6 +3,7 @@ package e2e
 import (
 	"bytes"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"net"
 	"net/http"
@@ -24,12 +25,66 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// BenchmarkLargeFleet reports the command's CPU time, as ratios, and its peak memory. Run it with -benchtime 1x.
-func BenchmarkLargeFleet(b *testing.B) {
-	path := *kcfgPath
-	if path == "" {
-		path = buildCommand(b.TempDir())
+var baselinePath = flag.String("baseline", "", "an earlier build of kcfg, which BenchmarkReads compares with")
+
+// BenchmarkReads reports the CPU time and peak memory of the commands that read every report. With -baseline, it
+// also reports their ratios to another build. Run it with -benchtime 1x.
+func BenchmarkReads(b *testing.B) {
+	path := commandToMeasure(b)
+	for _, fleet := range []struct {
+		name     string
+		clients  int
+		publish  func(*largeFleet)
+		commands []string
+	}{
+		{"consumers", 10_000, (*largeFleet).publish, []string{"status", "clients", "clients -o json", "check", "serve"}},
+		{"consumers", 100_000, (*largeFleet).publish, []string{"status", "clients", "clients -o json", "check", "serve"}},
+		{"producers", 900, (*largeFleet).publishBadProducers, []string{"check", "serve"}},
+	} {
+		b.Run(fmt.Sprint(fleet.name, "-", fleet.clients), func(b *testing.B) {
+			f := newLargeFleet(b, path, fleet.clients)
+			f.addTrials()
+			fleet.publish(f)
+			for _, command := range fleet.commands {
+				b.Run(command, func(b *testing.B) {
+					u := measureRead(b, path, f.broker, command)
+					b.ReportMetric(0, "ns/op")
+					b.ReportMetric(u.cpu.Seconds(), "cpu-s")
+					b.ReportMetric(u.peakMiB, "MiB")
+					if *baselinePath != "" {
+						baseline := measureRead(b, *baselinePath, f.broker, command)
+						b.ReportMetric(float64(u.cpu)/float64(baseline.cpu), "cpu/baseline")
+						b.ReportMetric(u.peakMiB/baseline.peakMiB, "MiB/baseline")
+					}
+				})
+			}
+		})
 	}
+}
+
+// measureRead measures one command of a build. It lets serve run for a minute.
+func measureRead(b *testing.B, kcfg, broker, command string) usage {
+	b.Helper()
+	f := &largeFleet{B: b, kcfg: kcfg, broker: broker}
+	args := strings.Fields(command)
+	if command != "serve" {
+		return f.measure(args, func() bool { return false })
+	}
+	start := time.Now()
+	return f.measure(append(args, "--listen", "127.0.0.1:0"), func() bool { return time.Since(start) > time.Minute })
+}
+
+func commandToMeasure(b *testing.B) string {
+	b.Helper()
+	if *kcfgPath != "" {
+		return *kcfgPath
+	}
+	return buildCommand(b.TempDir())
+}
+
+// BenchmarkLargeFleet reports the CPU time of plans and trials, as ratios. Run it with -benchtime 1x.
+func BenchmarkLargeFleet(b *testing.B) {
+	path := commandToMeasure(b)
 	var smallerAlter time.Duration
 	for _, clients := range []int{10_000, 100_000} {
 		b.Run(strconv.Itoa(clients), func(b *testing.B) {
@@ -48,12 +103,9 @@ func BenchmarkLargeFleet(b *testing.B) {
 			apply := f.run("apply", file, "--dry-run")
 
 			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(status.cpu.Seconds(), "status-s")
 			b.ReportMetric(float64(alter.cpu)/float64(status.cpu), "alter/status")
 			b.ReportMetric(float64(apply.cpu)/float64(status.cpu), "apply/status")
 			b.ReportMetric(float64(serve.cpu)/float64(serveWithoutTrials.cpu), "serve-trials/none")
-			b.ReportMetric(serve.peakMiB, "serve-MiB")
-			b.ReportMetric(f.run("clients").peakMiB, "clients-MiB")
 			if smallerAlter > 0 {
 				b.ReportMetric(float64(alter.cpu)/float64(smallerAlter), "alter/smaller")
 			}
@@ -135,11 +187,37 @@ func (f *largeFleet) publish() {
 		if app < len(f.overrides) {
 			r.Overrides = dynconfig.Decide(r, f.overrides[app:app+1], time.Now()).States
 		}
-		value, err := json.Marshal(r)
-		require.NoError(f, err)
-		f.producer.Produce(f.Context(), &kgo.Record{Topic: "_kcfg_clients", Key: []byte(r.Instance), Value: value}, nil)
+		f.produce(r)
 	}
 	require.NoError(f, f.producer.Flush(f.Context()))
+}
+
+// publishBadProducers reports Java producers instead. Each is its own application, with its own values and
+// several violations whose fixes depend on each other.
+func (f *largeFleet) publishBadProducers() {
+	stored, err := f.admin.Overrides(f.Context())
+	require.NoError(f, err)
+	for i := range f.clients {
+		var entries []sensitive.Entry
+		for pair := range strings.FieldsSeq(fmt.Sprintf("acks=1 compression.type=none delivery.timeout.ms=%d enable.idempotence=false "+
+			"linger.ms=0 request.timeout.ms=%d retries=0 retry.backoff.ms=1", 20_000+i, 2000+i)) {
+			key, value, _ := strings.Cut(pair, "=")
+			entries = append(entries, sensitive.Entry{Key: key, Value: value, Type: pushconfig.TypeOf(key)})
+		}
+		configs, _ := sensitive.Filter(entries...)
+		f.produce(&pushconfig.Report{
+			Version: pushconfig.ReportVersion, Cluster: stored.Header.Cluster, Instance: fmt.Sprintf("%036d", i),
+			ClientID: fmt.Sprintf("app-%d-writer", i), Kind: pushconfig.Producer, Software: "apache-kafka-java/3.6.1",
+			IntervalMillis: time.Hour.Milliseconds(), Configs: configs,
+		})
+	}
+	require.NoError(f, f.producer.Flush(f.Context()))
+}
+
+func (f *largeFleet) produce(r *pushconfig.Report) {
+	value, err := json.Marshal(r)
+	require.NoError(f, err)
+	f.producer.Produce(f.Context(), &kgo.Record{Topic: "_kcfg_clients", Key: []byte(r.Instance), Value: value}, nil)
 }
 
 // usage is what one run of the command consumed and printed.
@@ -188,7 +266,8 @@ func (f *largeFleet) measure(args []string, isDone func() bool) (u usage) {
 	for interrupted := false; ; {
 		select {
 		case err := <-exited:
-			require.NoError(f, err, stderr.String())
+			const exitViolation = 5
+			require.Contains(f, []int{0, exitViolation}, cmd.ProcessState.ExitCode(), "%v: %s", err, &stderr)
 			u.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 			u.out = stdout.String()
 			return u

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -61,15 +62,7 @@ func (a *app) checkCommand() *cobra.Command {
 			case file.Kind != 0 || file.Prefix != "" || cmd.Flags().Changed("software"):
 				return errors.New("--kind, --prefix and --software require an existing file; to filter reporting clients, use a filter such as --where producer")
 			}
-			return a.withClients(cmd.Context(), &filter, func(clients []*fleet.Client) error {
-				if len(clients) == 0 && filepath.Ext(filter.name) != "" {
-					return fmt.Errorf("%w. To check a file, use --properties %s", errNoMatchingClient, output.Shell(filter.name))
-				} else if len(clients) == 0 {
-					return errNoMatchingClient
-				}
-				apps := applicationViews(filter.directory.Applications(filter.rules, clients))
-				return a.printFindings(apps, apps.findings(filter.rules), nil, nil)
-			})
+			return a.checkClients(cmd.Context(), &filter)
 		},
 	}
 	fs := cmd.Flags()
@@ -85,8 +78,34 @@ func (a *app) checkCommand() *cobra.Command {
 // isFile reports whether an argument names a file rather than a client.
 func isFile(name string) bool {
 	info, err := os.Stat(name)
-	return name == "-" || err == nil && !info.IsDir() &&
-		(strings.Contains(filepath.ToSlash(name), "/") || slices.Contains([]string{".properties", ".conf", ".log", ".txt", ".gz", ".json", ".jsonl"}, filepath.Ext(name)))
+	return name == "-" || err == nil && !info.IsDir() && looksLikeFile(name)
+}
+
+func looksLikeFile(name string) bool {
+	return strings.Contains(filepath.ToSlash(name), "/") ||
+		slices.Contains([]string{".properties", ".conf", ".log", ".txt", ".gz", ".json", ".jsonl"}, filepath.Ext(name))
+}
+
+// checkClients checks the reporting clients that the filter selects.
+func (a *app) checkClients(ctx context.Context, filter *clientFilter) error {
+	found := false
+	err := a.withClients(ctx, filter, func(clients []*fleet.Client) error {
+		if len(clients) == 0 {
+			return errNoMatchingClient
+		}
+		found = true
+		apps := applicationViews(filter.directory.Applications(filter.rules, clients, nil))
+		return a.printFindings(apps, apps.findings(filter.rules), nil, nil)
+	})
+	switch name := filter.name; {
+	case found || filter.rules == nil: // nil if the rules file is invalid
+		return err
+	case looksLikeFile(name):
+		return fmt.Errorf("there is no file %s, so kcfg looked for a client with that ID: %w", output.Quote(name), err)
+	case filepath.Ext(name) != "" && errors.Is(err, errNoMatchingClient):
+		return fmt.Errorf("%w. To check a file, use --properties %s", err, output.Shell(name))
+	}
+	return err
 }
 
 // checkFile checks the clients in a properties file or log against the rules, without a cluster.
@@ -118,7 +137,7 @@ func (a *app) checkFile(opts clientfile.Options, rulesFile string) (err error) {
 		byInstance[instance] = c
 		clients = append(clients, fleet.FileClient(cmp.Or(c.Name(), opts.Name), instance, c.Evaluate(opts.Rules, time.Now())))
 	}
-	apps := applicationViews(fleet.NewDirectory(clients).Applications(opts.Rules, clients))
+	apps := applicationViews(fleet.NewDirectory(clients).Applications(opts.Rules, clients, nil))
 	findings := apps.findings(opts.Rules)
 	for i := range findings {
 		if instances := findings[i].Instances; len(instances) > 0 {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
@@ -68,11 +69,31 @@ func TestCheckEvaluatesAPropertiesFile(t *testing.T) {
 		}
 		assert.Contains(t, check("heartbeat.interval.ms=5000\nsession.timeout.ms=6000"), "warning: heartbeats-in-time")
 		assert.Contains(t, check("\ndelivery.timeout.ms=9"), "line 2: delivery.timeout.ms=120000")
+		assert.Contains(t, check("heartbeat.interval.ms=20000\nsession.timeout.ms=45000"), "line 1: heartbeat.interval.ms=")
+		assert.Contains(t, check("session.timeout.ms=45000\nheartbeat.interval.ms=20000"), "line 2: heartbeat.interval.ms=")
+		assert.Contains(t, check("session.timeout.ms=6000"), "  heartbeat.interval.ms=", "no line sets the key")
+		assert.Contains(t, check("\nmessage.timeout.ms=9", "--software", "librdkafka/2.6.0"), "line 2: delivery.timeout.ms=")
+		assert.Contains(t, check("\nacks=1", "--software", "kgo"), "line 2: kgo.RequiredAcks")
 		assert.Contains(t, check("message.timeout.ms=0", "--software", "librdkafka"), "0 of 1 applications", "0 means no limit")
 		assert.Contains(t, check("bootstrap.servers=localhost:9092"), "nothing to check")
 		assert.Contains(t, check("\ufeffacks=1"), "warning: byte-order-mark")
 		assert.Contains(t, check("acks=1\nlinger.ms=hunter2"), "file: line 2: linger.ms: must be a number")
 		assert.Contains(t, check("client.id=rdkafka", "--kind", "producer"), "warning: clients-have-names")
+	})
+}
+
+func TestCheckNamesAMissingFile(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		assert.Contains(t, fx.run("check", "orders.log").err, "there is no file orders.log")
+		assert.Contains(t, fx.run("check", "orders.cfg").err, "use --properties orders.cfg")
+		fx.produceReports(newReport("1", func(r *pushconfig.Report) { r.ClientID = "orders.log" }))
+		assert.Contains(t, fx.run("check", "orders.log").out, "of 1 clients", "a client ID may look like a file")
+
+		fx.clientOpts = append(fx.clientOpts, kgo.SeedBrokers("localhost:1")) // on the virtual network
+		r := fx.run("check", "conf/missing.properties")
+		assert.Equal(t, exitFailed, r.code)
+		assert.Regexp(t, "there is no file conf/missing.properties.*unable to connect", r.err)
 	})
 }
 

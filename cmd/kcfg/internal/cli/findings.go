@@ -5,6 +5,7 @@ import (
 	"encoding/xml"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
@@ -62,14 +63,14 @@ type finding struct {
 	exception *rules.Exception // set if an exception exempts a client that would violate the rule
 }
 
-// findings checks every application against every rule that applies to it, and returns the results with the
-// highest severity first.
+// findings returns the result of every rule for every application that it applies to, with the highest severity
+// first.
 func (apps applications) findings(set *rules.Set) (out []finding) {
 	for _, severity := range []string{"error", "warning", "info"} {
 		for i := range set.Rules {
 			for _, a := range apps {
-				if f := a.checkRule(set, i); f.Severity == severity && f.Checked > 0 {
-					out = append(out, f)
+				if r, check := &set.Rules[i], a.model.Checks[i]; r.Severity == severity && check.Clients > 0 {
+					out = append(out, a.finding(r, check))
 				}
 			}
 		}
@@ -77,20 +78,20 @@ func (apps applications) findings(set *rules.Set) (out []finding) {
 	return out
 }
 
-// checkRule checks the application against the rule with index i.
-func (a *application) checkRule(set *rules.Set, i int) finding {
-	v, _ := a.model.Check(set, i)
+// finding returns the application's result for a rule.
+func (a *application) finding(r *rules.Rule, check fleet.RuleCheck) finding {
+	v := a.model.Violation(r.Name)
 	f := finding{
-		Rule:        v.Rule,
-		Severity:    v.Severity,
-		Why:         v.Why,
+		Rule:        r.Name,
+		Severity:    r.Severity,
+		Why:         r.Why,
 		application: a,
-		Change:      v.Fixes,
-		Checked:     v.Checked,
+		Change:      slices.Clone(v.Fixes),
+		Checked:     check.Clients,
 		Instances:   v.Instances,
 		Overrides:   v.Overrides,
-		exception:   v.Excuse,
-		rule:        &set.Rules[i],
+		exception:   check.Excuse,
+		rule:        r,
 	}
 	if v.InCode && len(v.Fixes) == 0 {
 		f.Change = []string{v.Require}

@@ -157,7 +157,7 @@ func (c *Client) Evaluate(set *rules.Set, now time.Time) *rules.Client {
 	resultWithDefaults := set.Evaluate(c.toRulesClient(c.withDefaults()), now)
 	for i, verdict := range resultWithDefaults.Verdicts {
 		r := &set.Rules[i]
-		if result.Verdicts[i] == rules.NoVerdict && (c.Line(r) > 0 || r.Severity == "error" && verdict != rules.Satisfied) {
+		if result.Verdicts[i] == rules.NoVerdict && (c.lastRequiredLine(r) > 0 || r.Severity == "error" && verdict != rules.Satisfied) {
 			result.Verdicts[i] = verdict
 		}
 	}
@@ -166,8 +166,21 @@ func (c *Client) Evaluate(set *rules.Set, now time.Time) *rules.Client {
 	return result
 }
 
-// Line returns the last line that sets a key which the rule requires, or 0 if no line does.
-func (c *Client) Line(r *rules.Rule) (last int) {
+// Line returns the line to change so that the client satisfies a rule, or 0 if a line must be added. That is the
+// line of the key that the rule's fix sets or, if the fix names no key, the last line that the rule depends on.
+func (c *Client) Line(r *rules.Rule) int {
+	key := r.FixedKey(c.Software)
+	switch {
+	case key == "":
+		return c.lastRequiredLine(r)
+	case c.usesLibrary(librdkafka):
+		return c.Lines[kafkaName(key)]
+	}
+	return c.Lines[key]
+}
+
+// lastRequiredLine returns the last line that sets a key which the rule requires, or 0 if no line does.
+func (c *Client) lastRequiredLine(r *rules.Rule) (last int) {
 	for key, line := range c.Lines {
 		if r.Requires(key) {
 			last = max(last, line)

@@ -32,7 +32,7 @@ var fixableKeys = map[pushconfig.Kind][]string{
 func fixesOf(c *Client, set *rules.Set) (fixes []string) {
 	checked := c.Evaluate(set, time.Time{})
 	for i, verdict := range checked.Verdicts {
-		if fix := set.Rules[i].FixFor(checked); verdict == rules.Violated && strings.Contains(fix, "=") {
+		if fix := rules.NewFixer(checked).Fix(&set.Rules[i]); verdict == rules.Violated && strings.Contains(fix, "=") {
 			fixes = append(fixes, strings.ReplaceAll(fix, " and ", "\n")+"\n")
 		}
 	}

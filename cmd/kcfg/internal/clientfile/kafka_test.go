@@ -82,7 +82,7 @@ func TestGeneratedFilesGetTheSameVerdictsWithKafkasOwnClasses(t *testing.T) {
 		}
 		for i, got := range c.Evaluate(set, time.Now()).Verdicts {
 			// Java replaces an empty client ID with a generated one, which the rule may accept as a name.
-			if rule := &set.Rules[i]; (c.Line(rule) > 0 || rule.Severity == "error") && (!rule.Requires("client.id") || c.Values["client.id"] != "") {
+			if rule := &set.Rules[i]; (c.lastRequiredLine(rule) > 0 || rule.Severity == "error") && (!rule.Requires("client.id") || c.Values["client.id"] != "") {
 				assert.Equal(t, want[i] == rules.Violated, got == rules.Violated, "%q: %s", text, rule.Name)
 				compared++
 			}

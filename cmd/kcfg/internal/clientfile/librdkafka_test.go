@@ -138,7 +138,7 @@ func TestRealLibrdkafkaStartsWithTheSameFilesAndWithEveryFix(t *testing.T) {
 			if verdict != rules.Violated {
 				continue
 			}
-			text := file.String() + strings.ReplaceAll(set.Rules[j].FixFor(checked), " and ", "\n")
+			text := file.String() + strings.ReplaceAll(rules.NewFixer(checked).Fix(&set.Rules[j]), " and ", "\n")
 			fixed, err := readClient(text, o)
 			require.NoError(t, err, text)
 			require.Equal(t, rules.Satisfied, fixed.Evaluate(set, time.Time{}).Verdicts[j], text)
@@ -166,7 +166,7 @@ func TestFixesAccountForPrefixesAndPlaceholders(t *testing.T) {
 		got := ""
 		for i, verdict := range checked.Verdicts {
 			if verdict == rules.Violated && got == "" {
-				got = set.Rules[i].FixFor(checked)
+				got = rules.NewFixer(checked).Fix(&set.Rules[i])
 			}
 		}
 		assert.Equal(t, tt.want, got, tt.text)

@@ -27,8 +27,8 @@ type Application struct {
 	Excused    []string        `json:"excused"`          // descriptions of the exceptions that apply
 	States     map[string]int  `json:"overrides"`        // the number of the clients' overrides in each state
 
-	Members      []*Client `json:"-"`
-	CheckedRules []int     `json:"-"` // the indexes of the rules that apply
+	Members []*Client   `json:"-"`
+	Checks  []RuleCheck `json:"-"` // one for each rule, in the order of the rules file
 }
 
 // Key returns the name and user, which identify the application.
@@ -67,9 +67,12 @@ func (a *Application) Severity() string {
 	return a.Violations[0].Severity
 }
 
-// Violation returns the violation of the named rule. It panics if the application does not violate the rule.
+// Violation returns the violation of the named rule, or the zero Violation if there is none.
 func (a *Application) Violation(rule string) Violation {
-	return a.Violations[slices.IndexFunc(a.Violations, func(v Violation) bool { return v.Rule == rule })]
+	if i := slices.IndexFunc(a.Violations, func(v Violation) bool { return v.Rule == rule }); i >= 0 {
+		return a.Violations[i]
+	}
+	return Violation{}
 }
 
 // Directory maps each client to its application. A client's application can depend on the other clients, so
@@ -87,8 +90,9 @@ func NewDirectory(clients []*Client) Directory {
 	return d
 }
 
-// Applications summarizes the selected clients by application, sorted by name and user.
-func (d Directory) Applications(set *rules.Set, selected []*Client) []*Application {
+// Applications summarizes the selected clients by application, sorted by name and user. It reuses the
+// summaries in earlier, which may be nil, that still have the same members.
+func (d Directory) Applications(set *rules.Set, selected []*Client, earlier map[Key]*Application) []*Application {
 	members := make(map[Key][]*Client)
 	for _, c := range selected {
 		key := d[c]
@@ -96,6 +100,10 @@ func (d Directory) Applications(set *rules.Set, selected []*Client) []*Applicati
 	}
 	var all []*Application
 	for key, clients := range members {
+		if a := earlier[key]; a != nil && slices.Equal(a.Members, clients) {
+			all = append(all, a)
+			continue
+		}
 		c := clients[0]
 		a := &Application{
 			Name:     key.Name,
@@ -140,19 +148,7 @@ func (a *Application) summarize(set *rules.Set) {
 			a.States[string(o.State)]++
 		}
 	}
-	for i := range set.Rules {
-		v, masked := a.Check(set, i)
-		if v.Checked > 0 {
-			a.CheckedRules = append(a.CheckedRules, i)
-		}
-		if masked.Clients > 0 && masked.Severity != "info" {
-			a.Masked = append(a.Masked, masked)
-		}
-		if v.Clients > 0 {
-			a.Violations = append(a.Violations, v)
-		}
-	}
-	slices.SortStableFunc(a.Violations, func(x, y Violation) int { return SeverityRank(x.Severity) - SeverityRank(y.Severity) })
+	a.check(set)
 }
 
 // SeverityRank returns a sort key that puts the worst severity first.

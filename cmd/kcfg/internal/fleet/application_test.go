@@ -55,7 +55,7 @@ rules:
 `)
 	require.NoError(t, err)
 	clients := new(Scope).Clients(reports, set)
-	return NewDirectory(clients).Applications(set, clients)
+	return NewDirectory(clients).Applications(set, clients, nil)
 }
 
 func TestApplicationCountsViolationsOfEffectiveValues(t *testing.T) {
@@ -71,14 +71,13 @@ func TestApplicationCountsViolationsOfEffectiveValues(t *testing.T) {
 	assert.Equal(t, 1, a.Silent)
 	assert.Equal(t, pushconfig.Producer|pushconfig.Consumer, a.Kind)
 	assert.Equal(t, map[string]int{"applied": 1, "silent": 1}, a.States)
-	assert.Equal(t, []int{0, 2}, a.CheckedRules, "no client reports retries")
+	assert.Equal(t, []RuleCheck{{Clients: 1}, {}, {Clients: 4}}, a.Checks, "no client reports retries")
 	assert.Equal(t, "error", a.Severity())
 	assert.Len(t, a.Violations, 2)
 	assert.Equal(t, []string{"durable"}, a.Members[1].Violations)
 	assert.Empty(t, a.Members[2].Violations)
 
 	v := a.Violation("durable")
-	assert.Equal(t, 4, v.Checked)
 	assert.Equal(t, 2, v.Clients)
 	assert.Equal(t, []string{"1", "3"}, v.Instances)
 	assert.Equal(t, []string{"acks=1"}, v.Overrides)
@@ -195,4 +194,21 @@ func TestApplicationNamesDropWhatJavaFrameworksGenerate(t *testing.T) {
 		slices.Sort(got)
 		assert.Equal(t, want, strings.Join(got, " "), ids)
 	}
+}
+
+func TestApplicationsAreSummarizedAgainOnlyIfTheirMembersChange(t *testing.T) {
+	set, err := rules.Parse("", "")
+	require.NoError(t, err)
+	clients := new(Scope).Clients(producersWith("acks=1", "acks=all"), set)
+	summarize := func(earlier *Application, members ...*Client) *Application {
+		return NewDirectory(members).Applications(set, members, map[Key]*Application{{"orders", "alice"}: earlier})[0]
+	}
+	first := summarize(nil, clients...)
+	assert.Same(t, first, summarize(first, clients...))
+	assert.Equal(t, 1, summarize(first, clients[0]).Count)
+
+	repaired := new(Scope).Clients(producersWith("acks=all"), set)[0]
+	second := summarize(first, repaired, clients[1])
+	assert.Empty(t, second.Violations)
+	assert.Equal(t, first, summarize(second, clients...))
 }

@@ -34,8 +34,9 @@ type Client struct {
 // Clients calls [Scope.Client] for each report.
 func (s *Scope) Clients(reports []admin.ClientReport, set *rules.Set) []*Client {
 	clients := make([]*Client, len(reports))
+	checker := s.Checker(set)
 	for i := range reports {
-		clients[i] = s.Client(&reports[i], set)
+		clients[i] = s.Client(&reports[i], checker)
 		if set != nil && i > 0 {
 			clients[i].ShareMemory(clients[i-1])
 		}
@@ -52,8 +53,8 @@ func (c *Client) ShareMemory(similar *Client) {
 	}
 }
 
-// Client evaluates a report against the overrides and, unless set is nil, against the rules.
-func (s *Scope) Client(r *admin.ClientReport, set *rules.Set) *Client {
+// Client evaluates a report against the overrides and, unless checker is nil, against the rules.
+func (s *Scope) Client(r *admin.ClientReport, checker *Checker) *Client {
 	c := &Client{
 		Report:     r.Report,
 		At:         r.At,
@@ -80,8 +81,8 @@ func (s *Scope) Client(r *admin.ClientReport, set *rules.Set) *Client {
 			c.setEffective(sensitive.Entry{Key: k.Key, Value: k.InForce})
 		}
 	}
-	if set != nil {
-		c.check(set, s.Now)
+	if checker != nil {
+		checker.check(c)
 	}
 	return c
 }
@@ -114,22 +115,36 @@ func (c *Client) setEffective(e sensitive.Entry) {
 	c.Effective = slices.Concat(c.Effective[:i], clean, c.Effective[i+1:])
 }
 
-func (c *Client) check(set *rules.Set, now time.Time) {
-	c.Checked = set.Evaluate(rules.FromReport(&c.Report, c.Silent), now)
+// Checker evaluates a series of clients against rules. It is fastest if they are sorted by client ID.
+type Checker struct {
+	set                   *rules.Set
+	effective, configured *rules.Evaluator
+}
+
+// Checker returns a Checker for the scope's moment, or nil if set is nil.
+func (s *Scope) Checker(set *rules.Set) *Checker {
+	if set == nil {
+		return nil
+	}
+	return &Checker{set, set.Evaluator(s.Now), set.Evaluator(s.Now)}
+}
+
+func (k *Checker) check(c *Client) {
+	c.Checked = k.effective.Evaluate(&c.Report, c.Silent)
 	if slices.ContainsFunc(c.Overrides, func(o pushconfig.Override) bool { return o.InForce != o.Own }) {
 		configured := c.Report
 		configured.Overrides = slices.Clone(c.Overrides) // a rule may test their states
 		for i, o := range c.Overrides {
 			configured.Overrides[i].InForce = o.Own
 		}
-		c.configured = set.Evaluate(rules.FromReport(&configured, c.Silent), now)
+		c.configured = k.configured.Evaluate(&configured, c.Silent)
 	}
 	if c.Checked.Owner != nil {
 		c.Owner = c.Checked.Owner.Name
 	}
 	for i, verdict := range c.Checked.Verdicts {
 		if verdict == rules.Violated {
-			c.Violations = append(c.Violations, set.Rules[i].Name)
+			c.Violations = append(c.Violations, k.set.Rules[i].Name)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 )
 
-// Violation is the result of one rule for one application. Clients is 0 if no client violates it.
+// Violation describes how the clients of one application violate one rule.
 type Violation struct {
 	Rule     string   `json:"rule"`
 	Severity string   `json:"severity"`
@@ -18,49 +18,66 @@ type Violation struct {
 	// Overrides lists, as key=value, the overrides that must be removed to end the violation.
 	Overrides []string `json:"causedByOverrides,omitempty"`
 
-	Checked   int              `json:"-"` // clients that the rule applies to
-	Instances []string         `json:"-"` // the clients that violate the rule
-	InCode    bool             `json:"-"` // some client's code must change
-	Excuse    *rules.Exception `json:"-"` // the exception of a client that would otherwise violate the rule
+	Instances []string `json:"-"` // the clients that violate the rule
+	InCode    bool     `json:"-"` // some client's code must change
 
-	keys      []string
-	lastFixed *rules.Client // the last client whose fix was added to Fixes
+	keys []string
 }
 
-// Check returns the result of rule i for the effective values, and the violations in the
-// application's code that overrides mask.
-func (a *Application) Check(set *rules.Set, i int) (effective, masked Violation) {
-	r := &set.Rules[i]
-	effective = Violation{Rule: r.Name, Severity: r.Severity, Why: r.Why, Require: r.Require, keys: r.Keys}
-	masked = effective
+// RuleCheck says how a rule applies to the clients of one application.
+type RuleCheck struct {
+	Clients int              // clients that the rule applies to
+	Excuse  *rules.Exception // the exception of a client that would otherwise violate the rule
+}
+
+// check fills in Checks, Violations and Masked.
+func (a *Application) check(set *rules.Set) {
+	a.Checks = make([]RuleCheck, len(set.Rules))
+	effective, masked := make([]Violation, len(set.Rules)), make([]Violation, len(set.Rules))
+	var fixer *rules.Fixer
 	for _, c := range a.Members {
-		verdict := c.Checked.Verdicts[i]
-		inCode := cmp.Or(c.configured, c.Checked).Verdicts[i] == rules.Violated
-		if verdict != rules.NoVerdict {
-			effective.Checked++
+		configured := cmp.Or(c.configured, c.Checked)
+		violates := len(c.Violations) > 0 || slices.Contains(configured.Verdicts, rules.Violated)
+		if violates && (fixer == nil || !fixer.Fits(configured)) {
+			fixer = rules.NewFixer(configured)
 		}
-		switch {
-		case verdict == rules.Violated:
-			effective.add(c, r, inCode, c.overridesToRemove(set, r, inCode))
-		case verdict == rules.Excused:
-			excuse := slices.IndexFunc(c.Checked.Excuses, func(e *rules.Exception) bool { return e.Rule == r.Name })
-			effective.Excuse = c.Checked.Excuses[excuse]
-		case inCode:
-			masked.add(c, r, true, nil)
+		for i, verdict := range c.Checked.Verdicts {
+			r := &set.Rules[i]
+			inCode := configured.Verdicts[i] == rules.Violated
+			if verdict != rules.NoVerdict {
+				a.Checks[i].Clients++
+			}
+			switch {
+			case verdict == rules.Violated:
+				effective[i].add(c, r, fixer, inCode, c.overridesToRemove(set, r, inCode))
+			case verdict == rules.Excused:
+				excuse := slices.IndexFunc(c.Checked.Excuses, func(e *rules.Exception) bool { return e.Rule == r.Name })
+				a.Checks[i].Excuse = c.Checked.Excuses[excuse]
+			case inCode && r.Severity != "info":
+				masked[i].add(c, r, fixer, true, nil)
+			}
 		}
 	}
-	return effective, masked
+	for i := range set.Rules {
+		if effective[i].Clients > 0 {
+			a.Violations = append(a.Violations, effective[i])
+		}
+		if masked[i].Clients > 0 {
+			a.Masked = append(a.Masked, masked[i])
+		}
+	}
+	slices.SortStableFunc(a.Violations, func(x, y Violation) int { return SeverityRank(x.Severity) - SeverityRank(y.Severity) })
 }
 
-func (v *Violation) add(c *Client, r *rules.Rule, inCode bool, overrides []string) {
+func (v *Violation) add(c *Client, r *rules.Rule, fixer *rules.Fixer, inCode bool, overrides []string) {
+	if v.Clients == 0 {
+		*v = Violation{Rule: r.Name, Severity: r.Severity, Why: r.Why, Require: r.Require, keys: r.Keys}
+	}
 	v.Clients++
 	v.Instances = append(v.Instances, c.Instance)
 	if inCode || len(overrides) == 0 {
 		v.InCode = true
-		if configured := cmp.Or(c.configured, c.Checked); !configured.NeedsSameFixes(v.lastFixed) {
-			v.Fixes = appendDistinct(v.Fixes, r.FixFor(configured))
-			v.lastFixed = configured
-		}
+		v.Fixes = appendDistinct(v.Fixes, fixer.Fix(r))
 	}
 	for _, o := range overrides {
 		v.Overrides = appendDistinct(v.Overrides, o)

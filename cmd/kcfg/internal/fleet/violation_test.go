@@ -86,12 +86,10 @@ func (p sample) violations(t *testing.T, set *rules.Set) map[string]Violation {
 		configured, _ := r.Config(key)
 		r.Overrides = append(r.Overrides, pushconfig.Override{Key: key, Value: value, State: pushconfig.Applied, InForce: value, Own: configured})
 	}
-	a := Application{Members: []*Client{new(Scope).Client(&r, set)}}
+	clients := new(Scope).Clients([]admin.ClientReport{r}, set)
 	out := make(map[string]Violation)
-	for i := range set.Rules {
-		if v, _ := a.Check(set, i); v.Clients > 0 {
-			out[v.Rule] = v
-		}
+	for _, v := range NewDirectory(clients).Applications(set, clients, nil)[0].Violations {
+		out[v.Rule] = v
 	}
 	return out
 }

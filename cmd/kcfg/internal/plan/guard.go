@@ -51,6 +51,7 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	if p.lateHeartbeats > 0 {
 		clientCounts[Objection{lateHeartbeat, "heartbeat.interval.ms would be more than a third of session.timeout.ms, now or after a trial, and one late heartbeat could end a session"}] = p.lateHeartbeats
 	}
+	comparer := newRuleComparer(set, now)
 	checked := make(map[*admin.ClientReport]bool)
 	for _, c := range p.Clients {
 		used[c.Key] = used[c.Key] || p.alreadyApplied[c.Key] || c.accepts()
@@ -60,7 +61,7 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 			continue
 		}
 		checked[c.after] = true
-		for _, r := range c.newErrors(set, now) {
+		for _, r := range comparer.newErrors(&c) {
 			clientCounts[Objection{newViolation, "the change violates the rule " + r.Name + ". " + r.Why}]++
 		}
 	}
@@ -142,11 +143,22 @@ func effectiveNumbers(c *admin.ClientReport, all []dynconfig.Override, now time.
 	}
 }
 
-// newErrors returns the rules of severity error that the client violates only after the change.
-func (c *Client) newErrors(set *rules.Set, now time.Time) (out []*rules.Rule) {
-	before, after := verdicts(set, c.before, now), verdicts(set, c.after, now)
-	for i := range set.Rules {
-		if r := &set.Rules[i]; r.Severity == "error" && after[i] == rules.Violated && before[i] != rules.Violated {
+// ruleComparer compares the verdicts of a series of clients before and after a change.
+type ruleComparer struct {
+	set           *rules.Set
+	before, after *rules.Evaluator
+}
+
+func newRuleComparer(set *rules.Set, now time.Time) ruleComparer {
+	return ruleComparer{set, set.Evaluator(now), set.Evaluator(now)}
+}
+
+// newErrors returns the rules of severity error that a client violates only after the change.
+func (rc ruleComparer) newErrors(c *Client) (out []*rules.Rule) {
+	before := rc.before.Evaluate(&c.before.Report, c.before.Silent).Verdicts
+	after := rc.after.Evaluate(&c.after.Report, c.after.Silent).Verdicts
+	for i := range rc.set.Rules {
+		if r := &rc.set.Rules[i]; r.Severity == "error" && after[i] == rules.Violated && before[i] != rules.Violated {
 			out = append(out, r)
 		}
 	}
@@ -156,21 +168,19 @@ func (c *Client) newErrors(set *rules.Set, now time.Time) (out []*rules.Rule) {
 // UnmaskedRules returns the rules of severity error that clients violate once they return to their
 // configured values. No guard checks this, because a rollback must always be possible.
 func (p *Plan) UnmaskedRules(set *rules.Set, now time.Time) (names []string) {
+	comparer := newRuleComparer(set, now)
 	for _, c := range p.Clients {
-		if c.Value != "" {
+		canUnmask := func(r rules.Rule) bool { return r.Severity == "error" && r.Requires(c.Key) }
+		if c.Value != "" || !slices.ContainsFunc(set.Rules, canUnmask) {
 			continue
 		}
-		for _, r := range c.newErrors(set, now) {
+		for _, r := range comparer.newErrors(&c) {
 			if r.Requires(c.Key) && !slices.Contains(names, r.Name) {
 				names = append(names, r.Name)
 			}
 		}
 	}
 	return names
-}
-
-func verdicts(set *rules.Set, c *admin.ClientReport, now time.Time) []rules.Verdict {
-	return set.Evaluate(rules.FromReport(&c.Report, c.Silent), now).Verdicts
 }
 
 func countClients(n int) string {

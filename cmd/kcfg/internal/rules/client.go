@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -38,7 +39,7 @@ type Client struct {
 
 // FromReport returns the client that sent a report, with its effective values.
 func FromReport(r *pushconfig.Report, silent bool) *Client {
-	c := newClient(r.Software)
+	c := newClient(r.Software, len(r.Configs))
 	c.partial = r.Partial
 	for _, config := range r.Configs {
 		e := config.Entry()
@@ -79,11 +80,18 @@ func FromReport(r *pushconfig.Report, silent bool) *Client {
 	return c
 }
 
+// differOnlyInHost compares the other fields that FromReport reads.
+func differOnlyInHost(a, b *pushconfig.Report) bool {
+	return a.ClientID == b.ClientID && a.Group == b.Group && a.User == b.User && a.Application == b.Application &&
+		a.Software == b.Software && a.Kind == b.Kind && a.Partial == b.Partial && a.Withheld == b.Withheld &&
+		slices.Equal(a.Configs, b.Configs) && slices.Equal(a.Overrides, b.Overrides)
+}
+
 // FromProperties returns a client with the given properties, which must use Kafka's key names. software is
 // kgo, java or librdkafka, and may include a version, as in java/4.1.0. If kind is 0, it is inferred from the
 // keys.
 func FromProperties(properties map[string]string, software string, kind pushconfig.Kind) *Client {
-	c := newClient(software)
+	c := newClient(software, len(properties))
 	for key, value := range properties {
 		c.setConfig(key, value)
 	}
@@ -103,12 +111,16 @@ func KindOf[V any](properties map[string]V) (kind pushconfig.Kind) {
 	return kind
 }
 
-func newClient(software string) *Client {
+func newClient(software string, keys int) *Client {
 	name, version, _ := strings.Cut(software, "/")
 	if name == "apache-kafka-java" { // the name that the Java client sends to brokers
 		name = "java"
 	}
-	return &Client{values: map[string]any{"software": name, "softwareVersion": version, "inGroup": false}}
+	values := make(map[string]any, keys+len(attributes))
+	values["software"] = name
+	values["softwareVersion"] = version
+	values["inGroup"] = false
+	return &Client{values: values}
 }
 
 // AssumeGroup records that the client has a group whose ID is unknown. Call it before Set.Evaluate.

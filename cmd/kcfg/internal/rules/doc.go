@@ -2,9 +2,10 @@
 //
 //	set, err := rules.Parse("rules.yaml", text)
 //	client := set.Evaluate(rules.FromReport(report, false), time.Now())
+//	fixer := rules.NewFixer(client)
 //	for i, verdict := range client.Verdicts {
 //		if verdict == rules.Violated {
-//			fmt.Println(set.Rules[i].Name, set.Rules[i].FixFor(client))
+//			fmt.Println(set.Rules[i].Name, fixer.Fix(&set.Rules[i]))
 //		}
 //	}
 //

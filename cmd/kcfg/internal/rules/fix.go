@@ -21,11 +21,42 @@ const (
 
 var singleProperty = regexp.MustCompile(`^[a-z][a-z0-9.]*=\S+$`)
 
-// FixFor returns what to change in a client, or "" if the rule has no fix for its library.
+// FixedKey returns the key that the rule's fix for a library sets, or "" unless the fix has the form key=value.
+// software may include a version.
+func (r *Rule) FixedKey(software string) string {
+	library, _, _ := strings.Cut(software, "/")
+	if !singleProperty.MatchString(r.Fix[library]) {
+		return ""
+	}
+	key, _, _ := strings.Cut(r.Fix[library], "=")
+	return key
+}
+
+// Fixer suggests the fixes for one client, and computes each of them once.
+type Fixer struct {
+	client   *Client
+	fixes    map[*Rule]string
+	together *repair // of all violations; nil until a fix needs it
+}
+
+// NewFixer returns a Fixer for a client.
+func NewFixer(c *Client) *Fixer { return &Fixer{client: c, fixes: make(map[*Rule]string)} }
+
+// Fix returns what to change in the client, or "" if the rule has no fix for its library.
 // A fix of the form key=value is adapted to the client: it gets the client's key prefix, and is
 // followed by any properties that must change with it, separated by " and ". For a client from
 // Set.Evaluate, these fixes agree with each other and cause no new violation.
-func (r *Rule) FixFor(c *Client) string {
+func (f *Fixer) Fix(r *Rule) string {
+	fix, ok := f.fixes[r]
+	if !ok {
+		fix = f.compute(r)
+		f.fixes[r] = fix
+	}
+	return fix
+}
+
+func (f *Fixer) compute(r *Rule) string {
+	c := f.client
 	fix := r.Fix[c.stringValue("software")]
 	if fix == "remove kgo.DisableIdempotentWrite()" { // kgo rejects idempotence together with these options
 		if c.numberValue(maxInFlight, 1) > 1 {
@@ -40,7 +71,7 @@ func (r *Rule) FixFor(c *Client) string {
 		return fix
 	}
 	prefix := c.fixPrefix()
-	return prefix + strings.Join(r.agreedProperties(c), " and "+prefix)
+	return prefix + strings.Join(f.agreedProperties(r), " and "+prefix)
 }
 
 func (c *Client) fixPrefix() string { return cmp.Or(c.KeyPrefix, c.connectPrefix()) }
@@ -48,10 +79,11 @@ func (c *Client) fixPrefix() string { return cmp.Or(c.KeyPrefix, c.connectPrefix
 // instanceNames are the values that tell the instances of an application apart.
 var instanceNames = []string{"client.id", "client.rack", "group.instance.id", "host", "silent", "transactional.id"}
 
-// NeedsSameFixes reports whether two evaluated clients differ only as instances of one application do. It is
-// much faster than FixFor. other may be nil.
-func (c *Client) NeedsSameFixes(other *Client) bool {
-	if other == nil || len(c.values) != len(other.values) || !slices.Equal(c.Verdicts, other.Verdicts) {
+// Fits reports whether an evaluated client needs the same fixes, because it differs from the Fixer's client only
+// as the instances of one application do.
+func (f *Fixer) Fits(other *Client) bool {
+	c := f.client
+	if len(c.values) != len(other.values) || !slices.Equal(c.Verdicts, other.Verdicts) {
 		return false
 	}
 	differs := func(v namedValue) bool {
@@ -70,19 +102,13 @@ func (c *Client) NeedsSameFixes(other *Client) bool {
 
 // agreedProperties returns the properties of r's fix, with the values that they have once all of the client's
 // violations are fixed. Two fixes therefore never give one key different values.
-func (r *Rule) agreedProperties(c *Client) []string {
+func (f *Fixer) agreedProperties(r *Rule) []string {
+	c := f.client
 	if c.set == nil {
 		return r.properties(c)
 	}
-	alone, together := newRepair(c), newRepair(c)
-	keys := alone.apply(r)
-	for i, verdict := range c.Verdicts {
-		if other := &c.set.Rules[i]; other.Name == r.Name {
-			keys = append(keys, together.apply(r)...) // a limit may be exceeded only by several fixes together
-		} else if verdict == Violated {
-			together.apply(other)
-		}
-	}
+	alone, together := newRepair(c), f.repairAll(r)
+	keys := append(alone.apply(r), together.keysByRule[r.Name]...)                 // a limit may be exceeded only by several fixes together
 	if len(keys) == 0 || r.require.eval(together.fixed, &together.machine) == no { // the rules may contradict each other
 		return r.properties(c)
 	}
@@ -95,11 +121,33 @@ func (r *Rule) agreedProperties(c *Client) []string {
 	return properties
 }
 
+// repairAll applies the fixes of r and of every violated rule. The result is the same for each violated r.
+func (f *Fixer) repairAll(r *Rule) *repair {
+	c := f.client
+	index := slices.IndexFunc(c.set.Rules, func(other Rule) bool { return other.Name == r.Name })
+	isViolated := index >= 0 && c.Verdicts[index] == Violated
+	if isViolated && f.together != nil {
+		return f.together
+	}
+	p := newRepair(c)
+	p.keysByRule = make(map[string][]string)
+	for i, verdict := range c.Verdicts {
+		if other := &c.set.Rules[i]; verdict == Violated || i == index {
+			p.keysByRule[other.Name] = p.apply(other)
+		}
+	}
+	if isViolated {
+		f.together = p
+	}
+	return p
+}
+
 // repair applies fixes to a copy of an evaluated client.
 type repair struct {
 	original, fixed *Client
-	applied         []string          // the names of the rules whose fixes were applied
-	properties      map[string]string // the last key=value for each key
+	applied         []string            // the names of the rules whose fixes were applied
+	properties      map[string]string   // the last key=value for each key
+	keysByRule      map[string][]string // the keys that repairAll set for each rule
 	machine         vm.VM
 }
 

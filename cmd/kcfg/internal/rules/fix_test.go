@@ -45,8 +45,8 @@ func TestFixesAreAdaptedToTheClient(t *testing.T) {
 		rule := &s.Rules[slices.IndexFunc(s.Rules, func(r Rule) bool { return r.Name == tt.rule })]
 		for i, c := range fileAndReport(tt.software, tt.properties) {
 			assert.Contains(t, violations(s, c), tt.rule)
-			assert.Equal(t, tt.want, rule.FixFor(c))
-			fixed := fileAndReport(tt.software, tt.properties+" "+unprefixed.Replace(rule.FixFor(c)))[i]
+			assert.Equal(t, tt.want, NewFixer(c).Fix(rule))
+			fixed := fileAndReport(tt.software, tt.properties+" "+unprefixed.Replace(NewFixer(c).Fix(rule)))[i]
 			assert.NotContains(t, violations(s, fixed), tt.rule)
 		}
 	}
@@ -81,10 +81,10 @@ func TestOnlyInstancesWithTheSameSettingsNeedTheSameFixes(t *testing.T) {
 		"": true, "client.id=orders-2": true,
 		"request.timeout.ms=60000": false, "delivery.timeout.ms=60000": false, "client.id=producer-1": false, "client.id=connector-producer-a-0": false,
 	} {
-		assert.Equal(t, want, evaluate("").NeedsSameFixes(evaluate(change)), change)
+		assert.Equal(t, want, NewFixer(evaluate("")).Fits(evaluate(change)), change)
 		first, shared := evaluate(""), evaluate(change)
 		shared.ShareValues(first)
-		assert.Equal(t, want, first.NeedsSameFixes(shared), "%s, with shared values", change)
-		assert.Equal(t, want, shared.NeedsSameFixes(first), "%s, with shared values", change)
+		assert.Equal(t, want, NewFixer(first).Fits(shared), "%s, with shared values", change)
+		assert.Equal(t, want, NewFixer(shared).Fits(first), "%s, with shared values", change)
 	}
 }

@@ -17,10 +17,28 @@ var attributes = map[string]any{
 	"owner": "", "severity": "", "violations": []string(nil), "overrides": []string(nil),
 }
 
+// keySamples has a value of the type that each of Kafka's keys has in conditions.
+var keySamples = func() map[string]any {
+	samples := make(map[string]any)
+	for _, key := range pushconfig.Keys() {
+		switch pushconfig.TypeOf(key) {
+		case sensitive.Boolean:
+			samples[key] = false
+		case sensitive.Int, sensitive.Short, sensitive.Long, sensitive.Double:
+			samples[key] = 0.0
+		case sensitive.List:
+			samples[key] = []string(nil)
+		default:
+			samples[key] = ""
+		}
+	}
+	return samples
+}()
+
 // valueName returns the name under which Client.values stores a key. A custom key is stored as config("key"),
 // so that it cannot collide with an attribute.
 func valueName(key string) string {
-	if pushconfig.TypeOf(key) == sensitive.Unknown {
+	if keySamples[key] == nil {
 		return `config("` + key + `")`
 	}
 	return key
@@ -28,22 +46,13 @@ func valueName(key string) string {
 
 // sampleValue returns a value of the type that a name has in conditions, or nil if the name is unknown.
 func sampleValue(name string) any {
-	if v, ok := attributes[name]; ok {
+	if v, ok := keySamples[name]; ok {
 		return v
 	}
-	switch pushconfig.TypeOf(name) {
-	case sensitive.Boolean:
-		return false
-	case sensitive.Int, sensitive.Short, sensitive.Long, sensitive.Double:
-		return 0.0
-	case sensitive.List:
-		return []string(nil)
-	case sensitive.Unknown:
-		if !strings.HasPrefix(name, "config(") {
-			return nil
-		}
+	if strings.HasPrefix(name, "config(") {
+		return ""
 	}
-	return ""
+	return attributes[name]
 }
 
 // describeType describes the type of a value for an error message.

@@ -70,14 +70,14 @@ var severities = []string{"error", "warning", "info"}
 // Evaluate returns a copy of the client with its owner and verdicts filled in. Exceptions that ended before
 // now are ignored.
 func (s *Set) Evaluate(c *Client, now time.Time) *Client {
-	c = &Client{
-		Verdicts:    make([]Verdict, len(s.Rules)),
-		values:      c.cloneValues(),
-		partial:     c.partial,
-		KeyPrefix:   c.KeyPrefix,
-		set:         s,
-		evaluatedAt: now,
-	}
+	return s.evaluate(&Client{values: c.cloneValues(), partial: c.partial, KeyPrefix: c.KeyPrefix}, now)
+}
+
+// evaluate is like Evaluate, but modifies and returns c.
+func (s *Set) evaluate(c *Client, now time.Time) *Client {
+	c.Verdicts = make([]Verdict, len(s.Rules))
+	c.set = s
+	c.evaluatedAt = now
 	c.values["owner"] = ""
 	c.values["severity"] = ""
 	if i := slices.IndexFunc(s.Owners, func(o Owner) bool { return c.matchesAny(o.Clients) }); i >= 0 {

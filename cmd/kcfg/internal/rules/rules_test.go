@@ -59,7 +59,7 @@ func TestAFixEndsTheViolation(t *testing.T) {
 		}
 		c := FromProperties(properties, example.software, 0)
 		assert.Equal(t, []string{r.Name}, violations(s, c))
-		assert.NotEmpty(t, r.FixFor(c), r.Name)
+		assert.NotEmpty(t, NewFixer(c).Fix(&r), r.Name)
 		assert.NotEmpty(t, r.Why, r.Name)
 		assert.NotEmpty(t, r.Source, r.Name)
 		for _, library := range []string{"java", "librdkafka"} {

@@ -3,12 +3,14 @@ package rules
 import (
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 func TestSharingValuesChangesNoAnswer(t *testing.T) {
@@ -38,9 +40,53 @@ func TestSharingValuesChangesNoAnswer(t *testing.T) {
 		for _, s := range searches {
 			require.Equal(t, s.Selects(alone), s.Selects(shared))
 		}
+		fixer := NewFixer(shared) // passes its repair on from rule to rule
 		for i := range set.Rules {
-			require.Equal(t, set.Rules[i].FixFor(alone), set.Rules[i].FixFor(shared))
+			require.Equal(t, NewFixer(alone).Fix(&set.Rules[i]), fixer.Fix(&set.Rules[i]))
 		}
 	}
 	require.Greater(t, sharing, 100)
+}
+
+// The test changes each field of a report in turn, so that it also covers the fields that FromReport will read.
+func TestEvaluatorAgreesWithEvaluateAfterAnyChange(t *testing.T) {
+	withHost, err := Parse("", `rules: [{name: not-on-b, when: host == "b", require: "false"}]`)
+	require.NoError(t, err)
+	configs, _ := sensitive.Filter(sensitive.Entry{Key: "acks", Value: "1", Type: sensitive.String})
+	base := pushconfig.Report{Host: "a"}
+	changed := pushconfig.Report{
+		Kind: pushconfig.Producer, Partial: true, Configs: configs, Withheld: pushconfig.Withheld{Host: "secret"},
+		Overrides: []pushconfig.Override{{Key: "acks", InForce: "all", Own: "1"}},
+	}
+	for _, set := range []*Set{builtInSet(t), withHost} {
+		e := set.Evaluator(time.Time{})
+		var previous *Client
+		evaluate := func(r pushconfig.Report, silent bool) {
+			got, want := e.Evaluate(&r, silent), set.Evaluate(FromReport(&r, silent), time.Time{})
+			got.ShareValues(previous)
+			previous = got
+			require.Equal(t, want.values, got.cloneValues(), r)
+			require.Equal(t, want.Verdicts, got.Verdicts, r)
+			require.Equal(t, want.partial, got.partial, r)
+		}
+		for i := range reflect.TypeFor[pushconfig.Report]().NumField() {
+			r := base
+			field := reflect.ValueOf(&r).Elem().Field(i)
+			field.Set(reflect.ValueOf(changed).Field(i))
+			if field.Kind() == reflect.String {
+				field.SetString("b")
+			}
+			evaluate(base, false)
+			evaluate(r, false)
+			r.Host = "c"
+			evaluate(r, false)
+			evaluate(r, true)
+		}
+	}
+}
+
+func TestEvaluatorPassesVerdictsOnToAnotherHost(t *testing.T) {
+	e := builtInSet(t).Evaluator(time.Time{})
+	first, second := e.Evaluate(&pushconfig.Report{Host: "a"}, false), e.Evaluate(&pushconfig.Report{Host: "b"}, false)
+	require.Same(t, &first.Verdicts[0], &second.Verdicts[0])
 }

@@ -92,7 +92,8 @@ type ownerView struct {
 	Warnings int    `json:"warnings"` // applications whose worst violation is a warning
 }
 
-func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup) *model {
+// newModel builds a model. earlier holds the applications of the previous model, and may be nil.
+func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, earlier map[fleet.Key]*fleet.Application) *model {
 	m := &model{ruleSet: set, Problems: []string{}, ReadAt: time.Now()}
 	for _, t := range teams {
 		m.Clients = append(m.Clients, t.clients...)
@@ -122,7 +123,7 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup) *mode
 		slices.SortStableFunc(m.Clients, func(a, b *fleet.Client) int { return strings.Compare(a.ClientID, b.ClientID) })
 	}
 	m.directory = fleet.NewDirectory(m.Clients)
-	m.Applications = m.directory.Applications(set, m.Clients)
+	m.Applications = m.directory.Applications(set, m.Clients, earlier)
 	m.ApplicationCount = len(m.Applications)
 	m.ClientCount = len(m.Clients)
 	m.States = fleet.CountStates(m.Clients)
@@ -158,7 +159,7 @@ func (m *model) applicationsOf(clients []*fleet.Client) []*fleet.Application {
 	if len(clients) == len(m.Clients) {
 		return m.Applications
 	}
-	return m.directory.Applications(m.ruleSet, clients)
+	return m.directory.Applications(m.ruleSet, clients, m.byKey)
 }
 
 // LeastReportingGroups returns up to eight groups with the most members that do not report.
@@ -201,8 +202,10 @@ func (m *model) countViolations(set *rules.Set) {
 		if a.Masked != nil {
 			m.Masked = append(m.Masked, a)
 		}
-		for _, i := range a.CheckedRules {
-			m.Rules[i].Checked++
+		for i, check := range a.Checks {
+			if check.Clients > 0 {
+				m.Rules[i].Checked++
+			}
 		}
 		for _, v := range a.Violations {
 			r := &m.Rules[index[v.Rule]]

@@ -134,7 +134,8 @@ func (cr *clusterReader) rebuildModel(ctx context.Context) {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return
 	}
-	next := newModel(cr.rules, cr.teams, cr.groups)
+	previous := cr.latest.Load()
+	next := newModel(cr.rules, cr.teams, cr.groups, cmp.Or(previous, new(model)).byKey)
 	next.Cluster = cmp.Or(next.Cluster, cr.defaultName)
 	next.Topics = cr.topics
 	next.Snapshots = cr.snapshots
@@ -151,7 +152,7 @@ func (cr *clusterReader) rebuildModel(ctx context.Context) {
 	for _, l := range next.Losses {
 		next.Problems = append(next.Problems, l.String())
 	}
-	previous := cr.latest.Swap(next)
+	cr.latest.Store(next)
 	switch {
 	case previous == nil: // nothing has been read yet
 	case len(next.Losses) > len(previous.Losses):

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"reflect"
-	"slices"
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
@@ -29,7 +28,7 @@ type advice struct {
 func (t *team) refreshAdvice(reports []admin.ClientReport, set *rules.Set, now time.Time) {
 	old := t.advice.basis
 	if now.Sub(old.Now).Abs() >= adviceMaxAge || len(old.Clients) != len(reports) || !reflect.DeepEqual(old.All, t.overrides.All) {
-		basis := plan.Cluster{Overrides: t.overrides, Clients: slices.Clone(reports), Now: now}
+		basis := plan.Cluster{Overrides: t.overrides, Clients: reports, Now: now}
 		t.advice = advice{plan.NewAdvisor(&basis, set), basis}
 	}
 	for _, c := range t.clients {

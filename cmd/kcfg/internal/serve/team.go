@@ -74,11 +74,12 @@ func (t *team) update(reports admin.Reports, overrides admin.Overrides, err erro
 	}
 	t.skipped = reports.Skipped
 	t.clients = make([]*fleet.Client, len(reports.Clients))
+	checker := t.scope.Checker(set)
 	for i := range reports.Clients {
 		c := &reports.Clients[i]
 		evaluated := byInstance[c.Instance]
 		if evaluated == nil || t.outdated || evaluated.Silent != c.Silent || !evaluated.At.Equal(c.At) {
-			evaluated = t.evaluate(c, set)
+			evaluated = t.evaluate(c, checker)
 			if i > 0 {
 				evaluated.ShareMemory(t.clients[i-1])
 			}
@@ -108,8 +109,8 @@ func (t *team) incomplete() bool {
 }
 
 // evaluate checks a report against the overrides and rules, and truncates the client's names for display.
-func (t *team) evaluate(r *admin.ClientReport, set *rules.Set) *fleet.Client {
-	c := t.scope.Client(r, set)
+func (t *team) evaluate(r *admin.ClientReport, checker *fleet.Checker) *fleet.Client {
+	c := t.scope.Client(r, checker)
 	for _, name := range []*string{&c.ClientID, &c.User, &c.Group, &c.Host, &c.Software, &c.Application} {
 		if len(*name) > maxName {
 			*name = output.Truncate(*name, maxName)

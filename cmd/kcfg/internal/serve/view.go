@@ -211,7 +211,7 @@ func applicationPage(m *model, r *http.Request) (any, error) {
 		for _, c := range a.Members {
 			if instance != "" && c.Instance == instance {
 				members := []*fleet.Client{c}
-				single := m.directory.Applications(m.ruleSet, members)[0]
+				single := m.directory.Applications(m.ruleSet, members, nil)[0]
 				return applicationView{teams: m.teams, Application: single, Configs: single.Settings(a.Members), Clients: members, Client: c}, nil
 			}
 		}

@@ -1,6 +1,7 @@
 package pushconfig
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -179,6 +180,9 @@ func ParseReport(b []byte) (*Report, error) {
 		return nil, fmt.Errorf("kcfg: the report has %d bytes: the limit is %d", len(b), MaxReport)
 	}
 	r := new(Report)
+	if n := bytes.Count(b, []byte("isDefault")); n > 0 { // usually the number of entries
+		r.Configs = make([]sensitive.Clean, 0, n)
+	}
 	if json.Unmarshal(b, r) != nil {
 		return nil, errors.New("kcfg: the report is not valid JSON, or a field has the wrong type")
 	}
@@ -189,7 +193,9 @@ func ParseReport(b []byte) (*Report, error) {
 		return nil, fmt.Errorf("kcfg: the report lists more than %d items", maxListItems)
 	}
 	r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool { return c == sensitive.Clean{} })
-	r.Configs = slices.Clone(r.Configs)                 // readers keep many reports, so release the spare capacity
+	if len(r.Configs) < cap(r.Configs) { // readers keep many reports, so release the spare capacity
+		r.Configs = slices.Clone(r.Configs)
+	}
 	if since := utc.Of(r.Since); since.Equal(r.Since) { // earlier releases wrote the local time
 		r.Since = since
 	}

@@ -210,8 +210,12 @@ func (l *overridesLog) headerBelongsTo(t *topic) bool {
 
 // sortedOverrides returns the overrides, sorted by entity and key.
 func (l *overridesLog) sortedOverrides() []dynconfig.Override {
+	names := make(map[dynconfig.Entity]string, len(l.latest)) // String is too slow for each comparison
+	for _, o := range l.latest {
+		names[o.Entity] = o.Entity.String()
+	}
 	return slices.SortedFunc(maps.Values(l.latest), func(a, b dynconfig.Override) int {
-		if c := strings.Compare(a.Entity.String(), b.Entity.String()); c != 0 {
+		if c := strings.Compare(names[a.Entity], names[b.Entity]); c != 0 {
 			return c
 		}
 		return strings.Compare(a.Key, b.Key)

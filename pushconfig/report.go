@@ -180,7 +180,7 @@ func ParseReport(b []byte) (*Report, error) {
 		return nil, fmt.Errorf("kcfg: the report has %d bytes: the limit is %d", len(b), MaxReport)
 	}
 	r := new(Report)
-	if n := bytes.Count(b, []byte("isDefault")); n > 0 { // usually the number of entries
+	if n := bytes.Count(b, []byte(`Default":`)); n > 0 { // the end of each entry's isDefault; a rare first byte is found faster
 		r.Configs = make([]sensitive.Clean, 0, n)
 	}
 	if json.Unmarshal(b, r) != nil {

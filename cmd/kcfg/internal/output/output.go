@@ -139,7 +139,11 @@ func (t *Table) Row(cells ...any) {
 				texts[i] = Quote(Truncate(*c, maxName))
 			}
 		default:
-			if s := fmt.Sprint(c); s != "" {
+			s, isString := c.(string)
+			if !isString {
+				s = fmt.Sprint(c)
+			}
+			if s != "" {
 				texts[i] = Quote(Truncate(s, maxName))
 			}
 		}

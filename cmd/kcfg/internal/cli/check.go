@@ -102,7 +102,7 @@ func (a *app) checkClients(ctx context.Context, filter *clientFilter) error {
 		return err
 	case looksLikeFile(name):
 		return fmt.Errorf("there is no file %s, so kcfg looked for a client with that ID: %w", output.Quote(name), err)
-	case filepath.Ext(name) != "" && errors.Is(err, errNoMatchingClient):
+	case filepath.Ext(name) != "":
 		return fmt.Errorf("%w. To check a file, use --properties %s", err, output.Shell(name))
 	}
 	return err

@@ -74,6 +74,10 @@ func TestCheckEvaluatesAPropertiesFile(t *testing.T) {
 		assert.Contains(t, check("session.timeout.ms=6000"), "  heartbeat.interval.ms=", "no line sets the key")
 		assert.Contains(t, check("\nmessage.timeout.ms=9", "--software", "librdkafka/2.6.0"), "line 2: delivery.timeout.ms=")
 		assert.Contains(t, check("\nacks=1", "--software", "kgo"), "line 2: kgo.RequiredAcks")
+		assert.Contains(t, check("heartbeat.interval.ms=20000\nsession.timeout.ms=45000", "--software", "kgo"), "line 1: kgo.HeartbeatInterval")
+		custom := filepath.Join(t.TempDir(), "rules.yaml")
+		require.NoError(t, os.WriteFile(custom, []byte(`rules: [{name: r, require: "heartbeat.interval.ms * 9 < session.timeout.ms", fix: {java: "lower heartbeat.interval.ms."}}]`), 0o600))
+		assert.Contains(t, check("heartbeat.interval.ms=20000\nsession.timeout.ms=45000", "--rules", custom), "line 1: lower heartbeat")
 		assert.Contains(t, check("message.timeout.ms=0", "--software", "librdkafka"), "0 of 1 applications", "0 means no limit")
 		assert.Contains(t, check("bootstrap.servers=localhost:9092"), "nothing to check")
 		assert.Contains(t, check("\ufeffacks=1"), "warning: byte-order-mark")
@@ -94,6 +98,7 @@ func TestCheckNamesAMissingFile(t *testing.T) {
 		r := fx.run("check", "conf/missing.properties")
 		assert.Equal(t, exitFailed, r.code)
 		assert.Regexp(t, "there is no file conf/missing.properties.*unable to connect", r.err)
+		assert.Regexp(t, "(?s)unable to connect.*use --properties app.log.1", fx.run("check", "app.log.1").err)
 	})
 }
 

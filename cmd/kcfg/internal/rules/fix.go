@@ -21,15 +21,21 @@ const (
 
 var singleProperty = regexp.MustCompile(`^[a-z][a-z0-9.]*=\S+$`)
 
-// FixedKey returns the key that the rule's fix for a library sets, or "" unless the fix has the form key=value.
-// software may include a version.
+// FixedKey returns the key that the rule's fix for a library changes, or "" if that is unknown. software may include
+// a version.
 func (r *Rule) FixedKey(software string) string {
 	library, _, _ := strings.Cut(software, "/")
-	if !singleProperty.MatchString(r.Fix[library]) {
-		return ""
+	for _, fix := range []string{r.Fix[library], r.Fix["java"]} { // a kgo option changes the same key as the Java fix
+		if key, _, _ := strings.Cut(fix, "="); singleProperty.MatchString(fix) {
+			return key
+		}
+		for word := range strings.FieldsSeq(strings.ReplaceAll(fix, "=", " ")) {
+			if key := strings.Trim(word, ".,;:`\"'()"); r.Requires(key) {
+				return key
+			}
+		}
 	}
-	key, _, _ := strings.Cut(r.Fix[library], "=")
-	return key
+	return ""
 }
 
 // Fixer suggests the fixes for one client, and computes each of them once.

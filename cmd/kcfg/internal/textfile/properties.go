@@ -55,7 +55,7 @@ func ParseProperties(text string) (all []Property, err error) {
 		key, keyOK := unescape(kv[1])
 		value, valueOK := unescape(kv[2])
 		if !keyOK || !valueOK {
-			return nil, fmt.Errorf(`line %d: \u must be followed by four hex digits; write a backslash as \\`, line)
+			return nil, fmt.Errorf(`line %d: \u must be followed by four hex digits; write a backslash as \\, or as \\\\ in a JAAS value`, line)
 		}
 		all = append(all, Property{key, strings.TrimFunc(value, func(r rune) bool { return r <= ' ' }), line})
 	}

@@ -198,6 +198,8 @@ func ParseReport(b []byte) (*Report, error) {
 	}
 	if since := utc.Of(r.Since); since.Equal(r.Since) { // earlier releases wrote the local time
 		r.Since = since
+	} else if _, err := r.Since.MarshalText(); err != nil { // it would break a listing of all reports
+		r.Since = since
 	}
 	r.normalizeWithheld()
 	r.normalizeRejectedTopics()

@@ -182,6 +182,7 @@ func TestParseReportTruncatesThePollProblem(t *testing.T) {
 
 func TestParseReportConvertsTheStartTimeToUTC(t *testing.T) {
 	for since, want := range map[string]string{
+		"9999-12-31T23:00:00-24:00":   "9999-12-31T23:59:59Z",
 		"2030-01-02T08:34:05.5+05:30": "2030-01-02T03:04:05.5Z",
 		"9999-12-31T23:00:00-08:00":   "9999-12-31T23:00:00-08:00", // JSON cannot encode these two in UTC
 		"0000-01-01T00:00:00+01:00":   "0000-01-01T00:00:00+01:00",

@@ -60,7 +60,11 @@ func (a *app) checkCommand() *cobra.Command {
 				}
 				return a.checkFile(file, filter.rulesFile)
 			case file.Kind != 0 || file.Prefix != "" || cmd.Flags().Changed("software"):
-				return errors.New("--kind, --prefix and --software require an existing file; to filter reporting clients, use a filter such as --where producer")
+				err := errors.New("--kind, --prefix and --software require an existing file; to filter reporting clients, use a filter such as --where producer")
+				if filter.name != "" {
+					return fmt.Errorf("%s is not read as a file: %w", output.Quote(filter.name), err)
+				}
+				return err
 			}
 			return a.checkClients(cmd.Context(), &filter)
 		},

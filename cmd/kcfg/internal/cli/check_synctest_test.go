@@ -91,6 +91,7 @@ func TestCheckNamesAMissingFile(t *testing.T) {
 		fx.mustRun("setup")
 		assert.Contains(t, fx.run("check", "orders.log").err, "there is no file orders.log")
 		assert.Contains(t, fx.run("check", "orders.cfg").err, "use --properties orders.cfg")
+		assert.Contains(t, fx.run("check", "conf/a.conf", "--kind", "producer").err, "conf/a.conf")
 		fx.produceReports(newReport("1", func(r *pushconfig.Report) { r.ClientID = "orders.log" }))
 		assert.Contains(t, fx.run("check", "orders.log").out, "of 1 clients", "a client ID may look like a file")
 

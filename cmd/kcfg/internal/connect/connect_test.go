@@ -193,6 +193,7 @@ func TestJAASCommentsAreSkippedOutsideValues(t *testing.T) {
 		`m required password="a//b/*c*/";`:                                "a//b/*c*/",
 		`m required password='a\'//b';//`:                                 "a'//b",
 		`m required password = https://a/b;`:                              "https://a/b",
+		`m required password = /a//b;`:                                    "/a//b",
 		`m required password=//a;`:                                        "//a",
 	} {
 		options, err := parseJAAS(withoutJAASComments(text))

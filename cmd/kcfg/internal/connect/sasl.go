@@ -105,6 +105,9 @@ var (
 
 // withoutJAASComments replaces each comment with a space.
 func withoutJAASComments(text string) string {
+	if jaasSyntax.MatchString(text) { // any slashes belong to a value
+		return text
+	}
 	return strings.TrimSpace(jaasComment.ReplaceAllStringFunc(text, func(match string) string {
 		if strings.HasPrefix(match, "/") {
 			return " "
@@ -128,7 +131,7 @@ func parseJAAS(text string) (map[string]string, error) {
 	for _, m := range jaasOption.FindAllStringSubmatch(form[1], -1) {
 		value := m[2] + m[3]
 		if jaasInvalidEscape.MatchString(value) {
-			return nil, errors.New(`invalid escape in a value; write a backslash as \\\\, because the properties format and JAAS each remove one level of escapes`)
+			return nil, errors.New(`invalid escape in a value; write a backslash as \\\\, because the properties format and JAAS each remove one level of escapes; a value from an env or directory provider needs only two`)
 		}
 		options[m[1]] = jaasEscape.ReplaceAllString(value, "$1") + m[4]
 	}

@@ -39,6 +39,7 @@ func BenchmarkReads(b *testing.B) {
 	}{
 		{"consumers", 10_000, (*largeFleet).publish, []string{"status", "clients", "clients -o json", "check", "serve"}},
 		{"consumers", 100_000, (*largeFleet).publish, []string{"status", "clients", "clients -o json", "check", "serve"}},
+		{"distinct-consumers", 10_000, func(f *largeFleet) { f.hasDistinctIDs = true; f.publish() }, []string{"status", "clients", "check"}},
 		{"producers", 900, (*largeFleet).publishBadProducers, []string{"check", "serve"}},
 	} {
 		b.Run(fmt.Sprint(fleet.name, "-", fleet.clients), func(b *testing.B) {
@@ -122,11 +123,12 @@ const (
 // largeFleet is a fake cluster with simulated consumers. Half of the applications have an override.
 type largeFleet struct {
 	*testing.B
-	kcfg, broker string
-	clients      int
-	producer     *kgo.Client
-	admin        *admin.Client
-	overrides    []dynconfig.Override // by application
+	kcfg, broker   string
+	clients        int
+	hasDistinctIDs bool // each consumer has its own client ID
+	producer       *kgo.Client
+	admin          *admin.Client
+	overrides      []dynconfig.Override // by application
 }
 
 func newLargeFleet(b *testing.B, kcfg string, clients int) *largeFleet {
@@ -183,6 +185,9 @@ func (f *largeFleet) publish() {
 			Kind: pushconfig.Consumer, Software: "kgo/v1.22.4", ApplicationName: id, Since: time.Now().Add(-time.Hour),
 			IntervalMillis: time.Hour.Milliseconds(), Configs: configs, Accepts: dynconfig.Keys(),
 			Limits: pushconfig.Limits{MinSessionTimeoutMillis: 6000, MaxSessionTimeoutMillis: 300_000, MaxHeartbeatMillis: 3000},
+		}
+		if f.hasDistinctIDs {
+			r.ClientID += fmt.Sprint("-", i)
 		}
 		if app < len(f.overrides) {
 			r.Overrides = dynconfig.Decide(r, f.overrides[app:app+1], time.Now()).States

@@ -53,7 +53,7 @@ func (p Printer) PrintList(field string, n int, item func(i int) any) error {
 	if asYAML {
 		head, separator, tail = field+":\n", "\n", "\n"
 	}
-	out := bufio.NewWriter(p.Out) // Flush returns the first error
+	out := bufio.NewWriter(p.Out) // after an error, every call returns that error
 	before := head
 	var b bytes.Buffer
 	for i := range n {
@@ -62,7 +62,9 @@ func (p Printer) PrintList(field string, n int, item func(i int) any) error {
 			return err
 		}
 		_, _ = out.WriteString(before)
-		_, _ = out.Write(b.Bytes()[len(head) : b.Len()-len(tail)])
+		if _, err := out.Write(b.Bytes()[len(head) : b.Len()-len(tail)]); err != nil {
+			return err
+		}
 		before = separator
 	}
 	_, _ = out.WriteString(tail)

@@ -62,7 +62,7 @@ func (a *app) checkCommand() *cobra.Command {
 			case file.Kind != 0 || file.Prefix != "" || cmd.Flags().Changed("software"):
 				err := errors.New("--kind, --prefix and --software require an existing file; to filter reporting clients, use a filter such as --where producer")
 				if filter.name != "" {
-					return fmt.Errorf("%s is not read as a file: %w", output.Quote(filter.name), err)
+					return fmt.Errorf("%s is missing, or needs --properties to be read as a file: %w", output.Quote(filter.name), err)
 				}
 				return err
 			}

@@ -78,6 +78,8 @@ func TestCheckEvaluatesAPropertiesFile(t *testing.T) {
 		custom := filepath.Join(t.TempDir(), "rules.yaml")
 		require.NoError(t, os.WriteFile(custom, []byte(`rules: [{name: r, require: "heartbeat.interval.ms * 9 < session.timeout.ms", fix: {java: "lower heartbeat.interval.ms."}}]`), 0o600))
 		assert.Contains(t, check("heartbeat.interval.ms=20000\nsession.timeout.ms=45000", "--rules", custom), "line 1: lower heartbeat")
+		require.NoError(t, os.WriteFile(custom, []byte(`rules: [{name: r, require: "heartbeat.interval.ms * 9 < session.timeout.ms", fix: {java: "lower heartbeat.interval.ms or raise session.timeout.ms"}}]`), 0o600))
+		assert.Contains(t, check("session.timeout.ms=6000", "--rules", custom), "line 1: lower heartbeat")
 		assert.Contains(t, check("message.timeout.ms=0", "--software", "librdkafka"), "0 of 1 applications", "0 means no limit")
 		assert.Contains(t, check("bootstrap.servers=localhost:9092"), "nothing to check")
 		assert.Contains(t, check("\ufeffacks=1"), "warning: byte-order-mark")

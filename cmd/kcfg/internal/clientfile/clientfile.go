@@ -167,7 +167,7 @@ func (c *Client) Evaluate(set *rules.Set, now time.Time) *rules.Client {
 }
 
 // Line returns the line to change so that the client satisfies a rule, or 0 if a line must be added. That is the
-// line of the key that the rule's fix sets or, if the fix names no key, the last line that the rule depends on.
+// line of the key that the rule's fix sets or, if that key is unknown, the last line that the rule depends on.
 func (c *Client) Line(r *rules.Rule) int {
 	key := r.FixedKey(c.Software)
 	switch {

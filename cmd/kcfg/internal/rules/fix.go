@@ -25,17 +25,29 @@ var singleProperty = regexp.MustCompile(`^[a-z][a-z0-9.]*=\S+$`)
 // a version.
 func (r *Rule) FixedKey(software string) string {
 	library, _, _ := strings.Cut(software, "/")
-	for _, fix := range []string{r.Fix[library], r.Fix["java"]} { // a kgo option changes the same key as the Java fix
-		if key, _, _ := strings.Cut(fix, "="); singleProperty.MatchString(fix) {
-			return key
-		}
-		for word := range strings.FieldsSeq(strings.ReplaceAll(fix, "=", " ")) {
-			if key := strings.Trim(word, ".,;:`\"'()"); r.Requires(key) {
-				return key
-			}
+	key := r.keyIn(r.Fix[library])
+	if key == "" && library == "kgo" { // a kgo option changes the same key as the Java fix
+		return r.keyIn(r.Fix["java"])
+	}
+	return key
+}
+
+// keyIn returns the key of a fix of the form key=value, or else the only required key that the fix mentions.
+func (r *Rule) keyIn(fix string) string {
+	if key, _, _ := strings.Cut(fix, "="); singleProperty.MatchString(fix) {
+		return key
+	}
+	var only string
+	for word := range strings.FieldsSeq(strings.ReplaceAll(fix, "=", " ")) {
+		switch key := strings.Trim(word, ".,;:`\"'()"); {
+		case !r.Requires(key):
+		case only != "" && key != only:
+			return ""
+		default:
+			only = key
 		}
 	}
-	return ""
+	return only
 }
 
 // Fixer suggests the fixes for one client, and computes each of them once.

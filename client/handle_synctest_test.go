@@ -218,6 +218,7 @@ func TestWaitForOverridesMatchesTheErrorAndTheCauseOfItsContext(t *testing.T) {
 
 func TestWaitForOverridesWaitsAgainOnAnotherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
+		t.Cleanup(func() { time.Sleep(time.Second) }) // lets the network deliver its last bytes
 		one := testcluster.New(t).Setup(admin.Setup{})
 		two := testcluster.New(t, kfake.NumBrokers(1), kfake.Ports(9192), kfake.ClusterID("two"))
 		two.Net.Latency = 10 * time.Millisecond // the new connection wakes the agent before kgo knows the cluster

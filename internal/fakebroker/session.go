@@ -88,6 +88,7 @@ func (c *Cluster) storeSessionUpdates(kmsg.Request) bool {
 // SessionTimeout returns the timeout that the coordinator enforces for a classic member, and false if there is no
 // such member. It reads kfake's state without a lock, so call it only after synctest.Wait.
 func (c *Cluster) SessionTimeout(group, memberID string) (time.Duration, bool) {
+	defer c.fake.GroupInfo(group) // runs on kfake's goroutine, which orders these reads before its next write
 	m := groupMember{group, memberID}
 	join := storedJoin(c.fake, m)
 	if join == nil {

@@ -213,6 +213,28 @@ func TestAnInvalidPairIsDiscardedAsAWhole(t *testing.T) {
 	}
 }
 
+func TestAnInvalidPairThatOneChangeSetIsSkippedTogether(t *testing.T) {
+	const keepsBoth, keepsInterval = "heartbeat.interval.ms=2000 session.timeout.ms=120000", "heartbeat.interval.ms=2000 session.timeout.ms=6000"
+	earlier := now.Add(-time.Millisecond)
+	for name, tc := range map[string]struct {
+		sessionAt, heartbeatAt time.Time
+		want                   string
+	}{
+		"one change":            {now, now, keepsBoth},
+		"the interval is newer": {earlier, now, keepsInterval},
+		"the timeout is newer":  {now, earlier, keepsInterval},
+		"no stored times":       {want: keepsInterval},
+	} {
+		session, heartbeat := permanent(alice, "session.timeout.ms", "6000", "120000"), permanent(alice, "heartbeat.interval.ms", "20000", "2000")
+		session.At, heartbeat.At = tc.sessionAt, tc.heartbeatAt
+		assert.Equal(t, tc.want, formatValues(dynconfig.Decide(memberReport(t, nil), []dynconfig.Override{session, heartbeat}, now)), name)
+
+		session.Setting = dynconfig.Setting{Standing: session.Fallback, Trial: &dynconfig.Trial{Value: session.Standing, Until: now.Add(time.Hour)}}
+		session.StandingOrigin = &dynconfig.Origin{At: now.Add(-time.Hour)}
+		assert.Equal(t, tc.want, formatValues(dynconfig.Decide(memberReport(t, nil), []dynconfig.Override{session, heartbeat}, now)), name+", in a trial")
+	}
+}
+
 func TestAValueIsUsedUpToItsLimit(t *testing.T) {
 	member := memberReport(t, nil)
 	bounded := memberReport(t, nil, client.SessionTimeoutBounds(time.Second, 9*time.Second), client.MinAcks(client.AllISRAcks))

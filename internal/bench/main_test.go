@@ -40,7 +40,7 @@ func newReportingClient(tb testing.TB, kopts []kgo.Opt, opts ...client.Option) a
 	tb.Helper()
 	r := client.NewReporter(opts...)
 	cl := newBareClient(tb, append(kopts, kgo.WithHooks(r))).Client
-	return app{cl, func() client.Status { return r.Status(cl) }}
+	return app{cl, client.From(cl).Status}
 }
 
 func newKcfgClient(tb testing.TB, kopts []kgo.Opt, opts ...client.Option) app {

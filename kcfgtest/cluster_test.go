@@ -44,3 +44,18 @@ func TestClusterSetsAnOptInOverride(t *testing.T) {
 	require.NoError(t, cl.Ping(t.Context()))
 	assert.Equal(t, pushconfig.Pending, c.Override(cl.Client, "compression.type", "zstd").State, "until the next batch")
 }
+
+// This test takes real time, because it looks for a race with the goroutine that publishes the states.
+func TestEffectiveShowsTheAcksOfAnAcknowledgedRecord(t *testing.T) {
+	c := kcfgtest.New(t)
+	cl, err := client.New(c.Opts(kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0)))
+	require.NoError(t, err)
+	defer cl.Close()
+	for range 10 {
+		for _, acks := range []string{"all", "1"} {
+			c.Override(cl.Client, "acks", acks)
+			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+			require.Equal(t, acks, cl.Status().Effective["acks"])
+		}
+	}
+}

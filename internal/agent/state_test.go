@@ -43,7 +43,7 @@ func TestOnlyAPollOfTheCurrentClusterEndsTheWaitForOverrides(t *testing.T) {
 	} {
 		s := newAgent(t).state
 		s.polled(tt.cluster, tt.noOverridesReason, &apply.Poll{Started: time.Now()})
-		nextResult, _ := s.awaitOverrides(func() {})
+		nextResult, _ := s.awaitOverrides(true, func() {})
 		require.Equal(t, tt.wantRead, nextResult == nil, name)
 	}
 }

@@ -1,0 +1,149 @@
+//go:build synctests
+
+package client_test
+
+import (
+	"context"
+	"net"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// These tests cover a client that starts while overrides are stored.
+
+func TestWaitForOverridesReadsTheClusterThatTheApplicationUses(t *testing.T) {
+	for _, refreshesFirst := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			one := testcluster.New(t, kfake.NumBrokers(1)).Setup(admin.Setup{})
+			two := testcluster.New(t, kfake.NumBrokers(1), kfake.Ports(9192), kfake.ClusterID("two")).Setup(admin.Setup{})
+			two.Override(dynconfig.Acks, "all")
+			acks := recordLast(two, kmsg.Produce, acksOf)
+			cl := one.Client(append(leaderAckProducer(), dialerForBoth(one, two), kgo.DefaultProduceTopic("orders")))
+			if refreshesFirst {
+				require.NoError(t, cl.Refresh(t.Context()))
+			}
+			require.NoError(t, cl.UpdateSeedBrokers(two.ListenAddrs()...))
+			dials := one.Conns.Load()
+
+			require.NoError(t, waitFor(t, cl, time.Second))
+			synctest.Wait() // for the report, which is a Produce request too
+			require.NoError(t, cl.ProduceSync(t.Context(), new(kgo.Record)).FirstErr())
+			assert.EqualValues(t, -1, acks.Load())
+			assert.Equal(t, dials, one.Conns.Load(), "dials of the retired seed")
+		})
+	}
+}
+
+func TestOneDeadSeedDelaysWaitForOverridesByTwoSeconds(t *testing.T) {
+	const dead = "127.0.0.1:1"
+	for position := range 3 {
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t, kfake.NumBrokers(2)).Setup(admin.Setup{})
+			dial := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+				if host == dead {
+					<-ctx.Done()
+					return nil, ctx.Err()
+				}
+				return c.Dial(ctx, network, host)
+			})
+			cl := c.Client([]kgo.Opt{kgo.SeedBrokers(slices.Insert(c.ListenAddrs(), position, dead)...), dial})
+			require.NoError(t, waitFor(t, cl, 2100*time.Millisecond), "position %d", position)
+		})
+	}
+}
+
+func TestWaitForOverridesNamesTheDialErrorWhileKgoTriesOtherSeeds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl := testcluster.New(t).Client([]kgo.Opt{kgo.Dialer(func(context.Context, string, string) (net.Conn, error) {
+			return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+		})})
+		require.ErrorIs(t, waitFor(t, cl, 10*time.Second), syscall.ECONNREFUSED)
+		time.Sleep(minute)
+		require.ErrorIs(t, cl.Status().Err, syscall.ECONNREFUSED)
+	})
+}
+
+func TestAMemberThatStartsBeforeItsBrokersJoinsWithItsOverride(t *testing.T) {
+	for outage := 4 * time.Second; outage < 40*time.Second; outage += 5 * time.Second {
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t).Setup(admin.Setup{})
+			c.Override(sessionKey, "60000")
+			var configuredJoins atomic.Int32
+			timeout := recordLast(c, kmsg.JoinGroup, func(r *kmsg.JoinGroupRequest) int32 {
+				if r.SessionTimeoutMillis != 60000 {
+					configuredJoins.Add(1)
+				}
+				return r.SessionTimeoutMillis
+			})
+			c.Unreachable.Store(true)
+			time.AfterFunc(outage, func() { c.Unreachable.Store(false) })
+			members, _ := startMembers(c, 1)
+			require.NoError(t, waitFor(t, members[0], 2*minute))
+			time.Sleep(minute)
+			assert.EqualValues(t, 60000, timeout.Load(), outage)
+			assert.Zero(t, configuredJoins.Load(), outage)
+		})
+	}
+}
+
+func TestTheFirstFetchOfAnAddedTopicCarriesTheOverrides(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{})
+		c.Override(dynconfig.FetchMinBytes, "4096")
+		cl := c.Client([]kgo.Opt{rareFetches})
+		require.NoError(t, waitFor(t, cl, minute))
+		require.Equal(t, "not applicable", stateOf(cl, dynconfig.FetchMinBytes))
+
+		minBytes := recordLast(c, kmsg.Fetch, func(r *kmsg.FetchRequest) int32 { return r.MinBytes })
+		cl.AddConsumeTopics("orders")
+		time.Sleep(10 * time.Second)
+		assert.EqualValues(t, 4096, minBytes.Load())
+		assert.Equal(t, "applied 4096", stateOf(cl, dynconfig.FetchMinBytes))
+		assert.Equal(t, pushconfig.Applied, c.Reports("kgo")[0].Overrides[0].State)
+	})
+}
+
+func TestAStartingClientSyncsFastOnlyUnderARecentOverrideOrATrial(t *testing.T) {
+	for name, tc := range map[string]struct {
+		age          time.Duration
+		hasTrial     bool
+		fewest, most int32
+	}{
+		"a day old":        {24 * time.Hour, false, 3, 5},
+		"five minutes old": {5 * minute, false, 12, 16},
+		"an old canary":    {24 * time.Hour, true, 21, 25},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t).Setup(admin.Setup{})
+			c.Override(dynconfig.Acks, "all")
+			if tc.hasTrial {
+				startTrial(c, dynconfig.FetchMinBytes, "", dynconfig.Trial{Value: new("2"), Percent: 10})
+			}
+			time.Sleep(tc.age)
+			var reports atomic.Int32
+			cl := c.Client(append(leaderAckProducer(), kgo.DefaultProduceTopic("orders")),
+				client.WithHooks(client.Hooks{Reported: func(context.Context, *pushconfig.Report) { reports.Add(1) }}))
+			require.NoError(t, waitFor(t, cl, minute))
+			require.NoError(t, cl.ProduceSync(t.Context(), new(kgo.Record)).FirstErr())
+			time.Sleep(10 * minute)
+			assert.GreaterOrEqual(t, reports.Load(), tc.fewest, name)
+			assert.LessOrEqual(t, reports.Load(), tc.most, name)
+		})
+	}
+}

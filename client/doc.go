@@ -15,7 +15,7 @@
 //	startCtx, cancel := context.WithTimeout(ctx, 10*time.Second)
 //	defer cancel()
 //	if err := producer.WaitForOverrides(startCtx); err != nil {
-//		return err // or carry on with the configured values
+//		log.Print(err) // start with the configured values; kcfg keeps trying
 //	}
 //	return producer.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr()
 //
@@ -41,7 +41,7 @@
 //   - [New] creates a client that reports and accepts overrides.
 //   - [NewPlugin] returns a kgo hook that does the same for a client that other code creates.
 //   - [NewReporter] returns a kgo hook that only reports.
-//   - [From] returns the [Client] of any of these kgo clients.
+//   - [From] returns the [Client] of any of these kgo clients, and [Plugin.Clients] lists those of a Plugin.
 //   - [Client.WaitForOverrides] waits until the client has read its overrides.
 //   - [Client.Status] returns the effective values, the state of each override and any error.
 //   - [Principal] sets the user, which kcfg detects only for SASL PLAIN, SCRAM and unauthenticated clients.

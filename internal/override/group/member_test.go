@@ -1,0 +1,101 @@
+package group
+
+import (
+	"io"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// stableMember has joined with the configured timeout of 45. Its heartbeats are so rare that kgo is never overdue.
+func stableMember() *Member {
+	m := NewMember(false, time.Hour)
+	m.join("", 1, 1)
+	return m
+}
+
+// join plays a successful join.
+func (m *Member) join(memberID string, metadata uint64, generation int32) {
+	m.JoinStarted()
+	m.JoinSent(45, memberID, metadata, SinceKafka35)
+	m.JoinAnswered(true, generation)
+	m.HeartbeatSent()
+	m.Synced()
+}
+
+// outlook is what a member reports, and what it will do next.
+type outlook struct {
+	reported, shortest int32
+	refused            []int64
+	rejoins            bool
+	nextUpdate         int32
+}
+
+func (m *Member) outlook() outlook {
+	shortest, _ := m.ShortestSessionTimeout()
+	return outlook{
+		reported:   m.Status().SessionTimeout,
+		shortest:   int32(shortest.Milliseconds()),
+		refused:    m.Limits(pushconfig.Limits{}).RefusedSessionMillis,
+		rejoins:    !m.RejoinDue(time.Now()).IsZero(),
+		nextUpdate: m.ClaimUpdate(),
+	}
+}
+
+func TestAnUpdateSettlesTheTimeoutOnlyIfNothingOvertookIt(t *testing.T) {
+	later := time.Now().Add(time.Hour)
+	rollBack := func(m *Member) { m.SetOverrides(nil, later) }
+	for name, tt := range map[string]struct {
+		meanwhile func(*Member) // while the update from 45 to 20 is in flight
+		err       error
+		want      outlook
+	}{
+		"accepted":                 {nil, nil, outlook{reported: 20, shortest: 20}},
+		"not supported":            {nil, kerr.InconsistentGroupProtocol, outlook{reported: 45, shortest: 45, rejoins: true}},
+		"refused":                  {nil, kerr.InvalidSessionTimeout, outlook{reported: 45, shortest: 45, refused: []int64{20}, rejoins: true, nextUpdate: 30}},
+		"lost":                     {nil, io.EOF, outlook{reported: 45, shortest: 20, rejoins: true}},
+		"accepted after a removal": {rollBack, nil, outlook{reported: 20, shortest: 20, rejoins: true, nextUpdate: 45}},
+		"refused after a removal":  {rollBack, kerr.InvalidSessionTimeout, outlook{reported: 45, shortest: 45}},
+		"lost during a rebalance":  {func(m *Member) { m.join("m", 2, 2) }, io.EOF, outlook{reported: 20, shortest: 20}},
+	} {
+		m := stableMember()
+		m.SetOverrides([]int32{20, 30}, later)
+		require.EqualValues(t, 20, m.ClaimUpdate(), name)
+		require.Zero(t, m.RejoinDue(later), "%s: the rejoin waits for the update", name)
+		if tt.meanwhile != nil {
+			tt.meanwhile(m)
+		}
+		m.FinishUpdate(tt.err)
+		assert.Equal(t, tt.want, m.outlook(), name)
+	}
+}
+
+func TestALostJoinResponseCostsARejoinOnlyIfTheTimeoutChangedMeanwhile(t *testing.T) {
+	for name, tt := range map[string]struct {
+		retriedWith int32
+		want        outlook
+	}{
+		"the same timeout": {20, outlook{reported: 20, shortest: 20}},
+		"another timeout":  {90, outlook{reported: 20, shortest: 20, rejoins: true, nextUpdate: 90}},
+	} {
+		m := stableMember()
+		m.SetOverrides([]int32{20}, time.Now())
+		m.JoinSent(45, "m", 2, SinceKafka35)
+		m.SetOverrides([]int32{tt.retriedWith}, time.Now().Add(time.Hour))
+		m.join("m", 2, 2)
+		assert.Equal(t, tt.want, m.outlook(), name)
+	}
+}
+
+// This test takes real time, because a clock that stands still hides a second reading of it.
+func TestAnAddedHeartbeatForcesNoRejoinRightAfterOneOfKgo(t *testing.T) {
+	for range 1000 {
+		m := stableMember()
+		require.False(t, m.ClaimRejoin(m.Snapshot()))
+	}
+}

@@ -26,6 +26,9 @@
 // While an override raises acks to all or changes the codec, a connection also decodes a copy of each Produce
 // response. [Overrides.Outcome] names the errors that the override can cause.
 //
+// This package holds the connection and the editing of requests. Package group decides when a member rejoins and with
+// which session timeout, and package produce interprets the Produce responses.
+//
 // Package dynconfig decides which values a client can use, and [Overrides.Set] receives only those values.
 // A request that this package cannot parse is sent unchanged, and [Overrides.Effective] then returns
 // [UnreadableReason]. A wrapped connection returns only the errors of the underlying connection.

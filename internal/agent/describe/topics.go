@@ -3,14 +3,14 @@ package describe
 import (
 	"slices"
 
-	"github.com/kcfg-go/kcfg/internal/override"
+	"github.com/kcfg-go/kcfg/internal/override/produce"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // AddRejectedTopics names the first rejected topics of each key in a report from Outgoing, unless the client has
 // an allow-list. lookUp returns the names that it finds for topic IDs. Unknown and sensitive names are omitted.
-func AddRejectedTopics(r *pushconfig.Report, rejected map[string][]override.Topic, lookUp func(ids [][16]byte) map[[16]byte]string) {
+func AddRejectedTopics(r *pushconfig.Report, rejected map[string][]produce.Topic, lookUp func(ids [][16]byte) map[[16]byte]string) {
 	if r.Partial {
 		return
 	}

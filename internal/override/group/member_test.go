@@ -75,6 +75,27 @@ func TestAnUpdateSettlesTheTimeoutOnlyIfNothingOvertookIt(t *testing.T) {
 	}
 }
 
+func TestALostUpdateIsRepeatedAfterEachPollUnlessARejoinFollows(t *testing.T) {
+	m := stableMember()
+	m.SetOverrides([]int32{90}, time.Now().Add(time.Hour))
+	require.EqualValues(t, 90, m.ClaimUpdate())
+	m.FinishUpdate(io.EOF)
+	m.Polled()
+	require.Equal(t, outlook{reported: 45, shortest: 45, rejoins: true}, m.outlook())
+
+	m.join("m", 1, 1) // the coordinator may ignore it
+	for range 3 {
+		require.EqualValues(t, 90, m.ClaimUpdate())
+		m.FinishUpdate(io.EOF)
+		require.Equal(t, outlook{reported: 90, shortest: 45}, m.outlook())
+		m.Polled()
+	}
+	require.EqualValues(t, 90, m.ClaimUpdate())
+	m.FinishUpdate(nil)
+	m.Polled()
+	assert.Equal(t, outlook{reported: 90, shortest: 90}, m.outlook())
+}
+
 func TestALostJoinResponseCostsARejoinOnlyIfTheTimeoutChangedMeanwhile(t *testing.T) {
 	for name, tt := range map[string]struct {
 		retriedWith int32

@@ -37,10 +37,9 @@ type outlook struct {
 }
 
 func (m *Member) outlook() outlook {
-	shortest, _ := m.ShortestSessionTimeout()
 	return outlook{
 		reported:   m.Status().SessionTimeout,
-		shortest:   int32(shortest.Milliseconds()),
+		shortest:   m.Status().Shortest,
 		refused:    m.Limits(pushconfig.Limits{}).RefusedSessionMillis,
 		rejoins:    !m.RejoinDue(time.Now()).IsZero(),
 		nextUpdate: m.ClaimUpdate(),
@@ -80,7 +79,7 @@ func TestALostUpdateIsRepeatedAfterEachPollUnlessARejoinFollows(t *testing.T) {
 	m.SetOverrides([]int32{90}, time.Now().Add(time.Hour))
 	require.EqualValues(t, 90, m.ClaimUpdate())
 	m.FinishUpdate(io.EOF)
-	m.Polled()
+	m.Polled(false)
 	require.Equal(t, outlook{reported: 45, shortest: 45, rejoins: true}, m.outlook())
 
 	m.join("m", 1, 1) // the coordinator may ignore it
@@ -88,11 +87,11 @@ func TestALostUpdateIsRepeatedAfterEachPollUnlessARejoinFollows(t *testing.T) {
 		require.EqualValues(t, 90, m.ClaimUpdate())
 		m.FinishUpdate(io.EOF)
 		require.Equal(t, outlook{reported: 90, shortest: 45}, m.outlook())
-		m.Polled()
+		m.Polled(false)
 	}
 	require.EqualValues(t, 90, m.ClaimUpdate())
 	m.FinishUpdate(nil)
-	m.Polled()
+	m.Polled(false)
 	assert.Equal(t, outlook{reported: 90, shortest: 90}, m.outlook())
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
@@ -50,11 +51,12 @@ func TestWaitForOverridesReadsTheClusterThatTheApplicationUses(t *testing.T) {
 	}
 }
 
-func TestOneDeadSeedDelaysWaitForOverridesByTwoSeconds(t *testing.T) {
-	const dead = "127.0.0.1:1"
-	for position := range 3 {
+func TestOneDeadSeedDelaysWaitForOverridesByTwoSecondsAtMost(t *testing.T) {
+	for i := range 30 {
 		synctest.Test(t, func(t *testing.T) {
-			c := testcluster.New(t, kfake.NumBrokers(2)).Setup(admin.Setup{})
+			c := testcluster.New(t).Setup(admin.Setup{})
+			require.NoError(t, c.MoveTopicPartition("_kcfg_dynamic_configs", 0, int32((i+1)%3)))
+			dead := c.ListenAddrs()[i%3] // the cluster still lists this broker
 			dial := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 				if host == dead {
 					<-ctx.Done()
@@ -62,20 +64,69 @@ func TestOneDeadSeedDelaysWaitForOverridesByTwoSeconds(t *testing.T) {
 				}
 				return c.Dial(ctx, network, host)
 			})
-			cl := c.Client([]kgo.Opt{kgo.SeedBrokers(slices.Insert(c.ListenAddrs(), position, dead)...), dial})
-			require.NoError(t, waitFor(t, cl, 2100*time.Millisecond), "position %d", position)
+			require.NoError(t, waitFor(t, c.Client([]kgo.Opt{dial}), 2100*time.Millisecond))
 		})
 	}
 }
 
-func TestWaitForOverridesNamesTheDialErrorWhileKgoTriesOtherSeeds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		cl := testcluster.New(t).Client([]kgo.Opt{kgo.Dialer(func(context.Context, string, string) (net.Conn, error) {
+// refusing returns a dialer that is refused by the given hosts.
+func refusing(c *testcluster.Cluster, hosts ...string) kgo.Opt {
+	return kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+		if slices.Contains(hosts, host) {
 			return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
-		})})
-		require.ErrorIs(t, waitFor(t, cl, 10*time.Second), syscall.ECONNREFUSED)
-		time.Sleep(minute)
+		}
+		return c.Dial(ctx, network, host)
+	})
+}
+
+func TestARefusedSeedDoesNotDelayWaitForOverrides(t *testing.T) {
+	for _, retries := range []kgo.Opt{kgo.RequestRetries(0), kgo.RetryBackoffFn(func(int) time.Duration { return minute })} {
+		for i := range 20 { // kgo starts at a random seed
+			synctest.Test(t, func(t *testing.T) {
+				c := testcluster.New(t, kfake.NumBrokers(1)).Setup(admin.Setup{})
+				refused := []string{"127.0.0.1:1", "127.0.0.1:2"}[:1+i%2]
+				seeds := kgo.SeedBrokers(slices.Concat(refused, c.ListenAddrs())...)
+				require.NoError(t, waitFor(t, c.Client([]kgo.Opt{seeds, refusing(c, refused...), retries}), time.Millisecond))
+			})
+		}
+	}
+}
+
+func TestWaitForOverridesNamesTheDialErrorOnceEverySeedHasRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t)
+		cl := c.Client([]kgo.Opt{refusing(c, c.ListenAddrs()...)})
+		require.ErrorIs(t, waitFor(t, cl, time.Millisecond), syscall.ECONNREFUSED)
 		require.ErrorIs(t, cl.Status().Err, syscall.ECONNREFUSED)
+	})
+}
+
+func TestWaitForOverridesAuthenticatesOncePerAttempt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", "alice", "right"))
+		var authentications, attempts atomic.Int32
+		mechanism := plain.Plain(func(context.Context) (plain.Auth, error) {
+			authentications.Add(1)
+			return plain.Auth{}, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED} // kgo would try every seed again and again
+		})
+		cl := c.Client([]kgo.Opt{kgo.SASL(mechanism), kgo.MetadataMaxAge(time.Hour)},
+			client.DisableConfigsPush(), client.WithHooks(client.Hooks{Failed: func(context.Context, error) { attempts.Add(1) }}))
+		require.Error(t, waitFor(t, cl, 10*minute))
+		synctest.Wait()
+		assert.Greater(t, attempts.Load(), int32(10))
+		assert.Equal(t, attempts.Load(), authentications.Load())
+	})
+}
+
+func TestRefreshDoesNotConnectTheApplicationsClientAfterAFailedWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{})
+		c.Unreachable.Store(true)
+		cl := c.Client(nil)
+		require.Error(t, waitFor(t, cl, time.Millisecond))
+		c.Unreachable.Store(false)
+		require.NoError(t, cl.Refresh(t.Context()))
+		assert.Empty(t, cl.DiscoveredBrokers())
 	})
 }
 

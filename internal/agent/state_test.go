@@ -66,7 +66,7 @@ func TestPanicInASyncReleasesTheLockAndTheFirstJoin(t *testing.T) {
 	a.syncer.releaseJoin = func() { released = true }
 	a.state.describer = nil // describe panics while it holds the lock
 
-	a.syncer.run(t.Context(), request{schedule.Poll | schedule.Report, control.QueryAll})
+	a.syncer.run(t.Context(), request{tasks: schedule.Poll | schedule.Report, lookup: control.QueryAll})
 	require.ErrorContains(t, a.Status().Err, "nil pointer dereference")
 	require.True(t, released)
 	require.True(t, a.state.mu.TryLock())

@@ -58,6 +58,12 @@
 //   - Test: TestKgoWritesWholeRequestsOnSeparateConnectionsAfterOnBrokerConnect
 //   - Upstream API: Client.UpdateFetchMaxWait
 //
+// A client without brokers sends each request to its next seed, Ping tries every seed and stores the brokers, and
+// OnBrokerConnect has a nil connection only if the dial failed. Otherwise, a dead seed delays WaitForOverrides.
+//   - Test: TestOneDeadSeedDelaysWaitForOverridesByTwoSecondsAtMost and
+//     TestARefusedSeedDoesNotDelayWaitForOverrides, both in package client
+//   - Upstream API: the addresses of SeedBrokers
+//
 // OptValues works after Close, and kgo's defaults can be recognized by their code or package. Otherwise,
 // a report omits a key or does not mark its value as the default.
 //   - Test: the tests of package pushconfig

@@ -45,13 +45,25 @@ func (w *reportWrites) add(offset int64) {
 }
 
 // replacedBy returns the offsets of the earlier reports that r replaces.
+//
+// Writers list the oldest offset first. If the offsets go back, the partition was truncated at that point,
+// and the offsets before it may now hold the reports of other clients.
 func replacedBy(r *kgo.Record) (offsets []int64) {
-	if i := slices.IndexFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == replacesHeader }); i >= 0 {
-		for _, text := range strings.SplitN(string(r.Headers[i].Value), ",", maxReplacedOffsets) {
-			if offset, err := strconv.ParseInt(text, 10, 64); err == nil && offset < r.Offset {
-				offsets = append(offsets, offset)
-			}
+	i := slices.IndexFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == replacesHeader })
+	if i < 0 {
+		return nil
+	}
+	later := r.Offset
+	for _, text := range slices.Backward(strings.SplitN(string(r.Headers[i].Value), ",", maxReplacedOffsets)) {
+		offset, err := strconv.ParseInt(text, 10, 64)
+		if err != nil {
+			continue
 		}
+		if offset >= later {
+			break
+		}
+		offsets = append(offsets, offset)
+		later = offset
 	}
 	return offsets
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -96,4 +97,17 @@ func TestFirstACLsOnAnOpenClusterKeepTheCallersPermissions(t *testing.T) {
 	result, err = adminOf(t, ops).Setup(t.Context(), admin.Setup{Interval: time.Hour})
 	require.NoError(t, err)
 	assert.Empty(t, result.Topics[0].LeftOut)
+}
+
+// If a failure counted as a resource without ACLs, SplitACLs would open kcfg's topics to every user.
+func TestSplitACLsTakesOnlyARefusalForAResourceWithoutACLs(t *testing.T) {
+	c := testcluster.New(t, kfake.BrokerConfigs(map[string]string{"allow.everyone.if.no.acl.found": "true"}))
+	a := adminOf(t, c.PlainClient())
+	for code, isRefusal := range map[*kerr.Error]bool{kerr.ClusterAuthorizationFailed: true, kerr.SecurityDisabled: true, kerr.UnknownServerError: false} {
+		fault := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeACLs}, Err: code, Count: -1})
+		safe, _, err := a.SplitACLs(t.Context(), admin.RequiredACLs(admin.ACLPlan{Applications: []string{"alice"}}))
+		fault.Remove()
+		assert.Equal(t, isRefusal, err == nil, "%s: %v", code.Message, err)
+		assert.Equal(t, isRefusal, len(safe) > 0, code.Message)
+	}
 }

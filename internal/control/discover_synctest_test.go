@@ -79,6 +79,40 @@ func TestDiscoverSaysNotSetUpOnlyIfABrokerAnswered(t *testing.T) {
 	}, fakebroker.Brokers(3))
 }
 
+func TestDiscoverTakesNoFailedResponseForAnEmptyOne(t *testing.T) {
+	for _, code := range []*kerr.Error{kerr.RebootstrapRequired, kerr.UnknownServerError, kerr.InvalidRequest} {
+		withBrokers(t, "Metadata "+code.Message, func(c *cluster) {
+			t := c.T
+			c.Setup(admin.Setup{Interval: time.Minute})
+			s := c.discovered()
+			c.poll(s)
+			edit(c, kmsg.Metadata, always, func(_ kmsg.Request, resp *kmsg.MetadataResponse) {
+				*resp = kmsg.MetadataResponse{Version: resp.Version, ErrorCode: code.Code}
+			})
+			err := s.Discover(t.Context(), control.QueryAll)
+			require.ErrorIs(t, err, code)
+			require.ErrorContains(t, err, "Metadata: ")
+			assert.Equal(t, code == kerr.RebootstrapRequired, control.IsTransient(err))
+			assert.Equal(t, time.Minute, s.Interval())
+		})
+		withRPCs(t, "ApiVersions "+code.Message, func(c *cluster) {
+			c.fail(kmsg.ApiVersions, fakebroker.Fault{Skip: 1, Code: code.Code}) // kgo sends the first one
+			err := newSession(c.Cluster, control.Config{}).Discover(c.T.Context(), control.QueryAll)
+			require.ErrorIs(c.T, err, code)
+		})
+	}
+}
+
+func TestAnAdminCallOutlastsARebootstrap(t *testing.T) {
+	withTopics(t, "two responses", func(c *cluster) {
+		c.Override("acks", "1")
+		edit(c, kmsg.Metadata, 2, func(_ kmsg.Request, resp *kmsg.MetadataResponse) {
+			*resp = kmsg.MetadataResponse{Version: resp.Version, ErrorCode: kerr.RebootstrapRequired.Code}
+		})
+		assert.Len(c.T, c.stored().All, 1)
+	})
+}
+
 func TestDiscoverPrefersTheTopicsUnlessATransportIsChosen(t *testing.T) {
 	withRPCs(t, "before and after setup", func(c *cluster) {
 		t := c.T

@@ -25,6 +25,9 @@ func (s *Session) TopicNames(ctx context.Context, instance string, ids [][16]byt
 	ctx, cancel := context.WithTimeout(ctx, optionalReadTimeout)
 	defer cancel()
 	resp, err := req.RequestWith(ctx, conn)
+	if err == nil {
+		err = ResponseError(resp.ErrorCode)
+	}
 	if err != nil {
 		s.cfg.Log(kgo.LogLevelDebug, "kcfg: could not look up the names of rejected topics", "err", err)
 		return nil

@@ -1,5 +1,5 @@
-// Package integration tests the library and the Java reporter on real Kafka. The tests share one cluster and
-// are skipped unless the environment requests Kafka. They spend most of their time waiting, so run them in
+// Package integration tests the library and the Java reporter on real Kafka. Most tests share one cluster.
+// All are skipped unless the environment requests Kafka. They spend most of their time waiting, so run them in
 // parallel:
 //
 //	REQUIRE_KAFKA=1 go test -parallel 4 -timeout 12m ./internal/integration

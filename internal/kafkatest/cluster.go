@@ -84,6 +84,9 @@ func (c *Cluster) TLSConfig() *tls.Config {
 	return &tls.Config{RootCAs: c.trusted, MinVersion: tls.VersionTLS12}
 }
 
+// DataDir returns the directory with a node's logs and metadata. Change it only while the node is not running.
+func (c *Cluster) DataDir(id int) string { return c.nodes[id-1].dataDir() }
+
 // Kill sends SIGKILL to a node and waits for it to exit. The other nodes notice six seconds later,
 // or 18 seconds later with ZooKeeper.
 func (c *Cluster) Kill(id int) error { return c.end(id, os.Kill) }

@@ -31,6 +31,8 @@ type process struct {
 
 func (n *node) file(name string) string { return filepath.Join(n.dir, name) }
 
+func (n *node) dataDir() string { return n.file("data") }
+
 // jvm is the Java executable, class path and additional flags that run Kafka.
 type jvm struct {
 	java, classpath string

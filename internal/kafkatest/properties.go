@@ -49,7 +49,7 @@ func (c *Cluster) properties(n *node, extra map[string]string) map[string]string
 		"listeners":                      clients + ",CONTROLLER://" + addr(n.ports.controller),
 		"advertised.listeners":           clients,
 		"listener.security.protocol.map": "CONTROLLER:PLAINTEXT,PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,SSL:SSL",
-		"log.dirs":                       n.file("data"),
+		"log.dirs":                       n.dataDir(),
 
 		"authorizer.class.name":                                       "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
 		"super.users":                                                 "User:ANONYMOUS;User:" + Admin,

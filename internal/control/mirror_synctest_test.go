@@ -10,11 +10,13 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
 )
 
 // mirrorHeader writes the header of another cluster, which has an interval of one hour and is suspended.
@@ -82,7 +84,15 @@ func TestAClientThatAdoptsAMirroredIntervalStaysListed(t *testing.T) {
 		r.Value = bytes.Replace(r.Value, []byte("300000"), []byte("3600000"), 1)
 		c.produce(r)
 		assert.Equal(c.T, []string{"a"}, c.listed())
-	})
+		c.Setup(admin.Setup{})
+		assert.Equal(c.T, []string{"a"}, c.listed(), "the client has yet to read the new header")
+
+		time.Sleep(6 * time.Hour)
+		c.produce(reportRecord("b", 50*time.Minute))
+		all, _, err := c.discovered().ReadReports(c.T.Context())
+		require.NoError(c.T, err)
+		assert.Empty(c.T, all, "readers are back to the cluster's own interval")
+	}, fakebroker.KfakeOpts(kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "86400000"}))) // keeps the mirrored header
 }
 
 func TestAMirroredReportHidesNoLocalClient(t *testing.T) {

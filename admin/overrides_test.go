@@ -46,7 +46,7 @@ func permanentOverrides(t *testing.T, a *admin.Client) (out []string) {
 
 func TestAlterOverridesWritesOneChangeWithThePreviousSettings(t *testing.T) {
 	c := testcluster.New(t).Setup(admin.Setup{})
-	writes := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Observe: true, Count: -1})
+	writes := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.EndTxn}, Observe: true, Count: -1})
 	by := admin.Change{By: "bob", Reason: "incident 7"}
 	out, err := c.Admin.AlterOverrides(t.Context(), by,
 		set(orders, dynconfig.Acks, "-1", dynconfig.SessionTimeout, "30000", dynconfig.HeartbeatInterval, "3000"), set(alice, dynconfig.Acks, "1"))

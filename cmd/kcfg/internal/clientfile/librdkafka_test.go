@@ -179,5 +179,6 @@ func TestKeysOfAnotherLibraryAreNamedWithTheirReplacement(t *testing.T) {
 	o.Software = librdkafka
 	assert.Regexp(t, "^error: line 2: .*max.request.size; use message.max.bytes", describeResult("acks=all\nmax.request.size=2000000", o))
 	assert.Contains(t, describeResult("acks=all\nhunter2==", o), "unknown key on this line")
+	assert.Empty(t, describeResult("acks=all\nmetadata.request.timeout.ms=20000", o), "a hidden key")
 	assert.Empty(t, describeResult("acks=all\ngo.delivery.reports=false", o))
 }

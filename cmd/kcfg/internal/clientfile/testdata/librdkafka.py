@@ -25,14 +25,33 @@ for function in lib.rd_kafka_conf_new, lib.rd_kafka_new, lib.rd_kafka_topic_new,
     function.restype = Pointer
 
 
+def accepted_keys():
+    """Yields each key and its type. The library does not list hidden keys, so this tries every string in its file."""
+    conf, error = lib.rd_kafka_conf_new(), c.create_string_buffer(512)
+
+    def refusal(key, value):
+        failed = lib.rd_kafka_conf_set(conf, key, value, error, c.c_size_t(len(error)))
+        return error.value.decode() if failed else ""
+
+    with open(os.environ["LIBRDKAFKA"], "rb") as file:
+        strings = re.findall(rb"[\w.-]+(?=\0)", file.read())
+    # The linker stores a string only once if it is the end of another.
+    for key in {s[i:] for s in strings for i in range(len(s)) if s[i:i + 1].islower()}:
+        text = refusal(key, b"-2000000000")
+        if limits := re.search(r"allowed range (\S+)\.\.(\S+)", text):
+            yield key.decode(), f"integer {limits[1]} {limits[2]}"
+        elif "Expected bool" in text:
+            yield key.decode(), "boolean true false"
+        elif not text:
+            yield key.decode(), "string"
+
+
 def keys():
     text, size = c.c_char_p(), c.c_size_t()
     stream = libc.open_memstream(c.byref(text), c.byref(size))
     lib.rd_kafka_conf_properties_show(stream)
     libc.fclose(stream)
-    # The library accepts these keys but does not list them.
-    table = {"client.software.name": "string", "client.software.version": "string",
-             "enable.sparse.connections": "boolean", "test.mock.num.brokers": "integer 0 10000"}
+    table = {}
     prefix = ""
     for line in text.value.decode().splitlines():
         if line.startswith("## Topic"):
@@ -48,6 +67,7 @@ def keys():
         table.setdefault(key, spec)
         table.setdefault(prefix + key, spec)
     table["topic.compression.type"] = table["topic.compression.codec"]
+    table = dict(accepted_keys()) | table
     for key in sorted(table):
         print(key, table[key])
 

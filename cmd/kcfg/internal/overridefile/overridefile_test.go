@@ -21,7 +21,9 @@ func TestParseErrorsNameTheLine(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "overrides are required", fileHeader: "overrides are required", "version: 2\nnew: 1": "newer kcfg", "pw=hunter2": "line 1: expected a number or a list",
 		fileHeader + "\t" + entry: "line 4: found a tab", fileHeader + "- trial: {until: noon}": "a time such as",
-		fileHeader + entry + entry: "line 5: acks is listed twice", fileHeader + "-\n" + entry: "is empty",
+		"version:\u00a01\ncluster: c\noverrides: []":          "line 1, column 9: found a no-break space",
+		fileHeader + "- {user: a, key: acks, value\u202f: 1}": "line 4, column 29: found a narrow no-break space",
+		fileHeader + entry + entry:                            "line 5: acks is listed twice", fileHeader + "-\n" + entry: "is empty",
 		fileHeader + "- {user: a, clientid: b, key: acks, value: 1}":           "line 4: field clientid is unknown",
 		fileHeader + "- {user: a, clientId: , key: acks, value: 1}":            "line 4: clientId is empty",
 		fileHeader + "- {user: a, key: acks}":                                  "line 4: an override needs",

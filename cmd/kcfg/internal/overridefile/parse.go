@@ -27,8 +27,19 @@ var (
 )
 
 // ParseAll reads the documents of a file. It skips empty documents and returns at least one.
-func ParseAll(content []byte) (files []*File, err error) {
+func ParseAll(content []byte) ([]*File, error) {
 	text, _ := textfile.Decode(content)
+	files, err := parseAll(text)
+	if err == nil {
+		return files, nil
+	}
+	if c, ok := textfile.BlameInvisible(text, err, func(text string) error { _, err := parseAll(text); return err }); ok {
+		err = fmt.Errorf("line %d, column %d: %v\n%w", c.Line, c.Column, c, err)
+	}
+	return nil, err
+}
+
+func parseAll(text string) (files []*File, err error) {
 	decoder := yaml.NewDecoder(strings.NewReader(textfile.AsYAML(text)))
 	decoder.KnownFields(true)
 	for {

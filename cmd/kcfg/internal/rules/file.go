@@ -31,6 +31,17 @@ var lineBreaks = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u0085", "\n", "
 // line for each problem, which begins with name:line:column.
 func Parse(name, text string) (*Set, error) {
 	text = lineBreaks.Replace(textfile.AsYAML(text))
+	s, err := parse(name, text)
+	if err == nil {
+		return s, nil
+	}
+	if c, ok := textfile.BlameInvisible(text, err, func(text string) error { _, err := parse(name, text); return err }); ok {
+		err = fmt.Errorf("%s:%d:%d: %v\n%w", name, c.Line, c.Column, c, err)
+	}
+	return nil, err
+}
+
+func parse(name, text string) (*Set, error) {
 	var document yaml.Node
 	p := &fileParser{lines: strings.Split(text, "\n")}
 	if err := yaml.Unmarshal([]byte(text), &document); err != nil {

@@ -1,12 +1,14 @@
 package rules
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
@@ -86,5 +88,30 @@ func TestOnlyInstancesWithTheSameSettingsNeedTheSameFixes(t *testing.T) {
 		shared.ShareValues(first)
 		assert.Equal(t, want, NewFixer(first).Fits(shared), "%s, with shared values", change)
 		assert.Equal(t, want, NewFixer(shared).Fits(first), "%s, with shared values", change)
+	}
+}
+
+func TestInstancesShareFixesUnlessARuleOrExceptionTellsThemApart(t *testing.T) {
+	const exception = "exceptions: [{rule: no-duplicates, reason: test, until: 2099-01-01, clients: [%s]}]"
+	const rule = "rules: [{name: r, when: '%s', require: '%s'}]"
+	for text, want := range map[string]bool{
+		fmt.Sprintf(exception, "app-0"):   false,
+		fmt.Sprintf(exception, "app-*"):   true,
+		fmt.Sprintf(exception, "billing"): true,
+
+		fmt.Sprintf(rule, `acks == "all" and client.id == "app-1"`, "retries > 0"):    false,
+		fmt.Sprintf(rule, `acks == "all"`, `client.id == "app-1"`):                    false,
+		fmt.Sprintf(rule, `acks == "all"`, `client.id startsWith "app"`):              true,
+		fmt.Sprintf(rule, `producer and client.id startsWith "app"`, `acks == "all"`): true,
+	} {
+		s, err := Parse("rules.yaml", text)
+		require.NoError(t, err)
+		evaluate := func(id string) *Client {
+			return s.Evaluate(fileAndReport("java", "acks=1 enable.idempotence=false client.id="+id)[1], time.Time{})
+		}
+		first, second := evaluate("app-0"), evaluate("app-1")
+		require.Equal(t, first.Verdicts, second.Verdicts, text)
+		assert.Equal(t, want, NewFixer(first).Fits(second), text)
+		assert.Equal(t, want, NewFixer(second).Fits(first), text)
 	}
 }

@@ -94,7 +94,7 @@ func TestWatchFailsUntilAStoppedProducerWritesAgain(t *testing.T) {
 				for range 2 { // the job, and its retry
 					r := fx.runLine(raiseAcks)
 					assert.Equal(fx, exitFailed, r.code, r.out)
-					assert.Regexp(fx, "failing with "+test.err.Message+".*"+recoveryPage, r.err)
+					assert.Regexp(fx, "failing with "+test.err.Message+".*\n.*"+recoveryPage, r.err)
 					assert.False(fx, p.writes())
 				}
 

@@ -80,7 +80,7 @@ func TestAnOperatorEndsAnOutageThatAnOverrideCauses(t *testing.T) {
 	require.Equal(t, 2, code)
 	assert.Contains(t, out, "failing")
 	assert.Contains(t, out, "NOT_ENOUGH_REPLICAS")
-	assert.Contains(t, out, `"kcfg `+lower+`"`)
+	assert.Contains(t, out, "topic orders has 1 of 2 replicas in sync and needs 2:\n    kcfg "+lower+"\n")
 	assert.Contains(t, c.mustRun("undo --dry-run"), "_kcfg_dynamic_configs has 1 of 3 replicas in sync and needs 2")
 	_, stillAcknowledged := p.counts()
 	require.Equal(t, acknowledged, stillAcknowledged, "the producer has stopped")

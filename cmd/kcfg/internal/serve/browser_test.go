@@ -111,6 +111,7 @@ func TestPagesInABrowser(t *testing.T) {
 		{"a page refreshes itself", func(b browser) { checkAutoRefresh(b, reader) }},
 		{"a page that cannot be refreshed says so", checkStalePage}, // needs the fast refreshes of the previous step
 		{"commands do not wrap inside a flag", func(b browser) { checkFlagsStayWhole(b, reader) }},
+		{"only a phone folds a banner", func(b browser) { checkFoldedBanner(b, reader) }}, // needs the failures of the previous step
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(browser{t, b.ctx, b.url, b.outage}) })
 	}
@@ -173,6 +174,22 @@ func checkFlagsStayWhole(b browser, reader *clusterReader) {
 		assert.Empty(b, evalJS[[]string](b, broken), width)
 		assert.LessOrEqual(b, evalJS[int64](b, `document.documentElement.scrollWidth`), width)
 	}
+}
+
+func checkFoldedBanner(b browser, reader *clusterReader) {
+	const showsCommand = `document.querySelector(".fold code").checkVisibility()`
+	b.do(chromedp.EmulateViewport(1280, 900))
+	assert.True(b, evalJS[bool](b, showsCommand))
+	b.do(chromedp.EmulateViewport(360, 740))
+	assert.False(b, evalJS[bool](b, showsCommand))
+	assert.Contains(b, evalJS[string](b, `document.querySelector(".note").innerText`), "NOT_ENOUGH_REPLICAS")
+
+	// An unfolded banner stays open and focused, but loses its command once the replicas are back.
+	require.True(b, evalJS[bool](b, `{ const summary = document.querySelector(".fold summary"); summary.focus(); summary.click(); }`+showsCommand))
+	reader.shortages = nil
+	reader.rebuildModel(b.Context())
+	b.do(chromedp.Poll[chromedp.Void](`!document.querySelector(".fold code")`))
+	assert.True(b, evalJS[bool](b, `document.activeElement.matches(".fold[open] > summary")`))
 }
 
 func checkStalePage(b browser) {

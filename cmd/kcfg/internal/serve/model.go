@@ -24,9 +24,10 @@ type model struct {
 	Problems  []string  `json:"problems"`          // what cannot be read, and why
 	Skipped   int       `json:"skipped,omitempty"` // records that are not valid reports
 
-	Suspensions []suspension `json:"suspensions,omitempty"`
-	Losses      []*loss      `json:"lostOverrides,omitempty"`
-	Banners     []*problem   `json:"-"`
+	Suspensions []suspension    `json:"suspensions,omitempty"`
+	Losses      []*loss         `json:"lostOverrides,omitempty"`
+	Banners     []*problem      `json:"-"`
+	Failing     []failureBanner `json:"-"`
 
 	Applications     []*fleet.Application `json:"-"`
 	Clients          []*fleet.Client      `json:"-"` // sorted by client ID
@@ -52,6 +53,7 @@ type model struct {
 
 	ruleSet       *rules.Set
 	teams         []*team
+	shortages     fleet.Shortages
 	directory     fleet.Directory
 	byKey         map[fleet.Key]*fleet.Application
 	complete      bool // every team's data is complete enough for a snapshot
@@ -93,15 +95,15 @@ type ownerView struct {
 }
 
 // newModel builds a model. earlier holds the applications of the previous model, and may be nil.
-func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, earlier map[fleet.Key]*fleet.Application) *model {
-	m := &model{ruleSet: set, Problems: []string{}, ReadAt: time.Now()}
+func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, shortages fleet.Shortages, earlier map[fleet.Key]*fleet.Application) *model {
+	m := &model{ruleSet: set, shortages: shortages, Problems: []string{}, ReadAt: time.Now()}
 	for _, t := range teams {
 		m.Clients = append(m.Clients, t.clients...)
 		m.History = append(m.History, t.history...)
 		m.teams = append(m.teams, new(*t)) // a copy, because the reader updates t while pages render
 		m.Skipped += t.skipped
 		m.Cluster = cmp.Or(m.Cluster, t.overrides.Header.Name)
-		m.Overrides = append(m.Overrides, t.overrideViews()...)
+		m.Overrides = append(m.Overrides, t.overrideViews(shortages)...)
 		if t.readAt.Before(m.ReadAt) {
 			m.ReadAt = t.readAt
 		}
@@ -127,6 +129,7 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, earli
 	m.ApplicationCount = len(m.Applications)
 	m.ClientCount = len(m.Clients)
 	m.States = fleet.CountStates(m.Clients)
+	m.Failing = m.failureBanners()
 	m.countViolations(set)
 	m.buildSnapshot()
 	if i := slices.IndexFunc(m.History, func(r historyRow) bool { return r.Key != "" }); i >= 0 {

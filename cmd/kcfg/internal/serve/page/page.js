@@ -59,9 +59,15 @@ async function refresh() {
     return;
   }
   banner.remove();
-  const inUse = document.querySelector("details[open]") || String(getSelection()) || document.activeElement !== document.body;
+  // An unfolded banner does not stop the refresh, because its commands must disappear when they are outdated.
+  const inUse = document.querySelector("details[open]:not(.fold)") || String(getSelection()) || !document.activeElement.matches("body, .fold > summary");
   if (inUse) return;
+  const folds = [...document.querySelectorAll(".fold")].map((fold) => ({ open: fold.open, focused: fold.contains(document.activeElement) }));
   for (const tag of ["main", "footer"]) document.querySelector(tag).replaceWith(updated.querySelector(tag));
+  document.querySelectorAll(".fold").forEach((fold, i) => {
+    fold.open = folds[i]?.open;
+    if (folds[i]?.focused) fold.querySelector("summary").focus({ preventScroll: true });
+  });
   keepFlagsWhole();
   loadedAt = Date.now();
 }

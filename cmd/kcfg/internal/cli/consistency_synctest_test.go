@@ -24,6 +24,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -53,11 +54,18 @@ func TestCommandsAPIAndMetricsAgreeWithTheRequestsAtTheBroker(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a := &consistencyTest{
-					liveFleet:     newLiveFleet(t),
+					liveFleet:     newLiveFleet(t, "10s"),
 					rand:          rand.New(rand.NewPCG(seed, 1)),
 					entityByValue: make(map[string]dynconfig.Entity),
 					trialEnds:     make(map[int]bool),
 				}
+				clients := [][2]string{{"alice", "orders"}, {"alice", "orders"}, {"alice", "orders"}, {"alice", "billing"}, {"bob", "orders"}}
+				for i, c := range clients {
+					version := fmt.Sprint("v", i)
+					a.startClient(version, c[0], c[1], kgo.ConsumerGroup(version), kgo.ConsumeTopics("in"), kgo.FetchMaxWait(appFetchWait))
+				}
+				time.Sleep(20 * time.Second)
+				require.Len(t, a.requestValues(), 3*len(clients)) // observe records three keys for each client
 				stepsWithEffect := 0
 				// A short sequence may change no request, for example if its trials select no client. In that
 				// case, continue until a request changes, for at most 14 steps in total.
@@ -241,10 +249,6 @@ func (a *consistencyTest) checkSearches() {
 	}
 }
 
-func (a *consistencyTest) decode(text string, into any) {
-	require.NoError(a, json.Unmarshal([]byte(text), into), text)
-}
-
 // liveFleet runs real clients, a web UI, and a broker that records the values in the clients' requests.
 type liveFleet struct {
 	*fixture
@@ -254,6 +258,8 @@ type liveFleet struct {
 	webURL  string
 	frozen  atomic.Bool // clients cannot open connections, so they neither poll nor report
 	running sync.WaitGroup
+
+	lacksReplicas atomic.Bool // the broker rejects the applications' requests with acks=all
 
 	mu     sync.Mutex
 	latest map[requestField]string
@@ -268,14 +274,21 @@ const (
 	appFetchWait      = 4 * time.Second
 )
 
-func newLiveFleet(t *testing.T) *liveFleet {
+func newLiveFleet(t *testing.T, interval string) *liveFleet {
 	t.Helper()
 	f := &liveFleet{latest: make(map[requestField]string)}
 	broker, err := fakebroker.New(fakebroker.Listen(f.network.Listen), fakebroker.Topics(1, "in", "out"), fakebroker.Observe(f.observe))
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
-	f.fixture = &fixture{T: t, clientOpts: []kgo.Opt{kgo.SeedBrokers(broker.Addrs()...), kgo.Dialer(f.network.DialContext)}}
-	f.mustRun("setup", "--interval", "10s")
+	f.fixture = &fixture{T: t, kfake: broker.Kfake(), clientOpts: []kgo.Opt{kgo.SeedBrokers(broker.Addrs()...), kgo.Dialer(f.network.DialContext)}}
+	intercept(f.fixture, kmsg.Produce, func(r *kmsg.ProduceRequest) kmsg.Response {
+		if !f.lacksReplicas.Load() || r.Acks != -1 || int64(r.TimeoutMillis) != appProduceTimeout.Milliseconds() {
+			return nil
+		}
+		partitions := []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.NotEnoughReplicas.Code}}
+		return &kmsg.ProduceResponse{Version: r.Version, Topics: []kmsg.ProduceResponseTopic{{TopicID: r.Topics[0].TopicID, Partitions: partitions}}}
+	})
+	f.mustRun("setup", "--interval", interval)
 	cl, err := kgo.NewClient(f.clientOpts...)
 	require.NoError(t, err)
 	t.Cleanup(cl.Close)
@@ -283,35 +296,31 @@ func newLiveFleet(t *testing.T) *liveFleet {
 	f.admin, err = admin.New(cl)
 	require.NoError(t, err)
 	f.startWebUI(cl)
-	clients := [][2]string{{"alice", "orders"}, {"alice", "orders"}, {"alice", "orders"}, {"alice", "billing"}, {"bob", "orders"}}
-	for i, c := range clients {
-		f.startClient(fmt.Sprint("v", i), c[0], c[1])
-	}
-	time.Sleep(20 * time.Second)
-	require.Len(t, f.requestValues(), 3*len(clients)) // observe records three keys for each client
 	return f
 }
 
-func (f *liveFleet) startClient(version, user, clientID string) {
-	dial := func(ctx context.Context, network, host string) (net.Conn, error) {
-		if f.frozen.Load() {
+// startClient starts a producer. After kill, it stops without deleting its report.
+func (f *liveFleet) startClient(version, user, clientID string, opts ...kgo.Opt) (kill func()) {
+	ctx, kill := context.WithCancel(f.Context())
+	dial := func(dialCtx context.Context, network, host string) (net.Conn, error) {
+		if f.frozen.Load() || ctx.Err() != nil {
 			return nil, syscall.ECONNREFUSED
 		}
-		return f.network.DialContext(ctx, network, host)
+		return f.network.DialContext(dialCtx, network, host)
 	}
-	cl, err := client.New([]kgo.Opt{
+	cl, err := client.New(append([]kgo.Opt{
 		f.clientOpts[0], kgo.Dialer(dial), kgo.ClientID(clientID), kgo.SoftwareNameAndVersion("app", version),
-		kgo.ConsumerGroup(version), kgo.ConsumeTopics("in"), kgo.FetchMaxWait(appFetchWait),
 		kgo.DisableIdempotentWrite(), kgo.ProduceRequestTimeout(appProduceTimeout),
-	}, client.Principal(user), client.WithKind(pushconfig.Producer))
+	}, opts...), client.Principal(user), client.WithKind(pushconfig.Producer))
 	require.NoError(f, err)
 	f.running.Go(func() {
 		defer cl.Close()
-		for f.Context().Err() == nil {
-			cl.Produce(f.Context(), &kgo.Record{Topic: "out"}, nil)
+		for ctx.Err() == nil {
+			cl.Produce(ctx, &kgo.Record{Topic: "out"}, nil)
 			time.Sleep(4 * time.Second)
 		}
 	})
+	return kill
 }
 
 func (f *liveFleet) observe(r fakebroker.Request) {
@@ -362,4 +371,8 @@ func (f *liveFleet) get(path string) string {
 	body, err := io.ReadAll(resp.Body)
 	require.NoError(f, err)
 	return string(body)
+}
+
+func (f *liveFleet) decode(text string, into any) {
+	require.NoError(f, json.Unmarshal([]byte(text), into), text)
 }

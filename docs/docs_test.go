@@ -50,21 +50,20 @@ func assertGeneratedSection(t *testing.T, page, name string, want []string) {
 }
 
 func TestSecurityPageListsTheReportedKeys(t *testing.T) {
-	kinds := []pushconfig.Kind{pushconfig.Producer, pushconfig.Consumer, pushconfig.Share, pushconfig.Admin}
-	rows := make(map[string][]string)
-	for i, kind := range kinds {
-		for _, e := range pushconfig.Defaults(kind) {
-			if rows[e.Key] == nil {
-				rows[e.Key] = make([]string, len(kinds))
-			}
-			rows[e.Key][i] = "`" + e.Value + "`"
+	var want []string
+	for _, kind := range []struct {
+		name string
+		pushconfig.Kind
+	}{
+		{"Producer", pushconfig.Producer}, {"Consumer", pushconfig.Consumer}, {"Share consumer", pushconfig.Share}, {"Admin client", pushconfig.Admin},
+	} {
+		var entries []string
+		for _, e := range pushconfig.Defaults(kind.Kind) {
+			entries = append(entries, "`"+e.Key+"="+e.Value+"`")
 		}
+		slices.Sort(entries)
+		want = append(want, "- **"+kind.name+":** "+strings.Join(entries, ", "))
 	}
-	want := []string{"| key | producer | consumer | share consumer | admin |", "| --- | --- | --- | --- | --- |"}
-	for key, values := range rows {
-		want = append(want, fmt.Sprintf("| %#q | %s |", key, strings.Join(values, " | ")))
-	}
-	slices.Sort(want[2:])
 	assertGeneratedSection(t, "security.md", "keys", want)
 }
 

@@ -17,7 +17,7 @@ import (
 	"github.com/kcfg-go/kcfg/kcfgtest"
 )
 
-// This file runs the Prometheus collector of docs/go-client.md. It is in the command's module, so that the library
+// This file runs the Prometheus collector of docs/http-api.md. It is in the command's module, so that the library
 // does not depend on Prometheus.
 
 var (
@@ -47,10 +47,10 @@ func (c kcfgCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-func TestTheGuideShowsThisCollector(t *testing.T) {
-	guide, err := os.ReadFile("../../docs/go-client.md")
+func TestTheManualShowsThisCollector(t *testing.T) {
+	page, err := os.ReadFile("../../docs/http-api.md")
 	require.NoError(t, err)
-	_, block, found := strings.Cut(string(guide), "client_golang/prometheus\"\n\n")
+	_, block, found := strings.Cut(string(page), "client_golang/prometheus\"\n\n")
 	require.True(t, found)
 	block, _, _ = strings.Cut(block, "```")
 	source, err := os.ReadFile("collector_test.go")

@@ -99,10 +99,12 @@ func TestInstancesShareFixesUnlessARuleOrExceptionTellsThemApart(t *testing.T) {
 		fmt.Sprintf(exception, "app-*"):   true,
 		fmt.Sprintf(exception, "billing"): true,
 
-		fmt.Sprintf(rule, `acks == "all" and client.id == "app-1"`, "retries > 0"):    false,
-		fmt.Sprintf(rule, `acks == "all"`, `client.id == "app-1"`):                    false,
-		fmt.Sprintf(rule, `acks == "all"`, `client.id startsWith "app"`):              true,
-		fmt.Sprintf(rule, `producer and client.id startsWith "app"`, `acks == "all"`): true,
+		fmt.Sprintf(rule, `acks == "all" and client.id == "app-1"`, "retries > 0"):        false,
+		fmt.Sprintf(rule, `acks == "all" and client.id startsWith "prod"`, "retries > 0"): true,
+		fmt.Sprintf(rule, `client.id == "app-" + acks`, "retries > 0"):                    false,
+		fmt.Sprintf(rule, `acks == "all"`, `client.id == "app-1"`):                        false,
+		fmt.Sprintf(rule, `acks == "all"`, `client.id startsWith "app"`):                  true,
+		fmt.Sprintf(rule, `producer and client.id startsWith "app"`, `acks == "all"`):     true,
 	} {
 		s, err := Parse("rules.yaml", text)
 		require.NoError(t, err)

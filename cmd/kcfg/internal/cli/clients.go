@@ -49,7 +49,11 @@ func clientsTable(t *output.Table, directory fleet.Directory, all []*fleet.Clien
 	t.Header("APPLICATION", "CLIENT-ID", "USER", "GROUP", "KIND", "SOFTWARE", "HOST", "SINCE", "REPORTED", "STATE", "OVERRIDES")
 	for _, c := range all {
 		var overrides []string
-		for _, o := range c.Overrides {
+		for i := range c.Keys {
+			o := c.Shown(&c.Keys[i])
+			if c.Keys[i].RolledBack { // name the value that fails
+				o.Value = o.InForce
+			}
 			text := fmt.Sprintf("%s=%s %s", o.Key, cmp.Or(o.Value, o.Own), o.State)
 			if fleet.IsUnconfirmed(o) {
 				text += " (unconfirmed)"

@@ -23,6 +23,7 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/testcluster"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -56,6 +57,7 @@ func TestOneDeadSeedDelaysWaitForOverridesByTwoSecondsAtMost(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := testcluster.New(t).Setup(admin.Setup{})
 			require.NoError(t, c.MoveTopicPartition("_kcfg_dynamic_configs", 0, int32((i+1)%3)))
+			time.Sleep(time.Duration(i)) // kgo picks its first seed by the time
 			dead := c.ListenAddrs()[i%3] // the cluster still lists this broker
 			dial := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
 				if host == dead {
@@ -81,14 +83,41 @@ func refusing(c *testcluster.Cluster, hosts ...string) kgo.Opt {
 
 func TestARefusedSeedDoesNotDelayWaitForOverrides(t *testing.T) {
 	for _, retries := range []kgo.Opt{kgo.RequestRetries(0), kgo.RetryBackoffFn(func(int) time.Duration { return minute })} {
-		for i := range 20 { // kgo starts at a random seed
+		for i := range 20 {
 			synctest.Test(t, func(t *testing.T) {
+				time.Sleep(time.Duration(i)) // kgo picks its first seed by the time
 				c := testcluster.New(t, kfake.NumBrokers(1)).Setup(admin.Setup{})
 				refused := []string{"127.0.0.1:1", "127.0.0.1:2"}[:1+i%2]
 				seeds := kgo.SeedBrokers(slices.Concat(refused, c.ListenAddrs())...)
 				require.NoError(t, waitFor(t, c.Client([]kgo.Opt{seeds, refusing(c, refused...), retries}), time.Millisecond))
 			})
 		}
+	}
+}
+
+func TestASeedThatHangsUpDoesNotEndTheWaitForASlowSeed(t *testing.T) {
+	for i := range 10 {
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Duration(i)) // kgo picks its first seed by the time
+			c := testcluster.New(t, kfake.NumBrokers(1)).Setup(admin.Setup{})
+			const slow, hangsUp = "127.0.0.1:1", "127.0.0.1:2"
+			broker := c.ListenAddrs()[0]
+			dial := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+				if host == hangsUp {
+					conn, balancer := net.Pipe()
+					go func() {
+						_, _ = balancer.Read(make([]byte, 4096))
+						balancer.Close()
+					}()
+					return conn, nil
+				}
+				if host == slow && !timex.Sleep(ctx, 2500*time.Millisecond) {
+					return nil, ctx.Err()
+				}
+				return c.Dial(ctx, network, broker)
+			})
+			require.NoError(t, waitFor(t, c.Client([]kgo.Opt{kgo.SeedBrokers(slow, hangsUp), dial}), 3*time.Second))
+		})
 	}
 }
 

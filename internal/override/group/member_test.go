@@ -116,6 +116,6 @@ func TestALostJoinResponseCostsARejoinOnlyIfTheTimeoutChangedMeanwhile(t *testin
 func TestAnAddedHeartbeatForcesNoRejoinRightAfterOneOfKgo(t *testing.T) {
 	for range 1000 {
 		m := stableMember()
-		require.False(t, m.ClaimRejoin(m.Snapshot()))
+		require.False(t, m.AddedHeartbeatAnswered(m.AddedHeartbeatSent(), 0, true))
 	}
 }

@@ -21,8 +21,9 @@
 // overridden interval. Some seeds use TLS, and some create a second client with different settings from the
 // subject's Opts.
 //
-// To cover a new key, add it to kgoOptions, scenarioValues, configuredValues and overrideValues, and describe
-// the values that a client must refuse in mustApply.
+// To cover a new key, add it to kgoOptions, defaults, scenarioValues and overridableFields, and describe the values
+// that a client must refuse in mustApply. A key that clients accept by default also needs configuredValues and
+// overrideValues.
 //
 //	go test -tags synctests ./internal/differential                 a few fixed seeds
 //	go test -tags synctests ./internal/differential -seeds.for=1m   and random ones

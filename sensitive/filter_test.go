@@ -45,7 +45,13 @@ func TestFilterSeparatesCleanAndWithheldEntriesInOrder(t *testing.T) {
 func TestOnlyClientIDsAndInstanceIDsAreCheckedAsNames(t *testing.T) {
 	for _, key := range []string{"client.id", "group.instance.id", "group.id", "transactional.id", "orders.client.id"} {
 		isName := key == "client.id" || key == "group.instance.id"
-		for value, passes := range map[string]bool{"orders:1@pod-7": isName, "http://orders:1@pod-7": false, "alice:wonder@host": false} {
+		for value, passes := range map[string]bool{
+			"orders:1@pod-7":        isName,
+			"orders:eu/1@pod-7":     isName,
+			"orders:1@v2.pod-7":     isName,
+			"http://orders:1@pod-7": false,
+			"alice:wonder@host":     false,
+		} {
 			e := sensitive.Entry{Key: key, Value: value, Type: sensitive.String}
 			clean, _ := sensitive.Filter(e)
 			require.Equal(t, passes, len(clean) == 1, "%s=%s", key, value)
@@ -89,7 +95,9 @@ func TestABareColonAssignsOnlyAfterANameAndNotBeforeAPort(t *testing.T) {
 		"vendor-key:hunter2":                     false,
 		"Authorization:12345678-9abc-4def":       false,
 		"https://h,vendor-key:12345678901234567": false,
+		"team/orders:vendor-key:hunter2":         false,
 		"auth-db:5432":                           true,
+		"auth-db:5432:orders":                    true,
 		"registry/auth-service:v1.2":             true,
 		"/etc/ssl/certs:/usr/share":              true,
 	} {
@@ -106,6 +114,11 @@ func TestFilterSendsAPluralKeyOnlyWithAQuantity(t *testing.T) {
 	for value, want := range map[string]bool{"5": true, "": true, "hunter2": false} {
 		require.Equal(t, want, isSent("max.tokens", value), value)
 		require.Equal(t, want, isSent("options", "max.tokens="+value), value)
+	}
+	// Text counts as a quantity only if it is a short number, but a numeric type always holds a quantity.
+	for typ, want := range map[sensitive.Type]bool{sensitive.String: false, sensitive.List: false, sensitive.Long: true} {
+		clean, _ := sensitive.Filter(sensitive.Entry{Key: "max.tokens", Value: "10000000000", Type: typ})
+		require.Equal(t, want, len(clean) == 1, typ)
 	}
 }
 

@@ -24,7 +24,7 @@ func TestTheNameRulesOfKIP1324WithholdAKey(t *testing.T) {
 	requireKeyReason(t, sensitive.ReasonPrefix, "sasl.mechanism", "security.protocol", "ssl.keystore.location", "SSL.x", "sAsL.x", "ssl.ssl.engine.class", longS+"asl.x", "ssl.")
 	requireKeyReason(t, sensitive.ReasonInfix, "listener.name.sasl.x", "my.Security.level", ".ssl.", "a.ssl.b.class", "x."+longS+"ecurity.x")
 	requireKeyReason(t, sensitive.ReasonSuffix, "partitioner.class", "interceptor.CLASSES", ".class", "partitioner.cla"+longS+"s")
-	requireKeyReason(t, sensitive.NotSensitive, "ssl", "sasl", "security", "class", "my.ssl", "my.class.name", "classes.count", "my.subclasses", "MY_SSL", "useSsl", "my.ssl2", "storage_class", "SSLFOO_MODE", "sslx.a", "xssl.a", "securities.x")
+	requireKeyReason(t, sensitive.NotSensitive, "ssl", "sasl", "security", "class", "my.ssl", "my.class.name", "classes.count", "my.subclasses", "MY_SSL", "useSsl", "my.ssl2", "useSsl2", "storage_class", "SSLFOO_MODE", "sslx.a", "xssl.a", "securities.x")
 	requireKeyReason(t, sensitive.ReasonPrefix, samples(t, "held-prefix")...)
 	requireKeyReason(t, sensitive.ReasonInfix, samples(t, "held-infix")...)
 }
@@ -81,11 +81,13 @@ func TestAKeyThatSuggestsASecretIsWithheld(t *testing.T) {
 	} {
 		title := strings.ToUpper(word[:1]) + word[1:]
 		for _, w := range []string{word, strings.ToUpper(word), title} {
-			for _, sep := range []string{".", "_", "-", "/", "9"} {
+			for _, sep := range []string{".", "_", "-", "/", "9", "~"} {
 				requireKeyReason(t, sensitive.ReasonWord, w, "db"+sep+w, w+sep+"id", "db"+sep+w+"2"+sep+"id")
 			}
 		}
+		upper := strings.ToUpper(word)
 		requireKeyReason(t, sensitive.ReasonWord, "db"+title, "DB"+title, "my.db"+title+"Hash", word+"Name", title+"ID")
+		requireKeyReason(t, sensitive.ReasonWord, "quiz"+upper, "db"+upper+"~id", word+"Zone")
 	}
 	requireKeyReason(t, sensitive.ReasonWord,
 		"DBPASSWORD", "dbpasswordfile", "pAsSwOrD", "clientsecret", "accesstoken", "dbpass", "userpw", "apikeyid", "sshkey", "shared.key", "account_key", "api.key", "x-api-key", "my.kEy",

@@ -69,11 +69,14 @@ func TestMessagesNameTheCauseAndItsSource(t *testing.T) {
 		`kcfg: unknown error code 899: the broker says "hm"`:                                                                                cfgerrors.FromCode(899, "hm"),
 		`kcfg: CONFIG_TOO_LARGE: the report exceeds the broker's client.configs.max.bytes; push fewer keys`:                                 cfgerrors.FromCode(900, ""),
 		`kcfg: RESOURCE_IDENTIFIER_TOO_LARGE: a name is too long`:                                                                           cfgerrors.FromCode(901, ""),
+		`kcfg: RESOURCE_IDENTIFIER_TOO_LARGE: a name is too long: not sent: the group`:                                                      cfgerrors.Refused(901, "the group"),
 		`kcfg: the group identifier is too large: length 250, limit 249; use a shorter one`:                                                 &cfgerrors.IdentifierTooLargeError{Type: "group", Length: 250, Limit: 249},
 		`kcfg: the group identifier is too large`:                                                                                           &cfgerrors.IdentifierTooLargeError{Type: "group"},
 		`kcfg: CLUSTER_AUTHORIZATION_FAILED: Cluster authorization failed: the broker says "no"; the user needs AlterConfigs on cluster`:    authErr,
 		`kcfg: log.dirs, node.id of broker 1 cannot be altered while the broker runs; edit the properties file and restart the broker (no)`: &cfgerrors.ReadOnlyConfigError{Resource: "broker 1", Keys: []string{"log.dirs", "node.id"}, Err: errors.New("no")},
-		`kcfg: topic "x" is not set up: run kcfg setup`:                                                                                     &cfgerrors.NotSetUpError{Topic: "x", Reason: "run kcfg setup"},
+		`kcfg: node.id of broker 1 cannot be altered while the broker runs; edit the properties file and restart the broker`:                &cfgerrors.ReadOnlyConfigError{Resource: "broker 1", Keys: []string{"node.id"}},
+		`kcfg: no broker has the RPCs`:                  &cfgerrors.NotSetUpError{Reason: "no broker has the RPCs"},
+		`kcfg: topic "x" is not set up: run kcfg setup`: &cfgerrors.NotSetUpError{Topic: "x", Reason: "run kcfg setup"},
 	} {
 		assert.EqualError(t, err, want)
 	}

@@ -40,6 +40,9 @@ func TestValuesThatWereSentAreRedacted(t *testing.T) {
 
 		{"short, alone", `acks=all, acks_all "all" 1 (all)`, []string{"all", "1"}, `acks=[redacted], acks_[redacted] "[redacted]" [redacted] ([redacted])`},
 		{"short, inside words and numbers", "shall, allow and tall: 10 01", []string{"all", "1"}, "shall, allow and tall: 10 01"},
+		{"short, next to any letter or digit", "a1 z1 A1 Z1 19", []string{"1"}, "a1 z1 A1 Z1 19"},
+		{"short, at both ends", "all is not 1", []string{"all", "1"}, "[redacted] is not [redacted]"},
+		{"short, inside a word that we cut", pad(253) + "allow", []string{"all"}, pad(253) + "all..."},
 
 		{"quoted by Go", `bad: "a\"b\\c\nd"`, []string{"a\"b\\c\nd"}, `bad: "[redacted]"`},
 		{"escaped by JSON", `{"v":"a\u003cb\u0001\tc"}`, []string{"a<b\x01\tc"}, `{"v":"[redacted]"}`},
@@ -50,6 +53,7 @@ func TestValuesThatWereSentAreRedacted(t *testing.T) {
 		{"cut by the broker in an escape", `bad: secret\u00`, []string{"secret\u00e9-and-more"}, `bad: [redacted]`},
 		{"cut by us", pad(250) + "hunter2" + pad(9), []string{"hunter2"}, pad(250) + "[redacted]..."},
 		{"cut by us to a byte", pad(255) + "hunter2", []string{"hunter2"}, pad(255) + "[redacted]..."},
+		{"just short enough", pad(255) + "h", []string{"hunter2"}, pad(255) + "h"},
 		{"after the cut", pad(256) + "hunter2", []string{"hunter2"}, pad(256) + "..."},
 	} {
 		assert.Equal(t, tt.want, redactedMessage(t, tt.message, tt.values...), tt.name)

@@ -125,6 +125,11 @@ func clientCases() []readCase {
 		opts: []kgo.Opt{kgo.RequestRetries(7), kgo.RecordRetries(8)},
 		want: map[string]string{"retries": "8", "request.timeout.ms": "20000" + isDefault},
 	}, {
+		name: "the produce timeout does not change a consumer's request timeout",
+		kind: Consumer,
+		opts: []kgo.Opt{kgo.ProduceRequestTimeout(time.Minute)},
+		want: map[string]string{"request.timeout.ms": "10000" + isDefault},
+	}, {
 		name: "a consumer has no retries",
 		kind: Consumer,
 		want: map[string]string{"retries": absent},

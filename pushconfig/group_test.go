@@ -3,6 +3,7 @@ package pushconfig
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,6 +19,12 @@ type panickingBalancer struct{ kgo.GroupBalancer }
 
 func (panickingBalancer) ProtocolName() string { panic("called") }
 
+// optInThroughContext enables KIP-848 as applications did before kgo had ServerSideBalancer.
+func optInThroughContext() kgo.Opt {
+	//nolint:revive,staticcheck // kgo looks for a plain string
+	return kgo.WithContext(context.WithValue(context.Background(), "opt_in_kafka_next_gen_balancer_beta", true))
+}
+
 func balancerCases() []readCase {
 	const (
 		strategy  = "partition.assignment.strategy"
@@ -29,8 +36,6 @@ func balancerCases() []readCase {
 	group := kgo.ConsumerGroup("g")
 	withBalancers := func(b ...kgo.GroupBalancer) []kgo.Opt { return []kgo.Opt{group, kgo.Balancers(b...)} }
 	serverSide := func(b ...kgo.GroupBalancer) []kgo.Opt { return append(withBalancers(b...), kgo.ServerSideBalancer()) }
-	//nolint:revive,staticcheck // kgo looks for a plain string
-	optInCtx := context.WithValue(context.Background(), "opt_in_kafka_next_gen_balancer_beta", true)
 
 	cases := []readCase{
 		{name: "default balancer", opts: []kgo.Opt{group}, want: map[string]string{
@@ -69,7 +74,7 @@ func balancerCases() []readCase {
 		{name: "KIP-848 with a lookalike", opts: serverSide(rangeLookalike{kgo.RangeBalancer()}), want: map[string]string{
 			protocol: "classic" + isDefault, assignor: absent,
 		}},
-		{name: "KIP-848 enabled through the context", opts: []kgo.Opt{group, kgo.WithContext(optInCtx)}, want: map[string]string{
+		{name: "KIP-848 enabled through the context", opts: []kgo.Opt{group, optInThroughContext()}, want: map[string]string{
 			protocol: "consumer", assignor: "uniform" + isDefault, session: absent,
 		}},
 		{name: "a context without the opt-in value", opts: []kgo.Opt{group, kgo.WithContext(context.Background())}, want: map[string]string{
@@ -80,6 +85,16 @@ func balancerCases() []readCase {
 		cases[i].kind = Consumer
 	}
 	return cases
+}
+
+func TestClassicDescribesTheClientAsIfItHadNotEnabledKIP848(t *testing.T) {
+	opts := []kgo.Opt{kgo.ConsumerGroup("g"), kgo.SessionTimeout(10 * time.Second)}
+	want := Collect(newClient(t, opts...), Consumer)
+	for name, optIn := range map[string]kgo.Opt{"option": kgo.ServerSideBalancer(), "context": optInThroughContext()} {
+		s := NewSource(newClient(t, append(opts, optIn)...))
+		assert.Equal(t, want, s.Classic().Collect(Consumer), name)
+		assert.NotEqual(t, want, s.Collect(Consumer), name)
+	}
 }
 
 func TestABalancerWithoutANameInKafkaIsSkipped(t *testing.T) {

@@ -131,6 +131,58 @@ func TestParseReportRejectsInvalidReports(t *testing.T) {
 	}
 }
 
+func TestParseReportAcceptsAThousandListItems(t *testing.T) {
+	r, err := ParseReport([]byte(`{"version":1,"accepts":[` + strings.Repeat(`"a",`, 999) + `"a"]}`))
+	require.NoError(t, err)
+	assert.Len(t, r.Accepts, 1000)
+}
+
+// reparsed returns what a reader gets for a report that a client has written.
+func reparsed(t *testing.T, r Report) *Report {
+	t.Helper()
+	r.Version = ReportVersion
+	record, err := json.Marshal(r)
+	require.NoError(t, err)
+	parsed, err := ParseReport(record)
+	require.NoError(t, err)
+	return parsed
+}
+
+func TestParseReportDropsAnApplicationNameThatIsTooLongOrSensitive(t *testing.T) {
+	longest := strings.Repeat("a", MaxApplicationName)
+	for name, want := range map[string]string{
+		"com.example.Orders":         "com.example.Orders",
+		"key-service:eu":             "key-service:eu",
+		longest:                      longest,
+		longest + "a":                "",
+		"orders password=hunter2":    "",
+		"http://alice:hunter2@proxy": "",
+	} {
+		assert.Equal(t, want, reparsed(t, Report{ApplicationName: name}).ApplicationName, name)
+		assert.Equal(t, want, reparsed(t, Report{MainClass: name}).MainClass, name)
+	}
+}
+
+func TestParseReportKeepsAShortReasonOnlyForAMissingName(t *testing.T) {
+	x := func(n int) string { return strings.Repeat("x", n) }
+	reasons := Withheld{ClientID: "a", Group: "b", User: "c", Host: "d"}
+	for name, c := range map[string]struct {
+		report Report
+		want   Withheld
+	}{
+		"no names":             {Report{Withheld: reasons}, reasons},
+		"a client ID":          {Report{ClientID: "orders", Withheld: reasons}, Withheld{Group: "b", User: "c", Host: "d"}},
+		"a group":              {Report{Group: "orders", Withheld: reasons}, Withheld{ClientID: "a", User: "c", Host: "d"}},
+		"a user":               {Report{User: "alice", Withheld: reasons}, Withheld{ClientID: "a", Group: "b", Host: "d"}},
+		"a host":               {Report{Host: "pod-7", Withheld: reasons}, Withheld{ClientID: "a", Group: "b", User: "c"}},
+		"the longest reason":   {Report{Withheld: Withheld{User: x(128)}}, Withheld{User: x(128)}},
+		"a longer reason":      {Report{Withheld: Withheld{User: x(129)}}, Withheld{User: x(125) + "..."}},
+		"a cut in a character": {Report{Withheld: Withheld{User: x(124) + "\u00e9xyz"}}, Withheld{User: x(124) + "..."}},
+	} {
+		assert.Equal(t, c.want, reparsed(t, c.report).Withheld, name)
+	}
+}
+
 // FuzzParseReport checks that a parsed report can be encoded, and that parsing and encoding it again gives
 // the same bytes.
 func FuzzParseReport(f *testing.F) {
@@ -203,13 +255,16 @@ func TestParseReportTruncatesTheProblemOfAnOverride(t *testing.T) {
 
 func TestParseReportLimitsTheRejectedTopics(t *testing.T) {
 	const token = "AKIAIOSFODNN7EXAMPLE"
+	longest := strings.Repeat("a", 249) // Kafka's limit for a topic name
 	for topics, want := range map[string]map[string][]string{
 		`{"acks":["a","b","c","d"]}`:                             {"acks": {"a", "b", "c"}},
 		`{"acks":["` + token + `","b"]}`:                         {"acks": {"b"}},
-		`{"acks":["` + strings.Repeat("a.", 125) + `"]}`:         nil,
+		`{"acks":["a"],"fetch.min.bytes":["b"]}`:                 {"acks": {"a"}, "fetch.min.bytes": {"b"}},
+		`{"acks":["` + longest + `"]}`:                           {"acks": {longest}},
+		`{"acks":["` + longest + `a"]}`:                          nil,
 		`{"compression.type":["no-problem"],"other":["no-key"]}`: nil,
 	} {
-		r, err := ParseReport([]byte(`{"version":1,"overrides":[{"key":"acks","problem":"E"},{"key":"compression.type"}],"rejectedTopics":` + topics + `}`))
+		r, err := ParseReport([]byte(`{"version":1,"overrides":[{"key":"acks","problem":"E"},{"key":"fetch.min.bytes","problem":"E"},{"key":"compression.type"}],"rejectedTopics":` + topics + `}`))
 		require.NoError(t, err)
 		assert.Equal(t, want, r.RejectedTopics, topics)
 	}

@@ -56,7 +56,7 @@ func TestTheTableHasTheKeysOfKafkaWithTheirTypes(t *testing.T) {
 	}
 	slices.Sort(keys)
 	keys = slices.Compact(keys)
-	assert.Len(t, keyTable, len(keys), "the table has a key that Kafka does not have")
+	assert.Equal(t, keys, Keys())
 }
 
 // Together, the clients in this test have a value for every key that can be read from kgo.

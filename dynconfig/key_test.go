@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -34,10 +35,47 @@ func TestValuesAreParsedAsInAStaticConfiguration(t *testing.T) {
 	assert.ErrorContains(t, err, "the supported keys are")
 	_, err = dynconfig.Parse("acks", "")
 	require.ErrorContains(t, err, `acks="": `)
+	_, err = dynconfig.Parse("acks", strings.Repeat("x", 64))
+	require.ErrorContains(t, err, "="+strings.Repeat("x", 64)+": ")
 	_, err = dynconfig.Parse("acks", strings.Repeat("x", 65))
 	require.ErrorContains(t, err, `="`+strings.Repeat("x", 64)+`"...: `)
 	assert.Equal(t, "all", dynconfig.Text("acks", -1))
 	assert.Equal(t, "5", dynconfig.Text("fetch.min.bytes", 5))
+}
+
+func TestRequiredKeysListsTheKeyAndThoseThatItsChecksRead(t *testing.T) {
+	for key, want := range map[string][]string{
+		"acks":                  {"acks", "enable.idempotence"},
+		"session.timeout.ms":    {"session.timeout.ms", "heartbeat.interval.ms", "group.protocol", "partition.assignment.strategy"},
+		"heartbeat.interval.ms": {"heartbeat.interval.ms", "session.timeout.ms", "group.protocol"},
+		"fetch.min.bytes":       {"fetch.min.bytes"},
+		"linger.ms":             nil,
+	} {
+		assert.ElementsMatch(t, want, dynconfig.RequiredKeys(key), key)
+	}
+}
+
+func TestCarriedByIsFalseForAKeyThatCannotBeOverridden(t *testing.T) {
+	assert.True(t, dynconfig.CarriedBy("acks", kmsg.Produce))
+	assert.False(t, dynconfig.CarriedBy("linger.ms", kmsg.Produce))
+}
+
+func TestUserNameRemovesOnlyKafkasSpellingOfThePrefix(t *testing.T) {
+	for principal, want := range map[string]string{
+		"alice":           "alice",
+		"User:alice":      "alice",
+		"User:User:alice": "User:alice",
+		"user":            "user",
+		"team:orders":     "team:orders",
+	} {
+		got, err := dynconfig.UserName(principal)
+		assert.NoError(t, err, principal)
+		assert.Equal(t, want, got, principal)
+	}
+	for _, principal := range []string{"user:alice", "USER:alice"} {
+		_, err := dynconfig.UserName(principal)
+		assert.ErrorContains(t, err, `use "User:alice"`, principal)
+	}
 }
 
 func TestEntitiesCanBeMapKeys(t *testing.T) {

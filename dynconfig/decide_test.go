@@ -73,9 +73,12 @@ func withTrial(o dynconfig.Override, t dynconfig.Trial) dynconfig.Override {
 	return o
 }
 
+// customCompressor is a compressor of the application, whose codec kcfg cannot know.
+type customCompressor struct{ kgo.Compressor }
+
 func formatValues(d dynconfig.Decision) string {
 	var out []string
-	for _, key := range dynconfig.Keys() {
+	for _, key := range dynconfig.AllKeys() {
 		if n, ok := d.Values[key]; ok {
 			out = append(out, key+"="+dynconfig.Text(key, n))
 		}
@@ -91,6 +94,14 @@ func TestDecideSelectsTheEffectiveValues(t *testing.T) {
 	idempotent := reportOf(t, nil)
 	transactional := reportOf(t, []kgo.Opt{kgo.ConsumerGroup("g"), kgo.TransactionalID("t")})
 	share := reportOf(t, []kgo.Opt{kgo.ShareGroup("g"), kgo.DisableIdempotentWrite()}, client.WithKind(pushconfig.Producer))
+	acceptAll := client.AcceptOverrides(dynconfig.AllKeys()...)
+	optedIn := memberReport(t, nil, acceptAll)
+	snappy, err := kgo.DefaultCompressor(kgo.SnappyCompression())
+	require.NoError(t, err)
+	custom := []kgo.Opt{kgo.WithCompressor(customCompressor{snappy})}
+	allowList := []client.Option{client.AcceptOverrides("compression.type"), client.PushOnlyKeys("group.protocol")}
+	unlisted := memberReport(t, custom, allowList...)
+	unlistedKIP848 := memberReport(t, []kgo.Opt{kgo.ServerSideBalancer()}, allowList...)
 	const secret = "postgres://alice:wonder@db/orders"
 	for name, tc := range map[string]struct {
 		report    *pushconfig.Report
@@ -116,8 +127,10 @@ func TestDecideSelectsTheEffectiveValues(t *testing.T) {
 		"acks, created with 0":    {memberReport(t, []kgo.Opt{kgo.RequiredAcks(kgo.NoAck())}), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "created with acks=0"},
 		"acks, transactional":     {transactional, []dynconfig.Override{permanent(alice, "acks", "1")}, "", "transactions"},
 		"acks, withheld txn ID":   {reportOf(t, []kgo.Opt{kgo.TransactionalID(secret)}), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "not applicable: transactions need acks=all"},
-		"acks, consumer":          {reportOf(t, []kgo.Opt{kgo.ConsumerGroup("g")}), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "it does not produce"},
-		"a KIP-848 group":         {memberReport(t, []kgo.Opt{kgo.ServerSideBalancer()}), []dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "", "not applicable: the client has no session.timeout.ms: the brokers control it"},
+		"acks, older transactional": {edited(transactional, func(r *pushconfig.Report) { r.Limits.Transactional = false }),
+			[]dynconfig.Override{permanent(alice, "acks", "1")}, "", "not applicable: transactions need acks=all"},
+		"acks, consumer":  {reportOf(t, []kgo.Opt{kgo.ConsumerGroup("g")}), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "it does not produce"},
+		"a KIP-848 group": {memberReport(t, []kgo.Opt{kgo.ServerSideBalancer()}), []dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "", "not applicable: the client has no session.timeout.ms: the brokers control it"},
 		"in no group": {reportOf(t, []kgo.Opt{kgo.ConsumeTopics("orders")}),
 			[]dynconfig.Override{permanent(alice, "session.timeout.ms", "9000"), permanent(alice, "heartbeat.interval.ms", "1000"), permanent(alice, "fetch.min.bytes", "7")},
 			"fetch.min.bytes=7", "not applicable: the client has no session.timeout.ms: it is not in a consumer group"},
@@ -143,10 +156,39 @@ func TestDecideSelectsTheEffectiveValues(t *testing.T) {
 			"session.timeout.ms=20000", "is not below"},
 		"the fallback of an invalid pair is refused too": {nil, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "5999"), permanent(alice, "heartbeat.interval.ms", "15000")},
 			"", "is not below"},
+		"an older client refuses that pair as a whole": {releasedReport(t), []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "5999"), permanent(alice, "heartbeat.interval.ms", "15000")},
+			"", "is not below"},
+		"a refused session forms no valid pair": {releasedReport(t),
+			[]dynconfig.Override{permanent(orders, "session.timeout.ms", "12000", "3600000"), permanent(alice, "session.timeout.ms", "14000"), permanent(alice, "heartbeat.interval.ms", "15000")},
+			"session.timeout.ms=14000", "is not below"},
+		"a refused session does not split the next invalid pair": {nil,
+			[]dynconfig.Override{permanent(orders, "session.timeout.ms", "12000", "5999"), permanent(alice, "session.timeout.ms", "9000"), permanent(alice, "heartbeat.interval.ms", "15000", "9500")},
+			"", "is not below"},
+		"the fallback of a long heartbeat is too short": {releasedReport(t), []dynconfig.Override{permanent(alice, "heartbeat.interval.ms", "50000", "99")}, "", "is not below"},
+		"session below an older client's heartbeat": {edited(slowHeartbeats, func(r *pushconfig.Report) { r.Limits.MaxHeartbeatMillis = 0 }),
+			[]dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "", "refused: heartbeat.interval.ms=10000 is not below session.timeout.ms=9000; override both keys"},
+		"heartbeat above a trial of the configured session": {releasedReport(t),
+			[]dynconfig.Override{withTrial(permanent(alice, "session.timeout.ms", "60000"), dynconfig.Trial{Value: configured}), permanent(alice, "heartbeat.interval.ms", "50000")},
+			"", "is not below session.timeout.ms=45000; override both keys"},
 		"a session the brokers refuse": {edited(member, func(r *pushconfig.Report) { r.Limits.RefusedSessionMillis = []int64{7000} }),
 			[]dynconfig.Override{permanent(alice, "session.timeout.ms", "7000")}, "", "group.min.session.timeout.ms"},
 		"a key that is not accepted": {memberReport(t, nil, client.AcceptOverrides("acks")), []dynconfig.Override{permanent(alice, "fetch.min.bytes", "2")}, "", "client.AcceptOverrides"},
 		"a report-only client":       {memberReport(t, nil, client.AcceptOverrides()), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "client.New"},
+
+		"a codec":                    {optedIn, []dynconfig.Override{permanent(alice, "compression.type", "zstd")}, "compression.type=zstd", ""},
+		"no codec":                   {optedIn, []dynconfig.Override{permanent(alice, "compression.type", "none")}, "", "refused: uncompressed batches may exceed"},
+		"no codec, as configured":    {memberReport(t, []kgo.Opt{kgo.ProducerBatchCompression(kgo.NoCompression())}, acceptAll), []dynconfig.Override{permanent(alice, "compression.type", "none")}, "compression.type=none", ""},
+		"a codec, streaming":         {memberReport(t, []kgo.Opt{kgo.StreamingCompression()}, acceptAll), []dynconfig.Override{permanent(alice, "compression.type", "zstd")}, "", "not applicable: the client uses kgo.StreamingCompression"},
+		"a codec, custom compressor": {memberReport(t, custom), []dynconfig.Override{permanent(alice, "compression.type", "zstd")}, "", "not applicable: the client has no compression.type: it uses a custom compressor"},
+		"a codec, consumer":          {releasedReport(t), []dynconfig.Override{permanent(alice, "compression.type", "zstd")}, "", "not applicable: the client has no compression.type: it does not produce"},
+		"a fetch size, producer":     {idempotent, []dynconfig.Override{permanent(alice, "fetch.min.bytes", "7")}, "", "not applicable: the client has no fetch.min.bytes: it does not consume"},
+		"a report without configs":   {edited(member, func(r *pushconfig.Report) { r.Configs = nil }), []dynconfig.Override{permanent(alice, "fetch.min.bytes", "7")}, "", "the key is missing from its report"},
+
+		"unlisted and not accepted":      {unlisted, []dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "", "refused: the application does not accept this key"},
+		"unlisted, accepted and missing": {unlisted, []dynconfig.Override{permanent(alice, "compression.type", "zstd")}, "", "it uses a custom compressor"},
+		"unlisted, producer":             {reportOf(t, nil, allowList...), []dynconfig.Override{permanent(alice, "fetch.min.bytes", "7")}, "", "it does not consume"},
+		"unlisted, KIP-848 session":      {unlistedKIP848, []dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "", "the brokers control it"},
+		"unlisted, KIP-848 fetch size":   {unlistedKIP848, []dynconfig.Override{permanent(alice, "fetch.min.bytes", "7")}, "", "refused: the application does not accept this key"},
 
 		"a trial wins":                               {nil, []dynconfig.Override{withTrial(permanent(alice, "acks", "all"), dynconfig.Trial{Value: &one})}, "acks=1", ""},
 		"a trial that ended":                         {nil, []dynconfig.Override{withTrial(permanent(alice, "acks", "all"), dynconfig.Trial{Value: &one, Until: now})}, "acks=all", ""},
@@ -216,6 +258,7 @@ func TestAnInvalidPairIsDiscardedAsAWhole(t *testing.T) {
 func TestAnInvalidPairThatOneChangeSetIsSkippedTogether(t *testing.T) {
 	const keepsBoth, keepsInterval = "heartbeat.interval.ms=2000 session.timeout.ms=120000", "heartbeat.interval.ms=2000 session.timeout.ms=6000"
 	earlier := now.Add(-time.Millisecond)
+	member := memberReport(t, nil)
 	for name, tc := range map[string]struct {
 		sessionAt, heartbeatAt time.Time
 		want                   string
@@ -227,17 +270,18 @@ func TestAnInvalidPairThatOneChangeSetIsSkippedTogether(t *testing.T) {
 	} {
 		session, heartbeat := permanent(alice, "session.timeout.ms", "6000", "120000"), permanent(alice, "heartbeat.interval.ms", "20000", "2000")
 		session.At, heartbeat.At = tc.sessionAt, tc.heartbeatAt
-		assert.Equal(t, tc.want, formatValues(dynconfig.Decide(memberReport(t, nil), []dynconfig.Override{session, heartbeat}, now)), name)
+		assert.Equal(t, tc.want, formatValues(dynconfig.Decide(member, []dynconfig.Override{session, heartbeat}, now)), name)
 
 		session.Setting = dynconfig.Setting{Standing: session.Fallback, Trial: &dynconfig.Trial{Value: session.Standing, Until: now.Add(time.Hour)}}
 		session.StandingOrigin = &dynconfig.Origin{At: now.Add(-time.Hour)}
-		assert.Equal(t, tc.want, formatValues(dynconfig.Decide(memberReport(t, nil), []dynconfig.Override{session, heartbeat}, now)), name+", in a trial")
+		assert.Equal(t, tc.want, formatValues(dynconfig.Decide(member, []dynconfig.Override{session, heartbeat}, now)), name+", in a trial")
 	}
 }
 
 func TestAValueIsUsedUpToItsLimit(t *testing.T) {
 	member := memberReport(t, nil)
 	bounded := memberReport(t, nil, client.SessionTimeoutBounds(time.Second, 9*time.Second), client.MinAcks(client.AllISRAcks))
+	optedIn := memberReport(t, []kgo.Opt{kgo.FetchMaxBytes(2000), kgo.FetchMaxPartitionBytes(1000)}, client.AcceptOverrides(dynconfig.AllKeys()...))
 	for name, tc := range map[string]struct {
 		report             *pushconfig.Report
 		key, value, beyond string // value is at the limit, and beyond is just past it
@@ -253,6 +297,8 @@ func TestAValueIsUsedUpToItsLimit(t *testing.T) {
 		"ten heartbeats a second":                 {member, "heartbeat.interval.ms", "100", "99", "refused: heartbeat.interval.ms=99 is too short; the minimum is 100"},
 		"kgo's shortest wait":                     {member, "fetch.max.wait.ms", "10", "9", "refused: fetch.max.wait.ms=9 would make the client fetch in a busy loop; the minimum is 10"},
 		"the longest fetch wait":                  {member, "fetch.max.wait.ms", "10000", "10001", "refused: fetch.max.wait.ms=10001 is more than"},
+		"the configured fetch size":               {optedIn, "fetch.max.bytes", "2000", "2001", "refused: fetch.max.bytes=2001 is above the configured value"},
+		"the configured partition size":           {optedIn, "max.partition.fetch.bytes", "1000", "1001", "refused: max.partition.fetch.bytes=1001 is above the configured value"},
 	} {
 		r := tc.report
 		d := dynconfig.Decide(r, []dynconfig.Override{permanent(alice, tc.key, tc.value)}, now)
@@ -261,6 +307,41 @@ func TestAValueIsUsedUpToItsLimit(t *testing.T) {
 		d = dynconfig.Decide(r, []dynconfig.Override{permanent(alice, tc.key, tc.beyond)}, now)
 		assert.Empty(t, d.Values, name)
 		assert.Contains(t, string(d.States[0].State)+": "+d.States[0].Reason, tc.wantState, name)
+	}
+}
+
+func TestThePartitionLimitNeverExceedsAnOverriddenFetchLimit(t *testing.T) {
+	r := memberReport(t, nil, client.AcceptOverrides(dynconfig.AllKeys()...))
+	for name, tc := range map[string]struct{ value, effective, reason string }{
+		"below":                       {"999", "999", "^$"},
+		"equal":                       {"1000", "1000", "^$"},
+		"above":                       {"1001", "1000", "^limited by the override of fetch.max.bytes$"},
+		"refused, the fallback above": {"2000000", "1000", "is above the configured value"},
+	} {
+		d := dynconfig.Decide(r, []dynconfig.Override{permanent(alice, "fetch.max.bytes", "1000"), permanent(alice, "max.partition.fetch.bytes", tc.value, "5000")}, now)
+		assert.Equal(t, "fetch.max.bytes=1000 max.partition.fetch.bytes="+tc.effective, formatValues(d), name)
+		require.Len(t, d.States, 2, name)
+		assert.Empty(t, d.States[0].Reason, name)
+		assert.Equal(t, tc.effective, d.States[1].InForce, name)
+		assert.Regexp(t, tc.reason, d.States[1].Reason, name)
+	}
+}
+
+func TestTheAdviceForAKIP848GroupIsSafeToPasteIntoAShell(t *testing.T) {
+	r := memberReport(t, []kgo.Opt{kgo.ServerSideBalancer()})
+	longest := strings.Repeat("g", 255)
+	for name, tc := range map[string]struct{ group, value, wantGroup, wantValue string }{
+		"a plain name":          {"Orders_eu-1.v2", "9000", "Orders_eu-1.v2", "9000"},
+		"a withheld name":       {"", "9000", "GROUP", "9000"},
+		"a name to quote":       {"orders; date", "9000", "GROUP", "9000"},
+		"the longest name":      {longest, "9000", longest, "9000"},
+		"a longer name":         {longest + "g", "9000", "GROUP", "9000"},
+		"a non-canonical value": {"orders", "+09000", "orders", "9000"},
+		"an invalid value":      {"orders", "9000; date", "orders", "MILLISECONDS"},
+	} {
+		r.Group = tc.group
+		d := dynconfig.Decide(r, []dynconfig.Override{permanent(alice, "session.timeout.ms", tc.value)}, now)
+		assert.Contains(t, d.States[0].Reason, `run "kcfg alter --group `+tc.wantGroup+" --set consumer.session.timeout.ms="+tc.wantValue+`"`, name)
 	}
 }
 
@@ -352,4 +433,15 @@ func TestAllMembersOfAGroupHaveTheSameSessionTimeout(t *testing.T) {
 		}
 	}
 	assert.Len(t, groups, 2, "half of the groups have the trial")
+}
+
+func TestATrialOfAFetchSettingCanIncludePartOfAGroup(t *testing.T) {
+	o := withTrial(dynconfig.Override{Entity: alice, Key: "fetch.min.bytes"}, dynconfig.Trial{Value: new("7"), Percent: 50})
+	included := 0
+	for i := range 100 {
+		if o.InTrial(&pushconfig.Report{Group: "g", Instance: strconv.Itoa(i)}, now) {
+			included++
+		}
+	}
+	assert.InDelta(t, 50, included, 20)
 }

@@ -113,6 +113,12 @@ func TestAMirroredReportHidesNoLocalClient(t *testing.T) {
 			r.Value = nil
 			return r
 		},
+		"a tombstone names its cluster": func() *kgo.Record {
+			r := mirrored("running", "0")
+			r.Value = nil
+			r.Headers = append(r.Headers, kgo.RecordHeader{Key: "cluster", Value: []byte("east")})
+			return r
+		},
 	} {
 		withTopics(t, name, func(c *cluster) {
 			c.produce(reportRecord("silent", 15*time.Minute), reportRecord("running", 0), record())

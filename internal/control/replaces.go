@@ -13,6 +13,10 @@ import (
 // reports in the same partition, which a reader then does not need to fetch.
 const replacesHeader = "replaces"
 
+// clusterHeader is a record header of tombstones. It holds the cluster ID, which a report has in its value.
+// Earlier releases and the Java reporter do not write it.
+const clusterHeader = "cluster"
+
 // maxReplacedOffsets is how many offsets the header lists. Syncs are slightly less than an interval apart, so
 // one more offset is needed to cover MissedIntervals.
 const maxReplacedOffsets = MissedIntervals + 1
@@ -49,12 +53,8 @@ func (w *reportWrites) add(offset int64) {
 // Writers list the oldest offset first. If the offsets go back, the partition was truncated at that point,
 // and the offsets before it may now hold the reports of other clients.
 func replacedBy(r *kgo.Record) (offsets []int64) {
-	i := slices.IndexFunc(r.Headers, func(h kgo.RecordHeader) bool { return h.Key == replacesHeader })
-	if i < 0 {
-		return nil
-	}
 	later := r.Offset
-	for _, text := range slices.Backward(strings.SplitN(string(r.Headers[i].Value), ",", maxReplacedOffsets)) {
+	for _, text := range slices.Backward(strings.SplitN(recordHeader(r, replacesHeader), ",", maxReplacedOffsets)) {
 		offset, err := strconv.ParseInt(text, 10, 64)
 		if err != nil {
 			continue
@@ -66,4 +66,14 @@ func replacedBy(r *kgo.Record) (offsets []int64) {
 		later = offset
 	}
 	return offsets
+}
+
+// recordHeader returns the value of a record header, or an empty string if r has no such header.
+func recordHeader(r *kgo.Record, key string) string {
+	for _, h := range r.Headers {
+		if h.Key == key {
+			return string(h.Value)
+		}
+	}
+	return ""
 }

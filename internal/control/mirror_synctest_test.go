@@ -5,6 +5,7 @@ package control_test
 import (
 	"bytes"
 	"encoding/json"
+	"strings"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 )
 
@@ -69,7 +71,9 @@ func TestOnlyAMirroredHeaderIsALostTopic(t *testing.T) {
 		for _, err := range []error{pollErr, setupErr} {
 			var notSetUp *cfgerrors.NotSetUpError
 			require.ErrorAs(t, err, &notSetUp)
-			assert.Regexp(t, "another cluster; delete it.*if the topic is mirrored, exclude it.*this cluster's own export", notSetUp.Reason)
+			assert.Regexp(t, "another cluster; if the topic is mirrored, exclude it.*delete it.*this cluster's own export", notSetUp.Reason)
+			assert.Equal(t, 1, strings.Count(notSetUp.Reason, "delete it"))
+			assert.Equal(t, `topic "_kcfg_dynamic_configs" is not set up: it was set up for another cluster`, control.Cause(err))
 			assert.False(t, notSetUp.NoHeader)
 		}
 		assert.Equal(t, time.Minute, running.Interval())

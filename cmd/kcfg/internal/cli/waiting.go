@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -28,7 +29,7 @@ const (
 )
 
 // waitReporter explains on standard error why a command has printed nothing for a while.
-// It learns the cause as a kgo hook and as the admin client's logger.
+// It learns the cause as a kgo hook and as the admin client's logger. It also prints that client's warnings.
 type waitReporter struct {
 	out io.Writer
 
@@ -37,7 +38,8 @@ type waitReporter struct {
 	nextNotice     time.Time
 	throttles      int
 	throttledUntil time.Time
-	lastErr        error // since the last notice
+	lastErr        error    // since the last notice
+	warnings       []string // already printed
 }
 
 // start prints notices until stop is called.
@@ -109,11 +111,15 @@ func (w *waitReporter) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ 
 // Level implements kgo.Logger.
 func (*waitReporter) Level() kgo.LogLevel { return kgo.LogLevelDebug }
 
-// Log implements kgo.Logger. It keeps only the last error, for the next notice. It ignores a NotSetUpError,
-// which does not cause a wait.
-func (w *waitReporter) Log(_ kgo.LogLevel, _ string, keyvals ...any) {
+// Log implements kgo.Logger. It prints each warning once, and keeps the last error for the next notice. It
+// ignores a NotSetUpError, which does not cause a wait.
+func (w *waitReporter) Log(level kgo.LogLevel, msg string, keyvals ...any) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if level == kgo.LogLevelWarn && !slices.Contains(w.warnings, msg) {
+		w.warnings = append(w.warnings, msg)
+		fmt.Fprintln(w.out, output.Text(msg))
+	}
 	for _, value := range keyvals {
 		if err, ok := value.(error); ok && !isNotSetUp(err) {
 			w.lastErr = err

@@ -1,0 +1,33 @@
+//go:build synctests
+
+package cli
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+func TestCommandsWarnOnceOfAMirroredHeaderUntilSetupReplacesIt(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		cl, err := kgo.NewClient(fx.clientOpts...)
+		require.NoError(fx, err)
+		defer cl.Close()
+		r := &kgo.Record{Topic: "_kcfg_dynamic_configs"}
+		r.Key, r.Value = (&dynconfig.Header{Version: 1, Cluster: "east", IntervalMillis: 60_000}).Encode()
+		require.NoError(fx, cl.ProduceSync(fx.Context(), r).FirstErr())
+
+		for _, args := range []string{"status", "status --output json", "describe --entity-type users", "describe --entity-type overrides", "setup"} {
+			got := fx.runLine(args)
+			assert.Equal(fx, exitOK, got.code, args)
+			assert.Regexp(fx, `^kcfg: topic _kcfg_dynamic_configs .*exclude the topic from the mirror, and then run "kcfg setup"\n$`, got.err, args)
+			assert.NotContains(fx, got.out, "mirror", args)
+		}
+		fx.mustRun("status")
+	})
+}

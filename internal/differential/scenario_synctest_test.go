@@ -124,6 +124,7 @@ func TestAnOverrideBehavesLikeTheValueInCode(t *testing.T) {
 		{"throttled heartbeat", scenario{final: values{session: 90_000, heartbeat: 1000}, fault: longThrottle}},
 		{"shorter heartbeat", scenario{configured: rareHeartbeats, final: values{heartbeat: 1000}, fault: memberJoins}},
 		{"invalid pair", scenario{final: values{session: 10_000, heartbeat: 14_000}, fault: coordinatorHangs}},
+		{"invalid pair after an interval", scenario{initial: values{heartbeat: 1000}, final: values{session: 10_000, heartbeat: 14_000}, fault: memberJoins}},
 		{"longest fetch wait", scenario{configured: largeFetches, final: values{wait: 10_000}, fault: slowLink}},
 		{"excessive fetch wait", scenario{configured: largeFetches, final: values{wait: 14_000}, fault: slowLink}},
 		{"larger fetches", scenario{final: largeFetches, fault: shortThrottle}},
@@ -174,7 +175,12 @@ func (s scenario) expectedValues() values {
 		return slices.DeleteFunc(candidates[key], func(value int) bool { return !s.mustApply(key, value) })
 	}
 	timeouts, intervals := usable(session), candidates[heartbeat]
-	// An invalid pair is discarded as a whole, unless an earlier interval fits the timeout.
+	// An invalid pair that one change has set is always discarded as a whole.
+	changesBoth := s.initial[session] != s.final[session] && s.initial[heartbeat] != s.final[heartbeat]
+	if changesBoth && len(timeouts) > 0 && timeouts[0] == s.final[session] && s.final[heartbeat] >= timeouts[0] {
+		timeouts, intervals = timeouts[1:], intervals[1:]
+	}
+	// So is any other invalid pair, unless an earlier interval fits the timeout.
 	hasUsableInterval := slices.ContainsFunc(intervals, func(value int) bool { return s.mustApply(heartbeat, value) })
 	for !hasUsableInterval && len(timeouts) > 0 && len(intervals) > 0 && intervals[0] >= timeouts[0] {
 		timeouts, intervals = timeouts[1:], intervals[1:]

@@ -4,6 +4,7 @@ package client_test
 
 import (
 	"context"
+	"io"
 	"net"
 	"slices"
 	"sync/atomic"
@@ -95,6 +96,20 @@ func TestARefusedSeedDoesNotDelayWaitForOverrides(t *testing.T) {
 	}
 }
 
+// closedConn returns err from Read once its peer has closed it.
+type closedConn struct {
+	net.Conn
+	err error
+}
+
+func (c closedConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if err != nil {
+		err = c.err
+	}
+	return n, err
+}
+
 func TestASeedThatHangsUpDoesNotEndTheWaitForASlowSeed(t *testing.T) {
 	for i := range 10 {
 		synctest.Test(t, func(t *testing.T) {
@@ -109,7 +124,7 @@ func TestASeedThatHangsUpDoesNotEndTheWaitForASlowSeed(t *testing.T) {
 						_, _ = balancer.Read(make([]byte, 4096))
 						balancer.Close()
 					}()
-					return conn, nil
+					return closedConn{conn, []error{io.EOF, syscall.ECONNRESET}[i%2]}, nil
 				}
 				if host == slow && !timex.Sleep(ctx, 2500*time.Millisecond) {
 					return nil, ctx.Err()

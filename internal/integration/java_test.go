@@ -120,7 +120,9 @@ func TestJavaClientsAreListedWithTheValuesThatKafkaLogsAndNoSecret(t *testing.T)
 			}
 			log, end := c.startJava(version, args...)
 			got := make(map[string]int)
+			var cluster string
 			for _, r := range c.awaitClients(9 + kinds["share"]) {
+				cluster = r.Cluster
 				got[r.Kind.String()]++
 				assert.Equal(t, []any{"admin", "apache-kafka-java/" + version, int64(4000)}, []any{r.User, r.Software, r.IntervalMillis})
 				assertAsLogged(t, &r.Report, log())
@@ -139,6 +141,9 @@ func TestJavaClientsAreListedWithTheValuesThatKafkaLogsAndNoSecret(t *testing.T)
 				for r := range fetches.RecordsAll() {
 					assert.NotRegexp(t, "canary|secret", string(r.Value))
 					registered[string(r.Key)] = r.Value != nil
+					if r.Value == nil {
+						assert.Contains(t, r.Headers, kgo.RecordHeader{Key: "cluster", Value: []byte(cluster)})
+					}
 				}
 			}
 		})

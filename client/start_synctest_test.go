@@ -72,6 +72,47 @@ func TestOneDeadSeedDelaysWaitForOverridesByTwoSecondsAtMost(t *testing.T) {
 	}
 }
 
+func TestWaitForOverridesNoticesMetadataThatAConsumerHasLoaded(t *testing.T) {
+	for i := range 30 {
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t).Setup(admin.Setup{})
+			coordinator := c.CoordinatorFor("g")
+			require.NoError(t, c.MoveTopicPartition("_kcfg_dynamic_configs", 0, coordinator))
+			time.Sleep(time.Duration(i)) // kgo picks its first seed by the time
+			dead := c.ListenAddrs()[(coordinator+1)%3]
+			dial := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+				if host == dead {
+					timex.Sleep(ctx, 10*time.Second)
+					return nil, &net.OpError{Op: "dial", Err: syscall.ETIMEDOUT}
+				}
+				timex.Sleep(ctx, 10*time.Millisecond) // the wait begins before the consumer has metadata
+				return c.Dial(ctx, network, host)
+			})
+			members, _ := startMembers(c, 1, dial)
+			require.NoError(t, waitFor(t, members[0], 200*time.Millisecond))
+		})
+	}
+}
+
+type newClientHook func(*kgo.Client)
+
+func (h newClientHook) OnNewClient(cl *kgo.Client) { h(cl) }
+
+func TestAWaitThatStartsInsideNewClientLeavesNoError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{})
+		plugin, err := client.NewPlugin(nil)
+		require.NoError(t, err)
+		cl := client.From(c.PlainClient(kgo.WithHooks(plugin, newClientHook(func(cl *kgo.Client) {
+			assert.ErrorContains(t, waitFor(t, client.From(cl), time.Millisecond), "panic in a metadata request")
+		}))))
+		synctest.Wait() // orders the rest of NewClient before the retry, for the race detector
+		require.NoError(t, waitFor(t, cl, minute))
+		synctest.Wait()
+		assert.NoError(t, cl.Status().Err)
+	})
+}
+
 // refusing returns a dialer that is refused by the given hosts.
 func refusing(c *testcluster.Cluster, hosts ...string) kgo.Opt {
 	return kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {

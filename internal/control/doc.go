@@ -17,5 +17,6 @@
 // one to poll.
 //
 // The cache is kept up to date. Each new connection determines the user again. Discover queries the cluster
-// again when the [Identity] has changed, once an hour, and when the caller's [Lookup] asks for it.
+// again when the [Identity] has changed, once an hour, when the caller's [Lookup] asks for it, and when a
+// leader may have moved (leaders.go).
 package control

@@ -74,6 +74,8 @@ func explain(err error, subject string) string {
 		return "A broker closed the connection. If the broker is not shutting down, check the TLS and SASL settings."
 	case errors.Is(err, kerr.LeaderNotAvailable) || errors.Is(err, kerr.NotLeaderForPartition) || errors.Is(err, kerr.CoordinatorNotAvailable):
 		return "A broker is down. kcfg cannot read " + subject + " until another broker takes over."
+	case errors.Is(err, kerr.FencedLeaderEpoch) || errors.Is(err, kerr.UnknownLeaderEpoch):
+		return "A partition has a new leader, and not every broker knows that yet. kcfg keeps trying."
 	case errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded):
 		return "Requests are timing out. Check the broker load and whether a quota throttles kcfg."
 	}

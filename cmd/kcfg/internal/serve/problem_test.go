@@ -24,6 +24,8 @@ func TestEveryPageShowsProblemsAndSuspensions(t *testing.T) {
 	for err, words := range map[error]string{
 		kerr.SaslAuthenticationFailed:                  "Authentication to the brokers failed",
 		kerr.LeaderNotAvailable:                        "A broker is down",
+		kerr.FencedLeaderEpoch:                         "has a new leader",
+		kerr.UnknownLeaderEpoch:                        "has a new leader",
 		new(cfgerrors.NotSetUpError):                   "Run kcfg setup",
 		&connect.CredentialsError{}:                    "cannot obtain a token",
 		&tls.CertificateVerificationError{Err: io.EOF}: "A certificate",

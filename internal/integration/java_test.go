@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/kafkatest"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -165,6 +166,35 @@ func assertAsLogged(t *testing.T, r *pushconfig.Report, log string) {
 		kinds := pushconfig.KindsOf(e.Key)
 		assert.True(t, kinds == 0 || kinds.Has(r.Kind), "%s of a %s", e.Key, r.Kind)
 	}
+}
+
+func TestJavaReporterDeregistersAfterTheLeaderHasMoved(t *testing.T) {
+	c := setUp(t, "moved.", admin.Setup{})
+	log, end := c.startJava(newestJava, "producer:client.id=app")
+	c.awaitClients(1)
+
+	before, err := c.kafka.ListTopics(t.Context(), c.reports)
+	require.NoError(t, err)
+	var moves kadm.AlterPartitionAssignmentsReq
+	before.EachPartition(func(p kadm.PartitionDetail) {
+		moves.Assign(p.Topic, p.Partition, slices.DeleteFunc(p.Replicas, func(node int32) bool { return node == p.Leader }))
+	})
+	_, err = c.kafka.AlterPartitionAssignments(t.Context(), moves)
+	require.NoError(t, err)
+	for _, addr := range c.Addrs() { // the reporter may ask any broker
+		seed := c.newBareClient(c.opts(kgo.SeedBrokers(addr))).SeedBrokers()[0]
+		await(t, func(collect *assert.CollectT) {
+			after, err := control.RequestMetadata(t.Context(), seed, c.reports)
+			require.NoError(collect, err)
+			for _, p := range after.Topics[0].Partitions {
+				assert.NotContains(collect, p.Replicas, before[c.reports].Partitions[p.Partition].Leader)
+			}
+		})
+	}
+
+	end()
+	await(t, func(collect *assert.CollectT) { assert.Empty(collect, c.findReports(collect, "app")) })
+	assert.NotContains(t, log(), reporterLogTag)
 }
 
 // This test kills a broker, so it does not run in parallel.

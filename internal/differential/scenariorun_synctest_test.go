@@ -55,7 +55,10 @@ func runScenario(t *testing.T, s scenario, m mode, inCode values) *scenarioRun {
 			r.startClone()
 		}
 
-		// This rebalance restarts kgo's heartbeat timer at the same moment in both runs.
+		// Each rebalance restarts kgo's heartbeat timer at the same moment in both runs. Without the first, a
+		// heartbeat could find the peer's rebalance just before ForceRebalance, which would then cause another.
+		r.subject.ForceRebalance()
+		time.Sleep(250 * time.Millisecond) // shorter than any heartbeat interval
 		r.peer = r.startPeer("b")
 		time.Sleep(50 * time.Millisecond)
 		r.subject.ForceRebalance()

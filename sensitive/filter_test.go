@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -127,6 +128,11 @@ func TestFilterWithholdsTheSameNamesAsKeysAndInsideValues(t *testing.T) {
 		salt user info sasl ssl security class bypass monkey keyboard design sec ret max ignore count per second db vendor id code`)
 	random := rand.New(rand.NewPCG(1, 2))
 	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+	// The exception is a quantity with a colon after its plural, such as pins:count. It passes as a key, but inside a
+	// value, that colon reads as an assignment to the plural.
+	colonQuantity := regexp.MustCompile(`(?i)^(max|ignore):\w+s:|s:(count|per:sec|per:second)$`)
+	require.True(t, isSent("pins:count", "hunter2"))
+	require.False(t, isSent("options", "pins:count=hunter2"))
 	const names = 5000
 	sent := 0
 	for range names {
@@ -137,8 +143,12 @@ func TestFilterWithholdsTheSameNamesAsKeysAndInsideValues(t *testing.T) {
 		}
 		name := strings.Join(parts, pick(".", "_", "-", "/", "2", "", ":"))
 		value := fmt.Sprintf(pick("%s=%s", "a=b,%s=%s,c=d", "%s: %s", `{"%s":"%s"}`, "a=b; %s = '%s'"), name, "hunter2")
-		require.Equal(t, isSent(name, "hunter2"), isSent("options", value), value)
-		if isSent(name, "hunter2") {
+		sentAsKey := isSent(name, "hunter2")
+		if sentAsKey && colonQuantity.MatchString(name) {
+			continue
+		}
+		require.Equal(t, sentAsKey, isSent("options", value), value)
+		if sentAsKey {
 			sent++
 		}
 	}

@@ -2,7 +2,7 @@
 // override settings such as acks and the session timeout while the clients run.
 //
 // Replace kgo.NewClient with [New]. The result embeds a *kgo.Client. This producer sends its first record with the
-// overrides that operators have stored:
+// overrides that operators have stored. On a cluster without "kcfg setup", it waits the full 5 seconds at every start:
 //
 //	producer, err := client.New([]kgo.Opt{
 //		kgo.SeedBrokers("localhost:9092"), kgo.ClientID("orders-api"),
@@ -12,7 +12,7 @@
 //		return err
 //	}
 //	defer producer.Close()
-//	startCtx, cancel := context.WithTimeout(ctx, 10*time.Second)
+//	startCtx, cancel := context.WithTimeout(ctx, 5*time.Second)
 //	defer cancel()
 //	if err := producer.WaitForOverrides(startCtx); err != nil {
 //		log.Print(err) // start with the configured values; kcfg keeps trying

@@ -57,6 +57,7 @@ func TestAKeyIsReportedOrExplained(t *testing.T) {
 		"a listed class":           {options: Options{HasAllowList: true, AllowList: []string{"key.serializer"}}, key: "key.serializer", reason: sensitive.ReasonType.String(), isWithheld: true},
 		"a number without a value": {options: Options{PushKeys: []string{"send.buffer.bytes"}}, key: "send.buffer.bytes", reason: "kgo has no value"},
 		"an extra key":             {options: Options{ExtraConfigs: extra("release", "1.4")}, key: "release", value: "1.4"},
+		"the first value wins":     {options: Options{ExtraConfigs: append(extra("release", "1.4"), extra("release", "1.3")...)}, key: "release", value: "1.4"},
 		"the client wins":          {options: Options{ExtraConfigs: extra("acks", "0")}, key: "acks", value: "all"},
 		"a secret":                 {options: Options{ExtraConfigs: extra("db", credential)}, key: "db", reason: sensitive.ReasonValue.String(), isWithheld: true},
 		"a listed key":             {options: Options{HasAllowList: true, AllowList: []string{"acks"}}, key: "acks", value: "all"},

@@ -94,6 +94,34 @@ func TestWaitForOverridesNoticesMetadataThatAConsumerHasLoaded(t *testing.T) {
 	}
 }
 
+type connectErrorCounter struct{ atomic.Int32 }
+
+func (c *connectErrorCounter) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if err != nil {
+		c.Add(1)
+	}
+}
+
+func TestWaitForOverridesAbortsNoDialWhenAConsumerLoadsMetadataFirst(t *testing.T) {
+	for i := range 20 {
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t).Setup(admin.Setup{})
+			time.Sleep(time.Duration(i)) // kgo picks its first seed by the time
+			dial := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+				if !timex.Sleep(ctx, time.Duration(40+15*slices.Index(c.ListenAddrs(), host))*time.Millisecond) {
+					return nil, ctx.Err()
+				}
+				return c.Dial(ctx, network, host)
+			})
+			var failedDials connectErrorCounter
+			members, _ := startMembers(c, 1, dial, kgo.WithHooks(&failedDials))
+			require.NoError(t, waitFor(t, members[0], time.Second))
+			time.Sleep(time.Second)
+			assert.Zero(t, failedDials.Load())
+		})
+	}
+}
+
 type newClientHook func(*kgo.Client)
 
 func (h newClientHook) OnNewClient(cl *kgo.Client) { h(cl) }

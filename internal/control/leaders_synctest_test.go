@@ -176,9 +176,11 @@ func TestOnlyALeaderThatLeavesTheListOfBrokersCausesADiscovery(t *testing.T) {
 		} {
 			list(step.listed...)
 			require.NoError(c.T, cl.Ping(c.T.Context()))
+			c.Conns.Store(0)
 			_, _, err := f.Read(c.T.Context())
 			require.NoError(c.T, err)
 			assert.Equal(c.T, step.want, discoveries.Swap(0), "step %d", i)
+			assert.GreaterOrEqual(c.T, c.Conns.Load(), int64(3*step.want), "step %d: a discovery renews the connections of both topics", i)
 		}
 	})
 }
@@ -240,6 +242,11 @@ func TestFollowLeadersRepeatsATaskOnlyForAMove(t *testing.T) {
 			if !tc.stays {
 				c.lead(1, reportsTopic)
 			}
+			if tc.isCanceled { // the other task has found the move, so the repeat would need no request
+				other := s.NewSession()
+				defer other.CloseConns()
+				require.NoError(c.T, other.Discover(c.T.Context(), control.QueryOne))
+			}
 			_, discoveries := c.listBrokers()
 			ctx, cancel := context.WithCancel(c.T.Context())
 			defer cancel()
@@ -253,6 +260,15 @@ func TestFollowLeadersRepeatsATaskOnlyForAMove(t *testing.T) {
 			assert.Equal(c.T, tc.wantDiscoveries, discoveries.Load())
 		})
 	}
+}
+
+func TestFollowLeadersSendsNoRequestAfterAFailedRPC(t *testing.T) {
+	withRPCs(t, "a timeout", func(c *cluster) {
+		s := c.discovered().NewSession()
+		c.Conns.Store(0)
+		require.ErrorIs(c.T, s.FollowLeaders(c.T.Context(), func(*control.Session) error { return kerr.RequestTimedOut }), kerr.RequestTimedOut)
+		assert.Zero(c.T, c.Conns.Load())
+	})
 }
 
 func TestAPollAndAReportShareOneDiscoveryAfterAMove(t *testing.T) {
@@ -305,6 +321,19 @@ func TestAFollowerRepeatsAReadOfTheOverrides(t *testing.T) {
 		_, overrides := read()
 		assert.Len(c.T, overrides.All, 1)
 		assert.EqualValues(c.T, 1, c.LeaderFor(overridesTopic, 0))
+	})
+}
+
+func TestAFollowerRepeatsNoReadWithoutAMove(t *testing.T) {
+	withLeaders(t, "a slow leader", func(c *cluster) {
+		f := c.Admin.Follow()
+		defer f.Close()
+		_, _, err := f.Read(c.T.Context())
+		require.NoError(c.T, err)
+		fetches := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.RequestTimedOut, Count: always})
+		_, _, err = f.Read(c.T.Context())
+		require.ErrorIs(c.T, err, kerr.RequestTimedOut)
+		assert.EqualValues(c.T, 2, fetches.Hits(), "one for each topic")
 	})
 }
 

@@ -54,6 +54,15 @@ func TestFixesAreAdaptedToTheClient(t *testing.T) {
 	}
 }
 
+func TestAClientWithItsOwnSoftwareNameGetsTheKgoFix(t *testing.T) {
+	s := builtInSet(t)
+	rule := &s.Rules[slices.IndexFunc(s.Rules, func(r Rule) bool { return r.Name == "durable-writes" })]
+	for software, library := range map[string]string{"depot/3.1.0": "kgo", "kgo/v1.22.4": "kgo", "apache-kafka-java/4.1.2": "java", "librdkafka/2.6.0": "librdkafka"} {
+		assert.Equal(t, rule.Fix[library], NewFixer(fileAndReport(software, "acks=1")[1]).Fix(rule), software)
+	}
+	assert.Equal(t, "depot", fileAndReport("depot/3.1.0", "acks=1")[1].stringValue("software"))
+}
+
 func TestRulesSkipWhatUsersCannotChange(t *testing.T) {
 	const worker = "acks=-1 enable.idempotence=false max.in.flight.requests.per.connection=1 "
 	const both = "retries-outlive-a-failover no-duplicates"

@@ -81,12 +81,17 @@ func runScenario(t *testing.T, s scenario, m mode, inCode values) *scenarioRun {
 func (r *scenarioRun) startSubject() {
 	s := r.scenario
 	opts := append(r.memberOpts(subjectID, r.effective), kgo.Dialer(r.dialer(&r.link)))
+	if r.mode != bare {
+		r.replaceOverrides(nil, s.initial)
+	}
+	// kgo's regular metadata request shifts its produce retries, so give that request the same phase in both runs.
+	created := time.Now()
+	defer func() { time.Sleep(interval - time.Since(created)%interval) }()
 	if r.mode == bare {
 		r.subject = r.startBare(subjectID, opts)
 		r.warmUp(r.subject)
 		return
 	}
-	r.replaceOverrides(nil, s.initial)
 	cl, err := client.New(opts, client.MinAcks(client.NoAck), client.AcceptOverrides(dynconfig.AllKeys()...))
 	require.NoError(r.t, err)
 	r.subject = cl.Client

@@ -68,6 +68,15 @@ func TestASetupThatLosesTheRaceKeepsTheWinnersReplicas(t *testing.T) {
 	}
 }
 
+func TestSetupReturnsTheBrokersErrorIfAnExistingTopicNeverAppears(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t)
+		c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.CreateTopics}, Err: kerr.TopicAlreadyExists})
+		_, err := adminOf(t, c.PlainClient()).Setup(t.Context(), admin.Setup{})
+		require.ErrorIs(t, err, kerr.TopicAlreadyExists)
+	})
+}
+
 func TestAFailedSetupDeletesItsTopicOnlyIfItHasNoHeader(t *testing.T) {
 	fault := func(key kmsg.Key, err *kerr.Error, count int) func(*testcluster.Cluster) {
 		return func(c *testcluster.Cluster) {

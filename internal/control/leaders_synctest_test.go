@@ -333,7 +333,7 @@ func TestAFollowerRepeatsNoReadWithoutAMove(t *testing.T) {
 		fetches := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Err: kerr.RequestTimedOut, Count: always})
 		_, _, err = f.Read(c.T.Context())
 		require.ErrorIs(c.T, err, kerr.RequestTimedOut)
-		assert.EqualValues(c.T, 2, fetches.Hits(), "one for each topic")
+		assert.Equal(c.T, 2, fetches.Hits(), "one for each topic")
 	})
 }
 

@@ -38,6 +38,7 @@ func TestStatusExitsWith4OnlyIfEveryFailingValueIsRolledBack(t *testing.T) {
 			assert.Equal(fx, rolledBack, strings.Count(r.out, `"rolledBackClients": 1`))
 			assert.Equal(fx, 2, strings.Count(r.out, `"failing": 1`))
 			assert.Contains(fx, r.err, "failing with "+missingReplicas+" for topic orders")
+			assert.Equal(fx, want == exitTimedOut, strings.Contains(r.err, "already rolled back"))
 		}
 		fx.mustRunLine("alter --set acks=all -y --user bob")
 		assert.Equal(fx, exitFailed, fx.run("status").code, "the value is current again")
@@ -83,7 +84,7 @@ func TestStatusNamesTheACLWithoutWhichItOffersNoCommand(t *testing.T) {
 			deny("orders")
 			r := fx.run("status")
 			assert.Equal(fx, exitFailed, r.code)
-			assert.Contains(fx, r.err, "cannot check topic orders or offer a command for it, because its user lacks the "+operation+" ACL on that topic.\n")
+			assert.Contains(fx, r.err, "cannot check topic orders or offer a command for it, because its own Kafka user lacks the "+operation+" ACL on that topic.\n")
 			deny("payments")
 			assert.Contains(fx, fx.run("status").err, "it lacks an ACL on 2 of the topics")
 		}, kfake.SeedTopics(1, "payments"))

@@ -58,7 +58,7 @@ func (a *app) exitCode(err error) int {
 		return exitViolation
 	case isNotAuthorized(err):
 		return exitNotAuthorized
-	case errors.Is(err, errPending), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+	case errors.Is(err, errPending), errors.Is(err, errRolledBack), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return exitTimedOut
 	}
 	return exitFailed

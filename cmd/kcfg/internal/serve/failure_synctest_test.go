@@ -10,7 +10,10 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -38,6 +41,27 @@ func newFailingReader(t *testing.T) (*clusterReader, *admin.Client) {
 	reader := &clusterReader{rules: builtInRules(t), cl: open(), teams: []*team{{follower: follower, admin: adm}}, logProblem: func(text string) { t.Error(text) }}
 	reader.rebuildModel(t.Context())
 	return reader, adm
+}
+
+func TestTheReaderAsksAboutADeniedTopicEveryTwoMinutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reader, _ := newFailingReader(t)
+		reader.readTeam(t.Context(), reader.teams[0])
+		var network kfake.VirtualNetwork
+		denying, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ListenFn(network.Listen), kfake.SeedTopics(1, "orders"))
+		require.NoError(t, err)
+		defer denying.Close()
+		denials := denying.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeConfigs}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+		reader.cl, err = kgo.NewClient(kgo.SeedBrokers(denying.ListenAddrs()...), kgo.Dialer(network.DialContext))
+		require.NoError(t, err)
+		defer reader.cl.Close()
+		for range 3 * time.Minute / readInterval {
+			reader.readShortages(t.Context())
+			time.Sleep(readInterval)
+		}
+		assert.Equal(t, 2, denials.Hits())
+		assert.Contains(t, get(t, newHandler(reader), "/").Body.String(), "lacks the DescribeConfigs ACL")
+	})
 }
 
 func TestARollbackBecomesOverdueWithoutANewReport(t *testing.T) {

@@ -3,6 +3,7 @@
 package admin_test
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -72,8 +73,11 @@ func TestSetupReturnsTheBrokersErrorIfAnExistingTopicNeverAppears(t *testing.T) 
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t)
 		c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.CreateTopics}, Err: kerr.TopicAlreadyExists})
-		_, err := adminOf(t, c.PlainClient()).Setup(t.Context(), admin.Setup{})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := adminOf(t, c.PlainClient()).Setup(ctx, admin.Setup{})
 		require.ErrorIs(t, err, kerr.TopicAlreadyExists)
+		require.ErrorIs(t, err, context.DeadlineExceeded)
 	})
 }
 

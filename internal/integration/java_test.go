@@ -170,8 +170,9 @@ func assertAsLogged(t *testing.T, r *pushconfig.Report, log string) {
 
 func TestJavaReporterDeregistersAfterTheLeaderHasMoved(t *testing.T) {
 	c := setUp(t, "moved.", admin.Setup{})
-	log, end := c.startJava(newestJava, "producer:client.id=app")
-	c.awaitClients(1)
+	// The last client would allow only 500 ms, which a busy machine can exceed.
+	log, end := c.startJava(newestJava, "producer:client.id=app", "pause:ms=5000", "producer:client.id=last")
+	c.awaitClients(2)
 
 	before, err := c.kafka.ListTopics(t.Context(), c.reports)
 	require.NoError(t, err)
@@ -191,6 +192,9 @@ func TestJavaReporterDeregistersAfterTheLeaderHasMoved(t *testing.T) {
 			}
 		})
 	}
+	await(t, func(collect *assert.CollectT) {
+		assert.NotEmpty(collect, c.findReports(collect, "app"), "every new leader has taken over")
+	})
 
 	end()
 	await(t, func(collect *assert.CollectT) { assert.Empty(collect, c.findReports(collect, "app")) })

@@ -32,6 +32,7 @@ public class App {
             clients.add(switch (arg.split(":")[0]) {
                 case "producer" -> new KafkaProducer<>(p);
                 case "consumer" -> new KafkaConsumer<>(p);
+                case "pause" -> (AutoCloseable) () -> Thread.sleep(Long.parseLong(p.getProperty("ms"))); // delays closing the later clients
                 case "admin" -> Admin.create(p);
                 case "share" -> (AutoCloseable) Class.forName("org.apache.kafka.clients.consumer.KafkaShareConsumer").getConstructor(Properties.class).newInstance(p);
                 default -> {

@@ -273,6 +273,7 @@ func TestTheFirstFetchOfAnAddedTopicCarriesTheOverrides(t *testing.T) {
 		cl := c.Client([]kgo.Opt{rareFetches})
 		require.NoError(t, waitFor(t, cl, minute))
 		require.Equal(t, "not applicable", stateOf(cl, dynconfig.FetchMinBytes))
+		synctest.Wait() // for the first report; a topic that is added during a sync shows only in the next sync's states
 
 		minBytes := recordLast(c, kmsg.Fetch, func(r *kmsg.FetchRequest) int32 { return r.MinBytes })
 		cl.AddConsumeTopics("orders")

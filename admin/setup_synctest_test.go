@@ -69,6 +69,23 @@ func TestASetupThatLosesTheRaceKeepsTheWinnersReplicas(t *testing.T) {
 	}
 }
 
+func TestSetupRepeatsAWriteAfterAnUnknownServerError(t *testing.T) {
+	for _, key := range []kmsg.Key{kmsg.Produce, kmsg.EndTxn} {
+		for count, want := range map[int]error{1: nil, -1: kerr.UnknownServerError} {
+			synctest.Test(t, func(t *testing.T) {
+				c := testcluster.New(t)
+				fault := c.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: kerr.UnknownServerError, Count: count})
+				a := adminOf(t, c.PlainClient())
+				_, err := a.Setup(t.Context(), admin.Setup{Name: "prod"})
+				require.ErrorIs(t, err, want, key.Name())
+				assert.Positive(t, fault.Hits())
+				stored, _ := a.Overrides(t.Context())
+				assert.Equal(t, want == nil, stored.Header.Name == "prod")
+			})
+		}
+	}
+}
+
 func TestSetupReturnsTheBrokersErrorIfAnExistingTopicNeverAppears(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t)

@@ -355,17 +355,36 @@ func TestAFollowerRepeatsNoDiscoveryThatHasFailed(t *testing.T) {
 	})
 }
 
+// adminWithStaleSeed returns an admin client whose only seed reports old leader epochs.
+func (c *cluster) adminWithStaleSeed() *admin.Client {
+	c.fail(kmsg.Metadata, fakebroker.Fault{Nodes: []int32{2}, Count: always, Edit: func(_ kmsg.Request, resp kmsg.Response) {
+		for _, topic := range resp.(*kmsg.MetadataResponse).Topics {
+			for i := range topic.Partitions {
+				topic.Partitions[i].LeaderEpoch--
+			}
+		}
+	}})
+	operator, err := admin.New(c.PlainClient(kgo.SeedBrokers(c.ListenAddrs()[2])))
+	require.NoError(c.T, err)
+	return operator
+}
+
+func TestAFollowerGetsPastASeedWithOldEpochs(t *testing.T) {
+	withLeaders(t, "the only seed", func(c *cluster) {
+		f := c.adminWithStaleSeed().Follow()
+		defer f.Close()
+		_, _, err := f.Read(c.T.Context())
+		require.ErrorIs(c.T, err, kerr.FencedLeaderEpoch)
+		_, _, _ = f.Read(c.T.Context()) // discovery may begin with the seed once more
+		_, overrides, err := f.Read(c.T.Context())
+		require.NoError(c.T, err)
+		assert.Len(c.T, overrides.All, 1)
+	})
+}
+
 func TestASeedWithOldEpochsBlocksNoAdminCall(t *testing.T) {
 	withLeaders(t, "the only seed", func(c *cluster) {
-		c.fail(kmsg.Metadata, fakebroker.Fault{Nodes: []int32{2}, Count: always, Edit: func(_ kmsg.Request, resp kmsg.Response) {
-			for _, topic := range resp.(*kmsg.MetadataResponse).Topics {
-				for i := range topic.Partitions {
-					topic.Partitions[i].LeaderEpoch--
-				}
-			}
-		}})
-		operator, err := admin.New(c.PlainClient(kgo.SeedBrokers(c.ListenAddrs()[2])))
-		require.NoError(c.T, err)
+		operator := c.adminWithStaleSeed()
 		ctx, cancel := context.WithTimeout(c.T.Context(), time.Minute)
 		defer cancel()
 		assert.NoError(c.T, operator.Suspend(ctx, admin.Change{}, true))

@@ -18,5 +18,5 @@
 //
 // The cache is kept up to date. Each new connection determines the user again. Discover queries the cluster
 // again when the [Identity] has changed, once an hour, when the caller's [Lookup] asks for it, and when a
-// leader may have moved (leaders.go).
+// leader may have moved (leaders.go). Repeated calls of ReadReports also check for added partitions.
 package control

@@ -82,8 +82,9 @@ func TestWritesPointToTheRecoveryPageWhileReplicasAreMissing(t *testing.T) {
 	}
 }
 
-// describeReplicas makes Metadata responses list three replicas for the first partition of the given topics.
-func (fx *fixture) describeReplicas(leader int32, inSync map[string][]int32) {
+// describeReplicas makes Metadata responses list three replicas for the first partition of the given topics,
+// followed by the added partitions.
+func (fx *fixture) describeReplicas(leader int32, inSync map[string][]int32, added ...kmsg.MetadataResponseTopicPartition) {
 	host, portText, err := net.SplitHostPort(fx.kfake.ListenAddrs()[0])
 	require.NoError(fx, err)
 	port, err := strconv.ParseInt(portText, 10, 32)
@@ -105,6 +106,7 @@ func (fx *fixture) describeReplicas(leader int32, inSync map[string][]int32) {
 			if isr, ok := inSync[*asked.Topic]; ok {
 				topic.Partitions[0].Replicas = []int32{0, 1, 2}
 				topic.Partitions[0].ISR = isr
+				topic.Partitions = append(topic.Partitions, added...)
 			}
 			resp.Topics = append(resp.Topics, topic)
 		}

@@ -17,7 +17,7 @@ func (cr *clusterReader) saveSnapshotsLoop(ctx context.Context, store *snapshot.
 	if err := store.Load(); err != nil {
 		cr.logProblem("skipping an unreadable snapshot: " + err.Error())
 	}
-	repeat(ctx, readInterval, func(context.Context) {
+	repeat(ctx, readInterval, func(context.Context) (slept time.Duration) {
 		var err error
 		// Clients that an incomplete snapshot misses would be shown as new for the rest of the day.
 		if current := cr.latest.Load(); current.complete {
@@ -31,6 +31,7 @@ func (cr *clusterReader) saveSnapshotsLoop(ctx context.Context, store *snapshot.
 		} else if cr.snapshotProblem == nil {
 			cr.snapshotProblem = &problem{Text: "Today's snapshot cannot be saved. Check the --snapshots directory.", Detail: err.Error(), Since: time.Now()}
 		}
+		return 0
 	})
 }
 

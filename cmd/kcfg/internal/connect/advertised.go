@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -27,13 +28,17 @@ func WithAdvertisedHint(ctx context.Context, cl *kgo.Client, err error) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	_, brokers := kgox.KnownBrokers(cl)
+	dial := kgox.Dialer(cl)
+	if kgox.Option[*tls.Config](cl, kgo.DialTLSConfig) != nil { // a slow handshake does not mean a wrong address
+		dial = new(net.Dialer).DialContext
+	}
 	var addrs []string
 	var dials sync.WaitGroup
 	for _, b := range brokers {
 		addr := net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port)))
 		addrs = append(addrs, addr)
 		dials.Go(func() {
-			conn, err := kgox.Dialer(cl)(ctx, "tcp", addr)
+			conn, err := dial(ctx, "tcp", addr)
 			if err == nil {
 				_ = conn.Close()
 			}

@@ -27,7 +27,7 @@ groups:
       - alert: KcfgOverrideNotApplied
         # Keep "for" longer than twice the --interval of kcfg setup. Idle and silent clients
         # do not fire this alert. A removed override is pending while clients still use it.
-        expr: sum by (user, client_id, key) (kcfg_overrides{state=~"refused|pending"}) > 0
+        expr: sum by (job, user, client_id, key) (kcfg_overrides{state=~"refused|pending"}) > 0
         for: 12m
         labels: {severity: warning}
         annotations:
@@ -36,7 +36,7 @@ groups:
 
       - alert: KcfgOverrideFailing
         # The delay covers a single error, which a client can take two minutes to withdraw.
-        expr: sum by (user, client_id, key) (kcfg_overrides{state="failing"}) > 0
+        expr: sum by (job, user, client_id, key) (kcfg_overrides{state="failing"}) > 0
         for: 3m
         labels: {severity: critical}
         annotations:

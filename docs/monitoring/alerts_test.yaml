@@ -103,3 +103,20 @@ tests:
               summary: The override of acks for svc orders is failing on 2 clients
               description: Brokers answer their produce requests with errors. Run kcfg status for the error and the next step.
       - {alertname: KcfgOverrideFailing, eval_time: 15m}
+
+  - name: a change rolls out in one cluster and then in another, where a second override fails
+    interval: 5m
+    input_series:
+      - {series: 'kcfg_overrides{job="eu", user="svc", client_id="billing", key="acks", state="pending"}', values: 3 3 0 0}
+      - {series: 'kcfg_overrides{job="us", user="svc", client_id="billing", key="acks", state="pending"}', values: 0 0 3 3}
+      - {series: 'kcfg_overrides{job="eu", user="svc", client_id="orders", key="acks", state="failing"}', values: 0x3}
+      - {series: 'kcfg_overrides{job="us", user="svc", client_id="orders", key="acks", state="failing"}', values: 2x3}
+    alert_rule_test:
+      - {alertname: KcfgOverrideNotApplied, eval_time: 15m}
+      - alertname: KcfgOverrideFailing
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: us, user: svc, client_id: orders, key: acks}
+            exp_annotations:
+              summary: The override of acks for svc orders is failing on 2 clients
+              description: Brokers answer their produce requests with errors. Run kcfg status for the error and the next step.

@@ -48,6 +48,9 @@
       <plugin>
         <artifactId>maven-surefire-plugin</artifactId>
         <version>3.5.2</version>
+        <configuration>
+          <argLine>-Djdk.net.hosts.file=src/test/resources/hosts</argLine>
+        </configuration>
       </plugin>
     </plugins>
   </build>

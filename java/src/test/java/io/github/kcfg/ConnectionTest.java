@@ -81,6 +81,31 @@ class ConnectionTest {
         assertEquals(asked.subList(0, BROKERS), asked.subList(BROKERS, 2 * BROKERS));
     }
 
+    private void bootstrapFrom(String host) throws ReflectiveOperationException {
+        connection.close();
+        connection = new Connection(Collections.singletonMap("bootstrap.servers", host + ":" + brokers.get(0).getLocalPort()));
+    }
+
+    @Test
+    void eachAddressOfANameIsTried() throws Exception {
+        bootstrapFrom("first-is-down.test");
+        retryAndExpect(UnknownTopicOrPartitionException.class);
+        unreachable.addAll(brokers);
+        retryAndExpect(IOException.class);
+        unreachable.clear();
+        retryAndExpect(UnknownTopicOrPartitionException.class);
+        assertEquals(3, asked.size());
+    }
+
+    @Test
+    void anUnknownHostAlwaysFailsWithTheSameMessage() throws Exception {
+        bootstrapFrom("unknown.test");
+        Set<String> messages = new HashSet<>();
+        for (int i = 0; i < 2; i++)
+            messages.add(assertThrows(IOException.class, () -> connection.choosePartition("reports", true)).toString());
+        assertEquals(1, messages.size(), messages.toString());
+    }
+
     @Test
     void retrySkipsUnreachableBrokers() {
         unreachable.addAll(brokers);

@@ -58,6 +58,9 @@ func (c *Control) Identity() Identity {
 // User returns the client's principal without "User:", or an empty string if it is unknown.
 func (c *Control) User() string { return cmp.Or(c.cfg.User, c.user.get()) }
 
+// ObservedUser is like User, but ignores the principal that the application has configured.
+func (c *Control) ObservedUser() string { return c.user.get() }
+
 // Transport returns the transport that Discover last selected, or Auto if it has not selected one.
 func (c *Control) Transport() Transport { return c.lastRoute.Load().transport() }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -273,7 +274,6 @@ func TestTheFirstFetchOfAnAddedTopicCarriesTheOverrides(t *testing.T) {
 		cl := c.Client([]kgo.Opt{rareFetches})
 		require.NoError(t, waitFor(t, cl, minute))
 		require.Equal(t, "not applicable", stateOf(cl, dynconfig.FetchMinBytes))
-		synctest.Wait() // for the first report; a topic that is added during a sync shows only in the next sync's states
 
 		minBytes := recordLast(c, kmsg.Fetch, func(r *kmsg.FetchRequest) int32 { return r.MinBytes })
 		cl.AddConsumeTopics("orders")
@@ -281,6 +281,26 @@ func TestTheFirstFetchOfAnAddedTopicCarriesTheOverrides(t *testing.T) {
 		assert.EqualValues(t, 4096, minBytes.Load())
 		assert.Equal(t, "applied 4096", stateOf(cl, dynconfig.FetchMinBytes))
 		assert.Equal(t, pushconfig.Applied, c.Reports("kgo")[0].Overrides[0].State)
+	})
+}
+
+func TestAReportsStatesMatchItsKindIfATopicIsAddedAfterThePoll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{})
+		c.Override(dynconfig.FetchMinBytes, "4096")
+		time.Sleep(time.Hour) // a recent override would cause frequent polls
+		failing := c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Err: kerr.RequestTimedOut, Count: -1})
+		cl := c.Client([]kgo.Opt{rareFetches})
+		require.NoError(t, waitFor(t, cl, minute))
+		synctest.Wait()
+		require.Positive(t, failing.Hits())
+
+		cl.AddConsumeTopics("missing") // so that no Fetch precedes the retry of the report
+		failing.Remove()
+		time.Sleep(10 * time.Second)
+		r := c.Reports("kgo")[0]
+		assert.Equal(t, pushconfig.Consumer, r.Kind)
+		assert.Equal(t, pushconfig.Pending, r.Overrides[0].State)
 	})
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -141,8 +140,15 @@ func TestPermanentlyRejectedPushIsRetriedHourly(t *testing.T) {
 			c.Script(fakebroker.Fault{Keys: []int16{key}, Code: code, Count: -1})
 			cl := c.newClient(nil)
 			require.NoError(t, cl.Ping(t.Context()))
-			time.Sleep(5 * time.Hour)
-			assert.LessOrEqual(t, c.Count(fakebroker.AnyNode, key), 5, "%d", code)
+			time.Sleep(time.Second)
+			for pushes := 1; pushes <= 4; pushes++ {
+				require.Equal(t, pushes, c.Count(fakebroker.AnyNode, key), "%d", code)
+				var pause time.Duration
+				for ; c.Count(fakebroker.AnyNode, key) == pushes && pause < 2*time.Hour; pause += minute {
+					time.Sleep(minute)
+				}
+				assert.InDelta(t, 82.5, pause.Minutes(), 8.5, "%d: 75 to 90 minutes, measured in whole minutes", code)
+			}
 			assert.Error(t, cl.Refresh(t.Context()), "Refresh returns the error")
 		})
 	}
@@ -209,24 +215,34 @@ func TestAClientThatMovesToAnotherClusterPushesThere(t *testing.T) {
 	})
 }
 
-func TestARejectedPushShowsSizesButNoValues(t *testing.T) {
+func TestARejectedPushRedactsOnlyTheTextOfTheApplicationsOwnKeys(t *testing.T) {
+	const advice = "billing must set enable.idempotence=true, acks=all and partition.assignment.strategy=sticky, and use 1 replica"
 	tooLarge := client.DefaultProtocol().ConfigTooLargeCode
 	for _, tt := range []struct {
 		code          int16
 		message, want string
 	}{
+		{kerr.InvalidConfig.Code, advice, advice},
 		{tooLarge, "250 bytes, but the limit is 250", "250 bytes, but the limit is 250"}, // retry.backoff.ms is also 250
-		{client.DefaultProtocol().ResourceIdentifierTooLargeCode, "the limit is 250", "the limit is 250"},
-		{tooLarge, "no room for retry.backoff.ms=250 of billing", "retry.backoff.ms=[redacted] of [redacted]"},
-		{kerr.InvalidConfig.Code, "250 is too short", "[redacted] is too short"},
+		{kerr.InvalidConfig.Code, "app.workers=3, app.debug=true, app.trace=false", "app.workers=3, app.debug=true, app.trace=false"},
+		{kerr.InvalidConfig.Code, "tulip is not a region, and 4711 is not a code", "[redacted] is not a region, and [redacted] is not a code"},
+		{tooLarge, "no room for app.zones=east,west", "no room for app.zones=[redacted]"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			c := newReferenceCluster(t)
-			c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().PushConfigKey}, Edit: func(_ kmsg.Request, r kmsg.Response) {
-				resp := r.(*wire.PushConfigResponse)
-				resp.ErrorCode, resp.ErrorMessage = tt.code, &tt.message
-			}})
-			require.ErrorContains(t, c.newClient([]kgo.Opt{kgo.ClientID("billing")}).Refresh(t.Context()), tt.want)
+			c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().PushConfigKey}, Code: tt.code, Message: tt.message})
+			var log bytes.Buffer
+			cl := c.newClient([]kgo.Opt{kgo.ClientID("billing")}, client.WithLogger(kgo.BasicLogger(&log, kgo.LogLevelWarn, nil)),
+				client.ExtraConfig("partition.assignment.strategy", "sticky", sensitive.List),
+				client.ExtraConfig("app.workers", "3", sensitive.Int),
+				client.ExtraConfig("app.debug", "true", sensitive.String),
+				client.ExtraConfig("app.trace", "false", sensitive.String),
+				client.ExtraConfig("app.region", "tulip", sensitive.String),
+				client.ExtraConfig("app.code", "4711", sensitive.String),
+				client.ExtraConfig("app.zones", "east,west", sensitive.List))
+			require.ErrorContains(t, cl.Refresh(t.Context()), tt.want)
+			cl.Close()
+			assert.Contains(t, log.String(), tt.want)
 		})
 	}
 }

@@ -10,5 +10,6 @@
 // unwraps to the corresponding *kerr.Error.
 //
 // Messages start with a single "kcfg: " prefix. They quote at most 256 bytes of a broker's message,
-// with the request's configuration values redacted.
+// with the request's configuration values redacted. The exception is a rejected push, whose values have passed the
+// filter. There, only the text of the application's own keys is redacted, so that a policy's advice stays readable.
 package errors

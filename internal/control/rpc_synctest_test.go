@@ -247,7 +247,7 @@ func TestAPushIsRejectedOnlyForItsContent(t *testing.T) {
 			s := c.discovered()
 			_, err := s.SendReport(t.Context(), reportWithAcks("everything"))
 			require.ErrorIs(t, err, code)
-			assert.NotContains(t, err.Error(), "everything")
+			assert.Contains(t, err.Error(), "acks must not be everything")
 			_, ok := errors.AsType[*control.RejectedPushError](err)
 			assert.Equal(t, rejected, ok)
 			for _, want := range []bool{true, false} {

@@ -3,8 +3,11 @@
 package kcfgtest_test
 
 import (
+	"context"
 	"crypto/tls"
 	"fmt"
+	"net"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -61,8 +64,8 @@ func TestOverrideReachesAClientWithProductionOptions(t *testing.T) {
 		byName[m.Name()] = []sasl.Mechanism{m}
 	}
 	for name, m := range byName {
-		for suffix, opt := range map[string]client.Option{"": client.PushKeys(), " and another principal": client.Principal("User:billing")} {
-			withEachKit(t, name+suffix, func(t *testing.T, kit testKit) {
+		for principal, opt := range map[string]client.Option{"no principal": client.PushKeys(), "another principal": client.Principal("User:billing")} {
+			withEachKit(t, name+" and "+principal, func(t *testing.T, kit testKit) {
 				kit.AddUser("orders,eu", password)
 				cl := newClient(t, productionOpts(kit, m...), newPlugin(t, opt))
 				assert.Equal(t, pushconfig.Pending, kit.Override(cl, "acks", "1").State)
@@ -72,6 +75,20 @@ func TestOverrideReachesAClientWithProductionOptions(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestOverrideFindsTheUserAfterAFailedFirstSync(t *testing.T) {
+	withEachKit(t, "one failed dial", func(t *testing.T, kit testKit) {
+		dial := newClient(t, kit.Opts()).OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
+		var hasFailed atomic.Bool
+		cl := newClient(t, kit.Opts(kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			if !hasFailed.Swap(true) {
+				return nil, errNoRoute
+			}
+			return dial(ctx, network, host)
+		})), newPlugin(t, client.Principal("User:billing")))
+		assert.Equal(t, "1", kit.Override(cl, "acks", "1").Value)
+	})
 }
 
 func TestReportsAndPushesNameTheAuthenticatedUser(t *testing.T) {
@@ -100,7 +117,7 @@ func TestOptsReplacesADialerThatSetsUpTLS(t *testing.T) {
 
 func TestAddUserReplacesOnlyThatUsersPassword(t *testing.T) {
 	withEachKit(t, "there and back", func(t *testing.T, kit testKit) {
-		assertSignIn := func(user, pass string, want bool) {
+		assertAuthenticates := func(user, pass string, want bool) {
 			for _, m := range mechanisms(user, pass) {
 				err := newClient(t, productionOpts(kit, m)).Ping(t.Context())
 				assert.Equal(t, want, err == nil, "%s as %s with the password %s: %v", m.Name(), user, pass, err)
@@ -110,9 +127,9 @@ func TestAddUserReplacesOnlyThatUsersPassword(t *testing.T) {
 		for _, current := range []string{"old", "new", "old"} {
 			kit.AddUser("orders", current)
 			for _, pass := range []string{"old", "new", "other"} {
-				assertSignIn("orders", pass, pass == current)
+				assertAuthenticates("orders", pass, pass == current)
 			}
-			assertSignIn("billing", "other", true)
+			assertAuthenticates("billing", "other", true)
 		}
 	})
 }

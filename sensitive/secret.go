@@ -6,10 +6,9 @@ import (
 	"io"
 )
 
-// Secret holds a string that must not be printed. Package fmt, loggers and encoders write
-// [redacted] instead, or a memory address if they cannot call the Secret's methods. Compare secrets
-// with Equal. The zero value holds the empty string. Decoders cannot fill a Secret, and some leave
-// it empty without an error, so load a string and call [NewSecret].
+// Secret holds a string that must not be printed. Package fmt, loggers and encoders write [redacted] instead, or a memory
+// address if they cannot call the Secret's methods. Compare secrets with Equal. The zero value holds the empty string.
+// Decoders cannot fill a Secret, and some leave it empty without an error, so load a string and call [NewSecret].
 type Secret struct {
 	reveal func() string // a closure, because reflection could read the string from any other field type
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
+// secret has no character that JSON escapes, so that the tests can search for it.
 const secret = "find-me-if-you-can"
 
 func testSettings() settings {

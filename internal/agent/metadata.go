@@ -10,7 +10,6 @@ import (
 	"github.com/kcfg-go/kcfg/internal/control"
 )
 
-// See loadMetadata for these two.
 const (
 	nextSeedDelay         = 2 * time.Second
 	metadataCheckInterval = 50 * time.Millisecond

@@ -31,9 +31,12 @@ func (s *Session) FollowLeaders(ctx context.Context, task func(*Session) error) 
 }
 
 // shouldReread is FollowLeaders for operators' reads, which keep their Session. It reports whether a read that began
-// with the cached route failed because that route is outdated.
+// with the cached route failed because that route, or the route that the read discovered, is outdated.
 func (s *Session) shouldReread(ctx context.Context, cached *route, err error) bool {
-	if s.route != cached || errors.Is(err, ErrNoBroker) || !cached.mayExplain(ctx, err) {
+	if s.route != cached { // a broker may have answered with old epochs, and the next discovery asks another
+		return errors.Is(err, kerr.FencedLeaderEpoch) && ctx.Err() == nil
+	}
+	if errors.Is(err, ErrNoBroker) || !cached.mayExplain(ctx, err) {
 		return false
 	}
 	s.CloseConns() // the next leader may have restarted since its connection was last used

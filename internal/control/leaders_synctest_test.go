@@ -370,16 +370,23 @@ func (c *cluster) adminWithStaleSeed() *admin.Client {
 }
 
 func TestAFollowerGetsPastASeedWithOldEpochs(t *testing.T) {
-	withLeaders(t, "the only seed", func(c *cluster) {
-		f := c.adminWithStaleSeed().Follow()
-		defer f.Close()
-		_, _, err := f.Read(c.T.Context())
-		require.ErrorIs(c.T, err, kerr.FencedLeaderEpoch)
-		_, _, _ = f.Read(c.T.Context()) // discovery may begin with the seed once more
-		_, overrides, err := f.Read(c.T.Context())
-		require.NoError(c.T, err)
-		assert.Len(c.T, overrides.All, 1)
-	})
+	// Without an overrides topic, each read begins with a discovery, which returns to the seed in rotation.
+	for name, setup := range map[string]admin.Setup{"both topics": {}, "reports only": {ReportsOnly: true}} {
+		withBrokers(t, name, func(c *cluster) {
+			c.Setup(setup)
+			c.lead(0, reportsTopic, overridesTopic)
+			c.produce(reportRecord("app", 0))
+			f := c.adminWithStaleSeed().Follow()
+			defer f.Close()
+			_, _, err := f.Read(c.T.Context())
+			require.ErrorIs(c.T, err, kerr.FencedLeaderEpoch)
+			for range 6 {
+				reports, _, err := f.Read(c.T.Context())
+				require.NoError(c.T, err)
+				assert.Len(c.T, reports.Clients, 1)
+			}
+		}, fakebroker.Brokers(3))
+	}
 }
 
 func TestASeedWithOldEpochsBlocksNoAdminCall(t *testing.T) {

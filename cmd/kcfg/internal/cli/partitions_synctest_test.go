@@ -30,7 +30,7 @@ func TestCommandsWarnOnceOfAGrownOverridesTopicUntilItIsRestored(t *testing.T) {
 		for _, args := range []string{"setup", "setup --interval 1m", "suspend --dry-run", "suspend --yes", "resume --yes --output json"} {
 			got := fx.runLine(args)
 			assert.Equal(fx, exitOK, got.code, args)
-			assert.Regexp(fx, `^kcfg: topic `+topic+` has 6 partitions instead of 1, .*upgrade every kcfg command, or .*"kcfg restore FILE"\n$`, got.err, args)
+			assert.Regexp(fx, `^kcfg: topic `+topic+` has 6 partitions instead of 1, .*upgrade every kcfg command, or .*"kcfg restore FILE", which loses the history\n$`, got.err, args)
 			assert.NotContains(fx, got.out, "partitions instead", args)
 		}
 
@@ -53,7 +53,7 @@ func TestSetupRefusesSeveralPartitionsWithoutAHeader(t *testing.T) {
 	})
 }
 
-func TestMessagesAboutReplicasJudgePartitionZeroOfTheOverridesTopic(t *testing.T) {
+func TestMessagesAboutReplicasDescribePartitionZeroOfTheOverridesTopic(t *testing.T) {
 	const topic = "_kcfg_dynamic_configs"
 	for name, tt := range map[string]struct {
 		first, added []int32 // the replicas in sync
@@ -70,12 +70,11 @@ func TestMessagesAboutReplicasJudgePartitionZeroOfTheOverridesTopic(t *testing.T
 			replicas := []int32{0, 1, 2}
 			fx.describeReplicas(0, map[string][]int32{topic: tt.first}, kmsg.MetadataResponseTopicPartition{Partition: 1, Replicas: replicas, ISR: tt.added})
 			assert.Equal(fx, tt.warns, strings.Contains(fx.mustRunLine("undo --dry-run"), topic+" has 1 of 3 replicas in sync and needs 2"), name)
-			if tt.warns {
-				var down atomic.Bool
-				down.Store(true)
-				fx.failRequests(kmsg.InitProducerID, kerr.CoordinatorNotAvailable, &down)
-				assert.Contains(fx, fx.runLine("undo --yes").err, "replicas are missing: topic "+topic+" has 1 of 3", name)
-			}
+
+			var down atomic.Bool
+			down.Store(true)
+			fx.failRequests(kmsg.InitProducerID, kerr.CoordinatorNotAvailable, &down)
+			assert.Equal(fx, tt.warns, strings.Contains(fx.runLine("undo --yes").err, "replicas are missing: topic "+topic+" has 1 of 3"), name)
 		})
 	}
 }

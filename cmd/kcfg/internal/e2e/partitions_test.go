@@ -35,7 +35,7 @@ func TestChangesReachAProducerAfterTheOverridesTopicHasGrown(t *testing.T) {
 		warnings int
 	}{
 		{"alter --client-id loaded --set acks=all", true, 0},
-		{"alter --client-id loaded --set acks=1 --for 1h", false, 0},
+		{"alter --client-id loaded --set acks=1 --for 1h --force violation", false, 0},
 		{"undo", true, 0},
 		{"suspend", false, 1},
 		{"resume", true, 1},

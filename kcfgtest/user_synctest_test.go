@@ -59,7 +59,10 @@ func productionOpts(kit testKit, m ...sasl.Mechanism) []kgo.Opt {
 }
 
 func TestOverrideReachesAClientWithProductionOptions(t *testing.T) {
-	byName := map[string][]sasl.Mechanism{"no SASL": nil}
+	byName := map[string][]sasl.Mechanism{
+		"no SASL":                        nil,
+		"PLAIN with an authorization ID": {plain.Auth{Zid: "orders,eu", User: "orders,eu", Pass: password}.AsMechanism()},
+	}
 	for _, m := range mechanisms("orders,eu", password) {
 		byName[m.Name()] = []sasl.Mechanism{m}
 	}

@@ -134,3 +134,22 @@ func TestAFailedPartitionCheckFailsNoReadAndIsNotRepeatedEarly(t *testing.T) {
 		})
 	}
 }
+
+func TestADuePartitionCheckHidesNoLostOrRepairedTopic(t *testing.T) {
+	withTopics(t, "a deleted topic", func(c *cluster) {
+		f := c.Admin.Follow()
+		defer f.Close()
+		readLater := func() error {
+			time.Sleep(2 * time.Minute)
+			_, _, err := f.Read(c.T.Context())
+			return err
+		}
+		require.NoError(c.T, readLater())
+		_, err := kadm.NewClient(c.PlainClient()).DeleteTopic(c.T.Context(), reportsTopic)
+		require.NoError(c.T, err)
+		require.ErrorContains(c.T, readLater(), "run kcfg setup")
+		c.Setup(admin.Setup{})
+		_ = readLater() // it begins with the route that lacks the topic
+		require.NoError(c.T, readLater())
+	})
+}

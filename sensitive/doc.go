@@ -54,8 +54,8 @@
 //   - "Token x", "ApiKey x", "password x" and similar, unless x is an ordinary word of 4 to 15
 //     letters, as in "Token bucket"
 //   - an assignment to a name that is withheld as a key, such as password="x", vendor-key: x or
-//     ssl.mode=x, and ?code=x in a URL; addresses such as token:9092 are allowed
-//   - a command-line option that passes a secret: --password x, -u user:password, -u user -p x
+//     ssl.mode=x, and ?code=x in a URL; token:9092 and password="" are allowed, but password=;a=b is not
+//   - a secret command-line option, also in a list: --password x, -u user:password, -u user -p x
 //
 // [Filter] also withholds a value that does not match its BOOLEAN or numeric type
 // ([ReasonMismatch]). An [Entry] whose Type is left out is a BOOLEAN.
@@ -73,6 +73,15 @@
 //
 // # Limits
 //
-// The filter cannot recognize a secret that has none of these forms and a harmless-looking key. Do
-// not add such a key to a report.
+// The check of values is a safety net. Report single settings, not dumps of arguments, maps or structs.
+// Under a harmless-looking key, these secrets are sent:
+//
+//   - any other form, such as -plantern7, or a struct without field names, as %v prints franz-go's plain.Auth
+//   - after a bare colon, as in map[password:80/x], every number of up to five digits, and up to 1 generated
+//     password in 600, which starts like a port or version; in a name, any number and punctuation, unless
+//     the whole word before the colon is password, passwd, pass or pwd
+//   - up to 4% of generated passwords, if unquoted, after "Token", "Bearer", "Basic", "password", -p, -u or
+//     --password, in jdbc:oracle strings and user:x@host, and after a plural such as tokens=; they resemble
+//     an option, path, port or quantity, or contain one of that form's delimiters
+//   - most passwords with a space, quote, comma or semicolon in user:x@example.org, or with @ in user/x@db:1521/a
 package sensitive

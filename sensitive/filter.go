@@ -59,7 +59,7 @@ func checkEntry(e Entry) Reason {
 		kind = clientID
 	case slices.Contains([]string{"group.id", "transactional.id", "application.id", "client.rack"}, e.Key):
 		kind = identity
-	case !isSimpleName(e.Value) && holdsName(e.Key): // the kinds agree on simple names, and holdsName is slow
+	case !isSimpleName(e.Value) && holdsName(e.Key): // on simple names, the kinds differ only for options, and holdsName is slow
 		kind = kindByShape(e.Value)
 	}
 	if r := checkText(e.Value, kind); r != NotSensitive {

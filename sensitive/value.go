@@ -1,10 +1,12 @@
 package sensitive
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
 
@@ -57,11 +59,11 @@ func checkText(text string, kind textKind) Reason {
 	return NotSensitive
 }
 
-// credentialPatterns match credentials that consist of more than a single word. Sensitive.java in the Java
-// reporter has the same patterns.
-var credentialPatterns = []*regexp.Regexp{
+// userPatterns match credentials before an @. Sensitive.java in the Java reporter has this file's patterns.
+var userPatterns = []*regexp.Regexp{
 	// A URL with a user name. The slashes may be escaped, as in JSON.
 	regexp.MustCompile(`:\\?/\\?/[^/?#\r\n]*@`),
+	regexp.MustCompile(`\B/\\?/[^\s/?#]+@`), // the same without a scheme: //depot:x@db
 	// A URL whose password contains one of /?#, but not http://host:80/a@b, which has no password.
 	regexp.MustCompile(`:\\?/\\?/[^\s/?#@:[]*:[0-9]*[^\s0-9/?#@,][^\s@]*@`),
 	// A URL whose password starts with punctuation.
@@ -71,9 +73,15 @@ var credentialPatterns = []*regexp.Regexp{
 	// A DSN with any password, recognized by its address: @tcp(db) or @db:5432/orders.
 	regexp.MustCompile(`:.+@(?:tcp[46]?|unix|cloudsql[\w-]*)\(`),
 	regexp.MustCompile(`\w[:/][^@\r\n]*[^\s@:/]@[\w.-]+:[0-9]+/\w`),
+	// A DSN without an address, such as depot:maple river@/orders, but not curl host:80 -d @/tmp/x.
+	regexp.MustCompile(`(?:^|[\s,;"'=(\[])[\w.-]+:[^\s/](?:\S*|.*[^\s"'=])@/(?:[^/]|$)`),
 	regexp.MustCompile(`(?i)jdbc:oracle:\w+:[^/@]+/[^@]+@`), // jdbc:oracle:thin:scott/tiger@db
-	regexp.MustCompile(`----[- \t]*(?i:begin)`),             // a PEM header
-	regexp.MustCompile(`[0-9]Q~[\w.~-]{30}`),                // an Azure client secret
+}
+
+// credentialPatterns match other credentials that consist of more than a single word.
+var credentialPatterns = []*regexp.Regexp{
+	regexp.MustCompile(`----[- \t]*(?i:begin)`), // a PEM header
+	regexp.MustCompile(`[0-9]Q~[\w.~-]{30}`),    // an Azure client secret
 	// A base64-encoded key of 32 or 64 bytes, as Azure uses.
 	regexp.MustCompile(`(?:^|[^\w+/-])(?:[\w+/-]{43}|[\w+/-]{86}=)=(?:[^\w=]|$)`),
 	// A Bearer value of an Authorization header, alone or as an element of a list.
@@ -84,10 +92,14 @@ var credentialPatterns = []*regexp.Regexp{
 	// "Token x", "ApiKey x" and similar, unless x is an ordinary word, as in "Token bucket".
 	regexp.MustCompile(`(?:^|[,;\r\n])\PL*(?i:token|(?:api|shared)[-_ ]?key|password|secret)[\s\pZ\pC]+` +
 		`[^\s,;\pL\pN-]*[\pL\pN](?:[^\s,;]{0,2}|[^\s,;]{15,}|[^\s,;]*[^\s,;a-z][^\s,;]*)\s*(?:[,;\r\n]|$)`),
+	// The same if x starts with a hyphen, as base64 can. Its capitals distinguish x from an option.
+	regexp.MustCompile(`(?:^|[,;\r\n])\PL*(?i:token|(?:api|shared)[-_ ]?key|password|secret)\s+[^\s\pL\pN]*-[^\s,;=]+[A-Z]`),
 	// curl -u alice:wonder, but not docker run -u 1000:1000.
-	regexp.MustCompile(`(?:^|[\s"',;[])(?:-u|--(?:proxy-)?user)[\s"',=]+[^\s:]*[^\s:0-9][^\s:]*:[^\s/]`),
+	regexp.MustCompile(`(?:^|[\s"',;[])(?:-u|--(?:proxy-)?user)[\s"',=]+[^\s:]*[^\s:0-9][^\s:]*:/?[^\s/]`),
 	// mongosh -u alice -p wonder, but not docker run -u app -p 8080:80.
 	regexp.MustCompile(`(?:^|[\s,;])-[uU][\s=]+\S+\s(?:.*\s)?-[pP][\s=]+[0-9.:]*[^\s0-9.:/-]`),
+	// The same as a list, in which a comma, quote or bracket can follow a port: ["-u","alice","-p","wonder"].
+	regexp.MustCompile(`(?s)(?:^|[\s"',;[])-[uU][\s"',=].+[\s"',]-[pP][\s"',=]+(?:[0-9.:\]}][0-9.:\]}=-]*)?[^\s"',=0-9.:\]}/-]`),
 }
 
 // hasCredential reports whether text looks like a credential, either as written or after its escapes are
@@ -98,10 +110,11 @@ func hasCredential(text string, kind textKind) bool {
 			return true
 		}
 		if isSimpleName(text) {
-			return false
+			return hasSecretOption(text, kind)
 		}
-		if slices.ContainsFunc(credentialPatterns, func(pattern *regexp.Regexp) bool { return pattern.MatchString(text) }) ||
-			hasUserAndPassword(text, kind) || hasDSN(text, kind) || hasAssignment(text, kind) {
+		matches := func(pattern *regexp.Regexp) bool { return pattern.MatchString(text) }
+		hasUser := strings.Contains(text, "@") && (slices.ContainsFunc(userPatterns, matches) || hasUserAndPassword(text, kind) || hasDSN(text, kind))
+		if hasUser || slices.ContainsFunc(credentialPatterns, matches) || hasAssignment(text, kind) {
 			return true
 		}
 		decoded := escapeSequence.ReplaceAllStringFunc(text, func(escape string) string {
@@ -126,6 +139,23 @@ func isSimpleName(text string) bool {
 	return true
 }
 
+// hasSecretOption checks a simple name that may list arguments, such as --password,x, without the slow patterns.
+func hasSecretOption(list string, kind textKind) bool {
+	previous, hasUser := "", false
+	for arg := range strings.SplitSeq(list, ",") {
+		if strings.HasPrefix(previous, "-") && arg != "" && arg[0] != '-' && !isNumeric(previous) {
+			if assignsSecret(previous, arg, kind, false) || hasUser && isOneOf(previous, "-p") && !isNumeric(arg) {
+				return true
+			}
+			hasUser = hasUser || isOneOf(previous, "-u")
+		}
+		previous = cmp.Or(arg, previous)
+	}
+	return false
+}
+
+func isNumeric(text string) bool { return !strings.ContainsFunc(text, unicode.IsLetter) }
+
 // numberedClientID matches a client ID with a number before the @, such as orders:eu-west-1@pod-7.
 var numberedClientID = regexp.MustCompile(`^[\w.-]+:(?:(?:[a-z]+|v?[0-9]+)[:._/-])*v?[0-9]+@[\w.:-]+$`)
 
@@ -133,9 +163,6 @@ var numberedClientID = regexp.MustCompile(`^[\w.-]+:(?:(?:[a-z]+|v?[0-9]+)[:._/-
 // It ignores harmless values of the same form, such as User:alice@EXAMPLE.ORG, mailto:alice@example.org
 // and image:v1@sha256:0a1b.
 func hasUserAndPassword(text string, kind textKind) bool {
-	if !strings.Contains(text, "@") {
-		return false
-	}
 	for field := range strings.FieldsFuncSeq(text, func(r rune) bool { return strings.ContainsRune(" \t\r\n,;\"'/", r) }) {
 		userInfo, host, _ := strings.Cut(field, "@")
 		user, password, _ := strings.Cut(userInfo, ":")
@@ -183,21 +210,25 @@ func hasDSN(text string, kind textKind) bool {
 // value, every name that is withheld as a key also counts.
 func hasAssignment(text string, kind textKind) bool {
 	// Rewrite "--password x" as "--password=x" and "Access Key" as "Accesskey", so that the loop finds them.
-	text = spacedKey.ReplaceAllString(commandOption.ReplaceAllString(text, "$1=$2"), "${1}key")
+	text = spacedKey.ReplaceAllString(commandOption.ReplaceAllString(text, "$1=$2$3"), "${1}key")
 	for value := text; strings.ContainsAny(value, "=:"); {
 		i := len(text) - len(value) + strings.IndexAny(value, "=:")
 		name := strings.TrimRight(text[:i], " \t\"'\\")
 		value = strings.TrimLeft(text[i:], " \t\r\n\"'\\=:>")
-		if value == "" || strings.IndexByte(",;&)]}", value[0]) >= 0 {
+		if value == "" {
 			continue
 		}
 		isBareColon := text[i] == ':' && !strings.ContainsAny(text[max(0, i-1):i+2], " \t\"'")
-		isSecret := endsWithSecretName(name) || listsSecrets(name, value) || kind == configValue && endsWithSensitiveKey(name, value, isBareColon)
-		if isSecret && !endsHostOrScheme(text, i, kind) {
+		isSecret := assignsSecret(name, value, kind, isBareColon) && !endsHostOrScheme(text, i, kind)
+		if isSecret && (!emptyValue.MatchString(text[i:]) || quotedValue.MatchString(text[i:])) {
 			return true
 		}
 	}
 	return false
+}
+
+func assignsSecret(name, value string, kind textKind, isBareColon bool) bool {
+	return endsWithSecretName(name) || listsSecrets(name, value) || kind == configValue && endsWithSensitiveKey(name, value, isBareColon)
 }
 
 // listsSecrets reports whether name ends in the plural of a secret name and value is not a quantity.
@@ -226,8 +257,11 @@ func endsWithSensitiveKey(text, value string, isBareColon bool) bool {
 
 var (
 	// commandOption matches a command-line option and the first character of its value, as in
-	// "--password x".
-	commandOption = regexp.MustCompile(`((?:^|[\s"',;[])--?[A-Za-z][\w.-]*)[\s"',]+([^\s"',-])`)
+	// "--password x". A value that starts with a hyphen is the next option, unless it is quoted.
+	commandOption = regexp.MustCompile(`((?:^|[\s"',;[])--?[A-Za-z][\w.-]*)(?:[\s"',]+([^\s"',-])|\s+(["'][,"']*-))`)
+	// An empty value is a pair of quotes, or unquoted closers up to the end. The ";a=b" of password=;a=b can be a password.
+	emptyValue  = regexp.MustCompile(`^[\s=:>]+(?:(?:""|''|\\"\\")\s*[,;&)\]}]|[,;&)\]}\s"'\\]*$)`)
+	quotedValue = regexp.MustCompile(`^[\s=:>]+(?:"[^"]+"|'[^']+')`)
 	// quantityValue matches a harmless value for a plural name, as in tokens=3.
 	quantityValue = regexp.MustCompile(`^(?:[0-9]{1,7}|true|false|\[\])(?:[\s,;&"'}]|$)`)
 	// spacedKey matches the end of a name such as "Access Key" in a connection string.
@@ -252,15 +286,22 @@ func endsWithSecretName(text string) bool {
 
 var (
 	leadingNumber = regexp.MustCompile(`^:[0-9]+(?:[\s[:punct:]]|$)`)
-	leadingPort   = regexp.MustCompile(`^:[0-9]{1,5}(?:[\s[:punct:]]|$)`)
+	// leadingPort matches a number that ends as a port or a version does, unlike the 51 of Password:51?abc.
+	leadingPort  = regexp.MustCompile(`^:(?:` + strings.Join([]string{lastNumber, portInText, portInURL, weightInList, versionOrTag}, "|") + `)`)
+	lastNumber   = `[0-9]{1,5}["'\\)\]}>.,;]*(?:\s|$|",")`             // [auth:3] and ["auth:3","orders:5"]
+	portInText   = `[0-9]{2,5}[,;:"'\\)\]}]`                           // tcp(token:3306)/orders
+	portInURL    = `[0-9]{2,5}(?:/|[?&][\w.-]+=)`                      // token:9092/a and token:9092?a=b
+	weightInList = `[0-9]{1,5}(?:,[\w./-]+:|[;|][\w./-]+:[0-9])`       // auth:3,orders:5
+	versionOrTag = `[0-9]{1,5}(?:\.[0-9]|-[a-z]{3}|-rc[0-9]|@sha256:)` // acme/token:1.4 and auth-service:17-alpine
 )
 
 // endsHostOrScheme reports whether text[i] is the colon after a host name or URL scheme, as in token:9092
 // or secret://vault/x. Such a colon is not an assignment, even if the name suggests a secret. In a name,
-// any number may follow the colon.
+// any number may follow the colon, unless the whole word before it means password.
 func endsHostOrScheme(text string, i int, kind textKind) bool {
 	port := leadingNumber
-	if kind == configValue {
+	word := text[len(strings.TrimRight(text[:i], base64URLAlphabet+".")):i]
+	if kind == configValue || isOneOf(word, "password", "passwd", "pass", "pwd") {
 		port = leadingPort
 	}
 	quoted := i > 0 && !isAlnum(text[i-1])

@@ -50,6 +50,7 @@ func TestAnOrdinaryValuePasses(t *testing.T) {
 	for _, value := range append(samples(t, "ordinary"), "", " ", strings.Repeat("x", 32767)) {
 		require.Equal(t, sensitive.NotSensitive, sensitive.CheckValue(value), "%.100q", value)
 		require.Equal(t, sensitive.NotSensitive, sensitive.CheckName(value), "%.100q", value)
+		require.Equal(t, sensitive.NotSensitive, sensitive.CheckString("app.setting", value), "%.100q", value)
 	}
 }
 

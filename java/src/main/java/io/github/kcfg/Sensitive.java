@@ -17,13 +17,17 @@ final class Sensitive {
     /** Lower than the limit in Go, because Java's regular expressions backtrack and recurse. */
     private static final int MAX_LENGTH = 999;
     private static final int MAX_DECODINGS = 3;
+    private static final Pattern LISTED_USER_AND_PASSWORD = Pattern.compile(
+        "(?s)(?:^|[\\s\"',;\\[])-[uU][\\s\"',=].+[\\s\"',]-[pP][\\s\"',=]+(?:[0-9.:\\]}][0-9.:\\]}=-]*)?[^\\s\"',=0-9.:\\]}/-]");
     private static final Pattern[] CREDENTIAL_PATTERNS = {
         Pattern.compile(":\\\\?/\\\\?/[^/?#\\r\\n]*@"),
+        Pattern.compile("\\B/\\\\?/[^\\s/?#]+@"),
         Pattern.compile(":\\\\?/\\\\?/[^\\s/?#@:\\[]*:[0-9]*[^\\s0-9/?#@,][^\\s@]*@"),
         Pattern.compile("://(?:[\\w.-]{2,})?:[/?#,][^\\s@]*@"),
         Pattern.compile("(?i)(?:sql|postgres|mariadb|sqlserver|oracle|clickhouse|rediss?|amqps?|mongodb)(?:\\+\\w+)?://[\\w.-]*:[^\\s=@]+@"),
         Pattern.compile(":.+@(?:tcp[46]?|unix|cloudsql[\\w-]*)\\("),
         Pattern.compile("\\w[:/][^@\\r\\n]*[^\\s@:/]@[\\w.-]+:[0-9]+/\\w"),
+        Pattern.compile("(?:^|[\\s,;\"'=(\\[])[\\w.-]+:[^\\s/](?:\\S*|.*[^\\s\"'=])@/(?:[^/]|$)"),
         Pattern.compile("(?i)jdbc:oracle:\\w+:[^/@]+/[^@]+@"),
         Pattern.compile("----[- \\t]*(?i:begin)"),
         Pattern.compile("[0-9]Q~[\\w.~-]{30}"),
@@ -33,8 +37,10 @@ final class Sensitive {
             + "[\\pL\\pN](?:[a-z]{0,2}(?:[\\s,;]|$)|[a-z]{15}|[a-z]*[^\\s,;a-z])"),
         Pattern.compile("(?:^|[,;\\r\\n])\\PL*(?i:token|(?:api|shared)[-_ ]?key|password|secret)[\\s\\pZ\\pC]+"
             + "[^\\s,;\\pL\\pN-]*[\\pL\\pN](?:[^\\s,;]{0,2}|[^\\s,;]{15,}|[^\\s,;]*[^\\s,;a-z][^\\s,;]*)\\s*(?:[,;\\r\\n]|$)"),
-        Pattern.compile("(?:^|[\\s\"',;\\[])(?:-u|--(?:proxy-)?user)[\\s\"',=]+[^\\s:]*[^\\s:0-9][^\\s:]*:[^\\s/]"),
-        Pattern.compile("(?:^|[\\s,;])-[uU][\\s=]+\\S+\\s(?:.*\\s)?-[pP][\\s=]+[0-9.:]*[^\\s0-9.:/-]")
+        Pattern.compile("(?:^|[,;\\r\\n])\\PL*(?i:token|(?:api|shared)[-_ ]?key|password|secret)\\s+[^\\s\\pL\\pN]*-[^\\s,;=]+[A-Z]"),
+        Pattern.compile("(?:^|[\\s\"',;\\[])(?:-u|--(?:proxy-)?user)[\\s\"',=]+[^\\s:]*[^\\s:0-9][^\\s:]*:/?[^\\s/]"),
+        Pattern.compile("(?:^|[\\s,;])-[uU][\\s=]+\\S+\\s(?:.*\\s)?-[pP][\\s=]+[0-9.:]*[^\\s0-9.:/-]"),
+        LISTED_USER_AND_PASSWORD
     };
     private static final Pattern ESCAPE_SEQUENCE = Pattern.compile("%[0-9A-Fa-f]{2}|\\\\u00[0-9A-Fa-f]{2}");
     private static final Pattern NUMBERED_CLIENT_ID = Pattern.compile("^[\\w.-]+:(?:(?:[a-z]+|v?[0-9]+)[:._/-])*v?[0-9]+@[\\w.:-]+$");
@@ -42,10 +48,19 @@ final class Sensitive {
     private static final Pattern NOT_CREDENTIALS = Pattern.compile("^(?:[^:]+:(?:\\\\?/\\\\?/|[0-9]+[/,;\"']|[0-9]+:[\\w-]+,)|[A-Z]:[/\\\\]|(?:User|mailto|jdbc|arn|urn|file|classpath|git@[\\w.-]+):)");
     private static final Pattern VERSION_OR_DIGEST = Pattern.compile("^(?:sha256:|v[0-9]+(?:\\.|$)|[0-9]+\\.[0-9]+\\.[0-9]+$)");
     private static final Pattern MAIL_DOMAIN = Pattern.compile("^[\\w.-]+\\.[A-Za-z]+$");
-    private static final Pattern COMMAND_OPTION = Pattern.compile("((?:^|[\\s\"',;\\[])--?[A-Za-z][\\w.-]*)[\\s\"',]+([^\\s\"',-])");
+    private static final Pattern COMMAND_OPTION = Pattern.compile("((?:^|[\\s\"',;\\[])--?[A-Za-z][\\w.-]*)(?:[\\s\"',]+([^\\s\"',-])|\\s+([\"'][,\"']*-))");
+    private static final Pattern EMPTY_VALUE = Pattern.compile("^[\\s=:>]+(?:(?:\"\"|''|\\\\\"\\\\\")\\s*[,;&)\\]}]|[,;&)\\]}\\s\"'\\\\]*$)");
+    private static final Pattern QUOTED_VALUE = Pattern.compile("^[\\s=:>]+(?:\"[^\"]+\"|'[^']+')");
     private static final Pattern QUANTITY_VALUE = Pattern.compile("^(?:[0-9]{1,7}|true|false|\\[\\])(?:[\\s,;&\"'}]|$)");
     private static final Pattern SPACED_KEY = Pattern.compile("(\\w)[ \\t](?i:key)\\b");
-    private static final Pattern LEADING_PORT = Pattern.compile("^:[0-9]+(?:[\\s\\p{Punct}]|$)");
+    private static final Pattern LEADING_NUMBER = Pattern.compile("^:[0-9]+(?:[\\s\\p{Punct}]|$)");
+    private static final String LAST_NUMBER = "[0-9]{1,5}[\"'\\\\)\\]}>.,;]*(?:\\s|$|\",\")";
+    private static final String PORT_IN_TEXT = "[0-9]{2,5}[,;:\"'\\\\)\\]}]";
+    private static final String PORT_IN_URL = "[0-9]{2,5}(?:/|[?&][\\w.-]+=)";
+    private static final String WEIGHT_IN_LIST = "[0-9]{1,5}(?:,[\\w./-]+:|[;|][\\w./-]+:[0-9])";
+    private static final String VERSION_OR_TAG = "[0-9]{1,5}(?:\\.[0-9]|-[a-z]{3}|-rc[0-9]|@sha256:)";
+    private static final Pattern LEADING_PORT = Pattern.compile(
+        "^:(?:" + String.join("|", LAST_NUMBER, PORT_IN_TEXT, PORT_IN_URL, WEIGHT_IN_LIST, VERSION_OR_TAG) + ")");
     private static final Pattern SECRET_WORD = Pattern.compile("(?:password|passwd|passphrase|passcode|pwd|pswd|secret|credential|creds"
         + "|jwt|userinfo|basicauth|apikey|accesskey|accountkey|authkey|encryptionkey|licensekey"
         + "|masterkey|privatekey|secretkey|sharedkey|signingkey|storagekey|subscriptionkey)$");
@@ -77,7 +92,7 @@ final class Sensitive {
             if (Tokens.hasToken(text))
                 return true;
             if (text.matches("[\\w.,-]*"))
-                return false;
+                return hasAssignment(text) || LISTED_USER_AND_PASSWORD.matcher(text).find();
             if (matchesCredentialPattern(text) || hasUserAndPassword(text, isName) || hasDsn(text, isName) || hasAssignment(text))
                 return true;
             if (!ESCAPE_SEQUENCE.matcher(text).find())
@@ -132,13 +147,13 @@ final class Sensitive {
     }
 
     private static boolean hasAssignment(String original) {
-        String text = COMMAND_OPTION.matcher(original).replaceAll("$1=$2");
+        String text = COMMAND_OPTION.matcher(original).replaceAll("$1=$2$3");
         text = SPACED_KEY.matcher(text).replaceAll("$1key");
         for (int i = 1; i < text.length(); i++) {
             if (text.charAt(i) != '=' && text.charAt(i) != ':' || endsHostOrScheme(text, i))
                 continue;
             String value = text.substring(i).replaceFirst("^[ \t\r\n\"'\\\\=:>]+", "");
-            if (value.isEmpty() || ",;&)]}".indexOf(value.charAt(0)) >= 0)
+            if (value.isEmpty() || EMPTY_VALUE.matcher(text.substring(i)).find() && !QUOTED_VALUE.matcher(text.substring(i)).find())
                 continue;
             String name = trimEnd(text.substring(0, i), QUOTES_AND_SPACES);
             String singular = name.replaceFirst("[sS]\\z", "");
@@ -163,7 +178,9 @@ final class Sensitive {
     }
 
     private static boolean endsHostOrScheme(String text, int i) {
-        return Tokens.isAlnum(text.charAt(i - 1)) && (text.startsWith("://", i) || LEADING_PORT.matcher(text.substring(i)).find());
+        String word = text.substring(trimEnd(text.substring(0, i), Tokens.BASE64_URL_ALPHABET + ".").length(), i);
+        Pattern port = word.matches("(?i)password|passwd|pass|pwd") ? LEADING_PORT : LEADING_NUMBER;
+        return Tokens.isAlnum(text.charAt(i - 1)) && (text.startsWith("://", i) || port.matcher(text.substring(i)).find());
     }
 
     private static String trimEnd(String text, String characters) {

@@ -1,0 +1,117 @@
+package sensitive_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// generatePasswords returns n passwords from each of the alphabets of common generators and of base64.
+func generatePasswords(n int) (passwords []string) {
+	const lettersAndDigits = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+	random := rand.New(rand.NewPCG(1, 2))
+	for _, symbols := range []string{"", "!@#$%&*()-_=+[]{}<>:?", "!\"#$%&'()*+,-./:;<=>?@[\\]^_`{|}~", "+/", "-_"} {
+		alphabet := lettersAndDigits + symbols
+		for i := range n {
+			password := []byte{alphabet[i%len(alphabet)]} // the first character matters most, so try each
+			for range 11 + random.IntN(21) {
+				password = append(password, alphabet[random.IntN(len(alphabet))])
+			}
+			for symbols == "+/" && len(password)%4 > 1 {
+				password = append(password, '=')
+			}
+			passwords = append(passwords, string(password))
+		}
+	}
+	return passwords
+}
+
+func TestAGeneratedPasswordIsWithheldInEveryForm(t *testing.T) {
+	bare := func(s string) string { return s }
+	inJSON := func(s string) string {
+		quoted, _ := json.Marshal(s)
+		return string(quoted)
+	}
+	inNestedJSON := func(s string) string { return inJSON(`{"password":` + inJSON(s) + `,"acks":1}`) }
+	inURL := func(s string) string { return url.UserPassword("depot", s).String() }
+	const (
+		none       = `^$`
+		likePort   = `^(?:[0-9]{2,5}[,;:/"'\\)\]}?&]|[0-9]+(?:\.[0-9]|-[a-z]{3}|[,;|].+:)|//)`
+		likeOption = `^[,"']*-`
+		likePath   = `^[0-9.:,"'=\]}]*[/,"'-]`
+		delimited  = `[,;]`
+	)
+	passwords := generatePasswords(100)
+	for _, form := range []struct {
+		format string
+		escape func(string) string
+		limit  string // the passwords that may be sent, by the package doc
+	}{
+		{`https://%s@db`, inURL, none},
+		{`//%s@db`, inURL, none},
+		{`depot:%s@tcp(db)/orders`, bare, none},
+		{`depot:%s@/orders`, bare, `^\\?/\\?/`},
+		{`depot:%s@db`, bare, `[/,;"'@]`},
+		{`jdbc:oracle:thin:depot/%s@db`, bare, `^@`},
+		{`jdbc:oracle:thin:depot/"%s"@db`, bare, none},
+		{`Authorization: Bearer %s`, bare, none},
+		{`Bearer %s`, bare, delimited},
+		{`Basic %s`, bare, delimited},
+		{`Token %s`, bare, `[,;]|-.*=`},
+		{`ApiKey %s`, bare, `[,;]|-.*=`},
+		{`password %s`, bare, `[,;]|-.*=`},
+		{`{"password":%s,"acks":1}`, inJSON, none},
+		{`[%s]`, inNestedJSON, none},
+		{`Module required password=%s;`, strconv.Quote, none},
+		{`password='%s' host=db`, strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace, none},
+		{"password: '%s'\n", strings.NewReplacer(`'`, `''`).Replace, none},
+		{`Password=%s;User=depot`, bare, none},
+		{`vendor-key: %s`, bare, none},
+		{`ssl.mode=%s`, bare, none},
+		{`https://db?code=%s&a=b`, url.QueryEscape, none},
+		{`password%%3D%s`, url.QueryEscape, none},
+		{`map[password:%s]`, bare, likePort},
+		{`{User:depot Secret:%s}`, bare, likePort},
+		{`--password=%s`, bare, none},
+		{`--password %s`, strconv.Quote, none},
+		{`--password %s`, bare, likeOption},
+		{`--password,%s`, bare, likeOption},
+		{`["--password",%s]`, inJSON, likeOption},
+		{`-u depot:%s`, bare, `^//`},
+		{`-u depot -p %s`, strconv.Quote, none},
+		{`-u depot -p %s`, bare, likePath},
+		{`-u,depot,-p,%s`, bare, likePath},
+		{`["-u","depot","-p",%s]`, inJSON, likePath},
+	} {
+		limit := regexp.MustCompile(form.limit)
+		sent := 0
+		for _, password := range passwords {
+			value := fmt.Sprintf(form.format, form.escape(password))
+			if sensitive.CheckString("app.setting", value) == sensitive.NotSensitive {
+				sent++
+				assert.True(t, limit.MatchString(password), "%s is sent", value)
+			}
+		}
+		assert.LessOrEqual(t, sent, len(passwords)*4/100, form.format)
+	}
+}
+
+func BenchmarkCheckStringOfTheLongestValue(b *testing.B) {
+	for _, part := range []string{"orders,", "--verbose,true,", "a=b ", "a=;", "token:9092,"} {
+		value := strings.Repeat(part, 32767/len(part))
+		b.Run(part, func(b *testing.B) {
+			for b.Loop() {
+				sensitive.CheckString("app.setting", value)
+			}
+		})
+	}
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/aws"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
@@ -75,6 +76,24 @@ func TestOverrideReachesAClientWithProductionOptions(t *testing.T) {
 				require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 				assert.Equal(t, "1", client.From(cl).Status().Effective["acks"])
 				assert.Zero(t, kit.Override(cl, "acks", ""))
+			})
+		}
+	}
+}
+
+func TestAClientWithOAuthOrIAMFallsBackToPlain(t *testing.T) {
+	for _, m := range []sasl.Mechanism{
+		oauth.Auth{Token: "token"}.AsMechanism(),
+		aws.Auth{AccessKey: "access", SecretKey: "secret"}.AsManagedStreamingIAMMechanism(),
+	} {
+		for principal, opt := range map[string]client.Option{"no principal": client.PushKeys(), "a principal": client.Principal("User:billing")} {
+			withEachKit(t, m.Name()+" and "+principal, func(t *testing.T, kit testKit) {
+				kit.AddUser("orders", password)
+				fallback := kgo.SASL(plain.Auth{User: "orders", Pass: password}.AsMechanism())
+				cl := newClient(t, append([]kgo.Opt{kgo.SASL(m)}, kit.Opts(fallback)...), newPlugin(t, opt))
+				kit.Override(cl, "acks", "1")
+				require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+				assert.Equal(t, "1", client.From(cl).Status().Effective["acks"])
 			})
 		}
 	}

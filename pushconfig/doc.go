@@ -2,13 +2,10 @@
 // formats (KIP-1324). It also defines the [Report] that a client sends to its cluster.
 //
 // Package client reports automatically. Applications need only what its status and hooks return: [Override] with
-// its [State], and [Report]. A test can call [Collect] to see what a client would report:
+// its [State], and [Report]. The other names are for package client and for operators' tools.
 //
-//	for _, e := range pushconfig.Collect(cl, 0) {
-//		fmt.Println(e.Key, e.Value, e.IsDefault)
-//	}
-//
-// The other names are for package client and for operators' tools.
+// To test what a client reports, use package kcfgtest. [Collect] does not show that: it lacks the entries of
+// client.ExtraConfig and client.PushKeys, and ignores the sensitive filter and the allow-list.
 //
 // # Values
 //

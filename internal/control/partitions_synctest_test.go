@@ -3,6 +3,7 @@
 package control_test
 
 import (
+	"context"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -133,6 +134,23 @@ func TestAFailedPartitionCheckFailsNoReadAndIsNotRepeatedEarly(t *testing.T) {
 			assert.Equal(c.T, []string{"new"}, instances(reports))
 		})
 	}
+}
+
+func TestThePartitionCheckLeavesHalfOfAShortDeadline(t *testing.T) {
+	withTopics(t, "no answer", func(c *cluster) {
+		f := c.Admin.Follow()
+		defer f.Close()
+		_, _, err := f.Read(c.T.Context())
+		require.NoError(c.T, err)
+		time.Sleep(2 * time.Minute)
+		c.fail(kmsg.Metadata, fakebroker.Fault{Delay: -1})
+		ctx, cancel := context.WithTimeout(c.T.Context(), 2*time.Second)
+		defer cancel()
+		began := time.Now()
+		_, _, err = f.Read(ctx)
+		require.NoError(c.T, err)
+		assert.Equal(c.T, time.Second, time.Since(began))
+	})
 }
 
 func TestADuePartitionCheckHidesNoLostOrRepairedTopic(t *testing.T) {

@@ -52,6 +52,9 @@ func (a *Client) writeChange(ctx context.Context, c Change, operation string, ou
 	done := 0 // on the RPC transport, the number of entities whose result is final
 	err := a.withSession(ctx, func(session *control.Session) error {
 		l, err := session.ReadLog(ctx)
+		if err == nil {
+			err = session.CheckNotStale(ctx)
+		}
 		if err != nil {
 			return err
 		}

@@ -103,6 +103,11 @@ func TestAlertsAndDashboardUseMetricsThatExist(t *testing.T) {
 	}
 	exprs = append(exprs, dashboard.Annotations.List[0].Expr)
 	require.Len(t, exprs, 13)
+	for i := len(alerts.Groups[0].Rules); i < len(exprs); i++ {
+		const oneCluster = `job="$job"` // Prometheus adds this label
+		assert.Equal(t, strings.Count(exprs[i], "kcfg_"), strings.Count(exprs[i], oneCluster), exprs[i])
+		exprs[i] = strings.ReplaceAll(exprs[i], oneCluster, "")
+	}
 
 	lines := strings.Split(get(t, newHandler(newSmallReader(t)), "/metrics").Body.String(), "\n")
 	for _, expr := range exprs {

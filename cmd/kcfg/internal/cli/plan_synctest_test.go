@@ -136,3 +136,29 @@ func TestSuspendProceedsWhileTheReportsHaveNoLeader(t *testing.T) {
 		assert.Equal(t, exitOK, fx.run("resume", "--yes").code)
 	})
 }
+
+func TestAPlanNotesThatItDropsAFallbackInUse(t *testing.T) {
+	const set = "alter --user alice --set session.timeout.ms="
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("one", nil))
+		for _, value := range []string{"120000", "900000", "600000 --dry-run"} {
+			assert.NotContains(fx, fx.mustRunLine(set+value+" -y"), "fallback 120000")
+		}
+		refused := func(r *pushconfig.Report) {
+			r.Limits.RefusedSessionMillis = append(r.Limits.RefusedSessionMillis, 900000)
+		}
+		fx.produceReports(newReport("one", refused), newReport("two", refused))
+		for line, notes := range map[string]int{
+			set + "600000 --strict":                          1,
+			set + "9000000":                                  1, // beyond the clients' limits
+			set + "120000":                                   0,
+			set + "600000 --for 1h":                          0,
+			set + "600000 --client-id orders":                0,
+			"alter --user alice --delete session.timeout.ms": 0,
+			"undo": 0,
+		} {
+			assert.Equal(fx, notes, strings.Count(fx.mustRunLine(line+" --dry-run"+unguarded), "fallback 120000"), line)
+		}
+	})
+}

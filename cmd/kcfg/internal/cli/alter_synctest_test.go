@@ -240,3 +240,12 @@ func TestCompressionOverrideSupportsTrialGuardExportAndUndo(t *testing.T) {
 		expect("zstd")
 	})
 }
+
+func TestAlterListsTheQuotaKeysOnlyForAnUnknownKey(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		assert.Contains(fx, fx.runLine("alter --user alice --set producer_rate=1").err, "producer_byte_rate")
+		r := fx.runLine("alter --user alice --set session.timeout.ms=60s")
+		assert.Equal(fx, exitUsage, r.code)
+		assert.NotContains(fx, r.err, "producer_byte_rate")
+	})
+}

@@ -133,7 +133,9 @@ func validateChanges(entity configEntity, changes []keyChange) error {
 				continue
 			}
 			n, err := dynconfig.Parse(change.Key, *change.Value)
-			if err != nil {
+			if err != nil && dynconfig.Known(change.Key) {
+				return err
+			} else if err != nil {
 				return fmt.Errorf("%w; the quota keys are %s", err, strings.Join(clientQuotas[:], ", "))
 			}
 			*change.Value = dynconfig.Text(change.Key, n)

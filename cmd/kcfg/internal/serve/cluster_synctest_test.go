@@ -126,7 +126,7 @@ func TestTheReaderFollowsRecreatedTopics(t *testing.T) {
 	})
 }
 
-func TestAReportsTopicThatNeedsTwoReplicasIsShownUntilSetupRuns(t *testing.T) {
+func TestHarmfulSettingsOfBothTopicsAreShownUntilSetupRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		open, adm, kafka := newCluster(t)
 		var logged []string
@@ -138,12 +138,15 @@ func TestAReportsTopicThatNeedsTwoReplicasIsShownUntilSetupRuns(t *testing.T) {
 		}
 		_, err := kafka.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: minInSyncKey, Value: new("2")}}, "_kcfg_clients")
 		require.NoError(t, err)
+		_, err = kafka.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}}, "_kcfg_dynamic_configs")
+		require.NoError(t, err)
 		for range 2 {
+			assert.Regexp(t, "_kcfg_dynamic_configs has cleanup.policy=delete.*kcfg setup", read())
 			assert.Regexp(t, "_kcfg_clients has min.insync.replicas=2.*kcfg setup", read())
 		}
 		_, err = adm.Setup(t.Context(), admin.Setup{})
 		require.NoError(t, err)
 		assert.NotContains(t, read(), "kcfg setup")
-		assert.Len(t, logged, 1)
+		assert.Len(t, logged, 2)
 	})
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
@@ -269,15 +270,15 @@ func (alt *alteration) planRequest() *plan.Request {
 }
 
 // alterOverridesAndQuotas writes the overrides and then the quotas, or only validates them if c.ValidateOnly
-// is set. A failure of one API does not stop the other. The exception is a conflict with another operator:
+// is set. A failure of one API does not stop the other. The exception is a conflicting or hidden earlier change:
 // the quotas are then left alone, because the change has to be planned again.
 func (alt *alteration) alterOverridesAndQuotas(ctx context.Context, s session, c admin.Change, overrides []admin.Alteration) ([]admin.Altered, error) {
 	out, err := s.AlterOverrides(ctx, c, overrides...)
-	if _, conflict := errors.AsType[*cfgerrors.ConflictError](err); conflict || len(alt.brokerSide) == 0 {
+	if _, conflict := errors.AsType[*cfgerrors.ConflictError](err); conflict || errors.Is(err, control.ErrStale) || len(alt.brokerSide) == 0 {
 		return out, err
 	}
 	quotaErr := alt.alterBrokerSide(ctx, s, c.ValidateOnly)
-	if (err == nil) != (quotaErr == nil) && !c.ValidateOnly {
+	if isStored := err == nil || errors.Is(err, control.ErrHidden); isStored != (quotaErr == nil) && !c.ValidateOnly {
 		return out, partialError{errors.Join(err, quotaErr)}
 	}
 	return out, errors.Join(err, quotaErr)

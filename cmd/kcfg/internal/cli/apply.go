@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -115,6 +116,7 @@ func proposeFile(s session, state *clusterState, file *overridefile.File, prune 
 // describeOverrides implements "kcfg describe --entity-type overrides". Its YAML output is the file that the
 // apply and restore commands read.
 func (a *app) describeOverrides(ctx context.Context, s session) error {
+	start := time.Now()
 	overrides, err := s.Overrides(ctx)
 	if err != nil {
 		return err
@@ -123,6 +125,7 @@ func (a *app) describeOverrides(ctx context.Context, s session) error {
 	if err != nil {
 		return err
 	}
+	a.warnOfRetention(ctx, s, time.Second+time.Since(start)) // one request needs less time than the reads did
 	if overrides.Suspension != nil {
 		a.warn("%s", suspensionText(overrides.Suspension))
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 // Exit codes. rootHelp describes them for users.
@@ -58,7 +59,8 @@ func (a *app) exitCode(err error) int {
 		return exitViolation
 	case isNotAuthorized(err):
 		return exitNotAuthorized
-	case errors.Is(err, errPending), errors.Is(err, errRolledBack), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+	case errors.Is(err, errPending), errors.Is(err, errRolledBack), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded),
+		errors.Is(err, errReplaced), errors.Is(err, errNotVisible), isHidden(err):
 		return exitTimedOut
 	}
 	return exitFailed
@@ -71,6 +73,10 @@ func isNotAuthorized(err error) bool {
 	}
 	_, ok := errors.AsType[*cfgerrors.AuthorizationError](err)
 	return ok
+}
+
+func isHidden(err error) bool {
+	return errors.Is(err, control.ErrHidden) || errors.Is(err, control.ErrStale)
 }
 
 func isNotSetUp(err error) bool {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -78,7 +79,7 @@ func (a *app) executePlan(ctx context.Context, flags *planFlags, newPlan planner
 			case err != nil:
 			case p.empty() && !flags.quiet:
 				if flags.watch && p.named != nil {
-					p.Progress, err = a.watchRollouts(ctx, s, true, p.named)
+					err = a.watchPlan(ctx, s, p)
 				}
 			case !flags.dryRun:
 				err = a.approveAndWrite(ctx, s, flags, p, write)
@@ -116,6 +117,7 @@ func (a *app) showPlan(flags *planFlags, p *planView) error {
 // planProposal reads the cluster, validates the proposal without writing it, and predicts its effect on
 // clients. It returns the plan and the function that writes the change.
 func (a *app) planProposal(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, propose proposer) (*planView, func(context.Context) error, error) {
+	start := time.Now()
 	state, err := a.readState(ctx, s)
 	if err == nil && state.Clients == nil && flags.watch {
 		err = errNoReportsTopic
@@ -128,8 +130,9 @@ func (a *app) planProposal(ctx context.Context, s session, flags *planFlags, rul
 			return nil, nil, fmt.Errorf("%w: %w", errUnreliablePlan, state.reportsErr)
 		}
 		a.warn("%v", state.reportsErr)
-		a.timeout.restart()
 	}
+	a.planCount++
+	a.warnOfRetention(ctx, s, time.Second+time.Since(start)) // one request needs less time than the reads did
 	ctx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
 	proposed, err := propose(ctx, s, state)
@@ -143,6 +146,12 @@ func (a *app) planProposal(ctx context.Context, s session, flags *planFlags, rul
 	var changed []dynconfig.Override
 	for _, result := range altered {
 		changed = append(changed, result.Overrides...)
+	}
+	// If an identical job wrote after readState, there is nothing to change, but the watch would expect the old values.
+	if flags.watch && len(changed) == 0 && a.planCount == 1 {
+		if latest, err := s.Overrides(ctx); err == nil && latest.Seen > state.Seen {
+			return a.planProposal(ctx, s, flags, ruleSet, propose)
+		}
 	}
 	p := newPlanView(state, changed)
 	p.Changes = append(p.Changes, proposed.quotaChanges...)
@@ -207,13 +216,7 @@ func (a *app) approveAndWrite(ctx context.Context, s session, flags *planFlags, 
 	if !flags.watch {
 		return nil
 	}
-	selectRollouts := p.named
-	if p.named == nil || p.changesOverrides() {
-		selectRollouts = rolloutsOf(p.Changes)
-	}
-	var err error
-	p.Progress, err = a.watchRollouts(ctx, s, true, selectRollouts)
-	return err
+	return a.watchPlan(ctx, s, p)
 }
 
 // planFlags holds the flags of every command that changes overrides. They control how the plan is shown,
@@ -234,7 +237,7 @@ func (f *planFlags) addFlags(fs *pflag.FlagSet) {
 	fs.BoolVarP(&f.yes, "yes", "y", false, "skip the confirmation prompt")
 	fs.IntVar(&f.maxClients, "max-clients", -1, "fail if the change affects more than this `number` of clients, including group members that do not report; -1 for no limit")
 	fs.BoolVar(&f.dryRun, "dry-run", false, "show the plan without applying it; with --yes, also fail if a guard or --max-clients would block the change")
-	fs.BoolVar(&f.watch, "watch", false, "wait until clients apply or refuse the change, up to --timeout if given, otherwise long enough for every client to poll")
+	fs.BoolVar(&f.watch, "watch", false, "wait until clients apply or refuse the change, up to --timeout if given, otherwise long enough for every client to poll; exit with 4 if the change is replaced")
 	fs.StringVar(&f.reason, "reason", "", "record this `text` in the history")
 	fs.StringSliceVar(&f.force, "force", nil, "bypass these `guards`: "+strings.Join(plan.Guards(), ", "))
 	addRulesFlag(fs, &f.rulesFile)

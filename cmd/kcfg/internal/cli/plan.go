@@ -36,10 +36,13 @@ type planView struct {
 	Incomplete bool            `json:"incomplete,omitempty"`
 	Reverts    *revertedChange `json:"reverts,omitempty"`
 
-	delay             time.Duration // until the change is effective
-	interval          time.Duration // between polls
-	writesTopicHeader bool          // set by suspend, resume and restore, which write the header even if Changes is empty
-	forced            []string      // guards named in --force
+	delay             time.Duration    // until the change is effective
+	interval          time.Duration    // between polls
+	writesTopicHeader bool             // set by suspend, resume and restore, which write the header even if Changes is empty
+	forced            []string         // guards named in --force
+	suspends, resumes bool             // set by those commands, even if there is nothing to change
+	basis             *clusterState    // from which the plan was computed
+	watched           []*fleet.Rollout // what must stay stored for --watch to succeed
 
 	// named selects the overrides that the command names. If no override changes, --watch follows them, so that
 	// a job which failed does not pass merely because it is run again. It is nil for confirm, undo and restore.
@@ -55,6 +58,7 @@ func newPlanView(state *clusterState, changed []dynconfig.Override) *planView {
 		Suspension: state.Suspension,
 		Incomplete: state.reportsErr != nil,
 		interval:   state.PollInterval(),
+		basis:      state,
 	}
 	for i, o := range changed {
 		p.Changes[i].Edits = state.Edits(o)

@@ -131,6 +131,7 @@ func suspensionPlan(state *clusterState, ruleSet *rules.Set, suspend bool) *plan
 	p := newPlanView(state, changed)
 	p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
 	p.writesTopicHeader = changesState
+	p.suspends, p.resumes = suspend, !suspend
 	p.named = (*fleet.Scope).Rollouts
 	return p
 }

@@ -35,7 +35,11 @@ was already reverted by another operator.`,
 			return a.executeProposal(cmd.Context(), &flags, func(ctx context.Context, s session, state *clusterState) (*proposal, error) {
 				events, err := s.History(ctx)
 				if err == nil && id < 0 {
-					id, err = a.defaultUndoID(events, state)
+					if id, err = a.defaultUndoID(events, state); err != nil { // the operator's change may be hidden
+						if _, writeErr := s.SetOverrides(ctx, admin.Change{ValidateOnly: true}); isHidden(writeErr) {
+							err = writeErr
+						}
+					}
 				}
 				return &proposal{reverts: findChange(events, id), write: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 					return s.Undo(ctx, c, id)

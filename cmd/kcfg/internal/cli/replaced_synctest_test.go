@@ -1,0 +1,142 @@
+//go:build synctests
+
+package cli
+
+import (
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+const (
+	unguarded  = " -y --force violation,unknown-target,refused-by-all"
+	setAcksAll = "alter --user alice --set acks=all"
+	setAcksOne = "alter --user alice --set acks=1"
+)
+
+// start runs kcfg in the background.
+func (fx *fixture) start(line string) <-chan runResult {
+	result := make(chan runResult, 1)
+	go func() { result <- fx.runLine(line) }()
+	return result
+}
+
+func TestAWatchStopsOnlyIfALaterChangeReplacesIt(t *testing.T) {
+	const (
+		replaced  = "a later change replaced the override of acks for user alice"
+		suspended = "a later change suspended the override"
+		continues = "still pending"
+		remove    = "alter --user alice --delete acks"
+		canary    = setAcksAll + " --percent 98"
+		timed     = setAcksAll + " --for 1h"
+	)
+	for _, tt := range []struct {
+		before, watched, later, want string
+		usesAll                      bool // the client, which stays pending
+	}{
+		{watched: setAcksAll, later: setAcksOne, want: replaced},
+		{watched: setAcksAll, later: "undo", want: replaced},
+		{watched: setAcksAll, later: "apply --prune EMPTY", want: replaced},
+		{watched: setAcksAll, later: setAcksOne + " --percent 98", want: replaced},
+		{watched: setAcksAll, later: "suspend", want: suspended + " of acks for user alice"},
+		{watched: canary, later: setAcksAll + " --percent 97", want: replaced},
+		{watched: "restore FILE", later: setAcksOne, want: replaced},
+		{before: canary, watched: "confirm", later: "undo", want: replaced},
+		{before: timed, watched: "confirm", later: "undo", want: replaced},
+		{before: setAcksAll, watched: setAcksAll, later: remove, want: replaced},
+		{before: setAcksAll, watched: "apply FILE", later: remove, want: replaced},
+		{before: setAcksAll, watched: "undo", later: setAcksAll, want: replaced, usesAll: true},
+		{before: setAcksAll + ";undo", watched: "apply --prune EMPTY", later: setAcksAll, want: replaced, usesAll: true},
+		{before: setAcksAll, watched: "suspend", later: "resume", want: "resumed the overrides", usesAll: true},
+		{before: setAcksAll + ";suspend", watched: "suspend", later: "resume", want: "resumed the overrides", usesAll: true},
+		{before: setAcksAll + ";suspend", watched: "resume", later: "suspend", want: suspended},
+		{before: setAcksAll, watched: "resume", later: "suspend", want: suspended},
+
+		{watched: canary, later: setAcksAll + " --percent 99", want: continues},
+		{watched: canary, later: timed, want: continues},
+		{watched: timed, later: "confirm", want: continues},
+		{watched: setAcksAll, later: "apply REASON", want: continues},
+		{watched: setAcksAll, later: "alter --user alice --set compression.type=zstd", want: continues},
+		{watched: setAcksAll, later: setAcksOne + " --client-id other", want: continues},
+		{before: setAcksAll, watched: "suspend", later: setAcksOne, want: continues, usesAll: true},
+		{before: "suspend", watched: setAcksAll, later: setAcksOne, want: continues, usesAll: true},
+		{before: setAcksAll + ";alter --user bob --set acks=1;suspend", watched: "resume", later: "alter --user bob --delete acks", want: continues},
+	} {
+		withCluster(t, func(fx *fixture) {
+			withFiles := strings.NewReplacer("EMPTY", fx.writeTempFile(emptyBackup), "FILE", fx.writeTempFile(acksAllFile),
+				"REASON", fx.writeTempFile(strings.Replace(acksAllFile, "}", ", reason: durable}", 1))).Replace
+			fx.mustRun("setup")
+			report := producerReport("one", nil)
+			if tt.usesAll {
+				withAcksAll("")(&report)
+			}
+			fx.produceReports(report)
+			for line := range strings.FieldsFuncSeq(tt.before, func(r rune) bool { return r == ';' }) {
+				fx.mustRunLine(line + unguarded)
+			}
+			result := fx.start(withFiles(tt.watched) + unguarded + " --watch --timeout 20s -o json")
+			time.Sleep(5 * time.Second)
+			fx.mustRunLine(withFiles(tt.later) + unguarded)
+			r := <-result
+			assert.Equal(fx, exitTimedOut, r.code, "%+v", tt)
+			assert.Contains(fx, r.err, tt.want, "%+v", tt)
+			assert.Equal(fx, tt.want != continues, strings.Contains(r.err, "kcfg history"), "%+v", tt)
+			assert.Contains(fx, r.out, `"pending": 1`, "the last progress: %+v", tt)
+		})
+	}
+}
+
+func TestAWatchFailsIfItsTrialEndsFirst(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(producerReport("one", nil))
+		trial := "trial: {value: all, until: " + formatTime(time.Now().Add(10*time.Second)) + "}"
+		r := fx.runLine("apply -y --watch " + fx.writeTempFile(strings.Replace(acksAllFile, "value: all", trial, 1)))
+		assert.Equal(fx, exitTimedOut, r.code)
+		assert.Contains(fx, r.err, "the trial of acks for user alice ended before its rollout did")
+	})
+}
+
+func TestAWatchAcceptsTheChangeOfAnIdenticalJob(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(producerReport("one", withAcksAll("")))
+		var hasPaused atomic.Bool
+		intercept(fx, kmsg.DescribeConfigs, func(*kmsg.DescribeConfigsRequest) kmsg.Response { // between the read and the validation
+			if !hasPaused.Swap(true) {
+				fx.kfake.SleepControl(func() { time.Sleep(900 * time.Millisecond) })
+			}
+			return nil
+		})
+		result := fx.start(setAcksAll + " -y --watch")
+		time.Sleep(100 * time.Millisecond)
+		fx.mustRunLine(setAcksAll + " -y")
+		r := <-result
+		assert.Equal(fx, exitOK, r.code, r.err)
+		assert.Regexp(fx, "(?s)nothing to change.*acks=all: applied by 1 of 1", r.out)
+	})
+}
+
+func TestAReadWithoutTheWatchedChangeIsAReasonToWait(t *testing.T) {
+	change := dynconfig.Override{Entity: dynconfig.User("alice"), Key: "acks", Setting: dynconfig.Setting{Standing: new("all")}}
+	p := newPlanView(newClusterState(admin.Overrides{Seen: 4}, admin.Reports{}, nil, time.Now()), []dynconfig.Override{change})
+	p.watched = []*fleet.Rollout{{Override: change}}
+	history := []dynconfig.Event{{ID: 2, Overrides: []dynconfig.Override{change}}, {ID: 4, Overrides: []dynconfig.Override{{Key: "acks"}}}}
+	check := func(seen int64, stored ...dynconfig.Override) error {
+		return p.checkStored(fleet.NewScope("", admin.Overrides{Seen: seen, All: stored}, nil, time.Now()), func() []dynconfig.Event { return history })
+	}
+	require.ErrorIs(t, check(4, change), errNotVisible, "an old setting can look like a wider trial")
+	require.ErrorIs(t, check(6), errNotVisible, "only an unrelated change has followed the plan")
+	history[0].ID = 6
+	require.NoError(t, check(8, change))
+	require.ErrorIs(t, check(10), errReplaced)
+}

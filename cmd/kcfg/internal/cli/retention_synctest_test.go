@@ -1,0 +1,55 @@
+//go:build synctests
+
+package cli
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const exportOverrides = "describe --entity-type overrides -o yaml"
+
+func TestCommandsWarnWhileOverridesCanExpire(t *testing.T) {
+	const prefix = " --topics-prefix team"
+	for settings, warnings := range map[string]int{
+		"delete":                       1,
+		"compact,delete":               1,
+		"delete --set retention.ms=-1": 0,
+		"delete --set retention.ms=-1 --set retention.bytes=1000000": 1,
+		"compact --set retention.ms=100000":                          0,
+	} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRunLine("setup" + prefix)
+			for _, line := range []string{"status", exportOverrides, setAcksAll + unguarded + " --strict --dry-run"} {
+				healthy := fx.mustRunLine(line + prefix)
+				fx.mustRunLine("alter --topic team_kcfg_dynamic_configs --set cleanup.policy=" + settings)
+				r := fx.runLine(line + prefix)
+				assert.Equal(fx, exitOK, r.code)
+				assert.Equal(fx, healthy, r.out)
+				assert.Equal(fx, warnings, strings.Count(r.err, `delete old overrides; run "kcfg setup`+prefix), "%s with %s", line, settings)
+				for _, silent := range []string{"suspend -y", "resume -y", "setup"} {
+					fx.mustRunLine(silent + prefix)
+				}
+			}
+		})
+	}
+}
+
+func TestAnUnansweredRetentionCheckEndsEarly(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.kfake.ControlKey(kmsg.DescribeConfigs.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			fx.kfake.KeepControl()
+			return nil, nil, true
+		})
+		for line, seconds := range map[string]int{"status": 3, "status --timeout 1s": 1, exportOverrides: 1, setAcksAll + unguarded + " --timeout 1s": 1} {
+			began := time.Now()
+			fx.mustRunLine(line)
+			assert.InDelta(fx, seconds, time.Since(began).Seconds(), 0.2, line)
+		}
+	})
+}

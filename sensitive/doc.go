@@ -80,7 +80,7 @@
 //   - after a bare colon, as in map[password:80/x], every number of up to five digits, and up to 1 generated
 //     password in 600, which starts like a port or version; in a name, any number and punctuation, unless
 //     the whole word before the colon is password, passwd, pass or pwd
-//   - up to 4% of generated passwords, if unquoted, after "Token", "Bearer", "Basic", "password", -p, -u or
+//   - up to 4% of generated passwords, unquoted or in a list, after "Token", "Bearer", "Basic", "password", -p, -u or
 //     --password, in jdbc:oracle strings and user:x@host, and after a plural such as tokens=; they resemble
 //     an option, path, port or quantity, or contain one of that form's delimiters
 //   - most passwords with a space, quote, comma or semicolon in user:x@example.org, or with @ in user/x@db:1521/a

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 )
 
@@ -63,7 +62,7 @@ func checkText(text string, kind textKind) Reason {
 var userPatterns = []*regexp.Regexp{
 	// A URL with a user name. The slashes may be escaped, as in JSON.
 	regexp.MustCompile(`:\\?/\\?/[^/?#\r\n]*@`),
-	regexp.MustCompile(`\B/\\?/[^\s/?#]+@`), // the same without a scheme: //depot:x@db
+	regexp.MustCompile(`(?:^|[^\w/])/\\?/[^\s/?#]+@`), // the same without a scheme: //depot:x@db
 	// A URL whose password contains one of /?#, but not http://host:80/a@b, which has no password.
 	regexp.MustCompile(`:\\?/\\?/[^\s/?#@:[]*:[0-9]*[^\s0-9/?#@,][^\s@]*@`),
 	// A URL whose password starts with punctuation.
@@ -154,7 +153,7 @@ func hasSecretOption(list string, kind textKind) bool {
 	return false
 }
 
-func isNumeric(text string) bool { return !strings.ContainsFunc(text, unicode.IsLetter) }
+func isNumeric(text string) bool { return strings.Trim(text, "0123456789.-") == "" }
 
 // numberedClientID matches a client ID with a number before the @, such as orders:eu-west-1@pod-7.
 var numberedClientID = regexp.MustCompile(`^[\w.-]+:(?:(?:[a-z]+|v?[0-9]+)[:._/-])*v?[0-9]+@[\w.:-]+$`)
@@ -287,12 +286,13 @@ func endsWithSecretName(text string) bool {
 var (
 	leadingNumber = regexp.MustCompile(`^:[0-9]+(?:[\s[:punct:]]|$)`)
 	// leadingPort matches a number that ends as a port or a version does, unlike the 51 of Password:51?abc.
-	leadingPort  = regexp.MustCompile(`^:(?:` + strings.Join([]string{lastNumber, portInText, portInURL, weightInList, versionOrTag}, "|") + `)`)
-	lastNumber   = `[0-9]{1,5}["'\\)\]}>.,;]*(?:\s|$|",")`             // [auth:3] and ["auth:3","orders:5"]
-	portInText   = `[0-9]{2,5}[,;:"'\\)\]}]`                           // tcp(token:3306)/orders
-	portInURL    = `[0-9]{2,5}(?:/|[?&][\w.-]+=)`                      // token:9092/a and token:9092?a=b
-	weightInList = `[0-9]{1,5}(?:,[\w./-]+:|[;|][\w./-]+:[0-9])`       // auth:3,orders:5
-	versionOrTag = `[0-9]{1,5}(?:\.[0-9]|-[a-z]{3}|-rc[0-9]|@sha256:)` // acme/token:1.4 and auth-service:17-alpine
+	leadingPort  = regexp.MustCompile(`^:(?:` + strings.Join([]string{lastNumber, portInText, portInURL, weightInList, versionOrTag, buildOrRange}, "|") + `)`)
+	lastNumber   = `[0-9]{1,5}["'\\)\]}>.,;]*(?:\s|$|",")`                        // [auth:3] and ["auth:3","orders:5"]
+	portInText   = `[0-9]{2,5}[,;:"'\\)\]}]`                                      // tcp(token:3306)/orders
+	portInURL    = `[0-9]{2,5}(?:/|[?&][\w.-]+=)`                                 // token:9092/a and token:9092?a=b
+	weightInList = `[0-9]{1,5}(?:,[\w./-]+:|[;|][\w./-]+:[0-9])`                  // auth:3,orders:5
+	versionOrTag = `[0-9]{1,5}(?:\.[0-9]|-[a-z]{3}|@sha256:)`                     // acme/token:1.4 and auth-service:17-alpine
+	buildOrRange = `[0-9]{1,5}-(?:SNAPSHOT|rc[0-9]|[0-9a-f]{7})|[0-9]{4,5}-[0-9]` // auth:42-a1b2c3d, auth:2024-01-15 and auth:8080-8090
 )
 
 // endsHostOrScheme reports whether text[i] is the colon after a host name or URL scheme, as in token:9092

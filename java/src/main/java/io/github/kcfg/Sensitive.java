@@ -21,7 +21,7 @@ final class Sensitive {
         "(?s)(?:^|[\\s\"',;\\[])-[uU][\\s\"',=].+[\\s\"',]-[pP][\\s\"',=]+(?:[0-9.:\\]}][0-9.:\\]}=-]*)?[^\\s\"',=0-9.:\\]}/-]");
     private static final Pattern[] CREDENTIAL_PATTERNS = {
         Pattern.compile(":\\\\?/\\\\?/[^/?#\\r\\n]*@"),
-        Pattern.compile("\\B/\\\\?/[^\\s/?#]+@"),
+        Pattern.compile("(?:^|[^\\w/])/\\\\?/[^\\s/?#]+@"),
         Pattern.compile(":\\\\?/\\\\?/[^\\s/?#@:\\[]*:[0-9]*[^\\s0-9/?#@,][^\\s@]*@"),
         Pattern.compile("://(?:[\\w.-]{2,})?:[/?#,][^\\s@]*@"),
         Pattern.compile("(?i)(?:sql|postgres|mariadb|sqlserver|oracle|clickhouse|rediss?|amqps?|mongodb)(?:\\+\\w+)?://[\\w.-]*:[^\\s=@]+@"),
@@ -58,9 +58,10 @@ final class Sensitive {
     private static final String PORT_IN_TEXT = "[0-9]{2,5}[,;:\"'\\\\)\\]}]";
     private static final String PORT_IN_URL = "[0-9]{2,5}(?:/|[?&][\\w.-]+=)";
     private static final String WEIGHT_IN_LIST = "[0-9]{1,5}(?:,[\\w./-]+:|[;|][\\w./-]+:[0-9])";
-    private static final String VERSION_OR_TAG = "[0-9]{1,5}(?:\\.[0-9]|-[a-z]{3}|-rc[0-9]|@sha256:)";
+    private static final String VERSION_OR_TAG = "[0-9]{1,5}(?:\\.[0-9]|-[a-z]{3}|@sha256:)";
+    private static final String BUILD_OR_RANGE = "[0-9]{1,5}-(?:SNAPSHOT|rc[0-9]|[0-9a-f]{7})|[0-9]{4,5}-[0-9]";
     private static final Pattern LEADING_PORT = Pattern.compile(
-        "^:(?:" + String.join("|", LAST_NUMBER, PORT_IN_TEXT, PORT_IN_URL, WEIGHT_IN_LIST, VERSION_OR_TAG) + ")");
+        "^:(?:" + String.join("|", LAST_NUMBER, PORT_IN_TEXT, PORT_IN_URL, WEIGHT_IN_LIST, VERSION_OR_TAG, BUILD_OR_RANGE) + ")");
     private static final Pattern SECRET_WORD = Pattern.compile("(?:password|passwd|passphrase|passcode|pwd|pswd|secret|credential|creds"
         + "|jwt|userinfo|basicauth|apikey|accesskey|accountkey|authkey|encryptionkey|licensekey"
         + "|masterkey|privatekey|secretkey|sharedkey|signingkey|storagekey|subscriptionkey)$");

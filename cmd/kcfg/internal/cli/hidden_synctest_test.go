@@ -95,6 +95,23 @@ func TestAWriterThatReadBeforeAHiddenChangeWritesNothing(t *testing.T) {
 	})
 }
 
+func TestAReadStaysStaleIfTheTransactionEndsDuringTheCheck(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		abort := fx.openTransaction("other", 1)
+		fx.runLine("suspend -y")
+		var hasAborted atomic.Bool
+		intercept(fx, kmsg.Fetch, func(req *kmsg.FetchRequest) kmsg.Response {
+			if req.IsolationLevel == 0 && !hasAborted.Swap(true) {
+				fx.kfake.SleepControl(abort)
+			}
+			return nil
+		})
+		assert.Equal(fx, exitTimedOut, fx.runLine("resume -y").code)
+		assert.Contains(fx, fx.mustRunLine("resume -y"), "Done")
+	})
+}
+
 func TestATransactionThatHidesNoChangeFailsNothing(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")

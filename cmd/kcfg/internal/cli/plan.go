@@ -40,7 +40,7 @@ type planView struct {
 	interval          time.Duration    // between polls
 	writesTopicHeader bool             // set by suspend, resume and restore, which write the header even if Changes is empty
 	forced            []string         // guards named in --force
-	suspends, resumes bool             // set by those commands, even if there is nothing to change
+	suspends, resumes bool             // whether the command asks for that, even if there is nothing to change
 	basis             *clusterState    // from which the plan was computed
 	watched           []*fleet.Rollout // what must stay stored for --watch to succeed
 

@@ -32,7 +32,7 @@ func (fx *fixture) start(line string) <-chan runResult {
 
 func TestAWatchStopsOnlyIfALaterChangeReplacesIt(t *testing.T) {
 	const (
-		replaced  = "a later change replaced the override of acks for user alice"
+		replaced  = "a later change replaced or removed the override of acks for user alice"
 		suspended = "a later change suspended the override"
 		continues = "still pending"
 		remove    = "alter --user alice --delete acks"
@@ -50,6 +50,7 @@ func TestAWatchStopsOnlyIfALaterChangeReplacesIt(t *testing.T) {
 		{watched: setAcksAll, later: "suspend", want: suspended + " of acks for user alice"},
 		{watched: canary, later: setAcksAll + " --percent 97", want: replaced},
 		{watched: "restore FILE", later: setAcksOne, want: replaced},
+		{watched: "restore --suspended FILE", later: "resume", want: "resumed the overrides", usesAll: true},
 		{before: canary, watched: "confirm", later: "undo", want: replaced},
 		{before: timed, watched: "confirm", later: "undo", want: replaced},
 		{before: setAcksAll, watched: setAcksAll, later: remove, want: replaced},
@@ -102,7 +103,7 @@ func TestAWatchFailsIfItsTrialEndsFirst(t *testing.T) {
 		trial := "trial: {value: all, until: " + formatTime(time.Now().Add(10*time.Second)) + "}"
 		r := fx.runLine("apply -y --watch " + fx.writeTempFile(strings.Replace(acksAllFile, "value: all", trial, 1)))
 		assert.Equal(fx, exitTimedOut, r.code)
-		assert.Contains(fx, r.err, "the trial of acks for user alice ended before its rollout did")
+		assert.Contains(fx, r.err, "the trial of acks for user alice ended before the rollout did")
 	})
 }
 

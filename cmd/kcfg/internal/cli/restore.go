@@ -110,6 +110,7 @@ func (a *app) planRestore(ctx context.Context, s session, flags *planFlags, rule
 		p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
 		p.delay = p.Start.Sub(state.Now.Truncate(time.Second))
 		p.writesTopicHeader = true // the header is written even if the file has no overrides
+		p.suspends = restored.Header.Suspended
 		return p
 	})
 	if err == nil && a.printer.IsTable() {

@@ -52,9 +52,9 @@ func (p *planView) checkStored(scope *fleet.Scope, history func() []dynconfig.Ev
 	case suspended:
 		cause = "suspended the override of " + targetText(p.watched[i])
 	case p.watched[i].Trial != nil && !p.watched[i].Trial.Running(scope.Now):
-		return fmt.Errorf("the trial of %s ended before its rollout did, %w", targetText(p.watched[i]), errReplaced)
+		return fmt.Errorf("the trial of %s ended before the rollout did, %w", targetText(p.watched[i]), errReplaced)
 	default:
-		cause = "replaced the override of " + targetText(p.watched[i])
+		cause = "replaced or removed the override of " + targetText(p.watched[i])
 	}
 	isWatched := func(o dynconfig.Override) bool { return i >= 0 && o.Target() == p.watched[i].Target() }
 	isRelated := func(e dynconfig.Event) bool { return e.Header != nil || slices.ContainsFunc(e.Overrides, isWatched) }

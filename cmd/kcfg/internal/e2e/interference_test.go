@@ -39,7 +39,7 @@ func TestAWatchFailsIfAJobPrunesItsOverride(t *testing.T) {
 	s.awaitOutput("history", "acks")
 	s.mustRun(kafkatest.Admin, "apply --prune --yes "+empty)
 	require.EqualError(t, watch.Wait(), "exit status 4")
-	assert.Regexp(t, "replaced the override of acks for user alice, client-id loaded.*kcfg history", stderr.String())
+	assert.Regexp(t, "removed the override of acks for user alice, client-id loaded.*kcfg history", stderr.String())
 	assert.Zero(t, counter.all.Load())
 }
 

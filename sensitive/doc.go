@@ -77,7 +77,7 @@
 // Under a harmless-looking key, these secrets are sent:
 //
 //   - any other form, such as -plantern7, or a struct without field names, as %v prints franz-go's plain.Auth
-//   - after a bare colon, as in map[password:80/x], every number of up to five digits, and up to 1 generated
+//   - after a bare colon, as in map[password:80/x], every number of up to five digits, and about 1 generated
 //     password in 600, which starts like a port or version; in a name, any number and punctuation, unless
 //     the whole word before the colon is password, passwd, pass or pwd
 //   - up to 4% of generated passwords, unquoted or in a list, after "Token", "Bearer", "Basic", "password", -p, -u or

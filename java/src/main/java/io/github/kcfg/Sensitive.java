@@ -59,7 +59,7 @@ final class Sensitive {
     private static final String PORT_IN_URL = "[0-9]{2,5}(?:/|[?&][\\w.-]+=)";
     private static final String WEIGHT_IN_LIST = "[0-9]{1,5}(?:,[\\w./-]+:|[;|][\\w./-]+:[0-9])";
     private static final String VERSION_OR_TAG = "[0-9]{1,5}(?:\\.[0-9]|-[a-z]{3}|@sha256:)";
-    private static final String BUILD_OR_RANGE = "[0-9]{1,5}-(?:SNAPSHOT|rc[0-9]|[0-9a-f]{7})|[0-9]{4,5}-[0-9]";
+    private static final String BUILD_OR_RANGE = "[0-9]{1,5}-(?:SNAPSHOT|rc[0-9]+|[0-9a-f]{7,}|[0-9-]{4,5})(?:[\\s,;\"'\\]}]|$)";
     private static final Pattern LEADING_PORT = Pattern.compile(
         "^:(?:" + String.join("|", LAST_NUMBER, PORT_IN_TEXT, PORT_IN_URL, WEIGHT_IN_LIST, VERSION_OR_TAG, BUILD_OR_RANGE) + ")");
     private static final Pattern SECRET_WORD = Pattern.compile("(?:password|passwd|passphrase|passcode|pwd|pswd|secret|credential|creds"

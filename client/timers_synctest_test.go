@@ -247,6 +247,47 @@ func TestARebalanceFoundWhileKgoConnectsToJoinCausesNoSecondRebalance(t *testing
 	})
 }
 
+// A new session timeout and an added heartbeat both want a rejoin, while kgo needs 15 seconds to connect for the first.
+func TestAScheduledRejoinAndAnAddedHeartbeatCauseOneRebalance(t *testing.T) {
+	// The scheduled rejoin is due 7 to 9 seconds after the change. The heartbeats are 2 seconds apart.
+	for name, rebalanceAfter := range map[string]time.Duration{
+		"the heartbeat is first": 4 * time.Second,
+		"the schedule is first":  10 * time.Second,
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := testcluster.New(t).Setup(admin.Setup{Interval: time.Second})
+				c.Override("heartbeat.interval.ms", "2000")
+				var slowDials atomic.Bool
+				dial := func(ctx context.Context, network, host string) (net.Conn, error) {
+					if slowDials.Load() {
+						time.Sleep(15 * time.Second)
+					}
+					return c.Dial(ctx, network, host)
+				}
+				eager := kgo.Balancers(kgo.RangeBalancer())
+				clients, generation := startMembers(c, 1, eager, kgo.Dialer(dial),
+					kgo.HeartbeatInterval(40*time.Second), kgo.SessionTimeout(2*time.Minute))
+				// After this sleep, kgo has closed its idle JoinGroup connection, and has just sent a heartbeat.
+				time.Sleep(121 * time.Second)
+				before := generation()
+
+				c.Override("session.timeout.ms", "150000")
+				time.Sleep(3 * time.Second) // the member polls
+				slowDials.Store(true)
+				time.Sleep(rebalanceAfter - 3*time.Second)
+				c.PlainClient(eager, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), rareFetches)
+				time.Sleep(10 * time.Second)
+				slowDials.Store(false)
+				time.Sleep(2 * time.Minute)
+
+				assert.Equal(t, before+1, generation())
+				assert.Equal(t, "applied 150000", stateOf(clients[0], "session.timeout.ms"))
+			})
+		})
+	}
+}
+
 type joinCounter struct{ atomic.Int32 }
 
 func (n *joinCounter) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {

@@ -27,7 +27,7 @@ const (
 type Header struct {
 	Version int    `json:"version"`
 	Cluster string `json:"cluster"` // Kafka's cluster ID
-	// TopicID is Kafka's topic ID, or empty on brokers before 2.8. A mirrored or recreated topic
+	// TopicID is Kafka's topic ID, or empty if the topic had none. A mirrored or recreated topic
 	// has a different ID, so clients ignore its overrides.
 	TopicID string `json:"topicId"`
 	// Name is the cluster's display name.

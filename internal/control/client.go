@@ -62,7 +62,7 @@ func (c *Control) NewClient() (*kgo.Client, error) {
 	return c.newClient(addrs)
 }
 
-// maxVersions returns the application's maximum request versions, extended with our RPCs. Without topic IDs, requests use names.
+// maxVersions returns the application's maximum request versions, extended with our RPCs.
 func (c *Control) maxVersions() *kversion.Versions {
 	versions := new(kversion.Versions)
 	if configured := kgox.Option[*kversion.Versions](c.cfg.Client, kgo.MaxVersions); configured == nil {
@@ -73,13 +73,6 @@ func (c *Control) maxVersions() *kversion.Versions {
 				versions.SetMaxKeyVersion(key, version)
 			}
 		})
-	}
-	const firstMetadataWithIDs, lastWithTopicNames = 10, 12
-	metadata, _ := versions.LookupMaxKeyVersion(kmsg.Metadata.Int16())
-	for _, key := range []int16{kmsg.Produce.Int16(), kmsg.Fetch.Int16()} {
-		if version, ok := versions.LookupMaxKeyVersion(key); ok && metadata < firstMetadataWithIDs {
-			versions.SetMaxKeyVersion(key, min(version, lastWithTopicNames))
-		}
 	}
 	for _, key := range c.cfg.Protocol.Keys() {
 		versions.SetMaxKeyVersion(key, 0)

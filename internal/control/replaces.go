@@ -33,7 +33,8 @@ type reportWrites struct {
 // headers returns the record headers for the next report. It forgets the previous offsets if the topic or
 // partition has changed.
 func (w *reportWrites) headers(t *topic, partition int32) []kmsg.Header {
-	if w.topicID != t.id || w.partition != partition || t.idString() == "" { // without an ID, a recreated topic cannot be detected
+	// Without an ID, a recreated topic cannot be detected.
+	if w.topicID != t.id || w.partition != partition || !t.hasID() {
 		w.topicID = t.id
 		w.partition = partition
 		w.offsets = nil

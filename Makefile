@@ -50,10 +50,11 @@ kafka-test: ## run the tests that need real Kafka (needs Java 17; Maven download
 kafka-test-old: ## run the same tests against Kafka 3.9.2
 	KCFG_KAFKA=3.9.2 $(KAFKA_TEST)
 
-broker-test: ## run the README's steps and the eviction test on Kafka 2.8.2, 3.3.1, 3.6.0 and 4.4.0
+broker-test: ## run the README's steps and the eviction test on Kafka 2.8.2, 3.3.1, 3.6.0 and 4.4.0, and without topic IDs
 	for versions in 2.8.2,4.4.0 3.3.1,3.6.0; do \
 		go test -count=1 -parallel 32 -timeout 12m -run EachBroker -v ./cmd/kcfg/internal/e2e -brokers $$versions; \
 	done
+	go test -count=1 -timeout 12m -run WithoutTopicIDs -v ./cmd/kcfg/internal/e2e -brokers 3.6.0
 
 picture: ## update docs/overview.png, a screenshot of the demo (needs Chromium)
 	dir=$$(mktemp -d); trap 'kill $$(jobs -p) || true; wait; rm -r "$$dir"' EXIT; \

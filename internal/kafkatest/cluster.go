@@ -116,6 +116,16 @@ func (c *Cluster) signal(id int, s os.Signal) error {
 	return c.nodes[id-1].process.Load().cmd.Process.Signal(s)
 }
 
+// Reconfigure adds to or overrides the server.properties of a node. The change takes effect at the next Restart.
+func (c *Cluster) Reconfigure(id int, config map[string]string) error {
+	path := c.nodes[id-1].file("server.properties")
+	current, err := os.ReadFile(path)
+	if err != nil {
+		return fmt.Errorf("kafkatest: node %d: %w", id, err)
+	}
+	return os.WriteFile(path, append(current, encodeProperties(config)...), 0o600) // the last value of a key wins
+}
+
 // Restart starts a killed or stopped node again with the same data and ports, and waits until it has rejoined the
 // cluster. Its follower replicas may not have caught up yet.
 func (c *Cluster) Restart(ctx context.Context, id int) error {

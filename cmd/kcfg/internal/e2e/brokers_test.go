@@ -34,8 +34,11 @@ func TestEachBroker(t *testing.T) {
 	for version := range strings.SplitSeq(*brokerVersions, ",") {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
-			b := startBroker(t, version)
-			t.Run("follows the README", b.testReadme)
+			b := startBroker(t, version, nil)
+			t.Run("follows the README", func(t *testing.T) {
+				t.Parallel()
+				b.testReadme(t)
+			})
 			t.Run("evicts as reported", b.testEvictions)
 		})
 	}
@@ -47,11 +50,11 @@ type broker struct {
 	kafka *kgo.Client
 }
 
-func startBroker(t *testing.T, version string) *broker {
+func startBroker(t *testing.T, version string, config map[string]string) *broker {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 8*time.Minute) // includes downloading Kafka
 	defer cancel()
-	cluster, err := kafkatest.Start(ctx, kafkatest.Options{Version: version, Nodes: 1})
+	cluster, err := kafkatest.Start(ctx, kafkatest.Options{Version: version, Nodes: 1, Config: config})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, cluster.Close()) })
 	b := &broker{Cluster: cluster}
@@ -109,7 +112,7 @@ func readmeSteps(t *testing.T) (steps []string) {
 }
 
 func (b *broker) testReadme(t *testing.T) {
-	t.Parallel()
+	t.Helper()
 	run := func(line string) (out string, code int) {
 		cmd := exec.CommandContext(t.Context(), *kcfgPath, append(strings.Fields(line), "--bootstrap-server", b.Addrs()[0])...)
 		text, _ := cmd.CombinedOutput()

@@ -1,0 +1,95 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/internal/timex"
+)
+
+// Readers of the overrides topic stop at the first open transaction, which therefore hides all later changes. Only
+// another producer can leave one open for long, because kcfg's writers fence each other. A write checks for such a
+// transaction twice: checkNotStale before it, and awaitVisible after it.
+
+// Do not retry these errors automatically, because they last until the open transaction ends.
+var (
+	// ErrHidden is returned for a change that was committed after an open transaction.
+	ErrHidden = errors.New("the change is stored, but an open transaction hides it, " +
+		"and clients get it when that transaction ends")
+	// ErrStale is returned instead of writing a change that is based on a read from which another change was hidden.
+	ErrStale = errors.New("nothing was written, because an open transaction hides an earlier change")
+)
+
+// CheckNotStale returns ErrStale if an open transaction hid a change from the last ReadLog, which must have succeeded.
+func (s *Session) CheckNotStale(ctx context.Context) error {
+	return s.noteFailure(s.checkNotStale(ctx, s.route.overrides, s.overridesLog.cursor))
+}
+
+// checkNotStale returns ErrStale if the open transaction at which a read ended hides another writer's committed
+// records. The read is also stale if that transaction has just ended.
+func (s *Session) checkNotStale(ctx context.Context, t *topic, read cursor) error {
+	if t == nil || !read.isBlocked {
+		return nil
+	}
+	leader, err := s.leader(t, 0)
+	if err != nil {
+		return err
+	}
+	var open *kgo.Record // the transaction's first record; all kcfg commands share one producer ID
+	for from := read.end; ; {
+		f, err := fetch(ctx, leader, t, 0, fetchOptions{from: from, maxBytes: maxFetchBytes, uncommitted: true})
+		if err != nil || f.isEmpty() {
+			return err
+		}
+		for _, r := range f.records {
+			open = cmp.Or(open, r)
+			if showsCommit(r) && r.ProducerID != open.ProducerID {
+				return t.openTransactionError(ErrStale, read.end)
+			}
+		}
+		from = f.next
+	}
+}
+
+// showsCommit reports whether r is the commit marker of a transaction, or was written outside a transaction.
+func showsCommit(r *kgo.Record) bool {
+	const commitMarkerKey = "\x00\x00\x00\x01"
+	return !r.Attrs.IsTransactional() || r.Attrs.IsControl() && string(r.Key) == commitMarkerKey
+}
+
+// awaitVisible waits until readers see the committed records from first to last, because the coordinator answers
+// EndTxn before the commit marker is written. It fails only if an earlier transaction hid them in the leader's last
+// answer.
+func (t *topic) awaitVisible(ctx context.Context, leader *broker, first, last int64) (hidden error) {
+	const (
+		maxHidden = 5 * time.Second
+		maxPause  = 100 * time.Millisecond
+	)
+	start := time.Now()
+	for pause := time.Millisecond; ; pause = min(2*pause, maxPause) {
+		stable, err := offsetAt(ctx, leader, t, 0, latest)
+		if err != nil {
+			return hidden
+		}
+		hidden = nil
+		if 0 <= stable && stable < first {
+			hidden = t.openTransactionError(ErrHidden, stable)
+		}
+		isVisible := stable > last
+		staysHidden := hidden != nil && time.Since(start) >= maxHidden
+		if isVisible || staysHidden || !timex.Sleep(ctx, pause) {
+			return hidden
+		}
+	}
+}
+
+// openTransactionError adds to err where the open transaction starts, and how to end it.
+func (t *topic) openTransactionError(err error, offset int64) error {
+	return fmt.Errorf("%w; the transaction starts at offset %d of topic %s, partition 0; "+
+		"wait for it, or end it with kafka-transactions.sh abort", err, offset, t.name)
+}

@@ -49,7 +49,7 @@ func (s *Session) checkNotStale(ctx context.Context, t *topic, read cursor) erro
 		for _, r := range f.records {
 			open = cmp.Or(open, r)
 			if showsCommit(r) && r.ProducerID != open.ProducerID {
-				return t.openTransactionError(ErrStale, read.end)
+				return t.staleError(read.end)
 			}
 		}
 		from = f.next
@@ -91,5 +91,12 @@ func (t *topic) awaitVisible(ctx context.Context, leader *broker, first, last in
 // openTransactionError adds to err where the open transaction starts, and how to end it.
 func (t *topic) openTransactionError(err error, offset int64) error {
 	return fmt.Errorf("%w; the transaction starts at offset %d of topic %s, partition 0; "+
-		"wait for it, or end it with kafka-transactions.sh abort", err, offset, t.name)
+		"wait for it, or stop its producer and end it with kafka-transactions.sh abort", err, offset, t.name)
+}
+
+// staleError is the openTransactionError for ErrStale. The refused change may be meant to prevent the hidden one, as
+// a suspension is, so the error says that ending the transaction is not enough.
+func (t *topic) staleError(offset int64) error {
+	return fmt.Errorf("%w; the hidden change arrives as soon as the transaction ends, even by an abort, "+
+		"so run the command again right after that", t.openTransactionError(ErrStale, offset))
 }

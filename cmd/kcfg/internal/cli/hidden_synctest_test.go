@@ -148,3 +148,19 @@ func TestASlowMarkerOrANewLeaderAfterTheCommitIsSuccess(t *testing.T) {
 		})
 	}
 }
+
+func TestASuspendBehindAHiddenChangeSaysThatTheChangeArrives(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		abort := fx.openTransaction("other", 1)
+		fx.runLine(setAcksAll + unguarded)
+		r := fx.runLine("suspend -y")
+		assert.Equal(fx, exitTimedOut, r.code)
+		assert.Regexp(fx, "nothing was written.*the hidden change arrives.*run the command again", r.err)
+
+		abort()
+		assert.Contains(fx, fx.mustRun("status"), "acks=all")
+		fx.mustRunLine("suspend -y")
+		assert.Contains(fx, fx.mustRun("status"), "Overrides are suspended")
+	})
+}

@@ -14,13 +14,16 @@ import (
 const exportOverrides = "describe --entity-type overrides -o yaml"
 
 func TestCommandsWarnWhileOverridesCanExpire(t *testing.T) {
-	const prefix = " --topics-prefix team"
+	const prefix, forever = " --topics-prefix team", "9223372036854775807"
 	for settings, warnings := range map[string]int{
 		"delete":                       1,
 		"compact,delete":               1,
 		"delete --set retention.ms=-1": 0,
-		"delete --set retention.ms=-1 --set retention.bytes=1000000": 1,
-		"compact --set retention.ms=100000":                          0,
+		"delete --set retention.ms=-1 --set retention.bytes=1000000":         1,
+		"delete --set retention.ms=" + forever:                               0,
+		"delete --set retention.ms=-1 --set retention.bytes=" + forever:      0,
+		"delete --set retention.bytes=1000000 --set retention.ms=" + forever: 1,
+		"compact --set retention.ms=100000":                                  0,
 	} {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRunLine("setup" + prefix)
@@ -30,7 +33,8 @@ func TestCommandsWarnWhileOverridesCanExpire(t *testing.T) {
 				r := fx.runLine(line + prefix)
 				assert.Equal(fx, exitOK, r.code)
 				assert.Equal(fx, healthy, r.out)
-				assert.Equal(fx, warnings, strings.Count(r.err, `delete old overrides; run "kcfg setup`+prefix), "%s with %s", line, settings)
+				count := strings.Count(r.err, `delete old overrides; run "kcfg setup`+prefix)
+				assert.Equal(fx, warnings, count, "%s with %s", line, settings)
 				for _, silent := range []string{"suspend -y", "resume -y", "setup"} {
 					fx.mustRunLine(silent + prefix)
 				}
@@ -46,7 +50,12 @@ func TestAnUnansweredRetentionCheckEndsEarly(t *testing.T) {
 			fx.kfake.KeepControl()
 			return nil, nil, true
 		})
-		for line, seconds := range map[string]int{"status": 3, "status --timeout 1s": 1, exportOverrides: 1, setAcksAll + unguarded + " --timeout 1s": 1} {
+		for line, seconds := range map[string]int{
+			"status":                                 3,
+			"status --timeout 1s":                    1,
+			exportOverrides:                          1,
+			setAcksAll + unguarded + " --timeout 1s": 1,
+		} {
 			began := time.Now()
 			fx.mustRunLine(line)
 			assert.InDelta(fx, seconds, time.Since(began).Seconds(), 0.2, line)

@@ -4,6 +4,8 @@ package retention
 import (
 	"context"
 	"fmt"
+	"math"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -22,13 +24,22 @@ func Warning(ctx context.Context, adm *kadm.Client, prefix string) string {
 	for _, c := range described[0].Configs {
 		values[c.Key] = strings.ToLower(c.MaybeValue())
 	}
-	isLimited := func(key string) bool { return values[key] != "" && values[key][0] != '-' }
-	if !strings.Contains(values["cleanup.policy"], "delete") || !isLimited("retention.ms") && !isLimited("retention.bytes") {
+	policy := values["cleanup.policy"]
+	hasLimit := isLimit(values["retention.ms"]) || isLimit(values["retention.bytes"])
+	if !strings.Contains(policy, "delete") || !hasLimit {
 		return ""
 	}
+	setup := "kcfg setup"
 	if prefix != "" {
-		prefix = " --topics-prefix " + output.Shell(prefix)
+		setup += " --topics-prefix " + output.Shell(prefix)
 	}
-	return fmt.Sprintf(`topic %s has cleanup.policy=%s, so the brokers delete old overrides; run "kcfg setup%s" with your usual flags; if overrides `+
-		`have expired or setup refuses, apply or restore an export (docs/recovery.md#overrides-have-expired)`, topic, output.Quote(values["cleanup.policy"]), prefix)
+	return fmt.Sprintf(`topic %s has cleanup.policy=%s, so the brokers delete old overrides; `+
+		`run "%s" with your usual flags; if overrides have expired or setup refuses, `+
+		`apply or restore an export (docs/recovery.md#overrides-have-expired)`, topic, output.Quote(policy), setup)
+}
+
+// isLimit reports whether a value of retention.ms or retention.bytes limits anything. Both a negative number and
+// Java's Long.MAX_VALUE are used to say "forever".
+func isLimit(value string) bool {
+	return value != "" && value[0] != '-' && value != strconv.FormatInt(math.MaxInt64, 10)
 }

@@ -9,45 +9,21 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/pflag"
 
-	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/replicas"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
-	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// proposal is a change of overrides that a command wants to make, before it is planned and approved.
-type proposal struct {
-	// write stores the change, or only validates it if the admin.Change says so. It returns the overrides
-	// that the change affects.
-	write        func(context.Context, admin.Change) ([]admin.Altered, error)
-	quotaChanges []plannedChange // shown in the plan, but not part of the rollout
-	objections   []plan.Objection
-	reverts      *revertedChange // set only by undo
-	question     string          // a warning that the operator must accept at the prompt; --yes does not accept it
-
-	unmentionedUsers []string        // see planView.UnmentionedUsers
-	named            rolloutSelector // see planView.named
-}
-
-// proposer builds a proposal from the current state of the cluster.
-type proposer func(context.Context, session, *clusterState) (*proposal, error)
-
 // planner returns a plan and the function that writes the planned change.
-type planner func(context.Context, session, *planFlags, *rules.Set) (*planView, func(context.Context) error, error)
+type planner func(context.Context, session, *planFlags, *rules.Set) (*planView, planWriter, error)
 
-// executeProposal plans a proposal against the reports of all clients, and then executes the plan.
-func (a *app) executeProposal(ctx context.Context, flags *planFlags, propose proposer) error {
-	return a.executePlan(ctx, flags, func(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set) (*planView, func(context.Context) error, error) {
-		return a.planProposal(ctx, s, flags, ruleSet, propose)
-	})
-}
+// planWriter writes a planned change.
+type planWriter func(context.Context) error
 
 // executePlan shows a plan, asks for approval and writes the change. If another operator made a conflicting
 // change after the plan was computed, executePlan plans and asks again, or fails if the flags skip the
@@ -114,72 +90,6 @@ func (a *app) showPlan(flags *planFlags, p *planView) error {
 	return nil
 }
 
-// planProposal reads the cluster, validates the proposal without writing it, and predicts its effect on
-// clients. It returns the plan and the function that writes the change.
-func (a *app) planProposal(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, propose proposer) (*planView, func(context.Context) error, error) {
-	start := time.Now()
-	state, err := a.readState(ctx, s)
-	if err == nil && state.Clients == nil && flags.watch {
-		err = errNoReportsTopic
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	if state.reportsErr != nil {
-		if flags.skipsPrompt() {
-			return nil, nil, fmt.Errorf("%w: %w", errUnreliablePlan, state.reportsErr)
-		}
-		a.warn("%v", state.reportsErr)
-	}
-	a.planCount++
-	a.warnOfRetention(ctx, s, time.Second+time.Since(start)) // one request needs less time than the reads did
-	ctx, cancel := a.timeout.withDeadline(ctx)
-	defer cancel()
-	proposed, err := propose(ctx, s, state)
-	if err != nil {
-		return nil, nil, err
-	}
-	altered, err := proposed.write(ctx, admin.Change{Reason: flags.reason, ValidateOnly: true})
-	if err != nil {
-		return nil, nil, err
-	}
-	var changed []dynconfig.Override
-	for _, result := range altered {
-		changed = append(changed, result.Overrides...)
-	}
-	// If an identical job wrote after readState, there is nothing to change, but the watch would expect the old values.
-	if flags.watch && len(changed) == 0 && a.planCount == 1 {
-		if latest, err := s.Overrides(ctx); err == nil && latest.Seen > state.Seen {
-			return a.planProposal(ctx, s, flags, ruleSet, propose)
-		}
-	}
-	p := newPlanView(state, changed)
-	p.Changes = append(p.Changes, proposed.quotaChanges...)
-	p.named = proposed.named
-	p.Question = proposed.question
-	p.UnmentionedUsers = proposed.unmentionedUsers
-	p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
-	p.Reverts = proposed.reverts
-	p.IsUndo = proposed.reverts != nil
-	p.Warnings = p.Warn(&state.Cluster)
-	p.forced = flags.force
-	p.Prefix = a.topicsPrefix
-	p.Objections = append(proposed.objections, p.Check(ruleSet, state.Now)...)
-	switch err := p.countMembers(ctx, s, state); {
-	case state.Clients == nil && flags.maxClients >= 0 && flags.skipsPrompt():
-		return nil, nil, fmt.Errorf("nothing was changed: cannot count all clients for --max-clients: %w", err)
-	case err != nil && flags.maxClients >= 0 && flags.skipsPrompt():
-		return nil, nil, fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnreliablePlan, err)
-	case err != nil && (flags.maxClients >= 0 || len(p.Groups) > 0):
-		a.warn("groups may have more members than the plan shows: %v", err)
-	}
-	a.checkThrottling(ctx, s, p)
-	return p, func(ctx context.Context) error {
-		_, err := proposed.write(ctx, admin.Change{By: a.operatorName(state.User), Reason: flags.reason, Seen: state.Seen})
-		return err
-	}, nil
-}
-
 // checkThrottling adds quota warnings to the plan. If the quotas cannot be read, it warns instead of failing.
 func (a *app) checkThrottling(ctx context.Context, s session, p *planView) {
 	if err := p.addQuotaWarnings(ctx, s); err != nil {
@@ -189,7 +99,7 @@ func (a *app) checkThrottling(ctx context.Context, s session, p *planView) {
 
 // approveAndWrite writes the planned change if the operator approves it, prints the next step, and follows
 // the rollout if --watch is set.
-func (a *app) approveAndWrite(ctx context.Context, s session, flags *planFlags, p *planView, write func(context.Context) error) error {
+func (a *app) approveAndWrite(ctx context.Context, s session, flags *planFlags, p *planView, write planWriter) error {
 	if err := a.askForApproval(ctx, flags, p); err != nil {
 		return err
 	}
@@ -237,7 +147,8 @@ func (f *planFlags) addFlags(fs *pflag.FlagSet) {
 	fs.BoolVarP(&f.yes, "yes", "y", false, "skip the confirmation prompt")
 	fs.IntVar(&f.maxClients, "max-clients", -1, "fail if the change affects more than this `number` of clients, including group members that do not report; -1 for no limit")
 	fs.BoolVar(&f.dryRun, "dry-run", false, "show the plan without applying it; with --yes, also fail if a guard or --max-clients would block the change")
-	fs.BoolVar(&f.watch, "watch", false, "wait until clients apply or refuse the change, up to --timeout if given, otherwise long enough for every client to poll; exit with 4 if the change is replaced")
+	fs.BoolVar(&f.watch, "watch", false, "wait until clients apply or refuse the change, up to --timeout if given, "+
+		"otherwise long enough for every client to poll; exit with 4 if the change is replaced")
 	fs.StringVar(&f.reason, "reason", "", "record this `text` in the history")
 	fs.StringSliceVar(&f.force, "force", nil, "bypass these `guards`: "+strings.Join(plan.Guards(), ", "))
 	addRulesFlag(fs, &f.rulesFile)

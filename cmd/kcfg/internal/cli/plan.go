@@ -36,13 +36,14 @@ type planView struct {
 	Incomplete bool            `json:"incomplete,omitempty"`
 	Reverts    *revertedChange `json:"reverts,omitempty"`
 
-	delay             time.Duration    // until the change is effective
-	interval          time.Duration    // between polls
-	writesTopicHeader bool             // set by suspend, resume and restore, which write the header even if Changes is empty
-	forced            []string         // guards named in --force
-	suspends, resumes bool             // whether the command asks for that, even if there is nothing to change
-	basis             *clusterState    // from which the plan was computed
-	watched           []*fleet.Rollout // what must stay stored for --watch to succeed
+	delay    time.Duration // until the change is effective
+	interval time.Duration // between polls
+	forced   []string      // guards named in --force
+	basis    *clusterState // from which the plan was computed
+	goal     suspensionGoal
+
+	// writesTopicHeader is set by suspend, resume and restore, which write the header even if Changes is empty.
+	writesTopicHeader bool
 
 	// named selects the overrides that the command names. If no override changes, --watch follows them, so that
 	// a job which failed does not pass merely because it is run again. It is nil for confirm, undo and restore.

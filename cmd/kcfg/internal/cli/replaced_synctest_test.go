@@ -128,12 +128,16 @@ func TestAWatchAcceptsTheChangeOfAnIdenticalJob(t *testing.T) {
 }
 
 func TestAReadWithoutTheWatchedChangeIsAReasonToWait(t *testing.T) {
-	change := dynconfig.Override{Entity: dynconfig.User("alice"), Key: "acks", Setting: dynconfig.Setting{Standing: new("all")}}
-	p := newPlanView(newClusterState(admin.Overrides{Seen: 4}, admin.Reports{}, nil, time.Now()), []dynconfig.Override{change})
-	p.watched = []*fleet.Rollout{{Override: change}}
-	history := []dynconfig.Event{{ID: 2, Overrides: []dynconfig.Override{change}}, {ID: 4, Overrides: []dynconfig.Override{{Key: "acks"}}}}
+	change := dynconfig.Override{Entity: dynconfig.User("alice"), Key: "acks"}
+	change.Standing = new("all")
+	expected := expectation{plannedAt: 4, hasWritten: true, overrides: []*fleet.Rollout{{Override: change}}}
+	history := []dynconfig.Event{
+		{ID: 2, Overrides: []dynconfig.Override{change}},
+		{ID: 4, Overrides: []dynconfig.Override{{Key: "acks"}}},
+	}
 	check := func(seen int64, stored ...dynconfig.Override) error {
-		return p.checkStored(fleet.NewScope("", admin.Overrides{Seen: seen, All: stored}, nil, time.Now()), func() []dynconfig.Event { return history })
+		scope := fleet.NewScope("", admin.Overrides{Seen: seen, All: stored}, nil, time.Now())
+		return expected.check(scope, func() []dynconfig.Event { return history })
 	}
 	require.ErrorIs(t, check(4, change), errNotVisible, "an old setting can look like a wider trial")
 	require.ErrorIs(t, check(6), errNotVisible, "only an unrelated change has followed the plan")

@@ -110,7 +110,9 @@ func (a *app) planRestore(ctx context.Context, s session, flags *planFlags, rule
 		p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
 		p.delay = p.Start.Sub(state.Now.Truncate(time.Second))
 		p.writesTopicHeader = true // the header is written even if the file has no overrides
-		p.suspends = restored.Header.Suspended
+		if restored.Header.Suspended {
+			p.goal = suspends
+		}
 		return p
 	})
 	if err == nil && a.printer.IsTable() {

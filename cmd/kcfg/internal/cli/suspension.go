@@ -131,7 +131,10 @@ func suspensionPlan(state *clusterState, ruleSet *rules.Set, suspend bool) *plan
 	p := newPlanView(state, changed)
 	p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
 	p.writesTopicHeader = changesState
-	p.suspends, p.resumes = suspend, !suspend
+	p.goal = resumes
+	if suspend {
+		p.goal = suspends
+	}
 	p.named = (*fleet.Scope).Rollouts
 	return p
 }

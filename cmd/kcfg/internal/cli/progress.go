@@ -1,0 +1,113 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+var (
+	errNoReportsTopic = errors.New(`client status is unavailable because this cluster has no reports topic; ` +
+		`run "kcfg setup"`)
+	errPending = errors.New(`an override is still pending on some clients; ` +
+		`run "kcfg status --watch" to wait, unless the reason asks for a restart or a fix`)
+	errRolledBack = errors.New("every failing value is already rolled back or suspended")
+	errRefused    = errors.New(`some clients refused an override; run "kcfg show CLIENT-ID" for details`)
+)
+
+// showRollouts reads the cluster once, and prints the progress of the selected rollouts.
+func (a *app) showRollouts(ctx context.Context, s session, selectRollouts rolloutSelector) ([]rolloutView, error) {
+	state, scope, err := a.readRollouts(ctx, s, nil)
+	if err != nil {
+		return nil, err
+	}
+	views := rolloutViews(selectRollouts(scope, scope.Clients(state.Clients, nil)))
+	if err := a.printNewProgress(views, state.Suspension, make(map[string]bool)); err != nil {
+		return views, err
+	}
+	return views, a.checkProgress(ctx, s, state, views)
+}
+
+// readRollouts reads what the progress of rollouts depends on. With a follower, it fetches only new records.
+// A follower does not retry, so after an error readRollouts reads everything, as it does without one.
+func (a *app) readRollouts(
+	ctx context.Context, s session, follower *admin.Follower,
+) (*clusterState, *fleet.Scope, error) {
+	a.timeout.restart()
+	if follower != nil {
+		followCtx, cancel := a.timeout.withDeadline(ctx)
+		reports, overrides, _ := follower.Read(followCtx)
+		timedOut := followCtx.Err() != nil
+		cancel()
+		if errors.Join(follower.Errors()) == nil {
+			state := newClusterState(overrides, reports, nil, s.Now())
+			return state, fleet.NewScope("", overrides, follower.History(), state.Now), nil
+		}
+		if timedOut { // allow just enough time for a partial result
+			a.timeout.restart()
+			ctx, cancel = context.WithTimeout(ctx, previewTimeout)
+			defer cancel()
+		}
+	}
+	state, err := a.readState(ctx, s)
+	if err == nil && state.Clients == nil {
+		err = errNoReportsTopic
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	ctx, cancel := a.timeout.withDeadline(ctx)
+	defer cancel()
+	scope, err := s.scope(ctx, state.Overrides, state.Clients)
+	return state, scope, err
+}
+
+// checkProgress returns the most urgent reason why the rollouts have not succeeded, or nil. Only errPending and
+// errRolledBack can end by waiting.
+func (a *app) checkProgress(ctx context.Context, s session, state *clusterState, views []rolloutView) error {
+	failures := failuresOf(views)
+	isCurrent := func(f fleet.Failure) bool { return !f.RolledBack }
+	anyClientIs := func(want pushconfig.State) bool {
+		return slices.ContainsFunc(views, func(v rolloutView) bool { return v.States[want] > 0 })
+	}
+	switch {
+	case state.reportsErr != nil:
+		return state.reportsErr
+	case slices.ContainsFunc(failures, isCurrent):
+		return failingError(views, a.readShortages(ctx, s, failures))
+	case len(failures) > 0: // not exitFailed: a script that answers it with an undo would revert another change
+		return errors.Join(errRolledBack, failingError(views, nil))
+	case anyClientIs(pushconfig.Pending):
+		return errPending
+	case anyClientIs(pushconfig.Refused):
+		return partialError{errRefused}
+	}
+	return nil
+}
+
+// printNewProgress prints the progress lines that are not in printed, and adds them to it. It prints nothing
+// unless the output is a table.
+func (a *app) printNewProgress(views []rolloutView, suspension *admin.Suspension, printed map[string]bool) error {
+	if !a.printer.IsTable() {
+		return nil
+	}
+	return a.printer.Print(nil, func(t *output.Table) {
+		if suspension != nil && len(printed) == 0 {
+			t.Line("%s", suspensionText(suspension))
+		}
+		if len(views) == 0 {
+			t.Line("No override is in effect.")
+		}
+		for i := range views {
+			if line := views[i].text(); !printed[line] {
+				t.Line("%s", line)
+				printed[line] = true
+			}
+		}
+	})
+}

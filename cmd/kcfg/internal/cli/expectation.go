@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -22,6 +23,10 @@ type expectation struct {
 	wasSuspended bool // when the plan was computed
 	goal         suspensionGoal
 	overrides    []*fleet.Rollout
+
+	// rolledOutTrials holds the targets whose trial had no pending, refusing or failing client at the last read.
+	// Reports cannot show that once the trial has ended.
+	rolledOutTrials map[dynconfig.Target]bool
 }
 
 // suspensionGoal is the state of suspension that a command asks for, even if there is nothing to change.
@@ -36,13 +41,13 @@ const (
 // historySource returns the history, newest first. It is a function because few checks need the history.
 type historySource func() []dynconfig.Event
 
-func newExpectation(p *planView, overrides []*fleet.Rollout) *expectation {
+// newExpectation returns the expectation of a plan, without its overrides.
+func newExpectation(p *planView) *expectation {
 	return &expectation{
 		plannedAt:    p.basis.Seen,
 		hasWritten:   p.writesTopicHeader || p.changesOverrides(),
 		wasSuspended: p.Suspended,
 		goal:         p.goal,
-		overrides:    overrides,
 	}
 }
 
@@ -71,18 +76,46 @@ func (e *expectation) check(scope *fleet.Scope, history historySource) error {
 	return nil
 }
 
-// checkOverride is check for one watched override.
+// checkOverride is check for one watched override. Once its trial has been rolled out and has ended, only its
+// permanent value is watched.
 func (e *expectation) checkOverride(watched *fleet.Rollout, scope *fleet.Scope, history historySource) error {
-	trialHasEnded := watched.Trial != nil && !watched.Trial.Running(scope.Now)
 	switch {
 	case !scope.Replaces(watched):
 		return nil
 	case scope.Stored.Header.Suspended:
 		return e.blameLaterChange("suspended the override of "+targetText(watched), history, watched)
-	case trialHasEnded:
+	case !endedOnSchedule(watched, scope.Now, history):
+		return e.blameLaterChange("replaced or removed the override of "+targetText(watched), history, watched)
+	case !e.rolledOutTrials[watched.Target()]:
 		return fmt.Errorf("the trial of %s ended before the rollout did, %w", targetText(watched), errReplaced)
 	}
-	return e.blameLaterChange("replaced or removed the override of "+targetText(watched), history, watched)
+	watched.Trial = nil
+	return e.checkOverride(watched, scope, history)
+}
+
+// endedOnSchedule reports whether the trial of watched has reached its end, rather than being confirmed, removed or
+// replaced. An extended trial must have reached its new end. Only the history keeps a trial that has ended.
+func endedOnSchedule(watched *fleet.Rollout, now time.Time, history historySource) bool {
+	hasEnded := func(t *dynconfig.Trial) bool { return t != nil && !t.Running(now) }
+	if !hasEnded(watched.Trial) {
+		return false
+	}
+	for _, event := range history() {
+		for _, latest := range event.Overrides {
+			if latest.Target() == watched.Target() {
+				return hasEnded(latest.Trial)
+			}
+		}
+	}
+	return true // no change is known, because the history could not be read
+}
+
+// noteProgress records which trials are rolled out, for the check of the next read.
+func (e *expectation) noteProgress(rollouts []*fleet.Rollout) {
+	e.rolledOutTrials = make(map[dynconfig.Target]bool)
+	for _, r := range rollouts {
+		e.rolledOutTrials[r.Target()] = r.UnfinishedInTrial == 0
+	}
 }
 
 // blameLaterChange returns errReplaced with what a later change did, or errNotVisible if no change of the header or of

@@ -23,14 +23,17 @@ var errNoClientToWatch = errors.New(`no client to watch: no affected client is r
 // watchPlan follows the rollout of a plan that is written or has nothing to change.
 func (a *app) watchPlan(ctx context.Context, s session, p *planView) (err error) {
 	scope := fleet.NewScope("", p.basis.Overrides, nil, p.basis.Now)
-	selectRollouts := rolloutsOf(p.Changes)
-	var clients []*fleet.Client
-	if p.named != nil && !p.changesOverrides() {
-		selectRollouts = p.named
-		clients = scope.Clients(p.basis.Clients, nil) // only clients show an earlier removal
+	expected := newExpectation(p)
+	selectRollouts := p.named
+	if p.named == nil || p.changesOverrides() {
+		selectRollouts = rolloutsOf(p.Changes)
+		expected.overrides = selectRollouts(scope, nil)
+	} else {
+		clients := scope.Clients(p.basis.Clients, nil) // only clients show an earlier removal
+		expected.overrides = selectRollouts(scope, clients)
+		expected.noteProgress(expected.overrides)
 	}
 	p.basis.Clients = nil // the watch reads its own copy
-	expected := newExpectation(p, selectRollouts(scope, clients))
 	p.Progress, err = a.watchRollouts(ctx, s, selectRollouts, expected)
 	return err
 }
@@ -58,7 +61,9 @@ func (a *app) watchRollouts(
 			}
 			return views, err
 		}
-		views = rolloutViews(selectRollouts(scope, scope.Clients(state.Clients, nil)))
+		rollouts := selectRollouts(scope, scope.Clients(state.Clients, nil))
+		expected.noteProgress(rollouts)
+		views = rolloutViews(rollouts)
 		if err := a.printNewProgress(views, state.Suspension, printed); err != nil {
 			return views, err
 		}

@@ -155,3 +155,19 @@ func TestAWatchStillGuardsThePermanentValueAfterItsTrial(t *testing.T) {
 		assertWatchEnds(fx, <-result, "a later change replaced or removed")
 	})
 }
+
+func TestTablesSayConfiguredValueAndJSONKeepsItsWords(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.reportAcks("a", "tried", "")
+		file := fx.trialFile("value: all, trial: {value: null, until: %s}", time.Now().Add(time.Hour))
+		apply := "apply " + file + unguarded
+		for _, line := range []string{apply + " --dry-run", "status", "history"} {
+			assert.Contains(fx, fx.runLine(line).out, "the configured value until", line)
+			assert.Contains(fx, fx.runLine(line+" -o json").out, `"the client's own until`, line)
+			fx.mustRunLine(apply)
+		}
+		assert.Contains(fx, fx.mustRunLine("describe --entity-type users"), "trial of the configured value for 100%")
+		assert.Contains(fx, fx.mustRunLine("undo --watch"+unguarded), "acks=the configured value: applied by 1 of 1")
+	})
+}

@@ -3,25 +3,48 @@ package output
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
+// The words for the value that is configured in a client's application.
+const (
+	configuredValue = "the configured value"
+	// configuredValueInJSON cannot be reworded, because nothing else tells a script that a trial sets no value.
+	configuredValueInJSON = "the client's own"
+)
+
 // Value returns *v, or for nil a phrase that refers to the client's configured value.
 func Value(v *string) string {
 	if v == nil {
-		return "the client's own"
+		return configuredValue
 	}
 	return *v
 }
 
-// Setting describes an override's permanent value and trial in words. It returns nil if neither is set.
+// Readable returns a result of Setting as tables and pages show it.
+func Readable(setting *string) *string {
+	if setting == nil {
+		return nil
+	}
+	if rest, ok := strings.CutPrefix(*setting, configuredValueInJSON); ok {
+		return new(configuredValue + rest)
+	}
+	return setting
+}
+
+// Setting describes an override's permanent value and trial in words, for JSON and YAML. It returns nil if neither
+// is set.
 func Setting(s dynconfig.Setting) *string {
 	if s.Trial == nil {
 		return s.Standing
 	}
-	text := Value(s.Trial.Value)
+	text := configuredValueInJSON
+	if s.Trial.Value != nil {
+		text = *s.Trial.Value
+	}
 	if s.Trial.Percent > 0 {
 		text += fmt.Sprintf(" for %d%%", s.Trial.Percent)
 	}

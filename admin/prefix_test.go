@@ -22,6 +22,8 @@ func TestRequiredACLsLetATeamModifyOnlyItsOwnTopics(t *testing.T) {
 		"User:ops WRITE TRANSACTIONAL_ID shop._kcfg_dynamic_configs",
 		"User:ops DESCRIBE TOPIC *",
 		"User:ops DESCRIBE_CONFIGS TOPIC *",
+		"User:ops DESCRIBE_CONFIGS TOPIC shop._kcfg_clients",
+		"User:ops DESCRIBE_CONFIGS TOPIC shop._kcfg_dynamic_configs",
 		"User:ops DESCRIBE GROUP *",
 		"User:ops DESCRIBE CLUSTER kafka-cluster",
 		"User:ops DESCRIBE_CONFIGS CLUSTER kafka-cluster",

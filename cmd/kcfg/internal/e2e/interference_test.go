@@ -85,7 +85,6 @@ func TestExpiringOverridesCauseAWarningWhoseAdviceWorks(t *testing.T) {
 	s := newScenario(t)
 	s.runSetup("")
 	topic := s.name + "_kcfg_dynamic_configs"
-	s.mustRun(admin, "acls --operator bob --apply --topic "+topic) // this cluster allows everyone, so setup skipped DescribeConfigs
 	s.mustRun(admin, raiseAcks)
 	backup := s.export()
 	// expire resets the policy with the old AlterConfigs, and deletes all records before those of a command.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
@@ -110,6 +111,9 @@ func TestOperatorNeedsExactlyTheRequiredACLs(t *testing.T) {
 		},
 	}
 	for _, acl := range admin.RequiredACLs(admin.ACLPlan{Operators: []string{"bob"}}) {
+		if acl.Operation == kadm.OpDescribeConfigs && strings.HasPrefix(acl.Name, "_kcfg") {
+			continue // the ACL on all topics covers it here; see TestOperatorIsWarnedWithoutTheACLOnAllTopics
+		}
 		acl.Name = strings.Replace(acl.Name, "_kcfg", s.name+"_kcfg", 1)
 		check := checks[acl.Type.String()+" "+acl.Operation.String()]
 		revoked := acl.Builder()
@@ -126,4 +130,36 @@ func TestOperatorNeedsExactlyTheRequiredACLs(t *testing.T) {
 		_, err = s.admin.CreateACLs(t.Context(), revoked)
 		require.NoError(t, err)
 	}
+}
+
+// The brokers allow everyone by default, so setup skips the ACL on all topics.
+func TestOperatorIsWarnedWithoutTheACLOnAllTopics(t *testing.T) {
+	s := newScenario(t)
+	s.runSetup("")
+	reports, overrides := s.name+"_kcfg_clients", s.name+"_kcfg_dynamic_configs"
+	s.mustRun(kafkatest.Admin, "alter --topic "+reports+" --set min.insync.replicas=2")
+	s.mustRun(kafkatest.Admin, "alter --topic "+overrides+" --set cleanup.policy=delete")
+	awaitWarnings := func(want bool) {
+		s.await("the warnings", func() bool {
+			out, code := s.run(kafkatest.Bob, "status")
+			return code == 0 &&
+				strings.Contains(out, "min.insync.replicas=2") == want &&
+				strings.Contains(out, "cleanup.policy=delete") == want
+		})
+	}
+	awaitWarnings(true)
+
+	// Earlier releases did not grant these two ACLs.
+	for _, topic := range []string{reports, overrides} {
+		acl := admin.ACL{
+			Principal: "User:bob", Operation: kadm.OpDescribeConfigs, Type: kmsg.ACLResourceTypeTopic, Name: topic,
+		}
+		_, err := s.admin.DeleteACLs(t.Context(), acl.Builder())
+		require.NoError(t, err)
+	}
+	awaitWarnings(false)
+	s.mustRun(kafkatest.Bob, raiseAcks)
+
+	s.mustRun(kafkatest.Admin, "acls --operator bob --apply")
+	awaitWarnings(true)
 }

@@ -56,7 +56,8 @@ func (a *Client) Restore(ctx context.Context, c Change, b Backup) (restored Over
 	if _, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err); err != nil && !notSetUp {
 		return restored, err
 	}
-	if len(current.All) > 0 && current.Header.Version == 0 { // writeBackup checks the topic, where a removal may be hidden
+	// writeBackup checks the overrides in the topic, because an open transaction may hide their removal from this read.
+	if isOverRPC := current.Header.Version == 0; isOverRPC && len(current.All) > 0 {
 		return restored, ErrHasOverrides
 	}
 	restored, err = a.writeBackup(ctx, Change{By: c.By, Reason: c.Reason, ValidateOnly: true}, b)

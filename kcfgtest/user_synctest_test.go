@@ -86,7 +86,10 @@ func TestAClientWithOAuthOrIAMFallsBackToPlain(t *testing.T) {
 		oauth.Auth{Token: "token"}.AsMechanism(),
 		aws.Auth{AccessKey: "access", SecretKey: "secret"}.AsManagedStreamingIAMMechanism(),
 	} {
-		for principal, opt := range map[string]client.Option{"no principal": client.PushKeys(), "a principal": client.Principal("User:billing")} {
+		for principal, opt := range map[string]client.Option{
+			"no principal": client.PushKeys(),
+			"a principal":  client.Principal("User:billing"),
+		} {
 			withEachKit(t, m.Name()+" and "+principal, func(t *testing.T, kit testKit) {
 				kit.AddUser("orders", password)
 				fallback := kgo.SASL(plain.Auth{User: "orders", Pass: password}.AsMechanism())

@@ -274,11 +274,15 @@ func (alt *alteration) planRequest() *plan.Request {
 // the quotas are then left alone, because the change has to be planned again.
 func (alt *alteration) alterOverridesAndQuotas(ctx context.Context, s session, c admin.Change, overrides []admin.Alteration) ([]admin.Altered, error) {
 	out, err := s.AlterOverrides(ctx, c, overrides...)
-	if _, conflict := errors.AsType[*cfgerrors.ConflictError](err); conflict || errors.Is(err, control.ErrStale) || len(alt.brokerSide) == 0 {
+	_, conflict := errors.AsType[*cfgerrors.ConflictError](err)
+	needsNewPlan := conflict || errors.Is(err, control.ErrStale)
+	if needsNewPlan || len(alt.brokerSide) == 0 {
 		return out, err
 	}
 	quotaErr := alt.alterBrokerSide(ctx, s, c.ValidateOnly)
-	if isStored := err == nil || errors.Is(err, control.ErrHidden); isStored != (quotaErr == nil) && !c.ValidateOnly {
+	storedOverrides := err == nil || errors.Is(err, control.ErrHidden)
+	storedQuotas := quotaErr == nil
+	if storedOverrides != storedQuotas && !c.ValidateOnly {
 		return out, partialError{errors.Join(err, quotaErr)}
 	}
 	return out, errors.Join(err, quotaErr)

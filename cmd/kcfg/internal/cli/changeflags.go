@@ -133,9 +133,10 @@ func validateChanges(entity configEntity, changes []keyChange) error {
 				continue
 			}
 			n, err := dynconfig.Parse(change.Key, *change.Value)
-			if err != nil && dynconfig.Known(change.Key) {
+			switch {
+			case err != nil && dynconfig.Known(change.Key):
 				return err
-			} else if err != nil {
+			case err != nil:
 				return fmt.Errorf("%w; the quota keys are %s", err, strings.Join(clientQuotas[:], ", "))
 			}
 			*change.Value = dynconfig.Text(change.Key, n)

@@ -59,8 +59,11 @@ func (a *app) exitCode(err error) int {
 		return exitViolation
 	case isNotAuthorized(err):
 		return exitNotAuthorized
-	case errors.Is(err, errPending), errors.Is(err, errRolledBack), errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded),
-		errors.Is(err, errReplaced), errors.Is(err, errNotVisible), isHidden(err):
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
+		return exitTimedOut
+	case errors.Is(err, errPending), errors.Is(err, errRolledBack): // clients have yet to get a change
+		return exitTimedOut
+	case errors.Is(err, errReplaced), errors.Is(err, errNotVisible), isHidden(err): // clients cannot get it now
 		return exitTimedOut
 	}
 	return exitFailed

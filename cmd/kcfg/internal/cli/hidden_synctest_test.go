@@ -18,18 +18,22 @@ import (
 
 // openTransaction writes records of half a Fetch each to the overrides topic, and leaves their transaction open.
 func (fx *fixture) openTransaction(id string, records int) (abort func()) {
-	cl, err := kgo.NewClient(append(fx.clientOpts, kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
+	cl, err := kgo.NewClient(append(fx.clientOpts, kgo.TransactionalID(id),
+		kgo.TransactionTimeout(10*time.Minute), kgo.ProducerBatchCompression(kgo.NoCompression()))...)
 	require.NoError(fx, err)
 	fx.Cleanup(cl.Close)
 	require.NoError(fx, cl.BeginTransaction())
 	for range records {
-		require.NoError(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "_kcfg_dynamic_configs", Key: []byte("x"), Value: make([]byte, 1<<19)}).FirstErr())
+		r := &kgo.Record{Topic: "_kcfg_dynamic_configs", Key: []byte("x"), Value: make([]byte, 1<<19)}
+		require.NoError(fx, cl.ProduceSync(fx.Context(), r).FirstErr())
 	}
 	return func() { require.NoError(fx, cl.EndTransaction(fx.Context(), kgo.TryAbort)) }
 }
 
 func TestAHiddenChangeFailsAndBlocksEveryWrite(t *testing.T) {
-	for _, line := range []string{setAcksAll + " -y", setAcksAll + " -y --set producer_byte_rate=1000000", "suspend -y", "setup --interval 2m"} {
+	for _, line := range []string{
+		setAcksAll + " -y", setAcksAll + " -y --set producer_byte_rate=1000000", "suspend -y", "setup --interval 2m",
+	} {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRun("setup")
 			fx.produceReports(producerReport("one", nil))
@@ -46,7 +50,9 @@ func TestAHiddenChangeFailsAndBlocksEveryWrite(t *testing.T) {
 
 			end := fx.kfake.PartitionInfo("_kcfg_dynamic_configs", 0).HighWatermark
 			file := fx.writeTempFile(emptyBackup)
-			for _, next := range []string{line, "resume -y", "undo -y", "confirm -y", "setup", "apply -y " + file, "restore -y " + file} {
+			for _, next := range []string{
+				line, "resume -y", "undo -y", "confirm -y", "setup", "apply -y " + file, "restore -y " + file,
+			} {
 				r := fx.runLine(next)
 				assert.Equal(fx, exitTimedOut, r.code, next)
 				assert.Regexp(fx, "nothing was written.*offset 2 .*kafka-transactions.sh", r.err, next)
@@ -54,7 +60,8 @@ func TestAHiddenChangeFailsAndBlocksEveryWrite(t *testing.T) {
 			abort()
 			fx.runLine(line)
 			fx.mustRun("setup")
-			assert.Equal(fx, end+1, fx.kfake.PartitionInfo("_kcfg_dynamic_configs", 0).HighWatermark, "only the abort marker follows")
+			newEnd := fx.kfake.PartitionInfo("_kcfg_dynamic_configs", 0).HighWatermark
+			assert.Equal(fx, end+1, newEnd, "only the abort marker follows")
 		})
 	}
 }
@@ -130,7 +137,10 @@ func TestATransactionThatHidesNoChangeFailsNothing(t *testing.T) {
 }
 
 func TestASlowMarkerOrANewLeaderAfterTheCommitIsSuccess(t *testing.T) {
-	for _, answer := range []kmsg.ListOffsetsResponseTopicPartition{{Offset: 2}, {ErrorCode: kerr.NotLeaderForPartition.Code}} {
+	for _, answer := range []kmsg.ListOffsetsResponseTopicPartition{
+		{Offset: 2},
+		{ErrorCode: kerr.NotLeaderForPartition.Code},
+	} {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRun("setup")
 			var hasCommitted atomic.Bool
@@ -140,7 +150,8 @@ func TestASlowMarkerOrANewLeaderAfterTheCommitIsSuccess(t *testing.T) {
 					return nil
 				}
 				resp := req.ResponseKind().(*kmsg.ListOffsetsResponse)
-				resp.Topics = []kmsg.ListOffsetsResponseTopic{{Partitions: []kmsg.ListOffsetsResponseTopicPartition{answer}}}
+				partitions := []kmsg.ListOffsetsResponseTopicPartition{answer}
+				resp.Topics = []kmsg.ListOffsetsResponseTopic{{Partitions: partitions}}
 				return resp
 			})
 			r := fx.runLine(setAcksAll + unguarded)

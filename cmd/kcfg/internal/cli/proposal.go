@@ -40,7 +40,7 @@ type draft struct {
 func (a *app) executeProposal(ctx context.Context, flags *planFlags, propose proposer) error {
 	// There can be several drafts: here, and because executePlan plans again after a conflict. One warning is enough.
 	checksRetention := true
-	newPlan := func(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set) (*planView, planWriter, error) {
+	newPlan := func(ctx context.Context, s session, _ *planFlags, ruleSet *rules.Set) (*planView, planWriter, error) {
 		d, err := a.newDraft(ctx, s, flags, propose, checksRetention)
 		checksRetention = false
 		if err == nil && flags.watch && a.isOvertaken(ctx, s, d) {
@@ -51,7 +51,8 @@ func (a *app) executeProposal(ctx context.Context, flags *planFlags, propose pro
 		}
 		p, err := a.planDraft(ctx, s, flags, ruleSet, d)
 		return p, func(ctx context.Context) error {
-			_, err := d.write(ctx, admin.Change{By: a.operatorName(d.state.User), Reason: flags.reason, Seen: d.state.Seen})
+			change := admin.Change{By: a.operatorName(d.state.User), Reason: flags.reason, Seen: d.state.Seen}
+			_, err := d.write(ctx, change)
 			return err
 		}, err
 	}
@@ -108,7 +109,9 @@ func (a *app) isOvertaken(ctx context.Context, s session, d *draft) bool {
 }
 
 // planDraft predicts the effect of a draft on clients.
-func (a *app) planDraft(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, d *draft) (*planView, error) {
+func (a *app) planDraft(
+	ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, d *draft,
+) (*planView, error) {
 	ctx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
 	state := d.state

@@ -34,6 +34,7 @@ func TestAWatchStopsOnlyIfALaterChangeReplacesIt(t *testing.T) {
 	const (
 		replaced  = "a later change replaced or removed the override of acks for user alice"
 		suspended = "a later change suspended the override"
+		resumed   = "a later change resumed the overrides"
 		continues = "still pending"
 		remove    = "alter --user alice --delete acks"
 		canary    = setAcksAll + " --percent 98"
@@ -50,15 +51,15 @@ func TestAWatchStopsOnlyIfALaterChangeReplacesIt(t *testing.T) {
 		{watched: setAcksAll, later: "suspend", want: suspended + " of acks for user alice"},
 		{watched: canary, later: setAcksAll + " --percent 97", want: replaced},
 		{watched: "restore FILE", later: setAcksOne, want: replaced},
-		{watched: "restore --suspended FILE", later: "resume", want: "resumed the overrides", usesAll: true},
+		{watched: "restore --suspended FILE", later: "resume", want: resumed, usesAll: true},
 		{before: canary, watched: "confirm", later: "undo", want: replaced},
 		{before: timed, watched: "confirm", later: "undo", want: replaced},
 		{before: setAcksAll, watched: setAcksAll, later: remove, want: replaced},
 		{before: setAcksAll, watched: "apply FILE", later: remove, want: replaced},
 		{before: setAcksAll, watched: "undo", later: setAcksAll, want: replaced, usesAll: true},
 		{before: setAcksAll + ";undo", watched: "apply --prune EMPTY", later: setAcksAll, want: replaced, usesAll: true},
-		{before: setAcksAll, watched: "suspend", later: "resume", want: "resumed the overrides", usesAll: true},
-		{before: setAcksAll + ";suspend", watched: "suspend", later: "resume", want: "resumed the overrides", usesAll: true},
+		{before: setAcksAll, watched: "suspend", later: "resume", want: resumed, usesAll: true},
+		{before: setAcksAll + ";suspend", watched: "suspend", later: "resume", want: resumed, usesAll: true},
 		{before: setAcksAll + ";suspend", watched: "resume", later: "suspend", want: suspended},
 		{before: setAcksAll, watched: "resume", later: "suspend", want: suspended},
 
@@ -70,10 +71,15 @@ func TestAWatchStopsOnlyIfALaterChangeReplacesIt(t *testing.T) {
 		{watched: setAcksAll, later: setAcksOne + " --client-id other", want: continues},
 		{before: setAcksAll, watched: "suspend", later: setAcksOne, want: continues, usesAll: true},
 		{before: "suspend", watched: setAcksAll, later: setAcksOne, want: continues, usesAll: true},
-		{before: setAcksAll + ";alter --user bob --set acks=1;suspend", watched: "resume", later: "alter --user bob --delete acks", want: continues},
+		{
+			before:  setAcksAll + ";alter --user bob --set acks=1;suspend",
+			watched: "resume", later: "alter --user bob --delete acks", want: continues,
+		},
 	} {
 		withCluster(t, func(fx *fixture) {
-			withFiles := strings.NewReplacer("EMPTY", fx.writeTempFile(emptyBackup), "FILE", fx.writeTempFile(acksAllFile),
+			withFiles := strings.NewReplacer(
+				"EMPTY", fx.writeTempFile(emptyBackup),
+				"FILE", fx.writeTempFile(acksAllFile),
 				"REASON", fx.writeTempFile(strings.Replace(acksAllFile, "}", ", reason: durable}", 1))).Replace
 			fx.mustRun("setup")
 			report := producerReport("one", nil)
@@ -112,7 +118,8 @@ func TestAWatchAcceptsTheChangeOfAnIdenticalJob(t *testing.T) {
 		fx.mustRun("setup")
 		fx.produceReports(producerReport("one", withAcksAll("")))
 		var hasPaused atomic.Bool
-		intercept(fx, kmsg.DescribeConfigs, func(*kmsg.DescribeConfigsRequest) kmsg.Response { // between the read and the validation
+		// The retention check comes between the read and the validation.
+		intercept(fx, kmsg.DescribeConfigs, func(*kmsg.DescribeConfigsRequest) kmsg.Response {
 			if !hasPaused.Swap(true) {
 				fx.kfake.SleepControl(func() { time.Sleep(900 * time.Millisecond) })
 			}

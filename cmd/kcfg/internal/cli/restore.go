@@ -45,7 +45,9 @@ func (a *app) restoreCommand() *cobra.Command {
 			} else if cmd.Flags().Changed("suspended") {
 				backup.Suspension = nil
 			}
-			return a.executePlan(cmd.Context(), &flags, func(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set) (*planView, planWriter, error) {
+			return a.executePlan(cmd.Context(), &flags, func(
+				ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set,
+			) (*planView, planWriter, error) {
 				return a.planRestore(ctx, s, flags, ruleSet, backup)
 			})
 		},
@@ -91,7 +93,9 @@ func (a *app) readBackup(paths []string, b admin.Backup) (admin.Backup, error) {
 }
 
 // planRestore is the planner of "kcfg restore".
-func (a *app) planRestore(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, backup admin.Backup) (*planView, planWriter, error) {
+func (a *app) planRestore(
+	ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, backup admin.Backup,
+) (*planView, planWriter, error) {
 	timeoutCtx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
 	restored, err := s.Restore(timeoutCtx, admin.Change{Reason: flags.reason, ValidateOnly: true}, backup)

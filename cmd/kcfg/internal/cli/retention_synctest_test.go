@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -60,5 +61,23 @@ func TestAnUnansweredRetentionCheckEndsEarly(t *testing.T) {
 			fx.mustRunLine(line)
 			assert.InDelta(fx, seconds, time.Since(began).Seconds(), 0.2, line)
 		}
+	})
+}
+
+func TestARepeatedPlanWarnsOfRetentionOnce(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(producerReport("one", nil))
+		fx.mustRunLine("alter --topic _kcfg_dynamic_configs --set cleanup.policy=delete")
+		in, operator := io.Pipe()
+		go func() {
+			time.Sleep(time.Second)
+			fx.runLine(setAcksOne + unguarded)
+			_, _ = io.WriteString(operator, "yes\nyes\n")
+		}()
+		r := fx.runInteractive(in, strings.Fields(setAcksAll)...)
+		assert.Equal(fx, exitOK, r.code, r.err)
+		assert.Contains(fx, r.err, "The updated plan follows")
+		assert.Equal(fx, 1, strings.Count(r.err, "delete old overrides"))
 	})
 }

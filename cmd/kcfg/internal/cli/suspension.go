@@ -41,7 +41,9 @@ for reports. With --yes, it then suspends the overrides before it shows the effe
 
 // planSuspend is the planner of "kcfg suspend". Unlike other planners, it writes the change itself if --yes is
 // set without --dry-run or --max-clients. The write function that it returns then does nothing.
-func (a *app) planSuspend(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set) (*planView, planWriter, error) {
+func (a *app) planSuspend(
+	ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set,
+) (*planView, planWriter, error) {
 	timeoutCtx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
 	stored, err := s.Overrides(timeoutCtx)
@@ -77,7 +79,9 @@ func (a *app) resumeCommand() *cobra.Command {
 }
 
 // planResume is the planner of "kcfg resume".
-func (a *app) planResume(ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set) (*planView, planWriter, error) {
+func (a *app) planResume(
+	ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set,
+) (*planView, planWriter, error) {
 	timeoutCtx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
 	stored, err := s.Overrides(timeoutCtx)

@@ -123,9 +123,10 @@ func TestAWatchAsksOnlyTheClientsThatAnEndedCanarySelected(t *testing.T) {
 			reportApplied := func(instance, value string) {
 				fx.produceReports(producerReport(instance, func(r *pushconfig.Report) {
 					r.ClientID = "tried"
-					r.Overrides = []pushconfig.Override{
-						{Key: "acks", Entity: "client-id", Value: value, State: pushconfig.Applied, InForce: value, Own: "1"},
-					}
+					r.Overrides = []pushconfig.Override{{
+						Key: "acks", Entity: "client-id", State: pushconfig.Applied,
+						Value: value, InForce: value, Own: "1",
+					}}
 				}))
 			}
 			fx.mustRun("setup")

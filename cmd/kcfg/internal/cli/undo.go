@@ -35,11 +35,8 @@ was already reverted by another operator.`,
 			return a.executeProposal(cmd.Context(), &flags, func(ctx context.Context, s session, state *clusterState) (*proposal, error) {
 				events, err := s.History(ctx)
 				if err == nil && id < 0 {
-					if id, err = a.defaultUndoID(events, state); err != nil { // the operator's change may be hidden
-						if _, writeErr := s.SetOverrides(ctx, admin.Change{ValidateOnly: true}); isHidden(writeErr) {
-							err = writeErr
-						}
-					}
+					id, err = a.defaultUndoID(events, state)
+					err = preferHidden(ctx, s, err)
 				}
 				return &proposal{reverts: findChange(events, id), write: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 					return s.Undo(ctx, c, id)
@@ -49,6 +46,18 @@ was already reverted by another operator.`,
 	}
 	flags.addFlags(cmd.Flags())
 	return cmd
+}
+
+// preferHidden returns err, which says that there is no change to undo. If an open transaction hides a change, it
+// returns that error instead, because the hidden change may be the operator's.
+func preferHidden(ctx context.Context, s session, err error) error {
+	if err == nil {
+		return nil
+	}
+	if _, writeErr := s.SetOverrides(ctx, admin.Change{ValidateOnly: true}); isHidden(writeErr) {
+		return writeErr
+	}
+	return err
 }
 
 // revertedChange identifies the change that an undo reverts.

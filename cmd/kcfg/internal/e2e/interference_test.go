@@ -51,11 +51,13 @@ func TestAnOpenTransactionFailsAChangeAndBlocksTheNext(t *testing.T) {
 	s.awaitOutput("clients", "1 client.")
 	topic := s.name + "_kcfg_dynamic_configs"
 	openTransaction := func(id string) *kgo.Client {
-		cl, err := kgo.NewClient(append(s.clientOpts(kafkatest.Admin), kgo.TransactionalID(id), kgo.TransactionTimeout(5*time.Minute))...)
+		cl, err := kgo.NewClient(append(s.clientOpts(kafkatest.Admin),
+			kgo.TransactionalID(id), kgo.TransactionTimeout(5*time.Minute))...)
 		require.NoError(t, err)
 		t.Cleanup(cl.Close)
 		require.NoError(t, cl.BeginTransaction())
-		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Key: []byte("x"), Value: []byte("x")}).FirstErr())
+		record := &kgo.Record{Topic: topic, Key: []byte("x"), Value: []byte("x")}
+		require.NoError(t, cl.ProduceSync(t.Context(), record).FirstErr())
 		return cl
 	}
 	openTransaction(topic) // as a killed command does
@@ -92,7 +94,8 @@ func TestExpiringOverridesCauseAWarningWhoseAdviceWorks(t *testing.T) {
 		ends, err := s.admin.ListEndOffsets(t.Context(), topic)
 		require.NoError(t, err)
 		s.mustRun(admin, line)
-		_, err = s.admin.AlterTopicConfigsState(t.Context(), []kadm.AlterConfig{{Name: "retention.ms", Value: new("86400000")}}, topic)
+		oneDay := []kadm.AlterConfig{{Name: "retention.ms", Value: new("86400000")}}
+		_, err = s.admin.AlterTopicConfigsState(t.Context(), oneDay, topic)
 		require.NoError(t, err)
 		for _, line := range []string{"status", exportOverrides, raiseAcks + " --dry-run"} {
 			s.awaitOutput(line, warning)

@@ -138,7 +138,8 @@ func TestHarmfulSettingsOfBothTopicsAreShownUntilSetupRuns(t *testing.T) {
 		}
 		_, err := kafka.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: minInSyncKey, Value: new("2")}}, "_kcfg_clients")
 		require.NoError(t, err)
-		_, err = kafka.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}}, "_kcfg_dynamic_configs")
+		deletes := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}}
+		_, err = kafka.AlterTopicConfigs(t.Context(), deletes, "_kcfg_dynamic_configs")
 		require.NoError(t, err)
 		for range 2 {
 			assert.Regexp(t, "_kcfg_dynamic_configs has cleanup.policy=delete.*kcfg setup", read())

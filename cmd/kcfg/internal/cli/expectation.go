@@ -27,6 +27,8 @@ type expectation struct {
 	// rolledOutTrials holds the targets whose trial had no pending, refusing or failing client at the last read.
 	// Reports cannot show that once the trial has ended.
 	rolledOutTrials map[dynconfig.Target]bool
+	// endedTrials lists the targets whose trial was rolled out and has ended on schedule.
+	endedTrials []dynconfig.Target
 }
 
 // suspensionGoal is the state of suspension that a command asks for, even if there is nothing to change.
@@ -89,6 +91,7 @@ func (e *expectation) checkOverride(watched *fleet.Rollout, scope *fleet.Scope, 
 	case !e.rolledOutTrials[watched.Target()]:
 		return fmt.Errorf("the trial of %s ended before the rollout did, %w", targetText(watched), errReplaced)
 	}
+	e.endedTrials = append(e.endedTrials, watched.Target())
 	watched.Trial = nil
 	return e.checkOverride(watched, scope, history)
 }
@@ -108,6 +111,12 @@ func endedOnSchedule(watched *fleet.Rollout, now time.Time, history historySourc
 		}
 	}
 	return true // no change is known, because the history could not be read
+}
+
+// hasNothingLeft reports whether r is a trial that was rolled out and has ended, without a permanent value. Such a
+// rollout looks like a removal, but the command asked for none, so the watch does not wait for it.
+func (e *expectation) hasNothingLeft(r *fleet.Rollout) bool {
+	return r.Removed() && slices.Contains(e.endedTrials, r.Target())
 }
 
 // noteProgress records which trials are rolled out, for the check of the next read.

@@ -73,7 +73,7 @@ func TestARepeatedPlanWarnsOfRetentionOnce(t *testing.T) {
 		go func() {
 			time.Sleep(time.Second)
 			fx.runLine(setAcksOne + unguarded)
-			_, _ = io.WriteString(operator, "yes\nyes\n")
+			_, _ = io.WriteString(operator, strings.Repeat("yes\n", 2))
 		}()
 		r := fx.runInteractive(in, strings.Fields(setAcksAll)...)
 		assert.Equal(fx, exitOK, r.code, r.err)

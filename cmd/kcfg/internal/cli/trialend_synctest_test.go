@@ -172,3 +172,46 @@ func TestTablesSayConfiguredValueAndJSONKeepsItsWords(t *testing.T) {
 		assert.Contains(fx, fx.mustRunLine("undo --watch"+unguarded), "acks=the configured value: applied by 1 of 1")
 	})
 }
+
+func TestAWatchIgnoresTheClientsOfAnEndedTrialWithoutAPermanentValue(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user alice --client-id other --set acks=all" + unguarded)
+		fx.reportAcks("b", "slow", "")
+		fx.reportAcks("c", "other", "") // stays pending, for an override that is not watched
+		fx.produceReports(producerReport("a", func(r *pushconfig.Report) {
+			r.Overrides = []pushconfig.Override{{
+				Key: "acks", Entity: "user", State: pushconfig.Applied, Value: "all", InForce: "all", Own: "1",
+			}}
+		}))
+		file := fx.writeTempFile(fmt.Sprintf(`version: 1
+cluster: kfake
+overrides:
+- {user: alice, key: acks, trial: {value: all, until: %s}}
+- {user: alice, clientId: slow, key: acks, value: all}
+`, formatTime(time.Now().Add(10*time.Second))))
+		result := fx.start("apply " + file + unguarded + " --watch --timeout 1m")
+		time.Sleep(20 * time.Second)
+		fx.reportAcks("b", "slow", pushconfig.Applied)
+		assertWatchEnds(fx, <-result, "")
+	})
+}
+
+func TestAWatchShowsAConfirmedOrExtendedTrialAfterItsPlannedEnd(t *testing.T) {
+	for _, line := range []string{"confirm --client-id tried", "alter --user alice --client-id tried --set acks=all --for 5h"} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			fx.reportAcks("a", "tried", pushconfig.Applied)
+			fx.reportAcks("b", "slow", "")
+			file := fx.trialFile("trial: {value: all, until: %s}", time.Now().Add(10*time.Second))
+			result := fx.start("apply " + file + unguarded + " --watch --timeout 1m")
+			time.Sleep(5 * time.Second)
+			fx.mustRunLine(line + unguarded)
+			time.Sleep(15 * time.Second)
+			fx.reportAcks("b", "slow", pushconfig.Applied)
+			r := <-result
+			assertWatchEnds(fx, r, "")
+			assert.NotContains(fx, r.out, "acks=the configured value", line)
+		})
+	}
+}

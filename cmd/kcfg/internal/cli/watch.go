@@ -62,6 +62,7 @@ func (a *app) watchRollouts(
 			return views, err
 		}
 		rollouts := selectRollouts(scope, scope.Clients(state.Clients, nil))
+		rollouts = slices.DeleteFunc(rollouts, expected.hasNothingLeft)
 		expected.noteProgress(rollouts)
 		views = rolloutViews(rollouts)
 		if err := a.printNewProgress(views, state.Suspension, printed); err != nil {

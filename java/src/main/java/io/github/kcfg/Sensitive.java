@@ -9,7 +9,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Decides which values and names are withheld. This is a port of CheckIdentity and CheckName in sensitive/value.go,
+ * Decides which values and names are withheld. This is a port of CheckIdentity and CheckName in package sensitive,
  * which explains the rules. Go's further rules for keys and for assignments inside values need no port, because
  * Report sends only Kafka's own keys, and only names and single words as their values.
  */

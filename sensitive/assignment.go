@@ -1,0 +1,83 @@
+package sensitive
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// hasAssignment reports whether text assigns a value to a name that suggests a secret, as in a JAAS
+// configuration, a connection string, a URL query, JSON, YAML or command-line options. In a configuration
+// value, every name that is withheld as a key also counts.
+func hasAssignment(text string, kind textKind) bool {
+	text = optionsAsAssignments(text)
+	text = spacedKey.ReplaceAllString(text, "${1}key") // "Access Key" becomes one name
+	for value := text; strings.ContainsAny(value, "=:"); {
+		i := len(text) - len(value) + strings.IndexAny(value, "=:")
+		name := strings.TrimRight(text[:i], " \t\"'\\")
+		value = strings.TrimLeft(text[i:], " \t\r\n\"'\\=:>")
+		if value == "" {
+			continue
+		}
+		isBareColon := text[i] == ':' && !strings.ContainsAny(text[max(0, i-1):i+2], " \t\"'")
+		isSecret := assignsSecret(name, value, kind, isBareColon) && !endsHostOrScheme(text, i, kind)
+		if isSecret && (!emptyValue.MatchString(text[i:]) || quotedValue.MatchString(text[i:])) {
+			return true
+		}
+	}
+	return false
+}
+
+func assignsSecret(name, value string, kind textKind, isBareColon bool) bool {
+	return endsWithSecretName(name) || listsSecrets(name, value) || kind == configValue && endsWithSensitiveKey(name, value, isBareColon)
+}
+
+// listsSecrets reports whether name ends in the plural of a secret name and value is not a quantity.
+func listsSecrets(name, value string) bool {
+	return hasAnySuffix(name, []string{"s", "S"}) && endsWithSecretName(name[:len(name)-1]) && !quantityValue.MatchString(value)
+}
+
+// endsWithSensitiveKey reports whether text ends in a name that [Check] withholds as the key of value.
+// isBareColon says that only a colon separates the two.
+func endsWithSensitiveKey(text, value string, isBareColon bool) bool {
+	delimiters := `=,;&?"'`
+	if isBareColon {
+		delimiters += ":"
+	}
+	before := strings.TrimRightFunc(text, func(r rune) bool { return r > ' ' && r <= '~' && !strings.ContainsRune(delimiters, r) })
+	key := text[len(before):]
+	if isBareColon && strings.Contains(key, "/") { // an image or a list of paths, such as acme/auth-service:latest
+		return false
+	}
+	typ := String
+	if quantityValue.MatchString(value) {
+		typ = Int
+	}
+	return key != "" && Check(key, typ) != NotSensitive
+}
+
+var (
+	// An empty value is a pair of quotes, or unquoted closers up to the end. The ";a=b" of password=;a=b can be a password.
+	emptyValue  = regexp.MustCompile(`^[\s=:>]+(?:(?:""|''|\\"\\")\s*[,;&)\]}]|[,;&)\]}\s"'\\]*$)`)
+	quotedValue = regexp.MustCompile(`^[\s=:>]+(?:"[^"]+"|'[^']+')`)
+	// quantityValue matches a harmless value for a plural name, as in tokens=3.
+	quantityValue = regexp.MustCompile(`^(?:[0-9]{1,7}|true|false|\[\])(?:[\s,;&"'}]|$)`)
+	// spacedKey matches the end of a name such as "Access Key" in a connection string.
+	spacedKey = regexp.MustCompile(`(\w)[ \t](?i:key)\b`)
+)
+
+// endsWithSecretName reports whether text ends in a name that suggests a secret, such as X-Api-Key,
+// client_secret or password2. The name may be quoted.
+func endsWithSecretName(text string) bool {
+	text = strings.TrimRight(text, " \t\"'\\")
+	before := strings.TrimRight(text, base64URLAlphabet+".")
+	words := strings.FieldsFunc(strings.ToLower(text[len(before):]), isNotLowercase)
+	if len(words) == 0 {
+		return false
+	}
+	name := strings.Join(words, "")
+	last := words[len(words)-1]
+	inQuery := strings.HasSuffix(before, "?") || strings.HasSuffix(before, "&")
+	return hasAnySuffix(name, secretWords) || hasSecretSuffix(last, "credentials") ||
+		inQuery && slices.Contains([]string{"key", "auth", "code"}, name)
+}

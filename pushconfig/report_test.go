@@ -3,6 +3,7 @@ package pushconfig
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -91,6 +92,21 @@ func TestParseReportDropsSensitiveEntries(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, r.Configs, 1)
 	assert.Equal(t, "client.id", r.Configs[0].Entry().Key)
+}
+
+func TestAStoredReportLosesOnlyTheEntryThatANewerFilterWithholds(t *testing.T) {
+	want, err := ParseReport(goldenReport(t))
+	require.NoError(t, err)
+	for _, value := range []string{
+		"depot:Lk9!,3x@db.example.org", "depot/x@//db/orders", "header=Bearer 0123456789abcdef", `user=app\npsk=x`,
+	} {
+		entry := fmt.Sprintf(`"configs":[{"key":"a.setting","value":%q,"type":1},`, value)
+		stored := strings.Replace(string(goldenReport(t)), `"configs":[`, entry, 1)
+		require.Contains(t, stored, "a.setting")
+		got, err := ParseReport([]byte(stored))
+		require.NoError(t, err, value)
+		assert.Equal(t, want, got, value)
+	}
 }
 
 func TestParseReportIgnoresFieldsThatItDoesNotKnow(t *testing.T) {

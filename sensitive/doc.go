@@ -42,20 +42,27 @@
 // # Values
 //
 // A value is withheld if it is not valid UTF-8 ([ReasonEncoding]) or looks like a credential
-// ([ReasonValue]). These forms are recognized, even when percent-encoded:
+// ([ReasonValue]). A value is checked as written, with percent escapes decoded, and with \n, \r and \t decoded.
+// These forms are recognized, and no others:
 //
 //   - a URL with a user name, or user:password@host without a scheme, even with punctuation in the
-//     password; [CheckName] allows client IDs and group instance IDs such as orders:1@pod-7
-//   - an Oracle connection string with credentials, such as jdbc:oracle:thin:scott/tiger@host
+//     password; a mail address is allowed in quotes or after a list of tags, as in env:prod,ops@example.org,
+//     and [CheckName] allows client IDs and group instance IDs such as orders:1@pod-7
+//   - an Oracle login with any password, in a JDBC URL such as jdbc:oracle:thin:depot/x@db, or before an address
+//     such as @//db/orders, @db:1521/orders, @db:1521:orders or @(DESCRIPTION=...)
 //   - a PEM header, a JSON Web Token, or base64-encoded JSON, certificates and keys
 //   - an access key or token in a well-known format, such as AKIA... (AWS) or ghp_... (GitHub);
 //     token.go lists the formats, and readable names such as SG.payments-consumer-group are allowed
-//   - an Authorization header value with a scheme such as Bearer or Basic
+//   - an Authorization value: a scheme such as Bearer or Basic at the start of a value or of an element of a list;
+//     Bearer and 16 or more token characters anywhere; and Bearer, Basic, Token or ApiKey anywhere after the name
+//     Authorization, unless an ordinary word follows
 //   - "Token x", "ApiKey x", "password x" and similar, unless x is an ordinary word of 4 to 15
 //     letters, as in "Token bucket"
 //   - an assignment to a name that is withheld as a key, such as password="x", vendor-key: x or
 //     ssl.mode=x, and ?code=x in a URL; token:9092 and password="" are allowed, but password=;a=b is not
 //   - a secret command-line option, also in a list: --password x, -u user:password, -u user -p x
+//
+// To review the code, start at hasListedForm in value.go, which calls one function for each kind of credential.
 //
 // [Filter] also withholds a value that does not match its BOOLEAN or numeric type
 // ([ReasonMismatch]). An [Entry] whose Type is left out is a BOOLEAN.
@@ -73,15 +80,39 @@
 //
 // # Limits
 //
-// The check of values is a safety net. Report single settings, not dumps of arguments, maps or structs.
-// Under a harmless-looking key, these secrets are sent:
+// A secret is sent if it has an ordinary key and is in none of the forms above, as in orders.login=hunter2. The
+// filter cannot tell it from any other word, so do not report such a key.
 //
-//   - any other form, such as -plantern7, or a struct without field names, as %v prints franz-go's plain.Auth
-//   - after a bare colon, as in map[password:80/x], every number of up to five digits, and about 1 generated
-//     password in 600, which starts like a port or version; in a name, any number and punctuation, unless
-//     the whole word before the colon is password, passwd, pass or pwd
-//   - up to 4% of generated passwords, unquoted or in a list, after "Token", "Bearer", "Basic", "password", -p, -u or
-//     --password, in jdbc:oracle strings and user:x@host, and after a plural such as tokens=; they resemble
-//     an option, path, port or quantity, or contain one of that form's delimiters
-//   - most passwords with a space, quote, comma or semicolon in user:x@example.org, or with @ in user/x@db:1521/a
+// A secret in one of the forms is sent too if it looks like something else that can stand in its place:
+//
+//   - a port or a version: password:12345 looks like host:9092, and "-u app -p 8080" publishes a port
+//   - an option: in "--password -abc", the password looks like a second option
+//   - a count: tokens=123
+//   - a list of tags and a mail address: depot:abc,def@db.example.org
+//   - an ordinary word, alone or before a delimiter such as a comma: "Token bucket"
+//
+// A port or version is assumed only directly after a colon, without a space or quote. In a name, such as a client
+// ID, any digits and punctuation pass there, as in token:51?abc, except after password, passwd, pass or pwd.
+//
+// These forms resemble the listed ones, but are not recognized:
+//
+//   - depot/x@orcl and depot/x@db.example.org/orders, which look like actions/checkout@main
+//   - an option with its value attached, such as MySQL's -pSECRET
+//   - Basic inside a text that does not name Authorization, such as {"sink":"Basic YTpi"}
+//   - a struct without field names, as %v prints franz-go's plain.Auth, and a JSON list of arguments that is
+//     quoted again inside a string
+//
+// So report single settings, not dumps of arguments, headers, maps or structs.
+//
+// # Where free text comes from
+//
+// Most values in a Go client's report are numbers, booleans and fixed words that kcfg derives from kgo's options.
+// Text that an application or its environment chooses has three sources:
+//
+//   - Names: the client ID, group, group instance ID, member ID, transactional ID, rack, user and host, the names
+//     of the application and its program, and the topics for which brokers reject an override. The program's
+//     import path and version, and the strings of kgo.SoftwareNameAndVersion, are sent without a check.
+//   - The keys and values that the application passes to client.ExtraConfig.
+//   - Keys that it adds with client.PushKeys or client.PushOnlyKeys. Of those, only bootstrap.servers is free
+//     text, and it is not reported by default.
 package sensitive

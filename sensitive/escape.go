@@ -3,6 +3,7 @@ package sensitive
 import (
 	"regexp"
 	"strconv"
+	"strings"
 )
 
 // escapeSequence matches a percent escape in a URL, or a JSON escape of a character up to U+00FF.
@@ -16,5 +17,24 @@ func decodeEscapes(text string) string {
 	return escapeSequence.ReplaceAllStringFunc(text, func(escape string) string {
 		b, _ := strconv.ParseUint(escape[len(escape)-2:], 16, 8)
 		return string([]byte{byte(b)})
+	})
+}
+
+// escapedSpace matches an escaped line break or tab. Each further layer of quoting adds backslashes.
+var escapedSpace = regexp.MustCompile(`\\+[nrt]`)
+
+// decodeSpaces decodes every escapedSpace.
+func decodeSpaces(text string) string {
+	if !strings.Contains(text, `\`) {
+		return text
+	}
+	return escapedSpace.ReplaceAllStringFunc(text, func(escape string) string {
+		switch escape[len(escape)-1] {
+		case 'n':
+			return "\n"
+		case 'r':
+			return "\r"
+		}
+		return "\t"
 	})
 }

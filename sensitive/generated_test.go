@@ -1,6 +1,7 @@
 package sensitive_test
 
 import (
+	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -43,12 +44,21 @@ func TestAGeneratedPasswordIsWithheldInEveryForm(t *testing.T) {
 	}
 	inNestedJSON := func(s string) string { return inJSON(`{"password":` + inJSON(s) + `,"acks":1}`) }
 	inURL := func(s string) string { return url.UserPassword("depot", s).String() }
+	inBase64 := func(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
+	withScheme := func(scheme string) func(string) string {
+		return func(s string) string { return inJSON(scheme + " " + s) }
+	}
+	inQuotedLines := func(lines string) func(string) string {
+		return func(s string) string { return strconv.Quote(lines + s) }
+	}
 	const (
 		none       = `^$`
 		likePort   = `^(?:[0-9]{2,5}[,;:/"'\\)\]}?&]|[0-9]+(?:\.[0-9]|-[a-z]{3}|[,;|].+:)|//)`
 		likeOption = `^[,"']*-`
 		likePath   = `^[0-9.:,"'=\]}]*[/,"'-]`
 		delimited  = `[,;]`
+		likeTags   = `^#?[\w.:/=+,;-]+$`
+		likeWord   = `^[A-Za-z][a-z]{3,14}\.?[,;"'\\)\]}&<>]`
 	)
 	passwords := generatePasswords(100)
 	for _, form := range []struct {
@@ -61,11 +71,25 @@ func TestAGeneratedPasswordIsWithheldInEveryForm(t *testing.T) {
 		{`depot:%s@tcp(db)/orders`, bare, none},
 		{`depot:%s@/orders`, bare, `^\\?/\\?/`},
 		{`depot:%s@db`, bare, `[/,;"'@]`},
-		{`jdbc:oracle:thin:depot/%s@db`, bare, `^@`},
+		{`depot:%s@db.example.org`, bare, likeTags + `|[/,;"'].*@|@.*[/,;"']|^[0-9]+[/,;"']|^//`},
+		{`depot/%s@db:1521/orders`, bare, none},
+		{`depot/%s@db:1521:orders`, bare, none},
+		{`depot/%s@//db/orders`, bare, none},
+		{`depot/%s@(DESCRIPTION=(ADDRESS=(HOST=db)))`, bare, none},
+		{`sqlplus depot/%s@"(DESCRIPTION=(ADDRESS=(HOST=db)))"`, bare, none},
+		{`jdbc:oracle:thin:depot/%s@db`, bare, none},
 		{`jdbc:oracle:thin:depot/"%s"@db`, bare, none},
 		{`Authorization: Bearer %s`, bare, none},
 		{`Bearer %s`, bare, delimited},
 		{`Basic %s`, bare, delimited},
+		{`header=Bearer %s`, inBase64, none},
+		{`{"authHeader":"Bearer %s"}`, inBase64, none},
+		{`[{"name":"Authorization","value":%s}]`, withScheme("Bearer"), likeWord},
+		{`[{"name":"Authorization","value":%s}]`, withScheme("Basic"), likeWord},
+		{`["authorization",%s]`, withScheme("Token"), likeWord},
+		{`[{Key:Authorization Value:ApiKey %s}]`, bare, likeWord},
+		{`%s`, inQuotedLines("user=app\npsk="), none},
+		{`%s`, inQuotedLines("user: app\r\nauth:\t"), none},
 		{`Token %s`, bare, `[,;]|-.*=`},
 		{`ApiKey %s`, bare, `[,;]|-.*=`},
 		{`password %s`, bare, `[,;]|-.*=`},
@@ -105,8 +129,28 @@ func TestAGeneratedPasswordIsWithheldInEveryForm(t *testing.T) {
 	}
 }
 
+func TestFewPasswordsBeforeADomainAreMistakenForAMailAddress(t *testing.T) {
+	const logins = 2000
+	random := rand.New(rand.NewPCG(1, 2))
+	password := make([]byte, 20)
+	sent := 0
+	for range logins {
+		for i := range password {
+			password[i] = byte('!' + random.IntN('~'-'!'+1))
+		}
+		if sensitive.CheckValue(fmt.Sprintf("depot:%s@db.example.org", password)) == sensitive.NotSensitive {
+			sent++
+		}
+	}
+	t.Logf("%d of %d logins are sent", sent, logins)
+	assert.LessOrEqual(t, sent, logins*2/100)
+}
+
 func BenchmarkCheckStringOfTheLongestValue(b *testing.B) {
-	for _, part := range []string{"orders,", "--verbose,true,", "a=b ", "a=;", "token:9092,"} {
+	for _, part := range []string{
+		"orders,", "--verbose,true,", "a=b ", "a=;", "token:9092,", "a/b@c ", `a\n`,
+		"Authorization Token Service ",
+	} {
 		value := strings.Repeat(part, 32767/len(part))
 		b.Run(part, func(b *testing.B) {
 			for b.Loop() {

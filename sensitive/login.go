@@ -30,16 +30,9 @@ var (
 
 // hasURLWithUser reports whether text contains a URL with a user name, with or without a password.
 func hasURLWithUser(text string) bool {
-	return matchesAny(text, urlWithUser, urlWithoutScheme, urlWithDelimiterInPassword, urlWithDelimiterFirst, databaseURL)
+	return matchesAny(text,
+		urlWithUser, urlWithoutScheme, urlWithDelimiterInPassword, urlWithDelimiterFirst, databaseURL)
 }
-
-var (
-	// oracleURL matches a JDBC URL with a login, such as jdbc:oracle:thin:scott/tiger@db.
-	oracleURL = regexp.MustCompile(`(?i)jdbc:oracle:\w+:[^/@]+/[^@]+@`)
-)
-
-// hasOracleLogin reports whether text contains Oracle's user/password@address.
-func hasOracleLogin(text string) bool { return oracleURL.MatchString(text) }
 
 // numberedClientID matches a client ID with a number before the @, such as orders:eu-west-1@pod-7.
 var numberedClientID = regexp.MustCompile(`^[\w.-]+:(?:(?:[a-z]+|v?[0-9]+)[:._/-])*v?[0-9]+@[\w.:-]+$`)
@@ -55,45 +48,6 @@ func hasUserAndPassword(text string, kind textKind) bool {
 			isOneOf(userInfo, "jdbc:oracle:thin:", "jdbc:oracle:oci:") ||
 			strings.HasPrefix(host, "sha256:") || kind == clientID && numberedClientID.MatchString(field)
 		if user != "" && password != "" && host != "" && !isOrdinary {
-			return true
-		}
-	}
-	return false
-}
-
-var (
-	// dsnWithNetwork matches a DSN with any password, by an address such as @tcp(db).
-	dsnWithNetwork = regexp.MustCompile(`:.+@(?:tcp[46]?|unix|cloudsql[\w-]*)\(`)
-	// dsnWithPortAndPath matches a DSN by an address such as @db:5432/orders.
-	dsnWithPortAndPath = regexp.MustCompile(`\w[:/][^@\r\n]*[^\s@:/]@[\w.-]+:[0-9]+/\w`)
-	// dsnWithoutAddress matches depot:maple river@/orders, but not curl host:80 -d @/tmp/x.
-	dsnWithoutAddress = regexp.MustCompile(`(?:^|[\s,;"'=(\[])[\w.-]+:[^\s/](?:\S*|.*[^\s"'=])@/(?:[^/]|$)`)
-
-	// dsn captures user:password@address, and each of the three parts.
-	dsn = regexp.MustCompile(`(?:^|[\s,;"'=(\[])((\w[\w.@-]*):(@*[^\s@]+)@([^\s,;"']+))`)
-	// notCredentials matches a URL, a host with a port, a Windows path, a principal or a resource name.
-	notCredentials = regexp.MustCompile(`^(?:[^:]+:(?:\\?/\\?/|[0-9]+[/,;"']|[0-9]+:[\w-]+,)|[A-Z]:[/\\]|(?:User|mailto|jdbc|arn|urn|file|classpath|git@[\w.-]+):)`)
-	// versionOrDigest matches the digest or version of an image or package.
-	versionOrDigest = regexp.MustCompile(`^(?:sha256:|v[0-9]+(?:\.|$)|[0-9]+\.[0-9]+\.[0-9]+$)`)
-	mailDomain      = regexp.MustCompile(`^[\w.-]+\.[A-Za-z]+$`)
-)
-
-// hasDSN reports whether text contains a data source name with credentials. It finds the values that
-// hasUserAndPassword misses because they contain one of its separators, such as shop:ab/cd@db and
-// shop:x@/orders.
-func hasDSN(text string, kind textKind) bool {
-	if matchesAny(text, dsnWithNetwork, dsnWithPortAndPath, dsnWithoutAddress) {
-		return true
-	}
-	for _, match := range dsn.FindAllStringSubmatch(text, -1) {
-		candidate := match[1]
-		password := match[3]
-		address := match[4]
-		switch {
-		case notCredentials.MatchString(candidate), versionOrDigest.MatchString(address):
-		case kind == clientID && numberedClientID.MatchString(candidate):
-		case strings.ContainsAny(password, ",;\"'") && mailDomain.MatchString(address): // env:prod,ops@example.org
-		default:
 			return true
 		}
 	}

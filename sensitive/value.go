@@ -60,6 +60,10 @@ func hasCredential(text string, kind textKind) bool {
 		if hasListedForm(text, kind) {
 			return true
 		}
+		// The \t of CORP\token or of a password is not a tab, so the next layer is decoded from text, not from spaced.
+		if spaced := decodeSpaces(text); spaced != text && hasListedForm(spaced, kind) {
+			return true
+		}
 		decoded := decodeEscapes(text)
 		if decoded == text {
 			return false
@@ -72,7 +76,7 @@ func hasCredential(text string, kind textKind) bool {
 // hasListedForm reports whether text, as written, contains one of the forms that the package doc lists.
 // Sensitive.java in the Java reporter has the same list.
 func hasListedForm(text string, kind textKind) bool {
-	return hasLogin(text, kind) || // login.go
+	return hasLogin(text, kind) || // login.go, oracle.go and dsn.go
 		hasToken(text) || // token.go
 		hasKeyMaterial(text) || // keymaterial.go
 		hasAuthorization(text) || // authorization.go

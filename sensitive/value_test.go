@@ -54,6 +54,19 @@ func TestAnOrdinaryValuePasses(t *testing.T) {
 	}
 }
 
+// If one of these is withheld, remove it from the limits in the package doc.
+func TestTheDocumentedLimitsAreSent(t *testing.T) {
+	for _, value := range []string{
+		"hunter2", "password:12345", "-u app -p 8080", "--password -abc", "tokens=123", "depot:abc,def@db.example.org",
+		"Token bucket", "depot/x@orcl", "depot/x@db.example.org/orders", "-pSECRET", `{"sink":"Basic YTpi"}`,
+		"{ depot hunter2 {}}", `"[\"--password\",\"x\"]"`,
+	} {
+		require.Equal(t, sensitive.NotSensitive, sensitive.CheckString("orders.login", value), value)
+	}
+	require.Equal(t, sensitive.NotSensitive, sensitive.CheckName("token:51?abc"))
+	require.Equal(t, sensitive.ReasonValue, sensitive.CheckName("password:51?abc"))
+}
+
 func TestAnOrdinaryClientIDPasses(t *testing.T) {
 	for _, name := range []string{
 		"orders:1@pod-7", "orders:1@pod-7:8080", "orders:eu:1@pod-7.orders.svc", "orders:eu-central-1@pod-7", "orders:v1.2.3@pod-7", "orders%3A1%40pod-7", "a, orders:1@pod-7",

@@ -2,6 +2,7 @@ package io.github.kcfg;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.net.URL;
@@ -14,6 +15,7 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.FutureTask;
 import java.util.jar.JarOutputStream;
 import java.util.jar.Manifest;
 
@@ -72,6 +74,15 @@ class ReportTest {
             if (withheld)
                 assertTrue(Sensitive.reason(value.replace("%", "%25").replace(":", "%3A"), true) != null, line);
         }
+    }
+
+    @Test
+    void theLongestNumberedClientIdNeedsLittleStack() throws Exception {
+        String id = SensitiveBenchmark.longestName("orders:", "1.", "1@pod-7");
+        assertNull(Sensitive.reason("orders:1@pod-7", true)); // loads the classes, which needs more stack
+        FutureTask<String> reason = new FutureTask<>(() -> Sensitive.reason(id, true));
+        new Thread(null, reason, "small stack", 160 * 1024).start();
+        assertNull(reason.get());
     }
 
     @Test

@@ -7,6 +7,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -50,19 +51,19 @@ func assertGeneratedSection(t *testing.T, page, name string, want []string) {
 }
 
 func TestSecurityPageListsTheReportedKeys(t *testing.T) {
-	var want []string
-	for _, kind := range []struct {
-		name string
-		pushconfig.Kind
-	}{
-		{"Producer", pushconfig.Producer}, {"Consumer", pushconfig.Consumer}, {"Share consumer", pushconfig.Share}, {"Admin client", pushconfig.Admin},
-	} {
-		var entries []string
-		for _, e := range pushconfig.Defaults(kind.Kind) {
-			entries = append(entries, "`"+e.Key+"="+e.Value+"`")
+	kinds := []pushconfig.Kind{pushconfig.Producer, pushconfig.Consumer, pushconfig.Share, pushconfig.Admin}
+	cells := make(map[string][]string) // by key, one cell for each kind
+	for column, kind := range kinds {
+		for _, e := range pushconfig.Defaults(kind) {
+			if cells[e.Key] == nil {
+				cells[e.Key] = make([]string, len(kinds))
+			}
+			cells[e.Key][column] = "`" + e.Value + "`"
 		}
-		slices.Sort(entries)
-		want = append(want, "- **"+kind.name+":** "+strings.Join(entries, ", "))
+	}
+	want := []string{"| Key | Producer | Consumer | Share consumer | Admin client |", "| --- | --- | --- | --- | --- |"}
+	for _, key := range slices.Sorted(maps.Keys(cells)) {
+		want = append(want, "| `"+key+"` | "+strings.Join(cells[key], " | ")+" |")
 	}
 	assertGeneratedSection(t, "security.md", "keys", want)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 var (
@@ -24,11 +25,10 @@ type expectation struct {
 	goal         suspensionGoal
 	overrides    []*fleet.Rollout
 
-	// rolledOutTrials holds the targets whose trial had no pending, refusing or failing client at the last read.
-	// Reports cannot show that once the trial has ended.
-	rolledOutTrials map[dynconfig.Target]bool
-	// endedTrials lists the targets whose trial was rolled out and has ended on schedule.
-	endedTrials []dynconfig.Target
+	// lastRead holds the progress at the previous read. Once a trial has ended, reports no longer show how far it got.
+	lastRead map[dynconfig.Target]*fleet.Rollout
+	// finishedTrials lists the targets whose trial has ended on schedule, and which had no unfinished client then.
+	finishedTrials []dynconfig.Target
 }
 
 // suspensionGoal is the state of suspension that a command asks for, even if there is nothing to change.
@@ -81,6 +81,7 @@ func (e *expectation) check(scope *fleet.Scope, history historySource) error {
 // checkOverride is check for one watched override. Once its trial has been rolled out and has ended, only its
 // permanent value is watched.
 func (e *expectation) checkOverride(watched *fleet.Rollout, scope *fleet.Scope, history historySource) error {
+	last := e.lastRead[watched.Target()]
 	switch {
 	case !scope.Replaces(watched):
 		return nil
@@ -88,10 +89,13 @@ func (e *expectation) checkOverride(watched *fleet.Rollout, scope *fleet.Scope, 
 		return e.blameLaterChange("suspended the override of "+targetText(watched), history, watched)
 	case !endedOnSchedule(watched, scope.Now, history):
 		return e.blameLaterChange("replaced or removed the override of "+targetText(watched), history, watched)
-	case !e.rolledOutTrials[watched.Target()]:
+	case last == nil || last.UnfinishedInTrial > 0:
 		return fmt.Errorf("the trial of %s ended before the rollout did, %w", targetText(watched), errReplaced)
 	}
-	e.endedTrials = append(e.endedTrials, watched.Target())
+	// Clients outside the trial may still have to drop a permanent value that the same change removed.
+	if last.States[pushconfig.Pending]+last.States[pushconfig.Refused]+last.States[fleet.Failing] == 0 {
+		e.finishedTrials = append(e.finishedTrials, watched.Target())
+	}
 	watched.Trial = nil
 	return e.checkOverride(watched, scope, history)
 }
@@ -113,17 +117,17 @@ func endedOnSchedule(watched *fleet.Rollout, now time.Time, history historySourc
 	return true // no change is known, because the history could not be read
 }
 
-// hasNothingLeft reports whether r is a trial that was rolled out and has ended, without a permanent value. Such a
-// rollout looks like a removal, but the command asked for none, so the watch does not wait for it.
+// hasNothingLeft reports whether r is a finished trial without a permanent value. Such a rollout looks like a removal,
+// but its clients have done all that the command asked for, so the watch does not wait for it.
 func (e *expectation) hasNothingLeft(r *fleet.Rollout) bool {
-	return r.Removed() && slices.Contains(e.endedTrials, r.Target())
+	return r.Removed() && slices.Contains(e.finishedTrials, r.Target())
 }
 
-// noteProgress records which trials are rolled out, for the check of the next read.
+// noteProgress records the rollouts of one read, for the check of the next.
 func (e *expectation) noteProgress(rollouts []*fleet.Rollout) {
-	e.rolledOutTrials = make(map[dynconfig.Target]bool)
+	e.lastRead = make(map[dynconfig.Target]*fleet.Rollout)
 	for _, r := range rollouts {
-		e.rolledOutTrials[r.Target()] = r.UnfinishedInTrial == 0
+		e.lastRead[r.Target()] = r
 	}
 }
 

@@ -215,3 +215,33 @@ func TestAWatchShowsAConfirmedOrExtendedTrialAfterItsPlannedEnd(t *testing.T) {
 		})
 	}
 }
+
+func TestAWatchWaitsForARemovedPermanentValueAfterTheTrialHasEnded(t *testing.T) {
+	canary := dynconfig.Trial{Percent: 50}
+	instances := make(map[bool]string) // by whether the canary selects them
+	for i := 0; len(instances) < 2; i++ {
+		instances[canary.Covers(strconv.Itoa(i))] = strconv.Itoa(i)
+	}
+	for _, dropsValue := range []bool{false, true} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			fx.mustRunLine("alter --user alice --client-id tried --set acks=all" + unguarded)
+			for _, instance := range instances {
+				fx.reportAcks(instance, "tried", pushconfig.Applied)
+			}
+			fx.reportAcks("b", "slow", pushconfig.Applied)
+			file := fx.trialFile("trial: {value: all, percent: 50, until: %s}", time.Now().Add(10*time.Second))
+			result := fx.start("apply " + file + unguarded + " --watch --timeout 1m")
+			time.Sleep(20 * time.Second)
+			want := exitTimedOut
+			if dropsValue {
+				want = exitOK
+				for _, instance := range instances {
+					fx.reportAcks(instance, "tried", "")
+				}
+			}
+			r := <-result
+			assert.Equal(fx, want, r.code, r.out+r.err)
+		})
+	}
+}

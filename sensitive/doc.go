@@ -55,9 +55,8 @@
 //     token.go lists the formats, and readable names such as SG.payments-consumer-group are allowed
 //   - an Authorization value: a scheme such as Bearer or Basic at the start of a value or of an element of a list;
 //     Bearer and 16 or more token characters anywhere; and Bearer, Basic, Token or ApiKey anywhere after the name
-//     Authorization, unless an ordinary word follows
-//   - "Token x", "ApiKey x", "password x" and similar, unless x is an ordinary word of 4 to 15
-//     letters, as in "Token bucket"
+//     Authorization, unless an ordinary word of 4 to 15 letters follows
+//   - "Token x", "ApiKey x", "password x" and similar, unless x is such an ordinary word, as in "Token bucket"
 //   - an assignment to a name that is withheld as a key, such as password="x", vendor-key: x or
 //     ssl.mode=x, and ?code=x in a URL; token:9092 and password="" are allowed, but password=;a=b is not
 //   - a secret command-line option, also in a list: --password x, -u user:password, -u user -p x
@@ -83,22 +82,30 @@
 // A secret is sent if it has an ordinary key and is in none of the forms above, as in orders.login=hunter2. The
 // filter cannot tell it from any other word, so do not report such a key.
 //
-// A secret in one of the forms is sent too if it looks like something else that can stand in its place:
+// A secret in one of the forms is sent too if it looks like something harmless:
 //
-//   - a port or a version: password:12345 looks like host:9092, and "-u app -p 8080" publishes a port
+//   - a port or a version: password:12345 looks like host:9092, and in "-u app -p 8080", -p seems to publish a port
 //   - an option: in "--password -abc", the password looks like a second option
 //   - a count: tokens=123
 //   - a list of tags and a mail address: depot:abc,def@db.example.org
-//   - an ordinary word, alone or before a delimiter such as a comma: "Token bucket"
+//   - an ordinary word: "Token bucket"
+//   - the end of one value and the start of the next, because the secret contains a separator such as a space, comma,
+//     semicolon or @: "depot:maple river@db.example.org", depot:12;Lk9!x@db.example.org, "Bearer ;Lk9!x"
 //
-// A port or version is assumed only directly after a colon, without a space or quote. In a name, such as a client
-// ID, any digits and punctuation pass there, as in token:51?abc, except after password, passwd, pass or pwd.
+// After a word such as password, digits count as a port or version only if they directly follow a colon, without a
+// space or quote. Names, such as client IDs, are checked less strictly: a secret after a colon is sent if it starts
+// with digits and then punctuation, as in token:51?abc, unless the word before the colon is password, passwd, pass or
+// pwd.
 //
 // These forms resemble the listed ones, but are not recognized:
 //
 //   - depot/x@orcl and depot/x@db.example.org/orders, which look like actions/checkout@main
+//   - an Oracle login before an IPv6 address, a list of addresses, or a SID on a port other than 1521, as in
+//     depot/x@db:2484:orders
+//   - a login directly after a brace, if its password contains a quote, slash, comma or semicolon, as in
+//     {Conn:depot:Lk9/x@db.example.org}
 //   - an option with its value attached, such as MySQL's -pSECRET
-//   - Basic inside a text that does not name Authorization, such as {"sink":"Basic YTpi"}
+//   - Basic inside a text, unless the name Authorization precedes it: {"sink":"Basic YTpi"}
 //   - a struct without field names, as %v prints franz-go's plain.Auth, and a JSON list of arguments that is
 //     quoted again inside a string
 //

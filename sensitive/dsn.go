@@ -48,8 +48,9 @@ var (
 	mailDomain = regexp.MustCompile(`^[\w.-]+\.[A-Za-z]+$`)
 	// tagsAndMailbox matches the prod,ops of env:prod,ops@example.org. A generated password has other symbols too.
 	tagsAndMailbox = regexp.MustCompile(`^#?[\pL\w.:/=+-][\pL\w.:/=+,;-]*[,;][\pL\w.:/=+-]+$`)
-	// quotedMailbox matches the "ops of owner:"ops@example.org", whatever fields precede it.
-	quotedMailbox = regexp.MustCompile(`(?:^|[:=,[{])["'][\pL\w.+,-]+$`)
+	// quotedMailbox matches the "ops of owner:"ops@example.org", whatever fields precede it. A Kerberos
+	// principal has the same form.
+	quotedMailbox = regexp.MustCompile(`(?:^|[:=,[{])["'](?:User:|mailto:)?[\pL\w.+,/-]+$`)
 )
 
 // isMailAddress reports whether what looks like name:password@address ends in a mail address instead, which follows
@@ -58,6 +59,6 @@ func isMailAddress(password, address, rest string) bool {
 	if !mailDomain.MatchString(address) {
 		return false
 	}
-	hasClosingQuote := strings.HasPrefix(rest, `"`) || strings.HasPrefix(rest, "'")
-	return tagsAndMailbox.MatchString(password) || hasClosingQuote && quotedMailbox.MatchString(password)
+	isQuoted := quotedMailbox.MatchString(password) && strings.ContainsAny(rest, `"'`)
+	return isQuoted || tagsAndMailbox.MatchString(password)
 }

@@ -10,7 +10,7 @@ import (
 const (
 	oracleEasyConnect = `(?:tcps?:)?//[\w[]`            // //db/orders
 	oracleService     = `[\w.-]+:[0-9]+/\w`             // db:1521/orders
-	oracleSID         = `[\w.-]+:15[0-9]{2}:[A-Za-z]`   // db:1521:orders, but not pod-7:8080:1
+	oracleSID         = `[\w.-]+:1521:[A-Za-z]`         // db:1521:orders; with any port, it would match host:pid:name
 	oracleDescriptor  = `\(\s*(?i:description|address)` // (DESCRIPTION=...)
 )
 

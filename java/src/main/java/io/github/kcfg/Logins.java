@@ -23,7 +23,7 @@ final class Logins {
     private static final Pattern ORACLE_URL_WITHOUT_LOGIN = Pattern.compile("(?i)jdbc:oracle:\\w+:/?@");
     private static final String ORACLE_EASY_CONNECT = "(?:tcps?:)?//[\\w\\[]";
     private static final String ORACLE_SERVICE = "[\\w.-]+:[0-9]+/\\w";
-    private static final String ORACLE_SID = "[\\w.-]+:15[0-9]{2}:[A-Za-z]";
+    private static final String ORACLE_SID = "[\\w.-]+:1521:[A-Za-z]";
     private static final String ORACLE_DESCRIPTOR = "\\(\\s*(?i:description|address)";
     private static final Pattern ORACLE_LOGIN = Pattern.compile("(?dm)^(?>.*?[\\w$#\\]\"]/).+@\\\\?[\"']?(?:"
         + String.join("|", ORACLE_EASY_CONNECT, ORACLE_SERVICE, ORACLE_SID, ORACLE_DESCRIPTOR) + ")");
@@ -37,8 +37,12 @@ final class Logins {
         "(?m)^(?>.*?:).+@(?:tcp[46]?|unix|cloudsql[\\w-]*)\\(");
     private static final Pattern DSN_WITH_PORT_AND_PATH = Pattern.compile(
         "(?:^|[@\\r\\n])(?>[^@\\r\\n]*?\\w[:/])[^@\\r\\n]*[^\\s@:/]@[\\w.-]+:[0-9]+/\\w");
+    /** The user and the first character of the password. The two patterns below are dsnWithoutAddress in Go. */
+    private static final String DSN_START = "(?<![^\\s,;\"'=(\\[])[\\w.-]+:[^\\s/]";
     private static final Pattern DSN_WITHOUT_ADDRESS = Pattern.compile(
-        "(?:^|[\\s,;\"'=(\\[])[\\w.-]+:[^\\s/](?:\\S*|.*[^\\s\"'=])@/(?:[^/]|$)");
+        "(?<!\\S)(?>\\S*?" + DSN_START + ")\\S*@/(?:[^/]|$)");
+    private static final Pattern DSN_WITH_SPACES_WITHOUT_ADDRESS = Pattern.compile(
+        "(?dm)^(?>.*?" + DSN_START + ").*[^\\s\"'=]@/(?:[^/]|$)");
     private static final Pattern DSN = Pattern.compile(
         "(?:^|[\\s,;\"'=(\\[])((\\w[\\w.@-]*):(@*+[^\\s@]++)@([^\\s,;\"']+))");
     private static final Pattern NOT_CREDENTIALS = Pattern.compile(
@@ -49,7 +53,8 @@ final class Logins {
     private static final Pattern MAIL_DOMAIN = Pattern.compile("^[\\w.-]+\\.[A-Za-z]+$");
     private static final Pattern TAGS_AND_MAILBOX = Pattern.compile(
         "#?[\\pL\\w.:/=+-][\\pL\\w.:/=+,;-]*[,;][\\pL\\w.:/=+-]+");
-    private static final Pattern QUOTED_MAILBOX = Pattern.compile("(?:^|[:=,\\[{])[\"'][\\pL\\w.+,-]+\\z");
+    private static final Pattern QUOTED_MAILBOX = Pattern.compile(
+        "(?:^|[:=,\\[{])[\"'](?:User:|mailto:)?[\\pL\\w.+,/-]+\\z");
 
     private Logins() {
     }
@@ -84,9 +89,8 @@ final class Logins {
     }
 
     private static boolean hasDsn(String text, boolean isName) {
-        if (Patterns.matchesAny(text, DSN_WITH_NETWORK, DSN_WITH_PORT_AND_PATH))
-            return true;
-        if (text.contains("@/") && DSN_WITHOUT_ADDRESS.matcher(text).find()) // this pattern is slow
+        if (Patterns.matchesAny(text,
+            DSN_WITH_NETWORK, DSN_WITH_PORT_AND_PATH, DSN_WITHOUT_ADDRESS, DSN_WITH_SPACES_WITHOUT_ADDRESS))
             return true;
         Matcher match = DSN.matcher(text);
         while (match.find()) {
@@ -106,8 +110,7 @@ final class Logins {
     private static boolean isMailAddress(String password, String address, String rest) {
         if (!MAIL_DOMAIN.matcher(address).find())
             return false;
-        boolean hasClosingQuote = rest.startsWith("\"") || rest.startsWith("'");
-        return TAGS_AND_MAILBOX.matcher(password).matches()
-            || hasClosingQuote && QUOTED_MAILBOX.matcher(password).find();
+        boolean isQuoted = QUOTED_MAILBOX.matcher(password).find() && (rest.contains("\"") || rest.contains("'"));
+        return isQuoted || TAGS_AND_MAILBOX.matcher(password).matches();
     }
 }

@@ -9,8 +9,9 @@ final class Options {
         "(?:^|[\\s\"',;\\[])(?:-u|--(?:proxy-)?user)[\\s\"',=]+[0-9]*+[^\\s:0-9][^\\s:]*+:/?[^\\s/]");
     private static final Pattern USER_AND_PASSWORD_OPTIONS = Pattern.compile(
         "(?:^|[\\s,;])-[uU][\\s=]+\\S+\\s(?:.*\\s)?-[pP][\\s=]+[0-9.:]*[^\\s0-9.:/-]");
+    /** The atomic group stops at the first -u. A later one finds nothing more, and trying each takes quadratic time. */
     private static final Pattern LISTED_USER_AND_PASSWORD_OPTIONS = Pattern.compile(
-        "(?s)(?:^|[\\s\"',;\\[])-[uU][\\s\"',=].+[\\s\"',]-[pP][\\s\"',=]+"
+        "(?s)^(?>.*?(?:^|[\\s\"',;\\[])-[uU][\\s\"',=]).+[\\s\"',]-[pP][\\s\"',=]+"
         + "(?:[0-9.:\\]}][0-9.:\\]}=-]*)?[^\\s\"',=0-9.:\\]}/-]");
     private static final Pattern COMMAND_OPTION = Pattern.compile(
         "((?:^|[\\s\"',;\\[])--?[A-Za-z][\\w.-]*)(?:[\\s\"',]+([^\\s\"',-])|\\s+([\"'][,\"']*-))");

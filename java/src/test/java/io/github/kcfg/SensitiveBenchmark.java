@@ -19,7 +19,9 @@ public final class SensitiveBenchmark {
             {"", "orders ", ""}, {"", "-u,", " "}, {"", "-u ", ""}, {"", ",", " x"}, {"", "-", " x"}, {"", ":", " x"},
             {"", "a:", "@ x"}, {"", "a/", "@ x"}, {"", "(a:", "@ x"}, {"", "\\", "x"}, {"", "sk-", ""},
             {"token ", "A", " x"}, {"password", "= ", "x"}, {"", "Authorization Token ", "Service"},
-            {"", "jdbc:oracle:thin:", "@ x"}, {"orders:", "1.", "1@pod-7"}
+            {"", "jdbc:oracle:thin:", "@ x"}, {"orders:", "1.", "1@pod-7"}, {"", "=a:", " @//"},
+            // These have an escaped line break and three layers of percent escapes, so they are checked eight times.
+            {"", "orders ", "\\n%252520"}, {"", "=a:", "\\n @//%252520"}, {"", "-u,", "\\n%252520"}
         };
         for (String[] parts : names) // warms up the JVM
             medianMillis(longestName(parts[0], parts[1], parts[2]));

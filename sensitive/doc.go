@@ -55,7 +55,7 @@
 //     token.go lists the formats, and readable names such as SG.payments-consumer-group are allowed
 //   - an Authorization value: a scheme such as Bearer or Basic at the start of a value or of an element of a list;
 //     Bearer and 16 or more token characters anywhere; and Bearer, Basic, Token or ApiKey anywhere after the name
-//     Authorization, unless an ordinary word of 4 to 15 letters follows
+//     Authorization, unless an ordinary word follows, which has 4 to 15 letters and no capital after the first
 //   - "Token x", "ApiKey x", "password x" and similar, unless x is such an ordinary word, as in "Token bucket"
 //   - an assignment to a name that is withheld as a key, such as password="x", vendor-key: x or
 //     ssl.mode=x, and ?code=x in a URL; token:9092 and password="" are allowed, but password=;a=b is not
@@ -100,12 +100,13 @@
 // These forms resemble the listed ones, but are not recognized:
 //
 //   - depot/x@orcl and depot/x@db.example.org/orders, which look like actions/checkout@main
-//   - an Oracle login before an IPv6 address, a list of addresses, or a SID on a port other than 1521, as in
+//   - an Oracle login before an IPv6 address, a list of addresses, or a SID on a port outside 1500 to 1599, as in
 //     depot/x@db:2484:orders
 //   - a login directly after a brace, if its password contains a quote, slash, comma or semicolon, as in
 //     {Conn:depot:Lk9/x@db.example.org}
 //   - an option with its value attached, such as MySQL's -pSECRET
-//   - Basic inside a text, unless the name Authorization precedes it: {"sink":"Basic YTpi"}
+//   - Basic inside a text, or Bearer there with fewer than 16 characters, unless the name Authorization precedes it:
+//     {"sink":"Basic YTpi"}
 //   - a struct without field names, as %v prints franz-go's plain.Auth, and a JSON list of arguments that is
 //     quoted again inside a string
 //

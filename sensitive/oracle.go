@@ -6,11 +6,12 @@ import (
 )
 
 // The addresses that identify an Oracle login. A bare name or a path is not enough, because depot/x@orcl and
-// depot/x@db.example.org/orders have the form of actions/checkout@main.
+// depot/x@db.example.org/orders have the form of actions/checkout@main. A SID counts only after a port near Oracle's
+// default, because client IDs such as orders/worker@pod-7:8080:main have its form.
 const (
 	oracleEasyConnect = `(?:tcps?:)?//[\w[]`            // //db/orders
 	oracleService     = `[\w.-]+:[0-9]+/\w`             // db:1521/orders
-	oracleSID         = `[\w.-]+:1521:[A-Za-z]`         // db:1521:orders; with any port, it would match host:pid:name
+	oracleSID         = `[\w.-]+:15[0-9]{2}:[A-Za-z]`   // db:1521:orders
 	oracleDescriptor  = `\(\s*(?i:description|address)` // (DESCRIPTION=...)
 )
 

@@ -23,7 +23,7 @@ final class Logins {
     private static final Pattern ORACLE_URL_WITHOUT_LOGIN = Pattern.compile("(?i)jdbc:oracle:\\w+:/?@");
     private static final String ORACLE_EASY_CONNECT = "(?:tcps?:)?//[\\w\\[]";
     private static final String ORACLE_SERVICE = "[\\w.-]+:[0-9]+/\\w";
-    private static final String ORACLE_SID = "[\\w.-]+:1521:[A-Za-z]";
+    private static final String ORACLE_SID = "[\\w.-]+:15[0-9]{2}:[A-Za-z]";
     private static final String ORACLE_DESCRIPTOR = "\\(\\s*(?i:description|address)";
     private static final Pattern ORACLE_LOGIN = Pattern.compile("(?dm)^(?>.*?[\\w$#\\]\"]/).+@\\\\?[\"']?(?:"
         + String.join("|", ORACLE_EASY_CONNECT, ORACLE_SERVICE, ORACLE_SID, ORACLE_DESCRIPTOR) + ")");

@@ -1,6 +1,7 @@
 package override
 
 import (
+	"bytes"
 	"errors"
 	"io"
 	"net"
@@ -84,6 +85,51 @@ func readAll(r io.Reader, chunkSize int) (got []byte, err error) {
 func TestHooksCanReachTheInnerConnection(t *testing.T) {
 	inner := new(fakeConn)
 	assert.Same(t, inner, wrapConn(inner).NetConn())
+}
+
+func TestAConnectionThatFailsMidResponseReturnsItsBytesAndThenItsError(t *testing.T) {
+	for what, tc := range map[string]struct {
+		request   kmsg.Request
+		version   int16
+		overrides values
+	}{
+		"JoinGroup":                   {&kmsg.JoinGroupRequest{Group: "group"}, 5, nil},
+		"JoinGroup with an override":  {&kmsg.JoinGroupRequest{Group: "group"}, 9, values{sessionKey: 4}},
+		"Produce with an override":    {plainProduce(1), 9, values{acksKey: -1}},
+		"Produce that may use acks=0": {plainProduce(0), 9, values{acksKey: 0}},
+	} {
+		t.Run(what, func(t *testing.T) {
+			frame := requestFrame(tc.request, tc.version, 7)
+			r, ok := parseRequest(frame)
+			require.True(t, ok)
+			response := r.encodeResponse(tc.request.ResponseKind())
+			for n := range len(response) {
+				for _, failure := range []error{io.EOF, errBrokerClosed} {
+					inner := &failingConn{fakeConn: fakeConn{responses: response[:n]}, err: failure}
+					c := connWithOverrides(inner, tc.overrides)
+					_, err := c.Write(bytes.Clone(frame))
+					require.NoError(t, err)
+					got, err := readAll(c, 4)
+					require.Equal(t, string(response[:n]), string(got))
+					require.Equal(t, failure, err, "after %d bytes", n)
+				}
+			}
+		})
+	}
+}
+
+// failingConn is a fakeConn that returns err after its responses.
+type failingConn struct {
+	fakeConn
+	err error
+}
+
+func (c *failingConn) Read(b []byte) (int, error) {
+	n, err := c.fakeConn.Read(b)
+	if err != nil {
+		return n, c.err
+	}
+	return n, nil
 }
 
 // Closing the connection makes kgo's next Write fail, so that kgo reconnects.

@@ -117,6 +117,7 @@ func FuzzConn(f *testing.F) {
 		f.Add(requests, responses, chunkSize, false)
 		f.Add(requests, responses, chunkSize, true)
 	}
+	f.Add(requests, responses[:7], byte(0), false) // the connection fails in the middle of a response
 	f.Add([]byte("GET / HTTP/1.1\r\n"), []byte("HTTP/1.1 400 Bad Request"), byte(0), true)
 	f.Add(requestFrame(plainProduce(-1), 9, 0), []byte{21, 3, 1, 0, 2, 2, 40}, byte(0), false) // a TLS alert
 	f.Fuzz(func(t *testing.T, requests, responses []byte, chunkSize byte, overridden bool) {

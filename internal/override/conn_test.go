@@ -3,9 +3,11 @@ package override
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -130,6 +132,22 @@ func (c *failingConn) Read(b []byte) (int, error) {
 		return n, c.err
 	}
 	return n, nil
+}
+
+// Some endpoints respond to a Produce with acks=0, so the connection can fail anywhere in that response.
+func TestALostConnectionIsNoticedInTheMiddleOfAnUnexpectedResponse(t *testing.T) {
+	response := []byte{0, 0, 0, 40, 0, 0, 0, 7, 0}
+	for n := range len(response) + 1 {
+		c := connWithOverrides(&fakeConn{responses: response[:n]}, values{acksKey: 0})
+		var lost atomic.Bool
+		overridesOf(c).cfg.OnConnLost = func() { lost.Store(true) }
+		_, err := c.Write(requestFrame(plainProduce(1), 9, 7))
+		require.NoError(t, err)
+		_, err = c.Read(make([]byte, 100)) // the synthetic response
+		require.NoError(t, err)
+		eventually(t, lost.Load, fmt.Sprintf("the loss is reported after %d bytes", n))
+		require.NoError(t, c.Close())
+	}
 }
 
 // Closing the connection makes kgo's next Write fail, so that kgo reconnects.

@@ -118,7 +118,11 @@ func (c *noAckConn) nextResponse() (err error) {
 		defer func() { <-c.readLock }()
 		c.brokerBytesLeft, err = c.awaitBroker()
 		if err != nil {
-			return err
+			if c.buf.Buffered() == 0 || errors.Is(err, os.ErrDeadlineExceeded) {
+				return err
+			}
+			// kgo first reads the bytes that arrived before the failure. The next call returns the error.
+			c.brokerBytesLeft = c.buf.Buffered()
 		}
 	}
 	c.mu.Lock()
@@ -139,9 +143,6 @@ func (c *noAckConn) awaitBroker() (size int, err error) {
 	defer func() { c.readErr = c.closeOnError(err) }()
 	for {
 		b, err := c.buf.Peek(8) // the size and the correlation ID
-		if n := c.buf.Buffered(); err != nil && n > 0 && !errors.Is(err, os.ErrDeadlineExceeded) {
-			return n, nil // return the bytes that arrived before the connection failed
-		}
 		if err != nil {
 			return 0, err
 		}

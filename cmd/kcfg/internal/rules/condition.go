@@ -119,7 +119,7 @@ func compile(text string) (*condition, []diagnostic) {
 }
 
 // bracketDepth returns the deepest nesting of brackets in an expression. The depth must be limited because
-// expr expands a < b < c to a < b and b < c, so each level can double the work.
+// expr expands a < b < c to a < b and b < c, and a ?: b to a ? a : b, so each level multiplies the work.
 func bracketDepth(text string) (maxDepth int) {
 	depth := 0
 	tokens, _ := lexer.Lex(file.NewSource(text))

@@ -170,6 +170,15 @@ func (p *fileParser) parseCondition(n *yaml.Node) *condition {
 	return c
 }
 
+// line returns the text of a line, counted from 1. It returns an empty string after the last line, which is
+// where package yaml places a value that is missing at the end of the file.
+func (p *fileParser) line(number int) string {
+	if number > len(p.lines) {
+		return ""
+	}
+	return p.lines[number-1]
+}
+
 // firstInvalidLine returns the line at which the file stops being valid YAML. The error from package yaml
 // names only the line where the enclosing block begins.
 func (p *fileParser) firstInvalidLine() int {
@@ -207,7 +216,7 @@ func (p *fileParser) decodeMapping(n *yaml.Node, targets fieldTargets, required 
 			value = value.Alias
 		}
 		p.checkOneOf(key, names)
-		if _, isString := targets[key.Value].(*string); isString && value.Tag == "!!null" && leadingHash.MatchString(p.lines[key.Line-1]) {
+		if _, isString := targets[key.Value].(*string); isString && value.Tag == "!!null" && leadingHash.MatchString(p.line(key.Line)) {
 			p.errorf(key, "%s is empty: %s", key.Value, quoteHashMessage)
 		}
 		if values[key.Value] != nil {
@@ -243,7 +252,8 @@ func asDate(n *yaml.Node) *yaml.Node {
 // in the file one by one, and skips those that are white space.
 func (p *fileParser) filePosition(n *yaml.Node, character int) (line, column int) {
 	line, column = n.Line, n.Column
-	rest := []rune(p.lines[line-1])[column-1:]
+	rest := []rune(p.line(line))
+	rest = rest[min(column-1, len(rest)):]
 	for i, c := range []rune(n.Value) {
 		if unicode.IsSpace(c) {
 			continue

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/utc"
 )
 
 const exportAdvice = `run "kcfg describe --entity-type overrides --output yaml" to export a valid file`
@@ -154,6 +155,9 @@ func (f *File) check(node *yaml.Node) error {
 			return fmt.Errorf("line %d: %w", users.Line, err)
 		}
 	}
+	if f.Suspension != nil {
+		f.Suspension.At = utc.Of(f.Suspension.At)
+	}
 	if len(entries.Content) != len(f.Overrides) {
 		return fmt.Errorf("line %d: one of the overrides is empty", entries.Line)
 	}
@@ -226,12 +230,12 @@ func checkTrial(trial *dynconfig.Trial, node *yaml.Node) error {
 
 // normalize converts names and values to their stored form.
 func (e *Entry) normalize() (err error) {
-	if e.User == "" || e.Key == "" || e.Value == nil && e.Trial == nil {
-		return errors.New("an override needs user, key, and value or trial")
-	}
 	e.User, err = dynconfig.UserName(e.User)
 	if err != nil {
 		return err
+	}
+	if e.User == "" || e.Key == "" || e.Value == nil && e.Trial == nil {
+		return errors.New("an override needs user, key, and value or trial")
 	}
 	s, err := e.toOverride().Setting.Normal(e.Key)
 	e.Value = s.Standing

@@ -108,6 +108,9 @@ func FuzzParseRecord(f *testing.F) {
 			return
 		}
 		k, v := o.Encode(cluster)
+		if len(k)+len(v) > dynconfig.MaxRecord { // the encoder's output can be longer than the input was
+			return
+		}
 		_, again, err := dynconfig.ParseRecord(cluster, k, v, nil)
 		require.NoError(t, err)
 		k2, v2 := again.Encode(cluster)

@@ -203,6 +203,7 @@ func TestParseReportKeepsAShortReasonOnlyForAMissingName(t *testing.T) {
 // the same bytes.
 func FuzzParseReport(f *testing.F) {
 	f.Add(goldenReport(f))
+	f.Add([]byte(`{"version":1,"limits":{"refusedSessionMs":[]}}`))
 	f.Add([]byte(`{"version":1,"kind":"","since":"2026-12-17T10:30:00.5+01:00","configs":[{},{"key":"a","value":"<\ud800"}]}`))
 	f.Add([]byte(`{"VERSION":1,"configs":null,"Configs":[{"key":"ssl.x"}],"limits":{},"overrides":[{}],"accepts":[null]}`))
 	f.Fuzz(func(t *testing.T, record []byte) {
@@ -212,6 +213,9 @@ func FuzzParseReport(f *testing.F) {
 		}
 		for _, c := range r.Configs {
 			require.NotEmpty(t, c.Entry().Key)
+		}
+		if len(r.Limits.RefusedSessionMillis) == 0 {
+			r.Limits.RefusedSessionMillis = nil // an empty list would be written as "limits":{}, but only once
 		}
 		written, err := json.Marshal(r)
 		require.NoError(t, err)

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -136,9 +137,12 @@ func FuzzParse(f *testing.F) {
 	f.Add(javaBlock("Consumer", "a", "bootstrap.servers = [a]"))
 	o := Options{Rules: builtInRules(f)}
 	f.Fuzz(func(t *testing.T, text string) {
-		if !strings.Contains(text, "\r") && utf8.ValidString(text) {
-			assert.Equal(t, describeResult(text, o), describeResult(strings.ReplaceAll(text, "\n", "\r\n"), o))
+		crlf := strings.ReplaceAll(text, "\n", "\r\n")
+		// Text with zero bytes may be read as UTF-16, in which a line break has two bytes.
+		if strings.ContainsAny(text, "\r\x00") || !utf8.ValidString(text) || len(crlf) > textfile.MaxFileSize {
+			return
 		}
+		assert.Equal(t, describeResult(text, o), describeResult(crlf, o))
 	})
 }
 

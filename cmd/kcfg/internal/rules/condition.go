@@ -107,6 +107,9 @@ func compile(text string) (*condition, []diagnostic) {
 	if err == nil && bracketDepth(text) > 8 {
 		err = errors.New("brackets are nested more than 8 levels deep; simplify the expression")
 	}
+	if err == nil && expandsTooFar(tree.Node) {
+		err = errors.New("chained comparisons and ?: are nested too deeply; simplify the expression")
+	}
 	if err != nil {
 		c.addExprError(err, file.Location{}, nil)
 		return new(condition), c.diagnostics
@@ -119,7 +122,7 @@ func compile(text string) (*condition, []diagnostic) {
 }
 
 // bracketDepth returns the deepest nesting of brackets in an expression. The depth must be limited because
-// expr expands a < b < c to a < b and b < c, and a ?: b to a ? a : b, so each level multiplies the work.
+// expr expands a < b < c to a < b and b < c, so each level can double the work.
 func bracketDepth(text string) (maxDepth int) {
 	depth := 0
 	tokens, _ := lexer.Lex(file.NewSource(text))
@@ -132,6 +135,24 @@ func bracketDepth(text string) (maxDepth int) {
 		maxDepth = max(maxDepth, depth)
 	}
 	return maxDepth
+}
+
+// maxExpandedNodes admits every expression that only doubles at each permitted level of brackets.
+const maxExpandedNodes = 500_000
+
+// expandsTooFar reports whether a tree is too large to compile quickly. expr also expands a ?: b to a ? a : b,
+// so a level of brackets can double the work twice, and its own limit counts a repeated operand only once. If
+// the result is true, the tree is no longer usable.
+func expandsTooFar(root ast.Node) bool {
+	visited := 0
+	ast.Walk(&root, visitor(func(n ast.Node) ast.Node {
+		visited++
+		if visited > maxExpandedNodes {
+			return new(ast.NilNode) // a walk cannot be stopped, but pruning keeps it out of repeated operands
+		}
+		return n
+	}))
+	return visited > maxExpandedNodes
 }
 
 // visitor adapts a function to ast.Visitor. The node that the function returns replaces the visited node.

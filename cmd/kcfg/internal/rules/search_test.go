@@ -1,6 +1,8 @@
 package rules
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -66,6 +68,22 @@ func TestExpressionErrorsSuggestACorrection(t *testing.T) {
 		_, err := ParseSearch(text)
 		assert.EqualError(t, err, want, text)
 	}
+}
+
+func TestParseSearchRefusesAnExpressionThatExpandsTooFar(t *testing.T) {
+	nest := func(format string, levels int) string {
+		text := "retries" + strings.Repeat("+1", 400)
+		for range levels {
+			text = fmt.Sprintf(format, text)
+		}
+		return "1 < " + text + " < 2"
+	}
+	_, err := ParseSearch(nest("(1 < %s < 2 ?: 1)", 8))
+	require.ErrorContains(t, err, "nested too deeply")
+	_, err = ParseSearch(nest("(1 < %s < 2 ? 1 : 2)", 8))
+	require.NoError(t, err, "the deepest nesting of chained comparisons alone")
+	_, err = ParseSearch(nest("(%s)", 9))
+	require.ErrorContains(t, err, "more than 8 levels deep")
 }
 
 func FuzzParseSearch(f *testing.F) {

@@ -3,6 +3,7 @@ package overridefile
 import (
 	"bytes"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -89,15 +90,19 @@ func TestAnOlderExportDoesNotMoveTheTrialReasonToThePermanentValue(t *testing.T)
 func FuzzWhatIsWrittenIsReadAgain(f *testing.F) {
 	f.Add(fileHeader + `- {user: "no", clientId: "", key: acks, reason: "a: \e\n#", trial: {value: null, percent: 5, until: 2030-01-01}}`)
 	f.Add(fileHeader + " []\nsuspension: {at: 2030-01-01T00:00:00+24:00}")
-	f.Add(fileHeader + " []\nname: !!bin%61ry /w==")
-	f.Add(fileHeader + `- {user: "User:User:a", key: acks, value: 1}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		file, err := parseFirst([]byte(text))
 		if err != nil || strings.Contains(text, "!") { // a value with the tag !!binary may not be valid UTF-8
 			return
 		}
-		if strings.Contains(strings.ToLower(text), "user:user:") { // each reading removes one prefix
-			return
+		users := slices.Clone(file.Users)
+		for _, e := range file.Overrides {
+			users = append(users, e.User)
+		}
+		for _, user := range users {
+			if name, _ := dynconfig.UserName(user); name != user {
+				return // the text had a name such as User:User:a, and each reading removes one prefix
+			}
 		}
 		var b bytes.Buffer
 		require.NoError(t, output.Printer{Out: &b, Format: "yaml"}.Print(file, nil))

@@ -228,7 +228,9 @@ const demoWarmUp = 15 * time.Second
 func withDemo(t *testing.T, fn func(fx *fixture)) {
 	t.Helper()
 	withCluster(t, func(fx *fixture) {
-		stop, err := demo.Start(fx.Context(), "", fx.clientOpts...)
+		// kgo takes its version from the build information, which depends on go.mod and on the Go release.
+		version := kgo.SoftwareNameAndVersion("kgo", "v1.99.0")
+		stop, err := demo.Start(fx.Context(), "", append([]kgo.Opt{version}, fx.clientOpts...)...)
 		require.NoError(fx, err)
 		defer stop()
 		fn(fx)

@@ -3,10 +3,12 @@ package overridefile
 import (
 	"bytes"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -90,9 +92,11 @@ func TestAnOlderExportDoesNotMoveTheTrialReasonToThePermanentValue(t *testing.T)
 func FuzzWhatIsWrittenIsReadAgain(f *testing.F) {
 	f.Add(fileHeader + `- {user: "no", clientId: "", key: acks, reason: "a: \e\n#", trial: {value: null, percent: 5, until: 2030-01-01}}`)
 	f.Add(fileHeader + " []\nsuspension: {at: 2030-01-01T00:00:00+24:00}")
+	f.Add(fileHeader + `- {user: !!str 7, clientId: !!binary b3JkZXJz, key: acks, value: "1", reason: "! now!"}`)
+	f.Add(fileHeader + `- {user: a, key: acks, value: "1", reason: !!binary /w==}`)
 	f.Fuzz(func(t *testing.T, text string) {
 		file, err := parseFirst([]byte(text))
-		if err != nil || strings.Contains(text, "!") { // a value with the tag !!binary may not be valid UTF-8
+		if err != nil || hasInvalidUTF8(reflect.ValueOf(file)) { // the tag !!binary admits bytes that the output replaces
 			return
 		}
 		users := slices.Clone(file.Users)
@@ -110,6 +114,24 @@ func FuzzWhatIsWrittenIsReadAgain(f *testing.F) {
 		require.NoError(t, err)
 		assert.EqualExportedValues(t, file, again)
 	})
+}
+
+// hasInvalidUTF8 reports whether any string in v is not valid UTF-8.
+func hasInvalidUTF8(v reflect.Value) bool {
+	var parts []reflect.Value
+	switch v = reflect.Indirect(v); v.Kind() {
+	case reflect.String:
+		return !utf8.ValidString(v.String())
+	case reflect.Struct:
+		for _, field := range v.Fields() {
+			parts = append(parts, field)
+		}
+	case reflect.Slice:
+		for i := range v.Len() {
+			parts = append(parts, v.Index(i))
+		}
+	}
+	return slices.ContainsFunc(parts, hasInvalidUTF8)
 }
 
 func parseFirst(content []byte) (*File, error) {

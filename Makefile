@@ -6,6 +6,9 @@ TOOL     := GOWORK=off go tool -modfile=tools/go.mod
 FUZZTIME ?= 60s
 SEEDTIME ?= 1h
 
+# actionlint is not in tools/go.mod, because it does not compile with the YAML library that the other tools select.
+ACTIONLINT := go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
+
 .DEFAULT_GOAL := help
 .PHONY: help test race lint tidy fuzz bench soak kafka-test kafka-test-old broker-test picture release newest ci
 
@@ -18,15 +21,16 @@ test: ## run all tests; tests that wait use virtual time
 race: ## run all tests with the race detector
 	go test -race -tags synctests work
 
-lint: ## run golangci-lint as pinned in tools/go.mod (its first build takes minutes)
+lint: ## run golangci-lint as pinned in tools/go.mod (its first build takes minutes), and actionlint
 	"$$($(TOOL) -n golangci-lint)" run ./... ./cmd/kcfg/...
+	$(ACTIONLINT)
 
 tidy: ## run go mod tidy for both modules
 	GOWORK=off go mod tidy
 	cd cmd/kcfg; export GOWORK=off; trap 'go mod edit -dropreplace github.com/kcfg-go/kcfg' EXIT; \
 	go mod edit -replace github.com/kcfg-go/kcfg=../..; go mod tidy
 
-fuzz: ## run every fuzz target for FUZZTIME=60s
+fuzz: ## run every fuzz target for FUZZTIME=60s, and the property tests with new seeds
 	.ci/fuzz $(FUZZTIME)
 
 bench: ## measure the library's overhead relative to bare kgo (3 minutes)

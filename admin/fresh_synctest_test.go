@@ -27,8 +27,8 @@ import (
 )
 
 var (
-	freshFor  = flag.Duration("fresh.for", 0, "compare running and new readers with random seeds for this long after the fixed ones")
-	freshFrom = flag.Uint64("fresh.from", rand.Uint64N(1e9), "the first random seed of -fresh.for")
+	freshSeeds = flag.Uint64("fresh.seeds", uint64(len(faultMixes)), "compare running and new readers with this `number` of seeds")
+	freshFrom  = flag.Uint64("fresh.from", 0, "the first seed")
 )
 
 // faultMixes lists the faults that a seed can select. None combines mirror and compact, because compaction then
@@ -41,17 +41,12 @@ var faultMixes = []string{
 // Each seed changes and damages a cluster at random. In between, it compares a client and a Follower that have been
 // running since the start with ones that have just started.
 func TestARunningReaderKnowsWhatANewReaderKnows(t *testing.T) {
-	run := func(seed uint64) {
+	for i := range *freshSeeds {
+		seed := *freshFrom + i
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			dir := t.TempDir()
 			synctest.Test(t, func(t *testing.T) { runScenario(t, dir, seed) })
 		})
-	}
-	for seed := range uint64(len(faultMixes)) {
-		run(seed)
-	}
-	for seed, end := *freshFrom, time.Now().Add(*freshFor); time.Now().Before(end) && !t.Failed(); seed++ {
-		run(seed)
 	}
 }
 

@@ -26,7 +26,10 @@ import (
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
-var historySeeds = flag.Uint64("history.seeds", 1, "run this `number` of random histories")
+var (
+	historySeeds = flag.Uint64("history.seeds", 1, "run this `number` of random histories")
+	historyFrom  = flag.Uint64("history.from", 0, "the first seed")
+)
 
 // overrideKey identifies an override.
 type overrideKey struct {
@@ -221,7 +224,8 @@ func (m *model) step() {
 
 // After every step of a random history, each client's effective values must match the model.
 func TestClientsFollowEveryHistory(t *testing.T) {
-	for seed := range *historySeeds {
+	for i := range *historySeeds {
+		seed := *historyFrom + i
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := &model{

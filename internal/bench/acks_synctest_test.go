@@ -118,8 +118,9 @@ func testAcksFlips(t *testing.T, n int) {
 		l := &loadTest{t: t}
 		logged := l.produceDuring(func() {
 			values := []string{"all", "1", "0", ""}
+			random := rand.New(rand.NewPCG(1, 2))
 			for range n {
-				require.NoError(t, l.setAcks(values[rand.IntN(len(values))]))
+				require.NoError(t, l.setAcks(values[random.IntN(len(values))]))
 			}
 		})
 		for p, sent := range l.sent {
@@ -140,10 +141,11 @@ func testBrokerDeaths(t *testing.T, n int, values ...string) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &loadTest{t: t}
 		unacknowledged := 0
+		random := rand.New(rand.NewPCG(1, 2))
 		logged := l.produceDuring(func() {
 			for i := range n {
 				var dying sync.WaitGroup
-				dying.Go(l.killBrokers)
+				dying.Go(func() { l.killBrokers(random) })
 				for l.setAcks(values[i%len(values)]) != nil {
 					time.Sleep(100 * time.Millisecond)
 				}
@@ -166,17 +168,17 @@ func testBrokerDeaths(t *testing.T, n int, values ...string) {
 }
 
 // killBrokers breaks the connections to one broker or to all, and refuses new connections for up to a second.
-func (l *loadTest) killBrokers() {
-	time.Sleep(rand.N(300 * time.Millisecond))
+func (l *loadTest) killBrokers(random *rand.Rand) {
+	time.Sleep(time.Duration(random.Int64N(int64(300 * time.Millisecond))))
 	victims := l.cluster.ListenAddrs()
-	if i := rand.IntN(4); i < len(victims) {
+	if i := random.IntN(4); i < len(victims) {
 		victims = victims[i : i+1]
 	}
 	for _, addr := range victims {
 		l.net.Refuse(addr, true)
 		l.net.Break(addr)
 	}
-	time.Sleep(rand.N(time.Second))
+	time.Sleep(time.Duration(random.Int64N(int64(time.Second))))
 	for _, addr := range victims {
 		l.net.Refuse(addr, false)
 	}

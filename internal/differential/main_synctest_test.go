@@ -20,8 +20,9 @@ import (
 
 var (
 	oneSeed   = flag.Uint64("seed", 0, "run only this seed")
+	seedCount = flag.Uint64("seeds", 0, "run this `number` of seeds after the fixed ones")
 	seedsFor  = flag.Duration("seeds.for", 0, "run random seeds for this long after the fixed ones")
-	seedsFrom = flag.Uint64("seeds.from", 1+rand.Uint64N(1e9), "the first random seed")
+	seedsFrom = flag.Uint64("seeds.from", 1+rand.Uint64N(1e9), "the first seed of -seeds and -seeds.for")
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -36,12 +37,12 @@ func TestAClientIsNeverWorseOffThanBareKgo(t *testing.T) {
 	// override.
 	const newUserOverRPCs = 544225063
 	testSituation(t, newUserOverRPCs)
-	if *seedsFor > 0 {
+	if *seedCount > 0 || *seedsFor > 0 {
 		testSituation(t, 12) // a group with ServerSideBalancer
 		testSituation(t, 14) // no group
 	}
 	end := time.Now().Add(*seedsFor)
-	for seed := *seedsFrom; time.Now().Before(end); seed++ {
+	for seed := *seedsFrom; seed < *seedsFrom+*seedCount || time.Now().Before(end); seed++ {
 		testSituation(t, seed)
 		testFaults(t, seed)
 	}

@@ -113,7 +113,8 @@ func TestChangingAcksUnderLoadDeliversEachRecordOnceAndInOrder(t *testing.T) {
 			choices := []values{{acksKey: 0}, {acksKey: 1}, {acksKey: -1}, nil}
 			ctx := testContext(t)
 			reauthenticated := func() bool { return tc.opts == nil || len(handshakes.all()) > 20 || ctx.Err() != nil }
-			sent := produceLoad(t, cl, 500, reauthenticated, func() { o.Set(choices[rand.IntN(len(choices))]) })
+			random := rand.New(rand.NewPCG(1, 2))
+			sent := produceLoad(t, cl, 500, reauthenticated, func() { o.Set(choices[random.IntN(len(choices))]) })
 			for p, got := range consumeAll(t, c, tc.consumerOpts...) {
 				require.Len(t, got, sent[p], "none lost and none twice")
 				for i, n := range got {

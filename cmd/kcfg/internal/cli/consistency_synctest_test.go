@@ -39,6 +39,7 @@ import (
 
 var (
 	agreeSeeds = flag.Uint64("agree.seeds", 1, "run this `number` of random change sequences")
+	agreeFrom  = flag.Uint64("agree.from", 0, "the first seed")
 	agreeSteps = flag.Int("agree.steps", 5, "make this `number` of changes in each sequence")
 )
 
@@ -50,7 +51,8 @@ const (
 )
 
 func TestCommandsAPIAndMetricsAgreeWithTheRequestsAtTheBroker(t *testing.T) {
-	for seed := range *agreeSeeds {
+	for i := range *agreeSeeds {
+		seed := *agreeFrom + i
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a := &consistencyTest{

@@ -58,6 +58,11 @@
 //   - Test: TestKgoWritesWholeRequestsOnSeparateConnectionsAfterOnBrokerConnect
 //   - Upstream API: Client.UpdateFetchMaxWait
 //
+// Besides Produce and SASL requests, a produce connection carries only the ApiVersions of
+// EnsureProduceConnectionIsOpen. Otherwise, a client that allows acks=0 can lose its position in the responses.
+//   - Test: TestKgoMethodsWorkAtAnyMoment in package differential
+//   - Upstream API: Client.UpdateRequiredAcks
+//
 // A client without brokers sends each request to its next seed, Ping tries every seed and stores the brokers, and
 // OnBrokerConnect has a nil connection only if the dial failed. Otherwise, a dead seed delays WaitForOverrides.
 //   - Test: TestOneDeadSeedDelaysWaitForOverridesByTwoSecondsAtMost and

@@ -4,7 +4,7 @@ SHELL := bash
 
 TOOL     := GOWORK=off go tool -modfile=tools/go.mod
 FUZZTIME ?= 60s
-SEEDTIME ?= 1h
+SEEDTIME ?= 20m
 
 # actionlint is not in tools/go.mod, because it does not compile with the YAML library that the other tools select.
 ACTIONLINT := go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
@@ -39,7 +39,7 @@ bench: ## measure the library's overhead relative to bare kgo (3 minutes)
 	go test -run '^$$' -bench Loopback -benchmem ./internal/override
 	go test -tags synctests -count=1 -run 'Rest|Fleet' -v ./internal/bench
 
-soak: ## run the differential tests for SEEDTIME=1h, then the soak tests (some need real Kafka)
+soak: ## run each generated differential test for SEEDTIME=20m, then the soak tests (some need real Kafka)
 	go test -tags synctests -count=1 -timeout 0 ./internal/differential -seeds.for=$(SEEDTIME)
 	REQUIRE_KAFKA=1 go test -tags soak,synctests -count=1 -run Soak -timeout 60m -p 1 -v \
 		./internal/bench ./internal/integration ./cmd/kcfg/internal/serve

@@ -55,6 +55,9 @@ func (r *run) newCluster(id string) *cluster {
 			opts = append(opts, fakebroker.SASL(fakebroker.User{Mechanism: r.mechanism, Name: user, Password: "p"}))
 		}
 	}
+	if r.reauthenticates {
+		opts = append(opts, fakebroker.KfakeOpts(kfake.BrokerConfigs(map[string]string{"connections.max.reauth.ms": "4000"})))
+	}
 	fake, err := fakebroker.New(opts...)
 	require.NoError(r.t, err)
 	r.t.Cleanup(fake.Close)

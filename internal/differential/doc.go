@@ -21,13 +21,20 @@
 // overridden interval. Some seeds use TLS, and some create a second client with different settings from the
 // subject's Opts.
 //
+// Two more tests use one client, and compare it with bare kgo that has the overrides in its options:
+//
+//   - TestADamagedFrameHurtsNoMoreThanWithBareKgo cuts, stalls, splits or resizes a request or response at a seeded
+//     byte. isKnownDelay lists the differences that remain.
+//   - TestKgoMethodsWorkAtAnyMoment calls the methods of kgo.Client in a seeded order, while records are in flight.
+//
 // To cover a new key, add it to kgoOptions, defaults, scenarioValues and overridableFields, and describe the values
 // that a client must refuse in mustApply. A key that clients accept by default also needs configuredValues and
 // overrideValues.
 //
 //	go test -tags synctests ./internal/differential                 a few fixed seeds
-//	go test -tags synctests ./internal/differential -seeds.for=1m   and random ones
+//	go test -tags synctests ./internal/differential -seeds.for=1m   and random ones, for a minute per test
 //	go test -tags synctests ./internal/differential -seed=7 -v      one seed, with its steps
 //
-// A seed does not determine goroutine scheduling or jitter. Add -count to reproduce a rare failure.
+// A seed does not determine goroutine scheduling or jitter, so assert only what holds in every order. Add -count
+// to reproduce a rare failure.
 package differential

@@ -5,7 +5,6 @@ package differential_test
 import (
 	"bytes"
 	"encoding/binary"
-	"io"
 	"net"
 	"slices"
 	"sync"
@@ -99,16 +98,11 @@ func (c *faultyConn) Write(frame []byte) (int, error) {
 
 func (c *faultyConn) Read(p []byte) (int, error) {
 	if c.unread.Len() == 0 {
-		size := make([]byte, 4)
-		if _, err := io.ReadFull(c.Conn, size); err != nil {
+		response, err := readFrame(c.Conn)
+		if err != nil {
 			return 0, err
 		}
-		response := make([]byte, binary.BigEndian.Uint32(size))
-		if _, err := io.ReadFull(c.Conn, response); err != nil {
-			return 0, err
-		}
-		c.setThrottle(response)
-		c.unread.Write(size)
+		c.setThrottle(response[4:])
 		c.unread.Write(response)
 	}
 	return c.unread.Read(p)

@@ -5,8 +5,10 @@ package differential_test
 import (
 	"flag"
 	"fmt"
+	"iter"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,29 +22,54 @@ import (
 
 var (
 	oneSeed   = flag.Uint64("seed", 0, "run only this seed")
-	seedCount = flag.Uint64("seeds", 0, "run this `number` of seeds after the fixed ones")
-	seedsFor  = flag.Duration("seeds.for", 0, "run random seeds for this long after the fixed ones")
+	seedCount = flag.Uint64("seeds", 0, "run this `number` of seeds after the fixed ones, or a multiple in the quick tests")
+	seedsFor  = flag.Duration("seeds.for", 0, "run each generated test for this long after its fixed seeds")
 	seedsFrom = flag.Uint64("seeds.from", 1+rand.Uint64N(1e9), "the first seed of -seeds and -seeds.for")
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func TestAClientIsNeverWorseOffThanBareKgo(t *testing.T) {
+// seeds returns the seeds of a generated test: the fixed ones, and then those that the flags ask for. A quick test
+// takes perCount seeds for each one that -seeds counts.
+func seeds(perCount uint64, fixed ...uint64) iter.Seq[uint64] {
 	if *oneSeed != 0 {
-		testSituation(t, *oneSeed)
-		testFaults(t, *oneSeed)
-		return
+		return slices.Values([]uint64{*oneSeed})
 	}
-	// With this seed, clients that use the RPCs change their user while both users have a session timeout
-	// override.
-	const newUserOverRPCs = 544225063
-	testSituation(t, newUserOverRPCs)
+	return func(yield func(uint64) bool) {
+		for _, seed := range fixed {
+			if !yield(seed) {
+				return
+			}
+		}
+		end := time.Now().Add(*seedsFor)
+		for i := uint64(0); i < *seedCount*perCount || time.Now().Before(end); i++ {
+			if !yield(*seedsFrom + i) {
+				return
+			}
+		}
+	}
+}
+
+// upTo returns the seeds from 1 to n.
+func upTo(n uint64) (all []uint64) {
+	for i := range n {
+		all = append(all, i+1)
+	}
+	return all
+}
+
+func TestAClientIsNeverWorseOffThanBareKgo(t *testing.T) {
+	if *oneSeed == 0 {
+		// With this seed, clients that use the RPCs change their user while both users have a session timeout
+		// override.
+		const newUserOverRPCs = 544225063
+		testSituation(t, newUserOverRPCs)
+	}
 	if *seedCount > 0 || *seedsFor > 0 {
 		testSituation(t, 12) // a group with ServerSideBalancer
 		testSituation(t, 14) // no group
 	}
-	end := time.Now().Add(*seedsFor)
-	for seed := *seedsFrom; seed < *seedsFrom+*seedCount || time.Now().Before(end); seed++ {
+	for seed := range seeds(1) {
 		testSituation(t, seed)
 		testFaults(t, seed)
 	}

@@ -47,6 +47,22 @@ func (r *run) alterOverride(to target, a admin.Alteration) {
 	})
 }
 
+// replaceOverrides replaces the subject's overrides in one change.
+func (r *run) replaceOverrides(before, after values) {
+	change := admin.Alteration{Set: map[string]string{}}
+	for key, value := range after {
+		change.Set[key] = formatValue(key, value)
+	}
+	for key := range before {
+		if _, kept := after[key]; !kept {
+			change.Delete = append(change.Delete, key)
+		}
+	}
+	if !maps.Equal(before, after) {
+		r.alterOverride(target{user: r.user(), clientID: subjectID}, change)
+	}
+}
+
 func formatValue(key string, value int) string { return dynconfig.Text(key, int32(value)) }
 
 // desiredValue returns a client's override for a key and true, or its configured value and false.

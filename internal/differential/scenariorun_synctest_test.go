@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -130,21 +129,6 @@ func (r *scenarioRun) warmUp(cl *kgo.Client) {
 	record := &kgo.Record{Topic: unreadTopic, Value: make([]byte, 1000), Timestamp: time.UnixMilli(compressibleTimestamp)}
 	require.NoError(r.t, cl.ProduceSync(r.t.Context(), record).FirstErr())
 	time.Sleep(10*time.Second + 250*time.Millisecond)
-}
-
-func (r *scenarioRun) replaceOverrides(before, after values) {
-	change := admin.Alteration{Set: map[string]string{}}
-	for key, value := range after {
-		change.Set[key] = formatValue(key, value)
-	}
-	for key := range before {
-		if _, kept := after[key]; !kept {
-			change.Delete = append(change.Delete, key)
-		}
-	}
-	if !maps.Equal(before, after) {
-		r.alterOverride(target{user: r.user(), clientID: subjectID}, change)
-	}
 }
 
 func memberConfig(id string, inCode values) config {

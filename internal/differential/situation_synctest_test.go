@@ -27,14 +27,15 @@ var groupKinds = []groupKind{noGroup, cooperative, sticky, ranged, roundRobin, s
 
 // situation is a generated test case: a cluster, its clients and the steps to run.
 type situation struct {
-	kind          groupKind
-	version       string // the brokers' Kafka version
-	transport     string // topics, RPCs or none
-	mechanism     string // the SASL mechanism, or empty
-	staticMembers bool
-	useTLS        bool
-	configs       []config
-	steps         []step
+	kind            groupKind
+	version         string // the brokers' Kafka version
+	transport       string // topics, RPCs or none
+	mechanism       string // the SASL mechanism, or empty
+	reauthenticates bool   // SASL sessions last 4 seconds
+	staticMembers   bool
+	useTLS          bool
+	configs         []config
+	steps           []step
 }
 
 // config holds the options of a client.

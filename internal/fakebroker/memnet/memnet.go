@@ -93,11 +93,7 @@ func (n *Network) DialContext(ctx context.Context, _, address string) (net.Conn,
 	if refused {
 		return nil, syscallError("connect", syscall.ECONNREFUSED)
 	}
-	// Each direction has its own pipe, so that data written before Close still arrives.
-	upIn, upOut := net.Pipe()
-	downIn, downOut := net.Pipe()
-	clientEnd := newConn(n, "", downIn, upOut)
-	serverEnd := newConn(n, string(l.address), upIn, downOut)
+	clientEnd, serverEnd := n.pipe(string(l.address))
 	var err error
 	select {
 	case l.accept <- serverEnd:
@@ -110,6 +106,16 @@ func (n *Network) DialContext(ctx context.Context, _, address string) (net.Conn,
 	_ = clientEnd.Close()
 	_ = serverEnd.Close()
 	return nil, err
+}
+
+// Pipe returns both ends of a connection that has no address.
+func (n *Network) Pipe() (clientEnd, serverEnd net.Conn) { return n.pipe("") }
+
+func (n *Network) pipe(address string) (clientEnd, serverEnd net.Conn) {
+	// Each direction has its own pipe, so that data written before Close still arrives.
+	upIn, upOut := net.Pipe()
+	downIn, downOut := net.Pipe()
+	return newConn(n, "", downIn, upOut), newConn(n, address, upIn, downOut)
 }
 
 // Refuse sets whether new connections to an address are refused.

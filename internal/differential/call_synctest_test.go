@@ -123,7 +123,9 @@ func runProgram(t *testing.T, p program, m mode) (errs map[string]bool) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		r := newSoloRun(t, p.solo, m)
-		opts := []kgo.Opt{kgo.ConnIdleTimeout(idleTimeout)}
+		// The second topic is never purged. Without any topic, kgo can lock a global mutex, which must not be shared
+		// between synctest bubbles.
+		opts := []kgo.Opt{kgo.ConnIdleTimeout(idleTimeout), kgo.ConsumeTopics(topic, unreadTopic)}
 		if p.marksAndBlocks {
 			opts = append(opts, kgo.AutoCommitMarks(), kgo.BlockRebalanceOnPoll())
 		}

@@ -40,8 +40,12 @@ type cluster struct {
 }
 
 func (r *run) newCluster(id string) *cluster {
+	count := int32(partitions)
+	if r.onePartition {
+		count = 1
+	}
 	opts := []fakebroker.Option{
-		fakebroker.Brokers(brokers), fakebroker.Topics(partitions, topic, unreadTopic), fakebroker.Listen(r.net.Listen),
+		fakebroker.Brokers(brokers), fakebroker.Topics(count, topic, unreadTopic), fakebroker.Listen(r.net.Listen),
 		fakebroker.KfakeOpts(kfake.ClusterID(id), kfake.MaxVersions(kversion.FromString(r.version))),
 	}
 	if r.transport == "RPCs" {
@@ -61,7 +65,7 @@ func (r *run) newCluster(id string) *cluster {
 	fake, err := fakebroker.New(opts...)
 	require.NoError(r.t, err)
 	r.t.Cleanup(fake.Close)
-	for p := range int32(partitions) { // kfake picks leaders at random
+	for p := range count { // kfake picks leaders at random
 		require.NoError(r.t, fake.Kfake().MoveTopicPartition(topic, p, p%brokers))
 	}
 	c := &cluster{Cluster: fake, net: &r.net}

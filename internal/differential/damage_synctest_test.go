@@ -73,7 +73,8 @@ func newDamage(seed uint64) (solo, damage) {
 
 // forDamage completes a client from damagedClients.
 func (s solo) forDamage(d damage) solo {
-	s.setup = situation{kind: noGroup, version: "4.2", transport: "topics"}
+	// With more partitions, the scheduler would decide which of them are in the first fetch, and which wait for it.
+	s.setup = situation{kind: noGroup, version: "4.2", transport: "topics", onePartition: true}
 	if d.key == kmsg.JoinGroup {
 		s.setup.kind = cooperative
 	}
@@ -145,9 +146,6 @@ func runDamage(t *testing.T, s solo, d damage, m mode) (result damageResult) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		r := newSoloRun(t, s, m)
-		for p := range int32(partitions) { // so that the damage cannot hit the fetches of an idle broker
-			require.NoError(t, r.cluster().Kfake().MoveTopicPartition(topic, p, 0))
-		}
 		var probing sync.WaitGroup
 		switch d.key {
 		case kmsg.Fetch: // the first fetch precedes the overrides

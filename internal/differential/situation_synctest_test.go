@@ -33,6 +33,7 @@ type situation struct {
 	mechanism       string // the SASL mechanism, or empty
 	reauthenticates bool   // SASL sessions last 4 seconds
 	staticMembers   bool
+	onePartition    bool // in each topic
 	useTLS          bool
 	configs         []config
 	steps           []step

@@ -80,10 +80,23 @@ func TestParseSearchRefusesAnExpressionThatExpandsTooFar(t *testing.T) {
 	}
 	_, err := ParseSearch(nest("(1 < %s < 2 ?: 1)", 8))
 	require.ErrorContains(t, err, "nested too deeply")
-	_, err = ParseSearch(nest("(1 < %s < 2 ? 1 : 2)", 8))
-	require.NoError(t, err, "the deepest nesting of chained comparisons alone")
+	_, err = ParseSearch(nest("(1 < %s < 2 ? 1 : 2)", 2))
+	require.NoError(t, err, "three levels of chained comparisons")
+	_, err = ParseSearch(nest("(1 < %s < 2 ? 1 : 2)", 3))
+	require.ErrorContains(t, err, "repeated more than 8 times")
+	_, err = ParseSearch(strings.Repeat("1 < retries < 5 and ", 20) + "retries in [1, 2, 3, 4, 5, 6, 7, 8, 9, 10]")
+	require.NoError(t, err, "a key that is written many times is not a repeated operand")
 	_, err = ParseSearch(nest("(%s)", 9))
 	require.ErrorContains(t, err, "more than 8 levels deep")
+}
+
+func TestAnExpressionGivesAtMostTenDifferentErrors(t *testing.T) {
+	for _, mistake := range []string{`severity < "a"`, "nope == 1", "nope(1)", "user == 1"} {
+		_, errs := compile(strings.Repeat(mistake+" or ", 30) + "true")
+		assert.Len(t, errs, 10, mistake)
+	}
+	_, errs := compile("1 < nope < 2")
+	assert.Len(t, errs, 1)
 }
 
 func FuzzParseSearch(f *testing.F) {

@@ -169,7 +169,7 @@ func TestTablesSayConfiguredValueAndJSONKeepsItsWords(t *testing.T) {
 			fx.mustRunLine(apply)
 		}
 		assert.Contains(fx, fx.mustRunLine("describe --entity-type users"), "trial of the configured value for 100%")
-		assert.Contains(fx, fx.mustRunLine("undo --watch"+unguarded), "acks=the configured value: applied by 1 of 1")
+		assert.Contains(fx, fx.mustRunLine("undo --watch"+unguarded), "acks back to the configured value: applied by 1 of 1")
 	})
 }
 
@@ -211,7 +211,7 @@ func TestAWatchShowsAConfirmedOrExtendedTrialAfterItsPlannedEnd(t *testing.T) {
 			fx.reportAcks("b", "slow", pushconfig.Applied)
 			r := <-result
 			assertWatchEnds(fx, r, "")
-			assert.NotContains(fx, r.out, "acks=the configured value", line)
+			assert.NotContains(fx, r.out, "acks back to the configured value", line)
 		})
 	}
 }
@@ -244,4 +244,19 @@ func TestAWatchWaitsForARemovedPermanentValueAfterTheTrialHasEnded(t *testing.T)
 			assert.Equal(fx, want, r.code, r.out+r.err)
 		})
 	}
+}
+
+func TestANewValueDoesNotStopTheWatchOfAnEndedTrialWithoutAPermanentValue(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.reportAcks("a", "tried", pushconfig.Applied)
+		fx.reportAcks("b", "slow", "")
+		file := fx.trialFile("trial: {value: all, until: %s}", time.Now().Add(10*time.Second))
+		result := fx.start("apply " + file + unguarded + " --watch --timeout 1m")
+		time.Sleep(20 * time.Second)
+		fx.mustRunLine("alter --user alice --client-id tried --set acks=1" + unguarded) // stays pending
+		time.Sleep(10 * time.Second)
+		fx.reportAcks("b", "slow", pushconfig.Applied)
+		assertWatchEnds(fx, <-result, "")
+	})
 }

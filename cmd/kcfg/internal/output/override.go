@@ -35,6 +35,15 @@ func Readable(setting *string) *string {
 	return setting
 }
 
+// Assignment returns key=setting for a result of Setting. If clients return to their configured value, it says so in
+// words that do not read as a value.
+func Assignment(key string, setting *string) string {
+	if setting == nil || strings.HasPrefix(*setting, configuredValueInJSON) {
+		return key + " back to " + Value(Readable(setting))
+	}
+	return key + "=" + *setting
+}
+
 // Setting describes an override's permanent value and trial in words, for JSON and YAML. It returns nil if neither
 // is set.
 func Setting(s dynconfig.Setting) *string {

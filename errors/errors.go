@@ -22,7 +22,8 @@ var (
 	//
 	// ErrUnsupported also matches the standard library's errors.ErrUnsupported.
 	ErrUnsupported error = &matchError{
-		"kcfg: the cluster does not support this operation; run kcfg setup to create the topics",
+		"kcfg: the cluster does not support this operation; run kcfg setup to create the topics, " +
+			"but clients then drop every override that was set over the RPCs",
 		[]error{errors.ErrUnsupported},
 	}
 

@@ -133,6 +133,16 @@ func TestPlanOverRPCsAssumesTheDefaultIntervalAndGuardsAWeakerCodec(t *testing.T
 	assert.Contains(t, out.String(), "MESSAGE_TOO_LARGE")
 }
 
+func TestAdviceToSetUpOverRPCsSaysThatOverridesAreDropped(t *testing.T) {
+	_, addr, _ := startBroker(t, "--port", "0")
+	const alter = "alter --user alice --set acks=all --yes"
+	for _, line := range []string{"clients", "status", "history", "undo --yes", "suspend --yes", "check", alter + " --watch"} {
+		var out bytes.Buffer
+		assert.Equal(t, exitFailed, Run(t.Context(), &out, &out, strings.Fields(line+" --bootstrap-server "+addr)), line)
+		assert.Regexp(t, "kcfg setup.*drop every override that was set over the RPCs", out.String(), line)
+	}
+}
+
 func TestAlterBlocksAnInvalidPairOnBothTransports(t *testing.T) {
 	for _, transport := range []string{"RPCs", "topics"} {
 		_, addr, _ := startBroker(t, "--port", "0")

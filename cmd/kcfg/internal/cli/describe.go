@@ -85,7 +85,8 @@ func (d *description) table(out *output.Table, entity configEntity) {
 	}
 	entriesTable(out, entity, d.Configs)
 	if d.notSetUp {
-		out.Line(`The overrides topic was not found, or access was denied. Check your ACLs, run "kcfg restore FILE" to recover lost overrides, or run "kcfg setup" on a new cluster.`)
+		out.Line(`The overrides topic was not found, or access was denied. On a new cluster, run "kcfg setup". Otherwise, check your ACLs. ` +
+			`If overrides were lost, run "kcfg restore FILE" first, or clients drop them.`)
 	}
 	if len(d.Supported) > 0 {
 		out.Line("")

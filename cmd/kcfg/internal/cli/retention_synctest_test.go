@@ -9,6 +9,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -79,5 +82,30 @@ func TestARepeatedPlanWarnsOfRetentionOnce(t *testing.T) {
 		assert.Equal(fx, exitOK, r.code, r.err)
 		assert.Contains(fx, r.err, "The updated plan follows")
 		assert.Equal(fx, 1, strings.Count(r.err, "delete old overrides"))
+	})
+}
+
+func TestTheRetentionWarningAdvisesARestoreOnceTheHeaderIsGone(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const topic, prefix = "team_kcfg_dynamic_configs", " --topics-prefix team"
+		fx.mustRunLine("setup" + prefix)
+		fx.mustRunLine(setAcksAll + unguarded + prefix)
+		export := fx.writeTempFile(fx.mustRunLine(exportOverrides + prefix))
+		fx.mustRunLine("alter --topic " + topic + " --set cleanup.policy=delete")
+		require.NoError(fx, fx.kfake.DeleteRecords(topic, 0, fx.kfake.PartitionInfo(topic, 0).HighWatermark))
+		warning := func() string {
+			line, _, _ := strings.Cut(fx.runLine("status"+prefix).err, "\n")
+			assert.Contains(fx, line, "delete old overrides")
+			return line
+		}
+		assert.Contains(fx, warning(), `run "kcfg restore FILE`+prefix)
+		assert.NotContains(fx, warning(), "setup")
+
+		denied := fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: topic, Err: kerr.TopicAuthorizationFailed, Count: -1})
+		assert.NotContains(fx, warning(), "setup", "the header is unknown")
+		denied.Remove()
+
+		fx.mustRunLine("restore --yes " + export + prefix)
+		assert.Contains(fx, fx.mustRunLine("status"+prefix), "acks=all")
 	})
 }

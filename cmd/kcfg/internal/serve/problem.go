@@ -62,7 +62,9 @@ func explain(err error, subject string) string {
 		return "kcfg cannot obtain a token or key to authenticate with. Check the credentials provider."
 	case hasErrorType[*tls.CertificateVerificationError](err) || isNet && op.Op == "remote error":
 		return "A certificate has expired or is not trusted. Check the broker, client and CA certificates; kcfg reloads its files automatically."
-	case hasErrorType[*cfgerrors.NotSetUpError](err) || errors.Is(err, cfgerrors.ErrUnsupported):
+	case errors.Is(err, cfgerrors.ErrUnsupported):
+		return "The kcfg topics are not set up. Run kcfg setup to create them, but clients then drop every override that was set over the RPCs."
+	case hasErrorType[*cfgerrors.NotSetUpError](err):
 		return "The kcfg topics are not set up, or access to them is denied. Run kcfg setup or check the ACLs."
 	case hasErrorType[*cfgerrors.AuthorizationError](err) || hasErrorType[*kadm.AuthError](err):
 		return "kcfg is not authorized to read " + subject + ". Run kcfg acls --operator USER to list the required ACLs."

@@ -2,7 +2,8 @@
 // override settings such as acks and the session timeout while the clients run.
 //
 // Replace kgo.NewClient with [New]. The result embeds a *kgo.Client. This producer sends its first record with the
-// overrides that operators have stored. On Apache Kafka without "kcfg setup", it waits the full 5 seconds at every start:
+// overrides that operators have stored. On Apache Kafka without "kcfg setup", or after "kcfg setup --reports-only",
+// it waits the full 5 seconds at every start:
 //
 //	producer, err := client.New([]kgo.Opt{
 //		kgo.SeedBrokers("localhost:9092"), kgo.ClientID("orders-api"),

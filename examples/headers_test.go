@@ -1,4 +1,4 @@
-// Package examples_test runs the commands in the header comment of each example.
+// Package examples_test runs the commands in the header comment of each example, and those of the tutorials.
 package examples_test
 
 import (
@@ -23,7 +23,7 @@ import (
 	_ "github.com/kcfg-go/kcfg/internal/testenv"
 )
 
-var headers = flag.Bool("headers", false, "build the examples and run the commands in their headers")
+var headers = flag.Bool("headers", false, "build the examples and run the commands in their headers and in the tutorials")
 
 // expectedOutput holds a pattern for each block of commands in an example's header. The pattern must match
 // the output of the block's commands, concatenated in order.
@@ -42,12 +42,7 @@ var expectedOutput = map[string][]string{
 
 // This test takes real time, because it runs the programs that a user runs.
 func TestEveryExampleWorksAsItsHeaderSays(t *testing.T) {
-	if !*headers {
-		t.Skip("takes real time; pass -headers to run it")
-	}
-	bin := t.TempDir()
-	out, err := exec.Command("go", "build", "-ldflags=-w", "-o", bin, "./...", "../cmd/kcfg").CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	bin := buildPrograms(t)
 	files, err := filepath.Glob("*/main.go")
 	require.NoError(t, err)
 	require.Len(t, files, len(expectedOutput))
@@ -72,6 +67,18 @@ func TestEveryExampleWorksAsItsHeaderSays(t *testing.T) {
 			})
 		}
 	}
+}
+
+// buildPrograms builds the examples and the command, and returns their directory.
+func buildPrograms(t *testing.T) string {
+	t.Helper()
+	if !*headers {
+		t.Skip("takes real time; pass -headers to run it")
+	}
+	bin := t.TempDir()
+	out, err := exec.Command("go", "build", "-ldflags=-w", "-o", bin, "./...", "../cmd/kcfg").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return bin
 }
 
 func assertFailsWithoutBroker(t *testing.T, program string) {
@@ -143,14 +150,16 @@ func (s *shell) run(line string) {
 	}
 }
 
-// awaitOutput waits until the files match a pattern. The timeout allows for a slow machine, and is still
-// far below the default poll interval.
+// outputTimeout allows for a slow machine, and is still far below the default poll interval.
+const outputTimeout = 45 * time.Second
+
+// awaitOutput waits until the files match a pattern.
 func awaitOutput(t *testing.T, pattern string, files ...string) {
 	t.Helper()
 	want := regexp.MustCompile("(?s)" + pattern)
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
 		assert.Regexp(c, want, readFiles(files...))
-	}, 45*time.Second, 50*time.Millisecond)
+	}, outputTimeout, 50*time.Millisecond)
 }
 
 func readFiles(files ...string) string {

@@ -25,7 +25,7 @@ topic if necessary. It writes the cluster's name, interval, suspension and all o
 transaction, so running clients keep their values. Guards do not apply.
 
 The command fails if the topic already contains overrides, or if the file is from a different cluster
-or topics prefix. Older files lack the name, interval and suspension; pass those as flags.`
+or topics prefix. If the file lacks the name, interval or suspension, pass those as flags.`
 
 func (a *app) restoreCommand() *cobra.Command {
 	flags := planFlags{doneMessage: `Done. Run "kcfg status" to check the clients.`}

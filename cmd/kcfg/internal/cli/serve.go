@@ -18,7 +18,8 @@ import (
 
 const serveHelp = `Serve a read-only web UI that shows rule violations with their owners and fixes, recent changes,
 overrides and their history, and the clients that do not report yet. The server also provides
-Prometheus metrics at /metrics, JSON at /api, and /healthz, which reports whether the topics were read.
+Prometheus metrics at /metrics, JSON at routes such as /api/overview, and /healthz, which reports
+whether the topics were read.
 
 The server listens on localhost by default. A non-loopback address requires either --no-auth, or
 TLS (--page-cert) together with authentication (--password-file or --page-client-ca).

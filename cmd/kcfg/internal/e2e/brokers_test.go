@@ -97,14 +97,14 @@ func eventually(t *testing.T, description string, condition func() bool) {
 	require.Eventually(t, condition, brokerTimeout, 200*time.Millisecond, description)
 }
 
-// readmeSteps returns the arguments of the commands in the README's numbered steps.
+// readmeSteps returns the arguments of the commands in the README's numbered steps that change the cluster.
 func readmeSteps(t *testing.T) (steps []string) {
 	t.Helper()
 	readme, err := os.ReadFile("../../../../README.md")
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(readme), "\n## Your first override\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	for _, m := range regexp.MustCompile("(?m)(?:^   |^\\d\\. .*`)kcfg ([^`\n]*)").FindAllStringSubmatch(section, -1) {
+	for _, m := range regexp.MustCompile(`(?m)^ +go run ./cmd/kcfg ((?:setup|alter|undo) .*)`).FindAllStringSubmatch(section, -1) {
 		steps = append(steps, m[1])
 	}
 	require.Len(t, steps, 4, "setup, two changes and undo")

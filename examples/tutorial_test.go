@@ -53,6 +53,7 @@ func TestEveryTutorialWorksAsWritten(t *testing.T) {
 
 func (s *shell) repeatUntil(line, want string) {
 	for end := time.Now().Add(outputTimeout); !strings.Contains(readFiles(s.outputs...), want) && time.Now().Before(end); {
+		time.Sleep(200 * time.Millisecond)
 		s.run(line)
 	}
 }

@@ -13,6 +13,7 @@ import (
 const (
 	acksApplied    = "acks: applied, effective value all"
 	sessionApplied = "session.timeout.ms: applied, effective value 60000"
+	sessionRemoved = "session.timeout.ms: removed, effective value 45000"
 )
 
 // tutorials holds a pattern for each command of a section. After the command, the output of all commands so far must
@@ -23,11 +24,11 @@ var tutorials = []struct {
 }{
 	{"../README.md", "Your first override", []string{
 		"listening", "_kcfg_clients", "producing", "order 0", "2 clients",
-		acksApplied, sessionApplied, "session.timeout.ms: removed, effective value 45000",
+		acksApplied, sessionApplied, sessionRemoved,
 	}},
 	{"../docs/rpcs.md", "Try it", []string{
 		"listening", `pushed[^\n]*orders-api`, "order 0",
-		acksApplied, sessionApplied, "orders-api +acks +all +override", "acks: removed, effective value 1",
+		acksApplied, sessionApplied, "orders-api +acks +all +override", "acks: removed, effective value 1", sessionRemoved,
 	}},
 }
 

@@ -51,14 +51,14 @@ type Report struct {
 	// Configs holds the values configured in the application, without overrides, sorted by key.
 	Configs []sensitive.Clean `json:"configs"`
 	// Accepts lists the keys that operators can override (supported.configs in KIP-649). It is
-	// empty for a client that only reports.
+	// empty if the application asks only for reports.
 	Accepts []string `json:"accepts,omitempty"`
 	// Limits restricts the values that operators can set for the keys in Accepts.
 	Limits Limits `json:"limits,omitzero"`
 	// Overrides holds the state of each override on this client.
 	Overrides []Override `json:"overrides,omitempty"`
-	// PollProblem says why the client cannot poll for overrides, such as a missing ACL. Until it is empty
-	// again, the client learns of no change.
+	// PollProblem says why the client cannot poll for overrides, such as a missing ACL or an unsupported
+	// franz-go version. Until it is empty again, the client learns of no change.
 	PollProblem string `json:"pollProblem,omitempty"`
 	// RejectedTopics names up to [MaxRejectedTopics] topics for which brokers return the Problem of an override, by
 	// the override's key. It is empty if the client has an allow-list, and lacks names that are withheld or unknown.

@@ -18,35 +18,36 @@ func TestARejectionLastsUntilAJoinHasAnotherResult(t *testing.T) {
 		kerr.NotCoordinator.Code:           kerr.PolicyViolation,
 	} {
 		var r rejection
-		r.overridden()
 		r.received(kerr.PolicyViolation.Code)
 		assert.Equal(t, want != kerr.PolicyViolation, r.received(code), code)
-		assert.Equal(t, want, r.current(), code)
+		assert.Equal(t, want, r.err, code)
 	}
 }
 
 func TestARejectionCountsFromAnOverrideUntilAJoinWithoutOne(t *testing.T) {
 	m := NewMember(false, time.Second)
-	join := func(code int16) *kerr.Error {
+	join := func(code int16) bool {
 		m.JoinSent(45_000, "member", 0, 0)
 		m.JoinDelivered(code)
-		return m.Rejection()
+		rejected, followsOverride := m.Rejection()
+		return rejected != nil && followsOverride
 	}
 	rejected := kerr.PolicyViolation.Code
-	assert.Nil(t, join(rejected), "it never had an override")
+	assert.False(t, join(rejected), "it never had an override")
 
 	m.SetOverrides([]int32{45_000}, time.Time{})
-	assert.Nil(t, join(0))
-	assert.NotNil(t, join(rejected), "the override equals the configured value")
+	assert.False(t, join(0))
+	assert.True(t, join(rejected), "the override equals the configured value")
 
 	m.SetOverrides([]int32{60_000}, time.Time{})
 	m.JoinSent(45_000, "member", 0, 0)
 	m.SetOverrides(nil, time.Time{})
 	m.JoinDelivered(0)
-	assert.NotNil(t, join(rejected), "the last successful join had the override")
+	assert.True(t, join(rejected), "the last successful join had the override")
 	m.Left()
-	assert.Nil(t, m.Rejection())
+	afterLeaving, _ := m.Rejection()
+	assert.Nil(t, afterLeaving)
 
-	assert.Nil(t, join(0))
-	assert.Nil(t, join(rejected), "the configured value has worked since")
+	assert.False(t, join(0))
+	assert.False(t, join(rejected), "the configured value has worked since")
 }

@@ -62,6 +62,7 @@ func TestAClientThatCannotApplyOverridesIsPendingWithItsConfiguredValue(t *testi
 		assert.Equal(fx, time.Hour, cl.Status().Interval)
 
 		assert.Regexp(fx, `1 +acks +1 +1 +pending`, fx.mustRunLine(alterAlice+"--set acks=1 --dry-run"), "no new violation")
+		assert.Contains(fx, fx.mustRunLine(alterAlice+"--set acks=1 --for 3h --dry-run"), "keeps its present values")
 		assert.NotContains(fx, fx.runLine(alterAlice+"--set fetch.min.bytes=2 --dry-run").out, "acks", "an unrelated change")
 		assert.Contains(fx, fx.mustRunLine(alterAlice+"--delete acks --strict"), "No reporting client is affected")
 		fx.mustRun("status")
@@ -130,6 +131,33 @@ func TestAMemberReportsRejectedJoinsBeforeItsNextInterval(t *testing.T) {
 		cl.ForceRebalance()
 		time.Sleep(20 * time.Second)
 		fx.assertStatusSays(exitTimedOut, "1 pending: .*POLICY_VIOLATION")
+	})
+}
+
+func TestAMemberReportsThatItsFallbackWorksBeforeItsNextInterval(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --interval 1h")
+		fx.mustRunLine(alterAlice + "--set session.timeout.ms=60000")
+		time.Sleep(time.Hour) // clients sync more often after a change
+		allowed := fx.rejectJoins(kerr.InvalidSessionTimeout, 0)
+		fx.startWithHook(fx.newPlugin(), billingMember...)
+		fx.assertStatusSays(exitFailed, "consumes nothing")
+
+		allowed.Store(45_000)
+		time.Sleep(20 * time.Second)
+		assert.NotContains(fx, fx.run("status").out, "consumes nothing")
+	})
+}
+
+func TestATrialOfTheConfiguredTimeoutIsPendingWhileJoinsFail(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --interval 1m")
+		fx.rejectJoins(kerr.InvalidSessionTimeout, 60_000)
+		fx.mustRunLine(alterAlice + "--set session.timeout.ms=60000")
+		fx.mustRunLine(alterAlice + "--delete session.timeout.ms --for 30m")
+		fx.startWithHook(fx.newPlugin(), billingMember...)
+		time.Sleep(10 * time.Minute)
+		fx.assertStatusSays(exitTimedOut, "1 pending: .*INVALID_SESSION_TIMEOUT")
 	})
 }
 

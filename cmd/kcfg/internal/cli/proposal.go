@@ -76,7 +76,7 @@ func (a *app) newDraft(
 		a.warn("%v", state.reportsErr)
 	}
 	if checksRetention {
-		a.warnOfRetention(ctx, s, time.Second+time.Since(start)) // one request needs less time than the reads did
+		a.warnOfRetention(ctx, s, time.Second+time.Since(start), true) // one request needs less time than the reads did
 	}
 	a.timeout.restart() // reading the reports may have used up the time
 	ctx, cancel := a.timeout.withDeadline(ctx)

@@ -65,7 +65,8 @@ func explain(err error, subject string) string {
 	case errors.Is(err, cfgerrors.ErrUnsupported):
 		return "The kcfg topics are not set up. Run kcfg setup to create them, but clients then drop every override that was set over the RPCs."
 	case hasErrorType[*cfgerrors.NotSetUpError](err):
-		return "The kcfg topics are not set up, or access to them is denied. Run kcfg setup or check the ACLs."
+		return "The kcfg topics are not set up, or access to them is denied. Run kcfg setup on a new cluster, or check the ACLs. " +
+			"If overrides were lost, run kcfg restore first."
 	case hasErrorType[*cfgerrors.AuthorizationError](err) || hasErrorType[*kadm.AuthError](err):
 		return "kcfg is not authorized to read " + subject + ". Run kcfg acls --operator USER to list the required ACLs."
 	case errors.Is(err, control.ErrNoBroker) && connect.Unreachable(err):

@@ -21,6 +21,7 @@ func TestAnInvalidResponseReachesKgoAtOnce(t *testing.T) {
 	responses := [][]byte{
 		responseFrame(5, make([]byte, 30)...), // another correlation ID
 		{0x80, 0, 0, 0},                       // a negative size, or 2 GiB
+		{21, 3, 3, 0, 2, 2, 40},               // a TLS alert, which reads as an excessive size
 		{0x80, 0, 0, 0, 0, 0, 0, 0},
 		{0xff, 0xff, 0xff, 0xfc, 0, 0, 0, 0}, // with the size itself, 0 in 32 bits
 	}
@@ -53,6 +54,7 @@ func connThatAllowsNoAck(t *testing.T, v values) (conn, broker net.Conn) {
 	inner, broker := net.Pipe()
 	conn = connWithOverrides(inner, v)
 	overridesOf(conn).cfg.AllowNoAck = true
+	overridesOf(conn).cfg.MaxResponseBytes = 100 << 20
 	t.Cleanup(func() { conn.Close() })
 	go func() { _, _ = io.Copy(io.Discard, broker) }()
 	return conn, broker

@@ -50,7 +50,7 @@ func newProgram(seed uint64) program {
 			mechanism:     pick(r, "", "PLAIN"),
 			staticMembers: r.IntN(4) == 0,
 		},
-		producer:     pick(r, "plain", "plain", "plain", "idempotent"),
+		producer:     pick(r, "plain", "plain", "plain", "plain", "idempotent", "transactional"),
 		answersNoAck: r.IntN(4) == 0,
 	}}
 	p.setup.reauthenticates = p.setup.mechanism != ""
@@ -69,7 +69,7 @@ func newProgram(seed uint64) program {
 		return call{name: name, pause: pick(r, 0, 50*time.Millisecond, 2*idleTimeout), offset: millis(r.IntN(pick(r, 4, 20)) - 3)}
 	}
 	names := slices.Sorted(maps.Keys(methods))
-	if p.producer == "idempotent" {
+	if p.producer != "plain" {
 		names = slices.DeleteFunc(names, func(name string) bool { return slices.Contains(unsafeIfIdempotent, name) })
 	}
 	for _, i := range r.Perm(len(names)) {
@@ -132,15 +132,18 @@ func runProgram(t *testing.T, p program, m mode) (errs map[string]bool) {
 		r.start(opts...)
 		time.Sleep(10 * time.Second) // a share group starts at the end of the log
 		for _, c := range p.calls {
-			r.callDuringBurst(c, methods[c.name])
+			r.transact(func() { r.callDuringBurst(c, methods[c.name]) })
 		}
-		r.send(0)
+		r.transact(func() { r.send(0) })
 		r.settle()
 		h, _ := r.tally()
 		assert.Zero(t, h, "%s: %+v", m, h)
 		o := r.recorder.finishStep()
 		r.requireApplied(o)
 
+		if p.producer == "transactional" {
+			assert.NoError(t, r.subject.BeginTransaction())
+		}
 		r.callDuringBurst(p.last, lastMethods[p.last.name])
 		time.Sleep(5 * time.Second)
 		h, _ = r.tally()
@@ -152,6 +155,22 @@ func runProgram(t *testing.T, p program, m mode) (errs map[string]bool) {
 		maps.Copy(errs, r.recorder.finishStep().errors)
 	})
 	return errs
+}
+
+// transact calls f, inside a transaction if the client is transactional. kgo allows no records in flight while a
+// transaction ends.
+func (r *soloRun) transact(f func()) {
+	if r.solo.producer != "transactional" {
+		f()
+		return
+	}
+	ctx := r.t.Context()
+	assert.NoError(r.t, r.subject.BeginTransaction())
+	f()
+	assert.NoError(r.t, r.subject.Flush(ctx))
+	keepError := func(_ context.Context, err error) error { return err }
+	assert.NoError(r.t, r.subject.EndAndBeginTransaction(ctx, kgo.EndBeginTxnSafe, kgo.TryCommit, keepError))
+	assert.NoError(r.t, r.subject.EndTransaction(ctx, kgo.TryAbort))
 }
 
 func (r *soloRun) callDuringBurst(c call, f method) {

@@ -64,6 +64,9 @@ func newDamage(seed uint64) (solo, damage) {
 		d.isResponse = true
 		d.kind = pick(r, responseDamage...)
 	}
+	if d.key == kmsg.ApiVersions && d.kind == largerSize {
+		d.kind = bytewise // the probe would read part of the next response, and a race decides when kgo notices
+	}
 	if r.IntN(4) == 0 {
 		s.setup.mechanism = "PLAIN"
 		s.setup.reauthenticates = true
@@ -95,7 +98,8 @@ func TestADamagedFrameHurtsNoMoreThanWithBareKgo(t *testing.T) {
 
 func TestADamagedResponseDelaysNoClientWithoutOverrides(t *testing.T) {
 	for name, d := range map[string]damage{
-		"a probe that overlaps the first Produce": {key: kmsg.ApiVersions, kind: split, at: 100},
+		"a probe that overlaps the first Produce": {key: kmsg.ApiVersions, kind: bytewise},
+		"an excessive size":                       {key: kmsg.JoinGroup, kind: tlsAlert},
 		"a wrong correlation ID":                  {key: kmsg.Produce, kind: wrongID},
 		"no correlation ID":                       {key: kmsg.Produce, kind: shortened, at: 5},
 		"no generation":                           {key: kmsg.JoinGroup, kind: shortened, at: 12},
@@ -131,7 +135,7 @@ func isKnownDelay(s solo, d damage) bool {
 		return isSilent // kgo's read deadline follows the configured wait
 	}
 	// A reauthentication waits for the rest of a discarded response. Bare kgo opens a new connection instead.
-	return (isSilent || d.kind == negativeSize) && s.sendsNoAck() && s.setup.reauthenticates
+	return (isSilent || d.kind == negativeSize || d.kind == tlsAlert) && s.sendsNoAck() && s.setup.reauthenticates
 }
 
 // damageResult is what the application saw in a run with a damaged frame.
@@ -161,10 +165,11 @@ func runDamage(t *testing.T, s solo, d damage, m mode) (result damageResult) {
 			r.relay.swapDamage(d)
 			r.start()
 		}
+		time.Sleep(50 * time.Millisecond) // the response to a probe has begun to arrive
 		for range 12 {
-			time.Sleep(430 * time.Millisecond) // in total, longer than a SASL session
 			r.send(0)
 			require.NoError(t, r.subject.Flush(t.Context()))
+			time.Sleep(430 * time.Millisecond) // in total, longer than a SASL session
 		}
 		probing.Wait()
 		r.settle()

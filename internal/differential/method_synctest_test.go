@@ -155,8 +155,7 @@ var lastMethods = map[string]method{
 	"CloseAllowingRebalance": func(_ context.Context, c caller) { c.CloseAllowingRebalance() },
 }
 
-// otherMethods are covered by the traffic itself. Every client polls, and the transactional clients of a situation
-// begin and end transactions. EndAndBeginTransaction only combines those two calls.
+// otherMethods are part of the traffic: see soloRun.start and soloRun.transact.
 const otherMethods = "PollFetches BeginTransaction EndTransaction EndAndBeginTransaction"
 
 func (c caller) committed(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, _ *kmsg.OffsetCommitResponse, err error) {

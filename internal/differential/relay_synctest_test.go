@@ -26,13 +26,14 @@ const (
 	padded       damageKind = "padded"
 	largerSize   damageKind = "larger size" // the size promises bytes that never come
 	negativeSize damageKind = "negative size"
+	tlsAlert     damageKind = "TLS alert" // seven bytes that start with an excessive size
 	wrongID      damageKind = "wrong correlation ID"
 	repeated     damageKind = "repeated"
 )
 
 var (
 	requestDamage  = []damageKind{cut, stall, split, bytewise, shortened, padded}
-	responseDamage = append([]damageKind{largerSize, negativeSize, wrongID, repeated}, requestDamage...)
+	responseDamage = append([]damageKind{largerSize, negativeSize, tlsAlert, wrongID, repeated}, requestDamage...)
 )
 
 // damage selects one frame on the application's connections, and says what happens to it.
@@ -55,6 +56,8 @@ func (d damage) pieces(frame []byte) ([][]byte, time.Duration) {
 		return [][]byte{frame[:at], frame[at:]}, 2 * time.Second
 	case bytewise:
 		return slices.Collect(slices.Chunk(frame, 1)), time.Millisecond
+	case tlsAlert:
+		return [][]byte{{21, 3, 3, 0, 2, 2, 40}}, 0
 	case repeated:
 		return [][]byte{frame, frame}, 0
 	case shortened:

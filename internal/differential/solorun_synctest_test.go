@@ -21,7 +21,7 @@ import (
 // solo describes a single client that consumes the records that it produces.
 type solo struct {
 	setup        situation // without configs and steps
-	producer     string    // plain or idempotent
+	producer     string    // plain, idempotent or transactional
 	configured   values    // in addition to the defaults
 	overrides    values    // bare kgo has those that apply in its options
 	answersNoAck bool

@@ -62,7 +62,7 @@ func TestAClientThatCannotApplyOverridesIsPendingWithItsConfiguredValue(t *testi
 		assert.Equal(fx, time.Hour, cl.Status().Interval)
 
 		assert.Regexp(fx, `1 +acks +1 +1 +pending`, fx.mustRunLine(alterAlice+"--set acks=1 --dry-run"), "no new violation")
-		assert.Contains(fx, fx.mustRunLine(alterAlice+"--set acks=1 --for 3h --dry-run"), "keeps its present values")
+		assert.Contains(fx, fx.mustRunLine(alterAlice+"--set acks=1 --for 3h --dry-run"), "has no effect on it")
 		assert.NotContains(fx, fx.runLine(alterAlice+"--set fetch.min.bytes=2 --dry-run").out, "acks", "an unrelated change")
 		assert.Contains(fx, fx.mustRunLine(alterAlice+"--delete acks --strict"), "No reporting client is affected")
 		fx.mustRun("status")
@@ -145,6 +145,7 @@ func TestAMemberReportsThatItsFallbackWorksBeforeItsNextInterval(t *testing.T) {
 
 		allowed.Store(45_000)
 		time.Sleep(20 * time.Second)
+		fx.assertStatusSays(exitFailed, "1 refused")
 		assert.NotContains(fx, fx.run("status").out, "consumes nothing")
 	})
 }

@@ -49,7 +49,7 @@ func produceLoad(t *testing.T, cl *kgo.Client, times int, enough func() bool, f 
 // first produces an end marker to each partition.
 func consumeAll(t *testing.T, c *kfake.Cluster, opts ...kgo.Opt) (out [3][]int) {
 	t.Helper()
-	const endMarker = 1 << 62
+	const endMarker = 1 << 30
 	cl := newClient(t, c, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ConsumeTopics(topic))...)
 	for p := range int32(3) {
 		require.NoError(t, cl.ProduceSync(testContext(t), &kgo.Record{Topic: topic, Partition: p, Value: encodeNumber(endMarker)}).FirstErr())

@@ -53,8 +53,9 @@ func TestEveryTutorialWorksAsWritten(t *testing.T) {
 }
 
 func (s *shell) repeatUntil(line, want string) {
+	tick := time.Tick(200 * time.Millisecond)
 	for end := time.Now().Add(outputTimeout); !strings.Contains(readFiles(s.outputs...), want) && time.Now().Before(end); {
-		time.Sleep(200 * time.Millisecond)
+		<-tick
 		s.run(line)
 	}
 }

@@ -31,18 +31,19 @@ func newAgent(t *testing.T) *Agent {
 	return hook.agent
 }
 
-func TestOnlyAPollOfTheCurrentClusterEndsTheWaitForOverrides(t *testing.T) {
+func TestOnlyAPollOfTheCurrentIdentityEndsTheWaitForOverrides(t *testing.T) {
 	for name, tt := range map[string]struct {
-		cluster           string
+		polledAs          control.Identity
 		noOverridesReason error
 		wantRead          bool
 	}{
-		"the current cluster": {wantRead: true},
-		"another cluster":     {cluster: "another"},
-		"nothing to ask":      {noOverridesReason: cfgerrors.ErrUnsupported},
+		"the current identity": {wantRead: true},
+		"another cluster":      {polledAs: control.Identity{Cluster: "another"}},
+		"another user":         {polledAs: control.Identity{User: "another"}},
+		"nothing to ask":       {noOverridesReason: cfgerrors.ErrUnsupported},
 	} {
 		s := newAgent(t).state
-		s.polled(tt.cluster, tt.noOverridesReason, &apply.Poll{Started: time.Now()})
+		s.polled(tt.polledAs, tt.noOverridesReason, &apply.Poll{Started: time.Now()})
 		nextResult, _ := s.awaitOverrides(true, func() {})
 		require.Equal(t, tt.wantRead, nextResult == nil, name)
 	}
@@ -55,7 +56,7 @@ func TestAStoppedClientAppliesNothing(t *testing.T) {
 		if isStopped {
 			a.state.stop()
 		}
-		a.state.polled("", nil, &apply.Poll{Overrides: []dynconfig.Override{acks}, Description: a.state.describe()})
+		a.state.polled(control.Identity{}, nil, &apply.Poll{Overrides: []dynconfig.Override{acks}, Description: a.state.describe()})
 		require.Equal(t, isStopped, len(a.Status().Overrides) == 0)
 	}
 }

@@ -18,9 +18,10 @@ import (
 )
 
 // newClient creates a kgo client that connects and identifies itself like the application's client. It has
-// none of that client's hooks, group or topics, and it sends no requests on its own.
-func (c *Control) newClient(seeds []string, extraOpts ...kgo.Opt) (*kgo.Client, error) {
-	mechanisms, err := c.mechanisms()
+// none of that client's hooks, group or topics, and it sends no requests on its own. user receives the names
+// that its SASL mechanisms send.
+func (c *Control) newClient(seeds []string, user *observedUser, extraOpts ...kgo.Opt) (*kgo.Client, error) {
+	mechanisms, err := c.mechanisms(user)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +60,7 @@ func Software(cl *kgo.Client) (name, version string) {
 // NewClient creates a kgo client for requests that outlast a Session. The caller must close it.
 func (c *Control) NewClient() (*kgo.Client, error) {
 	_, addrs := c.brokers()
-	return c.newClient(addrs)
+	return c.newClient(addrs, &c.user)
 }
 
 // maxVersions returns the application's maximum request versions, extended with our RPCs.

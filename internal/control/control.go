@@ -45,6 +45,13 @@ type Identity struct {
 	User    string // without "User:"
 }
 
+// KeepsOverridesOf reports whether a client with this identity keeps the overrides that it has polled as previous,
+// until its next successful poll. A new user keeps them, because a secret can rotate before the brokers know the new
+// user or grant its ACLs, and the application's open connections stay authenticated as the previous user.
+func (id Identity) KeepsOverridesOf(previous Identity) bool {
+	return id == previous || id.Cluster == previous.Cluster && id.User != ""
+}
+
 // IsRedpanda reports whether a cluster ID is one that Redpanda generates.
 func IsRedpanda(cluster string) bool { return strings.HasPrefix(cluster, "redpanda.") }
 

@@ -20,9 +20,11 @@ import (
 // anonymous is the user that Kafka assigns to an unauthenticated connection.
 const anonymous = "ANONYMOUS"
 
-// observedUser is the user that our latest connection authenticated as. The name comes from the first SASL
-// message, or from the connection's type if the client does not use SASL.
+// observedUser is the user that the latest of some connections has tried to authenticate as. The name comes from the
+// first SASL message, or from the connection's type if the client does not use SASL.
 type observedUser struct {
+	parent *observedUser // if it is not nil, it observes these connections too
+
 	mu   sync.Mutex
 	name string // empty if it is not known
 }
@@ -34,16 +36,19 @@ func (u *observedUser) get() string {
 }
 
 func (u *observedUser) set(name string) {
+	if u.parent != nil {
+		u.parent.set(name)
+	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	u.name = name
 }
 
 // mechanisms wraps the application's SASL mechanisms to learn the user and to recover panics.
-func (c *Control) mechanisms() (wrapped []sasl.Mechanism, err error) {
+func (c *Control) mechanisms(user *observedUser) (wrapped []sasl.Mechanism, err error) {
 	defer c.cfg.OnPanic.Recover(saslSource, &err)
 	for _, m := range kgox.Option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL) {
-		wrapped = append(wrapped, observingMechanism{mechanism: m, name: m.Name(), user: &c.user, onPanic: c.cfg.OnPanic})
+		wrapped = append(wrapped, observingMechanism{mechanism: m, name: m.Name(), user: user, onPanic: c.cfg.OnPanic})
 	}
 	return wrapped, nil
 }

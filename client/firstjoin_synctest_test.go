@@ -4,7 +4,9 @@ package client_test
 
 import (
 	"context"
+	"encoding/binary"
 	"net"
+	"os"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -76,6 +78,61 @@ func TestAStaticMemberWithSlowDialsJoinsOnlyWithItsOverride(t *testing.T) {
 			time.Sleep(15 * minute)
 			assert.EqualValues(t, 60000, timeout.Load())
 			assert.EqualValues(t, 1, joins.Load())
+		})
+	}
+}
+
+// blockedJoinConn blocks the first JoinGroup of all connections until its write deadline, as a full send buffer does.
+type blockedJoinConn struct {
+	net.Conn
+	blockedFor *atomic.Int64 // shared; zero until a JoinGroup is written
+	deadline   time.Time
+}
+
+func (*blockedJoinConn) IsPlaintext() bool { return true }
+
+func (c *blockedJoinConn) SetWriteDeadline(t time.Time) error {
+	c.deadline = t
+	return nil
+}
+
+func (c *blockedJoinConn) Write(b []byte) (int, error) {
+	wait := time.Until(c.deadline)
+	if kmsg.Key(binary.BigEndian.Uint16(b[4:])) != kmsg.JoinGroup || !c.blockedFor.CompareAndSwap(0, int64(wait)) {
+		return c.Conn.Write(b)
+	}
+	time.Sleep(wait)
+	return 0, os.ErrDeadlineExceeded
+}
+
+func TestKgoGivesAJoinTheSameWriteDeadlineWithAndWithoutKcfg(t *testing.T) {
+	const overhead = 7 * time.Second
+	for _, withKcfg := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t).Setup(admin.Setup{})
+			c.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) { // so that the join waits for the poll
+				c.DropControl()
+				c.SleepControl(func() { time.Sleep(100 * time.Millisecond) })
+				return nil, nil, false
+			})
+			var blockedFor atomic.Int64
+			opts := []kgo.Opt{
+				kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.RequestTimeoutOverhead(overhead),
+				kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+					conn, err := c.Dial(ctx, network, host)
+					return &blockedJoinConn{Conn: conn, blockedFor: &blockedFor}, err
+				}),
+			}
+			var cl *kgo.Client
+			if withKcfg {
+				cl = c.Client(opts).Client
+			} else {
+				cl = c.PlainClient(opts...)
+			}
+			time.Sleep(minute)
+			assert.Equal(t, overhead, time.Duration(blockedFor.Load()), "with kcfg: %t", withKcfg)
+			_, generation := cl.GroupMetadata()
+			assert.Positive(t, generation, "with kcfg: %t", withKcfg)
 		})
 	}
 }

@@ -46,6 +46,12 @@
 //   - Test: TestKgoRejoinsImmediatelyAndSilentlyAfterAMemberIDError
 //   - Upstream API: a callback before each join
 //
+// kgo allows RequestTimeoutOverhead for writing a JoinGroup, and calls OnBrokerWrite once Write has returned.
+// Otherwise, a JoinGroup that waits for the first poll has another deadline, or waits for up to 20 seconds.
+//   - Test: TestKgoGivesAJoinTheSameWriteDeadlineWithAndWithoutKcfg and
+//     TestTheWaitForAHangingPollCountsFromTheFirstJoin, both in package client
+//   - Upstream API: a callback before each join
+//
 // A JoinGroup that ForceRebalance caused says so in its reason, and kgo discards a pending ForceRebalance
 // when it repeats a join. Otherwise, hooks see one more JoinGroup, or a forced rejoin can cause a second
 // rebalance.

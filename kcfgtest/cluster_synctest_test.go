@@ -8,3 +8,5 @@ import (
 )
 
 func TestClusterWorksInVirtualTime(t *testing.T) { synctest.Test(t, checkReportAndOverride) }
+
+func TestConcurrentCallsDoNotStopVirtualTime(t *testing.T) { synctest.Test(t, useConcurrently) }

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"net"
 	"os"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -36,9 +37,10 @@ func DefaultNames(prefix string) Names {
 	return Names{prefix + "_kcfg_dynamic_configs", prefix + "_kcfg_clients"}
 }
 
-// DefaultPrefix returns the topic prefix from the environment.
+// DefaultPrefix returns the topic prefix from the environment. It trims the value, which ends in a line break if it
+// comes from a YAML block or a Windows env file. No topic name contains white space.
 func DefaultPrefix() string {
-	return os.Getenv("KCFG_TOPICS_PREFIX") //nolint:forbidigo // a platform team sets it for its applications
+	return strings.TrimSpace(os.Getenv("KCFG_TOPICS_PREFIX")) //nolint:forbidigo // a platform team sets it for its applications
 }
 
 // DialFunc opens a connection. It has the signature that kgo.Dialer takes.

@@ -97,14 +97,16 @@ func TestSetupNamesTheTransactionSettingsOnOneBroker(t *testing.T) {
 }
 
 func TestThePrefixVariableIsIgnoredWithAWarning(t *testing.T) {
-	t.Setenv("KCFG_TOPICS_PREFIX", "shop.")
+	t.Setenv("KCFG_TOPICS_PREFIX", "shop.\r\n")
 	withCluster(t, func(fx *fixture) {
-		assert.Contains(t, fx.run("setup").err, "add --topics-prefix shop.")
+		assert.Contains(t, fx.run("setup").err, "add --topics-prefix shop.\n")
 		assert.Nil(t, fx.kfake.TopicInfo("shop._kcfg_clients"))
 		fx.mustRun("setup", "--topics-prefix", "shop.")
 		const change = "alter --user alice --set acks=all --dry-run --topics-prefix shop."
 		assert.Contains(t, fx.mustRun(splitArgs(change)...), "Topics prefix: shop.")
 		assert.Contains(t, fx.mustRun(splitArgs(change+" -o yaml")...), `topicsPrefix: "shop."`)
+		fx.Setenv("KCFG_TOPICS_PREFIX", "\n")
+		assert.NotContains(t, fx.run("setup").err, "KCFG_TOPICS_PREFIX")
 	})
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -152,6 +153,37 @@ func TestPermanentlyRejectedPushIsRetriedHourly(t *testing.T) {
 			assert.Error(t, cl.Refresh(t.Context()), "Refresh returns the error")
 		})
 	}
+}
+
+func TestAnOverrideRepeatsARejectedPushOnlyOnceItHasChangedAValue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newReferenceCluster(t)
+		key := client.DefaultProtocol().PushConfigKey
+		c.Script(fakebroker.Fault{Keys: []int16{key}, Code: kerr.InvalidConfig.Code, Count: -1})
+		operator := adminOf(t, newKgoClient(t, c.opts()))
+		cl := c.newClient(append(leaderAckProducer(), kgo.MetadataMaxAge(minute)))
+		produce := func() {
+			require.NoError(t, cl.ProduceSync(t.Context(), new(kgo.Record)).FirstErr())
+			time.Sleep(3 * time.Second)
+		}
+		produce()
+		pushes := 1
+		for _, step := range []struct {
+			acks         string
+			changesValue bool
+		}{{"0", false}, {"1", false}, {"all", true}, {"0", false}, {"1", true}} { // the client refuses 0
+			_, err := operator.AlterOverrides(t.Context(), admin.Change{}, setAlteration(dynconfig.User("ANONYMOUS"), dynconfig.Acks, step.acks))
+			require.NoError(t, err)
+			time.Sleep(3 * minute)
+			require.Equal(t, step.acks, cl.Status().Overrides[0].Value)
+			require.Equal(t, pushes, c.Count(fakebroker.AnyNode, key), "before a request with acks=%s", step.acks)
+			produce()
+			if step.changesValue {
+				pushes++
+			}
+			require.Equal(t, pushes, c.Count(fakebroker.AnyNode, key), "after a request with acks=%s", step.acks)
+		}
+	})
 }
 
 func TestThePausesBetweenPushesGrow(t *testing.T) {

@@ -128,6 +128,16 @@ func (c *cluster) deny(key kmsg.Key, name string) *kfake.FaultHandle {
 	return c.Kfake().Fault(kfake.Fault{Keys: []kmsg.Key{key}, Topic: name, Err: kerr.TopicAuthorizationFailed, Count: -1})
 }
 
+// denyPolls denies polls on both transports, until the result is called.
+func (c *cluster) denyPolls() (allow func()) {
+	denied := c.deny(kmsg.Fetch, overridesTopic)
+	c.Script(fakebroker.Fault{Keys: []int16{client.DefaultProtocol().DescribeClientConfigsKey}, Code: kerr.ClusterAuthorizationFailed.Code, Count: -1})
+	return func() {
+		denied.Remove()
+		c.ClearScript()
+	}
+}
+
 // toggleReports denies reports on both transports, or allows them again.
 func (c *cluster) toggleReports() {
 	if c.allowReports != nil {

@@ -14,17 +14,18 @@
 // may differ by a constant factor.
 //
 // A seed also generates a scenario: a group in which one member, the subject, has overrides. The scenario
-// runs with each fault: a rebalance, a lost coordinator, a throttle, a slow link, a denied write or missing
-// replicas. It then runs again with bare kgo that has the applied values in its options. Callbacks, owned
+// runs with each fault: a rebalance, a lost coordinator, a throttle, a slow link, a denied write, missing
+// replicas or a secret that rotates too early. It then runs again with bare kgo that has the applied values in its options. Callbacks, owned
 // partitions, records, produce results and errors must match, to within one configured heartbeat interval
 // plus the 500ms that the other members take to notice. A healthy rebalance must match to within the
 // overridden interval. Some seeds use TLS, and some create a second client with different settings from the
 // subject's Opts.
 //
-// Two more tests use one client, and compare it with bare kgo that has the overrides in its options:
+// Three more tests compare one client with bare kgo that has the overrides in its options:
 //
 //   - TestADamagedFrameHurtsNoMoreThanWithBareKgo cuts, stalls, splits or resizes a request or response at a seeded
 //     byte. isKnownDelay lists the differences that remain.
+//   - TestARestartOnASlowLinkBehavesLikeTheValueInCode restarts a group member, with a seeded round trip and dial time.
 //   - TestKgoMethodsWorkAtAnyMoment calls the methods of kgo.Client in a seeded order, while records are in flight.
 //
 // To cover a new key, add it to kgoOptions, defaults, scenarioValues and overridableFields, and describe the values

@@ -9,6 +9,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
 )
 
 // fault is the event that disturbs a scenario. inject returns when the fault has ended.
@@ -19,6 +21,7 @@ type fault struct {
 	name      string
 	inject    func(*scenarioRun)
 	rebalance bool // the group rebalances while all connections are healthy
+	needsSASL bool
 }
 
 var (
@@ -71,10 +74,27 @@ var (
 		}).Remove()
 		time.Sleep(20 * time.Second)
 	}}
+	// Both users have the same values, and the application's open connections stay authenticated as the first.
+	userComesLate = fault{name: "the secret rotates before the new user exists", needsSASL: true, inject: func(r *scenarioRun) {
+		r.prepareOtherUser()
+		r.userIsUnknown.Store(true)
+		time.Sleep(4 * interval) // long enough for a rejoin with another session timeout
+		r.changeUser()
+		r.userIsUnknown.Store(false)
+		time.Sleep(2 * interval)
+	}}
+	aclComesLate = fault{name: "the secret rotates before the new user may poll", needsSASL: true, inject: func(r *scenarioRun) {
+		r.prepareOtherUser()
+		allow := r.cluster().denyPolls()
+		r.changeUser()
+		time.Sleep(4 * interval)
+		allow()
+		time.Sleep(2 * interval)
+	}}
 
 	faults = []fault{
 		memberJoins, memberLeaves, coordinatorHangs, coordinatorResets, coordinatorPauses,
-		shortThrottle, longThrottle, slowLink, produceDenied, replicasMissing,
+		shortThrottle, longThrottle, slowLink, produceDenied, replicasMissing, userComesLate, aclComesLate,
 	}
 )
 
@@ -83,4 +103,20 @@ func (r *scenarioRun) degrade(state linkState, d time.Duration) {
 	r.link.set(state)
 	time.Sleep(d)
 	r.link.set(linkState{})
+}
+
+// prepareOtherUser gives the subject's next user the overrides that are effective now. It takes the same time in
+// both runs, although only one of them has an operator.
+func (r *scenarioRun) prepareOtherUser() {
+	set := make(map[string]string)
+	for key, value := range r.effective {
+		if value != r.scenario.configured[key] {
+			set[key] = formatValue(key, value)
+		}
+	}
+	stored := time.After(5 * time.Second)
+	if len(set) > 0 {
+		r.alterOverride(target{user: r.users()[1], clientID: subjectID}, admin.Alteration{Set: set})
+	}
+	<-stored
 }

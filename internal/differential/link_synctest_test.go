@@ -22,6 +22,7 @@ type linkState struct {
 	resetGroup     bool          // group requests close their connection
 	throttle       time.Duration // in Heartbeat responses
 	fetchThrottle  time.Duration // in Fetch responses
+	dialTime       time.Duration // to look up the broker's name and to connect
 	bytesPerSecond int           // limits each connection's responses; 0 is unlimited
 }
 

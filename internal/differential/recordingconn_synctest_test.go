@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
 // recordingConn records the requests that a client writes to a connection.
@@ -25,6 +27,9 @@ type recordingConn struct {
 // dialer returns a kgo.Dialer whose connections use the given link.
 func (r *run) dialer(l *link) func(context.Context, string, string) (net.Conn, error) {
 	return func(ctx context.Context, network, host string) (net.Conn, error) {
+		if d := l.get().dialTime; d > 0 && !timex.Sleep(ctx, d) {
+			return nil, ctx.Err()
+		}
 		conn, err := r.net.DialContext(ctx, network, host)
 		if err != nil {
 			return nil, err

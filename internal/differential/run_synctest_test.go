@@ -38,18 +38,25 @@ type run struct {
 	recorder recorder
 	apps     map[string]*app
 
-	tlsConfig    *tls.Config
-	clusters     []*cluster
-	clusterIndex int
-	userIndex    atomic.Int32
-	lastGroup    kfake.GroupInfo
+	tlsConfig     *tls.Config
+	clusters      []*cluster
+	clusterIndex  int
+	userIndex     atomic.Int32
+	userIsUnknown atomic.Bool // the secret has a name that the brokers do not know
+	lastGroup     kfake.GroupInfo
 
 	overrides map[target]int   // in the first cluster; the second has none
 	everSet   map[target][]int // includes values that have since been changed or removed
 }
 
 func (r *run) cluster() *cluster { return r.clusters[r.clusterIndex] }
-func (r *run) user() string      { return r.users()[r.userIndex.Load()] }
+
+func (r *run) user() string {
+	if r.userIsUnknown.Load() {
+		return "unknown"
+	}
+	return r.users()[r.userIndex.Load()]
+}
 
 // newRun starts the first cluster. Call it in a synctest bubble.
 func newRun(t *testing.T, s *situation, m mode) *run {

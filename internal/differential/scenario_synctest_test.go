@@ -132,6 +132,8 @@ func TestAnOverrideBehavesLikeTheValueInCode(t *testing.T) {
 		{"smaller fetches", scenario{final: values{dynconfig.FetchMaxBytes: 20_000}, fault: slowLink}},
 		{"no acks", scenario{final: values{dynconfig.Acks: 0}, fault: produceDenied}},
 		{"raised acks", scenario{configured: values{dynconfig.Acks: 1}, final: values{dynconfig.Acks: -1, codec: 3}, fault: replicasMissing}},
+		{"a late user", scenario{configured: values{dynconfig.Acks: 1}, final: values{dynconfig.Acks: -1, session: 90_000}, fault: userComesLate}},
+		{"a late ACL", scenario{configured: values{dynconfig.Acks: 1}, final: values{dynconfig.Acks: -1, session: 90_000}, fault: aclComesLate}},
 		{"clone with a shorter session", scenario{clone: values{session: 10_000}, fault: coordinatorPauses}},
 		{"clone with a longer session", scenario{final: values{session: 10_000}, clone: values{session: 120_000}, fault: coordinatorHangs}},
 		{"clone with its own codec", scenario{final: values{codec: 4}, clone: values{codec: 1}, fault: memberJoins}},
@@ -148,6 +150,9 @@ func TestAnOverrideBehavesLikeTheValueInCode(t *testing.T) {
 // testScenario compares the subject with bare kgo that has the applied overrides in its options.
 func testScenario(t *testing.T, s scenario) {
 	t.Helper()
+	if s.fault.needsSASL {
+		s.setup.mechanism = "PLAIN"
+	}
 	got := runScenario(t, s, overridden, s.configured)
 	want := runScenario(t, s, bare, got.effective)
 	defer func() {
@@ -156,7 +161,10 @@ func testScenario(t *testing.T, s scenario) {
 		}
 	}()
 	require.NotEmpty(t, want.timeline.records)
-	assert.Equal(t, want.carried, got.carried, "values in requests")
+	assert.Equal(t, want.requests.carried, got.requests.carried, "values in the last requests")
+	if s.fault.needsSASL { // in other faults, timing decides whether a member joins again or closes a fetch session
+		assert.Equal(t, want.requests.settings, got.requests.settings, "values in all requests")
+	}
 	compareTimelines(t, &want.timeline, &got.timeline, got.tolerance(), got.fetchDelay())
 	assert.Equal(t, s.expectedValues(), got.effective, "effective values")
 }

@@ -33,7 +33,7 @@ type scenarioRun struct {
 	subject, peer *kgo.Client
 	link          link // the subject's link
 	timeline      timeline
-	carried       map[setting]int // the values in the latest requests
+	requests      outcome // from shortly before the fault
 }
 
 // runScenario runs a scenario with the given values in the subject's options.
@@ -64,6 +64,7 @@ func runScenario(t *testing.T, s scenario, m mode, inCode values) *scenarioRun {
 		time.Sleep(5 * time.Second)
 
 		r.timeline.begin()
+		r.recorder.finishStep()
 		stop := r.sendRegularly()
 		time.Sleep(12*time.Second + 250*time.Millisecond + s.delay) // the offset keeps the fault from coinciding with a record
 		s.fault.inject(r)
@@ -71,7 +72,7 @@ func runScenario(t *testing.T, s scenario, m mode, inCode values) *scenarioRun {
 		stop()
 		time.Sleep(45 * time.Second)
 		r.timeline.end()
-		r.carried = r.recorder.finishStep().carried // before Close sends a fetch with other values
+		r.requests = r.recorder.finishStep() // before Close sends a fetch with other values
 	})
 	return r
 }

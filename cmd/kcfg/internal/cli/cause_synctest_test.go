@@ -61,10 +61,13 @@ func TestAClientThatCannotApplyOverridesIsPendingWithItsConfiguredValue(t *testi
 		require.ErrorContains(fx, cl.Status().PollErr, "embeds the Plugin")
 		assert.Equal(fx, time.Hour, cl.Status().Interval)
 
-		assert.Regexp(fx, `1 +acks +1 +1 +pending`, fx.mustRunLine(alterAlice+"--set acks=1 --dry-run"), "no new violation")
-		assert.Contains(fx, fx.mustRunLine(alterAlice+"--set acks=1 --for 3h --dry-run"), "has no effect on it")
+		assert.Regexp(fx, `1 +acks +1 +1 +pending`, fx.runLine(alterAlice+"--set acks=1 --dry-run").out, "the current value is the reported one")
+		fx.assertRefused(alterAlice+"--set acks=1", exitFailed, "--force violation") // the client may poll again
+		assert.Contains(fx, fx.mustRunLine(alterAlice+"--set acks=1 --for 3h --force violation --dry-run"), "has no effect on it")
 		assert.NotContains(fx, fx.runLine(alterAlice+"--set fetch.min.bytes=2 --dry-run").out, "acks", "an unrelated change")
-		assert.Contains(fx, fx.mustRunLine(alterAlice+"--delete acks --strict"), "No reporting client is affected")
+		fx.assertRefused(alterAlice+"--delete acks --strict", exitFailed, "warns of harm")
+		fx.assertRefused("undo --yes --max-clients 0", exitFailed, "affects 1 client")
+		fx.mustRunLine(alterAlice + "--delete acks")
 		fx.mustRun("status")
 	})
 }

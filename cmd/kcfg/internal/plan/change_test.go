@@ -122,3 +122,16 @@ func TestPlanStartsWithItsSlowestKeyAndEndsOnlyWithATimedTrial(t *testing.T) {
 		assert.Empty(t, p.TrialEnds)
 	}
 }
+
+func TestAPlanShowsTheReportedValueOfAClientThatCannotPoll(t *testing.T) {
+	cluster := clusterWith(3, func(c *admin.ClientReport) { c.PollProblem = "no Read ACL" })
+	cluster.Clients[0].PollProblem = ""
+	cluster.Clients[2].Overrides = []pushconfig.Override{{Key: dynconfig.SessionTimeout, Value: "20000", InForce: "20000", Own: "45000"}}
+	p := New(cluster, overrides(alice, "session.timeout.ms=/60000"))
+	var shown []string
+	for _, c := range p.Clients {
+		shown = append(shown, c.Now)
+	}
+	assert.Equal(t, []string{"60000", "45000", "20000"}, shown)
+	assert.Equal(t, 3, p.Groups[0].Members, "each member may poll the old value first")
+}

@@ -33,7 +33,7 @@ func (p *Plan) weakerCodecs() (blocked, warnings []string) {
 			batchSize, _ := strconv.Atoi(text)
 			setsOwnCodec := func(o dynconfig.Override) bool { return setsCodec(o) && fleet.MayTarget(o.Entity, &c.before.Report) }
 			clientCounts[codecSwitch{
-				from:         c.Now,
+				from:         c.predictedNow,
 				to:           c.InForce,
 				largeBatches: c.InForce == "gzip" && batchSize > safeBatchSize,
 				isRollback:   p.IsUndo || !slices.ContainsFunc(p.changed, setsOwnCodec),

@@ -153,6 +153,33 @@ func TestAMemberReportsThatItsFallbackWorksBeforeItsNextInterval(t *testing.T) {
 	})
 }
 
+func TestAlternatingJoinErrorsCauseTwoEarlyReportsAMinute(t *testing.T) {
+	for _, other := range []*kerr.Error{kerr.InvalidSessionTimeout, kerr.UnknownServerError} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRunLine("setup --interval 1h")
+			fx.mustRunLine(alterAlice + "--set session.timeout.ms=45000") // the configured value, so that kgo gets every error
+			time.Sleep(time.Hour)                                         // clients sync more often after a change
+			var joins, reports atomic.Int32
+			var isRepaired atomic.Bool
+			intercept(fx, kmsg.JoinGroup, func(r *kmsg.JoinGroupRequest) kmsg.Response {
+				if isRepaired.Load() {
+					return nil
+				}
+				return &kmsg.JoinGroupResponse{Version: r.Version, ErrorCode: []int16{other.Code, kerr.PolicyViolation.Code}[joins.Add(1)%2]}
+			})
+			intercept(fx, kmsg.Produce, func(*kmsg.ProduceRequest) kmsg.Response { reports.Add(1); return nil })
+			fx.startWithHook(fx.newPlugin(), billingMember...)
+			time.Sleep(20 * time.Minute)
+			require.Greater(fx, joins.Load(), int32(200))
+			assert.InDelta(fx, 40, reports.Load(), 8, other.Message)
+
+			isRepaired.Store(true)
+			time.Sleep(40 * time.Second)
+			fx.assertStatusSays(exitOK, "applied by 1 of 1")
+		})
+	}
+}
+
 func TestATrialOfTheConfiguredTimeoutIsPendingWhileJoinsFail(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRunLine("setup --interval 1m")

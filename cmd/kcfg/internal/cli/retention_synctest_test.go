@@ -109,3 +109,14 @@ func TestTheRetentionWarningAdvisesARestoreOnceTheHeaderIsGone(t *testing.T) {
 		assert.Contains(fx, fx.mustRunLine("status"+prefix), "acks=all")
 	})
 }
+
+func TestTheRetentionWarningDoesNotCallAHiddenHeaderGone(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const topic = "_kcfg_dynamic_configs"
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --topic " + topic + " --set cleanup.policy=delete")
+		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: topic, Err: kerr.TopicAuthorizationFailed, Count: -1})
+		warning, _, _ := strings.Cut(fx.run("status").err, "\n")
+		assert.Contains(fx, warning, "delete old overrides; the next step depends on whether the topic still has its header")
+	})
+}

@@ -124,7 +124,6 @@ func TestWeakerCompressionIsBlockedOrOnlyWarnedOf(t *testing.T) {
 		p.IsUndo = tt.undo
 		assert.Equal(t, tt.blocks, objectingGuards(t, cluster, &p) == "weaker-compression", tt)
 		assert.Equal(t, tt.warns, len(p.Warn(cluster)) > 0, tt)
-		assert.Equal(t, tt.change == "zstd", len(p.Notes) > 0, tt)
 	}
 }
 

@@ -135,3 +135,19 @@ func TestAPlanShowsTheReportedValueOfAClientThatCannotPoll(t *testing.T) {
 	assert.Equal(t, []string{"60000", "45000", "20000"}, shown)
 	assert.Equal(t, 3, p.Groups[0].Members, "each member may poll the old value first")
 }
+
+func TestEveryCodecThatReadersMayLackGetsANote(t *testing.T) {
+	cluster := clusterWith(1, nil)
+	for change, want := range map[string]string{"snappy": "snappy", "lz4/zstd": "lz4", "zstd": "zstd", "gzip/lz4": "", "/lz4": ""} {
+		p := New(cluster, overrides(alice, "compression.type="+change))
+		assert.Empty(t, p.Warn(cluster), "a note does not trigger --strict")
+		if want == "" {
+			assert.Empty(t, p.Notes, change)
+		} else if assert.Len(t, p.Notes, 1, change) {
+			assert.Regexp(t, "unable to read "+want+",.*already written", p.Notes[0])
+		}
+	}
+	both := overrides(alice, "compression.type=lz4")
+	both[0].Trial = &dynconfig.Trial{Value: new("zstd"), Percent: 10}
+	assert.Len(t, New(cluster, both).Notes, 2, "a file can set a permanent value and a trial at once")
+}

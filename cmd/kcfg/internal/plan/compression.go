@@ -69,13 +69,21 @@ func setsCodec(o dynconfig.Override) bool {
 	return o.Key == dynconfig.CompressionType && newValue(o.Setting) != "" && !endsTrial
 }
 
-// compressionNotes returns what an operator should know before a change of compression.type.
-func compressionNotes(changed []dynconfig.Override) []string {
-	setsZstd := func(o dynconfig.Override) bool {
-		return o.Key == dynconfig.CompressionType && newValue(o.Setting) == "zstd"
+// compressionNotes warns of the codecs that a change sets and that not every consumer can read.
+func compressionNotes(changed []dynconfig.Override) (notes []string) {
+	for _, c := range []struct{ codec, readers string }{
+		{"snappy", "KafkaJS and kafka-python"},
+		{"lz4", "KafkaJS and kafka-python"},
+		{"zstd", "those older than Kafka 2.1, or KafkaJS and kafka-python"},
+	} {
+		sets := func(o dynconfig.Override) bool {
+			setsBesideTrial := orEmpty(o.Standing) == c.codec && orEmpty(o.Before.Standing) != c.codec
+			return o.Key == dynconfig.CompressionType && (newValue(o.Setting) == c.codec || setsBesideTrial)
+		}
+		if slices.ContainsFunc(changed, sets) {
+			notes = append(notes, "Consumers that kcfg cannot see may be unable to read "+c.codec+", such as "+c.readers+
+				" without an extra package. A rollback does not help them, because it does not recompress the records already written.")
+		}
 	}
-	if slices.ContainsFunc(changed, setsZstd) {
-		return []string{"Consumers older than Kafka 2.1 cannot read zstd. A rollback does not recompress the records already written."}
-	}
-	return nil
+	return notes
 }

@@ -61,6 +61,8 @@ func TestPlanCountsClientsAndGroups(t *testing.T) {
 				if i%10 == 0 {
 					r.Group = fmt.Sprint("group-", i)
 					r.Configs = append(r.Configs, configs("partition.assignment.strategy=cooperative-sticky")...)
+				} else {
+					r.Configs = append(r.Configs, configs("partition.assignment.strategy=range")...)
 				}
 			}))
 		}

@@ -151,3 +151,25 @@ func TestEveryCodecThatReadersMayLackGetsANote(t *testing.T) {
 	both[0].Trial = &dynconfig.Trial{Value: new("zstd"), Percent: 10}
 	assert.Len(t, New(cluster, both).Notes, 2, "a file can set a permanent value and a trial at once")
 }
+
+func TestAGroupIsCooperativeOrEagerOnlyIfItsBalancersSettleIt(t *testing.T) {
+	const kafka = "org.apache.kafka.clients.consumer."
+	const cooperative, eager = kafka + "CooperativeStickyAssignor", kafka + "RangeAssignor," + kafka + "StickyAssignor"
+	for members, want := range map[[2]string]struct{ cooperative, eager bool }{
+		{cooperative, cooperative}:                             {cooperative: true},
+		{eager, "roundrobin"}:                                  {eager: true},
+		{cooperative + "," + eager, eager}:                     {eager: true},
+		{cooperative + "," + eager, cooperative + "," + eager}: {},
+		{"", ""}:          {},
+		{"", cooperative}: {},
+		{"non-cooperative", "com.example.RangeAssignor"}: {},
+	} {
+		cluster := clusterWith(2, nil)
+		for i, list := range members {
+			configured("partition.assignment.strategy=" + list + " session.timeout.ms=45000")(&cluster.Clients[i])
+		}
+		p := New(cluster, overrides(alice, "session.timeout.ms=60000"))
+		assert.Equal(t, want.cooperative, p.Groups[0].Cooperative, members)
+		assert.Equal(t, want.eager, p.IsEager(p.Groups[0]), members)
+	}
+}

@@ -190,12 +190,21 @@ func TestTheRollbackCommandChangesAPairTogether(t *testing.T) {
 	run(rollback)
 }
 
+func TestAWatchedChangeOverTheRPCsSaysThatNothingWasChanged(t *testing.T) {
+	_, addr, _ := startBroker(t, "--port", "0")
+	var out, stderr strings.Builder
+	code := Run(t.Context(), &out, &stderr, strings.Fields("alter --user alice --set acks=all --yes --watch --bootstrap-server "+addr))
+	assert.Equal(t, exitFailed, code)
+	assert.Regexp(t, "^kcfg: nothing was changed: remove --watch", stderr.String())
+	assert.NotContains(t, mustRun(t, "describe", "--entity-type", "users", "--bootstrap-server", addr), "acks")
+}
+
 func TestAPlanPredictsARebalanceOnlyOverTheTopics(t *testing.T) {
 	_, addr, _ := startBroker(t, "--port", "0")
 	plan := func(change string) string {
 		return mustRun(t, "alter", "--user", "alice", "--set", change, "--dry-run", "--bootstrap-server", addr)
 	}
-	assert.Regexp(t, `effective within 5m0s(?s:.*)without a rebalance.*rebalances once, within 11m0s`, plan("session.timeout.ms=60000"))
+	assert.Regexp(t, `effective within 5m0s(?s:.*)without a rebalance.*not supported, the group rebalances once, within 11m0s`, plan("session.timeout.ms=60000"))
 	assert.NotContains(t, plan("acks=all"), "rebalance")
 	mustRun(t, "setup", "--bootstrap-server", addr)
 	assert.Contains(t, plan("session.timeout.ms=60000"), "effective within 11m0s")

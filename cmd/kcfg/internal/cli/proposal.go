@@ -69,7 +69,7 @@ func (a *app) newDraft(
 	case err != nil:
 		return nil, err
 	case state.Clients == nil && flags.watch:
-		return nil, errNoReportsTopic
+		return nil, fmt.Errorf("nothing was changed: remove --watch to proceed; %w", errNoReportsTopic)
 	case state.reportsErr != nil && flags.skipsPrompt():
 		return nil, fmt.Errorf("%w: %w", errUnreliablePlan, state.reportsErr)
 	case state.reportsErr != nil:

@@ -152,6 +152,24 @@ func TestAPollBelongsToTheUserOfItsOwnConnection(t *testing.T) {
 	})
 }
 
+func TestAUserThatChangesDuringASlowPollGetsItsOwnPollSoon(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRotation(t, time.Time{})
+		r.Setup(admin.Setup{Interval: time.Hour})
+		time.Sleep(2 * time.Hour)
+		rotated := make(chan struct{})
+		r.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) { // of a scheduled poll
+			r.DropControl()
+			r.secret.Store("green")
+			close(rotated)
+			r.SleepControl(func() { time.Sleep(5 * time.Second) })
+			return nil, nil, false
+		})
+		<-rotated
+		assert.Equal(t, []int32{-1, 1}, r.produceFor(40*time.Second))
+	})
+}
+
 func TestATransientErrorDelaysTheNewUsersOverridesByThirtySecondsAtMost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRotation(t, time.Time{})

@@ -62,7 +62,7 @@ func Transport(t TransportKind) Option {
 }
 
 // TopicsPrefix sets the prefix of the two topic names. The default is the environment variable
-// KCFG_TOPICS_PREFIX, or no prefix.
+// KCFG_TOPICS_PREFIX without surrounding white space, or no prefix.
 func TopicsPrefix(prefix string) Option {
 	return func(o *options) { o.names = control.DefaultNames(prefix) }
 }

@@ -15,11 +15,11 @@
 //
 // A seed also generates a scenario: a group in which one member, the subject, has overrides. The scenario
 // runs with each fault: a rebalance, a lost coordinator, a throttle, a slow link, a denied write, missing
-// replicas or a secret that rotates too early. It then runs again with bare kgo that has the applied values in its options. Callbacks, owned
-// partitions, records, produce results and errors must match, to within one configured heartbeat interval
-// plus the 500ms that the other members take to notice. A healthy rebalance must match to within the
-// overridden interval. Some seeds use TLS, and some create a second client with different settings from the
-// subject's Opts.
+// replicas or a secret that rotates too early. It then runs again with bare kgo that has the applied values in
+// its options. Callbacks, owned partitions, records, produce results and errors must match, to within one
+// configured heartbeat interval plus the 500ms that the other members take to notice. A healthy rebalance must
+// match to within the overridden interval. Some seeds use TLS, and some create a second client with different
+// settings from the subject's Opts.
 //
 // Three more tests compare one client with bare kgo that has the overrides in its options:
 //

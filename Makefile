@@ -5,12 +5,13 @@ SHELL := bash
 TOOL     := GOWORK=off go tool -modfile=tools/go.mod
 FUZZTIME ?= 60s
 SEEDTIME ?= 20m
+VULNDB   ?= https://vuln.go.dev
 
 # actionlint is not in tools/go.mod, because it does not compile with the YAML library that the other tools select.
 ACTIONLINT := go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 
 .DEFAULT_GOAL := help
-.PHONY: help test race lint tidy fuzz bench soak kafka-test kafka-test-old broker-test picture release newest ci
+.PHONY: help test race lint tidy vuln fuzz bench soak kafka-test kafka-test-old broker-test picture release newest ci
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
@@ -29,6 +30,14 @@ tidy: ## run go mod tidy for both modules
 	GOWORK=off go mod tidy
 	cd cmd/kcfg; export GOWORK=off; trap 'go mod edit -dropreplace github.com/kcfg-go/kcfg' EXIT; \
 	go mod edit -replace github.com/kcfg-go/kcfg=../..; go mod tidy
+
+# A module scan covers the modules that one package imports, whether or not their vulnerable code is called. Without
+# go.work, the library has the minimum versions that applications inherit.
+vuln: ## check the library's and the command's dependencies against VULNDB=https://vuln.go.dev
+	export GOTOOLCHAIN=$$(<.ci/toolchain); govulncheck=$$($(TOOL) -n govulncheck); \
+	scan() { echo "-- $$1"; "$$govulncheck" -C "$$1" -db '$(VULNDB)' -scan module; }; status=0; \
+	for package in client admin kcfgtest; do GOWORK=off scan $$package || status=1; done; \
+	scan cmd/kcfg || status=1; exit $$status
 
 fuzz: ## run every fuzz target for FUZZTIME=60s, and the property tests with new seeds
 	.ci/fuzz $(FUZZTIME)

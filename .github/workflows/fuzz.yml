@@ -1,4 +1,4 @@
-name: Fuzz
+name: Weekly
 
 on:
   schedule:
@@ -9,6 +9,17 @@ permissions:
   contents: read
 
 jobs:
+  vuln:
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    container:
+      image: golang:1.26-bookworm
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: git config --system --add safe.directory '*'
+      - run: make vuln
   fuzz:
     runs-on: ubuntu-latest
     timeout-minutes: 90

@@ -19,7 +19,7 @@ import (
 // Change records who changes overrides and why. The overrides topic keeps this history for 30 days.
 // If another producer's open transaction hides a change from clients, the call fails, but the change stays stored.
 type Change struct {
-	// By is the operator's name. The default is the authenticated user.
+	// By is the operator's name. The default is the authenticated user, or ANONYMOUS without authentication.
 	By     string
 	Reason string
 	// ValidateOnly runs every check without changing anything.

@@ -174,7 +174,7 @@ func TestAlternatingJoinErrorsCauseTwoEarlyReportsAMinute(t *testing.T) {
 			assert.InDelta(fx, 40, reports.Load(), 8, other.Message)
 
 			isRepaired.Store(true)
-			time.Sleep(40 * time.Second)
+			time.Sleep(50 * time.Second) // for the next join, and then for the limit
 			fx.assertStatusSays(exitOK, "applied by 1 of 1")
 		})
 	}

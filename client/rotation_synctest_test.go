@@ -109,14 +109,14 @@ func TestOverridesLastUntilAPollAsTheNewUserSucceeds(t *testing.T) {
 }
 
 func TestANewUserWithoutTheReadACLReportsItsOverridesAndItsPollProblem(t *testing.T) {
-	for _, user := range []string{"reports", "describes"} {
+	for user, cause := range map[string]string{"reports": "the client has a new user; the user needs Read", "describes": "the user needs Read"} {
 		synctest.Test(t, func(t *testing.T) {
 			r := newRotation(t, time.Time{})
 			r.secret.Store(user)
 			r.produceFor(3 * minute)
 			report := r.Reports("kgo")[0]
 			assert.Equal(t, user, report.User)
-			assert.Contains(t, report.PollProblem, "the user needs Read on topic _kcfg_dynamic_configs")
+			assert.Contains(t, report.PollProblem, cause+" on topic _kcfg_dynamic_configs")
 			require.Len(t, report.Overrides, 1)
 			assert.Equal(t, "all", report.Overrides[0].InForce)
 		})

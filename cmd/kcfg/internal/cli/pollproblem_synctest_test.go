@@ -106,7 +106,8 @@ func (g generator) checkPollProblems(fx *fixture) (refusals []string) {
 	var refused []string
 	for range 20 {
 		line := g.command(emptyFile)
-		if r := fx.runLine(line); r.code != exitOK {
+		// The warning about an untested trial follows the reported values, and an earlier poll may have had the trial.
+		if r := fx.runLine(line); r.code != exitOK && !strings.Contains(r.out, "the value is untested") {
 			refused = append(refused, line)
 			refusals = append(refusals, r.err)
 		}

@@ -30,14 +30,15 @@ tidy: ## run go mod tidy for both modules
 	GOWORK=off go mod tidy
 	cd cmd/kcfg; export GOWORK=off; trap 'go mod edit -dropreplace github.com/kcfg-go/kcfg' EXIT; \
 	go mod edit -replace github.com/kcfg-go/kcfg=../..; go mod tidy
+	go mod download # completes go.work.sum, which go doc would otherwise change
 
 # A module scan covers the modules that one package imports, whether or not their vulnerable code is called. Without
 # go.work, the library has the minimum versions that applications inherit.
 vuln: ## check the library's and the command's dependencies against VULNDB=https://vuln.go.dev
-	export GOTOOLCHAIN=$$(<.ci/toolchain); govulncheck=$$($(TOOL) -n govulncheck); \
-	scan() { echo "-- $$1"; "$$govulncheck" -C "$$1" -db '$(VULNDB)' -scan module; }; status=0; \
+	@export GOTOOLCHAIN=$$(<.ci/toolchain); govulncheck=$$($(TOOL) -n govulncheck); \
+	scan() { echo "-- $$*"; "$$govulncheck" -C "$$1" -db '$(VULNDB)' -scan module; }; status=0; \
 	for package in client admin kcfgtest; do GOWORK=off scan $$package || status=1; done; \
-	scan cmd/kcfg || status=1; exit $$status
+	for system in linux darwin windows; do GOOS=$$system scan cmd/kcfg "for $$system" || status=1; done; exit $$status
 
 fuzz: ## run every fuzz target for FUZZTIME=60s, and the property tests with new seeds
 	.ci/fuzz $(FUZZTIME)

@@ -1,6 +1,7 @@
 # The library's module is not listed, because applications inherit its minimum versions.
 version: 2
 updates:
+  # This entry works only while go.mod requires a published version of the library: see CONTRIBUTING.md.
   - package-ecosystem: gomod
     directory: /cmd/kcfg
     schedule:

@@ -1,4 +1,4 @@
-name: Weekly
+name: Fuzz and scan
 
 on:
   schedule:

@@ -12,7 +12,10 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
 const exportOverrides = "describe --entity-type overrides -o yaml"
@@ -107,6 +110,15 @@ func TestTheRetentionWarningAdvisesARestoreOnceTheHeaderIsGone(t *testing.T) {
 
 		fx.mustRunLine("restore --yes " + export + prefix)
 		assert.Contains(fx, fx.mustRunLine("status"+prefix), "acks=all")
+
+		fx.mustRunLine("alter --topic " + topic + " --set cleanup.policy=delete")
+		require.NoError(fx, fx.kfake.DeleteRecords(topic, 0, fx.kfake.PartitionInfo(topic, 0).HighWatermark))
+		mirror, err := kgo.NewClient(fx.clientOpts...)
+		require.NoError(fx, err)
+		defer mirror.Close()
+		key, value := (&dynconfig.Header{Version: 1, Cluster: "other", IntervalMillis: 60_000}).Encode()
+		require.NoError(fx, mirror.ProduceSync(fx.Context(), &kgo.Record{Topic: topic, Key: key, Value: value}).FirstErr())
+		assert.Regexp(fx, "besides, it was set up for another cluster.*kcfg restore FILE.*add"+prefix, warning())
 	})
 }
 

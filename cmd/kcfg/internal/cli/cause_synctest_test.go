@@ -63,7 +63,7 @@ func TestAClientThatCannotApplyOverridesIsPendingWithItsConfiguredValue(t *testi
 
 		assert.Regexp(fx, `1 +acks +1 +1 +pending`, fx.runLine(alterAlice+"--set acks=1 --dry-run").out, "the current value is the reported one")
 		fx.assertRefused(alterAlice+"--set acks=1", exitFailed, "--force violation") // the client may poll again
-		assert.Contains(fx, fx.mustRunLine(alterAlice+"--set acks=1 --for 3h --force violation --dry-run"), "has no effect on it")
+		assert.Regexp(fx, "has no effect on it.*\n.*assume that it will poll again", fx.mustRunLine(alterAlice+"--set acks=1 --for 3h --force violation --dry-run"))
 		assert.NotContains(fx, fx.runLine(alterAlice+"--set fetch.min.bytes=2 --dry-run").out, "acks", "an unrelated change")
 		fx.assertRefused(alterAlice+"--delete acks --strict", exitFailed, "warns of harm")
 		fx.assertRefused("undo --yes --max-clients 0", exitFailed, "affects 1 client")

@@ -49,7 +49,7 @@ func TestOutcomeForgetsAnErrorAfterAMinute(t *testing.T) {
 		assert.Equal(t, "MESSAGE_TOO_LARGE", codec.outcome(), "a success does not bring back the failed records")
 		assert.Equal(t, time.Now().Add(time.Second), acks.Outcome().Expires)
 		time.Sleep(time.Second)
-		assert.Zero(t, acks.Outcome())
+		assert.Empty(t, acks.outcome())
 		assert.Zero(t, codec.Outcome())
 	})
 }
@@ -82,7 +82,8 @@ func TestTheBlameForAnUnreadableCodecEndsAfterAMinute(t *testing.T) {
 			time.Sleep(59 * time.Second)
 			assert.Equal(t, want, p.outcome())
 			time.Sleep(time.Second)
-			assert.Zero(t, p.Outcome())
+			assert.Empty(t, p.Outcome().Problem)
+			assert.False(t, p.Outcome().Uncertain)
 		}
 	})
 }

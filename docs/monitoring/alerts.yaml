@@ -27,7 +27,12 @@ groups:
       - alert: KcfgOverrideNotApplied
         # Keep "for" longer than twice the --interval of kcfg setup. Idle and silent clients
         # do not fire this alert. A removed override is pending while clients still use it.
-        expr: sum by (job, user, client_id, key) (kcfg_overrides{state=~"refused|pending"}) > 0
+        # A quiet producer whose records are rejected alternates between failing and pending, so
+        # failing does not restart the timer. An override that only fails has its own alert.
+        expr: |
+          sum by (job, user, client_id, key) (kcfg_overrides{state=~"refused|pending|failing"}) > 0
+          and
+          sum by (job, user, client_id, key) (max_over_time(kcfg_overrides{state=~"refused|pending"}[10m])) > 0
         for: 12m
         labels: {severity: warning}
         annotations:

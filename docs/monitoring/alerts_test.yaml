@@ -120,3 +120,22 @@ tests:
             exp_annotations:
               summary: The override of acks for svc orders is failing on 2 clients
               description: Brokers answer their produce requests with errors. Run kcfg status for the error and the next step.
+
+  - name: a quiet producer alternates between failing and pending until it recovers, and another is rejected once
+    interval: 5m
+    input_series:
+      - {series: 'kcfg_overrides{user="svc", client_id="orders", key="acks", state="failing"}', values: 1 0 1 0 1 0 0}
+      - {series: 'kcfg_overrides{user="svc", client_id="orders", key="acks", state="pending"}', values: 0 1 0 1 0 1 0}
+      - {series: 'kcfg_overrides{user="svc", client_id="billing", key="acks", state="failing"}', values: 1 0x5}
+      - {series: 'kcfg_overrides{user="svc", client_id="billing", key="acks", state="pending"}', values: 0 1 1 0x3}
+    alert_rule_test:
+      - {alertname: KcfgOverrideFailing, eval_time: 20m}
+      - alertname: KcfgOverrideNotApplied
+        eval_time: 20m
+        exp_alerts: &alternating
+          - exp_labels: {severity: warning, user: svc, client_id: orders, key: acks}
+            exp_annotations:
+              summary: 1 clients have not applied the change to acks for svc orders
+              description: The override is pending or was refused. See the Overrides page of the kcfg web UI for details.
+      - {alertname: KcfgOverrideNotApplied, eval_time: 25m, exp_alerts: *alternating}
+      - {alertname: KcfgOverrideNotApplied, eval_time: 30m}

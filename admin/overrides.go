@@ -34,7 +34,8 @@ type Overrides struct {
 	// Seen is the offset up to which the topic was read. Pass it as Change.Seen for optimistic
 	// locking.
 	Seen int64
-	// User is the authenticated user, which is the default for Change.By.
+	// User is the authenticated user, which is the default for Change.By. Client.Overrides also sets it
+	// if the cluster is not set up.
 	User string
 	// Suspension is nil unless the overrides are suspended.
 	Suspension *Suspension
@@ -57,6 +58,7 @@ func (a *Client) Overrides(ctx context.Context) (Overrides, error) {
 func (a *Client) readLog(ctx context.Context) (l control.OverridesLog, err error) {
 	err = a.withSession(ctx, func(session *control.Session) error {
 		l, err = session.ReadLog(ctx)
+		l.User = session.User() // even after an error
 		return err
 	})
 	return l, errtext.Public(err)

@@ -40,7 +40,8 @@ func (a *app) confirmCommand() *cobra.Command {
 plan shows who started each trial.
 
 The command fails if the trials have expired, or if --user or --client-id selects no running trial.
-The plan warns if a trial is failing or no live client runs it, and --strict then refuses it.`,
+The plan warns if a trial is failing, if brokers rejected a client's last batch, if no live client
+runs the trial, or if a client in the trial would get another value. --strict then refuses the plan.`,
 		Example: `  kcfg alter --client-id orders-fulfillment --set fetch.min.bytes=2000 --for 1h --yes --strict
   kcfg confirm --client-id orders-fulfillment --dry-run
   kcfg confirm --yes --strict --reason "no member was lost for an hour"`,
@@ -49,7 +50,7 @@ The plan warns if a trial is failing or no live client runs it, and --strict the
 				return errors.New("--client-id is empty; omit it to confirm the trials of all client IDs")
 			}
 			return a.executeProposal(cmd.Context(), &flags, func(_ context.Context, s session, state *clusterState) (*proposal, error) {
-				return &proposal{write: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
+				return &proposal{isConfirm: true, write: func(ctx context.Context, c admin.Change) ([]admin.Altered, error) {
 					for _, o := range state.All { // fail rather than confirm only a part of the plan
 						if filter.matches(o.Entity) && o.Trial != nil && !o.Trial.Running(s.Now()) {
 							return nil, fmt.Errorf("nothing was changed: the trial of %s for %s has just expired; set the value instead", o.Key, o.Entity)

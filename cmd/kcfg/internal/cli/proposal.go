@@ -19,7 +19,8 @@ type proposal struct {
 	quotaChanges []plannedChange // shown in the plan, but not part of the rollout
 	objections   []plan.Objection
 	reverts      *revertedChange // set only by undo
-	question     string          // a warning that the operator must accept at the prompt; --yes does not accept it
+	isConfirm    bool
+	question     string // a warning that the operator must accept at the prompt; --yes does not accept it
 
 	unmentionedUsers []string        // see planView.UnmentionedUsers
 	named            rolloutSelector // see planView.named
@@ -123,6 +124,7 @@ func (a *app) planDraft(
 	p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
 	p.Reverts = d.reverts
 	p.IsUndo = d.reverts != nil
+	p.IsConfirm = d.isConfirm
 	p.Warnings = p.Warn(&state.Cluster)
 	p.forced = flags.force
 	p.Prefix = a.topicsPrefix

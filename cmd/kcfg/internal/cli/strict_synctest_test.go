@@ -142,3 +142,69 @@ func TestUndoOfAConfirmationPrintsTheCommandThatEndsTheTrial(t *testing.T) {
 		})
 	}
 }
+
+func TestStrictConfirmsARemovalOnlyIfClientsKeepTheTriedValue(t *testing.T) {
+	for name, tt := range map[string]struct {
+		forUser, forClientID string
+		withholdsID, warns   bool
+	}{
+		"no override for the user":          {forClientID: "20"},
+		"the user has the configured value": {forUser: "1", forClientID: "20"},
+		"the user has another value":        {forUser: "50", forClientID: "20", warns: true},
+		"no permanent value to remove":      {forUser: "50", warns: true},
+		"a withheld client ID":              {forUser: "50", forClientID: "20", withholdsID: true, warns: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(fx *fixture) {
+				fx.mustRun("setup")
+				fx.reportWith("fetch.min.bytes")
+				for entity, value := range map[string]string{"--user alice": tt.forUser, "--client-id orders": tt.forClientID} {
+					if value != "" {
+						fx.mustRunLine("alter -y --force refused-by-all " + entity + " --set fetch.min.bytes=" + value)
+					}
+				}
+				fx.mustRunLine("alter --client-id orders --delete fetch.min.bytes --for 1h -y")
+				fx.produceReports(newReport("one", func(r *pushconfig.Report) {
+					r.Accepts = dynconfig.AllKeys()
+					r.Overrides = []pushconfig.Override{{Key: "fetch.min.bytes", Entity: "client-id", State: pushconfig.Applied, InForce: "1", Own: "1"}}
+					if tt.withholdsID {
+						r.ClientID, r.Withheld.ClientID = "", "it looks like a credential"
+					}
+				}))
+				assert.NotContains(fx, fx.mustRunLine("undo --dry-run"), "Warning")
+				if !tt.warns {
+					fx.mustRunLine("confirm --strict -y")
+					return
+				}
+				fx.assertRefused("confirm --strict -y", exitFailed, warnsOfHarm)
+				assert.Regexp(fx, "Warning: 1 client in the trial .* would go from 1 to 50", fx.mustRunLine("confirm -y"))
+			})
+		})
+	}
+}
+
+func TestStrictRefusesOnlyANewFetchMinimumOfZero(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		const alter = "alter --user alice --force unknown-target -y "
+		for _, step := range []struct {
+			args  string
+			warns bool
+		}{
+			{"--set fetch.min.bytes=0 --percent 20", true},
+			{"--set fetch.min.bytes=0 --percent 10", false},
+			{"--set fetch.min.bytes=0 --percent 50", true},
+			{"--set fetch.min.bytes=0", true},
+			{"--set fetch.min.bytes=0 --set fetch.max.wait.ms=100", false},
+			{"--set fetch.min.bytes=1", false},
+			{"--set fetch.min.bytes=0", true},
+		} {
+			assert.Equal(fx, step.warns, fx.runLine(alter+step.args+" --strict --dry-run").code == exitFailed, step.args)
+			assert.Equal(fx, step.warns, strings.Contains(fx.mustRunLine(alter+step.args), "busy loop; use fetch.min.bytes=1"), step.args)
+		}
+		fx.reportWith("fetch.min.bytes")
+		fx.mustRunLine("apply --strict -y " + fx.writeTempFile(fx.mustRunLine(exportOverrides)))
+		fx.mustRunLine(alter + "--client-id orders --set fetch.min.bytes=20 --strict")
+		fx.assertRefused(alter+"--client-id orders --delete fetch.min.bytes --strict", exitFailed, warnsOfHarm)
+	})
+}

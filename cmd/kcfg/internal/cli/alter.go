@@ -140,6 +140,9 @@ func (a *app) runBrokerSideAlter(ctx context.Context, alt *alteration, flags *pl
 		if err := alt.checkMaxClientsForQuotas(ctx, s, flags.maxClients); err != nil {
 			return err
 		}
+		if flags.maxClients >= 0 && !alt.entity.isQuotaEntity() {
+			a.warn("--max-clients does not limit this change, because kcfg can count clients only for overrides and quotas")
+		}
 		p := planView{Done: !flags.dryRun}
 		if flags.dryRun || !a.printer.IsTable() {
 			var err error

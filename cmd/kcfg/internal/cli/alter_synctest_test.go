@@ -249,3 +249,15 @@ func TestAlterListsTheQuotaKeysOnlyForAnUnknownKey(t *testing.T) {
 		assert.NotContains(fx, r.err, "producer_byte_rate")
 	})
 }
+
+func TestAlterWarnsThatMaxClientsDoesNotLimitATopicChange(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const alter = "alter --topic orders --set retention.ms=3600000"
+		for _, flags := range []string{"", " --dry-run", " --strict -o json"} {
+			r := fx.runLine(alter + " --max-clients 0" + flags)
+			assert.Equal(fx, exitOK, r.code, flags)
+			assert.Contains(fx, r.err, "--max-clients does not limit this change", flags)
+		}
+		fx.mustRunLine(alter)
+	})
+}

@@ -301,7 +301,8 @@ func entryNote(entry *configEntry) string {
 			parts = append(parts, "started "+originText(trialOrigin))
 		}
 		if !origin.At.IsZero() {
-			parts = append(parts, fmt.Sprintf("set by %s at %s", cmp.Or(origin.By, "an unknown user"), formatTime(origin.At)), "before: "+output.Value(o.Before.Standing))
+			before := cmp.Or(o.Before.Standing, new("not set")) // clients may have used another override, not their configured value
+			parts = append(parts, fmt.Sprintf("set by %s at %s", cmp.Or(origin.By, "an unknown user"), formatTime(origin.At)), "before: "+*before)
 		}
 		if origin.Reason != "" {
 			parts = append(parts, "reason: "+origin.Reason)

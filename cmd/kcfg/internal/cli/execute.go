@@ -145,7 +145,7 @@ type planFlags struct {
 
 func (f *planFlags) addFlags(fs *pflag.FlagSet) {
 	fs.BoolVarP(&f.yes, "yes", "y", false, "skip the confirmation prompt")
-	fs.IntVar(&f.maxClients, "max-clients", -1, "fail if the change affects more than this `number` of clients, including group members that do not report; -1 for no limit")
+	fs.IntVar(&f.maxClients, "max-clients", -1, "fail if a change of overrides or quotas affects more than this `number` of clients, including group members that do not report; -1 for no limit")
 	fs.BoolVar(&f.dryRun, "dry-run", false, "show the plan without applying it; with --yes, also fail if a guard or --max-clients would block the change")
 	fs.BoolVar(&f.watch, "watch", false, "wait until clients apply or refuse the change, up to --timeout if given, "+
 		"otherwise long enough for every client to poll; exit with 4 if the change is replaced")

@@ -168,3 +168,25 @@ func TestWatchReadsOnlyNewRecordsOfTheOverridesTopic(t *testing.T) {
 		assert.LessOrEqual(fx, fullReads("status", "--watch", "--timeout", "1m"), once)
 	})
 }
+
+func TestARemovalNamesTheConfiguredValueOnlyIfNoOtherOverrideRemains(t *testing.T) {
+	const user, clientID = "alter -y --force refused-by-all --user alice ", "alter -y --client-id orders "
+	const remove = "--delete fetch.min.bytes --watch --timeout 5s"
+	for _, order := range [][2]string{{user, clientID}, {clientID, user}} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			fx.reportWith("fetch.min.bytes")
+			fx.mustRunLine("alter -y --force unknown-target --user bob --set fetch.min.bytes=70")
+			fx.mustRunLine(user + "--set fetch.min.bytes=50 --set heartbeat.interval.ms=2000")
+			fx.mustRunLine(clientID + "--set fetch.min.bytes=20")
+			assert.NotContains(fx, fx.mustRunLine("describe --entity-type users"), "configured value")
+			assert.NotContains(fx, fx.mustRunLine("suspend -y --watch"), "another override")
+			fx.mustRunLine("resume -y")
+
+			out := fx.runLine(order[0] + remove).out
+			assert.Contains(fx, out, "removal of fetch.min.bytes (another override remains)")
+			assert.NotContains(fx, out, "configured value")
+			assert.Contains(fx, fx.mustRunLine(order[1]+remove), "fetch.min.bytes back to the configured value")
+		})
+	}
+}

@@ -28,6 +28,9 @@ func (a *app) watchPlan(ctx context.Context, s session, p *planView) (err error)
 	if p.named == nil || p.changesOverrides() {
 		selectRollouts = rolloutsOf(p.Changes)
 		expected.overrides = selectRollouts(scope, nil)
+		if p.goal == suspends {
+			selectRollouts = withUnpolledOverrides(selectRollouts)
+		}
 	} else {
 		clients := scope.Clients(p.basis.Clients, nil) // only clients show an earlier removal
 		expected.overrides = selectRollouts(scope, clients)
@@ -36,6 +39,34 @@ func (a *app) watchPlan(ctx context.Context, s session, p *planView) (err error)
 	p.basis.Clients = nil // the watch reads its own copy
 	p.Progress, err = a.watchRollouts(ctx, s, selectRollouts, expected)
 	return err
+}
+
+// withUnpolledOverrides extends the watch of a suspension to what clients keep because they cannot poll. A client reports
+// its previous user's override under its new user, so no change in the plan covers that override. Such a client stays in
+// the watch once it can poll again, because it may still have to rejoin its group.
+func withUnpolledOverrides(selectChanges rolloutSelector) rolloutSelector {
+	hadPollProblem := make(map[string]bool) // by instance
+	var kept []dynconfig.Target
+	return func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
+		var unpolled []*fleet.Client
+		for _, c := range clients {
+			if !c.Silent && (c.PollProblem != "" || hadPollProblem[c.Instance]) {
+				hadPollProblem[c.Instance] = true
+				unpolled = append(unpolled, c)
+			}
+		}
+		rollouts := selectChanges(scope, clients)
+		for _, r := range scope.Rollouts(unpolled) {
+			isSame := func(other *fleet.Rollout) bool { return other.Target() == r.Target() }
+			if r.Clients > 0 && !slices.Contains(kept, r.Target()) && !slices.ContainsFunc(rollouts, isSame) {
+				kept = append(kept, r.Target())
+			}
+		}
+		for _, target := range kept {
+			rollouts = append(rollouts, scope.RolloutOf(dynconfig.Override{Entity: target.Entity, Key: target.Key}, unpolled))
+		}
+		return rollouts
+	}
 }
 
 // watchRollouts reads the cluster and prints the progress of the selected rollouts, until they have succeeded or

@@ -34,6 +34,8 @@ var kgoOptions = map[string]kgo.Opt{
 	"kgo.ProducerBatchCompression(kgo.SnappyCompression())": kgo.ProducerBatchCompression(kgo.SnappyCompression()),
 	"kgo.ProducerLinger(5*time.Millisecond)":                kgo.ProducerLinger(5 * time.Millisecond),
 	"kgo.ConsumeStartOffset(kgo.NewOffset().AtStart())":     kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
+	"kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())":     kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
+	"kgo.ProduceRequestTimeout(10*time.Second)":             kgo.ProduceRequestTimeout(10 * time.Second),
 
 	"leader-ack":    kgo.RequiredAcks(kgo.LeaderAck()),
 	"brief-records": kgo.RecordDeliveryTimeout(2 * time.Second),

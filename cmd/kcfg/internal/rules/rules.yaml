@@ -177,6 +177,6 @@ rules:
     why: A new group, or a group whose offsets have expired, skips all existing records.
     source: Kafka's documentation of auto.offset.reset
     fix:
-      kgo: kgo.ConsumeStartOffset(kgo.NewOffset().AtStart())
+      kgo: kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()) and kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())
       java: auto.offset.reset=earliest
       librdkafka: auto.offset.reset=earliest

@@ -1,14 +1,12 @@
 package rules
 
 import (
-	"math"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
@@ -69,47 +67,6 @@ func TestAFixEndsTheViolation(t *testing.T) {
 			}
 		}
 	}
-}
-
-func TestAFixForKgoIsAnOptionThatEndsTheViolation(t *testing.T) {
-	named := kgo.ClientID("orders-api")
-	group := kgo.ConsumerGroup("orders")
-	fixes := map[string]struct{ violating, fixed []kgo.Opt }{
-		"kgo.RequiredAcks(kgo.AllISRAcks())": {
-			[]kgo.Opt{named, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())},
-			[]kgo.Opt{kgo.RequiredAcks(kgo.AllISRAcks())},
-		},
-		"kgo.RecordDeliveryTimeout(2*time.Minute)":              {[]kgo.Opt{named, kgo.RecordDeliveryTimeout(time.Second)}, []kgo.Opt{kgo.RecordDeliveryTimeout(2 * time.Minute)}},
-		"kgo.RecordRetries(math.MaxInt32)":                      {[]kgo.Opt{named, kgo.RecordRetries(3)}, []kgo.Opt{kgo.RecordRetries(math.MaxInt32)}},
-		"kgo.HeartbeatInterval(2*time.Second)":                  {[]kgo.Opt{named, group, kgo.HeartbeatInterval(20 * time.Second)}, []kgo.Opt{kgo.HeartbeatInterval(2 * time.Second)}},
-		"kgo.SessionTimeout(45*time.Second)":                    {[]kgo.Opt{named, group, kgo.SessionTimeout(10 * time.Second)}, []kgo.Opt{kgo.SessionTimeout(45 * time.Second)}},
-		"kgo.RequestTimeoutOverhead(10*time.Second)":            {[]kgo.Opt{named, group, kgo.RequestTimeoutOverhead(time.Second)}, []kgo.Opt{kgo.RequestTimeoutOverhead(10 * time.Second)}},
-		`kgo.ClientID("orders-api")`:                            {nil, []kgo.Opt{kgo.ClientID("orders-api")}},
-		"kgo.ProducerBatchCompression(kgo.SnappyCompression())": {[]kgo.Opt{named, kgo.ProducerBatchCompression(kgo.NoCompression())}, []kgo.Opt{kgo.ProducerBatchCompression(kgo.SnappyCompression())}},
-		"kgo.ProducerLinger(5*time.Millisecond)":                {[]kgo.Opt{named, kgo.ProducerLinger(0)}, []kgo.Opt{kgo.ProducerLinger(5 * time.Millisecond)}},
-		"kgo.ConsumeStartOffset(kgo.NewOffset().AtStart())":     {[]kgo.Opt{named, group, kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd())}, []kgo.Opt{kgo.ConsumeStartOffset(kgo.NewOffset().AtStart())}},
-	}
-	s := builtInSet(t)
-	for _, r := range s.Rules {
-		fix := r.Fix["kgo"]
-		if fix == "" || !strings.HasPrefix(fix, "kgo.") {
-			continue
-		}
-		require.Contains(t, fixes, fix)
-		assert.Contains(t, violations(s, clientFromOpts(t, fixes[fix].violating)), r.Name)
-		assert.NotContains(t, violations(s, clientFromOpts(t, append(fixes[fix].violating, fixes[fix].fixed...))), r.Name)
-	}
-}
-
-func clientFromOpts(t *testing.T, opts []kgo.Opt) *Client {
-	t.Helper()
-	cl, err := kgo.NewClient(opts...)
-	require.NoError(t, err)
-	defer cl.Close()
-	kind := pushconfig.KindOf(cl, 0)
-	configs, _ := sensitive.Filter(pushconfig.Collect(cl, kind)...)
-	id, _ := cl.OptValue(kgo.ClientID).(string)
-	return FromReport(&pushconfig.Report{ClientID: id, Kind: kind, Software: "kgo/v1.22.4", Configs: configs}, false)
 }
 
 func TestOnlyJavaVersionsWithTheBugViolateTheRule(t *testing.T) {

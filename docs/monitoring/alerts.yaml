@@ -28,11 +28,11 @@ groups:
         # Keep "for" longer than twice the --interval of kcfg setup. Idle and silent clients
         # do not fire this alert. A removed override is pending while clients still use it.
         # A quiet producer whose records are rejected alternates between failing and pending, so
-        # failing does not restart the timer. An override that only fails has its own alert.
+        # up to 6 minutes of failing do not restart the timer. A longer failure has its own alert.
         expr: |
           sum by (job, user, client_id, key) (kcfg_overrides{state=~"refused|pending|failing"}) > 0
           and
-          sum by (job, user, client_id, key) (max_over_time(kcfg_overrides{state=~"refused|pending"}[10m])) > 0
+          sum by (job, user, client_id, key) (max_over_time(kcfg_overrides{state=~"refused|pending"}[6m])) > 0
         for: 12m
         labels: {severity: warning}
         annotations:

@@ -204,7 +204,7 @@ func TestAHealthyClientDoesNotHideARejectedOneFromConfirm(t *testing.T) {
 		r := fx.run("status")
 		assert.Equal(fx, exitTimedOut, r.code)
 		assert.Contains(fx, r.out, "1 pending: waiting for the brokers to accept a batch; they last answered with "+missingReplicas)
-		for _, command := range []string{"confirm", "alter --client-id orders --set acks=all"} {
+		for _, command := range []string{"confirm", "alter --client-id orders --set acks=all", "alter --client-id orders --set acks=all --for 20h"} {
 			fx.assertRefused(command+" --strict --yes", exitFailed, warnsOfHarm)
 			assert.Contains(fx, fx.mustRunLine(command+" --dry-run --yes"), "Warning: brokers rejected a batch of 1 client")
 		}

@@ -17,7 +17,7 @@ import (
 
 // suspensionText returns the notice that says who suspended the overrides, when and why.
 func suspensionText(s *admin.Suspension) string {
-	return fmt.Sprintf(`Overrides are suspended as of %s by %s (%s). Clients use their configured values until you run "kcfg resume".`,
+	return fmt.Sprintf(`Overrides are suspended as of %s by %s (%s). Clients that have polled since then use their configured values until you run "kcfg resume".`,
 		formatTime(s.At), cmp.Or(s.By, "an unknown user"), cmp.Or(s.Reason, "no reason was given"))
 }
 

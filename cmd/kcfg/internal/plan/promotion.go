@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -12,17 +13,23 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// promotionWarnings returns why the trials that the plan makes permanent have not shown that this is safe.
+// promotionWarnings returns why the trials that the plan makes permanent have not tested the result.
 func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
-	before, after := cluster.beforeAndAfter(p.changed)
+	var promoted []dynconfig.Override
 	for _, o := range p.changed {
 		promotes := promotesTrial(o, cluster.Now)
-		if promotes {
-			warnings = append(warnings, evidenceWarnings(cluster.Clients, o)...)
-		}
 		if promotes || p.IsConfirm {
-			warnings = append(warnings, untriedValueWarnings(cluster, o, before, after)...)
+			promoted = append(promoted, o)
 		}
+		runs := func(c admin.ClientReport) bool { return runsTrial(&c, o) }
+		if promotes && !slices.ContainsFunc(cluster.Clients, runs) {
+			warnings = append(warnings, "no live client runs "+trialText(o.Target())+
+				", so the value is untested; clients that it crashed may have restarted outside the trial")
+		}
+	}
+	for v, n := range p.countUntriedValues(cluster, promoted) {
+		warnings = append(warnings, fmt.Sprintf(`%s in %s would go from %s to %s, which is untested; end the trial with "kcfg undo", and try that value first`,
+			countClients(n), trialText(v.trial), output.Quote(v.from), output.Quote(v.to)))
 	}
 	return warnings
 }
@@ -36,55 +43,43 @@ func promotesTrial(o dynconfig.Override, now time.Time) bool {
 	return value == newValue(o.Before) && value != orEmpty(o.Before.Standing)
 }
 
-// evidenceWarnings warns if the reports do not show that the trial which o promotes works.
-func evidenceWarnings(clients []admin.ClientReport, o dynconfig.Override) (warnings []string) {
-	rejected := 0
-	for i := range clients {
-		s := liveState(&clients[i], o)
-		if s != nil && fleet.WasRejected(*s) && s.InForce == newValue(o.Setting) {
-			rejected++
-		}
-	}
-	runs := func(c admin.ClientReport) bool { return runsTrial(&c, o) }
-	switch {
-	case rejected > 0:
-		warnings = append(warnings, "brokers rejected a batch of "+countClients(rejected)+" during "+trialText(o)+
-			`, and no later batch shows that the value works; run "kcfg status" for the error`)
-	case !slices.ContainsFunc(clients, runs):
-		warnings = append(warnings, "no live client runs "+trialText(o)+
-			", so the value is untested; clients that it crashed may have restarted outside the trial")
-	}
-	return warnings
+// untriedValue is a change of value for a client in a trial that is promoted. For example, the trial of a removal
+// selects the configured value, but the removal itself uncovers the user's override.
+type untriedValue struct {
+	trial    dynconfig.Target
+	from, to string
 }
 
-// untriedValueWarnings warns if o changes the value of clients in the trial that it promotes. For example, the trial of
-// a removal selects the configured value, but the removal itself uncovers the user's override.
-func untriedValueWarnings(cluster *Cluster, o dynconfig.Override, before, after index) (warnings []string) {
-	type move struct{ from, to string }
-	moves := make(map[move]int)
+// countUntriedValues counts the clients that get each untriedValue.
+func (p *Plan) countUntriedValues(cluster *Cluster, promoted []dynconfig.Override) map[untriedValue]int {
+	if len(promoted) == 0 {
+		return nil
+	}
+	counts := make(map[untriedValue]int)
+	before, after := cluster.beforeAndAfter(p.changed)
+	byEntity := newIndex(promoted)
 	for i := range cluster.Clients {
-		c := clientInTrial(&cluster.Clients[i], o, cluster.Now)
-		if c == nil {
-			continue
+		report := &cluster.Clients[i]
+		candidates := byEntity.targeting(report)
+		if report.Withheld != (pushconfig.Withheld{}) {
+			candidates = promoted
 		}
-		tried := findOverride(predict(c, before.targeting(c), cluster.Now).Overrides, o.Key)
-		next := findOverride(predict(c, after.targeting(c), cluster.Now).Overrides, o.Key)
-		if tried == nil || !comesFrom(tried, o.Entity) {
-			continue // a more specific override has kept the client out of the trial
-		}
-		to := tried.Own
-		if next != nil {
-			to = next.InForce
-		}
-		if to != tried.InForce {
-			moves[move{tried.InForce, to}]++
+		for _, o := range candidates {
+			c := clientInTrial(report, o, cluster.Now)
+			if c == nil {
+				continue
+			}
+			tried := findOverride(predict(c, before.targeting(c), cluster.Now).Overrides, o.Key)
+			if tried == nil || !comesFrom(tried, o.Entity) {
+				continue // a more specific override has kept the client out of the trial
+			}
+			next := findOverride(predict(c, after.targeting(c), cluster.Now).Overrides, o.Key)
+			if to := cmp.Or(next, &pushconfig.Override{InForce: tried.Own}).InForce; to != tried.InForce {
+				counts[untriedValue{o.Target(), tried.InForce, to}]++
+			}
 		}
 	}
-	for m, n := range moves {
-		warnings = append(warnings, fmt.Sprintf("%s in %s would go from %s to %s, which the trial has not tested; start a trial of that value first",
-			countClients(n), trialText(o), output.Quote(m.from), output.Quote(m.to)))
-	}
-	return warnings
+	return counts
 }
 
 // clientInTrial returns c if the trial that o promotes selects it, and otherwise nil. A client that withholds a name
@@ -121,6 +116,6 @@ func comesFrom(s *pushconfig.Override, e dynconfig.Entity) bool {
 	return hasID == (s.Entity == "client-id")
 }
 
-func trialText(o dynconfig.Override) string {
-	return "the trial of " + o.Key + " for " + entityText(o.Entity)
+func trialText(t dynconfig.Target) string {
+	return "the trial of " + t.Key + " for " + entityText(t.Entity)
 }

@@ -35,6 +35,7 @@ func New(cfg Config) *Control {
 	cfg.Clock = cmp.Or(cfg.Clock, new(Clock))
 	c := &Control{cfg: cfg}
 	c.lastRoute.Store(new(route))
+	c.rpc.lacksDescribe = make(map[string]time.Time)
 	c.brokerRotation.Store(rand.Uint32()) // clients that start together query different brokers
 	return c
 }

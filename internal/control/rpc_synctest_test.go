@@ -326,3 +326,67 @@ func TestAPushCarriesTheEffectiveValues(t *testing.T) {
 		})
 	}
 }
+
+func TestARollbackIsPushedOnlyIfTheBrokerMayHaveOtherValues(t *testing.T) {
+	lost := fakebroker.Fault{Close: fakebroker.CloseBeforeResponse}
+	rejected := fakebroker.Fault{Code: kerr.InvalidConfig.Code}
+	for name, tt := range map[string]struct {
+		faults []fakebroker.Fault
+		want   bool
+	}{
+		"lost response":       {[]fakebroker.Fault{lost}, true},
+		"deadline":            {[]fakebroker.Fault{{Delay: -1}}, true},
+		"unreadable response": {[]fakebroker.Fault{{Body: []byte{0}}}, true},
+		"timed out":           {[]fakebroker.Fault{{Code: kerr.RequestTimedOut.Code}}, true},
+		"server error":        {[]fakebroker.Fault{{Code: kerr.UnknownServerError.Code}}, true},
+		"lost, then rejected": {[]fakebroker.Fault{lost, rejected}, true},
+		"rejected, then lost": {[]fakebroker.Fault{rejected, lost}, true},
+		"rejected":            {[]fakebroker.Fault{rejected}, false},
+		"denied":              {[]fakebroker.Fault{{Code: kerr.ClusterAuthorizationFailed.Code}}, false},
+		"unsupported":         {[]fakebroker.Fault{{Code: kerr.UnsupportedVersion.Code}}, false},
+	} {
+		withRPCs(t, name, func(c *cluster) {
+			t, s := c.T, c.discovered()
+			_, err := pushAcks(t, s, "1")
+			require.NoError(t, err)
+			for _, f := range tt.faults {
+				c.brokers.Script(f)
+				_, err = pushAcks(t, s, "all")
+				require.Error(t, err)
+			}
+			for _, want := range []bool{tt.want, false} {
+				sent, err := pushAcks(t, s, "1")
+				require.NoError(t, err)
+				assert.Equal(t, want, sent)
+			}
+			pushes := c.brokers.Pushes()
+			assert.Equal(t, "1", pushes[len(pushes)-1].Configs[0].Value)
+		})
+	}
+}
+
+func TestAPushThatWasNeverSentNeedsNoRollback(t *testing.T) {
+	for name, throttleMillis := range map[string]int32{"unreachable": 0, "throttled": 60_000} {
+		withRPCs(t, name, func(c *cluster) {
+			t, s := c.T, c.discovered()
+			c.brokers.Script(fakebroker.Fault{ThrottleMillis: throttleMillis})
+			_, err := pushAcks(t, s, "1")
+			require.NoError(t, err)
+			c.Net.Refuse(c.brokers.Addrs()[0], throttleMillis == 0)
+			_, err = pushAcks(t, s, "all")
+			require.Error(t, err)
+			_, err = pushAcks(t, s, "1")
+			require.NoError(t, err)
+			assert.Len(t, c.brokers.Pushes(), 1)
+		})
+	}
+}
+
+// pushAcks sends a report on a new connection, with a short deadline.
+func pushAcks(t *testing.T, s *control.Session, acks string) (sent bool, err error) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	s.CloseConns()
+	return s.SendReport(ctx, reportWithAcks(acks))
+}

@@ -1,0 +1,95 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+// A broker that lags behind can answer DescribeClientConfigs as if an override had been removed. So a client accepts a
+// removal only if a second broker confirms it, or no other broker has that RPC.
+
+// lacksDescribeFor is how long the retries of a failed poll skip a broker that lacks DescribeClientConfigs. Otherwise,
+// one broker that is down early in an upgrade would make each retry connect to the whole cluster.
+const lacksDescribeFor = time.Minute
+
+// describeFunc requests the client's overrides from the broker at addr.
+type describeFunc func(addr string) ([]dynconfig.Override, error)
+
+// describeConfirmed returns the client's overrides. It fails if they have a removal that cannot be confirmed.
+func (t rpcTransport) describeConfirmed(ctx context.Context, describe describeFunc) ([]dynconfig.Override, error) {
+	first, err := describe(t.route.addr)
+	if err != nil || len(t.removedFrom(first)) == 0 {
+		return first, err
+	}
+	second, err := t.askSecondBroker(ctx, describe)
+	if err != nil {
+		return nil, fmt.Errorf("confirming the removal of an override: %w", err)
+	}
+	for _, removed := range t.removedFrom(second) {
+		if kept := findOverride(first, removed); kept != nil { // the second broker can lag too
+			second = append(second, *kept)
+		}
+	}
+	return second, nil
+}
+
+// removedFrom returns the overrides of the previous poll that a response lacks.
+func (t rpcTransport) removedFrom(response []dynconfig.Override) (removed []*dynconfig.Override) {
+	previous := t.previousOverrides()
+	for i := range previous {
+		if findOverride(response, &previous[i]) == nil {
+			removed = append(removed, &previous[i])
+		}
+	}
+	return removed
+}
+
+// askSecondBroker calls describe for another broker that has the RPC, or for the route's broker if there is none.
+// A broker that is down may have the RPC, so it causes an error unless a third broker answers.
+func (t rpcTransport) askSecondBroker(ctx context.Context, describe describeFunc) ([]dynconfig.Override, error) {
+	lacking := t.rpc.lacksDescribe
+	maps.DeleteFunc(lacking, func(_ string, at time.Time) bool { return time.Since(at) >= lacksDescribeFor })
+	_, others := t.brokers()
+	others = slices.DeleteFunc(others, func(addr string) bool { return addr == t.route.addr || !lacking[addr].IsZero() })
+
+	var failure error
+	for offer := range searchBrokers(ctx, others, t.offersDescribe) {
+		if offer.err != nil {
+			failure = cmp.Or(failure, offer.err)
+			continue
+		}
+		if offer.value {
+			overrides, err := describe(offer.addr)
+			if !errors.Is(err, cfgerrors.ErrUnsupported) && !errors.Is(err, kerr.UnsupportedVersion) {
+				return overrides, err
+			}
+		}
+		lacking[offer.addr] = time.Now()
+	}
+	if failure != nil {
+		return nil, failure
+	}
+	return describe(t.route.addr)
+}
+
+// offersDescribe asks a broker whether it supports DescribeClientConfigs. Just trying the RPC would be unsafe, because
+// its API key might mean something else on that broker.
+func (t rpcTransport) offersDescribe(ctx context.Context, addr string) (offered bool, err error) {
+	defer t.cfg.OnPanic.Recover("an ApiVersions request", &err)
+	conn, err := t.brokerAt(addr, describeRPC)
+	if err != nil {
+		return false, err
+	}
+	_, offered, err = t.supportedRPCs(ctx, conn)
+	return offered, err
+}

@@ -24,7 +24,7 @@ func (m *Member) join(memberID string, metadata uint64, generation int32) {
 	m.JoinStarted()
 	m.JoinSent(45, memberID, metadata, SinceKafka35)
 	m.JoinAnswered(true, generation)
-	m.HeartbeatSent()
+	m.HeartbeatSent("localhost:9092")
 	m.Synced()
 }
 

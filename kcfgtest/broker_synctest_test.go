@@ -67,3 +67,22 @@ func TestARejectedPushIsRepeatedOnceAnOverrideHasRepairedIt(t *testing.T) {
 		assert.Len(t, b.Pushes(), 1)
 	})
 }
+
+func TestBrokerGetsAPushSoonAfterEachOfManyOverrides(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := kcfgtest.NewBroker(t)
+		cl := connect(t, b, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
+		for i := range 20 {
+			acks := []string{"all", "1"}[i%2]
+			b.Override(cl.Client, "acks", acks)
+			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+			time.Sleep(3 * time.Second)
+			pushes := b.Pushes()
+			pushed := make(map[string]string)
+			for _, c := range pushes[len(pushes)-1].Configs {
+				pushed[c.Key] = c.Value
+			}
+			require.Equal(t, acks, pushed["acks"], "override %d", i)
+		}
+	})
+}

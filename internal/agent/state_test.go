@@ -73,3 +73,36 @@ func TestPanicInASyncReleasesTheLockAndTheFirstJoin(t *testing.T) {
 	require.True(t, a.state.mu.TryLock())
 	require.Equal(t, schedule.Poll|schedule.Report, a.state.schedule.Claim(time.Now().Add(time.Minute)), "the next sync is scheduled")
 }
+
+func TestOnlyAChangeForTheSameIdentityRefillsEarlyReports(t *testing.T) {
+	acks := []dynconfig.Override{{Entity: dynconfig.User("alice"), Key: dynconfig.Acks, Setting: dynconfig.Setting{Standing: new("all")}}}
+	for name, tt := range map[string]struct {
+		between func(*state)
+		polled  []dynconfig.Override
+		want    bool
+	}{
+		"a change":                 {func(*state) {}, nil, true},
+		"no change":                {func(*state) {}, acks, false},
+		"after another user":       {func(s *state) { s.polledAs.User = "bob" }, nil, false},
+		"another cluster and back": {func(s *state) { s.applier.IdentityChanged(control.Identity{Cluster: "another"}, s.identity) }, acks, false},
+	} {
+		s := newAgent(t).state
+		now := time.Now()
+		reportsEarly := func() bool {
+			s.schedule.Finish(schedule.Attempt{Tasks: schedule.Report}, now)
+			s.schedule.ReportIsOutdated(now)
+			now = now.Add(2 * time.Second)
+			return s.schedule.Claim(now).Has(schedule.Report)
+		}
+		s.polled(control.Identity{}, nil, &apply.Poll{Overrides: acks, Description: s.describe(), Started: now})
+		for range 5 {
+			require.True(t, reportsEarly(), name)
+		}
+		tt.between(s)
+		s.polled(control.Identity{}, nil, &apply.Poll{Overrides: tt.polled, Description: s.describe(), Started: now})
+		for range 5 {
+			require.Equal(t, tt.want, reportsEarly(), name)
+		}
+		require.False(t, reportsEarly(), name)
+	}
+}

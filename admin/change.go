@@ -51,10 +51,10 @@ const setOperation = "set"
 func (a *Client) writeChange(ctx context.Context, c Change, operation string, out []Altered, next func(control.OverridesLog) ([]Altered, error)) ([]Altered, error) {
 	allOrNothing := operation == setOperation
 	done := 0 // on the RPC transport, the number of entities whose result is final
-	err := a.withSession(ctx, func(session *control.Session) error {
-		l, err := session.ReadLog(ctx)
+	err := a.withOperator(ctx, func(operator *control.Operator) error {
+		l, err := operator.ReadLog(ctx)
 		if err == nil {
-			err = session.CheckNotStale(ctx)
+			err = operator.CheckNotStale(ctx)
 		}
 		if err != nil {
 			return err
@@ -62,7 +62,7 @@ func (a *Client) writeChange(ctx context.Context, c Change, operation string, ou
 		if out, err = next(l); err != nil {
 			return err
 		}
-		c.By = cmp.Or(c.By, session.User())
+		c.By = cmp.Or(c.By, operator.User())
 		now := a.Now().UTC() // the same time in all records makes them one history event
 		var toWrite []dynconfig.Override
 		for i := range out {
@@ -85,16 +85,16 @@ func (a *Client) writeChange(ctx context.Context, c Change, operation string, ou
 		switch {
 		case l.RPC:
 			if allOrNothing && !c.ValidateOnly && len(out) > 1 {
-				if err := validateOverRPC(ctx, session, out); err != nil {
+				if err := validateOverRPC(ctx, operator, out); err != nil {
 					return err
 				}
 			}
-			done, err = alterOverRPC(ctx, session, c, out)
+			done, err = alterOverRPC(ctx, operator, c, out)
 			return err
 		case c.ValidateOnly || len(toWrite) == 0:
 			return nil
 		}
-		return session.Alter(ctx, l, toWrite)
+		return operator.Alter(ctx, l, toWrite)
 	})
 	if len(out) == 0 && err != nil {
 		return nil, errtext.Public(err)
@@ -113,12 +113,12 @@ func (a *Client) writeChange(ctx context.Context, c Change, operation string, ou
 }
 
 // validateOverRPC returns the first error with which the broker would refuse one of the entities.
-func validateOverRPC(ctx context.Context, session *control.Session, results []Altered) error {
+func validateOverRPC(ctx context.Context, operator *control.Operator, results []Altered) error {
 	for _, result := range results {
 		if len(result.Overrides) == 0 {
 			continue
 		}
-		if err := session.AlterOverRPC(ctx, result.Overrides, true); err != nil {
+		if err := operator.AlterOverRPC(ctx, result.Overrides, true); err != nil {
 			return fmt.Errorf("nothing was written because of %s: %w", result.Entity, err)
 		}
 	}
@@ -127,10 +127,10 @@ func validateOverRPC(ctx context.Context, session *control.Session, results []Al
 
 // alterOverRPC alters one entity at a time and stores each error in its result. It stops at the first
 // transient error, and returns how many entities came before it.
-func alterOverRPC(ctx context.Context, session *control.Session, c Change, results []Altered) (done int, err error) {
+func alterOverRPC(ctx context.Context, operator *control.Operator, c Change, results []Altered) (done int, err error) {
 	for i := range results {
 		if result := &results[i]; len(result.Overrides) > 0 {
-			result.Err = session.AlterOverRPC(ctx, result.Overrides, c.ValidateOnly)
+			result.Err = operator.AlterOverRPC(ctx, result.Overrides, c.ValidateOnly)
 			if cfgerrors.Retriable(result.Err) {
 				return i, result.Err
 			}

@@ -56,9 +56,9 @@ func (a *Client) Overrides(ctx context.Context) (Overrides, error) {
 }
 
 func (a *Client) readLog(ctx context.Context) (l control.OverridesLog, err error) {
-	err = a.withSession(ctx, func(session *control.Session) error {
-		l, err = session.ReadLog(ctx)
-		l.User = session.User() // even after an error
+	err = a.withOperator(ctx, func(operator *control.Operator) error {
+		l, err = operator.ReadLog(ctx)
+		l.User = operator.User() // even after an error
 		return err
 	})
 	return l, errtext.Public(err)

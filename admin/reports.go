@@ -41,8 +41,8 @@ type ClientReport struct {
 // The RPC transport cannot list clients, so the error then matches cfgerrors.ErrUnsupported.
 func (a *Client) Reports(ctx context.Context) (out Reports, err error) {
 	var all map[string]control.ReceivedReport
-	err = a.withSession(ctx, func(session *control.Session) error {
-		reports, skipped, err := session.ReadReports(ctx)
+	err = a.withOperator(ctx, func(operator *control.Operator) error {
+		reports, skipped, err := operator.ReadReports(ctx)
 		if reports != nil { // otherwise, keep the partial result of an earlier attempt
 			all = reports
 			out.Skipped = skipped

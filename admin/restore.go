@@ -132,8 +132,8 @@ func (a *Client) probeTransaction(ctx context.Context, topic string) error {
 // writeBackup checks the backup against the topic's current content, and writes it unless c.ValidateOnly is
 // set.
 func (a *Client) writeBackup(ctx context.Context, c Change, b Backup) (out Overrides, err error) {
-	err = a.withSession(ctx, func(session *control.Session) error {
-		return session.Restore(ctx, c.ValidateOnly, func(l control.OverridesLog) (_ dynconfig.Header, _ []dynconfig.Override, err error) {
+	err = a.withOperator(ctx, func(operator *control.Operator) error {
+		return operator.Restore(ctx, c.ValidateOnly, func(l control.OverridesLog) (_ dynconfig.Header, _ []dynconfig.Override, err error) {
 			c.By = cmp.Or(c.By, l.User)
 			now := a.Now().UTC()
 			out, err = b.withRestoredHeader(overridesOf(l, now), c, now)

@@ -118,6 +118,14 @@ func (c *cluster) discovered(kopts ...kgo.Opt) *control.Session {
 	return s
 }
 
+// operator is like discovered, but returns an Operator.
+func (c *cluster) operator(kopts ...kgo.Opt) *control.Operator {
+	c.T.Helper()
+	op := newOperator(c.Cluster, kopts...)
+	require.NoError(c.T, op.Discover(c.T.Context(), control.QueryAll))
+	return op
+}
+
 // stored returns the overrides that a new admin call reads.
 func (c *cluster) stored() admin.Overrides {
 	c.T.Helper()

@@ -17,17 +17,13 @@ type Control struct {
 	interval  atomic.Int64          // the sync interval that operators have set; 0 if unknown
 
 	brokerRotation atomic.Uint32 // selects the first broker of each discovery
-
-	reportWrites reportWrites
+	throttledUntil atomic.Int64  // when the next RPC may be sent, in Unix nanoseconds
 
 	overridesLog overridesLog // what has been read from the overrides topic
-	rpc          rpcState
 
-	// reportsCache holds what ReadReports has read so far.
-	reportsCache struct {
-		topicID    [16]byte
-		partitions []partitionReports
-	}
+	// Only a client's sync uses these fields.
+	reportWrites reportWrites
+	rpc          rpcState
 }
 
 // New returns a Control. It opens no connections and starts no goroutines.

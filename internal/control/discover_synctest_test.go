@@ -158,7 +158,7 @@ func TestDiscoverLeavesAnInvalidRequestToTheRPCs(t *testing.T) {
 func TestSessionsWorkWithoutMaximumVersions(t *testing.T) {
 	withRPCs(t, "nil", func(c *cluster) {
 		t := c.T
-		require.NoError(t, rpcCalls()["poll"](t.Context(), c.discovered(kgo.MaxVersions(nil))))
+		require.NoError(t, rpcCalls()["poll"](t.Context(), c.operator(kgo.MaxVersions(nil))))
 		assert.False(t, control.Lacks(t.Context(), c.PlainClient(kgo.MaxVersions(nil)), kmsg.EndTxn))
 	})
 }
@@ -196,7 +196,7 @@ func TestUnsupportedRecognizesOnlyTheCodesOfAMissingRequest(t *testing.T) {
 func TestDiscoverFindsTheOnlyBrokerWithTheRPCs(t *testing.T) {
 	withRPCs(t, "whichever broker is first", func(c *cluster) {
 		t := c.T
-		s := newSession(c.Cluster, control.Config{})
+		s := newOperator(c.Cluster)
 		for i, lookup := range []control.Lookup{control.QueryAll, control.QueryOne, control.QuerySame} {
 			c.brokers.SetSupport(fakebroker.Unsupported)
 			c.brokers.SetSupport(fakebroker.Supported, int32(i))

@@ -2,10 +2,8 @@ package control
 
 import (
 	"context"
-	"errors"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -28,22 +26,6 @@ func (s *Session) FollowLeaders(ctx context.Context, task func(*Session) error) 
 		return err
 	}
 	return task(fresh)
-}
-
-// shouldReread is FollowLeaders for operators' reads, which keep their Session. It reports whether a read that began
-// with the cached route failed because that route, or the route that the read discovered, is outdated.
-func (s *Session) shouldReread(ctx context.Context, cached *route, err error) bool {
-	if s.route != cached { // a broker may have answered with old epochs, and the next discovery asks another
-		return errors.Is(err, kerr.FencedLeaderEpoch) && ctx.Err() == nil
-	}
-	if errors.Is(err, ErrNoBroker) || !cached.mayExplain(ctx, err) {
-		return false
-	}
-	s.CloseConns() // the next leader may have restarted since its connection was last used
-	if errors.Is(err, kerr.UnknownTopicID) || errors.Is(err, kerr.UnknownTopicOrPartition) || errors.Is(err, kerr.NotLeaderForPartition) {
-		return true // the topic has a new ID or a new leader, which the next read discovers
-	}
-	return s.discoverAndSyncClock(ctx) == nil && !s.route.hasSameLeaders(cached)
 }
 
 // mayExplain reports whether a moved leader can be the cause of err, and there is time left to find out. Any

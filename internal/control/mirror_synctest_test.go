@@ -93,7 +93,7 @@ func TestAClientThatAdoptsAMirroredIntervalStaysListed(t *testing.T) {
 
 		time.Sleep(6 * time.Hour)
 		c.produce(reportRecord("b", 50*time.Minute))
-		all, _, err := c.discovered().ReadReports(c.T.Context())
+		all, _, err := c.operator().ReadReports(c.T.Context())
 		require.NoError(c.T, err)
 		assert.Empty(c.T, all, "readers are back to the cluster's own interval")
 	}, fakebroker.KfakeOpts(kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "86400000"}))) // keeps the mirrored header

@@ -26,17 +26,17 @@ var (
 )
 
 // CheckNotStale returns ErrStale if an open transaction hid a change from the last ReadLog, which must have succeeded.
-func (s *Session) CheckNotStale(ctx context.Context) error {
-	return s.noteFailure(s.checkNotStale(ctx, s.route.overrides, s.overridesLog.cursor))
+func (op *Operator) CheckNotStale(ctx context.Context) error {
+	return op.noteFailure(op.checkNotStale(ctx, op.route.overrides, op.overridesLog.cursor))
 }
 
 // checkNotStale returns ErrStale if the open transaction at which a read ended hides another writer's committed
 // records. The read is also stale if that transaction has just ended.
-func (s *Session) checkNotStale(ctx context.Context, t *topic, read cursor) error {
+func (op *Operator) checkNotStale(ctx context.Context, t *topic, read cursor) error {
 	if t == nil || !read.isBlocked {
 		return nil
 	}
-	leader, err := s.leader(t, 0)
+	leader, err := op.leader(t, 0)
 	if err != nil {
 		return err
 	}

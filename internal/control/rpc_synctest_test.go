@@ -41,23 +41,23 @@ func reportWithAcks(value string) *pushconfig.Report {
 }
 
 // rpcCalls lists the calls that send one RPC each.
-func rpcCalls() map[string]func(context.Context, *control.Session) error {
+func rpcCalls() map[string]func(context.Context, *control.Operator) error {
 	pushes := 0
-	return map[string]func(context.Context, *control.Session) error{
-		"poll": func(ctx context.Context, s *control.Session) error {
+	return map[string]func(context.Context, *control.Operator) error{
+		"poll": func(ctx context.Context, s *control.Operator) error {
 			_, err := s.PollOverrides(ctx, []string{"acks"})
 			return err
 		},
-		"push": func(ctx context.Context, s *control.Session) error {
+		"push": func(ctx context.Context, s *control.Operator) error {
 			pushes++ // an unchanged report would not be sent
 			_, err := s.SendReport(ctx, reportWithAcks(fmt.Sprint(pushes)))
 			return err
 		},
-		"describe": func(ctx context.Context, s *control.Session) error {
+		"describe": func(ctx context.Context, s *control.Operator) error {
 			_, err := s.ReadLog(ctx)
 			return err
 		},
-		"alter": func(ctx context.Context, s *control.Session) error {
+		"alter": func(ctx context.Context, s *control.Operator) error {
 			return s.AlterOverRPC(ctx, permanent("acks", "1"), false)
 		},
 	}
@@ -83,7 +83,7 @@ func TestRPCsNeedTheFeatureAtOurLevel(t *testing.T) {
 					{Name: tt.feature, MinVersion: p.FeatureLevel + tt.min, MaxVersion: p.FeatureLevel + tt.max},
 				}
 			})
-			s := newSession(c.Cluster, control.Config{})
+			s := newOperator(c.Cluster)
 			_, err := s.ReadLog(t.Context())
 			assert.Equal(t, tt.want, s.Transport())
 			if tt.want == control.RPC {
@@ -99,7 +99,7 @@ func TestRPCsNeedTheFeatureAtOurLevel(t *testing.T) {
 func TestABrokerWithOneProposalGetsOnlyItsRPCs(t *testing.T) {
 	withBrokers(t, "only PushConfig", func(c *cluster) {
 		t := c.T
-		s := c.discovered()
+		s := c.operator()
 		require.NoError(t, rpcCalls()["push"](t.Context(), s))
 		require.NoError(t, rpcCalls()["poll"](t.Context(), s))
 		require.ErrorContains(t, s.NoOverridesReason(), "do not support DescribeClientConfigs")
@@ -108,7 +108,7 @@ func TestABrokerWithOneProposalGetsOnlyItsRPCs(t *testing.T) {
 	}, fakebroker.Policy(nil))
 	withBrokers(t, "no PushConfig", func(c *cluster) {
 		t := c.T
-		s := c.discovered()
+		s := c.operator()
 		require.NoError(t, rpcCalls()["push"](t.Context(), s))
 		require.NoError(t, rpcCalls()["poll"](t.Context(), s))
 		require.NoError(t, s.NoOverridesReason())
@@ -120,7 +120,7 @@ func TestAFailedRPCIsAnErrorAndCanBeRepeated(t *testing.T) {
 	for name, call := range rpcCalls() {
 		withRPCs(t, name, func(c *cluster) {
 			t := c.T
-			s := c.discovered()
+			s := c.operator()
 			c.brokers.Script(fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
 			require.Error(t, call(t.Context(), s))
 			synctest.Wait() // kgo returns the error before it discards the connection
@@ -137,7 +137,7 @@ func TestRPCsAreFoundInAnyOrderOfAPIKeys(t *testing.T) {
 	withRPCs(t, "reversed", func(c *cluster) {
 		t := c.T
 		edit(c, kmsg.ApiVersions, always, func(_ kmsg.Request, resp *kmsg.ApiVersionsResponse) { slices.Reverse(resp.ApiKeys) })
-		s := c.discovered()
+		s := c.operator()
 		for _, call := range rpcCalls() {
 			require.NoError(t, call(t.Context(), s))
 		}
@@ -150,7 +150,7 @@ func TestAThrottleDelaysTheNextRPCEvenOnANewConnection(t *testing.T) {
 	for name, call := range rpcCalls() {
 		withRPCs(t, name, func(c *cluster) {
 			t := c.T
-			s := c.discovered()
+			s := c.operator()
 			c.brokers.Script(fakebroker.Fault{ThrottleMillis: int32(throttle.Milliseconds())})
 			require.NoError(t, call(t.Context(), s))
 			s.CloseConns()
@@ -193,7 +193,7 @@ func TestAnInvalidRPCResponseIsAnError(t *testing.T) {
 		withRPCs(t, name, func(c *cluster) {
 			t := c.T
 			c.brokers.Script(fakebroker.Fault{Edit: tt.change})
-			require.ErrorContains(t, rpcCalls()[tt.call](t.Context(), c.discovered()), "the broker's response is invalid")
+			require.ErrorContains(t, rpcCalls()[tt.call](t.Context(), c.operator()), "the broker's response is invalid")
 		})
 	}
 }
@@ -283,7 +283,7 @@ func TestAFallbackIsNeverTheValueOfAnotherUser(t *testing.T) {
 	withRPCs(t, "alice, bob, alice", func(c *cluster) {
 		t := c.T
 		user := "alice"
-		s := c.discovered(kgo.SASL(plain.Plain(func(context.Context) (plain.Auth, error) {
+		s := c.operator(kgo.SASL(plain.Plain(func(context.Context) (plain.Auth, error) {
 			return plain.Auth{User: user, Pass: "pw"}, nil
 		})))
 		acks := map[string]string{"alice": "1", "bob": "all"}

@@ -25,8 +25,8 @@ import (
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
-// newSession completes cfg for a cluster and returns a Session.
-func newSession(c *testcluster.Cluster, cfg control.Config, kopts ...kgo.Opt) *control.Session {
+// completeConfig completes cfg for a cluster.
+func completeConfig(c *testcluster.Cluster, cfg control.Config, kopts ...kgo.Opt) control.Config {
 	cfg.Client = c.PlainClient(kopts...)
 	cfg.Protocol = wire.DefaultProtocol()
 	cfg.Names = control.DefaultNames("")
@@ -34,7 +34,17 @@ func newSession(c *testcluster.Cluster, cfg control.Config, kopts ...kgo.Opt) *c
 	if cfg.Dial == nil {
 		cfg.Dial = c.Dial
 	}
-	s := control.New(cfg).NewSession()
+	return cfg
+}
+
+func newOperator(c *testcluster.Cluster, kopts ...kgo.Opt) *control.Operator {
+	op := control.NewOperator(completeConfig(c, control.Config{}, kopts...))
+	c.T.Cleanup(op.CloseConns)
+	return op
+}
+
+func newSession(c *testcluster.Cluster, cfg control.Config, kopts ...kgo.Opt) *control.Session {
+	s := control.New(completeConfig(c, cfg, kopts...)).NewSession()
 	c.T.Cleanup(s.CloseConns)
 	return s
 }
@@ -94,19 +104,19 @@ func TestUserComesFromSASLUnlessItIsAToken(t *testing.T) {
 
 func TestWritesFailIfTheTopicGrewAfterTheirRead(t *testing.T) {
 	ours := []dynconfig.Override{{Entity: dynconfig.User("alice"), Key: "acks", Setting: dynconfig.Setting{Standing: new("1")}}}
-	for name, write := range map[string]func(ctx context.Context, s *control.Session, snapshot control.OverridesLog, afterRead func()) error{
-		"Alter": func(ctx context.Context, s *control.Session, snapshot control.OverridesLog, afterRead func()) error {
+	for name, write := range map[string]func(ctx context.Context, s *control.Operator, snapshot control.OverridesLog, afterRead func()) error{
+		"Alter": func(ctx context.Context, s *control.Operator, snapshot control.OverridesLog, afterRead func()) error {
 			afterRead()
 			return s.Alter(ctx, snapshot, ours)
 		},
-		"SetHeader": func(ctx context.Context, s *control.Session, _ control.OverridesLog, afterRead func()) error {
+		"SetHeader": func(ctx context.Context, s *control.Operator, _ control.OverridesLog, afterRead func()) error {
 			_, err := s.SetHeader(ctx, false, "", "", func(h *dynconfig.Header) {
 				afterRead()
 				h.Suspended = true
 			})
 			return err
 		},
-		"Restore": func(ctx context.Context, s *control.Session, _ control.OverridesLog, afterRead func()) error {
+		"Restore": func(ctx context.Context, s *control.Operator, _ control.OverridesLog, afterRead func()) error {
 			return s.Restore(ctx, false, func(l control.OverridesLog) (dynconfig.Header, []dynconfig.Override, error) {
 				afterRead()
 				return l.Header, ours, nil
@@ -116,7 +126,7 @@ func TestWritesFailIfTheTopicGrewAfterTheirRead(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := testcluster.New(t).Setup(admin.Setup{})
-				s := newSession(c, control.Config{})
+				s := newOperator(c)
 				read := func() control.OverridesLog {
 					l, err := s.ReadLog(t.Context())
 					require.NoError(t, err)

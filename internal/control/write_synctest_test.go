@@ -25,7 +25,7 @@ import (
 // alterOnce writes overrides without the retries of package admin.
 func (c *cluster) alterOnce(ctx context.Context, overrides []dynconfig.Override) error {
 	c.T.Helper()
-	s := c.discovered()
+	s := c.operator()
 	snapshot, err := s.ReadLog(ctx)
 	require.NoError(c.T, err)
 	return s.Alter(ctx, snapshot, overrides)
@@ -186,7 +186,7 @@ func TestOnlyTheChangeThatRestoresIsMarkedAsRestored(t *testing.T) {
 			_, err := c.Admin.Restore(t.Context(), admin.Change{}, admin.Backup{Cluster: "kfake", Overrides: backup})
 			require.NoError(t, err)
 			require.NoError(t, c.Admin.Suspend(t.Context(), admin.Change{}, true))
-			l, err := c.discovered().ReadLog(t.Context())
+			l, err := c.operator().ReadLog(t.Context())
 			require.NoError(t, err)
 			require.Len(t, l.History, 3+len(backup))
 			for i, e := range l.History {

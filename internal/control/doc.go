@@ -1,22 +1,45 @@
-// Package control implements the requests that kcfg sends to a cluster, over the topics or over the RPCs.
-// Clients use it to poll for overrides and send reports. Package admin uses it to read reports and to read
-// and write overrides.
+// Package control implements the requests that kcfg sends to a cluster, over the topics or over the RPCs. It has
+// three parts. The first two run in every application. The third runs only in programs that call package admin, such as
+// the kcfg command.
 //
-// It never uses the application's connections. A [Control] creates a [Session] for each sync or admin call.
-// The Session opens small kgo clients with the application's dialer, TLS and SASL settings. A sync calls
-// these methods:
+// # Shared: connections and discovery
 //
-//	Discover       selects the topics if an operator has set them up, otherwise the RPCs
+// These are the files whose names start with neither "sync" nor "operator". They also read and write single partitions,
+// parse the overrides topic, track the brokers' [Clock] and classify errors.
+//
+// kcfg never sends these requests on the application's connections. A [Control] lasts as long as its client, and caches
+// what it learns about the cluster. It creates a [Session] for each sync, which opens small kgo clients with the
+// application's dialer, TLS and SASL settings. [Session.Discover] selects the topics if an operator has set them up,
+// and otherwise the RPCs.
+//
+// Each new connection determines the user again. Discover queries the cluster again when the [Identity] has changed,
+// once an hour, when the caller's [Lookup] asks for it, and when a leader may have moved.
+//
+// # In an application: the client's sync
+//
+// These are the files sync*.go. Package agent calls these methods of a Session in each sync:
+//
+//	Discover       selects the transport, usually from the cache
 //	PollOverrides  reads the overrides for the client's user and client ID
 //	SendReport     sends the client's report
-//	CloseConns     closes the connections
+//	CloseConns     closes the connections, usually one for the poll and one for the report
 //
 // PollOverrides and SendReport may run concurrently, and neither waits for the other. For one Control, only
-// one call of each may run at a time. topics.go and rpc.go implement them for the two transports. The Control
-// caches what it learns about the cluster between Sessions, so a sync needs only one connection to report and
-// one to poll.
+// one call of each may run at a time. Outside a sync, a client can call [Session.Deregister] when it closes,
+// [Control.SendToCoordinator] to update its session timeout, and [Control.NewClient] to add heartbeats.
 //
-// The cache is kept up to date. Each new connection determines the user again. Discover queries the cluster
-// again when the [Identity] has changed, once an hour, when the caller's [Lookup] asks for it, and when a
-// leader may have moved (leaders.go). Repeated calls of ReadReports also check for added partitions.
+// No method of a Control or a Session changes an override, sets up a topic or reads another client's report.
+//
+// # Only for operators
+//
+// These are the files operator*.go. Package admin creates an [Operator] for each call or Follower. It is built on a
+// Session, and adds these methods:
+//
+//	ReadReports, Follow            read the reports of all clients
+//	ReadLog, CheckNotStale         read all overrides and their history
+//	Alter, AlterOverRPC            change overrides
+//	SetHeader, HasHeader, Restore  set up, suspend and restore the overrides topic
+//
+// After a failed read or change of overrides, an Operator discovers the cluster again. [OverridesLog], [ReceivedReport],
+// [SupportedConfigs], [CheckRecord], [Lacks], [Unsupported], [ErrBusy] and [ErrNoTransactions] belong to this part too.
 package control

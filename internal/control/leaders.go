@@ -10,24 +10,6 @@ import (
 // Leaders move at every broker restart, so a failure on a cached route says little about the cluster. The functions
 // in this file decide when a route is outdated, and when a request is worth repeating on a new route.
 
-// FollowLeaders runs a client's task. If the task fails on a cached route, and a leader has moved since, it runs the
-// task once more and returns only that result. The repeat gets its own Session, because a poll and a report overlap.
-func (s *Session) FollowLeaders(ctx context.Context, task func(*Session) error) error {
-	err := task(s)
-	if s.discovered || !s.route.mayExplain(ctx, err) {
-		return err
-	}
-	fresh := s.NewSession()
-	defer fresh.CloseConns()
-	if fresh.route == s.route && fresh.Discover(ctx, QueryOne) != nil { // otherwise, the other task has found a new route
-		return err
-	}
-	if fresh.route.hasSameLeaders(s.route) {
-		return err
-	}
-	return task(fresh)
-}
-
 // mayExplain reports whether a moved leader can be the cause of err, and there is time left to find out. Any
 // transient error qualifies, because a broker that has stopped cannot say that it is no longer the leader.
 func (r *route) mayExplain(ctx context.Context, err error) bool {

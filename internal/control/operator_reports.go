@@ -14,9 +14,6 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// MissedIntervals is the number of intervals without a report after which a client is no longer listed.
-const MissedIntervals = 4
-
 // ReceivedReport is a client's latest report.
 type ReceivedReport struct {
 	*pushconfig.Report

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -16,31 +15,11 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// DefaultInterval is how often clients report over topics if no operator has set an
-// interval.
-const DefaultInterval = 5 * time.Minute
-
-// MaxRejoinDelay is how much longer than one interval a group member may wait before it rejoins with a new
-// session timeout.
-const MaxRejoinDelay = time.Minute
-
-// JoinsFailReason starts the reason of a session timeout while the member's joins fail. The error's name follows.
-// The command recognizes this text in reports, so it is part of their format: see docs/topics.md.
-const JoinsFailReason = "the member consumes nothing, because its joins fail with "
-
-// RejectedReason starts the reason of an override that is pending because no accepted batch has followed a rejected
-// one. The error's name follows. Like JoinsFailReason, it is part of the format of reports.
-const RejectedReason = "waiting for the brokers to accept a batch; they last answered with "
-
 // topicTransport implements clientTransport with the reports topic and the overrides topic.
 type topicTransport struct{ *Session }
 
 // ErrNoUser is returned instead of overrides for a client that does not know its user.
 var ErrNoUser = errors.New("overrides are off because the client's user is unknown; set client.Principal")
-
-// optionalReadTimeout bounds the reads that a caller can do without: the interval before a report, the
-// brokers' time and the number of partitions.
-const optionalReadTimeout = 3 * time.Second
 
 // ReadInterval reads the cluster's sync interval for a client that does not poll for overrides. It reads only
 // in Sessions in which Discover has queried the cluster. If the client may not read the overrides topic, the
@@ -54,26 +33,6 @@ func (s *Session) ReadInterval(ctx context.Context) {
 	if err := s.readOverrides(ctx, func(dynconfig.Entity, string) bool { return false }); err != nil {
 		s.cfg.Log(kgo.LogLevelDebug, "kcfg: could not read the cluster's sync interval", "err", err)
 	}
-}
-
-// readOverrides reads the new records of the overrides topic. wanted selects the overrides to keep, or is nil
-// to keep all.
-func (s *Session) readOverrides(ctx context.Context, wanted func(dynconfig.Entity, string) bool) error {
-	t := s.route.overrides
-	l := &s.overridesLog
-	conn, err := s.leader(t, 0)
-	if err != nil {
-		return err
-	}
-	if l.cluster != s.Cluster() || l.topicID != t.id {
-		recreated := l.cluster == s.Cluster() && l.topicID != [16]byte{} && t.hasID()
-		*l = overridesLog{cluster: s.Cluster(), topicID: t.id, user: l.user, recreated: recreated}
-	}
-	err = l.read(ctx, conn, t, wanted)
-	if l.header != nil {
-		s.interval.Store(int64(l.header.Interval()))
-	}
-	return err
 }
 
 // pollOverrides reads the new records for the client's user and client ID. It returns no overrides while they

@@ -16,14 +16,9 @@ import (
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
-const (
-	// writeTimeout bounds a change and is its transaction timeout. If the writer dies during a transaction,
-	// clients cannot read past that transaction for this long.
-	writeTimeout = 15 * time.Second
-	// maxClockSkew is how far a writer's clock may differ from the brokers' clock when it sets the end of a
-	// trial.
-	maxClockSkew = time.Minute
-)
+// writeTimeout bounds a change and is its transaction timeout. If the writer dies during a transaction,
+// clients cannot read past that transaction for this long.
+const writeTimeout = 15 * time.Second
 
 // ErrBusy is returned if another operator wrote first. Read the log again before retrying.
 var ErrBusy = errors.New("another operator is changing overrides; try again")
@@ -120,46 +115,6 @@ func (op *Operator) writeTransaction(
 		return t.explainWrite(t.writeError("Produce", err))
 	}
 	return t.awaitVisible(endCtx, conn, produced[0].Offset, produced[len(produced)-1].Offset)
-}
-
-// checkClock fails if the clock that computed a trial's end differs too much from the brokers' clock. The
-// record at offset has just been written, so its timestamp is the broker's current time.
-func (t *topic) checkClock(ctx context.Context, leader *broker, offset int64) error {
-	// The trial's end was computed from leader.clock. Note how far that clock is ahead of the local clock now,
-	// because fetch may adjust it.
-	clockOffset := time.Until(leader.clock.Now())
-	f, err := fetch(ctx, leader, t, 0, fetchOptions{from: offset, maxBytes: 1, uncommitted: true})
-	if err != nil || len(f.records) == 0 {
-		return err
-	}
-	if skew := (time.Since(f.records[0].Timestamp) + clockOffset).Round(time.Second); skew.Abs() > maxClockSkew {
-		return fmt.Errorf("the local clock differs by %v from the brokers' clock, which ends trials; correct the clock, or grant this user Describe on the cluster", skew)
-	}
-	return nil
-}
-
-// checkControllerClock is checkClock for trial ends that were computed from the controller's time. Clients take
-// their time from the brokers, so a slow controller shortens a trial. That is an error if nothing is left of
-// the trial, and otherwise a warning. The read is optional, because the controller's clock is rarely wrong.
-func (op *Operator) checkControllerClock(ctx context.Context, leader *broker, t *topic, offset int64, trialEnds []time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, optionalReadTimeout)
-	defer cancel()
-	f, err := fetch(ctx, leader, t, 0, fetchOptions{from: offset, maxBytes: 1, uncommitted: true})
-	if err != nil || len(f.records) == 0 {
-		op.cfg.Log(kgo.LogLevelDebug, "kcfg: could not check the controller's clock", "err", err)
-		return nil
-	}
-	now, storedAt := op.Now(), appendTime(f.records[0])
-	lag := storedAt.Sub(now).Round(time.Second)
-	if lag <= maxClockSkew {
-		return nil
-	}
-	problem := fmt.Sprintf("the controller's clock is %v behind the clock of the broker that leads topic %s", lag, t.name)
-	if slices.ContainsFunc(trialEnds, func(end time.Time) bool { return end.After(now) && !end.After(storedAt) }) {
-		return errors.New(problem + ", so the trial may already have ended for clients; correct the wrong clock")
-	}
-	op.cfg.Log(kgo.LogLevelWarn, "kcfg: "+problem+", so the trial may end that much earlier; correct the wrong clock")
-	return nil
 }
 
 // writeError converts the error of a transactional request. Fencing becomes ErrBusy, and an unsupported

@@ -1,0 +1,24 @@
+package control
+
+import "time"
+
+// Clients and operators must agree on the constants in this file, also across releases.
+
+// DefaultInterval is how often clients report over topics if no operator has set an
+// interval.
+const DefaultInterval = 5 * time.Minute
+
+// MissedIntervals is the number of intervals without a report after which a client is no longer listed.
+const MissedIntervals = 4
+
+// MaxRejoinDelay is how much longer than one interval a group member may wait before it rejoins with a new
+// session timeout.
+const MaxRejoinDelay = time.Minute
+
+// JoinsFailReason starts the reason of a session timeout while the member's joins fail. The error's name follows.
+// The command recognizes this text in reports, so it is part of their format: see docs/topics.md.
+const JoinsFailReason = "the member consumes nothing, because its joins fail with "
+
+// RejectedReason starts the reason of an override that is pending because no accepted batch has followed a rejected
+// one. The error's name follows. Like JoinsFailReason, it is part of the format of reports.
+const RejectedReason = "waiting for the brokers to accept a batch; they last answered with "

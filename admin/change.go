@@ -17,7 +17,9 @@ import (
 )
 
 // Change records who changes overrides and why. The overrides topic keeps this history for 30 days.
-// If another producer's open transaction hides a change from clients, the call fails, but the change stays stored.
+//
+// Another producer's open transaction in that topic makes a change fail. After [cfgerrors.ErrHidden], the change is
+// stored, and clients get it later. After [cfgerrors.ErrStale], nothing was written.
 type Change struct {
 	// By is the operator's name. The default is the authenticated user, or ANONYMOUS without authentication.
 	By     string

@@ -48,6 +48,8 @@ func historyOf(l control.OverridesLog, now time.Time) []dynconfig.Event {
 // Undo rolls back the change with the given ID. It fails with a *cfgerrors.ConflictError if one of
 // the affected keys has a newer change that has not been undone. An undo is itself a change and can
 // be undone.
+//
+// An open transaction can cause [cfgerrors.ErrHidden] or [cfgerrors.ErrStale]; see [Change].
 func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error) {
 	return a.changeStored(ctx, c, undoOperation, func(l control.OverridesLog) (out []dynconfig.Override, err error) {
 		l.History = withoutExpiredTrials(l.History, a.Now())
@@ -75,6 +77,8 @@ func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error
 
 // Confirm makes the value of a running trial permanent for all clients of the entity. If no keys
 // are given, it confirms all of the entity's trials.
+//
+// An open transaction can cause [cfgerrors.ErrHidden] or [cfgerrors.ErrStale]; see [Change].
 func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys ...string) ([]Altered, error) {
 	e, err := normalizeEntity(e)
 	if err != nil {
@@ -99,6 +103,8 @@ func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys
 // ConfirmFunc is like Confirm for every running trial that match selects, across entities and in
 // one change. It fails if all selected trials have expired. If it selects no trial, as after an
 // earlier confirmation, it changes nothing and returns no error.
+//
+// An open transaction can cause [cfgerrors.ErrHidden] or [cfgerrors.ErrStale]; see [Change].
 func (a *Client) ConfirmFunc(ctx context.Context, c Change, match func(dynconfig.Target) bool) ([]Altered, error) {
 	return a.changeStored(ctx, c, "confirm", func(l control.OverridesLog) ([]dynconfig.Override, error) {
 		permanent, expired := trialsToConfirm(l.All, a.Now(), match)
@@ -130,6 +136,8 @@ func trialsToConfirm(all []dynconfig.Override, now time.Time, match func(dynconf
 // Suspend disables all overrides, so that clients revert to the values configured in their
 // applications. Pass false to re-enable the overrides. Suspend ignores Change.Seen and requires the
 // same permissions as [Client.AlterOverrides].
+//
+// An open transaction can cause [cfgerrors.ErrHidden] or [cfgerrors.ErrStale]; see [Change].
 func (a *Client) Suspend(ctx context.Context, c Change, suspended bool) error {
 	l, err := a.readLog(ctx) // fails if the topic is not set up, so that no header is written to it
 	if err == nil && l.RPC {

@@ -118,6 +118,8 @@ type Alteration struct {
 //
 // On the RPC transport, each alteration is atomic by itself, trials are not supported, and the call
 // requires DescribeConfigs and AlterConfigs on the cluster.
+//
+// An open transaction can cause [cfgerrors.ErrHidden] or [cfgerrors.ErrStale]; see [Change].
 func (a *Client) AlterOverrides(ctx context.Context, c Change, alterations ...Alteration) ([]Altered, error) {
 	entities := make([]dynconfig.Entity, len(alterations))
 	results := make([]Altered, len(alterations))

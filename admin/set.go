@@ -21,6 +21,8 @@ import (
 // Change.Reason, if set, replaces each override's Reason. An unchanged value keeps its stored
 // reason. To edit that reason, set StandingOrigin or TrialOrigin to an Origin that has only a
 // Reason.
+//
+// An open transaction can cause [cfgerrors.ErrHidden] or [cfgerrors.ErrStale]; see [Change].
 func (a *Client) SetOverrides(ctx context.Context, c Change, overrides ...dynconfig.Override) ([]Altered, error) {
 	overrides = slices.Clone(overrides)
 	for i, o := range overrides {

@@ -1,5 +1,5 @@
-// Package errors defines kcfg's errors. Applications need only [NotSetUpError], [AuthorizationError], [ErrClosed]
-// and [Retriable], to tell why a client cannot sync. Most other errors come from package admin, and the other
+// Package errors defines kcfg's errors. Applications need only [NotSetUpError], [AuthorizationError], [ErrNoUser],
+// [ErrClosed] and [Retriable], to tell why a client cannot sync. Most other errors come from package admin, and the other
 // functions are for kcfg itself.
 //
 // Import the package as cfgerrors to avoid a clash with the standard library:

@@ -30,6 +30,19 @@ var (
 	// ErrClosed is returned by calls on a closed client, and by calls that Close interrupts.
 	ErrClosed = errors.New("kcfg: the client is closed")
 
+	// ErrNoUser is returned instead of overrides if a client cannot determine its user, as with OAuth or a client
+	// certificate. Only the option client.Principal helps.
+	ErrNoUser = errors.New("kcfg: overrides are off because the client's user is unknown; set client.Principal")
+
+	// ErrHidden is returned for a change that is stored, but follows another producer's open transaction in the
+	// overrides topic. Clients get the change when that transaction ends, so do not repeat the call.
+	ErrHidden = errors.New("kcfg: the change is stored, but an open transaction hides it, " +
+		"and clients get it when that transaction ends")
+
+	// ErrStale is returned if nothing was written, because an open transaction in the overrides topic hides an earlier
+	// change. Repeat the call once that transaction has ended.
+	ErrStale = errors.New("kcfg: nothing was written, because an open transaction hides an earlier change")
+
 	// ErrDuplicateResource is returned for a resource that occurs more than once in a call. It also
 	// matches kerr.InvalidRequest, which a broker would return.
 	ErrDuplicateResource error = &matchError{

@@ -3,27 +3,18 @@ package control
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
 // Readers of the overrides topic stop at the first open transaction, which therefore hides all later changes. Only
 // another producer can leave one open for long, because kcfg's writers fence each other. A write checks for such a
 // transaction twice: checkNotStale before it, and awaitVisible after it.
-
-// Do not retry these errors automatically, because they last until the open transaction ends.
-var (
-	// ErrHidden is returned for a change that was committed after an open transaction.
-	ErrHidden = errors.New("the change is stored, but an open transaction hides it, " +
-		"and clients get it when that transaction ends")
-	// ErrStale is returned instead of writing a change that is based on a read from which another change was hidden.
-	ErrStale = errors.New("nothing was written, because an open transaction hides an earlier change")
-)
 
 // CheckNotStale returns ErrStale if an open transaction hid a change from the last ReadLog, which must have succeeded.
 func (op *Operator) CheckNotStale(ctx context.Context) error {
@@ -78,7 +69,7 @@ func (t *topic) awaitVisible(ctx context.Context, leader *broker, first, last in
 		}
 		hidden = nil
 		if 0 <= stable && stable < first {
-			hidden = t.openTransactionError(ErrHidden, stable)
+			hidden = t.openTransactionError(cfgerrors.ErrHidden, stable)
 		}
 		isVisible := stable > last
 		staysHidden := hidden != nil && time.Since(start) >= maxHidden
@@ -98,5 +89,5 @@ func (t *topic) openTransactionError(err error, offset int64) error {
 // a suspension is, so the error says that ending the transaction is not enough.
 func (t *topic) staleError(offset int64) error {
 	return fmt.Errorf("%w; the hidden change arrives as soon as the transaction ends, even by an abort, "+
-		"so run the command again right after that", t.openTransactionError(ErrStale, offset))
+		"so run the command again right after that", t.openTransactionError(cfgerrors.ErrStale, offset))
 }

@@ -3,7 +3,6 @@ package control
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"hash/crc32"
 
@@ -17,9 +16,6 @@ import (
 
 // topicTransport implements clientTransport with the reports topic and the overrides topic.
 type topicTransport struct{ *Session }
-
-// ErrNoUser is returned instead of overrides for a client that does not know its user.
-var ErrNoUser = errors.New("overrides are off because the client's user is unknown; set client.Principal")
 
 // ReadInterval reads the cluster's sync interval for a client that does not poll for overrides. It reads only
 // in Sessions in which Discover has queried the cluster. If the client may not read the overrides topic, the
@@ -57,7 +53,7 @@ func (t topicTransport) pollOverrides(ctx context.Context, clientID string, _ []
 		return nil, err
 	}
 	if l.user == "" {
-		return nil, ErrNoUser
+		return nil, cfgerrors.ErrNoUser
 	}
 	if l.lastSkipErr != nil {
 		t.cfg.Log(kgo.LogLevelWarn, "kcfg: skipped records that are not valid overrides", "topic", t.route.overrides.name, "count", l.skipCount, "last", l.lastSkipErr)

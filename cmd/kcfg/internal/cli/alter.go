@@ -18,7 +18,6 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
-	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
@@ -278,12 +277,12 @@ func (alt *alteration) planRequest() *plan.Request {
 func (alt *alteration) alterOverridesAndQuotas(ctx context.Context, s session, c admin.Change, overrides []admin.Alteration) ([]admin.Altered, error) {
 	out, err := s.AlterOverrides(ctx, c, overrides...)
 	_, conflict := errors.AsType[*cfgerrors.ConflictError](err)
-	needsNewPlan := conflict || errors.Is(err, control.ErrStale)
+	needsNewPlan := conflict || errors.Is(err, cfgerrors.ErrStale)
 	if needsNewPlan || len(alt.brokerSide) == 0 {
 		return out, err
 	}
 	quotaErr := alt.alterBrokerSide(ctx, s, c.ValidateOnly)
-	storedOverrides := err == nil || errors.Is(err, control.ErrHidden)
+	storedOverrides := err == nil || errors.Is(err, cfgerrors.ErrHidden)
 	storedQuotas := quotaErr == nil
 	if storedOverrides != storedQuotas && !c.ValidateOnly {
 		return out, partialError{errors.Join(err, quotaErr)}

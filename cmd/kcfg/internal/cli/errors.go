@@ -13,7 +13,6 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
-	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 // Exit codes. rootHelp describes them for users.
@@ -79,7 +78,7 @@ func isNotAuthorized(err error) bool {
 }
 
 func isHidden(err error) bool {
-	return errors.Is(err, control.ErrHidden) || errors.Is(err, control.ErrStale)
+	return errors.Is(err, cfgerrors.ErrHidden) || errors.Is(err, cfgerrors.ErrStale)
 }
 
 func isNotSetUp(err error) bool {

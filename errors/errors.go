@@ -167,6 +167,8 @@ type NotSetUpError struct {
 	Missing bool   // the topic does not exist or is not visible to the user
 	// NoHeader is set if the overrides topic exists but has no header record, as after it was emptied.
 	NoHeader bool
+	// Cause is the start of Reason, which says what is wrong without what to do.
+	Cause string
 }
 
 func (e *NotSetUpError) Error() string {

@@ -1,6 +1,8 @@
 package control
 
 import (
+	"strings"
+
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
@@ -11,13 +13,27 @@ const (
 	restoreOrSetup = "run kcfg restore FILE to recover lost overrides, or run kcfg setup to start without any"
 )
 
-// otherClusterReason explains an overrides topic that has only the headers of other clusters. startOver is the
-// advice to delete the topic, which a running mirror would fill again.
-func otherClusterReason(startOver string) string {
-	return "it was set up for another cluster; if the topic is mirrored, exclude it from the mirror first" + startOver +
-		"; FILE must be this cluster's own export"
+const notFound = "not found or not authorized"
+
+// notSetUpError keeps the cause apart from the advice, because reports carry only the cause. topic is empty for the RPCs.
+func notSetUpError(topic, cause string, advice ...string) *cfgerrors.NotSetUpError {
+	return &cfgerrors.NotSetUpError{Topic: topic, Cause: cause, Reason: strings.Join(append([]string{cause}, advice...), "; ")}
+}
+
+// missingError is the notSetUpError for a topic or an RPC that the brokers do not list.
+func missingError(topic, cause string, advice ...string) error {
+	err := notSetUpError(topic, cause, advice...)
+	err.Missing = true
+	return err
 }
 
 func missingTopicError(topic, advice string) error {
-	return &cfgerrors.NotSetUpError{Topic: topic, Reason: "not found or not authorized; check your ACLs and topics prefix, or " + advice, Missing: true}
+	return missingError(topic, notFound, "check your ACLs and topics prefix, or "+advice)
+}
+
+// otherClusterError explains an overrides topic that has only the headers of other clusters. startOver is the
+// advice to delete the topic, which a running mirror would fill again.
+func otherClusterError(topic, startOver string) error {
+	return notSetUpError(topic, "it was set up for another cluster",
+		"if the topic is mirrored, exclude it from the mirror first", startOver, "FILE must be this cluster's own export")
 }

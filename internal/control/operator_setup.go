@@ -137,17 +137,14 @@ func (l *overridesLog) headerOrDefault() dynconfig.Header {
 // checkUsable returns a *cfgerrors.NotSetUpError if an existing topic cannot be set up as this cluster's
 // overrides topic.
 func (l *overridesLog) checkUsable(t *topic) error {
-	const startOver = "; delete it, then run kcfg setup again, or kcfg restore FILE to recover lost overrides"
-	var reason string
+	const startOver = "delete it, then run kcfg setup again, or kcfg restore FILE to recover lost overrides"
 	switch {
 	case l.header == nil && len(t.leaders) != 1: // a topic that is in use stays usable
-		reason = fmt.Sprintf("it has %d partitions instead of 1", len(t.leaders)) + startOver
+		return notSetUpError(t.name, fmt.Sprintf("it has %d partitions instead of 1", len(t.leaders)), startOver)
 	case l.header == nil && l.hasMirroredHeader():
-		reason = otherClusterReason(startOver)
+		return otherClusterError(t.name, startOver)
 	case l.header == nil && (len(l.latest) > 0 || l.skipCount > 0):
-		reason = "it has records and no header" + startOver
-	default:
-		return nil
+		return notSetUpError(t.name, "it has records and no header", startOver)
 	}
-	return &cfgerrors.NotSetUpError{Topic: t.name, Reason: reason}
+	return nil
 }

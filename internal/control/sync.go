@@ -53,13 +53,13 @@ func (s *Session) NoOverridesReason() error {
 	name := s.cfg.Names.Overrides
 	switch r := s.route; {
 	case r.transport() == RPC && !r.hasDescribe:
-		return &cfgerrors.NotSetUpError{Reason: "the brokers do not support " + describeRPC, Missing: true}
+		return missingError("", "the brokers do not support "+describeRPC)
 	case r.transport() == RPC || r.overrides != nil:
 		return nil
 	case r.overridesDenied:
 		return cfgerrors.WithOperation(cfgerrors.FromCode(kerr.TopicAuthorizationFailed.Code, ""), "Read", "topic "+name)
 	}
-	return &cfgerrors.NotSetUpError{Topic: name, Reason: "it does not exist; " + restoreOrSetup + ", unless the cluster is meant only for reports", Missing: true}
+	return missingError(name, "it does not exist", restoreOrSetup+", unless the cluster is meant only for reports")
 }
 
 // LastChangeTime returns the local time at which the broker stored the latest change that PollOverrides has

@@ -39,15 +39,15 @@ func (t topicTransport) pollOverrides(ctx context.Context, clientID string, _ []
 		if l.cluster != t.Cluster() { // no earlier poll has found the topic
 			return nil, nil
 		}
-		reason := "it was deleted; " + restoreOrSetup
-		if t.route.overridesDenied {
-			reason = "access was revoked"
-			if l.user != t.polledUser {
-				reason = "the client has a new user"
-			}
-			reason += "; the user needs Read on topic " + t.cfg.Names.Overrides
+		name := t.cfg.Names.Overrides
+		if !t.route.overridesDenied {
+			return nil, missingError(name, "it was deleted", restoreOrSetup)
 		}
-		return nil, &cfgerrors.NotSetUpError{Topic: t.cfg.Names.Overrides, Reason: reason, Missing: true}
+		cause := "access was revoked"
+		if l.user != t.polledUser {
+			cause = "the client has a new user"
+		}
+		return nil, missingError(name, cause+"; the user needs Read on topic "+name)
 	}
 	if err := t.readOwnOverrides(ctx, clientID); err != nil {
 		return nil, err

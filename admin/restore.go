@@ -53,6 +53,9 @@ func (a *Client) Restore(ctx context.Context, c Change, b Backup) (restored Over
 			err = errtext.Public(err)
 		}
 	}()
+	if err := control.CheckTopicNames(a.opts.names.Overrides); err != nil {
+		return restored, err
+	}
 	// This read also learns the brokers' time, and finds overrides that were set over the RPCs.
 	current, err := a.Overrides(ctx)
 	if _, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err); err != nil && !notSetUp {

@@ -1,6 +1,8 @@
 package control
 
 import (
+	"cmp"
+	"fmt"
 	"strings"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -28,7 +30,7 @@ func missingError(topic, cause string, advice ...string) error {
 }
 
 func missingTopicError(topic, advice string) error {
-	return missingError(topic, notFound, "check your ACLs and topics prefix, or "+advice)
+	return cmp.Or(CheckTopicNames(topic), missingError(topic, notFound, "check your ACLs and topics prefix, or "+advice))
 }
 
 // otherClusterError explains an overrides topic that has only the headers of other clusters. startOver is the
@@ -36,4 +38,23 @@ func missingTopicError(topic, advice string) error {
 func otherClusterError(topic, startOver string) error {
 	return notSetUpError(topic, "it was set up for another cluster",
 		"if the topic is mirrored, exclude it from the mirror first", startOver, "FILE must be this cluster's own export")
+}
+
+// CheckTopicNames returns a *cfgerrors.NotSetUpError if the topics prefix makes one of the names illegal in Kafka.
+// Neither setup nor an ACL can help then.
+func CheckTopicNames(names ...string) error {
+	const (
+		maxLength = 249
+		legal     = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
+		cause     = "the topics prefix makes its name illegal"
+	)
+	for _, name := range names {
+		switch {
+		case strings.TrimLeft(name, legal) != "":
+			return missingError(name, cause, "use only ASCII letters, digits, '.', '_' and '-' in the prefix")
+		case len(name) > maxLength:
+			return missingError(name, cause, fmt.Sprintf("use a prefix of at most %d characters", maxLength-len(DefaultNames("").Overrides)))
+		}
+	}
+	return nil
 }

@@ -56,6 +56,8 @@ func (s *Session) NoOverridesReason() error {
 		return missingError("", "the brokers do not support "+describeRPC)
 	case r.transport() == RPC || r.overrides != nil:
 		return nil
+	case CheckTopicNames(name) != nil: // the reports topic has a shorter name, and may exist
+		return CheckTopicNames(name)
 	case r.overridesDenied:
 		return cfgerrors.WithOperation(cfgerrors.FromCode(kerr.TopicAuthorizationFailed.Code, ""), "Read", "topic "+name)
 	}

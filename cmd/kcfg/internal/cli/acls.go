@@ -15,6 +15,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 func (a *app) aclsCommand() *cobra.Command {
@@ -50,6 +51,9 @@ are exempt if kcfg knows your principal or you name an --operator.`,
 				return errors.New("no principal given; add --application or --operator")
 			case len(plan.Operators) == 0 && len(plan.Resources) > 0:
 				return errors.New("--topic, --group and --brokers require --operator")
+			}
+			if err := control.CheckTopicNames(control.DefaultNames(a.topicsPrefix).Overrides); err != nil {
+				a.warn("%v", err)
 			}
 			plan.TopicsPrefix = a.topicsPrefix
 			acls := admin.RequiredACLs(plan)

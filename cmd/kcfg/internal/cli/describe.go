@@ -18,6 +18,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 const describeHelp = `Print the configs of an entity, or of every entity of a type if you give no name. The command
@@ -74,9 +75,9 @@ type description struct {
 	Configs   []configEntry `json:"configs"`
 	Supported []configEntry `json:"supported,omitempty"` // supported.configs, which clients report and operators cannot set
 
-	Suspension *admin.Suspension `json:"suspension,omitempty"`
-	notSetUp   bool              // the overrides topic was not found
-	noQuotas   bool              // the cluster does not support the quota API
+	Suspension   *admin.Suspension `json:"suspension,omitempty"`
+	missingTopic string            // set if the overrides topic was not found
+	noQuotas     bool              // the cluster does not support the quota API
 }
 
 func (d *description) table(out *output.Table, entity configEntity) {
@@ -84,7 +85,9 @@ func (d *description) table(out *output.Table, entity configEntity) {
 		out.Line("%s", suspensionText(d.Suspension))
 	}
 	entriesTable(out, entity, d.Configs)
-	if d.notSetUp {
+	if err := control.CheckTopicNames(d.missingTopic); err != nil {
+		out.Line("No overrides are shown, because %s.", stripPrefixes(err.Error()))
+	} else if d.missingTopic != "" {
 		out.Line(`The overrides topic was not found, or access was denied. On a new cluster, run "kcfg setup". Otherwise, check your ACLs. ` +
 			`If overrides were lost, run "kcfg restore FILE" first, or clients drop them.`)
 	}
@@ -128,7 +131,9 @@ func (s session) describe(ctx context.Context, entity configEntity, withDefaults
 	}
 	overrides, err := s.Overrides(ctx)
 	if missing, ok := errors.AsType[*cfgerrors.NotSetUpError](err); ok && missing.Missing {
-		d.notSetUp = entity[0].Type != "ip"
+		if entity[0].Type != "ip" {
+			d.missingTopic = missing.Topic
+		}
 		err = nil // quotas work without "kcfg setup"
 	}
 	d.Configs = append(entity.overrideEntries(overrides.All), quotas...)

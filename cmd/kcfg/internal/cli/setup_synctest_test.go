@@ -4,6 +4,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"os/exec"
 	"slices"
@@ -198,5 +199,25 @@ func TestReportsOnlySetupWarnsIfTheOverridesTopicExists(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		assert.Contains(t, fx.run("setup", "--reports-only").err, "clients can still be changed")
+	})
+}
+
+func TestCommandsNameAPrefixThatMakesAnIllegalTopicName(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		for _, prefix := range []string{"team/a.", "shop.\n", strings.Repeat("x", 229)} {
+			backup := fx.writeTempFile(fmt.Sprintf("version: 1\ncluster: kfake\ntopicsPrefix: %q\noverrides: []\n", prefix))
+			for line, want := range map[string]int{
+				"setup": exitFailed, "clients": exitFailed, "status": exitFailed, "history": exitFailed, "suspend -y": exitFailed,
+				alterHeartbeat: exitFailed, "restore -y " + backup: exitFailed,
+				"describe --entity-type users": exitOK, "acls --application User:alice": exitOK,
+			} {
+				r := fx.run(append(strings.Fields(line), "--topics-prefix", prefix)...)
+				assert.Equal(fx, want, r.code, line)
+				assert.Contains(fx, r.out+r.err, "the topics prefix makes its name illegal", line)
+				assert.NotContains(fx, r.out+r.err, "kcfg setup", line)
+			}
+			assert.Nil(fx, fx.kfake.TopicInfo(prefix+"_kcfg_clients"))
+		}
+		fx.mustRun("setup", "--topics-prefix", strings.Repeat("aZ9._-", 38))
 	})
 }

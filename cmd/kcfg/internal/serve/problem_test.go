@@ -12,6 +12,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 func TestEveryPageShowsProblemsAndSuspensions(t *testing.T) {
@@ -40,4 +41,8 @@ func TestEveryPageShowsProblemsAndSuspensions(t *testing.T) {
 		}
 		assert.Contains(t, get(t, h, "/api/overview").Body.String(), `"by":"night-shift"`)
 	}
+}
+
+func TestTheBannerNamesAnIllegalPrefix(t *testing.T) {
+	assert.Contains(t, explain(control.CheckTopicNames("team/a._kcfg_clients"), "the reports"), "--topics-prefix")
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"net"
 	"os"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -24,7 +25,12 @@ const (
 )
 
 // String returns the name of the transport.
-func (t Transport) String() string { return [...]string{"auto", "topics", "rpc"}[t] }
+func (t Transport) String() string {
+	if t > RPC {
+		return "transport " + strconv.Itoa(int(t))
+	}
+	return [...]string{"auto", "topics", "rpc"}[t]
+}
 
 // Names holds the names of the two topics.
 type Names struct {

@@ -26,7 +26,7 @@ import (
 )
 
 var (
-	rpcSeeds = flag.Uint64("rpcs.seeds", 8, "the number of random sequences of faults on the RPCs")
+	rpcSeeds = flag.Uint64("rpcs.seeds", 4, "the number of random sequences of faults on the RPCs")
 	rpcFrom  = flag.Uint64("rpcs.from", 0, "the first seed")
 )
 

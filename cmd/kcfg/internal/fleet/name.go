@@ -30,6 +30,8 @@ func guessName(r *pushconfig.Report) (name string, tentative bool) {
 		return cmp.Or(program(r), ClientName(r)), false
 	case !isJava(r):
 		return withoutHost(ClientName(r), r), false
+	case hasDerivedClientID(r) && program(r) != "":
+		return program(r), false
 	}
 	if m := connectorClientID.FindStringSubmatch(r.ClientID); m != nil {
 		return m[1], false
@@ -49,6 +51,20 @@ func guessName(r *pushconfig.Report) (name string, tentative bool) {
 		return withoutHost(host, r), false
 	}
 	return name, false
+}
+
+// hasDerivedClientID reports whether a Java client has the default ID of a transactional producer or a static
+// group member. Kafka builds these IDs from other settings, so no pattern can tell them from a chosen ID.
+func hasDerivedClientID(r *pushconfig.Report) bool {
+	if suffix, ok := strings.CutPrefix(r.ClientID, "producer-"); ok {
+		id, reported := r.Config("transactional.id")
+		return reported && suffix == id
+	}
+	if suffix, ok := strings.CutPrefix(r.ClientID, "consumer-"); ok {
+		id, reported := r.Config("group.instance.id")
+		return reported && suffix == r.Group+"-"+id
+	}
+	return false
 }
 
 func isJava(r *pushconfig.Report) bool {

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 func TestNamesOmitTheHost(t *testing.T) {
@@ -35,6 +36,32 @@ func TestNamesOmitTheHost(t *testing.T) {
 	} {
 		r := &pushconfig.Report{ClientID: test.id, Host: test.host, Application: "x/shop@v1"}
 		assert.Equal(t, test.want, NameOf(r).key.Name, test)
+	}
+}
+
+func TestDerivedClientIDsAreNamedAfterTheProgram(t *testing.T) {
+	const (
+		java = "apache-kafka-java/4.4.0"
+		uuid = "0b9c6c1e-5f0a-4c55-9d3e-7a1f2b3c4d5e"
+		tx   = "transactional.id"
+	)
+	for name, test := range map[string]struct{ software, program, id, key, value, want string }{
+		"random":           {java, "app", "producer-tx-" + uuid + "-0", tx, "tx-" + uuid + "-0", "app"},
+		"with the host":    {java, "app", "producer-pay-web01", tx, "pay-web01", "app"},
+		"like Streams":     {java, "app", "producer-pay-admin", tx, "pay-admin", "app"},
+		"chosen":           {java, "app", "producer-pay", tx, "pay-1", "producer-pay"},
+		"no transactions":  {java, "app", "producer-pay", "acks", "all", "producer-pay"},
+		"only the prefix":  {java, "app", "producer-", "acks", "all", "producer-"},
+		"unknown program":  {java, "", "producer-pay-1", tx, "pay-1", "producer-pay"},
+		"Go":               {"kgo/v1", "app", "producer-pay", tx, "pay", "producer-pay"},
+		"Streams":          {java, "app", "words-" + uuid + "-StreamThread-1-producer", tx, "words-" + uuid + "-1", "words"},
+		"Connect":          {java, "app", "connector-producer-files-0", tx, "workers-files-0", "files"},
+		"static member":    {java, "app", "consumer-g-" + uuid, "group.instance.id", uuid, "app"},
+		"chosen by member": {java, "app", "consumer-east", "group.instance.id", "east", "consumer-east"},
+	} {
+		r := &pushconfig.Report{Software: test.software, Application: test.program, ClientID: test.id, Group: "g", Host: "web01"}
+		r.Configs, _ = sensitive.Filter(sensitive.Entry{Key: test.key, Value: test.value, Type: sensitive.String})
+		assert.Contains(t, Group([]*pushconfig.Report{r}, NameOf), Key{Name: test.want}, name)
 	}
 }
 

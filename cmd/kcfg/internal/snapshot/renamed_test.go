@@ -21,6 +21,14 @@ func javaFleet(clients string) *Snapshot {
 	return f.Snapshot()
 }
 
+func TestRestartingWithANewTransactionalIDIsNotDrift(t *testing.T) {
+	// fileWith uses "all@a" as the transactional ID, and "all" as acks.
+	before := javaFleet("producer-all@a,,A,all@a")
+	assert.Empty(t, javaFleet("producer-all@b,,A,all@b").Since(before))
+	assert.Empty(t, javaFleet("producer-all@b,shop,A,all@b").Since(before))
+	assert.Len(t, javaFleet("producer-chosen,,A,all@b").Since(before), 2)
+}
+
 func TestReportingANameIsNotDrift(t *testing.T) {
 	for _, test := range []struct{ before, after, want string }{
 		{",,,1 ,,,0", ",,A,1 ,,B,0", ""},

@@ -50,12 +50,33 @@ public final class KcfgReporter implements MetricsReporter {
         originals.get(APPLICATION_NAME_CONFIG);
         if (originals.get(TOPICS_PREFIX_CONFIG) == null)
             configs.put(TOPICS_PREFIX_CONFIG, System.getenv().getOrDefault("KCFG_TOPICS_PREFIX", ""));
+        initializeAdminConfig();
         // Since Kafka 4, metric.reporters defaults to JmxReporter. Listing only this class must not disable JMX.
         String key = AdminClientConfig.METRIC_REPORTER_CLASSES_CONFIG;
         if (listsOnlyThisClass(configs.get(key))
                 && String.valueOf(AdminClientConfig.configDef().defaultValues().get(key)).contains("JmxReporter")) {
             jmx = new JmxReporter();
             jmx.configure(originals);
+        }
+    }
+
+    /**
+     * Recent versions of AdminClientConfig load classes with the context class loader while they initialize. On the
+     * common pool of a Spring Boot jar, or on a reporter thread started from there, that would fail, and the
+     * application could never create an admin client again.
+     */
+    private static void initializeAdminConfig() {
+        Thread thread = Thread.currentThread();
+        try {
+            ClassLoader original = thread.getContextClassLoader();
+            thread.setContextClassLoader(AdminClientConfig.class.getClassLoader());
+            try {
+                AdminClientConfig.configNames();
+            } finally {
+                thread.setContextClassLoader(original);
+            }
+        } catch (SecurityException | LinkageError e) {
+            Log.PROCESS.debug("kcfg: could not initialize AdminClientConfig", e);
         }
     }
 

@@ -74,11 +74,13 @@ final class Report {
         return value != null && Sensitive.reason(value, false) == null && SINGLE_WORD.matcher(value).matches();
     }
 
-    private static boolean isReportable(String key, String value) {
+    private static boolean isReportable(String key, Map<String, String> values) {
+        String value = values.get(key);
         switch (key) {
             case ASSIGNORS:
                 return value.matches("(org\\.apache\\.kafka\\.[\\w.]+,?)+");
             case "client.id":
+                return !value.isEmpty() && reasonToWithholdClientId(values) == null;
             case "group.instance.id":
                 return !value.isEmpty() && Sensitive.reason(value, true) == null;
             case "group.id":
@@ -87,6 +89,21 @@ final class Report {
             default:
                 return isReportable(value);
         }
+    }
+
+    /**
+     * Returns null if the client ID may be sent. Kafka builds default client IDs from other names, and the filter
+     * may not recognize a withheld name after a prefix such as "producer-".
+     */
+    private static String reasonToWithholdClientId(Map<String, String> values) {
+        String clientId = values.get("client.id");
+        String reason = Sensitive.reason(clientId, true);
+        if (!clientId.startsWith("producer-") && !clientId.startsWith("consumer-"))
+            return reason;
+        for (String key : Arrays.asList("transactional.id", "group.id", "group.instance.id"))
+            if (reason == null && values.containsKey(key) && clientId.contains(values.get(key)))
+                reason = Sensitive.reason(values.get(key), key.equals("group.instance.id"));
+        return reason;
     }
 
     /**
@@ -131,7 +148,7 @@ final class Report {
         StringJoiner entries = new StringJoiner(",", "[", "]");
         values.forEach((name, value) -> {
             ConfigDef.ConfigKey key = def.configKeys().get(name);
-            if (!name.matches(unused) && isReportable(name, value))
+            if (!name.matches(unused) && isReportable(name, values))
                 entries.add("{\"key\":\"" + name + "\",\"value\":" + quote(value) + ",\"type\":" + key.type.ordinal() + ",\"isDefault\":" + value.equals(formatValue(key.defaultValue)) + "}");
         });
         return entries.toString();
@@ -235,7 +252,7 @@ final class Report {
         StringJoiner withheld = new StringJoiner(",", ",\"withheld\":{", "}").setEmptyValue("");
         names.forEach((field, value) -> {
             String name = value == null ? "" : value;
-            String reason = Sensitive.reason(name, field.equals("clientId"));
+            String reason = field.equals("clientId") ? reasonToWithholdClientId(values) : Sensitive.reason(name, false);
             if (reason != null) {
                 withheld.add(quote(field) + ":" + quote(reason));
                 name = "";

@@ -13,6 +13,8 @@ import java.lang.management.ManagementFactory;
 import java.lang.reflect.Field;
 import java.net.InetAddress;
 import java.net.ServerSocket;
+import java.net.URL;
+import java.net.URLClassLoader;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
@@ -23,6 +25,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.stream.Stream;
 import javax.management.ObjectName;
 
 import org.apache.kafka.clients.consumer.Consumer;
@@ -81,6 +84,39 @@ class ClientsTest {
             String json = reports(producer).get(0);
             assertValue(json, "enable.idempotence", field(producer, "transactionManager") != null);
             assertValue(json, "delivery.timeout.ms", field(field(producer, "accumulator"), "deliveryTimeoutMs"));
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"orders-1,false", "ghp_canary0123456789,true", "canary0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZa=,true",
+        "app:canary@db,true", "app:1234@db,true", "--password canary,true"})
+    void aDefaultClientIdIsWithheldWithTheNameThatItContains(String name, boolean withheld) throws Exception {
+        configs.put("transactional.id", name);
+        configs.put("group.id", name);
+        try (KafkaProducer<String, String> producer = newProducer()) {
+            configs.put("client.id", "consumer-" + name + "-1");
+            for (String json : Arrays.asList(reports(producer).get(0), Report.of("kafka.consumer", configs).json("cluster", 1000))) {
+                assertEquals(withheld, !json.contains(name), json);
+                assertEquals(withheld, json.contains("\"withheld\":{\"clientId\""), json);
+            }
+        }
+    }
+
+    @Test
+    void configureWorksOnAThreadThatCannotLoadKafka() throws Exception {
+        // A new loader, because other tests have already initialized Kafka's classes.
+        URL[] jars = Stream.of(KcfgReporter.class, Metrics.class, org.slf4j.Logger.class)
+            .map(type -> type.getProtectionDomain().getCodeSource().getLocation()).toArray(URL[]::new);
+        ClassLoader platform = ClassLoader.getSystemClassLoader().getParent();
+        Thread thread = Thread.currentThread();
+        ClassLoader original = thread.getContextClassLoader();
+        try (URLClassLoader application = new URLClassLoader(jars, platform)) {
+            thread.setContextClassLoader(platform);
+            Class<?> reporter = application.loadClass(REPORTER);
+            reporter.getMethod("configure", Map.class).invoke(reporter.getConstructor().newInstance(), configs);
+            assertSame(platform, thread.getContextClassLoader());
+        } finally {
+            thread.setContextClassLoader(original);
         }
     }
 

@@ -11,7 +11,7 @@ VULNDB   ?= https://vuln.go.dev
 ACTIONLINT := go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 
 .DEFAULT_GOAL := help
-.PHONY: help test race lint tidy vuln fuzz bench soak kafka-test kafka-test-old broker-test picture release newest ci
+.PHONY: help test race lint tidy vuln fuzz bench soak kafka-test kafka-test-old broker-test framework-test picture release newest ci
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
@@ -69,6 +69,9 @@ broker-test: ## run the README's steps and the eviction test on Kafka 2.8.2, 3.3
 		go test -count=1 -parallel 32 -timeout 12m -run EachBroker -v ./cmd/kcfg/internal/e2e -brokers $$versions; \
 	done
 	go test -count=1 -timeout 12m -run WithoutTopicIDs -v ./cmd/kcfg/internal/e2e -brokers 3.6.0
+
+framework-test: ## run the Java reporter in Spring Boot 3, Spring Boot 4 and Kafka Connect, set up as in docs/java.md
+	go test -count=1 -timeout 30m -run JavaReporter -v ./cmd/kcfg/internal/e2e -frameworks
 
 picture: ## update docs/overview.png, a screenshot of the demo (needs Chromium)
 	dir=$$(mktemp -d); trap 'kill $$(jobs -p) || true; wait; rm -r "$$dir"' EXIT; \

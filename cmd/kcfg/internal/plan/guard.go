@@ -44,7 +44,7 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 		out = append(out, Objection{weakerCodec, why})
 	}
 	for _, c := range p.changed {
-		if c.Key == dynconfig.Acks && (acksZeroPercent(c.Setting) > acksZeroPercent(c.Before) || editsFallbackToZero(c)) {
+		if c.Key == dynconfig.Acks && (zeroPercent(c.Setting) > zeroPercent(c.Before) || editsFallbackToZero(c)) {
 			out = append(out, Objection{acksZero, "with acks=0, records are lost without an error when a partition leader changes"})
 		}
 	}
@@ -97,8 +97,8 @@ func editsFallbackToZero(o dynconfig.Override) bool {
 	return sameValue && orEmpty(o.Fallback) == "0" && orEmpty(o.Before.Fallback) != "0"
 }
 
-// acksZeroPercent returns the percentage of clients for which a setting sets acks=0.
-func acksZeroPercent(s dynconfig.Setting) (percent int) {
+// zeroPercent returns the percentage of clients to which a setting gives the value 0.
+func zeroPercent(s dynconfig.Setting) (percent int) {
 	isZero := func(v *string) bool { return v != nil && *v == "0" }
 	trialPercent := 0
 	if s.Trial != nil {

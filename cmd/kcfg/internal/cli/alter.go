@@ -50,8 +50,8 @@ func (a *app) alterCommand() *cobra.Command {
 		entityArgs *entityFlags
 		changes    changeFlags
 		alt        alteration
-		flags      planFlags
 	)
+	flags := planFlags{rollback: undoRollback}
 	cmd := &cobra.Command{
 		Use: "alter --set KEY=VALUE --delete KEY", Short: "Override client configs, or change quotas and broker-side configs", Long: alterHelp,
 		Example: `  kcfg alter --client-id orders-fulfillment --set session.timeout.ms=60000 --yes --strict --watch
@@ -75,7 +75,7 @@ func (a *app) alterCommand() *cobra.Command {
 			case flags.quiet:
 				flags.doneMessage = alt.entity.completedMessage()
 			case len(alt.brokerSide) > 0:
-				flags.doneMessage = `Done. Run "kcfg status" to follow the rollout. "kcfg undo" reverts the overrides, but not the quotas.`
+				flags.rollback = `"kcfg undo" to revert the overrides, but not the quotas`
 			}
 			return a.executeProposal(cmd.Context(), &flags, func(ctx context.Context, s session, state *clusterState) (*proposal, error) {
 				if err := alt.checkMaxClientsForQuotas(ctx, s, flags.maxClients); err != nil {
@@ -87,7 +87,7 @@ func (a *app) alterCommand() *cobra.Command {
 	}
 	fs := cmd.Flags()
 	entityArgs = addEntityFlags(fs)
-	addSwitchFlag(fs, "all-users", "select every user that currently has reporting clients", func() {
+	addSwitchFlag(fs, "all-users", "select every user with a reporting client that would apply the change", func() {
 		alt.allUsers = true
 		entityArgs.shorthand = append(entityArgs.shorthand, entityComponent{Type: "user", anyName: true})
 	})

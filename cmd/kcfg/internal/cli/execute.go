@@ -115,7 +115,7 @@ func (a *app) approveAndWrite(ctx context.Context, s session, flags *planFlags, 
 				p.printRollbackCommands(t)
 				return
 			}
-			t.Line("%s", cmp.Or(flags.doneMessage, `Done. Run "kcfg status" to follow the rollout, or "kcfg undo" to roll back.`))
+			t.Line("%s", cmp.Or(flags.doneMessage, flags.nextSteps()))
 			if p.IsUndo {
 				p.printEndTrialCommands(t)
 			}
@@ -136,11 +136,30 @@ type planFlags struct {
 	strict             bool   // refuse a plan that warns of harm to clients
 	quiet              bool   // --alter: do not prompt, and show the plan only for a dry run or a guard's objection
 	doneMessage        string // replaces the default message after a successful change
+	rollback           string // how to revert the change, for the default message; empty if no command does
 	urgent             bool   // see writesBeforePlan
 	maxClients         int    // negative for no limit
 	reason             string
 	force              []string // the guards to bypass
 	rulesFile          string
+}
+
+// undoRollback is the planFlags.rollback of most commands.
+const undoRollback = `"kcfg undo" to roll back`
+
+// nextSteps returns the default message after a successful change.
+func (f *planFlags) nextSteps() string {
+	var steps []string
+	if !f.watch {
+		steps = append(steps, `"kcfg status" to follow the rollout`)
+	}
+	if f.rollback != "" {
+		steps = append(steps, f.rollback)
+	}
+	if len(steps) == 0 {
+		return "Done."
+	}
+	return "Done. Run " + strings.Join(steps, ", or ") + "."
 }
 
 func (f *planFlags) addFlags(fs *pflag.FlagSet) {

@@ -118,3 +118,30 @@ func TestShowSaysWhenToSetThePrincipal(t *testing.T) {
 		}
 	})
 }
+
+func TestAWatchedChangeDoesNotSuggestStatus(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("one", nil))
+		for _, step := range [][2]string{
+			{alterHeartbeat, `Done. Run "kcfg undo" to roll back.`},
+			{"suspend -y", `Done. Run "kcfg resume" to re-enable the overrides.`},
+			{"resume -y", `Done. Run "kcfg suspend" to disable the overrides again.`},
+			{"undo -y", "Done."},
+		} {
+			assert.Contains(fx, fx.runLine(step[0]+" --watch --timeout 5s").out, step[1]+"\n")
+		}
+	})
+}
+
+func TestAPlanThatEveryClientRefusesHasNoEffectiveTime(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.reportWith("session.timeout.ms heartbeat.interval.ms fetch.min.bytes")
+		const refused = "alter --user alice --set session.timeout.ms=5000 --dry-run"
+		out := fx.mustRunLine(refused)
+		assert.Contains(fx, out, "--force refused-by-all")
+		assert.NotContains(fx, out, "is effective")
+		assert.Contains(fx, fx.mustRunLine(refused+" --set fetch.min.bytes=20"), "is effective")
+	})
+}

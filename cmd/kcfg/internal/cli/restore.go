@@ -28,7 +28,7 @@ The command fails if the topic already contains overrides, or if the file is fro
 or topics prefix. If the file lacks the name, interval or suspension, pass those as flags.`
 
 func (a *app) restoreCommand() *cobra.Command {
-	flags := planFlags{doneMessage: `Done. Run "kcfg status" to check the clients.`}
+	var flags planFlags
 	var fromFlags admin.Backup
 	var suspend bool
 	cmd := &cobra.Command{

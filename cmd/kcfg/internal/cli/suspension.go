@@ -65,7 +65,7 @@ func (a *app) planSuspend(
 }
 
 func (a *app) resumeCommand() *cobra.Command {
-	flags := planFlags{doneMessage: `Done. Run "kcfg status" to follow the rollout, or "kcfg suspend" to disable the overrides again.`}
+	flags := planFlags{rollback: `"kcfg suspend" to disable the overrides again`}
 	cmd := &cobra.Command{
 		Use: "resume", Short: "Re-enable suspended overrides", Args: cobra.NoArgs,
 		Long:    "End a suspension, so that clients apply their overrides again.",

@@ -15,7 +15,7 @@ import (
 )
 
 func (a *app) undoCommand() *cobra.Command {
-	flags := planFlags{doneMessage: `Done. Run "kcfg status" to follow the rollout.`}
+	var flags planFlags
 	cmd := &cobra.Command{
 		Use: "undo [ID]", Short: "Roll back an override change", Args: cobra.MaximumNArgs(1),
 		Long: `Revert your last change of the past 30 days, or the change with the given ID from "kcfg history".

@@ -33,6 +33,13 @@ type Objection struct {
 	Why   string `json:"why"`
 }
 
+// IsRefusedByAll reports whether the Objections show that no client would use any part of the change.
+func (p *Plan) IsRefusedByAll() bool {
+	isRefusal := func(o Objection) bool { return o.Guard == refusedByAll }
+	changes := func(c Client) bool { return c.accepts() || c.oldValue != c.newValue }
+	return slices.ContainsFunc(p.Objections, isRefusal) && !slices.ContainsFunc(p.Clients, changes)
+}
+
 // Check runs the guards on the plan and returns their objections, sorted by guard.
 func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	clientCounts := make(map[Objection]int) // the number of clients that each objection applies to

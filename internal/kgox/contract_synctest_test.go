@@ -159,3 +159,43 @@ func TestKgoReturnsCachedMetadataWithoutARequest(t *testing.T) {
 		assert.Equal(t, "id", id)
 	})
 }
+
+// erasingConn overwrites each request with a key once it has been sent. It first counts the request.
+type erasingConn struct {
+	net.Conn
+	key    kmsg.Key
+	erased *atomic.Int32
+}
+
+func (c *erasingConn) Write(b []byte) (int, error) {
+	if kmsg.Key(binary.BigEndian.Uint16(b[4:])) == c.key {
+		c.erased.Add(1)
+		defer clear(b)
+	}
+	return c.Conn.Write(b)
+}
+
+func TestKgoEncodesARetryAgain(t *testing.T) {
+	for _, key := range []kmsg.Key{kmsg.Produce, kmsg.Fetch, kmsg.JoinGroup} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t)
+			c.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) { return nil, net.ErrClosed, true })
+			var erased atomic.Int32
+			cl := c.client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.AlwaysRetryEOF(),
+				kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+					inner, err := c.net.DialContext(ctx, network, host)
+					return &tappedConn{&erasingConn{inner, key, &erased}, func(b []byte) {
+						assert.EqualValues(t, len(b)-4, binary.BigEndian.Uint32(b), "an erased %s was sent again", key.Name())
+					}}, err
+				}))
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			require.NoError(t, cl.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte("intact")}).FirstErr())
+			records := cl.PollFetches(ctx).Records()
+			require.Len(t, records, 1, key.Name())
+			assert.Equal(t, "intact", string(records[0].Value))
+			time.Sleep(time.Minute) // the Fetch that failed may have been for another partition
+			assert.Greater(t, erased.Load(), int32(1), key.Name())
+		})
+	}
+}

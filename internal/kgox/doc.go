@@ -1,4 +1,5 @@
-// Package kgox holds every use of franz-go behavior that franz-go does not document.
+// Package kgox lists kcfg's assumptions about behavior that franz-go does not document. It also holds the code that
+// relies on them, except where an assumption names another package.
 //
 // Applications choose their franz-go version, so [Check] verifies the assumptions at run time. If it
 // returns an error, do not call [Inspect], [ReplaceHook], [WrapDialer], [WrapRetryTimeout] or
@@ -40,6 +41,11 @@
 //   - Upstream API: Client.ClusterID, and the addresses of DiscoveredBrokers
 //
 // # Assumptions that only tests verify
+//
+// kgo encodes a request again for each retry, so package override can edit the buffer of Write in place. Otherwise,
+// a retry can carry an override that has been removed since.
+//   - Test: TestKgoEncodesARetryAgain
+//   - Upstream API: a hook that can edit a request
 //
 // After UNKNOWN_MEMBER_ID or MEMBER_ID_REQUIRED, a member joins again immediately and reports no error.
 // Otherwise, a join is delayed and the application may see that error.

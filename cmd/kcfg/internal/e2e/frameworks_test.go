@@ -66,7 +66,7 @@ func (r bootRelease) build(t *testing.T, class string) string {
 	t.Helper()
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(repository+"java/frameworks/boot")))
-	writeText(t, filepath.Join(dir, "src/main/java/com/example/KcfgReporting.java"), "package com.example;\n"+class)
+	writeText(t, filepath.Join(dir, "src", "main", "java", "com", "example", "KcfgReporting.java"), "package com.example;\n"+class)
 	maven(t, dir, "package", "spring-boot:repackage", "-Dboot.version="+r.version, "-Dboot.starter="+r.starter)
 	return filepath.Join(dir, "target")
 }
@@ -89,7 +89,7 @@ func (b *broker) testBootClass(t *testing.T, release bootRelease) {
 		app.awaitLog(sentFromPool)
 		app.awaitLog(`JMX domains: .*kafka\.producer`)
 		app.awaitLog(`JMX domains: .*kafka\.consumer`)
-		app.awaitApplications(map[string]string{"com.example.App": "consumer producer"})
+		app.awaitApplications(map[string]string{"com.example.App": "consumer,producer"})
 		app.stopAndCheckReports()
 	})
 	t.Run("all clients keep their other reporters", func(t *testing.T) {
@@ -103,7 +103,7 @@ func (b *broker) testBootClass(t *testing.T, release bootRelease) {
 			spring.kafka.properties.metric.reporters=org.apache.kafka.common.metrics.JmxReporter, com.example.App$OtherReporter`)
 		app.awaitLog(sentFromPool)
 		// Streams has an admin client, two consumers and a producer.
-		for _, c := range app.awaitApplications(map[string]string{"orders": "admin consumer consumer consumer consumer producer producer"}) {
+		for _, c := range app.awaitApplications(map[string]string{"orders": "admin,consumer,consumer,consumer,consumer,producer,producer"}) {
 			app.awaitLog("other reporter: " + regexp.QuoteMeta(c.ClientID) + "\n")
 		}
 		app.stopAndCheckReports()
@@ -123,7 +123,7 @@ func (b *broker) testBootProperty(t *testing.T, release bootRelease) {
 		runIn(t, dir, strings.Fields(extract)...)
 		app := b.startBoot(t, dir, start, property)
 		app.awaitLog(sentFromPool)
-		app.awaitApplications(map[string]string{"app (com.example.App)": "consumer producer"})
+		app.awaitApplications(map[string]string{"app (com.example.App)": "consumer,producer"})
 		app.stopAndCheckReports()
 	})
 }
@@ -152,7 +152,7 @@ func (b *broker) testConnect(t *testing.T) {
 		"-Dkafka.version="+kafkatest.DefaultVersion, "-DoutputDirectory="+filepath.Join(dir, "libs"))
 	// Like real connectors, these get a class loader of their own.
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "plugins"), 0o700))
-	require.NoError(t, os.Rename(filepath.Join(dir, "target/connect-1.jar"), filepath.Join(dir, "plugins/connectors.jar")))
+	require.NoError(t, os.Rename(filepath.Join(dir, "target", "connect-1.jar"), filepath.Join(dir, "plugins", "connectors.jar")))
 	properties := workerProperties + manualBlock(t, "Kafka Connect", "properties")
 	for _, prefix := range []string{"", "producer.", "consumer.", "admin."} {
 		properties += prefixLines(prefix, b.saslProperties()+plantedSecrets)
@@ -166,8 +166,8 @@ func (b *broker) testConnect(t *testing.T) {
 	putConnector(t, address, "printer", map[string]string{"connector.class": "com.example.Printer", "topics": "orders"})
 	worker.awaitLog("received hello")
 	worker.awaitApplications(map[string]string{
-		"connect": "admin consumer consumer consumer producer producer producer producer",
-		"greeter": "admin admin consumer consumer producer", // the connector and its task both read offsets
+		"connect": "admin,consumer,consumer,consumer,producer,producer,producer,producer",
+		"greeter": "admin,admin,consumer,consumer,producer", // the connector and its task both read offsets
 		"printer": "consumer",
 	})
 	worker.stopAndCheckReports()

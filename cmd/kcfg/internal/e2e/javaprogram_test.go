@@ -131,7 +131,7 @@ func (p *javaProgram) awaitApplications(want map[string]string) (listed []snapsh
 				ids = append(ids, clients[i].ClientID)
 			}
 			slices.Sort(kinds)
-			got[key.Name] = strings.Join(kinds, " ")
+			got[key.Name] = strings.Join(kinds, ",")
 		}
 		assert.Equal(c, want, got, "client IDs: %v", ids)
 		listed = file.Clients

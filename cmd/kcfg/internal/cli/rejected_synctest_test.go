@@ -116,8 +116,10 @@ func (fx *fixture) startGeneratedProducer(r *rand.Rand) (topics []*replicatedTop
 	cl := fx.newLeaderAckProducer(pickOne(r, nil, []kgo.Opt{kgo.RecordRetries(0)}, []kgo.Opt{kgo.RecordRetries(2)})...)
 	const noDeadline = 24 * time.Hour
 	deadline := pickOne(r, 5*time.Second, noDeadline)
+	// All topics get the same error. While an expired record waits for metadata after NOT_ENOUGH_REPLICAS, kgo retries
+	// the other two errors without a pause, which would stop virtual time.
+	err := pickOne(r, kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend, kerr.RequestTimedOut)
 	for i := range 1 + r.IntN(3) {
-		err := pickOne(r, kerr.NotEnoughReplicas, kerr.NotEnoughReplicasAfterAppend, kerr.RequestTimedOut)
 		topic := fx.newReplicatedTopic(fmt.Sprint("generated-", i), pickOne[int32](r, 1, 3, 20), err)
 		fx.produceEvery(cl, topic, pickOne(r, 3*time.Second, 40*time.Second, 5*time.Minute, 11*time.Minute), deadline)
 		topics = append(topics, topic)

@@ -209,4 +209,21 @@ func TestDiscoveryKeepsTheOnlyBrokerWithTheRPCs(t *testing.T) {
 			}
 		}
 	}, fakebroker.Brokers(brokers))
+	for name, down := range map[string]int32{"that broker is down": 0, "another is down": 3} {
+		withRPCs(t, name, func(c *cluster) {
+			t, u := c.T, newUpgrade(c, control.Auto)
+			c.fail(kmsg.Metadata, fakebroker.Fault{Nodes: []int32{down}, Count: always, Close: fakebroker.CloseOnReceipt})
+			for range brokers {
+				u.session.CloseConns()
+				err := u.session.Discover(t.Context(), control.QueryOne)
+				require.False(t, control.IsPermanent(err), "%v", err)
+			}
+			c.brokers.ClearScript()
+			u.session.CloseConns()
+			require.NoError(t, u.session.Discover(t.Context(), control.QueryOne))
+
+			c.brokers.SetSupport(fakebroker.Unsupported)
+			assert.ErrorContains(t, u.session.Discover(t.Context(), control.QueryOne), "not set up", "after a downgrade")
+		}, fakebroker.Brokers(brokers))
+	}
 }

@@ -21,7 +21,7 @@ import (
 func (c *Control) SendToCoordinator(ctx context.Context, group, addr string, send func(kmsg.Requestor) error) error {
 	var connect connectHook
 	err := c.sendTo(addr, send, kgo.WithHooks(&connect))
-	if ctx.Err() != nil || !coordinatorMayHaveMoved(err, connect.failed.Load()) {
+	if ctx.Err() != nil || !coordinatorMayHaveMoved(err, !connect.succeeded.Load()) {
 		return err
 	}
 	if addr, err = c.findCoordinator(ctx, group); err != nil {
@@ -39,13 +39,15 @@ func coordinatorMayHaveMoved(err error, connectFailed bool) bool {
 	return errors.Is(err, kerr.NotCoordinator) || errors.Is(err, kerr.CoordinatorNotAvailable)
 }
 
-// connectHook records whether the latest attempt to connect has failed. The error of a request does not show that,
+// connectHook records whether any attempt to connect has succeeded. The error of a request does not show that,
 // because a proxy for a stopped broker can accept the connection and then close it.
-type connectHook struct{ failed atomic.Bool }
+type connectHook struct{ succeeded atomic.Bool }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
 func (h *connectHook) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	h.failed.Store(err != nil)
+	if err == nil {
+		h.succeeded.Store(true)
+	}
 }
 
 // sendTo calls send with the broker at addr, and then closes the connections.

@@ -115,6 +115,7 @@ class ClientsTest {
             Class<?> reporter = application.loadClass(REPORTER);
             reporter.getMethod("configure", Map.class).invoke(reporter.getConstructor().newInstance(), configs);
             assertSame(platform, thread.getContextClassLoader());
+            Class.forName("org.apache.kafka.clients.admin.AdminClientConfig", true, application); // throws if it is broken
         } finally {
             thread.setContextClassLoader(original);
         }

@@ -2,6 +2,7 @@ package control
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -57,4 +58,10 @@ func CheckTopicNames(names ...string) error {
 		}
 	}
 	return nil
+}
+
+// IsIllegalPrefix reports whether err is a result of CheckTopicNames.
+func IsIllegalPrefix(err error) bool {
+	notSetUp, ok := errors.AsType[*cfgerrors.NotSetUpError](err)
+	return ok && CheckTopicNames(notSetUp.Topic) != nil
 }

@@ -51,13 +51,13 @@ func (s *Session) userOn(b *broker) string { return cmp.Or(s.cfg.User, b.user.ge
 // fail, because the client cannot tell a missing ACL from a cluster that is meant only for reports.
 func (s *Session) NoOverridesReason() error {
 	name := s.cfg.Names.Overrides
-	switch r := s.route; {
+	switch r, illegalName := s.route, CheckTopicNames(name); {
 	case r.transport() == RPC && !r.hasDescribe:
 		return missingError("", "the brokers do not support "+describeRPC)
 	case r.transport() == RPC || r.overrides != nil:
 		return nil
-	case CheckTopicNames(name) != nil: // the reports topic has a shorter name, and may exist
-		return CheckTopicNames(name)
+	case illegalName != nil: // the reports topic has a shorter name, and may exist
+		return illegalName
 	case r.overridesDenied:
 		return cfgerrors.WithOperation(cfgerrors.FromCode(kerr.TopicAuthorizationFailed.Code, ""), "Read", "topic "+name)
 	}

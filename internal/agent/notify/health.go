@@ -108,6 +108,8 @@ func classifyFailure(err error) (kgo.LogLevel, string) {
 	_, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err)
 	_, tooLarge := errors.AsType[*cfgerrors.ConfigTooLargeError](err)
 	switch {
+	case control.IsIllegalPrefix(err):
+		return kgo.LogLevelWarn, "the topics prefix is not valid; the client keeps running"
 	case notSetUp || errors.Is(err, cfgerrors.ErrUnsupported):
 		return kgo.LogLevelInfo, "this cluster is not set up"
 	case tooLarge:

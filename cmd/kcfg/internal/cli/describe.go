@@ -50,6 +50,10 @@ func (a *app) describeCommand() *cobra.Command {
 			}
 			return a.withSession(cmd.Context(), func(ctx context.Context, s session) error {
 				d, err := s.describe(ctx, entity, withDefaults)
+				if illegal := control.CheckTopicNames(control.DefaultNames(a.topicsPrefix).Overrides); illegal != nil && d.notSetUp {
+					a.warn("no overrides are shown: %v", illegal)
+					d.notSetUp = false // setup cannot help
+				}
 				if d.noQuotas {
 					a.warn("quotas are not shown: %v", errNoQuotas)
 				}
@@ -75,9 +79,9 @@ type description struct {
 	Configs   []configEntry `json:"configs"`
 	Supported []configEntry `json:"supported,omitempty"` // supported.configs, which clients report and operators cannot set
 
-	Suspension   *admin.Suspension `json:"suspension,omitempty"`
-	missingTopic string            // set if the overrides topic was not found
-	noQuotas     bool              // the cluster does not support the quota API
+	Suspension *admin.Suspension `json:"suspension,omitempty"`
+	notSetUp   bool              // the overrides topic was not found
+	noQuotas   bool              // the cluster does not support the quota API
 }
 
 func (d *description) table(out *output.Table, entity configEntity) {
@@ -85,9 +89,7 @@ func (d *description) table(out *output.Table, entity configEntity) {
 		out.Line("%s", suspensionText(d.Suspension))
 	}
 	entriesTable(out, entity, d.Configs)
-	if err := control.CheckTopicNames(d.missingTopic); err != nil {
-		out.Line("No overrides are shown, because %s.", stripPrefixes(err.Error()))
-	} else if d.missingTopic != "" {
+	if d.notSetUp {
 		out.Line(`The overrides topic was not found, or access was denied. On a new cluster, run "kcfg setup". Otherwise, check your ACLs. ` +
 			`If overrides were lost, run "kcfg restore FILE" first, or clients drop them.`)
 	}
@@ -131,9 +133,7 @@ func (s session) describe(ctx context.Context, entity configEntity, withDefaults
 	}
 	overrides, err := s.Overrides(ctx)
 	if missing, ok := errors.AsType[*cfgerrors.NotSetUpError](err); ok && missing.Missing {
-		if entity[0].Type != "ip" {
-			d.missingTopic = missing.Topic
-		}
+		d.notSetUp = entity[0].Type != "ip"
 		err = nil // quotas work without "kcfg setup"
 	}
 	d.Configs = append(entity.overrideEntries(overrides.All), quotas...)

@@ -209,7 +209,7 @@ func TestCommandsNameAPrefixThatMakesAnIllegalTopicName(t *testing.T) {
 			for line, want := range map[string]int{
 				"setup": exitFailed, "clients": exitFailed, "status": exitFailed, "history": exitFailed, "suspend -y": exitFailed,
 				alterHeartbeat: exitFailed, "restore -y " + backup: exitFailed,
-				"describe --entity-type users": exitOK, "acls --application User:alice": exitOK,
+				"describe --entity-type users": exitOK, "describe --entity-type users -o json": exitOK, "acls --application User:alice": exitOK,
 			} {
 				r := fx.run(append(strings.Fields(line), "--topics-prefix", prefix)...)
 				assert.Equal(fx, want, r.code, line)

@@ -55,7 +55,6 @@ func explain(err error, subject string) string {
 		err = shards.Errs[0].Err
 	}
 	op, isNet := errors.AsType[*net.OpError](err)
-	notSetUp, isNotSetUp := errors.AsType[*cfgerrors.NotSetUpError](err)
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
 		return "Authentication to the brokers failed. If the password changed, update the credentials file; kcfg reloads it automatically."
@@ -65,9 +64,9 @@ func explain(err error, subject string) string {
 		return "A certificate has expired or is not trusted. Check the broker, client and CA certificates; kcfg reloads its files automatically."
 	case errors.Is(err, cfgerrors.ErrUnsupported):
 		return "The kcfg topics are not set up. Run kcfg setup to create them, but clients then drop every override that was set over the RPCs."
-	case isNotSetUp && control.CheckTopicNames(notSetUp.Topic) != nil:
+	case control.IsIllegalPrefix(err):
 		return "The topics prefix makes a topic name illegal. Restart kcfg serve with a corrected --topics-prefix."
-	case isNotSetUp:
+	case hasErrorType[*cfgerrors.NotSetUpError](err):
 		return "The kcfg topics are not set up, or access to them is denied. Run kcfg setup on a new cluster, or check the ACLs. " +
 			"If overrides were lost, run kcfg restore first."
 	case hasErrorType[*cfgerrors.AuthorizationError](err) || hasErrorType[*kadm.AuthError](err):

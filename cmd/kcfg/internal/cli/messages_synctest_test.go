@@ -141,7 +141,7 @@ func TestAPlanThatEveryClientRefusesHasNoEffectiveTime(t *testing.T) {
 		const refused = "alter --user alice --set session.timeout.ms=5000 --dry-run"
 		out := fx.mustRunLine(refused)
 		assert.Contains(fx, out, "--force refused-by-all")
-		assert.NotContains(fx, out, "is effective")
+		assert.NotRegexp(fx, "is effective|also applies", out)
 		assert.Contains(fx, fx.mustRunLine(refused+" --set fetch.min.bytes=20"), "is effective")
 	})
 }

@@ -35,7 +35,7 @@ var (
 	ErrNoUser = errors.New("kcfg: overrides are off because the client's user is unknown; set client.Principal")
 
 	// ErrHidden is returned for a change that is stored, but follows another producer's open transaction in the
-	// overrides topic. Clients get the change when that transaction ends, so do not repeat the call.
+	// overrides topic. Clients get the change when that transaction ends.
 	ErrHidden = errors.New("kcfg: the change is stored, but an open transaction hides it, " +
 		"and clients get it when that transaction ends")
 
@@ -167,7 +167,7 @@ type NotSetUpError struct {
 	Missing bool   // the topic does not exist or is not visible to the user
 	// NoHeader is set if the overrides topic exists but has no header record, as after it was emptied.
 	NoHeader bool
-	// Cause is the start of Reason, which says what is wrong without what to do.
+	// Cause says what is wrong, without the advice. Reason starts with it.
 	Cause string
 }
 

@@ -24,6 +24,9 @@
 //	SendReport     sends the client's report
 //	CloseConns     closes the connections, usually one for the poll and one for the report
 //
+// A client that only reports calls ReadInterval instead of PollOverrides. TopicNames names the topics in a report of
+// rejected batches, and FollowLeaders repeats a step after a leader has moved.
+//
 // PollOverrides and SendReport may run concurrently, and neither waits for the other. For one Control, only
 // one call of each may run at a time. Outside a sync, a client can call [Session.Deregister] when it closes,
 // [Control.SendToCoordinator] to update its session timeout, and [Control.NewClient] to add heartbeats.

@@ -46,6 +46,7 @@ func TestOnlyALaterBatchForTheSameTopicResolvesARejectionOfAcks(t *testing.T) {
 		time.Sleep(time.Minute)
 		p.exchange("", Topic{Name: "healthy"}, 0)
 		p.respond(p.send(), kerr.NotLeaderForPartition)
+		p.send().Record(nil, true) // a response that could not be decoded
 		assert.Equal(t, "NOT_ENOUGH_REPLICAS", p.Outcome().Unresolved)
 
 		p.changes = 0

@@ -15,7 +15,7 @@ var (
 	errNoReportsTopic = errors.New(`client status is unavailable because this cluster has no reports topic; ` +
 		`run "kcfg setup" to create the topics, but clients then drop every override that was set over the RPCs`)
 	errPending = errors.New(`an override is still pending on some clients; ` +
-		`run "kcfg status --watch" to wait, unless the reason asks for a restart or a fix`)
+		`run "kcfg status --watch" to wait, unless the reason names an error, or asks for a restart or a fix`)
 	errRolledBack = errors.New("every failing value is already rolled back or suspended")
 	errRefused    = errors.New(`some clients refused an override; run "kcfg show CLIENT-ID" for details`)
 )

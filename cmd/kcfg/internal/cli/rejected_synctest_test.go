@@ -20,7 +20,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/timex"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 const defaultRejectedSeeds = 8
@@ -214,5 +216,18 @@ func TestAHealthyClientDoesNotHideARejectedOneFromConfirm(t *testing.T) {
 
 		time.Sleep(70 * time.Second)
 		fx.mustRunLine("confirm --strict --yes --watch")
+	})
+}
+
+func TestARejectedClientStillCountsAsRunningItsTrial(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user alice --set acks=all --for 1h --force unknown-target --yes")
+		r := producerReport("quiet", withAcksAll(""))
+		r.Overrides[0].State, r.Overrides[0].Reason = pushconfig.Pending, control.RejectedReason+missingReplicas
+		fx.produceReports(r)
+		out := fx.mustRunLine("confirm --dry-run")
+		assert.Contains(fx, out, "brokers rejected a batch")
+		assert.NotContains(fx, out, "no live client")
 	})
 }

@@ -28,7 +28,8 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 		}
 	}
 	for v, n := range p.countUntriedValues(cluster, promoted) {
-		warnings = append(warnings, fmt.Sprintf(`%s in %s would go from %s to %s, which is untested; end the trial with "kcfg undo", and try that value first`,
+		warnings = append(warnings, fmt.Sprintf(`%s in %s would go from %s to %s, which is untested; `+
+			`to try that value first, end this trial by passing its ID from "kcfg history" to "kcfg undo"`,
 			countClients(n), trialText(v.trial), output.Quote(v.from), output.Quote(v.to)))
 	}
 	return warnings
@@ -104,10 +105,10 @@ func clientInTrial(c *admin.ClientReport, o dynconfig.Override, now time.Time) *
 	return c
 }
 
-// runsTrial reports whether a live client says that it has applied the value of the trial that o promotes.
+// runsTrial reports whether a live client says that its requests carry the value of the trial that o promotes.
 func runsTrial(c *admin.ClientReport, o dynconfig.Override) bool {
 	s := liveState(c, o)
-	return s != nil && comesFrom(s, o.Entity) && s.State == pushconfig.Applied && s.Value == newValue(o.Before)
+	return s != nil && comesFrom(s, o.Entity) && (s.State == pushconfig.Applied || fleet.WasRejected(*s)) && s.Value == newValue(o.Before)
 }
 
 // comesFrom reports whether a client's state is for the override of e, which targets that client.

@@ -15,7 +15,6 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
-	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 func (a *app) aclsCommand() *cobra.Command {
@@ -52,12 +51,12 @@ are exempt if kcfg knows your principal or you name an --operator.`,
 			case len(plan.Operators) == 0 && len(plan.Resources) > 0:
 				return errors.New("--topic, --group and --brokers require --operator")
 			}
-			if err := control.CheckTopicNames(control.DefaultNames(a.topicsPrefix).Overrides); err != nil {
-				a.warn("%v", err)
-			}
 			plan.TopicsPrefix = a.topicsPrefix
 			acls := admin.RequiredACLs(plan)
 			if !apply {
+				if err := a.checkPrefix(); err != nil {
+					a.warn("warning: %v", err)
+				}
 				return a.printer.Print(aclViews(acls), func(t *output.Table) {
 					aclsTable(t, acls, false)
 					t.Line("# With allow.everyone.if.no.acl.found=true, a resource's first ACL denies access to other users. Use --apply, which checks for this.")

@@ -18,7 +18,6 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
-	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 const describeHelp = `Print the configs of an entity, or of every entity of a type if you give no name. The command
@@ -50,10 +49,7 @@ func (a *app) describeCommand() *cobra.Command {
 			}
 			return a.withSession(cmd.Context(), func(ctx context.Context, s session) error {
 				d, err := s.describe(ctx, entity, withDefaults)
-				if illegal := control.CheckTopicNames(control.DefaultNames(a.topicsPrefix).Overrides); illegal != nil && d.notSetUp {
-					a.warn("no overrides are shown: %v", illegal)
-					d.notSetUp = false // setup cannot help
-				}
+				d.notSetUp = d.notSetUp && a.checkPrefix() == nil // otherwise, setup cannot help
 				if d.noQuotas {
 					a.warn("quotas are not shown: %v", errNoQuotas)
 				}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 // Exit codes. rootHelp describes them for users.
@@ -115,4 +116,22 @@ func withHelpHint(cmd *cobra.Command, err error) error {
 		return nil
 	}
 	return fmt.Errorf(`%w; run "%s --help" for usage`, err, cmd.CommandPath())
+}
+
+// checkPrefix returns an error if --topics-prefix makes a topic name illegal.
+func (a *app) checkPrefix() error {
+	return control.CheckTopicNames(control.DefaultNames(a.topicsPrefix).Overrides) // the longer name
+}
+
+// nameIllegalPrefix returns the result of a command, and makes sure that an illegal prefix does not go unmentioned.
+// Some commands work without the topics, or fall back to the RPCs.
+func (a *app) nameIllegalPrefix(err error) error {
+	switch illegal := a.checkPrefix(); {
+	case illegal == nil || control.IsIllegalPrefix(err):
+	case errors.Is(err, cfgerrors.ErrUnsupported) || errors.Is(err, errNoReportsTopic): // both advise setup
+		return illegal
+	default:
+		a.warn("warning: %v", illegal)
+	}
+	return err
 }

@@ -11,12 +11,16 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
 )
 
 func TestSetupCreatesTopicsAndCorrectsTheirConfigs(t *testing.T) {
@@ -219,5 +223,21 @@ func TestCommandsNameAPrefixThatMakesAnIllegalTopicName(t *testing.T) {
 			assert.Nil(fx, fx.kfake.TopicInfo(prefix+"_kcfg_clients"))
 		}
 		fx.mustRun("setup", "--topics-prefix", strings.Repeat("aZ9._-", 38))
+	})
+}
+
+func TestCommandsNameAnIllegalPrefixEvenIfTheyFallBackToTheRPCs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var network kfake.VirtualNetwork
+		b, err := fakebroker.New(fakebroker.Listen(network.Listen), fakebroker.DynamicConfigs())
+		require.NoError(t, err)
+		defer b.Close()
+		fx := &fixture{T: t, clientOpts: []kgo.Opt{kgo.SeedBrokers(b.Addrs()...), kgo.Dialer(network.DialContext)}}
+		for line, want := range map[string]int{"clients": exitFailed, "status": exitFailed, "history": exitFailed, alterHeartbeat: exitOK} {
+			r := fx.runLine(line + " --topics-prefix team/a.")
+			assert.Equal(t, want, r.code, line)
+			assert.Contains(t, r.err, "the topics prefix makes its name illegal", line)
+			assert.NotContains(t, r.err, "kcfg setup", line)
+		}
 	})
 }

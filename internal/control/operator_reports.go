@@ -71,7 +71,7 @@ func (op *Operator) readReports(ctx context.Context) (all map[string]ReceivedRep
 		return nil, 0, err
 	}
 	if op.route.transport() == RPC {
-		return nil, 0, cmp.Or(CheckTopicNames(op.cfg.Names.Reports), fmt.Errorf("the RPC transport cannot list clients: %w", cfgerrors.ErrUnsupported))
+		return nil, 0, fmt.Errorf("the RPC transport cannot list clients: %w", cfgerrors.ErrUnsupported)
 	}
 	if op.route.reports == nil {
 		return nil, 0, op.noteFailure(missingTopicError(op.cfg.Names.Reports, runSetup))

@@ -227,3 +227,35 @@ func TestDiscoveryKeepsTheOnlyBrokerWithTheRPCs(t *testing.T) {
 		}, fakebroker.Brokers(brokers))
 	}
 }
+
+func TestDiscoveryWaitsAnHourForTheOnlyBrokerWithTheRPCsToRejoinTheCluster(t *testing.T) {
+	withRPCs(t, "unlisted", func(c *cluster) {
+		t := c.T
+		c.brokers.SetSupport(fakebroker.Unsupported)
+		c.brokers.SetSupport(fakebroker.Supported, 0)
+		cfg := completeConfig(c.Cluster, control.Config{})
+		s := control.New(cfg).NewSession()
+		defer s.CloseConns()
+		discover := func() error {
+			s.CloseConns()
+			require.NoError(t, cfg.Client.Ping(t.Context()))
+			return s.Discover(t.Context(), control.QueryOne)
+		}
+		unlist := func() {
+			edit(c, kmsg.Metadata, always, func(_ kmsg.Request, r *kmsg.MetadataResponse) {
+				r.Brokers = slices.DeleteFunc(r.Brokers, func(b kmsg.MetadataResponseBroker) bool { return b.NodeID == 0 })
+			})
+		}
+		for discover() != nil {
+			time.Sleep(time.Second)
+		}
+		unlist()
+		require.ErrorIs(t, discover(), kerr.BrokerNotAvailable)
+		c.brokers.ClearScript()
+		require.NoError(t, discover())
+
+		unlist()
+		time.Sleep(time.Hour)
+		assert.ErrorContains(t, discover(), "not set up")
+	}, fakebroker.Brokers(8))
+}

@@ -17,7 +17,7 @@ import (
 )
 
 // SendToCoordinator calls send with the broker at addr, which is the last known coordinator of group. If that broker
-// refuses the connection or is not the coordinator, SendToCoordinator finds the coordinator and calls send once more.
+// accepts no connection or is not the coordinator, SendToCoordinator finds the coordinator and calls send once more.
 func (c *Control) SendToCoordinator(ctx context.Context, group, addr string, send func(kmsg.Requestor) error) error {
 	var connect connectHook
 	err := c.sendTo(addr, send, kgo.WithHooks(&connect))

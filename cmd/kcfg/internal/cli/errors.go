@@ -126,9 +126,11 @@ func (a *app) checkPrefix() error {
 // nameIllegalPrefix returns the result of a command, and makes sure that an illegal prefix does not go unmentioned.
 // Some commands work without the topics, or fall back to the RPCs.
 func (a *app) nameIllegalPrefix(err error) error {
+	_, partial := errors.AsType[partialError](err)
+	advisesSetup := errors.Is(err, errNoReportsTopic) || errors.Is(err, cfgerrors.ErrUnsupported) && !errors.Is(err, kerr.UnsupportedVersion)
 	switch illegal := a.checkPrefix(); {
 	case illegal == nil || control.IsIllegalPrefix(err):
-	case errors.Is(err, cfgerrors.ErrUnsupported) || errors.Is(err, errNoReportsTopic): // both advise setup
+	case advisesSetup && !partial:
 		return illegal
 	default:
 		a.warn("warning: %v", illegal)

@@ -29,7 +29,7 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 	}
 	for v, n := range p.countUntriedValues(cluster, promoted) {
 		warnings = append(warnings, fmt.Sprintf(`%s in %s would go from %s to %s, which is untested; `+
-			`to try that value first, end this trial by passing its ID from "kcfg history" to "kcfg undo"`,
+			`to try that value first, end this trial without confirming it`,
 			countClients(n), trialText(v.trial), output.Quote(v.from), output.Quote(v.to)))
 	}
 	return warnings

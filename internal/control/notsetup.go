@@ -16,7 +16,10 @@ const (
 	restoreOrSetup = "run kcfg restore FILE to recover lost overrides, or run kcfg setup to start without any"
 )
 
-const notFound = "not found or not authorized"
+const (
+	notFound      = "not found or not authorized"
+	illegalPrefix = "the topics prefix makes its name illegal"
+)
 
 // notSetUpError keeps the cause apart from the advice, because reports carry only the cause. topic is empty for the RPCs.
 func notSetUpError(topic, cause string, advice ...string) *cfgerrors.NotSetUpError {
@@ -42,19 +45,19 @@ func otherClusterError(topic, startOver string) error {
 }
 
 // CheckTopicNames returns a *cfgerrors.NotSetUpError if the topics prefix makes one of the names illegal in Kafka.
-// Neither setup nor an ACL can help then.
+// Neither setup nor an ACL can help then. Some brokers for tests accept any name, so use the result only to explain why
+// a topic is missing.
 func CheckTopicNames(names ...string) error {
 	const (
 		maxLength = 249
 		legal     = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-"
-		cause     = "the topics prefix makes its name illegal"
 	)
 	for _, name := range names {
 		switch {
 		case strings.TrimLeft(name, legal) != "":
-			return missingError(name, cause, "use only ASCII letters, digits, '.', '_' and '-' in the prefix")
+			return missingError(name, illegalPrefix, "use only ASCII letters, digits, '.', '_' and '-' in the prefix")
 		case len(name) > maxLength:
-			return missingError(name, cause, fmt.Sprintf("use a prefix of at most %d characters", maxLength-len(DefaultNames("").Overrides)))
+			return missingError(name, illegalPrefix, fmt.Sprintf("use a prefix of at most %d characters", maxLength-len(DefaultNames("").Overrides)))
 		}
 	}
 	return nil
@@ -63,5 +66,5 @@ func CheckTopicNames(names ...string) error {
 // IsIllegalPrefix reports whether err is a result of CheckTopicNames.
 func IsIllegalPrefix(err error) bool {
 	notSetUp, ok := errors.AsType[*cfgerrors.NotSetUpError](err)
-	return ok && CheckTopicNames(notSetUp.Topic) != nil
+	return ok && notSetUp.Cause == illegalPrefix
 }

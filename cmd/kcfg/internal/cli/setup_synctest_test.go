@@ -206,13 +206,52 @@ func TestReportsOnlySetupWarnsIfTheOverridesTopicExists(t *testing.T) {
 	})
 }
 
+// rejectTopic makes the broker answer with err for a topic. Unlike Kafka, kfake accepts any name.
+func (fx *fixture) rejectTopic(name string, err *kerr.Error) {
+	fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata, kmsg.CreateTopics}, Topic: name, Err: err, Count: -1})
+}
+
+func (fx *fixture) emptyBackupFor(prefix string) (path string) {
+	return fx.writeTempFile(fmt.Sprintf("%stopicsPrefix: %q\n", emptyBackup, prefix))
+}
+
+func TestCommandsWorkWithAnIllegalPrefixThatTheBrokerAccepts(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		run := func(line string) {
+			r := fx.runLine(line + " --topics-prefix team/a.")
+			require.Equal(fx, exitOK, r.code, "%s: %s", line, r.err)
+			assert.Contains(fx, r.err, `warning: Kafka rejects topic "team/a._kcfg_dynamic_configs"`, line)
+		}
+		backup := fx.emptyBackupFor("team/a.")
+		run("restore --dry-run " + backup)
+		assert.Nil(fx, fx.kfake.TopicInfo("team/a._kcfg_dynamic_configs"))
+		run("restore -y " + backup)
+		run("setup")
+
+		// Once the topics exist, setup needs no permission to create them.
+		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.CreateTopics}, Err: kerr.TopicAuthorizationFailed, Count: -1})
+		run("setup")
+		run("history")
+	})
+}
+
+func TestSetupNamesAnIllegalPrefixRatherThanAMissingPermission(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.rejectTopic("team/a._kcfg_clients", kerr.TopicAuthorizationFailed)
+		r := fx.runLine("setup --topics-prefix team/a.")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.err, "the topics prefix makes its name illegal")
+	})
+}
+
 func TestCommandsNameAPrefixThatMakesAnIllegalTopicName(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		for _, prefix := range []string{"team/a.", "shop.\n", strings.Repeat("x", 229)} {
-			backup := fx.writeTempFile(fmt.Sprintf("version: 1\ncluster: kfake\ntopicsPrefix: %q\noverrides: []\n", prefix))
+			fx.rejectTopic(prefix+"_kcfg_dynamic_configs", kerr.InvalidTopicException)
+			backup := fx.emptyBackupFor(prefix)
 			for line, want := range map[string]int{
 				"setup": exitFailed, "clients": exitFailed, "status": exitFailed, "history": exitFailed, "suspend -y": exitFailed,
-				alterHeartbeat: exitFailed, "restore -y " + backup: exitFailed,
+				alterHeartbeat: exitFailed, "restore -y " + backup: exitFailed, "restore --dry-run " + backup: exitFailed,
 				"describe --entity-type users": exitOK, "describe --entity-type users -o json": exitOK, "acls --application User:alice": exitOK,
 			} {
 				r := fx.run(append(strings.Fields(line), "--topics-prefix", prefix)...)

@@ -19,6 +19,7 @@ const (
 const (
 	notFound      = "not found or not authorized"
 	illegalPrefix = "the topics prefix makes its name illegal"
+	recreated     = "it was recreated after setup"
 )
 
 // notSetUpError keeps the cause apart from the advice, because reports carry only the cause. topic is empty for the RPCs.
@@ -67,4 +68,10 @@ func CheckTopicNames(names ...string) error {
 func IsIllegalPrefix(err error) bool {
 	notSetUp, ok := errors.AsType[*cfgerrors.NotSetUpError](err)
 	return ok && notSetUp.Cause == illegalPrefix
+}
+
+// IsRecreated reports whether err says that the overrides topic holds the records of an earlier topic of that name.
+func IsRecreated(err error) bool {
+	notSetUp, ok := errors.AsType[*cfgerrors.NotSetUpError](err)
+	return ok && notSetUp.Cause == recreated
 }

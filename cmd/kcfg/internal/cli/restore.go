@@ -25,7 +25,10 @@ topic if necessary. It writes the cluster's name, interval, suspension and all o
 transaction, so running clients keep their values. Guards do not apply.
 
 The command fails if the topic already contains overrides, or if the file is from a different cluster
-or topics prefix. If the file lacks the name, interval or suspension, pass those as flags.`
+or topics prefix. If the file lacks the name, interval or suspension, pass those as flags.
+
+If the topic was recreated and its records were copied back, run "kcfg setup" instead, which keeps the
+copied overrides and their history.`
 
 func (a *app) restoreCommand() *cobra.Command {
 	var flags planFlags
@@ -99,7 +102,7 @@ func (a *app) planRestore(
 	timeoutCtx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
 	restored, err := s.Restore(timeoutCtx, admin.Change{Reason: flags.reason, ValidateOnly: true}, backup)
-	if errors.Is(err, admin.ErrHasOverrides) {
+	if errors.Is(err, admin.ErrHasOverrides) && !isNotSetUp(err) { // apply fails on a topic that is not set up
 		err = fmt.Errorf(`%w; run "kcfg apply" to change them`, err)
 	}
 	if err != nil {

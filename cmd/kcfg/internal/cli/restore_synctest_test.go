@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -184,5 +185,69 @@ func TestAHeaderThatClientsWouldSkipIsRefused(t *testing.T) {
 		fx.assertRefused("suspend -y --reason "+long, exitFailed, "larger than")
 		fx.mustRun("suspend", "-y")
 		fx.assertRefused("resume -y --reason "+long, exitFailed, "larger than")
+	})
+}
+
+// recreateOverridesTopic deletes the overrides topic, creates it again, and copies the first records back, as a tool
+// that migrates topics does.
+func (fx *fixture) recreateOverridesTopic(partitions int32, records int) {
+	const topic = "_kcfg_dynamic_configs"
+	cl, err := kgo.NewClient(append(fx.clientOpts, kgo.ConsumeTopics(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
+	require.NoError(fx, err)
+	defer cl.Close()
+	original := cl.PollFetches(fx.Context()).Records()
+	cl.PurgeTopicsFromClient(topic)
+	fx.dropTopic(topic)
+	_, err = kadm.NewClient(cl).CreateTopic(fx.Context(), partitions, 1, nil, topic)
+	require.NoError(fx, err)
+	for _, r := range original[:records] {
+		require.NoError(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: topic, Key: r.Key, Value: r.Value}).FirstErr())
+	}
+}
+
+func TestErrorsForACopiedTopicLeadToSetupWhichKeepsTheOverrides(t *testing.T) {
+	const advice = "run kcfg setup, which keeps the copied overrides and their history;"
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup", "--interval", "10s")
+		fx.mustRun(splitArgs("alter --user alice --set acks=all --force unknown-target -y")...)
+		export := fx.writeTempFile(fx.backup())
+		fx.mustRun(splitArgs("alter --user bob --set fetch.min.bytes=2 --force unknown-target -y")...)
+		assert.Contains(fx, fx.run("restore", "-y", export).err, `already has overrides; run "kcfg apply"`)
+
+		fx.recreateOverridesTopic(1, 3)
+		for _, line := range []string{"restore -y " + export, "restore --dry-run " + export, "apply -y " + export, "status"} {
+			r := fx.runLine(line)
+			assert.Equal(fx, exitFailed, r.code, line)
+			assert.Contains(fx, r.err, advice, line)
+			assert.NotContains(fx, r.err, "kcfg apply", line)
+		}
+		// A client keeps only its own overrides, so it must not conclude that the copy has none.
+		cl, err := client.New(append(fx.clientOpts, kgo.DisableIdempotentWrite()), client.Principal("carol"))
+		require.NoError(fx, err)
+		defer cl.Close()
+		require.ErrorContains(fx, cl.Refresh(fx.Context()), advice)
+
+		fx.mustRun("setup")
+		for _, text := range []string{fx.backup(), fx.mustRun("history")} {
+			assert.Contains(fx, text, "acks")
+			assert.Contains(fx, text, "fetch.min.bytes", "the export lacks this change")
+		}
+		require.NoError(fx, cl.Refresh(fx.Context()))
+	})
+}
+
+func TestErrorsForAnIncompleteCopyDoNotPromiseThatSetupKeepsEverything(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRun(splitArgs("alter --user alice --set acks=all --force unknown-target -y")...)
+		export := fx.writeTempFile(fx.backup())
+
+		fx.recreateOverridesTopic(3, 2)
+		assert.Contains(fx, fx.run("status").err, "but only those in partition 0")
+
+		fx.recreateOverridesTopic(1, 1) // only the header
+		assert.Contains(fx, fx.run("status").err, "run kcfg restore FILE to recover lost overrides, or run kcfg setup to start without any")
+		require.Equal(fx, exitOK, fx.run("restore", "-y", export).code)
+		assert.Contains(fx, fx.backup(), "acks")
 	})
 }

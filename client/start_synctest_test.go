@@ -7,6 +7,8 @@ import (
 	"io"
 	"net"
 	"slices"
+	"strconv"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -282,6 +284,57 @@ func TestTheFirstFetchOfAnAddedTopicCarriesTheOverrides(t *testing.T) {
 		assert.Equal(t, "applied 4096", stateOf(cl, dynconfig.FetchMinBytes))
 		assert.Equal(t, pushconfig.Applied, c.Reports("kgo")[0].Overrides[0].State)
 	})
+}
+
+func TestAConsumerWithoutAGroupFetchesBeforeItsFirstPollUnlessItAddsItsTopicsLater(t *testing.T) {
+	const configured, overridden = 9000, 2000
+	for name, tc := range map[string]struct {
+		addsTopicLater bool
+		wantSizes      []int32
+	}{
+		"topic in the options":       {wantSizes: []int32{configured, overridden}},
+		"topic added after the wait": {addsTopicLater: true, wantSizes: []int32{overridden}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := testcluster.New(t, kfake.NumBrokers(1)).Setup(admin.Setup{})
+				c.Override(dynconfig.FetchMaxBytes, strconv.Itoa(overridden))
+				orders := c.TopicInfo("orders").TopicID
+				var mu sync.Mutex
+				var sizes []int32
+				var hasPolled atomic.Bool
+				c.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+					c.KeepControl()
+					fetch := r.(*kmsg.FetchRequest)
+					if !slices.ContainsFunc(fetch.Topics, func(topic kmsg.FetchRequestTopic) bool { return topic.TopicID == orders }) {
+						if !hasPolled.Swap(true) { // so that the first poll always loses the race with the consumer
+							c.SleepControl(func() { time.Sleep(time.Second) })
+						}
+						return nil, nil, false
+					}
+					mu.Lock()
+					defer mu.Unlock()
+					sizes = append(sizes, fetch.MaxBytes)
+					return nil, nil, false
+				})
+
+				opts := []kgo.Opt{kgo.FetchMaxBytes(configured), kgo.DisableFetchSessions()}
+				if !tc.addsTopicLater {
+					opts = append(opts, kgo.ConsumeTopics("orders"))
+				}
+				cl := c.Client(opts, acceptAll())
+				require.NoError(t, waitFor(t, cl, minute))
+				if tc.addsTopicLater {
+					cl.AddConsumeTopics("orders")
+				}
+				time.Sleep(minute)
+
+				mu.Lock()
+				defer mu.Unlock()
+				assert.Equal(t, tc.wantSizes, slices.Compact(sizes), "the sizes in the consumer's fetches, without repeats")
+			})
+		})
+	}
 }
 
 func TestAReportsStatesMatchItsKindIfATopicIsAddedAfterThePoll(t *testing.T) {

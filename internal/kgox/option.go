@@ -42,6 +42,9 @@ func SameCode[F any](f, g F) bool {
 }
 
 // IsBuiltin reports whether a value has one of kgo's own types, and not a type of the application.
+//
+// What counts is the type, not who passed the value to kgo. So the result of kgo.DefaultCompressor is built in, and not
+// a custom compressor, even if the application passes it to kgo.WithCompressor.
 func IsBuiltin(value any) bool {
 	t := reflect.TypeOf(value)
 	return t.Kind() == reflect.Pointer && t.Elem().PkgPath() == reflect.TypeFor[kgo.Client]().PkgPath()

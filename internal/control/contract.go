@@ -22,3 +22,7 @@ const JoinsFailReason = "the member consumes nothing, because its joins fail wit
 // RejectedReason starts the reason of an override that is pending because no accepted batch has followed a rejected
 // one. The error's name follows. Like JoinsFailReason, it is part of the format of reports.
 const RejectedReason = "waiting for the brokers to accept a batch; they last answered with "
+
+// UntestedReason is the reason of an applied codec that no broker has read from this client. Like JoinsFailReason, it is
+// part of the format of reports.
+const UntestedReason = "no broker has accepted a batch with this codec yet"

@@ -15,19 +15,29 @@ import (
 
 // promotionWarnings returns why the trials that the plan makes permanent have not tested the result.
 func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
-	var promoted []dynconfig.Override
-	for _, o := range p.changed {
-		promotes := promotesTrial(o, cluster.Now)
-		if promotes || p.IsConfirm {
-			promoted = append(promoted, o)
-		}
+	promoted := slices.DeleteFunc(slices.Clone(p.changed), func(o dynconfig.Override) bool {
+		return !p.IsConfirm && !promotesTrial(o, cluster.Now)
+	})
+	if len(promoted) == 0 {
+		return nil
+	}
+	before, after := cluster.beforeAndAfter(p.changed)
+	clients := clientsInTrials(cluster, before, promoted)
+	untested := untestedCodecs(clients, before, cluster.Now)
+	for _, o := range promoted {
 		runs := func(c admin.ClientReport) bool { return runsTrial(&c, o) }
-		if promotes && !slices.ContainsFunc(cluster.Clients, runs) {
+		switch {
+		case !promotesTrial(o, cluster.Now):
+		case !slices.ContainsFunc(cluster.Clients, runs):
 			warnings = append(warnings, "no live client runs "+trialText(o.Target())+
 				", so the value is untested; clients that it crashed may have restarted outside the trial")
+		case untested[o.Target()]:
+			warnings = append(warnings, fmt.Sprintf("in %s, no broker has accepted a %s batch from the live clients since they started, "+
+				"so the value is untested; kgo compresses only batches that shrink, so check the producers' errors and keep the trial running",
+				trialText(o.Target()), newValue(o.Before)))
 		}
 	}
-	for v, n := range p.countUntriedValues(cluster, promoted) {
+	for v, n := range countUntriedValues(clients, after, cluster.Now) {
 		warnings = append(warnings, fmt.Sprintf(`%s in %s would go from %s to %s, which is untested; `+
 			`to try that value first, end this trial without confirming it`,
 			countClients(n), trialText(v.trial), output.Quote(v.from), output.Quote(v.to)))
@@ -44,20 +54,15 @@ func promotesTrial(o dynconfig.Override, now time.Time) bool {
 	return value == newValue(o.Before) && value != orEmpty(o.Before.Standing)
 }
 
-// untriedValue is a change of value for a client in a trial that is promoted. For example, the trial of a removal
-// selects the configured value, but the removal itself uncovers the user's override.
-type untriedValue struct {
-	trial    dynconfig.Target
-	from, to string
+// trialClient is a client whose value comes from a trial that is promoted.
+type trialClient struct {
+	report    *admin.ClientReport // see clientInTrial
+	promotion dynconfig.Override
+	tried     *pushconfig.Override // the predicted state during the trial
 }
 
-// countUntriedValues counts the clients that get each untriedValue.
-func (p *Plan) countUntriedValues(cluster *Cluster, promoted []dynconfig.Override) map[untriedValue]int {
-	if len(promoted) == 0 {
-		return nil
-	}
-	counts := make(map[untriedValue]int)
-	before, after := cluster.beforeAndAfter(p.changed)
+// clientsInTrials returns the clients of each promoted trial. before has the overrides before the promotion.
+func clientsInTrials(cluster *Cluster, before index, promoted []dynconfig.Override) (clients []trialClient) {
 	byEntity := newIndex(promoted)
 	for i := range cluster.Clients {
 		report := &cluster.Clients[i]
@@ -70,17 +75,37 @@ func (p *Plan) countUntriedValues(cluster *Cluster, promoted []dynconfig.Overrid
 			if c == nil {
 				continue
 			}
-			tried := findOverride(predict(c, before.targeting(c), cluster.Now).Overrides, o.Key)
-			if tried == nil || !comesFrom(tried, o.Entity) {
-				continue // a more specific override has kept the client out of the trial
-			}
-			next := findOverride(predict(c, after.targeting(c), cluster.Now).Overrides, o.Key)
-			if to := cmp.Or(next, &pushconfig.Override{InForce: tried.Own}).InForce; to != tried.InForce {
-				counts[untriedValue{o.Target(), tried.InForce, to}]++
+			// A more specific override can keep the client out of the trial.
+			if tried := findOverride(predict(c, before.targeting(c), cluster.Now).Overrides, o.Key); tried != nil && comesFrom(tried, o.Entity) {
+				clients = append(clients, trialClient{c, o, tried})
 			}
 		}
 	}
+	return clients
+}
+
+// untriedValue is a change of value for a client in a trial that is promoted. For example, the trial of a removal
+// selects the configured value, but the removal itself uncovers the user's override.
+type untriedValue struct {
+	trial    dynconfig.Target
+	from, to string
+}
+
+// countUntriedValues counts the clients that get each untriedValue. after has the overrides after the promotion.
+func countUntriedValues(clients []trialClient, after index, now time.Time) map[untriedValue]int {
+	counts := make(map[untriedValue]int)
+	for _, c := range clients {
+		if to := c.valueWith(after.targeting(c.report), now); to != c.tried.InForce {
+			counts[untriedValue{c.promotion.Target(), c.tried.InForce, to}]++
+		}
+	}
 	return counts
+}
+
+// valueWith predicts the client's value for the key of its trial, if it had the given overrides.
+func (c trialClient) valueWith(all []dynconfig.Override, now time.Time) string {
+	state := findOverride(predict(c.report, all, now).Overrides, c.promotion.Key)
+	return cmp.Or(state, &pushconfig.Override{InForce: c.tried.Own}).InForce
 }
 
 // clientInTrial returns c if the trial that o promotes selects it, and otherwise nil. A client that withholds a name

@@ -41,7 +41,8 @@ plan shows who started each trial.
 
 The command fails if the trials have expired, or if --user or --client-id selects no running trial.
 The plan warns if a trial is failing, if brokers rejected a client's last batch, if no live client
-runs the trial, or if a client in the trial would get another value. --strict then refuses the plan.`,
+runs the trial, if no broker has accepted a batch with the trial's codec, or if a client in the trial
+would get another value. --strict then refuses the plan.`,
 		Example: `  kcfg alter --client-id orders-fulfillment --set fetch.min.bytes=2000 --for 1h --yes --strict
   kcfg confirm --client-id orders-fulfillment --dry-run
   kcfg confirm --yes --strict --reason "no member was lost for an hour"`,

@@ -1,0 +1,205 @@
+//go:build synctests && unix
+
+package cli
+
+import (
+	"bufio"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/timex"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// shellBridge makes a script ask the test to run kcfg and sleep, so that both use the in-memory cluster and virtual time.
+// That time stands still while the test waits for the next request.
+const shellBridge = `
+ask() {
+	local IFS=$'\t' code
+	echo "$*" >&3
+	read -r code <&4
+	cat "$ANSWER"
+	return "$code"
+}
+kcfg() { ask kcfg "$@"; }
+sleep() { ask sleep "$@"; }
+`
+
+// runCanaryScript runs the script of docs/changes.md, and returns its exit status. It calls before with the command
+// line of each step.
+func (fx *fixture) runCanaryScript(setting string, before func(step string)) int {
+	page, err := os.ReadFile("../../../../docs/changes.md")
+	require.NoError(fx, err)
+	_, script, found := strings.Cut(string(page), "```bash\n")
+	require.True(fx, found)
+	script, _, _ = strings.Cut(script, "```")
+
+	requests, requestWriter, err := os.Pipe()
+	require.NoError(fx, err)
+	defer requests.Close()
+	codeReader, codes, err := os.Pipe()
+	require.NoError(fx, err)
+	defer codes.Close()
+	answer := filepath.Join(fx.TempDir(), "answer")
+	cmd := exec.Command("bash", "-c", shellBridge+script+"\n", "canary.sh", anonymous, "orders", setting, "50")
+	cmd.Env = append(os.Environ(), "ANSWER="+answer)
+	cmd.ExtraFiles = []*os.File{requestWriter, codeReader}
+	log, err := os.Create(answer + ".log") // for any other writer, exec starts a goroutine that would stop virtual time
+	require.NoError(fx, err)
+	defer log.Close()
+	cmd.Stderr = log
+	require.NoError(fx, cmd.Start())
+	requestWriter.Close()
+	codeReader.Close()
+
+	for lines := bufio.NewScanner(requests); lines.Scan(); {
+		var r runResult
+		args := strings.Split(lines.Text(), "\t")
+		before(strings.Join(args, " "))
+		if args[0] == "sleep" {
+			seconds, err := time.ParseDuration(args[1] + "s")
+			require.NoError(fx, err)
+			time.Sleep(seconds)
+		} else {
+			r = fx.run(args[1:]...)
+			fx.Logf("%q exits with %d\n%s", args, r.code, r.err)
+		}
+		require.NoError(fx, os.WriteFile(answer, []byte(r.out), 0o600))
+		fmt.Fprintln(codes, r.code)
+	}
+	_ = cmd.Wait() // the exit status is the result
+	shellErrors, err := os.ReadFile(log.Name())
+	require.NoError(fx, err)
+	fx.Logf("%s", shellErrors)
+	return cmd.ProcessState.ExitCode()
+}
+
+// repeat calls f every 20 seconds until the test ends.
+func (fx *fixture) repeat(f func()) {
+	var running sync.WaitGroup
+	running.Go(func() {
+		for timex.Sleep(fx.Context(), 20*time.Second) {
+			f()
+		}
+	})
+	fx.Cleanup(running.Wait)
+}
+
+// startCanaryFleet starts producers with acks=1. They are so many that a trial of 50% misses all of them, or selects all
+// of them, only once in ten million runs.
+func (fx *fixture) startCanaryFleet() {
+	opts := []kgo.Opt{kgo.ClientID("orders"), kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()}
+	for range 24 {
+		cl, err := client.New(slices.Concat(fx.clientOpts, opts))
+		require.NoError(fx, err)
+		fx.Cleanup(cl.Close)
+		fx.repeat(func() { cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}) })
+	}
+	time.Sleep(time.Minute)
+}
+
+// reportAsCanary writes the report of a producer with acks=1 that is in the trial, and has no override.
+func (fx *fixture) reportAsCanary() {
+	instance := "a"
+	for trial := (dynconfig.Trial{Percent: 50}); !trial.Covers(instance); {
+		instance += "a"
+	}
+	fx.produceReports(newReport(instance, func(r *pushconfig.Report) {
+		r.User, r.Kind, r.Group = anonymous, pushconfig.Producer, ""
+		r.Accepts, r.Configs = []string{dynconfig.Acks}, configs("acks=1", "enable.idempotence=false")
+	}))
+}
+
+func (fx *fixture) rejectAcksAll() {
+	fx.kfake.Fault(kfake.Fault{
+		Keys: []kmsg.Key{kmsg.Produce}, Topic: "orders", Err: kerr.NotEnoughReplicas, Count: -1,
+		When: func(r kmsg.Request) bool { return r.(*kmsg.ProduceRequest).Acks == -1 },
+	})
+}
+
+func TestTheManualsCanaryScriptRevertsOnlyItsOwnChanges(t *testing.T) {
+	for _, program := range []string{"bash", "jq"} {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skip("needs " + program)
+		}
+	}
+	const (
+		alterOrders = "alter --user ANONYMOUS --client-id orders --force refused-by-all --yes --set "
+		earlier     = "fetch.min.bytes=2" // the author's earlier change, which "kcfg undo" would revert
+	)
+	startTrial := func(fx *fixture) { fx.mustRun(splitArgs(alterOrders + "fetch.max.wait.ms=100 --for 2h")...) }
+	staysPending := func(fx *fixture) { fx.repeat(fx.reportAsCanary) }
+	for name, tt := range map[string]struct {
+		setting  string
+		at       string // the pattern of the first step before which event happens
+		event    func(*fixture)
+		wantCode int
+		want     []string // the stored overrides afterwards
+	}{
+		"success":                    {"acks=all", "", nil, exitOK, []string{"acks=all", earlier}},
+		"a refused change":           {"acks=0", "", nil, exitFailed, []string{earlier}},
+		"a failing value":            {"acks=all", "alter", (*fixture).rejectAcksAll, exitFailed, []string{earlier}},
+		"a failure during the trial": {"acks=all", "sleep", (*fixture).rejectAcksAll, exitFailed, []string{earlier}},
+		"a failure once confirmed":   {"acks=all", "confirm.*--yes", (*fixture).rejectAcksAll, exitFailed, []string{earlier}},
+		"a client stays pending":     {"acks=all", "alter", staysPending, exitTimedOut, []string{"trial of acks=all", earlier}},
+		"a client stops reporting":   {"acks=all", "sleep", (*fixture).reportAsCanary, exitFailed, []string{earlier}},
+		"another trial":              {"acks=all", "sleep", startTrial, exitFailed, []string{"trial of fetch.max.wait.ms=100", earlier}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			withCluster(t, func(fx *fixture) {
+				fx.mustRun("setup")
+				fx.startCanaryFleet()
+				fx.mustRun(splitArgs(alterOrders + earlier)...)
+
+				code := fx.runCanaryScript(tt.setting, func(step string) {
+					if tt.event != nil && regexp.MustCompile(tt.at).MatchString(step) {
+						tt.event(fx)
+						tt.event = nil
+					}
+				})
+				assert.Equal(fx, tt.wantCode, code)
+				assert.Nil(fx, tt.event, "the script did not reach the step")
+				assert.Equal(fx, tt.want, fx.storedValues())
+			})
+		})
+	}
+}
+
+// storedValues describes the permanent values and trials of the cluster, sorted by key.
+func (fx *fixture) storedValues() (values []string) {
+	cl, err := kgo.NewClient(fx.clientOpts...)
+	require.NoError(fx, err)
+	defer cl.Close()
+	adm, err := admin.New(cl)
+	require.NoError(fx, err)
+	stored, err := adm.Overrides(fx.Context())
+	require.NoError(fx, err)
+	for _, o := range stored.All {
+		if o.Standing != nil {
+			values = append(values, o.Key+"="+*o.Standing)
+		}
+		if o.Trial != nil {
+			values = append(values, "trial of "+o.Key+"="+*o.Trial.Value)
+		}
+	}
+	return values
+}

@@ -120,6 +120,25 @@ func TestCheckFailsForAnIncompleteLog(t *testing.T) {
 	})
 }
 
+func TestCheckPrintsNoSecretFromADefaultClientID(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		file := filepath.Join(t.TempDir(), "app.log")
+		require.NoError(t, os.WriteFile(file, []byte(`INFO ProducerConfig values:
+	acks = 1
+	client.id = app:1234@db-0b1f6f2e-93a1-4f0c-8f5e-1c9d8f1f7a10-StreamThread-1-producer
+INFO ProducerConfig values:
+	acks = 1
+	client.id = producer-app:1234@db
+`), 0o600))
+		for _, format := range append(output.Formats(), formatJUnit) {
+			r := fx.run("check", file, "-o", format)
+			assert.Equal(t, exitViolation, r.code)
+			assert.Contains(t, r.out, "(withheld)")
+			assert.NotContains(t, r.out+r.err, "app:1234")
+		}
+	})
+}
+
 func TestCheckWarnsAboutAnEmptyRulesFile(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		file := filepath.Join(t.TempDir(), "rules.yaml")

@@ -51,6 +51,7 @@ type block struct {
 	prefix           string // stable prefix of the entries, once started is set
 	handle           string // librdkafka's name for the client
 	lastKey          string // the greatest of Java's keys so far; Java logs them in alphabetical order
+	sourceKey        string // transactional.id or group.id, once the block has shown its value or null
 	started          bool
 	numbered         bool // the prefix has a line number, so only its letters identify the process
 	headless         bool // the heading is missing, so kind has every kind that the keys allow
@@ -530,7 +531,11 @@ func (r *recognizer) addEntry(b *block, key, value string) {
 		b.trackHeadlessEntry(key, value)
 	}
 	b.lastKey = max(b.lastKey, key)
-	if key == "" || value == "null" || value == "[hidden]" || value == "[redacted]" || key == "compression.type" && value == "inherit" {
+	isRedacted := value == "[hidden]" || value == "[redacted]"
+	if (key == "transactional.id" || key == "group.id") && !isRedacted {
+		b.sourceKey = key
+	}
+	if key == "" || value == "null" || isRedacted || key == "compression.type" && value == "inherit" {
 		return
 	}
 	switch i := b.index(key); {
@@ -546,6 +551,7 @@ func (r *recognizer) addEntry(b *block, key, value string) {
 		next.entries = nil
 		next.size = 0
 		next.lastKey = ""
+		next.sourceKey = ""
 		next.fragment = fragment{}
 		next.kind = cmp.Or(handleKind(b.handle), anyKind)
 		r.openBlock(&next)

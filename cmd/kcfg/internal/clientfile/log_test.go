@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 func TestOnlyARestartReplacesABlock(t *testing.T) {
@@ -101,10 +100,4 @@ func TestUnrecognizedInputIsAnError(t *testing.T) {
 	o.Prefix = "kafka."
 	assert.Regexp(t, "^error: .*--prefix kafka.producer.", describeResult("kafka.client.id=a\nkafka.producer.acks=0", o))
 	assert.Regexp(t, "^error: no key begins with", describeResult("acks=0", o))
-}
-
-func TestAClientIDWithACredentialIsWithheld(t *testing.T) {
-	f, err := Read(strings.NewReader(javaBlock("Producer", "a password=hunter2", "acks = 1")), Options{})
-	require.NoError(t, err)
-	assert.Equal(t, "(withheld)", f.Clients[0].Name())
 }

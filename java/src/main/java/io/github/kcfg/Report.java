@@ -80,30 +80,13 @@ final class Report {
             case ASSIGNORS:
                 return value.matches("(org\\.apache\\.kafka\\.[\\w.]+,?)+");
             case "client.id":
-                return !value.isEmpty() && reasonToWithholdClientId(values) == null;
-            case "group.instance.id":
-                return !value.isEmpty() && Sensitive.reason(value, true) == null;
             case "group.id":
+            case "group.instance.id":
             case "transactional.id":
-                return !value.isEmpty() && Sensitive.reason(value, false) == null;
+                return !value.isEmpty() && Names.reason(key, values) == null;
             default:
                 return isReportable(value);
         }
-    }
-
-    /**
-     * Returns null if the client ID may be sent. Kafka builds default client IDs from other names, and the filter
-     * may not recognize a withheld name after a prefix such as "producer-".
-     */
-    private static String reasonToWithholdClientId(Map<String, String> values) {
-        String clientId = values.get("client.id");
-        String reason = Sensitive.reason(clientId, true);
-        if (!clientId.startsWith("producer-") && !clientId.startsWith("consumer-"))
-            return reason;
-        for (String key : Arrays.asList("transactional.id", "group.id", "group.instance.id"))
-            if (reason == null && values.containsKey(key) && clientId.contains(values.get(key)))
-                reason = Sensitive.reason(values.get(key), key.equals("group.instance.id"));
-        return reason;
     }
 
     /**
@@ -252,7 +235,7 @@ final class Report {
         StringJoiner withheld = new StringJoiner(",", ",\"withheld\":{", "}").setEmptyValue("");
         names.forEach((field, value) -> {
             String name = value == null ? "" : value;
-            String reason = field.equals("clientId") ? reasonToWithholdClientId(values) : Sensitive.reason(name, false);
+            String reason = field.equals("clientId") ? Names.reason("client.id", values) : Sensitive.reason(name, false);
             if (reason != null) {
                 withheld.add(quote(field) + ":" + quote(reason));
                 name = "";

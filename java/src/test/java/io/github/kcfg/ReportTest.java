@@ -21,6 +21,8 @@ import java.util.jar.Manifest;
 
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class ReportTest {
     private static String report(String... pairs) throws Exception {
@@ -92,6 +94,29 @@ class ReportTest {
         assertTrue(json.contains("\"user\":\"\",\"clientId\":\"\",\"group\":\"\""), json);
         assertTrue(json.contains(",\"withheld\":{\"user\":\"value is not valid UTF-8\","
             + "\"clientId\":\"value looks like a credential\",\"group\":\"value is longer than 999 characters\"},"), json);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"billing,false", "key-service:pod-7,false", "ghp_canary0123456789,true", "app:1234@db,true",
+        "canary0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZa=,true", "app:canary@db,true", "--password canary,true"})
+    void anIdIsWithheldWithTheNameThatItIsBuiltFrom(String name, boolean secret) throws Exception {
+        List<String> rows = Files.readAllLines(Paths.get("../cmd/kcfg/internal/clientfile/testdata/client_ids.tsv"));
+        rows.removeIf(row -> row.startsWith("#"));
+        assertFalse(rows.isEmpty());
+        for (String row : rows) {
+            String[] columns = row.replace("UUID", "0b1f6f2e-93a1-4f0c-8f5e-1c9d8f1f7a10").replace("NAME", name).split("\t");
+            Map<String, Object> configs = new HashMap<>();
+            configs.put("client.id", columns[2]);
+            for (int i = 3; i < columns.length; i++)
+                configs.put(columns[i].split("=", 2)[0], columns[i].split("=", 2)[1]);
+            String kind = columns[1].equals("Producer") ? "producer" : columns[1].equals("AdminClient") ? "admin.client" : "consumer";
+            String json = Report.of("kafka." + kind, configs).json("cluster", 1000);
+
+            boolean withheld = secret && columns[0].equals("withheld");
+            assertTrue(json.contains("\"clientId\":" + Report.quote(withheld ? "" : columns[2])), json);
+            assertEquals(withheld, json.contains("\"withheld\":{\"clientId\""), json);
+            assertEquals(!secret && row.contains("NAME"), json.contains(name), json);
+        }
     }
 
     @Test

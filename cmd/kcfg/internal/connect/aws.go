@@ -36,11 +36,11 @@ func awsMechanism(options map[string]string) (sasl.Mechanism, error) {
 		// Load the configuration each time, because the SDK caches the keys from a file forever.
 		cfg, err := config.LoadDefaultConfig(ctx, config.WithSharedConfigProfile(options["awsProfileName"]))
 		if err != nil {
-			return cached, &CredentialsError{mskIAM + ": " + err.Error()}
+			return cached, &CredentialsError{text: mskIAM + ": " + err.Error()}
 		}
 		c, err := cfg.Credentials.Retrieve(ctx)
 		if err != nil {
-			return cached, &CredentialsError{mskIAM + ": set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: " + err.Error()}
+			return cached, &CredentialsError{text: mskIAM + ": set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: " + err.Error()}
 		}
 		cached = aws.Auth{AccessKey: c.AccessKeyID, SecretKey: c.SecretAccessKey, SessionToken: c.SessionToken}
 		// Credentials that do not expire have a zero expiry time, so they are loaded again on each call.

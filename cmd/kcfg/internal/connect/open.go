@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
 )
 
 // Open creates a client and pings a broker. Where a plain kgo client would keep retrying, Open returns an
@@ -28,7 +29,7 @@ func Open(ctx context.Context, opts []kgo.Opt) (*kgo.Client, error) {
 		if len(handshakeErrs) > 0 {
 			err = <-handshakeErrs
 		}
-		return nil, fmt.Errorf("unable to connect to %v%s: %w", cl.OptValue(kgo.SeedBrokers), errorHint(err), err)
+		return nil, fmt.Errorf("unable to connect to %v%s: %w", cl.OptValue(kgo.SeedBrokers), errorHint(err, mechanismName(cl)), err)
 	}
 	return cl, nil
 }
@@ -55,12 +56,17 @@ func Unreachable(err error) bool {
 
 // CredentialsError means that a token or key for authentication could not be obtained. It does not wrap the
 // cause, so that an unreachable token server is not mistaken for an unreachable broker.
-type CredentialsError struct{ text string }
+type CredentialsError struct {
+	// Rejected means that the token server rejected the credentials, as opposed to being down or failing.
+	Rejected bool
+
+	text string
+}
 
 func (e *CredentialsError) Error() string { return e.text }
 
 // errorHint returns advice in parentheses for a common connection error, or "" for other errors.
-func errorHint(err error) string {
+func errorHint(err error, mechanism string) string {
 	_, noTLS := errors.AsType[tls.RecordHeaderError](err)
 	_, untrusted := errors.AsType[x509.UnknownAuthorityError](err)
 	mismatch, wrongHost := errors.AsType[x509.HostnameError](err)
@@ -69,7 +75,7 @@ func errorHint(err error) string {
 		return " (the broker's certificate has no subject alternative name (SAN) for a host, and unlike Java, kcfg does not fall back to the common name;" +
 			" reissue it with a SAN, or disable host name verification with an empty ssl.endpoint.identification.algorithm in --command-config)"
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return " (check the user and password)"
+		return " (" + credentialsAdvice(mechanism) + ")"
 	case errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):
 		return " (try another --sasl-mechanism or port)"
 	case noTLS:
@@ -77,7 +83,26 @@ func errorHint(err error) string {
 	case untrusted:
 		return " (check the broker's certificate and --tls-ca)"
 	case errors.Is(err, io.EOF):
-		return " (check whether the listener requires TLS, and check the user and password)"
+		return " (check whether the listener requires TLS, and " + credentialsAdvice(mechanism) + ")"
 	}
 	return ""
+}
+
+// mechanismName returns the name of the client's SASL mechanism, or "" if it has none.
+func mechanismName(cl *kgo.Client) string {
+	if mechanisms, _ := cl.OptValue(kgo.SASL).([]sasl.Mechanism); len(mechanisms) > 0 {
+		return mechanisms[0].Name()
+	}
+	return ""
+}
+
+// credentialsAdvice says what to check if a broker rejects the credentials of a SASL mechanism.
+func credentialsAdvice(mechanism string) string {
+	switch mechanism {
+	case oauthBearer:
+		return "check that the broker accepts the token's issuer, audience and scope and the SASL extensions, and that the token has not expired"
+	case mskIAM:
+		return "check which AWS profile or keys are in use, and that their IAM policy allows kafka-cluster:Connect on this cluster"
+	}
+	return "check the user and password"
 }

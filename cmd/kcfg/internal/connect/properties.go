@@ -15,6 +15,11 @@ type warnings []string
 
 func (w *warnings) add(key, problem string) { *w = append(*w, key+" "+problem) }
 
+// addOption adds a warning about an option of the JAAS login module.
+func (w *warnings) addOption(name, problem string) {
+	w.add("sasl.jaas.config", "option "+name+" "+problem)
+}
+
 func anyOf(patterns ...string) *regexp.Regexp {
 	return regexp.MustCompile(`^(?:` + strings.Join(patterns, "|") + `)$`)
 }
@@ -49,6 +54,7 @@ var (
 		`ssl\.engine\.factory\.class=org\.apache\.kafka\..*\.(Default|CommonNameLogging)SslEngineFactory`,
 		`sasl\.login\.class=org\.apache\.kafka\..*\.(Default|OAuthBearerRefreshing)Login`,
 		`sasl\..*=org\.apache\.kafka\..*(OAuthBearerLogin|SaslClient)CallbackHandler`,
+		regexp.QuoteMeta(handlerKey+"="+strimziHandler),
 		`sasl\..*=software\.amazon\.msk\.auth\.iam\.IAMClientCallbackHandler`,
 		`sasl\.oauthbearer\.jwt\.retriever\.class=org\.apache\.kafka\..*\.(Default|ClientCredentials|File)JwtRetriever`,
 		`sasl\.oauthbearer\.jwt\.validator\.class=org\.apache\.kafka\..*\.(Default|Client)JwtValidator`,
@@ -78,6 +84,22 @@ func checkKeys(props map[string]string, warn *warnings) error {
 		warn.add(key, "is not supported and is ignored")
 	}
 	return nil
+}
+
+// cutPrefixes returns the entries whose keys have the prefix, without that prefix.
+func cutPrefixes(props map[string]string, prefix string) map[string]string {
+	entries := make(map[string]string)
+	for key, value := range props {
+		if name, ok := strings.CutPrefix(key, prefix); ok {
+			entries[name] = value
+		}
+	}
+	return entries
+}
+
+// javaTrim trims like Java's String.trim: spaces and control characters, but no other Unicode white space.
+func javaTrim(s string) string {
+	return strings.TrimFunc(s, func(r rune) bool { return r <= ' ' })
 }
 
 // splitList returns the non-empty elements of a comma-separated list.

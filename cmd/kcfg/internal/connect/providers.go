@@ -42,7 +42,7 @@ func resolveVariables(props map[string]string, warn *warnings) (map[string]strin
 			}
 		}
 		value := strings.NewReplacer(replacements...).Replace(props[key])
-		resolved[key] = strings.TrimFunc(value, func(r rune) bool { return r <= ' ' })
+		resolved[key] = javaTrim(value)
 	}
 	return resolved, nil
 }

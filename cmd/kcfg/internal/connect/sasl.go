@@ -73,6 +73,8 @@ func saslMechanism(props map[string]string, warn *warnings) (sasl.Mechanism, err
 	user, password := options["username"], options["password"]
 	scramAuth := scram.Auth{User: user, Pass: password, IsToken: strings.EqualFold(options["tokenauth"], "true")}
 	switch {
+	case props[handlerKey] == strimziHandler:
+		return strimziMechanism(props, options, warn)
 	case name == oauthBearer:
 		return oauthMechanism(props, options, warn)
 	case name == mskIAM:
@@ -130,6 +132,11 @@ func parseJAAS(text string) (map[string]string, error) {
 	options := make(map[string]string)
 	for _, m := range jaasOption.FindAllStringSubmatch(form[1], -1) {
 		value := m[2] + m[3]
+		// A quoted value cannot span lines in Java, so PEM needs these escapes. In any other value, such as a
+		// password, they are more likely a backslash that was not escaped.
+		if pemBoundary.MatchString(value) {
+			value = strings.NewReplacer(`\\`, `\\`, `\n`, "\n", `\r`, "\r", `\t`, "\t").Replace(value)
+		}
 		if jaasInvalidEscape.MatchString(value) {
 			return nil, errors.New(`invalid escape in a value; write a backslash as \\\\, because the properties format and JAAS each remove one level of escapes; a value from an env or directory provider needs only two`)
 		}

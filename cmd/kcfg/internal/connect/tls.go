@@ -91,7 +91,7 @@ func restrictCipherSuites(cfg *tls.Config, names []string, warn *warnings) error
 	return nil
 }
 
-// skipHostnameVerification makes cfg verify the broker's certificate chain, but not its host name.
+// skipHostnameVerification makes cfg verify the server's certificate chain, but not its host name.
 func skipHostnameVerification(cfg *tls.Config) {
 	cfg.InsecureSkipVerify = true // VerifyConnection verifies the chain instead
 	cfg.VerifyConnection = func(state tls.ConnectionState) error {
@@ -99,7 +99,9 @@ func skipHostnameVerification(cfg *tls.Config) {
 		for _, c := range state.PeerCertificates[1:] {
 			opts.Intermediates.AddCert(c)
 		}
-		_, err := state.PeerCertificates[0].Verify(opts)
-		return err
+		if _, err := state.PeerCertificates[0].Verify(opts); err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
+		}
+		return nil
 	}
 }

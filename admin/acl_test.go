@@ -113,3 +113,18 @@ func TestSplitACLsTakesOnlyARefusalForAResourceWithoutACLs(t *testing.T) {
 		assert.Equal(t, isRefusal, len(safe) > 0, code.Message)
 	}
 }
+
+// A prefix of "*" is a common mistake for a wildcard. It leaves all topics open, so the ACL on all topics would close them.
+func TestSplitACLsDoesNotTakeAPrefixForAWildcard(t *testing.T) {
+	c := testcluster.New(t, kfake.BrokerConfigs(map[string]string{"allow.everyone.if.no.acl.found": "true"}))
+	cl := c.PlainClient()
+	allTopics := []admin.ACL{{Principal: "User:ops", Operation: kadm.OpDescribe, Type: kmsg.ACLResourceTypeTopic, Name: "*"}}
+	for _, pattern := range []kadm.ACLPattern{kadm.ACLPatternPrefixed, kadm.ACLPatternLiteral} {
+		existing := kadm.NewACLs().Topics("*").ResourcePatternType(pattern).Operations(kadm.OpRead).Allow("User:alice")
+		_, err := kadm.NewClient(cl).CreateACLs(t.Context(), existing)
+		require.NoError(t, err)
+		safe, _, err := adminOf(t, cl).SplitACLs(t.Context(), allTopics)
+		require.NoError(t, err)
+		assert.Equal(t, pattern == kadm.ACLPatternLiteral, len(safe) > 0, pattern)
+	}
+}

@@ -57,7 +57,7 @@ func explain(err error, subject string) string {
 	op, isNet := errors.AsType[*net.OpError](err)
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return "Authentication to the brokers failed. If the password changed, update the credentials file; kcfg reloads it automatically."
+		return "Authentication to the brokers failed. Check that they still accept kcfg's credentials; kcfg reloads its files automatically."
 	case hasErrorType[*connect.CredentialsError](err):
 		return "kcfg cannot obtain a token or key to authenticate with. Check the credentials provider."
 	case hasErrorType[*tls.CertificateVerificationError](err) || isNet && op.Op == "remote error":

@@ -18,6 +18,9 @@ import (
 
 // writeTimeout bounds a change and is its transaction timeout. If the writer dies during a transaction,
 // clients cannot read past that transaction for this long.
+//
+// A later deadline of the caller, such as the command's --timeout, does not extend it. A change opens new connections,
+// so with the handshakes of TLS and SCRAM, a round-trip time of 600 ms can be enough to exceed it.
 const writeTimeout = 15 * time.Second
 
 // ErrBusy is returned if another operator wrote first. Read the log again before retrying.

@@ -15,6 +15,8 @@ import (
 	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
+// A command prints its first notice after firstNoticeAfter without output, and then one every noticeInterval. Any output
+// or prompt starts the first delay again, so a command that makes progress prints none.
 const (
 	firstNoticeAfter = 5 * time.Second
 	noticeInterval   = 15 * time.Second

@@ -2,6 +2,7 @@ package connect
 
 import (
 	"cmp"
+	"context"
 	"encoding/base64"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -156,7 +158,7 @@ func kafkaFile(options string) string {
 
 func kafkaLoginCases(t *testing.T) []loginCase {
 	t.Helper()
-	const urlencode, noToken = "sasl.oauthbearer.header.urlencode=true", "without an access_token or id_token"
+	const urlencode, noToken = "sasl.oauthbearer.header.urlencode=true", "without an access_token"
 	cases := []loginCase{
 		{
 			name: "the manual's example", file: manualExample(t, "## OAuth"),
@@ -185,6 +187,7 @@ func kafkaLoginCases(t *testing.T) []loginCase {
 		{name: "odd fields", response: `{"access_token":"JWT","token_type":1,"refresh_token":{},"scope":["a"],"error":"invalid_client","error_uri":0}`},
 		{name: "trailing text", response: "\n" + `{"access_token":"JWT"} and more`},
 		{name: "no token", response: `{"access_token":" ","id_token":1,"token":"hunter2"}`, err: noToken},
+		{name: "an unknown resource", status: http.StatusBadRequest, response: `{"error":"invalid_resource"}`, err: "invalid_resource; check the scope"},
 		{name: "an array", response: `[{"access_token":"JWT"}]`, err: noToken},
 		{name: "a web page", response: `<html>hunter2</html>`, err: noToken},
 		{name: "a token in an error", status: http.StatusBadRequest, err: "400 Bad Request"},
@@ -238,6 +241,7 @@ func TestOAuthAcceptsSomeFilesAndResponsesThatKafkaRejects(t *testing.T) {
 	checkLogins(t, []loginCase{
 		{name: "no handler", file: strings.Replace(kafkaFile(""), kafkaHandler, "", 1)},
 		{name: "a form", file: kafkaFile(""), response: "access_token=JWT&expires_in=300", mimeType: "text/plain"},
+		{name: "a secret with a space and no quotes", file: kafkaFile(`clientSecret=a hunter2==`), request: "ops:a map[grant_type:[client_credentials]]", warnings: []string{"secret without quotes"}},
 		{name: "another case", file: kafkaFile(""), response: `{"Access_Token":"JWT"}`},
 		{name: "a byte order mark", file: kafkaFile(""), response: "\ufeff" + `{"access_token":"JWT"}`},
 	})
@@ -249,6 +253,23 @@ func TestAnErrorOmitsTheURLOfTheTokenEndpoint(t *testing.T) {
 	e.Start()
 	e.Close()
 	c.check(t, e)
+}
+
+func TestACanceledLoginNamesTheEndpointsLastAnswer(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	var requests atomic.Int32
+	endpoint := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if requests.Add(1) == 2 {
+			cancel()
+		}
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer endpoint.Close()
+	s, err := (&Flags{configFile: writeFile(t, strings.ReplaceAll(kafkaFile(""), exampleURL, endpoint.URL))}).loadSettings()
+	require.NoError(t, err)
+	_, _, err = s.sasl.Authenticate(ctx, "")
+	assert.ErrorContains(t, err, "503")
 }
 
 func TestAdviceForRejectedCredentialsFitsTheMechanism(t *testing.T) {

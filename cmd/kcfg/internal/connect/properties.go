@@ -20,6 +20,15 @@ func (w *warnings) addOption(name, problem string) {
 	w.add("sasl.jaas.config", "option "+name+" "+problem)
 }
 
+// hideOptions removes the given names from the warnings about options.
+func (w *warnings) hideOptions(names []string) {
+	for _, name := range names {
+		for i, warning := range *w {
+			(*w)[i] = strings.Replace(warning, "option "+name+" ", "has a secret without quotes, and the option after it ", 1)
+		}
+	}
+}
+
 func anyOf(patterns ...string) *regexp.Regexp {
 	return regexp.MustCompile(`^(?:` + strings.Join(patterns, "|") + `)$`)
 }

@@ -33,12 +33,18 @@ func passwordMechanisms() []string { return []string{"PLAIN", scram256, "SCRAM-S
 func (f *Flags) overlaySASL(props map[string]string) error {
 	if f.mechanism != "" {
 		props["sasl.mechanism"] = f.mechanism
+		if !strings.EqualFold(f.mechanism, oauthBearer) && props[handlerKey] == strimziHandler {
+			delete(props, handlerKey)
+		}
 	}
 	if (f.user == "") != (f.passwordFile == "") {
 		return errors.New("--sasl-user and --sasl-password-file must be used together")
 	}
 	if f.user == "" {
 		return nil
+	}
+	if props[handlerKey] == strimziHandler {
+		return errors.New("--sasl-user does not apply to the OAuth settings in --command-config; add --sasl-mechanism to use a password instead")
 	}
 	password, err := textfile.Read(f.passwordFile)
 	if err != nil {
@@ -69,12 +75,13 @@ func saslMechanism(props map[string]string, warn *warnings) (sasl.Mechanism, err
 	if jaas != "" && !standardModule.MatchString(jaas) {
 		warn.add("sasl.jaas.config", "names a custom login module; kcfg uses only its standard options")
 	}
+	defer warn.hideOptions(namesAfterUnquotedSecrets(jaas))
 	name := props["sasl.mechanism"]
 	user, password := options["username"], options["password"]
 	scramAuth := scram.Auth{User: user, Pass: password, IsToken: strings.EqualFold(options["tokenauth"], "true")}
 	switch {
 	case props[handlerKey] == strimziHandler:
-		return strimziMechanism(props, options, warn)
+		return strimziMechanism(props, jaas, options, warn)
 	case name == oauthBearer:
 		return oauthMechanism(props, options, warn)
 	case name == mskIAM:
@@ -104,6 +111,20 @@ var (
 	jaasEscape        = regexp.MustCompile(`(?s)\\(.)`)
 	jaasInvalidEscape = regexp.MustCompile(`^(?:[^\\]|\\\W)*\\\w`)
 )
+
+// namesAfterUnquotedSecrets returns the names of the options that follow a secret without quotes. Such a secret ends at its
+// first space, so the name may be the rest of the secret.
+func namesAfterUnquotedSecrets(jaas string) (names []string) {
+	followsSecret := false
+	for _, m := range jaasOption.FindAllStringSubmatch(jaas, -1) {
+		if followsSecret && !strings.HasPrefix(m[1], strimziPrefix) {
+			names = append(names, m[1])
+		}
+		name, unquoted := strings.ToLower(m[1]), m[4]
+		followsSecret = unquoted != "" && (strings.HasSuffix(name, "secret") || strings.HasSuffix(name, "password"))
+	}
+	return names
+}
 
 // withoutJAASComments replaces each comment with a space.
 func withoutJAASComments(text string) string {

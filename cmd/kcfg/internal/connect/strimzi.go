@@ -78,10 +78,15 @@ var (
 )
 
 // strimziMechanism returns the OAUTHBEARER mechanism that Strimzi's login callback handler would use with the given
-// JAAS options. It supports only the client credentials grant with a client secret.
-func strimziMechanism(props, options map[string]string, warn *warnings) (sasl.Mechanism, error) {
+// JAAS text and its options. It supports only the client credentials grant with a client secret.
+func strimziMechanism(props map[string]string, jaas string, options map[string]string, warn *warnings) (sasl.Mechanism, error) {
 	if props["sasl.mechanism"] != oauthBearer {
 		return nil, errors.New(handlerKey + ": Strimzi's handler requires sasl.mechanism=" + oauthBearer)
+	}
+	for _, m := range jaasOption.FindAllStringSubmatch(jaas, -1) {
+		if unquoted := m[4]; strings.Contains(unquoted, "/") { // Java would skip it and what follows, which may be another client ID
+			return nil, errors.New("sasl.jaas.config: a value without quotes contains a slash, which starts a comment in Java; put the value in quotes")
+		}
 	}
 	if names := otherGrantOptions(options); len(names) > 0 {
 		return nil, fmt.Errorf("sasl.jaas.config: the grant or token selected by %s is not supported; use a file with %s and %s instead",
@@ -152,7 +157,7 @@ func warnOfVariables(options map[string]string, warn *warnings) {
 		variables := variablesThatSet(name)
 		for _, variable := range slices.Sorted(maps.Keys(variables)) {
 			if !isInFile || variables[variable] != inFile {
-				warn.add("the environment variable "+variable, "would override "+name+" in Strimzi's client, but kcfg reads only the file")
+				warn.add("the environment variable "+variable, "would override "+name+" in Strimzi's client, but kcfg reads only the file; set the option there")
 			}
 		}
 	}

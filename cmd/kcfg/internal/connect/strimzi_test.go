@@ -4,8 +4,10 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"net"
+	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -37,6 +39,9 @@ func strimziLoginCases(t *testing.T) []loginCase {
 		{name: "no Accept header", file: strimziFile(`oauth.include.accept.header="No"`), request: usualRequest + " without Accept"},
 		{name: "an extension", file: strimziFile(`oauth.sasl.extension.poolId="a b"`), extensions: "poolId=a b\x01"},
 		{name: "an invalid extension", file: strimziFile(`oauth.sasl.extension.pool_id="hunter2"`), err: "oauth.sasl.extension.pool_id"},
+		{name: "a reserved extension", file: strimziFile(`oauth.sasl.extension.auth="a"`), err: "oauth.sasl.extension.auth"},
+		{name: "only id_token", file: strimziFile(""), response: `{"id_token":"JWT"}`, err: "without an access_token"},
+		{name: "a comment after a value", file: strimziFile(`oauth.client.id=alice//old oauth.client.id=hunter2`), err: "put the value in quotes"},
 		{name: "an empty extension", file: strimziFile(`oauth.sasl.extension.pool=""`), err: "oauth.sasl.extension.pool"},
 		{
 			name: "Kafka's settings",
@@ -63,6 +68,24 @@ func strimziLoginCases(t *testing.T) []loginCase {
 
 func TestStrimziFilesAuthenticateOrNameTheProblem(t *testing.T) {
 	checkLogins(t, strimziLoginCases(t))
+}
+
+func TestStrimzisTimeoutsAreInSeconds(t *testing.T) {
+	options := map[string]string{strimziEndpoint: exampleURL, strimziID: "a", strimziSecret: "b", strimziReadTimeout: "5"}
+	client, err := newStrimziTokenClient(options, new(warnings))
+	require.NoError(t, err)
+	assert.Equal(t, 5*time.Second, client.request.readTimeout)
+	assert.Equal(t, time.Minute, client.request.connectTimeout)
+}
+
+func TestAPasswordReplacesStrimzisHandlerOnlyWithAMechanism(t *testing.T) {
+	flags := Flags{configFile: writeFile(t, strimziFile("")), user: "alice", passwordFile: writeFile(t, "hunter2")}
+	_, err := flags.loadSettings()
+	require.ErrorContains(t, err, "add --sasl-mechanism")
+	flags.mechanism = "PLAIN"
+	s, err := flags.loadSettings()
+	require.NoError(t, err)
+	assert.Equal(t, "PLAIN", s.sasl.Name())
 }
 
 func TestStrimzisOtherGrantsAreRefusedByName(t *testing.T) {
@@ -163,5 +186,26 @@ func TestTheTokenEndpointIsVerifiedWithItsOwnTrustStore(t *testing.T) {
 				c.check(t, e)
 			})
 		}
+	}
+}
+
+func TestARenewerFollowsTheTokenEndpointsTrustStore(t *testing.T) {
+	ca := issueCert(t, nil)
+	store := writeFile(t, issueCert(t, nil).certPEM)
+	c := loginCase{file: strimziFile(`oauth.ssl.truststore.location="` + store + `"`)}
+	e := newTokenEndpoint(t, &c)
+	e.startWithCert(issueCert(t, ca, net.IPv4(127, 0, 0, 1)))
+	r := &renewer{flags: &Flags{configFile: e.writeFile(t, &c)}}
+	var err error
+	r.last, err = r.flags.loadSettings()
+	require.NoError(t, err)
+	_, _, err = r.Authenticate(t.Context(), "")
+	require.ErrorContains(t, err, "unknown authority")
+
+	require.NoError(t, os.WriteFile(store, []byte(ca.certPEM), 0o600))
+	for _, want := range []string{usualRequest, ""} { // the second login uses the cached token
+		_, _, err = r.Authenticate(t.Context(), "")
+		require.NoError(t, err)
+		assert.Equal(t, want, e.takeRequest())
 	}
 }

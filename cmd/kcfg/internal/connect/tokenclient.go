@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -32,6 +33,7 @@ type tokenRequest struct {
 	url, id, secret string
 	urlencode       bool       // encode id and secret in the Authorization header
 	acceptJSON      bool       // send an Accept header
+	acceptIDToken   bool       // use the id_token of a response without an access_token, as Kafka does and Strimzi does not
 	params          url.Values // other than grant_type
 	trustStore      string     // the JAAS option to name if the endpoint's certificate is not trusted
 
@@ -97,6 +99,10 @@ func (c *tokenClient) token(ctx context.Context) (string, error) {
 	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
 		return "", fmt.Errorf("%w; check the token endpoint's certificate, and %s in sasl.jaas.config", err, c.request.trustStore)
 	}
+	_, wrongHost := errors.AsType[x509.HostnameError](err)
+	if wrongHost || Unreachable(err) || errors.Is(err, http.ErrSchemeMismatch) {
+		return "", fmt.Errorf("%w; check the URL, and that the token endpoint is running", err)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -114,13 +120,18 @@ func (c *tokenClient) fetch(ctx context.Context) (issuedToken, error) {
 		backoff.WithMultiplier(2),
 		backoff.WithMaxElapsedTime(c.request.retryFor),
 	)
-	return backoff.RetryWithData(func() (issuedToken, error) {
+	var retried error
+	token, err := backoff.RetryNotifyWithData(func() (issuedToken, error) {
 		token, err := c.fetchOnce(ctx)
 		if err != nil && !isTransient(err) {
 			err = backoff.Permanent(err)
 		}
 		return token, err
-	}, backoff.WithContext(policy, ctx))
+	}, backoff.WithContext(policy, ctx), func(err error, _ time.Duration) { retried = err })
+	if err != nil && ctx.Err() != nil { // the endpoint's last answer explains more than "context canceled"
+		err = cmp.Or(retried, err)
+	}
+	return token, err
 }
 
 func (c *tokenClient) fetchOnce(ctx context.Context) (issuedToken, error) {
@@ -139,7 +150,7 @@ func (c *tokenClient) fetchOnce(ctx context.Context) (issuedToken, error) {
 	if err != nil {
 		return issuedToken{}, err
 	}
-	return parseTokenResponse(resp.StatusCode, body)
+	return parseTokenResponse(resp.StatusCode, body, c.request.acceptIDToken)
 }
 
 // isTransient reports whether a token request is worth repeating. That is so after a network error other than an

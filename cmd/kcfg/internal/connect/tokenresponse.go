@@ -24,10 +24,13 @@ type issuedToken struct {
 }
 
 // parseTokenResponse returns the token in a response, or a *noTokenError. Like Kafka, it ignores the content type,
-// falls back to id_token, and lets no other field invalidate a response.
-func parseTokenResponse(status int, body []byte) (issuedToken, error) {
+// and lets no other field invalidate a response.
+func parseTokenResponse(status int, body []byte, acceptIDToken bool) (issuedToken, error) {
 	fields := parseFields(body)
-	text := cmp.Or(javaTrim(fields.text("access_token")), javaTrim(fields.text("id_token")))
+	text := javaTrim(fields.text("access_token"))
+	if text == "" && acceptIDToken {
+		text = javaTrim(fields.text("id_token"))
+	}
 	if status/100 == 2 && text != "" {
 		return issuedToken{text, fields.number("expires_in")}, nil
 	}
@@ -120,7 +123,7 @@ func (f responseFields) number(name string) float64 {
 	return n
 }
 
-// errorCodeRejects lists the error codes of RFC 6749, and whether each rejects the client's credentials.
+// errorCodeRejects lists the error codes of RFC 6749, RFC 8707 and Microsoft Entra, and whether each rejects the client's credentials.
 var errorCodeRejects = map[string]bool{
 	"invalid_client":      true,
 	"invalid_grant":       true, // in this grant, the credentials are the grant
@@ -129,6 +132,8 @@ var errorCodeRejects = map[string]bool{
 
 	"invalid_request":         false,
 	"invalid_scope":           false,
+	"invalid_target":          false,
+	"invalid_resource":        false,
 	"unsupported_grant_type":  false,
 	"server_error":            false,
 	"temporarily_unavailable": false,
@@ -143,12 +148,14 @@ type noTokenError struct {
 func (e *noTokenError) Error() string {
 	text := strings.Join(strings.Fields(fmt.Sprintf("the token endpoint returned %d %s %s", e.status, http.StatusText(e.status), e.code)), " ")
 	switch {
-	case e.code == "invalid_scope":
-		return text + "; check the scope"
+	case e.code == "invalid_scope", e.code == "invalid_target", e.code == "invalid_resource":
+		return text + "; check the scope and any audience"
 	case isRejection(e):
 		return text + "; check the client ID and secret, and that the client may use the client credentials grant"
 	case e.status/100 == 2:
-		return text + " without an access_token or id_token; check the URL"
+		return text + " without an access_token; check the URL"
+	case e.status == http.StatusNotFound:
+		return text + "; check the URL"
 	}
 	return text
 }

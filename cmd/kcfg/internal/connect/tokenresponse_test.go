@@ -35,7 +35,7 @@ func TestATokenLivesUntilTheEarlierOfExpiresInAndExp(t *testing.T) {
 		{expired, `60`, time.Minute},
 		{expired, `null`, 0},
 	} {
-		token, err := parseTokenResponse(http.StatusOK, []byte(`{"access_token":"`+c.token+`","expires_in":`+c.expiresIn+`}`))
+		token, err := parseTokenResponse(http.StatusOK, []byte(`{"access_token":"`+c.token+`","expires_in":`+c.expiresIn+`}`), true)
 		require.NoError(t, err, c)
 		assert.Equal(t, c.want, token.lifetime(now), c)
 	}
@@ -64,7 +64,7 @@ func TestOnlyAnAnswerAboutTheCredentialsIsARejection(t *testing.T) {
 		{500, `{"error":"invalid_client"}`, false},
 		{501, `{"error":"invalid_client"}`, false},
 	} {
-		_, err := parseTokenResponse(c.status, []byte(c.body))
+		_, err := parseTokenResponse(c.status, []byte(c.body), true)
 		require.Error(t, err, c)
 		assert.Equal(t, c.want, isRejection(err), c)
 		assert.NotContains(t, err.Error(), "hunter2")
@@ -76,7 +76,7 @@ func FuzzParseTokenResponse(f *testing.F) {
 	f.Add(200, `id_token=a.e30.c&expires_in=1e99`)
 	f.Add(401, `{"error":"invalid_client"}`)
 	f.Fuzz(func(t *testing.T, status int, body string) {
-		token, err := parseTokenResponse(status, []byte(body))
+		token, err := parseTokenResponse(status, []byte(body), true)
 		if err != nil {
 			assert.Regexp(t, `^the token endpoint returned -?\d+[\w ';,-]{0,160}$`, err.Error())
 			return

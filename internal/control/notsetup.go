@@ -14,6 +14,7 @@ import (
 const (
 	runSetup       = "run kcfg setup"
 	restoreOrSetup = "run kcfg restore FILE to recover lost overrides, or run kcfg setup to start without any"
+	startOver      = "delete it, which loses its history, then " + restoreOrSetup
 )
 
 const (
@@ -38,9 +39,9 @@ func missingTopicError(topic, advice string) error {
 	return cmp.Or(CheckTopicNames(topic), missingError(topic, notFound, "check your ACLs and topics prefix, or "+advice))
 }
 
-// otherClusterError explains an overrides topic that has only the headers of other clusters. startOver is the
-// advice to delete the topic, which a running mirror would fill again.
-func otherClusterError(topic, startOver string) error {
+// otherClusterError explains an overrides topic that has only the headers of other clusters. A running mirror would fill
+// the topic again after its deletion.
+func otherClusterError(topic string) error {
 	return notSetUpError(topic, "it was set up for another cluster",
 		"if the topic is mirrored, exclude it from the mirror first", startOver, "FILE must be this cluster's own export")
 }

@@ -137,12 +137,11 @@ func (l *overridesLog) headerOrDefault() dynconfig.Header {
 // checkUsable returns a *cfgerrors.NotSetUpError if an existing topic cannot be set up as this cluster's
 // overrides topic.
 func (l *overridesLog) checkUsable(t *topic) error {
-	const startOver = "delete it, then run kcfg setup again, or kcfg restore FILE to recover lost overrides"
 	switch {
 	case l.header == nil && len(t.leaders) != 1: // a topic that is in use stays usable
 		return notSetUpError(t.name, fmt.Sprintf("it has %d partitions instead of 1", len(t.leaders)), startOver)
 	case l.header == nil && l.hasMirroredHeader():
-		return otherClusterError(t.name, startOver)
+		return otherClusterError(t.name)
 	case l.header == nil && (len(l.latest) > 0 || l.skipCount > 0):
 		return notSetUpError(t.name, "it has records and no header", startOver)
 	}

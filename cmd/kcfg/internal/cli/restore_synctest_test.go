@@ -221,18 +221,24 @@ func TestErrorsForACopiedTopicLeadToSetupWhichKeepsTheOverrides(t *testing.T) {
 			assert.Contains(fx, r.err, advice, line)
 			assert.NotContains(fx, r.err, "kcfg apply", line)
 		}
-		// A client keeps only its own overrides, so it must not conclude that the copy has none.
-		cl, err := client.New(append(fx.clientOpts, kgo.DisableIdempotentWrite()), client.Principal("carol"))
-		require.NoError(fx, err)
-		defer cl.Close()
-		require.ErrorContains(fx, cl.Refresh(fx.Context()), advice)
+		// A client reads only its own overrides, so one that finds none cannot tell whether the copy has any.
+		var clients []*client.Client
+		for user, want := range map[string]string{"alice": advice, "carol": "run kcfg status first"} {
+			cl, err := client.New(append(fx.clientOpts, kgo.DisableIdempotentWrite()), client.Principal(user))
+			require.NoError(fx, err)
+			fx.Cleanup(cl.Close)
+			require.ErrorContains(fx, cl.Refresh(fx.Context()), want)
+			clients = append(clients, cl)
+		}
 
 		fx.mustRun("setup")
 		for _, text := range []string{fx.backup(), fx.mustRun("history")} {
 			assert.Contains(fx, text, "acks")
 			assert.Contains(fx, text, "fetch.min.bytes", "the export lacks this change")
 		}
-		require.NoError(fx, cl.Refresh(fx.Context()))
+		for _, cl := range clients {
+			require.NoError(fx, cl.Refresh(fx.Context()))
+		}
 	})
 }
 

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
@@ -22,8 +23,14 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 		return nil
 	}
 	before, after := cluster.beforeAndAfter(p.changed)
-	clients := clientsInTrials(cluster, before, promoted)
-	untested := untestedCodecs(clients, before, cluster.Now)
+	untested := make(untestedCodecs)
+	untried := make(map[untriedValue]int) // the number of clients
+	for c := range clientsInTrials(cluster, before, promoted) {
+		untested.add(c, before, cluster.Now)
+		if to := c.valueWith(after.targeting(c.report), cluster.Now); to != c.tried.InForce {
+			untried[untriedValue{c.promotion.Target(), c.tried.InForce, to}]++
+		}
+	}
 	for _, o := range promoted {
 		runs := func(c admin.ClientReport) bool { return runsTrial(&c, o) }
 		switch {
@@ -32,12 +39,12 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 			warnings = append(warnings, "no live client runs "+trialText(o.Target())+
 				", so the value is untested; clients that it crashed may have restarted outside the trial")
 		case untested[o.Target()]:
-			warnings = append(warnings, fmt.Sprintf("in %s, no broker has accepted a %s batch from the live clients since they started, "+
+			warnings = append(warnings, fmt.Sprintf("in %s, no broker has accepted a %s batch from the live clients since they started or last changed their codec, "+
 				"so the value is untested; kgo compresses only batches that shrink, so check the producers' errors and keep the trial running",
 				trialText(o.Target()), newValue(o.Before)))
 		}
 	}
-	for v, n := range countUntriedValues(clients, after, cluster.Now) {
+	for v, n := range untried {
 		warnings = append(warnings, fmt.Sprintf(`%s in %s would go from %s to %s, which is untested; `+
 			`to try that value first, end this trial without confirming it`,
 			countClients(n), trialText(v.trial), output.Quote(v.from), output.Quote(v.to)))
@@ -61,27 +68,30 @@ type trialClient struct {
 	tried     *pushconfig.Override // the predicted state during the trial
 }
 
-// clientsInTrials returns the clients of each promoted trial. before has the overrides before the promotion.
-func clientsInTrials(cluster *Cluster, before index, promoted []dynconfig.Override) (clients []trialClient) {
+// clientsInTrials yields the clients of each promoted trial. before has the overrides before the promotion. A client that
+// withholds a name can match every trial, so the pairs may be too many to keep.
+func clientsInTrials(cluster *Cluster, before index, promoted []dynconfig.Override) iter.Seq[trialClient] {
 	byEntity := newIndex(promoted)
-	for i := range cluster.Clients {
-		report := &cluster.Clients[i]
-		candidates := byEntity.targeting(report)
-		if report.Withheld != (pushconfig.Withheld{}) {
-			candidates = promoted
-		}
-		for _, o := range candidates {
-			c := clientInTrial(report, o, cluster.Now)
-			if c == nil {
-				continue
+	return func(yield func(trialClient) bool) {
+		for i := range cluster.Clients {
+			report := &cluster.Clients[i]
+			candidates := byEntity.targeting(report)
+			if report.Withheld != (pushconfig.Withheld{}) {
+				candidates = promoted
 			}
-			// A more specific override can keep the client out of the trial.
-			if tried := findOverride(predict(c, before.targeting(c), cluster.Now).Overrides, o.Key); tried != nil && comesFrom(tried, o.Entity) {
-				clients = append(clients, trialClient{c, o, tried})
+			for _, o := range candidates {
+				c := clientInTrial(report, o, cluster.Now)
+				if c == nil {
+					continue
+				}
+				// A more specific override can keep the client out of the trial.
+				tried := findOverride(predict(c, before.targeting(c), cluster.Now).Overrides, o.Key)
+				if tried != nil && comesFrom(tried, o.Entity) && !yield(trialClient{c, o, tried}) {
+					return
+				}
 			}
 		}
 	}
-	return clients
 }
 
 // untriedValue is a change of value for a client in a trial that is promoted. For example, the trial of a removal
@@ -89,17 +99,6 @@ func clientsInTrials(cluster *Cluster, before index, promoted []dynconfig.Overri
 type untriedValue struct {
 	trial    dynconfig.Target
 	from, to string
-}
-
-// countUntriedValues counts the clients that get each untriedValue. after has the overrides after the promotion.
-func countUntriedValues(clients []trialClient, after index, now time.Time) map[untriedValue]int {
-	counts := make(map[untriedValue]int)
-	for _, c := range clients {
-		if to := c.valueWith(after.targeting(c.report), now); to != c.tried.InForce {
-			counts[untriedValue{c.promotion.Target(), c.tried.InForce, to}]++
-		}
-	}
-	return counts
 }
 
 // valueWith predicts the client's value for the key of its trial, if it had the given overrides.

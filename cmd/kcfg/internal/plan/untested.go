@@ -8,19 +8,17 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// untestedCodecs returns the trials that change the codec of live clients, although no broker has read that codec from
-// any of them. Other clients are no evidence either way: one that has the codec in its code does not watch its batches.
-func untestedCodecs(clients []trialClient, before index, now time.Time) map[dynconfig.Target]bool {
-	untested := make(map[dynconfig.Target]bool)
-	for _, c := range clients {
-		if !c.switchesCodec(before, now) {
-			continue
-		}
-		trial := c.promotion.Target()
-		untestedSoFar, seen := untested[trial]
-		untested[trial] = (untestedSoFar || !seen) && !c.mayHaveTestedCodec()
+// untestedCodecs is true for each trial that changes the codec of live clients, although no broker has read that codec from
+// any of them.
+type untestedCodecs map[dynconfig.Target]bool
+
+// add counts a client if its trial changes its codec. Other clients are no evidence either way: one that has the codec in its
+// code does not watch its batches.
+func (u untestedCodecs) add(c trialClient, before index, now time.Time) {
+	trial := c.promotion.Target()
+	if untestedSoFar, seen := u[trial]; (untestedSoFar || !seen) && c.switchesCodec(before, now) {
+		u[trial] = !c.mayHaveTestedCodec()
 	}
-	return untested
 }
 
 // switchesCodec reports whether the client is live, and its trial gives it a codec that is neither its permanent nor its

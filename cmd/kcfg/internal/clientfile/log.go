@@ -532,7 +532,7 @@ func (r *recognizer) addEntry(b *block, key, value string) {
 	}
 	b.lastKey = max(b.lastKey, key)
 	isRedacted := value == "[hidden]" || value == "[redacted]"
-	if (key == "transactional.id" || key == "group.id") && !isRedacted {
+	if (key == "transactional.id" || key == "group.id") && !isRedacted && !strings.Contains(value, "***") {
 		b.sourceKey = key
 	}
 	if key == "" || value == "null" || isRedacted || key == "compression.type" && value == "inherit" {

@@ -62,6 +62,11 @@ func mayHaveWithheldName(kind, text string) bool {
 	if kind == "producer" {
 		return isWithheld("transactional.id", text)
 	}
+	// Each hyphen costs a pass of the filter over the whole text. No ordinary ID comes near this limit.
+	const maxBytesToCheck = 4096
+	if strings.Count(text, "-")*len(text) > maxBytesToCheck {
+		return true
+	}
 	for i := range len(text) { // the group ID is followed by a hyphen and the group instance ID or a number
 		if text[i] == '-' && (isWithheld("group.id", text[:i]) || isWithheld("group.instance.id", text[i+1:])) {
 			return true

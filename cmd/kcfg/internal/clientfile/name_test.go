@@ -99,6 +99,7 @@ func TestADefaultClientIDIsWithheldIfTheInputLacksTheName(t *testing.T) {
 				heading + idLine,
 				heading + idLine + "\tssl.provider = null\n",
 				heading + idLine + strings.NewReplacer(" = "+name+"\n", " = [redacted]\n").Replace(rest),
+				heading + idLine + strings.NewReplacer(" = "+name+"\n", " = ****\n").Replace(rest),
 				"\tacks = 1\n" + idLine, // what grep leaves of a block is read as properties
 			}
 			if i := strings.Index(rest, name); i >= 0 {
@@ -118,4 +119,11 @@ func TestADefaultClientIDIsWithheldWithItsGroupInstanceID(t *testing.T) {
 	const token = "ghp_canary0123456789"
 	assert.Equal(t, "(withheld)", clientName(t, start(token)+"\tgroup.instance.id = "+token+"\n\tssl.provider = null\n"))
 	assert.Equal(t, "(withheld)", clientName(t, start("canary0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZa=")))
+}
+
+func TestAClientIDWithTooManyPartsIsWithheldOnlyIfTheInputLacksTheName(t *testing.T) {
+	id := "consumer-" + strings.Repeat("a-", 100) + "1"
+	start := "INFO ConsumerConfig values: \n\tclient.id = " + id + "\n"
+	assert.Equal(t, "(withheld)", clientName(t, start))
+	assert.Equal(t, id, clientName(t, start+"\tgroup.id = orders\n\tssl.provider = null\n"))
 }

@@ -146,6 +146,8 @@ func TestTheManualsCanaryScriptRevertsOnlyItsOwnChanges(t *testing.T) {
 		earlier     = "fetch.min.bytes=2" // the author's earlier change, which "kcfg undo" would revert
 	)
 	startTrial := func(fx *fixture) { fx.mustRun(splitArgs(alterOrders + "fetch.max.wait.ms=100 --for 2h")...) }
+	earlierRun := func(fx *fixture) { fx.mustRun(splitArgs(alterOrders + "acks=all --percent 50 --for 2h")...) }
+	confirmAll := func(fx *fixture) { fx.mustRun("confirm", "--yes") }
 	staysPending := func(fx *fixture) { fx.repeat(fx.reportAsCanary) }
 	for name, tt := range map[string]struct {
 		setting  string
@@ -154,14 +156,16 @@ func TestTheManualsCanaryScriptRevertsOnlyItsOwnChanges(t *testing.T) {
 		wantCode int
 		want     []string // the stored overrides afterwards
 	}{
-		"success":                    {"acks=all", "", nil, exitOK, []string{"acks=all", earlier}},
-		"a refused change":           {"acks=0", "", nil, exitFailed, []string{earlier}},
-		"a failing value":            {"acks=all", "alter", (*fixture).rejectAcksAll, exitFailed, []string{earlier}},
-		"a failure during the trial": {"acks=all", "sleep", (*fixture).rejectAcksAll, exitFailed, []string{earlier}},
-		"a failure once confirmed":   {"acks=all", "confirm.*--yes", (*fixture).rejectAcksAll, exitFailed, []string{earlier}},
-		"a client stays pending":     {"acks=all", "alter", staysPending, exitTimedOut, []string{"trial of acks=all", earlier}},
-		"a client stops reporting":   {"acks=all", "sleep", (*fixture).reportAsCanary, exitFailed, []string{earlier}},
-		"another trial":              {"acks=all", "sleep", startTrial, exitFailed, []string{"trial of fetch.max.wait.ms=100", earlier}},
+		"success":                     {"acks=all", "", nil, exitOK, []string{"acks=all", earlier}},
+		"a refused change":            {"acks=0", "", nil, exitFailed, []string{earlier}},
+		"a failing value":             {"acks=all", "alter", (*fixture).rejectAcksAll, exitFailed, []string{earlier}},
+		"a failure during the trial":  {"acks=all", "sleep", (*fixture).rejectAcksAll, exitFailed, []string{earlier}},
+		"a failure once confirmed":    {"acks=all", "confirm.*--yes", (*fixture).rejectAcksAll, exitFailed, []string{earlier}},
+		"a client stays pending":      {"acks=all", "alter", staysPending, exitTimedOut, []string{"trial of acks=all", earlier}},
+		"a client stops reporting":    {"acks=all", "sleep", (*fixture).reportAsCanary, exitFailed, []string{earlier}},
+		"a trial from an earlier run": {"acks=all", "kcfg", earlierRun, exitFailed, []string{"trial of acks=all", earlier}},
+		"someone else confirms":       {"acks=all", "sleep", confirmAll, exitTimedOut, []string{"acks=all", earlier}},
+		"another trial":               {"acks=all", "sleep", startTrial, exitFailed, []string{"trial of fetch.max.wait.ms=100", earlier}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

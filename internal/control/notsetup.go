@@ -18,9 +18,10 @@ const (
 )
 
 const (
-	notFound      = "not found or not authorized"
-	illegalPrefix = "the topics prefix makes its name illegal"
-	recreated     = "it was recreated after setup"
+	notFound       = "not found or not authorized"
+	illegalPrefix  = "the topics prefix makes its name illegal"
+	recreated      = "it was recreated after setup"
+	recreatedEmpty = recreated + ", and has no overrides"
 )
 
 // notSetUpError keeps the cause apart from the advice, because reports carry only the cause. topic is empty for the RPCs.
@@ -75,4 +76,11 @@ func IsIllegalPrefix(err error) bool {
 func IsRecreated(err error) bool {
 	notSetUp, ok := errors.AsType[*cfgerrors.NotSetUpError](err)
 	return ok && notSetUp.Cause == recreated
+}
+
+// HasLostOverrides reports whether err says that the overrides topic is missing, or that a setup would leave it without
+// the overrides that it had.
+func HasLostOverrides(err error) bool {
+	notSetUp, ok := errors.AsType[*cfgerrors.NotSetUpError](err)
+	return ok && (notSetUp.Missing || notSetUp.NoHeader || notSetUp.Cause == recreatedEmpty)
 }

@@ -253,6 +253,10 @@ func TestErrorsForAnIncompleteCopyDoNotPromiseThatSetupKeepsEverything(t *testin
 
 		fx.recreateOverridesTopic(1, 1) // only the header
 		assert.Contains(fx, fx.run("status").err, "run kcfg restore FILE to recover lost overrides, or run kcfg setup to start without any")
+		fx.produceReports(newReport("a", func(r *pushconfig.Report) {
+			r.Overrides = []pushconfig.Override{{Key: "acks", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1"}}
+		}))
+		assert.Contains(fx, fx.run("setup").err, "--force lost-overrides")
 		require.Equal(fx, exitOK, fx.run("restore", "-y", export).code)
 		assert.Contains(fx, fx.backup(), "acks")
 	})

@@ -220,7 +220,7 @@ func TestCommandsWorkWithAnIllegalPrefixThatTheBrokerAccepts(t *testing.T) {
 		run := func(line string) {
 			r := fx.runLine(line + " --topics-prefix team/a.")
 			require.Equal(fx, exitOK, r.code, "%s: %s", line, r.err)
-			assert.Contains(fx, r.err, `warning: Kafka rejects topic "team/a._kcfg_dynamic_configs"`, line)
+			assert.Contains(fx, r.err, `warning: Apache Kafka would reject topic "team/a._kcfg_dynamic_configs"`, line)
 		}
 		backup := fx.emptyBackupFor("team/a.")
 		run("restore --dry-run " + backup)

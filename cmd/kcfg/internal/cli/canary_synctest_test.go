@@ -148,6 +148,10 @@ func TestTheManualsCanaryScriptRevertsOnlyItsOwnChanges(t *testing.T) {
 	startTrial := func(fx *fixture) { fx.mustRun(splitArgs(alterOrders + "fetch.max.wait.ms=100 --for 2h")...) }
 	earlierRun := func(fx *fixture) { fx.mustRun(splitArgs(alterOrders + "acks=all --percent 50 --for 2h")...) }
 	confirmAll := func(fx *fixture) { fx.mustRun("confirm", "--yes") }
+	refusedEarlier := func(fx *fixture) {
+		fx.mustRun(splitArgs("alter --user ANONYMOUS --set acks=0 --force acks-0,refused-by-all --yes")...)
+		time.Sleep(10 * time.Minute)
+	}
 	staysPending := func(fx *fixture) { fx.repeat(fx.reportAsCanary) }
 	for name, tt := range map[string]struct {
 		setting  string
@@ -165,6 +169,7 @@ func TestTheManualsCanaryScriptRevertsOnlyItsOwnChanges(t *testing.T) {
 		"a client stops reporting":    {"acks=all", "sleep", (*fixture).reportAsCanary, exitFailed, []string{earlier}},
 		"a trial from an earlier run": {"acks=all", "kcfg", earlierRun, exitFailed, []string{"trial of acks=all", earlier}},
 		"someone else confirms":       {"acks=all", "sleep", confirmAll, exitTimedOut, []string{"acks=all", earlier}},
+		"another override is refused": {"acks=all", "kcfg", refusedEarlier, exitFailed, []string{"acks=0", earlier}},
 		"another trial":               {"acks=all", "sleep", startTrial, exitFailed, []string{"trial of fetch.max.wait.ms=100", earlier}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package admin_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/kcfg-go/kcfg/admin"
@@ -127,4 +129,28 @@ func TestSplitACLsDoesNotTakeAPrefixForAWildcard(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, pattern == kadm.ACLPatternLiteral, len(safe) > 0, pattern)
 	}
+}
+
+// iamStandIn has only the name of Amazon MSK's mechanism. kgo never uses it after a mechanism that works.
+type iamStandIn struct{ sasl.Mechanism }
+
+func (iamStandIn) Name() string { return "AWS_MSK_IAM" }
+
+func TestSplitACLsDoesNotOpenATopicThatRefusesTheCaller(t *testing.T) {
+	c := testcluster.New(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "admin", "pw"), kfake.User("PLAIN", "ops", "pw"),
+		kfake.BrokerConfigs(map[string]string{"allow.everyone.if.no.acl.found": "true"}))
+	as := func(user string) sasl.Mechanism { return plain.Auth{User: user, Pass: "pw"}.AsMechanism() }
+	_, err := adminOf(t, c.PlainClient(kgo.SASL(as("admin")))).CreateACLs(t.Context(), []admin.ACL{
+		{Principal: "User:ops", Operation: kadm.OpAll, Type: kmsg.ACLResourceTypeCluster, Name: "kafka-cluster"},
+	})
+	require.NoError(t, err)
+	forEveryone := func(mechanisms ...sasl.Mechanism) []admin.ACL {
+		safe, _, err := adminOf(t, c.PlainClient(kgo.SASL(mechanisms...))).SplitACLs(t.Context(), admin.RequiredACLs(admin.ACLPlan{Applications: []string{"alice"}}))
+		require.NoError(t, err)
+		return slices.DeleteFunc(safe, func(acl admin.ACL) bool { return acl.Principal != "User:*" })
+	}
+	open := admin.RequiredACLs(admin.ACLPlan{Applications: []string{"*"}})
+	assert.Empty(t, forEveryone(as("ops")))
+	assert.Equal(t, open, forEveryone(as("admin")))
+	assert.Equal(t, open, forEveryone(as("ops"), iamStandIn{}), "an IAM policy says nothing about other users")
 }

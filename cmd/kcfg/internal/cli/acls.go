@@ -3,34 +3,40 @@ package cli
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/grant"
 )
 
 func (a *app) aclsCommand() *cobra.Command {
 	var (
-		plan                  admin.ACLPlan
-		topics, groups        []string
-		brokers, apply, force bool
+		plan             admin.ACLPlan
+		topics, groups   []string
+		brokers, apply   bool
+		namedOnly, force bool
 	)
 	cmd := &cobra.Command{
 		Use: "acls", Short: "Print or create the ACLs that applications and operators need", Args: cobra.NoArgs,
 		Long: `Print the kafka-acls.sh commands that grant applications and operators the minimum permissions for
 kcfg. With --apply, create the ACLs instead.
 
-On brokers with allow.everyone.if.no.acl.found=true, the first ACL on a resource denies access to
-all other users, so --apply creates such an ACL only with --force first-acl. kcfg's own topics
-are exempt if kcfg knows your principal or you name an --operator.`,
+Brokers hide the value of allow.everyone.if.no.acl.found, so look it up before you use --apply:
+  absent  Add no flag.
+  true    Add no flag. The first ACL on a resource denies access to all other users, so --apply
+          skips such ACLs. kcfg's own topics get theirs if kcfg knows your principal or you name
+          an --operator, with extra ACLs that keep them usable for you and for all applications.
+  false   Add --named-only --force first-acl. Otherwise, the extra ACLs can open kcfg's topics
+          to every user, and operators lack the skipped ACLs.
+
+--apply needs Alter and DescribeConfigs on the cluster.`,
 		Example: `  kcfg acls --application User:orders --operator User:ops
   kcfg acls --operator "User:CN=ops,O=Example" --topic orders --brokers --output yaml`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -63,7 +69,7 @@ are exempt if kcfg knows your principal or you name an --operator.`,
 				})
 			}
 			return a.withSession(cmd.Context(), func(ctx context.Context, s session) error {
-				created, err := a.createACLs(ctx, s, plan, force)
+				created, err := a.createACLs(ctx, s, plan, namedOnly, force)
 				if len(created) == 0 {
 					return err
 				}
@@ -72,7 +78,7 @@ are exempt if kcfg knows your principal or you name an --operator.`,
 		},
 	}
 	fs := cmd.Flags()
-	addPrincipalFlags(fs, &plan.Applications, &plan.Operators)
+	addPrincipalFlags(fs, &plan.Applications, &plan.Operators, &namedOnly)
 	fs.StringArrayVar(&topics, "topic", nil, "also allow operators to configure this `topic` (repeatable)")
 	fs.StringArrayVar(&groups, "group", nil, "also allow operators to configure this `group` (repeatable)")
 	fs.BoolVar(&brokers, "brokers", false, "also allow operators to configure brokers")
@@ -87,95 +93,56 @@ are exempt if kcfg knows your principal or you name an --operator.`,
 // force is set. Without force, it fails and changes nothing if a first ACL is for a resource that the operator
 // named with --topic, --group or --brokers. It skips any other first ACL, because no principal needs the ACL
 // while the resource is open to everyone.
-func (a *app) createACLs(ctx context.Context, s session, plan admin.ACLPlan, force bool) ([]admin.ACL, error) {
-	acls, firstACLs, err := s.SplitACLs(ctx, admin.RequiredACLs(plan))
+func (a *app) createACLs(ctx context.Context, s session, plan admin.ACLPlan, namedOnly, force bool) ([]admin.ACL, error) {
+	g, err := a.decideACLs(ctx, s, admin.RequiredACLs(plan), namedOnly, force)
 	if err != nil {
 		return nil, err
 	}
-	a.warnAboutFirstACLs(ctx, s, acls, firstACLs, force)
-	isForNamedResource := func(acl admin.ACL) bool {
-		return slices.ContainsFunc(plan.Resources, func(r admin.Resource) bool {
-			return r.Name == acl.Name || r.Name == "" && acl.Type == kmsg.ACLResourceTypeCluster
-		})
+	if flags := flagsWithFirstACLs(plan.Resources, g.First); len(flags) > 0 && !force {
+		a.warnEach(g.settingWarning(), g.listingWarning())
+		return nil, errors.New(paragraph(
+			"nothing was changed, because a resource that you named would get its first ACL.",
+			g.lockout(),
+			"So if it is true, leave out "+strings.Join(flags, " ")+": everyone can already configure a resource without ACLs.",
+			g.forceAdvice(),
+		))
 	}
-	if force {
-		acls = append(acls, firstACLs...)
-	} else if slices.ContainsFunc(firstACLs, isForNamedResource) {
-		return nil, errors.New("nothing was changed; to create the ACLs anyway, add --force " + firstACLGuard)
-	}
-	acls, err = s.CreateACLs(ctx, acls)
-	if err != nil && len(acls) > 0 {
+	a.warnEach(g.warnings()...)
+	created, err := s.CreateACLs(ctx, grant.Convert[admin.ACL](g.Create))
+	if err != nil && len(created) > 0 {
 		err = partialError{err}
 	}
-	return acls, err
+	return created, err
 }
 
-// firstACLGuard is the name of the only guard of the acls and setup commands.
-const firstACLGuard = "first-acl"
+// flagsWithFirstACLs returns the flags that named those resources that would get one of the first ACLs.
+func flagsWithFirstACLs(named []admin.Resource, first []grant.ACL) (flags []string) {
+	for _, r := range named {
+		flag, aclType := "--brokers", kmsg.ACLResourceTypeCluster
+		switch r.Type {
+		case kmsg.ConfigResourceTypeTopic:
+			flag, aclType = "--topic "+output.Shell(r.Name), kmsg.ACLResourceTypeTopic
+		case kmsg.ConfigResourceTypeGroupConfig:
+			flag, aclType = "--group "+output.Shell(r.Name), kmsg.ACLResourceTypeGroup
+		}
+		if slices.ContainsFunc(first, func(acl grant.ACL) bool {
+			// Naming either wildcard needs force until both wildcards have an ACL.
+			return acl.Type == aclType && (r.Name == "" || r.Name == acl.Name) || r.Name == "*" && acl.Name == "*"
+		}) {
+			flags = append(flags, flag)
+		}
+	}
+	return flags
+}
 
 func addForceFlag(fs *pflag.FlagSet, force *bool) {
-	fs.Func("force", "bypass the `guard` "+firstACLGuard+": create a resource's first ACL even if it denies access to other users", func(name string) error {
+	fs.Func("force", "bypass the `guard` "+firstACLGuard+": "+firstACLHelp, func(name string) error {
 		*force = name == firstACLGuard
 		if !*force {
 			return errors.New("the only guard is " + firstACLGuard)
 		}
 		return nil
 	})
-}
-
-// warnAboutFirstACLs warns about the users that may lose access when a resource gets its first ACL. It also
-// warns if the safe ACLs grant permissions to all users, which preserves their access to the kcfg topics.
-// safe and first are the two results of admin.Client.SplitACLs.
-func (a *app) warnAboutFirstACLs(ctx context.Context, s session, safe, first []admin.ACL, forced bool) {
-	if slices.ContainsFunc(safe, func(acl admin.ACL) bool { return acl.Principal == "User:*" }) {
-		owners := make(map[string]bool)
-		for _, acl := range safe {
-			if acl.Operation == kadm.OpAll {
-				owners[acl.Principal] = true
-			}
-		}
-		a.warn("all users keep application permissions on the kcfg topics; only the named operators can change overrides")
-		if len(owners) > 0 {
-			a.warn("only super users and %s keep all permissions on the kcfg topics, which setup and restore need", joinTruncated(slices.Sorted(maps.Keys(owners))))
-		}
-	}
-	if len(first) == 0 {
-		return
-	}
-	// The permissions of applications are first ACLs only if SplitACLs found neither a user nor an operator.
-	applications := admin.RequiredACLs(admin.ACLPlan{Applications: []string{"*"}, TopicsPrefix: a.topicsPrefix})
-	if slices.ContainsFunc(first, func(acl admin.ACL) bool { return slices.Contains(applications, acl) }) {
-		a.warn("your principal is unknown, so the first ACL on the kcfg topics would leave only super users able to run setup, restore and suspend; name your principal with --operator")
-	} else {
-		a.warnAboutDeniedUsers(ctx, s, first)
-	}
-	if !forced {
-		a.warn("skipped these ACLs, which are unnecessary while everyone has access; to create them, add --force %s", firstACLGuard)
-	}
-}
-
-// warnAboutDeniedUsers names the resources that get their first ACL, and the users that lose access to them.
-func (a *app) warnAboutDeniedUsers(ctx context.Context, s session, first []admin.ACL) {
-	resources := make(map[string]bool)
-	granted := make(map[string]bool)
-	deniedUsers := make(map[string]bool)
-	for _, acl := range first {
-		resources[strings.ToLower(acl.Type.String())+" "+acl.Name] = true
-		granted[acl.Principal] = true
-	}
-	reports, _ := s.Reports(ctx) // the reports only add user names to the warning
-	for i := range reports.Clients {
-		c := &reports.Clients[i]
-		if c.User != "" && !granted["User:"+c.User] {
-			deniedUsers["User:"+c.User] = true
-		}
-	}
-	joinSorted := func(set map[string]bool) string { return joinTruncated(slices.Sorted(maps.Keys(set))) }
-	denied := "everyone except super users and " + joinSorted(granted)
-	if len(deniedUsers) > 0 {
-		denied += ". Affected users with reporting clients: " + joinSorted(deniedUsers)
-	}
-	a.warn("if the brokers have allow.everyone.if.no.acl.found=true, the first ACL on %s denies access to %s", joinSorted(resources), denied)
 }
 
 // checkPrincipals returns an error for the first principal that is not valid.
@@ -188,9 +155,10 @@ func checkPrincipals(lists ...[]string) error {
 	return nil
 }
 
-// addPrincipalFlags defines --application and --operator. Their values are not split at commas, because the
-// principals of TLS clients contain commas.
-func addPrincipalFlags(fs *pflag.FlagSet, applications, operators *[]string) {
+// addPrincipalFlags defines --application, --operator and --named-only. Principals are not split at commas, because
+// those of TLS clients contain commas.
+func addPrincipalFlags(fs *pflag.FlagSet, applications, operators *[]string, namedOnly *bool) {
+	fs.BoolVar(namedOnly, "named-only", false, "grant ACLs only to the named principals, even if you and other users lose access to kcfg's topics")
 	fs.StringArrayVar(applications, "application", nil, "`principal` of an application, such as User:orders (repeatable)")
 	fs.StringArrayVar(operators, "operator", nil, "`principal` of an operator (repeatable)")
 }

@@ -1,0 +1,259 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/grant"
+)
+
+// firstACLGuard is the guard against creating the first ACL of a resource.
+const firstACLGuard = "first-acl"
+
+// Brokers hide the value of the setting, so each line that depends on the value names its condition.
+const (
+	ifOpen   = "If the brokers have " + grant.SettingKey + "=true"
+	ifClosed = "If " + grant.SettingKey + " is false or absent"
+
+	firstACLHelp = "create a resource's first ACL, which locks other users out if the brokers have " + grant.SettingKey + "=true"
+)
+
+// aclGrant is the decision about the ACLs of "kcfg acls" or "kcfg setup". Its methods explain that decision.
+type aclGrant struct {
+	grant.Decision
+	request grant.Request
+	setting grant.Setting
+	// reportingUsers returns the sorted principals of the clients that report, and whether those are all of them.
+	// It reads the reports on its first call, which must precede the new ACLs, because they can lock the caller out.
+	reportingUsers func() (principals []string, complete bool)
+}
+
+// decideACLs decides which ACLs to create. It changes nothing.
+func (a *app) decideACLs(ctx context.Context, s session, acls []admin.ACL, namedOnly, force bool) (aclGrant, error) {
+	names := control.DefaultNames(a.topicsPrefix)
+	request := grant.Request{ACLs: grant.Convert[grant.ACL](acls), Names: names, NamedOnly: namedOnly, Force: force}
+	facts, err := grant.Gather(ctx, control.OperatorConfig(s.cl, names, &a.waitReporter), request)
+	if err != nil {
+		return aclGrant{}, err
+	}
+	reportingUsers := sync.OnceValues(func() ([]string, bool) { return a.readReportingUsers(ctx, s) })
+	return aclGrant{grant.Decide(request, facts), request, facts.Setting, reportingUsers}, nil
+}
+
+// readReportingUsers implements aclGrant.reportingUsers. The users only add detail to warnings, so it leaves most of
+// the timeout for creating the ACLs, which must also work while the reports are unavailable.
+func (a *app) readReportingUsers(ctx context.Context, s session) (principals []string, complete bool) {
+	ctx, cancel := context.WithTimeout(ctx, a.timeout.remaining()/3)
+	defer cancel()
+	reports, err := s.Reports(ctx)
+	complete = err == nil && reports.Skipped == 0
+	for i := range reports.Clients {
+		if user := reports.Clients[i].User; user != "" {
+			principals = append(principals, "User:"+user)
+		} else {
+			complete = false
+		}
+	}
+	slices.Sort(principals)
+	return slices.Compact(principals), complete
+}
+
+// warnings says how the ACLs may change the access of users that the command did not name. A warning that does not
+// apply is empty.
+func (g *aclGrant) warnings() []string {
+	return []string{g.settingWarning(), g.listingWarning(), g.closingWarning(), g.firstACLWarning(), g.extraWarning(), g.stillOpenWarning()}
+}
+
+// warnEach prints the warnings that are not empty.
+func (a *app) warnEach(warnings ...string) {
+	for _, warning := range warnings {
+		if warning != "" {
+			a.warn("%s", warning)
+		}
+	}
+}
+
+func (g *aclGrant) settingWarning() string {
+	if g.setting != grant.SettingDenied || len(g.Closes)+len(g.First) == 0 {
+		return ""
+	}
+	return "cannot check whether the brokers set " + grant.SettingKey + ", because you lack DescribeConfigs on the cluster."
+}
+
+func (g *aclGrant) listingWarning() string {
+	if len(g.Unlisted) == 0 {
+		return ""
+	}
+	return paragraph(
+		"cannot list the ACLs of "+resourceList(g.Unlisted)+", so kcfg assumes that there are none.",
+		`Listing needs Describe on the cluster. If a resource already has ACLs, it needs exactly those that "kcfg acls" prints for it.`,
+	)
+}
+
+func (g *aclGrant) closingWarning() string {
+	if len(g.Closes) == 0 {
+		return ""
+	}
+	affected := ""
+	if slices.ContainsFunc(g.Closes, func(r grant.Resource) bool { return r.Type == kmsg.ACLResourceTypeTopic }) {
+		affected = g.unnamedApplications()
+	}
+	return paragraph(
+		"only the named principals get ACLs on "+resourceList(g.Closes)+".",
+		ifOpen+", other users lose their access, and you may no longer be able to run setup and restore unless you are a super user.",
+		affected,
+	)
+}
+
+func (g *aclGrant) firstACLWarning() string {
+	if len(g.First) == 0 {
+		return ""
+	}
+	if g.request.Force {
+		return paragraph("bypassed the guard "+firstACLGuard+".", g.lockout())
+	}
+	return paragraph("skipped the ACLs that could lock other users out.", g.lockout(), g.forceAdvice())
+}
+
+// lockout says who may lose access through the ACLs of g.First.
+func (g *aclGrant) lockout() string {
+	text := ifOpen + ", the first ACL on " + resourceList(grant.Resources(g.First))
+	if g.LacksOwner && !g.request.NamedOnly {
+		return text + " leaves only super users able to run setup, restore and suspend, because your principal is unknown; name your principal with --operator."
+	}
+	granted := principalsOf(g.First)
+	return paragraph(
+		text+" denies access to everyone except super users and "+joinTruncated(granted)+".",
+		g.usersExcept("Affected users with reporting clients", granted),
+	)
+}
+
+func (g *aclGrant) forceAdvice() string {
+	flags := "--force " + firstACLGuard
+	if !g.request.NamedOnly {
+		flags = "--named-only " + flags
+	}
+	return ifClosed + ", these ACLs are needed and lock nobody out; only then, add " + flags + "."
+}
+
+func (g *aclGrant) extraWarning() string {
+	if len(g.Extra) == 0 {
+		return ""
+	}
+	var open []string
+	var all []grant.ACL
+	for _, acl := range g.Extra {
+		switch acl.Operation {
+		case kmsg.ACLOperationWrite:
+			open = append(open, "write reports")
+		case kmsg.ACLOperationRead:
+			open = append(open, "read overrides")
+		default:
+			all = append(all, acl)
+		}
+	}
+	owners := joinTruncated(principalsOf(all))
+	if len(open) == 0 {
+		return paragraph(
+			"extra ACLs give "+owners+" All on "+resourceList(grant.Resources(all))+", for setup and restore.",
+			ifOpen+", that access is not new. If it is false, it may be; --named-only leaves them out.",
+			g.removal(g.Extra),
+		)
+	}
+	effect := "extra ACLs let every user (User:*) " + strings.Join(open, " and ")
+	ifTrue := ifOpen + ", applications keep their access, but cannot change overrides"
+	if len(all) > 0 {
+		effect += ", and give " + owners + " All for setup and restore"
+		ifTrue += "; only super users and " + owners + " keep all permissions"
+	}
+	return paragraph(effect+".", ifTrue+".", "If it is false, these ACLs open kcfg's topics to everyone; --named-only leaves them out.", g.removal(g.Extra))
+}
+
+func (g *aclGrant) stillOpenWarning() string {
+	if len(g.StillOpen) == 0 {
+		return ""
+	}
+	return paragraph(
+		"existing ACLs for User:* still give every user an application's access to "+resourceList(grant.Resources(g.StillOpen))+".",
+		g.removal(g.StillOpen),
+	)
+}
+
+// removal returns the commands that remove acls, after the condition under which that is safe.
+func (g *aclGrant) removal(acls []grant.ACL) string {
+	condition, unnamed := `whoever runs setup and restore has the ACLs in "kcfg setup --help"`, ""
+	if slices.Contains(principalsOf(acls), grant.Everyone) {
+		condition, unnamed = "every application has its own grant, and "+condition, g.unnamedApplications()
+	}
+	lines := []string{unnamed, "Before you remove these ACLs, make sure that " + condition + ". To remove them, replace BROKERS and run:"}
+	for _, acl := range acls {
+		lines = append(lines, "  "+strings.Replace(admin.ACL(acl).Command(), "--add", "--remove --force", 1))
+	}
+	return paragraph(lines...)
+}
+
+// unnamedApplications names the reporting users that the request does not allow to report.
+func (g *aclGrant) unnamedApplications() string {
+	var named []string
+	for _, acl := range g.request.ACLs {
+		if acl.Name == g.request.Names.Reports && acl.Operation == kmsg.ACLOperationWrite {
+			named = append(named, acl.Principal)
+		}
+	}
+	if slices.Contains(named, grant.Everyone) {
+		return ""
+	}
+	return g.usersExcept("Reporting users that you did not name with --application", named)
+}
+
+// usersExcept lists the reporting users that are not in named, after a label. It returns an empty string only if it
+// knows that there are none.
+func (g *aclGrant) usersExcept(label string, named []string) string {
+	principals, complete := g.reportingUsers()
+	var others []string
+	for _, principal := range principals {
+		if !slices.Contains(named, principal) {
+			others = append(others, output.Quote(principal))
+		}
+	}
+	const why = "because reports cannot be read or name no user"
+	switch {
+	case complete && len(others) == 0:
+		return ""
+	case complete:
+		return fmt.Sprintf("%s: %s.", label, joinTruncated(others))
+	case len(others) == 0:
+		return fmt.Sprintf("%s: unknown, %s.", label, why)
+	}
+	return fmt.Sprintf("%s: %s, and perhaps others, %s.", label, joinTruncated(others), why)
+}
+
+// principalsOf returns the distinct principals of sorted ACLs.
+func principalsOf(acls []grant.ACL) []string {
+	var principals []string
+	for _, acl := range acls {
+		principals = append(principals, acl.Principal)
+	}
+	return slices.Compact(principals)
+}
+
+func resourceList(resources []grant.Resource) string {
+	var names []string
+	for _, r := range resources {
+		names = append(names, r.String())
+	}
+	return joinTruncated(names)
+}
+
+// paragraph joins the lines of one message, and indents all but the first. It omits empty lines.
+func paragraph(lines ...string) string {
+	return strings.Join(slices.DeleteFunc(lines, func(line string) bool { return line == "" }), "\n  ")
+}

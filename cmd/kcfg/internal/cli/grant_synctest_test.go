@@ -1,0 +1,89 @@
+//go:build synctests
+
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/internal/grant"
+)
+
+// withOpenCluster calls fn with a cluster that may allow everyone, and on which a client of alice reports.
+func withOpenCluster(t *testing.T, fn func(fx *fixture)) {
+	t.Helper()
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("one", nil))
+		fn(fx)
+	}, kfake.BrokerConfigs(map[string]string{grant.SettingKey: "true"}))
+}
+
+func TestGrantsSayWhatTheyMayOpenOrClose(t *testing.T) {
+	const both = "acls --apply --application orders --operator ops"
+	for name, tt := range map[string]struct {
+		denied []kmsg.Key
+		lines  []string
+	}{
+		"extra":      {nil, []string{both, both + " --named-only --force first-acl", both, both + " --named-only --application *"}},
+		"named-only": {nil, []string{"setup --reports-only --application alice --named-only", both + " --named-only"}},
+		"everyone":   {nil, []string{"acls --apply --application *"}},
+		"outage":     {nil, []string{"acls --apply --operator ops --topic _kcfg_dynamic_configs --topic __transaction_state --group g --brokers"}},
+		"unchecked":  {[]kmsg.Key{kmsg.DescribeConfigs, kmsg.DescribeACLs}, []string{"acls --apply --application orders"}},
+	} {
+		withOpenCluster(t, func(fx *fixture) {
+			if tt.denied != nil {
+				fx.kfake.Fault(kfake.Fault{Keys: tt.denied, Err: kerr.ClusterAuthorizationFailed, Count: -1})
+			}
+			var transcript strings.Builder
+			for _, line := range tt.lines {
+				r := fx.runLine(line)
+				fmt.Fprintf(&transcript, "$ kcfg %s (status %d)\n%s", line, r.code, r.err)
+			}
+			fx.assertGolden("grant-"+name, transcript.String())
+		})
+	}
+}
+
+func TestNamedOnlyDoesNotTakeOtherACLsOfEveryoneForItsOwn(t *testing.T) {
+	const topic = "_kcfg_clients"
+	for name, acl := range map[string]*kadm.ACLBuilder{
+		"kcfg's":   kadm.NewACLs().Allow("User:*").Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral),
+		"prefixed": kadm.NewACLs().Allow("User:*").Topics(topic).ResourcePatternType(kadm.ACLPatternPrefixed),
+		"wildcard": kadm.NewACLs().Allow("User:*").Topics("*").ResourcePatternType(kadm.ACLPatternLiteral),
+		"deny":     kadm.NewACLs().Deny("User:*").Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral),
+		"one host": kadm.NewACLs().Allow("User:*").AllowHosts("127.0.0.2").Topics(topic).ResourcePatternType(kadm.ACLPatternLiteral),
+	} {
+		withCluster(t, func(fx *fixture) {
+			cl, err := kgo.NewClient(fx.clientOpts...)
+			require.NoError(fx, err)
+			defer cl.Close()
+			_, err = kadm.NewClient(cl).CreateACLs(fx.Context(), acl.Operations(kadm.OpWrite))
+			require.NoError(fx, err)
+			r := fx.runLine("acls --apply --application orders --named-only")
+			assert.Equal(fx, exitOK, r.code)
+			assert.Equal(fx, name == "kcfg's", strings.Contains(r.err, "--remove"), name)
+		})
+	}
+}
+
+func TestGrantSucceedsWhileTheReportsAreUnavailable(t *testing.T) {
+	for _, timeout := range []string{"", " --timeout 2s"} {
+		withOpenCluster(t, func(fx *fixture) {
+			fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch, kmsg.ListOffsets}, Err: kerr.LeaderNotAvailable, Count: -1})
+			r := fx.runLine("acls --apply --operator ops" + timeout)
+			assert.Equal(fx, exitOK, r.code, r.err)
+			assert.Contains(fx, r.out, "User:ops")
+			assert.Contains(fx, r.err, "--application: unknown")
+		})
+	}
+}

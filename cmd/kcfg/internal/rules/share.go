@@ -34,9 +34,7 @@ func (e *Evaluator) Evaluate(r *pushconfig.Report, silent bool) *Client {
 }
 
 func (s *Set) usesHost() bool {
-	return slices.ContainsFunc(s.Rules, func(r Rule) bool {
-		return slices.Contains(r.when.names, "host") || slices.Contains(r.require.names, "host")
-	})
+	return slices.ContainsFunc(s.Rules, func(r Rule) bool { return r.usesName("host") })
 }
 
 // onHost returns a copy of an evaluated client with another host.

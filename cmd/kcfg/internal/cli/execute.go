@@ -40,7 +40,7 @@ func (a *app) executePlan(ctx context.Context, flags *planFlags, newPlan planner
 	return a.withSession(ctx, func(_ context.Context, s session) error {
 		for {
 			shortage := a.checkReplicas(ctx, s, replicas.OverridesWarning)
-			if shortage != "" && !flags.dryRun && (flags.writesBeforePlan() || !a.printer.IsTable()) {
+			if shortage != "" && !flags.dryRun && !flags.quiet && (flags.writesBeforePlan() || !a.printer.IsTable()) {
 				a.warn("%s", shortage) // the plan would appear only after the write has timed out
 			}
 			p, write, err := newPlan(ctx, s, flags, ruleSet)
@@ -76,16 +76,15 @@ func (a *app) executePlan(ctx context.Context, flags *planFlags, newPlan planner
 	})
 }
 
-// showPlan prints the plan as a table. With --alter, it prints only the warnings of a plan that will be applied.
+// showPlan prints the plan as a table. With --alter, it omits a plan to which nothing objects. A script's standard
+// output often goes unread, so --alter also prints the risks on standard error, except in a dry run.
 func (a *app) showPlan(flags *planFlags, p *planView) error {
-	if !a.printer.IsTable() {
-		return nil
+	isQuiet := flags.quiet && !flags.dryRun
+	if isQuiet {
+		a.warnEach(slices.Concat(p.HarmWarnings(), p.RiskNotes)...)
 	}
-	if !flags.quiet || flags.dryRun || len(p.Objections) > 0 || flags.strict && p.WarnsOfHarm() {
+	if a.printer.IsTable() && (!isQuiet || len(p.Objections) > 0 || flags.strict && p.WarnsOfHarm()) {
 		return a.printer.Print(nil, p.table)
-	}
-	for _, warning := range p.Warnings {
-		a.warn("%s", warning)
 	}
 	return nil
 }

@@ -129,6 +129,8 @@ func (a *app) planDraft(
 	p.forced = flags.force
 	p.Prefix = a.topicsPrefix
 	p.Objections = append(d.objections, p.Check(ruleSet, state.Now)...)
+	p.Warnings = append(p.Warnings, p.WarnOfAddedHarm(&state.Cluster, ruleSet, flags.force)...)
+	p.AddFetchWaitNote(&state.Cluster)
 	switch err := p.countMembers(ctx, s, state); {
 	case state.Clients == nil && flags.maxClients >= 0 && flags.skipsPrompt():
 		return nil, fmt.Errorf("nothing was changed: cannot count all clients for --max-clients: %w", err)

@@ -69,7 +69,9 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 		}
 		checked[c.after] = true
 		for _, r := range comparer.newErrors(&c) {
-			clientCounts[Objection{newViolation, "the change violates the rule " + r.Name + ". " + r.Why}]++
+			if !c.onlyRollsBack(r) {
+				clientCounts[Objection{newViolation, violationText(r)}]++
+			}
 		}
 	}
 	for o, n := range clientCounts {
@@ -82,6 +84,26 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	}
 	slices.SortFunc(out, func(x, y Objection) int { return cmp.Or(cmp.Compare(x.Guard, y.Guard), cmp.Compare(x.Why, y.Why)) })
 	return slices.Compact(out)
+}
+
+func violationText(r *rules.Rule) string {
+	return "the change violates the rule " + r.Name + ". " + r.Why
+}
+
+// onlyRollsBack reports whether the change returns a key of a rule to the client's configured value, and overrides no
+// other key of that rule.
+func (c *Client) onlyRollsBack(r *rules.Rule) (rollsBack bool) {
+	before, after := prediction{c.before, c.before.Overrides}, prediction{c.after, c.after.Overrides}
+	for _, key := range dynconfig.AllKeys() {
+		switch {
+		case before.state(key) == after.state(key) || !r.DependsOnOverride(key):
+		case after.state(key).Value != "":
+			return false
+		default:
+			rollsBack = true
+		}
+	}
+	return rollsBack
 }
 
 // invalidPairs objects to each entity for which a new value leaves the heartbeat interval at or above the
@@ -120,34 +142,15 @@ func zeroPercent(s dynconfig.Setting) (percent int) {
 	return percent
 }
 
-// heartbeatBecomesLate reports whether a change makes a client's heartbeats late at one of the given times. A
-// heartbeat that is also late with the configured values does not count.
-func heartbeatBecomesLate(c *admin.ClientReport, before, after []dynconfig.Override, times []time.Time) bool {
-	return slices.ContainsFunc(times, func(at time.Time) bool {
-		return heartbeatIsLate(c, after, at) && !heartbeatIsLate(c, before, at) && !heartbeatIsLate(c, nil, at)
-	})
-}
-
-// heartbeatIsLate reports whether, with the given overrides, a client's heartbeat interval is more than a
-// third of its session timeout.
-func heartbeatIsLate(c *admin.ClientReport, all []dynconfig.Override, now time.Time) bool {
-	number := effectiveNumbers(c, all, now)
-	session := number(dynconfig.SessionTimeout)
-	return session > 0 && 3*number(dynconfig.HeartbeatInterval) > session
-}
-
-// effectiveNumbers returns a function that looks up a client's effective value of a numeric key with the given
-// overrides. The value is 0 if it is unknown.
-func effectiveNumbers(c *admin.ClientReport, all []dynconfig.Override, now time.Time) func(key string) int {
-	values := dynconfig.Decide(&c.Report, all, now).Values
-	return func(key string) int {
-		if v, ok := values[key]; ok {
-			return int(v)
+// heartbeatBecomesLate reports whether a change makes a client's heartbeats late at one of the given times, for which
+// with has the predictions. A heartbeat that is also late with the configured values does not count.
+func heartbeatBecomesLate(with []prediction, before []dynconfig.Override, times []time.Time) bool {
+	for i, p := range with {
+		if lateness(p) > 1 && lateness(p.configured()) <= 1 && lateness(predictAt(p.client, before, times)[i]) <= 1 {
+			return true
 		}
-		configured, _ := c.Config(key)
-		n, _ := strconv.Atoi(configured)
-		return n
 	}
+	return false
 }
 
 // ruleComparer compares the verdicts of a series of clients before and after a change.

@@ -8,11 +8,9 @@ import (
 	"sort"
 	"time"
 
-	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/timex"
-	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // TrialEnd counts the clients whose effective value changes in the same way when a trial ends.
@@ -27,14 +25,12 @@ type TrialEnd struct {
 // trialEndCounts counts clients by how their values change as trials end. Its keys have no Clients.
 type trialEndCounts map[TrialEnd]int
 
-// add counts a client with the given overrides and their decisionTimes. It includes trials that are already
+// add counts a client with the given predictions for its decisionTimes. It includes trials that are already
 // running, because such a trial may mask a change until it ends.
-func (counts trialEndCounts) add(c *admin.ClientReport, overrides []dynconfig.Override, times []time.Time) {
+func (counts trialEndCounts) add(predictions []prediction, times []time.Time) {
 	for i, at := range times[1:] {
-		nextStates := dynconfig.Decide(&c.Report, overrides, at).States
-		for _, current := range dynconfig.Decide(&c.Report, overrides, times[i]).States {
-			// If no override remains for the key, the client returns to its configured value.
-			if to := cmp.Or(findOverride(nextStates, current.Key), &pushconfig.Override{InForce: current.Own}).InForce; to != current.InForce {
+		for _, current := range predictions[i].states {
+			if to := predictions[i+1].value(current.Key); to != current.InForce {
 				counts[TrialEnd{At: at, Key: current.Key, From: current.InForce, To: to}]++
 			}
 		}

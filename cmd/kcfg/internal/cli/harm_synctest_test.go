@@ -1,0 +1,62 @@
+//go:build synctests
+
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// withRepairedClient calls fn with a client that configures acks=1, and has overrides of acks and its session timeout.
+func withRepairedClient(t *testing.T, fn func(fx *fixture)) {
+	t.Helper()
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("one", func(r *pushconfig.Report) {
+			r.Kind, r.Accepts = pushconfig.Producer|pushconfig.Consumer, dynconfig.Keys()
+			r.Configs = configs("acks=1", "fetch.max.wait.ms=5000", "fetch.min.bytes", "heartbeat.interval.ms", "session.timeout.ms")
+		}))
+		fx.mustRun(splitArgs("alter --user alice --yes --set session.timeout.ms=50000")...)
+		fx.mustRun(splitArgs("alter --user alice --yes --set session.timeout.ms=60000 --set acks=all")...)
+		fn(fx)
+	})
+}
+
+func TestOnlyStrictRefusesAPruneThatMakesATemporaryViolationPermanent(t *testing.T) {
+	withRepairedClient(t, func(fx *fixture) {
+		fx.mustRun(splitArgs("alter --user alice --yes --delete acks --for 1h")...)
+		prune := "apply --yes --prune " + fx.writeTempFile(emptyBackup)
+		fx.assertRefused(prune+" --strict", exitFailed, "warns of harm")
+		assert.Regexp(fx, "Warning: for 1 client, from 2000-01-01T01:.*durable-writes", fx.mustRun(splitArgs(prune)...))
+		assert.NotContains(fx, fx.mustRun("undo", "--yes"), "durable-writes")
+	})
+}
+
+func TestUndoOfTwoKeysReturnsToAViolatingConfiguredValue(t *testing.T) {
+	withRepairedClient(t, func(fx *fixture) {
+		assert.Equal(fx, 1, strings.Count(fx.mustRun("undo", "--yes"), "durable-writes"))
+	})
+}
+
+func TestQuietAlterPrintsRisksOnStandardError(t *testing.T) {
+	for _, flags := range []string{"", " --output json", " --set session.timeout.ms=6000 --force late-heartbeat"} {
+		withRepairedClient(t, func(fx *fixture) {
+			for _, step := range []struct{ change, want string }{
+				{"--delete acks --for 1h", "the values configured in the applications violate the rule durable-writes"},
+				{"--delete acks --for 2h", "acks=1 would violate the rule durable-writes\n"},
+				{"--delete acks --for 3h --force violation --strict", "accepted by --force violation"},
+				{"--set fetch.min.bytes=2000 --for 1h --strict", "fetch.max.wait.ms later, which is 5000 ms for 1 client"},
+			} {
+				r := fx.runLine("--alter --user alice " + step.change + flags)
+				require.Equal(fx, exitOK, r.code, r.err)
+				assert.Equal(fx, 1, strings.Count(r.err, step.want), "%s%s: %s", step.change, flags, r.err)
+			}
+		})
+	}
+}

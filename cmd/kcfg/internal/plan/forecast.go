@@ -1,0 +1,94 @@
+package plan
+
+import (
+	"iter"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// prediction is the state of a client's overrides at one time.
+type prediction struct {
+	client *admin.ClientReport
+	states []pushconfig.Override
+}
+
+// state returns the state of a key, which is empty if the key is not overridden.
+func (p prediction) state(key string) pushconfig.Override {
+	if o := findOverride(p.states, key); o != nil {
+		return *o
+	}
+	return pushconfig.Override{}
+}
+
+// value returns the effective value of a key, or an empty string if it is unknown.
+func (p prediction) value(key string) string {
+	if value := p.state(key).InForce; value != "" {
+		return value
+	}
+	configured, _ := p.client.Config(key)
+	return configured
+}
+
+// number returns the effective value of a numeric key, or 0 if it is unknown.
+func (p prediction) number(key string) int {
+	n, _ := strconv.Atoi(p.value(key))
+	return n
+}
+
+// configured returns the client without overrides.
+func (p prediction) configured() prediction { return prediction{client: p.client} }
+
+// forecast is what one client does over time, with and without a change.
+type forecast struct {
+	changes []dynconfig.Override // those that target the client
+	times   []time.Time          // now, and whenever a trial ends with or without the change
+	with    []prediction         // one for each time
+	// without has one prediction for each time. If a trial has no end, a last one has no trial at all, because
+	// an operator will end that trial some day.
+	without []prediction
+}
+
+// forecasts yields a forecast for each client that a change targets. They are too large to keep for a whole fleet.
+func (cluster *Cluster) forecasts(changed []dynconfig.Override) iter.Seq[forecast] {
+	changes := newIndex(changed)
+	before, after := cluster.beforeAndAfter(changed)
+	return func(yield func(forecast) bool) {
+		for i := range cluster.Clients {
+			c := &cluster.Clients[i]
+			f := forecast{changes: changes.targeting(c)}
+			if len(f.changes) == 0 {
+				continue
+			}
+			old, next := before.targeting(c), after.targeting(c)
+			f.times = cluster.decisionTimes(slices.Concat(old, next))
+			f.with, f.without = predictAt(c, next, f.times), predictAt(c, old, f.times)
+			if slices.ContainsFunc(old, func(o dynconfig.Override) bool { return o.Trial != nil && o.Trial.Until.IsZero() }) {
+				for j := range old {
+					old[j].Trial = nil
+				}
+				f.without = append(f.without, predictAt(c, old, f.times[:1])...)
+			}
+			if !yield(f) {
+				return
+			}
+		}
+	}
+}
+
+// predictAt returns a client's prediction with the given overrides for each of the sorted times.
+func predictAt(c *admin.ClientReport, all []dynconfig.Override, times []time.Time) []prediction {
+	out := make([]prediction, len(times))
+	var decision dynconfig.Decision
+	for i, at := range times {
+		if i == 0 || !decision.Next.IsZero() && !at.Before(decision.Next) {
+			decision = dynconfig.Decide(&c.Report, all, at)
+		}
+		out[i] = prediction{c, decision.States}
+	}
+	return out
+}

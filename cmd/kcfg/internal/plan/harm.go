@@ -1,0 +1,186 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// harm is one way in which a change can leave a client worse off.
+type harm struct {
+	guard   string   // the guard whose --force accepts the harm
+	keys    []string // the keys that the harm depends on
+	effect  string   // completes a sentence whose subject is the values of those keys
+	isNamed bool     // the plan already has an objection or a warning about this harm
+	isWorse func(with, without prediction) bool
+}
+
+// finding is a harm as it affects a client.
+type finding struct {
+	harm        *harm
+	from        time.Time // zero if the harm comes with the change itself
+	values      string
+	isConfirmed bool // the client has the harm in a trial whose value becomes permanent
+}
+
+// WarnOfAddedHarm returns sorted warnings about the clients that the change leaves worse off, now or when a trial
+// ends. The guards miss these, because most of them compare only the present.
+//
+// A harm that the operator has accepted, by forcing its guard or by making the value of its trial permanent, is added
+// to the plan's notes instead. A harm that the plan already names is omitted, so set Objections and Unmasked first.
+func (p *Plan) WarnOfAddedHarm(cluster *Cluster, set *rules.Set, forced []string) (warnings []string) {
+	harms := slices.DeleteFunc(p.harms(set, cluster.Now), func(h harm) bool { return h.isNamed })
+	clientCounts := make(map[finding]int)
+	for f := range cluster.forecasts(p.changed) {
+		for i := range harms {
+			if found, ok := harms[i].find(&f); ok {
+				clientCounts[found]++
+			}
+		}
+	}
+	var notes []string
+	for found, n := range clientCounts {
+		switch text := countClients(n) + ", " + found.String(); {
+		case found.isConfirmed:
+			notes = append(notes, "For "+text+". This is accepted, because the change makes the value of a trial permanent.")
+		case slices.Contains(forced, found.harm.guard):
+			notes = append(notes, "For "+text+". This is accepted by --force "+found.harm.guard+".")
+		default:
+			warnings = append(warnings, "for "+text)
+		}
+	}
+	slices.Sort(notes)
+	p.addRiskNotes(notes...)
+	slices.Sort(warnings)
+	return warnings
+}
+
+// find returns the first time at which a client has the harm. It prefers a time at which the harm is not confirmed.
+//
+// The client must be worse off than it would be without the change, both then and at every later time. Comparing only
+// equal times would object to shortening a trial, whose harm merely comes sooner. Comparing with the present, or with
+// the worst time, would miss a temporary harm that becomes permanent.
+func (h *harm) find(f *forecast) (first finding, ok bool) {
+	for i, with := range f.with {
+		if !h.isWorseThanAll(with, f.without[i:]) {
+			continue
+		}
+		found := finding{harm: h, values: h.values(with)}
+		if i > 0 {
+			found.from = f.times[i].UTC()
+		}
+		found.isConfirmed = h.makesTrialPermanent(f) && !h.isWorseThanAll(with, f.without[:i])
+		if !found.isConfirmed {
+			return found, true
+		}
+		if !ok {
+			first, ok = found, true
+		}
+	}
+	return first, ok
+}
+
+func (h *harm) isWorseThanAll(with prediction, others []prediction) bool {
+	isSame := func(other prediction) bool { // cheaper than evaluating a rule
+		return !slices.ContainsFunc(h.keys, func(key string) bool { return with.state(key) != other.state(key) })
+	}
+	isAsBad := func(other prediction) bool { return !h.isWorse(with, other) }
+	return !slices.ContainsFunc(others, isSame) && !slices.ContainsFunc(others, isAsBad)
+}
+
+// makesTrialPermanent reports whether the change makes a trial's value permanent for one of the harm's keys. The trial
+// of a removal does not count, because "apply --prune" makes it permanent without anyone having decided that.
+func (h *harm) makesTrialPermanent(f *forecast) bool {
+	return slices.ContainsFunc(f.changes, func(o dynconfig.Override) bool {
+		return slices.Contains(h.keys, o.Key) && o.Standing != nil && promotesTrial(o, f.times[0])
+	})
+}
+
+// values formats the client's values of the harm's keys.
+func (h *harm) values(p prediction) string {
+	var pairs []string
+	for _, key := range h.keys {
+		if value := p.value(key); value != "" {
+			pairs = append(pairs, key+"="+output.Quote(value))
+		}
+	}
+	return strings.Join(pairs, " with ")
+}
+
+func (f finding) String() string {
+	when := "as soon as the change is effective"
+	if !f.from.IsZero() {
+		when = "from " + f.from.Format(time.RFC3339)
+	}
+	return when + ", " + f.values + " " + f.harm.effect
+}
+
+func (p *Plan) harms(set *rules.Set, now time.Time) []harm {
+	objects := func(guard string) bool {
+		return slices.ContainsFunc(p.Objections, func(o Objection) bool { return o.Guard == guard })
+	}
+	_, codecWarnings := p.weakerCodecs()
+	harms := []harm{{
+		guard:   acksZero,
+		keys:    []string{dynconfig.Acks},
+		effect:  "would lose records without an error when a partition leader changes",
+		isNamed: objects(acksZero),
+		isWorse: func(with, without prediction) bool {
+			return with.value(dynconfig.Acks) == "0" && without.value(dynconfig.Acks) != "0"
+		},
+	}, {
+		guard:   lateHeartbeat,
+		keys:    []string{dynconfig.HeartbeatInterval, dynconfig.SessionTimeout},
+		effect:  "would make the interval more than a third of the timeout, so one late heartbeat could end a session",
+		isNamed: objects(lateHeartbeat),
+		isWorse: func(with, without prediction) bool {
+			return lateness(with) > max(1, lateness(without), lateness(with.configured()))
+		},
+	}, {
+		guard:   weakerCodec,
+		keys:    []string{dynconfig.CompressionType},
+		effect:  "would compress less than the codec without this change, so batches may fail with MESSAGE_TOO_LARGE",
+		isNamed: objects(weakerCodec) || len(codecWarnings) > 0,
+		isWorse: func(with, without prediction) bool {
+			const key = dynconfig.CompressionType
+			return with.value(key) != with.configured().value(key) && codecStrength[with.value(key)] < codecStrength[without.value(key)]
+		},
+	}}
+	for i := range set.Rules {
+		if r := &set.Rules[i]; r.Severity == "error" {
+			harms = append(harms, p.ruleHarm(set, r, now))
+		}
+	}
+	return harms
+}
+
+// ruleHarm returns the harm of violating a rule.
+func (p *Plan) ruleHarm(set *rules.Set, r *rules.Rule, now time.Time) harm {
+	namesRule := func(o Objection) bool { return strings.HasSuffix(o.Why, violationText(r)) }
+	// An evaluator remembers only its last verdict, so each side needs its own.
+	after, before := set.RuleEvaluator(r, now), set.RuleEvaluator(r, now)
+	return harm{
+		guard:   newViolation,
+		keys:    slices.DeleteFunc(dynconfig.AllKeys(), func(key string) bool { return !r.DependsOnOverride(key) }),
+		effect:  "would violate the rule " + r.Name,
+		isNamed: slices.ContainsFunc(p.Objections, namesRule) || slices.Contains(p.Unmasked, r.Name),
+		isWorse: func(with, without prediction) bool {
+			c := with.client
+			return after.Violates(&c.Report, with.states, c.Silent) && !before.Violates(&c.Report, without.states, c.Silent)
+		},
+	}
+}
+
+// lateness returns the heartbeat interval in thirds of the session timeout, so that heartbeats are late above 1. It
+// returns 0 if either value is unknown.
+func lateness(p prediction) float64 {
+	session := p.number(dynconfig.SessionTimeout)
+	if session <= 0 {
+		return 0
+	}
+	return 3 * float64(p.number(dynconfig.HeartbeatInterval)) / float64(session)
+}

@@ -1,0 +1,305 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// configuredCluster returns a cluster with two clients that accept every override, and have a list of key=value.
+func configuredCluster(list string) *Cluster {
+	var entries []sensitive.Entry
+	for pair := range strings.FieldsSeq(list) {
+		key, value, _ := strings.Cut(pair, "=")
+		entries = append(entries, sensitive.Entry{Key: key, Value: value, Type: pushconfig.TypeOf(key)})
+	}
+	cluster := clusterWith(2, func(c *admin.ClientReport) {
+		c.Configs, _ = sensitive.Filter(entries...)
+		c.Accepts, c.Limits.MinAcks = dynconfig.AllKeys(), "0"
+	})
+	cluster.Now = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	return cluster
+}
+
+// parseSettings parses a list of key=value or key=value,trial@hours. Either value may be empty, and 0 hours is a
+// canary without an end. A key that starts with "id:" is for the client ID instead of the user.
+func parseSettings(now time.Time, list string) map[dynconfig.Target]dynconfig.Setting {
+	orNil := func(value string) *string {
+		if value == "" {
+			return nil
+		}
+		return &value
+	}
+	settings := make(map[dynconfig.Target]dynconfig.Setting)
+	for text := range strings.FieldsSeq(list) {
+		key, values, _ := strings.Cut(text, "=")
+		target := dynconfig.Target{Entity: alice, Key: key}
+		if key, hasID := strings.CutPrefix(key, "id:"); hasID {
+			target = dynconfig.Target{Entity: alice.Client("orders"), Key: key}
+		}
+		permanent, trial, _ := strings.Cut(values, ",")
+		setting := dynconfig.Setting{Standing: orNil(permanent)}
+		if value, end, ok := strings.Cut(trial, "@"); ok {
+			setting.Trial = &dynconfig.Trial{Value: orNil(value), Percent: 99}
+			if hours, _ := strconv.Atoi(end); hours > 0 {
+				setting.Trial = &dynconfig.Trial{Value: orNil(value), Until: now.Add(time.Duration(hours) * time.Hour)}
+			}
+		}
+		settings[target] = setting
+	}
+	return settings
+}
+
+// checkedPlan stores some settings and plans others. It returns the plan, and the warnings of added harm.
+func checkedPlan(cluster *Cluster, set *rules.Set, stored, change string, forced ...string) (*Plan, []string) {
+	before := parseSettings(cluster.Now, stored)
+	for target, setting := range before {
+		cluster.All = append(cluster.All, dynconfig.Override{Entity: target.Entity, Key: target.Key, Setting: setting})
+	}
+	var changed []dynconfig.Override
+	for target, setting := range parseSettings(cluster.Now, change) {
+		changed = append(changed, dynconfig.Override{Entity: target.Entity, Key: target.Key, Setting: setting, Before: before[target]})
+	}
+	p := New(cluster, changed)
+	p.Unmasked = p.UnmaskedRules(set, cluster.Now)
+	p.Objections = p.Check(set, cluster.Now)
+	p.AddFetchWaitNote(cluster)
+	return &p, p.WarnOfAddedHarm(cluster, set, forced)
+}
+
+func TestAddedHarmIsAWarningUnlessItIsAccepted(t *testing.T) {
+	const (
+		late     = "heartbeat.interval.ms=5000 session.timeout.ms=10000"
+		violates = `2 clients, from 2030-01-01T01:00:00Z, acks=1 would violate the rule durable-writes`
+	)
+	for name, tt := range map[string]struct{ configured, stored, change, forced, warning, note string }{
+		"a pruned removal":     {configured: "acks=1", stored: "acks=all,@1", change: "acks=", warning: "for " + violates},
+		"forced":               {configured: "acks=1", stored: "acks=all,@1", change: "acks=", forced: newViolation, note: "For " + violates + ".*--force violation."},
+		"another guard forced": {configured: "acks=1", stored: "acks=all,@1", change: "acks=", forced: acksZero, warning: "for " + violates},
+		"a confirmed value":    {configured: "acks=all", stored: "acks=,1@1", change: "acks=1", note: "For " + violates + ".*permanent."},
+		"a masked trial":       {configured: "acks=all", stored: "acks=,1@1 id:acks=,all@1", change: "acks=1", warning: "for " + violates},
+		"an extended trial":    {configured: "acks=all", stored: "acks=,1@1", change: "acks=,1@2", warning: "for " + violates},
+		"a shortened repair":   {configured: "acks=1", stored: "acks=,all@2", change: "acks=,all@1"},
+		"an end for a canary":  {configured: "acks=1", stored: "acks=,all@0", change: "acks=,all@1"},
+		"named by a guard":     {configured: "acks=all", change: "acks=0", forced: acksZero},
+		"named by a warning":   {configured: "acks=1", stored: "acks=all", change: "acks="},
+		"another key confirmed": {
+			configured: "acks=1 compression.type=lz4", stored: "acks=all,@1 compression.type=,gzip@1", change: "acks= compression.type=gzip",
+			warning: "for " + violates,
+		},
+		"later than confirmed": {
+			configured: late, stored: "session.timeout.ms=,6000@1 heartbeat.interval.ms=,4000@2", change: "session.timeout.ms=6000",
+			warning: "for 2 clients, from 2030-01-01T02:00:00Z, heartbeat.interval.ms=5000 with session.timeout.ms=6000 .*",
+		},
+	} {
+		p, warnings := checkedPlan(configuredCluster(tt.configured), builtInRules(t), tt.stored, tt.change, tt.forced)
+		assert.Regexp(t, "^"+tt.warning+"$", strings.Join(warnings, "\n"), name)
+		assert.Regexp(t, "^"+tt.note+"$", strings.Join(p.RiskNotes, "\n"), name)
+		assert.Subset(t, p.Notes, p.RiskNotes, name)
+	}
+}
+
+func TestAddedHarmFollowsCustomRules(t *testing.T) {
+	const configured = "acks=all fetch.max.bytes=50000000 max.partition.fetch.bytes=4000000"
+	for name, tt := range map[string]struct {
+		file, stored, change string
+		wantsWarning         bool
+	}{
+		"an exception": {`exceptions: [{rule: durable-writes, clients: [orders], reason: metrics, until: 2031-01-01}]`, "", "acks=1,all@1", false},
+		"a key that another limits": {
+			`rules: [{name: r, severity: error, require: 'max.partition.fetch.bytes >= 2000000', why: Policy.}]`,
+			"max.partition.fetch.bytes=3000000", "fetch.max.bytes=1500000,@1", true,
+		},
+		"the overrides themselves": {`rules: [{name: r, severity: error, require: 'not ("applied" in overrides)', why: Policy.}]`, "acks=,all@1", "acks=,all@2", true},
+		"a lower severity":         {`rules: [{name: r, require: 'fetch.max.bytes > 2000000', why: Policy.}]`, "", "fetch.max.bytes=2000000,@1", false},
+	} {
+		set, err := rules.Parse("", tt.file)
+		require.NoError(t, err, name)
+		_, warnings := checkedPlan(configuredCluster(configured), set, tt.stored, tt.change)
+		assert.Equal(t, tt.wantsWarning, len(warnings) > 0, name)
+	}
+}
+
+func TestViolationAllowsARollbackUnlessAnotherKeyOfTheRuleIsOverridden(t *testing.T) {
+	set, err := rules.Parse("", `rules:
+  - {name: durable-writes, severity: error, require: 'acks == "all"', why: Policy.}
+  - {name: pair, severity: error, when: 'compression.type == "zstd"', require: 'acks == "all"', why: Policy.}`)
+	require.NoError(t, err)
+	for change, want := range map[string]string{
+		"acks= session.timeout.ms=50000":    "^$",
+		"acks=all,@1 compression.type=gzip": "^$",
+		"acks= compression.type=zstd":       `^[^\n]*rule pair[^\n]*$`,
+		"acks=1 session.timeout.ms=50000":   "rule durable-writes",
+	} {
+		cluster := configuredCluster("acks=1 compression.type=lz4 heartbeat.interval.ms=3000 session.timeout.ms=45000")
+		p, _ := checkedPlan(cluster, set, "acks=all session.timeout.ms=60000", change)
+		var reasons []string
+		for _, o := range p.Objections {
+			reasons = append(reasons, o.Why)
+		}
+		assert.Regexp(t, want, strings.Join(reasons, "\n"), change)
+	}
+}
+
+func TestFetchWaitNoteNamesTheWaitOfAHigherMinBytes(t *testing.T) {
+	const configured = "fetch.min.bytes=1 fetch.max.wait.ms=5000"
+	for _, tt := range []struct{ configured, stored, change, want string }{
+		{configured, "", "fetch.min.bytes=2", "is 5000 ms for 2 clients"},
+		{configured, "", "fetch.min.bytes=2 fetch.max.wait.ms=100", "is 100 ms"},
+		{configured, "id:fetch.min.bytes=,@1", "fetch.min.bytes=2", "is 5000 ms"},
+		{configured, "fetch.min.bytes=3", "fetch.min.bytes=2", "^$"},
+		{configured, "fetch.min.bytes=3", "fetch.min.bytes=3,2@1", "^$"},
+		{configured, "fetch.min.bytes=,2@1", "fetch.min.bytes=2", "^$"},
+		{configured, "fetch.min.bytes=0", "fetch.min.bytes=", "^$"},
+		{"fetch.min.bytes=1", "", "fetch.min.bytes=2", "No report shows"},
+		{"acks=all", "", "fetch.min.bytes=2", "^$"},
+	} {
+		p, warnings := checkedPlan(configuredCluster(tt.configured), builtInRules(t), tt.stored, tt.change)
+		assert.Regexp(t, tt.want, strings.Join(p.RiskNotes, "\n"), tt)
+		assert.Empty(t, warnings)
+	}
+
+	mixed := configuredCluster(configured)
+	mixed.Clients[0].ClientID = "other"
+	p, _ := checkedPlan(mixed, builtInRules(t), "id:fetch.max.wait.ms=500", "fetch.min.bytes=2")
+	assert.Contains(t, strings.Join(p.RiskNotes, ""), "500 to 5000 ms")
+
+	for change, want := range map[string]int{"fetch.min.bytes=4": 1, "fetch.min.bytes=2": 0} {
+		p, _ = checkedPlan(&Cluster{}, builtInRules(t), "fetch.min.bytes=3", change)
+		assert.Len(t, p.RiskNotes, want, "%s without reports", change)
+	}
+}
+
+// harmModel describes one harm for the generated test, without the code under test.
+type harmModel struct {
+	guard, key, phrase string
+	severity           map[string]int // of each value
+	configurable       []string
+	isExcused          func(value, configured string) bool
+}
+
+// timeline returns a client's value at each hour until all trials have ended.
+func (m *harmModel) timeline(now time.Time, configured, list string) (values [4]string) {
+	settings := parseSettings(now, list)
+	for hour := range values {
+		values[hour] = configured
+		for _, entity := range []dynconfig.Entity{alice, alice.Client("orders")} { // the last one wins
+			s := settings[dynconfig.Target{Entity: entity, Key: m.key}]
+			if s.Trial != nil && hour < s.Trial.Until.Hour() {
+				values[hour] = cmp.Or(orEmpty(s.Trial.Value), configured)
+			} else if s.Standing != nil {
+				values[hour] = *s.Standing
+			}
+		}
+	}
+	return values
+}
+
+// firstHarm returns the first hour from which a client never has it as bad without the change, or -1.
+func (m *harmModel) firstHarm(configured string, with, without [4]string) int {
+	first, worstAhead := -1, 0
+	for hour, value := range slices.Backward(with[:]) {
+		worstAhead = max(worstAhead, m.severity[without[hour]])
+		if m.severity[value] > worstAhead && !m.isExcused(value, configured) {
+			first = hour
+		}
+	}
+	return first
+}
+
+func (m *harmModel) randomSetting(r *rand.Rand) (permanent, trial string) {
+	values := append(slices.Sorted(maps.Keys(m.severity)), "")
+	if r.IntN(2) == 0 {
+		trial = fmt.Sprintf(",%s@%d", values[r.IntN(len(values))], 1+r.IntN(3))
+	}
+	return values[r.IntN(len(values))], trial
+}
+
+func TestPlansNameEveryAddedHarmOnceAndBlockNoFutureOne(t *testing.T) {
+	never := func(string, string) bool { return false }
+	timeouts := map[string]int{"6000": 3, "10000": 2, "14000": 1, "15000": 0, "45000": 0}
+	set := builtInRules(t)
+	for _, m := range []harmModel{
+		{acksZero, dynconfig.Acks, "lose records", map[string]int{"0": 1, "1": 0, "all": 0}, []string{"1", "all"}, never},
+		{newViolation, dynconfig.Acks, "durable-writes", map[string]int{"0": 1, "1": 1, "all": 0}, []string{"1", "all"}, never},
+		{
+			weakerCodec, dynconfig.CompressionType, "MESSAGE_TOO_LARGE", map[string]int{"snappy": 2, "lz4": 2, "gzip": 1, "zstd": 0}, []string{"snappy", "zstd"},
+			func(value, configured string) bool { return value == configured },
+		},
+		{
+			lateHeartbeat, dynconfig.SessionTimeout, "late heartbeat", timeouts, []string{"10000", "45000"},
+			func(value, configured string) bool { return timeouts[value] <= timeouts[configured] },
+		},
+	} {
+		warned := 0
+		for seed := range uint64(2000) {
+			if m.checkRandomChange(t, set, rand.New(rand.NewPCG(seed, 0))) {
+				warned++
+			}
+		}
+		assert.Greater(t, warned, 20, m.guard)
+	}
+}
+
+// checkRandomChange compares one plan with the model, and reports whether it needed a warning of added harm.
+func (m *harmModel) checkRandomChange(t *testing.T, set *rules.Set, r *rand.Rand) bool {
+	t.Helper()
+	configured := m.configurable[r.IntN(len(m.configurable))]
+	target, other := m.key+"=", " id:"+m.key+"="
+	if r.IntN(2) == 0 {
+		target, other = other, " "+target
+	}
+	oldValue, oldTrial := m.randomSetting(r)
+	otherValue, otherTrial := m.randomSetting(r)
+	value, trial := m.randomSetting(r)
+	if value != "" && trial == "" && strings.HasPrefix(oldTrial, ","+value+"@") {
+		return false // a confirmation, which has its own test
+	}
+	stored, change := target+oldValue+oldTrial+other+otherValue+otherTrial, target+value+trial
+	name := fmt.Sprintf("configured %s, stored %s, change %s", configured, stored, change)
+
+	cluster := configuredCluster("heartbeat.interval.ms=5000 " + m.key + "=" + configured)
+	p, added := checkedPlan(cluster, set, stored, change)
+	added = slices.DeleteFunc(added, func(warning string) bool { return !strings.Contains(warning, m.phrase) })
+	with, without := m.timeline(cluster.Now, configured, stored+" "+change), m.timeline(cluster.Now, configured, stored)
+
+	isBlocked := slices.ContainsFunc(p.Objections, func(o Objection) bool { return o.Guard == m.guard })
+	switch {
+	case !isBlocked:
+	case m.guard == acksZero:
+		require.Contains(t, change, "0", "%s: the guard looks only at the stored value", name)
+	case m.guard == lateHeartbeat:
+		require.Zero(t, m.severity[configured], "%s: the guard skips late clients", name)
+	default:
+		require.Greater(t, m.severity[with[0]], m.severity[without[0]], "%s: the guard looks only at the present", name)
+	}
+
+	p.Warnings = p.Warn(cluster)
+	hour := m.firstHarm(configured, with, without)
+	if hour < 0 || isBlocked || strings.Contains(strings.Join(p.HarmWarnings(), "\n"), m.phrase) {
+		require.Empty(t, added, name)
+		return false
+	}
+	when := fmt.Sprintf("from 2030-01-01T0%d:00:00Z", hour)
+	if hour == 0 {
+		when = "as soon as"
+	}
+	require.Len(t, added, 1, name)
+	require.Regexp(t, "^for 2 clients, "+when+".*"+m.key+"="+with[hour], added[0], name)
+	return true
+}

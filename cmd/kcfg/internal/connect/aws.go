@@ -38,7 +38,12 @@ func awsMechanism(options map[string]string) (sasl.Mechanism, error) {
 		if err != nil {
 			return cached, &CredentialsError{text: mskIAM + ": " + err.Error()}
 		}
+		tried := attemptsOf(ctx)
+		tried.awaitCredentials("the provider of AWS credentials")
 		c, err := cfg.Credentials.Retrieve(ctx)
+		if ctx.Err() == nil && !Unreachable(err) {
+			tried.setCredentialsError(nil)
+		}
 		if err != nil {
 			return cached, &CredentialsError{text: mskIAM + ": set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: " + err.Error()}
 		}

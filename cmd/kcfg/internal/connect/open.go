@@ -9,7 +9,6 @@ import (
 	"io"
 	"net"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,35 +16,21 @@ import (
 )
 
 // Open creates a client and pings a broker. Where a plain kgo client would keep retrying, Open returns an
-// error with a hint about the likely cause.
+// error with a hint about the likely cause. If ctx expires before any error is final, the result matches
+// context.DeadlineExceeded.
 func Open(ctx context.Context, opts []kgo.Opt) (*kgo.Client, error) {
-	handshakeErrs := make(handshakeErrors, 1)
-	cl, err := kgo.NewClient(append(slices.Clip(opts), kgo.WithHooks(handshakeErrs))...)
+	tried := new(attempts)
+	clientCtx := context.WithValue(context.WithoutCancel(ctx), attemptsKey{}, tried)
+	cl, err := kgo.NewClient(append(slices.Clip(opts), kgo.WithHooks(tried), kgo.WithContext(clientCtx))...)
 	if err != nil {
 		return nil, err
 	}
 	if err := cl.Ping(ctx); err != nil {
+		err = tried.explain(ctx, err) // before Close, which fails a waiting handshake with "client closed"
 		cl.Close()
-		if len(handshakeErrs) > 0 {
-			err = <-handshakeErrs
-		}
 		return nil, fmt.Errorf("unable to connect to %v%s: %w", cl.OptValue(kgo.SeedBrokers), errorHint(err, mechanismName(cl)), err)
 	}
 	return cl, nil
-}
-
-// handshakeErrors is a hook that receives the first error from a broker that was reachable but could not be
-// used. Ping returns only the error of the last broker that it tried, and that broker may simply be down.
-type handshakeErrors chan error
-
-// OnBrokerConnect implements kgo.HookBrokerConnect.
-func (h handshakeErrors) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	if err != nil && !Unreachable(err) && !errors.Is(err, context.Canceled) {
-		select {
-		case h <- err:
-		default:
-		}
-	}
 }
 
 // Unreachable reports whether err is a dial error or a timeout, which means that the broker did not respond.

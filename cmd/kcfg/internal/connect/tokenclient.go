@@ -93,9 +93,6 @@ func (c *tokenClient) token(ctx context.Context) (string, error) {
 		return c.cachedToken, nil
 	}
 	t, err := c.fetch(ctx)
-	if urlErr, ok := errors.AsType[*url.Error](err); ok {
-		err = urlErr.Err // leave out the URL, which may contain a secret
-	}
 	if _, untrusted := errors.AsType[x509.UnknownAuthorityError](err); untrusted {
 		return "", fmt.Errorf("%w; check the token endpoint's certificate, and %s in sasl.jaas.config", err, c.request.trustStore)
 	}
@@ -120,11 +117,20 @@ func (c *tokenClient) fetch(ctx context.Context) (issuedToken, error) {
 		backoff.WithMultiplier(2),
 		backoff.WithMaxElapsedTime(c.request.retryFor),
 	)
+	tried := attemptsOf(ctx)
+	tried.awaitCredentials("the token endpoint")
 	var retried error
 	token, err := backoff.RetryNotifyWithData(func() (issuedToken, error) {
 		token, err := c.fetchOnce(ctx)
-		if err != nil && !isTransient(err) {
-			err = backoff.Permanent(err)
+		if urlErr, ok := errors.AsType[*url.Error](err); ok {
+			err = urlErr.Err // leave out the URL, which may contain a secret
+		}
+		if err == nil || !isTransient(err) {
+			tried.setCredentialsError(nil)
+			return token, backoff.Permanent(err)
+		}
+		if ctx.Err() == nil {
+			tried.setCredentialsError(&CredentialsError{text: "the last token request failed: " + err.Error()})
 		}
 		return token, err
 	}, backoff.WithContext(policy, ctx), func(err error, _ time.Duration) { retried = err })

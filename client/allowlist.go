@@ -10,7 +10,7 @@ import (
 func (o *options) validateAllowList() {
 	for _, key := range o.AllowList {
 		if !o.IsExtra(key) && pushconfig.TypeOf(key) == sensitive.Unknown {
-			o.addError("PushOnlyKeys(%q): must be a Kafka client key or a key given to ExtraConfig", key)
+			o.addError("PushOnlyKeys(%s): must be a Kafka client key or a key given to ExtraConfig", quoteKey(key, sensitive.String))
 		}
 	}
 }

@@ -10,7 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // Clients accept overrides of these keys by default. KIP-649 defines the first three.
@@ -108,7 +110,8 @@ func isGroupKey(key string) bool {
 func Parse(key, value string) (int32, error) {
 	spec, ok := specs[key]
 	if !ok {
-		return 0, fmt.Errorf("kcfg: %s cannot be overridden; the supported keys are %q", strconv.QuoteToASCII(key), AllKeys())
+		withheld := sensitive.Check(key, sensitive.String) != sensitive.NotSensitive
+		return 0, fmt.Errorf("kcfg: %s cannot be overridden; the supported keys are %q", errtext.QuoteKey(key, withheld), AllKeys())
 	}
 	if spec.names != nil {
 		return parseName(key, value)

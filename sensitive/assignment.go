@@ -53,7 +53,7 @@ func endsWithSensitiveKey(text, value string, isBareColon bool) bool {
 	if quantityValue.MatchString(value) {
 		typ = Int
 	}
-	return key != "" && Check(key, typ) != NotSensitive
+	return key != "" && checkKeyName(key, typ) != NotSensitive
 }
 
 var (

@@ -28,6 +28,8 @@
 //   - the key is empty, or contains spaces or anything but printable ASCII ([ReasonCharacters])
 //   - the key or value is longer than 32,767 bytes ([ReasonTooLong])
 //   - the key contains a word that suggests a secret ([ReasonWord])
+//   - the key contains @, and what follows its first colon or equals sign would be withheld as a value, as in
+//     db.url:postgres://depot:x@db ([ReasonValue])
 //
 // Keys are split into words at non-letters and camel case boundaries. These words suggest a secret:
 //
@@ -81,6 +83,15 @@
 //
 // A secret is sent if it has an ordinary key and is in none of the forms above, as in orders.login=hunter2. The
 // filter cannot tell it from any other word, so do not report such a key.
+//
+// A secret can end up in a key if an application splits its settings at "=", and a line has another separator. Unless
+// one of the rules for keys applies, that secret is sent. For example:
+//
+//   - the key has no @, as in ci.login:ghp_..., or its first colon is part of the login, as in depot:x@db
+//   - the line is split inside a password: db.url:postgres://depot:abc=def@db becomes the key
+//     db.url:postgres://depot:abc and the value def@db
+//
+// Logs and errors show a withheld key up to its first colon, equals sign or white space, even if that part is a secret.
 //
 // A secret in one of the forms is sent too if it looks like something harmless:
 //

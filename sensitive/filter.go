@@ -4,10 +4,14 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // Held describes an entry that [Filter] withheld. It does not contain the value.
 type Held struct {
+	// Key is the whole key, also in JSON. It can contain a secret if the application split a line in the wrong place,
+	// so log the result of String instead.
 	Key    string `json:"key"`
 	Type   Type   `json:"type"`
 	Reason Reason `json:"reason"`
@@ -17,8 +21,10 @@ type Held struct {
 // String returns a line such as:
 //
 //	db.password (STRING) is withheld: key contains a word that suggests a secret
+//
+// The key is cut at its first colon, equals sign or white space, because a secret may follow. "..." marks the cut.
 func (h Held) String() string {
-	return fmt.Sprintf("%s (%s) is withheld: %s", printableKey(h.Key), h.Type, h.Reason)
+	return fmt.Sprintf("%s (%s) is withheld: %s", errtext.Key(h.Key, true), h.Type, h.Reason)
 }
 
 // LogValue returns String.

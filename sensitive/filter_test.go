@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
 
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -157,10 +158,15 @@ func TestFilterWithholdsTheSameNamesAsKeysAndInsideValues(t *testing.T) {
 
 func TestAKeyCannotForgeALogLine(t *testing.T) {
 	for key, want := range map[string]string{
-		"a\nlevel=ERROR":         `"a\nlevel=ERROR"`,
+		"a\nlevel=ERROR":         `"a"...`,
+		"a\x1b[2Kb":              `"a\x1b[2Kb"`,
+		"a\u00a0b":               `"a"...`,
+		"pin:1=2":                "pin...",
+		"pin=1:2":                "pin...",
+		" a":                     `""...`,
 		"":                       `""`,
 		"\u0441lient":            `"\u0441lient"`,
-		"a b":                    `"a b"`,
+		"a b":                    `"a"...`,
 		`a"b`:                    `a"b`,
 		strings.Repeat("x", 256): strings.Repeat("x", 256),
 		strings.Repeat("x", 257): `"` + strings.Repeat("x", 256) + `"...`,
@@ -212,5 +218,26 @@ func TestCheckStringAgreesWithFilter(t *testing.T) {
 			}
 			require.Equal(t, want, sensitive.CheckString(key, value), "%s=%s", key, value)
 		}
+	}
+}
+
+func TestAValueInsideAKeyIsCheckedAndNeverPrinted(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		password := rapid.StringMatching(`[A-Z][A-Za-z0-9!*+_~-]{8,20}`).Draw(t, "password")
+		form := rapid.SampledFrom([]string{"mq:amqp://ann:%s@mq", "mq=ann:%s@tcp(db)/x", "mq:Main:redis://:%s@cache", "mq:jdbc:oracle:thin:ann/%s@db", "mq://ann:%s@mq"})
+		e := sensitive.Entry{Key: fmt.Sprintf(form.Draw(t, "form"), password), Type: sensitive.String}
+		require.NotEqual(t, sensitive.NotSensitive, sensitive.Check(e.Key, e.Type))
+		clean, withheld := sensitive.Filter(e)
+		require.Empty(t, clean)
+		require.Equal(t, e.Key, withheld[0].Key)
+		require.Regexp(t, `^mq\.\.\.=.* \[mq\.\.\. `, fmt.Sprint(e, withheld))
+	})
+}
+
+func TestAHarmlessKeyWithSeparatorsIsSentAndPrintedWhole(t *testing.T) {
+	for _, key := range []string{"Cache:Keys:Count", "Alerts:ann@example.org", "Units:worker@1", "owner=ann@example.org", "ann@example.org:limit", "image:app@sha256:9f86d081"} {
+		clean, withheld := sensitive.Filter(sensitive.Entry{Key: key, Value: "3", Type: sensitive.String})
+		require.Empty(t, withheld, key)
+		require.Contains(t, clean[0].String(), key)
 	}
 }

@@ -13,6 +13,18 @@ const maxStringBytes = 1<<15 - 1
 // Check examines an entry's key and type, and returns the reason to withhold the entry, or
 // NotSensitive. [CheckValue] examines the value, and [Filter] checks whole entries.
 func Check(key string, t Type) Reason {
+	if r := checkKeyName(key, t); r != NotSensitive || !strings.Contains(key, "@") {
+		return r
+	}
+	// The key may be a line that was split in the wrong place, such as db.url:postgres://depot:x@db.
+	if i := strings.IndexAny(key, ":="); i >= 0 {
+		return checkText(key[i+1:], configValue)
+	}
+	return NotSensitive
+}
+
+// checkKeyName is Check without the search for a value inside the key, so the rules for values can call it.
+func checkKeyName(key string, t Type) Reason {
 	if ordinaryKeys[key] && Boolean <= t && t <= List {
 		return NotSensitive
 	}

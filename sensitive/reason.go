@@ -17,7 +17,7 @@ const (
 	ReasonCharacters               // the key is empty, or not printable ASCII without spaces
 	ReasonTooLong                  // the key or the value has more than 32,767 bytes
 	ReasonWord                     // the key contains a word that suggests a secret
-	ReasonValue                    // the value looks like a credential
+	ReasonValue                    // the value, or a value inside the key, looks like a credential
 	ReasonEncoding                 // the value is not valid UTF-8
 	ReasonMismatch                 // the type is BOOLEAN or numeric, and the value is not
 )

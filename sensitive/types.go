@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"strconv"
 	"strings"
+
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // Type is Kafka's ConfigDef.Type, the data type of a key. Its numbers are those of KIP-1324, which
@@ -74,9 +76,10 @@ type Entry struct {
 
 const redacted = "[redacted]"
 
-// String returns the entry without its value.
+// String returns the entry without its value. If [Filter] would withhold the entry, the key is cut as in [Held.String].
 func (e Entry) String() string {
-	return fmt.Sprintf("%s=%s (%s, default %t)", printableKey(e.Key), redacted, e.Type, e.IsDefault)
+	hidesKey := !isSimpleName(e.Key) && checkEntry(e) != NotSensitive // a simple name has nothing to cut
+	return fmt.Sprintf("%s=%s (%s, default %t)", errtext.Key(e.Key, hidesKey), redacted, e.Type, e.IsDefault)
 }
 
 // Format prints String for every verb.
@@ -84,15 +87,3 @@ func (e Entry) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, e.String()
 
 // LogValue returns String.
 func (e Entry) LogValue() slog.Value { return slog.StringValue(e.String()) }
-
-// printableKey quotes a key that could forge a log line, and truncates a long key.
-func printableKey(key string) string {
-	const limit = 256
-	if len(key) > limit {
-		return strconv.QuoteToASCII(key[:limit]) + "..."
-	}
-	if !isVisibleASCII(key) {
-		return strconv.QuoteToASCII(key)
-	}
-	return key
-}

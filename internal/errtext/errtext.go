@@ -1,4 +1,5 @@
-// Package errtext gives the errors of the public packages exactly one "kcfg: " prefix.
+// Package errtext gives the errors of the public packages exactly one "kcfg: " prefix, and formats configuration keys
+// for errors and logs.
 package errtext
 
 import (

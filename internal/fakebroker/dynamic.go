@@ -10,6 +10,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/wire"
+	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // checkNameLengths returns the refusal for the first name in a kcfg RPC that exceeds the identifier limit, or
@@ -151,7 +152,7 @@ func (c *Cluster) alterEntity(from Context, e dynconfig.Entity, entry wire.Alter
 	}
 	for _, op := range entry.Ops {
 		if _, twice := a.Configs[op.Key]; twice {
-			return refusal{kerr.InvalidRequest.Code, fmt.Sprintf("config %s comes twice", strconv.QuoteToASCII(op.Key))}
+			return refusal{kerr.InvalidRequest.Code, fmt.Sprintf("config %s comes twice", quoteKey(op.Key, sensitive.String))}
 		}
 		a.Configs[op.Key] = nil
 		if !op.Remove {
@@ -170,7 +171,7 @@ func (c *Cluster) alterEntity(from Context, e dynconfig.Entity, entry wire.Alter
 
 // checkOp refuses unknown keys and invalid values. An unknown key may be removed if it is currently set.
 func (c *Cluster) checkOp(e dynconfig.Entity, op wire.Op) error {
-	key := strconv.QuoteToASCII(op.Key)
+	key := quoteKey(op.Key, sensitive.String)
 	_, isSet := c.ClientConfigs()[e][op.Key]
 	switch {
 	case op.Remove && (isSet || dynconfig.Known(op.Key) || op.Key == supportedConfigs):

@@ -49,7 +49,7 @@ func checkEntry(e sensitive.Entry, earlier []Config) error {
 	if e.Key == "" {
 		return errors.New("a config has no key")
 	}
-	key := strconv.QuoteToASCII(e.Key)
+	key := quoteKey(e.Key, e.Type)
 	if slices.ContainsFunc(earlier, func(o Config) bool { return o.Key == e.Key }) {
 		return fmt.Errorf("config %s comes twice", key)
 	}
@@ -63,6 +63,10 @@ func checkEntry(e sensitive.Entry, earlier []Config) error {
 		return fmt.Errorf("config %s: %s", key, errtext.Message(err))
 	}
 	return nil
+}
+
+func quoteKey(key string, t sensitive.Type) string {
+	return errtext.QuoteKey(key, sensitive.Check(key, t) != sensitive.NotSensitive)
 }
 
 // parseValue converts a valid value to its Go type.

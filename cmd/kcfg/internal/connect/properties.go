@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // warnings lists the settings that are not honored. It contains keys, never values.
@@ -90,7 +92,7 @@ func checkKeys(props map[string]string, warn *warnings) error {
 		if pluginKeys.MatchString(key) {
 			return fmt.Errorf("%s is not supported because kcfg cannot run Java classes; use a file without it", key)
 		}
-		warn.add(key, "is not supported and is ignored")
+		warn.add(errtext.Key(key, true), "is not supported and is ignored")
 	}
 	return nil
 }

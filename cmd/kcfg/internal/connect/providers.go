@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 const providerPackage = "org.apache.kafka.common.config.provider."
@@ -34,9 +35,9 @@ func resolveVariables(props map[string]string, warn *warnings) (map[string]strin
 			value, err := lookUpVariable(props, match[1], match[2], match[3])
 			switch {
 			case errors.Is(err, errUnresolved):
-				warn.add(key, "contains an unresolved variable, which is used literally; check config.providers and that the variable is defined and allowed")
+				warn.add(errtext.Key(key, true), "contains an unresolved variable, which is used literally; check config.providers and that the variable is defined and allowed")
 			case err != nil:
-				return nil, fmt.Errorf("%s: %w", key, err)
+				return nil, fmt.Errorf("%s: %w", errtext.Key(key, true), err)
 			default:
 				replacements = append(replacements, match[0], value)
 			}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
@@ -45,8 +46,8 @@ func (p *Policy) Process(ctx context.Context, push fakebroker.Push) error {
 	pushed := make(map[string]bool)
 	for _, c := range push.Configs {
 		pushed[c.Key] = true
-		clean, _ := sensitive.Filter(c.Entry)
-		keys = append(keys, c.Key)
+		clean, withheld := sensitive.Filter(c.Entry)
+		keys = append(keys, errtext.Key(c.Key, len(withheld) > 0))
 		r.Configs = append(r.Configs, clean...)
 		r.Kind |= kinds[c.Key]
 	}

@@ -182,7 +182,8 @@ func (a *Client) alteredOverrides(l control.OverridesLog, alt Alteration) (out [
 	for _, o := range out {
 		previousTrial := findOverride(l.All, e, o.Key).Trial
 		if !alt.Until.IsZero() && previousTrial.Running(a.Now()) && !reflect.DeepEqual(previousTrial.Value, o.Trial.Value) {
-			return refuse(kerr.InvalidRequest, "a trial of %s with a different value is running and would be lost; first end it with kcfg confirm or kcfg undo", o.Key)
+			return refuse(kerr.InvalidRequest, "a trial of %s with a different value is running and would be lost; "+
+				"first end it with kcfg confirm or kcfg undo, but confirm it only if its value works", o.Key)
 		}
 	}
 	return out, nil

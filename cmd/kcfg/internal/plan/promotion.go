@@ -31,6 +31,7 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 			untried[untriedValue{c.promotion.Target(), c.tried.InForce, to}]++
 		}
 	}
+	rejected := rejectedCodecs(cluster.Clients)
 	for _, o := range promoted {
 		runs := func(c admin.ClientReport) bool { return runsTrial(&c, o) }
 		switch {
@@ -39,9 +40,9 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 			warnings = append(warnings, "no live client runs "+trialText(o.Target())+
 				", so the value is untested; clients that it crashed may have restarted outside the trial")
 		case untested[o.Target()]:
-			warnings = append(warnings, fmt.Sprintf("in %s, no broker has accepted a %s batch from the live clients since they started or last changed their codec, "+
-				"so the value is untested; kgo compresses only batches that shrink, so check the producers' errors and keep the trial running",
-				trialText(o.Target()), newValue(o.Before)))
+			if warning := untestedWarning(o, rejected); warning != "" {
+				warnings = append(warnings, warning)
+			}
 		}
 	}
 	for v, n := range untried {

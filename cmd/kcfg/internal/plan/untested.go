@@ -1,8 +1,11 @@
 package plan
 
 import (
+	"fmt"
 	"time"
 
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -46,4 +49,34 @@ func (c trialClient) switchesCodec(before index, now time.Time) bool {
 func (c trialClient) mayHaveTestedCodec() bool {
 	s := liveState(c.report, c.promotion)
 	return runsTrial(c.report, c.promotion) && s.State == pushconfig.Applied && s.Reason != control.UntestedReason
+}
+
+// rejectedCodecs returns the clients whose last report says that brokers reject their codec, by that codec.
+func rejectedCodecs(clients []admin.ClientReport) map[string][]*admin.ClientReport {
+	rejected := make(map[string][]*admin.ClientReport)
+	for i := range clients {
+		if s := findOverride(clients[i].Overrides, dynconfig.CompressionType); s != nil && (fleet.IsFailing(*s) || fleet.WasRejected(*s)) {
+			rejected[s.InForce] = append(rejected[s.InForce], &clients[i])
+		}
+	}
+	return rejected
+}
+
+// untestedWarning returns the warning for an untested codec that o promotes. It returns "" if a live client reports a
+// rejection, because Warn then has a warning with the opposite advice.
+func untestedWarning(o dynconfig.Override, rejected map[string][]*admin.ClientReport) string {
+	codec := newValue(o.Before)
+	// The advice has a condition, because clients forget a rejection after a while, and when they restart.
+	advice := "kgo compresses only batches that shrink, so check the producers' errors and keep the trial running only if there are none"
+	for _, c := range rejected[codec] {
+		switch {
+		case !fleet.MayTarget(o.Entity, &c.Report):
+		case c.Silent:
+			advice = "brokers rejected such a batch from a client that is now silent, so check that client's log"
+		default:
+			return ""
+		}
+	}
+	return fmt.Sprintf("in %s, no broker has accepted a %s batch from the live clients since they started or last changed their codec, "+
+		"so the value is untested; %s", trialText(o.Target()), codec, advice)
 }

@@ -69,7 +69,7 @@ func (op *Operator) readAllOverrides(ctx context.Context) error {
 	if err := op.readOverrides(ctx, nil); err != nil {
 		return op.route.overrides.explainRead(err)
 	}
-	return op.overridesLog.checkHeader(op.route.overrides)
+	return op.overridesLog.checkHeader(op.route.overrides, op.Now())
 }
 
 // warnOfMirror logs a warning when a mirrored header comes to follow the cluster's own. Nothing fails yet, so

@@ -261,3 +261,58 @@ func TestErrorsForAnIncompleteCopyDoNotPromiseThatSetupKeepsEverything(t *testin
 		assert.Contains(fx, fx.backup(), "acks")
 	})
 }
+
+func TestOnlyPermanentValuesAndRunningTrialsCountAsCopied(t *testing.T) {
+	const (
+		set    = "alter --user bob --force unknown-target --set fetch.min.bytes=2"
+		remove = "alter --user bob --force unknown-target --delete fetch.min.bytes"
+	)
+	for name, tt := range map[string]struct {
+		changes []string
+		copied  bool
+	}{
+		"removed":               {[]string{set, remove}, false},
+		"removed and suspended": {[]string{set, remove, "suspend"}, false},
+		"ended trial":           {[]string{set + " --for 30m"}, false},
+		"set again":             {[]string{set, remove, set}, true},
+		"suspended":             {[]string{set, "suspend"}, true},
+		"running trial":         {[]string{set + " --for 2h"}, true},
+		"suspended canary":      {[]string{set + " --percent 10", "suspend"}, true},
+		"value under a trial":   {[]string{set, remove + " --for 30m"}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(fx *fixture) {
+				fx.mustRun("setup")
+				for _, change := range tt.changes {
+					require.Equal(fx, exitOK, fx.runLine(change+" -y").code, change)
+				}
+				fx.recreateOverridesTopic(1, 1+len(tt.changes))
+				time.Sleep(time.Hour)
+				fx.produceReports(newReport("a", func(r *pushconfig.Report) {
+					r.Overrides = []pushconfig.Override{{Key: "acks", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1"}}
+				}))
+				cl, err := client.New(append(fx.clientOpts, kgo.ConsumeTopics("orders")), client.Principal("bob"))
+				require.NoError(fx, err)
+				defer cl.Close()
+				err = cl.Refresh(fx.Context())
+				require.Error(fx, err)
+
+				for _, message := range []string{err.Error(), fx.run("status").err} {
+					assert.Equal(fx, tt.copied, strings.Contains(message, "keeps the copied overrides"), message)
+				}
+				assert.Equal(fx, !tt.copied, fx.run("restore", "--dry-run", fx.writeTempFile(emptyBackup)).code == exitOK)
+				assert.Equal(fx, tt.copied, fx.run("setup").code == exitOK)
+			})
+		})
+	}
+}
+
+func TestSetupAcceptsACopyWhoseOverridesWereAllRemovedOnPurpose(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.newSensor().follow(alterSensor+"compression.type=zstd", "undo")
+		fx.recreateOverridesTopic(1, 3)
+		fx.mustRun("setup")
+		assert.Contains(fx, fx.mustRun("history"), "zstd")
+	})
+}

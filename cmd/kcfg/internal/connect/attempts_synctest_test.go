@@ -59,6 +59,7 @@ func TestOpenTimesOutUnlessATokenErrorIsFinal(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), tt.timeout)
 				defer cancel()
 				_, err := Open(ctx, server.brokerOpts(t))
+				synctest.Wait() // kgo does not wait for the canceled token request
 				require.Error(t, err)
 				assert.Equal(t, tt.timesOut, errors.Is(err, context.DeadlineExceeded), err)
 				assert.Equal(t, tt.timesOut, Unreachable(err), "whether kcfg serve starts")

@@ -72,15 +72,6 @@ func (g *aclGrant) warnings() []string {
 	return []string{g.settingWarning(), g.listingWarning(), g.closingWarning(), g.firstACLWarning(), g.extraWarning(), g.stillOpenWarning()}
 }
 
-// warnEach prints the warnings that are not empty.
-func (a *app) warnEach(warnings ...string) {
-	for _, warning := range warnings {
-		if warning != "" {
-			a.warn("%s", warning)
-		}
-	}
-}
-
 func (g *aclGrant) settingWarning() string {
 	if g.setting != grant.SettingDenied || len(g.Closes)+len(g.First) == 0 {
 		return ""

@@ -17,7 +17,7 @@ func (p *Plan) AddFetchWaitNote(cluster *Cluster) {
 	}
 	isRaised := cluster.Clients == nil && slices.ContainsFunc(p.changed, storesHigherMinBytes)
 	var waits []int // of the clients that report one
-	for f := range cluster.forecasts(p.changed) {
+	for f := range cluster.forecasts(p.changed, dynconfig.FetchMinBytes, dynconfig.FetchMaxWait) {
 		if raised, ok := firstHigherMinBytes(&f); ok {
 			isRaised = true
 			if wait, err := strconv.Atoi(raised.value(dynconfig.FetchMaxWait)); err == nil {

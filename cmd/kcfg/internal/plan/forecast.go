@@ -53,10 +53,27 @@ type forecast struct {
 	without []prediction
 }
 
+// limitedBy has the keys whose effective value, in dynconfig.Decide, also depends on the override of another key.
+var limitedBy = map[string]string{
+	dynconfig.SessionTimeout:         dynconfig.HeartbeatInterval,
+	dynconfig.HeartbeatInterval:      dynconfig.SessionTimeout,
+	dynconfig.MaxPartitionFetchBytes: dynconfig.FetchMaxBytes,
+}
+
+// influencing returns the overrides on which the effective values of some keys depend.
+func influencing(all []dynconfig.Override, keys []string) []dynconfig.Override {
+	return slices.DeleteFunc(slices.Clone(all), func(o dynconfig.Override) bool {
+		return !slices.ContainsFunc(keys, func(key string) bool { return o.Key == key || o.Key == limitedBy[key] })
+	})
+}
+
 // forecasts yields a forecast for each client that a change targets. They are too large to keep for a whole fleet.
-func (cluster *Cluster) forecasts(changed []dynconfig.Override) iter.Seq[forecast] {
+// A forecast is valid only for the given keys, because each trial of another key would add two predictions.
+func (cluster *Cluster) forecasts(changed []dynconfig.Override, keys ...string) iter.Seq[forecast] {
+	relevant := *cluster
+	relevant.All, changed = influencing(cluster.All, keys), influencing(changed, keys)
 	changes := newIndex(changed)
-	before, after := cluster.beforeAndAfter(changed)
+	before, after := relevant.beforeAndAfter(changed)
 	return func(yield func(forecast) bool) {
 		for i := range cluster.Clients {
 			c := &cluster.Clients[i]

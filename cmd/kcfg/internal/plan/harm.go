@@ -33,9 +33,16 @@ type finding struct {
 // A harm that the operator has accepted, by forcing its guard or by making the value of its trial permanent, is added
 // to the plan's notes instead. A harm that the plan already names is omitted, so set Objections and Unmasked first.
 func (p *Plan) WarnOfAddedHarm(cluster *Cluster, set *rules.Set, forced []string) (warnings []string) {
-	harms := slices.DeleteFunc(p.harms(set, cluster.Now), func(h harm) bool { return h.isNamed })
+	var harms []harm
+	var keys []string
+	for _, h := range p.harms(set, cluster.Now) {
+		if !h.isNamed && len(influencing(p.changed, h.keys)) > 0 {
+			harms = append(harms, h)
+			keys = append(keys, h.keys...)
+		}
+	}
 	clientCounts := make(map[finding]int)
-	for f := range cluster.forecasts(p.changed) {
+	for f := range cluster.forecasts(p.changed, keys...) {
 		for i := range harms {
 			if found, ok := harms[i].find(&f); ok {
 				clientCounts[found]++
@@ -161,8 +168,7 @@ func (p *Plan) harms(set *rules.Set, now time.Time) []harm {
 // ruleHarm returns the harm of violating a rule.
 func (p *Plan) ruleHarm(set *rules.Set, r *rules.Rule, now time.Time) harm {
 	namesRule := func(o Objection) bool { return strings.HasSuffix(o.Why, violationText(r)) }
-	// An evaluator remembers only its last verdict, so each side needs its own.
-	after, before := set.RuleEvaluator(r, now), set.RuleEvaluator(r, now)
+	evaluator := set.RuleEvaluator(r, now)
 	return harm{
 		guard:   newViolation,
 		keys:    slices.DeleteFunc(dynconfig.AllKeys(), func(key string) bool { return !r.DependsOnOverride(key) }),
@@ -170,7 +176,7 @@ func (p *Plan) ruleHarm(set *rules.Set, r *rules.Rule, now time.Time) harm {
 		isNamed: slices.ContainsFunc(p.Objections, namesRule) || slices.Contains(p.Unmasked, r.Name),
 		isWorse: func(with, without prediction) bool {
 			c := with.client
-			return after.Violates(&c.Report, with.states, c.Silent) && !before.Violates(&c.Report, without.states, c.Silent)
+			return evaluator.Violates(&c.Report, with.states, c.Silent) && !evaluator.Violates(&c.Report, without.states, c.Silent)
 		},
 	}
 }

@@ -20,17 +20,18 @@ func (r *Rule) usesName(name string) bool {
 // RuleEvaluator is an Evaluator for one rule. It reads only the part of a report that the rule depends on, so clients
 // share a verdict even if each has its own client ID.
 type RuleEvaluator struct {
-	set       *Set
+	set, only *Set // only has just the rule, and no exceptions, because they depend on the client's names
 	rule      *Rule
-	keys      []string   // the configs that the rule depends on
-	usesNames bool       // the rule depends on the user, the client ID or the group
-	evaluator *Evaluator // for the rule without its exceptions, which depend on those names
+	now       time.Time
+	keys      []string // the configs that the rule depends on
+	usesNames bool     // the rule depends on the user, the client ID or the group
+	// evaluators has an Evaluator for each combination of override values, because callers alternate between a few.
+	evaluators map[string]*Evaluator
 }
 
 // RuleEvaluator returns a RuleEvaluator for one of the set's rules. It ignores the exceptions that ended before now.
 func (s *Set) RuleEvaluator(r *Rule, now time.Time) *RuleEvaluator {
-	only := &Set{Rules: []Rule{*r}, Owners: s.Owners}
-	e := &RuleEvaluator{set: s, rule: r, evaluator: only.Evaluator(now)}
+	e := &RuleEvaluator{set: s, only: &Set{Rules: []Rule{*r}, Owners: s.Owners}, rule: r, now: now, evaluators: make(map[string]*Evaluator)}
 	for _, name := range slices.Concat(r.when.names, r.require.names) {
 		e.keys = append(e.keys, strings.TrimSuffix(strings.TrimPrefix(name, `config("`), `")`))
 	}
@@ -48,7 +49,16 @@ func (e *RuleEvaluator) Violates(r *pushconfig.Report, overrides []pushconfig.Ov
 	if !strings.Contains(r.Software, "java") { // hardCodedKeys reads more of a Java client
 		e.dropUnused(&part)
 	}
-	return e.evaluator.Evaluate(&part, silent).Verdicts[0] == Violated && e.set.findException(namesOf(r), e.rule.Name, e.evaluator.now) == nil
+	var values strings.Builder
+	for _, o := range part.Overrides {
+		values.WriteString(o.Value + ",")
+	}
+	evaluator := e.evaluators[values.String()]
+	if evaluator == nil {
+		evaluator = e.only.Evaluator(e.now)
+		e.evaluators[values.String()] = evaluator
+	}
+	return evaluator.Evaluate(&part, silent).Verdicts[0] == Violated && e.set.findException(namesOf(r), e.rule.Name, e.now) == nil
 }
 
 // dropUnused removes from a copy of a report what the rule does not depend on.

@@ -49,7 +49,7 @@ func TestQuietAlterPrintsRisksOnStandardError(t *testing.T) {
 		withRepairedClient(t, func(fx *fixture) {
 			for _, step := range []struct{ change, want string }{
 				{"--delete acks --for 1h", "the values configured in the applications violate the rule durable-writes"},
-				{"--delete acks --for 2h", "acks=1 would violate the rule durable-writes\n"},
+				{"--delete acks --for 2h", "acks=1 would violate the rule durable-writes; if you mean that"},
 				{"--delete acks --for 3h --force violation --strict", "accepted by --force violation"},
 				{"--set fetch.min.bytes=2000 --for 1h --strict", "fetch.max.wait.ms later, which is 5000 ms for 1 client"},
 			} {

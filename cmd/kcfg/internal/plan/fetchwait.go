@@ -3,7 +3,6 @@ package plan
 import (
 	"fmt"
 	"slices"
-	"strconv"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -15,15 +14,17 @@ func (p *Plan) AddFetchWaitNote(cluster *Cluster) {
 	if !slices.ContainsFunc(p.changed, func(o dynconfig.Override) bool { return o.Key == dynconfig.FetchMinBytes }) {
 		return
 	}
-	isRaised := cluster.Clients == nil && slices.ContainsFunc(p.changed, storesHigherMinBytes)
+	var isRaised, hasClients bool
 	var waits []int // of the clients that report one
 	for f := range cluster.forecasts(p.changed, dynconfig.FetchMinBytes, dynconfig.FetchMaxWait) {
-		if raised, ok := firstHigherMinBytes(&f); ok {
-			isRaised = true
-			if wait, err := strconv.Atoi(raised.value(dynconfig.FetchMaxWait)); err == nil {
-				waits = append(waits, wait)
-			}
+		wait, ok := longestWaitIfRaised(&f)
+		isRaised, hasClients = isRaised || ok, true
+		if wait > 0 {
+			waits = append(waits, wait)
 		}
+	}
+	if !hasClients || p.Uncertain > 0 {
+		isRaised = isRaised || cluster.storesHigherMinBytes(p.changed)
 	}
 	switch {
 	case !isRaised:
@@ -36,21 +37,24 @@ func (p *Plan) AddFetchWaitNote(cluster *Cluster) {
 	}
 }
 
-// firstHigherMinBytes returns the first prediction in which the change gives a client a higher fetch.min.bytes than it
-// has now. That can be when a trial ends. A value of 1 delays no record.
-func firstHigherMinBytes(f *forecast) (prediction, bool) {
+// longestWaitIfRaised reports whether the change gives a client a higher fetch.min.bytes than it has now, which can be
+// when a trial ends. It also returns the client's longest fetch.max.wait.ms with that value, or 0 if it is unknown.
+func longestWaitIfRaised(f *forecast) (wait int, isRaised bool) {
 	const key = dynconfig.FetchMinBytes
 	for i, with := range f.with {
-		if with.number(key) > max(1, f.without[0].number(key), f.without[i].number(key)) {
-			return with, true
+		if with.number(key) > max(1, f.without[0].number(key), f.without[i].number(key)) { // 1 delays no record
+			wait, isRaised = max(wait, with.number(dynconfig.FetchMaxWait)), true
 		}
 	}
-	return prediction{}, false
+	return wait, isRaised
 }
 
-// storesHigherMinBytes is for a cluster without reports, where only the previous override is known.
-func storesHigherMinBytes(o dynconfig.Override) bool {
-	before, _ := strconv.Atoi(newValue(o.Before))
-	after, _ := strconv.Atoi(newValue(o.Setting))
-	return o.Key == dynconfig.FetchMinBytes && after > max(1, before)
+// storesHigherMinBytes compares only the overrides, for the clients that no report shows.
+func (cluster *Cluster) storesHigherMinBytes(changed []dynconfig.Override) bool {
+	before, after := cluster.beforeAndAfter(changed)
+	return slices.ContainsFunc(changed, func(o dynconfig.Override) bool {
+		old, _ := before.number(o.Entity, dynconfig.FetchMinBytes, nil)
+		next, _ := after.number(o.Entity, dynconfig.FetchMinBytes, nil)
+		return next > max(1, old)
+	})
 }

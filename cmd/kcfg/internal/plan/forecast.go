@@ -47,10 +47,9 @@ func (p prediction) configured() prediction { return prediction{client: p.client
 type forecast struct {
 	changes []dynconfig.Override // those that target the client
 	times   []time.Time          // now, and whenever a trial ends with or without the change
-	with    []prediction         // one for each time
-	// without has one prediction for each time. If a trial has no end, a last one has no trial at all, because
-	// an operator will end that trial some day.
-	without []prediction
+	// with and without have one prediction for each time. If a trial has no end, both have a last prediction without any
+	// trial, because an operator will end that trial some day.
+	with, without []prediction
 }
 
 // limitedBy has the keys whose effective value, in dynconfig.Decide, also depends on the override of another key.
@@ -82,13 +81,15 @@ func (cluster *Cluster) forecasts(changed []dynconfig.Override, keys ...string) 
 				continue
 			}
 			old, next := before.targeting(c), after.targeting(c)
-			f.times = cluster.decisionTimes(slices.Concat(old, next))
+			both := slices.Concat(old, next)
+			f.times = cluster.decisionTimes(both)
 			f.with, f.without = predictAt(c, next, f.times), predictAt(c, old, f.times)
-			if slices.ContainsFunc(old, func(o dynconfig.Override) bool { return o.Trial != nil && o.Trial.Until.IsZero() }) {
-				for j := range old {
-					old[j].Trial = nil
+			if slices.ContainsFunc(both, func(o dynconfig.Override) bool { return o.Trial != nil && o.Trial.Until.IsZero() }) {
+				for j := range both {
+					both[j].Trial = nil
 				}
-				f.without = append(f.without, predictAt(c, old, f.times[:1])...)
+				f.without = append(f.without, predictAt(c, both[:len(old)], f.times[:1])...)
+				f.with = append(f.with, predictAt(c, both[len(old):], f.times[:1])...)
 			}
 			if !yield(f) {
 				return

@@ -96,7 +96,7 @@ func (c *Client) onlyRollsBack(r *rules.Rule) (rollsBack bool) {
 	before, after := prediction{c.before, c.before.Overrides}, prediction{c.after, c.after.Overrides}
 	for _, key := range dynconfig.AllKeys() {
 		switch {
-		case before.state(key) == after.state(key) || !r.DependsOnOverride(key):
+		case before.state(key).Value == after.state(key).Value || !r.DependsOnOverride(key):
 		case after.state(key).Value != "":
 			return false
 		default:

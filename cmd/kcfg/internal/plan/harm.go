@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -22,10 +23,13 @@ type harm struct {
 // finding is a harm as it affects a client.
 type finding struct {
 	harm        *harm
-	from        time.Time // zero if the harm comes with the change itself
+	when        string
 	values      string
 	isConfirmed bool // the client has the harm in a trial whose value becomes permanent
 }
+
+// afterCanary is the time of a harm that begins only when a trial without an end is over.
+const afterCanary = "beyond the end of a canary"
 
 // WarnOfAddedHarm returns sorted warnings about the clients that the change leaves worse off, now or when a trial
 // ends. The guards miss these, because most of them compare only the present.
@@ -50,14 +54,16 @@ func (p *Plan) WarnOfAddedHarm(cluster *Cluster, set *rules.Set, forced []string
 		}
 	}
 	var notes []string
+	findings := slices.Collect(maps.Keys(clientCounts))
 	for found, n := range clientCounts {
-		switch text := countClients(n) + ", " + found.String(); {
+		switch text := countClients(n) + ", " + found.when + ", " + found.values + " " + found.harm.effect; {
+		case slices.ContainsFunc(findings, found.repeats):
 		case found.isConfirmed:
 			notes = append(notes, "For "+text+". This is accepted, because the change makes the value of a trial permanent.")
 		case slices.Contains(forced, found.harm.guard):
 			notes = append(notes, "For "+text+". This is accepted by --force "+found.harm.guard+".")
 		default:
-			warnings = append(warnings, "for "+text)
+			warnings = append(warnings, "for "+text+"; if you mean that, add --force "+found.harm.guard)
 		}
 	}
 	slices.Sort(notes)
@@ -76,11 +82,8 @@ func (h *harm) find(f *forecast) (first finding, ok bool) {
 		if !h.isWorseThanAll(with, f.without[i:]) {
 			continue
 		}
-		found := finding{harm: h, values: h.values(with)}
-		if i > 0 {
-			found.from = f.times[i].UTC()
-		}
-		found.isConfirmed = h.makesTrialPermanent(f) && !h.isWorseThanAll(with, f.without[:i])
+		found := finding{harm: h, when: f.when(i), values: h.values(with)}
+		found.isConfirmed = h.usesConfirmedValue(f, with) && !h.isWorseThanAll(with, f.without[:i])
 		if !found.isConfirmed {
 			return found, true
 		}
@@ -99,11 +102,14 @@ func (h *harm) isWorseThanAll(with prediction, others []prediction) bool {
 	return !slices.ContainsFunc(others, isSame) && !slices.ContainsFunc(others, isAsBad)
 }
 
-// makesTrialPermanent reports whether the change makes a trial's value permanent for one of the harm's keys. The trial
-// of a removal does not count, because "apply --prune" makes it permanent without anyone having decided that.
-func (h *harm) makesTrialPermanent(f *forecast) bool {
+// usesConfirmedValue reports whether a prediction takes one of the harm's keys from a trial that the change makes
+// permanent. The trial of a removal does not count, because "apply --prune" makes it permanent without anyone having
+// decided that.
+func (h *harm) usesConfirmedValue(f *forecast, with prediction) bool {
 	return slices.ContainsFunc(f.changes, func(o dynconfig.Override) bool {
-		return slices.Contains(h.keys, o.Key) && o.Standing != nil && promotesTrial(o, f.times[0])
+		state := with.state(o.Key)
+		hasValue := o.Standing != nil && (state.Value == *o.Standing || state.InForce == *o.Standing)
+		return hasValue && slices.Contains(h.keys, o.Key) && promotesTrial(o, f.times[0])
 	})
 }
 
@@ -118,12 +124,21 @@ func (h *harm) values(p prediction) string {
 	return strings.Join(pairs, " with ")
 }
 
-func (f finding) String() string {
-	when := "as soon as the change is effective"
-	if !f.from.IsZero() {
-		when = "from " + f.from.Format(time.RFC3339)
+// when describes the time of a forecast's prediction with index i.
+func (f *forecast) when(i int) string {
+	switch i {
+	case 0:
+		return "as soon as the change is effective"
+	case len(f.times):
+		return afterCanary
 	}
-	return when + ", " + f.values + " " + f.harm.effect
+	return "from " + f.times[i].UTC().Format(time.RFC3339)
+}
+
+// repeats reports whether a finding without a definite time adds nothing to another, which is usually about the
+// clients outside the canary.
+func (f finding) repeats(other finding) bool {
+	return f.when == afterCanary && other.when != afterCanary && f.harm == other.harm
 }
 
 func (p *Plan) harms(set *rules.Set, now time.Time) []harm {

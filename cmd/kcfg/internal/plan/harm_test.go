@@ -86,22 +86,27 @@ func TestAddedHarmIsAWarningUnlessItIsAccepted(t *testing.T) {
 	const (
 		late     = "heartbeat.interval.ms=5000 session.timeout.ms=10000"
 		violates = `2 clients, from 2030-01-01T01:00:00Z, acks=1 would violate the rule durable-writes`
+		warns    = "for " + violates + "; if you mean that, add --force violation"
 	)
 	for name, tt := range map[string]struct{ configured, stored, change, forced, warning, note string }{
-		"a pruned removal":     {configured: "acks=1", stored: "acks=all,@1", change: "acks=", warning: "for " + violates},
+		"a pruned removal":     {configured: "acks=1", stored: "acks=all,@1", change: "acks=", warning: warns},
 		"forced":               {configured: "acks=1", stored: "acks=all,@1", change: "acks=", forced: newViolation, note: "For " + violates + ".*--force violation."},
-		"another guard forced": {configured: "acks=1", stored: "acks=all,@1", change: "acks=", forced: acksZero, warning: "for " + violates},
+		"another guard forced": {configured: "acks=1", stored: "acks=all,@1", change: "acks=", forced: acksZero, warning: warns},
 		"a confirmed value":    {configured: "acks=all", stored: "acks=,1@1", change: "acks=1", note: "For " + violates + ".*permanent."},
-		"a masked trial":       {configured: "acks=all", stored: "acks=,1@1 id:acks=,all@1", change: "acks=1", warning: "for " + violates},
-		"an extended trial":    {configured: "acks=all", stored: "acks=,1@1", change: "acks=,1@2", warning: "for " + violates},
+		"a masked trial":       {configured: "acks=all", stored: "acks=,1@1 id:acks=,all@1", change: "acks=1", warning: warns},
+		"an extended trial":    {configured: "acks=all", stored: "acks=,1@1", change: "acks=,1@2", warning: warns},
 		"a shortened repair":   {configured: "acks=1", stored: "acks=,all@2", change: "acks=,all@1"},
 		"an end for a canary":  {configured: "acks=1", stored: "acks=,all@0", change: "acks=,all@1"},
 		"named by a guard":     {configured: "acks=all", change: "acks=0", forced: acksZero},
 		"named by a warning":   {configured: "acks=1", stored: "acks=all", change: "acks="},
 		"another key confirmed": {
 			configured: "acks=1 compression.type=lz4", stored: "acks=all,@1 compression.type=,gzip@1", change: "acks= compression.type=gzip",
-			warning: "for " + violates,
+			warning: warns,
 		},
+		"another value confirmed": {configured: "acks=1", stored: "acks=,all@1 id:acks=all,@1", change: "acks=all id:acks=all,@9", warning: warns},
+		"a canary of a removal":   {configured: "acks=1", stored: "acks=all,@0", change: "acks=", warning: "for 2 clients, beyond the end of a canary, acks=1 .*"},
+		"a confirmed canary":      {configured: "acks=all", stored: "acks=,1@0", change: "acks=1", note: "For 2 clients, beyond .*permanent."},
+		"a new canary":            {configured: "acks=1", change: "acks=,all@0"},
 		"later than confirmed": {
 			configured: late, stored: "session.timeout.ms=,6000@1 heartbeat.interval.ms=,4000@2", change: "session.timeout.ms=6000",
 			warning: "for 2 clients, from 2030-01-01T02:00:00Z, heartbeat.interval.ms=5000 with session.timeout.ms=6000 .*",
@@ -112,6 +117,14 @@ func TestAddedHarmIsAWarningUnlessItIsAccepted(t *testing.T) {
 		assert.Regexp(t, "^"+tt.note+"$", strings.Join(p.RiskNotes, "\n"), name)
 		assert.Subset(t, p.Notes, p.RiskNotes, name)
 	}
+}
+
+func TestAddedHarmIsNotRepeatedForTheClientsOfACanary(t *testing.T) {
+	cluster := configuredCluster("acks=1")
+	cluster.Clients[0].ClientID = "other"
+	_, warnings := checkedPlan(cluster, builtInRules(t), "acks=all,@1 id:acks=,all@0", "acks=")
+	require.Len(t, warnings, 1)
+	assert.Contains(t, warnings[0], "for 1 client, from 2030")
 }
 
 func TestAddedHarmFollowsCustomRules(t *testing.T) {
@@ -161,6 +174,7 @@ func TestFetchWaitNoteNamesTheWaitOfAHigherMinBytes(t *testing.T) {
 	for _, tt := range []struct{ configured, stored, change, want string }{
 		{configured, "", "fetch.min.bytes=2", "is 5000 ms for 2 clients"},
 		{configured, "", "fetch.min.bytes=2 fetch.max.wait.ms=100", "is 100 ms"},
+		{configured, "fetch.max.wait.ms=,100@1", "fetch.min.bytes=2", "is 5000 ms"},
 		{configured, "id:fetch.min.bytes=,@1", "fetch.min.bytes=2", "is 5000 ms"},
 		{configured, "fetch.min.bytes=3", "fetch.min.bytes=2", "^$"},
 		{configured, "fetch.min.bytes=3", "fetch.min.bytes=3,2@1", "^$"},
@@ -179,7 +193,7 @@ func TestFetchWaitNoteNamesTheWaitOfAHigherMinBytes(t *testing.T) {
 	p, _ := checkedPlan(mixed, builtInRules(t), "id:fetch.max.wait.ms=500", "fetch.min.bytes=2")
 	assert.Contains(t, strings.Join(p.RiskNotes, ""), "500 to 5000 ms")
 
-	for change, want := range map[string]int{"fetch.min.bytes=4": 1, "fetch.min.bytes=2": 0} {
+	for change, want := range map[string]int{"fetch.min.bytes=4": 1, "fetch.min.bytes=2": 0, "id:fetch.min.bytes=2": 0} {
 		p, _ = checkedPlan(&Cluster{}, builtInRules(t), "fetch.min.bytes=3", change)
 		assert.Len(t, p.RiskNotes, want, "%s without reports", change)
 	}

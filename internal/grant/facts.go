@@ -1,6 +1,7 @@
 package grant
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -106,7 +107,12 @@ func describeSetting(ctx context.Context, cl *kgo.Client) (Setting, error) {
 		if resp, ok := shard.Resp.(*kmsg.DescribeConfigsResponse); ok {
 			described = append(described, resp.Resources...)
 		}
-		err = errors.Join(err, shard.Err)
+		if errors.Is(shard.Err, kgo.ErrClientClosed) {
+			shard.Err = cfgerrors.ErrClosed
+		}
+		if shard.Err != nil {
+			err = errors.Join(err, fmt.Errorf("broker %d: %w", shard.Meta.NodeID, shard.Err))
+		}
 	}
 	for _, broker := range described {
 		for _, c := range broker.Configs {
@@ -114,15 +120,17 @@ func describeSetting(ctx context.Context, cl *kgo.Client) (Setting, error) {
 				return SettingHidden, nil
 			}
 		}
-		err = errors.Join(err, control.ResponseError(broker.ErrorCode))
+		if refusal := cfgerrors.FromCode(broker.ErrorCode, *cmp.Or(broker.ErrorMessage, new(""))); refusal != nil {
+			err = errors.Join(err, fmt.Errorf("broker %q: %w", broker.ResourceName, refusal))
+		}
 	}
 	switch _, denied := errors.AsType[*cfgerrors.AuthorizationError](err); {
 	case denied:
 		return SettingDenied, nil
 	case err != nil:
-		return 0, fmt.Errorf("describe the brokers' configs: %w", err)
+		return 0, fmt.Errorf("DescribeConfigs: %w", err)
 	case len(described) < len(req.Resources):
-		return 0, errors.New("describe the brokers' configs: the response omits a broker")
+		return 0, errors.New("DescribeConfigs: the response omits a broker")
 	}
 	return SettingOff, nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -29,7 +28,7 @@ func (a *app) aclsCommand() *cobra.Command {
 kcfg. With --apply, create the ACLs instead.
 
 Brokers hide the value of allow.everyone.if.no.acl.found, so look it up before you use --apply:
-  absent  Add no flag.
+  absent  Add no flag. On Amazon MSK, absent means true.
   true    Add no flag. The first ACL on a resource denies access to all other users, so --apply
           skips such ACLs. kcfg's own topics get theirs if kcfg knows your principal or you name
           an --operator, with extra ACLs that keep them usable for you and for all applications.
@@ -100,12 +99,7 @@ func (a *app) createACLs(ctx context.Context, s session, plan admin.ACLPlan, nam
 	}
 	if flags := flagsWithFirstACLs(plan.Resources, g.First); len(flags) > 0 && !force {
 		a.warnEach(g.settingWarning(), g.listingWarning())
-		return nil, errors.New(paragraph(
-			"nothing was changed, because a resource that you named would get its first ACL.",
-			g.lockout(),
-			"So if it is true, leave out "+strings.Join(flags, " ")+": everyone can already configure a resource without ACLs.",
-			g.forceAdvice(),
-		))
+		return nil, g.refusal(flags)
 	}
 	a.warnEach(g.warnings()...)
 	created, err := s.CreateACLs(ctx, grant.Convert[admin.ACL](g.Create))

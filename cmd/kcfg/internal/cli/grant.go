@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,8 +21,7 @@ const firstACLGuard = "first-acl"
 
 // Brokers hide the value of the setting, so each line that depends on the value names its condition.
 const (
-	ifOpen   = "If the brokers have " + grant.SettingKey + "=true"
-	ifClosed = "If " + grant.SettingKey + " is false or absent"
+	ifOpen = "If the brokers have " + grant.SettingKey + "=true"
 
 	firstACLHelp = "create a resource's first ACL, which locks other users out if the brokers have " + grant.SettingKey + "=true"
 )
@@ -30,7 +30,7 @@ const (
 type aclGrant struct {
 	grant.Decision
 	request grant.Request
-	setting grant.Setting
+	facts   grant.Facts
 	// reportingUsers returns the sorted principals of the clients that report, and whether those are all of them.
 	// It reads the reports on its first call, which must precede the new ACLs, because they can lock the caller out.
 	reportingUsers func() (principals []string, complete bool)
@@ -45,7 +45,7 @@ func (a *app) decideACLs(ctx context.Context, s session, acls []admin.ACL, named
 		return aclGrant{}, err
 	}
 	reportingUsers := sync.OnceValues(func() ([]string, bool) { return a.readReportingUsers(ctx, s) })
-	return aclGrant{grant.Decide(request, facts), request, facts.Setting, reportingUsers}, nil
+	return aclGrant{grant.Decide(request, facts), request, facts, reportingUsers}, nil
 }
 
 // readReportingUsers implements aclGrant.reportingUsers. The users only add detail to warnings, so it leaves most of
@@ -73,7 +73,7 @@ func (g *aclGrant) warnings() []string {
 }
 
 func (g *aclGrant) settingWarning() string {
-	if g.setting != grant.SettingDenied || len(g.Closes)+len(g.First) == 0 {
+	if g.facts.Setting != grant.SettingDenied || len(g.Closes)+len(g.First) == 0 {
 		return ""
 	}
 	return "cannot check whether the brokers set " + grant.SettingKey + ", because you lack DescribeConfigs on the cluster."
@@ -89,12 +89,16 @@ func (g *aclGrant) listingWarning() string {
 	)
 }
 
+func (g *aclGrant) closesTopics() bool {
+	return slices.ContainsFunc(g.Closes, func(r grant.Resource) bool { return r.Type == kmsg.ACLResourceTypeTopic })
+}
+
 func (g *aclGrant) closingWarning() string {
 	if len(g.Closes) == 0 {
 		return ""
 	}
 	affected := ""
-	if slices.ContainsFunc(g.Closes, func(r grant.Resource) bool { return r.Type == kmsg.ACLResourceTypeTopic }) {
+	if g.closesTopics() {
 		affected = g.unnamedApplications()
 	}
 	return paragraph(
@@ -112,6 +116,20 @@ func (g *aclGrant) firstACLWarning() string {
 		return paragraph("bypassed the guard "+firstACLGuard+".", g.lockout())
 	}
 	return paragraph("skipped the ACLs that could lock other users out.", g.lockout(), g.forceAdvice())
+}
+
+// refusal returns the error for flags that name a resource which would get its first ACL.
+func (g *aclGrant) refusal(flags []string) error {
+	ifTrue := "So if it is true, leave out " + strings.Join(flags, " ") + ": everyone can already configure a resource without ACLs."
+	if slices.ContainsFunc(flags, func(flag string) bool { return strings.HasSuffix(flag, " '*'") }) {
+		ifTrue += " Instead of '*', name each resource that has ACLs."
+	}
+	affected := ""
+	if g.closesTopics() {
+		ifTrue += " Also add --application '*', or applications that you did not name lose kcfg's topics."
+		affected = g.unnamedApplications()
+	}
+	return errors.New(paragraph("nothing was changed, because a resource would get its first ACL.", g.lockout(), ifTrue, affected, g.forceAdvice()))
 }
 
 // lockout says who may lose access through the ACLs of g.First.
@@ -132,7 +150,11 @@ func (g *aclGrant) forceAdvice() string {
 	if !g.request.NamedOnly {
 		flags = "--named-only " + flags
 	}
-	return ifClosed + ", these ACLs are needed and lock nobody out; only then, add " + flags + "."
+	condition := "If " + grant.SettingKey + " is false"
+	if g.facts.Setting == grant.SettingDenied {
+		condition += " (the default of Apache Kafka, but not of Amazon MSK)"
+	}
+	return condition + ", these ACLs are needed and lock nobody out; only then, add " + flags + "."
 }
 
 func (g *aclGrant) extraWarning() string {
@@ -152,20 +174,24 @@ func (g *aclGrant) extraWarning() string {
 		}
 	}
 	owners := joinTruncated(principalsOf(all))
-	if len(open) == 0 {
-		return paragraph(
-			"extra ACLs give "+owners+" All on "+resourceList(grant.Resources(all))+", for setup and restore.",
-			ifOpen+", that access is not new. If it is false, it may be; --named-only leaves them out.",
-			g.removal(g.Extra),
-		)
+	var effects []string
+	ifTrue := ifOpen + ", applications keep their access, but only the named operators can change overrides"
+	ifFalse := "If it is false, these ACLs grant more than you asked for"
+	if len(open) > 0 {
+		effects = append(effects, "let every user (User:*) "+strings.Join(open, " and "))
+		ifFalse = "If it is false, these ACLs open kcfg's topics to everyone"
 	}
-	effect := "extra ACLs let every user (User:*) " + strings.Join(open, " and ")
-	ifTrue := ifOpen + ", applications keep their access, but cannot change overrides"
 	if len(all) > 0 {
-		effect += ", and give " + owners + " All for setup and restore"
-		ifTrue += "; only super users and " + owners + " keep all permissions"
+		effects = append(effects, "give "+owners+" All for setup and restore")
+		ifTrue += ", and only super users and " + owners + " keep all permissions"
 	}
-	return paragraph(effect+".", ifTrue+".", "If it is false, these ACLs open kcfg's topics to everyone; --named-only leaves them out.", g.removal(g.Extra))
+	effect := "extra ACLs " + strings.Join(effects, ", and ")
+	const flag = "; --named-only leaves them out."
+	refuses := func(acl grant.ACL) bool { return g.facts.Resources[acl.Resource()].RefusesCaller }
+	if len(open) == 0 && slices.ContainsFunc(all, refuses) { // the topics are closed, whatever the setting
+		return paragraph(effect+flag, g.removal(g.Extra))
+	}
+	return paragraph(effect+".", ifTrue+".", ifFalse+flag, g.removal(g.Extra))
 }
 
 func (g *aclGrant) stillOpenWarning() string {

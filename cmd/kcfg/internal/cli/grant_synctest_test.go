@@ -4,7 +4,9 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -38,7 +40,7 @@ func TestGrantsSayWhatTheyMayOpenOrClose(t *testing.T) {
 		"named-only": {nil, []string{"setup --reports-only --application alice --named-only", both + " --named-only"}},
 		"everyone":   {nil, []string{"acls --apply --application *"}},
 		"outage":     {nil, []string{"acls --apply --operator ops --topic _kcfg_dynamic_configs --topic __transaction_state --group g --brokers"}},
-		"unchecked":  {[]kmsg.Key{kmsg.DescribeConfigs, kmsg.DescribeACLs}, []string{"acls --apply --application orders"}},
+		"unchecked":  {[]kmsg.Key{kmsg.DescribeConfigs, kmsg.DescribeACLs}, []string{"acls --apply --operator ops --topic *", "acls --apply --application orders"}},
 	} {
 		withOpenCluster(t, func(fx *fixture) {
 			if tt.denied != nil {
@@ -86,4 +88,25 @@ func TestGrantSucceedsWhileTheReportsAreUnavailable(t *testing.T) {
 			assert.Contains(fx, r.err, "--application: unknown")
 		})
 	}
+}
+
+func TestSetupCreatesItsACLsEvenIfItsLastReadStalls(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		var fetchesLeft atomic.Int32 // negative while the first run counts them
+		fx.kfake.ControlKey(kmsg.Fetch.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			fx.kfake.KeepControl()
+			if fetchesLeft.Load() == 1 {
+				return nil, io.EOF, true
+			}
+			fetchesLeft.Add(-1)
+			return nil, nil, false
+		})
+		const line = "setup --apply-acls --output json --application "
+		require.Equal(fx, exitOK, fx.runLine(line+"first").code)
+		fetchesLeft.Store(-fetchesLeft.Load())
+		r := fx.runLine(line + "second")
+		assert.Equal(fx, exitTimedOut, r.code)
+		assert.Contains(fx, r.out, `"aclsApplied": true`)
+	})
 }

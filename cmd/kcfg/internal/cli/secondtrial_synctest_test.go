@@ -97,6 +97,7 @@ func TestARejectedValueThatComesBackWaitsForARequest(t *testing.T) {
 
 				s.follow("undo --force violation", trial)
 				assert.False(fx, s.canConfirm(), tt.trial)
+				time.Sleep(time.Minute) // a rejection counts for that long
 				require.NoError(fx, s.send(5000))
 				assert.True(fx, s.canConfirm(), tt.trial)
 			})

@@ -69,6 +69,9 @@ func (a *attempts) explain(ctx context.Context, err error) error {
 	if a.final != nil || !timedOut(ctx) {
 		return cmp.Or(a.final, a.transient, a.credentials, err)
 	}
+	if _, hasAdvice := errors.AsType[*CredentialsError](a.transient); hasAdvice && a.credentials != nil {
+		return withCause(context.DeadlineExceeded, a.transient) // from an earlier seed, for which the retries have ended
+	}
 	return withCause(context.DeadlineExceeded, cmp.Or(a.credentials, a.transient))
 }
 

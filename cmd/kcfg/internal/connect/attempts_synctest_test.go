@@ -47,7 +47,7 @@ func TestOpenTimesOutUnlessATokenErrorIsFinal(t *testing.T) {
 		"no answer":                   {[]int{200}, time.Hour, time.Second, true, "token endpoint has not answered.*--timeout"},
 		"between retries":             {[]int{503}, 0, time.Second, true, "503.*--timeout"},
 		"during a retry":              {[]int{503}, 2 * time.Second, 3 * time.Second, true, "503.*--timeout"},
-		"retried for the second seed": {[]int{503}, 11 * time.Second, 15 * time.Second, true, "503.*--timeout"},
+		"retried for the second seed": {[]int{503}, 11 * time.Second, 15 * time.Second, true, "endpoint.url.*503.*--timeout"},
 		"only the broker is slow":     {[]int{503, 200}, 0, time.Second, true, "]: context deadline exceeded$"},
 		"the retries end first":       {[]int{503}, 0, time.Minute, false, "503"},
 		"rejected for the first seed": {[]int{401}, 2 * time.Second, 3 * time.Second, false, "401"},

@@ -53,6 +53,7 @@ func runWithRPCs(ctx context.Context) {
 	b.show(ctx, producerID, "PushConfig")
 	push := b.show(ctx, producerID, "PushConfig .* accepted")
 	for _, withheld := range producer.Status().HeldBack {
+		// These keys are constants. A key from a file can contain a secret, so print withheld.String() for those.
 		b.print(event{push.timestamp, producerID, fmt.Sprintf("withheld %s: %s", withheld.Key, withheld.Reason)})
 	}
 

@@ -3,7 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -113,23 +112,21 @@ func (g *aclGrant) firstACLWarning() string {
 		return ""
 	}
 	if g.request.Force {
-		return paragraph("bypassed the guard "+firstACLGuard+".", g.lockout())
+		return "bypassed the guard " + firstACLGuard + ". " + g.lockout()
 	}
-	return paragraph("skipped the ACLs that could lock other users out.", g.lockout(), g.forceAdvice())
+	return paragraph("skipped some ACLs. "+g.lockout(), g.forceAdvice())
 }
 
 // refusal returns the error for flags that name a resource which would get its first ACL.
 func (g *aclGrant) refusal(flags []string) error {
-	ifTrue := "So if it is true, leave out " + strings.Join(flags, " ") + ": everyone can already configure a resource without ACLs."
+	ifTrue := "If it is true, leave out " + strings.Join(flags, " ") + ": everyone can already configure a resource without ACLs."
 	if slices.ContainsFunc(flags, func(flag string) bool { return strings.HasSuffix(flag, " '*'") }) {
 		ifTrue += " Instead of '*', name each resource that has ACLs."
 	}
-	affected := ""
 	if g.closesTopics() {
 		ifTrue += " Also add --application '*', or applications that you did not name lose kcfg's topics."
-		affected = g.unnamedApplications()
 	}
-	return errors.New(paragraph("nothing was changed, because a resource would get its first ACL.", g.lockout(), ifTrue, affected, g.forceAdvice()))
+	return errors.New(paragraph("nothing was changed. "+g.lockout(), ifTrue, g.forceAdvice()))
 }
 
 // lockout says who may lose access through the ACLs of g.First.
@@ -138,11 +135,11 @@ func (g *aclGrant) lockout() string {
 	if g.LacksOwner && !g.request.NamedOnly {
 		return text + " leaves only super users able to run setup, restore and suspend, because your principal is unknown; name your principal with --operator."
 	}
-	granted := principalsOf(g.First)
-	return paragraph(
-		text+" denies access to everyone except super users and "+joinTruncated(granted)+".",
-		g.usersExcept("Affected users with reporting clients", granted),
-	)
+	text += " denies access to all users without their own ACLs"
+	if others, _ := g.reportingUsersExcept(principalsOf(g.First)); others != "" {
+		text += ", possibly those with reporting clients: " + others
+	}
+	return text + "."
 }
 
 func (g *aclGrant) forceAdvice() string {
@@ -150,11 +147,11 @@ func (g *aclGrant) forceAdvice() string {
 	if !g.request.NamedOnly {
 		flags = "--named-only " + flags
 	}
-	condition := "If " + grant.SettingKey + " is false"
+	condition := "Only if " + grant.SettingKey + " is false"
 	if g.facts.Setting == grant.SettingDenied {
 		condition += " (the default of Apache Kafka, but not of Amazon MSK)"
 	}
-	return condition + ", these ACLs are needed and lock nobody out; only then, add " + flags + "."
+	return condition + ", add " + flags + " to create these ACLs."
 }
 
 func (g *aclGrant) extraWarning() string {
@@ -175,7 +172,10 @@ func (g *aclGrant) extraWarning() string {
 	}
 	owners := joinTruncated(principalsOf(all))
 	var effects []string
-	ifTrue := ifOpen + ", applications keep their access, but only the named operators can change overrides"
+	ifTrue := ifOpen + ", applications keep their access"
+	if slices.ContainsFunc(g.Extra, func(acl grant.ACL) bool { return acl.Name == g.request.Names.Overrides }) {
+		ifTrue += ", changing overrides takes an operator's ACLs"
+	}
 	ifFalse := "If it is false, these ACLs grant more than you asked for"
 	if len(open) > 0 {
 		effects = append(effects, "let every user (User:*) "+strings.Join(open, " and "))
@@ -186,12 +186,11 @@ func (g *aclGrant) extraWarning() string {
 		ifTrue += ", and only super users and " + owners + " keep all permissions"
 	}
 	effect := "extra ACLs " + strings.Join(effects, ", and ")
-	const flag = "; --named-only leaves them out."
 	refuses := func(acl grant.ACL) bool { return g.facts.Resources[acl.Resource()].RefusesCaller }
 	if len(open) == 0 && slices.ContainsFunc(all, refuses) { // the topics are closed, whatever the setting
-		return paragraph(effect+flag, g.removal(g.Extra))
+		return paragraph(effect+"; --named-only would leave them out.", g.removal(g.Extra))
 	}
-	return paragraph(effect+".", ifTrue+".", ifFalse+flag, g.removal(g.Extra))
+	return paragraph(effect+".", ifTrue+".", ifFalse+"; use --named-only, and remove any that were created.", g.removal(g.Extra))
 }
 
 func (g *aclGrant) stillOpenWarning() string {
@@ -210,7 +209,7 @@ func (g *aclGrant) removal(acls []grant.ACL) string {
 	if slices.Contains(principalsOf(acls), grant.Everyone) {
 		condition, unnamed = "every application has its own grant, and "+condition, g.unnamedApplications()
 	}
-	lines := []string{unnamed, "Before you remove these ACLs, make sure that " + condition + ". To remove them, replace BROKERS and run:"}
+	lines := []string{unnamed, "To remove these ACLs, first make sure that " + condition + ". Then run, with your BROKERS and --command-config:"}
 	for _, acl := range acls {
 		lines = append(lines, "  "+strings.Replace(admin.ACL(acl).Command(), "--add", "--remove --force", 1))
 	}
@@ -228,12 +227,24 @@ func (g *aclGrant) unnamedApplications() string {
 	if slices.Contains(named, grant.Everyone) {
 		return ""
 	}
-	return g.usersExcept("Reporting users that you did not name with --application", named)
+	const (
+		label = "Reporting users that you did not name with --application: "
+		why   = ", because reports cannot be read or name no user."
+	)
+	switch others, complete := g.reportingUsersExcept(named); {
+	case complete && others == "":
+		return ""
+	case complete:
+		return label + others + "."
+	case others == "":
+		return label + "unknown" + why
+	default:
+		return label + others + ", and perhaps others" + why
+	}
 }
 
-// usersExcept lists the reporting users that are not in named, after a label. It returns an empty string only if it
-// knows that there are none.
-func (g *aclGrant) usersExcept(label string, named []string) string {
+// reportingUsersExcept lists the reporting users that are not in named, and says whether the list is complete.
+func (g *aclGrant) reportingUsersExcept(named []string) (list string, complete bool) {
 	principals, complete := g.reportingUsers()
 	var others []string
 	for _, principal := range principals {
@@ -241,16 +252,7 @@ func (g *aclGrant) usersExcept(label string, named []string) string {
 			others = append(others, output.Quote(principal))
 		}
 	}
-	const why = "because reports cannot be read or name no user"
-	switch {
-	case complete && len(others) == 0:
-		return ""
-	case complete:
-		return fmt.Sprintf("%s: %s.", label, joinTruncated(others))
-	case len(others) == 0:
-		return fmt.Sprintf("%s: unknown, %s.", label, why)
-	}
-	return fmt.Sprintf("%s: %s, and perhaps others, %s.", label, joinTruncated(others), why)
+	return joinTruncated(others), complete
 }
 
 // principalsOf returns the distinct principals of sorted ACLs.

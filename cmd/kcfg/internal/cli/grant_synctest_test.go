@@ -38,7 +38,7 @@ func TestGrantsSayWhatTheyMayOpenOrClose(t *testing.T) {
 	}{
 		"extra":      {nil, []string{both, both + " --named-only --force first-acl", both, both + " --named-only --application *"}},
 		"named-only": {nil, []string{"setup --reports-only --application alice --named-only", both + " --named-only"}},
-		"everyone":   {nil, []string{"acls --apply --application *"}},
+		"everyone":   {nil, []string{"setup --reports-only --application *", "acls --apply --application *"}},
 		"outage":     {nil, []string{"acls --apply --operator ops --topic _kcfg_dynamic_configs --topic __transaction_state --group g --brokers"}},
 		"unchecked":  {[]kmsg.Key{kmsg.DescribeConfigs, kmsg.DescribeACLs}, []string{"acls --apply --operator ops --topic *", "acls --apply --application orders"}},
 	} {

@@ -73,3 +73,19 @@ func TestARollbackIgnoresARejectionThatHasExpired(t *testing.T) {
 		assert.Contains(fx, fx.mustRun("status"), "applied by 1 of 1")
 	})
 }
+
+func TestARollbackDoesNotBlameAProvenCodecForAnInvalidRecord(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		s := fx.newAcksSensor()
+		s.follow(alterSensor + "compression.type=lz4")
+		require.NoError(fx, s.send(5000))
+		fx.mustRun(splitArgs(alterSensor + "compression.type=zstd --for 1h --yes")...)
+		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Produce}, Topic: "orders", Err: kerr.InvalidRecord, Count: 1})
+		done := s.sendSlowly()
+		require.NoError(fx, s.Refresh(fx.Context()))
+		require.ErrorIs(fx, <-done, kerr.InvalidRecord)
+		s.follow("undo")
+		assert.Contains(fx, fx.mustRun("status"), "applied by 1 of 1")
+	})
+}

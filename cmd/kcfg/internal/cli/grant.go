@@ -123,7 +123,7 @@ func (g *aclGrant) refusal(flags []string) error {
 	if slices.ContainsFunc(flags, func(flag string) bool { return strings.HasSuffix(flag, " '*'") }) {
 		ifTrue += " Instead of '*', name each resource that has ACLs."
 	}
-	if g.closesTopics() {
+	if g.closesTopics() && !slices.Contains(principalsOf(g.request.ACLs), grant.Everyone) {
 		ifTrue += " Also add --application '*', or applications that you did not name lose kcfg's topics."
 	}
 	return errors.New(paragraph("nothing was changed. "+g.lockout(), ifTrue, g.forceAdvice()))
@@ -182,7 +182,7 @@ func (g *aclGrant) extraWarning() string {
 		ifFalse = "If it is false, these ACLs open kcfg's topics to everyone"
 	}
 	if len(all) > 0 {
-		effects = append(effects, "give "+owners+" All for setup and restore")
+		effects = append(effects, "give "+owners+" All on kcfg's resources for setup and restore")
 		ifTrue += ", and only super users and " + owners + " keep all permissions"
 	}
 	effect := "extra ACLs " + strings.Join(effects, ", and ")

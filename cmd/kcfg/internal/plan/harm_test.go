@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -127,6 +128,17 @@ func TestAddedHarmIsNotRepeatedForTheClientsOfACanary(t *testing.T) {
 	assert.Contains(t, warnings[0], "for 1 client, from 2030")
 }
 
+func TestAddedHarmsAreListedSeparatelyAndInOrder(t *testing.T) {
+	const change = "acks=0,all@0 compression.type=lz4,zstd@1"
+	for range 20 { // they come from a map
+		p, warnings := checkedPlan(configuredCluster("acks=all compression.type=zstd"), builtInRules(t), "", change)
+		assert.Regexp(t, "^.*durable-writes.*\n.*lz4.*$", strings.Join(warnings, "\n"))
+		assert.Empty(t, p.RiskNotes)
+		p, _ = checkedPlan(configuredCluster("acks=all compression.type=zstd"), builtInRules(t), "", change, newViolation, weakerCodec)
+		assert.Regexp(t, "^.*durable-writes.*\n.*lz4.*$", strings.Join(p.RiskNotes, "\n"))
+	}
+}
+
 func TestAddedHarmFollowsCustomRules(t *testing.T) {
 	const configured = "acks=all fetch.max.bytes=50000000 max.partition.fetch.bytes=4000000"
 	for name, tt := range map[string]struct {
@@ -193,11 +205,21 @@ func TestFetchWaitNoteNamesTheWaitOfAHigherMinBytes(t *testing.T) {
 	p, _ := checkedPlan(mixed, builtInRules(t), "id:fetch.max.wait.ms=500", "fetch.min.bytes=2")
 	assert.Contains(t, strings.Join(p.RiskNotes, ""), "500 to 5000 ms")
 
-	for change, want := range map[string]int{"fetch.min.bytes=4": 1, "fetch.min.bytes=2": 0, "id:fetch.min.bytes=2": 0} {
+	mixed = configuredCluster(configured)
+	mixed.Clients[1].Accepts = nil
+	p, _ = checkedPlan(mixed, builtInRules(t), "", "fetch.min.bytes=2")
+	assert.Contains(t, strings.Join(p.RiskNotes, ""), "5000 ms for 1 client")
+	withholdUser(&mixed.Clients[0])
+	p, _ = checkedPlan(mixed, builtInRules(t), "", "fetch.min.bytes=2")
+	assert.Contains(t, strings.Join(p.RiskNotes, ""), "No report shows")
+
+	for change, want := range map[string]int{"fetch.min.bytes=4": 1, "fetch.min.bytes=2": 0, "id:fetch.min.bytes=3": 0} {
 		p, _ = checkedPlan(&Cluster{}, builtInRules(t), "fetch.min.bytes=3", change)
 		assert.Len(t, p.RiskNotes, want, "%s without reports", change)
 	}
 }
+
+var harmSeedsFrom = flag.Uint64("harm.from", 0, "the first seed of the generated changes")
 
 // harmModel describes one harm for the generated test, without the code under test.
 type harmModel struct {
@@ -262,6 +284,7 @@ func TestPlansNameEveryAddedHarmOnceAndBlockNoFutureOne(t *testing.T) {
 	} {
 		warned := 0
 		for seed := range uint64(2000) {
+			seed += *harmSeedsFrom
 			if m.checkRandomChange(t, set, rand.New(rand.NewPCG(seed, 0))) {
 				warned++
 			}

@@ -77,3 +77,8 @@ func Resources(acls []ACL) []Resource {
 	slices.SortFunc(all, func(x, y Resource) int { return cmp.Compare(x.String(), y.String()) })
 	return slices.Compact(all)
 }
+
+// On returns those of acls that apply to a resource.
+func On(resource Resource, acls []ACL) []ACL {
+	return slices.DeleteFunc(slices.Clone(acls), func(acl ACL) bool { return acl.Resource() != resource })
+}

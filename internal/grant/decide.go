@@ -51,7 +51,7 @@ func Decide(r Request, facts Facts) Decision {
 	owners := r.owners(facts.Caller)
 	for _, resource := range Resources(r.ACLs) {
 		known := facts.Resources[resource]
-		named := slices.DeleteFunc(slices.Clone(r.ACLs), func(acl ACL) bool { return acl.Resource() != resource })
+		named := On(resource, r.ACLs)
 		var extra []ACL
 		var needsForce, closes bool
 		switch {

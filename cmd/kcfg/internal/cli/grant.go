@@ -25,6 +25,8 @@ const (
 	firstACLHelp = "create a resource's first ACL, which locks other users out if the brokers have " + grant.SettingKey + "=true"
 )
 
+const lockoutManual = `"Locked out after a grant" (docs/recovery.md#locked-out-after-a-grant)`
+
 // aclGrant is the decision about the ACLs of "kcfg acls" or "kcfg setup". Its methods explain that decision.
 type aclGrant struct {
 	grant.Decision
@@ -112,9 +114,34 @@ func (g *aclGrant) firstACLWarning() string {
 		return ""
 	}
 	if g.request.Force {
-		return "bypassed the guard " + firstACLGuard + ". " + g.lockout()
+		return paragraph("bypassed the guard "+firstACLGuard+". "+g.lockout(), g.undoAdvice())
 	}
 	return paragraph("skipped some ACLs. "+g.lockout(), g.forceAdvice())
+}
+
+// undoAdvice says how to remove the ACLs of g.First. A second run cannot say that, because they are no longer the first.
+func (g *aclGrant) undoAdvice() string {
+	var unlisted []grant.Resource
+	var commands []string
+	for _, resource := range grant.Resources(g.First) {
+		if g.facts.Resources[resource].Listing != grant.Listed {
+			unlisted = append(unlisted, resource)
+		}
+		// Each resource's principals have the same operations: they are all operators, or else all applications.
+		commands = append(commands, "  "+grant.RemoveCommand(grant.On(resource, g.First)...))
+	}
+	lines := []string{
+		"Only if the setting is true and users lose access, undo this with the commands below. " +
+			"That takes a super user, or a user with an ACL for Alter on the cluster, which you may no longer be.",
+	}
+	if g.LacksOwner {
+		lines = append(lines, "The commands open kcfg's topics to everyone again, so repeat the grant afterwards, with --operator and without --force.")
+	}
+	if len(unlisted) > 0 {
+		lines = append(lines, "Some of these ACLs may have existed before, because kcfg cannot list the ACLs of "+resourceList(unlisted)+".")
+	}
+	lines = append(lines, "For the whole procedure, see "+lockoutManual+". Run, with your BROKERS and --command-config:")
+	return paragraph(append(lines, commands...)...)
 }
 
 // refusal returns the error for flags that name a resource which would get its first ACL.
@@ -172,10 +199,7 @@ func (g *aclGrant) extraWarning() string {
 	}
 	owners := joinTruncated(principalsOf(all))
 	var effects []string
-	ifTrue := ifOpen + ", applications keep their access"
-	if slices.ContainsFunc(g.Extra, func(acl grant.ACL) bool { return acl.Name == g.request.Names.Overrides }) {
-		ifTrue += ", changing overrides takes an operator's ACLs"
-	}
+	ifTrue := ifOpen + ", leave these ACLs in place: applications keep their access to kcfg's topics"
 	ifFalse := "If it is false, these ACLs grant more than you asked for"
 	if len(open) > 0 {
 		effects = append(effects, "let every user (User:*) "+strings.Join(open, " and "))
@@ -185,12 +209,15 @@ func (g *aclGrant) extraWarning() string {
 		effects = append(effects, "give "+owners+" All on kcfg's resources for setup and restore")
 		ifTrue += ", and only super users and " + owners + " keep all permissions"
 	}
+	if slices.ContainsFunc(g.Extra, func(acl grant.ACL) bool { return acl.Name == g.request.Names.Overrides }) {
+		ifTrue += ". Changing overrides takes an operator's ACLs, but any user can grant itself those until the resource kafka-cluster has an ACL"
+	}
 	effect := "extra ACLs " + strings.Join(effects, ", and ")
 	refuses := func(acl grant.ACL) bool { return g.facts.Resources[acl.Resource()].RefusesCaller }
 	if len(open) == 0 && slices.ContainsFunc(all, refuses) { // the topics are closed, whatever the setting
-		return paragraph(effect+"; --named-only would leave them out.", g.removal(g.Extra))
+		return paragraph(effect+"; --named-only would leave them out.", g.removal("To remove these ACLs", g.Extra))
 	}
-	return paragraph(effect+".", ifTrue+".", ifFalse+"; use --named-only, and remove any that were created.", g.removal(g.Extra))
+	return paragraph(effect+".", ifTrue+".", ifFalse+"; use --named-only.", g.removal("Remove these ACLs only if the setting is false. To do so", g.Extra))
 }
 
 func (g *aclGrant) stillOpenWarning() string {
@@ -199,19 +226,20 @@ func (g *aclGrant) stillOpenWarning() string {
 	}
 	return paragraph(
 		"existing ACLs for User:* still give every user an application's access to "+resourceList(grant.Resources(g.StillOpen))+".",
-		g.removal(g.StillOpen),
+		g.removal("To remove these ACLs", g.StillOpen),
 	)
 }
 
-// removal returns the commands that remove acls, after the condition under which that is safe.
-func (g *aclGrant) removal(acls []grant.ACL) string {
+// removal returns the commands that remove acls, after the condition under which that is safe. The sentence about the
+// condition begins with opening.
+func (g *aclGrant) removal(opening string, acls []grant.ACL) string {
 	condition, unnamed := `whoever runs setup and restore has the ACLs in "kcfg setup --help"`, ""
 	if slices.Contains(principalsOf(acls), grant.Everyone) {
 		condition, unnamed = "every application has its own grant, and "+condition, g.unnamedApplications()
 	}
-	lines := []string{unnamed, "To remove these ACLs, first make sure that " + condition + ". Then run, with your BROKERS and --command-config:"}
+	lines := []string{unnamed, opening + ", first make sure that " + condition + ". Then run, with your BROKERS and --command-config:"}
 	for _, acl := range acls {
-		lines = append(lines, "  "+strings.Replace(admin.ACL(acl).Command(), "--add", "--remove --force", 1))
+		lines = append(lines, "  "+grant.RemoveCommand(acl))
 	}
 	return paragraph(lines...)
 }

@@ -5,6 +5,8 @@ package cli
 import (
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -40,6 +42,8 @@ func TestGrantsSayWhatTheyMayOpenOrClose(t *testing.T) {
 		"named-only": {nil, []string{"setup --reports-only --application alice --named-only", both + " --named-only"}},
 		"everyone":   {nil, []string{"setup --reports-only --application *", "acls --apply --application *"}},
 		"outage":     {nil, []string{"acls --apply --operator ops --topic _kcfg_dynamic_configs --topic __transaction_state --group g --brokers"}},
+		"forced":     {nil, []string{"setup --apply-acls --operator ops --operator CN=it's --force first-acl"}},
+		"unlisted":   {[]kmsg.Key{kmsg.DescribeACLs}, []string{"acls --apply --operator ops --group g --named-only --force first-acl"}},
 		"unchecked":  {[]kmsg.Key{kmsg.DescribeConfigs, kmsg.DescribeACLs}, []string{"acls --apply --operator ops --topic *", "acls --apply --application orders"}},
 	} {
 		withOpenCluster(t, func(fx *fixture) {
@@ -52,6 +56,69 @@ func TestGrantsSayWhatTheyMayOpenOrClose(t *testing.T) {
 				fmt.Fprintf(&transcript, "$ kcfg %s (status %d)\n%s", line, r.code, r.err)
 			}
 			fx.assertGolden("grant-"+name, transcript.String())
+		})
+	}
+}
+
+func TestForcedGrantPrintsTheRemovalOfExactlyWhatTheGuardSkips(t *testing.T) {
+	for name, tt := range map[string]struct {
+		earlier, line  string // the earlier grant leaves ACLs that the removal must not name
+		hidesPrincipal bool
+		resources      int
+	}{
+		"one operator":      {line: "acls --apply --application orders --operator ops --named-only", resources: 3},
+		"several operators": {line: "setup --apply-acls --application orders --operator ops --operator CN=a,O=b", resources: 3},
+		"topics prefix":     {line: "acls --apply --operator ops --topics-prefix team.", resources: 3},
+		"unknown caller":    {line: "acls --apply --application orders --application billing", hidesPrincipal: true, resources: 2},
+		"nothing to skip":   {earlier: "acls --apply --operator old --force first-acl", line: "acls --apply --operator ops"},
+	} {
+		created := func(flags string) (acls []string, warnings string) {
+			withOpenCluster(t, func(fx *fixture) {
+				if tt.earlier != "" {
+					require.Equal(fx, exitOK, fx.runLine(tt.earlier).code)
+				}
+				if tt.hidesPrincipal {
+					fx.hidePrincipal()
+				}
+				r := fx.runLine(tt.line + " --output json" + flags)
+				require.Equal(fx, exitOK, r.code, r.err)
+				acls, warnings = regexp.MustCompile(`--allow-principal [^"]*`).FindAllString(r.out, -1), r.err
+			})
+			return acls, warnings
+		}
+		guarded, _ := created("")
+		forced, warnings := created(" --force first-acl")
+		skipped := slices.DeleteFunc(forced, func(acl string) bool { return slices.Contains(guarded, acl) })
+
+		commands := regexp.MustCompile(`kafka-acls.sh .* --remove .*`).FindAllString(warnings, -1)
+		require.GreaterOrEqual(t, len(commands), tt.resources, name)
+		var removed []string
+		for _, command := range commands[:tt.resources] { // they precede any other removal
+			resource := regexp.MustCompile(`--cluster$|--\S+ \S+$`).FindString(command)
+			for _, principal := range regexp.MustCompile(`--allow-principal \S+`).FindAllString(command, -1) {
+				for _, operation := range regexp.MustCompile(`--operation \S+`).FindAllString(command, -1) {
+					removed = append(removed, principal+" "+operation+" "+resource)
+				}
+			}
+		}
+		assert.ElementsMatch(t, skipped, removed, name)
+		assert.Equal(t, tt.resources > 0, strings.Contains(warnings, "undo this"), name)
+		assert.Equal(t, tt.hidesPrincipal, strings.Contains(warnings, "open kcfg's topics to everyone again"), name)
+		assert.NotContains(t, warnings, "may have existed before", name)
+	}
+}
+
+func TestForcedGrantPrintsItsRemovalBeforeTheRequest(t *testing.T) {
+	for _, command := range []string{"acls --apply", "setup --apply-acls"} {
+		withOpenCluster(t, func(fx *fixture) {
+			// The brokers may create the ACLs although the command never learns that.
+			fx.kfake.ControlKey(kmsg.CreateACLs.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+				fx.kfake.KeepControl()
+				return nil, io.EOF, true
+			})
+			r := fx.runLine(command + " --operator ops --named-only --force first-acl")
+			assert.NotEqual(fx, exitOK, r.code)
+			assert.Regexp(fx, `--remove .* --cluster\n`, r.err)
 		})
 	}
 }

@@ -10,9 +10,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -54,6 +56,25 @@ func TestGrantsLockNobodyOutIfTheBrokersAllowEveryone(t *testing.T) {
 	c.assertAccess(kafkatest.Bob, nothing, nothing)
 }
 
+func TestThePrintedCommandsEndTheLockoutOfAForcedGrant(t *testing.T) {
+	c := startACLCluster(t, "true")
+	for _, command := range []string{"acls --apply --topic orders", "setup --apply-acls"} {
+		c.reset(allow(kafkatest.Bob, kadm.OpDescribe).Groups("kept"))
+		out := c.execute(kafkatest.Bob, command+" --application alice --operator bob --operator carol"+onlyIfFalse, 0)
+		require.ErrorIs(t, c.produce(), kerr.TopicAuthorizationFailed)
+		c.execute(kafkatest.Bob, "acls --apply --application *", 3) // the caller has lost Alter
+
+		c.runRemovals(out, "bypassed the guard first-acl")
+		require.NoError(t, c.produce())
+		c.assertAccess(kafkatest.Alice, "WRITE", "READ") // kcfg's topics stay closed
+		kept, err := c.admin.DescribeACLs(t.Context(), allow(kafkatest.Bob, kadm.OpDescribe).Groups("kept"))
+		require.NoError(t, err)
+		assert.Len(t, kept[0].Described, 1)
+		// The guard finds the same open resources as before, and the cluster accepts the caller's grants again.
+		assert.Contains(t, c.run(kafkatest.Bob, grantOperator+" --application *", 0), "the first ACL on cluster kafka-cluster, group *, topic * denies")
+	}
+}
+
 func TestGrantsOpenNothingInSilenceIfTheBrokersDenyExplicitly(t *testing.T) {
 	c := startACLCluster(t, "false")
 	assert.Contains(t, c.run(kafkatest.Admin, grantInOutage+stateTopic, 2), onlyIfFalse)
@@ -67,13 +88,7 @@ func TestGrantsOpenNothingInSilenceIfTheBrokersDenyExplicitly(t *testing.T) {
 	assert.Contains(t, c.run(kafkatest.Admin, grantOperator, 0), "open kcfg's topics to everyone")
 	out := c.run(kafkatest.Admin, grantOperator+onlyIfFalse, 0)
 	c.assertAccess(kafkatest.Alice, "WRITE", "READ")
-	for _, m := range regexp.MustCompile(`--remove .*'User:(.*)' --operation (\w+) --topic '(.*)'`).FindAllStringSubmatch(out, -1) {
-		operation, err := kmsg.ParseACLOperation(m[2])
-		require.NoError(t, err)
-		_, err = c.admin.DeleteACLs(t.Context(), allow(m[1], operation).Topics(m[3]))
-		require.NoError(t, err)
-	}
-	c.settle()
+	c.runRemovals(out, "existing ACLs for User:*")
 	c.assertAccess(kafkatest.Alice, nothing, nothing)
 
 	// The topics refuse an administrator who is not a super user.
@@ -149,8 +164,20 @@ func (c *aclCluster) clientOf(user string) *kgo.Client {
 	return cl
 }
 
-// run runs kcfg, checks its exit status and that Alice can still produce, and returns its output.
+// run is like execute, and also checks that Alice can still produce.
 func (c *aclCluster) run(user, line string, wantStatus int) string {
+	c.Helper()
+	out := c.execute(user, line, wantStatus)
+	require.NoError(c, c.produce(), line)
+	return out
+}
+
+func (c *aclCluster) produce() error {
+	return c.clientOf(kafkatest.Alice).ProduceSync(c.Context(), &kgo.Record{Topic: "orders"}).FirstErr()
+}
+
+// execute runs kcfg, checks its exit status, and returns its output.
+func (c *aclCluster) execute(user, line string, wantStatus int) string {
 	c.Helper()
 	password := filepath.Join(c.TempDir(), "password")
 	require.NoError(c, os.WriteFile(password, []byte(kafkatest.Password(user)), 0o600))
@@ -159,8 +186,43 @@ func (c *aclCluster) run(user, line string, wantStatus int) string {
 	out, _ := cmd.CombinedOutput()
 	require.Equal(c, wantStatus, cmd.ProcessState.ExitCode(), "%s: %s", line, out)
 	c.settle()
-	require.NoError(c, c.clientOf(kafkatest.Alice).ProduceSync(c.Context(), &kgo.Record{Topic: "orders"}).FirstErr(), line)
 	return string(out)
+}
+
+// runRemovals has a super user carry out the kafka-acls.sh commands of the warning that begins with the given words.
+// That tool is not among the brokers' jars, so kadm sends its requests.
+func (c *aclCluster) runRemovals(out, beginning string) {
+	c.Helper()
+	warning := regexp.MustCompile(`kcfg: ` + regexp.QuoteMeta(beginning) + `.*(\n  .*)*`).FindString(out)
+	commands := regexp.MustCompile(`kafka-acls.sh --bootstrap-server BROKERS --remove --force (.*)`).FindAllStringSubmatch(warning, -1)
+	require.NotEmpty(c, commands, out)
+	for _, command := range commands {
+		flags := pflag.NewFlagSet("kafka-acls.sh", pflag.ContinueOnError)
+		principals, names := flags.StringArray("allow-principal", nil, ""), flags.StringArray("operation", nil, "")
+		topic, group, cluster := flags.String("topic", "", ""), flags.String("group", "", ""), flags.Bool("cluster", false, "")
+		require.NoError(c, flags.Parse(strings.Fields(strings.ReplaceAll(command[1], "'", ""))))
+		var operations []kadm.ACLOperation
+		for _, name := range *names {
+			operation, err := kmsg.ParseACLOperation(name)
+			require.NoError(c, err)
+			operations = append(operations, operation)
+		}
+		filter := kadm.NewACLs().Allow(*principals...).AllowHosts("*").Operations(operations...).ResourcePatternType(kadm.ACLPatternLiteral)
+		switch {
+		case *cluster:
+			filter.Clusters()
+		case *group != "":
+			filter.Groups(*group)
+		default:
+			filter.Topics(*topic)
+		}
+		results, err := c.admin.DeleteACLs(c.Context(), filter)
+		require.NoError(c, err)
+		for _, result := range results {
+			require.Len(c, result.Deleted, 1, "%s names an ACL that does not exist", command[0])
+		}
+	}
+	c.settle()
 }
 
 // lowerMinInSyncReplicas takes the operator's step of the outage procedure.

@@ -2,6 +2,7 @@ package group
 
 import (
 	"io"
+	"slices"
 	"testing"
 	"time"
 
@@ -72,6 +73,79 @@ func TestAnUpdateSettlesTheTimeoutOnlyIfNothingOvertookIt(t *testing.T) {
 		m.FinishUpdate(tt.err)
 		assert.Equal(t, tt.want, m.outlook(), name)
 	}
+}
+
+func TestATimeoutInAnUpdateAndAJoinIsPendingUntilOneOfThemIsAcceptedOrRefused(t *testing.T) {
+	type event struct {
+		name    string
+		happen  func(m *Member, metadata uint64)
+		decides bool // the coordinator has accepted or refused the timeout
+	}
+	update := func(name string, err error, decides bool) event {
+		return event{"update " + name, func(m *Member, _ uint64) { m.FinishUpdate(err) }, decides}
+	}
+	lostUpdate, unsupportedUpdate := update("lost", io.EOF, false), update("not supported", kerr.InconsistentGroupProtocol, false)
+	// A join whose answer is lost is simply followed by another.
+	sent := event{"join sent", func(m *Member, metadata uint64) { m.JoinStarted(); m.JoinSent(45, "m", metadata, SinceKafka35) }, false}
+	failed := event{"join failed", func(m *Member, _ uint64) { m.JoinAnswered(false, -1) }, false}
+	accepted := event{"join accepted", func(m *Member, _ uint64) { m.JoinAnswered(true, 2) }, true}
+	refused := event{"join refused", func(m *Member, _ uint64) { m.JoinAnswered(false, -1); m.JoinRefused() }, true}
+	synced := event{"synced", func(m *Member, _ uint64) { m.HeartbeatSent("localhost:9092"); m.Synced() }, false}
+
+	play := func(timeout int32, metadata uint64, events []event, want pushconfig.State) {
+		m := stableMember()
+		m.SetOverrides([]int32{timeout}, time.Now().Add(time.Hour))
+		require.Equal(t, timeout, m.ClaimUpdate())
+		var history []string
+		wantNow := pushconfig.Pending
+		for _, e := range events {
+			e.happen(m, metadata)
+			history = append(history, e.name)
+			if e.decides {
+				wantNow = want
+			}
+			assert.Equal(t, wantNow, m.stateOf(timeout), "timeout %d, metadata %d: %q", timeout, metadata, history)
+		}
+	}
+	for want, outcomes := range map[pushconfig.State]struct {
+		updates  []event
+		lastJoin []event
+	}{
+		pushconfig.Applied: {[]event{update("accepted", nil, true), lostUpdate, unsupportedUpdate}, []event{sent, accepted, synced}},
+		pushconfig.Refused: {[]event{update("refused", kerr.InvalidSessionTimeout, true), lostUpdate, unsupportedUpdate}, []event{sent, refused, sent, accepted, synced}},
+	} {
+		for _, earlierJoins := range [][]event{nil, {sent}, {sent, failed}} {
+			joins := slices.Concat(earlierJoins, outcomes.lastJoin)
+			for _, answer := range outcomes.updates {
+				for at := range len(joins) + 1 {
+					events := slices.Insert(slices.Clone(joins), at, answer)
+					for _, metadata := range []uint64{1, 2} { // as in the previous join, or new
+						play(20, metadata, events, want)
+						play(90, metadata, events, want)
+					}
+				}
+			}
+		}
+	}
+}
+
+// stateOf returns the state that the client shows for an override with that timeout.
+func (m *Member) stateOf(timeout int32) pushconfig.State {
+	switch {
+	case slices.Contains(m.Limits(pushconfig.Limits{}).RefusedSessionMillis, int64(timeout)):
+		return pushconfig.Refused
+	case m.Status().SessionTimeout == timeout:
+		return pushconfig.Applied
+	}
+	return pushconfig.Pending
+}
+
+func TestTheTimeoutOfAFirstJoinCountsBeforeItsAnswer(t *testing.T) {
+	m := NewMember(false, time.Hour)
+	m.SetOverrides([]int32{20}, time.Now())
+	m.JoinStarted()
+	m.JoinSent(45, "", 1, SinceKafka35)
+	assert.Equal(t, pushconfig.Applied, m.stateOf(20))
 }
 
 func TestALostUpdateIsRepeatedAfterEachPollUnlessARejoinFollows(t *testing.T) {

@@ -199,6 +199,15 @@ func TestAWatchedChangeOverTheRPCsSaysThatNothingWasChanged(t *testing.T) {
 	assert.NotContains(t, mustRun(t, "describe", "--entity-type", "users", "--bootstrap-server", addr), "acks")
 }
 
+func TestMaxClientsOverTheRPCsAsksForNoRetry(t *testing.T) {
+	_, addr, _ := startBroker(t, "--port", "0")
+	for _, line := range []string{"alter --user alice --set acks=all", "alter --user alice --set producer_byte_rate=100000", "suspend", "resume"} {
+		var out strings.Builder
+		code := Run(t.Context(), &out, &out, strings.Fields(line+" --yes --max-clients 5 --bootstrap-server "+addr))
+		assert.Equal(t, exitFailed, code, "%s: %s", line, out.String())
+	}
+}
+
 func TestAPlanPredictsARebalanceOnlyOverTheTopics(t *testing.T) {
 	_, addr, _ := startBroker(t, "--port", "0")
 	plan := func(change string) string {

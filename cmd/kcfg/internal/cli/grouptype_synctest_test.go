@@ -47,7 +47,11 @@ func TestMaxClientsFailsIfAGroupOfAnyTypeCannotBeDescribed(t *testing.T) {
 					assert.Equal(t, exitOK, r.code, r.err)
 					return
 				}
-				assert.Equal(t, exitUnreliablePlan, r.code, "%s: %s", key.Name(), code.Message)
+				wantCode := exitNotAuthorized
+				if code == kerr.UnknownServerError {
+					wantCode = exitUnreliablePlan
+				}
+				assert.Equal(t, wantCode, r.code, "%s: %s", key.Name(), code.Message)
 				assert.Contains(t, r.err, want)
 			})
 		}

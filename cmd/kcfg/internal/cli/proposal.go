@@ -132,10 +132,8 @@ func (a *app) planDraft(
 	p.Warnings = append(p.Warnings, p.WarnOfAddedHarm(&state.Cluster, ruleSet, flags.force)...)
 	p.AddFetchWaitNote(&state.Cluster)
 	switch err := p.countMembers(ctx, s, state); {
-	case state.Clients == nil && flags.maxClients >= 0 && flags.skipsPrompt():
-		return nil, fmt.Errorf("nothing was changed: cannot count all clients for --max-clients: %w", err)
 	case err != nil && flags.maxClients >= 0 && flags.skipsPrompt():
-		return nil, fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnreliablePlan, err)
+		return nil, countError(err)
 	case err != nil && (flags.maxClients >= 0 || len(p.Groups) > 0):
 		a.warn("groups may have more members than the plan shows: %v", err)
 	}

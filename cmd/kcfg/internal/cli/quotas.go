@@ -12,7 +12,6 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
-	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
 )
 
@@ -106,10 +105,8 @@ func (alt *alteration) checkMaxClientsForQuotas(ctx context.Context, s session, 
 	}
 	clients, err := alt.countQuotaClients(ctx, s)
 	switch {
-	case isNotSetUp(err) || isNotAuthorized(err) || errors.Is(err, cfgerrors.ErrUnsupported):
-		return fmt.Errorf("nothing was changed: cannot count all clients for --max-clients: %w", err)
 	case err != nil:
-		return fmt.Errorf("%w: cannot count all clients for --max-clients: %w", errUnreliablePlan, err)
+		return countError(err)
 	case clients > maxClients:
 		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", pluralize(clients, "client"), maxClients)
 	}

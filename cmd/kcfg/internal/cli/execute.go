@@ -48,7 +48,7 @@ func (a *app) executePlan(ctx context.Context, flags *planFlags, newPlan planner
 				return err
 			}
 			if shortage != "" && (p.writesTopicHeader || p.changesOverrides()) {
-				p.Warnings = append(p.Warnings, shortage)
+				p.AddWarnings(shortage)
 			}
 			err = a.showPlan(flags, p)
 			switch {
@@ -210,7 +210,11 @@ func (f *planFlags) checkPlan(p *planView) error {
 	case len(blocking) > 0:
 		return fmt.Errorf("nothing was changed: a guard blocked the change; to proceed anyway, add --force %s", strings.Join(blocking, ","))
 	case f.strict && p.WarnsOfHarm():
-		return errors.New("nothing was changed: the plan warns of harm to clients; to proceed anyway, remove --strict")
+		nextStep := "remove --strict"
+		if guards := p.AcceptingGuards(); len(guards) > 0 { // a job then keeps its other checks
+			nextStep = "add --force " + strings.Join(guards, ",")
+		}
+		return errors.New("nothing was changed: the plan warns of harm to clients; to proceed anyway, " + nextStep)
 	case f.maxClients >= 0 && clients > f.maxClients:
 		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", pluralize(clients, "client"), f.maxClients)
 	case p.Question != "" && f.skipsPrompt():

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
 
@@ -35,6 +36,23 @@ func TestOnlyStrictRefusesAPruneThatMakesATemporaryViolationPermanent(t *testing
 		fx.assertRefused(prune+" --strict", exitFailed, "warns of harm")
 		assert.Regexp(fx, "Warning: for 1 client, from 2000-01-01T01:.*durable-writes", fx.mustRun(splitArgs(prune)...))
 		assert.NotContains(fx, fx.mustRun("undo", "--yes"), "durable-writes")
+	})
+}
+
+func TestStrictAdvisesForceOnlyIfThatLetsTheChangePass(t *testing.T) {
+	withRepairedClient(t, func(fx *fixture) {
+		const removal = "alter --user alice --yes --strict --delete acks --for "
+		fx.assertRefused(removal+"1h", exitFailed, "to proceed anyway, remove --strict\n")
+		fx.mustRunLine("alter --user alice --yes --delete acks --for 1h")
+
+		fx.assertRefused(removal+"2h", exitFailed, "to proceed anyway, add --force violation\n")
+		var document struct{ Warnings []string }
+		require.NoError(fx, json.Unmarshal([]byte(fx.runLine(removal+"2h --output json").out), &document))
+		require.Len(fx, document.Warnings, 1)
+		assert.Regexp(fx, "^for 1 client, .*; if you mean that, add --force violation$", document.Warnings[0])
+
+		fx.assertRefused(removal+"2h --set fetch.min.bytes=0", exitFailed, "to proceed anyway, remove --strict\n")
+		fx.mustRunLine(removal + "2h --force violation")
 	})
 }
 

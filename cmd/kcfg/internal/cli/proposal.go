@@ -125,7 +125,7 @@ func (a *app) planDraft(
 	p.Reverts = d.reverts
 	p.IsUndo = d.reverts != nil
 	p.IsConfirm = d.isConfirm
-	p.Warnings = p.Warn(&state.Cluster)
+	p.AddWarnings(p.Warn(&state.Cluster)...)
 	p.forced = flags.force
 	p.Prefix = a.topicsPrefix
 	p.Objections = append(d.objections, p.Check(ruleSet, state.Now)...)

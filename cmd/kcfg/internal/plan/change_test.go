@@ -88,7 +88,7 @@ func TestWeakerCompressionNeverBlocksARollback(t *testing.T) {
 			cluster.All = overrides(alice, "compression.type=snappy")
 			p := New(cluster, []dynconfig.Override{{Entity: alice.Client("orders"), Key: "compression.type", Before: tt.before, Setting: tt.after}})
 			assert.Equal(t, tt.blocks, objectingGuards(t, cluster, &p) == "weaker-compression", "%s with %d clients", name, clients)
-			p.Warnings = p.Warn(cluster)
+			p.AddWarnings(p.Warn(cluster)...)
 			assert.Equal(t, clients > 0 && !tt.blocks, p.WarnsOfHarm(), "%s with %d clients", name, clients)
 		}
 	}

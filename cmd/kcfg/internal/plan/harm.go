@@ -36,7 +36,7 @@ const afterCanary = "beyond the end of a canary"
 //
 // A harm that the operator has accepted, by forcing its guard or by making the value of its trial permanent, is added
 // to the plan's notes instead. A harm that the plan already names is omitted, so set Objections and Unmasked first.
-func (p *Plan) WarnOfAddedHarm(cluster *Cluster, set *rules.Set, forced []string) (warnings []string) {
+func (p *Plan) WarnOfAddedHarm(cluster *Cluster, set *rules.Set, forced []string) (warnings []Warning) {
 	var harms []harm
 	var keys []string
 	for _, h := range p.harms(set, cluster.Now) {
@@ -63,12 +63,12 @@ func (p *Plan) WarnOfAddedHarm(cluster *Cluster, set *rules.Set, forced []string
 		case slices.Contains(forced, found.harm.guard):
 			notes = append(notes, "For "+text+". This is accepted by --force "+found.harm.guard+".")
 		default:
-			warnings = append(warnings, "for "+text+"; if you mean that, add --force "+found.harm.guard)
+			warnings = append(warnings, Warning{"for " + text, found.harm.guard})
 		}
 	}
 	slices.Sort(notes)
 	p.addRiskNotes(notes...)
-	slices.Sort(warnings)
+	slices.SortFunc(warnings, func(x, y Warning) int { return strings.Compare(x.String(), y.String()) })
 	return warnings
 }
 

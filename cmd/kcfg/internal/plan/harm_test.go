@@ -80,7 +80,26 @@ func checkedPlan(cluster *Cluster, set *rules.Set, stored, change string, forced
 	p.Unmasked = p.UnmaskedRules(set, cluster.Now)
 	p.Objections = p.Check(set, cluster.Now)
 	p.AddFetchWaitNote(cluster)
-	return &p, p.WarnOfAddedHarm(cluster, set, forced)
+	var added []string
+	for _, w := range p.WarnOfAddedHarm(cluster, set, forced) {
+		added = append(added, w.String())
+	}
+	return &p, added
+}
+
+func TestGuardsAreAdvisedOnlyIfTheyAcceptEveryWarning(t *testing.T) {
+	violation, late, plain := Warning{"a", newViolation}, Warning{"b", lateHeartbeat}, Warning{text: "c --force violation"}
+	for name, tt := range map[string]struct {
+		plan Plan
+		want []string
+	}{
+		"no warning":        {Plan{}, nil},
+		"several guards":    {Plan{Warnings: []Warning{violation, late, violation}}, []string{lateHeartbeat, newViolation}},
+		"one without guard": {Plan{Warnings: []Warning{violation, plain}}, nil},
+		"an unmasked rule":  {Plan{Warnings: []Warning{late}, Unmasked: []string{"durable-writes"}}, nil},
+	} {
+		assert.Equal(t, tt.want, tt.plan.AcceptingGuards(), name)
+	}
 }
 
 func TestAddedHarmIsAWarningUnlessItIsAccepted(t *testing.T) {
@@ -326,7 +345,7 @@ func (m *harmModel) checkRandomChange(t *testing.T, set *rules.Set, r *rand.Rand
 		require.Greater(t, m.severity[with[0]], m.severity[without[0]], "%s: the guard looks only at the present", name)
 	}
 
-	p.Warnings = p.Warn(cluster)
+	p.AddWarnings(p.Warn(cluster)...)
 	hour := m.firstHarm(configured, with, without)
 	if hour < 0 || isBlocked || strings.Contains(strings.Join(p.HarmWarnings(), "\n"), m.phrase) {
 		require.Empty(t, added, name)

@@ -39,6 +39,14 @@ func TestOnlyStrictRefusesAPruneThatMakesATemporaryViolationPermanent(t *testing
 	})
 }
 
+func TestAPlanWithALaterHarmSaysThatNoClientIsAffectedNow(t *testing.T) {
+	withRepairedClient(t, func(fx *fixture) {
+		fx.mustRunLine("alter --user alice --yes --delete acks --for 1h")
+		out := fx.mustRunLine("alter --user alice --dry-run --delete acks --for 2h")
+		assert.Regexp(fx, `(?s)No reporting client is affected now\.\n.*Warning: for 1 client, from `, out)
+	})
+}
+
 func TestStrictAdvisesForceOnlyIfThatLetsTheChangePass(t *testing.T) {
 	withRepairedClient(t, func(fx *fixture) {
 		const removal = "alter --user alice --yes --strict --delete acks --for "

@@ -1,6 +1,7 @@
 package group
 
 import (
+	"fmt"
 	"io"
 	"slices"
 	"testing"
@@ -104,7 +105,11 @@ func TestATimeoutInAnUpdateAndAJoinIsPendingUntilOneOfThemIsAcceptedOrRefused(t 
 			if e.decides {
 				wantNow = want
 			}
-			assert.Equal(t, wantNow, m.stateOf(timeout), "timeout %d, metadata %d: %q", timeout, metadata, history)
+			name := fmt.Sprintf("timeout %d, metadata %d: %q", timeout, metadata, history)
+			assert.Equal(t, wantNow, m.stateOf(timeout), name)
+			if e.name != sent.name || !slices.Contains(history, lostUpdate.name) { // see enforced.joinSent
+				assert.Equal(t, wantNow == pushconfig.Applied, m.Status().SessionTimeout == timeout, name)
+			}
 		}
 	}
 	for want, outcomes := range map[pushconfig.State]struct {

@@ -84,3 +84,15 @@ func TestMaxClientsAsksForARetryOnlyIfOneCanHelp(t *testing.T) {
 		}
 	}
 }
+
+func TestRestoreOfBothLostTopicsAdvisesToRemoveMaxClients(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		line := countingCommands["restore"](fx) + " --yes"
+		fx.dropTopic("_kcfg_clients")
+		r := fx.runLine(line + " --max-clients 5")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.err, "to proceed without a limit, remove --max-clients\n")
+		assert.Equal(fx, exitOK, fx.runLine(line).code)
+	})
+}

@@ -211,7 +211,7 @@ func (f *planFlags) checkPlan(p *planView) error {
 		return fmt.Errorf("nothing was changed: a guard blocked the change; to proceed anyway, add --force %s", strings.Join(blocking, ","))
 	case f.strict && p.WarnsOfHarm():
 		nextStep := "remove --strict"
-		if guards := p.AcceptingGuards(); len(guards) > 0 { // a job then keeps its other checks
+		if guards := p.AcceptingGuards(); len(guards) > 0 { // removing --strict would also turn off a script's other checks
 			nextStep = "add --force " + strings.Join(guards, ",")
 		}
 		return errors.New("nothing was changed: the plan warns of harm to clients; to proceed anyway, " + nextStep)

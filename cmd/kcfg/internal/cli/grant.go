@@ -130,17 +130,16 @@ func (g *aclGrant) undoAdvice() string {
 		// Each resource's principals have the same operations: they are all operators, or else all applications.
 		commands = append(commands, "  "+grant.RemoveCommand(grant.On(resource, g.First)...))
 	}
-	lines := []string{
-		"Only if the setting is true and users lose access, undo this with the commands below. " +
-			"That takes a super user, or a user with an ACL for Alter on the cluster, which you may no longer be.",
-	}
-	if g.LacksOwner {
-		lines = append(lines, "The commands open kcfg's topics to everyone again, so repeat the grant afterwards, with --operator and without --force.")
+	lines := []string{"Undo this grant only if the setting is true and users lose access. That takes a super user, or a user with an ACL for Alter on the cluster."}
+	if g.LacksOwner { // g.First is for kcfg's own topics, which the manual's procedure leaves alone
+		lines = append(lines, "Undoing it opens kcfg's topics to everyone again, so then repeat the grant, with --operator and without --force.")
+	} else {
+		lines = append(lines, "This grant can take that permission from you. For the whole procedure, see "+lockoutManual+".")
 	}
 	if len(unlisted) > 0 {
 		lines = append(lines, "Some of these ACLs may have existed before, because kcfg cannot list the ACLs of "+resourceList(unlisted)+".")
 	}
-	lines = append(lines, "For the whole procedure, see "+lockoutManual+". Run, with your BROKERS and --command-config:")
+	lines = append(lines, "To undo the grant on true, run only the commands in this warning, with your BROKERS and --command-config:")
 	return paragraph(append(lines, commands...)...)
 }
 
@@ -199,7 +198,11 @@ func (g *aclGrant) extraWarning() string {
 	}
 	owners := joinTruncated(principalsOf(all))
 	var effects []string
-	ifTrue := ifOpen + ", leave these ACLs in place: applications keep their access to kcfg's topics"
+	ifTrue := ifOpen + ", leave these ACLs in place"
+	if g.LacksOwner { // see undoAdvice
+		ifTrue += " unless you undo the whole grant"
+	}
+	ifTrue += ": applications keep their access to kcfg's topics"
 	ifFalse := "If it is false, these ACLs grant more than you asked for"
 	if len(open) > 0 {
 		effects = append(effects, "let every user (User:*) "+strings.Join(open, " and "))

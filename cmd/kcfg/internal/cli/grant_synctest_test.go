@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -102,8 +103,9 @@ func TestForcedGrantPrintsTheRemovalOfExactlyWhatTheGuardSkips(t *testing.T) {
 			}
 		}
 		assert.ElementsMatch(t, skipped, removed, name)
-		assert.Equal(t, tt.resources > 0, strings.Contains(warnings, "undo this"), name)
-		assert.Equal(t, tt.hidesPrincipal, strings.Contains(warnings, "open kcfg's topics to everyone again"), name)
+		assert.Equal(t, tt.resources > 0, strings.Contains(warnings, "To undo the grant"), name)
+		assert.Equal(t, tt.hidesPrincipal, strings.Contains(warnings, "opens kcfg's topics to everyone again"), name)
+		assert.Equal(t, tt.hidesPrincipal, strings.Contains(warnings, "unless you undo the whole grant"), name)
 		assert.NotContains(t, warnings, "may have existed before", name)
 	}
 }
@@ -111,14 +113,17 @@ func TestForcedGrantPrintsTheRemovalOfExactlyWhatTheGuardSkips(t *testing.T) {
 func TestForcedGrantPrintsItsRemovalBeforeTheRequest(t *testing.T) {
 	for _, command := range []string{"acls --apply", "setup --apply-acls"} {
 		withOpenCluster(t, func(fx *fixture) {
-			// The brokers may create the ACLs although the command never learns that.
+			var stderr strings.Builder
+			beforeRequest := make(chan string, 1)
 			fx.kfake.ControlKey(kmsg.CreateACLs.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-				fx.kfake.KeepControl()
-				return nil, io.EOF, true
+				fx.kfake.DropControl()
+				synctest.Wait() // for the command, which waits for this response
+				beforeRequest <- stderr.String()
+				return nil, nil, false
 			})
-			r := fx.runLine(command + " --operator ops --named-only --force first-acl")
-			assert.NotEqual(fx, exitOK, r.code)
-			assert.Regexp(fx, `--remove .* --cluster\n`, r.err)
+			args := strings.Fields(command + " --operator ops --named-only --force first-acl --bootstrap-server localhost:1")
+			require.Equal(fx, exitOK, Run(fx.Context(), io.Discard, &stderr, args, fx.clientOpts...))
+			assert.Regexp(fx, `--remove .* --cluster\n`, <-beforeRequest)
 		})
 	}
 }

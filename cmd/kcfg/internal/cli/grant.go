@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -116,14 +117,22 @@ func (g *aclGrant) firstACLWarning() string {
 	if g.request.Force {
 		return paragraph("bypassed the guard "+firstACLGuard+". "+g.lockout(), g.undoAdvice())
 	}
-	return paragraph("skipped some ACLs. "+g.lockout(), g.forceAdvice())
+	advice := g.forceAdvice()
+	if !g.LacksOwner {
+		advice = "If it is true, skipping them is correct. " + advice
+	}
+	return paragraph("skipped some ACLs. "+g.lockout(), advice)
 }
 
 // undoAdvice says how to remove the ACLs of g.First. A second run cannot say that, because they are no longer the first.
 func (g *aclGrant) undoAdvice() string {
+	// Kafka numbers topics before groups, and they must reopen in that order: a consumer that rejoins its group while
+	// its topic is still closed can stop consuming without an error.
+	resources := grant.Resources(g.First)
+	slices.SortStableFunc(resources, func(x, y grant.Resource) int { return cmp.Compare(x.Type, y.Type) })
 	var unlisted []grant.Resource
 	var commands []string
-	for _, resource := range grant.Resources(g.First) {
+	for _, resource := range resources {
 		if g.facts.Resources[resource].Listing != grant.Listed {
 			unlisted = append(unlisted, resource)
 		}
@@ -134,12 +143,12 @@ func (g *aclGrant) undoAdvice() string {
 	if g.LacksOwner { // g.First is for kcfg's own topics, which the manual's procedure leaves alone
 		lines = append(lines, "Undoing it opens kcfg's topics to everyone again, so then repeat the grant, with --operator and without --force.")
 	} else {
-		lines = append(lines, "This grant can take that permission from you. For the whole procedure, see "+lockoutManual+".")
+		lines = append(lines, "This grant can take that permission from you, and can stop brokers that are not super users. For the whole procedure, see "+lockoutManual+".")
 	}
 	if len(unlisted) > 0 {
 		lines = append(lines, "Some of these ACLs may have existed before, because kcfg cannot list the ACLs of "+resourceList(unlisted)+".")
 	}
-	lines = append(lines, "To undo the grant on true, run only the commands in this warning, with your BROKERS and --command-config:")
+	lines = append(lines, "To undo the grant on true, run only the commands in this warning, in order, with your BROKERS and --command-config:")
 	return paragraph(append(lines, commands...)...)
 }
 
@@ -203,10 +212,10 @@ func (g *aclGrant) extraWarning() string {
 		ifTrue += " unless you undo the whole grant"
 	}
 	ifTrue += ": applications keep their access to kcfg's topics"
-	ifFalse := "If it is false, these ACLs grant more than you asked for"
+	ifFalse := "If the setting is false, these ACLs grant more than you asked for"
 	if len(open) > 0 {
 		effects = append(effects, "let every user (User:*) "+strings.Join(open, " and "))
-		ifFalse = "If it is false, these ACLs open kcfg's topics to everyone"
+		ifFalse = "If the setting is false, these ACLs open kcfg's topics to everyone"
 	}
 	if len(all) > 0 {
 		effects = append(effects, "give "+owners+" All on kcfg's resources for setup and restore")

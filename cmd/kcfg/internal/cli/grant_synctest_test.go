@@ -110,6 +110,14 @@ func TestForcedGrantPrintsTheRemovalOfExactlyWhatTheGuardSkips(t *testing.T) {
 	}
 }
 
+func TestTheUndoOfAGrantReopensEveryTopicBeforeAnyGroup(t *testing.T) {
+	withOpenCluster(t, func(fx *fixture) {
+		r := fx.runLine("acls --apply --operator ops --group billing --topic orders --named-only --force first-acl")
+		resources := regexp.MustCompile(`(?m)--(cluster|(topic|group) \S+)$`).FindAllString(r.err, -1)
+		assert.Equal(fx, []string{"--topic '*'", "--topic 'orders'", "--group '*'", "--group 'billing'", "--cluster"}, resources)
+	})
+}
+
 func TestForcedGrantPrintsItsRemovalBeforeTheRequest(t *testing.T) {
 	for _, command := range []string{"acls --apply", "setup --apply-acls"} {
 		withOpenCluster(t, func(fx *fixture) {

@@ -90,7 +90,12 @@ func TestATimeoutInAnUpdateAndAJoinIsPendingUntilOneOfThemIsAcceptedOrRefused(t 
 	sent := event{"join sent", func(m *Member, metadata uint64) { m.JoinStarted(); m.JoinSent(45, "m", metadata, SinceKafka35) }, false}
 	failed := event{"join failed", func(m *Member, _ uint64) { m.JoinAnswered(false, -1) }, false}
 	accepted := event{"join accepted", func(m *Member, _ uint64) { m.JoinAnswered(true, 2) }, true}
-	refused := event{"join refused", func(m *Member, _ uint64) { m.JoinAnswered(false, -1); m.JoinRefused() }, true}
+	refused := event{"join refused", func(m *Member, _ uint64) {
+		m.JoinAnswered(false, -1)
+		if m.enforced.sent != 45 { // otherwise, the update was refused before this join, which carries no override
+			m.JoinRefused()
+		}
+	}, true}
 	synced := event{"synced", func(m *Member, _ uint64) { m.HeartbeatSent("localhost:9092"); m.Synced() }, false}
 
 	play := func(timeout int32, metadata uint64, events []event, want pushconfig.State) {
@@ -143,6 +148,17 @@ func (m *Member) stateOf(timeout int32) pushconfig.State {
 		return pushconfig.Applied
 	}
 	return pushconfig.Pending
+}
+
+func TestARefusalDoesNotRuleOutTheTimeoutOfAnotherLostJoin(t *testing.T) {
+	m := stableMember()
+	for _, timeout := range []int32{20, 90, 20} {
+		m.SetOverrides([]int32{timeout}, time.Now())
+		m.JoinSent(45, "m", 2, SinceKafka35)
+	}
+	m.JoinAnswered(false, -1)
+	m.JoinRefused()
+	assert.EqualValues(t, 90, m.Status().SessionTimeout)
 }
 
 func TestTheTimeoutOfAFirstJoinCountsBeforeItsAnswer(t *testing.T) {

@@ -118,38 +118,42 @@ func (g *aclGrant) firstACLWarning() string {
 		return paragraph("bypassed the guard "+firstACLGuard+". "+g.lockout(), g.undoAdvice())
 	}
 	advice := g.forceAdvice()
-	if !g.LacksOwner {
+	if !g.LacksOwner && len(g.unlistedFirst()) == 0 {
 		advice = "If it is true, skipping them is correct. " + advice
 	}
 	return paragraph("skipped some ACLs. "+g.lockout(), advice)
 }
 
+// unlistedFirst returns the resources of g.First that may already have ACLs.
+func (g *aclGrant) unlistedFirst() []grant.Resource {
+	return slices.DeleteFunc(grant.Resources(g.First), func(r grant.Resource) bool { return g.facts.Resources[r].Listing == grant.Listed })
+}
+
 // undoAdvice says how to remove the ACLs of g.First. A second run cannot say that, because they are no longer the first.
 func (g *aclGrant) undoAdvice() string {
+	who := "That takes a super user, or a user with an ACL for Alter on the cluster."
+	if slices.ContainsFunc(g.First, func(acl grant.ACL) bool { return acl.Type == kmsg.ACLResourceTypeCluster }) {
+		who += " This grant can take that permission from you, and can stop brokers that are not super users."
+	}
+	more := "For the whole procedure, see " + lockoutManual + "."
+	if g.LacksOwner { // g.First is for kcfg's own topics, which that procedure leaves alone
+		more = "Undoing it opens kcfg's topics to everyone again, so then repeat the grant, with --operator and without --force."
+	}
+	lines := []string{"Undo this grant only if the setting is true and users lose access. " + who, more}
+	if unlisted := g.unlistedFirst(); len(unlisted) > 0 {
+		lines = append(lines, "Some of these ACLs may have existed before, because kcfg cannot list the ACLs of "+resourceList(unlisted)+".")
+	}
+	lines = append(lines, "To undo the grant on true, run only the commands in this warning, in order, with your BROKERS and --command-config:")
+
 	// Kafka numbers topics before groups, and they must reopen in that order: a consumer that rejoins its group while
 	// its topic is still closed can stop consuming without an error.
 	resources := grant.Resources(g.First)
 	slices.SortStableFunc(resources, func(x, y grant.Resource) int { return cmp.Compare(x.Type, y.Type) })
-	var unlisted []grant.Resource
-	var commands []string
 	for _, resource := range resources {
-		if g.facts.Resources[resource].Listing != grant.Listed {
-			unlisted = append(unlisted, resource)
-		}
 		// Each resource's principals have the same operations: they are all operators, or else all applications.
-		commands = append(commands, "  "+grant.RemoveCommand(grant.On(resource, g.First)...))
+		lines = append(lines, "  "+grant.RemoveCommand(grant.On(resource, g.First)...))
 	}
-	lines := []string{"Undo this grant only if the setting is true and users lose access. That takes a super user, or a user with an ACL for Alter on the cluster."}
-	if g.LacksOwner { // g.First is for kcfg's own topics, which the manual's procedure leaves alone
-		lines = append(lines, "Undoing it opens kcfg's topics to everyone again, so then repeat the grant, with --operator and without --force.")
-	} else {
-		lines = append(lines, "This grant can take that permission from you, and can stop brokers that are not super users. For the whole procedure, see "+lockoutManual+".")
-	}
-	if len(unlisted) > 0 {
-		lines = append(lines, "Some of these ACLs may have existed before, because kcfg cannot list the ACLs of "+resourceList(unlisted)+".")
-	}
-	lines = append(lines, "To undo the grant on true, run only the commands in this warning, in order, with your BROKERS and --command-config:")
-	return paragraph(append(lines, commands...)...)
+	return paragraph(lines...)
 }
 
 // refusal returns the error for flags that name a resource which would get its first ACL.

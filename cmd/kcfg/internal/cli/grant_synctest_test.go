@@ -44,7 +44,7 @@ func TestGrantsSayWhatTheyMayOpenOrClose(t *testing.T) {
 		"everyone":   {nil, []string{"setup --reports-only --application *", "acls --apply --application *"}},
 		"outage":     {nil, []string{"acls --apply --operator ops --topic _kcfg_dynamic_configs --topic __transaction_state --group g --brokers"}},
 		"forced":     {nil, []string{"setup --apply-acls --operator ops --operator CN=it's --force first-acl"}},
-		"unlisted":   {[]kmsg.Key{kmsg.DescribeACLs}, []string{"acls --apply --operator ops --group g --named-only --force first-acl"}},
+		"unlisted":   {[]kmsg.Key{kmsg.DescribeACLs}, []string{"setup --operator ops --named-only", "acls --apply --operator ops --group g --named-only --force first-acl"}},
 		"unchecked":  {[]kmsg.Key{kmsg.DescribeConfigs, kmsg.DescribeACLs}, []string{"acls --apply --operator ops --topic *", "acls --apply --application orders"}},
 	} {
 		withOpenCluster(t, func(fx *fixture) {
@@ -106,6 +106,7 @@ func TestForcedGrantPrintsTheRemovalOfExactlyWhatTheGuardSkips(t *testing.T) {
 		assert.Equal(t, tt.resources > 0, strings.Contains(warnings, "To undo the grant"), name)
 		assert.Equal(t, tt.hidesPrincipal, strings.Contains(warnings, "opens kcfg's topics to everyone again"), name)
 		assert.Equal(t, tt.hidesPrincipal, strings.Contains(warnings, "unless you undo the whole grant"), name)
+		assert.Equal(t, strings.Contains(warnings, "--cluster"), strings.Contains(warnings, "can take that permission from you"), name)
 		assert.NotContains(t, warnings, "may have existed before", name)
 	}
 }

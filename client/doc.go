@@ -34,7 +34,7 @@
 //	if err != nil {
 //		return err
 //	}
-//	defer consumer.Close()
+//	defer client.From(consumer).Close()
 //	fmt.Println(client.From(consumer).Status().Effective["session.timeout.ms"])
 //
 // # The names that an application needs

@@ -96,13 +96,7 @@ func (op *Operator) HasHeader(ctx context.Context) (bool, error) {
 // missing, it returns a nil topic, and also an error if mustExist is set.
 func (op *Operator) inspectOverridesTopic(ctx context.Context, mustExist bool) (*topic, *overridesLog, error) {
 	name := op.cfg.Names.Overrides
-	_, brokers := op.brokers()
-	conn, err := op.brokerAt(brokers[0], name)
-	if err != nil {
-		return nil, nil, err
-	}
-	// The other topics only help to explain a failure. A new overrides topic cannot show that brokers are down.
-	found, err := fetchMetadata(ctx, conn, name, op.cfg.Names.Reports, "__transaction_state")
+	found, err := op.overridesMetadata(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -114,7 +108,8 @@ func (op *Operator) inspectOverridesTopic(ctx context.Context, mustExist bool) (
 		}
 		return nil, l, err
 	}
-	if conn, err = op.leader(t, 0); err != nil {
+	conn, err := op.leader(t, 0)
+	if err != nil {
 		return nil, nil, t.explainRead(err)
 	}
 	if err := l.read(ctx, conn, t, nil); err != nil {
@@ -125,6 +120,27 @@ func (op *Operator) inspectOverridesTopic(ctx context.Context, mustExist bool) (
 			`upgrade every kcfg command, or export the overrides, delete the topic and run "kcfg restore FILE", which loses the history`, name, len(t.leaders)))
 	}
 	return t, l, cmp.Or(op.checkNotStale(ctx, t, l.cursor), l.checkUsable(t))
+}
+
+// overridesMetadata returns the overrides topic's metadata from the first broker that answers. Like QueryOne, it asks
+// another broker only if one is slow or unreachable.
+func (op *Operator) overridesMetadata(ctx context.Context) (metadata, error) {
+	ask := func(ctx context.Context, addr string) (_ metadata, err error) {
+		defer op.cfg.OnPanic.Recover("a metadata request", &err)
+		conn, err := op.brokerAt(addr, op.cfg.Names.Overrides) // the leader's connection can then be reused
+		if err != nil {
+			return metadata{}, err
+		}
+		// The other topics only help to explain a failure. A new overrides topic cannot show that brokers are down.
+		return fetchMetadata(ctx, conn, op.cfg.Names.Overrides, op.cfg.Names.Reports, "__transaction_state")
+	}
+	var got answer[metadata]
+	for got = range searchBrokers(ctx, op.brokersToQuery(QueryOne), ask) {
+		if _, unreachable := errors.AsType[*dialError](got.err); !unreachable {
+			break
+		}
+	}
+	return got.value, got.err
 }
 
 func (l *overridesLog) headerOrDefault() dynconfig.Header {

@@ -14,6 +14,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/errtext"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // writeTimeout bounds a change and is its transaction timeout. If the writer dies during a transaction,
@@ -58,16 +59,14 @@ func (op *Operator) writeTransaction(
 	if err != nil {
 		return err
 	}
-	_, brokers := op.brokers()
-	cl, err := op.newClient(brokers, &op.user, kgo.TransactionalID(t.name), kgo.TransactionTimeout(writeTimeout),
-		kgo.RequestRetries(20), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(time.Second), // a leader or the coordinator may die
-		kgo.RecordPartitioner(kgo.ManualPartitioner()), // readers read only partition 0, even if someone has added more
-		kgo.ProducerBatchCompression(kgo.NoCompression()))
+	cl, err := op.newWriter(ctx, t)
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
+	kgox.AskSeedNext(cl, kgox.FirstSeed) // for the coordinator
 	if _, _, err := cl.ProducerID(ctx); err != nil {
+		_, brokers := op.brokers()
 		return t.explainNoCoordinator(t.writeError("InitProducerId", err), len(brokers), read.end)
 	}
 	switch currentEnd, err := offsetAt(ctx, conn, t, 0, latest); {
@@ -82,6 +81,7 @@ func (op *Operator) writeTransaction(
 	if err := cl.BeginTransaction(); err != nil {
 		return t.writeError("Produce", err)
 	}
+	kgox.AskSeedNext(cl, kgox.FirstSeed) // for the topic's metadata
 	var produced []*kgo.Record
 	var result kgo.FirstErrPromise
 	for i, r := range records {
@@ -118,6 +118,26 @@ func (op *Operator) writeTransaction(
 		return t.explainWrite(t.writeError("Produce", err))
 	}
 	return t.awaitVisible(endCtx, conn, produced[0].Offset, produced[len(produced)-1].Offset)
+}
+
+// newWriter returns a connected client for one transaction. The caller must close it.
+//
+// Its only seed is the topic's leader, which has just answered a read. kgo would otherwise send FindCoordinator and
+// Metadata to random brokers, and one silent broker can take all of writeTimeout. If the leader has died since the read,
+// Ping fails, and the caller starts over. If it dies later, kgo retries with the brokers that Ping has discovered.
+func (op *Operator) newWriter(ctx context.Context, t *topic) (*kgo.Client, error) {
+	cl, err := op.newClient(t.leaders[:1], &op.user, kgo.TransactionalID(t.name), kgo.TransactionTimeout(writeTimeout),
+		kgo.RequestRetries(20), kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(time.Second), // a leader or the coordinator may die
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), // readers read only partition 0, even if someone has added more
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
+	if err != nil {
+		return nil, err
+	}
+	if err := cl.Ping(ctx); err != nil {
+		cl.Close()
+		return nil, t.explainWrite(t.writeError("Metadata", err))
+	}
+	return cl, nil
 }
 
 // writeError converts the error of a transactional request. Fencing becomes ErrBusy, and an unsupported

@@ -199,3 +199,35 @@ func TestKgoEncodesARetryAgain(t *testing.T) {
 		})
 	}
 }
+
+type onWrite func(node int32)
+
+func (f onWrite) OnBrokerWrite(meta kgo.BrokerMetadata, _ int16, _ int, _, _ time.Duration, _ error) {
+	f(meta.NodeID)
+}
+
+func TestKgoAsksTheSelectedSeedNext(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var writes, lastNode atomic.Int32
+		cl := newCluster(t).client(kgo.DisableClientMetrics(), kgo.WithHooks(onWrite(func(node int32) {
+			writes.Add(1)
+			lastNode.Store(node)
+		})))
+		requests := []kmsg.Request{
+			kmsg.NewPtrMetadataRequest(), // the first is sent before any broker is known
+			&kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"g"}},
+			kmsg.NewPtrDescribeClientQuotasRequest(),
+		}
+		for _, seed := range []int32{FirstSeed + 1, FirstSeed + 1, FirstSeed, FirstSeed + 2} {
+			for _, req := range requests {
+				before := writes.Load()
+				AskSeedNext(cl, seed)
+				synctest.Wait()
+				assert.Equal(t, before, writes.Load(), "the choice sends nothing")
+				_, err := cl.Request(t.Context(), req)
+				require.NoError(t, err)
+				assert.Equal(t, seed, lastNode.Load(), kmsg.NameForKey(req.Key()))
+			}
+		}
+	})
+}

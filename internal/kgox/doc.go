@@ -81,6 +81,12 @@
 //     TestARefusedSeedDoesNotDelayWaitForOverrides, both in package client
 //   - Upstream API: the addresses of SeedBrokers
 //
+// For requests that any broker can answer, kgo uses each discovered broker once and then the next seed, and a canceled
+// request uses up a turn. Seeds have consecutive node IDs from [FirstSeed]. Otherwise, a silent broker can make an
+// operator's change time out.
+//   - Test: TestKgoAsksTheSelectedSeedNext
+//   - Upstream API: an option that prefers a connected broker for such requests
+//
 // OptValues works after Close, and kgo's defaults can be recognized by their code or package. Otherwise,
 // a report omits a key or does not mark its value as the default.
 //   - Test: the tests of package pushconfig

@@ -91,7 +91,8 @@ func (a *app) showPlan(flags *planFlags, p *planView) error {
 
 // checkThrottling adds quota warnings to the plan. If the quotas cannot be read, it warns instead of failing.
 func (a *app) checkThrottling(ctx context.Context, s session, p *planView) {
-	if err := p.addQuotaWarnings(ctx, s); err != nil {
+	err := a.timeout.readDetail(ctx, func(ctx context.Context) error { return p.addQuotaWarnings(ctx, s) })
+	if err != nil {
 		a.warn("could not check for quotas, which can evict a consumer with a short session timeout: %v", err)
 	}
 }

@@ -113,8 +113,6 @@ func (a *app) isOvertaken(ctx context.Context, s session, d *draft) bool {
 func (a *app) planDraft(
 	ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, d *draft,
 ) (*planView, error) {
-	ctx, cancel := a.timeout.withDeadline(ctx)
-	defer cancel()
 	state := d.state
 	p := newPlanView(state, d.changed)
 	p.Changes = append(p.Changes, d.quotaChanges...)
@@ -131,7 +129,7 @@ func (a *app) planDraft(
 	p.Objections = append(d.objections, p.Check(ruleSet, state.Now)...)
 	p.Warnings = append(p.Warnings, p.WarnOfAddedHarm(&state.Cluster, ruleSet, flags.force)...)
 	p.AddFetchWaitNote(&state.Cluster)
-	switch err := p.countMembers(ctx, s, state); {
+	switch err := a.countDraftMembers(ctx, s, flags, p); {
 	case err != nil && flags.maxClients >= 0 && flags.skipsPrompt():
 		return nil, countError(err)
 	case err != nil && (flags.maxClients >= 0 || len(p.Groups) > 0):
@@ -139,4 +137,16 @@ func (a *app) planDraft(
 	}
 	a.checkThrottling(ctx, s, p)
 	return p, nil
+}
+
+// countDraftMembers calls countMembers. Without --max-clients, the count only adds detail.
+func (a *app) countDraftMembers(ctx context.Context, s session, flags *planFlags, p *planView) error {
+	count := func(ctx context.Context) error { return p.countMembers(ctx, s, p.basis) }
+	if flags.maxClients < 0 {
+		return a.timeout.readDetail(ctx, count)
+	}
+	defer a.timeout.restart()
+	ctx, cancel := a.timeout.withDeadline(ctx)
+	defer cancel()
+	return count(ctx)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/internal/control"
@@ -42,6 +43,7 @@ func (s session) describeQuotas(ctx context.Context, entity configEntity) ([]con
 			components = append(components, c)
 		}
 	}
+	connect.AskSeedNext(s.cl)
 	got, err := s.kafka.DescribeClientQuotas(ctx, false, components)
 	if control.Unsupported(ctx, s.cl, kmsg.DescribeClientQuotas, err) {
 		return nil, errNoQuotas
@@ -78,6 +80,7 @@ func (s session) alterQuotas(ctx context.Context, entity configEntity, changes [
 	if validateOnly {
 		alter = s.kafka.ValidateAlterClientQuotas
 	}
+	connect.AskSeedNext(s.cl)
 	got, err := alter(ctx, []kadm.AlterClientQuotaEntry{e})
 	switch {
 	case err != nil:
@@ -119,6 +122,7 @@ func (alt *alteration) countQuotaClients(ctx context.Context, s session) (int, e
 	if err != nil {
 		return 0, err
 	}
+	connect.AskSeedNext(s.cl)
 	quotas, err := s.kafka.DescribeClientQuotas(ctx, false, nil)
 	if err != nil {
 		return 0, err

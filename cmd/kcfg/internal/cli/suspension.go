@@ -95,9 +95,7 @@ func (a *app) planResume(
 	if err != nil {
 		return nil, nil, err
 	}
-	timeoutCtx, cancel = a.timeout.withDeadline(ctx)
-	defer cancel()
-	a.checkThrottling(timeoutCtx, s, p)
+	a.checkThrottling(ctx, s, p)
 	return p, func(ctx context.Context) error {
 		return resume(ctx, s, admin.Change{By: a.operatorName(stored.User), Reason: flags.reason, Seen: stored.Seen})
 	}, nil

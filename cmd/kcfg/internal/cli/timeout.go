@@ -27,10 +27,29 @@ type commandTimeout struct {
 const maxThrottledWait = time.Hour
 
 // restart sets the deadline to the full duration from now.
-func (t *commandTimeout) restart() {
+func (t *commandTimeout) restart() { t.setRemaining(t.duration) }
+
+func (t *commandTimeout) setRemaining(d time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.deadline = time.Now().Add(t.duration)
+	t.deadline = time.Now().Add(d)
+}
+
+// detailTimeout limits a read that only adds detail to a plan, unless --timeout was given. A slow broker and a silent
+// one look the same until kgo gives up on a response after 10 seconds, so the limit is longer than that.
+const detailTimeout = 15 * time.Second
+
+// readDetail calls read with a deadline of its own, and then restarts the timeout, so that the write keeps its time.
+func (t *commandTimeout) readDetail(ctx context.Context, read func(context.Context) error) error {
+	defer t.restart()
+	if t.given {
+		t.restart()
+	} else {
+		t.setRemaining(detailTimeout)
+	}
+	ctx, cancel := t.withDeadline(ctx)
+	defer cancel()
+	return read(ctx)
 }
 
 // OnBrokerThrottle implements kgo.HookBrokerThrottle. It extends the deadline, and counts overlapping

@@ -12,13 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// attempts records why a client has not connected. Ping returns only the error of the last broker that it tried, which
-// may simply be down, or else the error of its context.
+// attempts records why a client has not connected, or which seed it has connected to. Ping returns only the error of
+// the last broker that it tried, which may simply be down, or else the error of its context.
 type attempts struct {
 	mu          sync.Mutex
 	final       error // the first error that waiting cannot cure, such as a wrong password
 	transient   error // the first other error from a broker that was reachable
 	credentials error // why a token or key is still missing; nil once its provider has given a final answer
+	seed        int32 // the node ID of the seed that has last accepted a connection, or 0 if it has failed since
 }
 
 type attemptsKey struct{}
@@ -32,12 +33,17 @@ func attemptsOf(ctx context.Context) *attempts {
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
-func (a *attempts) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+func (a *attempts) OnBrokerConnect(meta kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if isSeed := meta.NodeID < 0; isSeed && err == nil {
+		a.seed = meta.NodeID
+	} else if meta.NodeID == a.seed {
+		a.seed = 0
+	}
 	if err == nil || Unreachable(err) || errors.Is(err, context.Canceled) {
 		return
 	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
 	_, lacksCredentials := errors.AsType[*CredentialsError](err)
 	if kgo.IsRetryableBrokerErr(err) || lacksCredentials && a.credentials != nil { // the next seed asks for them again
 		a.transient = cmp.Or(a.transient, err)

@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // Open creates a client and pings a broker. Where a plain kgo client would keep retrying, Open returns an
@@ -31,6 +33,18 @@ func Open(ctx context.Context, opts []kgo.Opt) (*kgo.Client, error) {
 		return nil, fmt.Errorf("unable to connect to %v%s: %w", cl.OptValue(kgo.SeedBrokers), errorHint(err, mechanismName(cl)), err)
 	}
 	return cl, nil
+}
+
+// AskSeedNext makes a client from Open send its next request to the bootstrap server that has answered, if any broker
+// can answer that request. A random broker may be silent, and kgo would wait 20 seconds for it.
+func AskSeedNext(cl *kgo.Client) {
+	a := attemptsOf(cl.Context())
+	a.mu.Lock()
+	seed := a.seed
+	a.mu.Unlock()
+	if seed != 0 {
+		kgox.AskSeedNext(cl, seed)
+	}
 }
 
 // Unreachable reports whether err is a dial error or a timeout, which means that the broker did not respond.

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
@@ -63,7 +64,7 @@ func All(ctx context.Context, cl *kgo.Client) ([]fleet.ConsumerGroup, error) {
 func Named(ctx context.Context, cl *kgo.Client, names []string) (found []fleet.ConsumerGroup, err error) {
 	for _, groupType := range types {
 		var results []result
-		results, err = describe(ctx, cl, groupType, names)
+		results, err = describePastSilentBrokers(ctx, cl, groupType, names)
 		isFound := make(map[string]bool)
 		for _, r := range results {
 			if len(r.group.Described) > 0 || r.group.State == "Empty" {
@@ -79,6 +80,21 @@ func Named(ctx context.Context, cl *kgo.Client, names []string) (found []fleet.C
 		}
 	}
 	return found, nil
+}
+
+// describePastSilentBrokers is like describe, but asks the bootstrap server for the coordinators. A change of overrides
+// then depends on no other brokers than those.
+func describePastSilentBrokers(ctx context.Context, cl *kgo.Client, groupType string, names []string) (all []result, err error) {
+	namesPerLookup := max(1, len(names))
+	if groupType == streams {
+		namesPerLookup = 1
+	}
+	for batch := range slices.Chunk(names, namesPerLookup) {
+		connect.AskSeedNext(cl)
+		results, batchErr := describe(ctx, cl, groupType, batch)
+		all, err = append(all, results...), cmp.Or(err, batchErr)
+	}
+	return all, err
 }
 
 // meansUnsupported reports whether err means that the brokers lack a type of group. They either reject the

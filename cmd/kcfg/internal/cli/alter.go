@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -304,6 +305,20 @@ func (alt *alteration) alterBrokerSide(ctx context.Context, s session, validateO
 		request.Ops = append(request.Ops, op)
 	}
 	_, err := s.AlterConfigs(ctx, validateOnly, request)
+	if !cfgerrors.Final(err) || isNotAuthorized(err) {
+		return err
+	}
+	// Package admin redacts a whole value in the broker's message, but not one element of a list.
+	for _, c := range alt.brokerSide {
+		if c.Value != nil {
+			err = joined.Redact(err, *c.Value, c.Key, request.Resource.String())
+		}
+	}
+	for _, c := range alt.brokerSide { // afterwards, so that no hint is redacted
+		if c.Value != nil {
+			err = joined.Explain(err, c.Key, *c.Value)
+		}
+	}
 	return err
 }
 

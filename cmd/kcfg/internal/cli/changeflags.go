@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -19,6 +20,15 @@ import (
 type keyChange struct {
 	Key   string
 	Value *string
+}
+
+// shownValue returns the value for an error message, without any setting that it has taken in. No number and no
+// override contains a setting, so parsing the result has the same outcome as parsing the value.
+func (c keyChange) shownValue() string {
+	if own, rest := joined.Cut(*c.Value); rest != "" {
+		return own + "..."
+	}
+	return *c.Value
 }
 
 // changeFlags collects the keys to set and delete, from --set, --delete, the flags of kafka-configs.sh and
@@ -119,7 +129,7 @@ func validateChanges(entity configEntity, changes []keyChange) error {
 				continue
 			}
 			if n, err := strconv.ParseFloat(*change.Value, 64); err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
-				return fmt.Errorf("%s=%s: the value must be a number", change.Key, *change.Value)
+				return joined.Explain(fmt.Errorf("%s=%s: the value must be a number", change.Key, change.shownValue()), change.Key, *change.Value)
 			}
 		case entity[0].Type == "ip":
 			return fmt.Errorf("%s is not a valid IP quota; use %s", change.Key, strings.Join(ipQuotas[:], ", "))
@@ -132,10 +142,10 @@ func validateChanges(entity configEntity, changes []keyChange) error {
 			if change.Value == nil {
 				continue
 			}
-			n, err := dynconfig.Parse(change.Key, *change.Value)
+			n, err := dynconfig.Parse(change.Key, change.shownValue())
 			switch {
 			case err != nil && dynconfig.Known(change.Key):
-				return err
+				return joined.Explain(err, change.Key, *change.Value)
 			case err != nil:
 				return fmt.Errorf("%w; the quota keys are %s", err, strings.Join(clientQuotas[:], ", "))
 			}

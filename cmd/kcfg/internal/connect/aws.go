@@ -12,6 +12,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 )
 
 // awsMechanism returns the SASL mechanism for IAM authentication with Amazon MSK. It finds credentials the
@@ -22,6 +24,7 @@ func awsMechanism(options map[string]string) (sasl.Mechanism, error) {
 			return nil, fmt.Errorf("sasl.jaas.config: %s is not supported; select a profile that assumes the role, with awsProfileName or AWS_PROFILE", key)
 		}
 	}
+	profile := options["awsProfileName"]
 	var (
 		mu      sync.Mutex
 		cached  aws.Auth
@@ -34,8 +37,9 @@ func awsMechanism(options map[string]string) (sasl.Mechanism, error) {
 			return cached, nil
 		}
 		// Load the configuration each time, because the SDK caches the keys from a file forever.
-		cfg, err := config.LoadDefaultConfig(ctx, config.WithSharedConfigProfile(options["awsProfileName"]))
+		cfg, err := config.LoadDefaultConfig(ctx, config.WithSharedConfigProfile(profile))
 		if err != nil {
+			err = joined.Explain(joined.Redact(err, profile), "awsProfileName", profile)
 			return cached, &CredentialsError{text: mskIAM + ": " + err.Error()}
 		}
 		tried := attemptsOf(ctx)

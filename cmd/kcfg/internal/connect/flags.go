@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
@@ -159,6 +160,22 @@ func deleteWithPrefix(props map[string]string, prefix string) {
 // listenerPrefix matches the listener name in an address such as PLAINTEXT://host:9092. Clients ignore it.
 var listenerPrefix = regexp.MustCompile(`[\w-]+://`)
 
+// parseSeeds returns the addresses in the value of bootstrap.servers. It drops any setting that the value has taken in,
+// because kgo would send its words to a name server, and show them in errors.
+func parseSeeds(value string, warn *warnings) ([]string, error) {
+	own, rest := joined.Cut(value)
+	seeds := strings.FieldsFunc(listenerPrefix.ReplaceAllString(own, ""), func(r rune) bool { return r == ',' || r == ' ' })
+	switch {
+	case rest != "" && len(seeds) == 0: // the default address may be another cluster's
+		return nil, joined.Explain(errors.New("the address of a broker must be host:port"), "bootstrap.servers", value)
+	case rest != "":
+		warn.add("bootstrap.servers", joined.Hint+"; kcfg uses only the addresses before that setting")
+	case len(seeds) == 0:
+		seeds = []string{"localhost:9092"}
+	}
+	return seeds, nil
+}
+
 // newSettings validates the properties and builds the TLS configuration and the SASL mechanism from them.
 func newSettings(props map[string]string, earlierWarnings warnings) (s settings, err error) {
 	s.warnings = earlierWarnings
@@ -166,13 +183,14 @@ func newSettings(props map[string]string, earlierWarnings warnings) (s settings,
 		return s, err
 	}
 	s.properties = props
-	s.seeds = strings.FieldsFunc(listenerPrefix.ReplaceAllString(props["bootstrap.servers"], ""), func(r rune) bool { return r == ',' || r == ' ' })
-	if len(s.seeds) == 0 {
-		s.seeds = []string{"localhost:9092"}
+	s.seeds, err = parseSeeds(props["bootstrap.servers"], &s.warnings)
+	if err != nil {
+		return s, err
 	}
 	protocol := props["security.protocol"]
 	if !slices.Contains([]string{"", plaintext, ssl, saslPlaintext, saslSSL}, protocol) {
-		return s, fmt.Errorf("security.protocol: must be %s, %s, %s or %s", plaintext, ssl, saslPlaintext, saslSSL)
+		err := fmt.Errorf("security.protocol: must be %s, %s, %s or %s", plaintext, ssl, saslPlaintext, saslSSL)
+		return s, joined.Explain(err, "security.protocol", protocol)
 	}
 	if protocol == ssl || protocol == saslSSL {
 		s.tls, err = tlsConfig(props, &s.warnings)

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
@@ -37,7 +38,8 @@ func resolveVariables(props map[string]string, warn *warnings) (map[string]strin
 			case errors.Is(err, errUnresolved):
 				warn.add(errtext.Key(key, true), "contains an unresolved variable, which is used literally; check config.providers and that the variable is defined and allowed")
 			case err != nil:
-				return nil, fmt.Errorf("%s: %w", errtext.Key(key, true), err)
+				name := errtext.Key(key, true)
+				return nil, joined.Explain(fmt.Errorf("%s: %w", name, err), name, match[0])
 			default:
 				replacements = append(replacements, match[0], value)
 			}

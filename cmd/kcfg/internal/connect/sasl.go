@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
@@ -88,7 +89,8 @@ func saslMechanism(props map[string]string, warn *warnings) (sasl.Mechanism, err
 		return awsMechanism(options)
 	case !slices.Contains(passwordMechanisms(), name) && len(name)+len(options) > 0:
 		// GSSAPI is Kafka's default mechanism.
-		return nil, fmt.Errorf("sasl.mechanism: must be one of %s; %q is not supported", allMechanisms(), cmp.Or(name, "GSSAPI"))
+		err := fmt.Errorf("sasl.mechanism: must be one of %s; %q is not supported", allMechanisms(), cmp.Or(name, "GSSAPI"))
+		return nil, joined.Explain(err, "sasl.mechanism", name)
 	case user == "" || password == "":
 		return nil, errors.New("sasl.jaas.config: username and password are required; set both, or use --sasl-user and --sasl-password-file")
 	case name == "PLAIN":

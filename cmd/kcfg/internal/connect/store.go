@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
@@ -19,7 +20,7 @@ import (
 func loadTrustStore(props map[string]string) (*x509.CertPool, error) {
 	store, isPEM, err := storeContent(props["ssl.truststore.certificates"], props["ssl.truststore.location"])
 	if err != nil || store == nil {
-		return nil, err
+		return nil, joined.Explain(err, "ssl.truststore.location", props["ssl.truststore.location"])
 	}
 	pool := x509.NewCertPool()
 	if isPEM {
@@ -46,7 +47,7 @@ func loadTrustStore(props map[string]string) (*x509.CertPool, error) {
 func loadKeyStore(props map[string]string) ([]tls.Certificate, error) {
 	store, isPEM, err := storeContent(props["ssl.keystore.certificate.chain"]+props["ssl.keystore.key"], props["ssl.keystore.location"])
 	if err != nil || store == nil {
-		return nil, err
+		return nil, joined.Explain(err, "ssl.keystore.location", props["ssl.keystore.location"])
 	}
 	password := props["ssl.keystore.password"]
 	switch {

@@ -199,6 +199,7 @@ func newStrimziTokenClient(options map[string]string, warn *warnings) (*tokenCli
 	}
 	r := tokenRequest{
 		url:        options[strimziEndpoint],
+		urlKey:     strimziEndpoint,
 		id:         options[strimziID],
 		secret:     options[strimziSecret],
 		urlencode:  true,

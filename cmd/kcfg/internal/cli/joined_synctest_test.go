@@ -1,0 +1,46 @@
+//go:build synctests
+
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
+)
+
+func TestAlterOmitsASettingThatAValueHasTakenIn(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		// Kafka repeats only the element of a list that it rejects.
+		intercept(fx, kmsg.IncrementalAlterConfigs, func(req *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
+			r := req.Resources[0]
+			elements := strings.Split(*r.Configs[0].Value, ",")
+			message := "Invalid value " + strings.ToUpper(elements[len(elements)-1]) + " for configuration cleanup.policy: String must be one of: compact, delete"
+			return &kmsg.IncrementalAlterConfigsResponse{Version: req.Version, Resources: []kmsg.IncrementalAlterConfigsResponseResource{
+				{ResourceType: r.ResourceType, ResourceName: r.ResourceName, ErrorCode: kerr.InvalidConfig.Code, ErrorMessage: &message},
+			}}
+		})
+		for _, tt := range []struct {
+			entity, setting, cause string
+			code                   int
+		}{
+			{"--user=alice", "acks=all", "acks=all...: it must be", exitUsage},
+			{"--user=alice", "session.timeout.ms=60000", "session.timeout.ms=60000...: it must be a number", exitUsage},
+			{"--user=alice", "producer_byte_rate=1000", "producer_byte_rate=1000...: the value must be a number", exitUsage},
+			{"--topic=orders", "cleanup.policy=delete,compact", "String must be one of", exitFailed},
+		} {
+			for _, rest := range []string{" sasl.password=hunter2", `\nclient.id=orders\nssl.key.password: a,hunter2`} {
+				r := fx.run("alter", tt.entity, "--yes", "--add-config-file", fx.writeTempFile(tt.setting+rest))
+				key, _, _ := strings.Cut(tt.setting, "=")
+				assert.Equal(fx, tt.code, r.code, r.err)
+				assert.Contains(fx, r.err, tt.cause)
+				assert.Contains(fx, r.err, "the value of "+key+" "+joined.Hint)
+				assert.NotContains(fx, strings.ToLower(r.out+r.err), "hunter2")
+			}
+		}
+	})
+}

@@ -1,0 +1,92 @@
+package joined
+
+import (
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// rewordedError has the cause of an error, and therefore its exit status, but another message.
+type rewordedError struct {
+	text  string
+	cause error
+}
+
+func (e *rewordedError) Error() string { return e.text }
+func (e *rewordedError) Unwrap() error { return e.cause }
+
+var quotedString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+
+// Explain adds the Hint to an error about the value of key, and cuts the strings that the error quotes as Go does. It
+// returns err itself if that is nil, or if the value has taken in no setting.
+func Explain(err error, key, value string) error {
+	if err == nil {
+		return nil
+	}
+	if _, rest := Cut(value); rest == "" {
+		return err
+	}
+	text := quotedString.ReplaceAllStringFunc(err.Error(), func(quoted string) string {
+		unquoted, _ := strconv.Unquote(quoted)
+		if own, rest := Cut(unquoted); rest != "" {
+			return strconv.Quote(own) + "..."
+		}
+		return quoted
+	})
+	return &rewordedError{text + "; the value of " + key + " " + Hint, err}
+}
+
+var (
+	field    = regexp.MustCompile(`\S+`)
+	word     = regexp.MustCompile(`[\pL\pN]+(?:[._-][\pL\pN]+)*`)
+	ellipses = regexp.MustCompile(`\.\.\.(?:[":]*\s+\W*\.\.\.)+`)
+)
+
+// minPartLen is the length from which a word counts even if it is truncated, or glued to another. Shorter words occur in
+// too many unrelated ones.
+const minPartLen = 4
+
+// Redact removes the settings that a value has taken in from an error of a library or a broker. Such an error may repeat
+// only a fragment, such as the host of a URL or one element of a list, and may escape it or change its case. So Redact
+// looks for single words, and cuts from each to the next white space. It keeps the words of the value's own part and of
+// harmless. It returns err itself if that is nil, or if the value has taken in no setting.
+func Redact(err error, value string, harmless ...string) error {
+	if err == nil {
+		return nil
+	}
+	own, rest := Cut(value)
+	if rest == "" {
+		return err
+	}
+	kept := wordsOf(own + " " + strings.Join(harmless, " "))
+	hidden := slices.DeleteFunc(wordsOf(rest+" "+strconv.QuoteToASCII(rest)), func(w string) bool { return slices.Contains(kept, w) })
+	text := field.ReplaceAllStringFunc(err.Error(), func(f string) string {
+		for _, span := range word.FindAllStringIndex(f, -1) {
+			if w := f[span[0]:span[1]]; !slices.Contains(kept, strings.ToLower(w)) {
+				if start, found := cutBeforeAny(w, hidden); found {
+					return f[:span[0]] + start + "..." + f[len(strings.TrimRight(f, `":`)):]
+				}
+			}
+		}
+		return f
+	})
+	return &rewordedError{ellipses.ReplaceAllString(text, "..."), err}
+}
+
+func wordsOf(text string) []string { return word.FindAllString(strings.ToLower(text), -1) }
+
+// cutBeforeAny reports whether w repeats one of the hidden words, and returns the text that is glued before it.
+func cutBeforeAny(w string, hidden []string) (start string, found bool) {
+	lower := strings.ToLower(w)
+	end := len(lower)
+	for _, h := range hidden {
+		if lower == h || len(lower) >= minPartLen && strings.HasPrefix(h, lower) {
+			return "", true
+		}
+		if i := strings.Index(lower, h); i >= 0 && len(h) >= minPartLen {
+			end = min(end, i)
+		}
+	}
+	return lower[:end], end < len(lower)
+}

@@ -11,7 +11,7 @@ VULNDB   ?= https://vuln.go.dev
 ACTIONLINT := go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 
 .DEFAULT_GOAL := help
-.PHONY: help test race lint tidy vuln fuzz bench soak kafka-test kafka-test-old broker-test framework-test picture release newest ci
+.PHONY: help test race lint tidy vuln fuzz bench soak kafka-test kafka-test-old broker-test framework-test picture release newest ci ci-full
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
@@ -87,5 +87,8 @@ release: ## build the Linux, macOS and Windows archives, the jar and checksums i
 newest: ## run the library's tests against the newest franz-go
 	.ci/newest
 
-ci: ## run all CI checks
+ci: ## run the checks that every change must pass
 	.ci/run
+
+ci-full: ## run all checks, as the weekly workflow does (an hour or more)
+	.ci/run --full

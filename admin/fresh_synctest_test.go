@@ -23,6 +23,7 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -41,7 +42,7 @@ var faultMixes = []string{
 // Each seed changes and damages a cluster at random. In between, it compares a client and a Follower that have been
 // running since the start with ones that have just started.
 func TestARunningReaderKnowsWhatANewReaderKnows(t *testing.T) {
-	for i := range *freshSeeds {
+	for i := range testenv.Seeds(*freshSeeds) {
 		seed := *freshFrom + i
 		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
 			dir := t.TempDir()

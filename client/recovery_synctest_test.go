@@ -30,6 +30,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 	"github.com/kcfg-go/kcfg/internal/testcluster"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
@@ -41,7 +42,7 @@ var (
 // forEachSeed runs test in virtual time with each seed.
 func forEachSeed(t *testing.T, test func(*testing.T, *rand.Rand)) {
 	t.Helper()
-	for i := range *recoverySeeds {
+	for i := range testenv.Seeds(*recoverySeeds) {
 		seed := *recoveryFrom + i
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { test(t, rand.New(rand.NewPCG(seed, 0))) })

@@ -22,6 +22,7 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
@@ -32,7 +33,7 @@ var (
 
 // A seed fixes the faults and changes, but not the clients' jitter, so use -count to repeat a failure.
 func TestBrokersAndClientsAgreeAfterFaultyRPCs(t *testing.T) {
-	for i := range *rpcSeeds {
+	for i := range testenv.Seeds(*rpcSeeds) {
 		seed := *rpcFrom + i
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

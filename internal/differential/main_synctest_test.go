@@ -17,7 +17,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
-	_ "github.com/kcfg-go/kcfg/internal/testenv"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 var (
@@ -50,9 +50,9 @@ func seeds(perCount uint64, fixed ...uint64) iter.Seq[uint64] {
 	}
 }
 
-// upTo returns the seeds from 1 to n.
+// upTo returns the seeds from 1 to n, or fewer with -short.
 func upTo(n uint64) (all []uint64) {
-	for i := range n {
+	for i := range testenv.Seeds(n) {
 		all = append(all, i+1)
 	}
 	return all

@@ -18,6 +18,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 const defaultGuardSeeds = 16
@@ -127,13 +128,13 @@ func (g generator) checkPollProblems(fx *fixture) (refusals []string) {
 
 func TestAPollProblemNeverTurnsARefusedChangeIntoAnAcceptedOne(t *testing.T) {
 	var refusals []string
-	for seed := *guardSeedsFrom; seed < *guardSeedsFrom+*guardSeeds; seed++ {
+	for seed := *guardSeedsFrom; seed < *guardSeedsFrom+testenv.Seeds(*guardSeeds); seed++ {
 		withCluster(t, func(fx *fixture) {
 			fx.Logf("-guards.from=%d -guards.seeds=1", seed)
 			refusals = append(refusals, newGenerator(seed).checkPollProblems(fx)...)
 		})
 	}
-	if *guardSeeds >= defaultGuardSeeds {
+	if testenv.Seeds(*guardSeeds) >= defaultGuardSeeds {
 		for _, cause := range []string{"violation", "weaker-compression", "late-heartbeat", "remove --strict", "but --max-clients is"} {
 			assert.Contains(t, strings.Join(refusals, ""), cause, "no generated command was refused with %q", cause)
 		}

@@ -23,6 +23,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 const defaultRejectedSeeds = 8
@@ -159,7 +160,7 @@ func (fx *fixture) checkStatusAgainst(topics []*replicatedTopic) (mustFail, must
 
 func TestStatusSucceedsOnlyWhileBrokersAcceptEachTopic(t *testing.T) {
 	failures := 0
-	for seed := *rejectedSeedsFrom; seed < *rejectedSeedsFrom+*rejectedSeeds; seed++ {
+	for seed := *rejectedSeedsFrom; seed < *rejectedSeedsFrom+testenv.Seeds(*rejectedSeeds); seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			withCluster(t, func(fx *fixture) {
 				r := rand.New(rand.NewPCG(seed, 0))
@@ -187,7 +188,7 @@ func TestStatusSucceedsOnlyWhileBrokersAcceptEachTopic(t *testing.T) {
 			})
 		})
 	}
-	if *rejectedSeeds >= defaultRejectedSeeds {
+	if testenv.Seeds(*rejectedSeeds) >= defaultRejectedSeeds {
 		assert.Positive(t, failures, "no generated producer was rejected")
 	}
 }

@@ -1,0 +1,29 @@
+name: Full CI
+
+on:
+  schedule:
+    - cron: '47 3 * * 1' # every Monday
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  ci-full:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    # .ci/run installs Chromium and promtool from Debian, as root.
+    container:
+      image: golang:1.26-bookworm
+      options: --init --shm-size=1g
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # .ci/compatible builds the released commits
+          persist-credentials: false
+      - name: Install Java, Maven and pip
+        run: |
+          apt-get update -q
+          apt-get install -qy --no-install-recommends openjdk-17-jdk-headless maven python3-pip
+          git config --system --add safe.directory '*'
+      - run: bash .ci/run --full

@@ -33,6 +33,7 @@ type aclGrant struct {
 	grant.Decision
 	request grant.Request
 	facts   grant.Facts
+	prefix  string // --topics-prefix
 	// reportingUsers returns the sorted principals of the clients that report, and whether those are all of them.
 	// It reads the reports on its first call, which must precede the new ACLs, because they can lock the caller out.
 	reportingUsers func() (principals []string, complete bool)
@@ -47,7 +48,7 @@ func (a *app) decideACLs(ctx context.Context, s session, acls []admin.ACL, named
 		return aclGrant{}, err
 	}
 	reportingUsers := sync.OnceValues(func() ([]string, bool) { return a.readReportingUsers(ctx, s) })
-	return aclGrant{grant.Decide(request, facts), request, facts, reportingUsers}, nil
+	return aclGrant{grant.Decide(request, facts), request, facts, a.topicsPrefix, reportingUsers}, nil
 }
 
 // readReportingUsers implements aclGrant.reportingUsers. The users only add detail to warnings, so it leaves most of
@@ -93,6 +94,11 @@ func (g *aclGrant) listingWarning() string {
 
 func (g *aclGrant) closesTopics() bool {
 	return slices.ContainsFunc(g.Closes, func(r grant.Resource) bool { return r.Type == kmsg.ACLResourceTypeTopic })
+}
+
+// closesTopicsToUnnamed reports whether applications that the request does not name may lose kcfg's topics.
+func (g *aclGrant) closesTopicsToUnnamed() bool {
+	return g.closesTopics() && !slices.Contains(principalsOf(g.request.ACLs), grant.Everyone)
 }
 
 func (g *aclGrant) closingWarning() string {
@@ -153,6 +159,17 @@ func (g *aclGrant) undoAdvice() string {
 		// Each resource's principals have the same operations: they are all operators, or else all applications.
 		lines = append(lines, "  "+grant.RemoveCommand(grant.On(resource, g.First)...))
 	}
+	if g.closesTopicsToUnnamed() && !g.LacksOwner { // with LacksOwner, the removals reopen them
+		command := "kcfg acls --application '*' --apply"
+		if g.prefix != "" {
+			command += " --topics-prefix " + output.Shell(g.prefix)
+		}
+		lines = append(lines,
+			"Finally, give kcfg's topics back to the applications that you did not name. Do this only if the setting is true, "+
+				"because it lets every user write reports and read overrides. Add your usual connection flags:",
+			"  "+command,
+		)
+	}
 	return paragraph(lines...)
 }
 
@@ -162,7 +179,7 @@ func (g *aclGrant) refusal(flags []string) error {
 	if slices.ContainsFunc(flags, func(flag string) bool { return strings.HasSuffix(flag, " '*'") }) {
 		ifTrue += " Instead of '*', name each resource that has ACLs."
 	}
-	if g.closesTopics() && !slices.Contains(principalsOf(g.request.ACLs), grant.Everyone) {
+	if g.closesTopicsToUnnamed() {
 		ifTrue += " Also add --application '*', or applications that you did not name lose kcfg's topics."
 	}
 	return errors.New(paragraph("nothing was changed. "+g.lockout(), ifTrue, g.forceAdvice()))

@@ -119,6 +119,41 @@ func TestTheUndoOfAGrantReopensEveryTopicBeforeAnyGroup(t *testing.T) {
 	})
 }
 
+func TestTheUndoOfAGrantEndsByReopeningKcfgsTopicsOnlyIfItClosesThem(t *testing.T) {
+	const (
+		named  = "acls --apply --application orders --operator ops --named-only"
+		reopen = "kcfg acls --application '*' --apply"
+	)
+	for name, tt := range map[string]struct {
+		line           string
+		hidesPrincipal bool
+		want           string // the last command of the undo, if it reopens the topics
+	}{
+		"named only":        {line: named + " --force first-acl", want: reopen},
+		"setup":             {line: "setup --apply-acls --operator ops --named-only --force first-acl", want: reopen},
+		"topics prefix":     {line: named + " --force first-acl --topics-prefix team.", want: reopen + " --topics-prefix team."},
+		"not forced":        {line: named},
+		"extra ACLs":        {line: "acls --apply --operator ops --force first-acl"},
+		"everyone is named": {line: named + " --application * --force first-acl"},
+		"unknown caller":    {line: "acls --apply --application orders --named-only --force first-acl", hidesPrincipal: true},
+	} {
+		withOpenCluster(t, func(fx *fixture) {
+			if tt.hidesPrincipal {
+				fx.hidePrincipal()
+			}
+			r := fx.runLine(tt.line)
+			require.Equal(fx, exitOK, r.code, r.err)
+			if tt.want == "" {
+				assert.NotContains(fx, r.err, reopen, name)
+				return
+			}
+			undo := regexp.MustCompile(`kcfg: bypassed the guard.*(\n  .*)*`).FindString(r.err)
+			assert.True(fx, strings.HasSuffix(undo, "\n    "+tt.want), "%s: %s", name, undo)
+			assert.Contains(fx, undo, "only if the setting is true, because it lets every user write reports and read overrides", name)
+		})
+	}
+}
+
 func TestForcedGrantPrintsItsRemovalBeforeTheRequest(t *testing.T) {
 	for _, command := range []string{"acls --apply", "setup --apply-acls"} {
 		withOpenCluster(t, func(fx *fixture) {

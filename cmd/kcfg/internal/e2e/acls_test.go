@@ -66,7 +66,13 @@ func TestThePrintedCommandsEndTheLockoutOfAForcedGrant(t *testing.T) {
 
 		c.runRemovals(out, "bypassed the guard first-acl")
 		require.NoError(t, c.produce())
-		c.assertAccess(kafkatest.Alice, "WRITE", "READ") // kcfg's topics stay closed
+		c.assertAccess(kafkatest.Alice, "WRITE", "READ")    // kcfg's topics stay closed
+		c.assertAccess(kafkatest.Bob, "READ", "READ WRITE") // the grant did not name Bob as an application
+		reopen := regexp.MustCompile(`(?m)^ +kcfg (acls .*)`).FindStringSubmatch(out)
+		require.NotNil(t, reopen, out)
+		c.run(kafkatest.Bob, strings.ReplaceAll(reopen[1], "'", ""), 0)
+		c.assertAccess(kafkatest.Bob, "READ WRITE", "READ WRITE")
+		c.assertAccess(kafkatest.Alice, "WRITE", "READ")
 		kept, err := c.admin.DescribeACLs(t.Context(), allow(kafkatest.Bob, kadm.OpDescribe).Groups("kept"))
 		require.NoError(t, err)
 		assert.Len(t, kept[0].Described, 1)

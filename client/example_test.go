@@ -64,7 +64,7 @@ func ExampleFrom() {
 	must(err)
 	consumer, err := kgo.NewClient(kgo.WithHooks(plugin), kgo.ConsumerGroup("billing"))
 	must(err)
-	defer consumer.Close()
+	defer client.From(consumer).Close()
 
 	fmt.Println(client.From(consumer).Status().Effective)
 	// Output: map[fetch.max.wait.ms:5000 fetch.min.bytes:1 heartbeat.interval.ms:3000 session.timeout.ms:45000]

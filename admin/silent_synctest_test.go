@@ -28,6 +28,9 @@ const (
 	coordinatorNode = 1
 )
 
+// failoverDelay is how long Kafka takes by default to notice that a broker has died.
+const failoverDelay = 9 * time.Second
+
 // writes has one call for each of the two ways in which a change finds the overrides topic.
 var writes = map[string]func(context.Context, *admin.Client) error{
 	"suspend": func(ctx context.Context, a *admin.Client) error { return a.Suspend(ctx, admin.Change{}, true) },
@@ -86,6 +89,7 @@ func (c *silentCluster) assertWritesOnce(write func(context.Context, *admin.Clie
 	ctx, cancel := context.WithTimeout(c.T.Context(), timeout)
 	defer cancel()
 	require.NoError(c.T, write(ctx, a))
+	time.Sleep(failoverDelay)
 	history, err := c.Admin.History(c.T.Context())
 	require.NoError(c.T, err)
 	require.Len(c.T, history, 2, "the setup and the write")
@@ -107,33 +111,48 @@ func TestAWriteWaitsForASilentBrokerOnlyToDiscoverTheCluster(t *testing.T) {
 	}
 }
 
+// killAt makes a broker die at the next request with the given key, to whichever broker that goes. Its roles move to the
+// third broker after failoverDelay.
+func (c *silentCluster) killAt(key kmsg.Key, victim int32, silently bool) (died *atomic.Bool) {
+	died = new(atomic.Bool)
+	addr := c.ListenAddrs()[victim]
+	var delay time.Duration // the request is processed, and its response is lost
+	if key == kmsg.Fetch {
+		delay = c.Net.Latency + time.Millisecond // the read succeeds, and the writer finds its only seed dead
+	}
+	c.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		c.DropControl()
+		time.AfterFunc(delay, func() {
+			died.Store(true)
+			if silently {
+				c.silentAddr.Store(addr)
+				return
+			}
+			c.Net.Refuse(addr, true)
+			c.Net.Break(addr)
+		})
+		time.AfterFunc(failoverDelay, func() {
+			assert.NoError(c.T, c.RemoveNode(victim))
+			c.assignRoles(2, 2)
+		})
+		return nil, nil, false
+	})
+	return died
+}
+
 func TestAWriteSurvivesTheDeathOfItsLeaderOrCoordinator(t *testing.T) {
-	// The writer connects to the leader right after the Fetch.
-	for _, during := range []kmsg.Key{kmsg.Fetch, kmsg.FindCoordinator, kmsg.InitProducerID, kmsg.Produce, kmsg.EndTxn} {
+	for _, at := range []kmsg.Key{kmsg.Fetch, kmsg.FindCoordinator, kmsg.InitProducerID, kmsg.Produce, kmsg.EndTxn} {
 		for _, victim := range []int32{leaderNode, coordinatorNode} {
-			t.Run(fmt.Sprintf("node %d during %s", victim, during.Name()), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					c := newSilentCluster(t, 3)
-					addr := c.ListenAddrs()[victim]
-					var died atomic.Bool
-					c.ControlKey(during.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
-						c.DropControl()
-						died.Store(true)
-						time.AfterFunc(c.Net.Latency+time.Millisecond, func() { // after its response has arrived
-							c.Net.Refuse(addr, true)
-							c.Net.Break(addr)
-						})
-						time.AfterFunc(time.Second, func() {
-							assert.NoError(t, c.RemoveNode(victim))
-							c.assignRoles(2, 2)
-						})
-						return nil, nil, false
+			for _, silently := range []bool{false, true} {
+				t.Run(fmt.Sprintf("node %d at %s, silently: %t", victim, at.Name(), silently), func(t *testing.T) {
+					synctest.Test(t, func(t *testing.T) {
+						c := newSilentCluster(t, 3)
+						died := c.killAt(at, victim, silently)
+						c.assertWritesOnce(writes["alter"], 30*time.Second)
+						assert.True(t, died.Load())
 					})
-					c.assertWritesOnce(writes["alter"], 30*time.Second)
-					assert.True(t, died.Load())
-					time.Sleep(time.Minute)
 				})
-			})
+			}
 		}
 	}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
-	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/internal/testenv"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 const defaultGuardSeeds = 16

@@ -21,9 +21,9 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
-	"github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 const defaultRejectedSeeds = 8

@@ -5,8 +5,10 @@ package cli
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -131,11 +133,11 @@ func (r silentResult) assertStored(t *testing.T, within time.Duration) {
 func TestEveryChangeIsStoredWhileAnUnneededBrokerIsSilent(t *testing.T) {
 	run := 0
 	for _, command := range []string{"alter", "quota and override", "apply", "undo", "confirm", "suspend", "resume"} {
-		run++
-		for silence, dial := range silences {
+		for _, silence := range slices.Sorted(maps.Keys(silences)) {
+			run++
 			t.Run(command+"/"+silence, func(t *testing.T) {
 				withSilentCluster(t, run, leaderNode, func(c *silentCluster) {
-					r := c.runDuring(dial, countingCommands[command](c.fixture)+" --yes --max-clients 1")
+					r := c.runDuring(silences[silence], countingCommands[command](c.fixture)+" --yes --max-clients 1")
 					r.assertStored(c.T, 20*time.Second) // each discovery can take 2 seconds
 				})
 			})
@@ -185,7 +187,7 @@ func TestASilentGroupCoordinatorStopsAChangeOnlyWithMaxClients(t *testing.T) {
 				assert.Equal(c, exitUnreliablePlan, r.code, r.err)
 				assert.Zero(c, r.changes)
 
-				c.runDuring(dial, "undo --yes").assertStored(c.T, detailTimeout+12*time.Second)
+				c.runDuring(dial, "undo --yes").assertStored(c.T, 25*time.Second)
 				r = c.runDuring(dial, shortenSession+" --timeout 10s")
 				r.assertStored(c.T, 20*time.Second)
 				assert.Contains(c, r.err, "groups may have more members")
@@ -199,14 +201,17 @@ const shortenSession = "alter --user alice --set session.timeout.ms=30000 --yes"
 
 func TestASlowCoordinatorStillCountsItsMembers(t *testing.T) {
 	withSilentCluster(t, 0, otherNode, func(c *silentCluster) {
-		slow := func(ctx context.Context, network, addr string) (net.Conn, error) {
-			time.Sleep(9 * time.Second)
-			return c.network.DialContext(ctx, network, addr)
+		for _, key := range []kmsg.Key{kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.ShareGroupDescribe} {
+			c.kfake.ControlKey(key.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+				c.kfake.KeepControl()
+				c.kfake.SleepControl(func() { time.Sleep(9 * time.Second) })
+				return nil, nil, false
+			})
 		}
-		r := c.runDuring(slow, shortenSession)
-		r.assertStored(c.T, 20*time.Second)
+		r := c.runDuring(c.network.DialContext, shortenSession)
+		r.assertStored(c.T, 30*time.Second)
+		assert.Greater(c, r.took, 27*time.Second)
 		assert.NotContains(c, r.err, "groups may have more members")
-		time.Sleep(time.Minute) // for the dials that the command has abandoned
 	})
 }
 
@@ -222,7 +227,9 @@ func TestUnansweredQuotasDoNotUseUpTheTimeOfTheWrite(t *testing.T) {
 		assert.Equal(fx, exitOK, r.code, r.err)
 		assert.Contains(fx, r.err, "could not check for quotas")
 		fx.mustRunLine("suspend --yes")
+		start := time.Now()
 		r = fx.runLine("resume --yes")
+		assert.Less(fx, time.Since(start), 4*time.Second)
 		assert.Equal(fx, exitOK, r.code, r.err)
 		assert.Contains(fx, r.err, "could not check for quotas")
 	})

@@ -95,7 +95,9 @@ func (a *app) planResume(
 	if err != nil {
 		return nil, nil, err
 	}
-	a.checkThrottling(ctx, s, p)
+	timeoutCtx, cancel = context.WithTimeout(ctx, previewTimeout)
+	defer cancel()
+	a.checkThrottling(timeoutCtx, s, p)
 	return p, func(ctx context.Context) error {
 		return resume(ctx, s, admin.Change{By: a.operatorName(stored.User), Reason: flags.reason, Seen: stored.Seen})
 	}, nil

@@ -3,7 +3,9 @@ package cli
 import (
 	"cmp"
 	"context"
+	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,6 +19,8 @@ type commandTimeout struct {
 	duration time.Duration
 	given    bool // --timeout is on the command line
 
+	giveUpDetail atomic.Pointer[context.CancelCauseFunc] // set during readDetail
+
 	mu             sync.Mutex
 	deadline       time.Time
 	throttledUntil time.Time
@@ -27,29 +31,34 @@ type commandTimeout struct {
 const maxThrottledWait = time.Hour
 
 // restart sets the deadline to the full duration from now.
-func (t *commandTimeout) restart() { t.setRemaining(t.duration) }
-
-func (t *commandTimeout) setRemaining(d time.Duration) {
+func (t *commandTimeout) restart() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.deadline = time.Now().Add(d)
+	t.deadline = time.Now().Add(t.duration)
 }
 
-// detailTimeout limits a read that only adds detail to a plan, unless --timeout was given. A slow broker and a silent
-// one look the same until kgo gives up on a response after 10 seconds, so the limit is longer than that.
-const detailTimeout = 15 * time.Second
-
-// readDetail calls read with a deadline of its own, and then restarts the timeout, so that the write keeps its time.
+// readDetail runs a read that only adds detail to a plan. The read gets a whole timeout, because a cluster can be slow
+// and healthy, and so does the write after it. Once a connection has failed, the read gets only previewTimeout more.
 func (t *commandTimeout) readDetail(ctx context.Context, read func(context.Context) error) error {
+	t.restart()
 	defer t.restart()
-	if t.given {
-		t.restart()
-	} else {
-		t.setRemaining(detailTimeout)
-	}
-	ctx, cancel := t.withDeadline(ctx)
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
+	t.giveUpDetail.Store(&giveUp)
+	defer t.giveUpDetail.Store(nil)
+	limited, cancel := t.withDeadline(ctx)
 	defer cancel()
-	return read(ctx)
+	if err := read(limited); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
+}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect. See readDetail.
+func (t *commandTimeout) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	if giveUp := t.giveUpDetail.Load(); giveUp != nil && err != nil {
+		time.AfterFunc(previewTimeout, func() { (*giveUp)(err) })
+	}
 }
 
 // OnBrokerThrottle implements kgo.HookBrokerThrottle. It extends the deadline, and counts overlapping

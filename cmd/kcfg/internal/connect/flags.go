@@ -1,6 +1,7 @@
 // Package connect builds connection and authentication options from flags and from the
 // properties file that Kafka's tools read. An unsupported security setting causes an error or a
-// warning that names the key. Neither contains a password.
+// warning that names the key. Neither shows the value of a password key; for a value that has taken
+// in other settings, see package joined.
 package connect
 
 import (

@@ -38,9 +38,10 @@ func Explain(err error, key, value string) error {
 }
 
 var (
-	field    = regexp.MustCompile(`\S+`)
-	word     = regexp.MustCompile(`[\pL\pN]+(?:[._-][\pL\pN]+)*`)
-	ellipses = regexp.MustCompile(`\.\.\.(?:[":]*\s+\W*\.\.\.)+`)
+	field        = regexp.MustCompile(`\S+`)
+	word         = regexp.MustCompile(`[\pL\pN]+(?:[._-][\pL\pN]+)*`)
+	assignedName = regexp.MustCompile(`\w+(?:\.\w+)+\s*=`)
+	ellipses     = regexp.MustCompile(`\.\.\.(?:[":]*\s+\W*\.\.\.)+`)
 )
 
 // minPartLen is the length from which a word counts even if it is truncated, or glued to another. Shorter words occur in
@@ -61,13 +62,21 @@ func Redact(err error, value string, harmless ...string) error {
 	}
 	kept := wordsOf(own + " " + strings.Join(harmless, " "))
 	hidden := slices.DeleteFunc(wordsOf(rest+" "+strconv.QuoteToASCII(rest)), func(w string) bool { return slices.Contains(kept, w) })
+	// A truncated name reveals no secret, and an ordinary word such as "connect" would pass for one.
+	names := wordsOf(strings.Join(assignedName.FindAllString(rest, -1), " "))
+	values := slices.DeleteFunc(slices.Clone(hidden), func(w string) bool { return slices.Contains(names, w) })
 	text := field.ReplaceAllStringFunc(err.Error(), func(f string) string {
-		for _, span := range word.FindAllStringIndex(f, -1) {
-			if w := f[span[0]:span[1]]; !slices.Contains(kept, strings.ToLower(w)) {
-				if start, found := cutBeforeAny(w, hidden); found {
-					return f[:span[0]] + start + "..." + f[len(strings.TrimRight(f, `":`)):]
-				}
+		for i, span := range word.FindAllStringIndex(f, -1) {
+			w := strings.ToLower(f[span[0]:span[1]])
+			glued, found := cutBeforeAny(w, hidden, values)
+			if !found || slices.Contains(kept, w) {
+				continue
 			}
+			start := f[:span[0]] + glued
+			if i == 0 && glued == "" { // a password can begin with symbols
+				start = f[:len(f)-len(strings.TrimLeft(f, `"`))]
+			}
+			return start + "..." + f[len(strings.TrimRight(f, `":`)):]
 		}
 		return f
 	})
@@ -76,17 +85,18 @@ func Redact(err error, value string, harmless ...string) error {
 
 func wordsOf(text string) []string { return word.FindAllString(strings.ToLower(text), -1) }
 
-// cutBeforeAny reports whether w repeats one of the hidden words, and returns the text that is glued before it.
-func cutBeforeAny(w string, hidden []string) (start string, found bool) {
-	lower := strings.ToLower(w)
-	end := len(lower)
+// cutBeforeAny reports whether w repeats a hidden word or the start of a value, and returns the text that
+// is glued before it.
+func cutBeforeAny(w string, hidden, values []string) (glued string, found bool) {
+	isStartOf := func(value string) bool { return len(w) >= minPartLen && strings.HasPrefix(value, w) }
+	if slices.Contains(hidden, w) || slices.ContainsFunc(values, isStartOf) {
+		return "", true
+	}
+	end := len(w)
 	for _, h := range hidden {
-		if lower == h || len(lower) >= minPartLen && strings.HasPrefix(h, lower) {
-			return "", true
-		}
-		if i := strings.Index(lower, h); i >= 0 && len(h) >= minPartLen {
+		if i := strings.Index(w, h); i >= 0 && len(h) >= minPartLen {
 			end = min(end, i)
 		}
 	}
-	return lower[:end], end < len(lower)
+	return w[:end], end < len(w)
 }

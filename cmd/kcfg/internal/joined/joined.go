@@ -42,7 +42,7 @@ func Cut(value string) (own, rest string) {
 // cutKnownKey splits a name such as store.p12ssl.key.password before the longest known key at its end.
 func cutKnownKey(name string) (glued, key string) {
 	for i := range len(name) {
-		if key := name[i:]; pushconfig.TypeOf(key) != sensitive.Unknown || isOtherSecurityKey(key) {
+		if key := name[i:]; pushconfig.TypeOf(key) != sensitive.Unknown || slices.Contains(otherSecurityKeys, key) {
 			return name[:i], key
 		}
 	}
@@ -54,9 +54,15 @@ func isSecurityKey(knownKey string) bool {
 	return family == "sasl" || family == "ssl" || family == "security"
 }
 
-// isOtherSecurityKey covers the keys for credentials that package pushconfig does not list: those of librdkafka, and
-// the OAuth keys of newer Java clients. Any other prefix would also match a host, such as sasl.example.com:9093.
-func isOtherSecurityKey(key string) bool {
-	return strings.HasPrefix(key, "sasl.oauthbearer.") ||
-		slices.Contains([]string{"sasl.mechanisms", "sasl.username", "sasl.password", "ssl.key.pem"}, key)
-}
+// otherSecurityKeys are the keys that package pushconfig does not list: those of brokers, librdkafka and newer Java
+// clients. A prefix instead of a list would also match a host, such as sasl.example.com:9093.
+var otherSecurityKeys = strings.Fields(`
+	sasl.enabled.mechanisms sasl.kerberos.keytab sasl.kerberos.principal sasl.mechanism.controller.protocol
+	sasl.mechanism.inter.broker.protocol sasl.mechanisms sasl.password sasl.username
+	sasl.oauthbearer.assertion.file sasl.oauthbearer.assertion.private.key.file
+	sasl.oauthbearer.assertion.private.key.passphrase sasl.oauthbearer.assertion.private.key.pem
+	sasl.oauthbearer.client.credentials.client.id sasl.oauthbearer.client.credentials.client.secret
+	sasl.oauthbearer.client.id sasl.oauthbearer.client.secret sasl.oauthbearer.config sasl.oauthbearer.extensions
+	sasl.oauthbearer.method sasl.oauthbearer.scope security.inter.broker.protocol
+	ssl.ca.location ssl.ca.pem ssl.certificate.location ssl.certificate.pem ssl.client.auth ssl.key.location ssl.key.pem
+	ssl.principal.mapping.rules`)

@@ -40,7 +40,7 @@ func TestCutFindsTheFirstSettingThatAValueHasTakenIn(t *testing.T) {
 func TestCutLeavesOrdinaryValuesWhole(t *testing.T) {
 	for _, value := range []string{
 		"", "PLIAN", " padded ", "kafka-ssl.example.com:9093", "sasl.kafka.example.com:9092, ssl.example.com:9093 security.example.com:9094",
-		"ssl.keystore.example.com:9093", "SASL_SSL://[::1]:9092", `C:\kafka\ssl.truststore.jks`, "/etc/my ssl.keystore.p12 copy",
+		"ssl.keystore.example.com:9093", "kafka-sasl.oauthbearer.example.com:9093", "SASL_SSL://[::1]:9092", `C:\kafka\ssl.truststore.jks`, "/etc/my ssl.keystore.p12 copy",
 		"https://example.com/token?scope=kafka", "${file:/etc/secrets.properties:sasl.jaas.config}", "client_id=orders",
 	} {
 		own, rest := Cut(value)
@@ -65,7 +65,9 @@ func TestRedactRemovesEveryFragmentOfTheOtherSettings(t *testing.T) {
 		{"a host after an at sign", "https://example.comsasl.password=p@ss.word/", "lookup SS.word: no such host", "lookup ...: no such host"},
 		{"an element of a list", "compact sasl.password=ab,cd!", "cd! is not a policy", "... is not a policy"},
 		{"truncated", "compact sasl.password=ab,hunter2", `says "bad hunt"`, `says "bad ..."`},
-		{"escaped", "compact sasl.password=ab,\u00e4\u00f6", `bad \u00e4\u00f6 here`, `bad \... here`},
+		{"escaped", "compact sasl.password=ab,\u00e4\u00f6", `bad \u00e4\u00f6 here`, "bad ... here"},
+		{"leading symbols", "compact sasl.password=ab,!$hunter2", "bad !$hunter2 here", "bad ... here"},
+		{"the start of a name", "compact delete.retention.ms=1", "use compact or delete", "use compact or delete"},
 		{"unrelated", "1000 retention.ms=1 sasl.password=x", "retention.ms must exceed 1000", "retention.ms must exceed 1000"},
 	} {
 		cause := errors.New(tt.message)

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"sync"
 	"sync/atomic"
@@ -56,7 +57,7 @@ func (t *commandTimeout) readDetail(ctx context.Context, read func(context.Conte
 
 // OnBrokerConnect implements kgo.HookBrokerConnect. See readDetail.
 func (t *commandTimeout) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
-	if giveUp := t.giveUpDetail.Load(); giveUp != nil && err != nil {
+	if giveUp := t.giveUpDetail.Load(); giveUp != nil && err != nil && !errors.Is(err, context.Canceled) {
 		time.AfterFunc(previewTimeout, func() { (*giveUp)(err) })
 	}
 }

@@ -78,6 +78,7 @@ func TestAnErrorOfACredentialsProviderOmitsAnotherSetting(t *testing.T) {
 	for _, tt := range []struct{ file, key, cause string }{
 		{"sasl.mechanism=OAUTHBEARER\n" + endpointKey + "=file:/missing" + takenIn[0], endpointKey, `unable to read "/missing`},
 		{"sasl.mechanism=OAUTHBEARER\n" + endpointKey + "=file://missingsasl.password=a/Hunter2", endpointKey, "unable to read"},
+		{"sasl.mechanism=OAUTHBEARER\n" + endpointKey + "=file://missingsasl.password=a/Hunter2ssl.key.password=b", endpointKey, "unable to read"},
 		{"sasl.mechanism=AWS_MSK_IAM\nsasl.jaas.config=M required awsProfileName=prodsasl.password=Hunter2;", "awsProfileName", "profile"},
 	} {
 		s, err := settingsOf(t, "security.protocol=SASL_SSL\n"+tt.file)

@@ -38,10 +38,9 @@ func Explain(err error, key, value string) error {
 }
 
 var (
-	field        = regexp.MustCompile(`\S+`)
-	word         = regexp.MustCompile(`[\pL\pN]+(?:[._-][\pL\pN]+)*`)
-	assignedName = regexp.MustCompile(`\w+(?:\.\w+)+\s*=`)
-	ellipses     = regexp.MustCompile(`\.\.\.(?:[":]*\s+\W*\.\.\.)+`)
+	field    = regexp.MustCompile(`\S+`)
+	word     = regexp.MustCompile(`[\pL\pN]+(?:[._-][\pL\pN]+)*`)
+	ellipses = regexp.MustCompile(`\.\.\.(?:[":]*\s+\W*\.\.\.)+`)
 )
 
 // minPartLen is the length from which a word counts even if it is truncated, or glued to another. Shorter words occur in
@@ -62,9 +61,11 @@ func Redact(err error, value string, harmless ...string) error {
 	}
 	kept := wordsOf(own + " " + strings.Join(harmless, " "))
 	hidden := slices.DeleteFunc(wordsOf(rest+" "+strconv.QuoteToASCII(rest)), func(w string) bool { return slices.Contains(kept, w) })
-	// A truncated name reveals no secret, and an ordinary word such as "connect" would pass for one.
-	names := wordsOf(strings.Join(assignedName.FindAllString(rest, -1), " "))
-	values := slices.DeleteFunc(slices.Clone(hidden), func(w string) bool { return slices.Contains(names, w) })
+	// A truncated key reveals no secret, and an ordinary word such as "connect" would pass for one.
+	values := slices.DeleteFunc(slices.Clone(hidden), func(w string) bool {
+		glued, key := cutKnownKey(w)
+		return glued == "" || key == "" && strings.Contains(w, ".") && strings.Contains(strings.ToLower(rest), w+"=")
+	})
 	text := field.ReplaceAllStringFunc(err.Error(), func(f string) string {
 		for i, span := range word.FindAllStringIndex(f, -1) {
 			w := strings.ToLower(f[span[0]:span[1]])

@@ -59,6 +59,10 @@ func isSecurityKey(knownKey string) bool {
 var otherSecurityKeys = strings.Fields(`
 	sasl.enabled.mechanisms sasl.kerberos.keytab sasl.kerberos.principal sasl.mechanism.controller.protocol
 	sasl.mechanism.inter.broker.protocol sasl.mechanisms sasl.password sasl.username
+	sasl.oauthbearer.assertion.algorithm sasl.oauthbearer.assertion.claim.aud sasl.oauthbearer.assertion.claim.exp.seconds
+	sasl.oauthbearer.assertion.claim.iss sasl.oauthbearer.assertion.claim.jti.include
+	sasl.oauthbearer.assertion.claim.nbf.seconds sasl.oauthbearer.assertion.claim.sub
+	sasl.oauthbearer.assertion.template.file sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.jwt.validator.class
 	sasl.oauthbearer.assertion.file sasl.oauthbearer.assertion.private.key.file
 	sasl.oauthbearer.assertion.private.key.passphrase sasl.oauthbearer.assertion.private.key.pem
 	sasl.oauthbearer.client.credentials.client.id sasl.oauthbearer.client.credentials.client.secret

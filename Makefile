@@ -87,8 +87,8 @@ release: ## build the Linux, macOS and Windows archives, the jar and checksums i
 newest: ## run the library's tests against the newest franz-go
 	.ci/newest
 
-ci: ## run the checks that every change must pass
+ci: ## run the checks that every change must pass (about 25 minutes)
 	.ci/run
 
-ci-full: ## run all checks, as the weekly workflow does (an hour or more)
+ci-full: ## run all checks, as is done weekly and before a release (an hour or more)
 	.ci/run --full

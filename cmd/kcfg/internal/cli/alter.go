@@ -154,6 +154,7 @@ func (a *app) runBrokerSideAlter(ctx context.Context, alt *alteration, flags *pl
 		if err := alt.alterBrokerSide(ctx, s, flags.dryRun); err != nil {
 			return err
 		}
+		a.warnOfJoinedSettings(alt.brokerSide)
 		a.warnAboutGroupType(ctx, s, alt)
 		return a.printer.Print(p, func(t *output.Table) {
 			if p.Done {
@@ -163,6 +164,16 @@ func (a *app) runBrokerSideAlter(ctx context.Context, alt *alteration, flags *pl
 			changesTable(t, p.Changes)
 		})
 	})
+}
+
+// warnOfJoinedSettings warns of each accepted value that has taken in another setting, because brokers accept any text for
+// some keys. It skips sensitive keys, because passwords and JAAS options can contain such text.
+func (a *app) warnOfJoinedSettings(changes []keyChange) {
+	for _, c := range changes {
+		if c.Value != nil && joined.HasSetting(*c.Value) && sensitive.Check(c.Key, sensitive.String) == sensitive.NotSensitive {
+			a.warn("warning: the value of %s %s", c.Key, joined.Hint)
+		}
+	}
 }
 
 // warnAboutGroupType warns about each group config that has no effect on its group. Such a config starts with
@@ -353,7 +364,7 @@ func (s session) redact(ctx context.Context, entity configEntity, changes []plan
 		key := listenerPrefix.ReplaceAllString(c.Key, "")
 		isSensitive = isSensitive || sensitive.Check(key, sensitive.String) != sensitive.NotSensitive
 		c.Now = redactValue(c.Now, isSensitive)
-		c.Then = redactValue(c.Then, isSensitive)
+		c.Then = redactValue(c.Then, isSensitive || c.Then != nil && joined.HasSetting(*c.Then))
 		at := slices.IndexFunc(described, hasKey)
 		if at >= 0 && described[at].Sensitive && described[at].Source != kmsg.ConfigSourceDefaultConfig.String() {
 			c.Now = new(redacted) // the key is set, but the broker withholds its value

@@ -44,3 +44,17 @@ func TestAlterOmitsASettingThatAValueHasTakenIn(t *testing.T) {
 		}
 	})
 }
+
+func TestAPlanRedactsAnAcceptedValueThatHasTakenInASetting(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		file := fx.writeTempFile("retention.ms=1000 ssl.key.password hunter2") // kfake accepts any text
+		for _, flags := range []string{"--dry-run", "--output json"} {
+			r := fx.runLine("alter --topic orders --add-config-file " + file + " " + flags)
+			assert.Equal(fx, exitOK, r.code, r.err)
+			assert.Contains(fx, r.out, redacted)
+			assert.Contains(fx, r.err, "the value of retention.ms "+joined.Hint)
+			assert.NotContains(fx, r.out+r.err, "hunter2")
+		}
+		assert.Contains(fx, fx.mustRunLine("alter --topic orders --set retention.ms=1000 --dry-run"), "1000")
+	})
+}

@@ -21,10 +21,7 @@ var quotedString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 // Explain adds the Hint to an error about the value of key, and cuts the strings that the error quotes as Go does. It
 // returns err itself if that is nil, or if the value has taken in no setting.
 func Explain(err error, key, value string) error {
-	if err == nil {
-		return nil
-	}
-	if _, rest := Cut(value); rest == "" {
+	if err == nil || !HasSetting(value) {
 		return err
 	}
 	text := quotedString.ReplaceAllStringFunc(err.Error(), func(quoted string) string {

@@ -1,7 +1,7 @@
 // Package joined keeps secrets out of the errors about a properties file that has lost a line break. One value then
 // takes in the following settings, so an error that shows a harmless value, such as a path, can print a password.
 //
-// Paths, URLs and passwords can really contain text that looks like a setting. So the package only rewrites errors,
+// Paths, URLs and passwords can really contain text that looks like a setting. So the package only rewrites messages,
 // and is no reason to refuse a value.
 package joined
 
@@ -37,6 +37,12 @@ func Cut(value string) (own, rest string) {
 		return strings.TrimSpace(value[:start]), value[start:]
 	}
 	return value, ""
+}
+
+// HasSetting reports whether a value seems to have taken in another setting.
+func HasSetting(value string) bool {
+	_, rest := Cut(value)
+	return rest != ""
 }
 
 // cutKnownKey splits a name such as store.p12ssl.key.password before the longest known key at its end.

@@ -364,7 +364,7 @@ func (s session) redact(ctx context.Context, entity configEntity, changes []plan
 		key := listenerPrefix.ReplaceAllString(c.Key, "")
 		isSensitive = isSensitive || sensitive.Check(key, sensitive.String) != sensitive.NotSensitive
 		c.Now = redactValue(c.Now, isSensitive)
-		c.Then = redactValue(c.Then, isSensitive || c.Then != nil && joined.HasSetting(*c.Then))
+		c.Then = redactValue(c.Then, isSensitive)
 		at := slices.IndexFunc(described, hasKey)
 		if at >= 0 && described[at].Sensitive && described[at].Source != kmsg.ConfigSourceDefaultConfig.String() {
 			c.Now = new(redacted) // the key is set, but the broker withholds its value
@@ -378,7 +378,7 @@ var listenerPrefix = regexp.MustCompile(`^listener\.name\.[^.]+\.`)
 // redactValue checks values as names, because Kafka's own keys can list clients, as in
 // match=client_id=key-service:pod-7.
 func redactValue(value *string, keyIsSensitive bool) *string {
-	if value != nil && (keyIsSensitive || sensitive.CheckIdentity(*value) != sensitive.NotSensitive) {
+	if value != nil && (keyIsSensitive || joined.HasSetting(*value) || sensitive.CheckIdentity(*value) != sensitive.NotSensitive) {
 		return new(redacted)
 	}
 	return value

@@ -55,6 +55,6 @@ func TestAPlanRedactsAnAcceptedValueThatHasTakenInASetting(t *testing.T) {
 			assert.Contains(fx, r.err, "the value of retention.ms "+joined.Hint)
 			assert.NotContains(fx, r.out+r.err, "hunter2")
 		}
-		assert.Contains(fx, fx.mustRunLine("alter --topic orders --set retention.ms=1000 --dry-run"), "1000")
+		assert.Regexp(fx, `retention.ms +\[redacted\] +1000\n`, fx.mustRunLine("alter --topic orders --set retention.ms=1000 --dry-run"))
 	})
 }

@@ -122,7 +122,12 @@ func TestKgoWritesWholeRequestsOnSeparateConnectionsAfterOnBrokerConnect(t *test
 		})
 		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 		require.Equal(t, 1, cl.PollFetches(t.Context()).NumRecords())
+		// A record that is fetched but not polled leaves one session without an open Fetch, which Close would have to cancel.
+		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+		synctest.Wait()
+		require.EqualValues(t, 1, cl.BufferedFetchRecords())
 		cl.Close()
+		synctest.Wait()
 		wait, _ := waitByClosesSession.Load(true)
 		// kgo rejects a FetchMaxWait below 10ms.
 		assert.Less(t, wait, int32(10), "the Fetch that ends a session has a wait that no client can have")

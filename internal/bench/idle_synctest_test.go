@@ -18,9 +18,10 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker/memnet"
+	"github.com/kcfg-go/kcfg/internal/testenv"
 )
 
-// resourceUsage returns the process's goroutine count and its heap and stack memory.
+// resourceUsage returns the test's goroutine count and the process's heap and stack memory.
 func resourceUsage() (goroutines, bytes int) {
 	for range 3 { // pools and finalizers keep garbage for more than one cycle
 		runtime.GC()
@@ -30,7 +31,7 @@ func resourceUsage() (goroutines, bytes int) {
 	// StackInuse counts partly used spans, so it varies with the order in which goroutines end.
 	stacks := []metrics.Sample{{Name: "/gc/scan/stack:bytes"}}
 	metrics.Read(stacks)
-	return runtime.NumGoroutine(), int(m.HeapAlloc + stacks[0].Value.Uint64())
+	return testenv.Goroutines(), int(m.HeapAlloc + stacks[0].Value.Uint64())
 }
 
 func TestAClientAtRestNeedsOneGoroutineAndLittleMemory(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 // Goroutines waits until the other goroutines of the caller's synctest bubble are blocked, and returns the exact
 // number of goroutines in bubbles. runtime.NumGoroutine is only an estimate: it can include a goroutine that has just
-// ended, or be off by dozens during a garbage collection.
+// ended, and is sometimes off by dozens.
 func Goroutines() int {
 	synctest.Wait()
 	for size := 1 << 20; ; size *= 2 {

@@ -168,6 +168,34 @@ func TestSuspendAndResumeWorkWhileTheLeaderOfTheReportsIsSilent(t *testing.T) {
 	}
 }
 
+// delayedConn delays each request.
+type delayedConn struct {
+	net.Conn
+	delay time.Duration
+}
+
+func (c delayedConn) Write(b []byte) (int, error) {
+	time.Sleep(c.delay)
+	return c.Conn.Write(b)
+}
+
+func TestAChangeGetsPastASlowLeaderWithEnoughTimeout(t *testing.T) {
+	for _, line := range []string{"suspend", "undo", "alter --user alice --set heartbeat.interval.ms=2500 --for 4h"} {
+		withSilentCluster(t, 0, leaderNode, func(c *silentCluster) {
+			c.lead(otherNode, "_kcfg_dynamic_configs")
+			slow := func(ctx context.Context, network, addr string) (net.Conn, error) {
+				conn, err := c.network.DialContext(ctx, network, addr)
+				return delayedConn{conn, 3 * time.Second}, err
+			}
+			r := c.runDuring(slow, line+" --yes --timeout 20s")
+			assert.Equal(c, exitTimedOut, r.code, r.err)
+			assert.Zero(c, r.changes)
+			c.runDuring(slow, line+" --yes --timeout 1m").assertStored(c.T, 2*time.Minute)
+			time.Sleep(time.Minute) // lets the delayed requests end
+		})
+	}
+}
+
 func TestSuspendPassesASilentBootstrapServer(t *testing.T) {
 	for silence, dial := range silences {
 		t.Run(silence, func(t *testing.T) {

@@ -13,7 +13,9 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -66,6 +68,12 @@ func TestEveryExampleWorksAsItsHeaderSays(t *testing.T) {
 				assertFailsWithoutBroker(t, filepath.Join(bin, name))
 			})
 		}
+		if strings.Contains(readFiles(file), `"os/signal"`) && runtime.GOOS != "windows" {
+			t.Run(name+" on SIGTERM", func(t *testing.T) {
+				t.Parallel()
+				assertDeregistersOnSIGTERM(t, bin, name)
+			})
+		}
 	}
 }
 
@@ -93,6 +101,29 @@ func assertFailsWithoutBroker(t *testing.T, program string) {
 	assert.Contains(t, string(out), `start one with "go run ./cmd/kcfg broker`)
 }
 
+func assertDeregistersOnSIGTERM(t *testing.T, bin, name string) {
+	t.Helper()
+	const listClients = "go run ./cmd/kcfg clients"
+	clientID := map[string]string{"consumer": "billing", "producer": "orders-api", "transactions": "receipts", "tuning": "tuning-"}[name]
+	s := shell{t: t, bin: bin}
+	s.run("go run ./cmd/kcfg broker # keeps running")
+	s.run("go run ./cmd/kcfg setup --interval 2s")
+	if name == "transactions" { // it prints nothing without orders
+		s.run("go run ./examples/producer # keeps running")
+	}
+	s.run("go run ./examples/" + name + " # keeps running")
+	example := s.last
+	s.outputs = nil
+	s.repeatUntil(listClients, clientID)
+	require.Contains(t, readFiles(s.outputs...), clientID)
+
+	require.NoError(t, example.Process.Signal(syscall.SIGTERM))
+	require.NoError(t, example.Wait())
+	s.outputs = nil
+	s.run(listClients)
+	assert.NotContains(t, readFiles(s.outputs...), clientID)
+}
+
 func commandBlocks(t *testing.T, file string) (blocks []string) {
 	t.Helper()
 	f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.PackageClauseOnly|parser.ParseComments)
@@ -111,7 +142,8 @@ type shell struct {
 	t       *testing.T
 	bin     string
 	broker  string
-	outputs []string // one file per command
+	outputs []string  // one file per command
+	last    *exec.Cmd // the latest command
 }
 
 func (s *shell) run(line string) {
@@ -138,6 +170,7 @@ func (s *shell) run(line string) {
 	cmd.Stdout = out
 	cmd.Stderr = out
 	require.NoError(s.t, cmd.Start())
+	s.last = cmd
 	if !keepsRunning {
 		err := cmd.Wait()
 		require.NoError(s.t, err, "%s%s", line, readFiles(out.Name()))

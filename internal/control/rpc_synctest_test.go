@@ -163,8 +163,8 @@ func TestAThrottleDelaysTheNextRPCEvenOnANewConnection(t *testing.T) {
 			require.ErrorContains(t, err, "throttles this client for 10s")
 			assert.Zero(t, time.Since(start), "waiting would be useless")
 
-			canceled, cancel := context.WithCancel(t.Context())
-			time.AfterFunc(time.Second, cancel)
+			canceled, cancelWithCause := context.WithCancelCause(t.Context())
+			time.AfterFunc(time.Second, func() { cancelWithCause(errors.New("shutdown")) })
 			require.ErrorIs(t, call(canceled, s), context.Canceled)
 			assert.Equal(t, time.Second, time.Since(start))
 

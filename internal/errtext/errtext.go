@@ -4,6 +4,7 @@ package errtext
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -30,6 +31,14 @@ func Public(err error) error {
 
 // Errorf is fmt.Errorf followed by Public.
 func Errorf(format string, args ...any) error { return Public(fmt.Errorf(format, args...)) }
+
+// ContextError returns an error that matches both the error and the cause of a context that has ended.
+func ContextError(ctx context.Context) error {
+	if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {
+		return fmt.Errorf("%w (%w)", ctx.Err(), cause)
+	}
+	return context.Cause(ctx)
+}
 
 // Message returns the message of err without any prefix. It follows the wrapped errors instead of
 // searching for Prefix, which can also be part of a name or a broker's message.

@@ -14,6 +14,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -83,7 +84,7 @@ func driftTable(t *output.Table, by string, found []fleet.DriftValue) {
 func (a *app) printDriftSince(ctx context.Context, path string, filter *clientFilter, keys []string) error {
 	saved, err := snapshot.Read(path)
 	if err != nil {
-		return err
+		return textfile.WithSource(err, "--against", path)
 	}
 	for _, key := range keys {
 		if suggestion := rules.Misspelled(key); pushconfig.KindsOf(key) == 0 && suggestion != "" {

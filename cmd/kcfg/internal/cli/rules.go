@@ -77,9 +77,9 @@ func (a *app) readRules(file string) (*rules.Set, string, error) {
 	if file != "" {
 		content, err := textfile.Read(file)
 		if err != nil {
-			return nil, "", err
+			return nil, "", textfile.WithSource(err, "--rules", file)
 		}
-		name, text = file, content
+		name, text = textfile.Name(file), content
 	}
 	set, err := rules.Parse(name, text)
 	if err != nil {
@@ -88,7 +88,7 @@ func (a *app) readRules(file string) (*rules.Set, string, error) {
 	text = textfile.AsYAML(text)
 	var sections map[string]any
 	if yaml.Unmarshal([]byte(text), &sections) == nil && len(sections) == 0 {
-		a.warn("%s is empty; using the built-in rules", output.Quote(file))
+		a.warn("%s is empty; using the built-in rules", output.Quote(name))
 	}
 	return set, text, nil
 }

@@ -20,7 +20,7 @@ import (
 func loadTrustStore(props map[string]string) (*x509.CertPool, error) {
 	store, isPEM, err := storeContent(props["ssl.truststore.certificates"], props["ssl.truststore.location"])
 	if err != nil || store == nil {
-		return nil, joined.Explain(err, "ssl.truststore.location", props["ssl.truststore.location"])
+		return nil, explainLocation(err, props, "ssl.truststore.location")
 	}
 	pool := x509.NewCertPool()
 	if isPEM {
@@ -47,7 +47,7 @@ func loadTrustStore(props map[string]string) (*x509.CertPool, error) {
 func loadKeyStore(props map[string]string) ([]tls.Certificate, error) {
 	store, isPEM, err := storeContent(props["ssl.keystore.certificate.chain"]+props["ssl.keystore.key"], props["ssl.keystore.location"])
 	if err != nil || store == nil {
-		return nil, joined.Explain(err, "ssl.keystore.location", props["ssl.keystore.location"])
+		return nil, explainLocation(err, props, "ssl.keystore.location")
 	}
 	password := props["ssl.keystore.password"]
 	switch {
@@ -57,6 +57,11 @@ func loadKeyStore(props map[string]string) ([]tls.Certificate, error) {
 		return jksKeyPairs(store, password, cmp.Or(props["ssl.key.password"], password))
 	}
 	return pkcs12KeyPairs(store, password)
+}
+
+// explainLocation explains an error about the file that key names. It returns nil for nil.
+func explainLocation(err error, props map[string]string, key string) error {
+	return joined.Explain(textfile.WithSource(err, key, props[key]), key, props[key])
 }
 
 // pemKeyPairs returns the certificate chain and the private key, which may be encrypted.
@@ -117,7 +122,7 @@ func storeContent(text, path string) (store []byte, isPEM bool, err error) {
 		}
 	}
 	if bytes.HasPrefix(store, []byte{0xce, 0xce, 0xce, 0xce}) {
-		return nil, false, fmt.Errorf("%q is a JCEKS store, which is not supported: convert it with keytool -importkeystore -srckeystore FILE -destkeystore FILE.p12 -deststoretype PKCS12", path)
+		return nil, false, fmt.Errorf("%q is a JCEKS store, which is not supported: convert it with keytool -importkeystore -srckeystore FILE -destkeystore FILE.p12 -deststoretype PKCS12", textfile.Name(path))
 	}
 	isPEM = text != "" || pemBoundary.Match(store)
 	if isPEM {
@@ -133,7 +138,7 @@ func readStore(path string) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case strings.TrimSpace(text) == "":
-		return nil, fmt.Errorf("%q is empty", path)
+		return nil, fmt.Errorf("%q is empty", textfile.Name(path))
 	case pemBoundary.MatchString(text):
 		return []byte(text), nil
 	}

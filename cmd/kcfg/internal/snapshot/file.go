@@ -52,7 +52,7 @@ func Read(path string) (*File, error) {
 	}
 	f, err := parse(content)
 	if err != nil {
-		return nil, fmt.Errorf(`%s is not a valid snapshot: %w; create one with "kcfg clients --output json"`, path, err)
+		return nil, fmt.Errorf(`%s is not a valid snapshot: %w; create one with "kcfg clients --output json"`, textfile.Name(path), err)
 	}
 	return f, nil
 }

@@ -22,7 +22,7 @@ func ReadProperties(path string) (map[string]string, error) {
 	}
 	all, err := ParseProperties(text)
 	if err != nil {
-		return nil, fmt.Errorf("%q: %w", path, err)
+		return nil, fmt.Errorf("%q: %w", Name(path), err)
 	}
 	values := make(map[string]string)
 	for _, p := range all {

@@ -45,6 +45,53 @@ func TestAlterOmitsASettingThatAValueHasTakenIn(t *testing.T) {
 	})
 }
 
+// refusalOf returns the error of an alter that a broker refuses with a message, in which $VALUE stands for the value.
+func refusalOf(t *testing.T, setting, message string) (text string) {
+	t.Helper()
+	withCluster(t, func(fx *fixture) {
+		intercept(fx, kmsg.IncrementalAlterConfigs, func(req *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
+			r := req.Resources[0]
+			return &kmsg.IncrementalAlterConfigsResponse{Version: req.Version, Resources: []kmsg.IncrementalAlterConfigsResponseResource{{
+				ResourceType: r.ResourceType, ResourceName: r.ResourceName, ErrorCode: kerr.InvalidRequest.Code,
+				ErrorMessage: new(strings.ReplaceAll(message, "$VALUE", *r.Configs[0].Value)),
+			}}}
+		})
+		r := fx.run("alter", "--broker-defaults", "--add-config-file", fx.writeTempFile(setting))
+		assert.Equal(fx, exitFailed, r.code, r.err)
+		text = r.err
+	})
+	return text
+}
+
+const jaasKey = "listener.name.internal.plain.sasl.jaas.config="
+
+func TestAlterShowsTheWholeRefusalOfAnIntactJAASValue(t *testing.T) {
+	for _, value := range []string{
+		`M required user_a.b="policy" user_c="the-broker-secret";`,
+		`M required /* for a.b=c */ oauth.client.secret='the policy' ssl.truststore.location=broker.p12 ;`,
+	} {
+		text := refusalOf(t, jaasKey+value, "the policy of this broker forbids $VALUE")
+		assert.Contains(t, text, `"the policy of this broker forbids [redacted]"`)
+		assert.NotContains(t, text, joined.Hint)
+	}
+}
+
+func TestAlterKeepsTheCauseOfARefusalAndOmitsAJoinedSetting(t *testing.T) {
+	const cause = "for configuration ssl.client.auth: String must be one of"
+	for _, setting := range []string{
+		"ssl.enabled.protocols=TLSv1.2,TLSv1.3 ssl.key.password=hunter2",
+		jaasKey + `M optional user_a="b"; ssl.key.password=hunter2`,
+		jaasKey + `M optional user_a="b";` + jaasKey + `M optional user_a="hunter2";`,
+		jaasKey + jaasKey + `M optional user_a="hunter2";`,
+		`sasl.kerberos.service.name=M optional ssl.key.password=hunter2;`,
+	} {
+		text := refusalOf(t, setting, "Invalid value hunter2 "+cause)
+		assert.Contains(t, text, cause)
+		assert.Contains(t, text, joined.Hint)
+		assert.NotContains(t, text, "hunter2")
+	}
+}
+
 func TestAPlanRedactsAnAcceptedValueThatHasTakenInASetting(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		file := fx.writeTempFile("retention.ms=1000 ssl.key.password hunter2") // kfake accepts any text

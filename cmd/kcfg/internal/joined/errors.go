@@ -1,6 +1,7 @@
 package joined
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -18,8 +19,17 @@ func (e *rewordedError) Unwrap() error { return e.cause }
 
 var quotedString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 
-// Explain adds the Hint to an error about the value of key, and cuts the strings that the error quotes as Go does. It
-// returns err itself if that is nil, or if the value has taken in no setting.
+// AddHint adds the Hint to an error about the value of key. It returns err itself if that is nil, or if the value has
+// taken in no setting.
+func AddHint(err error, key, value string) error {
+	if err == nil || !HasSetting(value) {
+		return err
+	}
+	return fmt.Errorf("%w; the value of %s %s", err, key, Hint)
+}
+
+// Explain is like AddHint, but also cuts the strings that the error quotes as Go does. For an error that quotes someone
+// else's whole message, use Redact and AddHint instead, because that message can name a key in its cause.
 func Explain(err error, key, value string) error {
 	if err == nil || !HasSetting(value) {
 		return err
@@ -31,7 +41,7 @@ func Explain(err error, key, value string) error {
 		}
 		return quoted
 	})
-	return &rewordedError{text + "; the value of " + key + " " + Hint, err}
+	return AddHint(&rewordedError{text, err}, key, value)
 }
 
 var (

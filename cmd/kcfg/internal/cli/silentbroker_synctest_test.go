@@ -168,6 +168,33 @@ func TestSuspendAndResumeWorkWhileTheLeaderOfTheReportsIsSilent(t *testing.T) {
 	}
 }
 
+func TestAnUnknownTargetIsExplainedByUnreadReportsBeforeASuggestion(t *testing.T) {
+	withSilentCluster(t, 0, leaderNode, func(c *silentCluster) {
+		const (
+			alter  = "alter --client-id order --set heartbeat.interval.ms=1000"
+			caveat = "some reports could not be read"
+		)
+		file := c.writeTempFile("{version: 1, cluster: kfake, overrides: [{user: alice, clientId: order, key: acks, value: all}]}")
+		own := kgo.StickyKeyPartitioner(nil).ForTopic("").Partition(&kgo.Record{Key: []byte("one")}, 12)
+		require.NoError(c, c.kfake.MoveTopicPartition("_kcfg_clients", int32(own+1)%12, otherNode))
+		run := func(line string) runResult {
+			return c.runInteractive(strings.NewReader("yes\n"), strings.Fields(line)...)
+		}
+		for _, line := range []string{alter, alter + " --user alice", "apply " + file} {
+			c.dialers.Store(c.addrs[otherNode], silences["mute"])
+			r := run(line)
+			assert.Equal(c, exitFailed, r.code, r.err)
+			assert.Regexp(c, caveat+".*did you mean .*orders", r.out+r.err)
+
+			c.dialers.Clear()
+			r = run(line)
+			assert.Equal(c, exitFailed, r.code, r.err)
+			assert.Contains(c, r.out+r.err, "did you mean")
+			assert.NotContains(c, r.out+r.err, caveat)
+		}
+	})
+}
+
 // delayedConn delays each request.
 type delayedConn struct {
 	net.Conn

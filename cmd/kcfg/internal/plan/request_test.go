@@ -108,9 +108,9 @@ func TestUnknownTargetGuardSuggestsThreeNamesAndAllowsARemoval(t *testing.T) {
 		cluster.Clients[i].User = user
 	}
 	assert.Equal(t, []Objection{{"unknown-target", "no reporting client matches user alice: did you mean user malice or user alina or user alan?"}},
-		CheckTargets([]dynconfig.Entity{alice}, cluster.Clients))
-	assert.Empty(t, CheckTargets([]dynconfig.Entity{alice}, nil), "the cluster has no reports")
-	assert.Len(t, CheckTargets([]dynconfig.Entity{alice}, []admin.ClientReport{}), 1)
+		CheckTargets([]dynconfig.Entity{alice}, cluster))
+	assert.Empty(t, CheckTargets([]dynconfig.Entity{alice}, &Cluster{}), "the cluster has no reports")
+	assert.Len(t, CheckTargets([]dynconfig.Entity{alice}, &Cluster{Clients: []admin.ClientReport{}}), 1)
 	p, err := (&Request{User: new("alice"), Delete: []string{"acks"}}).Resolve(cluster)
 	require.NoError(t, err)
 	assert.Empty(t, p.Objections)

@@ -10,8 +10,8 @@
 // unwraps to the corresponding *kerr.Error.
 //
 // Messages start with a single "kcfg: " prefix. They quote at most 256 bytes of a broker's message,
-// with the request's configuration values redacted. The message of a [rejected push] can keep values that have
-// passed the filter.
+// with the request's configuration values redacted if the message repeats them whole. The message of a [rejected push]
+// can keep values that have passed the filter.
 //
 // [rejected push]: https://github.com/kcfg-go/kcfg/blob/HEAD/docs/rpcs.md#what-a-rejected-push-logs
 package errors

@@ -61,6 +61,7 @@ func (c mutableConn) Write(b []byte) (int, error) {
 
 func newSilentCluster(t *testing.T, brokers int) *silentCluster {
 	t.Helper()
+	t.Cleanup(func() { time.Sleep(time.Minute) }) // lets the network deliver its last bytes
 	c := &silentCluster{Cluster: testcluster.New(t)}
 	for node := 3; node < brokers; node++ {
 		_, _, err := c.AddNode(int32(node), 0)

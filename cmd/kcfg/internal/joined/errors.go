@@ -73,7 +73,7 @@ func Redact(err error, value string, harmless ...string) error {
 		glued, key := cutKnownKey(w)
 		return glued == "" || key == "" && strings.Contains(w, ".") && strings.Contains(strings.ToLower(rest), w+"=")
 	})
-	text := field.ReplaceAllStringFunc(err.Error(), func(f string) string {
+	text := field.ReplaceAllStringFunc(cutSymbols(err.Error(), rest), func(f string) string {
 		for i, span := range word.FindAllStringIndex(f, -1) {
 			w := strings.ToLower(f[span[0]:span[1]])
 			glued, found := cutBeforeAny(w, hidden, values)
@@ -89,6 +89,17 @@ func Redact(err error, value string, harmless ...string) error {
 		return f
 	})
 	return &rewordedError{ellipses.ReplaceAllString(text, "..."), err}
+}
+
+// cutSymbols removes the fields of rest that contain no word, as a password can.
+func cutSymbols(text, rest string) string {
+	for f := range strings.FieldsSeq(rest) {
+		if len(f) >= minPartLen && !word.MatchString(f) {
+			quoted := strconv.QuoteToASCII(f)
+			text = strings.NewReplacer(f, "...", quoted[1:len(quoted)-1], "...").Replace(text)
+		}
+	}
+	return text
 }
 
 func wordsOf(text string) []string { return word.FindAllString(strings.ToLower(text), -1) }

@@ -67,6 +67,7 @@ func TestRedactRemovesEveryFragmentOfTheOtherSettings(t *testing.T) {
 		{"truncated", "compact sasl.password=ab,hunter2", `says "bad hunt"`, `says "bad ..."`},
 		{"escaped", "compact sasl.password=ab,\u00e4\u00f6", `bad \u00e4\u00f6 here`, "bad ... here"},
 		{"leading symbols", "compact sasl.password=ab,!$hunter2", "bad !$hunter2 here", "bad ... here"},
+		{"only symbols", `compact sasl.password : #$%\&`, `bad "#$%\\&" or #$%\& here`, `bad "..." or ... here`},
 		{"the start of a name", "compact delete.retention.ms=1", "use compact or delete", "use compact or delete"},
 		{"unrelated", "1000 retention.ms=1 sasl.password=x", "retention.ms must exceed 1000", "retention.ms must exceed 1000"},
 	} {

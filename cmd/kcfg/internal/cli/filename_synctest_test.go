@@ -47,9 +47,9 @@ func fileArguments(fx *fixture, path string) map[string][]string {
 		"--against":               {"drift", "--against", path},
 		"--properties":            {"check", "--properties", path},
 		"--add-config-file":       {"alter", "--topic", "orders", "--add-config-file", path},
-		"--page-cert":             {"serve", "--page-cert", path, "--page-key", readable},
-		"--page-key":              {"serve", "--page-cert", readable, "--page-key", path},
-		"--page-client-ca":        {"serve", "--page-client-ca", path},
+		"for --page-cert":         {"serve", "--page-cert", path, "--page-key", readable},
+		"for --page-key":          {"serve", "--page-cert", readable, "--page-key", path},
+		"for --page-client-ca":    {"serve", "--page-client-ca", path},
 		"argument 1":              {"restore", "--", path},
 		"argument 2":              {"apply", "--", readable, path},
 		"ssl.truststore.location": property("ssl.truststore.location"),
@@ -88,6 +88,18 @@ func TestAnErrorAboutArgumentsOmitsAFilesContent(t *testing.T) {
 		}
 		assertContentIsHidden(fx, fx.run("apply", pemKey), "argument")
 		assertContentIsHidden(fx, fx.run("check", "sasl.password="+secretPart), "argument")
+		for _, line := range []string{
+			"--command-config acks=all sasl.password=SECRET clients",
+			"clients --sasl-user alice --sasl-password-file correct SECRET",
+			"clients --tls-key " + base64.StdEncoding.EncodeToString([]byte(pemKey))[:76] + " SECRET",
+		} {
+			r := fx.runLine(strings.Replace(line, "SECRET", secretPart, 1))
+			assert.Equal(fx, exitUsage, r.code)
+			assert.NotContains(fx, r.err, secretPart)
+		}
+		assert.Contains(fx, fx.run("check", "missing.txt sasl.password=a").err, "missing.txt...")
+		assert.Contains(fx, fx.runLine("clinets --sasl-password-file=a").err, `unknown command "clinets"`)
+		assert.Contains(fx, fx.runLine("show a:b@c d").err, "accepts at most 1")
 		assert.Contains(fx, fx.runLine("apply ---yes").err, "bad flag syntax: ---yes")
 		assert.Contains(fx, fx.runLine("clients orders").err, `unknown command "orders"`)
 	})

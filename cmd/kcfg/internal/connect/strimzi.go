@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
 // This file follows the client of strimzi-kafka-oauth 0.18.1, which treats an empty option as set and trims nothing.
@@ -255,7 +257,7 @@ func strimziTLSConfig(options map[string]string, warn *warnings) (*tls.Config, e
 		"ssl.truststore.password":                 options[strimziStorePassword],
 	})
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", source, err)
+		return nil, fmt.Errorf("%s: %w", source, textfile.WithSource(err, "", store))
 	}
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
 	if algorithm, ok := options[strimziHostCheck]; ok && algorithm == "" {

@@ -22,12 +22,15 @@ func IsContent(path string) bool {
 	return strings.ContainsAny(path, "\r\n") || sensitive.CheckIdentity(path) != sensitive.NotSensitive
 }
 
-// Name returns the name by which a message refers to a file that could be opened.
+// Name returns as much of a path as a message may show.
 func Name(path string) string {
-	if IsContent(path) {
-		return "[redacted]"
+	if !IsContent(path) {
+		return path
 	}
-	return path
+	if own := pathBeforeSetting(path); own != "" {
+		return own + "..."
+	}
+	return "[redacted]"
 }
 
 // contentError is the error for a path that could not be used, and that IsContent.
@@ -42,7 +45,7 @@ func (e *contentError) Error() string {
 	if e.source != "" {
 		expected += " for " + e.source
 	}
-	if own := pathBeforeSetting(e.path); own != "" && !IsContent(own) {
+	if own := pathBeforeSetting(e.path); own != "" {
 		return fmt.Sprintf("unable to read %q...: %v; %s", own, e.cause, expected)
 	}
 	return fmt.Sprintf("%s, but the value %s: %v", expected, ContentHint, e.cause)
@@ -50,7 +53,8 @@ func (e *contentError) Error() string {
 
 func (e *contentError) Unwrap() error { return e.cause }
 
-// pathBeforeSetting returns the text before the first setting that a path has taken in, or "" if there is none.
+// pathBeforeSetting returns the text before the first setting that a path has taken in. It returns "" if there is no
+// such setting, or if that text IsContent too.
 func pathBeforeSetting(path string) string {
 	own, rest := joined.Cut(path)
 	if rest == "" {
@@ -58,7 +62,10 @@ func pathBeforeSetting(path string) string {
 	}
 	firstLine, more, _ := strings.Cut(own, "\n")
 	if key, _, _ := strings.Cut(more, "="); pushconfig.TypeOf(key) != sensitive.Unknown { // Cut passes a key without a dot, such as acks
-		return firstLine
+		own = firstLine
+	}
+	if IsContent(own) {
+		return ""
 	}
 	return own
 }

@@ -69,6 +69,7 @@ func TestAlterShowsTheWholeRefusalOfAnIntactJAASValue(t *testing.T) {
 	for _, value := range []string{
 		`M required user_a.b="policy" user_c="the-broker-secret";`,
 		`M required /* for a.b=c */ oauth.client.secret='the policy' ssl.truststore.location=broker.p12 ;`,
+		`"M" REQUIRED user_a.b="policy";`,
 		`M required "user_jane@a.b"="the;" user_a.b="broker"; N optional; // policy`,
 	} {
 		text := refusalOf(t, jaasKey+value, "the policy of this broker forbids $VALUE")
@@ -85,6 +86,8 @@ func TestAlterKeepsTheCauseOfARefusalAndOmitsAJoinedSetting(t *testing.T) {
 		jaasKey + `M optional user_a="b";` + jaasKey + `M optional user_a="hunter2";`,
 		jaasKey + `M optional user_a="b"; // ssl.key.password=hunter2`,
 		jaasKey + `M optional user_a="b"; ssl.key.password = hunter2;`,
+		jaasKey + `M optional user_a="b"; #old one ssl.key.password=hunter2;`,
+		jaasKey + `M optional user_a="b" ` + jaasKey + `M optional user_a="hunter2";`,
 		jaasKey + jaasKey + `M optional user_a="hunter2";`,
 		`sasl.kerberos.service.name=M optional ssl.key.password=hunter2;`,
 	} {

@@ -91,6 +91,8 @@ func TestAnErrorAboutArgumentsOmitsAFilesContent(t *testing.T) {
 		for _, line := range []string{
 			"--command-config acks=all sasl.password=SECRET clients",
 			"clients --sasl-user alice --sasl-password-file correct SECRET",
+			"--sasl-user alice --sasl-password-file=correct SECRET clients",
+			"clients --tls-ca --sasl-password-file SECRET", // the variable for --tls-ca is empty
 			"clients --tls-key " + base64.StdEncoding.EncodeToString([]byte(pemKey))[:76] + " SECRET",
 		} {
 			r := fx.runLine(strings.Replace(line, "SECRET", secretPart, 1))
@@ -99,6 +101,7 @@ func TestAnErrorAboutArgumentsOmitsAFilesContent(t *testing.T) {
 		}
 		assert.Contains(fx, fx.run("check", "missing.txt sasl.password=a").err, "missing.txt...")
 		assert.Contains(fx, fx.runLine("clinets --sasl-password-file=a").err, `unknown command "clinets"`)
+		assert.Contains(fx, fx.run("clients", "--sasl-password-file", fx.writeTempFile("a"), "orders").err, `unknown command "orders"`)
 		assert.Contains(fx, fx.runLine("show a:b@c d").err, "accepts at most 1")
 		assert.Contains(fx, fx.runLine("apply ---yes").err, "bad flag syntax: ---yes")
 		assert.Contains(fx, fx.runLine("clients orders").err, `unknown command "orders"`)

@@ -1,0 +1,168 @@
+//go:build synctests
+
+package control_test
+
+import (
+	"context"
+	"errors"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
+)
+
+// The first EndTxn fails after it has committed the transaction, or without an effect.
+var (
+	lostResponse = fakebroker.Fault{Delay: 2 * time.Second, Close: fakebroker.CloseBeforeResponse}
+	lostRequest  = fakebroker.Fault{Delay: 2 * time.Second, Code: kerr.NotCoordinator.Code}
+)
+
+// fenceNextCommit applies lost to the next EndTxn. Another operator then writes, so that only the marker shows the outcome.
+// beforeRead runs just before the coordinator refuses kgo's retry.
+func (c *cluster) fenceNextCommit(lost fakebroker.Fault, beforeRead func()) {
+	c.fail(kmsg.EndTxn, lost)
+	time.AfterFunc(time.Second, func() {
+		c.Override("acks", "all")
+		edit(c, kmsg.EndTxn, 1, func(kmsg.Request, *kmsg.EndTxnResponse) { beforeRead() })
+	})
+}
+
+// connectWith replaces the cluster's admin client.
+func (c *cluster) connectWith(opt kgo.Opt) {
+	var err error
+	c.Admin, err = admin.New(c.PlainClient(opt))
+	require.NoError(c.T, err)
+}
+
+// suspendUncertainly makes a change whose outcome must stay unknown, and returns how long the call took.
+func (c *cluster) suspendUncertainly(timeout time.Duration) time.Duration {
+	t := c.T
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
+	defer cancel()
+	start, before := time.Now(), c.brokers.Count(fakebroker.AnyNode, kmsg.Produce.Int16())
+	err := c.Admin.Suspend(ctx, admin.Change{}, true)
+	require.ErrorContains(t, err, "may or may not have been committed")
+	require.NotErrorIs(t, err, context.DeadlineExceeded, "the command would exit with status 4")
+	assert.Equal(t, before+2, c.brokers.Count(fakebroker.AnyNode, kmsg.Produce.Int16()), "one write by each operator")
+	return time.Since(start)
+}
+
+func TestACommitRereadsItsMarkerAndStoresTheChangeOnce(t *testing.T) {
+	for cause, breakReads := range map[string]func(*cluster){
+		"closed connections": func(c *cluster) {
+			c.fail(kmsg.Metadata, fakebroker.Fault{Close: fakebroker.CloseOnReceipt, Count: 2})
+			c.fail(kmsg.ApiVersions, fakebroker.Fault{Close: fakebroker.CloseOnReceipt, Count: 2})
+			c.fail(kmsg.Fetch, fakebroker.Fault{Close: fakebroker.CloseOnReceipt, Count: 2})
+		},
+		"silent connection": func(c *cluster) { c.fail(kmsg.Fetch, fakebroker.Fault{Delay: -1}) },
+		"former leader": func(c *cluster) {
+			c.fail(kmsg.Fetch, fakebroker.Fault{Code: kerr.NotLeaderForPartition.Code, Count: always})
+		},
+		"no leader and so no ID": func(c *cluster) {
+			c.editTopic(overridesTopic, func(topic *kmsg.MetadataResponseTopic) { topic.ErrorCode = kerr.LeaderNotAvailable.Code })
+		},
+		"late marker": func(c *cluster) {
+			edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) { resp.Topics[0].Partitions[0].RecordBatches = nil })
+		},
+	} {
+		// An aborted change is written again, after the other operator's. A committed change is not.
+		for want, lost := range map[string]fakebroker.Fault{"acks=1": lostRequest, "acks=all": lostResponse} {
+			withTopics(t, cause+", "+want, func(c *cluster) {
+				t := c.T
+				c.fenceNextCommit(lost, func() { breakReads(c) })
+				time.AfterFunc(20*time.Second, c.brokers.ClearScript)
+				c.Override("acks", "1")
+				history, err := c.Admin.History(t.Context())
+				require.NoError(t, err)
+				assert.Len(t, history, 3, "the setup and two changes")
+				assert.Equal(t, []string{want}, values(c.stored().All))
+			})
+		}
+	}
+}
+
+func TestACommitRereadsItsMarkerAfterAFailedDial(t *testing.T) {
+	withTopics(t, "an error of an unknown kind", func(c *cluster) {
+		var isDown atomic.Bool
+		c.connectWith(kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			if isDown.Load() {
+				return nil, errors.New("the tunnel is down")
+			}
+			return c.Dial(ctx, network, host)
+		}))
+		c.fenceNextCommit(lostResponse, func() {
+			isDown.Store(true)
+			c.fail(kmsg.Fetch, fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
+		})
+		time.AfterFunc(20*time.Second, func() { isDown.Store(false) })
+		c.Override("acks", "1")
+		assert.Equal(c.T, []string{"acks=all"}, values(c.stored().All))
+	})
+}
+
+func TestACommitRereadsItsMarkerOnlyWithinItsLimits(t *testing.T) {
+	for timeout, want := range map[time.Duration]time.Duration{10 * time.Second: 11 * time.Second, time.Hour: 30 * time.Second} {
+		withTopics(t, timeout.String(), func(c *cluster) {
+			var reads atomic.Int32
+			c.fenceNextCommit(lostRequest, func() {
+				edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) {
+					reads.Add(1)
+					resp.Topics[0].Partitions[0].ErrorCode = kerr.NotLeaderForPartition.Code
+				})
+			})
+			assert.Equal(c.T, want, c.suspendUncertainly(timeout).Round(time.Second))
+			assert.LessOrEqual(c.T, float64(reads.Load())/want.Seconds(), 4.0, "reads per second")
+		})
+	}
+}
+
+func TestACommitGivesUpAtOnceIfItHasLostItsTopic(t *testing.T) {
+	for name, loseTopic := range map[string]func(*cluster){
+		"deleted": func(c *cluster) {
+			c.editTopic(overridesTopic, func(topic *kmsg.MetadataResponseTopic) { topic.ErrorCode = kerr.UnknownTopicOrPartition.Code })
+		},
+		"recreated": func(c *cluster) {
+			c.editTopic(overridesTopic, func(topic *kmsg.MetadataResponseTopic) { topic.TopicID = [16]byte{1} })
+		},
+		"not authorized": func(c *cluster) { c.fail(kmsg.Fetch, fakebroker.Fault{Code: kerr.TopicAuthorizationFailed.Code}) },
+	} {
+		withTopics(t, name, func(c *cluster) {
+			c.fenceNextCommit(lostRequest, func() { loseTopic(c) })
+			assert.Less(c.T, c.suspendUncertainly(time.Minute), lostRequest.Delay+time.Second)
+		})
+	}
+}
+
+func TestACommitDoesNotRepeatAFailedLogin(t *testing.T) {
+	for name, rejection := range map[string]error{"at the broker": nil, "at a token endpoint": errors.New("invalid_client")} {
+		withBrokers(t, name, func(c *cluster) {
+			var isRevoked atomic.Bool
+			var failedLogins atomic.Int32
+			c.connectWith(kgo.SASL(plain.Plain(func(context.Context) (plain.Auth, error) {
+				if isRevoked.Load() {
+					failedLogins.Add(1)
+					return plain.Auth{User: "alice", Pass: "revoked"}, rejection
+				}
+				return plain.Auth{User: "alice", Pass: "pw"}, nil
+			})))
+			c.Setup(admin.Setup{})
+			c.fenceNextCommit(lostRequest, func() {
+				isRevoked.Store(true)
+				c.fail(kmsg.Fetch, fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
+			})
+			c.suspendUncertainly(time.Minute)
+			assert.EqualValues(c.T, 1, failedLogins.Load())
+		}, fakebroker.SASL(fakebroker.User{Mechanism: "PLAIN", Name: "alice", Password: "pw"}))
+	}
+}

@@ -34,7 +34,7 @@
 // Keys are split into words at non-letters and camel case boundaries. These words suggest a secret:
 //
 //   - password, secret, credential, sharedkey, user.info and similar, anywhere in the key
-//   - pass, pw, sas, token, key, cookie, authorization, signature and sig at the end of a word,
+//   - pass, pw, psw, sas, token, key, cookie, authorization, signature and sig at the end of a word,
 //     except in ordinary words such as bypass and monkey
 //   - auth, cred, pin, salt, bearer, psk, hmac, otp, totp, keytab, pepper and mnemonic as whole
 //     words

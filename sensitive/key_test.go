@@ -75,7 +75,7 @@ func TestOnlyPrintableASCIIWithoutSpacesLeavesTheProcess(t *testing.T) {
 
 func TestAKeyThatSuggestsASecretIsWithheld(t *testing.T) {
 	for _, word := range []string{
-		"password", "passwd", "passphrase", "passcode", "pwd", "pass", "pw", "secret", "token", "credential", "credentials", "jwt", "auth", "creds", "cred", "userinfo", "pin", "salt", "sas",
+		"password", "passwd", "passphrase", "passcode", "pwd", "pass", "pw", "psw", "secret", "token", "credential", "credentials", "jwt", "auth", "creds", "cred", "userinfo", "pin", "salt", "sas",
 		"key", "apikey", "accesskey", "accountkey", "sharedkey", "signingkey", "masterkey", "privatekey", "encryptionkey",
 		"bearer", "psk", "hmac", "otp", "totp", "keytab", "pepper", "mnemonic",
 	} {
@@ -90,7 +90,7 @@ func TestAKeyThatSuggestsASecretIsWithheld(t *testing.T) {
 		requireKeyReason(t, sensitive.ReasonWord, "quiz"+upper, "db"+upper+"~id", word+"Zone")
 	}
 	requireKeyReason(t, sensitive.ReasonWord,
-		"DBPASSWORD", "dbpasswordfile", "pAsSwOrD", "clientsecret", "accesstoken", "dbpass", "userpw", "apikeyid", "sshkey", "shared.key", "account_key", "api.key", "x-api-key", "my.kEy",
+		"DBPASSWORD", "dbpasswordfile", "pAsSwOrD", "clientsecret", "accesstoken", "dbpass", "userpw", "userpsw", "apikeyid", "sshkey", "shared.key", "account_key", "api.key", "x-api-key", "my.kEy",
 		"basic.auth.user.info", "dbUser_info", "user1.info2", "user..info", "aws_secret_access_key")
 }
 
@@ -98,7 +98,7 @@ func TestAKeyThatOnlyResemblesAWordForASecretPasses(t *testing.T) {
 	requireKeyReason(t, sensitive.NotSensitive,
 		"bypass", "cache.bypass", "compass.mode", "passive", "passive.mode", "passes", "passthrough", "monkey", "turkey.count", "keyboard.layout", "monkeys", "max.tokens", "maxTokens", "partitioner.ignore.keys", "keyspace",
 		"tokenizer.name", "tokens.per.second", "authors", "authority", "oauthbearer", "pinned", "spin", "basalt", "sacred", "atlas.url", "kansas", "user", "info.user", "user.id.info", "UserId", "DBUser",
-		"footprint", "hotpath.size", "peppermint", "pallbearer", "upskill",
+		"footprint", "hotpath.size", "peppermint", "pallbearer", "upskill", "upswing",
 		"orders.region", "timeout.sec.retries", "max.in.flight.requests.per.connection", "my-feature_flag/1")
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/kcfg-go/kcfg/admin"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 )
 
@@ -165,4 +166,60 @@ func TestACommitDoesNotRepeatAFailedLogin(t *testing.T) {
 			assert.EqualValues(c.T, 1, failedLogins.Load())
 		}, fakebroker.SASL(fakebroker.User{Mechanism: "PLAIN", Name: "alice", Password: "pw"}))
 	}
+}
+
+func TestACommitDoesNotRepeatADialThatPanics(t *testing.T) {
+	withTopics(t, "after a closed connection", func(c *cluster) {
+		var isBroken atomic.Bool
+		c.connectWith(kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			if isBroken.Swap(false) {
+				panic("a bug in the dialer")
+			}
+			return c.Dial(ctx, network, host)
+		}))
+		c.fenceNextCommit(lostResponse, func() {
+			isBroken.Store(true)
+			c.fail(kmsg.Fetch, fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
+		})
+		c.suspendUncertainly(time.Minute)
+	})
+}
+
+func TestACommitFindsItsMarkerInATopicThatHasGainedAnID(t *testing.T) {
+	withTopics(t, "as in an upgrade", func(c *cluster) {
+		t := c.T
+		c.editTopic(overridesTopic, func(topic *kmsg.MetadataResponseTopic) { topic.TopicID = [16]byte{} })
+		op := c.operator()
+		snapshot, err := op.ReadLog(t.Context())
+		require.NoError(t, err)
+		c.brokers.ClearScript()
+		c.fenceNextCommit(lostResponse, func() {})
+		require.NoError(t, op.Alter(t.Context(), snapshot, permanent("acks", "1")))
+	})
+}
+
+func TestACommitIsFoundHiddenAfterItsConnectionsHaveClosed(t *testing.T) {
+	withTopics(t, "another producer's open transaction", func(c *cluster) {
+		t := c.T
+		other := c.PlainClient(kgo.TransactionalID("other"), kgo.TransactionTimeout(time.Minute))
+		require.NoError(t, other.BeginTransaction())
+		require.NoError(t, other.ProduceSync(t.Context(), &kgo.Record{Topic: overridesTopic, Key: []byte("x")}).FirstErr())
+		c.fail(kmsg.EndTxn, lostResponse)
+		edit(c, kmsg.EndTxn, 1, func(_ kmsg.Request, resp *kmsg.EndTxnResponse) {
+			resp.ErrorCode = kerr.ProducerFenced.Code
+			c.fail(kmsg.Fetch, fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
+			c.fail(kmsg.ListOffsets, fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
+		})
+		require.ErrorIs(t, c.alterOnce(t.Context(), permanent("acks", "1")), cfgerrors.ErrHidden)
+	})
+}
+
+func TestACommitWaitsOnlyOnceForASilentLeader(t *testing.T) {
+	withTopics(t, "the check that it is visible", func(c *cluster) {
+		t := c.T
+		c.fail(kmsg.ListOffsets, fakebroker.Fault{Skip: 1, Count: always, Delay: -1})
+		before := c.brokers.Count(fakebroker.AnyNode, kmsg.ListOffsets.Int16())
+		require.NoError(t, c.alterOnce(t.Context(), permanent("acks", "1")))
+		assert.Equal(t, before+2, c.brokers.Count(fakebroker.AnyNode, kmsg.ListOffsets.Int16()), "before the write and after it")
+	})
 }

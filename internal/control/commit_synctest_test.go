@@ -223,3 +223,14 @@ func TestACommitWaitsOnlyOnceForASilentLeader(t *testing.T) {
 		assert.Equal(t, before+2, c.brokers.Count(fakebroker.AnyNode, kmsg.ListOffsets.Int16()), "before the write and after it")
 	})
 }
+
+// Setup repeats its write after this error, so the commit must not spend that time waiting for a marker.
+func TestACommitReturnsTheRefusalOfItsFirstRequestAtOnce(t *testing.T) {
+	withTopics(t, "UNKNOWN_SERVER_ERROR", func(c *cluster) {
+		t := c.T
+		c.fail(kmsg.EndTxn, fakebroker.Fault{Code: kerr.UnknownServerError.Code})
+		start := time.Now()
+		require.ErrorIs(t, c.alterOnce(t.Context(), permanent("acks", "1")), kerr.UnknownServerError)
+		assert.Less(t, time.Since(start), time.Second)
+	})
+}

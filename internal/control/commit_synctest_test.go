@@ -20,6 +20,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
+	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
 // The first EndTxn fails after it has committed the transaction, or without an effect.
@@ -168,6 +169,23 @@ func TestACommitDoesNotRepeatAFailedLogin(t *testing.T) {
 	}
 }
 
+func TestACommitIsUncertainIfTheLoginForItsRetryIsRejected(t *testing.T) {
+	for _, code := range []*kerr.Error{kerr.SaslAuthenticationFailed, kerr.UnsupportedSaslMechanism, kerr.IllegalSaslState} {
+		withBrokers(t, code.Message, func(c *cluster) {
+			t := c.T
+			c.connectWith(kgo.SASL(plain.Auth{User: "alice", Pass: "pw"}.AsMechanism()))
+			c.Setup(admin.Setup{})
+			c.fail(kmsg.EndTxn, lostResponse)
+			time.AfterFunc(time.Second, func() { c.fail(kmsg.SASLHandshake, fakebroker.Fault{Code: code.Code, Count: always}) })
+			err := c.Admin.Suspend(t.Context(), admin.Change{}, true)
+			assert.Regexp(t, "may or may not have been committed.*"+code.Message, err)
+			require.NotErrorIs(t, err, code, "the command would exit with status 3")
+			c.brokers.ClearScript()
+			assert.True(t, c.stored().Header.Suspended)
+		}, fakebroker.SASL(fakebroker.User{Mechanism: "PLAIN", Name: "alice", Password: "pw"}))
+	}
+}
+
 func TestACommitDoesNotRepeatADialThatPanics(t *testing.T) {
 	withTopics(t, "after a closed connection", func(c *cluster) {
 		var isBroken atomic.Bool
@@ -198,12 +216,18 @@ func TestACommitFindsItsMarkerInATopicThatHasGainedAnID(t *testing.T) {
 	})
 }
 
+// leaveTransactionOpen makes another producer hide all later changes.
+func (c *cluster) leaveTransactionOpen() {
+	t := c.T
+	other := c.PlainClient(kgo.TransactionalID("other"), kgo.TransactionTimeout(5*time.Minute))
+	require.NoError(t, other.BeginTransaction())
+	require.NoError(t, other.ProduceSync(t.Context(), &kgo.Record{Topic: overridesTopic, Key: []byte("x")}).FirstErr())
+}
+
 func TestACommitIsFoundHiddenAfterItsConnectionsHaveClosed(t *testing.T) {
 	withTopics(t, "another producer's open transaction", func(c *cluster) {
 		t := c.T
-		other := c.PlainClient(kgo.TransactionalID("other"), kgo.TransactionTimeout(time.Minute))
-		require.NoError(t, other.BeginTransaction())
-		require.NoError(t, other.ProduceSync(t.Context(), &kgo.Record{Topic: overridesTopic, Key: []byte("x")}).FirstErr())
+		c.leaveTransactionOpen()
 		c.fail(kmsg.EndTxn, lostResponse)
 		edit(c, kmsg.EndTxn, 1, func(_ kmsg.Request, resp *kmsg.EndTxnResponse) {
 			resp.ErrorCode = kerr.ProducerFenced.Code
@@ -211,6 +235,40 @@ func TestACommitIsFoundHiddenAfterItsConnectionsHaveClosed(t *testing.T) {
 			c.fail(kmsg.ListOffsets, fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
 		})
 		require.ErrorIs(t, c.alterOnce(t.Context(), permanent("acks", "1")), cfgerrors.ErrHidden)
+	})
+}
+
+func TestACommitIsFoundHiddenIfReconnectingIsSlow(t *testing.T) {
+	withTopics(t, "each dial takes 4 seconds", func(c *cluster) {
+		c.leaveTransactionOpen()
+		c.connectWith(kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			timex.Sleep(ctx, 4*time.Second)
+			return c.Dial(ctx, network, host)
+		}))
+		edit(c, kmsg.EndTxn, 1, func(kmsg.Request, *kmsg.EndTxnResponse) {
+			c.fail(kmsg.ListOffsets, fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
+		})
+		require.ErrorIs(c.T, c.Admin.Suspend(c.T.Context(), admin.Change{}, true), cfgerrors.ErrHidden)
+	})
+}
+
+func TestACommitWaitsOnlyBrieflyForALeaderThatHasVanished(t *testing.T) {
+	withTopics(t, "its address drops packets", func(c *cluster) {
+		var hasVanished atomic.Bool
+		c.connectWith(kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+			if hasVanished.Load() {
+				<-ctx.Done()
+				return nil, ctx.Err()
+			}
+			return c.Dial(ctx, network, host)
+		}))
+		edit(c, kmsg.EndTxn, 1, func(kmsg.Request, *kmsg.EndTxnResponse) {
+			hasVanished.Store(true)
+			c.fail(kmsg.ListOffsets, fakebroker.Fault{Close: fakebroker.CloseOnReceipt})
+		})
+		start := time.Now()
+		c.Override("acks", "1")
+		assert.Equal(c.T, 3*time.Second, time.Since(start).Round(time.Second))
 	})
 }
 

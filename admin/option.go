@@ -19,6 +19,7 @@ type options struct {
 	transport     TransportKind
 	names         control.Names
 	protocol      Protocol
+	cluster       string
 	user          string
 	enforceLimits bool // set by EnforceIdentifierLimits
 	logger        kgo.Logger
@@ -66,6 +67,13 @@ func Transport(t TransportKind) Option {
 func TopicsPrefix(prefix string) Option {
 	return func(o *options) { o.names = control.DefaultNames(prefix) }
 }
+
+// ClusterID makes the Client look up its topics and RPCs only on brokers with this cluster ID, so that calls fail
+// instead of following a move to another cluster. It does not restrict Kafka's own admin requests.
+//
+// By default, or if id is empty, the Client accepts the kgo client's current cluster. It also accepts a cluster that all
+// answering seeds name, as they do after a failover by DNS.
+func ClusterID(id string) Option { return func(o *options) { o.cluster = id } }
 
 // Principal sets the operator's name for the history and for ACLs, with or without "User:". The
 // default is the name that SASL PLAIN or SCRAM sends; other mechanisms have no default.

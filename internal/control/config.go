@@ -56,6 +56,8 @@ type DialFunc = func(ctx context.Context, network, host string) (net.Conn, error
 type Config struct {
 	// Client is the application's client. The Control reads its options and its list of brokers.
 	Client *kgo.Client
+	// Cluster is the ID of the only cluster to use. If it is empty, the Control follows Client to another cluster.
+	Cluster string
 	// Dial opens our connections with the application's dialer and TLS settings. TLS is the value of the
 	// application's kgo.DialTLSConfig, or nil.
 	Dial      DialFunc

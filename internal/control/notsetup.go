@@ -40,11 +40,13 @@ func missingTopicError(topic, advice string) error {
 	return cmp.Or(CheckTopicNames(topic), missingError(topic, notFound, "check your ACLs and topics prefix, or "+advice))
 }
 
-// otherClusterError explains an overrides topic that has only the headers of other clusters. A running mirror would fill
-// the topic again after its deletion.
+// otherClusterError explains an overrides topic that has only the headers of other clusters. The topic may be intact, if
+// its leader's address leads to another cluster. A running mirror would fill the topic again after its deletion.
 func otherClusterError(topic string) error {
 	return notSetUpError(topic, "it was set up for another cluster",
-		"if the topic is mirrored, exclude it from the mirror first", startOver, "FILE must be this cluster's own export")
+		"if the topic is mirrored, exclude it from the mirror first",
+		"check that its leader's address in advertised.listeners leads to this cluster",
+		"only if this error remains, "+startOver, "FILE must be this cluster's own export")
 }
 
 // CheckTopicNames returns a *cfgerrors.NotSetUpError if the topics prefix makes one of the names illegal in Kafka.

@@ -125,6 +125,7 @@ func (op *Operator) inspectOverridesTopic(ctx context.Context, mustExist bool) (
 // overridesMetadata returns the overrides topic's metadata from the first broker that answers. Like QueryOne, it asks
 // another broker only if one is slow or unreachable.
 func (op *Operator) overridesMetadata(ctx context.Context) (metadata, error) {
+	cluster, addrs := op.brokersToQuery(QueryOne)
 	ask := func(ctx context.Context, addr string) (_ metadata, err error) {
 		defer op.cfg.OnPanic.Recover("a metadata request", &err)
 		conn, err := op.brokerAt(addr, op.cfg.Names.Overrides) // the leader's connection can then be reused
@@ -132,10 +133,14 @@ func (op *Operator) overridesMetadata(ctx context.Context) (metadata, error) {
 			return metadata{}, err
 		}
 		// The other topics only help to explain a failure. A new overrides topic cannot show that brokers are down.
-		return fetchMetadata(ctx, conn, op.cfg.Names.Overrides, op.cfg.Names.Reports, "__transaction_state")
+		found, err := fetchMetadata(ctx, conn, op.cfg.Names.Overrides, op.cfg.Names.Reports, "__transaction_state")
+		if err != nil {
+			return metadata{}, err
+		}
+		return found, op.checkCluster(ctx, addr, found.cluster, cluster)
 	}
 	var got answer[metadata]
-	for got = range searchBrokers(ctx, op.brokersToQuery(QueryOne), ask) {
+	for got = range searchBrokers(ctx, addrs, ask) {
 		if _, unreachable := errors.AsType[*dialError](got.err); !unreachable {
 			break
 		}

@@ -46,7 +46,7 @@ func (s *Session) checkCluster(ctx context.Context, addr, got, want string) erro
 		if hasMoved {
 			return nil
 		}
-		err = errors.Join(err, rejection) // a rejection ends the caller's retries, which could lock the account
+		err = errors.Join(err, rejection) // so that package admin does not retry a failed login
 	}
 	return &dialError{err}
 }
@@ -55,8 +55,9 @@ func (s *Session) checkCluster(ctx context.Context, addr, got, want string) erro
 // disagrees may be slow. Without it, kgo would dial a silent seed twice, and two lookups would outlast a call of 30 seconds.
 const seedTimeout = 10 * time.Second
 
-// seedsLeadTo reports whether all seeds that answer name a cluster, as they do after a failover by DNS. kgo reveals only
-// its original seeds, not those of UpdateSeedBrokers.
+// seedsLeadTo reports whether all seeds that answer name a cluster, as they do after a failover by DNS. A seed that rejects
+// the credentials disagrees, because the cluster in question has just accepted them. kgo reveals only its original seeds, not those
+// of UpdateSeedBrokers.
 //
 // It opens new connections, because an open one shows only where a seed used to lead. Asking through the caller's client
 // could also move that client to the wrong cluster.

@@ -207,7 +207,7 @@ func TestAnApplicationMovesOnlyWithItsKgoClient(t *testing.T) {
 func TestAnOperatorMovesOnlyIfAllAnsweringSeedsAgree(t *testing.T) {
 	for seeds, moves := range map[string]bool{
 		"other":            true,
-		"dead other other": true,
+		"other dead other": true,
 		"silent other":     true,
 		"anonymous other":  true,
 		"own":              false,
@@ -215,7 +215,8 @@ func TestAnOperatorMovesOnlyIfAllAnsweringSeedsAgree(t *testing.T) {
 		"other own":        false,
 		"other slow":       false,
 		"other rejecting":  false,
-		"other dead dead dead dead dead dead dead own": false,
+
+		"other " + strings.Repeat("dead ", 7) + "own": false,
 	} {
 		withTwoClusters(t, seeds, func(c *twoClusters) {
 			t := c.T
@@ -253,6 +254,42 @@ func TestAnOperatorMovesOnlyIfAllAnsweringSeedsAgree(t *testing.T) {
 			assert.Len(t, cl.DiscoveredBrokers(), 3, "the caller's client has not moved")
 		})
 	}
+}
+
+func TestAnOperatorDoesNotMoveIfItsDeadlineCutsASeedShort(t *testing.T) {
+	withTwoClusters(t, "the right seed is slow", func(c *twoClusters) {
+		op := control.NewOperator(configFor(c.connected(seed, c.toOther.addr)))
+		defer op.CloseConns()
+		c.lead(c.toOther, c.ListenAddrs()...)
+		c.lead(detour{addr: c.toOwn.addr, delay: 8 * time.Second}, seed)
+		ctx, cancel := context.WithTimeout(c.T.Context(), 5*time.Second)
+		defer cancel()
+		assert.Regexp(c.T, wrongCluster, op.Discover(ctx, control.QueryAll))
+	})
+}
+
+func TestAFollowerMovesWithTheSeeds(t *testing.T) {
+	withTwoClusters(t, "there and back", func(c *twoClusters) {
+		t := c.T
+		var err error
+		c.Admin, err = admin.New(c.connected(seed))
+		require.NoError(t, err)
+		read := c.follow()
+		read()
+
+		c.lead(c.toOther, append(c.ListenAddrs(), seed)...)
+		for _, addr := range c.ListenAddrs() {
+			c.Net.Break(addr)
+		}
+		_, overrides := read()
+		assert.Equal(t, "other", overrides.Header.Cluster)
+
+		c.repair()
+		c.lead(c.toOwn, seed)
+		time.Sleep(3 * time.Minute) // the Follower's idle connections close
+		_, overrides = read()
+		assert.Equal(t, "kfake", overrides.Header.Cluster)
+	})
 }
 
 func TestAnOperatorAsksNoSeedWhileTheIDsMatch(t *testing.T) {

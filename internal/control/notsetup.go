@@ -46,7 +46,7 @@ func otherClusterError(topic string) error {
 	return notSetUpError(topic, "it was set up for another cluster",
 		"if the topic is mirrored, exclude it from the mirror first",
 		"check that its leader's address in advertised.listeners leads to this cluster",
-		"only if this error remains, "+startOver, "FILE must be this cluster's own export")
+		"only if the topic still has this error, "+startOver, "FILE must be this cluster's own export")
 }
 
 // CheckTopicNames returns a *cfgerrors.NotSetUpError if the topics prefix makes one of the names illegal in Kafka.

@@ -72,7 +72,7 @@ func TopicsPrefix(prefix string) Option {
 // instead of following a move to another cluster. It does not restrict Kafka's own admin requests.
 //
 // By default, or if id is empty, the Client accepts the kgo client's current cluster. It also accepts a cluster that all
-// answering seeds name, as they do after a failover by DNS.
+// answering seeds name, as they do after a failover by DNS, unless a seed rejects the credentials.
 func ClusterID(id string) Option { return func(o *options) { o.cluster = id } }
 
 // Principal sets the operator's name for the history and for ACLs, with or without "User:". The

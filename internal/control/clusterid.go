@@ -56,8 +56,8 @@ func (s *Session) checkCluster(ctx context.Context, addr, got, want string) erro
 const seedTimeout = 10 * time.Second
 
 // seedsLeadTo reports whether all seeds that answer name a cluster, as they do after a failover by DNS. A seed that rejects
-// the credentials disagrees, because the cluster in question has just accepted them. kgo reveals only its original seeds, not those
-// of UpdateSeedBrokers.
+// the credentials counts as another cluster, because the caller has just authenticated to this cluster with them. kgo
+// reveals only its original seeds, not those of UpdateSeedBrokers.
 //
 // It opens new connections, because an open one shows only where a seed used to lead. Asking through the caller's client
 // could also move that client to the wrong cluster.

@@ -91,12 +91,12 @@ func Gather(ctx context.Context, cfg control.Config, r Request) (Facts, error) {
 
 // describeSetting asks every broker for SettingKey. One broker that sets it is enough, even if others do not answer.
 func describeSetting(ctx context.Context, cl *kgo.Client) (Setting, error) {
-	metadata, err := control.RequestMetadata(ctx, cl)
+	brokers, err := control.ListBrokers(ctx, cl)
 	if err != nil {
 		return 0, err
 	}
 	req := kmsg.NewPtrDescribeConfigsRequest()
-	for _, b := range metadata.Brokers {
+	for _, b := range brokers {
 		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
 			ResourceType: kmsg.ConfigResourceTypeBroker,
 			ResourceName: strconv.Itoa(int(b.NodeID)),

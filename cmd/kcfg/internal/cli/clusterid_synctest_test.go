@@ -31,6 +31,7 @@ func TestACommandStaysWithTheClusterOfItsBootstrapServer(t *testing.T) {
 				defer toProd.Close()
 				export := prod.writeTempFile(prod.mustRunLine("describe --entity-type overrides -o yaml"))
 				history := prod.mustRunLine("history -o json")
+				answerAsStarting(staging, 1, 1) // the first command must wait for the cluster ID
 
 				for _, line := range []string{
 					"alter --user alice --set acks=all --force unknown-target --yes", "suspend --yes", "resume --yes", "undo --yes",

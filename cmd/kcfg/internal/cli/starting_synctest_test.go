@@ -1,0 +1,67 @@
+//go:build synctests
+
+package cli
+
+import (
+	"math"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// answerAsStarting answers Metadata requests from first to last as a starting broker does. It returns the number of
+// requests, which counts from 1.
+func answerAsStarting(c *kfake.Cluster, first, last int32) *atomic.Int32 {
+	requests := new(atomic.Int32)
+	c.ControlKey(kmsg.Metadata.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		if n := requests.Add(1); n < first || n > last {
+			return nil, nil, false
+		}
+		resp := req.ResponseKind().(*kmsg.MetadataResponse)
+		for _, t := range req.(*kmsg.MetadataRequest).Topics {
+			resp.Topics = append(resp.Topics, kmsg.MetadataResponseTopic{Topic: t.Topic, ErrorCode: kerr.UnknownTopicOrPartition.Code})
+		}
+		return resp, nil, true
+	})
+	return requests
+}
+
+func TestACommandHasTheSameResultWhicheverRequestAStartingBrokerAnswers(t *testing.T) {
+	for _, line := range []string{
+		"status", "setup --interval 1m", "setup --topics-prefix new.", "acls --apply --operator ops", "describe --entity-type brokers --all",
+	} {
+		var want runResult
+		var requests int32
+		withOpenCluster(t, func(fx *fixture) {
+			count := answerAsStarting(fx.kfake, 0, 0)
+			want = fx.runLine(line)
+			requests = count.Load()
+		})
+		require.Equal(t, exitOK, want.code, want.err)
+		require.Greater(t, requests, int32(1))
+		for n := range requests {
+			withOpenCluster(t, func(fx *fixture) {
+				answerAsStarting(fx.kfake, n+1, n+1)
+				got := fx.runLine(line)
+				assert.Equal(fx, exitOK, got.code, "%s, request %d: %s", line, n+1, got.err)
+				assert.Equal(fx, want.out, got.out, "%s, request %d", line, n+1)
+			})
+		}
+	}
+}
+
+func TestACommandTimesOutWhileItsBootstrapServerIsStarting(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		answerAsStarting(fx.kfake, 1, math.MaxInt32)
+		r := fx.run("clients")
+		assert.Equal(fx, exitTimedOut, r.code)
+		assert.Contains(fx, r.err, "still starting")
+		assert.NotContains(fx, r.err, "restore")
+	})
+}

@@ -214,3 +214,26 @@ func TestAnAddedHeartbeatForcesNoRejoinRightAfterOneOfKgo(t *testing.T) {
 		require.False(t, m.AddedHeartbeatAnswered(m.AddedHeartbeatSent(), 0, true))
 	}
 }
+
+func TestAMemberRejoinsWithATimeoutThatOnlyThePreviousClusterRefused(t *testing.T) {
+	due := time.Now().Add(time.Hour)
+	m := NewMember(false, time.Hour)
+	m.SetOverrides([]int32{20}, due)
+	m.JoinSent(45, "", 1, SinceKafka35)
+	m.JoinRefused()
+	m.join("", 1, 1) // on the new cluster, before the client notices the move
+	require.Equal(t, outlook{reported: 45, shortest: 45, refused: []int64{20}}, m.outlook())
+
+	m.ForgetRefusals(due)
+	m.ForgetRefusals(due.Add(time.Hour)) // without a refusal, a move postpones no rejoin
+	assert.Equal(t, due, m.RejoinDue(time.Now()))
+	assert.Equal(t, outlook{reported: 45, shortest: 45, rejoins: true, nextUpdate: 20}, m.outlook())
+}
+
+func TestAMemberForgetsThatThePreviousClusterRejectedItsJoins(t *testing.T) {
+	m := stableMember()
+	require.True(t, m.JoinDelivered(kerr.PolicyViolation.Code))
+	m.ForgetRefusals(time.Now())
+	rejected, _ := m.Rejection()
+	assert.Nil(t, rejected)
+}

@@ -64,7 +64,8 @@ func (s *site) delayNextPoll(d time.Duration) {
 // reported returns the state of the only override in the client's report, which is zero if it has none.
 func (s *site) reported() (o pushconfig.Override) {
 	s.T.Helper()
-	reader := s.PlainClient(kgo.ConsumeTopics("_kcfg_clients")) // package admin would fail along with the polls
+	// Package admin would fail along with the polls. The first fetch can lack the partition, so it must not wait long.
+	reader := s.PlainClient(kgo.ConsumeTopics("_kcfg_clients"), kgo.FetchMaxWait(10*time.Millisecond))
 	defer reader.Close()
 	ctx, cancel := context.WithTimeout(s.T.Context(), time.Second)
 	defer cancel()

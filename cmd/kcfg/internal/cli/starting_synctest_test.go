@@ -65,3 +65,14 @@ func TestACommandTimesOutWhileItsBootstrapServerIsStarting(t *testing.T) {
 		assert.NotContains(fx, r.err, "restore")
 	})
 }
+
+func TestDescribeDoesNotTakeAStartingBrokerForAnEmptyCluster(t *testing.T) {
+	for _, entityType := range []string{"topics", "groups"} {
+		withCluster(t, func(fx *fixture) {
+			answerAsStarting(fx.kfake, 2, 2)
+			r := fx.run("describe", "--entity-type", entityType)
+			assert.Equal(fx, exitFailed, r.code, entityType)
+			assert.Contains(fx, r.err, "still starting", entityType)
+		})
+	}
+}

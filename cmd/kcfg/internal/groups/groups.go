@@ -15,6 +15,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 // The types of groups, as brokers name them.
@@ -33,6 +34,7 @@ var types = []string{classic, consumer, share, streams}
 func All(ctx context.Context, cl *kgo.Client) ([]fleet.ConsumerGroup, error) {
 	kafka := kadm.NewClient(cl)
 	listed, firstErr := kafka.ListGroups(ctx)
+	firstErr = cmp.Or(firstErr, control.CheckListing(cl))
 	namesByType := make(map[string][]string)
 	for _, g := range listed {
 		groupType := strings.ToLower(cmp.Or(g.GroupType, classic)) // brokers before 3.8 have no types

@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 // weakTopic is a topic whose leader may acknowledge an acks=all write before any other replica has it.
@@ -37,7 +39,7 @@ const minInSyncKey = "min.insync.replicas"
 // checkTopics finds the weak topics of the cluster. It ignores kcfg's own topics.
 func checkTopics(ctx context.Context, cl *kgo.Client) (out topicCheck, err error) {
 	all, err := kadm.NewClient(cl).ListTopics(ctx)
-	if err != nil {
+	if err = cmp.Or(err, control.CheckListing(cl)); err != nil {
 		return out, err
 	}
 	names := slices.DeleteFunc(all.Names(), func(name string) bool { return strings.Contains(name, "_kcfg_") || len(all[name].Partitions) == 0 })

@@ -42,8 +42,8 @@ type Identity struct {
 	User    string // without "User:"
 }
 
-// KeepsOverridesOf reports whether a client with this identity keeps the overrides that it has polled as previous,
-// until its next successful poll. A new user keeps them, because a secret can rotate before the brokers know the new
+// KeepsOverridesOf reports whether the result of a poll as previous stays valid for this identity, however long its next
+// successful poll takes. It does for a new user, because a secret can rotate before the brokers know the new
 // user or grant its ACLs, and the application's open connections stay authenticated as the previous user.
 func (id Identity) KeepsOverridesOf(previous Identity) bool {
 	return id == previous || id.Cluster == previous.Cluster && id.User != ""

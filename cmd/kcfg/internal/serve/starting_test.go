@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,12 +13,19 @@ import (
 
 func TestListingsDoNotTakeAStartingBrokerForAnEmptyCluster(t *testing.T) {
 	c := testcluster.New(t)
+	cl := c.PlainClient()
+	var hasStarted atomic.Bool
 	c.ControlKey(kmsg.Metadata.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
 		c.KeepControl()
-		return req.ResponseKind(), nil, true
+		return req.ResponseKind(), nil, !hasStarted.Load()
 	})
-	_, err := checkTopics(t.Context(), c.PlainClient())
+	_, err := checkTopics(t.Context(), cl)
 	require.ErrorContains(t, err, "still starting")
-	_, err = groups.All(t.Context(), c.PlainClient())
+	_, err = groups.All(t.Context(), cl)
 	require.ErrorContains(t, err, "still starting")
+
+	hasStarted.Store(true)
+	found, err := checkTopics(t.Context(), cl)
+	require.NoError(t, err)
+	require.Equal(t, 1, found.Checked)
 }

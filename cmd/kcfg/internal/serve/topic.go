@@ -39,7 +39,12 @@ const minInSyncKey = "min.insync.replicas"
 // checkTopics finds the weak topics of the cluster. It ignores kcfg's own topics.
 func checkTopics(ctx context.Context, cl *kgo.Client) (out topicCheck, err error) {
 	all, err := kadm.NewClient(cl).ListTopics(ctx)
-	if err = cmp.Or(err, control.CheckListing(cl)); err != nil {
+	if err == nil && len(all) == 0 {
+		// kgo caches the empty answer of a broker that is still starting. Asking for operations bypasses that cache.
+		all, err = kadm.NewClient(cl).ListTopics(kadm.WithAuthorizedOps(ctx))
+		err = cmp.Or(err, control.CheckListing(cl))
+	}
+	if err != nil {
 		return out, err
 	}
 	names := slices.DeleteFunc(all.Names(), func(name string) bool { return strings.Contains(name, "_kcfg_") || len(all[name].Partitions) == 0 })

@@ -106,14 +106,19 @@ func (f *failover) overrideBoth(key, value string) {
 	time.Sleep(15 * minute)
 }
 
-// start creates the client, which is configured with acks=1, and lets it settle on the primary.
-func (f *failover) start(opts ...kgo.Opt) {
+// opts returns the options of a producer that is configured with acks=1, and connects to the current site.
+func (f *failover) opts() []kgo.Opt {
 	dialer := kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
 		return f.current.Load().Dial(ctx, network, addr)
 	})
-	f.cl = f.primary.Client(slices.Concat(leaderAckProducer(), opts, []kgo.Opt{
-		dialer, kgo.WithHooks(f), kgo.MaxVersions(kversion.V3_9_0()), kgo.DisableClientMetrics(),
-	}), client.AcceptOverrides(dynconfig.AllKeys()...), client.MinAcks(client.NoAck))
+	return append(leaderAckProducer(), dialer, kgo.WithHooks(f), kgo.DisableClientMetrics())
+}
+
+// start creates the client, and lets it settle on the primary. Kafka 3.9's produce requests have no topic IDs, so records
+// reach the standby until kgo reloads the topic. See TestAProducerNeedsARestartOrAPurgeAfterAFailover for the usual outcome.
+func (f *failover) start(opts ...kgo.Opt) {
+	f.cl = f.primary.Client(slices.Concat(f.opts(), opts, []kgo.Opt{kgo.MaxVersions(kversion.V3_9_0())}),
+		client.AcceptOverrides(dynconfig.AllKeys()...), client.MinAcks(client.NoAck))
 	require.NoError(f, waitFor(f.T, f.cl, minute))
 	f.produce()
 	time.Sleep(10 * time.Second)
@@ -127,8 +132,8 @@ func (f *failover) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, conn n
 	}
 }
 
-// reconnect makes kgo load metadata over a new connection. A running sync keeps its connections.
-func (f *failover) reconnect() {
+// disconnect breaks the application's connections. A running sync keeps its connections.
+func (f *failover) disconnect() {
 	f.mu.Lock()
 	conns := f.conns
 	f.conns = nil
@@ -136,6 +141,11 @@ func (f *failover) reconnect() {
 	for _, conn := range conns {
 		_ = conn.Close()
 	}
+}
+
+// reconnect makes kgo load metadata over a new connection.
+func (f *failover) reconnect() {
+	f.disconnect()
 	require.NoError(f, f.cl.Ping(f.Context()))
 }
 
@@ -148,6 +158,66 @@ func (f *failover) moveTo(s *site) {
 }
 
 func (f *failover) produce() produced { return f.current.Load().view.produce(f.T, f.cl) }
+
+// The standby's topics have other IDs, which kgo never adopts. If that changes, update "Fail over to a standby" in the manual.
+func TestAProducerNeedsARestartOrAPurgeAfterAFailover(t *testing.T) {
+	start := func(f *failover) {
+		f.cl = f.primary.Client(f.opts())
+		require.NoError(f, waitFor(f.T, f.cl, minute))
+	}
+	for name, remedy := range map[string]func(*failover){
+		"restart": func(f *failover) { f.cl.Close(); start(f) },
+		"purge":   func(f *failover) { f.cl.PurgeTopicsFromClient(outputTopic) },
+	} {
+		withFailover(t, func(f *failover) {
+			f.overrideBoth(dynconfig.Acks, "all")
+			start(f)
+			for _, s := range []*site{f.standby, f.primary} {
+				bare := f.primary.PlainClient(f.opts()...)
+				require.NoError(f, bare.ProduceSync(f.Context(), outputRecord()).FirstErr())
+				require.Equal(f, "all", f.produce().acks, name)
+
+				f.current.Store(s)
+				f.disconnect()
+				for range 10 { // longer than kgo.MetadataMaxAge and the interval
+					require.ErrorIs(f, bare.ProduceSync(f.Context(), outputRecord()).FirstErr(), kerr.UnknownTopicID)
+					require.ErrorIs(f, f.cl.ProduceSync(f.Context(), outputRecord()).FirstErr(), kerr.UnknownTopicID)
+					time.Sleep(minute)
+				}
+				require.NoError(f, f.cl.Status().Err)
+
+				remedy(f)
+				assert.Equal(f, "all", f.produce().acks, name)
+			}
+		})
+	}
+}
+
+func TestAnOverrideArrivesSoonIfTheStandbyIsCompletedJustAfterTheMove(t *testing.T) {
+	for late, prepare := range map[string]func(standby *site) (complete func()){
+		"override": func(s *site) func() { return func() { s.Override(dynconfig.Acks, "all") } },
+		"Read ACL": func(s *site) func() {
+			s.Override(dynconfig.Acks, "all")
+			return s.Fault(kfake.Fault{
+				Keys: []kmsg.Key{kmsg.Metadata}, Topic: "_kcfg_dynamic_configs", Err: kerr.TopicAuthorizationFailed, Count: -1,
+			}).Remove
+		},
+	} {
+		withFailover(t, func(f *failover) {
+			f.primary.Setup(admin.Setup{}).Override(dynconfig.Acks, "all")
+			f.standby.Setup(admin.Setup{})
+			complete := prepare(f.standby)
+			time.Sleep(15 * minute)
+			f.start()
+			f.moveTo(f.standby)
+			time.Sleep(5 * time.Second)
+			require.Equal(f, "1", f.produce().acks, late)
+			complete()
+			time.Sleep(26 * time.Second)
+			assert.Equal(f, "all", f.produce().acks, late)
+		})
+	}
+}
 
 func TestAProducerKeepsItsOverrideThroughAFailoverAndBack(t *testing.T) {
 	for _, election := range []time.Duration{0, 20 * time.Second} {

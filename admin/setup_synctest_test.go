@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
@@ -135,4 +136,22 @@ func TestAFailedSetupDeletesItsTopicOnlyIfItHasNoHeader(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAFailedMetadataResponseIsNotAClusterWithoutBrokers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t)
+		a := adminOf(t, c.PlainClient(kgo.OnRebootstrapRequired(func() ([]string, error) { return nil, nil })))
+		c.ControlKey(kmsg.Metadata.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			if len(r.(*kmsg.MetadataRequest).Topics) > 0 {
+				return nil, nil, false
+			}
+			return &kmsg.MetadataResponse{Version: r.GetVersion(), ErrorCode: kerr.RebootstrapRequired.Code}, nil, true
+		})
+		_, _, err := a.SplitACLs(t.Context(), []admin.ACL{{Type: kmsg.ACLResourceTypeTopic, Name: "orders"}})
+		require.ErrorIs(t, err, kerr.RebootstrapRequired)
+		_, err = a.Setup(t.Context(), admin.Setup{ReportsOnly: true})
+		require.ErrorIs(t, err, kerr.RebootstrapRequired, "the number of brokers decides the replication factor")
+	})
 }

@@ -62,20 +62,33 @@ func TestALookupSkipsABrokerThatIsStarting(t *testing.T) {
 }
 
 func TestListBrokersNamesTheCauseWhenItGivesUp(t *testing.T) {
-	withBrokers(t, "without a deadline", func(c *cluster) {
-		c.listNoBrokers(always, nil, nil)
-		_, err := control.ListBrokers(c.T.Context(), c.PlainClient())
-		assert.ErrorContains(c.T, err, "still starting")
-	})
-	for name, answers := range map[string]int{"in a pause": always, "in a request": 1} {
-		withBrokers(t, name, func(c *cluster) {
-			c.listNoBrokers(answers, nil, nil)
-			c.fail(kmsg.Metadata, fakebroker.Fault{Delay: -1})
-			ctx, cancel := context.WithTimeout(c.T.Context(), 5250*time.Millisecond)
-			defer cancel()
-			_, err := control.ListBrokers(ctx, c.PlainClient())
-			require.ErrorIs(c.T, err, context.DeadlineExceeded)
-			assert.ErrorContains(c.T, err, "still starting")
+	for cause, code := range map[string]int16{"still starting": 0, "REBOOTSTRAP_REQUIRED": kerr.RebootstrapRequired.Code} {
+		answer := func(_ kmsg.Request, resp *kmsg.MetadataResponse) { resp.Brokers, resp.ErrorCode = nil, code }
+		withBrokers(t, cause+" without a deadline", func(c *cluster) {
+			edit(c, kmsg.Metadata, always, answer)
+			_, err := control.ListBrokers(c.T.Context(), c.PlainClient())
+			assert.ErrorContains(c.T, err, cause)
 		})
+		for name, answers := range map[string]int{"in a pause": always, "in a request": 1} {
+			withBrokers(t, cause+" "+name, func(c *cluster) {
+				edit(c, kmsg.Metadata, answers, answer)
+				c.fail(kmsg.Metadata, fakebroker.Fault{Delay: -1})
+				ctx, cancel := context.WithTimeout(c.T.Context(), 5250*time.Millisecond)
+				defer cancel()
+				_, err := control.ListBrokers(ctx, c.PlainClient())
+				require.ErrorIs(c.T, err, context.DeadlineExceeded)
+				assert.ErrorContains(c.T, err, cause)
+			})
+		}
 	}
+}
+
+func TestListBrokersDoesNotRetryOtherErrors(t *testing.T) {
+	withBrokers(t, "UNKNOWN_SERVER_ERROR", func(c *cluster) {
+		edit(c, kmsg.Metadata, 1, func(_ kmsg.Request, resp *kmsg.MetadataResponse) {
+			resp.Brokers, resp.ErrorCode = nil, kerr.UnknownServerError.Code
+		})
+		_, err := control.ListBrokers(c.T.Context(), c.PlainClient())
+		assert.ErrorIs(c.T, err, kerr.UnknownServerError)
+	})
 }

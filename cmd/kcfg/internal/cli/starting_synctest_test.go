@@ -6,6 +6,7 @@ import (
 	"math"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -75,4 +76,37 @@ func TestDescribeDoesNotTakeAStartingBrokerForAnEmptyCluster(t *testing.T) {
 			assert.Contains(fx, r.err, "still starting", entityType)
 		})
 	}
+}
+
+// demandRebootstrap answers Metadata requests with REBOOTSTRAP_REQUIRED for a while, as a gateway can.
+func demandRebootstrap(c *kfake.Cluster, d time.Duration) {
+	end := time.Now().Add(d)
+	c.ControlKey(kmsg.Metadata.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		if time.Now().After(end) {
+			return nil, nil, false
+		}
+		return &kmsg.MetadataResponse{Version: req.GetVersion(), ErrorCode: kerr.RebootstrapRequired.Code}, nil, true
+	})
+}
+
+func TestACommandOutlastsAShortDemandToRebootstrap(t *testing.T) {
+	for _, line := range []string{"status", "setup --interval 1m", "alter --user alice --set acks=all --force unknown-target --yes"} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			demandRebootstrap(fx.kfake, 2*time.Second)
+			r := fx.runLine(line)
+			assert.Equal(fx, exitOK, r.code, "%s: %s", line, r.err)
+		})
+	}
+}
+
+func TestACommandNamesALastingDemandToRebootstrap(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		demandRebootstrap(fx.kfake, time.Hour)
+		r := fx.run("status")
+		assert.Equal(fx, exitTimedOut, r.code)
+		assert.Contains(fx, r.err, "REBOOTSTRAP_REQUIRED")
+		assert.NotContains(fx, r.err, "still starting")
+	})
 }

@@ -77,6 +77,7 @@ func TestACommitRereadsItsMarkerAndStoresTheChangeOnce(t *testing.T) {
 		"late marker": func(c *cluster) {
 			edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) { resp.Topics[0].Partitions[0].RecordBatches = nil })
 		},
+		"redirected reads": func(c *cluster) { c.answerFetches(overridesTopic, redirected) },
 	} {
 		// An aborted change is written again, after the other operator's. A committed change is not.
 		for want, lost := range map[string]fakebroker.Fault{"acks=1": lostRequest, "acks=all": lostResponse} {

@@ -3,6 +3,8 @@
 package cli
 
 import (
+	"bytes"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -60,4 +62,22 @@ func TestRedirectedCommandsNameTheSelectorAndChangeNothing(t *testing.T) {
 		assert.Equal(fx, exported, fx.runLine(exportOverrides).out)
 		assert.Equal(fx, history, fx.mustRunLine("history"))
 	})
+}
+
+func TestCommandsPrintTheSameAfterADamagedResponse(t *testing.T) {
+	for line, word := range map[string]string{exportOverrides: "heartbeat.interval.ms", "history": "production", "clients": "host-1"} {
+		withSuspendedOverride(t, func(fx *fixture, b *fakebroker.Cluster) {
+			want := fx.runLine(line)
+			require.Equal(fx, exitOK, want.code, want.err)
+			var wasDamaged atomic.Bool
+			editFetches(b, func(p *kmsg.FetchResponseTopicPartition) {
+				if i := bytes.Index(p.RecordBatches, []byte(word)); i >= 0 && !wasDamaged.Swap(true) {
+					p.RecordBatches = bytes.Clone(p.RecordBatches)
+					p.RecordBatches[i] ^= 1
+				}
+			})
+			assert.Equal(fx, want, fx.runLine(line), line)
+			assert.True(fx, wasDamaged.Load(), line)
+		})
+	}
 }

@@ -44,7 +44,8 @@ func TestSetupRejectsAnIntervalThatWouldOverloadBrokers(t *testing.T) {
 		assert.Contains(t, fx.mustRun("setup"), "every 1s", "nothing was changed")
 		r = fx.run("setup", "--interval", "7s")
 		assert.Equal(t, exitOK, r.code)
-		assert.Contains(t, r.err, "up to 17 connections per second")
+		assert.Contains(t, r.err, "the regular syncs of 60 clients will open up to 17 connections per second")
+		assert.Contains(t, r.err, "docs/performance.md#load-on-the-cluster")
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -33,6 +34,8 @@ func TestAClientReceivesAChangeThatWasDamagedInTransit(t *testing.T) {
 		"after an election":        {newLeader, damaged("acks"), intact},
 		"before an empty response": {damaged("acks"), empty, intact},
 		"between redirects":        {redirected, damaged("acks"), redirected, intact},
+		"before only empty tries":  {damaged("acks"), empty, empty, empty, empty, intact},
+		"before only redirects":    {damaged("acks"), redirected, redirected, redirected, redirected, intact},
 		"after another batch":      {damaged("fetch.min.bytes"), damaged("acks"), intact},
 	} {
 		withTopics(t, name, func(c *cluster) {
@@ -50,24 +53,39 @@ func TestAClientReceivesAChangeThatWasDamagedInTransit(t *testing.T) {
 
 func TestAPollSkipsNothingIfItCannotConfirmTheDamage(t *testing.T) {
 	formerLeader := func(p *kmsg.FetchResponseTopicPartition) { p.ErrorCode = kerr.NotLeaderForPartition.Code }
-	for want, responses := range map[*kerr.Error][]response{
-		kerr.NotLeaderForPartition: {damaged("acks"), formerLeader},
-		kerr.CorruptMessage:        {damaged("fetch.min.bytes"), damaged("fetch.max.wait.ms"), damaged("acks")},
+	for name, tt := range map[string]struct {
+		responses []response
+		want      error
+	}{
+		"the leader moves":    {[]response{damaged("acks"), formerLeader}, kerr.NotLeaderForPartition},
+		"empty responses":     {[]response{damaged("acks"), empty}, kerr.CorruptMessage},
+		"three other batches": {[]response{damaged("fetch.min.bytes"), damaged("fetch.max.wait.ms"), damaged("acks")}, kerr.CorruptMessage},
 	} {
-		withTopics(t, want.Message, func(c *cluster) {
+		withTopics(t, name, func(c *cluster) {
 			t := c.T
 			cl := c.producer()
 			c.Override("fetch.min.bytes", "2")
 			c.Override("fetch.max.wait.ms", "100")
 			c.Override("acks", "all")
-			c.answerFetches(overridesTopic, responses...)
-			require.ErrorIs(t, cl.Refresh(t.Context()), want)
+			c.answerFetches(overridesTopic, tt.responses...)
+			require.ErrorIs(t, cl.Refresh(t.Context()), tt.want)
 
 			c.brokers.ClearScript()
 			time.Sleep(10 * time.Second) // the error is transient, so the client retries soon
 			assert.Equal(t, "all", acksOverride(cl))
 		})
 	}
+}
+
+func TestDamageBeforeARedirectIsNoErrorForAClientThatIsUpToDate(t *testing.T) {
+	withTopics(t, "in the batch that a poll verifies", func(c *cluster) {
+		c.produce(&kgo.Record{Topic: overridesTopic, Key: []byte("last")})
+		cl := c.producer()
+		c.answerFetches(overridesTopic, damaged("last"), redirected)
+		before := c.fetches()
+		require.NoError(c.T, cl.Refresh(c.T.Context()))
+		assert.Equal(c.T, before+2, c.fetches())
+	})
 }
 
 func TestOnlyABatchThatIsDamagedInTheLogIsSkipped(t *testing.T) {

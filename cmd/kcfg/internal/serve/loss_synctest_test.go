@@ -153,3 +153,21 @@ func TestASuspensionIsShownWithoutTheReportsTopic(t *testing.T) {
 		assert.Contains(t, read(), `kcfg_overrides_suspended{topics_prefix=""} 0`)
 	})
 }
+
+func TestOverridesAreShownBeforeAnyReportCouldBeRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, adm, kafka := newCluster(t)
+		_, err := adm.AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{Entity: dynconfig.User("alice"), Set: map[string]string{dynconfig.Acks: "all"}})
+		require.NoError(t, err)
+		_, err = kafka.DeleteTopic(t.Context(), "_kcfg_clients")
+		require.NoError(t, err)
+		read := newReadFunc(t, adm)
+		got := read()
+		assert.Contains(t, got, "alice")
+		assert.NotContains(t, got, "--delete acks", "the guards need the reports")
+
+		_, err = adm.Setup(t.Context(), admin.Setup{})
+		require.NoError(t, err)
+		assert.Contains(t, read(), "--delete acks")
+	})
+}

@@ -1,0 +1,55 @@
+package cli
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/assert"
+)
+
+func TestAFlagWithoutItsValueIsAUsageError(t *testing.T) {
+	for line, want := range map[string]string{
+		"alter --user alice --set acks=all --reason --dry-run --yes": "--reason .* --dry-run;",
+		"alter --yes --reason --for=hunter2":                         "--reason .* --for;",
+		"alter --reason --for hunter2":                               "--reason .* --for;",
+		"--alter --entity-name --add-config=password=hunter2":        "--entity-name .* --add-config;",
+		"--topics-prefix --dry-run suspend --yes":                    "--topics-prefix .* --dry-run;",
+		"alter --reason -- --client-id --strict":                     "--client-id .* --strict;",
+		"suspend --reason --help":                                    "--reason .* --help;",
+		"status -o --watch":                                          "--output .* --watch;",
+	} {
+		var out bytes.Buffer
+		assert.Equal(t, exitUsage, Run(t.Context(), &out, &out, strings.Fields(line)), line)
+		assert.Regexp(t, "^kcfg: "+want, out.String())
+		assert.NotContains(t, out.String(), "hunter2")
+	}
+}
+
+func TestEveryFlagThatTakesAValueIsCheckedForAMissingOne(t *testing.T) {
+	root := new(app).rootCommand()
+	for _, cmd := range root.Commands() {
+		check := func(f *pflag.Flag) {
+			err := checkMissingValues(root, []string{cmd.Name(), "--" + f.Name, "--timeout=1s"})
+			assert.Equal(t, strings.HasPrefix(f.Value.Type(), "bool"), err == nil, "%s --%s", cmd.Name(), f.Name)
+		}
+		cmd.LocalFlags().VisitAll(check)
+		cmd.InheritedFlags().VisitAll(check)
+	}
+}
+
+func TestAValueMayResembleAFlag(t *testing.T) {
+	for _, args := range [][]string{
+		{"alter", "--reason=--strict", "--yes"},
+		{"alter", "--reason", "--urgent"},
+		{"alter", "--reason", "--force was needed"},
+		{"alter", "--reason", "strict"},
+		{"alter", "--reason", "-o", "--yes"},
+		{"suspend", "--reason", "--strict"}, // only other commands have that flag
+		{"apply", "--", "--reason", "--yes"},
+		{"apply", "-", "--yes"},
+	} {
+		assert.NoError(t, checkMissingValues(new(app).rootCommand(), args), args)
+	}
+}

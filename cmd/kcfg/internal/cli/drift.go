@@ -102,6 +102,9 @@ func (a *app) printDriftSince(ctx context.Context, path string, filter *clientFi
 		savedApps, currentApps := saved.Applications(), current.Applications()
 		diffs := []snapshot.Application{}
 		for _, diff := range current.Snapshot().Since(saved.Snapshot()) {
+			if diff.State == snapshot.Gone && unfiltered.reportsErr != nil {
+				continue // its reports may be among the unread ones
+			}
 			diff.Changes = slices.DeleteFunc(diff.Changes, func(c snapshot.Change) bool { return keys != nil && !slices.Contains(keys, c.Key) })
 			if (keys == nil || len(diff.Changes) > 0) && slices.ContainsFunc(slices.Concat(savedApps[diff.Key], currentApps[diff.Key]), func(c snapshot.Client) bool {
 				noOverrides := fleet.Scope{Now: filter.now}

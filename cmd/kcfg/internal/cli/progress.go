@@ -27,7 +27,7 @@ func (a *app) showRollouts(ctx context.Context, s session, selectRollouts rollou
 		return nil, err
 	}
 	views := rolloutViews(selectRollouts(scope, scope.Clients(state.Clients, nil)))
-	if err := a.printNewProgress(views, state.Suspension, make(map[string]bool)); err != nil {
+	if err := a.printNewProgress(views, state, make(map[string]bool)); err != nil {
 		return views, err
 	}
 	return views, a.checkProgress(ctx, s, state, views)
@@ -39,19 +39,18 @@ func (a *app) readRollouts(
 	ctx context.Context, s session, follower *admin.Follower,
 ) (*clusterState, *fleet.Scope, error) {
 	a.timeout.restart()
+	var followed []admin.ClientReport // the follower's partial result, if there is little time for another
 	if follower != nil {
 		followCtx, cancel := a.timeout.withDeadline(ctx)
 		reports, overrides, _ := follower.Read(followCtx)
-		timedOut := followCtx.Err() != nil
 		cancel()
 		if errors.Join(follower.Errors()) == nil {
 			state := newClusterState(overrides, reports, nil, s.Now())
 			return state, fleet.NewScope("", overrides, follower.History(), state.Now), nil
 		}
-		if timedOut { // allow just enough time for a partial result
-			a.timeout.restart()
-			ctx, cancel = context.WithTimeout(ctx, previewTimeout)
-			defer cancel()
+		if a.timeout.remaining() < graceTimeout {
+			a.timeout.allowAtLeast(graceTimeout)
+			followed = reports.Clients
 		}
 	}
 	state, err := a.readState(ctx, s)
@@ -61,9 +60,10 @@ func (a *app) readRollouts(
 	if err != nil {
 		return nil, nil, err
 	}
-	ctx, cancel := a.timeout.withDeadline(ctx)
-	defer cancel()
-	scope, err := s.scope(ctx, state.Overrides, state.Clients)
+	if state.LacksReports && len(followed) > len(state.Clients) {
+		state.Clients = followed
+	}
+	scope, err := a.scope(ctx, s, state.Overrides, state.Clients, state.LacksReports)
 	return state, scope, err
 }
 
@@ -92,19 +92,19 @@ func (a *app) checkProgress(ctx context.Context, s session, state *clusterState,
 
 // printNewProgress prints the progress lines that are not in printed, and adds them to it. It prints nothing
 // unless the output is a table.
-func (a *app) printNewProgress(views []rolloutView, suspension *admin.Suspension, printed map[string]bool) error {
+func (a *app) printNewProgress(views []rolloutView, state *clusterState, printed map[string]bool) error {
 	if !a.printer.IsTable() {
 		return nil
 	}
 	return a.printer.Print(nil, func(t *output.Table) {
-		if suspension != nil && len(printed) == 0 {
-			t.Line("%s", suspensionText(suspension))
+		if state.Suspension != nil && len(printed) == 0 {
+			t.Line("%s", suspensionText(state.Suspension))
 		}
-		if len(views) == 0 {
+		if len(views) == 0 && !state.LacksReports {
 			t.Line("No override is in effect.")
 		}
 		for i := range views {
-			if line := views[i].text(); !printed[line] {
+			if line := views[i].text(state.LacksReports); !printed[line] {
 				t.Line("%s", line)
 				printed[line] = true
 			}

@@ -11,9 +11,11 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 const restoreHelp = `Recover a lost overrides topic from a file exported with
@@ -39,10 +41,15 @@ func (a *app) restoreCommand() *cobra.Command {
 		Example: `  kcfg restore overrides.yaml --dry-run
   kcfg restore overrides.yaml --name production --interval 2m --yes`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			backup, err := a.readBackup(args, fromFlags)
+			file, err := readOverrideFiles(args, false)
 			if err != nil {
 				return err
 			}
+			backup, err := a.backupOf(file, fromFlags)
+			if err != nil {
+				return err
+			}
+			exportedInterval, _ := time.ParseDuration(file.Interval) // 0 if it is absent, or invalid and replaced by the flag
 			if suspend {
 				backup.Suspension = cmp.Or(backup.Suspension, new(admin.Suspension))
 			} else if cmd.Flags().Changed("suspended") {
@@ -51,7 +58,7 @@ func (a *app) restoreCommand() *cobra.Command {
 			return a.executePlan(cmd.Context(), &flags, func(
 				ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set,
 			) (*planView, planWriter, error) {
-				return a.planRestore(ctx, s, flags, ruleSet, backup)
+				return a.planRestore(ctx, s, flags, ruleSet, backup, exportedInterval)
 			})
 		},
 	}
@@ -64,12 +71,9 @@ func (a *app) restoreCommand() *cobra.Command {
 	return cmd
 }
 
-// readBackup reads override files into b. Fields that flags have already set take precedence over the files.
-func (a *app) readBackup(paths []string, b admin.Backup) (admin.Backup, error) {
-	file, err := readOverrideFiles(paths, false)
-	if err != nil {
-		return b, err
-	}
+// backupOf copies the override files into b. Fields that flags have already set take precedence over the files.
+func (a *app) backupOf(file *overridefile.File, b admin.Backup) (admin.Backup, error) {
+	var err error
 	if b.Interval == 0 && file.Interval != "" {
 		b.Interval, err = time.ParseDuration(file.Interval)
 	}
@@ -97,7 +101,7 @@ func (a *app) readBackup(paths []string, b admin.Backup) (admin.Backup, error) {
 
 // planRestore is the planner of "kcfg restore".
 func (a *app) planRestore(
-	ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, backup admin.Backup,
+	ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, backup admin.Backup, exportedInterval time.Duration,
 ) (*planView, planWriter, error) {
 	timeoutCtx, cancel := a.timeout.withDeadline(ctx)
 	defer cancel()
@@ -111,7 +115,10 @@ func (a *app) planRestore(
 	if backup.Interval == 0 {
 		a.warn("the file has no interval, so clients will poll every %v; for an older file, pass --interval, --name and, if needed, --suspended", restored.Header.Interval())
 	}
-	p, err := a.previewPlan(ctx, s, flags, restored, func(state *clusterState) *planView {
+	// Running clients keep the exported interval even if --interval shortens it, and restarted clients have the default.
+	interval := max(restored.Header.Interval(), min(exportedInterval, dynconfig.MaxInterval), control.DefaultInterval)
+	p, err := a.previewPlan(control.WithLostInterval(ctx, interval), s, flags, restored, func(state *clusterState) *planView {
+		a.warnOfLongerInterval(state.Clients, interval)
 		p := newPlanView(state, restored.All)
 		p.Plan = plan.NewRestore(&state.Cluster)
 		p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)

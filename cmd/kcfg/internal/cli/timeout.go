@@ -38,6 +38,17 @@ func (t *commandTimeout) restart() {
 	t.deadline = time.Now().Add(t.duration)
 }
 
+// graceTimeout is the time for a read that follows an incomplete read of the reports, which has usually used up
+// --timeout. It allows for a discovery that first asks two silent brokers.
+const graceTimeout = 5 * time.Second
+
+// allowAtLeast moves the deadline to d from now, unless it is already later. d is limited to the full duration.
+func (t *commandTimeout) allowAtLeast(d time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.deadline = timex.Latest(t.deadline, time.Now().Add(min(d, t.duration)))
+}
+
 // readDetail runs a read that only adds detail to a plan. The read gets a whole timeout, because a cluster can be slow
 // and healthy, and so does the write after it. Once a connection has failed, the read gets only previewTimeout more.
 func (t *commandTimeout) readDetail(ctx context.Context, read func(context.Context) error) error {

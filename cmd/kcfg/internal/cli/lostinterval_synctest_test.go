@@ -1,0 +1,79 @@
+//go:build synctests
+
+package cli
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// loseHourlyOverrides deletes the overrides topic when the report of a client with acks=all has the given age. It returns
+// an export that lacks that override.
+func (fx *fixture) loseHourlyOverrides(age time.Duration) (export string) {
+	fx.mustRunLine("setup --interval 1h")
+	fx.mustRunLine("alter --user bob --set acks=all --force unknown-target --yes")
+	export = fx.writeTempFile(fx.mustRunLine("describe --entity-type overrides -o yaml"))
+	hourly := producerReport("hourly", withAcksAll(""))
+	hourly.IntervalMillis = time.Hour.Milliseconds()
+	fx.produceReports(hourly)
+	time.Sleep(age)
+	fx.dropTopic("_kcfg_dynamic_configs")
+	fx.produceReports(producerReport("restarted", nil))
+	return export
+}
+
+func TestSetupFindsALiveClientThatKeepsALongInterval(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.loseHourlyOverrides(50 * time.Minute)
+		r := fx.run("setup")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.err, "--force lost-overrides")
+		time.Sleep(2 * time.Hour) // the client is silent now
+		fx.mustRun("setup")
+	})
+}
+
+func TestSetupDoesNotTimeOutBecauseOfItsSecondRead(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --reports-only")
+		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "_kcfg_clients", Err: kerr.NotLeaderForPartition, Count: -1})
+		r := fx.runLine("setup --timeout 12s")
+		assert.Equal(fx, exitOK, r.code, r.err)
+		assert.Contains(fx, r.err, "could not check all clients")
+	})
+}
+
+func TestRestoreReadsTheReportsForTheLostInterval(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		export := fx.loseHourlyOverrides(0)
+		noInterval := fx.writeTempFile("version: 1\ncluster: kfake\noverrides: []\n")
+		assert.Contains(fx, fx.run("restore", "--dry-run", noInterval).err, "some clients may be missing")
+		time.Sleep(50 * time.Minute)
+		for _, args := range []string{export, export + " --interval 1m", noInterval + " --interval 1h"} {
+			assert.Contains(fx, fx.mustRunLine("restore --dry-run -o json "+args), `"hourly"`, args)
+		}
+	})
+}
+
+func TestListingsWarnOfAnIntervalThatTheyDoNotCover(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		export := fx.loseHourlyOverrides(time.Minute)
+		for _, command := range []string{"clients", "show", "check", "drift"} {
+			assert.Contains(fx, fx.run(command).err, "reports of the last 20 minutes", command)
+		}
+		fx.mustRun("restore", "--yes", export)
+		fx.mustRun("clients")
+	})
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --reports-only")
+		fx.produceReports(newReport("covered", func(r *pushconfig.Report) { r.IntervalMillis = 20 * 60_000 }))
+		fx.mustRun("clients")
+	})
+}

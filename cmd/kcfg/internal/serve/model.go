@@ -165,6 +165,16 @@ func (m *model) applicationsOf(clients []*fleet.Client) []*fleet.Application {
 	return m.directory.Applications(m.ruleSet, clients, m.byKey)
 }
 
+// OverridesUnknown reports whether some team's overrides and their history have never been read.
+func (m *model) OverridesUnknown() bool {
+	return slices.ContainsFunc(m.teams, (*team).overridesUnknown)
+}
+
+// NeedsSetup reports whether a topic is missing. After a loss, "kcfg restore" must come first.
+func (m *model) NeedsSetup() bool {
+	return len(m.Losses) == 0 && slices.ContainsFunc(m.Banners, func(p *problem) bool { return p.lacksTopic })
+}
+
 // LeastReportingGroups returns up to eight groups with the most members that do not report.
 func (m *model) LeastReportingGroups() []fleet.ConsumerGroup {
 	groups := slices.DeleteFunc(slices.Clone(m.Groups), func(g fleet.ConsumerGroup) bool { return g.Reporting == g.Members })

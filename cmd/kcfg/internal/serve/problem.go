@@ -25,6 +25,8 @@ type problem struct {
 	Text   string    // the cause and the next step, for an operator
 	Since  time.Time // the time of the first failed attempt
 	Detail string    // the underlying error
+
+	lacksTopic bool // a topic that "kcfg setup" can create is missing or invisible
 }
 
 // afterRead returns the problem that remains after an attempt to read subject, or nil if the attempt
@@ -37,7 +39,8 @@ func (p *problem) afterRead(err error, subject string, now time.Time) *problem {
 		now = p.Since
 	}
 	detail, _, _ := strings.Cut(err.Error(), "\n")
-	return &problem{explain(err, subject), now, detail}
+	isNotSetUp := hasErrorType[*cfgerrors.NotSetUpError](err) || errors.Is(err, cfgerrors.ErrUnsupported)
+	return &problem{Text: explain(err, subject), Since: now, Detail: detail, lacksTopic: isNotSetUp && !control.IsIllegalPrefix(err)}
 }
 
 func (p *problem) String() string {

@@ -144,9 +144,10 @@ func TestTheOverviewShowsGroupsAndNextStepsWithoutReports(t *testing.T) {
 	reader.rebuildModel(t.Context())
 	assert.Equal(t, http.StatusServiceUnavailable, get(t, h, "/healthz").Code, "no read has succeeded")
 	body := get(t, h, "/").Body.String()
-	for _, want := range []string{"kcfg setup", "kgo.WithHooks(client.NewReporter())", "billing", "sarama", assert.AnError.Error()} {
+	for _, want := range []string{"kgo.WithHooks(client.NewReporter())", "billing", "sarama", assert.AnError.Error()} {
 		assert.Contains(t, body, want)
 	}
+	assert.NotContains(t, body, "kcfg setup", "the error does not show that a topic is missing")
 	reader.teams[0].readAt = time.Now()
 	reader.rebuildModel(t.Context())
 	assert.Equal(t, http.StatusOK, get(t, h, "/healthz").Code, "one read has succeeded")

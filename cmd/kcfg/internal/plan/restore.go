@@ -36,6 +36,7 @@ func NewRestore(cluster *Cluster) Plan {
 	p.addTimes(cluster)
 	p.addRestartNote()
 	p.addGroups()
+	p.addSkippedRecordsNote(cluster)
 	return p
 }
 

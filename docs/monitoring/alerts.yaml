@@ -4,7 +4,8 @@ groups:
     rules:
       - alert: KcfgNewErrorViolation
         # A violation is new if it was absent for more than 30 minutes of the last day, not counting
-        # downtime of kcfg serve. Use a separate job for each cluster: other target labels are ignored.
+        # downtime of kcfg serve. Use a separate job for each cluster. A target label such as
+        # application or owner displaces kcfg's, unless the job has honor_labels: true.
         expr: |
           max by (job, application, owner, rule) (kcfg_error_violations)
           and

@@ -57,8 +57,22 @@ func TestRestoreReadsTheReportsForTheLostInterval(t *testing.T) {
 		assert.Contains(fx, fx.run("restore", "--dry-run", noInterval).err, "some clients may be missing")
 		time.Sleep(50 * time.Minute)
 		for _, args := range []string{export, export + " --interval 1m", noInterval + " --interval 1h"} {
-			assert.Contains(fx, fx.mustRunLine("restore --dry-run -o json "+args), `"hourly"`, args)
+			assert.Regexp(fx, `1 +acks +all +1 `, fx.mustRunLine("restore --dry-run "+args), args)
 		}
+	})
+}
+
+func TestRestoreShowsRecentReportsIfItCannotReadTheOldOnes(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		export := fx.loseHourlyOverrides(time.Minute)
+		isOld := func(r kmsg.Request) bool {
+			at := r.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp
+			return at > 0 && time.Since(time.UnixMilli(at)) > time.Hour
+		}
+		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, When: isOld, Err: kerr.NotLeaderForPartition, Count: -1})
+		r := fx.runLine("restore --dry-run -o json " + export)
+		assert.Contains(fx, r.out, `"hourly"`)
+		assert.Contains(fx, r.err, "some clients are missing from the plan")
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -39,7 +40,7 @@ func (a *app) readRollouts(
 	ctx context.Context, s session, follower *admin.Follower,
 ) (*clusterState, *fleet.Scope, error) {
 	a.timeout.restart()
-	var followed []admin.ClientReport // the follower's partial result, if there is little time for another
+	var followed []admin.ClientReport // the follower's partial result
 	if follower != nil {
 		followCtx, cancel := a.timeout.withDeadline(ctx)
 		reports, overrides, _ := follower.Read(followCtx)
@@ -48,10 +49,8 @@ func (a *app) readRollouts(
 			state := newClusterState(overrides, reports, nil, s.Now())
 			return state, fleet.NewScope("", overrides, follower.History(), state.Now), nil
 		}
-		if a.timeout.remaining() < graceTimeout {
-			a.timeout.allowAtLeast(graceTimeout)
-			followed = reports.Clients
-		}
+		followed = reports.Clients
+		a.timeout.allowAtLeast(graceTimeout)
 	}
 	state, err := a.readState(ctx, s)
 	if err == nil && state.Clients == nil {
@@ -60,8 +59,11 @@ func (a *app) readRollouts(
 	if err != nil {
 		return nil, nil, err
 	}
-	if state.LacksReports && len(followed) > len(state.Clients) {
-		state.Clients = followed
+	if state.LacksReports && len(followed) > 0 {
+		state.Clients = mergeReports(state.Clients, followed)
+		if errors.Is(state.reportsErr, control.ErrNoBroker) && errors.Is(state.reportsErr, context.DeadlineExceeded) {
+			state.reportsErr = missingClientsError(context.DeadlineExceeded) // the second read had no time to find a broker
+		}
 	}
 	scope, err := a.scope(ctx, s, state.Overrides, state.Clients, state.LacksReports)
 	return state, scope, err

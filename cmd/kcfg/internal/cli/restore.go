@@ -117,7 +117,7 @@ func (a *app) planRestore(
 	}
 	// Running clients keep the exported interval even if --interval shortens it, and restarted clients have the default.
 	interval := max(restored.Header.Interval(), min(exportedInterval, dynconfig.MaxInterval), control.DefaultInterval)
-	p, err := a.previewPlan(control.WithLostInterval(ctx, interval), s, flags, restored, func(state *clusterState) *planView {
+	p, err := a.previewPlan(ctx, s, flags, restored, interval, func(state *clusterState) *planView {
 		a.warnOfLongerInterval(state.Clients, interval)
 		p := newPlanView(state, restored.All)
 		p.Plan = plan.NewRestore(&state.Cluster)

@@ -54,7 +54,7 @@ func (a *app) planSuspend(
 	if err := s.Suspend(timeoutCtx, change, true); err != nil {
 		return nil, nil, err
 	}
-	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView { return suspensionPlan(state, ruleSet, true) })
+	p, err := a.previewPlan(ctx, s, flags, stored, 0, func(state *clusterState) *planView { return suspensionPlan(state, ruleSet, true) })
 	return p, func(ctx context.Context) error {
 		if flags.writesBeforePlan() {
 			return nil
@@ -91,7 +91,7 @@ func (a *app) planResume(
 	if err := s.Suspend(timeoutCtx, admin.Change{Reason: flags.reason, ValidateOnly: true}, false); err != nil {
 		return nil, nil, err
 	}
-	p, err := a.previewPlan(ctx, s, flags, stored, func(state *clusterState) *planView { return suspensionPlan(state, ruleSet, false) })
+	p, err := a.previewPlan(ctx, s, flags, stored, 0, func(state *clusterState) *planView { return suspensionPlan(state, ruleSet, false) })
 	if err != nil {
 		return nil, nil, err
 	}

@@ -77,7 +77,8 @@ func TestStatusKeepsAPartialResultIfTheHistoryFailsToo(t *testing.T) {
 
 func TestAWatchKeepsItsPartialResultIfTheSecondReadGetsLess(t *testing.T) {
 	withUnreadReports(t, "mute", func(c *silentCluster, _ string) {
-		time.AfterFunc(20*time.Second, func() { c.lead(otherNode, "_kcfg_clients") })
+		assert.Contains(c, c.runLine("status --watch").out, "acks=all: applied by 0 of 2 clients", "no client counts twice")
+		time.AfterFunc(8*time.Second, func() { c.lead(otherNode, "_kcfg_clients") })
 		assert.Contains(c, c.runLine("status --watch").out, missingReplicas)
 	})
 }
@@ -103,6 +104,10 @@ func TestCommandsDoNotTakeUnreadClientsForAbsent(t *testing.T) {
 			assert.Equal(c, 1, strings.Count(r.err, "some clients are missing"), r.err)
 			assert.NotRegexp(c, "cannot read the|No override is in effect|no reporting client", r.out+r.err, test.line)
 		}
+		c.lead(otherNode, "_kcfg_clients")
+		r := c.runLine("check -o junit")
+		assert.Equal(c, exitTimedOut, r.code, "no client was read")
+		assert.Contains(c, r.out, `errors="1"`)
 	})
 }
 

@@ -27,16 +27,16 @@ func TestAPlanNotesThatAnEagerGroupCanSkipRecords(t *testing.T) {
 	assert.Empty(t, New(clusterWith(2, member("cooperative-sticky", "latest")), longer).Notes)
 	cluster := clusterWith(2, atRisk)
 	assert.Empty(t, New(cluster, overrides(alice, "session.timeout.ms=45000")).Notes, "no rebalance")
-	assertNames(New(cluster, longer), "to billing")
-	assertNames(New(cluster, overrides(alice, "session.timeout.ms=/60000")), "to billing")
+	assertNames(New(cluster, longer), "to group billing")
+	assertNames(New(cluster, overrides(alice, "session.timeout.ms=/60000")), "to group billing")
 	cluster.All = longer
-	assertNames(NewRestore(cluster), "to billing")
+	assertNames(NewRestore(cluster), "to group billing")
 
 	cluster = clusterWith(2, member("range", "earliest"))
 	untargeted := &cluster.Clients[1]
 	untargeted.User = "bob"
 	atRisk(untargeted)
-	assertNames(New(cluster, longer), "to billing")
+	assertNames(New(cluster, longer), "to group billing")
 	untargeted.Group = "other"
 	assert.Empty(t, New(cluster, longer).Notes)
 

@@ -73,6 +73,10 @@ func TestRestoreShowsRecentReportsIfItCannotReadTheOldOnes(t *testing.T) {
 		r := fx.runLine("restore --dry-run -o json " + export)
 		assert.Contains(fx, r.out, `"hourly"`)
 		assert.Contains(fx, r.err, "some clients are missing from the plan")
+
+		time.Sleep(30 * time.Minute)
+		empty := fx.writeTempFile("version: 1\ncluster: kfake\noverrides: []\n")
+		assert.Contains(fx, fx.runLine("restore --dry-run --interval 1h "+empty).out, "The plan is incomplete")
 	})
 }
 

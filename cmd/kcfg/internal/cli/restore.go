@@ -121,6 +121,7 @@ func (a *app) planRestore(
 		a.warnOfLongerInterval(state.Clients, interval)
 		p := newPlanView(state, restored.All)
 		p.Plan = plan.NewRestore(&state.Cluster)
+		p.isRestore = true
 		p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
 		p.delay = p.Start.Sub(state.Now.Truncate(time.Second))
 		p.writesTopicHeader = true // the header is written even if the file has no overrides

@@ -2,31 +2,53 @@ package cli
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
 
-// checkMissingValues returns an error if a flag would take one of the command's long flags as its value. That happens
-// when the shell drops an empty variable, as in "--reason $WHY --dry-run". It reads the command line, because pflag
-// does not reveal whether a value was a separate argument.
+// checkMissingValues returns an error if a flag would take one of the command's long flags, or the only subcommand, as
+// its value. That happens when the shell drops an empty variable, as in "--reason $WHY --dry-run" or
+// "--command-config $FILE check". It reads the command line, because pflag does not reveal whether a value was a
+// separate argument.
 func checkMissingValues(root *cobra.Command, args []string) error {
+	const message = "--%[1]s needs a value, but is followed by %[2]s; " +
+		"check for an empty variable, or write --%[1]s=VALUE if that is the value"
 	cmd, args, _ := root.Find(args) // cobra reports an unknown command later
 	cmd.InitDefaultHelpFlag()       // also adds the inherited flags to cmd.Flags
-	for i := 0; i+1 < len(args) && args[i] != "--"; i++ {
+	hasCommand := cmd != root
+	var swallowedErr error
+	for i := 0; i < len(args) && args[i] != "--"; i++ {
+		hasCommand = hasCommand || isBuiltIn(args[i])
 		flag := flagAwaitingValue(cmd.Flags(), args[i])
-		if flag == nil {
+		if flag == nil || i+1 == len(args) {
 			continue
 		}
 		i++
 		next, _, _ := strings.Cut(args[i], "=")
 		if name, isLong := strings.CutPrefix(next, "--"); isLong && cmd.Flags().Lookup(name) != nil {
-			return fmt.Errorf("--%[1]s needs a value, but is followed by the flag --%[2]s; "+
-				"check for an empty variable, or write --%[1]s=VALUE if that is the value", flag.Name, name)
+			return fmt.Errorf(message, flag.Name, "the flag "+next)
+		}
+		if named, _, _ := root.Find([]string{args[i]}); named != root {
+			swallowedErr = fmt.Errorf(message, flag.Name, "the command "+strconv.Quote(named.Name()))
 		}
 	}
-	return nil
+	if hasCommand {
+		return nil
+	}
+	return swallowedErr
+}
+
+// isBuiltIn reports whether arg asks for help, the version or shell completion. Cobra answers those itself, and Find
+// does not know its commands before Execute has added them.
+func isBuiltIn(arg string) bool {
+	switch name, _, _ := strings.Cut(arg, "="); name {
+	case "help", "--help", "-h", "--version", "completion", cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd:
+		return true
+	}
+	return false
 }
 
 // flagAwaitingValue returns the flag in arg that takes the next argument as its value, or nil.

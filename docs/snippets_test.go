@@ -25,7 +25,7 @@ import (
 
 // snippetImports are the packages that a Go block can use without importing them.
 var snippetImports = []string{
-	"context", "errors", "log", "testing", "time",
+	"cmp", "context", "errors", "log", "testing", "time",
 	"github.com/stretchr/testify/assert",
 	"github.com/stretchr/testify/require",
 	"github.com/twmb/franz-go/pkg/kgo",

@@ -45,10 +45,10 @@ func checkMissingValues(root *cobra.Command, args []string) error {
 // does not know its commands before Execute has added them.
 func isBuiltIn(arg string) bool {
 	switch name, _, _ := strings.Cut(arg, "="); name {
-	case "help", "--help", "-h", "--version", "completion", cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd:
+	case "help", "--help", "--version", "completion", cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd:
 		return true
 	}
-	return false
+	return strings.HasPrefix(arg, "-h") // short flags can be grouped
 }
 
 // flagAwaitingValue returns the flag in arg that takes the next argument as its value, or nil.

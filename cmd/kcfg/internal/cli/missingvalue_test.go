@@ -87,7 +87,7 @@ func TestAValueMayBeTheNameOfASubcommand(t *testing.T) {
 	for flags, lines := range map[string][]string{
 		"--sasl-user=status": {""},
 		"--sasl-user ops":    {""},
-		"--sasl-user status": {"version", "help", "help setup", "--help", "--help=true", "-h", "--version", "completion bash"},
+		"--sasl-user status": {"version", "help", "help setup", "--help", "--help=true", "-h", "-hojson", "--version", "completion bash"},
 	} {
 		for _, line := range lines {
 			assert.Equal(t, mustRun(t, strings.Fields(line)...), mustRun(t, strings.Fields(flags+" "+line)...), "%s %s", flags, line)

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 const (
@@ -26,7 +27,7 @@ type seedResult struct {
 // request follows if a seed is slow or down. Any other failure ends all requests, because kgo's own retries
 // would pile up failed authentications. Only Close waits for a request, which may be queued behind the application's.
 func (s *syncer) loadMetadata(ctx context.Context, session *control.Session) error {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancel(kgox.MarkAsKcfg(ctx))
 	defer func() { cancel() }() //nolint:gocritic // cancel may be replaced below
 	results := make(chan seedResult)
 	send := func(r seedResult) {

@@ -68,7 +68,7 @@ func (m observingMechanism) Name() string { return m.name }
 // Authenticate implements sasl.Mechanism.
 func (m observingMechanism) Authenticate(ctx context.Context, host string) (_ sasl.Session, _ []byte, err error) {
 	defer m.onPanic.Recover(saslSource, &err)
-	s, firstMessage, err := m.mechanism.Authenticate(ctx, host)
+	s, firstMessage, err := m.mechanism.Authenticate(kgox.CancelAsTimeout(ctx), host)
 	if err == nil {
 		m.user.set(saslUser(m.name, firstMessage))
 	}
@@ -99,7 +99,7 @@ func saslUser(mechanism string, firstMessage []byte) string {
 // is anonymous.
 func (c *Control) dial(ctx context.Context, network, host string) (_ net.Conn, err error) {
 	defer c.cfg.OnPanic.Recover("the dialer", &err)
-	conn, err := c.cfg.Dial(fallbackContext{ctx, c.clientValues().Value}, network, host)
+	conn, err := kgox.DialForKcfg(fallbackContext{ctx, c.clientValues().Value}, c.cfg.Dial, network, host)
 	if err != nil {
 		return nil, err
 	}

@@ -87,6 +87,11 @@
 //   - Test: TestKgoAsksTheSelectedSeedNext
 //   - Upstream API: an option that prefers a connected broker for such requests
 //
+// A group member survives context.DeadlineExceeded from its SASL mechanism or dialer. Otherwise, kcfg can stop a
+// consumer when it gives up an attempt that both share; see [CancelAsTimeout].
+//   - Test: TestKgoKeepsAMemberWhoseOwnAttemptTimesOut in package client
+//   - Upstream API: a member that stops only when its own context is canceled
+//
 // OptValues works after Close, and kgo's defaults can be recognized by their code or package. Otherwise,
 // a report omits a key or does not mark its value as the default.
 //   - Test: the tests of package pushconfig

@@ -1,0 +1,59 @@
+package kgox
+
+import (
+	"context"
+	"errors"
+	"net"
+)
+
+// CancelAsTimeout returns the context for a call that kcfg makes to the application's SASL mechanism or dialer. It has
+// the values and the deadline of ctx, and ends with ctx, but always with context.DeadlineExceeded.
+//
+// A token cache or a tunnel can share one attempt among its callers. If kcfg starts the attempt, the application's kgo
+// client joins it, and kcfg then gives up, that client receives kcfg's error. kgo retries after a timeout, but after
+// context.Canceled, it stops its group member for good. Close is no exception, because other clients can share the attempt.
+func CancelAsTimeout(ctx context.Context) context.Context { return timeoutContext{ctx} }
+
+type timeoutContext struct {
+	context.Context //nolint:containedctx // it is a derived context
+}
+
+// Err implements context.Context.
+func (c timeoutContext) Err() error {
+	if c.Context.Err() != nil {
+		return context.DeadlineExceeded
+	}
+	return nil
+}
+
+// Value implements context.Context. context.Cause and derived contexts would otherwise find the parent through Value,
+// and take its error instead of calling Err.
+func (c timeoutContext) Value(key any) any { return context.WithoutCancel(c.Context).Value(key) }
+
+// DialForKcfg calls the application's dialer with [CancelAsTimeout]. A dial that kcfg has canceled still returns
+// context.Canceled, because kgo would log a timeout as a failure to connect.
+func DialForKcfg(ctx context.Context, dial DialFunc, network, host string) (net.Conn, error) {
+	conn, err := dial(CancelAsTimeout(ctx), network, host)
+	if err != nil && errors.Is(ctx.Err(), context.Canceled) {
+		return nil, ctx.Err()
+	}
+	return conn, err
+}
+
+type kcfgRequestKey struct{}
+
+// MarkAsKcfg returns the context for a request that kcfg sends through the application's client, and may cancel.
+func MarkAsKcfg(ctx context.Context) context.Context {
+	return context.WithValue(ctx, kcfgRequestKey{}, true)
+}
+
+// WrapMarkedDials returns a dialer that uses [DialForKcfg] if the context is from [MarkAsKcfg]. The application's own
+// requests dial as before.
+func WrapMarkedDials(dial DialFunc) DialFunc {
+	return func(ctx context.Context, network, host string) (net.Conn, error) {
+		if ctx.Value(kcfgRequestKey{}) != nil {
+			return DialForKcfg(ctx, dial, network, host)
+		}
+		return dial(ctx, network, host)
+	}
+}

@@ -110,6 +110,22 @@ func TestAPlanPromisesNothingForAClientIDWithAHostName(t *testing.T) {
 	})
 }
 
+func TestPodsWithAHintInTheirClientIDsAreOneApplication(t *testing.T) {
+	for _, hint := range []string{";host_override=kafka.example.org", ",zone=north-1a"} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			start := func(pod string) {
+				fx.produceReports(producerReport(pod, func(r *pushconfig.Report) { r.ClientID, r.Host = pod+hint, pod }))
+			}
+			start("shop-7f9c6d5b8-x2k4p")
+			before := fx.writeTempFile(fx.mustRunLine("clients --output json"))
+			start("shop-5d8b7c9f6-q7w2z")
+			assert.NotContains(fx, fx.mustRun("drift", "--against", before), "shop")
+			assert.Contains(fx, fx.mustRunLine("alter --set acks=all --dry-run --client-id shop-7f9c6d5b8-x2k4p"+hint), "a replacement pod may get another ID")
+		})
+	}
+}
+
 func TestAlterMentionsWithheldIDsIfNoClientReportsTheID(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		const alter = "alter --client-id order --set acks=all --dry-run"

@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -16,5 +17,52 @@ func TestNamesOmitTheHostOnlyAsAWholeWord(t *testing.T) {
 		"payments-app-1-webapp-1": "payments-webapp",
 	} {
 		assert.Equal(t, want, NameOf(&pushconfig.Report{ClientID: id, Host: "app-1"}).key.Name, id)
+	}
+}
+
+func TestNamesOmitAHostBesideADelimiter(t *testing.T) {
+	const pod = "shop-7f9c6d5b8-x2k4p"
+	for _, test := range []struct{ id, host, want string }{
+		{pod + ";host_override=kafka.example.org", pod, "shop;host_override=kafka.example.org (x/shop)"},
+		{pod + ",zone=north-1a", pod, "shop,zone=north-1a (x/shop)"},
+		{"orders-web01.example.com;zone=north", "web01.example.com", "orders;zone=north"},
+		{"orders-web01-4711;zone=north", "web01", "orders-zone=north"},
+		{"orders,host=web01,pid=4711", "web01", "orders,host,pid"},
+		{"web01;zone=north", "web01", "zone=north (x/shop)"},
+		{"web01-4711, zone=north", "web01", "zone=north (x/shop)"},
+		{"web01-orders;zone=north", "web01", "orders;zone=north"},
+	} {
+		r := &pushconfig.Report{ClientID: test.id, Host: test.host, Application: "x/shop@v1"}
+		assert.Equal(t, test.want, NameOf(r).key.Name, test.id)
+		assert.True(t, HasHostInID(r), test.id)
+	}
+}
+
+func TestDelimitersSeparateLikeAHyphen(t *testing.T) {
+	for _, test := range []struct{ id, host, want string }{
+		{"orders-web01", "web01", "orders"},
+		{"web01-orders", "web01", "orders"},
+		{"orders-4711-web01", "web01", "orders"},
+		{"orders-web01-4711-2", "web01", "orders"},
+		{"web01-4711-orders", "web01", "orders"},
+		{"web01-producer", "web01", "producer (x/shop)"},
+		{"web01-", "web01", "x/shop"},
+		{"db-4711", "db", "db"},
+		{"db-1-2", "db", "db"},
+	} {
+		for _, delimiter := range "-;,|=&?+~" {
+			r := &pushconfig.Report{ClientID: strings.ReplaceAll(test.id, "-", string(delimiter)), Host: test.host, Application: "x/shop@v1"}
+			assert.Equal(t, test.want, NameOf(r).key.Name, r.ClientID)
+		}
+	}
+}
+
+func TestIDsWithDelimitersKeepTheirNamesWithoutAHost(t *testing.T) {
+	for _, id := range []string{"orders;zone=north-1", "orders,shard=4711", "orders|web012|", ";orders", "orders;sink=db"} {
+		for _, host := range []string{"", "web01", "db"} {
+			r := &pushconfig.Report{ClientID: id, Host: host, Application: "x/shop@v1"}
+			assert.Equal(t, id, NameOf(r).key.Name, host)
+			assert.False(t, HasHostInID(r), id)
+		}
 	}
 }

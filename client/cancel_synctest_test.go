@@ -191,6 +191,7 @@ func TestASyncThatGivesUpASharedTokenRequestStopsNoConsumer(t *testing.T) {
 	}
 }
 
+// After context.Canceled, kgo 1.22.4 fails the commit but retries a record. After a timeout, it must retry both.
 func TestASyncThatGivesUpASharedTokenRequestFailsNoRecord(t *testing.T) {
 	for _, transactional := range []bool{false, true} {
 		t.Run(fmt.Sprint("transactional=", transactional), func(t *testing.T) {

@@ -31,6 +31,7 @@ func TestNamesOmitAHostBesideADelimiter(t *testing.T) {
 		{"web01-producer;zone=north", "web01", "producer;zone=north (x/shop)"},
 		{"orders,host=web01,pid=4711", "web01", "orders,host,pid"},
 		{"web01;zone=north", "web01", "zone=north (x/shop)"},
+		{"web01+zone=north", "web01", "zone=north (x/shop)"},
 		{"web01-4711, zone=north", "web01", "zone=north (x/shop)"},
 		{"web01-orders;zone=north", "web01", "orders;zone=north"},
 	} {

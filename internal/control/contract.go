@@ -11,6 +11,10 @@ const DefaultInterval = 5 * time.Minute
 // MissedIntervals is the number of intervals without a report after which a client is no longer listed.
 const MissedIntervals = 4
 
+// MaxIntervalAge is how long a client that only reports goes without reading the cluster's interval. It reads the
+// interval again at its first sync after that time. The Java reporter has the same limit.
+const MaxIntervalAge = routeMaxAge
+
 // MaxRejoinDelay is how much longer than one interval a group member may wait before it rejoins with a new
 // session timeout.
 const MaxRejoinDelay = time.Minute

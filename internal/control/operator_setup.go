@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -13,6 +14,11 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
+
+// ReportRetention returns the retention that a setup gives the reports topic for an interval.
+func ReportRetention(interval time.Duration) time.Duration {
+	return max(MissedIntervals*interval, time.Hour)
+}
 
 // SetHeader calls change on the header of the overrides topic, and returns the previous header. It writes the
 // header if it differs, or if compaction would otherwise replace it with a mirrored header. With validateOnly,

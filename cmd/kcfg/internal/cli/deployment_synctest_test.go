@@ -126,6 +126,28 @@ func TestPodsWithAHintInTheirClientIDsAreOneApplication(t *testing.T) {
 	}
 }
 
+func TestAnotherProgramWithTheSameLeadingHintDoesNotReplaceAFailingClient(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		report := func(program, problem string) {
+			r := producerReport(program, withAcksAll(problem))
+			r.Host, r.Application = program+"-7f9c6d5b8-x2k4p", "example.org/"+program+"@v1"
+			r.ClientID, r.IntervalMillis = "az=north-1a,"+r.Host, 300_000
+			if problem != "" {
+				r.RepeatMillis = 60_000
+			}
+			fx.produceReports(r)
+		}
+		fx.mustRun("setup")
+		fx.mustRunLine(setAcksAll + unguarded)
+		report("shop", missingReplicas)
+		time.Sleep(3 * time.Minute)
+		report("mail", "")
+		r := fx.run("status")
+		assert.Equal(fx, exitFailed, r.code, r.out)
+		assert.Contains(fx, r.out, "1 failing")
+	})
+}
+
 func TestAlterMentionsWithheldIDsIfNoClientReportsTheID(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		const alter = "alter --client-id order --set acks=all --dry-run"

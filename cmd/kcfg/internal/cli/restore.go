@@ -26,6 +26,9 @@ Do not run "kcfg setup" first, because clients would drop their overrides. This 
 topic if necessary. It writes the cluster's name, interval, suspension and all overrides in one
 transaction, so running clients keep their values. Guards do not apply.
 
+Always run "kcfg setup" afterwards, with your usual flags except --interval. It keeps what you have
+restored, and sets the reports' retention for the restored interval, so that clients stay listed.
+
 The command fails if the topic already contains overrides, or if the file is from a different cluster
 or topics prefix. If the file lacks the name, interval or suspension, pass those as flags.
 

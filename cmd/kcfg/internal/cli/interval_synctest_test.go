@@ -96,7 +96,7 @@ func TestSetupWarnsIfALiveClientsIntervalExceedsTheNewRetention(t *testing.T) {
 	}
 }
 
-func TestAFailedSetupWarnsOfHiddenClientsOnlyIfItGotToTheRetention(t *testing.T) {
+func TestAFailedSetupThatHasChangedTheRetentionWarnsWithoutATime(t *testing.T) {
 	for key, warns := range map[kmsg.Key]bool{kmsg.DescribeConfigs: false, kmsg.Produce: true} {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRunLine("setup --interval 6h")
@@ -104,7 +104,8 @@ func TestAFailedSetupWarnsOfHiddenClientsOnlyIfItGotToTheRetention(t *testing.T)
 			fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: kerr.TopicAuthorizationFailed, Count: -1})
 			r := fx.runLine("setup --interval 5m")
 			assert.NotEqual(fx, exitOK, r.code)
-			assert.Equal(fx, warns, !fx.hiddenUntil(r).IsZero(), r.err)
+			assert.Equal(fx, warns, strings.Contains(r.err, "until 6h0m0s after this command has been repeated successfully, lists"), r.err)
+			assert.Zero(fx, fx.hiddenUntil(r))
 		})
 	}
 }

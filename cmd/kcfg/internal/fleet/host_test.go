@@ -63,6 +63,10 @@ func TestNamesKeepTheProgramAfterALeadingHint(t *testing.T) {
 		{"zone=north;web01-orders", "web01", "zone=north-orders"},
 		{"app=orders-web01", "web01", "app=orders"},
 		{"orders=web01", "web01", "orders"},
+
+		// These IDs have no hint.
+		{"producer;" + pod, pod, "producer-shop (x/shop)"},
+		{"pod=" + pod, pod, "pod-shop (x/shop)"},
 	} {
 		r := &pushconfig.Report{ClientID: test.id, Host: test.host, Application: "x/shop@v1"}
 		assert.Equal(t, test.want, NameOf(r).key.Name, test.id)

@@ -66,6 +66,9 @@ type Report struct {
 	// RepeatMillis is how often the client repeats its report while an override has a Problem. It is 0 if
 	// there is no Problem, or if the client reports only once per interval.
 	RepeatMillis int64 `json:"repeatMs,omitempty"`
+	// PendingMillis is how long each override has been pending with its current Value, by the override's key. It
+	// omits a value that a produce request has already carried. Clients of earlier releases do not set it.
+	PendingMillis map[string]int64 `json:"pendingMs,omitempty"`
 }
 
 // MaxRejectedTopics limits the names for each key of a report's RejectedTopics.
@@ -189,7 +192,7 @@ func ParseReport(b []byte) (*Report, error) {
 	if r.Version != ReportVersion {
 		return nil, fmt.Errorf("kcfg: the report has version %d: only %d is supported", r.Version, ReportVersion)
 	}
-	if len(r.Configs)+len(r.Accepts)+len(r.Overrides)+len(r.Limits.RefusedSessionMillis) > maxListItems {
+	if len(r.Configs)+len(r.Accepts)+len(r.Overrides)+len(r.Limits.RefusedSessionMillis)+len(r.PendingMillis) > maxListItems {
 		return nil, fmt.Errorf("kcfg: the report lists more than %d items", maxListItems)
 	}
 	r.Configs = slices.DeleteFunc(r.Configs, func(c sensitive.Clean) bool { return c == sensitive.Clean{} })

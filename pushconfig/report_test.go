@@ -153,6 +153,17 @@ func TestParseReportAcceptsAThousandListItems(t *testing.T) {
 	assert.Len(t, r.Accepts, 1000)
 }
 
+func TestParseReportCountsPendingTimesAsListItems(t *testing.T) {
+	record := func(keys int) []byte {
+		return []byte(`{"version":1,"pendingMs":{"acks":0},"accepts":[` + strings.Repeat(`"a",`, keys-1) + `"a"]}`)
+	}
+	r, err := ParseReport(record(999))
+	require.NoError(t, err)
+	assert.Equal(t, map[string]int64{"acks": 0}, r.PendingMillis)
+	_, err = ParseReport(record(1000))
+	assert.EqualError(t, err, "kcfg: the report lists more than 1000 items")
+}
+
 // reparsed returns what a reader gets for a report that a client has written.
 func reparsed(t *testing.T, r Report) *Report {
 	t.Helper()
@@ -203,6 +214,7 @@ func TestParseReportKeepsAShortReasonOnlyForAMissingName(t *testing.T) {
 // the same bytes.
 func FuzzParseReport(f *testing.F) {
 	f.Add(goldenReport(f))
+	f.Add([]byte(`{"version":1,"pendingMs":{"acks":240000,"":-1,"a":null}}`))
 	f.Add([]byte(`{"version":1,"limits":{"refusedSessionMs":[]}}`))
 	f.Add([]byte(`{"version":1,"kind":"","since":"2026-12-17T10:30:00.5+01:00","configs":[{},{"key":"a","value":"<\ud800"}]}`))
 	f.Add([]byte(`{"VERSION":1,"configs":null,"Configs":[{"key":"ssl.x"}],"limits":{},"overrides":[{}],"accepts":[null]}`))

@@ -161,3 +161,26 @@ func TestHistoryNamesTheCommandThatWroteEachHeader(t *testing.T) {
 	}
 	assert.Equal(t, []string{"resume", "setup", "suspend", "setup", "restore"}, got)
 }
+
+func TestLongestIntervalIsLimitedToWhatTheHistoryAllows(t *testing.T) {
+	header := func(interval time.Duration) *dynconfig.Header {
+		return &dynconfig.Header{IntervalMillis: interval.Milliseconds()}
+	}
+	for want, history := range map[time.Duration][]dynconfig.Event{
+		time.Minute:      {{Header: header(time.Minute)}},
+		10 * time.Minute: {{Header: header(time.Minute)}, {Header: header(10 * time.Minute)}, {Header: header(time.Second)}},
+		time.Hour:        {{Header: header(time.Minute), Restored: true}},
+	} {
+		s := pendingSituation("acks", "all")
+		s.report.At, s.report.IntervalMillis = changeTime, time.Hour.Milliseconds()
+		longest := func() time.Duration {
+			scope := NewScope("", s.stored, history, changeTime)
+			return scope.Rollouts([]*Client{scope.Client(s.report, nil)})[0].LongestInterval
+		}
+		assert.Equal(t, want, longest())
+
+		s.report.Overrides[0].InForce, s.report.Overrides[0].Problem = "all", "NOT_ENOUGH_REPLICAS"
+		s.stored.All = nil
+		assert.Equal(t, want, longest(), "a failing client waits for its rollback")
+	}
+}

@@ -101,6 +101,40 @@ func TestIdleStartsRightAfterItsDeadline(t *testing.T) {
 	}
 }
 
+func TestIdleNeedsTheClientToHaveHadTheValueLongEnough(t *testing.T) {
+	for name, tt := range map[string]struct {
+		key, value       string
+		interval, needed time.Duration
+	}{
+		"one interval":         {"acks", "all", time.Minute, time.Minute},
+		"at least ten seconds": {"acks", "all", time.Second, 10 * time.Second},
+		"at most four minutes": {"acks", "all", 30 * time.Minute, 4 * time.Minute},
+		"a codec":              {"compression.type", "zstd", time.Minute, time.Minute},
+		"a fetch key":          {"fetch.min.bytes", "5", time.Minute, 15 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := pendingSituation(tt.key, tt.value)
+			s.report.IntervalMillis = tt.interval.Milliseconds()
+			s.report.PendingMillis = map[string]int64{tt.key: tt.needed.Milliseconds()}
+			assert.Equal(t, Idle, s.stateAt(t, tt.key, time.Hour).State)
+			assert.Equal(t, pushconfig.Pending, s.stateAt(t, tt.key, tt.interval).State, "the change must be old enough too")
+
+			s.report.PendingMillis[tt.key]--
+			assert.Equal(t, pushconfig.Pending, s.stateAt(t, tt.key, time.Hour).State)
+			s.stored = admin.Overrides{}
+			assert.Equal(t, pushconfig.Pending, s.stateAt(t, tt.key, time.Hour).State, "also if the overrides are unknown")
+		})
+	}
+}
+
+func TestIdleIgnoresThePendingTimeOfAGroupSetting(t *testing.T) {
+	for key, value := range map[string]string{dynconfig.SessionTimeout: "60000", dynconfig.Acks: "all"} {
+		s := pendingSituation(key, value)
+		s.report.PendingMillis = map[string]int64{dynconfig.SessionTimeout: 0}
+		assert.Equal(t, Idle, s.stateAt(t, key, time.Hour).State, key)
+	}
+}
+
 func TestIdleExcludesAClientWhoseCoordinatorMayKeepTheOldTimeout(t *testing.T) {
 	for name, edit := range map[string]func(*admin.ClientReport){
 		"member":           func(r *admin.ClientReport) { r.Member = "m" },

@@ -169,7 +169,8 @@ func TestLongestIntervalIsLimitedToWhatTheHistoryAllows(t *testing.T) {
 	for want, history := range map[time.Duration][]dynconfig.Event{
 		time.Minute:      {{Header: header(time.Minute)}},
 		10 * time.Minute: {{Header: header(time.Minute)}, {Header: header(10 * time.Minute)}, {Header: header(time.Second)}},
-		time.Hour:        {{Header: header(time.Minute), Restored: true}},
+		2 * time.Minute:  {{Header: header(2 * time.Minute), Restored: true}},
+		time.Hour:        {{Header: header(2 * time.Hour)}},
 	} {
 		s := pendingSituation("acks", "all")
 		s.report.At, s.report.IntervalMillis = changeTime, time.Hour.Milliseconds()

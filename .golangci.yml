@@ -282,6 +282,11 @@ linters:
         linters: [gosec]
         text: G402
 
+      # The agent passes a pushconfig.Report by value, because each step of a sync edits its own copy.
+      - path: internal/agent/
+        linters: [gocritic]
+        text: 'hugeParam: (description|r) is heavy'
+
       # An example may exit with log.Fatal, which releases whatever it left open.
       - path: ^examples/
         linters: [gocritic]

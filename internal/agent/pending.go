@@ -3,6 +3,9 @@ package agent
 import (
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -33,6 +36,16 @@ func (p pendingValues) next(states []pushconfig.Override, now time.Time) (next p
 		next[s.Key] = v
 	}
 	return next
+}
+
+// awaitingProduce returns when each value that waits for a produce request became pending, in no particular order.
+func (p pendingValues) awaitingProduce() (since []time.Time) {
+	for key, v := range p {
+		if dynconfig.CarriedBy(key, kmsg.Produce) {
+			since = append(since, v.since)
+		}
+	}
+	return since
 }
 
 // millis returns the PendingMillis of a report that is written now.

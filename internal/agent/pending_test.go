@@ -44,3 +44,13 @@ func TestPendingTimeCountsFromWhenTheValueBecamePending(t *testing.T) {
 		assert.Equal(t, tt.want, pending.millis(now), name)
 	}
 }
+
+func TestOnlyAcksAndTheCodecAwaitAProduceRequest(t *testing.T) {
+	pending := pendingValues{
+		"acks":               {since: time.Unix(1, 0)},
+		"compression.type":   {since: time.Unix(2, 0)},
+		"fetch.min.bytes":    {since: time.Unix(3, 0)},
+		"session.timeout.ms": {since: time.Unix(4, 0)},
+	}
+	assert.ElementsMatch(t, []time.Time{time.Unix(1, 0), time.Unix(2, 0)}, pending.awaitingProduce())
+}

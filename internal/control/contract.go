@@ -19,6 +19,11 @@ const MaxIntervalAge = routeMaxAge
 // session timeout.
 const MaxRejoinDelay = time.Minute
 
+// MaxProducePause is the longest pause between the requests of a producer that counts as active. A client reports
+// often for only 10 minutes after a change, so a whole interval could outlast a watch of quiet producers. With this
+// limit, such a watch also ends within two default intervals.
+const MaxProducePause = 4 * time.Minute
+
 // JoinsFailReason starts the reason of a session timeout while the member's joins fail. The error's name follows.
 // The command recognizes this text in reports, so it is part of their format: see docs/topics.md.
 const JoinsFailReason = "the member consumes nothing, because its joins fail with "

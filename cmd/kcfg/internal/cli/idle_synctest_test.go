@@ -114,3 +114,26 @@ func TestAWatchOfAQuietProducerEndsWithinTheShortestTrial(t *testing.T) {
 		assert.Contains(fx, fx.mustRunLine(raiseAcks+" --for 24s"), "1 idle")
 	})
 }
+
+// Without a record, kgo connects only after 5 minutes. There are many pods, because a regular report can be in time by chance.
+func TestADeploymentOfQuietProducersPassesAWatchAndACheck(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup")
+		fx.mustRunLine("alter --user alice --client-id orders --set acks=all --force unknown-target --yes")
+		time.Sleep(20 * time.Minute) // a recent change would cause fast syncs
+		for range 19 {
+			fx.newLeaderAckProducer()
+		}
+		require.NoError(fx, fx.newLeaderAckProducer().Ping(fx.Context())) // gives the watch a client to wait for
+		time.Sleep(30 * time.Second)
+		watch := fx.start("status --watch")
+
+		time.Sleep(8 * time.Minute)
+		assert.Equal(fx, exitViolation, fx.runLine("check").code, "the pods have had the value for less than 4 minutes")
+		time.Sleep(2 * time.Minute)
+		assert.Equal(fx, exitOK, fx.runLine("check").code)
+		r := <-watch
+		assert.Equal(fx, exitOK, r.code, r.err)
+		assert.Contains(fx, r.out, "20 idle")
+	}, keepHeaders())
+}

@@ -26,7 +26,8 @@ groups:
           description: kcfg_error_violations has reached its series limit. The kcfg web UI lists all violations.
 
       - alert: KcfgOverrideNotApplied
-        # Keep "for" longer than twice the --interval of kcfg setup. Idle and silent clients
+        # In "for", allow twice the --interval of kcfg setup plus the length of a rolling deployment,
+        # because the pending times of its pods follow each other. Idle and silent clients
         # do not fire this alert. A removed override is pending while clients still use it.
         # A quiet producer whose records are rejected alternates between failing and pending, so
         # up to 6 minutes of failing do not restart the timer. A longer failure has its own alert.
@@ -34,7 +35,7 @@ groups:
           sum by (job, user, client_id, key) (kcfg_overrides{state=~"refused|pending|failing"}) > 0
           and
           sum by (job, user, client_id, key) (max_over_time(kcfg_overrides{state=~"refused|pending"}[6m])) > 0
-        for: 12m
+        for: 20m
         labels: {severity: warning}
         annotations:
           summary: '{{ $value }} clients have not applied the change to {{ $labels.key }} for {{ $labels.user }} {{ $labels.client_id }}'

@@ -47,7 +47,7 @@ tests:
           - exp_labels: {severity: warning}
             exp_annotations: {summary: kcfg serve is down or cannot read its topics, description: Check that kcfg serve is running and being scraped. Its log and web UI show read errors.}
       - alertname: KcfgOverrideNotApplied
-        eval_time: 15m
+        eval_time: 20m
         exp_alerts:
           - exp_labels: {severity: warning, user: svc, client_id: orders, key: acks}
             exp_annotations:
@@ -107,12 +107,12 @@ tests:
   - name: a change rolls out in one cluster and then in another, where a second override fails
     interval: 5m
     input_series:
-      - {series: 'kcfg_overrides{job="eu", user="svc", client_id="billing", key="acks", state="pending"}', values: 3 3 0 0}
-      - {series: 'kcfg_overrides{job="us", user="svc", client_id="billing", key="acks", state="pending"}', values: 0 0 3 3}
-      - {series: 'kcfg_overrides{job="eu", user="svc", client_id="orders", key="acks", state="failing"}', values: 0x3}
-      - {series: 'kcfg_overrides{job="us", user="svc", client_id="orders", key="acks", state="failing"}', values: 2x3}
+      - {series: 'kcfg_overrides{job="eu", user="svc", client_id="billing", key="acks", state="pending"}', values: 3 3 3 0 0 0}
+      - {series: 'kcfg_overrides{job="us", user="svc", client_id="billing", key="acks", state="pending"}', values: 0 0 0 3 3 3}
+      - {series: 'kcfg_overrides{job="eu", user="svc", client_id="orders", key="acks", state="failing"}', values: 0x5}
+      - {series: 'kcfg_overrides{job="us", user="svc", client_id="orders", key="acks", state="failing"}', values: 2x5}
     alert_rule_test:
-      - {alertname: KcfgOverrideNotApplied, eval_time: 15m}
+      - {alertname: KcfgOverrideNotApplied, eval_time: 25m}
       - alertname: KcfgOverrideFailing
         eval_time: 15m
         exp_alerts:
@@ -124,18 +124,27 @@ tests:
   - name: a quiet producer alternates between failing and pending until it recovers, and another is rejected once
     interval: 5m
     input_series:
-      - {series: 'kcfg_overrides{user="svc", client_id="orders", key="acks", state="failing"}', values: 1 0 1 0 1 0 0}
-      - {series: 'kcfg_overrides{user="svc", client_id="orders", key="acks", state="pending"}', values: 0 1 0 1 0 1 0}
-      - {series: 'kcfg_overrides{user="svc", client_id="billing", key="acks", state="failing"}', values: 1 0x5}
-      - {series: 'kcfg_overrides{user="svc", client_id="billing", key="acks", state="pending"}', values: 0 1 1 0x3}
+      - {series: 'kcfg_overrides{user="svc", client_id="orders", key="acks", state="failing"}', values: 1 0 1 0 1 0 1 0 0}
+      - {series: 'kcfg_overrides{user="svc", client_id="orders", key="acks", state="pending"}', values: 0 1 0 1 0 1 0 1 0}
+      - {series: 'kcfg_overrides{user="svc", client_id="billing", key="acks", state="failing"}', values: 0 0 1 0x5}
+      - {series: 'kcfg_overrides{user="svc", client_id="billing", key="acks", state="pending"}', values: 0 0 0 1 1 0x3}
     alert_rule_test:
       - {alertname: KcfgOverrideFailing, eval_time: 20m}
       - alertname: KcfgOverrideNotApplied
-        eval_time: 20m
+        eval_time: 30m
         exp_alerts: &alternating
           - exp_labels: {severity: warning, user: svc, client_id: orders, key: acks}
             exp_annotations:
               summary: 1 clients have not applied the change to acks for svc orders
               description: The override is pending or was refused. See the Overrides page of the kcfg web UI for details.
-      - {alertname: KcfgOverrideNotApplied, eval_time: 25m, exp_alerts: *alternating}
-      - {alertname: KcfgOverrideNotApplied, eval_time: 30m}
+      - {alertname: KcfgOverrideNotApplied, eval_time: 35m, exp_alerts: *alternating}
+      - {alertname: KcfgOverrideNotApplied, eval_time: 40m}
+
+  - name: quiet producers are pending one after the other during a rolling deployment
+    interval: 5m
+    input_series:
+      - {series: 'kcfg_overrides{user="svc", client_id="orders", key="acks", state="pending"}', values: 1 5 4 1 0}
+      - {series: 'kcfg_overrides{user="svc", client_id="orders", key="acks", state="idle"}', values: 4 0 1 4 5}
+    alert_rule_test:
+      - {alertname: KcfgOverrideNotApplied, eval_time: 15m}
+      - {alertname: KcfgOverrideNotApplied, eval_time: 20m}

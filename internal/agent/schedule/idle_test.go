@@ -115,6 +115,13 @@ func TestARefreshThatEndsDuringAnIdleReportDoesNotRepeatIt(t *testing.T) {
 	assert.Zero(t, d.extraReports())
 }
 
+func TestTheRetryOfAPollDoesNotReplaceAnIdleReport(t *testing.T) {
+	d, pauseEnd := newQuietProducer(t, control.Topics)
+	d.idleReportDelay = 10 * time.Second
+	d.finish(Poll, &control.ThrottledError{Until: pauseEnd.Add(time.Second)})
+	assert.Equal(t, 1, d.extraReports())
+}
+
 func TestAnIdleReportShortensNoBackoff(t *testing.T) {
 	for _, failed := range []Tasks{Poll, Report} {
 		d, _ := newQuietProducer(t, control.Topics)

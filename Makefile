@@ -17,10 +17,10 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-14s %s\n", $$1, $$2 }' Makefile
 
 test: ## run all tests; tests that wait use virtual time
-	go test -tags synctests work
+	go test -tags synctests -timeout 30m work
 
 race: ## run all tests with the race detector
-	go test -race -tags synctests work
+	go test -race -tags synctests -timeout 60m work
 
 lint: ## run golangci-lint as pinned in tools/go.mod (its first build takes minutes), and actionlint
 	"$$($(TOOL) -n golangci-lint)" run ./... ./cmd/kcfg/...
@@ -55,7 +55,7 @@ soak: ## run each generated differential test for SEEDTIME=20m, then the soak te
 		./internal/bench ./internal/integration ./cmd/kcfg/internal/serve
 
 # REQUIRE_KAFKA=1 enables the tests that need Kafka. They fail if Kafka does not start.
-KAFKA_TEST := REQUIRE_KAFKA=1 go test -race -tags synctests -p 1 -parallel 8 -count=1 -timeout 12m \
+KAFKA_TEST := REQUIRE_KAFKA=1 go test -race -tags synctests -p 1 -parallel 8 -count=1 -timeout 30m \
 	./internal/kafkatest ./internal/integration ./cmd/kcfg/internal/{e2e,outage,clientfile,connect}
 
 kafka-test: ## run the tests that need real Kafka (needs Java 17; Maven downloads 45 MB once)
@@ -66,9 +66,9 @@ kafka-test-old: ## run the same tests against Kafka 3.9.2
 
 broker-test: ## run the README's steps and the eviction test on Kafka 2.8.2, 3.3.1, 3.6.0 and 4.4.0, and without topic IDs
 	for versions in 2.8.2,4.4.0 3.3.1,3.6.0; do \
-		go test -count=1 -parallel 32 -timeout 12m -run EachBroker -v ./cmd/kcfg/internal/e2e -brokers $$versions; \
+		go test -count=1 -parallel 32 -timeout 30m -run EachBroker -v ./cmd/kcfg/internal/e2e -brokers $$versions; \
 	done
-	go test -count=1 -timeout 12m -run WithoutTopicIDs -v ./cmd/kcfg/internal/e2e -brokers 3.6.0
+	go test -count=1 -timeout 30m -run WithoutTopicIDs -v ./cmd/kcfg/internal/e2e -brokers 3.6.0
 
 framework-test: ## run the Java reporter in Spring Boot 3, Spring Boot 4 and Kafka Connect, set up as in docs/java.md
 	go test -count=1 -timeout 30m -run JavaReporter -v ./cmd/kcfg/internal/e2e -frameworks

@@ -2,6 +2,6 @@
 // All are skipped unless the environment requests Kafka. They spend most of their time waiting, so run them in
 // parallel:
 //
-//	REQUIRE_KAFKA=1 go test -parallel 4 -timeout 12m ./internal/integration
-//	KCFG_KAFKA=3.9.2 go test -parallel 4 -timeout 12m ./internal/integration
+//	REQUIRE_KAFKA=1 go test -parallel 4 -timeout 30m ./internal/integration
+//	KCFG_KAFKA=3.9.2 go test -parallel 4 -timeout 30m ./internal/integration
 package integration

@@ -1,6 +1,7 @@
 package clientfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -60,7 +61,7 @@ func clientProperties(all []textfile.Property, o Options) ([]textfile.Property, 
 	selected := all
 	var err error
 	if o.Prefix == "" {
-		err = rejectFrameworkKeys(all)
+		err = cmp.Or(rejectFrameworkKeys(all), rejectPrefixedKeys(all, o))
 	} else {
 		selected, err = selectByPrefix(all, o.Prefix)
 	}
@@ -123,17 +124,14 @@ func rejectHiddenSettings(all []textfile.Property, prefix string) error {
 	return nil
 }
 
-// prefixedKey splits a framework's key, such as kafka.producer.acks, into the prefix and the Kafka key.
-var prefixedKey = regexp.MustCompile(`^((?:.*\.)?(?:kafka|producer|consumer|admin)\.(?:properties\.|override\.)?)(.+)$`)
-
 // rejectFrameworkKeys returns an error if the properties configure a framework or Kafka Connect, which derive
 // their clients' properties from the file.
-func rejectFrameworkKeys(all []textfile.Property) (err error) {
+func rejectFrameworkKeys(all []textfile.Property) error {
 	for _, p := range all {
 		hasPrefix := func(prefixes ...string) bool {
 			return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(p.Key, prefix) })
 		}
-		switch m := prefixedKey.FindStringSubmatch(p.Key); {
+		switch {
 		case hasPrefix("spring.") && !hasPrefix("spring.json.", "spring.deserializer."): // serializers read these two
 			return errors.New("Spring properties are not supported; " + useLogAdvice)
 		case hasPrefix("quarkus.", "mp.messaging.", "micronaut."):
@@ -142,31 +140,7 @@ func rejectFrameworkKeys(all []textfile.Property) (err error) {
 			return errors.New("this file configures a Connect worker; add --prefix producer. or --prefix consumer., or " + useLogAdvice)
 		case hasPrefix("connector.class"):
 			return errors.New("this file configures a connector; add --prefix producer.override. or --prefix consumer.override., or " + useLogAdvice)
-		case err == nil && m != nil && pushconfig.KindsOf(strings.ReplaceAll(m[2], "-", ".")) != 0:
-			err = fmt.Errorf("line %d: %s has a prefix; add --prefix %s, or %s", p.Line, printableName(p.Key), printableName(m[1]), useLogAdvice)
 		}
 	}
-	return err
-}
-
-// selectByPrefix returns the properties that have the prefix, with the prefix removed. For a Kafka Streams
-// application it also returns the unprefixed Kafka keys, because Streams passes them to its clients.
-func selectByPrefix(all []textfile.Property, prefix string) (out []textfile.Property, err error) {
-	if slices.ContainsFunc(all, func(p textfile.Property) bool { return p.Key == "application.id" }) {
-		out = slices.DeleteFunc(slices.Clone(all), func(p textfile.Property) bool { return pushconfig.KindsOf(p.Key) == 0 })
-	}
-	for _, p := range all {
-		key, ok := strings.CutPrefix(p.Key, prefix)
-		if nextWord, _, _ := strings.Cut(key, "."); ok && (nextWord == "override" || nextWord == "properties") {
-			return nil, fmt.Errorf("line %d: %s has a longer prefix; use --prefix %s%s., or %s", p.Line, printableName(p.Key), prefix, nextWord, useLogAdvice)
-		}
-		if m := prefixedKey.FindStringSubmatch(p.Key); ok && m != nil && len(m[1]) > len(prefix) && pushconfig.KindsOf(kafkaName(m[2])) != 0 {
-			return nil, fmt.Errorf("line %d: %s has a longer prefix; use --prefix %s, or %s", p.Line, printableName(p.Key), printableName(m[1]), useLogAdvice)
-		}
-		if ok {
-			p.Key = key
-			out = append(out, p)
-		}
-	}
-	return out, nil
+	return nil
 }

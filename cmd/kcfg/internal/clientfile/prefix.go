@@ -1,0 +1,101 @@
+package clientfile
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// prefixedKey splits a framework's key, such as kafka.producer.acks, into the prefix and the Kafka key.
+var prefixedKey = regexp.MustCompile(`^((?:.*\.)?(?:kafka|producer|consumer|admin)\.(?:properties\.|override\.)?)(.+)$`)
+
+// prefixedProperty is a property whose key matches prefixedKey.
+type prefixedProperty struct {
+	textfile.Property
+	prefix, name string
+}
+
+func (p prefixedProperty) hasJavaName() bool { return pushconfig.KindsOf(p.name) != 0 }
+
+func (p prefixedProperty) hasLibrdkafkaName() bool {
+	_, known := librdkafkaKeys()[p.name]
+	return known
+}
+
+// hasLibrdkafkaAlias reports whether p has librdkafka's own name for one of Java's keys, such as request.required.acks.
+func (p prefixedProperty) hasLibrdkafkaAlias() bool {
+	return p.hasLibrdkafkaName() && kafkaName(p.name) != p.name
+}
+
+// rejectPrefixedKeys returns an error that asks for --prefix if a Kafka key has a prefix.
+func rejectPrefixedKeys(all []textfile.Property, o Options) error {
+	var prefixed []prefixedProperty
+	for _, p := range all {
+		if m := prefixedKey.FindStringSubmatch(p.Key); m != nil {
+			prefixed = append(prefixed, prefixedProperty{p, m[1], strings.ReplaceAll(m[2], "-", ".")})
+		}
+	}
+	// Beside a key that can be checked as it is, a key such as kafka.topic.compression.type may be the application's own.
+	// A key that only librdkafka has does not count, because any application can have a key such as debug.
+	hasPlainKey := slices.ContainsFunc(all, func(p textfile.Property) bool {
+		return pushconfig.KindsOf(kafkaName(p.Key)) != 0 || o.Rules.Uses(p.Key)
+	})
+	// The least ambiguous name decides, so that the advice does not take its prefix from a key such as admin.debug.
+	i := slices.IndexFunc(prefixed, prefixedProperty.hasJavaName)
+	if i < 0 && !hasPlainKey {
+		if i = slices.IndexFunc(prefixed, prefixedProperty.hasLibrdkafkaAlias); i < 0 {
+			i = slices.IndexFunc(prefixed, prefixedProperty.hasLibrdkafkaName)
+		}
+	}
+	if i < 0 {
+		return nil
+	}
+	p := prefixed[i]
+	flags := "--prefix " + printableName(p.prefix)
+	isForLibrdkafka := !p.hasJavaName() || !hasPlainKey && needsLibrdkafka(prefixed, p.prefix)
+	if isForLibrdkafka && !strings.HasPrefix(o.Software, librdkafka) {
+		flags += " --software " + librdkafka
+	}
+	return fmt.Errorf("line %d: %s has a prefix; add %s, or %s", p.Line, printableName(p.Key), flags, useLogAdvice)
+}
+
+// needsLibrdkafka reports whether the keys with a prefix include an alias, which Java would ignore, and no key that only
+// Java knows. A key such as bootstrap.servers fits both libraries.
+func needsLibrdkafka(prefixed []prefixedProperty, prefix string) (hasAlias bool) {
+	for _, p := range prefixed {
+		if !strings.HasPrefix(p.prefix, prefix) {
+			continue
+		}
+		if p.hasJavaName() && !p.hasLibrdkafkaName() {
+			return false
+		}
+		hasAlias = hasAlias || p.hasLibrdkafkaAlias()
+	}
+	return hasAlias
+}
+
+// selectByPrefix returns the properties that have the prefix, with the prefix removed. For a Kafka Streams
+// application it also returns the unprefixed Kafka keys, because Streams passes them to its clients.
+func selectByPrefix(all []textfile.Property, prefix string) (out []textfile.Property, err error) {
+	if slices.ContainsFunc(all, func(p textfile.Property) bool { return p.Key == "application.id" }) {
+		out = slices.DeleteFunc(slices.Clone(all), func(p textfile.Property) bool { return pushconfig.KindsOf(p.Key) == 0 })
+	}
+	for _, p := range all {
+		key, ok := strings.CutPrefix(p.Key, prefix)
+		if nextWord, _, _ := strings.Cut(key, "."); ok && (nextWord == "override" || nextWord == "properties") {
+			return nil, fmt.Errorf("line %d: %s has a longer prefix; use --prefix %s%s., or %s", p.Line, printableName(p.Key), prefix, nextWord, useLogAdvice)
+		}
+		if m := prefixedKey.FindStringSubmatch(p.Key); ok && m != nil && len(m[1]) > len(prefix) && pushconfig.KindsOf(kafkaName(m[2])) != 0 {
+			return nil, fmt.Errorf("line %d: %s has a longer prefix; use --prefix %s, or %s", p.Line, printableName(p.Key), printableName(m[1]), useLogAdvice)
+		}
+		if ok {
+			p.Key = key
+			out = append(out, p)
+		}
+	}
+	return out, nil
+}

@@ -88,3 +88,28 @@ func TestAQuietProducerThatConnectsLateSendsOneExtraReport(t *testing.T) {
 		})
 	}
 }
+
+func TestARecordCancelsTheExtraReportOfAQuietProducer(t *testing.T) {
+	for sendsRecord, want := range map[bool]int{false: 1, true: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t).Setup(admin.Setup{Interval: time.Hour})
+			c.Override(dynconfig.Acks, "all")
+			const connectsAfter = 58 * minute
+			var reports atomic.Int64
+			cl := c.Client(
+				[]kgo.Opt{kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite(), kgo.MetadataMaxAge(connectsAfter)},
+				client.WithHooks(client.Hooks{Reported: func(context.Context, *pushconfig.Report) { reports.Add(1) }}),
+			)
+			time.Sleep(connectsAfter + minute)
+			require.EqualValues(t, 1, reports.Load())
+			if sendsRecord {
+				require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+			}
+			time.Sleep(2 * minute) // an applied value has its own early report
+			reports.Store(0)
+
+			time.Sleep(20 * minute)
+			assert.EqualValues(t, want, reports.Load(), "with a record: %v", sendsRecord)
+		})
+	}
+}

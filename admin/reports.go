@@ -30,16 +30,20 @@ type ClientReport struct {
 	pushconfig.Report
 	// At is when the broker received the report.
 	At time.Time
-	// Silent is set after two intervals without a report. After four intervals, the client is no
-	// longer listed.
+	// Silent is set if the client had not reported for two intervals when the read started. After four
+	// intervals, the client is no longer listed.
 	Silent bool
 }
 
 // Reports lists the clients that report to the cluster. It requires Read on both topics. If some
 // partitions cannot be read, it returns the remaining clients and an error.
 //
+// A report's age is measured at the start of the call, by the brokers' clock, so a slow read does not
+// make a healthy client silent.
+//
 // The RPC transport cannot list clients, so the error then matches cfgerrors.ErrUnsupported.
 func (a *Client) Reports(ctx context.Context) (out Reports, err error) {
+	began := time.Now()
 	var all map[string]control.ReceivedReport
 	err = a.withOperator(ctx, func(operator *control.Operator) error {
 		reports, skipped, err := operator.ReadReports(ctx)
@@ -49,13 +53,13 @@ func (a *Client) Reports(ctx context.Context) (out Reports, err error) {
 		}
 		return err
 	})
-	out.Clients = listedClients(all, a.Now())
+	out.Clients = listedClients(all, control.StartOfRead(began, a.Now()))
 	return out, errtext.Public(err)
 }
 
-// listedClients returns the clients that have reported within control.MissedIntervals of their intervals,
-// sorted as in Reports.Clients.
-func listedClients(all map[string]control.ReceivedReport, now time.Time) []ClientReport {
+// listedClients returns the clients that have reported within control.MissedIntervals of their intervals
+// before readStart or since then, sorted as in Reports.Clients.
+func listedClients(all map[string]control.ReceivedReport, readStart time.Time) []ClientReport {
 	sorted := slices.AppendSeq(make([]control.ReceivedReport, 0, len(all)), maps.Values(all))
 	slices.SortFunc(sorted, func(x, y control.ReceivedReport) int { // a ClientReport is too large to sort quickly
 		if x.ClientID != y.ClientID {
@@ -69,7 +73,7 @@ func listedClients(all map[string]control.ReceivedReport, now time.Time) []Clien
 		if interval <= 0 {
 			interval = control.DefaultInterval
 		}
-		if missedIntervals := now.Sub(r.At) / interval; missedIntervals < control.MissedIntervals {
+		if missedIntervals := readStart.Sub(r.At) / interval; missedIntervals < control.MissedIntervals {
 			out = append(out, ClientReport{*r.Report, r.At, missedIntervals >= 2})
 		}
 	}

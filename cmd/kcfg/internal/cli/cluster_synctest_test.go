@@ -110,26 +110,31 @@ func TestPercentAsksBeforeSelectingAnOversizedGroup(t *testing.T) {
 	})
 }
 
+// shiftBrokersClock sets the brokers' clock ahead of the local clock.
+func (fx *fixture) shiftBrokersClock(offset time.Duration) {
+	fx.clockOffset = offset
+	// The command reads the brokers' clock from DescribeQuorum, which kfake does not implement. Offer
+	// the request, and answer it with a shifted time.
+	intercept(fx, kmsg.ApiVersions, func(r *kmsg.ApiVersionsRequest) kmsg.Response {
+		resp := &kmsg.ApiVersionsResponse{Version: r.Version}
+		v := kversion.V3_9_0()
+		v.SetMaxKeyVersion(kmsg.DescribeQuorum.Int16(), 1)
+		v.EachMaxKeyVersion(func(key, version int16) {
+			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MaxVersion: version})
+		})
+		return resp
+	})
+	intercept(fx, kmsg.DescribeQuorum, func(r *kmsg.DescribeQuorumRequest) kmsg.Response {
+		voters := []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{LastCaughtUpTimestamp: time.Now().Add(offset).UnixMilli()}}
+		return &kmsg.DescribeQuorumResponse{Version: r.Version, Topics: []kmsg.DescribeQuorumResponseTopic{{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{{CurrentVoters: voters}}}}}
+	})
+}
+
 func TestCommandsUseTheBrokersClock(t *testing.T) {
 	for _, offset := range []time.Duration{-3 * time.Hour, 3 * time.Hour} {
 		withCluster(t, func(fx *fixture) {
-			// The command reads the brokers' clock from DescribeQuorum, which kfake does not implement. Offer
-			// the request, and answer it with a shifted time.
-			intercept(fx, kmsg.ApiVersions, func(r *kmsg.ApiVersionsRequest) kmsg.Response {
-				resp := &kmsg.ApiVersionsResponse{Version: r.Version}
-				v := kversion.V3_9_0()
-				v.SetMaxKeyVersion(kmsg.DescribeQuorum.Int16(), 1)
-				v.EachMaxKeyVersion(func(key, version int16) {
-					resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MaxVersion: version})
-				})
-				return resp
-			})
-			intercept(fx, kmsg.DescribeQuorum, func(r *kmsg.DescribeQuorumRequest) kmsg.Response {
-				voters := []kmsg.DescribeQuorumResponseTopicPartitionReplicaState{{LastCaughtUpTimestamp: time.Now().Add(offset).UnixMilli()}}
-				return &kmsg.DescribeQuorumResponse{Version: r.Version, Topics: []kmsg.DescribeQuorumResponseTopic{{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{{CurrentVoters: voters}}}}}
-			})
+			fx.shiftBrokersClock(offset)
 			fx.mustRun("setup", "--interval", "1m")
-			fx.clockOffset = offset
 			fx.produceReports(newReport("one", nil))
 			assert.Contains(t, fx.mustRun("clients"), "reporting")
 			end := formatTime(time.Now().Add(offset + time.Hour + time.Minute))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
@@ -43,10 +44,11 @@ func (a *app) readRollouts(
 	var followed []admin.ClientReport // the follower's partial result
 	if follower != nil {
 		followCtx, cancel := a.timeout.withDeadline(ctx)
+		began := time.Now()
 		reports, overrides, _ := follower.Read(followCtx)
 		cancel()
 		if errors.Join(follower.Errors()) == nil {
-			state := newClusterState(overrides, reports, nil, s.Now())
+			state := s.newClusterState(overrides, reports, nil, began)
 			return state, fleet.NewScope("", overrides, follower.History(), state.Now), nil
 		}
 		followed = reports.Clients

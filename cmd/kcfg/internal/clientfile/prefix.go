@@ -44,33 +44,36 @@ func rejectPrefixedKeys(all []textfile.Property, o Options) error {
 	hasPlainKey := slices.ContainsFunc(all, func(p textfile.Property) bool {
 		return pushconfig.KindsOf(kafkaName(p.Key)) != 0 || o.Rules.Uses(p.Key)
 	})
-	// The least ambiguous name decides, so that the advice does not take its prefix from a key such as admin.debug.
 	i := slices.IndexFunc(prefixed, prefixedProperty.hasJavaName)
 	if i < 0 && !hasPlainKey {
-		if i = slices.IndexFunc(prefixed, prefixedProperty.hasLibrdkafkaAlias); i < 0 {
-			i = slices.IndexFunc(prefixed, prefixedProperty.hasLibrdkafkaName)
-		}
+		i = slices.IndexFunc(prefixed, prefixedProperty.hasLibrdkafkaAlias)
 	}
 	if i < 0 {
 		return nil
 	}
 	p := prefixed[i]
 	flags := "--prefix " + printableName(p.prefix)
-	isForLibrdkafka := !p.hasJavaName() || !hasPlainKey && needsLibrdkafka(prefixed, p.prefix)
+	isForLibrdkafka := p.hasLibrdkafkaAlias() || strings.HasPrefix(o.Software, java) && needsLibrdkafka(prefixed, p.prefix)
 	if isForLibrdkafka && !strings.HasPrefix(o.Software, librdkafka) {
 		flags += " --software " + librdkafka
 	}
 	return fmt.Errorf("line %d: %s has a prefix; add %s, or %s", p.Line, printableName(p.Key), flags, useLogAdvice)
 }
 
-// needsLibrdkafka reports whether the keys with a prefix include an alias, which Java would ignore, and no key that only
-// Java knows. A key such as bootstrap.servers fits both libraries.
+// needsLibrdkafka reports whether librdkafka knows every key with a prefix, and Java would ignore one of them. That tells
+// the libraries apart if a file also has a name that they share, such as bootstrap.servers.
 func needsLibrdkafka(prefixed []prefixedProperty, prefix string) (hasAlias bool) {
+	isSet := make(map[string]bool, len(prefixed))
+	for _, p := range prefixed {
+		isSet[p.Key] = true
+	}
 	for _, p := range prefixed {
 		if !strings.HasPrefix(p.prefix, prefix) {
 			continue
 		}
-		if p.hasJavaName() && !p.hasLibrdkafkaName() {
+		// With the wrong library, kafka.topic.acks=all would hide kafka.acks=1.
+		repeatsJavaKey := p.hasLibrdkafkaAlias() && isSet[p.prefix+kafkaName(p.name)]
+		if !p.hasLibrdkafkaName() || repeatsJavaKey {
 			return false
 		}
 		hasAlias = hasAlias || p.hasLibrdkafkaAlias()

@@ -15,15 +15,17 @@ var prefixAdvice = regexp.MustCompile(`^error: line \d+: \S+ has a prefix; add -
 func TestTheAdviceForAPrefixLeadsToTheViolation(t *testing.T) {
 	set := builtInRules(t)
 	for text, want := range map[string]struct{ prefix, software string }{
-		"kafka.request.required.acks=1":                                   {"kafka.", librdkafka},
-		"partitioner=random\nkafka.topic.request.required.acks=1":         {"kafka.", librdkafka},
-		"debug=true\nadmin.debug=true\napp.producer.topic.acks=1":         {"app.producer.", librdkafka},
-		"kafka.bootstrap.servers=a:9092\nkafka.request.required.acks=1":   {"kafka.", librdkafka},
-		"kafka.metadata.broker.list=a:9092\nkafka.acks=1":                 {"kafka.", librdkafka},
-		"kafka.topic.retries=3\nkafka.sasl.username=a\nkafka.acks=1":      {"kafka.", ""},
-		"kafka.max.in.flight=9\nkafka.acks=1\nkafka.buffer.memory=999999": {"kafka.", ""},
-		"app.kafka.max.in.flight=9\nproducer.acks=1":                      {"producer.", ""},
-		"client.id=a\nkafka.max.in.flight=9\nkafka.acks=1":                {"kafka.", ""},
+		"kafka.request.required.acks=1":                                      {"kafka.", librdkafka},
+		"partitioner=random\nkafka.topic.request.required.acks=1":            {"kafka.", librdkafka},
+		"debug=true\nadmin.debug=true\napp.producer.topic.acks=1":            {"app.producer.", librdkafka},
+		"kafka.bootstrap.servers=a:9092\nkafka.request.required.acks=1":      {"kafka.", librdkafka},
+		"kafka.metadata.broker.list=a:9092\nkafka.acks=1":                    {"kafka.", librdkafka},
+		"kafka.topic.retries=3\nkafka.sasl.username=a\nkafka.acks=1":         {"kafka.", ""},
+		"kafka.max.in.flight=9\nkafka.acks=1\nkafka.buffer.memory=999999":    {"kafka.", ""},
+		"app.kafka.max.in.flight=9\nproducer.acks=1":                         {"producer.", ""},
+		"client.id=a\nkafka.retries=9\nkafka.request.required.acks=1":        {"kafka.", librdkafka},
+		"kafka.acks=1\nkafka.topic.compression.type=lz4\nkafka.topic.name=a": {"kafka.", ""},
+		"kafka.acks=1\nkafka.topic.acks=all":                                 {"kafka.", ""},
 	} {
 		advice := prefixAdvice.FindStringSubmatch(describeResult(text, Options{Rules: set}))
 		require.NotNil(t, advice, text)
@@ -32,11 +34,16 @@ func TestTheAdviceForAPrefixLeadsToTheViolation(t *testing.T) {
 	}
 }
 
-func TestEveryLibrdkafkaKeyWithAPrefixAsksOnlyForTheMissingFlag(t *testing.T) {
+func TestEveryLibrdkafkaAliasWithAPrefixAsksOnlyForTheMissingFlag(t *testing.T) {
 	o := Options{Rules: builtInRules(t), Software: "librdkafka/2.16.0"}
-	for key := range librdkafkaKeys() {
+	for key := range librdkafkaNames {
 		assert.Contains(t, describeResult("partitioner=random\nkafka."+key+"=1", o), "has a prefix; add --prefix kafka., or ", key)
 	}
+}
+
+func TestTheAdviceForAJavaNameKeepsTheChosenLibrary(t *testing.T) {
+	o := Options{Rules: builtInRules(t), Software: "kgo"}
+	assert.Contains(t, describeResult("kafka.acks=1\nkafka.max.in.flight=3", o), "add --prefix kafka., or ")
 }
 
 func TestAnApplicationsKeyBesideAKafkaKeyNeedsNoPrefix(t *testing.T) {
@@ -46,10 +53,11 @@ func TestAnApplicationsKeyBesideAKafkaKeyNeedsNoPrefix(t *testing.T) {
 		assert.Equal(t, "durable-writes", describeResult(own+"\nacks=1", o), own)
 		assert.NotContains(t, describeResult(own+"\nrequest.required.acks=1", o), "--prefix", own)
 	}
+	assert.Empty(t, describeResult("sasl.username=a\nadmin.sasl.username=b\nadmin.debug=true", o))
 }
 
 func TestAKeyThatARuleUsesNeedsNoPrefix(t *testing.T) {
-	set, err := rules.Parse("", `rules: [{name: quiet, require: 'config("kafka.debug") != "all"'}]`)
+	set, err := rules.Parse("", `rules: [{name: own, require: 'config("kafka.topic.acks") != "0"'}]`)
 	require.NoError(t, err)
-	assert.Equal(t, "quiet", describeResult("kafka.debug=all", Options{Rules: set}))
+	assert.Equal(t, "own", describeResult("kafka.topic.acks=0", Options{Rules: set}))
 }

@@ -143,6 +143,19 @@ func TestMaxClientsCountsEveryClientOnADistantCluster(t *testing.T) {
 	})
 }
 
+func TestStatusFailsForAFailingProducerOnADistantCluster(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --interval 2s")
+		fx.mustRunLine("alter --user alice --set acks=all --force unknown-target --yes")
+		failing := producerReport("rejected", rejectedOn("orders"))
+		withTwoSecondInterval(&failing)
+		fx.repeatReport(failing, 0, 2*time.Second)
+		r := fx.withRoundTrip(250 * time.Millisecond).runLine("status")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.out, "1 failing")
+	})
+}
+
 func TestAReadOfMinutesDoesNotTakeAFailingProducerForReplaced(t *testing.T) {
 	for _, line := range []string{"status", "status --watch", "show rejected"} {
 		for pause, isFailing := range map[time.Duration]bool{time.Minute: true, time.Hour: false} {
@@ -152,7 +165,9 @@ func TestAReadOfMinutesDoesNotTakeAFailingProducerForReplaced(t *testing.T) {
 				fx.repeatReport(producerReport("rejected", rejectedOn("orders")), 0, pause)
 				fx.repeatReport(producerReport("healthy", withAcksAll("")), reportPartitions-1, time.Minute)
 				time.Sleep(3 * time.Minute)
+				began := time.Now()
 				r := fx.withRoundTrip(4 * time.Second).runLine(line + " --timeout 10m")
+				assert.Greater(fx, time.Since(began), 3*time.Minute)
 				assert.NotEmpty(fx, r.out, r.err)
 				assert.Equal(fx, isFailing, strings.Contains(r.out, "failing"), "%s\n%s", line, r.out)
 				time.Sleep(time.Minute) // lets the delayed requests end

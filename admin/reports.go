@@ -57,8 +57,7 @@ func (a *Client) Reports(ctx context.Context) (out Reports, err error) {
 	return out, errtext.Public(err)
 }
 
-// listedClients returns the clients that have reported within control.MissedIntervals of their intervals
-// before readStart or since then, sorted as in Reports.Clients.
+// listedClients returns the clients whose reports had not expired at readStart, sorted as in Reports.Clients.
 func listedClients(all map[string]control.ReceivedReport, readStart time.Time) []ClientReport {
 	sorted := slices.AppendSeq(make([]control.ReceivedReport, 0, len(all)), maps.Values(all))
 	slices.SortFunc(sorted, func(x, y control.ReceivedReport) int { // a ClientReport is too large to sort quickly

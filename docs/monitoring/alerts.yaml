@@ -26,9 +26,9 @@ groups:
           description: kcfg_error_violations has reached its series limit. The kcfg web UI lists all violations.
 
       - alert: KcfgOverrideNotApplied
-        # Keep "for" at 20m or more, because a quiet pod connects after 5 minutes at any interval.
-        # Raise it to twice the --interval of kcfg setup (at least 10m) plus the length of a rolling
-        # deployment if that is longer, because its pods are pending in turn. Idle and silent clients
+        # In "for", allow twice the --interval of kcfg setup plus the length of a rolling deployment,
+        # because the pending times of its pods follow each other. Never go below 20m: a quiet pod
+        # connects after 5 minutes even at a shorter interval. Idle and silent clients
         # do not fire this alert. A removed override is pending while clients still use it.
         # A quiet producer whose records are rejected alternates between failing and pending, so
         # up to 6 minutes of failing do not restart the timer. A longer failure has its own alert.

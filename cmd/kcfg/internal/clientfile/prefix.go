@@ -53,15 +53,16 @@ func rejectPrefixedKeys(all []textfile.Property, o Options) error {
 	}
 	p := prefixed[i]
 	flags := "--prefix " + printableName(p.prefix)
-	isForLibrdkafka := p.hasLibrdkafkaAlias() || strings.HasPrefix(o.Software, java) && needsLibrdkafka(prefixed, p.prefix)
+	hasDefaultSoftware := o.Software == java
+	isForLibrdkafka := p.hasLibrdkafkaAlias() || hasDefaultSoftware && needsLibrdkafka(prefixed, p.prefix)
 	if isForLibrdkafka && !strings.HasPrefix(o.Software, librdkafka) {
 		flags += " --software " + librdkafka
 	}
 	return fmt.Errorf("line %d: %s has a prefix; add %s, or %s", p.Line, printableName(p.Key), flags, useLogAdvice)
 }
 
-// needsLibrdkafka reports whether librdkafka knows every key with a prefix, and Java would ignore one of them. That tells
-// the libraries apart if a file also has a name that they share, such as bootstrap.servers.
+// needsLibrdkafka reports whether librdkafka knows every key with the given prefix, and Java would miss a setting.
+// That tells the libraries apart if a file also has a name that they share, such as bootstrap.servers.
 func needsLibrdkafka(prefixed []prefixedProperty, prefix string) (hasAlias bool) {
 	isSet := make(map[string]bool, len(prefixed))
 	for _, p := range prefixed {
@@ -71,7 +72,7 @@ func needsLibrdkafka(prefixed []prefixedProperty, prefix string) (hasAlias bool)
 		if !strings.HasPrefix(p.prefix, prefix) {
 			continue
 		}
-		// With the wrong library, kafka.topic.acks=all would hide kafka.acks=1.
+		// If a Java file were read as librdkafka's, its own kafka.topic.acks=all would hide kafka.acks=1.
 		repeatsJavaKey := p.hasLibrdkafkaAlias() && isSet[p.prefix+kafkaName(p.name)]
 		if !p.hasLibrdkafkaName() || repeatsJavaKey {
 			return false

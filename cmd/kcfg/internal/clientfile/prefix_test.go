@@ -42,8 +42,10 @@ func TestEveryLibrdkafkaAliasWithAPrefixAsksOnlyForTheMissingFlag(t *testing.T) 
 }
 
 func TestTheAdviceForAJavaNameKeepsTheChosenLibrary(t *testing.T) {
-	o := Options{Rules: builtInRules(t), Software: "kgo"}
-	assert.Contains(t, describeResult("kafka.acks=1\nkafka.max.in.flight=3", o), "add --prefix kafka., or ")
+	for _, software := range []string{"kgo", "java/2.8"} {
+		o := Options{Rules: builtInRules(t), Software: software}
+		assert.Contains(t, describeResult("kafka.acks=1\nkafka.max.in.flight=3", o), "add --prefix kafka., or ", software)
+	}
 }
 
 func TestAnApplicationsKeyBesideAKafkaKeyNeedsNoPrefix(t *testing.T) {

@@ -26,9 +26,9 @@ groups:
           description: kcfg_error_violations has reached its series limit. The kcfg web UI lists all violations.
 
       - alert: KcfgOverrideNotApplied
-        # In "for", allow twice the --interval of kcfg setup plus the length of a rolling deployment,
-        # because the pending times of its pods follow each other. Never go below 20m: a quiet pod
-        # connects after 5 minutes even at a shorter interval. Idle and silent clients
+        # Never set "for" below 20m. Allow twice the --interval of kcfg setup, and count the interval as
+        # at least 5m, because a quiet pod connects after 5 minutes. Add the length of a rolling deployment,
+        # because the pending times of its pods follow each other. Idle and silent clients
         # do not fire this alert. A removed override is pending while clients still use it.
         # A quiet producer whose records are rejected alternates between failing and pending, so
         # up to 6 minutes of failing do not restart the timer. A longer failure has its own alert.

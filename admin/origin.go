@@ -18,6 +18,7 @@ func withOrigins(o, previous dynconfig.Override) dynconfig.Override {
 	o.StandingOrigin = nil
 	o.TrialOrigin = nil
 	o.ReasonEdited = false
+	o.OutsideCanary = o.OutsideCanary && o.Trial != nil
 
 	if o.Standing != nil {
 		origin := changeOrigin
@@ -38,6 +39,7 @@ func withOrigins(o, previous dynconfig.Override) dynconfig.Override {
 		unchanged := reflect.DeepEqual(o.Trial, previous.Trial)
 		if unchanged {
 			origin = oldTrialOrigin
+			o.OutsideCanary = previous.OutsideCanary
 		} else if previous.Trial.Running(o.At) && reflect.DeepEqual(o.Trial.Value, previous.Trial.Value) {
 			origin = oldTrialOrigin // resized or extended, but still the same trial
 			origin.Reason = cmp.Or(changeOrigin.Reason, oldTrialOrigin.Reason)
@@ -75,6 +77,7 @@ func revertedOverride(o dynconfig.Override, earlier []dynconfig.Event) dynconfig
 		standing, trial := previous.Origins()
 		out.StandingOrigin = &standing
 		out.TrialOrigin = &trial
+		out.OutsideCanary = previous.OutsideCanary
 	}
 	return out
 }

@@ -81,6 +81,7 @@ func overridesOf(l control.OverridesLog, now time.Time) Overrides {
 			standing, _ := o.Origins()
 			o.Trial = nil
 			o.TrialOrigin = nil
+			o.OutsideCanary = false
 			o.Reason = standing.Reason
 		}
 		if o.Key != control.SupportedConfigs && (o.Standing != nil || o.Trial != nil) {
@@ -138,6 +139,10 @@ func (a *Client) AlterOverrides(ctx context.Context, c Change, alterations ...Al
 			results[i] = Altered{Entity: alt.Entity, Err: cmp.Or(entityErrs[i], duplicateErr)}
 			if results[i].Err == nil {
 				results[i].Overrides, results[i].Err = a.alteredOverrides(l, alt)
+			}
+			for j := range results[i].Overrides {
+				o := &results[i].Overrides[j]
+				o.OutsideCanary = control.IsOutsideCanary(ctx, o.Target())
 			}
 		}
 		return results, nil

@@ -31,6 +31,7 @@ func (a *Client) SetOverrides(ctx context.Context, c Change, overrides ...dyncon
 			return nil, errtext.Errorf("set %s: %w", o.Entity, cfgerrors.Refused(kerr.InvalidConfig.Code, err.Error()))
 		}
 		overrides[i].Setting = setting
+		overrides[i].OutsideCanary = false // a changed trial may select other clients; an unchanged one keeps its mark
 	}
 	return a.writeChange(ctx, c, setOperation, nil, func(l control.OverridesLog) ([]Altered, error) {
 		resolved, err := a.resolveOverrides(overrides, overridesOf(l, a.Now()).All)

@@ -18,6 +18,7 @@ type proposal struct {
 	write        func(context.Context, admin.Change) ([]admin.Altered, error)
 	quotaChanges []plannedChange // shown in the plan, but not part of the rollout
 	objections   []plan.Objection
+	notes        []string        // see plan.Plan.Notes
 	reverts      *revertedChange // set only by undo
 	isConfirm    bool
 	question     string // a warning that the operator must accept at the prompt; --yes does not accept it
@@ -114,7 +115,13 @@ func (a *app) planDraft(
 	ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, d *draft,
 ) (*planView, error) {
 	state := d.state
+	for i, o := range d.changed {
+		if d.reverts != nil && o.Trial == nil { // the removal of a trial concerns the same clients as that trial
+			d.changed[i].OutsideCanary = state.Stored(o.Target()).OutsideCanary
+		}
+	}
 	p := newPlanView(state, d.changed)
+	p.Notes = append(p.Notes, d.notes...)
 	p.Changes = append(p.Changes, d.quotaChanges...)
 	p.named = d.named
 	p.Question = d.question

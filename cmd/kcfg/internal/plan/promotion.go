@@ -24,18 +24,28 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 	}
 	before, after := cluster.beforeAndAfter(p.changed)
 	untested := make(untestedCodecs)
-	untried := make(map[untriedValue]int) // the number of clients
+	untried := make(map[untriedValue]int)        // the number of clients
+	isOutside := make(map[dynconfig.Target]bool) // the trial never had a client that could test its value, or crash
+	for _, o := range cluster.All {
+		isOutside[o.Target()] = o.OutsideCanary
+	}
 	for c := range clientsInTrials(cluster, before, promoted) {
+		if c.tried.State == pushconfig.Applied && c.report.Silent || runsTrial(c.report, c.promotion) {
+			isOutside[c.promotion.Target()] = false // a client has joined it since
+		}
 		untested.add(c, before, cluster.Now)
 		if to := c.valueWith(after.targeting(c.report), cluster.Now); to != c.tried.InForce {
 			untried[untriedValue{c.promotion.Target(), c.tried.InForce, to}]++
 		}
 	}
 	rejected := rejectedCodecs(cluster.Clients)
+	var outside []dynconfig.Override
 	for _, o := range promoted {
 		runs := func(c admin.ClientReport) bool { return runsTrial(&c, o) }
 		switch {
 		case !promotesTrial(o, cluster.Now):
+		case isOutside[o.Target()]:
+			outside = append(outside, o)
 		case !slices.ContainsFunc(cluster.Clients, runs):
 			warnings = append(warnings, "no live client runs "+trialText(o.Target())+
 				", so the value is untested; clients that it crashed may have restarted outside the trial")
@@ -44,6 +54,9 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 				warnings = append(warnings, warning)
 			}
 		}
+	}
+	if p.IsConfirm { // any other command sets the value as it would for an entity without a trial
+		warnings = append(warnings, untestedOutsideCanary(cluster.Clients, outside)...)
 	}
 	for v, n := range untried {
 		warnings = append(warnings, fmt.Sprintf(`%s in %s would go from %s to %s, which is untested; `+

@@ -62,7 +62,7 @@ func TestRealLibrdkafkaAcceptsTheSameKeysAndValues(t *testing.T) {
 	set := builtInRules(t)
 	var cases []librdkafkaCase
 	add := func(key, value string) {
-		err := checkLibrdkafkaProperties([]textfile.Property{{Key: key, Value: value}}, set)
+		err := checkLibrdkafkaProperties([]textfile.Property{{Key: key, Value: value}}, Options{Rules: set})
 		cases = append(cases, librdkafkaCase{Text: key + "=" + value, err: err})
 	}
 	for _, key := range pushconfig.Keys() {

@@ -1,6 +1,7 @@
 package clientfile
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -31,14 +32,18 @@ func (p prefixedProperty) hasLibrdkafkaAlias() bool {
 	return p.hasLibrdkafkaName() && kafkaName(p.name) != p.name
 }
 
-// rejectPrefixedKeys returns an error that asks for --prefix if a Kafka key has a prefix.
-func rejectPrefixedKeys(all []textfile.Property, o Options) error {
-	var prefixed []prefixedProperty
+func prefixedProperties(all []textfile.Property) (prefixed []prefixedProperty) {
 	for _, p := range all {
 		if m := prefixedKey.FindStringSubmatch(p.Key); m != nil {
 			prefixed = append(prefixed, prefixedProperty{p, m[1], strings.ReplaceAll(m[2], "-", ".")})
 		}
 	}
+	return prefixed
+}
+
+// rejectPrefixedKeys returns an error that asks for --prefix if a Kafka key has a prefix.
+func rejectPrefixedKeys(all []textfile.Property, o Options) error {
+	prefixed := prefixedProperties(all)
 	// Beside a key that can be checked as it is, a key such as kafka.topic.compression.type may be the application's own.
 	// A key that only librdkafka has does not count, because any application can have a key such as debug.
 	hasPlainKey := slices.ContainsFunc(all, func(p textfile.Property) bool {
@@ -58,7 +63,41 @@ func rejectPrefixedKeys(all []textfile.Property, o Options) error {
 	if isForLibrdkafka && !strings.HasPrefix(o.Software, librdkafka) {
 		flags += " --software " + librdkafka
 	}
-	return fmt.Errorf("line %d: %s has a prefix; add %s, or %s", p.Line, printableName(p.Key), flags, useLogAdvice)
+	err := fmt.Errorf("line %d: %s has a prefix; add %s, or %s", p.Line, printableName(p.Key), flags, useLogAdvice)
+	if others := keysUnderOtherPrefixes(prefixed, p.prefix); others != "" {
+		return errors.Join(err, errors.New("the file has several prefixes, and each needs its own check; see also "+others))
+	}
+	return err
+}
+
+// noteOtherPrefixes adds a note if the given prefix leaves out Kafka keys that have another.
+func (f *File) noteOtherPrefixes(all []textfile.Property, prefix string) {
+	if others := keysUnderOtherPrefixes(prefixedProperties(all), prefix); others != "" {
+		f.Notes = append(f.Notes, "Kafka keys under other prefixes were not checked, such as "+others+
+			"; check each prefix separately, if necessary in a copy of the file that has only its keys")
+	}
+}
+
+// keysUnderOtherPrefixes lists the first Kafka key of each prefix that a check with the given prefix does not cover. It
+// returns "" if there is none.
+func keysUnderOtherPrefixes(prefixed []prefixedProperty, prefix string) string {
+	const maxKeys = 10
+	var keys []string
+	seen := make(map[string]bool)
+	for _, p := range prefixed {
+		isCovered := strings.HasPrefix(p.Key, prefix) && len(p.prefix) <= len(prefix)
+		if isCovered || seen[p.prefix] || !p.hasJavaName() && !p.hasLibrdkafkaAlias() {
+			continue
+		}
+		seen[p.prefix] = true
+		if len(keys) < maxKeys {
+			keys = append(keys, fmt.Sprintf("%s (line %d)", printableName(p.Key), p.Line))
+		}
+	}
+	if more := len(seen) - len(keys); more > 0 {
+		keys = append(keys, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(keys, ", ")
 }
 
 // needsLibrdkafka reports whether librdkafka knows every key with the given prefix, and Java would miss a setting.

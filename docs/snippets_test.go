@@ -46,8 +46,12 @@ var (
 )
 
 // snippetFile converts a block to a Go file. After optional import lines, a block contains either
-// functions or statements. Errors are reported relative to position, which has the form file:line.
+// functions or statements. A block that starts with a list of imports must be complete. Errors are reported
+// relative to position, which has the form file:line.
 func snippetFile(position, block string) string {
+	if strings.HasPrefix(block, "import (") {
+		return fmt.Sprintf("package snippet\n//line %s\n%s", position, block)
+	}
 	imports := importLines.FindAllString(block, -1)
 	explicitImports := strings.Join(imports, "\n")
 	for _, path := range snippetImports {

@@ -1,4 +1,4 @@
-# The built-in rules of kcfg. To customize them, run `kcfg rules > rules.yaml`, edit the file and
+# The built-in rules of kcfg. To customize them, save the output of `kcfg rules`, edit the file and
 # pass it with --rules. A file that contains only owners and exceptions keeps the built-in rules.
 #
 # A client violates a rule if `when` is true and `require` is false. A rule is skipped if its result

@@ -32,8 +32,8 @@ type Override struct {
 	TrialOrigin    *Origin `json:"trialOrigin,omitempty"`
 	// ReasonEdited is set if the last change gave an unchanged value a different reason.
 	ReasonEdited bool `json:"reasonEdited,omitempty"`
-	// OutsideCanary is set if the trial is part of a canary for several users, and gave its value to none of this
-	// entity's running clients when it was stored. The trial applies like any other, so clients ignore this field.
+	// OutsideCanary is set if the trial is from "kcfg alter --all-users --percent", and gave its value to none of
+	// this entity's running clients when it was stored. The trial applies like any other, so clients ignore this field.
 	OutsideCanary bool `json:"outsideCanary,omitempty"`
 }
 

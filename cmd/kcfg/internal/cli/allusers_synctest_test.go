@@ -205,6 +205,46 @@ func TestAUserWhoseCanaryHasLostItsClientsIsNotTakenToBeOutsideIt(t *testing.T) 
 	})
 }
 
+func TestNarrowingACanaryDoesNotHideTheTroubleOfAClient(t *testing.T) {
+	failing := acksAllApplied()
+	failing.Problem = "NOT_ENOUGH_REPLICAS"
+	for name, bob := range map[string][]pushconfig.Report{"failing": {reportIn(4, "bob", failing)}, "silent": {reportIn(5, "bob", acksAllApplied())}} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(fx *fixture) {
+				fx.mustRunLine("setup --interval 1m")
+				fx.startProducerIn(0, "alice")
+				fx.produceReports(reportIn(4, "bob"))
+				time.Sleep(10 * time.Second)
+				fx.mustRunLine(canaryForAll + "60")
+				time.Sleep(3 * time.Minute)
+				fx.produceReports(bob...)
+				fx.mustRunLine("alter --all-users --set acks=all --percent 20 -y")
+				time.Sleep(10 * time.Minute)
+				fx.produceReports(reportIn(4, "bob"))
+				r := fx.runLine(confirmStrictly)
+				assert.Equal(fx, exitFailed, r.code)
+				assert.Contains(fx, r.out, noClientRuns+"bob")
+			})
+		})
+	}
+}
+
+func TestStrictConfirmsARemovalOnlyIfAClientHasLostItsValue(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const canary = "alter --all-users --delete fetch.min.bytes --percent 30 -y --strict --watch"
+		clients := fx.startThreeUsers(fx.startGroupIn)
+		fx.mustRunLine("alter --user bob --set fetch.min.bytes=5 -y --watch")
+		fx.mustRunLine(canary)
+		time.Sleep(2 * time.Minute)
+		fx.assertRefused(confirmStrictly, exitFailed, warnsOfHarm)
+
+		fx.mustRunLine("alter --user alice --set fetch.min.bytes=5 -y --watch")
+		fx.mustRunLine(canary)
+		fx.mustRunLine(confirmStrictly + " --watch")
+		fx.assertEffective(clients, dynconfig.FetchMinBytes, "1,1,1")
+	})
+}
+
 func TestAFileKeepsAUserOutsideACanaryOnlyWhileItsTrialIsUnchanged(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.startThreeProducers()
@@ -224,6 +264,7 @@ func TestSettingAValueForAUserOutsideACanaryDoesNotWaitForThatCanary(t *testing.
 		fx.startThreeProducers()
 		fx.mustRunLine(canaryForAll + "30")
 		fx.assertRefused(confirmStrictly+" --user bob", exitFailed, warnsOfHarm)
+		assert.Equal(fx, 1, strings.Count(fx.mustRunLine("confirm --dry-run"), "no other client shows"), "one warning for each value")
 		fx.mustRunLine("alter --user bob --set acks=all -y --strict")
 	})
 }
@@ -268,7 +309,7 @@ func TestTheProblemsOfAUserOutsideACanaryCountOnlyAtItsConfirmation(t *testing.T
 				})
 				time.Sleep(time.Minute)
 				for _, percent := range []string{"30", "30", "40"} {
-					fx.mustRunLine(canaryForAll + percent + " --max-clients 1 --watch")
+					assert.NotContains(fx, fx.mustRunLine(canaryForAll+percent+" --max-clients 1 --watch"), "not applicable")
 				}
 				fx.mustRunLine("undo -y --watch")
 				fx.mustRunLine("undo -y --watch")

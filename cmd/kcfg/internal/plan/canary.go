@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/kcfg-go/kcfg/admin"
@@ -13,8 +12,8 @@ import (
 
 // outsideCanary returns the targets whose trial must be marked as OutsideCanary, because it gives its value to no client.
 //
-// That excludes a running trial which has lost its clients. The value may have crashed them, and repeating the command
-// must not hide that. A trial that loses live clients only because it is narrowed gets the mark.
+// A running trial that has had clients gets the mark only if it loses them by being narrowed, and none of them is in
+// trouble. Otherwise, the value may have crashed or stopped them, and another command must not hide that.
 func (r *Request) outsideCanary(cluster *Cluster, entities []dynconfig.Entity, percent int) map[dynconfig.Target]bool {
 	trials := r.trials(entities, percent)
 	hasClient := targetsOf(cluster.reachedBy(trials))
@@ -33,9 +32,11 @@ func (r *Request) outsideCanary(cluster *Cluster, entities []dynconfig.Entity, p
 	if len(earlier) == 0 {
 		return outside
 	}
-	hasLiveClient := targetsOf(slices.DeleteFunc(cluster.reachedBy(earlier), func(c Client) bool { return c.after.Silent }))
+	troubled := *cluster
+	troubled.Clients = slices.DeleteFunc(slices.Clone(cluster.Clients), func(c admin.ClientReport) bool { return !c.Silent && !reportsRejection(&c) })
+	hadClient, hasTroubledClient := targetsOf(cluster.reachedBy(earlier)), targetsOf(troubled.reachedBy(earlier))
 	for _, o := range earlier {
-		if !hasLiveClient[o.Target()] {
+		if !hadClient[o.Target()] || hasTroubledClient[o.Target()] {
 			delete(outside, o.Target())
 		}
 	}
@@ -51,20 +52,21 @@ func (p *Plan) omitInapplicable(start int) (changesValue bool) {
 }
 
 // untestedOutsideCanary returns a warning for each value of promoted trials that no client of any user has tested. The
-// trials have had no clients of their own.
-//
-// A removal gets no warning, because the configured values that it restores differ from client to client.
-func untestedOutsideCanary(clients []admin.ClientReport, promoted []dynconfig.Override) (warnings []string) {
+// trials have no clients of their own. before has the overrides before the promotion.
+func untestedOutsideCanary(clients []admin.ClientReport, before index, promoted []dynconfig.Override) (warnings []string) {
 	seen := make(map[[2]string]bool)
 	for _, o := range promoted {
 		value := newValue(o.Setting)
-		if value == "" || seen[[2]string{o.Key, value}] {
+		if seen[[2]string{o.Key, value}] {
 			continue
 		}
 		seen[[2]string{o.Key, value}] = true
-		if !slices.ContainsFunc(clients, func(c admin.ClientReport) bool { return showsThatValueWorks(&c, o.Key, value) }) {
-			warnings = append(warnings, fmt.Sprintf("no live client runs %s, and no other client shows that %s=%s works, so the value is untested",
-				trialText(o.Target()), o.Key, value))
+		hasPermanentValue := func(other dynconfig.Override) bool { return other.Key == o.Key && other.Standing != nil }
+		hasTested := func(c admin.ClientReport) bool { // a removal is tested only by a client that had a value to lose
+			return showsThatValueWorks(&c, o.Key, value) && (value != "" || slices.ContainsFunc(before.targeting(&c), hasPermanentValue))
+		}
+		if !slices.ContainsFunc(clients, hasTested) {
+			warnings = append(warnings, "no live client runs "+trialText(o.Target())+", and no other client shows that the change works, so it is untested")
 		}
 	}
 	return warnings

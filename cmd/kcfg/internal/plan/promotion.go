@@ -25,7 +25,7 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 	before, after := cluster.beforeAndAfter(p.changed)
 	untested := make(untestedCodecs)
 	untried := make(map[untriedValue]int)        // the number of clients
-	isOutside := make(map[dynconfig.Target]bool) // the trial never had a client that could test its value, or crash
+	isOutside := make(map[dynconfig.Target]bool) // the trial lacks clients by chance, and not because of its value
 	for _, o := range cluster.All {
 		isOutside[o.Target()] = o.OutsideCanary
 	}
@@ -56,7 +56,7 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 		}
 	}
 	if p.IsConfirm { // any other command sets the value as it would for an entity without a trial
-		warnings = append(warnings, untestedOutsideCanary(cluster.Clients, outside)...)
+		warnings = append(warnings, untestedOutsideCanary(cluster.Clients, before, outside)...)
 	}
 	for v, n := range untried {
 		warnings = append(warnings, fmt.Sprintf(`%s in %s would go from %s to %s, which is untested; `+

@@ -208,16 +208,20 @@ func TestAUserWhoseCanaryHasLostItsClientsIsNotTakenToBeOutsideIt(t *testing.T) 
 func TestNarrowingACanaryDoesNotHideTheTroubleOfAClient(t *testing.T) {
 	failing := acksAllApplied()
 	failing.Problem = "NOT_ENOUGH_REPLICAS"
-	for name, bob := range map[string][]pushconfig.Report{"failing": {reportIn(4, "bob", failing)}, "silent": {reportIn(5, "bob", acksAllApplied())}} {
+	for name, tt := range map[string]struct{ first, later pushconfig.Report }{
+		"failing":                 {reportIn(4, "bob"), reportIn(4, "bob", failing)},
+		"silent":                  {reportIn(4, "bob"), reportIn(5, "bob", acksAllApplied())},
+		"failing after a restart": {reportIn(8, "bob"), reportIn(4, "bob", failing)},
+	} {
 		t.Run(name, func(t *testing.T) {
 			withCluster(t, func(fx *fixture) {
 				fx.mustRunLine("setup --interval 1m")
 				fx.startProducerIn(0, "alice")
-				fx.produceReports(reportIn(4, "bob"))
-				time.Sleep(10 * time.Second)
+				time.Sleep(time.Minute)
+				fx.produceReports(tt.first)
 				fx.mustRunLine(canaryForAll + "60")
 				time.Sleep(3 * time.Minute)
-				fx.produceReports(bob...)
+				fx.produceReports(tt.later)
 				fx.mustRunLine("alter --all-users --set acks=all --percent 20 -y")
 				time.Sleep(10 * time.Minute)
 				fx.produceReports(reportIn(4, "bob"))
@@ -242,6 +246,20 @@ func TestStrictConfirmsARemovalOnlyIfAClientHasLostItsValue(t *testing.T) {
 		fx.mustRunLine(canary)
 		fx.mustRunLine(confirmStrictly + " --watch")
 		fx.assertEffective(clients, dynconfig.FetchMinBytes, "1,1,1")
+	})
+}
+
+func TestAClientWhoseOwnOverrideWinsIsOutsideACanary(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		clients := fx.startThreeProducers()
+		fx.mustRunLine("alter --user alice --client-id orders --set acks=1 -y")
+		assert.Contains(fx, fx.runLine(canaryForAll+"30 --watch").err, "no client to watch")
+		fx.assertRefused(confirmStrictly, exitFailed, warnsOfHarm)
+		fx.mustRunLine("undo -y")
+
+		fx.mustRunLine(canaryForAll + "60 --watch")
+		fx.mustRunLine(confirmStrictly + " --watch")
+		fx.assertEffective(clients, dynconfig.Acks, "1,all,all")
 	})
 }
 

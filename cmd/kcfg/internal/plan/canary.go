@@ -11,12 +11,16 @@ import (
 )
 
 // outsideCanary returns the targets whose trial must be marked as OutsideCanary, because it gives its value to no client.
+// If that is true of all trials, none gets the mark, so that a watch and a confirmation object.
 //
-// A running trial that has had clients gets the mark only if it loses them by being narrowed, and none of them is in
-// trouble. Otherwise, the value may have crashed or stopped them, and another command must not hide that.
+// A running trial gets no mark if one of its clients is in trouble, or if it was stored with clients and has lost them
+// all. The value may have stopped or crashed them, and repeating or narrowing the canary must not hide that.
 func (r *Request) outsideCanary(cluster *Cluster, entities []dynconfig.Entity, percent int) map[dynconfig.Target]bool {
 	trials := r.trials(entities, percent)
-	hasClient := targetsOf(cluster.reachedBy(trials))
+	hasClient := targetsOf(r.unmasked(cluster, trials))
+	if len(hasClient) == 0 {
+		return nil
+	}
 	outside := make(map[dynconfig.Target]bool)
 	for _, o := range trials {
 		if !hasClient[o.Target()] {
@@ -24,23 +28,40 @@ func (r *Request) outsideCanary(cluster *Cluster, entities []dynconfig.Entity, p
 		}
 	}
 	var earlier []dynconfig.Override
+	wasOutside := make(map[dynconfig.Target]bool)
 	for _, o := range cluster.All {
-		if outside[o.Target()] && o.Trial != nil && !o.OutsideCanary {
+		if outside[o.Target()] && o.Trial != nil {
 			earlier = append(earlier, dynconfig.Override{Entity: o.Entity, Key: o.Key, Setting: dynconfig.Setting{Trial: o.Trial}})
+			wasOutside[o.Target()] = o.OutsideCanary
 		}
 	}
 	if len(earlier) == 0 {
 		return outside
 	}
-	troubled := *cluster
-	troubled.Clients = slices.DeleteFunc(slices.Clone(cluster.Clients), func(c admin.ClientReport) bool { return !c.Silent && !reportsRejection(&c) })
-	hadClient, hasTroubledClient := targetsOf(cluster.reachedBy(earlier)), targetsOf(troubled.reachedBy(earlier))
-	for _, o := range earlier {
-		if !hadClient[o.Target()] || hasTroubledClient[o.Target()] {
-			delete(outside, o.Target())
+	leaving := r.unmasked(cluster, earlier)
+	hasLeavingClient := targetsOf(leaving)
+	isTroubled := make(map[string]bool) // by instance
+	for i := range cluster.Clients {
+		if c := &cluster.Clients[i]; c.Silent || reportsRejection(c) {
+			isTroubled[c.Instance] = true
+		}
+	}
+	hasTroubledClient := targetsOf(slices.DeleteFunc(leaving, func(c Client) bool { return !isTroubled[c.Instance] }))
+	for t, was := range wasOutside {
+		if hasTroubledClient[t] || !was && !hasLeavingClient[t] {
+			delete(outside, t)
 		}
 	}
 	return outside
+}
+
+// unmasked returns the clients that trials of the request's entities reach, unless the override of a client's ID wins.
+func (r *Request) unmasked(cluster *Cluster, trials []dynconfig.Override) []Client {
+	stored := newIndex(cluster.All)
+	return slices.DeleteFunc(cluster.reachedBy(trials), func(c Client) bool {
+		s := findOverride(predict(c.after, stored.targeting(c.after), cluster.Now).Overrides, c.Key)
+		return r.ClientID == nil && s != nil && s.Entity == "client-id" && s.State == pushconfig.Applied
+	})
 }
 
 // omitInapplicable drops a client's entries, which start at the given index, if they only say that a value is not applicable.

@@ -11,7 +11,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -22,10 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
-	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -90,17 +87,6 @@ func (fx *fixture) runCanaryScript(setting string, before func(step string)) int
 	require.NoError(fx, err)
 	fx.Logf("%s", shellErrors)
 	return cmd.ProcessState.ExitCode()
-}
-
-// repeat calls f every 20 seconds until the test ends.
-func (fx *fixture) repeat(f func()) {
-	var running sync.WaitGroup
-	running.Go(func() {
-		for timex.Sleep(fx.Context(), 20*time.Second) {
-			f()
-		}
-	})
-	fx.Cleanup(running.Wait)
 }
 
 // startCanaryFleet starts producers with acks=1. They are so many that a trial of 50% misses all of them, or selects all
@@ -191,24 +177,4 @@ func TestTheManualsCanaryScriptRevertsOnlyItsOwnChanges(t *testing.T) {
 			})
 		})
 	}
-}
-
-// storedValues describes the permanent values and trials of the cluster, sorted by key.
-func (fx *fixture) storedValues() (values []string) {
-	cl, err := kgo.NewClient(fx.clientOpts...)
-	require.NoError(fx, err)
-	defer cl.Close()
-	adm, err := admin.New(cl)
-	require.NoError(fx, err)
-	stored, err := adm.Overrides(fx.Context())
-	require.NoError(fx, err)
-	for _, o := range stored.All {
-		if o.Standing != nil {
-			values = append(values, o.Key+"="+*o.Standing)
-		}
-		if o.Trial != nil {
-			values = append(values, "trial of "+o.Key+"="+*o.Trial.Value)
-		}
-	}
-	return values
 }

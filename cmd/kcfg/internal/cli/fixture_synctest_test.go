@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -22,8 +23,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/demo"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -219,6 +222,37 @@ func (fx *fixture) dropTopic(name string) {
 	defer cl.Close()
 	_, err = kadm.NewClient(cl).DeleteTopic(fx.Context(), name)
 	require.NoError(fx, err)
+}
+
+// repeat calls f every 20 seconds until the test ends.
+func (fx *fixture) repeat(f func()) {
+	var running sync.WaitGroup
+	running.Go(func() {
+		for timex.Sleep(fx.Context(), 20*time.Second) {
+			f()
+		}
+	})
+	fx.Cleanup(running.Wait)
+}
+
+// storedValues describes the permanent values and trials of the cluster, sorted by key.
+func (fx *fixture) storedValues() (values []string) {
+	cl, err := kgo.NewClient(fx.clientOpts...)
+	require.NoError(fx, err)
+	defer cl.Close()
+	adm, err := admin.New(cl)
+	require.NoError(fx, err)
+	stored, err := adm.Overrides(fx.Context())
+	require.NoError(fx, err)
+	for _, o := range stored.All {
+		if o.Standing != nil {
+			values = append(values, o.Key+"="+*o.Standing)
+		}
+		if o.Trial != nil {
+			values = append(values, "trial of "+o.Key+"="+*o.Trial.Value)
+		}
+	}
+	return values
 }
 
 // demoWarmUp is long enough for every demo client to join its group and report again.

@@ -81,8 +81,13 @@ func (c *silentCluster) assignRoles(leader, coordinator int32) {
 	}
 }
 
-// assertWritesOnce calls write with a new client that has every broker as a seed.
+// assertWritesOnce is writeOnce for a change of at most one override.
 func (c *silentCluster) assertWritesOnce(write func(context.Context, *admin.Client) error, timeout time.Duration) {
+	assert.LessOrEqual(c.T, len(c.writeOnce(write, timeout).Overrides), 1)
+}
+
+// writeOnce calls write with a new client that has every broker as a seed, and returns the only change that was stored.
+func (c *silentCluster) writeOnce(write func(context.Context, *admin.Client) error, timeout time.Duration) dynconfig.Event {
 	a, err := admin.New(c.PlainClient(kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := c.Dial(ctx, network, addr)
 		return mutableConn{conn, func() bool { return c.silentAddr.Load() == addr }}, err
@@ -95,7 +100,7 @@ func (c *silentCluster) assertWritesOnce(write func(context.Context, *admin.Clie
 	history, err := c.Admin.History(c.T.Context())
 	require.NoError(c.T, err)
 	require.Len(c.T, history, 2, "the setup and the write")
-	assert.LessOrEqual(c.T, len(history[0].Overrides), 1)
+	return history[0]
 }
 
 func TestAWriteWaitsForASilentBrokerOnlyToDiscoverTheCluster(t *testing.T) {
@@ -155,6 +160,34 @@ func TestAWriteSurvivesTheDeathOfItsLeaderOrCoordinator(t *testing.T) {
 					})
 				})
 			}
+		}
+	}
+}
+
+func TestALargeChangeSurvivesTheDeathOfABrokerBetweenItsBatches(t *testing.T) {
+	alterations := make([]admin.Alteration, 500)
+	for i := range alterations {
+		alterations[i] = admin.Alteration{Entity: dynconfig.User(fmt.Sprint("user-", i)), Set: map[string]string{"acks": "all"}}
+	}
+	for _, victim := range []int32{leaderNode, coordinatorNode} {
+		for _, silently := range []bool{false, true} {
+			t.Run(fmt.Sprintf("node %d, silently: %t", victim, silently), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					c := newSilentCluster(t, 3)
+					died := make(chan *atomic.Bool, 1)
+					c.ControlKey(kmsg.Produce.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+						c.DropControl()
+						time.AfterFunc(time.Millisecond, func() { died <- c.killAt(kmsg.Produce, victim, silently) })
+						return nil, nil, false
+					})
+					stored := c.writeOnce(func(ctx context.Context, a *admin.Client) error {
+						_, err := a.AlterOverrides(ctx, admin.Change{}, alterations...)
+						return err
+					}, 30*time.Second)
+					assert.Len(t, stored.Overrides, len(alterations))
+					assert.True(t, (<-died).Load())
+				})
+			})
 		}
 	}
 }

@@ -5,7 +5,9 @@ import (
 	"context"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -43,6 +45,7 @@ func TestReleasedProgramsWorkWithCurrentPrograms(t *testing.T) {
 		address := startBroker(t)
 		runKcfg(t, "released", address, "setup")
 		runKcfg(t, "today", address, optInOverrides+" --for 1h")
+		runKcfg(t, "today", address, "apply --yes "+writeLargeChange(t))
 		runSteps(t, address, []step{set, trial, undo, remove}, "status", "fetch.min.bytes=%s.*: applied by 2 of 2 clients")
 	})
 	t.Run("over the RPCs", func(t *testing.T) {
@@ -50,6 +53,19 @@ func TestReleasedProgramsWorkWithCurrentPrograms(t *testing.T) {
 		runKcfg(t, "today", address, optInOverrides)
 		runSteps(t, address, []step{set, remove}, "describe --user ANONYMOUS", "fetch.min.bytes +%s ")
 	})
+}
+
+// writeLargeChange returns the path of an overrides file for other users, whose change takes several batches.
+func writeLargeChange(t *testing.T) string {
+	t.Helper()
+	var text strings.Builder
+	text.WriteString("version: 1\noverrides:\n")
+	for i := range 200 {
+		fmt.Fprintf(&text, "  - {user: service-%d, key: acks, value: all}\n", i)
+	}
+	path := filepath.Join(t.TempDir(), "overrides.yaml")
+	require.NoError(t, os.WriteFile(path, []byte(text.String()), 0o600))
+	return path
 }
 
 // runSteps runs the steps twice, alternating between the two builds of the command, so that each build runs

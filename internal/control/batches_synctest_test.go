@@ -1,0 +1,268 @@
+//go:build synctests
+
+package control_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
+)
+
+// smallBatch is 8 KiB of keys and values, with room for the framing.
+const smallBatch = 9 << 10
+
+// largeChange returns alterations of about 1 KiB each. The first and the last one target anonymous.
+func largeChange(records int, value string) []admin.Alteration {
+	all := make([]admin.Alteration, records)
+	for i := range all {
+		all[i] = admin.Alteration{Entity: dynconfig.User(fmt.Sprint("user-", i)), Set: map[string]string{"fetch.min.bytes": value}}
+	}
+	all[0].Entity = anonymous
+	all[records-1] = admin.Alteration{Entity: anonymous.Client("kgo"), Set: map[string]string{"fetch.max.wait.ms": value}}
+	return all
+}
+
+// alterAll makes one change within the command's default timeout.
+func (c *cluster) alterAll(all []admin.Alteration) error {
+	return c.alterWithin(30*time.Second, all)
+}
+
+func (c *cluster) alterWithin(timeout time.Duration, all []admin.Alteration) error {
+	ctx, cancel := context.WithTimeout(c.T.Context(), timeout)
+	defer cancel()
+	_, err := c.Admin.AlterOverrides(ctx, admin.Change{Reason: strings.Repeat("x", 850)}, all...)
+	return err
+}
+
+// changeSizes returns the number of records of each change since the setup, once all transactions have ended.
+func (c *cluster) changeSizes() (sizes []int) {
+	c.T.Helper()
+	time.Sleep(time.Minute)
+	l, err := c.operator().ReadLog(c.T.Context())
+	require.NoError(c.T, err)
+	for _, e := range l.History[1:] {
+		sizes = append(sizes, len(e.Overrides))
+	}
+	return sizes
+}
+
+// onBatch calls f before the broker responds to a batch that it has stored. n counts the batches from 1. The result
+// returns the sizes of the batches so far.
+func (c *cluster) onBatch(f func(n, bytes int, resp *kmsg.ProduceResponse)) (sizes func() []int) {
+	var mu sync.Mutex
+	var all []int
+	c.fail(kmsg.Produce, fakebroker.Fault{Count: always, Edit: func(req kmsg.Request, resp kmsg.Response) {
+		bytes := len(req.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records)
+		mu.Lock()
+		all = append(all, bytes)
+		n := len(all)
+		mu.Unlock()
+		f(n, bytes, resp.(*kmsg.ProduceResponse))
+	}})
+	return func() []int {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.Clone(all)
+	}
+}
+
+func (c *cluster) delayBatches(delay time.Duration) (sizes func() []int) {
+	c.T.Cleanup(func() { time.Sleep(time.Minute) }) // lets the broker send its last responses
+	return c.onBatch(func(int, int, *kmsg.ProduceResponse) { time.Sleep(delay) })
+}
+
+// limitProducers throttles as producer_byte_rate does, for as long as the last 11 seconds exceed the rate.
+func (c *cluster) limitProducers(rate int) {
+	const window = 11 * time.Second
+	var mu sync.Mutex
+	sent := make(map[time.Time]int)
+	c.onBatch(func(_, bytes int, resp *kmsg.ProduceResponse) {
+		mu.Lock()
+		defer mu.Unlock()
+		sent[time.Now()] += bytes
+		var sum int64
+		for at, n := range sent {
+			if time.Since(at) < window {
+				sum += int64(n)
+			}
+		}
+		resp.ThrottleMillis = int32(max(0, 1000*sum/int64(rate)-window.Milliseconds()))
+	})
+}
+
+func TestOnlyASmallChangeIsOneBatch(t *testing.T) {
+	withTopics(t, "just below 16 KiB", func(c *cluster) {
+		sizes := c.delayBatches(0)
+		require.NoError(c.T, c.alterAll(largeChange(16, "2")))
+		require.Len(c.T, sizes(), 1)
+		assert.Greater(c.T, sizes()[0], 15<<10)
+	})
+	withTopics(t, "just above", func(c *cluster) {
+		sizes := c.delayBatches(0)
+		require.NoError(c.T, c.alterAll(largeChange(17, "2")))
+		assert.Len(c.T, sizes(), 3)
+	})
+}
+
+func TestALargeChangeIsOneTransactionOfSmallBatches(t *testing.T) {
+	for name, tt := range map[string]struct {
+		delay   func(n int) time.Duration
+		largest int
+	}{
+		"a fast leader":     {func(int) time.Duration { return time.Millisecond }, smallBatch},
+		"a slow connection": {func(n int) time.Duration { return map[int]time.Duration{1: 2 * time.Second}[n] }, smallBatch},
+		"one slow batch":    {func(n int) time.Duration { return map[int]time.Duration{5: 3 * time.Second}[n] }, smallBatch},
+		"a distant leader":  {func(int) time.Duration { return 300 * time.Millisecond }, 5 * smallBatch},
+	} {
+		withTopics(t, name, func(c *cluster) {
+			t := c.T
+			sizes := c.onBatch(func(n, _ int, _ *kmsg.ProduceResponse) { time.Sleep(tt.delay(n)) })
+			commits, start := c.brokers.Count(fakebroker.AnyNode, kmsg.EndTxn.Int16()), time.Now()
+			require.NoError(t, c.alterAll(largeChange(500, "2")))
+			assert.LessOrEqual(t, time.Since(start), 5*time.Second)
+			assert.LessOrEqual(t, slices.Max(sizes()), tt.largest)
+			assert.Equal(t, commits+1, c.brokers.Count(fakebroker.AnyNode, kmsg.EndTxn.Int16()))
+			assert.Equal(t, []int{500}, c.changeSizes())
+		})
+	}
+}
+
+func TestARestoreWritesSmallBatches(t *testing.T) {
+	withTopics(t, "500 overrides", func(c *cluster) {
+		backup := admin.Backup{Cluster: "kfake"}
+		for i := range 500 {
+			o := permanent("acks", "all")[0]
+			o.Entity = dynconfig.User(fmt.Sprint("user-", i))
+			backup.Overrides = append(backup.Overrides, o)
+		}
+		sizes := c.delayBatches(0)
+		_, err := c.Admin.Restore(c.T.Context(), admin.Change{}, backup)
+		require.NoError(c.T, err)
+		assert.LessOrEqual(c.T, slices.Max(sizes()), smallBatch)
+		assert.Equal(c.T, []int{500, 0}, c.changeSizes(), "the overrides and the header")
+	})
+}
+
+// Each of these changes fits into its transaction if it is written at once.
+func TestALargeChangeIsStoredHoweverSlowItsBatchesAre(t *testing.T) {
+	for _, tt := range []struct {
+		records        int
+		delay, timeout time.Duration
+	}{
+		{200, 600 * time.Millisecond, 2 * time.Second},
+		{200, 2400 * time.Millisecond, 8 * time.Second},
+		{200, 7 * time.Second, 15 * time.Second},
+		{200, 9 * time.Second, 20 * time.Second},
+		{2500, 4500 * time.Millisecond, time.Minute},
+	} {
+		withTopics(t, fmt.Sprintf("%+v", tt), func(c *cluster) {
+			c.limitFetches(16 << 20) // kfake omits the aborted transactions from a response that reaches its limit
+			c.delayBatches(tt.delay)
+			require.NoError(c.T, c.alterWithin(tt.timeout, largeChange(tt.records, "2")))
+			assert.Equal(c.T, []int{tt.records}, c.changeSizes())
+		})
+	}
+	for _, rate := range []int{100, 1000, 4000, 15_000, 50_000} {
+		withTopics(t, fmt.Sprint("producer_byte_rate=", rate), func(c *cluster) {
+			c.limitProducers(rate)
+			require.NoError(c.T, c.alterWithin(20*time.Second, largeChange(800, "2")))
+			assert.Equal(c.T, []int{800}, c.changeSizes())
+		})
+	}
+}
+
+func TestAChangeIsNotSplitIfTheEarlierStepsWereSlow(t *testing.T) {
+	for _, step := range []kmsg.Key{kmsg.Metadata, kmsg.InitProducerID} {
+		withTopics(t, step.Name(), func(c *cluster) {
+			c.fail(step, fakebroker.Fault{Count: always, Delay: 2600 * time.Millisecond})
+			sizes := c.delayBatches(0)
+			require.NoError(c.T, c.alterAll(largeChange(100, "2")))
+			assert.Len(c.T, sizes(), 1)
+		})
+	}
+}
+
+func TestNothingOfAChangeIsCommittedIfOneBatchFails(t *testing.T) {
+	for name, fault := range map[string]fakebroker.Fault{
+		"it is rejected":        {Code: kerr.InvalidRecord.Code},
+		"it gets no response":   {Delay: -1, Count: always},
+		"replicas stay missing": {Code: kerr.NotEnoughReplicasAfterAppend.Code, Count: always},
+	} {
+		for _, earlier := range []int{1, 12} { // of 13 batches
+			withTopics(t, fmt.Sprintf("%s after %d", name, earlier), func(c *cluster) {
+				t := c.T
+				s := c.discovered()
+				fault.Skip = earlier
+				c.fail(kmsg.Produce, fault)
+				require.Error(t, c.alterAll(largeChange(100, "2")))
+				assert.Empty(t, c.poll(s))
+				c.brokers.ClearScript()
+				assert.Empty(t, c.changeSizes())
+
+				require.NoError(t, c.alterAll(largeChange(50, "3")))
+				assert.Equal(t, []int{50}, c.changeSizes())
+				assert.ElementsMatch(t, []string{"fetch.min.bytes=3", "fetch.max.wait.ms=3"}, c.poll(s))
+			})
+		}
+	}
+}
+
+func TestTheRetryAfterAnOutageWritesSmallBatchesAgain(t *testing.T) {
+	withTopics(t, "replicas are missing for 17 seconds", func(c *cluster) {
+		c.fail(kmsg.Produce, fakebroker.Fault{Skip: 3, Count: always, Code: kerr.NotEnoughReplicas.Code})
+		retried := make(chan func() []int, 1)
+		time.AfterFunc(17*time.Second, func() {
+			c.brokers.ClearScript()
+			retried <- c.delayBatches(0)
+		})
+		require.NoError(c.T, c.alterAll(largeChange(100, "2")))
+		assert.LessOrEqual(c.T, slices.Max((<-retried)()), smallBatch)
+		assert.Equal(c.T, []int{100}, c.changeSizes())
+	})
+}
+
+func TestAnotherOperatorBetweenTwoBatchesAbortsTheFirstAttempt(t *testing.T) {
+	withTopics(t, "both changes are stored once", func(c *cluster) {
+		t := c.T
+		sizes := c.onBatch(func(n, _ int, _ *kmsg.ProduceResponse) {
+			if n == 2 {
+				assert.NoError(t, c.alterAll(largeChange(2, "3")))
+			}
+		})
+		require.NoError(t, c.alterAll(largeChange(100, "2")))
+		assert.Equal(t, []int{2, 100}, c.changeSizes())
+		assert.LessOrEqual(t, slices.Max(sizes()), smallBatch)
+	})
+}
+
+func TestAnOpenTransactionBetweenTwoBatchesHidesTheWholeChange(t *testing.T) {
+	withTopics(t, "of another producer", func(c *cluster) {
+		t := c.T
+		other := c.PlainClient(kgo.TransactionalID("other"), kgo.TransactionTimeout(time.Minute))
+		require.NoError(t, other.BeginTransaction())
+		c.onBatch(func(n, _ int, _ *kmsg.ProduceResponse) {
+			if n == 2 {
+				assert.NoError(t, other.ProduceSync(t.Context(), &kgo.Record{Topic: overridesTopic, Value: []byte("x")}).FirstErr())
+			}
+		})
+		require.ErrorIs(t, c.alterAll(largeChange(100, "2")), cfgerrors.ErrHidden)
+		assert.Empty(t, c.stored().All)
+		require.NoError(t, other.EndTransaction(t.Context(), kgo.TryAbort))
+		assert.Equal(t, []int{100}, c.changeSizes())
+	})
+}

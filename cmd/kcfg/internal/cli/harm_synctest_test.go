@@ -86,3 +86,65 @@ func TestQuietAlterPrintsRisksOnStandardError(t *testing.T) {
 		})
 	}
 }
+
+// withTwoCanaryUsers calls fn with overrides of acks=all for alice and bob. Bob's code has acks=1. A canary of 10% selects
+// alice's client, and none below 90% selects bob's.
+func withTwoCanaryUsers(t *testing.T, fn func(fx *fixture)) {
+	t.Helper()
+	producer := func(user, acks string, percent int, isSelected bool) pushconfig.Report {
+		instance := user
+		for (&dynconfig.Trial{Percent: percent}).Covers(instance) != isSelected {
+			instance += "x"
+		}
+		return newReport(instance, func(r *pushconfig.Report) {
+			r.User, r.Group, r.Kind, r.Accepts, r.Limits.MinAcks = user, "", pushconfig.Producer, dynconfig.Keys(), "1"
+			r.Configs = configs("acks=" + acks)
+		})
+	}
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(producer("alice", "all", 10, true), producer("bob", "1", 89, false))
+		fx.mustRunLine("alter --all-users --yes --set acks=all")
+		fn(fx)
+	})
+}
+
+func TestOnlyStrictRefusesACanaryIntoWhichAClientCanRestart(t *testing.T) {
+	const warning = "Warning: for 1 client, after a restart into a canary, acks=1 would violate the rule durable-writes; if you mean that"
+	for _, target := range []string{"--all-users", "--all-users --client-id orders"} {
+		withTwoCanaryUsers(t, func(fx *fixture) {
+			removal := "alter --yes --delete acks --percent 30 " + target
+			fx.assertRefused(removal+" --strict", exitFailed, "to proceed anyway, add --force violation\n")
+			assert.Contains(fx, fx.mustRunLine(removal+" --max-clients 1 --dry-run"), warning)
+			assert.Regexp(fx, "restart into a canary.*accepted by --force violation", fx.mustRunLine(removal+" --strict --force violation"))
+		})
+	}
+}
+
+func TestOnlyAChangeThatExtendsACanaryWarnsOfARestart(t *testing.T) {
+	withTwoCanaryUsers(t, func(fx *fixture) {
+		const removal = "alter --all-users --yes --delete acks "
+		fx.mustRunLine(removal + "--percent 30")
+		export := fx.mustRunLine("describe --entity-type overrides --output yaml")
+		apply := func(percent string) string {
+			return "apply --yes --strict " + fx.writeTempFile(strings.ReplaceAll(export, "percent: 30", "percent: "+percent))
+		}
+		fx.assertRefused(apply("60"), exitFailed, "add --force violation\n")
+		for _, step := range []struct {
+			line  string
+			warns bool
+		}{
+			{apply("30"), false},
+			{apply("20"), false},
+			{"undo --yes", true},
+			{removal + "--percent 60", true},
+			{"undo --yes", false},
+			{removal + "--percent 30 --for 1h --strict", false},
+			{removal + "--percent 20 --for 2h", true},
+			{"confirm --yes --user alice", false},
+			{"alter --all-users --yes --set acks=all --strict", false},
+		} {
+			assert.Equal(fx, step.warns, strings.Contains(fx.mustRunLine(step.line), "restart into a canary"), step.line)
+		}
+	})
+}

@@ -45,11 +45,14 @@ func (p prediction) configured() prediction { return prediction{client: p.client
 
 // forecast is what one client does over time, with and without a change.
 type forecast struct {
-	changes []dynconfig.Override // those that target the client
-	times   []time.Time          // now, and whenever a trial ends with or without the change
+	changes       []dynconfig.Override // those that target the client
+	before, after []dynconfig.Override // all overrides that target the client, before and after the change
+	times         []time.Time          // now, and whenever a trial ends with or without the change
 	// with and without have one prediction for each time. If a trial has no end, both have a last prediction without any
 	// trial, because an operator will end that trial some day.
 	with, without []prediction
+	// outside is set only for a client that restarts into a canary. It is like with, for an ID that no canary selects.
+	outside []prediction
 }
 
 // limitedBy has the keys whose effective value, in dynconfig.Decide, also depends on the override of another key.
@@ -81,6 +84,7 @@ func (cluster *Cluster) forecasts(changed []dynconfig.Override, keys ...string) 
 				continue
 			}
 			old, next := before.targeting(c), after.targeting(c)
+			f.before, f.after = old, next
 			both := slices.Concat(old, next)
 			f.times = cluster.decisionTimes(both)
 			f.with, f.without = predictAt(c, next, f.times), predictAt(c, old, f.times)

@@ -22,17 +22,21 @@ type harm struct {
 
 // finding is a harm as it affects a client.
 type finding struct {
-	harm        *harm
-	when        string
-	values      string
-	isConfirmed bool // the client has the harm in a trial whose value becomes permanent
+	harm         *harm
+	when         string
+	values       string
+	isConfirmed  bool // the client has the harm in a trial whose value becomes permanent
+	needsRestart bool // the client has the harm if it restarts into a canary
 }
 
 // afterCanary is the time of a harm that begins only when a trial without an end is over.
 const afterCanary = "beyond the end of a canary"
 
-// WarnOfAddedHarm returns sorted warnings about the clients that the change leaves worse off, now or when a trial
-// ends. The guards miss these, because most of them compare only the present.
+// afterRestart is the time of a harm that begins only when a client gets an instance ID that a canary selects.
+const afterRestart = "after a restart into a canary"
+
+// WarnOfAddedHarm returns sorted warnings about the clients that the change leaves worse off: now, when a trial
+// ends, or after a restart into a canary. The guards miss these, because most of them compare only the present.
 //
 // A harm that the operator has accepted, by forcing its guard or by making the value of its trial permanent, is added
 // to the plan's notes instead. A harm that the plan already names is omitted, so set Objections and Unmasked first.
@@ -47,17 +51,19 @@ func (p *Plan) WarnOfAddedHarm(cluster *Cluster, set *rules.Set, forced []string
 	}
 	clientCounts := make(map[finding]int)
 	for f := range cluster.forecasts(p.changed, keys...) {
+		restarts := f.restarts()
 		for i := range harms {
-			if found, ok := harms[i].find(&f); ok {
+			if found, ok := harms[i].find(f); ok {
+				clientCounts[found]++
+			}
+			if found, ok := harms[i].find(restarts...); ok {
 				clientCounts[found]++
 			}
 		}
 	}
 	var notes []string
-	findings := slices.Collect(maps.Keys(clientCounts))
-	for found, n := range clientCounts {
-		switch text := countClients(n) + ", " + found.when + ", " + found.values + " " + found.harm.effect; {
-		case slices.ContainsFunc(findings, found.repeats):
+	for _, found := range withoutRepeats(slices.Collect(maps.Keys(clientCounts))) {
+		switch text := countClients(clientCounts[found]) + ", " + found.when + ", " + found.values + " " + found.harm.effect; {
 		case found.isConfirmed:
 			notes = append(notes, "For "+text+". This is accepted, because the change makes the value of a trial permanent.")
 		case slices.Contains(forced, found.harm.guard):
@@ -72,26 +78,47 @@ func (p *Plan) WarnOfAddedHarm(cluster *Cluster, set *rules.Set, forced []string
 	return warnings
 }
 
-// find returns the first time at which a client has the harm. It prefers a time at which the harm is not confirmed.
+// find returns the first time at which a client has the harm in any of its forecasts, which all have the same times. It
+// prefers a time at which the harm is not confirmed.
+func (h *harm) find(forecasts ...forecast) (first finding, ok bool) {
+	if len(forecasts) == 0 {
+		return first, false
+	}
+	for i := range forecasts[0].with {
+		for j := range forecasts {
+			found, isAdded := h.findAt(&forecasts[j], i)
+			if isAdded && !found.isConfirmed {
+				return found, true
+			}
+			if isAdded && !ok {
+				first, ok = found, true
+			}
+		}
+	}
+	return first, ok
+}
+
+// findAt reports whether the change adds the harm to a forecast's prediction with index i.
 //
 // The client must be worse off than it would be without the change, both then and at every later time. Comparing only
 // equal times would object to shortening a trial, whose harm merely comes sooner. Comparing with the present, or with
 // the worst time, would miss a temporary harm that becomes permanent.
-func (h *harm) find(f *forecast) (first finding, ok bool) {
-	for i, with := range f.with {
-		if !h.isWorseThanAll(with, f.without[i:]) {
-			continue
-		}
-		found := finding{harm: h, when: f.when(i), values: h.values(with)}
-		found.isConfirmed = h.usesConfirmedValue(f, with) && !h.isWorseThanAll(with, f.without[:i])
-		if !found.isConfirmed {
-			return found, true
-		}
-		if !ok {
-			first, ok = found, true
-		}
+//
+// After a restart, the client must also be worse off than outside the canaries. Otherwise, confirming a canary would get
+// a warning for an ID that lacks its value so far, merely because a larger canary selects that ID.
+func (h *harm) findAt(f *forecast, i int) (finding, bool) {
+	with, needsRestart := f.with[i], f.outside != nil
+	if !h.isWorseThanAll(with, f.without[i:]) || needsRestart && !h.isWorseThanAll(with, f.outside[i:i+1]) {
+		return finding{}, false
 	}
-	return first, ok
+	confirmable := with
+	if needsRestart { // a canary that keeps running is not confirmed, even if a confirmed trial has the same value
+		confirmable = f.outside[i]
+	}
+	return finding{
+		harm: h, when: f.when(i), values: h.values(with), needsRestart: needsRestart,
+		isConfirmed: h.usesConfirmedValue(f, confirmable) && !h.isWorseThanAll(with, f.without[:i]),
+	}, true
 }
 
 func (h *harm) isWorseThanAll(with prediction, others []prediction) bool {
@@ -126,19 +153,45 @@ func (h *harm) values(p prediction) string {
 
 // when describes the time of a forecast's prediction with index i.
 func (f *forecast) when(i int) string {
-	switch i {
-	case 0:
-		return "as soon as the change is effective"
-	case len(f.times):
+	switch {
+	case i == len(f.times):
 		return afterCanary
+	case i == 0 && f.outside != nil:
+		return afterRestart
+	case i == 0:
+		return "as soon as the change is effective"
 	}
-	return "from " + f.times[i].UTC().Format(time.RFC3339)
+	from := "from " + f.times[i].UTC().Format(time.RFC3339)
+	if f.outside != nil {
+		return from + " and " + afterRestart
+	}
+	return from
 }
 
-// repeats reports whether a finding without a definite time adds nothing to another, which is usually about the
-// clients outside the canary.
-func (f finding) repeats(other finding) bool {
-	return f.when == afterCanary && other.when != afterCanary && f.harm == other.harm
+// withoutRepeats drops the findings that add nothing to another finding of the same harm.
+func withoutRepeats(findings []finding) []finding {
+	type kind struct {
+		harm        *harm
+		isConfirmed bool
+	}
+	hasTime := make(map[*harm]bool)
+	for _, f := range findings {
+		hasTime[f.harm] = hasTime[f.harm] || !f.needsRestart && f.when != afterCanary
+	}
+	// A finding with a definite time is usually about the clients outside the canary.
+	findings = slices.DeleteFunc(findings, func(f finding) bool { return f.when == afterCanary && hasTime[f.harm] })
+
+	// A restart matters only to a harm that is not named without one. A confirmation accepts the harm only for its own
+	// clients, so its note does not replace a warning.
+	isNamed := make(map[kind]bool)
+	for _, f := range findings {
+		if !f.needsRestart {
+			isNamed[kind{f.harm, f.isConfirmed}] = true
+		}
+	}
+	return slices.DeleteFunc(findings, func(f finding) bool {
+		return f.needsRestart && (isNamed[kind{f.harm, false}] || isNamed[kind{f.harm, f.isConfirmed}])
+	})
 }
 
 func (p *Plan) harms(set *rules.Set, now time.Time) []harm {

@@ -2,6 +2,8 @@ package plan
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
 	"flag"
 	"fmt"
 	"maps"
@@ -38,7 +40,8 @@ func configuredCluster(list string) *Cluster {
 }
 
 // parseSettings parses a list of key=value or key=value,trial@hours. Either value may be empty, and 0 hours is a
-// canary without an end. A key that starts with "id:" is for the client ID instead of the user.
+// canary without an end. The hours may be followed by "%" and a canary's percentage. A key that starts with "id:" is for
+// the client ID instead of the user.
 func parseSettings(now time.Time, list string) map[dynconfig.Target]dynconfig.Setting {
 	orNil := func(value string) *string {
 		if value == "" {
@@ -56,9 +59,13 @@ func parseSettings(now time.Time, list string) map[dynconfig.Target]dynconfig.Se
 		permanent, trial, _ := strings.Cut(values, ",")
 		setting := dynconfig.Setting{Standing: orNil(permanent)}
 		if value, end, ok := strings.Cut(trial, "@"); ok {
+			end, percent, isCanary := strings.Cut(end, "%")
 			setting.Trial = &dynconfig.Trial{Value: orNil(value), Percent: 99}
 			if hours, _ := strconv.Atoi(end); hours > 0 {
 				setting.Trial = &dynconfig.Trial{Value: orNil(value), Until: now.Add(time.Duration(hours) * time.Hour)}
+			}
+			if isCanary {
+				setting.Trial.Percent, _ = strconv.Atoi(percent)
 			}
 		}
 		settings[target] = setting
@@ -248,14 +255,34 @@ type harmModel struct {
 	isExcused          func(value, configured string) bool
 }
 
-// timeline returns a client's value at each hour until all trials have ended.
-func (m *harmModel) timeline(now time.Time, configured, list string) (values [4]string) {
-	settings := parseSettings(now, list)
+// slotOf returns the highest percentage that does not select an instance ID or a group.
+func slotOf(name string) int {
+	sum := sha256.Sum256([]byte(name))
+	return int(binary.BigEndian.Uint64(sum[:]) % 100)
+}
+
+// placeInSlot gives each client its own instance ID with that slot.
+func placeInSlot(clients []admin.ClientReport, slot int) {
+	for i, n := 0, 0; i < len(clients); n++ {
+		if name := "pod-" + strconv.Itoa(n); slotOf(name) == slot {
+			clients[i].Instance = name
+			i++
+		}
+	}
+}
+
+// timeline has a client's value at each hour until the trials with an end are over, and then without any trial.
+type timeline [5]string
+
+const beyondCanaries = len(timeline{}) - 1
+
+func (m *harmModel) timeline(configured string, settings map[dynconfig.Target]dynconfig.Setting, slot int) (values timeline) {
 	for hour := range values {
 		values[hour] = configured
 		for _, entity := range []dynconfig.Entity{alice, alice.Client("orders")} { // the last one wins
 			s := settings[dynconfig.Target{Entity: entity, Key: m.key}]
-			if s.Trial != nil && hour < s.Trial.Until.Hour() {
+			runs := s.Trial != nil && hour < cmp.Or(s.Trial.Until.Hour(), beyondCanaries)
+			if runs && slot < cmp.Or(s.Trial.Percent, 100) {
 				values[hour] = cmp.Or(orEmpty(s.Trial.Value), configured)
 			} else if s.Standing != nil {
 				values[hour] = *s.Standing
@@ -265,21 +292,40 @@ func (m *harmModel) timeline(now time.Time, configured, list string) (values [4]
 	return values
 }
 
-// firstHarm returns the first hour from which a client never has it as bad without the change, or -1.
-func (m *harmModel) firstHarm(configured string, with, without [4]string) int {
-	first, worstAhead := -1, 0
+// harmedHours returns the hours from which a client never has it as bad without the change.
+func (m *harmModel) harmedHours(configured string, with, without timeline) (hours []int) {
+	worstAhead := 0
 	for hour, value := range slices.Backward(with[:]) {
 		worstAhead = max(worstAhead, m.severity[without[hour]])
 		if m.severity[value] > worstAhead && !m.isExcused(value, configured) {
-			first = hour
+			hours = append(hours, hour)
 		}
 	}
-	return first
+	return hours
 }
 
-func (m *harmModel) randomSetting(r *rand.Rand) (permanent, trial string) {
+// restartHarms tries every slot, and returns by hour the added harmful values that only a canary gives a client.
+func (m *harmModel) restartHarms(configured string, after, before map[dynconfig.Target]dynconfig.Setting) map[int][]string {
+	values := make(map[int][]string)
+	outside := m.timeline(configured, after, 99)
+	for slot := range 99 {
+		with := m.timeline(configured, after, slot)
+		for _, hour := range m.harmedHours(configured, with, m.timeline(configured, before, slot)) {
+			if m.severity[with[hour]] > m.severity[outside[hour]] {
+				values[hour] = append(values[hour], with[hour])
+			}
+		}
+	}
+	return values
+}
+
+func (m *harmModel) randomSetting(r *rand.Rand, hasCanaries bool) (permanent, trial string) {
 	values := append(slices.Sorted(maps.Keys(m.severity)), "")
-	if r.IntN(2) == 0 {
+	switch {
+	case hasCanaries && r.IntN(3) > 0:
+		percents := []int{1, 2, 30, 31, 60, 98, 99}
+		trial = fmt.Sprintf(",%s@%d%%%d", values[r.IntN(len(values))], r.IntN(4), percents[r.IntN(len(percents))])
+	case r.IntN(2) == 0:
 		trial = fmt.Sprintf(",%s@%d", values[r.IntN(len(values))], 1+r.IntN(3))
 	}
 	return values[r.IntN(len(values))], trial
@@ -301,38 +347,56 @@ func TestPlansNameEveryAddedHarmOnceAndBlockNoFutureOne(t *testing.T) {
 			func(value, configured string) bool { return timeouts[value] <= timeouts[configured] },
 		},
 	} {
-		warned := 0
+		counts := make(map[expectedWarning]int)
 		for seed := range uint64(2000) {
 			seed += *harmSeedsFrom
-			if m.checkRandomChange(t, set, rand.New(rand.NewPCG(seed, 0))) {
-				warned++
+			for _, hasCanaries := range []bool{false, true} {
+				counts[m.checkRandomChange(t, set, rand.New(rand.NewPCG(seed, 0)), hasCanaries)]++
 			}
 		}
-		assert.Greater(t, warned, 20, m.guard)
+		assert.Greater(t, counts[warningWithoutRestart], 20, m.guard)
+		if m.key != dynconfig.SessionTimeout {
+			assert.Positive(t, counts[warningAfterRestart], m.guard)
+		}
 	}
 }
 
-// checkRandomChange compares one plan with the model, and reports whether it needed a warning of added harm.
-func (m *harmModel) checkRandomChange(t *testing.T, set *rules.Set, r *rand.Rand) bool {
+type expectedWarning int
+
+const (
+	noWarning expectedWarning = iota
+	warningWithoutRestart
+	warningAfterRestart
+)
+
+// checkRandomChange compares one plan with the model, and returns which warning of added harm it needed.
+func (m *harmModel) checkRandomChange(t *testing.T, set *rules.Set, r *rand.Rand, hasCanaries bool) expectedWarning {
 	t.Helper()
 	configured := m.configurable[r.IntN(len(m.configurable))]
 	target, other := m.key+"=", " id:"+m.key+"="
 	if r.IntN(2) == 0 {
 		target, other = other, " "+target
 	}
-	oldValue, oldTrial := m.randomSetting(r)
-	otherValue, otherTrial := m.randomSetting(r)
-	value, trial := m.randomSetting(r)
-	if value != "" && trial == "" && strings.HasPrefix(oldTrial, ","+value+"@") {
-		return false // a confirmation, which has its own test
-	}
+	oldValue, oldTrial := m.randomSetting(r, hasCanaries)
+	otherValue, otherTrial := m.randomSetting(r, hasCanaries)
+	value, trial := m.randomSetting(r, hasCanaries)
 	stored, change := target+oldValue+oldTrial+other+otherValue+otherTrial, target+value+trial
-	name := fmt.Sprintf("configured %s, stored %s, change %s", configured, stored, change)
 
 	cluster := configuredCluster("heartbeat.interval.ms=5000 " + m.key + "=" + configured)
+	slot := r.IntN(100)
+	placeInSlot(cluster.Clients, slot)
+	if m.key == dynconfig.SessionTimeout {
+		slot = slotOf(cluster.Clients[0].Group)
+	}
+	name := fmt.Sprintf("configured %s, slot %d, stored %s, change %s", configured, slot, stored, change)
 	p, added := checkedPlan(cluster, set, stored, change)
+	if value != "" && trial == "" && strings.HasPrefix(oldTrial, ","+value+"@") {
+		require.NotContains(t, strings.Join(append(added, p.RiskNotes...), "\n"), "restart", name)
+		return noWarning // a confirmation, which has its own test
+	}
 	added = slices.DeleteFunc(added, func(warning string) bool { return !strings.Contains(warning, m.phrase) })
-	with, without := m.timeline(cluster.Now, configured, stored+" "+change), m.timeline(cluster.Now, configured, stored)
+	after, before := parseSettings(cluster.Now, stored+" "+change), parseSettings(cluster.Now, stored)
+	with, without := m.timeline(configured, after, slot), m.timeline(configured, before, slot)
 
 	isBlocked := slices.ContainsFunc(p.Objections, func(o Objection) bool { return o.Guard == m.guard })
 	switch {
@@ -346,16 +410,28 @@ func (m *harmModel) checkRandomChange(t *testing.T, set *rules.Set, r *rand.Rand
 	}
 
 	p.AddWarnings(p.Warn(cluster)...)
-	hour := m.firstHarm(configured, with, without)
-	if hour < 0 || isBlocked || strings.Contains(strings.Join(p.HarmWarnings(), "\n"), m.phrase) {
-		require.Empty(t, added, name)
-		return false
+	isNamed := isBlocked || strings.Contains(strings.Join(p.HarmWarnings(), "\n"), m.phrase)
+	hours := m.harmedHours(configured, with, without)
+	var restarts map[int][]string
+	if hasCanaries && !isNamed && m.key != dynconfig.SessionTimeout { // a restart keeps the group
+		restarts = m.restartHarms(configured, after, before)
 	}
-	when := fmt.Sprintf("from 2030-01-01T0%d:00:00Z", hour)
-	if hour == 0 {
-		when = "as soon as"
+	switch {
+	case isNamed:
+	case len(hours) > 0:
+		hour := slices.Min(hours)
+		when := [...]string{"as soon as the change is effective", "from .*T01:00:00Z", "from .*T02:00:00Z", "from .*T03:00:00Z", "beyond the end of a canary"}
+		require.Len(t, added, 1, name)
+		require.Regexp(t, "^for 2 clients, "+when[hour]+", .*"+m.key+"="+with[hour], added[0], name)
+		return warningWithoutRestart
+	case len(restarts) > 0:
+		hour := slices.Min(slices.Collect(maps.Keys(restarts)))
+		when := [...]string{"", "from .*T01:00:00Z and ", "from .*T02:00:00Z and ", "from .*T03:00:00Z and "}
+		values := strings.Join(slices.Compact(restarts[hour]), "|")
+		require.Len(t, added, 1, name)
+		require.Regexp(t, "^for 2 clients, "+when[hour]+"after a restart into a canary, "+m.key+"=("+values+") ", added[0], name)
+		return warningAfterRestart
 	}
-	require.Len(t, added, 1, name)
-	require.Regexp(t, "^for 2 clients, "+when+".*"+m.key+"="+with[hour], added[0], name)
-	return true
+	require.Empty(t, added, name)
+	return noWarning
 }

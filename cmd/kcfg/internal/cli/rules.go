@@ -5,7 +5,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-	"go.yaml.in/yaml/v3"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
@@ -41,8 +40,8 @@ func (a *app) rulesCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			var document map[string]any
-			if err := yaml.Unmarshal([]byte(text), &document); err != nil {
+			document, err := rules.Sections(text)
+			if err != nil {
 				return err
 			}
 			exceptions, _ := document["exceptions"].([]any)
@@ -70,7 +69,7 @@ func addRulesFlag(fs *pflag.FlagSet, file *string) {
 	fs.StringVar(file, "rules", "", "read rules, owners and exceptions from this `file` (default: the built-in rules)")
 }
 
-// readRules returns the parsed rules of a file and their text as YAML. If file is empty, it returns the
+// readRules returns the parsed rules of a file and its text. If file is empty, it returns the
 // built-in rules.
 func (a *app) readRules(file string) (*rules.Set, string, error) {
 	name, text := "built-in rules", rules.BuiltIn()
@@ -85,9 +84,7 @@ func (a *app) readRules(file string) (*rules.Set, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	text = textfile.AsYAML(text)
-	var sections map[string]any
-	if yaml.Unmarshal([]byte(text), &sections) == nil && len(sections) == 0 {
+	if sections, err := rules.Sections(text); err == nil && len(sections) == 0 {
 		a.warn("%s is empty; using the built-in rules", output.Quote(name))
 	}
 	return set, text, nil

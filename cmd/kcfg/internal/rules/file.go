@@ -27,10 +27,11 @@ func BuiltIn() string { return builtIn }
 // lineBreaks replaces everything that YAML treats as a line break with \n.
 var lineBreaks = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u0085", "\n", "\u2028", "\n", "\u2029", "\n")
 
-// Parse parses a rules file. If the file defines no rules, the built-in rules are used. The error has one
-// line for each problem, which begins with name:line:column.
+// Parse parses a rules file. If the file defines no rules, the built-in rules are used. Only one of the
+// file's YAML documents may have content. The error has one line for each problem, which begins with
+// name:line:column.
 func Parse(name, text string) (*Set, error) {
-	text = lineBreaks.Replace(textfile.AsYAML(text))
+	text = lineBreaks.Replace(asYAML(text))
 	s, err := parse(name, text)
 	if err == nil {
 		return s, nil
@@ -42,15 +43,14 @@ func Parse(name, text string) (*Set, error) {
 }
 
 func parse(name, text string) (*Set, error) {
-	var document yaml.Node
 	p := &fileParser{lines: strings.Split(text, "\n")}
-	if err := yaml.Unmarshal([]byte(text), &document); err != nil {
-		line := p.firstInvalidLine()
-		return nil, fmt.Errorf("%s:%d:1: %s", name, line, explainYAML(err, p.lines[line-1]))
+	root, problem := p.readRoot(text)
+	if problem != nil {
+		return nil, fmt.Errorf("%s:%d:%d: %s", name, problem.line, problem.column, problem.message)
 	}
 	var rules, owners, exceptions []yaml.Node
-	for _, top := range document.Content {
-		p.decodeMapping(top, fieldTargets{"rules": &rules, "owners": &owners, "exceptions": &exceptions})
+	if root != nil {
+		p.decodeMapping(root, fieldTargets{"rules": &rules, "owners": &owners, "exceptions": &exceptions})
 	}
 	if len(rules) == 0 {
 		builtInFile := struct{ Rules *[]yaml.Node }{&rules}
@@ -183,7 +183,8 @@ func (p *fileParser) line(number int) string {
 // names only the line where the enclosing block begins.
 func (p *fileParser) firstInvalidLine() int {
 	return 1 + sort.Search(len(p.lines)-1, func(i int) bool {
-		return yaml.Unmarshal([]byte(strings.Join(p.lines[:i+1], "\n")), new(yaml.Node)) != nil
+		_, _, err := readDocument(strings.Join(p.lines[:i+1], "\n"))
+		return err != nil
 	})
 }
 

@@ -92,3 +92,10 @@ func TestTLSVersionsAreThoseThatTheFileAllows(t *testing.T) {
 		assert.False(t, cfg.InsecureSkipVerify, properties)
 	}
 }
+
+func TestASettingAfterTheByteOrderMarkOfAnAppendedFileCausesAWarning(t *testing.T) {
+	f := &Flags{configFile: writeFile(t, "\ufeffbootstrap.servers=localhost:1\n\ufeffsecurity.protocol=SSL\n\ufeffacks=1\n")}
+	s, err := f.loadSettings()
+	require.NoError(t, err)
+	assert.Equal(t, warnings{"security.protocol is ignored, because its line starts with a byte-order mark (U+FEFF); delete that character"}, s.warnings)
+}

@@ -28,7 +28,13 @@ var errUnresolved = errors.New("variable is undefined or not allowed")
 func resolveVariables(props map[string]string, warn *warnings) (map[string]string, error) {
 	resolved := make(map[string]string)
 	for _, key := range slices.Sorted(maps.Keys(props)) {
-		if key != "bootstrap.servers" && !securityKeys.MatchString(key) {
+		// A file that was appended brings its byte-order mark, which becomes part of its first key.
+		bareKey, hasMark := strings.CutPrefix(key, "\ufeff")
+		if bareKey != "bootstrap.servers" && !securityKeys.MatchString(bareKey) {
+			continue
+		}
+		if hasMark {
+			warn.add(errtext.Key(bareKey, true), "is ignored, because its line starts with a byte-order mark (U+FEFF); delete that character")
 			continue
 		}
 		var replacements []string

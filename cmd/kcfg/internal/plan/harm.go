@@ -111,13 +111,11 @@ func (h *harm) findAt(f *forecast, i int) (finding, bool) {
 	if !h.isWorseThanAll(with, f.without[i:]) || needsRestart && !h.isWorseThanAll(with, f.outside[i:i+1]) {
 		return finding{}, false
 	}
-	confirmable := with
-	if needsRestart { // a canary that keeps running is not confirmed, even if a confirmed trial has the same value
-		confirmable = f.outside[i]
-	}
+	// A canary that keeps running is not confirmed, even if a confirmed trial has the same value.
+	usesConfirmed := h.usesConfirmedValue(f, with) && (!needsRestart || h.usesConfirmedValue(f, f.outside[i]))
 	return finding{
 		harm: h, when: f.when(i), values: h.values(with), needsRestart: needsRestart,
-		isConfirmed: h.usesConfirmedValue(f, confirmable) && !h.isWorseThanAll(with, f.without[:i]),
+		isConfirmed: usesConfirmed && !h.isWorseThanAll(with, f.without[:i]),
 	}, true
 }
 

@@ -151,6 +151,16 @@ func TestAConfirmationDoesNotHideARestart(t *testing.T) {
 	}
 }
 
+func TestAConfirmationDoesNotAcceptAnotherValueOfACanary(t *testing.T) {
+	for _, tt := range []struct{ stored, change, guard string }{
+		{"acks=,all@1 id:acks=,1@1%30", "acks=all id:acks=,1@2%30", newViolation},
+		{"acks=,1@1 id:acks=,0@1%30", "acks=1 id:acks=,0@0%30", acksZero},
+	} {
+		_, warnings := checkedPlan(clusterInSlot("acks=all", 90), builtInRules(t), tt.stored, tt.change)
+		assert.Regexp(t, "after a restart into a canary, .* --force "+tt.guard, strings.Join(warnings, "\n"), tt.change)
+	}
+}
+
 func TestARestartCombinesTheCanariesOfARulesKeys(t *testing.T) {
 	set, err := rules.Parse("", `rules: [{name: pair, severity: error, when: 'compression.type == "zstd"', require: 'acks == "all"', why: Policy.}]`)
 	require.NoError(t, err)

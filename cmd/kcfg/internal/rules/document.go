@@ -68,12 +68,14 @@ func isEmpty(root *yaml.Node) bool {
 // document would silently replace the built-in rules.
 const (
 	ignoredFromHere = "the file would be ignored from this line on, because "
-	afterMarker     = ignoredFromHere + "the YAML document above has ended; " +
-		`remove the line that ends it, such as "---" or "...", and combine any sections that have the same name`
+	replacesBuiltIn = `; if you have a list of rules, it replaces the built-in rules: see "Custom rules" in docs/rules.md`
+
+	afterMarker = ignoredFromHere + "the YAML document above has ended; " +
+		`remove each "---" or "..." between the two parts, and combine any sections that have the same name` + replacesBuiltIn
 	afterBrace = ignoredFromHere + `a "}" has closed the top-level object; ` +
-		"move the rest into that object, or write the whole file as YAML without the outer braces"
+		"move the rest into that object, or convert that object to YAML" + replacesBuiltIn
 	afterIndented = ignoredFromHere + "the sections above are indented further; " +
-		"start rules, owners and exceptions in the first column"
+		"start rules, owners and exceptions in the first column" + replacesBuiltIn
 )
 
 var (
@@ -143,7 +145,11 @@ func (p *fileParser) explainUnread(root *yaml.Node, line int) string {
 	switch {
 	case root.Style&yaml.FlowStyle != 0:
 		return afterBrace
-	case root.Column > 1 && !slices.ContainsFunc(p.lines[min(root.Line, line)-1:line], documentMarker.MatchString):
+	case len(root.Content) == 0:
+		return afterMarker
+	}
+	firstKey := root.Content[0]
+	if firstKey.Column > 1 && !slices.ContainsFunc(p.lines[min(firstKey.Line, line)-1:line], documentMarker.MatchString) {
 		return afterIndented
 	}
 	return afterMarker

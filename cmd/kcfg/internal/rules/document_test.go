@@ -74,6 +74,7 @@ func TestParseRefusesTextAfterAnObject(t *testing.T) {
 
 func TestParseRefusesTextAfterAnIndentedDocument(t *testing.T) {
 	assertUnread(t, indent(ownersYAML), rulesYAML, afterIndented)
+	assertUnread(t, "--- !!map\n"+indent(ownersYAML), rulesYAML, afterIndented)
 	assertUnread(t, "---\n---\n"+indent(indent(ownersYAML))+"\n# a\n", indent(rulesYAML), afterIndented)
 }
 

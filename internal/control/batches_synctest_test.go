@@ -158,12 +158,14 @@ func TestARestoreWritesSmallBatches(t *testing.T) {
 	})
 }
 
-// Each of these changes fits into its transaction if it is written at once.
-func TestALargeChangeIsStoredHoweverSlowItsBatchesAre(t *testing.T) {
+// Each of these changes fits into its transaction if it is written at once. A slow leader shows only in the first batch,
+// so the timeout must allow for that batch too.
+func TestALargeChangeIsStoredIfSmallBatchesAreTooSlow(t *testing.T) {
 	for _, tt := range []struct {
 		records        int
 		delay, timeout time.Duration
 	}{
+		{200, 100 * time.Millisecond, 2 * time.Second},
 		{200, 600 * time.Millisecond, 2 * time.Second},
 		{200, 2400 * time.Millisecond, 8 * time.Second},
 		{200, 7 * time.Second, 15 * time.Second},
@@ -248,6 +250,74 @@ func TestAnotherOperatorBetweenTwoBatchesAbortsTheFirstAttempt(t *testing.T) {
 		assert.Equal(t, []int{2, 100}, c.changeSizes())
 		assert.LessOrEqual(t, slices.Max(sizes()), smallBatch)
 	})
+}
+
+// otherUsers returns a largeChange whose users have a prefix.
+func otherUsers(prefix string, records int) []admin.Alteration {
+	all := largeChange(records, "2")
+	for i := range all {
+		all[i].Entity = dynconfig.User(fmt.Sprint(prefix, i))
+	}
+	return all
+}
+
+// slowDown gives the requests of a change a round trip of 20 ms, and each batch 40 ms more for its replication.
+func (c *cluster) slowDown() (sizes func() []int) {
+	c.limitFetches(16 << 20) // kfake omits the aborted transactions from a response that reaches its limit
+	for _, key := range []kmsg.Key{kmsg.Metadata, kmsg.Fetch, kmsg.ListOffsets, kmsg.InitProducerID, kmsg.EndTxn} {
+		c.fail(key, fakebroker.Fault{Count: always, Delay: 20 * time.Millisecond})
+	}
+	return c.delayBatches(60 * time.Millisecond)
+}
+
+func TestOperatorsTakeTurnsWithLargeChanges(t *testing.T) {
+	for _, operators := range []int{2, 5} {
+		for _, later := range []time.Duration{0, 100 * time.Millisecond, time.Second} {
+			withTopics(t, fmt.Sprintf("%d operators, %v apart", operators, later), func(c *cluster) {
+				sizes := c.slowDown()
+				var running sync.WaitGroup
+				for i := range operators {
+					running.Go(func() { assert.NoError(c.T, c.alterAll(otherUsers(fmt.Sprint("team-", i, "-"), 500))) })
+					time.Sleep(later)
+				}
+				running.Wait()
+				assert.Equal(c.T, slices.Repeat([]int{500}, operators), c.changeSizes())
+				if operators == 2 {
+					assert.LessOrEqual(c.T, slices.Max(sizes()), smallBatch)
+				}
+			})
+		}
+	}
+}
+
+func TestALargeChangeAndFrequentSmallOnesAreAllStored(t *testing.T) {
+	withTopics(t, "one every 2 seconds", func(c *cluster) {
+		t := c.T
+		c.slowDown()
+		var running sync.WaitGroup
+		running.Go(func() { assert.NoError(t, c.alterWithin(20*time.Second, largeChange(500, "2"))) })
+		for i := range 12 {
+			time.Sleep(2 * time.Second)
+			assert.NoError(t, c.alterWithin(5*time.Second, otherUsers(fmt.Sprint("script-", i, "-"), 1)))
+		}
+		running.Wait()
+		assert.ElementsMatch(t, append(slices.Repeat([]int{1}, 12), 500), c.changeSizes())
+	})
+}
+
+func TestOnlyALargeChangeWaitsForAWriterThatHasDied(t *testing.T) {
+	for records, wait := range map[int]time.Duration{2: 0, 100: 6 * time.Second} {
+		withTopics(t, fmt.Sprint(records, " records"), func(c *cluster) {
+			t := c.T
+			dead := c.PlainClient(kgo.TransactionalID(overridesTopic), kgo.TransactionTimeout(time.Minute))
+			require.NoError(t, dead.BeginTransaction())
+			require.NoError(t, dead.ProduceSync(t.Context(), &kgo.Record{Topic: overridesTopic, Value: []byte("x")}).FirstErr())
+			sizes, start := c.delayBatches(0), time.Now()
+			require.NoError(t, c.alterAll(largeChange(records, "2")))
+			assert.WithinDuration(t, start.Add(wait), time.Now(), 500*time.Millisecond)
+			assert.LessOrEqual(t, slices.Max(sizes()), smallBatch)
+		})
+	}
 }
 
 func TestAnOpenTransactionBetweenTwoBatchesHidesTheWholeChange(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 // small quota for good, since the log cleaner never splits a batch.
 //
 // Storing the change comes first, though, and all batches share writeTimeout. So they grow if time is short, and if
-// that is not enough, the next attempt writes all records at once.
+// that is not enough, the next attempt writes all records at once: see writeAttempts.
 //
 // These sizes count keys and values, and suit a quota of 2048 bytes per second.
 const (
@@ -33,21 +33,16 @@ const (
 // only 5 seconds for a later commit.
 const splitTime = 5 * time.Second
 
-// isTooSlowToSplit reports whether to write all records at once, given how long an earlier step of the write has taken.
-// Like those steps, the first batch needs a new connection and a replicated write. If that takes half of splitTime, the
-// second batch has to hold all other records, so it only adds a wait.
-func isTooSlowToSplit(step time.Duration) bool { return step > splitTime/2 }
-
 // batchWriter produces the records of one transaction, one batch at a time. It must be a hook of the kgo client.
 type batchWriter struct {
-	atOnce bool // do not split the records
-
 	onQueued func(*kgo.Record) // see flush
 	throttle atomic.Int64      // a time.Duration, for the current batch
 
 	startedAt time.Time
 	hasGrown  bool // a batch has had more than the smallest size
 	hasQuit   bool // write has given up between two batches
+
+	isInFlight bool // the leader may yet store the batch that has failed, so the transaction must not be ended
 }
 
 // OnProduceRecordPartitioned implements kgo.HookProduceRecordPartitioned.
@@ -59,34 +54,33 @@ func (w *batchWriter) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ 
 	w.throttle.Store(int64(d))
 }
 
-// write produces the records, and stops at the first batch that fails. If isInFlight is set, the leader may yet store
-// that batch, so the caller must not end the transaction.
-func (w *batchWriter) write(ctx context.Context, cl *kgo.Client, records []*kgo.Record) (isInFlight bool, err error) {
+// write produces the records, in small batches if split is set. It stops at the first batch that fails.
+func (w *batchWriter) write(ctx context.Context, cl *kgo.Client, records []*kgo.Record, split bool) (err error) {
 	w.startedAt = time.Now()
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	deadline, _ := ctx.Deadline()
-	target := w.startedAt.Add(min(splitTime, time.Until(deadline)/3)) // the caller's deadline can be sooner
+	target := w.startedAt.Add(limitToDeadline(ctx, splitTime))
 
-	remaining, limit := recordBytes(records...), smallBatchBytes
-	if w.atOnce || remaining <= smallChangeBytes {
-		limit = allRecords
+	remaining, limit := recordBytes(records...), allRecords
+	if split {
+		limit = smallBatchBytes
 	}
 	var durations []time.Duration
 	for start := 0; ; {
 		end := start + countFitting(records[start:], limit)
 		sentAt := time.Now()
 		w.throttle.Store(0)
-		if isInFlight, err := w.flush(ctx, cl, records[start:end]); err != nil {
-			return isInFlight, err
+		if w.isInFlight, err = w.flush(ctx, cl, records[start:end]); err != nil {
+			return err
 		}
 		if start > 0 && records[start].Offset != records[start-1].Offset+1 {
 			// If the other producer's transaction stayed open, readers would stop there, with a part of this change.
 			w.hasQuit = true
-			return false, ErrBusy
+			return ErrBusy
 		}
 		if end == len(records) {
-			return false, nil
+			return nil
 		}
 		remaining -= recordBytes(records[start:end]...)
 		start = end
@@ -94,7 +88,7 @@ func (w *batchWriter) write(ctx context.Context, cl *kgo.Client, records []*kgo.
 		expected := expectedDuration(durations, time.Duration(w.throttle.Load()))
 		if expected >= time.Until(deadline) {
 			w.hasQuit = true
-			return false, context.DeadlineExceeded
+			return context.DeadlineExceeded
 		}
 		limit = nextBatchBytes(remaining, len(durations), expected, time.Until(target))
 		w.hasGrown = w.hasGrown || limit > smallBatchBytes
@@ -133,12 +127,12 @@ func (w *batchWriter) flush(ctx context.Context, cl *kgo.Client, records []*kgo.
 	return false, result.Err()
 }
 
-// mayHaveFailedBySplitting reports whether a failed transaction might have succeeded with all records at once. Call it
-// after the commit, which fails if the transaction has timed out. A timeout alone is no such sign: if small batches were
-// fast enough until then, a broker has failed.
-func (w *batchWriter) mayHaveFailedBySplitting() bool {
-	wasSlow := w.hasGrown || w.throttle.Load() > 0
-	return w.hasQuit || wasSlow && time.Since(w.startedAt) >= writeTimeout
+// limitToDeadline returns d, or a third of the time until the context's deadline if that is less.
+func limitToDeadline(ctx context.Context, d time.Duration) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return min(d, time.Until(deadline)/3)
+	}
+	return d
 }
 
 // expectedDuration returns how long the next batch should take, given the durations of the earlier batches and the

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -66,13 +65,15 @@ func (a *Client) writeChange(ctx context.Context, c Change, operation string, ou
 		}
 		c.By = cmp.Or(c.By, operator.User())
 		now := a.Now().UTC() // the same time in all records makes them one history event
+		basis := newBasis(l, c.Seen)
+		history := newHistoryIndex(l.History, overridesIn(out))
 		var toWrite []dynconfig.Override
 		for i := range out {
 			result := &out[i]
 			if result.Err != nil {
 				continue
 			}
-			result.Overrides, result.Err = a.prepareOverrides(ctx, c, l, now, result.Overrides)
+			result.Overrides, result.Err = a.prepareOverrides(ctx, c, basis, now, result.Overrides)
 			if _, isConflict := errors.AsType[*cfgerrors.ConflictError](result.Err); isConflict {
 				return result.Err
 			}
@@ -80,7 +81,7 @@ func (a *Client) writeChange(ctx context.Context, c Change, operation string, ou
 				return fmt.Errorf("nothing was written because of %s: %w", result.Entity, result.Err)
 			}
 			for j, o := range result.Overrides {
-				result.Overrides[j].NoUndo = operation != undoOperation && resemblesUndo(l.History, o)
+				result.Overrides[j].NoUndo = operation != undoOperation && resemblesUndo(history, o)
 			}
 			toWrite = append(toWrite, result.Overrides...)
 		}
@@ -114,6 +115,13 @@ func (a *Client) writeChange(ctx context.Context, c Change, operation string, ou
 	return out, joinErrors(operation, entities, errs)
 }
 
+func overridesIn(results []Altered) (all []dynconfig.Override) {
+	for _, result := range results {
+		all = append(all, result.Overrides...)
+	}
+	return all
+}
+
 // validateOverRPC returns the first error with which the broker would refuse one of the entities.
 func validateOverRPC(ctx context.Context, operator *control.Operator, results []Altered) error {
 	for _, result := range results {
@@ -141,29 +149,37 @@ func alterOverRPC(ctx context.Context, operator *control.Operator, c Change, res
 	return len(results), nil
 }
 
+// basis is the state that a change is checked against.
+type basis struct {
+	cluster string
+	overRPC bool
+	stored  overrideIndex // includes removed overrides
+	unseen  unseenChanges
+}
+
+func newBasis(l control.OverridesLog, seen int64) basis {
+	return basis{cluster: l.Header.Cluster, overRPC: l.RPC, stored: newOverrideIndex(l.All), unseen: changesSince(l.History, seen)}
+}
+
 // prepareOverrides returns the overrides of one entity as they will be written, without those that change
 // nothing. It fails on a conflict with a change since c.Seen, on an oversized record, or if the policy
 // refuses the change.
-func (a *Client) prepareOverrides(ctx context.Context, c Change, l control.OverridesLog, now time.Time, overrides []dynconfig.Override) (out []dynconfig.Override, err error) {
+func (a *Client) prepareOverrides(ctx context.Context, c Change, b basis, now time.Time, overrides []dynconfig.Override) (out []dynconfig.Override, err error) {
 	var ops []kadm.AlterConfig
 	for _, o := range overrides {
-		previous := findOverride(l.All, o.Entity, o.Key)
+		previous := b.stored.find(o.Entity, o.Key)
 		o.Before = previous.Setting
 		o.By = c.By
 		o.Reason = cmp.Or(c.Reason, o.Reason)
 		o.At = now
 		o = withOrigins(o, previous)
-		if isNoOp(o, l.RPC) {
+		if isNoOp(o, b.overRPC) {
 			continue
 		}
-		for i := range slices.Backward(l.History) {
-			if e := &l.History[i]; c.Seen > 0 && e.ID >= c.Seen {
-				if err := checkConflict(e, o); err != nil {
-					return nil, err
-				}
-			}
+		if err := b.unseen.checkConflict(o); err != nil {
+			return nil, err
 		}
-		if err := control.CheckRecord(o.Encode(l.Header.Cluster)); err != nil {
+		if err := control.CheckRecord(o.Encode(b.cluster)); err != nil {
 			return nil, err
 		}
 		op := kadm.AlterConfig{Name: o.Key, Value: o.Standing}
@@ -183,36 +199,4 @@ func (a *Client) prepareOverrides(ctx context.Context, c Change, l control.Overr
 		return nil, err
 	}
 	return out, nil
-}
-
-// checkConflict returns a *cfgerrors.ConflictError if the event changed the header, or changed the key of o
-// for some of the same clients.
-func checkConflict(e *dynconfig.Event, o dynconfig.Override) error {
-	if e.Header != nil {
-		return conflictError(e, o)
-	}
-	// The session timeout and the heartbeat interval must fit each other, so a change to either one conflicts
-	// with the other.
-	pairedKey := map[string]string{dynconfig.SessionTimeout: dynconfig.HeartbeatInterval, dynconfig.HeartbeatInterval: dynconfig.SessionTimeout}
-	covers := func(x, y dynconfig.Entity) bool { return x == y || x == dynconfig.User(y.User()) }
-	for _, other := range e.Overrides {
-		if (other.Key == o.Key || other.Key == pairedKey[o.Key]) && (covers(other.Entity, o.Entity) || covers(o.Entity, other.Entity)) {
-			return conflictError(e, other)
-		}
-	}
-	return nil
-}
-
-// lastChange returns the latest event that changed the entity and key of o, or nil.
-func lastChange(history []dynconfig.Event, o dynconfig.Override) *dynconfig.Event {
-	for i := range slices.Backward(history) {
-		if slices.ContainsFunc(history[i].Overrides, func(other dynconfig.Override) bool { return other.Entity == o.Entity && other.Key == o.Key }) {
-			return &history[i]
-		}
-	}
-	return nil
-}
-
-func conflictError(e *dynconfig.Event, o dynconfig.Override) error {
-	return &cfgerrors.ConflictError{Entity: o.Entity.String(), Key: o.Key, Change: e.ID, By: e.By}
 }

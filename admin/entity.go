@@ -2,6 +2,7 @@ package admin
 
 import (
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -24,11 +25,9 @@ func normalizeEntity(e dynconfig.Entity) (dynconfig.Entity, error) {
 
 // resolveEntity returns the entity that the alteration changes. Earlier releases stored names
 // without normalizing them, so an alteration that only deletes prefers an exact match.
-func (alt *Alteration) resolveEntity(stored []dynconfig.Override) (dynconfig.Entity, error) {
+func (alt *Alteration) resolveEntity(stored overrideIndex, now time.Time) (dynconfig.Entity, error) {
 	onlyDeletes := len(alt.Set) == 0 && alt.Percent == 0 && alt.Until.IsZero()
-	exactMatch := slices.ContainsFunc(stored, func(o dynconfig.Override) bool {
-		return o.Entity == alt.Entity && slices.Contains(alt.Delete, o.Key)
-	})
+	exactMatch := slices.ContainsFunc(alt.Delete, func(key string) bool { return isSet(stored.find(alt.Entity, key), now) })
 	if onlyDeletes && exactMatch {
 		return alt.Entity, nil
 	}

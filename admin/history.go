@@ -31,15 +31,19 @@ func historyOf(l control.OverridesLog, now time.Time) []dynconfig.Event {
 	_, undoes := activeChanges(l.History)
 	// The second pass finds an undo that is separated from its change by a trial that has since expired.
 	active, undoesAcrossTrials := activeChanges(withoutExpiredTrials(l.History, now))
+	isActive := make([]bool, len(l.History))
+	for _, changes := range active {
+		for _, c := range changes {
+			isActive[c.event] = true
+		}
+	}
 	for i := range l.History {
 		e := &l.History[i]
 		e.Undoes, e.IsUndo = undoes[e.ID]
 		if !e.IsUndo {
 			e.Undoes, e.IsUndo = undoesAcrossTrials[e.ID]
 		}
-		e.Undone = e.Header == nil && !slices.ContainsFunc(e.Overrides, func(o dynconfig.Override) bool {
-			return slices.ContainsFunc(active[o.Target()], func(c keyChange) bool { return c.event == i })
-		})
+		e.Undone = e.Header == nil && !isActive[i]
 	}
 	slices.Reverse(l.History)
 	return l.History
@@ -62,14 +66,15 @@ func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error
 		}
 		e := &l.History[i]
 		active, _ := activeChanges(l.History)
+		earlier, since := newHistoryIndex(l.History[:i], e.Overrides), newHistoryIndex(l.History[i:], e.Overrides)
 		for _, o := range e.Overrides {
 			changes := active[o.Target()]
-			last := lastChange(l.History, o)
+			last := since.lastChange(o).event
 			// The event must be the latest change of the key, or the latest that has not been undone.
 			if last != e && (len(changes) == 0 || changes[len(changes)-1].event != i) {
 				return nil, conflictError(last, o)
 			}
-			out = append(out, revertedOverride(o, l.History[:i]))
+			out = append(out, revertedOverride(o, earlier))
 		}
 		return out, nil
 	})
@@ -204,12 +209,11 @@ const undoOperation = "undo"
 
 // resemblesUndo reports whether activeChanges could mistake o for an undo, because o returns its key to an
 // earlier setting. Trials are ignored in the comparison, because they can expire.
-func resemblesUndo(history []dynconfig.Event, o dynconfig.Override) bool {
-	return slices.ContainsFunc(history, func(e dynconfig.Event) bool {
-		return slices.ContainsFunc(e.Overrides, func(earlier dynconfig.Override) bool {
-			earlier.Before.Trial = o.Trial
-			return earlier.Target() == o.Target() && reflect.DeepEqual(earlier.Before, o.Setting)
-		})
+func resemblesUndo(history historyIndex, o dynconfig.Override) bool {
+	return slices.ContainsFunc(history[o.Target()], func(earlier record) bool {
+		before := earlier.override.Before
+		before.Trial = o.Trial
+		return reflect.DeepEqual(before, o.Setting)
 	})
 }
 

@@ -70,10 +70,9 @@ func chooseOrigin(requested *dynconfig.Origin, stored, origin dynconfig.Origin) 
 }
 
 // revertedOverride returns the override that undoes o, with the origins from the earlier history.
-func revertedOverride(o dynconfig.Override, earlier []dynconfig.Event) dynconfig.Override {
+func revertedOverride(o dynconfig.Override, earlier historyIndex) dynconfig.Override {
 	out := dynconfig.Override{Entity: o.Entity, Key: o.Key, Setting: o.Before}
-	if event := lastChange(earlier, o); event != nil {
-		previous := findOverride(event.Overrides, o.Entity, o.Key)
+	if previous := earlier.lastChange(o).override; previous != nil {
 		standing, trial := previous.Origins()
 		out.StandingOrigin = &standing
 		out.TrialOrigin = &trial

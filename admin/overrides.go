@@ -84,11 +84,16 @@ func overridesOf(l control.OverridesLog, now time.Time) Overrides {
 			o.OutsideCanary = false
 			o.Reason = standing.Reason
 		}
-		if o.Key != control.SupportedConfigs && (o.Standing != nil || o.Trial != nil) {
+		if isSet(o, now) {
 			out.All = append(out.All, o)
 		}
 	}
 	return out
+}
+
+// isSet reports whether a record of the log is an override that is neither removed nor only an expired trial.
+func isSet(o dynconfig.Override, now time.Time) bool {
+	return o.Key != control.SupportedConfigs && (o.Standing != nil || o.Trial.Running(now))
 }
 
 // Alteration is the input of [Client.AlterOverrides]: a change to the overrides of one entity. Its
@@ -128,17 +133,18 @@ func (a *Client) AlterOverrides(ctx context.Context, c Change, alterations ...Al
 		results[i].Entity = alt.Entity
 	}
 	return a.writeChange(ctx, c, "alter", results, func(l control.OverridesLog) ([]Altered, error) {
-		stored := overridesOf(l, a.Now()).All
+		stored := newOverrideIndex(l.All)
+		now := a.Now()
 		entityErrs := make([]error, len(alterations))
 		for i, alt := range alterations {
-			entities[i], entityErrs[i] = alt.resolveEntity(stored)
+			entities[i], entityErrs[i] = alt.resolveEntity(stored, now)
 		}
 		for i, duplicateErr := range duplicateErrors(entities) {
 			alt := alterations[i]
 			alt.Entity = entities[i]
 			results[i] = Altered{Entity: alt.Entity, Err: cmp.Or(entityErrs[i], duplicateErr)}
 			if results[i].Err == nil {
-				results[i].Overrides, results[i].Err = a.alteredOverrides(l, alt)
+				results[i].Overrides, results[i].Err = a.alteredOverrides(stored, alt)
 			}
 			for j := range results[i].Overrides {
 				o := &results[i].Overrides[j]
@@ -151,7 +157,7 @@ func (a *Client) AlterOverrides(ctx context.Context, c Change, alterations ...Al
 
 // alteredOverrides validates an alteration, and returns the new state of each override that it sets or
 // deletes.
-func (a *Client) alteredOverrides(l control.OverridesLog, alt Alteration) (out []dynconfig.Override, err error) {
+func (a *Client) alteredOverrides(stored overrideIndex, alt Alteration) (out []dynconfig.Override, err error) {
 	e := alt.Entity
 	if err := a.checkEntity(e); err != nil {
 		return nil, err
@@ -166,7 +172,7 @@ func (a *Client) alteredOverrides(l control.OverridesLog, alt Alteration) (out [
 		return refuse(kerr.InvalidRequest, "the trial would end at %s, which is in the past; choose a later time", alt.Until.Format(time.RFC3339))
 	}
 	for _, key := range alt.Delete {
-		o := findOverride(l.All, e, key)
+		o := stored.find(e, key)
 		if _, alsoSet := alt.Set[key]; alsoSet {
 			return refuse(kerr.InvalidRequest, "%s is both set and deleted; choose one", key)
 		}
@@ -182,10 +188,10 @@ func (a *Client) alteredOverrides(l control.OverridesLog, alt Alteration) (out [
 		if err != nil {
 			return refuse(kerr.InvalidConfig, "%v", err)
 		}
-		out = append(out, alt.overrideWithValue(findOverride(l.All, e, key), new(dynconfig.Text(key, n))))
+		out = append(out, alt.overrideWithValue(stored.find(e, key), new(dynconfig.Text(key, n))))
 	}
 	for _, o := range out {
-		previousTrial := findOverride(l.All, e, o.Key).Trial
+		previousTrial := stored.find(e, o.Key).Trial
 		if !alt.Until.IsZero() && previousTrial.Running(a.Now()) && !reflect.DeepEqual(previousTrial.Value, o.Trial.Value) {
 			return refuse(kerr.InvalidRequest, "a trial of %s with a different value is running and would be lost; "+
 				"first end it with kcfg confirm or kcfg undo, but confirm it only if its value works", o.Key)
@@ -209,16 +215,6 @@ func (alt *Alteration) overrideWithValue(o dynconfig.Override, value *string) dy
 		o.Setting = o.WithPermanent(*value)
 	}
 	return o
-}
-
-// findOverride returns the override for an entity and key. If there is none, the result has an empty Setting.
-func findOverride(all []dynconfig.Override, e dynconfig.Entity, key string) dynconfig.Override {
-	for _, o := range all {
-		if o.Entity == e && o.Key == key {
-			return o
-		}
-	}
-	return dynconfig.Override{Entity: e, Key: key}
 }
 
 func (a *Client) checkEntity(e dynconfig.Entity) error {

@@ -34,17 +34,17 @@ func (a *Client) SetOverrides(ctx context.Context, c Change, overrides ...dyncon
 		overrides[i].OutsideCanary = false // a changed trial may select other clients; an unchanged one keeps its mark
 	}
 	return a.writeChange(ctx, c, setOperation, nil, func(l control.OverridesLog) ([]Altered, error) {
-		resolved, err := a.resolveOverrides(overrides, overridesOf(l, a.Now()).All)
+		resolved, err := a.resolveOverrides(overrides, newOverrideIndex(overridesOf(l, a.Now()).All))
 		return groupByEntity(resolved), err
 	})
 }
 
 // resolveOverrides normalizes and checks the entities of overrides. A stored override keeps its
 // exact name if the caller removes it, or passes it back as Client.Overrides returned it.
-func (a *Client) resolveOverrides(overrides, stored []dynconfig.Override) (resolved []dynconfig.Override, err error) {
+func (a *Client) resolveOverrides(overrides []dynconfig.Override, stored overrideIndex) (resolved []dynconfig.Override, err error) {
 	seen := make(map[dynconfig.Target]bool)
 	for _, o := range overrides {
-		current := findOverride(stored, o.Entity, o.Key)
+		current := stored.find(o.Entity, o.Key)
 		isNew := current.Setting == dynconfig.Setting{}
 		setsValue := o.Setting != dynconfig.Setting{} && !reflect.DeepEqual(o, current)
 		if isNew || setsValue {
@@ -67,10 +67,12 @@ func (a *Client) resolveOverrides(overrides, stored []dynconfig.Override) (resol
 
 // groupByEntity groups overrides by entity, in order of first appearance.
 func groupByEntity(all []dynconfig.Override) (out []Altered) {
+	indexes := make(map[dynconfig.Entity]int)
 	for _, o := range all {
-		i := slices.IndexFunc(out, func(group Altered) bool { return group.Entity == o.Entity })
-		if i < 0 {
+		i, known := indexes[o.Entity]
+		if !known {
 			i = len(out)
+			indexes[o.Entity] = i
 			out = append(out, Altered{Entity: o.Entity})
 		}
 		out[i].Overrides = append(out[i].Overrides, o)

@@ -162,12 +162,13 @@ func (f *File) check(node *yaml.Node) error {
 		return fmt.Errorf("line %d: one of the overrides is empty", entries.Line)
 	}
 	seen := make(map[dynconfig.Target]bool)
+	owns := f.scope()
 	for i, entry := range entries.Content {
 		e := &f.Overrides[i]
 		if err := e.check(entry); err != nil {
 			return err
 		}
-		if !f.owns(e.User) {
+		if !owns(e.User) {
 			return fmt.Errorf("line %d: user %q is outside the file's scope; add it to users or remove the override", e.line, e.User)
 		}
 		o := e.toOverride()

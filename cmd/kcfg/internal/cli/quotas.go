@@ -133,9 +133,10 @@ func (alt *alteration) countQuotaClients(ctx context.Context, s session) (int, e
 	for _, c := range slices.Concat(alt.brokerSide, alt.overrides) {
 		keys = append(keys, c.Key)
 	}
+	index := plan.NewQuotaIndex(quotas)
 	var groupNames []string // one for each affected client
 	for i := range reports.Clients {
-		if c := &reports.Clients[i]; plan.QuotaReaches(c, alt.entity.quotaEntity(), keys, quotas) {
+		if c := &reports.Clients[i]; plan.QuotaReaches(c, alt.entity.quotaEntity(), keys, index.Candidates(c)) {
 			groupNames = append(groupNames, c.Group)
 		}
 	}

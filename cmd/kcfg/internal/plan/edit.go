@@ -16,13 +16,19 @@ type Edit struct {
 	Then  string `json:"then"`
 }
 
-// Stored returns the current override of a target, which is empty if none is set.
+// Stored returns the current override of a target, which is empty if none is set. The first call indexes
+// cluster.All, which must not change afterwards.
 func (cluster *Cluster) Stored(target dynconfig.Target) dynconfig.Override {
-	i := slices.IndexFunc(cluster.All, func(o dynconfig.Override) bool { return o.Target() == target })
-	if i < 0 {
-		return dynconfig.Override{}
+	if cluster.byTarget == nil {
+		cluster.byTarget = make(map[dynconfig.Target]*dynconfig.Override, len(cluster.All))
+		for i := range cluster.All {
+			cluster.byTarget[cluster.All[i].Target()] = &cluster.All[i]
+		}
 	}
-	return cluster.All[i]
+	if o := cluster.byTarget[target]; o != nil {
+		return *o
+	}
+	return dynconfig.Override{}
 }
 
 // Edits returns the edits that a changed override makes.

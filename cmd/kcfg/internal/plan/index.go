@@ -45,6 +45,20 @@ func (x index) number(e dynconfig.Entity, key string, changes index) (n int32, i
 	return 0, false
 }
 
+// clientsOf returns, for each override, the clients that it may target and that match selects, in their order.
+func clientsOf(overrides []dynconfig.Override, clients []admin.ClientReport, match func(*admin.ClientReport) bool) [][]*admin.ClientReport {
+	out := make([][]*admin.ClientReport, len(overrides))
+	x := fleet.NewOverrideIndex(overrides)
+	for i := range clients {
+		if c := &clients[i]; match(c) {
+			for j := range x.MayTarget(&c.Report) {
+				out[j] = append(out[j], c)
+			}
+		}
+	}
+	return out
+}
+
 // beforeAndAfter returns the cluster's overrides before and after the given changes.
 func (cluster *Cluster) beforeAndAfter(changed []dynconfig.Override) (before, after index) {
 	before, after = newIndex(cluster.All), newIndex(cluster.All)

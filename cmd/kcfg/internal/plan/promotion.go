@@ -38,19 +38,19 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 			untried[untriedValue{c.promotion.Target(), c.tried.InForce, to}]++
 		}
 	}
-	rejected := rejectedCodecs(cluster.Clients)
+	rejected := clientsOf(promoted, cluster.Clients, rejectsCodec)
+	isRun := trialsThatRun(cluster.Clients, promoted)
 	var outside []dynconfig.Override
-	for _, o := range promoted {
-		runs := func(c admin.ClientReport) bool { return runsTrial(&c, o) }
+	for i, o := range promoted {
 		switch {
 		case !promotesTrial(o, cluster.Now):
 		case isOutside[o.Target()]:
 			outside = append(outside, o)
-		case !slices.ContainsFunc(cluster.Clients, runs):
+		case !isRun[i]:
 			warnings = append(warnings, "no live client runs "+trialText(o.Target())+
 				", so the value is untested; clients that it crashed may have restarted outside the trial")
 		case untested[o.Target()]:
-			if warning := untestedWarning(o, rejected); warning != "" {
+			if warning := untestedWarning(o, rejected[i]); warning != "" {
 				warnings = append(warnings, warning)
 			}
 		}
@@ -64,6 +64,18 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 			countClients(n), trialText(v.trial), output.Quote(v.from), output.Quote(v.to)))
 	}
 	return warnings
+}
+
+// trialsThatRun reports, for each promoted trial, whether runsTrial is true of any client.
+func trialsThatRun(clients []admin.ClientReport, promoted []dynconfig.Override) []bool {
+	isRun := make([]bool, len(promoted))
+	x := fleet.NewOverrideIndex(promoted)
+	for i := range clients {
+		for j, o := range x.MayTarget(&clients[i].Report) {
+			isRun[j] = isRun[j] || runsTrial(&clients[i], *o)
+		}
+	}
+	return isRun
 }
 
 // promotesTrial reports whether a change replaces the permanent value with the value of a running trial.
@@ -85,22 +97,22 @@ type trialClient struct {
 // clientsInTrials yields the clients of each promoted trial. before has the overrides before the promotion. A client that
 // withholds a name can match every trial, so the pairs may be too many to keep.
 func clientsInTrials(cluster *Cluster, before index, promoted []dynconfig.Override) iter.Seq[trialClient] {
-	byEntity := newIndex(promoted)
+	x := fleet.NewOverrideIndex(promoted)
 	return func(yield func(trialClient) bool) {
 		for i := range cluster.Clients {
 			report := &cluster.Clients[i]
-			candidates := byEntity.targeting(report)
-			if report.Withheld != (pushconfig.Withheld{}) {
-				candidates = promoted
-			}
-			for _, o := range candidates {
-				c := clientInTrial(report, o, cluster.Now)
+			for _, o := range x.MayTarget(&report.Report) {
+				// A report from an early release can lack its user without saying that it withholds the name.
+				if report.Withheld == (pushconfig.Withheld{}) && !fleet.Targets(o.Entity, &report.Report) {
+					continue
+				}
+				c := clientInTrial(report, *o, cluster.Now)
 				if c == nil {
 					continue
 				}
 				// A more specific override can keep the client out of the trial.
 				tried := findOverride(predict(c, before.targeting(c), cluster.Now).Overrides, o.Key)
-				if tried != nil && comesFrom(tried, o.Entity) && !yield(trialClient{c, o, tried}) {
+				if tried != nil && comesFrom(tried, o.Entity) && !yield(trialClient{c, *o, tried}) {
 					return
 				}
 			}

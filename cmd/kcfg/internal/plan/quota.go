@@ -13,17 +13,59 @@ import (
 // AddQuotas sets the users whose session timeout the plan shortens although they have a quota.
 // Throttling delays heartbeats, so a short session can evict their consumers.
 func (p *Plan) AddQuotas(quotas []kadm.DescribedClientQuota) {
+	index := NewQuotaIndex(quotas)
 	for _, c := range p.Clients {
 		applies := func(q kadm.DescribedClientQuota) bool {
 			possible, _ := matchQuota(c.before, q.Entity)
 			return possible && len(q.Values) > 0
 		}
-		if shortensSession(c) && slices.ContainsFunc(quotas, applies) {
+		if shortensSession(c) && slices.ContainsFunc(index.Candidates(c.before), applies) {
 			p.UsersWithQuota = append(p.UsersWithQuota, c.before.User)
 		}
 	}
 	slices.Sort(p.UsersWithQuota)
 	p.UsersWithQuota = slices.Compact(p.UsersWithQuota)
+}
+
+// QuotaIndex holds quotas by the names in their entities, so that the cost of a client does not depend on the quotas
+// of others.
+type QuotaIndex struct {
+	all []kadm.DescribedClientQuota
+	// byUser has every quota, and byClientID those that name no user. A quota without such a name is under "".
+	byUser, byClientID map[string][]kadm.DescribedClientQuota
+}
+
+// NewQuotaIndex indexes quotas.
+func NewQuotaIndex(all []kadm.DescribedClientQuota) *QuotaIndex {
+	x := &QuotaIndex{all, make(map[string][]kadm.DescribedClientQuota), make(map[string][]kadm.DescribedClientQuota)}
+	for _, q := range all {
+		user, id := quotaName(q.Entity, "user"), quotaName(q.Entity, "client-id")
+		x.byUser[user] = append(x.byUser[user], q)
+		if user == "" {
+			x.byClientID[id] = append(x.byClientID[id], q)
+		}
+	}
+	return x
+}
+
+func quotaName(entity kadm.ClientQuotaEntity, componentType string) string {
+	for _, component := range entity {
+		if component.Type == componentType {
+			return orEmpty(component.Name)
+		}
+	}
+	return ""
+}
+
+// Candidates returns a list that includes every quota which may apply to a client. It can have others too.
+func (x *QuotaIndex) Candidates(c *admin.ClientReport) []kadm.DescribedClientQuota {
+	switch {
+	case c.User == "":
+		return x.all
+	case c.Withheld.ClientID != "":
+		return slices.Concat(x.byUser[c.User], x.byUser[""])
+	}
+	return slices.Concat(x.byUser[c.User], x.byClientID[c.ClientID], x.byClientID[""])
 }
 
 // ShortensSession reports whether any client gets a shorter session timeout.

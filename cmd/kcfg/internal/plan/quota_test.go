@@ -79,3 +79,18 @@ func TestAddQuotasListsUsersWithAQuotaAndAShorterSession(t *testing.T) {
 		assert.Equal(t, tt.want, strings.Join(p.UsersWithQuota, " "), "%s with %s", tt.change, tt.quota)
 	}
 }
+
+func TestQuotaIndexOmitsNoQuotaThatMayApply(t *testing.T) {
+	for _, edit := range []func(*admin.ClientReport){nil, noUser, withholdID} {
+		c := &clusterWith(1, edit).Clients[0]
+		for _, user := range []string{"", "user", "user=alice", "user=bob"} {
+			for _, id := range []string{"", "client-id", "client-id=", "client-id=orders", "client-id=audit"} {
+				quotas := quotasOf(user + " " + id)
+				if possible, _ := matchQuota(c, quotas[0].Entity); possible {
+					assert.Contains(t, NewQuotaIndex(quotas).Candidates(c), quotas[0])
+				}
+			}
+		}
+	}
+	assert.Empty(t, NewQuotaIndex(quotasOf("user=bob")).Candidates(&clusterWith(1, nil).Clients[0]))
+}

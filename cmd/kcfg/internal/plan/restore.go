@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -17,10 +18,10 @@ func NewRestore(cluster *Cluster) Plan {
 	if cluster.Clients != nil {
 		p.Clients = []Client{}
 	}
-	restored := newIndex(p.changed)
+	restored, changed := newIndex(p.changed), fleet.NewOverrideIndex(p.changed)
 	for i := range cluster.Clients {
 		c := &cluster.Clients[i]
-		if isUncertain(c, p.changed) {
+		if isUncertain(c, changed) {
 			p.Uncertain++
 			continue
 		}

@@ -51,26 +51,22 @@ func (c trialClient) mayHaveTestedCodec() bool {
 	return runsTrial(c.report, c.promotion) && s.State == pushconfig.Applied && s.Reason != control.UntestedReason
 }
 
-// rejectedCodecs returns the clients whose last report says that brokers reject their codec, by that codec.
-func rejectedCodecs(clients []admin.ClientReport) map[string][]*admin.ClientReport {
-	rejected := make(map[string][]*admin.ClientReport)
-	for i := range clients {
-		if s := findOverride(clients[i].Overrides, dynconfig.CompressionType); s != nil && (fleet.IsFailing(*s) || fleet.WasRejected(*s)) {
-			rejected[s.InForce] = append(rejected[s.InForce], &clients[i])
-		}
-	}
-	return rejected
+// rejectsCodec reports whether a client's last report says that brokers reject its codec.
+func rejectsCodec(c *admin.ClientReport) bool {
+	s := findOverride(c.Overrides, dynconfig.CompressionType)
+	return s != nil && (fleet.IsFailing(*s) || fleet.WasRejected(*s))
 }
 
 // untestedWarning returns the warning for an untested codec that o promotes. It returns "" if a live client reports a
-// rejection, because Warn then has a warning with the opposite advice.
-func untestedWarning(o dynconfig.Override, rejected map[string][]*admin.ClientReport) string {
+// rejection, because Warn then has a warning with the opposite advice. rejected has the clients of o for which
+// rejectsCodec is true.
+func untestedWarning(o dynconfig.Override, rejected []*admin.ClientReport) string {
 	codec := newValue(o.Before)
 	// The advice has a condition, because clients forget a rejection after a while, and when they restart.
 	advice := "kgo compresses only batches that shrink, so check the producers' errors and keep the trial running only if there are none"
-	for _, c := range rejected[codec] {
+	for _, c := range rejected {
 		switch {
-		case !fleet.MayTarget(o.Entity, &c.Report):
+		case findOverride(c.Overrides, dynconfig.CompressionType).InForce != codec:
 		case c.Silent:
 			advice = "brokers rejected such a batch from a client that is now silent, so check that client's log"
 		default:

@@ -4,6 +4,7 @@ package control_test
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"testing"
 	"time"
@@ -96,7 +97,14 @@ func TestADamagedBatchAfterTheEndOfAReadIsCountedOnce(t *testing.T) {
 		op := c.operator()
 		damagedAt := c.stored().Seen + 35 + 1 // after the first change and its marker
 		c.changeDuringNextRead(100)
-		c.corrupt(overridesTopic, damagedAt)
+		edit(c, kmsg.Fetch, always, func(_ kmsg.Request, resp *kmsg.FetchResponse) {
+			const sizeAt, sizeEnd, crcAt = 8, 12, 17
+			for raw := resp.Topics[0].Partitions[0].RecordBatches; len(raw) > 0; raw = raw[sizeEnd+binary.BigEndian.Uint32(raw[sizeAt:]):] {
+				if int64(binary.BigEndian.Uint64(raw)) == damagedAt {
+					raw[crcAt]++
+				}
+			}
+		})
 		for _, want := range []int{0, 1} {
 			l, err := op.ReadLog(t.Context())
 			require.NoError(t, err)

@@ -136,26 +136,10 @@ func (a *Client) sendConfigRequest(ctx context.Context, req kmsg.Request) config
 // name.
 func joinErrors[N fmt.Stringer](operation string, names []N, errs []error) error {
 	var all []error
-	var lines []string
 	for i, err := range errs {
 		if err != nil {
-			err = errtext.Errorf("%s %s: %w", operation, names[i], err)
-			all = append(all, err)
-			lines = append(lines, errtext.Message(err))
+			all = append(all, errtext.Errorf("%s %s: %w", operation, names[i], err))
 		}
 	}
-	if all == nil {
-		return nil
-	}
-	return &joinedError{errtext.Prefix + strings.Join(lines, "\n"), all}
+	return errtext.Join(all)
 }
-
-// joinedError is like the result of errtext.Public for an errors.Join. That function copies the whole text for each
-// cause, which takes too long if thousands of entities fail.
-type joinedError struct {
-	text   string
-	causes []error
-}
-
-func (e *joinedError) Error() string   { return e.text }
-func (e *joinedError) Unwrap() []error { return e.causes }

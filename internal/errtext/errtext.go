@@ -32,6 +32,19 @@ func Public(err error) error {
 // Errorf is fmt.Errorf followed by Public.
 func Errorf(format string, args ...any) error { return Public(fmt.Errorf(format, args...)) }
 
+// Join is errors.Join followed by Public, for errors that are not nil. Public alone would copy the whole text for each
+// cause, which takes too long for thousands of them.
+func Join(errs []error) error {
+	if len(errs) == 0 {
+		return nil
+	}
+	lines := make([]string, len(errs))
+	for i, err := range errs {
+		lines[i] = Message(err)
+	}
+	return &joinedError{Prefix + strings.Join(lines, "\n"), errs}
+}
+
 // ContextError returns an error that matches both the error and the cause of a context that has ended.
 func ContextError(ctx context.Context) error {
 	if cause := context.Cause(ctx); !errors.Is(cause, ctx.Err()) {

@@ -72,7 +72,7 @@ func influencing(all []dynconfig.Override, keys []string) []dynconfig.Override {
 // forecasts yields a forecast for each client that a change targets. They are too large to keep for a whole fleet.
 // A forecast is valid only for the given keys, because each trial of another key would add two predictions.
 func (cluster *Cluster) forecasts(changed []dynconfig.Override, keys ...string) iter.Seq[forecast] {
-	relevant := *cluster
+	var relevant Cluster
 	relevant.All, changed = influencing(cluster.All, keys), influencing(changed, keys)
 	changes := newIndex(changed)
 	before, after := relevant.beforeAndAfter(changed)

@@ -45,18 +45,30 @@ func (x index) number(e dynconfig.Entity, key string, changes index) (n int32, i
 	return 0, false
 }
 
-// clientsOf returns, for each override, the clients that it may target and that match selects, in their order.
-func clientsOf(overrides []dynconfig.Override, clients []admin.ClientReport, match func(*admin.ClientReport) bool) [][]*admin.ClientReport {
-	out := make([][]*admin.ClientReport, len(overrides))
-	x := fleet.NewOverrideIndex(overrides)
+// indexClients returns a function that lists, in their order, the clients that match selects and that an entity may target.
+// It keeps no list for each entity, because a client that withholds its user would be in all of them.
+func indexClients(clients []admin.ClientReport, match func(*admin.ClientReport) bool) func(dynconfig.Entity) []*admin.ClientReport {
+	byUser := make(map[string][]int) // positions in clients
+	var anyUser []int
 	for i := range clients {
-		if c := &clients[i]; match(c) {
-			for j := range x.MayTarget(&c.Report) {
-				out[j] = append(out[j], c)
-			}
+		switch c := &clients[i]; {
+		case !match(c):
+		case fleet.WithholdsUser(&c.Report):
+			anyUser = append(anyUser, i)
+		default:
+			byUser[c.User] = append(byUser[c.User], i)
 		}
 	}
-	return out
+	return func(e dynconfig.Entity) (out []*admin.ClientReport) {
+		positions := slices.Concat(byUser[e.User()], anyUser)
+		slices.Sort(positions)
+		for _, i := range positions {
+			if fleet.MayTarget(e, &clients[i].Report) {
+				out = append(out, &clients[i])
+			}
+		}
+		return out
+	}
 }
 
 // beforeAndAfter returns the cluster's overrides before and after the given changes.

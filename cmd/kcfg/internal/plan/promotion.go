@@ -38,7 +38,7 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 			untried[untriedValue{c.promotion.Target(), c.tried.InForce, to}]++
 		}
 	}
-	rejected := clientsOf(promoted, cluster.Clients, rejectsCodec)
+	rejectedOf := indexClients(cluster.Clients, rejectsCodec)
 	isRun := trialsThatRun(cluster.Clients, promoted)
 	var outside []dynconfig.Override
 	for i, o := range promoted {
@@ -50,7 +50,7 @@ func (p *Plan) promotionWarnings(cluster *Cluster) (warnings []string) {
 			warnings = append(warnings, "no live client runs "+trialText(o.Target())+
 				", so the value is untested; clients that it crashed may have restarted outside the trial")
 		case untested[o.Target()]:
-			if warning := untestedWarning(o, rejected[i]); warning != "" {
+			if warning := untestedWarning(o, rejectedOf(o.Entity)); warning != "" {
 				warnings = append(warnings, warning)
 			}
 		}

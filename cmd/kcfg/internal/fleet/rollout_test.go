@@ -105,7 +105,7 @@ func TestRolloutOfCountsTheClientsThatAChangeMoves(t *testing.T) {
 		r.User = tt.user
 		r.ClientID = tt.clientID
 		r.At = changeTime.Add(time.Hour)
-		got := tt.scope.RolloutOf(tt.change, []*Client{tt.scope.Client(r, nil)})
+		got := tt.scope.RolloutsOf([]dynconfig.Override{tt.change}, []*Client{tt.scope.Client(r, nil)})[0]
 		if tt.want == "" {
 			assert.Zero(t, got.Clients, name)
 		} else {

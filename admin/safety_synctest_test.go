@@ -87,6 +87,20 @@ func TestSeenDetectsChangesForTheSameKeyAndClients(t *testing.T) {
 	})
 }
 
+func TestAConflictNamesTheLatestChange(t *testing.T) {
+	withCluster(t, "of two", func(c *testcluster.Cluster) {
+		t := c.T
+		seen := readOverrides(c).Seen
+		c.Alter(set(alice, "acks", "1"))
+		latest := readOverrides(c).Seen
+		c.Alter(set(orders, "acks", "1"), set(orders, "fetch.min.bytes", "2"))
+		_, err := c.Admin.AlterOverrides(t.Context(), admin.Change{Seen: seen}, set(orders, "acks", "all"))
+		var conflict *cfgerrors.ConflictError
+		require.ErrorAs(t, err, &conflict)
+		assert.Equal(t, latest, conflict.Change)
+	})
+}
+
 func TestConfirmEndsOnlyTheSelectedTrials(t *testing.T) {
 	for name, tt := range map[string]struct {
 		entity dynconfig.Entity

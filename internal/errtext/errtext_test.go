@@ -32,3 +32,9 @@ func TestJoinedErrorsCanStillBeListed(t *testing.T) {
 	require.ErrorAs(t, Public(errors.Join(io.EOF, io.ErrClosedPipe)), &joined)
 	assert.Equal(t, []error{io.EOF, io.ErrClosedPipe}, joined.Unwrap())
 }
+
+func TestJoinGivesTheSameResultAsPublic(t *testing.T) {
+	require.NoError(t, Join(nil))
+	errs := []error{Errorf("read: %w", io.EOF), fmt.Errorf("group %q: %w", "kcfg: x", Public(io.ErrClosedPipe))}
+	assert.Equal(t, Public(errors.Join(errs...)), Join(errs))
+}

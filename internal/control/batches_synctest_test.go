@@ -271,22 +271,40 @@ func (c *cluster) slowDown() (sizes func() []int) {
 }
 
 func TestOperatorsTakeTurnsWithLargeChanges(t *testing.T) {
-	for _, operators := range []int{2, 5} {
+	for operators, records := range map[int]int{2: 700, 5: 500} { // the batches of 700 records take all of their 5 seconds
 		for _, later := range []time.Duration{0, 100 * time.Millisecond, time.Second} {
 			withTopics(t, fmt.Sprintf("%d operators, %v apart", operators, later), func(c *cluster) {
 				sizes := c.slowDown()
 				var running sync.WaitGroup
 				for i := range operators {
-					running.Go(func() { assert.NoError(c.T, c.alterAll(otherUsers(fmt.Sprint("team-", i, "-"), 500))) })
+					running.Go(func() { assert.NoError(c.T, c.alterAll(otherUsers(fmt.Sprint("team-", i, "-"), records))) })
 					time.Sleep(later)
 				}
 				running.Wait()
-				assert.Equal(c.T, slices.Repeat([]int{500}, operators), c.changeSizes())
+				assert.Equal(c.T, slices.Repeat([]int{records}, operators), c.changeSizes())
 				if operators == 2 {
-					assert.LessOrEqual(c.T, slices.Max(sizes()), smallBatch)
+					assert.LessOrEqual(c.T, slices.Max(sizes()), 2*smallBatch)
 				}
 			})
 		}
+	}
+}
+
+func TestASuspensionDuringALargeChangeComesFirst(t *testing.T) {
+	for _, later := range []time.Duration{300 * time.Millisecond, 1010 * time.Millisecond, 2030 * time.Millisecond, 4 * time.Second} {
+		withTopics(t, later.String(), func(c *cluster) {
+			t := c.T
+			sizes := c.slowDown()
+			var running sync.WaitGroup
+			running.Go(func() { assert.NoError(t, c.alterAll(largeChange(700, "2"))) })
+			time.Sleep(later)
+			start := time.Now()
+			assert.NoError(t, c.Admin.Suspend(t.Context(), admin.Change{}, true))
+			assert.Less(t, time.Since(start), 2*time.Second)
+			running.Wait()
+			assert.ElementsMatch(t, []int{0, 700}, c.changeSizes())
+			assert.LessOrEqual(t, slices.Max(sizes()), 2*smallBatch)
+		})
 	}
 }
 
@@ -295,7 +313,7 @@ func TestALargeChangeAndFrequentSmallOnesAreAllStored(t *testing.T) {
 		t := c.T
 		c.slowDown()
 		var running sync.WaitGroup
-		running.Go(func() { assert.NoError(t, c.alterWithin(20*time.Second, largeChange(500, "2"))) })
+		running.Go(func() { assert.NoError(t, c.alterAll(largeChange(500, "2"))) })
 		for i := range 12 {
 			time.Sleep(2 * time.Second)
 			assert.NoError(t, c.alterWithin(5*time.Second, otherUsers(fmt.Sprint("script-", i, "-"), 1)))

@@ -45,7 +45,7 @@ func TestReleasedProgramsWorkWithCurrentPrograms(t *testing.T) {
 		address := startBroker(t)
 		runKcfg(t, "released", address, "setup")
 		runKcfg(t, "today", address, optInOverrides+" --for 1h")
-		runKcfg(t, "today", address, "apply --yes "+writeLargeChange(t))
+		runKcfg(t, "today", address, "apply --yes --force unknown-target "+writeLargeChange(t))
 		runSteps(t, address, []step{set, trial, undo, remove}, "status", "fetch.min.bytes=%s.*: applied by 2 of 2 clients")
 	})
 	t.Run("over the RPCs", func(t *testing.T) {
@@ -59,7 +59,7 @@ func TestReleasedProgramsWorkWithCurrentPrograms(t *testing.T) {
 func writeLargeChange(t *testing.T) string {
 	t.Helper()
 	var text strings.Builder
-	text.WriteString("version: 1\noverrides:\n")
+	text.WriteString("version: 1\ncluster: kfake\ntopicsPrefix: shop.\noverrides:\n")
 	for i := range 200 {
 		fmt.Fprintf(&text, "  - {user: service-%d, key: acks, value: all}\n", i)
 	}

@@ -125,7 +125,7 @@ func (op *Operator) inspectOverridesTopic(ctx context.Context, mustExist bool) (
 		op.cfg.Log(kgo.LogLevelWarn, fmt.Sprintf("kcfg: topic %s has %d partitions instead of 1, so older kcfg commands lose changes without an error; "+
 			`upgrade every kcfg command, or export the overrides, delete the topic and run "kcfg restore FILE", which loses the history`, name, len(t.leaders)))
 	}
-	return t, l, cmp.Or(op.checkNotStale(ctx, t, l.cursor), l.checkUsable(t))
+	return t, l, cmp.Or(op.checkNotStale(ctx, t, l.cursor, false), l.checkUsable(t))
 }
 
 // overridesMetadata returns the overrides topic's metadata from the first broker that answers. Like QueryOne, it asks

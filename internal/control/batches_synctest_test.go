@@ -20,6 +20,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
 )
 
@@ -323,19 +324,51 @@ func TestALargeChangeAndFrequentSmallOnesAreAllStored(t *testing.T) {
 	})
 }
 
+// leaveChangeOpen leaves a transaction open, as a writer does that dies during its change.
+func (c *cluster) leaveChangeOpen() {
+	c.T.Helper()
+	dead := c.PlainClient(kgo.TransactionalID(overridesTopic), kgo.TransactionTimeout(time.Minute))
+	require.NoError(c.T, dead.BeginTransaction())
+	require.NoError(c.T, dead.ProduceSync(c.T.Context(), &kgo.Record{Topic: overridesTopic, Value: []byte("x")}).FirstErr())
+}
+
 func TestOnlyALargeChangeWaitsForAWriterThatHasDied(t *testing.T) {
 	for records, wait := range map[int]time.Duration{2: 0, 100: 6 * time.Second} {
 		withTopics(t, fmt.Sprint(records, " records"), func(c *cluster) {
 			t := c.T
-			dead := c.PlainClient(kgo.TransactionalID(overridesTopic), kgo.TransactionTimeout(time.Minute))
-			require.NoError(t, dead.BeginTransaction())
-			require.NoError(t, dead.ProduceSync(t.Context(), &kgo.Record{Topic: overridesTopic, Value: []byte("x")}).FirstErr())
+			c.leaveChangeOpen()
 			sizes, start := c.delayBatches(0), time.Now()
 			require.NoError(t, c.alterAll(largeChange(records, "2")))
 			assert.WithinDuration(t, start.Add(wait), time.Now(), 500*time.Millisecond)
 			assert.LessOrEqual(t, slices.Max(sizes()), smallBatch)
 		})
 	}
+}
+
+func TestEachRequestOfTheWaitForAnotherWriterHas15Seconds(t *testing.T) {
+	withTopics(t, "a silent leader is replaced", func(c *cluster) {
+		t := c.T
+		require.NoError(t, c.MoveTopicPartition(overridesTopic, 0, 0))
+		c.leaveChangeOpen()
+		c.fail(kmsg.ListOffsets, fakebroker.Fault{Delay: -1})
+		time.AfterFunc(9*time.Second, func() { assert.NoError(t, c.MoveTopicPartition(overridesTopic, 0, 1)) })
+		start := time.Now()
+		require.NoError(t, c.alterAll(largeChange(100, "2")))
+		assert.Less(t, time.Since(start), (15+7)*time.Second, "the retry may wait again")
+		assert.Equal(t, []int{100}, c.changeSizes())
+	}, fakebroker.Brokers(2))
+	withTopics(t, "a slow response after 5 seconds", func(c *cluster) {
+		t := c.T
+		c.leaveChangeOpen()
+		c.fail(kmsg.ListOffsets, fakebroker.Fault{Skip: 50, Delay: 14 * time.Second})
+		op := c.operator()
+		snapshot, err := op.ReadLog(t.Context())
+		require.NoError(t, err)
+		start := time.Now()
+		// The abort of the open transaction moves the topic's end, so the caller has to read again.
+		require.ErrorIs(t, op.Alter(t.Context(), snapshot, slices.Repeat(permanent("acks", "all"), 500)), control.ErrBusy)
+		assert.WithinDuration(t, start.Add((5+14)*time.Second), time.Now(), time.Second)
+	})
 }
 
 func TestAnOpenTransactionBetweenTwoBatchesHidesTheWholeChange(t *testing.T) {

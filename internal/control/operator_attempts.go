@@ -53,7 +53,10 @@ func (t *topic) awaitOtherWriter(ctx context.Context, leader *broker, read curso
 	const pause = 100 * time.Millisecond
 	until := time.Now().Add(limitToDeadline(ctx, splitTime+time.Second))
 	for time.Now().Before(until) {
-		if err := t.checkEnd(ctx, leader, read); err != nil {
+		requestCtx, cancel := context.WithTimeout(ctx, writeTimeout)
+		err := t.checkEnd(requestCtx, leader, read)
+		cancel()
+		if err != nil {
 			return err
 		}
 		timex.Sleep(ctx, pause) // if ctx ends, the next request fails

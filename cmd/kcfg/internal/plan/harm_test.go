@@ -304,13 +304,18 @@ func (m *harmModel) harmedHours(configured string, with, without timeline) (hour
 	return hours
 }
 
-// restartHarms tries every slot, and returns by hour the added harmful values that only a canary gives a client.
+// restartHarms tries every slot, and returns by hour the added harmful values that only a canary gives a client. No
+// guard sees a restart, so a value counts in the first hour even if the client would get it later anyway.
 func (m *harmModel) restartHarms(configured string, after, before map[dynconfig.Target]dynconfig.Setting) map[int][]string {
 	values := make(map[int][]string)
 	outside := m.timeline(configured, after, 99)
 	for slot := range 99 {
-		with := m.timeline(configured, after, slot)
-		for _, hour := range m.harmedHours(configured, with, m.timeline(configured, before, slot)) {
+		with, without := m.timeline(configured, after, slot), m.timeline(configured, before, slot)
+		hours := m.harmedHours(configured, with, without)
+		if m.severity[with[0]] > m.severity[without[0]] && !m.isExcused(with[0], configured) {
+			hours = append(hours, 0)
+		}
+		for _, hour := range hours {
 			if m.severity[with[hour]] > m.severity[outside[hour]] {
 				values[hour] = append(values[hour], with[hour])
 			}

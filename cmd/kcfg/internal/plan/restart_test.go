@@ -32,6 +32,8 @@ func TestARestartIntoACanaryIsAWarning(t *testing.T) {
 	)
 	for name, tt := range map[string]struct{ configured, stored, change, want string }{
 		"a removal":                     {"acks=1", "acks=all", "acks=all,@0%30", now},
+		"a removal during a trial":      {"acks=1", "acks=,all@3", "id:acks=,@1%30", now},
+		"a value during a trial":        {"acks=1", "acks=,all@3", "id:acks=,1@1%30", now},
 		"a value":                       {"acks=all", "", "acks=,1@1%30", now},
 		"a client ID":                   {"acks=all", "acks=all", "id:acks=,1@0%1", now},
 		"a widening":                    {"acks=all", "acks=,1@0%30", "acks=,1@0%31", now},
@@ -62,6 +64,8 @@ func TestHarmlessChangesSayNothingAboutARestart(t *testing.T) {
 		"an ended repair":        {"acks=1", "acks=,all@0%60", "acks="},
 		"a narrowing":            {"acks=all", "acks=,1@1%60", "acks=,1@1%30"},
 		"an earlier end":         {"acks=all", "acks=,1@0%30", "acks=,1@1%30"},
+		"a shortened mask":       {"acks=all", "acks=,1@0%30 id:acks=,all@2", "id:acks=,all@1"},
+		"a narrowing in a trial": {"acks=1", "acks=,all@3 id:acks=,@1%60", "id:acks=,@1%30"},
 		"an ended canary":        {"acks=1", "acks=all,@0%30", "acks=all"},
 		"a masked canary":        {"acks=all", "id:acks=all", "acks=,1@0%30"},
 		"a canary within a mask": {"acks=all", "id:acks=,all@0%30", "acks=,1@0%30"},

@@ -17,7 +17,7 @@ import (
 // Storing the change comes first, though, and all batches share writeTimeout. So they grow if time is short, and if
 // that is not enough, the next attempt writes all records at once: see writeAttempts.
 //
-// These sizes count keys and values, and suit a quota of 2048 bytes per second.
+// These sizes count keys and values, and suit a quota of 2048 bytes per second that the application leaves unused.
 const (
 	// smallChangeBytes is the size up to which a change is one batch. It fits into one response with its commit marker.
 	smallChangeBytes = 16 << 10

@@ -96,8 +96,9 @@ func TestTwoDistantChangesLeaveTheBatchesOfALargeChangeSmall(t *testing.T) {
 }
 
 func TestASuspensionIsStoredWhileAnOpenTransactionKeepsGrowing(t *testing.T) {
-	withTopics(t, "of another producer", func(c *cluster) {
+	withTopics(t, "faster than it can be read", func(c *cluster) {
 		t, addBatch := c.T, c.openTransaction()
+		c.limitFetches(1)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		var running sync.WaitGroup
 		defer running.Wait()

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -262,6 +263,32 @@ func otherUsers(prefix string, records int) []admin.Alteration {
 	return all
 }
 
+// refuseFencedBatches refuses a fenced writer's batch before kfake sees it. Unlike Kafka, kfake would open an empty
+// transaction for that batch. Its abort marker makes both writers start over, and they can then fence each other again.
+func (c *cluster) refuseFencedBatches() {
+	var epoch atomic.Int32 // never above the coordinator's epoch
+	c.ControlKey(kmsg.InitProducerID.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		epoch.Add(1)
+		return nil, nil, false
+	})
+	c.ControlKey(kmsg.Produce.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		topic := req.(*kmsg.ProduceRequest).Topics[0]
+		var batch kmsg.RecordBatch
+		assert.NoError(c.T, batch.ReadFrom(topic.Partitions[0].Records))
+		if int32(batch.ProducerEpoch) >= epoch.Load() {
+			epoch.Store(int32(batch.ProducerEpoch))
+			return nil, nil, false
+		}
+		partition := kmsg.NewProduceResponseTopicPartition()
+		partition.ErrorCode = kerr.InvalidProducerEpoch.Code
+		resp := req.ResponseKind().(*kmsg.ProduceResponse)
+		resp.Topics = []kmsg.ProduceResponseTopic{{Topic: topic.Topic, TopicID: topic.TopicID, Partitions: []kmsg.ProduceResponseTopicPartition{partition}}}
+		return resp, nil, true
+	})
+}
+
 // slowDown gives the requests of a change a round trip of 20 ms, and each batch 40 ms more for its replication.
 func (c *cluster) slowDown() (sizes func() []int) {
 	c.limitFetches(16 << 20) // kfake omits the aborted transactions from a response that reaches its limit
@@ -296,6 +323,7 @@ func TestASuspensionDuringALargeChangeComesFirst(t *testing.T) {
 		withTopics(t, later.String(), func(c *cluster) {
 			t := c.T
 			sizes := c.slowDown()
+			c.refuseFencedBatches()
 			var running sync.WaitGroup
 			running.Go(func() { assert.NoError(t, c.alterAll(largeChange(700, "2"))) })
 			time.Sleep(later)

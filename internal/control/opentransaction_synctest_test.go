@@ -44,6 +44,7 @@ func (c *cluster) distantAdmin() *admin.Client {
 func (c *cluster) duringALargeChange(f func()) int {
 	c.T.Helper()
 	c.limitFetches(16 << 20) // kfake omits the aborted transactions from a response that reaches its limit
+	c.refuseFencedBatches()
 	var running sync.WaitGroup
 	defer running.Wait()
 	sizes := c.onBatch(func(n, _ int, _ *kmsg.ProduceResponse) {
@@ -71,12 +72,12 @@ func (c *cluster) openTransaction() (addBatch func()) {
 func TestADistantSuspensionDoesNotWaitForALargeChange(t *testing.T) {
 	withTopics(t, "near the brokers", func(c *cluster) {
 		t, distant := c.T, c.distantAdmin()
-		c.duringALargeChange(func() {
+		largest := c.duringALargeChange(func() {
 			start := time.Now()
 			assert.NoError(t, distant.Suspend(t.Context(), admin.Change{}, true))
-			assert.Less(t, time.Since(start), 3*time.Second)
+			assert.Less(t, time.Since(start), 2*time.Second)
 		})
-		// The batches may have grown: kfake lets a fenced Produce open a transaction, which costs both writers an attempt.
+		assert.LessOrEqual(t, largest, 2*smallBatch)
 		assert.Equal(t, []int{0, 1800}, c.changeSizes())
 	})
 }

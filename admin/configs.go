@@ -98,6 +98,11 @@ type ConfigAltered struct {
 // refused alteration does not affect the others. The returned error joins the errors of all
 // results. With validateOnly, it runs every check without changing anything.
 //
+// Do not set or delete min.insync.replicas while a partition of the topic has no leader, or for the broker
+// defaults, a partition of any topic. With eligible leader replicas (KIP-966), the default from Kafka 4.1, that
+// partition can then stay offline after its brokers return, and lose records. Unlike "kcfg alter", AlterConfigs
+// does not check for this, even with validateOnly.
+//
 // Redpanda ignores validateOnly for the cluster-wide broker defaults, and stores the change. With
 // validateOnly, that resource therefore gets an error and is not sent if the cluster is Redpanda, or
 // if the lookup of the cluster ID fails.

@@ -1,0 +1,286 @@
+//go:build synctests
+
+package cli
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	eligibleLeaders = "eligible.leader.replicas.version"
+	lowerMinInSync  = " --set min.insync.replicas=1"
+	lowerOrders     = "alter --topic orders" + lowerMinInSync
+)
+
+// leaderState makes the brokers of a fixture report a finalized feature, and partitions without a leader.
+type leaderState struct {
+	*fixture
+
+	mu       sync.Mutex
+	edit     func(*kmsg.MetadataResponse) // changes each response that lists a topic
+	requests []kmsg.Key
+	changes  int // of min.insync.replicas, without dry runs
+}
+
+func withFeature(fx *fixture, feature string, level int16) *leaderState {
+	cl, err := kgo.NewClient(fx.clientOpts...)
+	require.NoError(fx, err)
+	defer cl.Close()
+	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(fx.Context(), cl)
+	require.NoError(fx, err)
+	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(fx.Context(), cl)
+	require.NoError(fx, err)
+
+	l := &leaderState{fixture: fx}
+	fx.kfake.Control(func(r kmsg.Request) (kmsg.Response, error, bool) {
+		fx.kfake.KeepControl()
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.requests = append(l.requests, kmsg.Key(r.Key()))
+		switch req := r.(type) {
+		case *kmsg.ApiVersionsRequest:
+			resp := *versions
+			resp.Version, resp.FinalizedFeaturesEpoch = req.Version, 1
+			resp.FinalizedFeatures = []kmsg.ApiVersionsResponseFinalizedFeature{{Name: feature, MinVersionLevel: level, MaxVersionLevel: level}}
+			return &resp, nil, true
+		case *kmsg.MetadataRequest:
+			assert.False(fx, req.AllowAutoTopicCreation)
+			resp := requestedMetadata(*metadata, req)
+			if l.edit != nil && len(resp.Topics) > 0 {
+				l.edit(resp)
+				return resp, nil, true
+			}
+		case *kmsg.IncrementalAlterConfigsRequest:
+			for _, config := range req.Resources[0].Configs {
+				if config.Name == "min.insync.replicas" && !req.ValidateOnly {
+					l.changes++
+				}
+			}
+		}
+		return nil, nil, false
+	})
+	return l
+}
+
+// requestedMetadata returns a copy of all that has only the requested topics.
+func requestedMetadata(all kmsg.MetadataResponse, req *kmsg.MetadataRequest) *kmsg.MetadataResponse {
+	all.Version = req.Version
+	all.Topics = slices.DeleteFunc(slices.Clone(all.Topics), func(t kmsg.MetadataResponseTopic) bool {
+		return req.Topics != nil && !slices.ContainsFunc(req.Topics, func(r kmsg.MetadataRequestTopic) bool {
+			return r.TopicID == t.TopicID || r.Topic != nil && *r.Topic == *t.Topic
+		})
+	})
+	return &all
+}
+
+func (l *leaderState) editMetadata(edit func(*kmsg.MetadataResponse)) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.edit = edit
+}
+
+// takeOffline leaves the last partition of these topics without a leader, and gives all other partitions their leader.
+func (l *leaderState) takeOffline(topics ...string) {
+	l.editMetadata(func(resp *kmsg.MetadataResponse) {
+		for i := range resp.Topics {
+			if t := &resp.Topics[i]; slices.Contains(topics, *t.Topic) {
+				t.Partitions = slices.Clone(t.Partitions)
+				p := &t.Partitions[len(t.Partitions)-1]
+				p.Leader, p.ISR, p.ErrorCode = -1, nil, kerr.LeaderNotAvailable.Code
+			}
+		}
+	})
+}
+
+func topicError(err *kerr.Error) func(*kmsg.MetadataResponse) {
+	return func(resp *kmsg.MetadataResponse) { resp.Topics[0].ErrorCode, resp.Topics[0].Partitions = err.Code, nil }
+}
+
+// observedRun is the result of a command, its requests, and how often it has changed min.insync.replicas.
+type observedRun struct {
+	runResult
+	requests []kmsg.Key
+	changes  int
+}
+
+func (l *leaderState) observe(line string) observedRun {
+	l.mu.Lock()
+	l.requests, l.changes = nil, 0
+	l.mu.Unlock()
+	r := l.runLine(line)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return observedRun{r, l.requests, l.changes}
+}
+
+func (l *leaderState) assertChanges(line string) {
+	l.Helper()
+	r := l.observe(line)
+	assert.Equal(l, exitOK, r.code, line)
+	assert.Empty(l, r.err, line)
+	assert.Equal(l, 1, r.changes, line)
+}
+
+func TestAlterRefusesMinInSyncReplicasUntilEveryPartitionHasALeader(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		l := withFeature(fx, eligibleLeaders, 1)
+		for line, subject := range map[string]string{
+			lowerOrders:                             "topic orders has",
+			lowerOrders + " --force unknown-target": "topic orders has",
+			"alter --topic orders --set cleanup.policy=delete --delete min.insync.replicas":        "topic orders has",
+			"--alter --entity-type topics --entity-name orders --add-config min.insync.replicas=2": "topic orders has",
+			"alter --broker-defaults" + lowerMinInSync:                                             "2 topics have",
+		} {
+			l.takeOffline("orders", "page-views")
+			for _, flags := range []string{"", " --yes", " --dry-run", " --output json"} {
+				r := l.observe(line + flags)
+				assert.Equal(fx, exitFailed, r.code, line+flags)
+				assert.Regexp(fx, "nothing was changed: "+subject+" .*lose its records.*Bring the brokers back.*--force offline-partition only if", r.err)
+				assert.Empty(fx, r.out)
+				assert.NotContains(fx, r.requests, kmsg.IncrementalAlterConfigs)
+			}
+			l.assertChanges(line + " --force offline-partition")
+			l.takeOffline()
+			l.assertChanges(line)
+		}
+
+		l.takeOffline("page-views")
+		l.assertChanges(lowerOrders)
+		assert.Contains(fx, fx.runLine("alter --broker-defaults"+lowerMinInSync).err, "topic page-views has")
+	})
+}
+
+func TestAlterChecksForLeadersOnlyWithEligibleLeaderReplicas(t *testing.T) {
+	for feature, level := range map[string]int16{eligibleLeaders: 0, "transaction.version": 2} {
+		withCluster(t, func(fx *fixture) {
+			l := withFeature(fx, feature, level)
+			l.takeOffline("orders")
+			l.assertChanges(lowerOrders)
+			l.assertChanges("alter --broker-defaults" + lowerMinInSync)
+		})
+	}
+}
+
+func TestAlterSendsNoCheckForLeadersUnlessTheGuardApplies(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		l := withFeature(fx, eligibleLeaders, 1)
+		connecting := []kmsg.Key{kmsg.ApiVersions, kmsg.Metadata}
+		assert.Equal(fx, append(connecting, kmsg.ApiVersions, kmsg.Metadata, kmsg.IncrementalAlterConfigs), l.observe(lowerOrders).requests)
+		for _, line := range []string{"alter --topic orders --set retention.ms=5", lowerOrders + " --force offline-partition"} {
+			assert.Equal(fx, append(connecting, kmsg.IncrementalAlterConfigs), l.observe(line).requests, line)
+		}
+		l.takeOffline("orders")
+		l.assertChanges("alter --broker 0" + lowerMinInSync)
+	})
+}
+
+func TestAlterPassesATopicThatIsUnknownOrHidden(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		l := withFeature(fx, eligibleLeaders, 1)
+		for _, unknown := range []*kerr.Error{kerr.UnknownTopicOrPartition, kerr.InvalidTopicException} {
+			l.editMetadata(topicError(unknown))
+			l.assertChanges(lowerOrders)
+		}
+		l.editMetadata(topicError(kerr.TopicAuthorizationFailed))
+		r := l.observe(lowerOrders)
+		assert.Equal(fx, exitOK, r.code)
+		assert.Equal(fx, 1, r.changes)
+		assert.Regexp(fx, "could not check .* lack Describe", r.err)
+	})
+}
+
+func TestAlterChangesNothingIfItCannotCheckForLeaders(t *testing.T) {
+	for name, tt := range map[string]struct {
+		edit    func(*kmsg.MetadataResponse)
+		ignored kmsg.Key // the broker does not answer the check's request
+		code    int
+	}{
+		"topic error":    {edit: topicError(kerr.UnknownServerError), code: exitFailed},
+		"response error": {edit: func(resp *kmsg.MetadataResponse) { resp.ErrorCode = kerr.RebootstrapRequired.Code }, code: exitFailed},
+		"omitted topic":  {edit: func(resp *kmsg.MetadataResponse) { resp.Topics = nil }, code: exitFailed},
+		"starting broker": {edit: func(resp *kmsg.MetadataResponse) {
+			resp.Brokers = nil
+			topicError(kerr.UnknownTopicOrPartition)(resp)
+		}, code: exitFailed},
+		"no versions": {ignored: kmsg.ApiVersions, code: exitTimedOut},
+		"no metadata": {ignored: kmsg.Metadata, code: exitTimedOut},
+	} {
+		withCluster(t, func(fx *fixture) {
+			l := withFeature(fx, eligibleLeaders, 1)
+			l.editMetadata(tt.edit)
+			if tt.edit == nil {
+				seen := 0
+				fx.kfake.ControlKey(tt.ignored.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+					fx.kfake.KeepControl()
+					seen++
+					return nil, nil, seen > 1 // the command connects with the first
+				})
+			}
+			r := l.observe(lowerOrders + " --timeout 3s")
+			assert.Equal(fx, tt.code, r.code, name)
+			assert.Contains(fx, r.err, "nothing was changed: could not check", name)
+			assert.NotContains(fx, r.err, "--force", name)
+			assert.Zero(fx, r.changes, name)
+		})
+	}
+}
+
+func TestTheCheckForLeadersDoesNotWaitForASilentBroker(t *testing.T) {
+	for run := range 8 {
+		withSilentCluster(t, run, leaderNode, func(c *silentCluster) {
+			l := withFeature(c.fixture, eligibleLeaders, 1)
+			for _, silence := range slices.Sorted(maps.Keys(silences)) {
+				c.dialers.Store(c.addrs[otherNode], silences[silence])
+				start := time.Now()
+				l.assertChanges("alter --topic _kcfg_clients" + lowerMinInSync)
+				assert.Less(c, time.Since(start), 200*time.Millisecond, silence)
+			}
+		})
+	}
+}
+
+func TestSetupSkipsMinInSyncReplicasUntilEveryPartitionHasALeader(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup")
+		fx.mustRunLine("alter --topic _kcfg_clients --set min.insync.replicas=2 --set segment.ms=5000")
+		l := withFeature(fx, eligibleLeaders, 1)
+
+		l.takeOffline("_kcfg_clients")
+		r := l.observe("setup")
+		assert.Equal(fx, exitOK, r.code, r.err)
+		assert.Zero(fx, r.changes)
+		assert.Contains(fx, r.out, "_kcfg_clients: skipped min.insync.replicas=1 because a partition has no leader")
+		assert.Regexp(fx, "changed +segment.ms", r.out)
+
+		l.takeOffline("orders")
+		l.assertChanges("setup")
+	})
+}
+
+func TestSetupLeavesMinInSyncReplicasAloneIfItCannotCheckForLeaders(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup")
+		fx.mustRunLine("alter --topic _kcfg_clients --set min.insync.replicas=2")
+		l := withFeature(fx, eligibleLeaders, 1)
+		l.editMetadata(func(resp *kmsg.MetadataResponse) {
+			if len(resp.Topics) == 1 && *resp.Topics[0].Topic == "_kcfg_clients" {
+				resp.Topics[0].ErrorCode = kerr.UnknownServerError.Code // the partitions stay, so setup can count the replicas
+			}
+		})
+		r := l.observe("setup")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.err, "min.insync.replicas was not changed: could not check")
+		assert.NotContains(fx, r.err, "--force")
+		assert.Zero(fx, r.changes)
+	})
+}

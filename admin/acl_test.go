@@ -149,7 +149,12 @@ func TestSplitACLsDoesNotOpenATopicThatRefusesTheCaller(t *testing.T) {
 		require.NoError(t, err)
 		return slices.DeleteFunc(safe, func(acl admin.ACL) bool { return acl.Principal != "User:*" })
 	}
-	open := admin.RequiredACLs(admin.ACLPlan{Applications: []string{"*"}})
+	open := []admin.ACL{
+		{Principal: "User:*", Operation: kadm.OpWrite, Type: kmsg.ACLResourceTypeTopic, Name: reportsTopic},
+		{Principal: "User:*", Operation: kadm.OpDescribeConfigs, Type: kmsg.ACLResourceTypeTopic, Name: reportsTopic},
+		{Principal: "User:*", Operation: kadm.OpRead, Type: kmsg.ACLResourceTypeTopic, Name: overridesTopic},
+		{Principal: "User:*", Operation: kadm.OpDescribeConfigs, Type: kmsg.ACLResourceTypeTopic, Name: overridesTopic},
+	}
 	assert.Empty(t, forEveryone(as("ops")))
 	assert.Equal(t, open, forEveryone(as("admin")))
 	assert.Equal(t, open, forEveryone(as("ops"), iamStandIn{}), "an IAM policy says nothing about other users")

@@ -117,8 +117,9 @@ func (r Request) owners(caller string) (principals []string) {
 // extraACLs returns the ACLs that keep one of kcfg's resources usable for applications and owners when it gets its
 // first ACL, except those that the request already has.
 func (r Request) extraACLs(resource Resource, known ResourceFacts, owners []string) (extra []ACL) {
-	if acl, isOwnTopic := r.openingACL(resource); isOwnTopic && !known.RefusesCaller {
-		extra = append(extra, acl)
+	if acl, isOwnTopic := r.openingACL(resource); isOwnTopic && !known.RefusesCaller && !slices.Contains(r.ACLs, acl) {
+		// Read and Write make the topic visible, and "kafka-topics.sh --describe" fails if a visible topic refuses its configs.
+		extra = append(extra, acl, ACL{Everyone, kmsg.ACLOperationDescribeConfigs, resource.Type, resource.Name})
 	}
 	// A refused caller gains access here, which scripts rely on to run setup next. That is harmless for a caller who
 	// manages ACLs anyway. One who may not even list them would have an administrator grant it unawares.

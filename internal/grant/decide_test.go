@@ -43,6 +43,7 @@ func TestDecideOpensAndClosesOnlyWhatItSays(t *testing.T) {
 		ops       = "ops:read:reports ops:write:overrides ops:write:txn "
 		allTopics = "ops:describe:topics "
 		everyone  = "*:write:reports *:read:overrides "
+		opening   = everyone + "*:describeconfigs:reports *:describeconfigs:overrides "
 		callerAll = "me:all:reports me:all:overrides "
 		topics    = "reports overrides"
 	)
@@ -63,17 +64,21 @@ func TestDecideOpensAndClosesOnlyWhatItSays(t *testing.T) {
 		"absent, but opened": {known: opened, acls: app, namedOnly: true, create: app, stillOpen: everyone},
 		"cannot tell": {
 			setting: SettingHidden, acls: app + ops + allTopics,
-			create: app + ops, extra: everyone + callerAll + "me:all:txn", first: allTopics,
+			create: app + ops, extra: opening + callerAll + "me:all:txn", first: allTopics,
 		},
 		"forced":            {setting: SettingHidden, acls: allTopics, force: true, create: allTopics, first: allTopics},
 		"everyone is named": {setting: SettingHidden, acls: everyone, create: everyone, extra: callerAll},
+		"everyone is named for one topic": {
+			setting: SettingHidden, acls: app + "*:read:overrides",
+			create: app + "*:read:overrides ", extra: "*:write:reports *:describeconfigs:reports " + callerAll,
+		},
 		"ACLs exist": {
 			setting: SettingHidden, known: known{topics + " topics": {HasACL: true}}, acls: app + allTopics,
 			create: app + allTopics,
 		},
 		"a refusal says nothing about other resources": {
 			setting: SettingHidden, known: known{"reports": {RefusesCaller: true}}, acls: app + allTopics,
-			create: app, extra: "*:read:overrides " + callerAll, first: allTopics,
+			create: app, extra: "*:read:overrides *:describeconfigs:overrides " + callerAll, first: allTopics,
 		},
 		"refused, but everyone is named": {
 			setting: SettingHidden, known: known{topics: {RefusesCaller: true}}, acls: everyone,
@@ -89,7 +94,7 @@ func TestDecideOpensAndClosesOnlyWhatItSays(t *testing.T) {
 		},
 		"may not list": {
 			setting: SettingHidden, known: known{topics: {Listing: ListingDenied}}, acls: app,
-			create: app, extra: everyone + callerAll, unlisted: topics,
+			create: app, extra: opening + callerAll, unlisted: topics,
 		},
 		"no DescribeConfigs":          {setting: SettingDenied, unknownCaller: true, acls: app + allTopics, create: app, first: allTopics, closes: topics},
 		"no DescribeConfigs, refused": {setting: SettingDenied, known: known{topics: {RefusesCaller: true}}, acls: app, create: app},
@@ -104,18 +109,18 @@ func TestDecideOpensAndClosesOnlyWhatItSays(t *testing.T) {
 			known: known{topics: {HasACL: true, Allows: parseACLs(t, "*:read:overrides *:read:reports *:write:topics")}}, acls: app, namedOnly: true,
 			create: app, stillOpen: "*:read:overrides",
 		},
-		"unknown caller": {setting: SettingHidden, unknownCaller: true, acls: app, first: app + everyone, lacksOwner: true},
+		"unknown caller": {setting: SettingHidden, unknownCaller: true, acls: app, first: app + opening, lacksOwner: true},
 		"unknown caller, named only": {
 			setting: SettingHidden, unknownCaller: true, acls: app, namedOnly: true,
 			first: app, lacksOwner: true,
 		},
 		"unknown caller, forced": {
 			setting: SettingHidden, unknownCaller: true, acls: app, force: true,
-			create: app, extra: everyone, first: app + everyone, lacksOwner: true,
+			create: app, extra: opening, first: app + opening, lacksOwner: true,
 		},
 		"unknown caller, with an operator": {
 			setting: SettingHidden, unknownCaller: true, acls: app + ops,
-			create: app + ops, extra: everyone + "ops:all:reports ops:all:overrides ops:all:txn",
+			create: app + ops, extra: opening + "ops:all:reports ops:all:overrides ops:all:txn",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

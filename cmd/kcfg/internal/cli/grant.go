@@ -156,8 +156,13 @@ func (g *aclGrant) undoAdvice() string {
 	resources := grant.Resources(g.First)
 	slices.SortStableFunc(resources, func(x, y grant.Resource) int { return cmp.Compare(x.Type, y.Type) })
 	for _, resource := range resources {
-		// Each resource's principals have the same operations: they are all operators, or else all applications.
-		lines = append(lines, "  "+grant.RemoveCommand(grant.On(resource, g.First)...))
+		// The named principals have the same operations: they are all operators, or else all applications. The extra ACLs
+		// for User:* have other operations. They go last, because applications need them until the topic has no other ACL.
+		named := slices.DeleteFunc(grant.On(resource, g.First), func(acl grant.ACL) bool { return slices.Contains(g.Extra, acl) })
+		lines = append(lines, "  "+grant.RemoveCommand(named...))
+		if extra := grant.On(resource, g.Extra); len(extra) > 0 {
+			lines = append(lines, "  "+grant.RemoveCommand(extra...))
+		}
 	}
 	if g.closesTopicsToUnnamed() && !g.LacksOwner { // with LacksOwner, the removals reopen them
 		command := "kcfg acls --application '*' --apply"
@@ -222,7 +227,7 @@ func (g *aclGrant) extraWarning() string {
 			open = append(open, "write reports")
 		case kmsg.ACLOperationRead:
 			open = append(open, "read overrides")
-		default:
+		case kmsg.ACLOperationAll:
 			all = append(all, acl)
 		}
 	}

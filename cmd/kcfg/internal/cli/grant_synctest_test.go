@@ -65,12 +65,12 @@ func TestForcedGrantPrintsTheRemovalOfExactlyWhatTheGuardSkips(t *testing.T) {
 	for name, tt := range map[string]struct {
 		earlier, line  string // the earlier grant leaves ACLs that the removal must not name
 		hidesPrincipal bool
-		resources      int
+		commands       int
 	}{
-		"one operator":      {line: "acls --apply --application orders --operator ops --named-only", resources: 3},
-		"several operators": {line: "setup --apply-acls --application orders --operator ops --operator CN=a,O=b", resources: 3},
-		"topics prefix":     {line: "acls --apply --operator ops --topics-prefix team.", resources: 3},
-		"unknown caller":    {line: "acls --apply --application orders --application billing", hidesPrincipal: true, resources: 2},
+		"one operator":      {line: "acls --apply --application orders --operator ops --named-only", commands: 3},
+		"several operators": {line: "setup --apply-acls --application orders --operator ops --operator CN=a,O=b", commands: 3},
+		"topics prefix":     {line: "acls --apply --operator ops --topics-prefix team.", commands: 3},
+		"unknown caller":    {line: "acls --apply --application orders --application billing", hidesPrincipal: true, commands: 4},
 		"nothing to skip":   {earlier: "acls --apply --operator old --force first-acl", line: "acls --apply --operator ops"},
 	} {
 		created := func(flags string) (acls []string, warnings string) {
@@ -92,9 +92,9 @@ func TestForcedGrantPrintsTheRemovalOfExactlyWhatTheGuardSkips(t *testing.T) {
 		skipped := slices.DeleteFunc(forced, func(acl string) bool { return slices.Contains(guarded, acl) })
 
 		commands := regexp.MustCompile(`kafka-acls.sh .* --remove .*`).FindAllString(warnings, -1)
-		require.GreaterOrEqual(t, len(commands), tt.resources, name)
+		require.GreaterOrEqual(t, len(commands), tt.commands, name)
 		var removed []string
-		for _, command := range commands[:tt.resources] { // they precede any other removal
+		for _, command := range commands[:tt.commands] { // they precede any other removal
 			resource := regexp.MustCompile(`--cluster$|--\S+ \S+$`).FindString(command)
 			for _, principal := range regexp.MustCompile(`--allow-principal \S+`).FindAllString(command, -1) {
 				for _, operation := range regexp.MustCompile(`--operation \S+`).FindAllString(command, -1) {
@@ -103,7 +103,7 @@ func TestForcedGrantPrintsTheRemovalOfExactlyWhatTheGuardSkips(t *testing.T) {
 			}
 		}
 		assert.ElementsMatch(t, skipped, removed, name)
-		assert.Equal(t, tt.resources > 0, strings.Contains(warnings, "To undo the grant"), name)
+		assert.Equal(t, tt.commands > 0, strings.Contains(warnings, "To undo the grant"), name)
 		assert.Equal(t, tt.hidesPrincipal, strings.Contains(warnings, "opens kcfg's topics to everyone again"), name)
 		assert.Equal(t, tt.hidesPrincipal, strings.Contains(warnings, "unless you undo the whole grant"), name)
 		assert.Equal(t, strings.Contains(warnings, "--cluster"), strings.Contains(warnings, "can take that permission from you"), name)
@@ -116,6 +116,21 @@ func TestTheUndoOfAGrantReopensEveryTopicBeforeAnyGroup(t *testing.T) {
 		r := fx.runLine("acls --apply --operator ops --group billing --topic orders --named-only --force first-acl")
 		resources := regexp.MustCompile(`(?m)--(cluster|(topic|group) \S+)$`).FindAllString(r.err, -1)
 		assert.Equal(fx, []string{"--topic '*'", "--topic 'orders'", "--group '*'", "--group 'billing'", "--cluster"}, resources)
+	})
+}
+
+func TestTheUndoOfAGrantRemovesATopicsACLsForEveryoneLast(t *testing.T) {
+	withOpenCluster(t, func(fx *fixture) {
+		fx.hidePrincipal()
+		r := fx.runLine("acls --apply --application orders --force first-acl")
+		undo := regexp.MustCompile(`kcfg: bypassed the guard.*(\n  .*)*`).FindString(r.err)
+		assert.Equal(fx, []string{
+			"'User:orders' --operation Write --topic '_kcfg_clients'",
+			"'User:*' --operation Write --operation DescribeConfigs --topic '_kcfg_clients'",
+			"'User:orders' --operation Read --topic '_kcfg_dynamic_configs'",
+			"'User:*' --operation Read --operation DescribeConfigs --topic '_kcfg_dynamic_configs'",
+		}, regexp.MustCompile(`'User:.*`).FindAllString(undo, -1))
+		assert.NotContains(fx, r.err, "All on kcfg's resources")
 	})
 }
 

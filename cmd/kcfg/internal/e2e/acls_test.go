@@ -40,6 +40,7 @@ func TestGrantsLockNobodyOutIfTheBrokersAllowEveryone(t *testing.T) {
 	c.run(kafkatest.Admin, grantOperator, 0)
 	c.assertAccess(kafkatest.Alice, "WRITE", "READ")
 	c.assertAccess(kafkatest.Bob, "READ WRITE", "READ WRITE")
+	c.assertDescribesVisibleTopics(kafkatest.Alice)
 
 	assert.Contains(t, c.run(kafkatest.Admin, grantInOutage+stateTopic, 2), "leave out"+stateTopic+":")
 	c.run(kafkatest.Admin, grantInOutage, 0)
@@ -112,6 +113,11 @@ func TestGrantsOpenNothingInSilenceIfTheBrokersDenyExplicitly(t *testing.T) {
 	out = c.run(kafkatest.Bob, "setup --application orders", 0)
 	assert.Equal(t, 2, strings.Count(out, "kafka-acls.sh"), out)
 	assert.NotContains(t, out, "kcfg: ")
+
+	// AlterConfigs does not imply Describe. The warning also shows that kcfg finds eligible leader replicas on a real broker.
+	c.reset(allow(kafkatest.Bob, kadm.OpAlterConfigs).Topics("orders"))
+	out = c.run(kafkatest.Bob, "alter --topic orders --set min.insync.replicas=1", 0)
+	assert.Equal(t, kafka.Version() >= "4.1", strings.Contains(out, "you lack Describe"), out)
 }
 
 // aclCluster is a broker that is set up for kcfg, and on which Alice must always be able to produce to "orders".
@@ -235,6 +241,20 @@ func (c *aclCluster) runRemovals(out, beginning string) {
 func (c *aclCluster) lowerMinInSyncReplicas() {
 	for _, topic := range []string{"_kcfg_dynamic_configs", "__transaction_state"} {
 		c.run(kafkatest.Bob, "alter --set min.insync.replicas=1 --topic "+topic, 0)
+	}
+}
+
+// assertDescribesVisibleTopics reads the configs of every topic that a user can see, as "kafka-topics.sh --describe" does.
+func (c *aclCluster) assertDescribesVisibleTopics(user string) {
+	c.Helper()
+	adm := kadm.NewClient(c.clientOf(user))
+	topics, err := adm.ListTopics(c.Context())
+	require.NoError(c, err)
+	require.Subset(c, topics.Names(), []string{"_kcfg_clients", "_kcfg_dynamic_configs"})
+	described, err := adm.DescribeTopicConfigs(c.Context(), topics.Names()...)
+	require.NoError(c, err)
+	for _, topic := range described {
+		assert.NoError(c, topic.Err, topic.Name)
 	}
 }
 

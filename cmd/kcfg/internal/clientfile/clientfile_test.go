@@ -98,6 +98,26 @@ func TestPropertiesAreInterpretedAsByTheirLibrary(t *testing.T) {
 	}
 }
 
+func TestOnlyLibrdkafkaReadsABackslashAsAnOrdinaryCharacter(t *testing.T) {
+	set := builtInRules(t)
+	for _, lineEnd := range []string{"\n", "\r\n"} {
+		for _, path := range []string{`D:\certs\`, `D:\users\ops\new.crt`, `\\server\certs\\`, `\`} {
+			text := "ssl.ca.location=" + path + lineEnd + "acks=1" + lineEnd + "ssl.crl.location=" + path
+			f, err := Read(strings.NewReader(text), Options{Software: "librdkafka/2.3.0", Rules: set})
+			require.NoError(t, err, path)
+			assert.Equal(t, map[string]string{"ssl.ca.location": path, "acks": "1", "ssl.crl.location": path}, f.Clients[0].Values)
+			assert.Equal(t, 2, f.Clients[0].Lines["acks"])
+		}
+	}
+	const continued = "acks=1\nbootstrap.servers=a:9092,\\\n  b:9092"
+	assert.Equal(t, "durable-writes", describeResult(continued, Options{Software: java, Rules: set}))
+	assert.Equal(t, "durable-writes", describeResult(continued, Options{Software: "kgo", Rules: set}))
+	assert.Contains(t, describeResult(continued, Options{Software: librdkafka, Rules: set}), "error: line 3: ")
+
+	const section = "ssl.ca.location=D:\\certs\\\n[producer]\nacks=1"
+	assert.Contains(t, describeResult(section, Options{Software: librdkafka, Rules: set}), "a file with sections")
+}
+
 // javaBlock returns the block that a Java client logs at startup, with the given extra entries.
 func javaBlock(class, id, entries string) string {
 	for _, required := range []string{"acks = -1", "retries = 99"} {

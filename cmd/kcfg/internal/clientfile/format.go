@@ -37,9 +37,8 @@ var (
 )
 
 // rejectOtherFormats returns an error if text is in another format, such as YAML or a log. Java would parse
-// such text as properties without complaint.
+// such text as properties without complaint. Continued lines must already be joined.
 func rejectOtherFormats(name, text string) error {
-	text = strings.ReplaceAll(text, "\\\n", "")
 	ext := strings.ToLower(filepath.Ext(name))
 	if ext == ".log" || ext != ".properties" && logLine.MatchString(text) {
 		return errNoBlock

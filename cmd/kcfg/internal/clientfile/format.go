@@ -17,7 +17,7 @@ import (
 const useLogAdvice = "check the application's startup log: kubectl logs deploy/NAME | kcfg check -"
 
 var (
-	errNoBlock = errors.New("this log has no block such as 'ProducerConfig values:'; provide the log from application startup, with the logger org.apache.kafka at INFO (Quarkus: org.apache.kafka.clients and org.apache.kafka.common.config; librdkafka: debug=conf)")
+	errNoBlock = errors.New("this log has no block such as 'ProducerConfig values:'; provide the log from application startup, with the logger org.apache.kafka at INFO (Quarkus: org.apache.kafka.clients and org.apache.kafka.common.config; librdkafka: debug=conf, which logs sasl.oauthbearer.client.secret before 2.11)")
 
 	// logLine matches a line that looks like log output: it has a time, a log level, or a JSON log field.
 	logLine = regexp.MustCompile(`(?m)^(?:[^#!=\n]*\s)?\[?(?:\d{4}[-/]\d\d[-/]\d\d[ T])?\d\d:\d\d:\d\d|^[^#!=:\n]*\b(?:INFO|WARN|ERROR|DEBUG)\]? +\S|^\{.*"(?:level|message|log)":`)

@@ -54,7 +54,7 @@ func offlinePartitionError(topics []string) error {
 	}
 	return fmt.Errorf("nothing was changed: %s a partition without a leader. Changing %s now can keep such a partition offline "+
 		"after its brokers return, and lose its records. Bring the brokers back, and then repeat the command; see %s. "+
-		"Add --force %s only if you no longer need any partition that lacks a leader", subject, control.MinInSyncKey, offlineManual, offlinePartitionGuard)
+		"Add --force %s only if you can afford to lose every such partition", subject, control.MinInSyncKey, offlineManual, offlinePartitionGuard)
 }
 
 // seedRequestor sends each request to the bootstrap server that has answered, because a random broker may be silent.

@@ -235,15 +235,32 @@ func TestAlterChangesNothingIfItCannotCheckForLeaders(t *testing.T) {
 	}
 }
 
+func TestAlterDoesNotTakeAnApiVersionsErrorForAMissingFeature(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		seen := 0
+		intercept(fx, kmsg.ApiVersions, func(req *kmsg.ApiVersionsRequest) kmsg.Response {
+			if seen++; seen == 1 { // the command connects with the first
+				return nil
+			}
+			return &kmsg.ApiVersionsResponse{Version: req.Version, ErrorCode: kerr.InvalidRequest.Code}
+		})
+		r := fx.runLine(lowerOrders)
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.err, "nothing was changed: could not check")
+	})
+}
+
 func TestTheCheckForLeadersDoesNotWaitForASilentBroker(t *testing.T) {
 	for run := range 8 {
 		withSilentCluster(t, run, leaderNode, func(c *silentCluster) {
 			l := withFeature(c.fixture, eligibleLeaders, 1)
 			for _, silence := range slices.Sorted(maps.Keys(silences)) {
 				c.dialers.Store(c.addrs[otherNode], silences[silence])
-				start := time.Now()
-				l.assertChanges("alter --topic _kcfg_clients" + lowerMinInSync)
-				assert.Less(c, time.Since(start), 200*time.Millisecond, silence)
+				for _, flags := range []string{"", " --dry-run"} {
+					start := time.Now()
+					l.mustRunLine("alter --topic _kcfg_clients" + lowerMinInSync + flags)
+					assert.Less(c, time.Since(start), 200*time.Millisecond, silence+flags)
+				}
 			}
 		})
 	}
@@ -264,6 +281,23 @@ func TestSetupSkipsMinInSyncReplicasUntilEveryPartitionHasALeader(t *testing.T) 
 
 		l.takeOffline("orders")
 		l.assertChanges("setup")
+	})
+}
+
+func TestSetupDoesNotRaiseMinInSyncReplicasOfAnOfflineOverridesTopic(t *testing.T) {
+	withSilentCluster(t, 0, leaderNode, func(c *silentCluster) { // for its three brokers
+		c.mustRunLine("alter --topic _kcfg_dynamic_configs" + lowerMinInSync)
+		l := withFeature(c.fixture, eligibleLeaders, 1)
+		// Setup needs the topic's leader before and after it corrects the settings.
+		c.kfake.ControlKey(kmsg.DescribeConfigs.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+			c.kfake.DropControl()
+			l.takeOffline("_kcfg_dynamic_configs")
+			time.AfterFunc(3*time.Second, func() { l.takeOffline() })
+			return nil, nil, false
+		})
+		r := l.observe("setup")
+		assert.Zero(c, r.changes)
+		assert.Contains(c, r.out, "skipped min.insync.replicas=2 because a partition has no leader", r.err)
 	})
 }
 

@@ -59,7 +59,7 @@ rules:
   - name: no-duplicates
     when: producer and (acks == "all" or not told(acks))
     require: enable.idempotence
-    why: Without idempotence, retries can duplicate or reorder records. By default, brokers remember each idempotent producer for a day or more, so reuse producers.
+    why: Without idempotence, retries can duplicate or reorder records. Once it is enabled, reuse producers, because by default, brokers remember each idempotent producer for a day or more.
     source: KIP-679, which made idempotence the default in Kafka 3.0
     fix:
       kgo: remove kgo.DisableIdempotentWrite()
@@ -152,7 +152,7 @@ rules:
     severity: info
     when: producer
     require: compression.type != "none"
-    why: Uncompressed records use more bandwidth and disk space on every replica. Text formats compress especially well. Every consumer of the topic must be able to read the codec.
+    why: Uncompressed records use more bandwidth and disk space on every replica. Text formats compress especially well. Every consumer of the topic must be able to read the codec that you choose.
     source: Kafka's documentation of compression.type
     fix:
       kgo: kgo.ProducerBatchCompression(kgo.SnappyCompression())

@@ -59,7 +59,7 @@ rules:
   - name: no-duplicates
     when: producer and (acks == "all" or not told(acks))
     require: enable.idempotence
-    why: Without idempotence, retries can duplicate or reorder records. Once it is enabled, reuse producers, because by default, brokers remember each idempotent producer for a day or more.
+    why: Without idempotence, retries can duplicate or reorder records. By default, brokers remember each idempotent producer for a day or more, so reuse producers once you enable idempotence.
     source: KIP-679, which made idempotence the default in Kafka 3.0
     fix:
       kgo: remove kgo.DisableIdempotentWrite()

@@ -149,13 +149,15 @@ func TestOperatorIsWarnedWithoutTheACLOnAllTopics(t *testing.T) {
 	}
 	awaitWarnings(true)
 
-	// Earlier releases did not grant these two ACLs.
+	// Earlier releases did not grant these ACLs.
 	for _, topic := range []string{reports, overrides} {
-		acl := admin.ACL{
-			Principal: "User:bob", Operation: kadm.OpDescribeConfigs, Type: kmsg.ACLResourceTypeTopic, Name: topic,
+		for _, principal := range []string{"User:bob", "User:*"} {
+			acl := admin.ACL{
+				Principal: principal, Operation: kadm.OpDescribeConfigs, Type: kmsg.ACLResourceTypeTopic, Name: topic,
+			}
+			_, err := s.admin.DeleteACLs(t.Context(), acl.Builder())
+			require.NoError(t, err)
 		}
-		_, err := s.admin.DeleteACLs(t.Context(), acl.Builder())
-		require.NoError(t, err)
 	}
 	awaitWarnings(false)
 	s.mustRun(kafkatest.Bob, raiseAcks)

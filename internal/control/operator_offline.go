@@ -24,19 +24,14 @@ func TopicsAtRisk(ctx context.Context, conn kmsg.Requestor, topics ...string) (a
 	if enabled, err := hasEligibleLeaders(ctx, conn); err != nil || !enabled {
 		return nil, false, err
 	}
-	req := kmsg.NewPtrMetadataRequest() // unlike kadm, this bypasses kgo's cache, and never creates a topic
-	for _, name := range topics {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	req := metadataRequest(topics) // unlike kadm, this bypasses kgo's cache, and never creates a topic
+	if len(topics) == 0 {
+		req.Topics = nil // all topics
 	}
-	resp, err := req.RequestWith(ctx, conn)
-	if err == nil {
-		err = ResponseError(resp.ErrorCode)
-	}
+	resp, err := awaitMetadata(ctx, conn, req)
 	switch {
 	case err != nil:
 		return nil, false, fmt.Errorf("Metadata: %w", err)
-	case len(resp.Brokers) == 0:
-		return nil, false, errStarting
 	case len(resp.Topics) < len(topics):
 		return nil, false, errors.New("Metadata: the response omits the topic")
 	}

@@ -106,6 +106,14 @@ func topicError(err *kerr.Error) func(*kmsg.MetadataResponse) {
 	return func(resp *kmsg.MetadataResponse) { resp.Topics[0].ErrorCode, resp.Topics[0].Partitions = err.Code, nil }
 }
 
+// listNoBrokers turns a response into the answer of a starting broker.
+func listNoBrokers(resp *kmsg.MetadataResponse) {
+	resp.Brokers = nil
+	topicError(kerr.UnknownTopicOrPartition)(resp)
+}
+
+func askToRebootstrap(resp *kmsg.MetadataResponse) { resp.ErrorCode = kerr.RebootstrapRequired.Code }
+
 // observedRun is the result of a command, its requests, and how often it has changed min.insync.replicas.
 type observedRun struct {
 	runResult
@@ -160,6 +168,69 @@ func TestAlterRefusesMinInSyncReplicasUntilEveryPartitionHasALeader(t *testing.T
 	})
 }
 
+// Lowering the key is the cure for such a partition.
+func TestAlterChangesMinInSyncReplicasOfAPartitionThatOnlyLacksReplicas(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		l := withFeature(fx, eligibleLeaders, 1)
+		l.editMetadata(func(resp *kmsg.MetadataResponse) {
+			resp.Topics[0].Partitions = []kmsg.MetadataResponseTopicPartition{
+				{Leader: 0, Replicas: []int32{0, 1, 2}, ISR: []int32{0}, OfflineReplicas: []int32{1, 2}},
+			}
+		})
+		l.assertChanges(lowerOrders)
+		l.assertChanges("alter --broker-defaults" + lowerMinInSync)
+	})
+}
+
+func TestTheCheckForLeadersUsesTheAnswerAfterABrokerHasRecovered(t *testing.T) {
+	for name, fault := range map[string]func(*kmsg.MetadataResponse){"starting": listNoBrokers, "rebootstrap": askToRebootstrap} {
+		for _, line := range []string{lowerOrders, "alter --broker-defaults" + lowerMinInSync} {
+			withCluster(t, func(fx *fixture) {
+				l := withFeature(fx, eligibleLeaders, 1)
+				recoverWith := func(offline ...string) {
+					l.editMetadata(fault)
+					time.AfterFunc(5*time.Second, func() { l.takeOffline(offline...) })
+				}
+				recoverWith("orders")
+				r := l.observe(line)
+				assert.Equal(fx, exitFailed, r.code, name)
+				assert.Contains(fx, r.err, "topic orders has a partition without a leader", name)
+				assert.Zero(fx, r.changes, name)
+
+				recoverWith()
+				r = l.observe(line)
+				assert.Equal(fx, exitOK, r.code, "%s: %s", name, r.err)
+				assert.Equal(fx, 1, r.changes, name)
+			})
+		}
+	}
+}
+
+func TestAChangeOfMinInSyncReplicasSucceedsWhicheverRequestAStartingBrokerAnswers(t *testing.T) {
+	const lowerReports = "alter --topic _kcfg_clients" + lowerMinInSync
+	for _, line := range []string{"setup", lowerReports, lowerReports + " --dry-run", "alter --broker-defaults" + lowerMinInSync} {
+		run := func(starting int32) (r observedRun, requests int32) {
+			withCluster(t, func(fx *fixture) {
+				fx.mustRunLine("setup")
+				fx.mustRunLine("alter --topic _kcfg_clients --set min.insync.replicas=2")
+				l := withFeature(fx, eligibleLeaders, 1)
+				count := answerAsStarting(fx.kfake, starting, starting)
+				r = l.observe(line)
+				requests = count.Load()
+			})
+			return r, requests
+		}
+		want, requests := run(0)
+		require.Greater(t, requests, int32(1))
+		for n := range requests {
+			got, _ := run(n + 1)
+			assert.Equal(t, exitOK, got.code, "%s, request %d: %s", line, n+1, got.err)
+			assert.Equal(t, want.out, got.out, "%s, request %d", line, n+1)
+			assert.Equal(t, want.changes, got.changes, "%s, request %d", line, n+1)
+		}
+	}
+}
+
 func TestAlterChecksForLeadersOnlyWithEligibleLeaderReplicas(t *testing.T) {
 	for feature, level := range map[string]int16{eligibleLeaders: 0, "transaction.version": 2} {
 		withCluster(t, func(fx *fixture) {
@@ -205,15 +276,13 @@ func TestAlterChangesNothingIfItCannotCheckForLeaders(t *testing.T) {
 		ignored kmsg.Key // the broker does not answer the check's request
 		code    int
 	}{
-		"topic error":    {edit: topicError(kerr.UnknownServerError), code: exitFailed},
-		"response error": {edit: func(resp *kmsg.MetadataResponse) { resp.ErrorCode = kerr.RebootstrapRequired.Code }, code: exitFailed},
-		"omitted topic":  {edit: func(resp *kmsg.MetadataResponse) { resp.Topics = nil }, code: exitFailed},
-		"starting broker": {edit: func(resp *kmsg.MetadataResponse) {
-			resp.Brokers = nil
-			topicError(kerr.UnknownTopicOrPartition)(resp)
-		}, code: exitFailed},
-		"no versions": {ignored: kmsg.ApiVersions, code: exitTimedOut},
-		"no metadata": {ignored: kmsg.Metadata, code: exitTimedOut},
+		"topic error":     {edit: topicError(kerr.UnknownServerError), code: exitFailed},
+		"response error":  {edit: func(resp *kmsg.MetadataResponse) { resp.ErrorCode = kerr.UnknownServerError.Code }, code: exitFailed},
+		"rebootstrap":     {edit: askToRebootstrap, code: exitTimedOut},
+		"omitted topic":   {edit: func(resp *kmsg.MetadataResponse) { resp.Topics = nil }, code: exitFailed},
+		"starting broker": {edit: listNoBrokers, code: exitTimedOut},
+		"no versions":     {ignored: kmsg.ApiVersions, code: exitTimedOut},
+		"no metadata":     {ignored: kmsg.Metadata, code: exitTimedOut},
 	} {
 		withCluster(t, func(fx *fixture) {
 			l := withFeature(fx, eligibleLeaders, 1)

@@ -118,6 +118,32 @@ func TestOnlyLibrdkafkaReadsABackslashAsAnOrdinaryCharacter(t *testing.T) {
 	assert.Contains(t, describeResult(section, Options{Software: librdkafka, Rules: set}), "a file with sections")
 }
 
+func TestLibrdkafkaAdvisesJoiningAContinuedLineWithoutPrintingIt(t *testing.T) {
+	const (
+		unknown = "librdkafka does not start with the unknown key "
+		join    = unknown + "on this line; a backslash does not continue a line, so if this is the rest of the previous line, join the lines without the backslash"
+	)
+	set := builtInRules(t)
+	for name, tt := range map[string]struct{ text, prefix, want string }{
+		"password":            {text: "acks=1\nsasl.password=\\\n  maple.river.lantern\n", want: "line 3: " + join},
+		"three lines":         {text: "bootstrap.servers=a:1,\\\n b.example.org:1,\\\n c.example.org:1", want: "line 2: " + join + "\nline 3: " + join},
+		"trailing space":      {text: "sasl.password=\\ \t\nmaple.river.lantern", want: "line 2: " + join},
+		"after a comment":     {text: "acks=1\n#sasl.password=\\\n  maple.river.lantern", want: "line 3: " + join},
+		"after another's key": {text: "kafka.acks=1\ndb.password=\\\nkafka.river.lantern", prefix: "kafka.", want: "line 3: " + join},
+		"misspelled key":      {text: "ssl.ca.location=D:\\certs\\\nlinger.mss=5", want: "line 2: " + unknown + "linger.mss; use linger.ms"},
+		"Java's key":          {text: "ssl.ca.location=D:\\certs\\\nmax.request.size=5", want: "line 2: " + unknown + "max.request.size; use message.max.bytes"},
+		"after an empty line": {text: "ssl.ca.location=D:\\certs\\\n\norders.limit=5", want: "line 3: " + unknown + "orders.limit; remove it"},
+		"inner backslash":     {text: "ssl.ca.location=D:\\certs\norders.limit=5", want: "line 2: " + unknown + "orders.limit; remove it"},
+		"first line":          {text: "orders.limit=5\nssl.ca.location=D:\\certs\\", want: "line 1: " + unknown + "orders.limit; remove it"},
+	} {
+		for _, lineEnd := range []string{"\n", "\r\n", "\r"} {
+			text := strings.ReplaceAll(tt.text, "\n", lineEnd)
+			_, err := Read(strings.NewReader(text), Options{Software: librdkafka, Prefix: tt.prefix, Rules: set})
+			assert.EqualError(t, err, tt.want, "%s, with %q", name, lineEnd)
+		}
+	}
+}
+
 // javaBlock returns the block that a Java client logs at startup, with the given extra entries.
 func javaBlock(class, id, entries string) string {
 	for _, required := range []string{"acks = -1", "retries = 99"} {

@@ -12,6 +12,9 @@ import (
 type Property struct {
 	Key, Value string
 	Line       int
+	// FollowsBackslash is true if the previous line ends in a backslash that does not continue that line, such as an
+	// escaped one. The author may have meant the property as the rest of a value.
+	FollowsBackslash bool
 }
 
 // ReadProperties reads a Java properties file. If a key is repeated, its last value wins.
@@ -57,7 +60,9 @@ func ParseProperties(text string) (all []Property, err error) {
 		if !keyOK || !valueOK {
 			return nil, fmt.Errorf(`line %d: \u must be followed by four hex digits; write a backslash as \\, or as \\\\ in a JAAS value`, line)
 		}
-		all = append(all, Property{key, strings.TrimFunc(value, func(r rune) bool { return r <= ' ' }), line})
+		value = strings.TrimFunc(value, func(r rune) bool { return r <= ' ' })
+		before := strings.TrimRight(strings.TrimSuffix(text[:match[0]], "\n"), " \t\f")
+		all = append(all, Property{Key: key, Value: value, Line: line, FollowsBackslash: strings.HasSuffix(before, `\`)})
 	}
 	return all, nil
 }

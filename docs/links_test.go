@@ -2,6 +2,7 @@ package docs_test
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -51,6 +52,34 @@ func anchors(markdown string) []string {
 func TestAnchorsFollowGitHubsRules(t *testing.T) {
 	const page = "# Why `client.New`?\n```sh\n# comment\n```\n## Flags\n## [Flags](cli.md)\n"
 	assert.Equal(t, []string{"why-clientnew", "flags", "flags-1"}, anchors(page))
+}
+
+// Messages, help and godoc name pages by their path. Released commands keep printing those names.
+func TestReferencesInTheCodeLeadToExistingPagesAndHeadings(t *testing.T) {
+	references := regexp.MustCompile(`\bdocs/([a-z-]+\.md)(?:#([a-z0-9-]+))?`)
+	found := 0
+	require.NoError(t, filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
+		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+			return err
+		}
+		for _, reference := range references.FindAllStringSubmatch(readPage(t, path), -1) {
+			found++
+			page, anchor := reference[1], reference[2]
+			if assert.FileExists(t, page, path) && anchor != "" {
+				assert.Contains(t, anchors(readPage(t, page)), anchor, "%s names %s", path, reference[0])
+			}
+		}
+		return nil
+	}))
+	assert.NotZero(t, found)
+}
+
+// The help of a released "kcfg acls" sends MSK's users to "ACLs" in operations.md.
+func TestTheStepForACLsSendsUsersOfMSKToOnePlace(t *testing.T) {
+	step := regexp.MustCompile(`(?ms)^\d\. [^\n]*ACLs.*?^\d\. `).FindString(readPage(t, "operations.md"))
+	beforeCommand, _, _ := strings.Cut(step, "```")
+	assert.Contains(t, beforeCommand, "Amazon MSK")
+	assert.Equal(t, []string{"](acls.md#choose-the-command)"}, links.FindAllString(step, -1))
 }
 
 func TestLinksLeadToExistingFilesAndHeadings(t *testing.T) {

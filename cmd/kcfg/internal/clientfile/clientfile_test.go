@@ -131,6 +131,7 @@ func TestLibrdkafkaAdvisesJoiningAContinuedLineWithoutPrintingIt(t *testing.T) {
 		"after a comment":     {text: "acks=1\n#sasl.password=\\\n  maple.river.lantern", want: "line 3: " + join},
 		"after another's key": {text: "kafka.acks=1\ndb.password=\\\nkafka.river.lantern", prefix: "kafka.", want: "line 3: " + join},
 		"misspelled key":      {text: "ssl.ca.location=D:\\certs\\\nlinger.mss=5", want: "line 2: " + unknown + "linger.mss; use linger.ms"},
+		"begins like a key":   {text: "sasl.password=\\\n  Linger-Maple-River", want: "line 2: " + unknown + "on this line; use linger.ms"},
 		"Java's key":          {text: "ssl.ca.location=D:\\certs\\\nmax.request.size=5", want: "line 2: " + unknown + "max.request.size; use message.max.bytes"},
 		"after an empty line": {text: "ssl.ca.location=D:\\certs\\\n\norders.limit=5", want: "line 3: " + unknown + "orders.limit; remove it"},
 		"inner backslash":     {text: "ssl.ca.location=D:\\certs\norders.limit=5", want: "line 2: " + unknown + "orders.limit; remove it"},

@@ -58,7 +58,10 @@ func TestAnchorsFollowGitHubsRules(t *testing.T) {
 func TestReferencesInTheCodeLeadToExistingPagesAndHeadings(t *testing.T) {
 	references := regexp.MustCompile(`\bdocs/([a-z-]+\.md)(?:#([a-z0-9-]+))?`)
 	found := 0
-	require.NoError(t, filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
+	require.NoError(t, filepath.WalkDir("..", func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() && path != ".." && strings.HasPrefix(entry.Name(), ".") {
+			return fs.SkipDir // it may be a cache with other modules' code
+		}
 		if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
 			return err
 		}

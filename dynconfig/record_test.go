@@ -14,7 +14,7 @@ import (
 
 const cluster = "MkU3OEVBNTcwNTJENDM2Qg"
 
-// Released clients read these records, so their format must not change.
+// Clusters store these records, so their format must not change.
 func TestRecordsMatchTheStoredFormat(t *testing.T) {
 	at := time.Date(2026, 12, 1, 9, 0, 0, 0, time.UTC)
 	o := dynconfig.Override{

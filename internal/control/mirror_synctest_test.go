@@ -80,7 +80,7 @@ func TestOnlyAMirroredHeaderIsALostTopic(t *testing.T) {
 	})
 }
 
-// The Java reporter and clients of earlier releases do that.
+// The Java reporter does that.
 func TestAClientThatAdoptsAMirroredIntervalStaysListed(t *testing.T) {
 	withTopics(t, "an hour", func(c *cluster) {
 		c.mirrorHeader()

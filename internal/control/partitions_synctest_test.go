@@ -60,7 +60,7 @@ func TestEveryWriteToAGrownOverridesTopicGoesToPartitionZero(t *testing.T) {
 }
 
 func TestOverridesInAddedPartitionsStayIgnored(t *testing.T) {
-	withTopics(t, "the write of an older command", func(c *cluster) {
+	withTopics(t, "a write that is partitioned by key", func(c *cluster) {
 		c.grow(overridesTopic, 2)
 		for partition, want := range map[int32]string{0: "fetch.min.bytes", 1: "fetch.max.wait.ms"} {
 			r := &kgo.Record{Topic: overridesTopic, Partition: partition}

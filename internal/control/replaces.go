@@ -14,7 +14,7 @@ import (
 const replacesHeader = "replaces"
 
 // clusterHeader is a record header of tombstones. It holds the cluster ID, which a report has in its value.
-// Earlier releases do not write it.
+// It is optional in format 1.
 const clusterHeader = "cluster"
 
 // maxReplacedOffsets is how many offsets the header lists. Syncs are slightly less than an interval apart, so

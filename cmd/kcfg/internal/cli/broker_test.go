@@ -143,6 +143,16 @@ func TestAdviceToSetUpOverRPCsSaysThatOverridesAreDropped(t *testing.T) {
 	}
 }
 
+func TestAlterBlocksAnInvalidPairWhileNoClientRuns(t *testing.T) {
+	_, addr, _ := startBroker(t, "--port", "0")
+	mustRun(t, "setup", "--bootstrap-server", addr)
+	const alter = "alter --user alice --yes --force unknown-target --set session.timeout.ms=10000 --bootstrap-server "
+	var out bytes.Buffer
+	assert.Equal(t, exitFailed, Run(t.Context(), &out, &out, strings.Fields(alter+addr+" --set heartbeat.interval.ms=10000")))
+	assert.Regexp(t, `add --force refused-by-all: .* is not below session`, out.String())
+	mustRun(t, strings.Fields(alter+addr+" --set heartbeat.interval.ms=3000")...)
+}
+
 func TestAlterBlocksAnInvalidPairOnBothTransports(t *testing.T) {
 	for _, transport := range []string{"RPCs", "topics"} {
 		_, addr, _ := startBroker(t, "--port", "0")

@@ -15,7 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-func TestCommandsWarnOnceOfAGrownOverridesTopicUntilItIsRestored(t *testing.T) {
+func TestCommandsWorkOnAGrownOverridesTopic(t *testing.T) {
 	const topic, export = "_kcfg_dynamic_configs", "describe --entity-type overrides --output yaml"
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
@@ -28,17 +28,13 @@ func TestCommandsWarnOnceOfAGrownOverridesTopicUntilItIsRestored(t *testing.T) {
 
 		fx.mustRunLine(alterHeartbeat + " --force unknown-target")
 		for _, args := range []string{"setup", "setup --interval 1m", "suspend --dry-run", "suspend --yes", "resume --yes --output json"} {
-			got := fx.runLine(args)
-			assert.Equal(fx, exitOK, got.code, args)
-			assert.Regexp(fx, `^kcfg: topic `+topic+` has 6 partitions instead of 1, .*upgrade every kcfg command, or .*"kcfg restore FILE", which loses the history\n$`, got.err, args)
-			assert.NotContains(fx, got.out, "partitions instead", args)
+			fx.mustRunLine(args)
 		}
 
 		exported := fx.mustRunLine(export)
 		require.Contains(fx, exported, "heartbeat.interval.ms")
 		fx.dropTopic(topic)
 		fx.mustRun("restore", "--yes", fx.writeTempFile(exported))
-		fx.mustRun("setup") // requires that there is no warning
 		assert.Equal(fx, exported, fx.mustRunLine(export))
 	})
 }

@@ -97,7 +97,7 @@ func TestOnlyClientsWhoseCodecATrialChangesCanTestIt(t *testing.T) {
 	type edit func(*pushconfig.Report, *pushconfig.Override)
 	var (
 		untested edit = func(_ *pushconfig.Report, o *pushconfig.Override) { o.Reason = control.UntestedReason }
-		// Clients with acks=0 and those of earlier releases send the same report.
+		// Clients with acks=0 send the same report.
 		tested     edit = func(*pushconfig.Report, *pushconfig.Override) {}
 		configured edit = func(r *pushconfig.Report, o *pushconfig.Override) {
 			r.Configs, o.Own = configs("compression.type=zstd"), "zstd"

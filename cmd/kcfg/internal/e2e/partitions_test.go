@@ -1,7 +1,6 @@
 package e2e
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -32,16 +31,14 @@ func TestChangesReachAProducerAfterTheOverridesTopicHasGrown(t *testing.T) {
 	for _, step := range []struct {
 		line     string
 		wantsAll bool
-		warnings int
 	}{
-		{"alter --client-id loaded --set acks=all", true, 0},
-		{"alter --client-id loaded --set acks=1 --for 1h --force violation", false, 0},
-		{"undo", true, 0},
-		{"suspend", false, 1},
-		{"resume", true, 1},
+		{"alter --client-id loaded --set acks=all", true},
+		{"alter --client-id loaded --set acks=1 --for 1h --force violation", false},
+		{"undo", true},
+		{"suspend", false},
+		{"resume", true},
 	} {
-		out := s.mustRun(kafkatest.Bob, step.line+" --yes --watch --timeout 2m")
-		assert.Equal(t, step.warnings, strings.Count(out, "has 6 partitions instead of 1"), step.line)
+		s.mustRun(kafkatest.Bob, step.line+" --yes --watch --timeout 2m")
 		wanted, unwanted := &counter.all, &counter.other
 		if !step.wantsAll {
 			wanted, unwanted = unwanted, wanted

@@ -149,7 +149,7 @@ func TestOperatorIsWarnedWithoutTheACLOnAllTopics(t *testing.T) {
 	}
 	awaitWarnings(true)
 
-	// Earlier releases did not grant these ACLs.
+	// An operator whose ACLs were granted by hand can lack these.
 	for _, topic := range []string{reports, overrides} {
 		for _, principal := range []string{"User:bob", "User:*"} {
 			acl := admin.ACL{

@@ -107,7 +107,7 @@ func (c *Client) onlyRollsBack(r *rules.Rule) (rollsBack bool) {
 }
 
 // invalidPairs objects to each entity for which a new value leaves the heartbeat interval at or above the
-// session timeout. It needs no reports, so it also works on the RPC transport.
+// session timeout. It needs no reports, so it also works on the RPC transport and while no client runs.
 func invalidPairs(after, changes index) (out []Objection) {
 	for e := range after {
 		session, setsSession := after.number(e, dynconfig.SessionTimeout, changes)

@@ -24,7 +24,7 @@ func TestAClientWithBorrowedHooksAndDialerIsIndependent(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		c.OverrideFor("lender", "acks", "1")
-		lender := c.Client([]kgo.Opt{kgo.ClientID("lender"), kgo.DisableIdempotentWrite()})
+		lender := c.Client([]kgo.Opt{kgo.ClientID("lender"), kgo.DisableIdempotentWrite()}, mayLowerAcks)
 		require.NoError(t, lender.Refresh(t.Context()))
 		borrowed := []kgo.Opt{
 			kgo.ClientID("borrower"), kgo.DisableIdempotentWrite(),

@@ -195,3 +195,6 @@ func (c *referenceCluster) pollTimes() (at []time.Time) {
 	}
 	return at
 }
+
+// mayLowerAcks lets an override change acks from all to 1.
+var mayLowerAcks = client.MinAcks(client.LeaderAck)

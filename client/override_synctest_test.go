@@ -25,7 +25,7 @@ func TestOverrideAppliesFromTheNextRequestUntilItIsRemoved(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		acks := recordLast(c, kmsg.Produce, acksOf)
-		cl := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()})
+		cl := c.Client([]kgo.Opt{kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()}, mayLowerAcks)
 		produce := func() int32 {
 			require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
 			return acks.Load()
@@ -61,7 +61,7 @@ func TestOverridesSurviveClusterErrors(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		acks := recordLast(c, kmsg.Produce, acksOf)
 		c.Override("acks", "1")
-		cl := c.Client([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.ConnIdleTimeout(15 * minute)})
+		cl := c.Client([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.ConnIdleTimeout(15 * minute)}, mayLowerAcks)
 		produce := func() int32 {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Value: []byte("v"), Key: []byte("k")}).FirstErr())
 			return acks.Load()
@@ -158,7 +158,7 @@ func TestHooksAreCalledAndMayRefresh(t *testing.T) {
 		var changed []string
 		var reported, refreshed atomic.Int64
 		var cl *client.Client
-		cl = c.Client([]kgo.Opt{kgo.DisableIdempotentWrite()}, client.WithHooks(client.Hooks{
+		cl = c.Client([]kgo.Opt{kgo.DisableIdempotentWrite()}, mayLowerAcks, client.WithHooks(client.Hooks{
 			Reported: func(context.Context, *pushconfig.Report) { reported.Add(1) },
 			Changed: func(ctx context.Context, o pushconfig.Override) {
 				changed = append(changed, o.Key+"="+o.InForce+" "+string(o.State))

@@ -74,7 +74,7 @@ func TestClientWithPushDisabledAppliesOverrides(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newReferenceCluster(t)
 		c.SetClientConfigs(dynconfig.User("ANONYMOUS"), wire.Op{Key: "acks", Value: "1"})
-		cl := c.newClient([]kgo.Opt{kgo.DisableIdempotentWrite()}, client.DisableConfigsPush())
+		cl := c.newClient([]kgo.Opt{kgo.DisableIdempotentWrite()}, mayLowerAcks, client.DisableConfigsPush())
 		for range 10 {
 			require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())
 			time.Sleep(5 * minute)

@@ -63,14 +63,14 @@ func TestOtherOverridesDoNotWaitForTheCoordinatorOfAGroup(t *testing.T) {
 			resp.ErrorCode = kerr.GroupMaxSizeReached.Code
 			return resp, nil, true
 		})
-		clients, _ := startMembers(c, 1, kgo.DisableIdempotentWrite())
+		clients, _ := startMembers(c, 1, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()))
 		c.Override(sessionKey, "20000")
-		c.Override("acks", "1")
+		c.Override("acks", "all")
 		for range 3 {
 			require.NoError(t, clients[0].ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 			time.Sleep(minute)
 		}
-		assert.Equal(t, "applied 1", stateOf(clients[0], "acks"))
+		assert.Equal(t, "applied all", stateOf(clients[0], "acks"))
 	})
 }
 
@@ -179,7 +179,7 @@ func TestSyncNoticesAFirstRecordProducedDuringItsPoll(t *testing.T) {
 			c.SleepControl(func() { time.Sleep(2 * time.Second) })
 			return nil, nil, false
 		})
-		cl := c.Client([]kgo.Opt{kgo.ClientID("both"), kgo.ConsumeTopics("none"), kgo.DisableIdempotentWrite()})
+		cl := c.Client([]kgo.Opt{kgo.ClientID("both"), kgo.ConsumeTopics("none"), kgo.DisableIdempotentWrite()}, mayLowerAcks)
 		for range 3 {
 			time.Sleep(1500 * time.Millisecond)
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())

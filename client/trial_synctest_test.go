@@ -21,7 +21,7 @@ func TestATrialEndsByItself(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		acks := recordLast(c, kmsg.Produce, acksOf)
-		cl := c.Client([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.ConnIdleTimeout(15 * minute)})
+		cl := c.Client([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite(), kgo.ConnIdleTimeout(15 * minute)}, mayLowerAcks)
 		produce := func() int32 {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Key: []byte("k")}).FirstErr())
 			return acks.Load()
@@ -54,7 +54,7 @@ func TestATrialEndsByItself(t *testing.T) {
 func TestAConfirmedTrialDoesNotFlap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
-		cl := c.Client([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()})
+		cl := c.Client([]kgo.Opt{kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()}, mayLowerAcks)
 		seenAcks := make(map[int32]bool)
 		c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			c.KeepControl()

@@ -38,7 +38,7 @@ func reportOf(t *testing.T, kopts []kgo.Opt, opts ...client.Option) *pushconfig.
 func memberReport(t *testing.T, kopts []kgo.Opt, opts ...client.Option) *pushconfig.Report {
 	t.Helper()
 	kopts = append([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.DisableIdempotentWrite()}, kopts...)
-	return reportOf(t, kopts, append(opts, client.WithKind(pushconfig.Producer))...)
+	return reportOf(t, kopts, append([]client.Option{client.WithKind(pushconfig.Producer), client.MinAcks(client.LeaderAck)}, opts...)...)
 }
 
 // releasedReport returns the report of a default consumer of the first release, which has no limit for the
@@ -93,7 +93,7 @@ func TestDecideSelectsTheEffectiveValues(t *testing.T) {
 	slowHeartbeats := memberReport(t, []kgo.Opt{kgo.HeartbeatInterval(10 * time.Second)})
 	idempotent := reportOf(t, nil)
 	transactional := reportOf(t, []kgo.Opt{kgo.ConsumerGroup("g"), kgo.TransactionalID("t")})
-	share := reportOf(t, []kgo.Opt{kgo.ShareGroup("g"), kgo.DisableIdempotentWrite()}, client.WithKind(pushconfig.Producer))
+	share := reportOf(t, []kgo.Opt{kgo.ShareGroup("g"), kgo.DisableIdempotentWrite()}, client.WithKind(pushconfig.Producer), client.MinAcks(client.LeaderAck))
 	acceptAll := client.AcceptOverrides(dynconfig.AllKeys()...)
 	optedIn := memberReport(t, nil, acceptAll)
 	snappy, err := kgo.DefaultCompressor(kgo.SnappyCompression())

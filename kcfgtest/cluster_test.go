@@ -23,7 +23,7 @@ func TestClusterReturnsReportsAndOverrideStates(t *testing.T) {
 
 func checkReportAndOverride(t *testing.T) {
 	c := kcfgtest.New(t)
-	cl, err := client.New(c.Opts(kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()))
+	cl, err := client.New(c.Opts(kgo.ClientID("orders"), kgo.DefaultProduceTopic("orders"), kgo.DisableIdempotentWrite()), client.MinAcks(client.LeaderAck))
 	require.NoError(t, err)
 	defer cl.Close()
 	require.NoError(t, cl.ProduceSync(t.Context(), kgo.StringRecord("v")).FirstErr())

@@ -38,7 +38,7 @@ func newClient(t *testing.T, kopts []kgo.Opt, hooks ...kgo.Hook) *kgo.Client {
 
 func newPlugin(t *testing.T, opts ...client.Option) *client.Plugin {
 	t.Helper()
-	p, err := client.NewPlugin(nil, opts...)
+	p, err := client.NewPlugin(nil, append(opts, client.MinAcks(client.LeaderAck))...)
 	require.NoError(t, err)
 	return p
 }

@@ -119,7 +119,7 @@ func (c *cluster) newBareClient(opts []kgo.Opt) *kgo.Client {
 
 func (c *cluster) newClient(kopts []kgo.Opt, opts ...client.Option) *client.Client {
 	c.t.Helper()
-	cl, err := client.New(kopts, append(opts, client.TopicsPrefix(c.prefix))...)
+	cl, err := client.New(kopts, append(opts, client.TopicsPrefix(c.prefix), client.MinAcks(client.LeaderAck))...)
 	require.NoError(c.t, err)
 	c.t.Cleanup(cl.Close)
 	return cl

@@ -244,7 +244,7 @@ linters:
     rules:
       # Programs may print and read the environment, but the library may not. Programs, the library
       # and their tests must not sleep.
-      - path: ^(examples|cmd|internal/cli|internal/connect|internal/output)/
+      - path: ^(examples|cmd)/
         linters: [forbidigo]
         text: a library prints nothing|the environment changes nothing
       # In a testing/synctest bubble, time.Sleep advances the fake clock. Such tests have their own

@@ -41,11 +41,11 @@ func memberReport(t *testing.T, kopts []kgo.Opt, opts ...client.Option) *pushcon
 	return reportOf(t, kopts, append([]client.Option{client.WithKind(pushconfig.Producer), client.MinAcks(client.LeaderAck)}, opts...)...)
 }
 
-// releasedReport returns the report of a default consumer of the first release, which has no limit for the
+// reportWithoutLimits returns the report of a default consumer in format 1, which has no limit for the
 // heartbeat interval.
-func releasedReport(t *testing.T) *pushconfig.Report {
+func reportWithoutLimits(t *testing.T) *pushconfig.Report {
 	t.Helper()
-	b, err := os.ReadFile("testdata/released_report.json")
+	b, err := os.ReadFile("testdata/report_without_limits.json")
 	require.NoError(t, err)
 	r, err := pushconfig.ParseReport(b)
 	require.NoError(t, err)
@@ -144,30 +144,30 @@ func TestDecideSelectsTheEffectiveValues(t *testing.T) {
 		"session and heartbeat": {slowHeartbeats, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000"), permanent(alice, "heartbeat.interval.ms", "4000")}, "heartbeat.interval.ms=4000 session.timeout.ms=12000", ""},
 		"heartbeat equals session": {nil, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000"), permanent(alice, "heartbeat.interval.ms", "12000")}, "",
 			"heartbeat.interval.ms=12000 is not below session.timeout.ms=12000; shorten the interval or raise the timeout"},
-		"heartbeat above configured session": {releasedReport(t), []dynconfig.Override{permanent(alice, "heartbeat.interval.ms", "50000")}, "", "is not below session.timeout.ms=45000"},
+		"heartbeat above configured session": {reportWithoutLimits(t), []dynconfig.Override{permanent(alice, "heartbeat.interval.ms", "50000")}, "", "is not below session.timeout.ms=45000"},
 		"session below configured heartbeat": {slowHeartbeats, []dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "", "the minimum is 10001"},
 		"an invalid heartbeat keeps the session": {nil, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "20000"), permanent(alice, "heartbeat.interval.ms", "15000", "2000")},
 			"heartbeat.interval.ms=2000 session.timeout.ms=12000", "is not below"},
 		"an invalid trial keeps the session": {nil, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "20000"), withTrial(permanent(alice, "heartbeat.interval.ms", "2000"), dynconfig.Trial{Value: new("15000")})},
 			"heartbeat.interval.ms=2000 session.timeout.ms=12000", "is not below"},
-		"an invalid session keeps the heartbeat": {releasedReport(t), []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "20000"), permanent(alice, "heartbeat.interval.ms", "15000")},
+		"an invalid session keeps the heartbeat": {reportWithoutLimits(t), []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "20000"), permanent(alice, "heartbeat.interval.ms", "15000")},
 			"heartbeat.interval.ms=15000 session.timeout.ms=20000", "is not below"},
 		"an invalid pair without a valid one": {nil, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "20000"), permanent(alice, "heartbeat.interval.ms", "15000", "5000")},
 			"session.timeout.ms=20000", "is not below"},
 		"the fallback of an invalid pair is refused too": {nil, []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "5999"), permanent(alice, "heartbeat.interval.ms", "15000")},
 			"", "is not below"},
-		"an older client refuses that pair as a whole": {releasedReport(t), []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "5999"), permanent(alice, "heartbeat.interval.ms", "15000")},
+		"a client without limits refuses that pair as a whole": {reportWithoutLimits(t), []dynconfig.Override{permanent(alice, "session.timeout.ms", "12000", "5999"), permanent(alice, "heartbeat.interval.ms", "15000")},
 			"", "is not below"},
-		"a refused session forms no valid pair": {releasedReport(t),
+		"a refused session forms no valid pair": {reportWithoutLimits(t),
 			[]dynconfig.Override{permanent(orders, "session.timeout.ms", "12000", "3600000"), permanent(alice, "session.timeout.ms", "14000"), permanent(alice, "heartbeat.interval.ms", "15000")},
 			"session.timeout.ms=14000", "is not below"},
 		"a refused session does not split the next invalid pair": {nil,
 			[]dynconfig.Override{permanent(orders, "session.timeout.ms", "12000", "5999"), permanent(alice, "session.timeout.ms", "9000"), permanent(alice, "heartbeat.interval.ms", "15000", "9500")},
 			"", "is not below"},
-		"the fallback of a long heartbeat is too short": {releasedReport(t), []dynconfig.Override{permanent(alice, "heartbeat.interval.ms", "50000", "99")}, "", "is not below"},
-		"session below an older client's heartbeat": {edited(slowHeartbeats, func(r *pushconfig.Report) { r.Limits.MaxHeartbeatMillis = 0 }),
+		"the fallback of a long heartbeat is too short": {reportWithoutLimits(t), []dynconfig.Override{permanent(alice, "heartbeat.interval.ms", "50000", "99")}, "", "is not below"},
+		"session below a heartbeat that is no limit": {edited(slowHeartbeats, func(r *pushconfig.Report) { r.Limits.MaxHeartbeatMillis = 0 }),
 			[]dynconfig.Override{permanent(alice, "session.timeout.ms", "9000")}, "", "refused: heartbeat.interval.ms=10000 is not below session.timeout.ms=9000; override both keys"},
-		"heartbeat above a trial of the configured session": {releasedReport(t),
+		"heartbeat above a trial of the configured session": {reportWithoutLimits(t),
 			[]dynconfig.Override{withTrial(permanent(alice, "session.timeout.ms", "60000"), dynconfig.Trial{Value: configured}), permanent(alice, "heartbeat.interval.ms", "50000")},
 			"", "is not below session.timeout.ms=45000; override both keys"},
 		"a session the brokers refuse": {edited(member, func(r *pushconfig.Report) { r.Limits.RefusedSessionMillis = []int64{7000} }),
@@ -180,7 +180,7 @@ func TestDecideSelectsTheEffectiveValues(t *testing.T) {
 		"no codec, as configured":    {memberReport(t, []kgo.Opt{kgo.ProducerBatchCompression(kgo.NoCompression())}, acceptAll), []dynconfig.Override{permanent(alice, "compression.type", "none")}, "compression.type=none", ""},
 		"a codec, streaming":         {memberReport(t, []kgo.Opt{kgo.StreamingCompression()}, acceptAll), []dynconfig.Override{permanent(alice, "compression.type", "zstd")}, "", "not applicable: the client uses kgo.StreamingCompression"},
 		"a codec, custom compressor": {memberReport(t, custom), []dynconfig.Override{permanent(alice, "compression.type", "zstd")}, "", "not applicable: the client has no compression.type: it uses a custom compressor"},
-		"a codec, consumer":          {releasedReport(t), []dynconfig.Override{permanent(alice, "compression.type", "zstd")}, "", "not applicable: the client has no compression.type: it does not produce"},
+		"a codec, consumer":          {reportWithoutLimits(t), []dynconfig.Override{permanent(alice, "compression.type", "zstd")}, "", "not applicable: the client has no compression.type: it does not produce"},
 		"a fetch size, producer":     {idempotent, []dynconfig.Override{permanent(alice, "fetch.min.bytes", "7")}, "", "not applicable: the client has no fetch.min.bytes: it does not consume"},
 		"a report without configs":   {edited(member, func(r *pushconfig.Report) { r.Configs = nil }), []dynconfig.Override{permanent(alice, "fetch.min.bytes", "7")}, "", "the key is missing from its report"},
 
@@ -229,7 +229,7 @@ func TestAnInvalidPairIsDiscardedAsAWhole(t *testing.T) {
 		sessionState, heartbeatState string // a prefix of the state and reason
 	}{
 		"a default member":                  {member, "10000", "20000", "", invalid, invalid},
-		"a released client":                 {releasedReport(t), "10000", "20000", "", invalid, invalid},
+		"a client without limits":                 {reportWithoutLimits(t), "10000", "20000", "", invalid, invalid},
 		"the next interval is valid":        {member, "10000 30000", "20000 1000", "heartbeat.interval.ms=1000 session.timeout.ms=10000", "applied", invalid},
 		"the next pair is invalid too":      {member, "10000 9000", "20000 9000", "", invalid, invalid},
 		"the next timeout is invalid":       {member, "5000 10000", "20000", "", "refused: session.timeout.ms=5000 is outside", invalid},
@@ -293,7 +293,7 @@ func TestAValueIsUsedUpToItsLimit(t *testing.T) {
 		"the longest session of the application":  {bounded, "session.timeout.ms", "9000", "9001", "refused: session.timeout.ms=9001 is outside this client's allowed range, 1000 to 9000"},
 		"a session above the client's heartbeats": {bounded, "session.timeout.ms", "3001", "3000", "refused: session.timeout.ms=3000 is too short for this client's heartbeat interval; the minimum is 3001"},
 		"the configured heartbeat interval":       {member, "heartbeat.interval.ms", "3000", "3001", "not applicable: the client sends a heartbeat every 3000 ms"},
-		"an older client sends fewer heartbeats":  {releasedReport(t), "heartbeat.interval.ms", "44999", "45000", "refused: heartbeat.interval.ms=45000 is not below session.timeout.ms=45000; override both keys"},
+		"a client without limits sends fewer heartbeats":  {reportWithoutLimits(t), "heartbeat.interval.ms", "44999", "45000", "refused: heartbeat.interval.ms=45000 is not below session.timeout.ms=45000; override both keys"},
 		"ten heartbeats a second":                 {member, "heartbeat.interval.ms", "100", "99", "refused: heartbeat.interval.ms=99 is too short; the minimum is 100"},
 		"kgo's shortest wait":                     {member, "fetch.max.wait.ms", "10", "9", "refused: fetch.max.wait.ms=9 would make the client fetch in a busy loop; the minimum is 10"},
 		"the longest fetch wait":                  {member, "fetch.max.wait.ms", "10000", "10001", "refused: fetch.max.wait.ms=10001 is more than"},

@@ -121,7 +121,7 @@ func (r Request) extraACLs(resource Resource, known ResourceFacts, owners []stri
 		// Read and Write make the topic visible, and "kafka-topics.sh --describe" fails if a visible topic refuses its configs.
 		extra = append(extra, acl, ACL{Everyone, kmsg.ACLOperationDescribeConfigs, resource.Type, resource.Name})
 	}
-	// A refused caller gains access here, which scripts rely on to run setup next. That is harmless for a caller who
+	// A refused caller gains access here, so that it can run setup next. That is harmless for a caller who
 	// manages ACLs anyway. One who may not even list them would have an administrator grant it unawares.
 	if !known.RefusesCaller || known.Listing != ListingDenied {
 		for _, principal := range owners {

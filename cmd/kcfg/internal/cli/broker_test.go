@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"context"
 	"net"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -150,7 +153,25 @@ func TestAlterBlocksAnInvalidPairWhileNoClientRuns(t *testing.T) {
 	var out bytes.Buffer
 	assert.Equal(t, exitFailed, Run(t.Context(), &out, &out, strings.Fields(alter+addr+" --set heartbeat.interval.ms=10000")))
 	assert.Regexp(t, `add --force refused-by-all: .* is not below session`, out.String())
+	mustRun(t, strings.Fields(alter+addr+" --set heartbeat.interval.ms=10000 --force refused-by-all")...)
 	mustRun(t, strings.Fields(alter+addr+" --set heartbeat.interval.ms=3000")...)
+	history := mustRun(t, "history", "--bootstrap-server", addr)
+	mustRun(t, "undo", regexp.MustCompile(`(?m)^\d+`).FindString(history), "--yes", "--bootstrap-server", addr)
+
+	cl, err := client.New([]kgo.Opt{kgo.SeedBrokers(addr), kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite()})
+	require.NoError(t, err)
+	defer cl.Close()
+	require.NoError(t, cl.Refresh(t.Context()))
+	file := filepath.Join(t.TempDir(), "overrides.yaml")
+	require.NoError(t, os.WriteFile(file, []byte(`version: 1
+overrides:
+  - {user: ANONYMOUS, key: acks, value: all}
+  - {user: bob, key: session.timeout.ms, value: 9000}
+  - {user: bob, key: heartbeat.interval.ms, value: 10000}
+`), 0o600))
+	out.Reset()
+	assert.Equal(t, exitFailed, Run(t.Context(), &out, &out, []string{"apply", file, "--yes", "--force", "unknown-target", "--bootstrap-server", addr}))
+	assert.Contains(t, out.String(), "clients of user bob would refuse the pair", "another user's running client must not hide the pair")
 }
 
 func TestAlterBlocksAnInvalidPairOnBothTransports(t *testing.T) {

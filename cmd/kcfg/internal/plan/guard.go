@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -45,7 +46,9 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 	clientCounts := make(map[Objection]int) // the number of clients that each objection applies to
 	used := make(map[string]bool)           // by key: some client uses the new value
 	reason := make(map[string]string)       // by key: the first reason that a client gives
-	out = slices.Clone(p.invalidPairs)
+	if !p.IsUndo {
+		out = slices.Clone(p.invalidPairs)
+	}
 	blockedCodecs, _ := p.weakerCodecs()
 	for _, why := range blockedCodecs {
 		out = append(out, Objection{weakerCodec, why})
@@ -107,9 +110,21 @@ func (c *Client) onlyRollsBack(r *rules.Rule) (rollsBack bool) {
 }
 
 // invalidPairs objects to each entity for which a new value leaves the heartbeat interval at or above the
-// session timeout. It needs no reports, so it also works on the RPC transport and while no client runs.
-func invalidPairs(after, changes index) (out []Objection) {
+// session timeout. It needs no reports, so it also works on the RPC transport and while no client runs. It skips the
+// entities of the planned clients, whose reports show a refusal.
+func invalidPairs(after, changes index, planned []Client) (out []Objection) {
+	isShown := make(map[dynconfig.Entity]bool)
+	for _, c := range planned {
+		if c.Key == dynconfig.SessionTimeout || c.Key == dynconfig.HeartbeatInterval {
+			for _, e := range fleet.EntitiesOf(&c.before.Report) {
+				isShown[e] = true
+			}
+		}
+	}
 	for e := range after {
+		if isShown[e] {
+			continue
+		}
 		session, setsSession := after.number(e, dynconfig.SessionTimeout, changes)
 		heartbeat, setsHeartbeat := after.number(e, dynconfig.HeartbeatInterval, changes)
 		if session > 0 && heartbeat >= session && (setsSession || setsHeartbeat) {

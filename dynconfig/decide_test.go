@@ -229,7 +229,7 @@ func TestAnInvalidPairIsDiscardedAsAWhole(t *testing.T) {
 		sessionState, heartbeatState string // a prefix of the state and reason
 	}{
 		"a default member":                  {member, "10000", "20000", "", invalid, invalid},
-		"a client without limits":                 {reportWithoutLimits(t), "10000", "20000", "", invalid, invalid},
+		"a client without limits":           {reportWithoutLimits(t), "10000", "20000", "", invalid, invalid},
 		"the next interval is valid":        {member, "10000 30000", "20000 1000", "heartbeat.interval.ms=1000 session.timeout.ms=10000", "applied", invalid},
 		"the next pair is invalid too":      {member, "10000 9000", "20000 9000", "", invalid, invalid},
 		"the next timeout is invalid":       {member, "5000 10000", "20000", "", "refused: session.timeout.ms=5000 is outside", invalid},
@@ -287,18 +287,18 @@ func TestAValueIsUsedUpToItsLimit(t *testing.T) {
 		key, value, beyond string // value is at the limit, and beyond is just past it
 		wantState          string // a substring of the state and reason for beyond
 	}{
-		"the weakest acks of the application":     {member, "acks", "1", "0", "refused: acks=0 is not allowed by this client; create it with client.MinAcks(client.NoAck)"},
-		"the weakest acks are all":                {bounded, "acks", "all", "1", "refused: acks=1 is not allowed by this client; create it with client.MinAcks(client.LeaderAck)"},
-		"the shortest session of the application": {member, "session.timeout.ms", "6000", "5999", "refused: session.timeout.ms=5999 is outside this client's allowed range, 6000 to"},
-		"the longest session of the application":  {bounded, "session.timeout.ms", "9000", "9001", "refused: session.timeout.ms=9001 is outside this client's allowed range, 1000 to 9000"},
-		"a session above the client's heartbeats": {bounded, "session.timeout.ms", "3001", "3000", "refused: session.timeout.ms=3000 is too short for this client's heartbeat interval; the minimum is 3001"},
-		"the configured heartbeat interval":       {member, "heartbeat.interval.ms", "3000", "3001", "not applicable: the client sends a heartbeat every 3000 ms"},
-		"a client without limits sends fewer heartbeats":  {reportWithoutLimits(t), "heartbeat.interval.ms", "44999", "45000", "refused: heartbeat.interval.ms=45000 is not below session.timeout.ms=45000; override both keys"},
-		"ten heartbeats a second":                 {member, "heartbeat.interval.ms", "100", "99", "refused: heartbeat.interval.ms=99 is too short; the minimum is 100"},
-		"kgo's shortest wait":                     {member, "fetch.max.wait.ms", "10", "9", "refused: fetch.max.wait.ms=9 would make the client fetch in a busy loop; the minimum is 10"},
-		"the longest fetch wait":                  {member, "fetch.max.wait.ms", "10000", "10001", "refused: fetch.max.wait.ms=10001 is more than"},
-		"the configured fetch size":               {optedIn, "fetch.max.bytes", "2000", "2001", "refused: fetch.max.bytes=2001 is above the configured value"},
-		"the configured partition size":           {optedIn, "max.partition.fetch.bytes", "1000", "1001", "refused: max.partition.fetch.bytes=1001 is above the configured value"},
+		"the weakest acks of the application":            {member, "acks", "1", "0", "refused: acks=0 is not allowed by this client; create it with client.MinAcks(client.NoAck)"},
+		"the weakest acks are all":                       {bounded, "acks", "all", "1", "refused: acks=1 is not allowed by this client; create it with client.MinAcks(client.LeaderAck)"},
+		"the shortest session of the application":        {member, "session.timeout.ms", "6000", "5999", "refused: session.timeout.ms=5999 is outside this client's allowed range, 6000 to"},
+		"the longest session of the application":         {bounded, "session.timeout.ms", "9000", "9001", "refused: session.timeout.ms=9001 is outside this client's allowed range, 1000 to 9000"},
+		"a session above the client's heartbeats":        {bounded, "session.timeout.ms", "3001", "3000", "refused: session.timeout.ms=3000 is too short for this client's heartbeat interval; the minimum is 3001"},
+		"the configured heartbeat interval":              {member, "heartbeat.interval.ms", "3000", "3001", "not applicable: the client sends a heartbeat every 3000 ms"},
+		"a client without limits sends fewer heartbeats": {reportWithoutLimits(t), "heartbeat.interval.ms", "44999", "45000", "refused: heartbeat.interval.ms=45000 is not below session.timeout.ms=45000; override both keys"},
+		"ten heartbeats a second":                        {member, "heartbeat.interval.ms", "100", "99", "refused: heartbeat.interval.ms=99 is too short; the minimum is 100"},
+		"kgo's shortest wait":                            {member, "fetch.max.wait.ms", "10", "9", "refused: fetch.max.wait.ms=9 would make the client fetch in a busy loop; the minimum is 10"},
+		"the longest fetch wait":                         {member, "fetch.max.wait.ms", "10000", "10001", "refused: fetch.max.wait.ms=10001 is more than"},
+		"the configured fetch size":                      {optedIn, "fetch.max.bytes", "2000", "2001", "refused: fetch.max.bytes=2001 is above the configured value"},
+		"the configured partition size":                  {optedIn, "max.partition.fetch.bytes", "1000", "1001", "refused: max.partition.fetch.bytes=1001 is above the configured value"},
 	} {
 		r := tc.report
 		d := dynconfig.Decide(r, []dynconfig.Override{permanent(alice, tc.key, tc.value)}, now)

@@ -164,6 +164,7 @@ func TestAlterBlocksAnInvalidPairWhileNoClientRuns(t *testing.T) {
 	require.NoError(t, cl.Refresh(t.Context()))
 	file := filepath.Join(t.TempDir(), "overrides.yaml")
 	require.NoError(t, os.WriteFile(file, []byte(`version: 1
+cluster: kfake
 overrides:
   - {user: ANONYMOUS, key: acks, value: all}
   - {user: bob, key: session.timeout.ms, value: 9000}

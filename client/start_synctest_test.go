@@ -286,13 +286,13 @@ func TestTheFirstFetchOfAnAddedTopicCarriesTheOverrides(t *testing.T) {
 	})
 }
 
-func TestAConsumerWithoutAGroupFetchesBeforeItsFirstPollUnlessItAddsItsTopicsLater(t *testing.T) {
+func TestAConsumerWithoutAGroupNeverFetchesMoreThanItsStoredOverride(t *testing.T) {
 	const configured, overridden = 9000, 2000
 	for name, tc := range map[string]struct {
 		addsTopicLater bool
 		wantSizes      []int32
 	}{
-		"topic in the options":       {wantSizes: []int32{configured, overridden}},
+		"topic in the options":       {wantSizes: []int32{1, overridden}},
 		"topic added after the wait": {addsTopicLater: true, wantSizes: []int32{overridden}},
 	} {
 		t.Run(name, func(t *testing.T) {

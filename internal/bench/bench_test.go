@@ -50,15 +50,17 @@ func BenchmarkClient(b *testing.B) {
 	kafka, _ := newCluster(b, admin.Setup{}, new(net.Dialer).DialContext)
 
 	for _, job := range []struct {
-		name     string
-		run      func(*testing.B, clientFactory, []kgo.Opt) time.Duration
-		seeds    []string
-		variants int // how many of clientVariants to run; the last variant matters only for "produce"
+		name       string
+		run        func(*testing.B, clientFactory, []kgo.Opt) time.Duration
+		seeds      []string
+		variants   int  // how many of clientVariants to run; the last variant matters only for "produce"
+		idempotent bool // otherwise, the client has acks=1
 	}{
-		{"produce", timeProduce, blackhole.Addrs(), 5},
-		{"consume", timeConsume, blackhole.Addrs(), 4},
-		{"first record", timeFirstRecord, kafka.ListenAddrs(), 4},
-		{"first record and Close", timeFirstRecordAndClose, kafka.ListenAddrs(), 4},
+		{"produce", timeProduce, blackhole.Addrs(), 5, false},
+		{"consume", timeConsume, blackhole.Addrs(), 4, false},
+		{"first record", timeFirstRecord, kafka.ListenAddrs(), 4, true},
+		{"first record and Close", timeFirstRecordAndClose, kafka.ListenAddrs(), 4, true},
+		{"first record with acks=1", timeFirstRecord, kafka.ListenAddrs(), 4, false},
 	} {
 		b.Run(job.name, func(b *testing.B) {
 			ratios := make([][]float64, job.variants)
@@ -67,10 +69,11 @@ func BenchmarkClient(b *testing.B) {
 				seconds := make([]float64, job.variants)
 				for i := range seconds {
 					i = (i + round) % job.variants // each variant is first in turn
-					seconds[i] = job.run(b, clientVariants[i].newClient, []kgo.Opt{
-						kgo.SeedBrokers(job.seeds...), kgo.ClientID(clientVariants[i].clientID), kgo.DefaultProduceTopic(topic),
-						kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite(), kgo.ProducerLinger(0),
-					}).Seconds()
+					kopts := []kgo.Opt{kgo.SeedBrokers(job.seeds...), kgo.ClientID(clientVariants[i].clientID), kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0)}
+					if !job.idempotent {
+						kopts = append(kopts, kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())
+					}
+					seconds[i] = job.run(b, clientVariants[i].newClient, kopts).Seconds()
 				}
 				bareMillis = append(bareMillis, 1000*seconds[0])
 				for i := range seconds {

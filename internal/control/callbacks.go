@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/panics"
 )
 
@@ -18,12 +19,14 @@ const saslSource = "the SASL mechanism"
 // safeSASLSession turns a panic during authentication into an error.
 type safeSASLSession struct {
 	session sasl.Session
+	ctx     *kgox.SASLContext // the session may have kept it
 	onPanic panics.Handler
 }
 
 // Challenge implements sasl.Session.
 func (s safeSASLSession) Challenge(challenge []byte) (done bool, response []byte, err error) {
 	defer s.onPanic.Recover(saslSource, &err)
+	defer s.ctx.BeginCall()()
 	return s.session.Challenge(challenge)
 }
 

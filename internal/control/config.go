@@ -71,6 +71,9 @@ type Config struct {
 	Clock *Clock
 	// OnPanic receives the panics of the dialer, its connections, SASL mechanisms and Hooks.
 	OnPanic panics.Handler
+	// OnNotSetUp, unless it is nil, is called as soon as one broker that has started offers neither the topics nor the
+	// RPCs. Discover may go on to ask other brokers.
+	OnNotSetUp func()
 	// Hooks that implement kgo.HookBrokerThrottle are told about throttles on our connections.
 	Hooks []kgo.Hook
 	// Log receives log lines, which may contain config keys but never values.

@@ -5,8 +5,6 @@ package control_test
 import (
 	"context"
 	"net"
-	"slices"
-	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -21,7 +19,6 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/kcfg-go/kcfg/admin"
-	"github.com/kcfg-go/kcfg/client"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
@@ -234,31 +231,18 @@ func TestAnOutageNamesAnotherTopicThatLacksReplicas(t *testing.T) {
 func TestAnIllegalPrefixIsTheCauseWhateverTheBrokerAnswers(t *testing.T) {
 	const cause = "the topics prefix makes its name illegal"
 	for _, answer := range []*kerr.Error{kerr.UnknownTopicOrPartition, kerr.InvalidTopicException, kerr.TopicAuthorizationFailed} {
-		start := func(c *cluster, prefix string, illegal ...string) *client.Client {
+		withBrokers(t, answer.Message, func(c *cluster) {
 			edit(c, kmsg.Metadata, always, func(_ kmsg.Request, resp *kmsg.MetadataResponse) {
 				for i := range resp.Topics {
-					if slices.Contains(illegal, strings.TrimPrefix(*resp.Topics[i].Topic, prefix)) {
-						resp.Topics[i].ErrorCode = answer.Code
-					}
+					resp.Topics[i].ErrorCode = answer.Code
 				}
 			})
-			return c.Client(nil, client.TopicsPrefix(prefix))
-		}
-		withBrokers(t, answer.Message, func(c *cluster) {
-			err := start(c, "a; run b", reportsTopic, overridesTopic).Refresh(c.T.Context())
+			adm, err := admin.New(c.PlainClient(), admin.TopicsPrefix("a; run b"))
+			require.NoError(c.T, err)
+			_, err = adm.Reports(c.T.Context())
 			require.ErrorAs(c.T, err, new(*cfgerrors.NotSetUpError))
 			assert.NotContains(c.T, err.Error(), "kcfg setup")
 			assert.Equal(c.T, `topic "a; run b_kcfg_clients" is not set up: `+cause, control.Cause(err))
-		})
-		withBrokers(t, answer.Message+" for the longer name", func(c *cluster) {
-			prefix := strings.Repeat("x", 229)
-			require.NoError(c.T, c.CreateTopic(prefix+reportsTopic, 1, nil))
-			cl := start(c, prefix, overridesTopic)
-			require.NoError(c.T, cl.Refresh(c.T.Context()))
-			assert.ErrorContains(c.T, cl.Status().PollErr, cause)
-		})
-		withRPCs(t, answer.Message+" with the RPCs", func(c *cluster) {
-			assert.NoError(c.T, start(c, "team/a.", reportsTopic, overridesTopic).Refresh(c.T.Context()))
 		})
 	}
 }

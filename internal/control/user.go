@@ -48,7 +48,7 @@ func (u *observedUser) set(name string) {
 func (c *Control) mechanisms(user *observedUser) (wrapped []sasl.Mechanism, err error) {
 	defer c.cfg.OnPanic.Recover(saslSource, &err)
 	for _, m := range kgox.Option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL) {
-		wrapped = append(wrapped, observingMechanism{mechanism: m, name: m.Name(), user: user, onPanic: c.cfg.OnPanic})
+		wrapped = append(wrapped, observingMechanism{mechanism: m, name: m.Name(), user: user, client: c.cfg.Client, onPanic: c.cfg.OnPanic})
 	}
 	return wrapped, nil
 }
@@ -59,6 +59,7 @@ type observingMechanism struct {
 	mechanism sasl.Mechanism
 	name      string
 	user      *observedUser
+	client    *kgo.Client // the application's
 	onPanic   panics.Handler
 }
 
@@ -68,11 +69,13 @@ func (m observingMechanism) Name() string { return m.name }
 // Authenticate implements sasl.Mechanism.
 func (m observingMechanism) Authenticate(ctx context.Context, host string) (_ sasl.Session, _ []byte, err error) {
 	defer m.onPanic.Recover(saslSource, &err)
-	s, firstMessage, err := m.mechanism.Authenticate(kgox.CancelAsTimeout(ctx), host)
+	kept := kgox.NewSASLContext(ctx, m.client)
+	defer kept.BeginCall()()
+	s, firstMessage, err := m.mechanism.Authenticate(kept, host)
 	if err == nil {
 		m.user.set(saslUser(m.name, firstMessage))
 	}
-	return safeSASLSession{s, m.onPanic}, firstMessage, err
+	return safeSASLSession{s, kept, m.onPanic}, firstMessage, err
 }
 
 // saslUser returns the user in the first message of PLAIN or SCRAM. It returns an empty string if the message

@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"net"
+	"runtime"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // CancelAsTimeout returns the context for a call that kcfg makes to the application's SASL mechanism or dialer. It has
@@ -29,6 +32,28 @@ func (c timeoutContext) Err() error {
 // Value implements context.Context. context.Cause and derived contexts would otherwise find the parent through Value,
 // and take its error instead of calling Err.
 func (c timeoutContext) Value(key any) any { return context.WithoutCancel(c.Context).Value(key) }
+
+// SASLContext is the context for one authentication of kcfg. A mechanism may keep it, as a token source does, because
+// kgo passes a context that lasts until the client closes. So it outlasts its sync, unless the sync ends during a call.
+// It ends as described for [CancelAsTimeout].
+type SASLContext struct {
+	timeoutContext
+	sync   context.Context //nolint:containedctx // see BeginCall
+	cancel context.CancelFunc
+}
+
+// NewSASLContext returns a context with the values of sync, which ends once both sync and the client have ended.
+func NewSASLContext(sync context.Context, cl *kgo.Client) *SASLContext {
+	inner, cancel := context.WithCancel(context.WithoutCancel(sync))
+	ctx := &SASLContext{timeoutContext{inner}, sync, cancel}
+	stop := context.AfterFunc(cl.Context(), func() { context.AfterFunc(sync, cancel) })
+	runtime.AddCleanup(ctx, func(stop func() bool) { stop() }, stop) // or the client would remember every authentication
+	return ctx
+}
+
+// BeginCall makes the context end with its sync, until end is called. A call that hangs could otherwise block the
+// application's own authentication for good.
+func (c *SASLContext) BeginCall() (end func() bool) { return context.AfterFunc(c.sync, c.cancel) }
 
 // DialForKcfg calls the application's dialer with [CancelAsTimeout]. A dial that kcfg has canceled still returns
 // context.Canceled, because kgo would log a timeout as a failure to connect.

@@ -92,6 +92,11 @@
 //   - Test: TestKgoKeepsAMemberWhoseOwnAttemptTimesOut in package client
 //   - Upstream API: a member that stops only when its own context is canceled
 //
+// After INVALID_FETCH_SESSION_EPOCH, kgo sends a full Fetch at once, and reports no error. Otherwise, the application
+// sees that error once if its first poll was slow, or partitions keep the limit of one batch until they advance.
+//   - Test: TestAllPartitionsGetTheirFullSizeAfterASlowFirstPoll in package client
+//   - Upstream API: an UpdateFetchMaxBytes that resets the fetch sessions
+//
 // OptValues works after Close, and kgo's defaults can be recognized by their code or package. Otherwise,
 // a report omits a key or does not mark its value as the default.
 //   - Test: the tests of package pushconfig

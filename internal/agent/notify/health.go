@@ -57,7 +57,7 @@ func (n *Notifier) Failed(err error) {
 		n.loggedCauses = append(n.loggedCauses, key)
 	}
 	n.log.Log(level, "kcfg: "+message, "err", errtext.Public(err))
-	queueHook(n, n.hooks.Failed, errtext.Public(err))
+	n.QueueFailed(err)
 }
 
 // Finished publishes the health after any task. It logs the first sync in which every task succeeded, and each
@@ -108,8 +108,6 @@ func classifyFailure(err error) (kgo.LogLevel, string) {
 	_, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err)
 	_, tooLarge := errors.AsType[*cfgerrors.ConfigTooLargeError](err)
 	switch {
-	case control.IsIllegalPrefix(err):
-		return kgo.LogLevelWarn, "the topics prefix is not valid; the client keeps running"
 	case notSetUp || errors.Is(err, cfgerrors.ErrUnsupported):
 		return kgo.LogLevelInfo, "this cluster is not set up"
 	case tooLarge:

@@ -109,11 +109,11 @@ func TestStatusNamesThePolicyThatKeepsANewMemberOut(t *testing.T) {
 	for _, versions := range []*kversion.Versions{kversion.V3_1_0(), kversion.V4_0_0()} {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRunLine("setup --interval 1m")
-			allowed := fx.rejectJoins(kerr.PolicyViolation, 45_000)
+			allowed := fx.rejectJoins(kerr.PolicyViolation, 0)
 			fx.mustRunLine(alterAlice + "--set session.timeout.ms=60000")
 			fx.startWithHook(fx.newPlugin(), billingMember...)
 			time.Sleep(5 * time.Minute) // long enough to be mistaken for idle
-			fx.assertStatusSays(exitTimedOut, "1 pending: .*POLICY_VIOLATION")
+			fx.assertStatusSays(exitFailed, "1 refused: .*POLICY_VIOLATION")
 
 			allowed.Store(60_000)
 			time.Sleep(20 * time.Second)
@@ -130,10 +130,10 @@ func TestAMemberReportsRejectedJoinsBeforeItsNextInterval(t *testing.T) {
 		cl := fx.startWithHook(fx.newPlugin(), billingMember...)
 		fx.assertStatusSays(exitOK, "applied by 1 of 1")
 
-		fx.rejectJoins(kerr.PolicyViolation, 45_000)
+		fx.rejectJoins(kerr.PolicyViolation, 0)
 		cl.ForceRebalance()
 		time.Sleep(20 * time.Second)
-		fx.assertStatusSays(exitTimedOut, "1 pending: .*POLICY_VIOLATION")
+		fx.assertStatusSays(exitFailed, "1 refused: .*POLICY_VIOLATION")
 	})
 }
 

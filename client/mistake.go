@@ -1,0 +1,59 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl"
+
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/errtext"
+	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/internal/panics"
+)
+
+// conflicts returns the ways in which a client's kgo options keep o from doing what it says.
+func (o *options) conflicts(cl *kgo.Client) (errs []error) {
+	acks := kgox.Option[kgo.Acks](cl, kgo.RequiredAcks)
+	isBelowMin := acks == kgo.NoAck() && o.Limits.MinAcks != string(NoAck) || acks == kgo.LeaderAck() && o.Limits.MinAcks == string(AllISRAcks)
+	if o.set.minAcks && isBelowMin {
+		errs = append(errs, errtext.Errorf("MinAcks(%q) limits only overrides, and kgo.RequiredAcks is weaker; raise kgo.RequiredAcks, or lower MinAcks", o.Limits.MinAcks))
+	}
+	if o.User == "" && len(o.AcceptedKeys) > 0 && o.Transport != TransportRPC && hidesUser(cl) {
+		errs = append(errs, errtext.Errorf("%w to the name that your ACLs use, because only SASL PLAIN and SCRAM reveal it. Otherwise, "+
+			"pass client.AcceptOverrides() without keys to only report, or select client.TransportRPC if your brokers have the RPCs", cfgerrors.ErrNoUser))
+	}
+	return errs
+}
+
+// hidesUser reports whether the options show that a client authenticates in a way that does not reveal its user.
+func hidesUser(cl *kgo.Client) bool {
+	defer panics.Handler(func(*panics.Error) {}).Recover("the SASL mechanism", nil) // the first sync reports that panic
+	if mechanisms := kgox.Option[[]sasl.Mechanism](cl, kgo.SASL); len(mechanisms) > 0 {
+		return !slices.ContainsFunc(mechanisms, func(m sasl.Mechanism) bool { return m.Name() == "PLAIN" || strings.HasPrefix(m.Name(), "SCRAM-") })
+	}
+	secure := kgox.Option[*tls.Config](cl, kgo.DialTLSConfig)
+	return secure != nil && (len(secure.Certificates) > 0 || secure.GetClientCertificate != nil)
+}
+
+// logMistake logs a mistake that no call can return, once for each Reporter or Plugin. kgo has no logger by default,
+// and then the mistake goes to slog.
+func (h *baseHook) logMistake(cl *kgo.Client, level kgo.LogLevel, msg string, errs ...error) {
+	err := errtext.Public(errors.Join(errs...))
+	if _, isLogged := h.loggedMistakes.LoadOrStore(msg+err.Error(), true); isLogged {
+		return
+	}
+	switch logger := h.opts.LoggerFor(cl); {
+	case logger.Dedicated != nil || logger.Client != nil:
+		logger.Log(level, msg, "err", err)
+	case level == kgo.LogLevelError:
+		slog.Default().ErrorContext(context.Background(), msg, "err", err)
+	default:
+		slog.Default().WarnContext(context.Background(), msg, "err", err)
+	}
+}

@@ -1,0 +1,157 @@
+//go:build synctests
+
+package client_test
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/testcluster"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// These tests show that ordinary code and gateways stop neither a rollback nor the application.
+
+func TestABlockedHookStopsNoSyncAndThenLearnsOfEveryChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		c.Override(dynconfig.Acks, "all")
+		acks := ordersAcks(c)
+		unblock := make(chan struct{})
+		var reports atomic.Int32
+		states := make(chan pushconfig.State, 10)
+		cl := c.Client(leaderAckProducer(),
+			client.WithHooks(client.Hooks{Reported: func(context.Context, *pushconfig.Report) { <-unblock; reports.Add(1) }}),
+			client.WithHooks(client.Hooks{Changed: func(_ context.Context, o pushconfig.Override) { states <- o.State }}))
+		produceOrder(t, cl)
+		time.Sleep(minute)
+		c.Override(dynconfig.Acks, "")
+		time.Sleep(3 * time.Hour)
+		produceOrder(t, cl)
+		assert.EqualValues(t, 1, acks.Load())
+		assert.False(t, c.Reports("kgo")[0].Silent)
+
+		close(unblock)
+		synctest.Wait()
+		assert.EqualValues(t, 100, reports.Load(), "the blocked call, and a full queue with one change")
+		require.Len(t, states, 3)
+		assert.Equal(t, []pushconfig.State{pushconfig.Pending, pushconfig.Applied, ""}, []pushconfig.State{<-states, <-states, <-states})
+	})
+}
+
+func TestASASLFunctionMayKeepItsContextUntilClose(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		auth := plain.Auth{User: "alice", Pass: "made-up"}
+		c := testcluster.New(t, kfake.EnableSASL(), kfake.Superuser("PLAIN", auth.User, auth.Pass))
+		c.Admin = adminOf(t, c.PlainClient(kgo.SASL(auth.AsMechanism())))
+		c.Setup(admin.Setup{})
+		var kept atomic.Pointer[context.Context]
+		cl := c.Client([]kgo.Opt{kgo.SASL(plain.Plain(func(ctx context.Context) (plain.Auth, error) {
+			if kept.CompareAndSwap(nil, &ctx) {
+				return auth, nil
+			}
+			return auth, (*kept.Load()).Err()
+		}))})
+		require.NoError(t, cl.Refresh(t.Context())) // so that kcfg calls the function first
+		time.Sleep(time.Hour)
+		produceOrder(t, cl)
+		require.NoError(t, cl.Refresh(t.Context()))
+
+		cl.Close()
+		<-(*kept.Load()).Done()
+	})
+}
+
+// limitSessions makes a gateway reject each JoinGroup whose session timeout exceeds the result.
+func limitSessions(c *testcluster.Cluster, millis int32) *atomic.Int32 {
+	limit := new(atomic.Int32)
+	limit.Store(millis)
+	c.ControlKey(kmsg.JoinGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		c.KeepControl()
+		resp := r.ResponseKind().(*kmsg.JoinGroupResponse)
+		resp.ErrorCode = kerr.PolicyViolation.Code
+		return resp, nil, r.(*kmsg.JoinGroupRequest).SessionTimeoutMillis > limit.Load()
+	})
+	return limit
+}
+
+func TestAMemberFallsBackIfAGatewayRefusesItsSessionTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		limitSessions(c, 60_000)
+		c.Override(sessionKey, "120000")
+		var lost atomic.Int64
+		members, generation := startMembers(c, 1, countLostPartitions(&lost))
+		time.Sleep(time.Second)
+		assert.Equal(t, "refused 45000", stateOf(members[0], sessionKey))
+		assert.Positive(t, generation())
+
+		for _, step := range [][2]string{{"50000", "applied 50000"}, {"70000", "refused 50000"}, {"", ""}} {
+			c.Override(sessionKey, step[0])
+			time.Sleep(5 * minute)
+			assert.Equal(t, step[1], stateOf(members[0], sessionKey))
+		}
+		assert.Zero(t, lost.Load())
+	})
+}
+
+func TestAMemberGetsItsOverrideAfterAGatewayHasRefusedEveryJoin(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
+		limit := limitSessions(c, 0)
+		c.Override(sessionKey, "120000")
+		members, _ := startMembers(c, 1)
+		time.Sleep(5 * minute)
+		o, _ := members[0].Status().Override(sessionKey)
+		assert.Contains(t, o.Reason, "its joins fail with POLICY_VIOLATION")
+
+		limit.Store(120_000)
+		time.Sleep(20 * time.Second)
+		assert.Equal(t, "applied 120000", stateOf(members[0], sessionKey))
+	})
+}
+
+func TestOnlyAClientThatClosesWhileAnOverrideIsFailingLeavesItsReport(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{})
+		c.Override(dynconfig.Acks, "all")
+		healthy := c.Client(leaderAckProducer())
+		produceOrder(t, healthy)
+		time.Sleep(time.Second)
+		require.Len(t, c.Reports("kgo"), 1)
+		healthy.Close()
+		require.Empty(t, c.Reports("kgo"))
+
+		id := c.TopicInfo("orders").TopicID
+		c.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			c.KeepControl()
+			topic := r.(*kmsg.ProduceRequest).Topics[0]
+			resp := r.ResponseKind().(*kmsg.ProduceResponse)
+			rejected := kmsg.ProduceResponseTopicPartition{Partition: topic.Partitions[0].Partition, ErrorCode: kerr.NotEnoughReplicas.Code}
+			resp.Topics = []kmsg.ProduceResponseTopic{{TopicID: id, Partitions: []kmsg.ProduceResponseTopicPartition{rejected}}}
+			return resp, nil, topic.TopicID == id
+		})
+		failing := c.Client(append(leaderAckProducer(), kgo.RecordRetries(1)))
+		require.ErrorIs(t, failing.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr(), kerr.NotEnoughReplicas)
+		failing.Close()
+		reports := c.Reports("kgo")
+		require.Len(t, reports, 1)
+		assert.True(t, reports[0].Closed)
+		assert.Equal(t, kerr.NotEnoughReplicas.Message, reports[0].Overrides[0].Problem)
+		assert.Equal(t, []string{"orders"}, reports[0].RejectedTopics[dynconfig.Acks])
+	})
+}

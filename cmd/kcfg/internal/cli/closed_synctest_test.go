@@ -1,0 +1,45 @@
+//go:build synctests
+
+package cli
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestAClosedClientFailsStatusOnlyWhileItsValueIsStored(t *testing.T) {
+	for _, rollback := range []string{"alter --user alice --delete acks", "suspend"} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			fx.mustRunLine("alter --user alice --set acks=all --set fetch.min.bytes=2 --yes --force unknown-target")
+			id := fx.kfake.TopicInfo("orders").TopicID
+			intercept(fx, kmsg.Produce, func(r *kmsg.ProduceRequest) kmsg.Response {
+				if r.Topics[0].TopicID != id {
+					return nil
+				}
+				partitions := []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.NotEnoughReplicas.Code}}
+				return &kmsg.ProduceResponse{Version: r.Version, Topics: []kmsg.ProduceResponseTopic{{TopicID: id, Partitions: partitions}}}
+			})
+			cl := fx.newLeaderAckProducer(kgo.RecordRetries(3), kgo.ConsumeTopics("orders"))
+			require.Error(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+			cl.Close()
+			time.Sleep(3 * time.Minute)
+			fx.assertStatusSays(exitFailed, "1 failing: .*NOT_ENOUGH_REPLICAS; the client has closed")
+
+			start := time.Now()
+			fx.mustRunLine("alter --user alice --delete fetch.min.bytes --yes --watch")
+			fx.assertStatusSays(exitFailed, "1 failing")
+			r := fx.runLine(rollback + " --yes --watch")
+			assert.Equal(fx, exitOK, r.code, r.err)
+			assert.Less(fx, time.Since(start), 10*time.Second, "no watch waits for the client")
+			assert.Equal(fx, exitOK, fx.run("status").code)
+			assert.NotContains(fx, fx.run("clients").out, "orders")
+		})
+	}
+}

@@ -8,7 +8,7 @@
 //	}
 //
 // Package client filters every report by itself. Reports contain only [Clean] entries, which [Filter] creates.
-// Decoding a report applies the same rules, and no rule can be disabled.
+// Decoding a report applies the same rules to each entry, and no rule can be disabled.
 //
 // # Keys
 //
@@ -41,6 +41,10 @@
 //   - plurals such as api.keys, if the type is STRING or LIST; quantities such as max.tokens=5 are
 //     allowed
 //
+// Words that are written together count too, so redis.authstring and SASLUSERNAME are withheld like their camel case.
+// Ordinary words such as authority, keystone and tokenizer are not split. Short words that often occur by accident,
+// such as pin, pass and ssl, count only beside a word that is common in keys, as in pincode. glued.go has the lists.
+//
 // # Values
 //
 // A value is withheld if it is not valid UTF-8 ([ReasonEncoding]) or looks like a credential
@@ -68,6 +72,20 @@
 // [Filter] also withholds a value that does not match its BOOLEAN or numeric type
 // ([ReasonMismatch]). An [Entry] whose Type is left out is a BOOLEAN.
 //
+// # Repeated passwords
+//
+// [Filter] withholds an entry that contains a password from a withheld entry ([ReasonValue]), also with percent escapes.
+// A password has at least 6 bytes, is not a word such as disabled, and is one of these:
+//
+//   - the value of type PASSWORD, or of a key such as db.password, api.token or redis.auth, but not of a key that
+//     describes a secret, such as secret.name; for a less clear key, such as routing.key, only a value that is not made
+//     of words
+//   - an element of such a value, if it is a list, and the part after user: in an element
+//   - the password in a login, an assignment, a command-line option or an Authorization value
+//
+// Kafka's numbers and fixed choices, such as compression.type, are always sent. Other numbers are withheld only if they
+// equal a password. A password in another encoding, such as base64, is not recognized.
+//
 // # Names
 //
 // Client IDs, groups, users, hosts and application names often contain words such as key or auth.
@@ -91,7 +109,8 @@
 //   - the line is split inside a password: db.url:postgres://depot:abc=def@db becomes the key
 //     db.url:postgres://depot:abc and the value def@db
 //
-// Logs and errors show a withheld key up to its first colon, equals sign or white space, even if that part is a secret.
+// Logs, errors and [Held] show a withheld key up to its first colon, equals sign or white space, even if that part is a
+// secret in none of the forms above.
 //
 // A secret in one of the forms is sent too if it looks like something harmless:
 //
@@ -129,8 +148,8 @@
 // Text that an application or its environment chooses has three sources:
 //
 //   - Names: the client ID, group, group instance ID, member ID, transactional ID, rack, user and host, the names
-//     of the application and its program, and the topics for which brokers reject an override. The program's
-//     import path and version, and the strings of kgo.SoftwareNameAndVersion, are sent without a check.
+//     of the application and its program, the strings of kgo.SoftwareNameAndVersion, and the topics for which
+//     brokers reject an override.
 //   - The keys and values that the application passes to client.ExtraConfig.
 //   - Keys that it adds with client.PushKeys or client.PushOnlyKeys. Of those, only bootstrap.servers is free
 //     text, and it is not reported by default.

@@ -20,6 +20,20 @@ func decodeEscapes(text string) string {
 	})
 }
 
+// decodings returns text, and the result of decoding each layer of its escapes.
+func decodings(text string) []string {
+	layers := []string{text}
+	for len(layers) <= maxDecodings && strings.ContainsAny(text, `%\`) {
+		decoded := decodeEscapes(text)
+		if decoded == text {
+			break
+		}
+		text = decoded
+		layers = append(layers, text)
+	}
+	return layers
+}
+
 // escapedSpace matches an escaped line break or tab. Each further layer of quoting adds backslashes.
 var escapedSpace = regexp.MustCompile(`\\+[nrt]`)
 

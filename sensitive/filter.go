@@ -4,14 +4,15 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
 // Held describes an entry that [Filter] withheld. It does not contain the value.
 type Held struct {
-	// Key is the whole key, also in JSON. It can contain a secret if the application split a line in the wrong place,
-	// so log the result of String instead.
+	// Key is the entry's key. A key can contain a secret if the application split a line in the wrong place, so Key is
+	// cut as in String, and is only "..." if the rest still has a recognizable secret. Several entries can have the same Key.
 	Key    string `json:"key"`
 	Type   Type   `json:"type"`
 	Reason Reason `json:"reason"`
@@ -33,11 +34,24 @@ func (h Held) LogValue() slog.Value { return slog.StringValue(h.String()) }
 // Filter splits entries into those that may be reported and those that are withheld, preserving
 // their order. It applies [Check] and [CheckValue] to each entry, but uses [CheckName] for the
 // values of client.id and group.instance.id, and [CheckIdentity] for other keys that hold a name,
-// such as group.id. It also withholds a value that does not match its type.
+// such as group.id. It also withholds a value that does not match its type, and an entry that
+// repeats a password from a withheld entry.
 func Filter(entries ...Entry) (clean []Clean, withheld []Held) {
-	for _, e := range entries {
-		if reason := checkEntry(e); reason != NotSensitive {
-			withheld = append(withheld, Held{Key: e.Key, Type: e.Type, Reason: reason, Length: len(e.Value)})
+	reasons := make([]Reason, len(entries))
+	var passwords Passwords
+	for i, e := range entries {
+		reasons[i] = checkEntry(e)
+		if reasons[i] != NotSensitive && (len(entries) > 1 || !isSimpleName(e.Key)) { // otherwise, nothing can repeat a password
+			passwords.addEntry(e)
+		}
+	}
+	for i, e := range entries {
+		reason := reasons[i]
+		if reason == NotSensitive && passwords.inEntry(e) {
+			reason = ReasonValue
+		}
+		if reason != NotSensitive {
+			withheld = append(withheld, Held{Key: heldKey(e.Key, passwords), Type: e.Type, Reason: reason, Length: len(e.Value)})
 			continue
 		}
 		clean = append(clean, newClean(e))
@@ -45,8 +59,22 @@ func Filter(entries ...Entry) (clean []Clean, withheld []Held) {
 	return clean, withheld
 }
 
+// heldKey returns the part of a withheld key that can be shown.
+func heldKey(key string, passwords Passwords) string {
+	start := errtext.KeyStart(key)
+	switch {
+	case passwords.inKey(start), hasCredential(start[:min(len(start), maxStringBytes)], identity),
+		strings.Contains(start, "/") && strings.Contains(start, "@"): // the cut can hide that this is an Oracle login
+		return "..."
+	case start != key:
+		return errtext.Key(key, true)
+	}
+	return key
+}
+
 // CheckString returns the reason why [Filter] withholds an entry of type STRING, or NotSensitive. Use it to test
-// the keys and values that an application passes to client.ExtraConfig with [String].
+// the keys and values that an application passes to client.ExtraConfig with [String]. CheckString sees only one
+// entry, so it cannot tell whether the value repeats the password of another.
 func CheckString(key, value string) Reason {
 	return checkEntry(Entry{Key: key, Value: value, Type: String})
 }

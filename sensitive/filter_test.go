@@ -229,7 +229,7 @@ func TestAValueInsideAKeyIsCheckedAndNeverPrinted(t *testing.T) {
 		require.NotEqual(t, sensitive.NotSensitive, sensitive.Check(e.Key, e.Type))
 		clean, withheld := sensitive.Filter(e)
 		require.Empty(t, clean)
-		require.Equal(t, e.Key, withheld[0].Key)
+		require.Equal(t, "mq...", withheld[0].Key)
 		require.Regexp(t, `^mq\.\.\.=.* \[mq\.\.\. `, fmt.Sprint(e, withheld))
 	})
 }

@@ -29,14 +29,20 @@ const maxKeyBytes = 256
 func cutKey(key string, withheld bool) (start, ellipsis string) {
 	start = key[:min(len(key), maxKeyBytes)]
 	if withheld {
-		if i := strings.IndexFunc(start, isSeparator); i >= 0 {
-			start = start[:i]
-		}
+		start = KeyStart(start)
 	}
 	if len(start) < len(key) {
 		ellipsis = "..."
 	}
 	return start, ellipsis
+}
+
+// KeyStart returns a key up to its first colon, equals sign or white space.
+func KeyStart(key string) string {
+	if i := strings.IndexFunc(key, isSeparator); i >= 0 {
+		return key[:i]
+	}
+	return key
 }
 
 func isSeparator(r rune) bool { return r == ':' || r == '=' || unicode.IsSpace(r) }

@@ -26,14 +26,13 @@ func withDefaultPort(addr string) string {
 	return net.JoinHostPort(strings.Trim(addr, "[]"), "9092")
 }
 
-// requestTimeout returns how long kgo waits for a response. For a producer, this includes the timeout that
-// a produce request passes to the broker.
+// requestTimeout returns how long kgo waits for a response. For a producer, it returns the timeout in its produce
+// requests instead, which limits how long the broker waits for replicas, as request.timeout.ms does in Java.
 func requestTimeout(v *optionView) any {
-	timeout := optValue[time.Duration](v, kgo.RequestTimeoutOverhead)
 	if v.kind.Has(Producer) {
-		timeout += optValue[time.Duration](v, kgo.ProduceRequestTimeout)
+		return optValue[time.Duration](v, kgo.ProduceRequestTimeout)
 	}
-	return timeout
+	return optValue[time.Duration](v, kgo.RequestTimeoutOverhead)
 }
 
 // retries returns the record retries of a producer, or the request retries of an admin client.
@@ -55,10 +54,4 @@ func retryBackoff(failures int) func(*optionView) any {
 		}
 		return optValue[func(int) time.Duration](v, kgo.RetryBackoffFn)(failures)
 	}
-}
-
-// isDefaultRequestTimeout compares each option with its default, because two changed options can still add
-// up to the default timeout.
-func isDefaultRequestTimeout(v *optionView) bool {
-	return unchanged(kgo.RequestTimeoutOverhead)(v) && (!v.kind.Has(Producer) || unchanged(kgo.ProduceRequestTimeout)(v))
 }

@@ -123,7 +123,7 @@ func clientCases() []readCase {
 		name: "a producer and admin has a producer's retries and request timeout",
 		kind: Producer | Admin | Consumer,
 		opts: []kgo.Opt{kgo.RequestRetries(7), kgo.RecordRetries(8)},
-		want: map[string]string{"retries": "8", "request.timeout.ms": "20000" + isDefault},
+		want: map[string]string{"retries": "8", "request.timeout.ms": "10000" + isDefault},
 	}, {
 		name: "the produce timeout does not change a consumer's request timeout",
 		kind: Consumer,

@@ -3,6 +3,8 @@ package pushconfig
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
+	"slices"
 	"strconv"
 	"time"
 
@@ -68,10 +70,43 @@ func acquireMode(v *optionView) any {
 	return "batch_optimized"
 }
 
-// offsetReset returns where the client starts in a partition without a committed offset. kgo has a
-// separate option for where to resume after data loss, which has no equivalent in Kafka.
+// offsetReset returns where the client starts in a partition without a valid offset. Kafka has one key for what kgo
+// divides among the start offset, the reset offset and the offsets of assigned partitions. The start offset decides,
+// unless one of the others skips records.
 func offsetReset(v *optionView) any {
-	return formatOffset(optValue[kgo.Offset](v, kgo.ConsumeStartOffset))
+	value := formatOffset(optValue[kgo.Offset](v, kgo.ConsumeStartOffset))
+	for _, o := range otherOffsets(v) {
+		switch {
+		case formatOffset(o) == "latest":
+			return "latest"
+		case value == "earliest" && countsFromEnd(o):
+			value = nil
+		}
+	}
+	return value
+}
+
+// otherOffsets returns the offsets of the assigned partitions, and the reset offset if the client ever resets.
+func otherOffsets(v *optionView) (offsets []kgo.Offset) {
+	for _, partitions := range optValue[map[string]map[int32]kgo.Offset](v, kgo.ConsumePartitions) {
+		offsets = slices.AppendSeq(offsets, maps.Values(partitions))
+	}
+	// NoResetOffset is at the end too, but fails the partition instead of moving there.
+	withoutPosition := func(o kgo.Offset) kgo.Offset { return o.AtEnd().Relative(0).WithEpoch(-1) }
+	if reset := optValue[kgo.Offset](v, kgo.ConsumeResetOffset); withoutPosition(reset) != withoutPosition(kgo.NoResetOffset()) {
+		offsets = append(offsets, reset)
+	}
+	return offsets
+}
+
+// countsFromEnd reports whether o is at the end, relative to the end, or a lookback.
+func countsFromEnd(o kgo.Offset) bool {
+	at := o.EpochOffset().Offset
+	return at == kgo.NewOffset().AtEnd().EpochOffset().Offset || at == kgo.LookbackOffset(0).EpochOffset().Offset
+}
+
+func isDefaultOffsetReset(v *optionView) bool {
+	return unchanged(kgo.ConsumeStartOffset, kgo.ConsumeResetOffset)(v) && offsetReset(v) == offsetReset(v.reference)
 }
 
 // formatOffset returns o as a value of auto.offset.reset. It returns nil for an exact offset, a relative

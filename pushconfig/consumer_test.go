@@ -94,7 +94,7 @@ func consumerCases() []readCase {
 		opts: []kgo.Opt{group, kgo.TransactionalID("tx")},
 		want: map[string]string{
 			"enable.auto.commit": "false" + isDefault, "group.id": "g", "transactional.id": "tx",
-			"request.timeout.ms": "20000" + isDefault, "retries": "2147483647" + isDefault,
+			"request.timeout.ms": "10000" + isDefault, "retries": "2147483647" + isDefault,
 		},
 	}, {
 		name: "the fetch limit lowers the partition limit",
@@ -167,7 +167,7 @@ func shareCases() []readCase {
 		kind: Share | Producer,
 		opts: []kgo.Opt{group, kgo.Rack("r")},
 		want: map[string]string{
-			"acks": "all" + isDefault, "group.id": "s", "client.rack": "r", "request.timeout.ms": "20000" + isDefault,
+			"acks": "all" + isDefault, "group.id": "s", "client.rack": "r", "request.timeout.ms": "10000" + isDefault,
 		},
 	}}
 }
@@ -176,7 +176,23 @@ func offsetCases() []readCase {
 	const key = "auto.offset.reset"
 	start := func(o kgo.Offset) []kgo.Opt { return []kgo.Opt{kgo.ConsumeStartOffset(o)} }
 	reset := func(o kgo.Offset) []kgo.Opt { return []kgo.Opt{kgo.ConsumeResetOffset(o)} }
+	o := kgo.NewOffset()
+	both := func(first, second kgo.Offset) []kgo.Opt { return append(start(first), reset(second)...) }
+	assigned := func(second kgo.Offset) []kgo.Opt {
+		return []kgo.Opt{kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"a": {0: o.AtStart()}, "b": {0: o.At(5), 1: second}})}
+	}
 	cases := []readCase{
+		{name: "only the reset at the end", opts: both(o.AtStart(), o.AtEnd()), want: map[string]string{key: "latest"}},
+		{name: "a reset at the end with an epoch", opts: both(o.AtStart(), o.AtEnd().WithEpoch(2)), want: map[string]string{key: "latest"}},
+		{name: "a reset at the end of a commit", opts: both(o.AtCommitted(), o.AtEnd()), want: map[string]string{key: "latest"}},
+		{name: "a reset near the end", opts: both(o.AtStart(), o.AtEnd().Relative(-1)), want: map[string]string{key: absent}},
+		{name: "a reset to a while ago", opts: both(o.AtStart(), kgo.LookbackOffset(time.Hour)), want: map[string]string{key: absent}},
+		{name: "a reset that fails skips nothing", opts: both(o.AtStart(), kgo.NoResetOffset()), want: map[string]string{key: "earliest"}},
+		{name: "both at the start", opts: both(o.AtStart(), o.AtStart()), want: map[string]string{key: "earliest"}},
+		{name: "a partition at the end", opts: assigned(o.AtEnd()), want: map[string]string{key: "latest"}},
+		{name: "a partition at the end without a reset", opts: assigned(kgo.NoResetOffset()), want: map[string]string{key: "latest"}},
+		{name: "a partition near the end", opts: assigned(o.AtEnd().Relative(-10)), want: map[string]string{key: absent}},
+		{name: "no partition at the end", opts: assigned(o.AtStart()), want: map[string]string{key: "earliest" + isDefault}},
 		{name: "no offset", want: map[string]string{key: "earliest" + isDefault}},
 		{name: "start at the start", opts: start(kgo.NewOffset().AtStart()), want: map[string]string{key: "earliest" + isDefault}},
 		{name: "start at the end", opts: start(kgo.NewOffset()), want: map[string]string{key: "latest"}},
@@ -241,5 +257,26 @@ func TestOffsetsAreFormattedAsAutoOffsetReset(t *testing.T) {
 		{"rewind", kgo.RewindOffset(time.Minute), ""},
 	} {
 		assert.Equal(t, nonEmpty(c.want), formatOffset(c.offset), c.name)
+	}
+}
+
+func TestSourceCopiesTheAssignedOffsets(t *testing.T) {
+	partitions := map[int32]kgo.Offset{0: kgo.NewOffset().AtEnd()}
+	cl := newClient(t, kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"orders": partitions}))
+	s := NewSource(cl)
+	cl.Close() // kgo reads the map too
+	clear(partitions)
+	assert.Equal(t, "latest", formatEntry(s.Read("auto.offset.reset", Consumer)))
+}
+
+func TestCollectAddsOnlyWeakAcksToAClientThatDoesNotProduce(t *testing.T) {
+	for _, kind := range []Kind{Consumer, Share, Admin} {
+		ordinary := Collect(newClient(t, kgo.DisableIdempotentWrite()), kind)
+		assert.NotEqual(t, "acks", ordinary[0].Key)
+		for want, acks := range map[string]kgo.Acks{"1": kgo.LeaderAck(), "0": kgo.NoAck()} {
+			weak := Collect(newClient(t, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(acks)), kind)
+			assert.Equal(t, "acks="+want, weak[0].Key+"="+formatEntry(weak[0], true))
+			assert.Equal(t, ordinary, weak[1:])
+		}
 	}
 }

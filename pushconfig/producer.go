@@ -21,6 +21,13 @@ func acks(v *optionView) any {
 	return nil
 }
 
+// hasWeakAcks reports whether the options weaken acks. A consumer with such options may produce only rarely, as for dead
+// letters, and operators must see the risk before its first record.
+func hasWeakAcks(v *optionView) (isWeak bool) {
+	runRecovered(func() { isWeak = optValue[kgo.Acks](v, kgo.RequiredAcks) != kgo.AllISRAcks() })
+	return isWeak
+}
+
 // maxInFlight returns the limit of in-flight produce requests per broker. An idempotent producer must
 // leave the option at 1, but kgo raises the limit to 5 if the broker allows it, so the result is 5.
 func maxInFlight(v *optionView) any {

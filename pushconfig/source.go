@@ -12,7 +12,7 @@ import (
 
 // Collect returns the entries that the client reports by default for the given kinds, sorted by
 // key. If the kind is 0, Collect uses [KindOf]. If the kinds include Producer, request.timeout.ms
-// and retries describe the producer.
+// and retries describe the producer. A client of any kind reports acks if they are weaker than all.
 //
 // Do not call Collect concurrently with the client's UpdateFetchMaxBytes, because kgo does not
 // synchronize reads of the two fetch sizes.
@@ -66,7 +66,7 @@ func NewSource(cl *kgo.Client) *Source {
 		{kgo.ProducerBatchCompression, cloneOption(cl, kgo.ProducerBatchCompression, slices.Clone[[]kgo.CompressionCodec])},
 		// The application owns this slice and this map, and may reuse them.
 		{kgo.Balancers, cloneOption(cl, kgo.Balancers, slices.Clone[[]kgo.GroupBalancer])},
-		{kgo.ConsumePartitions, cloneOption(cl, kgo.ConsumePartitions, maps.Clone[map[string]map[int32]kgo.Offset])},
+		{kgo.ConsumePartitions, cloneOption(cl, kgo.ConsumePartitions, clonePartitions)},
 	}
 	return &Source{func(opt any) []any {
 		for _, c := range copies {
@@ -84,6 +84,14 @@ func cloneOption[T any](cl *kgo.Client, opt any, clone func(T) T) any {
 		return clone(value)
 	}
 	return nil
+}
+
+func clonePartitions(topics map[string]map[int32]kgo.Offset) map[string]map[int32]kgo.Offset {
+	topics = maps.Clone(topics)
+	for topic, partitions := range topics {
+		topics[topic] = maps.Clone(partitions)
+	}
+	return topics
 }
 
 // Classic returns a Source that describes the client as a member of a classic group. Use it for a client with
@@ -120,7 +128,7 @@ func (s *Source) Skipped(kind Kind) []Skip {
 func (s *Source) collect(kind Kind) (entries []sensitive.Entry, skips []Skip) {
 	v := newOptionView(s.optValues, kind)
 	for _, def := range keyTable {
-		if !kind.Overlaps(def.reportedBy()) {
+		if !kind.Overlaps(def.reportedBy()) && (def.key != "acks" || !hasWeakAcks(v)) {
 			continue
 		}
 		e, skipReason := def.read(v)

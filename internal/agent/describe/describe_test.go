@@ -1,6 +1,8 @@
 package describe
 
 import (
+	"encoding/json"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -8,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/internal/override/produce"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -139,5 +142,36 @@ func TestConfiguredFollowsTheClientsRequests(t *testing.T) {
 		assert.Empty(t, d.Configured(), key)
 		d.ObserveRequest(tt.request)
 		assert.Contains(t, d.Configured(), key)
+	}
+}
+
+func TestNoNameRepeatsAWithheldPassword(t *testing.T) {
+	for _, password := range []string{"wonder", "another"} {
+		options := Options{ApplicationName: "app-wonder", ExtraConfigs: extra("db", "postgres://alice:"+password+"@db/orders")}
+		d, _ := newDescriber(t, options, nil, kgo.ClientID("id-wonder"), kgo.ConsumerGroup("group-wonder"), kgo.InstanceID("instance-wonder"),
+			kgo.Rack("rack-wonder"), kgo.SoftwareNameAndVersion("name-wonder", "version-wonder"))
+		description := d.Describe()
+		description.User = "user-wonder"
+		r := d.Outgoing(description)
+		d.AddRejectedTopics(r, map[string][]produce.Topic{"acks": {{Name: "topic-wonder"}}}, nil)
+		sent, err := json.Marshal(r)
+		require.NoError(t, err)
+		for name := range strings.FieldsSeq("app id group instance rack name version user topic") {
+			assert.Equal(t, password != "wonder", strings.Contains(string(sent), name+"-wonder"), name)
+		}
+		assert.Equal(t, password == "wonder", r.Withheld.MayHideClientID("id-wonder"))
+	}
+}
+
+func TestTheSoftwareNameAndVersionAreFiltered(t *testing.T) {
+	token := "AKIA" + "Q7ZR4TW8K9X2LP5N"
+	for want, opt := range map[string]kgo.Opt{
+		"orders/1.4.2":   kgo.SoftwareNameAndVersion("orders", "1.4.2"),
+		"unknown/1.4.2":  kgo.SoftwareNameAndVersion(token, "1.4.2"),
+		"orders/unknown": kgo.SoftwareNameAndVersion("orders", "1.4.2-"+token),
+	} {
+		d, l := newDescriber(t, Options{}, nil, opt)
+		assert.Equal(t, want, d.Describe().Software)
+		assert.Len(t, l.reasons, strings.Count(want, "unknown"))
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 // AddRejectedTopics names the first rejected topics of each key in a report from Outgoing, unless the client has
 // an allow-list. lookUp returns the names that it finds for topic IDs. Unknown and sensitive names are omitted.
-func AddRejectedTopics(r *pushconfig.Report, rejected map[string][]produce.Topic, lookUp func(ids [][16]byte) map[[16]byte]string) {
+func (d *Describer) AddRejectedTopics(r *pushconfig.Report, rejected map[string][]produce.Topic, lookUp func(ids [][16]byte) map[[16]byte]string) {
 	if r.Partial {
 		return
 	}
@@ -30,7 +30,10 @@ func AddRejectedTopics(r *pushconfig.Report, rejected map[string][]produce.Topic
 				names = append(names, found[id])
 			}
 		}
-		names = slices.DeleteFunc(names, func(name string) bool { return name == "" || sensitive.CheckIdentity(name) != sensitive.NotSensitive })
+		names = slices.DeleteFunc(names, func(name string) bool {
+			reported, _ := d.filterName(name, sensitive.CheckIdentity)
+			return reported == ""
+		})
 		if len(names) == 0 {
 			continue
 		}

@@ -29,7 +29,7 @@ func TestRejectedTopicsAreNamedOnlyIfTheyMayLeaveTheClient(t *testing.T) {
 		d, _ := newDescriber(t, Options{HasAllowList: tt.hasAllowList}, nil)
 		r := d.Outgoing(pushconfig.Report{})
 		lookups := 0
-		AddRejectedTopics(r, map[string][]produce.Topic{"acks": tt.topics}, func([][16]byte) map[[16]byte]string {
+		new(Describer).AddRejectedTopics(r, map[string][]produce.Topic{"acks": tt.topics}, func([][16]byte) map[[16]byte]string {
 			lookups++
 			return known
 		})

@@ -80,6 +80,7 @@ func TestKgoFixesRemoveTheHarm(t *testing.T) {
 	}{
 		{"durable-writes", plain + "acks=0", skipsReplication, ""},
 		{"durable-writes", plain + "acks=1", skipsReplication, ""},
+		{"durable-writes", plain + "acks=1 group", skipsReplication, ""},
 		{"delivery-outlives-a-failover", "delivery=5s", dropsInAFailover, ""},
 		{"delivery-outlives-a-failover", "delivery=5s transactional", abortsInAFailover, ""},
 		{"retries-outlive-a-failover", "retries=1", dropsInAFailover, ""},
@@ -91,6 +92,7 @@ func TestKgoFixesRemoveTheHarm(t *testing.T) {
 		{"patient-sessions", "group session=10s", expiresAfterDelay(9 * time.Second), ""},
 		{"patient-requests", "group overhead=1s", failsAtASlowBroker, ""},
 		{"patient-requests", "overhead=1s produce=1s", resendsToSlowReplicas, ""},
+		{"patient-requests", "produce=1s", resendsToSlowReplicas, ""},
 		{"clients-have-names", "id=kgo group", isNameless, ""},
 		{"compressed", "codec=none", storesUncompressed, ""},
 		{"compressed", "codec=none compressor=nil", storesUncompressed, ""},
@@ -99,6 +101,7 @@ func TestKgoFixesRemoveTheHarm(t *testing.T) {
 		{"no-skipped-records", "group reset=end", skipsExisting, ""},
 		{"no-skipped-records", "group reset=none", skipsExisting, ""},
 		{"no-skipped-records", "group reset=end", skipsAfterRetention, ""},
+		{"no-skipped-records", "group kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()) reset=end", skipsAfterRetention, ""},
 		{"no-skipped-records", "group start=end reset=end", skipsAfterRetention, ""},
 	} {
 		delete(untested, tt.rule)

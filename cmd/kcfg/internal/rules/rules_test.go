@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -90,5 +91,13 @@ func BenchmarkEvaluate(b *testing.B) {
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		s.Evaluate(FromReport(reports[i%2], false), time.Time{})
+	}
+}
+
+func TestOnlyAConsumerThatCanProduceViolatesDurableWrites(t *testing.T) {
+	s := builtInSet(t)
+	for software, want := range map[string]bool{"kgo/v1.22.4": true, "orders/1.0": true, "java": false, "librdkafka": false} {
+		c := FromProperties(map[string]string{"acks": "1"}, software, pushconfig.Consumer)
+		assert.Equal(t, want, slices.Contains(violations(s, c), "durable-writes"), software)
 	}
 }

@@ -122,7 +122,8 @@ func valueUses(old, current []variant) map[configKey][]valueUse {
 	all := make(map[configKey][]valueUse, 64)
 	add := func(v *variant, isCurrent bool, name string, added valueUse) {
 		key := configKey{name: name}
-		if name == "request.timeout.ms" {
+		// Until a consumer produces, it reports its configured acks, which is no sign that an override has ended.
+		if name == "request.timeout.ms" || name == "acks" && !v.Kind.Has(pushconfig.Producer) {
 			key.kind = v.Kind
 		}
 		i := slices.IndexFunc(all[key], func(u valueUse) bool { return u.value == added.value })

@@ -136,3 +136,18 @@ func TestTheTimesOfAFileAreReadAsUTC(t *testing.T) {
 		assert.Equal(t, []time.Time{want, want, want}, []time.Time{f.Taken, f.Clients[0].Since, f.Clients[0].At})
 	}
 }
+
+func TestTheAcksOfAConsumerAreComparedOnlyWithThoseOfConsumers(t *testing.T) {
+	snapshotOf := func(client string, kind pushconfig.Kind) *Snapshot {
+		f := fileWith(client)
+		f.Clients[0].Kind = kind
+		return f.Snapshot()
+	}
+	waiting, producing := snapshotOf("1", pushconfig.Consumer), snapshotOf("1!all", pushconfig.Consumer|pushconfig.Producer)
+	assert.Empty(t, producing.Since(waiting))
+	assert.Empty(t, waiting.Since(producing), "a restart ends no override")
+	weakened := waiting.Since(snapshotOf("none", pushconfig.Consumer))
+	if assert.Len(t, weakened, 1) {
+		assert.Equal(t, []Change{{Key: "acks", To: "1", Clients: 1}}, weakened[0].Changes)
+	}
+}

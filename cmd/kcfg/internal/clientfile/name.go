@@ -23,10 +23,19 @@ var (
 // Name returns the client ID, unless it may contain a credential.
 func (c *Client) Name() string {
 	id := printableName(c.Values["client.id"])
-	if c.isBuiltFromWithheldName(id) {
+	if c.isBuiltFromWithheldName(id) || c.passwords().In(id) {
 		return withheldName
 	}
 	return id
+}
+
+// passwords returns the passwords among the client's values.
+func (c *Client) passwords() sensitive.Passwords {
+	entries := make([]sensitive.Entry, 0, len(c.Values))
+	for key, value := range c.Values {
+		entries = append(entries, sensitive.Entry{Key: key, Value: value, Type: sensitive.String})
+	}
+	return sensitive.FindPasswords(entries...)
 }
 
 // printableName withholds a name that is very long or may contain a credential. Every name from the input

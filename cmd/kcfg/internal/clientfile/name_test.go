@@ -1,6 +1,7 @@
 package clientfile
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"slices"
@@ -126,4 +127,10 @@ func TestAClientIDWithTooManyPartsIsWithheldOnlyIfTheInputLacksTheName(t *testin
 	start := "INFO ConsumerConfig values: \n\tclient.id = " + id + "\n"
 	assert.Equal(t, "(withheld)", clientName(t, start))
 	assert.Equal(t, id, clientName(t, start+"\tgroup.id = orders\n\tssl.provider = null\n"))
+}
+
+func TestAClientIDThatRepeatsAPasswordIsWithheld(t *testing.T) {
+	const properties = "acks=all\nclient.id=orders-wonder\nsasl.jaas.config=m required username=\"orders\" password=\"%s\";\n"
+	assert.Equal(t, withheldName, clientName(t, fmt.Sprintf(properties, "wonder")))
+	assert.Equal(t, "orders-wonder", clientName(t, fmt.Sprintf(properties, "another")))
 }

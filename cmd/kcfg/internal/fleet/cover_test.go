@@ -16,19 +16,21 @@ func TestCoverMatchesEachReportToAtMostOneMember(t *testing.T) {
 	outdated := pushconfig.Report{Group: "billing", ClientID: "orders", Member: "0"}
 	current := pushconfig.Report{Group: "billing", ClientID: "orders", Member: "1"}
 	withheld := pushconfig.Report{Group: "billing", Withheld: pushconfig.Withheld{ClientID: "a password"}}
+	repeating := pushconfig.Report{Group: "billing", Withheld: pushconfig.Withheld{ClientID: pushconfig.RepeatsWithheld}}
 	for name, tt := range map[string]struct {
 		reports reports
 		want    int
 	}{
-		"member ID":              {reports{{Member: "2"}}, 1},
-		"one member twice":       {reports{current, current}, 1},
-		"outdated member ID":     {reports{outdated}, 1},
-		"current and outdated":   {reports{current, outdated}, 2},
-		"more than members":      {reports{outdated, outdated, outdated}, 2},
-		"another group":          {reports{{Group: "audit", ClientID: "orders"}}, 0},
-		"another client ID":      {reports{{Group: "billing", ClientID: "audit"}}, 0},
-		"withheld":               {reports{withheld}, 1},
-		"more withheld than IDs": {reports{withheld, withheld, withheld}, 2},
+		"member ID":                     {reports{{Member: "2"}}, 1},
+		"one member twice":              {reports{current, current}, 1},
+		"outdated member ID":            {reports{outdated}, 1},
+		"current and outdated":          {reports{current, outdated}, 2},
+		"more than members":             {reports{outdated, outdated, outdated}, 2},
+		"another group":                 {reports{{Group: "audit", ClientID: "orders"}}, 0},
+		"another client ID":             {reports{{Group: "billing", ClientID: "audit"}}, 0},
+		"withheld":                      {reports{withheld}, 1},
+		"an ID that repeats a password": {reports{withheld, withheld, repeating}, 3},
+		"more withheld than IDs":        {reports{withheld, withheld, withheld}, 2},
 	} {
 		var clients []*Client
 		for _, r := range tt.reports {

@@ -41,7 +41,7 @@ func (p *Policy) Process(ctx context.Context, push fakebroker.Push) error {
 	from := push.Context
 	r := pushconfig.Report{User: from.Principal, ClientID: from.ClientID, Software: from.SoftwareName + "/" + from.SoftwareVersion}
 	// A push does not include the kind of client, so infer it from keys that only one kind has.
-	kinds := map[string]pushconfig.Kind{"acks": pushconfig.Producer, "isolation.level": pushconfig.Consumer, "share.acquire.mode": pushconfig.Share}
+	kinds := map[string]pushconfig.Kind{"enable.idempotence": pushconfig.Producer, "isolation.level": pushconfig.Consumer, "share.acquire.mode": pushconfig.Share}
 	var keys, violated []string
 	pushed := make(map[string]bool)
 	for _, c := range push.Configs {

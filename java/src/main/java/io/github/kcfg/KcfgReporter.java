@@ -20,7 +20,8 @@ import org.apache.kafka.common.metrics.MetricsReporter;
  *
  * Kafka creates one reporter for each client. The reporter registers a {@code Report} with the client's
  * {@code Cluster}, whose thread sends the report over a {@code Connection}. The reporter never causes the
- * client to fail. It blocks the client only in close, for at most half a second.
+ * client to fail. It blocks the client only in close, for at most half a second. If the environment variable
+ * KCFG_DISABLED is true, the reporter only keeps the JMX metrics working.
  */
 public final class KcfgReporter implements MetricsReporter {
     /**
@@ -104,6 +105,8 @@ public final class KcfgReporter implements MetricsReporter {
 
     private void startReporting(MetricsContext context) {
         try {
+            if (Disabled.IN_THIS_PROCESS)
+                return;
             report = Report.of(context.contextLabels().get(MetricsContext.NAMESPACE), configs);
             if (report != null)
                 cluster = Cluster.register(configs, report);

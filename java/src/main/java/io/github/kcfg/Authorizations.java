@@ -18,7 +18,7 @@ final class Authorizations {
         "(?:Bearer|(?:^|[^A-Za-z])(?i:bearer))\\s+[\\w.~+/-]{16}");
     private static final Pattern HEADER_NAME = Pattern.compile("(?i)authorization");
     private static final Pattern HEADER_SCHEME = Pattern.compile("(?i)(?<!\\w)(?:bearer|basic|token|api[-_]?key)\\s+");
-    private static final Pattern ORDINARY_WORD = Pattern.compile("^\\pL[a-z]{3,14}\\.?(?:[\\s,;\"'\\\\)\\]}]|\\z)");
+    static final Pattern ORDINARY_WORD = Pattern.compile("^\\pL[a-z]{3,14}\\.?(?:[\\s,;\"'\\\\)\\]}]|\\z)");
     private static final Pattern LABELED_SECRET = Pattern.compile(
         ELEMENT_START + LABEL + "[\\s\\pZ\\pC]+[^\\s,;\\pL\\pN-]*[\\pL\\pN]"
         + "(?:[^\\s,;]{0,2}|[^\\s,;]{15,}|[a-z]*[^\\s,;a-z][^\\s,;]*)\\s*(?:[,;\\r\\n]|$)");

@@ -65,17 +65,17 @@ final class Logins {
         return hasUrlWithUser(text) || hasOracleLogin(text) || hasUserAndPassword(text, isName) || hasDsn(text, isName);
     }
 
-    private static boolean hasUrlWithUser(String text) {
+    static boolean hasUrlWithUser(String text) {
         return Patterns.matchesAny(text,
             URL_WITH_USER, URL_WITHOUT_SCHEME, URL_WITH_DELIMITER_IN_PASSWORD, URL_WITH_DELIMITER_FIRST, DATABASE_URL);
     }
 
-    private static boolean hasOracleLogin(String text) {
+    static boolean hasOracleLogin(String text) {
         return ORACLE_URL.matcher(text).find()
             || ORACLE_LOGIN.matcher(ORACLE_URL_WITHOUT_LOGIN.matcher(text).replaceAll(" ")).find();
     }
 
-    private static boolean hasUserAndPassword(String text, boolean isName) {
+    static boolean hasUserAndPassword(String text, boolean isName) {
         for (String field : text.split("[ \t\r\n,;\"'/]")) {
             Matcher candidate = USER_AND_PASSWORD.matcher(field);
             if (!candidate.matches() || isName && NUMBERED_CLIENT_ID.matcher(field).find())
@@ -88,7 +88,7 @@ final class Logins {
         return false;
     }
 
-    private static boolean hasDsn(String text, boolean isName) {
+    static boolean hasDsn(String text, boolean isName) {
         if (Patterns.matchesAny(text,
             DSN_WITH_NETWORK, DSN_WITH_PORT_AND_PATH, DSN_WITHOUT_ADDRESS, DSN_WITH_SPACES_WITHOUT_ADDRESS))
             return true;

@@ -38,6 +38,11 @@ final class Report {
     private static final String NON_SHARE_KEYS = CLASSIC_KEYS + "|auto\\..*|enable.auto.commit|group.(instance.id|protocol|remote.assignor)|isolation.level";
     /** Except for IDs and assignors, a config value is reported only if it matches this pattern. */
     private static final Pattern SINGLE_WORD = Pattern.compile("[\\w.@+-]+|[\\w.-]+:\\d{1,5}(@[\\w.-]+)?|by_duration:[\\w.]+");
+    /** Kafka's keys whose value is one of a few words. Like numbers, they can match a password only by chance. */
+    private static final Pattern CHOICE_KEY = Pattern.compile("acks|auto.offset.reset|client.dns.lookup|compression.type|group.protocol"
+        + "|group.remote.assignor|isolation.level|metadata.recovery.strategy|metrics.recording.level|share.(acknowledgement|acquire).mode");
+    /** The same as pushconfig.RepeatsWithheld, which readers recognize. */
+    private static final String REPEATS_WITHHELD = "value repeats a withheld value";
     private static final Pattern JAAS_OPTION = Pattern.compile("([\\w.-]+)\\s*=\\s*(\"(?:[^\"\\\\]|\\\\.)*+\"|'(?:[^'\\\\]|\\\\.)*+'|[^\\s;]+)");
 
     final String instance = UUID.randomUUID().toString();
@@ -48,6 +53,7 @@ final class Report {
     private final LinkedList<String> offsets = new LinkedList<>(); // the offsets of the latest reports in the partition
     private int partition;
     private String identityFields; // caches the JSON fields that never change
+    private Passwords passwords; // found with the first report, so that the client's constructor does not wait
 
     private Report(String kind, Map<String, Object> configs) {
         this.kind = kind;
@@ -111,8 +117,10 @@ final class Report {
         // A slow constructor may register its metrics after the first report, so the kind and values are not cached.
         ConfigDef def = kind.equals("producer") ? ProducerConfig.configDef() : kind.equals("admin") ? AdminClientConfig.configDef() : ConsumerConfig.configDef();
         Map<String, String> values = effectiveValues(def);
-        if (identityFields == null)
+        if (identityFields == null) {
+            passwords = new Passwords(configs);
             identityFields = identity(values);
+        }
         return "{\"version\":1,\"cluster\":\"" + clusterId + "\",\"intervalMs\":" + intervalMs + jsonField("kind", kind) + identityFields
             + ",\"configs\":" + entries(def, values) + "}";
     }
@@ -131,7 +139,8 @@ final class Report {
         StringJoiner entries = new StringJoiner(",", "[", "]");
         values.forEach((name, value) -> {
             ConfigDef.ConfigKey key = def.configKeys().get(name);
-            if (!name.matches(unused) && isReportable(name, values))
+            boolean repeatsPassword = key.type == ConfigDef.Type.STRING && !CHOICE_KEY.matcher(name).matches() && passwords.areIn(value);
+            if (!name.matches(unused) && isReportable(name, values) && !repeatsPassword)
                 entries.add("{\"key\":\"" + name + "\",\"value\":" + quote(value) + ",\"type\":" + key.type.ordinal() + ",\"isDefault\":" + value.equals(formatValue(key.defaultValue)) + "}");
         });
         return entries.toString();
@@ -143,10 +152,12 @@ final class Report {
             if (in != null)
                 versionInfo.load(in);
         }
-        return jsonField("instance", instance) + nameFields(values) + jsonField("application", application(Report.class.getClassLoader()))
+        String version = versionInfo.getProperty("version");
+        String application = application(Report.class.getClassLoader());
+        return jsonField("instance", instance) + nameFields(values) + jsonField("application", passwords.areIn(application) ? "" : application)
             + optionalName("applicationName", formatValue(configs.get(KcfgReporter.APPLICATION_NAME_CONFIG)))
             + optionalName("mainClass", MainClass.find())
-            + ",\"software\":\"apache-kafka-java/" + versionInfo.getProperty("version", "unknown") + "\",\"since\":\"" + since + "\"";
+            + ",\"software\":\"apache-kafka-java/" + (isReportable(version) && !passwords.areIn(version) ? version : "unknown") + "\",\"since\":\"" + since + "\"";
     }
 
     /** Returns the values that the client uses, for the keys that may be reported. */
@@ -211,10 +222,10 @@ final class Report {
     }
 
     /** Returns a JSON field, or nothing if the name is empty or must be withheld. */
-    private static String optionalName(String field, String name) {
+    private String optionalName(String field, String name) {
         if (name.isEmpty())
             return "";
-        String reason = Sensitive.reason(name, false);
+        String reason = orRepeatsPassword(Sensitive.reason(name, false), name);
         if (name.getBytes(StandardCharsets.UTF_8).length > MAX_NAME_BYTES)
             reason = "value is longer than " + MAX_NAME_BYTES + " bytes";
         if (reason != null) {
@@ -235,7 +246,7 @@ final class Report {
         StringJoiner withheld = new StringJoiner(",", ",\"withheld\":{", "}").setEmptyValue("");
         names.forEach((field, value) -> {
             String name = value == null ? "" : value;
-            String reason = field.equals("clientId") ? Names.reason("client.id", values) : Sensitive.reason(name, false);
+            String reason = orRepeatsPassword(field.equals("clientId") ? Names.reason("client.id", values) : Sensitive.reason(name, false), name);
             if (reason != null) {
                 withheld.add(quote(field) + ":" + quote(reason));
                 name = "";
@@ -243,6 +254,10 @@ final class Report {
             fields.append("," + quote(field) + ":" + quote(name));
         });
         return fields.toString() + withheld;
+    }
+
+    private String orRepeatsPassword(String reason, String name) {
+        return reason == null && passwords.areIn(name) ? REPEATS_WITHHELD : reason;
     }
 
     /** Returns a JSON string. */

@@ -3,6 +3,8 @@ package io.github.kcfg;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.ArrayList;
+import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -10,7 +12,7 @@ import java.util.regex.Pattern;
  * Decides which values and names are withheld. This is a port of CheckIdentity and CheckName in package sensitive,
  * which explains the rules and uses the same names for its functions and patterns. Go's further rules for keys and
  * for assignments inside values need no port, because Report sends only Kafka's own keys, and only names and single
- * words as their values.
+ * words as their values. {@link Passwords} finds the values that repeat a password from another key.
  */
 final class Sensitive {
     /** Lower than the limit in Go, because Java's regular expressions backtrack and recurse. */
@@ -65,6 +67,17 @@ final class Sensitive {
             || Authorizations.hasLabeledSecret(text)
             || Options.hasLoginOptions(text)
             || Assignments.hasAssignment(text);
+    }
+
+    /** Returns text, and the result of decoding each layer of its escapes. */
+    static List<String> decodings(String text) {
+        List<String> layers = new ArrayList<>();
+        layers.add(text);
+        while (layers.size() <= MAX_DECODINGS && ESCAPE_SEQUENCE.matcher(text).find()) {
+            text = decodeEscapes(text);
+            layers.add(text);
+        }
+        return layers;
     }
 
     private static String decodeSpaces(String text) {

@@ -119,6 +119,16 @@ class ReportTest {
         }
     }
 
+    /** Readers skip a report with more than 1,000 items. */
+    @Test
+    void theApplicationsOwnKeysAddNoItems() throws Exception {
+        String[] pairs = new String[4000];
+        Arrays.setAll(pairs, i -> "orders.setting" + i);
+        int items = report(pairs).split("\"isDefault\"").length;
+        assertEquals(report().split("\"isDefault\"").length, items);
+        assertTrue(items > 10 && items < 1000);
+    }
+
     @Test
     void namesAreEscaped() throws Exception {
         String json = report("client.id", "a\"b\\c\nd");

@@ -48,7 +48,7 @@ func withSampleReports(t *testing.T, fn func(fx *fixture)) {
 	t.Helper()
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup", "--interval", "1m")
-		fx.mustRun(splitArgs("alter --user alice --set session.timeout.ms=20000 --set heartbeat.interval.ms=40000 --yes --force unknown-target")...)
+		fx.mustRun(splitArgs("alter --user alice --set session.timeout.ms=20000 --set heartbeat.interval.ms=40000 --yes --force unknown-target,refused-by-all")...)
 		fx.produceReports(sampleReports()...)
 		time.Sleep(2*time.Minute + time.Second)
 		fx.produceReports(sampleReports()[1:]...)
@@ -84,7 +84,7 @@ func TestFiltersSelectClients(t *testing.T) {
 			`--where "billing host-1"`:            "12",
 			`--where "'applied' in overrides"`:    "2",
 			`--where "session.timeout.ms==20000"`: "2",
-			`--where "severity=='error'"`:         "3",
+			`--where "severity=='error'"`:         "34", // a consumer can have weak acks too
 			`--where "owner=='payments'"`:         "",
 			`--where "owner=='payments'" --rules testdata/rules.yaml`: "12",
 			"--where consumer --where host-1":                         "12",

@@ -107,7 +107,7 @@ func (app *application) newClient(prefix string, connectOpts []kgo.Opt) (*kgo.Cl
 	kcfgOpts := []client.Option{client.TopicsPrefix(prefix), client.Principal(app.team)}
 	switch app.mode {
 	case withOverrides:
-		cl, err := client.New(opts, kcfgOpts...)
+		cl, err := client.New(opts, append(kcfgOpts, client.MinAcks(client.LeaderAck))...) // so that a guard has something to stop
 		if err != nil {
 			return nil, err
 		}

@@ -55,8 +55,13 @@ func historyOf(l control.OverridesLog, now time.Time) []dynconfig.Event {
 //
 // An open transaction can cause [cfgerrors.ErrHidden] or [cfgerrors.ErrStale]; see [Change].
 func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error) {
-	return a.changeStored(ctx, c, undoOperation, func(l control.OverridesLog) (out []dynconfig.Override, err error) {
-		l.History = withoutExpiredTrials(l.History, a.Now())
+	return a.write(ctx, a.newOperator(), c, UndoEdit(id))
+}
+
+// UndoEdit returns the edit of [Client.Undo].
+func UndoEdit(id int64) Edit {
+	return storedEdit(undoOperation, func(l control.OverridesLog, now time.Time) (out []dynconfig.Override, err error) {
+		l.History = withoutExpiredTrials(l.History, now)
 		i := slices.IndexFunc(l.History, func(e dynconfig.Event) bool { return e.ID == id })
 		switch {
 		case i < 0:
@@ -89,8 +94,8 @@ func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys
 	if err != nil {
 		return nil, errtext.Public(err)
 	}
-	return a.changeStored(ctx, c, "confirm", func(l control.OverridesLog) (out []dynconfig.Override, err error) {
-		out, _ = trialsToConfirm(l.All, a.Now(), func(t dynconfig.Target) bool {
+	return a.write(ctx, a.newOperator(), c, storedEdit("confirm", func(l control.OverridesLog, now time.Time) (out []dynconfig.Override, err error) {
+		out, _ = trialsToConfirm(l.All, now, func(t dynconfig.Target) bool {
 			return t.Entity == e && (len(keys) == 0 || slices.Contains(keys, t.Key))
 		})
 		for _, k := range keys {
@@ -102,7 +107,7 @@ func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys
 			err = fmt.Errorf("no trial is running for %s; set the value instead", e)
 		}
 		return out, err
-	})
+	}))
 }
 
 // ConfirmFunc is like Confirm for every running trial that match selects, across entities and in
@@ -111,8 +116,13 @@ func (a *Client) Confirm(ctx context.Context, c Change, e dynconfig.Entity, keys
 //
 // An open transaction can cause [cfgerrors.ErrHidden] or [cfgerrors.ErrStale]; see [Change].
 func (a *Client) ConfirmFunc(ctx context.Context, c Change, match func(dynconfig.Target) bool) ([]Altered, error) {
-	return a.changeStored(ctx, c, "confirm", func(l control.OverridesLog) ([]dynconfig.Override, error) {
-		permanent, expired := trialsToConfirm(l.All, a.Now(), match)
+	return a.write(ctx, a.newOperator(), c, ConfirmEdit(match))
+}
+
+// ConfirmEdit returns the edit of [Client.ConfirmFunc].
+func ConfirmEdit(match func(dynconfig.Target) bool) Edit {
+	return storedEdit("confirm", func(l control.OverridesLog, now time.Time) ([]dynconfig.Override, error) {
+		permanent, expired := trialsToConfirm(l.All, now, match)
 		if len(permanent) == 0 && len(expired) > 0 {
 			return nil, fmt.Errorf("the trial of %s for %s has expired; set the value instead", expired[0].Key, expired[0].Entity)
 		}
@@ -205,8 +215,6 @@ func activeChanges(history []dynconfig.Event) (active map[dynconfig.Target][]key
 	return active, undoes
 }
 
-const undoOperation = "undo"
-
 // resemblesUndo reports whether activeChanges could mistake o for an undo, because o returns its key to an
 // earlier setting. Trials are ignored in the comparison, because they can expire.
 func resemblesUndo(history historyIndex, o dynconfig.Override) bool {
@@ -217,16 +225,16 @@ func resemblesUndo(history historyIndex, o dynconfig.Override) bool {
 	})
 }
 
-// changeStored is writeChange for Undo, Confirm and ConfirmFunc, which derive the new overrides from the
-// stored history or trials. The RPC transport stores neither.
-func (a *Client) changeStored(ctx context.Context, c Change, operation string, next func(control.OverridesLog) ([]dynconfig.Override, error)) ([]Altered, error) {
-	return a.writeChange(ctx, c, operation, nil, func(l control.OverridesLog) (out []Altered, err error) {
+// storedEdit returns an edit that derives the new overrides from the stored history or trials. The RPC transport
+// stores neither.
+func storedEdit(operation string, next func(control.OverridesLog, time.Time) ([]dynconfig.Override, error)) Edit {
+	return Edit{operation: operation, next: func(l control.OverridesLog, now time.Time, _ entityCheck) ([]Altered, error) {
 		if l.RPC {
 			return nil, unsupportedOverRPC("trials or history")
 		}
-		all, err := next(l)
+		all, err := next(l, now)
 		return groupByEntity(all), err
-	})
+	}}
 }
 
 func unsupportedOverRPC(feature string) error {

@@ -112,6 +112,8 @@ type Alteration struct {
 	// A trial with Until cannot replace a running trial that has a different value.
 	Percent int
 	Until   time.Time
+	// OutsideCanary lists the keys whose trial gets the mark [dynconfig.Override.OutsideCanary].
+	OutsideCanary []string
 }
 
 // AlterOverrides changes the overrides of running clients. To change the configs that brokers keep,
@@ -127,48 +129,46 @@ type Alteration struct {
 //
 // An open transaction can cause [cfgerrors.ErrHidden] or [cfgerrors.ErrStale]; see [Change].
 func (a *Client) AlterOverrides(ctx context.Context, c Change, alterations ...Alteration) ([]Altered, error) {
-	entities := make([]dynconfig.Entity, len(alterations))
-	results := make([]Altered, len(alterations))
-	for i, alt := range alterations {
-		results[i].Entity = alt.Entity
+	return a.write(ctx, a.newOperator(), c, AlterEdit(alterations...))
+}
+
+// AlterEdit returns the edit of [Client.AlterOverrides].
+func AlterEdit(alterations ...Alteration) Edit {
+	e := Edit{operation: "alter"}
+	for _, alt := range alterations {
+		e.entities = append(e.entities, alt.Entity)
 	}
-	return a.writeChange(ctx, c, "alter", results, func(l control.OverridesLog) ([]Altered, error) {
+	e.next = func(l control.OverridesLog, now time.Time, check entityCheck) ([]Altered, error) {
 		stored := newOverrideIndex(l.All)
-		now := a.Now()
-		entityErrs := make([]error, len(alterations))
+		entities := make([]dynconfig.Entity, len(alterations))
+		results := make([]Altered, len(alterations))
 		for i, alt := range alterations {
-			entities[i], entityErrs[i] = alt.resolveEntity(stored, now)
+			entities[i], results[i].Err = alt.resolveEntity(stored, now)
 		}
 		for i, duplicateErr := range duplicateErrors(entities) {
 			alt := alterations[i]
 			alt.Entity = entities[i]
-			results[i] = Altered{Entity: alt.Entity, Err: cmp.Or(entityErrs[i], duplicateErr)}
+			results[i] = Altered{Entity: alt.Entity, Err: cmp.Or(results[i].Err, duplicateErr, check(alt.Entity))}
 			if results[i].Err == nil {
-				results[i].Overrides, results[i].Err = a.alteredOverrides(stored, alt)
-			}
-			for j := range results[i].Overrides {
-				o := &results[i].Overrides[j]
-				o.OutsideCanary = control.IsOutsideCanary(ctx, o.Target())
+				results[i].Overrides, results[i].Err = alt.overrides(stored, now)
 			}
 		}
 		return results, nil
-	})
+	}
+	return e
 }
 
-// alteredOverrides validates an alteration, and returns the new state of each override that it sets or
+// overrides validates the alteration, and returns the new state of each override that it sets or
 // deletes.
-func (a *Client) alteredOverrides(stored overrideIndex, alt Alteration) (out []dynconfig.Override, err error) {
+func (alt *Alteration) overrides(stored overrideIndex, now time.Time) (out []dynconfig.Override, err error) {
 	e := alt.Entity
-	if err := a.checkEntity(e); err != nil {
-		return nil, err
-	}
 	refuse := func(code *kerr.Error, format string, args ...any) ([]dynconfig.Override, error) {
 		return nil, cfgerrors.Refused(code.Code, fmt.Sprintf(format, args...))
 	}
 	switch {
 	case alt.Percent < 0 || alt.Percent > 99:
 		return refuse(kerr.InvalidRequest, "invalid trial percentage %d; use 1 to 99, or 0 for all clients", alt.Percent)
-	case !alt.Until.IsZero() && !alt.Until.After(a.Now()):
+	case !alt.Until.IsZero() && !alt.Until.After(now):
 		return refuse(kerr.InvalidRequest, "the trial would end at %s, which is in the past; choose a later time", alt.Until.Format(time.RFC3339))
 	}
 	for _, key := range alt.Delete {
@@ -192,7 +192,7 @@ func (a *Client) alteredOverrides(stored overrideIndex, alt Alteration) (out []d
 	}
 	for _, o := range out {
 		previousTrial := stored.find(e, o.Key).Trial
-		if !alt.Until.IsZero() && previousTrial.Running(a.Now()) && !reflect.DeepEqual(previousTrial.Value, o.Trial.Value) {
+		if !alt.Until.IsZero() && previousTrial.Running(now) && !reflect.DeepEqual(previousTrial.Value, o.Trial.Value) {
 			return refuse(kerr.InvalidRequest, "a trial of %s with a different value is running and would be lost; "+
 				"first end it with kcfg confirm or kcfg undo, but confirm it only if its value works", o.Key)
 		}
@@ -206,6 +206,7 @@ func (alt *Alteration) overrideWithValue(o dynconfig.Override, value *string) dy
 	o.Reason = ""
 	o.StandingOrigin = nil
 	o.TrialOrigin = nil
+	o.OutsideCanary = slices.Contains(alt.OutsideCanary, o.Key)
 	switch {
 	case alt.Percent != 0 || !alt.Until.IsZero():
 		o.Trial = &dynconfig.Trial{Value: value, Percent: alt.Percent, Until: alt.Until.UTC().Truncate(time.Second)}

@@ -48,6 +48,25 @@ func (a *Client) checkPolicy(ctx context.Context, r PolicyRequest) error {
 	return cfgerrors.Refused(kerr.PolicyViolation.Code, err.Error(), secrets...)
 }
 
+// checkOverridesPolicy is checkPolicy for the changed overrides of one entity.
+func (a *Client) checkOverridesPolicy(ctx context.Context, c Change, overrides []dynconfig.Override) error {
+	if a.opts.policy == nil || len(overrides) == 0 {
+		return nil
+	}
+	var ops []kadm.AlterConfig
+	for _, o := range overrides {
+		op := kadm.AlterConfig{Name: o.Key, Value: o.Standing}
+		if o.Trial != nil {
+			op.Value = o.Trial.Value
+		}
+		if op.Value == nil {
+			op.Op = kadm.DeleteConfig
+		}
+		ops = append(ops, op)
+	}
+	return a.checkPolicy(ctx, PolicyRequest{Entity: overrides[0].Entity, Ops: ops, ValidateOnly: c.ValidateOnly})
+}
+
 // valuesOf returns the values in ops, so that they can be redacted from errors.
 func valuesOf(ops []kadm.AlterConfig) []string {
 	var out []string

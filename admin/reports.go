@@ -42,10 +42,22 @@ type ClientReport struct {
 // make a healthy client silent.
 //
 // The RPC transport cannot list clients, so the error then matches cfgerrors.ErrUnsupported.
-func (a *Client) Reports(ctx context.Context) (out Reports, err error) {
+func (a *Client) Reports(ctx context.Context) (Reports, error) {
+	return a.readReports(ctx, a.newOperator())
+}
+
+// ReportsWithInterval is like [Client.Reports] for a cluster that has lost its overrides topic. Running clients keep
+// the interval of the lost header, so it reads far enough back for clients with the given interval.
+func (a *Client) ReportsWithInterval(ctx context.Context, interval time.Duration) (Reports, error) {
+	operator := a.newOperator()
+	operator.LostInterval = interval
+	return a.readReports(ctx, operator)
+}
+
+func (a *Client) readReports(ctx context.Context, operator *control.Operator) (out Reports, err error) {
 	began := time.Now()
 	var all map[string]control.ReceivedReport
-	err = a.withOperator(ctx, func(operator *control.Operator) error {
+	err = a.useOperator(ctx, operator, func(operator *control.Operator) error {
 		reports, skipped, err := operator.ReadReports(ctx)
 		if reports != nil { // otherwise, keep the partial result of an earlier attempt
 			all = reports

@@ -1,10 +1,12 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"reflect"
 	"slices"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -24,6 +26,24 @@ import (
 //
 // An open transaction can cause [cfgerrors.ErrHidden] or [cfgerrors.ErrStale]; see [Change].
 func (a *Client) SetOverrides(ctx context.Context, c Change, overrides ...dynconfig.Override) ([]Altered, error) {
+	normal, err := normalOverrides(overrides)
+	if err != nil { // needs no request
+		return nil, err
+	}
+	return a.write(ctx, a.newOperator(), c, SetEdit(normal...))
+}
+
+// SetEdit returns the edit of [Client.SetOverrides].
+func SetEdit(overrides ...dynconfig.Override) Edit {
+	normal, invalid := normalOverrides(overrides)
+	return Edit{operation: setOperation, next: func(l control.OverridesLog, now time.Time, check entityCheck) ([]Altered, error) {
+		resolved, err := resolveOverrides(normal, newOverrideIndex(overridesOf(l, now).All), check)
+		return groupByEntity(resolved), cmp.Or(invalid, err)
+	}}
+}
+
+// normalOverrides validates the settings of overrides, and returns a copy in the form that is stored.
+func normalOverrides(overrides []dynconfig.Override) ([]dynconfig.Override, error) {
 	overrides = slices.Clone(overrides)
 	for i, o := range overrides {
 		setting, err := o.Normal(o.Key)
@@ -33,15 +53,12 @@ func (a *Client) SetOverrides(ctx context.Context, c Change, overrides ...dyncon
 		overrides[i].Setting = setting
 		overrides[i].OutsideCanary = false // a changed trial may select other clients; an unchanged one keeps its mark
 	}
-	return a.writeChange(ctx, c, setOperation, nil, func(l control.OverridesLog) ([]Altered, error) {
-		resolved, err := a.resolveOverrides(overrides, newOverrideIndex(overridesOf(l, a.Now()).All))
-		return groupByEntity(resolved), err
-	})
+	return overrides, nil
 }
 
 // resolveOverrides normalizes and checks the entities of overrides. A stored override keeps its
 // exact name if the caller removes it, or passes it back as Client.Overrides returned it.
-func (a *Client) resolveOverrides(overrides []dynconfig.Override, stored overrideIndex) (resolved []dynconfig.Override, err error) {
+func resolveOverrides(overrides []dynconfig.Override, stored overrideIndex, check entityCheck) (resolved []dynconfig.Override, err error) {
 	seen := make(map[dynconfig.Target]bool)
 	for _, o := range overrides {
 		current := stored.find(o.Entity, o.Key)
@@ -51,7 +68,7 @@ func (a *Client) resolveOverrides(overrides []dynconfig.Override, stored overrid
 			o.Entity, err = normalizeEntity(o.Entity)
 		}
 		if err == nil {
-			err = a.checkEntity(o.Entity)
+			err = check(o.Entity)
 		}
 		if err == nil && seen[o.Target()] {
 			err = cfgerrors.Refused(kerr.InvalidRequest.Code, o.Key+" is named twice")

@@ -31,6 +31,10 @@ func (op *Operator) ReadLog(ctx context.Context) (OverridesLog, error) {
 	return l, err
 }
 
+// ContinueLog takes over what an earlier Operator has read of the overrides topic, so that op fetches only new records.
+// The earlier Operator must not be used any more.
+func (op *Operator) ContinueLog(earlier *Operator) { op.overridesLog = earlier.overridesLog }
+
 func (op *Operator) readLog(ctx context.Context) (OverridesLog, error) {
 	if err := op.discoverAndSyncClock(ctx); err != nil {
 		return OverridesLog{}, err
@@ -97,3 +101,6 @@ func (op *Operator) Alter(ctx context.Context, snapshot OverridesLog, overrides 
 	read := cursor{end: snapshot.End, isBlocked: op.overridesLog.cursor.isBlocked}
 	return op.noteFailure(op.writeTransaction(ctx, op.route.overrides, read, trialEnds, records...))
 }
+
+// ChangeID returns the ID that the history gives the change of the last committed Alter, or -1.
+func (op *Operator) ChangeID() int64 { return op.changeID }

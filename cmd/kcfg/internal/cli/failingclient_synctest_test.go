@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/change"
 	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
@@ -153,6 +154,6 @@ func TestAHealthyWatchDoesNotWaitForErrors(t *testing.T) {
 		began := time.Now()
 		fx.mustRunLine(raiseAcks)
 		const untilReported = 5*time.Second + time.Second + 2*time.Second // the next poll, the next record and the early report
-		assert.LessOrEqual(fx, time.Since(began), untilReported+minWatchPause+time.Second)
+		assert.LessOrEqual(fx, time.Since(began), untilReported+change.MinWatchPause+time.Second)
 	})
 }

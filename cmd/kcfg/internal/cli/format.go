@@ -34,14 +34,6 @@ func formatTime(t time.Time) string {
 	return t.UTC().Format(time.RFC3339)
 }
 
-// pluralize returns a number with its noun, as in "1 client" or "2 clients".
-func pluralize(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 // joinTruncated joins the first ten names with commas, and says how many more there are.
 func joinTruncated(names []string) string {
 	const maxNames = 10
@@ -58,3 +50,5 @@ func originText(origin dynconfig.Origin) string {
 	}
 	return text
 }
+
+func pluralize(n int, noun string) string { return output.Plural(n, noun) }

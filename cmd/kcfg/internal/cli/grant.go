@@ -54,7 +54,7 @@ func (a *app) decideACLs(ctx context.Context, s session, acls []admin.ACL, named
 // readReportingUsers implements aclGrant.reportingUsers. The users only add detail to warnings, so it leaves most of
 // the timeout for creating the ACLs, which must also work while the reports are unavailable.
 func (a *app) readReportingUsers(ctx context.Context, s session) (principals []string, complete bool) {
-	ctx, cancel := context.WithTimeout(ctx, a.timeout.remaining()/3)
+	ctx, cancel := context.WithTimeout(ctx, a.timeout.Remaining()/3)
 	defer cancel()
 	reports, err := s.Reports(ctx)
 	complete = err == nil && reports.Skipped == 0

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/change"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -24,7 +25,7 @@ import (
 
 // planForAlice returns the plan for overrides of the user alice. Each override is written as key=value, or as
 // key=value/previous.
-func planForAlice(state *clusterState, overrides ...string) *planView {
+func planForAlice(state *change.State, overrides ...string) *planView {
 	var changed []dynconfig.Override
 	for _, text := range overrides {
 		key, value, _ := strings.Cut(text, "=")
@@ -38,11 +39,11 @@ func planForAlice(state *clusterState, overrides ...string) *planView {
 		}
 		changed = append(changed, o)
 	}
-	return newPlanView(state, changed)
+	return newPlanView(change.New(state, changed))
 }
 
-func stateWith(reports ...pushconfig.Report) *clusterState {
-	state := &clusterState{Cluster: plan.Cluster{Now: time.Now()}}
+func stateWith(reports ...pushconfig.Report) *change.State {
+	state := &change.State{Cluster: plan.Cluster{Now: time.Now()}}
 	state.Header = dynconfig.Header{Name: "prod-eu", IntervalMillis: 300_000}
 	for _, r := range reports {
 		state.Clients = append(state.Clients, admin.ClientReport{Report: r, At: time.Now()})
@@ -83,7 +84,7 @@ func TestPlanIsNotBlockedIfATrialClientAlreadyUsesTheValue(t *testing.T) {
 	for trial.Covers(other) {
 		other += "-"
 	}
-	p := newPlanView(stateWith(
+	p := change.New(stateWith(
 		newReport("1", func(r *pushconfig.Report) { r.Group = "tried" }),
 		newReport("2", func(r *pushconfig.Report) {
 			r.Group = other

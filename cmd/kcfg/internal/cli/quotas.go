@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/change"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
@@ -109,7 +110,7 @@ func (alt *alteration) checkMaxClientsForQuotas(ctx context.Context, s session, 
 	clients, err := alt.countQuotaClients(ctx, s)
 	switch {
 	case err != nil:
-		return countError(err)
+		return change.CountError(err)
 	case clients > maxClients:
 		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", pluralize(clients, "client"), maxClients)
 	}
@@ -140,6 +141,6 @@ func (alt *alteration) countQuotaClients(ctx context.Context, s session) (int, e
 			groupNames = append(groupNames, c.Group)
 		}
 	}
-	described, err := s.describeGroups(ctx, groupNames)
+	described, err := s.DescribeGroups(ctx, groupNames)
 	return len(groupNames) + fleet.CountUnreported(described, reports.Clients), err
 }

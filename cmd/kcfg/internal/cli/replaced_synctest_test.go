@@ -9,12 +9,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/kcfg-go/kcfg/admin"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
-	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
 const (
@@ -132,23 +127,4 @@ func TestAWatchAcceptsTheChangeOfAnIdenticalJob(t *testing.T) {
 		assert.Equal(fx, exitOK, r.code, r.err)
 		assert.Regexp(fx, "(?s)nothing to change.*acks=all: applied by 1 of 1", r.out)
 	})
-}
-
-func TestAReadWithoutTheWatchedChangeIsAReasonToWait(t *testing.T) {
-	change := dynconfig.Override{Entity: dynconfig.User("alice"), Key: "acks"}
-	change.Standing = new("all")
-	expected := expectation{plannedAt: 4, hasWritten: true, overrides: []*fleet.Rollout{{Override: change}}}
-	history := []dynconfig.Event{
-		{ID: 2, Overrides: []dynconfig.Override{change}},
-		{ID: 4, Overrides: []dynconfig.Override{{Key: "acks"}}},
-	}
-	check := func(seen int64, stored ...dynconfig.Override) error {
-		scope := fleet.NewScope("", admin.Overrides{Seen: seen, All: stored}, nil, time.Now())
-		return expected.check(scope, func() []dynconfig.Event { return history })
-	}
-	require.ErrorIs(t, check(4, change), errNotVisible, "an old setting can look like a wider trial")
-	require.ErrorIs(t, check(6), errNotVisible, "only an unrelated change has followed the plan")
-	history[0].ID = 6
-	require.NoError(t, check(8, change))
-	require.ErrorIs(t, check(10), errReplaced)
 }

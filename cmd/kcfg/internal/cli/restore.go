@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -10,12 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/kcfg-go/kcfg/admin"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/change"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
-	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 const restoreHelp = `Recover a lost overrides topic from a file exported with
@@ -58,11 +54,7 @@ func (a *app) restoreCommand() *cobra.Command {
 			} else if cmd.Flags().Changed("suspended") {
 				backup.Suspension = nil
 			}
-			return a.executePlan(cmd.Context(), &flags, func(
-				ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set,
-			) (*planView, planWriter, error) {
-				return a.planRestore(ctx, s, flags, ruleSet, backup, exportedInterval)
-			})
+			return a.runChange(cmd.Context(), &flags, fixed(change.Restore{Backup: backup, ExportedInterval: exportedInterval}))
 		},
 	}
 	fs := cmd.Flags()
@@ -100,46 +92,4 @@ func (a *app) backupOf(file *overridefile.File, b admin.Backup) (admin.Backup, e
 	// keeps every trial; Restore later drops the trials that have ended by the brokers' clock.
 	b.Overrides, _ = file.Changes(nil, time.Unix(0, 0))
 	return b, nil
-}
-
-// planRestore is the planner of "kcfg restore".
-func (a *app) planRestore(
-	ctx context.Context, s session, flags *planFlags, ruleSet *rules.Set, backup admin.Backup, exportedInterval time.Duration,
-) (*planView, planWriter, error) {
-	timeoutCtx, cancel := a.timeout.withDeadline(ctx)
-	defer cancel()
-	restored, err := s.Restore(timeoutCtx, admin.Change{Reason: flags.reason, ValidateOnly: true}, backup)
-	if errors.Is(err, admin.ErrHasOverrides) && !isNotSetUp(err) { // apply fails on a topic that is not set up
-		err = fmt.Errorf(`%w; run "kcfg apply" to change them`, err)
-	}
-	if err != nil {
-		return nil, nil, withReportsOnlyHint(err)
-	}
-	if backup.Interval == 0 {
-		a.warn("the file has no interval, so clients will poll every %v; for an older file, pass --interval, --name and, if needed, --suspended", restored.Header.Interval())
-	}
-	// Running clients keep the exported interval even if --interval shortens it, and restarted clients have the default.
-	interval := max(restored.Header.Interval(), min(exportedInterval, dynconfig.MaxInterval), control.DefaultInterval)
-	p, err := a.previewPlan(ctx, s, flags, restored, interval, func(state *clusterState) *planView {
-		a.warnOfLongerInterval(state.Clients, interval)
-		p := newPlanView(state, restored.All)
-		p.Plan = plan.NewRestore(&state.Cluster)
-		p.isRestore = true
-		p.Unmasked = p.UnmaskedRules(ruleSet, state.Now)
-		p.delay = p.Start.Sub(state.Now.Truncate(time.Second))
-		p.writesTopicHeader = true // the header is written even if the file has no overrides
-		if restored.Header.Suspended {
-			p.goal = suspends
-		}
-		return p
-	})
-	if err == nil && a.printer.IsTable() {
-		err = a.printer.Print(nil, func(t *output.Table) {
-			t.Line("Restore %s, with an interval of %v.", pluralize(len(restored.All), "override"), restored.Header.Interval())
-		})
-	}
-	return p, func(ctx context.Context) error {
-		_, err := s.Restore(ctx, admin.Change{By: a.operatorName(restored.User), Reason: flags.reason}, backup)
-		return withReportsOnlyHint(err)
-	}, err
 }

@@ -145,14 +145,3 @@ func (o observedWriter) Write(b []byte) (int, error) {
 	o.reporter.nextNotice = time.Now().Add(firstNoticeAfter)
 	return n, err
 }
-
-// waitForClients pauses between two reads of the reports during --watch. It returns false if ctx ends first.
-func (a *app) waitForClients(ctx context.Context, d time.Duration) bool {
-	state := waitsForClients
-	if a.printer.IsTable() { // the table shows the progress
-		state = waitsForOperator
-	}
-	a.waitReporter.setState(state)
-	defer a.waitReporter.setState(waitsForBrokers)
-	return timex.Sleep(ctx, d)
-}

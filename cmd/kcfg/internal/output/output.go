@@ -167,3 +167,11 @@ const (
 func (t *Table) Line(format string, args ...any) {
 	_, _ = fmt.Fprintln(t.writer, escape(Truncate(fmt.Sprintf(format, args...), maxLine), "", goEscape))
 }
+
+// Plural returns a number with its noun, as in "1 client" or "2 clients".
+func Plural(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

@@ -129,7 +129,7 @@ func invalidPairs(after, changes index, planned []Client) (out []Objection) {
 		heartbeat, setsHeartbeat := after.number(e, dynconfig.HeartbeatInterval, changes)
 		if session > 0 && heartbeat >= session && (setsSession || setsHeartbeat) {
 			out = append(out, Objection{refusedByAll, fmt.Sprintf("clients of %s would refuse the pair: %s=%d is not below %s=%d",
-				entityText(e), dynconfig.HeartbeatInterval, heartbeat, dynconfig.SessionTimeout, session)})
+				EntityText(e), dynconfig.HeartbeatInterval, heartbeat, dynconfig.SessionTimeout, session)})
 		}
 	}
 	return out

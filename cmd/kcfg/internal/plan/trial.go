@@ -82,7 +82,7 @@ func (r *Request) trialDeadline(cluster *Cluster) (until time.Time, err error) {
 	if minDuration := 3 * cluster.Header.Interval(); r.Duration < minDuration {
 		return until, fmt.Errorf("--for must be at least %v, because clients poll for overrides every %v", minDuration, cluster.Header.Interval())
 	}
-	for _, key := range r.keys() {
+	for _, key := range r.Keys() {
 		until = timex.Latest(until, cluster.EffectiveBy(key).Add(r.Duration))
 	}
 	return until, nil

@@ -1,4 +1,4 @@
-package cli
+package change
 
 import (
 	"errors"
@@ -8,13 +8,16 @@ import (
 	"time"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 var (
-	errReplaced   = errors.New(`so the watch has stopped; run "kcfg history" to see the changes`)
-	errNotVisible = errors.New(`the change was stored, but cannot be read; run "kcfg history" to check it`)
+	// ErrReplaced ends the watch of a change that clients can no longer get.
+	ErrReplaced = errors.New(`so the watch has stopped; run "kcfg history" to see the changes`)
+	// ErrNotVisible ends the watch of a change that its reads do not show.
+	ErrNotVisible = errors.New(`the change was stored, but cannot be read; run "kcfg history" to check it`)
 )
 
 // expectation is what must stay stored for a watch to succeed. Without it, the watch of a change would succeed as soon
@@ -45,16 +48,16 @@ const (
 type historySource func() []dynconfig.Event
 
 // newExpectation returns the expectation of a plan, without its overrides.
-func newExpectation(p *planView) *expectation {
+func newExpectation(c *Change) *expectation {
 	return &expectation{
-		plannedAt:    p.basis.Seen,
-		hasWritten:   p.writesTopicHeader || p.changesOverrides(),
-		wasSuspended: p.Suspended,
-		goal:         p.goal,
+		plannedAt:    c.State.Seen,
+		hasWritten:   c.writesTopic(),
+		wasSuspended: c.State.Header.Suspended,
+		goal:         c.goal,
 	}
 }
 
-// check returns errNotVisible if scope is older than the watched change, and errReplaced if clients can no longer get
+// check returns ErrNotVisible if scope is older than the watched change, and ErrReplaced if clients can no longer get
 // that change. A watch succeeds only for the value that its command set, so each of these events ends it:
 //
 //   - A later change resumes the overrides that the command suspended, or suspends those that it resumed or set.
@@ -68,7 +71,7 @@ func (e *expectation) check(scope *fleet.Scope, history historySource) error {
 	isSuspended := scope.Stored.Header.Suspended
 	switch {
 	case isOlderThanWrite:
-		return errNotVisible
+		return ErrNotVisible
 	case e.goal == suspends && !isSuspended:
 		return e.blameLaterChange("resumed the overrides", history, nil)
 	case e.goal == resumes && isSuspended:
@@ -99,7 +102,7 @@ func (e *expectation) checkOverride(watched *fleet.Rollout, scope *fleet.Scope, 
 	case !endedOnSchedule(watched, scope.Now, trials):
 		return e.blameLaterChange("replaced or removed the override of "+targetText(watched), history, watched)
 	case last == nil || last.UnfinishedInTrial > 0:
-		return fmt.Errorf("the trial of %s ended before the rollout did, %w", targetText(watched), errReplaced)
+		return fmt.Errorf("the trial of %s ended before the rollout did, %w", targetText(watched), ErrReplaced)
 	}
 	// Clients outside the trial may still have to drop a permanent value that the same change removed.
 	if last.States[pushconfig.Pending]+last.States[pushconfig.Refused]+last.States[fleet.Failing] == 0 {
@@ -152,7 +155,7 @@ func (e *expectation) noteProgress(rollouts []*fleet.Rollout) {
 	}
 }
 
-// blameLaterChange returns errReplaced with what a later change did, or errNotVisible if no change of the header or of
+// blameLaterChange returns ErrReplaced with what a later change did, or ErrNotVisible if no change of the header or of
 // watched has followed the plan. A new leader that lacks the commit marker shows the old value, even if unrelated
 // changes have followed. watched may be nil.
 func (e *expectation) blameLaterChange(action string, history historySource, watched *fleet.Rollout) error {
@@ -160,10 +163,10 @@ func (e *expectation) blameLaterChange(action string, history historySource, wat
 	for _, event := range history() {
 		isRelated := event.Header != nil || slices.ContainsFunc(event.Overrides, isWatched)
 		if isRelated && event.ID >= e.plannedAt {
-			return fmt.Errorf("a later change %s, %w", action, errReplaced)
+			return fmt.Errorf("a later change %s, %w", action, ErrReplaced)
 		}
 	}
-	return errNotVisible
+	return ErrNotVisible
 }
 
-func targetText(r *fleet.Rollout) string { return r.Key + " for " + entityOf(r.Entity).text() }
+func targetText(r *fleet.Rollout) string { return r.Key + " for " + plan.EntityText(r.Entity) }

@@ -1,4 +1,4 @@
-package cli
+package change
 
 import (
 	"cmp"
@@ -14,11 +14,11 @@ import (
 	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
-// commandTimeout tracks the deadline of a command. Unless --timeout was given, the deadline is extended by
+// Timeout tracks the deadline of a command. Unless --timeout was given, the deadline is extended by
 // the time for which brokers throttle the command.
-type commandTimeout struct {
-	duration time.Duration
-	given    bool // --timeout is on the command line
+type Timeout struct {
+	Duration time.Duration
+	Given    bool // --timeout is on the command line
 
 	giveUpDetail atomic.Pointer[context.CancelCauseFunc] // set during readDetail
 
@@ -31,34 +31,34 @@ type commandTimeout struct {
 // never lets it through.
 const maxThrottledWait = time.Hour
 
-// restart sets the deadline to the full duration from now.
-func (t *commandTimeout) restart() {
+// Restart sets the deadline to the full duration from now.
+func (t *Timeout) Restart() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.deadline = time.Now().Add(t.duration)
+	t.deadline = time.Now().Add(t.Duration)
 }
 
-// graceTimeout is the time for a read that follows an incomplete read of the reports, which has usually used up
+// GraceTimeout is the time for a read that follows an incomplete read of the reports, which has usually used up
 // --timeout. It allows for a discovery that first asks two silent brokers.
-const graceTimeout = 5 * time.Second
+const GraceTimeout = 5 * time.Second
 
-// allowAtLeast moves the deadline to d from now, unless it is already later. d is limited to the full duration.
-func (t *commandTimeout) allowAtLeast(d time.Duration) {
+// AllowAtLeast moves the deadline to d from now, unless it is already later. d is limited to the full duration.
+func (t *Timeout) AllowAtLeast(d time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.deadline = timex.Latest(t.deadline, time.Now().Add(min(d, t.duration)))
+	t.deadline = timex.Latest(t.deadline, time.Now().Add(min(d, t.Duration)))
 }
 
 // readDetail runs a read that only adds detail to a plan. The read gets a whole timeout, because a cluster can be slow
-// and healthy, and so does the write after it. Once a connection has failed, the read gets only previewTimeout more.
-func (t *commandTimeout) readDetail(ctx context.Context, read func(context.Context) error) error {
-	t.restart()
-	defer t.restart()
+// and healthy, and so does the write after it. Once a connection has failed, the read gets only PreviewTimeout more.
+func (t *Timeout) readDetail(ctx context.Context, read func(context.Context) error) error {
+	t.Restart()
+	defer t.Restart()
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	t.giveUpDetail.Store(&giveUp)
 	defer t.giveUpDetail.Store(nil)
-	limited, cancel := t.withDeadline(ctx)
+	limited, cancel := t.WithDeadline(ctx)
 	defer cancel()
 	if err := read(limited); err != nil {
 		return cmp.Or(context.Cause(ctx), err)
@@ -67,40 +67,41 @@ func (t *commandTimeout) readDetail(ctx context.Context, read func(context.Conte
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect. See readDetail.
-func (t *commandTimeout) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+func (t *Timeout) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	if giveUp := t.giveUpDetail.Load(); giveUp != nil && err != nil && !errors.Is(err, context.Canceled) {
-		time.AfterFunc(previewTimeout, func() { (*giveUp)(err) })
+		time.AfterFunc(PreviewTimeout, func() { (*giveUp)(err) })
 	}
 }
 
 // OnBrokerThrottle implements kgo.HookBrokerThrottle. It extends the deadline, and counts overlapping
 // throttles only once.
-func (t *commandTimeout) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ bool) {
+func (t *Timeout) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _ bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if until := time.Now().Add(d); !t.given && until.After(t.throttledUntil) {
+	if until := time.Now().Add(d); !t.Given && until.After(t.throttledUntil) {
 		t.deadline = t.deadline.Add(min(d, until.Sub(t.throttledUntil)))
 		t.throttledUntil = until
 	}
 }
 
-func (t *commandTimeout) remaining() time.Duration {
+// Remaining returns the time until the deadline.
+func (t *Timeout) Remaining() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return time.Until(t.deadline)
 }
 
-// withDeadline returns a context that ends at the command's deadline. Unless --timeout was given, the context
-// follows the deadline when throttling or restart moves it.
-func (t *commandTimeout) withDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
-	if t.given {
-		return context.WithTimeout(ctx, t.remaining())
+// WithDeadline returns a context that ends at the command's deadline. Unless --timeout was given, the context
+// follows the deadline when throttling or Restart moves it.
+func (t *Timeout) WithDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	if t.Given {
+		return context.WithTimeout(ctx, t.Remaining())
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxThrottledWait)
 	c := movingDeadline{ctx, make(chan struct{})}
 	go func() {
 		defer close(c.done)
-		for t.remaining() > 0 && timex.Sleep(ctx, t.remaining()) {
+		for t.Remaining() > 0 && timex.Sleep(ctx, t.Remaining()) {
 		}
 	}()
 	return c, func() {

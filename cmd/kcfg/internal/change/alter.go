@@ -1,0 +1,94 @@
+package change
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+// Alter sets and removes overrides.
+type Alter struct {
+	plan.Request
+
+	// Quotas, if not nil, validates or stores the quotas of the same command. It gets the error of the overrides, and
+	// returns the error of the whole change.
+	Quotas func(ctx context.Context, validateOnly bool, overridesErr error) error
+}
+
+func (r *Alter) prepare(ctx context.Context, s *Session, o *Options) (*Change, error) {
+	e, err := s.newEditor(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	resolved, err := r.Resolve(&e.state.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	alterations := resolved.Alterations
+	for i := range alterations {
+		for _, key := range r.Keys() {
+			if alt := &alterations[i]; resolved.OutsideCanary[dynconfig.Target{Entity: alt.Entity, Key: key}] {
+				alt.OutsideCanary = append(alt.OutsideCanary, key)
+			}
+		}
+	}
+	edit := admin.AlterEdit(alterations...)
+	changed, err := e.preview(ctx, edit)
+	quotasCtx, cancel := s.Timeout.WithDeadline(ctx)
+	defer cancel()
+	if err := r.withQuotas(quotasCtx, true, err); err != nil {
+		return nil, err
+	}
+	c := e.newChange(changed, edit)
+	c.changesQuotas = r.Quotas != nil
+	c.Question, c.Objections = resolved.Question, resolved.Objections
+	c.named = rolloutsOf(r.namedOverrides(e.state, alterations))
+	if n := len(resolved.OutsideCanary); n > 0 {
+		c.Notes = append(c.Notes, fmt.Sprintf(`In %d of the %d trials, no running client gets the value. `+
+			`Such a trial is stored so that "kcfg confirm" reaches every selected user.`, n, len(alterations)*len(r.Keys())))
+	}
+	c.write = func(ctx context.Context) error {
+		if r.Duration > 0 { // the time spent at the prompt must not shorten the trial
+			waited := s.Now().Sub(e.state.Now)
+			for i := range alterations {
+				alterations[i].Until = alterations[i].Until.Add(waited)
+			}
+		}
+		return r.withQuotas(ctx, false, e.write(ctx, c, admin.AlterEdit(alterations...)))
+	}
+	return e.check(ctx, c)
+}
+
+// withQuotas calls r.Quotas even if the overrides have failed. The exception is a conflicting or hidden earlier change:
+// the quotas are then left alone, because the change has to be planned again.
+func (r *Alter) withQuotas(ctx context.Context, validateOnly bool, overridesErr error) error {
+	_, isConflict := errors.AsType[*cfgerrors.ConflictError](overridesErr)
+	if r.Quotas == nil || isConflict || errors.Is(overridesErr, cfgerrors.ErrStale) {
+		return overridesErr
+	}
+	return r.Quotas(ctx, validateOnly, overridesErr)
+}
+
+// namedOverrides returns the stored overrides of the request's entities and keys.
+func (r *Alter) namedOverrides(state *State, alterations []admin.Alteration) (named []dynconfig.Override) {
+	keys := r.Keys()
+	for _, alt := range alterations {
+		for _, key := range keys {
+			o := dynconfig.Override{Entity: alt.Entity, Key: key}
+			o.Setting = state.Stored(o.Target()).Setting
+			if slices.Contains(alt.OutsideCanary, key) {
+				// The watch also follows these if the command writes only such trials, so the stored setting can be outdated.
+				o.Before, o.OutsideCanary = o.Setting, true
+				o.Trial = &dynconfig.Trial{Value: r.Value(key), Percent: alt.Percent}
+			}
+			named = append(named, o)
+		}
+	}
+	return named
+}

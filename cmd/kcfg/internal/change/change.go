@@ -1,0 +1,175 @@
+// Package change carries out a change of overrides: read, edit, plan, approve, write and watch. It prints nothing, and
+// leaves the decisions about clients to package plan.
+package change
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/replicas"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+// Request is what an operator has asked for: an Alter, Apply, Confirm, Undo, Suspend, Resume or Restore.
+type Request interface {
+	// prepare reads the cluster and plans the change.
+	prepare(context.Context, *Session, *Options) (*Change, error)
+}
+
+// Change is a planned request.
+type Change struct {
+	plan.Plan
+
+	State *State // from which the plan was computed
+	// Overrides has the overrides that change, with their previous settings in Before.
+	Overrides []dynconfig.Override
+	Reverts   *dynconfig.Event // set by Undo
+	// WritesHeader is set by Suspend, Resume and Restore, which write the header even if Overrides is empty.
+	WritesHeader     bool
+	Restores         bool
+	UnmentionedUsers []string
+
+	Done bool  // the change is stored
+	ID   int64 // in the history, or -1 if there is nothing to undo
+
+	changesQuotas bool
+	write         func(context.Context) error
+	goal          suspensionGoal
+	// named selects the overrides that the command names. If no override changes, a watch follows them, so that
+	// a job which failed does not pass merely because it is run again. It is nil for Confirm, Undo and Restore.
+	named Selector
+}
+
+// New returns the change of some overrides in a state, with its effect on clients.
+func New(state *State, overrides []dynconfig.Override) *Change {
+	return &Change{Plan: plan.New(&state.Cluster, overrides), State: state, Overrides: overrides, ID: -1}
+}
+
+// IsEmpty reports whether there is nothing to change.
+func (c *Change) IsEmpty() bool { return !c.writesTopic() && !c.changesQuotas }
+
+func (c *Change) writesTopic() bool { return c.WritesHeader || len(c.Overrides) > 0 }
+
+// Options control how a change is approved and watched.
+type Options struct {
+	Yes, DryRun, Watch bool
+	Strict             bool
+	// Quiet approves the plan in advance like Yes, but a dry run does not fail for a guard.
+	Quiet bool
+	// ShowsPlanLast is set if the operator sees the plan only after the write.
+	ShowsPlanLast bool
+	MaxClients    int // negative for no limit
+	Reason        string
+	Force         []string // the guards to bypass
+	Rules         *rules.Set
+}
+
+// SkipsPrompt reports whether the plan is approved in advance.
+func (o *Options) SkipsPrompt() bool { return o.Yes || o.Quiet }
+
+// Console is the operator's side of a change.
+type Console interface {
+	ShowPlan(*Change) error
+	// Ask returns nil if the operator approves the plan.
+	Ask(context.Context, *Change) error
+	ShowDone(*Change) error
+	Watcher
+}
+
+// Run plans a request, and writes it if it is approved. If another operator has made a conflicting change since the
+// read, Run plans and asks again, or fails if the options skip the prompt. The result is nil unless there is a plan.
+//
+// ctx should have no deadline, because the operator may stay at the prompt for longer than the timeout.
+func (s *Session) Run(ctx context.Context, r Request, o *Options, console Console) (*Change, error) {
+	for {
+		shortage := s.CheckReplicas(ctx, replicas.OverridesWarning)
+		_, suspends := r.(Suspend)
+		if shortage != "" && !o.DryRun && !o.Quiet && (o.ShowsPlanLast || suspends && o.suspendsBeforePlan()) {
+			s.Warn("%s", shortage) // the plan would appear only after the write has timed out
+		}
+		c, err := r.prepare(ctx, s, o)
+		if err != nil {
+			return nil, err
+		}
+		if shortage != "" && c.writesTopic() {
+			c.AddWarnings(shortage)
+		}
+		err = s.execute(ctx, c, o, console)
+		switch _, isConflict := errors.AsType[*cfgerrors.ConflictError](err); {
+		case !isConflict:
+			return c, err
+		case o.SkipsPrompt():
+			return c, fmt.Errorf("%w: %w", ErrUnreliablePlan, err)
+		}
+		s.Warn("%v. The updated plan follows.", err)
+	}
+}
+
+// execute shows a plan, and then approves, writes and watches it as far as the options ask.
+func (s *Session) execute(ctx context.Context, c *Change, o *Options, console Console) error {
+	switch err := console.ShowPlan(c); {
+	case err != nil:
+		return err
+	case c.IsEmpty() && !o.Quiet:
+		if o.Watch && c.named != nil {
+			return s.watchChange(ctx, c, console)
+		}
+		return nil
+	case o.DryRun && !o.Yes:
+		return nil
+	}
+	if err := o.check(c); err != nil || o.DryRun {
+		return err
+	}
+	if !o.SkipsPrompt() {
+		err := console.Ask(ctx, c)
+		s.Timeout.Restart()
+		if err != nil {
+			return err
+		}
+	}
+	writeCtx, cancel := s.Timeout.WithDeadline(ctx)
+	defer cancel()
+	if err := c.write(writeCtx); err != nil {
+		return err
+	}
+	c.Done = true
+	if err := console.ShowDone(c); err != nil || !o.Watch {
+		return err
+	}
+	return s.watchChange(ctx, c, console)
+}
+
+// check returns an error if the flags do not allow the plan: a guard objects and is not forced, --strict
+// refuses a warning, the change exceeds --max-clients, or a warning needs an answer at a prompt that is skipped.
+func (o *Options) check(p *Change) error {
+	var blocking []string
+	for _, ob := range p.Objections {
+		if !slices.Contains(o.Force, ob.Guard) && !slices.Contains(blocking, ob.Guard) {
+			blocking = append(blocking, ob.Guard)
+		}
+	}
+	clients := p.AffectedClients()
+	switch {
+	case len(blocking) > 0:
+		return fmt.Errorf("nothing was changed: a guard blocked the change; to proceed anyway, add --force %s", strings.Join(blocking, ","))
+	case o.Strict && p.WarnsOfHarm():
+		nextStep := "remove --strict"
+		if guards := p.AcceptingGuards(); len(guards) > 0 { // removing --strict would also turn off a script's other checks
+			nextStep = "add --force " + strings.Join(guards, ",")
+		}
+		return errors.New("nothing was changed: the plan warns of harm to clients; to proceed anyway, " + nextStep)
+	case o.MaxClients >= 0 && clients > o.MaxClients:
+		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", output.Plural(clients, "client"), o.MaxClients)
+	case p.Question != "" && o.SkipsPrompt():
+		return fmt.Errorf("nothing was changed: %s. To accept that, run the command without --yes, or omit --percent", p.Question)
+	}
+	return nil
+}

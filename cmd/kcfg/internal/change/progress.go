@@ -1,0 +1,102 @@
+package change
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+var (
+	// ErrNoReportsTopic is returned on a cluster that has only the RPCs.
+	ErrNoReportsTopic = errors.New(`client status is unavailable because this cluster has no reports topic; ` +
+		`run "kcfg setup" to create the topics, but clients then drop every override that was set over the RPCs`)
+	// ErrPending says that a rollout is unfinished.
+	ErrPending = errors.New(`an override is still pending on some clients; ` +
+		`run "kcfg status --watch" to wait, unless the reason names an error, or asks for a restart or a fix`)
+	// ErrRolledBack says that failing clients have yet to get their rollback.
+	ErrRolledBack = errors.New("every failing value is already rolled back or suspended")
+	errRefused    = errors.New(`some clients refused an override; run "kcfg show CLIENT-ID" for details`)
+)
+
+// Status reads the cluster once, and shows the progress of the selected rollouts.
+func (s *Session) Status(ctx context.Context, selectRollouts Selector, watcher Watcher) error {
+	state, scope, err := s.readRollouts(ctx, nil)
+	if err != nil {
+		return err
+	}
+	rollouts := slices.DeleteFunc(selectRollouts(scope, scope.Clients(state.Clients, nil)), isDormant)
+	if err := watcher.ShowProgress(rollouts, state); err != nil {
+		return err
+	}
+	return s.checkProgress(ctx, state, rollouts)
+}
+
+// isDormant reports whether r is a suspended override that no client uses.
+func isDormant(r *fleet.Rollout) bool {
+	return r.Suspended && !r.Removed() && r.States[pushconfig.Pending]+r.States[fleet.Failing] == 0
+}
+
+// readRollouts reads what the progress of rollouts depends on. With a follower, it fetches only new records.
+// A follower does not retry, so after an error readRollouts reads everything, as it does without one.
+func (s *Session) readRollouts(
+	ctx context.Context, follower *admin.Follower,
+) (*State, *fleet.Scope, error) {
+	s.Timeout.Restart()
+	var followed []admin.ClientReport // the follower's partial result
+	if follower != nil {
+		followCtx, cancel := s.Timeout.WithDeadline(ctx)
+		began := time.Now()
+		reports, overrides, _ := follower.Read(followCtx)
+		cancel()
+		if errors.Join(follower.Errors()) == nil {
+			state := s.newState(overrides, reports, nil, began)
+			return state, fleet.NewScope("", overrides, follower.History(), state.Now), nil
+		}
+		followed = reports.Clients
+		s.Timeout.AllowAtLeast(GraceTimeout)
+	}
+	state, err := s.readState(ctx)
+	if err == nil && state.Clients == nil {
+		err = ErrNoReportsTopic
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if state.LacksReports && len(followed) > 0 {
+		state.Clients = mergeReports(state.Clients, followed)
+		if errors.Is(state.reportsErr, control.ErrNoBroker) && errors.Is(state.reportsErr, context.DeadlineExceeded) {
+			state.reportsErr = MissingClientsError(context.DeadlineExceeded) // the second read had no time to find a broker
+		}
+	}
+	scope, err := s.Scope(ctx, state.Overrides, state.Clients, state.LacksReports)
+	return state, scope, err
+}
+
+// checkProgress returns the most urgent reason why the rollouts have not succeeded, or nil. Only ErrPending and
+// ErrRolledBack can end by waiting.
+func (s *Session) checkProgress(ctx context.Context, state *State, rollouts []*fleet.Rollout) error {
+	failures := failuresOf(rollouts)
+	isCurrent := func(f fleet.Failure) bool { return !f.RolledBack }
+	anyClientIs := func(want pushconfig.State) bool {
+		return slices.ContainsFunc(rollouts, func(r *fleet.Rollout) bool { return r.States[want] > 0 })
+	}
+	switch {
+	case state.reportsErr != nil:
+		return state.reportsErr
+	case slices.ContainsFunc(failures, isCurrent):
+		return failingError(rollouts, s.ReadShortages(ctx, failures))
+	case len(failures) > 0: // not exitFailed: a script that answers it with an undo would revert another change
+		return errors.Join(ErrRolledBack, failingError(rollouts, nil))
+	case anyClientIs(pushconfig.Pending):
+		return ErrPending
+	case anyClientIs(pushconfig.Refused):
+		return errRefused
+	}
+	return nil
+}

@@ -1,0 +1,183 @@
+package change
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/groups"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/replicas"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/retention"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
+)
+
+// Session is a command's connection to a cluster.
+type Session struct {
+	*admin.Client
+	Kgo     *kgo.Client
+	Prefix  string // of the topics
+	Timeout *Timeout
+	// Warn prints a warning that is not part of a plan.
+	Warn func(format string, args ...any)
+	// OperatorName returns the name to record in the history.
+	OperatorName func(kafkaUser string) string
+
+	hasCheckedRetention bool
+}
+
+// Now returns the brokers' time in UTC, because the times that derive from it appear in JSON and YAML.
+func (s *Session) Now() time.Time { return s.Client.Now().UTC() }
+
+// State holds the overrides and the client reports that a command read from a cluster.
+type State struct {
+	plan.Cluster
+
+	reportsErr error // set if some reports could not be read
+}
+
+// newState returns the state as of the brokers' present time. began is the local time at which the read of the
+// reports started.
+func (s *Session) newState(overrides admin.Overrides, reports admin.Reports, reportsErr error, began time.Time) *State {
+	now := s.Now()
+	reports.Clients = fleet.DropClosed(reports.Clients, overrides, now)
+	if reportsErr == nil {
+		fleet.SilenceReplaced(reports.Clients, overrides, control.StartOfRead(began, now), now)
+	}
+	return &State{plan.Cluster{Overrides: overrides, Clients: reports.Clients, Now: now, LacksReports: reportsErr != nil}, reportsErr}
+}
+
+// readState reads the overrides and the reports.
+func (s *Session) readState(ctx context.Context) (*State, error) {
+	ctx, cancel := s.Timeout.WithDeadline(ctx)
+	defer cancel()
+	overrides, err := s.Overrides(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.readReports(ctx, overrides, s.Reports)
+}
+
+// readReports completes the state of overrides that were just read. It fails if the reports topic is missing or access to it is
+// denied, or if the command is canceled. After other errors in reading reports, it returns the reports that
+// it could read and sets reportsErr.
+func (s *Session) readReports(ctx context.Context, overrides admin.Overrides, read func(context.Context) (admin.Reports, error)) (*State, error) {
+	began := time.Now()
+	reports, err := read(ctx)
+	switch _, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err); {
+	case errors.Is(err, cfgerrors.ErrUnsupported):
+		reports.Clients = nil
+		err = nil
+	case notSetUp || IsNotAuthorized(err) || errors.Is(err, context.Canceled):
+		return nil, err
+	case err != nil:
+		err = MissingClientsError(err)
+	}
+	return s.newState(overrides, reports, err, began), nil
+}
+
+// MissingClientsError describes an incomplete read of the reports.
+func MissingClientsError(cause error) error { return fmt.Errorf("some clients are missing: %w", cause) }
+
+// mergeReports adds the clients that only an earlier read has found to the result of a later one.
+func mergeReports(later, earlier []admin.ClientReport) []admin.ClientReport {
+	found := make(map[string]bool, len(later))
+	for i := range later {
+		found[later[i].Instance] = true
+	}
+	all := slices.Concat(later, slices.DeleteFunc(earlier, func(r admin.ClientReport) bool { return found[r.Instance] }))
+	slices.SortFunc(all, func(x, y admin.ClientReport) int {
+		return cmp.Or(cmp.Compare(x.ClientID, y.ClientID), cmp.Compare(x.Instance, y.Instance))
+	})
+	return all
+}
+
+// WarnOfLongerInterval warns if a report shows that live clients can be absent from a read that had no header,
+// and assumed the given interval.
+func (s *Session) WarnOfLongerInterval(reports []admin.ClientReport, assumed time.Duration) {
+	window := control.MissedIntervals * assumed
+	if slices.ContainsFunc(reports, func(r admin.ClientReport) bool { return r.IntervalMillis > window.Milliseconds() }) {
+		s.Warn("some clients may be missing: without the overrides topic, kcfg reads the reports of the last %.0f minutes, but a client has a longer interval; "+
+			`see "Restore a lost overrides topic" (docs/recovery.md#restore-a-lost-overrides-topic)`, window.Minutes())
+	}
+}
+
+// PreviewTimeout limits how long suspend, resume and restore wait for data that only adds detail to a plan.
+const PreviewTimeout = 3 * time.Second
+
+// CheckReplicas returns the result of a check of package replicas, or "" if that takes longer than PreviewTimeout.
+// The time does not count toward --timeout.
+func (s *Session) CheckReplicas(ctx context.Context, check func(context.Context, kmsg.Requestor, string) string) string {
+	defer s.Timeout.Restart()
+	ctx, cancel := context.WithTimeout(ctx, min(PreviewTimeout, s.Timeout.Duration))
+	defer cancel()
+	connect.AskSeedNext(s.Kgo)
+	return check(ctx, s.Kgo, s.Prefix)
+}
+
+// WarnOfRetention warns if overrides expire. It waits no longer than limit, and then restarts --timeout.
+func (s *Session) WarnOfRetention(ctx context.Context, limit time.Duration, hasSeenHeader bool) {
+	defer s.Timeout.Restart()
+	ctx, cancel := context.WithTimeout(ctx, min(limit, PreviewTimeout, s.Timeout.Duration))
+	defer cancel()
+	connect.AskSeedNext(s.Kgo)
+	if warning := retention.Warning(ctx, s.Kgo, s.Prefix, hasSeenHeader); warning != "" {
+		s.Warn("%s", warning)
+	}
+}
+
+// ReadShortages returns the result of replicas.Shortages, with the same time limit as CheckReplicas.
+func (s *Session) ReadShortages(ctx context.Context, failures []fleet.Failure) fleet.Shortages {
+	ctx, cancel := context.WithTimeout(ctx, min(PreviewTimeout, s.Timeout.Duration))
+	defer cancel()
+	return replicas.Shortages(ctx, s.Kgo, failures, nil)
+}
+
+// Scope converts the overrides to the form that package fleet evaluates clients against. It also reads the
+// history if a client's state can depend on when an override changed. The RPC transport has no history, and its
+// header has version 0.
+//
+// If reports are missing, the command fails anyway, so an unreadable history only causes a warning.
+func (s *Session) Scope(ctx context.Context, stored admin.Overrides, reports []admin.ClientReport, lacksReports bool) (*fleet.Scope, error) {
+	if lacksReports {
+		s.Timeout.AllowAtLeast(GraceTimeout)
+	}
+	ctx, cancel := s.Timeout.WithDeadline(ctx)
+	defer cancel()
+	var history []dynconfig.Event
+	var err error
+	if stored.Header.Version != 0 && fleet.NeedsHistory(reports) {
+		history, err = s.History(ctx)
+	}
+	if err != nil && lacksReports {
+		s.Warn("cannot read the history, so the progress of a removal or a restore may be inaccurate: %v", err)
+		err = nil
+	}
+	return fleet.NewScope("", stored, history, s.Now()), err
+}
+
+// DescribeGroups describes the groups of some clients. The names may repeat, and are empty for clients without
+// a group.
+func (s *Session) DescribeGroups(ctx context.Context, names []string) ([]fleet.ConsumerGroup, error) {
+	slices.Sort(names)
+	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" })
+	described, err := groups.Named(ctx, s.Kgo, names)
+	if errors.Is(err, kerr.TopicAuthorizationFailed) { // brokers hide a group whose assignment would reveal a topic
+		err = fmt.Errorf("the Describe ACL on the groups' topics is required: %w", err)
+	} else if IsNotAuthorized(err) {
+		err = fmt.Errorf("the Describe ACL on the groups is required: %w", err)
+	}
+	return described, err
+}

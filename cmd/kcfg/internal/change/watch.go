@@ -1,0 +1,196 @@
+package change
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// Between two reads, --watch pauses four times as long as the read took, to limit the load on a large
+// cluster. The pause stays within these limits.
+const (
+	MinWatchPause = 2 * time.Second
+	maxWatchPause = 10 * time.Second
+)
+
+var errNoClientToWatch = errors.New(`no client to watch: no affected client is reporting; ` +
+	`run "kcfg clients" to list clients`)
+
+// Watcher is the operator's side of a watch.
+type Watcher interface {
+	// ShowProgress gets the result of each read.
+	ShowProgress([]*fleet.Rollout, *State) error
+	// Wait pauses between two reads. It returns false if ctx ends first.
+	Wait(ctx context.Context, d time.Duration) bool
+}
+
+// Watch follows the selected rollouts, whatever is stored, until they have succeeded or failed, or the time is up.
+func (s *Session) Watch(ctx context.Context, selectRollouts Selector, watcher Watcher) error {
+	return s.watch(ctx, selectRollouts, new(expectation), watcher)
+}
+
+// watchChange follows the rollout of a change that is written or empty.
+//
+// If it changes overrides, only those are watched, so "apply --watch" does not wait for an unchanged entry of the
+// same file. Otherwise, it watches what c.named selects: the overrides that alter or apply names or prunes, or all
+// overrides for suspend and resume. A change of only trials outside a canary counts as empty, as when a
+// repeated command finds a new user.
+func (s *Session) watchChange(ctx context.Context, c *Change, watcher Watcher) error {
+	scope := fleet.NewScope("", c.State.Overrides, nil, c.State.Now)
+	expected := newExpectation(c)
+	selectRollouts := c.named
+	if c.named == nil || slices.ContainsFunc(c.Overrides, func(o dynconfig.Override) bool { return !fleet.IsOutsideCanary(o) }) {
+		selectRollouts = rolloutsOf(c.Overrides)
+		expected.overrides = selectRollouts(scope, nil)
+		if c.goal == suspends {
+			selectRollouts = withUnpolledOverrides(selectRollouts)
+		}
+	} else {
+		clients := scope.Clients(c.State.Clients, nil) // only clients show an earlier removal
+		expected.overrides = selectRollouts(scope, clients)
+		expected.noteProgress(expected.overrides)
+	}
+	c.State.Clients = nil // the watch reads its own copy
+	err := s.watch(ctx, selectRollouts, expected, watcher)
+	if errors.Is(err, errNoClientToWatch) && c.RollsBackClosedClient() {
+		return nil
+	}
+	return err
+}
+
+// withUnpolledOverrides extends the watch of a suspension to what clients keep because they cannot poll. A client reports
+// its previous user's override under its new user, so no change in the plan covers that override. Such a client stays in
+// the watch once it can poll again, because it may still have to rejoin its group.
+func withUnpolledOverrides(selectChanges Selector) Selector {
+	hadPollProblem := make(map[string]bool) // by instance
+	var kept []dynconfig.Override           // only their targets are set
+	return func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
+		var unpolled []*fleet.Client
+		for _, c := range clients {
+			if !c.Silent && (c.PollProblem != "" || hadPollProblem[c.Instance]) {
+				hadPollProblem[c.Instance] = true
+				unpolled = append(unpolled, c)
+			}
+		}
+		rollouts := selectChanges(scope, clients)
+		isWatched := make(map[dynconfig.Target]bool)
+		for _, r := range rollouts {
+			isWatched[r.Target()] = true
+		}
+		for i := range kept {
+			isWatched[kept[i].Target()] = true
+		}
+		for _, r := range scope.Rollouts(unpolled) {
+			if r.Clients > 0 && !isWatched[r.Target()] {
+				kept = append(kept, dynconfig.Override{Entity: r.Entity, Key: r.Key})
+			}
+		}
+		return append(rollouts, scope.RolloutsOf(kept, unpolled)...)
+	}
+}
+
+// watch reads the cluster and shows the progress of the selected rollouts, until they have succeeded or
+// failed, the expectation is no longer met, or the time is up.
+func (s *Session) watch(ctx context.Context, selectRollouts Selector, expected *expectation, watcher Watcher) error {
+	follower := s.Follow()
+	defer follower.Close()
+	var limit time.Duration // never shrinks, because a member that has learned a shorter interval may still wait to rejoin
+	for start := time.Now(); ; {
+		readAt := time.Now()
+		state, scope, err := s.readRollouts(ctx, follower)
+		if err != nil {
+			return err
+		}
+		limit = max(limit, s.watchTimeout(state, nil))
+		hasTime := func() bool { return time.Since(start) <= limit }
+
+		if err := expected.check(scope, follower.History); err != nil {
+			if errors.Is(err, ErrNotVisible) && hasTime() && watcher.Wait(ctx, MinWatchPause) {
+				continue
+			}
+			return err
+		}
+		rollouts := selectRollouts(scope, scope.Clients(state.Clients, nil))
+		rollouts = slices.DeleteFunc(rollouts, expected.hasNothingLeft)
+		expected.noteProgress(rollouts)
+		limit = max(limit, s.watchTimeout(state, rollouts))
+		rollouts = slices.DeleteFunc(rollouts, isDormant)
+		if err := watcher.ShowProgress(rollouts, state); err != nil {
+			return err
+		}
+
+		err = s.checkProgress(ctx, state, rollouts)
+		isUnfinished := errors.Is(err, ErrPending) || errors.Is(err, ErrRolledBack)
+		switch {
+		case err == nil && slices.ContainsFunc(rollouts, needsClient) && !slices.ContainsFunc(rollouts, hasLiveClient):
+			return errNoClientToWatch
+		case !isUnfinished:
+			return err
+		case !hasTime():
+			return ErrPending
+		}
+		if !watcher.Wait(ctx, min(max(MinWatchPause, 4*time.Since(readAt)), maxWatchPause)) {
+			return ctx.Err()
+		}
+	}
+}
+
+// needsClient is false for a rollout without a client whose trial was stored without one.
+func needsClient(r *fleet.Rollout) bool { return !r.OutsideCanary || r.Clients > 0 }
+
+func hasLiveClient(r *fleet.Rollout) bool { return r.Clients > r.States[fleet.Silent] }
+
+// watchTimeout returns --timeout if that flag was given. Otherwise, it returns how long the slowest client may need to
+// apply a change, plus a margin of one minute. It assumes a change of the session timeout, which takes longest because
+// the member must rejoin its group. Like a plan, it allows for the rollouts' clients that still use a longer interval.
+func (s *Session) watchTimeout(state *State, rollouts []*fleet.Rollout) time.Duration {
+	if s.Timeout.Given {
+		return s.Timeout.Duration
+	}
+	var extraWait time.Duration
+	for _, r := range rollouts {
+		extraWait = max(extraWait, r.LongestInterval-state.PollInterval())
+	}
+	return state.EffectiveBy(dynconfig.SessionTimeout).Sub(state.Now) + extraWait + time.Minute
+}
+
+// Selector chooses the rollouts to print or watch.
+type Selector func(*fleet.Scope, []*fleet.Client) []*fleet.Rollout
+
+// rolloutsOf selects the rollouts of changes that are stored.
+//
+// Beside other changes, it omits a trial outside a canary until a client joins or leaves that trial. The entity's other
+// clients keep their values, so their problems say nothing about the change.
+func rolloutsOf(changes []dynconfig.Override) Selector {
+	omitted := make(map[dynconfig.Target]*dynconfig.Override)
+	for i := range changes {
+		if o := &changes[i]; fleet.IsOutsideCanary(*o) {
+			omitted[o.Target()] = o
+		}
+	}
+	if len(omitted) == len(changes) {
+		clear(omitted)
+	}
+	return func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
+		for _, c := range clients {
+			for _, e := range fleet.EntitiesOf(&c.Report) {
+				for i := range c.Keys {
+					if o := omitted[dynconfig.Target{Entity: e, Key: c.Keys[i].Key}]; o != nil && c.JoinsOrLeaves(*o) {
+						delete(omitted, o.Target())
+					}
+				}
+			}
+		}
+		var selected []dynconfig.Override
+		for i := range changes {
+			if o := changes[i]; omitted[o.Target()] == nil {
+				selected = append(selected, o)
+			}
+		}
+		return scope.RolloutsOf(selected, clients)
+	}
+}

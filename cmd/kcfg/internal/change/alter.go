@@ -3,7 +3,6 @@ package change
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/kcfg-go/kcfg/admin"
@@ -26,17 +25,9 @@ func (r *Alter) prepare(ctx context.Context, s *Session, o *Options) (*Change, e
 	if err != nil {
 		return nil, err
 	}
-	resolved, err := r.Resolve(&e.state.Cluster)
+	alterations, whyLarger, err := r.Resolve(&e.state.Cluster)
 	if err != nil {
 		return nil, err
-	}
-	alterations := resolved.Alterations
-	for i := range alterations {
-		for _, key := range r.Keys() {
-			if alt := &alterations[i]; resolved.OutsideCanary[dynconfig.Target{Entity: alt.Entity, Key: key}] {
-				alt.OutsideCanary = append(alt.OutsideCanary, key)
-			}
-		}
 	}
 	edit := admin.AlterEdit(alterations...)
 	changed, err := e.preview(ctx, edit)
@@ -47,12 +38,9 @@ func (r *Alter) prepare(ctx context.Context, s *Session, o *Options) (*Change, e
 	}
 	c := e.newChange(changed, edit)
 	c.changesQuotas = r.Quotas != nil
-	c.Question, c.Objections = resolved.Question, resolved.Objections
 	c.named = rolloutsOf(r.namedOverrides(e.state, alterations))
-	if n := len(resolved.OutsideCanary); n > 0 {
-		c.Notes = append(c.Notes, fmt.Sprintf(`In %d of the %d trials, no running client gets the value. `+
-			`Such a trial is stored so that "kcfg confirm" reaches every selected user.`, n, len(alterations)*len(r.Keys())))
-	}
+	c.IsForAllUsers = r.AllUsers
+	c.CheckRequest(&e.state.Cluster, &r.Request, alterations, whyLarger)
 	c.write = func(ctx context.Context) error {
 		if r.Duration > 0 { // the time spent at the prompt must not shorten the trial
 			waited := s.Now().Sub(e.state.Now)

@@ -3,7 +3,6 @@ package change
 import (
 	"context"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -12,7 +11,6 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -32,18 +30,10 @@ func (r Apply) prepare(ctx context.Context, s *Session, o *Options) (*Change, er
 		return nil, err
 	}
 	overrides, unlisted := r.File.Changes(e.state.All, e.state.Now)
-	var targets []dynconfig.Entity
-	for _, o := range overrides {
-		// If only the reason changes, no client is affected, so the target needs no check.
-		if !reflect.DeepEqual(o.Setting, e.state.Stored(o.Target()).Setting) {
-			targets = append(targets, o.Entity)
+	if r.Prune {
+		for _, o := range unlisted {
+			overrides = append(overrides, dynconfig.Override{Entity: o.Entity, Key: o.Key})
 		}
-	}
-	if !r.Prune {
-		unlisted = nil
-	}
-	for _, o := range unlisted {
-		overrides = append(overrides, dynconfig.Override{Entity: o.Entity, Key: o.Key})
 	}
 	edit := admin.SetEdit(overrides...)
 	changed, err := e.preview(ctx, edit)
@@ -51,14 +41,7 @@ func (r Apply) prepare(ctx context.Context, s *Session, o *Options) (*Change, er
 		return nil, err
 	}
 	c := e.newChange(changed, edit)
-	c.Objections = plan.CheckTargets(targets, &e.state.Cluster)
-	isNamed := r.File.MentionedUsers() // by the file, or already by a finding
-	for _, o := range unlisted {
-		if user := o.Entity.User(); !isNamed[user] {
-			isNamed[user] = true
-			c.UnmentionedUsers = append(c.UnmentionedUsers, user)
-		}
-	}
+	c.CheckFile(&e.state.Cluster, r.File)
 	governs := r.File.Governs(r.Prune)
 	c.named = func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
 		return slices.DeleteFunc(scope.Rollouts(clients), func(r *fleet.Rollout) bool { return !governs(r.Target()) })

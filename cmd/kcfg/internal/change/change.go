@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
@@ -32,9 +31,8 @@ type Change struct {
 	Overrides []dynconfig.Override
 	Reverts   *dynconfig.Event // set by Undo
 	// WritesHeader is set by Suspend, Resume and Restore, which write the header even if Overrides is empty.
-	WritesHeader     bool
-	Restores         bool
-	UnmentionedUsers []string
+	WritesHeader bool
+	Restores     bool
 
 	Done bool  // the change is stored
 	ID   int64 // in the history, or -1 if there is nothing to undo
@@ -99,7 +97,7 @@ func (s *Session) Run(ctx context.Context, r Request, o *Options, console Consol
 			return nil, err
 		}
 		if shortage != "" && c.writesTopic() {
-			c.AddWarnings(shortage)
+			c.Findings.Warn(shortage)
 		}
 		err = s.execute(ctx, c, o, console)
 		switch _, isConflict := errors.AsType[*cfgerrors.ConflictError](err); {
@@ -147,29 +145,18 @@ func (s *Session) execute(ctx context.Context, c *Change, o *Options, console Co
 	return s.watchChange(ctx, c, console)
 }
 
-// check returns an error if the flags do not allow the plan: a guard objects and is not forced, --strict
-// refuses a warning, the change exceeds --max-clients, or a warning needs an answer at a prompt that is skipped.
-func (o *Options) check(p *Change) error {
-	var blocking []string
-	for _, ob := range p.Objections {
-		if !slices.Contains(o.Force, ob.Guard) && !slices.Contains(blocking, ob.Guard) {
-			blocking = append(blocking, ob.Guard)
-		}
+// check returns an error if a guard objects and is not forced, or if the change exceeds MaxClients.
+func (o *Options) check(c *Change) error {
+	if guards := c.Findings.Blocking(o.Force); len(guards) > 0 {
+		return fmt.Errorf("nothing was changed: a guard blocked the change; to proceed anyway, add --force %s", strings.Join(guards, ","))
 	}
-	clients := p.AffectedClients()
-	switch {
-	case len(blocking) > 0:
-		return fmt.Errorf("nothing was changed: a guard blocked the change; to proceed anyway, add --force %s", strings.Join(blocking, ","))
-	case o.Strict && p.WarnsOfHarm():
-		nextStep := "remove --strict"
-		if guards := p.AcceptingGuards(); len(guards) > 0 { // removing --strict would also turn off a script's other checks
-			nextStep = "add --force " + strings.Join(guards, ",")
-		}
-		return errors.New("nothing was changed: the plan warns of harm to clients; to proceed anyway, " + nextStep)
-	case o.MaxClients >= 0 && clients > o.MaxClients:
-		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", output.Plural(clients, "client"), o.MaxClients)
-	case p.Question != "" && o.SkipsPrompt():
-		return fmt.Errorf("nothing was changed: %s. To accept that, run the command without --yes, or omit --percent", p.Question)
+	return CheckMaxClients(c.AffectedClients(), o.MaxClients)
+}
+
+// CheckMaxClients returns an error if a change affects more clients than a limit, which is negative for none.
+func CheckMaxClients(clients, limit int) error {
+	if limit >= 0 && clients > limit {
+		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", output.Plural(clients, "client"), limit)
 	}
 	return nil
 }

@@ -40,6 +40,9 @@ func (r Confirm) prepare(ctx context.Context, s *Session, o *Options) (*Change, 
 	}
 	c := e.newChange(changed, edit)
 	c.IsConfirm = true
+	if r.Match == nil {
+		c.CheckTrialOwners(&e.state.Cluster, s.OperatorName(e.state.User))
+	}
 	c.write = func(ctx context.Context) error {
 		if err := checkRunning(); err != nil {
 			return err

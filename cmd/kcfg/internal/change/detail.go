@@ -18,11 +18,7 @@ func (s *Session) countMembers(ctx context.Context, p *Change) error {
 	if p.State.Clients == nil {
 		return ErrNoReportsTopic
 	}
-	var names []string
-	for _, c := range p.Clients {
-		names = append(names, c.Group)
-	}
-	described, err := s.DescribeGroups(ctx, names)
+	described, err := s.DescribeGroups(ctx, p.AffectedGroups())
 	sizes := make(map[string]int)
 	for _, g := range described {
 		sizes[g.Name] = len(g.Described)
@@ -80,7 +76,7 @@ func (s *Session) previewPlan(
 		reports.Clients = nil
 	}
 	c := build(s.newState(overrides, reports, err, began))
-	c.Unmasked = c.UnmaskedRules(o.Rules, c.State.Now)
+	c.WarnOfUnmaskedRules(o.Rules, c.State.Now)
 	if err == nil {
 		err = s.countMembers(limited, c)
 	}

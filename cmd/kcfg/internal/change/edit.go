@@ -70,12 +70,8 @@ func (e *editor) write(ctx context.Context, c *Change, edit admin.Edit) (err err
 
 // check runs the guards that apply to every edit, and adds what only the brokers know to the plan.
 func (e *editor) check(ctx context.Context, c *Change) (*Change, error) {
-	o, cluster := e.options, &e.state.Cluster
-	c.Unmasked = c.UnmaskedRules(o.Rules, cluster.Now)
-	c.AddWarnings(c.Warn(cluster)...)
-	c.Objections = append(c.Objections, c.Check(o.Rules, cluster.Now)...)
-	c.Warnings = append(c.Warnings, c.WarnOfAddedHarm(cluster, o.Rules, o.Force)...)
-	c.AddFetchWaitNote(cluster)
+	o := e.options
+	c.Check(&e.state.Cluster, o.Rules)
 	switch err := e.countMembersInTime(ctx, c); {
 	case err != nil && o.MaxClients >= 0 && o.SkipsPrompt():
 		return nil, CountError(err)

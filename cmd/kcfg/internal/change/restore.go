@@ -17,6 +17,8 @@ type Restore struct {
 	Backup admin.Backup
 	// ExportedInterval is the interval in the file, or 0. Running clients keep it even if the backup has a shorter one.
 	ExportedInterval time.Duration
+	// Suspends is set if the operator has asked for the suspension in Backup.
+	Suspends bool
 }
 
 func (r Restore) prepare(ctx context.Context, s *Session, o *Options) (*Change, error) {
@@ -34,12 +36,20 @@ func (r Restore) prepare(ctx context.Context, s *Session, o *Options) (*Change, 
 	}
 	// Restarted clients have the default interval.
 	interval := max(restored.Header.Interval(), min(r.ExportedInterval, dynconfig.MaxInterval), control.DefaultInterval)
+	if r.Backup.Interval == 0 { // clients may have any interval
+		interval = dynconfig.MaxInterval
+	}
 	return s.previewPlan(ctx, o, restored, interval, func(state *State) *Change {
 		s.WarnOfLongerInterval(state.Clients, interval)
 		c := &Change{Plan: plan.NewRestore(&state.Cluster), State: state, Overrides: restored.All, WritesHeader: true, Restores: true, ID: -1}
 		if restored.Header.Suspended {
 			c.goal = suspends
 		}
+		kept := r.Backup.Overrides
+		if restored.Header.Suspended && !r.Suspends {
+			kept = nil
+		}
+		c.CheckRestore(&state.Cluster, kept)
 		c.write = func(ctx context.Context) error {
 			_, err := s.Restore(ctx, admin.Change{By: s.OperatorName(restored.User), Reason: o.Reason}, r.Backup)
 			return WithReportsOnlyHint(err)

@@ -51,7 +51,7 @@ type console struct {
 }
 
 // ShowPlan prints the plan as a table. With --alter, it omits a plan to which nothing objects. A script's standard
-// output often goes unread, so --alter also prints the risks on standard error, except in a dry run.
+// output often goes unread, so --alter also prints the guards and risks on standard error, except in a dry run.
 func (a *console) ShowPlan(c *change.Change) error {
 	p := newPlanView(c)
 	p.Prefix, p.forced = a.topicsPrefix, a.flags.Force
@@ -59,9 +59,13 @@ func (a *console) ShowPlan(c *change.Change) error {
 	a.view = p
 	isQuiet := a.flags.Quiet && !a.flags.DryRun
 	if isQuiet {
-		a.warnEach(slices.Concat(p.HarmWarnings(), p.RiskNotes)...)
+		for _, f := range c.Findings {
+			if f.Guard != "" || f.IsRisk {
+				a.warn("%s", p.findingText(f))
+			}
+		}
 	}
-	if a.printer.IsTable() && (!isQuiet || len(p.Objections) > 0 || a.flags.Strict && p.WarnsOfHarm()) {
+	if a.printer.IsTable() && (!isQuiet || len(c.Findings.Blocking(nil)) > 0) {
 		return a.printer.Print(nil, p.table)
 	}
 	return nil
@@ -115,18 +119,13 @@ func (f *planFlags) nextSteps() string {
 
 func (f *planFlags) addFlags(fs *pflag.FlagSet) {
 	fs.BoolVarP(&f.Yes, "yes", "y", false, "skip the confirmation prompt")
-	fs.IntVar(&f.MaxClients, "max-clients", -1, "fail if a change of overrides or quotas affects more than this `number` of clients, including group members that do not report; -1 for no limit")
+	fs.IntVar(&f.MaxClients, "max-clients", -1, "fail if a change of overrides or quotas affects more than this `number` of clients, now or when a trial ends, including group members that do not report; -1 for no limit")
 	fs.BoolVar(&f.DryRun, "dry-run", false, "show the plan without applying it; with --yes, also fail if a guard or --max-clients would block the change")
 	fs.BoolVar(&f.Watch, "watch", false, "wait until clients apply or refuse the change, up to --timeout if given, "+
 		"otherwise long enough for every client to poll; exit with 4 if the change is replaced")
 	fs.StringVar(&f.Reason, "reason", "", "record this `text` in the history")
-	fs.StringSliceVar(&f.Force, "force", nil, "bypass these `guards`: "+strings.Join(plan.Guards(), ", "))
+	fs.StringSliceVar(&f.Force, "force", nil, "bypass these `guards`; a refusal names the guard, and docs/guards.md lists all")
 	addRulesFlag(fs, &f.rulesFile)
-}
-
-// addStrictFlag adds --strict. Rollback and recovery commands lack the flag, because they must always be possible.
-func (f *planFlags) addStrictFlag(fs *pflag.FlagSet) {
-	fs.BoolVar(&f.Strict, "strict", false, "refuse the change if the plan warns of harm to clients")
 }
 
 func (f *planFlags) validate() error {

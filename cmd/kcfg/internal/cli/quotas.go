@@ -108,13 +108,10 @@ func (alt *alteration) checkMaxClientsForQuotas(ctx context.Context, s session, 
 		return nil
 	}
 	clients, err := alt.countQuotaClients(ctx, s)
-	switch {
-	case err != nil:
+	if err != nil {
 		return change.CountError(err)
-	case clients > maxClients:
-		return fmt.Errorf("nothing was changed: the change affects %s, but --max-clients is %d; select fewer clients or raise the limit", pluralize(clients, "client"), maxClients)
 	}
-	return nil
+	return change.CheckMaxClients(clients, maxClients)
 }
 
 // countQuotaClients counts the affected clients, and the members of their groups that do not report.

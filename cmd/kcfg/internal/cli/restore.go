@@ -20,7 +20,8 @@ Use - for standard input.
 
 Do not run "kcfg setup" first, because clients would drop their overrides. This command creates the
 topic if necessary. It writes the cluster's name, interval, suspension and all overrides in one
-transaction, so running clients keep their values. Guards do not apply.
+transaction, so running clients keep their values. The guard lost-overrides stops the command if a
+client uses an override that the file lacks.
 
 Always run "kcfg setup" afterwards, with your usual flags except --interval. It keeps what you have
 restored, and sets the reports' retention for the restored interval, so that clients stay listed.
@@ -54,7 +55,7 @@ func (a *app) restoreCommand() *cobra.Command {
 			} else if cmd.Flags().Changed("suspended") {
 				backup.Suspension = nil
 			}
-			return a.runChange(cmd.Context(), &flags, fixed(change.Restore{Backup: backup, ExportedInterval: exportedInterval}))
+			return a.runChange(cmd.Context(), &flags, fixed(change.Restore{Backup: backup, ExportedInterval: exportedInterval, Suspends: suspend}))
 		},
 	}
 	fs := cmd.Flags()

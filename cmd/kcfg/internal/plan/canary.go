@@ -72,9 +72,9 @@ func (p *Plan) omitInapplicable(start int) (changesValue bool) {
 	return slices.ContainsFunc(kept, func(c Client) bool { return c.accepts() || c.oldValue != c.newValue })
 }
 
-// untestedOutsideCanary returns a warning for each value of promoted trials that no client of any user has tested. The
+// untestedOutsideCanary returns an objection to each value of promoted trials that no client of any user has tested. The
 // trials have no clients of their own. before has the overrides before the promotion.
-func untestedOutsideCanary(clients []admin.ClientReport, before index, promoted []dynconfig.Override) (warnings []string) {
+func untestedOutsideCanary(clients []admin.ClientReport, before index, promoted []dynconfig.Override) (out Findings) {
 	seen := make(map[[2]string]bool)
 	for _, o := range promoted {
 		value := newValue(o.Setting)
@@ -87,10 +87,10 @@ func untestedOutsideCanary(clients []admin.ClientReport, before index, promoted 
 			return showsThatValueWorks(&c, o.Key, value) && (value != "" || slices.ContainsFunc(before.targeting(&c), hasPermanentValue))
 		}
 		if !slices.ContainsFunc(clients, hasTested) {
-			warnings = append(warnings, "no live client runs "+trialText(o.Target())+", and no other client shows that the change works, so it is untested")
+			out.Block(untestedTrial, "no live client runs "+trialText(o.Target())+", and no other client shows that the change works, so it is untested")
 		}
 	}
-	return warnings
+	return out
 }
 
 // showsThatValueWorks reports whether a live client has applied an override with the value, and reports no doubt about it.

@@ -7,9 +7,9 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// AddFetchWaitNote says how long records can be delayed if the change raises fetch.min.bytes. It is not a warning,
+// addFetchWaitNote says how long records can be delayed if the change raises fetch.min.bytes. It is not a guard,
 // because fewer and later fetches are the purpose of such a change. But kgo waits ten times as long as Java by default.
-func (p *Plan) AddFetchWaitNote(cluster *Cluster) {
+func (p *Plan) addFetchWaitNote(cluster *Cluster) {
 	const text = "With a higher fetch.min.bytes, records on a quiet topic arrive up to fetch.max.wait.ms later, which is "
 	if !slices.ContainsFunc(p.changed, func(o dynconfig.Override) bool { return o.Key == dynconfig.FetchMinBytes }) {
 		return
@@ -29,11 +29,11 @@ func (p *Plan) AddFetchWaitNote(cluster *Cluster) {
 	switch {
 	case !isRaised:
 	case len(waits) == 0:
-		p.addRiskNotes(text + "5000 ms by default in kgo. No report shows the clients' value.")
+		p.Findings.noteRisk(text + "5000 ms by default in kgo. No report shows the clients' value.")
 	case slices.Min(waits) == slices.Max(waits):
-		p.addRiskNotes(fmt.Sprintf("%s%d ms for %s.", text, waits[0], countClients(len(waits))))
+		p.Findings.noteRisk(fmt.Sprintf("%s%d ms for %s.", text, waits[0], countClients(len(waits))))
 	default:
-		p.addRiskNotes(fmt.Sprintf("%s%d to %d ms for %s.", text, slices.Min(waits), slices.Max(waits), countClients(len(waits))))
+		p.Findings.noteRisk(fmt.Sprintf("%s%d to %d ms for %s.", text, slices.Min(waits), slices.Max(waits), countClients(len(waits))))
 	}
 }
 

@@ -89,11 +89,8 @@ func (cluster *Cluster) forecasts(changed []dynconfig.Override, keys ...string) 
 			f.times = cluster.decisionTimes(both)
 			f.with, f.without = predictAt(c, next, f.times), predictAt(c, old, f.times)
 			if slices.ContainsFunc(both, func(o dynconfig.Override) bool { return o.Trial != nil && o.Trial.Until.IsZero() }) {
-				for j := range both {
-					both[j].Trial = nil
-				}
-				f.without = append(f.without, predictAt(c, both[:len(old)], f.times[:1])...)
-				f.with = append(f.with, predictAt(c, both[len(old):], f.times[:1])...)
+				f.without = append(f.without, predictAt(c, withoutTrials(old), f.times[:1])...)
+				f.with = append(f.with, predictAt(c, withoutTrials(next), f.times[:1])...)
 			}
 			if !yield(f) {
 				return

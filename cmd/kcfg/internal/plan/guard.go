@@ -4,62 +4,87 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// The guards, as --force names them.
-const (
-	unknownTarget = "unknown-target"
-	refusedByAll  = "refused-by-all"
-	acksZero      = "acks-0"
-	lateHeartbeat = "late-heartbeat"
-	newViolation  = "violation"
-	weakerCodec   = "weaker-compression"
-)
-
-// Guards returns the names of all guards.
-func Guards() []string {
-	return []string{unknownTarget, refusedByAll, acksZero, lateHeartbeat, newViolation, weakerCodec}
+// Check runs the guards that apply to every change of overrides, and adds their findings.
+//
+// A rollback must stay easy, so it is checked only for what it plainly sets: see objections. Its other harms are
+// notes. The rest of the same change is checked as if the rollback had been made first.
+func (p *Plan) Check(cluster *Cluster, set *rules.Set) {
+	p.Findings = append(p.Findings, p.objections(set, cluster.Now)...)
+	harms := p.sideEffects(cluster, set)
+	if forward, rollbacks := p.split(cluster); len(rollbacks) > 0 {
+		var guarded Findings
+		if len(forward) > 0 {
+			guarded = p.checkAfter(cluster, set, rollbacks, forward)
+		}
+		for _, f := range harms {
+			switch {
+			case slices.Contains(guarded, f):
+			case f.Guard == "":
+				p.Findings = append(p.Findings, f)
+			default:
+				p.Findings.Warn(f.Text)
+			}
+		}
+		harms = guarded
+	}
+	p.Findings = append(p.Findings, harms...)
+	p.addFetchWaitNote(cluster)
 }
 
-// Objection is a guard's reason to block a plan.
-type Objection struct {
-	Guard string `json:"guard"`
-	Why   string `json:"why"`
+// checkAfter returns the findings of the forward part of a change, on a cluster that already has its rollbacks. It omits
+// the objections that p has.
+func (p *Plan) checkAfter(cluster *Cluster, set *rules.Set, rollbacks, forward []dynconfig.Override) Findings {
+	rolledBack := &Cluster{Overrides: cluster.Overrides, Clients: cluster.Clients, Now: cluster.Now}
+	replaced := make(map[dynconfig.Target]bool)
+	for _, o := range rollbacks {
+		replaced[o.Target()] = true
+	}
+	rolledBack.All = slices.DeleteFunc(slices.Clone(cluster.All), func(o dynconfig.Override) bool { return replaced[o.Target()] })
+	rolledBack.All = append(rolledBack.All, rollbacks...)
+
+	rest := New(rolledBack, forward)
+	rest.Intent = p.Intent
+	rest.Findings = rest.objections(set, cluster.Now)
+	harms := rest.sideEffects(rolledBack, set)
+	// A client of the rollback may be the one that uses a key.
+	isSettled := func(f Finding) bool { return f.Guard == refusedByAll || p.Findings.hasGuard(f.Guard) }
+	return append(slices.DeleteFunc(rest.Findings, isSettled), harms...)
 }
 
-// IsRefusedByAll reports whether the Objections show that no client would use any part of the change.
+// IsRefusedByAll reports whether the findings show that no client would use any part of the change.
 func (p *Plan) IsRefusedByAll() bool {
-	isRefusal := func(o Objection) bool { return o.Guard == refusedByAll }
 	changes := func(c Client) bool { return c.accepts() || c.oldValue != c.newValue }
-	return slices.ContainsFunc(p.Objections, isRefusal) && !slices.ContainsFunc(p.Clients, changes)
+	return p.Findings.hasGuard(refusedByAll) && !slices.ContainsFunc(p.Clients, changes)
 }
 
-// Check runs the guards on the plan and returns their objections, sorted by guard.
-func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
-	clientCounts := make(map[Objection]int) // the number of clients that each objection applies to
-	used := make(map[string]bool)           // by key: some client uses the new value
-	reason := make(map[string]string)       // by key: the first reason that a client gives
+// objections returns the guards' findings about the values that a change sets now. They apply to a rollback too.
+func (p *Plan) objections(set *rules.Set, now time.Time) (out Findings) {
+	clientCounts := make(map[Finding]int) // the number of clients that each objection applies to
+	used := make(map[string]bool)         // by key: some client uses the new value
+	reason := make(map[string]string)     // by key: the first reason that a client gives
 	if !p.IsUndo {
 		out = slices.Clone(p.invalidPairs)
 	}
 	blockedCodecs, _ := p.weakerCodecs()
 	for _, why := range blockedCodecs {
-		out = append(out, Objection{weakerCodec, why})
+		out.Block(weakerCodec, why)
 	}
 	for _, c := range p.changed {
 		if c.Key == dynconfig.Acks && (zeroPercent(c.Setting) > zeroPercent(c.Before) || editsFallbackToZero(c)) {
-			out = append(out, Objection{acksZero, "with acks=0, records are lost without an error when a partition leader changes"})
+			out.Block(acksZero, "with acks=0, records are lost without an error when a partition leader changes")
 		}
 	}
 	if p.lateHeartbeats > 0 {
-		clientCounts[Objection{lateHeartbeat, "heartbeat.interval.ms would be more than a third of session.timeout.ms, now or after a trial, and one late heartbeat could end a session"}] = p.lateHeartbeats
+		clientCounts[Finding{Guard: lateHeartbeat, Text: "heartbeat.interval.ms would be more than a third of session.timeout.ms, now or after a trial, and one late heartbeat could end a session"}] = p.lateHeartbeats
 	}
 	comparer := newRuleComparer(set, now)
 	checked := make(map[*admin.ClientReport]bool)
@@ -73,20 +98,19 @@ func (p *Plan) Check(set *rules.Set, now time.Time) (out []Objection) {
 		checked[c.after] = true
 		for _, r := range comparer.newErrors(&c) {
 			if !c.onlyRollsBack(r) {
-				clientCounts[Objection{newViolation, violationText(r)}]++
+				clientCounts[Finding{Guard: newViolation, Text: violationText(r)}]++
 			}
 		}
 	}
 	for o, n := range clientCounts {
-		out = append(out, Objection{o.Guard, "for " + countClients(n) + ", " + o.Why})
+		out.Block(o.Guard, "for "+countClients(n)+", "+o.Text)
 	}
 	for key, isUsed := range used {
 		if !isUsed {
-			out = append(out, Objection{refusedByAll, "no client would use " + key + ": " + reason[key]})
+			out.Block(refusedByAll, "no client would use "+key+": "+reason[key])
 		}
 	}
-	slices.SortFunc(out, func(x, y Objection) int { return cmp.Or(cmp.Compare(x.Guard, y.Guard), cmp.Compare(x.Why, y.Why)) })
-	return slices.Compact(out)
+	return out.sorted()
 }
 
 func violationText(r *rules.Rule) string {
@@ -112,7 +136,7 @@ func (c *Client) onlyRollsBack(r *rules.Rule) (rollsBack bool) {
 // invalidPairs objects to each entity for which a new value leaves the heartbeat interval at or above the
 // session timeout. It needs no reports, so it also works on the RPC transport and while no client runs. It skips the
 // entities of the planned clients, whose reports show a refusal.
-func invalidPairs(after, changes index, planned []Client) (out []Objection) {
+func invalidPairs(after, changes index, planned []Client) (out Findings) {
 	isShown := make(map[dynconfig.Entity]bool)
 	for _, c := range planned {
 		if c.Key == dynconfig.SessionTimeout || c.Key == dynconfig.HeartbeatInterval {
@@ -128,8 +152,8 @@ func invalidPairs(after, changes index, planned []Client) (out []Objection) {
 		session, setsSession := after.number(e, dynconfig.SessionTimeout, changes)
 		heartbeat, setsHeartbeat := after.number(e, dynconfig.HeartbeatInterval, changes)
 		if session > 0 && heartbeat >= session && (setsSession || setsHeartbeat) {
-			out = append(out, Objection{refusedByAll, fmt.Sprintf("clients of %s would refuse the pair: %s=%d is not below %s=%d",
-				EntityText(e), dynconfig.HeartbeatInterval, heartbeat, dynconfig.SessionTimeout, session)})
+			out.Block(refusedByAll, fmt.Sprintf("clients of %s would refuse the pair: %s=%d is not below %s=%d",
+				EntityText(e), dynconfig.HeartbeatInterval, heartbeat, dynconfig.SessionTimeout, session))
 		}
 	}
 	return out
@@ -190,9 +214,20 @@ func (rc ruleComparer) newErrors(c *Client) (out []*rules.Rule) {
 	return out
 }
 
-// UnmaskedRules returns the rules of severity error that clients violate once they return to their
-// configured values. No guard checks this, because a rollback must always be possible.
-func (p *Plan) UnmaskedRules(set *rules.Set, now time.Time) (names []string) {
+// WarnOfUnmaskedRules adds a note for each rule of severity error that clients violate with their configured values. It
+// is for the changes that Check does not apply to.
+func (p *Plan) WarnOfUnmaskedRules(set *rules.Set, now time.Time) {
+	for _, name := range p.unmaskedRules(set, now) {
+		p.Findings.Warn(unmaskedText(name))
+	}
+}
+
+func unmaskedText(rule string) string {
+	return "the values configured in the applications violate the rule " + rule
+}
+
+// unmaskedRules returns the rules of severity error that clients violate once they return to their configured values.
+func (p *Plan) unmaskedRules(set *rules.Set, now time.Time) (names []string) {
 	comparer := newRuleComparer(set, now)
 	for _, c := range p.Clients {
 		canUnmask := func(r rules.Rule) bool { return r.Severity == "error" && r.Requires(c.Key) }
@@ -208,9 +243,4 @@ func (p *Plan) UnmaskedRules(set *rules.Set, now time.Time) (names []string) {
 	return names
 }
 
-func countClients(n int) string {
-	if n == 1 {
-		return "1 client"
-	}
-	return strconv.Itoa(n) + " clients"
-}
+func countClients(n int) string { return output.Plural(n, "client") }

@@ -16,12 +16,12 @@ type harm struct {
 	guard   string   // the guard whose --force accepts the harm
 	keys    []string // the keys that the harm depends on
 	effect  string   // completes a sentence whose subject is the values of those keys
-	isNamed bool     // the plan already has an objection or a warning about this harm
+	isNamed bool     // the plan already has a finding about this harm
 	isWorse func(with, without prediction) bool
 }
 
-// finding is a harm as it affects a client.
-type finding struct {
+// harmCase is a harm as it affects a client.
+type harmCase struct {
 	harm         *harm
 	when         string
 	values       string
@@ -35,21 +35,21 @@ const afterCanary = "beyond the end of a canary"
 // afterRestart is the time of a harm that begins only when a client gets an instance ID that a canary selects.
 const afterRestart = "after a restart into a canary"
 
-// WarnOfAddedHarm returns sorted warnings about the clients that the change leaves worse off: now, when a trial
-// ends, or after a restart into a canary. The guards miss these, because most of them compare only the present.
+// addedHarm returns the findings about the clients that the change leaves worse off: now, when a trial ends, or after a
+// restart into a canary. The other checks miss these, because most of them compare only the present.
 //
-// A harm that the operator has accepted, by forcing its guard or by making the value of its trial permanent, is added
-// to the plan's notes instead. A harm that the plan already names is omitted, so set Objections and Unmasked first.
-func (p *Plan) WarnOfAddedHarm(cluster *Cluster, set *rules.Set, forced []string) (warnings []Warning) {
+// It omits a harm that named already has. Making the value of a trial permanent accepts that trial's harm, which is
+// then a note.
+func (p *Plan) addedHarm(cluster *Cluster, set *rules.Set, named Findings) (out Findings) {
 	var harms []harm
 	var keys []string
-	for _, h := range p.harms(set, cluster.Now) {
+	for _, h := range knownHarms(set, cluster.Now, named) {
 		if !h.isNamed && len(influencing(p.changed, h.keys)) > 0 {
 			harms = append(harms, h)
 			keys = append(keys, h.keys...)
 		}
 	}
-	clientCounts := make(map[finding]int)
+	clientCounts := make(map[harmCase]int)
 	for f := range cluster.forecasts(p.changed, keys...) {
 		restarts := f.restarts()
 		for i := range harms {
@@ -61,26 +61,20 @@ func (p *Plan) WarnOfAddedHarm(cluster *Cluster, set *rules.Set, forced []string
 			}
 		}
 	}
-	var notes []string
 	for _, found := range withoutRepeats(slices.Collect(maps.Keys(clientCounts))) {
-		switch text := countClients(clientCounts[found]) + ", " + found.when + ", " + found.values + " " + found.harm.effect; {
-		case found.isConfirmed:
-			notes = append(notes, "For "+text+". This is accepted, because the change makes the value of a trial permanent.")
-		case slices.Contains(forced, found.harm.guard):
-			notes = append(notes, "For "+text+". This is accepted by --force "+found.harm.guard+".")
-		default:
-			warnings = append(warnings, Warning{"for " + text, found.harm.guard})
+		text := countClients(clientCounts[found]) + ", " + found.when + ", " + found.values + " " + found.harm.effect
+		if found.isConfirmed {
+			out.noteRisk("For " + text + ". This is accepted, because the change makes the value of a trial permanent.")
+		} else {
+			out.Block(found.harm.guard, "for "+text)
 		}
 	}
-	slices.Sort(notes)
-	p.addRiskNotes(notes...)
-	slices.SortFunc(warnings, func(x, y Warning) int { return strings.Compare(x.String(), y.String()) })
-	return warnings
+	return out.sorted()
 }
 
 // find returns the first time at which a client has the harm in any of its forecasts, which all have the same times. It
 // prefers a time at which the harm is not confirmed.
-func (h *harm) find(forecasts ...forecast) (first finding, ok bool) {
+func (h *harm) find(forecasts ...forecast) (first harmCase, ok bool) {
 	if len(forecasts) == 0 {
 		return first, false
 	}
@@ -107,20 +101,20 @@ func (h *harm) find(forecasts ...forecast) (first finding, ok bool) {
 // The guards cover a harm that comes forward to the present, but no guard sees a restarted client. For a restart, the
 // present is therefore compared only with the present.
 //
-// After a restart, the client must also be worse off than outside the canaries. Otherwise, confirming a canary would get
-// a warning for an ID that lacks its value so far, merely because a larger canary selects that ID.
-func (h *harm) findAt(f *forecast, i int) (finding, bool) {
+// After a restart, the client must also be worse off than outside the canaries. Otherwise, confirming a canary would be
+// blocked for an ID that lacks its value so far, merely because a larger canary selects that ID.
+func (h *harm) findAt(f *forecast, i int) (harmCase, bool) {
 	with, needsRestart := f.with[i], f.outside != nil
 	without := f.without[i:]
 	if needsRestart && i == 0 {
 		without = without[:1]
 	}
 	if !h.isWorseThanAll(with, without) || needsRestart && !h.isWorseThanAll(with, f.outside[i:i+1]) {
-		return finding{}, false
+		return harmCase{}, false
 	}
 	// A canary that keeps running is not confirmed, even if a confirmed trial has the same value.
 	usesConfirmed := h.usesConfirmedValue(f, with) && (!needsRestart || h.usesConfirmedValue(f, f.outside[i]))
-	return finding{
+	return harmCase{
 		harm: h, when: f.when(i), values: h.values(with), needsRestart: needsRestart,
 		isConfirmed: usesConfirmed && !h.isWorseThanAll(with, f.without[:i]),
 	}, true
@@ -173,42 +167,38 @@ func (f *forecast) when(i int) string {
 	return from
 }
 
-// withoutRepeats drops the findings that add nothing to another finding of the same harm.
-func withoutRepeats(findings []finding) []finding {
+// withoutRepeats drops the cases that add nothing to another harmCase of the same harm.
+func withoutRepeats(cases []harmCase) []harmCase {
 	type kind struct {
 		harm        *harm
 		isConfirmed bool
 	}
 	hasTime := make(map[*harm]bool)
-	for _, f := range findings {
+	for _, f := range cases {
 		hasTime[f.harm] = hasTime[f.harm] || !f.needsRestart && f.when != afterCanary
 	}
-	// A finding with a definite time is usually about the clients outside the canary.
-	findings = slices.DeleteFunc(findings, func(f finding) bool { return f.when == afterCanary && hasTime[f.harm] })
+	// A harmCase with a definite time is usually about the clients outside the canary.
+	cases = slices.DeleteFunc(cases, func(f harmCase) bool { return f.when == afterCanary && hasTime[f.harm] })
 
 	// A restart matters only to a harm that is not named without one. A confirmation accepts the harm only for its own
-	// clients, so its note does not replace a warning.
+	// clients, so its note does not replace a guard.
 	isNamed := make(map[kind]bool)
-	for _, f := range findings {
+	for _, f := range cases {
 		if !f.needsRestart {
 			isNamed[kind{f.harm, f.isConfirmed}] = true
 		}
 	}
-	return slices.DeleteFunc(findings, func(f finding) bool {
+	return slices.DeleteFunc(cases, func(f harmCase) bool {
 		return f.needsRestart && (isNamed[kind{f.harm, false}] || isNamed[kind{f.harm, f.isConfirmed}])
 	})
 }
 
-func (p *Plan) harms(set *rules.Set, now time.Time) []harm {
-	objects := func(guard string) bool {
-		return slices.ContainsFunc(p.Objections, func(o Objection) bool { return o.Guard == guard })
-	}
-	_, codecWarnings := p.weakerCodecs()
+func knownHarms(set *rules.Set, now time.Time, named Findings) []harm {
 	harms := []harm{{
 		guard:   acksZero,
 		keys:    []string{dynconfig.Acks},
 		effect:  "would lose records without an error when a partition leader changes",
-		isNamed: objects(acksZero),
+		isNamed: named.hasGuard(acksZero),
 		isWorse: func(with, without prediction) bool {
 			return with.value(dynconfig.Acks) == "0" && without.value(dynconfig.Acks) != "0"
 		},
@@ -216,7 +206,7 @@ func (p *Plan) harms(set *rules.Set, now time.Time) []harm {
 		guard:   lateHeartbeat,
 		keys:    []string{dynconfig.HeartbeatInterval, dynconfig.SessionTimeout},
 		effect:  "would make the interval more than a third of the timeout, so one late heartbeat could end a session",
-		isNamed: objects(lateHeartbeat),
+		isNamed: named.hasGuard(lateHeartbeat),
 		isWorse: func(with, without prediction) bool {
 			return lateness(with) > max(1, lateness(without), lateness(with.configured()))
 		},
@@ -224,7 +214,7 @@ func (p *Plan) harms(set *rules.Set, now time.Time) []harm {
 		guard:   weakerCodec,
 		keys:    []string{dynconfig.CompressionType},
 		effect:  "would compress less than the codec without this change, so batches may fail with MESSAGE_TOO_LARGE",
-		isNamed: objects(weakerCodec) || len(codecWarnings) > 0,
+		isNamed: named.hasGuard(weakerCodec),
 		isWorse: func(with, without prediction) bool {
 			const key = dynconfig.CompressionType
 			return with.value(key) != with.configured().value(key) && codecStrength[with.value(key)] < codecStrength[without.value(key)]
@@ -232,21 +222,23 @@ func (p *Plan) harms(set *rules.Set, now time.Time) []harm {
 	}}
 	for i := range set.Rules {
 		if r := &set.Rules[i]; r.Severity == "error" {
-			harms = append(harms, p.ruleHarm(set, r, now))
+			harms = append(harms, ruleHarm(set, r, now, named))
 		}
 	}
 	return harms
 }
 
 // ruleHarm returns the harm of violating a rule.
-func (p *Plan) ruleHarm(set *rules.Set, r *rules.Rule, now time.Time) harm {
-	namesRule := func(o Objection) bool { return strings.HasSuffix(o.Why, violationText(r)) }
+func ruleHarm(set *rules.Set, r *rules.Rule, now time.Time, named Findings) harm {
+	namesRule := func(f Finding) bool {
+		return strings.HasSuffix(f.Text, violationText(r)) || f.Text == unmaskedText(r.Name)
+	}
 	evaluator := set.RuleEvaluator(r, now)
 	return harm{
 		guard:   newViolation,
 		keys:    slices.DeleteFunc(dynconfig.AllKeys(), func(key string) bool { return !r.DependsOnOverride(key) }),
 		effect:  "would violate the rule " + r.Name,
-		isNamed: slices.ContainsFunc(p.Objections, namesRule) || slices.Contains(p.Unmasked, r.Name),
+		isNamed: slices.ContainsFunc(named, namesRule),
 		isWorse: func(with, without prediction) bool {
 			c := with.client
 			return evaluator.Violates(&c.Report, with.states, c.Silent) && !evaluator.Violates(&c.Report, without.states, c.Silent)

@@ -7,24 +7,30 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// AddQuotas sets the users whose session timeout the plan shortens although they have a quota.
+// AddQuotas notes the users whose session timeout the plan shortens although they have a quota.
 // Throttling delays heartbeats, so a short session can evict their consumers.
 func (p *Plan) AddQuotas(quotas []kadm.DescribedClientQuota) {
-	index := NewQuotaIndex(quotas)
+	for _, user := range p.usersWithQuota(NewQuotaIndex(quotas)) {
+		p.Findings.Note("Warning: user " + output.Quote(user) + " has a quota. A consumer that is throttled for longer than its session timeout is evicted from its group.")
+	}
+}
+
+func (p *Plan) usersWithQuota(index *QuotaIndex) (users []string) {
 	for _, c := range p.Clients {
 		applies := func(q kadm.DescribedClientQuota) bool {
 			possible, _ := matchQuota(c.before, q.Entity)
 			return possible && len(q.Values) > 0
 		}
 		if shortensSession(c) && slices.ContainsFunc(index.Candidates(c.before), applies) {
-			p.UsersWithQuota = append(p.UsersWithQuota, c.before.User)
+			users = append(users, c.before.User)
 		}
 	}
-	slices.Sort(p.UsersWithQuota)
-	p.UsersWithQuota = slices.Compact(p.UsersWithQuota)
+	slices.Sort(users)
+	return slices.Compact(users)
 }
 
 // QuotaIndex holds quotas by the names in their entities, so that the cost of a client does not depend on the quotas

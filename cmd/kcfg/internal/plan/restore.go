@@ -1,10 +1,15 @@
 package plan
 
 import (
+	"cmp"
+	"maps"
 	"slices"
+	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -39,6 +44,36 @@ func NewRestore(cluster *Cluster) Plan {
 	p.addGroups()
 	p.addSkippedRecordsNote(cluster)
 	return p
+}
+
+// CheckRestore objects if live clients would drop overrides that they use. backup has all overrides of the file, including
+// ended trials, and is nil if those would be suspended against the operator's will.
+func (p *Plan) CheckRestore(cluster *Cluster, backup []dynconfig.Override) {
+	restored, x := newIndex(backup), fleet.NewOverrideIndex(backup)
+	clientCounts := make(map[string]int)
+	for i := range cluster.Clients {
+		c := &cluster.Clients[i]
+		if c.Silent || len(c.Overrides) == 0 {
+			continue
+		}
+		// A trial may have ended since the report, and the client has then dropped its value anyway.
+		predictions := predictAt(c, restored.targeting(c), []time.Time{c.At, cluster.Now})
+		for _, s := range withAcceptedValues(c).Overrides {
+			isUsed := s.Value != "" && (s.State == pushconfig.Applied || s.State == pushconfig.Pending || s.InForce != s.Own)
+			keeps := func(p prediction) bool {
+				next := p.state(s.Key)
+				return next.Value == s.Value || next.InForce != "" && next.InForce == s.InForce
+			}
+			mayKeep := func(o *dynconfig.Override) bool { return o.Key == s.Key && !fleet.Targets(o.Entity, &c.Report) } // under a withheld name
+			if isUsed && !slices.ContainsFunc(predictions, keeps) && !x.ContainsFunc(&c.Report, mayKeep) {
+				clientCounts[output.Quote(s.Key+"="+cmp.Or(s.InForce, s.Value))]++
+			}
+		}
+	}
+	for _, setting := range slices.Sorted(maps.Keys(clientCounts)) {
+		p.Findings.Block(LostOverrides, countClients(clientCounts[setting])+" would drop the override "+setting+
+			", which the file lacks or suspends; restore a newer export, or add the override to the file")
+	}
 }
 
 // withAcceptedValues treats pending values as effective: the client will send them without a restore.

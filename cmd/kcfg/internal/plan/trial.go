@@ -37,6 +37,37 @@ func (counts trialEndCounts) add(predictions []prediction, times []time.Time) {
 	}
 }
 
+// changesWhenATrialEnds reports whether the end of a trial gives a client a value that it would not have at that time
+// without the change. with has the predictions for the overrides after the change, at their decisionTimes.
+func changesWhenATrialEnds(with []prediction, before, after []dynconfig.Override, times []time.Time) bool {
+	hasNoEnd := slices.ContainsFunc(after, func(o dynconfig.Override) bool { return o.Trial != nil && o.Trial.Until.IsZero() })
+	if len(times) == 1 && !hasNoEnd {
+		return false
+	}
+	c := with[0].client
+	without := predictAt(c, before, times)
+	if hasNoEnd { // an operator will end that trial some day
+		with = slices.Concat(with, predictAt(c, withoutTrials(after), times[:1]))
+		without = append(without, predictAt(c, withoutTrials(before), times[:1])...)
+	}
+	for i := 1; i < len(with); i++ {
+		for _, s := range with[i-1].states {
+			if value := with[i].value(s.Key); value != s.InForce && value != without[i].value(s.Key) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func withoutTrials(all []dynconfig.Override) []dynconfig.Override {
+	all = slices.Clone(all)
+	for i := range all {
+		all[i].Trial = nil
+	}
+	return all
+}
+
 func (counts trialEndCounts) sorted() (out []TrialEnd) {
 	for e, n := range counts {
 		e.Clients = n
@@ -48,9 +79,9 @@ func (counts trialEndCounts) sorted() (out []TrialEnd) {
 	return out
 }
 
-// wholeGroupQuestion returns an explanation if the trial reaches a group that by itself exceeds the requested
+// wholeGroupReason returns an explanation if the trial reaches a group that by itself exceeds the requested
 // percentage of all clients. Otherwise, it returns "".
-func wholeGroupQuestion(reached, all []Client, percent int) string {
+func wholeGroupReason(reached, all []Client, percent int) string {
 	for _, key := range []string{dynconfig.SessionTimeout, dynconfig.HeartbeatInterval} {
 		total := 0
 		members := make(map[string]int)
@@ -73,13 +104,16 @@ func wholeGroupQuestion(reached, all []Client, percent int) string {
 	return ""
 }
 
-// trialDeadline returns when the trial ends, or zero if it has no duration. The duration counts from when the
+// minTrialIntervals is how many intervals a trial must last, so that no client misses it.
+const minTrialIntervals = 3
+
+// trialDeadline returns when the trial ends, or zero for never. The duration counts from when the
 // trial is effective on every client.
-func (r *Request) trialDeadline(cluster *Cluster) (until time.Time, err error) {
+func (r *Request) trialDeadline(cluster *Cluster, entities []dynconfig.Entity) (until time.Time, err error) {
 	if r.Duration == 0 {
-		return until, nil
+		return r.keptDeadline(cluster, entities), nil
 	}
-	if minDuration := 3 * cluster.Header.Interval(); r.Duration < minDuration {
+	if minDuration := minTrialIntervals * cluster.Header.Interval(); r.Duration < minDuration {
 		return until, fmt.Errorf("--for must be at least %v, because clients poll for overrides every %v", minDuration, cluster.Header.Interval())
 	}
 	for _, key := range r.Keys() {
@@ -88,14 +122,35 @@ func (r *Request) trialDeadline(cluster *Cluster) (until time.Time, err error) {
 	return until, nil
 }
 
-// trialSize returns the percentage to store, and a question if the trial is larger than requested.
-func (r *Request) trialSize(cluster *Cluster, entities []dynconfig.Entity) (percent int, question string, err error) {
+// keptDeadline returns the earliest end of the trials that the request narrows, or zero unless it narrows every trial
+// that it replaces. A narrowing must neither be blocked nor remove the end, even if the operator omits --for.
+func (r *Request) keptDeadline(cluster *Cluster, entities []dynconfig.Entity) (until time.Time) {
+	if r.Percent == 0 {
+		return until
+	}
+	keys := r.Keys()
+	for _, e := range entities {
+		for _, key := range keys {
+			switch o := cluster.Stored(dynconfig.Target{Entity: e, Key: key}); {
+			case o.Trial == nil:
+			case !r.continuesTrial(o) || r.Percent >= percentOf(o.Trial):
+				return time.Time{}
+			case !o.Trial.Until.IsZero() && (until.IsZero() || o.Trial.Until.Before(until)):
+				until = o.Trial.Until
+			}
+		}
+	}
+	return until
+}
+
+// trialSize returns the percentage to store, and the reason if the trial is larger than requested.
+func (r *Request) trialSize(cluster *Cluster, entities []dynconfig.Entity) (percent int, whyLarger string, err error) {
 	if r.Percent == 0 {
 		return 0, "", nil
 	}
 	all := r.reachedClients(cluster, entities, 0)
 	if reached := r.reachedClients(cluster, entities, r.Percent); len(reached) > 0 {
-		return r.Percent, wholeGroupQuestion(reached, all, r.Percent), nil
+		return r.Percent, wholeGroupReason(reached, all, r.Percent), nil
 	}
 	minPercent := sort.Search(100, func(percent int) bool { return percent > 0 && len(r.reachedClients(cluster, entities, percent)) > 0 })
 	if minPercent == 100 {
@@ -104,10 +159,10 @@ func (r *Request) trialSize(cluster *Cluster, entities []dynconfig.Entity) (perc
 		}
 		return r.Percent, "", nil
 	}
-	question = wholeGroupQuestion(r.reachedClients(cluster, entities, minPercent), all, r.Percent)
-	if question == "" {
+	whyLarger = wholeGroupReason(r.reachedClients(cluster, entities, minPercent), all, r.Percent)
+	if whyLarger == "" {
 		return 0, "", fmt.Errorf("--percent %d selects no client; use at least %d", r.Percent, minPercent)
 	}
-	return minPercent, question + fmt.Sprintf(". Groups are selected by a hash of their name, and --percent %d selects none; "+
+	return minPercent, whyLarger + fmt.Sprintf(". Groups are selected by a hash of their name, and --percent %d selects none; "+
 		"the plan uses --percent %d, the lowest value that selects a group", r.Percent, minPercent), nil
 }

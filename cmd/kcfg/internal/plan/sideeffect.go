@@ -8,38 +8,36 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Warning describes harm to clients that no guard blocks. Its JSON form is its text.
-type Warning struct {
-	text  string
-	guard string // the guard whose --force accepts the harm; empty if none does
-}
-
-// String returns the text of the warning, followed by the flag that accepts the harm, if there is one.
-func (w Warning) String() string {
-	if w.guard == "" {
-		return w.text
+// sideEffects returns the harms beyond the plan's objections, which must be in its findings already.
+func (p *Plan) sideEffects(cluster *Cluster, set *rules.Set) Findings {
+	out := p.promotionFindings(cluster)
+	for _, rule := range p.unmaskedRules(set, cluster.Now) {
+		out.Block(newViolation, unmaskedText(rule))
 	}
-	return w.text + "; if you mean that, add --force " + w.guard
-}
-
-// MarshalText implements encoding.TextMarshaler.
-func (w Warning) MarshalText() ([]byte, error) { return []byte(w.String()), nil }
-
-// AddWarnings adds warnings that no --force accepts.
-func (p *Plan) AddWarnings(texts ...string) {
-	for _, text := range texts {
-		p.Warnings = append(p.Warnings, Warning{text: text})
+	_, codecs := p.weakerCodecs()
+	for _, why := range codecs {
+		out.Block(weakerCodec, why)
 	}
+	out = append(out, p.failingValues(cluster)...)
+	if n := p.countStalledFetches(cluster); n > 0 {
+		out.Block(stalledFetch, "for "+countClients(n)+", fetch.min.bytes would exceed the partition limit (max.partition.fetch.bytes, or fetch.max.bytes if lower), "+
+			"so a fetch of few partitions waits for fetch.max.wait.ms even if the consumer lags")
+	}
+	if p.setsZeroMinBytes(cluster.Now) {
+		out.Block(busyFetch, "fetch.min.bytes=0 makes brokers answer every fetch at once, so an idle consumer fetches in a busy loop; "+
+			"use fetch.min.bytes=1 to get records as soon as they arrive")
+	}
+	out = append(out, p.addedHarm(cluster, set, slices.Concat(p.Findings, out))...)
+	return out.sorted()
 }
 
-// Warn returns the ways in which the plan may harm clients although no guard blocks it, sorted.
-func (p *Plan) Warn(cluster *Cluster) []string {
-	_, warnings := p.weakerCodecs()
-	warnings = append(warnings, p.promotionWarnings(cluster)...)
+// failingValues objects to each value with which brokers already reject a client's batches.
+func (p *Plan) failingValues(cluster *Cluster) (out Findings) {
 	troubledOf := indexClients(cluster.Clients, reportsRejection)
 	for _, o := range p.changed {
 		if fleet.IsOutsideCanary(o) { // the trial gives its value to no client, so it causes no failure
@@ -47,7 +45,7 @@ func (p *Plan) Warn(cluster *Cluster) []string {
 		}
 		troubled := troubledOf(o.Entity)
 		if n := countRejected(troubled, o); n > 0 {
-			warnings = append(warnings, fmt.Sprintf(`brokers rejected a batch of %s with %s=%s for %s, and no later batch shows that the value works; `+
+			out.Block(failingValue, fmt.Sprintf(`brokers rejected a batch of %s with %s=%s for %s, and no later batch shows that the value works; `+
 				`run "kcfg status" for the error`, countClients(n), o.Key, newValue(o.Setting), EntityText(o.Entity)))
 		}
 		for _, f := range failuresOf(troubled, o) {
@@ -55,53 +53,17 @@ func (p *Plan) Warn(cluster *Cluster) []string {
 			if newValue(o.Before) == newValue(o.Setting) && !cluster.Header.Suspended {
 				nextStep = f.NextStep()
 			}
-			warnings = append(warnings, fmt.Sprintf("%s=%s for %s is failing on %s with %s; %s",
+			out.Block(failingValue, fmt.Sprintf("%s=%s for %s is failing on %s with %s; %s",
 				o.Key, newValue(o.Setting), EntityText(o.Entity), countClients(f.Clients), f.Cause(), nextStep))
 		}
 	}
-	if n := p.countStalledFetches(cluster); n > 0 {
-		warnings = append(warnings, "for "+countClients(n)+", fetch.min.bytes would exceed the partition limit (max.partition.fetch.bytes, or fetch.max.bytes if lower), "+
-			"so a fetch of few partitions waits for fetch.max.wait.ms even if the consumer lags")
-	}
-	if p.setsZeroMinBytes(cluster.Now) {
-		warnings = append(warnings, "fetch.min.bytes=0 makes brokers answer every fetch at once, so an idle consumer fetches in a busy loop; "+
-			"use fetch.min.bytes=1 to get records as soon as they arrive")
-	}
-	slices.Sort(warnings)
-	return warnings
+	return out
 }
 
 // reportsRejection reports whether a client says that brokers reject its batches, or have rejected its last one.
 func reportsRejection(c *admin.ClientReport) bool {
 	return slices.ContainsFunc(c.Overrides, fleet.IsFailing) || slices.ContainsFunc(c.Overrides, fleet.WasRejected)
 }
-
-// HarmWarnings returns all warnings for which --strict refuses the plan.
-func (p *Plan) HarmWarnings() (warnings []string) {
-	for _, rule := range p.Unmasked {
-		warnings = append(warnings, "the values configured in the applications violate the rule "+rule)
-	}
-	for _, w := range p.Warnings {
-		warnings = append(warnings, w.String())
-	}
-	return warnings
-}
-
-// AcceptingGuards returns the sorted guards with which --force accepts all HarmWarnings. It returns nil if any of those
-// warnings cannot be accepted with --force.
-func (p *Plan) AcceptingGuards() (guards []string) {
-	for _, w := range p.Warnings {
-		guards = append(guards, w.guard)
-	}
-	if len(p.Unmasked) > 0 || slices.Contains(guards, "") {
-		return nil
-	}
-	slices.Sort(guards)
-	return slices.Compact(guards)
-}
-
-// WarnsOfHarm reports whether --strict refuses the plan.
-func (p *Plan) WarnsOfHarm() bool { return len(p.HarmWarnings()) > 0 }
 
 // liveState returns what a live client that o may target reports for o's key, or nil.
 func liveState(c *admin.ClientReport, o dynconfig.Override) *pushconfig.Override {
@@ -124,7 +86,7 @@ func failuresOf(clients []*admin.ClientReport, o dynconfig.Override) []fleet.Fai
 }
 
 // countRejected is like failuresOf, for the clients that are pending after a rejection. A quiet producer alternates
-// between both states, and the moment of the command must not decide whether the plan warns.
+// between both states, and the moment of the command must not decide whether the guard objects.
 func countRejected(clients []*admin.ClientReport, o dynconfig.Override) (n int) {
 	for _, c := range clients {
 		if reported := liveState(c, o); reported != nil && fleet.WasRejected(*reported) && reported.InForce == newValue(o.Setting) {

@@ -1,0 +1,43 @@
+package plan
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// CheckFile runs the guards for a change that makes the cluster match a file.
+func (p *Plan) CheckFile(cluster *Cluster, file *overridefile.File) {
+	isNamed := file.MentionedUsers() // by the file, or already by a finding
+	var targets []dynconfig.Entity
+	for _, o := range p.changed {
+		if user := o.Entity.User(); !isNamed[user] {
+			isNamed[user] = true
+			p.Findings.Block(unlistedUser, "--prune removes all overrides of user "+output.Quote(user)+
+				`, which the file does not mention; to limit --prune, list the file's users under "users"`)
+		}
+		if o.Setting != (dynconfig.Setting{}) {
+			targets = append(targets, o.Entity)
+		}
+	}
+	p.CheckTargets(cluster, targets)
+
+	forward, _ := p.split(cluster)
+	setsValue := func(o dynconfig.Override) bool { return o.Standing != nil || newValue(o.Setting) != "" }
+	if file.Suspension != nil && !cluster.Header.Suspended && slices.ContainsFunc(forward, setsValue) {
+		p.Findings.Block(suspendedFile, `the file was exported while its overrides were suspended, but clients would use them here; `+
+			`run "kcfg suspend" first, or remove "suspension" from the file if its overrides are safe`)
+	}
+	minDuration := minTrialIntervals * cluster.PollInterval()
+	for _, o := range forward {
+		isNew := o.Trial != nil && !reflect.DeepEqual(o.Trial, o.Before.Trial)
+		if isNew && !o.Trial.Until.IsZero() && o.Trial.Until.Sub(cluster.Now) < minDuration {
+			p.Findings.Block(shortTrial, fmt.Sprintf("%s ends within %v, so clients that poll every %v can miss it; choose a later end",
+				trialText(o.Target()), minDuration, cluster.PollInterval()))
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package plan
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// split separates the changed overrides that only roll something back from the others.
+func (p *Plan) split(cluster *Cluster) (forward, rollbacks []dynconfig.Override) {
+	if p.IsUndo {
+		return nil, p.changed
+	}
+	failing := p.failingTargets(cluster)
+	for _, o := range p.changed {
+		removes := newValue(o.Setting) == "" && (o.Standing == nil || keepsPermanentValue(o))
+		restoresPrevious := o.Trial == nil && o.Standing != nil && orEmpty(o.Standing) == orEmpty(o.Before.Fallback)
+		switch {
+		case p.IsConfirm:
+			forward = append(forward, o)
+		case cluster.reducesTrial(o), removes && cluster.Header.Suspended, (removes || restoresPrevious) && failing[o.Target()]:
+			rollbacks = append(rollbacks, o)
+		default:
+			forward = append(forward, o)
+		}
+	}
+	return forward, rollbacks
+}
+
+func keepsPermanentValue(o dynconfig.Override) bool {
+	return orEmpty(o.Standing) == orEmpty(o.Before.Standing) && orEmpty(o.Fallback) == orEmpty(o.Before.Fallback)
+}
+
+// reducesTrial reports whether all that a change does is to end, shorten or narrow a running trial.
+func (cluster *Cluster) reducesTrial(o dynconfig.Override) bool {
+	old, next := o.Before.Trial, o.Trial
+	switch {
+	case !old.Running(cluster.Now) || !keepsPermanentValue(o):
+		return false
+	case next == nil:
+		return true
+	case orEmpty(next.Value) != orEmpty(old.Value) || percentOf(next) > percentOf(old):
+		return false
+	case old.Until.IsZero() || next.Until.IsZero():
+		return old.Until.IsZero()
+	case !next.Until.After(old.Until):
+		return true
+	}
+	// An operator narrows a canary by repeating its command, and the same --for then moves the end.
+	const writeDelay = time.Minute // between the time from which the old end was computed and the old trial's origin
+	stored := cluster.Stored(o.Target())
+	_, origin := stored.Origins()
+	return percentOf(next) < percentOf(old) && !origin.At.IsZero() && next.Until.Sub(cluster.Now) <= old.Until.Sub(origin.At)+writeDelay
+}
+
+func percentOf(t *dynconfig.Trial) int { return cmp.Or(t.Percent, 100) }
+
+// failingTargets returns the changed targets that had a value with which brokers reject batches. A silent client
+// counts, because the outage may have stopped its reports.
+func (p *Plan) failingTargets(cluster *Cluster) map[dynconfig.Target]bool {
+	type failure struct {
+		dynconfig.Target
+		value string
+	}
+	failureOf := func(o dynconfig.Override, value string) failure {
+		if p.IsForAllUsers {
+			o.Entity = dynconfig.Entity{}
+		}
+		return failure{o.Target(), value}
+	}
+	troubledOf := indexClients(cluster.Clients, reportsRejection)
+	failures := make(map[failure]bool)
+	for _, o := range p.changed {
+		for _, c := range troubledOf(o.Entity) {
+			if s := findOverride(c.Overrides, o.Key); s != nil && (fleet.IsFailing(*s) || fleet.WasRejected(*s)) {
+				failures[failureOf(o, cmp.Or(s.InForce, s.Value))] = true
+			}
+		}
+	}
+	targets := make(map[dynconfig.Target]bool)
+	for _, o := range p.changed {
+		for _, value := range []string{newValue(o.Before), orEmpty(o.Before.Standing), orEmpty(o.Before.Fallback)} {
+			if value != "" && value != newValue(o.Setting) && failures[failureOf(o, value)] {
+				targets[o.Target()] = true
+			}
+		}
+	}
+	return targets
+}

@@ -71,11 +71,24 @@ func (e Edit) results(out []Altered, done int, err error) ([]Altered, error) {
 		if i >= done {
 			out[i].Err = cmp.Or(out[i].Err, err)
 		}
+		out[i].Overrides = netChanges(out[i].Overrides)
 		out[i].Err = errtext.Public(out[i].Err)
 		entities[i] = out[i].Entity
 		errs[i] = out[i].Err
 	}
 	return out, joinErrors(e.operation, entities, errs)
+}
+
+// netChanges joins the consecutive records of each key, from the setting before the first to the setting of the last.
+func netChanges(records []dynconfig.Override) []dynconfig.Override {
+	out := records[:0]
+	for _, o := range records {
+		if n := len(out); n > 0 && out[n-1].Key == o.Key {
+			o.Before, out = out[n-1].Before, out[:n-1]
+		}
+		out = append(out, o)
+	}
+	return out
 }
 
 func nothingWrittenError(e dynconfig.Entity, cause error) error {
@@ -106,6 +119,9 @@ func newBasis(l control.OverridesLog, seen int64) basis {
 func prepareOverrides(c Change, b basis, now time.Time, overrides []dynconfig.Override) (out []dynconfig.Override, err error) {
 	for _, o := range overrides {
 		previous := b.stored.find(o.Entity, o.Key)
+		if n := len(out); n > 0 && out[n-1].Key == o.Key { // an undo can take several steps
+			previous = out[n-1]
+		}
 		o.Before = previous.Setting
 		o.By = c.By
 		o.Reason = cmp.Or(c.Reason, o.Reason)

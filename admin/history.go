@@ -53,6 +53,8 @@ func historyOf(l control.OverridesLog, now time.Time) []dynconfig.Event {
 // the affected keys has a newer change that has not been undone. An undo is itself a change and can
 // be undone.
 //
+// Undoing a confirmation also ends the confirmed trial, so that clients return to the value from before that trial.
+//
 // An open transaction can cause [cfgerrors.ErrHidden] or [cfgerrors.ErrStale]; see [Change].
 func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error) {
 	return a.write(ctx, a.newOperator(), c, UndoEdit(id))
@@ -72,17 +74,58 @@ func UndoEdit(id int64) Edit {
 		e := &l.History[i]
 		active, _ := activeChanges(l.History)
 		earlier, since := newHistoryIndex(l.History[:i], e.Overrides), newHistoryIndex(l.History[i:], e.Overrides)
-		for _, o := range e.Overrides {
+		written := newHistoryIndex(l.History[i:i+1], e.Overrides)
+		for j := range e.Overrides {
+			o, records := e.Overrides[j], written[e.Overrides[j].Target()]
+			if records[0].override != &e.Overrides[j] { // the first record of a target stands for all
+				continue
+			}
 			changes := active[o.Target()]
+			isLastActive := len(changes) > 0 && changes[len(changes)-1].event == i
 			last := since.lastChange(o).event
 			// The event must be the latest change of the key, or the latest that has not been undone.
-			if last != e && (len(changes) == 0 || changes[len(changes)-1].event != i) {
+			if last != e && !isLastActive {
 				return nil, conflictError(last, o)
 			}
-			out = append(out, revertedOverride(o, earlier))
+			for _, r := range slices.Backward(records) {
+				out = append(out, revertedOverride(*r.override, earlier))
+			}
+			if isLastActive && len(records) == 1 && confirmsTrial(o) {
+				out = append(out, revertedTrial(out[len(out)-1], changes[:len(changes)-1], l.History, earlier[o.Target()])...)
+			}
 		}
 		return out, nil
 	})
+}
+
+// confirmsTrial reports whether a record replaces the permanent value with the value of a running trial.
+func confirmsTrial(o dynconfig.Override) bool {
+	return o.Trial == nil && o.Before.Trial != nil &&
+		reflect.DeepEqual(o.Standing, o.Before.Trial.Value) && !reflect.DeepEqual(o.Standing, o.Before.Standing)
+}
+
+// revertedTrial returns the records that end the trial to which the record current returns. They exactly reverse each
+// step of that trial, so that activeChanges counts the steps as undone. changes has the active changes that led to the
+// trial, and records has all earlier records of its target.
+func revertedTrial(current dynconfig.Override, changes []keyChange, history []dynconfig.Event, records []record) (out []dynconfig.Override) {
+	value := current.Trial.Value
+	hasTrial := func() bool { return current.Trial != nil && reflect.DeepEqual(current.Trial.Value, value) }
+	for _, step := range slices.Backward(changes) {
+		permanent := step.from
+		permanent.Trial = step.to.Trial
+		if !hasTrial() || !reflect.DeepEqual(step.to, current.Setting) || !reflect.DeepEqual(permanent, step.to) {
+			break
+		}
+		n := slices.IndexFunc(records, func(r record) bool { return r.event == &history[step.event] })
+		current.Before = step.from
+		current = revertedOverride(current, historyIndex{current.Target(): records[:n]})
+		out = append(out, current)
+	}
+	if hasTrial() { // compaction has removed a step, or a step also set the permanent value, which must stay
+		current.Trial, current.TrialOrigin = nil, nil
+		out = append(out, current)
+	}
+	return out
 }
 
 // Confirm makes the value of a running trial permanent for all clients of the entity. If no keys
@@ -193,7 +236,7 @@ type keyChange struct {
 
 // activeChanges returns, for each entity and key, the changes that led to the current setting, oldest first.
 // It omits each change that was undone, together with its undo. undoes maps the ID of each undo to the ID of
-// the change that it reverted.
+// the newest change that it reverted.
 //
 // Records do not name the change that they revert. A record counts as an undo if it exactly reverses the last
 // active change and does not have NoUndo set.
@@ -206,7 +249,7 @@ func activeChanges(history []dynconfig.Event) (active map[dynconfig.Target][]key
 			changes := active[target]
 			if last := len(changes) - 1; last >= 0 && !o.NoUndo && reflect.DeepEqual(keyChange{changes[last].event, o.Setting, o.Before}, changes[last]) {
 				active[target] = changes[:last]
-				undoes[e.ID] = history[changes[last].event].ID
+				undoes[e.ID] = max(undoes[e.ID], history[changes[last].event].ID)
 			} else {
 				active[target] = append(changes, keyChange{i, o.Before, o.Setting})
 			}

@@ -50,13 +50,10 @@ func newHistoryIndex(history []dynconfig.Event, overrides []dynconfig.Override) 
 	return x
 }
 
-// lastChange returns the record of the latest event that changed the entity and key of o. Its fields are nil if there
-// is no such event. If another tool has written the target twice in that event, the first record counts.
-func (x historyIndex) lastChange(o dynconfig.Override) (last record) {
-	for _, r := range x[o.Target()] {
-		if r.event != last.event {
-			last = r
-		}
+// lastChange returns the latest record of the entity and key of o. Its fields are nil if there is none.
+func (x historyIndex) lastChange(o dynconfig.Override) record {
+	if records := x[o.Target()]; len(records) > 0 {
+		return records[len(records)-1]
 	}
-	return last
+	return record{}
 }

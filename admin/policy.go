@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -54,7 +55,7 @@ func (a *Client) checkOverridesPolicy(ctx context.Context, c Change, overrides [
 		return nil
 	}
 	var ops []kadm.AlterConfig
-	for _, o := range overrides {
+	for _, o := range netChanges(slices.Clone(overrides)) {
 		op := kadm.AlterConfig{Name: o.Key, Value: o.Standing}
 		if o.Trial != nil {
 			op.Value = o.Trial.Value

@@ -58,7 +58,6 @@ func (c *Change) writesTopic() bool { return c.WritesHeader || len(c.Overrides) 
 // Options control how a change is approved and watched.
 type Options struct {
 	Yes, DryRun, Watch bool
-	Strict             bool
 	// Quiet approves the plan in advance like Yes, but a dry run does not fail for a guard.
 	Quiet bool
 	// ShowsPlanLast is set if the operator sees the plan only after the write.

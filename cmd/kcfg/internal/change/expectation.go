@@ -132,7 +132,7 @@ type latestTrials map[dynconfig.Target]*dynconfig.Trial
 func newLatestTrials(newestFirst []dynconfig.Event) latestTrials {
 	trials := make(latestTrials)
 	for _, event := range newestFirst {
-		for _, o := range event.Overrides {
+		for _, o := range slices.Backward(event.Overrides) {
 			if _, hasLaterChange := trials[o.Target()]; !hasLaterChange {
 				trials[o.Target()] = o.Trial
 			}

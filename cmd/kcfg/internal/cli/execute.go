@@ -34,6 +34,9 @@ func (a *app) runChange(ctx context.Context, flags *planFlags, newRequest func(s
 			return err
 		}
 		out.view.Done, out.view.Progress = c.Done, out.views
+		if c.ID >= 0 {
+			out.view.ID = &c.ID
+		}
 		return errors.Join(err, a.printer.Print(out.view, nil))
 	})
 }
@@ -82,10 +85,29 @@ func (a *console) ShowDone(c *change.Change) error {
 			return
 		}
 		t.Line("%s", cmp.Or(a.flags.doneMessage, a.flags.nextSteps()))
+		if c.ID >= 0 {
+			t.Line("%s", a.idLine(c))
+		}
 		if c.IsUndo {
 			a.view.printEndTrialCommands(t)
 		}
 	})
+}
+
+// idLine names a stored change, and says how to revert it.
+func (a *console) idLine(c *change.Change) string {
+	line := fmt.Sprintf("This is change %d.", c.ID)
+	undo := fmt.Sprint("kcfg undo ", c.ID)
+	if a.topicsPrefix != "" {
+		undo += " --topics-prefix " + output.Shell(a.topicsPrefix)
+	}
+	switch {
+	case c.IsUndo:
+		return line
+	case len(a.flags.quotaChanges) > 0:
+		return line + ` Run "` + undo + `" to revert the overrides, but not the quotas.`
+	}
+	return line + ` Run "` + undo + `" to roll back.`
 }
 
 // planFlags holds the flags of every command that changes overrides. They control how the plan is shown,
@@ -94,13 +116,10 @@ type planFlags struct {
 	change.Options
 
 	doneMessage  string          // replaces the default message after a successful change
-	rollback     string          // how to revert the change, for the default message; empty if no command does
+	rollback     string          // how to revert the change, for the default message; empty for a change that has an ID
 	quotaChanges []plannedChange // shown in the plan beside the overrides
 	rulesFile    string
 }
-
-// undoRollback is the planFlags.rollback of most commands.
-const undoRollback = `"kcfg undo" to roll back`
 
 // nextSteps returns the default message after a successful change.
 func (f *planFlags) nextSteps() string {

@@ -45,6 +45,8 @@ func History(events []dynconfig.Event, now time.Time) (rows []HistoryRow) {
 				if changedLater[o.Target()] {
 					row.CanUndo = false
 				}
+			}
+			for _, o := range e.Overrides { // afterwards, because one change can have several records of a target
 				changedLater[o.Target()] = true
 			}
 		}

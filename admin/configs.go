@@ -52,7 +52,7 @@ func (a *Client) DescribeConfigs(ctx context.Context, resources ...Resource) ([]
 			req.Resources = append(req.Resources, reqResource)
 		}
 	}
-	responses := a.sendConfigRequest(ctx, req)
+	responses := newConfigResponses(req, a.cl.RequestSharded(ctx, req))
 	out := make([]Described, len(resources))
 	for i, r := range resources {
 		if errs[i] == nil {
@@ -107,6 +107,8 @@ type ConfigAltered struct {
 // validateOnly, that resource therefore gets an error and is not sent if the cluster is Redpanda, or
 // if the lookup of the cluster ID fails.
 //
+// A change is sent only to a broker of the cluster in [ClusterID], or by default, to one of the seeds' cluster.
+//
 // A key that cannot be altered while the broker runs causes a *cfgerrors.ReadOnlyConfigError.
 //
 // It requires the AlterConfigs permission on the topic or group, or on the cluster for other
@@ -132,7 +134,7 @@ func (a *Client) AlterConfigs(ctx context.Context, validateOnly bool, alteration
 	}
 	var responses configResponses
 	if len(req.Resources) > 0 {
-		responses = a.sendConfigRequest(ctx, req)
+		responses = newConfigResponses(req, a.sendAlterRequest(ctx, req))
 	}
 	out := make([]ConfigAltered, len(alterations))
 	for i, r := range resources {

@@ -5,8 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -103,12 +106,40 @@ func (c configResponses) err(r Resource, operation string, values ...string) err
 	return err
 }
 
-// sendConfigRequest sends a DescribeConfigs or IncrementalAlterConfigs request. kgo splits the request among
-// the brokers that are responsible for its resources.
-func (a *Client) sendConfigRequest(ctx context.Context, req kmsg.Request) configResponses {
+// sendAlterRequest splits a request among the brokers that are responsible for its resources. kgo would do that too,
+// but without checking their cluster.
+func (a *Client) sendAlterRequest(ctx context.Context, req *kmsg.IncrementalAlterConfigsRequest) []kgo.ResponseShard {
+	const anyBroker = -1
+	byBroker := make(map[int][]kmsg.IncrementalAlterConfigsRequestResource)
+	for _, r := range req.Resources {
+		id, err := strconv.Atoi(r.ResourceName)
+		if err != nil || id < 0 || r.ResourceType != kmsg.ConfigResourceTypeBroker && r.ResourceType != kmsg.ConfigResourceTypeBrokerLogger {
+			id = anyBroker
+		}
+		byBroker[id] = append(byBroker[id], r)
+	}
+	shards := make([]kgo.ResponseShard, len(byBroker))
+	var wg sync.WaitGroup
+	for i, id := range slices.Sorted(maps.Keys(byBroker)) {
+		part, shard := *req, &shards[i]
+		part.Resources = byBroker[id]
+		wg.Go(func() {
+			if id == anyBroker {
+				shard.Resp, shard.Err = a.brokers().Request(ctx, &part)
+			} else {
+				shard.Resp, shard.Err = a.brokers().RequestFrom(ctx, id, &part)
+			}
+		})
+	}
+	wg.Wait()
+	return shards
+}
+
+// newConfigResponses collects the responses to a DescribeConfigs or IncrementalAlterConfigs request.
+func newConfigResponses(req kmsg.Request, shards []kgo.ResponseShard) configResponses {
 	got := make(map[Resource]resourceResponse)
 	var errs []error
-	for _, s := range a.cl.RequestSharded(ctx, req) {
+	for _, s := range shards {
 		switch resp := s.Resp.(type) {
 		case *kmsg.DescribeConfigsResponse:
 			for _, r := range resp.Resources {

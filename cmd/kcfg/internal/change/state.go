@@ -28,7 +28,8 @@ import (
 type Session struct {
 	*admin.Client
 	Kgo     *kgo.Client
-	Prefix  string // of the topics
+	Brokers control.ClusterBrokers // for changes that the admin client does not make
+	Prefix  string                 // of the topics
 	Timeout *Timeout
 	// Warn prints a warning that is not part of a plan.
 	Warn func(format string, args ...any)

@@ -28,9 +28,9 @@ var (
 )
 
 const (
-	canaryForAll    = "alter --all-users --set acks=all --yes --strict --percent "
-	confirmStrictly = "confirm --yes --strict"
-	noClientRuns    = "no live client runs the trial of acks for user "
+	canaryForAll = "alter --all-users --set acks=all --yes --percent "
+	confirmYes   = "confirm --yes"
+	noClientRuns = "no live client runs the trial of acks for user "
 )
 
 // decile is a tenth of all names. Canaries select decile 0 from 10%, decile 1 from 20%, and so on.
@@ -115,18 +115,18 @@ func acksAllApplied() pushconfig.Override {
 func TestACanaryForAllUsersSelectsClientsAndItsConfirmationReachesEveryUser(t *testing.T) {
 	type step struct{ line, want string } // want has the acks of alice, bob and carol
 	start := step{canaryForAll + "30 --for 1h --max-clients 1", "all,1,1"}
-	confirm := step{confirmStrictly, "all,all,all"}
+	confirm := step{confirmYes, "all,all,all"}
 	for name, steps := range map[string][]step{
 		"confirm":                 {start, confirm},
-		"one client ID":           {{canaryForAll + "30 --client-id orders", "all,1,1"}, {confirmStrictly + " --client-id orders", "all,all,all"}},
+		"one client ID":           {{canaryForAll + "30 --client-id orders", "all,1,1"}, {confirmYes + " --client-id orders", "all,all,all"}},
 		"widen and narrow":        {start, {canaryForAll + "60 --for 1h --max-clients 1", "all,all,1"}, {"alter --all-users --set acks=all --percent 20 -y", "all,1,1"}, confirm},
-		"undo before confirm":     {start, {"undo -y", "1,1,1"}},
-		"undo after confirm":      {start, confirm, {"undo -y", "all,1,1"}, confirm, {"undo -y", "all,1,1"}, {"undo -y", "1,1,1"}},
-		"one user at a time":      {start, {confirmStrictly + " --user carol", "all,1,all"}, {"undo -y", "all,1,1"}, confirm},
-		"the canary's user first": {start, {confirmStrictly + " --user alice", "all,1,1"}, confirm},
+		"undo before confirm":     {start, {"undo LAST -y", "1,1,1"}},
+		"undo after confirm":      {start, confirm, {"undo LAST -y", "all,1,1"}, confirm, {"undo LAST -y", "all,1,1"}, {"undo LAST -y", "1,1,1"}},
+		"one user at a time":      {start, {confirmYes + " --user carol", "all,1,all"}, {"undo LAST -y", "all,1,1"}, confirm},
+		"the canary's user first": {start, {confirmYes + " --user alice", "all,1,1"}, confirm},
 		"one user's trial first":  {{setAcksAll + " --percent 30 -y", "all,1,1"}, {canaryForAll + "30", "all,1,1"}, confirm},
-		"undo a wider canary":     {start, {canaryForAll + "60", "all,all,1"}, {"undo -y", "all,1,1"}, confirm},
-		"alter, not confirm":      {start, {"alter --user bob --set acks=all -y --strict", "all,all,1"}, {"alter --all-users --set acks=all -y --strict", "all,all,all"}},
+		"undo a wider canary":     {start, {canaryForAll + "60", "all,all,1"}, {"undo LAST -y", "all,1,1"}, confirm},
+		"alter, not confirm":      {start, {"alter --user bob --set acks=all -y", "all,all,1"}, {"alter --all-users --set acks=all -y", "all,all,all"}},
 		"delete": {
 			{"alter --all-users --set acks=all -y", "all,all,all"}, {"alter --all-users --delete acks --percent 30 -y", "1,all,all"}, {"confirm -y", "1,1,1"},
 		},
@@ -155,18 +155,18 @@ func TestACanaryForAllUsersEndsForEveryUser(t *testing.T) {
 		time.Sleep(8 * time.Minute)
 		fx.assertEffective(clients, dynconfig.Acks, "1,1,1")
 		assert.Contains(fx, fx.mustRunLine("status"), "No override is in effect.")
-		fx.assertRefused(confirmStrictly, exitFailed, "has expired")
+		fx.assertRefused(confirmYes, exitFailed, "has expired")
 	})
 }
 
 func TestACanaryOfASessionTimeoutForAllUsersReachesEveryGroup(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		clients := fx.startThreeUsers(fx.startGroupIn)
-		out := fx.mustRunLine("alter --all-users --set session.timeout.ms=60000 --percent 30 --for 1h -y --strict --max-clients 1 --watch")
+		out := fx.mustRunLine("alter --all-users --set session.timeout.ms=60000 --percent 30 --for 1h -y --max-clients 1 --watch")
 		assert.Equal(fx, 1, strings.Count(out, "rebalances once"))
 		fx.assertEffective(clients, dynconfig.SessionTimeout, "60000,45000,45000")
-		fx.assertRefused(confirmStrictly+" --max-clients 1", exitFailed, "affects 2 clients")
-		out = fx.mustRunLine(confirmStrictly + " --watch")
+		fx.assertRefused(confirmYes+" --max-clients 1", exitFailed, "affects 2 clients")
+		out = fx.mustRunLine(confirmYes + " --watch")
 		assert.Equal(fx, 2, strings.Count(out, "rebalances once"))
 		fx.assertEffective(clients, dynconfig.SessionTimeout, "60000,60000,60000")
 	})
@@ -181,7 +181,7 @@ func TestPodsOfUsersOutsideACanaryMayRestartInsideOrOutsideIt(t *testing.T) {
 		clients[1], clients[2] = fx.startProducerIn(1, "bob"), fx.startProducerIn(9, "carol")
 		time.Sleep(2 * time.Minute)
 		fx.assertEffective(clients, dynconfig.Acks, "all,all,1")
-		fx.mustRunLine(confirmStrictly + " --watch")
+		fx.mustRunLine(confirmYes + " --watch")
 		fx.assertEffective(clients, dynconfig.Acks, "all,all,all")
 	})
 }
@@ -196,7 +196,7 @@ func TestAUserWhoseCanaryHasLostItsClientsIsNotTakenToBeOutsideIt(t *testing.T) 
 		time.Sleep(10 * time.Minute)
 		for _, percent := range []string{"60", "70", "20"} {
 			fx.mustRunLine(canaryForAll + percent)
-			r := fx.runLine(confirmStrictly)
+			r := fx.runLine(confirmYes)
 			assert.Equal(fx, exitFailed, r.code)
 			assert.Contains(fx, r.out, noClientRuns+"bob")
 			assert.NotContains(fx, r.out, noClientRuns+"carol")
@@ -225,7 +225,7 @@ func TestNarrowingACanaryDoesNotHideTheTroubleOfAClient(t *testing.T) {
 				fx.mustRunLine("alter --all-users --set acks=all --percent 20 -y")
 				time.Sleep(10 * time.Minute)
 				fx.produceReports(reportIn(4, "bob"))
-				r := fx.runLine(confirmStrictly)
+				r := fx.runLine(confirmYes)
 				assert.Equal(fx, exitFailed, r.code)
 				assert.Contains(fx, r.out, noClientRuns+"bob")
 			})
@@ -235,16 +235,16 @@ func TestNarrowingACanaryDoesNotHideTheTroubleOfAClient(t *testing.T) {
 
 func TestStrictConfirmsARemovalOnlyIfAClientHasLostItsValue(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		const canary = "alter --all-users --delete fetch.min.bytes --percent 30 -y --strict --watch"
+		const canary = "alter --all-users --delete fetch.min.bytes --percent 30 -y --watch"
 		clients := fx.startThreeUsers(fx.startGroupIn)
 		fx.mustRunLine("alter --user bob --set fetch.min.bytes=5 -y --watch")
 		fx.mustRunLine(canary)
 		time.Sleep(2 * time.Minute)
-		fx.assertRefused(confirmStrictly, exitFailed, warnsOfHarm)
+		fx.assertRefused(confirmYes, exitFailed, guardBlocked)
 
 		fx.mustRunLine("alter --user alice --set fetch.min.bytes=5 -y --watch")
 		fx.mustRunLine(canary)
-		fx.mustRunLine(confirmStrictly + " --watch")
+		fx.mustRunLine(confirmYes + " --watch")
 		fx.assertEffective(clients, dynconfig.FetchMinBytes, "1,1,1")
 	})
 }
@@ -254,11 +254,11 @@ func TestAClientWhoseOwnOverrideWinsIsOutsideACanary(t *testing.T) {
 		clients := fx.startThreeProducers()
 		fx.mustRunLine("alter --user alice --client-id orders --set acks=1 -y")
 		assert.Contains(fx, fx.runLine(canaryForAll+"30 --watch").err, "no client to watch")
-		fx.assertRefused(confirmStrictly, exitFailed, warnsOfHarm)
-		fx.mustRunLine("undo -y")
+		fx.assertRefused(confirmYes, exitFailed, guardBlocked)
+		fx.mustRunLine("undo LAST -y")
 
 		fx.mustRunLine(canaryForAll + "60 --watch")
-		fx.mustRunLine(confirmStrictly + " --watch")
+		fx.mustRunLine(confirmYes + " --watch")
 		fx.assertEffective(clients, dynconfig.Acks, "1,all,all")
 	})
 }
@@ -270,10 +270,10 @@ func TestAFileKeepsAUserOutsideACanaryOnlyWhileItsTrialIsUnchanged(t *testing.T)
 		export := fx.exportedYAML()
 		assert.Contains(fx, fx.mustRunLine("apply -y "+fx.writeTempFile(export)), "There is nothing to change.")
 		fx.mustRunLine("apply -y " + fx.writeTempFile(strings.ReplaceAll(export, "first", "second")))
-		fx.mustRunLine(confirmStrictly + " --dry-run")
+		fx.mustRunLine(confirmYes + " --dry-run")
 
 		fx.mustRunLine("apply -y " + fx.writeTempFile(strings.ReplaceAll(export, "percent: 30", "percent: 40")))
-		assert.Contains(fx, fx.runLine(confirmStrictly).out, noClientRuns+"bob")
+		assert.Contains(fx, fx.runLine(confirmYes).out, noClientRuns+"bob")
 	})
 }
 
@@ -281,9 +281,9 @@ func TestSettingAValueForAUserOutsideACanaryDoesNotWaitForThatCanary(t *testing.
 	withCluster(t, func(fx *fixture) {
 		fx.startThreeProducers()
 		fx.mustRunLine(canaryForAll + "30")
-		fx.assertRefused(confirmStrictly+" --user bob", exitFailed, warnsOfHarm)
+		fx.assertRefused(confirmYes+" --user bob", exitFailed, guardBlocked)
 		assert.Equal(fx, 1, strings.Count(fx.mustRunLine("confirm --dry-run"), "no other client shows"), "one warning for each value")
-		fx.mustRunLine("alter --user bob --set acks=all -y --strict")
+		fx.mustRunLine("alter --user bob --set acks=all -y")
 	})
 }
 
@@ -303,7 +303,7 @@ func TestAnIdleProducerOutsideACanaryStaysIdle(t *testing.T) {
 		time.Sleep(6*time.Minute + 5*time.Second)
 		assertIdleAfter("history") // the trial has just ended
 		assertIdleAfter(canaryForAll + "30")
-		assertIdleAfter("undo -y")
+		assertIdleAfter("undo LAST -y")
 
 		fx.mustRunLine(canaryForAll + "50")
 		assert.Equal(fx, exitTimedOut, fx.runLine("status --user bob").code, "a client in the canary must poll first")
@@ -329,10 +329,10 @@ func TestTheProblemsOfAUserOutsideACanaryCountOnlyAtItsConfirmation(t *testing.T
 				for _, percent := range []string{"30", "30", "40"} {
 					assert.NotContains(fx, fx.mustRunLine(canaryForAll+percent+" --max-clients 1 --watch"), "not applicable")
 				}
-				fx.mustRunLine("undo -y --watch")
-				fx.mustRunLine("undo -y --watch")
+				fx.mustRunLine("undo LAST -y --watch")
+				fx.mustRunLine("undo LAST -y --watch")
 				fx.mustRunLine(canaryForAll + "30 --watch")
-				assert.NotEqual(fx, exitOK, fx.runLine(confirmStrictly+" --watch").code)
+				assert.NotEqual(fx, exitOK, fx.runLine(confirmYes+" --watch").code)
 			})
 		})
 	}
@@ -367,7 +367,7 @@ func TestARepeatedCanaryWaitsForItsClientsButNotForANewUser(t *testing.T) {
 		fx.produceReports(reportIn(4, "bob"))
 		assert.Contains(fx, fx.mustRunLine(narrow), "applied by 1 of 1 client")
 		fx.mustRunLine("status --watch --user dave")
-		fx.mustRunLine(confirmStrictly)
+		fx.mustRunLine(confirmYes)
 		assert.Equal(fx, slices.Repeat([]string{"acks=all"}, 4), fx.storedValues())
 	})
 }
@@ -403,11 +403,11 @@ func TestStrictRefusesACanaryThatHasNotTestedItsValue(t *testing.T) {
 					time.Sleep(time.Second)
 				}
 				fx.produceReports(alice, bob, reportIn(1, "carol", acksAllApplied()))
-				fx.mustRunLine(confirmStrictly + " --dry-run" + tt.filter)
+				fx.mustRunLine(confirmYes + " --dry-run" + tt.filter)
 
 				time.Sleep(tt.wait)
 				fx.produceReports(tt.later...)
-				r := fx.runLine(confirmStrictly + tt.filter)
+				r := fx.runLine(confirmYes + tt.filter)
 				assert.Equal(fx, exitFailed, r.code)
 				assert.Contains(fx, r.out, noClientRuns+tt.untested)
 			})
@@ -464,8 +464,8 @@ func TestACanaryIsConfirmedForAThousandUsers(t *testing.T) {
 		report(func(d decile) bool { return d == 0 })
 		fx.mustRunLine("status --watch")
 
-		fx.assertRefused(confirmStrictly+" --max-clients 899", exitFailed, "affects 900 clients")
-		fx.mustRunLine(confirmStrictly)
+		fx.assertRefused(confirmYes+" --max-clients 899", exitFailed, "affects 900 clients")
+		fx.mustRunLine(confirmYes)
 		assert.Equal(fx, slices.Repeat([]string{"acks=all"}, 1000), fx.storedValues())
 	})
 }

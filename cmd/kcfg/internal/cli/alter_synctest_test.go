@@ -232,7 +232,7 @@ func TestCompressionOverrideSupportsTrialGuardExportAndUndo(t *testing.T) {
 		}
 		fx.mustRun(splitArgs(alter + "lz4 --force weaker-compression")...)
 		expect("lz4")
-		fx.mustRun("undo", "--yes")
+		fx.mustRun("undo", "LAST", "--yes")
 		expect("zstd")
 		fx.mustRun(splitArgs("alter --user alice --yes --delete compression.type")...)
 		expect("snappy")
@@ -253,7 +253,7 @@ func TestAlterListsTheQuotaKeysOnlyForAnUnknownKey(t *testing.T) {
 func TestAlterWarnsThatMaxClientsDoesNotLimitATopicChange(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		const alter = "alter --topic orders --set retention.ms=3600000"
-		for _, flags := range []string{"", " --dry-run", " --strict -o json"} {
+		for _, flags := range []string{"", " --dry-run", " -o json"} {
 			r := fx.runLine(alter + " --max-clients 0" + flags)
 			assert.Equal(fx, exitOK, r.code, flags)
 			assert.Contains(fx, r.err, "--max-clients does not limit this change", flags)

@@ -41,7 +41,7 @@ func TestApplyRecreatesOverridesFromAnExport(t *testing.T) {
 		assert.Contains(t, fx.run("apply", fx.writeTempFile(strings.Replace(saved, "orders", "oders", 1)), "--yes").err, "unknown-target")
 		fx.runGolden("apply", "apply", file, "--yes")
 		assert.Equal(t, saved, describe())
-		fx.mustRun("undo", "--yes")
+		fx.mustRun("undo", "LAST", "--yes")
 		assert.Contains(t, describe(), "overrides: []", "apply made a single change")
 		assert.Equal(t, 1, strings.Count(fx.mustRun("history"), "slow disks"), "an undo has its own reason")
 
@@ -53,7 +53,7 @@ func TestApplyRecreatesOverridesFromAnExport(t *testing.T) {
 		fx.mustRun("apply", file, "--yes", "--prune")
 		assert.NotContains(t, describe(), "heartbeat")
 		assert.Contains(t, describe(), "60000")
-		fx.mustRun("undo", "--yes")
+		fx.mustRun("undo", "LAST", "--yes")
 		assert.Regexp(t, "(?s)heartbeat.*60000", describe(), "the removal counts as the last change, not as an undo")
 	})
 }
@@ -120,7 +120,7 @@ func TestPruneStaysWithinTheUsersOfItsFiles(t *testing.T) {
 		alice, bob := fx.writeTempFile(document("alice")), fx.writeTempFile(document("bob"))
 		fx.mustRun("apply", "-y", fx.writeTempFile("---\n"+document("alice")+"---\n"+document("bob")+"---\n"))
 		assert.Contains(t, fx.mustRun("apply", alice, bob, "--prune"), "nothing to change")
-		fx.mustRun("undo", "-y")
+		fx.mustRun("undo", "LAST", "-y")
 		assert.Contains(t, fx.exportedYAML(), "overrides: []")
 		fx.mustRun("apply", "-y", alice, bob)
 		assert.Contains(t, fx.mustRun("apply", alice, "--prune", "--dry-run"), "removes all overrides of user bob")
@@ -159,7 +159,7 @@ func TestApplyIsIdempotentAndCanBeUndone(t *testing.T) {
 			assert.Contains(t, fx.mustRun("apply", fx.writeTempFile(fx.exportedYAML())), "nothing to change")
 		}
 		for i := range exports {
-			fx.mustRun("undo", "-y")
+			fx.mustRun("undo", "LAST", "-y")
 			assert.Equal(t, exports[len(exports)-1-i], fx.exportedYAML())
 		}
 	})
@@ -181,9 +181,9 @@ func TestTrialKeepsThePermanentReason(t *testing.T) {
 		assert.Contains(t, fx.run("confirm", "-y", "--client-id", "").err, "is empty")
 		assert.Regexp(t, `was started by \S+ at .* \(latency\)`, fx.mustRun(confirm...))
 		assert.Contains(t, fx.exportedYAML(), `reason: "latency"`)
-		fx.mustRun("undo", "-y")
+		fx.mustRun("undo", "LAST", "-y")
 		assert.Equal(t, running, fx.exportedYAML())
-		fx.mustRun("undo", "-y", "--reason", "too slow")
+		fx.mustRun("undo", "LAST", "-y", "--reason", "too slow")
 		assert.Equal(t, permanent, fx.exportedYAML())
 
 		fx.mustRun(trial...)

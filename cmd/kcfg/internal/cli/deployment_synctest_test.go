@@ -31,7 +31,7 @@ func TestStatusExitsWith4OnlyIfEveryFailingValueIsRolledBack(t *testing.T) {
 		}
 		for rolledBack, want := range []int{exitFailed, exitFailed, exitTimedOut} {
 			if rolledBack > 0 {
-				fx.mustRunLine("undo -y")
+				fx.mustRunLine("undo LAST -y")
 			}
 			r := fx.runLine("status -o json")
 			assert.Equal(fx, want, r.code, r.err)
@@ -51,7 +51,7 @@ func TestARollbackIsOverdueOnceItsDeadlineHasPassed(t *testing.T) {
 		fx.produceReports(producerReport("killed", rejectedOn("orders")))
 		fx.mustRunLine("alter --user alice --set acks=all -y")
 		time.Sleep(time.Minute)
-		fx.mustRunLine("undo -y")
+		fx.mustRunLine("undo LAST -y")
 		deadline := formatTime(time.Now().Add(5 * time.Minute))
 
 		time.Sleep(5*time.Minute - time.Second)
@@ -103,7 +103,7 @@ func TestAPlanPromisesNothingForAClientIDWithAHostName(t *testing.T) {
 			assert.Contains(fx, out, promise, target)
 			assert.NotContains(fx, out, note, target)
 		}
-		out := fx.mustRunLine("alter --set acks=all -y --strict --client-id depot@" + pod)
+		out := fx.mustRunLine("alter --set acks=all -y --client-id depot@" + pod)
 		assert.Regexp(fx, note+".*stable client ID.*--user", out)
 		assert.NotContains(fx, out, promise)
 		assert.NotContains(fx, fx.mustRunLine("undo --dry-run"), note, "no pod can miss a removal")

@@ -79,10 +79,10 @@ func TestTheREADMEsFirstOverrideWorksOnADistantCluster(t *testing.T) {
 
 					assert.Regexp(fx, `billing .* reporting .*\norders-api .* reporting `, succeed("clients"))
 					for _, change := range []string{"orders-api --set acks=all", "billing --set session.timeout.ms=60000"} {
-						assert.Contains(fx, succeed("alter --client-id "+change+" --yes --strict --watch"), "applied by 1 of 1 client")
+						assert.Contains(fx, succeed("alter --client-id "+change+" --yes --watch"), "applied by 1 of 1 client")
 					}
 					assert.Equal(fx, "60000", consumer.Status().Effective["session.timeout.ms"])
-					succeed("undo --yes --watch")
+					succeed("undo LAST --yes --watch")
 					assert.Equal(fx, "45000", consumer.Status().Effective["session.timeout.ms"])
 					assert.Equal(fx, "all", producer.Status().Effective["acks"])
 				})

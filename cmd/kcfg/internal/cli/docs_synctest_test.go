@@ -25,7 +25,7 @@ func TestHelpExamplesWork(t *testing.T) {
 					continue // these commands use real sockets and run until interrupted
 				}
 				if args[1] == "confirm" {
-					time.Sleep(time.Minute) // --strict needs a client that runs the trial
+					time.Sleep(time.Minute) // needs a client that runs the trial
 				}
 				r := fx.run(args[1:]...)
 				if cmd.Name() == "restore" {

@@ -118,7 +118,7 @@ func TestChangesAreConfirmedSuspendedListedAndUndone(t *testing.T) {
 		assert.Equal(t, exitFailed, r.code)
 		assert.Contains(t, r.err, "has a newer change")
 		for _, want := range []string{"until", "else 2005  2005\n"} {
-			assert.Contains(t, fx.mustRun("undo", "--yes"), want)
+			assert.Contains(t, fx.mustRun("undo", "LAST", "--yes"), want)
 		}
 		fx.runGolden("history", "history")
 		assert.Contains(t, fx.mustRun("history", "-o", "json"), `"reason": "why not"`)

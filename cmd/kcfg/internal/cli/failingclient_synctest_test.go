@@ -21,7 +21,7 @@ import (
 	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
-const raiseAcks = "alter --client-id orders --set acks=all --yes --strict --watch"
+const raiseAcks = "alter --client-id orders --set acks=all --yes --watch"
 
 // busyProducer is a running client with acks=1, whose broker can reject its requests with acks=all.
 type busyProducer struct {
@@ -119,9 +119,9 @@ func TestUndoEndsAFailingTrialThatStrictDoesNotConfirm(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		assert.False(fx, p.writes())
 		assert.Equal(fx, exitFailed, fx.run("status").code)
-		fx.assertRefused("confirm --strict --yes", exitFailed, warnsOfHarm)
+		fx.assertRefused("confirm --yes", exitFailed, guardBlocked)
 
-		fx.mustRunLine("undo --yes --watch")
+		fx.mustRunLine("undo LAST --yes --watch")
 		time.Sleep(10 * time.Second)
 		assert.True(fx, p.writes())
 		assert.Equal(fx, "No override is in effect.\n", fx.mustRun("status"))
@@ -139,7 +139,7 @@ func TestAnErrorThatTheFirstRetryCuresFailsNoCommand(t *testing.T) {
 		p.rejectNext.Store(1)
 		for range 20 {
 			assert.Contains(fx, fx.mustRun("status"), "applied by 1 of 1 client\n")
-			fx.mustRunLine("confirm --strict --yes --dry-run")
+			fx.mustRunLine("confirm --yes --dry-run")
 			time.Sleep(500 * time.Millisecond)
 		}
 		require.Zero(fx, p.rejectNext.Load())

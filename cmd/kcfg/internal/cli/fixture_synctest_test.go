@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -61,8 +62,17 @@ func (fx *fixture) run(args ...string) runResult {
 	return fx.runAs(anonymous, args...) // the output must not depend on who runs the tests
 }
 
+// runAs runs kcfg as an OS user. In "undo LAST", it first replaces LAST with the ID of that user's last change.
 func (fx *fixture) runAs(osUser string, args ...string) runResult {
 	fx.Helper()
+	if i := slices.Index(args, "LAST"); i >= 0 {
+		r := fx.runAs(osUser, slices.Delete(slices.Clone(args), i, i+1)...)
+		id := regexp.MustCompile(`kcfg undo (\d+) --yes`).FindStringSubmatch(r.err)
+		if id == nil {
+			return r
+		}
+		args = slices.Replace(slices.Clone(args), i, i+1, id[1])
+	}
 	var out, err bytes.Buffer
 	a := &app{errOut: &err, printer: output.Printer{Out: &out}, kopts: fx.clientOpts, osUser: osUser}
 	code := a.run(fx.Context(), append([]string{"--bootstrap-server", "localhost:1"}, args...))

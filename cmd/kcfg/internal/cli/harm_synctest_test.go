@@ -33,9 +33,9 @@ func TestOnlyStrictRefusesAPruneThatMakesATemporaryViolationPermanent(t *testing
 	withRepairedClient(t, func(fx *fixture) {
 		fx.mustRun(splitArgs("alter --user alice --yes --delete acks --for 1h")...)
 		prune := "apply --yes --prune " + fx.writeTempFile(emptyBackup)
-		fx.assertRefused(prune+" --strict", exitFailed, "warns of harm")
+		fx.assertRefused(prune+"", exitFailed, "warns of harm")
 		assert.Regexp(fx, "Warning: for 1 client, from 2000-01-01T01:.*durable-writes", fx.mustRun(splitArgs(prune)...))
-		assert.NotContains(fx, fx.mustRun("undo", "--yes"), "durable-writes")
+		assert.NotContains(fx, fx.mustRun("undo", "LAST", "--yes"), "durable-writes")
 	})
 }
 
@@ -49,8 +49,8 @@ func TestAPlanWithALaterHarmSaysThatNoClientIsAffectedNow(t *testing.T) {
 
 func TestStrictAdvisesForceOnlyIfThatLetsTheChangePass(t *testing.T) {
 	withRepairedClient(t, func(fx *fixture) {
-		const removal = "alter --user alice --yes --strict --delete acks --for "
-		fx.assertRefused(removal+"1h", exitFailed, "to proceed anyway, remove --strict\n")
+		const removal = "alter --user alice --yes --delete acks --for "
+		fx.assertRefused(removal+"1h", exitFailed, "to proceed anyway, remove\n")
 		fx.mustRunLine("alter --user alice --yes --delete acks --for 1h")
 
 		fx.assertRefused(removal+"2h", exitFailed, "to proceed anyway, add --force violation\n")
@@ -59,14 +59,14 @@ func TestStrictAdvisesForceOnlyIfThatLetsTheChangePass(t *testing.T) {
 		require.Len(fx, document.Warnings, 1)
 		assert.Regexp(fx, "^for 1 client, .*; if you mean that, add --force violation$", document.Warnings[0])
 
-		fx.assertRefused(removal+"2h --set fetch.min.bytes=0", exitFailed, "to proceed anyway, remove --strict\n")
+		fx.assertRefused(removal+"2h --set fetch.min.bytes=0", exitFailed, "to proceed anyway, remove\n")
 		fx.mustRunLine(removal + "2h --force violation")
 	})
 }
 
 func TestUndoOfTwoKeysReturnsToAViolatingConfiguredValue(t *testing.T) {
 	withRepairedClient(t, func(fx *fixture) {
-		assert.Equal(fx, 1, strings.Count(fx.mustRun("undo", "--yes"), "durable-writes"))
+		assert.Equal(fx, 1, strings.Count(fx.mustRun("undo", "LAST", "--yes"), "durable-writes"))
 	})
 }
 
@@ -76,8 +76,8 @@ func TestQuietAlterPrintsRisksOnStandardError(t *testing.T) {
 			for _, step := range []struct{ change, want string }{
 				{"--delete acks --for 1h", "the values configured in the applications violate the rule durable-writes"},
 				{"--delete acks --for 2h", "acks=1 would violate the rule durable-writes; if you mean that"},
-				{"--delete acks --for 3h --force violation --strict", "accepted by --force violation"},
-				{"--set fetch.min.bytes=2000 --for 1h --strict", "fetch.max.wait.ms later, which is 5000 ms for 1 client"},
+				{"--delete acks --for 3h --force violation", "accepted by --force violation"},
+				{"--set fetch.min.bytes=2000 --for 1h", "fetch.max.wait.ms later, which is 5000 ms for 1 client"},
 			} {
 				r := fx.runLine("--alter --user alice " + step.change + flags)
 				require.Equal(fx, exitOK, r.code, r.err)
@@ -114,9 +114,9 @@ func TestOnlyStrictRefusesACanaryIntoWhichAClientCanRestart(t *testing.T) {
 	for _, target := range []string{"--all-users", "--all-users --client-id orders"} {
 		withTwoCanaryUsers(t, func(fx *fixture) {
 			removal := "alter --yes --delete acks --percent 30 " + target
-			fx.assertRefused(removal+" --strict", exitFailed, "to proceed anyway, add --force violation\n")
+			fx.assertRefused(removal+"", exitFailed, "to proceed anyway, add --force violation\n")
 			assert.Contains(fx, fx.mustRunLine(removal+" --max-clients 1 --dry-run"), warning)
-			assert.Regexp(fx, "restart into a canary.*accepted by --force violation", fx.mustRunLine(removal+" --strict --force violation"))
+			assert.Regexp(fx, "restart into a canary.*accepted by --force violation", fx.mustRunLine(removal+" --force violation"))
 		})
 	}
 }
@@ -127,7 +127,7 @@ func TestOnlyAChangeThatExtendsACanaryWarnsOfARestart(t *testing.T) {
 		fx.mustRunLine(removal + "--percent 30")
 		export := fx.mustRunLine("describe --entity-type overrides --output yaml")
 		apply := func(percent string) string {
-			return "apply --yes --strict " + fx.writeTempFile(strings.ReplaceAll(export, "percent: 30", "percent: "+percent))
+			return "apply --yes " + fx.writeTempFile(strings.ReplaceAll(export, "percent: 30", "percent: "+percent))
 		}
 		fx.assertRefused(apply("60"), exitFailed, "add --force violation\n")
 		for _, step := range []struct {
@@ -136,13 +136,13 @@ func TestOnlyAChangeThatExtendsACanaryWarnsOfARestart(t *testing.T) {
 		}{
 			{apply("30"), false},
 			{apply("20"), false},
-			{"undo --yes", true},
+			{"undo LAST --yes", true},
 			{removal + "--percent 60", true},
-			{"undo --yes", false},
-			{removal + "--percent 30 --for 1h --strict", false},
+			{"undo LAST --yes", false},
+			{removal + "--percent 30 --for 1h", false},
 			{removal + "--percent 20 --for 2h", true},
 			{"confirm --yes --user alice", false},
-			{"alter --all-users --yes --set acks=all --strict", false},
+			{"alter --all-users --yes --set acks=all", false},
 		} {
 			assert.Equal(fx, step.warns, strings.Contains(fx.mustRunLine(step.line), "restart into a canary"), step.line)
 		}

@@ -51,7 +51,7 @@ func TestAHiddenChangeFailsAndBlocksEveryWrite(t *testing.T) {
 			end := fx.kfake.PartitionInfo("_kcfg_dynamic_configs", 0).HighWatermark
 			file := fx.writeTempFile(emptyBackup)
 			for _, next := range []string{
-				line, "resume -y", "undo -y", "confirm -y", "setup", "apply -y " + file, "restore -y " + file,
+				line, "resume -y", "undo LAST -y", "confirm -y", "setup", "apply -y " + file, "restore -y " + file,
 			} {
 				r := fx.runLine(next)
 				assert.Equal(fx, exitTimedOut, r.code, next)

@@ -45,7 +45,7 @@ func TestAWatchWaitsForAClientThatHasMissedTwoIntervals(t *testing.T) {
 		fx.mustRunLine("setup --interval 1m")
 		fx.mustRunLine("setup --interval 30s")
 		fx.produceReports(producerReport("quick", nil))
-		watch := fx.start("alter --user alice --set acks=all --yes --strict --watch --timeout 1m")
+		watch := fx.start("alter --user alice --set acks=all --yes --watch --timeout 1m")
 		time.Sleep(5 * time.Second)
 		fx.produceReports(producerReport("quick", withAcksAll("")))
 		r := <-watch

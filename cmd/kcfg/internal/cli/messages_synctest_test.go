@@ -127,7 +127,7 @@ func TestAWatchedChangeDoesNotSuggestStatus(t *testing.T) {
 			{alterHeartbeat, `Done. Run "kcfg undo" to roll back.`},
 			{"suspend -y", `Done. Run "kcfg resume" to re-enable the overrides.`},
 			{"resume -y", `Done. Run "kcfg suspend" to disable the overrides again.`},
-			{"undo -y", "Done."},
+			{"undo LAST -y", "Done."},
 		} {
 			assert.Contains(fx, fx.runLine(step[0]+" --watch --timeout 5s").out, step[1]+"\n")
 		}

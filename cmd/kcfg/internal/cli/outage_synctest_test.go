@@ -58,7 +58,7 @@ func TestWritesPointToTheRecoveryPageWhileReplicasAreMissing(t *testing.T) {
 		{kmsg.InitProducerID, kerr.ConcurrentTransactions}, // the previous transaction's marker cannot be written
 		{kmsg.EndTxn, kerr.CoordinatorNotAvailable},
 	} {
-		for _, command := range []string{"undo --yes", "suspend --yes", "alter --user alice --set heartbeat.interval.ms=2500 --yes", "setup --name other"} {
+		for _, command := range []string{"undo LAST --yes", "suspend --yes", "alter --user alice --set heartbeat.interval.ms=2500 --yes", "setup --name other"} {
 			t.Run(tt.key.Name()+"/"+tt.code.Message+"/"+command, func(t *testing.T) {
 				withCluster(t, func(fx *fixture) {
 					fx.mustRun("setup")
@@ -124,7 +124,7 @@ func TestErrorsNameTheTopicThatLacksReplicas(t *testing.T) {
 		{"suspend --yes", 0, map[string][]int32{"_kcfg_dynamic_configs": {0}, "_kcfg_clients": {0, 1}}, ": topic _kcfg_dynamic_configs has 1 of 3 replicas in sync"},
 		{"suspend --yes", 0, map[string][]int32{"__transaction_state": {0}}, ": topic __transaction_state has 1 of 3 replicas in sync"},
 		{"suspend --yes", 0, map[string][]int32{"_kcfg_dynamic_configs": {0, 1, 2}}, ""},
-		{"undo --yes", -1, map[string][]int32{"_kcfg_dynamic_configs": {}}, ": topic _kcfg_dynamic_configs has 0 of 3 replicas in sync"},
+		{"undo LAST --yes", -1, map[string][]int32{"_kcfg_dynamic_configs": {}}, ": topic _kcfg_dynamic_configs has 0 of 3 replicas in sync"},
 	} {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRun("setup")
@@ -221,7 +221,7 @@ func TestAPlanWarnsIfTheOverridesTopicLacksReplicas(t *testing.T) {
 			var down atomic.Bool
 			down.Store(true)
 			fx.failRequests(kmsg.InitProducerID, kerr.CoordinatorNotAvailable, &down)
-			for _, command := range []string{"suspend --yes", "undo --yes -o json"} { // these write before they print a plan
+			for _, command := range []string{"suspend --yes", "undo LAST --yes -o json"} { // these write before they print a plan
 				assert.Equal(t, tt.warns, strings.HasPrefix(fx.runLine(command).err, "kcfg: "+warning), "%s: %s", name, command)
 			}
 		})

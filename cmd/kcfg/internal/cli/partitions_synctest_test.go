@@ -70,7 +70,7 @@ func TestMessagesAboutReplicasDescribePartitionZeroOfTheOverridesTopic(t *testin
 			var down atomic.Bool
 			down.Store(true)
 			fx.failRequests(kmsg.InitProducerID, kerr.CoordinatorNotAvailable, &down)
-			assert.Equal(fx, tt.warns, strings.Contains(fx.runLine("undo --yes").err, "replicas are missing: topic "+topic+" has 1 of 3"), name)
+			assert.Equal(fx, tt.warns, strings.Contains(fx.runLine("undo LAST --yes").err, "replicas are missing: topic "+topic+" has 1 of 3"), name)
 		})
 	}
 }

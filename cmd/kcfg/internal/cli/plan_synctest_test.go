@@ -95,7 +95,8 @@ func TestPlanIsNotBlockedIfATrialClientAlreadyUsesTheValue(t *testing.T) {
 	assert.Equal(t, pushconfig.Refused, p.Clients[0].State)
 	set, _, err := new(app).readRules("")
 	require.NoError(t, err)
-	assert.Empty(t, p.Check(set, time.Now()))
+	p.Check(&p.State.Cluster, set)
+	assert.NotContains(t, p.Findings.Blocking(nil), "refused-by-all")
 }
 
 func TestPlanWarnsOfAShorterSessionForAUserWithAQuota(t *testing.T) {
@@ -153,13 +154,13 @@ func TestAPlanNotesThatItDropsAFallbackInUse(t *testing.T) {
 		}
 		fx.produceReports(newReport("one", refused), newReport("two", refused))
 		for line, notes := range map[string]int{
-			set + "600000 --strict":                          1,
-			set + "9000000":                                  1, // beyond the clients' limits
-			set + "120000":                                   0,
-			set + "600000 --for 1h":                          0,
-			set + "600000 --client-id orders":                0,
+			set + "600000":                    1,
+			set + "9000000":                   1, // beyond the clients' limits
+			set + "120000":                    0,
+			set + "600000 --for 1h":           0,
+			set + "600000 --client-id orders": 0,
 			"alter --user alice --delete session.timeout.ms": 0,
-			"undo": 0,
+			"undo LAST": 0,
 		} {
 			assert.Equal(fx, notes, strings.Count(fx.mustRunLine(line+" --dry-run"+unguarded), "fallback 120000"), line)
 		}

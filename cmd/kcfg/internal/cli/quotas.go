@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/change"
@@ -69,27 +71,27 @@ func (s session) describeQuotas(ctx context.Context, entity configEntity) ([]con
 }
 
 func (s session) alterQuotas(ctx context.Context, entity configEntity, changes []keyChange, validateOnly bool) error {
-	e := kadm.AlterClientQuotaEntry{Entity: entity.quotaEntity()}
+	var entry kmsg.AlterClientQuotasRequestEntry
+	for _, c := range entity {
+		entry.Entity = append(entry.Entity, kmsg.AlterClientQuotasRequestEntryEntity{Type: c.Type, Name: c.Name})
+	}
 	for _, c := range changes {
-		op := kadm.AlterClientQuotaOp{Key: c.Key, Remove: c.Value == nil}
+		op := kmsg.AlterClientQuotasRequestEntryOp{Key: c.Key, Remove: c.Value == nil}
 		if !op.Remove {
 			op.Value, _ = strconv.ParseFloat(*c.Value, 64) // validateChanges has checked the value
 		}
-		e.Ops = append(e.Ops, op)
+		entry.Ops = append(entry.Ops, op)
 	}
-	alter := s.kafka.AlterClientQuotas
-	if validateOnly {
-		alter = s.kafka.ValidateAlterClientQuotas
-	}
-	connect.AskSeedNext(s.cl)
-	got, err := alter(ctx, []kadm.AlterClientQuotaEntry{e})
+	req := kmsg.NewPtrAlterClientQuotasRequest()
+	req.Entries, req.ValidateOnly = []kmsg.AlterClientQuotasRequestEntry{entry}, validateOnly
+	resp, err := req.RequestWith(ctx, s.Brokers)
 	switch {
 	case err != nil:
 		return err
-	case len(got) != 1:
+	case len(resp.Entries) != 1:
 		return errors.New(`the broker's response omits the entity; run "kcfg describe" to check whether the quota changed`)
-	case got[0].Err != nil:
-		return fmt.Errorf("%w %s", got[0].Err, got[0].ErrMessage)
+	case resp.Entries[0].ErrorCode != 0:
+		return fmt.Errorf("%w %s", kerr.ErrorForCode(resp.Entries[0].ErrorCode), *cmp.Or(resp.Entries[0].ErrorMessage, new("")))
 	}
 	return nil
 }

@@ -210,13 +210,13 @@ func TestAHealthyClientDoesNotHideARejectedOneFromConfirm(t *testing.T) {
 		assert.Equal(fx, exitTimedOut, r.code)
 		assert.Contains(fx, r.out, "1 pending: waiting for the brokers to accept a batch; they last answered with "+missingReplicas)
 		for _, command := range []string{"confirm", "alter --client-id orders --set acks=all", "alter --client-id orders --set acks=all --for 20h"} {
-			fx.assertRefused(command+" --strict --yes", exitFailed, warnsOfHarm)
+			fx.assertRefused(command+" --yes", exitFailed, guardBlocked)
 			assert.Contains(fx, fx.mustRunLine(command+" --dry-run --yes"), "Warning: brokers rejected a batch of 1 client")
 		}
 		assert.NotContains(fx, fx.mustRunLine("undo --dry-run"), "brokers rejected")
 
 		time.Sleep(70 * time.Second)
-		fx.mustRunLine("confirm --strict --yes --watch")
+		fx.mustRunLine("confirm --yes --watch")
 	})
 }
 

@@ -40,19 +40,19 @@ func TestAWatchStopsOnlyIfALaterChangeReplacesIt(t *testing.T) {
 		usesAll                      bool // the client, which stays pending
 	}{
 		{watched: setAcksAll, later: setAcksOne, want: replaced},
-		{watched: setAcksAll, later: "undo", want: replaced},
+		{watched: setAcksAll, later: "undo LAST", want: replaced},
 		{watched: setAcksAll, later: "apply --prune EMPTY", want: replaced},
 		{watched: setAcksAll, later: setAcksOne + " --percent 98", want: replaced},
 		{watched: setAcksAll, later: "suspend", want: suspended + " of acks for user alice"},
 		{watched: canary, later: setAcksAll + " --percent 97", want: replaced},
 		{watched: "restore FILE", later: setAcksOne, want: replaced},
 		{watched: "restore --suspended FILE", later: "resume", want: resumed, usesAll: true},
-		{before: canary, watched: "confirm", later: "undo", want: replaced},
-		{before: timed, watched: "confirm", later: "undo", want: replaced},
+		{before: canary, watched: "confirm", later: "undo LAST", want: replaced},
+		{before: timed, watched: "confirm", later: "undo LAST", want: replaced},
 		{before: setAcksAll, watched: setAcksAll, later: remove, want: replaced},
 		{before: setAcksAll, watched: "apply FILE", later: remove, want: replaced},
-		{before: setAcksAll, watched: "undo", later: setAcksAll, want: replaced, usesAll: true},
-		{before: setAcksAll + ";undo", watched: "apply --prune EMPTY", later: setAcksAll, want: replaced, usesAll: true},
+		{before: setAcksAll, watched: "undo LAST", later: setAcksAll, want: replaced, usesAll: true},
+		{before: setAcksAll + ";undo LAST", watched: "apply --prune EMPTY", later: setAcksAll, want: replaced, usesAll: true},
 		{before: setAcksAll, watched: "suspend", later: "resume", want: resumed, usesAll: true},
 		{before: setAcksAll + ";suspend", watched: "suspend", later: "resume", want: resumed, usesAll: true},
 		{before: setAcksAll + ";suspend", watched: "resume", later: "suspend", want: suspended},
@@ -113,7 +113,7 @@ func TestAWatchAcceptsTheChangeOfAnIdenticalJob(t *testing.T) {
 		fx.mustRun("setup")
 		fx.produceReports(producerReport("one", withAcksAll("")))
 		var hasPaused atomic.Bool
-		// The retention check comes between the read and the validation.
+		// The retention check comes between the read and the write.
 		intercept(fx, kmsg.DescribeConfigs, func(*kmsg.DescribeConfigsRequest) kmsg.Response {
 			if !hasPaused.Swap(true) {
 				fx.kfake.SleepControl(func() { time.Sleep(900 * time.Millisecond) })
@@ -125,6 +125,7 @@ func TestAWatchAcceptsTheChangeOfAnIdenticalJob(t *testing.T) {
 		fx.mustRunLine(setAcksAll + " -y")
 		r := <-result
 		assert.Equal(fx, exitOK, r.code, r.err)
-		assert.Regexp(fx, "(?s)nothing to change.*acks=all: applied by 1 of 1", r.out)
+		assert.Regexp(fx, "acks=all: applied by 1 of 1", r.out)
+		assert.NotContains(fx, r.out, "This is change")
 	})
 }

@@ -34,7 +34,7 @@ func TestCommandsWarnWhileOverridesCanExpire(t *testing.T) {
 	} {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRunLine("setup" + prefix)
-			for _, line := range []string{"status", exportOverrides, setAcksAll + unguarded + " --strict --dry-run"} {
+			for _, line := range []string{"status", exportOverrides, setAcksAll + unguarded + " --dry-run"} {
 				healthy := fx.mustRunLine(line + prefix)
 				fx.mustRunLine("alter --topic team_kcfg_dynamic_configs --set cleanup.policy=" + settings)
 				r := fx.runLine(line + prefix)

@@ -44,7 +44,7 @@ func (s sensor) follow(lines ...string) {
 }
 
 func (s sensor) canConfirm() bool {
-	return s.fx.runLine("confirm --client-id sensor --strict --dry-run --yes").code == exitOK
+	return s.fx.runLine("confirm --client-id sensor --dry-run --yes").code == exitOK
 }
 
 func TestACodecThatComesBackMustBeReadAgain(t *testing.T) {
@@ -155,7 +155,7 @@ func TestConfirmAdvisesKeepingOnlyATrialWithoutRejections(t *testing.T) {
 				time.Sleep(3 * time.Second)
 
 				for _, line := range []string{"confirm", set} {
-					r := fx.runLine(line + " --strict --yes")
+					r := fx.runLine(line + " --yes")
 					assert.Equal(fx, exitFailed, r.code)
 					assert.Contains(fx, r.out, tt.advice)
 					assert.Equal(fx, tt.advice == keep, strings.Contains(r.out, keep), r.out)

@@ -155,7 +155,7 @@ func TestSuspendAndResumeWorkWhileTheLeaderOfTheReportsIsSilent(t *testing.T) {
 					c.runDuring(dial, "resume --yes").assertStored(c.T, 16*time.Second)
 				}
 
-				r := c.runDuring(dial, "undo --yes")
+				r := c.runDuring(dial, "undo LAST --yes")
 				assert.Equal(c, exitUnreliablePlan, r.code, r.err)
 				assert.Zero(c, r.changes)
 
@@ -238,11 +238,11 @@ func TestASilentGroupCoordinatorStopsAChangeOnlyWithMaxClients(t *testing.T) {
 	for silence, dial := range silences {
 		t.Run(silence, func(t *testing.T) {
 			withSilentCluster(t, 0, otherNode, func(c *silentCluster) {
-				r := c.runDuring(dial, "undo --yes --max-clients 5")
+				r := c.runDuring(dial, "undo LAST --yes --max-clients 5")
 				assert.Equal(c, exitUnreliablePlan, r.code, r.err)
 				assert.Zero(c, r.changes)
 
-				c.runDuring(dial, "undo --yes").assertStored(c.T, 25*time.Second)
+				c.runDuring(dial, "undo LAST --yes").assertStored(c.T, 25*time.Second)
 				r = c.runDuring(dial, shortenSession+" --timeout 10s")
 				r.assertStored(c.T, 20*time.Second)
 				assert.Contains(c, r.err, "groups may have more members")

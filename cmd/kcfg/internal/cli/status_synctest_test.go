@@ -33,7 +33,7 @@ func TestWatchWaitsForActiveMembersButNotForIdleMembers(t *testing.T) {
 		assert.Contains(fx, fx.mustRun("status", "--client-id", "billing"), "1 idle", "the override is inherited")
 		assert.Contains(fx, fx.mustRun("clients", "--where", "'idle' in overrides"), "1 client.")
 
-		fx.mustRun("undo", "--yes")
+		fx.mustRun("undo", "LAST", "--yes")
 		assert.Equal(fx, exitTimedOut, fx.run("status").code, "the clients have not polled yet")
 		assert.Contains(fx, fx.mustRun("status", "--watch"), "No override is in effect.")
 	})
@@ -84,7 +84,7 @@ func TestStatusShowsAnUnconfirmedSessionTimeoutUntilTheClientRestarts(t *testing
 		cl.Close()
 		cl = start()
 		assert.NotContains(fx, fx.mustRun("status"), "unconfirmed")
-		assert.Contains(fx, fx.mustRun("undo", "--yes", "--watch"), unconfirmed)
+		assert.Contains(fx, fx.mustRun("undo", "LAST", "--yes", "--watch"), unconfirmed)
 		assert.Contains(fx, fx.mustRun("status"), unconfirmed)
 
 		cl.Close()

@@ -56,18 +56,18 @@ func TestStrictRefusesACodecUntilABrokerHasReadIt(t *testing.T) {
 		assertUntested := func() {
 			fx.Helper()
 			for _, line := range []string{"confirm --client-id sensor", "alter --client-id sensor --set compression.type=zstd"} {
-				r := fx.runLine(line + " --yes --strict")
+				r := fx.runLine(line + " --yes")
 				assert.Equal(fx, exitFailed, r.code, line)
 				assert.Contains(fx, r.out, untestedCodec, line)
 			}
 		}
 		fx.mustRun("setup")
 		s := fx.newSensor()
-		fx.mustRun(splitArgs("alter --client-id sensor --set compression.type=zstd --for 3h --yes --strict")...)
+		fx.mustRun(splitArgs("alter --client-id sensor --set compression.type=zstd --for 3h --yes")...)
 		require.NoError(fx, s.send(1))
 		assertUntested()
 		fx.mustRun(splitArgs("confirm --client-id sensor --yes --dry-run")...)
-		fx.mustRun(splitArgs("alter --client-id sensor --set compression.type=zstd --for 4h --yes --strict")...)
+		fx.mustRun(splitArgs("alter --client-id sensor --set compression.type=zstd --for 4h --yes")...)
 
 		// Only the report has the reason.
 		assert.Contains(fx, fx.mustRun("show", "sensor"), control.UntestedReason)
@@ -85,7 +85,7 @@ func TestStrictRefusesACodecUntilABrokerHasReadIt(t *testing.T) {
 		assertUntested()
 
 		require.NoError(fx, s.send(5000))
-		fx.mustRun(splitArgs("confirm --client-id sensor --yes --strict --dry-run")...)
+		fx.mustRun(splitArgs("confirm --client-id sensor --yes --dry-run")...)
 
 		s.Close()
 		require.NoError(fx, fx.newSensor().send(1))

@@ -85,7 +85,7 @@ func TestWatchFollowsOnlyTheChangesIfThereAreAny(t *testing.T) {
 		} {
 			assert.NotContains(fx, fx.mustRunLine(job+" -y --watch"), "zstd", job)
 			assert.Equal(fx, "There is nothing to change.\n", fx.mustRunLine(job+" -y"))
-			fx.mustRunLine("undo -y")
+			fx.mustRunLine("undo LAST -y")
 		}
 	})
 }

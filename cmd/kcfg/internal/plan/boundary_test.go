@@ -32,7 +32,7 @@ func configured(list string) func(*admin.ClientReport) {
 func objectingGuards(t *testing.T, cluster *Cluster, p *Plan) string {
 	t.Helper()
 	var names []string
-	for _, o := range p.Check(builtInRules(t), cluster.Now) {
+	for _, o := range p.objections(builtInRules(t), cluster.Now) {
 		names = append(names, o.Guard)
 	}
 	return strings.Join(names, " ")
@@ -74,22 +74,20 @@ func TestLateHeartbeatGuardLooksPastTheEndOfATrial(t *testing.T) {
 	}
 }
 
-func TestGuardsNeverBlockAReturnToTheConfiguredValue(t *testing.T) {
+func TestAReturnToTheConfiguredValueIsOnlyASideEffect(t *testing.T) {
 	cluster := clusterWith(2, configured("acks=1 heartbeat.interval.ms=20000 session.timeout.ms=45000"))
 	p := New(cluster, overrides(alice, "acks=/all heartbeat.interval.ms=/3000"))
 	assert.Empty(t, objectingGuards(t, cluster, &p))
-	p.Unmasked = p.UnmaskedRules(builtInRules(t), cluster.Now)
-	assert.Equal(t, []string{"durable-writes"}, p.Unmasked)
-	assert.True(t, p.WarnsOfHarm())
+	assert.Equal(t, []string{unmaskedText("durable-writes")}, sideEffectsOf(t, cluster, p))
 }
 
 func TestViolationGuardCountsEachNewlyViolatingClientOnce(t *testing.T) {
 	cluster := clusterWith(3, nil)
 	configured("acks=1")(&cluster.Clients[0])
 	p := New(cluster, overrides(alice, "acks=1 session.timeout.ms=60000"))
-	objections := p.Check(builtInRules(t), cluster.Now)
+	objections := p.objections(builtInRules(t), cluster.Now)
 	require.Len(t, objections, 1)
-	assert.Contains(t, objections[0].Why, "for 2 clients, the change violates the rule durable-writes")
+	assert.Contains(t, objections[0].Text, "for 2 clients, the change violates the rule durable-writes")
 }
 
 func TestRefusedByAllGuardPassesIfOneClientUsesTheValue(t *testing.T) {
@@ -123,7 +121,7 @@ func TestWeakerCompressionIsBlockedOrOnlyWarnedOf(t *testing.T) {
 		p := New(cluster, overrides(alice, "compression.type="+tt.change))
 		p.IsUndo = tt.undo
 		assert.Equal(t, tt.blocks, objectingGuards(t, cluster, &p) == "weaker-compression", tt)
-		assert.Equal(t, tt.warns, len(p.Warn(cluster)) > 0, tt)
+		assert.Equal(t, tt.warns, len(sideEffectsOf(t, cluster, p)) > 0, tt)
 	}
 }
 
@@ -143,7 +141,7 @@ func TestWarnCountsFetchesThatWouldStall(t *testing.T) {
 	} {
 		cluster := clusterWith(2, configured("fetch.max.bytes=9000 fetch.min.bytes="+tt.configuredMin+" max.partition.fetch.bytes=1000"))
 		p := New(cluster, overrides(alice, tt.change))
-		assert.Equal(t, tt.warns, strings.HasPrefix(strings.Join(p.Warn(cluster), ""), "for 2 clients, fetch.min.bytes"), tt)
+		assert.Equal(t, tt.warns, strings.HasPrefix(strings.Join(sideEffectsOf(t, cluster, p), ""), "for 2 clients, fetch.min.bytes"), tt)
 	}
 }
 
@@ -161,9 +159,9 @@ func TestWarnNoticesTheConfirmationOfATrialThatNoLiveClientRuns(t *testing.T) {
 			edit(c)
 		})
 		change := overrides(alice, "acks=1")
-		change[0].Before.Trial = &dynconfig.Trial{Value: new("1"), Percent: 10}
+		change[0].Before.Trial = &dynconfig.Trial{Value: new("1"), Percent: 99}
 		p := New(cluster, change)
-		assert.Equal(t, name != "", len(p.Warn(cluster)) > 0, name)
+		assert.Equal(t, name != "", len(sideEffectsOf(t, cluster, p)) > 0, name)
 	}
 }
 
@@ -208,7 +206,8 @@ func TestPlanListsWhatChangesAsEachTrialEnds(t *testing.T) {
 	change := overrides(alice, "session.timeout.ms")
 	change[0].Trial = &dynconfig.Trial{Value: new("60000"), Until: second}
 	p := New(cluster, change)
-	assert.Zero(t, p.AffectedClients(), "the running trial masks the change")
+	assert.Empty(t, p.Clients, "the running trial masks the change")
+	assert.Equal(t, 2, p.AffectedClients(), "they change when that trial ends")
 	assert.Equal(t, second, p.End)
 	assert.Equal(t, []TrialEnd{{first, "session.timeout.ms", "50000", "60000", 2}, {second, "session.timeout.ms", "60000", "45000", 2}}, p.TrialEnds)
 }

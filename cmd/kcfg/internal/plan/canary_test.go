@@ -22,19 +22,21 @@ func TestAllUsersSelectsTheSameUsersAtEveryPercentage(t *testing.T) {
 	cluster.All[1].Trial = &dynconfig.Trial{Percent: 10}
 	bob := dynconfig.User("bob")
 	for percent, wantOutside := range map[int]int{0: 0, 10: 1, 49: 1, 50: 0, 99: 0} {
-		p, err := (&Request{AllUsers: true, Set: map[string]string{"acks": "1"}, Percent: percent}).Resolve(cluster)
+		alterations, _, err := (&Request{AllUsers: true, Set: map[string]string{"acks": "1"}, Percent: percent}).Resolve(cluster)
 		require.NoError(t, err)
-		require.Len(t, p.Alterations, 2, percent)
-		assert.Equal(t, bob, p.Alterations[1].Entity, percent)
-		assert.Len(t, p.OutsideCanary, wantOutside, percent)
-		assert.Equal(t, wantOutside > 0, p.OutsideCanary[dynconfig.Target{Entity: bob, Key: "acks"}], percent)
+		require.Len(t, alterations, 2, percent)
+		assert.Equal(t, bob, alterations[1].Entity, percent)
+		assert.Empty(t, alterations[0].OutsideCanary, percent)
+		assert.Len(t, alterations[1].OutsideCanary, wantOutside, percent)
 	}
 
 	for name, r := range map[string]Request{"one user": {User: new("alice"), Percent: 10}, "no canary": {AllUsers: true}} {
 		r.Set = map[string]string{"acks": "1", dynconfig.CompressionType: "zstd"} // no client accepts a codec
-		p, err := r.Resolve(cluster)
+		alterations, _, err := r.Resolve(cluster)
 		require.NoError(t, err)
-		assert.Empty(t, p.OutsideCanary, name)
+		for _, alt := range alterations {
+			assert.Empty(t, alt.OutsideCanary, name)
+		}
 	}
 }
 

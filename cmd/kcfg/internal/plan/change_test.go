@@ -88,8 +88,7 @@ func TestWeakerCompressionNeverBlocksARollback(t *testing.T) {
 			cluster.All = overrides(alice, "compression.type=snappy")
 			p := New(cluster, []dynconfig.Override{{Entity: alice.Client("orders"), Key: "compression.type", Before: tt.before, Setting: tt.after}})
 			assert.Equal(t, tt.blocks, objectingGuards(t, cluster, &p) == "weaker-compression", "%s with %d clients", name, clients)
-			p.AddWarnings(p.Warn(cluster)...)
-			assert.Equal(t, clients > 0 && !tt.blocks, p.WarnsOfHarm(), "%s with %d clients", name, clients)
+			assert.Equal(t, clients > 0 && !tt.blocks, len(sideEffectsOf(t, cluster, p)) > 0, "%s with %d clients", name, clients)
 		}
 	}
 }
@@ -107,7 +106,7 @@ func TestWarnTakesOnlyAPromotedValueForAConfirmation(t *testing.T) {
 		change[0].Before.Trial = &dynconfig.Trial{Value: new("1"), Percent: 10}
 		edit(&change[0])
 		p := New(cluster, change)
-		assert.Equal(t, name == "confirmation", len(p.Warn(cluster)) > 0, name)
+		assert.Equal(t, name == "confirmation", len(p.promotionFindings(cluster)) > 0, name)
 	}
 }
 
@@ -140,16 +139,16 @@ func TestEveryCodecThatReadersMayLackGetsANote(t *testing.T) {
 	cluster := clusterWith(1, nil)
 	for change, want := range map[string]string{"snappy": "snappy", "lz4/zstd": "lz4", "zstd": "zstd", "gzip/lz4": "", "/lz4": ""} {
 		p := New(cluster, overrides(alice, "compression.type="+change))
-		assert.Empty(t, p.Warn(cluster), "a note does not trigger --strict")
+		assert.Empty(t, sideEffectsOf(t, cluster, p), "a note is no guard")
 		if want == "" {
-			assert.Empty(t, p.Notes, change)
-		} else if assert.Len(t, p.Notes, 1, change) {
-			assert.Regexp(t, "unable to read "+want+",.*already written", p.Notes[0])
+			assert.Empty(t, notesOf(p), change)
+		} else if assert.Len(t, notesOf(p), 1, change) {
+			assert.Regexp(t, "unable to read "+want+",.*already written", notesOf(p)[0])
 		}
 	}
 	both := overrides(alice, "compression.type=lz4")
 	both[0].Trial = &dynconfig.Trial{Value: new("zstd"), Percent: 10}
-	assert.Len(t, New(cluster, both).Notes, 2, "a file can set a permanent value and a trial at once")
+	assert.Len(t, notesOf(New(cluster, both)), 2, "a file can set a permanent value and a trial at once")
 }
 
 func TestAGroupIsCooperativeOrEagerOnlyIfItsBalancersSettleIt(t *testing.T) {

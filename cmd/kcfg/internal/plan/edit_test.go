@@ -15,6 +15,6 @@ func TestEditingTheFallbackToAcksZeroIsGuarded(t *testing.T) {
 		o.Before = dynconfig.Setting{Standing: new("all")}
 		o.Setting = dynconfig.Setting{Standing: new("all"), Fallback: &fallback}
 		p := New(cluster, []dynconfig.Override{o})
-		assert.Len(t, p.Check(nil, cluster.Now), objections)
+		assert.Len(t, p.objections(nil, cluster.Now), objections)
 	}
 }

@@ -17,16 +17,16 @@ func TestAPlanNotesThatAnEagerGroupCanSkipRecords(t *testing.T) {
 	longer := overrides(alice, "session.timeout.ms=60000")
 	assertNames := func(p Plan, names string) {
 		t.Helper()
-		require.Len(t, p.RiskNotes, 1)
-		assert.Contains(t, p.Notes, p.RiskNotes[0])
-		assert.Contains(t, p.RiskNotes[0], names+". See")
-		assert.False(t, p.WarnsOfHarm(), "--strict accepts the plan")
+		require.Len(t, risksOf(&p), 1)
+		assert.Contains(t, notesOf(p), risksOf(&p)[0])
+		assert.Contains(t, risksOf(&p)[0], names+". See")
+		assert.Empty(t, p.Findings.Blocking(nil))
 	}
 
-	assert.Empty(t, New(clusterWith(2, member("range", "earliest")), longer).Notes)
-	assert.Empty(t, New(clusterWith(2, member("cooperative-sticky", "latest")), longer).Notes)
+	assert.Empty(t, notesOf(New(clusterWith(2, member("range", "earliest")), longer)))
+	assert.Empty(t, notesOf(New(clusterWith(2, member("cooperative-sticky", "latest")), longer)))
 	cluster := clusterWith(2, atRisk)
-	assert.Empty(t, New(cluster, overrides(alice, "session.timeout.ms=45000")).Notes, "no rebalance")
+	assert.Empty(t, notesOf(New(cluster, overrides(alice, "session.timeout.ms=45000"))), "no rebalance")
 	assertNames(New(cluster, longer), "to group billing")
 	assertNames(New(cluster, overrides(alice, "session.timeout.ms=/60000")), "to group billing")
 	cluster.All = longer
@@ -38,7 +38,7 @@ func TestAPlanNotesThatAnEagerGroupCanSkipRecords(t *testing.T) {
 	atRisk(untargeted)
 	assertNames(New(cluster, longer), "to group billing")
 	untargeted.Group = "other"
-	assert.Empty(t, New(cluster, longer).Notes)
+	assert.Empty(t, notesOf(New(cluster, longer)))
 
 	assertNames(New(clusterWith(1, func(c *admin.ClientReport) { atRisk(c); withholdGroup(c) }), longer), "a withheld name")
 	assertNames(New(clusterWith(12, func(c *admin.ClientReport) { atRisk(c); c.Group += c.Instance }), longer), "and 2 more")

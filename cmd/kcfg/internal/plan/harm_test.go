@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -73,9 +74,10 @@ func parseSettings(now time.Time, list string) map[dynconfig.Target]dynconfig.Se
 	return settings
 }
 
-// checkedPlan stores some settings and plans others. It returns the plan, and the warnings of added harm.
-func checkedPlan(cluster *Cluster, set *rules.Set, stored, change string, forced ...string) (*Plan, []string) {
+// planOf stores some settings, and plans others.
+func planOf(cluster *Cluster, stored, change string) Plan {
 	before := parseSettings(cluster.Now, stored)
+	cluster.All = slices.DeleteFunc(cluster.All, func(o dynconfig.Override) bool { _, ok := before[o.Target()]; return ok })
 	for target, setting := range before {
 		cluster.All = append(cluster.All, dynconfig.Override{Entity: target.Entity, Key: target.Key, Setting: setting})
 	}
@@ -83,49 +85,48 @@ func checkedPlan(cluster *Cluster, set *rules.Set, stored, change string, forced
 	for target, setting := range parseSettings(cluster.Now, change) {
 		changed = append(changed, dynconfig.Override{Entity: target.Entity, Key: target.Key, Setting: setting, Before: before[target]})
 	}
-	p := New(cluster, changed)
-	p.Unmasked = p.UnmaskedRules(set, cluster.Now)
-	p.Objections = p.Check(set, cluster.Now)
-	p.AddFetchWaitNote(cluster)
+	return New(cluster, changed)
+}
+
+// checkedPlan is planOf with the plan's objections and risks. It also returns each added harm with its guard, even for
+// a rollback.
+func checkedPlan(cluster *Cluster, set *rules.Set, stored, change string) (*Plan, []string) {
+	p := planOf(cluster, stored, change)
+	p.Findings = p.objections(set, cluster.Now)
+	p.addFetchWaitNote(cluster)
 	var added []string
-	for _, w := range p.WarnOfAddedHarm(cluster, set, forced) {
-		added = append(added, w.String())
+	for _, f := range p.sideEffects(cluster, set) {
+		if f.Guard == "" {
+			p.Findings = append(p.Findings, f)
+		} else if addedHarmText.MatchString(f.Text) {
+			added = append(added, f.Text+"; --force "+f.Guard)
+		}
 	}
 	return &p, added
 }
 
-func TestGuardsAreAdvisedOnlyIfTheyAcceptEveryWarning(t *testing.T) {
-	violation, late, plain := Warning{"a", newViolation}, Warning{"b", lateHeartbeat}, Warning{text: "c --force violation"}
-	for name, tt := range map[string]struct {
-		plan Plan
-		want []string
-	}{
-		"no warning":        {Plan{}, nil},
-		"several guards":    {Plan{Warnings: []Warning{violation, late, violation}}, []string{lateHeartbeat, newViolation}},
-		"one without guard": {Plan{Warnings: []Warning{violation, plain}}, nil},
-		"an unmasked rule":  {Plan{Warnings: []Warning{late}, Unmasked: []string{"durable-writes"}}, nil},
-	} {
-		assert.Equal(t, tt.want, tt.plan.AcceptingGuards(), name)
-	}
+var addedHarmText = regexp.MustCompile(`^for \d+ clients?, (as soon as|from|beyond|after) `)
+
+// objectionsOf returns the objections of a checkedPlan.
+func objectionsOf(p *Plan) Findings {
+	return slices.DeleteFunc(slices.Clone(p.Findings), func(f Finding) bool { return f.Guard == "" })
 }
 
-func TestAddedHarmIsAWarningUnlessItIsAccepted(t *testing.T) {
+func TestAddedHarmIsAGuardUnlessItIsConfirmed(t *testing.T) {
 	const (
 		late     = "heartbeat.interval.ms=5000 session.timeout.ms=10000"
 		violates = `2 clients, from 2030-01-01T01:00:00Z, acks=1 would violate the rule durable-writes`
-		warns    = "for " + violates + "; if you mean that, add --force violation"
+		warns    = "for " + violates + "; --force violation"
 	)
-	for name, tt := range map[string]struct{ configured, stored, change, forced, warning, note string }{
-		"a pruned removal":     {configured: "acks=1", stored: "acks=all,@1", change: "acks=", warning: warns},
-		"forced":               {configured: "acks=1", stored: "acks=all,@1", change: "acks=", forced: newViolation, note: "For " + violates + ".*--force violation."},
-		"another guard forced": {configured: "acks=1", stored: "acks=all,@1", change: "acks=", forced: acksZero, warning: warns},
-		"a confirmed value":    {configured: "acks=all", stored: "acks=,1@1", change: "acks=1", note: "For " + violates + ".*permanent."},
-		"a masked trial":       {configured: "acks=all", stored: "acks=,1@1 id:acks=,all@1", change: "acks=1", warning: warns},
-		"an extended trial":    {configured: "acks=all", stored: "acks=,1@1", change: "acks=,1@2", warning: warns},
-		"a shortened repair":   {configured: "acks=1", stored: "acks=,all@2", change: "acks=,all@1"},
-		"an end for a canary":  {configured: "acks=1", stored: "acks=,all@0", change: "acks=,all@1"},
-		"named by a guard":     {configured: "acks=all", change: "acks=0", forced: acksZero},
-		"named by a warning":   {configured: "acks=1", stored: "acks=all", change: "acks="},
+	for name, tt := range map[string]struct{ configured, stored, change, warning, note string }{
+		"a pruned removal":    {configured: "acks=1", stored: "acks=all,@1", change: "acks=", warning: warns},
+		"a confirmed value":   {configured: "acks=all", stored: "acks=,1@1", change: "acks=1", note: "For " + violates + ".*permanent."},
+		"a masked trial":      {configured: "acks=all", stored: "acks=,1@1 id:acks=,all@1", change: "acks=1", warning: warns},
+		"an extended trial":   {configured: "acks=all", stored: "acks=,1@1", change: "acks=,1@2", warning: warns},
+		"a shortened repair":  {configured: "acks=1", stored: "acks=,all@2", change: "acks=,all@1"},
+		"an end for a canary": {configured: "acks=1", stored: "acks=,all@0", change: "acks=,all@1"},
+		"named by a guard":    {configured: "acks=all", change: "acks=0"},
+		"named by a warning":  {configured: "acks=1", stored: "acks=all", change: "acks="},
 		"another key confirmed": {
 			configured: "acks=1 compression.type=lz4", stored: "acks=all,@1 compression.type=,gzip@1", change: "acks= compression.type=gzip",
 			warning: warns,
@@ -139,10 +140,9 @@ func TestAddedHarmIsAWarningUnlessItIsAccepted(t *testing.T) {
 			warning: "for 2 clients, from 2030-01-01T02:00:00Z, heartbeat.interval.ms=5000 with session.timeout.ms=6000 .*",
 		},
 	} {
-		p, warnings := checkedPlan(configuredCluster(tt.configured), builtInRules(t), tt.stored, tt.change, tt.forced)
+		p, warnings := checkedPlan(configuredCluster(tt.configured), builtInRules(t), tt.stored, tt.change)
 		assert.Regexp(t, "^"+tt.warning+"$", strings.Join(warnings, "\n"), name)
-		assert.Regexp(t, "^"+tt.note+"$", strings.Join(p.RiskNotes, "\n"), name)
-		assert.Subset(t, p.Notes, p.RiskNotes, name)
+		assert.Regexp(t, "^"+tt.note+"$", strings.Join(risksOf(p), "\n"), name)
 	}
 }
 
@@ -159,9 +159,7 @@ func TestAddedHarmsAreListedSeparatelyAndInOrder(t *testing.T) {
 	for range 20 { // they come from a map
 		p, warnings := checkedPlan(configuredCluster("acks=all compression.type=zstd"), builtInRules(t), "", change)
 		assert.Regexp(t, "^.*durable-writes.*\n.*lz4.*$", strings.Join(warnings, "\n"))
-		assert.Empty(t, p.RiskNotes)
-		p, _ = checkedPlan(configuredCluster("acks=all compression.type=zstd"), builtInRules(t), "", change, newViolation, weakerCodec)
-		assert.Regexp(t, "^.*durable-writes.*\n.*lz4.*$", strings.Join(p.RiskNotes, "\n"))
+		assert.Empty(t, risksOf(p))
 	}
 }
 
@@ -200,8 +198,8 @@ func TestViolationAllowsARollbackUnlessAnotherKeyOfTheRuleIsOverridden(t *testin
 		cluster := configuredCluster("acks=1 compression.type=lz4 heartbeat.interval.ms=3000 session.timeout.ms=45000")
 		p, _ := checkedPlan(cluster, set, "acks=all session.timeout.ms=60000", change)
 		var reasons []string
-		for _, o := range p.Objections {
-			reasons = append(reasons, o.Why)
+		for _, o := range objectionsOf(p) {
+			reasons = append(reasons, o.Text)
 		}
 		assert.Regexp(t, want, strings.Join(reasons, "\n"), change)
 	}
@@ -222,26 +220,26 @@ func TestFetchWaitNoteNamesTheWaitOfAHigherMinBytes(t *testing.T) {
 		{"acks=all", "", "fetch.min.bytes=2", "^$"},
 	} {
 		p, warnings := checkedPlan(configuredCluster(tt.configured), builtInRules(t), tt.stored, tt.change)
-		assert.Regexp(t, tt.want, strings.Join(p.RiskNotes, "\n"), tt)
+		assert.Regexp(t, tt.want, strings.Join(risksOf(p), "\n"), tt)
 		assert.Empty(t, warnings)
 	}
 
 	mixed := configuredCluster(configured)
 	mixed.Clients[0].ClientID = "other"
 	p, _ := checkedPlan(mixed, builtInRules(t), "id:fetch.max.wait.ms=500", "fetch.min.bytes=2")
-	assert.Contains(t, strings.Join(p.RiskNotes, ""), "500 to 5000 ms")
+	assert.Contains(t, strings.Join(risksOf(p), ""), "500 to 5000 ms")
 
 	mixed = configuredCluster(configured)
 	mixed.Clients[1].Accepts = nil
 	p, _ = checkedPlan(mixed, builtInRules(t), "", "fetch.min.bytes=2")
-	assert.Contains(t, strings.Join(p.RiskNotes, ""), "5000 ms for 1 client")
+	assert.Contains(t, strings.Join(risksOf(p), ""), "5000 ms for 1 client")
 	withholdUser(&mixed.Clients[0])
 	p, _ = checkedPlan(mixed, builtInRules(t), "", "fetch.min.bytes=2")
-	assert.Contains(t, strings.Join(p.RiskNotes, ""), "No report shows")
+	assert.Contains(t, strings.Join(risksOf(p), ""), "No report shows")
 
 	for change, want := range map[string]int{"fetch.min.bytes=4": 1, "fetch.min.bytes=2": 0, "id:fetch.min.bytes=3": 0} {
 		p, _ = checkedPlan(&Cluster{}, builtInRules(t), "fetch.min.bytes=3", change)
-		assert.Len(t, p.RiskNotes, want, "%s without reports", change)
+		assert.Len(t, risksOf(p), want, "%s without reports", change)
 	}
 }
 
@@ -336,7 +334,7 @@ func (m *harmModel) randomSetting(r *rand.Rand, hasCanaries bool) (permanent, tr
 	return values[r.IntN(len(values))], trial
 }
 
-func TestPlansNameEveryAddedHarmOnceAndBlockNoFutureOne(t *testing.T) {
+func TestGuardsBlockEveryAddedHarmOutsideARollbackAndNameItOnce(t *testing.T) {
 	never := func(string, string) bool { return false }
 	timeouts := map[string]int{"6000": 3, "10000": 2, "14000": 1, "15000": 0, "45000": 0}
 	set := builtInRules(t)
@@ -374,6 +372,21 @@ const (
 	warningAfterRestart
 )
 
+// onlyReduces reports whether one result of randomSetting ends, shortens or narrows another.
+func onlyReduces(oldTrial, trial string) bool {
+	if oldTrial == "" || trial == "" {
+		return oldTrial != ""
+	}
+	parse := func(text string) (value string, hours, percent int) {
+		value, text, _ = strings.Cut(text, "@")
+		_, _ = fmt.Sscanf(text, "%d%%%d", &hours, &percent)
+		return value, cmp.Or(hours, beyondCanaries), cmp.Or(percent, 100)
+	}
+	oldValue, oldHours, oldPercent := parse(oldTrial)
+	value, hours, percent := parse(trial)
+	return value == oldValue && hours <= oldHours && percent <= oldPercent
+}
+
 // checkRandomChange compares one plan with the model, and returns which warning of added harm it needed.
 func (m *harmModel) checkRandomChange(t *testing.T, set *rules.Set, r *rand.Rand, hasCanaries bool) expectedWarning {
 	t.Helper()
@@ -396,14 +409,14 @@ func (m *harmModel) checkRandomChange(t *testing.T, set *rules.Set, r *rand.Rand
 	name := fmt.Sprintf("configured %s, slot %d, stored %s, change %s", configured, slot, stored, change)
 	p, added := checkedPlan(cluster, set, stored, change)
 	if value != "" && trial == "" && strings.HasPrefix(oldTrial, ","+value+"@") {
-		require.NotContains(t, strings.Join(append(added, p.RiskNotes...), "\n"), "restart", name)
+		require.NotContains(t, strings.Join(append(added, risksOf(p)...), "\n"), "restart", name)
 		return noWarning // a confirmation, which has its own test
 	}
 	added = slices.DeleteFunc(added, func(warning string) bool { return !strings.Contains(warning, m.phrase) })
 	after, before := parseSettings(cluster.Now, stored+" "+change), parseSettings(cluster.Now, stored)
 	with, without := m.timeline(configured, after, slot), m.timeline(configured, before, slot)
 
-	isBlocked := slices.ContainsFunc(p.Objections, func(o Objection) bool { return o.Guard == m.guard })
+	isBlocked := slices.ContainsFunc(objectionsOf(p), func(o Finding) bool { return o.Guard == m.guard })
 	switch {
 	case !isBlocked:
 	case m.guard == acksZero:
@@ -414,12 +427,22 @@ func (m *harmModel) checkRandomChange(t *testing.T, set *rules.Set, r *rand.Rand
 		require.Greater(t, m.severity[with[0]], m.severity[without[0]], "%s: the guard looks only at the present", name)
 	}
 
-	p.AddWarnings(p.Warn(cluster)...)
-	isNamed := isBlocked || strings.Contains(strings.Join(p.HarmWarnings(), "\n"), m.phrase)
+	isNamed := isBlocked || slices.ContainsFunc(sideEffectsOf(t, cluster, *p), func(text string) bool {
+		return strings.Contains(text, m.phrase) && !addedHarmText.MatchString(text)
+	})
 	hours := m.harmedHours(configured, with, without)
 	var restarts map[int][]string
 	if hasCanaries && !isNamed && m.key != dynconfig.SessionTimeout { // a restart keeps the group
 		restarts = m.restartHarms(configured, after, before)
+	}
+	if len(hours) > 0 || len(restarts) > 0 || m.severity[with[0]] > m.severity[without[0]] && !m.isExcused(with[0], configured) {
+		checked := planOf(cluster, stored, change)
+		checked.Check(cluster, set)
+		if value == oldValue && onlyReduces(oldTrial, trial) {
+			require.Equal(t, isBlocked, checked.Findings.hasGuard(m.guard), "%s: a rollback gains no guard", name)
+		} else {
+			require.Contains(t, checked.Findings.Blocking(nil), m.guard, name)
+		}
 	}
 	switch {
 	case isNamed:

@@ -76,7 +76,7 @@ func TestAddQuotasListsUsersWithAQuotaAndAShorterSession(t *testing.T) {
 	} {
 		p := New(clusterWith(2, tt.edit), overrides(alice, tt.change))
 		p.AddQuotas(quotasOf(tt.quota))
-		assert.Equal(t, tt.want, strings.Join(p.UsersWithQuota, " "), "%s with %s", tt.change, tt.quota)
+		assert.Equal(t, tt.want, strings.Join(usersOf(notesOf(p)), " "), "%s with %s", tt.change, tt.quota)
 	}
 }
 
@@ -93,4 +93,14 @@ func TestQuotaIndexOmitsNoQuotaThatMayApply(t *testing.T) {
 		}
 	}
 	assert.Empty(t, NewQuotaIndex(quotasOf("user=bob")).Candidates(&clusterWith(1, nil).Clients[0]))
+}
+
+// usersOf returns the user that each note about a quota names.
+func usersOf(notes []string) (users []string) {
+	for _, note := range notes {
+		if start, _, ok := strings.Cut(note, " has a quota"); ok {
+			users = append(users, strings.TrimPrefix(start, "Warning: user "))
+		}
+	}
+	return users
 }

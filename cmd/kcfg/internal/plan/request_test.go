@@ -26,11 +26,11 @@ func TestTrialLastsThreeIntervalsFromWhenItIsEffective(t *testing.T) {
 	cluster := clusterWith(1, nil)
 	for deleted, start := range map[string]time.Duration{"fetch.min.bytes": 5 * time.Minute, "session.timeout.ms": 11 * time.Minute} {
 		r := Request{User: new("alice"), Set: map[string]string{"acks": "1"}, Delete: []string{deleted}, Duration: 15 * time.Minute}
-		p, err := r.Resolve(cluster)
+		alterations, _, err := r.Resolve(cluster)
 		require.NoError(t, err)
-		assert.Equal(t, start+r.Duration, p.Alterations[0].Until.Sub(cluster.Now), deleted)
+		assert.Equal(t, start+r.Duration, alterations[0].Until.Sub(cluster.Now), deleted)
 		r.Duration -= time.Millisecond
-		_, err = r.Resolve(cluster)
+		_, _, err = r.Resolve(cluster)
 		require.ErrorContains(t, err, "at least 15m")
 	}
 	assert.Equal(t, 5*time.Minute, new(Cluster).PollInterval(), "over the RPCs")
@@ -40,14 +40,14 @@ func TestTrialMustSelectAClient(t *testing.T) {
 	for _, lowest := range []int{2, 30, 99} {
 		cluster := clusterWith(1, func(c *admin.ClientReport) { c.Instance = firstSelectedAt(lowest) })
 		r := Request{User: new("alice"), Set: map[string]string{"acks": "1"}, Percent: lowest}
-		p, err := r.Resolve(cluster)
+		alterations, _, err := r.Resolve(cluster)
 		require.NoError(t, err)
-		assert.Equal(t, lowest, p.Alterations[0].Percent)
+		assert.Equal(t, lowest, alterations[0].Percent)
 		r.Percent--
-		_, err = r.Resolve(cluster)
+		_, _, err = r.Resolve(cluster)
 		require.ErrorContains(t, err, "use at least "+strconv.Itoa(lowest))
 		r.Set["acks"] = "0"
-		_, err = r.Resolve(cluster)
+		_, _, err = r.Resolve(cluster)
 		require.ErrorContains(t, err, "at any --percent")
 	}
 }
@@ -69,10 +69,10 @@ func TestTrialAsksBeforeAGroupExceedsItsPercentage(t *testing.T) {
 		}
 		for _, key := range []string{"session.timeout.ms", "heartbeat.interval.ms"} {
 			r := Request{User: new("alice"), Set: map[string]string{key: "10000"}, Percent: tt.percent}
-			p, err := r.Resolve(cluster)
+			alterations, findings, err := resolve(&r, cluster)
 			require.NoError(t, err)
-			assert.Equal(t, tt.asks, p.Question != "", tt)
-			assert.Equal(t, tt.wantPercent, p.Alterations[0].Percent, tt)
+			assert.Equal(t, tt.asks, findings.hasGuard(wholeGroup), tt)
+			assert.Equal(t, tt.wantPercent, alterations[0].Percent, tt)
 		}
 	}
 }
@@ -81,9 +81,9 @@ func TestResolveAddressesSeveralUsersOnlyOnRequest(t *testing.T) {
 	cluster := clusterWith(2, nil)
 	r := Request{ClientID: new("orders"), Set: map[string]string{"acks": "1"}}
 	users := func() (names []string) {
-		p, err := r.Resolve(cluster)
+		alterations, _, err := r.Resolve(cluster)
 		require.NoError(t, err)
-		for _, a := range p.Alterations {
+		for _, a := range alterations {
 			assert.Equal(t, a.Entity.Client("orders"), a.Entity)
 			names = append(names, a.Entity.User())
 		}
@@ -91,7 +91,7 @@ func TestResolveAddressesSeveralUsersOnlyOnRequest(t *testing.T) {
 	}
 	assert.Equal(t, []string{"alice"}, users())
 	cluster.Clients[1].User = "bob"
-	_, err := r.Resolve(cluster)
+	_, _, err := r.Resolve(cluster)
 	require.ErrorContains(t, err, "several users")
 	r.AllUsers = true
 	assert.Equal(t, []string{"alice", "bob"}, users())
@@ -107,20 +107,24 @@ func TestUnknownTargetGuardSuggestsThreeNamesAndAllowsARemoval(t *testing.T) {
 	for i, user := range []string{"bob", "alina", "malice", "alina", "alan"} {
 		cluster.Clients[i].User = user
 	}
-	assert.Equal(t, []Objection{{"unknown-target", "no reporting client matches user alice: did you mean user malice or user alina or user alan?"}},
-		CheckTargets([]dynconfig.Entity{alice}, cluster))
-	assert.Empty(t, CheckTargets([]dynconfig.Entity{alice}, &Cluster{}), "the cluster has no reports")
-	assert.Len(t, CheckTargets([]dynconfig.Entity{alice}, &Cluster{Clients: []admin.ClientReport{}}), 1)
-	p, err := (&Request{User: new("alice"), Delete: []string{"acks"}}).Resolve(cluster)
-	require.NoError(t, err)
-	assert.Empty(t, p.Objections)
+	check := func(cluster *Cluster, r *Request) Findings {
+		_, findings, err := resolve(r, cluster)
+		require.NoError(t, err)
+		return findings
+	}
+	set := &Request{User: new("alice"), Set: map[string]string{"acks": "all"}}
+	assert.Equal(t, Findings{{Guard: "unknown-target", Text: "no reporting client matches user alice: did you mean user malice or user alina or user alan?"}},
+		check(cluster, set))
+	assert.Empty(t, check(&Cluster{}, set), "the cluster has no reports")
+	assert.Len(t, check(&Cluster{Clients: []admin.ClientReport{}}, set), 1)
+	assert.Empty(t, check(cluster, &Request{User: new("alice"), Delete: []string{"acks"}}))
 }
 
 func TestResolveTakesTheUserOnlyFromClientsWithTheID(t *testing.T) {
 	cluster := clusterWith(2, nil)
 	cluster.Clients[1].User = "bob"
 	cluster.Clients[1].ClientID = "audit"
-	p, err := (&Request{ClientID: new("orders"), Set: map[string]string{"acks": "0"}}).Resolve(cluster)
+	alterations, _, err := (&Request{ClientID: new("orders"), Set: map[string]string{"acks": "0"}}).Resolve(cluster)
 	require.NoError(t, err)
-	assert.Equal(t, []admin.Alteration{{Entity: alice.Client("orders"), Set: map[string]string{"acks": "0"}}}, p.Alterations)
+	assert.Equal(t, []admin.Alteration{{Entity: alice.Client("orders"), Set: map[string]string{"acks": "0"}}}, alterations)
 }

@@ -15,7 +15,7 @@ import (
 
 const (
 	restartViolates = "after a restart into a canary, acks=1 would violate the rule durable-writes"
-	acceptViolation = "; if you mean that, add --force violation"
+	acceptViolation = "; --force violation"
 )
 
 // clusterInSlot is like configuredCluster, for clients that only a canary above that percentage selects.
@@ -25,7 +25,7 @@ func clusterInSlot(configured string, slot int) *Cluster {
 	return cluster
 }
 
-func TestARestartIntoACanaryIsAWarning(t *testing.T) {
+func TestARestartIntoACanaryIsAGuard(t *testing.T) {
 	const (
 		now   = "for 2 clients, " + restartViolates + acceptViolation
 		later = "for 2 clients, from 2030-01-01T01:00:00Z and " + restartViolates + acceptViolation
@@ -48,12 +48,8 @@ func TestARestartIntoACanaryIsAWarning(t *testing.T) {
 	} {
 		p, warnings := checkedPlan(clusterInSlot(tt.configured, 90), builtInRules(t), tt.stored, tt.change)
 		assert.Equal(t, []string{tt.want}, warnings, name)
-		assert.Empty(t, p.Objections, name)
+		assert.Empty(t, objectionsOf(p), name)
 		assert.Zero(t, p.AffectedClients(), name)
-
-		p, warnings = checkedPlan(clusterInSlot(tt.configured, 90), builtInRules(t), tt.stored, tt.change, newViolation)
-		assert.Empty(t, warnings, name)
-		assert.Regexp(t, "^For 2 clients, .*"+restartViolates+`\. This is accepted by --force violation\.$`, strings.Join(p.RiskNotes, "\n"), name)
 	}
 }
 
@@ -79,7 +75,7 @@ func TestHarmlessChangesSayNothingAboutARestart(t *testing.T) {
 	} {
 		for _, slot := range []int{10, 45, 90} {
 			p, warnings := checkedPlan(clusterInSlot(tt.configured, slot), builtInRules(t), tt.stored, tt.change)
-			assert.NotContains(t, strings.Join(append(warnings, p.RiskNotes...), "\n"), "restart", "%s, slot %d", name, slot)
+			assert.NotContains(t, strings.Join(append(warnings, risksOf(p)...), "\n"), "restart", "%s, slot %d", name, slot)
 		}
 	}
 }
@@ -89,7 +85,7 @@ func TestARestartKeepsTheGroup(t *testing.T) {
 	require.Positive(t, slotOf(cluster.Clients[0].Group))
 	p, warnings := checkedPlan(cluster, builtInRules(t), "", "session.timeout.ms=,10000@0%1")
 	assert.Empty(t, warnings)
-	assert.Empty(t, p.Objections)
+	assert.Empty(t, objectionsOf(p))
 }
 
 func TestAnExpiredCanaryNeitherHarmsNorHidesARestart(t *testing.T) {
@@ -118,19 +114,18 @@ func TestARestartCountsOnlyTheClientsThatItHarms(t *testing.T) {
 }
 
 func TestARestartDoesNotRepeatANamedHarm(t *testing.T) {
-	for name, tt := range map[string]struct{ configured, stored, change, forced string }{
-		"a guard":           {"acks=all", "", "acks=,1@0%30", ""},
-		"a forced guard":    {"acks=all", "", "acks=,1@0%30", newViolation},
-		"an unmasked rule":  {"acks=1", "acks=all", "acks=all,@0%30", ""},
-		"a warning":         {"acks=all", "acks=,1@1%30", "acks=,1@2%30", ""},
-		"a note":            {"acks=all", "acks=,1@1%30", "acks=,1@2%30", newViolation},
-		"a codec's warning": {"compression.type=zstd", "", "compression.type=,gzip@0%30", ""},
+	for name, tt := range map[string]struct{ configured, stored, change string }{
+		"a guard":           {"acks=all", "", "acks=,1@0%30"},
+		"an unmasked rule":  {"acks=1", "acks=all", "acks=all,@0%30"},
+		"a warning":         {"acks=all", "acks=,1@1%30", "acks=,1@2%30"},
+		"a codec's warning": {"compression.type=zstd", "", "compression.type=,gzip@0%30"},
 	} {
 		cluster := clusterInSlot(tt.configured, 90)
 		placeInSlot(cluster.Clients[:1], 10)
-		p, lines := checkedPlan(cluster, builtInRules(t), tt.stored, tt.change, tt.forced)
-		lines = append(append(append(lines, p.RiskNotes...), p.Unmasked...), p.Warn(cluster)...)
-		assert.Equal(t, 1, len(lines)+len(p.Objections), "%s: %v", name, lines)
+		p := planOf(cluster, tt.stored, tt.change)
+		p.Check(cluster, builtInRules(t))
+		lines := texts(p.Findings, func(Finding) bool { return true })
+		assert.Len(t, lines, 1, name)
 		assert.NotContains(t, strings.Join(lines, "\n"), "restart", name)
 	}
 }
@@ -151,7 +146,7 @@ func TestAConfirmationDoesNotHideARestart(t *testing.T) {
 		cluster.Clients[1].ClientID = "logs"
 		p, warnings := checkedPlan(cluster, builtInRules(t), tt.stored, tt.change)
 		assert.Regexp(t, "^for 1 client, .*"+restartViolates+acceptViolation+"$", strings.Join(warnings, "\n"), name)
-		assert.Regexp(t, `^For 1 client, from .* permanent\.$`, strings.Join(p.RiskNotes, "\n"), name)
+		assert.Regexp(t, `^For 1 client, from .* permanent\.$`, strings.Join(risksOf(p), "\n"), name)
 	}
 }
 
@@ -176,5 +171,5 @@ func TestARestartCombinesTheCanariesOfARulesKeys(t *testing.T) {
 
 	p, warnings := checkedPlan(clusterInSlot(configured, 90), set, "acks=,1@0%30 compression.type=,zstd@1", "compression.type=zstd")
 	assert.Empty(t, warnings)
-	assert.Regexp(t, `^For 2 clients, from .* restart .* permanent\.$`, strings.Join(p.RiskNotes, "\n"))
+	assert.Regexp(t, `^For 2 clients, from .* restart .* permanent\.$`, strings.Join(risksOf(p), "\n"))
 }

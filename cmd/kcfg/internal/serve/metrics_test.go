@@ -23,7 +23,6 @@ import (
 func TestMetricLabelsComeFromRulesAndOverrides(t *testing.T) {
 	reader := newSmallReader(t)
 	reader.teams = append(reader.teams, &team{readAt: reader.teams[0].readAt, scope: reader.teams[0].scope}) // a second team with the same overrides
-	reader.teams[1].advice = reader.teams[0].advice
 	reader.rebuildModel(t.Context())
 	got := get(t, newHandler(reader), "/metrics").Body.String()
 	for _, want := range []string{

@@ -8,7 +8,6 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/kcfg-go/kcfg/admin"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -72,17 +71,4 @@ func TestClientsWithWithheldIDsAreSeparateApplications(t *testing.T) {
 		assert.Contains(t, page, "withheld: a URL")
 		assert.Contains(t, page, "allow-list")
 	}
-}
-
-func TestNoCommandIsSuggestedThatNeedsAnUnreportedNameOrValue(t *testing.T) {
-	c := &fleet.Client{Report: pushconfig.Report{User: "alice"}}
-	tm := new(team)
-	tm.refreshAdvice(nil, builtInRules(t), time.Now())
-	refused := pushconfig.Override{Key: "fetch.min.bytes", Value: "5", State: pushconfig.Refused}
-	assert.Empty(t, tm.alternativeCommand(c, refused, false))
-	refused.Own = "1"
-	assert.NotEmpty(t, tm.alternativeCommand(c, refused, false))
-	c.Withheld.ClientID = "a token"
-	assert.Empty(t, tm.alternativeCommand(c, refused, false))
-	assert.NotEmpty(t, tm.alternativeCommand(c, refused, true))
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-const warnsOfHarm = "warns of harm to clients"
+const guardBlocked = "a guard blocked the change"
 
 // reportWith writes the report of a client of alice that has the given configs and accepts every key.
 func (fx *fixture) reportWith(text string, overrides ...pushconfig.Override) {
@@ -37,9 +37,9 @@ func TestStrictRefusesAPruneThatUnmasksAnError(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.reportWith("acks=1 enable.idempotence=false")
-		fx.mustRunLine("alter --client-id orders --set acks=all --strict -y")
+		fx.mustRunLine("alter --client-id orders --set acks=all -y")
 		prune := "apply --prune -y " + fx.writeTempFile(emptyBackup)
-		fx.assertRefused(prune+" --strict", exitFailed, warnsOfHarm)
+		fx.assertRefused(prune+"", exitFailed, guardBlocked)
 		assert.Contains(fx, fx.mustRunLine(prune), "violate the rule durable-writes")
 	})
 }
@@ -48,21 +48,21 @@ func TestStrictConfirmsOnlyATrialThatALiveClientRuns(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.mustRunLine("alter --user alice --set fetch.min.bytes=7 --percent 50 --force unknown-target -y")
-		const confirm = "confirm --strict -y"
+		const confirm = "confirm -y"
 		fx.reportWith("fetch.min.bytes")
-		fx.assertRefused(confirm, exitFailed, warnsOfHarm)
-		fx.assertRefused("alter --user alice --set fetch.min.bytes=7 --strict -y", exitFailed, warnsOfHarm)
-		fx.mustRunLine("alter --user alice --delete fetch.min.bytes --strict -y --dry-run")
+		fx.assertRefused(confirm, exitFailed, guardBlocked)
+		fx.assertRefused("alter --user alice --set fetch.min.bytes=7 -y", exitFailed, guardBlocked)
+		fx.mustRunLine("alter --user alice --delete fetch.min.bytes -y --dry-run")
 		assert.Contains(fx, fx.mustRunLine("confirm -y --dry-run"), "Warning: no live client runs the trial")
 
 		applied := pushconfig.Override{Key: "fetch.min.bytes", Entity: "user", Value: "7", State: pushconfig.Applied, InForce: "7", Own: "1"}
 		fromOtherOverride := applied
 		fromOtherOverride.Entity = "client-id"
 		fx.reportWith("fetch.min.bytes", fromOtherOverride)
-		fx.assertRefused(confirm, exitFailed, warnsOfHarm)
+		fx.assertRefused(confirm, exitFailed, guardBlocked)
 		fx.reportWith("fetch.min.bytes", applied)
 		time.Sleep(150 * time.Second) // the client is silent
-		fx.assertRefused(confirm, exitFailed, warnsOfHarm)
+		fx.assertRefused(confirm, exitFailed, guardBlocked)
 		fx.reportWith("fetch.min.bytes", applied)
 		assert.NotContains(fx, fx.mustRunLine(confirm), "Warning")
 	})
@@ -72,9 +72,9 @@ func TestStrictRefusesAFetchMinimumAboveThePartitionLimit(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.reportWith("fetch.min.bytes=200000 max.partition.fetch.bytes=400000 fetch.max.bytes=900000")
-		const alter = "alter --user alice --strict -y "
+		const alter = "alter --user alice -y "
 		for _, change := range []string{"fetch.min.bytes=400001", "max.partition.fetch.bytes=199999", "fetch.min.bytes=400001 --for 1h"} {
-			fx.assertRefused(alter+"--set "+change, exitFailed, warnsOfHarm)
+			fx.assertRefused(alter+"--set "+change, exitFailed, guardBlocked)
 		}
 		fx.mustRunLine(alter + "--set fetch.min.bytes=400000")
 		assert.Contains(fx, fx.mustRunLine("alter --user alice -y -o json --set fetch.min.bytes=600000"), `"warnings"`)
@@ -90,9 +90,9 @@ func TestZstdToGzipIsBlockedOnlyForLargeBatches(t *testing.T) {
 		fx.reportWith("compression.type=zstd batch.size=1048577")
 		fx.assertRefused(alter, exitFailed, "--force weaker-compression")
 		fx.reportWith("compression.type=zstd batch.size=1048576")
-		fx.assertRefused(alter+" --strict", exitFailed, warnsOfHarm)
+		fx.assertRefused(alter+"", exitFailed, guardBlocked)
 		assert.Contains(fx, fx.mustRunLine(alter), "Warning: for 1 client, gzip compresses less than zstd")
-		fx.mustRunLine("undo -y")
+		fx.mustRunLine("undo LAST -y")
 		quiet := fx.run(splitArgs("alter --alter --entity-type users --entity-name alice --add-config compression.type=gzip")...)
 		assert.Equal(fx, exitOK, quiet.code)
 		assert.Contains(fx, quiet.err, "gzip compresses less than zstd")
@@ -135,7 +135,7 @@ func TestUndoOfAConfirmationPrintsTheCommandThatEndsTheTrial(t *testing.T) {
 			before := fx.mustRunLine(export + prefix)
 			require.Equal(fx, exitOK, fx.runAs("bob", strings.Fields(alter+"--set fetch.min.bytes=9 --for 1h"+prefix)...).code)
 			fx.mustRunLine("confirm -y" + prefix)
-			printed := regexp.MustCompile(`To end the trial, run:\n +kcfg (.*)`).FindStringSubmatch(fx.mustRunLine("undo -y" + prefix))
+			printed := regexp.MustCompile(`To end the trial, run:\n +kcfg (.*)`).FindStringSubmatch(fx.mustRunLine("undo LAST -y" + prefix))
 			require.NotNil(fx, printed)
 			fx.mustRunLine(printed[1] + " -y")
 			assert.Equal(fx, before, fx.mustRunLine(export+prefix))
@@ -173,10 +173,10 @@ func TestStrictConfirmsARemovalOnlyIfClientsKeepTheTriedValue(t *testing.T) {
 				}))
 				assert.NotContains(fx, fx.mustRunLine("undo --dry-run"), "Warning")
 				if !tt.warns {
-					fx.mustRunLine("confirm --strict -y")
+					fx.mustRunLine("confirm -y")
 					return
 				}
-				fx.assertRefused("confirm --strict -y", exitFailed, warnsOfHarm)
+				fx.assertRefused("confirm -y", exitFailed, guardBlocked)
 				assert.Regexp(fx, "Warning: 1 client in the trial .* would go from 1 to 50", fx.mustRunLine("confirm -y"))
 			})
 		})
@@ -199,12 +199,12 @@ func TestStrictRefusesOnlyANewFetchMinimumOfZero(t *testing.T) {
 			{"--set fetch.min.bytes=1", false},
 			{"--set fetch.min.bytes=0", true},
 		} {
-			assert.Equal(fx, step.warns, fx.runLine(alter+step.args+" --strict --dry-run").code == exitFailed, step.args)
+			assert.Equal(fx, step.warns, fx.runLine(alter+step.args+" --dry-run").code == exitFailed, step.args)
 			assert.Equal(fx, step.warns, strings.Contains(fx.mustRunLine(alter+step.args), "busy loop; use fetch.min.bytes=1"), step.args)
 		}
 		fx.reportWith("fetch.min.bytes")
-		fx.mustRunLine("apply --strict -y " + fx.writeTempFile(fx.mustRunLine(exportOverrides)))
-		fx.mustRunLine(alter + "--client-id orders --set fetch.min.bytes=20 --strict")
-		fx.assertRefused(alter+"--client-id orders --delete fetch.min.bytes --strict", exitFailed, warnsOfHarm)
+		fx.mustRunLine("apply -y " + fx.writeTempFile(fx.mustRunLine(exportOverrides)))
+		fx.mustRunLine(alter + "--client-id orders --set fetch.min.bytes=20")
+		fx.assertRefused(alter+"--client-id orders --delete fetch.min.bytes", exitFailed, guardBlocked)
 	})
 }

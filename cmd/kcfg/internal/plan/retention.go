@@ -1,0 +1,103 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+)
+
+// KAFKA-17584: before Kafka 3.7.2, and on 3.8.0, a broker that applies a change of one of its defaults for topics forgets
+// log.retention.minutes and log.retention.hours. Unless log.retention.ms is set, its topics then keep records for 7 days.
+
+const retentionKey = "log.retention.ms"
+
+// topicDefaults has the dynamic broker keys that are the default of a topic config.
+var topicDefaults = strings.Fields(`
+	compression.gzip.level compression.lz4.level compression.type compression.zstd.level log.cleaner.delete.retention.ms
+	log.cleaner.max.compaction.lag.ms log.cleaner.min.cleanable.ratio log.cleaner.min.compaction.lag.ms log.cleanup.policy
+	log.flush.interval.messages log.flush.interval.ms log.index.interval.bytes log.index.size.max.bytes log.local.retention.bytes
+	log.local.retention.ms log.message.downconversion.enable log.message.format.version log.message.timestamp.after.max.ms
+	log.message.timestamp.before.max.ms log.message.timestamp.difference.max.ms log.message.timestamp.type log.preallocate
+	log.retention.bytes log.retention.ms log.roll.jitter.ms log.roll.ms log.segment.bytes log.segment.delete.delay.ms
+	message.max.bytes min.insync.replicas unclean.leader.election.enable`)
+
+// MayResetRetention reports whether a change can trigger KAFKA-17584, so that CheckRetention needs the brokers' configs.
+func MayResetRetention(alt admin.ConfigAlteration) bool {
+	setsRetention := func(op kadm.AlterConfig) bool { return op.Name == retentionKey && op.Value != nil }
+	isTopicDefault := func(op kadm.AlterConfig) bool { return slices.Contains(topicDefaults, op.Name) }
+	return alt.Resource.Type == kmsg.ConfigResourceTypeBroker && slices.ContainsFunc(alt.Ops, isTopicDefault) && !slices.ContainsFunc(alt.Ops, setsRetention)
+}
+
+// CheckRetention objects if a change for which MayResetRetention is true shortens the retention of one of the brokers,
+// which may all have the bug.
+func CheckRetention(alt admin.ConfigAlteration, brokers []kmsg.DescribeConfigsResponseResource) (out Findings) {
+	const week = 7 * 24 * time.Hour
+	level := kmsg.ConfigSourceDynamicBrokerConfig
+	if alt.Resource.Name == "" {
+		level = kmsg.ConfigSourceDynamicDefaultBrokerConfig
+	}
+	slices.SortFunc(brokers, func(x, y kmsg.DescribeConfigsResponseResource) int {
+		return cmp.Compare(x.ResourceName, y.ResourceName)
+	})
+	for _, broker := range brokers {
+		isRealChange := false
+		retentions := valuesByLevel(broker, retentionKey)
+		for _, op := range alt.Ops {
+			isRealChange = isRealChange || slices.Contains(topicDefaults, op.Name) && valuesByLevel(broker, op.Name)[level] != orEmpty(op.Value)
+			if op.Name == retentionKey {
+				delete(retentions, level)
+			}
+		}
+		if millis := staticRetention(broker); isRealChange && len(retentions) == 0 && (millis < 0 || millis > week.Milliseconds()) {
+			out.Block(RetentionReset, fmt.Sprintf("on Kafka before 3.7.2, and on 3.8.0, this change resets the retention of broker %s to 7 days, "+
+				"which deletes older records (KAFKA-17584). To keep that broker's retention, add --set %s=%d, but check first that every broker that you change should have it. "+
+				"Add --force %s only if every broker runs 3.7.2, or 3.8.1 or later", output.Quote(broker.ResourceName), retentionKey, millis, RetentionReset))
+			break
+		}
+	}
+	return out
+}
+
+// valuesByLevel returns the values that a broker has for exactly one key.
+func valuesByLevel(broker kmsg.DescribeConfigsResponseResource, key string) map[kmsg.ConfigSource]string {
+	values := make(map[kmsg.ConfigSource]string)
+	for _, c := range broker.Configs {
+		if c.Name != key {
+			continue
+		}
+		if c.Value != nil {
+			values[c.Source] = *c.Value
+		}
+		for _, synonym := range c.ConfigSynonyms {
+			if synonym.Name == key && synonym.Value != nil {
+				values[synonym.Source] = *synonym.Value
+			}
+		}
+	}
+	return values
+}
+
+// staticRetention returns the milliseconds of log.retention.minutes or else log.retention.hours, or -1 for no limit. It
+// returns 0 if the broker lists neither.
+func staticRetention(broker kmsg.DescribeConfigsResponseResource) int64 {
+	for _, setting := range []struct {
+		key  string
+		unit time.Duration
+	}{{"log.retention.minutes", time.Minute}, {"log.retention.hours", time.Hour}} {
+		for _, c := range broker.Configs {
+			if n, err := strconv.ParseInt(orEmpty(c.Value), 10, 32); c.Name == setting.key && err == nil {
+				return max(-1, n*setting.unit.Milliseconds())
+			}
+		}
+	}
+	return 0
+}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -134,6 +135,11 @@ func (s *scenario) mustRun(user, line string) string {
 	out, code := s.run(user, line)
 	require.Zero(s, code, out)
 	return out
+}
+
+// withPrintedID replaces "undo ID" in a command line with the ID that an earlier change has printed.
+func withPrintedID(line, earlierOutput string) string {
+	return strings.Replace(line, "undo ID", regexp.MustCompile(`undo \d+`).FindString(earlierOutput), 1)
 }
 
 func (s *scenario) await(description string, condition func() bool) {

@@ -28,17 +28,18 @@ func TestChangesReachAProducerAfterTheOverridesTopicHasGrown(t *testing.T) {
 	}
 	s.await("the added partitions have leaders", listEnds)
 
+	var out string
 	for _, step := range []struct {
 		line     string
 		wantsAll bool
 	}{
 		{"alter --client-id loaded --set acks=all", true},
 		{"alter --client-id loaded --set acks=1 --for 1h --force violation", false},
-		{"undo", true},
+		{"undo ID", true},
 		{"suspend", false},
 		{"resume", true},
 	} {
-		s.mustRun(kafkatest.Bob, step.line+" --yes --watch --timeout 2m")
+		out = s.mustRun(kafkatest.Bob, withPrintedID(step.line, out)+" --yes --watch --timeout 2m")
 		wanted, unwanted := &counter.all, &counter.other
 		if !step.wantsAll {
 			wanted, unwanted = unwanted, wanted

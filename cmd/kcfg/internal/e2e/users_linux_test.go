@@ -52,8 +52,8 @@ func measureUsers(b *testing.B, kcfg string, users int) (steps []measuredStep) {
 	}
 	f.publishUsers()
 	run("canary", "alter --all-users --set acks=all --percent 5 --for 4h --yes")
-	run("confirm", "confirm --yes")
-	run("undo", "undo --yes")
+	confirmed := run("confirm", "confirm --yes --force untested-trial") // no client has reported since
+	run("undo", withPrintedID("undo ID --yes", confirmed))
 	run("alter", "alter --all-users --set acks=all --yes")
 	f.publishUsers()
 	run("status", "status")

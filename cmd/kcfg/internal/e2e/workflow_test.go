@@ -35,8 +35,9 @@ func TestOperatorSetsUpChangesAndExportsOverrides(t *testing.T) {
 	out, code = s.run(bob, change+"1")
 	assert.Equal(t, 2, code)
 	assert.Contains(t, out, "the change affects 2 clients")
-	for _, line := range []string{change + "2 --for 1h", "undo --yes", change + "2", "suspend --yes", "resume --yes"} {
-		assert.Contains(t, s.mustRun(bob, line+" --watch"), "applied by 1 of 1 client")
+	for _, line := range []string{change + "2 --for 1h", "undo ID --yes", change + "2", "suspend --yes", "resume --yes"} {
+		out = s.mustRun(bob, withPrintedID(line, out)+" --watch")
+		assert.Contains(t, out, "applied by 1 of 1 client")
 	}
 	assert.Contains(t, s.mustRun(bob, "describe --entity-type users"), "consumer_byte_rate")
 	assert.Contains(t, s.mustRun(bob, "history"), "undone")

@@ -115,7 +115,7 @@ func TestACodecThatTheBrokerCannotLoadIsFailing(t *testing.T) {
 	c.awaitReport(cl)
 
 	const setCodec = "alter --client-id orders-api --yes --watch --set compression.type="
-	out, code := c.run(setCodec + "zstd --strict")
+	out, code := c.run(setCodec + "zstd")
 	assert.Equal(t, 2, code)
 	assert.Contains(t, out, "is failing with UNKNOWN_SERVER_ERROR for topic orders")
 	c.mustRun(setCodec + "gzip")

@@ -18,9 +18,13 @@ import (
 // A rollback must stay easy, so it is checked only for what it plainly sets: see objections. Its other harms are
 // notes. The rest of the same change is checked as if the rollback had been made first.
 func (p *Plan) Check(cluster *Cluster, set *rules.Set) {
+	forward, rollbacks := p.split(cluster)
+	if len(forward) == 0 {
+		p.invalidPairs = nil
+	}
 	p.Findings = append(p.Findings, p.objections(set, cluster.Now)...)
 	harms := p.sideEffects(cluster, set)
-	if forward, rollbacks := p.split(cluster); len(rollbacks) > 0 {
+	if len(rollbacks) > 0 {
 		var guarded Findings
 		if len(forward) > 0 {
 			guarded = p.checkAfter(cluster, set, rollbacks, forward)
@@ -71,9 +75,7 @@ func (p *Plan) objections(set *rules.Set, now time.Time) (out Findings) {
 	clientCounts := make(map[Finding]int) // the number of clients that each objection applies to
 	used := make(map[string]bool)         // by key: some client uses the new value
 	reason := make(map[string]string)     // by key: the first reason that a client gives
-	if !p.IsUndo {
-		out = slices.Clone(p.invalidPairs)
-	}
+	out = slices.Clone(p.invalidPairs)
 	blockedCodecs, _ := p.weakerCodecs()
 	for _, why := range blockedCodecs {
 		out.Block(weakerCodec, why)

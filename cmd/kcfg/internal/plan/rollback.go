@@ -8,7 +8,8 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// split separates the changed overrides that only roll something back from the others.
+// split separates the changed overrides that only roll something back from the others. A rollback is an undo, reduces a
+// trial, removes a value during a suspension, or removes or permanently replaces a failing value.
 func (p *Plan) split(cluster *Cluster) (forward, rollbacks []dynconfig.Override) {
 	if p.IsUndo {
 		return nil, p.changed
@@ -16,11 +17,11 @@ func (p *Plan) split(cluster *Cluster) (forward, rollbacks []dynconfig.Override)
 	failing := p.failingTargets(cluster)
 	for _, o := range p.changed {
 		removes := newValue(o.Setting) == "" && (o.Standing == nil || keepsPermanentValue(o))
-		restoresPrevious := o.Trial == nil && o.Standing != nil && orEmpty(o.Standing) == orEmpty(o.Before.Fallback)
+		replaces := o.Trial == nil && orEmpty(o.Standing) != orEmpty(o.Before.Standing)
 		switch {
 		case p.IsConfirm:
 			forward = append(forward, o)
-		case cluster.reducesTrial(o), removes && cluster.Header.Suspended, (removes || restoresPrevious) && failing[o.Target()]:
+		case cluster.reducesTrial(o), removes && cluster.Header.Suspended, (removes || replaces) && failing[o.Target()]:
 			rollbacks = append(rollbacks, o)
 		default:
 			forward = append(forward, o)

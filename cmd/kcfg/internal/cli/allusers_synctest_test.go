@@ -103,6 +103,7 @@ func (fx *fixture) assertEffective(clients []*client.Client, key, want string) {
 // reportIn returns the report of a producer with acks=1 whose instance ID is in the decile.
 func reportIn(d decile, user string, overrides ...pushconfig.Override) pushconfig.Report {
 	return newReport(d.name(user), func(r *pushconfig.Report) {
+		r.Since = time.Time{} // a later report is no restart
 		r.User, r.Kind, r.Group, r.Overrides = user, pushconfig.Producer, "", overrides
 		r.Accepts, r.Configs = []string{dynconfig.Acks}, configs("acks=1", "enable.idempotence=false")
 	})
@@ -121,14 +122,15 @@ func TestACanaryForAllUsersSelectsClientsAndItsConfirmationReachesEveryUser(t *t
 		"one client ID":           {{canaryForAll + "30 --client-id orders", "all,1,1"}, {confirmYes + " --client-id orders", "all,all,all"}},
 		"widen and narrow":        {start, {canaryForAll + "60 --for 1h --max-clients 1", "all,all,1"}, {"alter --all-users --set acks=all --percent 20 -y", "all,1,1"}, confirm},
 		"undo before confirm":     {start, {"undo LAST -y", "1,1,1"}},
-		"undo after confirm":      {start, confirm, {"undo LAST -y", "all,1,1"}, confirm, {"undo LAST -y", "all,1,1"}, {"undo LAST -y", "1,1,1"}},
-		"one user at a time":      {start, {confirmYes + " --user carol", "all,1,all"}, {"undo LAST -y", "all,1,1"}, confirm},
+		"undo after confirm":      {start, confirm, {"undo LAST -y", "1,1,1"}, start, confirm},
+		"one user at a time":      {start, {confirmYes + " --user carol", "all,1,all"}, {"undo LAST -y", "all,1,1"}, {confirmYes, "all,all,1"}},
 		"the canary's user first": {start, {confirmYes + " --user alice", "all,1,1"}, confirm},
 		"one user's trial first":  {{setAcksAll + " --percent 30 -y", "all,1,1"}, {canaryForAll + "30", "all,1,1"}, confirm},
 		"undo a wider canary":     {start, {canaryForAll + "60", "all,all,1"}, {"undo LAST -y", "all,1,1"}, confirm},
-		"alter, not confirm":      {start, {"alter --user bob --set acks=all -y", "all,all,1"}, {"alter --all-users --set acks=all -y", "all,all,all"}},
+		"alter, not confirm":      {{canaryForAll + "30", "all,1,1"}, {"alter --user bob --set acks=all -y", "all,all,1"}, {"alter --all-users --set acks=all -y", "all,all,all"}},
 		"delete": {
-			{"alter --all-users --set acks=all -y", "all,all,all"}, {"alter --all-users --delete acks --percent 30 -y", "1,all,all"}, {"confirm -y", "1,1,1"},
+			{"alter --all-users --set acks=all -y", "all,all,all"}, {"alter --all-users --delete acks --percent 30 -y --force violation", "1,all,all"},
+			{"confirm -y --force violation", "1,1,1"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -181,7 +183,8 @@ func TestPodsOfUsersOutsideACanaryMayRestartInsideOrOutsideIt(t *testing.T) {
 		clients[1], clients[2] = fx.startProducerIn(1, "bob"), fx.startProducerIn(9, "carol")
 		time.Sleep(2 * time.Minute)
 		fx.assertEffective(clients, dynconfig.Acks, "all,all,1")
-		fx.mustRunLine(confirmYes + " --watch")
+		fx.assertRefused(confirmYes, exitFailed, "add --force new-client\n")
+		fx.mustRunLine(confirmYes + " --force new-client --watch")
 		fx.assertEffective(clients, dynconfig.Acks, "all,all,all")
 	})
 }
@@ -233,7 +236,7 @@ func TestNarrowingACanaryDoesNotHideTheTroubleOfAClient(t *testing.T) {
 	}
 }
 
-func TestStrictConfirmsARemovalOnlyIfAClientHasLostItsValue(t *testing.T) {
+func TestConfirmTakesARemovalOnlyIfAClientHasLostItsValue(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		const canary = "alter --all-users --delete fetch.min.bytes --percent 30 -y --watch"
 		clients := fx.startThreeUsers(fx.startGroupIn)
@@ -372,7 +375,7 @@ func TestARepeatedCanaryWaitsForItsClientsButNotForANewUser(t *testing.T) {
 	})
 }
 
-func TestStrictRefusesACanaryThatHasNotTestedItsValue(t *testing.T) {
+func TestConfirmRefusesACanaryThatHasNotTestedItsValue(t *testing.T) {
 	failing := acksAllApplied()
 	failing.Problem = "NOT_ENOUGH_REPLICAS"
 	type reports = []pushconfig.Report
@@ -491,7 +494,7 @@ func (fx *fixture) changeGeneratedFleet(seed uint64, hasCanary bool) (effective 
 	}
 	time.Sleep(4 * time.Minute)
 
-	const force = " --force violation,refused-by-all" // for what a narrower canary or a removal uncovers
+	const force = " --force violation,refused-by-all,endless-trial,untested-trial,whole-group" // the canaries and their clients are arbitrary
 	change := "alter --all-users " + pickOne(r, "", "", "--client-id orders ") + pickOne(r, "--set acks=all", "--set session.timeout.ms=60000",
 		"--set fetch.min.bytes=2", "--set acks=all --set fetch.min.bytes=2", "--set acks=all --delete session.timeout.ms", "--delete acks")
 	if hasCanary {

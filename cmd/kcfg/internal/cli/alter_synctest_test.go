@@ -103,8 +103,8 @@ func TestAlterSetsOverridesAndQuotasLikeKafkaConfigs(t *testing.T) {
 		out := fx.mustRun("alter", "--alter", "--entity-type", "users", "--entity-name", "alice", "--add-config", "acks=0,heartbeat.interval.ms=2000,producer_byte_rate=60000", "--force", "acks-0,unknown-target")
 		assert.True(t, strings.HasSuffix(out, "\nCompleted updating config for user alice.\n"), out)
 		fx.produceReports(newReport("here", nil))
-		for range 2 { // the second time there is nothing to change
-			assert.Equal(t, "Completed updating config for user alice.\n", fx.mustRun("alter", "--alter", "--entity-type", "users", "--entity-name", "alice", "--add-config", "heartbeat.interval.ms=2500"))
+		for _, id := range []string{`This is change 4. Run "kcfg undo 4" to roll back.` + "\n", ""} { // the second time there is nothing to change
+			assert.Equal(t, id+"Completed updating config for user alice.\n", fx.mustRun("alter", "--alter", "--entity-type", "users", "--entity-name", "alice", "--add-config", "heartbeat.interval.ms=2500"))
 		}
 		set := fx.mustRun("describe", "--user", "alice")
 		for _, key := range []string{"acks", "heartbeat.interval.ms", "producer_byte_rate"} {
@@ -212,7 +212,7 @@ func TestCompressionOverrideSupportsTrialGuardExportAndUndo(t *testing.T) {
 		expect := func(codec string) {
 			fx.Helper()
 			require.NoError(fx, cl.Refresh(fx.Context()))
-			require.NoError(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+			require.NoError(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders", Value: make([]byte, 5000)}).FirstErr())
 			require.NoError(fx, cl.Refresh(fx.Context()))
 			assert.Contains(fx, fx.mustRun("clients", "--where", `compression.type == "`+codec+`"`), "alice")
 			fx.mustRun("status")
@@ -250,14 +250,12 @@ func TestAlterListsTheQuotaKeysOnlyForAnUnknownKey(t *testing.T) {
 	})
 }
 
-func TestAlterWarnsThatMaxClientsDoesNotLimitATopicChange(t *testing.T) {
+func TestMaxClientsIsAUsageErrorForConfigs(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		const alter = "alter --topic orders --set retention.ms=3600000"
-		for _, flags := range []string{"", " --dry-run", " -o json"} {
-			r := fx.runLine(alter + " --max-clients 0" + flags)
-			assert.Equal(fx, exitOK, r.code, flags)
-			assert.Contains(fx, r.err, "--max-clients does not limit this change", flags)
+		for _, target := range []string{"--topic orders", "--broker 0", "--broker-defaults", "--group billing"} {
+			r := fx.runLine("alter --set retention.ms=3600000 --max-clients 0 " + target)
+			assert.Equal(fx, exitUsage, r.code, target)
+			assert.Contains(fx, r.err, "--max-clients applies only to overrides and quotas", target)
 		}
-		fx.mustRunLine(alter)
 	})
 }

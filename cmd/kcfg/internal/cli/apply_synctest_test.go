@@ -60,7 +60,7 @@ func TestApplyRecreatesOverridesFromAnExport(t *testing.T) {
 
 func TestPlanWarnsThatARemovalUnmasksAViolation(t *testing.T) {
 	withDemo(t, func(fx *fixture) {
-		assert.Contains(t, fx.mustRun(splitArgs("alter --client-id shipping-tracker --delete acks --yes")...), "configured in the applications violate the rule durable-writes")
+		assert.Contains(t, fx.mustRun(splitArgs("alter --client-id shipping-tracker --delete acks --dry-run")...), "configured in the applications violate the rule durable-writes")
 	})
 }
 
@@ -172,7 +172,7 @@ func TestTrialKeepsThePermanentReason(t *testing.T) {
 		fx.mustRun(splitArgs("alter -y --user alice --set heartbeat.interval.ms=2000 --reason INC-1")...)
 		permanent := fx.exportedYAML()
 		trial := splitArgs("alter -y --user alice --set heartbeat.interval.ms=1000 --for 1h --reason latency")
-		confirm := splitArgs("confirm -y --user alice")
+		confirm := splitArgs("confirm -y --user alice --force untested-trial")
 		assert.Contains(t, fx.run(confirm...).err, "no trial is running")
 
 		fx.mustRun(trial...)
@@ -181,8 +181,6 @@ func TestTrialKeepsThePermanentReason(t *testing.T) {
 		assert.Contains(t, fx.run("confirm", "-y", "--client-id", "").err, "is empty")
 		assert.Regexp(t, `was started by \S+ at .* \(latency\)`, fx.mustRun(confirm...))
 		assert.Contains(t, fx.exportedYAML(), `reason: "latency"`)
-		fx.mustRun("undo", "LAST", "-y")
-		assert.Equal(t, running, fx.exportedYAML())
 		fx.mustRun("undo", "LAST", "-y", "--reason", "too slow")
 		assert.Equal(t, permanent, fx.exportedYAML())
 

@@ -65,9 +65,9 @@ func TestAClientThatCannotApplyOverridesIsPendingWithItsConfiguredValue(t *testi
 		fx.assertRefused(alterAlice+"--set acks=1", exitFailed, "--force violation") // the client may poll again
 		assert.Regexp(fx, "has no effect on it.*\n.*assume that it will poll again", fx.mustRunLine(alterAlice+"--set acks=1 --for 3h --force violation --dry-run"))
 		assert.NotContains(fx, fx.runLine(alterAlice+"--set fetch.min.bytes=2 --dry-run").out, "acks", "an unrelated change")
-		fx.assertRefused(alterAlice+"--delete acks", exitFailed, "warns of harm")
+		fx.assertRefused(alterAlice+"--delete acks", exitFailed, "--force violation")
 		fx.assertRefused("undo LAST --yes --max-clients 0", exitFailed, "affects 1 client")
-		fx.mustRunLine(alterAlice + "--delete acks")
+		fx.mustRunLine(alterAlice + "--delete acks --force violation")
 		fx.mustRun("status")
 	})
 }

@@ -97,16 +97,19 @@ func TestYesDoesNotOverwriteAnotherOperator(t *testing.T) {
 	}
 }
 
-func TestPercentAsksBeforeSelectingAnOversizedGroup(t *testing.T) {
+func TestAGuardStopsACanaryOfAnOversizedGroupEvenAtAPrompt(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.produceReports(newReport("one", nil), newReport("two", nil), newReport("three", nil))
+		fx.mustRunLine(alterHeartbeat + " --percent 99 --dry-run")
 		for _, percent := range []string{"1", "66"} {
-			fx.assertRefused(alterHeartbeat+" --percent "+percent, exitFailed, "a whole group: billing has 3 of the 3 clients")
+			fx.assertRefused(alterHeartbeat+" --percent "+percent, exitFailed, "--force whole-group")
 		}
 		r := fx.runInteractive(strings.NewReader("yes\n"), "alter", "--user", "alice", "--set", "heartbeat.interval.ms=2000", "--percent", "1")
-		assert.Equal(t, exitOK, r.code, r.err)
-		assert.Contains(t, r.out, "a whole group")
+		assert.Equal(t, exitFailed, r.code, r.err)
+		assert.Contains(t, r.out, "a whole group: billing has 3 of the 3 clients")
+		fx.mustRunLine(alterHeartbeat + " --percent 99")
+		assert.Contains(t, fx.mustRunLine(alterHeartbeat+" --percent 66"), "a whole group", "a narrowing is a rollback")
 	})
 }
 

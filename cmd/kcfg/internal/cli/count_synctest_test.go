@@ -23,13 +23,13 @@ var countingCommands = map[string]func(*fixture) string{
 	"quota and override": func(*fixture) string {
 		return "alter --user alice --set consumer_byte_rate=100000 --set heartbeat.interval.ms=1000"
 	},
-	"apply":   func(fx *fixture) string { return "apply --prune " + fx.writeTempFile(emptyBackup) },
-	"undo":    func(*fixture) string { return "undo" },
+	"apply":   func(fx *fixture) string { return "apply --prune " + fx.writeTempFile(emptyFileOfAlice) },
+	"undo":    func(*fixture) string { return "undo 2" },
 	"suspend": func(*fixture) string { return "suspend" },
 	"confirm": func(fx *fixture) string { // a canary without the client, which therefore changes only now
 		const canary = "{user: alice, key: heartbeat.interval.ms, value: 2000, trial: {value: 1000, percent: 1}}"
 		fx.mustRunLine("apply --yes " + fx.writeTempFile(strings.Replace(emptyBackup, "[]", "["+canary+"]", 1)))
-		return "confirm"
+		return "confirm --force untested-trial"
 	},
 	"resume": func(fx *fixture) string {
 		fx.mustRunLine("suspend --yes")

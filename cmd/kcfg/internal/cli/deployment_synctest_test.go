@@ -27,7 +27,7 @@ func TestStatusExitsWith4OnlyIfEveryFailingValueIsRolledBack(t *testing.T) {
 		fx.mustRun("setup")
 		for _, user := range []string{"bob", "alice"} {
 			fx.produceReports(producerReport(user, func(r *pushconfig.Report) { rejectedOn("orders")(r); r.User = user }))
-			fx.mustRunLine("alter --set acks=all -y --user " + user)
+			fx.mustRunLine("alter --set acks=all -y --force failing-value --user " + user)
 		}
 		for rolledBack, want := range []int{exitFailed, exitFailed, exitTimedOut} {
 			if rolledBack > 0 {
@@ -40,7 +40,7 @@ func TestStatusExitsWith4OnlyIfEveryFailingValueIsRolledBack(t *testing.T) {
 			assert.Contains(fx, r.err, "failing with "+missingReplicas+" for topic orders")
 			assert.Equal(fx, want == exitTimedOut, strings.Contains(r.err, "already rolled back"))
 		}
-		fx.mustRunLine("alter --set acks=all -y --user bob")
+		fx.mustRunLine("alter --set acks=all -y --force failing-value --user bob")
 		assert.Equal(fx, exitFailed, fx.run("status").code, "the value is current again")
 	})
 }
@@ -49,7 +49,7 @@ func TestARollbackIsOverdueOnceItsDeadlineHasPassed(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.produceReports(producerReport("killed", rejectedOn("orders")))
-		fx.mustRunLine("alter --user alice --set acks=all -y")
+		fx.mustRunLine("alter --user alice --set acks=all -y --force failing-value")
 		time.Sleep(time.Minute)
 		fx.mustRunLine("undo LAST -y")
 		deadline := formatTime(time.Now().Add(5 * time.Minute))
@@ -72,7 +72,7 @@ func TestStatusNamesTheACLWithoutWhichItOffersNoCommand(t *testing.T) {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRun("setup")
 			fx.produceReports(producerReport("one", rejectedOn("orders", "payments", "deleted")))
-			fx.mustRunLine("alter --user alice --set acks=all -y")
+			fx.mustRunLine("alter --user alice --set acks=all -y --force failing-value")
 			assert.NotContains(fx, fx.run("status").err, "ACL")
 			deny := func(topic string) {
 				f := kfake.Fault{Keys: []kmsg.Key{key}, Topic: topic, Err: kerr.TopicAuthorizationFailed, Count: -1}

@@ -54,7 +54,7 @@ type console struct {
 }
 
 // ShowPlan prints the plan as a table. With --alter, it omits a plan to which nothing objects. A script's standard
-// output often goes unread, so --alter also prints the guards and risks on standard error, except in a dry run.
+// output often goes unread, so --alter also prints the blocking guards and the risks on standard error, except in a dry run.
 func (a *console) ShowPlan(c *change.Change) error {
 	p := newPlanView(c)
 	p.Prefix, p.forced = a.topicsPrefix, a.flags.Force
@@ -63,7 +63,7 @@ func (a *console) ShowPlan(c *change.Change) error {
 	isQuiet := a.flags.Quiet && !a.flags.DryRun
 	if isQuiet {
 		for _, f := range c.Findings {
-			if f.Guard != "" || f.IsRisk {
+			if f.IsRisk || f.Guard != "" && !slices.Contains(p.forced, f.Guard) {
 				a.warn("%s", p.findingText(f))
 			}
 		}
@@ -84,10 +84,10 @@ func (a *console) ShowDone(c *change.Change) error {
 			a.view.printRollbackCommands(t)
 			return
 		}
-		t.Line("%s", cmp.Or(a.flags.doneMessage, a.flags.nextSteps()))
-		if c.ID >= 0 {
+		if c.ID >= 0 { // first, so that the last line of --alter is that of kafka-configs.sh
 			t.Line("%s", a.idLine(c))
 		}
+		t.Line("%s", cmp.Or(a.flags.doneMessage, a.flags.nextSteps()))
 		if c.IsUndo {
 			a.view.printEndTrialCommands(t)
 		}

@@ -105,7 +105,7 @@ func TestChangesAreConfirmedSuspendedListedAndUndone(t *testing.T) {
 		fx.produceReports(newReport("one", nil))
 		fx.mustRun("alter", "--user", "alice", "--set", "heartbeat.interval.ms=2005", "--yes", "--reason", "why not")
 		fx.mustRun("alter", "--user", "alice", "--set", "heartbeat.interval.ms=2006", "--for", "1h", "--yes")
-		fx.runGolden("confirm", "confirm", "--yes")
+		fx.runGolden("confirm", "confirm", "--yes", "--force", "untested-trial")
 		assert.Contains(t, fx.mustRun("confirm", "--yes"), "nothing to change")
 		fx.runGolden("suspend", "suspend", "--yes", "--reason", "is it us?")
 		assert.Contains(t, fx.mustRun("status"), "No override is in effect.")
@@ -117,9 +117,7 @@ func TestChangesAreConfirmedSuspendedListedAndUndone(t *testing.T) {
 		r := fx.run("undo", id, "--yes")
 		assert.Equal(t, exitFailed, r.code)
 		assert.Contains(t, r.err, "has a newer change")
-		for _, want := range []string{"until", "else 2005  2005\n"} {
-			assert.Contains(t, fx.mustRun("undo", "LAST", "--yes"), want)
-		}
+		assert.Regexp(t, `2006 +2005\n`, fx.mustRun("undo", "LAST", "--yes"))
 		fx.runGolden("history", "history")
 		assert.Contains(t, fx.mustRun("history", "-o", "json"), `"reason": "why not"`)
 	})

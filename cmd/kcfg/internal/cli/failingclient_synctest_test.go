@@ -108,7 +108,7 @@ func TestWatchFailsUntilAStoppedProducerWritesAgain(t *testing.T) {
 	}
 }
 
-func TestUndoEndsAFailingTrialThatStrictDoesNotConfirm(t *testing.T) {
+func TestUndoEndsAFailingTrialThatCannotBeConfirmed(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		p := fx.startBusyProducer(kerr.NotEnoughReplicas, 0)

@@ -33,18 +33,18 @@ func (fx *fixture) mustRunLine(args string) string {
 	return fx.mustRun(strings.Fields(args)...)
 }
 
-func TestStrictRefusesAPruneThatUnmasksAnError(t *testing.T) {
+func TestAGuardRefusesAPruneThatUnmasksAnError(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.reportWith("acks=1 enable.idempotence=false")
 		fx.mustRunLine("alter --client-id orders --set acks=all -y")
-		prune := "apply --prune -y " + fx.writeTempFile(emptyBackup)
+		prune := "apply --prune -y " + fx.writeTempFile(emptyFileOfAlice)
 		fx.assertRefused(prune+"", exitFailed, guardBlocked)
-		assert.Contains(fx, fx.mustRunLine(prune), "violate the rule durable-writes")
+		assert.Contains(fx, fx.mustRunLine(prune+" --force violation"), "violate the rule durable-writes")
 	})
 }
 
-func TestStrictConfirmsOnlyATrialThatALiveClientRuns(t *testing.T) {
+func TestConfirmTakesOnlyATrialThatALiveClientRuns(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.mustRunLine("alter --user alice --set fetch.min.bytes=7 --percent 50 --force unknown-target -y")
@@ -53,7 +53,7 @@ func TestStrictConfirmsOnlyATrialThatALiveClientRuns(t *testing.T) {
 		fx.assertRefused(confirm, exitFailed, guardBlocked)
 		fx.assertRefused("alter --user alice --set fetch.min.bytes=7 -y", exitFailed, guardBlocked)
 		fx.mustRunLine("alter --user alice --delete fetch.min.bytes -y --dry-run")
-		assert.Contains(fx, fx.mustRunLine("confirm -y --dry-run"), "Warning: no live client runs the trial")
+		assert.Contains(fx, fx.mustRunLine("confirm --dry-run"), "--force untested-trial: no live client runs the trial")
 
 		applied := pushconfig.Override{Key: "fetch.min.bytes", Entity: "user", Value: "7", State: pushconfig.Applied, InForce: "7", Own: "1"}
 		fromOtherOverride := applied
@@ -68,7 +68,7 @@ func TestStrictConfirmsOnlyATrialThatALiveClientRuns(t *testing.T) {
 	})
 }
 
-func TestStrictRefusesAFetchMinimumAboveThePartitionLimit(t *testing.T) {
+func TestAGuardRefusesAFetchMinimumAboveThePartitionLimit(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.reportWith("fetch.min.bytes=200000 max.partition.fetch.bytes=400000 fetch.max.bytes=900000")
@@ -77,25 +77,27 @@ func TestStrictRefusesAFetchMinimumAboveThePartitionLimit(t *testing.T) {
 			fx.assertRefused(alter+"--set "+change, exitFailed, guardBlocked)
 		}
 		fx.mustRunLine(alter + "--set fetch.min.bytes=400000")
-		assert.Contains(fx, fx.mustRunLine("alter --user alice -y -o json --set fetch.min.bytes=600000"), `"warnings"`)
+		assert.Contains(fx, fx.mustRunLine("alter --user alice -y -o json --set fetch.min.bytes=600000 --force stalled-fetch"), `"guard": "stalled-fetch"`)
 		fx.mustRunLine(alter + "--set fetch.min.bytes=500000") // an improvement
 		fx.mustRunLine(alter + "--delete fetch.min.bytes")
 	})
 }
 
-func TestZstdToGzipIsBlockedOnlyForLargeBatches(t *testing.T) {
+func TestZstdToGzipIsBlockedUnlessZstdIsFailing(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
-		const alter = "alter --user alice -y --set compression.type=gzip"
-		fx.reportWith("compression.type=zstd batch.size=1048577")
-		fx.assertRefused(alter, exitFailed, "--force weaker-compression")
-		fx.reportWith("compression.type=zstd batch.size=1048576")
-		fx.assertRefused(alter+"", exitFailed, guardBlocked)
-		assert.Contains(fx, fx.mustRunLine(alter), "Warning: for 1 client, gzip compresses less than zstd")
-		fx.mustRunLine("undo LAST -y")
+		const alter = "alter --user alice -y --set compression.type="
+		fx.reportWith("compression.type=none batch.size=1048576")
+		fx.mustRunLine(alter + "zstd")
+		fx.assertRefused(alter+"gzip", exitFailed, "--force weaker-compression")
 		quiet := fx.run(splitArgs("alter --alter --entity-type users --entity-name alice --add-config compression.type=gzip")...)
-		assert.Equal(fx, exitOK, quiet.code)
+		assert.Equal(fx, exitFailed, quiet.code)
 		assert.Contains(fx, quiet.err, "gzip compresses less than zstd")
+
+		fx.reportWith("compression.type=none batch.size=1048576", pushconfig.Override{
+			Key: "compression.type", Entity: "user", Value: "zstd", InForce: "zstd", Own: "none", State: pushconfig.Applied, Problem: "UNKNOWN_SERVER_ERROR",
+		})
+		assert.Contains(fx, fx.mustRunLine(alter+"gzip"), "Warning: for 1 client, gzip compresses less than zstd")
 	})
 }
 
@@ -105,27 +107,20 @@ func TestARollbackToAWeakerCodecOnlyWarns(t *testing.T) {
 		fx.reportWith("compression.type=snappy")
 		fx.mustRunLine("alter --user alice -y --set compression.type=lz4")
 		for _, steps := range [][2]string{
-			{"--user alice", "undo"},
-			{"--user alice --for 1h", "undo"},
+			{"--user alice", "undo LAST"},
+			{"--user alice --for 1h", "undo LAST"},
 			{"--user alice --for 1h", "alter --user alice --set compression.type=lz4"},
-			{"--client-id orders", "alter --client-id orders --delete compression.type"},
 		} {
 			fx.mustRunLine("alter -y --set compression.type=zstd " + steps[0])
 			assert.Contains(fx, fx.mustRunLine(steps[1]+" -y"), "Warning: for 1 client, lz4 compresses less than zstd", steps)
 		}
 
 		fx.mustRunLine("alter -y --set compression.type=zstd --client-id orders")
-		withOtherCodec := fx.writeTempFile(`version: 1
-cluster: kfake
-overrides:
-- {user: alice, key: compression.type, value: lz4}
-- {user: bob, key: compression.type, value: zstd}
-`)
-		assert.Contains(fx, fx.mustRunLine("apply --prune -y --force unknown-target "+withOtherCodec), "Warning: for 1 client, lz4")
+		fx.assertRefused("alter -y --client-id orders --delete compression.type", exitFailed, "add --force weaker-compression\n")
 	})
 }
 
-func TestUndoOfAConfirmationPrintsTheCommandThatEndsTheTrial(t *testing.T) {
+func TestUndoOfAnExtensionPrintsACommandThatEndsTheTrialWithoutForce(t *testing.T) {
 	for _, permanent := range []string{"--set fetch.min.bytes=3", "--delete fetch.min.bytes"} {
 		withCluster(t, func(fx *fixture) {
 			const alter, export = "alter --user alice --client-id orders --force unknown-target -y ", "describe --entity-type overrides -o yaml"
@@ -134,16 +129,17 @@ func TestUndoOfAConfirmationPrintsTheCommandThatEndsTheTrial(t *testing.T) {
 			fx.mustRunLine(alter + permanent + prefix)
 			before := fx.mustRunLine(export + prefix)
 			require.Equal(fx, exitOK, fx.runAs("bob", strings.Fields(alter+"--set fetch.min.bytes=9 --for 1h"+prefix)...).code)
-			fx.mustRunLine("confirm -y" + prefix)
-			printed := regexp.MustCompile(`To end the trial, run:\n +kcfg (.*)`).FindStringSubmatch(fx.mustRunLine("undo LAST -y" + prefix))
+			undo := regexp.MustCompile(`Run "kcfg (undo .*)" to`).FindStringSubmatch(fx.mustRunLine(alter + "--set fetch.min.bytes=9 --for 2h" + prefix))
+			printed := regexp.MustCompile(`To end the trial, run:\n +kcfg (.*)`).FindStringSubmatch(fx.mustRunLine(undo[1] + " -y"))
 			require.NotNil(fx, printed)
-			fx.mustRunLine(printed[1] + " -y")
+			assert.NotContains(fx, printed[1], "--force")
+			fx.mustRunLine(printed[1] + " -y") // although no client is left
 			assert.Equal(fx, before, fx.mustRunLine(export+prefix))
 		})
 	}
 }
 
-func TestStrictConfirmsARemovalOnlyIfClientsKeepTheTriedValue(t *testing.T) {
+func TestConfirmTakesARemovalOnlyIfClientsKeepTheTriedValue(t *testing.T) {
 	for name, tt := range map[string]struct {
 		forUser, forClientID string
 		withholdsID, warns   bool
@@ -177,13 +173,13 @@ func TestStrictConfirmsARemovalOnlyIfClientsKeepTheTriedValue(t *testing.T) {
 					return
 				}
 				fx.assertRefused("confirm -y", exitFailed, guardBlocked)
-				assert.Regexp(fx, "Warning: 1 client in the trial .* would go from 1 to 50", fx.mustRunLine("confirm -y"))
+				assert.Regexp(fx, "untested-trial: 1 client in the trial .* would go from 1 to 50", fx.mustRunLine("confirm --dry-run"))
 			})
 		})
 	}
 }
 
-func TestStrictRefusesOnlyANewFetchMinimumOfZero(t *testing.T) {
+func TestAGuardRefusesOnlyANewFetchMinimumOfZero(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		const alter = "alter --user alice --force unknown-target -y "
@@ -200,7 +196,7 @@ func TestStrictRefusesOnlyANewFetchMinimumOfZero(t *testing.T) {
 			{"--set fetch.min.bytes=0", true},
 		} {
 			assert.Equal(fx, step.warns, fx.runLine(alter+step.args+" --dry-run").code == exitFailed, step.args)
-			assert.Equal(fx, step.warns, strings.Contains(fx.mustRunLine(alter+step.args), "busy loop; use fetch.min.bytes=1"), step.args)
+			assert.Equal(fx, step.warns, strings.Contains(fx.mustRunLine(alter+step.args+" --force busy-fetch,untested-trial"), "busy loop; use fetch.min.bytes=1"), step.args)
 		}
 		fx.reportWith("fetch.min.bytes")
 		fx.mustRunLine("apply -y " + fx.writeTempFile(fx.mustRunLine(exportOverrides)))

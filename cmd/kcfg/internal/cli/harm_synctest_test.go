@@ -3,7 +3,6 @@
 package cli
 
 import (
-	"encoding/json"
 	"strings"
 	"testing"
 
@@ -29,38 +28,21 @@ func withRepairedClient(t *testing.T, fn func(fx *fixture)) {
 	})
 }
 
-func TestOnlyStrictRefusesAPruneThatMakesATemporaryViolationPermanent(t *testing.T) {
+func TestAGuardRefusesAPruneThatMakesATemporaryViolationPermanent(t *testing.T) {
 	withRepairedClient(t, func(fx *fixture) {
-		fx.mustRun(splitArgs("alter --user alice --yes --delete acks --for 1h")...)
-		prune := "apply --yes --prune " + fx.writeTempFile(emptyBackup)
-		fx.assertRefused(prune+"", exitFailed, "warns of harm")
-		assert.Regexp(fx, "Warning: for 1 client, from 2000-01-01T01:.*durable-writes", fx.mustRun(splitArgs(prune)...))
+		fx.mustRun(splitArgs("alter --user alice --yes --delete acks --for 1h --force violation")...)
+		prune := "apply --yes --prune " + fx.writeTempFile(emptyFileOfAlice)
+		fx.assertRefused(prune+"", exitFailed, "add --force violation\n")
+		assert.Regexp(fx, "Bypassed the guard violation: for 1 client, from 2000-01-01T01:.*durable-writes", fx.mustRunLine(prune+" --force violation"))
 		assert.NotContains(fx, fx.mustRun("undo", "LAST", "--yes"), "durable-writes")
 	})
 }
 
 func TestAPlanWithALaterHarmSaysThatNoClientIsAffectedNow(t *testing.T) {
 	withRepairedClient(t, func(fx *fixture) {
-		fx.mustRunLine("alter --user alice --yes --delete acks --for 1h")
+		fx.mustRunLine("alter --user alice --yes --delete acks --for 1h --force violation")
 		out := fx.mustRunLine("alter --user alice --dry-run --delete acks --for 2h")
-		assert.Regexp(fx, `(?s)No reporting client is affected now\.\n.*Warning: for 1 client, from `, out)
-	})
-}
-
-func TestStrictAdvisesForceOnlyIfThatLetsTheChangePass(t *testing.T) {
-	withRepairedClient(t, func(fx *fixture) {
-		const removal = "alter --user alice --yes --delete acks --for "
-		fx.assertRefused(removal+"1h", exitFailed, "to proceed anyway, remove\n")
-		fx.mustRunLine("alter --user alice --yes --delete acks --for 1h")
-
-		fx.assertRefused(removal+"2h", exitFailed, "to proceed anyway, add --force violation\n")
-		var document struct{ Warnings []string }
-		require.NoError(fx, json.Unmarshal([]byte(fx.runLine(removal+"2h --output json").out), &document))
-		require.Len(fx, document.Warnings, 1)
-		assert.Regexp(fx, "^for 1 client, .*; if you mean that, add --force violation$", document.Warnings[0])
-
-		fx.assertRefused(removal+"2h --set fetch.min.bytes=0", exitFailed, "to proceed anyway, remove\n")
-		fx.mustRunLine(removal + "2h --force violation")
+		assert.Regexp(fx, `(?s)No reporting client is affected now\.\n.*--force violation: for 1 client, from `, out)
 	})
 }
 
@@ -73,14 +55,15 @@ func TestUndoOfTwoKeysReturnsToAViolatingConfiguredValue(t *testing.T) {
 func TestQuietAlterPrintsRisksOnStandardError(t *testing.T) {
 	for _, flags := range []string{"", " --output json", " --set session.timeout.ms=6000 --force late-heartbeat"} {
 		withRepairedClient(t, func(fx *fixture) {
-			for _, step := range []struct{ change, want string }{
-				{"--delete acks --for 1h", "the values configured in the applications violate the rule durable-writes"},
-				{"--delete acks --for 2h", "acks=1 would violate the rule durable-writes; if you mean that"},
-				{"--delete acks --for 3h --force violation", "accepted by --force violation"},
-				{"--set fetch.min.bytes=2000 --for 1h", "fetch.max.wait.ms later, which is 5000 ms for 1 client"},
+			for _, step := range []struct {
+				change, want string
+				code         int
+			}{
+				{"--delete acks --for 1h", "the values configured in the applications violate the rule durable-writes", exitFailed},
+				{"--set fetch.min.bytes=2000 --for 1h", "fetch.max.wait.ms later, which is 5000 ms for 1 client", exitOK},
 			} {
 				r := fx.runLine("--alter --user alice " + step.change + flags)
-				require.Equal(fx, exitOK, r.code, r.err)
+				require.Equal(fx, step.code, r.code, r.err)
 				assert.Equal(fx, 1, strings.Count(r.err, step.want), "%s%s: %s", step.change, flags, r.err)
 			}
 		})
@@ -109,14 +92,13 @@ func withTwoCanaryUsers(t *testing.T, fn func(fx *fixture)) {
 	})
 }
 
-func TestOnlyStrictRefusesACanaryIntoWhichAClientCanRestart(t *testing.T) {
-	const warning = "Warning: for 1 client, after a restart into a canary, acks=1 would violate the rule durable-writes; if you mean that"
+func TestAGuardRefusesACanaryIntoWhichAClientCanRestart(t *testing.T) {
+	const warning = "violation: for 1 client, after a restart into a canary, acks=1 would violate the rule durable-writes"
 	for _, target := range []string{"--all-users", "--all-users --client-id orders"} {
 		withTwoCanaryUsers(t, func(fx *fixture) {
 			removal := "alter --yes --delete acks --percent 30 " + target
 			fx.assertRefused(removal+"", exitFailed, "to proceed anyway, add --force violation\n")
-			assert.Contains(fx, fx.mustRunLine(removal+" --max-clients 1 --dry-run"), warning)
-			assert.Regexp(fx, "restart into a canary.*accepted by --force violation", fx.mustRunLine(removal+" --force violation"))
+			assert.Contains(fx, fx.mustRunLine(removal+" --max-clients 1 --force violation"), warning)
 		})
 	}
 }
@@ -124,7 +106,7 @@ func TestOnlyStrictRefusesACanaryIntoWhichAClientCanRestart(t *testing.T) {
 func TestOnlyAChangeThatExtendsACanaryWarnsOfARestart(t *testing.T) {
 	withTwoCanaryUsers(t, func(fx *fixture) {
 		const removal = "alter --all-users --yes --delete acks "
-		fx.mustRunLine(removal + "--percent 30")
+		fx.mustRunLine(removal + "--percent 30 --force violation")
 		export := fx.mustRunLine("describe --entity-type overrides --output yaml")
 		apply := func(percent string) string {
 			return "apply --yes " + fx.writeTempFile(strings.ReplaceAll(export, "percent: 30", "percent: "+percent))
@@ -137,11 +119,11 @@ func TestOnlyAChangeThatExtendsACanaryWarnsOfARestart(t *testing.T) {
 			{apply("30"), false},
 			{apply("20"), false},
 			{"undo LAST --yes", true},
-			{removal + "--percent 60", true},
+			{removal + "--percent 60 --force violation", true},
 			{"undo LAST --yes", false},
 			{removal + "--percent 30 --for 1h", false},
-			{removal + "--percent 20 --for 2h", true},
-			{"confirm --yes --user alice", false},
+			{removal + "--percent 20 --for 2h --force violation", true},
+			{"confirm --yes --user alice --force untested-trial", false},
 			{"alter --all-users --yes --set acks=all", false},
 		} {
 			assert.Equal(fx, step.warns, strings.Contains(fx.mustRunLine(step.line), "restart into a canary"), step.line)

@@ -12,10 +12,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -28,12 +26,13 @@ func keepHeaders() kfake.Opt {
 
 var hiddenClientsWarning = regexp.MustCompile(`until (\S+), lists, guards and watches can miss running clients`)
 
-// hiddenUntil returns the time in the warning of "kcfg setup", or zero if there is no such warning.
-func (fx *fixture) hiddenUntil(r runResult) (until time.Time) {
-	if m := hiddenClientsWarning.FindStringSubmatch(r.err); m != nil {
-		require.NoError(fx, until.UnmarshalText([]byte(m[1])))
-	}
-	return until
+// hiddenUntil returns until when the guard hidden-clients says that clients can be missing.
+func (fx *fixture) hiddenUntil(r runResult) time.Time {
+	match := regexp.MustCompile(`could miss running clients for (\w+)`).FindStringSubmatch(r.err)
+	require.NotNil(fx, match, r.err)
+	d, err := time.ParseDuration(match[1])
+	require.NoError(fx, err)
+	return time.Now().Add(d)
 }
 
 func TestAWatchWaitsForAClientThatHasMissedTwoIntervals(t *testing.T) {
@@ -54,13 +53,13 @@ func TestAWatchWaitsForAClientThatHasMissedTwoIntervals(t *testing.T) {
 	}, keepHeaders())
 }
 
-func TestSetupWarnsIfALiveClientsIntervalExceedsTheNewRetention(t *testing.T) {
+func TestSetupRefusesIfALiveClientsIntervalExceedsTheNewRetention(t *testing.T) {
 	const h = time.Hour
 	onlyReports := func(r *pushconfig.Report) { r.Accepts = nil }
 	for name, test := range map[string]struct {
 		from, to, age time.Duration
 		modify        func(*pushconfig.Report)
-		want          time.Duration // from now to the time in the warning, or 0 for no warning
+		want          time.Duration // for how long clients would be hidden
 	}{
 		"above the hour":       {from: 2 * h, to: 5 * time.Minute, want: 2 * h},
 		"exactly the hour":     {from: h, to: 5 * time.Minute},
@@ -85,33 +84,21 @@ func TestSetupWarnsIfALiveClientsIntervalExceedsTheNewRetention(t *testing.T) {
 				time.Sleep(test.age)
 				fx.produceReports(producerReport("restarted", onlyReports))
 				r := fx.run("setup", "--interval", test.to.String(), "--output", "json")
-				require.Equal(fx, exitOK, r.code, r.err)
 				if test.want == 0 {
-					assert.Empty(fx, r.err)
-				} else {
-					assert.WithinDuration(fx, time.Now().Add(test.want), fx.hiddenUntil(r), time.Second)
+					require.Equal(fx, exitOK, r.code, r.err)
+					return
 				}
+				assert.Equal(fx, exitFailed, r.code)
+				assert.WithinDuration(fx, time.Now().Add(test.want), fx.hiddenUntil(r), time.Second)
+				fx.mustRunLine("setup " + regexp.MustCompile(`--interval \w+`).FindString(r.err))
+				fx.mustRunLine("setup --force hidden-clients --interval " + test.to.String())
 			})
 		})
 	}
 }
 
-func TestAFailedSetupThatHasChangedTheRetentionWarnsWithoutATime(t *testing.T) {
-	for key, warns := range map[kmsg.Key]bool{kmsg.DescribeConfigs: false, kmsg.Produce: true} {
-		withCluster(t, func(fx *fixture) {
-			fx.mustRunLine("setup --interval 6h")
-			fx.produceReports(producerReport("one", func(r *pushconfig.Report) { r.IntervalMillis = 6 * 3_600_000 }))
-			fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{key}, Err: kerr.TopicAuthorizationFailed, Count: -1})
-			r := fx.runLine("setup --interval 5m")
-			assert.NotEqual(fx, exitOK, r.code)
-			assert.Equal(fx, warns, strings.Contains(r.err, "until 6h0m0s after this command has been repeated successfully, lists"), r.err)
-			assert.Zero(fx, fx.hiddenUntil(r))
-		})
-	}
-}
-
 // A client that only reports can sync within an hour of its start, and does not read the interval in that sync.
-func TestAllClientsAreListedFromTheTimeInTheWarning(t *testing.T) {
+func TestAllClientsAreListedFromTheTimeThatTheGuardNames(t *testing.T) {
 	const count = 16
 	for _, onlyReports := range []bool{false, true} {
 		withCluster(t, func(fx *fixture) {
@@ -133,7 +120,7 @@ func TestAllClientsAreListedFromTheTimeInTheWarning(t *testing.T) {
 				return strings.Count(fx.mustRunLine("clients --output json"), `"instance"`)
 			}
 			until := fx.hiddenUntil(fx.runLine("setup --interval 10m"))
-			require.NotZero(fx, until)
+			fx.mustRunLine("setup --interval 10m --force hidden-clients")
 			time.Sleep(61 * time.Minute)
 			require.Less(fx, listed(), count, "the retention has deleted current reports")
 			time.Sleep(time.Until(until))

@@ -40,13 +40,20 @@ func TestSetupFindsALiveClientThatKeepsALongInterval(t *testing.T) {
 	})
 }
 
-func TestSetupDoesNotTimeOutBecauseOfItsSecondRead(t *testing.T) {
+func TestSetupAddsTheOverridesTopicOnlyIfItCanReadTheReports(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRunLine("setup --reports-only")
+		fx.produceReports(producerReport("one", nil))
+		fx.mustRunLine("setup")
 		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "_kcfg_clients", Err: kerr.NotLeaderForPartition, Count: -1})
+		fx.mustRunLine("setup") // nothing is lost
+
+		fx.dropTopic("_kcfg_dynamic_configs")
 		r := fx.runLine("setup --timeout 12s")
-		assert.Equal(fx, exitOK, r.code, r.err)
-		assert.Contains(fx, r.err, "could not check all clients")
+		assert.Equal(fx, exitTimedOut, r.code, r.err)
+		assert.Contains(fx, r.err, "could not check whether running clients would drop")
+		assert.Nil(fx, fx.kfake.TopicInfo("_kcfg_dynamic_configs"))
+		fx.mustRunLine("setup --force lost-overrides")
 	})
 }
 
@@ -54,8 +61,9 @@ func TestRestoreReadsTheReportsForTheLostInterval(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		export := fx.loseHourlyOverrides(0)
 		noInterval := fx.writeTempFile("version: 1\ncluster: kfake\noverrides: []\n")
-		assert.Contains(fx, fx.run("restore", "--dry-run", noInterval).err, "some clients may be missing")
+		assert.Contains(fx, fx.run("restore", "--dry-run", noInterval, "--interval", "5m").err, "some clients may be missing")
 		time.Sleep(50 * time.Minute)
+		assert.Contains(fx, fx.run("restore", "--yes", noInterval).err, "--force lost-overrides")
 		for _, args := range []string{export, export + " --interval 1m", noInterval + " --interval 1h"} {
 			assert.Regexp(fx, `1 +acks +all +1 `, fx.mustRunLine("restore --dry-run "+args), args)
 		}
@@ -86,7 +94,7 @@ func TestListingsWarnOfAnIntervalThatTheyDoNotCover(t *testing.T) {
 		for _, command := range []string{"clients", "show", "check", "drift"} {
 			assert.Contains(fx, fx.run(command).err, "reports of the last 20 minutes", command)
 		}
-		fx.mustRun("restore", "--yes", export)
+		fx.mustRun("restore", "--yes", "--force", "lost-overrides", export) // the export is for another user
 		fx.mustRun("clients")
 	})
 	withCluster(t, func(fx *fixture) {

@@ -124,7 +124,7 @@ func TestAWatchedChangeDoesNotSuggestStatus(t *testing.T) {
 		fx.mustRun("setup")
 		fx.produceReports(newReport("one", nil))
 		for _, step := range [][2]string{
-			{alterHeartbeat, `Done. Run "kcfg undo" to roll back.`},
+			{alterHeartbeat, `This is change 2. Run "kcfg undo 2" to roll back.` + "\nDone."},
 			{"suspend -y", `Done. Run "kcfg resume" to re-enable the overrides.`},
 			{"resume -y", `Done. Run "kcfg suspend" to disable the overrides again.`},
 			{"undo LAST -y", "Done."},

@@ -16,7 +16,7 @@ func TestAFlagWithoutItsValueIsAUsageError(t *testing.T) {
 		"alter --reason --for hunter2":                               "--reason .* --for;",
 		"--alter --entity-name --add-config=password=hunter2":        "--entity-name .* --add-config;",
 		"--topics-prefix --dry-run suspend --yes":                    "--topics-prefix .* --dry-run;",
-		"alter --reason -- --client-id --strict":                     "--client-id .* --strict;",
+		"alter --reason -- --client-id --percent":                    "--client-id .* --percent;",
 		"suspend --reason --help":                                    "--reason .* --help;",
 		"status -o --watch":                                          "--output .* --watch;",
 	} {
@@ -41,12 +41,12 @@ func TestEveryFlagThatTakesAValueIsCheckedForAMissingOne(t *testing.T) {
 
 func TestAValueMayResembleAFlag(t *testing.T) {
 	for _, args := range [][]string{
-		{"alter", "--reason=--strict", "--yes"},
+		{"alter", "--reason=--percent", "--yes"},
 		{"alter", "--reason", "--urgent"},
 		{"alter", "--reason", "--force was needed"},
-		{"alter", "--reason", "strict"},
+		{"alter", "--reason", "percent"},
 		{"alter", "--reason", "-o", "--yes"},
-		{"suspend", "--reason", "--strict"}, // only other commands have that flag
+		{"suspend", "--reason", "--percent"}, // only other commands have that flag
 		{"apply", "--", "--reason", "--yes"},
 		{"apply", "-", "--yes"},
 	} {

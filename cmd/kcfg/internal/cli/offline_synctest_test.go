@@ -246,16 +246,17 @@ func TestAlterSendsNoCheckForLeadersUnlessTheGuardApplies(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		l := withFeature(fx, eligibleLeaders, 1)
 		connecting := []kmsg.Key{kmsg.ApiVersions, kmsg.Metadata}
-		assert.Equal(fx, append(connecting, kmsg.ApiVersions, kmsg.Metadata, kmsg.IncrementalAlterConfigs), l.observe(lowerOrders).requests)
+		changing := []kmsg.Key{kmsg.Metadata, kmsg.IncrementalAlterConfigs} // the first checks the cluster ID
+		assert.Equal(fx, slices.Concat(connecting, connecting, changing), l.observe(lowerOrders).requests)
 		for _, line := range []string{"alter --topic orders --set retention.ms=5", lowerOrders + " --force offline-partition"} {
-			assert.Equal(fx, append(connecting, kmsg.IncrementalAlterConfigs), l.observe(line).requests, line)
+			assert.Equal(fx, slices.Concat(connecting, changing), l.observe(line).requests, line)
 		}
 		l.takeOffline("orders")
 		l.assertChanges("alter --broker 0" + lowerMinInSync)
 	})
 }
 
-func TestAlterPassesATopicThatIsUnknownOrHidden(t *testing.T) {
+func TestAlterPassesATopicThatIsUnknownButNotOneThatIsHidden(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		l := withFeature(fx, eligibleLeaders, 1)
 		for _, unknown := range []*kerr.Error{kerr.UnknownTopicOrPartition, kerr.InvalidTopicException} {
@@ -264,9 +265,10 @@ func TestAlterPassesATopicThatIsUnknownOrHidden(t *testing.T) {
 		}
 		l.editMetadata(topicError(kerr.TopicAuthorizationFailed))
 		r := l.observe(lowerOrders)
-		assert.Equal(fx, exitOK, r.code)
-		assert.Equal(fx, 1, r.changes)
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Zero(fx, r.changes)
 		assert.Regexp(fx, "could not check .* lack Describe", r.err)
+		l.assertChanges(lowerOrders + " --force offline-partition")
 	})
 }
 

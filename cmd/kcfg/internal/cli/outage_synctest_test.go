@@ -140,6 +140,7 @@ func TestErrorsNameTheTopicThatLacksReplicas(t *testing.T) {
 func TestFirstSetupDuringAnOutageDoesNotAdviseAReplicationFactor(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		require.NoError(t, fx.kfake.CreateTopic("_kcfg_dynamic_configs", 1, nil))
+		fx.mustRunLine("setup --reports-only")
 		var down atomic.Bool
 		down.Store(true)
 		fx.failRequests(kmsg.InitProducerID, kerr.CoordinatorNotAvailable, &down)

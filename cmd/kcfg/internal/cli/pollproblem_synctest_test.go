@@ -67,8 +67,7 @@ func (g generator) alter() string {
 
 // command returns a dry run of any change. emptyFile is an overrides file without overrides.
 func (g generator) command(emptyFile string) string {
-	strict := g.oneOf("", "")
-	line := g.oneOf(g.alter()+strict, g.alter()+strict, g.alter()+strict, g.oneOf("confirm"+strict, "apply --prune "+emptyFile+strict, "undo", "suspend"))
+	line := g.oneOf(g.alter(), g.alter(), g.alter(), g.oneOf("confirm", "apply --prune "+emptyFile, "undo LAST", "suspend"))
 	return line + g.oneOf("", "", " --max-clients "+g.oneOf("0", "1", "3")) + " --dry-run --yes"
 }
 
@@ -107,7 +106,7 @@ func (g generator) checkPollProblems(fx *fixture) (refusals []string) {
 	var refused []string
 	for range 20 {
 		line := g.command(emptyFile)
-		// The warning about an untested trial follows the reported values, and an earlier poll may have had the trial.
+		// The guard against an untested trial follows the reported values, and an earlier poll may have had the trial.
 		if r := fx.runLine(line); r.code != exitOK && !strings.Contains(r.out, "the value is untested") {
 			refused = append(refused, line)
 			refusals = append(refusals, r.err)
@@ -135,7 +134,7 @@ func TestAPollProblemNeverTurnsARefusedChangeIntoAnAcceptedOne(t *testing.T) {
 		})
 	}
 	if testenv.Seeds(*guardSeeds) >= defaultGuardSeeds {
-		for _, cause := range []string{"violation", "weaker-compression", "late-heartbeat", "remove", "but --max-clients is"} {
+		for _, cause := range []string{"violation", "weaker-compression", "late-heartbeat", "unlisted-user", "but --max-clients is"} {
 			assert.Contains(t, strings.Join(refusals, ""), cause, "no generated command was refused with %q", cause)
 		}
 	}

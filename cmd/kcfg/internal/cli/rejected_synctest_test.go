@@ -211,7 +211,7 @@ func TestAHealthyClientDoesNotHideARejectedOneFromConfirm(t *testing.T) {
 		assert.Contains(fx, r.out, "1 pending: waiting for the brokers to accept a batch; they last answered with "+missingReplicas)
 		for _, command := range []string{"confirm", "alter --client-id orders --set acks=all", "alter --client-id orders --set acks=all --for 20h"} {
 			fx.assertRefused(command+" --yes", exitFailed, guardBlocked)
-			assert.Contains(fx, fx.mustRunLine(command+" --dry-run --yes"), "Warning: brokers rejected a batch of 1 client")
+			assert.Contains(fx, fx.mustRunLine(command+" --dry-run"), "--force failing-value: brokers rejected a batch of 1 client")
 		}
 		assert.NotContains(fx, fx.mustRunLine("undo --dry-run"), "brokers rejected")
 

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	unguarded  = " -y --force violation,unknown-target,refused-by-all"
+	unguarded  = " -y --force violation,unknown-target,refused-by-all,unlisted-user,short-trial,untested-trial,endless-trial"
 	setAcksAll = "alter --user alice --set acks=all"
 	setAcksOne = "alter --user alice --set acks=1"
 )
@@ -102,7 +102,7 @@ func TestAWatchFailsIfItsTrialEndsFirst(t *testing.T) {
 		fx.mustRun("setup")
 		fx.produceReports(producerReport("one", nil))
 		trial := "trial: {value: all, until: " + formatTime(time.Now().Add(10*time.Second)) + "}"
-		r := fx.runLine("apply -y --watch " + fx.writeTempFile(strings.Replace(acksAllFile, "value: all", trial, 1)))
+		r := fx.runLine("apply -y --watch --force short-trial " + fx.writeTempFile(strings.Replace(acksAllFile, "value: all", trial, 1)))
 		assert.Equal(fx, exitTimedOut, r.code)
 		assert.Contains(fx, r.err, "the trial of acks for user alice ended before the rollout did")
 	})

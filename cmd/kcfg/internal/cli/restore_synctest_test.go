@@ -19,7 +19,10 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-const emptyBackup = "version: 1\ncluster: kfake\noverrides: []\n"
+const (
+	emptyBackup      = "version: 1\ncluster: kfake\noverrides: []\n"
+	emptyFileOfAlice = "version: 1\ncluster: kfake\nusers: [alice]\noverrides: []\n"
+)
 
 func (fx *fixture) backup() string {
 	return fx.runLine("describe --entity-type overrides -o yaml").out
@@ -44,7 +47,7 @@ func TestRestoreKeepsOverridesEffectiveEvenIfItFails(t *testing.T) {
 		file := fx.writeTempFile(fx.backup())
 		fx.dropTopic("_kcfg_dynamic_configs")
 		assert.Equal(fx, "all", acksAfterAMinute())
-		assert.Contains(fx, fx.run("restore", fx.writeTempFile(emptyBackup), "-y", "--max-clients", "0").err, "affects 1 client")
+		assert.Contains(fx, fx.run("restore", fx.writeTempFile(emptyBackup), "-y", "--force", "lost-overrides", "--max-clients", "0").err, "affects 1 client")
 
 		fx.kfake.ControlKey(kmsg.EndTxn.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 			return &kmsg.EndTxnResponse{Version: r.GetVersion(), ErrorCode: kerr.TransactionalIDAuthorizationFailed.Code}, nil, true
@@ -310,7 +313,7 @@ func TestOnlyPermanentValuesAndRunningTrialsCountAsCopied(t *testing.T) {
 func TestSetupAcceptsACopyWhoseOverridesWereAllRemovedOnPurpose(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
-		fx.newSensor().follow(alterSensor+"compression.type=zstd", "undo")
+		fx.newSensor().follow(alterSensor+"compression.type=zstd", "undo LAST")
 		fx.recreateOverridesTopic(1, 3)
 		fx.mustRun("setup")
 		assert.Contains(fx, fx.mustRun("history"), "zstd")

@@ -57,7 +57,7 @@ func TestACodecThatComesBackMustBeReadAgain(t *testing.T) {
 			require.NoError(fx, s.send(size))
 			assert.Equal(fx, size > 1, s.canConfirm())
 			for range 2 {
-				s.follow("undo", trial)
+				s.follow("undo LAST", trial)
 				assert.False(fx, s.canConfirm())
 			}
 			require.NoError(fx, s.send(1))
@@ -95,7 +95,7 @@ func TestARejectedValueThatComesBackWaitsForARequest(t *testing.T) {
 				require.Error(fx, s.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: make([]byte, 5000)}).FirstErr())
 				time.Sleep(pause)
 
-				s.follow("undo --force violation", trial)
+				s.follow("undo LAST --force violation", trial)
 				assert.False(fx, s.canConfirm(), tt.trial)
 				time.Sleep(time.Minute) // a rejection counts for that long
 				require.NoError(fx, s.send(5000))
@@ -112,7 +112,7 @@ func TestARollbackToAValueThatWorkedNeedsNoRequest(t *testing.T) {
 			s := fx.newAcksSensor()
 			s.follow(alterSensor + permanent)
 			require.NoError(fx, s.send(5000))
-			s.follow(alterSensor+trial+" --for 1h", "undo")
+			s.follow(alterSensor+trial+" --for 1h", "undo LAST")
 			assert.Contains(fx, fx.mustRun("status"), "applied by 1 of 1")
 			key, value, _ := strings.Cut(permanent, "=")
 			assert.Equal(fx, value, s.Status().Effective[key])

@@ -207,7 +207,7 @@ func (c delayedConn) Write(b []byte) (int, error) {
 }
 
 func TestAChangeGetsPastASlowLeaderWithEnoughTimeout(t *testing.T) {
-	for _, line := range []string{"suspend", "undo", "alter --user alice --set heartbeat.interval.ms=2500 --for 4h"} {
+	for _, line := range []string{"suspend", "undo 2", "alter --user alice --set heartbeat.interval.ms=2500 --for 4h"} {
 		withSilentCluster(t, 0, leaderNode, func(c *silentCluster) {
 			c.lead(otherNode, "_kcfg_dynamic_configs")
 			slow := func(ctx context.Context, network, addr string) (net.Conn, error) {

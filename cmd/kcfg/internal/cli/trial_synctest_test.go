@@ -32,7 +32,7 @@ func TestCommandsAccountForEarlierChanges(t *testing.T) {
 		"confirm after a trial":          {[]string{"alter --user alice --set heartbeat.interval.ms=2006 --for 5m", "wait", "confirm"}, "has expired", exitFailed},
 		"a change while suspended":       {[]string{"suspend", "alter --user alice --set heartbeat.interval.ms=2006"}, "after \"kcfg resume\", and then within 1m0s", exitOK},
 		"history after a trial":          {[]string{"alter --user alice --set heartbeat.interval.ms=2006 --for 5m", "wait", "history"}, " ended\n", exitOK},
-		"undo after compaction":          {[]string{"alter --topic _kcfg_dynamic_configs --set retention.ms=-1", "alter --user alice --set heartbeat.interval.ms=2005", "undo", "compact", "undo"}, "no change of yours", exitFailed},
+		"undo after compaction":          {[]string{"alter --topic _kcfg_dynamic_configs --set retention.ms=-1", "alter --user alice --set heartbeat.interval.ms=2005", "undo 2", "compact", "undo"}, "no change of yours", exitFailed},
 		"quotas are not undone":          {[]string{"alter --user alice --set heartbeat.interval.ms=2005 --set producer_byte_rate=5"}, "but not the quotas", exitOK},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -116,7 +116,7 @@ func TestConfirmChangesNothingIfATrialExpiresBeforeTheAnswer(t *testing.T) {
 		fx.produceReports(newReport("one", nil))
 		fx.mustRun(splitArgs("alter --user alice --set heartbeat.interval.ms=2005 --for 10m --yes")...)
 		fx.mustRun(splitArgs("alter --user alice --set session.timeout.ms=60000 --for 5h --yes")...)
-		r := fx.runInteractive(slowReader{func() { time.Sleep(time.Hour) }, strings.NewReader("yes\n")}, "confirm")
+		r := fx.runInteractive(slowReader{func() { time.Sleep(time.Hour) }, strings.NewReader("yes\n")}, "confirm", "--force", "untested-trial")
 		assert.Equal(t, exitFailed, r.code)
 		assert.Contains(t, r.err, "has just expired")
 	})

@@ -51,7 +51,7 @@ func carriesZstd(r kmsg.Request) bool {
 	return kgo.CompressionCodecType(r.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records[codecOffset]&codecMask) == kgo.CodecZstd
 }
 
-func TestStrictRefusesACodecUntilABrokerHasReadIt(t *testing.T) {
+func TestConfirmRefusesACodecUntilABrokerHasReadIt(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		assertUntested := func() {
 			fx.Helper()
@@ -66,7 +66,7 @@ func TestStrictRefusesACodecUntilABrokerHasReadIt(t *testing.T) {
 		fx.mustRun(splitArgs("alter --client-id sensor --set compression.type=zstd --for 3h --yes")...)
 		require.NoError(fx, s.send(1))
 		assertUntested()
-		fx.mustRun(splitArgs("confirm --client-id sensor --yes --dry-run")...)
+		fx.mustRun(splitArgs("confirm --client-id sensor --yes --dry-run --force untested-trial")...)
 		fx.mustRun(splitArgs("alter --client-id sensor --set compression.type=zstd --for 4h --yes")...)
 
 		// Only the report has the reason.

@@ -56,9 +56,9 @@ func TestARetriedWatchOfARemovalWaitsForTheClients(t *testing.T) {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRun("setup")
 			if job == "apply --prune " {
-				job += fx.writeTempFile(emptyBackup)
+				job += fx.writeTempFile(emptyFileOfAlice)
 			}
-			job += " -y --watch --timeout 10s"
+			job += " -y --force violation --watch --timeout 10s"
 			fx.produceReports(producerReport("one", withAcksAll("")))
 			fx.mustRunLine("alter --user alice --set acks=all -y")
 			assert.Equal(fx, exitTimedOut, fx.runLine(job).code, job)
@@ -115,7 +115,7 @@ func TestACanaryShowsHowManyClientsItLeavesOut(t *testing.T) {
 			assert.Contains(fx, fx.run("status").out, want, before)
 			assert.Contains(fx, fx.runLine("status -o json").out, `"matchingClients": 6`, before)
 
-			fx.mustRunLine("confirm -y")
+			fx.mustRunLine("confirm -y --force untested-trial")
 			assert.Contains(fx, fx.run("status").out, "applied by 0 of 6 clients; 6 pending; the last client", before)
 		})
 	}
@@ -135,7 +135,7 @@ func TestARetriedWatchOfResumeOrSuspendStillFails(t *testing.T) {
 			fx.mustRun("setup")
 			fx.produceReports(producerReport("one", withAcksAll(missingReplicas)))
 			for _, command := range tt.before {
-				fx.mustRunLine(command + " -y")
+				fx.mustRunLine(command + " -y --force failing-value")
 			}
 			job := tt.job + " -y --watch --timeout 10s"
 			assert.Equal(fx, tt.want, fx.runLine(job).code, job)

@@ -84,7 +84,7 @@ func startedOutside(cluster *Cluster, before index, promoted []dynconfig.Overrid
 		}
 	}
 	for trial, n := range clientCounts {
-		out.Block(newClient, countClients(n)+" started outside "+trialText(trial)+" since it began, as clients do that its value has crashed; "+
+		out.Block(newClient, countClients(n)+" started outside "+trialText(trial)+" since it began, as a crashed client does; "+
 			"go on only if no client in the trial has exited, as after a scale-up")
 	}
 	return out

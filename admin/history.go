@@ -87,9 +87,10 @@ func UndoEdit(id int64) Edit {
 			if last != e && !isLastActive {
 				return nil, conflictError(last, o)
 			}
-			for _, r := range slices.Backward(records) {
-				out = append(out, revertedOverride(*r.override, earlier))
+			for n := len(records) - 1; n > 0; n-- {
+				out = append(out, revertedOverride(*records[n].override, records[n-1].override))
 			}
+			out = append(out, revertedOverride(o, earlier.lastChange(o).override))
 			if isLastActive && len(records) == 1 && confirmsTrial(o) {
 				out = append(out, revertedTrial(out[len(out)-1], changes[:len(changes)-1], l.History, earlier[o.Target()])...)
 			}
@@ -118,7 +119,7 @@ func revertedTrial(current dynconfig.Override, changes []keyChange, history []dy
 		}
 		n := slices.IndexFunc(records, func(r record) bool { return r.event == &history[step.event] })
 		current.Before = step.from
-		current = revertedOverride(current, historyIndex{current.Target(): records[:n]})
+		current = revertedOverride(current, historyIndex{current.Target(): records[:n]}.lastChange(current).override)
 		out = append(out, current)
 	}
 	if hasTrial() { // compaction has removed a step, or a step also set the permanent value, which must stay

@@ -69,10 +69,10 @@ func chooseOrigin(requested *dynconfig.Origin, stored, origin dynconfig.Origin) 
 	return origin
 }
 
-// revertedOverride returns the override that undoes o, with the origins from the earlier history.
-func revertedOverride(o dynconfig.Override, earlier historyIndex) dynconfig.Override {
+// revertedOverride returns the override that undoes o, with the origins of the record before o, which may be nil.
+func revertedOverride(o dynconfig.Override, previous *dynconfig.Override) dynconfig.Override {
 	out := dynconfig.Override{Entity: o.Entity, Key: o.Key, Setting: o.Before}
-	if previous := earlier.lastChange(o).override; previous != nil {
+	if previous != nil {
 		standing, trial := previous.Origins()
 		out.StandingOrigin = &standing
 		out.TrialOrigin = &trial

@@ -126,7 +126,7 @@ func TestACanaryForAllUsersSelectsClientsAndItsConfirmationReachesEveryUser(t *t
 		"one user at a time":      {start, {confirmYes + " --user carol", "all,1,all"}, {"undo LAST -y", "all,1,1"}, {confirmYes, "all,all,1"}},
 		"the canary's user first": {start, {confirmYes + " --user alice", "all,1,1"}, confirm},
 		"one user's trial first":  {{setAcksAll + " --percent 30 -y", "all,1,1"}, {canaryForAll + "30", "all,1,1"}, confirm},
-		"undo a wider canary":     {start, {canaryForAll + "60", "all,all,1"}, {"undo LAST -y", "all,1,1"}, confirm},
+		"undo a wider canary":     {start, {canaryForAll + "60 --for 1h", "all,all,1"}, {"undo LAST -y", "all,1,1"}, confirm},
 		"alter, not confirm":      {{canaryForAll + "30", "all,1,1"}, {"alter --user bob --set acks=all -y", "all,all,1"}, {"alter --all-users --set acks=all -y", "all,all,all"}},
 		"delete": {
 			{"alter --all-users --set acks=all -y", "all,all,all"}, {"alter --all-users --delete acks --percent 30 -y --force violation", "1,all,all"},

@@ -103,7 +103,7 @@ func TestAlterSetsOverridesAndQuotasLikeKafkaConfigs(t *testing.T) {
 		out := fx.mustRun("alter", "--alter", "--entity-type", "users", "--entity-name", "alice", "--add-config", "acks=0,heartbeat.interval.ms=2000,producer_byte_rate=60000", "--force", "acks-0,unknown-target")
 		assert.True(t, strings.HasSuffix(out, "\nCompleted updating config for user alice.\n"), out)
 		fx.produceReports(newReport("here", nil))
-		for _, id := range []string{`This is change 4. Run "kcfg undo 4" to roll back.` + "\n", ""} { // the second time there is nothing to change
+		for _, id := range []string{`This is change 5. Run "kcfg undo 5" to roll back.` + "\n", ""} { // the second time there is nothing to change
 			assert.Equal(t, id+"Completed updating config for user alice.\n", fx.mustRun("alter", "--alter", "--entity-type", "users", "--entity-name", "alice", "--add-config", "heartbeat.interval.ms=2500"))
 		}
 		set := fx.mustRun("describe", "--user", "alice")

@@ -31,7 +31,7 @@ func withRepairedClient(t *testing.T, fn func(fx *fixture)) {
 func TestAGuardRefusesAPruneThatMakesATemporaryViolationPermanent(t *testing.T) {
 	withRepairedClient(t, func(fx *fixture) {
 		fx.mustRun(splitArgs("alter --user alice --yes --delete acks --for 1h --force violation")...)
-		prune := "apply --yes --prune " + fx.writeTempFile(emptyFileOfAlice)
+		prune := "apply --yes --prune --force untested-trial " + fx.writeTempFile(emptyFileOfAlice)
 		fx.assertRefused(prune+"", exitFailed, "add --force violation\n")
 		assert.Regexp(fx, "Bypassed the guard violation: for 1 client, from 2000-01-01T01:.*durable-writes", fx.mustRunLine(prune+" --force violation"))
 		assert.NotContains(fx, fx.mustRun("undo", "LAST", "--yes"), "durable-writes")

@@ -30,11 +30,11 @@ func CheckInterval(clients []admin.ClientReport, interval time.Duration) (out Fi
 func timeUntilAllListed(clients []admin.ClientReport, retention time.Duration) (longestWait, longestInterval time.Duration) {
 	for i := range clients {
 		c := &clients[i]
-		if c.Silent || c.IntervalMillis <= retention.Milliseconds() {
-			continue
-		}
 		// The interval is self-reported, so it needs a limit.
 		wait := time.Duration(min(c.IntervalMillis, dynconfig.MaxInterval.Milliseconds())) * time.Millisecond
+		if c.Silent || wait <= retention {
+			continue
+		}
 		longestInterval = max(longestInterval, wait)
 		if len(c.Accepts) == 0 || c.PollProblem != "" { // it may only report
 			wait += control.MaxIntervalAge

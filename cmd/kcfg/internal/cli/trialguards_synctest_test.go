@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -168,10 +167,10 @@ func TestUndoOfAConfirmationReversesEveryStepOfTheTrial(t *testing.T) {
 		fx.mustRunLine(confirmYes + " --force untested-trial")
 		confirmed := fx.exportedYAML()
 		change := func(line string) string {
-			var plan struct{ ID *int64 }
-			require.NoError(fx, json.Unmarshal([]byte(fx.mustRunLine(line+" -y -o json")), &plan))
-			require.NotNil(fx, plan.ID)
-			return fmt.Sprint("undo ", *plan.ID)
+			var printed struct{ ID *int64 }
+			require.NoError(fx, json.Unmarshal([]byte(fx.mustRunLine(line+" -y -o json")), &printed))
+			require.NotNil(fx, printed.ID)
+			return fmt.Sprint("undo ", *printed.ID)
 		}
 		redo := change("undo LAST")
 		assert.Equal(fx, before, fx.exportedYAML())
@@ -251,7 +250,7 @@ func TestApplyGuardsShortTrialsUnlistedUsersAndSuspendedExports(t *testing.T) {
 
 		fx.mustRunLine(setAcksAll + " -y")
 		fx.mustRunLine("suspend -y")
-		export = fx.exportedYAML()
+		export = fx.runLine(exportOverrides).out
 		fx.mustRunLine("alter --user alice --delete acks -y")
 		fx.mustRunLine(apply(export) + " --dry-run") // the cluster is suspended too
 		fx.mustRunLine("resume -y")

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"sync"
 	"time"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
@@ -14,14 +15,14 @@ func (p *Plan) split(cluster *Cluster) (forward, rollbacks []dynconfig.Override)
 	if p.IsUndo {
 		return nil, p.changed
 	}
-	failing := p.failingTargets(cluster)
+	failing := sync.OnceValue(func() map[dynconfig.Target]bool { return p.failingTargets(cluster) })
 	for _, o := range p.changed {
 		removes := newValue(o.Setting) == "" && (o.Standing == nil || keepsPermanentValue(o))
 		replaces := o.Trial == nil && orEmpty(o.Standing) != orEmpty(o.Before.Standing)
 		switch {
 		case p.IsConfirm:
 			forward = append(forward, o)
-		case cluster.reducesTrial(o), removes && cluster.Header.Suspended, (removes || replaces) && failing[o.Target()]:
+		case cluster.reducesTrial(o), removes && cluster.Header.Suspended, (removes || replaces) && failing()[o.Target()]:
 			rollbacks = append(rollbacks, o)
 		default:
 			forward = append(forward, o)

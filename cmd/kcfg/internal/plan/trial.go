@@ -41,7 +41,7 @@ func (counts trialEndCounts) add(predictions []prediction, times []time.Time) {
 // without the change. with has the predictions for the overrides after the change, at their decisionTimes.
 func changesWhenATrialEnds(with []prediction, before, after []dynconfig.Override, times []time.Time) bool {
 	hasNoEnd := slices.ContainsFunc(after, func(o dynconfig.Override) bool { return o.Trial != nil && o.Trial.Until.IsZero() })
-	if len(times) == 1 && !hasNoEnd {
+	if len(times) == 1 && !hasNoEnd || len(with[0].states) == 0 { // no trial that ends gives the client a value
 		return false
 	}
 	c := with[0].client

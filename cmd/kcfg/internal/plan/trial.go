@@ -143,12 +143,12 @@ func (r *Request) keptDeadline(cluster *Cluster, entities []dynconfig.Entity) (u
 	return until
 }
 
-// trialSize returns the percentage to store, and the reason if the trial is larger than requested.
-func (r *Request) trialSize(cluster *Cluster, entities []dynconfig.Entity) (percent int, whyLarger string, err error) {
+// trialSize returns the percentage to store, and the reason if the trial is larger than requested. all has the clients
+// that the request reaches without a percentage.
+func (r *Request) trialSize(cluster *Cluster, entities []dynconfig.Entity, all []Client) (percent int, whyLarger string, err error) {
 	if r.Percent == 0 {
 		return 0, "", nil
 	}
-	all := r.reachedClients(cluster, entities, 0)
 	if reached := r.reachedClients(cluster, entities, r.Percent); len(reached) > 0 {
 		return r.Percent, wholeGroupReason(reached, all, r.Percent), nil
 	}

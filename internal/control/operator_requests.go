@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
@@ -25,6 +26,9 @@ type ClusterBrokers struct {
 // Request sends a request that any broker can answer. It prefers the seeds.
 func (b ClusterBrokers) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	broker, _, err := b.find(ctx)
+	if err != nil && b.Cluster == "" && !IsWrongCluster(err) && !cfgerrors.Final(err) {
+		broker, err = b.Client.SeedBrokers()[0], nil // a seed needs no check then, and was only asked to find one that is up
+	}
 	if err != nil {
 		return nil, err
 	}

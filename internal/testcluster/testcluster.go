@@ -49,6 +49,7 @@ func (c *Cluster) Setup(s admin.Setup) *Cluster {
 		c.Admin, err = admin.New(c.PlainClient(kgo.Dialer(c.Net.DialContext)))
 		require.NoError(c.T, err)
 	}
+	s.DropLostOverrides = true // tests replace the topic under running clients on purpose
 	_, err := c.Admin.Setup(c.T.Context(), s)
 	require.NoError(c.T, err)
 	return c

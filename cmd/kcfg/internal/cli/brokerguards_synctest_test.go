@@ -144,3 +144,20 @@ func TestTheManualListsEveryGuard(t *testing.T) {
 		assert.Contains(t, string(page), "\n| `"+guard+"` | ")
 	}
 }
+
+func TestAChangeFetchesTheOldOverridesOnce(t *testing.T) {
+	withCanary(t, "", func(fx *fixture, _ func()) {
+		id := fx.kfake.TopicInfo("_kcfg_dynamic_configs").TopicID
+		fromStart := 0
+		intercept(fx, kmsg.Fetch, func(r *kmsg.FetchRequest) kmsg.Response {
+			if topic := r.Topics[0]; topic.TopicID == id && topic.Partitions[0].FetchOffset == 0 {
+				fromStart++
+			}
+			return nil
+		})
+		for i, line := range []string{setAcksAll + " --percent 60 -y", confirmYes, "undo 6 -y"} {
+			fx.mustRunLine(line)
+			assert.Equal(fx, i+1, fromStart, line)
+		}
+	})
+}

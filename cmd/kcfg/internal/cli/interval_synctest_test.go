@@ -24,8 +24,6 @@ func keepHeaders() kfake.Opt {
 	return kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "999999999"})
 }
 
-var hiddenClientsWarning = regexp.MustCompile(`until (\S+), lists, guards and watches can miss running clients`)
-
 // hiddenUntil returns until when the guard hidden-clients says that clients can be missing.
 func (fx *fixture) hiddenUntil(r runResult) time.Time {
 	match := regexp.MustCompile(`could miss running clients for (\w+)`).FindStringSubmatch(r.err)

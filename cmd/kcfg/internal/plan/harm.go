@@ -98,15 +98,15 @@ func (h *harm) find(forecasts ...forecast) (first harmCase, ok bool) {
 // equal times would object to shortening a trial, whose harm merely comes sooner. Comparing with the present, or with
 // the worst time, would miss a temporary harm that becomes permanent.
 //
-// The guards cover a harm that comes forward to the present, but no guard sees a restarted client. For a restart, the
-// present is therefore compared only with the present.
+// The present is compared only with the present, because a client loses its protection at once, even if it would have
+// lost it later anyway.
 //
 // After a restart, the client must also be worse off than outside the canaries. Otherwise, confirming a canary would be
 // blocked for an ID that lacks its value so far, merely because a larger canary selects that ID.
 func (h *harm) findAt(f *forecast, i int) (harmCase, bool) {
 	with, needsRestart := f.with[i], f.outside != nil
 	without := f.without[i:]
-	if needsRestart && i == 0 {
+	if i == 0 {
 		without = without[:1]
 	}
 	if !h.isWorseThanAll(with, without) || needsRestart && !h.isWorseThanAll(with, f.outside[i:i+1]) {

@@ -290,11 +290,15 @@ func (m *harmModel) timeline(configured string, settings map[dynconfig.Target]dy
 	return values
 }
 
-// harmedHours returns the hours from which a client never has it as bad without the change.
+// harmedHours returns the hours from which a client never has it as bad without the change. The first
+// hour counts even if the client would get the value later anyway.
 func (m *harmModel) harmedHours(configured string, with, without timeline) (hours []int) {
 	worstAhead := 0
 	for hour, value := range slices.Backward(with[:]) {
 		worstAhead = max(worstAhead, m.severity[without[hour]])
+		if hour == 0 {
+			worstAhead = m.severity[without[0]]
+		}
 		if m.severity[value] > worstAhead && !m.isExcused(value, configured) {
 			hours = append(hours, hour)
 		}
@@ -302,18 +306,13 @@ func (m *harmModel) harmedHours(configured string, with, without timeline) (hour
 	return hours
 }
 
-// restartHarms tries every slot, and returns by hour the added harmful values that only a canary gives a client. No
-// guard sees a restart, so a value counts in the first hour even if the client would get it later anyway.
+// restartHarms tries every slot, and returns by hour the added harmful values that only a canary gives a client.
 func (m *harmModel) restartHarms(configured string, after, before map[dynconfig.Target]dynconfig.Setting) map[int][]string {
 	values := make(map[int][]string)
 	outside := m.timeline(configured, after, 99)
 	for slot := range 99 {
 		with, without := m.timeline(configured, after, slot), m.timeline(configured, before, slot)
-		hours := m.harmedHours(configured, with, without)
-		if m.severity[with[0]] > m.severity[without[0]] && !m.isExcused(with[0], configured) {
-			hours = append(hours, 0)
-		}
-		for _, hour := range hours {
+		for _, hour := range m.harmedHours(configured, with, without) {
 			if m.severity[with[hour]] > m.severity[outside[hour]] {
 				values[hour] = append(values[hour], with[hour])
 			}
@@ -427,15 +426,15 @@ func (m *harmModel) checkRandomChange(t *testing.T, set *rules.Set, r *rand.Rand
 		require.Greater(t, m.severity[with[0]], m.severity[without[0]], "%s: the guard looks only at the present", name)
 	}
 
-	isNamed := isBlocked || slices.ContainsFunc(sideEffectsOf(t, cluster, *p), func(text string) bool {
-		return strings.Contains(text, m.phrase) && !addedHarmText.MatchString(text)
+	isNamed := isBlocked || slices.ContainsFunc(p.sideEffects(cluster, set), func(f Finding) bool {
+		return strings.Contains(f.Text, m.phrase) && !addedHarmText.MatchString(f.Text)
 	})
 	hours := m.harmedHours(configured, with, without)
 	var restarts map[int][]string
 	if hasCanaries && !isNamed && m.key != dynconfig.SessionTimeout { // a restart keeps the group
 		restarts = m.restartHarms(configured, after, before)
 	}
-	if len(hours) > 0 || len(restarts) > 0 || m.severity[with[0]] > m.severity[without[0]] && !m.isExcused(with[0], configured) {
+	if len(hours) > 0 || len(restarts) > 0 {
 		checked := planOf(cluster, stored, change)
 		checked.Check(cluster, set)
 		if value == oldValue && onlyReduces(oldTrial, trial) {

@@ -52,7 +52,7 @@ func loseTopic(t *testing.T, how string, adm *admin.Client, kafka *kadm.Client) 
 	case "recreated":
 		_, err = kafka.CreateTopic(t.Context(), 1, 1, nil, overridesTopic)
 	case "set up again":
-		_, err = adm.Setup(t.Context(), admin.Setup{})
+		_, err = adm.Setup(t.Context(), admin.Setup{DropLostOverrides: true})
 	}
 	require.NoError(t, err)
 }
@@ -88,7 +88,7 @@ func TestALostOverridesTopicIsReportedUntilOverridesAreWritten(t *testing.T) {
 				time.Sleep(30 * time.Second)
 				assert.Contains(t, read(), "kcfg restore FILE")
 
-				_, err = adm.Setup(t.Context(), admin.Setup{})
+				_, err = adm.Setup(t.Context(), admin.Setup{DropLostOverrides: true})
 				require.NoError(t, err)
 				_, err = adm.AlterOverrides(t.Context(), admin.Change{}, set)
 				require.NoError(t, err)
@@ -164,10 +164,6 @@ func TestOverridesAreShownBeforeAnyReportCouldBeRead(t *testing.T) {
 		read := newReadFunc(t, adm)
 		got := read()
 		assert.Contains(t, got, "alice")
-		assert.NotContains(t, got, "--delete acks", "the guards need the reports")
-
-		_, err = adm.Setup(t.Context(), admin.Setup{})
-		require.NoError(t, err)
-		assert.Contains(t, read(), "--delete acks")
+		assert.Contains(t, got, "--delete acks")
 	})
 }

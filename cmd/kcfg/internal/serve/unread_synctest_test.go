@@ -46,7 +46,7 @@ func TestPagesTellUnreadTopicsFromMissingAndEmptyOnes(t *testing.T) {
 		assert.Contains(t, read("/"), "A broker is down")
 		assert.NotContains(t, read("/"), "kcfg setup")
 
-		_, err = adm.Setup(t.Context(), admin.Setup{})
+		_, err = adm.Setup(t.Context(), admin.Setup{DropLostOverrides: true})
 		require.NoError(t, err)
 		fault := fake.Fault(failReads("_kcfg_dynamic_configs"))
 		assert.NotContains(t, read("/"), "kcfg setup")

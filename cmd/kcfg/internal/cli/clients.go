@@ -67,7 +67,7 @@ func clientsTable(t *output.Table, directory fleet.Directory, all []*fleet.Clien
 			c.Kind, c.Software, reportedCell(c.Host, c.Withheld.Host), formatTime(c.Since), formatTime(c.At), clientState(c),
 			output.Long(strings.Join(overrides, ", ")))
 	}
-	t.Line("%s. The data is self-reported and unverified.", pluralize(len(all), "client"))
+	t.Line("%s. The data is self-reported and unverified.", output.Plural(len(all), "client"))
 	if slices.ContainsFunc(all, (*fleet.Client).LacksUser) {
 		t.Line("%s", fleet.UnknownUser)
 	}

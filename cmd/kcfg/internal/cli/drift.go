@@ -115,7 +115,7 @@ func (a *app) printDriftSince(ctx context.Context, path string, filter *clientFi
 		}
 		return a.printer.Print(map[string]any{"since": saved.Taken, "applications": diffs}, func(t *output.Table) {
 			snapshotDiffTable(t, diffs)
-			t.Line("%s changed since %s.", pluralize(len(diffs), "application"), cmp.Or(formatTime(saved.Taken), "the snapshot"))
+			t.Line("%s changed since %s.", output.Plural(len(diffs), "application"), cmp.Or(formatTime(saved.Taken), "the snapshot"))
 		})
 	})
 }
@@ -127,10 +127,10 @@ func snapshotDiffTable(t *output.Table, all []snapshot.Application) {
 	}
 	for _, a := range all {
 		if a.State != snapshot.Changed {
-			t.Row(&a.Name, a.User, output.Word(a.State+" ("+pluralize(a.Clients, "client")+")"))
+			t.Row(&a.Name, a.User, output.Word(a.State+" ("+output.Plural(a.Clients, "client")+")"))
 		}
 		for _, c := range a.Changes {
-			detail := pluralize(c.Clients, "client")
+			detail := output.Plural(c.Clients, "client")
 			if c.Override != "" {
 				detail += ", an override " + c.Override
 			} else if c.Release != "" {

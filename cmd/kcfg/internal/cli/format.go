@@ -50,5 +50,3 @@ func originText(origin dynconfig.Origin) string {
 	}
 	return text
 }
-
-func pluralize(n int, noun string) string { return output.Plural(n, noun) }

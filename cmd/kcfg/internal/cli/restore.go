@@ -10,6 +10,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/change"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -84,7 +85,7 @@ func (a *app) backupOf(file *overridefile.File, b admin.Backup) (admin.Backup, e
 		return b, errors.New("--replicas must be greater than zero")
 	}
 	if len(file.Users) > 0 {
-		a.warn("the file is limited to %s; clients of other users will drop their overrides", pluralize(len(file.Users), "user"))
+		a.warn("the file is limited to %s; clients of other users will drop their overrides", output.Plural(len(file.Users), "user"))
 	}
 	b.Cluster = file.Cluster
 	b.Name = cmp.Or(b.Name, file.Name)

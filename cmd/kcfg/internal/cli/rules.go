@@ -52,7 +52,7 @@ func (a *app) rulesCommand() *cobra.Command {
 			}
 			return a.printer.Print(document, func(t *output.Table) {
 				if file != "" {
-					t.Line("%s is valid: %s, %s, %s.", file, pluralize(len(set.Rules), "rule"), pluralize(len(set.Owners), "owner"), pluralize(len(set.Exceptions), "exception"))
+					t.Line("%s is valid: %s, %s, %s.", file, output.Plural(len(set.Rules), "rule"), output.Plural(len(set.Owners), "owner"), output.Plural(len(set.Exceptions), "exception"))
 					return
 				}
 				for line := range strings.SplitSeq(strings.TrimSuffix(text, "\n"), "\n") {

@@ -78,7 +78,7 @@ func (w *waitReporter) cause() string {
 		return "some clients have not applied the change yet"
 	case time.Since(w.throttledUntil) < firstNoticeAfter:
 		return fmt.Sprintf("a quota throttles this command (%s so far); raise the quota that applies to the command's user and the client ID kcfg, or limit the wait with --timeout",
-			pluralize(w.throttles, "throttled response"))
+			output.Plural(w.throttles, "throttled response"))
 	case w.lastErr != nil:
 		return "the last error was: " + stripPrefixes(w.lastErr.Error())
 	}

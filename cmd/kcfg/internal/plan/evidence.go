@@ -6,6 +6,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -84,7 +85,7 @@ func startedOutside(cluster *Cluster, before index, promoted []dynconfig.Overrid
 		}
 	}
 	for trial, n := range clientCounts {
-		out.Block(newClient, countClients(n)+" started outside "+trialText(trial)+" since it began, as a crashed client does; "+
+		out.Block(newClient, output.Plural(n, "client")+" started outside "+trialText(trial)+" since it began, as a crashed client does; "+
 			"go on only if no client in the trial has exited, as after a scale-up")
 	}
 	return out

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -31,9 +32,9 @@ func (p *Plan) addFetchWaitNote(cluster *Cluster) {
 	case len(waits) == 0:
 		p.Findings.noteRisk(text + "5000 ms by default in kgo. No report shows the clients' value.")
 	case slices.Min(waits) == slices.Max(waits):
-		p.Findings.noteRisk(fmt.Sprintf("%s%d ms for %s.", text, waits[0], countClients(len(waits))))
+		p.Findings.noteRisk(fmt.Sprintf("%s%d ms for %s.", text, waits[0], output.Plural(len(waits), "client")))
 	default:
-		p.Findings.noteRisk(fmt.Sprintf("%s%d to %d ms for %s.", text, slices.Min(waits), slices.Max(waits), countClients(len(waits))))
+		p.Findings.noteRisk(fmt.Sprintf("%s%d to %d ms for %s.", text, slices.Min(waits), slices.Max(waits), output.Plural(len(waits), "client")))
 	}
 }
 

@@ -105,7 +105,7 @@ func (p *Plan) objections(set *rules.Set, now time.Time) (out Findings) {
 		}
 	}
 	for o, n := range clientCounts {
-		out.Block(o.Guard, "for "+countClients(n)+", "+o.Text)
+		out.Block(o.Guard, "for "+output.Plural(n, "client")+", "+o.Text)
 	}
 	for key, isUsed := range used {
 		if !isUsed {
@@ -244,5 +244,3 @@ func (p *Plan) unmaskedRules(set *rules.Set, now time.Time) (names []string) {
 	}
 	return names
 }
-
-func countClients(n int) string { return output.Plural(n, "client") }

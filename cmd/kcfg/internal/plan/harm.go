@@ -62,7 +62,7 @@ func (p *Plan) addedHarm(cluster *Cluster, set *rules.Set, named Findings) (out 
 		}
 	}
 	for _, found := range withoutRepeats(slices.Collect(maps.Keys(clientCounts))) {
-		text := countClients(clientCounts[found]) + ", " + found.when + ", " + found.values + " " + found.harm.effect
+		text := output.Plural(clientCounts[found], "client") + ", " + found.when + ", " + found.values + " " + found.harm.effect
 		if found.isConfirmed {
 			out.noteRisk("For " + text + ". This is accepted, because the change makes the value of a trial permanent.")
 		} else {

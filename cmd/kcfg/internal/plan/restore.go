@@ -71,7 +71,7 @@ func (p *Plan) CheckRestore(cluster *Cluster, backup []dynconfig.Override) {
 		}
 	}
 	for _, setting := range slices.Sorted(maps.Keys(clientCounts)) {
-		p.Findings.Block(LostOverrides, countClients(clientCounts[setting])+" would drop the override "+setting+
+		p.Findings.Block(LostOverrides, output.Plural(clientCounts[setting], "client")+" would drop the override "+setting+
 			", which the file lacks or suspends; restore a newer export, or add the override to the file")
 	}
 }

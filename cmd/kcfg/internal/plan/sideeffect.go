@@ -8,6 +8,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -25,7 +26,7 @@ func (p *Plan) sideEffects(cluster *Cluster, set *rules.Set) Findings {
 	}
 	out = append(out, p.failingValues(cluster)...)
 	if n := p.countStalledFetches(cluster); n > 0 {
-		out.Block(stalledFetch, "for "+countClients(n)+", fetch.min.bytes would exceed the partition limit (max.partition.fetch.bytes, or fetch.max.bytes if lower), "+
+		out.Block(stalledFetch, "for "+output.Plural(n, "client")+", fetch.min.bytes would exceed the partition limit (max.partition.fetch.bytes, or fetch.max.bytes if lower), "+
 			"so a fetch of few partitions waits for fetch.max.wait.ms even if the consumer lags")
 	}
 	if p.setsZeroMinBytes(cluster.Now) {
@@ -46,7 +47,7 @@ func (p *Plan) failingValues(cluster *Cluster) (out Findings) {
 		troubled := troubledOf(o.Entity)
 		if n := countRejected(troubled, o); n > 0 {
 			out.Block(failingValue, fmt.Sprintf(`brokers rejected a batch of %s with %s=%s for %s, and no later batch shows that the value works; `+
-				`run "kcfg status" for the error`, countClients(n), o.Key, newValue(o.Setting), EntityText(o.Entity)))
+				`run "kcfg status" for the error`, output.Plural(n, "client"), o.Key, newValue(o.Setting), EntityText(o.Entity)))
 		}
 		for _, f := range failuresOf(troubled, o) {
 			nextStep := `run "kcfg status" for the next step` // the value may already be rolled back
@@ -54,7 +55,7 @@ func (p *Plan) failingValues(cluster *Cluster) (out Findings) {
 				nextStep = f.NextStep()
 			}
 			out.Block(failingValue, fmt.Sprintf("%s=%s for %s is failing on %s with %s; %s",
-				o.Key, newValue(o.Setting), EntityText(o.Entity), countClients(f.Clients), f.Cause(), nextStep))
+				o.Key, newValue(o.Setting), EntityText(o.Entity), output.Plural(f.Clients, "client"), f.Cause(), nextStep))
 		}
 	}
 	return out

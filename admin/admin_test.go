@@ -35,13 +35,14 @@ func TestNewRefusesInvalidOptions(t *testing.T) {
 	require.ErrorContains(t, err, "Transport(9)")
 }
 
-func TestSetupGrantsOnlyTheRequiredACLs(t *testing.T) {
+func TestAGrantGivesEachRoleOnlyItsPermissions(t *testing.T) {
 	c := testcluster.New(t, kfake.EnableSASL(), kfake.EnableACLs(), kfake.Superuser("PLAIN", "admin", "pw"),
 		kfake.User("PLAIN", "app", "pw"), kfake.User("PLAIN", "ops", "pw"))
 	as := func(user string) kgo.Opt { return kgo.SASL(plain.Auth{User: user, Pass: "pw"}.AsMechanism()) }
-	_, err := adminOf(t, c.PlainClient(as("admin"))).Setup(t.Context(), admin.Setup{
-		Applications: []string{"app"}, Operators: []string{"User:ops"}, ApplyACLs: true,
-	})
+	a := adminOf(t, c.PlainClient(as("admin")))
+	_, err := a.Setup(t.Context(), admin.Setup{})
+	require.NoError(t, err)
+	_, err = a.GrantACLs(t.Context(), false, admin.ACLPlan{Applications: []string{"app"}, Operators: []string{"User:ops"}, IfNoACL: admin.DenyIfNoACL})
 	require.NoError(t, err)
 
 	app, err := client.New(c.Opts(as("app"), kgo.ClientID("orders")))

@@ -149,9 +149,7 @@ func TestAFailedMetadataResponseIsNotAClusterWithoutBrokers(t *testing.T) {
 			}
 			return &kmsg.MetadataResponse{Version: r.GetVersion(), ErrorCode: kerr.RebootstrapRequired.Code}, nil, true
 		})
-		_, _, err := a.SplitACLs(t.Context(), []admin.ACL{{Type: kmsg.ACLResourceTypeTopic, Name: "orders"}})
-		require.ErrorIs(t, err, kerr.RebootstrapRequired)
-		_, err = a.Setup(t.Context(), admin.Setup{ReportsOnly: true})
+		_, err := a.Setup(t.Context(), admin.Setup{ReportsOnly: true})
 		require.ErrorIs(t, err, kerr.RebootstrapRequired, "the number of brokers decides the replication factor")
 	})
 }

@@ -126,7 +126,7 @@ func TestADeniedOverridesTopicIsAnErrorUntilReadIsGranted(t *testing.T) {
 			assert.Len(t, c.Reports("app"), 1)
 			require.NoError(t, c.Client(c.appOpts(), client.AcceptOverrides()).Refresh(t.Context()))
 
-			_, err = c.Admin.Setup(t.Context(), admin.Setup{ReportsOnly: reportsOnly, Applications: []string{"app"}, ApplyACLs: true, FirstACLs: true})
+			_, err = c.Admin.GrantACLs(t.Context(), false, admin.ACLPlan{Applications: []string{"app"}, IfNoACL: admin.DenyIfNoACL})
 			require.NoError(t, err)
 			time.Sleep(30 * time.Second)
 			assert.NoError(t, cl.Status().Err)

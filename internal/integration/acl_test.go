@@ -53,7 +53,8 @@ func TestRequiredApplicationACLsAreEnoughAndEachIsNeeded(t *testing.T) {
 		"unseen.":   {kadm.OpWrite, 0, `"unseen._kcfg_clients" is not set up`},
 	} {
 		t.Run(prefix, func(t *testing.T) {
-			c := setUp(t, prefix, admin.Setup{Operators: []string{kafkatest.Bob}, ApplyACLs: true})
+			c := setUp(t, prefix, admin.Setup{})
+			c.grant(admin.ACLPlan{Operators: []string{kafkatest.Bob}})
 			acls := []admin.ACL{{Operation: kadm.OpRead, Name: c.orders}, {Operation: kadm.OpWrite, Name: c.orders}}
 			for _, acl := range admin.RequiredACLs(admin.ACLPlan{Applications: []string{kafkatest.Alice}, TopicsPrefix: prefix}) {
 				if acl.Operation == tt.without {
@@ -104,8 +105,10 @@ func TestRequiredApplicationACLsAreEnoughAndEachIsNeeded(t *testing.T) {
 // Operators can describe all topics, so this test must not run in parallel with tests that hide a topic from
 // Alice.
 func TestTwoTeamsCannotReadChangeOrFakeEachOthersClients(t *testing.T) {
-	c := setUp(t, "red.", admin.Setup{Applications: []string{kafkatest.Alice}, Operators: []string{kafkatest.Alice}, ApplyACLs: true, Interval: time.Second})
-	blue := setUp(t, "blue.", admin.Setup{Applications: []string{kafkatest.Bob}, Operators: []string{kafkatest.Bob}, ApplyACLs: true, Interval: time.Second})
+	c := setUp(t, "red.", admin.Setup{Interval: time.Second})
+	c.grant(admin.ACLPlan{Applications: []string{kafkatest.Alice}, Operators: []string{kafkatest.Alice}})
+	blue := setUp(t, "blue.", admin.Setup{Interval: time.Second})
+	blue.grant(admin.ACLPlan{Applications: []string{kafkatest.Bob}, Operators: []string{kafkatest.Bob}})
 	defer func() {
 		_, err := c.kafka.DeleteACLs(t.Context(), kadm.NewACLs().Topics("*").ResourcePatternType(kadm.ACLPatternLiteral).Allow().AllowHosts().Operations(kadm.OpAny))
 		assert.NoError(t, err)

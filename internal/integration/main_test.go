@@ -94,6 +94,14 @@ func setUp(t *testing.T, prefix string, s admin.Setup) *cluster {
 	return c
 }
 
+// grant creates the ACLs of a plan. The brokers have Kafka's default, which denies.
+func (c *cluster) grant(plan admin.ACLPlan) {
+	c.t.Helper()
+	plan.IfNoACL = admin.DenyIfNoACL
+	_, err := c.admin.GrantACLs(c.t.Context(), false, plan)
+	require.NoError(c.t, err)
+}
+
 // opts returns the options of an application without authentication.
 func (c *cluster) opts(more ...kgo.Opt) []kgo.Opt {
 	return append([]kgo.Opt{

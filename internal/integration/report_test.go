@@ -22,7 +22,8 @@ import (
 
 func TestReporterReportsTheClientsUser(t *testing.T) {
 	t.Parallel()
-	c := setUp(t, "", admin.Setup{Applications: []string{kafkatest.Alice, kafkatest.Bob}, ApplyACLs: true})
+	c := setUp(t, "", admin.Setup{})
+	c.grant(admin.ACLPlan{Applications: []string{kafkatest.Alice, kafkatest.Bob}})
 	c.awaitACLs(kafkatest.Bob, c.reports) // Bob's ACLs are created last
 	bob := plain.Auth{User: kafkatest.Bob, Pass: kafkatest.Password(kafkatest.Bob)}.AsMechanism()
 	for id, tt := range map[string]struct {

@@ -107,7 +107,7 @@ func TestUsageErrorsExplainTheMistake(t *testing.T) {
 		"alter --topic a --add-config-file no/such/file": "unable to read", "alter --topic a --add-config hunter2,b=1": "key=value", "alter --topic a --delete-config=": "a key must consist of",
 
 		"setup --interval 1ms": "--interval", "setup --apply-acls": "--application or an --operator", "setup --reports-only --name x": "--reports-only", "setup --application=": "--application is empty", "setup --replicas -1": "--replicas",
-		"acls": "no principal given", "acls --application a --topic b": "require --operator", "acls --operator a --topic=": "--topic is empty", "broker --port 65536": "--port",
+		"acls": "no principal given", "acls --application a --if-no-acl true": "use allow or deny", "acls --application a --topic b": "require --operator", "acls --operator a --topic=": "--topic is empty", "broker --port 65536": "--port",
 	} {
 		var out, err bytes.Buffer
 		code := Run(t.Context(), &out, &err, append([]string{"--bootstrap-server", "127.0.0.1:1"}, strings.Fields(args)...))

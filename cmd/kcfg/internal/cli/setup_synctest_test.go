@@ -3,9 +3,7 @@
 package cli
 
 import (
-	"context"
 	"fmt"
-	"net"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -67,48 +65,6 @@ func TestSetupWarnsAboutTheLoadOnTheLeaderOfTheOverridesTopic(t *testing.T) {
 	})
 }
 
-// hidePrincipal wraps the command's connections, which could then use a client certificate for all that kcfg knows.
-func (fx *fixture) hidePrincipal() {
-	cl, err := kgo.NewClient(fx.clientOpts...)
-	require.NoError(fx, err)
-	defer cl.Close()
-	dial := cl.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
-	fx.clientOpts = append(fx.clientOpts, kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-		conn, err := dial(ctx, network, host)
-		return struct{ net.Conn }{conn}, err
-	}))
-}
-
-func TestFirstACLsNeedAnOperatorOrForceIfTheCallerIsUnknown(t *testing.T) {
-	for _, command := range []string{"setup --apply-acls", "acls --apply"} {
-		for flags, want := range map[string]struct{ out, warning string }{
-			"":                  {`^$`, "(?s)name your principal with --operator.*--force first-acl"},
-			"--force first-acl": {`(?s)User:\* +READ.*User:orders +READ`, "your principal is unknown"},
-			"--operator CN=ops": {`User:CN=ops +ALL +TOPIC +_kcfg_dynamic_configs`, "super users and User:CN=ops keep all permissions"},
-		} {
-			withCluster(t, func(fx *fixture) {
-				fx.mustRun("setup")
-				fx.hidePrincipal()
-				intercept(fx, kmsg.DescribeConfigs, func(r *kmsg.DescribeConfigsRequest) kmsg.Response {
-					if r.Resources[0].ResourceType != kmsg.ConfigResourceTypeBroker {
-						return nil
-					}
-					return &kmsg.DescribeConfigsResponse{Version: r.Version, Resources: []kmsg.DescribeConfigsResponseResource{{
-						ResourceType: kmsg.ConfigResourceTypeBroker,
-						ResourceName: r.Resources[0].ResourceName,
-						Configs:      []kmsg.DescribeConfigsResponseResourceConfig{{Name: "allow.everyone.if.no.acl.found"}},
-					}}}
-				})
-				r := fx.runLine(command + " --application orders " + flags)
-				assert.Equal(t, exitOK, r.code)
-				assert.Regexp(t, want.warning, r.err)
-				_, created, _ := strings.Cut(r.out, "PRINCIPAL")
-				assert.Regexp(t, want.out, created)
-			})
-		}
-	}
-}
-
 func TestReportsOnlySetupAllowsNoOverrides(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		out := fx.mustRun("setup", "--reports-only", "--topics-prefix", "team.")
@@ -124,11 +80,11 @@ func TestReportsOnlySetupAllowsNoOverrides(t *testing.T) {
 
 func TestACLsAreListedAndCreated(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		plan := []string{"acls", "--operator", "User:it's $5", "--topic", "a b", "--group", "g", "--brokers"}
+		plan := []string{"acls", "--operator", "User:it's $5", "--topic", "a b", "--group", "g", "--brokers", "--if-no-acl", "deny"}
 		fx.runGolden("acls", plan...)
 		fx.runGolden("acls-applied", append(plan, "--apply")...)
-		fx.runGolden("acls.json", "acls", "--application", "orders", "-o", "json")
-		assert.NotContains(t, fx.mustRun("acls", "--operator", "User:a\x1b[31m\u202eb"), "\x1b")
+		fx.runGolden("acls.json", "acls", "--if-no-acl", "deny", "--application", "orders", "-o", "json")
+		assert.NotContains(t, fx.mustRun("acls", "--if-no-acl", "deny", "--operator", "User:a\x1b[31m\u202eb"), "\x1b")
 	})
 }
 
@@ -136,7 +92,7 @@ func TestACLCommandsAreQuotedForTheShell(t *testing.T) {
 	if _, err := exec.LookPath("sh"); err != nil {
 		t.Skip("needs sh to interpret the quoting")
 	}
-	out := mustRun(t, "acls", "--operator", `User:it's "$HOME" \ *`)
+	out := mustRun(t, "acls", "--if-no-acl", "deny", "--operator", `User:it's "$HOME" \ *`)
 	line, _, _ := strings.Cut(out, "\n")
 	got, err := exec.CommandContext(t.Context(), "sh", "-c", strings.Replace(line, "kafka-acls.sh", `printf '%s\n'`, 1)).Output()
 	require.NoError(t, err)
@@ -253,7 +209,7 @@ func TestCommandsNameAPrefixThatMakesAnIllegalTopicName(t *testing.T) {
 			for line, want := range map[string]int{
 				"setup": exitFailed, "clients": exitFailed, "status": exitFailed, "history": exitFailed, "suspend -y": exitFailed,
 				alterHeartbeat: exitFailed, "restore -y " + backup: exitFailed, "restore --dry-run " + backup: exitFailed,
-				"describe --entity-type users": exitOK, "describe --entity-type users -o json": exitOK, "acls --application User:alice": exitOK,
+				"describe --entity-type users": exitOK, "describe --entity-type users -o json": exitOK, "acls --if-no-acl deny --application User:alice": exitOK,
 			} {
 				r := fx.run(append(strings.Fields(line), "--topics-prefix", prefix)...)
 				assert.Equal(fx, want, r.code, line)

@@ -34,12 +34,19 @@ func answerAsStarting(c *kfake.Cluster, first, last int32) *atomic.Int32 {
 }
 
 func TestACommandHasTheSameResultWhicheverRequestAStartingBrokerAnswers(t *testing.T) {
+	withReportingClient := func(fn func(fx *fixture)) {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			fx.produceReports(newReport("one", nil))
+			fn(fx)
+		})
+	}
 	for _, line := range []string{
-		"status", "setup --interval 1m", "setup --topics-prefix new.", "acls --apply --operator ops", "describe --entity-type brokers --all",
+		"status", "setup --interval 1m", "setup --topics-prefix new.", "acls --apply --operator ops --if-no-acl allow", "describe --entity-type brokers --all",
 	} {
 		var want runResult
 		var requests int32
-		withOpenCluster(t, func(fx *fixture) {
+		withReportingClient(func(fx *fixture) {
 			count := answerAsStarting(fx.kfake, 0, 0)
 			want = fx.runLine(line)
 			requests = count.Load()
@@ -47,7 +54,7 @@ func TestACommandHasTheSameResultWhicheverRequestAStartingBrokerAnswers(t *testi
 		require.Equal(t, exitOK, want.code, want.err)
 		require.Greater(t, requests, int32(1))
 		for n := range requests {
-			withOpenCluster(t, func(fx *fixture) {
+			withReportingClient(func(fx *fixture) {
 				answerAsStarting(fx.kfake, n+1, n+1)
 				got := fx.runLine(line)
 				assert.Equal(fx, exitOK, got.code, "%s, request %d: %s", line, n+1, got.err)

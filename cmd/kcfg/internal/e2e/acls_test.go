@@ -4,13 +4,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -28,96 +26,20 @@ const (
 	everything = "READ WRITE DELETE ALTER_CONFIGS"
 )
 
-const (
-	grantOperator = "acls --apply --operator bob"
-	grantInOutage = grantOperator + " --topic _kcfg_dynamic_configs"
-	stateTopic    = " --topic __transaction_state"
-	onlyIfFalse   = " --named-only --force first-acl"
-)
-
-func TestGrantsLockNobodyOutIfTheBrokersAllowEveryone(t *testing.T) {
-	c := startACLCluster(t, "true")
-	c.run(kafkatest.Admin, grantOperator, 0)
-	c.assertAccess(kafkatest.Alice, "WRITE", "READ")
-	c.assertAccess(kafkatest.Bob, "READ WRITE", "READ WRITE")
-	c.assertDescribesVisibleTopics(kafkatest.Alice)
-
-	assert.Contains(t, c.run(kafkatest.Admin, grantInOutage+stateTopic, 2), "leave out"+stateTopic+":")
-	c.run(kafkatest.Admin, grantInOutage, 0)
-	c.lowerMinInSyncReplicas()
-
-	c.reset()
-	c.run(kafkatest.Bob, "setup --apply-acls --application orders", 0)
-	c.assertAccess(kafkatest.Alice, "WRITE", "READ")
-	c.assertAccess(kafkatest.Bob, everything, everything)
-
-	c.reset()
-	assert.Contains(t, c.run(kafkatest.Bob, "setup --apply-acls --application alice --named-only", 0), "other users lose their access")
-	c.assertAccess(kafkatest.Alice, "WRITE", "READ")
-	c.assertAccess(kafkatest.Bob, nothing, nothing)
-}
-
-func TestThePrintedCommandsEndTheLockoutOfAForcedGrant(t *testing.T) {
-	c := startACLCluster(t, "true")
-	for _, command := range []string{"acls --apply --topic orders", "setup --apply-acls"} {
-		c.reset(allow(kafkatest.Bob, kadm.OpDescribe).Groups("kept"))
-		out := c.execute(kafkatest.Bob, command+" --application alice --operator bob --operator carol"+onlyIfFalse, 0)
-		require.ErrorIs(t, c.produce(), kerr.TopicAuthorizationFailed)
-		c.execute(kafkatest.Bob, "acls --apply --application *", 3) // the caller has lost Alter
-
-		c.runRemovals(out, "bypassed the guard first-acl")
-		require.NoError(t, c.produce())
-		c.assertAccess(kafkatest.Alice, "WRITE", "READ")    // kcfg's topics stay closed
-		c.assertAccess(kafkatest.Bob, "READ", "READ WRITE") // the grant did not name Bob as an application
-		reopen := regexp.MustCompile(`(?m)^ +kcfg (acls .*)`).FindStringSubmatch(out)
-		require.NotNil(t, reopen, out)
-		c.run(kafkatest.Bob, strings.ReplaceAll(reopen[1], "'", ""), 0)
-		c.assertAccess(kafkatest.Bob, "READ WRITE", "READ WRITE")
-		c.assertAccess(kafkatest.Alice, "WRITE", "READ")
-		kept, err := c.admin.DescribeACLs(t.Context(), allow(kafkatest.Bob, kadm.OpDescribe).Groups("kept"))
-		require.NoError(t, err)
-		assert.Len(t, kept[0].Described, 1)
-		// The guard finds the same open resources as before, and the cluster accepts the caller's grants again.
-		assert.Contains(t, c.run(kafkatest.Bob, grantOperator+" --application *", 0), "the first ACL on cluster kafka-cluster, group *, topic * denies")
+// Each setting needs a broker of its own. Admin is a super user, and Bob is an ordinary user.
+func TestAGrantWithTheTrueAnswerChangesOnlyTheAccessThatItShould(t *testing.T) {
+	for _, setting := range []string{"true", "false", ""} {
+		t.Run("setting="+setting, func(t *testing.T) {
+			c := startACLCluster(t, setting)
+			for _, caller := range []string{kafkatest.Admin, kafkatest.Bob} {
+				if setting == "true" {
+					c.checkGrantsIfBrokersAllow(caller)
+				} else {
+					c.checkGrantsIfBrokersDeny(caller)
+				}
+			}
+		})
 	}
-}
-
-func TestGrantsOpenNothingInSilenceIfTheBrokersDenyExplicitly(t *testing.T) {
-	c := startACLCluster(t, "false")
-	assert.Contains(t, c.run(kafkatest.Admin, grantInOutage+stateTopic, 2), onlyIfFalse)
-	c.run(kafkatest.Admin, grantInOutage+stateTopic+onlyIfFalse, 0)
-	c.assertAccess(kafkatest.Alice, nothing, nothing)
-	c.assertAccess(kafkatest.Bob, "READ", "READ WRITE ALTER_CONFIGS")
-	c.lowerMinInSyncReplicas()
-
-	// A super user cannot tell, and opens the topics. The printed commands close them again.
-	c.reset()
-	assert.Contains(t, c.run(kafkatest.Admin, grantOperator, 0), "open kcfg's topics to everyone")
-	out := c.run(kafkatest.Admin, grantOperator+onlyIfFalse, 0)
-	c.assertAccess(kafkatest.Alice, "WRITE", "READ")
-	c.runRemovals(out, "existing ACLs for User:*")
-	c.assertAccess(kafkatest.Alice, nothing, nothing)
-
-	// The topics refuse an administrator who is not a super user.
-	c.reset(allow(kafkatest.Bob, kadm.OpAlter, kadm.OpDescribeConfigs).Clusters())
-	assert.Contains(t, c.run(kafkatest.Bob, "acls --apply --application orders", 0), "give User:bob All")
-	c.assertAccess(kafkatest.Alice, nothing, nothing)
-	c.assertAccess(kafkatest.Bob, everything, everything)
-
-	// They refuse only Delete to a team that may run setup, but may not list ACLs.
-	c.reset(
-		allow(kafkatest.Bob, kadm.OpDescribeConfigs).Clusters(),
-		allow(kafkatest.Bob, kadm.OpCreate, kadm.OpRead, kadm.OpWrite, kadm.OpAlterConfigs).Topics("*"),
-		allow(kafkatest.Bob, kadm.OpWrite).TransactionalIDs("*"),
-	)
-	out = c.run(kafkatest.Bob, "setup --application orders", 0)
-	assert.Equal(t, 2, strings.Count(out, "kafka-acls.sh"), out)
-	assert.NotContains(t, out, "kcfg: ")
-
-	// AlterConfigs does not imply Describe. The warning also shows that kcfg finds eligible leader replicas on a real broker.
-	c.reset(allow(kafkatest.Bob, kadm.OpAlterConfigs).Topics("orders"))
-	out = c.run(kafkatest.Bob, "alter --topic orders --set min.insync.replicas=1", 0)
-	assert.Equal(t, kafka.Version() >= "4.1", strings.Contains(out, "you lack Describe"), out)
 }
 
 // aclCluster is a broker that is set up for kcfg, and on which Alice must always be able to produce to "orders".
@@ -128,12 +50,87 @@ type aclCluster struct {
 	setting string // of allow.everyone.if.no.acl.found
 }
 
+// grant makes Bob an operator, also of the topics that he must configure in an outage. No grant names Alice.
+const grant = "acls --apply --application orders --operator bob --topic _kcfg_dynamic_configs --topic __transaction_state"
+
+func (c *aclCluster) checkGrantsIfBrokersAllow(caller string) {
+	c.reset()
+	assert.Contains(c, c.run(caller, grant, 2), "--if-no-acl")
+	c.assertAccess(kafkatest.Alice, everything, everything)
+
+	for range 2 {
+		c.run(caller, grant+" --if-no-acl allow", 0)
+		c.assertAccess(kafkatest.Alice, "WRITE", "READ")
+		if caller == kafkatest.Bob {
+			c.assertAccess(kafkatest.Bob, everything, everything)
+		} else {
+			c.assertAccess(kafkatest.Bob, "READ WRITE", "READ WRITE ALTER_CONFIGS")
+		}
+	}
+	c.assertDescribesVisibleTopics(kafkatest.Alice)
+	c.lowerMinInSyncReplicas()
+
+	// The wrong answer, and the way back of docs/recovery.md.
+	c.reset()
+	c.execute(caller, grant+" --if-no-acl deny", 0)
+	require.ErrorIs(c, c.produce(), kerr.TopicAuthorizationFailed)
+	c.remove(
+		allow(kafkatest.Bob, kadm.OpDescribe, kadm.OpDescribeConfigs).Topics("*"),
+		allow(kafkatest.Bob, kadm.OpDescribeConfigs, kadm.OpAlterConfigs).Topics("__transaction_state"),
+		allow(kafkatest.Bob, kadm.OpDescribe).Groups("*"),
+		allow(kafkatest.Bob, kadm.OpDescribe, kadm.OpDescribeConfigs, kadm.OpAlterConfigs).Clusters(),
+	)
+	c.run(caller, "acls --application * --if-no-acl allow --apply", 0)
+	c.assertAccess(kafkatest.Alice, "WRITE", "READ")
+}
+
+func (c *aclCluster) checkGrantsIfBrokersDeny(caller string) {
+	mayGrant := allow(kafkatest.Bob, kadm.OpAlter).Clusters()
+	c.reset(mayGrant)
+	assert.Contains(c, c.run(caller, grant, 2), "--if-no-acl")
+	c.assertAccess(kafkatest.Bob, nothing, nothing)
+
+	for range 2 {
+		c.run(caller, grant+" --if-no-acl deny", 0)
+		c.assertAccess(kafkatest.Alice, nothing, nothing)
+		c.assertAccess(kafkatest.Bob, "READ", "READ WRITE ALTER_CONFIGS")
+	}
+	c.lowerMinInSyncReplicas()
+	c.run(caller, "acls --apply --application alice", 0) // the topics have ACLs now
+	c.assertAccess(kafkatest.Alice, "WRITE", "READ")
+
+	c.reset(mayGrant, kadm.NewACLs().Deny("User:*").Operations(kadm.OpDescribe).Topics("_").ResourcePatternType(kadm.ACLPatternPrefixed))
+	assert.Contains(c, c.run(caller, grant+" --if-no-acl deny", 2), "Deny ACL")
+
+	// The wrong answer, and the way back of docs/acls.md.
+	c.reset(mayGrant)
+	c.run(caller, grant+" --if-no-acl allow", 0)
+	c.assertAccess(kafkatest.Alice, "WRITE", "READ")
+	c.run(caller, grant+" --if-no-acl deny", 0)
+	c.remove(
+		allow("*", kadm.OpWrite, kadm.OpDescribeConfigs).Topics("_kcfg_clients"),
+		allow("*", kadm.OpRead, kadm.OpDescribeConfigs).Topics("_kcfg_dynamic_configs"),
+		allow(caller, kadm.OpAll).Topics("_kcfg_clients", "_kcfg_dynamic_configs").TransactionalIDs("_kcfg_dynamic_configs"),
+	)
+	c.assertAccess(kafkatest.Alice, nothing, nothing)
+	c.assertAccess(kafkatest.Bob, "READ", "READ WRITE ALTER_CONFIGS")
+
+	// AlterConfigs does not imply Describe. The warning also shows that kcfg finds eligible leader replicas on a real broker.
+	c.reset(allow(kafkatest.Bob, kadm.OpAlterConfigs).Topics("orders"))
+	out := c.run(kafkatest.Bob, "alter --topic orders --set min.insync.replicas=1", 0)
+	assert.Equal(c, kafka.Version() >= "4.1", strings.Contains(out, "you lack Describe"), out)
+}
+
 func startACLCluster(t *testing.T, setting string) *aclCluster {
 	t.Helper()
 	if kafka == nil {
 		t.Skip("needs Kafka: set REQUIRE_KAFKA=1, or KCFG_KAFKA to a version")
 	}
-	b := startBroker(t, kafka.Version(), map[string]string{"allow.everyone.if.no.acl.found": setting})
+	config := make(map[string]string)
+	if setting != "" {
+		config["allow.everyone.if.no.acl.found"] = setting
+	}
+	b := startBroker(t, kafka.Version(), config)
 	c := &aclCluster{t, b, kadm.NewClient(b.kafka), setting}
 	c.reset()
 	c.run(kafkatest.Admin, "setup --timeout 2m", 0)
@@ -146,9 +143,9 @@ func allow(user string, operations ...kadm.ACLOperation) *kadm.ACLBuilder {
 
 // reset replaces all ACLs.
 func (c *aclCluster) reset(acls ...*kadm.ACLBuilder) {
-	_, err := c.admin.DeleteACLs(c.Context(), kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Operations().Allow().AllowHosts())
+	_, err := c.admin.DeleteACLs(c.Context(), kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Operations().Allow().AllowHosts().Deny().DenyHosts())
 	require.NoError(c, err)
-	if c.setting == "false" {
+	if c.setting != "true" {
 		acls = append(acls, allow(kafkatest.Alice, kadm.OpWrite).Topics("orders"))
 	}
 	for _, acl := range acls {
@@ -201,37 +198,14 @@ func (c *aclCluster) execute(user, line string, wantStatus int) string {
 	return string(out)
 }
 
-// runRemovals has a super user carry out the kafka-acls.sh commands of the warning that begins with the given words.
-// That tool is not among the brokers' jars, so kadm sends its requests.
-func (c *aclCluster) runRemovals(out, beginning string) {
+// remove has a super user remove ACLs, each of which must exist.
+func (c *aclCluster) remove(filters ...*kadm.ACLBuilder) {
 	c.Helper()
-	warning := regexp.MustCompile(`kcfg: ` + regexp.QuoteMeta(beginning) + `.*(\n  .*)*`).FindString(out)
-	commands := regexp.MustCompile(`kafka-acls.sh --bootstrap-server BROKERS --remove --force (.*)`).FindAllStringSubmatch(warning, -1)
-	require.NotEmpty(c, commands, out)
-	for _, command := range commands {
-		flags := pflag.NewFlagSet("kafka-acls.sh", pflag.ContinueOnError)
-		principals, names := flags.StringArray("allow-principal", nil, ""), flags.StringArray("operation", nil, "")
-		topic, group, cluster := flags.String("topic", "", ""), flags.String("group", "", ""), flags.Bool("cluster", false, "")
-		require.NoError(c, flags.Parse(strings.Fields(strings.ReplaceAll(command[1], "'", ""))))
-		var operations []kadm.ACLOperation
-		for _, name := range *names {
-			operation, err := kmsg.ParseACLOperation(name)
-			require.NoError(c, err)
-			operations = append(operations, operation)
-		}
-		filter := kadm.NewACLs().Allow(*principals...).AllowHosts("*").Operations(operations...).ResourcePatternType(kadm.ACLPatternLiteral)
-		switch {
-		case *cluster:
-			filter.Clusters()
-		case *group != "":
-			filter.Groups(*group)
-		default:
-			filter.Topics(*topic)
-		}
+	for _, filter := range filters {
 		results, err := c.admin.DeleteACLs(c.Context(), filter)
 		require.NoError(c, err)
 		for _, result := range results {
-			require.Len(c, result.Deleted, 1, "%s names an ACL that does not exist", command[0])
+			require.Len(c, result.Deleted, 1)
 		}
 	}
 	c.settle()

@@ -167,9 +167,10 @@ func (s *scenario) startConsumer(opts ...client.Option) *client.Client {
 	return cl
 }
 
-// runSetup runs kcfg setup, and waits until every broker knows the topics.
+// runSetup runs kcfg setup, makes Bob an operator, and waits until every broker knows the topics. It returns the grant's output.
 func (s *scenario) runSetup(flags string) string {
-	out := s.mustRun(kafkatest.Admin, "setup --operator bob --apply-acls "+flags)
+	s.mustRun(kafkatest.Admin, "setup "+flags)
+	out := s.mustRun(kafkatest.Admin, "acls --operator bob --if-no-acl allow --apply")
 	for _, topic := range []string{"_kcfg_clients", "_kcfg_dynamic_configs"} {
 		require.NoError(s, kafka.AwaitTopic(s.Context(), s.name+topic))
 	}

@@ -22,14 +22,14 @@ import (
 func TestOperatorSetsUpChangesAndExportsOverrides(t *testing.T) {
 	const bob = kafkatest.Bob
 	s := newScenario(t)
-	assert.Regexp(t, `the first ACL on cluster kafka-cluster, group \*, topic \* denies access`, s.runSetup("--interval 2s --name prod"))
+	assert.Contains(t, s.runSetup("--interval 2s --name prod"), "open to everyone: cluster kafka-cluster, group *, topic *")
 	s.startConsumer() // no ACL names the consumer's user
 	cl := s.startConsumer(client.DisableConfigsPush())
 	s.awaitOutput("clients --user User:alice", "1 client.")
 
 	out, code := s.run(kafkatest.Admin, "acls --operator bob --apply --topic "+s.name)
 	assert.Equal(t, 2, code)
-	assert.Contains(t, out, "with reporting clients: User:alice")
+	assert.Contains(t, out, "--if-no-acl")
 
 	const change = "alter --client-id orders --set fetch.min.bytes=2 --yes --max-clients "
 	out, code = s.run(bob, change+"1")
@@ -77,7 +77,7 @@ func TestOperatorNeedsExactlyTheRequiredACLs(t *testing.T) {
 	// allow.everyone.if.no.acl.found would let Bob in.
 	_, err := s.admin.CreateACLs(t.Context(), kadm.NewACLs().Allow("User:alice").AllowHosts("*").Topics("*").Groups("*").Clusters().Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral))
 	require.NoError(t, err)
-	s.mustRun(kafkatest.Admin, "acls --operator bob --brokers --apply --force first-acl")
+	s.mustRun(kafkatest.Admin, "acls --operator bob --brokers --apply --if-no-acl allow")
 	for _, acl := range admin.RequiredACLs(admin.ACLPlan{Applications: []string{"*"}, TopicsPrefix: s.name}) {
 		_, err := s.admin.DeleteACLs(t.Context(), acl.Builder())
 		require.NoError(t, err)
@@ -133,7 +133,7 @@ func TestOperatorNeedsExactlyTheRequiredACLs(t *testing.T) {
 	}
 }
 
-// The brokers allow everyone by default, so setup skips the ACL on all topics.
+// The brokers allow everyone by default, so the grant skips the ACL on all topics.
 func TestOperatorIsWarnedWithoutTheACLOnAllTopics(t *testing.T) {
 	s := newScenario(t)
 	s.runSetup("")
@@ -163,6 +163,6 @@ func TestOperatorIsWarnedWithoutTheACLOnAllTopics(t *testing.T) {
 	awaitWarnings(false)
 	s.mustRun(kafkatest.Bob, raiseAcks)
 
-	s.mustRun(kafkatest.Admin, "acls --operator bob --apply")
+	s.mustRun(kafkatest.Admin, "acls --operator bob --if-no-acl allow --apply")
 	awaitWarnings(true)
 }

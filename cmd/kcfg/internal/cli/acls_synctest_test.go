@@ -1,0 +1,98 @@
+//go:build synctests
+
+package cli
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestACLsCreatesAndPrintsAFirstACLOnlyWithAnAnswer(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		var transcript strings.Builder
+		for _, flags := range []string{
+			"--application orders",
+			"--application orders --operator ops --apply",
+			"--application orders --if-no-acl allow",
+			"--operator ops --topic __transaction_state --if-no-acl allow --apply",
+			"--application orders --apply",
+			"--operator ops",
+		} {
+			r := fx.runLine("acls " + flags)
+			fmt.Fprintf(&transcript, "$ kcfg acls %s (status %d)\n%s%s\n", flags, r.code, r.err, r.out)
+		}
+		fx.assertGolden("acls-first", transcript.String())
+	})
+}
+
+func TestACLsPrintsWithoutTheClustersACLsOnlyForDeny(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.DescribeACLs}, Err: kerr.ClusterAuthorizationFailed, Count: -1})
+		for flags, want := range map[string]string{"": "--if-no-acl deny", "--if-no-acl allow": "needs Describe on cluster"} {
+			r := fx.runLine("acls --application orders " + flags)
+			assert.Equal(fx, exitNotAuthorized, r.code)
+			assert.Contains(fx, r.err, want)
+			assert.Empty(fx, r.out)
+		}
+		fx.kfake.Close()
+		assert.Contains(fx, fx.runLine("acls --application orders").err, "--if-no-acl deny")
+		assert.Contains(fx, fx.mustRunLine("acls --application orders --if-no-acl deny"), "User:orders")
+	})
+}
+
+// hidePrincipal wraps the command's connections, which could then use a client certificate for all that kcfg knows.
+func (fx *fixture) hidePrincipal() {
+	cl, err := kgo.NewClient(fx.clientOpts...)
+	require.NoError(fx, err)
+	defer cl.Close()
+	dial := cl.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
+	fx.clientOpts = append(fx.clientOpts, kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
+		conn, err := dial(ctx, network, host)
+		return struct{ net.Conn }{conn}, err
+	}))
+}
+
+func TestACLsNeedsAnOperatorToCloseTheTopicsIfTheCallerIsUnknown(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.hidePrincipal()
+		const grant = "acls --application orders --if-no-acl allow"
+		for _, line := range []string{grant, grant + " --apply"} {
+			r := fx.runLine(line)
+			assert.Equal(fx, exitFailed, r.code)
+			assert.Contains(fx, r.err, "--operator")
+			assert.Empty(fx, r.out)
+		}
+		r := fx.runLine(grant + " --apply --operator CN=ops")
+		assert.Equal(fx, exitOK, r.code)
+		assert.Regexp(fx, `User:CN=ops +ALL +TOPIC +_kcfg_dynamic_configs`, r.out)
+		fx.mustRunLine(grant + " --apply") // the topics are closed now
+	})
+}
+
+func TestACLsFailsIfOnlySomeACLsAreCreated(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		results := []kmsg.CreateACLsResponseResult{{}, {ErrorCode: kerr.ClusterAuthorizationFailed.Code}}
+		intercept(fx, kmsg.CreateACLs, func(r *kmsg.CreateACLsRequest) kmsg.Response {
+			return &kmsg.CreateACLsResponse{Version: r.Version, Results: results}
+		})
+		r := fx.runLine("acls --application orders --if-no-acl deny --apply")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.out, "_kcfg_clients")
+		assert.NotContains(fx, r.out, "_kcfg_dynamic_configs")
+		assert.Contains(fx, r.err, "_kcfg_dynamic_configs")
+
+		r = fx.runLine("acls --application orders --application billing --if-no-acl deny --apply")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.err, "2 results for 4 ACLs")
+	})
+}

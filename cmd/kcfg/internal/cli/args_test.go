@@ -106,7 +106,7 @@ func TestUsageErrorsExplainTheMistake(t *testing.T) {
 		"alter --user a set acks=1 --percent 100": "from 1 to 99", "alter --user a set acks=1 --percent 0": "from 1 to 99", "alter --user a set acks=1 --for 0s": "greater than zero", "undo x": "a number", "suspend --dry-run --watch": "cannot be combined",
 		"alter --topic a --add-config-file no/such/file": "unable to read", "alter --topic a --add-config hunter2,b=1": "key=value", "alter --topic a --delete-config=": "a key must consist of",
 
-		"setup --interval 1ms": "--interval", "setup --apply-acls": "--application or an --operator", "setup --reports-only --name x": "--reports-only", "setup --application=": "--application is empty", "setup --replicas -1": "--replicas",
+		"setup --interval 1ms": "--interval", "setup --reports-only --name x": "--reports-only", "acls --application=": "--application is empty", "setup --replicas -1": "--replicas",
 		"acls": "no principal given", "acls --application a --if-no-acl true": "use allow or deny", "acls --application a --topic b": "require --operator", "acls --operator a --topic=": "--topic is empty", "broker --port 65536": "--port",
 	} {
 		var out, err bytes.Buffer

@@ -135,7 +135,7 @@ func TestSetupStopsWhileClientsUseTheOverridesOfALostTopic(t *testing.T) {
 		const topic = "_kcfg_dynamic_configs"
 		inUse := pushconfig.Override{Key: "acks", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1"}
 		assertStops := func() {
-			r := fx.run("setup", "--force", "first-acl")
+			r := fx.run("setup")
 			assert.Equal(fx, exitFailed, r.code)
 			assert.Regexp(fx, "kcfg restore FILE.*--force lost-overrides", r.err)
 			assert.Contains(fx, fx.run("status").err, "not set up")

@@ -23,9 +23,9 @@ import (
 
 func TestSetupCreatesTopicsAndCorrectsTheirConfigs(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		fx.runGolden("setup", "setup", "--name", "production", "--application", "User:orders", "--operator", "User:CN=ops,O=It's $5")
+		fx.runGolden("setup", "setup", "--name", "production")
 		fx.mustRun("alter", "--topic", "_kcfg_clients", "set", "retention.ms=604800000")
-		fx.runGolden("setup-again", "setup", "--interval", "1m", "--apply-acls", "--application", "User:orders")
+		fx.runGolden("setup-again", "setup", "--interval", "1m")
 		fx.runGolden("setup.yaml", "setup", "-o", "yaml")
 	})
 }

@@ -73,7 +73,7 @@ func explain(err error, subject string) string {
 		return "The kcfg topics are not set up, or access to them is denied. Run kcfg setup on a new cluster, or check the ACLs. " +
 			"If overrides were lost, run kcfg restore first."
 	case hasErrorType[*cfgerrors.AuthorizationError](err) || hasErrorType[*kadm.AuthError](err):
-		return "kcfg is not authorized to read " + subject + ". Run kcfg acls --operator USER to list the required ACLs."
+		return "kcfg is not authorized to read " + subject + ". To grant the required ACLs, see kcfg acls --help."
 	case errors.Is(err, control.ErrNoBroker) && connect.Unreachable(err):
 		return "No broker can be reached. kcfg keeps trying."
 	case isNet && op.Addr != nil:

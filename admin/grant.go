@@ -178,7 +178,7 @@ func (a *Client) listACLs(ctx context.Context) (aclList, error) {
 	req.ResourcePatternType = kmsg.ACLResourcePatternTypeAny
 	req.Operation = kmsg.ACLOperationAny
 	req.PermissionType = kmsg.ACLPermissionTypeAny
-	resp, err := req.RequestWith(ctx, a.cl)
+	resp, err := req.RequestWith(ctx, a.brokers())
 	if err == nil {
 		err = typedError(kerr.ErrorForCode(resp.ErrorCode), *cmp.Or(resp.ErrorMessage, new("")), "Describe", "cluster")
 	}
@@ -214,7 +214,7 @@ func (a *Client) createACLs(ctx context.Context, acls []ACL) (created []ACL, err
 			PermissionType:      kmsg.ACLPermissionTypeAllow,
 		})
 	}
-	resp, err := req.RequestWith(ctx, a.cl)
+	resp, err := req.RequestWith(ctx, a.brokers())
 	if err != nil {
 		return nil, fmt.Errorf("CreateAcls: %w", err)
 	}

@@ -94,7 +94,7 @@ func TestNoChangeFollowsAnAdvertisedAddressIntoAnotherCluster(t *testing.T) {
 		toProd, err := kgo.NewClient(prod.clientOpts...)
 		require.NoError(prod, err)
 		defer toProd.Close()
-		for _, key := range []kmsg.Key{kmsg.IncrementalAlterConfigs, kmsg.AlterClientQuotas, kmsg.CreateACLs, kmsg.CreateTopics} {
+		for _, key := range []kmsg.Key{kmsg.IncrementalAlterConfigs, kmsg.AlterClientQuotas, kmsg.DescribeACLs, kmsg.CreateACLs, kmsg.CreateTopics} {
 			intercept(prod, key, func(kmsg.Request) kmsg.Response {
 				assert.Fail(prod, "prod has received "+key.Name())
 				return nil
@@ -110,7 +110,8 @@ func TestNoChangeFollowsAnAdvertisedAddressIntoAnotherCluster(t *testing.T) {
 		for _, line := range []string{"--topic orders --set retention.ms=1", "--broker-defaults --set num.io.threads=9", "--user alice --set producer_byte_rate=9"} {
 			fx.mustRunLine("alter " + line)
 		}
-		for _, line := range []string{"alter --broker 0 --set num.io.threads=9", "acls --application User:orders --apply", "setup", "setup --reports-only"} {
+		fx.mustRunLine("acls --application User:orders --if-no-acl deny --apply")
+		for _, line := range []string{"alter --broker 0 --set num.io.threads=9", "setup", "setup --reports-only"} {
 			r := fx.runLine(line + " --timeout 5s")
 			assert.NotEqual(fx, exitOK, r.code, line)
 			assert.Contains(fx, r.err, `leads to cluster "prod" instead of "staging"`, line)

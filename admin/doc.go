@@ -3,7 +3,7 @@
 //
 // Create a [Client] from any kgo client with [New]. Then:
 //
-//   - [Client.Setup] creates the two topics and, optionally, their ACLs.
+//   - [Client.Setup] creates the two topics, and [Client.GrantACLs] grants access to them.
 //   - [Client.Reports] lists the clients and their configs. [Client.Follow] reads incrementally.
 //   - [Client.AlterOverrides] sets and removes overrides and starts trials.
 //   - [Client.History], [Client.Undo], [Client.Confirm] and [Client.Suspend] manage changes.

@@ -63,7 +63,7 @@ func TestTimeoutEndsACommandWhoseBrokerIsMute(t *testing.T) {
 		for _, line := range []string{
 			"clients", "show orders", "drift", "check", "status --watch", "history", "describe --entity-type overrides",
 			"describe --topic orders", alterHeartbeat, "confirm -y", "undo LAST -y", "suspend -y", "resume -y", "setup",
-			"acls --operator ann --if-no-acl deny --apply", "restore -y " + fx.writeTempFile(emptyBackup), "apply -y " + fx.writeTempFile(emptyBackup),
+			"acls --operator ann --if-no-acl allow --apply", "restore -y " + fx.writeTempFile(emptyBackup), "apply -y " + fx.writeTempFile(emptyBackup),
 		} {
 			fx.muteAfter(0).assertTimesOut(line)
 			fx.muteAfter(1).assertTimesOut(line)

@@ -74,7 +74,7 @@ func TestRetentionResetStopsOnlyAChangeThatShortensTheRetention(t *testing.T) {
 	}
 }
 
-func TestSetupCreatesTheOverridesTopicOnFewBrokersOnlyIfTransactionsWork(t *testing.T) {
+func TestSetupCreatesTopicsOnFewBrokersOnlyIfTransactionsWork(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		var down atomic.Bool
 		fx.failRequests(kmsg.InitProducerID, kerr.CoordinatorNotAvailable, &down)
@@ -82,7 +82,26 @@ func TestSetupCreatesTheOverridesTopicOnFewBrokersOnlyIfTransactionsWork(t *test
 		down.Store(true)
 		assert.Contains(fx, fx.runLine("setup").err, "transactions need 3 brokers")
 		assert.Nil(fx, fx.kfake.TopicInfo("_kcfg_dynamic_configs"))
+		assert.Nil(fx, fx.kfake.TopicInfo("_kcfg_clients"))
+
+		fx.dropTopic("healthy._kcfg_clients")
+		assert.NotEqual(fx, exitOK, fx.runLine("setup --topics-prefix healthy.").code)
+		assert.Nil(fx, fx.kfake.TopicInfo("healthy._kcfg_clients"))
+		fx.mustRunLine("setup --reports-only") // needs no transactions
 	})
+}
+
+func TestReportsOnlySetupCountsTheBrokersThatAreDown(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		withFeature(fx, eligibleLeaders, 0).editMetadata(func(resp *kmsg.MetadataResponse) {
+			if t := &resp.Topics[0]; *t.Topic == "__consumer_offsets" {
+				t.Partitions = []kmsg.MetadataResponseTopicPartition{{Replicas: []int32{0, 1, 2}, ISR: []int32{0}}}
+			}
+		})
+		assert.Contains(fx, fx.runLine("setup --reports-only").err, "INVALID_REPLICATION_FACTOR")
+		assert.Nil(fx, fx.kfake.TopicInfo("_kcfg_clients"))
+		fx.mustRunLine("setup --reports-only --replicas 1")
+	}, kfake.SeedTopics(1, "__consumer_offsets"))
 }
 
 // The bootstrap server is in staging, but the address that its broker advertises leads to prod.

@@ -39,7 +39,6 @@ func (r *Alter) prepare(ctx context.Context, s *Session, o *Options) (*Change, e
 	c := e.newChange(changed, edit)
 	c.changesQuotas = r.Quotas != nil
 	c.named = rolloutsOf(r.namedOverrides(e.state, alterations))
-	c.IsForAllUsers = r.AllUsers
 	c.CheckRequest(&e.state.Cluster, &r.Request, alterations, whyLarger)
 	c.write = func(ctx context.Context) error {
 		if r.Duration > 0 { // the time spent at the prompt must not shorten the trial

@@ -41,7 +41,7 @@ func (r Apply) prepare(ctx context.Context, s *Session, o *Options) (*Change, er
 		return nil, err
 	}
 	c := e.newChange(changed, edit)
-	c.CheckFile(&e.state.Cluster, r.File)
+	c.CheckFile(&e.state.Cluster, r.File, s.OperatorName(e.state.User))
 	governs := r.File.Governs(r.Prune)
 	c.named = func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
 		return slices.DeleteFunc(scope.Rollouts(clients), func(r *fleet.Rollout) bool { return !governs(r.Target()) })

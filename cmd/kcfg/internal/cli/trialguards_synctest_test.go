@@ -140,16 +140,41 @@ func TestAFailureExcusesOnlyTheRemovalOfItsOwnValue(t *testing.T) {
 		fx.produceReports(reportIn(0, "alice"), reportIn(0, "bob"))
 		fx.mustRunLine("alter --all-users --set acks=all -y")
 		fx.produceReports(reportIn(0, "alice", failing), reportIn(0, "bob", acksAllApplied()))
-		for _, removal := range []string{"--user alice", "--user alice --for 1h", "--all-users"} {
+		for _, removal := range []string{"--user alice", "--user alice --for 1h"} {
 			fx.mustRunLine("alter --delete acks -y --dry-run " + removal)
 		}
 		fx.mustRunLine("apply --prune -y --dry-run " + fx.writeTempFile(emptyFileOfAlice))
 		both := fx.writeTempFile(strings.Replace(emptyFileOfAlice, "alice", "alice, bob", 1))
-		for _, line := range []string{"alter --user bob --delete acks -y", "apply --prune -y " + both} {
+		for _, line := range []string{"alter --user bob --delete acks -y", "alter --all-users --delete acks -y", "apply --prune -y " + both} {
 			fx.assertRefused(line, exitFailed, "add --force violation\n")
 		}
+		fx.produceReports(reportIn(0, "bob", failing))
+		fx.mustRunLine("alter --all-users --delete acks -y --dry-run")
+		fx.produceReports(reportIn(0, "bob", acksAllApplied()))
 		fx.mustRunLine("suspend -y")
 		fx.mustRunLine("apply --prune -y " + both)
+	})
+}
+
+// Reverting the commit that added a user's only override leaves a file that does not mention that user.
+func TestAPruneThatRollsBackNeedsNoListOfUsers(t *testing.T) {
+	withCanary(t, "", func(fx *fixture, _ func()) {
+		prune := []string{"apply", "--prune", "-y", "--dry-run", fx.writeTempFile(emptyBackup)}
+		assertBlocked := func(r runResult) { assert.Regexp(fx, `add --force unlisted-user`, r.err) }
+		assert.Equal(fx, exitOK, fx.run(prune...).code) // ends the trial
+		assertBlocked(fx.runAs("colleague", prune...))
+
+		fx.mustRunLine(confirmYes)
+		assertBlocked(fx.run(prune...))
+		fx.mustRunLine("suspend -y")
+		assert.Equal(fx, exitOK, fx.run(prune...).code)
+		assertBlocked(fx.runAs("colleague", prune...))
+
+		fx.mustRunLine("resume -y")
+		failing := acksAllApplied()
+		failing.Problem = missingReplicas
+		fx.produceReports(reportIn(0, "alice", failing))
+		assert.Equal(fx, exitOK, fx.runAs("colleague", prune...).code)
 	})
 }
 

@@ -11,11 +11,18 @@ import (
 )
 
 // CheckFile runs the guards for a change that makes the cluster match a file.
-func (p *Plan) CheckFile(cluster *Cluster, file *overridefile.File) {
+func (p *Plan) CheckFile(cluster *Cluster, file *overridefile.File, operator string) {
+	forward, rollbacks := p.split(cluster)
+	// Reverting a file can drop its last mention of a user. A colleague's trial or suspended value keeps the guard,
+	// because it looks the same as one that the file was never meant to own.
+	isExcused := p.failingTargets(cluster)
+	for _, o := range rollbacks {
+		isExcused[o.Target()] = isExcused[o.Target()] || cluster.Stored(o.Target()).By == operator
+	}
 	isNamed := file.MentionedUsers() // by the file, or already by a finding
 	var targets []dynconfig.Entity
 	for _, o := range p.changed {
-		if user := o.Entity.User(); !isNamed[user] {
+		if user := o.Entity.User(); !isNamed[user] && !isExcused[o.Target()] {
 			isNamed[user] = true
 			p.Findings.Block(unlistedUser, "--prune removes all overrides of user "+output.Quote(user)+
 				`, which the file does not mention; to limit --prune, list the file's users under "users"`)
@@ -26,7 +33,6 @@ func (p *Plan) CheckFile(cluster *Cluster, file *overridefile.File) {
 	}
 	p.CheckTargets(cluster, targets)
 
-	forward, _ := p.split(cluster)
 	setsValue := func(o dynconfig.Override) bool { return o.Standing != nil || newValue(o.Setting) != "" }
 	if file.Suspension != nil && !cluster.Header.Suspended && slices.ContainsFunc(forward, setsValue) {
 		p.Findings.Block(suspendedFile, `the file was exported while its overrides were suspended, but clients would use them here; `+

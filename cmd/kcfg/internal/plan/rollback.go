@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"slices"
 	"sync"
 	"time"
 
@@ -62,29 +63,16 @@ func percentOf(t *dynconfig.Trial) int { return cmp.Or(t.Percent, 100) }
 // failingTargets returns the changed targets that had a value with which brokers reject batches. A silent client
 // counts, because the outage may have stopped its reports.
 func (p *Plan) failingTargets(cluster *Cluster) map[dynconfig.Target]bool {
-	type failure struct {
-		dynconfig.Target
-		value string
-	}
-	failureOf := func(o dynconfig.Override, value string) failure {
-		if p.IsForAllUsers {
-			o.Entity = dynconfig.Entity{}
-		}
-		return failure{o.Target(), value}
-	}
 	troubledOf := indexClients(cluster.Clients, reportsRejection)
-	failures := make(map[failure]bool)
-	for _, o := range p.changed {
-		for _, c := range troubledOf(o.Entity) {
-			if s := findOverride(c.Overrides, o.Key); s != nil && (fleet.IsFailing(*s) || fleet.WasRejected(*s)) {
-				failures[failureOf(o, cmp.Or(s.InForce, s.Value))] = true
-			}
-		}
-	}
 	targets := make(map[dynconfig.Target]bool)
 	for _, o := range p.changed {
-		for _, value := range []string{newValue(o.Before), orEmpty(o.Before.Standing), orEmpty(o.Before.Fallback)} {
-			if value != "" && value != newValue(o.Setting) && failures[failureOf(o, value)] {
+		oldValues := []string{newValue(o.Before), orEmpty(o.Before.Standing), orEmpty(o.Before.Fallback)}
+		for _, c := range troubledOf(o.Entity) {
+			s := findOverride(c.Overrides, o.Key)
+			if s == nil || !fleet.IsFailing(*s) && !fleet.WasRejected(*s) {
+				continue
+			}
+			if value := cmp.Or(s.InForce, s.Value); value != "" && value != newValue(o.Setting) && slices.Contains(oldValues, value) {
 				targets[o.Target()] = true
 			}
 		}

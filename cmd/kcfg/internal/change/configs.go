@@ -35,11 +35,11 @@ func (s *Session) CheckConfigs(ctx context.Context, alt admin.ConfigAlteration, 
 		}
 		all = append(all, found...)
 	}
-	return Refusal(all)
+	return refusal(all)
 }
 
-// Refusal returns the error for the guards' findings about a change that shows no plan, or nil if there are none.
-func Refusal(findings plan.Findings) error {
+// refusal returns the error for the guards' findings about a change that shows no plan, or nil if there are none.
+func refusal(findings plan.Findings) error {
 	var errs []error
 	for _, f := range findings {
 		errs = append(errs, errors.New("nothing was changed: "+f.Text))

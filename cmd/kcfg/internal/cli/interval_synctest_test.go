@@ -95,6 +95,30 @@ func TestSetupRefusesIfALiveClientsIntervalExceedsTheNewRetention(t *testing.T) 
 	}
 }
 
+func TestSetupWithoutAnIntervalKeepsTheReportsOfSlowerClients(t *testing.T) {
+	for name, prepare := range map[string]string{"restored": "restore -y --interval 5m ", "lost": ""} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(fx *fixture) {
+				fx.mustRunLine("setup --interval 6h")
+				slow := producerReport("slow", func(r *pushconfig.Report) { r.IntervalMillis = 6 * time.Hour.Milliseconds() })
+				fx.produceReports(slow)
+				time.Sleep(2 * time.Hour)
+				fx.mustRunLine("setup")
+				fx.dropTopic("_kcfg_dynamic_configs")
+				if prepare != "" {
+					require.Equal(fx, exitOK, fx.runLine(prepare+fx.writeTempFile(emptyBackup)).code)
+				}
+				for _, line := range []string{"setup", "setup --interval 5m"} {
+					assert.Contains(fx, fx.runLine(line).err, "--force hidden-clients", line)
+				}
+				fx.mustRunLine("setup --force hidden-clients")
+				fx.produceReports(slow)
+				fx.mustRunLine("setup --interval 5m") // a repeated job shortens nothing
+			}, keepHeaders())
+		})
+	}
+}
+
 // A client that only reports can sync within an hour of its start, and does not read the interval in that sync.
 func TestAllClientsAreListedFromTheTimeThatTheGuardNames(t *testing.T) {
 	const count = 16

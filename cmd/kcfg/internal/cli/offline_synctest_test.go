@@ -360,7 +360,10 @@ func TestSetupDoesNotRaiseMinInSyncReplicasOfAnOfflineOverridesTopic(t *testing.
 		c.mustRunLine("alter --topic _kcfg_dynamic_configs" + lowerMinInSync)
 		l := withFeature(c.fixture, eligibleLeaders, 1)
 		// Setup needs the topic's leader before and after it corrects the settings.
-		c.kfake.ControlKey(kmsg.DescribeConfigs.Int16(), func(kmsg.Request) (kmsg.Response, error, bool) {
+		c.kfake.ControlKey(kmsg.DescribeConfigs.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			if r.(*kmsg.DescribeConfigsRequest).Resources[0].ResourceName != "_kcfg_dynamic_configs" {
+				return nil, nil, false
+			}
 			c.kfake.DropControl()
 			l.takeOffline("_kcfg_dynamic_configs")
 			time.AfterFunc(3*time.Second, func() { l.takeOffline() })

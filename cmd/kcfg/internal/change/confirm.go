@@ -47,7 +47,10 @@ func (r Confirm) prepare(ctx context.Context, s *Session, o *Options) (*Change, 
 		if err := checkRunning(); err != nil {
 			return err
 		}
-		return e.write(ctx, c, edit)
+		if err := e.write(ctx, c, edit); err != nil || c.ID >= 0 {
+			return err
+		}
+		return errors.New(`nothing was changed: another change has ended the trial since the plan; run "kcfg history" to see that change`)
 	}
 	return e.check(ctx, c)
 }

@@ -5,6 +5,7 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -298,4 +299,19 @@ func TestRestoreStopsOnlyIfAClientWouldDropAnOverrideInUse(t *testing.T) {
 		time.Sleep(30 * time.Second) // the trial has ended since the report
 		assert.Equal(fx, exitOK, restore(export).code)
 	})
+}
+
+func TestConfirmFailsIfTheTrialIsRolledBackAtThePrompt(t *testing.T) {
+	for _, args := range [][]string{{"confirm"}, {"confirm", "--user", "alice"}} {
+		withCanary(t, "", func(fx *fixture, _ func()) {
+			in, answer := io.Pipe()
+			time.AfterFunc(10*time.Second, func() {
+				fx.runLine("alter --user alice --delete acks -y")
+				fmt.Fprintln(answer, "yes")
+			})
+			r := fx.runInteractive(in, args...)
+			assert.Equal(fx, exitFailed, r.code, r.out)
+			assert.Contains(fx, r.err, "nothing was changed: another change has ended the trial")
+		})
+	}
 }

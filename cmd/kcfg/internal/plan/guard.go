@@ -56,7 +56,6 @@ func (p *Plan) checkAfter(cluster *Cluster, set *rules.Set, rollbacks, forward [
 	rolledBack.All = append(rolledBack.All, rollbacks...)
 
 	rest := New(rolledBack, forward)
-	rest.Intent = p.Intent
 	rest.Findings = rest.objections(set, cluster.Now)
 	harms := rest.sideEffects(rolledBack, set)
 	// A client of the rollback may be the one that uses a key.
@@ -88,7 +87,7 @@ func (p *Plan) objections(set *rules.Set, now time.Time) (out Findings) {
 	if p.lateHeartbeats > 0 {
 		clientCounts[Finding{Guard: lateHeartbeat, Text: "heartbeat.interval.ms would be more than a third of session.timeout.ms, now or after a trial, and one late heartbeat could end a session"}] = p.lateHeartbeats
 	}
-	comparer := newRuleComparer(set, now)
+	newErrors := newErrorFinder(set, now)
 	checked := make(map[*admin.ClientReport]bool)
 	for _, c := range p.Clients {
 		used[c.Key] = used[c.Key] || p.alreadyApplied[c.Key] || c.accepts()
@@ -98,7 +97,7 @@ func (p *Plan) objections(set *rules.Set, now time.Time) (out Findings) {
 			continue
 		}
 		checked[c.after] = true
-		for _, r := range comparer.newErrors(&c) {
+		for _, r := range newErrors(&c) {
 			if !c.onlyRollsBack(r) {
 				clientCounts[Finding{Guard: newViolation, Text: violationText(r)}]++
 			}
@@ -194,26 +193,19 @@ func heartbeatBecomesLate(with []prediction, before []dynconfig.Override, times 
 	return false
 }
 
-// ruleComparer compares the verdicts of a series of clients before and after a change.
-type ruleComparer struct {
-	set           *rules.Set
-	before, after *rules.Evaluator
-}
-
-func newRuleComparer(set *rules.Set, now time.Time) ruleComparer {
-	return ruleComparer{set, set.Evaluator(now), set.Evaluator(now)}
-}
-
-// newErrors returns the rules of severity error that a client violates only after the change.
-func (rc ruleComparer) newErrors(c *Client) (out []*rules.Rule) {
-	before := rc.before.Evaluate(&c.before.Report, c.before.Silent).Verdicts
-	after := rc.after.Evaluate(&c.after.Report, c.after.Silent).Verdicts
-	for i := range rc.set.Rules {
-		if r := &rc.set.Rules[i]; r.Severity == "error" && after[i] == rules.Violated && before[i] != rules.Violated {
-			out = append(out, r)
+// newErrorFinder returns a function that lists the rules of severity error that a client violates only after the change.
+func newErrorFinder(set *rules.Set, now time.Time) func(*Client) []*rules.Rule {
+	old, next := set.Evaluator(now), set.Evaluator(now)
+	return func(c *Client) (out []*rules.Rule) {
+		before := old.Evaluate(&c.before.Report, c.before.Silent).Verdicts
+		after := next.Evaluate(&c.after.Report, c.after.Silent).Verdicts
+		for i := range set.Rules {
+			if r := &set.Rules[i]; r.Severity == "error" && after[i] == rules.Violated && before[i] != rules.Violated {
+				out = append(out, r)
+			}
 		}
+		return out
 	}
-	return out
 }
 
 // WarnOfUnmaskedRules adds a note for each rule of severity error that clients violate with their configured values. It
@@ -230,13 +222,13 @@ func unmaskedText(rule string) string {
 
 // unmaskedRules returns the rules of severity error that clients violate once they return to their configured values.
 func (p *Plan) unmaskedRules(set *rules.Set, now time.Time) (names []string) {
-	comparer := newRuleComparer(set, now)
+	newErrors := newErrorFinder(set, now)
 	for _, c := range p.Clients {
 		canUnmask := func(r rules.Rule) bool { return r.Severity == "error" && r.Requires(c.Key) }
 		if c.Value != "" || !slices.ContainsFunc(set.Rules, canUnmask) {
 			continue
 		}
-		for _, r := range comparer.newErrors(&c) {
+		for _, r := range newErrors(&c) {
 			if r.Requires(c.Key) && !slices.Contains(names, r.Name) {
 				names = append(names, r.Name)
 			}

@@ -14,12 +14,8 @@ import (
 // AddQuotas notes the users whose session timeout the plan shortens although they have a quota.
 // Throttling delays heartbeats, so a short session can evict their consumers.
 func (p *Plan) AddQuotas(quotas []kadm.DescribedClientQuota) {
-	for _, user := range p.usersWithQuota(NewQuotaIndex(quotas)) {
-		p.Findings.Note("Warning: user " + output.Quote(user) + " has a quota. A consumer that is throttled for longer than its session timeout is evicted from its group.")
-	}
-}
-
-func (p *Plan) usersWithQuota(index *QuotaIndex) (users []string) {
+	index := NewQuotaIndex(quotas)
+	var users []string
 	for _, c := range p.Clients {
 		applies := func(q kadm.DescribedClientQuota) bool {
 			possible, _ := matchQuota(c.before, q.Entity)
@@ -30,7 +26,9 @@ func (p *Plan) usersWithQuota(index *QuotaIndex) (users []string) {
 		}
 	}
 	slices.Sort(users)
-	return slices.Compact(users)
+	for _, user := range slices.Compact(users) {
+		p.Findings.Note("Warning: user " + output.Quote(user) + " has a quota. A consumer that is throttled for longer than its session timeout is evicted from its group.")
+	}
 }
 
 // QuotaIndex holds quotas by the names in their entities, so that the cost of a client does not depend on the quotas

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
@@ -53,8 +52,7 @@ func (cluster *Cluster) reducesTrial(o dynconfig.Override) bool {
 	}
 	// An operator narrows a canary by repeating its command, and the same --for then moves the end.
 	const writeDelay = time.Minute // between the time from which the old end was computed and the old trial's origin
-	stored := cluster.Stored(o.Target())
-	_, origin := stored.Origins()
+	origin := cluster.trialOrigin(o.Target())
 	return percentOf(next) < percentOf(old) && !origin.At.IsZero() && next.Until.Sub(cluster.Now) <= old.Until.Sub(origin.At)+writeDelay
 }
 
@@ -69,7 +67,7 @@ func (p *Plan) failingTargets(cluster *Cluster) map[dynconfig.Target]bool {
 		oldValues := []string{newValue(o.Before), orEmpty(o.Before.Standing), orEmpty(o.Before.Fallback)}
 		for _, c := range troubledOf(o.Entity) {
 			s := findOverride(c.Overrides, o.Key)
-			if s == nil || !fleet.IsFailing(*s) && !fleet.WasRejected(*s) {
+			if s == nil || !isRejected(*s) {
 				continue
 			}
 			if value := cmp.Or(s.InForce, s.Value); value != "" && value != newValue(o.Setting) && slices.Contains(oldValues, value) {

@@ -37,19 +37,30 @@ func (p *Plan) sideEffects(cluster *Cluster, set *rules.Set) Findings {
 	return out.sorted()
 }
 
-// failingValues objects to each value with which brokers already reject a client's batches.
+// failingValues objects to each value with which brokers already reject a client's batches, as when a failing trial is
+// confirmed or widened.
 func (p *Plan) failingValues(cluster *Cluster) (out Findings) {
 	troubledOf := indexClients(cluster.Clients, reportsRejection)
 	for _, o := range p.changed {
 		if fleet.IsOutsideCanary(o) { // the trial gives its value to no client, so it causes no failure
 			continue
 		}
-		troubled := troubledOf(o.Entity)
-		if n := countRejected(troubled, o); n > 0 {
-			out.Block(failingValue, fmt.Sprintf(`brokers rejected a batch of %s with %s=%s for %s, and no later batch shows that the value works; `+
-				`run "kcfg status" for the error`, output.Plural(n, "client"), o.Key, newValue(o.Setting), EntityText(o.Entity)))
+		var failures []fleet.Failure
+		rejected := 0 // a quiet producer alternates between both states, and the moment of the command must not decide
+		for _, c := range troubledOf(o.Entity) {
+			switch s := liveState(c, o); {
+			case s == nil || s.InForce != newValue(o.Setting):
+			case fleet.IsFailing(*s):
+				failures = append(failures, fleet.FailureOf(&c.Report, &fleet.KeyState{Override: *s}))
+			case fleet.WasRejected(*s):
+				rejected++
+			}
 		}
-		for _, f := range failuresOf(troubled, o) {
+		if rejected > 0 {
+			out.Block(failingValue, fmt.Sprintf(`brokers rejected a batch of %s with %s=%s for %s, and no later batch shows that the value works; `+
+				`run "kcfg status" for the error`, output.Plural(rejected, "client"), o.Key, newValue(o.Setting), EntityText(o.Entity)))
+		}
+		for _, f := range fleet.MergeFailures(failures) {
 			nextStep := `run "kcfg status" for the next step` // the value may already be rolled back
 			if newValue(o.Before) == newValue(o.Setting) && !cluster.Header.Suspended {
 				nextStep = f.NextStep()
@@ -61,9 +72,11 @@ func (p *Plan) failingValues(cluster *Cluster) (out Findings) {
 	return out
 }
 
-// reportsRejection reports whether a client says that brokers reject its batches, or have rejected its last one.
+// isRejected reports whether brokers reject the batches that have a client's value, or have rejected the last one.
+func isRejected(s pushconfig.Override) bool { return fleet.IsFailing(s) || fleet.WasRejected(s) }
+
 func reportsRejection(c *admin.ClientReport) bool {
-	return slices.ContainsFunc(c.Overrides, fleet.IsFailing) || slices.ContainsFunc(c.Overrides, fleet.WasRejected)
+	return slices.ContainsFunc(c.Overrides, isRejected)
 }
 
 // liveState returns what a live client that o may target reports for o's key, or nil.
@@ -72,29 +85,6 @@ func liveState(c *admin.ClientReport, o dynconfig.Override) *pushconfig.Override
 		return nil
 	}
 	return findOverride(c.Overrides, o.Key)
-}
-
-// failuresOf describes the live clients of o's entity on which the value that o sets is already failing, as when a
-// failing trial is confirmed or widened.
-func failuresOf(clients []*admin.ClientReport, o dynconfig.Override) []fleet.Failure {
-	var failures []fleet.Failure
-	for _, c := range clients {
-		if reported := liveState(c, o); reported != nil && fleet.IsFailing(*reported) && reported.InForce == newValue(o.Setting) {
-			failures = append(failures, fleet.FailureOf(&c.Report, &fleet.KeyState{Override: *reported}))
-		}
-	}
-	return fleet.MergeFailures(failures)
-}
-
-// countRejected is like failuresOf, for the clients that are pending after a rejection. A quiet producer alternates
-// between both states, and the moment of the command must not decide whether the guard objects.
-func countRejected(clients []*admin.ClientReport, o dynconfig.Override) (n int) {
-	for _, c := range clients {
-		if reported := liveState(c, o); reported != nil && fleet.WasRejected(*reported) && reported.InForce == newValue(o.Setting) {
-			n++
-		}
-	}
-	return n
 }
 
 // setsZeroMinBytes reports whether the plan makes fetch.min.bytes=0 permanent, or extends that override to more clients.

@@ -26,7 +26,3 @@ func isUncertain(c *admin.ClientReport, changed *fleet.OverrideIndex) bool {
 		return c.Withheld.ClientID != "" && current != nil && current.Entity == "client-id"
 	})
 }
-
-func hasClientID(c *admin.ClientReport, id string) bool {
-	return c.ClientID == id && c.Withheld.ClientID == ""
-}

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
@@ -26,8 +24,9 @@ func (r Apply) prepare(ctx context.Context, s *Session, o *Options) (*Change, er
 	if err != nil {
 		return nil, err
 	}
-	if err := r.checkCluster(ctx, s); err != nil {
-		return nil, err
+	if r.File.Cluster != s.Brokers.Cluster {
+		return nil, fmt.Errorf("nothing was changed: the file is for cluster %s, but this is cluster %s; check --bootstrap-server",
+			output.Quote(r.File.Cluster), output.Quote(s.Brokers.Cluster))
 	}
 	overrides, unlisted := r.File.Changes(e.state.All, e.state.Now)
 	if r.Prune {
@@ -47,15 +46,4 @@ func (r Apply) prepare(ctx context.Context, s *Session, o *Options) (*Change, er
 		return slices.DeleteFunc(scope.Rollouts(clients), func(r *fleet.Rollout) bool { return !governs(r.Target()) })
 	}
 	return e.check(ctx, c)
-}
-
-func (r Apply) checkCluster(ctx context.Context, s *Session) error {
-	ctx, cancel := s.Timeout.WithDeadline(ctx)
-	defer cancel()
-	m, err := kadm.NewClient(s.Kgo).BrokerMetadata(ctx)
-	if err == nil && m.Cluster != r.File.Cluster {
-		return fmt.Errorf("nothing was changed: the file is for cluster %s, but this is cluster %s; check --bootstrap-server",
-			output.Quote(r.File.Cluster), output.Quote(m.Cluster))
-	}
-	return err
 }

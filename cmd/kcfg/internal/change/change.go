@@ -16,7 +16,7 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// Request is what an operator has asked for: an Alter, Apply, Confirm, Undo, Suspend, Resume or Restore.
+// Request is what an operator has asked for: an Alter, Apply, Confirm, Undo, Suspension or Restore.
 type Request interface {
 	// prepare reads the cluster and plans the change.
 	prepare(context.Context, *Session, *Options) (*Change, error)
@@ -30,7 +30,7 @@ type Change struct {
 	// Overrides has the overrides that change, with their previous settings in Before.
 	Overrides []dynconfig.Override
 	Reverts   *dynconfig.Event // set by Undo
-	// WritesHeader is set by Suspend, Resume and Restore, which write the header even if Overrides is empty.
+	// WritesHeader is set by Suspension and Restore, which write the header even if Overrides is empty.
 	WritesHeader bool
 	Restores     bool
 
@@ -75,7 +75,7 @@ func (o *Options) SkipsPrompt() bool { return o.Yes || o.Quiet }
 type Console interface {
 	ShowPlan(*Change) error
 	// Ask returns nil if the operator approves the plan.
-	Ask(context.Context, *Change) error
+	Ask(context.Context) error
 	ShowDone(*Change) error
 	Watcher
 }
@@ -87,8 +87,8 @@ type Console interface {
 func (s *Session) Run(ctx context.Context, r Request, o *Options, console Console) (*Change, error) {
 	for {
 		shortage := s.CheckReplicas(ctx, replicas.OverridesWarning)
-		_, suspends := r.(Suspend)
-		if shortage != "" && !o.DryRun && !o.Quiet && (o.ShowsPlanLast || suspends && o.suspendsBeforePlan()) {
+		suspension, _ := r.(Suspension)
+		if shortage != "" && !o.DryRun && !o.Quiet && (o.ShowsPlanLast || suspension.writesBeforePlan(o)) {
 			s.Warn("%s", shortage) // the plan would appear only after the write has timed out
 		}
 		c, err := r.prepare(ctx, s, o)
@@ -126,7 +126,7 @@ func (s *Session) execute(ctx context.Context, c *Change, o *Options, console Co
 		return err
 	}
 	if !o.SkipsPrompt() {
-		err := console.Ask(ctx, c)
+		err := console.Ask(ctx)
 		s.Timeout.Restart()
 		if err != nil {
 			return err

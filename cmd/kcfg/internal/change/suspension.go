@@ -10,60 +10,41 @@ import (
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
 
-// Suspend disables all overrides.
-type Suspend struct{}
+// Suspension disables all overrides, or enables them again.
+type Suspension struct{ Suspended bool }
 
-// suspendsBeforePlan reports whether the decision about a suspension does not depend on the plan. It is then written
-// first, because reading reports can exhaust the operator's quota and delay the write.
-func (o *Options) suspendsBeforePlan() bool { return o.Yes && !o.DryRun && o.MaxClients < 0 }
-
-func (Suspend) prepare(ctx context.Context, s *Session, o *Options) (*Change, error) {
-	limited, cancel := s.Timeout.WithDeadline(ctx)
-	defer cancel()
-	stored, err := s.Overrides(limited)
-	if err != nil {
-		return nil, err
-	}
-	change := admin.Change{By: s.OperatorName(stored.User), Reason: o.Reason, ValidateOnly: !o.suspendsBeforePlan()}
-	if err := s.Suspend(limited, change, true); err != nil {
-		return nil, err
-	}
-	c, err := s.previewPlan(ctx, o, stored, 0, func(state *State) *Change { return suspensionChange(state, suspends) })
-	if err != nil {
-		return nil, err
-	}
-	c.write = func(ctx context.Context) error {
-		if o.suspendsBeforePlan() {
-			return nil
-		}
-		change.ValidateOnly = false
-		return s.Suspend(ctx, change, true)
-	}
-	return c, nil
+// writesBeforePlan reports whether the request is a suspension whose approval does not depend on the plan. It is then
+// written first, because reading reports can exhaust the operator's quota and delay the write.
+func (r Suspension) writesBeforePlan(o *Options) bool {
+	return r.Suspended && o.Yes && !o.DryRun && o.MaxClients < 0
 }
 
-// Resume ends a suspension.
-type Resume struct{}
-
-func (Resume) prepare(ctx context.Context, s *Session, o *Options) (*Change, error) {
+func (r Suspension) prepare(ctx context.Context, s *Session, o *Options) (*Change, error) {
 	limited, cancel := s.Timeout.WithDeadline(ctx)
 	defer cancel()
 	stored, err := s.Overrides(limited)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.Suspend(limited, admin.Change{Reason: o.Reason, ValidateOnly: true}, false); err != nil {
+	change := admin.Change{By: s.OperatorName(stored.User), Reason: o.Reason, Seen: stored.Seen, ValidateOnly: !r.writesBeforePlan(o)}
+	if err := s.Suspend(limited, change, r.Suspended); err != nil {
 		return nil, err
 	}
-	c, err := s.previewPlan(ctx, o, stored, 0, func(state *State) *Change { return suspensionChange(state, resumes) })
+	c, err := s.previewPlan(ctx, o, stored, 0, r.change)
 	if err != nil {
 		return nil, err
 	}
-	limited, cancel = context.WithTimeout(ctx, PreviewTimeout)
-	defer cancel()
-	s.checkThrottling(limited, c)
-	c.write = func(ctx context.Context) error {
-		return s.resume(ctx, admin.Change{By: s.OperatorName(stored.User), Reason: o.Reason, Seen: stored.Seen})
+	change.ValidateOnly = false
+	switch {
+	case r.writesBeforePlan(o):
+		c.write = func(context.Context) error { return nil }
+	case r.Suspended:
+		c.write = func(ctx context.Context) error { return s.Suspend(ctx, change, true) }
+	default:
+		limited, cancel := context.WithTimeout(ctx, PreviewTimeout)
+		defer cancel()
+		s.checkThrottling(limited, c)
+		c.write = func(ctx context.Context) error { return s.resume(ctx, change) }
 	}
 	return c, nil
 }
@@ -82,10 +63,10 @@ func (s *Session) resume(ctx context.Context, c admin.Change) error {
 	return s.Suspend(ctx, c, false)
 }
 
-// suspensionChange shows a suspension as the removal of every override, and a resumption as their addition.
-// The change is empty if the cluster is already in the requested state.
-func suspensionChange(state *State, goal suspensionGoal) *Change {
-	changesState := state.Header.Suspended != (goal == suspends)
+// change shows a suspension as the removal of every override, and a resumption as their addition. It is empty if the
+// cluster is already in the requested state.
+func (r Suspension) change(state *State) *Change {
+	changesState := state.Header.Suspended != r.Suspended
 	var changed []dynconfig.Override
 	if changesState {
 		changed = slices.Clone(state.All)
@@ -93,11 +74,14 @@ func suspensionChange(state *State, goal suspensionGoal) *Change {
 	for i := range changed {
 		o := &changed[i]
 		o.Before = dynconfig.Setting{}
-		if goal == suspends {
+		if r.Suspended {
 			o.Before, o.Setting = o.Setting, o.Before
 		}
 	}
 	c := New(state, changed)
-	c.WritesHeader, c.goal, c.named = changesState, goal, (*fleet.Scope).Rollouts
+	c.WritesHeader, c.goal, c.named = changesState, resumes, (*fleet.Scope).Rollouts
+	if r.Suspended {
+		c.goal = suspends
+	}
 	return c
 }

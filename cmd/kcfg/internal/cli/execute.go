@@ -158,7 +158,7 @@ func (f *planFlags) validate() error {
 }
 
 // Ask prompts for approval. For a rebalance or a change of many clients, the operator must type the cluster's name.
-func (a *console) Ask(ctx context.Context, _ *change.Change) error {
+func (a *console) Ask(ctx context.Context) error {
 	if a.stdin == nil || !a.printer.IsTable() {
 		return errors.New("nothing was changed: confirmation requires a terminal and table output; add --yes")
 	}

@@ -5,7 +5,6 @@ package cli
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"strings"
 	"testing"
 	"time"
@@ -304,12 +303,8 @@ func TestRestoreStopsOnlyIfAClientWouldDropAnOverrideInUse(t *testing.T) {
 func TestConfirmFailsIfTheTrialIsRolledBackAtThePrompt(t *testing.T) {
 	for _, args := range [][]string{{"confirm"}, {"confirm", "--user", "alice"}} {
 		withCanary(t, "", func(fx *fixture, _ func()) {
-			in, answer := io.Pipe()
-			time.AfterFunc(10*time.Second, func() {
-				fx.runLine("alter --user alice --delete acks -y")
-				fmt.Fprintln(answer, "yes")
-			})
-			r := fx.runInteractive(in, args...)
+			rollBack := func() { fx.mustRunLine("alter --user alice --delete acks -y") }
+			r := fx.runInteractive(slowReader{rollBack, strings.NewReader("yes\n")}, args...)
 			assert.Equal(fx, exitFailed, r.code, r.out)
 			assert.Contains(fx, r.err, "nothing was changed: another change has ended the trial")
 		})

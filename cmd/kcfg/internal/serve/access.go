@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"crypto/rand"
 	"crypto/sha256"
 	"crypto/subtle"
 	"crypto/tls"
@@ -19,7 +20,9 @@ type Access struct {
 	TLS      *tls.Config
 	Password string   // for basic authentication with any user name; "" disables it
 	Hosts    []string // additional names to accept in the Host header
-	NoAuth   bool     // allow a non-loopback address without TLS and authentication
+	NoAuth   bool     // require neither a token nor, on a non-loopback address, TLS and authentication
+
+	tokenCookie string // the name of the cookie that holds the token, if Password is a generated token
 }
 
 // Check returns an error if Listen is invalid, or if it is not a loopback address and TLS or authentication
@@ -38,6 +41,25 @@ func (a *Access) Check() error {
 			"set --page-cert and --page-key with --password-file or --page-client-ca, or pass --no-auth")
 	}
 	return nil
+}
+
+func (a *Access) hasCredentials() bool {
+	return a.Password != "" || a.TLS != nil && a.TLS.ClientCAs != nil
+}
+
+// link returns the URL that opens the web UI. Unless users have credentials or need none, it generates a token, because
+// every user of the machine can connect to a loopback address.
+func (a *Access) link(addr net.Addr) string {
+	url := "http://" + addr.String()
+	if a.TLS != nil {
+		url = "https://" + addr.String()
+	}
+	if a.NoAuth || a.hasCredentials() {
+		return url
+	}
+	_, port, _ := net.SplitHostPort(addr.String())
+	a.Password, a.tokenCookie = rand.Text(), "kcfg-token-"+port // the servers of a host share their cookies
+	return url + "/?token=" + a.Password
 }
 
 // protect wraps next so that it serves only authenticated requests for a known host name. Without the host
@@ -60,6 +82,11 @@ func (a *Access) protect(next http.Handler) http.Handler {
 		case !a.isKnownHost(r.Host):
 			http.Error(w, "unknown host name; allow it with kcfg serve --host NAME", http.StatusMisdirectedRequest)
 			return
+		case a.tokenCookie != "":
+			if !a.acceptToken(w, r) {
+				http.Error(w, "authentication required; open the link that kcfg serve printed when it started", http.StatusUnauthorized)
+				return
+			}
 		case !a.isAuthenticated(r):
 			w.Header().Set("WWW-Authenticate", `Basic realm="kcfg", charset="UTF-8"`)
 			http.Error(w, "authentication required; provide a valid password or client certificate", http.StatusUnauthorized)
@@ -85,10 +112,30 @@ func (a *Access) isKnownHost(host string) bool {
 // isAuthenticated reports whether the request has a verified client certificate or the right password. It
 // accepts every request if neither is configured.
 func (a *Access) isAuthenticated(r *http.Request) bool {
-	if a.Password == "" && (a.TLS == nil || a.TLS.ClientCAs == nil) || r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
+	if !a.hasCredentials() || r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
 		return true
 	}
 	_, password, _ := r.BasicAuth()
+	return a.isPassword(password)
+}
+
+// acceptToken reports whether the request has the token in its URL, in a cookie or as its password. It moves a token from
+// the URL to a cookie, so that the page's links work and do not repeat the token.
+func (a *Access) acceptToken(w http.ResponseWriter, r *http.Request) bool {
+	query := r.URL.Query()
+	if !a.isPassword(query.Get("token")) {
+		cookie, err := r.Cookie(a.tokenCookie)
+		return err == nil && a.isPassword(cookie.Value) || a.isAuthenticated(r)
+	}
+	query.Del("token")
+	r.URL.RawQuery = query.Encode()
+	http.SetCookie(w, &http.Cookie{ //nolint:gosec // Secure would stop the cookie from working without TLS
+		Name: a.tokenCookie, Value: a.Password, Path: "/", HttpOnly: true, Secure: a.TLS != nil, SameSite: http.SameSiteLaxMode,
+	})
+	return true
+}
+
+func (a *Access) isPassword(password string) bool {
 	got, want := sha256.Sum256([]byte(password)), sha256.Sum256([]byte(a.Password))
 	return a.Password != "" && subtle.ConstantTimeCompare(got[:], want[:]) == 1
 }

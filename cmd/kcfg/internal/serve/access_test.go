@@ -3,6 +3,8 @@ package serve
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/base64"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -59,5 +61,36 @@ func TestRequestsNeedAKnownHostAndCredentials(t *testing.T) {
 		test.protect(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
 		assert.Equal(t, test.want, w.Code, name)
 		assert.Contains(t, w.Header().Get("Content-Security-Policy"), "default-src 'none'", name)
+	}
+}
+
+func TestTheLinkLogsInUnlessOtherAccessIsConfigured(t *testing.T) {
+	addr := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 8090}
+	for _, a := range []Access{{NoAuth: true}, {Password: "x"}, {TLS: &tls.Config{MinVersion: tls.VersionTLS12, ClientCAs: x509.NewCertPool()}}} {
+		assert.Regexp(t, `^https?://127.0.0.1:8090$`, a.link(addr))
+	}
+	var a, other Access
+	link := a.link(addr)
+	h := a.protect(newHandler(newSmallReader(t)))
+	const root = "http://127.0.0.1:8090"
+	for url, want := range map[string]int{
+		root: 401, root + "/metrics": 401, root + "/api/clients?token=": 401, other.link(addr): 401,
+		link: 200, root + "/healthz": 200, root + "/metrics?token=" + a.Password: 200,
+	} {
+		w := httptest.NewRecorder()
+		h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, url, http.NoBody))
+		assert.Equal(t, want, w.Code, url)
+		assert.NotContains(t, w.Body.String(), a.Password)
+	}
+	for token, want := range map[string]int{a.Password: 200, other.Password: 401} {
+		for header, value := range map[string]string{
+			"Cookie":        "kcfg-token-8090=" + token,
+			"Authorization": "Basic " + base64.StdEncoding.EncodeToString([]byte("any:"+token)),
+		} {
+			w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, root+"/groups", http.NoBody)
+			r.Header.Set(header, value)
+			h.ServeHTTP(w, r)
+			assert.Equal(t, want, w.Code, header)
+		}
 	}
 }

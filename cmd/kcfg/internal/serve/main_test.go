@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	err = Run(ctx, cl, Options{
-		Prefixes: []string{""}, Rules: set, Access: Access{Listen: "127.0.0.1:0"},
+		Prefixes: []string{""}, Rules: set, Access: Access{Listen: "127.0.0.1:0", NoAuth: true},
 		Ready: func(url string) { fmt.Println(url) }, Problem: func(text string) { fmt.Fprintln(os.Stderr, text) },
 	})
 	if err != nil {

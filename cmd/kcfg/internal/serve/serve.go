@@ -31,7 +31,7 @@ type Options struct {
 	Listen func(network, address string) (net.Listener, error)
 	// Snapshots is the directory for daily snapshots. If it is empty, snapshots are kept only in memory.
 	Snapshots string
-	// Ready is called with the URL of the web UI once the server is listening.
+	// Ready is called with the link to the web UI, which may contain a token, once the server is listening.
 	Ready func(url string)
 	// Problem is called when reads start to fail, when overrides are lost, when a reports topic needs more than
 	// one replica, and when a snapshot cannot be loaded or saved.
@@ -61,10 +61,9 @@ func Run(ctx context.Context, cl *kgo.Client, o Options) error {
 	if err != nil {
 		return err
 	}
-	scheme := "http://"
+	link := o.Access.link(l.Addr())
 	if o.Access.TLS != nil {
 		l = tls.NewListener(l, o.Access.TLS)
-		scheme = "https://"
 	}
 	server := &http.Server{
 		Handler:           o.Access.protect(newHandler(reader)),
@@ -83,7 +82,7 @@ func Run(ctx context.Context, cl *kgo.Client, o Options) error {
 		defer cancel()
 		_ = server.Shutdown(shutdownCtx)
 	}()
-	o.Ready(scheme + l.Addr().String())
+	o.Ready(link)
 	err = server.Serve(l)
 	stop()
 	<-done

@@ -77,7 +77,7 @@ picture: ## update docs/overview.png, a screenshot of the demo (needs Chromium)
 	dir=$$(mktemp -d); trap 'kill $$(jobs -p) || true; wait; rm -r "$$dir"' EXIT; \
 	go build -o "$$dir/kcfg" ./cmd/kcfg; \
 	"$$dir/kcfg" broker --demo --port 9392 & sleep 10; \
-	"$$dir/kcfg" serve --bootstrap-server localhost:9392 --listen localhost:8390 & sleep 15; \
+	"$$dir/kcfg" serve --no-auth --bootstrap-server localhost:9392 --listen localhost:8390 & sleep 15; \
 	chromium --headless $$([[ $$UID != 0 ]] || echo --no-sandbox) --hide-scrollbars --user-data-dir="$$dir/profile" \
 		--window-size=1280,900 --screenshot=docs/overview.png http://localhost:8390
 

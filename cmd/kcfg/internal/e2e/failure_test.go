@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,7 +37,7 @@ func (s *scenario) startServe(user string) (awaitPage func(path, pattern string)
 	return func(path, pattern string) {
 		s.Helper()
 		require.EventuallyWithT(s, func(t *assert.CollectT) {
-			resp, err := http.Get(address + path)
+			resp, err := http.Get(strings.Replace(address, "/?", path+"?", 1))
 			require.NoError(t, err)
 			defer resp.Body.Close()
 			page, _ := io.ReadAll(resp.Body)

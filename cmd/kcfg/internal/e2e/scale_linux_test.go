@@ -248,7 +248,7 @@ func (f *largeFleet) serve() usage {
 	require.NoError(f, err)
 	addr := listener.Addr().String()
 	require.NoError(f, listener.Close())
-	return f.measure([]string{"serve", "--listen", addr}, func() bool {
+	return f.measure([]string{"serve", "--no-auth", "--listen", addr}, func() bool {
 		resp, err := http.Get("http://" + addr + "/api/overview")
 		if err != nil {
 			return false

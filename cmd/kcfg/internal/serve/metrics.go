@@ -78,7 +78,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 		gauge(descErrors, float64(n), labels[:]...)
 	}
 	gauge(descErrorsOmitted, float64(omitted))
-	overrides := make(map[[4]string]int) // summed, because two teams can have the same labels
+	overrides := make(map[[4]string]int) // summed, because two teams or two withheld names can have the same labels
 	removedOrLostCount := 0
 	for _, o := range current.Overrides {
 		if o.Removed || o.Lost { // the labels come from reports, so limit the series

@@ -11,6 +11,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
+	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // model is the state of a cluster at one moment. It is immutable once it is published. Its JSON form is the
@@ -110,7 +111,9 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, short
 		m.Ready = m.Ready || !t.readAt.IsZero()
 		m.Loading = m.Loading || t.readAt.IsZero() && t.problem == nil
 		if s := t.overrides.Suspension; s != nil {
-			m.Suspensions = append(m.Suspensions, suspension{*s, t.prefix})
+			shown := suspension{*s, t.prefix}
+			withhold(sensitive.CheckIdentity, &shown.By, &shown.Reason)
+			m.Suspensions = append(m.Suspensions, shown)
 		}
 		if t.loss != nil {
 			m.Losses = append(m.Losses, t.loss)
@@ -136,6 +139,7 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, short
 		m.ChangedAt = m.History[i].At
 	}
 	m.Groups = fleet.Cover(groups, m.Clients)
+	withholdInGroups(m.Groups, m.Clients)
 	for i := range m.Groups {
 		m.Members += m.Groups[i].Members
 		m.Reporting += m.Groups[i].Reporting

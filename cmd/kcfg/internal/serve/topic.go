@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // weakTopic is a topic whose leader may acknowledge an acks=all write before any other replica has it.
@@ -83,6 +84,7 @@ func (t *topicCheck) add(d kadm.TopicDetail, minISR string) {
 	}
 	t.Checked++
 	if min(topic.MinInSync, topic.Replicas) < 2 {
+		withhold(sensitive.CheckIdentity, &topic.Name)
 		t.Weak = append(t.Weak, topic)
 	}
 }

@@ -1,0 +1,68 @@
+package serve
+
+import (
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// withheld replaces a name that may contain a secret. Names are replaced on their way into the model, so that pages,
+// searches, the API and the metrics cannot differ.
+const withheld = "(withheld)"
+
+// withhold replaces the names that check rejects, and reports whether there were any. Use the checks that clients use
+// for their reports: sensitive.CheckName for a client ID, and sensitive.CheckIdentity for other names.
+func withhold(check func(string) sensitive.Reason, names ...*string) (found bool) {
+	for _, name := range names {
+		if name != nil && check(*name) != sensitive.NotSensitive {
+			*name, found = withheld, true
+		}
+	}
+	return found
+}
+
+// withholdTarget is withhold for the names of an override's target. clientID may be nil.
+func withholdTarget(user, clientID *string) bool {
+	hasUser, hasID := withhold(sensitive.CheckIdentity, user), withhold(sensitive.CheckName, clientID)
+	return hasUser || hasID
+}
+
+// withholdInReport withholds what the client should have withheld, because its filter may be older than ours.
+func withholdInReport(r *pushconfig.Report) {
+	omit := func(check func(string) sensitive.Reason, name, reason *string) {
+		if found := check(*name); found != sensitive.NotSensitive {
+			*name, *reason = "", found.String()
+		}
+	}
+	omit(sensitive.CheckName, &r.ClientID, &r.Withheld.ClientID)
+	omit(sensitive.CheckIdentity, &r.User, &r.Withheld.User)
+	omit(sensitive.CheckIdentity, &r.Group, &r.Withheld.Group)
+	omit(sensitive.CheckIdentity, &r.Host, &r.Withheld.Host)
+	withhold(sensitive.CheckIdentity, &r.Software, &r.Application, &r.ApplicationName, &r.MainClass)
+	if r.Withheld.ClientID != "" {
+		r.Member = "" // starts with the client ID
+	}
+}
+
+// withholdInGroups withholds names in the result of fleet.Cover. A member can know more than the filter, such as that
+// its group's name repeats its password.
+func withholdInGroups(groups []fleet.ConsumerGroup, clients []*fleet.Client) {
+	withholdsGroup := make(map[string]bool) // by member ID
+	for _, c := range clients {
+		if c.Withheld.Group != "" && c.Member != "" {
+			withholdsGroup[c.Member] = true
+		}
+	}
+	for i := range groups {
+		g := &groups[i]
+		withhold(sensitive.CheckIdentity, &g.Name, &g.Assignor)
+		for _, m := range g.Described {
+			if withholdsGroup[m.ID] {
+				g.Name = withheld
+			}
+		}
+		for j := range g.Unreported {
+			withhold(sensitive.CheckName, &g.Unreported[j].ClientID)
+		}
+	}
+}

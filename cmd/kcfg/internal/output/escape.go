@@ -2,7 +2,6 @@ package output
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -65,15 +64,4 @@ func Truncate(s string, limit int) string {
 		limit--
 	}
 	return s[:limit] + "..."
-}
-
-var plainWord = regexp.MustCompile(`^[a-zA-Z0-9._/:@%+,=-]+$`)
-
-// Shell quotes s as one shell word if necessary. Suggested commands need this, because they contain names
-// that are self-reported by clients and unverified.
-func Shell(s string) string {
-	if plainWord.MatchString(s) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
@@ -54,9 +53,6 @@ func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, err err
 		Prefix:  t.prefix,
 		Cause:   "The topic " + t.prefix + "_kcfg_dynamic_configs " + cause,
 		Since:   now.UTC(),
-		Command: "kcfg restore FILE",
-	}
-	if t.prefix != "" {
-		t.loss.Command += " --topics-prefix " + output.Shell(t.prefix)
+		Command: t.command("restore FILE"),
 	}
 }

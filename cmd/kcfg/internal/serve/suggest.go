@@ -15,9 +15,9 @@ func (t *team) removeCommand(o dynconfig.Override) string {
 		action = "--set " + output.Shell(o.Key+"="+*o.Standing)
 	}
 	if id, hasID := o.Entity.ClientID(); hasID {
-		action = "--client-id " + output.Shell(id) + " " + action
+		action = output.Flag("client-id", id) + " " + action
 	}
-	return t.commandPrefix("alter") + "--user " + output.Shell(o.Entity.User()) + " " + action
+	return t.command("alter", output.Flag("user", o.Entity.User()), action)
 }
 
 // removeRefusedCommand returns the removeCommand for the stored override that a client refuses, or else "".

@@ -14,7 +14,8 @@ import (
 // stored, and clients get it later. After [cfgerrors.ErrStale], nothing was written.
 type Change struct {
 	// By is the operator's name. The default is the authenticated user, or ANONYMOUS without authentication.
-	By     string
+	By string
+	// Reason is stored where every application can read it. One that may contain a secret is stored as "(withheld)".
 	Reason string
 	// ValidateOnly runs every check without changing anything.
 	ValidateOnly bool

@@ -124,7 +124,7 @@ func prepareOverrides(c Change, b basis, now time.Time, overrides []dynconfig.Ov
 		}
 		o.Before = previous.Setting
 		o.By = c.By
-		o.Reason = cmp.Or(c.Reason, o.Reason)
+		o.Reason = control.FilterReason(cmp.Or(c.Reason, o.Reason))
 		o.At = now
 		o = withOrigins(o, previous)
 		if isNoOp(o, b.overRPC) {

@@ -5,6 +5,7 @@ import (
 	"reflect"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/utc"
 )
 
@@ -61,9 +62,10 @@ func chooseOrigin(requested *dynconfig.Origin, stored, origin dynconfig.Origin) 
 	switch {
 	case requested == nil:
 	case requested.At.IsZero():
-		origin.Reason = requested.Reason
+		origin.Reason = control.FilterReason(requested.Reason)
 	case *requested != stored:
 		origin = *requested
+		origin.Reason = control.FilterReason(origin.Reason)
 		origin.At = utc.Of(origin.At)
 	}
 	return origin

@@ -44,6 +44,6 @@
 //	SetHeader, HasHeader, Restore  set up, suspend and restore the overrides topic
 //
 // After a failed read or change of overrides, an Operator discovers the cluster again. [OverridesLog], [ReceivedReport],
-// [SupportedConfigs], [CheckRecord], [Lacks], [Unsupported], [ReportRetention], [TopicsAtRisk], [ErrBusy] and
-// [ErrNoTransactions] belong to this part too.
+// [SupportedConfigs], [CheckRecord], [FilterReason], [Lacks], [Unsupported], [ReportRetention], [TopicsAtRisk],
+// [ErrBusy] and [ErrNoTransactions] belong to this part too.
 package control

@@ -15,6 +15,7 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/change"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 // runChange connects to the cluster, and carries out the request that newRequest returns.
@@ -24,6 +25,9 @@ func (a *app) runChange(ctx context.Context, flags *planFlags, newRequest func(s
 	}
 	if flags.Rules, _, err = a.readRules(flags.rulesFile); err != nil {
 		return err
+	}
+	if stored := control.FilterReason(flags.Reason); stored != flags.Reason {
+		a.warn("warning: --reason may contain a secret, and every application can read it, so it is stored as %s", stored)
 	}
 	flags.ShowsPlanLast = !a.printer.IsTable()
 	// Ignore the session's context, because the operator may stay at the prompt for longer than --timeout.

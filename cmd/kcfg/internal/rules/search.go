@@ -16,13 +16,25 @@ type Search struct {
 	condition *condition // nil if the search is a list of words
 }
 
-// operatorPattern matches the characters and words that mark a search as an expression.
-var operatorPattern = regexp.MustCompile("[=<>!&|()\\[\\]\"'`]|(^|\\s)(and|or|not|in|contains|matches|startsWith|endsWith)(\\s|$)")
+var (
+	// operatorPattern matches what marks a search as an expression, even an invalid one.
+	operatorPattern = regexp.MustCompile("[<>!\"`]|==|&&|\\|\\||(^|[\\s(])'|\\w\\(|(^|\\s)(and|or|not|in|contains|matches|startsWith|endsWith)(\\s|$)")
+	// punctuationPattern matches the characters that expressions share with names such as CN=app.
+	punctuationPattern = regexp.MustCompile(`[=&|()\[\]]`)
+	firstWordPattern   = regexp.MustCompile(`[\w.]+`)
+)
+
+// isExpression reports whether a search is meant as an expression. So acks=1 gets an error, but CN=app is a word.
+func isExpression(text string) bool {
+	_, isBoolName := sampleValue(strings.TrimSpace(text)).(bool)
+	startsWithName := sampleValue(firstWordPattern.FindString(text)) != nil
+	return isBoolName || operatorPattern.MatchString(text) || startsWithName && punctuationPattern.MatchString(text)
+}
 
 // ParseSearch parses a search, which is a list of words or an expression. The error has one line for each
 // problem.
 func ParseSearch(text string) (*Search, error) {
-	if _, isBoolName := sampleValue(strings.TrimSpace(text)).(bool); !isBoolName && !operatorPattern.MatchString(text) {
+	if !isExpression(text) {
 		return &Search{words: strings.Fields(strings.ToLower(text))}, nil
 	}
 	c, diagnostics := compile(text)

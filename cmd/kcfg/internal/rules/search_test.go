@@ -13,7 +13,7 @@ import (
 
 func TestASearchIsWordsUnlessItHasAnOperator(t *testing.T) {
 	c := FromReport(&pushconfig.Report{
-		ClientID: "orders-api", Group: "Checkout", User: "CN=svc", Host: "10.0.3.7", Application: "example.com/shop v1", Kind: pushconfig.Producer,
+		ClientID: "orders-api", Group: "Checkout", User: "CN=svc", Host: "10.0.3.7 (o'brien, R&D)", Application: "example.com/shop v1", Kind: pushconfig.Producer,
 	}, false)
 	for text, want := range map[string]bool{
 		"":                                 true,
@@ -26,6 +26,10 @@ func TestASearchIsWordsUnlessItHasAnOperator(t *testing.T) {
 		"consumer":                         false,
 		"orders producer":                  false, // two words
 		"acks":                             false,
+		"CN=svc":                           true,
+		"CN=other":                         false,
+		"(o'brien, r&d)":                   true,
+		"(producer)":                       true,
 		"android":                          false,
 		"producer and not consumer":        true,
 		`client.id contains "api"`:         true,

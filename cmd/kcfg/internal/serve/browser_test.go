@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -19,6 +20,9 @@ import (
 	"github.com/chromedp/chromedp/kb"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
 // browser opens the web UI in a headless Chromium.
@@ -93,8 +97,9 @@ func evalJS[T any](b browser, js string) T {
 }
 
 const (
-	heading = `document.querySelector("h1").textContent`
-	links   = `[...document.querySelectorAll("tbody tr td:first-child a")].map(a => a.textContent)`
+	selection = `String(getSelection())`
+	heading   = `document.querySelector("h1").textContent`
+	links     = `[...document.querySelectorAll("tbody tr td:first-child a")].map(a => a.textContent)`
 )
 
 func TestPagesInABrowser(t *testing.T) {
@@ -106,10 +111,12 @@ func TestPagesInABrowser(t *testing.T) {
 	}{
 		{"navigation with the mouse", checkMouseNavigation},
 		{"navigation with the keyboard", checkKeyboardNavigation},
+		{"the search and commands need no mouse", checkKeyboardShortcuts},
 		{"client names are never executed", checkHostileNames},
 		{"pages fit narrow screens in dark mode", checkNarrowDarkLayout},
 		{"a page refreshes itself", func(b browser) { checkAutoRefresh(b, reader) }},
 		{"a page that cannot be refreshed says so", checkStalePage}, // needs the fast refreshes of the previous step
+		{"a page in use is refreshed too", func(b browser) { checkRefreshInUse(b, reader) }},
 		{"commands do not wrap inside a flag", func(b browser) { checkFlagsStayWhole(b, reader) }},
 		{"only a phone folds a banner", func(b browser) { checkFoldedBanner(b, reader) }}, // needs the failures of the previous step
 	} {
@@ -133,14 +140,73 @@ func checkKeyboardNavigation(b browser) {
 	b.open("/applications")
 	b.do(chromedp.KeyEvent(kb.Tab))
 	assert.Equal(b, "Skip to content", evalJS[string](b, `document.activeElement.textContent`))
-	_, err := chromedp.Call(b.ctx, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: input.DispatchKeyEventTypeKeyDown, Key: "/", Text: "/"})
-	require.NoError(b, err)
+	b.pressSlash()
 	b.do(chromedp.KeyEvent(`acks == "1" and owner == "payments"`))
 	b.navigateBy(chromedp.KeyEvent(kb.Enter))
 	require.Equal(b, []string{"payments-api"}, evalJS[[]string](b, links))
 	b.do(chromedp.Focus("tbody a"))
 	b.navigateBy(chromedp.KeyEvent(kb.Enter))
 	assert.Equal(b, "payments-api", evalJS[string](b, heading))
+}
+
+func (b browser) pressSlash() {
+	b.Helper()
+	_, err := chromedp.Call(b.ctx, input.DispatchKeyEvent, input.DispatchKeyEventParams{Type: input.DispatchKeyEventTypeKeyDown, Key: "/", Text: "/"})
+	require.NoError(b, err)
+}
+
+func checkKeyboardShortcuts(b browser) {
+	b.open("/?token=secret")
+	assert.Equal(b, b.url+"/", evalJS[string](b, `location.href`))
+	b.pressSlash()
+	b.do(chromedp.KeyEvent("payments"))
+	b.navigateBy(chromedp.KeyEvent(kb.Enter))
+	assert.Equal(b, []string{"payments-api"}, evalJS[[]string](b, links))
+
+	b.open("/overrides")
+	b.do(chromedp.Focus(`main a[href="history"]`), chromedp.KeyEvent(kb.Tab))
+	assert.Equal(b, "kcfg alter --user svc --delete session.timeout.ms", evalJS[string](b, selection))
+	b.navigateBy(func(context.Context, *chromedp.Target) (none chromedp.Void, _ error) {
+		b.pressSlash()
+		return none, nil
+	})
+	b.do(chromedp.Poll[chromedp.Void](`document.activeElement.name === "q"`))
+}
+
+func checkRefreshInUse(b browser, reader *clusterReader) {
+	tm := reader.teams[0]
+	showOutage := func(isDown bool) {
+		tm.problem = nil
+		if isDown {
+			tm.problem = &problem{Text: "No broker can be reached.", Since: time.Now()}
+		}
+		reader.rebuildModel(b.Context())
+		b.do(chromedp.Poll[chromedp.Void](fmt.Sprintf(`document.body.innerText.includes("No broker") === %t`, isDown)))
+	}
+	tm.overrides.All = []dynconfig.Override{newOverride(dynconfig.User("svc").Client("orders  api"), "acks", "all")}
+	tm.scope = *fleet.NewScope("", tm.overrides, nil, time.Now())
+	reader.rebuildModel(b.Context())
+	for _, use := range []struct{ path, action, state, want string }{
+		{"/overrides", `document.querySelector(".command").focus()`, selection, "kcfg alter --user svc --client-id 'orders  api' --delete acks"},
+		{"/applications", `q.focus(); q.value = "typed"`, `document.activeElement.value`, "typed"},
+		{"/application?id=billing", `document.querySelector("summary").click()`, `document.querySelector("details[open] summary").innerText`, "Library defaults"},
+	} {
+		b.open(use.path)
+		evalJS[bool](b, use.action+"; true")
+		for _, isDown := range []bool{true, false} {
+			showOutage(isDown)
+			assert.Equal(b, use.want, evalJS[string](b, use.state), use.path)
+		}
+	}
+
+	// A selected command disappears when it is outdated, and its successor is not selected.
+	b.open("/history")
+	evalJS[bool](b, `document.querySelector(".command").focus(); true`)
+	require.Equal(b, "kcfg undo 2", evalJS[string](b, selection))
+	tm.history = tm.historyRows([]dynconfig.Event{{ID: 4, Overrides: tm.overrides.All}}, time.Now())
+	reader.rebuildModel(b.Context())
+	b.do(chromedp.Poll[chromedp.Void](`document.body.innerText.includes("kcfg undo 4") && !document.body.innerText.includes("kcfg undo 2")`))
+	assert.Empty(b, evalJS[string](b, selection))
 }
 
 func checkNarrowDarkLayout(b browser) {

@@ -76,7 +76,11 @@ func (m *model) changedSince(before *snapshot.Snapshot) (c comparison) {
 	if before != nil {
 		c.Since = before.Taken
 		for _, a := range m.snapshot.Since(before) {
-			c.Rows = append(c.Rows, changedApplication{a, m.byKey[a.Key]})
+			row := changedApplication{a, m.byKey[a.Key]}
+			if row.Current == nil { // the names come from a file, which may be older than our filter
+				withholdTarget(&row.User, &row.Name)
+			}
+			c.Rows = append(c.Rows, row)
 		}
 	}
 	c.Total = len(c.Rows)

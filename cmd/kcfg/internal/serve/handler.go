@@ -30,7 +30,7 @@ type route struct {
 }
 
 var routes = []route{
-	{"/", "Overview", "overview", overviewPage, ""},
+	{"/", "Overview", "overview", overviewPage, "Search applications"},
 	{"/applications", "Applications", "applications", applicationsPage, `Name or condition, such as acks == "1"`},
 	{"/application", "", "application", applicationPage, ""},
 	{"/clients", "", "", clientsPage, ""},

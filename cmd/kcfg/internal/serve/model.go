@@ -11,13 +11,13 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
-	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // model is the state of a cluster at one moment. It is immutable once it is published. Its JSON form is the
 // response of /api/overview.
 type model struct {
 	Cluster   string    `json:"cluster"`
+	Seeds     string    `json:"-"`                 // the bootstrap servers
 	ReadAt    time.Time `json:"read"`              // the oldest of the teams' last reads; zero until all succeed
 	ChangedAt time.Time `json:"changed"`           // when an operator last changed an override
 	Loading   bool      `json:"loading"`           // some team's first read has not finished
@@ -66,6 +66,7 @@ type model struct {
 type suspension struct {
 	admin.Suspension
 	Prefix string `json:"topicsPrefix,omitempty"`
+	Resume string `json:"-"` // the command that ends the suspension
 }
 
 // ruleView is a rule with the applications that violate it.
@@ -111,8 +112,8 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, short
 		m.Ready = m.Ready || !t.readAt.IsZero()
 		m.Loading = m.Loading || t.readAt.IsZero() && t.problem == nil
 		if s := t.overrides.Suspension; s != nil {
-			shown := suspension{*s, t.prefix}
-			withhold(sensitive.CheckIdentity, &shown.By, &shown.Reason)
+			shown := suspension{*s, t.prefix, t.command("resume")}
+			withholdOrigin(&shown.By, &shown.Reason)
 			m.Suspensions = append(m.Suspensions, shown)
 		}
 		if t.loss != nil {

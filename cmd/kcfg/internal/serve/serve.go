@@ -42,7 +42,7 @@ type Options struct {
 func Run(ctx context.Context, cl *kgo.Client, o Options) error {
 	reader := &clusterReader{rules: o.Rules, cl: cl, logProblem: o.Problem, snapshotDir: o.Snapshots}
 	if seeds, ok := cl.OptValue(kgo.SeedBrokers).([]string); ok {
-		reader.defaultName = strings.Join(seeds, ",")
+		reader.seeds = strings.Join(seeds, ",")
 	}
 	for _, prefix := range o.Prefixes {
 		adm, err := admin.New(cl, admin.TopicsPrefix(prefix))

@@ -8,8 +8,12 @@ import (
 )
 
 // removeCommand returns the command that removes an override, or only its trial if it also has a permanent value. It
-// never has --force: the command checks the guards itself, and names any that objects.
+// never has --force: the command checks the guards itself, and names any that objects. There is no command for a
+// withheld name.
 func (t *team) removeCommand(o dynconfig.Override) string {
+	if withholdTarget(new(o.Entity.User()), fleet.ClientIDOf(o.Entity)) {
+		return ""
+	}
 	action := "--delete " + output.Shell(o.Key)
 	if o.Trial != nil && o.Standing != nil {
 		action = "--set " + output.Shell(o.Key+"="+*o.Standing)

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -25,6 +26,12 @@ func withhold(check func(string) sensitive.Reason, names ...*string) (found bool
 func withholdTarget(user, clientID *string) bool {
 	hasUser, hasID := withhold(sensitive.CheckIdentity, user), withhold(sensitive.CheckName, clientID)
 	return hasUser || hasID
+}
+
+// withholdOrigin withholds who made a change and why. Earlier releases stored every reason.
+func withholdOrigin(by, reason *string) {
+	withhold(sensitive.CheckIdentity, by)
+	*reason = control.FilterReason(*reason)
 }
 
 // withholdInReport withholds what the client should have withheld, because its filter may be older than ours.

@@ -38,6 +38,9 @@ func TestNoRouteShowsASecretInAName(t *testing.T) {
 		{Name: secret, Assignor: secret, Described: []fleet.GroupMember{{ID: "a", ClientID: secret}, {ID: "b", ClientID: other}}},
 		{Name: "team-hunter2", Described: []fleet.GroupMember{{ID: knowsMore.Member, ClientID: "knows"}}},
 	}}
+	gone := snapshotFileOf([]admin.ClientReport{newReport("gone", other, pushconfig.Producer, nil)})
+	gone.Taken = time.Now()
+	reader.snapshots = append(reader.snapshots, gone.Snapshot())
 	reader.rebuildModel(t.Context())
 	h := newHandler(reader)
 	for _, suspension := range []*admin.Suspension{{By: secret, Reason: secret}, nil} {
@@ -55,9 +58,24 @@ func TestNoRouteShowsASecretInAName(t *testing.T) {
 		assert.NotContains(t, get(t, h, "/metrics").Body.String(), "hunter2")
 	}
 	assert.Contains(t, get(t, h, "/metrics").Body.String(), `kcfg_overrides{client_id="(withheld)",key="session.timeout.ms"`)
+	assert.Contains(t, get(t, h, "/api/changes").Body.String(), `"application":"(withheld)"`)
 	assert.Contains(t, get(t, h, "/overrides").Body.String(), "--client-id orders:1@pod-7")
 	for _, path := range []string{"/api/groups", "/api/history", "/api/clients"} {
 		assert.NotContains(t, get(t, h, path).Body.String(), `"total":0`)
 		assert.Contains(t, get(t, h, path+"?q=hunter").Body.String(), `"total":0`, "a search reveals nothing")
 	}
+}
+
+func TestSeriesOfWithheldNamesAreSummed(t *testing.T) {
+	var reports admin.Reports
+	stored := admin.Overrides{Header: dynconfig.Header{Version: 1}}
+	for i, id := range []string{"postgres://a:hunter2@db", "postgres://b:hunter3@db"} {
+		key, value := "session.timeout.ms", []string{"7000", "8000"}[i]
+		r := newReport(value, id, pushconfig.Consumer, nil)
+		r.Overrides = []pushconfig.Override{{Key: key, Value: value, Entity: "client-id", State: pushconfig.Applied, Own: "45000", InForce: value}}
+		reports.Clients = append(reports.Clients, r)
+		stored.All = append(stored.All, newOverride(dynconfig.User("svc").Client(id), key, value))
+	}
+	assert.Contains(t, get(t, handlerFor(t, reports, stored), "/metrics").Body.String(),
+		`kcfg_overrides{client_id="(withheld)",key="session.timeout.ms",state="applied",user="svc"} 2`+"\n")
 }

@@ -1,23 +1,35 @@
-// The pages work without this script. It makes the / key select the search field, and it refreshes the page
-// every five seconds unless the tab is hidden or the user is interacting with the page. It also
-// keeps the page's age current, and shows a banner while the server does not answer, and keeps commands from wrapping
-// inside a flag.
+// The pages work without this script. It adds keyboard access to the search and to commands, refreshes the page every
+// five seconds unless the tab is hidden, keeps the page's age current, shows a banner while the server does not answer,
+// and keeps commands from wrapping inside a flag.
 addEventListener("keydown", (e) => {
-  const search = document.querySelector("input[type=search]");
-  if (e.key !== "/" || e.ctrlKey || e.metaKey || !search || document.activeElement === search) return;
+  const search = document.getElementById("q");
+  if (e.key !== "/" || e.ctrlKey || e.metaKey || document.activeElement === search) return;
   e.preventDefault();
-  search.select();
+  if (search) search.select();
+  else location.assign(document.querySelector(".logo").href + "applications#q");
 });
 
+// Selecting the focused command lets Ctrl+C copy it.
+addEventListener("focusin", (e) => {
+  if (e.target.matches(".line")) getSelection().selectAllChildren(e.target);
+});
+
+// The server has moved the token to a cookie. Keep it out of the links that users share.
+const address = new URL(location.href);
+if (address.searchParams.has("token")) {
+  address.searchParams.delete("token");
+  history.replaceState(null, "", address);
+}
+
 // keepFlagsWhole puts each flag and its value into one box, because browsers break lines after a hyphen.
-function keepFlagsWhole() {
-  const walker = document.createTreeWalker(document.querySelector("main"), NodeFilter.SHOW_TEXT);
+function keepFlagsWhole(page) {
+  const walker = document.createTreeWalker(page.querySelector("main"), NodeFilter.SHOW_TEXT);
   const texts = [];
   while (walker.nextNode()) if (walker.currentNode.data.includes(" --")) texts.push(walker.currentNode);
   const box = (textContent) => Object.assign(document.createElement("span"), { className: "flag", textContent });
   for (const text of texts) text.replaceWith(...text.data.split(/(?<= )(--\S+(?: [^\s-]\S*)?)/).map((part, i) => (i % 2 ? box(part) : part)));
 }
-keepFlagsWhole();
+keepFlagsWhole(document);
 
 const banner = Object.assign(document.createElement("p"), { id: "stale", className: "note error", role: "alert" });
 let loadedAt = Date.now();
@@ -48,6 +60,22 @@ async function fetchPage() {
   }
 }
 
+// update makes a node equal to its fresh copy. It replaces only what differs, so the rest keeps its focus, selection and
+// typed text. A command is replaced as a whole, so that a selection never turns into another command.
+function update(node, fresh) {
+  if (node.isEqualNode(fresh)) return;
+  if (node.nodeName === "CODE" || !node.cloneNode().isEqualNode(fresh.cloneNode())) return node.replaceWith(fresh);
+  const children = [...node.childNodes];
+  const freshChildren = [...fresh.childNodes];
+  let end = null; // the first of the unchanged children at the end
+  while (children.at(-1)?.isEqualNode(freshChildren.at(-1) ?? null)) {
+    end = children.pop();
+    freshChildren.pop();
+  }
+  freshChildren.forEach((child, i) => (children[i] ? update(children[i], child) : node.insertBefore(child, end)));
+  for (const child of children.slice(freshChildren.length)) child.remove();
+}
+
 async function refresh() {
   showAge();
   if (document.hidden || waiting) return;
@@ -59,16 +87,12 @@ async function refresh() {
     return;
   }
   banner.remove();
-  // An unfolded banner does not stop the refresh, because its commands must disappear when they are outdated.
-  const inUse = document.querySelector("details[open]:not(.fold)") || String(getSelection()) || !document.activeElement.matches("body, .fold > summary");
-  if (inUse) return;
-  const folds = [...document.querySelectorAll(".fold")].map((fold) => ({ open: fold.open, focused: fold.contains(document.activeElement) }));
-  for (const tag of ["main", "footer"]) document.querySelector(tag).replaceWith(updated.querySelector(tag));
-  document.querySelectorAll(".fold").forEach((fold, i) => {
-    fold.open = folds[i]?.open;
-    if (folds[i]?.focused) fold.querySelector("summary").focus({ preventScroll: true });
-  });
-  keepFlagsWhole();
+  keepFlagsWhole(updated);
+  for (const selector of [".fold", "details:not(.fold)"]) {
+    const shown = document.querySelectorAll(selector);
+    updated.querySelectorAll(selector).forEach((details, i) => (details.open = shown[i]?.open));
+  }
+  for (const tag of ["main", "footer"]) update(document.querySelector(tag), updated.querySelector(tag));
   loadedAt = Date.now();
 }
 setInterval(refresh, 5000);

@@ -49,8 +49,8 @@ func (s *Session) checkThrottling(ctx context.Context, c *Change) {
 	}
 }
 
-// previewPlan builds a plan from the reports that can be read within PreviewTimeout. With --max-clients, it
-// waits up to --timeout instead, because that flag needs all reports and group members.
+// previewPlan builds a plan from the reports that can be read within PreviewTimeout. It waits up to --timeout
+// instead if a check needs all reports: for --max-clients, and for a restore, whose guard would miss a distant cluster's.
 //
 // An incomplete plan only causes a warning, unless --max-clients is set and no operator will see a prompt.
 // lostInterval is the interval that clients keep from a lost header, or 0.
@@ -60,7 +60,7 @@ func (s *Session) previewPlan(
 	defer s.Timeout.Restart()
 	limited, cancel := s.Timeout.WithDeadline(ctx)
 	defer cancel()
-	if o.MaxClients < 0 {
+	if o.MaxClients < 0 && lostInterval == 0 {
 		limited, cancel = context.WithTimeout(limited, PreviewTimeout)
 		defer cancel()
 	}

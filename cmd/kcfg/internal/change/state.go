@@ -115,7 +115,7 @@ func (s *Session) WarnOfLongerInterval(reports []admin.ClientReport, assumed tim
 	}
 }
 
-// PreviewTimeout limits how long suspend, resume and restore wait for data that only adds detail to a plan.
+// PreviewTimeout limits how long suspend and resume wait for data that only adds detail to a plan.
 const PreviewTimeout = 3 * time.Second
 
 // CheckReplicas returns the result of a check of package replicas, or "" if that takes longer than PreviewTimeout.

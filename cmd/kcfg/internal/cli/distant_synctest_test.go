@@ -188,3 +188,35 @@ func TestASilentBrokerHidesNoClientOfAnotherBroker(t *testing.T) {
 		}
 	})
 }
+
+// withDistantClients calls fn with a round trip of 250 ms, after a setup and a report in every partition. The last client
+// uses an override if usesOverride is set.
+func withDistantClients(t *testing.T, usesOverride bool, fn func(distant *fixture)) {
+	withCluster(t, func(fx *fixture) {
+		fx.Cleanup(func() { time.Sleep(time.Minute) }) // lets the delayed requests end
+		fx.mustRunLine("setup --reports-only")
+		for partition := range int32(reportPartitions) {
+			r := producerReport(fmt.Sprint(partition), nil)
+			if usesOverride && partition == reportPartitions-1 {
+				withAcksAll("")(&r)
+			}
+			fx.repeatReport(r, partition, time.Minute)
+		}
+		time.Sleep(time.Second)
+		fn(fx.withRoundTrip(250*time.Millisecond))
+	})
+}
+
+func TestRestoreSeesAnOverrideInUseOnADistantCluster(t *testing.T) {
+	withDistantClients(t, true, func(distant *fixture) {
+		r := distant.runLine("restore --yes --interval 5m " + distant.writeTempFile(emptyBackup))
+		assert.Contains(t, r.err, "add --force lost-overrides")
+	})
+}
+
+func TestSetupAddsTheOverridesTopicOnADistantCluster(t *testing.T) {
+	withDistantClients(t, false, func(distant *fixture) {
+		r := distant.runLine("setup")
+		assert.Equal(t, exitOK, r.code, r.err)
+	})
+}

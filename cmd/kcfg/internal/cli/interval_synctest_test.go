@@ -12,8 +12,10 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -111,6 +113,9 @@ func TestSetupWithoutAnIntervalKeepsTheReportsOfSlowerClients(t *testing.T) {
 				for _, line := range []string{"setup", "setup --interval 5m"} {
 					assert.Contains(fx, fx.runLine(line).err, "--force hidden-clients", line)
 				}
+				unreadable := fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "_kcfg_clients", Err: kerr.NotLeaderForPartition, Count: -1})
+				assert.Contains(fx, fx.runLine("setup").err, "could not check whether a shorter retention")
+				unreadable.Remove()
 				fx.mustRunLine("setup --force hidden-clients")
 				fx.produceReports(slow)
 				fx.mustRunLine("setup --interval 5m") // a repeated job shortens nothing

@@ -2,9 +2,11 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
@@ -19,19 +21,19 @@ type Snapshot struct {
 	reader *control.Operator // has the latest read of the topic
 }
 
-// Snapshot reads the overrides like [Client.Overrides]. It fails with [cfgerrors.ErrStale] if an open transaction
-// hides a change.
+// Snapshot reads the overrides like [Client.Overrides]. If an open transaction hides a change, it returns
+// [cfgerrors.ErrStale] together with a snapshot that lacks that change. After any other error, the snapshot is nil.
 func (a *Client) Snapshot(ctx context.Context) (*Snapshot, error) {
 	s := &Snapshot{client: a, reader: a.newOperator()}
 	err := a.useOperator(ctx, s.reader, func(operator *control.Operator) (err error) {
 		s.log, err = readCurrentLog(ctx, operator)
 		return err
 	})
-	if err != nil {
+	if err != nil && !errors.Is(err, cfgerrors.ErrStale) {
 		return nil, errtext.Public(err)
 	}
 	s.Overrides = overridesOf(s.log, a.Now())
-	return s, nil
+	return s, errtext.Public(err)
 }
 
 // nextOperator returns an Operator that continues the read. It looks up the brokers again, because much time may have passed.

@@ -36,7 +36,14 @@ func (r *Alter) prepare(ctx context.Context, s *Session, o *Options) (*Change, e
 	if err := r.withQuotas(quotasCtx, true, err); err != nil {
 		return nil, err
 	}
+	if len(r.Delete) > 0 {
+		history, _ := e.snapshot.History() // the RPCs have none
+		if err := r.CheckRemovalTarget(&e.state.Cluster, alterations[0].Entity, history, o.Force); err != nil {
+			return nil, err
+		}
+	}
 	c := e.newChange(changed, edit)
+	c.missed = r.MissedRemoval(&e.state.Cluster, alterations)
 	c.changesQuotas = r.Quotas != nil
 	c.named = rolloutsOf(r.namedOverrides(e.state, alterations))
 	c.CheckRequest(&e.state.Cluster, &r.Request, alterations, whyLarger)

@@ -41,6 +41,9 @@ func (r Apply) prepare(ctx context.Context, s *Session, o *Options) (*Change, er
 	}
 	c := e.newChange(changed, edit)
 	c.CheckFile(&e.state.Cluster, r.File, s.OperatorName(e.state.User))
+	if !r.Prune {
+		c.NoteUnlisted(unlisted)
+	}
 	governs := r.File.Governs(r.Prune)
 	c.named = func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
 		return slices.DeleteFunc(scope.Rollouts(clients), func(r *fleet.Rollout) bool { return !governs(r.Target()) })

@@ -40,9 +40,11 @@ type Change struct {
 	changesQuotas bool
 	write         func(context.Context) error
 	goal          suspensionGoal
-	// named selects the overrides that the command names. If no override changes, a watch follows them, so that
+	// named selects the overrides that the command names. A watch also follows those that do not change, so that
 	// a job which failed does not pass merely because it is run again. It is nil for Confirm, Undo and Restore.
 	named Selector
+	// missed says that a part of the request has no effect. The rest is still written, because it may be a rollback.
+	missed error
 }
 
 // New returns the change of some overrides in a state, with its effect on clients.
@@ -101,7 +103,7 @@ func (s *Session) Run(ctx context.Context, r Request, o *Options, console Consol
 		err = s.execute(ctx, c, o, console)
 		switch _, isConflict := errors.AsType[*cfgerrors.ConflictError](err); {
 		case !isConflict:
-			return c, err
+			return c, errors.Join(c.missed, err)
 		case o.SkipsPrompt():
 			return c, fmt.Errorf("%w: %w", ErrUnreliablePlan, err)
 		}
@@ -114,6 +116,8 @@ func (s *Session) execute(ctx context.Context, c *Change, o *Options, console Co
 	switch err := console.ShowPlan(c); {
 	case err != nil:
 		return err
+	case c.IsEmpty() && c.missed != nil:
+		return nil
 	case c.IsEmpty() && !o.Quiet:
 		if o.Watch && c.named != nil {
 			return s.watchChange(ctx, c, console)

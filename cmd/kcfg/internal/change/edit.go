@@ -39,7 +39,7 @@ func (s *Session) newEditor(ctx context.Context, o *Options) (*editor, error) {
 	}
 	if !s.hasCheckedRetention { // one warning is enough, even if a conflict causes a second plan
 		s.hasCheckedRetention = true
-		s.WarnOfRetention(ctx, time.Second+time.Since(start), true) // one request needs less time than the reads did
+		s.WarnOfRetention(ctx, start)
 	}
 	s.Timeout.Restart() // reading the reports may have used up the time
 	return &editor{s, o, snapshot, state}, nil

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -21,7 +22,10 @@ var (
 		`run "kcfg status --watch" to wait, unless the reason names an error, or asks for a restart or a fix`)
 	// ErrRolledBack says that failing clients have yet to get their rollback.
 	ErrRolledBack = errors.New("every failing value is already rolled back or suspended")
-	errRefused    = errors.New(`some clients refused an override; run "kcfg show CLIENT-ID" for details`)
+	// ErrCannotPoll says that neither a change nor a rollback would reach some clients.
+	ErrCannotPoll = errors.New(`some clients with an override cannot poll, so not even a rollback reaches them; ` +
+		`fix the cause that they report, which is often a missing Read ACL`)
+	errRefused = errors.New(`some clients refused an override; run "kcfg show CLIENT-ID" for details`)
 )
 
 // Status reads the cluster once, and shows the progress of the selected rollouts.
@@ -34,7 +38,14 @@ func (s *Session) Status(ctx context.Context, selectRollouts Selector, watcher W
 	if err := watcher.ShowProgress(rollouts, state); err != nil {
 		return err
 	}
-	return s.checkProgress(ctx, state, rollouts)
+	return cmp.Or(s.checkProgress(ctx, state, rollouts), checkPolls(rollouts), state.hiddenErr)
+}
+
+func checkPolls(rollouts []*fleet.Rollout) error {
+	if slices.ContainsFunc(rollouts, func(r *fleet.Rollout) bool { return r.HasUnreachableClient }) {
+		return ErrCannotPoll
+	}
+	return nil
 }
 
 // isDormant reports whether r is a suspended override that no client uses.

@@ -47,6 +47,7 @@ type State struct {
 	plan.Cluster
 
 	reportsErr error // set if some reports could not be read
+	hiddenErr  error // ErrHidesChange or nil
 }
 
 // newState returns the state as of the brokers' present time. began is the local time at which the read of the
@@ -57,18 +58,35 @@ func (s *Session) newState(overrides admin.Overrides, reports admin.Reports, rep
 	if reportsErr == nil {
 		fleet.SilenceReplaced(reports.Clients, overrides, control.StartOfRead(began, now), now)
 	}
-	return &State{plan.Cluster{Overrides: overrides, Clients: reports.Clients, Now: now, LacksReports: reportsErr != nil}, reportsErr}
+	return &State{Cluster: plan.Cluster{Overrides: overrides, Clients: reports.Clients, Now: now, LacksReports: reportsErr != nil}, reportsErr: reportsErr}
+}
+
+// ErrHidesChange fails a command that only reads, because its result lacks a stored change.
+var ErrHidesChange = errors.New(`an open transaction in the overrides topic hides a stored change, which clients get when that transaction ends; ` +
+	`wait for that or abort it, and run the command again (docs/recovery.md#an-open-transaction-hides-a-change)`)
+
+// ReadCurrent reads the overrides. With ErrHidesChange, it still returns what clients can read.
+func (s *Session) ReadCurrent(ctx context.Context) (*admin.Snapshot, error) {
+	snapshot, err := s.Snapshot(ctx)
+	if errors.Is(err, cfgerrors.ErrStale) {
+		err = ErrHidesChange
+	}
+	return snapshot, err
 }
 
 // readState reads the overrides and the reports.
 func (s *Session) readState(ctx context.Context) (*State, error) {
 	ctx, cancel := s.Timeout.WithDeadline(ctx)
 	defer cancel()
-	overrides, err := s.Overrides(ctx)
-	if err != nil {
-		return nil, err
+	snapshot, readErr := s.ReadCurrent(ctx)
+	if snapshot == nil {
+		return nil, readErr
 	}
-	return s.readReports(ctx, overrides, s.Reports)
+	state, err := s.readReports(ctx, snapshot.Overrides, s.Reports)
+	if err == nil {
+		state.hiddenErr = readErr
+	}
+	return state, err
 }
 
 // readReports completes the state of overrides that were just read. It fails if the reports topic is missing or access to it is
@@ -128,14 +146,23 @@ func (s *Session) CheckReplicas(ctx context.Context, check func(context.Context,
 	return check(ctx, s.Kgo, s.Prefix)
 }
 
-// WarnOfRetention warns if overrides expire. It waits no longer than limit, and then restarts --timeout.
-func (s *Session) WarnOfRetention(ctx context.Context, limit time.Duration, hasSeenHeader bool) {
+// CheckRetention returns an error if overrides expire. It waits no longer than limit, and then restarts --timeout.
+func (s *Session) CheckRetention(ctx context.Context, limit time.Duration, hasSeenHeader bool) error {
 	defer s.Timeout.Restart()
 	ctx, cancel := context.WithTimeout(ctx, min(limit, PreviewTimeout, s.Timeout.Duration))
 	defer cancel()
 	connect.AskSeedNext(s.Kgo)
 	if warning := retention.Warning(ctx, s.Kgo, s.Prefix, hasSeenHeader); warning != "" {
-		s.Warn("%s", warning)
+		return errors.New(warning)
+	}
+	return nil
+}
+
+// WarnOfRetention warns if overrides expire. It is for a command that began to read the overrides at start.
+func (s *Session) WarnOfRetention(ctx context.Context, start time.Time) {
+	limit := time.Second + time.Since(start) // one request needs less time than the reads did
+	if err := s.CheckRetention(ctx, limit, true); err != nil {
+		s.Warn("%v", err)
 	}
 }
 

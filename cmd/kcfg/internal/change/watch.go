@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -30,22 +31,37 @@ type Watcher interface {
 
 // Watch follows the selected rollouts, whatever is stored, until they have succeeded or failed, or the time is up.
 func (s *Session) Watch(ctx context.Context, selectRollouts Selector, watcher Watcher) error {
-	return s.watch(ctx, selectRollouts, new(expectation), watcher)
+	err := s.watch(ctx, selectRollouts, new(expectation), watcher, func(_ *State, rollouts []*fleet.Rollout) error {
+		return cmp.Or(checkHasClient(rollouts), checkPolls(rollouts))
+	})
+	if err != nil {
+		return err
+	}
+	s.Timeout.Restart()
+	ctx, cancel := s.Timeout.WithDeadline(ctx)
+	defer cancel()
+	_, err = s.ReadCurrent(ctx) // a follower does not notice an open transaction
+	return err
 }
 
 // watchChange follows the rollout of a change that is written or empty.
 //
-// If it changes overrides, only those are watched, so "apply --watch" does not wait for an unchanged entry of the
-// same file. Otherwise, it watches what c.named selects: the overrides that alter or apply names or prunes, or all
-// overrides for suspend and resume. A change of only trials outside a canary counts as empty, as when a
-// repeated command finds a new user.
+// If it changes overrides, it watches those, and also waits for the other overrides that c.named selects. Otherwise, it
+// watches only what c.named selects: the overrides that alter or apply names or prunes, or all overrides for suspend
+// and resume. A change of only trials outside a canary counts as empty, as when a repeated command finds a new user.
 func (s *Session) watchChange(ctx context.Context, c *Change, watcher Watcher) error {
 	scope := fleet.NewScope("", c.State.Overrides, nil, c.State.Now)
 	expected := newExpectation(c)
+	var named []*fleet.Rollout
+	if c.named != nil {
+		named = c.named(scope, nil)
+	}
 	selectRollouts := c.named
+	var alreadySet []dynconfig.Override
 	if c.named == nil || slices.ContainsFunc(c.Overrides, func(o dynconfig.Override) bool { return !fleet.IsOutsideCanary(o) }) {
 		selectRollouts = rolloutsOf(c.Overrides)
 		expected.overrides = selectRollouts(scope, nil)
+		alreadySet = unchanged(named, c.Overrides)
 		if c.goal == suspends {
 			selectRollouts = withUnpolledOverrides(selectRollouts)
 		}
@@ -55,11 +71,39 @@ func (s *Session) watchChange(ctx context.Context, c *Change, watcher Watcher) e
 		expected.noteProgress(expected.overrides)
 	}
 	c.State.Clients = nil // the watch reads its own copy
-	err := s.watch(ctx, selectRollouts, expected, watcher)
-	if errors.Is(err, errNoClientToWatch) && c.RollsBackClosedClient() {
-		return nil
+
+	uptake := newUptake(c, named)
+	selectAll := func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
+		uptake.note(clients)
+		return append(selectRollouts(scope, clients), scope.RolloutsOf(alreadySet, clients)...)
 	}
-	return err
+	return s.watch(ctx, selectAll, expected, watcher, func(state *State, rollouts []*fleet.Rollout) error {
+		err := checkHasClient(slices.DeleteFunc(rollouts, isAmong(alreadySet)))
+		if err != nil && c.RollsBackClosedClient() {
+			return nil
+		}
+		return cmp.Or(err, uptake.check(state.Header.Suspended))
+	})
+}
+
+// unchanged returns the named overrides that are set, and are not among the changed ones.
+func unchanged(named []*fleet.Rollout, changed []dynconfig.Override) (kept []dynconfig.Override) {
+	isChanged := isAmong(changed)
+	for _, r := range named {
+		if !r.Removed() && !isChanged(r) {
+			kept = append(kept, r.Override)
+		}
+	}
+	return kept
+}
+
+// isAmong returns a function that reports whether a rollout has the target of one of the overrides.
+func isAmong(overrides []dynconfig.Override) func(*fleet.Rollout) bool {
+	targets := make(map[dynconfig.Target]bool)
+	for i := range overrides {
+		targets[overrides[i].Target()] = true
+	}
+	return func(r *fleet.Rollout) bool { return targets[r.Target()] }
 }
 
 // withUnpolledOverrides extends the watch of a suspension to what clients keep because they cannot poll. A client reports
@@ -94,8 +138,11 @@ func withUnpolledOverrides(selectChanges Selector) Selector {
 }
 
 // watch reads the cluster and shows the progress of the selected rollouts, until they have succeeded or
-// failed, the expectation is no longer met, or the time is up.
-func (s *Session) watch(ctx context.Context, selectRollouts Selector, expected *expectation, watcher Watcher) error {
+// failed, the expectation is no longer met, or the time is up. finish gives the result once no client is pending, failing
+// or refusing.
+func (s *Session) watch(
+	ctx context.Context, selectRollouts Selector, expected *expectation, watcher Watcher, finish func(*State, []*fleet.Rollout) error,
+) error {
 	follower := s.Follow()
 	defer follower.Close()
 	var limit time.Duration // never shrinks, because a member that has learned a shorter interval may still wait to rejoin
@@ -124,19 +171,26 @@ func (s *Session) watch(ctx context.Context, selectRollouts Selector, expected *
 		}
 
 		err = s.checkProgress(ctx, state, rollouts)
-		isUnfinished := errors.Is(err, ErrPending) || errors.Is(err, ErrRolledBack)
-		switch {
-		case err == nil && slices.ContainsFunc(rollouts, needsClient) && !slices.ContainsFunc(rollouts, hasLiveClient):
-			return errNoClientToWatch
-		case !isUnfinished:
+		if err == nil {
+			err = finish(state, rollouts)
+		} else if errors.Is(err, ErrRolledBack) {
+			err = ErrPending
+		}
+		if isUnfinished := errors.Is(err, ErrPending) || errors.Is(err, ErrCannotPoll); !isUnfinished || !hasTime() {
 			return err
-		case !hasTime():
-			return ErrPending
 		}
 		if !watcher.Wait(ctx, min(max(MinWatchPause, 4*time.Since(readAt)), maxWatchPause)) {
 			return ctx.Err()
 		}
 	}
+}
+
+// checkHasClient returns an error if no live client can confirm the rollouts.
+func checkHasClient(rollouts []*fleet.Rollout) error {
+	if slices.ContainsFunc(rollouts, needsClient) && !slices.ContainsFunc(rollouts, hasLiveClient) {
+		return errNoClientToWatch
+	}
+	return nil
 }
 
 // needsClient is false for a rollout without a client whose trial was stored without one.

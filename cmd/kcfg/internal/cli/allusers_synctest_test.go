@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -296,7 +297,7 @@ func TestAnIdleProducerOutsideACanaryStaysIdle(t *testing.T) {
 		fx.startProducerIn(0, "alice")
 		require.NoError(fx, fx.newClientIn(4, "bob").ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 		time.Sleep(time.Minute)
-		fx.mustRunLine("alter --user bob --set acks=all -y --watch")
+		fx.assertExit("alter --user bob --set acks=all -y --watch", exitTimedOut, "no client has applied it")
 		assertIdleAfter := func(line string) {
 			fx.mustRunLine(line)
 			assert.Contains(fx, fx.mustRunLine("status --user bob"), "1 idle", line)
@@ -473,6 +474,9 @@ func TestACanaryIsConfirmedForAThousandUsers(t *testing.T) {
 	})
 }
 
+// missesRemoval matches standard error if the only failure is a --delete that removes nothing.
+var missesRemoval = regexp.MustCompile(`removes nothing.*\n$`)
+
 // changeGeneratedFleet changes a generated fleet with --all-users, and returns the effective values of its clients.
 // The seed decides the fleet, its earlier overrides and the change, whether or not a canary comes first.
 func (fx *fixture) changeGeneratedFleet(seed uint64, hasCanary bool) (effective []map[string]string) {
@@ -497,15 +501,19 @@ func (fx *fixture) changeGeneratedFleet(seed uint64, hasCanary bool) (effective 
 	const force = " --force violation,refused-by-all,endless-trial,untested-trial,whole-group" // the canaries and their clients are arbitrary
 	change := "alter --all-users " + pickOne(r, "", "", "--client-id orders ") + pickOne(r, "--set acks=all", "--set session.timeout.ms=60000",
 		"--set fetch.min.bytes=2", "--set acks=all --set fetch.min.bytes=2", "--set acks=all --delete session.timeout.ms", "--delete acks")
+	requireDone := func(line string, result runResult) {
+		if !missesRemoval.MatchString(result.err) { // a generated client ID may keep the deleted key
+			require.Equal(fx, exitOK, result.code, "%s: %s%s", line, result.out, result.err)
+		}
+	}
 	if hasCanary {
 		for range 1 + r.IntN(2) {
 			line := fmt.Sprint(change, force, " --watch --percent ", 10+10*r.IntN(6), pickOne(r, "", " --for 1h"))
-			result := fx.runInteractive(strings.NewReader("yes\n"), strings.Fields(line)...)
-			require.Equal(fx, exitOK, result.code, "%s: %s%s", line, result.out, result.err)
+			requireDone(line, fx.runInteractive(strings.NewReader("yes\n"), strings.Fields(line)...))
 		}
 		change = "confirm"
 	}
-	fx.mustRunLine(change + force + " --yes")
+	requireDone(change, fx.runLine(change+force+" --yes"))
 	time.Sleep(4 * time.Minute)
 	for _, cl := range clients {
 		effective = append(effective, cl.Status().Effective)

@@ -199,7 +199,8 @@ func TestWatchSucceedsOnlyWhenNothingIsPending(t *testing.T) {
 		fx.mustRun("suspend", "--yes")
 		assert.Equal(t, exitTimedOut, fx.run("status").code, "clients have yet to return to their configured values")
 		assert.Contains(t, fx.mustRun("status", "--watch"), "No override is in effect.")
-		assert.Contains(t, fx.mustRun(splitArgs("alter --client-id orders-fulfillment --set fetch.min.bytes=30 --yes --watch")...), "only after \"kcfg resume\"")
+		r := fx.assertExit("alter --client-id orders-fulfillment --set fetch.min.bytes=30 --yes --watch", exitTimedOut, "suspended")
+		assert.Contains(t, r.out, "only after \"kcfg resume\"")
 	})
 }
 

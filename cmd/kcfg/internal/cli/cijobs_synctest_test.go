@@ -49,7 +49,7 @@ func TestTheManualsJobsForCIKeepTheClusterLikeTheFile(t *testing.T) {
 		assert.ElementsMatch(fx, []string{"acks=all", "fetch.min.bytes=2"}, fx.storedValues())
 
 		fx.mustRun("suspend", "--yes")
-		assert.Equal(fx, exitOK, run(merge, "orders"), "while suspended")
+		assert.Equal(fx, exitTimedOut, run(merge, "orders"), "while suspended")
 		assert.Equal(fx, differs, run(schedule, "orders"), "while suspended")
 		fx.mustRun("resume", "--yes")
 		assert.Equal(fx, exitOK, run(schedule, "orders"))

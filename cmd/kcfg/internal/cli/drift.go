@@ -25,7 +25,10 @@ does not count as drift.
 With --from-defaults, show the values that differ from the defaults instead.
 
 With --against, compare with a snapshot saved by "kcfg clients --output json". The output lists new
-and removed applications, and changed values and libraries.`
+and removed applications, and changed values and libraries.
+
+The command fails if --user, --client-id or --group matches no client, or if no selected client
+reports a --key.`
 
 func (a *app) driftCommand() *cobra.Command {
 	var (
@@ -47,6 +50,9 @@ func (a *app) driftCommand() *cobra.Command {
 				return fmt.Errorf("--by must be application, client-id or group")
 			}
 			return a.withClients(cmd.Context(), &filter, func(all []*fleet.Client) error {
+				if err := checkDriftNames(&filter, drift.Keys, snapshot.FileOfClients(all).Clients); err != nil {
+					return err
+				}
 				found := drift.Find(filter.directory, all)
 				return a.printer.Print(map[string]any{"drift": found}, func(t *output.Table) { driftTable(t, drift.By, found) })
 			})
@@ -60,6 +66,28 @@ func (a *app) driftCommand() *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("against", "by")
 	cmd.MarkFlagsMutuallyExclusive("against", "from-defaults")
 	return cmd
+}
+
+// checkDriftNames returns an error if the filter's names or a key match nothing, because the command would then find no
+// drift. A search may select no client.
+func checkDriftNames(filter *clientFilter, keys []string, selected []snapshot.Client) error {
+	if len(selected) == 0 && filter.hasSearch {
+		return nil
+	}
+	if len(selected) == 0 && len(filter.conditions) > 0 {
+		return errNoMatchingClient
+	}
+	for _, key := range keys {
+		if slices.ContainsFunc(selected, func(c snapshot.Client) bool { _, isReported := c.Config(key); return isReported }) {
+			continue
+		}
+		step := `run "kcfg show CLIENT-ID" to list the keys of a client`
+		if suggestion := rules.Misspelled(key); pushconfig.KindsOf(key) == 0 && suggestion != "" {
+			step = "did you mean " + suggestion + "?"
+		}
+		return fmt.Errorf("no selected client reports the key %s; %s", output.Quote(key), step)
+	}
+	return nil
 }
 
 func driftTable(t *output.Table, by string, found []fleet.DriftValue) {
@@ -86,16 +114,19 @@ func (a *app) printDriftSince(ctx context.Context, path string, filter *clientFi
 	if err != nil {
 		return textfile.WithSource(err, "--against", path)
 	}
-	for _, key := range keys {
-		if suggestion := rules.Misspelled(key); pushconfig.KindsOf(key) == 0 && suggestion != "" {
-			a.warn("unknown key %s: did you mean %s?", key, suggestion)
-		}
-	}
 	unfiltered := clientFilter{rulesFile: filter.rulesFile}
 	return a.withClients(ctx, &unfiltered, func(all []*fleet.Client) error {
 		filter.rules = unfiltered.rules
 		filter.now = unfiltered.now
 		current := snapshot.FileOfClients(all)
+		isSelected := func(c snapshot.Client) bool {
+			noOverrides := fleet.Scope{Now: filter.now}
+			return filter.selectFrom(noOverrides.Clients([]admin.ClientReport{{Report: c.Report, Silent: c.Silent}}, filter.rules)) != nil
+		}
+		selected := slices.DeleteFunc(slices.Concat(saved.Clients, current.Clients), func(c snapshot.Client) bool { return len(filter.conditions) > 0 && !isSelected(c) })
+		if err := checkDriftNames(filter, keys, selected); err != nil {
+			return err
+		}
 		if len(all) > 0 && len(saved.Clients) > 0 && all[0].Cluster != saved.Clients[0].Cluster {
 			a.warn("the snapshot is from a different cluster")
 		}
@@ -106,10 +137,7 @@ func (a *app) printDriftSince(ctx context.Context, path string, filter *clientFi
 				continue // its reports may be among the unread ones
 			}
 			diff.Changes = slices.DeleteFunc(diff.Changes, func(c snapshot.Change) bool { return keys != nil && !slices.Contains(keys, c.Key) })
-			if (keys == nil || len(diff.Changes) > 0) && slices.ContainsFunc(slices.Concat(savedApps[diff.Key], currentApps[diff.Key]), func(c snapshot.Client) bool {
-				noOverrides := fleet.Scope{Now: filter.now}
-				return filter.selectFrom(noOverrides.Clients([]admin.ClientReport{{Report: c.Report, Silent: c.Silent}}, filter.rules)) != nil
-			}) {
+			if (keys == nil || len(diff.Changes) > 0) && slices.ContainsFunc(slices.Concat(savedApps[diff.Key], currentApps[diff.Key]), isSelected) {
 				diffs = append(diffs, diff)
 			}
 		}

@@ -86,7 +86,8 @@ func TestAWatchTakesOnlyAQuietProducerForIdle(t *testing.T) {
 					assert.Equal(fx, exitFailed, r.code, "%s%s", r.out, r.err)
 					assert.NotContains(fx, r.out, "idle")
 				} else {
-					assert.Equal(fx, exitOK, r.code, r.err)
+					assert.Equal(fx, exitTimedOut, r.code)
+					assert.Contains(fx, r.err, "no client has applied it")
 					assert.Contains(fx, r.out, "1 idle")
 				}
 			}, keepHeaders())
@@ -109,9 +110,8 @@ func TestAWatchDoesNotTakeAConsumerThatPollsLateForIdle(t *testing.T) {
 func TestAWatchOfAQuietProducerEndsWithinTheShortestTrial(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRunLine("setup --interval 8s")
-		require.NoError(fx, fx.newLeaderAckProducer().ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
-		time.Sleep(time.Minute)
-		assert.Contains(fx, fx.mustRunLine(raiseAcks+" --for 24s"), "1 idle")
+		fx.startQuietProducer()
+		assert.Contains(fx, fx.assertExit(raiseAcks+" --for 24s", exitTimedOut, "no client has applied it").out, "1 idle")
 	})
 }
 

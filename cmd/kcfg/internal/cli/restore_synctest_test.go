@@ -124,9 +124,11 @@ func TestIdleMemberStaysIdleThroughTopicLossAndRestore(t *testing.T) {
 		assert.Contains(fx, fx.run("clients", "--where", "'idle' in overrides").out, "1 client.")
 		fx.mustRun("restore", file, "-y", "--max-clients", "0")
 		for range 4 {
-			assert.Contains(fx, fx.mustRun("status"), "1 idle")
+			out := fx.run("status").out // it fails until the clients can poll again
+			assert.Contains(fx, out, "applied by 3 of 4 clients; 1 idle")
 			time.Sleep(7 * time.Second)
 		}
+		fx.mustRun("status")
 	})
 }
 

@@ -38,7 +38,11 @@ func TestCommandsWarnWhileOverridesCanExpire(t *testing.T) {
 				healthy := fx.mustRunLine(line + prefix)
 				fx.mustRunLine("alter --topic team_kcfg_dynamic_configs --set cleanup.policy=" + settings)
 				r := fx.runLine(line + prefix)
-				assert.Equal(fx, exitOK, r.code)
+				want := exitOK
+				if line == "status" && warnings > 0 {
+					want = exitFailed
+				}
+				assert.Equal(fx, want, r.code, "%s with %s", line, settings)
 				assert.Equal(fx, healthy, r.out)
 				count := strings.Count(r.err, `delete old overrides; run "kcfg setup`+prefix)
 				assert.Equal(fx, warnings, count, "%s with %s", line, settings)

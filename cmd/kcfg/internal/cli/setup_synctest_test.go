@@ -156,10 +156,10 @@ func TestSetupSkipsUnsupportedTopicConfigsUnlessRequired(t *testing.T) {
 	}
 }
 
-func TestReportsOnlySetupWarnsIfTheOverridesTopicExists(t *testing.T) {
+func TestReportsOnlySetupFailsIfTheOverridesTopicExists(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
-		assert.Contains(t, fx.run("setup", "--reports-only").err, "clients can still be changed")
+		fx.assertExit("setup --reports-only", exitFailed, "clients can still be changed")
 	})
 }
 

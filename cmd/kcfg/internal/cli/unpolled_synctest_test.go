@@ -23,7 +23,7 @@ func keepingAcksAll(instance, user, cause string) pushconfig.Report {
 	return r
 }
 
-func TestStatusWarnsOfLiveClientsThatUseAnOverrideButCannotPoll(t *testing.T) {
+func TestStatusFailsForLiveClientsThatUseAnOverrideButCannotPoll(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.mustRunLine("alter --user alice --set acks=all --force unknown-target -y")
@@ -31,12 +31,12 @@ func TestStatusWarnsOfLiveClientsThatUseAnOverrideButCannotPoll(t *testing.T) {
 		withoutOverride.Overrides = nil
 		fx.produceReports(keepingAcksAll("one", "alice", lacksReadACL), producerReport("healthy", withAcksAll("")), withoutOverride)
 		const warning = "1 client with an override cannot poll.*" + lacksReadACL
-		assert.Regexp(fx, warning, fx.mustRun("status"))
-		assert.Regexp(fx, warning, fx.mustRun("status", "--watch"))
+		assert.Regexp(fx, warning, fx.assertExit("status", exitTimedOut, "fix the cause").out)
+		assert.Regexp(fx, warning, fx.assertExit("status --watch --timeout 5s", exitTimedOut, "fix the cause").out)
 		assert.NotContains(fx, fx.mustRunLine("status --user bob"), "cannot poll")
 		for _, format := range []string{"json", "yaml"} {
 			r := fx.run("status", "-o", format)
-			assert.Equal(fx, exitOK, r.code)
+			assert.Equal(fx, exitTimedOut, r.code)
 			assert.Regexp(fx, warning, r.err)
 			assert.NotContains(fx, r.out, "cannot poll")
 		}
@@ -46,7 +46,7 @@ func TestStatusWarnsOfLiveClientsThatUseAnOverrideButCannotPoll(t *testing.T) {
 		}
 		r := fx.runLine("status -o json")
 		assert.True(fx, json.Valid([]byte(r.out)))
-		assert.Equal(fx, 6, strings.Count(r.err, "\n"), r.err)
+		assert.Equal(fx, 7, strings.Count(r.err, "\n"), r.err)
 		assert.Contains(fx, r.err, "3 other reasons")
 
 		time.Sleep(3 * time.Minute)

@@ -74,7 +74,7 @@ func TestARetriedWatchOfARemovalWaitsForTheClients(t *testing.T) {
 	}
 }
 
-func TestWatchFollowsOnlyTheChangesIfThereAreAny(t *testing.T) {
+func TestWatchFollowsTheNamedOverridesBesideTheChanges(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.produceReports(producerReport("one", withAcksAll("")))
@@ -83,7 +83,7 @@ func TestWatchFollowsOnlyTheChangesIfThereAreAny(t *testing.T) {
 			"alter --user alice --set acks=all --set compression.type=zstd",
 			"apply " + fx.writeTempFile(acksAllFile+"- {user: alice, key: compression.type, value: zstd}\n"),
 		} {
-			assert.NotContains(fx, fx.mustRunLine(job+" -y --watch"), "zstd", job)
+			assert.Contains(fx, fx.assertExit(job+" -y --watch --timeout 5s", exitTimedOut, "still pending").out, "zstd: applied by 0")
 			assert.Equal(fx, "There is nothing to change.\n", fx.mustRunLine(job+" -y"))
 			fx.mustRunLine("undo LAST -y")
 		}

@@ -107,7 +107,9 @@ func TestExpiringOverridesCauseAWarningWhoseAdviceWorks(t *testing.T) {
 	}
 
 	expire("setup --name renamed") // the header survives
-	require.NotContains(t, s.mustRun(admin, "status"), "acks=all")
+	out, code := s.run(admin, "status")
+	require.Equal(t, 2, code, out)
+	require.NotContains(t, out, "acks=all")
 	s.mustRun(admin, "setup")
 	s.mustRun(admin, "apply --yes --force unknown-target "+backup)
 	s.await("the warning ends", func() bool {
@@ -117,7 +119,7 @@ func TestExpiringOverridesCauseAWarningWhoseAdviceWorks(t *testing.T) {
 
 	expire(raiseAcks + " --set fetch.min.bytes=2")
 	s.awaitOutput("status", warning)
-	out, code := s.run(admin, "setup")
+	out, code = s.run(admin, "setup")
 	assert.Equal(t, 2, code, out)
 	_, err := s.admin.DeleteTopic(t.Context(), topic)
 	require.NoError(t, err)

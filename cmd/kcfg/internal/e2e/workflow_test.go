@@ -140,15 +140,15 @@ func TestOperatorIsWarnedWithoutTheACLOnAllTopics(t *testing.T) {
 	reports, overrides := s.name+"_kcfg_clients", s.name+"_kcfg_dynamic_configs"
 	s.mustRun(kafkatest.Admin, "alter --topic "+reports+" --set min.insync.replicas=2")
 	s.mustRun(kafkatest.Admin, "alter --topic "+overrides+" --set cleanup.policy=delete")
-	awaitWarnings := func(want bool) {
+	awaitWarnings := func(want bool, wantCode int) {
 		s.await("the warnings", func() bool {
 			out, code := s.run(kafkatest.Bob, "status")
-			return code == 0 &&
+			return code == wantCode &&
 				strings.Contains(out, "min.insync.replicas=2") == want &&
 				strings.Contains(out, "cleanup.policy=delete") == want
 		})
 	}
-	awaitWarnings(true)
+	awaitWarnings(true, 2)
 
 	// An operator whose ACLs were granted by hand can lack these.
 	for _, topic := range []string{reports, overrides} {
@@ -160,9 +160,9 @@ func TestOperatorIsWarnedWithoutTheACLOnAllTopics(t *testing.T) {
 			require.NoError(t, err)
 		}
 	}
-	awaitWarnings(false)
+	awaitWarnings(false, 0)
 	s.mustRun(kafkatest.Bob, raiseAcks)
 
 	s.mustRun(kafkatest.Admin, "acls --operator bob --if-no-acl allow --apply")
-	awaitWarnings(true)
+	awaitWarnings(true, 2)
 }

@@ -47,3 +47,14 @@ func (p *Plan) CheckFile(cluster *Cluster, file *overridefile.File, operator str
 		}
 	}
 }
+
+// NoteUnlisted names the overrides that a file owns but does not list, and that the change keeps.
+func (p *Plan) NoteUnlisted(unlisted []dynconfig.Override) {
+	const maxNamed = 20
+	for _, o := range unlisted[:min(maxNamed, len(unlisted))] {
+		p.Findings.Warn("the override of " + output.Quote(o.Key) + " for " + EntityText(o.Entity) + " stays, although no file lists it; --prune removes it")
+	}
+	if more := len(unlisted) - maxNamed; more > 0 {
+		p.Findings.Warn("the same applies to " + output.Plural(more, "other override") + "; --prune --dry-run lists all")
+	}
+}

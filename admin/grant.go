@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
@@ -52,7 +53,7 @@ type Grant struct {
 //   - With AllowIfNoACL, a first ACL would deny access to all other users, so they are skipped, except for kcfg's topics and
 //     transactional ID. On those, every user keeps an application's access, and the Client's user keeps all permissions. If
 //     that user is unknown, as with a client certificate, the operators keep them. Without operators, the error is
-//     [ErrUnknownCaller].
+//     [ErrUnknownCaller]. If the ACLs on all topics are skipped, operators also get Describe on the plan's topics that have ACLs.
 //   - Otherwise, the error is [ErrFirstACL].
 //
 // It also fails if a Deny ACL for all hosts cancels one of the plan's ACLs. After any of these errors, nothing was created.
@@ -71,7 +72,9 @@ func (a *Client) GrantACLs(ctx context.Context, validateOnly bool, plan ACLPlan)
 	}
 	var caller string
 	if plan.IfNoACL == AllowIfNoACL {
-		caller = a.authenticatedUser(ctx)
+		if caller, err = a.authenticatedUser(ctx); err != nil {
+			return Grant{}, err
+		}
 	}
 	if g, err = decideGrant(a.opts.names, plan, existing, caller); err != nil {
 		return Grant{}, fmt.Errorf("nothing was changed: %w", err)
@@ -88,6 +91,7 @@ func decideGrant(names control.Names, plan ACLPlan, existing aclList, caller str
 	if caller != "" {
 		owners = []string{"User:" + caller}
 	}
+	skipsAllTopics := plan.IfNoACL == AllowIfNoACL && len(existing.covering(ACL{Type: kmsg.ACLResourceTypeTopic, Name: "*"})) == 0
 	var g Grant
 	for _, acl := range requiredACLs(names, plan) {
 		if err := existing.checkNotDenied(acl); err != nil {
@@ -97,6 +101,10 @@ func decideGrant(names control.Names, plan ACLPlan, existing aclList, caller str
 		switch {
 		case plan.IfNoACL == DenyIfNoACL || len(existing.covering(acl)) > 0:
 			g.ACLs = append(g.ACLs, acl)
+			if skipsAllTopics && !isOwn && acl.Type == kmsg.ACLResourceTypeTopic && acl.Operation == kadm.OpAlterConfigs {
+				// AlterConfigs does not imply Describe, which an operator needs to check the topic's leaders before a change.
+				g.ACLs = append(g.ACLs, ACL{acl.Principal, kadm.OpDescribe, acl.Type, acl.Name})
+			}
 		case plan.IfNoACL == AllowIfNoACL && isOwn:
 			if len(owners) == 0 {
 				return Grant{}, ErrUnknownCaller
@@ -191,12 +199,15 @@ func (a *Client) listACLs(ctx context.Context) (aclList, error) {
 	return resp.Resources, nil
 }
 
-// authenticatedUser returns the Client's user, or an empty string if it is unknown.
-func (a *Client) authenticatedUser(ctx context.Context) string {
+// authenticatedUser returns the Client's user, or an empty string if its connections do not reveal one.
+func (a *Client) authenticatedUser(ctx context.Context) (string, error) {
 	operator := a.newOperator()
 	defer operator.CloseConns()
-	_ = operator.Discover(ctx, control.UseCache) // connecting reveals the user, even if discovery fails
-	return operator.User()
+	err := operator.Discover(ctx, control.UseCache) // connecting reveals the user, even if the topics are missing
+	if operator.User() == "" && err != nil && !cfgerrors.Final(err) {
+		return "", fmt.Errorf("cannot find out your principal: %w", err)
+	}
+	return operator.User(), nil
 }
 
 // createACLs creates ACLs and returns the ones that succeeded. It sends a single request, so that a topic is not closed

@@ -118,6 +118,7 @@ func TestGrantACLsWithAllowClosesOnlyKcfgsResources(t *testing.T) {
 		"User:ops READ TOPIC _kcfg_dynamic_configs",
 		"User:ops WRITE TOPIC _kcfg_dynamic_configs",
 		"User:ops DESCRIBE_CONFIGS TOPIC _kcfg_dynamic_configs",
+		"User:ops DESCRIBE TOPIC payments",
 		"User:ops DESCRIBE_CONFIGS TOPIC payments",
 		"User:ops ALTER_CONFIGS TOPIC payments",
 		"User:ops WRITE TRANSACTIONAL_ID _kcfg_dynamic_configs",

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net"
 	"strings"
+	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -15,6 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 func TestACLsCreatesAndPrintsAFirstACLOnlyWithAnAnswer(t *testing.T) {
@@ -76,6 +80,26 @@ func TestACLsNeedsAnOperatorToCloseTheTopicsIfTheCallerIsUnknown(t *testing.T) {
 		assert.Equal(fx, exitOK, r.code)
 		assert.Regexp(fx, `User:CN=ops +ALL +TOPIC +_kcfg_dynamic_configs`, r.out)
 		fx.mustRunLine(grant + " --apply") // the topics are closed now
+	})
+}
+
+// The grant itself needs only the first connection. It would succeed, and lock the caller out.
+func TestACLsDoesNotTakeAFailedConnectionForAnUnknownCaller(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		cl, err := kgo.NewClient(fx.clientOpts...)
+		require.NoError(fx, err)
+		defer cl.Close()
+		var dialed atomic.Bool
+		once := fx.withOpts(kgo.Dialer(func(ctx context.Context, network, addr string) (net.Conn, error) {
+			if dialed.Swap(true) {
+				return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+			}
+			return kgox.Dialer(cl)(ctx, network, addr)
+		}))
+		r := once.runLine("acls --operator ops --if-no-acl allow --apply")
+		assert.NotEqual(fx, exitOK, r.code)
+		assert.Contains(fx, r.err, "cannot find out your principal")
+		assert.Empty(fx, r.out)
 	})
 }
 

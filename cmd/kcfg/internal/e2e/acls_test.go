@@ -70,6 +70,11 @@ func (c *aclCluster) checkGrantsIfBrokersAllow(caller string) {
 	c.assertDescribesVisibleTopics(kafkatest.Alice)
 	c.lowerMinInSyncReplicas()
 
+	// The same for a topic that already has ACLs.
+	c.reset(allow(kafkatest.Admin, kadm.OpAll).Topics("__transaction_state"))
+	c.run(caller, grant+" --if-no-acl allow", 0)
+	c.lowerMinInSyncReplicas()
+
 	// The wrong answer, and the way back of docs/recovery.md.
 	c.reset()
 	c.execute(caller, grant+" --if-no-acl deny", 0)
@@ -115,10 +120,11 @@ func (c *aclCluster) checkGrantsIfBrokersDeny(caller string) {
 	c.assertAccess(kafkatest.Alice, nothing, nothing)
 	c.assertAccess(kafkatest.Bob, "READ", "READ WRITE ALTER_CONFIGS")
 
-	// AlterConfigs does not imply Describe. The warning also shows that kcfg finds eligible leader replicas on a real broker.
-	c.reset(allow(kafkatest.Bob, kadm.OpAlterConfigs).Topics("orders"))
-	out := c.run(kafkatest.Bob, "alter --topic orders --set min.insync.replicas=1", 0)
-	assert.Equal(c, kafka.Version() >= "4.1", strings.Contains(out, "you lack Describe"), out)
+	// AlterConfigs does not imply Describe. The refusal also shows that kcfg finds eligible leader replicas on a real broker.
+	if kafka.Version() >= "4.1" {
+		c.reset(allow(kafkatest.Bob, kadm.OpAlterConfigs).Topics("orders"))
+		assert.Contains(c, c.run(kafkatest.Bob, "alter --topic orders --set min.insync.replicas=1", 2), "you lack Describe")
+	}
 }
 
 func startACLCluster(t *testing.T, setting string) *aclCluster {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -20,15 +19,62 @@ import (
 type keyChange struct {
 	Key   string
 	Value *string
+	line  int // in --add-config-file, or 0
 }
 
-// shownValue returns the value for an error message, without any setting that it has taken in. No number and no
-// override contains a setting, so parsing the result has the same outcome as parsing the value.
+// hidesValue reports whether no error may repeat the value. After a lost line break in a file, any value can
+// include the next setting.
+func (c keyChange) hidesValue() bool { return c.Value != nil && (c.line > 0 || isWithheld(*c.Value)) }
+
+// errorf returns an error that starts with the change's line, if it has one.
+func (c keyChange) errorf(format string, args ...any) error {
+	err := fmt.Errorf(format, args...)
+	if c.line > 0 {
+		return fmt.Errorf("--add-config-file: line %d: %w", c.line, err)
+	}
+	return err
+}
+
+// shownValue returns the value for an error message.
 func (c keyChange) shownValue() string {
-	if own, rest := joined.Cut(*c.Value); rest != "" {
-		return own + "..."
+	if c.hidesValue() {
+		return redacted
 	}
 	return *c.Value
+}
+
+var (
+	fieldPattern = regexp.MustCompile(`[^\s"]+`)
+	wordPattern  = regexp.MustCompile(`[\pL\pN]+(?:[._-][\pL\pN]+)*|^[^\pL\pN]{4,}$`) // a password can have only symbols
+)
+
+// hideValues removes the words of hidden values from a broker's refusal, and adds the line of the key that it names.
+// Package admin redacts a whole value, but a broker can repeat one element of a list, cut off or in another case.
+func hideValues(err error, changes []keyChange, resource string) error {
+	text := err.Error()
+	var named keyChange
+	var values string
+	kept := []string{strings.ToLower(resource), "redacted"}
+	for _, c := range changes {
+		kept = append(kept, strings.ToLower(c.Key))
+		if c.hidesValue() {
+			values += strings.ToLower(*c.Value + " " + strconv.QuoteToASCII(*c.Value) + " ")
+		}
+		if len(changes) == 1 || strings.Contains(text, c.Key) && len(c.Key) > len(named.Key) {
+			named = c
+		}
+	}
+	words := wordPattern.FindAllString(values, -1)
+	isHidden := func(word string) bool {
+		// A short word occurs within too many unrelated ones.
+		return !slices.Contains(kept, word) && (slices.Contains(words, word) || len(word) >= 4 && strings.Contains(values, word))
+	}
+	return named.errorf("%s", fieldPattern.ReplaceAllStringFunc(text, func(field string) string {
+		if slices.ContainsFunc(wordPattern.FindAllString(strings.ToLower(field), -1), isHidden) {
+			return redacted
+		}
+		return field
+	}))
 }
 
 // changeFlags collects the keys to set and delete, from --set, --delete, the flags of kafka-configs.sh and
@@ -41,7 +87,7 @@ type changeFlags struct {
 }
 
 func (c *changeFlags) add(key string, value *string) {
-	c.all = append(c.all, keyChange{strings.TrimSpace(key), value})
+	c.all = append(c.all, keyChange{Key: strings.TrimSpace(key), Value: value})
 }
 
 func (c *changeFlags) addFlags(fs *pflag.FlagSet) {
@@ -58,8 +104,8 @@ func (c *changeFlags) addFlags(fs *pflag.FlagSet) {
 	flag("add-config", "set `key=value,...`; put values that contain commas in brackets: key=[a,b]", c.addConfig)
 	flag("add-config-file", "set every key in this properties `file`", func(path string) error {
 		properties, err := textfile.ReadProperties(path)
-		for key, value := range properties {
-			c.add(key, &value)
+		for _, p := range properties {
+			c.all = append(c.all, keyChange{strings.TrimSpace(p.Key), &p.Value, p.Line})
 		}
 		return err
 	})
@@ -118,36 +164,37 @@ func validateChanges(entity configEntity, changes []keyChange) error {
 	for i, change := range changes {
 		switch {
 		case !keyPattern.MatchString(change.Key): // do not print the key, which may contain a sensitive value
-			return errors.New("a key must consist of letters, digits and $ . _ -")
+			return change.errorf("a key must consist of letters, digits and $ . _ -")
 		case i > 0 && changes[i-1].Key == change.Key:
-			return fmt.Errorf("%s is given twice; set or delete each key once", change.Key)
+			return change.errorf("%s is given twice; set or delete each key once", change.Key)
 		case !entity.isQuotaEntity():
 		case strings.HasPrefix(strings.ToUpper(change.Key), "SCRAM-"):
-			return fmt.Errorf("%s is a credential, which kcfg does not manage; use kafka-configs.sh", change.Key)
+			return change.errorf("%s is a credential, which kcfg does not manage; use kafka-configs.sh", change.Key)
 		case isQuota(entity, change.Key):
 			if change.Value == nil {
 				continue
 			}
 			if n, err := strconv.ParseFloat(*change.Value, 64); err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
-				return joined.Explain(fmt.Errorf("%s=%s: the value must be a number", change.Key, change.shownValue()), change.Key, *change.Value)
+				return change.errorf("%s=%s: the value must be a number", change.Key, change.shownValue())
 			}
 		case entity[0].Type == "ip":
-			return fmt.Errorf("%s is not a valid IP quota; use %s", change.Key, strings.Join(ipQuotas[:], ", "))
+			return change.errorf("%s is not a valid IP quota; use %s", change.Key, strings.Join(ipQuotas[:], ", "))
 		default:
 			for _, component := range entity {
 				if !component.anyName && (component.Name == nil || component.Type == "user" && *component.Name == "") {
-					return fmt.Errorf("%s cannot be overridden for a default entity; name the user with --user, or use --all-users", change.Key)
+					return change.errorf("%s cannot be overridden for a default entity; name the user with --user, or use --all-users", change.Key)
 				}
 			}
 			if change.Value == nil {
 				continue
 			}
-			n, err := dynconfig.Parse(change.Key, change.shownValue())
+			n, err := dynconfig.Parse(change.Key, *change.Value)
 			switch {
 			case err != nil && dynconfig.Known(change.Key):
-				return joined.Explain(err, change.Key, *change.Value)
+				_, err = dynconfig.Parse(change.Key, change.shownValue()) // the same error, since the placeholder is invalid too
+				return change.errorf("%w", err)
 			case err != nil:
-				return fmt.Errorf("%w; the quota keys are %s", err, strings.Join(clientQuotas[:], ", "))
+				return change.errorf("%w; the quota keys are %s", err, strings.Join(clientQuotas[:], ", "))
 			}
 			*change.Value = dynconfig.Text(change.Key, n)
 		}

@@ -142,16 +142,12 @@ INFO ProducerConfig values:
 func TestCheckWarnsAboutAnEmptyRulesFile(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		file := filepath.Join(t.TempDir(), "rules.yaml")
-		for text, empty := range map[string]bool{"": true, "# rules\n": true, "{}": true, "owners: [{name: a, clients: [b]}]": false} {
+		for text, empty := range map[string]bool{"": true, "# rules\n": true, "{}": true, "---\n": true, "owners: [{name: a, clients: [b]}]": false} {
 			require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 			r := fx.run("check", "testdata/producer.properties", "--rules", file)
 			assert.Equal(t, exitViolation, r.code)
 			assert.Equal(t, empty, strings.Contains(r.err, "is empty; using the built-in rules"), r.err)
 		}
-		require.NoError(t, os.WriteFile(file, []byte("---\n"), 0o600))
-		r := fx.run("check", "testdata/producer.properties", "--rules", file)
-		assert.Contains(t, r.err, "rules.yaml:")
-		assert.NotContains(t, r.err, "using the built-in rules")
 	})
 }
 
@@ -169,7 +165,9 @@ func TestRulesDoesNotPanicOnASectionNameThatIsAnAlias(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "rules")
 	text := "&exceptions owners: []\n*exceptions : [{rule: batches, clients: [a], reason: b, until: 2030-01-02}]"
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
-	assert.Contains(t, mustRun(t, "rules", "--rules", file), "is valid")
+	var out strings.Builder
+	assert.Equal(t, exitUsage, Run(t.Context(), &out, &out, []string{"rules", "--rules", file}))
+	assert.Contains(t, out.String(), `line 2: "owners" is set twice`)
 }
 
 func TestRulesReadsJSONEscapesAndPrintsTimesInUTC(t *testing.T) {

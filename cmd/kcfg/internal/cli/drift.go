@@ -14,7 +14,6 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -112,7 +111,7 @@ func driftTable(t *output.Table, by string, found []fleet.DriftValue) {
 func (a *app) printDriftSince(ctx context.Context, path string, filter *clientFilter, keys []string) error {
 	saved, err := snapshot.Read(path)
 	if err != nil {
-		return textfile.WithSource(err, "--against", path)
+		return fmt.Errorf("--against %s: %w", shownPath(path), err)
 	}
 	unfiltered := clientFilter{rulesFile: filter.rulesFile}
 	return a.withClients(ctx, &unfiltered, func(all []*fleet.Client) error {

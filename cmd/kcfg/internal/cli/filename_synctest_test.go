@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -47,9 +48,9 @@ func fileArguments(fx *fixture, path string) map[string][]string {
 		"--against":               {"drift", "--against", path},
 		"--properties":            {"check", "--properties", path},
 		"--add-config-file":       {"alter", "--topic", "orders", "--add-config-file", path},
-		"for --page-cert":         {"serve", "--page-cert", path, "--page-key", readable},
-		"for --page-key":          {"serve", "--page-cert", readable, "--page-key", path},
-		"for --page-client-ca":    {"serve", "--page-client-ca", path},
+		"--page-cert":             {"serve", "--page-cert", path, "--page-key", readable},
+		"--page-key":              {"serve", "--page-cert", readable, "--page-key", path},
+		"--page-client-ca":        {"serve", "--page-client-ca", path},
 		"argument 1":              {"restore", "--", path},
 		"argument 2":              {"apply", "--", readable, path},
 		"ssl.truststore.location": property("ssl.truststore.location"),
@@ -66,9 +67,10 @@ func assertContentIsHidden(t assert.TestingT, r runResult, source string) {
 func TestAnErrorNamesTheFlagOrKeyInsteadOfAFilesContent(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		for _, content := range fileContents {
-			lines := fileArguments(fx, content)
-			lines["--snapshots"] = []string{"serve", "--snapshots", filepath.Join(fx.writeTempFile(""), content)} // a file cannot contain a directory
-			for source, args := range lines {
+			r := fx.run("serve", "--snapshots", filepath.Join(fx.writeTempFile(""), content)) // a file cannot contain a directory
+			assert.Contains(fx, r.err, "--snapshots")
+			assert.NotContains(fx, r.err, secretPart)
+			for source, args := range fileArguments(fx, content) {
 				r := fx.run(args...)
 				assert.Equal(fx, exitUsage, r.code, r.err)
 				assertContentIsHidden(fx, r, source)
@@ -87,11 +89,12 @@ func TestAnErrorAboutArgumentsOmitsAFilesContent(t *testing.T) {
 			}
 		}
 		assertContentIsHidden(fx, fx.run("apply", pemKey), "argument")
-		assertContentIsHidden(fx, fx.run("check", "sasl.password="+secretPart), "argument")
+		assert.NotContains(fx, fx.run("check", "sasl.password="+secretPart).err, secretPart)
 		for _, line := range []string{
 			"--command-config acks=all sasl.password=SECRET clients",
 			"clients --sasl-user alice --sasl-password-file correct SECRET",
 			"--sasl-user alice --sasl-password-file=correct SECRET clients",
+			"clients --command-config YWNrcz1hbGwK SECRET",
 			"clients --tls-ca --sasl-password-file SECRET", // the variable for --tls-ca is empty
 			"clients --tls-key " + base64.StdEncoding.EncodeToString([]byte(pemKey))[:76] + " SECRET",
 		} {
@@ -99,7 +102,6 @@ func TestAnErrorAboutArgumentsOmitsAFilesContent(t *testing.T) {
 			assert.Equal(fx, exitUsage, r.code)
 			assert.NotContains(fx, r.err, secretPart)
 		}
-		assert.Contains(fx, fx.run("check", "missing.txt sasl.password=a").err, "missing.txt...")
 		assert.Contains(fx, fx.runLine("clinets --sasl-password-file=a").err, `unknown command "clinets"`)
 		assert.Contains(fx, fx.run("clients", "--sasl-password-file", fx.writeTempFile("a"), "orders").err, `unknown command "orders"`)
 		assert.Contains(fx, fx.runLine("show a:b@c d").err, "accepts at most 1")
@@ -108,13 +110,13 @@ func TestAnErrorAboutArgumentsOmitsAFilesContent(t *testing.T) {
 	})
 }
 
-func TestAnErrorShowsAMistypedPath(t *testing.T) {
+func TestAnErrorShowsAMistypedPathUnlessTheFileCanHoldCredentials(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		for _, path := range []string{"missing.txt", "missing.txt\r", "/etc/kafka/secrets/env=prod/my missing.txt", `C:\kafka\missing.txt`, "missing.txt sasl.password=" + secretPart} {
-			for _, args := range fileArguments(fx, path) {
+		for _, path := range []string{"missing.txt", "missing.txt\r", "/etc/kafka/secrets/env=prod/my missing.txt", `C:\kafka\missing.txt`} {
+			for source, args := range fileArguments(fx, path) {
+				isShown := slices.Contains([]string{"--rules", "--against", "--properties", "argument 1", "argument 2"}, source)
 				r := fx.run(args...)
-				assert.Contains(fx, r.err, "missing.txt", args)
-				assert.NotContains(fx, r.err, secretPart)
+				assert.Equal(fx, isShown, strings.Contains(r.err, "missing.txt"), r.err)
 			}
 		}
 	})

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -76,16 +77,16 @@ func (a *app) readRules(file string) (*rules.Set, string, error) {
 	if file != "" {
 		content, err := textfile.Read(file)
 		if err != nil {
-			return nil, "", textfile.WithSource(err, "--rules", file)
+			return nil, "", fmt.Errorf("--rules %s: %w", shownPath(file), err)
 		}
-		name, text = textfile.Name(file), content
+		name, text = shownPath(file), content
 	}
 	set, err := rules.Parse(name, text)
 	if err != nil {
 		return nil, "", err
 	}
 	if sections, err := rules.Sections(text); err == nil && len(sections) == 0 {
-		a.warn("%s is empty; using the built-in rules", output.Quote(name))
+		a.warn("%s is empty; using the built-in rules", name)
 	}
 	return set, text, nil
 }

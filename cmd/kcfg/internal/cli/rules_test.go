@@ -50,7 +50,7 @@ func TestEveryCommandRefusesARulesFileWithASecondDocument(t *testing.T) {
 		var out, err bytes.Buffer
 		code := Run(ctx, &out, &err, append(args, "--rules", file))
 		assert.Equal(t, exitUsage, code, args)
-		assert.Contains(t, err.String(), "rules.yaml:5:1: the file would be ignored from this line on", args)
+		assert.Contains(t, err.String(), "rules.yaml: line 5: the rest of the file would be ignored", args)
 		assert.NotContains(t, err.String(), "hunter2", args)
 		assert.Empty(t, out.String(), args)
 	}
@@ -63,7 +63,7 @@ func TestRulesNamesTheUnreadLineInEveryEncoding(t *testing.T) {
 	for _, content := range []string{text, string(wide)} {
 		var out, stderr bytes.Buffer
 		assert.Equal(t, exitUsage, Run(t.Context(), &out, &stderr, []string{"rules", "--rules", writeRulesFile(t, content)}))
-		assert.Contains(t, stderr.String(), "rules.yaml:5:1: ")
+		assert.Contains(t, stderr.String(), "rules.yaml: line 4: the rest of the file")
 	}
 }
 

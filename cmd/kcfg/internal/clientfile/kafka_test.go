@@ -65,8 +65,12 @@ func TestGeneratedFilesGetTheSameVerdictsWithKafkasOwnClasses(t *testing.T) {
 	require.NoError(t, err, string(out))
 	compared := 0
 	for o, text := range files {
-		kafka, err := textfile.ReadProperties(o.Name + ".kafka")
+		properties, err := textfile.ReadProperties(o.Name + ".kafka")
 		require.NoError(t, err)
+		kafka := make(map[string]string)
+		for key, p := range properties {
+			kafka[key] = p.Value
+		}
 		f, err := Read(strings.NewReader(text), o)
 		if why, refused := kafka["refused"]; refused {
 			assert.Regexp(t, "^error: line|five-in-flight", describeResult(text, o), "%q: %s", text, why)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
 // maxLine bounds the memory for one line of a log.
@@ -31,18 +33,18 @@ func readLog(in io.Reader, o Options) (*File, error) {
 			inLongLine = !ended
 			chunk = chunk[len(part):]
 		}
-		start := 0
-		for i := range len(chunk) {
-			if chunk[i] != '\n' {
-				continue
+		for line := range strings.Lines(chunk) {
+			line, ended := strings.CutSuffix(line, "\n")
+			if textfile.IsUTF16(line) {
+				return nil, fmt.Errorf("line %d: %w", r.line, textfile.ErrUTF16)
 			}
-			if i > start {
-				u.unwrapLine("", chunk[start:i])
+			if line != "" {
+				u.unwrapLine("", line)
 			}
-			start = i + 1
-			r.line++
+			if ended {
+				r.line++
+			}
 		}
-		u.unwrapLine("", chunk[start:])
 	}
 	if err := scanner.Err(); err != nil {
 		return nil, err

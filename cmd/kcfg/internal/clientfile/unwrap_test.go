@@ -154,7 +154,7 @@ func TestAWrappedLogGetsTheVerdictOfThePlainLog(t *testing.T) {
 			"gzip":     gzipped(plain),
 			"CR":       strings.ReplaceAll(plain, "\n", "\r"),
 			"UTF-16LE": gzipped(toUTF16("\ufeff"+strings.ReplaceAll(plain, "\n", "\r\n"), binary.LittleEndian)),
-			"UTF-16BE": toUTF16(plain, binary.BigEndian),
+			"UTF-16BE": toUTF16("\ufeff"+plain, binary.BigEndian),
 		}
 		for name, wrap := range wrappers() {
 			logs[name] = wrapAll(wrap, messages)
@@ -168,6 +168,24 @@ func TestAWrappedLogGetsTheVerdictOfThePlainLog(t *testing.T) {
 			require.Equal(t, want, f.Clients, "seed %d, %s", seed, name)
 			require.Equal(t, verdict, describeResult(log, o), "seed %d, %s", seed, name)
 		}
+	}
+}
+
+func TestALogIsRefusedOnlyIfItsSettingsAreInAnotherEncoding(t *testing.T) {
+	o := Options{Rules: builtInRules(t), Software: java}
+	block := javaBlock("Consumer", "abc", "bootstrap.servers = [a]") + "\n"
+	for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
+		for _, log := range []string{toUTF16(block, order), block + toUTF16(block, order), block + toUTF16("\ufeffINFO started\r\n", order)} {
+			_, err := Read(strings.NewReader(log), o)
+			assert.ErrorContains(t, err, "the text is UTF-16", "%q", log)
+		}
+	}
+	_, err := Read(strings.NewReader(strings.Replace(block, "= abc", "= caf\xe9", 1)), o)
+	require.ErrorContains(t, err, "client.id: the text is not valid UTF-8")
+	for _, other := range []string{strings.Repeat("\x00", 4096), "INFO got a\x00b\x00c\x00d\x00", "INFO J\xfcrgen"} {
+		f, err := Read(strings.NewReader(other+"\n"+block+other), o)
+		require.NoError(t, err, "%q", other)
+		assert.Len(t, f.Clients, 1)
 	}
 }
 

@@ -2,6 +2,7 @@ package connect
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,8 +13,6 @@ import (
 	"github.com/aws/aws-sdk-go-v2/config"
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/aws"
-
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 )
 
 // awsMechanism returns the SASL mechanism for IAM authentication with Amazon MSK. It finds credentials the
@@ -38,9 +37,11 @@ func awsMechanism(options map[string]string) (sasl.Mechanism, error) {
 		}
 		// Load the configuration each time, because the SDK caches the keys from a file forever.
 		cfg, err := config.LoadDefaultConfig(ctx, config.WithSharedConfigProfile(profile))
+		if _, isMissing := errors.AsType[config.SharedConfigProfileNotExistError](err); isMissing && profile != "" {
+			return cached, &CredentialsError{text: `sasl.jaas.config: awsProfileName names no profile; run "aws configure list-profiles" to list them`}
+		}
 		if err != nil {
-			err = joined.Explain(joined.Redact(err, profile), "awsProfileName", profile)
-			return cached, &CredentialsError{text: mskIAM + ": " + err.Error()}
+			return cached, &CredentialsError{text: "sasl.mechanism: " + mskIAM + ": " + err.Error()}
 		}
 		tried := attemptsOf(ctx)
 		tried.awaitCredentials("the provider of AWS credentials")
@@ -49,7 +50,7 @@ func awsMechanism(options map[string]string) (sasl.Mechanism, error) {
 			tried.setCredentialsError(nil)
 		}
 		if err != nil {
-			return cached, &CredentialsError{text: mskIAM + ": set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: " + err.Error()}
+			return cached, &CredentialsError{text: "sasl.mechanism: " + mskIAM + ": set AWS_PROFILE, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY: " + err.Error()}
 		}
 		cached = aws.Auth{AccessKey: c.AccessKeyID, SecretKey: c.SecretAccessKey, SessionToken: c.SessionToken}
 		// Credentials that do not expire have a zero expiry time, so they are loaded again on each call.

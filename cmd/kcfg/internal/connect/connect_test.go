@@ -216,7 +216,7 @@ func TestErrorsExplainAnInvalidSetting(t *testing.T) {
 		sasl + "x required password=hunter2":                                                                             "must have the form",
 		sasl + `x required password="hunter2\\t";`:                                                                       `backslash as \\\\,`,
 		"security.protocol=SSL\nssl.endpoint.identification.algorithm=LDAPS":                                             "must be https or empty",
-		"security.protocol=SSL\nssl.truststore.location=no/such/file":                                                    `ssl.truststore: unable to read "no/such/file": no such file`,
+		"security.protocol=SSL\nssl.truststore.location=no/such/file":                                                    "line 2: ssl.truststore.location: unable to read the file: no such file",
 		"security.protocol=SSL\nssl.truststore.location=" + writeFile(t, "\xce\xce\xce\xce\x00"):                         "keytool -importkeystore",
 		"security.protocol=SSL\nssl.truststore.certificates=hunter2":                                                     "no certificate",
 		"security.protocol=SSL\nssl.keystore.location=" + writeFile(t, "-----BEGIN ENCRYPTED PRIVATE KEY-----\nhunter2"): "ssl.key.password",
@@ -230,7 +230,7 @@ func TestErrorsExplainAnInvalidSetting(t *testing.T) {
 	}
 	for args, want := range map[string]string{
 		"--tls-cert=a": "must be used together", "--sasl-user=a": "must be used together", "--sasl-user=a --sasl-password-file=" + os.DevNull: "is empty",
-		"--command-config=no/such/file": "unable to read", "--tls-ca=" + writeFile(t, "hunter2"): "ssl.truststore",
+		"--command-config=no/such/file": "unable to read", "--tls-ca=" + writeFile(t, "hunter2"): "--tls-ca: unable to read the store",
 	} {
 		require.ErrorContains(t, tryConnect(t, append(strings.Fields(args), "--bootstrap-server=localhost:1")...), want, args)
 	}

@@ -122,5 +122,5 @@ func TestAChangedCertificateIsReadAgain(t *testing.T) {
 
 func TestErrorNamesAnUnsupportedMechanism(t *testing.T) {
 	_, err := (&Flags{configFile: writeFile(t, "security.protocol=SASL_SSL\nsasl.mechanism=GSSAPI\nsasl.kerberos.service.name=kafka")}).Options()
-	assert.ErrorContains(t, err, `"GSSAPI" is not supported`)
+	assert.ErrorContains(t, err, "GSSAPI, which is Kafka's default, is not supported")
 }

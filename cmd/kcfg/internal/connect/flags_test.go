@@ -93,9 +93,43 @@ func TestTLSVersionsAreThoseThatTheFileAllows(t *testing.T) {
 	}
 }
 
-func TestASettingAfterTheByteOrderMarkOfAnAppendedFileCausesAWarning(t *testing.T) {
-	f := &Flags{configFile: writeFile(t, "\ufeffbootstrap.servers=localhost:1\n\ufeffsecurity.protocol=SSL\n\ufeffacks=1\n")}
-	s, err := f.loadSettings()
+func TestAKeyThatJavaWouldIgnoreIsRefused(t *testing.T) {
+	for _, line := range []string{
+		"\ufeffsecurity.protocol=SSL", "Security.Protocol=SSL", "SECURITY_PROTOCOL=SSL", "\u00a0\u00a0security.protocol=SSL", "\u3000security.protocol=SSL",
+		"security.protocol\u00a0=\u00a0SSL", "security.protocol\u00a0SSL", "secu\u200brity.protocol=SSL", `"security.protocol": "SSL"`,
+		"Bootstrap.Servers=a:1", "SSL.truststore.location=a",
+	} {
+		_, err := settingsOf(t, "\ufeffacks=1\n"+line)
+		assert.ErrorContains(t, err, "--command-config: line 2: the key must be exactly", line)
+	}
+	s, err := settingsOf(t, "Acks=1\nSecurity.Level=high\nproducer.security.protocol=SSL\nsecurity.protocol=PLAINTEXT\n"+fileLogin)
 	require.NoError(t, err)
-	assert.Equal(t, warnings{"security.protocol is ignored, because its line starts with a byte-order mark (U+FEFF); delete that character"}, s.warnings)
+	assert.Empty(t, s.warnings)
+}
+
+func TestSecuritySettingsWithoutAProtocolCauseAWarning(t *testing.T) {
+	for _, file := range []string{fileLogin, "securty.protocol=SSL\nssl.truststore.location=a", "client.id=a security.protocol=SSL", "KAFKA_SECURITY_PROTOCOL=SSL"} {
+		s, err := settingsOf(t, file)
+		require.NoError(t, err)
+		require.Len(t, s.warnings, 1, file)
+		assert.Contains(t, s.warnings[0], "security.protocol is not set")
+
+		s, _ = (&Flags{configFile: writeFile(t, file), tls: true}).loadSettings()
+		assert.Empty(t, s.warnings, "a flag selects the protocol")
+	}
+}
+
+func TestAPasswordWithPastedCharactersIsExplained(t *testing.T) {
+	s, err := (&Flags{user: "ann", passwordFile: writeFile(t, "a \r\n")}).loadSettings()
+	require.NoError(t, err)
+	require.Len(t, s.warnings, 1)
+	assert.Contains(t, s.sources.locate(s.warnings[0]), "--sasl-password-file has a space")
+
+	_, err = (&Flags{user: "ann", passwordFile: writeFile(t, "K\xf6ln")}).loadSettings()
+	require.ErrorContains(t, err, "not valid UTF-8")
+
+	_, err = parseJAAS("m required password=\u201ca\u201d;")
+	require.ErrorContains(t, err, "straight quotes")
+	_, err = parseJAAS("m required password=\"\u201ca b=\u201d\";")
+	require.NoError(t, err)
 }

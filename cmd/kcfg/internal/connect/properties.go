@@ -8,7 +8,9 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
 
@@ -95,6 +97,42 @@ func checkKeys(props map[string]string, warn *warnings) error {
 		warn.add(errtext.Key(key, true), "is not supported and is ignored")
 	}
 	return nil
+}
+
+// asKey returns the key that a person would read in text: in lower case, with dots between the words, and without
+// quotes, spaces and invisible characters around or within them.
+func asKey(text string) string {
+	visible := strings.Map(func(r rune) rune {
+		if !unicode.IsGraphic(r) {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}, text)
+	return strings.Join(strings.FieldsFunc(visible, func(r rune) bool { return r < 'a' || r > 'z' }), ".")
+}
+
+// checkSpelling rejects a key that looks like a connection setting, but that Java would ignore. The connection could
+// otherwise go to another cluster, or lack TLS.
+func checkSpelling(file map[string]textfile.Property) error {
+	for _, key := range slices.Sorted(maps.Keys(file)) {
+		meant, _, _ := strings.Cut(strings.TrimSpace(key), "\u00a0") // a no-break space does not end a key
+		if meant = asKey(meant); meant != key && (meant == "bootstrap.servers" || implementedKeys.MatchString(meant)) {
+			return fmt.Errorf("line %d: the key must be exactly %s; use lower case and dots, and delete any quote, "+
+				"no-break space, byte-order mark or other invisible character", file[key].Line, meant)
+		}
+	}
+	return nil
+}
+
+// warnOfMissingProtocol warns if a file without security.protocol was written for a secure listener. That key may be
+// misspelled, have a prefix, or follow another setting in the same line.
+func warnOfMissingProtocol(file map[string]textfile.Property, warn *warnings) {
+	for _, p := range file {
+		if implementedKeys.MatchString(p.Key) || strings.Contains(asKey(p.Key+"="+p.Value), "security.protocol") {
+			warn.add("security.protocol", "is not set, so the file's security settings are ignored; set it in a line of its own, without a prefix")
+			return
+		}
+	}
 }
 
 // cutPrefixes returns the entries whose keys have the prefix, without that prefix.

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/internal/errtext"
 )
@@ -25,45 +24,38 @@ var errUnresolved = errors.New("variable is undefined or not allowed")
 
 // resolveVariables returns the connection properties with their config provider variables replaced.
 // As in Kafka, replacements are not expanded again, and an unresolved variable is left unchanged.
-func resolveVariables(props map[string]string, warn *warnings) (map[string]string, error) {
+func resolveVariables(props map[string]textfile.Property, warn *warnings) (map[string]string, error) {
 	resolved := make(map[string]string)
 	for _, key := range slices.Sorted(maps.Keys(props)) {
-		// A file that was appended brings its byte-order mark, which becomes part of its first key.
-		bareKey, hasMark := strings.CutPrefix(key, "\ufeff")
-		if bareKey != "bootstrap.servers" && !securityKeys.MatchString(bareKey) {
-			continue
-		}
-		if hasMark {
-			warn.add(errtext.Key(bareKey, true), "is ignored, because its line starts with a byte-order mark (U+FEFF); delete that character")
+		if key != "bootstrap.servers" && !securityKeys.MatchString(key) {
 			continue
 		}
 		var replacements []string
-		for _, match := range providerVariable.FindAllStringSubmatch(props[key], -1) {
+		for _, match := range providerVariable.FindAllStringSubmatch(props[key].Value, -1) {
 			value, err := lookUpVariable(props, match[1], match[2], match[3])
 			switch {
 			case errors.Is(err, errUnresolved):
 				warn.add(errtext.Key(key, true), "contains an unresolved variable, which is used literally; check config.providers and that the variable is defined and allowed")
 			case err != nil:
-				name := errtext.Key(key, true)
-				return nil, joined.Explain(fmt.Errorf("%s: %w", name, err), name, match[0])
+				return nil, fmt.Errorf("%s: the config provider failed: %w", errtext.Key(key, true), err)
 			default:
 				replacements = append(replacements, match[0], value)
 			}
 		}
-		value := strings.NewReplacer(replacements...).Replace(props[key])
+		value := strings.NewReplacer(replacements...).Replace(props[key].Value)
 		resolved[key] = javaTrim(value)
 	}
 	return resolved, nil
 }
 
 // lookUpVariable returns the value of one variable from the config provider that the variable names.
-func lookUpVariable(props map[string]string, provider, path, key string) (string, error) {
+func lookUpVariable(props map[string]textfile.Property, provider, path, key string) (string, error) {
 	prefix := "config.providers." + provider
-	class := props[prefix+".class"]
-	if class == "" || !slices.Contains(splitList(props["config.providers"]), provider) {
+	class := props[prefix+".class"].Value
+	if class == "" || !slices.Contains(splitList(props["config.providers"].Value), provider) {
 		return "", errUnresolved
 	}
-	allowedPaths := splitList(props[prefix+".param.allowed.paths"])
+	allowedPaths := splitList(props[prefix+".param.allowed.paths"].Value)
 	switch class {
 	case providerPackage + "FileConfigProvider":
 		return lookUpInFile(path, key, allowedPaths)
@@ -73,7 +65,7 @@ func lookUpVariable(props map[string]string, provider, path, key string) (string
 		if path != "" {
 			return "", errors.New("EnvVarConfigProvider does not accept a path; use ${provider:NAME}")
 		}
-		return lookUpInEnvironment(key, props[prefix+".param.allowlist.pattern"])
+		return lookUpInEnvironment(key, props[prefix+".param.allowlist.pattern"].Value)
 	}
 	return "", fmt.Errorf("%s.class is not supported; use Kafka's FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider", prefix)
 }
@@ -86,18 +78,18 @@ func lookUpInFile(path, key string, allowedPaths []string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	value, ok := values[key]
+	p, ok := values[key]
 	if !ok {
 		return "", errUnresolved
 	}
-	return value, nil
+	return p.Value, nil
 }
 
 func lookUpInDirectory(dir, name string, allowedPaths []string) (string, error) {
 	if dir == "" || name != filepath.Base(name) || !pathAllowed(dir, allowedPaths) {
 		return "", errUnresolved
 	}
-	value, err := textfile.Read(filepath.Join(dir, name))
+	value, err := textfile.ReadSecret(filepath.Join(dir, name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", errUnresolved
 	}

@@ -11,7 +11,6 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
@@ -20,7 +19,7 @@ import (
 func loadTrustStore(props map[string]string) (*x509.CertPool, error) {
 	store, isPEM, err := storeContent(props["ssl.truststore.certificates"], props["ssl.truststore.location"])
 	if err != nil || store == nil {
-		return nil, explainLocation(err, props, "ssl.truststore.location")
+		return nil, err
 	}
 	pool := x509.NewCertPool()
 	if isPEM {
@@ -47,7 +46,7 @@ func loadTrustStore(props map[string]string) (*x509.CertPool, error) {
 func loadKeyStore(props map[string]string) ([]tls.Certificate, error) {
 	store, isPEM, err := storeContent(props["ssl.keystore.certificate.chain"]+props["ssl.keystore.key"], props["ssl.keystore.location"])
 	if err != nil || store == nil {
-		return nil, explainLocation(err, props, "ssl.keystore.location")
+		return nil, err
 	}
 	password := props["ssl.keystore.password"]
 	switch {
@@ -57,11 +56,6 @@ func loadKeyStore(props map[string]string) ([]tls.Certificate, error) {
 		return jksKeyPairs(store, password, cmp.Or(props["ssl.key.password"], password))
 	}
 	return pkcs12KeyPairs(store, password)
-}
-
-// explainLocation explains an error about the file that key names. It returns nil for nil.
-func explainLocation(err error, props map[string]string, key string) error {
-	return joined.Explain(textfile.WithSource(err, key, props[key]), key, props[key])
 }
 
 // pemKeyPairs returns the certificate chain and the private key, which may be encrypted.
@@ -122,7 +116,7 @@ func storeContent(text, path string) (store []byte, isPEM bool, err error) {
 		}
 	}
 	if bytes.HasPrefix(store, []byte{0xce, 0xce, 0xce, 0xce}) {
-		return nil, false, fmt.Errorf("%q is a JCEKS store, which is not supported: convert it with keytool -importkeystore -srckeystore FILE -destkeystore FILE.p12 -deststoretype PKCS12", textfile.Name(path))
+		return nil, false, errors.New("the file is a JCEKS store, which is not supported: convert it with keytool -importkeystore -srckeystore FILE -destkeystore FILE.p12 -deststoretype PKCS12")
 	}
 	isPEM = text != "" || pemBoundary.Match(store)
 	if isPEM {
@@ -134,11 +128,11 @@ func storeContent(text, path string) (store []byte, isPEM bool, err error) {
 // readStore reads a file of certificates or keys, and converts DER to PEM.
 func readStore(path string) ([]byte, error) {
 	b, err := textfile.Bytes(path, textfile.MaxFileSize)
-	switch text, _ := textfile.Decode(b); {
+	switch text := textfile.Decode(b); {
 	case err != nil:
 		return nil, err
 	case strings.TrimSpace(text) == "":
-		return nil, fmt.Errorf("%q is empty", textfile.Name(path))
+		return nil, errors.New("the file is empty")
 	case pemBoundary.MatchString(text):
 		return []byte(text), nil
 	}
@@ -161,9 +155,12 @@ func readStore(path string) ([]byte, error) {
 // KeyPair reads a certificate and its private key from two files.
 func KeyPair(cert, key string) ([]tls.Certificate, error) {
 	chain, err := readStore(cert)
-	privateKey, keyErr := readStore(key)
-	if err := cmp.Or(err, keyErr); err != nil {
-		return nil, err
+	if err != nil {
+		return nil, fmt.Errorf("the certificate: %w", err)
+	}
+	privateKey, err := readStore(key)
+	if err != nil {
+		return nil, fmt.Errorf("the key: %w", err)
 	}
 	return loadKeyStore(map[string]string{"ssl.keystore.key": string(chain) + string(privateKey)})
 }

@@ -14,8 +14,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl"
-
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
 // This file follows the client of strimzi-kafka-oauth 0.18.1, which treats an empty option as set and trims nothing.
@@ -106,7 +104,7 @@ func strimziMechanism(props map[string]string, jaas string, options map[string]s
 			return nil, fmt.Errorf(`sasl.jaas.config: %s: an extension needs a name of letters other than "auth", and a value of printable ASCII`, strimziExtensionPrefix+name)
 		}
 	}
-	return bearerMechanism(strimziEndpoint, client.token, extensions), nil
+	return bearerMechanism("sasl.jaas.config: "+strimziEndpoint, client.token, extensions), nil
 }
 
 // otherGrantOptions returns the options because of which Strimzi would not use the client credentials grant with the
@@ -201,7 +199,6 @@ func newStrimziTokenClient(options map[string]string, warn *warnings) (*tokenCli
 	}
 	r := tokenRequest{
 		url:        options[strimziEndpoint],
-		urlKey:     strimziEndpoint,
 		id:         options[strimziID],
 		secret:     options[strimziSecret],
 		urlencode:  true,
@@ -257,7 +254,7 @@ func strimziTLSConfig(options map[string]string, warn *warnings) (*tls.Config, e
 		"ssl.truststore.password":                 options[strimziStorePassword],
 	})
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", source, textfile.WithSource(err, "", store))
+		return nil, fmt.Errorf("%s: %w", source, err)
 	}
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}
 	if algorithm, ok := options[strimziHostCheck]; ok && algorithm == "" {

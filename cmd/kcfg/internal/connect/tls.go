@@ -19,11 +19,11 @@ func tlsConfig(props map[string]string, warn *warnings) (*tls.Config, error) {
 	var err error
 	cfg.RootCAs, err = loadTrustStore(props)
 	if err != nil {
-		return nil, fmt.Errorf("ssl.truststore: %w", err)
+		return nil, fmt.Errorf("%s: %w", firstSet(props, "ssl.truststore.certificates", "ssl.truststore.location"), err)
 	}
 	cfg.Certificates, err = loadKeyStore(props)
 	if err != nil {
-		return nil, fmt.Errorf("ssl.keystore: %w", err)
+		return nil, fmt.Errorf("%s: %w", firstSet(props, "ssl.keystore.key", "ssl.keystore.certificate.chain", "ssl.keystore.location"), err)
 	}
 	algorithm, isSet := props["ssl.endpoint.identification.algorithm"]
 	switch {
@@ -33,6 +33,11 @@ func tlsConfig(props map[string]string, warn *warnings) (*tls.Config, error) {
 		return nil, errors.New("ssl.endpoint.identification.algorithm: must be https or empty")
 	}
 	return cfg, nil
+}
+
+// firstSet returns the first of the keys that has a value. One of them must have one.
+func firstSet(props map[string]string, keys ...string) string {
+	return keys[slices.IndexFunc(keys, func(key string) bool { return props[key] != "" })]
 }
 
 // restrictVersions applies ssl.enabled.protocols and ssl.protocol, which sets the highest version.

@@ -18,7 +18,6 @@ import (
 
 	"github.com/cenkalti/backoff/v4"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 )
 
@@ -32,7 +31,6 @@ const (
 // tokenRequest describes how to request a token with the client credentials grant (RFC 6749, section 4.4).
 type tokenRequest struct {
 	url, id, secret string
-	urlKey          string     // the property or JAAS option that sets url
 	urlencode       bool       // encode id and secret in the Authorization header
 	acceptJSON      bool       // send an Accept header
 	acceptIDToken   bool       // use the id_token of a response without an access_token, as Kafka does and Strimzi does not
@@ -125,9 +123,11 @@ func (c *tokenClient) fetch(ctx context.Context) (issuedToken, error) {
 	token, err := backoff.RetryNotifyWithData(func() (issuedToken, error) {
 		token, err := c.fetchOnce(ctx)
 		if urlErr, ok := errors.AsType[*url.Error](err); ok {
-			err = joined.Redact(urlErr.Err, c.request.url) // leave out the URL, which may contain a secret
+			err = urlErr.Err // leave out the URL, which may contain a secret
 		}
-		err = joined.Explain(err, c.request.urlKey, c.request.url)
+		if lookup, ok := errors.AsType[*net.DNSError](err); ok {
+			lookup.Name = "of the host" // a name that does not resolve may be a part of such a secret
+		}
 		if err == nil || !isTransient(err) {
 			tried.setCredentialsError(nil)
 			return token, backoff.Permanent(err)

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"sort"
 	"strings"
 	"time"
 	"unicode"
@@ -31,23 +30,12 @@ var lineBreaks = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u0085", "\n", "
 // file's YAML documents may have content. The error has one line for each problem, which begins with
 // name:line:column.
 func Parse(name, text string) (*Set, error) {
-	text = lineBreaks.Replace(asYAML(text))
-	s, err := parse(name, text)
-	if err == nil {
-		return s, nil
+	text = lineBreaks.Replace(textfile.AsYAML(text))
+	root, err := readDocument(text)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", name, textfile.ExplainYAML(err, text))
 	}
-	if c, ok := textfile.BlameInvisible(text, err, func(text string) error { _, err := parse(name, text); return err }); ok {
-		err = fmt.Errorf("%s:%d:%d: %v\n%w", name, c.Line, c.Column, c, err)
-	}
-	return nil, err
-}
-
-func parse(name, text string) (*Set, error) {
 	p := &fileParser{lines: strings.Split(text, "\n")}
-	root, problem := p.readRoot(text)
-	if problem != nil {
-		return nil, fmt.Errorf("%s:%d:%d: %s", name, problem.line, problem.column, problem.message)
-	}
 	var rules, owners, exceptions []yaml.Node
 	if root != nil {
 		p.decodeMapping(root, fieldTargets{"rules": &rules, "owners": &owners, "exceptions": &exceptions})
@@ -89,37 +77,11 @@ func parse(name, text string) (*Set, error) {
 	for _, d := range p.diagnostics {
 		errs = append(errs, fmt.Errorf("%s:%d:%d: %s", name, d.line, d.column, d.message))
 	}
-	return nil, errors.Join(errs...)
+	return nil, textfile.ExplainYAML(errors.Join(errs...), text)
 }
 
-var (
-	yamlErrorPrefix = regexp.MustCompile(`^yaml: (line \d+: )?`)
-	leadingTab      = regexp.MustCompile(`^ *\t`)
-	leadingStar     = regexp.MustCompile(`(^ *- |[:,[]) *\*`)
-	// leadingHash matches a value that starts with #, which YAML reads as a comment.
-	leadingHash = regexp.MustCompile(`^[^#]*[:,[] *#\S`)
-	// missingQuotes matches a value that must be quoted because it contains a colon, continues after a
-	// closing quote, or starts with a character that is special in YAML.
-	missingQuotes = regexp.MustCompile("^[^{[]*: [^{[]*: |: +[\"'].*[\"'] *[^ #\"',]|[:,[] *[@*%`]")
-)
-
-const quoteHashMessage = `a string that starts with # must be quoted, as in "#payments"`
-
-// explainYAML explains why a line is not valid YAML, and how to correct it.
-func explainYAML(err error, line string) string {
-	reason := yamlErrorPrefix.ReplaceAllString(err.Error(), "")
-	switch {
-	case leadingTab.MatchString(line):
-		return "YAML does not allow tabs here; indent with spaces"
-	case leadingStar.MatchString(line):
-		return `a string that starts with * must be quoted, as in "*-service"`
-	case leadingHash.MatchString(line):
-		return quoteHashMessage
-	case missingQuotes.MatchString(line):
-		return reason + "; use single quotes around a string that contains a colon or starts with a special character"
-	}
-	return reason + "; check the indentation, quotes and brackets"
-}
+// leadingHash matches a value that starts with #, which YAML reads as a comment.
+var leadingHash = regexp.MustCompile(`^[^#]*[:,[] *#\S`)
 
 // fileParser converts the YAML nodes of a rules file, and collects the errors in them.
 type fileParser struct {
@@ -179,15 +141,6 @@ func (p *fileParser) line(number int) string {
 	return p.lines[number-1]
 }
 
-// firstInvalidLine returns the line at which the file stops being valid YAML. The error from package yaml
-// names only the line where the enclosing block begins.
-func (p *fileParser) firstInvalidLine() int {
-	return 1 + sort.Search(len(p.lines)-1, func(i int) bool {
-		_, _, err := readDocument(strings.Join(p.lines[:i+1], "\n"))
-		return err != nil
-	})
-}
-
 func (p *fileParser) errorf(n *yaml.Node, format string, args ...any) {
 	p.diagnostics = append(p.diagnostics, diagnostic{n.Line, n.Column, fmt.Sprintf(format, args...)})
 }
@@ -203,7 +156,7 @@ func (p *fileParser) checkOneOf(n *yaml.Node, known []string) {
 type fieldTargets map[string]any
 
 // decodeMapping decodes a mapping into targets and returns the node of each value. It records an error for
-// each field that is unknown, repeated, of the wrong type, or required but missing.
+// each field that is unknown, of the wrong type, or required but missing.
 func (p *fileParser) decodeMapping(n *yaml.Node, targets fieldTargets, required ...string) map[string]*yaml.Node {
 	values := make(map[string]*yaml.Node)
 	names := slices.Sorted(maps.Keys(targets))
@@ -218,10 +171,7 @@ func (p *fileParser) decodeMapping(n *yaml.Node, targets fieldTargets, required 
 		}
 		p.checkOneOf(key, names)
 		if _, isString := targets[key.Value].(*string); isString && value.Tag == "!!null" && leadingHash.MatchString(p.line(key.Line)) {
-			p.errorf(key, "%s is empty: %s", key.Value, quoteHashMessage)
-		}
-		if values[key.Value] != nil {
-			p.errorf(key, "%s is set twice", key.Value)
+			p.errorf(key, `%s is empty: a string that starts with # must be quoted, as in "#payments"`, key.Value)
 		}
 		if _, isTime := targets[key.Value].(*time.Time); isTime {
 			value = asDate(value)

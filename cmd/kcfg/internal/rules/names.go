@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/spelling"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -76,60 +77,30 @@ func knownNames() []string { return append(slices.Sorted(maps.Keys(attributes)),
 // suggest returns "did you mean NAME?" for the name that is closest to a misspelled name. It returns fallback
 // if no name is close.
 func suggest(misspelled string, names []string, fallback string) string {
-	// Accept one edit per three characters. A missing last part, such as ".ms", counts as one edit.
-	bestDistance := len(misspelled)/3 + 1
-	for _, name := range names {
-		d := editDistance(misspelled, name)
-		if strings.HasPrefix(name, misspelled+".") {
-			d = 1
-		}
-		if d < bestDistance {
-			bestDistance = d
-			fallback = "did you mean " + name + "?"
-		}
+	found := spelling.Closest(misspelled, names, len(misspelled)/3)
+	if i := slices.IndexFunc(names, func(name string) bool { return strings.HasPrefix(name, misspelled+".") }); i >= 0 {
+		found = names[i:] // a missing last part, such as ".ms"
 	}
-	return fallback
+	if len(found) == 0 {
+		return fallback
+	}
+	return "did you mean " + found[0] + "?"
 }
 
 // Misspelled returns the Kafka key that an unknown key is probably a misspelling of, or "" if no key is
 // close.
-func Misspelled(key string) (suggestion string) {
+func Misspelled(key string) string {
 	key = strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(key))
 	// Accept one edit, or two edits in a key of at least 7 characters.
-	bestDistance := 2 + min(1, len(key)/7)
+	if found := spelling.Closest(key, pushconfig.Keys(), 1+min(1, len(key)/7)); len(found) > 0 {
+		return found[0]
+	}
+	// Also accept a missing or wrong last part, as in "linger" or "linger.sec".
 	for _, name := range pushconfig.Keys() {
 		stem, isDuration := strings.CutSuffix(name, ".ms")
-		d := editDistance(key[:min(len(key), 100)], name)
-		// A key with a missing or wrong last part, such as "linger" or "linger.sec", counts as one edit.
 		if isDuration && strings.HasPrefix(key+".", stem+".") || name == key+".type" || name == key+".per.connection" {
-			d = min(d, 1)
-		}
-		if d < bestDistance {
-			bestDistance = d
-			suggestion = name
+			return name
 		}
 	}
-	return suggestion
-}
-
-// editDistance returns the Levenshtein distance: how many bytes must be inserted, removed or replaced to turn
-// a into b.
-func editDistance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0]++
-		for j := range len(b) {
-			d := diagonal
-			if a[i] != b[j] {
-				d = 1 + min(diagonal, row[j], row[j+1])
-			}
-			diagonal = row[j+1]
-			row[j+1] = d
-		}
-	}
-	return row[len(b)]
+	return ""
 }

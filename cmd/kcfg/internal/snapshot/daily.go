@@ -3,6 +3,7 @@ package snapshot
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -60,12 +61,13 @@ func (d *DailyStore) Load() error {
 	_, paths, err := d.files()
 	for _, path := range paths {
 		f, readErr := Read(path)
-		err = errors.Join(err, readErr)
-		if readErr == nil {
-			s := f.Snapshot()
-			d.All = append(d.All, s)
-			d.savedDay = s.Day()
+		if readErr != nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w", path, readErr))
+			continue
 		}
+		s := f.Snapshot()
+		d.All = append(d.All, s)
+		d.savedDay = s.Day()
 	}
 	d.All = slices.CompactFunc(d.All, func(a, b *Snapshot) bool { return a.Day() == b.Day() })
 	return err

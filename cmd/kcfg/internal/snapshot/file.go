@@ -52,15 +52,21 @@ func Read(path string) (*File, error) {
 	}
 	f, err := parse(content)
 	if err != nil {
-		return nil, fmt.Errorf(`%s is not a valid snapshot: %w; create one with "kcfg clients --output json"`, textfile.Name(path), err)
+		return nil, fmt.Errorf(`not a valid snapshot: %w; create one with "kcfg clients --output json"`, err)
 	}
 	return f, nil
 }
 
 func parse(content []byte) (*File, error) {
 	if !bytes.HasPrefix(content, []byte("{")) { // PowerShell writes UTF-16
-		text, _ := textfile.Decode(content)
-		content = []byte(text)
+		content = []byte(textfile.Decode(content))
+	}
+	number := 0
+	for line := range bytes.Lines(content) {
+		number++
+		if err := textfile.CheckEncoding(string(bytes.TrimSuffix(line, []byte("\n")))); err != nil {
+			return nil, fmt.Errorf("line %d: %w", number, err)
+		}
 	}
 	var raw struct {
 		Taken   time.Time

@@ -17,21 +17,18 @@ type Property struct {
 	FollowsBackslash bool
 }
 
-// ReadProperties reads a Java properties file. If a key is repeated, its last value wins.
-func ReadProperties(path string) (map[string]string, error) {
+// ReadProperties reads a Java properties file, by key. If a key is repeated, its last value wins.
+func ReadProperties(path string) (map[string]Property, error) {
 	text, err := Read(path)
 	if err != nil {
 		return nil, err
 	}
 	all, err := ParseProperties(text)
-	if err != nil {
-		return nil, fmt.Errorf("%q: %w", Name(path), err)
-	}
-	values := make(map[string]string)
+	byKey := make(map[string]Property)
 	for _, p := range all {
-		values[p.Key] = p.Value
+		byKey[p.Key] = p
 	}
-	return values, nil
+	return byKey, err
 }
 
 var (
@@ -54,6 +51,9 @@ func ParseProperties(text string) (all []Property, err error) {
 		}
 		line += strings.Count(text[counted:match[2]], "\n")
 		counted = match[2]
+		if err := CheckEncoding(text[match[2]:match[3]]); err != nil {
+			return nil, fmt.Errorf("line %d: %w", line, err)
+		}
 		kv := keyValue.FindStringSubmatch(text[match[2]:match[3]])
 		key, keyOK := unescape(kv[1])
 		value, valueOK := unescape(kv[2])

@@ -2,7 +2,9 @@ package textfile
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -16,7 +18,7 @@ func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
 		"":                          {},
 		"# a\n! b\n\n \t\n":         {},
 		"b=1\na : 2\nc 3\nd":        {"b": "1", "a": "2", "c": "3", "d": ""},
-		"a=K\xf6ln":                 {"a": "K\u00f6ln"},
+		"# K\xf6ln\na=K\u00f6ln":    {"a": "K\u00f6ln"},
 		"\xff\xfea\x00=\x001\x00":   {"a": "1"},
 		"a=1\na=2":                  {"a": "2"},
 		"a=b=c:d ":                  {"a": "b=c:d"},
@@ -51,5 +53,39 @@ func writeAndRead(t *testing.T, text string) (map[string]string, error) {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
-	return ReadProperties(path)
+	all, err := ReadProperties(path)
+	values := make(map[string]string)
+	for key, p := range all {
+		values[key] = p.Value
+	}
+	return values, err
+}
+
+func TestASettingInAnotherEncodingIsAnError(t *testing.T) {
+	for text, want := range map[string]string{
+		"# a\nb=K\xf6ln":                        "line 2: the text is not valid UTF-8",
+		"a=1\nb\x00=\x002\x00\r\x00\n\x00":      "line 2: the text is UTF-16",
+		"a=1\n\xfe\xff\x00b\x00=\x002\x00\n":    "line 2: the text is UTF-16",
+		"\xff\xfea\x00=\x00\x00\xd81\x00\n\x00": "line 1: the text is not valid", // half a surrogate pair
+	} {
+		_, err := writeAndRead(t, text)
+		assert.ErrorContains(t, err, want, "%q", text)
+	}
+}
+
+func TestTheAdvisedCommandConvertsLatin1(t *testing.T) {
+	const latin1 = "a=K\xf6ln \xa3"
+	_, err := writeAndRead(t, latin1)
+	require.Error(t, err)
+	args := strings.Fields(regexp.MustCompile(`iconv [^"]+`).FindString(err.Error()))
+	if _, err := exec.LookPath(args[0]); err != nil {
+		t.Skip("needs iconv")
+	}
+	cmd := exec.CommandContext(t.Context(), args[0], args[1:]...)
+	cmd.Stdin = strings.NewReader(latin1)
+	converted, err := cmd.Output()
+	require.NoError(t, err)
+	got, err := writeAndRead(t, string(converted))
+	require.NoError(t, err)
+	assert.Equal(t, "K\u00f6ln \u00a3", got["a"])
 }

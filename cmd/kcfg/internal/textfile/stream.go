@@ -4,13 +4,12 @@ import (
 	"bufio"
 	"bytes"
 	"compress/gzip"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"unicode/utf16"
-	"unicode/utf8"
+
+	"golang.org/x/text/transform"
 )
 
 // Open opens a file, or standard input for "-". It rejects a regular file that exceeds the limit without
@@ -22,13 +21,13 @@ func Open(path string, limit int64) (io.ReadCloser, error) {
 		var err error
 		file, err = os.Open(path)
 		if err != nil {
-			return nil, readError(path, err)
+			return nil, readError(err)
 		}
 		closer = file
 	}
 	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() && info.Size() > limit {
 		_ = closer.Close()
-		return nil, readError(path, tooLargeError(limit))
+		return nil, tooLargeError(limit)
 	}
 	return struct {
 		io.Reader
@@ -56,12 +55,10 @@ func (r *limitedReader) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// DecodeStream decompresses gzip to at most limit bytes, removes a byte-order mark, and converts UTF-16 to
-// UTF-8. Unlike Decode, it detects UTF-16 without a byte-order mark, and leaves Latin-1 and line endings
+// DecodeStream decompresses gzip to at most limit bytes, and decodes the text like Decode, but leaves line endings
 // unchanged. It returns an error for other compression formats that it recognizes.
 //
-// The returned encoding is "UTF-16" for converted input, "UTF-8" if the input began with a UTF-8 byte-order
-// mark, and otherwise "".
+// The returned encoding is that of the byte-order mark: "UTF-8", "UTF-16", or "" if there is none.
 func DecodeStream(in io.Reader, limit int64) (text io.Reader, encoding string, err error) {
 	buffered := bufio.NewReader(in)
 	head, err := buffered.Peek(4)
@@ -76,65 +73,10 @@ func DecodeStream(in io.Reader, limit int64) (text io.Reader, encoding string, e
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, "", err
 	}
-	skipPrefix := func(mark string) bool {
-		found := bytes.HasPrefix(head, []byte(mark))
-		if found {
-			_, _ = buffered.Discard(len(mark)) // already buffered
+	for _, magic := range []string{"PK\x03\x04", "\x28\xb5\x2f\xfd", "\xfd7zX", "BZh9"} {
+		if string(head) == magic {
+			return nil, "", errors.New("the input is compressed with zip, zstd, xz or bzip2; decompress it first")
 		}
-		return found
 	}
-	// Without a byte-order mark, detect UTF-16 by the zero bytes in ASCII characters.
-	zerosAt := func(i int) bool { return len(head) == 4 && head[i] == 0 && head[i+2] == 0 && head[1-i] != 0 }
-	switch {
-	case skipPrefix("\ufeff"):
-		return buffered, "UTF-8", nil
-	case skipPrefix("\xff\xfe") || zerosAt(1):
-		return &utf16Reader{in: buffered, order: binary.LittleEndian}, "UTF-16", nil
-	case skipPrefix("\xfe\xff") || zerosAt(0):
-		return &utf16Reader{in: buffered, order: binary.BigEndian}, "UTF-16", nil
-	case skipPrefix("PK\x03\x04") || skipPrefix("\x28\xb5\x2f\xfd") || skipPrefix("\xfd7zX") || skipPrefix("BZh9"):
-		return nil, "", errors.New("the input is compressed with zip, zstd, xz or bzip2; decompress it first")
-	}
-	return buffered, "", nil
-}
-
-// utf16Reader converts a UTF-16 stream to UTF-8.
-type utf16Reader struct {
-	in        *bufio.Reader
-	order     binary.ByteOrder
-	surrogate rune // the first half of a surrogate pair
-	decoded   []byte
-	err       error
-}
-
-func (r *utf16Reader) Read(p []byte) (int, error) {
-	for len(r.decoded) == 0 {
-		if r.err != nil {
-			return 0, r.err
-		}
-		r.fill()
-	}
-	n := copy(p, r.decoded)
-	r.decoded = r.decoded[n:]
-	return n, nil
-}
-
-// fill reads the next buffer of input and converts it into r.decoded.
-func (r *utf16Reader) fill() {
-	raw, err := r.in.Peek(r.in.Size())
-	decoded := make([]byte, 0, len(raw)/2)
-	for i := 0; i+1 < len(raw); i += 2 {
-		char := rune(r.order.Uint16(raw[i:]))
-		if char >= 0xd800 && char < 0xdc00 {
-			r.surrogate = char
-			continue
-		}
-		if utf16.IsSurrogate(char) {
-			char = utf16.DecodeRune(r.surrogate, char)
-		}
-		decoded = utf8.AppendRune(decoded, char)
-	}
-	_, _ = r.in.Discard(len(raw)) // already buffered
-	r.decoded = decoded
-	r.err = err
+	return transform.NewReader(buffered, newDecoder()), markOf(head), nil
 }

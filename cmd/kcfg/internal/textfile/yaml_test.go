@@ -2,6 +2,7 @@ package textfile
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -39,6 +40,35 @@ func FuzzJSONIsReadAsYAML(f *testing.F) {
 		}
 		assert.Equal(t, strings.Count(text, "\n"), strings.Count(AsYAML(text), "\n"))
 	})
+}
+
+func TestCheckRefusesWhatIsCostlyOrUndecodable(t *testing.T) {
+	var manyFields strings.Builder
+	for i := range 101 {
+		fmt.Fprintf(&manyFields, "k%d: 1\n", i)
+	}
+	list := "- &a [" + strings.Repeat("abc,", 50) + "]\n"
+	for text, want := range map[string]string{
+		"a:\n  b: 1\n  b: 1\n":               `line 3: "b" is set twice`,
+		manyFields.String():                  "more than 100 fields",
+		list + strings.Repeat("- *a\n", 4):   "",
+		list + strings.Repeat("- *a\n", 5):   "line 6: the aliases repeat too much",
+		list + "- &b [*a, *a]\n- [*b, *b]":   "line 3: the aliases repeat too much",
+		"&a [*a]":                            "the aliases repeat too much",
+		"# J\xfcrgen\na: caf\u00e9 # \xe9\n": "",
+		"a: \ufffd":                          "",
+		"a: 1\nb: \"ticket #1 f\xfcr\"":      "line 2: the text is not valid UTF-8",
+		"{\n\"a\": \"f\xfcr\"}":              "line 2: the text is not valid UTF-8",
+	} {
+		d := NewYAMLDecoder(text, 1000)
+		var root yaml.Node
+		require.NoError(t, d.Decode(&root), text)
+		if err := d.Check(&root); want == "" {
+			assert.NoError(t, err, text)
+		} else {
+			assert.ErrorContains(t, err, want, text)
+		}
+	}
 }
 
 func TestYAMLIsNotRewritten(t *testing.T) {

@@ -12,8 +12,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
-
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 )
 
 // takenIn has the ways in which a value can be followed by a secret.
@@ -31,21 +29,22 @@ func settingsOf(t *testing.T, properties string) (settings, error) {
 	return (&Flags{configFile: writeFile(t, properties)}).loadSettings()
 }
 
-func assertExplained(t *testing.T, err error, key, cause string) {
+func assertExplained(t *testing.T, err error, source, cause string) {
 	t.Helper()
 	require.ErrorContains(t, err, cause)
-	require.ErrorContains(t, err, "the value of "+key+" "+joined.Hint)
-	assert.NotContains(t, strings.ToLower(err.Error()), "hunter2")
+	assert.True(t, strings.HasPrefix(err.Error(), source), err)
+	assert.NotRegexp(t, "(?i)hunter2|missing", err.Error())
 }
 
-func TestAnErrorCutsAValueThatHasTakenInAnotherSetting(t *testing.T) {
+func TestAnErrorNamesTheKeyAndLineButNoValue(t *testing.T) {
 	const provider = "config.providers=file\nconfig.providers.file.class=" + providerPackage + "FileConfigProvider\n"
 	for _, tt := range []struct{ file, key, cause string }{
 		{"security.protocol=SASL_SSL\nsasl.mechanism=PLAIN%s", "sasl.mechanism", "must be one of"},
+		{"bootstrap.servers=a.example.com:9092%s", "bootstrap.servers", "must be host:port"},
 		{"security.protocol=SSL%s", "security.protocol", "must be PLAINTEXT"},
-		{"security.protocol=SSL\nssl.truststore.location=missing.p12%s", "ssl.truststore.location", `unable to read "missing.p12`},
-		{"security.protocol=SSL\nssl.keystore.location=missing.p12%s", "ssl.keystore.location", `unable to read "missing.p12`},
-		{provider + "ssl.key.password=${file:missing%s ssl.keystore.password=${file:b:c}", "ssl.key.password", `unable to read "missing`},
+		{"security.protocol=SSL\nssl.truststore.location=missing.p12%s", "ssl.truststore.location", "unable to read"},
+		{"security.protocol=SSL\nssl.keystore.location=missing.p12%s", "ssl.keystore.location", "unable to read"},
+		{provider + "ssl.key.password=${file:missing%s ssl.keystore.password=${file:b:c}", "ssl.key.password", "unable to read"},
 		{"security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\n" + endpointKey + "=https://localhost:1%s", endpointKey, "must begin with"},
 	} {
 		for _, rest := range takenIn {
@@ -53,21 +52,24 @@ func TestAnErrorCutsAValueThatHasTakenInAnotherSetting(t *testing.T) {
 				continue // the colon ends the path
 			}
 			_, err := settingsOf(t, fmt.Sprintf(tt.file, rest))
-			assertExplained(t, err, tt.key, tt.cause)
+			assertExplained(t, err, fmt.Sprintf("--command-config: line %d: %s: ", 1+strings.Count(tt.file, "\n"), tt.key), tt.cause)
 		}
 	}
 }
 
-func TestAnOrdinaryErrorShowsTheWholeValue(t *testing.T) {
-	for file, want := range map[string]string{
-		"security.protocol=SASL_SSL\nsasl.mechanism=SCRAM SHA 256":               `"SCRAM SHA 256" is not supported`,
-		"security.protocol=SSL\nssl.truststore.location=my ssl.truststore.jks 2": `"my ssl.truststore.jks 2"`,
-		"bootstrap.servers=kafka-ssl.example.com:90x3":                           `"90x3"`,
+func TestAnErrorNamesTheFlagThatReplacedAKey(t *testing.T) {
+	file := writeFile(t, fileLogin+"security.protocol=SASL_SSL\nbootstrap.servers=a:1")
+	for source, f := range map[string]Flags{
+		"--bootstrap-server: ":     {servers: "a:1,Hunter2"},
+		"--sasl-mechanism: ":       {mechanism: "Hunter2"},
+		"--tls-ca: ":               {caFile: "Hunter2"},
+		"--tls-key: ":              {certFile: file, keyFile: "Hunter2"},
+		"--tls-cert and --tls-key": {certFile: file, keyFile: file},
+		"--sasl-password-file: ":   {user: "ann", passwordFile: "Hunter2"},
 	} {
-		s, err := settingsOf(t, file)
-		require.ErrorContains(t, err, want)
-		assert.NotContains(t, err.Error(), joined.Hint)
-		assert.Empty(t, s.warnings)
+		f.configFile = file
+		_, err := f.loadSettings()
+		assertExplained(t, err, source, "")
 	}
 }
 
@@ -76,39 +78,38 @@ func TestAnErrorOfACredentialsProviderOmitsAnotherSetting(t *testing.T) {
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", writeFile(t, ""))
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	for _, tt := range []struct{ file, key, cause string }{
-		{"sasl.mechanism=OAUTHBEARER\n" + endpointKey + "=file:/missing" + takenIn[0], endpointKey, `unable to read "/missing`},
+		{"sasl.mechanism=OAUTHBEARER\n" + endpointKey + "=file:/missing" + takenIn[0], endpointKey, "unable to read"},
 		{"sasl.mechanism=OAUTHBEARER\n" + endpointKey + "=file://missingsasl.password=a/Hunter2", endpointKey, "unable to read"},
 		{"sasl.mechanism=OAUTHBEARER\n" + endpointKey + "=file://missingsasl.password=a/Hunter2ssl.key.password=b", endpointKey, "unable to read"},
-		{"sasl.mechanism=AWS_MSK_IAM\nsasl.jaas.config=M required awsProfileName=prodsasl.password=Hunter2;", "awsProfileName", "profile"},
+		{"sasl.mechanism=AWS_MSK_IAM\nsasl.jaas.config=M required awsProfileName=prodsasl.password=Hunter2;", "sasl.jaas.config", "awsProfileName names no profile"},
 	} {
 		s, err := settingsOf(t, "security.protocol=SASL_SSL\n"+tt.file)
 		require.NoError(t, err)
 		_, _, err = s.sasl.Authenticate(t.Context(), "localhost:1")
-		assertExplained(t, err, tt.key, tt.cause)
+		assertExplained(t, err, "--command-config: line 3: "+tt.key, tt.cause)
 	}
 }
 
 func TestAnErrorOfTheTokenRequestOmitsAnotherSettingInItsHost(t *testing.T) {
 	for _, url := range []string{"https://example.comsasl.password=Hunter2", "https://example.comsasl.password=a@Hunter2/b"} {
-		client := (&tokenRequest{url: url, urlKey: endpointKey, retryFor: 1}).client(nil)
+		client := (&tokenRequest{url: url, retryFor: 1}).client(nil)
 		client.transport.Proxy = nil
 		client.transport.DialContext = func(_ context.Context, _, addr string) (net.Conn, error) {
 			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: &net.DNSError{Name: addr, Err: "no such host"}}
 		}
 		_, err := client.token(t.Context())
-		assertExplained(t, err, endpointKey, "no such host")
+		assertExplained(t, err, "", "no such host")
 		assert.True(t, Unreachable(err))
 	}
 }
 
-func TestBootstrapServersDropsAnotherSettingWithAWarning(t *testing.T) {
-	for _, rest := range takenIn {
-		s, err := settingsOf(t, "bootstrap.servers=a.example.com:9092,SSL://kafka-ssl.example.com:9093"+strings.Replace(rest, `\nacks=all`, "", 1))
-		require.NoError(t, err)
-		assert.Equal(t, []string{"a.example.com:9092", "kafka-ssl.example.com:9093"}, s.seeds)
-		require.Len(t, s.warnings, 1)
-		assert.Contains(t, s.warnings[0], joined.Hint)
-		assert.NotContains(t, s.warnings[0], "Hunter2")
+func TestBootstrapServersTakesOnlyHostsWithPorts(t *testing.T) {
+	s, err := settingsOf(t, "bootstrap.servers=a_1.example.com:9092, SASL_SSL://10.0.0.1:9093 [fe80::1%eth0]:1,")
+	require.NoError(t, err)
+	assert.Equal(t, []string{"a_1.example.com:9092", "10.0.0.1:9093", "[fe80::1%eth0]:1"}, s.seeds)
+	for _, value := range []string{"Hunter2", "ann:Hunter2", "ann:Hunter2@a:1", "SHVudGVyMg==:1"} {
+		_, err := settingsOf(t, "bootstrap.servers=a:1,"+value)
+		assertExplained(t, err, "--command-config: line 1: bootstrap.servers", "address number 2 must be host:port")
 	}
 }
 
@@ -116,7 +117,7 @@ func TestBootstrapServersWithOnlyAnotherSettingDoesNotSelectTheDefaultAddress(t 
 	for _, own := range []string{"", ", ", "\\\n"} {
 		file := "bootstrap.servers=" + own + "sasl.password=Hunter2"
 		_, err := settingsOf(t, file)
-		assertExplained(t, err, "bootstrap.servers", "must be host:port")
+		assertExplained(t, err, "--command-config: line 1: bootstrap.servers", "must be host:port")
 
 		s, err := (&Flags{configFile: writeFile(t, file), servers: "localhost:1"}).loadSettings()
 		require.NoError(t, err, "the flag takes precedence")

@@ -9,8 +9,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/joined"
 )
 
 func TestAlterOmitsASettingThatAValueHasTakenIn(t *testing.T) {
@@ -28,17 +26,16 @@ func TestAlterOmitsASettingThatAValueHasTakenIn(t *testing.T) {
 			entity, setting, cause string
 			code                   int
 		}{
-			{"--user=alice", "acks=all", "acks=all...: it must be", exitUsage},
-			{"--user=alice", "session.timeout.ms=60000", "session.timeout.ms=60000...: it must be a number", exitUsage},
-			{"--user=alice", "producer_byte_rate=1000", "producer_byte_rate=1000...: the value must be a number", exitUsage},
+			{"--user=alice", "acks=all", "acks=[redacted]: it must be", exitUsage},
+			{"--user=alice", "session.timeout.ms=60000", "session.timeout.ms=[redacted]: it must be a number", exitUsage},
+			{"--user=alice", "producer_byte_rate=1000", "producer_byte_rate=[redacted]: the value must be a number", exitUsage},
 			{"--topic=orders", "cleanup.policy=delete,compact", "String must be one of", exitFailed},
 		} {
 			for _, rest := range []string{" sasl.password=hunter2", `\nclient.id=orders\nssl.key.password: a,hunter2`} {
 				r := fx.run("alter", tt.entity, "--yes", "--add-config-file", fx.writeTempFile(tt.setting+rest))
-				key, _, _ := strings.Cut(tt.setting, "=")
 				assert.Equal(fx, tt.code, r.code, r.err)
 				assert.Contains(fx, r.err, tt.cause)
-				assert.Contains(fx, r.err, "the value of "+key+" "+joined.Hint)
+				assert.Contains(fx, r.err, "--add-config-file: line 1: ")
 				assert.NotContains(fx, strings.ToLower(r.out+r.err), "hunter2")
 			}
 		}
@@ -65,16 +62,15 @@ func refusalOf(t *testing.T, setting, message string) (text string) {
 
 const jaasKey = "listener.name.internal.plain.sasl.jaas.config="
 
-func TestAlterShowsTheWholeRefusalOfAnIntactJAASValue(t *testing.T) {
+func TestAlterShowsARefusalWithoutItsJAASValue(t *testing.T) {
 	for _, value := range []string{
 		`M required user_a.b="policy" user_c="the-broker-secret";`,
 		`M required /* for a.b=c */ oauth.client.secret='the policy' ssl.truststore.location=broker.p12 ;`,
 		`"M" REQUIRED user_a.b="policy";`,
 		`M required "user_jane@a.b"="the;" user_a.b="broker"; N optional; // policy`,
 	} {
-		text := refusalOf(t, jaasKey+value, "the policy of this broker forbids $VALUE")
-		assert.Contains(t, text, `"the policy of this broker forbids [redacted]"`)
-		assert.NotContains(t, text, joined.Hint)
+		text := refusalOf(t, jaasKey+value, "a plugin forbids $VALUE")
+		assert.Contains(t, text, `"a plugin forbids [redacted]"`)
 	}
 }
 
@@ -86,15 +82,23 @@ func TestAlterKeepsTheCauseOfARefusalAndOmitsAJoinedSetting(t *testing.T) {
 		jaasKey + `M optional user_a="b";` + jaasKey + `M optional user_a="hunter2";`,
 		jaasKey + `M optional user_a="b"; // ssl.key.password=hunter2`,
 		jaasKey + `M optional user_a="b"; ssl.key.password = hunter2;`,
-		jaasKey + `M optional user_a="b"; #old one ssl.key.password=hunter2;`,
+		jaasKey + `M optional user_a="b"; #old key ssl.key.password=hunter2;`,
 		jaasKey + `M optional user_a="b" ` + jaasKey + `M optional user_a="hunter2";`,
 		jaasKey + jaasKey + `M optional user_a="hunter2";`,
 		`sasl.kerberos.service.name=M optional ssl.key.password=hunter2;`,
 	} {
 		text := refusalOf(t, setting, "Invalid value hunter2 "+cause)
 		assert.Contains(t, text, cause)
-		assert.Contains(t, text, joined.Hint)
+		assert.Contains(t, text, "--add-config-file: line 1: ")
 		assert.NotContains(t, text, "hunter2")
+	}
+}
+
+func TestAlterOmitsEveryFormOfAValueFromAFile(t *testing.T) {
+	for repeated, value := range map[string]string{"aHVudGVyMg": "a,aHVudGVyMg==", "hunt": "hunter2", "!@$%": "a !@$%", "x7": "a,x7"} {
+		text := refusalOf(t, "# comment\nssl.enabled.protocols="+value, "ssl.enabled.protocols cannot be "+repeated)
+		assert.Contains(t, text, "--add-config-file: line 2: ")
+		assert.Contains(t, text, "ssl.enabled.protocols cannot be [redacted]")
 	}
 }
 
@@ -105,7 +109,6 @@ func TestAPlanRedactsAnAcceptedValueThatHasTakenInASetting(t *testing.T) {
 			r := fx.runLine("alter --topic orders --add-config-file " + file + " " + flags)
 			assert.Equal(fx, exitOK, r.code, r.err)
 			assert.Contains(fx, r.out, redacted)
-			assert.Contains(fx, r.err, "the value of retention.ms "+joined.Hint)
 			assert.NotContains(fx, r.out+r.err, "hunter2")
 		}
 		assert.Regexp(fx, `retention.ms +\[redacted\] +1000\n`, fx.mustRunLine("alter --topic orders --set retention.ms=1000 --dry-run"))

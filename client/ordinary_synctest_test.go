@@ -114,14 +114,19 @@ func TestAMemberGetsItsOverrideAfterAGatewayHasRefusedEveryJoin(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{Interval: minute})
 		limit := limitSessions(c, 0)
 		c.Override(sessionKey, "120000")
-		members, _ := startMembers(c, 1)
-		time.Sleep(5 * minute)
-		o, _ := members[0].Status().Override(sessionKey)
+		var changes atomic.Int32
+		member := c.Client([]kgo.Opt{kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders")},
+			client.WithHooks(client.Hooks{Changed: func(context.Context, pushconfig.Override) { changes.Add(1) }}))
+		time.Sleep(minute)
+		changes.Store(0)
+		time.Sleep(4 * minute)
+		assert.Zero(t, changes.Load(), "the retries change nothing")
+		o, _ := member.Status().Override(sessionKey)
 		assert.Contains(t, o.Reason, "its joins fail with POLICY_VIOLATION")
 
 		limit.Store(120_000)
 		time.Sleep(20 * time.Second)
-		assert.Equal(t, "applied 120000", stateOf(members[0], sessionKey))
+		assert.Equal(t, "applied 120000", stateOf(member, sessionKey))
 	})
 }
 

@@ -198,8 +198,8 @@ var (
 		`prefix|principal|protocol|provider|queue|realm|ref|region|role|scope|server|service|size|source|timeout|topic|ttl|type|uri|url|user|version)s?[^a-z]*$`)
 	// contentWord matches the end of a key that adds nothing to the word before it, as in auth.string.
 	contentWord = regexp.MustCompile(`(?:[^a-z]*(?:base|code|data|hash|header|hex|phrase|seed|str|string|text|val|value))?[^a-z]*$`)
-	// plainWords matches words and numbers with separators, unlike a generated password.
-	plainWords = regexp.MustCompile(`^(?:(?:[a-z]*(?:[A-Z][a-z]{2,})*(?:I[dD])?|[A-Z]*)[0-9]*(?:[-_./:, ]|$))*$`)
+	// plainWords matches words and numbers with separators, unlike a generated password. A word can be like k8s.
+	plainWords = regexp.MustCompile(`^(?:(?:[a-z]+[0-9][a-z]+|[a-z]*(?:[A-Z][a-z]{2,})*(?:I[dD])?|[A-Z]*)[0-9]*(?:[-_./:, ]|$))*$`)
 )
 
 // isPassword reports whether a key says that its value is a secret. Far more keys are withheld, such as sasl.username,

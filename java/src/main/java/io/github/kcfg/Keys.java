@@ -44,7 +44,7 @@ final class Keys {
         + "provider|queue|realm|ref|region|role|scope|server|service|size|source|timeout|topic|ttl|type|uri|url|user|version)s?[^a-z]*$");
     private static final Pattern CONTENT_WORD = Pattern.compile(
         "(?:[^a-z]*(?:base|code|data|hash|header|hex|phrase|seed|str|string|text|val|value))?[^a-z]*$");
-    private static final Pattern PLAIN_WORD = Pattern.compile("(?:[a-z]*(?:[A-Z][a-z]{2,})*+(?:I[dD])?|[A-Z]*)[0-9]*");
+    private static final Pattern PLAIN_WORD = Pattern.compile("(?:[a-z]+[0-9][a-z]+|[a-z]*(?:[A-Z][a-z]{2,})*+(?:I[dD])?|[A-Z]*)[0-9]*");
 
     private Keys() {
     }

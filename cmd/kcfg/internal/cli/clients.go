@@ -74,7 +74,10 @@ func clientsTable(t *output.Table, directory fleet.Directory, all []*fleet.Clien
 }
 
 func clientState(c *fleet.Client) string {
-	if c.Silent {
+	switch {
+	case c.Closed:
+		return "closed"
+	case c.Silent:
 		return string(fleet.Silent)
 	}
 	return "reporting"

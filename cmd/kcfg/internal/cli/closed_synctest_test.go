@@ -14,7 +14,10 @@ import (
 )
 
 func TestAClosedClientFailsStatusOnlyWhileItsValueIsStored(t *testing.T) {
-	for _, rollback := range []string{"alter --user alice --delete acks", "suspend"} {
+	for rollback, again := range map[string]string{
+		"alter --user alice --delete acks": "alter --user alice --set acks=all --force unknown-target",
+		"suspend":                          "resume",
+	} {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRun("setup")
 			fx.mustRunLine("alter --user alice --set acks=all --set fetch.min.bytes=2 --yes --force unknown-target")
@@ -31,6 +34,7 @@ func TestAClosedClientFailsStatusOnlyWhileItsValueIsStored(t *testing.T) {
 			cl.Close()
 			time.Sleep(3 * time.Minute)
 			fx.assertStatusSays(exitFailed, "1 failing: .*NOT_ENOUGH_REPLICAS; the client has closed")
+			assert.Regexp(fx, `orders .* closed`, fx.run("clients").out)
 
 			start := time.Now()
 			fx.mustRunLine("alter --user alice --delete fetch.min.bytes --yes --watch")
@@ -40,6 +44,9 @@ func TestAClosedClientFailsStatusOnlyWhileItsValueIsStored(t *testing.T) {
 			assert.Less(fx, time.Since(start), 10*time.Second, "no watch waits for the client")
 			assert.Equal(fx, exitOK, fx.run("status").code)
 			assert.NotContains(fx, fx.run("clients").out, "orders")
+
+			fx.mustRunLine(again + " --yes")
+			assert.NotContains(fx, fx.run("status").out, "failing", "the failure belongs to the earlier attempt")
 		})
 	}
 }

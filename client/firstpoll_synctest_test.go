@@ -39,7 +39,7 @@ type startCluster struct {
 }
 
 // withEachStart runs a test on both transports, with client.New and with a Plugin.
-func withEachStart(t *testing.T, test func(*testing.T, *startCluster)) {
+func withEachStart(t *testing.T, test func(*startCluster)) {
 	t.Helper()
 	for _, name := range []string{"topics and New", "topics and Plugin", "RPCs and New", "RPCs and Plugin"} {
 		t.Run(name, func(t *testing.T) {
@@ -52,7 +52,7 @@ func withEachStart(t *testing.T, test func(*testing.T, *startCluster)) {
 					require.NoError(t, err)
 					c.pollKey = kmsg.Fetch.Int16()
 				}
-				test(t, c)
+				test(c)
 			})
 		})
 	}
@@ -94,7 +94,7 @@ func (c *startCluster) assertSends(cl *client.Client, wantAcks int, wantWait tim
 }
 
 func TestAProducerWithoutAnOverrideWaitsOnlyForAQuickPoll(t *testing.T) {
-	withEachStart(t, func(_ *testing.T, c *startCluster) {
+	withEachStart(t, func(c *startCluster) {
 		c.delayNextPoll(20 * time.Millisecond)
 		cl := c.start(leaderAckProducer())
 		c.assertSends(cl, 1, 20*time.Millisecond)
@@ -103,23 +103,23 @@ func TestAProducerWithoutAnOverrideWaitsOnlyForAQuickPoll(t *testing.T) {
 }
 
 func TestAProducerWithoutAnOverrideSendsAcksAllUntilASlowPollEnds(t *testing.T) {
-	withEachStart(t, func(t *testing.T, c *startCluster) {
+	withEachStart(t, func(c *startCluster) {
 		c.delayNextPoll(5 * time.Second)
 		var changes atomic.Int32
 		cl := c.start(leaderAckProducer(), client.WithHooks(client.Hooks{Changed: func(context.Context, pushconfig.Override) { changes.Add(1) }}))
 		c.assertSends(cl, -1, 250*time.Millisecond)
 		c.assertSends(cl, -1, 0)
 		time.Sleep(4 * time.Second)
-		assert.Empty(t, cl.Status().Overrides)
+		assert.Empty(c.t, cl.Status().Overrides)
 		time.Sleep(time.Second)
-		assert.Equal(t, "1", cl.Status().Effective[dynconfig.Acks])
+		assert.Equal(c.t, "1", cl.Status().Effective[dynconfig.Acks])
 		c.assertSends(cl, 1, 0)
-		assert.Zero(t, changes.Load())
+		assert.Zero(c.t, changes.Load())
 	})
 }
 
 func TestAStoredAcksAllGovernsEveryRequestOfANewProducer(t *testing.T) {
-	withEachStart(t, func(t *testing.T, c *startCluster) {
+	withEachStart(t, func(c *startCluster) {
 		c.storeAcks("all")
 		for _, delay := range []time.Duration{0, 249 * time.Millisecond, 250 * time.Millisecond, 9 * time.Second} {
 			c.delayNextPoll(delay)
@@ -129,19 +129,19 @@ func TestAStoredAcksAllGovernsEveryRequestOfANewProducer(t *testing.T) {
 				time.Sleep(500 * time.Millisecond)
 				c.assertSends(cl, -1, 0)
 			}
-			assert.Equal(t, "applied all", stateOf(cl, dynconfig.Acks))
+			assert.Equal(c.t, "applied all", stateOf(cl, dynconfig.Acks))
 			cl.Close()
 		}
 	})
 }
 
 func TestAcksAllLastsTwentySecondsFromTheFirstRequestOfAQuietProducer(t *testing.T) {
-	withEachStart(t, func(t *testing.T, c *startCluster) {
+	withEachStart(t, func(c *startCluster) {
 		c.Script(fakebroker.Fault{Keys: []int16{c.pollKey}, Count: -1, Close: fakebroker.CloseOnReceipt})
 		cl := c.start(leaderAckProducer())
-		require.NoError(t, cl.Ping(t.Context()))
+		require.NoError(c.t, cl.Ping(c.t.Context()))
 		time.Sleep(2 * minute)
-		require.Error(t, cl.Status().Err)
+		require.Error(c.t, cl.Status().Err)
 		c.assertSends(cl, -1, 250*time.Millisecond)
 		time.Sleep(19 * time.Second)
 		c.assertSends(cl, -1, 0)
@@ -151,7 +151,7 @@ func TestAcksAllLastsTwentySecondsFromTheFirstRequestOfAQuietProducer(t *testing
 }
 
 func TestProducersThatNoOverrideCanRaiseWaitForNothing(t *testing.T) {
-	withEachStart(t, func(_ *testing.T, c *startCluster) {
+	withEachStart(t, func(c *startCluster) {
 		c.Script(fakebroker.Fault{Keys: []int16{c.pollKey}, Count: -1, Delay: -1})
 		c.assertSends(c.start(nil), -1, 0)
 		c.assertSends(c.start([]kgo.Opt{kgo.DisableIdempotentWrite()}, mayLowerAcks), -1, 0)
@@ -162,39 +162,39 @@ func TestProducersThatNoOverrideCanRaiseWaitForNothing(t *testing.T) {
 }
 
 func TestOnlyMinAcksLetsAnOverrideLowerAcks(t *testing.T) {
-	withEachStart(t, func(t *testing.T, c *startCluster) {
+	withEachStart(t, func(c *startCluster) {
 		c.storeAcks("1")
 		kopts := []kgo.Opt{kgo.DisableIdempotentWrite()}
 		unaware, consenting, weak := c.start(kopts), c.start(kopts, mayLowerAcks), c.start(leaderAckProducer())
 		for cl, want := range map[*client.Client]int{unaware: -1, consenting: 1, weak: 1} {
-			require.NoError(t, cl.Refresh(t.Context()))
+			require.NoError(c.t, cl.Refresh(c.t.Context()))
 			c.assertSends(cl, want, 0)
 		}
 		time.Sleep(time.Second)
-		assert.Equal(t, "refused all", stateOf(unaware, dynconfig.Acks))
-		assert.Equal(t, "applied 1", stateOf(weak, dynconfig.Acks), "the configured value is always accepted")
+		assert.Equal(c.t, "refused all", stateOf(unaware, dynconfig.Acks))
+		assert.Equal(c.t, "applied 1", stateOf(weak, dynconfig.Acks), "the configured value is always accepted")
 	})
 }
 
 func TestTheFirstRequestsToSeveralBrokersShareOneWaitWithinKgosWriteDeadline(t *testing.T) {
-	withEachStart(t, func(t *testing.T, c *startCluster) {
+	withEachStart(t, func(c *startCluster) {
 		c.delayNextPoll(5 * time.Second)
 		cl := c.start(append(leaderAckProducer(), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RequestTimeoutOverhead(200*time.Millisecond)))
 		start := time.Now()
-		require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Partition: 0}, &kgo.Record{Partition: 1}, &kgo.Record{Partition: 2}).FirstErr())
-		assert.Equal(t, 100*time.Millisecond, time.Since(start))
+		require.NoError(c.t, cl.ProduceSync(c.t.Context(), &kgo.Record{Partition: 0}, &kgo.Record{Partition: 1}, &kgo.Record{Partition: 2}).FirstErr())
+		assert.Equal(c.t, 100*time.Millisecond, time.Since(start))
 	})
 }
 
 func TestCloseDoesNotWaitForTheFirstPoll(t *testing.T) {
-	withEachStart(t, func(t *testing.T, c *startCluster) {
+	withEachStart(t, func(c *startCluster) {
 		c.delayNextPoll(5 * time.Second)
 		cl := c.start(append(leaderAckProducer(), kgo.DisableClientMetrics())) // kgo's last push would queue behind the Produce
-		cl.Produce(t.Context(), kgo.StringRecord("v"), nil)
+		cl.Produce(c.t.Context(), kgo.StringRecord("v"), nil)
 		synctest.Wait()
 		start := time.Now()
 		cl.Close()
-		assert.Zero(t, time.Since(start))
+		assert.Zero(c.t, time.Since(start))
 	})
 }
 
@@ -397,5 +397,33 @@ func TestAMemberConsumesAndCommitsWhileItAsksForOneBatchAtATime(t *testing.T) {
 			assert.Equal(t, []int32{1, 50 << 20}[want], maxBytes.Load(), "the limit ends 20 seconds after the first fetch")
 		}
 		time.Sleep(2 * minute)
+	})
+}
+
+func TestOnlyAPermanentErrorEndsTheFirstPoll(t *testing.T) {
+	for err, want := range map[*kerr.Error]int32{kerr.TopicAuthorizationFailed: 1, kerr.KafkaStorageError: -1, kerr.UnknownServerError: -1} {
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t).Setup(admin.Setup{})
+			acks := ordersAcks(c)
+			failPolls(c, err, -1)
+			var last atomic.Pointer[pushconfig.Report]
+			cl := c.Client(leaderAckProducer(), client.WithHooks(client.Hooks{Reported: func(_ context.Context, r *pushconfig.Report) { last.Store(r) }}))
+			require.NoError(t, cl.Ping(t.Context()))
+			time.Sleep(minute) // the first report precedes the first record
+			produceOrder(t, cl)
+			assert.Equal(t, want, acks.Load(), err.Message)
+			time.Sleep(10 * time.Second)
+			reported, _ := last.Load().Effective(dynconfig.Acks)
+			assert.Equal(t, dynconfig.Text(dynconfig.Acks, want), reported, err.Message)
+		})
+	}
+}
+
+func TestAConsumerThatAcceptsFetchSizesPollsAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{})
+		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders")}, acceptAll())
+		synctest.Wait()
+		assert.False(t, cl.Status().Polled.IsZero())
 	})
 }

@@ -108,3 +108,32 @@ func TestAClientWithAnotherDialerAndNoSASLDoesNotInheritPrincipal(t *testing.T) 
 		assert.Equal(t, "ANONYMOUS", second.Status().User)
 	})
 }
+
+func TestEveryCopyOfAClientInheritsWithoutAWarning(t *testing.T) {
+	logged := captureSlog(t)
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{})
+		p, err := client.NewPlugin(nil, client.Principal("alice"), client.DisableConfigsPush())
+		require.NoError(t, err)
+		first := newKgoClient(t, c.Opts(), []kgo.Opt{kgo.WithHooks(p)})
+		second, err := client.NewPlugin(first.Opts())
+		require.NoError(t, err)
+		for _, opts := range [][]kgo.Opt{second.Opts(), newFrom(t, first.Opts()).Opts()} {
+			cl := client.From(newKgoClient(t, opts))
+			require.NoError(t, cl.Refresh(t.Context()))
+			assert.Equal(t, "alice", cl.Status().User)
+		}
+		assert.Empty(t, c.Reports("kgo"))
+	})
+	assert.Empty(t, logged.String())
+}
+
+func TestAnInheritedMinAcksAllowsWeakerConfiguredAcks(t *testing.T) {
+	first := newFrom(t, nil, client.MinAcks(client.AllISRAcks))
+	newFrom(t, slices.Concat(first.Opts(), leaderAckProducer()))
+}
+
+func TestAClientInheritsItsTransport(t *testing.T) {
+	first := newFrom(t, []kgo.Opt{withOAuth}, client.Transport(client.TransportRPC))
+	newFrom(t, first.Opts()) // over the topics, it would need a Principal
+}

@@ -21,11 +21,11 @@ import (
 func (o *options) conflicts(cl *kgo.Client) (errs []error) {
 	acks := kgox.Option[kgo.Acks](cl, kgo.RequiredAcks)
 	isBelowMin := acks == kgo.NoAck() && o.Limits.MinAcks != string(NoAck) || acks == kgo.LeaderAck() && o.Limits.MinAcks == string(AllISRAcks)
-	if o.set.minAcks && isBelowMin {
+	if o.hasOwnMinAcks && isBelowMin {
 		errs = append(errs, errtext.Errorf("MinAcks(%q) limits only overrides, and kgo.RequiredAcks is weaker; raise kgo.RequiredAcks, or lower MinAcks", o.Limits.MinAcks))
 	}
 	if o.User == "" && len(o.AcceptedKeys) > 0 && o.Transport != TransportRPC && hidesUser(cl) {
-		errs = append(errs, errtext.Errorf("%w to the name that your ACLs use, because only SASL PLAIN and SCRAM reveal it. Otherwise, "+
+		errs = append(errs, errtext.Errorf("%w to the name that your ACLs use (only SASL PLAIN and SCRAM reveal it). Otherwise, "+
 			"pass client.AcceptOverrides() without keys to only report, or select client.TransportRPC if your brokers have the RPCs", cfgerrors.ErrNoUser))
 	}
 	return errs

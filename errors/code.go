@@ -50,7 +50,7 @@ func newError(code int16, detail string, withDescription bool) error {
 	case known.Code == code:
 		base = baseError{strings.TrimSuffix(known.Error(), "."), known}
 	case code == CodeConfigTooLarge:
-		base.text = "CONFIG_TOO_LARGE: the report exceeds the broker's client.configs.max.bytes; push fewer keys"
+		base.text = "CONFIG_TOO_LARGE: the report exceeds the broker's client.configs.max.bytes or the readers' limit; push fewer keys"
 	case code == CodeResourceIdentifierTooLarge:
 		base.text = "RESOURCE_IDENTIFIER_TOO_LARGE: a name is too long"
 	default: // kerr would report an unknown code as UNKNOWN_SERVER_ERROR

@@ -67,7 +67,7 @@ func TestMessagesNameTheCauseAndItsSource(t *testing.T) {
 		`kcfg: INVALID_CONFIG: not sent: "acks" is [redacted]\n`:                                                                            cfgerrors.Refused(40, "\"acks\" is wonder\n", "wonder"),
 		`kcfg: POLICY_VIOLATION: Request parameters do not satisfy the configured policy: not sent`:                                         cfgerrors.Refused(44, ""),
 		`kcfg: unknown error code 899: the broker says "hm"`:                                                                                cfgerrors.FromCode(899, "hm"),
-		`kcfg: CONFIG_TOO_LARGE: the report exceeds the broker's client.configs.max.bytes; push fewer keys`:                                 cfgerrors.FromCode(900, ""),
+		`kcfg: CONFIG_TOO_LARGE: the report exceeds the broker's client.configs.max.bytes or the readers' limit; push fewer keys`:           cfgerrors.FromCode(900, ""),
 		`kcfg: RESOURCE_IDENTIFIER_TOO_LARGE: a name is too long`:                                                                           cfgerrors.FromCode(901, ""),
 		`kcfg: RESOURCE_IDENTIFIER_TOO_LARGE: a name is too long: not sent: the group`:                                                      cfgerrors.Refused(901, "the group"),
 		`kcfg: the group identifier is too large: length 250, limit 249; use a shorter one`:                                                 &cfgerrors.IdentifierTooLargeError{Type: "group", Length: 250, Limit: 249},

@@ -192,6 +192,7 @@ func TestASilentBrokerHidesNoClientOfAnotherBroker(t *testing.T) {
 // withDistantClients calls fn with a round trip of 250 ms, after a setup and a report in every partition. The last client
 // uses an override if usesOverride is set.
 func withDistantClients(t *testing.T, usesOverride bool, fn func(distant *fixture)) {
+	t.Helper()
 	withCluster(t, func(fx *fixture) {
 		fx.Cleanup(func() { time.Sleep(time.Minute) }) // lets the delayed requests end
 		fx.mustRunLine("setup --reports-only")
@@ -203,7 +204,7 @@ func withDistantClients(t *testing.T, usesOverride bool, fn func(distant *fixtur
 			fx.repeatReport(r, partition, time.Minute)
 		}
 		time.Sleep(time.Second)
-		fn(fx.withRoundTrip(250*time.Millisecond))
+		fn(fx.withRoundTrip(250 * time.Millisecond))
 	})
 }
 

@@ -31,7 +31,7 @@ func TestEntityTypesAndNamesArePairedInOrder(t *testing.T) {
 		"--user alice --client orders": "user alice, client-id orders", "--client-id orders --user alice": "user alice, client-id orders",
 		"--user-defaults --client-defaults": "user <default>, client-id <default>", "--broker-defaults": "broker <default>", "--ip-defaults": "ip <default>",
 		"--topic orders": "topic orders", "--broker-logger 1": "broker-logger 1", "--group g": "group g", "--client-metrics m": "client-metrics m", "--ip 10.0.0.1": "ip 10.0.0.1",
-		"--user=": `user ""`, "--user <default>": `user "<default>"`,
+		"--broker 010": "broker 10", "--user=": `user ""`, "--user <default>": `user "<default>"`,
 	} {
 		fs := pflag.NewFlagSet("", pflag.ContinueOnError)
 		f := addEntityFlags(fs)
@@ -94,7 +94,7 @@ func TestUsageErrorsExplainTheMistake(t *testing.T) {
 		"check orders --properties a": "cannot be combined with a client name", "check --where silent --properties a": "cannot be combined with a client name", "check --properties a --software python": "--software must be", "check -o xml": "yaml, junit", "rules --rules no/such/file": "no such file",
 
 		"describe": "no entity given", "describe --entity-name alice": "more names", "describe --entity-type user": "one of users, clients",
-		"describe --entity-type topics --entity-default": "topics have no default", "describe --user a --topic b": "only a user and a client ID", "describe --user a --user b": "only a user and a client ID",
+		"describe --entity-type topics --entity-default": "topics have no default", "describe --user a --topic b": "only a user and a client ID", "describe --user a --user-defaults": "only a user and a client ID",
 		"describe --broker x": "a number", "describe --user \xff": "not valid UTF-8", "describe --alter --topic orders": "unknown flag", "describe --user-defaults=false": "takes no value",
 
 		"alter --user alice": "nothing to change", "alter --entity-type users set acks=1": "users; add --entity-name", "alter --user alice acks=1": "use --set KEY=VALUE",
@@ -124,6 +124,63 @@ func mustRun(t *testing.T, args ...string) string {
 	var out, err bytes.Buffer
 	require.Equal(t, exitOK, Run(t.Context(), &out, &err, args), err.String())
 	return out.String()
+}
+
+func TestNoArgumentIsIgnored(t *testing.T) {
+	for want, lines := range map[string][]string{
+		"is given twice": {
+			"check --rules hunter2 --rules=b", "clients --client-id a --client-id b", "status --user a --user a", "-o json version --output yaml",
+			"--topics-prefix a. suspend --topics-prefix b.", "--alter --topic a --topic b", "suspend --dry-run --dry-run=false", "check -o json -ojunit",
+		},
+		"an argument is empty":       {"check ''", "show ''"},
+		"is empty; give a value":     {"suspend --force=", "suspend --force violation,", "confirm --client-id="},
+		"must be greater than zero":  {"setup --interval 0", "restore f --interval 0s", "setup --replicas 0", "restore f --replicas 0"},
+		"is not followed by a key":   {"alter --topic a set b=1 delete", "alter --topic a set delete b"},
+		"expected key=value":         {"alter --topic a --set b=1 --add-config="},
+		"only to client overrides":   {"alter --topic a --set b=1 --rules f"},
+		"-1 for no limit":            {"suspend --max-clients -5"},
+		"has no effect without":      {"broker --port 0 --demo --rules f", "clients --sasl-mechanism PLAIN"},
+		"a whole decimal number":     {"alter --percent 0x10", "suspend --max-clients 1_0", "setup --replicas 0b11"},
+		"the value must be a number": {"alter --user a set request_percentage=0x1p4", "alter --user a set request_percentage=NaN"},
+		"take it for no limit":       {"alter --user a set producer_byte_rate=0", "alter --client-defaults set request_percentage=-0.0", "alter --ip a set connection_creation_rate=-1"},
+		"only at startup":            {"alter --broker-defaults set allow.everyone.if.no.acl.found=false", "alter --broker 1 --dry-run set super.users=User:hunter2"},
+	} {
+		for _, line := range lines {
+			args := strings.Fields("--bootstrap-server 127.0.0.1:1 " + line)
+			args[len(args)-1] = strings.Trim(args[len(args)-1], "'")
+			var out bytes.Buffer
+			assert.Equal(t, exitUsage, Run(t.Context(), &out, &out, args), line)
+			assert.Contains(t, out.String(), want, line)
+			assert.NotContains(t, out.String(), "hunter2", line)
+		}
+	}
+}
+
+func TestListsSwitchesAndConnectionFlagsAreRepeatable(t *testing.T) {
+	for _, line := range []string{
+		"clients --bootstrap-server a --bootstrap-server b --command-config a --command-config b --tls --tls=false --where a --where b",
+		"alter -y --yes --force a --force b --set a=1 --set b=2 --add-config c=1 --add-config d=1 --delete-config e --delete-config f",
+		"alter --entity-type users --entity-default --entity-type clients --entity-default --entity-name a --entity-name b",
+	} {
+		cmd, args, err := new(app).rootCommand().Find(strings.Fields(line))
+		require.NoError(t, err)
+		require.NoError(t, cmd.ParseFlags(args))
+		assert.NoError(t, checkArgs(cmd.Flags(), args), line)
+	}
+}
+
+func TestEveryIntegerFlagIsDecimal(t *testing.T) {
+	checked := 0
+	for _, cmd := range new(app).rootCommand().Commands() {
+		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if strings.Contains(f.Value.Type(), "int") {
+				checked++
+				require.NoError(t, f.Value.Set("075"))
+				assert.Equal(t, "75", f.Value.String(), "%s --%s", cmd.Name(), f.Name)
+			}
+		})
+	}
+	assert.Greater(t, checked, 3)
 }
 
 func TestHelpAndCompletionNeedNoCluster(t *testing.T) {

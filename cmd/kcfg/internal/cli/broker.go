@@ -39,6 +39,9 @@ func (a *app) brokerCommand() *cobra.Command {
 			if port < 0 || port > 65535 {
 				return errors.New("--port must be from 0 to 65535")
 			}
+			if rulesFile != "" && len(reject) == 0 {
+				return errors.New("--rules has no effect without --reject; name the rules to enforce")
+			}
 			opts := []fakebroker.Option{fakebroker.Topics(3, topics...), fakebroker.TopicsOnDemand()}
 			if limitNames {
 				opts = append(opts, fakebroker.IdentifierLimits())

@@ -3,7 +3,6 @@ package cli
 import (
 	"errors"
 	"fmt"
-	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -101,15 +100,15 @@ func (c *changeFlags) addFlags(fs *pflag.FlagSet) {
 	}
 	flag("set", "set `key=value` (repeatable)", func(s string) error { return c.addArgs([]string{"set", s}) })
 	flag("delete", "remove the value set for this `key` (repeatable)", func(s string) error { return c.addArgs([]string{"delete", s}) })
-	flag("add-config", "set `key=value,...`; put values that contain commas in brackets: key=[a,b]", c.addConfig)
-	flag("add-config-file", "set every key in this properties `file`", func(path string) error {
+	flag("add-config", "set `key=value,...`; put values that contain commas in brackets: key=[a,b] (repeatable)", c.addConfig)
+	flag("add-config-file", "set every key in this properties `file` (repeatable)", func(path string) error {
 		properties, err := textfile.ReadProperties(path)
 		for _, p := range properties {
 			c.all = append(c.all, keyChange{strings.TrimSpace(p.Key), &p.Value, p.Line})
 		}
 		return err
 	})
-	flag("delete-config", "delete `key,...`", func(keys string) error {
+	flag("delete-config", "delete `key,...` (repeatable)", func(keys string) error {
 		for key := range strings.SplitSeq(keys, ",") {
 			c.add(key, nil)
 		}
@@ -121,24 +120,28 @@ func (c *changeFlags) addFlags(fs *pflag.FlagSet) {
 var keyValuePattern = regexp.MustCompile(`^([^=,]+)=(?:\s*\[([^\]]*)\]\s*|([^,]*))(?:,|$)`)
 
 func (c *changeFlags) addConfig(text string) error {
-	for text != "" {
+	for {
 		m := keyValuePattern.FindStringSubmatch(text)
 		if m == nil {
 			return errors.New("expected key=value,...; put values that contain commas in brackets: key=[a,b]")
 		}
 		c.add(m[1], new(strings.TrimSpace(m[2]+m[3])))
-		text = text[len(m[0]):]
+		if text = text[len(m[0]):]; text == "" {
+			return nil
+		}
 	}
-	return nil
 }
 
 // addArgs adds the changes in positional arguments of the form "set key=value ... delete key ...".
 func (c *changeFlags) addArgs(args []string) error {
 	action := ""
-	for _, arg := range args {
+	isAction := func(arg string) bool { return arg == "set" || arg == "delete" }
+	for i, arg := range args {
 		key, value, isPair := strings.Cut(arg, "=")
 		switch {
-		case arg == "set" || arg == "delete":
+		case isAction(arg) && (i+1 == len(args) || isAction(args[i+1])):
+			return fmt.Errorf("%s is not followed by a key; check for an empty variable", arg)
+		case isAction(arg):
 			action = arg
 		case action == "set" && isPair:
 			c.add(key, &value)
@@ -154,6 +157,9 @@ func (c *changeFlags) addArgs(args []string) error {
 // keyPattern matches the keys that kafka-configs.sh accepts. Logger names can contain a dollar sign.
 var keyPattern = regexp.MustCompile(`^[$a-zA-Z0-9._-]+$`)
 
+// authorizerKeys are not in the brokers' list of configs, so brokers store them like a plugin's keys.
+var authorizerKeys = [...]string{"allow.everyone.if.no.acl.found", "super.users"}
+
 // validateChanges sorts the changes by key, rewrites override values in their canonical form, and returns an
 // error for the first invalid change.
 func validateChanges(entity configEntity, changes []keyChange) error {
@@ -167,6 +173,9 @@ func validateChanges(entity configEntity, changes []keyChange) error {
 			return change.errorf("a key must consist of letters, digits and $ . _ -")
 		case i > 0 && changes[i-1].Key == change.Key:
 			return change.errorf("%s is given twice; set or delete each key once", change.Key)
+		case entity[0].Type == "broker" && change.Value != nil && slices.Contains(authorizerKeys[:], change.Key):
+			return change.errorf("%s would have no effect, because authorizers read it only at startup; "+
+				"set it in the properties file of every broker and controller, and restart them", change.Key)
 		case !entity.isQuotaEntity():
 		case strings.HasPrefix(strings.ToUpper(change.Key), "SCRAM-"):
 			return change.errorf("%s is a credential, which kcfg does not manage; use kafka-configs.sh", change.Key)
@@ -174,8 +183,13 @@ func validateChanges(entity configEntity, changes []keyChange) error {
 			if change.Value == nil {
 				continue
 			}
-			if n, err := strconv.ParseFloat(*change.Value, 64); err != nil || math.IsNaN(n) || math.IsInf(n, 0) {
+			n, err := strconv.ParseFloat(*change.Value, 64)
+			if err != nil || strings.Trim(*change.Value, "0123456789.eE+-") != "" { // ParseFloat also accepts NaN, Inf and hexadecimal
 				return change.errorf("%s=%s: the value must be a number", change.Key, change.shownValue())
+			}
+			if n <= 0 {
+				return change.errorf("%s must be greater than zero, because brokers refuse such a quota or take it for no limit; "+
+					"set a small quota to slow clients down, or delete the quota to lift it", change.Key)
 			}
 		case entity[0].Type == "ip":
 			return change.errorf("%s is not a valid IP quota; use %s", change.Key, strings.Join(ipQuotas[:], ", "))

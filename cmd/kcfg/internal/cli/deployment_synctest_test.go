@@ -179,7 +179,7 @@ func TestCheckCountsSilentViolatorsAndStillFails(t *testing.T) {
 	})
 }
 
-func TestSetupWarnsOfTopicsThatHaveTooFewReplicas(t *testing.T) {
+func TestSetupFailsForTopicsThatHaveTooFewReplicas(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		assert.Contains(fx, fx.mustRun("setup"), "_kcfg_clients has replication factor 1.")
 		for id := range int32(4) {
@@ -188,7 +188,7 @@ func TestSetupWarnsOfTopicsThatHaveTooFewReplicas(t *testing.T) {
 		}
 		for line, want := range map[string]string{"setup": "3", "setup -o json": "3", "setup --replicas 2": "2"} {
 			r := fx.runLine(line)
-			assert.Equal(fx, exitOK, r.code)
+			assert.Equal(fx, exitFailed, r.code)
 			assert.Equal(fx, 2, strings.Count(r.err, "has replication factor 1 instead of "+want+"; add replicas with kafka-reassign-partitions.sh"), r.err)
 		}
 		fx.mustRunLine("setup --replicas 1")

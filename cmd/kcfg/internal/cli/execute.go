@@ -155,6 +155,8 @@ func (f *planFlags) validate() error {
 	switch {
 	case f.DryRun && f.Watch:
 		return errors.New("--dry-run and --watch cannot be combined")
+	case f.MaxClients < -1:
+		return errors.New("--max-clients must be 0 or more, or -1 for no limit")
 	case slices.ContainsFunc(f.Force, func(name string) bool { return !slices.Contains(plan.Guards(), name) }):
 		return fmt.Errorf("unknown guard in --force; valid guards: %s", strings.Join(plan.Guards(), ", "))
 	}

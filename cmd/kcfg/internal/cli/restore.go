@@ -42,6 +42,9 @@ func (a *app) restoreCommand() *cobra.Command {
 		Example: `  kcfg restore overrides.yaml --dry-run
   kcfg restore overrides.yaml --name production --interval 2m --yes`,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("replicas") && fromFlags.Replicas < 1 {
+				return errors.New("--replicas must be greater than zero")
+			}
 			file, err := readOverrideFiles(args, false)
 			if err != nil {
 				return err
@@ -78,11 +81,9 @@ func (a *app) backupOf(file *overridefile.File, b admin.Backup) (admin.Backup, e
 	case err != nil:
 		return b, fmt.Errorf("the file's interval is invalid: %w", err)
 	case file.Prefix != a.topicsPrefix:
-		return b, fmt.Errorf("the file has the topics prefix %q, but --topics-prefix is %q; correct the flag or the file", file.Prefix, a.topicsPrefix)
+		return b, fmt.Errorf("the file has the topics prefix %q, but the command has %q; correct --topics-prefix, KCFG_TOPICS_PREFIX or the file", file.Prefix, a.topicsPrefix)
 	case b.Interval != 0 && (b.Interval < dynconfig.MinInterval || b.Interval > dynconfig.MaxInterval):
 		return b, errors.New("the interval must be from 1s to 24h")
-	case b.Replicas < 0:
-		return b, errors.New("--replicas must be greater than zero")
 	}
 	if len(file.Users) > 0 {
 		a.warn("the file is limited to %s; clients of other users will drop their overrides", output.Plural(len(file.Users), "user"))

@@ -96,17 +96,21 @@ func TestSetupNamesTheTransactionSettingsOnOneBroker(t *testing.T) {
 	})
 }
 
-func TestThePrefixVariableIsIgnoredWithAWarning(t *testing.T) {
+func TestThePrefixVariableIsTheDefaultOfTheFlag(t *testing.T) {
 	t.Setenv("KCFG_TOPICS_PREFIX", "shop.\r\n")
 	withCluster(t, func(fx *fixture) {
-		assert.Contains(t, fx.run("setup").err, "add --topics-prefix shop.\n")
-		assert.Nil(t, fx.kfake.TopicInfo("shop._kcfg_clients"))
-		fx.mustRun("setup", "--topics-prefix", "shop.")
-		const change = "alter --user alice --set acks=all --dry-run --topics-prefix shop."
-		assert.Contains(t, fx.mustRun(splitArgs(change)...), "Topics prefix: shop.")
-		assert.Contains(t, fx.mustRun(splitArgs(change+" -o yaml")...), `topicsPrefix: "shop."`)
+		fx.mustRun("setup")
+		assert.NotNil(t, fx.kfake.TopicInfo("shop._kcfg_clients"))
+		assert.Nil(t, fx.kfake.TopicInfo("_kcfg_clients"))
+		const change = "alter --user alice --set acks=all --force unknown-target"
+		assert.Contains(t, fx.mustRunLine(change+" --dry-run -o yaml"), `topicsPrefix: "shop."`)
+		assert.Regexp(t, `(?s)Topics prefix: shop\..*kcfg undo \d+ --topics-prefix shop\.`, fx.mustRunLine(change+" --yes"))
+		assert.Contains(t, fx.runLine("undo --yes").err, "--topics-prefix=shop.")
+		fx.mustRun("setup", "--topics-prefix", "other.")
+		assert.NotNil(t, fx.kfake.TopicInfo("other._kcfg_clients"))
 		fx.Setenv("KCFG_TOPICS_PREFIX", "\n")
-		assert.NotContains(t, fx.run("setup").err, "KCFG_TOPICS_PREFIX")
+		fx.mustRun("setup")
+		assert.NotNil(t, fx.kfake.TopicInfo("_kcfg_clients"))
 	})
 }
 

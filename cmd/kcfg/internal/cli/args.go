@@ -1,13 +1,73 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
 )
+
+// checkArgs returns an error if a command would ignore one of its arguments, or take it for an omitted one. It parses
+// args again, because pflag keeps only the last value of a flag.
+//
+// An empty string usually comes from an unset variable in a script. Flags that accept an empty string are defined
+// with FlagSet.Func.
+func checkArgs(fs *pflag.FlagSet, args []string) error {
+	earlier := make(map[*pflag.Flag]string)
+	err := fs.ParseAll(args, func(f *pflag.Flag, value string) error {
+		previous, isRepeated := earlier[f]
+		earlier[f] = value
+		list, isList := f.Value.(pflag.SliceValue)
+		isSwitch := f.NoOptDefVal != ""
+		switch {
+		case isRepeated && !isList && !isRepeatable(f) && (!isSwitch || value != previous):
+			return fmt.Errorf("--%s is given twice, but takes one value; remove one of them", f.Name)
+		case value == "" && (isList || f.Value.Type() == "string"), isList && slices.Contains(list.GetSlice(), ""):
+			return fmt.Errorf("--%s is empty; give a value or omit the flag", f.Name)
+		case f.Value.Type() == "duration":
+			if d, _ := time.ParseDuration(value); d <= 0 { // pflag has checked the syntax
+				return fmt.Errorf("--%s must be greater than zero", f.Name)
+			}
+		}
+		return nil
+	})
+	if err == nil && slices.Contains(fs.Args(), "") {
+		return errors.New("an argument is empty; check for an empty variable")
+	}
+	return err
+}
+
+// isRepeatable reports whether a flag's help says that it is repeatable, or it is a connection flag. The last value
+// of those wins, so that a command can replace the flags of an alias.
+func isRepeatable(f *pflag.Flag) bool {
+	connection := pflag.NewFlagSet("", pflag.ContinueOnError)
+	connect.AddFlags(connection)
+	return strings.HasSuffix(f.Usage, "(repeatable)") || connection.Lookup(f.Name) != nil
+}
+
+// makeDecimal keeps an integer flag from reading 075 as an octal number.
+func makeDecimal(f *pflag.Flag) {
+	if strings.HasPrefix(f.Value.Type(), "int") {
+		f.Value = decimalValue{f.Value}
+	}
+}
+
+type decimalValue struct{ pflag.Value }
+
+func (v decimalValue) Set(text string) error {
+	n, err := strconv.Atoi(text)
+	if err != nil {
+		return errors.New("expected a whole decimal number")
+	}
+	return v.Value.Set(strconv.Itoa(n))
+}
 
 // checkMissingValues returns an error if a flag would take one of the command's long flags, or the only subcommand, as
 // its value. That happens when the shell drops an empty variable, as in "--reason $WHY --dry-run" or

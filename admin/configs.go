@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -194,7 +195,10 @@ func (a *Client) explainReadOnly(ctx context.Context, alteration ConfigAlteratio
 	described, _ := a.DescribeConfigs(ctx, r)
 	var keys []string
 	for _, c := range described[0].Configs {
-		if c.ReadOnly && slices.ContainsFunc(alteration.Ops, func(op kadm.AlterConfig) bool { return op.Name == c.Key }) {
+		// Kafka marks every key outside its list of dynamic keys as read-only. That includes the dynamic keys of a
+		// listener, and those of plugins, which have no type and count as sensitive.
+		isUnsure := strings.HasPrefix(c.Key, "listener.name.") || c.Sensitive && c.Type == kmsg.ConfigTypeUnknown
+		if c.ReadOnly && !isUnsure && slices.ContainsFunc(alteration.Ops, func(op kadm.AlterConfig) bool { return op.Name == c.Key }) {
 			keys = append(keys, c.Key)
 		}
 	}

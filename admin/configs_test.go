@@ -187,3 +187,21 @@ func TestANameOfMoreThan32767BytesReachesNoBroker(t *testing.T) {
 	_, err = adminOf(t, c.PlainClient()).DescribeConfigs(t.Context(), admin.Resource{Type: kmsg.ConfigResourceTypeTopic, Name: long})
 	require.ErrorContains(t, err, "too long to encode")
 }
+
+func TestAFailedChangeOfAListenersOrAPluginsKeyNeedsNoRestart(t *testing.T) {
+	for _, config := range []kmsg.DescribeConfigsResponseResourceConfig{
+		{Name: "listener.name.tls.ssl.keystore.location", ConfigType: kmsg.ConfigTypeString, ReadOnly: true},
+		{Name: "plugin.limit", IsSensitive: true, ReadOnly: true},
+	} {
+		c := testcluster.New(t)
+		c.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.IncrementalAlterConfigs}, Err: kerr.InvalidRequest})
+		c.ControlKey(kmsg.DescribeConfigs.Int16(), func(req kmsg.Request) (kmsg.Response, error, bool) {
+			r := kmsg.DescribeConfigsResponseResource{ResourceType: broker.Type, ResourceName: broker.Name}
+			r.Configs = append(r.Configs, config)
+			return &kmsg.DescribeConfigsResponse{Version: req.GetVersion(), Resources: []kmsg.DescribeConfigsResponseResource{r}}, nil, true
+		})
+		_, err := adminOf(t, c.PlainClient()).AlterConfigs(t.Context(), false, alter(broker, config.Name, "value"))
+		require.ErrorIs(t, err, kerr.InvalidRequest)
+		assert.NotContains(t, err.Error(), "restart")
+	}
+}

@@ -25,7 +25,12 @@ func (s *Session) CheckConfigs(ctx context.Context, alt admin.ConfigAlteration, 
 	for _, guard := range []struct {
 		name  string
 		check func(context.Context, admin.ConfigAlteration) (plan.Findings, error)
-	}{{plan.RetentionReset, s.retentionResets}, {plan.OfflinePartition, s.offlinePartitions}} {
+	}{
+		{plan.GroupType, s.otherGroupTypes},
+		{plan.UnknownKey, s.unknownKeys},
+		{plan.RetentionReset, s.retentionResets},
+		{plan.OfflinePartition, s.offlinePartitions},
+	} {
 		if slices.Contains(force, guard.name) {
 			continue
 		}

@@ -143,6 +143,8 @@ func TestNoArgumentIsIgnored(t *testing.T) {
 		"a whole decimal number":     {"alter --percent 0x10", "suspend --max-clients 1_0", "setup --replicas 0b11"},
 		"the value must be a number": {"alter --user a set request_percentage=0x1p4", "alter --user a set request_percentage=NaN"},
 		"take it for no limit":       {"alter --user a set producer_byte_rate=0", "alter --client-defaults set request_percentage=-0.0", "alter --ip a set connection_creation_rate=-1"},
+		"--all has no effect":        {"describe --user a --all", "describe --entity-type overrides --all"},
+		"applies to nobody":          {"--alter --entity-type users --entity-name User:a --add-config producer_byte_rate=1"},
 		"only at startup":            {"alter --broker-defaults set allow.everyone.if.no.acl.found=false", "alter --broker 1 --dry-run set super.users=User:hunter2"},
 	} {
 		for _, line := range lines {

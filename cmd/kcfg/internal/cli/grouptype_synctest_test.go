@@ -5,6 +5,7 @@ package cli
 import (
 	"context"
 	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -78,7 +79,7 @@ func TestMaxClientsPassesOnBrokersWithOnlyClassicGroups(t *testing.T) {
 	}, kfake.MaxVersions(kversion.V3_6_0()))
 }
 
-func TestAlterWarnsIfAGroupConfigHasNoEffect(t *testing.T) {
+func TestGroupTypeStopsAConfigForAnotherTypeOfGroup(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		for group, opts := range map[string][]kgo.Opt{"old": nil, "new": {kgo.ServerSideBalancer()}} {
 			cl, err := kgo.NewClient(append(append(opts, fx.clientOpts...), kgo.ConsumerGroup(group), kgo.ConsumeTopics("orders"))...)
@@ -90,18 +91,20 @@ func TestAlterWarnsIfAGroupConfigHasNoEffect(t *testing.T) {
 		}
 		const session = " --set consumer.session.timeout.ms=50000"
 		for args, want := range map[string]string{
-			"new" + session:                "^$",
-			"old" + session:                "has no effect: old is a classic group.*override session.timeout.ms with",
-			"old" + session + " --dry-run": "has no effect: old is a classic group",
-			"typo" + session:               "has no effect yet: group typo does not exist",
-			"old --set consumer.heartbeat.interval.ms=6000": "override heartbeat.interval.ms with",
-			"new --set share.auto.offset.reset=earliest":    "applies only to share groups\n$",
+			"new" + session:                                 "^$",
+			"old" + session:                                 "nothing was changed.*old is a classic group.*override session.timeout.ms with",
+			"old" + session + " --dry-run":                  "nothing was changed.*old is a classic group",
+			"old" + session + " --force group-type":         "^$",
+			"typo" + session:                                "has no effect yet: group typo does not exist",
+			"old --set consumer.heartbeat.interval.ms=6000": "nothing was changed.*override heartbeat.interval.ms with",
+			"new --set share.auto.offset.reset=earliest":    "nothing was changed.*only to share groups. Add --force group-type",
 			"old --delete consumer.session.timeout.ms":      "^$",
 		} {
 			r := fx.runLine("alter --group " + args)
-			assert.Equal(t, exitOK, r.code, r.err)
+			assert.Equal(t, strings.HasPrefix(want, "nothing was changed"), r.code == exitFailed, r.err)
 			assert.Regexp(t, want, r.err, args)
 		}
+		assert.NotContains(t, fx.mustRunLine("describe --entity-type groups"), "heartbeat")
 		answerGroupDescribe(fx, kmsg.ConsumerGroupDescribe, kerr.GroupAuthorizationFailed.Code)
 		r := fx.runLine("alter --group new" + session)
 		assert.Equal(t, exitOK, r.code, r.err)

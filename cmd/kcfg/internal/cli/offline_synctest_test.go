@@ -246,7 +246,7 @@ func TestAlterSendsNoCheckForLeadersUnlessTheGuardApplies(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		l := withFeature(fx, eligibleLeaders, 1)
 		connecting := []kmsg.Key{kmsg.ApiVersions, kmsg.Metadata}
-		changing := []kmsg.Key{kmsg.Metadata, kmsg.IncrementalAlterConfigs} // the first checks the cluster ID
+		changing := []kmsg.Key{kmsg.Metadata, kmsg.IncrementalAlterConfigs, kmsg.DescribeConfigs} // the first checks the cluster ID
 		assert.Equal(fx, slices.Concat(connecting, connecting, changing), l.observe(lowerOrders).requests)
 		for _, line := range []string{"alter --topic orders --set retention.ms=5", lowerOrders + " --force offline-partition"} {
 			assert.Equal(fx, slices.Concat(connecting, changing), l.observe(line).requests, line)

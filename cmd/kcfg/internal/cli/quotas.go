@@ -63,11 +63,17 @@ func (s session) describeQuotas(ctx context.Context, entity configEntity) ([]con
 		slices.SortFunc(e, compareComponents)
 		for _, v := range q.Values {
 			if entity.matches(e) {
-				out = append(out, configEntry{Entity: e, Key: v.Key, Value: new(strconv.FormatFloat(v.Value, 'f', -1, 64)), Source: sourceQuota})
+				out = append(out, configEntry{Entity: e, Key: v.Key, Value: new(formatQuota(v.Value)), Source: sourceQuota})
 			}
 		}
 	}
 	return out, nil
+}
+
+// ownQuotas returns the quotas of exactly the entity. A user or a client ID also matches each pair that contains it.
+func (s session) ownQuotas(ctx context.Context, entity configEntity) ([]configEntry, error) {
+	all, err := s.describeQuotas(ctx, entity)
+	return slices.DeleteFunc(all, func(e configEntry) bool { return len(e.Entity) != len(entity) }), err
 }
 
 func (s session) alterQuotas(ctx context.Context, entity configEntity, changes []keyChange, validateOnly bool) error {
@@ -92,9 +98,22 @@ func (s session) alterQuotas(ctx context.Context, entity configEntity, changes [
 		return errors.New(`the broker's response omits the entity; run "kcfg describe" to check whether the quota changed`)
 	case resp.Entries[0].ErrorCode != 0:
 		return fmt.Errorf("%w %s", kerr.ErrorForCode(resp.Entries[0].ErrorCode), *cmp.Or(resp.Entries[0].ErrorMessage, new("")))
+	case validateOnly:
+		return nil
 	}
-	return nil
+	return change.ReadBack(ctx, func() (missing []string, err error) {
+		stored, err := s.ownQuotas(ctx, entity)
+		for _, op := range entry.Ops {
+			i := slices.IndexFunc(stored, func(e configEntry) bool { return e.Key == op.Key })
+			if isShown := op.Remove && i < 0 || i >= 0 && !op.Remove && *stored[i].Value == formatQuota(op.Value); !isShown {
+				missing = append(missing, op.Key)
+			}
+		}
+		return missing, err
+	})
 }
+
+func formatQuota(value float64) string { return strconv.FormatFloat(value, 'f', -1, 64) }
 
 func (e configEntity) quotaEntity() kadm.ClientQuotaEntity {
 	var entity kadm.ClientQuotaEntity

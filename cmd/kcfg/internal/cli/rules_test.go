@@ -32,7 +32,7 @@ func TestEveryCommandRefusesARulesFileWithASecondDocument(t *testing.T) {
 	arguments := map[string][]string{
 		"alter":   {"--user", "orders", "--set", "acks=all"},
 		"apply":   {overrides},
-		"broker":  {"--port", "0"},
+		"broker":  {"--port", "0", "--reject", "durable-writes"},
 		"confirm": {"--user", "orders"},
 		"restore": {overrides},
 		"show":    {"orders"},

@@ -143,7 +143,7 @@ func TestSetupSkipsUnsupportedTopicConfigsUnlessRequired(t *testing.T) {
 						assert.Equal(t, exitFailed, r.code)
 						assert.Regexp(t, key+".*"+how+".*--reports-only", r.err)
 						assert.Nil(t, fx.kfake.TopicInfo("_kcfg_dynamic_configs"))
-						fx.mustRun("setup", "--reports-only")
+						assert.Equal(t, exitOK, fx.run("setup", "--reports-only").code)
 						return
 					}
 					assert.Equal(t, exitOK, r.code, r.err)

@@ -3,6 +3,7 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -60,5 +61,43 @@ func TestADryRunTellsInheritedValuesFromOwnValues(t *testing.T) {
 		s.mustRun(kafkatest.Admin, "alter "+tt.entity+" --set "+tt.key+"="+tt.value)
 		s.awaitCurrentValue(tt.entity, tt.key, currentValue{tt.value, false})
 		s.mustRun(kafkatest.Admin, "alter "+tt.entity+" --delete "+tt.key)
+	}
+}
+
+// Brokers respell values, withhold some, and list a key without a type only while it is set.
+func TestChangesOfConfigsAreReadBack(t *testing.T) {
+	s := newScenario(t)
+	require.NoError(t, kafka.AwaitTopic(t.Context(), s.name))
+	changes := map[string][]string{
+		"--topic " + s.name: {
+			"min.cleanable.dirty.ratio=.50", "retention.ms=+09223372036854775807", "preallocate=TRUE", "cleanup.policy=delete,compact",
+			"compression.type=uncompressed", "leader.replication.throttled.replicas=",
+		},
+		"--broker-defaults --force unknown-key": {"log.cleaner.min.cleanable.ratio=4e-1", "plugin.limit=1"},
+		"--broker 01 --force unknown-key":       {"log.cleaner.backoff.ms=015000", "leader.replication.throttled.rate=1000000000", "plugin.size=1"},
+		"--broker 1":                            {"listener.name.sasl_plaintext.max.connections=10000", "follower.replication.throttled.rate=1000000000"},
+		"--broker-logger 1":                     {"kafka.server.KafkaApis=WARN"},
+		"--user carol --client-defaults":        {"producer_byte_rate=1e6", "request_percentage=12.50"},
+		"--ip 192.0.2.1":                        {"connection_creation_rate=100"},
+	}
+	if kafka.Version() >= "4" {
+		changes["--group "+s.name] = []string{"consumer.session.timeout.ms=050000"}
+		changes["--client-metrics "+s.name] = []string{"interval.ms=060000", "metrics=a.,b.", "match=client_id=none"}
+	}
+	for entity, settings := range changes {
+		var keys []string
+		for _, setting := range settings {
+			key, _, _ := strings.Cut(setting, "=")
+			keys = append(keys, key)
+		}
+		for _, change := range []string{" set " + strings.Join(settings, " "), " delete " + strings.Join(keys, " ")} {
+			s.mustRun(kafkatest.Admin, "alter "+entity+change)
+			s.mustRun(kafkatest.Admin, "alter "+entity+change) // a repeated job
+		}
+	}
+	for _, change := range []string{"--broker-defaults --set retention.ms=1", "--broker 1 --set log.retention.mss=1", "--topic " + s.name + " --delete retention.mss"} {
+		out, code := s.run(kafkatest.Admin, "alter "+change)
+		assert.Equal(t, 2, code)
+		assert.Contains(t, out, "--force unknown-key")
 	}
 }

@@ -30,6 +30,8 @@ const (
 	HiddenClients    = "hidden-clients"
 	OfflinePartition = "offline-partition"
 	RetentionReset   = "retention-reset"
+	GroupType        = "group-type"
+	UnknownKey       = "unknown-key"
 )
 
 // Guards returns the names of all guards.
@@ -37,7 +39,7 @@ func Guards() []string {
 	return []string{
 		unknownTarget, refusedByAll, acksZero, lateHeartbeat, newViolation, weakerCodec, stalledFetch, busyFetch, failingValue,
 		wholeGroup, endlessTrial, shortTrial, untestedTrial, silentClient, newClient, foreignTrial, unlistedUser, suspendedFile,
-		LostOverrides, HiddenClients, OfflinePartition, RetentionReset,
+		LostOverrides, HiddenClients, OfflinePartition, RetentionReset, GroupType, UnknownKey,
 	}
 }
 

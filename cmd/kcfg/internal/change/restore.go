@@ -50,6 +50,10 @@ func (r Restore) prepare(ctx context.Context, s *Session, o *Options) (*Change, 
 			kept = nil
 		}
 		c.CheckRestore(&state.Cluster, kept)
+		if state.LacksReports && !isNotSetUp(state.reportsErr) {
+			c.Findings.Block(plan.LostOverrides, "could not check whether clients would drop overrides that the file lacks, because some reports "+
+				"could not be read; repair that or raise --timeout, and go on only if the file is the latest export")
+		}
 		c.write = func(ctx context.Context) error {
 			_, err := s.Restore(ctx, admin.Change{By: s.OperatorName(restored.User), Reason: o.Reason}, r.Backup)
 			return WithReportsOnlyHint(err)

@@ -85,6 +85,10 @@ func TestRestoreShowsRecentReportsIfItCannotReadTheOldOnes(t *testing.T) {
 		time.Sleep(30 * time.Minute)
 		empty := fx.writeTempFile("version: 1\ncluster: kfake\noverrides: []\n")
 		assert.Contains(fx, fx.runLine("restore --dry-run --interval 1h "+empty).out, "The plan is incomplete")
+		r = fx.runLine("restore --yes --interval 1h " + empty)
+		assert.Equal(fx, exitFailed, r.code, r.err)
+		assert.Contains(fx, r.out+r.err, "could not check whether clients would drop")
+		fx.mustRunLine("restore --yes --force lost-overrides --interval 1h " + empty)
 	})
 }
 

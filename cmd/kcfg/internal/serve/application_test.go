@@ -47,7 +47,7 @@ func TestLongNamesAreWholeAndTheirLinksFindTheClients(t *testing.T) {
 }
 
 func TestAnApplicationShowsStoredOverridesThatHaveNoEffect(t *testing.T) {
-	const onlyReports, stored = "This application only reports", "Stored overrides without effect"
+	const onlyReports, suspended = "This application only reports", "Suspended overrides"
 	reports := admin.Reports{Clients: []admin.ClientReport{
 		newReport("1", "accepts", pushconfig.Consumer, nil), newReport("2", "reports", pushconfig.Consumer, nil),
 	}}
@@ -59,15 +59,15 @@ func TestAnApplicationShowsStoredOverridesThatHaveNoEffect(t *testing.T) {
 		return get(t, handlerFor(t, reports, overrides), "/application?id="+id).Body.String()
 	}
 	page := pageOf("reports")
-	for _, want := range []string{onlyReports, stored, "fetch.min.bytes=77", "for the cluster <b>prod</b> at <b>kafka-1:9092</b>"} {
+	for _, want := range []string{onlyReports, "fetch.min.bytes=77", "not applicable"} {
 		assert.Contains(t, page, want)
 	}
-	assert.NotContains(t, page, "fetch.min.bytes=88")
 	assert.NotContains(t, pageOf("accepts"), onlyReports)
-	assert.NotContains(t, pageOf("accepts"), stored)
+	assert.NotContains(t, pageOf("accepts"), suspended)
 
 	overrides.Header.Suspended = true
-	for _, want := range []string{"Overrides are suspended.", stored, "fetch.min.bytes=77"} {
+	for _, want := range []string{suspended, "fetch.min.bytes=77", "for the cluster <b>prod</b> at <b>kafka-1:9092</b>"} {
 		assert.Contains(t, pageOf("accepts"), want)
 	}
+	assert.NotContains(t, pageOf("accepts"), "fetch.min.bytes=88")
 }

@@ -129,7 +129,7 @@ func (a *Access) acceptToken(w http.ResponseWriter, r *http.Request) bool {
 	}
 	query.Del("token")
 	r.URL.RawQuery = query.Encode()
-	http.SetCookie(w, &http.Cookie{ //nolint:gosec // Secure would stop the cookie from working without TLS
+	http.SetCookie(w, &http.Cookie{
 		Name: a.tokenCookie, Value: a.Password, Path: "/", HttpOnly: true, Secure: a.TLS != nil, SameSite: http.SameSiteLaxMode,
 	})
 	return true

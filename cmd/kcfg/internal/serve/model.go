@@ -99,6 +99,7 @@ type ownerView struct {
 // newModel builds a model. earlier holds the applications of the previous model, and may be nil.
 func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, shortages fleet.Shortages, earlier map[fleet.Key]*fleet.Application) *model {
 	m := &model{ruleSet: set, shortages: shortages, Problems: []string{}, ReadAt: time.Now()}
+	withholdOrigin := originFilter()
 	for _, t := range teams {
 		m.Clients = append(m.Clients, t.clients...)
 		m.History = append(m.History, t.history...)

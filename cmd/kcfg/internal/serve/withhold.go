@@ -28,24 +28,41 @@ func withholdTarget(user, clientID *string) bool {
 	return hasUser || hasID
 }
 
-// withholdOrigin withholds who made a change and why. Earlier releases stored every reason.
-func withholdOrigin(by, reason *string) {
-	withhold(sensitive.CheckIdentity, by)
-	*reason = control.FilterReason(*reason)
+// cached returns a check that remembers its results. A check can take 50 microseconds, and thousands of clients or
+// overrides share a program or a reason.
+func cached[T any](check func(string) T) func(string) T {
+	results := make(map[string]T)
+	return func(s string) T {
+		result, found := results[s]
+		if !found {
+			result = check(s)
+			results[s] = result
+		}
+		return result
+	}
+}
+
+// originFilter returns a function that withholds who made a change and why. Earlier releases stored every reason.
+func originFilter() func(by, reason *string) {
+	checkIdentity, filterReason := cached(sensitive.CheckIdentity), cached(control.FilterReason)
+	return func(by, reason *string) {
+		withhold(checkIdentity, by)
+		*reason = filterReason(*reason)
+	}
 }
 
 // withholdInReport withholds what the client should have withheld, because its filter may be older than ours.
-func withholdInReport(r *pushconfig.Report) {
+func withholdInReport(r *pushconfig.Report, checkIdentity func(string) sensitive.Reason) {
 	omit := func(check func(string) sensitive.Reason, name, reason *string) {
 		if found := check(*name); found != sensitive.NotSensitive {
 			*name, *reason = "", found.String()
 		}
 	}
 	omit(sensitive.CheckName, &r.ClientID, &r.Withheld.ClientID)
-	omit(sensitive.CheckIdentity, &r.User, &r.Withheld.User)
-	omit(sensitive.CheckIdentity, &r.Group, &r.Withheld.Group)
-	omit(sensitive.CheckIdentity, &r.Host, &r.Withheld.Host)
-	withhold(sensitive.CheckIdentity, &r.Software, &r.Application, &r.ApplicationName, &r.MainClass)
+	omit(checkIdentity, &r.User, &r.Withheld.User)
+	omit(checkIdentity, &r.Group, &r.Withheld.Group)
+	omit(checkIdentity, &r.Host, &r.Withheld.Host)
+	withhold(checkIdentity, &r.Software, &r.Application, &r.ApplicationName, &r.MainClass)
 	if r.Withheld.ClientID != "" {
 		r.Member = "" // starts with the client ID
 	}

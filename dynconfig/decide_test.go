@@ -124,7 +124,7 @@ func TestDecideSelectsTheEffectiveValues(t *testing.T) {
 		"acks=0, allowed":         {memberReport(t, nil, client.MinAcks(client.NoAck)), []dynconfig.Override{permanent(alice, "acks", "0")}, "acks=0", ""},
 		"acks, idempotent":        {idempotent, []dynconfig.Override{permanent(alice, "acks", "1")}, "", "kgo.DisableIdempotentWrite"},
 		"acks=all, idempotent":    {idempotent, []dynconfig.Override{permanent(alice, "acks", "-1")}, "acks=all", ""},
-		"acks, created with 0":    {memberReport(t, []kgo.Opt{kgo.RequiredAcks(kgo.NoAck())}), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "created with acks=0"},
+		"acks, created with 0":    {memberReport(t, []kgo.Opt{kgo.RequiredAcks(kgo.NoAck())}, client.MinAcks(client.NoAck)), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "created with acks=0"},
 		"acks, transactional":     {transactional, []dynconfig.Override{permanent(alice, "acks", "1")}, "", "transactions"},
 		"acks, withheld txn ID":   {reportOf(t, []kgo.Opt{kgo.TransactionalID(secret)}), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "not applicable: transactions need acks=all"},
 		"acks, older transactional": {edited(transactional, func(r *pushconfig.Report) { r.Limits.Transactional = false }),

@@ -88,7 +88,7 @@ func TestRestoreShowsRecentReportsIfItCannotReadTheOldOnes(t *testing.T) {
 		r = fx.runLine("restore --yes --interval 1h " + empty)
 		assert.Equal(fx, exitFailed, r.code, r.err)
 		assert.Contains(fx, r.out+r.err, "could not check whether clients would drop")
-		fx.mustRunLine("restore --yes --force lost-overrides --interval 1h " + empty)
+		assert.Equal(fx, exitOK, fx.runLine("restore --yes --force lost-overrides --interval 1h "+empty).code)
 	})
 }
 

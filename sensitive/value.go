@@ -3,6 +3,7 @@ package sensitive
 import (
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -76,9 +77,9 @@ func hasCredential(text string, kind textKind) bool {
 // hasListedForm reports whether text, as written, contains one of the forms that the package doc lists.
 // Sensitive.java in the Java reporter has the same list.
 func hasListedForm(text string, kind textKind) bool {
-	return hasLogin(text, kind) || // login.go, oracle.go and dsn.go
+	return hasLogin(text, kind) || // login.go
 		hasToken(text) || // token.go
-		hasKeyMaterial(text) || // keymaterial.go
+		hasKeyMaterial(text) || // token.go
 		hasAuthorization(text) || // authorization.go
 		hasLabeledSecret(text) || // authorization.go
 		hasLoginOptions(text) || // option.go
@@ -97,4 +98,44 @@ func isSimpleName(text string) bool {
 
 func matchesAny(text string, patterns ...*regexp.Regexp) bool {
 	return slices.ContainsFunc(patterns, func(pattern *regexp.Regexp) bool { return pattern.MatchString(text) })
+}
+
+// escapeSequence matches a percent escape in a URL, or a JSON escape of a character up to U+00FF.
+var escapeSequence = regexp.MustCompile(`%[0-9A-Fa-f]{2}|\\u00[0-9A-Fa-f]{2}`)
+
+// maxDecodings limits how many layers of escapes are decoded. A URL nested in another URL has two layers.
+const maxDecodings = 3
+
+// decodeEscapes decodes one layer of escapeSequence.
+func decodeEscapes(text string) string {
+	return escapeSequence.ReplaceAllStringFunc(text, func(escape string) string {
+		b, _ := strconv.ParseUint(escape[len(escape)-2:], 16, 8)
+		return string([]byte{byte(b)})
+	})
+}
+
+// decodings returns text, and the result of decoding each layer of its escapes.
+func decodings(text string) []string {
+	layers := []string{text}
+	for len(layers) <= maxDecodings && strings.ContainsAny(text, `%\`) {
+		decoded := decodeEscapes(text)
+		if decoded == text {
+			break
+		}
+		text = decoded
+		layers = append(layers, text)
+	}
+	return layers
+}
+
+// escapedSpace matches an escaped line break or tab. Each further layer of quoting adds backslashes.
+var escapedSpace = regexp.MustCompile(`\\+[nrt]`)
+
+// decodeSpaces decodes every escapedSpace.
+func decodeSpaces(text string) string {
+	if !strings.Contains(text, `\`) {
+		return text
+	}
+	spaces := map[byte]string{'n': "\n", 'r': "\r", 't': "\t"}
+	return escapedSpace.ReplaceAllStringFunc(text, func(escape string) string { return spaces[escape[len(escape)-1]] })
 }

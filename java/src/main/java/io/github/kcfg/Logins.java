@@ -4,7 +4,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * Finds credentials before an @. This is a port of login.go, oracle.go and dsn.go in package sensitive.
+ * Finds credentials before an @. This is a port of sensitive/login.go.
  *
  * <p>Unlike in Go, some patterns start with an atomic group, (?>...). It stops at the first place where a login can
  * start. A later start finds nothing more, and trying each one would take quadratic time.

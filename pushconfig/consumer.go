@@ -25,13 +25,8 @@ func autoCommit(v *optionView) any {
 }
 
 func isolationLevel(v *optionView) any {
-	switch optValue[int8](v, kgo.FetchIsolationLevel) {
-	case 0:
-		return "read_uncommitted"
-	case 1:
-		return "read_committed"
-	}
-	return nil
+	names := map[int8]any{0: "read_uncommitted", 1: "read_committed"}
+	return names[optValue[int8](v, kgo.FetchIsolationLevel)]
 }
 
 // isDefaultPartitionBytes reports whether FetchMaxPartitionBytes has its default, or kgo lowered the

@@ -22,13 +22,8 @@ func serverAssignor(v *optionView) string {
 	if len(balancers) == 0 || !optValue[bool](v, kgo.ServerSideBalancer) && !contextEnablesKIP848(v) {
 		return ""
 	}
-	switch balancerName(balancers[0]) {
-	case "sticky", "cooperative-sticky":
-		return "uniform"
-	case "range":
-		return "range"
-	}
-	return ""
+	assignors := map[string]string{"sticky": "uniform", "cooperative-sticky": "uniform", "range": "range"}
+	return assignors[balancerName(balancers[0])]
 }
 
 // contextEnablesKIP848 reports whether the client's context contains the value that enabled KIP-848 before

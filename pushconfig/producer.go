@@ -10,15 +10,8 @@ import (
 )
 
 func acks(v *optionView) any {
-	switch optValue[kgo.Acks](v, kgo.RequiredAcks) {
-	case kgo.AllISRAcks():
-		return "all"
-	case kgo.LeaderAck():
-		return "1"
-	case kgo.NoAck():
-		return "0"
-	}
-	return nil
+	names := map[kgo.Acks]any{kgo.AllISRAcks(): "all", kgo.LeaderAck(): "1", kgo.NoAck(): "0"}
+	return names[optValue[kgo.Acks](v, kgo.RequiredAcks)]
 }
 
 // hasWeakAcks reports whether the options weaken acks. A consumer with such options may produce only rarely, as for dead
@@ -46,20 +39,10 @@ func rackAwarePartitioner(v *optionView) any {
 // compressionType returns the codec that the client uses. It checks the compressor instead of
 // ProducerBatchCompression, because WithCompressor takes precedence over that option.
 func compressionType(v *optionView) any {
-	switch probeCodec(v.optValues(kgo.WithCompressor)[0]) {
-	case kgo.CodecNone:
-		return "none"
-	case kgo.CodecGzip:
-		return "gzip"
-	case kgo.CodecSnappy:
-		return "snappy"
-	case kgo.CodecLz4:
-		return "lz4"
-	case kgo.CodecZstd:
-		return "zstd"
-	default:
-		return nil
+	names := map[kgo.CompressionCodecType]any{
+		kgo.CodecNone: "none", kgo.CodecGzip: "gzip", kgo.CodecSnappy: "snappy", kgo.CodecLz4: "lz4", kgo.CodecZstd: "zstd",
 	}
+	return names[probeCodec(v.optValues(kgo.WithCompressor)[0])]
 }
 
 // probeCodec finds out which codec a compressor uses by compressing an empty input. It never calls a

@@ -19,12 +19,10 @@ func CheckValue(t sensitive.Type, value string) error {
 	switch t {
 	case sensitive.Boolean:
 		ok = strings.EqualFold(value, "true") || strings.EqualFold(value, "false")
-	case sensitive.Int:
-		ok = isInteger(value, 32)
-	case sensitive.Short:
-		ok = isInteger(value, 16)
-	case sensitive.Long:
-		ok = isInteger(value, 64)
+	case sensitive.Short, sensitive.Int, sensitive.Long:
+		bits := map[sensitive.Type]int{sensitive.Short: 16, sensitive.Int: 32, sensitive.Long: 64}
+		_, err := strconv.ParseInt(value, 10, bits[t])
+		ok = err == nil
 	case sensitive.Double:
 		_, err := strconv.ParseFloat(value, 64)
 		ok = err == nil && strings.Trim(value, "0123456789+-.eE") == "" // not inf or 0x1p2
@@ -37,11 +35,6 @@ func CheckValue(t sensitive.Type, value string) error {
 		return fmt.Errorf("kcfg: the value is not a valid %s", t)
 	}
 	return nil
-}
-
-func isInteger(value string, bits int) bool {
-	_, err := strconv.ParseInt(value, 10, bits)
-	return err == nil
 }
 
 // formatValue formats a value as Kafka does. Durations are in milliseconds, and a number that does not fit

@@ -21,11 +21,11 @@ var (
 	// run. A NotSetUpError does not match ErrUnsupported.
 	//
 	// ErrUnsupported also matches the standard library's errors.ErrUnsupported.
-	ErrUnsupported error = &matchError{
-		"kcfg: the cluster does not support this operation; run kcfg setup to create the topics, " +
+	ErrUnsupported = errtext.Matching(
+		"kcfg: the cluster does not support this operation; run kcfg setup to create the topics, "+
 			"but clients then drop every override that was set over the RPCs",
-		[]error{errors.ErrUnsupported},
-	}
+		errors.ErrUnsupported,
+	)
 
 	// ErrClosed is returned by calls on a closed client, and by calls that Close interrupts.
 	ErrClosed = errors.New("kcfg: the client is closed")
@@ -45,20 +45,11 @@ var (
 
 	// ErrDuplicateResource is returned for a resource that occurs more than once in a call. It also
 	// matches kerr.InvalidRequest, which a broker would return.
-	ErrDuplicateResource error = &matchError{
+	ErrDuplicateResource = errtext.Matching(
 		"kcfg: the resource occurs more than once in the call; combine its changes",
-		[]error{kerr.InvalidRequest},
-	}
+		kerr.InvalidRequest,
+	)
 )
-
-// matchError is an error with its own message that errors.Is also matches with each of others.
-type matchError struct {
-	text   string
-	others []error
-}
-
-func (e *matchError) Error() string   { return e.text }
-func (e *matchError) Unwrap() []error { return e.others }
 
 // baseError is embedded in the errors that FromCode and Refused create from a Kafka error code.
 type baseError struct {
@@ -125,7 +116,7 @@ type IdentifierTooLargeError struct {
 
 	Type string // the kind of identifier, such as "group", or empty if it is unknown
 	// Length and Limit are in UTF-16 code units for the limits of KIP-1233, and in bytes
-	// for offset metadata and the wire format. They are 0 if they are not known.
+	// for the wire format. They are 0 if they are not known.
 	Length, Limit int
 }
 

@@ -1,6 +1,7 @@
 package connect
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -97,10 +98,7 @@ func lookUpInDirectory(dir, name string, allowedPaths []string) (string, error) 
 }
 
 func lookUpInEnvironment(name, pattern string) (string, error) {
-	if pattern == "" {
-		pattern = ".*"
-	}
-	allowed, err := regexp.MatchString(`^(?:`+pattern+`)$`, name)
+	allowed, err := regexp.MatchString(`^(?:`+cmp.Or(pattern, ".*")+`)$`, name)
 	if err != nil {
 		return "", errors.New("allowlist.pattern is not a valid RE2 regular expression")
 	}

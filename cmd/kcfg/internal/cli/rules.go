@@ -13,8 +13,8 @@ import (
 	"github.com/kcfg-go/kcfg/internal/utc"
 )
 
-const rulesHelp = `Print the built-in rules. Save the output as a starting point for a file with your own rules, owners
-and exceptions. With --rules, validate such a file instead.
+const rulesHelp = `Print the built-in rules. A file in the same format adds your own rules, owners and exceptions, and
+replaces the built-in rules whose names it uses. With --rules, validate such a file instead.
 
 Rule conditions and --where filters are expressions over Kafka's config keys:
 
@@ -67,7 +67,7 @@ func (a *app) rulesCommand() *cobra.Command {
 }
 
 func addRulesFlag(fs *pflag.FlagSet, file *string) {
-	fs.StringVar(file, "rules", "", "read rules, owners and exceptions from this `file` (default: the built-in rules)")
+	fs.StringVar(file, "rules", "", "add the rules, owners and exceptions in this `file` to the built-in rules")
 }
 
 // readRules returns the parsed rules of a file and its text. If file is empty, it returns the

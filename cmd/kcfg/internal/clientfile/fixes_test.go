@@ -107,6 +107,9 @@ func TestFixesAgreeWithEachOtherAndWithExceptions(t *testing.T) {
 	} {
 		set, err := rules.Parse("rules", tt.rules)
 		require.NoError(t, err)
+		if n := strings.Count(tt.rules, "require:"); n > 0 {
+			set.Rules = set.Rules[:n] // without the built-in rules
+		}
 		c, err := readClient("client.id=orders\n"+tt.file, Options{Rules: set, Software: java})
 		require.NoError(t, err)
 		got := fixesOf(c, set)

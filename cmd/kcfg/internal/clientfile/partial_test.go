@@ -130,6 +130,7 @@ func TestAnIncompleteBlockIsPartialUnlessItIsReplacedOrNoRuleApplies(t *testing.
 	withRule := func(when, condition string) Options {
 		set, err := rules.Parse("", fmt.Sprintf("rules: [{name: r, severity: error, why: w, when: '%s', require: '%s'}]", when, condition))
 		require.NoError(t, err)
+		set.Rules = set.Rules[:1] // without the built-in rules
 		return Options{Rules: set}
 	}
 	bad, good := firstBlocks(generatedLogs(t)[0])

@@ -54,6 +54,7 @@ rules:
   - {name: durable, severity: error, require: acks == "all", why: Records can be lost.}
 `)
 	require.NoError(t, err)
+	set.Rules = set.Rules[:3] // without the built-in rules
 	clients := new(Scope).Clients(reports, set)
 	return NewDirectory(clients).Applications(set, clients, nil)
 }

@@ -77,7 +77,7 @@ func TestParseSkipsEmptyDocuments(t *testing.T) {
 				text := before + "---\n" + document + after
 				s, err := Parse("f", text)
 				require.NoError(t, err, "%q", text)
-				assert.Len(t, s.Rules, 1, "%q", text)
+				assert.Equal(t, "hunter2", s.Rules[0].Name, "%q", text)
 				sections, err := Sections(text)
 				require.NoError(t, err, "%q", text)
 				assert.Equal(t, map[string]any{"rules": []any{map[string]any{"name": "hunter2", "require": "producer"}}}, sections, "%q", text)

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
@@ -23,12 +24,21 @@ var builtIn string
 // BuiltIn returns the text of the built-in rules file.
 func BuiltIn() string { return builtIn }
 
+var builtInRules = sync.OnceValue(func() (all []Rule) {
+	var file struct{ Rules []yaml.Node }
+	_ = yaml.Unmarshal([]byte(builtIn), &file) // a test parses the same text as a user's file
+	for i := range file.Rules {
+		all = append(all, new(fileParser).parseRule(&file.Rules[i]))
+	}
+	return all
+})
+
 // lineBreaks replaces everything that YAML treats as a line break with \n.
 var lineBreaks = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u0085", "\n", "\u2028", "\n", "\u2029", "\n")
 
-// Parse parses a rules file. If the file defines no rules, the built-in rules are used. Only one of the
-// file's YAML documents may have content. The error has one line for each problem, which begins with
-// name:line:column.
+// Parse parses a rules file. The result has the file's rules, followed by the built-in rules whose names the file does
+// not use. Only one of the file's YAML documents may have content. The error has one line for each problem, which
+// begins with name:line:column.
 func Parse(name, text string) (*Set, error) {
 	text = lineBreaks.Replace(textfile.AsYAML(text))
 	root, err := readDocument(text)
@@ -40,12 +50,6 @@ func Parse(name, text string) (*Set, error) {
 	if root != nil {
 		p.decodeMapping(root, fieldTargets{"rules": &rules, "owners": &owners, "exceptions": &exceptions})
 	}
-	if len(rules) == 0 {
-		builtInFile := struct{ Rules *[]yaml.Node }{&rules}
-		if err := yaml.Unmarshal([]byte(builtIn), &builtInFile); err != nil {
-			return nil, err
-		}
-	}
 	s := new(Set)
 	var names []string
 	for i := range rules {
@@ -56,6 +60,12 @@ func Parse(name, text string) (*Set, error) {
 			names = append(names, r.Name)
 		}
 		s.Rules = append(s.Rules, r)
+	}
+	for _, r := range builtInRules() {
+		if !slices.Contains(names, r.Name) {
+			names = append(names, r.Name)
+			s.Rules = append(s.Rules, r)
+		}
 	}
 	for i := range owners {
 		var o Owner
@@ -148,7 +158,11 @@ func (p *fileParser) errorf(n *yaml.Node, format string, args ...any) {
 // checkOneOf records an error if the node's value is not one of the known values.
 func (p *fileParser) checkOneOf(n *yaml.Node, known []string) {
 	if n != nil && !slices.Contains(known, n.Value) {
-		p.errorf(n, "unknown %s: %s", n.Value, suggest(n.Value, known, "expected one of "+strings.Join(known, ", ")))
+		fallback := "expected one of " + strings.Join(known, ", ")
+		if len(known) > maxErrors { // the list would be repeated in every error
+			fallback = `expected the name of a rule in this file or in "kcfg rules"`
+		}
+		p.errorf(n, "unknown %s: %s", n.Value, suggest(n.Value, known, fallback))
 	}
 }
 

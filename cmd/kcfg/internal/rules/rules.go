@@ -121,11 +121,16 @@ func (s *Set) MayApply(c *Client) bool {
 // findException returns the first exception that excuses a client from a rule, or nil.
 func (s *Set) findException(c *Client, rule string, now time.Time) *Exception {
 	for i := range s.Exceptions {
-		if e := &s.Exceptions[i]; e.Rule == rule && now.Before(e.Until.AddDate(0, 0, 1)) && c.matchesAny(e.Clients) {
+		if e := &s.Exceptions[i]; e.Rule == rule && now.Before(e.Until.AddDate(0, 0, 1)) && e.covers(c) {
 			return e
 		}
 	}
 	return nil
+}
+
+// covers reports whether the exception is for a client. A lone * also covers a client without any name, as in a file.
+func (e *Exception) covers(c *Client) bool {
+	return slices.Contains(e.Clients, "*") || c.matchesAny(e.Clients)
 }
 
 // String returns the end date and the reason, as in "excused until 2027-06-30: a lost measurement does no

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
@@ -105,5 +106,8 @@ func readRules(t *testing.T, name string) *rules.Set {
 	t.Helper()
 	set, err := rules.Parse(name, string(read(t, name)))
 	require.NoError(t, err)
+	var written struct{ Rules []any }
+	require.NoError(t, yaml.Unmarshal(read(t, name), &written))
+	set.Rules = set.Rules[:len(written.Rules)] // today's built-in rules follow the stored ones
 	return set
 }

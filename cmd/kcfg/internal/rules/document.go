@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -17,9 +18,20 @@ func Sections(text string) (map[string]any, error) {
 	if err != nil || root == nil {
 		return nil, err
 	}
+	keepText(root)
 	var sections map[string]any
 	err = root.Decode(&sections)
 	return sections, err
+}
+
+// keepText makes values such as 0123 and true decode as the strings that Parse reads.
+func keepText(n *yaml.Node) {
+	if slices.Contains([]string{"!!bool", "!!float", "!!int", "!!timestamp"}, n.Tag) {
+		n.Tag = "!!str"
+	}
+	for _, child := range n.Content {
+		keepText(child)
+	}
 }
 
 // readDocument returns the root of the only YAML document that is not empty, or nil if there is none.

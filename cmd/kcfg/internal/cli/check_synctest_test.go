@@ -29,7 +29,7 @@ func TestCheckListsViolationsByApplication(t *testing.T) {
 				r.ClientID = "payments-gateway"
 				r.Group = ""
 				r.Kind = pushconfig.Producer
-				r.Configs = configs(entries...)
+				r.Configs = configs(append(entries, "delivery.timeout.ms=120000", "retries=99")...)
 			}
 		}
 		fx.produceReports(
@@ -82,10 +82,78 @@ func TestCheckEvaluatesAPropertiesFile(t *testing.T) {
 		assert.Contains(t, check("session.timeout.ms=6000", "--rules", custom), "line 1: lower heartbeat")
 		assert.Contains(t, check("message.timeout.ms=0", "--software", "librdkafka"), "0 of 1 applications", "0 means no limit")
 		assert.Contains(t, check("bootstrap.servers=localhost:9092"), "nothing to check")
+		assert.NotContains(t, check("application.id=shop\ngroup.protocol=streams"), "nothing to check")
 		assert.Contains(t, check("\ufeffacks=1"), "warning: byte-order-mark")
 		assert.Contains(t, check("acks=1\nlinger.ms=hunter2"), "file: line 2: linger.ms: must be a number")
 		assert.Contains(t, check("client.id=rdkafka", "--kind", "producer"), "warning: clients-have-names")
 	})
+}
+
+func TestCheckFailsIfARuleOfSeverityErrorHasNoVerdict(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		allowing := func(id string, entries ...string) func(*pushconfig.Report) {
+			return func(r *pushconfig.Report) {
+				r.ClientID, r.Group, r.Kind, r.Partial = id, "", pushconfig.Producer, true
+				r.Configs = configs(entries...)
+			}
+		}
+		fx.produceReports(
+			newReport("1", allowing("short", "acks=all", "retries=99")),
+			newReport("2", allowing("enough", "acks=all", "retries=99", "delivery.timeout.ms=120000")),
+			newReport("3", func(r *pushconfig.Report) { r.Partial = true }),
+		)
+		for _, format := range append(output.Formats(), formatJUnit) {
+			r := fx.run("check", "-o", format)
+			assert.Equal(t, exitFailed, r.code)
+			assert.Contains(t, r.out, "short: delivery-outlives-a-failover has no verdict without delivery.timeout.ms")
+			assert.Contains(t, r.err, "allow-list")
+		}
+		file := filepath.Join(t.TempDir(), "rules.yaml")
+		for until, want := range map[string]int{"2100-01-01": exitOK, "1999-01-01": exitFailed} {
+			text := "exceptions: [{rule: delivery-outlives-a-failover, clients: [short], reason: reviewed, until: " + until + "}]"
+			require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+			assert.Equal(t, want, fx.run("check", "--rules", file).code, until)
+		}
+	})
+}
+
+func TestCheckFailsForAFileThatIsWrong(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		file, own := filepath.Join(t.TempDir(), "a.properties"), filepath.Join(t.TempDir(), "rules.yaml")
+		require.NoError(t, os.WriteFile(own, []byte(`rules: [{name: own, severity: error, require: 'config("team") != ""'}]`), 0o600))
+		for _, tt := range []struct {
+			text  string
+			flags []string
+			want  int
+		}{
+			{"acks=all\nlingr.ms=5", nil, exitUsage},
+			{"acks=all\nlingr.ms=5\nack=1", []string{"--own-key", "lingr.ms", "--own-key", "ack"}, exitOK},
+			{"acks=1\nlingr.ms=5", nil, exitViolation},
+			{"session.timeout.ms=3000", nil, exitUsage},
+			{"\ufeffacks=all", nil, exitUsage},
+			{"\ufeff# a comment\nacks=all", nil, exitOK},
+			{"application.id=shop\ngroup.protocol=streams", nil, exitOK},
+			{"application.id=shop\nconsumer.fetch.min.bytes=1\nacks=1", nil, exitViolation},
+			{"acks=all", []string{"--rules", own}, exitFailed},
+			{"acks=all\nteam=a", []string{"--rules", own}, exitOK},
+			{"acks=1\nteam=a", []string{"--rules", own}, exitViolation},
+		} {
+			require.NoError(t, os.WriteFile(file, []byte(tt.text), 0o600))
+			for _, format := range []string{"table", formatJUnit} {
+				r := fx.run(append([]string{"check", file, "-o", format}, tt.flags...)...)
+				assert.Equal(t, tt.want, r.code, "%q: %s", tt.text, r.err)
+				assert.Equal(t, tt.want != exitOK && format == formatJUnit, strings.Contains(r.out, "<error ") || strings.Contains(r.out, "<failure "), r.out)
+			}
+		}
+	})
+}
+
+func TestRulesKeepsNamesThatLookLikeNumbers(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "rules.yaml")
+	require.NoError(t, os.WriteFile(file, []byte("owners: [{name: true, clients: [0123, 1e3, 1.10, 2026-01-01]}]"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte(mustRun(t, "rules", "--rules", file, "-o", "yaml")), 0o600))
+	assert.JSONEq(t, `{"owners": [{"name": "true", "clients": ["0123", "1e3", "1.10", "2026-01-01"]}]}`, mustRun(t, "rules", "--rules", file, "-o", "json"))
 }
 
 func TestCheckNamesAMissingFile(t *testing.T) {

@@ -165,7 +165,9 @@ func TestCheckCountsSilentViolatorsAndStillFails(t *testing.T) {
 		fx.produceReports(producerReport("killed-1", nil), producerReport("killed-2", nil))
 		assert.NotContains(fx, fx.run("check").out, "silent")
 		time.Sleep(3 * time.Minute)
-		fx.produceReports(producerReport("fixed", func(r *pushconfig.Report) { r.Configs = configs("acks", "enable.idempotence=true") }))
+		fx.produceReports(producerReport("fixed", func(r *pushconfig.Report) {
+			r.Configs = configs("acks", "delivery.timeout.ms=120000", "enable.idempotence=true", "retries=99")
+		}))
 		for format, want := range map[string]string{
 			"table": `(?s)2 of 3 \(2 silent\).*--where "not silent"`,
 			"junit": `\(2 silent\).*--where &#34;not silent&#34;`,

@@ -40,6 +40,7 @@ func TestAGuardRefusesAPruneThatUnmasksAnError(t *testing.T) {
 		fx.mustRunLine("alter --client-id orders --set acks=all -y")
 		prune := "apply --prune -y " + fx.writeTempFile(emptyFileOfAlice)
 		fx.assertRefused(prune+"", exitFailed, guardBlocked)
+		fx.assertRefused(prune+" --rules "+fx.writeTempFile("rules: [{name: own, require: linger.ms < 100}]"), exitFailed, "--force violation")
 		assert.Contains(fx, fx.mustRunLine(prune+" --force violation"), "violate the rule durable-writes")
 	})
 }

@@ -64,7 +64,7 @@ func TestUnlistedKeysCauseNoViolationAndNoDrift(t *testing.T) {
 
 		report(true, "enable.idempotence=false")
 		assert.NotContains(t, drift(), "acks")
-		assert.NotContains(t, fx.mustRun("check"), "no-duplicates")
+		assert.Regexp(t, "^[^\n]*durable-writes has no verdict without acks", fx.run("check").out, "no-duplicates is not violated")
 		assert.Contains(t, fx.mustRun("show"), "allow-list")
 
 		save()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,7 +34,7 @@ func violatedRules(set *rules.Set, c *rules.Client) (names []string) {
 	return names
 }
 
-// describeResult reads and checks text. It returns the error, or else the violated rules and the notes.
+// describeResult reads and checks text. It returns the error, or else the violated rules, the notes and the mistakes.
 func describeResult(text string, o Options) string {
 	o.Software = cmp.Or(o.Software, java)
 	f, err := Read(strings.NewReader(text), o)
@@ -44,7 +45,7 @@ func describeResult(text string, o Options) string {
 	for _, c := range f.Clients {
 		all = append(all, violatedRules(o.Rules, c.Evaluate(o.Rules, time.Now()))...)
 	}
-	return strings.Join(append(all, f.Notes...), " ")
+	return strings.Join(slices.Concat(all, f.Notes, f.Mistakes), " ")
 }
 
 func TestPropertiesAreInterpretedAsByTheirLibrary(t *testing.T) {
@@ -54,12 +55,12 @@ func TestPropertiesAreInterpretedAsByTheirLibrary(t *testing.T) {
 			"acks=all \n# K\xf6ln\nschema.registry.url=x\nspring.json.trusted.packages=*\nkey.serializer.encoding=x": "",
 			"acks=1\nrequest.required.acks=-1":                    "durable-writes line 2: request.required.acks is ignored by this library.*",
 			"heartbeat.interval.ms=20000":                         "heartbeats-in-time",
-			"max.in.flight.requests.per.connection=6":             "five-in-flight",
+			"max.in.flight.requests.per.connection=6":             "five-in-flight line 1: Java does not start.*",
 			"heartbeat.interval.ms=45000":                         "heartbeats-in-time line 1: Java does not start.*",
 			"delivery.timeout.ms=60000\nrequest.timeout.ms=90000": "line 1: Java does not start.*",
 			"retries=0":                 "retries-outlive-a-failover no-duplicates",
-			"\ufeffacks=1\nlinger.ms=0": "batches",
-			"delivery.timeout=5\nenable.idempotance=1\nACKS=1\nacks=all": "line 1: .* delivery.timeout.ms. line 2: .* enable.idempotence. line 3: .* acks.",
+			"\ufeffacks=1\nlinger.ms=0": "batches line 1: Java ignores this setting.*",
+			"delivery.timeout=5\nenable.idempotance=1\nACKS=1\nacks=all": "line 1: .* delivery.timeout.ms. .* line 2: .* enable.idempotence. .* line 3: .* acks. .*",
 			"batch.size=${SIZE}\ngroup.id={{ group }}":                   "",
 			"\nacks=${ACKS:hunter2}":                                     "error: line 2: acks has a placeholder.*",
 			"compression.type=hunter2":                                   "error: line 1: compression.type: must be one of none, .*",
@@ -70,17 +71,23 @@ func TestPropertiesAreInterpretedAsByTheirLibrary(t *testing.T) {
 			"kafka {\n acks = 1\n}":                                      "error: this is a file with sections.*",
 			"KAFKA_ACKS=1":                                               "error: .*environment.*",
 			"spring.kafka.producer.acks=1":                               "error: .*Spring.*logs.*",
-			"producer.acks=1\noffset.storage.topic=x":                    "error: .*worker; add --prefix producer. .*",
-			"producer.override.acks=1":                                   "error: line 1: .*--prefix producer.override.,.*",
+			"producer.acks=1\noffset.storage.topic=x":                    "durable-writes",
+			"producer.override.acks=1":                                   "durable-writes",
 			"2026-12-01 09:00:00 INFO started a=b":                       "error: .*logger org.apache.kafka.*",
 			"Started the application in 3 s":                             "error: .*logger.*",
 			"\xff\xfea\x00=\x001\x00":                                    "error: the file is encoded in UTF-16.*",
-			" \n":                                                        "error: the input is empty",
+			"linger.ms=5\nrequest.timeout.ms=2147483647\ndelivery.timeout.ms=2147483647": "",
+			"group.id=":                   "error: line 1: group.id: must be omitted or non-empty",
+			"group.remote.assignor=range": "error: line 1: the client does not start.*",
+			"transaction.two.phase.commit.enable=true\ntransaction.timeout.ms=9": "error: line 2: the client does not start.*",
+			"admin.default.api.timeout.ms=20000":                                 "line 1: Java does not start.*",
+			" \n":                                                                "error: the input is empty",
 		},
-		{Prefix: "producer."}: {"group.id=a\noffset.storage.topic=x\nproducer.acks=1": "durable-writes", "acks=1": "no key begins with producer.",
-			"application.id=s\nacks=1\nproducer.linger.ms=100": "durable-writes", "application.id=s\nproducer.acks=all\nacks=1": "",
-			"producer.override.acks=1": "error: line 1: .*longer prefix.*"},
-		{Software: "java/2.7.0"}: {"linger.ms=5": "durable-writes", "enable.idempotence=true": "", "client.id=a": "error: .*--kind producer.*"},
+		{Prefix: "producer."}: {"group.id=a\noffset.storage.topic=x\nproducer.acks=1": "durable-writes", "acks=1": "error: no key begins with producer.*",
+			"application.id=s\nacks=1\nproducer.linger.ms=100": "durable-writes not checked: consumer.*", "application.id=s\nproducer.acks=all\nacks=1": "not checked: consumer.*",
+			"producer.override.acks=1": "durable-writes"},
+		{Software: "java/2.7.0"}: {"linger.ms=5": "durable-writes", "enable.idempotence=true": "", "client.id=a": "error: .*--kind producer.*",
+			"acks=all\nmax.in.flight.requests.per.connection=6": "", "group.id=": ""},
 		{Software: librdkafka}: {
 			"acks=ALL\nenable.idempotence=1\nlinger.ms=5.5\nsocket.timeout.ms=10": "",
 			"message.timeout.ms=5000\ndelivery.timeout.ms=120000":                 "",
@@ -133,9 +140,9 @@ func TestLibrdkafkaAdvisesJoiningAContinuedLineWithoutPrintingIt(t *testing.T) {
 		"misspelled key":      {text: "ssl.ca.location=D:\\certs\\\nlinger.mss=5", want: "line 2: " + unknown + "linger.mss; use linger.ms"},
 		"begins like a key":   {text: "sasl.password=\\\n  Linger-Maple-River", want: "line 2: " + unknown + "on this line; use linger.ms"},
 		"Java's key":          {text: "ssl.ca.location=D:\\certs\\\nmax.request.size=5", want: "line 2: " + unknown + "max.request.size; use message.max.bytes"},
-		"after an empty line": {text: "ssl.ca.location=D:\\certs\\\n\norders.limit=5", want: "line 3: " + unknown + "orders.limit; remove it"},
-		"inner backslash":     {text: "ssl.ca.location=D:\\certs\norders.limit=5", want: "line 2: " + unknown + "orders.limit; remove it"},
-		"first line":          {text: "orders.limit=5\nssl.ca.location=D:\\certs\\", want: "line 1: " + unknown + "orders.limit; remove it"},
+		"after an empty line": {text: "ssl.ca.location=D:\\certs\\\n\norders.limit=5", want: "line 3: " + unknown + "orders.limit; remove it" + ownKeyAdvice},
+		"inner backslash":     {text: "ssl.ca.location=D:\\certs\norders.limit=5", want: "line 2: " + unknown + "orders.limit; remove it" + ownKeyAdvice},
+		"first line":          {text: "orders.limit=5\nssl.ca.location=D:\\certs\\", want: "line 1: " + unknown + "orders.limit; remove it" + ownKeyAdvice},
 	} {
 		for _, lineEnd := range []string{"\n", "\r\n", "\r"} {
 			text := strings.ReplaceAll(tt.text, "\n", lineEnd)
@@ -177,6 +184,20 @@ func TestLogIsReadWithCommonLinePrefixes(t *testing.T) {
 	assert.Equal(t, "line 1: this setting belongs to no block, so it is not checked", describeResult("  acks = 1\n"+good, o))
 	assert.Equal(t, "java-without-known-faults", describeResult(good+"INFO Kafka version: 3.9.1", o))
 	assert.Contains(t, describeResult(strings.Split(good, "\tssl")[0], o), "line 1: this block is cut off")
+}
+
+func TestAConsumerWithoutAGroupHasNoSession(t *testing.T) {
+	o := Options{Rules: builtInRules(t)}
+	const librdkafkaBlock = "%7|1798154820.065|CONF|o#consumer-1| [thrd:app]: "
+	for group, want := range map[string]string{"null": "", "orders": "heartbeats-in-time patient-sessions", "[hidden]": "heartbeats-in-time patient-sessions"} {
+		entries := "auto.offset.reset = earliest\n\tgroup.id = " + group + "\n\theartbeat.interval.ms = 5000\n\tsession.timeout.ms = 10000"
+		assert.Equal(t, want, describeResult(javaBlock("Consumer", "a", entries), o), group)
+		if group != "[hidden]" {
+			entries = strings.NewReplacer("\tgroup.id = null\n", "", "\t", "  ").Replace("Client configuration:\n  client.id = o\n  " + entries +
+				"\nDefault topic configuration:\n  auto.offset.reset = smallest")
+			assert.Equal(t, want, describeResult(librdkafkaBlock+strings.ReplaceAll(entries, "\n", "\n"+librdkafkaBlock), o), group)
+		}
+	}
 }
 
 func FuzzParse(f *testing.F) {

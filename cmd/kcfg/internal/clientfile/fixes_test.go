@@ -80,8 +80,10 @@ func TestApplyingAllFixesLeavesNoViolation(t *testing.T) {
 
 func timeoutsConflict(c *Client) bool {
 	var f File
-	f.noteTimeoutConflicts(c)
-	return len(f.Notes) > 0
+	if c.usesLibrary(java) {
+		f.checkJavaLimits(c)
+	}
+	return len(f.Mistakes) > 0
 }
 
 func TestFixesAgreeWithEachOtherAndWithExceptions(t *testing.T) {

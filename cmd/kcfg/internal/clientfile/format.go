@@ -1,7 +1,6 @@
 package clientfile
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -54,38 +53,15 @@ func rejectOtherFormats(name, text string) error {
 	return nil
 }
 
-// clientProperties selects the properties of the client. Almost any text parses as properties, so
-// at least one key must be a Kafka key.
-func clientProperties(all []textfile.Property, o Options) ([]textfile.Property, error) {
-	selected := all
-	var err error
-	if o.Prefix == "" {
-		err = cmp.Or(rejectFrameworkKeys(all), rejectPrefixedKeys(all, o))
-	} else {
-		selected, err = selectByPrefix(all, o.Prefix)
-	}
-	if err != nil {
-		return nil, err
-	}
-	isKafkaKey := func(p textfile.Property) bool {
-		_, known := librdkafkaKeys()[p.Key]
-		return known || pushconfig.KindsOf(kafkaName(p.Key)) != 0 || o.Rules.Uses(p.Key) || p.Key == "connector.class"
-	}
-	// A Connect worker or a connector may leave all of its clients' settings at their defaults.
-	role, rest, _ := strings.Cut(o.Prefix, ".")
-	usesDefaults := len(selected) == 0 && (kindsByName[role] != 0 || role == "admin") && (rest == "" || rest == "override.")
-	if slices.ContainsFunc(selected, isKafkaKey) || usesDefaults && slices.ContainsFunc(all, isKafkaKey) {
-		return selected, nil
-	}
-	for _, p := range selected[:min(len(selected), 100)] {
+// misspelledKeyError returns an error if one of the first keys resembles a Kafka key. It is for an input without any Kafka
+// key, so it does not print a key, which may be any text.
+func misspelledKeyError(all []textfile.Property) error {
+	for _, p := range all[:min(len(all), 100)] {
 		if suggestion := rules.Misspelled(p.Key); suggestion != "" {
-			return nil, fmt.Errorf("line %d: unknown key: did you mean %s? The input has no Kafka key and no logged configuration", p.Line, suggestion)
+			return fmt.Errorf("line %d: unknown key: did you mean %s? The input has no Kafka key and no logged configuration", p.Line, suggestion)
 		}
 	}
-	if o.Prefix != "" {
-		return nil, fmt.Errorf("no key begins with %s followed by a Kafka key; correct --prefix", o.Prefix)
-	}
-	return nil, fmt.Errorf("the input has no Kafka key, so it was read as a log, but %w", errNoBlock)
+	return nil
 }
 
 // innerAssignment matches a second setting inside a value.
@@ -96,6 +72,7 @@ var innerAssignment = regexp.MustCompile(`(?:^|[\s\pZ,;:{(]|\\n)["']?([a-z][a-z.
 func rejectHiddenSettings(all []textfile.Property, prefix string) error {
 	isKafkaKey := func(key string) bool {
 		key, ok := strings.CutPrefix(key, prefix)
+		_, key = cutPrefix(key)
 		return ok && pushconfig.KindsOf(kafkaName(key)) != 0
 	}
 	dropStray := func(r rune) rune {
@@ -123,8 +100,8 @@ func rejectHiddenSettings(all []textfile.Property, prefix string) error {
 	return nil
 }
 
-// rejectFrameworkKeys returns an error if the properties configure a framework or Kafka Connect, which derive
-// their clients' properties from the file.
+// rejectFrameworkKeys returns an error if the properties configure a framework that derives its
+// clients' properties from the file.
 func rejectFrameworkKeys(all []textfile.Property) error {
 	for _, p := range all {
 		hasPrefix := func(prefixes ...string) bool {
@@ -135,10 +112,6 @@ func rejectFrameworkKeys(all []textfile.Property) error {
 			return errors.New("Spring properties are not supported; " + useLogAdvice)
 		case hasPrefix("quarkus.", "mp.messaging.", "micronaut."):
 			return errors.New("framework properties are not supported; " + useLogAdvice)
-		case hasPrefix("offset.storage.", "config.storage."):
-			return errors.New("this file configures a Connect worker; add --prefix producer. or --prefix consumer., or " + useLogAdvice)
-		case hasPrefix("connector.class"):
-			return errors.New("this file configures a connector; add --prefix producer.override. or --prefix consumer.override., or " + useLogAdvice)
 		}
 	}
 	return nil

@@ -73,7 +73,7 @@ func TestGeneratedFilesGetTheSameVerdictsWithKafkasOwnClasses(t *testing.T) {
 		}
 		f, err := Read(strings.NewReader(text), o)
 		if why, refused := kafka["refused"]; refused {
-			assert.Regexp(t, "^error: line|five-in-flight", describeResult(text, o), "%q: %s", text, why)
+			assert.Regexp(t, "^error: line|Java does not start", describeResult(text, o), "%q: %s", text, why)
 			continue
 		}
 		if !assert.NoError(t, err, "%q", text) {

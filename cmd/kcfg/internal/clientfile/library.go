@@ -48,8 +48,12 @@ func kafkaName(key string) string {
 	return key
 }
 
-// classicGroupKeys apply only to the classic group protocol, not to the protocol of KIP-848.
-var classicGroupKeys = []string{"heartbeat.interval.ms", "partition.assignment.strategy", "session.timeout.ms"}
+// isOlderThan reports whether the client has a version, and that version precedes major.minor.
+func (c *Client) isOlderThan(major, minor int) bool {
+	_, version, _ := strings.Cut(c.Software, "/")
+	v, err := rules.ParseVersion(version + ".0") // a major version alone is enough
+	return err == nil && (v.Major < major || v.Major == major && v.Minor < minor)
+}
 
 //go:embed defaults
 var defaultFiles embed.FS
@@ -97,14 +101,18 @@ func (c *Client) transactional() bool { return c.Values["transactional.id"] != "
 // withDefaults returns the client's values, with the library's defaults for the keys that are not set.
 func (c *Client) withDefaults() map[string]string {
 	all := libraryDefaults(c.Software, c.Kind)
+	maps.Copy(all, c.defaults)
+	if c.Kind == pushconfig.Admin && c.usesLibrary(java) {
+		all["request.timeout.ms"] = "30000"
+	}
 	if c.usesLibrary(librdkafka) && c.transactional() {
 		all["delivery.timeout.ms"] = cmp.Or(c.Values["transaction.timeout.ms"], all["transaction.timeout.ms"])
 	}
 	if c.transactional() || isTrue(c.Values["enable.idempotence"]) {
 		maps.Copy(all, map[string]string{"acks": "all", "enable.idempotence": "true", "max.in.flight.requests.per.connection": "5"})
 	}
-	if strings.EqualFold(c.Values["group.protocol"], "consumer") {
-		maps.DeleteFunc(all, func(key, _ string) bool { return slices.Contains(classicGroupKeys, key) })
+	if c.noGroup || !rules.IsClassic(c.Values["group.protocol"]) {
+		maps.DeleteFunc(all, func(key, _ string) bool { return slices.Contains(rules.ClassicGroupKeys, key) })
 	}
 	maps.Copy(all, c.Values)
 	return all
@@ -152,6 +160,9 @@ func (c *Client) unmetRequirement(key, value string) string {
 	}
 	if choice, ok := javaChoices[key]; ok {
 		choices := strings.Fields(choice.values)
+		if key == "group.protocol" && c.streams && !c.isOlderThan(4, 1) {
+			choices = []string{"classic", streamsProtocol}
+		}
 		value := byDurationPattern.ReplaceAllString(value, "by_duration:PnDTnHnMnS")
 		if !slices.ContainsFunc(choices, func(word string) bool { return word == value || choice.anyCase && strings.EqualFold(word, value) }) {
 			return "one of " + strings.Join(choices, ", ")
@@ -164,7 +175,7 @@ func (c *Client) unmetRequirement(key, value string) string {
 	switch {
 	case key == "group.instance.id" && c.usesLibrary(java) && !instanceIDPattern.MatchString(value):
 		return "1 to 249 letters, digits and . _ -"
-	case key == "transactional.id" && value == "" && c.usesLibrary(java):
+	case value == "" && c.usesLibrary(java) && (key == "transactional.id" || key == "group.id" && !c.isOlderThan(4, 0)):
 		return "omitted or non-empty"
 	case t == sensitive.Boolean && malformed:
 		return "true or false"

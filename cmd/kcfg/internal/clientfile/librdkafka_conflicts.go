@@ -91,7 +91,7 @@ func (c *conflictChecker) checkProducer() {
 
 func (c *conflictChecker) checkConsumer() {
 	if strings.EqualFold(c.effective["group.protocol"], "consumer") {
-		for _, key := range append([]string{"group.protocol.type"}, classicGroupKeys...) {
+		for _, key := range append([]string{"group.protocol.type"}, rules.ClassicGroupKeys...) {
 			c.rejectIf(c.client.Lines[key] > 0, key+" is not supported with group.protocol=consumer")
 		}
 	} else {

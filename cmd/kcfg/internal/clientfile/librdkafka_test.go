@@ -108,8 +108,9 @@ func readClient(text string, o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := new(File)
-	if err := f.readProperties(all, o); err != nil {
+	f, s := new(File), newSection(o.Prefix)
+	s.properties = all
+	if err := f.readSection(s, o); err != nil {
 		return nil, err
 	}
 	return f.Clients[0], nil

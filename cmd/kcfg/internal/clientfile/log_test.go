@@ -98,6 +98,6 @@ func TestUnrecognizedInputIsAnError(t *testing.T) {
 		assert.NotContains(t, got, "hunter2")
 	}
 	o.Prefix = "kafka."
-	assert.Regexp(t, "^error: .*--prefix kafka.producer.", describeResult("kafka.client.id=a\nkafka.producer.acks=0", o))
+	assert.Equal(t, "durable-writes", describeResult("kafka.client.id=a\nkafka.producer.acks=0", o))
 	assert.Regexp(t, "^error: no key begins with", describeResult("acks=0", o))
 }

@@ -29,6 +29,14 @@ func (c *Client) Name() string {
 	return id
 }
 
+// PrefixLabel returns a text that tells the client from others in the same properties file, or "" if it has no prefix.
+func (c *Client) PrefixLabel() string {
+	if c.Prefix == "" {
+		return ""
+	}
+	return " (" + printableName(strings.TrimSuffix(c.Prefix, ".")) + ")"
+}
+
 // passwords returns the passwords among the client's values.
 func (c *Client) passwords() sensitive.Passwords {
 	entries := make([]sensitive.Entry, 0, len(c.Values))

@@ -1,144 +1,173 @@
 package clientfile
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// prefixedKey splits a framework's key, such as kafka.producer.acks, into the prefix and the Kafka key.
-var prefixedKey = regexp.MustCompile(`^((?:.*\.)?(?:kafka|producer|consumer|admin)\.(?:properties\.|override\.)?)(.+)$`)
-
-// prefixedProperty is a property whose key matches prefixedKey.
-type prefixedProperty struct {
-	textfile.Property
-	prefix, name string
+// section has the properties of one client, without their prefix.
+type section struct {
+	prefix     string
+	kind       pushconfig.Kind // 0 if the prefix does not tell
+	properties []textfile.Property
+	environment
 }
 
-func (p prefixedProperty) hasJavaName() bool { return pushconfig.KindsOf(p.name) != 0 }
+// maxSections bounds the work for one file.
+const maxSections = 100
 
-func (p prefixedProperty) hasLibrdkafkaName() bool {
-	_, known := librdkafkaKeys()[p.name]
-	return known
-}
+var (
+	// prefixedKey splits a framework's key, such as kafka.producer.acks, into the prefix and the Kafka key.
+	prefixedKey = regexp.MustCompile(`^((?:.*\.)?(?:kafka|producer|consumer|admin)\.(?:properties\.|override\.)?)(.+)$`)
+	// prefixRole matches the last word of a prefix that names a kind of client.
+	prefixRole = regexp.MustCompile(`^(?:.*\.)?(producer|consumer|admin)\.`)
 
-// hasLibrdkafkaAlias reports whether p has librdkafka's own name for one of Java's keys, such as request.required.acks.
-func (p prefixedProperty) hasLibrdkafkaAlias() bool {
-	return p.hasLibrdkafkaName() && kafkaName(p.name) != p.name
-}
+	kindsByRole = map[string]pushconfig.Kind{"producer": pushconfig.Producer, "consumer": pushconfig.Consumer, "admin": pushconfig.Admin}
+)
 
-func prefixedProperties(all []textfile.Property) (prefixed []prefixedProperty) {
-	for _, p := range all {
-		if m := prefixedKey.FindStringSubmatch(p.Key); m != nil {
-			prefixed = append(prefixed, prefixedProperty{p, m[1], strings.ReplaceAll(m[2], "-", ".")})
-		}
+// cutPrefix returns the prefix that kcfg recognizes in a key, or "", and the rest of the key.
+func cutPrefix(key string) (prefix, name string) {
+	if m := prefixedKey.FindStringSubmatch(key); m != nil {
+		return m[1], m[2]
 	}
-	return prefixed
+	return "", key
 }
 
-// rejectPrefixedKeys returns an error that asks for --prefix if a Kafka key has a prefix.
-func rejectPrefixedKeys(all []textfile.Property, o Options) error {
-	prefixed := prefixedProperties(all)
+func newSection(prefix string) section {
+	s := section{prefix: prefix}
+	s.inGroup = strings.HasPrefix(prefix, "consumer.")
+	if m := prefixRole.FindStringSubmatch(prefix); m != nil {
+		s.kind = kindsByRole[m[1]]
+	}
+	return s
+}
+
+// connectSections returns the clients of a worker or a connector, with the defaults of Connect's class Worker. The file
+// may leave all of their settings at these defaults. Its keys without a prefix configure neither client.
+func connectSections(infix string) []section {
+	producer, consumer := newSection("producer."+infix), newSection("consumer."+infix)
+	producer.defaults = map[string]string{"acks": "all", "delivery.timeout.ms": "2147483647", "enable.idempotence": "false", maxInFlight: "1"}
+	consumer.defaults = map[string]string{"auto.offset.reset": "earliest", "enable.auto.commit": "false"}
+	return []section{producer, consumer}
+}
+
+func hasKey(all []textfile.Property, matches func(key string) bool) bool {
+	return slices.ContainsFunc(all, func(p textfile.Property) bool { return matches(p.Key) })
+}
+
+// findSections returns a section for each client that the properties configure.
+func findSections(all []textfile.Property, o Options) (sections []section) {
+	isWorker := hasKey(all, func(key string) bool {
+		return strings.HasPrefix(key, "offset.storage.") || strings.HasPrefix(key, "config.storage.")
+	})
+	switch {
+	case isWorker:
+		sections = connectSections("")
+	case hasKey(all, func(key string) bool { return key == "connector.class" }):
+		sections = connectSections("override.")
+	case strings.HasPrefix(o.Software, java) && hasKey(all, func(key string) bool { return key == "application.id" }):
+		sections, all = streamsSections(all)
+	case hasKey(all, o.isClientKey):
+		sections = []section{{}}
+	}
 	// Beside a key that can be checked as it is, a key such as kafka.topic.compression.type may be the application's own.
 	// A key that only librdkafka has does not count, because any application can have a key such as debug.
-	hasPlainKey := slices.ContainsFunc(all, func(p textfile.Property) bool {
-		return pushconfig.KindsOf(kafkaName(p.Key)) != 0 || o.Rules.Uses(p.Key)
+	countsAliases := strings.HasPrefix(o.Software, librdkafka) || !hasKey(all, func(key string) bool {
+		return pushconfig.KindsOf(kafkaName(key)) != 0 || o.Rules.Uses(key)
 	})
-	i := slices.IndexFunc(prefixed, prefixedProperty.hasJavaName)
-	if i < 0 && !hasPlainKey {
-		i = slices.IndexFunc(prefixed, prefixedProperty.hasLibrdkafkaAlias)
-	}
-	if i < 0 {
-		return nil
-	}
-	p := prefixed[i]
-	flags := "--prefix " + printableName(p.prefix)
-	hasDefaultSoftware := o.Software == java
-	isForLibrdkafka := p.hasLibrdkafkaAlias() || hasDefaultSoftware && needsLibrdkafka(prefixed, p.prefix)
-	if isForLibrdkafka && !strings.HasPrefix(o.Software, librdkafka) {
-		flags += " --software " + librdkafka
-	}
-	err := fmt.Errorf("line %d: %s has a prefix; add %s, or %s", p.Line, printableName(p.Key), flags, useLogAdvice)
-	if others := keysUnderOtherPrefixes(prefixed, p.prefix); others != "" {
-		return errors.Join(err, errors.New("the file has several prefixes, and each needs its own check; see also "+others))
-	}
-	return err
-}
-
-// noteOtherPrefixes adds a note if the given prefix leaves out Kafka keys that have another.
-func (f *File) noteOtherPrefixes(all []textfile.Property, prefix string) {
-	if others := keysUnderOtherPrefixes(prefixedProperties(all), prefix); others != "" {
-		f.Notes = append(f.Notes, "Kafka keys under other prefixes were not checked, such as "+others+
-			"; check each prefix separately, if necessary in a copy of the file that has only its keys")
-	}
-}
-
-// keysUnderOtherPrefixes lists the first Kafka key of each prefix that a check with the given prefix does not cover. It
-// returns "" if there is none.
-func keysUnderOtherPrefixes(prefixed []prefixedProperty, prefix string) string {
-	const maxKeys = 10
-	var keys []string
-	seen := make(map[string]bool)
-	for _, p := range prefixed {
-		isCovered := strings.HasPrefix(p.Key, prefix) && len(p.prefix) <= len(prefix)
-		if isCovered || seen[p.prefix] || !p.hasJavaName() && !p.hasLibrdkafkaAlias() {
-			continue
-		}
-		seen[p.prefix] = true
-		if len(keys) < maxKeys {
-			keys = append(keys, fmt.Sprintf("%s (line %d)", printableName(p.Key), p.Line))
-		}
-	}
-	if more := len(seen) - len(keys); more > 0 {
-		keys = append(keys, fmt.Sprintf("and %d more", more))
-	}
-	return strings.Join(keys, ", ")
-}
-
-// needsLibrdkafka reports whether librdkafka knows every key with the given prefix, and Java would miss a setting.
-// That tells the libraries apart if a file also has a name that they share, such as bootstrap.servers.
-func needsLibrdkafka(prefixed []prefixedProperty, prefix string) (hasAlias bool) {
-	isSet := make(map[string]bool, len(prefixed))
-	for _, p := range prefixed {
-		isSet[p.Key] = true
-	}
-	for _, p := range prefixed {
-		if !strings.HasPrefix(p.prefix, prefix) {
-			continue
-		}
-		// If a Java file were read as librdkafka's, its own kafka.topic.acks=all would hide kafka.acks=1.
-		repeatsJavaKey := p.hasLibrdkafkaAlias() && isSet[p.prefix+kafkaName(p.name)]
-		if !p.hasLibrdkafkaName() || repeatsJavaKey {
-			return false
-		}
-		hasAlias = hasAlias || p.hasLibrdkafkaAlias()
-	}
-	return hasAlias
-}
-
-// selectByPrefix returns the properties that have the prefix, with the prefix removed. For a Kafka Streams
-// application it also returns the unprefixed Kafka keys, because Streams passes them to its clients.
-func selectByPrefix(all []textfile.Property, prefix string) (out []textfile.Property, err error) {
-	if slices.ContainsFunc(all, func(p textfile.Property) bool { return p.Key == "application.id" }) {
-		out = slices.DeleteFunc(slices.Clone(all), func(p textfile.Property) bool { return pushconfig.KindsOf(p.Key) == 0 })
+	index := func(prefix string) int {
+		return slices.IndexFunc(sections, func(s section) bool { return s.prefix == prefix })
 	}
 	for _, p := range all {
-		key, ok := strings.CutPrefix(p.Key, prefix)
-		if nextWord, _, _ := strings.Cut(key, "."); ok && (nextWord == "override" || nextWord == "properties") {
-			return nil, fmt.Errorf("line %d: %s has a longer prefix; use --prefix %s%s., or %s", p.Line, printableName(p.Key), prefix, nextWord, useLogAdvice)
+		prefix, name := cutPrefix(p.Key)
+		if name = strings.ReplaceAll(name, "-", "."); countsAliases {
+			name = kafkaName(name)
 		}
-		if m := prefixedKey.FindStringSubmatch(p.Key); ok && m != nil && len(m[1]) > len(prefix) && pushconfig.KindsOf(kafkaName(m[2])) != 0 {
-			return nil, fmt.Errorf("line %d: %s has a longer prefix; use --prefix %s, or %s", p.Line, printableName(p.Key), printableName(m[1]), useLogAdvice)
-		}
-		if ok {
-			p.Key = key
-			out = append(out, p)
+		isNew := prefix != "" && len(sections) <= maxSections && index(prefix) < 0
+		if isNew && !o.Rules.Uses(p.Key) && (pushconfig.KindsOf(name) != 0 || rules.Misspelled(name) != "") {
+			sections = append(sections, newSection(prefix))
 		}
 	}
-	return out, nil
+	for _, p := range all {
+		if prefix, name := cutPrefix(p.Key); index(prefix) >= 0 {
+			p.Key = name
+			sections[index(prefix)].properties = append(sections[index(prefix)].properties, p)
+		} else if i := index(""); i >= 0 {
+			sections[i].properties = append(sections[i].properties, p)
+		}
+	}
+	return sections
+}
+
+// isClientKey reports whether a client library or a rule knows a key.
+func (o Options) isClientKey(key string) bool {
+	_, known := librdkafkaKeys()[key]
+	return known || pushconfig.KindsOf(kafkaName(key)) != 0 || o.Rules.Uses(key)
+}
+
+// selectSections returns the sections that --prefix and --kind select, and adds a note about those that --prefix leaves out.
+func (f *File) selectSections(all []textfile.Property, o Options) ([]section, error) {
+	if o.Prefix == "" {
+		if err := rejectFrameworkKeys(all); err != nil {
+			return nil, err
+		}
+	}
+	found := findSections(all, o)
+	if len(found) > maxSections {
+		return nil, fmt.Errorf("the file has more than %d prefixes; check it in parts", maxSections)
+	}
+	if o.Prefix != "" {
+		return f.selectPrefix(all, found, o)
+	}
+	if len(found) == 0 {
+		return nil, cmp.Or(misspelledKeyError(all), fmt.Errorf("the input has no Kafka key, so it was read as a log, but %w", errNoBlock))
+	}
+	if len(found) > 1 && o.Kind != 0 {
+		found = slices.DeleteFunc(found, func(s section) bool { return s.kind != 0 && !s.kind.Overlaps(o.Kind) })
+	}
+	if len(found) == 0 {
+		return nil, fmt.Errorf("this file has no %s configuration; remove --kind to check its other clients", o.Kind)
+	}
+	return found, nil
+}
+
+// selectPrefix returns the sections that begin with the prefix of o, which kcfg need not recognize.
+func (f *File) selectPrefix(all []textfile.Property, found []section, o Options) (selected []section, _ error) {
+	var others []string
+	for _, s := range found {
+		if strings.HasPrefix(s.prefix, o.Prefix) || s.prefix == "main."+o.Prefix && s.streams {
+			selected = append(selected, s)
+		} else if s.prefix != "" && hasKey(s.properties, func(key string) bool { return !strings.HasPrefix(s.prefix+key, o.Prefix) }) {
+			others = append(others, printableName(s.prefix))
+		}
+	}
+	if others != nil {
+		f.Notes = append(f.Notes, "not checked: "+strings.Join(others, ", ")+"; omit --prefix to check these prefixes too")
+	}
+	if slices.ContainsFunc(selected, func(s section) bool { return s.prefix == o.Prefix || s.streams }) {
+		return selected, nil
+	}
+	own := newSection(o.Prefix)
+	for _, p := range all {
+		prefix, _ := cutPrefix(p.Key)
+		name, ok := strings.CutPrefix(p.Key, o.Prefix)
+		if ok && !slices.ContainsFunc(selected, func(s section) bool { return s.prefix == prefix }) {
+			p.Key = name
+			own.properties = append(own.properties, p)
+		}
+	}
+	if hasKey(own.properties, o.isClientKey) {
+		selected = append(selected, own)
+	}
+	if len(selected) == 0 {
+		return nil, cmp.Or(misspelledKeyError(own.properties), fmt.Errorf("no key begins with %s followed by a Kafka key; correct or omit --prefix", o.Prefix))
+	}
+	return selected, nil
 }

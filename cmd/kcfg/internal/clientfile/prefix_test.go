@@ -2,7 +2,6 @@ package clientfile
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -12,42 +11,51 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 )
 
-var prefixAdvice = regexp.MustCompile(`^error: line \d+: \S+ has a prefix; add --prefix (\S+)(?: --software (\w+))?, or `)
-
-func TestTheAdviceForAPrefixLeadsToTheViolation(t *testing.T) {
-	set := builtInRules(t)
-	for text, want := range map[string]struct{ prefix, software string }{
-		"kafka.request.required.acks=1":                                      {"kafka.", librdkafka},
-		"partitioner=random\nkafka.topic.request.required.acks=1":            {"kafka.", librdkafka},
-		"debug=true\nadmin.debug=true\napp.producer.topic.acks=1":            {"app.producer.", librdkafka},
-		"kafka.bootstrap.servers=a:9092\nkafka.request.required.acks=1":      {"kafka.", librdkafka},
-		"kafka.metadata.broker.list=a:9092\nkafka.acks=1":                    {"kafka.", librdkafka},
-		"kafka.topic.retries=3\nkafka.sasl.username=a\nkafka.acks=1":         {"kafka.", ""},
-		"kafka.max.in.flight=9\nkafka.acks=1\nkafka.buffer.memory=999999":    {"kafka.", ""},
-		"app.kafka.max.in.flight=9\nproducer.acks=1":                         {"producer.", ""},
-		"client.id=a\nkafka.retries=9\nkafka.request.required.acks=1":        {"kafka.", librdkafka},
-		"kafka.acks=1\nkafka.topic.compression.type=lz4\nkafka.topic.name=a": {"kafka.", ""},
-		"kafka.acks=1\nkafka.topic.acks=all":                                 {"kafka.", ""},
+func TestEveryRecognizedPrefixIsCheckedInOneRun(t *testing.T) {
+	o := Options{Rules: builtInRules(t)}
+	for text, want := range map[string]string{
+		"kafka.consumer.group.id=a\nkafka.producer.acks=1":                         "durable-writes",
+		"kafka.consumer.session.timeout.ms=9000\nkafka.acks=1":                     "patient-sessions durable-writes",
+		"linger.ms=0\napp.producer.acks=1":                                         "batches durable-writes",
+		"kafka.acks=1\nkafka.topic.acks=all":                                       "durable-writes line 2: topic.acks is ignored .*--own-key",
+		"kafka.request.required.acks=1":                                            "line 1: request.required.acks is ignored .*--software librdkafka.*",
+		"kafka.linger.ms=5\nkafka.producer.enable-idempotence=false":               "line 2: .*did you mean enable.idempotence.*",
+		"offset.storage.topic=x\nsession.timeout.ms=10000":                         "",
+		"consumer.group.id=a\nproducer.ack=1":                                      "line 2: .*did you mean acks.*",
+		"offset.storage.topic=x\nproducer." + maxInFlight + "=9":                   "", // Connect disables idempotence
+		"connector.class=x\nconsumer.override.auto.offset.reset=latest":            "no-skipped-records",
+		"connector.class=x\nproducer.override.acks=1\nadmin.override.retries=many": "error: line 3: retries: must be .*",
 	} {
-		advice := prefixAdvice.FindStringSubmatch(describeResult(text, Options{Rules: set}))
-		require.NotNil(t, advice, text)
-		assert.Equal(t, []string{want.prefix, want.software}, advice[1:], text)
-		assert.Regexp(t, "^durable-writes", describeResult(text, Options{Rules: set, Prefix: advice[1], Software: advice[2]}), text)
+		assert.Regexp(t, "^"+want+"$", describeResult(text, o), text)
 	}
+	o.Software = librdkafka
+	assert.Equal(t, "durable-writes", describeResult("partitioner=random\nkafka.topic.request.required.acks=1", o))
 }
 
-func TestEveryLibrdkafkaAliasWithAPrefixAsksOnlyForTheMissingFlag(t *testing.T) {
-	o := Options{Rules: builtInRules(t), Software: "librdkafka/2.16.0"}
-	for key := range librdkafkaNames {
-		assert.Contains(t, describeResult("partitioner=random\nkafka."+key+"=1", o), "has a prefix; add --prefix kafka., or ", key)
+func TestAStreamsFileIsReadAsStreamsReadsIt(t *testing.T) {
+	o := Options{Rules: builtInRules(t)}
+	for text, want := range map[string]string{
+		"group.protocol=streams":                                                                                "",
+		"group.protocol=STREAMS\nacks=1\nsession.timeout.ms=2000":                                               "durable-writes",
+		"group.protocol=consumer":                                                                               "error: line 2: group.protocol: must be one of classic, streams",
+		"consumer.group.protocol=consumer\nsession.timeout.ms=10000":                                            "patient-sessions",
+		"acks=1\nconsumer.auto.offset.reset=latest":                                                             "durable-writes no-skipped-records",
+		"producer.acks=all\nacks=1":                                                                             "",
+		"main.consumer.session.timeout.ms=45000\nsession.timeout.ms=10000":                                      "",
+		"restore.consumer.session.timeout.ms=2000":                                                              "",
+		"global.consumer.retry.backoff.ms=1\nadmin.request.timeout.ms=1":                                        "no-retry-storms patient-requests",
+		"topic.compression.type=producer\npoll.ms=5\nstate.dir=/tmp":                                            "",
+		"request.timeout.ms=60000\ndelivery.timeout.ms=60050":                                                   "line 3: Java does not start.*", // Streams lingers for 100 ms
+		"processing.guarantee=exactly_once_v2\nenable.idempotence=false":                                        "",
+		"processing.guarantee=exactly_once_v2\nproducer.acks=1":                                                 "error: line 3: the client does not start.*",
+		"processing.guarantee=exactly_once_v2\ncommit.interval.ms=30000":                                        "line 3: Java does not start.*",
+		"processing.guarantee=exactly_once_v2\ncommit.interval.ms=30000\nproducer.transaction.timeout.ms=30000": "",
+		"commit.interval.ms=30000":                                                                              "",
+		"lingr.ms=5":                                                                                            `line 2: unknown key lingr.ms: did you mean linger.ms\? [^:]*`,
+	} {
+		assert.Regexp(t, "^"+want+"$", describeResult("application.id=shop\n"+text, o), text)
 	}
-}
-
-func TestTheAdviceForAJavaNameKeepsTheChosenLibrary(t *testing.T) {
-	for _, software := range []string{"kgo", "java/2.8"} {
-		o := Options{Rules: builtInRules(t), Software: software}
-		assert.Contains(t, describeResult("kafka.acks=1\nkafka.max.in.flight=3", o), "add --prefix kafka., or ", software)
-	}
+	assert.Contains(t, describeResult("group.id=a\ngroup.protocol=streams", o), "must be one of classic, consumer")
 }
 
 func TestAnApplicationsKeyBesideAKafkaKeyNeedsNoPrefix(t *testing.T) {
@@ -66,64 +74,43 @@ func TestAKeyThatARuleUsesNeedsNoPrefix(t *testing.T) {
 	assert.Equal(t, "own", describeResult("kafka.topic.acks=0", Options{Rules: set}))
 }
 
-const (
-	otherPrefixesNote   = "Kafka keys under other prefixes were not checked, such as "
-	otherPrefixesAdvice = "; check each prefix separately, if necessary in a copy of the file that has only its keys"
-	severalPrefixes     = "the file has several prefixes, and each needs its own check; see also "
-)
-
-func TestAPrefixNamesTheKafkaKeysThatItLeavesOut(t *testing.T) {
-	set := builtInRules(t)
-	for text, want := range map[string]string{
-		"kafka.consumer.group.id=a\nkafka.producer.acks=1":                                                   "kafka.producer.acks (line 2)",
-		"kafka.consumer.group.id=a\nkafka.acks=1":                                                            "kafka.acks (line 2)",
-		"kafka.bootstrap.servers=a:9092\nproducer.acks=1":                                                    "producer.acks (line 2)",
-		"kafka.consumer.group.id=a\nkafka.producer.request.required.acks=1":                                  "kafka.producer.request.required.acks (line 2)",
-		"kafka.linger.ms=5\nkafka.producer.enable-idempotence=false":                                         "kafka.producer.enable-idempotence (line 2)",
-		"consumer.group.id=a\nproducer.topic=orders\nproducer.acks=1\nproducer.retries=0\nadmin.client.id=b": "producer.acks (line 3), admin.client.id (line 5)",
-	} {
-		refusal := describeResult(text, Options{Rules: set})
-		assert.True(t, strings.HasSuffix(refusal, "\n"+severalPrefixes+want), refusal)
-		advice := prefixAdvice.FindStringSubmatch(refusal)
-		require.NotNil(t, advice, text)
-		assert.Equal(t, otherPrefixesNote+want+otherPrefixesAdvice, describeResult(text, Options{Rules: set, Prefix: advice[1]}))
-	}
-}
-
-func TestAFileWithOnePrefixGetsNoNoteAboutOthers(t *testing.T) {
-	set := builtInRules(t)
+func TestAPrefixNamesThePrefixesThatItLeavesOut(t *testing.T) {
+	o := Options{Rules: builtInRules(t), Prefix: "consumer."}
+	assert.Equal(t, "not checked: producer., (withheld); omit --prefix to check these prefixes too",
+		describeResult("consumer.group.id=a\nproducer.acks=1\nalice\\:hunter2@db.kafka.acks=1", o))
 	for text, prefix := range map[string]string{
-		"kafka.acks=all\nkafka.retries=99":                            "kafka.",
-		"kafka.acks=all\nproducer.topic=orders\nadmin.debug=true":     "kafka.",
-		"group.id=a\nproducer.acks=all":                               "producer.",
-		"application.id=a\nlinger.ms=5\nproducer.acks=all":            "producer.",
-		"producer.override.acks=all\nproducer.override.batch.size=99": "producer.override.",
-		"kafka.topic.acks=all":                                        "kafka.topic.",
+		"kafka.acks=all\nproducer.topic=orders\nadmin.debug=true": "kafka.",
+		"group.id=a\nproducer.acks=all":                           "producer.",
+		"kafka.topic.acks=all":                                    "kafka.topic.",
+		"billing.acks=all\norders.acks=1":                         "billing.",
 	} {
-		assert.NotContains(t, describeResult(text, Options{Rules: set}), severalPrefixes, text)
-		assert.Empty(t, describeResult(text, Options{Rules: set, Prefix: prefix}), text)
+		o.Prefix = prefix
+		assert.Empty(t, describeResult(text, o), text)
 	}
 }
 
-func TestTheListOfOtherPrefixesIsBoundedAndHasNoSecret(t *testing.T) {
+func TestTheNumberOfPrefixesIsBounded(t *testing.T) {
 	var text strings.Builder
-	text.WriteString("consumer.group.id=a\nproducer.client.id=hunter2\n" + strings.Repeat("long.", 500) + "kafka.acks=1\nalice\\:hunter2@db.kafka.acks=1\n")
 	for i := range 1000 {
 		fmt.Fprintf(&text, "app%d.kafka.acks=1\n", i)
 	}
-	for _, prefix := range []string{"", "consumer."} {
-		result := describeResult(text.String(), Options{Rules: builtInRules(t), Prefix: prefix})
-		assert.Contains(t, result, "producer.client.id (line 2), (withheld) (line 3), (withheld) (line 4), app0.kafka.acks (line 5), ")
-		assert.Contains(t, result, "app6.kafka.acks (line 11), and 993 more")
-		assert.NotContains(t, result, "hunter2")
-	}
+	assert.Contains(t, describeResult(text.String(), Options{Rules: builtInRules(t)}), "error: the file has more than 100 prefixes")
 }
 
-func TestAnUnknownKeyUnderAPrefixMayBeTheApplicationsOwn(t *testing.T) {
-	o := Options{Rules: builtInRules(t), Software: librdkafka}
-	assert.Regexp(t, "^error: line 2: .*; remove it$", describeResult("acks=1\ntopic=orders", o))
-	o.Prefix = "kafka."
-	assert.Regexp(t, "^error: line 2: .*; if the key is the application's own, check a copy of the file without it$", describeResult("kafka.acks=1\nkafka.topic=orders", o))
-	assert.Regexp(t, "^durable-writes", describeResult("kafka.acks=1", o))
-	assert.Contains(t, describeResult("kafka.acks=1\nkafka.buffer.memory=9", o), "; use queue.buffering.max.kbytes")
+func TestAnApplicationsOwnKeyPassesOnceItIsNamed(t *testing.T) {
+	set := builtInRules(t)
+	for _, tt := range []struct{ software, prefix, text, own string }{
+		{java, "", "acks=all\nlinger.seconds=3", "linger.seconds"},
+		{java, "", "kafka.acks=all\nkafka.ack=x", "ack"},
+		{java, "billing.", "billing.acks=all\nbilling.ack=x", "other,ack"},
+		{java, "", "acks=all\nadmin.retries=many", "admin.retries"},
+		{java, "", "application.id=a\ngroup.protocol=consumer", "application.id"},
+		{librdkafka, "kafka.", "kafka.acks=all\nkafka.topic=orders", "kafka.topic"},
+	} {
+		o := Options{Rules: set, Software: tt.software, Prefix: tt.prefix}
+		assert.Contains(t, describeResult(tt.text, o), "line 2: ", tt.text)
+		o.OwnKeys = tt.own
+		assert.Empty(t, describeResult(tt.text, o), tt.text)
+	}
+	assert.Contains(t, describeResult("acks=1", Options{Rules: set, OwnKeys: "acks"}), "error: --own-key acks names a Kafka key")
 }

@@ -76,8 +76,21 @@ func FromReport(r *pushconfig.Report, silent bool) *Client {
 	} else if r.Partial && c.stringValue("group.id") == "" {
 		delete(c.values, "inGroup")
 	}
+	if c.values["inGroup"] == false { // Java reports these keys although it does not use them
+		for _, key := range ClassicGroupKeys {
+			delete(c.values, key)
+		}
+	}
 	c.setKind(r.Kind)
 	return c
+}
+
+// ClassicGroupKeys have an effect only in a group with the classic protocol.
+var ClassicGroupKeys = []string{"heartbeat.interval.ms", "partition.assignment.strategy", "session.timeout.ms"}
+
+// IsClassic reports whether a value of group.protocol, which may be empty, selects the classic protocol.
+func IsClassic(protocol string) bool {
+	return !strings.EqualFold(protocol, "consumer") && !strings.EqualFold(protocol, "streams")
 }
 
 // differOnlyInHost compares the other fields that FromReport reads.
@@ -152,11 +165,14 @@ func (c *Client) numberValue(name string, fallback float64) float64 {
 	return fallback
 }
 
+var kindAttributes = map[string]pushconfig.Kind{
+	"producer": pushconfig.Producer, "consumer": pushconfig.Consumer, "share": pushconfig.Share, "admin": pushconfig.Admin,
+}
+
 func (c *Client) setKind(k pushconfig.Kind) {
-	c.values["producer"] = k.Has(pushconfig.Producer)
-	c.values["consumer"] = k.Has(pushconfig.Consumer)
-	c.values["share"] = k.Has(pushconfig.Share)
-	c.values["admin"] = k.Has(pushconfig.Admin)
+	for attribute, kind := range kindAttributes {
+		c.values[attribute] = k.Has(kind)
+	}
 }
 
 // setConfig converts a value to the type of its key and stores it. A value that does not parse is ignored.

@@ -39,9 +39,12 @@ func TestFixesAreAdaptedToTheClient(t *testing.T) {
 		{"java", "transactional.id=a delivery.timeout.ms=40000", "delivery-outlives-a-failover", "delivery.timeout.ms=120000"},
 		{"java", "request.timeout.ms=1000 delivery.timeout.ms=2000", "patient-requests", "request.timeout.ms=30000 and delivery.timeout.ms=30005"},
 		{"java", "linger.ms=0 request.timeout.ms=60000 delivery.timeout.ms=60000", "batches", "linger.ms=5 and delivery.timeout.ms=60005"},
+		{"java", "linger.ms=0 request.timeout.ms=2147483647 delivery.timeout.ms=2147483647", "batches", "linger.ms=5"},
+		{"java", "linger.ms=2147483647 request.timeout.ms=1000 delivery.timeout.ms=2147483647", "patient-requests", "request.timeout.ms=30000"},
+		{"java", "linger.ms=3000000000 delivery.timeout.ms=1000", "delivery-outlives-a-failover", "delivery.timeout.ms=2147483647"},
 		{"java", "client.id=connector-producer-a-0 enable.idempotence=false retries=0", "no-duplicates", "producer.override.enable.idempotence=true and producer.override.retries=2147483647"},
 		{"java", "client.id=connector-dlq-producer-a-0 acks=1", "durable-writes", "producer.override.acks=all"},
-		{"java", "client.id=connector-consumer-a-0 session.timeout.ms=10000", "patient-sessions", "consumer.override.session.timeout.ms=45000"},
+		{"java", "client.id=connector-consumer-a-0 group.id=a session.timeout.ms=10000", "patient-sessions", "consumer.override.session.timeout.ms=45000"},
 		{"java", "client.id=connector-adminclient-a-0 retry.backoff.ms=1", "no-retry-storms", "admin.override.retry.backoff.ms=100"},
 	} {
 		rule := &s.Rules[slices.IndexFunc(s.Rules, func(r Rule) bool { return r.Name == tt.rule })]

@@ -17,7 +17,7 @@ type Alter struct {
 
 	// Quotas, if not nil, validates or stores the quotas of the same command. It gets the error of the overrides, and
 	// returns the error of the whole change.
-	Quotas func(ctx context.Context, validateOnly bool, overridesErr error) error
+	Quotas func(ctx context.Context, s *Session, validateOnly bool, overridesErr error) error
 }
 
 func (r *Alter) prepare(ctx context.Context, s *Session, o *Options) (*Change, error) {
@@ -33,7 +33,7 @@ func (r *Alter) prepare(ctx context.Context, s *Session, o *Options) (*Change, e
 	changed, err := e.preview(ctx, edit)
 	quotasCtx, cancel := s.Timeout.WithDeadline(ctx)
 	defer cancel()
-	if err := r.withQuotas(quotasCtx, true, err); err != nil {
+	if err := r.withQuotas(quotasCtx, s, true, err); err != nil {
 		return nil, err
 	}
 	if len(r.Delete) > 0 {
@@ -54,19 +54,19 @@ func (r *Alter) prepare(ctx context.Context, s *Session, o *Options) (*Change, e
 				alterations[i].Until = alterations[i].Until.Add(waited)
 			}
 		}
-		return r.withQuotas(ctx, false, e.write(ctx, c, admin.AlterEdit(alterations...)))
+		return r.withQuotas(ctx, s, false, e.write(ctx, c, admin.AlterEdit(alterations...)))
 	}
 	return e.check(ctx, c)
 }
 
 // withQuotas calls r.Quotas even if the overrides have failed. The exception is a conflicting or hidden earlier change:
 // the quotas are then left alone, because the change has to be planned again.
-func (r *Alter) withQuotas(ctx context.Context, validateOnly bool, overridesErr error) error {
+func (r *Alter) withQuotas(ctx context.Context, s *Session, validateOnly bool, overridesErr error) error {
 	_, isConflict := errors.AsType[*cfgerrors.ConflictError](overridesErr)
 	if r.Quotas == nil || isConflict || errors.Is(overridesErr, cfgerrors.ErrStale) {
 		return overridesErr
 	}
-	return r.Quotas(ctx, validateOnly, overridesErr)
+	return r.Quotas(ctx, s, validateOnly, overridesErr)
 }
 
 // namedOverrides returns the stored overrides of the request's entities and keys.

@@ -115,12 +115,10 @@ func (a *app) printDriftSince(ctx context.Context, path string, filter *clientFi
 	}
 	unfiltered := clientFilter{rulesFile: filter.rulesFile}
 	return a.withClients(ctx, &unfiltered, func(all []*fleet.Client) error {
-		filter.rules = unfiltered.rules
-		filter.now = unfiltered.now
 		current := snapshot.FileOfClients(all)
 		isSelected := func(c snapshot.Client) bool {
-			noOverrides := fleet.Scope{Now: filter.now}
-			return filter.selectFrom(noOverrides.Clients([]admin.ClientReport{{Report: c.Report, Silent: c.Silent}}, filter.rules)) != nil
+			noOverrides := fleet.Scope{Now: unfiltered.now}
+			return filter.selectFrom(noOverrides.Clients([]admin.ClientReport{{Report: c.Report, Silent: c.Silent}}, unfiltered.rules)) != nil
 		}
 		selected := slices.DeleteFunc(slices.Concat(saved.Clients, current.Clients), func(c snapshot.Client) bool { return len(filter.conditions) > 0 && !isSelected(c) })
 		if err := checkDriftNames(filter, keys, selected); err != nil {

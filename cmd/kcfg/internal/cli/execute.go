@@ -18,8 +18,8 @@ import (
 	"github.com/kcfg-go/kcfg/internal/control"
 )
 
-// runChange connects to the cluster, and carries out the request that newRequest returns.
-func (a *app) runChange(ctx context.Context, flags *planFlags, newRequest func(session) change.Request) (err error) {
+// runChange connects to the cluster, and carries out the request.
+func (a *app) runChange(ctx context.Context, flags *planFlags, request change.Request) (err error) {
 	if err := flags.validate(); err != nil {
 		return err
 	}
@@ -33,7 +33,7 @@ func (a *app) runChange(ctx context.Context, flags *planFlags, newRequest func(s
 	// Ignore the session's context, because the operator may stay at the prompt for longer than --timeout.
 	return a.withSession(ctx, func(_ context.Context, s session) error {
 		out := &console{progressPrinter: a.newProgressPrinter(), flags: flags}
-		c, err := s.Run(ctx, newRequest(s), &flags.Options, out)
+		c, err := s.Run(ctx, request, &flags.Options, out)
 		if c == nil || a.printer.IsTable() {
 			return err
 		}
@@ -43,11 +43,6 @@ func (a *app) runChange(ctx context.Context, flags *planFlags, newRequest func(s
 		}
 		return errors.Join(err, a.printer.Print(out.view, nil))
 	})
-}
-
-// fixed adapts a request that needs no session to runChange.
-func fixed(r change.Request) func(session) change.Request {
-	return func(session) change.Request { return r }
 }
 
 // console implements change.Console.

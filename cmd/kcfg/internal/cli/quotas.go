@@ -46,9 +46,9 @@ func (s session) describeQuotas(ctx context.Context, entity configEntity) ([]con
 			components = append(components, c)
 		}
 	}
-	connect.AskSeedNext(s.cl)
-	got, err := s.kafka.DescribeClientQuotas(ctx, false, components)
-	if control.Unsupported(ctx, s.cl, kmsg.DescribeClientQuotas, err) {
+	connect.AskSeedNext(s.Kgo)
+	got, err := kadm.NewClient(s.Kgo).DescribeClientQuotas(ctx, false, components)
+	if control.Unsupported(ctx, s.Kgo, kmsg.DescribeClientQuotas, err) {
 		return nil, errNoQuotas
 	}
 	if err != nil {
@@ -141,8 +141,8 @@ func (alt *alteration) countQuotaClients(ctx context.Context, s session) (int, e
 	if err != nil {
 		return 0, err
 	}
-	connect.AskSeedNext(s.cl)
-	quotas, err := s.kafka.DescribeClientQuotas(ctx, false, nil)
+	connect.AskSeedNext(s.Kgo)
+	quotas, err := kadm.NewClient(s.Kgo).DescribeClientQuotas(ctx, false, nil)
 	if err != nil {
 		return 0, err
 	}

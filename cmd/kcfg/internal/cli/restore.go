@@ -45,7 +45,7 @@ func (a *app) restoreCommand() *cobra.Command {
 			if cmd.Flags().Changed("replicas") && fromFlags.Replicas < 1 {
 				return errors.New("--replicas must be greater than zero")
 			}
-			file, err := readOverrideFiles(args, false)
+			file, err := a.readOverrideFiles(args, false)
 			if err != nil {
 				return err
 			}
@@ -59,7 +59,7 @@ func (a *app) restoreCommand() *cobra.Command {
 			} else if cmd.Flags().Changed("suspended") {
 				backup.Suspension = nil
 			}
-			return a.runChange(cmd.Context(), &flags, fixed(change.Restore{Backup: backup, ExportedInterval: exportedInterval, Suspends: suspend}))
+			return a.runChange(cmd.Context(), &flags, change.Restore{Backup: backup, ExportedInterval: exportedInterval, Suspends: suspend})
 		},
 	}
 	fs := cmd.Flags()
@@ -80,8 +80,6 @@ func (a *app) backupOf(file *overridefile.File, b admin.Backup) (admin.Backup, e
 	switch {
 	case err != nil:
 		return b, fmt.Errorf("the file's interval is invalid: %w", err)
-	case file.Prefix != a.topicsPrefix:
-		return b, fmt.Errorf("the file has the topics prefix %q, but the command has %q; correct --topics-prefix, KCFG_TOPICS_PREFIX or the file", file.Prefix, a.topicsPrefix)
 	case b.Interval != 0 && (b.Interval < dynconfig.MinInterval || b.Interval > dynconfig.MaxInterval):
 		return b, errors.New("the interval must be from 1s to 24h")
 	}

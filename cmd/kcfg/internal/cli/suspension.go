@@ -27,7 +27,7 @@ Unless you set --max-clients, the command needs only the overrides topic and wai
 for reports. With --yes, it then suspends the overrides before it shows the effect.`,
 		Example: `  kcfg suspend --reason "ruling out overrides during an incident" --yes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.runChange(cmd.Context(), &flags, fixed(change.Suspension{Suspended: true}))
+			return a.runChange(cmd.Context(), &flags, change.Suspension{Suspended: true})
 		},
 	}
 	flags.addFlags(cmd.Flags())
@@ -41,7 +41,7 @@ func (a *app) resumeCommand() *cobra.Command {
 		Long:    "End a suspension, so that clients apply their overrides again.",
 		Example: `  kcfg resume --yes`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			return a.runChange(cmd.Context(), &flags, fixed(change.Suspension{Suspended: false}))
+			return a.runChange(cmd.Context(), &flags, change.Suspension{Suspended: false})
 		},
 	}
 	flags.addFlags(cmd.Flags())

@@ -100,9 +100,7 @@ func (w *waitReporter) OnBrokerThrottle(_ kgo.BrokerMetadata, d time.Duration, _
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.throttles++
-	if until := time.Now().Add(d); until.After(w.throttledUntil) {
-		w.throttledUntil = until
-	}
+	w.throttledUntil = timex.Latest(w.throttledUntil, time.Now().Add(d))
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.

@@ -29,13 +29,9 @@ func (c *Client) JoinsOrLeaves(change dynconfig.Override) bool {
 	}
 	reported := findReported(c.reported, change.Key)
 	return reported != nil && slices.ContainsFunc([]*dynconfig.Trial{change.Trial, change.Before.Trial}, func(t *dynconfig.Trial) bool {
-		if t == nil {
+		if t == nil || trialValue(t) == k.Value {
 			return false
 		}
-		value := "" // in a report, the configured value
-		if t.Value != nil {
-			value = *t.Value
-		}
-		return value != k.Value && (value == reported.Value || value == reported.InForce)
+		return trialValue(t) == reported.Value || trialValue(t) == reported.InForce
 	})
 }

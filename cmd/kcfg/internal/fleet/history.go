@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"slices"
 	"time"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
@@ -40,12 +41,7 @@ func History(events []dynconfig.Event, now time.Time) (rows []HistoryRow) {
 		row.State = output.ChangeState(e, now)
 		row.Others = len(e.Overrides) - 1
 		if !e.Undone {
-			row.CanUndo = !e.Restored
-			for _, o := range e.Overrides {
-				if changedLater[o.Target()] {
-					row.CanUndo = false
-				}
-			}
+			row.CanUndo = !e.Restored && !slices.ContainsFunc(e.Overrides, func(o dynconfig.Override) bool { return changedLater[o.Target()] })
 			for _, o := range e.Overrides { // afterwards, because one change can have several records of a target
 				changedLater[o.Target()] = true
 			}
@@ -66,13 +62,8 @@ func History(events []dynconfig.Event, now time.Time) (rows []HistoryRow) {
 
 // headerAction returns the subcommand that wrote a header, which it infers from the previous header.
 func headerAction(h *dynconfig.Header, earlier []dynconfig.Event) string {
-	wasSuspended := false
-	for _, e := range earlier {
-		if e.Header != nil {
-			wasSuspended = e.Header.Suspended
-			break
-		}
-	}
+	previous := slices.IndexFunc(earlier, func(e dynconfig.Event) bool { return e.Header != nil })
+	wasSuspended := previous >= 0 && earlier[previous].Header.Suspended
 	switch {
 	case h.Restored && !h.Suspended:
 		return "restore"

@@ -25,6 +25,16 @@ func NewOverrideIndex(all []dynconfig.Override) *OverrideIndex {
 	return x
 }
 
+// of returns the overrides of exactly these entities.
+func (x *OverrideIndex) of(entities ...dynconfig.Entity) (found []dynconfig.Override) {
+	for _, e := range entities {
+		for _, i := range x.byEntity[e] {
+			found = append(found, x.all[i])
+		}
+	}
+	return found
+}
+
 // MayTarget yields each override for which [MayTarget] is true, with its position, in no particular order. A client that
 // withholds its user can match every override, so only such a client needs a scan.
 func (x *OverrideIndex) MayTarget(r *pushconfig.Report) iter.Seq2[int, *dynconfig.Override] {

@@ -46,8 +46,7 @@ func TestRolloutCountsEachClientOnce(t *testing.T) {
 	assert.Equal(t, []Count{{"1", 5}, {"5", 3}}, r.Effective, "without the silent client")
 	assert.Equal(t, changeTime.Add(90*time.Second), r.LastPoll)
 	assert.Contains(t, r.PollProblem, "no Read ACL")
-	assert.Same(t, clients[5], r.RefusedBy)
-	assert.Equal(t, "first", r.Refusal.Reason)
+	assert.Equal(t, "first", r.Refusal)
 	assert.Equal(t, map[string]int{
 		"pending": 2, "pending: " + r.PollProblem: 1, "refused: first": 1, "refused: second": 1, "idle: " + clients[7].Keys[0].Reason: 1, "silent": 1,
 	}, r.Reasons)

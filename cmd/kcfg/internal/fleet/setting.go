@@ -1,8 +1,8 @@
 package fleet
 
 import (
+	"maps"
 	"slices"
-	"strings"
 )
 
 // Setting is one configuration key of an application, with its effective value.
@@ -46,18 +46,14 @@ func (a *Application) Settings(all []*Client) []Setting {
 		}
 	}
 	out := make([]Setting, 0, len(rows))
-	for key, s := range rows {
-		for value, n := range values[key] {
-			if value != s.Value && !IsIdentifyingKey(key) {
-				s.Others = append(s.Others, Count{value, n})
-			}
+	for _, key := range slices.Sorted(maps.Keys(rows)) {
+		s := rows[key]
+		if !IsIdentifyingKey(key) {
+			delete(values[key], s.Value)
+			s.Others = sortedCounts(values[key])
 		}
-		slices.SortFunc(s.Others, mostFrequentFirst)
 		out = append(out, *s)
 	}
-	slices.SortFunc(out, func(x, y Setting) int {
-		return strings.Compare(x.Key, y.Key)
-	})
 	return out
 }
 

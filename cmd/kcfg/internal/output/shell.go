@@ -25,3 +25,19 @@ func Flag(name, value string) string {
 	}
 	return "--" + name + " " + Shell(value)
 }
+
+// Command returns a suggested kcfg command for the topics with the given prefix. args must already be quoted.
+func Command(prefix, subcommand string, args ...string) string {
+	if prefix != "" {
+		subcommand += " " + Flag("topics-prefix", prefix)
+	}
+	return strings.Join(append([]string{"kcfg", subcommand}, args...), " ")
+}
+
+// ChangeFlag returns the flag of "kcfg alter" that sets a key, or deletes the key if value is nil.
+func ChangeFlag(key string, value *string) string {
+	if value == nil {
+		return "--delete " + Shell(key)
+	}
+	return "--set " + Shell(key+"="+*value)
+}

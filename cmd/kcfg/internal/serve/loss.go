@@ -7,6 +7,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 )
@@ -53,6 +54,6 @@ func (t *team) detectLoss(reports admin.Reports, stored admin.Overrides, err err
 		Prefix:  t.prefix,
 		Cause:   "The topic " + t.prefix + "_kcfg_dynamic_configs " + cause,
 		Since:   now.UTC(),
-		Command: t.command("restore FILE"),
+		Command: output.Command(t.prefix, "restore FILE"),
 	}
 }

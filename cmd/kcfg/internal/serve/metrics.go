@@ -92,7 +92,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 			id = *o.ClientID
 		}
 		for state, n := range o.States {
-			overrides[[4]string{o.User, id, o.Key, state}] += n
+			overrides[[4]string{o.User, id, o.Key, string(state)}] += n
 		}
 	}
 	for labels, n := range overrides {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 )
@@ -113,7 +114,7 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, short
 		m.Ready = m.Ready || !t.readAt.IsZero()
 		m.Loading = m.Loading || t.readAt.IsZero() && t.problem == nil
 		if s := t.overrides.Suspension; s != nil {
-			shown := suspension{*s, t.prefix, t.command("resume")}
+			shown := suspension{*s, t.prefix, output.Command(t.prefix, "resume")}
 			withholdOrigin(&shown.By, &shown.Reason)
 			m.Suspensions = append(m.Suspensions, shown)
 		}

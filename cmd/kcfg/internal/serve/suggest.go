@@ -14,14 +14,14 @@ func (t *team) removeCommand(o dynconfig.Override) string {
 	if withholdTarget(new(o.Entity.User()), fleet.ClientIDOf(o.Entity)) {
 		return ""
 	}
-	action := "--delete " + output.Shell(o.Key)
-	if o.Trial != nil && o.Standing != nil {
-		action = "--set " + output.Shell(o.Key+"="+*o.Standing)
+	action := output.ChangeFlag(o.Key, nil)
+	if o.Trial != nil {
+		action = output.ChangeFlag(o.Key, o.Standing)
 	}
 	if id, hasID := o.Entity.ClientID(); hasID {
 		action = output.Flag("client-id", id) + " " + action
 	}
-	return t.command("alter", output.Flag("user", o.Entity.User()), action)
+	return output.Command(t.prefix, "alter", output.Flag("user", o.Entity.User()), action)
 }
 
 // removeRefusedCommand returns the removeCommand for the stored override that a client refuses, or else "".

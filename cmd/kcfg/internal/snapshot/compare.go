@@ -226,3 +226,64 @@ func findChanges(old, current []variant) (out []Change) {
 	slices.SortFunc(out, func(a, b Change) int { return cmp.Or(cmp.Compare(a.Key, b.Key), cmp.Compare(a.To, b.To)) })
 	return out
 }
+
+// family is a set of applications that were renamed, split or merged between two snapshots. The set is
+// compared as a whole: after a split, each part would differ from the original application although no client
+// changed.
+type family struct {
+	size    int // the number of applications
+	changes []Change
+}
+
+// familyOf returns the family of an application, and caches it for every member.
+func (s *Snapshot) familyOf(key fleet.Key, before *Snapshot, cache map[fleet.Key]*family) *family {
+	if f := cache[key]; f != nil {
+		return f
+	}
+	f := new(family)
+	var old, current []variant
+	for queue := []fleet.Key{key}; len(queue) > 0; queue = queue[1:] {
+		member := queue[0]
+		if cache[member] != nil {
+			continue
+		}
+		cache[member] = f
+		f.size++
+		old = append(old, before.applications[member]...)
+		current = append(current, s.applications[member]...)
+		queue = append(queue, s.keysIn(before, member)...)
+		queue = append(queue, before.keysIn(s, member)...)
+	}
+	if old != nil && current != nil {
+		f.changes = findChanges(old, current)
+	}
+	return f
+}
+
+// changesOf returns the changes that affect the member with the given current clients.
+func (f *family) changesOf(current []variant) (out []Change) {
+	if f.size == 1 || f.changes == nil {
+		return f.changes
+	}
+	values := valueUses(nil, current)
+	for _, change := range f.changes {
+		if change.To != "" {
+			change.Clients = countUses(values, change.Key, change.To)
+		}
+		if change.Clients > 0 && len(current) > 0 {
+			out = append(out, change)
+		}
+	}
+	return out
+}
+
+func countUses(values map[configKey][]valueUse, key, value string) (clients int) {
+	for k, all := range values {
+		for _, u := range all {
+			if k.name == key && u.value == value {
+				clients += u.now
+			}
+		}
+	}
+	return clients
+}

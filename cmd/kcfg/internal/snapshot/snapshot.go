@@ -3,8 +3,7 @@
 //
 //	file.go      the clients at one moment, as "kcfg clients --output json" prints them
 //	snapshot.go  the clients grouped by application, with identical clients stored once
-//	compare.go   the differences between two snapshots
-//	renamed.go   applications whose name differs between two snapshots
+//	compare.go   the differences between two snapshots, in which an application can have different names
 //	daily.go     one snapshot per day, in memory and in a directory
 package snapshot
 
@@ -76,4 +75,43 @@ func (f *File) Snapshot() *Snapshot {
 		}
 	}
 	return s
+}
+
+// identity distinguishes clients that have the same [fleet.BaseKey].
+type identity struct {
+	application fleet.Key
+	statedName  string
+	mainClass   string
+}
+
+// matches reports whether the identities agree in every field that both report.
+func (id identity) matches(other identity) bool {
+	agree := func(a, b string) bool { return a == b || a == "" || b == "" }
+	return agree(id.statedName, other.statedName) && agree(id.mainClass, other.mainClass)
+}
+
+func (s *Snapshot) addIdentity(key fleet.Key, r *pushconfig.Report) {
+	base := fleet.BaseKey(r)
+	id := identity{key, r.ApplicationName, r.MainClass}
+	if !slices.Contains(s.identities[base], id) {
+		s.identities[base] = append(s.identities[base], id)
+		s.bases[key] = append(s.bases[key], base)
+	}
+}
+
+// keysIn returns the keys that the clients of an application have in another snapshot.
+func (s *Snapshot) keysIn(other *Snapshot, key fleet.Key) (keys []fleet.Key) {
+	for _, base := range s.bases[key] {
+		for _, id := range s.identities[base] {
+			if id.application != key {
+				continue
+			}
+			for _, candidate := range other.identities[base] {
+				if id.matches(candidate) {
+					keys = append(keys, candidate.application)
+				}
+			}
+		}
+	}
+	return keys
 }

@@ -1,0 +1,123 @@
+package serve
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/sensitive"
+)
+
+// search returns the clients that match the request's q parameter, or all clients if q is empty.
+func (m *model) search(r *http.Request) ([]*fleet.Client, error) {
+	q := strings.TrimSpace(r.FormValue("q"))
+	if q == "" {
+		return m.Clients, nil
+	}
+	if len(q) > maxQuery {
+		return nil, fmt.Errorf("the search is too long; use at most %d bytes", maxQuery)
+	}
+	s, err := rules.ParseSearch(q)
+	if err != nil {
+		return nil, err
+	}
+	var found []*fleet.Client
+	for _, c := range m.Clients {
+		if s.Selects(c.Checked) {
+			found = append(found, c)
+		}
+	}
+	return found, nil
+}
+
+func clientsPage(m *model, r *http.Request) (any, error) {
+	found, err := m.search(r)
+	return paginate(r, found), err
+}
+
+// applicationsPage returns the applications that match the search. By default, those with a failing override come
+// first, and then those with the most severe violations.
+func applicationsPage(m *model, r *http.Request) (any, error) {
+	found, err := m.search(r)
+	all := slices.Clone(m.applicationsOf(found))
+	slices.SortStableFunc(all, func(a, b *fleet.Application) int {
+		switch r.FormValue("sort") {
+		case "name":
+			return 0
+		case "clients":
+			return b.Count - a.Count
+		case "owner":
+			return strings.Compare(a.Owner, b.Owner)
+		}
+		if a.IsFailing() != b.IsFailing() {
+			return b.States[string(fleet.Failing)] - a.States[string(fleet.Failing)]
+		}
+		return cmp.Or(fleet.SeverityRank(a.Severity())-fleet.SeverityRank(b.Severity()), len(b.Masked)-len(a.Masked), len(b.Violations)-len(a.Violations))
+	})
+	p := paginate(r, all)
+	p.Clients = len(found)
+	return p, err
+}
+
+// groupsPage returns the groups that match every word of the search. By default, the groups with the most
+// members that do not report come first.
+func groupsPage(m *model, r *http.Request) (any, error) {
+	words := strings.Fields(strings.ToLower(r.FormValue("q")))
+	var found []fleet.ConsumerGroup
+	for i := range m.Groups {
+		if !slices.ContainsFunc(words, func(word string) bool { return !groupMatches(&m.Groups[i], word) }) {
+			found = append(found, m.Groups[i])
+		}
+	}
+	slices.SortStableFunc(found, func(a, b fleet.ConsumerGroup) int {
+		switch r.FormValue("sort") {
+		case "name":
+			return 0
+		case "lag":
+			return cmp.Compare(b.Lag, a.Lag)
+		}
+		return mostUnreportedFirst(a, b)
+	})
+	return paginate(r, found), nil
+}
+
+func mostUnreportedFirst(a, b fleet.ConsumerGroup) int {
+	return b.Members - b.Reporting - a.Members + a.Reporting
+}
+
+func groupMatches(g *fleet.ConsumerGroup, word string) bool {
+	return strings.Contains(strings.ToLower(g.Name), word) || slices.ContainsFunc(g.Described, func(m fleet.GroupMember) bool {
+		// A match would reveal a part of a withheld client ID.
+		if strings.Contains(strings.ToLower(m.ClientID), word) && sensitive.CheckName(m.ClientID) == sensitive.NotSensitive {
+			return true
+		}
+		return strings.Contains(m.Host, word)
+	})
+}
+
+// historyPage returns the rows that contain every word of the search.
+func historyPage(m *model, r *http.Request) (any, error) {
+	words := strings.Fields(strings.ToLower(r.FormValue("q")))
+	var found []historyRow
+	for i := range m.History {
+		if len(words) == 0 || m.History[i].contains(words) {
+			found = append(found, m.History[i])
+		}
+	}
+	return paginate(r, found), nil
+}
+
+func (r *historyRow) contains(words []string) bool {
+	fields := []string{r.Prefix, r.By, r.Reason, r.Action, r.User, r.Key, r.State}
+	for _, optional := range []*string{r.ClientID, r.Before, r.After} {
+		if optional != nil {
+			fields = append(fields, *optional)
+		}
+	}
+	text := strings.ToLower(strings.Join(fields, " "))
+	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
+}

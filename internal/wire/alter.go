@@ -44,10 +44,7 @@ func (r *AlterClientConfigsRequest) fields(c *codec) {
 func (r *AlterClientConfigsRequest) AppendTo(dst []byte) []byte { return encode(r, dst) }
 
 // ReadFrom reads a body.
-func (r *AlterClientConfigsRequest) ReadFrom(src []byte) error {
-	*r = AlterClientConfigsRequest{header: r.header}
-	return decode(r, src)
-}
+func (r *AlterClientConfigsRequest) ReadFrom(src []byte) error { return decode(r, src) }
 
 // ResponseKind returns an empty response.
 func (r *AlterClientConfigsRequest) ResponseKind() kmsg.Response {
@@ -82,10 +79,7 @@ func (r *AlterClientConfigsResponse) fields(c *codec) {
 func (r *AlterClientConfigsResponse) AppendTo(dst []byte) []byte { return encode(r, dst) }
 
 // ReadFrom reads a body.
-func (r *AlterClientConfigsResponse) ReadFrom(src []byte) error {
-	*r = AlterClientConfigsResponse{header: r.header}
-	return decode(r, src)
-}
+func (r *AlterClientConfigsResponse) ReadFrom(src []byte) error { return decode(r, src) }
 
 // RequestKind returns an empty request.
 func (r *AlterClientConfigsResponse) RequestKind() kmsg.Request {

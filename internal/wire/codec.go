@@ -44,6 +44,7 @@ func encode(m message, dst []byte) []byte {
 	return c.dst
 }
 
+// decode overwrites every field, so a message can be read more than once.
 func decode(m message, src []byte) error {
 	c := codec{flexible: m.IsFlexible(), reading: true, src: kbin.Reader{Src: src}}
 	c.message(m)
@@ -77,37 +78,19 @@ func (c *codec) tags() {
 	}
 }
 
-func (c *codec) bool(v *bool) {
+// scalar reads or writes a value of a fixed size.
+func scalar[T any](c *codec, v *T, read func(*kbin.Reader) T, write func([]byte, T) []byte) {
 	if c.reading {
-		*v = c.src.Bool()
+		*v = read(&c.src)
 	} else {
-		c.dst = kbin.AppendBool(c.dst, *v)
+		c.dst = write(c.dst, *v)
 	}
 }
 
-func (c *codec) int8(v *int8) {
-	if c.reading {
-		*v = c.src.Int8()
-	} else {
-		c.dst = kbin.AppendInt8(c.dst, *v)
-	}
-}
-
-func (c *codec) int16(v *int16) {
-	if c.reading {
-		*v = c.src.Int16()
-	} else {
-		c.dst = kbin.AppendInt16(c.dst, *v)
-	}
-}
-
-func (c *codec) int32(v *int32) {
-	if c.reading {
-		*v = c.src.Int32()
-	} else {
-		c.dst = kbin.AppendInt32(c.dst, *v)
-	}
-}
+func (c *codec) bool(v *bool)   { scalar(c, v, (*kbin.Reader).Bool, kbin.AppendBool) }
+func (c *codec) int8(v *int8)   { scalar(c, v, (*kbin.Reader).Int8, kbin.AppendInt8) }
+func (c *codec) int16(v *int16) { scalar(c, v, (*kbin.Reader).Int16, kbin.AppendInt16) }
+func (c *codec) int32(v *int32) { scalar(c, v, (*kbin.Reader).Int32, kbin.AppendInt32) }
 
 func (c *codec) string(v *string) {
 	p := v
@@ -178,6 +161,7 @@ func nullableArray[T any](c *codec, v *[]T, element func(*T)) {
 		n = c.src.ArrayLen()
 	}
 	if n < 0 {
+		*v = nil
 		return
 	}
 	*v = []T{}

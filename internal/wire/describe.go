@@ -50,10 +50,7 @@ func (r *DescribeClientConfigsRequest) fields(c *codec) {
 func (r *DescribeClientConfigsRequest) AppendTo(dst []byte) []byte { return encode(r, dst) }
 
 // ReadFrom reads a body.
-func (r *DescribeClientConfigsRequest) ReadFrom(src []byte) error {
-	*r = DescribeClientConfigsRequest{header: r.header}
-	return decode(r, src)
-}
+func (r *DescribeClientConfigsRequest) ReadFrom(src []byte) error { return decode(r, src) }
 
 // ResponseKind returns an empty response.
 func (r *DescribeClientConfigsRequest) ResponseKind() kmsg.Response {
@@ -96,10 +93,7 @@ func (r *DescribeClientConfigsResponse) fields(c *codec) {
 func (r *DescribeClientConfigsResponse) AppendTo(dst []byte) []byte { return encode(r, dst) }
 
 // ReadFrom reads a body.
-func (r *DescribeClientConfigsResponse) ReadFrom(src []byte) error {
-	*r = DescribeClientConfigsResponse{header: r.header}
-	return decode(r, src)
-}
+func (r *DescribeClientConfigsResponse) ReadFrom(src []byte) error { return decode(r, src) }
 
 // RequestKind returns an empty request.
 func (r *DescribeClientConfigsResponse) RequestKind() kmsg.Request {

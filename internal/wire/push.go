@@ -64,6 +64,7 @@ const instanceTag = 10_000
 func (r *PushConfigRequest) tags(c *codec) {
 	switch {
 	case c.reading:
+		r.ClientInstanceID = [16]byte{}
 		for n := c.src.Uvarint(); n > 0 && c.src.Ok(); n-- {
 			tag := c.src.Uvarint()
 			value := c.src.Span(int(c.src.Uvarint()))
@@ -84,10 +85,7 @@ func (r *PushConfigRequest) tags(c *codec) {
 func (r *PushConfigRequest) AppendTo(dst []byte) []byte { return encode(r, dst) }
 
 // ReadFrom reads a body.
-func (r *PushConfigRequest) ReadFrom(src []byte) error {
-	*r = PushConfigRequest{header: r.header}
-	return decode(r, src)
-}
+func (r *PushConfigRequest) ReadFrom(src []byte) error { return decode(r, src) }
 
 // ResponseKind returns an empty response.
 func (r *PushConfigRequest) ResponseKind() kmsg.Response {
@@ -116,10 +114,7 @@ func (r *PushConfigResponse) fields(c *codec) {
 func (r *PushConfigResponse) AppendTo(dst []byte) []byte { return encode(r, dst) }
 
 // ReadFrom reads a body.
-func (r *PushConfigResponse) ReadFrom(src []byte) error {
-	*r = PushConfigResponse{header: r.header}
-	return decode(r, src)
-}
+func (r *PushConfigResponse) ReadFrom(src []byte) error { return decode(r, src) }
 
 // RequestKind returns an empty request.
 func (r *PushConfigResponse) RequestKind() kmsg.Request {

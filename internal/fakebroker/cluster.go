@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -112,15 +113,12 @@ func (c *Cluster) Kfake() *kfake.Cluster { return c.fake }
 // CloseConnections closes the connections to the given brokers, or to all brokers if none is given.
 func (c *Cluster) CloseConnections(nodes ...int32) {
 	c.mu.Lock()
-	var closing []*conn
-	for cxn := range c.conns {
-		if len(nodes) == 0 || slices.Contains(nodes, cxn.node.id) {
-			closing = append(closing, cxn)
-		}
-	}
+	open := slices.Collect(maps.Keys(c.conns))
 	c.mu.Unlock()
-	for _, cxn := range closing {
-		cxn.close()
+	for _, cxn := range open {
+		if len(nodes) == 0 || slices.Contains(nodes, cxn.node.id) {
+			cxn.close()
+		}
 	}
 }
 

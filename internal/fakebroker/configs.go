@@ -2,8 +2,10 @@ package fakebroker
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -30,16 +32,10 @@ func aclResource(t kmsg.ConfigResourceType, name string) (resource, *kerr.Error)
 // isAuthorized reports whether a client may perform an operation on a resource. Unlike in released Kafka, an
 // ACL on the cluster covers every resource.
 func (c *Cluster) isAuthorized(from Context, op kmsg.ACLOperation, target resource) bool {
-	if c.cfg.grants == nil {
-		return true
-	}
-	for _, g := range c.cfg.grants {
-		if g.Principal == "User:"+from.Principal && (g.Operation == op || g.Operation == kmsg.ACLOperationAll) &&
-			(g.Resource == kmsg.ACLResourceTypeCluster || g.Resource == target.typ && g.Name == target.name) {
-			return true
-		}
-	}
-	return false
+	return c.cfg.grants == nil || slices.ContainsFunc(c.cfg.grants, func(g kfake.ACL) bool {
+		return g.Principal == "User:"+from.Principal && (g.Operation == op || g.Operation == kmsg.ACLOperationAll) &&
+			(g.Resource == kmsg.ACLResourceTypeCluster || g.Resource == target.typ && g.Name == target.name)
+	})
 }
 
 func deniedMessage(op kmsg.ACLOperation, target resource) string {

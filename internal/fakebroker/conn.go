@@ -1,6 +1,7 @@
 package fakebroker
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -128,11 +129,7 @@ func (cxn *conn) handleNextRequest() error {
 		if fault != nil && fault.ThrottleMillis != 0 {
 			reflect.ValueOf(resp).Elem().FieldByName("ThrottleMillis").SetInt(int64(fault.ThrottleMillis))
 		}
-		if err := cxn.send(r.encodeResponse(resp), pending); err != nil {
-			return err
-		}
-		cxn.idle <- struct{}{}
-		return nil
+		return cxn.send(r.encodeResponse(resp), pending)
 	}
 	if counter.hasNoResponse() {
 		cxn.idle <- struct{}{}
@@ -149,27 +146,19 @@ func (cxn *conn) Write(p []byte) (int, error) {
 	if pending == nil {
 		return cxn.Conn.Write(p)
 	}
-	frame := p
-	if pending.editResponse != nil {
-		var err error
-		if frame, err = pending.patchResponse(p, pending.editResponse); err != nil {
-			return 0, err
-		}
+	frame, err := pending.patchResponse(p, pending.editResponse)
+	if err == nil {
+		err = cxn.send(frame, pending)
 	}
-	if err := cxn.send(frame, pending); err != nil {
+	if err != nil {
 		return 0, err
 	}
-	cxn.idle <- struct{}{}
 	return len(p), nil
 }
 
-// send writes a response, applying the fault if there is one.
-func (cxn *conn) send(frame []byte, pending *pendingRequest) error {
-	f := pending.fault
-	if f == nil {
-		_, err := cxn.Conn.Write(frame)
-		return err
-	}
+// send writes a response, applying the fault if there is one. The connection then handles its next request.
+func (cxn *conn) send(frame []byte, pending *pendingRequest) (err error) {
+	f := cmp.Or(pending.fault, new(Fault))
 	if f.Delay != 0 {
 		var elapsed <-chan time.Time
 		if f.Delay > 0 {
@@ -192,7 +181,6 @@ func (cxn *conn) send(frame []byte, pending *pendingRequest) error {
 		return errScripted
 	}
 	if f.Edit != nil {
-		var err error
 		if frame, err = pending.patchResponse(frame, func(resp kmsg.Response) { f.Edit(pending.Request, resp) }); err != nil {
 			return err
 		}
@@ -200,8 +188,11 @@ func (cxn *conn) send(frame []byte, pending *pendingRequest) error {
 	if f.Body != nil {
 		frame = setFrameSize(append(frame[:8:8], f.Body...)) // keep the size prefix and the correlation ID
 	}
-	_, err := cxn.Conn.Write(frame)
-	return err
+	if _, err := cxn.Conn.Write(frame); err != nil {
+		return err
+	}
+	cxn.idle <- struct{}{}
+	return nil
 }
 
 // processRequest returns the response to a request without sending it. It returns nil if kfake must handle the

@@ -59,35 +59,24 @@ func enforceNameLimits(pending *pendingRequest) kmsg.Response {
 	return nil
 }
 
-// checkNames returns the refusal for the first name in part of a request that is too long, or the zero
-// refusal.
-func checkNames(req kmsg.Request, name string, part reflect.Value) (r refusal) {
-	eachString(name, part, func(field, text string) {
-		if r.code == 0 {
-			r = checkName(req, field, text)
-		}
-	})
-	return r
-}
-
-// eachString calls fn with every string in v and the name of the field that holds it.
-func eachString(field string, v reflect.Value, fn func(field, text string)) {
+// checkNames returns the refusal for the first name that is too long in v, which is the named field of a request or a
+// part of that field. Otherwise, it returns the zero refusal.
+func checkNames(req kmsg.Request, field string, v reflect.Value) (r refusal) {
 	switch v.Kind() {
 	case reflect.String:
-		fn(field, v.String())
+		return checkName(req, field, v.String())
 	case reflect.Pointer:
-		if !v.IsNil() {
-			eachString(field, v.Elem(), fn)
-		}
+		return checkNames(req, field, v.Elem()) // no case matches the element of nil
 	case reflect.Slice:
-		for i := 0; i < v.Len() && v.Type().Elem().Kind() != reflect.Uint8; i++ {
-			eachString(field, v.Index(i), fn)
+		for i := 0; i < v.Len() && r.code == 0 && v.Type().Elem().Kind() != reflect.Uint8; i++ {
+			r = checkNames(req, field, v.Index(i))
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			eachString(v.Type().Field(i).Name, v.Field(i), fn)
+		for i := 0; i < v.NumField() && r.code == 0; i++ {
+			r = checkNames(req, v.Type().Field(i).Name, v.Field(i))
 		}
 	}
+	return r
 }
 
 // checkName checks the length of a name. The name of its kmsg field determines which limit applies, if any.

@@ -51,16 +51,11 @@ func (c *Cluster) advertise(n *node, resp *kmsg.ApiVersionsResponse) {
 		if !c.serves(s, key) && s != KeyOnly {
 			continue
 		}
-		k := kmsg.NewApiVersionsResponseApiKey()
-		k.ApiKey = key
-		resp.ApiKeys = append(resp.ApiKeys, k)
+		resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key})
 		advertiseFeature = advertiseFeature || s != KeyOnly
 	}
 	if advertiseFeature {
-		f := kmsg.NewApiVersionsResponseSupportedFeature()
-		f.Name = p.Feature
-		f.MinVersion = 1
-		f.MaxVersion = p.FeatureLevel
+		f := kmsg.ApiVersionsResponseSupportedFeature{Name: p.Feature, MinVersion: 1, MaxVersion: p.FeatureLevel}
 		resp.SupportedFeatures = append(resp.SupportedFeatures, f)
 	}
 }

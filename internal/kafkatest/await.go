@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,12 +40,9 @@ func (c *Cluster) awaitNode(ctx context.Context, n *node) error {
 		if err != nil {
 			return err
 		}
-		known := make(map[int]bool)
-		for _, b := range resp.Brokers {
-			known[int(b.NodeID)] = true
-		}
 		for _, other := range c.nodes {
-			if other.running() && !known[other.id] {
+			isOther := func(b kmsg.MetadataResponseBroker) bool { return int(b.NodeID) == other.id }
+			if other.running() && !slices.ContainsFunc(resp.Brokers, isOther) {
 				return fmt.Errorf("node %d is not in the cluster", other.id)
 			}
 		}

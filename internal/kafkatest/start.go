@@ -3,13 +3,21 @@ package kafkatest
 import (
 	"cmp"
 	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
 	"errors"
 	"fmt"
+	"math/big"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"time"
 )
 
 // Options configures Start.
@@ -30,9 +38,7 @@ type Options struct {
 // Start starts a cluster, whose node IDs begin at 1, and waits until it is ready. The context limits
 // only the download and the startup. If a node fails, the error includes the end of its log.
 func Start(ctx context.Context, opts Options) (*Cluster, error) {
-	if opts.Version == "" {
-		opts.Version = DefaultVersion
-	}
+	opts.Version = cmp.Or(opts.Version, DefaultVersion)
 	j, err := prepareJVM(ctx, opts.Version)
 	if err != nil {
 		return nil, err
@@ -143,3 +149,30 @@ func (c *Cluster) configureNodes(opts Options) error {
 }
 
 func (c *Cluster) keystore() string { return filepath.Join(c.dir, "keystore.pem") }
+
+// newCertificate creates a self-signed certificate for host. It returns the certificate and its key as a PEM
+// key store for Kafka, and a pool that trusts the certificate for clients.
+func newCertificate() (keystore []byte, trusted *x509.CertPool, err error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, fmt.Errorf("kafkatest: certificate: %w", err)
+	}
+	template := &x509.Certificate{
+		SerialNumber: big.NewInt(1),
+		Subject:      pkix.Name{CommonName: "localhost"},
+		NotBefore:    time.Now().Add(-time.Hour),
+		NotAfter:     time.Now().Add(24 * time.Hour),
+		DNSNames:     []string{"localhost"},
+		IPAddresses:  []net.IP{net.ParseIP(host)},
+		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+	}
+	der, certErr := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	keyDER, keyErr := x509.MarshalPKCS8PrivateKey(key)
+	if err := errors.Join(certErr, keyErr); err != nil {
+		return nil, nil, fmt.Errorf("kafkatest: certificate: %w", err)
+	}
+	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
+	trusted = x509.NewCertPool()
+	trusted.AppendCertsFromPEM(cert)
+	return append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), cert...), trusted, nil
+}

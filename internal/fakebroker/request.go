@@ -1,9 +1,13 @@
 package fakebroker
 
 import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
 	"encoding/binary"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -91,12 +95,12 @@ func (r *request) encodeResponse(resp kmsg.Response) []byte {
 	return setFrameSize(resp.AppendTo(b))
 }
 
-// patchResponse decodes a response frame, edits it and encodes it again. It leaves an ApiVersions error
-// unchanged, because that response has a different version than the request.
+// patchResponse decodes a response frame, edits it and encodes it again. change may be nil. It leaves an
+// ApiVersions error unchanged, because that response has a different version than the request.
 func (r *request) patchResponse(frame []byte, change func(kmsg.Response)) ([]byte, error) {
 	resp := r.ResponseKind()
 	b := kbin.Reader{Src: frame[8:]} // skip the size prefix and the correlation ID
-	if r.Key() == kmsg.ApiVersions.Int16() && binary.BigEndian.Uint16(b.Src) != 0 {
+	if change == nil || r.Key() == kmsg.ApiVersions.Int16() && binary.BigEndian.Uint16(b.Src) != 0 {
 		return frame, nil
 	}
 	if hasHeaderTags(resp) {
@@ -113,4 +117,67 @@ func (r *request) patchResponse(frame []byte, change func(kmsg.Response)) ([]byt
 func setFrameSize(frame []byte) []byte {
 	binary.BigEndian.PutUint32(frame, uint32(len(frame)-4))
 	return frame
+}
+
+// Context identifies the client that sent a request and the broker that received it.
+type Context struct {
+	Principal       string // without "User:"
+	ClientID        string
+	SoftwareName    string
+	SoftwareVersion string
+	Address         string
+	Node            int32
+}
+
+func (c *Context) software() string {
+	return cmp.Or(c.SoftwareName, "unknown") + "/" + cmp.Or(c.SoftwareVersion, "unknown")
+}
+
+// clientInfo is what a connection's requests have revealed about the client. It is tracked here because kfake
+// does not expose it.
+type clientInfo struct {
+	softwareName, softwareVersion string
+	mechanism                     string
+	pendingUser                   string // the user of a SCRAM exchange that is not complete yet
+	user                          string
+}
+
+// authenticate records the user from a successful SaslAuthenticate request. PLAIN takes one such request.
+// SCRAM takes two, and the first contains the user name.
+func (c *clientInfo) authenticate(token []byte) {
+	switch {
+	case c.mechanism == "PLAIN":
+		if parts := bytes.Split(token, []byte{0}); len(parts) == 3 {
+			c.user = string(parts[1])
+		}
+	case c.pendingUser == "":
+		for field := range strings.SplitSeq(string(token), ",") {
+			if name, ok := strings.CutPrefix(field, "n="); ok {
+				c.pendingUser = strings.NewReplacer("=2C", ",", "=3D", "=").Replace(name)
+			}
+		}
+	default:
+		c.user = c.pendingUser
+	}
+}
+
+func (cxn *conn) requestContext(r *request) Context {
+	return Context{
+		Principal:       cmp.Or(cxn.client.user, cxn.certificateName(), "ANONYMOUS"),
+		ClientID:        r.clientID,
+		SoftwareName:    cxn.client.softwareName,
+		SoftwareVersion: cxn.client.softwareVersion,
+		Address:         cxn.RemoteAddr().String(),
+		Node:            cxn.node.id,
+	}
+}
+
+// certificateName returns the subject of the client's certificate, or "" if there is no certificate.
+func (cxn *conn) certificateName() string {
+	if c, ok := cxn.Conn.(*tls.Conn); ok {
+		if certs := c.ConnectionState().PeerCertificates; len(certs) > 0 {
+			return certs[0].Subject.String()
+		}
+	}
+	return ""
 }

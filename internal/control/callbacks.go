@@ -1,13 +1,20 @@
 package control
 
 import (
+	"bytes"
+	"context"
+	"crypto/tls"
 	"net"
+	"reflect"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/internal/override"
 	"github.com/kcfg-go/kcfg/internal/panics"
 )
 
@@ -112,4 +119,117 @@ func (c *safeConn) LocalAddr() net.Addr {
 func (c *safeConn) RemoteAddr() net.Addr {
 	defer panics.Handler(c.fail).Recover(connSource, nil)
 	return c.conn.RemoteAddr()
+}
+
+// anonymous is the user that Kafka assigns to an unauthenticated connection.
+const anonymous = "ANONYMOUS"
+
+// observedUser is the user that the latest of some connections has tried to authenticate as. The name comes from the
+// first SASL message, or from the connection's type if the client does not use SASL.
+type observedUser struct {
+	parent *observedUser // if it is not nil, it observes these connections too
+
+	mu   sync.Mutex
+	name string // empty if it is not known
+}
+
+func (u *observedUser) get() string {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.name
+}
+
+func (u *observedUser) set(name string) {
+	if u.parent != nil {
+		u.parent.set(name)
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.name = name
+}
+
+// mechanisms wraps the application's SASL mechanisms to learn the user and to recover panics.
+func (c *Control) mechanisms(user *observedUser) (wrapped []sasl.Mechanism, err error) {
+	defer c.cfg.OnPanic.Recover(saslSource, &err)
+	for _, m := range kgox.Option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL) {
+		wrapped = append(wrapped, observingMechanism{mechanism: m, name: m.Name(), user: user, client: c.cfg.Client, onPanic: c.cfg.OnPanic})
+	}
+	return wrapped, nil
+}
+
+// observingMechanism records the user that a SASL mechanism sends. It also hides sasl.ClosingMechanism, so
+// that closing our kgo client does not close the application's mechanism.
+type observingMechanism struct {
+	mechanism sasl.Mechanism
+	name      string
+	user      *observedUser
+	client    *kgo.Client // the application's
+	onPanic   panics.Handler
+}
+
+// Name implements sasl.Mechanism.
+func (m observingMechanism) Name() string { return m.name }
+
+// Authenticate implements sasl.Mechanism.
+func (m observingMechanism) Authenticate(ctx context.Context, host string) (_ sasl.Session, _ []byte, err error) {
+	defer m.onPanic.Recover(saslSource, &err)
+	kept := kgox.NewSASLContext(ctx, m.client)
+	defer kept.BeginCall()()
+	s, firstMessage, err := m.mechanism.Authenticate(kept, host)
+	if err == nil {
+		m.user.set(saslUser(m.name, firstMessage))
+	}
+	return safeSASLSession{s, kept, m.onPanic}, firstMessage, err
+}
+
+// saslUser returns the user in the first message of PLAIN or SCRAM. It returns an empty string if the message
+// does not identify the principal.
+func saslUser(mechanism string, firstMessage []byte) string {
+	switch mechanism {
+	case "PLAIN": // authorization ID, user and password, separated by zero bytes
+		if parts := bytes.SplitN(firstMessage, []byte{0}, 3); len(parts) == 3 {
+			return string(parts[1])
+		}
+	case "SCRAM-SHA-256", "SCRAM-SHA-512": // n,AUTHZID,n=USER,r=NONCE, and then any extensions
+		parts := strings.Split(string(firstMessage), ",")
+		if len(parts) < 4 || strings.Contains(string(firstMessage), ",tokenauth=true") {
+			return "" // with a delegation token the principal is the token's owner
+		}
+		if name, ok := strings.CutPrefix(parts[2], "n="); ok {
+			return strings.NewReplacer("=2C", ",", "=3D", "=").Replace(name)
+		}
+	}
+	return ""
+}
+
+// dial opens a connection with the application's dialer. Without SASL, it also records whether the connection
+// is anonymous.
+func (c *Control) dial(ctx context.Context, network, host string) (_ net.Conn, err error) {
+	defer c.cfg.OnPanic.Recover("the dialer", &err)
+	conn, err := kgox.DialForKcfg(fallbackContext{ctx, c.clientValues().Value}, c.cfg.Dial, network, host)
+	if err != nil {
+		return nil, err
+	}
+	if len(kgox.Option[[]sasl.Mechanism](c.cfg.Client, kgo.SASL)) == 0 {
+		name := ""
+		if isAnonymous(override.Inner(conn), c.cfg.TLS) {
+			name = anonymous
+		}
+		c.user.set(name)
+	}
+	return &safeConn{conn, c.cfg.OnPanic}, nil
+}
+
+// isAnonymous reports whether a connection without SASL certainly has no principal. That holds for the
+// connections of package net, and for TLS without a client certificate. Any other connection type might use
+// TLS internally and present a certificate.
+func isAnonymous(conn net.Conn, cfg *tls.Config) bool {
+	switch conn := conn.(type) {
+	case *tls.Conn:
+		return cfg != nil && len(cfg.Certificates) == 0 && cfg.GetClientCertificate == nil
+	case interface{ IsPlaintext() bool }: // kcfgtest's connections
+		return conn.IsPlaintext()
+	}
+	t := reflect.TypeOf(conn)
+	return t.Kind() == reflect.Pointer && t.Elem().PkgPath() == "net"
 }

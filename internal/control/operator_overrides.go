@@ -2,12 +2,18 @@ package control
 
 import (
 	"context"
+	"fmt"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/wire"
+	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // OverridesLog is a snapshot of all overrides in a cluster and of their history.
@@ -89,11 +95,10 @@ func (op *Operator) warnOfMirror(l *overridesLog) {
 // Alter writes overrides to the topic in one transaction. It returns ErrBusy if the topic has grown since the
 // snapshot was read.
 func (op *Operator) Alter(ctx context.Context, snapshot OverridesLog, overrides []dynconfig.Override) error {
-	var records []record
+	var records []*kgo.Record
 	var trialEnds []time.Time
 	for _, o := range overrides {
-		key, value := o.Encode(op.Cluster())
-		records = append(records, record{key, value})
+		records = append(records, kgo.KeySliceRecord(o.Encode(op.Cluster())))
 		if o.Trial != nil && !o.Trial.Until.IsZero() {
 			trialEnds = append(trialEnds, o.Trial.Until)
 		}
@@ -104,3 +109,78 @@ func (op *Operator) Alter(ctx context.Context, snapshot OverridesLog, overrides 
 
 // ChangeID returns the ID that the history gives the change of the last committed Alter, or -1.
 func (op *Operator) ChangeID() int64 { return op.changeID }
+
+// SupportedConfigs is the key under which the RPCs list the keys that an entity's clients accept, as JSON.
+const SupportedConfigs = "supported.configs"
+
+// describeAll requests the overrides of every user and client ID.
+func (op *Operator) describeAll(ctx context.Context) (*overridesLog, error) {
+	const name = describeRPC
+	if !op.route.hasDescribe {
+		return nil, fmt.Errorf("%s: %w", name, cfgerrors.ErrUnsupported)
+	}
+	req := wire.NewDescribeClientConfigsRequest(op.cfg.Protocol)
+	req.Components = []wire.DescribeComponent{{EntityType: wire.EntityUser, MatchType: wire.MatchAny}}
+	resp, err := sendRPC[*wire.DescribeClientConfigsResponse](ctx, op.Session, op.route.addr, name, req)
+	if err != nil {
+		return nil, err
+	}
+	op.recordThrottle(resp.ThrottleMillis)
+	if err := op.codeError(name, resp.ErrorCode, resp.ErrorMessage); err != nil {
+		return nil, cfgerrors.WithOperation(err, "DescribeConfigs", "cluster")
+	}
+	l := new(overridesLog)
+	for _, entry := range resp.Entries {
+		e, err := wire.EntityOf(entry.Entity)
+		if err != nil {
+			l.skip(0, err)
+			continue
+		}
+		for _, config := range entry.Values {
+			l.store(0, dynconfig.Override{Entity: e, Key: config.Key, Setting: dynconfig.Setting{Standing: &config.Value}})
+		}
+	}
+	return l, nil
+}
+
+// AlterOverRPC atomically sets or removes permanent overrides, which must all belong to one entity.
+func (op *Operator) AlterOverRPC(ctx context.Context, overrides []dynconfig.Override, validateOnly bool) error {
+	const name = "AlterClientConfigs"
+	entry := wire.AlterEntry{Entity: wire.PartsOf(overrides[0].Entity)}
+	for _, override := range overrides {
+		if override.Trial != nil {
+			return fmt.Errorf("the RPC transport has no trials: %w", cfgerrors.ErrUnsupported)
+		}
+		op := wire.Op{Key: override.Key, Remove: override.Standing == nil}
+		if override.Standing != nil {
+			op.Value = *override.Standing
+		}
+		entry.Ops = append(entry.Ops, op)
+	}
+	req := wire.NewAlterClientConfigsRequest(op.cfg.Protocol)
+	req.Entries = []wire.AlterEntry{entry}
+	req.ValidateOnly = validateOnly
+	resp, err := sendRPC[*wire.AlterClientConfigsResponse](ctx, op.Session, op.route.addr, name, req)
+	if err != nil {
+		return op.noteFailure(err)
+	}
+	op.recordThrottle(resp.ThrottleMillis)
+	if len(resp.Entries) != 1 {
+		return fmt.Errorf("%s: %w", name, errInvalidResponse)
+	}
+	err = op.codeError(name, resp.Entries[0].ErrorCode, resp.Entries[0].ErrorMessage)
+	return cfgerrors.WithOperation(err, "AlterConfigs", "cluster")
+}
+
+// jiraOrigin matches the tracking parameter of a link that was copied from Jira. It resembles a token.
+var jiraOrigin = regexp.MustCompile(`[?&]atlOrigin=\w+`)
+
+// FilterReason returns the reason for a change, or a placeholder if it may contain a secret. Every application can
+// read the stored reasons.
+func FilterReason(reason string) string {
+	text := jiraOrigin.ReplaceAllString(strings.ToValidUTF8(reason, "?"), "")
+	if sensitive.CheckIdentity(text) != sensitive.NotSensitive {
+		return "(withheld)"
+	}
+	return reason
+}

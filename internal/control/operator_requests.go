@@ -3,13 +3,16 @@ package control
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"sync"
-	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/kgox"
@@ -60,11 +63,7 @@ func (b ClusterBrokers) CheckAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	limit := seedTimeout
-	if deadline, ok := ctx.Deadline(); ok {
-		limit = min(limit, time.Until(deadline)/10)
-	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, limitToDeadline(ctx, seedTimeout, 10))
 	defer cancel()
 	_, brokers := kgox.KnownBrokers(b.Client)
 	errs := make([]error, len(brokers))
@@ -131,4 +130,82 @@ func clusterOf(ctx context.Context, broker *kgo.Broker, addr, want string) (stri
 		return got, &wrongClusterError{addr, got, want}
 	}
 	return got, nil
+}
+
+// Lacks reports whether cl cannot send one of the requests, because the cluster does not offer it
+// or kgo.MaxVersions excludes it. It returns false if the cluster does not answer.
+func Lacks(ctx context.Context, cl *kgo.Client, keys ...kmsg.Key) bool {
+	resp, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, cl) // kgo adds the software name
+	if err != nil || resp.ErrorCode != 0 {
+		return false
+	}
+	offered := kversion.FromApiVersionsResponse(resp)
+	allowed := kgox.Option[*kversion.Versions](cl, kgo.MaxVersions)
+	return slices.ContainsFunc(keys, func(key kmsg.Key) bool {
+		return !offered.HasKey(key.Int16()) || allowed != nil && !allowed.HasKey(key.Int16())
+	})
+}
+
+// Unsupported reports whether err means that the cluster does not implement a request. Services
+// either answer with an error code or do not offer the request, for which kgo exports no error.
+func Unsupported(ctx context.Context, cl *kgo.Client, key kmsg.Key, err error) bool {
+	if code, answered := errors.AsType[*kerr.Error](err); answered {
+		return code == kerr.UnsupportedVersion || code == kerr.UnsupportedForMessageFormat
+	}
+	return err != nil && Lacks(ctx, cl, key)
+}
+
+// MinInSyncKey is the only config whose change erases eligible leader replicas (KIP-966).
+const MinInSyncKey = "min.insync.replicas"
+
+// TopicsAtRisk returns the topics that a change of MinInSyncKey can keep offline, among the named topics, or among all
+// topics if none is named. A partition without a leader waits for an eligible replica. If the change erases those
+// replicas, the partition gets no leader when its brokers return.
+//
+// denied is true if the user may not describe a named topic. Among all topics, brokers omit such a topic without an
+// error. A dead leader also goes unnoticed until it is fenced, but its partition recovers when that broker returns.
+func TopicsAtRisk(ctx context.Context, conn kmsg.Requestor, topics ...string) (atRisk []string, denied bool, err error) {
+	if enabled, err := hasEligibleLeaders(ctx, conn); err != nil || !enabled {
+		return nil, false, err
+	}
+	req := metadataRequest(topics) // unlike kadm, this bypasses kgo's cache, and never creates a topic
+	if len(topics) == 0 {
+		req.Topics = nil // all topics
+	}
+	resp, err := awaitMetadata(ctx, conn, req)
+	switch {
+	case err != nil:
+		return nil, false, fmt.Errorf("Metadata: %w", err)
+	case len(resp.Topics) < len(topics):
+		return nil, false, errors.New("Metadata: the response omits the topic")
+	}
+	isOffline := func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 }
+	for _, t := range resp.Topics {
+		switch t.ErrorCode {
+		case 0:
+			if slices.ContainsFunc(t.Partitions, isOffline) {
+				atRisk = append(atRisk, *cmp.Or(t.Topic, new("")))
+			}
+		case kerr.UnknownTopicOrPartition.Code, kerr.InvalidTopicException.Code: // the topic does not exist
+		case kerr.TopicAuthorizationFailed.Code:
+			denied = true
+		default:
+			return nil, false, fmt.Errorf("Metadata: %w", ResponseError(t.ErrorCode))
+		}
+	}
+	return atRisk, denied, nil
+}
+
+// hasEligibleLeaders reports whether the cluster has enabled eligible leader replicas.
+func hasEligibleLeaders(ctx context.Context, conn kmsg.Requestor) (bool, error) {
+	resp, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, conn) // kgo adds the software name
+	if err == nil {
+		err = ResponseError(resp.ErrorCode)
+	}
+	if err != nil {
+		return false, fmt.Errorf("ApiVersions: %w", err)
+	}
+	return slices.ContainsFunc(resp.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
+		return f.Name == "eligible.leader.replicas.version" && f.MaxVersionLevel > 0
+	}), nil
 }

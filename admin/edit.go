@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -139,4 +140,106 @@ func prepareOverrides(c Change, b basis, now time.Time, overrides []dynconfig.Ov
 		out = append(out, o)
 	}
 	return out, nil
+}
+
+// unseenChanges holds what was written since Change.Seen.
+type unseenChanges struct {
+	header *dynconfig.Event    // the latest change of the header, or nil
+	byUser map[string][]record // the overrides that were written after that change, latest event first
+}
+
+func changesSince(history []dynconfig.Event, seen int64) unseenChanges {
+	unseen := unseenChanges{byUser: make(map[string][]record)}
+	for i := range slices.Backward(history) {
+		e := &history[i]
+		if seen <= 0 || e.ID < seen {
+			break
+		}
+		if e.Header != nil {
+			unseen.header = e
+			break
+		}
+		for j := range e.Overrides {
+			user := e.Overrides[j].Entity.User()
+			unseen.byUser[user] = append(unseen.byUser[user], record{e, &e.Overrides[j]})
+		}
+	}
+	return unseen
+}
+
+// checkConflict returns a *cfgerrors.ConflictError for the latest event that changed the header, or changed the key
+// of o for some of the same clients.
+func (unseen unseenChanges) checkConflict(o dynconfig.Override) error {
+	// The session timeout and the heartbeat interval must fit each other, so a change to either one conflicts
+	// with the other.
+	pairedKey := map[string]string{dynconfig.SessionTimeout: dynconfig.HeartbeatInterval, dynconfig.HeartbeatInterval: dynconfig.SessionTimeout}
+	covers := func(x, y dynconfig.Entity) bool { return x == y || x == dynconfig.User(y.User()) }
+	for _, r := range unseen.byUser[o.Entity.User()] {
+		other := r.override
+		if (covers(other.Entity, o.Entity) || covers(o.Entity, other.Entity)) && (other.Key == o.Key || other.Key == pairedKey[o.Key]) {
+			return conflictError(r.event, *other)
+		}
+	}
+	if unseen.header != nil {
+		return conflictError(unseen.header, o)
+	}
+	return nil
+}
+
+func conflictError(e *dynconfig.Event, o dynconfig.Override) error {
+	return &cfgerrors.ConflictError{Entity: o.Entity.String(), Key: o.Key, Change: e.ID, By: e.By}
+}
+
+// overrideIndex holds overrides by target, so that a change for many entities does not scan them for each entity.
+type overrideIndex map[dynconfig.Target]*dynconfig.Override
+
+func newOverrideIndex(all []dynconfig.Override) overrideIndex {
+	x := make(overrideIndex, len(all))
+	for i := range all {
+		x[all[i].Target()] = &all[i]
+	}
+	return x
+}
+
+// find returns the override for an entity and key. If there is none, the result has an empty Setting.
+func (x overrideIndex) find(e dynconfig.Entity, key string) dynconfig.Override {
+	if o := x[dynconfig.Target{Entity: e, Key: key}]; o != nil {
+		return *o
+	}
+	return dynconfig.Override{Entity: e, Key: key}
+}
+
+// record is one override that an event of the history has written.
+type record struct {
+	event    *dynconfig.Event
+	override *dynconfig.Override
+}
+
+// historyIndex holds the records of some targets, oldest first.
+type historyIndex map[dynconfig.Target][]record
+
+// newHistoryIndex indexes only the targets of the given overrides, because most changes are far smaller than the history.
+func newHistoryIndex(history []dynconfig.Event, overrides []dynconfig.Override) historyIndex {
+	x := make(historyIndex, len(overrides))
+	for i := range overrides {
+		x[overrides[i].Target()] = nil
+	}
+	for i := range history {
+		e := &history[i]
+		for j := range e.Overrides {
+			o := &e.Overrides[j]
+			if records, isWanted := x[o.Target()]; isWanted {
+				x[o.Target()] = append(records, record{e, o})
+			}
+		}
+	}
+	return x
+}
+
+// lastChange returns the latest record of the entity and key of o. Its fields are nil if there is none.
+func (x historyIndex) lastChange(o dynconfig.Override) record {
+	if records := x[o.Target()]; len(records) > 0 {
+		return records[len(records)-1]
+	}
+	return record{}
 }

@@ -22,31 +22,31 @@ func (a *Client) History(ctx context.Context) ([]dynconfig.Event, error) {
 	if err == nil && l.RPC {
 		err = unsupportedOverRPC("history")
 	}
-	return historyOf(l, a.Now()), err
+	return historyOf(l.History, a.Now()), err
 }
 
-// historyOf returns the events of a log, newest first, with IsUndo, Undoes and Undone filled in. It modifies
-// l.History in place.
-func historyOf(l control.OverridesLog, now time.Time) []dynconfig.Event {
-	_, undoes := activeChanges(l.History)
+// historyOf returns a copy of a log's events, newest first, with IsUndo, Undoes and Undone filled in.
+func historyOf(events []dynconfig.Event, now time.Time) []dynconfig.Event {
+	events = slices.Clone(events)
+	_, undoes := activeChanges(events)
 	// The second pass finds an undo that is separated from its change by a trial that has since expired.
-	active, undoesAcrossTrials := activeChanges(withoutExpiredTrials(l.History, now))
-	isActive := make([]bool, len(l.History))
+	active, undoesAcrossTrials := activeChanges(withoutExpiredTrials(events, now))
+	isActive := make([]bool, len(events))
 	for _, changes := range active {
 		for _, c := range changes {
 			isActive[c.event] = true
 		}
 	}
-	for i := range l.History {
-		e := &l.History[i]
+	for i := range events {
+		e := &events[i]
 		e.Undoes, e.IsUndo = undoes[e.ID]
 		if !e.IsUndo {
 			e.Undoes, e.IsUndo = undoesAcrossTrials[e.ID]
 		}
 		e.Undone = e.Header == nil && !isActive[i]
 	}
-	slices.Reverse(l.History)
-	return l.History
+	slices.Reverse(events)
+	return events
 }
 
 // Undo rolls back the change with the given ID. It fails with a *cfgerrors.ConflictError if one of

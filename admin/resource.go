@@ -89,15 +89,11 @@ func (c configResponses) err(r Resource, operation string, values ...string) err
 	if !ok {
 		return c.missingErr
 	}
-	message := ""
-	if got.message != nil {
-		message = *got.message
-	}
 	resource := r.String()
 	if t, _ := r.aclResource(); t == kmsg.ACLResourceTypeCluster {
 		resource = "cluster"
 	}
-	err := cfgerrors.WithOperation(cfgerrors.FromCode(got.code, message, values...), operation, resource)
+	err := cfgerrors.WithOperation(cfgerrors.FromCode(got.code, *cmp.Or(got.message, new("")), values...), operation, resource)
 	if got.code == kerr.InvalidRequest.Code || got.code == kerr.InvalidTopicException.Code {
 		if tooLong := identifier.Check(identifier.ConfigResource, r.Name); tooLong != nil {
 			return fmt.Errorf("%w: %w", tooLong, err) // Kafka has no specific error code for a long name

@@ -95,6 +95,12 @@ func TestChangesOfConfigsAreReadBack(t *testing.T) {
 			s.mustRun(kafkatest.Admin, "alter "+entity+change) // a repeated job
 		}
 	}
+	// The guard asks the first broker of its list, which can lag. A key that is set needs no --force, so a typo is easy to remove.
+	s.mustRun(kafkatest.Admin, "alter --broker-defaults --set plugin.rate=1 --force unknown-key")
+	s.await("the key is deleted", func() bool {
+		_, code := s.run(kafkatest.Admin, "alter --broker-defaults --delete plugin.rate")
+		return code == 0
+	})
 	for _, change := range []string{"--broker-defaults --set retention.ms=1", "--broker 1 --set log.retention.mss=1", "--topic " + s.name + " --delete retention.mss"} {
 		out, code := s.run(kafkatest.Admin, "alter "+change)
 		assert.Equal(t, 2, code)

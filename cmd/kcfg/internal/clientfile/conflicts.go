@@ -1,6 +1,7 @@
 package clientfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -12,7 +13,74 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// conflictChecker collects the combinations of values that rd_kafka_new rejects.
+// resolveConflicts handles conflicting keys the way the library does. It returns an error if the client would
+// not start, and disables idempotence where Java would do so.
+func (c *Client) resolveConflicts() error {
+	if c.usesLibrary(librdkafka) {
+		return c.librdkafkaConflicts()
+	}
+	const idempotence, twoPhaseCommit = "enable.idempotence", "transaction.two.phase.commit.enable"
+	effective := c.withDefaults()
+	conflict := func(key, with string) error {
+		return fmt.Errorf("line %d: the client does not start with this %s and %s", c.Lines[key], key, with)
+	}
+	for _, key := range rules.ClassicGroupKeys {
+		if c.Lines[key] > 0 && strings.EqualFold(effective["group.protocol"], "consumer") {
+			return conflict(key, "group.protocol=consumer")
+		}
+	}
+	if c.usesLibrary(java) && c.Values["group.remote.assignor"] != "" && strings.EqualFold(effective["group.protocol"], "classic") &&
+		(c.Values["group.protocol"] != "" || c.Lines["group.protocol"] == 0) { // not a placeholder
+		return conflict("group.remote.assignor", "group.protocol=classic")
+	}
+	if c.usesLibrary(java) && c.Lines["transaction.timeout.ms"] > 0 && isTrue(c.Values[twoPhaseCommit]) {
+		return conflict("transaction.timeout.ms", twoPhaseCommit+"=true")
+	}
+	conflictingKey := "" // a key whose value rules out idempotence
+	if n, err := strconv.Atoi(c.Values["retries"]); err == nil && n == 0 {
+		conflictingKey = "retries"
+	}
+	if n, err := strconv.Atoi(c.Values["acks"]); err == nil && n >= 0 {
+		conflictingKey = "acks"
+	}
+	idempotent := isTrue(effective[idempotence])
+	inFlight, _ := strconv.Atoi(c.Values[maxInFlight])
+	switch idempotenceIsSet := c.Lines[idempotence] > 0; {
+	case c.Lines["transactional.id"] > 0 && (conflictingKey != "" || idempotenceIsSet && !idempotent):
+		return conflict(cmp.Or(conflictingKey, idempotence), "a transactional.id")
+	case conflictingKey != "" && idempotent && idempotenceIsSet:
+		return conflict(conflictingKey, idempotence+"=true")
+	// Java 4 rejects more than 5 requests in flight before it gets to disabling idempotence.
+	case conflictingKey != "" && idempotent && inFlight <= 5:
+		c.Values[idempotence] = "false"
+		c.Lines[idempotence] = c.Lines[conflictingKey]
+		c.derivedKey = idempotence
+	}
+	return nil
+}
+
+// checkJavaLimits adds a mistake for each combination of numbers that Java rejects. An error would prevent the rules
+// about these numbers from suggesting their fixes.
+func (f *File) checkJavaLimits(c *Client) {
+	checker := &conflictChecker{client: c, effective: c.withDefaults()}
+	number := checker.number
+	if line := c.Lines["delivery.timeout.ms"]; line > 0 && number("delivery.timeout.ms") < min(number("linger.ms")+number("request.timeout.ms"), math.MaxInt32) {
+		f.addMistake(line, "Java does not start with a delivery.timeout.ms below linger.ms + request.timeout.ms")
+	}
+	if line := max(c.Lines["heartbeat.interval.ms"], c.Lines["session.timeout.ms"]); number("heartbeat.interval.ms") >= number("session.timeout.ms") {
+		f.addMistake(line, "Java does not start unless heartbeat.interval.ms is below session.timeout.ms")
+	}
+	if line := c.Lines["default.api.timeout.ms"]; c.Kind == pushconfig.Admin && number("default.api.timeout.ms") < number("request.timeout.ms") {
+		f.addMistake(line, "Java does not start with a default.api.timeout.ms below request.timeout.ms")
+	}
+	// Before Kafka 4, Java disables idempotence instead, unless the file asks for it.
+	insists := !c.isOlderThan(4, 0) || c.Lines["enable.idempotence"]+c.Lines["transactional.id"] > 0
+	if insists && isTrue(checker.effective["enable.idempotence"]) && number(maxInFlight) > 5 {
+		f.addMistake(c.Lines[maxInFlight], "Java does not start with idempotence and a %s above 5", maxInFlight)
+	}
+}
+
+// conflictChecker reads the effective values of a client, and collects the combinations that rd_kafka_new rejects.
 type conflictChecker struct {
 	client    *Client
 	effective map[string]string
@@ -23,9 +91,7 @@ type conflictChecker struct {
 // producer and a consumer.
 func (c *Client) librdkafkaConflicts() error {
 	withKind := *c
-	if withKind.Kind == 0 {
-		withKind.Kind = pushconfig.Producer | pushconfig.Consumer
-	}
+	withKind.Kind = cmp.Or(c.Kind, pushconfig.Producer|pushconfig.Consumer)
 	checker := &conflictChecker{client: c, effective: withKind.withDefaults()}
 	checker.requireAtMost("reconnect.backoff.ms", "reconnect.backoff.max.ms")
 	if withKind.Kind.Has(pushconfig.Producer) {

@@ -97,56 +97,6 @@ func setUp(ctx context.Context, adm *admin.Client) error {
 	return err
 }
 
-// newClient creates one client of the application.
-func (app *application) newClient(prefix string, connectOpts []kgo.Opt) (*kgo.Client, error) {
-	opts := append(slices.Clone(connectOpts), kgo.ClientID(app.name), kgo.DefaultProduceTopic(app.produceTopic))
-	if app.consumeTopic != "" {
-		opts = append(opts, kgo.ConsumerGroup(app.name), kgo.ConsumeTopics(app.consumeTopic))
-	}
-	opts = append(opts, app.opts...)
-	kcfgOpts := []client.Option{client.TopicsPrefix(prefix), client.Principal(app.team)}
-	switch app.mode {
-	case withOverrides:
-		cl, err := client.New(opts, append(kcfgOpts, client.MinAcks(client.LeaderAck))...) // so that a guard has something to stop
-		if err != nil {
-			return nil, err
-		}
-		return cl.Client, nil
-	case reportsOnly:
-		opts = append(opts, kgo.WithHooks(client.NewReporter(kcfgOpts...)))
-	}
-	return kgo.NewClient(opts...)
-}
-
-// runWithRestarts is like run, but repeatedly replaces the client with one that has a different linger.ms.
-// The web UI therefore has a change to show no matter when "kcfg serve" starts.
-func (app *application) runWithRestarts(ctx context.Context, cl *kgo.Client, prefix string, connectOpts []kgo.Opt) {
-	for n := 0; cl != nil; n++ {
-		runCtx, cancel := context.WithTimeout(ctx, 17*time.Second)
-		app.run(runCtx, cl)
-		cancel()
-		if ctx.Err() != nil {
-			return
-		}
-		// Only the linger differs from the first client, which was created without an error.
-		cl, _ = app.newClient(prefix, append(slices.Clone(connectOpts), kgo.ProducerLinger(time.Duration(20+n%200)*time.Millisecond)))
-	}
-}
-
-// run produces and polls once per interval until ctx ends, and then closes the client.
-func (app *application) run(ctx context.Context, cl *kgo.Client) {
-	defer cl.Close()
-	_ = cl.Ping(ctx) // a client that makes no connection does not report
-	for ok := true; ok; ok = timex.Sleep(ctx, interval) {
-		if app.produceTopic != "" {
-			cl.Produce(ctx, kgo.StringRecord("{}"), nil)
-		}
-		if app.consumeTopic != "" {
-			cl.PollFetches(nil) //nolint:staticcheck // a nil context returns the buffered records without waiting
-		}
-	}
-}
-
 // application describes a set of identical clients. Consumers join the group that is named after the
 // application.
 type application struct {
@@ -221,5 +171,55 @@ func overrides() []override {
 		{"team-billing", "billing-invoices", dynconfig.Acks, "all", "no invoice may be lost"}, // never sent: it produces nothing
 		{"team-search", "search-indexer", dynconfig.SessionTimeout, "5000", "take over sooner when an indexer dies"},
 		{"team-analytics", "analytics-warehouse", dynconfig.FetchMinBytes, "100000", "fewer and larger fetches"},
+	}
+}
+
+// newClient creates one client of the application.
+func (app *application) newClient(prefix string, connectOpts []kgo.Opt) (*kgo.Client, error) {
+	opts := append(slices.Clone(connectOpts), kgo.ClientID(app.name), kgo.DefaultProduceTopic(app.produceTopic))
+	if app.consumeTopic != "" {
+		opts = append(opts, kgo.ConsumerGroup(app.name), kgo.ConsumeTopics(app.consumeTopic))
+	}
+	opts = append(opts, app.opts...)
+	kcfgOpts := []client.Option{client.TopicsPrefix(prefix), client.Principal(app.team)}
+	switch app.mode {
+	case withOverrides:
+		cl, err := client.New(opts, append(kcfgOpts, client.MinAcks(client.LeaderAck))...) // so that a guard has something to stop
+		if err != nil {
+			return nil, err
+		}
+		return cl.Client, nil
+	case reportsOnly:
+		opts = append(opts, kgo.WithHooks(client.NewReporter(kcfgOpts...)))
+	}
+	return kgo.NewClient(opts...)
+}
+
+// runWithRestarts is like run, but repeatedly replaces the client with one that has a different linger.ms.
+// The web UI therefore has a change to show no matter when "kcfg serve" starts.
+func (app *application) runWithRestarts(ctx context.Context, cl *kgo.Client, prefix string, connectOpts []kgo.Opt) {
+	for n := 0; cl != nil; n++ {
+		runCtx, cancel := context.WithTimeout(ctx, 17*time.Second)
+		app.run(runCtx, cl)
+		cancel()
+		if ctx.Err() != nil {
+			return
+		}
+		// Only the linger differs from the first client, which was created without an error.
+		cl, _ = app.newClient(prefix, append(slices.Clone(connectOpts), kgo.ProducerLinger(time.Duration(20+n%200)*time.Millisecond)))
+	}
+}
+
+// run produces and polls once per interval until ctx ends, and then closes the client.
+func (app *application) run(ctx context.Context, cl *kgo.Client) {
+	defer cl.Close()
+	_ = cl.Ping(ctx) // a client that makes no connection does not report
+	for ok := true; ok; ok = timex.Sleep(ctx, interval) {
+		if app.produceTopic != "" {
+			cl.Produce(ctx, kgo.StringRecord("{}"), nil)
+		}
+		if app.consumeTopic != "" {
+			cl.PollFetches(nil) //nolint:staticcheck // a nil context returns the buffered records without waiting
+		}
 	}
 }

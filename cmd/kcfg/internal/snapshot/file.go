@@ -88,8 +88,11 @@ func parse(content []byte) (*File, error) {
 		var compact bytes.Buffer // indentation must not count toward ParseReport's size limit
 		_ = json.Compact(&compact, rawClient)
 		r, err := pushconfig.ParseReport(compact.Bytes())
-		if err != nil || json.Unmarshal(compact.Bytes(), &rest) != nil {
-			return nil, fmt.Errorf("client number %d is not a valid report", i+1)
+		if err != nil {
+			return nil, fmt.Errorf("client number %d is not a valid report: %w", i+1, err)
+		}
+		if json.Unmarshal(compact.Bytes(), &rest) != nil {
+			return nil, fmt.Errorf("client number %d is not a valid report: reported must be a time such as 2026-12-18T12:00:00Z, and silent a boolean", i+1)
 		}
 		rest.Reported = utc.Of(rest.Reported)
 		f.Clients = append(f.Clients, Client{*r, rest.Reported, rest.Silent})

@@ -109,10 +109,21 @@ type basis struct {
 	overRPC bool
 	stored  overrideIndex // includes removed overrides
 	unseen  unseenChanges
+	reasons reasonFilter
+}
+
+// reasonFilter remembers the results of control.FilterReason, because thousands of overrides can share a long reason.
+type reasonFilter map[string]string
+
+func (f reasonFilter) filter(reason string) string {
+	if _, ok := f[reason]; !ok {
+		f[reason] = control.FilterReason(reason)
+	}
+	return f[reason]
 }
 
 func newBasis(l control.OverridesLog, seen int64) basis {
-	return basis{cluster: l.Header.Cluster, overRPC: l.RPC, stored: newOverrideIndex(l.All), unseen: changesSince(l.History, seen)}
+	return basis{cluster: l.Header.Cluster, overRPC: l.RPC, stored: newOverrideIndex(l.All), unseen: changesSince(l.History, seen), reasons: reasonFilter{}}
 }
 
 // prepareOverrides returns the overrides of one entity as they will be written, without those that change
@@ -125,9 +136,9 @@ func prepareOverrides(c Change, b basis, now time.Time, overrides []dynconfig.Ov
 		}
 		o.Before = previous.Setting
 		o.By = c.By
-		o.Reason = control.FilterReason(cmp.Or(c.Reason, o.Reason))
+		o.Reason = b.reasons.filter(cmp.Or(c.Reason, o.Reason))
 		o.At = now
-		o = withOrigins(o, previous)
+		o = withOrigins(o, previous, b.reasons)
 		if isNoOp(o, b.overRPC) {
 			continue
 		}

@@ -5,14 +5,13 @@ import (
 	"reflect"
 
 	"github.com/kcfg-go/kcfg/dynconfig"
-	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/utc"
 )
 
 // withOrigins returns o, which replaces previous, with its origins and ReasonEdited filled in. A value that
 // the change does not touch keeps its origin. An origin that equals the change itself is left nil, because
 // Override.Origins then derives it from By, Reason and At.
-func withOrigins(o, previous dynconfig.Override) dynconfig.Override {
+func withOrigins(o, previous dynconfig.Override, reasons reasonFilter) dynconfig.Override {
 	changeOrigin := dynconfig.Origin{By: o.By, Reason: o.Reason, At: o.At}
 	oldStandingOrigin, oldTrialOrigin := previous.Origins()
 	requested := o
@@ -27,7 +26,7 @@ func withOrigins(o, previous dynconfig.Override) dynconfig.Override {
 		if unchanged {
 			origin = oldStandingOrigin
 		}
-		origin = chooseOrigin(requested.StandingOrigin, oldStandingOrigin, origin)
+		origin = chooseOrigin(requested.StandingOrigin, oldStandingOrigin, origin, reasons)
 		o.ReasonEdited = unchanged && origin.Reason != oldStandingOrigin.Reason
 		// Always store the origin of an unchanged value. Otherwise, readers would take it from the previous
 		// record.
@@ -45,7 +44,7 @@ func withOrigins(o, previous dynconfig.Override) dynconfig.Override {
 			origin = oldTrialOrigin // resized or extended, but still the same trial
 			origin.Reason = cmp.Or(changeOrigin.Reason, oldTrialOrigin.Reason)
 		}
-		origin = chooseOrigin(requested.TrialOrigin, oldTrialOrigin, origin)
+		origin = chooseOrigin(requested.TrialOrigin, oldTrialOrigin, origin, reasons)
 		if unchanged && origin.Reason != oldTrialOrigin.Reason {
 			o.ReasonEdited = true
 		}
@@ -58,14 +57,14 @@ func withOrigins(o, previous dynconfig.Override) dynconfig.Override {
 
 // chooseOrigin returns the origin that the caller requested, or the default, origin, if requested is nil or
 // equals the stored origin. A requested origin without a time replaces only the reason of the default.
-func chooseOrigin(requested *dynconfig.Origin, stored, origin dynconfig.Origin) dynconfig.Origin {
+func chooseOrigin(requested *dynconfig.Origin, stored, origin dynconfig.Origin, reasons reasonFilter) dynconfig.Origin {
 	switch {
 	case requested == nil:
 	case requested.At.IsZero():
-		origin.Reason = control.FilterReason(requested.Reason)
+		origin.Reason = reasons.filter(requested.Reason)
 	case *requested != stored:
 		origin = *requested
-		origin.Reason = control.FilterReason(origin.Reason)
+		origin.Reason = reasons.filter(origin.Reason)
 		origin.At = utc.Of(origin.At)
 	}
 	return origin

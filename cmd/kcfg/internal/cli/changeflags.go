@@ -52,17 +52,18 @@ var (
 func hideValues(err error, changes []keyChange, resource string) error {
 	text := err.Error()
 	var named keyChange
-	var values string
+	var hidden []string
 	kept := []string{strings.ToLower(resource), "redacted"}
 	for _, c := range changes {
 		kept = append(kept, strings.ToLower(c.Key))
 		if c.hidesValue() {
-			values += strings.ToLower(*c.Value + " " + strconv.QuoteToASCII(*c.Value) + " ")
+			hidden = append(hidden, *c.Value, strconv.QuoteToASCII(*c.Value))
 		}
 		if len(changes) == 1 || strings.Contains(text, c.Key) && len(c.Key) > len(named.Key) {
 			named = c
 		}
 	}
+	values := strings.ToLower(strings.Join(hidden, " "))
 	words := wordPattern.FindAllString(values, -1)
 	isHidden := func(word string) bool {
 		// A short word occurs within too many unrelated ones.

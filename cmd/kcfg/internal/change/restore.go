@@ -9,6 +9,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
 )
 
@@ -50,7 +51,7 @@ func (r Restore) prepare(ctx context.Context, s *Session, o *Options) (*Change, 
 			kept = nil
 		}
 		c.CheckRestore(&state.Cluster, kept)
-		if state.LacksReports && !isNotSetUp(state.reportsErr) {
+		if err := state.reportsErr; err != nil && !isNotSetUp(err) && !errors.Is(err, cfgerrors.ErrUnsupported) { // both mean no reports topic
 			c.Findings.Block(plan.LostOverrides, "could not check whether clients would drop overrides that the file lacks, because some reports "+
 				"could not be read; repair that or raise --timeout, and go on only if the file is the latest export")
 		}

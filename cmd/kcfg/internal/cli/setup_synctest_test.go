@@ -237,3 +237,15 @@ func TestCommandsNameAnIllegalPrefixEvenIfTheyFallBackToTheRPCs(t *testing.T) {
 		}
 	})
 }
+
+func TestRestoreNeedsNoForceOnABrokerWithRPCsAndNoTopics(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var network kfake.VirtualNetwork
+		b, err := fakebroker.New(fakebroker.Listen(network.Listen), fakebroker.DynamicConfigs())
+		require.NoError(t, err)
+		defer b.Close()
+		fx := &fixture{T: t, clientOpts: []kgo.Opt{kgo.SeedBrokers(b.Addrs()...), kgo.Dialer(network.DialContext)}}
+		r := fx.run("restore", "--yes", "--interval", "5m", fx.writeTempFile(emptyBackup))
+		assert.Equal(t, exitOK, r.code, r.err)
+	})
+}

@@ -83,14 +83,13 @@ func (cluster *Cluster) forecasts(changed []dynconfig.Override, keys ...string) 
 			if len(f.changes) == 0 {
 				continue
 			}
-			old, next := before.targeting(c), after.targeting(c)
-			f.before, f.after = old, next
-			both := slices.Concat(old, next)
+			f.before, f.after = before.targeting(c), after.targeting(c)
+			both := slices.Concat(f.before, f.after)
 			f.times = cluster.decisionTimes(both)
-			f.with, f.without = predictAt(c, next, f.times), predictAt(c, old, f.times)
-			if slices.ContainsFunc(both, func(o dynconfig.Override) bool { return o.Trial != nil && o.Trial.Until.IsZero() }) {
-				f.without = append(f.without, predictAt(c, withoutTrials(old), f.times[:1])...)
-				f.with = append(f.with, predictAt(c, withoutTrials(next), f.times[:1])...)
+			f.with, f.without = predictAt(c, f.after, f.times), predictAt(c, f.before, f.times)
+			if slices.ContainsFunc(both, hasEndlessTrial) {
+				f.without = append(f.without, predictAt(c, withoutTrials(f.before), f.times[:1])...)
+				f.with = append(f.with, predictAt(c, withoutTrials(f.after), f.times[:1])...)
 			}
 			if !yield(f) {
 				return

@@ -74,11 +74,8 @@ func (p *Plan) objections(set *rules.Set, now time.Time) (out Findings) {
 	clientCounts := make(map[Finding]int) // the number of clients that each objection applies to
 	used := make(map[string]bool)         // by key: some client uses the new value
 	reason := make(map[string]string)     // by key: the first reason that a client gives
-	out = slices.Clone(p.invalidPairs)
-	blockedCodecs, _ := p.weakerCodecs()
-	for _, why := range blockedCodecs {
-		out.Block(weakerCodec, why)
-	}
+	codecs, _ := p.weakerCodecs()
+	out = slices.Concat(p.invalidPairs, codecs)
 	for _, c := range p.changed {
 		if c.Key == dynconfig.Acks && (zeroPercent(c.Setting) > zeroPercent(c.Before) || editsFallbackToZero(c)) {
 			out.Block(acksZero, "with acks=0, records are lost without an error when a partition leader changes")
@@ -168,30 +165,31 @@ func editsFallbackToZero(o dynconfig.Override) bool {
 
 // zeroPercent returns the percentage of clients to which a setting gives the value 0.
 func zeroPercent(s dynconfig.Setting) (percent int) {
-	isZero := func(v *string) bool { return v != nil && *v == "0" }
 	trialPercent := 0
 	if s.Trial != nil {
-		trialPercent = cmp.Or(s.Trial.Percent, 100)
-		if isZero(s.Trial.Value) {
+		trialPercent = percentOf(s.Trial)
+		if orEmpty(s.Trial.Value) == "0" {
 			percent = trialPercent
 		}
 	}
-	if isZero(s.Standing) {
+	if orEmpty(s.Standing) == "0" {
 		percent += 100 - trialPercent
 	}
 	return percent
 }
 
-// heartbeatBecomesLate reports whether a change makes a client's heartbeats late at one of the given times, for which
-// with has the predictions. A heartbeat that is also late with the configured values does not count.
-func heartbeatBecomesLate(with []prediction, before []dynconfig.Override, times []time.Time) bool {
+// becomesWorse reports whether a change leaves a client worse off at one of the given times, for which with has the
+// predictions. A problem that the client also has with its configured values does not count.
+func becomesWorse(with []prediction, before []dynconfig.Override, times []time.Time, isWorse func(with, other prediction) bool) bool {
 	for i, p := range with {
-		if lateness(p) > 1 && lateness(p.configured()) <= 1 && lateness(predictAt(p.client, before, times)[i]) <= 1 {
+		if isWorse(p, p.configured()) && isWorse(p, predictAt(p.client, before, times)[i]) {
 			return true
 		}
 	}
 	return false
 }
+
+func turnsLate(with, other prediction) bool { return lateness(with) > 1 && lateness(other) <= 1 }
 
 // newErrorFinder returns a function that lists the rules of severity error that a client violates only after the change.
 func newErrorFinder(set *rules.Set, now time.Time) func(*Client) []*rules.Rule {

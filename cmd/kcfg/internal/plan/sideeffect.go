@@ -16,17 +16,13 @@ import (
 
 // sideEffects returns the harms beyond the plan's objections, which must be in its findings already.
 func (p *Plan) sideEffects(cluster *Cluster, set *rules.Set) Findings {
-	out := p.promotionFindings(cluster)
+	_, codecs := p.weakerCodecs()
+	out := slices.Concat(p.promotionFindings(cluster), codecs, p.failingValues(cluster))
 	for _, rule := range p.unmaskedRules(set, cluster.Now) {
 		out.Block(newViolation, unmaskedText(rule))
 	}
-	_, codecs := p.weakerCodecs()
-	for _, why := range codecs {
-		out.Block(weakerCodec, why)
-	}
-	out = append(out, p.failingValues(cluster)...)
-	if n := p.countStalledFetches(cluster); n > 0 {
-		out.Block(stalledFetch, "for "+output.Plural(n, "client")+", fetch.min.bytes would exceed the partition limit (max.partition.fetch.bytes, or fetch.max.bytes if lower), "+
+	if p.stalledFetches > 0 {
+		out.Block(stalledFetch, "for "+output.Plural(p.stalledFetches, "client")+", fetch.min.bytes would exceed the partition limit (max.partition.fetch.bytes, or fetch.max.bytes if lower), "+
 			"so a fetch of few partitions waits for fetch.max.wait.ms even if the consumer lags")
 	}
 	if p.setsZeroMinBytes(cluster.Now) {
@@ -102,32 +98,7 @@ func (p *Plan) setsZeroMinBytes(now time.Time) bool {
 	return slices.ContainsFunc(p.changed, storesZero) || slices.ContainsFunc(p.Clients, getsZero)
 }
 
-// countStalledFetches counts the clients for which the change raises fetch.min.bytes further above the
-// partition limit, now or after a trial. An excess that the configured values also have does not count.
-func (p *Plan) countStalledFetches(cluster *Cluster) (n int) {
-	keys := []string{dynconfig.FetchMinBytes, dynconfig.MaxPartitionFetchBytes, dynconfig.FetchMaxBytes}
-	if !slices.ContainsFunc(p.changed, func(o dynconfig.Override) bool { return slices.Contains(keys, o.Key) }) {
-		return 0
-	}
-	before, after := cluster.beforeAndAfter(p.changed)
-	changes := newIndex(p.changed)
-	for i := range cluster.Clients {
-		c := &cluster.Clients[i]
-		if len(changes.targeting(c)) == 0 {
-			continue
-		}
-		next := after.targeting(c)
-		times := cluster.decisionTimes(next)
-		for j, with := range predictAt(c, next, times) {
-			excess := fetchExcess(with)
-			if excess > fetchExcess(with.configured()) && excess > fetchExcess(predictAt(c, before.targeting(c), times)[j]) {
-				n++
-				break
-			}
-		}
-	}
-	return n
-}
+func stallsMore(with, other prediction) bool { return fetchExcess(with) > fetchExcess(other) }
 
 // fetchExcess returns by how many bytes a client's fetch.min.bytes exceeds its partition limit. It returns 0 if the
 // limit is unknown.

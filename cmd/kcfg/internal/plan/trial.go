@@ -40,7 +40,7 @@ func (counts trialEndCounts) add(predictions []prediction, times []time.Time) {
 // changesWhenATrialEnds reports whether the end of a trial gives a client a value that it would not have at that time
 // without the change. with has the predictions for the overrides after the change, at their decisionTimes.
 func changesWhenATrialEnds(with []prediction, before, after []dynconfig.Override, times []time.Time) bool {
-	hasNoEnd := slices.ContainsFunc(after, func(o dynconfig.Override) bool { return o.Trial != nil && o.Trial.Until.IsZero() })
+	hasNoEnd := slices.ContainsFunc(after, hasEndlessTrial)
 	if len(times) == 1 && !hasNoEnd || len(with[0].states) == 0 { // no trial that ends gives the client a value
 		return false
 	}
@@ -59,6 +59,8 @@ func changesWhenATrialEnds(with []prediction, before, after []dynconfig.Override
 	}
 	return false
 }
+
+func hasEndlessTrial(o dynconfig.Override) bool { return o.Trial != nil && o.Trial.Until.IsZero() }
 
 func withoutTrials(all []dynconfig.Override) []dynconfig.Override {
 	all = slices.Clone(all)

@@ -1,13 +1,19 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
+	"time"
 
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/overridefile"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // CheckFile runs the guards for a change that makes the cluster match a file.
@@ -57,4 +63,79 @@ func (p *Plan) NoteUnlisted(unlisted []dynconfig.Override) {
 	if more := len(unlisted) - maxNamed; more > 0 {
 		p.Findings.Warn("the same applies to " + output.Plural(more, "other override") + "; --prune --dry-run lists all")
 	}
+}
+
+// NewRestore returns the plan for restoring the cluster's overrides. Clients keep their values
+// while the topic is lost, so it compares with what they report, not with the empty topic.
+func NewRestore(cluster *Cluster) Plan {
+	p := Plan{changed: cluster.All, alreadyApplied: make(map[string]bool)}
+	if cluster.Header.Suspended {
+		p.changed = nil
+	}
+	if cluster.Clients != nil {
+		p.Clients = []Client{}
+	}
+	restored, changed := newIndex(p.changed), fleet.NewOverrideIndex(p.changed)
+	for i := range cluster.Clients {
+		c := &cluster.Clients[i]
+		if isUncertain(c, changed) {
+			p.Uncertain++
+			continue
+		}
+		own := restored.targeting(c)
+		p.addClient(withAcceptedValues(c), predict(c, own, cluster.Now), own)
+	}
+	p.Clients = slices.DeleteFunc(p.Clients, func(c Client) bool { return c.oldValue != "" && c.oldValue == c.newValue })
+	instances := make(map[string]bool)
+	for _, c := range p.Clients {
+		instances[c.Instance] = true
+	}
+	p.affected = len(instances) + p.Uncertain
+	p.addTimes(cluster)
+	p.addRestartNote()
+	p.addGroups()
+	p.addSkippedRecordsNote(cluster)
+	return p
+}
+
+// CheckRestore objects if live clients would drop overrides that they use. backup has all overrides of the file, including
+// ended trials, and is nil if those would be suspended against the operator's will.
+func (p *Plan) CheckRestore(cluster *Cluster, backup []dynconfig.Override) {
+	restored, x := newIndex(backup), fleet.NewOverrideIndex(backup)
+	clientCounts := make(map[string]int)
+	for i := range cluster.Clients {
+		c := &cluster.Clients[i]
+		if c.Silent || len(c.Overrides) == 0 {
+			continue
+		}
+		// A trial may have ended since the report, and the client has then dropped its value anyway.
+		predictions := predictAt(c, restored.targeting(c), []time.Time{c.At, cluster.Now})
+		for _, s := range withAcceptedValues(c).Overrides {
+			isUsed := s.Value != "" && (s.State == pushconfig.Applied || s.State == pushconfig.Pending || s.InForce != s.Own)
+			keeps := func(p prediction) bool {
+				next := p.state(s.Key)
+				return next.Value == s.Value || next.InForce != "" && next.InForce == s.InForce
+			}
+			mayKeep := func(o *dynconfig.Override) bool { return o.Key == s.Key && !fleet.Targets(o.Entity, &c.Report) } // under a withheld name
+			if isUsed && !slices.ContainsFunc(predictions, keeps) && !x.ContainsFunc(&c.Report, mayKeep) {
+				clientCounts[output.Quote(s.Key+"="+cmp.Or(s.InForce, s.Value))]++
+			}
+		}
+	}
+	for _, setting := range slices.Sorted(maps.Keys(clientCounts)) {
+		p.Findings.Block(LostOverrides, output.Plural(clientCounts[setting], "client")+" would drop the override "+setting+
+			", which the file lacks or suspends; restore a newer export, or add the override to the file")
+	}
+}
+
+// withAcceptedValues treats pending values as effective: the client will send them without a restore.
+func withAcceptedValues(c *admin.ClientReport) *admin.ClientReport {
+	accepted := *c
+	accepted.Overrides = slices.Clone(c.Overrides)
+	for i, o := range c.Overrides {
+		if o.State == pushconfig.Pending && o.Value != "" {
+			accepted.Overrides[i].InForce = o.Value
+		}
+	}
+	return &accepted
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/kcfg-go/kcfg/admin"
@@ -106,4 +107,135 @@ func fetchExcess(p prediction) int {
 	minBytes := p.number(dynconfig.FetchMinBytes)
 	limit := min(cmp.Or(p.number(dynconfig.MaxPartitionFetchBytes), minBytes), cmp.Or(p.number(dynconfig.FetchMaxBytes), minBytes))
 	return max(0, minBytes-limit)
+}
+
+// addFetchWaitNote says how long records can be delayed if the change raises fetch.min.bytes. It is not a guard,
+// because fewer and later fetches are the purpose of such a change. But kgo waits ten times as long as Java by default.
+func (p *Plan) addFetchWaitNote(cluster *Cluster) {
+	const text = "With a higher fetch.min.bytes, records on a quiet topic arrive up to fetch.max.wait.ms later, which is "
+	if !slices.ContainsFunc(p.changed, func(o dynconfig.Override) bool { return o.Key == dynconfig.FetchMinBytes }) {
+		return
+	}
+	var isRaised, hasClients bool
+	var waits []int // of the clients that report one
+	for f := range cluster.forecasts(p.changed, dynconfig.FetchMinBytes, dynconfig.FetchMaxWait) {
+		wait, ok := longestWaitIfRaised(&f)
+		isRaised, hasClients = isRaised || ok, true
+		if wait > 0 {
+			waits = append(waits, wait)
+		}
+	}
+	if !hasClients || p.Uncertain > 0 {
+		isRaised = isRaised || cluster.storesHigherMinBytes(p.changed)
+	}
+	switch {
+	case !isRaised:
+	case len(waits) == 0:
+		p.Findings.noteRisk(text + "5000 ms by default in kgo. No report shows the clients' value.")
+	case slices.Min(waits) == slices.Max(waits):
+		p.Findings.noteRisk(fmt.Sprintf("%s%d ms for %s.", text, waits[0], output.Plural(len(waits), "client")))
+	default:
+		p.Findings.noteRisk(fmt.Sprintf("%s%d to %d ms for %s.", text, slices.Min(waits), slices.Max(waits), output.Plural(len(waits), "client")))
+	}
+}
+
+// longestWaitIfRaised reports whether the change gives a client a higher fetch.min.bytes than it has now, which can be
+// when a trial ends. It also returns the client's longest fetch.max.wait.ms with that value, or 0 if it is unknown.
+func longestWaitIfRaised(f *forecast) (wait int, isRaised bool) {
+	const key = dynconfig.FetchMinBytes
+	for i, with := range f.with {
+		if with.number(key) > max(1, f.without[0].number(key), f.without[i].number(key)) { // 1 delays no record
+			wait, isRaised = max(wait, with.number(dynconfig.FetchMaxWait)), true
+		}
+	}
+	return wait, isRaised
+}
+
+// storesHigherMinBytes compares only the overrides, for the clients that no report shows.
+func (cluster *Cluster) storesHigherMinBytes(changed []dynconfig.Override) bool {
+	before, after := cluster.beforeAndAfter(changed)
+	return slices.ContainsFunc(changed, func(o dynconfig.Override) bool {
+		old, _ := before.number(o.Entity, dynconfig.FetchMinBytes, nil)
+		next, _ := after.number(o.Entity, dynconfig.FetchMinBytes, nil)
+		return next > max(1, old)
+	})
+}
+
+// codecStrength ranks codecs by their typical compression ratio. Which of two codecs with the same rank
+// compresses better depends on the data.
+var codecStrength = map[string]int{"none": 0, "snappy": 1, "lz4": 1, "gzip": 2, "zstd": 3}
+
+// safeBatchSize is the largest batch that fits Kafka's default max.message.bytes without compression.
+const safeBatchSize = 1 << 20
+
+// codecSwitch is a change from one codec to another.
+type codecSwitch struct {
+	from, to     string
+	largeBatches bool // the client reports a batch.size above safeBatchSize
+	isRollback   bool // the plan sets no codec for the client, or is an undo
+}
+
+// weakerCodecs objects to the switches after which batches may grow. It returns those that the guard always
+// blocks separately from those that it allows in a rollback. A return to the configured codec does not count at all.
+func (p *Plan) weakerCodecs() (always, unlessRollback Findings) {
+	clientCounts := make(map[codecSwitch]int)
+	changed := fleet.NewOverrideIndex(influencing(p.changed, []string{dynconfig.CompressionType}))
+	for _, c := range p.Clients {
+		if c.Key == dynconfig.CompressionType && c.InForce != c.Own {
+			text, _ := c.before.Config("batch.size")
+			batchSize, _ := strconv.Atoi(text)
+			setsOwnCodec := changed.ContainsFunc(&c.before.Report, func(o *dynconfig.Override) bool { return setsCodec(*o) })
+			clientCounts[codecSwitch{
+				from:         c.predictedNow,
+				to:           c.InForce,
+				largeBatches: c.InForce == "gzip" && batchSize > safeBatchSize,
+				isRollback:   p.IsUndo || !setsOwnCodec,
+			}]++
+		}
+	}
+	for _, o := range p.changed {
+		if p.Clients == nil && setsCodec(o) { // without reports, only the previous override is known
+			clientCounts[codecSwitch{from: newValue(o.Before), to: newValue(o.Setting), isRollback: p.IsUndo}] = 0
+		}
+	}
+	for s, n := range clientCounts {
+		if codecStrength[s.to] >= codecStrength[s.from] {
+			continue
+		}
+		text := s.to + " compresses less than " + s.from + ", so batches may exceed the topic's max.message.bytes and fail with MESSAGE_TOO_LARGE"
+		if n > 0 {
+			text = "for " + output.Plural(n, "client") + ", " + text
+		}
+		// gzip is close to zstd, so the difference matters most to batches that rely on compression to fit.
+		if s.isRollback || s.to == "gzip" && !s.largeBatches {
+			unlessRollback.Block(weakerCodec, text)
+		} else {
+			always.Block(weakerCodec, text)
+		}
+	}
+	return always, unlessRollback
+}
+
+// setsCodec reports whether a change sets a codec, rather than removing an override or ending a trial.
+func setsCodec(o dynconfig.Override) bool {
+	endsTrial := o.Trial == nil && keepsPermanentValue(o)
+	return o.Key == dynconfig.CompressionType && newValue(o.Setting) != "" && !endsTrial
+}
+
+// addCodecNotes warns of the codecs that a change sets and that not every consumer can read.
+func (p *Plan) addCodecNotes() {
+	for _, c := range []struct{ codec, readers string }{
+		{"snappy", "KafkaJS and kafka-python"},
+		{"lz4", "KafkaJS and kafka-python"},
+		{"zstd", "those older than Kafka 2.1, or KafkaJS and kafka-python"},
+	} {
+		sets := func(o dynconfig.Override) bool {
+			setsBesideTrial := orEmpty(o.Standing) == c.codec && orEmpty(o.Before.Standing) != c.codec
+			return o.Key == dynconfig.CompressionType && (newValue(o.Setting) == c.codec || setsBesideTrial)
+		}
+		if slices.ContainsFunc(p.changed, sets) {
+			p.Findings.Note("Consumers that kcfg cannot see may be unable to read " + c.codec + ", such as " + c.readers +
+				" without an extra package. A rollback does not help them, because it does not recompress the records already written.")
+		}
+	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/replicas"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/probe"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
@@ -88,7 +88,7 @@ type Console interface {
 // ctx should have no deadline, because the operator may stay at the prompt for longer than the timeout.
 func (s *Session) Run(ctx context.Context, r Request, o *Options, console Console) (*Change, error) {
 	for {
-		shortage := s.CheckReplicas(ctx, replicas.OverridesWarning)
+		shortage := s.CheckReplicas(ctx, probe.OverridesWarning)
 		suspension, _ := r.(Suspension)
 		if shortage != "" && !o.DryRun && !o.Quiet && (o.ShowsPlanLast || suspension.writesBeforePlan(o)) {
 			s.Warn("%s", shortage) // the plan would appear only after the write has timed out

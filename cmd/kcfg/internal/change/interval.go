@@ -6,10 +6,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/probe"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
 )
@@ -35,17 +34,13 @@ func (s *Session) CheckInterval(ctx context.Context, interval time.Duration) err
 func (s *Session) reportsRetention(ctx context.Context) time.Duration {
 	longest := control.ReportRetention(dynconfig.MaxInterval)
 	connect.AskSeedNext(s.Kgo)
-	described, _ := kadm.NewClient(s.Kgo).DescribeTopicConfigs(ctx, s.Prefix+"_kcfg_clients")
-	for _, topic := range described {
-		for _, c := range topic.Configs {
-			switch millis, err := strconv.ParseInt(c.MaybeValue(), 10, 64); {
-			case c.Key != "retention.ms" || err != nil:
-			case millis < 0 || millis > longest.Milliseconds():
-				return longest
-			default:
-				return time.Duration(millis) * time.Millisecond
-			}
-		}
+	configs := probe.TopicConfigs(ctx, s.Kgo, s.Prefix+"_kcfg_clients")
+	switch millis, err := strconv.ParseInt(configs["retention.ms"], 10, 64); {
+	case err != nil:
+		return 0
+	case millis < 0 || millis > longest.Milliseconds():
+		return longest
+	default:
+		return time.Duration(millis) * time.Millisecond
 	}
-	return 0
 }

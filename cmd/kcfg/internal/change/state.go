@@ -15,10 +15,8 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/groups"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/replicas"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/retention"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/probe"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
@@ -95,11 +93,11 @@ func (s *Session) readState(ctx context.Context) (*State, error) {
 func (s *Session) readReports(ctx context.Context, overrides admin.Overrides, read func(context.Context) (admin.Reports, error)) (*State, error) {
 	began := time.Now()
 	reports, err := read(ctx)
-	switch _, notSetUp := errors.AsType[*cfgerrors.NotSetUpError](err); {
+	switch {
 	case errors.Is(err, cfgerrors.ErrUnsupported):
 		reports.Clients = nil
 		err = nil
-	case notSetUp || IsNotAuthorized(err) || errors.Is(err, context.Canceled):
+	case isNotSetUp(err) || IsNotAuthorized(err) || errors.Is(err, context.Canceled):
 		return nil, err
 	case err != nil:
 		err = MissingClientsError(err)
@@ -136,7 +134,7 @@ func (s *Session) WarnOfLongerInterval(reports []admin.ClientReport, assumed tim
 // PreviewTimeout limits how long suspend and resume wait for data that only adds detail to a plan.
 const PreviewTimeout = 3 * time.Second
 
-// CheckReplicas returns the result of a check of package replicas, or "" if that takes longer than PreviewTimeout.
+// CheckReplicas returns the result of a warning of package probe, or "" if that takes longer than PreviewTimeout.
 // The time does not count toward --timeout.
 func (s *Session) CheckReplicas(ctx context.Context, check func(context.Context, kmsg.Requestor, string) string) string {
 	defer s.Timeout.Restart()
@@ -152,7 +150,7 @@ func (s *Session) CheckRetention(ctx context.Context, limit time.Duration, hasSe
 	ctx, cancel := context.WithTimeout(ctx, min(limit, PreviewTimeout, s.Timeout.Duration))
 	defer cancel()
 	connect.AskSeedNext(s.Kgo)
-	if warning := retention.Warning(ctx, s.Kgo, s.Prefix, hasSeenHeader); warning != "" {
+	if warning := probe.RetentionWarning(ctx, s.Kgo, s.Prefix, hasSeenHeader); warning != "" {
 		return errors.New(warning)
 	}
 	return nil
@@ -166,11 +164,11 @@ func (s *Session) WarnOfRetention(ctx context.Context, start time.Time) {
 	}
 }
 
-// ReadShortages returns the result of replicas.Shortages, with the same time limit as CheckReplicas.
+// ReadShortages returns the result of probe.Shortages, with the same time limit as CheckReplicas.
 func (s *Session) ReadShortages(ctx context.Context, failures []fleet.Failure) fleet.Shortages {
 	ctx, cancel := context.WithTimeout(ctx, min(PreviewTimeout, s.Timeout.Duration))
 	defer cancel()
-	return replicas.Shortages(ctx, s.Kgo, failures, nil)
+	return probe.Shortages(ctx, s.Kgo, failures, nil)
 }
 
 // Scope converts the overrides to the form that package fleet evaluates clients against. It also reads the
@@ -201,7 +199,7 @@ func (s *Session) Scope(ctx context.Context, stored admin.Overrides, reports []a
 func (s *Session) DescribeGroups(ctx context.Context, names []string) ([]fleet.ConsumerGroup, error) {
 	slices.Sort(names)
 	names = slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" })
-	described, err := groups.Named(ctx, s.Kgo, names)
+	described, err := probe.NamedGroups(ctx, s.Kgo, names)
 	if errors.Is(err, kerr.TopicAuthorizationFailed) { // brokers hide a group whose assignment would reveal a topic
 		err = fmt.Errorf("the Describe ACL on the groups' topics is required: %w", err)
 	} else if IsNotAuthorized(err) {

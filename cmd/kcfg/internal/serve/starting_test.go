@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/groups"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/probe"
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 )
 
@@ -21,7 +21,7 @@ func TestListingsDoNotTakeAStartingBrokerForAnEmptyCluster(t *testing.T) {
 	})
 	_, err := checkTopics(t.Context(), cl)
 	require.ErrorContains(t, err, "still starting")
-	_, err = groups.All(t.Context(), cl)
+	_, err = probe.AllGroups(t.Context(), cl)
 	require.ErrorContains(t, err, "still starting")
 
 	hasStarted.Store(true)

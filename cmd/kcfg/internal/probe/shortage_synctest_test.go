@@ -1,6 +1,6 @@
 //go:build synctests
 
-package replicas
+package probe
 
 import (
 	"testing"

@@ -1,4 +1,4 @@
-package groups
+package probe
 
 import (
 	"testing"

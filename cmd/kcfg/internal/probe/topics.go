@@ -1,0 +1,233 @@
+package probe
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	cfgerrors "github.com/kcfg-go/kcfg/errors"
+)
+
+// ReportsWarning returns a warning if the reports topic needs more than one replica, or else "". Such a topic
+// rejects the report of a failing override during the very outage that the report is about.
+func ReportsWarning(ctx context.Context, cl kmsg.Requestor, prefix string) string {
+	topic := prefix + "_kcfg_clients"
+	values, _ := minInSync(ctx, cl, topic)
+	needed := values[topic]
+	if needed < 2 {
+		return ""
+	}
+	return fmt.Sprintf(`topic %s has min.insync.replicas=%d, so clients cannot report a failing override while replicas are missing; `+
+		`run "kcfg setup%s" with your usual flags to lower it`, topic, needed, prefixFlag(prefix))
+}
+
+// prefixFlag returns what a suggested command needs to select the topics with a prefix.
+func prefixFlag(prefix string) string {
+	if prefix == "" {
+		return ""
+	}
+	return " --topics-prefix " + output.Shell(prefix)
+}
+
+// OverridesWarning returns a warning if too few replicas are in sync to change an override, or else "".
+func OverridesWarning(ctx context.Context, cl kmsg.Requestor, prefix string) string {
+	// A change writes to partition 0 of the overrides topic. It is a transaction, so it also writes to one partition
+	// of the coordinator's topic. For that topic, there is a warning only if even the best partition lacks replicas.
+	names := []string{prefix + "_kcfg_dynamic_configs", "__transaction_state"}
+	topics, err := metadata(ctx, cl, names)
+	if err != nil {
+		return ""
+	}
+	for _, name := range names {
+		i := slices.IndexFunc(topics, func(t kmsg.MetadataResponseTopic) bool { return t.Topic != nil && *t.Topic == name })
+		if i < 0 || len(topics[i].Partitions) == 0 {
+			continue
+		}
+		partition := slices.MaxFunc(topics[i].Partitions, byInSync)
+		if name == names[0] {
+			partition = slices.MinFunc(topics[i].Partitions, byID)
+		}
+		inSync, replicas := len(partition.ISR), len(partition.Replicas)
+		if inSync >= replicas {
+			continue
+		}
+		values, _ := minInSync(ctx, cl, name)
+		needed, ok := values[name]
+		if !ok { // assume what "kcfg setup" sets, which is also Kafka's default for transactions
+			needed = min(2, replicas-1)
+		}
+		if inSync < needed {
+			return fmt.Sprintf(`topic %s has %d of %d replicas in sync and needs %d, so this change will probably time out; `+
+				`see "Change overrides during the outage" (docs/recovery.md#change-overrides-during-the-outage)`, name, inSync, replicas, needed)
+		}
+	}
+	return ""
+}
+
+func byID(a, b kmsg.MetadataResponseTopicPartition) int     { return int(a.Partition - b.Partition) }
+func byInSync(a, b kmsg.MetadataResponseTopicPartition) int { return len(a.ISR) - len(b.ISR) }
+
+// metadata describes topics without using kgo's cache, which can be older than an outage.
+func metadata(ctx context.Context, cl kmsg.Requestor, names []string) ([]kmsg.MetadataResponseTopic, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	for _, name := range names {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	resp, err := req.RequestWith(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
+	return resp.Topics, nil
+}
+
+// minInSync returns min.insync.replicas for those of the topics whose setting can be read, and the denied topics.
+func minInSync(ctx context.Context, cl kmsg.Requestor, topics ...string) (values map[string]int, denied []string) {
+	const key = "min.insync.replicas"
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	for _, topic := range topics {
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{key}})
+	}
+	resp, err := req.RequestWith(ctx, cl)
+	if err != nil {
+		return nil, nil
+	}
+	values = make(map[string]int)
+	for _, r := range resp.Resources {
+		if r.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+			denied = append(denied, r.ResourceName)
+		}
+		for _, c := range r.Configs {
+			if c.Name != key || c.Value == nil {
+				continue
+			}
+			if n, err := strconv.Atoi(*c.Value); err == nil {
+				values[r.ResourceName] = n
+			}
+		}
+	}
+	return values, denied
+}
+
+// maxSuspects limits the size of the requests, because clients choose the names.
+const maxSuspects = 3000
+
+// deniedPause is how long Shortages does not ask again about a denied topic, because brokers log each denial.
+const deniedPause = 2 * time.Minute
+
+// Shortages asks the cluster which of the failures' topics have too few replicas in sync. It sends at most two
+// requests, and none unless a client reports missing replicas. It ignores partitions without a leader, which no
+// setting helps. earlier is the previous result, if any, of which only the recent denials are kept.
+func Shortages(ctx context.Context, cl kmsg.Requestor, failures []fleet.Failure, earlier fleet.Shortages) fleet.Shortages {
+	found := make(fleet.Shortages)
+	maps.Copy(found, earlier)
+	maps.DeleteFunc(found, func(_ string, s fleet.Shortage) bool { return time.Since(s.DeniedAt) >= deniedPause })
+	names := slices.DeleteFunc(fleet.SuspectTopics(failures...), func(name string) bool { return found[name].MissingACL != "" })
+	if len(names) == 0 {
+		return found
+	}
+	topics, err := metadata(ctx, cl, names[:min(len(names), maxSuspects)])
+	if err != nil {
+		return found
+	}
+	worst := make(map[string]kmsg.MetadataResponseTopicPartition)
+	var led []string
+	for _, t := range topics {
+		partitions := slices.DeleteFunc(slices.Clone(t.Partitions), func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 || len(p.ISR) == 0 })
+		if t.Topic != nil && t.ErrorCode == 0 && len(partitions) > 0 {
+			worst[*t.Topic] = slices.MinFunc(partitions, byInSync)
+			led = append(led, *t.Topic)
+		} else if t.Topic != nil && t.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+			found[*t.Topic] = fleet.Shortage{MissingACL: "Describe", DeniedAt: time.Now()}
+		}
+	}
+	needed, denied := minInSync(ctx, cl, led...)
+	for _, name := range denied {
+		found[name] = fleet.Shortage{MissingACL: "DescribeConfigs", DeniedAt: time.Now()}
+	}
+	for name, p := range worst {
+		if len(p.ISR) < needed[name] {
+			found[name] = fleet.Shortage{InSync: len(p.ISR), Replicas: len(p.Replicas), Needed: needed[name]}
+		}
+	}
+	return found
+}
+
+// RetentionWarning returns a warning if records of the overrides topic expire, or else "".
+// The advice depends on the topic's header, so it then reads the topic, unless the caller has just seen the header.
+func RetentionWarning(ctx context.Context, cl *kgo.Client, prefix string, hasSeenHeader bool) string {
+	topic := prefix + "_kcfg_dynamic_configs"
+	values := TopicConfigs(ctx, cl, topic)
+	policy := values["cleanup.policy"]
+	hasLimit := isLimit(values["retention.ms"]) || isLimit(values["retention.bytes"])
+	if !strings.Contains(policy, "delete") || !hasLimit {
+		return ""
+	}
+	var readErr error
+	if !hasSeenHeader {
+		readErr = readOverrides(ctx, cl, prefix)
+	}
+	return fmt.Sprintf("topic %s has cleanup.policy=%s, so the brokers delete old overrides; %s (docs/recovery.md#overrides-have-expired)",
+		topic, output.Quote(policy), retentionAdvice(readErr, prefix))
+}
+
+// TopicConfigs returns a topic's values in lower case, by key. The result is empty if the request fails.
+func TopicConfigs(ctx context.Context, cl *kgo.Client, topic string) map[string]string {
+	described, _ := kadm.NewClient(cl).DescribeTopicConfigs(ctx, topic)
+	resource, _ := described.On(topic, nil)
+	values := make(map[string]string)
+	for _, c := range resource.Configs {
+		values[c.Key] = strings.ToLower(c.MaybeValue())
+	}
+	return values
+}
+
+// readOverrides finds out whether the topic still has its header.
+func readOverrides(ctx context.Context, cl *kgo.Client, prefix string) error {
+	adm, err := admin.New(cl, admin.TopicsPrefix(prefix))
+	if err != nil {
+		return err
+	}
+	_, err = adm.Overrides(ctx)
+	return err
+}
+
+// retentionAdvice returns the advice for a result of readOverrides. Without the header, running clients still have their
+// overrides, and setup would make them drop those.
+func retentionAdvice(readErr error, prefix string) string {
+	flag := prefixFlag(prefix)
+	switch notSetUp, ok := errors.AsType[*cfgerrors.NotSetUpError](readErr); {
+	case ok && notSetUp.NoHeader: // a topic that the operator may not describe is not set up either
+		return `this cluster's header is gone, so first run "kcfg restore FILE` + flag + `" with an export, which keeps running clients on their overrides`
+	case ok && !notSetUp.Missing: // it was mirrored or recreated, and the reason ends with the advice
+		if flag != "" {
+			flag = "; add" + flag + " to each command"
+		}
+		return "besides, " + notSetUp.Reason + flag
+	case readErr != nil:
+		return "the next step depends on whether the topic still has its header"
+	}
+	return `run "kcfg setup` + flag + `" with your usual flags, and then apply an export if overrides have expired`
+}
+
+// isLimit reports whether a value of retention.ms or retention.bytes limits anything. Both a negative number and
+// Java's Long.MAX_VALUE are used to say "forever".
+func isLimit(value string) bool {
+	return value != "" && value[0] != '-' && value != strconv.FormatInt(math.MaxInt64, 10)
+}

@@ -4,18 +4,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/probe"
+	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // CheckConfigs runs the guards for a change of the configs that brokers keep, except for the forced ones. Call it right
@@ -127,4 +135,155 @@ func (s *Session) describeBrokers(ctx context.Context, ids []string) ([]kmsg.Des
 		all = append(all, resp.Resources...)
 	}
 	return all, nil
+}
+
+const offlineManual = `"A partition has no leader" (docs/recovery.md#a-partition-has-no-leader)`
+
+// offlinePartitions implements the guard plan.OfflinePartition. If the check fails, the error does not advise --force,
+// because a timeout is a sign of the very outage in which the change does harm.
+func (s *Session) offlinePartitions(ctx context.Context, alt admin.ConfigAlteration) (out plan.Findings, err error) {
+	if !slices.ContainsFunc(alt.Ops, func(op kadm.AlterConfig) bool { return op.Name == control.MinInSyncKey }) {
+		return nil, nil
+	}
+	var topics []string // none stands for all
+	switch {
+	case alt.Resource.Type == kmsg.ConfigResourceTypeTopic:
+		topics = []string{alt.Resource.Name}
+	case alt.Resource != admin.Resource{Type: kmsg.ConfigResourceTypeBroker}:
+		return nil, nil // with eligible leader replicas, Kafka refuses the key for a single broker
+	}
+	atRisk, denied, err := control.TopicsAtRisk(ctx, seedRequestor{s.Kgo}, topics...)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("could not check whether every partition has a leader: %w", err)
+	case len(atRisk) > 0:
+		subject := "topic " + output.Quote(atRisk[0]) + " has"
+		if len(atRisk) > 1 {
+			subject = output.Plural(len(atRisk), "topic") + " have"
+		}
+		out.Block(plan.OfflinePartition, fmt.Sprintf("%s a partition without a leader. Changing %s now can keep such a partition offline "+
+			"after its brokers return, and lose its records. Bring the brokers back, and then repeat the command; see %s. "+
+			"Add --force %s only if you can afford to lose every such partition", subject, control.MinInSyncKey, offlineManual, plan.OfflinePartition))
+	case denied:
+		out.Block(plan.OfflinePartition, fmt.Sprintf("could not check whether every partition has a leader, because you lack Describe on the topic. "+
+			"Changing %s can keep a partition without a leader offline; see %s. "+
+			"Add --force %s only if you know that every partition has a leader", control.MinInSyncKey, offlineManual, plan.OfflinePartition))
+	}
+	return out, nil
+}
+
+// seedRequestor sends each request to the bootstrap server that has answered, because a random broker may be silent.
+type seedRequestor struct{ cl *kgo.Client }
+
+func (r seedRequestor) Request(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
+	connect.AskSeedNext(r.cl)
+	return r.cl.Request(ctx, req)
+}
+
+// CheckInterval implements the guard plan.HiddenClients for the interval that a setup sets or keeps. The harm comes from a
+// shorter retention of the reports. Even a setup that keeps the interval can cause it, because running clients keep the
+// interval of a header that was lost or restored.
+func (s *Session) CheckInterval(ctx context.Context, interval time.Duration) error {
+	retention := s.reportsRetention(ctx)
+	if retention <= control.ReportRetention(interval) {
+		return nil
+	}
+	reports, err := s.ReportsWithInterval(ctx, retention/control.MissedIntervals)
+	if findings := plan.CheckInterval(reports.Clients, interval); len(findings) > 0 || err == nil {
+		return refusal(findings)
+	}
+	return fmt.Errorf("nothing was changed: could not check whether a shorter retention of the reports hides running clients; "+
+		"add --force %s only if none has an interval above %v: %w", plan.HiddenClients, control.ReportRetention(interval), err)
+}
+
+// reportsRetention returns the retention of the reports topic, up to the longest that a setup gives it. It returns 0 if
+// the topic cannot be described, because a setup then changes none of its configs.
+func (s *Session) reportsRetention(ctx context.Context) time.Duration {
+	longest := control.ReportRetention(dynconfig.MaxInterval)
+	connect.AskSeedNext(s.Kgo)
+	configs := probe.TopicConfigs(ctx, s.Kgo, s.Prefix+"_kcfg_clients")
+	switch millis, err := strconv.ParseInt(configs["retention.ms"], 10, 64); {
+	case err != nil:
+		return 0
+	case millis < 0 || millis > longest.Milliseconds():
+		return longest
+	default:
+		return time.Duration(millis) * time.Millisecond
+	}
+}
+
+// The following guards stop changes that brokers accept, but that have no effect. Such a change loses no data, so a
+// guard that cannot check only warns.
+
+// withCheckDeadline leaves most of the time for the change, in case a guard waits for a silent broker.
+func (s *Session) withCheckDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, min(s.Timeout.Remaining()/3, 10*time.Second))
+}
+
+// otherGroupTypes implements the guard plan.GroupType. A group config starts with the type of group that it applies to,
+// but brokers store it for any name.
+func (s *Session) otherGroupTypes(ctx context.Context, alt admin.ConfigAlteration) (out plan.Findings, _ error) {
+	set := slices.DeleteFunc(slices.Clone(alt.Ops), func(op kadm.AlterConfig) bool { return op.Op == kadm.DeleteConfig })
+	if alt.Resource.Type != kmsg.ConfigResourceTypeGroupConfig || len(set) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := s.withCheckDeadline(ctx)
+	defer cancel()
+	name := output.Quote(alt.Resource.Name)
+	found, err := s.DescribeGroups(ctx, []string{alt.Resource.Name})
+	if err != nil {
+		s.Warn("could not check whether the change has an effect on group %s: %v", name, err)
+		return nil, nil
+	}
+	kinds := map[string]string{"consumer": "KIP-848 groups (group.protocol=consumer)", "share": "share groups", "streams": "Streams groups"}
+	for _, op := range set {
+		switch groupType, key, _ := strings.Cut(op.Name, "."); {
+		case kinds[groupType] == "":
+		case len(found) == 0: // some configs, such as share.auto.offset.reset, must precede the group
+			s.Warn("%s has no effect yet: group %s does not exist, and the config applies only to %s; check the name", op.Name, name, kinds[groupType])
+		case found[0].Type != groupType:
+			text := fmt.Sprintf("%s has no effect: %s is a %s group, and the config applies only to %s", op.Name, name, found[0].Type, kinds[groupType])
+			if found[0].Type == "classic" && groupType == "consumer" && dynconfig.Known(key) {
+				text += "; override " + key + " with --user or --client-id instead"
+			}
+			out.Block(plan.GroupType, text+". Add --force "+plan.GroupType+" only if the group is about to change its type")
+		}
+	}
+	return out, nil
+}
+
+// unlistedKey matches the keys that Kafka knows, but lists only while they are set: those of listeners, and the throttles
+// for reassignments.
+var unlistedKey = regexp.MustCompile(`^listener\.name\.|^(leader|follower)\.replication\.throttled\.rate$|^replica\.alter\.log\.dirs\.io\.max\.bytes\.per\.second$`)
+
+// unknownKeys implements the guard plan.UnknownKey. Brokers store any key for themselves, because plugins have their
+// own. For a topic, they refuse to set an unknown key, but not to delete one.
+func (s *Session) unknownKeys(ctx context.Context, alt admin.ConfigAlteration) (out plan.Findings, _ error) {
+	r := alt.Resource
+	isBroker := r.Type == kmsg.ConfigResourceTypeBroker
+	ops := slices.DeleteFunc(slices.Clone(alt.Ops), func(op kadm.AlterConfig) bool { return !isBroker && op.Op != kadm.DeleteConfig })
+	if !isBroker && r.Type != kmsg.ConfigResourceTypeTopic || len(ops) == 0 {
+		return nil, nil
+	}
+	if _, brokers := kgox.KnownBrokers(s.Kgo); isBroker && r.Name == "" && len(brokers) > 0 { // the defaults list only the keys that are set
+		r.Name = strconv.Itoa(int(brokers[0].NodeID))
+	}
+	ctx, cancel := s.withCheckDeadline(ctx)
+	defer cancel()
+	listed, err := s.configsOf(ctx, r)
+	if err != nil {
+		s.Warn("could not check whether the brokers know the keys: %v", err)
+		return nil, nil
+	}
+	// Kafka lists all of its keys, and each other key that is set. Other services list a selection, without this key.
+	if _, listsAll := listed["background.threads"]; isBroker && !listsAll {
+		return nil, nil
+	}
+	for _, op := range ops {
+		if _, isKnown := listed[op.Name]; !isKnown && !unlistedKey.MatchString(op.Name) {
+			out.Block(plan.UnknownKey, fmt.Sprintf(`%s does not know the key %s, so the change would have no effect; check the spelling with "kcfg describe --all". `+
+				"Add --force %s only if a plugin or another version of Kafka reads the key", r, op.Name, plan.UnknownKey))
+		}
+	}
+	return out, nil
 }

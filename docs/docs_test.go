@@ -7,7 +7,6 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
-	"maps"
 	"os"
 	"regexp"
 	"slices"
@@ -52,18 +51,13 @@ func assertGeneratedSection(t *testing.T, page, name string, want []string) {
 
 func TestSecurityPageListsTheReportedKeys(t *testing.T) {
 	kinds := []pushconfig.Kind{pushconfig.Producer, pushconfig.Consumer, pushconfig.Share, pushconfig.Admin}
-	cells := make(map[string][]string) // by key, one cell for each kind
-	for column, kind := range kinds {
-		for _, e := range pushconfig.Defaults(kind) {
-			if cells[e.Key] == nil {
-				cells[e.Key] = make([]string, len(kinds))
-			}
-			cells[e.Key][column] = "`" + e.Value + "`"
+	var want []string
+	for i, name := range []string{"Producer", "Consumer", "Share consumer", "Admin client"} {
+		var keys []string
+		for _, e := range pushconfig.Defaults(kinds[i]) {
+			keys = append(keys, "`"+e.Key+"`")
 		}
-	}
-	want := []string{"| Key | Producer | Consumer | Share consumer | Admin client |", "| --- | --- | --- | --- | --- |"}
-	for _, key := range slices.Sorted(maps.Keys(cells)) {
-		want = append(want, "| `"+key+"` | "+strings.Join(cells[key], " | ")+" |")
+		want = append(want, "- **"+name+":** "+strings.Join(keys, ", "))
 	}
 	assertGeneratedSection(t, "security.md", "keys", want)
 }

@@ -116,7 +116,7 @@ func (b *broker) testBootProperty(t *testing.T, release bootRelease) {
 	property := manualBlock(t, "Without a code change", "properties")
 	t.Run("the property alone fails on the common pool", func(t *testing.T) {
 		b.startBoot(t, dir, "java -jar app.jar", property).awaitLog(regexp.QuoteMeta(release.poolError))
-		assert.Contains(t, readText(t, repository+"docs/troubleshooting.md"), release.poolError)
+		assert.Contains(t, readText(t, repository+"docs/java.md"), release.poolError)
 	})
 	t.Run("the property works in an extracted jar", func(t *testing.T) {
 		extract, start, _ := strings.Cut(manualBlock(t, "Without a code change", "sh"), "\n")

@@ -42,7 +42,7 @@ func (fx *fixture) unreachableWhile(isDown *atomic.Bool) *fixture {
 }
 
 // watchGeneratedProducer watches a change to acks=all, which the brokers reject. An active producer sends at least once
-// in the time that docs/concepts.md gives for idle. A quiet producer sends only its first record.
+// in the time that fleet.Scope.arrivedRecently allows. A quiet producer sends only its first record.
 func (fx *fixture) watchGeneratedProducer(r *rand.Rand, isActive bool) runResult {
 	interval := pickOne(r, 5*time.Second, 30*time.Second, 3*time.Minute, 5*time.Minute, 12*time.Minute)
 	earlierInterval := interval + pickOne(r, 0, 5*time.Minute)

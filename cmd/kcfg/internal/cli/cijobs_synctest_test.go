@@ -11,7 +11,9 @@ import (
 )
 
 func TestTheManualsJobsForCIKeepTheClusterLikeTheFile(t *testing.T) {
-	jobs := strings.Split(manualScript(t, "Apply the file from CI"), "\n\n")
+	_, block, _ := strings.Cut(readScript(t, "docs/scripts.md"), "```bash\n")
+	block, _, _ = strings.Cut(block, "```")
+	jobs := strings.Split(block, "\n\n")
 	require.Len(t, jobs, 3)
 	pullRequest, merge, schedule := jobs[0], jobs[1], jobs[2]
 	const differs = 1 // the status of "jq -e" for false

@@ -29,22 +29,18 @@ kcfg() { ask kcfg "$@"; }
 sleep() { ask sleep "$@"; }
 `
 
-// manualScript returns the first bash block under a heading of docs/scripts.md. It skips the test on a machine that
-// cannot run the block.
-func manualScript(t *testing.T, heading string) string {
+// readScript returns a file of the repository that contains a script. It skips the test on a machine that cannot run the
+// script.
+func readScript(t *testing.T, path string) string {
 	t.Helper()
 	for _, program := range []string{"bash", "jq"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skip("needs " + program)
 		}
 	}
-	page, err := os.ReadFile("../../../../docs/scripts.md")
+	text, err := os.ReadFile("../../../../" + path)
 	require.NoError(t, err)
-	_, section, _ := strings.Cut(string(page), "# "+heading+"\n")
-	_, script, found := strings.Cut(section, "```bash\n")
-	require.True(t, found, "no bash block under %q", heading)
-	script, _, _ = strings.Cut(script, "```")
-	return script
+	return string(text)
 }
 
 // runScript runs a bash script, and returns its exit status. It calls before with the command line of each step.

@@ -158,7 +158,7 @@ func TestAdminSetupDropsLostOverridesOnlyOnRequest(t *testing.T) {
 }
 
 func TestTheManualListsEveryGuard(t *testing.T) {
-	page, err := os.ReadFile("../../../../docs/guards.md")
+	page, err := os.ReadFile("../../../../docs/changes.md")
 	require.NoError(t, err)
 	for _, guard := range plan.Guards() {
 		assert.Contains(t, string(page), "\n| `"+guard+"` | ")

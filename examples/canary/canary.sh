@@ -2,7 +2,7 @@
 # Tries a value on a percentage of one application's clients, and then confirms it or rolls it back.
 # It needs jq, and its times suit the default interval of 5 minutes. See docs/scripts.md#a-canary-script.
 set -eo pipefail
-: "${4:?usage: canary.sh USER CLIENT_ID KEY=VALUE PERCENT [CONNECTION FLAGS]}"
+(($# >= 4)) || { echo 'Usage: canary.sh USER CLIENT_ID KEY=VALUE PERCENT [CONNECTION FLAGS]' >&2; exit 1; }
 connection=("${@:5}")
 target=(--user "$1" --client-id "$2" "${connection[@]}")
 reason="canary $(date -u +%FT%TZ) $RANDOM" # identifies the trial of this run

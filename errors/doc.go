@@ -13,5 +13,5 @@
 // with the request's configuration values redacted if the message repeats them whole. The message of a [rejected push]
 // can keep values that have passed the filter.
 //
-// [rejected push]: https://github.com/kcfg-go/kcfg/blob/HEAD/docs/rpcs.md#what-a-rejected-push-logs
+// [rejected push]: https://github.com/kcfg-go/kcfg/blob/HEAD/docs/proposals.md#what-a-rejected-push-logs
 package errors

@@ -26,7 +26,7 @@ var tutorials = []struct {
 		"listening", "_kcfg_clients", "producing", "order 0", "2 clients",
 		acksApplied, sessionApplied, sessionRemoved,
 	}},
-	{"../docs/rpcs.md", "Try it", []string{
+	{"../docs/proposals.md", "Try it", []string{
 		"listening", `pushed[^\n]*orders-api`, "order 0",
 		acksApplied, sessionApplied, "orders-api +acks +all +override", "acks: removed, effective value 1", sessionRemoved,
 	}},

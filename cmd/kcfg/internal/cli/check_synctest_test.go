@@ -259,7 +259,7 @@ func TestRulesDocMatchesTheBuiltInRules(t *testing.T) {
 	before, rest, _ := strings.Cut(string(page), begin)
 	_, after, found := strings.Cut(rest, end)
 	require.True(t, found)
-	for _, example := range strings.Split(before, "```yaml\n")[1:] {
+	for _, example := range strings.Split(string(page), "```yaml\n")[1:] {
 		text, _, _ := strings.Cut(example, "```")
 		_, err := rules.Parse(file, text)
 		require.NoError(t, err)

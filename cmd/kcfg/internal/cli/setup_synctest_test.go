@@ -43,7 +43,7 @@ func TestSetupRejectsAnIntervalThatWouldOverloadBrokers(t *testing.T) {
 		r = fx.run("setup", "--interval", "7s")
 		assert.Equal(t, exitOK, r.code)
 		assert.Contains(t, r.err, "the regular syncs of 60 clients will open up to 17 connections per second")
-		assert.Contains(t, r.err, "docs/performance.md#load-on-the-cluster")
+		assert.Contains(t, r.err, "docs/compatibility.md#load-on-the-cluster")
 	})
 }
 

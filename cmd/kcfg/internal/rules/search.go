@@ -19,16 +19,17 @@ type Search struct {
 var (
 	// operatorPattern matches what marks a search as an expression, even an invalid one.
 	operatorPattern = regexp.MustCompile("[<>!\"`]|==|&&|\\|\\||(^|[\\s(])'|\\w\\(|(^|\\s)(and|or|not|in|contains|matches|startsWith|endsWith)(\\s|$)")
-	// punctuationPattern matches the characters that expressions share with names such as CN=app.
-	punctuationPattern = regexp.MustCompile(`[=&|()\[\]]`)
-	firstWordPattern   = regexp.MustCompile(`[\w.]+`)
+	// namePartPattern matches an attribute of a certificate's name, such as CN=.
+	namePartPattern  = regexp.MustCompile(`(?i)(^|[\s,:+])(c|cn|dc|emailaddress|l|o|ou|serialnumber|st|street|uid|[\d.]+)=`)
+	firstWordPattern = regexp.MustCompile(`[\w.]+`)
 )
 
-// isExpression reports whether a search is meant as an expression. So acks=1 gets an error, but CN=app is a word.
+// isExpression reports whether a search is meant as an expression. So acks=1 and aks=1 get an error, but CN=app is a word.
 func isExpression(text string) bool {
 	_, isBoolName := sampleValue(strings.TrimSpace(text)).(bool)
 	startsWithName := sampleValue(firstWordPattern.FindString(text)) != nil
-	return isBoolName || operatorPattern.MatchString(text) || startsWithName && punctuationPattern.MatchString(text)
+	isAssignment := strings.Contains(namePartPattern.ReplaceAllString(text, ""), "=")
+	return isBoolName || isAssignment || operatorPattern.MatchString(text) || startsWithName && strings.ContainsAny(text, "&|()[]")
 }
 
 // ParseSearch parses a search, which is a list of words or an expression. The error has one line for each

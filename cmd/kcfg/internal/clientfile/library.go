@@ -131,6 +131,7 @@ var javaChoices = map[string]struct {
 	"isolation.level":            {values: "read_committed read_uncommitted"},
 	"metadata.recovery.strategy": {values: "rebootstrap none", anyCase: true},
 	"metrics.recording.level":    {values: "INFO DEBUG TRACE"},
+	"processing.guarantee":       {values: "at_least_once exactly_once_v2 exactly_once exactly_once_beta"}, // the last two before Kafka 4
 	"security.protocol":          {values: "PLAINTEXT SSL SASL_PLAINTEXT SASL_SSL", anyCase: true},
 }
 
@@ -160,8 +161,12 @@ func (c *Client) unmetRequirement(key, value string) string {
 	}
 	if choice, ok := javaChoices[key]; ok {
 		choices := strings.Fields(choice.values)
-		if key == "group.protocol" && c.streams && !c.isOlderThan(4, 1) {
+		switch {
+		case key != "group.protocol" || c.isOlderThan(4, 1):
+		case c.streams:
 			choices = []string{"classic", streamsProtocol}
+		case c.Lines["application.id"] > 0: // Streams' keys may be under the application's own prefix
+			choices = append(choices, streamsProtocol)
 		}
 		value := byDurationPattern.ReplaceAllString(value, "by_duration:PnDTnHnMnS")
 		if !slices.ContainsFunc(choices, func(word string) bool { return word == value || choice.anyCase && strings.EqualFold(word, value) }) {

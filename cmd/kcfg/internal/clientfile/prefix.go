@@ -28,8 +28,6 @@ var (
 	prefixedKey = regexp.MustCompile(`^((?:.*\.)?(?:kafka|producer|consumer|admin)\.(?:properties\.|override\.)?)(.+)$`)
 	// prefixRole matches the last word of a prefix that names a kind of client.
 	prefixRole = regexp.MustCompile(`^(?:.*\.)?(producer|consumer|admin)\.`)
-
-	kindsByRole = map[string]pushconfig.Kind{"producer": pushconfig.Producer, "consumer": pushconfig.Consumer, "admin": pushconfig.Admin}
 )
 
 // cutPrefix returns the prefix that kcfg recognizes in a key, or "", and the rest of the key.
@@ -44,7 +42,7 @@ func newSection(prefix string) section {
 	s := section{prefix: prefix}
 	s.inGroup = strings.HasPrefix(prefix, "consumer.")
 	if m := prefixRole.FindStringSubmatch(prefix); m != nil {
-		s.kind = kindsByRole[m[1]]
+		_ = s.kind.UnmarshalText([]byte(m[1])) // the pattern matches only names of kinds
 	}
 	return s
 }
@@ -73,7 +71,7 @@ func findSections(all []textfile.Property, o Options) (sections []section) {
 	case hasKey(all, func(key string) bool { return key == "connector.class" }):
 		sections = connectSections("override.")
 	case strings.HasPrefix(o.Software, java) && hasKey(all, func(key string) bool { return key == "application.id" }):
-		sections, all = streamsSections(all)
+		sections, all = streamsSections(all, o.Rules)
 	case hasKey(all, o.isClientKey):
 		sections = []section{{}}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -50,12 +51,33 @@ func TestAStreamsFileIsReadAsStreamsReadsIt(t *testing.T) {
 		"processing.guarantee=exactly_once_v2\nproducer.acks=1":                                                 "error: line 3: the client does not start.*",
 		"processing.guarantee=exactly_once_v2\ncommit.interval.ms=30000":                                        "line 3: Java does not start.*",
 		"processing.guarantee=exactly_once_v2\ncommit.interval.ms=30000\nproducer.transaction.timeout.ms=30000": "",
+		"processing.guarantee=exactly-once":                                                                     "error: line 2: processing.guarantee: must be one of .*",
+		"processing.guarantee=${GUARANTEE}":                                                                     "",
 		"commit.interval.ms=30000":                                                                              "",
 		"lingr.ms=5":                                                                                            `line 2: unknown key lingr.ms: did you mean linger.ms\? [^:]*`,
 	} {
 		assert.Regexp(t, "^"+want+"$", describeResult("application.id=shop\n"+text, o), text)
 	}
+	assert.Empty(t, describeResult("kafka.application.id=shop\nkafka.group.protocol=streams", o))
 	assert.Contains(t, describeResult("group.id=a\ngroup.protocol=streams", o), "must be one of classic, consumer")
+}
+
+func TestRulesAndFixesNameTheKeysOfStreamsAsStreamsReadsThem(t *testing.T) {
+	for _, tt := range []struct{ setting, require, fix, prefix string }{
+		{"processing.guarantee=at_least_once", `config("processing.guarantee") == "exactly_once_v2"`, "processing.guarantee=exactly_once_v2", ""},
+		{"topic.min.insync.replicas=1", `config("topic.min.insync.replicas") == "2"`, "topic.min.insync.replicas=2", ""},
+		{"shop.kafka.team=a", `config("shop.kafka.team") == "b"`, "shop.kafka.team=b", ""},
+		{"client.id=a", `client.id == "b"`, "client.id=b", ""},
+		{"linger.ms=7", `linger.ms >= 9`, "linger.ms=9", "producer."},
+	} {
+		set, err := rules.Parse("", fmt.Sprintf("rules: [{name: own, require: '%s', fix: {java: '%s'}}]", tt.require, tt.fix))
+		require.NoError(t, err)
+		f, err := Read(strings.NewReader("application.id=shop\n"+tt.setting), Options{Software: java, Rules: set})
+		require.NoError(t, err)
+		producer := f.Clients[0].Evaluate(set, time.Now())
+		assert.Equal(t, []string{"own"}, violatedRules(set, producer), tt.setting)
+		assert.Equal(t, tt.prefix+tt.fix, rules.NewFixer(producer).Fix(&set.Rules[0]))
+	}
 }
 
 func TestAnApplicationsKeyBesideAKafkaKeyNeedsNoPrefix(t *testing.T) {

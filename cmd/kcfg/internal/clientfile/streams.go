@@ -15,20 +15,25 @@ import (
 var streamsPrefixes = []string{"producer.", "consumer.", "main.consumer.", "restore.consumer.", "global.consumer.", "admin.", "topic.", "client.tag."}
 
 // streamsSections returns the clients of a Kafka Streams application, and the properties that have another framework's prefix.
-func streamsSections(all []textfile.Property) (sections []section, rest []textfile.Property) {
+func streamsSections(all []textfile.Property, set *rules.Set) (sections []section, rest []textfile.Property) {
 	byPrefix := make(map[string][]textfile.Property)
 	var guarantee, protocol textfile.Property
 	for _, p := range all {
 		i := slices.IndexFunc(streamsPrefixes, func(prefix string) bool { return strings.HasPrefix(p.Key, prefix) })
-		switch prefix, _ := cutPrefix(p.Key); {
+		prefix, _ := cutPrefix(p.Key)
+		if (i >= 0 || prefix != "") && set.Uses(p.Key) { // a rule can name a key with its prefix, such as topic.retention.ms
+			byPrefix[""] = append(byPrefix[""], p)
+		}
+		if p.Key == "processing.guarantee" {
+			guarantee = p
+		}
+		switch {
 		case i >= 0:
 			if p.Key = p.Key[len(streamsPrefixes[i]):]; p.Key != "client.id" { // Streams derives the IDs from the plain key
 				byPrefix[streamsPrefixes[i]] = append(byPrefix[streamsPrefixes[i]], p)
 			}
 		case prefix != "":
 			rest = append(rest, p)
-		case p.Key == "processing.guarantee":
-			guarantee = p
 		case p.Key == "group.protocol":
 			protocol = p
 		case p.Key != "client.id" || p.Value != "":

@@ -23,6 +23,8 @@ type Client struct {
 
 	// KeyPrefix precedes the keys in the file that configures the client, and in its fixes.
 	KeyPrefix string
+	// InStreams is set if that file configures Kafka Streams, which reads some keys only without a prefix.
+	InStreams bool
 
 	// values holds the attributes and configuration keys, with the types that sampleValue returns. A key
 	// whose value is unknown is absent.

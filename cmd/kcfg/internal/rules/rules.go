@@ -72,7 +72,7 @@ var severities = []string{"error", "warning", "info"}
 // Evaluate returns a copy of the client with its owner and verdicts filled in. Exceptions that ended before
 // now are ignored.
 func (s *Set) Evaluate(c *Client, now time.Time) *Client {
-	return s.evaluate(&Client{values: c.cloneValues(), partial: c.partial, KeyPrefix: c.KeyPrefix}, now)
+	return s.evaluate(&Client{values: c.cloneValues(), partial: c.partial, KeyPrefix: c.KeyPrefix, InStreams: c.InStreams}, now)
 }
 
 // evaluate is like Evaluate, but modifies and returns c.

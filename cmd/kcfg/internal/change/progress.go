@@ -28,7 +28,7 @@ var (
 	ErrRolledBack = errors.New("every failing value is already rolled back or suspended")
 	// ErrCannotPoll says that neither a change nor a rollback would reach some clients.
 	ErrCannotPoll = errors.New(`some clients with an override cannot poll, so not even a rollback reaches them; ` +
-		`fix the cause that they report, which is often a missing Read ACL`)
+		`fix the cause that they report, such as a missing Read ACL, or if a broker has just failed, wait with "kcfg status --watch"`)
 	errRefused = errors.New(`some clients refused an override; run "kcfg show CLIENT-ID" for details`)
 )
 

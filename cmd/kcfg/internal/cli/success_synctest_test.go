@@ -261,6 +261,33 @@ func TestAWatchOfTheStatusWaitsUntilAClientCanPollAgain(t *testing.T) {
 	})
 }
 
+func TestStatusPassesDuringARollingRestartOfBrokers(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		for id := range int32(3) {
+			_, _, err := fx.kfake.AddNode(id+1, int(id)+1)
+			require.NoError(fx, err)
+		}
+		fx.mustRunLine("setup --interval 10s")
+		for range 5 {
+			cl := fx.newLeaderAckProducer()
+			fx.repeat(func() { cl.TryProduce(fx.Context(), &kgo.Record{Topic: "orders"}, nil) })
+		}
+		time.Sleep(time.Minute)
+		fx.mustRunLine("alter --user alice --set acks=all -y --watch")
+		for id := int32(1); id <= 3; id++ {
+			require.NoError(fx, fx.kfake.MoveTopicPartition("_kcfg_dynamic_configs", 0, id))
+			time.Sleep(20 * time.Second)
+			require.NoError(fx, fx.kfake.RemoveNode(id))
+			for range 20 {
+				time.Sleep(time.Second)
+				fx.assertExit("status", exitOK, "")
+			}
+			_, _, err := fx.kfake.AddNode(id, int(id))
+			require.NoError(fx, err)
+		}
+	})
+}
+
 func TestReadsFailOnlyWhileATransactionHidesAChange(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		reads := []string{exportOverrides, "status", "status --watch", "history"}

@@ -52,7 +52,7 @@ func TestServeRejectsInvalidFlags(t *testing.T) {
 		"--listen 8443":              "missing port",
 		"--page-cert none":           "--page-cert and --page-key",
 		"--password-file " + empty:   "a file that contains a password",
-		"--page-client-ca " + empty:  "requires a file with CA certificates",
+		"--page-client-ca " + empty:  "--page-client-ca: the file is empty",
 		"--rules " + empty + ".yaml": "no such file",
 	} {
 		var out bytes.Buffer

@@ -98,6 +98,7 @@ func TestAKeyThatJavaWouldIgnoreIsRefused(t *testing.T) {
 		"\ufeffsecurity.protocol=SSL", "Security.Protocol=SSL", "SECURITY_PROTOCOL=SSL", "\u00a0\u00a0security.protocol=SSL", "\u3000security.protocol=SSL",
 		"security.protocol\u00a0=\u00a0SSL", "security.protocol\u00a0SSL", "secu\u200brity.protocol=SSL", `"security.protocol": "SSL"`,
 		"Bootstrap.Servers=a:1", "SSL.truststore.location=a",
+		"\u00a0 \u00a0 security.protocol=SSL", "\u00a0 bootstrap.servers : a:1", "\u200b\tssl.truststore.location a",
 	} {
 		_, err := settingsOf(t, "\ufeffacks=1\n"+line)
 		assert.ErrorContains(t, err, "--command-config: line 2: the key must be exactly", line)
@@ -105,6 +106,24 @@ func TestAKeyThatJavaWouldIgnoreIsRefused(t *testing.T) {
 	s, err := settingsOf(t, "Acks=1\nSecurity.Level=high\nproducer.security.protocol=SSL\nsecurity.protocol=PLAINTEXT\n"+fileLogin)
 	require.NoError(t, err)
 	assert.Empty(t, s.warnings)
+}
+
+func TestASettingThatWasDisabledOnPurposeIsIgnored(t *testing.T) {
+	for _, line := range []string{
+		"bootstrap.servers2=b:1", "bootstrap.servers.1=b:1", ";bootstrap.servers=b:1", "//bootstrap.servers=b:1",
+		"\u00a0#bootstrap.servers=b:1", "\u00a0 # bootstrap.servers=b:1", "\u00a0",
+	} {
+		s, err := settingsOf(t, "bootstrap.servers=a:1\n"+line)
+		require.NoError(t, err, line)
+		assert.Equal(t, []string{"a:1"}, s.seeds, line)
+	}
+}
+
+func TestASettingThatWasAppendedToUTF16IsRefused(t *testing.T) {
+	for _, line := range []string{"security.protocol=SSL\r\n", "security.protocol=SSL \r\n"} {
+		_, err := settingsOf(t, "\xff\xfea\x00=\x001\x00\r\x00\n\x00"+line)
+		assert.ErrorContains(t, err, "line 2: the text is not valid UTF-8; save the file as UTF-8", line)
+	}
 }
 
 func TestSecuritySettingsWithoutAProtocolCauseAWarning(t *testing.T) {

@@ -112,15 +112,19 @@ func asKey(text string) string {
 		}
 		return unicode.ToLower(r)
 	}, text)
-	return strings.Join(strings.FieldsFunc(visible, func(r rune) bool { return r < 'a' || r > 'z' }), ".")
+	return strings.Join(strings.FieldsFunc(visible, func(r rune) bool { return (r < 'a' || r > 'z') && !unicode.IsDigit(r) }), ".")
 }
+
+// firstWord matches what a person takes for the key of a line. Java's key ends at the first ordinary space instead, even
+// within an indentation of no-break spaces. A line that starts like a comment in any language does not match.
+var firstWord = regexp.MustCompile(`^[\pZ\pC]*[^#!;/\pZ\pC][^=:\pZ\t]*`)
 
 // checkSpelling rejects a key that looks like a connection setting, but that Java would ignore. The connection could
 // otherwise go to another cluster, or lack TLS.
 func checkSpelling(file map[string]textfile.Property) error {
 	for _, key := range slices.Sorted(maps.Keys(file)) {
-		meant, _, _ := strings.Cut(strings.TrimSpace(key), "\u00a0") // a no-break space does not end a key
-		if meant = asKey(meant); meant != key && (meant == "bootstrap.servers" || implementedKeys.MatchString(meant)) {
+		word := firstWord.FindString(key + " " + file[key].Value)
+		if meant := asKey(word); meant != key && (meant == "bootstrap.servers" || implementedKeys.MatchString(meant)) {
 			return fmt.Errorf("line %d: the key must be exactly %s; use lower case and dots, and delete any quote, "+
 				"no-break space, byte-order mark or other invisible character", file[key].Line, meant)
 		}

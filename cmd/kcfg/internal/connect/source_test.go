@@ -104,7 +104,7 @@ func TestAnErrorOfTheTokenRequestOmitsAnotherSettingInItsHost(t *testing.T) {
 }
 
 func TestBootstrapServersTakesOnlyHostsWithPorts(t *testing.T) {
-	s, err := settingsOf(t, "bootstrap.servers=a_1.example.com:9092, SASL_SSL://10.0.0.1:9093 [fe80::1%eth0]:1,")
+	s, err := settingsOf(t, "bootstrap.servers=a_1.example.com:9092,\tSASL_SSL://10.0.0.1:9093 [fe80::1%eth0]:1,")
 	require.NoError(t, err)
 	assert.Equal(t, []string{"a_1.example.com:9092", "10.0.0.1:9093", "[fe80::1%eth0]:1"}, s.seeds)
 	for _, value := range []string{"Hunter2", "ann:Hunter2", "ann:Hunter2@a:1", "SHVudGVyMg==:1"} {

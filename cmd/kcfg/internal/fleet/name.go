@@ -22,6 +22,18 @@ var (
 // guessName returns the name of a client's application. The name is tentative for a client ID that ends in
 // "-admin", which may or may not belong to Kafka Streams. Group uses a tentative name only if it was also
 // derived from another client's ID.
+//
+// Unless the application sets a name, the name is the client ID, except in these cases:
+//
+//	kgo, producer-1, consumer-GROUP-1   the program, such as "app (com.example.Orders)"
+//	words-StreamThread-1-consumer       words, in Java
+//	connector-consumer-sink-0           sink, in Java
+//	orders-1                            orders, in Java
+//	orders-web01-4711 on web01          orders
+//	orders-web01;zone=north on web01    orders;zone=north
+//	mail-0 on the pod mail-0            mail (PROGRAM)
+//	web01 on web01                      the program
+//	withheld                            withheld (PROGRAM), or the program in Java
 func guessName(r *pushconfig.Report) (name string, tentative bool) {
 	switch {
 	case r.ApplicationName != "":

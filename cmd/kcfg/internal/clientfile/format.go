@@ -83,7 +83,7 @@ func rejectHiddenSettings(all []textfile.Property, prefix string) error {
 	}
 	for _, p := range all {
 		if key := strings.Map(dropStray, p.Key); key != p.Key && isKafkaKey(key) {
-			return fmt.Errorf("line %d: the key %s contains a quote or a character such as a non-breaking space; remove that character", p.Line, key)
+			return fmt.Errorf("line %d: the key %s contains a quote or a character such as a non-breaking space or a byte-order mark; remove that character", p.Line, key)
 		}
 		// JAAS options, passwords and the settings of plugins may contain anything.
 		isPluginKey := strings.Contains(p.Key, ".") && !isKafkaKey(p.Key)

@@ -91,8 +91,11 @@ func suggest(misspelled string, names []string, fallback string) string {
 // close.
 func Misspelled(key string) string {
 	key = strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(key))
-	// Accept one edit, or two edits in a key of at least 7 characters.
+	// Accept one edit, or two edits in a key of at least 7 characters, or two swapped letters.
 	if found := spelling.Closest(key, pushconfig.Keys(), 1+min(1, len(key)/7)); len(found) > 0 {
+		return found[0]
+	}
+	if found := spelling.Closest(key, pushconfig.Keys(), 2); len(found) > 0 && slices.Equal(sortedLetters(key), sortedLetters(found[0])) {
 		return found[0]
 	}
 	// Also accept a missing or wrong last part, as in "linger" or "linger.sec".
@@ -104,3 +107,5 @@ func Misspelled(key string) string {
 	}
 	return ""
 }
+
+func sortedLetters(s string) []byte { return slices.Sorted(slices.Values([]byte(s))) }

@@ -1,0 +1,13 @@
+package rules
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestMisspelledFindsSwappedLettersButNotOtherShortWords(t *testing.T) {
+	for key, want := range map[string]string{"akcs": "acks", "acsk": "acks", "ack": "acks", "args": "", "task": ""} {
+		assert.Equal(t, want, Misspelled(key), key)
+	}
+}

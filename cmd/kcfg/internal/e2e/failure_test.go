@@ -36,8 +36,10 @@ func (s *scenario) startServe(user string) (awaitPage func(path, pattern string)
 	require.NoError(s, err)
 	return func(path, pattern string) {
 		s.Helper()
+		route, query, _ := strings.Cut(path, "?")
+		link := strings.Replace(address, "/?", route+"?"+query+"&", 1) // keeps the token
 		require.EventuallyWithT(s, func(t *assert.CollectT) {
-			resp, err := http.Get(strings.Replace(address, "/?", path+"?", 1))
+			resp, err := http.Get(link)
 			require.NoError(t, err)
 			defer resp.Body.Close()
 			page, _ := io.ReadAll(resp.Body)

@@ -100,9 +100,10 @@ func (s *start) valuesAt(now time.Time) (values map[string]int32, next time.Time
 	return values, next
 }
 
-// AwaitsFirstPoll reports whether a client of the given kind uses safe values until its first poll has ended.
-func (c *Client) AwaitsFirstPoll(kind pushconfig.Kind) bool {
-	return c.start.values[dynconfig.Acks] != 0 || c.start.values[dynconfig.FetchMaxBytes] != 0 && kind.Has(pushconfig.Consumer)
+// AwaitsFirstPoll reports whether a client uses safe values until its first poll has ended. kind is called only if it
+// matters, because it reads many options while New waits.
+func (c *Client) AwaitsFirstPoll(kind func() pushconfig.Kind) bool {
+	return c.start.values[dynconfig.Acks] != 0 || c.start.values[dynconfig.FetchMaxBytes] != 0 && kind().Has(pushconfig.Consumer)
 }
 
 // EndWait releases the first Produce. Apply calls it once the request would carry the result of the first poll.

@@ -194,7 +194,7 @@ func (alt *Alteration) overrides(stored overrideIndex, now time.Time) (out []dyn
 		previousTrial := stored.find(e, o.Key).Trial
 		if !alt.Until.IsZero() && previousTrial.Running(now) && !reflect.DeepEqual(previousTrial.Value, o.Trial.Value) {
 			return refuse(kerr.InvalidRequest, "a trial of %s with a different value is running and would be lost; "+
-				"first end it with kcfg confirm or kcfg undo, but confirm it only if its value works", o.Key)
+				"first end it, or confirm it if its value works", o.Key)
 		}
 	}
 	return out, nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -215,8 +216,8 @@ func (s *Session) reportsRetention(ctx context.Context) time.Duration {
 // The following guards stop changes that brokers accept, but that have no effect. Such a change loses no data, so a
 // guard that cannot check only warns.
 
-// withCheckDeadline leaves most of the time for the change, in case a guard waits for a silent broker.
-func (s *Session) withCheckDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
+// WithCheckDeadline leaves most of the time for the change, in case a guard waits for a silent broker.
+func (s *Session) WithCheckDeadline(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, min(s.Timeout.Remaining()/3, 10*time.Second))
 }
 
@@ -227,7 +228,7 @@ func (s *Session) otherGroupTypes(ctx context.Context, alt admin.ConfigAlteratio
 	if alt.Resource.Type != kmsg.ConfigResourceTypeGroupConfig || len(set) == 0 {
 		return nil, nil
 	}
-	ctx, cancel := s.withCheckDeadline(ctx)
+	ctx, cancel := s.WithCheckDeadline(ctx)
 	defer cancel()
 	name := output.Quote(alt.Resource.Name)
 	found, err := s.DescribeGroups(ctx, []string{alt.Resource.Name})
@@ -257,18 +258,18 @@ func (s *Session) otherGroupTypes(ctx context.Context, alt admin.ConfigAlteratio
 var unlistedKey = regexp.MustCompile(`^listener\.name\.|^(leader|follower)\.replication\.throttled\.rate$|^replica\.alter\.log\.dirs\.io\.max\.bytes\.per\.second$`)
 
 // unknownKeys implements the guard plan.UnknownKey. Brokers store any key for themselves, because plugins have their
-// own. For a topic, they refuse to set an unknown key, but not to delete one.
+// own. For other resources, they refuse to set an unknown key, but not to delete one.
 func (s *Session) unknownKeys(ctx context.Context, alt admin.ConfigAlteration) (out plan.Findings, _ error) {
 	r := alt.Resource
 	isBroker := r.Type == kmsg.ConfigResourceTypeBroker
 	ops := slices.DeleteFunc(slices.Clone(alt.Ops), func(op kadm.AlterConfig) bool { return !isBroker && op.Op != kadm.DeleteConfig })
-	if !isBroker && r.Type != kmsg.ConfigResourceTypeTopic || len(ops) == 0 {
+	if r.Type == kmsg.ConfigResourceTypeBrokerLogger || len(ops) == 0 {
 		return nil, nil
 	}
 	if _, brokers := kgox.KnownBrokers(s.Kgo); isBroker && r.Name == "" && len(brokers) > 0 { // the defaults list only the keys that are set
 		r.Name = strconv.Itoa(int(brokers[0].NodeID))
 	}
-	ctx, cancel := s.withCheckDeadline(ctx)
+	ctx, cancel := s.WithCheckDeadline(ctx)
 	defer cancel()
 	listed, err := s.configsOf(ctx, r)
 	if err != nil {
@@ -277,6 +278,11 @@ func (s *Session) unknownKeys(ctx context.Context, alt admin.ConfigAlteration) (
 	}
 	// Kafka lists all of its keys, and each other key that is set. Other services list a selection, without this key.
 	if _, listsAll := listed["background.threads"]; isBroker && !listsAll {
+		return nil, nil
+	}
+	// Kafka 3.7 lists only the keys of a subscription that are set. A default shows that the list is complete.
+	isInherited := func(c admin.Config) bool { return c.Source != ownSource(r) }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(listed)), isInherited) {
 		return nil, nil
 	}
 	for _, op := range ops {

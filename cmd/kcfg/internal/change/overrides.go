@@ -9,6 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
@@ -38,6 +40,9 @@ func (r *Alter) prepare(ctx context.Context, s *Session, o *Options) (*Change, e
 	}
 	edit := admin.AlterEdit(alterations...)
 	changed, err := e.preview(ctx, edit)
+	if errors.Is(err, kerr.InvalidRequest) {
+		err = r.WithEndTrialCommands(err, &e.state.Cluster, alterations, s.Prefix)
+	}
 	quotasCtx, cancel := s.Timeout.WithDeadline(ctx)
 	defer cancel()
 	if err := r.withQuotas(quotasCtx, s, true, err); err != nil {
@@ -123,6 +128,7 @@ func (r Apply) prepare(ctx context.Context, s *Session, o *Options) (*Change, er
 	}
 	c := e.newChange(changed, edit)
 	c.CheckFile(&e.state.Cluster, r.File, s.OperatorName(e.state.User))
+	c.NoteEndedTrials(r.File.EndedTrials(e.state.Now))
 	if !r.Prune {
 		c.NoteUnlisted(unlisted)
 	}
@@ -205,6 +211,11 @@ func (r *Undo) prepare(ctx context.Context, s *Session, o *Options) (*Change, er
 	}
 	edit := admin.UndoEdit(r.ID)
 	changed, err := e.preview(ctx, edit)
+	if conflict, ok := errors.AsType[*cfgerrors.ConflictError](err); ok && findEvent(events, r.ID).Undone {
+		if newer := findEvent(events, conflict.Change); newer.IsUndo && newer.Undoes == r.ID {
+			err = fmt.Errorf(`nothing was changed: change %d is already undone, by change %d; run "kcfg status" to follow that rollback`, r.ID, newer.ID)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -78,6 +78,10 @@ func (s *Session) watchChange(ctx context.Context, c *Change, watcher Watcher) e
 		return append(selectRollouts(scope, clients), scope.RolloutsOf(alreadySet, clients)...)
 	}
 	return s.watch(ctx, selectAll, expected, watcher, func(state *State, rollouts []*fleet.Rollout) error {
+		// Clients keep their values while the topic is lost, so only a poll shows that a restore has reached them.
+		if err := checkPolls(rollouts); err != nil && c.Restores {
+			return err
+		}
 		err := checkHasClient(slices.DeleteFunc(rollouts, isAmong(alreadySet)))
 		if err != nil && c.RollsBackClosedClient() {
 			return nil

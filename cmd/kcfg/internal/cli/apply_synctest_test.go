@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -188,5 +189,34 @@ func TestTrialKeepsThePermanentReason(t *testing.T) {
 		time.Sleep(2 * time.Hour)
 		assert.Equal(t, permanent, fx.exportedYAML())
 		assert.Contains(t, fx.run(confirm...).err, "has expired")
+	})
+}
+
+func TestApplyNamesATrialThatHasEnded(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		file := fx.writeTempFile("{version: 1, cluster: kfake, overrides: [{user: alice, key: acks, trial: {value: all, until: 1999-12-31T00:00:00Z}}]}")
+		const note = "the trial of acks for user alice is skipped, because it ended at 1999-12-31T00:00:00Z"
+		assert.Regexp(t, "nothing to change.\n.*"+note, fx.mustRun("apply", file, "-y"))
+		assert.Regexp(t, `"text": ".*`+note, fx.mustRun("apply", file, "-y", "-o", "json"))
+	})
+}
+
+func TestARevertedFilePassesTheGuardsAfterAnUndo(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		report := newReport("one", func(r *pushconfig.Report) {
+			r.Kind, r.Accepts, r.Configs = pushconfig.Producer, []string{"acks"}, configs("acks=1", "enable.idempotence=false")
+		})
+		fx.produceReports(report)
+		fx.mustRun("apply", "-y", fx.writeTempFile("{version: 1, cluster: kfake, users: [alice], overrides: [{user: alice, key: acks, value: all}]}"))
+		stored := dynconfig.Override{Entity: dynconfig.User("alice"), Key: "acks", Setting: dynconfig.Setting{Standing: new("all")}}
+		report.Overrides = dynconfig.Decide(&report, []dynconfig.Override{stored}, time.Now()).States
+		fx.produceReports(report)
+
+		revert := "apply --prune -y " + fx.writeTempFile(emptyFileOfAlice)
+		fx.assertRefused(revert, exitFailed, "--force violation")
+		fx.mustRunLine("undo 2 -y")
+		assert.Contains(t, fx.mustRunLine(revert), "nothing to change")
 	})
 }

@@ -58,6 +58,7 @@ func (a *console) ShowPlan(c *change.Change) error {
 	p := newPlanView(c)
 	p.Prefix, p.forced = a.topicsPrefix, a.flags.Force
 	p.Changes = append(p.Changes, a.flags.quotaChanges...)
+	p.Findings = append(slices.Clip(p.Findings), a.flags.emptyDeletes.notes...)
 	a.view = p
 	isQuiet := a.flags.Quiet && !a.flags.DryRun
 	if isQuiet {
@@ -117,6 +118,7 @@ type planFlags struct {
 	doneMessage  string          // replaces the default message after a successful change
 	rollback     string          // how to revert the change, for the default message; empty for a change that has an ID
 	quotaChanges []plannedChange // shown in the plan beside the overrides
+	emptyDeletes emptyDeletes    // among quotaChanges
 	rulesFile    string
 }
 

@@ -321,3 +321,46 @@ func TestSetupAcceptsACopyWhoseOverridesWereAllRemovedOnPurpose(t *testing.T) {
 		assert.Contains(fx, fx.mustRun("history"), "zstd")
 	})
 }
+
+func TestTheWatchOfARestoreWaitsUntilClientsCanPoll(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user bob --set acks=all --force unknown-target -y")
+		cl, err := client.New(append(fx.clientOpts, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())), client.Principal("bob"))
+		require.NoError(fx, err)
+		defer cl.Close()
+		require.NoError(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+		file := fx.writeTempFile(fx.backup())
+		fx.dropTopic("_kcfg_dynamic_configs")
+		for range 20 {
+			require.NoError(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+			time.Sleep(time.Minute)
+		}
+		fx.mustRun("restore", file, "-y", "--watch")
+		fx.mustRun("status")
+	})
+}
+
+func TestTheAdviceForACompetingTrialEndsOnlyThatTrial(t *testing.T) {
+	for permanent, want := range map[string][]string{
+		"":             {"acks=all"},
+		"value: 2000,": {"acks=all", "heartbeat.interval.ms=2000"},
+	} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			fx.dropTopic("_kcfg_dynamic_configs")
+			fx.mustRun("restore", "-y", fx.writeTempFile("{version: 1, cluster: kfake, interval: 1m, overrides: [{user: alice, key: acks, value: all}, "+
+				"{user: alice, clientId: orders, key: heartbeat.interval.ms, "+permanent+" trial: {value: 2500, until: 2000-01-02T00:00:00Z}}]}"))
+			fx.produceReports(newReport("one", nil))
+			const competing = "alter --client-id orders --set heartbeat.interval.ms=2600 --for 1h -y"
+			r := fx.runLine(competing)
+			assert.Equal(fx, exitFailed, r.code)
+			assert.NotContains(fx, r.err, "undo")
+			_, command, found := strings.Cut(r.err, "run:\n  kcfg ")
+			require.True(fx, found, r.err)
+			fx.mustRunLine(command + " -y")
+			assert.ElementsMatch(fx, want, fx.storedValues())
+			fx.mustRunLine(competing)
+		})
+	}
+}

@@ -25,7 +25,7 @@ func TestCommandsAccountForEarlierChanges(t *testing.T) {
 		"a heartbeat after a trial":      {[]string{"alter --user alice --set session.timeout.ms=60000 --for 30m", "alter --user alice --set heartbeat.interval.ms=20000"}, "late-heartbeat", exitFailed},
 		"confirm extends acks=0":         {[]string{"alter --user bob --set acks=0 --percent 99 --force acks-0,violation", "confirm"}, "--force acks-0", exitFailed},
 		"resume":                         {[]string{"alter --user alice --set session.timeout.ms=8000 --force late-heartbeat", "suspend", "resume"}, "Done", exitOK},
-		"a trial over another":           {[]string{"alter --user alice --set heartbeat.interval.ms=2005 --percent 99", "alter --user alice --set heartbeat.interval.ms=2006 --for 1h"}, "first end it with kcfg confirm or kcfg undo", exitFailed},
+		"a trial over another":           {[]string{"alter --user alice --set heartbeat.interval.ms=2005 --percent 99", "alter --user alice --set heartbeat.interval.ms=2006 --for 1h"}, "kcfg alter --user alice --delete heartbeat.interval.ms", exitFailed},
 		"a trial gets an end time":       {[]string{"alter --user alice --set heartbeat.interval.ms=2005 --percent 99", "alter --user alice --set heartbeat.interval.ms=2005 --for 1h"}, "Done", exitOK},
 		"no percentage helps":            {[]string{"alter --user alice --set fetch.min.bytes=5 --percent 1"}, "no client would apply the change", exitFailed},
 		"undo after a trial":             {[]string{"alter --user alice --set heartbeat.interval.ms=2005", "alter --user alice --set heartbeat.interval.ms=2006 --for 5m", "wait", "undo 2"}, "2005  -\n", exitOK},

@@ -94,6 +94,10 @@ func TestChangesOfConfigsAreReadBack(t *testing.T) {
 			s.mustRun(kafkatest.Admin, "alter "+entity+change)
 			s.mustRun(kafkatest.Admin, "alter "+entity+change) // a repeated job
 		}
+		if strings.HasPrefix(entity, "--group") || strings.HasPrefix(entity, "--client-metrics") {
+			out, _ := s.run(kafkatest.Admin, "alter "+entity+" --delete "+keys[0]+"s")
+			assert.Contains(t, out, "--force unknown-key")
+		}
 	}
 	// The guard asks the first broker of its list, which can lag. A key that is set needs no --force, so a typo is easy to remove.
 	s.mustRun(kafkatest.Admin, "alter --broker-defaults --set plugin.rate=1 --force unknown-key")

@@ -172,6 +172,16 @@ func (f *File) Changes(all []dynconfig.Override, now time.Time) (set, unlisted [
 	return set, unlisted
 }
 
+// EndedTrials returns the file's overrides whose trial has ended, and is therefore skipped by Changes.
+func (f *File) EndedTrials(now time.Time) (ended []dynconfig.Override) {
+	for i := range f.Overrides {
+		if o := f.Overrides[i].toOverride(); o.Trial != nil && !o.Trial.Running(now) {
+			ended = append(ended, o)
+		}
+	}
+	return ended
+}
+
 // scope returns a function that reports whether the file owns a user.
 func (f *File) scope() func(user string) bool {
 	listed := f.listedUsers()

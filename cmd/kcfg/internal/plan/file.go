@@ -54,9 +54,22 @@ func (p *Plan) CheckFile(cluster *Cluster, file *overridefile.File, operator str
 	}
 }
 
+// NoteEndedTrials names the trials of a file that the change skips. That is no error, because a file can outlive its trial.
+func (p *Plan) NoteEndedTrials(ended []dynconfig.Override) {
+	for _, o := range ended[:min(maxNamed, len(ended))] {
+		p.Findings.Warn(trialText(o.Target()) + " is skipped, because it ended at " + o.Trial.Until.UTC().Format(time.RFC3339) +
+			`; remove it from the file, or choose a later "until"`)
+	}
+	if more := len(ended) - maxNamed; more > 0 {
+		p.Findings.Warn("the same applies to " + output.Plural(more, "other trial"))
+	}
+}
+
+// maxNamed limits the notes of one kind about a file's overrides.
+const maxNamed = 20
+
 // NoteUnlisted names the overrides that a file owns but does not list, and that the change keeps.
 func (p *Plan) NoteUnlisted(unlisted []dynconfig.Override) {
-	const maxNamed = 20
 	for _, o := range unlisted[:min(maxNamed, len(unlisted))] {
 		p.Findings.Warn("the override of " + output.Quote(o.Key) + " for " + EntityText(o.Entity) + " stays, although no file lists it; --prune removes it")
 	}

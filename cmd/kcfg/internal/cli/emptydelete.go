@@ -5,11 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 
-	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/spelling"
 	"github.com/kcfg-go/kcfg/internal/control"
 )
 
@@ -49,13 +46,14 @@ func (alt *alteration) findEmptyDeletes(ctx context.Context, s session, changes 
 		}
 	}
 	if len(unset) > 0 && alt.entity.isQuotaEntity() {
-		out.missed = s.missedQuotas(ctx, alt.entity, unset, force)
+		out.missed = s.missedQuotas(ctx, alt.entity, unset)
 	}
 	return out
 }
 
-// missedQuotas returns an error if a quota that an entity lacks is set for an entity that the operator may have meant.
-func (s session) missedQuotas(ctx context.Context, entity configEntity, keys, force []string) error {
+// missedQuotas returns an error if a quota that an entity lacks reaches its clients from another entity. An unknown
+// name is no error: quotas have no history, and also apply to clients that do not report, so it may be a repeated removal.
+func (s session) missedQuotas(ctx context.Context, entity configEntity, keys []string) error {
 	quotas, err := s.describeQuotas(ctx, nil)
 	if err != nil {
 		s.Warn("could not check whether the clients get the quota from another entity: %v", err)
@@ -67,29 +65,5 @@ func (s session) missedQuotas(ctx context.Context, entity configEntity, keys, fo
 			return fmt.Errorf("--delete %s removes nothing, because clients get that quota from %s; to remove it, name exactly that entity", q.Key, q.Entity.text())
 		}
 	}
-
-	// Quotas have no history, and also apply to clients that do not report. An unknown name alone can therefore be a repeated
-	// removal, so it fails only if it looks like a misspelling of the reporting clients that have the quota.
-	quotas = slices.DeleteFunc(quotas, func(q configEntry) bool { return !isMisspelling(entity.text(), q.Entity.text()) })
-	if len(quotas) == 0 || slices.Contains(force, plan.UnknownTarget) {
-		return nil
-	}
-	reports, err := s.Reports(ctx)
-	hasClient := func(e configEntity) bool {
-		return slices.ContainsFunc(reports.Clients, func(c admin.ClientReport) bool { return plan.QuotaReaches(&c, e.quotaEntity(), keys, nil) })
-	}
-	for _, q := range quotas {
-		if err == nil && hasClient(q.Entity) && !hasClient(entity) {
-			return fmt.Errorf("--delete %s removes nothing, and no reporting client matches %s: did you mean %s? If the name is right, add --force %s",
-				q.Key, entity.text(), q.Entity.text(), plan.UnknownTarget)
-		}
-	}
 	return nil
-}
-
-// isMisspelling reports whether a name lacks one character of another, or has one more. It is false for the names of a
-// series, such as team-a and team-b, or app-1 and app-10.
-func isMisspelling(name, other string) bool {
-	letters := func(s string) int { return len(slices.DeleteFunc([]rune(s), unicode.IsDigit)) }
-	return len(name) != len(other) && letters(name) != letters(other) && len(spelling.Closest(name, []string{other}, 1)) > 0
 }

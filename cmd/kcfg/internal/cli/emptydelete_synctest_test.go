@@ -15,27 +15,17 @@ import (
 func TestAQuotaDeleteThatRemovesNothingSaysSoAndFailsIfItMissed(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
-		for _, user := range []string{"alice", "alices", "team-a", "app-1"} {
-			fx.produceReports(newReport(user, func(r *pushconfig.Report) { r.User = user }))
-		}
-		for _, entity := range []string{"--user alice", "--user bob --client-id api", "--user team-a", "--user app-1", "--user legacy", "--user-defaults"} {
+		fx.produceReports(newReport("alice", func(r *pushconfig.Report) { r.User = "alice" }))
+		for _, entity := range []string{"--user alice", "--user bob --client-id api", "--user-defaults"} {
 			fx.mustRunLine("alter --set producer_byte_rate=1000 " + entity)
 		}
 		for args, wantErr := range map[string]string{
 			"--user alice --client-id orders":           "get that quota from user alice;",
 			"--user alice --client-id orders --dry-run": "get that quota from user alice;",
-			"--user bob":                         "from user bob, client-id api;",
-			"--client-id api":                    "from user bob, client-id api;",
-			"--user alce":                        "did you mean user alice?",
-			"--user alce --force unknown-target": "",
-			"--user alices":                      "", // it reports
-			"--user bob --client-id batch":       "",
-			// These can be repeated removals for clients that do not report.
-			"--user carol":   "",
-			"--user team-b":  "",
-			"--user app-10":  "",
-			"--user legacy2": "",
-			"--user legac":   "",
+			"--user bob":                   "from user bob, client-id api;",
+			"--client-id api":              "from user bob, client-id api;",
+			"--user bob --client-id batch": "",
+			"--user carol":                 "", // this can be a repeated removal
 		} {
 			r := fx.runLine("alter --delete producer_byte_rate " + args)
 			assert.Equal(t, wantErr != "", r.code == exitFailed, "%s: %s", args, r.err)

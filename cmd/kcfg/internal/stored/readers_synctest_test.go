@@ -14,6 +14,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/snapshot"
 	"github.com/kcfg-go/kcfg/internal/testcluster"
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 // The sample has a client's two reports and its tombstone. A reader does not fetch the offsets that a record replaces,

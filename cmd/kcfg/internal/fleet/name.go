@@ -33,7 +33,7 @@ var (
 //	orders-web01;zone=north on web01    orders;zone=north
 //	mail-0 on the pod mail-0            mail (PROGRAM)
 //	web01 on web01                      the program
-//	withheld                            withheld (PROGRAM), or the program in Java
+//	(withheld)                          withheld (PROGRAM), or the program in Java
 func guessName(r *pushconfig.Report) (name string, tentative bool) {
 	switch {
 	case r.ApplicationName != "":

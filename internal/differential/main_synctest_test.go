@@ -101,10 +101,23 @@ func testSituation(t *testing.T, seed uint64) {
 		needsRejoin := s.transport != "RPCs" || s.version < "3.5"
 		for _, m := range []mode{bareAgain, withReporter, withNew, overridden} {
 			for i, got := range runSituation(t, s, m) {
+				if id, mayStart := strings.CutPrefix(s.steps[i].name, startOrClose); mayStart && (m == withNew || m == overridden) {
+					got.dropFirstFetchSizes(id, want[i])
+				}
 				compareOutcomes(t, s.describeStep(m, i), want[i], got, m == overridden && needsRejoin && s.steps[i].key == dynconfig.SessionTimeout)
 			}
 		}
 	})
+}
+
+// dropFirstFetchSizes forgets that a new client has asked for one batch at a time, as it does until its first poll has ended.
+// Bare kgo sends the same size when it closes a fetch session, and that request still counts.
+func (o outcome) dropFirstFetchSizes(clientID string, want outcome) {
+	for f, values := range o.fields {
+		if f.clientID == clientID && strings.HasPrefix(f.name, "Fetch.") && strings.HasSuffix(f.name, "MaxBytes") && !want.fields[f]["1"] {
+			delete(values, "1")
+		}
+	}
 }
 
 // compareOutcomes compares the outcome of a step with bare kgo's outcome. mayRejoin allows one extra

@@ -83,8 +83,10 @@ func newSteps(r *rand.Rand, s *situation) []step {
 	return steps
 }
 
+const startOrClose = "start or close "
+
 func startOrCloseStep(c config) step {
-	return step{name: "start or close " + c.id, run: func(r *run) {
+	return step{name: startOrClose + c.id, run: func(r *run) {
 		if a := r.apps[c.id]; a != nil {
 			a.close()
 			delete(r.apps, c.id)

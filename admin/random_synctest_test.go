@@ -53,12 +53,13 @@ func (s modelSetting) running() bool {
 // model makes random changes to a cluster, and tracks the values that its clients should use.
 type model struct {
 	*testcluster.Cluster
-	rand      *rand.Rand
-	clients   []*client.Client
-	settings  map[overrideKey]modelSetting
-	before    []map[overrideKey]modelSetting // by change number, a copy of settings from before the change
-	suspended bool
-	log       string
+	rand       *rand.Rand
+	clients    []*client.Client
+	settings   map[overrideKey]modelSetting
+	before     []map[overrideKey]modelSetting // by change number, a copy of settings from before the change
+	unconfirms []string                       // the reasons of the changes that have undone a confirmation
+	suspended  bool
+	log        string
 }
 
 // configuredValues are the values of a client without overrides.
@@ -116,7 +117,7 @@ func (m *model) alter() {
 	}
 	next := maps.Clone(m.settings)
 	wantRefusal := false
-	for key := range configuredValues {
+	for _, key := range slices.Sorted(maps.Keys(configuredValues)) {
 		target := overrideKey{a.Entity, key}
 		s := next[target]
 		value := strconv.Itoa(5001 + m.rand.IntN(5000)) // above both configured values
@@ -142,7 +143,7 @@ func (m *model) alter() {
 		require.ErrorContains(m.T, err, "would be lost")
 		return
 	}
-	require.NoError(m.T, err)
+	require.NoError(m.T, err, "at %s after%s", time.Now().Format(time.TimeOnly), m.log)
 	m.settings = next
 }
 
@@ -164,6 +165,9 @@ func (m *model) undo() {
 	e := h[m.rand.IntN(min(len(h), 3))]
 	changeNumber, err := strconv.Atoi(e.Reason)
 	require.NoError(m.T, err)
+	if slices.Contains(m.unconfirms, e.Reason) {
+		return // it has several records for one key, and compaction may have kept only the last
+	}
 	c := m.recordChange("undo %d", changeNumber)
 	undone, err := m.Admin.Undo(m.T.Context(), c, e.ID)
 	if _, ok := errors.AsType[*cfgerrors.ConflictError](err); ok && e.ID != h[0].ID {
@@ -171,17 +175,37 @@ func (m *model) undo() {
 		return
 	}
 	require.NoError(m.T, err, m.log)
+	current := maps.Clone(m.settings)
 	for _, result := range undone {
 		for _, o := range result.Overrides {
 			target := overrideKey{o.Entity, o.Key}
-			m.settings[target] = m.before[changeNumber][target]
+			before, after := m.before[changeNumber][target], current[target]
+			if !e.IsUndo && before.running() && !after.hasTrial && after.permanent == before.trial && after.permanent != before.permanent {
+				before = withoutConfirmedTrial(before, o.Trial)
+				m.unconfirms = append(m.unconfirms, c.Reason)
+			}
+			m.settings[target] = before
 		}
 	}
 }
 
+// withoutConfirmedTrial returns the setting after the undo of a confirmation, which ends the confirmed trial too. A trial
+// that it had replaced returns only if compaction has kept that step, so the model takes such a trial from the result.
+func withoutConfirmedTrial(confirmed modelSetting, stored *dynconfig.Trial) modelSetting {
+	s := modelSetting{permanent: confirmed.permanent}
+	if stored == nil {
+		return s
+	}
+	if value := *cmp.Or(stored.Value, new("")); value != confirmed.trial {
+		s = modelSetting{s.permanent, true, value, stored.Percent, stored.Until}
+	}
+	return s
+}
+
 func (m *model) confirm() {
-	for target, s := range m.settings {
-		if s.running() {
+	byText := func(a, b overrideKey) int { return cmp.Compare(fmt.Sprint(a), fmt.Sprint(b)) } // so that a seed fixes the history
+	for _, target := range slices.SortedFunc(maps.Keys(m.settings), byText) {
+		if s := m.settings[target]; s.running() {
 			_, err := m.Admin.Confirm(m.T.Context(), m.recordChange("confirm %v", target), target.entity, target.key)
 			require.NoError(m.T, err)
 			m.settings[target] = modelSetting{permanent: s.trial}

@@ -180,7 +180,7 @@ func (m *model) undo() {
 		for _, o := range result.Overrides {
 			target := overrideKey{o.Entity, o.Key}
 			before, after := m.before[changeNumber][target], current[target]
-			if !e.IsUndo && before.running() && !after.hasTrial && after.permanent == before.trial && after.permanent != before.permanent {
+			if !e.IsUndo && before.running() && !after.running() && after.permanent == before.trial && after.permanent != before.permanent {
 				before = withoutConfirmedTrial(before, o.Trial)
 				m.unconfirms = append(m.unconfirms, c.Reason)
 			}

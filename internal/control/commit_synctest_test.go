@@ -55,7 +55,7 @@ func (c *cluster) suspendUncertainly(timeout time.Duration) time.Duration {
 	start, before := time.Now(), c.brokers.Count(fakebroker.AnyNode, kmsg.Produce.Int16())
 	err := c.Admin.Suspend(ctx, admin.Change{}, true)
 	require.ErrorContains(t, err, "may or may not have been committed")
-	require.NotErrorIs(t, err, context.DeadlineExceeded, "the command would exit with status 4")
+	require.NotErrorIs(t, err, context.DeadlineExceeded, "a caller could repeat the change")
 	assert.Equal(t, before+2, c.brokers.Count(fakebroker.AnyNode, kmsg.Produce.Int16()), "one write by each operator")
 	return time.Since(start)
 }

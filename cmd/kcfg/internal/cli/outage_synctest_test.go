@@ -82,6 +82,36 @@ func TestWritesPointToTheRecoveryPageWhileReplicasAreMissing(t *testing.T) {
 	}
 }
 
+func TestAChangeThatMayBeStoredHasAnOpenOutcome(t *testing.T) {
+	const alter = "alter --user alice --set heartbeat.interval.ms=2500 --yes"
+	for code, want := range map[*kerr.Error]int{
+		kerr.CoordinatorNotAvailable:            exitTimedOut,
+		kerr.UnknownServerError:                 exitTimedOut,
+		kerr.TransactionalIDAuthorizationFailed: exitNotAuthorized,
+	} {
+		for _, command := range []string{"undo LAST --yes", "suspend --yes", alter, alter + " --set producer_byte_rate=1000"} {
+			t.Run(code.Message+"/"+command, func(t *testing.T) {
+				withCluster(t, func(fx *fixture) {
+					fx.mustRun("setup")
+					fx.produceReports(newReport("one", nil))
+					fx.mustRun(splitArgs(alterHeartbeat)...)
+					var down atomic.Bool
+					down.Store(true)
+					fx.failRequests(kmsg.EndTxn, code, &down)
+					r := fx.runLine(command)
+					if want == exitTimedOut {
+						assert.Contains(t, r.err, "may or may not have been committed")
+					} else if strings.Contains(command, "producer_byte_rate") {
+						assert.Equal(t, exitFailed, r.code, "only the quota is stored: %s", r.err)
+						return
+					}
+					assert.Equal(t, want, r.code, r.err)
+				})
+			})
+		}
+	}
+}
+
 // describeReplicas makes Metadata responses list three replicas for the first partition of the given topics,
 // followed by the added partitions.
 func (fx *fixture) describeReplicas(leader int32, inSync map[string][]int32, added ...kmsg.MetadataResponseTopicPartition) {

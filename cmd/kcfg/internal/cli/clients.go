@@ -16,8 +16,8 @@ import (
 const clientsHelp = `List the clients that report to the cluster. The data is self-reported and unverified. Use
 --output json to get the full reports.
 
-A client whose report is overdue is shown as silent. Clients that have closed, or whose last report
-has expired, are not listed.`
+A client whose report is overdue is shown as silent. Clients whose last report has expired are not
+listed. Neither are those that have closed, unless an override was failing then and is still stored.`
 
 func (a *app) clientsCommand() *cobra.Command {
 	filter := clientFilter{showsNoVerdicts: true}
@@ -64,21 +64,11 @@ func clientsTable(t *output.Table, directory fleet.Directory, all []*fleet.Clien
 			overrides = append(overrides, text)
 		}
 		t.Row(directory[c].Name, reportedCell(&c.ClientID, c.Withheld.ClientID), reportedCell(c.User, c.Withheld.User), reportedCell(c.Group, c.Withheld.Group),
-			c.Kind, c.Software, reportedCell(c.Host, c.Withheld.Host), formatTime(c.Since), formatTime(c.At), clientState(c),
+			c.Kind, c.Software, reportedCell(c.Host, c.Withheld.Host), formatTime(c.Since), formatTime(c.At), c.Presence(),
 			output.Long(strings.Join(overrides, ", ")))
 	}
 	t.Line("%s. The data is self-reported and unverified.", output.Plural(len(all), "client"))
 	if slices.ContainsFunc(all, (*fleet.Client).LacksUser) {
 		t.Line("%s", fleet.UnknownUser)
 	}
-}
-
-func clientState(c *fleet.Client) string {
-	switch {
-	case c.Closed:
-		return "closed"
-	case c.Silent:
-		return string(fleet.Silent)
-	}
-	return "reporting"
 }

@@ -61,6 +61,24 @@ func TestMetricsAndTheAPICountAFailingClientUntilItRecovers(t *testing.T) {
 	}
 }
 
+func TestAClosedClientDoesNotCountAsReporting(t *testing.T) {
+	reader := &clusterReader{rules: builtInRules(t), teams: []*team{{}}}
+	stored := admin.Overrides{Header: dynconfig.Header{Version: 1}, All: []dynconfig.Override{newOverride(dynconfig.User("svc"), "acks", "all")}}
+	r := newReport("1", "billing", pushconfig.Producer, map[string]string{"acks": "1", "enable.idempotence": "false"})
+	r.Overrides = []pushconfig.Override{{Key: "acks", Entity: "user", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1", Problem: "NOT_ENOUGH_REPLICAS"}}
+	for closed := range 2 {
+		r.Closed, r.At = closed == 1, r.At.Add(time.Second)
+		reader.teams[0].update(admin.Reports{Clients: []admin.ClientReport{r}}, stored, nil, reader.rules, time.Now())
+		reader.rebuildModel(t.Context())
+		body := func(path string) string { return get(t, newHandler(reader), path).Body.String() }
+
+		assert.Contains(t, body("/metrics"), fmt.Sprintf(`kcfg_clients{state="reporting"} %d`, 1-closed))
+		assert.Contains(t, body("/metrics"), fmt.Sprintf(`kcfg_clients{state="closed"} %d`, closed))
+		assert.Equal(t, r.Closed, strings.Contains(body("/application?instance=1"), ", closed</dd>"))
+		assert.Equal(t, r.Closed, strings.Contains(body("/application?id=billing"), ">closed</span>"))
+	}
+}
+
 func TestClientMetricsAreOmittedBeforeTheFirstRead(t *testing.T) {
 	reader := &clusterReader{rules: builtInRules(t), teams: []*team{{}}}
 	reader.rebuildModel(t.Context())

@@ -141,7 +141,8 @@ func (s *Set) RuleEvaluator(r *Rule, now time.Time) *RuleEvaluator {
 	for _, name := range slices.Concat(r.when.names, r.require.names) {
 		e.keys = append(e.keys, strings.TrimSuffix(strings.TrimPrefix(name, `config("`), `")`))
 	}
-	e.usesNames = slices.ContainsFunc([]string{"user", "client.id", "group.id", "inGroup", "owner"}, r.usesName)
+	e.usesNames = slices.ContainsFunc([]string{"user", "client.id", "group.id", "inGroup", "owner"}, r.usesName) ||
+		slices.ContainsFunc(ClassicGroupKeys, r.usesName) // FromReport drops these for a client without a group
 	if e.usesNames {
 		e.keys = append(e.keys, "client.id", "group.id")
 	}

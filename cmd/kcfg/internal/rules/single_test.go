@@ -21,6 +21,7 @@ rules:
   - {name: custom, when: 'config("tier") == "gold" and owner == "payments"', require: 'acks == "all"', why: Policy.}
   - {name: states, require: 'not ("refused" in overrides)', why: Policy.}
   - {name: grouped, when: inGroup, require: told(linger.ms), why: Policy.}
+  - {name: sessions, require: 'session.timeout.ms >= 30000', why: Policy.}
 owners: [{name: payments, clients: [billing]}]
 exceptions: [{rule: durable-writes, clients: [metrics], reason: cheap, until: 2031-01-01}]
 `)
@@ -28,7 +29,7 @@ exceptions: [{rule: durable-writes, clients: [metrics], reason: cheap, until: 20
 	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	var reports []pushconfig.Report
 	for _, list := range []string{
-		"acks=all tier=gold group.id=billing",
+		"acks=all tier=gold group.id=billing session.timeout.ms=10000",
 		"acks=1 client.id=metrics group.id=other linger.ms=0",
 		"acks=all client.id=connect-statuses enable.idempotence=false max.in.flight.requests.per.connection=1 retries=0",
 	} {
@@ -62,5 +63,5 @@ exceptions: [{rule: durable-writes, clients: [metrics], reason: cheap, until: 20
 			}
 		}
 	}
-	assert.Subset(t, violated, []string{"custom", "states", "grouped", "durable-writes", "retries"})
+	assert.Subset(t, violated, []string{"custom", "states", "grouped", "sessions", "durable-writes", "retries"})
 }

@@ -43,6 +43,23 @@ func TestASearchIsWordsUnlessItHasAnOperator(t *testing.T) {
 	}
 }
 
+func TestAPatternKeepsItsMeaningForAKeyThatIgnoresCase(t *testing.T) {
+	c := FromProperties(map[string]string{"security.protocol": "sasl_ssl", "acks": "-1", "client.id": "orders"}, "java", 0)
+	for text, want := range map[string]bool{
+		`security.protocol matches "^SASL_\\w+$"`:     true,
+		`security.protocol matches "^sasl_\\w+$"`:     true,
+		`security.protocol not matches "^SASL_\\w+$"`: false,
+		`security.protocol matches "(?i)^sasl"`:       true,
+		`acks matches "^\\D+$"`:                       true,
+		`acks matches "-1"`:                           true,
+		`client.id matches "^ORDERS$"`:                false,
+	} {
+		s, err := ParseSearch(text)
+		require.NoError(t, err, text)
+		assert.Equal(t, want, s.Selects(c), text)
+	}
+}
+
 func TestExpressionErrorsSuggestACorrection(t *testing.T) {
 	for text, want := range map[string]string{
 		`severity >= "warning"`:     `column 1: severity cannot be compared with < or >; use severity in ["error", "warning"]`,

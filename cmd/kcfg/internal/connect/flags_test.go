@@ -138,6 +138,26 @@ func TestSecuritySettingsWithoutAProtocolCauseAWarning(t *testing.T) {
 	}
 }
 
+func TestSASLFlagsDoNotDropTheTLSOfAFileInSilence(t *testing.T) {
+	load := func(file string) (settings, error) {
+		return (&Flags{configFile: writeFile(t, file), user: "ann", passwordFile: writeFile(t, "secret")}).loadSettings()
+	}
+	for file, warnings := range map[string]int{
+		"ssl.truststore.location=a": 1, "KAFKA_SECURITY_PROTOCOL=SASL_SSL": 1,
+		"sasl.mechanism=PLAIN": 0, "ssl.truststore.location=a\nsecurity.protocol=SASL_PLAINTEXT": 0,
+	} {
+		s, err := load(file)
+		require.NoError(t, err, file)
+		assert.Len(t, s.warnings, warnings, file)
+	}
+	for _, file := range []string{"security.protocol=SASL-SSL", "security.protocol=SASL_SSL # production"} {
+		_, err := load(file)
+		require.ErrorContains(t, err, "line 1: security.protocol: must be", file)
+		_, err = (&Flags{configFile: writeFile(t, file), tls: true}).loadSettings()
+		require.ErrorContains(t, err, "line 1: security.protocol: must be", file)
+	}
+}
+
 func TestAPasswordWithPastedCharactersIsExplained(t *testing.T) {
 	s, err := (&Flags{user: "ann", passwordFile: writeFile(t, "a \r\n")}).loadSettings()
 	require.NoError(t, err)

@@ -133,10 +133,11 @@ func checkSpelling(file map[string]textfile.Property) error {
 }
 
 // warnOfMissingProtocol warns if a file without security.protocol was written for a secure listener. That key may be
-// misspelled, have a prefix, or follow another setting in the same line.
-func warnOfMissingProtocol(file map[string]textfile.Property, warn *warnings) {
+// misspelled, have a prefix, or follow another setting in the same line. usesSASL is set if a flag has turned SASL on.
+func warnOfMissingProtocol(file map[string]textfile.Property, usesSASL bool, warn *warnings) {
 	for _, p := range file {
-		if implementedKeys.MatchString(p.Key) || strings.Contains(asKey(p.Key+"="+p.Value), "security.protocol") {
+		isIgnored := implementedKeys.MatchString(p.Key) && (!usesSASL || !strings.HasPrefix(p.Key, "sasl."))
+		if isIgnored || strings.Contains(asKey(p.Key+"="+p.Value), "security.protocol") {
 			warn.add("security.protocol", "is not set, so the file's security settings are ignored; set it in a line of its own, without a prefix")
 			return
 		}

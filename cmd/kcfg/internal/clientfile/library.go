@@ -109,7 +109,7 @@ func (c *Client) withDefaults() map[string]string {
 		all["delivery.timeout.ms"] = cmp.Or(c.Values["transaction.timeout.ms"], all["transaction.timeout.ms"])
 	}
 	if c.transactional() || isTrue(c.Values["enable.idempotence"]) {
-		maps.Copy(all, map[string]string{"acks": "all", "enable.idempotence": "true", "max.in.flight.requests.per.connection": "5"})
+		maps.Copy(all, map[string]string{"acks": "all", "enable.idempotence": "true", maxInFlight: cmp.Or(c.defaults[maxInFlight], "5")})
 	}
 	if c.noGroup || !rules.IsClassic(c.Values["group.protocol"]) {
 		maps.DeleteFunc(all, func(key, _ string) bool { return slices.Contains(rules.ClassicGroupKeys, key) })

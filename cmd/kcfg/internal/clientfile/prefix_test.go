@@ -33,6 +33,13 @@ func TestEveryRecognizedPrefixIsCheckedInOneRun(t *testing.T) {
 	assert.Equal(t, "durable-writes", describeResult("partitioner=random\nkafka.topic.request.required.acks=1", o))
 }
 
+func TestIdempotenceKeepsConnectsSingleRequestInFlight(t *testing.T) {
+	set, err := rules.Parse("", "rules: [{name: one-request, severity: error, when: producer, require: '"+maxInFlight+" == 1', why: Policy.}]")
+	require.NoError(t, err)
+	assert.Empty(t, describeResult("offset.storage.topic=x\nproducer.enable.idempotence=true", Options{Rules: set}))
+	assert.Equal(t, "one-request", describeResult("acks=all\nenable.idempotence=true", Options{Rules: set}))
+}
+
 func TestAStreamsFileIsReadAsStreamsReadsIt(t *testing.T) {
 	o := Options{Rules: builtInRules(t)}
 	for text, want := range map[string]string{

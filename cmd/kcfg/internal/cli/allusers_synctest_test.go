@@ -532,3 +532,12 @@ func TestAConfirmedCanaryEqualsTheChangeWithoutATrial(t *testing.T) {
 		})
 	}
 }
+
+func TestAllUsersStandsOnlyForTheUsers(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("one", nil))
+		fx.assertRefused("alter --all-users --entity-type clients --set heartbeat.interval.ms=2500 --yes", exitUsage, "no name given for the entity type clients")
+		assert.Contains(fx, fx.mustRunLine("alter --alter --all-users --set heartbeat.interval.ms=2500"), "Completed updating config for the selected users.\n")
+	})
+}

@@ -11,20 +11,21 @@ import (
 // HistoryRow is an operator's change to one override, or an action such as suspend that affects all
 // overrides.
 type HistoryRow struct {
-	ID       int64            `json:"id"` // the ID of the change, which may have several rows
-	At       time.Time        `json:"at"`
-	By       string           `json:"by"`
-	Reason   string           `json:"reason,omitempty"`
-	Action   string           `json:"action"` // alter, setup, restore, suspend or resume
-	User     string           `json:"user,omitempty"`
-	ClientID *string          `json:"clientId,omitempty"`
-	Key      string           `json:"key,omitempty"`
-	Before   *string          `json:"before"`
-	After    *string          `json:"after"`
-	State    string           `json:"state,omitempty"`
-	CanUndo  bool             `json:"-"` // the change is not a restore, and no later change conflicts with it
-	Entity   dynconfig.Entity `json:"-"`
-	Others   int              `json:"-"` // the number of other rows of the same change
+	ID         int64            `json:"id"` // the ID of the change, which may have several rows
+	At         time.Time        `json:"at"`
+	By         string           `json:"by"`
+	Reason     string           `json:"reason,omitempty"`
+	Action     string           `json:"action"` // alter, setup, restore, suspend or resume
+	User       string           `json:"user,omitempty"`
+	ClientID   *string          `json:"clientId,omitempty"`
+	Key        string           `json:"key,omitempty"`
+	Before     *string          `json:"before"`
+	After      *string          `json:"after"`
+	State      string           `json:"state,omitempty"`
+	CanUndo    bool             `json:"-"` // the change is neither a restore nor superseded
+	Superseded bool             `json:"-"` // a later change conflicts with it
+	Entity     dynconfig.Entity `json:"-"`
+	Others     int              `json:"-"` // the number of other rows of the same change
 }
 
 // History converts events to rows. The events must be sorted newest first, and the rows keep that order.
@@ -41,7 +42,8 @@ func History(events []dynconfig.Event, now time.Time) (rows []HistoryRow) {
 		row.State = output.ChangeState(e, now)
 		row.Others = len(e.Overrides) - 1
 		if !e.Undone {
-			row.CanUndo = !e.Restored && !slices.ContainsFunc(e.Overrides, func(o dynconfig.Override) bool { return changedLater[o.Target()] })
+			row.Superseded = slices.ContainsFunc(e.Overrides, func(o dynconfig.Override) bool { return changedLater[o.Target()] })
+			row.CanUndo = !e.Restored && !row.Superseded
 			for _, o := range e.Overrides { // afterwards, because one change can have several records of a target
 				changedLater[o.Target()] = true
 			}

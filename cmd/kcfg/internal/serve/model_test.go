@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -157,6 +158,17 @@ func TestTheLastChangeIncludesRemovalsButNotASetup(t *testing.T) {
 	reader.teams[0].history = reader.teams[0].historyRows(events, time.Now())
 	reader.rebuildModel(t.Context())
 	assert.Contains(t, get(t, newHandler(reader), "/metrics").Body.String(), "kcfg_last_change_timestamp_seconds 2000\n")
+}
+
+func TestTheHistoryCallsOnlyAReplacedChangeSuperseded(t *testing.T) {
+	acks := []dynconfig.Override{newOverride(dynconfig.User("svc"), "acks", "all")}
+	restore, later := dynconfig.Event{ID: 1, Restored: true, Overrides: acks}, dynconfig.Event{ID: 4, Overrides: acks}
+	for want, events := range [][]dynconfig.Event{{restore}, {later, restore}} {
+		reader := newSmallReader(t)
+		reader.teams[0].history = reader.teams[0].historyRows(events, time.Now())
+		reader.rebuildModel(t.Context())
+		assert.Equal(t, want, strings.Count(get(t, newHandler(reader), "/history").Body.String(), "superseded"))
+	}
 }
 
 func TestAnApplicationLinkPrefersTheNameToAClientID(t *testing.T) {

@@ -76,6 +76,9 @@ func parse(content []byte) (*File, error) {
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		return nil, fmt.Errorf("line %d: invalid or truncated JSON", 1+bytes.Count(content[:syntax.Offset], []byte("\n")))
 	}
+	if _, ok := errors.AsType[*time.ParseError](err); ok {
+		return nil, errors.New("taken must be a time such as 2026-12-18T12:00:00Z")
+	}
 	if err != nil || raw.Clients == nil {
 		return nil, errors.New("the list of clients is missing")
 	}

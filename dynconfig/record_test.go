@@ -84,6 +84,7 @@ func TestParseRecordRejectsInvalidRecordsWithoutQuotingThem(t *testing.T) {
 		"a newer header":      {"[1]", `{"version":2,"intervalMs":1000}`},
 		"a wrong header":      {"[1]", `{"version":1,"intervalMs":1000,"suspended":"s3cret"}`},
 		"a short interval":    {"[1]", `{"version":1,"intervalMs":999}`},
+		"an overflow":         {"[1]", `{"version":1,"intervalMs":18446744074710}`},
 		"a long interval":     {"[1]", `{"version":1,"intervalMs":86400001}`},
 	} {
 		h, o, err := dynconfig.ParseRecord(cluster, []byte(r[0]), []byte(r[1]), nil)

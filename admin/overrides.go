@@ -171,7 +171,10 @@ func (alt *Alteration) overrides(stored overrideIndex, now time.Time) (out []dyn
 	case !alt.Until.IsZero() && !alt.Until.After(now):
 		return refuse(kerr.InvalidRequest, "the trial would end at %s, which is in the past; choose a later time", alt.Until.Format(time.RFC3339))
 	}
-	for _, key := range alt.Delete {
+	for i, key := range alt.Delete {
+		if slices.Contains(alt.Delete[:i], key) {
+			continue
+		}
 		o := stored.find(e, key)
 		if _, alsoSet := alt.Set[key]; alsoSet {
 			return refuse(kerr.InvalidRequest, "%s is both set and deleted; choose one", key)

@@ -114,6 +114,18 @@ func TestARefusedAlterationDoesNotStopTheRest(t *testing.T) {
 	}
 }
 
+func TestAKeyThatIsDeletedTwiceIsRemovedOnce(t *testing.T) {
+	a := testcluster.New(t).Setup(admin.Setup{}).Admin
+	_, err := a.AlterOverrides(t.Context(), admin.Change{}, set(alice, dynconfig.Acks, "1", dynconfig.FetchMinBytes, "2"))
+	require.NoError(t, err)
+	out, err := a.AlterOverrides(t.Context(), admin.Change{}, admin.Alteration{Entity: alice, Delete: []string{"acks", "fetch.min.bytes", "acks"}})
+	require.NoError(t, err)
+	assert.Len(t, out[0].Overrides, 2)
+	history, err := a.History(t.Context())
+	require.NoError(t, err)
+	assert.Len(t, history[0].Overrides, 2)
+}
+
 func TestValidateOnlyChecksWithoutWriting(t *testing.T) {
 	c := testcluster.New(t).Setup(admin.Setup{})
 	out, err := c.Admin.AlterOverrides(t.Context(), admin.Change{ValidateOnly: true},

@@ -283,6 +283,18 @@ func TestACommitWaitsOnlyOnceForASilentLeader(t *testing.T) {
 	})
 }
 
+func TestARestoreThatIsCommittedDespiteAnErrorIsUncertain(t *testing.T) {
+	withTopics(t, "UNKNOWN_SERVER_ERROR", func(c *cluster) {
+		t := c.T
+		backup := admin.Backup{Cluster: c.stored().Header.Cluster, Overrides: permanent("acks", "all")}
+		edit(c, kmsg.EndTxn, 1, func(_ kmsg.Request, r *kmsg.EndTxnResponse) { r.ErrorCode = kerr.UnknownServerError.Code })
+		_, err := c.Admin.Restore(t.Context(), admin.Change{}, backup)
+		require.ErrorContains(t, err, "may or may not have been committed")
+		require.NotErrorIs(t, err, admin.ErrHasOverrides, "they are its own")
+		assert.Len(t, c.stored().All, 1)
+	})
+}
+
 // Setup repeats its write after this error, so the commit must not spend that time waiting for a marker.
 func TestACommitReturnsTheRefusalOfItsFirstRequestAtOnce(t *testing.T) {
 	withTopics(t, "UNKNOWN_SERVER_ERROR", func(c *cluster) {

@@ -179,7 +179,7 @@ func CountError(err error) error {
 	switch {
 	case IsNotAuthorized(err):
 		return fmt.Errorf("nothing was changed: %w", err)
-	case isNotSetUp(err), errors.Is(err, ErrNoReportsTopic), errors.Is(err, cfgerrors.ErrUnsupported):
+	case IsNotSetUp(err), errors.Is(err, ErrNoReportsTopic), errors.Is(err, cfgerrors.ErrUnsupported):
 		// The cause advises setup, which must not precede a restore, and which an emergency cannot wait for.
 		return fmt.Errorf("nothing was changed: %w; to proceed without a limit, remove --max-clients", err)
 	}
@@ -206,7 +206,8 @@ func WithReportsOnlyHint(err error) error {
 	return err
 }
 
-func isNotSetUp(err error) bool {
+// IsNotSetUp reports whether err says that one of the topics is missing or unusable.
+func IsNotSetUp(err error) bool {
 	_, ok := errors.AsType[*cfgerrors.NotSetUpError](err)
 	return ok
 }

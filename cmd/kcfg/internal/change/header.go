@@ -104,7 +104,7 @@ func (r Restore) prepare(ctx context.Context, s *Session, o *Options) (*Change, 
 	limited, cancel := s.Timeout.WithDeadline(ctx)
 	defer cancel()
 	restored, err := s.Restore(limited, admin.Change{Reason: o.Reason, ValidateOnly: true}, r.Backup)
-	if errors.Is(err, admin.ErrHasOverrides) && !isNotSetUp(err) { // apply fails on a topic that is not set up
+	if errors.Is(err, admin.ErrHasOverrides) && !IsNotSetUp(err) { // apply fails on a topic that is not set up
 		err = fmt.Errorf(`%w; run "kcfg apply" to change them`, err)
 	}
 	if err != nil {
@@ -129,7 +129,7 @@ func (r Restore) prepare(ctx context.Context, s *Session, o *Options) (*Change, 
 			kept = nil
 		}
 		c.CheckRestore(&state.Cluster, kept)
-		if err := state.reportsErr; err != nil && !isNotSetUp(err) && !errors.Is(err, cfgerrors.ErrUnsupported) { // both mean no reports topic
+		if err := state.reportsErr; err != nil && !IsNotSetUp(err) && !errors.Is(err, cfgerrors.ErrUnsupported) { // both mean no reports topic
 			c.Findings.Block(plan.LostOverrides, "could not check whether clients would drop overrides that the file lacks, because some reports "+
 				"could not be read; repair that or raise --timeout, and go on only if the file is the latest export")
 		}

@@ -97,7 +97,7 @@ func (s *Session) readReports(ctx context.Context, overrides admin.Overrides, re
 	case errors.Is(err, cfgerrors.ErrUnsupported):
 		reports.Clients = nil
 		err = nil
-	case isNotSetUp(err) || IsNotAuthorized(err) || errors.Is(err, context.Canceled):
+	case IsNotSetUp(err) || IsNotAuthorized(err) || errors.Is(err, context.Canceled):
 		return nil, err
 	case err != nil:
 		err = MissingClientsError(err)
@@ -150,7 +150,7 @@ func (s *Session) CheckRetention(ctx context.Context, limit time.Duration, hasSe
 	ctx, cancel := context.WithTimeout(ctx, min(limit, PreviewTimeout, s.Timeout.Duration))
 	defer cancel()
 	connect.AskSeedNext(s.Kgo)
-	if warning := probe.RetentionWarning(ctx, s.Kgo, s.Prefix, hasSeenHeader); warning != "" {
+	if warning := probe.RetentionWarning(ctx, s.Kgo, s.Client, s.Prefix, hasSeenHeader); warning != "" {
 		return errors.New(warning)
 	}
 	return nil

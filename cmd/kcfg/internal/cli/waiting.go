@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/change"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/internal/timex"
 )
@@ -121,7 +122,7 @@ func (w *waitReporter) Log(level kgo.LogLevel, msg string, keyvals ...any) {
 		fmt.Fprintln(w.out, output.Text(msg))
 	}
 	for _, value := range keyvals {
-		if err, ok := value.(error); ok && !isNotSetUp(err) {
+		if err, ok := value.(error); ok && !change.IsNotSetUp(err) {
 			w.lastErr = err
 		}
 	}

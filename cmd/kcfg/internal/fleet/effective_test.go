@@ -19,5 +19,5 @@ func TestRolloutCountsNoEffectiveValueThatAnAllowListOmits(t *testing.T) {
 	rollouts := scope.Rollouts(scope.Clients(reports, nil))
 	require.Len(t, rollouts, 1)
 	assert.Equal(t, 2, rollouts[0].Clients)
-	assert.Equal(t, []Count{{"5", 1}}, rollouts[0].Effective)
+	assert.Equal(t, []Count{{"5", 1}}, rollouts[0].Effective())
 }

@@ -43,7 +43,7 @@ func TestRolloutCountsEachClientOnce(t *testing.T) {
 	assert.Zero(t, r.InTrial)
 	assert.Equal(t, map[pushconfig.State]int{"applied": 2, "failing": 0, "pending": 3, "refused": 2, "not applicable": 0, "idle": 1, "silent": 1}, r.States)
 	assert.Equal(t, map[string]int{"applied": 2, "pending": 3, "refused": 2, "idle": 1, "silent": 1}, CountStates(clients))
-	assert.Equal(t, []Count{{"1", 5}, {"5", 3}}, r.Effective, "without the silent client")
+	assert.Equal(t, []Count{{"1", 5}, {"5", 3}}, r.Effective(), "without the silent client")
 	assert.Equal(t, changeTime.Add(90*time.Second), r.LastPoll)
 	assert.Contains(t, r.PollProblem, "no Read ACL")
 	assert.Equal(t, "first", r.Refusal)

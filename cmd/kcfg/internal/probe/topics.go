@@ -20,13 +20,14 @@ import (
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
 )
 
 // ReportsWarning returns a warning if the reports topic needs more than one replica, or else "". Such a topic
 // rejects the report of a failing override during the very outage that the report is about.
 func ReportsWarning(ctx context.Context, cl kmsg.Requestor, prefix string) string {
 	topic := prefix + "_kcfg_clients"
-	values, _ := minInSync(ctx, cl, topic)
+	values, _, _ := MinInSync(ctx, cl, topic)
 	needed := values[topic]
 	if needed < 2 {
 		return ""
@@ -48,10 +49,11 @@ func OverridesWarning(ctx context.Context, cl kmsg.Requestor, prefix string) str
 	// A change writes to partition 0 of the overrides topic. It is a transaction, so it also writes to one partition
 	// of the coordinator's topic. For that topic, there is a warning only if even the best partition lacks replicas.
 	names := []string{prefix + "_kcfg_dynamic_configs", "__transaction_state"}
-	topics, err := metadata(ctx, cl, names)
+	resp, err := control.RequestMetadata(ctx, cl, names...)
 	if err != nil {
 		return ""
 	}
+	topics := resp.Topics
 	for _, name := range names {
 		i := slices.IndexFunc(topics, func(t kmsg.MetadataResponseTopic) bool { return t.Topic != nil && *t.Topic == name })
 		if i < 0 || len(topics[i].Partitions) == 0 {
@@ -65,7 +67,7 @@ func OverridesWarning(ctx context.Context, cl kmsg.Requestor, prefix string) str
 		if inSync >= replicas {
 			continue
 		}
-		values, _ := minInSync(ctx, cl, name)
+		values, _, _ := MinInSync(ctx, cl, name)
 		needed, ok := values[name]
 		if !ok { // assume what "kcfg setup" sets, which is also Kafka's default for transactions
 			needed = min(2, replicas-1)
@@ -81,32 +83,19 @@ func OverridesWarning(ctx context.Context, cl kmsg.Requestor, prefix string) str
 func byID(a, b kmsg.MetadataResponseTopicPartition) int     { return int(a.Partition - b.Partition) }
 func byInSync(a, b kmsg.MetadataResponseTopicPartition) int { return len(a.ISR) - len(b.ISR) }
 
-// metadata describes topics without using kgo's cache, which can be older than an outage.
-func metadata(ctx context.Context, cl kmsg.Requestor, names []string) ([]kmsg.MetadataResponseTopic, error) {
-	req := kmsg.NewPtrMetadataRequest()
-	for _, name := range names {
-		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-	}
-	resp, err := req.RequestWith(ctx, cl)
-	if err != nil {
-		return nil, err
-	}
-	return resp.Topics, nil
-}
-
-// minInSync returns min.insync.replicas for those of the topics whose setting can be read, and the denied topics.
-func minInSync(ctx context.Context, cl kmsg.Requestor, topics ...string) (values map[string]int, denied []string) {
-	const key = "min.insync.replicas"
+// MinInSync returns min.insync.replicas for those of the topics whose setting can be read, and the denied topics.
+func MinInSync(ctx context.Context, cl kmsg.Requestor, topics ...string) (values map[string]int, denied []string, err error) {
+	const key = control.MinInSyncKey
 	if len(topics) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
-	req := kmsg.NewPtrDescribeConfigsRequest()
+	req := kmsg.NewPtrDescribeConfigsRequest() // kadm would ask for every key
 	for _, topic := range topics {
 		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{key}})
 	}
 	resp, err := req.RequestWith(ctx, cl)
 	if err != nil {
-		return nil, nil
+		return nil, nil, err
 	}
 	values = make(map[string]int)
 	for _, r := range resp.Resources {
@@ -122,7 +111,7 @@ func minInSync(ctx context.Context, cl kmsg.Requestor, topics ...string) (values
 			}
 		}
 	}
-	return values, denied
+	return values, denied, nil
 }
 
 // maxSuspects limits the size of the requests, because clients choose the names.
@@ -142,13 +131,13 @@ func Shortages(ctx context.Context, cl kmsg.Requestor, failures []fleet.Failure,
 	if len(names) == 0 {
 		return found
 	}
-	topics, err := metadata(ctx, cl, names[:min(len(names), maxSuspects)])
+	resp, err := control.RequestMetadata(ctx, cl, names[:min(len(names), maxSuspects)]...)
 	if err != nil {
 		return found
 	}
 	worst := make(map[string]kmsg.MetadataResponseTopicPartition)
 	var led []string
-	for _, t := range topics {
+	for _, t := range resp.Topics {
 		partitions := slices.DeleteFunc(slices.Clone(t.Partitions), func(p kmsg.MetadataResponseTopicPartition) bool { return p.Leader < 0 || len(p.ISR) == 0 })
 		if t.Topic != nil && t.ErrorCode == 0 && len(partitions) > 0 {
 			worst[*t.Topic] = slices.MinFunc(partitions, byInSync)
@@ -157,7 +146,7 @@ func Shortages(ctx context.Context, cl kmsg.Requestor, failures []fleet.Failure,
 			found[*t.Topic] = fleet.Shortage{MissingACL: "Describe", DeniedAt: time.Now()}
 		}
 	}
-	needed, denied := minInSync(ctx, cl, led...)
+	needed, denied, _ := MinInSync(ctx, cl, led...)
 	for _, name := range denied {
 		found[name] = fleet.Shortage{MissingACL: "DescribeConfigs", DeniedAt: time.Now()}
 	}
@@ -171,7 +160,7 @@ func Shortages(ctx context.Context, cl kmsg.Requestor, failures []fleet.Failure,
 
 // RetentionWarning returns a warning if records of the overrides topic expire, or else "".
 // The advice depends on the topic's header, so it then reads the topic, unless the caller has just seen the header.
-func RetentionWarning(ctx context.Context, cl *kgo.Client, prefix string, hasSeenHeader bool) string {
+func RetentionWarning(ctx context.Context, cl *kgo.Client, adm *admin.Client, prefix string, hasSeenHeader bool) string {
 	topic := prefix + "_kcfg_dynamic_configs"
 	values := TopicConfigs(ctx, cl, topic)
 	policy := values["cleanup.policy"]
@@ -181,7 +170,7 @@ func RetentionWarning(ctx context.Context, cl *kgo.Client, prefix string, hasSee
 	}
 	var readErr error
 	if !hasSeenHeader {
-		readErr = readOverrides(ctx, cl, prefix)
+		_, readErr = adm.Overrides(ctx)
 	}
 	return fmt.Sprintf("topic %s has cleanup.policy=%s, so the brokers delete old overrides; %s (docs/recovery.md#overrides-have-expired)",
 		topic, output.Quote(policy), retentionAdvice(readErr, prefix))
@@ -198,17 +187,7 @@ func TopicConfigs(ctx context.Context, cl *kgo.Client, topic string) map[string]
 	return values
 }
 
-// readOverrides finds out whether the topic still has its header.
-func readOverrides(ctx context.Context, cl *kgo.Client, prefix string) error {
-	adm, err := admin.New(cl, admin.TopicsPrefix(prefix))
-	if err != nil {
-		return err
-	}
-	_, err = adm.Overrides(ctx)
-	return err
-}
-
-// retentionAdvice returns the advice for a result of readOverrides. Without the header, running clients still have their
+// retentionAdvice returns the advice for the result of reading the overrides. Without the header, running clients still have their
 // overrides, and setup would make them drop those.
 func retentionAdvice(readErr error, prefix string) string {
 	flag := prefixFlag(prefix)

@@ -112,7 +112,7 @@ func TestTheTopicsPageListsWeakTopics(t *testing.T) {
 			replicas int16
 			minISR   string
 		}{"safe": {3, "2"}, "alone": {1, "2"}} {
-			_, err := kafka.CreateTopic(t.Context(), 1, topic.replicas, map[string]*string{minInSyncKey: &topic.minISR}, name)
+			_, err := kafka.CreateTopic(t.Context(), 1, topic.replicas, map[string]*string{"min.insync.replicas": &topic.minISR}, name)
 			require.NoError(t, err)
 		}
 		read, _ := runReader(t, open(), adm, "")

@@ -130,13 +130,13 @@ func TestHarmfulSettingsOfBothTopicsAreShownUntilSetupRuns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		open, adm, kafka := newCluster(t)
 		var logged []string
-		reader := &clusterReader{rules: builtInRules(t), cl: open(), teams: []*team{{}}, logProblem: func(text string) { logged = append(logged, text) }}
+		reader := &clusterReader{rules: builtInRules(t), cl: open(), teams: []*team{{admin: adm}}, logProblem: func(text string) { logged = append(logged, text) }}
 		read := func() string {
 			reader.readTopicConfigs(t.Context())
 			reader.rebuildModel(t.Context())
 			return get(t, newHandler(reader), "/groups").Body.String()
 		}
-		_, err := kafka.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: minInSyncKey, Value: new("2")}}, "_kcfg_clients")
+		_, err := kafka.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "min.insync.replicas", Value: new("2")}}, "_kcfg_clients")
 		require.NoError(t, err)
 		deletes := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}}
 		_, err = kafka.AlterTopicConfigs(t.Context(), deletes, "_kcfg_dynamic_configs")

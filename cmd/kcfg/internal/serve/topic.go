@@ -3,16 +3,13 @@ package serve
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/probe"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
@@ -35,8 +32,6 @@ type topicCheck struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-const minInSyncKey = "min.insync.replicas"
-
 // checkTopics finds the weak topics of the cluster. It ignores kcfg's own topics.
 func checkTopics(ctx context.Context, cl *kgo.Client) (out topicCheck, err error) {
 	all, err := kadm.NewClient(cl).ListTopics(ctx)
@@ -50,22 +45,14 @@ func checkTopics(ctx context.Context, cl *kgo.Client) (out topicCheck, err error
 	}
 	names := slices.DeleteFunc(all.Names(), func(name string) bool { return strings.Contains(name, "_kcfg_") || len(all[name].Partitions) == 0 })
 	for batch := range slices.Chunk(names, 1000) {
-		req := kmsg.NewPtrDescribeConfigsRequest() // kadm would ask for every key
-		for _, name := range batch {
-			req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: name, ConfigNames: []string{minInSyncKey}})
-		}
-		resp, err := req.RequestWith(ctx, cl)
+		values, denied, err := probe.MinInSync(ctx, cl, batch...)
 		if err != nil {
 			return out, err
 		}
-		for _, r := range resp.Resources {
-			if errors.Is(kerr.ErrorForCode(r.ErrorCode), kerr.TopicAuthorizationFailed) {
-				out.Denied++
-			}
-			for _, c := range r.Configs {
-				if c.Name == minInSyncKey && c.Value != nil {
-					out.add(all[r.ResourceName], *c.Value)
-				}
+		out.Denied += len(denied)
+		for _, name := range batch { // withheld names are equal, so sorting does not fix their order
+			if minInSync, ok := values[name]; ok {
+				out.add(all[name], minInSync)
 			}
 		}
 	}
@@ -76,9 +63,8 @@ func checkTopics(ctx context.Context, cl *kgo.Client) (out topicCheck, err error
 	return out, nil
 }
 
-func (t *topicCheck) add(d kadm.TopicDetail, minISR string) {
-	topic := weakTopic{Name: d.Topic, Replicas: d.Partitions.NumReplicas()}
-	topic.MinInSync, _ = strconv.Atoi(minISR)
+func (t *topicCheck) add(d kadm.TopicDetail, minInSync int) {
+	topic := weakTopic{Name: d.Topic, Replicas: d.Partitions.NumReplicas(), MinInSync: minInSync}
 	for _, p := range d.Partitions {
 		topic.Replicas = min(topic.Replicas, len(p.Replicas))
 	}

@@ -89,7 +89,7 @@ func TestAChangeThatMayBeStoredHasAnOpenOutcome(t *testing.T) {
 		kerr.UnknownServerError:                 exitTimedOut,
 		kerr.TransactionalIDAuthorizationFailed: exitNotAuthorized,
 	} {
-		for _, command := range []string{"undo LAST --yes", "suspend --yes", alter, alter + " --set producer_byte_rate=1000"} {
+		for _, command := range []string{"undo LAST --yes", "suspend --yes", "setup --name other", alter, alter + " --set producer_byte_rate=1000"} {
 			t.Run(code.Message+"/"+command, func(t *testing.T) {
 				withCluster(t, func(fx *fixture) {
 					fx.mustRun("setup")
@@ -110,6 +110,25 @@ func TestAChangeThatMayBeStoredHasAnOpenOutcome(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestARefusedQuotaFailsAChangeThatMayBeStored(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("one", nil))
+		var down atomic.Bool
+		down.Store(true)
+		fx.failRequests(kmsg.EndTxn, kerr.UnknownServerError, &down)
+		intercept(fx, kmsg.AlterClientQuotas, func(r *kmsg.AlterClientQuotasRequest) kmsg.Response {
+			if r.ValidateOnly {
+				return nil
+			}
+			return &kmsg.AlterClientQuotasResponse{Version: r.Version, Entries: []kmsg.AlterClientQuotasResponseEntry{{ErrorCode: kerr.PolicyViolation.Code}}}
+		})
+		r := fx.runLine("alter --user alice --set heartbeat.interval.ms=2500 --set producer_byte_rate=1000 --yes")
+		assert.Equal(t, exitFailed, r.code)
+		assert.Regexp(t, "(?s)may or may not have been committed.*POLICY_VIOLATION", r.err)
+	})
 }
 
 // describeReplicas makes Metadata responses list three replicas for the first partition of the given topics,

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -44,6 +45,7 @@ type Change struct {
 	changesQuotas bool
 	write         func(context.Context) error
 	goal          suspensionGoal
+	minWatch      time.Duration // for clients whose interval the history does not have
 	// named selects the overrides that the command names. A watch also follows those that do not change, so that
 	// a job which failed does not pass merely because it is run again. It is nil for Confirm, Undo and Restore.
 	named Selector

@@ -31,6 +31,7 @@ type expectation struct {
 	hasWritten   bool
 	wasSuspended bool // when the plan was computed
 	goal         suspensionGoal
+	minWatch     time.Duration // see Change
 	overrides    []*fleet.Rollout
 
 	// lastRead holds the progress at the previous read. Once a trial has ended, reports no longer show how far it got.
@@ -58,6 +59,7 @@ func newExpectation(c *Change) *expectation {
 		hasWritten:   c.writesTopic(),
 		wasSuspended: c.State.Header.Suspended,
 		goal:         c.goal,
+		minWatch:     c.minWatch,
 	}
 }
 

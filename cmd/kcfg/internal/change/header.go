@@ -115,12 +115,14 @@ func (r Restore) prepare(ctx context.Context, s *Session, o *Options) (*Change, 
 	}
 	// Restarted clients have the default interval.
 	interval := max(restored.Header.Interval(), min(r.ExportedInterval, dynconfig.MaxInterval), control.DefaultInterval)
+	minWatch := interval + time.Minute
 	if r.Backup.Interval == 0 { // clients may have any interval
 		interval = dynconfig.MaxInterval
 	}
 	return s.previewPlan(ctx, o, restored, interval, func(state *State) *Change {
 		s.WarnOfLongerInterval(state.Clients, interval)
 		c := &Change{Plan: plan.NewRestore(&state.Cluster), State: state, Overrides: restored.All, WritesHeader: true, Restores: true, ID: -1}
+		c.minWatch = minWatch
 		if restored.Header.Suspended {
 			c.goal = suspends
 		}

@@ -150,6 +150,9 @@ func (s *Session) watch(
 	follower := s.Follow()
 	defer follower.Close()
 	var limit time.Duration // never shrinks, because a member that has learned a shorter interval may still wait to rejoin
+	if !s.Timeout.Given {
+		limit = expected.minWatch
+	}
 	for start := time.Now(); ; {
 		readAt := time.Now()
 		state, scope, err := s.readRollouts(ctx, follower)

@@ -34,7 +34,7 @@ If the topic was recreated and its records were copied back, run "kcfg setup" in
 copied overrides and their history.`
 
 func (a *app) restoreCommand() *cobra.Command {
-	var flags planFlags
+	flags := planFlags{doneMessage: `Done. Now run "kcfg setup" with your usual flags except --interval, and then "kcfg status --watch".`}
 	var fromFlags admin.Backup
 	var suspend bool
 	cmd := &cobra.Command{

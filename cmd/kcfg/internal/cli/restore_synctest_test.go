@@ -341,6 +341,23 @@ func TestTheWatchOfARestoreWaitsUntilClientsCanPoll(t *testing.T) {
 	})
 }
 
+func TestTheWatchOfARestoreWaitsForAClientThatStartedWithoutTheTopic(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup", "--interval", "4s")
+		fx.mustRunLine("alter --user bob --set acks=all --force unknown-target -y")
+		file := fx.writeTempFile(fx.backup())
+		fx.dropTopic("_kcfg_dynamic_configs")
+		cl, err := client.New(append(fx.clientOpts, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())), client.Principal("bob"))
+		require.NoError(fx, err)
+		fx.Cleanup(cl.Close)
+		fx.repeat(func() { cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}) })
+		time.Sleep(time.Minute)
+		require.NoError(fx, cl.Refresh(fx.Context())) // its next poll is then a whole default interval away
+		assert.Contains(fx, fx.mustRun("restore", file, "-y", "--watch"), `run "kcfg setup"`)
+		assert.Equal(fx, "all", cl.Status().Effective["acks"])
+	})
+}
+
 func TestTheAdviceForACompetingTrialEndsOnlyThatTrial(t *testing.T) {
 	for permanent, want := range map[string][]string{
 		"":             {"acks=all"},

@@ -3,6 +3,7 @@ package connect
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
@@ -134,7 +135,7 @@ func TestSecuritySettingsWithoutAProtocolCauseAWarning(t *testing.T) {
 		assert.Contains(t, s.warnings[0], "security.protocol is not set")
 
 		s, _ = (&Flags{configFile: writeFile(t, file), tls: true}).loadSettings()
-		assert.Empty(t, s.warnings, "a flag selects the protocol")
+		assert.Equal(t, strings.Contains(file, "truststore"), len(s.warnings) == 0, "--tls uses only the TLS settings: %s", file)
 	}
 }
 

@@ -133,11 +133,11 @@ func checkSpelling(file map[string]textfile.Property) error {
 }
 
 // warnOfMissingProtocol warns if a file without security.protocol was written for a secure listener. That key may be
-// misspelled, have a prefix, or follow another setting in the same line. usesSASL is set if a flag has turned SASL on.
-func warnOfMissingProtocol(file map[string]textfile.Property, usesSASL bool, warn *warnings) {
+// misspelled, have a prefix, or follow another setting in the same line. protocol is the one that flags select, if any.
+func warnOfMissingProtocol(file map[string]textfile.Property, protocol string, warn *warnings) {
 	for _, p := range file {
-		isIgnored := implementedKeys.MatchString(p.Key) && (!usesSASL || !strings.HasPrefix(p.Key, "sasl."))
-		if isIgnored || strings.Contains(asKey(p.Key+"="+p.Value), "security.protocol") {
+		isUsed := protocol == ssl && strings.HasPrefix(p.Key, "ssl.") || protocol == saslPlaintext && strings.HasPrefix(p.Key, "sasl.")
+		if implementedKeys.MatchString(p.Key) && !isUsed || strings.Contains(asKey(p.Key+"="+p.Value), "security.protocol") {
 			warn.add("security.protocol", "is not set, so the file's security settings are ignored; set it in a line of its own, without a prefix")
 			return
 		}

@@ -43,16 +43,20 @@ func TestASearchIsWordsUnlessItHasAnOperator(t *testing.T) {
 	}
 }
 
-func TestAPatternKeepsItsMeaningForAKeyThatIgnoresCase(t *testing.T) {
+func TestAKeyThatIgnoresCaseKeepsTheMeaningOfPatternsAndOtherKeys(t *testing.T) {
 	c := FromProperties(map[string]string{"security.protocol": "sasl_ssl", "acks": "-1", "client.id": "orders"}, "java", 0)
 	for text, want := range map[string]bool{
-		`security.protocol matches "^SASL_\\w+$"`:     true,
-		`security.protocol matches "^sasl_\\w+$"`:     true,
-		`security.protocol not matches "^SASL_\\w+$"`: false,
-		`security.protocol matches "(?i)^sasl"`:       true,
-		`acks matches "^\\D+$"`:                       true,
-		`acks matches "-1"`:                           true,
-		`client.id matches "^ORDERS$"`:                false,
+		`security.protocol matches "^SASL_\\w+$"`:          true,
+		`security.protocol matches "^sasl_\\w+$"`:          true,
+		`security.protocol not matches "^SASL_\\w+$"`:      false,
+		`security.protocol matches "(?i)^sasl"`:            true,
+		`acks matches "^\\D+$"`:                            true,
+		`security.protocol matches "^sasl_" + "\\w+$"`:     true,
+		`"-1" == acks and acks in ["ALL"]`:                 true,
+		`acks == (client.id == "ORDERS" ? "1" : "-1")`:     true,
+		`client.id matches "^ORDERS" ? acks == "1" : true`: true,
+		`client.id == "ORDERS" ? acks == "1" : true`:       true,
+		`client.id matches "^ORDERS$"`:                     false,
 	} {
 		s, err := ParseSearch(text)
 		require.NoError(t, err, text)
@@ -86,6 +90,8 @@ func TestExpressionErrorsSuggestACorrection(t *testing.T) {
 		"any(violations, # == 'x')": "column 1: " + invalidCallMessage,
 		"upper(user) == 'X'":        "column 1: " + invalidCallMessage,
 		"told(5)":                   "column 1: " + invalidCallMessage,
+		"acks matches '('":          "column 6: error parsing regexp: missing closing ): `(?i)(`",
+		"user matches '(' + 'a'":    "column 6: error parsing regexp: missing closing ): `(a`",
 		"user matches '('":          "column 6: error parsing regexp: missing closing ): `(`",
 		`version(softwareVersion) < version("new")`: `column 26: "new" is not a valid version; use a form such as 1.22.4`,
 	} {

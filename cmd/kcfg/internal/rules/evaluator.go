@@ -131,6 +131,7 @@ type RuleEvaluator struct {
 	now       time.Time
 	keys      []string // the configs that the rule depends on
 	usesNames bool     // the rule depends on the user, the client ID or the group
+	usesGroup bool     // also set for the keys that FromReport drops without a group
 	// evaluators has an Evaluator for each combination of override values, because callers alternate between a few.
 	evaluators map[string]*Evaluator
 }
@@ -141,10 +142,13 @@ func (s *Set) RuleEvaluator(r *Rule, now time.Time) *RuleEvaluator {
 	for _, name := range slices.Concat(r.when.names, r.require.names) {
 		e.keys = append(e.keys, strings.TrimSuffix(strings.TrimPrefix(name, `config("`), `")`))
 	}
-	e.usesNames = slices.ContainsFunc([]string{"user", "client.id", "group.id", "inGroup", "owner"}, r.usesName) ||
-		slices.ContainsFunc(ClassicGroupKeys, r.usesName) // FromReport drops these for a client without a group
+	e.usesNames = slices.ContainsFunc([]string{"user", "client.id", "group.id", "inGroup", "owner"}, r.usesName)
+	e.usesGroup = e.usesNames || slices.ContainsFunc(ClassicGroupKeys, r.usesName)
 	if e.usesNames {
-		e.keys = append(e.keys, "client.id", "group.id")
+		e.keys = append(e.keys, "client.id")
+	}
+	if e.usesGroup {
+		e.keys = append(e.keys, "group.id")
 	}
 	return e
 }
@@ -183,7 +187,10 @@ func (e *RuleEvaluator) dropUnused(r *pushconfig.Report) {
 		}
 	}
 	if !e.usesNames {
-		r.User, r.ClientID, r.Group = "", "", ""
+		r.User, r.ClientID = "", ""
+	}
+	if !e.usesGroup {
+		r.Group = ""
 	}
 }
 

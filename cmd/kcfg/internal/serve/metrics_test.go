@@ -67,7 +67,7 @@ func TestAClosedClientDoesNotCountAsReporting(t *testing.T) {
 	r := newReport("1", "billing", pushconfig.Producer, map[string]string{"acks": "1", "enable.idempotence": "false"})
 	r.Overrides = []pushconfig.Override{{Key: "acks", Entity: "user", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1", Problem: "NOT_ENOUGH_REPLICAS"}}
 	for closed := range 2 {
-		r.Closed, r.At = closed == 1, r.At.Add(time.Second)
+		r.Closed, r.Silent, r.At = closed == 1, closed == 1, r.At.Add(time.Second)
 		reader.teams[0].update(admin.Reports{Clients: []admin.ClientReport{r}}, stored, nil, reader.rules, time.Now())
 		reader.rebuildModel(t.Context())
 		body := func(path string) string { return get(t, newHandler(reader), path).Body.String() }
@@ -76,6 +76,7 @@ func TestAClosedClientDoesNotCountAsReporting(t *testing.T) {
 		assert.Contains(t, body("/metrics"), fmt.Sprintf(`kcfg_clients{state="closed"} %d`, closed))
 		assert.Equal(t, r.Closed, strings.Contains(body("/application?instance=1"), ", closed</dd>"))
 		assert.Equal(t, r.Closed, strings.Contains(body("/application?id=billing"), ">closed</span>"))
+		assert.NotContains(t, body("/")+body("/applications"), "1 silent")
 	}
 }
 

@@ -208,7 +208,7 @@ func (m *model) countViolations(set *rules.Set) {
 		})
 	}
 	for _, c := range m.Clients {
-		if c.Silent {
+		if c.Silent && !c.Closed {
 			m.Silent++
 		}
 		for i, v := range c.Checked.Verdicts {

@@ -69,20 +69,21 @@ func parse(content []byte) (*File, error) {
 		}
 	}
 	var raw struct {
-		Taken   time.Time
+		Taken   json.RawMessage
 		Clients []json.RawMessage
 	}
 	err := json.Unmarshal(content, &raw)
 	if syntax, ok := errors.AsType[*json.SyntaxError](err); ok {
 		return nil, fmt.Errorf("line %d: invalid or truncated JSON", 1+bytes.Count(content[:syntax.Offset], []byte("\n")))
 	}
-	if _, ok := errors.AsType[*time.ParseError](err); ok {
-		return nil, errors.New("taken must be a time such as 2026-12-18T12:00:00Z")
-	}
 	if err != nil || raw.Clients == nil {
 		return nil, errors.New("the list of clients is missing")
 	}
-	f := &File{Taken: utc.Of(raw.Taken)}
+	var taken time.Time
+	if raw.Taken != nil && json.Unmarshal(raw.Taken, &taken) != nil {
+		return nil, errors.New("taken must be a time such as 2026-12-18T12:00:00Z")
+	}
+	f := &File{Taken: utc.Of(taken)}
 	for i, rawClient := range raw.Clients {
 		var rest struct {
 			Reported time.Time
@@ -99,7 +100,7 @@ func parse(content []byte) (*File, error) {
 		}
 		rest.Reported = utc.Of(rest.Reported)
 		f.Clients = append(f.Clients, Client{*r, rest.Reported, rest.Silent})
-		if raw.Taken.IsZero() && rest.Reported.After(f.Taken) {
+		if taken.IsZero() && rest.Reported.After(f.Taken) {
 			f.Taken = rest.Reported
 		}
 	}

@@ -83,7 +83,7 @@ func TestParseAcceptsWindowsEncodingsAndExplainsErrors(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, want, got)
 	}
-	for content, why := range map[string]string{"": "line 1", text[:8]: "line 2", "{}": "list of clients is missing", "[]": "list of clients is missing", `{"taken":"Friday","clients":[]}`: "taken must be a time", `{"clients":[{}]}`: "number 1"} {
+	for content, why := range map[string]string{"": "line 1", text[:8]: "line 2", "{}": "list of clients is missing", "[]": "list of clients is missing", `{"taken":"Friday","clients":[]}`: "taken must be a time", `{"taken":1,"clients":[]}`: "taken must be a time", `{"clients":[{}]}`: "number 1"} {
 		_, err := parse([]byte(content))
 		assert.ErrorContains(t, err, why)
 	}

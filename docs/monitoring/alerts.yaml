@@ -64,7 +64,7 @@ groups:
         expr: |
           time() - kcfg_last_read_timestamp_seconds > 300
           or (max by (job) (max_over_time(kcfg_last_read_timestamp_seconds[1d])) unless on (job) kcfg_last_read_timestamp_seconds)
-          or absent(kcfg_last_read_timestamp_seconds)
+          or on () absent(kcfg_last_read_timestamp_seconds)
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -72,6 +72,17 @@ tests:
           - exp_labels: {severity: warning, job: us}
             exp_annotations: {summary: kcfg serve is down or cannot read its topics, description: Check that kcfg serve is running and being scraped. Its log and web UI show read errors.}
 
+  - name: the only kcfg serve dies
+    interval: 5m
+    input_series:
+      - {series: 'kcfg_last_read_timestamp_seconds{job="eu"}', values: 0+300x3}
+    alert_rule_test:
+      - alertname: KcfgBlind
+        eval_time: 50m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: eu}
+            exp_annotations: {summary: kcfg serve is down or cannot read its topics, description: Check that kcfg serve is running and being scraped. Its log and web UI show read errors.}
+
   - name: one team loses its overrides topic and restores it, while another runs setup
     interval: 5m
     input_series:

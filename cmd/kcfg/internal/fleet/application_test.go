@@ -88,6 +88,15 @@ func TestApplicationCountsViolationsOfEffectiveValues(t *testing.T) {
 	assert.False(t, applicationsOf(t, reports[3:])[0].Violation("durable").InCode, "only the override violates the rule")
 }
 
+func TestAClosedClientIsNotCountedAsSilent(t *testing.T) {
+	reports := producersWith("acks=1", "acks=1")
+	reports[0].Silent = true
+	reports[1].Silent, reports[1].Closed = true, true
+	a := applicationsOf(t, reports)[0]
+	assert.Equal(t, 1, a.Silent)
+	assert.Equal(t, 1, a.Violation("durable").Silent)
+}
+
 func TestApplicationOwnerDefaultsToAnAuthenticatedUser(t *testing.T) {
 	reports := producersWith("", "", "")
 	reports[0].User = "bob"

@@ -16,6 +16,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -350,7 +351,11 @@ func TestTheWatchOfARestoreWaitsForAClientThatStartedWithoutTheTopic(t *testing.
 		cl, err := client.New(append(fx.clientOpts, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())), client.Principal("bob"))
 		require.NoError(fx, err)
 		fx.Cleanup(cl.Close)
-		fx.repeat(func() { cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}) })
+		fx.repeat(func() {
+			for timex.Sleep(fx.Context(), 2*time.Second) { // with longer pauses than the interval, it could count as idle
+				cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"})
+			}
+		})
 		time.Sleep(time.Minute)
 		require.NoError(fx, cl.Refresh(fx.Context())) // its next poll is then a whole default interval away
 		assert.Contains(fx, fx.mustRun("restore", file, "-y", "--watch"), `run "kcfg setup"`)

@@ -34,7 +34,8 @@ If the topic was recreated and its records were copied back, run "kcfg setup" in
 copied overrides and their history.`
 
 func (a *app) restoreCommand() *cobra.Command {
-	flags := planFlags{doneMessage: `Done. Now run "kcfg setup" with your usual flags except --interval, and then "kcfg status --watch".`}
+	flags := planFlags{doneMessage: `Done. Now run "kcfg setup" with your usual flags except --interval. ` +
+		`Check "kcfg status" after one interval, but at least 5 minutes.`}
 	var fromFlags admin.Backup
 	var suspend bool
 	cmd := &cobra.Command{

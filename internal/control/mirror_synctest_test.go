@@ -57,6 +57,61 @@ func TestSetupKeepsCompactionFromPreferringAMirroredHeader(t *testing.T) {
 	})
 }
 
+// mirrorOverride writes another cluster's record with the key of o.
+func (c *cluster) mirrorOverride(o dynconfig.Override) {
+	r := &kgo.Record{Topic: overridesTopic}
+	r.Key, r.Value = o.Encode("east")
+	c.produce(r)
+}
+
+func TestSetupKeepsCompactionFromPreferringAMirroredOverride(t *testing.T) {
+	for name, before := range map[string]func(*cluster){
+		"with the header":    (*cluster).mirrorHeader,
+		"without the header": func(*cluster) {},
+		"after a suspension": func(c *cluster) {
+			end := c.stored().Seen
+			require.NoError(c.T, c.Admin.Suspend(c.T.Context(), admin.Change{}, true))
+			assert.Equal(c.T, end+2, c.stored().Seen, "only the header and the commit marker")
+			require.NoError(c.T, c.Admin.Suspend(c.T.Context(), admin.Change{}, false))
+		},
+	} {
+		withTopics(t, name, func(c *cluster) {
+			t := c.T
+			c.Override("acks", "all")
+			c.Override("fetch.min.bytes", "2")
+			want := c.stored().All
+			c.mirrorOverride(want[0])
+			before(c)
+			end := c.Setup(admin.Setup{}).PartitionInfo(overridesTopic, 0).HighWatermark
+			assert.Equal(t, want, c.stored().All)
+			c.Setup(admin.Setup{})
+			assert.Equal(t, end, c.stored().Seen, "the second setup writes nothing")
+			c.Compact()
+			assert.Equal(t, want, c.stored().All)
+			assert.Equal(t, []string{"acks=all", "fetch.min.bytes=2"}, c.poll(c.discovered()))
+		})
+	}
+}
+
+func TestARewrittenOverrideIsNoChangeInTheHistory(t *testing.T) {
+	withTopics(t, "the change can still be undone", func(c *cluster) {
+		t := c.T
+		c.Override("acks", "all")
+		c.Override("acks", "1")
+		want, err := c.Admin.History(t.Context())
+		require.NoError(t, err)
+		c.mirrorOverride(c.stored().All[0])
+		c.Setup(admin.Setup{})
+		got, err := c.Admin.History(t.Context())
+		require.NoError(t, err)
+		assert.NotNil(t, got[0].Header)
+		assert.Equal(t, want, got[1:])
+		_, err = c.Admin.Undo(t.Context(), admin.Change{}, want[0].ID)
+		require.NoError(t, err)
+		assert.Equal(t, []string{"acks=all"}, c.poll(c.discovered()))
+	})
+}
+
 func TestOnlyAMirroredHeaderIsALostTopic(t *testing.T) {
 	withBrokers(t, "the cluster's own header is deleted", func(c *cluster) {
 		t := c.T

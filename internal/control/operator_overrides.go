@@ -82,16 +82,6 @@ func (op *Operator) readAllOverrides(ctx context.Context) error {
 	return op.overridesLog.checkHeader(op.route.overrides, op.Now())
 }
 
-// warnOfMirror logs a warning when a mirrored header comes to follow the cluster's own. Nothing fails yet, so
-// operators would otherwise first notice the mirror when compaction has removed the cluster's header.
-func (op *Operator) warnOfMirror(l *overridesLog) {
-	if l.hasMirroredHeader() && !op.warnedOfMirror {
-		op.cfg.Log(kgo.LogLevelWarn, "kcfg: topic "+op.cfg.Names.Overrides+" has a header from another cluster, so compaction can disable "+
-			`this cluster's overrides; exclude the topic from the mirror, and then run "kcfg setup"`)
-	}
-	op.warnedOfMirror = l.hasMirroredHeader()
-}
-
 // Alter writes overrides to the topic in one transaction. It returns ErrBusy if the topic has grown since the
 // snapshot was read.
 func (op *Operator) Alter(ctx context.Context, snapshot OverridesLog, overrides []dynconfig.Override) error {

@@ -1,0 +1,61 @@
+package control
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// A mirror writes records of another cluster under the same keys as this cluster's. Readers skip them, but compaction
+// keeps only the last record of a key. So a setup writes this cluster's records again.
+
+// hasMirroredHeader reports whether the topic's last header belongs to another cluster.
+func (l *overridesLog) hasMirroredHeader() bool { return l.mirroredInterval > 0 }
+
+// noteMirrored records that another cluster's override follows this cluster's, if that has one with the same record key.
+func (l *overridesLog) noteMirrored(recordKey []byte) {
+	_, _, _ = dynconfig.ParseRecord(l.cluster, recordKey, nil, func(e dynconfig.Entity, key string) bool {
+		target := dynconfig.Target{Entity: e, Key: key}
+		if _, ok := l.latest[target]; ok {
+			if l.mirrored == nil {
+				l.mirrored = make(map[dynconfig.Target]bool)
+			}
+			l.mirrored[target] = true
+		}
+		return false
+	})
+}
+
+// rewrites returns a copy of each record that a mirrored override follows. They are in the order of their changes,
+// because they become the history once compaction has removed the originals.
+func (l *overridesLog) rewrites() (records []*kgo.Record) {
+	if len(l.mirrored) == 0 {
+		return nil
+	}
+	overrides := slices.DeleteFunc(l.sortedOverrides(), func(o dynconfig.Override) bool { return !l.mirrored[o.Target()] })
+	slices.SortStableFunc(overrides, func(a, b dynconfig.Override) int { return a.At.Compare(b.At) })
+	for _, o := range overrides {
+		records = append(records, kgo.KeySliceRecord(o.Encode(l.cluster)))
+	}
+	return records
+}
+
+// isRewrite reports whether o only repeats the last change of its key.
+func (l *overridesLog) isRewrite(o *dynconfig.Override) bool {
+	last, ok := l.latest[o.Target()]
+	return ok && last.At.Equal(o.At) && last.Reason == o.Reason && reflect.DeepEqual(last.Setting, o.Setting) && reflect.DeepEqual(last.Before, o.Before)
+}
+
+// warnOfMirror logs a warning when a mirrored record comes to follow the cluster's own. Nothing fails yet, so
+// operators would otherwise first notice the mirror when compaction has removed the cluster's record.
+func (op *Operator) warnOfMirror(l *overridesLog) {
+	isMirrored := l.hasMirroredHeader() || len(l.mirrored) > 0
+	if isMirrored && !op.warnedOfMirror {
+		op.cfg.Log(kgo.LogLevelWarn, "kcfg: topic "+op.cfg.Names.Overrides+" has records from another cluster, so compaction can delete "+
+			`this cluster's overrides; exclude the topic from the mirror, and then run "kcfg setup"`)
+	}
+	op.warnedOfMirror = isMirrored
+}

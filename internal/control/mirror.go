@@ -15,8 +15,14 @@ import (
 // hasMirroredHeader reports whether the topic's last header belongs to another cluster.
 func (l *overridesLog) hasMirroredHeader() bool { return l.mirroredInterval > 0 }
 
-// noteMirrored records that another cluster's override follows this cluster's, if that has one with the same record key.
+// isMirrored reports whether the topic needs a setup because a mirror has written to it.
+func (l *overridesLog) isMirrored() bool {
+	return l.hasMirroredHeader() || l.hasMirroredOverride || len(l.mirrored) > 0
+}
+
+// noteMirrored records the key of another cluster's override.
 func (l *overridesLog) noteMirrored(recordKey []byte) {
+	l.hasMirroredOverride = true
 	_, _, _ = dynconfig.ParseRecord(l.cluster, recordKey, nil, func(e dynconfig.Entity, key string) bool {
 		target := dynconfig.Target{Entity: e, Key: key}
 		if _, ok := l.latest[target]; ok {
@@ -52,10 +58,9 @@ func (l *overridesLog) isRewrite(o *dynconfig.Override) bool {
 // warnOfMirror logs a warning when a mirrored record comes to follow the cluster's own. Nothing fails yet, so
 // operators would otherwise first notice the mirror when compaction has removed the cluster's record.
 func (op *Operator) warnOfMirror(l *overridesLog) {
-	isMirrored := l.hasMirroredHeader() || len(l.mirrored) > 0
-	if isMirrored && !op.warnedOfMirror {
+	if l.isMirrored() && !op.warnedOfMirror {
 		op.cfg.Log(kgo.LogLevelWarn, "kcfg: topic "+op.cfg.Names.Overrides+" has records from another cluster, so compaction can delete "+
-			`this cluster's overrides; exclude the topic from the mirror, and then run "kcfg setup"`)
+			`this cluster's overrides; compare them with an earlier export, exclude the topic from the mirror, and then run "kcfg setup"`)
 	}
-	op.warnedOfMirror = isMirrored
+	op.warnedOfMirror = l.isMirrored()
 }

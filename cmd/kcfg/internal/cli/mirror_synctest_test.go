@@ -32,23 +32,24 @@ func TestCommandsWarnOnceOfAMirroredHeaderUntilSetupReplacesIt(t *testing.T) {
 	})
 }
 
-func TestCommandsWarnOfAMirroredOverrideOnlyIfItFollowsOneOfThisCluster(t *testing.T) {
+func TestCommandsWarnOfAMirroredOverrideUntilSetupHasRun(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.mustRunLine("alter --user alice --set acks=all --force unknown-target -y")
 		cl, err := kgo.NewClient(fx.clientOpts...)
 		require.NoError(fx, err)
 		defer cl.Close()
-		mirror := func(user string) {
+		// Bob's record stands for one whose counterpart compaction has already deleted.
+		for user, after := range map[string][]string{"bob": nil, "alice": {"suspend -y", "resume -y"}} {
 			r := &kgo.Record{Topic: "_kcfg_dynamic_configs"}
 			r.Key, r.Value = (&dynconfig.Override{Entity: dynconfig.User(user), Key: "acks"}).Encode("east")
 			require.NoError(fx, cl.ProduceSync(fx.Context(), r).FirstErr())
+			for _, line := range after {
+				require.Equal(fx, exitOK, fx.runLine(line).code, line)
+			}
+			assert.Contains(fx, fx.run("history").err, "exclude the topic from the mirror", user)
+			fx.run("setup")
+			assert.Empty(fx, fx.run("history").err, user)
 		}
-		mirror("bob")
-		assert.Empty(fx, fx.run("history").err)
-		mirror("alice")
-		assert.Contains(fx, fx.run("history").err, "exclude the topic from the mirror")
-		fx.run("setup")
-		assert.Empty(fx, fx.run("history").err)
 	})
 }

@@ -52,15 +52,5 @@ func (l *overridesLog) rewrites() (records []*kgo.Record) {
 // isRewrite reports whether o only repeats the last change of its key.
 func (l *overridesLog) isRewrite(o *dynconfig.Override) bool {
 	last, ok := l.latest[o.Target()]
-	return ok && last.At.Equal(o.At) && last.Reason == o.Reason && reflect.DeepEqual(last.Setting, o.Setting) && reflect.DeepEqual(last.Before, o.Before)
-}
-
-// warnOfMirror logs a warning when a mirrored record comes to follow the cluster's own. Nothing fails yet, so
-// operators would otherwise first notice the mirror when compaction has removed the cluster's record.
-func (op *Operator) warnOfMirror(l *overridesLog) {
-	if l.isMirrored() && !op.warnedOfMirror {
-		op.cfg.Log(kgo.LogLevelWarn, "kcfg: topic "+op.cfg.Names.Overrides+" has records from another cluster, so compaction can delete "+
-			`this cluster's overrides; compare them with an earlier export, exclude the topic from the mirror, and then run "kcfg setup"`)
-	}
-	op.warnedOfMirror = l.isMirrored()
+	return ok && last.At.Equal(o.At) && reflect.DeepEqual(last, *o)
 }

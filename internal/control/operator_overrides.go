@@ -82,6 +82,16 @@ func (op *Operator) readAllOverrides(ctx context.Context) error {
 	return op.overridesLog.checkHeader(op.route.overrides, op.Now())
 }
 
+// warnOfMirror logs a warning when a mirrored record comes to follow the cluster's own. Nothing fails yet, so
+// operators would otherwise first notice the mirror when compaction has removed the cluster's record.
+func (op *Operator) warnOfMirror(l *overridesLog) {
+	if l.isMirrored() && !op.warnedOfMirror {
+		op.cfg.Log(kgo.LogLevelWarn, "kcfg: topic "+op.cfg.Names.Overrides+" has records from another cluster, so compaction can delete "+
+			`this cluster's overrides; compare them with an earlier export, exclude the topic from the mirror, and then run "kcfg setup"`)
+	}
+	op.warnedOfMirror = l.isMirrored()
+}
+
 // Alter writes overrides to the topic in one transaction. It returns ErrBusy if the topic has grown since the
 // snapshot was read.
 func (op *Operator) Alter(ctx context.Context, snapshot OverridesLog, overrides []dynconfig.Override) error {

@@ -30,8 +30,8 @@ type ClientReport struct {
 	pushconfig.Report
 	// At is when the broker received the report.
 	At time.Time
-	// Silent is set if the client had not reported for two intervals when the read started. After four
-	// intervals, the client is no longer listed.
+	// Silent is set if the client had not reported for two intervals when the read started, unless it
+	// has closed. After four intervals, the client is no longer listed.
 	Silent bool
 }
 
@@ -85,7 +85,7 @@ func listedClients(all map[string]control.ReceivedReport, readStart time.Time) [
 			interval = control.DefaultInterval
 		}
 		if missedIntervals := readStart.Sub(r.At) / interval; missedIntervals < control.MissedIntervals {
-			out = append(out, ClientReport{*r.Report, r.At, missedIntervals >= 2})
+			out = append(out, ClientReport{*r.Report, r.At, missedIntervals >= 2 && !r.Closed})
 		}
 	}
 	return out

@@ -13,6 +13,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// closeFailingProducer runs a producer whose records the brokers reject, and closes it.
+func (fx *fixture) closeFailingProducer() {
+	id := fx.kfake.TopicInfo("orders").TopicID
+	intercept(fx, kmsg.Produce, func(r *kmsg.ProduceRequest) kmsg.Response {
+		if r.Topics[0].TopicID != id {
+			return nil
+		}
+		partitions := []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.NotEnoughReplicas.Code}}
+		return &kmsg.ProduceResponse{Version: r.Version, Topics: []kmsg.ProduceResponseTopic{{TopicID: id, Partitions: partitions}}}
+	})
+	cl := fx.newLeaderAckProducer(kgo.RecordRetries(3), kgo.ConsumeTopics("orders"))
+	require.Error(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+	cl.Close()
+}
+
 func TestAClosedClientFailsStatusOnlyWhileItsValueIsStored(t *testing.T) {
 	for rollback, again := range map[string]string{
 		"alter --user alice --delete acks": "alter --user alice --set acks=all --force unknown-target",
@@ -21,19 +36,11 @@ func TestAClosedClientFailsStatusOnlyWhileItsValueIsStored(t *testing.T) {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRun("setup")
 			fx.mustRunLine("alter --user alice --set acks=all --set fetch.min.bytes=2 --yes --force unknown-target")
-			id := fx.kfake.TopicInfo("orders").TopicID
-			intercept(fx, kmsg.Produce, func(r *kmsg.ProduceRequest) kmsg.Response {
-				if r.Topics[0].TopicID != id {
-					return nil
-				}
-				partitions := []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.NotEnoughReplicas.Code}}
-				return &kmsg.ProduceResponse{Version: r.Version, Topics: []kmsg.ProduceResponseTopic{{TopicID: id, Partitions: partitions}}}
-			})
-			cl := fx.newLeaderAckProducer(kgo.RecordRetries(3), kgo.ConsumeTopics("orders"))
-			require.Error(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
-			cl.Close()
-			time.Sleep(3 * time.Minute)
-			fx.assertStatusSays(exitFailed, "1 failing: .*NOT_ENOUGH_REPLICAS; the client has closed")
+			fx.closeFailingProducer()
+			for _, wait := range []time.Duration{3 * time.Minute, 9 * time.Minute} { // a killed client is silent after 10
+				time.Sleep(wait)
+				fx.assertStatusSays(exitFailed, "1 failing: .*NOT_ENOUGH_REPLICAS; the client has closed")
+			}
 			assert.Regexp(fx, `orders .* closed`, fx.run("clients").out)
 
 			start := time.Now()
@@ -49,4 +56,16 @@ func TestAClosedClientFailsStatusOnlyWhileItsValueIsStored(t *testing.T) {
 			assert.NotContains(fx, fx.run("status").out, "failing", "the failure belongs to the earlier attempt")
 		})
 	}
+}
+
+func TestAClosedClientKeepsAFailingTrialFromBeingConfirmed(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user alice --set acks=all --for 2h --yes --force unknown-target")
+		fx.closeFailingProducer()
+		time.Sleep(12 * time.Minute)
+		r := fx.runLine("confirm --user alice --yes")
+		assert.NotZero(fx, r.code)
+		assert.Contains(fx, r.err, "--force failing")
+	})
 }

@@ -40,11 +40,11 @@ func TestCommandsWarnOfAMirroredOverrideUntilSetupHasRun(t *testing.T) {
 		require.NoError(fx, err)
 		defer cl.Close()
 		// Bob's record stands for one whose counterpart compaction has already deleted.
-		for user, after := range map[string][]string{"bob": nil, "alice": {"suspend -y", "resume -y"}} {
+		for _, user := range []string{"bob", "alice"} {
 			r := &kgo.Record{Topic: "_kcfg_dynamic_configs"}
 			r.Key, r.Value = (&dynconfig.Override{Entity: dynconfig.User(user), Key: "acks"}).Encode("east")
 			require.NoError(fx, cl.ProduceSync(fx.Context(), r).FirstErr())
-			for _, line := range after {
+			for _, line := range []string{"suspend -y", "resume -y"} {
 				require.Equal(fx, exitOK, fx.runLine(line).code, line)
 			}
 			assert.Contains(fx, fx.run("history").err, "exclude the topic from the mirror", user)

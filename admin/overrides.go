@@ -39,6 +39,8 @@ type Overrides struct {
 	User string
 	// Suspension is nil unless the overrides are suspended.
 	Suspension *Suspension
+	// ResumedAt is when the last suspension ended, or zero if the history does not have that.
+	ResumedAt time.Time
 }
 
 // Suspension says who suspended the overrides, when and why.
@@ -70,9 +72,9 @@ func overridesOf(l control.OverridesLog, now time.Time) Overrides {
 	for _, e := range l.History {
 		switch {
 		case e.Header == nil:
-		case !e.Header.Suspended:
-			out.Suspension = nil
-		case out.Suspension == nil: // use the header that suspended; a later setup only repeats the flag
+		case !e.Header.Suspended && out.Suspension != nil:
+			out.Suspension, out.ResumedAt = nil, e.At
+		case e.Header.Suspended && out.Suspension == nil: // use the header that suspended; a later setup only repeats the flag
 			out.Suspension = &Suspension{e.By, e.At, e.Reason}
 		}
 	}

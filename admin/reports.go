@@ -35,6 +35,9 @@ type ClientReport struct {
 	Silent bool
 }
 
+// IsLive reports whether the client is neither silent nor closed.
+func (c *ClientReport) IsLive() bool { return !c.Silent && !c.Closed }
+
 // Reports lists the clients that report to the cluster. It requires Read on both topics. If some
 // partitions cannot be read, it returns the remaining clients and an error.
 //

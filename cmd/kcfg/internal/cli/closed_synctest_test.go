@@ -24,6 +24,7 @@ func (fx *fixture) closeFailingProducer() {
 		return &kmsg.ProduceResponse{Version: r.Version, Topics: []kmsg.ProduceResponseTopic{{TopicID: id, Partitions: partitions}}}
 	})
 	cl := fx.newLeaderAckProducer(kgo.RecordRetries(3), kgo.ConsumeTopics("orders"))
+	time.Sleep(30 * time.Second) // for the first fetch
 	require.Error(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 	cl.Close()
 }
@@ -67,5 +68,42 @@ func TestAClosedClientKeepsAFailingTrialFromBeingConfirmed(t *testing.T) {
 		r := fx.runLine("confirm --user alice --yes")
 		assert.NotZero(fx, r.code)
 		assert.Contains(fx, r.err, "--force failing")
+	})
+}
+
+func TestAClosedClientDoesNotVouchForItsOtherTrials(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user alice --set acks=all --yes --force unknown-target")
+		fx.mustRunLine("alter --user alice --set fetch.min.bytes=2 --for 2h --yes --force unknown-target")
+		fx.closeFailingProducer()
+		for _, wait := range []time.Duration{time.Minute, 11 * time.Minute} {
+			time.Sleep(wait)
+			r := fx.runLine("confirm --user alice --yes")
+			assert.Equal(fx, exitFailed, r.code)
+			assert.Contains(fx, r.err, "silent-client")
+			assert.Contains(fx, r.err, "untested-trial")
+		}
+	})
+}
+
+func TestAClosedClientStillFailsStatusAfterASetup(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user alice --set acks=all --yes --force unknown-target")
+		fx.closeFailingProducer()
+		time.Sleep(time.Minute)
+		fx.mustRunLine("setup --name production")
+		fx.assertStatusSays(exitFailed, "1 failing: .*the client has closed")
+	})
+}
+
+func TestAClosedClientDoesNotBlockTheSetupOfALostTopic(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user alice --set acks=all --yes --force unknown-target")
+		fx.closeFailingProducer()
+		fx.dropTopic("_kcfg_dynamic_configs")
+		assert.Equal(fx, exitOK, fx.run("setup").code)
 	})
 }

@@ -118,7 +118,7 @@ func (p *Plan) CheckRestore(cluster *Cluster, backup []dynconfig.Override) {
 	clientCounts := make(map[string]int)
 	for i := range cluster.Clients {
 		c := &cluster.Clients[i]
-		if c.Silent || len(c.Overrides) == 0 {
+		if !c.IsLive() || len(c.Overrides) == 0 {
 			continue
 		}
 		// A trial may have ended since the report, and the client has then dropped its value anyway.

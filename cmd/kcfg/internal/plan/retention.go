@@ -127,7 +127,7 @@ func timeUntilAllListed(clients []admin.ClientReport, retention time.Duration) (
 		c := &clients[i]
 		// The interval is self-reported, so it needs a limit.
 		wait := time.Duration(min(c.IntervalMillis, dynconfig.MaxInterval.Milliseconds())) * time.Millisecond
-		if c.Silent || wait <= retention {
+		if !c.IsLive() || wait <= retention {
 			continue
 		}
 		longestInterval = max(longestInterval, wait)

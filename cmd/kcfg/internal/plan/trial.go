@@ -205,7 +205,7 @@ func (r *Request) outsideCanary(cluster *Cluster, entities []dynconfig.Entity, p
 	hasLeavingClient := targetsOf(leaving)
 	isTroubled := make(map[string]bool) // by instance
 	for i := range cluster.Clients {
-		if c := &cluster.Clients[i]; c.Silent || reportsRejection(c) {
+		if c := &cluster.Clients[i]; !c.IsLive() || reportsRejection(c) {
 			isTroubled[c.Instance] = true
 		}
 	}
@@ -259,5 +259,5 @@ func untestedOutsideCanary(clients []admin.ClientReport, before index, promoted 
 // showsThatValueWorks reports whether a live client has applied an override with the value, and reports no doubt about it.
 func showsThatValueWorks(c *admin.ClientReport, key, value string) bool {
 	s := findOverride(c.Overrides, key)
-	return !c.Silent && s != nil && s.Value == value && s.State == pushconfig.Applied && !fleet.IsFailing(*s) && s.Reason != control.UntestedReason
+	return c.IsLive() && s != nil && s.Value == value && s.State == pushconfig.Applied && !fleet.IsFailing(*s) && s.Reason != control.UntestedReason
 }

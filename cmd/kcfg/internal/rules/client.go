@@ -13,8 +13,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Client is the view of a client that rules and searches are evaluated against. Evaluation does not modify
-// it.
+// Client is the view of a client that rules and searches are evaluated against.
 type Client struct {
 	// Set.Evaluate fills in Owner, Verdicts and Excuses. Owner is nil if no owner matches the client.
 	Owner    *Owner

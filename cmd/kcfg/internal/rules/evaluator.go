@@ -31,7 +31,7 @@ func (e *Evaluator) Evaluate(r *pushconfig.Report, silent bool) *Client {
 	}
 	e.lastReport = *r
 	e.lastSilent = silent
-	e.last = e.set.evaluate(FromReport(r, silent), e.now)
+	e.last = e.set.Evaluate(FromReport(r, silent), e.now)
 	return e.last
 }
 

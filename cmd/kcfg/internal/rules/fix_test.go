@@ -49,7 +49,7 @@ func TestFixesAreAdaptedToTheClient(t *testing.T) {
 	} {
 		rule := &s.Rules[slices.IndexFunc(s.Rules, func(r Rule) bool { return r.Name == tt.rule })]
 		for i, c := range fileAndReport(tt.software, tt.properties) {
-			assert.Contains(t, violations(s, c), tt.rule)
+			assert.Contains(t, violations(s, fileAndReport(tt.software, tt.properties)[i]), tt.rule)
 			assert.Equal(t, tt.want, NewFixer(c).Fix(rule))
 			fixed := fileAndReport(tt.software, tt.properties+" "+unprefixed.Replace(NewFixer(c).Fix(rule)))[i]
 			assert.NotContains(t, violations(s, fixed), tt.rule)

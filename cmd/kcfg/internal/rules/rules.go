@@ -69,14 +69,9 @@ const (
 // severities is ordered from most to least severe.
 var severities = []string{"error", "warning", "info"}
 
-// Evaluate returns a copy of the client with its owner and verdicts filled in. Exceptions that ended before
-// now are ignored.
+// Evaluate fills in the owner and the verdicts of a new client, and returns that client. Exceptions that ended
+// before now are ignored.
 func (s *Set) Evaluate(c *Client, now time.Time) *Client {
-	return s.evaluate(&Client{values: c.cloneValues(), partial: c.partial, KeyPrefix: c.KeyPrefix, InStreams: c.InStreams}, now)
-}
-
-// evaluate is like Evaluate, but modifies and returns c.
-func (s *Set) evaluate(c *Client, now time.Time) *Client {
 	c.Verdicts = make([]Verdict, len(s.Rules))
 	c.set = s
 	c.evaluatedAt = now

@@ -30,8 +30,9 @@ func TestSharingValuesChangesNoAnswer(t *testing.T) {
 			"client.id": fmt.Sprint("id-", random.IntN(3)), "acks": pick("0", "1", "all"), "retries": pick("0", "7"),
 			"enable.idempotence": pick("true", "false"), pick("linger.ms", "linger.ms", "batch.size"): pick("5", "90000"),
 		}
-		input := FromProperties(properties, pick("java", "kgo"), pushconfig.Producer)
-		alone, shared := set.Evaluate(input, time.Time{}), set.Evaluate(input, time.Time{})
+		software := pick("java", "kgo")
+		alone := set.Evaluate(FromProperties(properties, software, pushconfig.Producer), time.Time{})
+		shared := set.Evaluate(FromProperties(properties, software, pushconfig.Producer), time.Time{})
 		shared.ShareValues(previous)
 		previous = shared
 		sharing += min(1, len(shared.differences))

@@ -41,7 +41,6 @@ type Client struct {
 // FromReport returns the client that sent a report, with its effective values.
 func FromReport(r *pushconfig.Report, silent bool) *Client {
 	c := newClient(r.Software, len(r.Configs))
-	c.partial = r.Partial
 	for _, config := range r.Configs {
 		e := config.Entry()
 		c.setConfig(e.Key, e.Value)
@@ -74,8 +73,9 @@ func FromReport(r *pushconfig.Report, silent bool) *Client {
 	}
 	if r.Withheld.Group != "" {
 		c.AssumeGroup()
-	} else if r.Partial && c.stringValue("group.id") == "" {
-		delete(c.values, "inGroup")
+	}
+	if r.Partial {
+		c.MarkPartial()
 	}
 	if c.values["inGroup"] == false { // Java reports these keys although it does not use them
 		for _, key := range ClassicGroupKeys {

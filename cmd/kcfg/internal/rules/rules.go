@@ -33,9 +33,7 @@ type Rule struct {
 func (r *Rule) Requires(key string) bool { return slices.Contains(r.Keys, valueName(key)) }
 
 // Uses reports whether the When or Require condition uses a key.
-func (r *Rule) Uses(key string) bool {
-	return r.Requires(key) || slices.Contains(r.when.names, valueName(key))
-}
+func (r *Rule) Uses(key string) bool { return r.usesName(valueName(key)) }
 
 // Uses reports whether any rule uses a key.
 func (s *Set) Uses(key string) bool {

@@ -25,6 +25,7 @@ var (
 )
 
 // isExpression reports whether a search is meant as an expression. So acks=1 and aks=1 get an error, but CN=app is a word.
+// To search for text with an operator character, write an expression such as user contains "a<b".
 func isExpression(text string) bool {
 	_, isBoolName := sampleValue(strings.TrimSpace(text)).(bool)
 	startsWithName := sampleValue(firstWordPattern.FindString(text)) != nil

@@ -180,10 +180,7 @@ func (p *fileParser) decodeMapping(n *yaml.Node, targets fieldTargets, required 
 		return values
 	}
 	for i := 0; i < len(n.Content); i += 2 {
-		key, value := n.Content[i], n.Content[i+1]
-		if value.Alias != nil {
-			value = value.Alias
-		}
+		key, value := n.Content[i], cmp.Or(n.Content[i+1].Alias, n.Content[i+1])
 		p.checkOneOf(key, names)
 		if _, isString := targets[key.Value].(*string); isString && value.Tag == "!!null" && leadingHash.MatchString(p.line(key.Line)) {
 			p.errorf(key, `%s is empty: a string that starts with # must be quoted, as in "#payments"`, key.Value)

@@ -27,6 +27,8 @@ type File struct {
 	// Users are the users that the file owns. If nil, it owns all users.
 	Users     []string `json:"users,omitempty"`
 	Overrides []Entry  `json:"overrides"`
+
+	Source string `json:"-" yaml:"-"` // names the document in the errors of Merge
 }
 
 // Entry is an override without the fields that change on every write, such as its time.
@@ -95,17 +97,10 @@ func nonEmpty(s string) *string {
 	return &s
 }
 
-// Document is one YAML document of a file.
-type Document struct {
-	*File
-
-	Source string // names the document in errors
-}
-
 // Merge combines one or more documents into one File. If prune is set, either all or none of the documents
 // must list their users, because a document without a scope would widen the scope of the others. The name,
 // interval and suspension each come from the first document that has one.
-func Merge(documents []Document, prune bool) (*File, error) {
+func Merge(documents []*File, prune bool) (*File, error) {
 	first := documents[0]
 	merged := &File{Version: first.Version, Cluster: first.Cluster, Prefix: first.Prefix}
 	locations := make(map[dynconfig.Target]string)
@@ -130,7 +125,7 @@ func Merge(documents []Document, prune bool) (*File, error) {
 		merged.Interval = cmp.Or(merged.Interval, d.Interval)
 		merged.Suspension = cmp.Or(merged.Suspension, d.Suspension)
 	}
-	if slices.ContainsFunc(documents, func(d Document) bool { return d.Users == nil }) {
+	if slices.ContainsFunc(documents, func(d *File) bool { return d.Users == nil }) {
 		merged.Users = nil
 	}
 	return merged, nil

@@ -218,10 +218,7 @@ func (r *recognizer) readHeadings(source, line string) {
 	sharedEnvelope.add(before)
 	sharedEnvelope.text = slices.Clip(sharedEnvelope.text) // so that each block appends to its own copy
 	for more && r.err == nil {
-		b := r.clients.newBlock()
-		b.library = java
-		b.kind = headingKind(before)
-		b.source = source
+		b := r.clients.newBlock(java, headingKind(before), source)
 		b.heading = heading
 		b.envelope = sharedEnvelope
 		r.openBlock(b)
@@ -352,10 +349,7 @@ func letters(text string) string {
 
 // openHeadlessBlock starts a block for an entry whose heading is not in the log.
 func (r *recognizer) openHeadlessBlock(library, source string) *block {
-	b := r.clients.newBlock()
-	b.library = library
-	b.kind = anyKind
-	b.source = source
+	b := r.clients.newBlock(library, anyKind, source)
 	b.headless = true
 	b.fragment.followsCut = r.line == r.cutLine+1
 	b.envelope = r.unwrapper.envelope()

@@ -517,9 +517,7 @@ func (r *recognizer) addEntry(b *block, key, value string) {
 		value = b.suffix.trim(value, r.unwrapper.columns() != "")
 	}
 	key = r.keys[key]
-	if i := strings.IndexByte(value, '\t'); i >= 0 {
-		value = value[:i] // further columns follow
-	}
+	value, _, _ = strings.Cut(value, "\t") // further columns may follow
 	value = strings.TrimSpace(value)
 	if b.headless {
 		b.trackHeadlessEntry(key, value)

@@ -1,8 +1,6 @@
 package connect
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"regexp"
@@ -11,8 +9,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-
-	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/internal/errtext"
@@ -203,19 +199,4 @@ func (s sources) locate(message string) string {
 		return source + message[len(key):]
 	}
 	return "--command-config: " + message
-}
-
-// locatingMechanism adds the source to the errors that arise only when a token or key is needed.
-type locatingMechanism struct {
-	sasl.Mechanism
-	sources sources
-}
-
-// Authenticate implements sasl.Mechanism.
-func (m locatingMechanism) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
-	session, first, err := m.Mechanism.Authenticate(ctx, host)
-	if e, ok := errors.AsType[*CredentialsError](err); ok {
-		err = &CredentialsError{Rejected: e.Rejected, text: m.sources.locate(e.text)}
-	}
-	return session, first, err
 }

@@ -79,7 +79,7 @@ var (
 
 // strimziMechanism returns the OAUTHBEARER mechanism that Strimzi's login callback handler would use with the given
 // JAAS text and its options. It supports only the client credentials grant with a client secret.
-func strimziMechanism(props map[string]string, jaas string, options map[string]string, warn *warnings) (sasl.Mechanism, error) {
+func strimziMechanism(props map[string]string, jaas string, options map[string]string, from sources, warn *warnings) (sasl.Mechanism, error) {
 	if props["sasl.mechanism"] != oauthBearer {
 		return nil, errors.New(handlerKey + ": Strimzi's handler requires sasl.mechanism=" + oauthBearer)
 	}
@@ -104,7 +104,7 @@ func strimziMechanism(props map[string]string, jaas string, options map[string]s
 			return nil, fmt.Errorf(`sasl.jaas.config: %s: an extension needs a name of letters other than "auth", and a value of printable ASCII`, strimziExtensionPrefix+name)
 		}
 	}
-	return bearerMechanism("sasl.jaas.config: "+strimziEndpoint, client.token, extensions), nil
+	return bearerMechanism(from.locate("sasl.jaas.config: "+strimziEndpoint), client.token, extensions), nil
 }
 
 // otherGrantOptions returns the options because of which Strimzi would not use the client credentials grant with the

@@ -173,12 +173,19 @@ func millisProperty(props map[string]string, key string, fallback time.Duration,
 	if props[key] == "" {
 		return fallback
 	}
-	n, err := strconv.ParseInt(props[key], 10, 32)
-	if err != nil || n <= 0 {
-		warn.add(key, "is not a positive 32-bit integer; using "+fallback.String())
-		return fallback
+	return durationSetting(props, key, time.Millisecond, fallback, warn.add)
+}
+
+// durationSetting returns a setting that is a number of units, or fallback if it is absent or invalid.
+func durationSetting(values map[string]string, name string, unit, fallback time.Duration, warn func(name, problem string)) time.Duration {
+	text, isSet := values[name]
+	if n, err := strconv.ParseInt(text, 10, 32); err == nil && n > 0 {
+		return time.Duration(n) * unit
 	}
-	return time.Duration(n) * time.Millisecond
+	if isSet {
+		warn(name, "is not a positive 32-bit integer; using "+fallback.String())
+	}
+	return fallback
 }
 
 // sources says where each key was set: by a flag, or in a line of --command-config.

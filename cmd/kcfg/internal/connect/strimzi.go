@@ -9,7 +9,6 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -206,8 +205,8 @@ func newStrimziTokenClient(options map[string]string, warn *warnings) (*tokenCli
 		params:     url.Values{},
 		trustStore: strimziStoreLocation,
 
-		connectTimeout: strimziTimeout(options, strimziConnectTimeout, warn),
-		readTimeout:    strimziTimeout(options, strimziReadTimeout, warn),
+		connectTimeout: durationSetting(options, strimziConnectTimeout, time.Second, time.Minute, warn.addOption),
+		readTimeout:    durationSetting(options, strimziReadTimeout, time.Second, time.Minute, warn.addOption),
 		firstBackoff:   defaultFirstBackoff,
 		retryFor:       defaultRetryFor,
 	}
@@ -221,20 +220,6 @@ func newStrimziTokenClient(options map[string]string, warn *warnings) (*tokenCli
 		return nil, err
 	}
 	return r.client(cfg), nil
-}
-
-func strimziTimeout(options map[string]string, name string, warn *warnings) time.Duration {
-	const fallback = time.Minute
-	text, ok := options[name]
-	if !ok {
-		return fallback
-	}
-	seconds, err := strconv.ParseInt(text, 10, 32)
-	if err != nil || seconds <= 0 {
-		warn.addOption(name, "is not a positive 32-bit integer; using "+fallback.String())
-		return fallback
-	}
-	return time.Duration(seconds) * time.Second
 }
 
 // strimziTLSConfig returns the TLS configuration for the token endpoint.

@@ -5,9 +5,9 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
-	"unicode"
 
 	"github.com/pavlo-v-chernykh/keystore-go/v4"
+	"golang.org/x/text/encoding/charmap"
 )
 
 func isJKS(store []byte) bool { return bytes.HasPrefix(store, []byte{0xfe, 0xed, 0xfe, 0xed}) }
@@ -28,12 +28,9 @@ func loadJKS(data []byte, password string) (keystore.KeyStore, error) {
 
 // latin1 encodes a password for package keystore, which treats each byte as one Java character.
 func latin1(password string) []byte {
-	var encoded []byte
-	for _, r := range password {
-		if r > unicode.MaxLatin1 {
-			return []byte(password)
-		}
-		encoded = append(encoded, byte(r))
+	encoded, err := charmap.ISO8859_1.NewEncoder().Bytes([]byte(password))
+	if err != nil {
+		return []byte(password)
 	}
 	return encoded
 }

@@ -87,20 +87,14 @@ func (m *model) changedSince(before *snapshot.Snapshot) (c comparison) {
 	return c
 }
 
-// RecentChanges returns the changes since the default baseline.
-func (m *model) RecentChanges() comparison { return m.recentChanges() }
-
 func changesPage(m *model, r *http.Request) (any, error) {
-	day := r.FormValue("since")
-	before := m.baseline(day)
-	if before == nil && day != "" {
-		return nil, notFoundError(fmt.Sprintf("no snapshot exists for this date; only the last %d snapshots are kept", snapshot.MaxDays))
-	}
 	var c comparison
-	if day == "" {
+	if day := r.FormValue("since"); day == "" {
 		c = m.RecentChanges()
-	} else {
+	} else if before := m.baseline(day); before != nil {
 		c = m.changedSince(before)
+	} else {
+		return nil, notFoundError(fmt.Sprintf("no snapshot exists for this date; only the last %d snapshots are kept", snapshot.MaxDays))
 	}
 	c.listPage = paginate(r, c.Rows)
 	return c, nil

@@ -52,15 +52,15 @@ type model struct {
 	Topics         topicCheck           `json:"topics"`
 	Snapshots      []*snapshot.Snapshot `json:"-"` // oldest first
 	SavesSnapshots bool                 `json:"-"` // snapshots are also written to a directory
+	RecentChanges  func() comparison    `json:"-"` // the changes since the default baseline
 
-	ruleSet       *rules.Set
-	teams         []*team
-	shortages     fleet.Shortages
-	directory     fleet.Directory
-	byKey         map[fleet.Key]*fleet.Application
-	complete      bool // every team's data is complete enough for a snapshot
-	snapshot      *snapshot.Snapshot
-	recentChanges func() comparison
+	ruleSet   *rules.Set
+	teams     []*team
+	shortages fleet.Shortages
+	directory fleet.Directory
+	byKey     map[fleet.Key]*fleet.Application
+	complete  bool // every team's data is complete enough for a snapshot
+	snapshot  *snapshot.Snapshot
 }
 
 // suspension describes the suspension of one team's overrides.
@@ -155,7 +155,7 @@ func (m *model) buildSnapshot() {
 	m.complete = len(m.Clients) > 0 && !slices.ContainsFunc(m.teams, (*team).incomplete)
 	m.snapshot = snapshot.New(m.ReadAt)
 	m.byKey = make(map[fleet.Key]*fleet.Application)
-	m.recentChanges = sync.OnceValue(func() comparison { return m.changedSince(m.baseline("")) })
+	m.RecentChanges = sync.OnceValue(func() comparison { return m.changedSince(m.baseline("")) })
 	for _, a := range m.Applications {
 		m.byKey[a.Key()] = a
 		for _, c := range a.Members {

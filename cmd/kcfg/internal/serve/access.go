@@ -36,7 +36,7 @@ func (a *Access) Check() error {
 	if a.NoAuth || host == "localhost" || err == nil && address.IsLoopback() {
 		return nil
 	}
-	if a.TLS == nil || a.Password == "" && a.TLS.ClientCAs == nil {
+	if a.TLS == nil || !a.hasCredentials() {
 		return errors.New("a non-loopback --listen address requires TLS and authentication; " +
 			"set --page-cert and --page-key with --password-file or --page-client-ca, or pass --no-auth")
 	}

@@ -20,8 +20,8 @@ type Snapshot struct {
 	Taken        time.Time
 	cluster      string // empty if the snapshot has no clients
 	applications map[fleet.Key][]variant
-	identities   map[fleet.Key][]identity  // by base key
-	bases        map[fleet.Key][]fleet.Key // the base keys of each application
+	identities   map[fleet.Key][]identity // by application
+	byBase       map[fleet.Key][]identity // the same identities, by base key
 }
 
 // variant represents the clients of an application that have the same software, configuration and overrides.
@@ -41,7 +41,7 @@ func New(taken time.Time) *Snapshot {
 		Taken:        taken,
 		applications: make(map[fleet.Key][]variant),
 		identities:   make(map[fleet.Key][]identity),
-		bases:        make(map[fleet.Key][]fleet.Key),
+		byBase:       make(map[fleet.Key][]identity),
 	}
 }
 
@@ -79,9 +79,9 @@ func (f *File) Snapshot() *Snapshot {
 
 // identity distinguishes clients that have the same [fleet.BaseKey].
 type identity struct {
-	application fleet.Key
-	statedName  string
-	mainClass   string
+	application, base fleet.Key
+	statedName        string
+	mainClass         string
 }
 
 // matches reports whether the identities agree in every field that both report.
@@ -91,25 +91,19 @@ func (id identity) matches(other identity) bool {
 }
 
 func (s *Snapshot) addIdentity(key fleet.Key, r *pushconfig.Report) {
-	base := fleet.BaseKey(r)
-	id := identity{key, r.ApplicationName, r.MainClass}
-	if !slices.Contains(s.identities[base], id) {
-		s.identities[base] = append(s.identities[base], id)
-		s.bases[key] = append(s.bases[key], base)
+	id := identity{key, fleet.BaseKey(r), r.ApplicationName, r.MainClass}
+	if !slices.Contains(s.byBase[id.base], id) {
+		s.identities[key] = append(s.identities[key], id)
+		s.byBase[id.base] = append(s.byBase[id.base], id)
 	}
 }
 
 // keysIn returns the keys that the clients of an application have in another snapshot.
 func (s *Snapshot) keysIn(other *Snapshot, key fleet.Key) (keys []fleet.Key) {
-	for _, base := range s.bases[key] {
-		for _, id := range s.identities[base] {
-			if id.application != key {
-				continue
-			}
-			for _, candidate := range other.identities[base] {
-				if id.matches(candidate) {
-					keys = append(keys, candidate.application)
-				}
+	for _, id := range s.identities[key] {
+		for _, candidate := range other.byBase[id.base] {
+			if id.matches(candidate) {
+				keys = append(keys, candidate.application)
 			}
 		}
 	}

@@ -71,12 +71,12 @@ func pemKeyPairs(store []byte, password string) ([]tls.Certificate, error) {
 	if password == "" {
 		return nil, errors.New("the private key is encrypted and ssl.key.password is not set")
 	}
-	keys := pemBlocks(store, "ENCRYPTED PRIVATE KEY")
-	chain := pemBlocks(store, "CERTIFICATE")
-	if len(keys) == 0 || len(chain) == 0 {
+	encrypted := firstPEMBlock(store, "ENCRYPTED PRIVATE KEY")
+	leaf := firstPEMBlock(store, "CERTIFICATE")
+	if encrypted == nil || leaf == nil {
 		return nil, errors.New("a valid PEM private key and certificate are required")
 	}
-	key, err := decryptPKCS8(keys[0], chain[0], password)
+	key, err := decryptPKCS8(encrypted.Bytes, leaf.Bytes, password)
 	if err != nil && strings.Contains(err.Error(), "supported") { // package pkcs12 does not wrap its NotImplementedError here
 		return nil, errors.New("the encryption algorithm of the private key is not supported; " + convertAdvice)
 	}
@@ -89,14 +89,12 @@ func pemKeyPairs(store []byte, password string) ([]tls.Certificate, error) {
 
 var errKeyPassword = errors.New("unable to decrypt the private key; check ssl.key.password")
 
-func pemBlocks(text []byte, blockType string) [][]byte {
-	var blocks [][]byte
-	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == blockType {
-			blocks = append(blocks, block.Bytes)
-		}
+func firstPEMBlock(text []byte, blockType string) *pem.Block {
+	block, rest := pem.Decode(text)
+	for block != nil && block.Type != blockType {
+		block, rest = pem.Decode(rest)
 	}
-	return blocks
+	return block
 }
 
 // pemBoundary matches the BEGIN and END lines of a PEM block. A multi-line properties value loses its line

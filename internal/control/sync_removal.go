@@ -26,16 +26,16 @@ const lacksDescribeFor = time.Minute
 type describeFunc func(addr string) ([]dynconfig.Override, error)
 
 // describeConfirmed returns the client's overrides. It fails if they have a removal that cannot be confirmed.
-func (t rpcTransport) describeConfirmed(ctx context.Context, describe describeFunc) ([]dynconfig.Override, error) {
-	first, err := describe(t.route.addr)
-	if err != nil || len(t.removedFrom(first)) == 0 {
+func (s *Session) describeConfirmed(ctx context.Context, describe describeFunc) ([]dynconfig.Override, error) {
+	first, err := describe(s.route.addr)
+	if err != nil || len(s.removedFrom(first)) == 0 {
 		return first, err
 	}
-	second, err := t.askSecondBroker(ctx, describe)
+	second, err := s.askSecondBroker(ctx, describe)
 	if err != nil {
 		return nil, fmt.Errorf("confirming the removal of an override: %w", err)
 	}
-	for _, removed := range t.removedFrom(second) {
+	for _, removed := range s.removedFrom(second) {
 		if kept := findOverride(first, removed); kept != nil { // the second broker can lag too
 			second = append(second, *kept)
 		}
@@ -44,8 +44,8 @@ func (t rpcTransport) describeConfirmed(ctx context.Context, describe describeFu
 }
 
 // removedFrom returns the overrides of the previous poll that a response lacks.
-func (t rpcTransport) removedFrom(response []dynconfig.Override) (removed []*dynconfig.Override) {
-	previous := t.previousOverrides()
+func (s *Session) removedFrom(response []dynconfig.Override) (removed []*dynconfig.Override) {
+	previous := s.previousOverrides()
 	for i := range previous {
 		if findOverride(response, &previous[i]) == nil {
 			removed = append(removed, &previous[i])
@@ -56,14 +56,14 @@ func (t rpcTransport) removedFrom(response []dynconfig.Override) (removed []*dyn
 
 // askSecondBroker calls describe for another broker that has the RPC, or for the route's broker if there is none.
 // A broker that is down may have the RPC, so it causes an error unless a third broker answers.
-func (t rpcTransport) askSecondBroker(ctx context.Context, describe describeFunc) ([]dynconfig.Override, error) {
-	lacking := t.rpc.lacksDescribe
+func (s *Session) askSecondBroker(ctx context.Context, describe describeFunc) ([]dynconfig.Override, error) {
+	lacking := s.rpc.lacksDescribe
 	maps.DeleteFunc(lacking, func(_ string, at time.Time) bool { return time.Since(at) >= lacksDescribeFor })
-	_, others := t.brokers()
-	others = slices.DeleteFunc(others, func(addr string) bool { return addr == t.route.addr || !lacking[addr].IsZero() })
+	_, others := s.brokers()
+	others = slices.DeleteFunc(others, func(addr string) bool { return addr == s.route.addr || !lacking[addr].IsZero() })
 
 	var failure error
-	for offer := range searchBrokers(ctx, others, t.offersDescribe) {
+	for offer := range searchBrokers(ctx, others, s.offersDescribe) {
 		if offer.err != nil {
 			failure = cmp.Or(failure, offer.err)
 			continue
@@ -79,17 +79,17 @@ func (t rpcTransport) askSecondBroker(ctx context.Context, describe describeFunc
 	if failure != nil {
 		return nil, failure
 	}
-	return describe(t.route.addr)
+	return describe(s.route.addr)
 }
 
 // offersDescribe asks a broker whether it supports DescribeClientConfigs. Just trying the RPC would be unsafe, because
 // its API key might mean something else on that broker.
-func (t rpcTransport) offersDescribe(ctx context.Context, addr string) (offered bool, err error) {
-	defer t.cfg.OnPanic.Recover("an ApiVersions request", &err)
-	conn, err := t.brokerAt(addr, describeRPC)
+func (s *Session) offersDescribe(ctx context.Context, addr string) (offered bool, err error) {
+	defer s.cfg.OnPanic.Recover("an ApiVersions request", &err)
+	conn, err := s.brokerAt(addr, describeRPC)
 	if err != nil {
 		return false, err
 	}
-	_, offered, err = t.supportedRPCs(ctx, conn)
+	_, offered, err = s.supportedRPCs(ctx, conn)
 	return offered, err
 }

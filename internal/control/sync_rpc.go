@@ -18,9 +18,6 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// rpcTransport implements clientTransport with the RPCs of KIP-649 and KIP-1324.
-type rpcTransport struct{ *Session }
-
 // rpcState is the state that the RPC transport keeps between Sessions.
 type rpcState struct {
 	lastOverrides []dynconfig.Override // from the last successful poll
@@ -53,9 +50,6 @@ func (c *Control) OwesPush() bool {
 	return !usesTopics && (r.hasPush || c.rpc.pushOffered.Load()) && !c.rpc.pushAnswered.Load()
 }
 
-// deregister does nothing, because the proposals have no request for it.
-func (rpcTransport) deregister(context.Context, string) error { return nil }
-
 // RejectedPushError wraps the error with which a broker rejected the configuration in a PushConfig.
 type RejectedPushError struct{ err error }
 
@@ -65,23 +59,23 @@ func (e *RejectedPushError) Error() string { return e.err.Error() }
 // Unwrap returns the broker's error.
 func (e *RejectedPushError) Unwrap() error { return e.err }
 
-// pollOverrides requests the client's overrides. The RPCs carry no fallback values and no times, so it derives
+// pollOverRPC requests the client's overrides. The RPCs carry no fallback values and no times, so it derives
 // both from the previous poll. Values that change between two polls count as one change.
-func (t rpcTransport) pollOverrides(ctx context.Context, clientID string, accepts []string) ([]dynconfig.Override, error) {
-	if !t.PolledIdentity().KeepsOverridesOf(t.rpc.lastIdentity) {
-		t.rpc.lastOverrides = nil
+func (s *Session) pollOverRPC(ctx context.Context, clientID string, accepts []string) ([]dynconfig.Override, error) {
+	if !s.PolledIdentity().KeepsOverridesOf(s.rpc.lastIdentity) {
+		s.rpc.lastOverrides = nil
 	}
-	if !t.route.hasDescribe {
-		return t.rpc.lastOverrides, nil
+	if !s.route.hasDescribe {
+		return s.rpc.lastOverrides, nil
 	}
-	got, err := t.describeConfirmed(ctx, func(addr string) ([]dynconfig.Override, error) {
-		return t.describeClient(ctx, addr, clientID, accepts)
+	got, err := s.describeConfirmed(ctx, func(addr string) ([]dynconfig.Override, error) {
+		return s.describeClient(ctx, addr, clientID, accepts)
 	})
 	if err != nil {
 		return nil, err
 	}
-	clear(t.rpc.lacksDescribe)
-	last, now := t.previousOverrides(), t.Now()
+	clear(s.rpc.lacksDescribe)
+	last, now := s.previousOverrides(), s.Now()
 	for i := range got {
 		switch previous := findOverride(last, &got[i]); {
 		case previous != nil && *previous.Standing == *got[i].Standing:
@@ -92,17 +86,17 @@ func (t rpcTransport) pollOverrides(ctx context.Context, clientID string, accept
 			got[i].At = now
 		}
 	}
-	t.rpc.lastOverrides, t.rpc.lastIdentity = got, t.PolledIdentity()
+	s.rpc.lastOverrides, s.rpc.lastIdentity = got, s.PolledIdentity()
 	return got, nil
 }
 
 // previousOverrides returns the result of the last successful poll, unless that poll was for another user or cluster.
 // Another user's values must not become the fallbacks of this user's overrides.
-func (t rpcTransport) previousOverrides() []dynconfig.Override {
-	if t.rpc.lastIdentity != t.PolledIdentity() {
+func (s *Session) previousOverrides() []dynconfig.Override {
+	if s.rpc.lastIdentity != s.PolledIdentity() {
 		return nil
 	}
-	return t.rpc.lastOverrides
+	return s.rpc.lastOverrides
 }
 
 // findOverride returns the element of all that has the same entity and key as o, or nil.
@@ -117,24 +111,24 @@ func findOverride(all []dynconfig.Override, o *dynconfig.Override) *dynconfig.Ov
 
 // describeClient requests this client's overrides from a broker, and tells the broker which keys the client
 // accepts. The broker takes the user from the connection.
-func (t rpcTransport) describeClient(ctx context.Context, addr, clientID string, accepts []string) ([]dynconfig.Override, error) {
+func (s *Session) describeClient(ctx context.Context, addr, clientID string, accepts []string) ([]dynconfig.Override, error) {
 	const name = describeRPC
-	req := wire.NewDescribeClientConfigsRequest(t.cfg.Protocol)
+	req := wire.NewDescribeClientConfigsRequest(s.cfg.Protocol)
 	req.Components = []wire.DescribeComponent{{EntityType: wire.EntityClientID, Match: &clientID}}
 	req.SupportedConfigs = append([]string{}, accepts...) // never null, which marks a request about other clients
 	req.ResolveEntity = true
 	req.Strict = true
-	conn, err := t.brokerAt(addr, name)
+	conn, err := s.brokerAt(addr, name)
 	if err != nil {
 		return nil, err
 	}
-	resp, err := sendRPC[*wire.DescribeClientConfigsResponse](ctx, t.Session, addr, name, req)
+	resp, err := sendRPC[*wire.DescribeClientConfigsResponse](ctx, s, addr, name, req)
 	if err != nil {
 		return nil, err
 	}
-	t.polledUser = t.userOn(conn)
-	t.recordThrottle(resp.ThrottleMillis)
-	if err := t.codeError(name, resp.ErrorCode, resp.ErrorMessage); err != nil {
+	s.polledUser = s.userOn(conn)
+	s.recordThrottle(resp.ThrottleMillis)
+	if err := s.codeError(name, resp.ErrorCode, resp.ErrorMessage); err != nil {
 		return nil, err
 	}
 	if resp.Entries == nil {
@@ -160,35 +154,35 @@ func (t rpcTransport) describeClient(ctx context.Context, addr, clientID string,
 	return out, nil
 }
 
-// sendReport pushes the effective configs, unless the brokers are known to have them for this identity.
-func (t rpcTransport) sendReport(ctx context.Context, r *pushconfig.Report) (bool, error) {
+// reportOverRPC pushes the effective configs, unless the brokers are known to have them for this identity.
+func (s *Session) reportOverRPC(ctx context.Context, r *pushconfig.Report) (bool, error) {
 	configs := effectiveConfigs(r)
-	if !t.route.hasPush || len(configs) == 0 || t.rpc.pushedIdentity == t.route.Identity && slices.Equal(t.rpc.pushedConfigs, configs) {
+	if !s.route.hasPush || len(configs) == 0 || s.rpc.pushedIdentity == s.route.Identity && slices.Equal(s.rpc.pushedConfigs, configs) {
 		return false, nil
 	}
-	if err := t.push(ctx, r.Instance, configs); err != nil {
+	if err := s.push(ctx, r.Instance, configs); err != nil {
 		if isResultUnknown(err) {
-			t.rpc.pushedConfigs = nil // so that a rollback to these configs is pushed too
+			s.rpc.pushedConfigs = nil // so that a rollback to these configs is pushed too
 		}
 		return false, err
 	}
-	t.rpc.pushedConfigs = configs
-	t.rpc.pushedIdentity = t.route.Identity
+	s.rpc.pushedConfigs = configs
+	s.rpc.pushedIdentity = s.route.Identity
 	return true, nil
 }
 
 // push sends one PushConfig request.
-func (t rpcTransport) push(ctx context.Context, instance string, configs []sensitive.Clean) error {
+func (s *Session) push(ctx context.Context, instance string, configs []sensitive.Clean) error {
 	const name = "PushConfig"
-	req := wire.NewPushConfigRequest(t.cfg.Protocol, configs...)
+	req := wire.NewPushConfigRequest(s.cfg.Protocol, configs...)
 	req.ClientInstanceID = wire.ParseInstanceID(instance)
-	resp, err := sendRPC[*wire.PushConfigResponse](ctx, t.Session, t.route.addr, name, req)
+	resp, err := sendRPC[*wire.PushConfigResponse](ctx, s, s.route.addr, name, req)
 	if err != nil {
 		return err
 	}
-	t.rpc.pushAnswered.Store(true)
-	t.recordThrottle(resp.ThrottleMillis)
-	err = t.codeError(name, resp.ErrorCode, resp.ErrorMessage, valuesToRedact(configs)...)
+	s.rpc.pushAnswered.Store(true)
+	s.recordThrottle(resp.ThrottleMillis)
+	err = s.codeError(name, resp.ErrorCode, resp.ErrorMessage, valuesToRedact(configs)...)
 	// A missing ACL or a broker's failure says nothing about the configuration.
 	_, denied := errors.AsType[*cfgerrors.AuthorizationError](err)
 	if cfgerrors.Final(err) && !denied && !errors.Is(err, kerr.UnknownServerError) {

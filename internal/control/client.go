@@ -33,7 +33,7 @@ func (c *Control) newClient(seeds []string, user *observedUser, extraOpts ...kgo
 		kgo.SASL(mechanisms...),
 		kgo.WithContext(c.clientValues()),
 		kgo.MaxVersions(c.maxVersions()),
-		kgo.ClientID(kgox.Option[string](c.cfg.Client, kgo.ClientID)),
+		kgo.ClientID(c.clientID()),
 		kgo.Rack(kgox.Option[string](c.cfg.Client, kgo.Rack)),
 		kgo.WithLogger(debugLogger{c.cfg.Log}),
 		kgo.WithHooks(c.throttleHooks()...),
@@ -47,6 +47,8 @@ func (c *Control) newClient(seeds []string, user *observedUser, extraOpts ...kgo
 	}
 	return cl, nil
 }
+
+func (c *Control) clientID() string { return kgox.Option[string](c.cfg.Client, kgo.ClientID) }
 
 // Software returns the software name and version that cl sends in ApiVersions requests.
 func Software(cl *kgo.Client) (name, version string) {

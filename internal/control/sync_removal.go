@@ -22,21 +22,18 @@ import (
 // one broker that is down early in an upgrade would make each retry connect to the whole cluster.
 const lacksDescribeFor = time.Minute
 
-// describeFunc requests the client's overrides from the broker at addr.
-type describeFunc func(addr string) ([]dynconfig.Override, error)
-
 // describeConfirmed returns the client's overrides. It fails if they have a removal that cannot be confirmed.
-func (s *Session) describeConfirmed(ctx context.Context, describe describeFunc) ([]dynconfig.Override, error) {
-	first, err := describe(s.route.addr)
+func (s *Session) describeConfirmed(ctx context.Context, accepts []string) ([]dynconfig.Override, error) {
+	first, err := s.describeClient(ctx, s.route.addr, accepts)
 	if err != nil || len(s.removedFrom(first)) == 0 {
 		return first, err
 	}
-	second, err := s.askSecondBroker(ctx, describe)
+	second, err := s.askSecondBroker(ctx, accepts)
 	if err != nil {
 		return nil, fmt.Errorf("confirming the removal of an override: %w", err)
 	}
 	for _, removed := range s.removedFrom(second) {
-		if kept := findOverride(first, removed); kept != nil { // the second broker can lag too
+		if kept := findOverride(first, &removed); kept != nil { // the second broker can lag too
 			second = append(second, *kept)
 		}
 	}
@@ -44,19 +41,13 @@ func (s *Session) describeConfirmed(ctx context.Context, describe describeFunc) 
 }
 
 // removedFrom returns the overrides of the previous poll that a response lacks.
-func (s *Session) removedFrom(response []dynconfig.Override) (removed []*dynconfig.Override) {
-	previous := s.previousOverrides()
-	for i := range previous {
-		if findOverride(response, &previous[i]) == nil {
-			removed = append(removed, &previous[i])
-		}
-	}
-	return removed
+func (s *Session) removedFrom(response []dynconfig.Override) []dynconfig.Override {
+	return slices.DeleteFunc(slices.Clone(s.previousOverrides()), func(o dynconfig.Override) bool { return findOverride(response, &o) != nil })
 }
 
-// askSecondBroker calls describe for another broker that has the RPC, or for the route's broker if there is none.
+// askSecondBroker calls describeClient for another broker that has the RPC, or for the route's broker if there is none.
 // A broker that is down may have the RPC, so it causes an error unless a third broker answers.
-func (s *Session) askSecondBroker(ctx context.Context, describe describeFunc) ([]dynconfig.Override, error) {
+func (s *Session) askSecondBroker(ctx context.Context, accepts []string) ([]dynconfig.Override, error) {
 	lacking := s.rpc.lacksDescribe
 	maps.DeleteFunc(lacking, func(_ string, at time.Time) bool { return time.Since(at) >= lacksDescribeFor })
 	_, others := s.brokers()
@@ -69,7 +60,7 @@ func (s *Session) askSecondBroker(ctx context.Context, describe describeFunc) ([
 			continue
 		}
 		if offer.value {
-			overrides, err := describe(offer.addr)
+			overrides, err := s.describeClient(ctx, offer.addr, accepts)
 			if !errors.Is(err, cfgerrors.ErrUnsupported) && !errors.Is(err, kerr.UnsupportedVersion) {
 				return overrides, err
 			}
@@ -79,7 +70,7 @@ func (s *Session) askSecondBroker(ctx context.Context, describe describeFunc) ([
 	if failure != nil {
 		return nil, failure
 	}
-	return describe(s.route.addr)
+	return s.describeClient(ctx, s.route.addr, accepts)
 }
 
 // offersDescribe asks a broker whether it supports DescribeClientConfigs. Just trying the RPC would be unsafe, because

@@ -61,16 +61,14 @@ func (e *RejectedPushError) Unwrap() error { return e.err }
 
 // pollOverRPC requests the client's overrides. The RPCs carry no fallback values and no times, so it derives
 // both from the previous poll. Values that change between two polls count as one change.
-func (s *Session) pollOverRPC(ctx context.Context, clientID string, accepts []string) ([]dynconfig.Override, error) {
+func (s *Session) pollOverRPC(ctx context.Context, accepts []string) ([]dynconfig.Override, error) {
 	if !s.PolledIdentity().KeepsOverridesOf(s.rpc.lastIdentity) {
 		s.rpc.lastOverrides = nil
 	}
 	if !s.route.hasDescribe {
 		return s.rpc.lastOverrides, nil
 	}
-	got, err := s.describeConfirmed(ctx, func(addr string) ([]dynconfig.Override, error) {
-		return s.describeClient(ctx, addr, clientID, accepts)
-	})
+	got, err := s.describeConfirmed(ctx, accepts)
 	if err != nil {
 		return nil, err
 	}
@@ -111,8 +109,9 @@ func findOverride(all []dynconfig.Override, o *dynconfig.Override) *dynconfig.Ov
 
 // describeClient requests this client's overrides from a broker, and tells the broker which keys the client
 // accepts. The broker takes the user from the connection.
-func (s *Session) describeClient(ctx context.Context, addr, clientID string, accepts []string) ([]dynconfig.Override, error) {
+func (s *Session) describeClient(ctx context.Context, addr string, accepts []string) ([]dynconfig.Override, error) {
 	const name = describeRPC
+	clientID := s.clientID()
 	req := wire.NewDescribeClientConfigsRequest(s.cfg.Protocol)
 	req.Components = []wire.DescribeComponent{{EntityType: wire.EntityClientID, Match: &clientID}}
 	req.SupportedConfigs = append([]string{}, accepts...) // never null, which marks a request about other clients

@@ -2,12 +2,13 @@ package control
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"net"
 	"reflect"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -127,25 +128,17 @@ const anonymous = "ANONYMOUS"
 // observedUser is the user that the latest of some connections has tried to authenticate as. The name comes from the
 // first SASL message, or from the connection's type if the client does not use SASL.
 type observedUser struct {
-	parent *observedUser // if it is not nil, it observes these connections too
-
-	mu   sync.Mutex
-	name string // empty if it is not known
+	parent *observedUser          // if it is not nil, it observes these connections too
+	name   atomic.Pointer[string] // nil or empty if it is not known
 }
 
-func (u *observedUser) get() string {
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	return u.name
-}
+func (u *observedUser) get() string { return *cmp.Or(u.name.Load(), new("")) }
 
 func (u *observedUser) set(name string) {
 	if u.parent != nil {
 		u.parent.set(name)
 	}
-	u.mu.Lock()
-	defer u.mu.Unlock()
-	u.name = name
+	u.name.Store(&name)
 }
 
 // mechanisms wraps the application's SASL mechanisms to learn the user and to recover panics.

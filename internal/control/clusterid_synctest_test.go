@@ -25,7 +25,10 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
+	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/internal/panics"
 	"github.com/kcfg-go/kcfg/internal/timex"
+	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
 const (
@@ -123,7 +126,11 @@ func (c *twoClusters) suspend(cl *kgo.Client, opts ...admin.Option) (changed str
 }
 
 func configFor(cl *kgo.Client) control.Config {
-	return control.OperatorConfig(cl, control.DefaultNames(""), nil)
+	var logger panics.Logger
+	return control.Config{
+		Client: cl, Dial: kgox.Dialer(cl), Names: control.DefaultNames(""), Protocol: wire.DefaultProtocol(),
+		Log: logger.Log, OnPanic: logger.Panic,
+	}
 }
 
 // discover returns the cluster that an application's sync finds.

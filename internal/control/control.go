@@ -2,10 +2,8 @@ package control
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"math/rand/v2"
-	"net"
 	"os"
 	"strconv"
 	"strings"
@@ -14,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/panics"
 	"github.com/kcfg-go/kcfg/internal/wire"
 )
@@ -53,9 +52,6 @@ func DefaultPrefix() string {
 	return strings.TrimSpace(os.Getenv("KCFG_TOPICS_PREFIX")) //nolint:forbidigo // a platform team sets it for its applications
 }
 
-// DialFunc opens a connection. It has the signature that kgo.Dialer takes.
-type DialFunc = func(ctx context.Context, network, host string) (net.Conn, error)
-
 // Config configures a Control.
 type Config struct {
 	// Client is the application's client. The Control reads its options and its list of brokers.
@@ -64,7 +60,7 @@ type Config struct {
 	Cluster string
 	// Dial opens our connections with the application's dialer and TLS settings. TLS is the value of the
 	// application's kgo.DialTLSConfig, or nil.
-	Dial      DialFunc
+	Dial      kgox.DialFunc
 	TLS       *tls.Config
 	Transport Transport
 	Names     Names

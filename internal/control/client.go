@@ -35,7 +35,7 @@ func (c *Control) newClient(seeds []string, user *observedUser, extraOpts ...kgo
 		kgo.MaxVersions(c.maxVersions()),
 		kgo.ClientID(c.clientID()),
 		kgo.Rack(kgox.Option[string](c.cfg.Client, kgo.Rack)),
-		kgo.WithLogger(debugLogger{c.cfg.Log}),
+		kgo.WithLogger(debugLogger(c.cfg.Log)),
 		kgo.WithHooks(c.throttleHooks()...),
 		kgo.MaxDecompressBatchBytes(maxDecompressedBytes),
 		kgo.DisableClientMetrics(),
@@ -101,16 +101,14 @@ func address(host string, port int32) string { return net.JoinHostPort(host, str
 
 // debugLogger logs the warnings and errors of our kgo clients at debug level, because the caller logs the
 // outcome of a Session.
-type debugLogger struct {
-	log func(level kgo.LogLevel, msg string, keyvals ...any)
-}
+type debugLogger func(level kgo.LogLevel, msg string, keyvals ...any)
 
 // Level implements kgo.Logger.
 func (debugLogger) Level() kgo.LogLevel { return kgo.LogLevelWarn }
 
 // Log implements kgo.Logger.
 func (l debugLogger) Log(_ kgo.LogLevel, msg string, keyvals ...any) {
-	l.log(kgo.LogLevelDebug, "kcfg: control session: "+msg, keyvals...)
+	l(kgo.LogLevelDebug, "kcfg: control session: "+msg, keyvals...)
 }
 
 // clientValues returns the values of the application's kgo.WithContext. The result is never

@@ -51,13 +51,10 @@ func (c *Control) OwesPush() bool {
 }
 
 // RejectedPushError wraps the error with which a broker rejected the configuration in a PushConfig.
-type RejectedPushError struct{ err error }
-
-// Error implements error.
-func (e *RejectedPushError) Error() string { return e.err.Error() }
+type RejectedPushError struct{ error }
 
 // Unwrap returns the broker's error.
-func (e *RejectedPushError) Unwrap() error { return e.err }
+func (e *RejectedPushError) Unwrap() error { return e.error }
 
 // pollOverRPC requests the client's overrides. The RPCs carry no fallback values and no times, so it derives
 // both from the previous poll. Values that change between two polls count as one change.

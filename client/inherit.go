@@ -13,44 +13,39 @@ type principal struct {
 	login kgox.Login
 }
 
-// inherit returns a copy of o for a client that is created from the options of first's client. It has the
-// restrictions of that client wherever o has none of its own.
-func (o *options) inherit(first *baseHook) *options {
-	c, from := *o.inheritAllowList(first.opts), first.opts
-	if !c.set.minAcks {
-		c.Limits.MinAcks, c.set.minAcks = from.Limits.MinAcks, from.set.minAcks
+// inherit adapts o to a client that is created from the options of first's client. o gets the restrictions of that
+// client wherever it has none of its own.
+func (o *options) inherit(first *baseHook) {
+	from := first.opts
+	o.inheritAllowList(from)
+	if !o.set.minAcks {
+		o.Limits.MinAcks, o.set.minAcks = from.Limits.MinAcks, from.set.minAcks
 	}
-	if !c.set.sessionBounds {
-		c.Limits.MinSessionTimeoutMillis, c.Limits.MaxSessionTimeoutMillis = from.Limits.MinSessionTimeoutMillis, from.Limits.MaxSessionTimeoutMillis
-		c.set.sessionBounds = from.set.sessionBounds
+	if !o.set.sessionBounds {
+		o.Limits.MinSessionTimeoutMillis, o.Limits.MaxSessionTimeoutMillis = from.Limits.MinSessionTimeoutMillis, from.Limits.MaxSessionTimeoutMillis
+		o.set.sessionBounds = from.set.sessionBounds
 	}
-	if !c.set.acceptedKeys {
-		c.AcceptedKeys, c.set.acceptedKeys = from.AcceptedKeys, from.set.acceptedKeys
+	if !o.set.acceptedKeys {
+		o.AcceptedKeys, o.set.acceptedKeys = from.AcceptedKeys, from.set.acceptedKeys
 	}
-	if !c.set.prefix {
-		c.TopicsPrefix, c.set.prefix = from.TopicsPrefix, from.set.prefix
+	if !o.set.prefix {
+		o.TopicsPrefix, o.set.prefix = from.TopicsPrefix, from.set.prefix
 	}
-	if !c.set.transport {
-		c.Transport, c.set.transport = from.Transport, from.set.transport
+	if !o.set.transport {
+		o.Transport, o.set.transport = from.Transport, from.set.transport
 	}
-	if !c.set.protocol {
-		c.Protocol, c.set.protocol = from.Protocol, from.set.protocol
+	if !o.set.protocol {
+		o.Protocol, o.set.protocol = from.Protocol, from.set.protocol
 	}
-	c.DisableReports = c.DisableReports || from.DisableReports
-	if c.inheritedPrincipal == nil {
-		c.inheritedPrincipal = first.principal.Load()
+	o.DisableReports = o.DisableReports || from.DisableReports
+	if o.inheritedPrincipal == nil {
+		o.inheritedPrincipal = first.principal.Load()
 	}
-	return &c
 }
 
-// inheritAllowList returns a copy of o with other's allow-list. It returns o itself if o already has a list
-// or other has none.
-func (o *options) inheritAllowList(other *options) *options {
-	if o.HasAllowList || !other.HasAllowList {
-		return o
+// inheritAllowList gives o the allow-list of other, unless o already has one.
+func (o *options) inheritAllowList(other *options) {
+	if !o.HasAllowList {
+		o.HasAllowList, o.AllowList = other.HasAllowList, other.AllowList
 	}
-	inherited := *o
-	inherited.HasAllowList = true
-	inherited.AllowList = other.AllowList
-	return &inherited
 }

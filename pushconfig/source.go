@@ -58,23 +58,24 @@ type Skip struct {
 // a data race. The Source therefore does not reflect calls to UpdateFetchMaxBytes. Likewise,
 // bootstrap.servers does not reflect UpdateSeedBrokers.
 func NewSource(cl *kgo.Client) *Source {
-	copies := []struct{ opt, value any }{
-		// UpdateFetchMaxBytes changes these two values.
-		{kgo.FetchMaxBytes, cl.OptValue(kgo.FetchMaxBytes)},
-		{kgo.FetchMaxPartitionBytes, cl.OptValue(kgo.FetchMaxPartitionBytes)},
-		// kgo rewrites this slice whenever it creates another client from the same option.
-		{kgo.ProducerBatchCompression, cloneOption(cl, kgo.ProducerBatchCompression, slices.Clone[[]kgo.CompressionCodec])},
-		// The application owns this slice and this map, and may reuse them.
-		{kgo.Balancers, cloneOption(cl, kgo.Balancers, slices.Clone[[]kgo.GroupBalancer])},
-		{kgo.ConsumePartitions, cloneOption(cl, kgo.ConsumePartitions, clonePartitions)},
-	}
+	s := &Source{func(opt any) []any { return kgox.ConfiguredValues(cl, opt) }}
+	// UpdateFetchMaxBytes changes these two values.
+	s = s.with(kgo.FetchMaxBytes, cl.OptValue(kgo.FetchMaxBytes))
+	s = s.with(kgo.FetchMaxPartitionBytes, cl.OptValue(kgo.FetchMaxPartitionBytes))
+	// kgo rewrites this slice whenever it creates another client from the same option.
+	s = s.with(kgo.ProducerBatchCompression, cloneOption(cl, kgo.ProducerBatchCompression, slices.Clone[[]kgo.CompressionCodec]))
+	// The application owns this slice and this map, and may reuse them.
+	s = s.with(kgo.Balancers, cloneOption(cl, kgo.Balancers, slices.Clone[[]kgo.GroupBalancer]))
+	return s.with(kgo.ConsumePartitions, cloneOption(cl, kgo.ConsumePartitions, clonePartitions))
+}
+
+// with returns a Source that differs from s only in the value of one option.
+func (s *Source) with(replaced, value any) *Source {
 	return &Source{func(opt any) []any {
-		for _, c := range copies {
-			if kgox.SameCode(opt, c.opt) {
-				return []any{c.value}
-			}
+		if kgox.SameCode(opt, replaced) {
+			return []any{value}
 		}
-		return kgox.ConfiguredValues(cl, opt)
+		return s.optValues(opt)
 	}}
 }
 
@@ -97,15 +98,7 @@ func clonePartitions(topics map[string]map[int32]kgo.Offset) map[string]map[int3
 // Classic returns a Source that describes the client as a member of a classic group. Use it for a client with
 // kgo.ServerSideBalancer that has fallen back to that protocol, which its options do not reveal.
 func (s *Source) Classic() *Source {
-	return &Source{func(opt any) []any {
-		switch {
-		case kgox.SameCode[any](opt, kgo.ServerSideBalancer):
-			return []any{false}
-		case kgox.SameCode[any](opt, kgo.WithContext): // see contextEnablesKIP848
-			return []any{nil}
-		}
-		return s.optValues(opt)
-	}}
+	return s.with(kgo.ServerSideBalancer, false).with(kgo.WithContext, nil) // see contextEnablesKIP848
 }
 
 // Kind returns the result of [KindOf] for the Source's client.

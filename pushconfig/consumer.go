@@ -116,15 +116,12 @@ func formatOffset(o kgo.Offset) any {
 	if o != o.Relative(0) {
 		return nil
 	}
-	switch at {
-	case kgo.NewOffset().AtStart().EpochOffset().Offset:
-		return "earliest"
-	case kgo.NewOffset().AtEnd().EpochOffset().Offset:
-		return "latest"
-	case kgo.NewOffset().AtCommitted().EpochOffset().Offset:
-		return "none"
+	names := map[int64]any{
+		kgo.NewOffset().AtStart().EpochOffset().Offset:     "earliest",
+		kgo.NewOffset().AtEnd().EpochOffset().Offset:       "latest",
+		kgo.NewOffset().AtCommitted().EpochOffset().Offset: "none",
 	}
-	return nil
+	return names[at]
 }
 
 // formatLookback formats a lookback offset, which starts a given duration before the newest record. kgo

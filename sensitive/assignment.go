@@ -44,7 +44,7 @@ func endsWithSensitiveKey(text, value string, isBareColon bool) bool {
 	if isBareColon {
 		delimiters += ":"
 	}
-	before := strings.TrimRightFunc(text, func(r rune) bool { return r > ' ' && r <= '~' && !strings.ContainsRune(delimiters, r) })
+	before := strings.TrimRightFunc(text, func(r rune) bool { return !isNotVisibleASCII(r) && !strings.ContainsRune(delimiters, r) })
 	key := text[len(before):]
 	if isBareColon && strings.Contains(key, "/") { // an image or a list of paths, such as acme/auth-service:latest
 		return false

@@ -88,7 +88,7 @@ func parseUnescapedEntry(b []byte) (unchecked Clean, ok bool) {
 // cutUnescaped slices b before its first byte that is a quote, a backslash or not visible ASCII.
 func cutUnescaped(b []byte) (text, rest []byte) {
 	for i, c := range b {
-		if c <= ' ' || c > '~' || c == '"' || c == '\\' {
+		if isNotVisibleASCII(rune(c)) || c == '"' || c == '\\' {
 			return b[:i], b[i:]
 		}
 	}

@@ -67,9 +67,6 @@ func splitGluedWords(key string) string {
 		}
 		copied, i = end, end-1
 	}
-	if copied == 0 {
-		return key
-	}
 	return split.String() + key[copied:]
 }
 

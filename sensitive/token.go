@@ -13,16 +13,19 @@ const (
 	base64URLAlphabet = alnum + "-_"
 )
 
-// tokenFormats lists the formats of well-known access keys and tokens. A token starts a word with one of
-// the space-separated prefixes, followed by at least minLength characters from the alphabet. Prefixes that
-// could also start an ordinary client ID have a higher minLength.
-//
-// Tokens.java in the Java reporter has the same table.
-var tokenFormats = []struct {
+// A tokenFormat describes tokens that start a word with the prefix, followed by at least minLength characters from
+// the alphabet.
+type tokenFormat struct {
 	alphabet  string
 	minLength int
-	prefixes  string
-}{
+	prefix    string
+}
+
+// tokenFormats lists the formats of well-known access keys and tokens. A row can have several prefixes, separated by
+// spaces. Prefixes that could also start an ordinary client ID have a higher minLength.
+//
+// Tokens.java in the Java reporter has the same table.
+var tokenFormats = []tokenFormat{
 	// AWS: access keys, and other IDs of the same format
 	{upperAlnum, 16, "AKIA ASIA ABIA ACCA A3T AGPA AIDA AIPA ANPA ANVA APKA AROA ASCA"},
 	{alnum, 40, "ABSK"},
@@ -63,18 +66,12 @@ var tokenFormats = []struct {
 	{alnum + "+/", 40, "MII"},
 }
 
-// tokenFormat is a row of tokenFormats with a single prefix.
-type tokenFormat struct {
-	prefix, alphabet string
-	minLength        int
-}
-
-// formatsByFirstBytes indexes the formats by the first two bytes of their prefix.
+// formatsByFirstBytes has a format for each single prefix, indexed by the first two bytes of the prefix.
 var formatsByFirstBytes = func() map[string][]tokenFormat {
 	m := make(map[string][]tokenFormat)
 	for _, row := range tokenFormats {
-		for prefix := range strings.FieldsSeq(row.prefixes) {
-			m[prefix[:2]] = append(m[prefix[:2]], tokenFormat{prefix, row.alphabet, row.minLength})
+		for prefix := range strings.FieldsSeq(row.prefix) {
+			m[prefix[:2]] = append(m[prefix[:2]], tokenFormat{row.alphabet, row.minLength, prefix})
 		}
 	}
 	return m

@@ -140,17 +140,8 @@
 //   - a struct without field names, as %v prints franz-go's plain.Auth, and a JSON list of arguments that is
 //     quoted again inside a string
 //
-// So report single settings, not dumps of arguments, headers, maps or structs.
+// So report single settings, not dumps of arguments, headers, maps or structs. [Security] lists where the free text in a
+// report comes from.
 //
-// # Where free text comes from
-//
-// Most values in a Go client's report are numbers, booleans and fixed words that kcfg derives from kgo's options.
-// Text that an application or its environment chooses has three sources:
-//
-//   - Names: the client ID, group, group instance ID, member ID, transactional ID, rack, user and host, the names
-//     of the application and its program, the strings of kgo.SoftwareNameAndVersion, and the topics for which
-//     brokers reject an override.
-//   - The keys and values that the application passes to client.ExtraConfig.
-//   - Keys that it adds with client.PushKeys or client.PushOnlyKeys. Of those, only bootstrap.servers is free
-//     text, and it is not reported by default.
+// [Security]: https://github.com/kcfg-go/kcfg/blob/HEAD/docs/security.md#what-the-filter-misses
 package sensitive

@@ -18,7 +18,7 @@ import (
 func (c *Cluster) awaitReady(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	err := c.eachNode(func(n *node) error {
+	err := concurrently(c.nodes, func(n *node) error {
 		err := c.awaitNode(ctx, n)
 		if err != nil {
 			cancel(errors.New("another node failed")) // otherwise, the other nodes may wait forever
@@ -53,7 +53,7 @@ func (c *Cluster) awaitNode(ctx context.Context, n *node) error {
 // AwaitTopic waits until all running nodes know a leader for each partition of a topic. That happens some
 // time after the CreateTopics response.
 func (c *Cluster) AwaitTopic(ctx context.Context, topic string) error {
-	return c.eachNode(func(n *node) error {
+	return concurrently(c.nodes, func(n *node) error {
 		if !n.running() {
 			return nil
 		}

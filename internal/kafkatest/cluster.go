@@ -36,9 +36,7 @@ func (c *Cluster) allNodes() []*node {
 	return c.nodes
 }
 
-// eachNode calls f for all brokers concurrently and joins the errors.
-func (c *Cluster) eachNode(f func(*node) error) error { return concurrently(c.nodes, f) }
-
+// concurrently calls f for all nodes at once and joins the errors.
 func concurrently(nodes []*node, f func(*node) error) error {
 	errs := make([]error, len(nodes))
 	var wg sync.WaitGroup

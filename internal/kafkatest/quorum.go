@@ -69,18 +69,8 @@ func (c *Cluster) replaceKRaft(props map[string]string) {
 	props["zookeeper.connection.timeout.ms"] = "120000" // ZooKeeper starts at the same time
 }
 
-// startWithZooKeeper starts ZooKeeper and the brokers, waits until they are ready, and adds the users' SCRAM
-// credentials.
-func (c *Cluster) startWithZooKeeper(ctx context.Context) error {
-	if err := c.zooKeeper.start(c.jvm, c.reaper); err != nil {
-		return err
-	}
-	if err := c.eachNode(func(n *node) error { return n.start(c.jvm, c.reaper) }); err != nil {
-		return err
-	}
-	if err := c.awaitReady(ctx); err != nil {
-		return err
-	}
+// addCredentials adds the users' SCRAM credentials to a running cluster with ZooKeeper. With KRaft, format adds them.
+func (c *Cluster) addCredentials(ctx context.Context) error {
 	var credentials []kadm.UpsertSCRAM
 	for _, user := range users {
 		credentials = append(credentials, kadm.UpsertSCRAM{User: user, Mechanism: kadm.ScramSha256, Iterations: 4096, Password: Password(user)})

@@ -95,20 +95,22 @@ func startOnce(ctx context.Context, j jvm, opts Options) (_ *Cluster, err error)
 	if err := c.configureNodes(opts); err != nil {
 		return nil, err
 	}
-	if c.zooKeeper != nil {
-		return c, c.startWithZooKeeper(ctx)
-	}
 	id := rand.Text()[:22] // the length of a Kafka cluster ID, which is 16 bytes in base64
 	err = concurrently(c.allNodes(), func(n *node) error {
-		if err := n.format(ctx, j, rp, id); err != nil {
-			return err
+		if c.zooKeeper == nil {
+			if err := n.format(ctx, j, rp, id); err != nil {
+				return err
+			}
 		}
 		return n.start(j, rp)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return c, c.awaitReady(ctx)
+	if err := c.awaitReady(ctx); err != nil || c.zooKeeper == nil {
+		return c, err
+	}
+	return c, c.addCredentials(ctx)
 }
 
 // configureNodes creates the nodes, chooses their ports and writes their configuration files.
@@ -145,7 +147,7 @@ func (c *Cluster) configureNodes(opts Options) error {
 	if err != nil {
 		return err
 	}
-	return c.eachNode(func(n *node) error { return n.writeConfig(c.properties(n, opts.Config)) })
+	return concurrently(c.nodes, func(n *node) error { return n.writeConfig(c.properties(n, opts.Config)) })
 }
 
 func (c *Cluster) keystore() string { return filepath.Join(c.dir, "keystore.pem") }

@@ -52,7 +52,9 @@ func (c *Cluster) Close() (err error) {
 	c.closeOnce.Do(func() {
 		c.reaper.close()
 		for _, n := range c.allNodes() {
-			<-n.exited()
+			if n.process.Load() != nil { // Start may have failed before this node
+				<-n.exited()
+			}
 		}
 		err = os.RemoveAll(c.dir) // nodes may have written files while the reaper removed the directory
 	})

@@ -94,15 +94,8 @@ func (n *node) start(j jvm, rp *reaper) error {
 	return nil
 }
 
-// exited returns a channel that is closed once the node is not running.
-func (n *node) exited() <-chan struct{} {
-	if p := n.process.Load(); p != nil {
-		return p.exited
-	}
-	closed := make(chan struct{})
-	close(closed)
-	return closed
-}
+// exited returns a channel that is closed once the node is not running. The node must have been started before.
+func (n *node) exited() <-chan struct{} { return n.process.Load().exited }
 
 func (n *node) running() bool {
 	select {

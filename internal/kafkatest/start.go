@@ -11,7 +11,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"math/big"
 	"net"
 	"os"
 	"os/exec"
@@ -116,13 +115,8 @@ func startOnce(ctx context.Context, j jvm, opts Options) (_ *Cluster, err error)
 // configureNodes creates the nodes, chooses their ports and writes their configuration files.
 func (c *Cluster) configureNodes(opts Options) error {
 	nodeCount := cmp.Or(opts.Nodes, 3)
-	keystore, trusted, err := newCertificate()
-	if err != nil {
-		return err
-	}
-	c.trusted = trusted
-	if err := os.WriteFile(c.keystore(), keystore, 0o600); err != nil {
-		return fmt.Errorf("kafkatest: %w", err)
+	if err := c.createCertificate(); err != nil {
+		return fmt.Errorf("kafkatest: certificate: %w", err)
 	}
 	const portsPerNode = 4
 	free, err := freePorts(nodeCount*portsPerNode + 1) // the last port is for ZooKeeper or the controller
@@ -152,29 +146,29 @@ func (c *Cluster) configureNodes(opts Options) error {
 
 func (c *Cluster) keystore() string { return filepath.Join(c.dir, "keystore.pem") }
 
-// newCertificate creates a self-signed certificate for host. It returns the certificate and its key as a PEM
-// key store for Kafka, and a pool that trusts the certificate for clients.
-func newCertificate() (keystore []byte, trusted *x509.CertPool, err error) {
+// createCertificate creates a self-signed certificate for host. It writes the certificate and its key to a PEM
+// key store for Kafka, and makes TLSConfig trust the certificate.
+func (c *Cluster) createCertificate() error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, nil, fmt.Errorf("kafkatest: certificate: %w", err)
+		return err
 	}
 	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1),
-		Subject:      pkix.Name{CommonName: "localhost"},
-		NotBefore:    time.Now().Add(-time.Hour),
-		NotAfter:     time.Now().Add(24 * time.Hour),
-		DNSNames:     []string{"localhost"},
-		IPAddresses:  []net.IP{net.ParseIP(host)},
-		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		Subject:     pkix.Name{CommonName: "localhost"},
+		NotBefore:   time.Now().Add(-time.Hour),
+		NotAfter:    time.Now().Add(24 * time.Hour),
+		DNSNames:    []string{"localhost"},
+		IPAddresses: []net.IP{net.ParseIP(host)},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	der, certErr := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	keyDER, keyErr := x509.MarshalPKCS8PrivateKey(key)
 	if err := errors.Join(certErr, keyErr); err != nil {
-		return nil, nil, fmt.Errorf("kafkatest: certificate: %w", err)
+		return err
 	}
 	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
-	trusted = x509.NewCertPool()
-	trusted.AppendCertsFromPEM(cert)
-	return append(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER}), cert...), trusted, nil
+	c.trusted = x509.NewCertPool()
+	c.trusted.AppendCertsFromPEM(cert)
+	keyPEM := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})
+	return os.WriteFile(c.keystore(), append(keyPEM, cert...), 0o600)
 }

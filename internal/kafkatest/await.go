@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -78,15 +79,13 @@ func (c *Cluster) AwaitTopic(ctx context.Context, topic string) error {
 // partitions of each topic.
 func checkCoordinators(ctx context.Context, cl *kgo.Client) error {
 	names := []string{"kafkatest-0", "kafkatest-1", "kafkatest-2"}
-	groups := kmsg.NewPtrDescribeGroupsRequest()
-	groups.Groups = names
-	described, err := groups.RequestWith(ctx, cl)
+	groups, err := kadm.NewClient(cl).DescribeGroups(ctx, names...)
 	if err != nil {
 		return err
 	}
-	for _, g := range described.Groups {
-		if err := kerr.ErrorForCode(g.ErrorCode); err != nil && !errors.Is(err, kerr.GroupIDNotFound) {
-			return fmt.Errorf("group %s: %w", g.Group, err)
+	for _, g := range groups.Sorted() {
+		if g.Err != nil && !errors.Is(g.Err, kerr.GroupIDNotFound) {
+			return fmt.Errorf("group %s: %w", g.Group, g.Err)
 		}
 	}
 	for _, name := range names {
@@ -114,15 +113,14 @@ func (c *Cluster) await(ctx context.Context, n *node, check func(context.Context
 		return fmt.Errorf("kafkatest: %w", err)
 	}
 	defer cl.Close()
-	tick := time.NewTicker(100 * time.Millisecond)
-	defer tick.Stop()
+	tick := time.Tick(100 * time.Millisecond)
 	for {
 		err := check(ctx, cl)
 		if err == nil {
 			return nil
 		}
 		select {
-		case <-tick.C:
+		case <-tick:
 			continue
 		case <-n.exited():
 			err = errors.New("it exited")

@@ -2,8 +2,8 @@
 // relies on them, except where an assumption names another package.
 //
 // Applications choose their franz-go version, so [Check] verifies the assumptions at run time. If it
-// returns an error, do not call [Inspect], [ReplaceHook], [WrapDialer], [WrapRetryTimeout] or
-// [WrapCompressor]. [Dialer] sets up TLS itself, so it is safe to call even then.
+// returns an error, do not call [Inspect], [ReplaceHook] or [Field.Wrap]. [Dialer] sets up TLS itself, so it is
+// safe to call even then.
 //
 // Each assumption below names the test that covers it, and the upstream API that franz-go would have to add
 // to make the assumption unnecessary.

@@ -16,33 +16,18 @@ import (
 // RetryTimeoutFunc is the argument of kgo.RetryTimeoutFn.
 type RetryTimeoutFunc = func(key int16) time.Duration
 
-// field names a field of type T in kgo.Client.cfg.
-type field[T any] string
+// Field names a field of type T in kgo.Client.cfg.
+type Field[T any] string
 
+// These are the fields that Check verifies.
 const (
-	dialerField       field[DialFunc]         = "dialFn"
-	retryTimeoutField field[RetryTimeoutFunc] = "retryTimeout"
-	compressorField   field[kgo.Compressor]   = "compressor"
+	DialerField       Field[DialFunc]         = "dialFn" // already sets up TLS if the client has a kgo.DialTLSConfig
+	RetryTimeoutField Field[RetryTimeoutFunc] = "retryTimeout"
+	CompressorField   Field[kgo.Compressor]   = "compressor" // nil if the client does not compress
 )
 
-// WrapDialer replaces the dialer of one client with the result of wrap. The dialer that wrap receives
-// already sets up TLS if the client has a kgo.DialTLSConfig.
-func WrapDialer(cl *kgo.Client, wrap func(DialFunc) DialFunc) {
-	dialerField.wrap(cl, wrap)
-}
-
-// WrapRetryTimeout replaces the retry timeout function of one client with the result of wrap.
-func WrapRetryTimeout(cl *kgo.Client, wrap func(RetryTimeoutFunc) RetryTimeoutFunc) {
-	retryTimeoutField.wrap(cl, wrap)
-}
-
-// WrapCompressor replaces the compressor of one client with the result of wrap. The compressor that
-// wrap receives is nil if the client does not compress.
-func WrapCompressor(cl *kgo.Client, wrap func(kgo.Compressor) kgo.Compressor) {
-	compressorField.wrap(cl, wrap)
-}
-
-func (f field[T]) wrap(cl *kgo.Client, wrap func(T) T) {
+// Wrap replaces the field's value in one client with the result of wrap.
+func (f Field[T]) Wrap(cl *kgo.Client, wrap func(T) T) {
 	address := reflect.ValueOf(cl).Elem().FieldByName("cfg").FieldByName(string(f)).Addr().UnsafePointer()
 	value := (*T)(address)
 	*value = wrap(*value)
@@ -55,10 +40,10 @@ func checkFields(client reflect.Type) error {
 	if !ok || cfg.Type.Kind() != reflect.Struct { // if cfg were a pointer, clients might share it
 		return fmt.Errorf("%s has no struct field cfg", client)
 	}
-	return cmp.Or(dialerField.check(cfg.Type), retryTimeoutField.check(cfg.Type), compressorField.check(cfg.Type))
+	return cmp.Or(DialerField.check(cfg.Type), RetryTimeoutField.check(cfg.Type), CompressorField.check(cfg.Type))
 }
 
-func (f field[T]) check(cfg reflect.Type) error {
+func (f Field[T]) check(cfg reflect.Type) error {
 	if found, ok := cfg.FieldByName(string(f)); !ok || found.Type != reflect.TypeFor[T]() {
 		return fmt.Errorf("the private field %s was renamed or has another type", f)
 	}

@@ -12,7 +12,7 @@ func Option[T any](cl *kgo.Client, opt any) T {
 	return v
 }
 
-// Wrapper is a hook that has wrapped values of its client, for example with WrapCompressor.
+// Wrapper is a hook that has wrapped values of its client, for example with Field.Wrap.
 type Wrapper interface {
 	// Unwrapped returns what OptValue returned before the value was wrapped, and false if it was not.
 	Unwrapped(cl *kgo.Client, opt any) (any, bool)

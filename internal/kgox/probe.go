@@ -78,9 +78,9 @@ func probeVersions() *kversion.Versions {
 }
 
 func (p *probe) wrapFields(cl *kgo.Client) {
-	WrapDialer(cl, func(DialFunc) DialFunc { return p.dial })
-	WrapRetryTimeout(cl, func(RetryTimeoutFunc) RetryTimeoutFunc { return p.retryTimeout })
-	WrapCompressor(cl, func(kgo.Compressor) kgo.Compressor { return p })
+	DialerField.Wrap(cl, func(DialFunc) DialFunc { return p.dial })
+	RetryTimeoutField.Wrap(cl, func(RetryTimeoutFunc) RetryTimeoutFunc { return p.retryTimeout })
+	CompressorField.Wrap(cl, func(kgo.Compressor) kgo.Compressor { return p })
 }
 
 func (p *probe) dial(context.Context, string, string) (net.Conn, error) {

@@ -42,7 +42,7 @@ func kgoThatWrites(b []byte) newClientFunc {
 // kgoThatWrapsConnections imitates a kgo that wraps each connection after the dialer has returned it.
 func kgoThatWrapsConnections(wrap func(*kgo.Client, net.Conn) net.Conn) newClientFunc {
 	return kgoWith(nil, []kgo.Opt{kgo.WithHooks(onNewClient(func(cl *kgo.Client) {
-		WrapDialer(cl, func(dial DialFunc) DialFunc {
+		DialerField.Wrap(cl, func(dial DialFunc) DialFunc {
 			return func(ctx context.Context, network, host string) (net.Conn, error) {
 				conn, err := dial(ctx, network, host)
 				return wrap(cl, conn), err
@@ -61,14 +61,14 @@ func addTLS(cl *kgo.Client, conn net.Conn) net.Conn {
 }
 
 // kgoThatIgnores imitates a kgo that uses the value that a field had before the hooks ran.
-func kgoThatIgnores[T any](f field[T], when func(*kgo.Client) bool) newClientFunc {
+func kgoThatIgnores[T any](f Field[T], when func(*kgo.Client) bool) newClientFunc {
 	var original T
 	save := onNewClient(func(cl *kgo.Client) {
-		f.wrap(cl, func(value T) T { original = value; return value })
+		f.Wrap(cl, func(value T) T { original = value; return value })
 	})
 	restore := onNewClient(func(cl *kgo.Client) {
 		if when(cl) {
-			f.wrap(cl, func(T) T { return original })
+			f.Wrap(cl, func(T) T { return original })
 		}
 	})
 	return kgoWith([]kgo.Opt{kgo.WithHooks(save)}, []kgo.Opt{kgo.WithHooks(restore)})
@@ -93,10 +93,10 @@ func TestTheSelfTestNamesTheAssumptionThatFails(t *testing.T) {
 		"early read":            {kgoThatUses(func(c net.Conn) { _, _ = c.Read(make([]byte, 1)) }), "no response is due"},
 		"wrapped connection":    {kgoThatWrapsConnections(hideType), "dialer's connection"},
 		"TLS after the dialer":  {kgoThatWrapsConnections(addTLS), "does not see plaintext"},
-		"ignored dialer":        {kgoThatIgnores(dialerField, always), "does not call a wrapped dialer"},
-		"ignored with TLS":      {kgoThatIgnores(dialerField, withTLS), "i/o timeout"},
-		"ignored retry timeout": {kgoThatIgnores(retryTimeoutField, always), "does not call a wrapped retry timeout"},
-		"ignored compressor":    {kgoThatIgnores(compressorField, always), "does not call a wrapped compressor"},
+		"ignored dialer":        {kgoThatIgnores(DialerField, always), "does not call a wrapped dialer"},
+		"ignored with TLS":      {kgoThatIgnores(DialerField, withTLS), "i/o timeout"},
+		"ignored retry timeout": {kgoThatIgnores(RetryTimeoutField, always), "does not call a wrapped retry timeout"},
+		"ignored compressor":    {kgoThatIgnores(CompressorField, always), "does not call a wrapped compressor"},
 		"hidden TLS":            {kgoWith(nil, []kgo.Opt{kgo.DialTLSConfig(nil)}), "TLS configuration"},
 		"other default":         {kgoWith(retry, nil), "not the session timeout"},
 		"unknown default":       {kgoWith([]kgo.Opt{kgo.RetryTimeout(17 * time.Second)}, nil), "cannot be recognized"},

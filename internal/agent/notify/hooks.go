@@ -25,18 +25,6 @@ type hookCall struct {
 	isChange bool // unlike a report or a failure, a change does not repeat itself
 }
 
-func (n *Notifier) queueReported(r *pushconfig.Report) {
-	for _, h := range n.hooks {
-		queueHook(n, h.Reported, r, false)
-	}
-}
-
-func (n *Notifier) queueChanged(o pushconfig.Override) {
-	for _, h := range n.hooks {
-		queueHook(n, h.Changed, o, true)
-	}
-}
-
 // QueueFailed queues the Failed hooks for CallHooks.
 func (n *Notifier) QueueFailed(err error) {
 	for _, h := range n.hooks {

@@ -123,7 +123,7 @@ func (p *Plan) CheckRestore(cluster *Cluster, backup []dynconfig.Override) {
 		}
 		// A trial may have ended since the report, and the client has then dropped its value anyway.
 		predictions := predictAt(c, restored.targeting(c), []time.Time{c.At, cluster.Now})
-		for _, s := range withAcceptedValues(c).Overrides {
+		for _, s := range withAcceptedValues(c).states {
 			isUsed := s.Value != "" && (s.State == pushconfig.Applied || s.State == pushconfig.Pending || s.InForce != s.Own)
 			keeps := func(p prediction) bool {
 				next := p.state(s.Key)
@@ -142,13 +142,12 @@ func (p *Plan) CheckRestore(cluster *Cluster, backup []dynconfig.Override) {
 }
 
 // withAcceptedValues treats pending values as effective: the client will send them without a restore.
-func withAcceptedValues(c *admin.ClientReport) *admin.ClientReport {
-	accepted := *c
-	accepted.Overrides = slices.Clone(c.Overrides)
-	for i, o := range c.Overrides {
+func withAcceptedValues(c *admin.ClientReport) prediction {
+	states := slices.Clone(c.Overrides)
+	for i, o := range states {
 		if o.State == pushconfig.Pending && o.Value != "" {
-			accepted.Overrides[i].InForce = o.Value
+			states[i].InForce = o.Value
 		}
 	}
-	return &accepted
+	return prediction{c, states}
 }

@@ -19,6 +19,11 @@ type prediction struct {
 	states []pushconfig.Override
 }
 
+// predict returns a client's prediction with the given overrides.
+func predict(c *admin.ClientReport, all []dynconfig.Override, now time.Time) prediction {
+	return prediction{c, dynconfig.Decide(&c.Report, all, now).States}
+}
+
 // state returns the state of a key, which is empty if the key is not overridden.
 func (p prediction) state(key string) pushconfig.Override {
 	if o := findOverride(p.states, key); o != nil {

@@ -91,10 +91,10 @@ func (p *Plan) objections(set *rules.Set, now time.Time) (out Findings) {
 		used[c.Key] = used[c.Key] || p.alreadyApplied[c.Key] || c.accepts()
 		reason[c.Key] = cmp.Or(reason[c.Key], c.Reason)
 		// Check the rules once per client, and never block a return to the configured value.
-		if checked[c.after] || c.Value == "" {
+		if checked[c.report] || c.Value == "" {
 			continue
 		}
-		checked[c.after] = true
+		checked[c.report] = true
 		for _, r := range newErrors(&c) {
 			if !c.onlyRollsBack(r) {
 				clientCounts[Finding{Guard: newViolation, Text: violationText(r)}]++
@@ -119,11 +119,10 @@ func violationText(r *rules.Rule) string {
 // onlyRollsBack reports whether the change returns a key of a rule to the client's configured value, and overrides no
 // other key of that rule.
 func (c *Client) onlyRollsBack(r *rules.Rule) (rollsBack bool) {
-	before, after := prediction{c.before, c.before.Overrides}, prediction{c.after, c.after.Overrides}
 	for _, key := range dynconfig.AllKeys() {
 		switch {
-		case before.state(key).Value == after.state(key).Value || !r.DependsOnOverride(key):
-		case after.state(key).Value != "":
+		case c.before.state(key).Value == c.after.state(key).Value || !r.DependsOnOverride(key):
+		case c.after.state(key).Value != "":
 			return false
 		default:
 			rollsBack = true
@@ -139,7 +138,7 @@ func invalidPairs(after, changes index, planned []Client) (out Findings) {
 	isShown := make(map[dynconfig.Entity]bool)
 	for _, c := range planned {
 		if c.Key == dynconfig.SessionTimeout || c.Key == dynconfig.HeartbeatInterval {
-			for _, e := range fleet.EntitiesOf(&c.before.Report) {
+			for _, e := range fleet.EntitiesOf(&c.report.Report) {
 				isShown[e] = true
 			}
 		}
@@ -196,8 +195,7 @@ func turnsLate(with, other prediction) bool { return lateness(with) > 1 && laten
 func newErrorFinder(set *rules.Set, now time.Time) func(*Client) []*rules.Rule {
 	old, next := set.Evaluator(now), set.Evaluator(now)
 	return func(c *Client) (out []*rules.Rule) {
-		before := old.Evaluate(&c.before.Report, c.before.Silent).Verdicts
-		after := next.Evaluate(&c.after.Report, c.after.Silent).Verdicts
+		before, after := c.before.verdicts(old), c.after.verdicts(next)
 		for i := range set.Rules {
 			if r := &set.Rules[i]; r.Severity == "error" && after[i] == rules.Violated && before[i] != rules.Violated {
 				out = append(out, r)
@@ -205,6 +203,13 @@ func newErrorFinder(set *rules.Set, now time.Time) func(*Client) []*rules.Rule {
 		}
 		return out
 	}
+}
+
+// verdicts evaluates the report that the client would send.
+func (p prediction) verdicts(e *rules.Evaluator) []rules.Verdict {
+	r := p.client.Report
+	r.Overrides = p.states
+	return e.Evaluate(&r, p.client.Silent).Verdicts
 }
 
 // WarnOfUnmaskedRules adds a note for each rule of severity error that clients violate with their configured values. It

@@ -18,11 +18,11 @@ func (p *Plan) AddQuotas(quotas []kadm.DescribedClientQuota) {
 	var users []string
 	for _, c := range p.Clients {
 		applies := func(q kadm.DescribedClientQuota) bool {
-			possible, _ := matchQuota(c.before, q.Entity)
+			possible, _ := matchQuota(c.report, q.Entity)
 			return possible && len(q.Values) > 0
 		}
-		if shortensSession(c) && slices.ContainsFunc(index.Candidates(c.before), applies) {
-			users = append(users, c.before.User)
+		if shortensSession(c) && slices.ContainsFunc(index.Candidates(c.report), applies) {
+			users = append(users, c.report.User)
 		}
 	}
 	slices.Sort(users)

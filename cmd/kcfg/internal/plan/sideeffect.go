@@ -182,9 +182,9 @@ func (p *Plan) weakerCodecs() (always, unlessRollback Findings) {
 	changed := fleet.NewOverrideIndex(influencing(p.changed, []string{dynconfig.CompressionType}))
 	for _, c := range p.Clients {
 		if c.Key == dynconfig.CompressionType && c.InForce != c.Own {
-			text, _ := c.before.Config("batch.size")
+			text, _ := c.report.Config("batch.size")
 			batchSize, _ := strconv.Atoi(text)
-			setsOwnCodec := changed.ContainsFunc(&c.before.Report, func(o *dynconfig.Override) bool { return setsCodec(*o) })
+			setsOwnCodec := changed.ContainsFunc(&c.report.Report, func(o *dynconfig.Override) bool { return setsCodec(*o) })
 			clientCounts[codecSwitch{
 				from:         c.predictedNow,
 				to:           c.InForce,

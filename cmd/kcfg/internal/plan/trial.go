@@ -222,8 +222,8 @@ func (r *Request) outsideCanary(cluster *Cluster, entities []dynconfig.Entity, p
 func (r *Request) unmasked(cluster *Cluster, trials []dynconfig.Override) []Client {
 	stored := newIndex(cluster.All)
 	return slices.DeleteFunc(cluster.reachedBy(trials), func(c Client) bool {
-		s := findOverride(predict(c.after, stored.targeting(c.after), cluster.Now).Overrides, c.Key)
-		return r.ClientID == nil && s != nil && s.Entity == "client-id" && s.State == pushconfig.Applied
+		s := predict(c.report, stored.targeting(c.report), cluster.Now).state(c.Key)
+		return r.ClientID == nil && s.Entity == "client-id" && s.State == pushconfig.Applied
 	})
 }
 

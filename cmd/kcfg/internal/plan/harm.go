@@ -16,7 +16,6 @@ type harm struct {
 	guard   string   // the guard whose --force accepts the harm
 	keys    []string // the keys that the harm depends on
 	effect  string   // completes a sentence whose subject is the values of those keys
-	isNamed bool     // the plan already has a finding about this harm
 	isWorse func(with, without prediction) bool
 }
 
@@ -43,8 +42,8 @@ const afterRestart = "after a restart into a canary"
 func (p *Plan) addedHarm(cluster *Cluster, set *rules.Set, named Findings) (out Findings) {
 	var harms []harm
 	var keys []string
-	for _, h := range knownHarms(set, cluster.Now, named) {
-		if !h.isNamed && len(influencing(p.changed, h.keys)) > 0 {
+	for _, h := range unnamedHarms(set, cluster.Now, named) {
+		if len(influencing(p.changed, h.keys)) > 0 {
 			harms = append(harms, h)
 			keys = append(keys, h.keys...)
 		}
@@ -193,52 +192,51 @@ func withoutRepeats(cases []harmCase) []harmCase {
 	})
 }
 
-func knownHarms(set *rules.Set, now time.Time, named Findings) []harm {
+// unnamedHarms returns the known harms about which named has no finding.
+func unnamedHarms(set *rules.Set, now time.Time, named Findings) []harm {
 	harms := []harm{{
-		guard:   acksZero,
-		keys:    []string{dynconfig.Acks},
-		effect:  "would lose records without an error when a partition leader changes",
-		isNamed: named.hasGuard(acksZero),
+		guard:  acksZero,
+		keys:   []string{dynconfig.Acks},
+		effect: "would lose records without an error when a partition leader changes",
 		isWorse: func(with, without prediction) bool {
 			return with.value(dynconfig.Acks) == "0" && without.value(dynconfig.Acks) != "0"
 		},
 	}, {
-		guard:   lateHeartbeat,
-		keys:    []string{dynconfig.HeartbeatInterval, dynconfig.SessionTimeout},
-		effect:  "would make the interval more than a third of the timeout, so one late heartbeat could end a session",
-		isNamed: named.hasGuard(lateHeartbeat),
+		guard:  lateHeartbeat,
+		keys:   []string{dynconfig.HeartbeatInterval, dynconfig.SessionTimeout},
+		effect: "would make the interval more than a third of the timeout, so one late heartbeat could end a session",
 		isWorse: func(with, without prediction) bool {
 			return lateness(with) > max(1, lateness(without), lateness(with.configured()))
 		},
 	}, {
-		guard:   weakerCodec,
-		keys:    []string{dynconfig.CompressionType},
-		effect:  "would compress less than the codec without this change, so batches may fail with MESSAGE_TOO_LARGE",
-		isNamed: named.hasGuard(weakerCodec),
+		guard:  weakerCodec,
+		keys:   []string{dynconfig.CompressionType},
+		effect: "would compress less than the codec without this change, so batches may fail with MESSAGE_TOO_LARGE",
 		isWorse: func(with, without prediction) bool {
 			const key = dynconfig.CompressionType
 			return with.value(key) != with.configured().value(key) && codecStrength[with.value(key)] < codecStrength[without.value(key)]
 		},
 	}}
+	harms = slices.DeleteFunc(harms, func(h harm) bool { return named.hasGuard(h.guard) })
 	for i := range set.Rules {
-		if r := &set.Rules[i]; r.Severity == "error" {
-			harms = append(harms, ruleHarm(set, r, now, named))
+		r := &set.Rules[i]
+		namesRule := func(f Finding) bool {
+			return strings.HasSuffix(f.Text, violationText(r)) || f.Text == unmaskedText(r.Name)
+		}
+		if r.Severity == "error" && !slices.ContainsFunc(named, namesRule) {
+			harms = append(harms, ruleHarm(set, r, now))
 		}
 	}
 	return harms
 }
 
 // ruleHarm returns the harm of violating a rule.
-func ruleHarm(set *rules.Set, r *rules.Rule, now time.Time, named Findings) harm {
-	namesRule := func(f Finding) bool {
-		return strings.HasSuffix(f.Text, violationText(r)) || f.Text == unmaskedText(r.Name)
-	}
+func ruleHarm(set *rules.Set, r *rules.Rule, now time.Time) harm {
 	evaluator := set.RuleEvaluator(r, now)
 	return harm{
-		guard:   newViolation,
-		keys:    slices.DeleteFunc(dynconfig.AllKeys(), func(key string) bool { return !r.DependsOnOverride(key) }),
-		effect:  "would violate the rule " + r.Name,
-		isNamed: slices.ContainsFunc(named, namesRule),
+		guard:  newViolation,
+		keys:   slices.DeleteFunc(dynconfig.AllKeys(), func(key string) bool { return !r.DependsOnOverride(key) }),
+		effect: "would violate the rule " + r.Name,
 		isWorse: func(with, without prediction) bool {
 			c := with.client
 			return evaluator.Violates(&c.Report, with.states, c.Silent) && !evaluator.Violates(&c.Report, without.states, c.Silent)

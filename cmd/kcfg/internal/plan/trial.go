@@ -131,9 +131,6 @@ func (r *Request) trialDeadline(cluster *Cluster, entities []dynconfig.Entity) (
 // keptDeadline returns the earliest end of the trials that the request narrows, or zero unless it narrows every trial
 // that it replaces. A narrowing must neither be blocked nor remove the end, even if the operator omits --for.
 func (r *Request) keptDeadline(cluster *Cluster, entities []dynconfig.Entity) (until time.Time) {
-	if r.Percent == 0 {
-		return until
-	}
 	keys := r.Keys()
 	for _, e := range entities {
 		for _, key := range keys {

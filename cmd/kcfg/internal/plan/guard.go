@@ -167,7 +167,7 @@ func editsFallbackToZero(o dynconfig.Override) bool {
 func zeroPercent(s dynconfig.Setting) (percent int) {
 	trialPercent := 0
 	if s.Trial != nil {
-		trialPercent = percentOf(s.Trial)
+		trialPercent = fleet.PercentOf(s.Trial)
 		if orEmpty(s.Trial.Value) == "0" {
 			percent = trialPercent
 		}
@@ -275,7 +275,7 @@ func (cluster *Cluster) reducesTrial(o dynconfig.Override) bool {
 		return false
 	case next == nil:
 		return true
-	case orEmpty(next.Value) != orEmpty(old.Value) || percentOf(next) > percentOf(old):
+	case orEmpty(next.Value) != orEmpty(old.Value) || fleet.PercentOf(next) > fleet.PercentOf(old):
 		return false
 	case old.Until.IsZero() || next.Until.IsZero():
 		return old.Until.IsZero()
@@ -285,10 +285,8 @@ func (cluster *Cluster) reducesTrial(o dynconfig.Override) bool {
 	// An operator narrows a canary by repeating its command, and the same --for then moves the end.
 	const writeDelay = time.Minute // between the time from which the old end was computed and the old trial's origin
 	origin := cluster.trialOrigin(o.Target())
-	return percentOf(next) < percentOf(old) && !origin.At.IsZero() && next.Until.Sub(cluster.Now) <= old.Until.Sub(origin.At)+writeDelay
+	return fleet.PercentOf(next) < fleet.PercentOf(old) && !origin.At.IsZero() && next.Until.Sub(cluster.Now) <= old.Until.Sub(origin.At)+writeDelay
 }
-
-func percentOf(t *dynconfig.Trial) int { return cmp.Or(t.Percent, 100) }
 
 // failingTargets returns the changed targets that had a value with which brokers reject batches. A silent client
 // counts, because the outage may have stopped its reports.

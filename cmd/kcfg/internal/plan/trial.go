@@ -136,7 +136,7 @@ func (r *Request) keptDeadline(cluster *Cluster, entities []dynconfig.Entity) (u
 		for _, key := range keys {
 			switch o := cluster.Stored(dynconfig.Target{Entity: e, Key: key}); {
 			case o.Trial == nil:
-			case !r.continuesTrial(o) || r.Percent >= percentOf(o.Trial):
+			case !r.continuesTrial(o) || r.Percent >= fleet.PercentOf(o.Trial):
 				return time.Time{}
 			case !o.Trial.Until.IsZero() && (until.IsZero() || o.Trial.Until.Before(until)):
 				until = o.Trial.Until

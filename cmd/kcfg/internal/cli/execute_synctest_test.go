@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync"
 	"testing"
 	"testing/iotest"
 	"time"
@@ -96,6 +97,19 @@ func TestAlterShowsANewPlanAfterAConflict(t *testing.T) {
 		assert.Equal(t, exitOK, r.code, r.err)
 		assert.Contains(t, r.err, "The updated plan follows")
 		assert.Regexp(t, `heartbeat.interval.ms +- +2006\n(.*\n)+.*heartbeat.interval.ms +2005 +2006\n`, r.out)
+	})
+}
+
+func TestResumeShowsANewPlanIfAnOverrideIsSetAtThePrompt(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("one", nil))
+		fx.mustRun("suspend", "--yes")
+		alter := sync.OnceFunc(func() { fx.mustRun("alter", "--user", "alice", "--set", "heartbeat.interval.ms=2005", "--yes") })
+		r := fx.runInteractive(slowReader{alter, iotest.OneByteReader(strings.NewReader(strings.Repeat("yes\n", 2)))}, "resume")
+		assert.Equal(t, exitOK, r.code, r.err)
+		assert.Contains(t, r.err, "The updated plan follows")
+		assert.Regexp(t, `No override is set(.*\n)+.*heartbeat.interval.ms +- +2005\n`, r.out)
 	})
 }
 

@@ -203,7 +203,7 @@ func (a *Client) Suspend(ctx context.Context, c Change, suspended bool) error {
 		err = unsupportedOverRPC("suspension")
 	}
 	if err == nil {
-		_, err = a.setHeader(ctx, c, func(h *dynconfig.Header) { h.Suspended = suspended })
+		_, err = a.setHeader(ctx, false, c, func(h *dynconfig.Header) { h.Suspended = suspended })
 	}
 	return errtext.Public(err)
 }

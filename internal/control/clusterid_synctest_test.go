@@ -153,7 +153,7 @@ func TestALookupSkipsBrokersOfAnotherCluster(t *testing.T) {
 			found, err := c.discover(application)
 			require.NoError(t, err)
 			assert.Equal(t, "kfake", found)
-			header, err := op.SetHeader(t.Context(), true, "", "", func(*dynconfig.Header) {})
+			header, err := op.SetHeader(t.Context(), true, true, "", "", func(*dynconfig.Header) {})
 			require.NoError(t, err)
 			assert.Equal(t, "kfake", header.Cluster)
 		}

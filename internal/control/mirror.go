@@ -16,13 +16,11 @@ import (
 func (l *overridesLog) hasMirroredHeader() bool { return l.mirroredInterval > 0 }
 
 // isMirrored reports whether the topic needs a setup because a mirror has written to it.
-func (l *overridesLog) isMirrored() bool {
-	return l.hasMirroredHeader() || l.hasMirroredOverride || len(l.mirrored) > 0
-}
+func (l *overridesLog) isMirrored() bool { return l.hasMirroredRecord || len(l.mirrored) > 0 }
 
 // noteMirrored records the key of another cluster's override.
 func (l *overridesLog) noteMirrored(recordKey []byte) {
-	l.hasMirroredOverride = true
+	l.hasMirroredRecord = true
 	_, _, _ = dynconfig.ParseRecord(l.cluster, recordKey, nil, func(e dynconfig.Entity, key string) bool {
 		target := dynconfig.Target{Entity: e, Key: key}
 		if _, ok := l.latest[target]; ok {

@@ -110,7 +110,7 @@ func TestWritesFailIfTheTopicGrewAfterTheirRead(t *testing.T) {
 			return s.Alter(ctx, snapshot, ours)
 		},
 		"SetHeader": func(ctx context.Context, s *control.Operator, _ control.OverridesLog, afterRead func()) error {
-			_, err := s.SetHeader(ctx, false, "", "", func(h *dynconfig.Header) {
+			_, err := s.SetHeader(ctx, true, false, "", "", func(h *dynconfig.Header) {
 				afterRead()
 				h.Suspended = true
 			})

@@ -22,7 +22,7 @@ func TestCommandsWarnOnceOfAMirroredHeaderUntilSetupReplacesIt(t *testing.T) {
 		r.Key, r.Value = (&dynconfig.Header{Version: 1, Cluster: "east", IntervalMillis: 60_000}).Encode()
 		require.NoError(fx, cl.ProduceSync(fx.Context(), r).FirstErr())
 
-		for _, args := range []string{"status", "status --output json", "describe --entity-type users", "describe --entity-type overrides", "setup"} {
+		for _, args := range []string{"status", "status --output json", "describe --entity-type users", "describe --entity-type overrides", "suspend -y", "resume -y", "setup"} {
 			got := fx.runLine(args)
 			assert.Equal(fx, exitOK, got.code, args)
 			assert.Regexp(fx, `^kcfg: topic _kcfg_dynamic_configs .*exclude the topic from the mirror, and then run "kcfg setup"\n$`, got.err, args)
@@ -44,7 +44,7 @@ func TestCommandsWarnOfAMirroredOverrideUntilSetupHasRun(t *testing.T) {
 			r := &kgo.Record{Topic: "_kcfg_dynamic_configs"}
 			r.Key, r.Value = (&dynconfig.Override{Entity: dynconfig.User(user), Key: "acks"}).Encode("east")
 			require.NoError(fx, cl.ProduceSync(fx.Context(), r).FirstErr())
-			for _, line := range []string{"suspend -y", "resume -y"} {
+			for _, line := range []string{"suspend -y", "suspend -y", "resume -y", "resume -y"} {
 				require.Equal(fx, exitOK, fx.runLine(line).code, line)
 			}
 			assert.Contains(fx, fx.run("history").err, "exclude the topic from the mirror", user)

@@ -87,6 +87,19 @@ func TestAClosedClientDoesNotVouchForItsOtherTrials(t *testing.T) {
 	})
 }
 
+func TestAClientThatClosedBeforeATrialDoesNotBlockItsConfirmation(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user alice --set acks=all --yes --force unknown-target")
+		fx.closeFailingProducer()
+		fx.newLeaderAckProducer(kgo.ConsumeTopics("orders"), kgo.ClientID("reader"))
+		time.Sleep(time.Minute)
+		fx.mustRunLine("alter --user alice --set fetch.min.bytes=2 --for 2h --yes")
+		time.Sleep(6 * time.Minute)
+		fx.mustRunLine("confirm --user alice --yes")
+	})
+}
+
 func TestAClosedClientStillFailsStatusAfterASetup(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")

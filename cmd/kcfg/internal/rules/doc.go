@@ -17,7 +17,7 @@
 //
 //	producer, consumer, share, admin    the kind of client; several can be true
 //	inGroup                             the client has a group ID, even if the ID is withheld
-//	silent                              the client's report is overdue, and it has not closed
+//	silent                              the client's report is overdue
 //	software, softwareVersion           kgo, java or librdkafka, and a version such as v1.22.4
 //	user, host, application             as reported
 //	owner                               the client's owner according to the rules file, or ""

@@ -11,10 +11,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/client"
 )
 
-// closeFailingProducer runs a producer whose records the brokers reject, and closes it.
+// closeFailingProducer calls failAndClose for a new producer of alice.
 func (fx *fixture) closeFailingProducer() {
+	fx.failAndClose(fx.newLeaderAckProducer(kgo.RecordRetries(3), kgo.ConsumeTopics("orders")))
+}
+
+// failAndClose makes the brokers reject a producer's record, and closes the producer.
+func (fx *fixture) failAndClose(cl *client.Client) {
 	id := fx.kfake.TopicInfo("orders").TopicID
 	intercept(fx, kmsg.Produce, func(r *kmsg.ProduceRequest) kmsg.Response {
 		if r.Topics[0].TopicID != id {
@@ -23,7 +30,6 @@ func (fx *fixture) closeFailingProducer() {
 		partitions := []kmsg.ProduceResponseTopicPartition{{ErrorCode: kerr.NotEnoughReplicas.Code}}
 		return &kmsg.ProduceResponse{Version: r.Version, Topics: []kmsg.ProduceResponseTopic{{TopicID: id, Partitions: partitions}}}
 	})
-	cl := fx.newLeaderAckProducer(kgo.RecordRetries(3), kgo.ConsumeTopics("orders"))
 	time.Sleep(30 * time.Second) // for the first fetch
 	require.Error(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 	cl.Close()
@@ -97,6 +103,19 @@ func TestAClientThatClosedBeforeATrialDoesNotBlockItsConfirmation(t *testing.T) 
 		fx.mustRunLine("alter --user alice --set fetch.min.bytes=2 --for 2h --yes")
 		time.Sleep(6 * time.Minute)
 		fx.mustRunLine("confirm --user alice --yes")
+	})
+}
+
+func TestAClientThatClosedBeforeACanaryIsNoMemberOfIt(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user bob --set acks=all --yes --force unknown-target")
+		fx.failAndClose(fx.newClientIn(1, "bob", kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.RecordRetries(3), kgo.ConsumeTopics("orders")))
+		fx.newClientIn(0, "alice", kgo.ConsumeTopics("orders"))
+		time.Sleep(time.Minute)
+		fx.mustRunLine("alter --all-users --set fetch.min.bytes=2 --percent 30 --yes")
+		time.Sleep(6 * time.Minute)
+		fx.mustRunLine("confirm --yes")
 	})
 }
 

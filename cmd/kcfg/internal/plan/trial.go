@@ -177,7 +177,7 @@ func (r *Request) trialSize(cluster *Cluster, entities []dynconfig.Entity, all [
 // all. The value may have stopped or crashed them, and repeating or narrowing the canary must not hide that.
 func (r *Request) outsideCanary(cluster *Cluster, entities []dynconfig.Entity, percent int) map[dynconfig.Target]bool {
 	trials := r.trials(entities, percent)
-	hasClient := targetsOf(r.unmasked(cluster, trials))
+	hasClient := targetsOf(slices.DeleteFunc(r.unmasked(cluster, trials), func(c Client) bool { return c.report.Closed }))
 	if len(hasClient) == 0 {
 		return nil
 	}

@@ -18,10 +18,16 @@ import (
 
 // Reports holds the latest report of each client in a cluster.
 type Reports struct {
-	// Clients is sorted by client ID, then by instance.
+	// Clients is sorted by client ID, then by instance. It includes a client that was closed while an override
+	// had a Problem, for four intervals.
 	Clients []ClientReport
+	// Closed holds the last reports of the other closed clients, in the same order. Of the clients with the same
+	// user, client ID, program and kind, it has only the newest.
+	Closed []ClientReport
+	// ClosedSince is the start of the time that Closed covers: four of the cluster's intervals, and at least 5 minutes.
+	ClosedSince time.Time
 	// Skipped counts invalid records, and reports that exceed the memory limit of roughly 100,000
-	// reports.
+	// reports. Closed clients have a limit of their own.
 	Skipped int
 }
 
@@ -57,23 +63,23 @@ func (a *Client) ReportsWithInterval(ctx context.Context, interval time.Duration
 	return a.readReports(ctx, operator)
 }
 
-func (a *Client) readReports(ctx context.Context, operator *control.Operator) (out Reports, err error) {
+func (a *Client) readReports(ctx context.Context, operator *control.Operator) (Reports, error) {
 	began := time.Now()
 	var all map[string]control.ReceivedReport
-	err = a.useOperator(ctx, operator, func(operator *control.Operator) error {
-		reports, skipped, err := operator.ReadReports(ctx)
+	var skipped int
+	var interval time.Duration
+	err := a.useOperator(ctx, operator, func(operator *control.Operator) error {
+		reports, n, err := operator.ReadReports(ctx)
 		if reports != nil { // otherwise, keep the partial result of an earlier attempt
-			all = reports
-			out.Skipped = skipped
+			all, skipped, interval = reports, n, operator.Interval()
 		}
 		return err
 	})
-	out.Clients = listedClients(all, control.StartOfRead(began, a.Now()))
-	return out, errtext.Public(err)
+	return listReports(all, skipped, interval, control.StartOfRead(began, a.Now())), errtext.Public(err)
 }
 
-// listedClients returns the clients whose reports had not expired at readStart, sorted as in Reports.Clients.
-func listedClients(all map[string]control.ReceivedReport, readStart time.Time) []ClientReport {
+// listReports returns the reports that had not expired at readStart.
+func listReports(all map[string]control.ReceivedReport, skipped int, clusterInterval time.Duration, readStart time.Time) Reports {
 	sorted := slices.AppendSeq(make([]control.ReceivedReport, 0, len(all)), maps.Values(all))
 	slices.SortFunc(sorted, func(x, y control.ReceivedReport) int { // a ClientReport is too large to sort quickly
 		if x.ClientID != y.ClientID {
@@ -81,14 +87,18 @@ func listedClients(all map[string]control.ReceivedReport, readStart time.Time) [
 		}
 		return strings.Compare(x.Instance, y.Instance)
 	})
-	out := make([]ClientReport, 0, len(all))
+	out := Reports{Clients: make([]ClientReport, 0, len(all)), Skipped: skipped}
+	out.ClosedSince = readStart.Add(-control.ClosedReportAge(clusterInterval)) // a short job may not have learned the interval
 	for _, r := range sorted {
 		interval := time.Duration(r.IntervalMillis) * time.Millisecond
 		if interval <= 0 {
 			interval = control.DefaultInterval
 		}
-		if missedIntervals := readStart.Sub(r.At) / interval; missedIntervals < control.MissedIntervals {
-			out = append(out, ClientReport{*r.Report, r.At, missedIntervals >= 2 && !r.Closed})
+		switch missedIntervals := readStart.Sub(r.At) / interval; {
+		case missedIntervals < control.MissedIntervals && (!r.Closed || r.IsFailing()):
+			out.Clients = append(out.Clients, ClientReport{*r.Report, r.At, missedIntervals >= 2 && !r.Closed})
+		case r.Closed && r.At.After(out.ClosedSince):
+			out.Closed = append(out.Closed, ClientReport{*r.Report, r.At, false})
 		}
 	}
 	return out
@@ -154,7 +164,7 @@ func (a *Client) Follow() *Follower {
 func (f *Follower) Read(ctx context.Context) (r Reports, o Overrides, err error) {
 	began := time.Now()
 	all, skipped, err := f.operator.ReadReports(ctx)
-	r = Reports{listedClients(all, control.StartOfRead(began, f.operator.Now())), skipped}
+	r = listReports(all, skipped, f.operator.Interval(), control.StartOfRead(began, f.operator.Now()))
 	l, logErr := f.operator.ReadLog(ctx)
 	f.reportsErr = errtext.Public(err)
 	f.overridesErr = errtext.Public(logErr)

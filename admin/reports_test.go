@@ -190,3 +190,55 @@ func TestReportsThatBrokersCompressAreRead(t *testing.T) {
 	assert.Len(t, got, n)
 	assert.Zero(t, skipped)
 }
+
+func instancesOf(reports []admin.ClientReport) (out []string) {
+	for i := range reports {
+		out = append(out, reports[i].Instance)
+	}
+	return out
+}
+
+func closedJob(r *pushconfig.Report) {
+	r.ClientID, r.Kind, r.Closed, r.IntervalMillis = "job", pushconfig.Producer, true, minute.Milliseconds()
+}
+
+func failingJob(r *pushconfig.Report) {
+	closedJob(r)
+	r.Overrides = []pushconfig.Override{{Key: "acks", Value: "all", State: pushconfig.Applied, Problem: "NOT_ENOUGH_REPLICAS"}}
+}
+
+func TestReportsListsClosedClientsSeparatelyUnlessTheyAreFailing(t *testing.T) {
+	r := newReportWriter(t)
+	r.write(1, "expired", encodeReport("expired", func(r *pushconfig.Report) { closedJob(r); r.ClientID = "other" }), 21*minute)
+	r.write(1, "consumer", encodeReport("consumer", func(r *pushconfig.Report) { closedJob(r); r.Kind = pushconfig.Consumer }), 19*minute)
+	r.write(1, "failed", encodeReport("failed", failingJob), 5*minute)
+	r.write(1, "failing", encodeReport("failing", failingJob), 3*minute)
+	r.write(1, "older", encodeReport("older", nil), 3*minute)
+	r.write(2, "older", encodeReport("older", closedJob), 2*minute)
+	r.write(1, "newer", encodeReport("newer", closedJob), minute)
+	r.write(1, "newer", encodeReport("newer", nil), minute) // it was in flight
+	r.write(1, "running", encodeReport("running", nil), 0)
+	got, err := r.Admin.Reports(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, []string{"failing", "running"}, instancesOf(got.Clients))
+	assert.Equal(t, []string{"consumer", "failed", "newer"}, instancesOf(got.Closed))
+	assert.WithinDuration(t, time.Now().Add(-20*minute), got.ClosedSince, minute)
+}
+
+func TestClosedReportsDoNotCrowdOutRunningOrFailingClients(t *testing.T) {
+	r := newReportWriter(t)
+	padding := strings.Repeat("x", 60_000)
+	r.write(0, "failing", encodeReport("failing", failingJob), minute)
+	const closed = 600
+	for i := range closed {
+		id := fmt.Sprintf("%03d", i)
+		r.write(0, id, encodeReport(id, func(r *pushconfig.Report) { r.Closed, r.Software = true, padding }), 0)
+	}
+	r.write(0, "running", encodeReport("running", func(r *pushconfig.Report) { r.Software = padding }), 0)
+	got, err := r.Admin.Reports(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, []string{"failing", "running"}, instancesOf(got.Clients))
+	require.Positive(t, got.Skipped)
+	require.Len(t, got.Closed, closed-got.Skipped)
+	assert.Equal(t, fmt.Sprintf("%03d", got.Skipped), got.Closed[0].Instance, "the oldest reports are dropped")
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 // These limits bound the memory used for one partition.
 const (
 	maxDecodedBytes    = 32 << 20 // decoded reports, as JSON size plus overhead; enough for 9,000 clients
+	maxClosedBytes     = 32 << 20 // likewise, for closed clients, so that they never take the place of running ones
 	maxUndecodedBytes  = 8 << 20  // reports that are not decoded yet, measured in the same way
 	reportOverhead     = 512      // bytes added to the size of each report
 	maxTombstones      = 100_000  // also limits the number of replaced offsets
@@ -37,8 +39,9 @@ type partitionReports struct {
 	cluster      string
 	cursor       cursor
 	latest       map[string]ReceivedReport // by instance ID; nil before the first read
-	deregistered map[string]ReceivedReport // the tombstones, which have no Report; an instance ID is never reused
-	undecoded    map[string]rawReport      // records newer than those in latest, by instance ID
+	deregistered map[string]ReceivedReport // the last records of closed clients, without a Report; an instance ID is never reused
+	closed       closedReports
+	undecoded    map[string]rawReport // records newer than those in latest, by instance ID
 	skipped      int
 	knownSince   time.Time // older records were dropped or never read
 
@@ -53,6 +56,7 @@ type rawReport struct {
 	value     []byte
 	timestamp time.Time
 	offset    int64
+	isLast    bool // see isLastRecord
 }
 
 // update reads up to the partition's current end. After an error, the next call continues where this call
@@ -84,6 +88,7 @@ func (p *partitionReports) update(ctx context.Context, op *Operator, partition i
 			replaced:     make(map[int64]bool),
 			latest:       make(map[string]ReceivedReport),
 			deregistered: make(map[string]ReceivedReport),
+			closed:       make(closedReports),
 			undecoded:    make(map[string]rawReport),
 		}
 		p.cursor.isFollowed = op.follows
@@ -157,20 +162,21 @@ func (p *partitionReports) addRecords(records []*kgo.Record, skipErr error) {
 		}
 		instance := string(r.Key)
 		previous, hasUndecoded := p.undecoded[instance]
+		isLast := isLastRecord(r.Value)
 		switch {
 		case len(instance) > maxInstanceIDBytes:
 			p.skipped++
 			continue
-		case hasUndecoded && len(previous.value) == 0: // this report was in flight when the client deregistered
+		case previous.isLast: // this report is older, or was in flight when the client closed
 			continue
-		case len(r.Value) > 0 && r.Offset < max(previous.offset, p.latest[instance].offset):
+		case !isLast && r.Offset < max(previous.offset, p.latest[instance].offset):
 			// The older intervals are read last, so a newer report may already have been read.
 			continue
 		case !hasUndecoded:
 			p.undecodedBytes += reportOverhead
 		}
 		p.undecodedBytes += len(r.Value) - len(previous.value)
-		p.undecoded[instance] = rawReport{append(previous.value[:0], r.Value...), r.Timestamp, r.Offset}
+		p.undecoded[instance] = rawReport{append(previous.value[:0], r.Value...), r.Timestamp, r.Offset, isLast}
 	}
 	if p.undecodedBytes > maxUndecodedBytes {
 		p.decode()
@@ -202,6 +208,7 @@ func (p *partitionReports) noteReplaced(r *kgo.Record) {
 // either. Retention may then delete them without invalidating the cursor.
 func (p *partitionReports) dropBefore(since time.Time) {
 	p.cursor.oldestUsed = p.cursor.next
+	maps.DeleteFunc(p.closed, func(_ closedKey, r ReceivedReport) bool { return r.At.Before(since) })
 	for _, records := range []map[string]ReceivedReport{p.latest, p.deregistered} {
 		for instance, r := range records {
 			if r.At.Before(since) {
@@ -215,28 +222,40 @@ func (p *partitionReports) dropBefore(since time.Time) {
 	}
 }
 
-// decode moves the undecoded records to latest or deregistered. It skips reports that are invalid or that
-// would exceed maxDecodedBytes.
+// decode moves the undecoded records to latest, closed or deregistered. It skips reports that are invalid or that
+// would exceed the limits.
 func (p *partitionReports) decode() {
 	for instance, raw := range p.undecoded {
-		previous := p.latest[instance]
 		if len(raw.value) == 0 {
-			p.latestBytes -= previous.size
-			delete(p.latest, instance)
-			if len(p.deregistered) < maxTombstones {
-				p.deregistered[instance] = ReceivedReport{At: raw.timestamp, offset: raw.offset}
-			}
+			p.deregister(instance, raw)
 			continue
 		}
 		report, err := pushconfig.ParseReport(raw.value)
-		size := reportOverhead + len(raw.value)
-		if err != nil || report.Instance != instance || report.Cluster != p.cluster || p.latestBytes-previous.size+size > maxDecodedBytes {
+		received := ReceivedReport{report, raw.timestamp, raw.offset, reportOverhead + len(raw.value)}
+		latestBytes := p.latestBytes - p.latest[instance].size + received.size
+		switch {
+		case err != nil || report.Instance != instance || report.Cluster != p.cluster:
 			p.skipped++
-			continue
+		case report.Closed:
+			p.deregister(instance, raw)
+			p.closed.add(received)
+		case latestBytes > maxDecodedBytes:
+			p.skipped++
+		default:
+			p.latestBytes = latestBytes
+			p.latest[instance] = received
 		}
-		p.latestBytes += size - previous.size
-		p.latest[instance] = ReceivedReport{report, raw.timestamp, raw.offset, size}
 	}
+	p.skipped += p.closed.trim(maxClosedBytes)
 	clear(p.undecoded)
 	p.undecodedBytes = 0
+}
+
+// deregister drops the report of a client that has closed. last is its tombstone or closed report.
+func (p *partitionReports) deregister(instance string, last rawReport) {
+	p.latestBytes -= p.latest[instance].size
+	delete(p.latest, instance)
+	if len(p.deregistered) < maxTombstones {
+		p.deregistered[instance] = ReceivedReport{At: last.timestamp, offset: last.offset}
+	}
 }

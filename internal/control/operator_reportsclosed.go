@@ -1,0 +1,75 @@
+package control
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+// ClosedReportAge returns how long readers list the report of a closed client, on a cluster with the given interval.
+func ClosedReportAge(interval time.Duration) time.Duration {
+	return max(MissedIntervals*interval, DefaultInterval)
+}
+
+// IsFailing reports whether an override of the client has a problem.
+func (r ReceivedReport) IsFailing() bool {
+	return slices.ContainsFunc(r.Overrides, func(o pushconfig.Override) bool { return o.Problem != "" })
+}
+
+// isLastRecord reports whether a record is a tombstone, or a closed report as kcfg's own writers encode it.
+func isLastRecord(value []byte) bool {
+	return len(value) == 0 || bytes.Contains(value, []byte(`"closed":true`))
+}
+
+// closedReports holds the newest report of each set of similar closed clients. A deployment or a frequent job
+// therefore takes little memory.
+type closedReports map[closedKey]ReceivedReport
+
+type closedKey struct {
+	user, clientID                          string
+	application, mainClass, applicationName string
+	kind                                    pushconfig.Kind
+	instance                                string // set if no other client can stand for this one
+}
+
+func (c closedReports) add(r ReceivedReport) {
+	key := closedKey{r.User, r.ClientID, r.Application, r.MainClass, r.ApplicationName, r.Kind, ""}
+	if r.IsFailing() || r.Withheld.User != "" || r.Withheld.ClientID != "" {
+		key.instance = r.Instance
+	}
+	if previous, ok := c[key]; !ok || compareAge(r, previous) < 0 {
+		c[key] = r
+	}
+}
+
+// compareAge orders reports from the newest to the oldest.
+func compareAge(a, b ReceivedReport) int {
+	return cmp.Or(b.At.Compare(a.At), cmp.Compare(b.offset, a.offset))
+}
+
+// trim drops reports until the rest fits into maxBytes, and returns how many it dropped. It keeps the failing clients
+// first, and then the newest.
+func (c closedReports) trim(maxBytes int) (dropped int) {
+	total := 0
+	for _, r := range c {
+		total += r.size
+	}
+	if total <= maxBytes {
+		return 0
+	}
+	oldestFirst := slices.SortedFunc(maps.Keys(c), func(a, b closedKey) int { return compareAge(c[b], c[a]) })
+	for _, isFailing := range []bool{false, true} {
+		for _, key := range oldestFirst {
+			if r, ok := c[key]; ok && total > maxBytes && r.IsFailing() == isFailing {
+				total -= r.size
+				delete(c, key)
+				dropped++
+			}
+		}
+	}
+	return dropped
+}

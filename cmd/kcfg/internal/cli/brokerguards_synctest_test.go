@@ -32,6 +32,19 @@ func TestRetentionResetStopsOnlyAChangeThatShortensTheRetention(t *testing.T) {
 		return config{Name: key, Value: &value, Source: source}
 	}
 	month := has("log.retention.hours", "720", static)
+	// masked is how Kafka describes a broker that has a dynamic log.retention.ms, and the given key in its properties file.
+	masked := func(key, value string) []config {
+		configs := []config{has("log.retention.hours", "168", clusterWide), has("log.retention.ms", "5", clusterWide)}
+		for i := range configs {
+			configs[i].ConfigSynonyms = []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{
+				{Name: "log.retention.ms", Value: new("5"), Source: clusterWide},
+				{Name: key, Value: &value, Source: static},
+				{Name: "log.retention.hours", Value: new("168"), Source: kmsg.ConfigSourceDefaultConfig},
+			}
+		}
+		return configs
+	}
+	const deletion = "--broker-defaults --delete log.retention.ms"
 	old := kversion.V3_6_0()
 	for name, tt := range map[string]struct {
 		versions   *kversion.Versions
@@ -49,7 +62,9 @@ func TestRetentionResetStopsOnlyAChangeThatShortensTheRetention(t *testing.T) {
 		"hours":                      {old, []config{month}, defaults, "log.retention.ms=2592000000"},
 		"one broker":                 {old, []config{month}, "--broker 0 --set compression.type=lz4", "log.retention.ms=2592000000"},
 		"no limit":                   {old, []config{has("log.retention.hours", "-1", static)}, defaults, "log.retention.ms=-1"},
-		"deleted milliseconds":       {old, []config{month, has("log.retention.ms", "5", clusterWide)}, "--broker-defaults --delete log.retention.ms", "retention-reset"},
+		"masked hours":               {old, masked("log.retention.hours", "720"), deletion, "replace the deletion with --set log.retention.ms=2592000000"},
+		"masked minutes":             {old, masked("log.retention.minutes", "43200 "), deletion, "log.retention.ms=2592000000"},
+		"masked hours that are few":  {old, masked("log.retention.hours", "24"), deletion, ""},
 		"unreadable":                 {old, nil, defaults, "could not check"},
 	} {
 		t.Run(name, func(t *testing.T) {

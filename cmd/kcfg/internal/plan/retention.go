@@ -52,17 +52,19 @@ func CheckRetention(alt admin.ConfigAlteration, brokers []kmsg.DescribeConfigsRe
 	})
 	for _, broker := range brokers {
 		isRealChange := false
+		advice := "add"
 		retentions := valuesByLevel(broker, retentionKey)
 		for _, op := range alt.Ops {
 			isRealChange = isRealChange || slices.Contains(topicDefaults, op.Name) && valuesByLevel(broker, op.Name)[level] != orEmpty(op.Value)
 			if op.Name == retentionKey {
 				delete(retentions, level)
+				advice = "replace the deletion with"
 			}
 		}
 		if millis := staticRetention(broker); isRealChange && len(retentions) == 0 && (millis < 0 || millis > week.Milliseconds()) {
 			out.Block(RetentionReset, fmt.Sprintf("on Kafka before 3.7.2, and on 3.8.0, this change resets the retention of broker %s to 7 days, "+
-				"which deletes older records (KAFKA-17584). To keep that broker's retention, add --set %s=%d, but check first that every broker that you change should have it. "+
-				"Add --force %s only if every broker runs 3.7.2, or 3.8.1 or later", output.Quote(broker.ResourceName), retentionKey, millis, RetentionReset))
+				"which deletes older records (KAFKA-17584). To keep that broker's retention, %s --set %s=%d, but check first that every broker that you change should have it. "+
+				"Add --force %s only if every broker runs 3.7.2, or 3.8.1 or later", output.Quote(broker.ResourceName), advice, retentionKey, millis, RetentionReset))
 			break
 		}
 	}
@@ -90,13 +92,24 @@ func valuesByLevel(broker kmsg.DescribeConfigsResponseResource, key string) map[
 
 // staticRetention returns the milliseconds of log.retention.minutes or else log.retention.hours, or -1 for no limit. It
 // returns 0 if the broker lists neither.
+//
+// While log.retention.ms is set dynamically, a broker describes both keys with their defaults. Only the synonyms, which
+// are in order of precedence, still have the values from its properties file.
 func staticRetention(broker kmsg.DescribeConfigsResponseResource) int64 {
+	var values []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym
+	for _, c := range broker.Configs {
+		values = append(values, c.ConfigSynonyms...)
+	}
+	for _, c := range broker.Configs {
+		values = append(values, kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Name: c.Name, Value: c.Value})
+	}
 	for _, setting := range []struct {
 		key  string
 		unit time.Duration
 	}{{"log.retention.minutes", time.Minute}, {"log.retention.hours", time.Hour}} {
-		for _, c := range broker.Configs {
-			if n, err := strconv.ParseInt(orEmpty(c.Value), 10, 32); c.Name == setting.key && err == nil {
+		for _, v := range values {
+			// A synonym keeps the trailing spaces of the file.
+			if n, err := strconv.ParseInt(strings.TrimSpace(orEmpty(v.Value)), 10, 32); v.Name == setting.key && err == nil {
 				return max(-1, n*setting.unit.Milliseconds())
 			}
 		}

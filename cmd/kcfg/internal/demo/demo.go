@@ -13,6 +13,7 @@ import (
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/timex"
 )
 
@@ -41,7 +42,7 @@ func Start(ctx context.Context, prefix string, connectOpts ...kgo.Opt) (stop fun
 	}
 	// kfake ignores min.compaction.lag.ms, and would compact the history away.
 	keepForever := []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}, {Name: "retention.ms", Value: new("-1")}}
-	if _, err := kadm.NewClient(setupClient).AlterTopicConfigs(ctx, keepForever, prefix+"_kcfg_dynamic_configs"); err != nil {
+	if _, err := kadm.NewClient(setupClient).AlterTopicConfigs(ctx, keepForever, control.DefaultNames(prefix).Overrides); err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)

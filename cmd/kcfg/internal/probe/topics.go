@@ -26,7 +26,7 @@ import (
 // ReportsWarning returns a warning if the reports topic needs more than one replica, or else "". Such a topic
 // rejects the report of a failing override during the very outage that the report is about.
 func ReportsWarning(ctx context.Context, cl kmsg.Requestor, prefix string) string {
-	topic := prefix + "_kcfg_clients"
+	topic := control.DefaultNames(prefix).Reports
 	values, _, _ := MinInSync(ctx, cl, topic)
 	needed := values[topic]
 	if needed < 2 {
@@ -48,7 +48,7 @@ func prefixFlag(prefix string) string {
 func OverridesWarning(ctx context.Context, cl kmsg.Requestor, prefix string) string {
 	// A change writes to partition 0 of the overrides topic. It is a transaction, so it also writes to one partition
 	// of the coordinator's topic. For that topic, there is a warning only if even the best partition lacks replicas.
-	names := []string{prefix + "_kcfg_dynamic_configs", "__transaction_state"}
+	names := []string{control.DefaultNames(prefix).Overrides, "__transaction_state"}
 	resp, err := control.RequestMetadata(ctx, cl, names...)
 	if err != nil {
 		return ""
@@ -161,7 +161,7 @@ func Shortages(ctx context.Context, cl kmsg.Requestor, failures []fleet.Failure,
 // RetentionWarning returns a warning if records of the overrides topic expire, or else "".
 // The advice depends on the topic's header, so it then reads the topic, unless the caller has just seen the header.
 func RetentionWarning(ctx context.Context, cl *kgo.Client, adm *admin.Client, prefix string, hasSeenHeader bool) string {
-	topic := prefix + "_kcfg_dynamic_configs"
+	topic := control.DefaultNames(prefix).Overrides
 	values := TopicConfigs(ctx, cl, topic)
 	policy := values["cleanup.policy"]
 	hasLimit := isLimit(values["retention.ms"]) || isLimit(values["retention.bytes"])

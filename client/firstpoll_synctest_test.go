@@ -290,27 +290,22 @@ func TestADeadSeedDoesNotSlowTheFirstPoll(t *testing.T) {
 	})
 }
 
-func TestAShortJobPollsButLeavesNoReport(t *testing.T) {
+func TestAShortJobPollsAndReportsOnlyWhenItCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		c.Override(dynconfig.Acks, "all")
 		acks := ordersAcks(c)
-		countReports := func() (n int64) {
-			for _, p := range c.PartitionInfos(reportsTopic) {
-				n += p.HighWatermark
-			}
-			return n
-		}
 		cl := c.Client(leaderAckProducer())
 		produceOrder(t, cl)
 		time.Sleep(50 * time.Millisecond)
+		assert.Zero(t, countReports(c))
 		cl.Close()
 		assert.EqualValues(t, -1, acks.Load())
-		assert.Zero(t, countReports())
+		assert.Equal(t, 1, countReports(c))
 
 		produceOrder(t, c.Client(leaderAckProducer()))
 		time.Sleep(100 * time.Millisecond)
-		assert.EqualValues(t, 1, countReports())
+		assert.Equal(t, 2, countReports(c))
 	})
 }
 

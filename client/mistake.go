@@ -6,12 +6,12 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/errtext"
 	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/panics"
@@ -35,7 +35,7 @@ func (o *options) conflicts(cl *kgo.Client) (errs []error) {
 func hidesUser(cl *kgo.Client) bool {
 	defer panics.Handler(func(*panics.Error) {}).Recover("the SASL mechanism", nil) // the first sync reports that panic
 	if mechanisms := kgox.Option[[]sasl.Mechanism](cl, kgo.SASL); len(mechanisms) > 0 {
-		return !slices.ContainsFunc(mechanisms, func(m sasl.Mechanism) bool { return m.Name() == "PLAIN" || strings.HasPrefix(m.Name(), "SCRAM-") })
+		return !slices.ContainsFunc(mechanisms, func(m sasl.Mechanism) bool { return control.RevealsUser(m.Name()) })
 	}
 	secure := kgox.Option[*tls.Config](cl, kgo.DialTLSConfig)
 	return secure != nil && (len(secure.Certificates) > 0 || secure.GetClientCertificate != nil)

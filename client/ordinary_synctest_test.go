@@ -130,7 +130,7 @@ func TestAMemberGetsItsOverrideAfterAGatewayHasRefusedEveryJoin(t *testing.T) {
 	})
 }
 
-func TestOnlyAClientThatClosesWhileAnOverrideIsFailingLeavesItsReport(t *testing.T) {
+func TestAClientThatClosesWhileAnOverrideIsFailingStaysListedEvenAfterASimilarClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		c.Override(dynconfig.Acks, "all")

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/goleak"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	_ "github.com/kcfg-go/kcfg/internal/testenv"
 	"github.com/kcfg-go/kcfg/kcfgtest"
@@ -57,5 +58,25 @@ func TestEffectiveShowsTheAcksOfAnAcknowledgedRecord(t *testing.T) {
 			require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 			require.Equal(t, acks, cl.Status().Effective["acks"])
 		}
+	}
+}
+
+// This test takes real time, because only clusters outside of a bubble share a clock.
+func TestEachClusterGetsItsOwnClosedReport(t *testing.T) {
+	for range 2 {
+		c := kcfgtest.New(t)
+		cl, err := client.New(c.Opts())
+		require.NoError(t, err)
+		c.Report(cl.Client)
+		cl.Close()
+
+		operator, err := kgo.NewClient(c.Opts()...)
+		require.NoError(t, err)
+		t.Cleanup(operator.Close)
+		adm, err := admin.New(operator)
+		require.NoError(t, err)
+		reports, err := adm.Reports(t.Context())
+		require.NoError(t, err)
+		assert.Len(t, reports.Closed, 1)
 	}
 }

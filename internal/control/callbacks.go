@@ -175,6 +175,11 @@ func (m observingMechanism) Authenticate(ctx context.Context, host string) (_ sa
 	return safeSASLSession{s, kept, m.onPanic}, firstMessage, err
 }
 
+// RevealsUser reports whether the first message of a SASL mechanism usually names the user.
+func RevealsUser(mechanism string) bool {
+	return mechanism == "PLAIN" || strings.HasPrefix(mechanism, "SCRAM-")
+}
+
 // saslUser returns the user in the first message of PLAIN or SCRAM. It returns an empty string if the message
 // does not identify the principal.
 func saslUser(mechanism string, firstMessage []byte) string {

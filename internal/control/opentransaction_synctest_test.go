@@ -129,3 +129,28 @@ func TestEveryCheckFindsAHiddenChangeInALaterResponse(t *testing.T) {
 		require.ErrorIs(t, c.Admin.Suspend(ctx, admin.Change{ValidateOnly: true}, true), cfgerrors.ErrStale)
 	})
 }
+
+func TestAnOpenTransactionInTheReportsTopicHidesNoClient(t *testing.T) {
+	withTopics(t, "open and then aborted", func(c *cluster) {
+		read := c.follow()
+		c.produce(reportRecord("early", 0))
+		other := c.PlainClient(kgo.TransactionalID("other"), kgo.TransactionTimeout(15*time.Minute), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		require.NoError(c.T, other.BeginTransaction())
+		require.NoError(c.T, other.ProduceSync(c.T.Context(), &kgo.Record{Topic: reportsTopic, Value: []byte("x")}).FirstErr())
+		read()
+		c.produce(reportRecord("older", 0))
+		time.Sleep(6 * time.Minute) // a new reader finds these reports by their time
+		c.produce(reportRecord("recent", 0))
+
+		assertAllListed := func() {
+			want := []string{"early", "older", "recent"}
+			assert.Equal(c.T, want, c.listed())
+			followed, _ := read()
+			assert.Equal(c.T, want, instances(followed))
+			assert.Equal(c.T, 1, followed.Skipped, "a transaction's marker is no record")
+		}
+		assertAllListed()
+		require.NoError(c.T, other.EndTransaction(c.T.Context(), kgo.TryAbort))
+		assertAllListed()
+	})
+}

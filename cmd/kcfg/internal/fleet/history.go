@@ -40,15 +40,16 @@ func History(events []dynconfig.Event, now time.Time) (rows []HistoryRow) {
 			continue
 		}
 		row.State = output.ChangeState(e, now)
-		row.Others = len(e.Overrides) - 1
+		changes := NetChanges(e)
+		row.Others = len(changes) - 1
 		if !e.Undone {
-			row.Superseded = slices.ContainsFunc(e.Overrides, func(o dynconfig.Override) bool { return changedLater[o.Target()] })
+			row.Superseded = slices.ContainsFunc(changes, func(o dynconfig.Override) bool { return changedLater[o.Target()] })
 			row.CanUndo = !e.Restored && !row.Superseded
-			for _, o := range e.Overrides { // afterwards, because one change can have several records of a target
+			for _, o := range changes {
 				changedLater[o.Target()] = true
 			}
 		}
-		for _, o := range e.Overrides {
+		for _, o := range changes {
 			row.User = o.Entity.User()
 			row.ClientID = ClientIDOf(o.Entity)
 			row.Key = o.Key
@@ -60,6 +61,19 @@ func History(events []dynconfig.Event, now time.Time) (rows []HistoryRow) {
 		}
 	}
 	return rows
+}
+
+// NetChanges returns each override of an event once, from its setting before the event to its setting after it. The undo
+// of a confirmation has a record for each step of the trial, but no client ever gets the settings between them.
+func NetChanges(e *dynconfig.Event) []dynconfig.Override {
+	changes := make([]dynconfig.Override, 0, len(e.Overrides))
+	for _, o := range e.Overrides {
+		if last := len(changes) - 1; last >= 0 && changes[last].Target() == o.Target() {
+			o.Before, changes = changes[last].Before, changes[:last]
+		}
+		changes = append(changes, o)
+	}
+	return changes
 }
 
 // headerAction returns the subcommand that wrote a header, which it infers from the previous header.

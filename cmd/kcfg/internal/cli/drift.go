@@ -70,7 +70,7 @@ func (a *app) driftCommand() *cobra.Command {
 // checkDriftNames returns an error if the filter's names or a key match nothing, because the command would then find no
 // drift. A search may select no client.
 func checkDriftNames(filter *clientFilter, keys []string, selected []snapshot.Client) error {
-	if len(selected) == 0 && filter.hasSearch {
+	if len(selected) == 0 && filter.searches != nil {
 		return nil
 	}
 	if len(selected) == 0 && len(filter.conditions) > 0 {

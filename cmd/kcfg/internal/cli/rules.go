@@ -21,7 +21,7 @@ Rule conditions and --where filters are expressions over Kafka's config keys:
   acks == "1" and producer               also: consumer, share, admin, silent, inGroup
   heartbeat.interval.ms > session.timeout.ms / 3
   client.id matches "^orders-" and user != "team-orders"
-  "refused" in overrides                 also: applied, failing, pending, not applicable
+  "refused" in overrides                 also: applied, failing, idle, pending, not applicable
   software == "kgo" and version(softwareVersion) < version("1.22.4")
 
 --where can also filter by violations, or search for words:

@@ -32,6 +32,8 @@ type Client struct {
 	differences []namedValue
 	// partial is set if an allow-list may hide keys that the client has.
 	partial bool
+	// withheld has the names that the client's report leaves out.
+	withheld []string
 
 	// set and evaluatedAt are the receiver and the time of Set.Evaluate.
 	set         *Set
@@ -66,17 +68,19 @@ func FromReport(r *pushconfig.Report, silent bool) *Client {
 		"overrides":   states,
 	})
 	if r.Withheld.User != "" {
-		delete(c.values, "user")
+		c.withhold("user")
 	}
 	if r.Withheld.Host != "" {
-		delete(c.values, "host")
+		c.withhold("host")
+	}
+	if r.Withheld.ClientID != "" {
+		c.withhold("client.id")
 	}
 	if r.Withheld.Group != "" {
+		c.withhold("group.id")
 		c.AssumeGroup()
 	}
-	if r.Partial {
-		c.MarkPartial()
-	}
+	c.partial = r.Partial // inGroup stays known, because no allow-list removes the group
 	if c.values["inGroup"] == false { // Java reports these keys although it does not use them
 		for _, key := range ClassicGroupKeys {
 			delete(c.values, key)
@@ -84,6 +88,11 @@ func FromReport(r *pushconfig.Report, silent bool) *Client {
 	}
 	c.setKind(r.Kind)
 	return c
+}
+
+func (c *Client) withhold(name string) {
+	delete(c.values, name)
+	c.withheld = append(c.withheld, name)
 }
 
 // ClassicGroupKeys have an effect only in a group with the classic protocol.

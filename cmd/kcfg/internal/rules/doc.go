@@ -22,7 +22,7 @@
 //	user, host, application             as reported
 //	owner                               the client's owner according to the rules file, or ""
 //	violations, severity                names of the violated rules, and the worst severity or ""
-//	overrides                           states of its overrides: applied, failing, pending, refused, not applicable
+//	overrides                           states of its overrides: applied, failing, idle, pending, refused, not applicable
 //
 // Values are compared by meaning: -1 equals all for acks, and largest equals latest for auto.offset.reset.
 // Where the library reads 0 as no limit, 0 is greater than any number. Lists are compared with in and ==.

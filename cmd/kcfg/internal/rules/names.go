@@ -18,6 +18,9 @@ var attributes = map[string]any{
 	"owner": "", "severity": "", "violations": []string(nil), "overrides": []string(nil),
 }
 
+// overrideStates has the values that the attribute overrides can contain.
+var overrideStates = []string{"applied", "failing", "idle", "pending", "refused", "not applicable"}
+
 // keySamples has a value of the type that each of Kafka's keys has in conditions.
 var keySamples = func() map[string]any {
 	samples := make(map[string]any)

@@ -40,6 +40,15 @@ func (s *Set) Uses(key string) bool {
 	return slices.ContainsFunc(s.Rules, func(r Rule) bool { return r.Uses(key) })
 }
 
+// Names returns the names of the rules.
+func (s *Set) Names() []string {
+	names := make([]string, len(s.Rules))
+	for i := range s.Rules {
+		names[i] = s.Rules[i].Name
+	}
+	return names
+}
+
 // Owner is responsible for the clients whose user, client ID or group matches a pattern in Clients.
 type Owner struct {
 	Name, Contact string
@@ -162,32 +171,59 @@ func matchGlob(pattern, text string) bool {
 	return ok && text == ""
 }
 
-// Undecided is a rule of severity error that applies to a client, but has no verdict.
+// Undecided is a rule of severity error that a client may violate, but that has no verdict.
 type Undecided struct {
 	Rule *Rule
-	// Missing lists the required names whose values are unknown. It is empty if a value could not be parsed.
+	// Missing lists the names whose values a verdict needs. It is empty if a value could not be parsed.
 	Missing []string
 	Excuse  *Exception // nil if no exception covers the client
 }
 
-// Undecided returns the rules of severity error whose When is true for an evaluated client, and whose Require is
-// unknown. An unknown When does not count, because it is how a rule selects the clients that have a certain key.
-// Nor does a rule apply if it only misses keys that the client cannot have, such as the linger.ms of a consumer.
+// Undecided returns the rules of severity error that an evaluated client may violate, depending on an unknown value.
+//
+// An unknown When counts only if the client may hide the value, because it is also how a rule selects the clients that
+// have a certain key. Nor does a rule apply if it only misses keys that the client cannot have, such as the linger.ms of
+// a consumer.
 func (c *Client) Undecided() (all []Undecided) {
 	machine := vm.VM{MemoryBudget: memoryBudget}
 	for i, verdict := range c.Verdicts {
 		r := &c.set.Rules[i]
-		if verdict != NoVerdict || r.Severity != "error" || r.when.eval(c, &machine) != yes || r.require.eval(c, &machine) != unknown {
+		if verdict != NoVerdict || r.Severity != "error" || !r.when.mayBe(yes, c, &machine) {
 			continue
 		}
-		absent := slices.DeleteFunc(slices.Clone(r.Keys), func(name string) bool { return c.value(name) != nil })
-		missing := slices.DeleteFunc(slices.Clone(absent), c.cannotHave)
-		if len(absent) == 0 || len(missing) > 0 {
-			slices.Sort(missing)
-			all = append(all, Undecided{r, slices.Compact(missing), c.set.findException(c, r.Name, c.evaluatedAt)})
+		var missing []string
+		switch absent := c.unknownAmong(r.Keys); r.require.eval(c, &machine) {
+		case yes:
+			continue
+		case no:
+			if r.requiresOnly(c.hardCodedKeys()) {
+				continue
+			}
+		case unknown:
+			if missing = slices.DeleteFunc(slices.Clone(absent), c.cannotHave); len(absent) > 0 && len(missing) == 0 {
+				continue
+			}
 		}
+		if r.when.eval(c, &machine) == unknown {
+			missing = append(missing, slices.DeleteFunc(c.unknownAmong(r.when.names), c.lacks)...)
+		}
+		slices.Sort(missing)
+		all = append(all, Undecided{r, slices.Compact(missing), c.set.findException(c, r.Name, c.evaluatedAt)})
 	}
 	return all
+}
+
+func (c *Client) unknownAmong(names []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return c.value(name) != nil })
+}
+
+// lacks reports whether the client has no value for an unknown name. Otherwise, it may have withheld the value, or left
+// it out of its allow-list. No allow-list removes the client ID or the group.
+func (c *Client) lacks(name string) bool {
+	if slices.Contains(c.withheld, name) {
+		return false
+	}
+	return !c.partial || c.cannotHave(name) || name == "client.id" || name == "group.id"
 }
 
 // cannotHave reports whether name is a Kafka key that has no effect on a client of this kind, or with this kind of group.

@@ -43,11 +43,27 @@ func ParseSearch(text string) (*Search, error) {
 	if len(diagnostics) == 0 {
 		return &Search{condition: c}, nil
 	}
+	return nil, searchError(diagnostics)
+}
+
+// CheckRuleNames returns an error if the search looks for the violations of a rule that is not among names.
+func (s *Search) CheckRuleNames(names []string) error {
+	if s.condition == nil {
+		return nil
+	}
+	c := new(compiler)
+	for _, name := range s.condition.ruleNames {
+		c.checkOneOf(name, "rule", names, `expected the name of a rule in "kcfg rules" or in the file of --rules`)
+	}
+	return searchError(c.firstErrors())
+}
+
+func searchError(diagnostics []diagnostic) error {
 	errs := make([]error, len(diagnostics))
 	for i, d := range diagnostics {
 		errs[i] = fmt.Errorf("column %d: %s", d.column, d.message)
 	}
-	return nil, errors.Join(errs...)
+	return errors.Join(errs...)
 }
 
 // Selects reports whether a client matches the search.

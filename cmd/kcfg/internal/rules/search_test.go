@@ -70,38 +70,57 @@ func TestAKeyThatIgnoresCaseKeepsTheMeaningOfPatternsAndOtherKeys(t *testing.T) 
 
 func TestExpressionErrorsSuggestACorrection(t *testing.T) {
 	for text, want := range map[string]string{
-		`severity >= "warning"`:     `column 1: severity cannot be compared with < or >; use severity in ["error", "warning"]`,
-		`"1.9" < softwareVersion`:   `column 9: softwareVersion is a string; compare versions as in version(softwareVersion) < version("1.22.4")`,
-		"client.id contains orders": `column 20: unknown key orders: put a string in quotes, or read a custom key with config("orders")`,
-		"acks=1":                    "column 5: use == to compare values",
-		"aks=1":                     "column 4: use == to compare values",
-		"workers=4":                 "column 8: use == to compare values",
-		"acks == 1":                 `column 6: acks is a string, in quotes`,
-		"acks in [0, 1]":            `column 10: acks is a string, in quotes`,
-		`retries == "5"`:            "column 9: retries is a number, without quotes",
-		`"x" == violations`:         `column 5: violations is a list, as in "x" in violations`,
-		`producer == "yes"`:         "column 10: producer is true or false, without quotes",
-		"not retries":               "column 5: retries is a number, without quotes",
-		`config("a") > 5`:           `column 13: config("a") is a string, in quotes`,
-		"sesion.timeout.ms > 5":     "column 1: unknown key sesion.timeout.ms: did you mean session.timeout.ms?",
-		"(session.timeout > 5)":     "column 2: unknown key session.timeout: did you mean session.timeout.ms?",
-		"acks == all":               `column 9: unknown key all: put a string in quotes, or read a custom key with config("all")`,
-		"a > 5 and lingr.ms > 5":    "column 1: unknown key a: put a string in quotes, or read a custom key with config(\"a\")\ncolumn 11: unknown key lingr.ms: did you mean linger.ms?",
-		`"orders"`:                  `column 1: expected a boolean condition, such as client.id contains "orders"`,
-		`user == "x`:                "column 11: unexpected end of expression; check for a missing value, quote or bracket",
-		"retries >":                 "column 9: unexpected end of expression; check for a missing value, quote or bracket",
-		"not producer consumer":     `column 14: expected an operator, such as "and", before this name`,
-		"any(violations, # == 'x')": "column 1: " + invalidCallMessage,
-		"upper(user) == 'X'":        "column 1: " + invalidCallMessage,
-		"told(5)":                   "column 1: " + invalidCallMessage,
-		"acks matches '('":          "column 6: error parsing regexp: missing closing ): `(?i)(`",
-		"user matches '(' + 'a'":    "column 6: error parsing regexp: missing closing ): `(a`",
-		"user matches '('":          "column 6: error parsing regexp: missing closing ): `(`",
+		`severity >= "warning"`:                     `column 1: severity cannot be compared with < or >; use severity in ["error", "warning"]`,
+		`"1.9" < softwareVersion`:                   `column 9: softwareVersion is a string; compare versions as in version(softwareVersion) < version("1.22.4")`,
+		"client.id contains orders":                 `column 20: unknown key orders: put a string in quotes, or read a custom key with config("orders")`,
+		`"faling" in overrides`:                     `column 1: unknown state "faling": did you mean failing?`,
+		`"ok" not in overrides`:                     `column 1: unknown state "ok": expected one of applied, failing, idle, pending, refused, not applicable`,
+		`overrides == ["aplied"]`:                   `column 15: unknown state "aplied": did you mean applied?`,
+		`"silent" in overrides`:                     `column 1: overrides has the last known states of a silent client; use the condition silent`,
+		`severity in ["", "eror"]`:                  `column 18: unknown severity "eror": did you mean error?`,
+		`"fatal" != severity`:                       `column 1: unknown severity "fatal": expected one of error, warning, info`,
+		"acks=1":                                    "column 5: use == to compare values",
+		"aks=1":                                     "column 4: use == to compare values",
+		"workers=4":                                 "column 8: use == to compare values",
+		"acks == 1":                                 `column 6: acks is a string, in quotes`,
+		"acks in [0, 1]":                            `column 10: acks is a string, in quotes`,
+		`retries == "5"`:                            "column 9: retries is a number, without quotes",
+		`"x" == violations`:                         `column 5: violations is a list, as in "x" in violations`,
+		`producer == "yes"`:                         "column 10: producer is true or false, without quotes",
+		"not retries":                               "column 5: retries is a number, without quotes",
+		`config("a") > 5`:                           `column 13: config("a") is a string, in quotes`,
+		"sesion.timeout.ms > 5":                     "column 1: unknown key sesion.timeout.ms: did you mean session.timeout.ms?",
+		"(session.timeout > 5)":                     "column 2: unknown key session.timeout: did you mean session.timeout.ms?",
+		"acks == all":                               `column 9: unknown key all: put a string in quotes, or read a custom key with config("all")`,
+		"a > 5 and lingr.ms > 5":                    "column 1: unknown key a: put a string in quotes, or read a custom key with config(\"a\")\ncolumn 11: unknown key lingr.ms: did you mean linger.ms?",
+		`"orders"`:                                  `column 1: expected a boolean condition, such as client.id contains "orders"`,
+		`user == "x`:                                "column 11: unexpected end of expression; check for a missing value, quote or bracket",
+		"retries >":                                 "column 9: unexpected end of expression; check for a missing value, quote or bracket",
+		"not producer consumer":                     `column 14: expected an operator, such as "and", before this name`,
+		"any(violations, # == 'x')":                 "column 1: " + invalidCallMessage,
+		"upper(user) == 'X'":                        "column 1: " + invalidCallMessage,
+		"told(5)":                                   "column 1: " + invalidCallMessage,
+		"acks matches '('":                          "column 6: error parsing regexp: missing closing ): `(?i)(`",
+		"user matches '(' + 'a'":                    "column 6: error parsing regexp: missing closing ): `(a`",
+		"user matches '('":                          "column 6: error parsing regexp: missing closing ): `(`",
 		`version(softwareVersion) < version("new")`: `column 26: "new" is not a valid version; use a form such as 1.22.4`,
 	} {
 		_, err := ParseSearch(text)
 		assert.EqualError(t, err, want, text)
 	}
+}
+
+func TestASearchNamesOnlyTheRulesOfItsSet(t *testing.T) {
+	custom, err := Parse("f", "rules: [{name: own, require: producer}]")
+	require.NoError(t, err)
+	search, err := ParseSearch(`"own" in violations or "durable-writes" in violations`)
+	require.NoError(t, err)
+	require.NoError(t, search.CheckRuleNames(custom.Names()))
+	require.ErrorContains(t, search.CheckRuleNames(builtInSet(t).Names()), `column 1: unknown rule "own": expected the name of a rule`)
+
+	search, err = ParseSearch(`producer and "durable-write" not in violations`)
+	require.NoError(t, err)
+	assert.EqualError(t, search.CheckRuleNames(custom.Names()), `column 14: unknown rule "durable-write": did you mean durable-writes?`)
 }
 
 func TestParseSearchRefusesAnExpressionThatExpandsTooFar(t *testing.T) {

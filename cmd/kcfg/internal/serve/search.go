@@ -25,6 +25,13 @@ func (m *model) search(r *http.Request) ([]*fleet.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	names := make([]string, len(m.Rules))
+	for i := range m.Rules {
+		names[i] = m.Rules[i].Name
+	}
+	if err := s.CheckRuleNames(names); err != nil {
+		return nil, err
+	}
 	var found []*fleet.Client
 	for _, c := range m.Clients {
 		if s.Selects(c.Checked) {

@@ -82,6 +82,11 @@ func TestTheOverviewShowsApplicationsThatCanLoseRecords(t *testing.T) {
 	assert.NotContains(t, row[1], "metrics", "it has an exception")
 }
 
+func TestASearchForAnUnknownRuleIsABadRequest(t *testing.T) {
+	body := get(t, newHandler(newSmallReader(t)), "/api/clients?q="+url.QueryEscape(`"durable-write" in violations`)).Body.String()
+	assert.Contains(t, body, "did you mean durable-writes?")
+}
+
 func TestSearchesSelectTheSameOnPagesAndInJSON(t *testing.T) {
 	h := newHandler(newSmallReader(t))
 	for q, want := range map[string][]string{

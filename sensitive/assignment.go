@@ -10,7 +10,7 @@ import (
 // configuration, a connection string, a URL query, JSON, YAML or command-line options. In a configuration
 // value, every name that is withheld as a key also counts.
 func hasAssignment(text string, kind textKind) bool {
-	text = optionsAsAssignments(text)
+	text = optionsAsAssignments(maskTLSSettings(text))
 	text = spacedKey.ReplaceAllString(text, "${1}key") // "Access Key" becomes one name
 	for value := text; strings.ContainsAny(value, "=:"); {
 		i := len(text) - len(value) + strings.IndexAny(value, "=:")
@@ -65,6 +65,24 @@ var (
 	// spacedKey matches the end of a name such as "Access Key" in a connection string.
 	spacedKey = regexp.MustCompile(`(\w)[ \t](?i:key)\b`)
 )
+
+var (
+	// plainConnectionString matches a URL without a login, or a list of settings, that has only simple names and values.
+	plainConnectionString = regexp.MustCompile(`^(?:[\w:+]+://[\w.,:/\[\]-]*[?;])?(?:\w[\w.-]*=[\w.,:/+%-]*(?:[?& ]|;(?: ?[A-Z][a-z]+ )* ?|$))+$`)
+	// tlsSetting matches the TLS modes of PostgreSQL, MySQL and MariaDB, and the path of a certificate.
+	tlsSetting = regexp.MustCompile(`(?i)\bssl(?:[_-]?(?:mode|verify)=(?:true|false|disabled?|allow|prefer(?:red)?|required?|verify[_-]?(?:ca|full|identity))|` +
+		`[_-]?(?:ca|cert|rootcert)=(?:system|[\w./-]+\.(?:pem|crt)))([&; ]|$)`)
+)
+
+// maskTLSSettings replaces settings such as sslmode=disable, whose names are withheld as keys, with a harmless one. It
+// leaves them in any other text than a plain connection string, because they can be the only sign that the text has a
+// login, as in "mysql -pSECRET --ssl-mode=required".
+func maskTLSSettings(text string) string {
+	if !strings.Contains(text, "=") || !plainConnectionString.MatchString(text) {
+		return text
+	}
+	return tlsSetting.ReplaceAllString(text, "tls=set$1")
+}
 
 // endsWithSecretName reports whether text ends in a name that suggests a secret, such as X-Api-Key,
 // client_secret or password2. The name may be quoted.

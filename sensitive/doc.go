@@ -64,7 +64,8 @@
 //     Authorization, unless an ordinary word follows, which has 4 to 15 letters and no capital after the first
 //   - "Token x", "ApiKey x", "password x" and similar, unless x is such an ordinary word, as in "Token bucket"
 //   - an assignment to a name that is withheld as a key, such as password="x", vendor-key: x or
-//     ssl.mode=x, and ?code=x in a URL; token:9092 and password="" are allowed, but password=;a=b is not
+//     ssl.mode=x, and ?code=x in a URL; token:9092 and password="" are allowed, but password=;a=b is not;
+//     a database's TLS mode or certificate, as in sslmode=disable or sslrootcert=ca.pem, is allowed in a plain connection string
 //   - a secret command-line option, also in a list: --password x, -u user:password, -u user -p x
 //
 // To review the code, start at hasListedForm in value.go, which calls one function for each kind of credential.

@@ -56,7 +56,7 @@ func TestPropertiesAreInterpretedAsByTheirLibrary(t *testing.T) {
 			"acks=1\nrequest.required.acks=-1":                    "durable-writes line 2: request.required.acks is ignored by this library.*",
 			"heartbeat.interval.ms=20000":                         "heartbeats-in-time",
 			"max.in.flight.requests.per.connection=6":             "five-in-flight line 1: Java does not start.*",
-			"heartbeat.interval.ms=45000":                         "heartbeats-in-time line 1: Java does not start.*",
+			"group.id=a\nheartbeat.interval.ms=45000":             "heartbeats-in-time line 2: Java does not start.*",
 			"delivery.timeout.ms=60000\nrequest.timeout.ms=90000": "line 1: Java does not start.*",
 			"retries=0":                 "retries-outlive-a-failover no-duplicates",
 			"\ufeffacks=1\nlinger.ms=0": "batches line 1: Java ignores this setting.*",
@@ -102,6 +102,29 @@ func TestPropertiesAreInterpretedAsByTheirLibrary(t *testing.T) {
 			assert.Regexp(t, "^"+want+"$", got, "%q", text)
 			assert.NotContains(t, got, "hunter2")
 		}
+	}
+}
+
+func TestAFileGetsAVerdictIfJavaStartsWithIt(t *testing.T) {
+	const newProtocol = "group.id=a\ngroup.protocol=consumer\n"
+	for _, tt := range []struct{ software, text, want string }{
+		{java, "session.timeout.ms=3000", "heartbeats-in-time patient-sessions"},
+		{java, "session.timeout.ms=3000\ngroup.id=${GROUP}", ".* line 1: Java does not start.*"},
+		{java, "session.timeout.ms=3000\napplication.id=a", ".* line 1: Java does not start.*"},
+		{java, "consumer.session.timeout.ms=3000\noffset.storage.topic=a", ".* line 1: Java does not start.*"},
+		{java, "acks=1\ngroup.id=\ngroup.instance.id=", "durable-writes"},
+		{java, "key.serializer=a.B\ngroup.id=", ""},
+		{java, "group.id=a\ntransactional.id=", ""},
+		{java, "acks=1\ngroup.id=\nmax.poll.records=5", "error: line 2: group.id: must be omitted or non-empty"},
+		{java, "group.id=a\nacks=", "error: line 2: acks: must be .*"},
+		{java, newProtocol + "partition.assignment.strategy= \ngroup.remote.assignor=", ""},
+		{java, newProtocol + "partition.assignment.strategy=a.B", "error: line 3: the client does not start.*"},
+		{java, newProtocol + "partition.assignment.strategy=${ASSIGNOR}", "error: line 3: the client does not start.*"},
+		{librdkafka, newProtocol + "partition.assignment.strategy=", "error: line 3: the client does not start.*"},
+		{"java/3.7.1", newProtocol + "session.timeout.ms=45000", ""},
+		{"java/3.7.1", "group.id=a\ngroup.remote.assignor=range", ""},
+	} {
+		assert.Regexp(t, "^"+tt.want+"$", describeResult(tt.text, Options{Software: tt.software, Rules: builtInRules(t)}), tt)
 	}
 }
 

@@ -25,11 +25,13 @@ func (c *Client) resolveConflicts() error {
 		return fmt.Errorf("line %d: the client does not start with this %s and %s", c.Lines[key], key, with)
 	}
 	for _, key := range rules.ClassicGroupKeys {
-		if c.Lines[key] > 0 && strings.EqualFold(effective["group.protocol"], "consumer") {
+		value, isKnown := c.Values[key]
+		javaIgnoresIt := c.usesLibrary(java) && (isKnown && value == "" || c.isOlderThan(4, 0))
+		if c.Lines[key] > 0 && !javaIgnoresIt && strings.EqualFold(effective["group.protocol"], "consumer") {
 			return conflict(key, "group.protocol=consumer")
 		}
 	}
-	if c.usesLibrary(java) && c.Values["group.remote.assignor"] != "" && strings.EqualFold(effective["group.protocol"], "classic") &&
+	if c.usesLibrary(java) && !c.isOlderThan(3, 8) && c.Values["group.remote.assignor"] != "" && strings.EqualFold(effective["group.protocol"], "classic") &&
 		(c.Values["group.protocol"] != "" || c.Lines["group.protocol"] == 0) { // not a placeholder
 		return conflict("group.remote.assignor", "group.protocol=classic")
 	}
@@ -67,7 +69,8 @@ func (f *File) checkJavaLimits(c *Client) {
 	if line := c.Lines["delivery.timeout.ms"]; line > 0 && number("delivery.timeout.ms") < min(number("linger.ms")+number("request.timeout.ms"), math.MaxInt32) {
 		f.addMistake(line, "Java does not start with a delivery.timeout.ms below linger.ms + request.timeout.ms")
 	}
-	if line := max(c.Lines["heartbeat.interval.ms"], c.Lines["session.timeout.ms"]); number("heartbeat.interval.ms") >= number("session.timeout.ms") {
+	hasGroup := c.inGroup || c.Lines["group.id"] > 0
+	if line := max(c.Lines["heartbeat.interval.ms"], c.Lines["session.timeout.ms"]); hasGroup && number("heartbeat.interval.ms") >= number("session.timeout.ms") {
 		f.addMistake(line, "Java does not start unless heartbeat.interval.ms is below session.timeout.ms")
 	}
 	if line := c.Lines["default.api.timeout.ms"]; c.Kind == pushconfig.Admin && number("default.api.timeout.ms") < number("request.timeout.ms") {

@@ -62,7 +62,7 @@ func TestRealLibrdkafkaAcceptsTheSameKeysAndValues(t *testing.T) {
 	set := builtInRules(t)
 	var cases []librdkafkaCase
 	add := func(key, value string) {
-		err := checkLibrdkafkaProperties([]textfile.Property{{Key: key, Value: value}}, Options{Rules: set})
+		err := new(File).checkLibrdkafkaProperties(section{properties: []textfile.Property{{Key: key, Value: value}}}, Options{Rules: set})
 		cases = append(cases, librdkafkaCase{Text: key + "=" + value, err: err})
 	}
 	for _, key := range pushconfig.Keys() {
@@ -110,10 +110,11 @@ func readClient(text string, o Options) (*Client, error) {
 	}
 	f, s := new(File), newSection(o.Prefix)
 	s.properties = all
-	if err := f.readSection(s, o); err != nil {
+	c, err := f.readSection(s, o)
+	if err != nil {
 		return nil, err
 	}
-	return f.Clients[0], nil
+	return c, f.addClient(c, o)
 }
 
 func TestRealLibrdkafkaStartsWithTheSameFilesAndWithEveryFix(t *testing.T) {

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -114,8 +113,7 @@ func newRecognizer(o Options) *recognizer {
 		}
 	}
 	for key := range strings.FieldsSeq(alwaysLoggedKeys) {
-		canFail := func(rule rules.Rule) bool { return rule.Severity == "error" && rule.Uses(key) }
-		if o.Rules != nil && slices.ContainsFunc(o.Rules.Rules, canFail) {
+		if o.canFail(key) {
 			r.clients.requiredKeys = append(r.clients.requiredKeys, key)
 		}
 	}

@@ -17,7 +17,16 @@ type section struct {
 	prefix     string
 	kind       pushconfig.Kind // 0 if the prefix does not tell
 	properties []textfile.Property
+	// mayHaveOwnKeys is set if the prefix is the application's, which need not pass every key on to the client.
+	mayHaveOwnKeys bool
+	// otherPrefix is set if the keys have no prefix, but those of another client do.
+	otherPrefix string
 	environment
+}
+
+// hasOnlyOwnKeys reports whether the section exists only because a key resembles one of Kafka's.
+func (s section) hasOnlyOwnKeys(o Options) bool {
+	return s.mayHaveOwnKeys && !hasKey(s.properties, o.isClientKey)
 }
 
 // maxSections bounds the work for one file.
@@ -65,10 +74,11 @@ func findSections(all []textfile.Property, o Options) (sections []section) {
 	isWorker := hasKey(all, func(key string) bool {
 		return strings.HasPrefix(key, "offset.storage.") || strings.HasPrefix(key, "config.storage.")
 	})
+	isConnector := hasKey(all, func(key string) bool { return key == "connector.class" })
 	switch {
 	case isWorker:
 		sections = connectSections("")
-	case hasKey(all, func(key string) bool { return key == "connector.class" }):
+	case isConnector:
 		sections = connectSections("override.")
 	case strings.HasPrefix(o.Software, java) && hasKey(all, func(key string) bool { return key == "application.id" }):
 		sections, all = streamsSections(all, o.Rules)
@@ -77,9 +87,7 @@ func findSections(all []textfile.Property, o Options) (sections []section) {
 	}
 	// Beside a key that can be checked as it is, a key such as kafka.topic.compression.type may be the application's own.
 	// A key that only librdkafka has does not count, because any application can have a key such as debug.
-	countsAliases := strings.HasPrefix(o.Software, librdkafka) || !hasKey(all, func(key string) bool {
-		return pushconfig.KindsOf(kafkaName(key)) != 0 || o.Rules.Uses(key)
-	})
+	countsAliases := strings.HasPrefix(o.Software, librdkafka) || !hasKey(all, o.isCheckedKey)
 	index := func(prefix string) int {
 		return slices.IndexFunc(sections, func(s section) bool { return s.prefix == prefix })
 	}
@@ -90,7 +98,9 @@ func findSections(all []textfile.Property, o Options) (sections []section) {
 		}
 		isNew := prefix != "" && len(sections) <= maxSections && index(prefix) < 0
 		if isNew && !o.Rules.Uses(p.Key) && (pushconfig.KindsOf(name) != 0 || rules.Misspelled(name) != "") {
-			sections = append(sections, newSection(prefix))
+			s := newSection(prefix)
+			s.mayHaveOwnKeys = !isWorker && !isConnector || !strings.HasPrefix(prefix, "admin.")
+			sections = append(sections, s)
 		}
 	}
 	for _, p := range all {
@@ -101,22 +111,28 @@ func findSections(all []textfile.Property, o Options) (sections []section) {
 			sections[i].properties = append(sections[i].properties, p)
 		}
 	}
+	if len(sections) > 1 && sections[0].prefix == "" {
+		sections[0].otherPrefix = sections[1].prefix
+		if !hasKey(sections[0].properties, o.isCheckedKey) { // keys such as debug are the application's
+			return sections[1:]
+		}
+	}
 	return sections
+}
+
+// isCheckedKey reports whether a key is Kafka's, perhaps by librdkafka's name, or a rule uses it.
+func (o Options) isCheckedKey(key string) bool {
+	return pushconfig.KindsOf(kafkaName(key)) != 0 || o.Rules.Uses(key)
 }
 
 // isClientKey reports whether a client library or a rule knows a key.
 func (o Options) isClientKey(key string) bool {
 	_, known := librdkafkaKeys()[key]
-	return known || pushconfig.KindsOf(kafkaName(key)) != 0 || o.Rules.Uses(key)
+	return known || o.isCheckedKey(key)
 }
 
 // selectSections returns the sections that --prefix and --kind select, and adds a note about those that --prefix leaves out.
 func (f *File) selectSections(all []textfile.Property, o Options) ([]section, error) {
-	if o.Prefix == "" {
-		if err := rejectFrameworkKeys(all); err != nil {
-			return nil, err
-		}
-	}
 	found := findSections(all, o)
 	if len(found) > maxSections {
 		return nil, fmt.Errorf("the file has more than %d prefixes; check it in parts", maxSections)
@@ -153,6 +169,7 @@ func (f *File) selectPrefix(all []textfile.Property, found []section, o Options)
 		return selected, nil
 	}
 	own := newSection(o.Prefix)
+	own.mayHaveOwnKeys = true
 	for _, p := range all {
 		prefix, _ := cutPrefix(p.Key)
 		name, ok := strings.CutPrefix(p.Key, o.Prefix)

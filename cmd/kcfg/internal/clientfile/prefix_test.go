@@ -89,12 +89,61 @@ func TestRulesAndFixesNameTheKeysOfStreamsAsStreamsReadsThem(t *testing.T) {
 
 func TestAnApplicationsKeyBesideAKafkaKeyNeedsNoPrefix(t *testing.T) {
 	o := Options{Rules: builtInRules(t)}
-	for _, own := range []string{"kafka.topic.retries=3", "kafka.topic.compression.type=lz4", "producer.message-timeout-ms=5", "admin.debug=true"} {
+	for _, own := range []string{"kafka.topic.linger.ms=3", "kafka.topic.compression.type=lz4", "producer.message-timeout-ms=5", "admin.debug=true"} {
 		assert.Empty(t, describeResult("acks=all\n"+own, o), own)
 		assert.Equal(t, "durable-writes", describeResult(own+"\nacks=1", o), own)
 		assert.NotContains(t, describeResult(own+"\nrequest.required.acks=1", o), "--prefix", own)
 	}
 	assert.Empty(t, describeResult("sasl.username=a\nadmin.sasl.username=b\nadmin.debug=true", o))
+}
+
+func TestASimilarKeyUnderAnApplicationsPrefixFailsOnlyIfItCanHideAnError(t *testing.T) {
+	for _, tt := range []struct {
+		software, prefix, text string
+		fails                  bool
+	}{
+		{java, "", "kafka.producer.compression=lz4", false},
+		{java, "", "kafka.acks=all\nkafka.compression.codec=lz4", false},
+		{java, "", "kafka.group.id=a\nkafka.auto.commit.enable=false", false},
+		{java, "billing.", "billing.acks=all\nbilling.linger=5", false},
+		{librdkafka, "", "kafka.producer.compression=lz4", false},
+		{librdkafka, "", "kafka.acks=all\nkafka.topic=orders", false},
+		{java, "", "kafka.producer.ack=1", true},
+		{java, "", "kafka.producer.delivery.timeout=5", true},
+		{java, "", "kafka.producer.message.timeout.ms=5", true},
+		{librdkafka, "", "kafka.producer.ack=1", true},
+		{java, "", "acks=all\ncompression=lz4", true},
+		{java, "", "application.id=a\nproducer.compression=lz4", true},
+		{java, "", "offset.storage.topic=a\nproducer.compression=lz4", true},
+		{java, "", "offset.storage.topic=a\nadmin.request.timeout=5", true},
+	} {
+		f, err := Read(strings.NewReader(tt.text), Options{Software: tt.software, Prefix: tt.prefix, Rules: builtInRules(t)})
+		require.NoError(t, err, tt)
+		assert.Equal(t, tt.fails, len(f.Mistakes) == 1, tt)
+		assert.Equal(t, tt.fails, len(f.Notes) == 0, tt)
+	}
+	set, err := rules.Parse("", `rules: [{name: own, severity: error, require: 'compression.type != "gzip"'}]`)
+	require.NoError(t, err)
+	f, err := Read(strings.NewReader("kafka.producer.compression=gzip"), Options{Software: java, Rules: set})
+	require.NoError(t, err)
+	assert.Len(t, f.Mistakes, 1)
+
+	// The defaults of Java 2 violate durable-writes, but the second prefix has no client.
+	got := describeResult("kafka.acks=all\nkafka.producer.compression=lz4", Options{Software: "java/2.7.0", Rules: builtInRules(t)})
+	assert.Regexp(t, "^line 2: unknown key compression", got)
+}
+
+func TestLibrdkafkaDoesNotAdviseRemovingAnApplicationsKeys(t *testing.T) {
+	o := Options{Software: librdkafka, Rules: builtInRules(t)}
+	for own, want := range map[string]string{
+		"app.name=shop":                  "durable-writes",
+		"app.name=shop\ndebug=true":      "durable-writes",
+		"kafka.topic.name=orders":        "durable-writes line 2: .* unknown key topic.name; if the key is the application's own, name it with --own-key",
+		"app.name=shop\nclient.id=shop":  "error: line 2: .* unknown key app.name; if .*, pass --prefix kafka.",
+		"kafka.max.request.size=1000000": "error: line 2: .*; use message.max.bytes",
+	} {
+		assert.Regexp(t, "^"+want+"$", describeResult("kafka.acks=1\n"+own, o), own)
+	}
 }
 
 func TestAKeyThatARuleUsesNeedsNoPrefix(t *testing.T) {

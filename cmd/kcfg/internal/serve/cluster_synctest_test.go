@@ -16,6 +16,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/fakebroker"
 )
 
 // newCluster starts a fake cluster with the kcfg topics. It returns a function that creates kgo clients for
@@ -90,6 +91,39 @@ func TestClassicConsumerAndShareGroupsCountTheirReportingMembers(t *testing.T) {
 			assert.NotEmpty(t, g.Unreported[0].Hosts)
 		}
 		assert.Equal(t, int64(9), m.Groups[0].Lag)
+	})
+}
+
+func TestTheReaderNoticesASetupOnABrokerWithTheRPCs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var network kfake.VirtualNetwork
+		broker, err := fakebroker.New(fakebroker.Listen(network.Listen), fakebroker.DynamicConfigs())
+		require.NoError(t, err)
+		defer broker.Close()
+		opts := []kgo.Opt{kgo.SeedBrokers(broker.Addrs()...), kgo.Dialer(network.DialContext)}
+		cl, err := kgo.NewClient(opts...)
+		require.NoError(t, err)
+		defer cl.Close()
+		adm, err := admin.New(cl)
+		require.NoError(t, err)
+		follower := adm.Follow()
+		defer follower.Close()
+		reader := &clusterReader{rules: builtInRules(t), teams: []*team{{follower: follower, admin: adm}}, logProblem: func(string) {}}
+		reader.readTeam(t.Context(), reader.teams[0])
+		require.True(t, reader.latest.Load().NeedsSetup())
+
+		_, err = adm.Setup(t.Context(), admin.Setup{})
+		require.NoError(t, err)
+		app, err := client.New(opts)
+		require.NoError(t, err)
+		defer app.Close()
+		require.NoError(t, app.Ping(t.Context()))
+		for range 2 {
+			time.Sleep(readInterval)
+			reader.readTeam(t.Context(), reader.teams[0])
+		}
+		assert.Empty(t, reader.latest.Load().Problems)
+		assert.Equal(t, 1, reader.latest.Load().ClientCount)
 	})
 }
 

@@ -22,7 +22,7 @@ type Access struct {
 	Hosts    []string // additional names to accept in the Host header
 	NoAuth   bool     // require neither a token nor, on a non-loopback address, TLS and authentication
 
-	tokenCookie string // the name of the cookie that holds the token, if Password is a generated token
+	usesToken bool // Password is a generated token
 }
 
 // Check returns an error if Listen is invalid, or if it is not a loopback address and TLS or authentication
@@ -57,8 +57,7 @@ func (a *Access) link(addr net.Addr) string {
 	if a.NoAuth || a.hasCredentials() {
 		return url
 	}
-	_, port, _ := net.SplitHostPort(addr.String())
-	a.Password, a.tokenCookie = rand.Text(), "kcfg-token-"+port // the servers of a host share their cookies
+	a.Password, a.usesToken = rand.Text(), true
 	return url + "/?token=" + a.Password
 }
 
@@ -82,7 +81,7 @@ func (a *Access) protect(next http.Handler) http.Handler {
 		case !a.isKnownHost(r.Host):
 			http.Error(w, "unknown host name; allow it with kcfg serve --host NAME", http.StatusMisdirectedRequest)
 			return
-		case a.tokenCookie != "":
+		case a.usesToken:
 			if !a.acceptToken(w, r) {
 				http.Error(w, "authentication required; open the link that kcfg serve printed when it started", http.StatusUnauthorized)
 				return
@@ -122,15 +121,19 @@ func (a *Access) isAuthenticated(r *http.Request) bool {
 // acceptToken reports whether the request has the token in its URL, in a cookie or as its password. It moves a token from
 // the URL to a cookie, so that the page's links work and do not repeat the token.
 func (a *Access) acceptToken(w http.ResponseWriter, r *http.Request) bool {
+	// The servers of a host share their cookies, so the name has the port. That is the port which the browser uses,
+	// because two tunnels can lead to servers that listen on the same port.
+	_, port, _ := net.SplitHostPort(r.Host)
+	name := "kcfg-token-" + port
 	query := r.URL.Query()
 	if !a.isPassword(query.Get("token")) {
-		cookie, err := r.Cookie(a.tokenCookie)
+		cookie, err := r.Cookie(name)
 		return err == nil && a.isPassword(cookie.Value) || a.isAuthenticated(r)
 	}
 	query.Del("token")
 	r.URL.RawQuery = query.Encode()
 	http.SetCookie(w, &http.Cookie{
-		Name: a.tokenCookie, Value: a.Password, Path: "/", HttpOnly: true, Secure: a.TLS != nil, SameSite: http.SameSiteLaxMode,
+		Name: name, Value: a.Password, Path: "/", HttpOnly: true, Secure: a.TLS != nil, SameSite: http.SameSiteLaxMode,
 	})
 	return true
 }

@@ -6,10 +6,12 @@ import (
 	"encoding/base64"
 	"net"
 	"net/http"
+	"net/http/cookiejar"
 	"net/http/httptest"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestANonLoopbackAddressRequiresTLSAndAuthentication(t *testing.T) {
@@ -92,5 +94,29 @@ func TestTheLinkLogsInUnlessOtherAccessIsConfigured(t *testing.T) {
 			h.ServeHTTP(w, r)
 			assert.Equal(t, want, w.Code, header)
 		}
+	}
+}
+
+func TestTwoServersWithOnePortStayLoggedInThroughTunnels(t *testing.T) {
+	jar, err := cookiejar.New(nil)
+	require.NoError(t, err)
+	status := func(url string) int {
+		resp, err := (&http.Client{Jar: jar}).Get(url)
+		require.NoError(t, err)
+		defer resp.Body.Close()
+		return resp.StatusCode
+	}
+	var tunnels []string
+	for range 2 {
+		var a Access
+		a.link(&net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 8090})
+		tunnel := httptest.NewServer(a.protect(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
+		defer tunnel.Close()
+		require.Equal(t, http.StatusUnauthorized, status(tunnel.URL))
+		require.Equal(t, http.StatusOK, status(tunnel.URL+"/?token="+a.Password))
+		tunnels = append(tunnels, tunnel.URL)
+	}
+	for _, url := range tunnels {
+		assert.Equal(t, http.StatusOK, status(url))
 	}
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"os/exec"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -21,6 +23,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
@@ -116,6 +119,8 @@ func TestPagesInABrowser(t *testing.T) {
 		{"pages fit narrow screens in dark mode", checkNarrowDarkLayout},
 		{"a page refreshes itself", func(b browser) { checkAutoRefresh(b, reader) }},
 		{"a page that cannot be refreshed says so", checkStalePage}, // needs the fast refreshes of the previous step
+		{"a restarted server asks for the new link", func(b browser) { checkRestartedServer(b, reader) }},
+		{"banners wrap, and an outage stays in view", func(b browser) { checkBannersOnAPhone(b, reader) }},
 		{"a page in use is refreshed too", func(b browser) { checkRefreshInUse(b, reader) }},
 		{"commands do not wrap inside a flag", func(b browser) { checkFlagsStayWhole(b, reader) }},
 		{"only a phone folds a banner", func(b browser) { checkFoldedBanner(b, reader) }}, // needs the failures of the previous step
@@ -287,6 +292,40 @@ func checkStalePage(b browser) {
 		waitFor(`!` + banner)
 		assert.Equal(b, "q", evalJS[string](b, `document.activeElement.name`))
 	}
+}
+
+func checkRestartedServer(b browser, reader *clusterReader) {
+	var restarted Access
+	restarted.link(&net.TCPAddr{})
+	b.open("/applications")
+	b.outage.Store(new(http.HandlerFunc(restarted.protect(newHandler(reader)).ServeHTTP)))
+	defer b.outage.Store(nil)
+	b.do(chromedp.Poll[chromedp.Void](`document.body.innerText.includes("Open the new link")`))
+	assert.NotContains(b, evalJS[string](b, `document.body.innerText`), "is running")
+
+	evalJS[bool](b, `fetch("/?token=`+restarted.Password+`"); true`) // as if in another tab
+	b.do(chromedp.Poll[chromedp.Void](`!document.body.innerText.includes("cannot be refreshed")`))
+}
+
+func checkBannersOnAPhone(b browser, reader *clusterReader) {
+	tm := reader.teams[0]
+	before := *tm
+	defer func() {
+		*tm = before
+		reader.rebuildModel(b.Context())
+	}()
+	link := "https://wiki.example.com/" + strings.Repeat("incident_", 20)
+	tm.overrides.Suspension = &admin.Suspension{At: time.Now(), Reason: link}
+	tm.problem = &problem{Text: "No broker can be reached.", Since: time.Now(), Detail: strings.Repeat(link, 10)}
+	reader.rebuildModel(b.Context())
+	b.do(chromedp.EmulateViewport(360, 740))
+	b.open("/rules")
+	require.Contains(b, evalJS[string](b, `document.body.innerText`), `: "`+link)
+	assert.LessOrEqual(b, evalJS[int](b, `document.documentElement.scrollWidth`), 360)
+	require.Greater(b, evalJS[float64](b, `scrollTo(0, 2000); scrollY`), 1000.0)
+	const noteAt = `document.elementFromPoint(100, %d).closest(".note")?.innerText ?? ""`
+	assert.Contains(b, evalJS[string](b, fmt.Sprintf(noteAt, 20)), "No broker")
+	assert.Empty(b, evalJS[string](b, fmt.Sprintf(noteAt, 370)), "the banner leaves room for the page")
 }
 
 func checkHostileNames(b browser) {

@@ -29,6 +29,7 @@ type model struct {
 	Suspensions []suspension    `json:"suspensions,omitempty"`
 	Losses      []*loss         `json:"lostOverrides,omitempty"`
 	Banners     []*problem      `json:"-"`
+	Outage      bool            `json:"-"` // a banner says that the reports or overrides are outdated
 	Failing     []failureBanner `json:"-"`
 
 	Applications     []*fleet.Application `json:"-"`
@@ -123,6 +124,7 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, short
 		}
 		if t.problem != nil {
 			m.Banners = append(m.Banners, t.problem)
+			m.Outage = true
 		}
 	}
 	m.ReadAt = m.ReadAt.UTC()

@@ -34,6 +34,7 @@ keepFlagsWhole(document);
 const banner = Object.assign(document.createElement("p"), { id: "stale", className: "note error", role: "alert" });
 let loadedAt = Date.now();
 let waiting = false;
+let loggedOut = false; // the server rejected the last refresh, as it does after a restart, which changes the token
 
 // setText leaves an unchanged text alone, so that it stays selected and screen readers do not repeat it.
 function setText(element, text) {
@@ -46,17 +47,20 @@ function showAge() {
   const minutes = Math.floor((Number(age?.dataset.seconds ?? 0) + (Date.now() - loadedAt) / 1000) / 60);
   const ago = minutes < 60 ? `${minutes} min ago` : `${Math.floor(minutes / 60)} h ago`;
   if (age && minutes > 0) setText(age, `Updated ${ago}`);
-  setText(banner, `This page cannot be refreshed${minutes > 0 ? ` and was updated ${ago}` : ""}. Check that kcfg serve is running, or reload the page.`);
+  const advice = loggedOut
+    ? "You are logged out. Open the new link that kcfg serve printed, or reload the page if you use a password."
+    : "Check that kcfg serve is running, or reload the page.";
+  setText(banner, `This page cannot be refreshed${minutes > 0 ? ` and was updated ${ago}` : ""}. ${advice}`);
 }
 
-// fetchPage returns null unless kcfg answers, with any status. A proxy may answer with its own error or sign-in page.
+// fetchPage returns the response's status, and its page if kcfg sent one. A proxy may answer with its own error or sign-in page.
 async function fetchPage() {
   try {
     const response = await fetch(location.href, { signal: AbortSignal.timeout(15000) });
     const page = new DOMParser().parseFromString(await response.text(), "text/html");
-    return page.querySelector("main[data-kcfg] + footer") ? page : null;
+    return { status: response.status, page: page.querySelector("main[data-kcfg] + footer") && page };
   } catch {
-    return null;
+    return {};
   }
 }
 
@@ -80,10 +84,12 @@ async function refresh() {
   showAge();
   if (document.hidden || waiting) return;
   waiting = true;
-  const updated = await fetchPage();
+  const { status, page: updated } = await fetchPage();
   waiting = false;
+  loggedOut = status === 401;
   if (!updated) {
-    if (!banner.isConnected) document.querySelector("main").prepend(banner);
+    showAge();
+    if (!banner.isConnected) document.getElementById("outage").prepend(banner);
     return;
   }
   banner.remove();

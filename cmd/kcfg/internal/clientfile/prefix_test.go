@@ -139,7 +139,8 @@ func TestLibrdkafkaDoesNotAdviseRemovingAnApplicationsKeys(t *testing.T) {
 		"app.name=shop":                  "durable-writes",
 		"app.name=shop\ndebug=true":      "durable-writes",
 		"kafka.topic.name=orders":        "durable-writes line 2: .* unknown key topic.name; if the key is the application's own, name it with --own-key",
-		"app.name=shop\nclient.id=shop":  "error: line 2: .* unknown key app.name; if .*, pass --prefix kafka.",
+		"app.name=shop\nclient.id=shop":  "error: line 2: .* unknown key app.name\nif .*, pass --prefix kafka.",
+		"debug=true\nclient.id=shop":     "error: line 2: debug: must be .*\nif .*, pass --prefix kafka.",
 		"kafka.max.request.size=1000000": "error: line 2: .*; use message.max.bytes",
 	} {
 		assert.Regexp(t, "^"+want+"$", describeResult("kafka.acks=1\n"+own, o), own)

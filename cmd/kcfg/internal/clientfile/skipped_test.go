@@ -19,6 +19,8 @@ func TestSkippedAcksFailWithAPrefixThatChecksThem(t *testing.T) {
 		{text: "app.kafka.acks=all\napp.kafka.audit.acks=1", prefix: "app.", want: "app.kafka.audit."},
 		{text: "acks=all\nbilling.acks=1", want: "billing."},
 		{text: "billing.acks=1", want: "billing."},
+		{text: "app.billing.acks=1", prefix: "app.", want: "app.billing."},
+		{text: "debug=true\nname=shop\nbilling.acks=1", software: librdkafka, want: "billing."},
 		{text: "application.id=a\naudit.acks=1", want: "audit."},
 		{text: "offset.storage.topic=a\nreporter.acks=1", want: "reporter."},
 		{text: "acks=all\nbilling.request.required.acks=1", software: librdkafka, want: "billing."},

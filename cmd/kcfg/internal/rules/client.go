@@ -32,6 +32,8 @@ type Client struct {
 	differences []namedValue
 	// partial is set if an allow-list may hide keys that the client has.
 	partial bool
+	// applicationName and mainClass are for searches by words.
+	applicationName, mainClass string
 	// withheld has the names that the client's report leaves out.
 	withheld []string
 
@@ -43,6 +45,7 @@ type Client struct {
 // FromReport returns the client that sent a report, with its effective values.
 func FromReport(r *pushconfig.Report, silent bool) *Client {
 	c := newClient(r.Software, len(r.Configs))
+	c.applicationName, c.mainClass = r.ApplicationName, r.MainClass
 	for _, config := range r.Configs {
 		e := config.Entry()
 		c.setConfig(e.Key, e.Value)
@@ -80,7 +83,7 @@ func FromReport(r *pushconfig.Report, silent bool) *Client {
 		c.withhold("group.id")
 		c.AssumeGroup()
 	}
-	c.partial = r.Partial // inGroup stays known, because no allow-list removes the group
+	c.partial = r.Partial             // inGroup stays known, because no allow-list removes the group
 	if c.values["inGroup"] == false { // Java reports these keys although it does not use them
 		for _, key := range ClassicGroupKeys {
 			delete(c.values, key)
@@ -106,6 +109,7 @@ func IsClassic(protocol string) bool {
 // differOnlyInHost compares the other fields that FromReport reads.
 func differOnlyInHost(a, b *pushconfig.Report) bool {
 	return a.ClientID == b.ClientID && a.Group == b.Group && a.User == b.User && a.Application == b.Application &&
+		a.ApplicationName == b.ApplicationName && a.MainClass == b.MainClass &&
 		a.Software == b.Software && a.Kind == b.Kind && a.Partial == b.Partial && a.Withheld == b.Withheld &&
 		slices.Equal(a.Configs, b.Configs) && slices.Equal(a.Overrides, b.Overrides)
 }

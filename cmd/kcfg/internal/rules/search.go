@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -37,13 +38,23 @@ func isExpression(text string) bool {
 // problem.
 func ParseSearch(text string) (*Search, error) {
 	if !isExpression(text) {
-		return &Search{words: strings.Fields(strings.ToLower(text))}, nil
+		return SearchWords(text), nil
 	}
 	c, diagnostics := compile(text)
 	if len(diagnostics) == 0 {
 		return &Search{condition: c}, nil
 	}
 	return nil, searchError(diagnostics)
+}
+
+// SearchWords returns a search for the words of a text, even if they look like an expression. It ignores the quotes and
+// parentheses around a word.
+func SearchWords(text string) *Search {
+	words := strings.Fields(strings.ToLower(text))
+	for i, word := range words {
+		words[i] = cmp.Or(strings.Trim(word, `"'()`), word)
+	}
+	return &Search{words: words}
 }
 
 // CheckRuleNames returns an error if the search looks for the violations of a rule that is not among names.
@@ -75,7 +86,8 @@ func (s *Search) Selects(c *Client) bool {
 }
 
 func (c *Client) hasWord(word string) bool {
-	return slices.ContainsFunc([]string{"client.id", "group.id", "user", "host", "application", "owner"}, func(name string) bool {
-		return strings.Contains(strings.ToLower(c.stringValue(name)), word)
-	})
+	isIn := func(text string) bool { return strings.Contains(strings.ToLower(text), word) }
+	isInValue := func(name string) bool { return isIn(c.stringValue(name)) }
+	return isIn(c.applicationName) || isIn(c.mainClass) ||
+		slices.ContainsFunc([]string{"client.id", "group.id", "user", "host", "application", "owner"}, isInValue)
 }

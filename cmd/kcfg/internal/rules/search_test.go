@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -40,6 +41,23 @@ func TestASearchIsWordsUnlessItHasAnOperator(t *testing.T) {
 		s, err := ParseSearch(text)
 		require.NoError(t, err, text)
 		assert.Equal(t, want, s.Selects(c), text)
+	}
+}
+
+func TestWordsFindTheNameOfAnApplication(t *testing.T) {
+	set, err := Parse("", BuiltIn())
+	require.NoError(t, err)
+	reports := []pushconfig.Report{
+		{Application: "app", ApplicationName: "Checkout"}, {Application: "app", ApplicationName: "billing"},
+		{Application: "app"}, {Application: "app", MainClass: "com.example.Orders"},
+	}
+	for text, want := range map[string]int{"checkout": 0, "billing": 1, "app (com.example.Orders)": 3} {
+		s, err := ParseSearch(text)
+		require.NoError(t, err, text)
+		evaluator := set.Evaluator(time.Now()) // shares its results between similar reports
+		for i := range reports {
+			assert.Equal(t, i == want, s.Selects(evaluator.Evaluate(&reports[i], false)), "%s in report %d", text, i)
+		}
 	}
 }
 

@@ -22,7 +22,10 @@ func (m *model) search(r *http.Request) ([]*fleet.Client, error) {
 		return nil, fmt.Errorf("the search is too long; use at most %d bytes", maxQuery)
 	}
 	s, err := rules.ParseSearch(q)
-	if err != nil {
+	if err != nil { // names such as "R and D" look like an expression
+		if found := m.clientsMatching(rules.SearchWords(q)); len(found) > 0 {
+			return found, nil
+		}
 		return nil, err
 	}
 	names := make([]string, len(m.Rules))
@@ -32,13 +35,16 @@ func (m *model) search(r *http.Request) ([]*fleet.Client, error) {
 	if err := s.CheckRuleNames(names); err != nil {
 		return nil, err
 	}
-	var found []*fleet.Client
+	return m.clientsMatching(s), nil
+}
+
+func (m *model) clientsMatching(s *rules.Search) (found []*fleet.Client) {
 	for _, c := range m.Clients {
 		if s.Selects(c.Checked) {
 			found = append(found, c)
 		}
 	}
-	return found, nil
+	return found
 }
 
 func clientsPage(m *model, r *http.Request) (any, error) {

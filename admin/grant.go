@@ -31,7 +31,7 @@ var (
 	// ErrFirstACL is returned by [Client.GrantACLs] if a resource has no ACL yet, and ACLPlan.IfNoACL is not set.
 	ErrFirstACL = errors.New("the effect of a first ACL depends on allow.everyone.if.no.acl.found, which brokers hide")
 	// ErrUnknownCaller is returned by [Client.GrantACLs] if nobody would keep the permissions for Setup and Restore.
-	ErrUnknownCaller = errors.New("your principal is unknown, so closing kcfg's topics could lock you out; name yourself as an operator")
+	ErrUnknownCaller = errors.New("your principal is unknown or anonymous, so nobody would keep access to kcfg's topics for setup and restore; name an operator")
 )
 
 // Grant is the result of [Client.GrantACLs].
@@ -42,6 +42,8 @@ type Grant struct {
 	Extra []ACL
 	// Skipped names the resources that get no ACL because they are open to everyone, such as "topic *".
 	Skipped []string
+	// OpenCluster is set if the cluster resource is open to everyone. Any user can then create ACLs, and so become an operator.
+	OpenCluster bool
 }
 
 // GrantACLs creates the ACLs that the principals of a plan need for the Client's topics. It is safe to repeat. It requires
@@ -52,8 +54,9 @@ type Grant struct {
 //   - With DenyIfNoACL, they get the same.
 //   - With AllowIfNoACL, a first ACL would deny access to all other users, so they are skipped, except for kcfg's topics and
 //     transactional ID. On those, every user keeps an application's access, and the Client's user keeps all permissions. If
-//     that user is unknown, as with a client certificate, the operators keep them. Without operators, the error is
-//     [ErrUnknownCaller]. If the ACLs on all topics are skipped, operators also get Describe on the plan's topics that have ACLs.
+//     that user is ANONYMOUS, or unknown as with a client certificate, the operators keep them. Without operators, the
+//     error is [ErrUnknownCaller]. If the ACLs on all topics are skipped, operators also get Describe on the plan's
+//     topics that have ACLs.
 //   - Otherwise, the error is [ErrFirstACL].
 //
 // It also fails if a Deny ACL for all hosts cancels one of the plan's ACLs. After any of these errors, nothing was created.
@@ -88,11 +91,12 @@ func (a *Client) GrantACLs(ctx context.Context, validateOnly bool, plan ACLPlan)
 // decideGrant returns the grant for a plan on a cluster with the existing ACLs. The caller is empty if it is unknown.
 func decideGrant(names control.Names, plan ACLPlan, existing aclList, caller string) (Grant, error) {
 	owners := plan.Operators
-	if caller != "" {
+	if caller != "" && caller != "ANONYMOUS" { // anyone can connect as ANONYMOUS
 		owners = []string{"User:" + caller}
 	}
 	skipsAllTopics := plan.IfNoACL == AllowIfNoACL && len(existing.covering(ACL{Type: kmsg.ACLResourceTypeTopic, Name: "*"})) == 0
-	var g Grant
+	cluster, clusterName := Resource{Type: kmsg.ConfigResourceTypeBroker}.aclResource()
+	g := Grant{OpenCluster: plan.IfNoACL == AllowIfNoACL && len(existing.covering(ACL{Type: cluster, Name: clusterName})) == 0}
 	for _, acl := range requiredACLs(names, plan) {
 		if err := existing.checkNotDenied(acl); err != nil {
 			return Grant{}, err
@@ -136,8 +140,7 @@ func extraACLs(names control.Names, first ACL, owners []string) (extra []ACL) {
 	}
 	for _, acl := range requiredACLs(names, ACLPlan{Applications: []string{everyone}}) {
 		if acl.resource() == first.resource() {
-			// Read and Write make the topic visible, and "kafka-topics.sh --describe" fails if a visible topic refuses its configs.
-			extra = append(extra, acl, ACL{everyone, kadm.OpDescribeConfigs, acl.Type, acl.Name})
+			extra = append(extra, acl)
 		}
 	}
 	return extra

@@ -129,7 +129,7 @@ func TestGrantACLsWithAllowDoesNotOpenTopicsThatHaveACLs(t *testing.T) {
 	plan := admin.ACLPlan{Applications: []string{"app"}, IfNoACL: admin.AllowIfNoACL}
 	g, err := grantBeside(t, plan, topicACL(kadm.ACLPatternPrefixed, "_kcfg", kadm.OpRead).Allow("User:x"))
 	require.NoError(t, err)
-	assert.Equal(t, admin.Grant{ACLs: admin.RequiredACLs(plan)}, g)
+	assert.Equal(t, admin.Grant{ACLs: admin.RequiredACLs(plan), OpenCluster: true}, g)
 }
 
 func TestGrantACLsWithAllowDoesNotSkipAWildcardThatThePlanNames(t *testing.T) {

@@ -28,6 +28,7 @@ func TestACLsCreatesAndPrintsAFirstACLOnlyWithAnAnswer(t *testing.T) {
 			"--application orders",
 			"--application orders --operator ops --apply",
 			"--application orders --if-no-acl allow",
+			"--application orders --operator ops --if-no-acl allow",
 			"--operator ops --topic __transaction_state --if-no-acl allow --apply",
 			"--application orders --apply",
 			"--operator ops",
@@ -79,7 +80,7 @@ func TestACLsNeedsAnOperatorToCloseTheTopicsIfTheCallerIsUnknown(t *testing.T) {
 		r := fx.runLine(grant + " --apply --operator CN=ops")
 		assert.Equal(fx, exitOK, r.code)
 		assert.Regexp(fx, `User:CN=ops +ALL +TOPIC +_kcfg_dynamic_configs`, r.out)
-		fx.mustRunLine(grant + " --apply") // the topics are closed now
+		assert.Equal(fx, exitOK, fx.runLine(grant+" --apply").code) // the topics are closed now
 	})
 }
 
@@ -118,5 +119,52 @@ func TestACLsFailsIfOnlySomeACLsAreCreated(t *testing.T) {
 		r = fx.runLine("acls --application orders --application billing --if-no-acl deny --apply")
 		assert.Equal(fx, exitFailed, r.code)
 		assert.Contains(fx, r.err, "2 results for 4 ACLs")
+	})
+}
+
+func TestACLsRefusesATopicPatternAndWarnsOfOtherStars(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const acls = "acls --if-no-acl deny --operator ops "
+		for _, flags := range []string{"--topic team-*", "--topic team-* --apply", "--topic a,b", "--topics-prefix team-* --apply"} {
+			r := fx.runLine(acls + flags)
+			assert.Equal(fx, exitUsage, r.code, flags)
+			assert.Contains(fx, r.err, "only a lone * is a wildcard", flags)
+		}
+		for _, flags := range []string{"--group team-*", "--application User:team-*", "--operator Group:*"} {
+			r := fx.runLine(acls + flags)
+			assert.Equal(fx, exitOK, r.code, flags)
+			assert.Contains(fx, r.err, "only a lone * is a wildcard", flags)
+		}
+		fx.mustRunLine(acls + "--topic * --group * --application * --application User:*")
+	})
+}
+
+func TestACLsGivesAnAnonymousCallerNothingUnlessItIsNamed(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const acls = "acls --if-no-acl allow --operator "
+		out := fx.runLine(acls + "ops").out
+		assert.Contains(fx, out, "'User:ops' --operation All")
+		assert.NotContains(fx, out, "ANONYMOUS")
+		assert.Contains(fx, fx.runLine(acls+"ANONYMOUS").out, "'User:ANONYMOUS' --operation All")
+	})
+}
+
+func TestACLsWarnsWhileTheClusterResourceIsOpen(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const warning = "any user can create ACLs, and so become an operator"
+		for _, principal := range []string{"--operator ops", "--application orders"} {
+			assert.Contains(fx, fx.runLine("acls --if-no-acl allow --apply "+principal).err, warning)
+		}
+		fx.mustRunLine("acls --if-no-acl deny --apply --operator ops")
+		assert.NotContains(fx, fx.runLine("acls --if-no-acl allow --apply --operator ops").err, warning)
+	})
+}
+
+// This is the last grant of "Locked out after a grant".
+func TestACLsLetsEveryoneDescribeTheTopicsThatItMakesVisible(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("acls --if-no-acl deny --apply --operator ops")
+		out := fx.mustRunLine("acls --application * --if-no-acl allow --apply")
+		assert.Regexp(fx, `(?s)User:\* +DESCRIBE_CONFIGS +TOPIC +_kcfg_clients.*User:\* +DESCRIBE_CONFIGS +TOPIC +_kcfg_dynamic_configs`, out)
 	})
 }

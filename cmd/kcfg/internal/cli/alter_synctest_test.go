@@ -144,10 +144,10 @@ func TestResourcesAreAlteredAndDescribed(t *testing.T) {
 		fx.runGolden("describe-topic", "describe", "--topic", "orders")
 		fx.runGolden("dry-run-topic", "alter", "--topic", "orders", "delete", "retention.ms", "set", "cleanup.policy=compact", "--dry-run")
 		fx.runGolden("describe-brokers.yaml", "describe", "--entity-type", "brokers", "-o", "yaml")
-		assert.Equal(t, exitOK, fx.run("alter", "--group", "billing-orders", "set", "consumer.session.timeout.ms=50000").code)
+		assert.Equal(t, exitOK, fx.run("alter", "--group", "billing-orders", "set", "consumer.session.timeout.ms=50000", "-y").code)
 		assert.Contains(t, fx.mustRun("describe", "--entity-type", "groups"), "50000")
-		assert.Equal(t, "Completed updating default config for users in the cluster.\n", fx.mustRun("alter", "--user-defaults", "set", "request_percentage=50"))
-		assert.Equal(t, "Completed updating config for ip 10.0.0.1.\n", fx.mustRun("alter", "--ip", "10.0.0.1", "set", "connection_creation_rate=5"))
+		assert.Equal(t, "Completed updating default config for users in the cluster.\n", fx.mustRun("alter", "--user-defaults", "set", "request_percentage=50", "--alter"))
+		assert.Equal(t, "Completed updating config for ip 10.0.0.1.\n", fx.mustRun("alter", "--ip", "10.0.0.1", "set", "connection_creation_rate=5", "--alter"))
 		assert.Contains(t, fx.mustRun("describe", "--entity-type", "ips"), "10.0.0.1")
 		r := fx.run("describe", "--topic", "none")
 		assert.Equal(t, exitFailed, r.code)
@@ -157,7 +157,7 @@ func TestResourcesAreAlteredAndDescribed(t *testing.T) {
 
 func TestQuotasNeedNoSetup(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		fx.mustRun("alter", "--user", "alice", "set", "producer_byte_rate=1")
+		fx.mustRun("alter", "--user", "alice", "set", "producer_byte_rate=1", "-y")
 		assert.Contains(t, fx.mustRun("describe", "--user", "alice"), "producer_byte_rate")
 		for _, args := range [][]string{{"clients"}, {"alter", "--user", "alice", "set", "acks=1"}, {"alter", "--user", "alice", "set", "acks=1", "--watch"}} {
 			r := fx.run(args...)

@@ -233,7 +233,7 @@ func TestAWatchedChangeOverTheRPCsSaysThatNothingWasChanged(t *testing.T) {
 
 func TestMaxClientsOverTheRPCsAsksForNoRetry(t *testing.T) {
 	_, addr, _ := startBroker(t, "--port", "0")
-	for _, line := range []string{"alter --user alice --set acks=all", "alter --user alice --set producer_byte_rate=100000"} {
+	for _, line := range []string{"alter --user alice --set acks=all", "alter -y --user alice --set producer_byte_rate=100000"} {
 		var out strings.Builder
 		code := Run(t.Context(), &out, &out, strings.Fields(line+" --yes --max-clients 5 --bootstrap-server "+addr))
 		assert.Equal(t, exitFailed, code, line)

@@ -81,9 +81,9 @@ func TestRetentionResetStopsOnlyAChangeThatShortensTheRetention(t *testing.T) {
 					isSent = true
 					return nil
 				})
-				r := fx.runLine("alter " + tt.args)
+				r := fx.runLine("alter -y " + tt.args)
 				assert.Equal(fx, tt.want == "", isSent, r.err)
-				assert.Contains(fx, r.err, tt.want)
+				assert.Contains(fx, r.out+r.err, tt.want)
 			}, kfake.MaxVersions(tt.versions))
 		})
 	}
@@ -142,10 +142,10 @@ func TestNoChangeFollowsAnAdvertisedAddressIntoAnotherCluster(t *testing.T) {
 			return kgox.Dialer(toProd)(ctx, "tcp", prod.kfake.ListenAddrs()[0])
 		}))
 		for _, line := range []string{"--topic orders --set retention.ms=1", "--broker-defaults --set num.io.threads=9", "--user alice --set producer_byte_rate=9"} {
-			fx.mustRunLine("alter " + line)
+			fx.mustRunLine("alter -y " + line)
 		}
 		fx.mustRunLine("acls --application User:orders --if-no-acl deny --apply")
-		for _, line := range []string{"alter --broker 0 --set num.io.threads=9", "setup", "setup --reports-only"} {
+		for _, line := range []string{"alter -y --broker 0 --set num.io.threads=9", "setup", "setup --reports-only"} {
 			r := fx.runLine(line + " --timeout 5s")
 			assert.NotEqual(fx, exitOK, r.code, line)
 			assert.Contains(fx, r.err, `leads to cluster "prod" instead of "staging"`, line)

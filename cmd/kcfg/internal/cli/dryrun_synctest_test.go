@@ -30,12 +30,12 @@ func TestDryRunOfBrokerDefaultsFailsOnRedpanda(t *testing.T) {
 		for _, change := range []string{"--set log.retention.ms=1000", "--delete log.retention.ms -o json"} {
 			r := fx.runLine("alter --broker-defaults --dry-run " + change)
 			assert.Equal(fx, exitFailed, r.code)
-			assert.Empty(fx, r.out)
+			assert.Contains(fx, r.out, "log.retention.ms")
 			assert.Contains(fx, r.err, "rpk")
 			assert.NotContains(fx, r.err, "setup")
 		}
 		fx.mustRunLine("alter --topic orders --set retention.ms=1000 --dry-run")
-		fx.mustRunLine("alter --broker-defaults --set log.retention.ms=1000")
+		fx.mustRunLine("alter -y --broker-defaults --set log.retention.ms=1000")
 	}, kfake.ClusterID("redpanda.1"))
 }
 
@@ -51,18 +51,18 @@ func TestDryRunShowsOnlyTheQuotaOfTheNamedEntity(t *testing.T) {
 			for _, clientID := range clientIDs {
 				quota++
 				pair := user + " " + clientID
-				fx.mustRunLine(fmt.Sprintf("alter %s --set %s=%d", pair, key, quota))
+				fx.mustRunLine(fmt.Sprintf("alter -y %s --set %s=%d", pair, key, quota))
 				assert.Equal(fx, fmt.Sprint(quota), fx.dryRunChange(pair+change, key)["now"], pair)
 			}
 		}
 		for _, entity := range slices.Concat(users, clientIDs) {
 			assert.Nil(fx, fx.dryRunChange(entity+change, key)["now"], entity)
-			fx.mustRunLine("alter " + entity + " --set " + key + "=5000")
+			fx.mustRunLine("alter -y " + entity + " --set " + key + "=5000")
 			planned := fx.dryRunChange(entity+change, key)
 			assert.Equal(fx, "5000", planned["now"], entity)
 			assert.NotContains(fx, planned, "inherited", entity)
-			fx.mustRunLine("alter " + entity + " --delete " + key)
-			assert.Regexp(fx, key+" +- +9000\n$", fx.mustRun(splitArgs("alter --dry-run "+entity+change)...), entity)
+			fx.mustRunLine("alter -y " + entity + " --delete " + key)
+			assert.Regexp(fx, key+" +- +9000\n", fx.mustRun(splitArgs("alter --dry-run "+entity+change)...), entity)
 		}
 		for _, entity := range []string{"--user alice", "--client-id orders"} {
 			assert.Nil(fx, fx.dryRunChange(entity+change+" --set heartbeat.interval.ms=2000", key)["now"], "with an override")
@@ -117,19 +117,19 @@ func TestDryRunMarksAValueAsInheritedByItsSource(t *testing.T) {
 func TestDryRunSaysHowToInheritAKeyAgain(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		const change = "alter --topic orders --set retention.ms=5 --set cleanup.policy=compact --delete retention.bytes --dry-run"
-		fx.mustRunLine("alter --topic orders --set cleanup.policy=delete") // equals the default
+		fx.mustRunLine("alter -y --topic orders --set cleanup.policy=delete") // equals the default
 		fx.runGolden("dry-run-inherited", splitArgs(change)...)
 
-		assert.NotContains(fx, fx.mustRun(splitArgs("alter --topic orders --set retention.ms=5")...), "inherit")
+		assert.NotContains(fx, fx.mustRun(splitArgs("alter --topic orders --set retention.ms=5 --alter")...), "inherit")
 		assert.NotContains(fx, fx.mustRun(splitArgs(change)...), "retention.ms is inherited")
-		fx.mustRunLine("alter --topic orders --delete retention.ms")
+		fx.mustRunLine("alter -y --topic orders --delete retention.ms")
 		fx.runGolden("dry-run-inherited", splitArgs(change)...)
 	})
 }
 
 func TestDryRunShowsLongAndEmptyValues(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		const alter = "alter --client-metrics all --set metrics="
+		const alter = "alter -y --client-metrics all --set metrics="
 		long := strings.Repeat("org.apache.kafka.producer.,", 10) + "org.apache.kafka.consumer."
 		assert.Contains(fx, fx.mustRun(splitArgs(alter+long+" --dry-run")...), "  "+long+"\n")
 		fx.mustRunLine(alter + long)

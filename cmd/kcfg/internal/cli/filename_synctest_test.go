@@ -129,7 +129,7 @@ func TestAFileWhoseNameLooksLikeContentIsReadButNotNamedInErrors(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		path := filepath.Join(fx.TempDir(), secretPart+"\nb")
 		require.NoError(fx, os.WriteFile(path, []byte("retention.ms=1000"), 0o600))
-		fx.mustRun("alter", "--topic", "orders", "--add-config-file", path)
+		fx.mustRun("alter", "-y", "--topic", "orders", "--add-config-file", path)
 
 		for _, invalid := range []string{"", `a=\uX: [`} {
 			require.NoError(fx, os.WriteFile(path, []byte(invalid), 0o600))

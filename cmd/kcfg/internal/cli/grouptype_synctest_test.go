@@ -92,21 +92,25 @@ func TestGroupTypeStopsAConfigForAnotherTypeOfGroup(t *testing.T) {
 		const session = " --set consumer.session.timeout.ms=50000"
 		for args, want := range map[string]string{
 			"new" + session:                                 "^$",
-			"old" + session:                                 "nothing was changed.*old is a classic group.*override session.timeout.ms with",
-			"old" + session + " --dry-run":                  "nothing was changed.*old is a classic group",
+			"old" + session:                                 "Blocked.*old is a classic group.*override session.timeout.ms with",
+			"old" + session + " --dry-run":                  "Blocked.*old is a classic group",
 			"old" + session + " --force group-type":         "^$",
 			"typo" + session:                                "has no effect yet: group typo does not exist",
-			"old --set consumer.heartbeat.interval.ms=6000": "nothing was changed.*override heartbeat.interval.ms with",
-			"new --set share.auto.offset.reset=earliest":    "nothing was changed.*only to share groups. Add --force group-type",
+			"old --set consumer.heartbeat.interval.ms=6000": "Blocked.*override heartbeat.interval.ms with",
+			"new --set share.auto.offset.reset=earliest":    "Blocked.*only to share groups. Add --force group-type",
 			"old --delete consumer.session.timeout.ms":      "^$",
 		} {
-			r := fx.runLine("alter --group " + args)
-			assert.Equal(t, strings.HasPrefix(want, "nothing was changed"), r.code == exitFailed, r.err)
-			assert.Regexp(t, want, r.err, args)
+			r := fx.runLine("alter -y --group " + args)
+			assert.Equal(t, strings.HasPrefix(want, "Blocked"), r.code == exitFailed, r.err)
+			if r.code == exitFailed {
+				assert.Regexp(t, want, r.out, args)
+			} else {
+				assert.Regexp(t, want, r.err, args)
+			}
 		}
 		assert.NotContains(t, fx.mustRunLine("describe --entity-type groups"), "heartbeat")
 		answerGroupDescribe(fx, kmsg.ConsumerGroupDescribe, kerr.GroupAuthorizationFailed.Code)
-		r := fx.runLine("alter --group new" + session)
+		r := fx.runLine("alter -y --group new" + session)
 		assert.Equal(t, exitOK, r.code, r.err)
 		assert.Contains(t, r.err, "could not check")
 	})

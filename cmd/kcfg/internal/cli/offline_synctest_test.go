@@ -19,7 +19,7 @@ import (
 const (
 	eligibleLeaders = "eligible.leader.replicas.version"
 	lowerMinInSync  = " --set min.insync.replicas=1"
-	lowerOrders     = "alter --topic orders" + lowerMinInSync
+	lowerOrders     = "alter -y --topic orders" + lowerMinInSync
 )
 
 // leaderState makes the brokers of a fixture report a finalized feature, and partitions without a leader.
@@ -145,16 +145,16 @@ func TestAlterRefusesMinInSyncReplicasUntilEveryPartitionHasALeader(t *testing.T
 		for line, subject := range map[string]string{
 			lowerOrders:                             "topic orders has",
 			lowerOrders + " --force unknown-target": "topic orders has",
-			"alter --topic orders --set cleanup.policy=delete --delete min.insync.replicas":        "topic orders has",
+			"alter -y --topic orders --set cleanup.policy=delete --delete min.insync.replicas":     "topic orders has",
 			"--alter --entity-type topics --entity-name orders --add-config min.insync.replicas=2": "topic orders has",
-			"alter --broker-defaults" + lowerMinInSync:                                             "2 topics have",
+			"alter -y --broker-defaults" + lowerMinInSync:                                          "2 topics have",
 		} {
 			l.takeOffline("orders", "page-views")
-			for _, flags := range []string{"", " --yes", " --dry-run", " --output json"} {
+			for _, flags := range []string{"", " --dry-run", " --output json"} {
 				r := l.observe(line + flags)
 				assert.Equal(fx, exitFailed, r.code, line+flags)
-				assert.Regexp(fx, "nothing was changed: "+subject+" .*lose its records.*Bring the brokers back.*--force offline-partition only if", r.err)
-				assert.Empty(fx, r.out)
+				assert.Regexp(fx, subject+" .*lose its records.*Bring the brokers back.*--force offline-partition only if", r.out+r.err)
+				assert.Contains(fx, r.err, "nothing was changed")
 				assert.NotContains(fx, r.requests, kmsg.IncrementalAlterConfigs)
 			}
 			l.assertChanges(line + " --force offline-partition")
@@ -164,7 +164,7 @@ func TestAlterRefusesMinInSyncReplicasUntilEveryPartitionHasALeader(t *testing.T
 
 		l.takeOffline("page-views")
 		l.assertChanges(lowerOrders)
-		assert.Contains(fx, fx.runLine("alter --broker-defaults"+lowerMinInSync).err, "topic page-views has")
+		assert.Contains(fx, fx.runLine("alter --broker-defaults"+lowerMinInSync).out, "topic page-views has")
 	})
 }
 
@@ -178,13 +178,13 @@ func TestAlterChangesMinInSyncReplicasOfAPartitionThatOnlyLacksReplicas(t *testi
 			}
 		})
 		l.assertChanges(lowerOrders)
-		l.assertChanges("alter --broker-defaults" + lowerMinInSync)
+		l.assertChanges("alter -y --broker-defaults" + lowerMinInSync)
 	})
 }
 
 func TestTheCheckForLeadersUsesTheAnswerAfterABrokerHasRecovered(t *testing.T) {
 	for name, fault := range map[string]func(*kmsg.MetadataResponse){"starting": listNoBrokers, "rebootstrap": askToRebootstrap} {
-		for _, line := range []string{lowerOrders, "alter --broker-defaults" + lowerMinInSync} {
+		for _, line := range []string{lowerOrders, "alter -y --broker-defaults" + lowerMinInSync} {
 			withCluster(t, func(fx *fixture) {
 				l := withFeature(fx, eligibleLeaders, 1)
 				recoverWith := func(offline ...string) {
@@ -194,7 +194,7 @@ func TestTheCheckForLeadersUsesTheAnswerAfterABrokerHasRecovered(t *testing.T) {
 				recoverWith("orders")
 				r := l.observe(line)
 				assert.Equal(fx, exitFailed, r.code, name)
-				assert.Contains(fx, r.err, "topic orders has a partition without a leader", name)
+				assert.Contains(fx, r.out, "topic orders has a partition without a leader", name)
 				assert.Zero(fx, r.changes, name)
 
 				recoverWith()
@@ -207,12 +207,12 @@ func TestTheCheckForLeadersUsesTheAnswerAfterABrokerHasRecovered(t *testing.T) {
 }
 
 func TestAChangeOfMinInSyncReplicasSucceedsWhicheverRequestAStartingBrokerAnswers(t *testing.T) {
-	const lowerReports = "alter --topic _kcfg_clients" + lowerMinInSync
-	for _, line := range []string{"setup", lowerReports, lowerReports + " --dry-run", "alter --broker-defaults" + lowerMinInSync} {
+	const lowerReports = "alter -y --topic _kcfg_clients" + lowerMinInSync
+	for _, line := range []string{"setup", lowerReports, lowerReports + " --dry-run", "alter -y --broker-defaults" + lowerMinInSync} {
 		run := func(starting int32) (r observedRun, requests int32) {
 			withCluster(t, func(fx *fixture) {
 				fx.mustRunLine("setup")
-				fx.mustRunLine("alter --topic _kcfg_clients --set min.insync.replicas=2")
+				fx.mustRunLine("alter -y --topic _kcfg_clients --set min.insync.replicas=2")
 				l := withFeature(fx, eligibleLeaders, 1)
 				count := answerAsStarting(fx.kfake, starting, starting)
 				r = l.observe(line)
@@ -237,7 +237,7 @@ func TestAlterChecksForLeadersOnlyWithEligibleLeaderReplicas(t *testing.T) {
 			l := withFeature(fx, feature, level)
 			l.takeOffline("orders")
 			l.assertChanges(lowerOrders)
-			l.assertChanges("alter --broker-defaults" + lowerMinInSync)
+			l.assertChanges("alter -y --broker-defaults" + lowerMinInSync)
 		})
 	}
 }
@@ -246,13 +246,14 @@ func TestAlterSendsNoCheckForLeadersUnlessTheGuardApplies(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		l := withFeature(fx, eligibleLeaders, 1)
 		connecting := []kmsg.Key{kmsg.ApiVersions, kmsg.Metadata}
+		planning := []kmsg.Key{kmsg.DescribeConfigs}
 		changing := []kmsg.Key{kmsg.Metadata, kmsg.IncrementalAlterConfigs, kmsg.DescribeConfigs} // the first checks the cluster ID
-		assert.Equal(fx, slices.Concat(connecting, connecting, changing), l.observe(lowerOrders).requests)
-		for _, line := range []string{"alter --topic orders --set retention.ms=5", lowerOrders + " --force offline-partition"} {
-			assert.Equal(fx, slices.Concat(connecting, changing), l.observe(line).requests, line)
-		}
+		assert.Equal(fx, slices.Concat(connecting, planning, connecting, changing), l.observe(lowerOrders).requests)
+		const other = "alter -y --topic orders --set retention.ms=5"
+		assert.Equal(fx, slices.Concat(connecting, planning, changing), l.observe(other).requests)
+		assert.Equal(fx, slices.Concat(connecting, changing), l.observe(other+" --alter").requests)
 		l.takeOffline("orders")
-		l.assertChanges("alter --broker 0" + lowerMinInSync)
+		l.assertChanges("alter -y --broker 0" + lowerMinInSync)
 	})
 }
 
@@ -267,7 +268,7 @@ func TestAlterPassesATopicThatIsUnknownButNotOneThatIsHidden(t *testing.T) {
 		r := l.observe(lowerOrders)
 		assert.Equal(fx, exitFailed, r.code)
 		assert.Zero(fx, r.changes)
-		assert.Regexp(fx, "could not check .* lack Describe", r.err)
+		assert.Regexp(fx, "could not check .* lack Describe", r.out)
 		l.assertChanges(lowerOrders + " --force offline-partition")
 	})
 }
@@ -329,7 +330,7 @@ func TestTheCheckForLeadersDoesNotWaitForASilentBroker(t *testing.T) {
 				c.dialers.Store(c.addrs[otherNode], silences[silence])
 				for _, flags := range []string{"", " --dry-run"} {
 					start := time.Now()
-					l.mustRunLine("alter --topic _kcfg_clients" + lowerMinInSync + flags)
+					l.mustRunLine("alter -y --topic _kcfg_clients" + lowerMinInSync + flags)
 					assert.Less(c, time.Since(start), 200*time.Millisecond, silence+flags)
 				}
 			}
@@ -340,7 +341,7 @@ func TestTheCheckForLeadersDoesNotWaitForASilentBroker(t *testing.T) {
 func TestSetupSkipsMinInSyncReplicasUntilEveryPartitionHasALeader(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRunLine("setup")
-		fx.mustRunLine("alter --topic _kcfg_clients --set min.insync.replicas=2 --set segment.ms=5000")
+		fx.mustRunLine("alter -y --topic _kcfg_clients --set min.insync.replicas=2 --set segment.ms=5000")
 		l := withFeature(fx, eligibleLeaders, 1)
 
 		l.takeOffline("_kcfg_clients")
@@ -357,7 +358,7 @@ func TestSetupSkipsMinInSyncReplicasUntilEveryPartitionHasALeader(t *testing.T) 
 
 func TestSetupDoesNotRaiseMinInSyncReplicasOfAnOfflineOverridesTopic(t *testing.T) {
 	withSilentCluster(t, 0, leaderNode, func(c *silentCluster) { // for its three brokers
-		c.mustRunLine("alter --topic _kcfg_dynamic_configs" + lowerMinInSync)
+		c.mustRunLine("alter -y --topic _kcfg_dynamic_configs" + lowerMinInSync)
 		l := withFeature(c.fixture, eligibleLeaders, 1)
 		// Setup needs the topic's leader before and after it corrects the settings.
 		c.kfake.ControlKey(kmsg.DescribeConfigs.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
@@ -378,7 +379,7 @@ func TestSetupDoesNotRaiseMinInSyncReplicasOfAnOfflineOverridesTopic(t *testing.
 func TestSetupLeavesMinInSyncReplicasAloneIfItCannotCheckForLeaders(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRunLine("setup")
-		fx.mustRunLine("alter --topic _kcfg_clients --set min.insync.replicas=2")
+		fx.mustRunLine("alter -y --topic _kcfg_clients --set min.insync.replicas=2")
 		l := withFeature(fx, eligibleLeaders, 1)
 		l.editMetadata(func(resp *kmsg.MetadataResponse) {
 			if len(resp.Topics) == 1 && *resp.Topics[0].Topic == "_kcfg_clients" {

@@ -222,7 +222,7 @@ func (fx *fixture) denyDescribeConfigs() {
 
 func TestStatusWarnsIfTheReportsTopicNeedsTwoReplicas(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		const setup, raise, status = "setup --topics-prefix a.", "alter --topic a._kcfg_clients --set min.insync.replicas=2", "status --topics-prefix a."
+		const setup, raise, status = "setup --topics-prefix a.", "alter -y --topic a._kcfg_clients --set min.insync.replicas=2", "status --topics-prefix a."
 		fx.mustRunLine(setup)
 		fx.mustRunLine(raise)
 		r := fx.runLine(status)
@@ -258,7 +258,7 @@ func TestAPlanWarnsIfTheOverridesTopicLacksReplicas(t *testing.T) {
 			if tt.minInSync == "" {
 				fx.denyDescribeConfigs()
 			} else {
-				fx.mustRunLine("alter --topic " + topic + " --set min.insync.replicas=" + tt.minInSync)
+				fx.mustRunLine("alter -y --topic " + topic + " --set min.insync.replicas=" + tt.minInSync)
 			}
 			fx.describeReplicas(0, map[string][]int32{topic: tt.inSync})
 			warning := fmt.Sprintf("topic %s has %d of 3 replicas in sync and needs", topic, len(tt.inSync))

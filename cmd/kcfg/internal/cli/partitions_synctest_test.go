@@ -62,7 +62,7 @@ func TestMessagesAboutReplicasDescribePartitionZeroOfTheOverridesTopic(t *testin
 		withCluster(t, func(fx *fixture) {
 			fx.mustRun("setup")
 			fx.mustRunLine(alterHeartbeat + " --force unknown-target")
-			fx.mustRunLine("alter --topic " + topic + " --set min.insync.replicas=2")
+			fx.mustRunLine("alter -y --topic " + topic + " --set min.insync.replicas=2")
 			replicas := []int32{0, 1, 2}
 			fx.describeReplicas(0, map[string][]int32{topic: tt.first}, kmsg.MetadataResponseTopicPartition{Partition: 1, Replicas: replicas, ISR: tt.added})
 			assert.Equal(fx, tt.warns, strings.Contains(fx.mustRunLine("undo --dry-run"), topic+" has 1 of 3 replicas in sync and needs 2"), name)

@@ -106,13 +106,13 @@ func TestPlanWarnsOfAShorterSessionForAUserWithAQuota(t *testing.T) {
 		plan := func(millis string) string {
 			return fx.mustRun("alter", "--user", "alice", "--set", "session.timeout.ms="+millis, "--dry-run")
 		}
-		fx.mustRun("alter", "--user", "bob", "--set", "consumer_byte_rate=1000")
+		fx.mustRun("alter", "-y", "--user", "bob", "--set", "consumer_byte_rate=1000")
 		for _, entity := range []string{"--user alice", "--entity-type users --entity-default", "--entity-type clients --entity-name orders"} {
 			assert.NotContains(t, plan("30000"), "quota", entity)
-			fx.mustRun(splitArgs("alter --set consumer_byte_rate=1000 " + entity)...)
+			fx.mustRun(splitArgs("alter -y --set consumer_byte_rate=1000 " + entity)...)
 			assert.Contains(t, plan("30000"), "user alice has a quota", entity)
 			assert.NotContains(t, plan("60000"), "quota", entity)
-			fx.mustRun(splitArgs("alter --delete consumer_byte_rate " + entity)...)
+			fx.mustRun(splitArgs("alter -y --delete consumer_byte_rate " + entity)...)
 		}
 	})
 }

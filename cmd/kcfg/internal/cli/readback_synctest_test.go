@@ -39,12 +39,12 @@ func TestAlterWaitsUntilABrokerShowsTheChange(t *testing.T) {
 			withCluster(t, func(fx *fixture) {
 				fx.showConfigs(lag, topicValue("retention.ms", "4"))
 				start := time.Now()
-				r := fx.runLine("alter --topic orders " + change)
+				r := fx.runLine("alter -y --topic orders " + change)
 				assert.Equal(fx, want, r.code, r.err)
 				assert.GreaterOrEqual(fx, time.Since(start), 20*time.Second)
 				if want != exitOK {
 					assert.Contains(fx, r.err, "may be stored, but the brokers do not show it for retention.ms")
-					assert.Empty(fx, r.out)
+					assert.NotContains(fx, r.out, "Completed")
 				}
 			})
 		}
@@ -54,7 +54,7 @@ func TestAlterWaitsUntilABrokerShowsTheChange(t *testing.T) {
 func TestAlterRecognizesAValueInTheBrokersSpelling(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.showConfigs(time.Hour, topicValue("retention.ms", "10"), topicValue("cleanup.policy", "compact,delete"), topicValue("compression.type", "none"))
-		fx.mustRun("alter", "--topic", "orders", "set", "retention.ms=010", "cleanup.policy=delete, compact", "compression.type=uncompressed")
+		fx.mustRun("alter", "-y", "--topic", "orders", "set", "retention.ms=010", "cleanup.policy=delete, compact", "compression.type=uncompressed")
 	})
 }
 
@@ -67,7 +67,7 @@ func TestAlterExitsWith4IfItCannotReadAChangeBack(t *testing.T) {
 			return &kmsg.AlterClientQuotasResponse{Version: req.Version, Entries: make([]kmsg.AlterClientQuotasResponseEntry, 1)}
 		})
 		const quota = " --set producer_byte_rate=5"
-		for _, line := range []string{"alter --topic orders --set retention.ms=5", "alter --user alice" + quota, alterHeartbeat + quota} {
+		for _, line := range []string{"alter -y --topic orders --set retention.ms=5", "alter -y --user alice" + quota, alterHeartbeat + quota} {
 			r := fx.runLine(line)
 			assert.Equal(fx, exitTimedOut, r.code, line)
 			assert.Contains(fx, r.err, "may be stored", line)
@@ -78,7 +78,7 @@ func TestAlterExitsWith4IfItCannotReadAChangeBack(t *testing.T) {
 func TestAlterFailsForATopicConfigThatRedpandaIgnores(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.showConfigs(time.Hour, topicValue("retention.ms", "5"))
-		r := fx.runLine("alter --topic orders set retention.ms=5 min.insync.replicas=1")
+		r := fx.runLine("alter -y --topic orders set retention.ms=5 min.insync.replicas=1")
 		assert.Equal(fx, exitFailed, r.code)
 		assert.Contains(fx, r.err, "the change of min.insync.replicas has no effect")
 	}, kfake.ClusterID("redpanda.1"))
@@ -101,7 +101,8 @@ func TestUnknownKeyStopsOnlyAKeyThatKafkaDoesNotList(t *testing.T) {
 			r := fx.runLine("alter --dry-run " + change)
 			assert.Equal(fx, want, r.code, "%s: %s", change, r.err)
 			if want != exitOK {
-				assert.Contains(fx, r.err, "--force unknown-key")
+				assert.Regexp(fx, "--force unknown-key: .* does not list the key", r.out)
+				assert.NotContains(fx, r.out, "no effect")
 			}
 		}
 	})

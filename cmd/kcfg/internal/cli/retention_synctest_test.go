@@ -36,7 +36,7 @@ func TestCommandsWarnWhileOverridesCanExpire(t *testing.T) {
 			fx.mustRunLine("setup" + prefix)
 			for _, line := range []string{"status", exportOverrides, setAcksAll + unguarded + " --dry-run"} {
 				healthy := fx.mustRunLine(line + prefix)
-				fx.mustRunLine("alter --topic team_kcfg_dynamic_configs --set cleanup.policy=" + settings)
+				fx.mustRunLine("alter -y --topic team_kcfg_dynamic_configs --set cleanup.policy=" + settings)
 				r := fx.runLine(line + prefix)
 				want := exitOK
 				if line == "status" && warnings > 0 {
@@ -78,7 +78,7 @@ func TestARepeatedPlanWarnsOfRetentionOnce(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.produceReports(producerReport("one", nil))
-		fx.mustRunLine("alter --topic _kcfg_dynamic_configs --set cleanup.policy=delete")
+		fx.mustRunLine("alter -y --topic _kcfg_dynamic_configs --set cleanup.policy=delete")
 		in, operator := io.Pipe()
 		go func() {
 			time.Sleep(time.Second)
@@ -98,7 +98,7 @@ func TestTheRetentionWarningAdvisesARestoreOnceTheHeaderIsGone(t *testing.T) {
 		fx.mustRunLine("setup" + prefix)
 		fx.mustRunLine(setAcksAll + unguarded + prefix)
 		export := fx.writeTempFile(fx.mustRunLine(exportOverrides + prefix))
-		fx.mustRunLine("alter --topic " + topic + " --set cleanup.policy=delete")
+		fx.mustRunLine("alter -y --topic " + topic + " --set cleanup.policy=delete")
 		require.NoError(fx, fx.kfake.DeleteRecords(topic, 0, fx.kfake.PartitionInfo(topic, 0).HighWatermark))
 		warning := func() string {
 			line, _, _ := strings.Cut(fx.runLine("status"+prefix).err, "\n")
@@ -115,7 +115,7 @@ func TestTheRetentionWarningAdvisesARestoreOnceTheHeaderIsGone(t *testing.T) {
 		fx.mustRunLine("restore --yes " + export + prefix)
 		assert.Contains(fx, fx.mustRunLine("status"+prefix), "acks=all")
 
-		fx.mustRunLine("alter --topic " + topic + " --set cleanup.policy=delete")
+		fx.mustRunLine("alter -y --topic " + topic + " --set cleanup.policy=delete")
 		require.NoError(fx, fx.kfake.DeleteRecords(topic, 0, fx.kfake.PartitionInfo(topic, 0).HighWatermark))
 		mirror, err := kgo.NewClient(fx.clientOpts...)
 		require.NoError(fx, err)
@@ -130,7 +130,7 @@ func TestTheRetentionWarningDoesNotCallAHiddenHeaderGone(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		const topic = "_kcfg_dynamic_configs"
 		fx.mustRun("setup")
-		fx.mustRunLine("alter --topic " + topic + " --set cleanup.policy=delete")
+		fx.mustRunLine("alter -y --topic " + topic + " --set cleanup.policy=delete")
 		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: topic, Err: kerr.TopicAuthorizationFailed, Count: -1})
 		warning, _, _ := strings.Cut(fx.run("status").err, "\n")
 		assert.Contains(fx, warning, "delete old overrides; the next step depends on whether the topic still has its header")

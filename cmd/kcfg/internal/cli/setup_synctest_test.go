@@ -24,7 +24,7 @@ import (
 func TestSetupCreatesTopicsAndCorrectsTheirConfigs(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.runGolden("setup", "setup", "--name", "production")
-		fx.mustRun("alter", "--topic", "_kcfg_clients", "set", "retention.ms=604800000")
+		fx.mustRun("alter", "-y", "--topic", "_kcfg_clients", "set", "retention.ms=604800000")
 		fx.runGolden("setup-again", "setup", "--interval", "1m")
 		fx.runGolden("setup.yaml", "setup", "-o", "yaml")
 	})

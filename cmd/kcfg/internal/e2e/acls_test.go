@@ -87,6 +87,7 @@ func (c *aclCluster) checkGrantsIfBrokersAllow(caller string) {
 	)
 	c.run(caller, "acls --application * --if-no-acl allow --apply", 0)
 	c.assertAccess(kafkatest.Alice, "WRITE", "READ")
+	c.assertDescribesVisibleTopics(kafkatest.Alice)
 }
 
 func (c *aclCluster) checkGrantsIfBrokersDeny(caller string) {
@@ -220,7 +221,7 @@ func (c *aclCluster) remove(filters ...*kadm.ACLBuilder) {
 // lowerMinInSyncReplicas takes the operator's step of the outage procedure.
 func (c *aclCluster) lowerMinInSyncReplicas() {
 	for _, topic := range []string{"_kcfg_dynamic_configs", "__transaction_state"} {
-		c.run(kafkatest.Bob, "alter --set min.insync.replicas=1 --topic "+topic, 0)
+		c.run(kafkatest.Bob, "alter -y --set min.insync.replicas=1 --topic "+topic, 0)
 	}
 }
 

@@ -37,16 +37,16 @@ func TestADryRunTellsInheritedValuesFromOwnValues(t *testing.T) {
 	s.awaitCurrentValue("--broker 1", brokerKey, currentValue{"60000", true})
 	s.awaitCurrentValue("--broker-defaults", brokerKey, currentValue{})
 
-	s.mustRun(kafkatest.Admin, "alter --broker-defaults --set "+brokerKey+"=61000")
+	s.mustRun(kafkatest.Admin, "alter -y --broker-defaults --set "+brokerKey+"=61000")
 	s.awaitCurrentValue("--broker-defaults", brokerKey, currentValue{"61000", false})
 	for entity, key := range map[string]string{topic: topicKey, "--broker 1": brokerKey} {
 		s.awaitCurrentValue(entity, key, currentValue{"61000", true})
-		s.mustRun(kafkatest.Admin, "alter "+entity+" --set "+key+"=61000")
+		s.mustRun(kafkatest.Admin, "alter -y "+entity+" --set "+key+"=61000")
 		s.awaitCurrentValue(entity, key, currentValue{"61000", false})
-		s.mustRun(kafkatest.Admin, "alter "+entity+" --delete "+key)
+		s.mustRun(kafkatest.Admin, "alter -y "+entity+" --delete "+key)
 		s.awaitCurrentValue(entity, key, currentValue{"61000", true})
 	}
-	s.mustRun(kafkatest.Admin, "alter --broker-defaults --delete "+brokerKey)
+	s.mustRun(kafkatest.Admin, "alter -y --broker-defaults --delete "+brokerKey)
 	s.awaitCurrentValue(topic, topicKey, currentValue{"60000", true})
 	assert.Contains(t, s.mustRun(kafkatest.Admin, "alter --broker 1 --set "+brokerKey+"=62000 --dry-run"), "use --delete "+brokerKey+".")
 
@@ -58,9 +58,9 @@ func TestADryRunTellsInheritedValuesFromOwnValues(t *testing.T) {
 		{"--client-metrics " + s.name, "interval.ms", "300000"},
 	} {
 		s.awaitCurrentValue(tt.entity, tt.key, currentValue{tt.value, true})
-		s.mustRun(kafkatest.Admin, "alter "+tt.entity+" --set "+tt.key+"="+tt.value)
+		s.mustRun(kafkatest.Admin, "alter -y "+tt.entity+" --set "+tt.key+"="+tt.value)
 		s.awaitCurrentValue(tt.entity, tt.key, currentValue{tt.value, false})
-		s.mustRun(kafkatest.Admin, "alter "+tt.entity+" --delete "+tt.key)
+		s.mustRun(kafkatest.Admin, "alter -y "+tt.entity+" --delete "+tt.key)
 	}
 }
 
@@ -91,8 +91,8 @@ func TestChangesOfConfigsAreReadBack(t *testing.T) {
 			keys = append(keys, key)
 		}
 		for _, change := range []string{" set " + strings.Join(settings, " "), " delete " + strings.Join(keys, " ")} {
-			s.mustRun(kafkatest.Admin, "alter "+entity+change)
-			s.mustRun(kafkatest.Admin, "alter "+entity+change) // a repeated job
+			s.mustRun(kafkatest.Admin, "alter -y "+entity+change)
+			s.mustRun(kafkatest.Admin, "alter -y "+entity+change) // a repeated job
 		}
 		if strings.HasPrefix(entity, "--group") || strings.HasPrefix(entity, "--client-metrics") {
 			out, _ := s.run(kafkatest.Admin, "alter "+entity+" --delete "+keys[0]+"s")
@@ -100,9 +100,9 @@ func TestChangesOfConfigsAreReadBack(t *testing.T) {
 		}
 	}
 	// The guard asks the first broker of its list, which can lag. A key that is set needs no --force, so a typo is easy to remove.
-	s.mustRun(kafkatest.Admin, "alter --broker-defaults --set plugin.rate=1 --force unknown-key")
+	s.mustRun(kafkatest.Admin, "alter -y --broker-defaults --set plugin.rate=1 --force unknown-key")
 	s.await("the key is deleted", func() bool {
-		_, code := s.run(kafkatest.Admin, "alter --broker-defaults --delete plugin.rate")
+		_, code := s.run(kafkatest.Admin, "alter -y --broker-defaults --delete plugin.rate")
 		return code == 0
 	})
 	for _, change := range []string{"--broker-defaults --set retention.ms=1", "--broker 1 --set log.retention.mss=1", "--topic " + s.name + " --delete retention.mss"} {

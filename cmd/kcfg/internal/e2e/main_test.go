@@ -99,7 +99,7 @@ func newScenario(t *testing.T) *scenario {
 	}
 	_, err = s.admin.CreateTopic(t.Context(), 3, 3, nil, s.name)
 	require.NoError(t, err)
-	s.mustRun(kafkatest.Admin, "alter --user-defaults --set consumer_byte_rate=50000 --set producer_byte_rate=1000000")
+	s.mustRun(kafkatest.Admin, "alter -y --user-defaults --set consumer_byte_rate=50000 --set producer_byte_rate=1000000")
 	t.Cleanup(func() {
 		_, err := s.admin.DeleteACLs(context.Background(), kadm.NewACLs().AnyResource().ResourcePatternType(kadm.ACLPatternAny).Operations().Allow().AllowHosts())
 		assert.NoError(t, err)

@@ -97,7 +97,7 @@ func TestOperatorNeedsExactlyTheRequiredACLs(t *testing.T) {
 	}
 	change := succeeds("alter --client-id orders --set fetch.min.bytes=N --yes --max-clients 1")
 	checks := map[string]func() bool{
-		"CLUSTER ALTER_CONFIGS":    succeeds("alter --user carol --set producer_byte_rate=N"),
+		"CLUSTER ALTER_CONFIGS":    succeeds("alter -y --user carol --set producer_byte_rate=N"),
 		"CLUSTER DESCRIBE_CONFIGS": succeeds("describe --user alice"),
 		"TOPIC DESCRIBE_CONFIGS":   succeeds("describe --topic " + s.name),
 		// Now must return the cluster's time. Only the local clock has a monotonic reading ("m=").
@@ -138,8 +138,8 @@ func TestOperatorIsWarnedWithoutTheACLOnAllTopics(t *testing.T) {
 	s := newScenario(t)
 	s.runSetup("")
 	reports, overrides := s.name+"_kcfg_clients", s.name+"_kcfg_dynamic_configs"
-	s.mustRun(kafkatest.Admin, "alter --topic "+reports+" --set min.insync.replicas=2")
-	s.mustRun(kafkatest.Admin, "alter --topic "+overrides+" --set cleanup.policy=delete")
+	s.mustRun(kafkatest.Admin, "alter -y --topic "+reports+" --set min.insync.replicas=2")
+	s.mustRun(kafkatest.Admin, "alter -y --topic "+overrides+" --set cleanup.policy=delete")
 	awaitWarnings := func(want bool, wantCode int) {
 		s.await("the warnings", func() bool {
 			out, code := s.run(kafkatest.Bob, "status")

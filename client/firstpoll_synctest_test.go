@@ -19,11 +19,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
+	"github.com/kcfg-go/kcfg/internal/kgox"
 	"github.com/kcfg-go/kcfg/internal/testcluster"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -135,7 +137,7 @@ func TestAStoredAcksAllGovernsEveryRequestOfANewProducer(t *testing.T) {
 	})
 }
 
-func TestAcksAllLastsTwentySecondsFromTheFirstRequestOfAQuietProducer(t *testing.T) {
+func TestNoClockEndsAcksAll(t *testing.T) {
 	withEachStart(t, func(c *startCluster) {
 		c.Script(fakebroker.Fault{Keys: []int16{c.pollKey}, Count: -1, Close: fakebroker.CloseOnReceipt})
 		cl := c.start(leaderAckProducer())
@@ -143,10 +145,10 @@ func TestAcksAllLastsTwentySecondsFromTheFirstRequestOfAQuietProducer(t *testing
 		time.Sleep(2 * minute)
 		require.Error(c.t, cl.Status().Err)
 		c.assertSends(cl, -1, 250*time.Millisecond)
-		time.Sleep(19 * time.Second)
-		c.assertSends(cl, -1, 0)
-		time.Sleep(time.Second)
-		c.assertSends(cl, 1, 0)
+		for _, pause := range []time.Duration{19 * time.Second, time.Second, time.Hour} {
+			time.Sleep(pause)
+			c.assertSends(cl, -1, 0)
+		}
 	})
 }
 
@@ -262,7 +264,7 @@ func TestABrokerThatIsStartingDoesNotEndAcksAll(t *testing.T) {
 			})
 			produceOrder(t, c.Client(leaderAckProducer()))
 			assert.EqualValues(t, -1, acks.Load())
-			assert.EqualValues(t, 2, lookups.Load())
+			assert.EqualValues(t, 3, lookups.Load(), "two for the poll, and one for a follower")
 			time.Sleep(2 * time.Second)
 		})
 	}
@@ -420,5 +422,122 @@ func TestAConsumerThatAcceptsFetchSizesPollsAtOnce(t *testing.T) {
 		cl := c.Client([]kgo.Opt{kgo.ConsumeTopics("orders")}, acceptAll())
 		synctest.Wait()
 		assert.False(t, cl.Status().Polled.IsZero())
+	})
+}
+
+// rejectAcksAll makes "orders" reject acks=all, as it does below min.insync.replicas.
+func rejectAcksAll(c *testcluster.Cluster) *kfake.FaultHandle {
+	return c.Fault(kfake.Fault{
+		Keys: []kmsg.Key{kmsg.Produce}, Topic: "orders", Err: kerr.NotEnoughReplicas, Count: -1,
+		When: func(r kmsg.Request) bool { return r.(*kmsg.ProduceRequest).Acks == -1 },
+	})
+}
+
+func TestARejectedAcksAllGivesWayAfterTwentySecondsUntilAPollSucceeds(t *testing.T) {
+	for _, healthyFor := range []time.Duration{0, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t).Setup(admin.Setup{})
+			c.Override(dynconfig.Acks, "all")
+			acks, failingPolls := ordersAcks(c), failPolls(c, kerr.KafkaStorageError, -1)
+			cl := c.Client(leaderAckProducer())
+			produceOrder(t, cl)
+			time.Sleep(healthyFor)
+
+			outage, start := rejectAcksAll(c), time.Now()
+			produceOrder(t, cl)
+			assert.EqualValues(t, 1, acks.Load())
+			assert.GreaterOrEqual(t, time.Since(start), 19*time.Second-healthyFor)
+			assert.Less(t, time.Since(start), max(20*time.Second-healthyFor, 0)+12*time.Second, "kgo takes seconds to retry")
+			time.Sleep(5 * minute)
+			start = time.Now()
+			produceOrder(t, cl)
+			assert.Less(t, time.Since(start), time.Second, "it does not try acks=all again")
+
+			outage.Remove()
+			failingPolls.Remove()
+			time.Sleep(30 * time.Second)
+			produceOrder(t, cl)
+			assert.EqualValues(t, -1, acks.Load())
+		})
+	}
+}
+
+func TestNeitherARefusedLoginNorAPanicEndsAcksAll(t *testing.T) {
+	for _, panics := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newSecuredCluster(t)
+			c.Setup(admin.Setup{})
+			acks := ordersAcks(c.Cluster)
+			var isLimited atomic.Bool
+			isLimited.Store(true)
+			cl := c.Client(append(leaderAckProducer(), kgo.SASL(plain.Plain(func(ctx context.Context) (plain.Auth, error) {
+				if _, isSync := ctx.(*kgox.SASLContext); !isSync || !isLimited.Load() {
+					return plain.Auth{User: "ops", Pass: "p"}, nil
+				}
+				if panics {
+					panic("no token")
+				}
+				return plain.Auth{User: "ops", Pass: "wrong"}, nil
+			}))))
+			for range 2 {
+				produceOrder(t, cl)
+				assert.EqualValues(t, -1, acks.Load())
+				require.Error(t, cl.Status().PollErr)
+				time.Sleep(minute)
+			}
+			isLimited.Store(false)
+			time.Sleep(5 * minute)
+			produceOrder(t, cl)
+			assert.EqualValues(t, 1, acks.Load())
+		})
+	}
+}
+
+func TestTheFirstWaitFollowsTheFastestConnectionWithinItsLimits(t *testing.T) {
+	const ms = time.Millisecond
+	for name, tt := range map[string]struct{ seed, others, deliveryTimeout, want time.Duration }{
+		"a distant cluster":        {100 * ms, 100 * ms, 0, 650 * ms},
+		"one slow connection":      {2000 * ms, 10 * ms, 0, 290 * ms},
+		"a very distant cluster":   {900 * ms, 900 * ms, 0, 3000 * ms},
+		"a short delivery timeout": {300 * ms, 300 * ms, 2000 * ms, 1000 * ms},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t).Setup(admin.Setup{})
+			failPolls(c, kerr.KafkaStorageError, -1)
+			var hasDialed atomic.Bool
+			var wait produceWait
+			kopts := append(leaderAckProducer(), kgo.WithHooks(&wait), slowDialer(c, func(string) time.Duration {
+				return map[bool]time.Duration{false: tt.seed, true: tt.others}[hasDialed.Swap(true)]
+			}))
+			if tt.deliveryTimeout > 0 {
+				kopts = append(kopts, kgo.RecordDeliveryTimeout(tt.deliveryTimeout))
+			}
+			produceOrder(t, c.Client(kopts))
+			assert.Equal(t, tt.want, time.Duration(wait.Load()), name)
+		})
+	}
+}
+
+// produceWait is a hook that adds up how long the writes of Produce requests take.
+type produceWait struct{ atomic.Int64 }
+
+func (w *produceWait) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, took time.Duration, _ error) {
+	if key == kmsg.Produce.Int16() {
+		w.Add(int64(took))
+	}
+}
+
+func TestKgoEndsTheFirstWaitWithTheRecordsContext(t *testing.T) {
+	withEachStart(t, func(c *startCluster) {
+		c.delayNextPoll(5 * time.Second)
+		cl := c.start(leaderAckProducer())
+		ctx, cancel := context.WithTimeout(c.t.Context(), 50*time.Millisecond)
+		defer cancel()
+		start := time.Now()
+		cl.ProduceSync(ctx, kgo.StringRecord("v")) // it may succeed, because this network ignores write deadlines
+		assert.Equal(c.t, 50*time.Millisecond, time.Since(start))
+
+		require.NoError(c.t, cl.ProduceSync(c.t.Context(), kgo.StringRecord("v")).FirstErr())
+		assert.GreaterOrEqual(c.t, time.Since(start), 250*time.Millisecond, "the next record still waits")
 	})
 }

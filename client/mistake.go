@@ -1,10 +1,8 @@
 package client
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
-	"log/slog"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -25,7 +23,8 @@ func (o *options) conflicts(cl *kgo.Client) (errs []error) {
 		errs = append(errs, errtext.Errorf("MinAcks(%q) limits only overrides, and kgo.RequiredAcks is weaker; raise kgo.RequiredAcks, or lower MinAcks", o.Limits.MinAcks))
 	}
 	if o.User == "" && len(o.AcceptedKeys) > 0 && o.Transport != TransportRPC && hidesUser(cl) {
-		errs = append(errs, errtext.Errorf("%w to the name that your ACLs use (only SASL PLAIN and SCRAM reveal it). Otherwise, "+
+		errs = append(errs, errtext.Errorf("%w to the name that your ACLs use (only SASL PLAIN and SCRAM reveal it), "+
+			`or pass Principal("ANONYMOUS") if the client uses TLS without a certificate or SASL. Otherwise, `+
 			"pass client.AcceptOverrides() without keys to only report, or select client.TransportRPC if your brokers have the RPCs", cfgerrors.ErrNoUser))
 	}
 	return errs
@@ -36,6 +35,9 @@ func hidesUser(cl *kgo.Client) bool {
 	defer panics.Handler(func(*panics.Error) {}).Recover("the SASL mechanism", nil) // the first sync reports that panic
 	if mechanisms := kgox.Option[[]sasl.Mechanism](cl, kgo.SASL); len(mechanisms) > 0 {
 		return !slices.ContainsFunc(mechanisms, func(m sasl.Mechanism) bool { return control.RevealsUser(m.Name()) })
+	}
+	if kgox.SameCode(kgox.Option[kgox.DialFunc](cl, kgo.Dialer), new(tls.Dialer).DialContext) {
+		return true // its configuration, and so any certificate, is out of reach
 	}
 	secure := kgox.Option[*tls.Config](cl, kgo.DialTLSConfig)
 	return secure != nil && (len(secure.Certificates) > 0 || secure.GetClientCertificate != nil)
@@ -48,12 +50,5 @@ func (h *baseHook) logMistake(cl *kgo.Client, level kgo.LogLevel, msg string, er
 	if _, isLogged := h.loggedMistakes.LoadOrStore(msg+err.Error(), true); isLogged {
 		return
 	}
-	switch logger := h.opts.LoggerFor(cl); {
-	case logger.Dedicated != nil || logger.Client != nil:
-		logger.Log(level, msg, "err", err)
-	case level == kgo.LogLevelError:
-		slog.Default().ErrorContext(context.Background(), msg, "err", err)
-	default:
-		slog.Default().WarnContext(context.Background(), msg, "err", err)
-	}
+	h.opts.LoggerFor(cl).OrSlog().Log(level, msg, "err", err)
 }

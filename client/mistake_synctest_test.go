@@ -33,6 +33,7 @@ import (
 var (
 	withOAuth       = kgo.SASL(oauth.Auth{Token: "made-up"}.AsMechanism())
 	withCertificate = kgo.DialTLSConfig(certificateConfig())
+	withTLSDialer   = kgo.Dialer((&tls.Dialer{Config: new(tls.Config)}).DialContext)
 )
 
 func certificateConfig() *tls.Config { return &tls.Config{Certificates: make([]tls.Certificate, 1)} }
@@ -60,24 +61,28 @@ func TestNewRefusesOptionsThatCannotWorkUnlessKcfgIsDisabled(t *testing.T) {
 		opts  opts
 		want  string
 	}{
-		"OAuth":                     {[]kgo.Opt{withOAuth}, nil, noUser},
-		"IAM":                       {[]kgo.Opt{kgo.SASL(aws.Auth{}.AsManagedStreamingIAMMechanism())}, nil, noUser},
-		"a certificate":             {[]kgo.Opt{withCertificate}, nil, noUser},
-		"a certificate's callback":  {[]kgo.Opt{kgo.DialTLSConfig(asksForCertificate)}, nil, noUser},
-		"OAuth without reports":     {[]kgo.Opt{withOAuth}, opts{client.DisableConfigsPush()}, noUser},
-		"OAuth and Principal":       {[]kgo.Opt{withOAuth}, opts{client.Principal("alice")}, ""},
-		"OAuth, only reports":       {[]kgo.Opt{withOAuth}, opts{client.AcceptOverrides()}, ""},
-		"OAuth and the RPCs":        {[]kgo.Opt{withOAuth}, opts{client.Transport(client.TransportRPC)}, ""},
-		"OAuth and PLAIN":           {[]kgo.Opt{withOAuth, kgo.SASL(plain.Auth{}.AsMechanism())}, nil, ""},
-		"a certificate and SCRAM":   {[]kgo.Opt{withCertificate, kgo.SASL(scram.Auth{}.AsSha512Mechanism())}, nil, ""},
-		"TLS alone":                 {[]kgo.Opt{kgo.DialTLS()}, nil, ""},
-		"acks=1 below MinAcks":      {leaderAckProducer(), opts{client.MinAcks(client.AllISRAcks)}, "MinAcks.*kgo.RequiredAcks"},
-		"acks=0 below MinAcks":      {noAck, opts{mayLowerAcks}, "MinAcks.*kgo.RequiredAcks"},
-		"acks=1 at MinAcks":         {leaderAckProducer(), opts{mayLowerAcks}, ""},
-		"acks=0 and no MinAcks":     {noAck, nil, ""},
-		"a slash in the prefix":     {nil, opts{client.TopicsPrefix("team/")}, "TopicsPrefix.*ASCII letters"},
-		"a prefix that is too long": {nil, opts{client.TopicsPrefix(strings.Repeat("x", 229))}, "at most 228"},
-		"the longest prefix":        {nil, opts{client.TopicsPrefix(strings.Repeat("x", 228))}, ""},
+		"OAuth":                      {[]kgo.Opt{withOAuth}, nil, noUser},
+		"IAM":                        {[]kgo.Opt{kgo.SASL(aws.Auth{}.AsManagedStreamingIAMMechanism())}, nil, noUser},
+		"a certificate":              {[]kgo.Opt{withCertificate}, nil, noUser},
+		"a certificate's callback":   {[]kgo.Opt{kgo.DialTLSConfig(asksForCertificate)}, nil, noUser},
+		"OAuth without reports":      {[]kgo.Opt{withOAuth}, opts{client.DisableConfigsPush()}, noUser},
+		"OAuth and Principal":        {[]kgo.Opt{withOAuth}, opts{client.Principal("alice")}, ""},
+		"OAuth, only reports":        {[]kgo.Opt{withOAuth}, opts{client.AcceptOverrides()}, ""},
+		"OAuth and the RPCs":         {[]kgo.Opt{withOAuth}, opts{client.Transport(client.TransportRPC)}, ""},
+		"OAuth and PLAIN":            {[]kgo.Opt{withOAuth, kgo.SASL(plain.Auth{}.AsMechanism())}, nil, ""},
+		"a certificate and SCRAM":    {[]kgo.Opt{withCertificate, kgo.SASL(scram.Auth{}.AsSha512Mechanism())}, nil, ""},
+		"a tls.Dialer":               {[]kgo.Opt{withTLSDialer}, nil, `Principal\("ANONYMOUS"\)`},
+		"a tls.Dialer and Principal": {[]kgo.Opt{withTLSDialer}, opts{client.Principal("ANONYMOUS")}, ""},
+		"a tls.Dialer and SCRAM":     {[]kgo.Opt{withTLSDialer, kgo.SASL(scram.Auth{}.AsSha512Mechanism())}, nil, ""},
+		"a tls.Dialer, only reports": {[]kgo.Opt{withTLSDialer}, opts{client.AcceptOverrides()}, ""},
+		"TLS alone":                  {[]kgo.Opt{kgo.DialTLS()}, nil, ""},
+		"acks=1 below MinAcks":       {leaderAckProducer(), opts{client.MinAcks(client.AllISRAcks)}, "MinAcks.*kgo.RequiredAcks"},
+		"acks=0 below MinAcks":       {noAck, opts{mayLowerAcks}, "MinAcks.*kgo.RequiredAcks"},
+		"acks=1 at MinAcks":          {leaderAckProducer(), opts{mayLowerAcks}, ""},
+		"acks=0 and no MinAcks":      {noAck, nil, ""},
+		"a slash in the prefix":      {nil, opts{client.TopicsPrefix("team/")}, "TopicsPrefix.*ASCII letters"},
+		"a prefix that is too long":  {nil, opts{client.TopicsPrefix(strings.Repeat("x", 229))}, "at most 228"},
+		"the longest prefix":         {nil, opts{client.TopicsPrefix(strings.Repeat("x", 228))}, ""},
 	} {
 		for _, disabled := range []string{"false", "true"} {
 			t.Setenv("KCFG_DISABLED", disabled)
@@ -131,6 +136,28 @@ func TestADeniedOverridesTopicIsAnErrorUntilReadIsGranted(t *testing.T) {
 			time.Sleep(30 * time.Second)
 			assert.NoError(t, cl.Status().Err)
 		})
+	}
+}
+
+func TestAProcessWarnsOnceIfBrokersDenyBothTopics(t *testing.T) {
+	const warning = "WARN msg=\"kcfg: brokers deny both topics"
+	for _, lifetime := range []time.Duration{0, 20 * minute} {
+		logged := captureSlog(t)
+		synctest.Test(t, func(t *testing.T) {
+			runJob(testcluster.New(t), lifetime, nil)
+			c := newSecuredCluster(t)
+			c.Setup(admin.Setup{})
+			c.setACL(reportsTopic, true)
+			runJob(c.Cluster, lifetime, c.appOpts())
+			assert.Empty(t, logged.String(), "a cluster that is not set up, and a client that can report")
+
+			c.setACL(reportsTopic, false)
+			for range 3 {
+				time.Sleep(minute)
+				runJob(c.Cluster, lifetime, c.appOpts())
+			}
+		})
+		assert.Equal(t, 1, strings.Count(logged.String(), warning), logged)
 	}
 }
 

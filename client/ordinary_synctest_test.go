@@ -4,6 +4,7 @@ package client_test
 
 import (
 	"context"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -73,6 +74,63 @@ func TestASASLFunctionMayKeepItsContextUntilClose(t *testing.T) {
 
 		cl.Close()
 		<-(*kept.Load()).Done()
+	})
+}
+
+func TestAFailedHookThatCallsRefreshCausesOneSyncPerSecond(t *testing.T) {
+	for _, isAsync := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t, kfake.NumBrokers(1))
+			var cl *client.Client
+			cl = c.Client([]kgo.Opt{kgo.DisableClientMetrics()}, client.WithHooks(client.Hooks{Failed: func(ctx context.Context, _ error) {
+				if isAsync {
+					go func() { _ = cl.Refresh(ctx) }()
+					go func() { _ = cl.Refresh(ctx) }()
+				} else {
+					_ = cl.Refresh(ctx)
+				}
+			}}))
+			require.Error(t, cl.Refresh(t.Context()))
+			time.Sleep(minute)
+			assert.InDelta(t, 64, c.Conns.Load(), 4)
+
+			c.Setup(admin.Setup{})
+			require.NoError(t, cl.Refresh(t.Context()))
+			start := time.Now()
+			for range 10 {
+				require.NoError(t, cl.Refresh(t.Context()))
+			}
+			assert.Zero(t, time.Since(start), "a healthy client has no limit")
+		})
+	}
+}
+
+func TestASASLFunctionThatForgetsToCancelLeaksNoGoroutine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newSASLCluster(t)
+		type key struct{}
+		var last atomic.Pointer[context.Context]
+		cl := c.Client([]kgo.Opt{kgo.SASL(plain.Plain(func(ctx context.Context) (plain.Auth, error) {
+			derived, forgotten := context.WithCancel(context.WithValue(ctx, key{}, true))
+			_ = forgotten
+			last.Store(&derived)
+			return plain.Auth{User: "alice", Pass: "pass"}, nil
+		}))}, client.DisableConfigsPush())
+		countAfter := func(syncs int) int {
+			for range syncs {
+				require.NoError(t, cl.Refresh(t.Context()))
+			}
+			synctest.Wait()
+			return runtime.NumGoroutine()
+		}
+		before := countAfter(1)
+		assert.Less(t, countAfter(50), before+25)
+
+		derived := *last.Load()
+		require.NoError(t, derived.Err())
+		cl.Close()
+		<-derived.Done()
+		assert.Equal(t, context.DeadlineExceeded, derived.Err())
 	})
 }
 

@@ -3,9 +3,7 @@ package agent
 import (
 	"context"
 	"maps"
-	"runtime"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -14,6 +12,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/kgox"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -60,7 +59,7 @@ func (s *syncer) close(ctx context.Context) {
 	case last.isRefused:
 	// A failing override may be why the application has closed the client.
 	case s.control.MayUseTopics() && (last.isFailing || closedReports.claim(s.control.Reporter(ctx), last.kind)):
-		if err := s.reportClosed(ctx, session); err != nil {
+		if err := s.reportClosed(ctx, session); err != nil && !s.log.WarnOfDenial(err) {
 			s.log.Log(kgo.LogLevelDebug, "kcfg: could not leave a last report", "err", err)
 		}
 	case last.mayBeListed: // so that operators need not wait for the report to expire
@@ -94,12 +93,12 @@ type attempts struct {
 type attemptKey struct {
 	reporter control.Reporter
 	kind     pushconfig.Kind
-	clock    string
+	clock    string // a mock cluster in another bubble often has the same ID and addresses
 }
 
 // claim reports whether a client may try to leave a closed report, and if so, records the attempt.
 func (a *attempts) claim(reporter control.Reporter, kind pushconfig.Kind) bool {
-	key, now := attemptKey{reporter, kind, currentClock()}, time.Now()
+	key, now := attemptKey{reporter, kind, timex.ClockID()}, time.Now()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	maps.DeleteFunc(a.at, func(k attemptKey, at time.Time) bool { return k.clock == key.clock && now.Sub(at) >= closedReportPause })
@@ -108,14 +107,4 @@ func (a *attempts) claim(reporter control.Reporter, kind pushconfig.Kind) bool {
 	}
 	a.at[key] = now
 	return true
-}
-
-// currentClock names the clock that time.Now reads. It is empty outside of a testing/synctest bubble. Every bubble starts
-// at the same time, and its mock cluster often has the same ID and addresses, so tests would otherwise suppress each
-// other's reports. Go names the bubble only in the header of a stack trace: "goroutine 7 [running, synctest bubble 2]".
-func currentClock() string {
-	var trace [96]byte
-	header, _, _ := strings.Cut(string(trace[:runtime.Stack(trace[:], false)]), "]")
-	_, bubble, _ := strings.Cut(header, "synctest bubble ")
-	return bubble
 }

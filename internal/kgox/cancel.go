@@ -33,19 +33,28 @@ func (c timeoutContext) Err() error {
 // and take its error instead of calling Err.
 func (c timeoutContext) Value(key any) any { return context.WithoutCancel(c.Context).Value(key) }
 
+// AfterFunc lets package context cancel a derived context without a goroutine that waits.
+func (c timeoutContext) AfterFunc(f func()) (stop func() bool) {
+	return context.AfterFunc(c.Context, f)
+}
+
 // SASLContext is the context for one authentication of kcfg. A mechanism may keep it, as a token source does, because
 // kgo passes a context that lasts until the client closes. So it outlasts its sync, unless the sync ends during a call.
 // It ends as described for [CancelAsTimeout].
 type SASLContext struct {
-	timeoutContext
-	sync   context.Context //nolint:containedctx // see BeginCall
-	cancel context.CancelFunc
+	context.Context                 //nolint:containedctx // it is a derived context
+	sync            context.Context //nolint:containedctx // see BeginCall
+	cancel          context.CancelFunc
 }
 
 // NewSASLContext returns a context with the values of sync, which ends once both sync and the client have ended.
 func NewSASLContext(sync context.Context, cl *kgo.Client) *SASLContext {
 	inner, cancel := context.WithCancel(context.WithoutCancel(sync))
-	ctx := &SASLContext{timeoutContext{inner}, sync, cancel}
+	// Unless Value leads to one of package context's own types, each derived context needs a goroutine. If the mechanism
+	// forgets to cancel such a context, that goroutine would remain until the client closes.
+	outer, unused := context.WithCancel(timeoutContext{inner})
+	_ = unused // outer must end only with the error of its parent
+	ctx := &SASLContext{outer, sync, cancel}
 	stop := context.AfterFunc(cl.Context(), func() { context.AfterFunc(sync, cancel) })
 	runtime.AddCleanup(ctx, func(stop func() bool) { stop() }, stop) // or the client would remember every authentication
 	return ctx

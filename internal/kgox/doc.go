@@ -58,6 +58,11 @@
 //     TestTheWaitForAHangingPollCountsFromTheFirstJoin, both in package client
 //   - Upstream API: a callback before each join
 //
+// kgo cancels the Write of a Produce with a write deadline that has passed. Otherwise, the wait for the first poll
+// outlasts the record's context.
+//   - Test: TestKgoEndsTheFirstWaitWithTheRecordsContext in package client
+//   - Upstream API: a callback with a context before each produce request
+//
 // A JoinGroup that ForceRebalance caused says so in its reason, and kgo discards a pending ForceRebalance
 // when it repeats a join. Otherwise, hooks see one more JoinGroup, or a forced rejoin can cause a second
 // rebalance.

@@ -4,7 +4,9 @@ package panics
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"log/slog"
 	"regexp"
 	"runtime"
 	"runtime/debug"
@@ -70,6 +72,28 @@ func describeValue(value any) string {
 type Logger struct {
 	Dedicated kgo.Logger // the logger in kcfg's options
 	Client    kgo.Logger // the kgo client's logger, which is used if Dedicated is nil
+}
+
+// OrSlog returns l, or a Logger that passes warnings and errors to slog.Default if l has no logger, as is kgo's default.
+func (l Logger) OrSlog() Logger {
+	if l.Dedicated == nil && l.Client == nil {
+		l.Client = defaultSlog{}
+	}
+	return l
+}
+
+type defaultSlog struct{}
+
+// Level implements kgo.Logger.
+func (defaultSlog) Level() kgo.LogLevel { return kgo.LogLevelWarn }
+
+// Log implements kgo.Logger.
+func (defaultSlog) Log(level kgo.LogLevel, msg string, keyvals ...any) {
+	slogLevel := slog.LevelWarn
+	if level == kgo.LogLevelError {
+		slogLevel = slog.LevelError
+	}
+	slog.Default().Log(context.Background(), slogLevel, msg, keyvals...)
 }
 
 // Log logs a line. If the logger panics, Log tries to log that panic.

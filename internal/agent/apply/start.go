@@ -1,9 +1,9 @@
 package apply
 
 import (
+	"context"
 	"maps"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -23,32 +23,43 @@ import (
 // that a producer can afford, as during an election. And with acks=all, a producer without an override would stall for
 // seconds at each start while a follower is down.
 const (
-	maxProduceWait = 250 * time.Millisecond
-	// maxSafeTime counts from the first request that carries a safe value, because a producer can be quiet for long.
-	maxSafeTime = 20 * time.Second
+	baseProduceWait = 250 * time.Millisecond
+	maxProduceWait  = 3 * time.Second
+	// minSafeTime counts from the first request that carries a safe value, because a client can be quiet for long. The
+	// fetch sizes then expire. No clock ends acks=all, because a producer cannot take back what it has sent with acks=1.
+	// It gives way only if brokers reject it, so that an outage does not stop a producer without an override.
+	minSafeTime = 20 * time.Second
 
 	safeValueReason = "the client uses this value until its first poll for overrides has ended"
 )
 
 // start holds the safe values of one client. It is safe for concurrent use.
 type start struct {
-	values  map[string]int32
-	maxWait time.Duration
+	values    map[string]int32
+	waitLimit time.Duration
 
+	fastestConnect           atomic.Int64 // a time.Duration
 	firstProduce, firstFetch atomic.Pointer[time.Time]
+	hasGivenWay              atomic.Bool // see minSafeTime
 
-	waitEnded chan struct{}
-	endWait   func()
+	waiting    context.Context //nolint:containedctx // endWait cancels it
+	endWait    func()
+	pollIsLate chan struct{}
 }
 
 func newStart(cl *kgo.Client, accepts []string) *start {
-	s := &start{values: make(map[string]int32), waitEnded: make(chan struct{})}
-	s.endWait = sync.OnceFunc(func() { close(s.waitEnded) })
+	s := &start{values: make(map[string]int32)}
+	s.waiting, s.endWait = context.WithCancel(context.Background())
+	s.fastestConnect.Store(int64(maxProduceWait))
 	// Only acks=1 can be raised, and kgo allows it only without idempotence.
 	if slices.Contains(accepts, dynconfig.Acks) && kgox.Option[kgo.Acks](cl, kgo.RequiredAcks) == kgo.LeaderAck() {
 		s.values[dynconfig.Acks] = -1
-		// The wait uses up part of kgo's deadline for the write.
-		s.maxWait = min(maxProduceWait, kgox.Option[time.Duration](cl, kgo.RequestTimeoutOverhead)/2)
+		s.pollIsLate = make(chan struct{}, 1)
+		// The wait uses up part of kgo's deadline for the write, and of the time for the record.
+		s.waitLimit = min(maxProduceWait, kgox.Option[time.Duration](cl, kgo.RequestTimeoutOverhead)/2)
+		if timeout := kgox.Option[time.Duration](cl, kgo.RecordDeliveryTimeout); timeout > 0 {
+			s.waitLimit = min(s.waitLimit, timeout/2)
+		}
 	}
 	acceptsSizes := slices.Contains(accepts, dynconfig.FetchMaxBytes) || slices.Contains(accepts, dynconfig.MaxPartitionFetchBytes)
 	if acceptsSizes && kgox.Option[string](cl, kgo.ShareGroup) == "" {
@@ -60,28 +71,35 @@ func newStart(cl *kgo.Client, accepts []string) *start {
 
 // beforeRequest implements override.Config.BeforeRequest. A Fetch never waits, because one goroutine of kgo writes all
 // requests for a broker, including heartbeats and commits.
-func (s *start) beforeRequest(key kmsg.Key) {
-	select {
-	case <-s.waitEnded:
+//
+// A healthy poll ends about one connection after the first Produce is ready, and two fifths of the wait cover that. The
+// rest covers two more connections: one to find a follower, and one to read it.
+func (s *start) beforeRequest(key kmsg.Key, canceled <-chan struct{}) {
+	if s.waiting.Err() != nil {
 		return
-	default:
 	}
 	now := time.Now()
 	if key == kmsg.Fetch {
 		s.firstFetch.CompareAndSwap(nil, &now)
 		return
 	}
-	s.firstProduce.CompareAndSwap(nil, &now)
-	if wait := s.firstProduce.Load().Add(s.maxWait).Sub(now); wait > 0 { // requests to several brokers share one wait
+	wait := min(s.waitLimit, baseProduceWait+4*time.Duration(s.fastestConnect.Load()))
+	if s.firstProduce.CompareAndSwap(nil, &now) && s.pollIsLate != nil {
+		late := time.AfterFunc(wait*2/5, func() { s.pollIsLate <- struct{}{} })
+		context.AfterFunc(s.waiting, func() { late.Stop() })
+	}
+	if left := s.firstProduce.Load().Add(wait).Sub(now); left > 0 { // requests to several brokers share one wait
 		select {
-		case <-s.waitEnded:
-		case <-time.After(wait):
+		case <-s.waiting.Done():
+		case <-canceled:
+		case <-time.After(left):
 		}
 	}
 }
 
-// valuesAt returns the safe values that have not expired, and when the next one expires, if that is known.
-func (s *start) valuesAt(now time.Time) (values map[string]int32, next time.Time) {
+// valuesAt returns the safe values that have not ended, and when minSafeTime next passes, if that is known. isRejected
+// says whether brokers reject acks=all.
+func (s *start) valuesAt(now time.Time, isRejected bool) (values map[string]int32, next time.Time) {
 	values = maps.Clone(s.values)
 	for key := range s.values {
 		first := s.firstFetch.Load()
@@ -91,13 +109,36 @@ func (s *start) valuesAt(now time.Time) (values map[string]int32, next time.Time
 		if first == nil {
 			continue
 		}
-		if end := first.Add(maxSafeTime); now.Before(end) {
+		switch end := first.Add(minSafeTime); {
+		case now.Before(end):
 			next = timex.FirstAfter(now, next, end)
-		} else {
+		case key != dynconfig.Acks:
+			delete(values, key)
+		case isRejected || s.hasGivenWay.Load(): // with acks=1, no response shows whether the outage has ended
+			s.hasGivenWay.Store(true)
 			delete(values, key)
 		}
 	}
 	return values, next
+}
+
+// Connected records how long one of the application's connections took. Only the fastest shows how far away the brokers
+// are, because the first can be slow for other reasons, such as an empty cache of names or tokens.
+func (c *Client) Connected(took time.Duration) {
+	for fastest := &c.start.fastestConnect; ; {
+		if before := fastest.Load(); before <= int64(took) || fastest.CompareAndSwap(before, int64(took)) {
+			return
+		}
+	}
+}
+
+// PollIsLate returns a channel that receives at most once: when the first Produce has waited for longer than a healthy
+// poll takes.
+func (c *Client) PollIsLate() <-chan struct{} { return c.start.pollIsLate }
+
+// AfterStart is context.AfterFunc for the call of EndWait.
+func (c *Client) AfterStart(f func()) (stop func() bool) {
+	return context.AfterFunc(c.start.waiting, f)
 }
 
 // AwaitsFirstPoll reports whether a client uses safe values until its first poll has ended. kind is called only if it
@@ -109,6 +150,9 @@ func (c *Client) AwaitsFirstPoll(kind func() pushconfig.Kind) bool {
 // EndWait releases the first Produce. Apply calls it once the request would carry the result of the first poll.
 func (c *Client) EndWait() { c.start.endWait() }
 
+// HasStarted reports whether Store or EndStart was called.
+func (a *Applier) HasStarted() bool { return a.hasStarted }
+
 // EndStart makes the next Apply drop the safe values, and reports whether that is news.
 func (a *Applier) EndStart() (isNews bool) {
 	isNews, a.hasStarted = !a.hasStarted, true
@@ -119,7 +163,7 @@ func (a *Applier) EndStart() (isNews bool) {
 func (a *Applier) applyWithoutOverrides(now time.Time) (r Result) {
 	var values map[string]int32
 	if !a.hasStarted {
-		values, r.Next = a.client.start.valuesAt(now)
+		values, r.Next = a.client.start.valuesAt(now, a.client.Overrides.Outcome(dynconfig.Acks).Problem != "")
 	}
 	a.client.Overrides.Set(values)
 	if len(values) == 0 {

@@ -56,7 +56,9 @@ func (n *Notifier) Failed(err error) {
 	} else {
 		n.loggedCauses = append(n.loggedCauses, key)
 	}
-	n.log.Log(level, "kcfg: "+message, "err", errtext.Public(err))
+	if !n.log.WarnOfDenial(err) {
+		n.log.Log(level, "kcfg: "+message, "err", errtext.Public(err))
+	}
 	n.QueueFailed(err)
 }
 

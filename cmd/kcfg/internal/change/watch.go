@@ -200,8 +200,9 @@ func checkHasClient(rollouts []*fleet.Rollout) error {
 	return nil
 }
 
-// needsClient is false for a rollout without a client whose trial was stored without one.
-func needsClient(r *fleet.Rollout) bool { return !r.OutsideCanary || r.Clients > 0 }
+// needsClient is false for a rollout without a client whose trial was stored without one, or whose clients all use
+// another override.
+func needsClient(r *fleet.Rollout) bool { return !r.OutsideCanary && r.Shadowed == 0 || r.Clients > 0 }
 
 func hasLiveClient(r *fleet.Rollout) bool { return r.Clients > r.States[fleet.Silent] }
 

@@ -190,3 +190,33 @@ func TestARemovalNamesTheConfiguredValueOnlyIfNoOtherOverrideRemains(t *testing.
 		})
 	}
 }
+
+func TestTheUndoOfAUsersOverrideCountsOnlyTheClientsThatLoseIt(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		ledger := producerReport("ledger", withAcksAll(missingReplicas)) // its failure is not that of the undo
+		ledger.ClientID, ledger.Overrides[0].Entity = "ledger", "client-id"
+		fx.mustRunLine("alter --user alice --client-id ledger --set acks=all -y --force unknown-target")
+		fx.mustRunLine("alter --user alice --set acks=all -y --force unknown-target")
+		fx.produceReports(ledger)
+		assert.Contains(fx, fx.mustRunLine("undo LAST -y --watch"), "applied by 0 of 0 clients; 1 other client with an override for the client ID\n")
+
+		fx.produceReports(producerReport("one", nil), producerReport("two", nil))
+		fx.mustRunLine("alter --user alice --set acks=all -y --force failing-value")
+		assert.Contains(fx, fx.mustRunLine("undo LAST -y --watch"),
+			"acks back to the configured value: applied by 2 of 2 clients; 2 with acks=1; 1 other client with an override for the client ID\n")
+	})
+}
+
+func TestATrialOverAPermanentValueIsAppliedOnlyByItsClients(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const want = "else 1: applied by 2 of 2 clients; 2 in the trial, out of 3 matching clients\n"
+		permanent := acksAllApplied()
+		permanent.Value, permanent.InForce = "1", "1"
+		fx.mustRun("setup")
+		fx.produceReports(reportIn(0, "alice", acksAllApplied()), reportIn(1, "alice", acksAllApplied()), reportIn(7, "alice", permanent))
+		fx.mustRunLine("alter --user alice --set acks=1 -y")
+		assert.Contains(fx, fx.mustRunLine("alter --user alice --set acks=all -y --percent 50 --watch"), want)
+		assert.Contains(fx, fx.mustRunLine("status"), want)
+	})
+}

@@ -114,7 +114,7 @@ func TestSetupWithoutAnIntervalKeepsTheReportsOfSlowerClients(t *testing.T) {
 					assert.Contains(fx, fx.runLine(line).err, "--force hidden-clients", line)
 				}
 				unreadable := fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "_kcfg_clients", Err: kerr.NotLeaderForPartition, Count: -1})
-				assert.Contains(fx, fx.runLine("setup").err, "could not check whether a shorter retention")
+				assert.Contains(fx, fx.runLine("setup --force lost-overrides").err, "could not check whether a shorter retention")
 				unreadable.Remove()
 				fx.mustRunLine("setup --force hidden-clients")
 				fx.produceReports(slow)
@@ -158,4 +158,25 @@ func TestAllClientsAreListedFromTheTimeThatTheGuardNames(t *testing.T) {
 			fx.mustRunLine("setup --interval 10m") // no client has the old interval anymore
 		}, keepHeaders())
 	}
+}
+
+func TestSetupSaysWhenClientsLearnANewInterval(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		reportEvery := func(interval time.Duration, accepts ...string) {
+			fx.produceReports(producerReport("one", func(r *pushconfig.Report) { r.IntervalMillis, r.Accepts = interval.Milliseconds(), accepts }))
+		}
+		fx.mustRunLine("setup")
+		reportEvery(5*time.Minute, "acks")
+		for range 2 { // a repeated job says the same
+			out := fx.mustRunLine("setup --interval 10s")
+			assert.Contains(fx, out, "until they learn that, within 5m0s.")
+			assert.NotContains(fx, out, "every 10s")
+		}
+		assert.Contains(fx, fx.mustRunLine("setup --interval 10s -o json"), `"intervalKnownWithinMs": 300000`)
+		reportEvery(5 * time.Minute)
+		assert.Contains(fx, fx.mustRunLine("setup --interval 10s"), "within 1h5m0s.", "the client only reports")
+		reportEvery(10*time.Second, "acks")
+		assert.Contains(fx, fx.mustRunLine("setup --interval 10s"), "poll for overrides every 10s.")
+		assert.Contains(fx, fx.mustRunLine("setup --interval 5m"), "within 10s.")
+	}, keepHeaders())
 }

@@ -107,3 +107,23 @@ func TestListingsWarnOfAnIntervalThatTheyDoNotCover(t *testing.T) {
 		fx.mustRun("clients")
 	})
 }
+
+func TestSetupAdvisesARestoreBeforeItGuardsTheInterval(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --interval 6h")
+		slow := producerReport("slow", withAcksAll(""))
+		slow.IntervalMillis = 6 * time.Hour.Milliseconds()
+		fx.produceReports(slow)
+		fx.dropTopic("_kcfg_dynamic_configs")
+		assertAdvice := func(code int) {
+			for _, line := range []string{"setup", "setup --interval 5m"} {
+				assert.NotContains(fx, fx.assertExit(line, code, "kcfg restore FILE").err, "hidden-clients")
+			}
+			fx.assertExit("setup --force lost-overrides", code, "--force hidden-clients")
+			assert.Nil(fx, fx.kfake.TopicInfo("_kcfg_dynamic_configs"))
+		}
+		assertAdvice(exitFailed)
+		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "_kcfg_clients", Err: kerr.NotLeaderForPartition, Count: -1})
+		assertAdvice(exitTimedOut)
+	})
+}

@@ -130,6 +130,13 @@ func CheckInterval(clients []admin.ClientReport, interval time.Duration) (out Fi
 	return out
 }
 
+// TimeToLearnInterval returns how long the live clients that report another interval can take to learn a new one.
+func TimeToLearnInterval(clients []admin.ClientReport, interval time.Duration) time.Duration {
+	others := slices.DeleteFunc(slices.Clone(clients), func(c admin.ClientReport) bool { return c.IntervalMillis == interval.Milliseconds() })
+	wait, _ := timeUntilAllListed(others, 0)
+	return wait
+}
+
 // timeUntilAllListed returns how long after a change of the interval the live clients whose interval exceeds the
 // retention can take to report with the new interval. It also returns their longest interval. Both are zero if there
 // are no such clients.

@@ -175,7 +175,7 @@ func TestARemovalThatRemovesNothingFailsIfItMissesItsTarget(t *testing.T) {
 		fx.mustRunLine("alter --client-id orders --set acks=all -y")
 		fx.mustRunLine("alter --user alice --set compression.type=zstd -y")
 		const wrongLevel = "--delete acks removes nothing.*user alice, client-id orders; .*add its --client-id"
-		for _, flags := range []string{"--user alice -y", "--user alice --alter", "--user alice -y -o json", "--all-users -y"} {
+		for _, flags := range []string{"--user alice -y", "--user alice --alter", "--user alice -y -o json", "--all-users -y", "--all-users -y --percent 99", "--user alice -y --for 1h"} {
 			fx.assertRefused("alter --delete acks "+flags, exitFailed, "--delete acks removes nothing")
 		}
 		fx.assertRefused("alter --client-id orders --delete compression.type -y", exitFailed, "--user without --client-id")

@@ -310,3 +310,20 @@ func TestConfirmFailsIfTheTrialIsRolledBackAtThePrompt(t *testing.T) {
 		})
 	}
 }
+
+func TestAnUntestedTrialIsToBeWidenedOnlyIfThatReachesAnotherValue(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		safe := reportIn(0, "alice", acksAllApplied())
+		safe.Configs, safe.Overrides[0].Own = configs("acks=all", "enable.idempotence=false"), "all"
+		fx.mustRunLine("setup")
+		fx.produceReports(safe)
+		for _, trial := range []string{"--for 1h", "--for 1h --percent 30"} {
+			fx.mustRunLine("alter --user alice --set acks=all -y " + trial)
+			out := fx.runLine(confirmYes).out
+			assert.Contains(fx, out, "untested; no running client has another value", trial)
+			assert.NotContains(fx, out, "widen the trial", trial)
+		}
+		fx.produceReports(reportIn(8, "alice"))
+		assert.Contains(fx, fx.runLine(confirmYes).out, "untested; widen the trial")
+	})
+}

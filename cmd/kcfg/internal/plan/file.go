@@ -54,6 +54,23 @@ func (p *Plan) CheckFile(cluster *Cluster, file *overridefile.File, operator str
 	}
 }
 
+// NoteIgnoredFields names the fields of an export that differ from the cluster, and that only a restore uses.
+func (p *Plan) NoteIgnoredFields(cluster *Cluster, file *overridefile.File) {
+	h := &cluster.Header
+	if h.Version == 0 { // the RPCs have no header
+		return
+	}
+	if interval, _ := time.ParseDuration(file.Interval); file.Interval != "" && interval != h.Interval() {
+		p.Findings.Warn(fmt.Sprintf(`the interval stays %v, although the file has %s; only "kcfg setup --interval" changes it`, h.Interval(), output.Quote(file.Interval)))
+	}
+	if file.Name != "" && file.Name != h.Name {
+		p.Findings.Warn(`the cluster keeps its name, although the file has ` + output.Quote(file.Name) + `; only "kcfg setup --name" changes it`)
+	}
+	if file.Suspension != nil && !h.Suspended && !p.Findings.hasGuard(suspendedFile) {
+		p.Findings.Warn(`the overrides stay enabled, although the file has a suspension; only "kcfg suspend" disables them`)
+	}
+}
+
 // NoteEndedTrials names the trials of a file that the change skips. That is no error, because a file can outlive its trial.
 func (p *Plan) NoteEndedTrials(ended []dynconfig.Override) {
 	for _, o := range ended[:min(maxNamed, len(ended))] {

@@ -252,7 +252,7 @@ func (p *Plan) split(cluster *Cluster) (forward, rollbacks []dynconfig.Override)
 		removes := newValue(o.Setting) == "" && (o.Standing == nil || keepsPermanentValue(o))
 		replaces := o.Trial == nil && orEmpty(o.Standing) != orEmpty(o.Before.Standing)
 		switch {
-		case p.IsConfirm:
+		case p.IsConfirm && (!removes || !failing()[o.Target()]): // the trial of another value must still prove itself
 			forward = append(forward, o)
 		case cluster.reducesTrial(o), removes && cluster.Header.Suspended, (removes || replaces) && failing()[o.Target()]:
 			rollbacks = append(rollbacks, o)

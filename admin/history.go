@@ -14,7 +14,8 @@ import (
 )
 
 // History returns the changes to overrides, newest first. It includes every change of the last 30
-// days; older changes are compacted to the latest per key. An expired trial counts as undone.
+// days; older changes are compacted to the latest per key. An expired trial counts as undone. The undo of a
+// confirmation lists its key once for each step that it reverts, and the last of these has the result.
 //
 // It requires Read on the overrides topic. The RPC transport has no history.
 func (a *Client) History(ctx context.Context) ([]dynconfig.Event, error) {
@@ -240,19 +241,24 @@ type keyChange struct {
 // the newest change that it reverted.
 //
 // Records do not name the change that they revert. A record counts as an undo if it exactly reverses the last
-// active change and does not have NoUndo set.
+// active change and does not have NoUndo set. So do the later records of that key in the same event: the undo of a
+// confirmation ends the trial even if it cannot reverse the trial's first step. See revertedTrial.
 func activeChanges(history []dynconfig.Event) (active map[dynconfig.Target][]keyChange, undoes map[int64]int64) {
 	active = make(map[dynconfig.Target][]keyChange)
 	undoes = make(map[int64]int64)
 	for i, e := range history {
+		var reverted dynconfig.Target // of the event's last record that was an undo
 		for _, o := range e.Overrides {
 			target := o.Target()
 			changes := active[target]
-			if last := len(changes) - 1; last >= 0 && !o.NoUndo && reflect.DeepEqual(keyChange{changes[last].event, o.Setting, o.Before}, changes[last]) {
-				active[target] = changes[:last]
+			switch last := len(changes) - 1; {
+			case last >= 0 && !o.NoUndo && reflect.DeepEqual(keyChange{changes[last].event, o.Setting, o.Before}, changes[last]):
+				active[target], reverted = changes[:last], target
 				undoes[e.ID] = max(undoes[e.ID], history[changes[last].event].ID)
-			} else {
+			case target != reverted:
 				active[target] = append(changes, keyChange{i, o.Before, o.Setting})
+			case last >= 0 && reflect.DeepEqual(changes[last].to, o.Before): // that step also set the permanent value, which stays
+				changes[last].to = o.Setting
 			}
 		}
 	}

@@ -1,0 +1,66 @@
+//go:build synctests
+
+package cli
+
+import (
+	"encoding/json"
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
+)
+
+// confirmUnwatched confirms trials that no client has tested.
+const confirmUnwatched = "confirm -y --force untested-trial"
+
+func TestHistoryShowsOnlyTheResultOfUndoingAConfirmation(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const canary = "alter --user app --set acks=all --set fetch.min.bytes=2 -y --force unknown-target --percent "
+		for _, line := range []string{"setup", canary + "10", canary + "50", confirmUnwatched, "undo LAST -y"} {
+			fx.mustRunLine(line)
+		}
+		rows := regexp.MustCompile(`(?m)^.* undoes \d+$`).FindAllString(fx.mustRun("history"), -1)
+		require.Len(fx, rows, 2)
+		assert.Regexp(fx, `acks +all +- `, rows[0])
+		assert.Regexp(fx, `fetch.min.bytes +2 +- `, rows[1])
+
+		var listed struct{ History []struct{ Changes []any } }
+		require.NoError(fx, json.Unmarshal([]byte(fx.mustRunLine("history -o json")), &listed))
+		assert.Len(fx, listed.History[0].Changes, 2)
+	})
+}
+
+func TestHistoryCountsAllOfAnUndoAsUndoneAfterCompaction(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		for _, line := range []string{"setup", "alter --user app --set acks=all --percent 50 -y --force unknown-target", confirmUnwatched} {
+			fx.mustRunLine(line)
+		}
+		time.Sleep(time.Minute)
+		fx.kfake.Compact()
+		require.NotRegexp(fx, `acks +- +all for 50%`, fx.mustRun("history"), "the trial's first record is gone")
+		fx.mustRunLine("undo LAST -y")
+		assert.Empty(fx, fx.storedValues())
+		fx.assertExit("undo --dry-run", exitFailed, "no change of yours")
+
+		fx.mustRunLine("undo 6 -y") // the confirmation is back, by a change that a bare undo reverts
+		assert.Equal(fx, []string{"acks=all"}, fx.storedValues())
+		fx.mustRunLine("undo LAST -y")
+		assert.Empty(fx, fx.storedValues())
+	}, kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "31536000000"}))
+}
+
+func TestHistoryKeepsAPermanentValueThatWasSetWithAnUndoneTrial(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		file := fx.writeTempFile(`{version: 1, cluster: kfake, overrides: [{user: app, key: fetch.min.bytes, value: "2", trial: {value: "3", percent: 50}}]}`)
+		for _, line := range []string{"setup", "apply -y --force unknown-target " + file, confirmUnwatched, "undo LAST -y"} {
+			fx.mustRunLine(line)
+		}
+		assert.Equal(fx, []string{"fetch.min.bytes=2"}, fx.storedValues())
+		assert.Contains(fx, fx.mustRunLine("undo LAST -y"), "reverts change 2")
+		assert.Empty(fx, fx.storedValues())
+		fx.assertExit("undo --dry-run", exitFailed, "no change of yours")
+	})
+}

@@ -66,9 +66,12 @@ var (
 	spacedKey = regexp.MustCompile(`(\w)[ \t](?i:key)\b`)
 )
 
+const hostAndPort = `(?:[\w.-]*|\[[0-9a-f:]+\])(?::[0-9]{1,5})?`
+
 var (
 	// plainConnectionString matches a URL without a login, or a list of settings, that has only simple names and values.
-	plainConnectionString = regexp.MustCompile(`^(?:[\w:+]+://[\w.,:/\[\]-]*[?;])?(?:\w[\w.-]*=[\w.,:/+%-]*(?:[?& ]|;(?: ?[A-Z][a-z]+ )* ?|$))+$`)
+	plainConnectionString = regexp.MustCompile(`^(?:[\w:+]+://` + hostAndPort + `(?:,` + hostAndPort + `)*(?:/[\w./-]*)?[?;])?` +
+		`(?:\w[\w.-]*=[\w.,:/+%-]*(?:[?& ]|;(?: ?[A-Z][a-z]+ )* ?|$))+$`)
 	// tlsSetting matches the TLS modes of PostgreSQL, MySQL and MariaDB, and the path of a certificate.
 	tlsSetting = regexp.MustCompile(`(?i)\bssl(?:[_-]?(?:mode|verify)=(?:true|false|disabled?|allow|prefer(?:red)?|required?|verify[_-]?(?:ca|full|identity))|` +
 		`[_-]?(?:ca|cert|rootcert)=(?:system|[\w./-]+\.(?:pem|crt)))([&; ]|$)`)

@@ -108,6 +108,7 @@ func TestAGeneratedPasswordIsWithheldInEveryForm(t *testing.T) {
 		{`postgres://depot:%s@db/orders?sslmode=disable`, bare, none},
 		{`depot:%s@db.example.org?sslmode=disable`, bare, none},
 		{`host=db sslmode=disable password=%s`, bare, none},
+		{`postgres://depot:%s/orders?sslmode=disable`, bare, `^[0-9]+[/,?;]`},
 		{`mysql -udepot -p%s --ssl-mode=required`, bare, none},
 		{`map[password:%s sslmode:disable]`, bare, none},
 		{`https://db?code=%s&a=b`, url.QueryEscape, none},

@@ -63,6 +63,7 @@ func (a *Client) write(ctx context.Context, operator *control.Operator, c Change
 			}
 		}
 		records := overridesIn(out)
+		records = append(records, e.recounts(l.All, records, a.Now())...) // last, because the first record gives the ID
 		switch {
 		case l.RPC:
 			if e.isAllOrNothing() && !c.ValidateOnly && len(out) > 1 {
@@ -178,6 +179,9 @@ func (s *Snapshot) Preview(ctx context.Context, c Change, e Edit) ([]Altered, er
 func (s *Snapshot) Write(ctx context.Context, c Change, e Edit) (id int64, err error) {
 	c.Seen = s.Seen
 	operator := s.nextOperator()
-	_, err = s.client.write(ctx, operator, c, e)
+	altered, err := s.client.write(ctx, operator, c, e)
+	if len(overridesIn(altered)) == 0 {
+		return -1, err
+	}
 	return operator.ChangeID(), err
 }

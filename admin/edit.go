@@ -21,6 +21,7 @@ type Edit struct {
 	operation string             // names the edit in errors
 	entities  []dynconfig.Entity // those that the edit names, if each has a result of its own
 	next      func(l control.OverridesLog, now time.Time, check entityCheck) ([]Altered, error)
+	cohorts   map[dynconfig.Target]dynconfig.Cohort // see WithCohorts
 }
 
 // entityCheck returns an error if overrides cannot be stored for an entity.
@@ -43,6 +44,7 @@ func (e Edit) apply(l control.OverridesLog, c Change, now time.Time, check entit
 	}
 	c.By = cmp.Or(c.By, l.User)
 	basis := newBasis(l, c.Seen)
+	basis.cohorts = e.cohorts
 	history := newHistoryIndex(l.History, overridesIn(out))
 	for i := range out {
 		result := &out[i]
@@ -112,6 +114,7 @@ type basis struct {
 	stored  overrideIndex // includes removed overrides
 	unseen  unseenChanges
 	reasons reasonFilter
+	cohorts map[dynconfig.Target]dynconfig.Cohort
 }
 
 // reasonFilter remembers the results of control.FilterReason, because thousands of overrides can share a long reason.
@@ -140,7 +143,7 @@ func prepareOverrides(c Change, b basis, now time.Time, overrides []dynconfig.Ov
 		o.By = c.By
 		o.Reason = b.reasons.filter(cmp.Or(c.Reason, o.Reason))
 		o.At = now
-		o = withOrigins(o, previous, b.reasons)
+		o = withTrialFacts(withOrigins(o, previous, b.reasons), previous, b.cohorts)
 		if isNoOp(o, b.overRPC) {
 			continue
 		}
@@ -267,7 +270,6 @@ func withOrigins(o, previous dynconfig.Override, reasons reasonFilter) dynconfig
 	o.StandingOrigin = nil
 	o.TrialOrigin = nil
 	o.ReasonEdited = false
-	o.OutsideCanary = o.OutsideCanary && o.Trial != nil
 
 	if o.Standing != nil {
 		origin := changeOrigin
@@ -288,7 +290,6 @@ func withOrigins(o, previous dynconfig.Override, reasons reasonFilter) dynconfig
 		unchanged := reflect.DeepEqual(o.Trial, previous.Trial)
 		if unchanged {
 			origin = oldTrialOrigin
-			o.OutsideCanary = previous.OutsideCanary
 		} else if previous.Trial.Running(o.At) && reflect.DeepEqual(o.Trial.Value, previous.Trial.Value) {
 			origin = oldTrialOrigin // resized or extended, but still the same trial
 			origin.Reason = cmp.Or(changeOrigin.Reason, oldTrialOrigin.Reason)
@@ -326,7 +327,7 @@ func revertedOverride(o dynconfig.Override, previous *dynconfig.Override) dyncon
 		standing, trial := previous.Origins()
 		out.StandingOrigin = &standing
 		out.TrialOrigin = &trial
-		out.OutsideCanary = previous.OutsideCanary
+		out.OutsideCanary, out.FromFile = previous.OutsideCanary, previous.FromFile
 	}
 	return out
 }

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"time"
@@ -55,6 +56,7 @@ func historyOf(events []dynconfig.Event, now time.Time) []dynconfig.Event {
 // be undone.
 //
 // Undoing a confirmation also ends the confirmed trial, so that clients return to the value from before that trial.
+// A newer change that only moved the end of a trial is no conflict, and is rolled back too.
 //
 // An open transaction can cause [cfgerrors.ErrHidden] or [cfgerrors.ErrStale]; see [Change].
 func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error) {
@@ -64,7 +66,6 @@ func (a *Client) Undo(ctx context.Context, c Change, id int64) ([]Altered, error
 // UndoEdit returns the edit of [Client.Undo].
 func UndoEdit(id int64) Edit {
 	return storedEdit(undoOperation, func(l control.OverridesLog, now time.Time) (out []dynconfig.Override, err error) {
-		l.History = withoutExpiredTrials(l.History, now)
 		i := slices.IndexFunc(l.History, func(e dynconfig.Event) bool { return e.ID == id })
 		switch {
 		case i < 0:
@@ -72,32 +73,56 @@ func UndoEdit(id int64) Edit {
 		case l.History[i].Header != nil:
 			return nil, fmt.Errorf("change %d did not modify overrides and cannot be undone; use kcfg suspend, kcfg resume or kcfg setup instead", id)
 		}
-		e := &l.History[i]
-		active, _ := activeChanges(l.History)
-		earlier, since := newHistoryIndex(l.History[:i], e.Overrides), newHistoryIndex(l.History[i:], e.Overrides)
-		written := newHistoryIndex(l.History[i:i+1], e.Overrides)
-		for j := range e.Overrides {
-			o, records := e.Overrides[j], written[e.Overrides[j].Target()]
-			if records[0].override != &e.Overrides[j] { // the first record of a target stands for all
-				continue
+		repeats := revertedRepeats(l.History, i, now)
+		history := append(slices.Clip(l.History), dynconfig.Event{Overrides: slices.Concat(slices.Collect(maps.Values(repeats))...)})
+		reverted, err := revertedEvent(withoutExpiredTrials(history, now), i)
+		if err != nil {
+			return nil, err
+		}
+		for _, o := range l.History[i].Overrides {
+			target := o.Target()
+			records := slices.Concat(repeats[target], reverted[target])
+			if n := len(records); n > 0 && reverted[target] == nil { // the event's own trial has expired
+				records = append(records, records[n-1])
+				records[n].Trial, records[n].TrialOrigin = nil, nil
 			}
-			changes := active[o.Target()]
-			isLastActive := len(changes) > 0 && changes[len(changes)-1].event == i
-			last := since.lastChange(o).event
-			// The event must be the latest change of the key, or the latest that has not been undone.
-			if last != e && !isLastActive {
-				return nil, conflictError(last, o)
-			}
-			for n := len(records) - 1; n > 0; n-- {
-				out = append(out, revertedOverride(*records[n].override, records[n-1].override))
-			}
-			out = append(out, revertedOverride(o, earlier.lastChange(o).override))
-			if isLastActive && len(records) == 1 && confirmsTrial(o) {
-				out = append(out, revertedTrial(out[len(out)-1], changes[:len(changes)-1], l.History, earlier[o.Target()])...)
-			}
+			out = append(out, records...)
+			delete(repeats, target) // an event can have several records of a target
+			delete(reverted, target)
 		}
 		return out, nil
 	})
+}
+
+// revertedEvent returns, for each target of the event with index i, the records that revert it.
+func revertedEvent(history []dynconfig.Event, i int) (map[dynconfig.Target][]dynconfig.Override, error) {
+	e := &history[i]
+	active, _ := activeChanges(history)
+	earlier, since := newHistoryIndex(history[:i], e.Overrides), newHistoryIndex(history[i:], e.Overrides)
+	written := newHistoryIndex(history[i:i+1], e.Overrides)
+	reverted := make(map[dynconfig.Target][]dynconfig.Override)
+	for _, o := range e.Overrides {
+		if reverted[o.Target()] != nil { // the first record of a target stands for all
+			continue
+		}
+		changes, records := active[o.Target()], written[o.Target()]
+		isLastActive := len(changes) > 0 && changes[len(changes)-1].event == i
+		last := since.lastChange(o).event
+		// The event must be the latest change of the key, or the latest that has not been undone.
+		if last != e && !isLastActive {
+			return nil, conflictError(last, o)
+		}
+		var out []dynconfig.Override
+		for n := len(records) - 1; n > 0; n-- {
+			out = append(out, revertedOverride(*records[n].override, records[n-1].override))
+		}
+		out = append(out, revertedOverride(o, earlier.lastChange(o).override))
+		if isLastActive && len(records) == 1 && confirmsTrial(o) {
+			out = append(out, revertedTrial(out[len(out)-1], changes[:len(changes)-1], history, earlier[o.Target()])...)
+		}
+		reverted[o.Target()] = out
+	}
+	return reverted, nil
 }
 
 // confirmsTrial reports whether a record replaces the permanent value with the value of a running trial.
@@ -238,7 +263,7 @@ type keyChange struct {
 
 // activeChanges returns, for each entity and key, the changes that led to the current setting, oldest first.
 // It omits each change that was undone, together with its undo. undoes maps the ID of each undo to the ID of
-// the newest change that it reverted.
+// the newest change that it reverted, apart from the repeats of a trial on the way to an earlier change.
 //
 // Records do not name the change that they revert. A record counts as an undo if it exactly reverses the last
 // active change and does not have NoUndo set. So do the later records of that key in the same event: the undo of a
@@ -248,13 +273,15 @@ func activeChanges(history []dynconfig.Event) (active map[dynconfig.Target][]key
 	undoes = make(map[int64]int64)
 	for i, e := range history {
 		var reverted dynconfig.Target // of the event's last record that was an undo
-		for _, o := range e.Overrides {
+		for j, o := range e.Overrides {
 			target := o.Target()
 			changes := active[target]
 			switch last := len(changes) - 1; {
 			case last >= 0 && !o.NoUndo && reflect.DeepEqual(keyChange{changes[last].event, o.Setting, o.Before}, changes[last]):
 				active[target], reverted = changes[:last], target
-				undoes[e.ID] = max(undoes[e.ID], history[changes[last].event].ID)
+				if goesOn := j+1 < len(e.Overrides) && e.Overrides[j+1].Target() == target; !goesOn || !changes[last].isRepeat(history) {
+					undoes[e.ID] = max(undoes[e.ID], history[changes[last].event].ID)
+				}
 			case target != reverted:
 				active[target] = append(changes, keyChange{i, o.Before, o.Setting})
 			case last >= 0 && reflect.DeepEqual(changes[last].to, o.Before): // that step also set the permanent value, which stays

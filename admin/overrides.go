@@ -83,7 +83,7 @@ func overridesOf(l control.OverridesLog, now time.Time) Overrides {
 			standing, _ := o.Origins()
 			o.Trial = nil
 			o.TrialOrigin = nil
-			o.OutsideCanary = false
+			o.OutsideCanary, o.FromFile, o.Cohort = false, false, dynconfig.Cohort{}
 			o.Reason = standing.Reason
 		}
 		if isSet(o, now) {
@@ -195,12 +195,14 @@ func (alt *Alteration) overrides(stored overrideIndex, now time.Time) (out []dyn
 		}
 		out = append(out, alt.overrideWithValue(stored.find(e, key), new(dynconfig.Text(key, n))))
 	}
-	for _, o := range out {
+	for i, o := range out {
 		previousTrial := stored.find(e, o.Key).Trial
-		if !alt.Until.IsZero() && previousTrial.Running(now) && !reflect.DeepEqual(previousTrial.Value, o.Trial.Value) {
+		continues := o.Trial != nil && previousTrial.Running(now) && reflect.DeepEqual(previousTrial.Value, o.Trial.Value)
+		if !alt.Until.IsZero() && previousTrial.Running(now) && !continues {
 			return refuse(kerr.InvalidRequest, "a trial of %s with a different value is running and would be lost; "+
 				"first end it, or confirm it if its value works", o.Key)
 		}
+		out[i].FromFile = o.FromFile && continues
 	}
 	return out, nil
 }

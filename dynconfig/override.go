@@ -36,6 +36,21 @@ type Override struct {
 	// OutsideCanary is set if the trial is from "kcfg alter --all-users --percent", and gave its value to none of
 	// this entity's running clients when it was stored. The trial applies like any other, so clients ignore this field.
 	OutsideCanary bool `json:"outsideCanary,omitempty"`
+	// FromFile is set if "kcfg apply" has written the trial. Repeating or resizing the trial keeps it.
+	FromFile bool `json:"fromFile,omitempty"`
+	// Cohort describes the clients with which the trial began, and is zero if they were not counted.
+	Cohort Cohort `json:"cohort,omitzero"`
+}
+
+// Cohort describes the running clients that a trial reached when it was last changed or repeated. The kcfg command
+// confirms or widens the trial only if they have survived it. Clients ignore the cohort.
+type Cohort struct {
+	// Clients is the number of clients.
+	Clients int `json:"clients"`
+	// LastStart is when the youngest of them started, by its own clock.
+	LastStart time.Time `json:"lastStart,omitzero"`
+	// TestedAt is the time, by the brokers' clock, from which a report shows that a client has survived the value.
+	TestedAt time.Time `json:"testedAt"`
 }
 
 // Origin records who set a value, why and when.

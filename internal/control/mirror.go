@@ -47,8 +47,9 @@ func (l *overridesLog) rewrites() (records []*kgo.Record) {
 	return records
 }
 
-// isRewrite reports whether o only repeats the last change of its key.
+// isRewrite reports whether o only repeats the last change of its key, possibly with a new count of its trial's clients.
 func (l *overridesLog) isRewrite(o *dynconfig.Override) bool {
 	last, ok := l.latest[o.Target()]
+	last.Cohort = o.Cohort
 	return ok && last.At.Equal(o.At) && reflect.DeepEqual(last, *o)
 }

@@ -7,8 +7,8 @@ connection=("${@:5}")
 target=(--user "$1" --client-id "$2" "${connection[@]}")
 reason="canary $(date -u +%FT%TZ) $RANDOM" # identifies the trial of this run
 
-# trials prints the plan that would confirm the target's trials, and fails if there is none.
-trials() { kcfg confirm "${target[@]}" --dry-run --output json; }
+# trials prints the plan that would confirm the target's trials, and fails if there is none. A dry run also fails for a guard.
+trials() { { kcfg confirm "${target[@]}" --dry-run --output json 2>/dev/null || true; } | grep .; }
 
 # instances lists the clients, and fails if one is silent. A client that restarts gets a new instance ID.
 instances() {
@@ -33,11 +33,11 @@ check() {
 }
 
 # Start only if these clients are healthy and have no trial, which a new trial would replace.
-trials &>/dev/null && { echo 'A trial is already running. End it first.' >&2; exit 2; }
+trials >/dev/null && { echo 'A trial is already running. End it first.' >&2; exit 2; }
 kcfg status "${target[@]}" --watch
 before=$(instances) || exit 2
 change=$(kcfg alter "${target[@]}" --set "$3" --percent "$4" --for 1h --reason "$reason" --yes --max-clients 50 --output json) ||
-  { status=$?; trials &>/dev/null && fail 4; exit $status; } # a write that fails may still be stored
+  { status=$?; trials >/dev/null && fail 4; exit $status; } # a write that fails may still be stored
 
 # Observe the trial for three intervals. A killed client is silent after two, and a closed one is gone at once.
 check
@@ -48,9 +48,9 @@ done
 
 # Check the application's own metrics here, and call "fail 2" if they are worse.
 
-# kcfg confirm takes every trial of the target. No client has exited, so a new client is a scale-up.
+# kcfg confirm takes every trial of the target.
 trials | jq -e --arg r "$reason" 'all(.changes[]; .trialOrigin.reason == $r)' >/dev/null ||
   { echo 'The trial has ended, or someone has started another.' >&2; fail 2; }
-confirmation=$(kcfg confirm "${target[@]}" --yes --force new-client --output json) || fail $?
+confirmation=$(kcfg confirm "${target[@]}" --yes --output json) || fail $?
 change=$confirmation # undoing it also ends the trial
 check

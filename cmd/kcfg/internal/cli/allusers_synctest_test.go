@@ -143,6 +143,7 @@ func TestACanaryForAllUsersSelectsClientsAndItsConfirmationReachesEveryUser(t *t
 					for _, status := range []string{"status", "status --watch", "status --watch --user carol", "status --watch --user carol --client-id orders"} {
 						fx.mustRunLine(status)
 					}
+					fx.outliveTrials()
 				}
 			})
 		})
@@ -168,6 +169,7 @@ func TestACanaryOfASessionTimeoutForAllUsersReachesEveryGroup(t *testing.T) {
 		out := fx.mustRunLine("alter --all-users --set session.timeout.ms=60000 --percent 30 --for 1h -y --max-clients 1 --watch")
 		assert.Equal(fx, 1, strings.Count(out, "rebalances once"))
 		fx.assertEffective(clients, dynconfig.SessionTimeout, "60000,45000,45000")
+		fx.outliveTrials()
 		fx.assertRefused(confirmYes+" --max-clients 1", exitFailed, "affects 2 clients")
 		out = fx.mustRunLine(confirmYes + " --watch")
 		assert.Equal(fx, 2, strings.Count(out, "rebalances once"))
@@ -184,8 +186,8 @@ func TestPodsOfUsersOutsideACanaryMayRestartInsideOrOutsideIt(t *testing.T) {
 		clients[1], clients[2] = fx.startProducerIn(1, "bob"), fx.startProducerIn(9, "carol")
 		time.Sleep(2 * time.Minute)
 		fx.assertEffective(clients, dynconfig.Acks, "all,all,1")
-		fx.assertRefused(confirmYes, exitFailed, "add --force new-client\n")
-		fx.mustRunLine(confirmYes + " --force new-client --watch")
+		fx.outliveTrials()
+		fx.mustRunLine(confirmYes + " --watch")
 		fx.assertEffective(clients, dynconfig.Acks, "all,all,all")
 	})
 }
@@ -194,12 +196,14 @@ func TestAUserWhoseCanaryHasLostItsClientsIsNotTakenToBeOutsideIt(t *testing.T) 
 	withCluster(t, func(fx *fixture) {
 		clients := fx.startThreeProducers()
 		fx.mustRunLine(canaryForAll + "30")
+		fx.outliveTrials()
 		fx.mustRunLine(canaryForAll + "60 --watch")
 		clients[1].Close()
 		fx.startProducerIn(9, "bob")
 		time.Sleep(10 * time.Minute)
 		for _, percent := range []string{"60", "70", "20"} {
 			fx.mustRunLine(canaryForAll + percent)
+			fx.outliveTrials()
 			r := fx.runLine(confirmYes)
 			assert.Equal(fx, exitFailed, r.code)
 			assert.Contains(fx, r.out, noClientRuns+"bob")
@@ -243,11 +247,12 @@ func TestConfirmTakesARemovalOnlyIfAClientHasLostItsValue(t *testing.T) {
 		clients := fx.startThreeUsers(fx.startGroupIn)
 		fx.mustRunLine("alter --user bob --set fetch.min.bytes=5 -y --watch")
 		fx.mustRunLine(canary)
-		time.Sleep(2 * time.Minute)
+		fx.outliveTrials()
 		fx.assertRefused(confirmYes, exitFailed, guardBlocked)
 
 		fx.mustRunLine("alter --user alice --set fetch.min.bytes=5 -y --watch")
 		fx.mustRunLine(canary)
+		fx.outliveTrials()
 		fx.mustRunLine(confirmYes + " --watch")
 		fx.assertEffective(clients, dynconfig.FetchMinBytes, "1,1,1")
 	})
@@ -262,6 +267,7 @@ func TestAClientWhoseOwnOverrideWinsIsOutsideACanary(t *testing.T) {
 		fx.mustRunLine("undo LAST -y")
 
 		fx.mustRunLine(canaryForAll + "60 --watch")
+		fx.outliveTrials()
 		fx.mustRunLine(confirmYes + " --watch")
 		fx.assertEffective(clients, dynconfig.Acks, "1,all,all")
 	})
@@ -271,6 +277,7 @@ func TestAFileKeepsAUserOutsideACanaryOnlyWhileItsTrialIsUnchanged(t *testing.T)
 	withCluster(t, func(fx *fixture) {
 		fx.startThreeProducers()
 		fx.mustRunLine(canaryForAll + "30 --reason first --watch")
+		fx.outliveTrials()
 		export := fx.exportedYAML()
 		assert.Contains(fx, fx.mustRunLine("apply -y "+fx.writeTempFile(export)), "There is nothing to change.")
 		fx.mustRunLine("apply -y " + fx.writeTempFile(strings.ReplaceAll(export, "first", "second")))
@@ -286,7 +293,7 @@ func TestSettingAValueForAUserOutsideACanaryDoesNotWaitForThatCanary(t *testing.
 		fx.startThreeProducers()
 		fx.mustRunLine(canaryForAll + "30")
 		fx.assertRefused(confirmYes+" --user bob", exitFailed, guardBlocked)
-		assert.Equal(fx, 1, strings.Count(fx.mustRunLine("confirm --dry-run"), "no other client shows"), "one warning for each value")
+		assert.Equal(fx, 1, strings.Count(fx.blockedPlan("confirm"), "no other client shows"), "one warning for each value")
 		fx.mustRunLine("alter --user bob --set acks=all -y")
 	})
 }
@@ -303,6 +310,7 @@ func TestAnIdleProducerOutsideACanaryStaysIdle(t *testing.T) {
 			assert.Contains(fx, fx.mustRunLine("status --user bob"), "1 idle", line)
 		}
 		assertIdleAfter(canaryForAll + "30 --for 5m")
+		fx.outliveTrials()
 		assertIdleAfter(canaryForAll + "40 --for 5m")
 		time.Sleep(6*time.Minute + 5*time.Second)
 		assertIdleAfter("history") // the trial has just ended
@@ -332,10 +340,12 @@ func TestTheProblemsOfAUserOutsideACanaryCountOnlyAtItsConfirmation(t *testing.T
 				time.Sleep(time.Minute)
 				for _, percent := range []string{"30", "30", "40"} {
 					assert.NotContains(fx, fx.mustRunLine(canaryForAll+percent+" --max-clients 1 --watch"), "not applicable")
+					fx.outliveTrials()
 				}
 				fx.mustRunLine("undo LAST -y --watch")
 				fx.mustRunLine("undo LAST -y --watch")
 				fx.mustRunLine(canaryForAll + "30 --watch")
+				fx.outliveTrials()
 				assert.NotEqual(fx, exitOK, fx.runLine(confirmYes+" --watch").code)
 			})
 		})
@@ -371,6 +381,7 @@ func TestARepeatedCanaryWaitsForItsClientsButNotForANewUser(t *testing.T) {
 		fx.produceReports(reportIn(4, "bob"))
 		assert.Contains(fx, fx.mustRunLine(narrow), "applied by 1 of 1 client")
 		fx.mustRunLine("status --watch --user dave")
+		fx.outliveTrials(reportIn(0, "alice", acksAllApplied()))
 		fx.mustRunLine(confirmYes)
 		assert.Equal(fx, slices.Repeat([]string{"acks=all"}, 4), fx.storedValues())
 	})
@@ -406,7 +417,7 @@ func TestConfirmRefusesACanaryThatHasNotTestedItsValue(t *testing.T) {
 					fx.mustRunLine(line)
 					time.Sleep(time.Second)
 				}
-				fx.produceReports(alice, bob, reportIn(1, "carol", acksAllApplied()))
+				fx.outliveTrials(alice, bob, reportIn(1, "carol", acksAllApplied()))
 				fx.mustRunLine(confirmYes + " --dry-run" + tt.filter)
 
 				time.Sleep(tt.wait)
@@ -465,6 +476,7 @@ func TestACanaryIsConfirmedForAThousandUsers(t *testing.T) {
 		report(func(decile) bool { return false })
 		fx.assertRefused(canaryForAll+"10 --max-clients 99", exitFailed, "affects 100 clients")
 		fx.mustRunLine(canaryForAll + "10 --for 1h --max-clients 100")
+		fx.outliveTrials()
 		report(func(d decile) bool { return d == 0 })
 		fx.mustRunLine("status --watch")
 
@@ -510,6 +522,7 @@ func (fx *fixture) changeGeneratedFleet(seed uint64, hasCanary bool) (effective 
 		for range 1 + r.IntN(2) {
 			line := fmt.Sprint(change, force, " --watch --percent ", 10+10*r.IntN(6), pickOne(r, "", " --for 1h"))
 			requireDone(line, fx.runInteractive(strings.NewReader("yes\n"), strings.Fields(line)...))
+			fx.outliveTrials()
 		}
 		change = "confirm"
 	}

@@ -28,7 +28,7 @@ func TestAlterPlansWatchesAndRemovesAnOverride(t *testing.T) {
 	withDemo(t, func(fx *fixture) {
 		time.Sleep(demoWarmUp)
 		change := []string{"alter", "--client-id", "orders-api", "--set", "acks=1", "--set", "producer_byte_rate=1e9", "--user", "team-orders"}
-		fx.runGolden("plan-acks", append(change, "--dry-run")...)
+		fx.assertGolden("plan-acks", fx.blockedPlan(strings.Join(change, " ")))
 		assert.Regexp(t, "^Nothing is set.\n", fx.mustRun("describe", "--user", "team-orders", "--client-id", "orders-api"), "nothing is changed")
 
 		start := time.Now()
@@ -222,6 +222,7 @@ func TestCompressionOverrideSupportsTrialGuardExportAndUndo(t *testing.T) {
 		expect("snappy")
 		assert.Contains(fx, fx.mustRun(splitArgs(alter+"zstd --for 1h")...), "Kafka 2.1")
 		expect("zstd")
+		fx.outliveTrials()
 		fx.mustRun("confirm", "--yes")
 		file := filepath.Join(fx.TempDir(), "overrides.yaml")
 		require.NoError(fx, os.WriteFile(file, []byte(fx.mustRun(splitArgs("describe --entity-type overrides -o yaml")...)), 0o600))

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -61,7 +62,7 @@ func TestApplyRecreatesOverridesFromAnExport(t *testing.T) {
 
 func TestPlanWarnsThatARemovalUnmasksAViolation(t *testing.T) {
 	withDemo(t, func(fx *fixture) {
-		assert.Contains(t, fx.mustRun(splitArgs("alter --client-id shipping-tracker --delete acks --dry-run")...), "configured in the applications violate the rule durable-writes")
+		assert.Contains(t, fx.blockedPlan("alter --client-id shipping-tracker --delete acks"), "configured in the applications violate the rule durable-writes")
 	})
 }
 
@@ -123,8 +124,8 @@ func TestPruneStaysWithinTheUsersOfItsFiles(t *testing.T) {
 		assert.Contains(t, fx.mustRun("apply", alice, bob, "--prune"), "nothing to change")
 		fx.mustRun("undo", "LAST", "-y")
 		assert.Contains(t, fx.exportedYAML(), "overrides: []")
-		fx.mustRun("apply", "-y", alice, bob)
-		assert.Contains(t, fx.mustRun("apply", alice, "--prune", "--dry-run"), "removes all overrides of user bob")
+		fx.mustRunLine("alter -y --all-users --set heartbeat.interval.ms=2000")
+		assert.Contains(t, fx.blockedPlan("apply --prune "+alice), "removes all overrides of user bob")
 		assert.Contains(t, fx.run("apply", alice, alice).err, "listed twice")
 		assert.Contains(t, fx.run("apply", fx.writeTempFile(document("bob")+"users: [alice]")).err, "outside the file's scope")
 		assert.Contains(t, fx.run("apply", fx.writeTempFile(document("bob")+"users:")).err, "line 4: users is empty")
@@ -177,6 +178,7 @@ func TestTrialKeepsThePermanentReason(t *testing.T) {
 		assert.Contains(t, fx.run(confirm...).err, "no trial is running")
 
 		fx.mustRun(trial...)
+		fx.outliveTrials(newReport("1", nil))
 		running := fx.exportedYAML()
 		assert.Regexp(t, `reason: "INC-1"\s+trialReason: "latency"`, running)
 		assert.Contains(t, fx.run("confirm", "-y", "--client-id", "").err, "is empty")
@@ -231,5 +233,132 @@ func TestApplyNamesTheFieldsThatItDoesNotChange(t *testing.T) {
 		assert.Contains(fx, apply(strings.Replace(export, "east", "west", 1)), `only "kcfg setup --name"`)
 		assert.Contains(fx, apply(export+"suspension: {by: ops}\n"), `only "kcfg suspend"`)
 		assert.Equal(fx, export, fx.mustRunLine("describe --entity-type overrides -o yaml"))
+	})
+}
+
+// withFetchingClient calls fn with a live consumer of alice that every canary selects. merge returns the command with which CI
+// applies a file that has an entry of fetch.min.bytes with the given fields, or no entry for "".
+func withFetchingClient(t *testing.T, fn func(fx *fixture, merge func(fields string) string)) {
+	t.Helper()
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --interval 1m")
+		report := newReport(decile(0).name("pod"), func(r *pushconfig.Report) { r.Accepts = []string{dynconfig.FetchMinBytes} })
+		fx.produceReports(report)
+		fx.repeat(func() { fx.produceReports(report) })
+		fn(fx, func(fields string) string {
+			if fields != "" {
+				fields = "{user: alice, key: fetch.min.bytes, " + fields + "}"
+			}
+			return "apply -y --prune " + fx.writeTempFile(strings.Replace(emptyFileOfAlice, "[]", "["+fields+"]", 1))
+		})
+	})
+}
+
+func TestApplyDoesNotRepeatWhatAnUndoHasReverted(t *testing.T) {
+	const (
+		undo         = "undo"
+		half, most   = "trial: {value: 9, percent: 50}", "trial: {value: 9, percent: 90}"
+		setByHand    = "alter --user alice -y --set fetch.min.bytes=9"
+		deleteByHand = "alter --user alice -y --delete fetch.min.bytes"
+	)
+	for name, tt := range map[string]struct {
+		steps  []string // the fields of a file's entry, an undo of the last step, or a command; ID stands for the last undo
+		last   string
+		blocks bool
+	}{
+		"the same value":            {[]string{"value: 9", undo}, "value: 9", true},
+		"a value that alter set":    {[]string{"value: 5", setByHand, undo}, "value: 9", true},
+		"a trial of the value":      {[]string{"value: 9", undo}, half, true},
+		"the value of a trial":      {[]string{half, undo}, "value: 9", true},
+		"after another value":       {[]string{"value: 9", undo, "value: 7"}, "value: 9", true},
+		"beside a canary by hand":   {[]string{"value: 9", undo, setByHand + " --percent 10"}, most, true},
+		"another reason":            {[]string{"value: 9", undo}, "value: 9, reason: undo ID0", true},
+		"an earlier undo":           {[]string{"value: 9", undo, "value: 9, reason: undo ID", undo}, "value: 9, reason: undo 4", true},
+		"a widening":                {[]string{half, most, undo}, most, true},
+		"a prune":                   {[]string{"value: 9", "", undo}, "", true},
+		"a prune after a reason":    {[]string{"value: 9", "", undo, "value: 9, reason: edited"}, "", true},
+		"the prune of a trial":      {[]string{half, "", undo}, "", true},
+		"a removal beside a trial":  {[]string{"value: 5", half, undo}, half, true},
+		"another value":             {[]string{"value: 9", undo}, "value: 7", false},
+		"the revert of the file":    {[]string{"value: 5", "value: 9", undo}, "value: 5", false},
+		"a revert without an undo":  {[]string{"value: 9", "value: 5"}, "value: 9", false},
+		"the undo in the reason":    {[]string{"value: 9", undo}, "value: 9, reason: Undo ID is fixed", false},
+		"the undo in a trialReason": {[]string{"value: 5", "value: 9", undo}, "value: 5, trialReason: undo ID, " + half, false},
+		"widening a second try":     {[]string{"value: 9", undo, half + ", reason: undo ID"}, most + ", reason: more", false},
+		"after the undo is undone":  {[]string{"value: 9", undo, undo, "value: 5"}, "value: 9", false},
+		"the size before widening":  {[]string{half, most, undo, deleteByHand}, half, false},
+		"a narrowing":               {[]string{most, half, undo}, half, false},
+		"the prune of a new value":  {[]string{"value: 9", "", undo, "value: 7"}, "", false},
+		"a prune after an undo":     {[]string{"value: 5", "value: 9", undo}, "", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+				var id, undoID int64
+				withID := func(fields string) string { return strings.ReplaceAll(fields, "ID", fmt.Sprint(undoID)) }
+				for _, step := range tt.steps {
+					switch {
+					case step == undo:
+						id = fx.changeID("oncall", fmt.Sprint("undo -y --reason incident ", id))
+						undoID = id
+					case strings.HasPrefix(step, "alter"):
+						id = fx.changeID(anonymous, step)
+					default:
+						id = fx.changeID(anonymous, merge(withID(step)))
+					}
+					time.Sleep(3 * time.Minute) // the client survives
+				}
+				line := merge(withID(tt.last))
+				if tt.blocks {
+					fx.assertRefused(line, exitFailed, "add --force undone-change\n")
+					r := fx.run(append(strings.Fields(line), "--reason", fmt.Sprint("undo ", undoID))...)
+					assert.Regexp(fx, fmt.Sprintf(`that undo %d has reverted \(by oncall\S*: incident\)`, undoID), r.out, "only the entry's reason counts")
+					line += " --force undone-change"
+				}
+				fx.mustRunLine(line)
+			})
+		})
+	}
+}
+
+func TestApplyEndsAColleaguesTrialOnlyIfAFileWroteIt(t *testing.T) {
+	const (
+		byHand = "alter --user alice -y --set fetch.min.bytes=9 --percent 50 --for 1h"
+		trial  = "trial: {value: 9, percent: 50}"
+	)
+	withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+		fx.changeID(anonymous, merge("value: 5"))
+		fx.changeID("colleague", byHand)
+		for _, fields := range []string{"value: 5", "value: 7", "", "value: 5, trial: {value: 7, percent: 50}"} {
+			fx.assertRefused(merge(fields), exitFailed, "add --force foreign-trial\n")
+			assert.Contains(fx, fx.runLine(merge(fields)).out, "(by colleague")
+			fx.mustRunLine(merge(fields) + " --force foreign-trial --dry-run")
+			assert.Equal(fx, exitOK, fx.runAs("colleague", strings.Fields(merge(fields)+" --dry-run")...).code, "their own trial")
+		}
+		assert.NotContains(fx, fx.runLine(merge("value: 9")+" --dry-run").out, "foreign-trial", "that confirms the trial")
+		fx.mustRunLine("alter --user alice -y --set fetch.min.bytes=5") // only apply has the guard
+
+		fx.changeID("colleague", merge("value: 5, "+trial))
+		fx.changeID("colleague", byHand)
+		fx.mustRunLine(fmt.Sprint("undo -y ", fx.changeID("colleague", "alter --user alice -y --set fetch.min.bytes=5")))
+		fx.mustRunLine(merge("value: 5") + " --dry-run")
+
+		fx.changeID("colleague", "alter --user alice -y --set fetch.min.bytes=7 --percent 50 --force endless-trial") // replaces the file's trial
+		fx.assertRefused(merge("value: 5"), exitFailed, "add --force foreign-trial\n")
+	})
+}
+
+func TestApplyRemovesAFailingValueDespiteAnUndoOrAColleague(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup")
+		fx.produceReports(reportIn(0, "alice"))
+		fx.changeID("colleague", canaryOfHalf)
+		prune := "apply -y --prune " + fx.writeTempFile(emptyFileOfAlice)
+		fx.mustRunLine(fmt.Sprint("undo -y ", fx.changeID(anonymous, prune+" --force foreign-trial")))
+		fx.assertRefused(prune, exitFailed, "add --force foreign-trial,undone-change\n")
+
+		failing := acksAllApplied()
+		failing.Problem = missingReplicas
+		fx.produceReports(reportIn(0, "alice", failing))
+		fx.mustRunLine(prune)
 	})
 }

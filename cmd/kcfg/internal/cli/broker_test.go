@@ -244,7 +244,7 @@ func TestMaxClientsOverTheRPCsAsksForNoRetry(t *testing.T) {
 func TestAPlanPredictsARebalanceOnlyOverTheTopics(t *testing.T) {
 	_, addr, _ := startBroker(t, "--port", "0")
 	plan := func(change string) string {
-		return mustRun(t, "alter", "--user", "alice", "--set", change, "--dry-run", "--bootstrap-server", addr)
+		return mustRun(t, "alter", "--user", "alice", "--set", change, "--dry-run", "--force", "unknown-target", "--bootstrap-server", addr)
 	}
 	assert.Regexp(t, `effective within 5m0s(?s:.*)without a rebalance.*not supported, the group rebalances once, within 11m0s`, plan("session.timeout.ms=60000"))
 	assert.NotContains(t, plan("acks=all"), "rebalance")

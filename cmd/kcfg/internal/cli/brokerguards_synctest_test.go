@@ -8,6 +8,7 @@ import (
 	"os"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -181,7 +182,7 @@ func TestTheManualListsEveryGuard(t *testing.T) {
 }
 
 func TestAChangeFetchesTheOldOverridesOnce(t *testing.T) {
-	withCanary(t, "", func(fx *fixture, _ func()) {
+	withCanary(t, "", func(fx *fixture, report func()) {
 		id := fx.kfake.TopicInfo("_kcfg_dynamic_configs").TopicID
 		fromStart := 0
 		intercept(fx, kmsg.Fetch, func(r *kmsg.FetchRequest) kmsg.Response {
@@ -193,6 +194,8 @@ func TestAChangeFetchesTheOldOverridesOnce(t *testing.T) {
 		for i, line := range []string{setAcksAll + " --percent 60 -y", confirmYes, "undo 6 -y"} {
 			fx.mustRunLine(line)
 			assert.Equal(fx, i+1, fromStart, line)
+			time.Sleep(2 * time.Minute)
+			report()
 		}
 	})
 }

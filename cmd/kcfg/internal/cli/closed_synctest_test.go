@@ -101,7 +101,7 @@ func TestAClientThatClosedBeforeATrialDoesNotBlockItsConfirmation(t *testing.T) 
 		fx.newLeaderAckProducer(kgo.ConsumeTopics("orders"), kgo.ClientID("reader"))
 		time.Sleep(time.Minute)
 		fx.mustRunLine("alter --user alice --set fetch.min.bytes=2 --for 2h --yes")
-		time.Sleep(6 * time.Minute)
+		time.Sleep(7 * time.Minute)
 		fx.mustRunLine("confirm --user alice --yes")
 	})
 }
@@ -114,7 +114,7 @@ func TestAClientThatClosedBeforeACanaryIsNoMemberOfIt(t *testing.T) {
 		fx.newClientIn(0, "alice", kgo.ConsumeTopics("orders"))
 		time.Sleep(time.Minute)
 		fx.mustRunLine("alter --all-users --set fetch.min.bytes=2 --percent 30 --yes")
-		time.Sleep(6 * time.Minute)
+		time.Sleep(7 * time.Minute)
 		fx.mustRunLine("confirm --yes")
 	})
 }

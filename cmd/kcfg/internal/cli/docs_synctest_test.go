@@ -5,6 +5,7 @@ package cli
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -25,7 +26,7 @@ func TestHelpExamplesWork(t *testing.T) {
 					continue // these commands use real sockets and run until interrupted
 				}
 				if args[1] == "confirm" {
-					time.Sleep(time.Minute) // needs a client that runs the trial
+					fx.outliveTrials()
 				}
 				r := fx.run(args[1:]...)
 				if cmd.Name() == "restore" {
@@ -33,6 +34,9 @@ func TestHelpExamplesWork(t *testing.T) {
 					continue
 				}
 				assert.NotEmpty(fx, r.out, line)
+				if slices.Contains(args, "--dry-run") && strings.Contains(r.err, guardBlocked) {
+					continue // the plan shows why
+				}
 				assert.Contains(fx, []int{exitOK, exitViolation, exitTimedOut}, r.code, "%s: %s", line, r.err)
 			}
 		}

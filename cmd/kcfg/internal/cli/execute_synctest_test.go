@@ -12,6 +12,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -119,6 +122,7 @@ func TestChangesAreConfirmedSuspendedListedAndUndone(t *testing.T) {
 		fx.produceReports(newReport("one", nil))
 		fx.mustRun("alter", "--user", "alice", "--set", "heartbeat.interval.ms=2005", "--yes", "--reason", "why not")
 		fx.mustRun("alter", "--user", "alice", "--set", "heartbeat.interval.ms=2006", "--for", "1h", "--yes")
+		fx.outliveTrials(newReport("one", nil))
 		fx.runGolden("confirm", "confirm", "--yes", "--force", "untested-trial")
 		assert.Contains(t, fx.mustRun("confirm", "--yes"), "nothing to change")
 		fx.runGolden("suspend", "suspend", "--yes", "--reason", "is it us?")
@@ -134,5 +138,35 @@ func TestChangesAreConfirmedSuspendedListedAndUndone(t *testing.T) {
 		assert.Regexp(t, `2006 +2005\n`, fx.mustRun("undo", "LAST", "--yes"))
 		fx.runGolden("history", "history")
 		assert.Contains(t, fx.mustRun("history", "-o", "json"), `"reason": "why not"`)
+	})
+}
+
+func TestADryRunPrintsThePlanAndExitsAsTheCommandWouldWithYes(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup")
+		fx.reportWith("fetch.min.bytes")
+		const alter = "alter --user alice --set fetch.min.bytes="
+		check := func(line string, code int) {
+			for _, flags := range []string{"", " -y", " -o json"} {
+				r := fx.runLine(line + " --dry-run" + flags)
+				assert.Equal(fx, code, r.code, "%s%s: %s", line, flags, r.err)
+				assert.Regexp(fx, `NOW +THEN|"then"`, r.out, line+flags)
+			}
+		}
+		check(alter+"2", exitOK)
+		check(alter+"0", exitFailed)
+		check(alter+"0 --force busy-fetch", exitOK)
+		check(alter+"2 --max-clients 0", exitFailed)
+		check("--alter --entity-type users --entity-name alice --add-config fetch.min.bytes=0", exitFailed)
+		assert.Empty(fx, fx.storedValues())
+
+		fx.mustRunLine(alter + "2 -y")
+		check("undo 2", exitOK)
+		fx.mustRunLine("undo --dry-run") // needs no ID
+		check("suspend --max-clients 0", exitFailed)
+
+		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Fetch}, Topic: "_kcfg_clients", Err: kerr.KafkaStorageError, Count: -1})
+		check(alter+"3", fx.runLine(alter+"3 -y").code)
+		check(alter+"3", exitUnreliablePlan)
 	})
 }

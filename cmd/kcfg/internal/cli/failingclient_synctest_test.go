@@ -136,6 +136,7 @@ func TestAnErrorThatTheFirstRetryCuresFailsNoCommand(t *testing.T) {
 		assert.Contains(fx, fx.mustRunLine(raiseAcks+" --for 1h"), "applied by 1 of 1 client\n")
 		require.Zero(fx, p.rejectNext.Load())
 
+		fx.outliveTrials()
 		p.rejectNext.Store(1)
 		for range 20 {
 			assert.Contains(fx, fx.mustRun("status"), "applied by 1 of 1 client\n")

@@ -198,6 +198,15 @@ func (fx *fixture) assertRefused(args string, code int, message string) {
 	assert.Equal(fx, before, fx.mustRun("history"))
 }
 
+// blockedPlan returns the plan of a dry run that a guard must block.
+func (fx *fixture) blockedPlan(args string) string {
+	fx.Helper()
+	r := fx.runLine(args + " --dry-run")
+	assert.Equal(fx, exitFailed, r.code, args)
+	assert.Contains(fx, r.err, guardBlocked, args)
+	return r.out
+}
+
 // runInteractive runs kcfg as if on a terminal, with the operator's answers read from in.
 func (fx *fixture) runInteractive(in io.Reader, args ...string) runResult {
 	fx.Helper()
@@ -245,8 +254,7 @@ func (fx *fixture) repeat(f func()) {
 	fx.Cleanup(running.Wait)
 }
 
-// storedValues describes the permanent values and trials of the cluster, sorted by key.
-func (fx *fixture) storedValues() (values []string) {
+func (fx *fixture) storedOverrides() admin.Overrides {
 	cl, err := kgo.NewClient(fx.clientOpts...)
 	require.NoError(fx, err)
 	defer cl.Close()
@@ -254,7 +262,27 @@ func (fx *fixture) storedValues() (values []string) {
 	require.NoError(fx, err)
 	stored, err := adm.Overrides(fx.Context())
 	require.NoError(fx, err)
+	return stored
+}
+
+// outliveTrials waits until running clients have shown that they survive the stored trials. Then it writes the given
+// reports, as those of clients that have run all along.
+func (fx *fixture) outliveTrials(reports ...pushconfig.Report) {
+	stored := fx.storedOverrides()
 	for _, o := range stored.All {
+		if o.Cohort.Clients > 0 {
+			time.Sleep(time.Until(o.Cohort.TestedAt.Add(stored.Header.Interval() + time.Second)))
+		}
+	}
+	for _, r := range reports {
+		r.Since = time.Time{}
+		fx.produceReports(r)
+	}
+}
+
+// storedValues describes the permanent values and trials of the cluster, sorted by key.
+func (fx *fixture) storedValues() (values []string) {
+	for _, o := range fx.storedOverrides().All {
 		if o.Standing != nil {
 			values = append(values, o.Key+"="+*o.Standing)
 		}

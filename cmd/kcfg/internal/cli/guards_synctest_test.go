@@ -54,7 +54,7 @@ func TestConfirmTakesOnlyATrialThatALiveClientRuns(t *testing.T) {
 		fx.assertRefused(confirm, exitFailed, guardBlocked)
 		fx.assertRefused("alter --user alice --set fetch.min.bytes=7 -y", exitFailed, guardBlocked)
 		fx.mustRunLine("alter --user alice --delete fetch.min.bytes -y --dry-run")
-		assert.Contains(fx, fx.mustRunLine("confirm --dry-run"), "--force untested-trial: no live client runs the trial")
+		assert.Contains(fx, fx.blockedPlan("confirm"), "--force untested-trial: no live client runs the trial")
 
 		applied := pushconfig.Override{Key: "fetch.min.bytes", Entity: "user", Value: "7", State: pushconfig.Applied, InForce: "7", Own: "1"}
 		fromOtherOverride := applied
@@ -161,7 +161,7 @@ func TestConfirmTakesARemovalOnlyIfClientsKeepTheTriedValue(t *testing.T) {
 					}
 				}
 				fx.mustRunLine("alter --client-id orders --delete fetch.min.bytes --for 1h -y")
-				fx.produceReports(newReport("one", func(r *pushconfig.Report) {
+				fx.outliveTrials(newReport("one", func(r *pushconfig.Report) {
 					r.Accepts = dynconfig.AllKeys()
 					r.Overrides = []pushconfig.Override{{Key: "fetch.min.bytes", Entity: "client-id", State: pushconfig.Applied, InForce: "1", Own: "1"}}
 					if tt.withholdsID {
@@ -174,7 +174,7 @@ func TestConfirmTakesARemovalOnlyIfClientsKeepTheTriedValue(t *testing.T) {
 					return
 				}
 				fx.assertRefused("confirm -y", exitFailed, guardBlocked)
-				assert.Regexp(fx, "untested-trial: 1 client in the trial .* would go from 1 to 50", fx.mustRunLine("confirm --dry-run"))
+				assert.Regexp(fx, "untested-trial: 1 client in the trial .* would go from 1 to 50", fx.blockedPlan("confirm"))
 			})
 		})
 	}

@@ -18,10 +18,12 @@ func withRepairedClient(t *testing.T, fn func(fx *fixture)) {
 	t.Helper()
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
-		fx.produceReports(newReport("one", func(r *pushconfig.Report) {
+		report := newReport("one", func(r *pushconfig.Report) {
 			r.Kind, r.Accepts = pushconfig.Producer|pushconfig.Consumer, dynconfig.Keys()
 			r.Configs = configs("acks=1", "fetch.max.wait.ms=5000", "fetch.min.bytes", "heartbeat.interval.ms", "session.timeout.ms")
-		}))
+		})
+		fx.produceReports(report)
+		fx.repeat(func() { fx.produceReports(report) })
 		fx.mustRun(splitArgs("alter --user alice --yes --set session.timeout.ms=50000")...)
 		fx.mustRun(splitArgs("alter --user alice --yes --set session.timeout.ms=60000 --set acks=all")...)
 		fn(fx)
@@ -31,6 +33,7 @@ func withRepairedClient(t *testing.T, fn func(fx *fixture)) {
 func TestAGuardRefusesAPruneThatMakesATemporaryViolationPermanent(t *testing.T) {
 	withRepairedClient(t, func(fx *fixture) {
 		fx.mustRun(splitArgs("alter --user alice --yes --delete acks --for 1h --force violation")...)
+		fx.outliveTrials()
 		prune := "apply --yes --prune --force untested-trial " + fx.writeTempFile(emptyFileOfAlice)
 		fx.assertRefused(prune+"", exitFailed, "add --force violation\n")
 		assert.Regexp(fx, "Bypassed the guard violation: for 1 client, from 2000-01-01T01:.*durable-writes", fx.mustRunLine(prune+" --force violation"))
@@ -41,7 +44,7 @@ func TestAGuardRefusesAPruneThatMakesATemporaryViolationPermanent(t *testing.T) 
 func TestAPlanWithALaterHarmSaysThatNoClientIsAffectedNow(t *testing.T) {
 	withRepairedClient(t, func(fx *fixture) {
 		fx.mustRunLine("alter --user alice --yes --delete acks --for 1h --force violation")
-		out := fx.mustRunLine("alter --user alice --dry-run --delete acks --for 2h")
+		out := fx.blockedPlan("alter --user alice --delete acks --for 2h")
 		assert.Regexp(fx, `(?s)No reporting client is affected now\.\n.*--force violation: for 1 client, from `, out)
 	})
 }
@@ -86,7 +89,9 @@ func withTwoCanaryUsers(t *testing.T, fn func(fx *fixture)) {
 	}
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
-		fx.produceReports(producer("alice", "all", 10, true), producer("bob", "1", 89, false))
+		reports := []pushconfig.Report{producer("alice", "all", 10, true), producer("bob", "1", 89, false)}
+		fx.produceReports(reports...)
+		fx.repeat(func() { fx.produceReports(reports...) })
 		fx.mustRunLine("alter --all-users --yes --set acks=all")
 		fn(fx)
 	})
@@ -111,6 +116,7 @@ func TestOnlyAChangeThatExtendsACanaryWarnsOfARestart(t *testing.T) {
 		apply := func(percent string) string {
 			return "apply --yes " + fx.writeTempFile(strings.ReplaceAll(export, "percent: 30", "percent: "+percent))
 		}
+		fx.outliveTrials()
 		fx.assertRefused(apply("60"), exitFailed, "add --force violation\n")
 		for _, step := range []struct {
 			line  string
@@ -127,6 +133,7 @@ func TestOnlyAChangeThatExtendsACanaryWarnsOfARestart(t *testing.T) {
 			{"alter --all-users --yes --set acks=all", false},
 		} {
 			assert.Equal(fx, step.warns, strings.Contains(fx.mustRunLine(step.line), "restart into a canary"), step.line)
+			fx.outliveTrials()
 		}
 	})
 }

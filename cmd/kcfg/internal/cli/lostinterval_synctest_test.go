@@ -65,7 +65,7 @@ func TestRestoreReadsTheReportsForTheLostInterval(t *testing.T) {
 		time.Sleep(50 * time.Minute)
 		assert.Contains(fx, fx.run("restore", "--yes", noInterval).err, "--force lost-overrides")
 		for _, args := range []string{export, export + " --interval 1m", noInterval + " --interval 1h"} {
-			assert.Regexp(fx, `1 +acks +all +1 `, fx.mustRunLine("restore --dry-run "+args), args)
+			assert.Regexp(fx, `1 +acks +all +1 `, fx.runLine("restore --dry-run "+args).out, args)
 		}
 	})
 }

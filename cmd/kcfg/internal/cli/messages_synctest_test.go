@@ -138,10 +138,10 @@ func TestAPlanThatEveryClientRefusesHasNoEffectiveTime(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.reportWith("session.timeout.ms heartbeat.interval.ms fetch.min.bytes")
-		const refused = "alter --user alice --set session.timeout.ms=5000 --dry-run"
-		out := fx.mustRunLine(refused)
+		const refused = "alter --user alice --set session.timeout.ms=5000"
+		out := fx.blockedPlan(refused)
 		assert.Contains(fx, out, "--force refused-by-all")
 		assert.NotRegexp(fx, "is effective|also applies", out)
-		assert.Contains(fx, fx.mustRunLine(refused+" --set fetch.min.bytes=20"), "is effective")
+		assert.Contains(fx, fx.blockedPlan(refused+" --set fetch.min.bytes=20"), "is effective")
 	})
 }

@@ -211,7 +211,7 @@ func TestAHealthyClientDoesNotHideARejectedOneFromConfirm(t *testing.T) {
 		assert.Contains(fx, r.out, "1 pending: waiting for the brokers to accept a batch; they last answered with "+missingReplicas)
 		for _, command := range []string{"confirm", "alter --client-id orders --set acks=all", "alter --client-id orders --set acks=all --for 20h"} {
 			fx.assertRefused(command+" --yes", exitFailed, guardBlocked)
-			assert.Contains(fx, fx.mustRunLine(command+" --dry-run"), "--force failing-value: brokers rejected a batch of 1 client")
+			assert.Contains(fx, fx.blockedPlan(command), "--force failing-value: brokers rejected a batch of 1 client")
 		}
 		assert.NotContains(fx, fx.mustRunLine("undo --dry-run"), "brokers rejected")
 
@@ -227,7 +227,7 @@ func TestARejectedClientStillCountsAsRunningItsTrial(t *testing.T) {
 		r := producerReport("quiet", withAcksAll(""))
 		r.Overrides[0].State, r.Overrides[0].Reason = pushconfig.Pending, control.RejectedReason+missingReplicas
 		fx.produceReports(r)
-		out := fx.mustRunLine("confirm --dry-run")
+		out := fx.blockedPlan("confirm")
 		assert.Contains(fx, out, "brokers rejected a batch")
 		assert.NotContains(fx, out, "no live client")
 	})

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	unguarded  = " -y --force violation,unknown-target,refused-by-all,unlisted-user,short-trial,untested-trial,endless-trial"
+	unguarded  = " -y --force violation,unknown-target,refused-by-all,unlisted-user,short-trial,untested-trial,endless-trial,silent-client"
 	setAcksAll = "alter --user alice --set acks=all"
 	setAcksOne = "alter --user alice --set acks=1"
 )

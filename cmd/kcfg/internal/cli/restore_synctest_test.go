@@ -306,7 +306,7 @@ func TestOnlyPermanentValuesAndRunningTrialsCountAsCopied(t *testing.T) {
 				for _, message := range []string{err.Error(), fx.run("status").err} {
 					assert.Equal(fx, tt.copied, strings.Contains(message, "keeps the copied overrides"), message)
 				}
-				assert.Equal(fx, !tt.copied, fx.run("restore", "--dry-run", fx.writeTempFile(emptyBackup)).code == exitOK)
+				assert.Equal(fx, !tt.copied, fx.run("restore", "--dry-run", "--force", "lost-overrides", fx.writeTempFile(emptyBackup)).code == exitOK)
 				assert.Equal(fx, tt.copied, fx.run("setup").code == exitOK)
 			})
 		})

@@ -44,6 +44,7 @@ func (s sensor) follow(lines ...string) {
 }
 
 func (s sensor) canConfirm() bool {
+	s.fx.outliveTrials()
 	return s.fx.runLine("confirm --client-id sensor --dry-run --yes").code == exitOK
 }
 

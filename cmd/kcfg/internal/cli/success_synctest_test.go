@@ -38,6 +38,7 @@ func TestAWatchNeedsAnAppliedClientOnlyForANewValue(t *testing.T) {
 		fx.startQuietProducer()
 		fx.assertExit(alter+"--set acks=all --for 1h", exitTimedOut, untested)
 		fx.mustRunLine(alter + "--set acks=all --for 2h")
+		fx.outliveTrials()
 		fx.assertExit("confirm -y --watch --force untested-trial", exitTimedOut, untested)
 		for _, line := range []string{alter + "--set acks=all", "status --watch", "suspend -y --watch"} {
 			fx.mustRunLine(line)

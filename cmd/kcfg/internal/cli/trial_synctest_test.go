@@ -26,7 +26,7 @@ func TestCommandsAccountForEarlierChanges(t *testing.T) {
 		"confirm extends acks=0":         {[]string{"alter --user bob --set acks=0 --percent 99 --force acks-0,violation", "confirm"}, "--force acks-0", exitFailed},
 		"resume":                         {[]string{"alter --user alice --set session.timeout.ms=8000 --force late-heartbeat", "suspend", "resume"}, "Done", exitOK},
 		"a trial over another":           {[]string{"alter --user alice --set heartbeat.interval.ms=2005 --percent 99", "alter --user alice --set heartbeat.interval.ms=2006 --for 1h"}, "kcfg alter --user alice --delete heartbeat.interval.ms", exitFailed},
-		"a trial gets an end time":       {[]string{"alter --user alice --set heartbeat.interval.ms=2005 --percent 99", "alter --user alice --set heartbeat.interval.ms=2005 --for 1h"}, "Done", exitOK},
+		"a trial gets an end time":       {[]string{"alter --user alice --set heartbeat.interval.ms=2005 --percent 99", "survive", "alter --user alice --set heartbeat.interval.ms=2005 --for 1h"}, "Done", exitOK},
 		"no percentage helps":            {[]string{"alter --user alice --set fetch.min.bytes=5 --percent 1"}, "no client would apply the change", exitFailed},
 		"undo after a trial":             {[]string{"alter --user alice --set heartbeat.interval.ms=2005", "alter --user alice --set heartbeat.interval.ms=2006 --for 5m", "wait", "undo 2"}, "2005  -\n", exitOK},
 		"confirm after a trial":          {[]string{"alter --user alice --set heartbeat.interval.ms=2006 --for 5m", "wait", "confirm"}, "has expired", exitFailed},
@@ -50,6 +50,9 @@ func TestCommandsAccountForEarlierChanges(t *testing.T) {
 					switch args := strings.Fields(step); args[0] {
 					case "wait":
 						time.Sleep(10 * time.Minute)
+						continue
+					case "survive":
+						fx.outliveTrials(newReport("one", nil))
 						continue
 					case "compact":
 						time.Sleep(31 * 24 * time.Hour)
@@ -116,6 +119,7 @@ func TestConfirmChangesNothingIfATrialExpiresBeforeTheAnswer(t *testing.T) {
 		fx.produceReports(newReport("one", nil))
 		fx.mustRun(splitArgs("alter --user alice --set heartbeat.interval.ms=2005 --for 10m --yes")...)
 		fx.mustRun(splitArgs("alter --user alice --set session.timeout.ms=60000 --for 5h --yes")...)
+		fx.outliveTrials(newReport("one", nil))
 		r := fx.runInteractive(slowReader{func() { time.Sleep(time.Hour) }, strings.NewReader("yes\n")}, "confirm", "--force", "untested-trial")
 		assert.Equal(t, exitFailed, r.code)
 		assert.Contains(t, r.err, "has just expired")

@@ -15,7 +15,7 @@ import (
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// withCanary calls fn a minute after a canary of acks=all has begun for half of alice's clients. report writes the
+// withCanary calls fn once a client has survived a canary of acks=all for half of alice's clients. report writes the
 // reports of a client in the canary and of one outside it.
 func withCanary(t *testing.T, flags string, fn func(fx *fixture, report func())) {
 	t.Helper()
@@ -24,42 +24,10 @@ func withCanary(t *testing.T, flags string, fn func(fx *fixture, report func()))
 		fx.produceReports(reportIn(0, "alice"), reportIn(8, "alice"))
 		fx.mustRunLine(setAcksAll + " --percent 50 -y " + flags)
 		report := func() { fx.produceReports(reportIn(0, "alice", acksAllApplied()), reportIn(8, "alice")) }
-		time.Sleep(time.Minute)
+		time.Sleep(2 * time.Minute)
 		report()
 		fn(fx, report)
 	})
-}
-
-func TestNewClientStopsOnlyTheConfirmationAfterAStartOutsideTheCanary(t *testing.T) {
-	for name, tt := range map[string]struct {
-		in     decile
-		edit   func(*pushconfig.Report)
-		blocks bool
-	}{
-		"started earlier":    {9, func(r *pushconfig.Report) { r.Since = r.Since.Add(-time.Hour) }, false},
-		"inside the canary":  {1, withAcksAll(""), false},
-		"another user":       {9, func(r *pushconfig.Report) { r.User = "bob" }, false},
-		"only reports":       {9, func(r *pushconfig.Report) { r.Accepts = nil }, false},
-		"a consumer":         {9, func(r *pushconfig.Report) { r.Kind, r.Configs = pushconfig.Consumer, configs("fetch.min.bytes") }, false},
-		"outside the canary": {9, func(*pushconfig.Report) {}, true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			withCanary(t, "", func(fx *fixture, _ func()) {
-				started := reportIn(tt.in, "alice")
-				started.Since = time.Now()
-				tt.edit(&started)
-				fx.produceReports(started)
-				fx.mustRunLine(setAcksAll + " --percent 60 -y") // a widening does not begin the canary again
-				for _, line := range []string{confirmYes, "apply --yes " + fx.writeTempFile(acksAllFile)} {
-					if tt.blocks {
-						fx.assertRefused(line, exitFailed, "add --force new-client\n")
-						line += " --force new-client"
-					}
-					fx.mustRunLine(line + " --dry-run")
-				}
-			})
-		})
-	}
 }
 
 func TestSilentClientIgnoresClientsThatTheTrialCannotHaveStopped(t *testing.T) {
@@ -71,7 +39,7 @@ func TestSilentClientIgnoresClientsThatTheTrialCannotHaveStopped(t *testing.T) {
 		fx.mustRunLine(setAcksAll + " --percent 50 -y")
 		applied := []pushconfig.Report{reportIn(0, "alice", acksAllApplied()), reportIn(2, "alice", acksAllApplied())}
 		fx.produceReports(applied...)
-		fx.mustRunLine(confirmYes + " --dry-run")
+		assert.NotContains(fx, fx.blockedPlan(confirmYes), "stopped reporting")
 
 		time.Sleep(125 * time.Second) // the client outside the canary is silent
 		fx.produceReports(applied...)
@@ -91,10 +59,11 @@ func TestACanaryMustChangeTheValueOfOneClientOfAnyUser(t *testing.T) {
 		fx.mustRunLine("setup")
 		fx.produceReports(safe, reportIn(8, "alice"), reportIn(4, "bob"))
 		fx.mustRunLine(canaryForAll + "30")
+		fx.outliveTrials(safe, reportIn(8, "alice"), reportIn(4, "bob"))
 		assert.Contains(fx, fx.runLine(confirmYes).out, "untested-trial: the trial of acks for user alice has changed no client's value")
 
 		fx.mustRunLine(canaryForAll + "60")
-		fx.produceReports(reportIn(4, "bob", acksAllApplied()))
+		fx.outliveTrials(safe, reportIn(4, "bob", acksAllApplied()))
 		fx.mustRunLine(confirmYes)
 	})
 }
@@ -160,7 +129,7 @@ func TestAFailureExcusesOnlyTheRemovalOfItsOwnValue(t *testing.T) {
 func TestAPruneThatRollsBackNeedsNoListOfUsers(t *testing.T) {
 	withCanary(t, "", func(fx *fixture, _ func()) {
 		prune := []string{"apply", "--prune", "-y", "--dry-run", fx.writeTempFile(emptyBackup)}
-		assertBlocked := func(r runResult) { assert.Regexp(fx, `add --force unlisted-user`, r.err) }
+		assertBlocked := func(r runResult) { assert.Regexp(fx, `add --force \S*unlisted-user`, r.err) }
 		assert.Equal(fx, exitOK, fx.run(prune...).code) // ends the trial
 		assertBlocked(fx.runAs("colleague", prune...))
 
@@ -262,12 +231,12 @@ func TestMaxClientsCountsAClientOnlyIfTheEndOfATrialGivesItAnotherValue(t *testi
 func TestApplyGuardsShortTrialsUnlistedUsersAndSuspendedExports(t *testing.T) {
 	withCanary(t, "--for 5m", func(fx *fixture, report func()) {
 		apply := func(file string) string { return "apply -y --prune " + fx.writeTempFile(file) }
-		time.Sleep(4 * time.Minute)
+		time.Sleep(3 * time.Minute)
 		report()
 		export := fx.exportedYAML()
 		fx.mustRunLine(apply(export) + " --reason unchanged") // its trial has a minute left
 		fx.mustRunLine(apply(strings.Replace(export, "percent: 50", "percent: 40", 1)))
-		fx.assertRefused(apply(export), exitFailed, "add --force short-trial\n")
+		fx.assertRefused(apply(export), exitFailed, "add --force short-trial,silent-client\n")
 
 		fx.mustRunLine("alter --user bob --set fetch.min.bytes=2" + unguarded)
 		fx.mustRunLine(apply(emptyFileOfAlice))
@@ -293,7 +262,7 @@ func TestRestoreStopsOnlyIfAClientWouldDropAnOverrideInUse(t *testing.T) {
 		for _, stale := range []string{emptyBackup, strings.Replace(export, `"all"`, `"1"`, 1), export + "suspension: {by: ops}\n"} {
 			assert.Contains(fx, restore(stale).err, "add --force lost-overrides\n", stale)
 		}
-		time.Sleep(290 * time.Second)
+		time.Sleep(230 * time.Second)
 		report()
 		time.Sleep(30 * time.Second) // the trial has ended since the report
 		assert.Equal(fx, exitOK, restore(export).code)

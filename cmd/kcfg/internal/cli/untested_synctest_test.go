@@ -65,6 +65,7 @@ func TestConfirmRefusesACodecUntilABrokerHasReadIt(t *testing.T) {
 		s := fx.newSensor()
 		fx.mustRun(splitArgs("alter --client-id sensor --set compression.type=zstd --for 3h --yes")...)
 		require.NoError(fx, s.send(1))
+		fx.outliveTrials()
 		assertUntested()
 		fx.mustRun(splitArgs("confirm --client-id sensor --yes --dry-run --force untested-trial")...)
 		fx.mustRun(splitArgs("alter --client-id sensor --set compression.type=zstd --for 4h --yes")...)
@@ -162,7 +163,7 @@ func TestOnlyClientsWhoseCodecATrialChangesCanTestIt(t *testing.T) {
 				time.Sleep(3 * time.Second) // long enough to be silent with an interval of one second, but not to expire
 
 				r := fx.runLine("confirm --dry-run")
-				require.Equal(fx, exitOK, r.code, r.err)
+				require.Contains(fx, r.out, "The trial of compression.type", r.err)
 				assert.Equal(fx, tt.warns, strings.Contains(r.out, untestedCodec), r.out)
 			})
 		})

@@ -80,8 +80,8 @@ func TestWatchFollowsTheNamedOverridesBesideTheChanges(t *testing.T) {
 		fx.produceReports(producerReport("one", withAcksAll("")))
 		fx.mustRunLine("alter --user alice --set compression.type=zstd -y") // stays pending
 		for _, job := range []string{
-			"alter --user alice --set acks=all --set compression.type=zstd",
 			"apply " + fx.writeTempFile(acksAllFile+"- {user: alice, key: compression.type, value: zstd}\n"),
+			"alter --user alice --set acks=all --set compression.type=zstd",
 		} {
 			assert.Contains(fx, fx.assertExit(job+" -y --watch --timeout 5s", exitTimedOut, "still pending").out, "zstd: applied by 0")
 			assert.Equal(fx, "There is nothing to change.\n", fx.mustRunLine(job+" -y"))
@@ -115,7 +115,7 @@ func TestACanaryShowsHowManyClientsItLeavesOut(t *testing.T) {
 			assert.Contains(fx, fx.run("status").out, want, before)
 			assert.Contains(fx, fx.runLine("status -o json").out, `"matchingClients": 6`, before)
 
-			fx.mustRunLine("confirm -y --force untested-trial")
+			fx.mustRunLine("confirm -y --force untested-trial,silent-client")
 			assert.Contains(fx, fx.run("status").out, "applied by 0 of 6 clients; 6 pending; the last client", before)
 		})
 	}

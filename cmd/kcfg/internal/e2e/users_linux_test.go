@@ -52,14 +52,14 @@ func measureUsers(b *testing.B, kcfg string, users int) (steps []measuredStep) {
 	}
 	f.publishUsers()
 	run("canary", "alter --all-users --set acks=all --percent 5 --for 4h --yes")
-	confirmed := run("confirm", "confirm --yes --force untested-trial") // no client has reported since
+	confirmed := run("confirm", "confirm --yes --force untested-trial,silent-client") // no client has reported since
 	run("undo", withPrintedID("undo ID --yes", confirmed))
 	run("alter", "alter --all-users --set acks=all --yes")
 	f.publishUsers()
 	run("status", "status")
 	run("history", "history")
 	export := run("export", "describe --entity-type overrides --output yaml")
-	run("apply-other-users", "apply --prune --dry-run", write(strings.ReplaceAll(export, "service-", "renamed-")))
+	run("apply-other-users", "apply --prune --dry-run --force unknown-target,unlisted-user,violation", write(strings.ReplaceAll(export, "service-", "renamed-")))
 	run("apply-watch", "apply --yes --watch", write(strings.ReplaceAll(export, `value: "all"`, "value: \"all\"\n    reason: edited")))
 	_, err := kadm.NewClient(f.producer).DeleteTopic(b.Context(), control.DefaultNames("").Overrides)
 	require.NoError(b, err)

@@ -18,10 +18,12 @@ import (
 
 // CheckFile runs the guards for a change that makes the cluster match a file.
 func (p *Plan) CheckFile(cluster *Cluster, file *overridefile.File, operator string) {
+	p.isFile = true
 	forward, rollbacks := p.split(cluster)
 	// Reverting a file can drop its last mention of a user. A colleague's trial or suspended value keeps the guard,
 	// because it looks the same as one that the file was never meant to own.
 	isExcused := p.failingTargets(cluster)
+	p.checkEndedTrials(cluster, operator, isExcused)
 	for _, o := range rollbacks {
 		isExcused[o.Target()] = isExcused[o.Target()] || cluster.Stored(o.Target()).By == operator
 	}
@@ -69,6 +71,28 @@ func (p *Plan) NoteIgnoredFields(cluster *Cluster, file *overridefile.File) {
 	if file.Suspension != nil && !h.Suspended && !p.Findings.hasGuard(suspendedFile) {
 		p.Findings.Warn(`the overrides stay enabled, although the file has a suspension; only "kcfg suspend" disables them`)
 	}
+}
+
+// checkEndedTrials objects to ending or replacing a trial that another operator has started by hand, unless it is failing. A
+// file that makes the trial's value permanent has asked for that value, so it meets the guards of a confirmation instead.
+func (p *Plan) checkEndedTrials(cluster *Cluster, operator string, isFailing map[dynconfig.Target]bool) {
+	for _, o := range p.changed {
+		value, origin := newValue(o.Before), cluster.trialOrigin(o.Target())
+		keepsValue := o.Trial != nil && newValue(o.Setting) == value || o.Standing != nil && *o.Standing == value
+		if o.Before.Trial.Running(cluster.Now) && !keepsValue && !cluster.Stored(o.Target()).FromFile && origin.By != operator && !isFailing[o.Target()] {
+			p.Findings.Block(foreignTrial, "the file ends "+trialText(o.Target())+", which someone else has started ("+authorText(origin.By, origin.Reason)+
+				"); add the trial to the file, or wait until it is over")
+		}
+	}
+}
+
+// authorText says who made a change, and why.
+func authorText(by, reason string) string {
+	text := "by " + output.Quote(cmp.Or(by, "an unknown user"))
+	if reason != "" {
+		text += ": " + output.Quote(output.Truncate(reason, 200))
+	}
+	return text
 }
 
 // NoteEndedTrials names the trials of a file that the change skips. That is no error, because a file can outlive its trial.

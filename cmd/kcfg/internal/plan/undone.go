@@ -1,0 +1,133 @@
+package plan
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/dynconfig"
+)
+
+// CheckUndone objects to each change of a file that repeats a value, a widening or a removal which an undo has reverted.
+// entries has the overrides as the file states them, because --reason is new with every commit. history is newest first.
+func (p *Plan) CheckUndone(cluster *Cluster, entries []dynconfig.Override, history []dynconfig.Event) {
+	steps := stepsOf(entries, history)
+	failing := p.failingTargets(cluster)
+	for _, o := range entries {
+		o.Before = cluster.Stored(o.Target()).Setting
+		undos := slices.Concat(steps[o.Target()].undoneValue(o, o.Standing, cluster.Now), steps[o.Target()].undoneValue(o, trialValue(o.Setting), cluster.Now))
+		if !failing[o.Target()] {
+			undos = append(undos, steps[o.Target()].undoneRemoval(o)...)
+		}
+		i := slices.IndexFunc(undos, func(undo *dynconfig.Event) bool { return !namesUndo(o, undo.ID) })
+		if i < 0 {
+			continue
+		}
+		undo := undos[i]
+		advice := fmt.Sprintf(`revert that in the file, or to try again, add "undo %d" to the entry's reason`, undo.ID)
+		if o.Setting == (dynconfig.Setting{}) {
+			advice = `add the override to the file, or to try again, remove it with "kcfg alter --delete"`
+		}
+		p.Findings.Block(undoneChange, fmt.Sprintf("the file repeats a change of %s for %s that undo %d has reverted (%s); %s",
+			output.Quote(o.Key), EntityText(o.Entity), undo.ID, authorText(undo.By, undo.Reason), advice))
+	}
+}
+
+// step is the net change of one target in one event.
+type step struct {
+	dynconfig.Override
+	event *dynconfig.Event
+}
+
+// steps has the steps of one target, newest first.
+type steps []step
+
+// stepsOf returns the steps of the targets of some overrides.
+func stepsOf(overrides []dynconfig.Override, history []dynconfig.Event) map[dynconfig.Target]steps {
+	all := make(map[dynconfig.Target]steps, len(overrides))
+	for _, o := range overrides {
+		all[o.Target()] = nil
+	}
+	for i := range history {
+		for _, o := range slices.Backward(history[i].Overrides) {
+			switch later, isWanted := all[o.Target()]; {
+			case len(later) > 0 && later[len(later)-1].event == &history[i]:
+				later[len(later)-1].Before = o.Before
+			case isWanted:
+				all[o.Target()] = append(later, step{o, &history[i]})
+			}
+		}
+	}
+	return all
+}
+
+// undoneValue returns the undos that have taken a value from clients to which o gives it again. An undo no longer counts
+// once a later change has brought the value that far, or has named the undo in its reason.
+func (all steps) undoneValue(o dynconfig.Override, value *string, now time.Time) (undos []*dynconfig.Event) {
+	if value == nil {
+		return nil
+	}
+	wanted := reach(o.Setting, *value, now)
+	if wanted <= reach(o.Before, *value, now) {
+		return nil
+	}
+	for i, s := range all {
+		repeated := min(wanted, reach(s.Before, *value, s.event.At))
+		settles := func(later step) bool {
+			from, to := reach(later.Before, *value, later.event.At), reach(later.Setting, *value, later.event.At)
+			return to > from && (to >= repeated || namesUndo(later.Override, s.event.ID))
+		}
+		if s.event.IsUndo && reach(s.Setting, *value, s.event.At) < repeated && !slices.ContainsFunc(all[:i], settles) {
+			undos = append(undos, s.event)
+		}
+	}
+	return undos
+}
+
+// undoneRemoval returns the undo that has brought back what o removes: the permanent value, or else the whole override.
+func (all steps) undoneRemoval(o dynconfig.Override) []*dynconfig.Event {
+	removes := func(s dynconfig.Setting) bool { return s.Standing == nil }
+	held := func(s dynconfig.Setting) string { return orEmpty(s.Standing) }
+	if o.Before.Standing == nil {
+		removes = func(s dynconfig.Setting) bool { return s == dynconfig.Setting{} }
+		held = func(s dynconfig.Setting) string { return orEmpty(output.Setting(s)) }
+	}
+	i := slices.IndexFunc(all, func(s step) bool { return held(s.Setting) != held(s.Before) })
+	if !removes(o.Setting) || i < 0 || !all[i].event.IsUndo || !removes(all[i].Before) {
+		return nil
+	}
+	return []*dynconfig.Event{all[i].event}
+}
+
+// trialValue returns the value of a setting's trial, which is "" for the configured value, or nil without a trial.
+func trialValue(s dynconfig.Setting) *string {
+	if s.Trial == nil {
+		return nil
+	}
+	return new(newValue(s))
+}
+
+// reach returns the percentage of clients to which a setting gives a value. A permanent value outranks any trial.
+func reach(s dynconfig.Setting, value string, at time.Time) int {
+	switch {
+	case s.Standing != nil && *s.Standing == value:
+		return 101
+	case s.Trial.Running(at) && newValue(s) == value:
+		return fleet.PercentOf(s.Trial)
+	}
+	return 0
+}
+
+var undoPattern = regexp.MustCompile(`(?i)\bundo (\d+)\b`)
+
+// namesUndo reports whether a reason of an override names an undo. Any other new reason may have been written before it.
+func namesUndo(o dynconfig.Override, id int64) bool {
+	standing, trial := o.Origins()
+	return slices.ContainsFunc(undoPattern.FindAllStringSubmatch(standing.Reason+"\n"+trial.Reason, -1), func(match []string) bool {
+		return match[1] == strconv.FormatInt(id, 10)
+	})
+}

@@ -112,6 +112,8 @@ func TestASimilarKeyUnderAnApplicationsPrefixFailsOnlyIfItCanHideAnError(t *test
 		{java, "", "kafka.producer.delivery.timeout=5", true},
 		{java, "", "kafka.producer.message.timeout.ms=5", true},
 		{librdkafka, "", "kafka.producer.ack=1", true},
+		{librdkafka, "", "kafka.linger.ms=5\nkafka.request.required.ack=1", true},
+		{librdkafka, "", "kafka.acks=all\nkafka.message.timeout=5", true},
 		{java, "", "acks=all\ncompression=lz4", true},
 		{java, "", "application.id=a\nproducer.compression=lz4", true},
 		{java, "", "offset.storage.topic=a\nproducer.compression=lz4", true},

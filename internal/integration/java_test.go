@@ -138,10 +138,10 @@ func TestJavaClientsAreListedWithTheValuesThatKafkaLogsAndNoSecret(t *testing.T)
 			defer cancel()
 			for len(registered) == 0 || slices.Contains(slices.Collect(maps.Values(registered)), true) {
 				fetches := reader.PollFetches(ctx)
-				require.NoError(t, fetches.Err(), "each client deregisters")
+				require.NoError(t, fetches.Err(), "each client leaves a last record")
 				for r := range fetches.RecordsAll() {
 					assert.NotRegexp(t, "canary|secret", string(r.Value))
-					registered[string(r.Key)] = r.Value != nil
+					registered[string(r.Key)] = r.Value != nil && !strings.Contains(string(r.Value), `"closed":true`)
 					if r.Value == nil {
 						assert.Contains(t, r.Headers, kgo.RecordHeader{Key: "cluster", Value: []byte(cluster)})
 					}
@@ -166,6 +166,25 @@ func assertAsLogged(t *testing.T, r *pushconfig.Report, log string) {
 		kinds := pushconfig.KindsOf(e.Key)
 		assert.True(t, kinds == 0 || kinds.Has(r.Kind), "%s of a %s", e.Key, r.Kind)
 	}
+}
+
+func TestJavaReporterLeavesOneClosedReportForSimilarClients(t *testing.T) {
+	c := setUp(t, "closed.", admin.Setup{})
+	// The last client would allow only 500 ms, which a busy machine can exceed.
+	log, end := c.startJava(newestJava, "producer:client.id=job:acks=1", "producer:client.id=job:acks=0", "pause:ms=3000", "admin:client.id=last")
+	c.awaitClients(3)
+	end()
+	await(t, func(collect *assert.CollectT) {
+		all, err := c.admin.Reports(t.Context())
+		require.NoError(collect, err)
+		isJob := func(r admin.ClientReport) bool { return r.ClientID == "job" }
+		assert.False(collect, slices.ContainsFunc(all.Clients, isJob))
+		i := slices.IndexFunc(all.Closed, isJob)
+		require.GreaterOrEqual(collect, i, 0)
+		acks, _ := all.Closed[i].Config("acks")
+		assert.Equal(collect, "1", acks, "the second client has left a tombstone")
+	})
+	assert.NotContains(t, log(), reporterLogTag)
 }
 
 func TestJavaReporterDeregistersAfterTheLeaderHasMoved(t *testing.T) {

@@ -9,6 +9,7 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.LinkedHashMap;
+import java.util.HashMap;
 import java.util.LinkedList;
 import java.util.List;
 import java.util.Map;
@@ -43,11 +44,13 @@ final class Report {
         + "|group.remote.assignor|isolation.level|metadata.recovery.strategy|metrics.recording.level|share.(acknowledgement|acquire).mode");
     /** The same as pushconfig.RepeatsWithheld, which readers recognize. */
     private static final String REPEATS_WITHHELD = "value repeats a withheld value";
+    private static final Pattern DEFAULT_CLIENT_ID = Pattern.compile("(producer|consumer(-.+)?|adminclient)-\\d+");
     private static final Pattern JAAS_OPTION = Pattern.compile("([\\w.-]+)\\s*=\\s*(\"(?:[^\"\\\\]|\\\\.)*+\"|'(?:[^'\\\\]|\\\\.)*+'|[^\\s;]+)");
 
     final String instance = UUID.randomUUID().toString();
     private volatile String kind;
     private volatile boolean asyncConsumer;
+    private volatile boolean hasConnected;
     private final Instant since = Instant.now();
     private final Map<String, Object> configs;
     private final LinkedList<String> offsets = new LinkedList<>(); // the offsets of the latest reports in the partition
@@ -74,6 +77,27 @@ final class Report {
             kind = "share";
         if (metric.name().equals("application-event-queue-size"))
             asyncConsumer = true;
+        if (metric.group().endsWith("-node-metrics"))
+            hasConnected = true;
+    }
+
+    /** Returns whether the client has got as far as a connection, which one whose constructor failed has not. */
+    boolean hasConnected() {
+        return hasConnected;
+    }
+
+    /**
+     * Returns a value that is equal for clients of the same kind and client ID. Kafka numbers its default IDs, so
+     * for those, the other settings take the place of the ID.
+     */
+    List<Object> similarity() {
+        String clientId = formatValue(configs.get("client.id"));
+        if (!DEFAULT_CLIENT_ID.matcher(clientId).matches())
+            return Arrays.asList(kind, clientId.hashCode());
+        Map<String, Object> settings = new HashMap<>(configs);
+        settings.remove("client.id");
+        settings.values().removeIf(value -> !(value instanceof String || value instanceof Number || value instanceof Boolean));
+        return Arrays.asList(kind, settings.hashCode()); // a hash retains no credentials
     }
 
     private static boolean isReportable(String value) {
@@ -123,6 +147,12 @@ final class Report {
         }
         return "{\"version\":1,\"cluster\":\"" + clusterId + "\",\"intervalMs\":" + intervalMs + jsonField("kind", kind) + identityFields
             + ",\"configs\":" + entries(def, values) + "}";
+    }
+
+    /** Returns the last report of a closed client. */
+    String closedJson(String clusterId, long intervalMs) throws IOException {
+        String json = json(clusterId, intervalMs);
+        return json.substring(0, json.length() - 1) + ",\"closed\":true}";
     }
 
     /** Returns a pattern for the keys that this client ignores. */

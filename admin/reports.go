@@ -87,7 +87,13 @@ func listReports(all map[string]control.ReceivedReport, skipped int, clusterInte
 		}
 		return strings.Compare(x.Instance, y.Instance)
 	})
-	out := Reports{Clients: make([]ClientReport, 0, len(all)), Skipped: skipped}
+	closed := 0
+	for _, r := range sorted {
+		if r.Closed {
+			closed++
+		}
+	}
+	out := Reports{Clients: make([]ClientReport, 0, len(all)-closed), Closed: slices.Grow([]ClientReport(nil), closed), Skipped: skipped}
 	out.ClosedSince = readStart.Add(-control.ClosedReportAge(clusterInterval)) // a short job may not have learned the interval
 	for _, r := range sorted {
 		interval := time.Duration(r.IntervalMillis) * time.Millisecond

@@ -22,7 +22,7 @@ func (r ReceivedReport) IsFailing() bool {
 
 // isLastRecord reports whether a record is a tombstone, or a closed report as kcfg's own writers encode it.
 func isLastRecord(value []byte) bool {
-	return len(value) == 0 || bytes.Contains(value, []byte(`"closed":true`))
+	return len(value) == 0 || bytes.HasSuffix(value, []byte(`"closed":true}`))
 }
 
 // closedReports holds the newest report of each set of similar closed clients. A deployment or a frequent job

@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/internal/timex"
-	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // These limits bound the memory used for one partition.
@@ -225,12 +224,13 @@ func (p *partitionReports) dropBefore(since time.Time) {
 // decode moves the undecoded records to latest, closed or deregistered. It skips reports that are invalid or that
 // would exceed the limits.
 func (p *partitionReports) decode() {
+	parser := make(reportParser)
 	for instance, raw := range p.undecoded {
 		if len(raw.value) == 0 {
 			p.deregister(instance, raw)
 			continue
 		}
-		report, err := pushconfig.ParseReport(raw.value)
+		report, err := parser.parse(raw.value)
 		received := ReceivedReport{report, raw.timestamp, raw.offset, reportOverhead + len(raw.value)}
 		latestBytes := p.latestBytes - p.latest[instance].size + received.size
 		switch {

@@ -1,0 +1,41 @@
+package control
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+func TestReportParserAgreesWithParseReport(t *testing.T) {
+	entry := func(key, value string) string {
+		return `{"key":"` + key + `","value":"` + value + `","type":1,"isDefault":false}`
+	}
+	report := func(entries ...string) string {
+		return `{"version":1,"configs":[` + strings.Join(entries, ",") + `],"overrides":[{"key":"a"},{"key":"b"}],"closed":true}`
+	}
+	acks, secret := entry("acks", "1"), entry("sasl.password", "hunter2")
+	usual := report(acks, entry("client.id", "orders"), secret, entry("compression.type", "lz4"))
+	parser := make(reportParser)
+	require.NotNil(t, parser.parseCompact([]byte(usual)))
+
+	inputs := []string{
+		usual, report(), report(acks), report(secret, acks, acks), report(acks, "null", acks), report(acks, "{}"),
+		report(entry("a", "},{"), acks), report(acks, entry("a", "},{")), report(acks, entry("a", "}]")), report(acks, `{"key":1}`),
+		report(acks, entry("a", strings.Repeat("x", pushconfig.MaxReport))),
+		report(acks + strings.Repeat(",{}", pushconfig.MaxItems-3)), report(acks + strings.Repeat(",{}", pushconfig.MaxItems-2)),
+		`{"version":1,"unknown":{"a":1,"configs":[` + acks + "," + acks + `]}}`,
+	}
+	for i := range usual {
+		inputs = append(inputs, usual[:i], usual[:i]+usual[i+1:])
+	}
+	for _, input := range inputs {
+		want, wantErr := pushconfig.ParseReport([]byte(input))
+		got, err := parser.parse([]byte(input))
+		assert.Equal(t, wantErr, err, input)
+		assert.Equal(t, want, got, input)
+	}
+}

@@ -1,7 +1,6 @@
 package change
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -227,12 +226,8 @@ func newValues(o dynconfig.Override, now time.Time) (values []string) {
 	if o.Standing != nil && !reflect.DeepEqual(o.Standing, o.Before.Standing) {
 		values = append(values, *o.Standing)
 	}
-	next, old := o.Trial, o.Before.Trial
-	if next == nil || next.Value == nil {
-		return values
-	}
-	if !old.Running(now) || !reflect.DeepEqual(next.Value, old.Value) || cmp.Or(next.Percent, 100) > cmp.Or(old.Percent, 100) {
-		values = append(values, *next.Value)
+	if startsTrial(o, now) && o.Trial.Value != nil {
+		values = append(values, *o.Trial.Value)
 	}
 	return values
 }

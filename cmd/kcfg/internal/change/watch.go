@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -49,7 +50,7 @@ func (s *Session) Watch(ctx context.Context, selectRollouts Selector, watcher Wa
 // If it changes overrides, it watches those, and also waits for the other overrides that c.named selects. Otherwise, it
 // watches only what c.named selects: the overrides that alter or apply names or prunes, or all overrides for suspend
 // and resume. A change of only trials outside a canary counts as empty, as when a repeated command finds a new user.
-func (s *Session) watchChange(ctx context.Context, c *Change, watcher Watcher) error {
+func (s *Session) watchChange(ctx context.Context, c *Change, o *Options, watcher Watcher) error {
 	scope := fleet.NewScope("", c.State.Overrides, nil, c.State.Now)
 	expected := newExpectation(c)
 	var named []*fleet.Rollout
@@ -73,21 +74,37 @@ func (s *Session) watchChange(ctx context.Context, c *Change, watcher Watcher) e
 	c.State.Clients = nil // the watch reads its own copy
 
 	uptake := newUptake(c, named)
+	absence := newAbsence(c, o, s.Now())
 	selectAll := func(scope *fleet.Scope, clients []*fleet.Client) []*fleet.Rollout {
 		uptake.note(clients)
-		return append(selectRollouts(scope, clients), scope.RolloutsOf(alreadySet, clients)...)
+		rollouts := selectRollouts(scope, clients)
+		absence.note(rollouts)
+		return append(rollouts, scope.RolloutsOf(alreadySet, clients)...)
 	}
-	return s.watch(ctx, selectAll, expected, watcher, func(state *State, rollouts []*fleet.Rollout) error {
+	err := s.watch(ctx, selectAll, expected, watcher, func(state *State, rollouts []*fleet.Rollout) error {
 		// Clients keep their values while the topic is lost, so only a poll shows that a restore has reached them.
 		if err := checkPolls(rollouts); err != nil && c.Restores {
 			return err
 		}
-		err := checkHasClient(slices.DeleteFunc(rollouts, isAmong(alreadySet)))
-		if err != nil && c.RollsBackClosedClient() {
+		rollouts = slices.DeleteFunc(rollouts, isAmong(alreadySet))
+		noClientErr, uptakeErr := checkHasClient(rollouts), uptake.check(state.Header.Suspended)
+		switch {
+		case noClientErr == nil && uptakeErr == nil, state.Header.Suspended && uptake.needsResume:
+			return uptakeErr
+		case absence.isHarmless(state, rollouts):
+			s.Warn("no client has confirmed the change, because none that would use it is running")
 			return nil
+		case noClientErr == nil:
+			return uptakeErr
+		case c.IsEmpty():
+			return noClientErr
 		}
-		return cmp.Or(err, uptake.check(state.Header.Suspended))
+		return fmt.Errorf("%w, but there is %w", ErrUnproven, noClientErr)
 	})
+	if errors.Is(err, errMissingClients) && !absence.hasClient && !c.IsEmpty() {
+		return fmt.Errorf("%w, but %w", ErrUnproven, err)
+	}
+	return err
 }
 
 // unchanged returns the named overrides that are set, and are not among the changed ones.

@@ -48,7 +48,8 @@ func TestCheckListsViolationsByApplication(t *testing.T) {
 			assert.NotContains(t, r.out, "\x1b")
 			fx.assertGolden("check."+format, r.out)
 		}
-		assert.Equal(t, "0 of 1 applications (0 of 1 clients) violate a rule.\n", fx.mustRun("check", "orders"))
+		const covers = "The check covers the applications that have run since 1999-12-31T23:40:00Z.\n"
+		assert.Equal(t, covers+"0 of 1 applications (0 of 1 clients) violate a rule.\n", fx.mustRun("check", "orders"))
 		assert.Contains(t, fx.mustRun("check", "2"), "info: batches\n", "only errors fail")
 	})
 }

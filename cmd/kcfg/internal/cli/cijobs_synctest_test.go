@@ -47,7 +47,9 @@ func TestTheManualsJobsForCIKeepTheClusterLikeTheFile(t *testing.T) {
 
 		fx.mustRunLine("alter --user ANONYMOUS --client-id gone --set acks=all --force unknown-target --yes")
 		assert.Equal(fx, differs, run(schedule, "orders"), "an override that the file lacks")
-		assert.Equal(fx, exitFailed, run(merge, "orders"), "the change is stored, but its watch finds no client")
+		assert.Equal(fx, exitFailed, run(pullRequest, "orders"), "the override may protect a job")
+		fx.mustRunLine("alter --user ANONYMOUS --client-id gone --delete acks --force unknown-target --yes")
+		assert.Equal(fx, exitOK, run(merge, "orders"))
 		assert.ElementsMatch(fx, []string{"acks=all", "fetch.min.bytes=2"}, fx.storedValues())
 
 		fx.mustRun("suspend", "--yes")

@@ -16,11 +16,14 @@ import (
 const clientsHelp = `List the clients that report to the cluster. The data is self-reported and unverified. Use
 --output json to get the full reports.
 
-A client whose report is overdue is shown as silent. Clients whose last report has expired are not
-listed. Neither are those that have closed, unless an override was failing then and is still stored.`
+A client whose report is overdue is shown as silent, until that report expires. An application whose
+clients have closed is shown as stopped, for four intervals and at least 5 minutes. JSON has those
+in the list "stopped". A client that closed while a stored override was failing is shown as closed.`
+
+const stoppedNote = "A stopped client shows its last run, with the overrides that its next run gets."
 
 func (a *app) clientsCommand() *cobra.Command {
-	filter := clientFilter{showsNoVerdicts: true}
+	filter := clientFilter{showsNoVerdicts: true, showsStopped: true}
 	cmd := &cobra.Command{
 		Use: "clients", Short: "List reporting clients", Long: clientsHelp, Args: cobra.NoArgs,
 		Example: `  kcfg clients
@@ -40,9 +43,24 @@ func (a *app) clientsCommand() *cobra.Command {
 	return cmd
 }
 
-// printReports prints a snapshot.File as JSON or YAML.
+// printReports prints a snapshot.File as JSON or YAML. Stopped applications get a list that snapshots ignore.
 func (a *app) printReports(clients []*fleet.Client) error {
-	return a.printer.PrintList("clients", len(clients), func(i int) any { return snapshot.ClientOf(clients[i]) })
+	item := func(i int) any { return snapshot.ClientOf(clients[i]) }
+	n := countRunning(clients)
+	if n == len(clients) {
+		return a.printer.PrintList("clients", n, item)
+	}
+	return a.printer.PrintLists(
+		output.List{Field: "clients", Len: n, Item: item},
+		output.List{Field: "stopped", Len: len(clients) - n, Item: func(i int) any { return item(n + i) }})
+}
+
+// countRunning returns how many clients precede the stopped ones.
+func countRunning(clients []*fleet.Client) int {
+	if i := slices.IndexFunc(clients, func(c *fleet.Client) bool { return c.Stopped }); i >= 0 {
+		return i
+	}
+	return len(clients)
 }
 
 func clientsTable(t *output.Table, directory fleet.Directory, all []*fleet.Client) {
@@ -67,7 +85,12 @@ func clientsTable(t *output.Table, directory fleet.Directory, all []*fleet.Clien
 			c.Kind, c.Software, reportedCell(c.Host, c.Withheld.Host), formatTime(c.Since), formatTime(c.At), c.Presence(),
 			output.Long(strings.Join(overrides, ", ")))
 	}
-	t.Line("%s. The data is self-reported and unverified.", output.Plural(len(all), "client"))
+	if n := countRunning(all); n < len(all) {
+		t.Line("%s, and %d stopped. The data is self-reported and unverified.", output.Plural(n, "client"), len(all)-n)
+		t.Line("%s", stoppedNote)
+	} else {
+		t.Line("%s. The data is self-reported and unverified.", output.Plural(n, "client"))
+	}
 	if slices.ContainsFunc(all, (*fleet.Client).LacksUser) {
 		t.Line("%s", fleet.UnknownUser)
 	}

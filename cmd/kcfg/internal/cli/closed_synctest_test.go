@@ -51,13 +51,13 @@ func TestAClosedClientFailsStatusOnlyWhileItsValueIsStored(t *testing.T) {
 			assert.Regexp(fx, `orders .* closed`, fx.run("clients").out)
 
 			start := time.Now()
-			fx.mustRunLine("alter --user alice --delete fetch.min.bytes --yes --watch")
+			fx.assertPrints(exitOK, "alter --user alice --delete fetch.min.bytes --yes --watch", unconfirmed)
 			fx.assertStatusSays(exitFailed, "1 failing")
 			r := fx.runLine(rollback + " --yes --watch")
 			assert.Equal(fx, exitOK, r.code, r.err)
 			assert.Less(fx, time.Since(start), 10*time.Second, "no watch waits for the client")
 			assert.Equal(fx, exitOK, fx.run("status").code)
-			assert.NotContains(fx, fx.run("clients").out, "orders")
+			assert.Regexp(fx, `orders .* stopped`, fx.run("clients").out)
 
 			fx.mustRunLine(again + " --yes")
 			assert.NotContains(fx, fx.run("status").out, "failing", "the failure belongs to the earlier attempt")

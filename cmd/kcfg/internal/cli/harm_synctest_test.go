@@ -129,7 +129,7 @@ func TestOnlyAChangeThatExtendsACanaryWarnsOfARestart(t *testing.T) {
 			{"undo LAST --yes", false},
 			{removal + "--percent 30 --for 1h", false},
 			{removal + "--percent 20 --for 2h --force violation", true},
-			{"confirm --yes --user alice --force untested-trial", false},
+			{"confirm --yes --user alice --force untested-trial,unknown-target", false},
 			{"alter --all-users --yes --set acks=all", false},
 		} {
 			assert.Equal(fx, step.warns, strings.Contains(fx.mustRunLine(step.line), "restart into a canary"), step.line)

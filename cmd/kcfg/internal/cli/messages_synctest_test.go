@@ -70,7 +70,7 @@ func TestWatchFailsWithoutReportingClients(t *testing.T) {
 		fx.mustRun("setup", "--interval", "1m")
 		fx.produceReports(newReport("one", nil)) // the client never reports again
 		r := fx.runLine(alterHeartbeat + " --watch")
-		assert.Equal(t, exitFailed, r.code)
+		assert.Equal(t, exitTimedOut, r.code)
 		assert.Contains(t, r.err, "no client to watch")
 	})
 }

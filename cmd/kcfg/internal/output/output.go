@@ -42,33 +42,63 @@ func (p Printer) Print(v any, table func(t *Table)) error {
 	return err
 }
 
-// PrintList prints a JSON or YAML document whose only field is a list of n items. It prints the same text as
-// Print, but encodes one item at a time, because a document takes many times its size in memory.
+// PrintList is PrintLists for one list.
 func (p Printer) PrintList(field string, n int, item func(i int) any) error {
-	if n == 0 {
-		return p.Print(map[string][]any{field: {}}, nil)
-	}
+	return p.PrintLists(List{field, n, item})
+}
+
+// List is a field of a document that has Len items.
+type List struct {
+	Field string
+	Len   int
+	Item  func(i int) any
+}
+
+// PrintLists prints a JSON or YAML document whose only fields are lists. It prints the same text as
+// Print, but encodes one item at a time, because a document takes many times its size in memory.
+func (p Printer) PrintLists(lists ...List) error {
 	asYAML := p.Format == "yaml"
-	head, separator, tail := "{\n  \""+field+"\": [\n", ",\n", "\n  ]\n}\n"
+	before, separator, end := "{\n", ",\n", "\n}\n"
 	if asYAML {
-		head, separator, tail = field+":\n", "\n", "\n"
+		before, separator, end = "", "\n", "\n"
 	}
 	out := bufio.NewWriter(p.Out) // after an error, every call returns that error
-	before := head
-	var b bytes.Buffer
-	for i := range n {
-		b.Reset()
-		if err := encodeDocument(&b, map[string][]any{field: {item(i)}}, asYAML); err != nil {
-			return err
-		}
+	for _, l := range lists {
 		_, _ = out.WriteString(before)
-		if _, err := out.Write(b.Bytes()[len(head) : b.Len()-len(tail)]); err != nil {
+		if err := l.write(out, asYAML); err != nil {
 			return err
 		}
 		before = separator
 	}
-	_, _ = out.WriteString(tail)
+	_, _ = out.WriteString(end)
 	return out.Flush()
+}
+
+// write cuts each item out of a document that has only that item.
+func (l List) write(out *bufio.Writer, asYAML bool) error {
+	start, name, open, separator, closing, end := "{\n", "  \""+l.Field+"\":", " [\n", ",\n", "\n  ]", "\n}\n"
+	if asYAML {
+		start, name, open, separator, closing, end = "", l.Field+":", "\n", "\n", "", "\n"
+	}
+	if l.Len == 0 {
+		_, err := out.WriteString(name + " []")
+		return err
+	}
+	before := name + open
+	var b bytes.Buffer
+	for i := range l.Len {
+		b.Reset()
+		if err := encodeDocument(&b, map[string][]any{l.Field: {l.Item(i)}}, asYAML); err != nil {
+			return err
+		}
+		_, _ = out.WriteString(before)
+		if _, err := out.Write(b.Bytes()[len(start+name+open) : b.Len()-len(closing+end)]); err != nil {
+			return err
+		}
+		before = separator
+	}
+	_, err := out.WriteString(closing)
+	return err
 }
 
 func encodeDocument(out *bytes.Buffer, v any, asYAML bool) error {

@@ -94,6 +94,11 @@ func TestPrintListPrintsTheSameTextAsPrint(t *testing.T) {
 			var b bytes.Buffer
 			require.NoError(t, Printer{&b, format}.PrintList("list", n, func(i int) any { return items[i] }))
 			assert.Equal(t, printed(t, format, map[string]any{"list": items[:n]}, nil), b.String())
+
+			b.Reset()
+			rest := List{"rest", len(items) - n, func(i int) any { return items[n+i] }}
+			require.NoError(t, Printer{&b, format}.PrintLists(List{"list", n, func(i int) any { return items[i] }}, rest))
+			assert.Equal(t, printed(t, format, map[string]any{"list": items[:n], "rest": items[n:]}, nil), b.String())
 		}
 	}
 }

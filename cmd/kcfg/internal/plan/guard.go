@@ -48,7 +48,7 @@ func (p *Plan) Check(cluster *Cluster, set *rules.Set) {
 // checkAfter returns the findings of the forward part of a change, on a cluster that already has its rollbacks. It omits
 // the objections that p has.
 func (p *Plan) checkAfter(cluster *Cluster, set *rules.Set, rollbacks, forward []dynconfig.Override) Findings {
-	rolledBack := &Cluster{Overrides: cluster.Overrides, Clients: cluster.Clients, Now: cluster.Now}
+	rolledBack := &Cluster{Overrides: cluster.Overrides, Clients: cluster.Clients, Stopped: cluster.Stopped, Now: cluster.Now}
 	replaced := make(map[dynconfig.Target]bool)
 	for _, o := range rollbacks {
 		replaced[o.Target()] = true
@@ -90,6 +90,8 @@ func (p *Plan) objections(set *rules.Set, now time.Time) (out Findings) {
 	for _, c := range p.Clients {
 		used[c.Key] = used[c.Key] || p.alreadyApplied[c.Key] || c.accepts()
 		reason[c.Key] = cmp.Or(reason[c.Key], c.Reason)
+	}
+	for _, c := range p.withStopped() {
 		// Check the rules once per client, and never block a return to the configured value.
 		if checked[c.report] || c.Value == "" {
 			continue
@@ -105,7 +107,7 @@ func (p *Plan) objections(set *rules.Set, now time.Time) (out Findings) {
 		out.Block(o.Guard, "for "+output.Plural(n, "client")+", "+o.Text)
 	}
 	for key, isUsed := range used {
-		if !isUsed {
+		if !isUsed && !p.stoppedWouldUse(key) {
 			out.Block(refusedByAll, "no client would use "+key+": "+reason[key])
 		}
 	}
@@ -227,7 +229,7 @@ func unmaskedText(rule string) string {
 // unmaskedRules returns the rules of severity error that clients violate once they return to their configured values.
 func (p *Plan) unmaskedRules(set *rules.Set, now time.Time) (names []string) {
 	newErrors := newErrorFinder(set, now)
-	for _, c := range p.Clients {
+	for _, c := range p.withStopped() {
 		canUnmask := func(r rules.Rule) bool { return r.Severity == "error" && r.Requires(c.Key) }
 		if c.Value != "" || !slices.ContainsFunc(set.Rules, canUnmask) {
 			continue

@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -40,25 +41,20 @@ const afterRestart = "after a restart into a canary"
 // It omits a harm that named already has. Making the value of a trial permanent accepts that trial's harm, which is
 // then a note.
 func (p *Plan) addedHarm(cluster *Cluster, set *rules.Set, named Findings) (out Findings) {
-	var harms []harm
+	var harms []*harm
 	var keys []string
 	for _, h := range unnamedHarms(set, cluster.Now, named) {
 		if len(influencing(p.changed, h.keys)) > 0 {
-			harms = append(harms, h)
+			harms = append(harms, &h)
 			keys = append(keys, h.keys...)
 		}
 	}
 	clientCounts := make(map[harmCase]int)
-	for f := range cluster.forecasts(p.changed, keys...) {
-		restarts := f.restarts()
-		for i := range harms {
-			if found, ok := harms[i].find(f); ok {
-				clientCounts[found]++
-			}
-			if found, ok := harms[i].find(restarts...); ok {
-				clientCounts[found]++
-			}
-		}
+	countHarms(clientCounts, harms, cluster.forecasts(p.changed, keys...))
+	if len(cluster.Stopped) > 0 {
+		stopped := &Cluster{Overrides: cluster.Overrides, Clients: cluster.Stopped, Now: cluster.Now}
+		violations := slices.DeleteFunc(slices.Clone(harms), func(h *harm) bool { return h.guard != newViolation })
+		countHarms(clientCounts, violations, stopped.forecasts(p.changed, keys...))
 	}
 	for _, found := range withoutRepeats(slices.Collect(maps.Keys(clientCounts))) {
 		text := output.Plural(clientCounts[found], "client") + ", " + found.when + ", " + found.values + " " + found.harm.effect
@@ -69,6 +65,20 @@ func (p *Plan) addedHarm(cluster *Cluster, set *rules.Set, named Findings) (out 
 		}
 	}
 	return out.sorted()
+}
+
+func countHarms(clientCounts map[harmCase]int, harms []*harm, forecasts iter.Seq[forecast]) {
+	for f := range forecasts {
+		restarts := f.restarts()
+		for _, h := range harms {
+			if found, ok := h.find(f); ok {
+				clientCounts[found]++
+			}
+			if found, ok := h.find(restarts...); ok {
+				clientCounts[found]++
+			}
+		}
+	}
 }
 
 // find returns the first time at which a client has the harm in any of its forecasts, which all have the same times. It

@@ -31,6 +31,7 @@ func (p *Plan) sideEffects(cluster *Cluster, set *rules.Set) Findings {
 			"use fetch.min.bytes=1 to get records as soon as they arrive")
 	}
 	out = append(out, p.addedHarm(cluster, set, slices.Concat(p.Findings, out))...)
+	out = append(out, p.unseenProducers(cluster, slices.Concat(p.Findings, out))...)
 	return out.sorted()
 }
 

@@ -26,6 +26,7 @@ var (
 	descRead          = newDesc("last_read_timestamp_seconds", "Unix time of the last successful read of all kcfg topics, or 0 before the first.")
 	descChanged       = newDesc("last_change_timestamp_seconds", "Unix time of the latest change to an override, including trials and removals, or 0 if there is none.")
 	descApplications  = newDesc("applications", "Number of reporting applications.")
+	descStopped       = newDesc("stopped_applications", "Number of known applications without a running client, such as jobs between their runs.")
 	descClients       = newDesc("clients", "Number of clients with a report, by state: reporting, silent or closed.", "state")
 	descViolations    = newDesc("violations", "Number of applications that violate a rule. The owner is empty unless the rules file assigns one.", "rule", "severity", "owner")
 	descErrors        = newDesc("error_violations", "Number of an application's clients that violate an error rule. The owner comes from the rules file and defaults to the user.", "application", "owner", "rule")
@@ -57,7 +58,8 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 		return
 	}
 	gauge(descChanged, seconds(current.ChangedAt))
-	gauge(descApplications, float64(len(current.Applications)))
+	gauge(descApplications, float64(current.ApplicationCount))
+	gauge(descStopped, float64(current.Stopped))
 	clients := map[string]int{"reporting": 0, "silent": 0, "closed": 0}
 	for _, c := range current.Clients {
 		clients[c.Presence()]++

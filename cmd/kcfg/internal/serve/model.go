@@ -33,7 +33,8 @@ type model struct {
 	Failing     []failureBanner `json:"-"`
 
 	Applications     []*fleet.Application `json:"-"`
-	Clients          []*fleet.Client      `json:"-"` // sorted by client ID
+	Clients          []*fleet.Client      `json:"-"`                   // sorted by client ID
+	Stopped          int                  `json:"stoppedApplications"` // applications without a running client, which ApplicationCount omits
 	ApplicationCount int                  `json:"applications"`
 	ClientCount      int                  `json:"clients"`
 	Silent           int                  `json:"silent"`
@@ -55,6 +56,7 @@ type model struct {
 	SavesSnapshots bool                 `json:"-"` // snapshots are also written to a directory
 	RecentChanges  func() comparison    `json:"-"` // the changes since the default baseline
 
+	known     []*fleet.Client // Clients, followed by the clients of stopped applications
 	ruleSet   *rules.Set
 	teams     []*team
 	shortages fleet.Shortages
@@ -132,9 +134,7 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, short
 		slices.SortStableFunc(m.History, func(a, b historyRow) int { return b.At.Compare(a.At) })
 		slices.SortStableFunc(m.Clients, func(a, b *fleet.Client) int { return strings.Compare(a.ClientID, b.ClientID) })
 	}
-	m.directory = fleet.NewDirectory(m.Clients)
-	m.Applications = m.directory.Applications(set, m.Clients, earlier)
-	m.ApplicationCount = len(m.Applications)
+	m.groupByApplication(earlier)
 	m.ClientCount = len(m.Clients)
 	m.States = fleet.CountStates(m.Clients)
 	m.Failing = m.failureBanners()
@@ -152,6 +152,25 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, short
 	return m
 }
 
+func (m *model) groupByApplication(earlier map[fleet.Key]*fleet.Application) {
+	m.known = slices.Clip(m.Clients)
+	for _, t := range m.teams {
+		m.known = append(m.known, t.stopped...)
+	}
+	m.directory = fleet.NewDirectory(m.known)
+	m.Applications = m.directory.Applications(m.ruleSet, m.known, earlier)
+	for _, a := range m.Applications {
+		if a.IsStopped() {
+			m.Stopped++
+		}
+	}
+	m.ApplicationCount = len(m.Applications) - m.Stopped
+}
+
+func (m *model) teamOf(c *fleet.Client) *team {
+	return m.teams[slices.IndexFunc(m.teams, func(t *team) bool { return t.prefix == c.Prefix })]
+}
+
 // buildSnapshot builds the snapshot and the index that are needed to compare the model with earlier days.
 func (m *model) buildSnapshot() {
 	m.complete = len(m.Clients) > 0 && !slices.ContainsFunc(m.teams, (*team).incomplete)
@@ -161,14 +180,16 @@ func (m *model) buildSnapshot() {
 	for _, a := range m.Applications {
 		m.byKey[a.Key()] = a
 		for _, c := range a.Members {
-			m.snapshot.Add(a.Key(), &c.Report)
+			if !c.Stopped {
+				m.snapshot.Add(a.Key(), &c.Report)
+			}
 		}
 	}
 }
 
 // applicationsOf groups a subset of the model's clients by application.
 func (m *model) applicationsOf(clients []*fleet.Client) []*fleet.Application {
-	if len(clients) == len(m.Clients) {
+	if len(clients) == len(m.known) {
 		return m.Applications
 	}
 	return m.directory.Applications(m.ruleSet, clients, m.byKey)
@@ -209,7 +230,7 @@ func (m *model) countViolations(set *rules.Set) {
 			Name: r.Name, Severity: r.Severity, When: r.When, Require: r.Require, Why: r.Why, Source: r.Source, Fix: r.Fix, Keys: r.Keys,
 		})
 	}
-	for _, c := range m.Clients {
+	for _, c := range m.known {
 		if c.Silent && !c.Closed {
 			m.Silent++
 		}

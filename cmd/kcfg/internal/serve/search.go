@@ -12,11 +12,11 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// search returns the clients that match the request's q parameter, or all clients if q is empty.
+// search returns the running and stopped clients that match the request's q parameter, or all clients if q is empty.
 func (m *model) search(r *http.Request) ([]*fleet.Client, error) {
 	q := strings.TrimSpace(r.FormValue("q"))
 	if q == "" {
-		return m.Clients, nil
+		return m.known, nil
 	}
 	if len(q) > maxQuery {
 		return nil, fmt.Errorf("the search is too long; use at most %d bytes", maxQuery)
@@ -39,7 +39,7 @@ func (m *model) search(r *http.Request) ([]*fleet.Client, error) {
 }
 
 func (m *model) clientsMatching(s *rules.Search) (found []*fleet.Client) {
-	for _, c := range m.Clients {
+	for _, c := range m.known {
 		if s.Selects(c.Checked) {
 			found = append(found, c)
 		}
@@ -49,7 +49,8 @@ func (m *model) clientsMatching(s *rules.Search) (found []*fleet.Client) {
 
 func clientsPage(m *model, r *http.Request) (any, error) {
 	found, err := m.search(r)
-	return paginate(r, found), err
+	running := slices.DeleteFunc(slices.Clone(found), func(c *fleet.Client) bool { return c.Stopped })
+	return paginate(r, running), err
 }
 
 // applicationsPage returns the applications that match the search. By default, those with a failing override come

@@ -73,7 +73,10 @@ func UndoEdit(id int64) Edit {
 		case l.History[i].Header != nil:
 			return nil, fmt.Errorf("change %d did not modify overrides and cannot be undone; use kcfg suspend, kcfg resume or kcfg setup instead", id)
 		}
-		repeats := revertedRepeats(l.History, i, now)
+		repeats, err := revertedRepeats(l.History, i, now)
+		if err != nil {
+			return nil, err
+		}
 		history := append(slices.Clip(l.History), dynconfig.Event{Overrides: slices.Concat(slices.Collect(maps.Values(repeats))...)})
 		reverted, err := revertedEvent(withoutExpiredTrials(history, now), i)
 		if err != nil {

@@ -65,24 +65,44 @@ func (c keyChange) isRepeat(history []dynconfig.Event) bool {
 	return reflect.DeepEqual(moved, c.to)
 }
 
-// revertedRepeats returns, for each running trial that only repeats have changed since the event with index i, the records
-// that exactly reverse those repeats. history must still have its expired trials, because a repeat can outlast the event's trial.
-func revertedRepeats(history []dynconfig.Event, i int, now time.Time) map[dynconfig.Target][]dynconfig.Override {
+// revertedRepeats returns, for each trial that later changes have carried on since the event with index i, the records
+// that exactly reverse those changes. It fails with a conflict unless all of them are repeats. history must still have its
+// expired trials, because a later change can outlast the event's trial.
+func revertedRepeats(history []dynconfig.Event, i int, now time.Time) (map[dynconfig.Target][]dynconfig.Override, error) {
 	active, _ := activeChanges(history)
+	index := newHistoryIndex(history, history[i].Overrides)
 	reverted := make(map[dynconfig.Target][]dynconfig.Override)
-	for target, records := range newHistoryIndex(history, history[i].Overrides) {
-		changes := active[target]
+	for _, o := range history[i].Overrides {
+		changes, records := active[o.Target()], index[o.Target()]
 		first := slices.IndexFunc(changes, func(c keyChange) bool { return c.event > i })
-		if first <= 0 || changes[first-1].event != i || !changes[len(changes)-1].to.Trial.Running(now) ||
-			slices.ContainsFunc(changes[first:], func(c keyChange) bool { return !c.isRepeat(history) }) {
+		if first <= 0 || changes[first-1].event != i || reverted[o.Target()] != nil || !carryOnTrial(changes[first:], history, now) {
 			continue
 		}
 		for _, step := range slices.Backward(changes[first:]) {
+			if !step.isRepeat(history) {
+				return nil, conflictError(&history[changes[len(changes)-1].event], o)
+			}
 			n := slices.IndexFunc(records, func(r record) bool { return r.event == &history[step.event] })
-			o := revertedOverride(*records[n].override, records[n-1].override)
-			o.Before = step.to
-			reverted[target] = append(reverted[target], o)
+			reversal := revertedOverride(*records[n].override, records[n-1].override)
+			reversal.Before = step.to
+			reverted[o.Target()] = append(reverted[o.Target()], reversal)
 		}
 	}
-	return reverted
+	return reverted, nil
+}
+
+// carryOnTrial reports whether clients still get the value of the trial that the first change found, because each change
+// has kept that trial running or has confirmed it.
+func carryOnTrial(changes []keyChange, history []dynconfig.Event, now time.Time) bool {
+	for _, c := range changes {
+		switch {
+		case !c.from.Trial.Running(history[c.event].At):
+			return false
+		case c.to.Trial == nil:
+			return confirmsTrial(dynconfig.Override{Setting: c.to, Before: c.from})
+		case !reflect.DeepEqual(c.to.Trial.Value, c.from.Trial.Value):
+			return false
+		}
+	}
+	return changes[len(changes)-1].to.Trial.Running(now)
 }

@@ -287,6 +287,7 @@ func TestApplyDoesNotRepeatWhatAnUndoHasReverted(t *testing.T) {
 		"widening a second try":     {[]string{"value: 9", undo, half + ", reason: undo ID"}, most + ", reason: more", false},
 		"after the undo is undone":  {[]string{"value: 9", undo, undo, "value: 5"}, "value: 9", false},
 		"the size before widening":  {[]string{half, most, undo, deleteByHand}, half, false},
+		"the newer of two undos":    {[]string{half, undo, half + ", reason: undo ID", most, undo, "undo -y 6"}, most + ", reason: undo ID", false},
 		"a narrowing":               {[]string{most, half, undo}, half, false},
 		"the prune of a new value":  {[]string{"value: 9", "", undo, "value: 7"}, "", false},
 		"a prune after an undo":     {[]string{"value: 5", "value: 9", undo}, "", false},
@@ -300,6 +301,8 @@ func TestApplyDoesNotRepeatWhatAnUndoHasReverted(t *testing.T) {
 					case step == undo:
 						id = fx.changeID("oncall", fmt.Sprint("undo -y --reason incident ", id))
 						undoID = id
+					case strings.HasPrefix(step, undo):
+						undoID = fx.changeID("oncall", step)
 					case strings.HasPrefix(step, "alter"):
 						id = fx.changeID(anonymous, step)
 					default:
@@ -360,5 +363,10 @@ func TestApplyRemovesAFailingValueDespiteAnUndoOrAColleague(t *testing.T) {
 		failing.Problem = missingReplicas
 		fx.produceReports(reportIn(0, "alice", failing))
 		fx.mustRunLine(prune)
+
+		fx.mustRunLine(setAcksAll + unguarded + ",failing-value")
+		replace := "apply -y --force violation " + fx.writeTempFile(strings.Replace(acksAllFile, "all", "1", 1))
+		fx.mustRunLine(fmt.Sprint("undo -y ", fx.changeID(anonymous, replace)))
+		fx.mustRunLine(replace)
 	})
 }

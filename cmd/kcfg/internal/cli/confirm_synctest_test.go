@@ -86,7 +86,8 @@ func (fx *fixture) printedRecount() string {
 	out := fx.runLine(confirmYes).out
 	_, command, found := strings.Cut(out, "count anew with: kcfg ")
 	require.True(fx, found, out)
-	return strings.TrimSpace(command) + " -y"
+	command, _, _ = strings.Cut(command, "\n")
+	return command + " -y"
 }
 
 // retryTime returns the time that a refused confirmation names.
@@ -168,6 +169,7 @@ func TestConfirmCountsNeitherAPromptNorASuspensionAsTested(t *testing.T) {
 
 		p.mustRunLine("suspend -y")
 		p.live(10 * time.Minute)
+		assert.Contains(p, p.blockedPlan(setAcksAll+" --percent 90"), "no client has the value until")
 		p.mustRunLine("resume -y")
 		p.live(30 * time.Second)
 		p.live(time.Until(p.retryTime()))
@@ -179,7 +181,7 @@ func TestConfirmSaysHowToExtendATrialThatEndsTooSoon(t *testing.T) {
 	withPods(t, []decile{0, 1}, func(p *pods) {
 		until := time.Now().Add(3*time.Minute + time.Second).UTC().Format(time.RFC3339)
 		p.mustRunLine("apply -y " + p.writeTempFile(fmt.Sprintf(canaryOfHalfFile, ", until: "+until)))
-		assert.Contains(p, p.runLine(confirmYes).out, "ends before then, so extend it with: kcfg alter --user alice --set acks=all --percent 50 --for 3m0s\n")
+		assert.Contains(p, p.runLine(confirmYes).out, "ends too soon to tell, so extend it with: kcfg alter --user alice --set acks=all --percent 50 --for 3m0s\n")
 	})
 }
 
@@ -325,6 +327,15 @@ func TestApplyKeepsTheCountOfATrialThatItDoesNotChange(t *testing.T) {
 		apply(file)
 		assert.Contains(p, p.runLine(confirmYes).out, "began with 2 clients, and has lost 1")
 
+		p.mustRunLine(canaryOfHalf + " --for 10m") // moves the end the other way
+		p.kill()
+		p.start(3)
+		p.live(5 * time.Minute)
+		apply(file)
+		assert.Contains(p, p.runLine(confirmYes).out, "began with 1 client, and has lost 1")
+		apply(strings.Replace(file, "T02", "T03", 1))
+		p.retryTime()
+
 		r := p.runAs("ci", "apply", "--prune", "-y", p.writeTempFile(emptyFileOfAlice))
 		assert.Equal(p, exitOK, r.code, "it is still the trial of a file: %s", r.out)
 	})
@@ -376,4 +387,38 @@ func TestRepeatingACanaryOfAWholeGroupNeedsNoForce(t *testing.T) {
 			fx.retryTime()
 		})
 	}
+}
+
+func TestUndoRefusesAnExpiredTrialWhoseValueALaterChangeCarriesOn(t *testing.T) {
+	for _, later := range []string{setAcksAll + " -y --percent 30", setAcksAll + " -y --percent 90 --for 1h", confirmYes} {
+		withPods(t, []decile{0, 1}, func(p *pods) {
+			first := p.changeID(anonymous, canaryOfHalf+" --for 5m")
+			p.mustRunLine(canaryOfHalf + " --for 1h")
+			p.live(7 * time.Minute)
+			p.mustRunLine(later)
+			p.assertRefused(fmt.Sprint("undo -y ", first), exitFailed, "has a newer change")
+		})
+	}
+}
+
+func TestConfirmPrintsOneCommandForTheKeysOfATrial(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const trial = "alter --user alice --set heartbeat.interval.ms=1000 --set session.timeout.ms=6000 --for 1h0m0s -y"
+		fx.mustRunLine("setup --interval 1m")
+		fx.produceReports(newReport("old", nil))
+		fx.mustRunLine(trial)
+		time.Sleep(5 * time.Minute)
+		fx.produceReports(newReport("new", nil))
+		assert.ElementsMatch(fx, strings.Fields(trial), strings.Fields(fx.printedRecount()))
+		fx.mustRunLine(fx.printedRecount())
+	})
+}
+
+func TestConfirmNotesATrialThatBeganWithoutClients(t *testing.T) {
+	withPods(t, nil, func(p *pods) {
+		p.mustRunLine(canaryOfHalf + " --force unknown-target")
+		p.start(0)
+		p.live(time.Minute)
+		assert.Contains(p, p.mustRunLine(confirmYes), "No client was running when the trial of acks for user alice began")
+	})
 }

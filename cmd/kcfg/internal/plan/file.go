@@ -18,7 +18,6 @@ import (
 
 // CheckFile runs the guards for a change that makes the cluster match a file.
 func (p *Plan) CheckFile(cluster *Cluster, file *overridefile.File, operator string) {
-	p.isFile = true
 	forward, rollbacks := p.split(cluster)
 	// Reverting a file can drop its last mention of a user. A colleague's trial or suspended value keeps the guard,
 	// because it looks the same as one that the file was never meant to own.

@@ -18,20 +18,31 @@ import (
 // A client that a value has crashed leaves the reports after four intervals, and its replacement looks healthy. So a trial
 // is stored with a count of its clients, and may reach more clients only if those have survived it.
 
-// CountTrials sets p.Cohorts for the trials that the plan changes. named has the overrides that the command names.
+// KeepCounts keeps the count of each trial whose end a file only moves back to where it was. That is an unchanged file after a
+// repeat by hand, and must not make kcfg forget a client.
+func (p *Plan) KeepCounts(cluster *Cluster, history []dynconfig.Event) {
+	steps := stepsOf(p.changed, history)
+	for _, o := range p.changed {
+		hadTrial := func(s step) bool { return reflect.DeepEqual(s.Trial, o.Trial) }
+		if old := cluster.Stored(o.Target()).Cohort; repeatsTrial(o, cluster.Now) && slices.ContainsFunc(steps[o.Target()], hadTrial) {
+			p.Cohorts[o.Target()] = old
+		}
+	}
+}
+
+// CountTrials adds to p.Cohorts the other trials that the plan changes. named has the overrides that the command names.
 // It also counts their unchanged trials, and returns those whose clients are no longer the counted ones.
 func (p *Plan) CountTrials(cluster *Cluster, named []dynconfig.Override) (recounted []dynconfig.Override) {
 	if cluster.Clients == nil || cluster.LacksReports { // uncounted clients would stand in for dead ones
 		return nil
 	}
-	p.Cohorts = make(map[dynconfig.Target]dynconfig.Cohort)
-	trials := slices.DeleteFunc(slices.Clone(p.changed), func(o dynconfig.Override) bool {
-		return o.Trial == nil || reflect.DeepEqual(o.Trial, o.Before.Trial)
-	})
-	changed := len(trials)
+	var trials []dynconfig.Override
 	isChanged := make(map[dynconfig.Target]bool)
 	for _, o := range p.changed {
 		isChanged[o.Target()] = true
+		if _, isKept := p.Cohorts[o.Target()]; !isKept && o.Trial != nil && !reflect.DeepEqual(o.Trial, o.Before.Trial) {
+			trials = append(trials, o)
+		}
 	}
 	for _, o := range named {
 		if o = cluster.Stored(o.Target()); o.Trial != nil && !isChanged[o.Target()] {
@@ -45,23 +56,16 @@ func (p *Plan) CountTrials(cluster *Cluster, named []dynconfig.Override) (recoun
 	_, after := cluster.beforeAndAfter(p.changed)
 	for i, members := range cluster.membersOf(trials, after) {
 		o, c := trials[i], cluster.cohortOf(members, trials[i].Key)
-		switch old := cluster.Stored(o.Target()).Cohort; {
-		case i < changed && p.isFile && onlyShortensTrial(o, cluster.Now) && old != dynconfig.Cohort{}:
-			c = old // an unchanged file takes back the later end that a repeat has set
-		case i < changed:
-		case old != dynconfig.Cohort{} && old.Clients == c.Clients && old.LastStart.Equal(c.LastStart):
-			continue
-		default:
+		if !isChanged[o.Target()] {
+			if old := o.Cohort; old != (dynconfig.Cohort{}) && old.Clients == c.Clients && old.LastStart.Equal(c.LastStart) {
+				continue
+			}
 			recounted = append(recounted, o)
 			p.Findings.Note("The count of clients in " + trialText(o.Target()) + " starts anew, with " + output.Plural(c.Clients, "client") + ".")
 		}
 		p.Cohorts[o.Target()] = c
 	}
 	return recounted
-}
-
-func onlyShortensTrial(o dynconfig.Override, now time.Time) bool {
-	return repeatsTrial(o, now) && !o.Trial.Until.IsZero() && o.Trial.Until.Before(o.Before.Trial.Until)
 }
 
 // repeatsTrial reports whether a change keeps the value and the percentage of a running trial.
@@ -126,11 +130,12 @@ func (cluster *Cluster) survivalOf(trial dynconfig.Override, members []*admin.Cl
 	s := survival{counted: trial.Cohort.Clients}
 	// No client has the value during a suspension.
 	testedAt := timex.Latest(trial.Cohort.TestedAt, cluster.ResumedAt.Add(cluster.timeToTest(trial.Key)))
+	isUntested := cluster.Suspension != nil && cluster.Suspension.At.Before(testedAt)
 	var unproven []*admin.ClientReport
 	for _, m := range members {
 		switch {
 		case m.Since.After(trial.Cohort.LastStart):
-		case m.At.Before(testedAt):
+		case m.At.Before(testedAt) || isUntested:
 			unproven = append(unproven, m)
 		default:
 			s.survivors++
@@ -175,12 +180,14 @@ func (p *Plan) CheckSurvivors(cluster *Cluster, prefix string) {
 	if len(trials) == 0 {
 		return
 	}
-	var young []dynconfig.Override
+	var young, late []dynconfig.Override
 	var knownAt time.Time
 	for i, members := range cluster.membersOf(trials, newIndex(cluster.All)) {
 		o := trials[i]
 		s := cluster.survivalOf(o, members)
 		switch isLost := !s.isEnough(s.survivors + s.unproven); {
+		case s.counted == 0 && len(members) > 0 && spreads[o.Target()]:
+			late = append(late, o)
 		case isLost && !spreads[o.Target()]:
 			p.Findings.Warn(s.lossText(o) + "; the new count omits them, so check that the value did not stop them")
 		case isLost && len(members) == 0:
@@ -192,14 +199,23 @@ func (p *Plan) CheckSurvivors(cluster *Cluster, prefix string) {
 			young, knownAt = append(young, o), timex.Latest(knownAt, s.knownAt)
 		}
 	}
-	if len(young) == 0 {
-		return
+	if len(late) > 0 {
+		p.Findings.Note("No client was running when " + trialsText(late) + " began, so kcfg cannot tell whether any has exited. Check the application's restarts.")
 	}
-	text := "it is too early to know whether the clients survive " + trialsText(young) + "; try again at " + knownAt.UTC().Format(time.RFC3339)
-	if i := slices.IndexFunc(young, func(o dynconfig.Override) bool { return !o.Trial.Running(knownAt) }); i >= 0 {
-		text += ", but " + trialText(young[i].Target()) + " ends before then, so extend it with: " + cluster.trialCommand(young[i], prefix)
+	if len(young) > 0 {
+		p.Findings.Block(silentClient, "it is too early to know whether the clients survive "+trialsText(young)+"; "+cluster.retryAdvice(young, knownAt, prefix))
 	}
-	p.Findings.Block(silentClient, text)
+}
+
+// retryAdvice says what to do about trials whose survivors are known at a later time.
+func (cluster *Cluster) retryAdvice(trials []dynconfig.Override, knownAt time.Time, prefix string) string {
+	switch i := slices.IndexFunc(trials, func(o dynconfig.Override) bool { return !o.Trial.Running(knownAt) }); {
+	case cluster.Header.Suspended:
+		return `no client has the value until you run "kcfg resume"`
+	case i >= 0:
+		return trialText(trials[i].Target()) + " ends too soon to tell, so extend it with: " + cluster.trialCommand(trials[i], prefix)
+	}
+	return "try again at " + knownAt.UTC().Format(time.RFC3339)
 }
 
 func (s survival) lossText(trial dynconfig.Override) string {
@@ -224,14 +240,24 @@ func spreadsTrial(o dynconfig.Override, now time.Time) bool {
 	return becomesPermanent || o.Trial != nil && newValue(o.Setting) == value && fleet.PercentOf(o.Trial) > fleet.PercentOf(o.Before.Trial)
 }
 
-// trialCommand returns the command that repeats a counted trial, for about as long as it was to last.
+// trialCommand returns the command that repeats a counted trial, for about as long as it was to last. It includes the
+// entity's other trials from the same command, because keys that limit each other must end together.
 func (cluster *Cluster) trialCommand(o dynconfig.Override, prefix string) string {
-	args := []string{entityFlags(o.Entity), output.ChangeFlag(o.Key, o.Trial.Value)}
+	args := []string{entityFlags(o.Entity)}
+	var testedAt time.Time
+	for _, key := range dynconfig.AllKeys() {
+		other := cluster.Stored(dynconfig.Target{Entity: o.Entity, Key: key})
+		if t := other.Trial; t != nil && t.Percent == o.Trial.Percent && t.Until.Equal(o.Trial.Until) &&
+			cluster.trialOrigin(other.Target()).At.Equal(cluster.trialOrigin(o.Target()).At) {
+			args = append(args, output.ChangeFlag(key, t.Value))
+			testedAt = timex.Latest(testedAt, other.Cohort.TestedAt)
+		}
+	}
 	if o.Trial.Percent > 0 {
 		args = append(args, output.Flag("percent", strconv.Itoa(o.Trial.Percent)))
 	}
 	if !o.Trial.Until.IsZero() {
-		length := o.Trial.Until.Sub(o.Cohort.TestedAt.Add(-min(cluster.PollInterval(), time.Minute))).Round(time.Minute)
+		length := (o.Trial.Until.Sub(testedAt) + min(cluster.PollInterval(), time.Minute)).Round(time.Minute)
 		args = append(args, output.Flag("for", max(length, minTrialIntervals*cluster.PollInterval()).String()))
 	}
 	return output.Command(prefix, "alter", args...)

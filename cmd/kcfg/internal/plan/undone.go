@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -19,15 +20,19 @@ func (p *Plan) CheckUndone(cluster *Cluster, entries []dynconfig.Override, histo
 	failing := p.failingTargets(cluster)
 	for _, o := range entries {
 		o.Before = cluster.Stored(o.Target()).Setting
-		undos := slices.Concat(steps[o.Target()].undoneValue(o, o.Standing, cluster.Now), steps[o.Target()].undoneValue(o, trialValue(o.Setting), cluster.Now))
-		if !failing[o.Target()] {
-			undos = append(undos, steps[o.Target()].undoneRemoval(o)...)
+		own := steps[o.Target()]
+		undos := own.undoneValue(o, trialValue(o.Setting), cluster.Now)
+		if !failing[o.Target()] { // otherwise, the file removes or replaces a failing value
+			undos = slices.Concat(undos, own.undoneValue(o, o.Standing, cluster.Now), own.undoneRemoval(o))
 		}
-		i := slices.IndexFunc(undos, func(undo *dynconfig.Event) bool { return !namesUndo(o, undo.ID) })
-		if i < 0 {
+		if len(undos) == 0 {
 			continue
 		}
-		undo := undos[i]
+		// Whoever names the newest undo has had the chance to see the earlier ones.
+		undo := slices.MaxFunc(undos, func(x, y *dynconfig.Event) int { return cmp.Compare(x.ID, y.ID) })
+		if namesUndo(o, undo.ID) {
+			continue
+		}
 		advice := fmt.Sprintf(`revert that in the file, or to try again, add "undo %d" to the entry's reason`, undo.ID)
 		if o.Setting == (dynconfig.Setting{}) {
 			advice = `add the override to the file, or to try again, remove it with "kcfg alter --delete"`
@@ -66,7 +71,7 @@ func stepsOf(overrides []dynconfig.Override, history []dynconfig.Event) map[dync
 }
 
 // undoneValue returns the undos that have taken a value from clients to which o gives it again. An undo no longer counts
-// once a later change has brought the value that far, or has named the undo in its reason.
+// once a later change has brought the value that far, or has named that undo or a newer one in its reason.
 func (all steps) undoneValue(o dynconfig.Override, value *string, now time.Time) (undos []*dynconfig.Event) {
 	if value == nil {
 		return nil
@@ -79,7 +84,8 @@ func (all steps) undoneValue(o dynconfig.Override, value *string, now time.Time)
 		repeated := min(wanted, reach(s.Before, *value, s.event.At))
 		settles := func(later step) bool {
 			from, to := reach(later.Before, *value, later.event.At), reach(later.Setting, *value, later.event.At)
-			return to > from && (to >= repeated || namesUndo(later.Override, s.event.ID))
+			isNamed := func(undo step) bool { return undo.event.IsUndo && namesUndo(later.Override, undo.event.ID) }
+			return to > from && (to >= repeated || slices.ContainsFunc(all[:i+1], isNamed))
 		}
 		if s.event.IsUndo && reach(s.Setting, *value, s.event.At) < repeated && !slices.ContainsFunc(all[:i], settles) {
 			undos = append(undos, s.event)

@@ -129,7 +129,8 @@ func TestADeploymentOfQuietProducersPassesAWatchAndACheck(t *testing.T) {
 		watch := fx.start("status --watch")
 
 		time.Sleep(8 * time.Minute)
-		assert.Equal(fx, exitViolation, fx.runLine("check").code, "the pods have had the value for less than 4 minutes")
+		assert.Equal(fx, exitTimedOut, fx.runLine("status").code, "the pods have had the value for less than 4 minutes")
+		assert.Equal(fx, exitOK, fx.runLine("check").code, "their first records carry it")
 		time.Sleep(2 * time.Minute)
 		assert.Equal(fx, exitOK, fx.runLine("check").code)
 		r := <-watch

@@ -93,7 +93,7 @@ func TestExpressionErrorsSuggestACorrection(t *testing.T) {
 		"client.id contains orders":                 `column 20: unknown key orders: put a string in quotes, or read a custom key with config("orders")`,
 		`"faling" in overrides`:                     `column 1: unknown state "faling": did you mean failing?`,
 		`"ok" not in overrides`:                     `column 1: unknown state "ok": expected one of applied, failing, idle, pending, refused, not applicable`,
-		`overrides == ["aplied"]`:                   `column 15: unknown state "aplied": did you mean applied?`,
+		`overrides == ["appled"]`:                   `column 15: unknown state "appled": did you mean applied?`,
 		`"silent" in overrides`:                     `column 1: overrides has the last known states of a silent client; use the condition silent`,
 		`severity in ["", "eror"]`:                  `column 18: unknown severity "eror": did you mean error?`,
 		`"fatal" != severity`:                       `column 1: unknown severity "fatal": expected one of error, warning, info`,

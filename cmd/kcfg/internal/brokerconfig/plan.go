@@ -93,12 +93,13 @@ func (s *Client) currentValues(ctx context.Context, entity Entity) ([]Entry, err
 	return current, err
 }
 
-// useSynonyms corrects what a single broker describes as its own values. It resolves a value such as ${file:...}, and
-// gives log.retention.hours the source of log.retention.ms. The first synonym with the key's own name has neither fault.
+// useSynonyms corrects what a single broker describes for a key. It resolves a value such as ${file:...}, and while
+// log.retention.ms is set, it gives log.retention.hours the default value and that key's source. The first synonym with
+// the key's own name has what was written.
 func useSynonyms(entries []Entry, configs []kmsg.DescribeConfigsResponseResourceConfig) {
 	for _, c := range configs {
 		at := slices.IndexFunc(entries, func(e Entry) bool { return e.Key == c.Name })
-		if at < 0 || c.Source != kmsg.ConfigSourceDynamicBrokerConfig || len(c.ConfigSynonyms) == 0 || c.ConfigSynonyms[0].Source != c.Source {
+		if at < 0 || len(c.ConfigSynonyms) == 0 || c.ConfigSynonyms[0].Source != c.Source {
 			continue // Kafka lists the effective synonym first, but other services may list only defaults
 		}
 		e := &entries[at]

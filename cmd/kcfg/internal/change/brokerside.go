@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"reflect"
@@ -26,7 +27,7 @@ func (r *AlterBrokerSide) prepare(ctx context.Context, s *Session, o *Options) (
 	ctx, cancel := s.Timeout.WithDeadline(ctx)
 	defer cancel()
 	brokers := s.BrokerConfigs()
-	c, err := r.plan(ctx, brokers, o)
+	c, err := r.plan(ctx, s, brokers, o)
 	if err != nil {
 		return nil, err
 	}
@@ -34,10 +35,10 @@ func (r *AlterBrokerSide) prepare(ctx context.Context, s *Session, o *Options) (
 	c.validate = func(ctx context.Context) error { return r.Write(ctx, brokers, true) }
 	c.write = func(ctx context.Context) error {
 		if !o.SkipsPrompt() { // the operator may have taken hours to answer
-			switch now, err := r.plan(ctx, brokers.WithoutWarnings(), o); {
+			switch now, err := r.plan(ctx, s, brokers.WithoutWarnings(), o); {
 			case err != nil:
 				return err
-			case o.check(now) != nil || !reflect.DeepEqual(now.Quotas.Changes, c.Quotas.Changes):
+			case o.check(now) != nil || !reflect.DeepEqual(now.BrokerSide.Changes, c.BrokerSide.Changes):
 				return errOutdatedPlan
 			}
 		}
@@ -47,11 +48,11 @@ func (r *AlterBrokerSide) prepare(ctx context.Context, s *Session, o *Options) (
 }
 
 // plan reads the current values, and runs the guards.
-func (r *AlterBrokerSide) plan(ctx context.Context, brokers *brokerconfig.Client, o *Options) (c *Change, err error) {
+func (r *AlterBrokerSide) plan(ctx context.Context, s *Session, brokers *brokerconfig.Client, o *Options) (c *Change, err error) {
 	c = &Change{State: new(State), ID: -1, IsOnlyBrokerSide: true}
-	c.State.Header.Cluster = brokers.Brokers.Cluster
+	c.State.Header.Cluster = s.Brokers.Cluster
 	showsValues := !o.Quiet || o.DryRun || o.ShowsPlanLast
-	if c.Quotas, err = planAndCount(ctx, brokers, &r.Alteration, nil, showsValues, o); err != nil {
+	if c.BrokerSide, err = s.planAndCount(ctx, brokers, &r.Alteration, nil, showsValues, o); err != nil {
 		return nil, err
 	}
 	c.Findings, err = r.Check(ctx, brokers, o.Force)
@@ -59,12 +60,15 @@ func (r *AlterBrokerSide) plan(ctx context.Context, brokers *brokerconfig.Client
 }
 
 // planAndCount plans a broker-side change. If the options set a limit, it also counts the clients that the change affects.
-func planAndCount(
+func (s *Session) planAndCount(
 	ctx context.Context, brokers *brokerconfig.Client, alt *brokerconfig.Alteration, overrideKeys []string, showsValues bool, o *Options,
 ) (p brokerconfig.Plan, err error) {
 	clients := 0
 	if o.MaxClients >= 0 {
-		if clients, err = alt.CountClients(ctx, brokers, overrideKeys); err != nil {
+		switch clients, err = alt.CountClients(ctx, brokers, overrideKeys); {
+		case err != nil && o.DryRun: // Run fails once it has shown the plan
+			s.dryRunErr = cmp.Or(s.dryRunErr, CountError(err))
+		case err != nil:
 			return p, CountError(err)
 		}
 	}
@@ -86,7 +90,7 @@ func (r *Alter) planQuotas(ctx context.Context, s *Session, o *Options, override
 	if r.skipsQuotas(overridesErr) {
 		return p, overridesErr
 	}
-	if p, err = planAndCount(ctx, s.BrokerConfigs(), &r.Quotas, r.Keys(), true, o); err != nil {
+	if p, err = s.planAndCount(ctx, s.BrokerConfigs(), &r.Quotas, r.Keys(), true, o); err != nil {
 		return p, err
 	}
 	return p, errors.Join(overridesErr, r.Quotas.Write(ctx, s.BrokerConfigs(), true))

@@ -35,7 +35,7 @@ func (p *planView) brokerSideTable(t *output.Table) {
 
 // printBrokerSideDone ends the output of a change that has no overrides. With likeKafka, no plan was shown.
 func (p *planView) printBrokerSideDone(t *output.Table, likeKafka bool) {
-	planned := &p.planned.Quotas
+	planned := &p.planned.BrokerSide
 	if likeKafka {
 		p.printFindings(t, false)
 	}

@@ -205,3 +205,17 @@ func TestAlterBlocksOneAddressWithAQuotaOfZero(t *testing.T) {
 		assert.Equal(fx, exitUsage, fx.runLine("alter -y --ip-defaults --set connection_creation_rate=0").code)
 	})
 }
+
+func TestADryRunOfQuotasPrintsThePlanIfMaxClientsFails(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const line = "alter --user alice --set producer_byte_rate=777 --max-clients 0 --dry-run"
+		uncounted := fx.runLine(line)
+		fx.mustRunLine("setup")
+		fx.produceReports(newReport("one", nil))
+		for _, r := range []runResult{uncounted, fx.runLine(line)} {
+			assert.Equal(fx, exitFailed, r.code)
+			assert.Contains(fx, r.out, "777")
+			assert.Contains(fx, r.err, "--max-clients")
+		}
+	})
+}

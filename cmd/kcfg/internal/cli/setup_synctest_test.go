@@ -44,6 +44,9 @@ func TestSetupRejectsAnIntervalThatWouldOverloadBrokers(t *testing.T) {
 		assert.Equal(t, exitOK, r.code)
 		assert.Contains(t, r.err, "the regular syncs of 60 clients will open up to 17 connections per second")
 		assert.Contains(t, r.err, "docs/compatibility.md#load-on-the-cluster")
+		r = fx.run("setup", "--interval", "5s", "--force", "connection-rate")
+		assert.Equal(t, exitOK, r.code)
+		assert.Contains(t, r.err, "Bypassed the guard connection-rate")
 	})
 }
 

@@ -63,7 +63,7 @@ func TestAWatchDoesNotCreditACanaryWithTheClientsOutsideIt(t *testing.T) {
 		time.Sleep(time.Minute)
 		fx.mustRunLine("alter --user alice --set acks=1 -y")
 		r := fx.assertExit("alter --user alice --set acks=all --percent 30 -y --watch", exitTimedOut, "no client has applied it")
-		assert.Contains(fx, r.out, "applied by 1 of 2 clients; 1 idle")
+		assert.Contains(fx, r.out, "applied by 0 of 1 client; 1 idle")
 	})
 }
 

@@ -65,6 +65,7 @@ func TestRetentionResetStopsOnlyAChangeThatShortensTheRetention(t *testing.T) {
 		"no limit":                   {old, []config{has("log.retention.hours", "-1", static)}, defaults, "log.retention.ms=-1"},
 		"masked hours":               {old, masked("log.retention.hours", "720"), deletion, "replace the deletion with --set log.retention.ms=2592000000"},
 		"masked minutes":             {old, masked("log.retention.minutes", "43200 "), deletion, "log.retention.ms=2592000000"},
+		"masked by a variable":       {old, masked("log.retention.hours", "${env:HOURS}"), deletion, "log.retention.ms=-1"},
 		"masked hours that are few":  {old, masked("log.retention.hours", "24"), deletion, ""},
 		"unreadable":                 {old, nil, defaults, "could not check"},
 	} {

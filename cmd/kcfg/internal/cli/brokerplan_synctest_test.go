@@ -54,7 +54,7 @@ func TestABrokerSideChangeShowsAPlanAndAsks(t *testing.T) {
 func TestBrokerSideGuardsRunAgainAfterTheAnswer(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		l := withFeature(fx, eligibleLeaders, 1)
-		r := fx.runInteractive(&answerAfter{strings.NewReader("yes\nyes\n"), func() { l.takeOffline("orders") }}, "alter", "--topic", "orders", "--set", "min.insync.replicas=1")
+		r := fx.runInteractive(&answerAfter{strings.NewReader(strings.Repeat("yes\n", 2)), func() { l.takeOffline("orders") }}, "alter", "--topic", "orders", "--set", "min.insync.replicas=1")
 		assert.Equal(fx, exitFailed, r.code)
 		assert.Contains(fx, r.out, "Blocked unless you add --force offline-partition")
 		assert.Zero(fx, l.changes)
@@ -63,7 +63,7 @@ func TestBrokerSideGuardsRunAgainAfterTheAnswer(t *testing.T) {
 
 func TestAValueThatChangesAtThePromptIsPlannedAgain(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		in := &answerAfter{strings.NewReader("yes\nyes\n"), func() { fx.mustRunLine("alter --topic orders --set retention.ms=888 -y") }}
+		in := &answerAfter{strings.NewReader(strings.Repeat("yes\n", 2)), func() { fx.mustRunLine("alter --topic orders --set retention.ms=888 -y") }}
 		r := fx.runInteractive(in, "alter", "--topic", "orders", "--set", "retention.ms=777")
 		assert.Equal(fx, exitOK, r.code, r.err)
 		assert.Equal(fx, 2, strings.Count(r.err, "Apply this change?"))

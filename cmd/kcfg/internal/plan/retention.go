@@ -90,8 +90,8 @@ func valuesByLevel(broker kmsg.DescribeConfigsResponseResource, key string) map[
 	return values
 }
 
-// staticRetention returns the milliseconds of log.retention.minutes or else log.retention.hours, or -1 for no limit. It
-// returns 0 if the broker lists neither.
+// staticRetention returns the milliseconds of log.retention.minutes or else log.retention.hours, or -1 for no limit or
+// a value that is not a number. It returns 0 if the broker lists neither.
 //
 // While log.retention.ms is set dynamically, a broker describes both keys with their defaults. Only the synonyms, which
 // are in order of precedence, still have the values from its properties file.
@@ -108,10 +108,14 @@ func staticRetention(broker kmsg.DescribeConfigsResponseResource) int64 {
 		unit time.Duration
 	}{{"log.retention.minutes", time.Minute}, {"log.retention.hours", time.Hour}} {
 		for _, v := range values {
-			// A synonym keeps the trailing spaces of the file.
-			if n, err := strconv.ParseInt(strings.TrimSpace(orEmpty(v.Value)), 10, 32); v.Name == setting.key && err == nil {
-				return max(-1, n*setting.unit.Milliseconds())
+			if v.Name != setting.key || v.Value == nil {
+				continue
 			}
+			n, err := strconv.ParseInt(strings.TrimSpace(*v.Value), 10, 32) // a synonym keeps the trailing spaces of the file
+			if err != nil {
+				return -1
+			}
+			return max(-1, n*setting.unit.Milliseconds())
 		}
 	}
 	return 0

@@ -54,35 +54,22 @@ func WorkloadOf(r *pushconfig.Report) Workload {
 // stoppedAmong returns the newest of the closed reports for each workload, kind and client ID, unless one of clients has
 // taken its place.
 func stoppedAmong(closed, clients []admin.ClientReport) (stopped []admin.ClientReport) {
-	if len(closed) == 0 {
-		return nil
-	}
 	type role struct {
 		workload Workload
 		kind     pushconfig.Kind
 		clientID string
 	}
 	newest := make(map[role]*admin.ClientReport)
-	programs := make(map[Program]bool) // saves naming every application
-	for i := range closed {
-		r := &closed[i]
-		key := role{WorkloadOf(&r.Report), r.Kind, withoutHost(ClientName(&r.Report), &r.Report)}
-		if newest[key] == nil || r.At.After(newest[key].At) {
-			newest[key] = r
-		}
-		programs[key.workload.program] = true
-	}
-	siblings := make(map[Workload][]*admin.ClientReport)
-	for i := range clients {
-		if c := &clients[i]; programs[ProgramOf(&c.Report)] {
-			workload := WorkloadOf(&c.Report)
-			siblings[workload] = append(siblings[workload], c)
+	for workload, reports := range unreplaced(closed, clients) {
+		for _, r := range reports {
+			key := role{workload, r.Kind, stableID(&r.Report)}
+			if newest[key] == nil || r.At.After(newest[key].At) {
+				newest[key] = r
+			}
 		}
 	}
-	for key, r := range newest {
-		if !slices.ContainsFunc(siblings[key.workload], func(c *admin.ClientReport) bool { return takesPlace(c, r) }) {
-			stopped = append(stopped, *r)
-		}
+	for _, r := range newest {
+		stopped = append(stopped, *r)
 	}
 	slices.SortFunc(stopped, func(a, b admin.ClientReport) int {
 		return cmp.Or(cmp.Compare(a.ClientID, b.ClientID), cmp.Compare(a.Instance, b.Instance))
@@ -90,13 +77,38 @@ func stoppedAmong(closed, clients []admin.ClientReport) (stopped []admin.ClientR
 	return stopped
 }
 
+// unreplaced returns the closed reports whose place no client has taken, by workload.
+func unreplaced(closed, clients []admin.ClientReport) map[Workload][]*admin.ClientReport {
+	left := make(map[Workload][]*admin.ClientReport)
+	counts := make(map[Program]int) // of the reports in left; naming every client would be slow
+	for i := range closed {
+		workload := WorkloadOf(&closed[i].Report)
+		left[workload] = append(left[workload], &closed[i])
+		counts[workload.program]++
+	}
+	for i := range clients {
+		c := &clients[i]
+		if len(closed) == 0 || counts[ProgramOf(&c.Report)] == 0 {
+			continue
+		}
+		workload := WorkloadOf(&c.Report)
+		before := len(left[workload])
+		left[workload] = slices.DeleteFunc(left[workload], func(r *admin.ClientReport) bool { return takesPlace(c, r) })
+		counts[workload.program] -= before - len(left[workload])
+	}
+	return left
+}
+
+// stableID returns the client ID without the host's name.
+func stableID(r *pushconfig.Report) string { return withoutHost(ClientName(r), r) }
+
 // takesPlace reports whether a client makes a closed report of its workload obsolete. A client that started later can
 // have another kind, because a deployment may have changed that. A client that no longer runs hides only older reports, so
 // a run that was killed does not hide the next one.
 func takesPlace(c, closed *admin.ClientReport) bool {
 	switch hasKind := c.Kind.Has(closed.Kind); {
 	case c.Closed:
-		return hasKind && !closed.At.After(c.At) && withoutHost(c.ClientID, &c.Report) == withoutHost(closed.ClientID, &closed.Report)
+		return hasKind && !closed.At.After(c.At) && stableID(&c.Report) == stableID(&closed.Report)
 	case c.Silent && closed.At.After(c.At):
 		return false
 	default:

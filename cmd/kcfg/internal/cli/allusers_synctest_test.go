@@ -441,11 +441,9 @@ func TestACanaryForAllUsersMustHaveAClient(t *testing.T) {
 
 		time.Sleep(3 * time.Minute)
 		fx.produceReports(reportIn(8, "bob"))
-		for _, line := range []string{"status --watch", "status --watch --user alice", canaryForAll + "50 --watch"} {
-			r := fx.runLine(line)
-			assert.Equal(fx, exitFailed, r.code, line)
-			assert.Contains(fx, r.err, "no client to watch", line)
-		}
+		fx.assertExit("status --watch", exitFailed, "no client to watch")
+		fx.assertExit("status --watch --user alice", exitFailed, "no client to watch")
+		fx.assertExit(canaryForAll+"50 --watch", exitTimedOut, "no client to watch") // it stores a new count
 		fx.mustRunLine("status --watch --user bob")
 	})
 }

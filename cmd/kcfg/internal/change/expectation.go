@@ -9,6 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
@@ -187,6 +189,9 @@ type uptake struct {
 	needsResume bool                          // the command fails during a suspension
 
 	hasApplied bool
+	// A bystander is a live consumer that has accepted a permanent value for its records, but may never produce one. Every
+	// other client that should get a new value is a tester.
+	hasBystander, hasTester bool
 	// isSilent has the instances that should get a new value, and were live at some read. It keeps a silent client
 	// whose report has expired since.
 	isSilent map[string]bool
@@ -245,6 +250,11 @@ func (u *uptake) note(clients []*fleet.Client) {
 				u.isSilent[c.Instance] = c.Silent
 			}
 			u.hasApplied = u.hasApplied || !c.Silent && k.State == pushconfig.Applied
+			if dynconfig.CarriedBy(k.Key, kmsg.Produce) && !c.Kind.Has(pushconfig.Producer) && !k.InTrial {
+				u.hasBystander = u.hasBystander || !c.Silent && k.State == fleet.Idle
+			} else {
+				u.hasTester = true
+			}
 		}
 	}
 }
@@ -258,7 +268,7 @@ func (u *uptake) check(isSuspended bool) error {
 	case len(silent) > 0:
 		return fmt.Errorf(`%w, but %s fell silent during the watch, such as instance %s; `+
 			`check the application, and run "kcfg undo" if the change has stopped it`, ErrUnproven, output.Plural(len(silent), "client"), output.Quote(silent[0]))
-	case u.needsClient && !u.hasApplied:
+	case u.needsClient && !u.hasApplied && (u.hasTester || !u.hasBystander):
 		return fmt.Errorf(`%w, but no client has applied it, so it is untested; run "kcfg status" after a client has sent a request that uses it`, ErrUnproven)
 	}
 	return nil

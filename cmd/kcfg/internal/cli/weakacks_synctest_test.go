@@ -39,6 +39,26 @@ func TestAnOverrideFixesWeakAcksBeforeTheFirstRecord(t *testing.T) {
 	}
 }
 
+func TestAWatchWaitsForNoRecordOfAConsumer(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		const alter = "alter --client-id orders --set acks=all -y --watch"
+		start := func(opts ...kgo.Opt) {
+			require.NoError(fx, fx.newLeaderAckProducer(opts...).Ping(fx.Context()))
+			time.Sleep(5 * time.Second)
+		}
+		fx.mustRunLine("setup --interval 1m")
+		start(kgo.ConsumeTopics("payments"))
+		fx.assertExit(alter+" --for 1h", exitTimedOut, "no client has applied it") // a trial is there to test the value
+		fx.mustRunLine("undo LAST -y --watch")
+		time.Sleep(2 * time.Minute)
+		assert.Contains(fx, fx.mustRunLine(alter), "applied by 0 of 1 client; 1 idle")
+
+		fx.mustRunLine("undo LAST -y --watch")
+		start()
+		fx.assertExit(alter, exitTimedOut, "no client has applied it")
+	})
+}
+
 func TestAConsumerThatCannotRaiseItsAcksFailsTheCheckButNoRollout(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")

@@ -422,3 +422,16 @@ func TestConfirmNotesATrialThatBeganWithoutClients(t *testing.T) {
 		assert.Contains(p, p.mustRunLine(confirmYes), "No client was running when the trial of acks for user alice began")
 	})
 }
+
+func TestAnUnchangedFileLeavesATrialWithoutACount(t *testing.T) {
+	withPods(t, []decile{0, 1}, func(p *pods) {
+		file := p.writeTempFile(fmt.Sprintf(canaryOfHalfFile, ", until: 2000-01-01T02:00:00Z"))
+		p.mustRunLine("apply -y " + file)
+		p.writeEdit(admin.AlterEdit(admin.Alteration{
+			Entity: dynconfig.User("alice"), Set: map[string]string{"acks": "all"}, Percent: 50, Until: time.Now().Add(time.Hour),
+		}))
+		hesitate := slowReader{func() { p.live(time.Minute) }, strings.NewReader("yes\n")}
+		require.Equal(p, exitOK, p.runInteractive(hesitate, "apply", file).code)
+		assert.Contains(p, p.mustRunLine(confirmYes), "Warning: no count of clients is stored")
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -167,4 +168,10 @@ func TestACLsLetsEveryoneDescribeTheTopicsThatItMakesVisible(t *testing.T) {
 		out := fx.mustRunLine("acls --application * --if-no-acl allow --apply")
 		assert.Regexp(fx, `(?s)User:\* +DESCRIBE_CONFIGS +TOPIC +_kcfg_clients.*User:\* +DESCRIBE_CONFIGS +TOPIC +_kcfg_dynamic_configs`, out)
 	})
+}
+
+func TestAnACLCommandNamesAPrincipalWithUnprintableCharacters(t *testing.T) {
+	const principal = "User:CN=a\u3000b's"
+	out := mustRun(t, "acls", "--application", principal, "--if-no-acl", "deny")
+	assert.Contains(t, paste(t, regexp.MustCompile(`(?m)^kafka-acls.*`).FindString(out)), principal)
 }

@@ -370,3 +370,50 @@ func TestApplyRemovesAFailingValueDespiteAnUndoOrAColleague(t *testing.T) {
 		fx.mustRunLine(replace)
 	})
 }
+
+func TestApplyNamesTheOwnedOverridesThatItKeeps(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup")
+		fx.produceReports(producerReport("one", nil))
+		fx.mustRunLine("alter --user alice --set fetch.min.bytes=2" + unguarded + " --force refused-by-all")
+		fx.mustRunLine("alter --user bob --set acks=all" + unguarded)
+		apply := "apply -y " + fx.writeTempFile("users: [alice]\n"+acksAllFile)
+		for _, line := range []string{apply, apply, apply + " -o json"} {
+			out := fx.mustRunLine(line)
+			assert.Regexp(fx, "fetch.min.bytes for user alice stays.*--prune removes it", out)
+			assert.NotContains(fx, out, "bob")
+		}
+		assert.NotContains(fx, fx.mustRunLine(apply+" --prune"), "stays")
+
+		many := acksAllFile
+		for i := range 21 {
+			many += fmt.Sprintf("- {user: alice, clientId: job%d, key: acks, value: all}\n", i)
+		}
+		fx.mustRunLine("apply " + fx.writeTempFile(many) + unguarded)
+		assert.Contains(fx, fx.mustRunLine(apply), "1 other override;")
+	})
+}
+
+func TestApplyGuardsShortTrialsUnlistedUsersAndSuspendedExports(t *testing.T) {
+	withCanary(t, "--for 5m", func(fx *fixture, report func()) {
+		apply := func(file string) string { return "apply -y --prune " + fx.writeTempFile(file) }
+		time.Sleep(3 * time.Minute)
+		report()
+		export := fx.exportedYAML()
+		fx.mustRunLine(apply(export) + " --reason unchanged") // its trial has a minute left
+		fx.mustRunLine(apply(strings.Replace(export, "percent: 50", "percent: 40", 1)))
+		fx.assertRefused(apply(export), exitFailed, "add --force short-trial,silent-client\n")
+
+		fx.mustRunLine("alter --user bob --set fetch.min.bytes=2" + unguarded)
+		fx.mustRunLine(apply(emptyFileOfAlice))
+		fx.assertRefused(apply(acksAllFile), exitFailed, "add --force unlisted-user\n")
+
+		fx.mustRunLine(setAcksAll + " -y")
+		fx.mustRunLine("suspend -y")
+		export = fx.runLine(exportOverrides).out
+		fx.mustRunLine("alter --user alice --delete acks -y")
+		fx.mustRunLine(apply(export) + " --dry-run") // the cluster is suspended too
+		fx.mustRunLine("resume -y")
+		fx.assertRefused(apply(export), exitFailed, "add --force suspended-file\n")
+	})
+}

@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,9 +11,11 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
@@ -305,5 +308,285 @@ func TestCheckTruncatesTablesAndKeepsJUnitNamesUnique(t *testing.T) {
 		tests := regexp.MustCompile(`<testcase [^>]*`).FindAllString(fx.mustRun("check", "-o", formatJUnit), -1)
 		assert.Greater(t, len(tests), maxRows)
 		assert.Len(t, slices.Compact(slices.Sorted(slices.Values(tests))), len(tests))
+	})
+}
+
+func TestCheckCountsSilentViolatorsAndStillFails(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(producerReport("killed-1", nil), producerReport("killed-2", nil))
+		assert.NotContains(fx, fx.run("check").out, "silent")
+		time.Sleep(3 * time.Minute)
+		fx.produceReports(producerReport("fixed", func(r *pushconfig.Report) {
+			r.Configs = configs("acks", "delivery.timeout.ms=120000", "enable.idempotence=true", "retries=99")
+		}))
+		for format, want := range map[string]string{
+			"table": `(?s)2 of 3 \(2 silent\).*--where "not silent"`,
+			"junit": `\(2 silent\).*--where &#34;not silent&#34;`,
+			"json":  `"silentClients": 2`,
+		} {
+			r := fx.run("check", "-o", format)
+			assert.Equal(fx, exitViolation, r.code)
+			assert.Regexp(fx, want, r.out)
+		}
+		assert.NotContains(fx, fx.mustRun("check", "--where", "not silent"), "silent")
+	})
+}
+
+const (
+	fixJob      = "alter --user alice --client-id job --set acks=all --yes"
+	unfixJob    = "alter --user alice --client-id job --delete acks --yes"
+	forceTarget = " --force unknown-target"
+	unconfirmed = "no client has confirmed the change"
+)
+
+// jobReport returns the closed report of a producer of alice with acks=1. If modify is not nil, it edits the report.
+func jobReport(instance string, modify func(*pushconfig.Report)) pushconfig.Report {
+	return newReport(instance, func(r *pushconfig.Report) {
+		r.ClientID, r.Group, r.Kind, r.Closed = "job", "", pushconfig.Producer, true
+		r.Accepts, r.Limits, r.Configs = []string{"acks"}, pushconfig.Limits{MinAcks: "1"}, configs("client.id=job", "acks=1")
+		if modify != nil {
+			modify(r)
+		}
+	})
+}
+
+// withJob calls fn a second after the job has run.
+func withJob(t *testing.T, modify func(*pushconfig.Report), fn func(*fixture)) {
+	t.Helper()
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --interval 1m")
+		fx.produceReports(jobReport("run-1", modify))
+		time.Sleep(time.Second)
+		fn(fx)
+	})
+}
+
+// assertPrints checks the exit status of a command, and that its output matches a pattern.
+func (fx *fixture) assertPrints(code int, line, pattern string) {
+	fx.Helper()
+	r := fx.runLine(line)
+	assert.Equal(fx, code, r.code, "%s\n%s%s", line, r.out, r.err)
+	assert.Regexp(fx, pattern, r.out+r.err, line)
+}
+
+func TestAJobIsCheckedFixedAndProtectedBetweenItsRuns(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --interval 1m")
+		job := fx.newLeaderAckProducer()
+		require.NoError(fx, job.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+		job.Close()
+		time.Sleep(time.Minute)
+
+		fx.assertPrints(exitViolation, "check", `1 of 1 \(1 stopped, last run 2000-01-01T00:00:00Z\)`)
+		fx.assertPrints(exitOK, "alter --client-id orders --set acks=all --yes --watch --max-clients 0", `orders +2000-01-01T00:00:00Z +acks +1 +all(?s:.*)`+unconfirmed)
+		fx.assertPrints(exitOK, "check", "have run since 1999-12-31T23:56:00Z.\nIt includes the last run of orders")
+		fx.assertPrints(exitFailed, "alter --client-id orders --delete acks --yes", "add --force violation\n")
+		fx.assertPrints(exitOK, "undo LAST --yes --watch", unconfirmed)
+		fx.assertPrints(exitViolation, "check", "durable-writes")
+	}, kfake.ClusterID(t.Name())) // a process leaves one report a minute for each cluster ID
+}
+
+func TestCommandsListAStoppedApplicationForFiveMinutes(t *testing.T) {
+	withJob(t, nil, func(fx *fixture) {
+		time.Sleep(4*time.Minute + 50*time.Second)
+		fx.produceReports(newReport("service", nil))
+		fx.assertPrints(exitOK, "clients", `job .* stopped(?s:.*)1 client, and 1 stopped`)
+		fx.assertPrints(exitOK, "show job", `STATE +stopped`)
+		fx.assertPrints(exitViolation, "check --output junit", `last run 2000-01-01T00:00:00Z`)
+		fx.assertPrints(exitViolation, "check --output json", `"lastRun": "2000-01-01T00:00:00Z"`)
+		assert.NotContains(fx, fx.mustRunLine("drift --from-defaults"), "job")
+		var listed map[string][]struct{ Instance string }
+		require.NoError(fx, json.Unmarshal([]byte(fx.mustRunLine("clients --output json")), &listed))
+		assert.Equal(fx, map[string][]struct{ Instance string }{"clients": {{"service"}}, "stopped": {{"run-1"}}}, listed)
+
+		time.Sleep(10 * time.Second)
+		assert.NotContains(fx, fx.mustRun("clients")+fx.mustRun("check"), "job")
+	})
+}
+
+func TestRemovingAcksAllNeedsAReportOfAProducer(t *testing.T) {
+	isFixed := func(r *pushconfig.Report) { r.Configs = configs("acks") }
+	for name, tt := range map[string]struct {
+		job    func(*pushconfig.Report)
+		target string
+		guard  string
+	}{
+		"weak job":       {nil, "--client-id job", "violation"},
+		"fixed job":      {isFixed, "--client-id job", ""},
+		"other job":      {isFixed, "--client-id other", "unknown-target"},
+		"consumer":       {func(r *pushconfig.Report) { r.Kind, r.Configs = pushconfig.Consumer, nil }, "--client-id job", "unknown-target"},
+		"withheld ID":    {func(r *pushconfig.Report) { r.ClientID, r.Withheld.ClientID = "", "secret" }, "--client-id job", "unknown-target"},
+		"user, weak job": {nil, "", "violation"},
+		"user, fixed":    {isFixed, "", "unknown-target"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withJob(t, tt.job, func(fx *fixture) {
+				alter := "alter --user alice --yes " + tt.target
+				fx.mustRunLine(alter + " --set acks=all" + forceTarget)
+				prune := "apply --prune --yes " + fx.writeTempFile("{version: 1, cluster: kfake, users: [alice], overrides: []}")
+				if tt.guard == "" {
+					fx.mustRunLine(prune)
+					return
+				}
+				for _, removal := range []string{alter + " --delete acks", alter + " --delete acks --for 1h", prune} {
+					fx.assertRefused(removal, exitFailed, "add --force "+tt.guard+"\n")
+				}
+				fx.mustRunLine(prune + " --force " + tt.guard)
+			})
+		})
+	}
+}
+
+func TestRemovingAcksAllOfAnUnknownJobIsFreeAsARollbackOrBelowTheUsersOverride(t *testing.T) {
+	for _, steps := range [][]string{{"undo LAST --yes"}, {"suspend --yes", unfixJob}, {"alter --user alice --set acks=all --yes" + forceTarget, unfixJob}} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			for _, line := range append([]string{fixJob + forceTarget}, steps...) {
+				fx.mustRunLine(line)
+			}
+		})
+	}
+}
+
+func TestAViolationOfOneUserDoesNotExcuseThePruneOfAnother(t *testing.T) {
+	withJob(t, nil, func(fx *fixture) {
+		fx.mustRunLine("alter --user alice --set acks=all --yes")
+		fx.mustRunLine("alter --user bob --set acks=all --yes" + forceTarget)
+		file := fx.writeTempFile("{version: 1, cluster: kfake, users: [alice, bob], overrides: []}")
+		fx.assertPrints(exitFailed, "apply --prune --yes --force violation "+file, "unknown-target: a job of user bob")
+	})
+}
+
+func TestAStoppedApplicationCountsForTheViolationAfterATrial(t *testing.T) {
+	withJob(t, nil, func(fx *fixture) {
+		fx.mustRunLine(fixJob)
+		file := fx.writeTempFile("{version: 1, cluster: kfake, overrides: [{user: alice, clientId: job, key: acks, trial: {value: all, until: 2000-01-02T00:00:00Z}}]}")
+		fx.assertPrints(exitFailed, "apply --yes "+file, "violation: for 1 client, from 2000-01-02")
+	})
+}
+
+func TestAStoppedApplicationSuppliesTheUserOnlyWithoutARunningClient(t *testing.T) {
+	withJob(t, nil, func(fx *fixture) {
+		const plan = "alter --client-id job --set acks=all --yes --dry-run"
+		fx.assertPrints(exitOK, plan, "user alice")
+		fx.produceReports(jobReport("service", func(r *pushconfig.Report) { r.User, r.Closed = "bob", false }))
+		fx.assertPrints(exitOK, plan, "user bob")
+	})
+}
+
+func TestAStoppedProducerLiftsRefusedByAll(t *testing.T) {
+	withJob(t, nil, func(fx *fixture) {
+		fx.produceReports(newReport("consumer", nil), newReport("other", func(r *pushconfig.Report) { r.User = "bob" }))
+		fx.assertPrints(exitFailed, "alter --user bob --set acks=all --yes", "refused-by-all")
+		fx.assertPrints(exitOK, "alter --user alice --set acks=all --yes --watch", unconfirmed)
+	})
+}
+
+func TestAStoppedApplicationIsNoEvidenceForATrial(t *testing.T) {
+	withJob(t, nil, func(fx *fixture) {
+		fx.assertPrints(exitTimedOut, fixJob+" --for 1h --watch", "the change is stored, but there is no client to watch")
+		time.Sleep(2 * time.Minute)
+		fx.produceReports(jobReport("run-2", func(r *pushconfig.Report) {
+			r.Overrides = []pushconfig.Override{{Key: "acks", Entity: "client-id", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1"}}
+		}))
+		fx.assertPrints(exitFailed, "confirm --client-id job --yes", "add --force untested-trial\n")
+	})
+}
+
+func TestAnOverrideFixesWeakAcksBeforeTheFirstRecord(t *testing.T) {
+	for name, opts := range map[string][]kgo.Opt{"producer": nil, "consumer": {kgo.ConsumeTopics("payments")}} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(fx *fixture) {
+				start := func() {
+					require.NoError(fx, fx.newLeaderAckProducer(opts...).Ping(fx.Context()))
+					time.Sleep(5 * time.Second)
+				}
+				fx.mustRunLine("setup --interval 1m")
+				start()
+				assert.Contains(fx, fx.runLine("check").out, "error: durable-writes")
+				assert.Regexp(fx, `acks +1 +all +applied`, fx.mustRunLine("alter --client-id orders --set acks=all -y"))
+				fx.assertExit("check", exitViolation, "") // the client has yet to poll
+				assert.Contains(fx, fx.mustRunLine("status --watch"), "1 idle")
+				fx.mustRunLine("check")
+
+				start()
+				assert.Contains(fx, fx.mustRunLine("check"), "of 2 clients")
+				fx.assertExit("alter --client-id orders --delete acks -y", exitFailed, "--force violation")
+				fx.mustRunLine("undo LAST -y --watch")
+				fx.assertExit("check", exitViolation, "")
+			})
+		})
+	}
+}
+
+func TestAConsumerThatCannotRaiseItsAcksFailsTheCheckButNoRollout(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("a", func(r *pushconfig.Report) { r.Configs = configs("acks=1") }))
+		assert.Regexp(fx, `orders +consumer +acks +1 +application`, fx.runLine("drift --from-defaults").out)
+		assert.Regexp(fx, `acks +1 +1 +not applicable .*does not accept`, fx.mustRunLine("alter --user alice --set acks=all -y --force refused-by-all"))
+		fx.mustRunLine("status")
+		fx.assertExit("check", exitViolation, "")
+	})
+}
+
+func TestWithheldNamesAreExplainedAndDoNotMerge(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		for program, timeout := range map[string]string{"orders": "10000", "billing": "20000"} {
+			fx.produceReports(newReport(program+"-1", func(r *pushconfig.Report) {
+				r.ClientID = ""
+				r.Group = ""
+				r.Application = program + "@v1.0.0"
+				r.Configs = configs("session.timeout.ms=" + timeout)
+				r.Withheld = pushconfig.Withheld{ClientID: "a token", Group: "\x1b" + strings.Repeat("x", 500), Host: "ignored"}
+			}))
+		}
+		for _, command := range []string{"clients", "show"} {
+			out := fx.mustRun(command)
+			assert.Contains(t, out, "withheld: a token")
+			assert.Contains(t, out, `withheld: \x1b`+strings.Repeat("x", 124)+"...") // cut to 128 bytes, including ESC and "..."
+			assert.NotContains(t, out, "ignored")
+		}
+		out := fx.run("check").out
+		assert.Contains(t, out, "withheld (orders): a token")
+		assert.Contains(t, out, "2 of 2 applications")
+		assert.Equal(t, "No differences found.\n", fx.mustRun("drift"))
+		assert.Contains(t, fx.mustRun("drift", "--from-defaults", "--by", "client-id"), "withheld (orders-1): a token")
+	})
+}
+
+func TestUnlistedKeysCauseNoViolationAndNoDrift(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		report := func(partial bool, values ...string) {
+			fx.produceReports(newReport("1", func(r *pushconfig.Report) {
+				r.Kind = pushconfig.Producer
+				r.Partial = partial
+				r.Configs = configs(values...)
+			}))
+		}
+		saved := filepath.Join(t.TempDir(), "saved.json")
+		save := func() {
+			require.NoError(t, os.WriteFile(saved, []byte(fx.mustRun("clients", "-o", "json")), 0o600))
+		}
+		drift := func() string { return fx.run("drift", "--against", saved).out }
+
+		report(false, "acks=1", "enable.idempotence=false")
+		save()
+		report(false, "enable.idempotence=false")
+		assert.Contains(t, drift(), "acks")
+		assert.Contains(t, fx.run("check").out, "no-duplicates")
+
+		report(true, "enable.idempotence=false")
+		assert.NotContains(t, drift(), "acks")
+		assert.Regexp(t, "^[^\n]*durable-writes has no verdict without acks", fx.run("check").out, "no-duplicates is not violated")
+		assert.Contains(t, fx.mustRun("show"), "allow-list")
+
+		save()
+		report(false, "acks=1", "enable.idempotence=true")
+		assert.NotContains(t, drift(), "acks")
+		assert.Contains(t, drift(), "enable.idempotence false -> true")
 	})
 }

@@ -50,3 +50,62 @@ func TestDescribeWarnsSoonIfItCannotReadSCRAMCredentials(t *testing.T) {
 		})
 	}
 }
+
+func TestDescribeWorksWithoutTheQuotaAPI(t *testing.T) {
+	for _, offered := range []bool{false, true} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRun("setup")
+			fx.produceReports(newReport("one", nil))
+			require.Equal(t, exitOK, fx.runLine(alterHeartbeat).code)
+			want := fx.mustRun("describe", "--entity-type", "users")
+			if offered {
+				intercept(fx, kmsg.DescribeClientQuotas, func(r *kmsg.DescribeClientQuotasRequest) kmsg.Response {
+					return &kmsg.DescribeClientQuotasResponse{Version: r.Version, ErrorCode: kerr.UnsupportedVersion.Code}
+				})
+			} else {
+				fx.disableRequest(kmsg.DescribeClientQuotas)
+			}
+			r := fx.runLine("describe --entity-type users")
+			assert.Equal(t, exitOK, r.code, r.err)
+			assert.Equal(t, want, r.out)
+			assert.Contains(t, r.err, "quotas are not shown")
+			assert.Equal(t, exitFailed, fx.runLine("describe --entity-type ips").code)
+		})
+	}
+}
+
+func TestTheFormOfKafkaConfigsDescribesOwnValuesAsKeyAndValue(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("--alter --user User:User:alice --add-config producer_byte_rate=7")
+		assert.Contains(fx, fx.mustRunLine("--describe --entity-type users --all"), "Configs for user User:alice are:\n  producer_byte_rate=7 ")
+		fx.showConfigs(time.Hour, topicValue("retention.ms", "5"), describedConfig{Name: "segment.ms", Value: new("6"), Source: kmsg.ConfigSourceStaticBrokerConfig})
+		const own = "Configs for topic orders are:\n  retention.ms=5 sensitive=false\n"
+		assert.Equal(fx, own, fx.mustRunLine("--describe --topic orders"))
+		assert.Equal(fx, own+"  segment.ms=6 sensitive=false\n", fx.mustRunLine("--describe --topic orders --all"))
+	})
+}
+
+func TestDescribeDoesNotTakeAStartingBrokerForAnEmptyCluster(t *testing.T) {
+	for _, entityType := range []string{"topics", "groups"} {
+		withCluster(t, func(fx *fixture) {
+			answerAsStarting(fx.kfake, 2, 2)
+			r := fx.run("describe", "--entity-type", entityType)
+			assert.Equal(fx, exitFailed, r.code, entityType)
+			assert.Contains(fx, r.err, "still starting", entityType)
+		})
+	}
+}
+
+func TestDescribeWarnsOfAMissingOverridesTopicInEveryFormat(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("describe --user alice -o json")
+		fx.dropTopic("_kcfg_dynamic_configs")
+		assert.Contains(fx, fx.mustRunLine("describe --user alice"), "overrides topic was not found")
+		for _, format := range []string{"json", "yaml"} {
+			r := fx.runLine("describe --user alice -o " + format)
+			assert.Equal(fx, exitOK, r.code)
+			assert.Contains(fx, r.err, "overrides topic was not found")
+		}
+	})
+}

@@ -4,6 +4,9 @@ package cli
 
 import (
 	"encoding/json"
+	"fmt"
+	"os"
+	"os/user"
 	"regexp"
 	"testing"
 	"time"
@@ -62,5 +65,21 @@ func TestHistoryKeepsAPermanentValueThatWasSetWithAnUndoneTrial(t *testing.T) {
 		assert.Contains(fx, fx.mustRunLine("undo LAST -y"), "reverts change 2")
 		assert.Empty(fx, fx.storedValues())
 		fx.assertExit("undo --dry-run", exitFailed, "no change of yours")
+	})
+}
+
+func TestHistoryNamesTheOSUserOfAnAnonymousConnection(t *testing.T) {
+	name := fmt.Sprint("uid-", os.Getuid())
+	if local, err := user.Current(); err == nil {
+		name = local.Username
+	}
+	host, err := os.Hostname()
+	require.NoError(t, err)
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.produceReports(newReport("one", nil))
+		r := fx.runAs("", splitArgs(alterHeartbeat)...)
+		require.Equal(fx, exitOK, r.code, r.err)
+		assert.Contains(fx, fx.mustRun("history", "--output", "json"), fmt.Sprintf("%q", name+"@"+host))
 	})
 }

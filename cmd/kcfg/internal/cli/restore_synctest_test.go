@@ -3,6 +3,7 @@
 package cli
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -385,4 +387,96 @@ func TestTheAdviceForACompetingTrialEndsOnlyThatTrial(t *testing.T) {
 			fx.mustRunLine(competing)
 		})
 	}
+}
+
+func TestRestoreOfBothLostTopicsAdvisesToRemoveMaxClients(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		line := countingCommands["restore"](fx) + " --yes"
+		fx.dropTopic("_kcfg_clients")
+		r := fx.runLine(line + " --max-clients 5")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.err, "to proceed without a limit, remove --max-clients\n")
+		assert.Equal(fx, exitOK, fx.runLine(line).code)
+	})
+}
+
+func TestRestoreSeesAnOverrideInUseOnADistantCluster(t *testing.T) {
+	withDistantClients(t, true, func(distant *fixture) {
+		r := distant.runLine("restore --yes --interval 5m " + distant.writeTempFile(emptyBackup))
+		assert.Contains(t, r.err, "add --force lost-overrides")
+	})
+}
+
+// An export repeats the reason of one change for each of its overrides.
+func TestRestoreReadsALargeExport(t *testing.T) {
+	const exportLine = "describe --entity-type overrides --output yaml"
+	file := "version: 1\ncluster: kfake\noverrides:\n"
+	for i := range 400 {
+		file += fmt.Sprintf("- {user: u%d, key: acks, value: all}\n", i)
+	}
+	var export string
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRun("apply", fx.writeTempFile(file), "--yes", "--force", "unknown-target", "--reason", strings.Repeat("\u00a0ab", 3700))
+		export = fx.mustRunLine(exportLine)
+	})
+	require.Greater(t, len(export), 16<<20)
+	withCluster(t, func(fx *fixture) {
+		r := fx.run("restore", fx.writeTempFile(export), "--yes")
+		require.Equal(fx, exitOK, r.code, r.err)
+		require.Len(fx, fx.mustRunLine(exportLine), len(export))
+	})
+}
+
+func TestRestoreReadsTheReportsForTheLostInterval(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		export := fx.loseHourlyOverrides(0)
+		noInterval := fx.writeTempFile("version: 1\ncluster: kfake\noverrides: []\n")
+		assert.Contains(fx, fx.run("restore", "--dry-run", noInterval, "--interval", "5m").err, "some clients may be missing")
+		time.Sleep(50 * time.Minute)
+		assert.Contains(fx, fx.run("restore", "--yes", noInterval).err, "--force lost-overrides")
+		for _, args := range []string{export, export + " --interval 1m", noInterval + " --interval 1h"} {
+			assert.Regexp(fx, `1 +acks +all +1 `, fx.runLine("restore --dry-run "+args).out, args)
+		}
+	})
+}
+
+func TestRestoreShowsRecentReportsIfItCannotReadTheOldOnes(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		export := fx.loseHourlyOverrides(time.Minute)
+		isOld := func(r kmsg.Request) bool {
+			at := r.(*kmsg.ListOffsetsRequest).Topics[0].Partitions[0].Timestamp
+			return at > 0 && time.Since(time.UnixMilli(at)) > time.Hour
+		}
+		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, When: isOld, Err: kerr.NotLeaderForPartition, Count: -1})
+		r := fx.runLine("restore --dry-run -o json " + export)
+		assert.Contains(fx, r.out, `"hourly"`)
+		assert.Contains(fx, r.err, "some clients are missing from the plan")
+
+		time.Sleep(30 * time.Minute)
+		empty := fx.writeTempFile("version: 1\ncluster: kfake\noverrides: []\n")
+		assert.Contains(fx, fx.runLine("restore --dry-run --interval 1h "+empty).out, "The plan is incomplete")
+		r = fx.runLine("restore --yes --interval 1h " + empty)
+		assert.Equal(fx, exitFailed, r.code, r.err)
+		assert.Contains(fx, r.out+r.err, "could not check whether clients would drop")
+		assert.Equal(fx, exitOK, fx.runLine("restore --yes --force lost-overrides --interval 1h "+empty).code)
+	})
+}
+
+func TestRestoreStopsOnlyIfAClientWouldDropAnOverrideInUse(t *testing.T) {
+	withCanary(t, "--for 5m", func(fx *fixture, report func()) {
+		restore := func(file string) runResult { return fx.runLine("restore -y --dry-run " + fx.writeTempFile(file)) }
+		export := fx.exportedYAML()
+		fx.dropTopic("_kcfg_dynamic_configs")
+		assert.Equal(fx, exitOK, restore(export).code)
+		assert.Equal(fx, exitOK, fx.runLine("restore -y --dry-run --suspended "+fx.writeTempFile(export)).code)
+		for _, stale := range []string{emptyBackup, strings.Replace(export, `"all"`, `"1"`, 1), export + "suspension: {by: ops}\n"} {
+			assert.Contains(fx, restore(stale).err, "add --force lost-overrides\n", stale)
+		}
+		time.Sleep(230 * time.Second)
+		report()
+		time.Sleep(30 * time.Second) // the trial has ended since the report
+		assert.Equal(fx, exitOK, restore(export).code)
+	})
 }

@@ -4,12 +4,17 @@ package cli
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -17,8 +22,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/internal/fakebroker"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 func TestSetupCreatesTopicsAndCorrectsTheirConfigs(t *testing.T) {
@@ -250,5 +260,475 @@ func TestRestoreNeedsNoForceOnABrokerWithRPCsAndNoTopics(t *testing.T) {
 		fx := &fixture{T: t, clientOpts: []kgo.Opt{kgo.SeedBrokers(b.Addrs()...), kgo.Dialer(network.DialContext)}}
 		r := fx.run("restore", "--yes", "--interval", "5m", fx.writeTempFile(emptyBackup))
 		assert.Equal(t, exitOK, r.code, r.err)
+	})
+}
+
+func TestSetupCreatesTopicsOnFewBrokersOnlyIfTransactionsWork(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		var down atomic.Bool
+		fx.failRequests(kmsg.InitProducerID, kerr.CoordinatorNotAvailable, &down)
+		fx.mustRunLine("setup --topics-prefix healthy.")
+		down.Store(true)
+		assert.Contains(fx, fx.runLine("setup").err, "transactions need 3 brokers")
+		assert.Nil(fx, fx.kfake.TopicInfo("_kcfg_dynamic_configs"))
+		assert.Nil(fx, fx.kfake.TopicInfo("_kcfg_clients"))
+
+		fx.dropTopic("healthy._kcfg_clients")
+		assert.NotEqual(fx, exitOK, fx.runLine("setup --topics-prefix healthy.").code)
+		assert.Nil(fx, fx.kfake.TopicInfo("healthy._kcfg_clients"))
+		fx.mustRunLine("setup --reports-only") // needs no transactions
+	})
+}
+
+func TestReportsOnlySetupCountsTheBrokersThatAreDown(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		withFeature(fx, eligibleLeaders, 0).editMetadata(func(resp *kmsg.MetadataResponse) {
+			if t := &resp.Topics[0]; *t.Topic == "__consumer_offsets" {
+				t.Partitions = []kmsg.MetadataResponseTopicPartition{{Replicas: []int32{0, 1, 2}, ISR: []int32{0}}}
+			}
+		})
+		assert.Contains(fx, fx.runLine("setup --reports-only").err, "INVALID_REPLICATION_FACTOR")
+		assert.Nil(fx, fx.kfake.TopicInfo("_kcfg_clients"))
+		fx.mustRunLine("setup --reports-only --replicas 1")
+	}, kfake.SeedTopics(1, "__consumer_offsets"))
+}
+
+func TestAdminSetupDropsLostOverridesOnlyOnRequest(t *testing.T) {
+	withCanary(t, "", func(fx *fixture, _ func()) {
+		cl, err := kgo.NewClient(fx.clientOpts...)
+		require.NoError(fx, err)
+		defer cl.Close()
+		adm, err := admin.New(cl)
+		require.NoError(fx, err)
+		setUp := func(s admin.Setup) error {
+			_, err := adm.Setup(fx.Context(), s)
+			return err
+		}
+		require.NoError(fx, setUp(admin.Setup{}))
+		fx.dropTopic("_kcfg_dynamic_configs")
+		require.NoError(fx, setUp(admin.Setup{ReportsOnly: true}))
+		require.ErrorIs(fx, setUp(admin.Setup{}), admin.ErrLostOverrides)
+		require.NoError(fx, setUp(admin.Setup{DropLostOverrides: true}))
+	})
+}
+
+func TestAClosedClientDoesNotBlockTheSetupOfALostTopic(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user alice --set acks=all --yes --force unknown-target")
+		fx.closeFailingProducer()
+		fx.dropTopic("_kcfg_dynamic_configs")
+		assert.Equal(fx, exitOK, fx.run("setup").code)
+	})
+}
+
+// disableRequest makes the broker stop offering a request.
+func (fx *fixture) disableRequest(missing kmsg.Key) {
+	intercept(fx, kmsg.ApiVersions, func(r *kmsg.ApiVersionsRequest) kmsg.Response {
+		resp := &kmsg.ApiVersionsResponse{Version: r.Version}
+		kversion.V3_5_0().EachMaxKeyVersion(func(key, version int16) {
+			if key != missing.Int16() {
+				resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: key, MaxVersion: version})
+			}
+		})
+		return resp
+	})
+}
+
+func TestSetupAndRestoreOfferReportsOnlyWithoutTransactions(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		file := filepath.Join(t.TempDir(), "overrides.yaml")
+		require.NoError(t, os.WriteFile(file, []byte(fx.mustRun("describe", "--entity-type", "overrides", "-o", "yaml")), 0o600))
+		require.NoError(t, fx.kfake.DeleteTopic("_kcfg_dynamic_configs"))
+		fx.disableRequest(kmsg.EndTxn)
+		for _, args := range [][]string{{"setup"}, {"restore", file, "--dry-run"}, {"restore", file, "--yes"}} {
+			r := fx.run(args...)
+			assert.Equal(t, exitFailed, r.code)
+			assert.Regexp(t, "transactions.*--reports-only", r.err)
+		}
+		fx.mustRun("setup", "--topics-prefix", "kcfg.", "--reports-only")
+	})
+}
+
+func TestSetupFailsForTopicsThatHaveTooFewReplicas(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		assert.Contains(fx, fx.mustRun("setup"), "_kcfg_clients has replication factor 1.")
+		for id := range int32(4) {
+			_, _, err := fx.kfake.AddNode(id+1, int(id)+1)
+			require.NoError(fx, err)
+		}
+		for line, want := range map[string]string{"setup": "3", "setup -o json": "3", "setup --replicas 2": "2"} {
+			r := fx.runLine(line)
+			assert.Equal(fx, exitFailed, r.code)
+			assert.Equal(fx, 2, strings.Count(r.err, "has replication factor 1 instead of "+want+"; add replicas with kafka-reassign-partitions.sh"), r.err)
+		}
+		fx.mustRunLine("setup --replicas 1")
+		assert.Contains(fx, fx.mustRunLine("setup --topics-prefix new."), "new._kcfg_dynamic_configs has replication factor 3.")
+		fx.mustRunLine("setup --topics-prefix new.")
+	})
+}
+
+func TestSetupAddsTheOverridesTopicOnADistantCluster(t *testing.T) {
+	withDistantClients(t, false, func(distant *fixture) {
+		r := distant.runLine("setup")
+		assert.Equal(t, exitOK, r.code, r.err)
+	})
+}
+
+// keepHeaders stops kfake from removing earlier headers, which it does despite min.compaction.lag.ms.
+func keepHeaders() kfake.Opt {
+	return kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "999999999"})
+}
+
+// hiddenUntil returns until when the guard hidden-clients says that clients can be missing.
+func (fx *fixture) hiddenUntil(r runResult) time.Time {
+	match := regexp.MustCompile(`could miss running clients for (\w+)`).FindStringSubmatch(r.err)
+	require.NotNil(fx, match, r.err)
+	d, err := time.ParseDuration(match[1])
+	require.NoError(fx, err)
+	return time.Now().Add(d)
+}
+
+func TestSetupRefusesIfALiveClientsIntervalExceedsTheNewRetention(t *testing.T) {
+	const h = time.Hour
+	onlyReports := func(r *pushconfig.Report) { r.Accepts = nil }
+	for name, test := range map[string]struct {
+		from, to, age time.Duration
+		modify        func(*pushconfig.Report)
+		want          time.Duration // for how long clients would be hidden
+	}{
+		"above the hour":       {from: 2 * h, to: 5 * time.Minute, want: 2 * h},
+		"exactly the hour":     {from: h, to: 5 * time.Minute},
+		"above four intervals": {from: 24 * h, to: 2 * h, want: 24 * h},
+		"four intervals":       {from: 8 * h, to: 2 * h},
+		"lengthened":           {from: 2 * h, to: 24 * h},
+		"overdue":              {from: 2 * h, to: 5 * time.Minute, age: 3 * h, want: 2 * h},
+		"silent":               {from: 2 * h, to: 5 * time.Minute, age: 5 * h},
+		"only reports":         {from: 2 * h, to: 5 * time.Minute, modify: onlyReports, want: 3 * h},
+		"overrides are off":    {from: 2 * h, to: 5 * time.Minute, modify: func(r *pushconfig.Report) { r.PollProblem = "off" }, want: 3 * h},
+		"never read it":        {from: 2 * h, to: 5 * time.Minute, modify: func(r *pushconfig.Report) { r.IntervalMillis = 300_000 }},
+		"an absurd interval":   {from: 2 * h, to: 5 * time.Minute, modify: func(r *pushconfig.Report) { r.IntervalMillis = 1e12 }, want: 24 * h},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(fx *fixture) {
+				fx.mustRun("setup", "--interval", test.from.String())
+				report := producerReport("one", func(r *pushconfig.Report) { r.IntervalMillis = test.from.Milliseconds() })
+				if test.modify != nil {
+					test.modify(&report)
+				}
+				fx.produceReports(report)
+				time.Sleep(test.age)
+				fx.produceReports(producerReport("restarted", onlyReports))
+				r := fx.run("setup", "--interval", test.to.String(), "--output", "json")
+				if test.want == 0 {
+					require.Equal(fx, exitOK, r.code, r.err)
+					return
+				}
+				assert.Equal(fx, exitFailed, r.code)
+				assert.WithinDuration(fx, time.Now().Add(test.want), fx.hiddenUntil(r), time.Second)
+				fx.mustRunLine("setup " + regexp.MustCompile(`--interval \w+`).FindString(r.err))
+				fx.mustRunLine("setup --force hidden-clients --interval " + test.to.String())
+			})
+		})
+	}
+}
+
+func TestSetupWithoutAnIntervalKeepsTheReportsOfSlowerClients(t *testing.T) {
+	for name, prepare := range map[string]string{"restored": "restore -y --interval 5m ", "lost": ""} {
+		t.Run(name, func(t *testing.T) {
+			withCluster(t, func(fx *fixture) {
+				fx.mustRunLine("setup --interval 6h")
+				slow := producerReport("slow", func(r *pushconfig.Report) { r.IntervalMillis = 6 * time.Hour.Milliseconds() })
+				fx.produceReports(slow)
+				time.Sleep(2 * time.Hour)
+				fx.mustRunLine("setup")
+				fx.dropTopic("_kcfg_dynamic_configs")
+				if prepare != "" {
+					require.Equal(fx, exitOK, fx.runLine(prepare+fx.writeTempFile(emptyBackup)).code)
+				}
+				for _, line := range []string{"setup", "setup --interval 5m"} {
+					assert.Contains(fx, fx.runLine(line).err, "--force hidden-clients", line)
+				}
+				unreadable := fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "_kcfg_clients", Err: kerr.NotLeaderForPartition, Count: -1})
+				assert.Contains(fx, fx.runLine("setup --force lost-overrides").err, "could not check whether a shorter retention")
+				unreadable.Remove()
+				fx.mustRunLine("setup --force hidden-clients")
+				fx.produceReports(slow)
+				fx.mustRunLine("setup --interval 5m") // a repeated job shortens nothing
+			}, keepHeaders())
+		})
+	}
+}
+
+// A client that only reports can sync within an hour of its start, and does not read the interval in that sync.
+func TestAllClientsAreListedFromTheTimeThatTheGuardNames(t *testing.T) {
+	const count = 16
+	for _, onlyReports := range []bool{false, true} {
+		withCluster(t, func(fx *fixture) {
+			fx.mustRunLine("setup --interval 90m")
+			for i := range count {
+				var hook kgo.Hook = client.NewReporter()
+				if !onlyReports {
+					plugin, err := client.NewPlugin(nil)
+					require.NoError(fx, err)
+					hook = plugin
+				}
+				cl, err := kgo.NewClient(slices.Concat(fx.clientOpts, []kgo.Opt{kgo.ClientID(fmt.Sprint("orders-", i)), kgo.WithHooks(hook)})...)
+				require.NoError(fx, err)
+				fx.Cleanup(client.From(cl).Close)
+				require.NoError(fx, client.From(cl).Refresh(fx.Context()))
+			}
+			listed := func() int {
+				fx.kfake.ApplyRetention()
+				return strings.Count(fx.mustRunLine("clients --output json"), `"instance"`)
+			}
+			until := fx.hiddenUntil(fx.runLine("setup --interval 10m"))
+			fx.mustRunLine("setup --interval 10m --force hidden-clients")
+			time.Sleep(61 * time.Minute)
+			require.Less(fx, listed(), count, "the retention has deleted current reports")
+			time.Sleep(time.Until(until))
+			for range 4 {
+				assert.Equal(fx, count, listed())
+				time.Sleep(15 * time.Minute)
+			}
+			fx.mustRunLine("setup --interval 10m") // no client has the old interval anymore
+		}, keepHeaders())
+	}
+}
+
+func TestSetupSaysWhenClientsLearnANewInterval(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		reportEvery := func(interval time.Duration, accepts ...string) {
+			fx.produceReports(producerReport("one", func(r *pushconfig.Report) { r.IntervalMillis, r.Accepts = interval.Milliseconds(), accepts }))
+		}
+		fx.mustRunLine("setup")
+		reportEvery(5*time.Minute, "acks")
+		for range 2 { // a repeated job says the same
+			out := fx.mustRunLine("setup --interval 10s")
+			assert.Contains(fx, out, "until they learn that, within 5m0s.")
+			assert.NotContains(fx, out, "every 10s")
+		}
+		assert.Contains(fx, fx.mustRunLine("setup --interval 10s -o json"), `"intervalKnownWithinMs": 300000`)
+		reportEvery(5 * time.Minute)
+		assert.Contains(fx, fx.mustRunLine("setup --interval 10s"), "within 1h5m0s.", "the client only reports")
+		reportEvery(10*time.Second, "acks")
+		assert.Contains(fx, fx.mustRunLine("setup --interval 10s"), "poll for overrides every 10s.")
+		assert.Contains(fx, fx.mustRunLine("setup --interval 5m"), "within 10s.")
+	}, keepHeaders())
+}
+
+// loseHourlyOverrides deletes the overrides topic when the report of a client with acks=all has the given age. It returns
+// an export that lacks that override.
+func (fx *fixture) loseHourlyOverrides(age time.Duration) (export string) {
+	fx.mustRunLine("setup --interval 1h")
+	fx.mustRunLine("alter --user bob --set acks=all --force unknown-target --yes")
+	export = fx.writeTempFile(fx.mustRunLine("describe --entity-type overrides -o yaml"))
+	hourly := producerReport("hourly", withAcksAll(""))
+	hourly.IntervalMillis = time.Hour.Milliseconds()
+	fx.produceReports(hourly)
+	time.Sleep(age)
+	fx.dropTopic("_kcfg_dynamic_configs")
+	fx.produceReports(producerReport("restarted", nil))
+	return export
+}
+
+func TestSetupFindsALiveClientThatKeepsALongInterval(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.loseHourlyOverrides(50 * time.Minute)
+		r := fx.run("setup")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.err, "--force lost-overrides")
+		time.Sleep(2 * time.Hour) // the client is silent now
+		fx.mustRun("setup")
+	})
+}
+
+func TestSetupAddsTheOverridesTopicOnlyIfItCanReadTheReports(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --reports-only")
+		fx.produceReports(producerReport("one", nil))
+		fx.mustRunLine("setup")
+		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "_kcfg_clients", Err: kerr.NotLeaderForPartition, Count: -1})
+		fx.mustRunLine("setup") // nothing is lost
+
+		fx.dropTopic("_kcfg_dynamic_configs")
+		r := fx.runLine("setup --timeout 12s")
+		assert.Equal(fx, exitTimedOut, r.code, r.err)
+		assert.Contains(fx, r.err, "could not check whether running clients would drop")
+		assert.Nil(fx, fx.kfake.TopicInfo("_kcfg_dynamic_configs"))
+		fx.mustRunLine("setup --force lost-overrides")
+	})
+}
+
+func TestListingsWarnOfAnIntervalThatTheyDoNotCover(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		export := fx.loseHourlyOverrides(time.Minute)
+		for _, command := range []string{"clients", "show", "check", "drift"} {
+			assert.Contains(fx, fx.run(command).err, "reports of the last 20 minutes", command)
+		}
+		fx.mustRun("restore", "--yes", "--force", "lost-overrides", export) // the export is for another user
+		fx.mustRun("clients")
+	})
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --reports-only")
+		fx.produceReports(newReport("covered", func(r *pushconfig.Report) { r.IntervalMillis = 20 * 60_000 }))
+		fx.mustRun("clients")
+	})
+}
+
+func TestSetupAdvisesARestoreBeforeItGuardsTheInterval(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --interval 6h")
+		slow := producerReport("slow", withAcksAll(""))
+		slow.IntervalMillis = 6 * time.Hour.Milliseconds()
+		fx.produceReports(slow)
+		fx.dropTopic("_kcfg_dynamic_configs")
+		assertAdvice := func(code int) {
+			for _, line := range []string{"setup", "setup --interval 5m"} {
+				assert.NotContains(fx, fx.assertExit(line, code, "kcfg restore FILE").err, "hidden-clients")
+			}
+			fx.assertExit("setup --force lost-overrides", code, "--force hidden-clients")
+			assert.Nil(fx, fx.kfake.TopicInfo("_kcfg_dynamic_configs"))
+		}
+		assertAdvice(exitFailed)
+		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "_kcfg_clients", Err: kerr.NotLeaderForPartition, Count: -1})
+		assertAdvice(exitTimedOut)
+	})
+}
+
+func TestSetupSkipsMinInSyncReplicasUntilEveryPartitionHasALeader(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup")
+		fx.mustRunLine("alter -y --topic _kcfg_clients --set min.insync.replicas=2 --set segment.ms=5000")
+		l := withFeature(fx, eligibleLeaders, 1)
+
+		l.takeOffline("_kcfg_clients")
+		r := l.observe("setup")
+		assert.Equal(fx, exitOK, r.code, r.err)
+		assert.Zero(fx, r.changes)
+		assert.Contains(fx, r.out, "_kcfg_clients: skipped min.insync.replicas=1 because a partition has no leader")
+		assert.Regexp(fx, "changed +segment.ms", r.out)
+
+		l.takeOffline("orders")
+		l.assertChanges("setup")
+	})
+}
+
+func TestSetupDoesNotRaiseMinInSyncReplicasOfAnOfflineOverridesTopic(t *testing.T) {
+	withSilentCluster(t, 0, leaderNode, func(c *silentCluster) { // for its three brokers
+		c.mustRunLine("alter -y --topic _kcfg_dynamic_configs" + lowerMinInSync)
+		l := withFeature(c.fixture, eligibleLeaders, 1)
+		// Setup needs the topic's leader before and after it corrects the settings.
+		c.kfake.ControlKey(kmsg.DescribeConfigs.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			if r.(*kmsg.DescribeConfigsRequest).Resources[0].ResourceName != "_kcfg_dynamic_configs" {
+				return nil, nil, false
+			}
+			c.kfake.DropControl()
+			l.takeOffline("_kcfg_dynamic_configs")
+			time.AfterFunc(3*time.Second, func() { l.takeOffline() })
+			return nil, nil, false
+		})
+		r := l.observe("setup")
+		assert.Zero(c, r.changes)
+		assert.Contains(c, r.out, "skipped min.insync.replicas=2 because a partition has no leader", r.err)
+	})
+}
+
+func TestSetupLeavesMinInSyncReplicasAloneIfItCannotCheckForLeaders(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup")
+		fx.mustRunLine("alter -y --topic _kcfg_clients --set min.insync.replicas=2")
+		l := withFeature(fx, eligibleLeaders, 1)
+		l.editMetadata(func(resp *kmsg.MetadataResponse) {
+			if len(resp.Topics) == 1 && *resp.Topics[0].Topic == "_kcfg_clients" {
+				resp.Topics[0].ErrorCode = kerr.UnknownServerError.Code // the partitions stay, so setup can count the replicas
+			}
+		})
+		r := l.observe("setup")
+		assert.Equal(fx, exitFailed, r.code)
+		assert.Contains(fx, r.err, "min.insync.replicas was not changed: could not check")
+		assert.NotContains(fx, r.err, "--force")
+		assert.Zero(fx, r.changes)
+	})
+}
+
+func TestSetupRecordsTheSameAuthorAsAlter(t *testing.T) {
+	for author, brokerOpts := range map[string][]kfake.Opt{
+		"local@host": nil,
+		"operator":   {kfake.EnableSASL(), kfake.Superuser("PLAIN", "operator", "secret")},
+	} {
+		withCluster(t, func(fx *fixture) {
+			if brokerOpts != nil {
+				fx.clientOpts = append(fx.clientOpts, kgo.SASL(plain.Auth{User: "operator", Pass: "secret"}.AsMechanism()))
+			}
+			for _, line := range []string{"setup", "setup --interval 1m", alterHeartbeat + " --force unknown-target"} {
+				r := fx.runAs("local@host", splitArgs(line)...)
+				require.Equal(fx, exitOK, r.code, r.err)
+			}
+			history := fx.mustRun("history")
+			assert.Equal(fx, 3, strings.Count(history, author), history)
+		}, brokerOpts...)
+	}
+}
+
+func TestFirstSetupDuringAnOutageDoesNotAdviseAReplicationFactor(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		require.NoError(t, fx.kfake.CreateTopic("_kcfg_dynamic_configs", 1, nil))
+		fx.mustRunLine("setup --reports-only")
+		var down atomic.Bool
+		down.Store(true)
+		fx.failRequests(kmsg.InitProducerID, kerr.CoordinatorNotAvailable, &down)
+		fx.describeReplicas(0, map[string][]int32{"__transaction_state": {0}})
+		assert.Regexp(t, "__transaction_state has 1 of 3 replicas in sync"+seeRecovery, fx.run("setup").err)
+	})
+}
+
+func TestSetupRefusesSeveralPartitionsWithoutAHeader(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		require.NoError(fx, fx.kfake.CreateTopic("_kcfg_dynamic_configs", 3, nil))
+		got := fx.run("setup")
+		assert.Equal(fx, exitFailed, got.code)
+		assert.Contains(fx, got.err, "it has 3 partitions instead of 1; delete it")
+		assert.Equal(fx, 1, strings.Count(got.err, "\n"), "no warning precedes the error")
+	})
+}
+
+func TestSetupWaitsForASettingThatReachesTheBrokersLate(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --reports-only")
+		fx.showConfigs(8*time.Second, topicValue("cleanup.policy", "compact"))
+		r := fx.runLine("setup --reports-only")
+		assert.Equal(fx, exitOK, r.code, r.err)
+		assert.Contains(fx, r.out, "cleanup.policy")
+		assert.NotContains(fx, r.out, "ignores")
+	})
+}
+
+func TestUnauthorizedSetupExitsWithStatus3(t *testing.T) {
+	for _, denied := range []string{"_kcfg_clients", "_kcfg_dynamic_configs"} {
+		withCluster(t, func(fx *fixture) {
+			intercept(fx, kmsg.CreateTopics, func(r *kmsg.CreateTopicsRequest) kmsg.Response {
+				if r.Topics[0].Topic != denied {
+					return nil
+				}
+				return &kmsg.CreateTopicsResponse{Version: r.Version, Topics: []kmsg.CreateTopicsResponseTopic{{Topic: denied, ErrorCode: kerr.TopicAuthorizationFailed.Code}}}
+			})
+			r := fx.run("setup")
+			assert.Equal(t, exitNotAuthorized, r.code, r.err)
+			assert.NotContains(t, r.out, denied)
+		})
+	}
+}
+
+func TestSetupNamesTheTransactionSettingsOnOneBroker(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		intercept(fx, kmsg.FindCoordinator, func(r *kmsg.FindCoordinatorRequest) kmsg.Response {
+			return &kmsg.FindCoordinatorResponse{Version: r.Version, Coordinators: []kmsg.FindCoordinatorResponseCoordinator{{Key: r.CoordinatorKeys[0], ErrorCode: kerr.CoordinatorNotAvailable.Code}}}
+		})
+		r := fx.run("setup")
+		assert.NotZero(t, r.code)
+		assert.Regexp(t, "still waiting.*transaction.state.log.replication.factor=1", r.err)
+		assert.Regexp(t, `transaction.state.log.replication.factor=1.*restart the brokers\n$`, r.err)
 	})
 }

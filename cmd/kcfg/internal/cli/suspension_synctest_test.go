@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -70,5 +71,100 @@ func TestSuspendAndResumeWorkWithoutTheReportsTopic(t *testing.T) {
 			assert.NotContains(fx, r.out, "No reporting client")
 		}
 		assert.Contains(fx, fx.mustRun("history"), "resumed")
+	})
+}
+
+func TestASuspendBehindAHiddenChangeSaysThatTheChangeArrives(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		abort := fx.openTransaction("other", 1)
+		fx.runLine(setAcksAll + unguarded)
+		r := fx.runLine("suspend -y")
+		assert.Equal(fx, exitTimedOut, r.code)
+		assert.Regexp(fx, "nothing was written.*the hidden change arrives.*run the command again", r.err)
+
+		abort()
+		assert.Contains(fx, fx.mustRun("status"), "acks=all")
+		fx.mustRunLine("suspend -y")
+		assert.Contains(fx, fx.mustRun("status"), "Overrides are suspended")
+	})
+}
+
+func TestSuspensionIsShownWithAuthorTimeAndReasonUntilResumed(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRun("suspend", "--yes", "--reason", "is it us")
+		time.Sleep(time.Hour)
+		fx.mustRun("setup", "--interval", "1m")
+		views := []string{"status", "status -o json", "describe --user a", "describe --user a -o json", alterHeartbeat + " --dry-run"}
+		for _, args := range views {
+			for _, want := range []string{"ANONYMOUS", "2000-01-01T00:00:00", "is it us"} {
+				assert.Contains(t, fx.runLine(args).out, want, args)
+			}
+		}
+		fx.mustRun("resume", "--yes")
+		for _, args := range views {
+			assert.NotContains(t, fx.runLine(args).out, "is it us", args)
+		}
+	})
+}
+
+func TestSuspendAndResumeWorkWhileTheLeaderOfTheReportsIsSilent(t *testing.T) {
+	for silence, dial := range silences {
+		t.Run(silence, func(t *testing.T) {
+			withSilentCluster(t, 0, otherNode, func(c *silentCluster) {
+				c.lead(otherNode, "_kcfg_clients")
+				for range 3 {
+					c.runDuring(dial, "suspend --yes").assertStored(c.T, 10*time.Second)
+					c.runDuring(dial, "resume --yes").assertStored(c.T, 16*time.Second)
+				}
+
+				r := c.runDuring(dial, "undo LAST --yes")
+				assert.Equal(c, exitUnreliablePlan, r.code, r.err)
+				assert.Zero(c, r.changes)
+
+				c.dialers.Store(c.addrs[otherNode], dial)
+				prompted := c.runInteractive(strings.NewReader("yes\n"), "undo")
+				assert.Equal(c, exitOK, prompted.code, prompted.err)
+				assert.Contains(c, prompted.err, "some clients are missing")
+			})
+		})
+	}
+}
+
+func TestSuspendPassesASilentBootstrapServer(t *testing.T) {
+	for silence, dial := range silences {
+		t.Run(silence, func(t *testing.T) {
+			withSilentCluster(t, 0, leaderNode, func(c *silentCluster) {
+				c.fixture = c.withOpts(kgo.SeedBrokers(c.addrs[otherNode], c.addrs[leaderNode]))
+				c.runDuring(dial, "suspend --yes --max-clients 1").assertStored(c.T, 35*time.Second) // kgo tries the first seed for 20 seconds
+			})
+		})
+	}
+}
+
+func TestAWatchedSuspendWaitsForAClientThatKeepsItsPreviousUsersOverride(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user alice --set acks=all --force unknown-target -y")
+		rotated := keepingAcksAll("rotated", "bob", lacksReadACL)
+		fx.produceReports(rotated)
+		r := fx.runLine("suspend -y --watch --timeout 10s")
+		assert.Equal(fx, exitTimedOut, r.code, r.err)
+		assert.Regexp(fx, "user bob, acks .* 1 pending: .*"+lacksReadACL, r.out)
+
+		fx.mustRunLine("resume -y")
+		fx.produceReports(keepingAcksAll("behind on an earlier removal", "carol", ""))
+		start := time.Now()
+		go func() {
+			time.Sleep(10 * time.Second)
+			rotated.PollProblem = ""
+			fx.produceReports(rotated)
+			time.Sleep(10 * time.Second)
+			rotated.Overrides = nil
+			fx.produceReports(rotated)
+		}()
+		assert.Contains(fx, fx.mustRunLine("suspend -y --watch"), "user bob, acks back to the configured value: applied by 1 of 1 client")
+		assert.InDelta(fx, 23, time.Since(start).Seconds(), 3, "the watch ends when the client has dropped the value")
 	})
 }

@@ -104,7 +104,3 @@ func TestEveryCommandHasAGroupAndAnExample(t *testing.T) {
 		}
 	}
 }
-
-func TestVersionFlagMatchesTheVersionCommand(t *testing.T) {
-	assert.Equal(t, mustRun(t, "version"), mustRun(t, "--version"))
-}

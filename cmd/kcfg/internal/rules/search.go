@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/expr-lang/expr/vm"
 )
@@ -14,12 +15,15 @@ import (
 // Search selects clients. It is safe for concurrent use.
 type Search struct {
 	words     []string
+	operators []string   // words such as "not", which must not match a part of a word, as in "notifier"
 	condition *condition // nil if the search is a list of words
 }
 
+var operatorWords = []string{"and", "or", "not", "in", "contains", "matches", "startsWith", "endsWith"}
+
 var (
 	// operatorPattern matches what marks a search as an expression, even an invalid one.
-	operatorPattern = regexp.MustCompile("[<>!\"`]|==|&&|\\|\\||(^|[\\s(])'|\\w\\(|(^|\\s)(and|or|not|in|contains|matches|startsWith|endsWith)(\\s|$)")
+	operatorPattern = regexp.MustCompile("[<>!\"`]|==|&&|\\|\\||(^|[\\s(])'|\\w\\(|(^|\\s)(" + strings.Join(operatorWords, "|") + ")(\\s|$)")
 	// namePartPattern matches an attribute of a certificate's name, such as CN=.
 	namePartPattern  = regexp.MustCompile(`(?i)(^|[\s,:+])(c|cn|dc|emailaddress|l|o|ou|serialnumber|st|street|uid|[\d.]+)=`)
 	firstWordPattern = regexp.MustCompile(`[\w.]+`)
@@ -50,11 +54,16 @@ func ParseSearch(text string) (*Search, error) {
 // SearchWords returns a search for the words of a text, even if they look like an expression. It ignores the quotes and
 // parentheses around a word.
 func SearchWords(text string) *Search {
-	words := strings.Fields(strings.ToLower(text))
-	for i, word := range words {
-		words[i] = cmp.Or(strings.Trim(word, `"'()`), word)
+	s := new(Search)
+	for word := range strings.FieldsSeq(text) {
+		word = cmp.Or(strings.Trim(word, `"'()`), word)
+		if slices.Contains(operatorWords, word) {
+			s.operators = append(s.operators, strings.ToLower(word))
+		} else {
+			s.words = append(s.words, strings.ToLower(word))
+		}
 	}
-	return &Search{words: words}
+	return s
 }
 
 // CheckRuleNames returns an error if the search looks for the violations of a rule that is not among names.
@@ -82,11 +91,16 @@ func (s *Search) Selects(c *Client) bool {
 	if s.condition != nil {
 		return s.condition.eval(c, &vm.VM{MemoryBudget: memoryBudget}) == yes
 	}
-	return !slices.ContainsFunc(s.words, func(word string) bool { return !c.hasWord(word) })
+	return !slices.ContainsFunc(s.words, func(word string) bool { return !c.hasWord(word, strings.Contains) }) &&
+		!slices.ContainsFunc(s.operators, func(word string) bool { return !c.hasWord(word, containsWholeWord) })
 }
 
-func (c *Client) hasWord(word string) bool {
-	isIn := func(text string) bool { return strings.Contains(strings.ToLower(text), word) }
+func containsWholeWord(text, word string) bool {
+	return slices.Contains(strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }), word)
+}
+
+func (c *Client) hasWord(word string, contains func(text, word string) bool) bool {
+	isIn := func(text string) bool { return contains(strings.ToLower(text), word) }
 	isInValue := func(name string) bool { return isIn(c.stringValue(name)) }
 	return isIn(c.applicationName) || isIn(c.mainClass) ||
 		slices.ContainsFunc([]string{"client.id", "group.id", "user", "host", "application", "owner"}, isInValue)

@@ -15,7 +15,7 @@ import (
 
 func TestAnInvalidConditionFindsTheApplicationsWithItsWords(t *testing.T) {
 	var all admin.Reports
-	for _, name := range []string{"checkout", `say "hi"`, "R and D", "Yahoo! feed"} {
+	for _, name := range []string{"checkout", `say "hi"`, "R and D", "Yahoo! feed", "standard-reader", "orders-notifier", "search-in-mail"} {
 		r := newReport(name, "kgo", pushconfig.Producer, nil)
 		r.ApplicationName, r.Host = name, "web"
 		all.Clients = append(all.Clients, r)
@@ -26,6 +26,7 @@ func TestAnInvalidConditionFindsTheApplicationsWithItsWords(t *testing.T) {
 	for q, want := range map[string]string{
 		"checkout": "checkout", `"checkout"`: "checkout", `say "hi"`: `say "hi"`, "R and D": "R and D", "yahoo!": "Yahoo! feed",
 		`say "bye"`: "", "acks=1": "", `"faling" in overrides`: "",
+		"not orders": "", "orders or notifier": "", "search in mail": "search-in-mail",
 	} {
 		found, err := reader.latest.Load().search(httptest.NewRequest(http.MethodGet, "/?q="+url.QueryEscape(q), http.NoBody))
 		if want == "" {

@@ -121,8 +121,10 @@ func TestAFileGetsAVerdictIfJavaStartsWithIt(t *testing.T) {
 		{java, newProtocol + "partition.assignment.strategy=a.B", "error: line 3: the client does not start.*"},
 		{java, newProtocol + "partition.assignment.strategy=${ASSIGNOR}", "error: line 3: the client does not start.*"},
 		{librdkafka, newProtocol + "partition.assignment.strategy=", "error: line 3: the client does not start.*"},
-		{"java/3.7.1", newProtocol + "session.timeout.ms=45000", ""},
-		{"java/3.7.1", "group.id=a\ngroup.remote.assignor=range", ""},
+		{"java/3.9.0", newProtocol + "session.timeout.ms=45000", ""},
+		{"java/4.0.0", newProtocol + "session.timeout.ms=45000", "error: line 3: the client does not start.*"},
+		{"java/3.8.1", "group.id=a\ngroup.remote.assignor=range", ""},
+		{"java/3.9.0", "group.id=a\ngroup.remote.assignor=range", "error: line 2: the client does not start.*"},
 	} {
 		assert.Regexp(t, "^"+tt.want+"$", describeResult(tt.text, Options{Software: tt.software, Rules: builtInRules(t)}), tt)
 	}

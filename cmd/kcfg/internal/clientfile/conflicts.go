@@ -31,7 +31,7 @@ func (c *Client) resolveConflicts() error {
 			return conflict(key, "group.protocol=consumer")
 		}
 	}
-	if c.usesLibrary(java) && !c.isOlderThan(3, 8) && c.Values["group.remote.assignor"] != "" && strings.EqualFold(effective["group.protocol"], "classic") &&
+	if c.usesLibrary(java) && !c.isOlderThan(3, 9) && c.Values["group.remote.assignor"] != "" && strings.EqualFold(effective["group.protocol"], "classic") &&
 		(c.Values["group.protocol"] != "" || c.Lines["group.protocol"] == 0) { // not a placeholder
 		return conflict("group.remote.assignor", "group.protocol=classic")
 	}

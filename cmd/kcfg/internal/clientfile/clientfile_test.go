@@ -77,7 +77,7 @@ func TestPropertiesAreInterpretedAsByTheirLibrary(t *testing.T) {
 			"Started the application in 3 s":                             "error: .*logger.*",
 			"\xff\xfea\x00=\x001\x00":                                    "error: the file is encoded in UTF-16.*",
 			"linger.ms=5\nrequest.timeout.ms=2147483647\ndelivery.timeout.ms=2147483647": "",
-			"group.id=":                   "error: line 1: group.id: must be omitted or non-empty",
+			"group.id=":                   "error: line 1: group.id: must be omitted or non-empty\n.*--kind producer.*",
 			"group.remote.assignor=range": "error: line 1: the client does not start.*",
 			"transaction.two.phase.commit.enable=true\ntransaction.timeout.ms=9": "error: line 2: the client does not start.*",
 			"admin.default.api.timeout.ms=20000":                                 "line 1: Java does not start.*",
@@ -86,6 +86,8 @@ func TestPropertiesAreInterpretedAsByTheirLibrary(t *testing.T) {
 		{Prefix: "producer."}: {"group.id=a\noffset.storage.topic=x\nproducer.acks=1": "durable-writes", "acks=1": "error: no key begins with producer.*",
 			"application.id=s\nacks=1\nproducer.linger.ms=100": "durable-writes not checked: consumer.*", "application.id=s\nproducer.acks=all\nacks=1": "not checked: consumer.*",
 			"producer.override.acks=1": "durable-writes"},
+		{Kind: pushconfig.Producer}: {"client.id=a\ngroup.id=": ""},
+		{Kind: pushconfig.Consumer}: {"client.id=a\ngroup.id=": "error: line 2: group.id: must be omitted or non-empty"},
 		{Software: "java/2.7.0"}: {"linger.ms=5": "durable-writes", "enable.idempotence=true": "", "client.id=a": "error: .*--kind producer.*",
 			"acks=all\nmax.in.flight.requests.per.connection=6": "", "group.id=": ""},
 		{Software: librdkafka}: {

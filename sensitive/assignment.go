@@ -66,12 +66,18 @@ var (
 	spacedKey = regexp.MustCompile(`(\w)[ \t](?i:key)\b`)
 )
 
-const hostAndPort = `(?:[\w.-]*|\[[0-9a-f:]+\])(?::[0-9]{1,5})?`
+const (
+	hostAndPort = `(?:[\w.-]*|\[[0-9a-f:]+\])(?::[0-9]{1,5})?`
+	// plainSetting matches a flag, a small quantity, or a common setting of a database driver that holds no secret.
+	plainSetting = `(?i:\w[\w.-]*=(?:true|false|[0-9]{1,5}(?:ms|[smh])?)|(?:ssl[\w-]*|host|server|dbname|database|user(?:name| id)?|uid|` +
+		`(?:current)?schema|search_path|application[_ ]?name|target_session_attrs|targetServerType|channel_binding|` +
+		`charset|client_encoding|characterEncoding|(?:server)?timezone|loc)=[\w.,:/+%-]*)`
+)
 
 var (
-	// plainConnectionString matches a URL without a login, or a list of settings, that has only simple names and values.
+	// plainConnectionString matches a URL without a login, or a list of settings, that has only plain settings.
 	plainConnectionString = regexp.MustCompile(`^(?:[\w:+]+://` + hostAndPort + `(?:,` + hostAndPort + `)*(?:/[\w./-]*)?[?;])?` +
-		`(?:\w[\w.-]*=[\w.,:/+%-]*(?:[?& ]|;(?: ?[A-Z][a-z]+ )* ?|$))+$`)
+		`(?:` + plainSetting + `(?:[?& ]|;(?: ?[A-Z][a-z]+ )* ?|$))+$`)
 	// tlsSetting matches the TLS modes of PostgreSQL, MySQL and MariaDB, and the path of a certificate.
 	tlsSetting = regexp.MustCompile(`(?i)\bssl(?:[_-]?(?:mode|verify)=(?:true|false|disabled?|allow|prefer(?:red)?|required?|verify[_-]?(?:ca|full|identity))|` +
 		`[_-]?(?:ca|cert|rootcert)=(?:system|[\w./-]+\.(?:pem|crt)))([&; ]|$)`)

@@ -615,7 +615,7 @@ func TestACanaryForAllUsersMustHaveAClient(t *testing.T) {
 		fx.produceReports(reportIn(8, "bob"))
 		fx.assertExit("status --watch", exitFailed, "no client to watch")
 		fx.assertExit("status --watch --user alice", exitFailed, "no client to watch")
-		fx.assertExit(canaryForAll+"50 --watch", exitTimedOut, "no client to watch") // it stores a new count
+		fx.assertExit(canaryForAll+"50 --watch", exitFailed, "no client to watch")
 		fx.mustRunLine("status --watch --user bob")
 	})
 }

@@ -403,6 +403,8 @@ func TestUndoRefusesAnExpiredTrialWhoseValueALaterChangeCarriesOn(t *testing.T) 
 			p.live(7 * time.Minute)
 			p.mustRunLine(later)
 			p.assertRefused(fmt.Sprint("undo -y ", first), exitFailed, "has a newer change")
+			advice := "to end only the trial of acks for user alice, run:\n  kcfg alter --user alice --delete acks\n"
+			assert.Equal(p, later != confirmYes, strings.Contains(p.runLine(fmt.Sprint("undo -y ", first)).err, advice))
 		})
 	}
 }

@@ -57,7 +57,8 @@ func (p *Plan) CountTrials(cluster *Cluster, named []dynconfig.Override) (recoun
 	for i, members := range cluster.membersOf(trials, after) {
 		o, c := trials[i], cluster.cohortOf(members, trials[i].Key)
 		if !isChanged[o.Target()] {
-			if old := o.Cohort; old != (dynconfig.Cohort{}) && old.Clients == c.Clients && old.LastStart.Equal(c.LastStart) {
+			// A count of zero would only erase the loss of every client.
+			if c.Clients == 0 || o.Cohort.Clients == c.Clients && o.Cohort.LastStart.Equal(c.LastStart) {
 				continue
 			}
 			recounted = append(recounted, o)

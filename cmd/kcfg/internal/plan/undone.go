@@ -58,11 +58,8 @@ func stepsOf(overrides []dynconfig.Override, history []dynconfig.Event) map[dync
 		all[o.Target()] = nil
 	}
 	for i := range history {
-		for _, o := range slices.Backward(history[i].Overrides) {
-			switch later, isWanted := all[o.Target()]; {
-			case len(later) > 0 && later[len(later)-1].event == &history[i]:
-				later[len(later)-1].Before = o.Before
-			case isWanted:
+		for _, o := range fleet.NetChanges(&history[i]) {
+			if later, isWanted := all[o.Target()]; isWanted {
 				all[o.Target()] = append(later, step{o, &history[i]})
 			}
 		}
@@ -70,7 +67,8 @@ func stepsOf(overrides []dynconfig.Override, history []dynconfig.Event) map[dync
 	return all
 }
 
-// undoneValue returns the undos that have taken a value from clients to which o gives it again. An undo no longer counts
+// undoneValue returns the undos that have taken a value from clients, if o gives it to more clients than have it now. That
+// includes the undo of a widening whose trial was then ended by hand, as the undo advises. An undo no longer counts
 // once a later change has brought the value that far, or has named that undo or a newer one in its reason.
 func (all steps) undoneValue(o dynconfig.Override, value *string, now time.Time) (undos []*dynconfig.Event) {
 	if value == nil {
@@ -81,13 +79,13 @@ func (all steps) undoneValue(o dynconfig.Override, value *string, now time.Time)
 		return nil
 	}
 	for i, s := range all {
-		repeated := min(wanted, reach(s.Before, *value, s.event.At))
+		reverted := reach(s.Before, *value, s.event.At)
 		settles := func(later step) bool {
 			from, to := reach(later.Before, *value, later.event.At), reach(later.Setting, *value, later.event.At)
 			isNamed := func(undo step) bool { return undo.event.IsUndo && namesUndo(later.Override, undo.event.ID) }
-			return to > from && (to >= repeated || slices.ContainsFunc(all[:i+1], isNamed))
+			return to > from && (to >= min(wanted, reverted) || slices.ContainsFunc(all[:i+1], isNamed))
 		}
-		if s.event.IsUndo && reach(s.Setting, *value, s.event.At) < repeated && !slices.ContainsFunc(all[:i], settles) {
+		if s.event.IsUndo && reach(s.Setting, *value, s.event.At) < reverted && !slices.ContainsFunc(all[:i], settles) {
 			undos = append(undos, s.event)
 		}
 	}

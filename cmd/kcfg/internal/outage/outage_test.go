@@ -55,7 +55,7 @@ func TestRaisingAcksKeepsRecordsWhenTheLeaderDies(t *testing.T) {
 
 func TestAnOperatorEndsAnOutageThatAnOverrideCauses(t *testing.T) {
 	c := startCluster(t)
-	describe, check, lower, restore := recoveryCommands(t)
+	describe, lower, restore := recoveryCommands(t)
 	c.createTopic("orders", 1, 2)
 	p, cl := c.newProducer("orders-api", "orders")
 	stop := p.sendRegularly()
@@ -86,8 +86,8 @@ func TestAnOperatorEndsAnOutageThatAnOverrideCauses(t *testing.T) {
 	require.Equal(t, acknowledged, stillAcknowledged, "the producer has stopped")
 
 	assert.Contains(t, c.mustRun(describe), "min.insync.replicas")
-	c.mustRun(check)
-	c.mustRun(lower)
+	c.mustRun(lower + " --dry-run")
+	assert.Contains(t, c.mustRun(lower+" --yes"), "kcfg "+restore+"\n", "the printed command reverts the change")
 	c.awaitProgress(p)
 	c.await("the override is applied again", func() bool {
 		out, code := c.run("status")
@@ -96,7 +96,7 @@ func TestAnOperatorEndsAnOutageThatAnOverrideCauses(t *testing.T) {
 
 	require.NoError(t, c.Restart(t.Context(), 2))
 	c.awaitInSync(2, "orders")
-	c.mustRun(restore)
+	c.mustRun(restore + " --yes")
 	c.awaitProgress(p)
 	stop()
 	assert.Zero(t, c.countLost(p))
@@ -163,15 +163,15 @@ func TestAHealthyRollingRestartIsNeverFailing(t *testing.T) {
 }
 
 // recoveryCommands returns the arguments of the commands in the numbered steps of the recovery page.
-func recoveryCommands(t *testing.T) (describe, check, lower, restore string) {
+func recoveryCommands(t *testing.T) (describe, lower, restore string) {
 	t.Helper()
 	page, err := os.ReadFile("../../../../docs/recovery.md")
 	require.NoError(t, err)
 	_, section, _ := strings.Cut(string(page), "\n## Replicas are missing\n")
 	section, _, _ = strings.Cut(section, "\n#")
 	commands := regexp.MustCompile(`(?m)^ +kcfg (.*)`).FindAllStringSubmatch(section, -1)
-	require.Len(t, commands, 4)
-	return commands[0][1], commands[1][1], commands[2][1], commands[3][1]
+	require.Len(t, commands, 3)
+	return commands[0][1], commands[1][1], commands[2][1]
 }
 
 // sendRegularly sends ten records per second, until stop is called or the test ends.

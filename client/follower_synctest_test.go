@@ -187,3 +187,24 @@ func TestTheFirstAttemptEndsAfterTenSecondsIfFollowersRefuseReads(t *testing.T) 
 		assert.EqualValues(c.T, 1, c.acks.Load())
 	})
 }
+
+func TestTheFirstAttemptAlsoEndsAfterTenSecondsIfTheApplicationStartsIt(t *testing.T) {
+	for _, call := range []func(*client.Client, context.Context) error{(*client.Client).Refresh, (*client.Client).WaitForOverrides} {
+		withFollowers(t, func(c *replicatedCluster) {
+			c.isFrozen.Store(true)
+			time.AfterFunc(9*time.Second, func() { assert.NoError(c.T, c.MoveTopicPartition(overridesTopic, 0, 1)) })
+			cl := c.Client(append(leaderAckProducer(), kgo.SeedBrokers(c.ListenAddrs()[0]), kgo.Dialer(c.dial)), client.DisableConfigsPush())
+			start := time.Now()
+			require.NoError(c.T, call(cl, c.T.Context()))
+			assert.Less(c.T, time.Since(start), 13*time.Second) // the next discovery may ask the frozen broker first
+		})
+	}
+}
+
+func TestAFirstRefreshSucceedsIfItsConnectionsTakeOverTenSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{})
+		slow := slowDialer(c, func(string) time.Duration { return 6 * time.Second })
+		require.NoError(t, c.Client(append(leaderAckProducer(), slow)).Refresh(t.Context()))
+	})
+}

@@ -22,6 +22,7 @@ import (
 	"github.com/kcfg-go/kcfg/client"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/testcluster"
+	"github.com/kcfg-go/kcfg/internal/timex"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -101,6 +102,36 @@ func TestAFailedHookThatCallsRefreshCausesOneSyncPerSecond(t *testing.T) {
 				require.NoError(t, cl.Refresh(t.Context()))
 			}
 			assert.Zero(t, time.Since(start), "a healthy client has no limit")
+		})
+	}
+}
+
+func TestAReportedHookThatCallsRefreshCausesOneSyncPerSecond(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{})
+		var cl *client.Client
+		var reports atomic.Int32
+		cl = c.Client(nil, client.WithHooks(client.Hooks{Reported: func(ctx context.Context, _ *pushconfig.Report) {
+			if reports.Add(1) < 100 { // or time would not pass without the limit
+				_ = cl.Refresh(ctx)
+			}
+		}}))
+		require.NoError(t, cl.Refresh(t.Context()))
+		time.Sleep(minute)
+		assert.InDelta(t, 64, reports.Load(), 4)
+	})
+}
+
+func TestAHookThatDoesNotCallRefreshDoesNotLimitIt(t *testing.T) {
+	for _, takes := range []time.Duration{0, time.Hour} {
+		synctest.Test(t, func(t *testing.T) {
+			c := testcluster.New(t).Setup(admin.Setup{})
+			cl := c.Client(nil, client.WithHooks(client.Hooks{Reported: func(ctx context.Context, _ *pushconfig.Report) { timex.Sleep(ctx, takes) }}))
+			start := time.Now()
+			for range 20 {
+				require.NoError(t, cl.Refresh(t.Context()))
+			}
+			assert.Zero(t, time.Since(start))
 		})
 	}
 }

@@ -63,8 +63,16 @@ func (n *Notifier) CallHooks(ctx context.Context, onDone func()) {
 		defer n.callingHooks.Store(false) // also if a hook calls runtime.Goexit
 		for _, hook := range hooks {
 			if ctx.Err() == nil {
+				n.isHookNew.Store(true)
 				n.log.OnPanic.Run("a hook", func() { hook.call(ctx) })
 			}
 		}
 	}()
 }
+
+// MayHookRefresh reports whether a Refresh may come from a hook: one is running, and no Refresh has started since it was
+// called. So a hook that blocks is suspected only once.
+func (n *Notifier) MayHookRefresh() bool { return n.callingHooks.Load() && n.isHookNew.Load() }
+
+// RefreshStarted records the start of a Refresh for MayHookRefresh.
+func (n *Notifier) RefreshStarted() { n.isHookNew.Store(false) }

@@ -462,6 +462,29 @@ func TestARejectedAcksAllGivesWayAfterTwentySecondsUntilAPollSucceeds(t *testing
 	}
 }
 
+func TestAcksAllGivesWayOnlyWhileBrokersStillRejectIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := testcluster.New(t).Setup(admin.Setup{})
+		acks := ordersAcks(c)
+		failPolls(c, kerr.KafkaStorageError, -1)
+		rejectAcksAll(c)
+		cl := c.Client(append(leaderAckProducer(), kgo.RecordRetries(0), kgo.RecordPartitioner(kgo.ManualPartitioner())))
+		assertRejected := func() {
+			t.Helper()
+			require.ErrorIs(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr(), kerr.NotEnoughReplicas)
+		}
+		for range 3 {
+			assertRejected()
+		}
+		time.Sleep(30 * time.Second)
+		assertRejected() // the outage might have ended while the producer was quiet
+
+		time.Sleep(time.Second + time.Millisecond)
+		produceOrder(t, cl)
+		assert.EqualValues(t, 1, acks.Load())
+	})
+}
+
 func TestNeitherARefusedLoginNorAPanicEndsAcksAll(t *testing.T) {
 	for _, panics := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {

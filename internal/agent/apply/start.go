@@ -29,6 +29,9 @@ const (
 	// fetch sizes then expire. No clock ends acks=all, because a producer cannot take back what it has sent with acks=1.
 	// It gives way only if brokers reject it, so that an outage does not stop a producer without an override.
 	minSafeTime = 20 * time.Second
+	// maxRejectionAge is how long a rejection shows that brokers still reject acks=all. kgo retries after 5 seconds by
+	// default. A producer that has been quiet or frozen for longer may have missed the end of the outage.
+	maxRejectionAge = 6 * time.Second
 
 	safeValueReason = "the client uses this value until its first poll for overrides has ended"
 )
@@ -97,9 +100,9 @@ func (s *start) beforeRequest(key kmsg.Key, canceled <-chan struct{}) {
 	}
 }
 
-// valuesAt returns the safe values that have not ended, and when minSafeTime next passes, if that is known. isRejected
-// says whether brokers reject acks=all.
-func (s *start) valuesAt(now time.Time, isRejected bool) (values map[string]int32, next time.Time) {
+// valuesAt returns the safe values that have not ended, and when to call it again, if that is known. rejectedAt is
+// the LastRejected of acks=all.
+func (s *start) valuesAt(now, rejectedAt time.Time) (values map[string]int32, next time.Time) {
 	values = maps.Clone(s.values)
 	for key := range s.values {
 		first := s.firstFetch.Load()
@@ -114,9 +117,11 @@ func (s *start) valuesAt(now time.Time, isRejected bool) (values map[string]int3
 			next = timex.FirstAfter(now, next, end)
 		case key != dynconfig.Acks:
 			delete(values, key)
-		case isRejected || s.hasGivenWay.Load(): // with acks=1, no response shows whether the outage has ended
+		case now.Sub(rejectedAt) < maxRejectionAge || s.hasGivenWay.Load(): // with acks=1, no response shows whether the outage has ended
 			s.hasGivenWay.Store(true)
 			delete(values, key)
+		case !rejectedAt.IsZero(): // while that Problem lasts, another rejection does not wake the loop
+			next = timex.FirstAfter(now, next, now.Add(time.Second))
 		}
 	}
 	return values, next
@@ -163,7 +168,7 @@ func (a *Applier) EndStart() (isNews bool) {
 func (a *Applier) applyWithoutOverrides(now time.Time) (r Result) {
 	var values map[string]int32
 	if !a.hasStarted {
-		values, r.Next = a.client.start.valuesAt(now, a.client.Overrides.Outcome(dynconfig.Acks).Problem != "")
+		values, r.Next = a.client.start.valuesAt(now, a.client.Overrides.Watch(dynconfig.Acks).LastRejected())
 	}
 	a.client.Overrides.Set(values)
 	if len(values) == 0 {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -41,6 +42,7 @@ type partitionReports struct {
 	deregistered map[string]ReceivedReport // the last records of closed clients, without a Report; an instance ID is never reused
 	closed       closedReports
 	undecoded    map[string]rawReport // records newer than those in latest, by instance ID
+	buffers      *sync.Pool           // of *[]byte, for the values in undecoded, which would otherwise be most of the garbage
 	skipped      int
 	knownSince   time.Time // older records were dropped or never read
 
@@ -89,6 +91,7 @@ func (p *partitionReports) update(ctx context.Context, op *Operator, partition i
 			deregistered: make(map[string]ReceivedReport),
 			closed:       make(closedReports),
 			undecoded:    make(map[string]rawReport),
+			buffers:      &op.reportsCache.buffers,
 		}
 		p.cursor.isFollowed = op.follows
 	}
@@ -173,6 +176,9 @@ func (p *partitionReports) addRecords(records []*kgo.Record, skipErr error) {
 			continue
 		case !hasUndecoded:
 			p.undecodedBytes += reportOverhead
+			if buffer, ok := p.buffers.Get().(*[]byte); ok {
+				previous.value = (*buffer)[:0]
+			}
 		}
 		p.undecodedBytes += len(r.Value) - len(previous.value)
 		p.undecoded[instance] = rawReport{append(previous.value[:0], r.Value...), r.Timestamp, r.Offset, isLast}
@@ -224,13 +230,16 @@ func (p *partitionReports) dropBefore(since time.Time) {
 // decode moves the undecoded records to latest, closed or deregistered. It skips reports that are invalid or that
 // would exceed the limits.
 func (p *partitionReports) decode() {
-	parser := make(reportParser)
+	parser := newReportParser()
 	for instance, raw := range p.undecoded {
 		if len(raw.value) == 0 {
 			p.deregister(instance, raw)
 			continue
 		}
 		report, err := parser.parse(raw.value)
+		if value := raw.value; cap(value) <= 2*len(value) { // the limits count only the length
+			p.buffers.Put(&value)
+		}
 		received := ReceivedReport{report, raw.timestamp, raw.offset, reportOverhead + len(raw.value)}
 		latestBytes := p.latestBytes - p.latest[instance].size + received.size
 		switch {

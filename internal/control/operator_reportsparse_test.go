@@ -19,7 +19,7 @@ func TestReportParserAgreesWithParseReport(t *testing.T) {
 	}
 	acks, secret := entry("acks", "1"), entry("sasl.password", "hunter2")
 	usual := report(acks, entry("client.id", "orders"), secret, entry("compression.type", "lz4"))
-	parser := make(reportParser)
+	parser := newReportParser()
 	require.NotNil(t, parser.parseCompact([]byte(usual)))
 
 	inputs := []string{
@@ -27,6 +27,8 @@ func TestReportParserAgreesWithParseReport(t *testing.T) {
 		report(entry("a", "},{"), acks), report(acks, entry("a", "},{")), report(acks, entry("a", "}]")), report(acks, `{"key":1}`),
 		report(acks, entry("a", strings.Repeat("x", pushconfig.MaxReport))),
 		report(acks + strings.Repeat(",{}", pushconfig.MaxItems-3)), report(acks + strings.Repeat(",{}", pushconfig.MaxItems-2)),
+		report(acks + strings.Repeat(","+acks, pushconfig.MaxItems-3)), report(acks + strings.Repeat(","+acks, pushconfig.MaxItems-2)),
+		report(acks+" ", acks), report(acks, " "+acks), report(acks, entry("a", `\"isDefault\":true}`)), report(acks, acks+"x"),
 		`{"version":1,"unknown":{"a":1,"configs":[` + acks + "," + acks + `]}}`,
 	}
 	for i := range usual {

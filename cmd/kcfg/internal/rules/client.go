@@ -11,6 +11,7 @@ import (
 	"unicode"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // Client is the view of a client that rules and searches are evaluated against.
@@ -106,12 +107,16 @@ func IsClassic(protocol string) bool {
 	return !strings.EqualFold(protocol, "consumer") && !strings.EqualFold(protocol, "streams")
 }
 
-// differOnlyInHost compares the other fields that FromReport reads.
-func differOnlyInHost(a, b *pushconfig.Report) bool {
-	return a.ClientID == b.ClientID && a.Group == b.Group && a.User == b.User && a.Application == b.Application &&
+// differOnlyInInstance compares the fields that FromReport reads, except for the hosts and two known client IDs.
+func differOnlyInInstance(a, b *pushconfig.Report) bool {
+	hasIDs := a.ClientID != "" && b.ClientID != "" // they replace the configured IDs
+	isAlike := func(x, y sensitive.Clean) bool {
+		return x == y || hasIDs && x.Entry().Key == "client.id" && y.Entry().Key == "client.id"
+	}
+	return (hasIDs || a.ClientID == b.ClientID) && a.Group == b.Group && a.User == b.User && a.Application == b.Application &&
 		a.ApplicationName == b.ApplicationName && a.MainClass == b.MainClass &&
 		a.Software == b.Software && a.Kind == b.Kind && a.Partial == b.Partial && a.Withheld == b.Withheld &&
-		slices.Equal(a.Configs, b.Configs) && slices.Equal(a.Overrides, b.Overrides)
+		slices.EqualFunc(a.Configs, b.Configs, isAlike) && slices.Equal(a.Overrides, b.Overrides)
 }
 
 // FromProperties returns a client with the given properties, which must use Kafka's key names. software is

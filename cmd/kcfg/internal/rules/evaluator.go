@@ -7,14 +7,17 @@ import (
 	"strings"
 	"time"
 
+	"github.com/expr-lang/expr/vm"
+
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
-// Evaluator evaluates a series of reports. The instances of an application usually differ only in their hosts,
-// so it passes the verdicts on from one instance to the next.
+// Evaluator evaluates a series of reports. The instances of an application usually differ only in their hosts
+// and client IDs, so it passes the verdicts on from one instance to the next.
 type Evaluator struct {
-	set *Set
-	now time.Time
+	set     *Set
+	now     time.Time
+	machine vm.VM
 
 	lastReport pushconfig.Report
 	lastSilent bool
@@ -22,12 +25,16 @@ type Evaluator struct {
 }
 
 // Evaluator returns an Evaluator that ignores the exceptions that ended before now.
-func (s *Set) Evaluator(now time.Time) *Evaluator { return &Evaluator{set: s, now: now} }
+func (s *Set) Evaluator(now time.Time) *Evaluator {
+	return &Evaluator{set: s, now: now, machine: vm.VM{MemoryBudget: memoryBudget}}
+}
 
 // Evaluate is like [Set.Evaluate] for the result of [FromReport]. Its results share memory, so do not modify them.
 func (e *Evaluator) Evaluate(r *pushconfig.Report, silent bool) *Client {
-	if e.last != nil && silent == e.lastSilent && differOnlyInHost(r, &e.lastReport) && !e.set.usesHost() {
-		return e.last.onHost(r.Host)
+	if e.last != nil && silent == e.lastSilent && differOnlyInInstance(r, &e.lastReport) {
+		if c := e.asInstance(r); c != nil {
+			return c
+		}
 	}
 	e.lastReport = *r
 	e.lastSilent = silent
@@ -35,18 +42,54 @@ func (e *Evaluator) Evaluate(r *pushconfig.Report, silent bool) *Client {
 	return e.last
 }
 
-func (s *Set) usesHost() bool {
-	return slices.ContainsFunc(s.Rules, func(r Rule) bool { return r.usesName("host") })
+// asInstance returns a copy of the last client with the host and client ID of r, or nil if those can change the owner
+// or a verdict.
+func (e *Evaluator) asInstance(r *pushconfig.Report) *Client {
+	c := *e.last
+	c.differences = append(make([]namedValue, 0, len(c.differences)+2), c.differences...)
+	c.replaceValue("host", r.Host)
+	if r.ClientID != e.lastReport.ClientID {
+		c.replaceValue("client.id", r.ClientID)
+		if !e.set.matchesAlike(&c, e.last, e.now) || !e.hasSameResults(&c, "client.id") {
+			return nil
+		}
+	}
+	if !e.hasSameResults(&c, "host") {
+		return nil
+	}
+	return &c
 }
 
-// onHost returns a copy of an evaluated client with another host.
-func (c *Client) onHost(host string) *Client {
-	other := *c
-	if c.values["host"] != nil { // otherwise it is withheld
-		other.differences = slices.DeleteFunc(slices.Clone(c.differences), func(d namedValue) bool { return d.name == "host" })
-		other.differences = append(other.differences, namedValue{"host", host})
+// resultOf has the result of Rule.eval that leads to each verdict.
+var resultOf = [...]truth{NoVerdict: unknown, Satisfied: yes, Violated: no, Excused: no}
+
+// hasSameResults reports whether each rule that uses a name has the same result for c as for the last client.
+func (e *Evaluator) hasSameResults(c *Client, name string) bool {
+	for i := range e.set.Rules {
+		if r := &e.set.Rules[i]; r.usesName(name) && r.eval(c, &e.machine) != resultOf[e.last.Verdicts[i]] {
+			return false
+		}
 	}
-	return &other
+	return true
+}
+
+// matchesAlike reports whether a client has the owner, the exceptions and the hard-coded keys of an evaluated client.
+func (s *Set) matchesAlike(c, evaluated *Client, now time.Time) bool {
+	for i, verdict := range evaluated.Verdicts {
+		rule := s.Rules[i].Name
+		if (verdict == Violated || verdict == Excused) && s.findException(c, rule, now) != s.findException(evaluated, rule, now) {
+			return false
+		}
+	}
+	return s.findOwner(c) == evaluated.Owner && slices.Equal(c.hardCodedKeys(), evaluated.hardCodedKeys())
+}
+
+// replaceValue adds a difference, unless the value is withheld.
+func (c *Client) replaceValue(name string, value any) {
+	if c.values[name] != nil {
+		c.differences = slices.DeleteFunc(c.differences, func(d namedValue) bool { return d.name == name })
+		c.differences = append(c.differences, namedValue{name, value})
+	}
 }
 
 // maxDifferences is enough for the names and override states in which the clients of one library differ.

@@ -84,9 +84,8 @@ func (s *Set) Evaluate(c *Client, now time.Time) *Client {
 	c.evaluatedAt = now
 	c.values["owner"] = ""
 	c.values["severity"] = ""
-	if i := slices.IndexFunc(s.Owners, func(o Owner) bool { return c.matchesAny(o.Clients) }); i >= 0 {
-		c.Owner = &s.Owners[i]
-		c.values["owner"] = s.Owners[i].Name
+	if c.Owner = s.findOwner(c); c.Owner != nil {
+		c.values["owner"] = c.Owner.Name
 	}
 	machine := vm.VM{MemoryBudget: memoryBudget}
 	worstSeverityIndex := len(severities)
@@ -94,10 +93,7 @@ func (s *Set) Evaluate(c *Client, now time.Time) *Client {
 	hardCoded := c.hardCodedKeys()
 	for i := range s.Rules {
 		r := &s.Rules[i]
-		if r.when.eval(c, &machine) != yes {
-			continue
-		}
-		switch value := r.require.eval(c, &machine); {
+		switch value := r.eval(c, &machine); {
 		case value == yes:
 			c.Verdicts[i] = Satisfied
 		case value == no && !r.requiresOnly(hardCoded):
@@ -114,6 +110,22 @@ func (s *Set) Evaluate(c *Client, now time.Time) *Client {
 	}
 	c.values["violations"] = violations
 	return c
+}
+
+// eval returns whether a client meets the requirement, or unknown unless the rule applies.
+func (r *Rule) eval(c *Client, machine *vm.VM) truth {
+	if r.when.eval(c, machine) != yes {
+		return unknown
+	}
+	return r.require.eval(c, machine)
+}
+
+// findOwner returns the first owner that matches a client, or nil.
+func (s *Set) findOwner(c *Client) *Owner {
+	if i := slices.IndexFunc(s.Owners, func(o Owner) bool { return c.matchesAny(o.Clients) }); i >= 0 {
+		return &s.Owners[i]
+	}
+	return nil
 }
 
 // MayApply reports whether any rule applies to the client, or could apply if its unknown values were known.
@@ -213,8 +225,13 @@ func (c *Client) Undecided() (all []Undecided) {
 	return all
 }
 
-func (c *Client) unknownAmong(names []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return c.value(name) != nil })
+func (c *Client) unknownAmong(names []string) (absent []string) {
+	for _, name := range names {
+		if c.value(name) == nil {
+			absent = append(absent, name)
+		}
+	}
+	return absent
 }
 
 // lacks reports whether the client has no value for an unknown name. Otherwise, it may have withheld the value, or left

@@ -86,8 +86,45 @@ func TestEvaluatorAgreesWithEvaluateAfterAnyChange(t *testing.T) {
 	}
 }
 
-func TestEvaluatorPassesVerdictsOnToAnotherHost(t *testing.T) {
+func TestEvaluatorAgreesWithEvaluateForAnotherClientID(t *testing.T) {
+	report := func(id string) *pushconfig.Report {
+		configs, _ := sensitive.Filter(
+			sensitive.Entry{Key: "acks", Value: "all", Type: sensitive.String},
+			sensitive.Entry{Key: "client.id", Value: "configured-" + id, Type: sensitive.String},
+			sensitive.Entry{Key: idempotence, Value: "false", Type: sensitive.Boolean},
+			sensitive.Entry{Key: maxInFlight, Value: "1", Type: sensitive.Int},
+		)
+		return &pushconfig.Report{ClientID: id, Kind: pushconfig.Producer, Software: "apache-kafka-java/4.1.0", Configs: configs}
+	}
+	set, err := Parse("", `
+rules:
+  - {name: idempotent, require: enable.idempotence}
+  - {name: named, when: client.id != "skipped", require: client.id != "bad"}
+owners: [{name: billing, clients: [owned]}]
+exceptions:
+  - {rule: idempotent, clients: [excused], until: 2100-01-01, reason: one}
+  - {rule: idempotent, clients: [excused-too], until: 2100-01-01, reason: another}`)
+	require.NoError(t, err)
+	ids := []string{"a", "b", "", "skipped", "bad", "owned", "excused", "excused-too", "connect-offsets"}
+	for _, first := range ids {
+		for _, second := range ids {
+			e := set.Evaluator(time.Time{})
+			for _, id := range []string{first, second, first} {
+				got, want := e.Evaluate(report(id), false), set.Evaluate(FromReport(report(id), false), time.Time{})
+				require.Equal(t, want.values, got.cloneValues(), "%s, %s", first, second)
+				require.Equal(t, want.Verdicts, got.Verdicts, "%s, %s", first, second)
+				require.Equal(t, want.Owner, got.Owner, "%s, %s", first, second)
+				require.Equal(t, want.Excuses, got.Excuses, "%s, %s", first, second)
+			}
+		}
+	}
+}
+
+func TestEvaluatorPassesVerdictsOnToAnotherInstance(t *testing.T) {
 	e := builtInSet(t).Evaluator(time.Time{})
-	first, second := e.Evaluate(&pushconfig.Report{Host: "a"}, false), e.Evaluate(&pushconfig.Report{Host: "b"}, false)
-	require.Same(t, &first.Verdicts[0], &second.Verdicts[0])
+	first := e.Evaluate(&pushconfig.Report{Host: "a", ClientID: "orders-a"}, false)
+	for _, id := range []string{"orders-a", "orders-b"} {
+		next := e.Evaluate(&pushconfig.Report{Host: "b", ClientID: id}, false)
+		require.Same(t, &first.Verdicts[0], &next.Verdicts[0], id)
+	}
 }

@@ -28,14 +28,15 @@ func (p Printer) IsTable() bool { return p.Format == Formats()[0] }
 
 // Print prints v as JSON or YAML. For the table format, it calls table instead.
 func (p Printer) Print(v any, table func(t *Table)) error {
-	var b bytes.Buffer
 	if p.IsTable() {
-		t := &Table{tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)}
+		out := bufio.NewWriterSize(p.Out, 64<<10) // after an error, every call returns that error
+		t := &Table{tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)}
 		table(t)
-		if err := t.writer.Flush(); err != nil {
-			return err
-		}
-	} else if err := encodeDocument(&b, v, p.Format == "yaml"); err != nil {
+		_ = t.writer.Flush()
+		return out.Flush()
+	}
+	var b bytes.Buffer
+	if err := encodeDocument(&b, v, p.Format == "yaml"); err != nil {
 		return err
 	}
 	_, err := p.Out.Write(b.Bytes())
@@ -105,7 +106,9 @@ func encodeDocument(out *bytes.Buffer, v any, asYAML bool) error {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
-	e.SetIndent("", "  ")
+	if !asYAML {
+		e.SetIndent("", "  ")
+	}
 	if err := e.Encode(v); err != nil {
 		return err
 	}
@@ -113,33 +116,61 @@ func encodeDocument(out *bytes.Buffer, v any, asYAML bool) error {
 		out.WriteString(escape(b.String(), "\n", jsonEscape))
 		return nil
 	}
-	var node yaml.Node
-	if err := yaml.Unmarshal([]byte(escape(b.String(), "\n", yamlEscape)), &node); err != nil {
+	d := json.NewDecoder(&b)
+	d.UseNumber()
+	node, err := decodeNode(d)
+	if err != nil {
 		return err
 	}
-	useBlockStyle(&node)
 	b.Reset()
 	y := yaml.NewEncoder(&b)
 	y.SetIndent(2)
-	if err := y.Encode(&node); err != nil {
+	if err := y.Encode(node); err != nil {
 		return err
 	}
 	out.WriteString(escape(b.String(), "\n", yamlEscape))
 	return nil
 }
 
-// useBlockStyle converts a node that was parsed from JSON to YAML's block style, with unquoted keys. String
-// values keep their quotes, because YAML 1.1 parsers read no as a boolean and 12:30 as a number.
-func useBlockStyle(n *yaml.Node) {
-	if n.Kind != yaml.ScalarNode {
-		n.Style &^= yaml.FlowStyle
+// decodeNode converts the next JSON value to YAML's block style, with unquoted keys. String values keep their quotes,
+// because YAML 1.1 parsers read no as a boolean and 12:30 as a number. yaml.Unmarshal can read JSON too, but is much slower.
+func decodeNode(d *json.Decoder) (*yaml.Node, error) {
+	token, err := d.Token()
+	if err != nil {
+		return nil, err
 	}
-	for i, c := range n.Content {
-		useBlockStyle(c)
-		if n.Kind == yaml.MappingNode && i%2 == 0 {
-			c.Style = 0
+	n := &yaml.Node{Kind: yaml.ScalarNode}
+	switch token := token.(type) {
+	case nil:
+		n.Value = "null"
+	case string:
+		n.Value, n.Tag, n.Style = token, "!!str", yaml.DoubleQuotedStyle
+	case json.Delim:
+		n.Kind = yaml.SequenceNode
+		if token == '{' {
+			n.Kind = yaml.MappingNode
 		}
+		return n, decodeContent(d, n)
+	default:
+		n.Value = fmt.Sprint(token)
 	}
+	return n, nil
+}
+
+// decodeContent reads the rest of an array or object.
+func decodeContent(d *json.Decoder, parent *yaml.Node) error {
+	for d.More() {
+		n, err := decodeNode(d)
+		if err != nil {
+			return err
+		}
+		if parent.Kind == yaml.MappingNode && len(parent.Content)%2 == 0 {
+			n.Style = 0
+		}
+		parent.Content = append(parent.Content, n)
+	}
+	_, err := d.Token()
+	return err
 }
 
 // Table writes aligned columns and lines of text.
@@ -183,7 +214,7 @@ func (t *Table) Row(cells ...any) {
 			texts[i] = "-"
 		}
 	}
-	_, _ = fmt.Fprintln(t.writer, strings.Join(texts, "\t")) // a write to a buffer cannot fail
+	_, _ = fmt.Fprintln(t.writer, strings.Join(texts, "\t")) // Print returns any error
 }
 
 // Length limits of a table, in bytes. Clients can report strings of any length, which JSON and YAML show in

@@ -31,7 +31,7 @@ reports a --key.`
 
 func (a *app) driftCommand() *cobra.Command {
 	var (
-		filter       clientFilter
+		filter       = clientFilter{showsNoVerdicts: true}
 		drift        fleet.Drift
 		snapshotPath string
 	)
@@ -113,7 +113,7 @@ func (a *app) printDriftSince(ctx context.Context, path string, filter *clientFi
 	if err != nil {
 		return fmt.Errorf("--against %s: %w", shownPath(path), err)
 	}
-	unfiltered := clientFilter{rulesFile: filter.rulesFile}
+	unfiltered := clientFilter{rulesFile: filter.rulesFile, showsNoVerdicts: true}
 	return a.withClients(ctx, &unfiltered, func(all []*fleet.Client) error {
 		current := snapshot.FileOfClients(all)
 		isSelected := func(c snapshot.Client) bool {

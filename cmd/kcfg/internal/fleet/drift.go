@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/kcfg-go/kcfg/pushconfig"
+	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // The values of Drift.By, which decide which clients are compared with each other.
@@ -69,31 +70,77 @@ func isStateReader(c *Client) bool {
 // Find returns the values that differ, sorted by name, user, kind and key. The most frequent value of a key
 // comes first.
 func (d *Drift) Find(directory Directory, clients []*Client) []DriftValue {
-	type settingKey struct {
+	type peersKey struct {
 		name        Key
 		stateReader bool
 		kind        pushconfig.Kind // a key's meaning can depend on the kind of client
-		key         string
 	}
-	found := make(map[settingKey]map[string]*DriftValue)
+	peers := make(map[peersKey][]*Client)
 	for _, c := range clients {
-		name, withheld := d.nameOf(c, directory[c])
-		if d.By == ByGroup && name.Name == "" {
-			continue
+		if name, _ := d.nameOf(c, directory[c]); d.By != ByGroup || name.Name != "" {
+			key := peersKey{name, isStateReader(c), c.Kind}
+			peers[key] = append(peers[key], c)
 		}
+	}
+	out := []DriftValue{}
+	for _, members := range peers {
+		for _, byValue := range d.count(directory, members) {
+			out = d.appendDrift(out, byValue)
+		}
+	}
+	slices.SortFunc(out, func(x, y DriftValue) int {
+		return cmp.Or(cmp.Compare(x.Name, y.Name), cmp.Compare(x.User, y.User), cmp.Compare(x.Kind, y.Kind), cmp.Compare(x.Key, y.Key),
+			cmp.Compare(y.Clients, x.Clients), cmp.Compare(x.Value, y.Value), slices.Compare(x.Instances, y.Instances))
+	})
+	return out
+}
+
+// selects reports whether a key is compared.
+func (d *Drift) selects(key string) bool {
+	if d.Keys == nil {
+		return !IsIdentifyingKey(key)
+	}
+	return slices.Contains(d.Keys, key)
+}
+
+// candidateKeys returns the selected keys that can have drift. Most keys have the same entry in all clients, and counting
+// their values would take most of the time.
+func (d *Drift) candidateKeys(peers []*Client) map[string]bool {
+	keys := make(map[string]bool)
+	first := make(map[string]sensitive.Clean, len(peers[0].Effective))
+	for _, c := range peers {
+		for _, clean := range c.Effective {
+			e := clean.Entry()
+			other, isKnown := first[e.Key]
+			if !isKnown {
+				first[e.Key] = clean
+			}
+			if (isKnown && other != clean || d.FromDefaults && c.SourceOf(e) != SourceDefault) && d.selects(e.Key) {
+				keys[e.Key] = true
+			}
+		}
+	}
+	return keys
+}
+
+// count returns the values that the clients have for each of the candidate keys, by key and value.
+func (d *Drift) count(directory Directory, peers []*Client) map[string]map[string]*DriftValue {
+	keys := d.candidateKeys(peers)
+	found := make(map[string]map[string]*DriftValue)
+	for _, c := range peers {
 		for _, clean := range c.Effective {
 			entry := clean.Entry()
-			if d.Keys == nil && IsIdentifyingKey(entry.Key) || d.Keys != nil && !slices.Contains(d.Keys, entry.Key) {
+			if !keys[entry.Key] {
 				continue
 			}
-			setting := settingKey{name, isStateReader(c), c.Kind, entry.Key}
-			if found[setting] == nil {
-				found[setting] = make(map[string]*DriftValue)
+			if found[entry.Key] == nil {
+				found[entry.Key] = make(map[string]*DriftValue)
 			}
-			v := found[setting][entry.Value]
+			v := found[entry.Key][entry.Value]
 			if v == nil {
+				name, withheld := d.nameOf(c, directory[c])
 				v = &DriftValue{Name: name.Name, User: name.User, Withheld: withheld, Kind: c.Kind, Key: entry.Key, Value: entry.Value}
-				found[setting][entry.Value] = v
+				found[entry.Key][entry.Value] = v
 			}
 			v.Clients++
 			v.Instances = append(v.Instances, c.Instance)
@@ -102,24 +149,22 @@ func (d *Drift) Find(directory Directory, clients []*Client) []DriftValue {
 			}
 		}
 	}
-	out := []DriftValue{}
-	for _, values := range found {
-		total := 0
-		for _, v := range values {
-			total += v.Clients
-		}
-		for _, v := range values {
-			v.Total = total
-			slices.Sort(v.Sources)
-			isDefault := slices.Equal(v.Sources, []string{SourceDefault})
-			if d.FromDefaults && !isDefault || !d.FromDefaults && len(values) > 1 {
-				out = append(out, *v)
-			}
+	return found
+}
+
+// appendDrift completes the values of one key, and appends those that count as drift.
+func (d *Drift) appendDrift(out []DriftValue, values map[string]*DriftValue) []DriftValue {
+	total := 0
+	for _, v := range values {
+		total += v.Clients
+	}
+	for _, v := range values {
+		v.Total = total
+		slices.Sort(v.Sources)
+		isDefault := slices.Equal(v.Sources, []string{SourceDefault})
+		if d.FromDefaults && !isDefault || !d.FromDefaults && len(values) > 1 {
+			out = append(out, *v)
 		}
 	}
-	slices.SortFunc(out, func(x, y DriftValue) int {
-		return cmp.Or(cmp.Compare(x.Name, y.Name), cmp.Compare(x.User, y.User), cmp.Compare(x.Kind, y.Kind), cmp.Compare(x.Key, y.Key),
-			cmp.Compare(y.Clients, x.Clients), cmp.Compare(x.Value, y.Value), slices.Compare(x.Instances, y.Instances))
-	})
 	return out
 }

@@ -458,6 +458,19 @@ func TestAViolationOfOneUserDoesNotExcuseThePruneOfAnother(t *testing.T) {
 	})
 }
 
+func TestATrialOfARemovalTakesTheUsersAcksAllFromAForgottenJob(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user alice --set acks=all --yes" + forceTarget)
+		fx.mustRunLine(fixJob + forceTarget)
+		fx.assertRefused(unfixJob+" --for 1h", exitFailed, "add --force unknown-target\n")
+		fx.mustRunLine(unfixJob)
+		fx.assertRefused(unfixJob+" --for 1h", exitFailed, "add --force unknown-target\n")
+		fx.mustRunLine(unfixJob + " --for 1h" + forceTarget)
+		fx.mustRunLine(unfixJob) // it ends the trial
+	})
+}
+
 func TestAStoppedApplicationCountsForTheViolationAfterATrial(t *testing.T) {
 	withJob(t, nil, func(fx *fixture) {
 		fx.mustRunLine(fixJob)

@@ -56,10 +56,10 @@ func (p *Plan) stoppedWouldUse(key string) bool {
 // showing it. A user can always have such a producer, so for a user, only the guard violation takes this one's place.
 // others has the change's other findings.
 func (p *Plan) unseenProducers(cluster *Cluster, others Findings) (out Findings) {
-	removals := slices.DeleteFunc(slices.Clone(p.changed), func(o dynconfig.Override) bool {
-		return o.Key != dynconfig.Acks || orEmpty(o.Before.Standing) != "all" || o.Standing != nil && newValue(o.Setting) != ""
+	changes := slices.DeleteFunc(slices.Clone(p.changed), func(o dynconfig.Override) bool {
+		return o.Key != dynconfig.Acks || o.Standing != nil && newValue(o.Setting) != ""
 	})
-	if cluster.Clients == nil || len(removals) == 0 {
+	if cluster.Clients == nil || len(changes) == 0 {
 		return nil
 	}
 	isShown := make(map[dynconfig.Entity]bool)
@@ -78,9 +78,14 @@ func (p *Plan) unseenProducers(cluster *Cluster, others Findings) (out Findings)
 	keepsAll := func(o dynconfig.Override) bool {
 		return o.Key == dynconfig.Acks && orEmpty(o.Standing) == "all" && newValue(o.Setting) == "all"
 	}
-	for _, o := range removals {
+	for _, o := range changes {
+		userKeepsAll := slices.ContainsFunc(after[dynconfig.User(o.Entity.User())], keepsAll)
+		losesAll := orEmpty(o.Before.Standing) == "all"
+		if userKeepsAll {
+			losesAll = o.Trial != nil && o.Trial.Value == nil // the trial of a removal wins over the user's override
+		}
 		switch _, hasID := o.Entity.ClientID(); {
-		case isShown[o.Entity], slices.ContainsFunc(after[dynconfig.User(o.Entity.User())], keepsAll):
+		case !losesAll, isShown[o.Entity]:
 		case hasID:
 			out.Block(unknownTarget, cluster.unreadCaveat()+"no report shows a producer of "+EntityText(o.Entity)+
 				", so its next run may lose acks=all; that is safe only if the application is retired or sets acks=all itself")

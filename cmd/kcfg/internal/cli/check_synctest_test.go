@@ -471,6 +471,15 @@ func TestATrialOfARemovalTakesTheUsersAcksAllFromAForgottenJob(t *testing.T) {
 	})
 }
 
+func TestAForgottenJobIsNotTakenForAnUnrelatedClient(t *testing.T) {
+	withJob(t, func(r *pushconfig.Report) { r.ClientID = "orders-api" }, func(fx *fixture) {
+		fx.assertPrints(exitFailed, "alter --client-id job --delete acks --yes", "so --user is required\n")
+		fx.assertPrints(exitFailed, "alter --user bob --client-id orders-api --set acks=all --yes", "did you mean user alice, client-id orders-api")
+		fx.assertPrints(exitOK, fixJob+forceTarget, "matches user alice, client-id job\n")
+		fx.assertPrints(exitFailed, "alter --client-id job --delete acks --yes", "it has an override; add --user alice\n")
+	})
+}
+
 func TestAStoppedApplicationCountsForTheViolationAfterATrial(t *testing.T) {
 	withJob(t, nil, func(fx *fixture) {
 		fx.mustRunLine(fixJob)

@@ -19,7 +19,6 @@ const typoEdits = 2
 // equally close keep their order. A name that only adds or omits one piece, as search-indexer does for search, is closer
 // than every name that differs by more than a typo.
 func Closest(wrong string, names []string, maxEdits int) []string {
-	start := func(s string) string { return s[:min(len(s), maxCompared)] }
 	edits, rank := make(map[string]int), make(map[string]int)
 	var found []string
 	for _, name := range names {
@@ -34,6 +33,15 @@ func Closest(wrong string, names []string, maxEdits int) []string {
 	slices.SortStableFunc(found, func(a, b string) int { return cmp.Or(rank[a]-rank[b], edits[a]-edits[b]) })
 	return found
 }
+
+// Resembles reports whether one of two names may have been typed for the other: about half of their characters agree, or
+// one only adds a piece.
+func Resembles(a, b string) bool {
+	a, b = start(a), start(b)
+	return differByOnePiece(a, b) || levenshtein.ComputeDistance(a, b) <= (max(len(a), len(b))+1)/2
+}
+
+func start(s string) string { return s[:min(len(s), maxCompared)] }
 
 // differByOnePiece reports whether inserting characters at one place turns the shorter string into the longer.
 func differByOnePiece(a, b string) bool {

@@ -19,3 +19,10 @@ func TestClosestPrefersAnIncompleteNameToAShortOne(t *testing.T) {
 		assert.Equal(t, "id search-indexer", Closest(wrong, names, 99)[0], wrong)
 	}
 }
+
+func TestResemblesRejectsUnrelatedNames(t *testing.T) {
+	for _, name := range []string{"nigthly-job", "nightly_jobs", "nightly", "nightly-job-7d9f8b6c5-x2x4k"} {
+		assert.True(t, Resembles("nightly-job", name), name)
+	}
+	assert.False(t, Resembles("nightly-job", "orders-api"))
+}

@@ -91,7 +91,8 @@ func TestAnOverrideMasksAViolationUntilItIsUndone(t *testing.T) {
 			require.NoError(t, err)
 		}
 		produce()
-		assert.Regexp(t, "0 applications violate.* acks 1 -> all .1 client, an override began.* the application still needs a fix .* orders svc durable-writes .*kcfg alter --user svc --delete acks", read("/"))
+		assert.Regexp(t, "0 applications violate.* acks 1 -> all .1 client, an override began.* the application still needs a fix .* orders svc durable-writes ", read("/"))
+		assert.NotContains(t, read("/"), "--delete acks")
 		assert.Contains(t, read("/application?id=orders"), "the application still needs a fix")
 		assert.Regexp(t, "acks 1 -> all alice lost records kcfg undo 4 .* not set -> 1 alice lost records superseded", read("/history"))
 

@@ -152,3 +152,16 @@ func TestTheCommandForAJobNamesOnlyWhatItsNextRunHas(t *testing.T) {
 		}
 	}
 }
+
+func TestPagesOfferToRemoveAnOverrideOnlyOnceTheJobIsFixed(t *testing.T) {
+	j := newJobReader(t)
+	j.stored = []dynconfig.Override{newOverride(dynconfig.User("svc").Client("job"), "acks", "all")}
+	j.read(time.Minute, admin.Reports{Closed: []admin.ClientReport{j.job}})
+	assert.Contains(t, j.body("/"), "still needs a fix")
+	assert.NotContains(t, j.body("/")+j.body("/overrides"), "--delete acks")
+
+	fixed := newReport("2", "job", pushconfig.Producer, map[string]string{"acks": "all", "enable.idempotence": "false"})
+	fixed.Closed, fixed.At = true, j.job.At.Add(time.Hour)
+	j.read(time.Hour, admin.Reports{Closed: []admin.ClientReport{fixed}})
+	assert.Contains(t, j.body("/"), "--delete acks")
+}

@@ -46,13 +46,20 @@ func (a *absence) isHarmless(state *State, rollouts []*fleet.Rollout) bool {
 		users = stoppedUsers(state, rollouts)
 	}
 	switch {
-	case a.hadClient, slices.ContainsFunc(users, func(c *fleet.Client) bool { return c.At.After(a.start) }):
+	case a.hadClient, slices.ContainsFunc(users, func(c *fleet.Client) bool { return a.ranSinceChange(c, rollouts) }):
 		return false // the change may be why that client has stopped
 	case c.IsEmpty() && slices.ContainsFunc(rollouts, func(r *fleet.Rollout) bool { return r.Trial != nil }),
 		c.goal == keepsSuspension && slices.ContainsFunc(c.Overrides, func(o dynconfig.Override) bool { return startsTrial(o, c.State.Now) }):
 		return false // a trial without a client tests nothing
 	}
 	return len(users) > 0 || a.isForced && hasNoClient && !c.IsEmpty()
+}
+
+// ranSinceChange reports whether a stopped client ran during the watch. If the command changes nothing, it looks back to
+// the earlier change, so that a watch which failed does not pass merely because it is run again.
+func (a *absence) ranSinceChange(c *fleet.Client, rollouts []*fleet.Rollout) bool {
+	ranSince := func(r *fleet.Rollout) bool { return c.WouldUse(r) && c.At.After(a.change.State.Stored(r.Target()).At) }
+	return c.At.After(a.start) || a.change.IsEmpty() && slices.ContainsFunc(rollouts, ranSince)
 }
 
 // stoppedUsers returns the stopped applications whose next run would use the result of one of the rollouts.

@@ -922,6 +922,7 @@ func TestAWatchDoesNotSucceedAfterItsClientHasClosed(t *testing.T) {
 	withJob(t, func(r *pushconfig.Report) { r.Closed = false }, func(fx *fixture) {
 		time.AfterFunc(10*time.Second, func() { fx.produceReports(jobReport("run-1", nil)) })
 		fx.assertPrints(exitTimedOut, fixJob+forceTarget+" --watch", "1 pending(?s:.*)no client to watch")
+		fx.assertPrints(exitFailed, fixJob+" --watch", "nothing to change(?s:.*)no client to watch")
 	})
 }
 

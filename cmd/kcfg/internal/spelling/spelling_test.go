@@ -21,7 +21,7 @@ func TestClosestPrefersAnIncompleteNameToAShortOne(t *testing.T) {
 }
 
 func TestResemblesRejectsUnrelatedNames(t *testing.T) {
-	for _, name := range []string{"nigthly-job", "nightly_jobs", "nightly", "nightly-job-7d9f8b6c5-x2x4k"} {
+	for _, name := range []string{"nihgtly-job", "nightly_jobs", "nightly", "nightly-job-7d9f8b6c5-x2x4k"} {
 		assert.True(t, Resembles("nightly-job", name), name)
 	}
 	assert.False(t, Resembles("nightly-job", "orders-api"))

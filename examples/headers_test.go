@@ -71,7 +71,7 @@ func TestEveryExampleWorksAsItsHeaderSays(t *testing.T) {
 		if strings.Contains(readFiles(file), `"os/signal"`) && runtime.GOOS != "windows" {
 			t.Run(name+" on SIGTERM", func(t *testing.T) {
 				t.Parallel()
-				assertDeregistersOnSIGTERM(t, bin, name)
+				assertStopsOnSIGTERM(t, bin, name)
 			})
 		}
 	}
@@ -101,7 +101,7 @@ func assertFailsWithoutBroker(t *testing.T, program string) {
 	assert.Contains(t, string(out), `start one with "go run ./cmd/kcfg broker`)
 }
 
-func assertDeregistersOnSIGTERM(t *testing.T, bin, name string) {
+func assertStopsOnSIGTERM(t *testing.T, bin, name string) {
 	t.Helper()
 	const listClients = "go run ./cmd/kcfg clients"
 	clientID := map[string]string{"consumer": "billing", "producer": "orders-api", "transactions": "receipts", "tuning": "tuning-"}[name]
@@ -121,7 +121,12 @@ func assertDeregistersOnSIGTERM(t *testing.T, bin, name string) {
 	require.NoError(t, example.Wait())
 	s.outputs = nil
 	s.run(listClients)
-	assert.NotContains(t, readFiles(s.outputs...), clientID)
+	require.Contains(t, readFiles(s.outputs...), clientID)
+	for line := range strings.Lines(readFiles(s.outputs...)) {
+		if strings.Contains(line, clientID) {
+			assert.Contains(t, line, " stopped ")
+		}
+	}
 }
 
 func commandBlocks(t *testing.T, file string) (blocks []string) {

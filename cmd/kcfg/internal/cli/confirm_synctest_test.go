@@ -640,6 +640,12 @@ func TestAHealthyClientDoesNotHideARejectedOneFromConfirm(t *testing.T) {
 
 const alterSensor = "alter --client-id sensor --force violation,weaker-compression --set "
 
+// sensor is a producer with snappy in its code that accepts overrides of its codec.
+type sensor struct {
+	*client.Client
+	fx *fixture
+}
+
 // newAcksSensor returns a sensor with acks=1 in its code.
 func (fx *fixture) newAcksSensor() sensor {
 	opts := []kgo.Opt{kgo.ClientID("sensor"), kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck())}
@@ -970,12 +976,6 @@ func TestAnUntestedTrialIsToBeWidenedOnlyIfThatReachesAnotherValue(t *testing.T)
 }
 
 const untestedCodec = "no broker has accepted a zstd batch from the live clients since they started"
-
-// sensor is a producer with snappy in its code that accepts overrides of its codec.
-type sensor struct {
-	*client.Client
-	fx *fixture
-}
 
 func (fx *fixture) newSensor() sensor {
 	cl, err := client.New(slices.Concat(fx.clientOpts, []kgo.Opt{kgo.ClientID("sensor")}), client.AcceptOverrides(dynconfig.CompressionType))

@@ -41,3 +41,19 @@ func TestReportParserAgreesWithParseReport(t *testing.T) {
 		assert.Equal(t, want, got, input)
 	}
 }
+
+// The first report fills the parser's cache, which must not change the result of the second.
+func FuzzReportParser(f *testing.F) {
+	const usual = `{"version":1,"configs":[{"key":"acks","value":"1","type":2,"isDefault":false},` +
+		`{"key":"sasl.password","value":"hunter2","type":2,"isDefault":false},{"key":"linger.ms","value":"5","type":3,"isDefault":true}],"closed":true}`
+	f.Add(usual, usual)
+	f.Fuzz(func(t *testing.T, first, second string) {
+		parser := newReportParser()
+		for _, input := range []string{first, second} {
+			want, wantErr := pushconfig.ParseReport([]byte(input))
+			got, err := parser.parse([]byte(input))
+			require.Equal(t, wantErr, err)
+			require.Equal(t, want, got)
+		}
+	})
+}

@@ -448,7 +448,8 @@ func TestAUserWhoseCanaryHasLostItsClientsIsNotTakenToBeOutsideIt(t *testing.T) 
 		clients[1].Close()
 		fx.startProducerIn(9, "bob")
 		time.Sleep(10 * time.Minute)
-		for _, percent := range []string{"60", "70", "20"} {
+		fx.assertRefused(canaryForAll+"70", exitFailed, needsSurvivors)
+		for _, percent := range []string{"60", "70 --force silent-client", "20"} {
 			fx.mustRunLine(canaryForAll + percent)
 			fx.outliveTrials()
 			r := fx.runLine(confirmYes)

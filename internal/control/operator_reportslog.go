@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/internal/timex"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 // These limits bound the memory used for one partition.
@@ -230,13 +231,13 @@ func (p *partitionReports) dropBefore(since time.Time) {
 // decode moves the undecoded records to latest, closed or deregistered. It skips reports that are invalid or that
 // would exceed the limits.
 func (p *partitionReports) decode() {
-	parser := newReportParser()
+	var parser pushconfig.ReportParser
 	for instance, raw := range p.undecoded {
 		if len(raw.value) == 0 {
 			p.deregister(instance, raw)
 			continue
 		}
-		report, err := parser.parse(raw.value)
+		report, err := parser.Parse(raw.value)
 		if value := raw.value; cap(value) <= 2*len(value) { // the limits count only the length
 			p.buffers.Put(&value)
 		}

@@ -84,14 +84,15 @@ func parse(content []byte) (*File, error) {
 		return nil, errors.New("taken must be a time such as 2026-12-18T12:00:00Z")
 	}
 	f := &File{Taken: utc.Of(taken)}
+	var parser pushconfig.ReportParser
 	for i, rawClient := range raw.Clients {
 		var rest struct {
 			Reported time.Time
 			Silent   bool
 		}
-		var compact bytes.Buffer // indentation must not count toward ParseReport's size limit
+		var compact bytes.Buffer // indentation must not count toward a report's size limit
 		_ = json.Compact(&compact, rawClient)
-		r, err := pushconfig.ParseReport(compact.Bytes())
+		r, err := parser.Parse(compact.Bytes())
 		if err != nil {
 			return nil, fmt.Errorf("client number %d is not a valid report: %w", i+1, err)
 		}

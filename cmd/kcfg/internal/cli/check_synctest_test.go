@@ -141,6 +141,7 @@ func TestCheckFailsForAFileThatIsWrong(t *testing.T) {
 			{"acks=all\nhttp.max.retries=3\nkafka.producer.compression=lz4", nil, exitOK},
 			{"app.name=shop\ndebug=true\nkafka.acks=1", []string{"--software", "librdkafka"}, exitViolation},
 			{"\ufeffacks=all", nil, exitUsage},
+			{"\ufeffkafka.bootstrap.servers=h:9092", nil, exitUsage},
 			{"\ufeff# a comment\nacks=all", nil, exitOK},
 			{"application.id=shop\ngroup.protocol=streams", nil, exitOK},
 			{"application.id=shop\nconsumer.fetch.min.bytes=1\nacks=1", nil, exitViolation},

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
@@ -54,6 +55,9 @@ func printableName(name string) string {
 	}
 	return name
 }
+
+// prefixFlag returns the flag that selects a prefix from the input.
+func prefixFlag(prefix string) string { return output.Flag("prefix", printableName(prefix)) }
 
 // isBuiltFromWithheldName reports whether id is a default client ID that Java has built from a withheld name. The filter
 // may not recognize that name once it has a prefix or a suffix. Names.java in the Java reporter has the same rules.

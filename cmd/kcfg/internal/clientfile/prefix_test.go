@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
+	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
 func TestEveryRecognizedPrefixIsCheckedInOneRun(t *testing.T) {
@@ -135,12 +136,32 @@ func TestASimilarKeyUnderAnApplicationsPrefixFailsOnlyIfItCanHideAnError(t *test
 	assert.Regexp(t, "^line 2: unknown key compression", got)
 }
 
+func TestEveryPairOfLinesYieldsAClientOrAnError(t *testing.T) {
+	lines := []string{
+		"# a comment", "app.name=shop", "debug=true", "acks=1", "group.id=", "application.id=a", "connector.class=a", "billing.acks=1",
+		"kafka.acks=1", "kafka.bootstrap.servers=h:9092", "kafka.streams.acks=1", "kafka.producer.ack=1", "kafka.producer.compression=lz4",
+	}
+	set := builtInRules(t)
+	for _, o := range []Options{{Software: java}, {Software: java, Prefix: "kafka."}, {Software: java, Kind: pushconfig.Consumer}, {Software: librdkafka}} {
+		o.Rules = set
+		for _, first := range lines {
+			for _, second := range lines {
+				for _, text := range []string{first + "\n" + second, "\ufeff" + first + "\r\n" + second} {
+					if f, err := Read(strings.NewReader(text), o); err == nil {
+						assert.NotEmpty(t, f.Clients, "%q with %s, prefix %q and kind %d", text, o.Software, o.Prefix, o.Kind)
+					}
+				}
+			}
+		}
+	}
+}
+
 func TestLibrdkafkaDoesNotAdviseRemovingAnApplicationsKeys(t *testing.T) {
 	o := Options{Software: librdkafka, Rules: builtInRules(t)}
 	for own, want := range map[string]string{
 		"app.name=shop":                  "durable-writes",
 		"app.name=shop\ndebug=true":      "durable-writes",
-		"kafka.topic.name=orders":        "durable-writes line 2: .* unknown key topic.name; if the key is the application's own, name it with --own-key",
+		"kafka.topic.name=orders":        "durable-writes line 2: .* if the application passes it the unknown key topic.name; if the key is the application's own, name it with --own-key",
 		"app.name=shop\nclient.id=shop":  "error: line 2: .* unknown key app.name\nif .*, pass --prefix kafka.",
 		"debug=true\nclient.id=shop":     "error: line 2: debug: must be .*\nif .*, pass --prefix kafka.",
 		"kafka.max.request.size=1000000": "error: line 2: .*; use message.max.bytes",

@@ -34,8 +34,8 @@ func (f *File) reportSkippedKeys(all []textfile.Property, sections []section, o 
 			report = f.addMistake
 			mistakes[p.Line] = true
 		}
-		report(p.Line, "%s is not checked, because kcfg does not recognize its prefix; check it with --prefix %s"+ownKeyAdvice,
-			printableName(p.Key), printableName(strings.TrimSuffix(p.Key, suffixes[i])))
+		report(p.Line, "%s is not checked, because kcfg does not recognize its prefix; check it with %s"+ownKeyAdvice,
+			printableName(p.Key), prefixFlag(strings.TrimSuffix(p.Key, suffixes[i])))
 	}
 	return mistakes
 }

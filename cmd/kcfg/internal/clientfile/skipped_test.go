@@ -61,6 +61,10 @@ func TestAKeyThatTheUserLeavesOutIsNotReported(t *testing.T) {
 	}
 }
 
+func TestThePrefixOfASkippedKeyIsQuotedForAShell(t *testing.T) {
+	assert.Contains(t, describeResult("acks=all\neast->west.syncs.acks=1", Options{Rules: builtInRules(t)}), "--prefix 'east->west.syncs.';")
+}
+
 func TestASkippedKeyWithACredentialIsNotPrinted(t *testing.T) {
 	got := describeResult("acks=all\nalice\\:hunter2@db.acks=1", Options{Rules: builtInRules(t)})
 	assert.Contains(t, got, "line 2: (withheld) is not checked")

@@ -258,6 +258,7 @@ func TestApplyDoesNotRepeatWhatAnUndoHasReverted(t *testing.T) {
 	const (
 		undo         = "undo"
 		half, most   = "trial: {value: 9, percent: 50}", "trial: {value: 9, percent: 90}"
+		short, long  = "trial: {value: 9, percent: 50, until: 2000-01-01T02:00:00Z}", "trial: {value: 9, percent: 50, until: 2000-01-01T09:00:00Z}"
 		setByHand    = "alter --user alice -y --set fetch.min.bytes=9"
 		deleteByHand = "alter --user alice -y --delete fetch.min.bytes"
 	)
@@ -275,6 +276,17 @@ func TestApplyDoesNotRepeatWhatAnUndoHasReverted(t *testing.T) {
 		"another reason":               {[]string{"value: 9", undo}, "value: 9, reason: undo ID0", true},
 		"an earlier undo":              {[]string{"value: 9", undo, "value: 9, reason: undo ID", undo}, "value: 9, reason: undo 4", true},
 		"a widening":                   {[]string{half, most, undo}, most, true},
+		"an extension":                 {[]string{short, long, undo}, long, true},
+		"an endless extension":         {[]string{short, half, undo}, half, true},
+		"a shortened trial that ended": {[]string{short, long, undo, deleteByHand}, short, true},
+		"the end before an extension":  {[]string{short, long, undo}, short, false},
+		"widening a shortened trial":   {[]string{short, long, undo}, strings.Replace(short, "50", "90", 1), false},
+		"extending a second try":       {[]string{short, long, undo, long + ", reason: undo ID"}, half, false},
+		"extending a narrowed trial":   {[]string{short, strings.Replace(short, "50", "90", 1), undo}, long, false},
+		"an extension after a repeat":  {[]string{short, long, undo, setByHand + " --percent 50 --for 2h"}, long, true},
+		"the old end after a repeat":   {[]string{short, long, undo, setByHand + " --percent 50 --for 30m"}, short, false},
+		"a trial after a confirmation": {[]string{short, long, undo, setByHand + " --force endless-trial,untested-trial", "value: 5"}, "value: 5, " + half, false},
+		"a shortening":                 {[]string{long, short, undo}, short, false},
 		"a prune":                      {[]string{"value: 9", "", undo}, "", true},
 		"a prune after a reason":       {[]string{"value: 9", "", undo, "value: 9, reason: edited"}, "", true},
 		"the prune of a trial":         {[]string{half, "", undo}, "", true},
@@ -322,6 +334,20 @@ func TestApplyDoesNotRepeatWhatAnUndoHasReverted(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAFilesTrialThatIsEndedByHandIsToBeRemovedFromTheFile(t *testing.T) {
+	const half, most = "trial: {value: 9, percent: 50}", "trial: {value: 9, percent: 90}"
+	withFetchingClient(t, func(fx *fixture, merge func(string) string) {
+		start := fx.changeID(anonymous, merge(half))
+		time.Sleep(3 * time.Minute)
+		widening := fx.changeID(anonymous, merge(most))
+		fx.assertRefused(fmt.Sprint("undo -y ", start), exitFailed, "and remove the trial from its file before the next apply:\n  kcfg alter ")
+		fx.mustRunLine(fmt.Sprint("undo -y ", widening))
+		assert.Contains(fx, fx.runLine(merge(most)).out, "revert that in the file")
+		fx.mustRunLine("alter --user alice -y --delete fetch.min.bytes")
+		assert.Contains(fx, fx.runLine(merge(half)).out, "remove the trial from the file")
+	})
 }
 
 func TestApplyEndsAColleaguesTrialOnlyIfAFileWroteIt(t *testing.T) {

@@ -221,6 +221,24 @@ func TestConfirmAdvisesANewTrialIfTheOldOneSelectsNobody(t *testing.T) {
 	})
 }
 
+func TestRepeatingATrialWithoutClientsKeepsTheirLoss(t *testing.T) {
+	for _, flags := range []string{"", " --for 1h"} {
+		withPods(t, []decile{0}, func(p *pods) {
+			p.mustRunLine(canaryForAll + "50" + flags)
+			p.kill()
+			p.live(5 * time.Minute)
+			p.mustRunLine(canaryForAll + "50" + flags)
+			p.start(1)
+			p.live(5 * time.Minute)
+			p.assertRefused(canaryForAll+"90"+flags, exitFailed, needsSurvivors)
+			assert.Contains(p, p.runLine(canaryForAll+"90"+flags).out, "--percent 50"+strings.Replace(flags, "1h", "1h0m0s", 1)+"\n")
+			p.mustRunLine(canaryForAll + "50" + flags)
+			p.live(5 * time.Minute)
+			p.mustRunLine(canaryForAll + "90" + flags)
+		})
+	}
+}
+
 func TestConfirmPrintsACommandForTheSameTopicsAndNames(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRunLine("setup --interval 1m --topics-prefix team.")
@@ -375,6 +393,31 @@ func TestUndoOfAnEndedTrialLeavesALaterOneAlone(t *testing.T) {
 		p.mustRunLine(canaryOfHalf + " --for 2h")
 		p.runLine(fmt.Sprint("undo -y ", first))
 		assert.Equal(p, []string{"trial of acks=all"}, p.storedValues())
+	})
+}
+
+func TestARefusedUndoDoesNotAdviseEndingALaterTrial(t *testing.T) {
+	for _, end := range []string{"undo LAST -y", "alter --user alice --delete acks -y"} {
+		withPods(t, []decile{0, 1}, func(p *pods) {
+			first := p.changeID(anonymous, canaryOfHalf)
+			p.mustRunLine(end)
+			p.changeID("colleague", setAcksAll+" -y --percent 20")
+			r := p.runLine(fmt.Sprint("undo -y ", first))
+			assert.Equal(p, exitFailed, r.code)
+			assert.NotContains(p, r.err, "to end only")
+		})
+	}
+}
+
+func TestARefusedUndoCountsTheTrialsThatItDoesNotName(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --interval 1m")
+		for i := range 22 {
+			fx.produceReports(reportIn(0, fmt.Sprint("user", i)))
+		}
+		start := fx.changeID(anonymous, canaryForAll+"50")
+		fx.mustRunLine(canaryForAll + "20")
+		fx.assertRefused(fmt.Sprint("undo -y ", start), exitFailed, "that leaves 2 other trials running")
 	})
 }
 

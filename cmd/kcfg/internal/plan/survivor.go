@@ -56,9 +56,12 @@ func (p *Plan) CountTrials(cluster *Cluster, named []dynconfig.Override) (recoun
 	_, after := cluster.beforeAndAfter(p.changed)
 	for i, members := range cluster.membersOf(trials, after) {
 		o, c := trials[i], cluster.cohortOf(members, trials[i].Key)
+		old := cluster.Stored(o.Target()).Cohort
+		if c.Clients == 0 && repeatsTrial(o, cluster.Now) { // a count of zero would only erase the loss of every client
+			c.Clients, c.LastStart = old.Clients, old.LastStart
+		}
 		if !isChanged[o.Target()] {
-			// A count of zero would only erase the loss of every client.
-			if c.Clients == 0 || o.Cohort.Clients == c.Clients && o.Cohort.LastStart.Equal(c.LastStart) {
+			if c.Clients == 0 || hasSameClients(c, old) {
 				continue
 			}
 			recounted = append(recounted, o)
@@ -67,6 +70,10 @@ func (p *Plan) CountTrials(cluster *Cluster, named []dynconfig.Override) (recoun
 		p.Cohorts[o.Target()] = c
 	}
 	return recounted
+}
+
+func hasSameClients(a, b dynconfig.Cohort) bool {
+	return a.Clients == b.Clients && a.LastStart.Equal(b.LastStart)
 }
 
 // repeatsTrial reports whether a change keeps the value and the percentage of a running trial.
@@ -169,7 +176,7 @@ func (p *Plan) CheckSurvivors(cluster *Cluster, prefix string) {
 		next, isCounted := p.Cohorts[o.Target()]
 		switch {
 		case o.Trial == nil:
-		case o.Cohort != dynconfig.Cohort{} && (spreads[o.Target()] || isCounted && next != o.Cohort):
+		case o.Cohort != dynconfig.Cohort{} && (spreads[o.Target()] || isCounted && !hasSameClients(next, o.Cohort)):
 			trials = append(trials, o)
 		case spreads[o.Target()]:
 			uncounted = append(uncounted, o)

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,7 +14,7 @@ import (
 	"github.com/kcfg-go/kcfg/dynconfig"
 )
 
-// CheckUndone objects to each change of a file that repeats a value, a widening or a removal which an undo has reverted.
+// CheckUndone objects to each change of a file that repeats a value, widening, extension or removal which an undo has reverted.
 // entries has the overrides as the file states them, because --reason is new with every commit. history is newest first.
 func (p *Plan) CheckUndone(cluster *Cluster, entries []dynconfig.Override, history []dynconfig.Event) {
 	steps := stepsOf(entries, history)
@@ -21,7 +22,8 @@ func (p *Plan) CheckUndone(cluster *Cluster, entries []dynconfig.Override, histo
 	for _, o := range entries {
 		o.Before = cluster.Stored(o.Target()).Setting
 		own := steps[o.Target()]
-		undos := own.undoneValue(o, trialValue(o.Setting), cluster.Now)
+		ofTrial := slices.Concat(own.undoneValue(o, trialValue(o.Setting), cluster.Now), own.undoneExtension(o, cluster.Now))
+		undos := ofTrial
 		if !failing[o.Target()] { // otherwise, the file removes or replaces a failing value
 			undos = slices.Concat(undos, own.undoneValue(o, o.Standing, cluster.Now), own.undoneRemoval(o))
 		}
@@ -33,9 +35,13 @@ func (p *Plan) CheckUndone(cluster *Cluster, entries []dynconfig.Override, histo
 		if namesUndo(o, undo.ID) {
 			continue
 		}
-		advice := fmt.Sprintf(`revert that in the file, or to try again, add "undo %d" to the entry's reason`, undo.ID)
-		if o.Setting == (dynconfig.Setting{}) {
+		retry := fmt.Sprintf(`, or to try again, add "undo %d" to the entry's reason`, undo.ID)
+		advice := "revert that in the file" + retry
+		switch {
+		case o.Setting == (dynconfig.Setting{}):
 			advice = `add the override to the file, or to try again, remove it with "kcfg alter --delete"`
+		case len(undos) == len(ofTrial) && !o.Before.Trial.Running(cluster.Now): // the file's previous version may have the trial too
+			advice = "remove the trial from the file" + retry
 		}
 		p.Findings.Block(undoneChange, fmt.Sprintf("the file repeats a change of %s for %s that undo %d has reverted (%s); %s",
 			output.Quote(o.Key), EntityText(o.Entity), undo.ID, authorText(undo.By, undo.Reason), advice))
@@ -82,14 +88,40 @@ func (all steps) undoneValue(o dynconfig.Override, value *string, now time.Time)
 		reverted := reach(s.Before, *value, s.event.At)
 		settles := func(later step) bool {
 			from, to := reach(later.Before, *value, later.event.At), reach(later.Setting, *value, later.event.At)
-			isNamed := func(undo step) bool { return undo.event.IsUndo && namesUndo(later.Override, undo.event.ID) }
-			return to > from && (to >= min(wanted, reverted) || slices.ContainsFunc(all[:i+1], isNamed))
+			return to > from && (to >= min(wanted, reverted) || all[:i+1].hasUndoNamedBy(later))
 		}
 		if s.event.IsUndo && reach(s.Setting, *value, s.event.At) < reverted && !slices.ContainsFunc(all[:i], settles) {
 			undos = append(undos, s.event)
 		}
 	}
 	return undos
+}
+
+// undoneExtension is like undoneValue for the time that a trial lasts. It returns the undos that have moved the end of o's
+// trial back, if o goes beyond that end again, or restarts the trial.
+func (all steps) undoneExtension(o dynconfig.Override, now time.Time) (undos []*dynconfig.Event) {
+	value := newValue(o.Setting)
+	triesValue := func(s dynconfig.Setting) bool { return s.Trial != nil && newValue(s) == value }
+	wanted, stored := lastsUntil(o.Setting, value, now), lastsUntil(o.Before, value, now)
+	if o.Trial == nil || wanted <= stored {
+		return nil
+	}
+	for i, s := range all {
+		reverted, kept := lastsUntil(s.Before, value, s.event.At), lastsUntil(s.Setting, value, s.event.At)
+		settles := func(later step) bool {
+			from, to := lastsUntil(later.Before, value, later.event.At), lastsUntil(later.Setting, value, later.event.At)
+			return to > from && (to >= min(wanted, reverted) || all[:i+1].hasUndoNamedBy(later))
+		}
+		shortens := s.event.IsUndo && triesValue(s.Before) && triesValue(s.Setting) && kept < reverted
+		if shortens && (wanted > kept || stored == 0) && !slices.ContainsFunc(all[:i], settles) {
+			undos = append(undos, s.event)
+		}
+	}
+	return undos
+}
+
+func (all steps) hasUndoNamedBy(later step) bool {
+	return slices.ContainsFunc(all, func(s step) bool { return s.event.IsUndo && namesUndo(later.Override, s.event.ID) })
 }
 
 // undoneRemoval returns the undo that has brought back what o removes: the permanent value, or else the whole override.
@@ -124,6 +156,17 @@ func reach(s dynconfig.Setting, value string, at time.Time) int {
 		return fleet.PercentOf(s.Trial)
 	}
 	return 0
+}
+
+// lastsUntil returns the Unix time until which a setting gives a value to any client, or 0 if it does not.
+func lastsUntil(s dynconfig.Setting, value string, at time.Time) int64 {
+	switch percent := reach(s, value, at); {
+	case percent == 0:
+		return 0
+	case percent > 100 || s.Trial.Until.IsZero():
+		return math.MaxInt64
+	}
+	return s.Trial.Until.Unix()
 }
 
 var undoPattern = regexp.MustCompile(`(?i)\bundo (\d+)\b`)

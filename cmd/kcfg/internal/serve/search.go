@@ -26,7 +26,7 @@ func (m *model) search(r *http.Request) ([]*fleet.Client, error) {
 		if found := m.clientsMatching(rules.SearchWords(q)); len(found) > 0 {
 			return found, nil
 		}
-		return nil, err
+		return nil, fmt.Errorf("no client has these words, and they are not a valid condition: %w", err)
 	}
 	names := make([]string, len(m.Rules))
 	for i := range m.Rules {

@@ -30,7 +30,7 @@ func TestAnInvalidConditionFindsTheApplicationsWithItsWords(t *testing.T) {
 	} {
 		found, err := reader.latest.Load().search(httptest.NewRequest(http.MethodGet, "/?q="+url.QueryEscape(q), http.NoBody))
 		if want == "" {
-			assert.ErrorContains(t, err, "column", q)
+			assert.Regexp(t, "^no client has these words, .*column", err, q)
 		} else if assert.NoError(t, err, q) && assert.Len(t, found, 1, q) {
 			assert.Equal(t, want, found[0].ApplicationName)
 		}

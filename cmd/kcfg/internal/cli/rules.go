@@ -28,7 +28,7 @@ Rule conditions and --where filters are expressions over Kafka's config keys:
 
   "durable-writes" in violations         the client violates this rule
   severity == "error"                    the severity of the client's worst violation
-  orders billing                         words in the application, client ID, group, user, host or owner`
+  orders billing                         words in the application, client ID, group, user, host, program or owner`
 
 func (a *app) rulesCommand() *cobra.Command {
 	var file string

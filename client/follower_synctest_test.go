@@ -51,6 +51,8 @@ func withFollowers(t *testing.T, test func(*replicatedCluster)) {
 			return nil, nil, false
 		})
 		test(c)
+		// kgo may be connecting at this instant, and its Close neither waits for that nor always interrupts it.
+		synctest.Wait()
 	})
 }
 

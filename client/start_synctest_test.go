@@ -110,8 +110,9 @@ func TestWaitForOverridesAbortsNoDialWhenAConsumerLoadsMetadataFirst(t *testing.
 		synctest.Test(t, func(t *testing.T) {
 			c := testcluster.New(t).Setup(admin.Setup{})
 			time.Sleep(time.Duration(i)) // kgo picks its first seed by the time
+			brokers := c.ListenAddrs()
 			dial := kgo.Dialer(func(ctx context.Context, network, host string) (net.Conn, error) {
-				if !timex.Sleep(ctx, time.Duration(40+15*slices.Index(c.ListenAddrs(), host))*time.Millisecond) {
+				if !timex.Sleep(ctx, time.Duration(40+15*slices.Index(brokers, host))*time.Millisecond) {
 					return nil, ctx.Err()
 				}
 				return c.Dial(ctx, network, host)

@@ -58,11 +58,12 @@ func TestNoChangeFollowsAnAdvertisedAddressIntoAnotherCluster(t *testing.T) {
 			})
 		}
 		const seed = "localhost:1"
+		stagingAddr, prodAddr := staging.ListenAddrs()[0], prod.kfake.ListenAddrs()[0]
 		fx := prod.withOpts(kgo.MaxVersions(kversion.V3_9_0()), kgo.SeedBrokers(seed), kgo.Dialer(func(ctx context.Context, _, addr string) (net.Conn, error) {
 			if addr == seed {
-				return network.DialContext(ctx, "tcp", staging.ListenAddrs()[0])
+				return network.DialContext(ctx, "tcp", stagingAddr)
 			}
-			return kgox.Dialer(toProd)(ctx, "tcp", prod.kfake.ListenAddrs()[0])
+			return kgox.Dialer(toProd)(ctx, "tcp", prodAddr)
 		}))
 		for _, line := range []string{"--topic orders --set retention.ms=1", "--broker-defaults --set num.io.threads=9", "--user alice --set producer_byte_rate=9"} {
 			fx.mustRunLine("alter -y " + line)
@@ -108,6 +109,7 @@ func TestACommandStaysWithTheClusterOfItsBootstrapServer(t *testing.T) {
 				export := prod.writeTempFile(prod.mustRunLine("describe --entity-type overrides -o yaml"))
 				history := prod.mustRunLine("history -o json")
 				answerAsStarting(staging, 1, 1) // the first command must wait for the cluster ID
+				stagingAddr, prodAddr := staging.ListenAddrs()[0], prod.kfake.ListenAddrs()[0]
 
 				for _, line := range []string{
 					"alter --user alice --set acks=all --force unknown-target --yes", "suspend --yes", "resume --yes", "undo --yes",
@@ -117,9 +119,9 @@ func TestACommandStaysWithTheClusterOfItsBootstrapServer(t *testing.T) {
 					var hasConnected atomic.Bool
 					r := prod.withOpts(kgo.MaxVersions(versions), kgo.Dialer(func(ctx context.Context, _, _ string) (net.Conn, error) {
 						if hasConnected.Swap(true) {
-							return kgox.Dialer(toProd)(ctx, "tcp", prod.kfake.ListenAddrs()[0])
+							return kgox.Dialer(toProd)(ctx, "tcp", prodAddr)
 						}
-						return network.DialContext(ctx, "tcp", staging.ListenAddrs()[0])
+						return network.DialContext(ctx, "tcp", stagingAddr)
 					})).runLine(line + " --timeout 2s")
 					assert.Equal(prod, exitTimedOut, r.code, line)
 					assert.Regexp(prod, `leads to cluster "prod" instead of "staging"; .*check advertised\.listeners`, r.err, line)

@@ -94,7 +94,7 @@ func TestTheSelfTestNamesTheAssumptionThatFails(t *testing.T) {
 		"wrapped connection":    {kgoThatWrapsConnections(hideType), "dialer's connection"},
 		"TLS after the dialer":  {kgoThatWrapsConnections(addTLS), "does not see plaintext"},
 		"ignored dialer":        {kgoThatIgnores(DialerField, always), "does not call a wrapped dialer"},
-		"ignored with TLS":      {kgoThatIgnores(DialerField, withTLS), "i/o timeout"},
+		"ignored with TLS":      {kgoThatIgnores(DialerField, withTLS), "kgo does not call a wrapped dialer"},
 		"ignored retry timeout": {kgoThatIgnores(RetryTimeoutField, always), "does not call a wrapped retry timeout"},
 		"ignored compressor":    {kgoThatIgnores(CompressorField, always), "does not call a wrapped compressor"},
 		"hidden TLS":            {kgoWith(nil, []kgo.Opt{kgo.DialTLSConfig(nil)}), "TLS configuration"},

@@ -303,11 +303,11 @@ func TestAShortJobPollsAndReportsOnlyWhenItCloses(t *testing.T) {
 		assert.Zero(t, countReports(c))
 		cl.Close()
 		assert.EqualValues(t, -1, acks.Load())
-		assert.Equal(t, 1, countReports(c))
+		assert.Equal(t, 3, countReports(c), "the closed report, its copy and its tombstone")
 
 		produceOrder(t, c.Client(leaderAckProducer()))
 		time.Sleep(100 * time.Millisecond)
-		assert.Equal(t, 2, countReports(c))
+		assert.Equal(t, 4, countReports(c))
 	})
 }
 

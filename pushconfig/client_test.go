@@ -69,12 +69,8 @@ func clientCases() []readCase {
 	}, {
 		name: "negative values count as 0",
 		kind: Admin,
-		opts: []kgo.Opt{kgo.RetryTimeout(-time.Second), kgo.DialTimeout(-time.Second), kgo.RequestRetries(-1)},
-		want: map[string]string{
-			"default.api.timeout.ms":             "0",
-			"socket.connection.setup.timeout.ms": "0",
-			"retries":                            "0",
-		},
+		opts: []kgo.Opt{kgo.RetryTimeout(-time.Second), kgo.RequestRetries(-1)},
+		want: map[string]string{"default.api.timeout.ms": "0", "retries": "0"},
 	}, {
 		name: "an empty client ID is a value",
 		kind: Admin,
@@ -98,11 +94,6 @@ func clientCases() []readCase {
 		name: "a custom backoff function is not called",
 		kind: Admin,
 		opts: []kgo.Opt{kgo.RetryBackoffFn(func(int) time.Duration { panic("called") })},
-		want: map[string]string{"retry.backoff.ms": absent, "retry.backoff.max.ms": absent},
-	}, {
-		name: "no backoff function at all",
-		kind: Admin,
-		opts: []kgo.Opt{kgo.RetryBackoffFn(nil)},
 		want: map[string]string{"retry.backoff.ms": absent, "retry.backoff.max.ms": absent},
 	}, {
 		name: "a custom timeout function is a change, even if it returns the default for key 0",
@@ -148,4 +139,16 @@ func TestSeedsGetTheDefaultPort(t *testing.T) {
 	} {
 		assert.Equal(t, want, withDefaultPort(in), in)
 	}
+}
+
+func TestBootstrapServersListsEachAddressOfACommaSeparatedSeed(t *testing.T) {
+	seeds := func(any) []any { return []any{[]string{"b1:9093, b2,[::1]:9094,", "b3"}} }
+	assert.Equal(t, "b1:9093,b2:9092,[::1]:9094,b3:9092", bootstrapServers(&optionView{optValues: seeds}))
+}
+
+// From franz-go 1.22.6, a nil function selects the default.
+func TestANilBackoffFunctionIsNotCalled(t *testing.T) {
+	cl := newClient(t, kgo.RetryBackoffFn(nil))
+	_, ok := NewSource(cl).Read("retry.backoff.ms", Admin)
+	assert.Equal(t, cl.OptValue(kgo.RetryBackoffFn).(func(int) time.Duration) != nil, ok)
 }

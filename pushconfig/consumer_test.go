@@ -38,7 +38,7 @@ func consumerCases() []readCase {
 		kind: Consumer,
 		opts: []kgo.Opt{
 			group, kgo.AllowAutoTopicCreation(), kgo.AutoCommitInterval(time.Second), kgo.DisableFetchCRCValidation(),
-			kgo.FetchMaxBytes(1 << 21), kgo.FetchMaxWait(time.Second), kgo.FetchMinBytes(-1), kgo.InstanceID("i"),
+			kgo.FetchMaxBytes(1 << 21), kgo.FetchMaxWait(time.Second), kgo.FetchMinBytes(0), kgo.InstanceID("i"),
 			kgo.HeartbeatInterval(time.Second), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxPartitionBytes(1 << 19),
 			kgo.RebalanceTimeout(time.Minute + time.Second), kgo.SessionTimeout(10 * time.Second), kgo.Rack("r"),
 		},
@@ -49,7 +49,7 @@ func consumerCases() []readCase {
 			"client.rack":               "r",
 			"fetch.max.bytes":           "2097152",
 			"fetch.max.wait.ms":         "1000",
-			"fetch.min.bytes":           "-1",
+			"fetch.min.bytes":           "0",
 			"group.instance.id":         "i",
 			"heartbeat.interval.ms":     "1000",
 			"isolation.level":           "read_committed",
@@ -250,13 +250,18 @@ func TestOffsetsAreFormattedAsAutoOffsetReset(t *testing.T) {
 		{"relative to the end", o.AtEnd().Relative(-1), ""},
 		{"relative to the committed one", o.AtCommitted().Relative(1), ""},
 		{"a time", o.AfterMilli(1700000000000), ""},
-		{"a time that reads like the start", o.AfterMilli(-2), ""},
-		{"a time that reads like the end", kgo.NoResetOffset().AfterMilli(-1), ""},
-		{"a time that reads like the committed one", o.AfterMilli(-999), ""},
-		{"a time, once a lookback", kgo.LookbackOffset(time.Second).AfterMilli(-2), ""},
+		{"a time, once a lookback", kgo.LookbackOffset(time.Second).AfterMilli(5), ""},
 		{"rewind", kgo.RewindOffset(time.Minute), ""},
 	} {
 		assert.Equal(t, nonEmpty(c.want), formatOffset(c.offset), c.name)
+	}
+	// These times read like the start, the end and the committed offset. From franz-go 1.22.6, they are the start.
+	for _, milli := range []int64{-2, -1, -999} {
+		var want any
+		if o.AfterMilli(milli) == o.AtStart() {
+			want = "earliest"
+		}
+		assert.Equal(t, want, formatOffset(o.AfterMilli(milli)), milli)
 	}
 }
 

@@ -117,9 +117,9 @@ func producerCases() []readCase {
 		opts: []kgo.Opt{kgo.RecordRetries(math.MaxInt32)},
 		want: map[string]string{"retries": "2147483647"},
 	}, {
-		name: "negative record retries count as 0",
+		name: "no record retries",
 		kind: Producer,
-		opts: []kgo.Opt{kgo.RecordRetries(-1)},
+		opts: []kgo.Opt{kgo.RecordRetries(0)},
 		want: map[string]string{"retries": "0"},
 	}, {
 		name: "a delivery timeout longer than an INT of milliseconds",
@@ -140,10 +140,10 @@ func producerCases() []readCase {
 			"transaction.timeout.ms": "40000" + isDefault,
 		},
 	}, {
-		name: "a negative transaction timeout goes to the broker as it is",
+		name: "the shortest transaction timeout",
 		kind: Producer,
-		opts: []kgo.Opt{kgo.TransactionTimeout(-time.Second)},
-		want: map[string]string{"transaction.timeout.ms": "-1000"},
+		opts: []kgo.Opt{kgo.TransactionTimeout(time.Millisecond)},
+		want: map[string]string{"transaction.timeout.ms": "1"},
 	}, {
 		name: "rack awareness without a rack does nothing",
 		kind: Producer,

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"slices"
 	"strconv"
 	"time"
 
@@ -91,10 +90,15 @@ func (c *Control) brokers() (cluster string, addrs []string) {
 		addrs = append(addrs, address(b.Host, b.Port))
 	}
 	if len(addrs) == 0 {
-		addrs = slices.Clone(kgox.Option[[]string](c.cfg.Client, kgo.SeedBrokers))
+		addrs = c.seeds()
 	}
 	rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
 	return cluster, addrs
+}
+
+// seeds returns the addresses with which the application's client was created.
+func (c *Control) seeds() []string {
+	return kgox.SplitSeeds(kgox.Option[[]string](c.cfg.Client, kgo.SeedBrokers))
 }
 
 func address(host string, port int32) string { return net.JoinHostPort(host, strconv.Itoa(int(port))) }

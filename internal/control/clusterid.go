@@ -7,10 +7,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
-	"github.com/kcfg-go/kcfg/internal/kgox"
 )
 
 // An advertised address can lead to another cluster, as with a forwarded port or a pod's reused IP. The check of KIP-1242
@@ -78,7 +76,7 @@ func (c *Control) seedsLeadTo(ctx context.Context, cluster string) (agree bool, 
 		}
 		return found.cluster, nil // empty for a dead seed; after three errors, the search would skip the remaining seeds
 	}
-	for got := range searchBrokers(ctx, kgox.Option[[]string](c.cfg.Client, kgo.SeedBrokers), ask) {
+	for got := range searchBrokers(ctx, c.seeds(), ask) {
 		if got.err != nil || got.value != "" && got.value != cluster {
 			return false, got.err
 		}

@@ -2,6 +2,7 @@ package kgox
 
 import (
 	"math"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -9,6 +10,17 @@ import (
 
 // FirstSeed is the node ID that kgo gives the first seed. Each further seed gets the next ID.
 const FirstSeed int32 = math.MinInt32
+
+// SplitSeeds returns the addresses in a value of kgo.SeedBrokers. From franz-go 1.22.6, each seed can be a list that is
+// separated by commas, and OptValue returns it as it was given.
+func SplitSeeds(seeds []string) (addrs []string) {
+	for _, list := range seeds {
+		for addr := range strings.SplitSeq(strings.Trim(list, ", "), ",") {
+			addrs = append(addrs, strings.TrimSpace(addr))
+		}
+	}
+	return addrs
+}
 
 // AskSeedNext makes cl choose the seed with the given node ID for its next request that any broker can answer. That
 // includes the FindCoordinator and Metadata requests that kgo sends for a caller, whose broker no option selects. It

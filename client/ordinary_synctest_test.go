@@ -93,7 +93,10 @@ func TestAFailedHookThatCallsRefreshCausesOneSyncPerSecond(t *testing.T) {
 			}}))
 			require.Error(t, cl.Refresh(t.Context()))
 			time.Sleep(minute)
-			assert.InDelta(t, 64, c.Conns.Load(), 4)
+			assert.LessOrEqual(t, c.Conns.Load(), int64(68))
+			if !isAsync { // a goroutine that outlives its hook gets the last error instead
+				assert.GreaterOrEqual(t, c.Conns.Load(), int64(60))
+			}
 
 			c.Setup(admin.Setup{})
 			require.NoError(t, cl.Refresh(t.Context()))
@@ -103,6 +106,30 @@ func TestAFailedHookThatCallsRefreshCausesOneSyncPerSecond(t *testing.T) {
 			}
 			assert.Zero(t, time.Since(start), "a healthy client has no limit")
 		})
+	}
+}
+
+func TestARefreshAboveItsLimitReturnsTheLastErrorAtOnce(t *testing.T) {
+	for _, isSetUp := range []bool{false, true} {
+		for _, hooks := range []client.Hooks{{}, {Failed: func(context.Context, error) {}}} {
+			synctest.Test(t, func(t *testing.T) {
+				c := testcluster.New(t, kfake.NumBrokers(1))
+				if isSetUp {
+					failPolls(c.Setup(admin.Setup{}), kerr.TopicAuthorizationFailed, 1000)
+				}
+				cl := c.Client([]kgo.Opt{kgo.DisableClientMetrics()}, client.WithHooks(hooks))
+				before := c.Conns.Load()
+				require.Error(t, cl.Refresh(t.Context()))
+				perSync := c.Conns.Load() - before
+				for range 100 { // the invocations of a serverless function
+					start := time.Now()
+					require.EqualError(t, cl.Refresh(t.Context()), cl.Status().Err.Error())
+					require.Zero(t, time.Since(start))
+					time.Sleep(50 * time.Millisecond)
+				}
+				assert.InDelta(t, 8, (c.Conns.Load()-before)/perSync, 2, "syncs in 5 seconds")
+			})
+		}
 	}
 }
 

@@ -111,6 +111,7 @@ func TestRefreshNamesAMissingTopicUntilSetup(t *testing.T) {
 				require.ErrorContains(t, cl.Refresh(t.Context()), topic)
 			}
 			c.Setup(admin.Setup{})
+			time.Sleep(time.Second) // for the limit of Refresh
 			require.NoError(t, cl.Refresh(t.Context()))
 		}
 	})

@@ -180,3 +180,15 @@ func TestAddUserFailsTheTestForAnEmptyNameOrPassword(t *testing.T) {
 		assert.Contains(t, failureOf(func() { c.AddUser("orders", "") }), "AddUser")
 	})
 }
+
+func TestReportSyncsAlthoughFailedRefreshesHaveReachedTheirLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kcfgtest.New(t)
+		cl := newClient(t, productionOpts(c, plain.Auth{User: "orders", Pass: password}.AsMechanism()), newPlugin(t))
+		for range 10 {
+			require.Error(t, client.From(cl).Refresh(t.Context()))
+		}
+		c.AddUser("orders", password)
+		assert.Equal(t, "orders", c.Report(cl).User)
+	})
+}

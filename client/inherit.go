@@ -26,7 +26,8 @@ func (o *options) inherit(first *baseHook) {
 		o.set.sessionBounds = from.set.sessionBounds
 	}
 	if !o.set.acceptedKeys {
-		o.AcceptedKeys, o.set.acceptedKeys = from.AcceptedKeys, from.set.acceptedKeys
+		o.accept(from.AcceptedKeys)
+		o.set.acceptedKeys = from.set.acceptedKeys
 	}
 	if !o.set.prefix {
 		o.TopicsPrefix, o.set.prefix = from.TopicsPrefix, from.set.prefix

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/kcfg-go/kcfg/dynconfig"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/internal/errtext"
@@ -15,12 +16,18 @@ import (
 	"github.com/kcfg-go/kcfg/internal/panics"
 )
 
-// conflicts returns the ways in which a client's kgo options keep o from doing what it says.
-func (o *options) conflicts(cl *kgo.Client) (errs []error) {
+// conflicts returns the ways in which a client's kgo options keep o from doing what it says. unsupported is the result
+// of the self-test.
+func (o *options) conflicts(cl *kgo.Client, unsupported error) (errs []error) {
 	acks := kgox.Option[kgo.Acks](cl, kgo.RequiredAcks)
 	isBelowMin := acks == kgo.NoAck() && o.Limits.MinAcks != string(NoAck) || acks == kgo.LeaderAck() && o.Limits.MinAcks == string(AllISRAcks)
 	if o.hasOwnMinAcks && isBelowMin {
 		errs = append(errs, errtext.Errorf("MinAcks(%q) limits only overrides, and kgo.RequiredAcks is weaker; raise kgo.RequiredAcks, or lower MinAcks", o.Limits.MinAcks))
+	}
+	if unsupported != nil && mayRaiseAcks(cl, o.AcceptedKeys) {
+		errs = append(errs, errtext.Errorf("this client would send acks=1 in spite of an override, because franz-go has not passed the self-test: %w; "+
+			"use another version of kcfg or franz-go, set acks=all with kgo.RequiredAcks, or pass client.AcceptOverrides() without keys "+
+			"to only report. After a timeout, retry", unsupported))
 	}
 	if o.User == "" && len(o.AcceptedKeys) > 0 && o.Transport != TransportRPC && hidesUser(cl) {
 		errs = append(errs, errtext.Errorf("%w to the name that your ACLs use (only SASL PLAIN and SCRAM reveal it), "+
@@ -30,11 +37,21 @@ func (o *options) conflicts(cl *kgo.Client) (errs []error) {
 	return errs
 }
 
+// mayRaiseAcks reports whether operators may rely on an override to keep the client's records safe.
+func mayRaiseAcks(cl *kgo.Client, acceptedKeys []string) bool {
+	return kgox.Option[kgo.Acks](cl, kgo.RequiredAcks) == kgo.LeaderAck() && slices.Contains(acceptedKeys, dynconfig.Acks)
+}
+
+// sendsUser reports whether a client has a SASL mechanism that reveals its user.
+func sendsUser(cl *kgo.Client) (sends bool) {
+	defer panics.Handler(func(*panics.Error) { sends = true }).Recover("the SASL mechanism", nil) // the first sync reports that panic
+	return slices.ContainsFunc(kgox.Option[[]sasl.Mechanism](cl, kgo.SASL), func(m sasl.Mechanism) bool { return control.RevealsUser(m.Name()) })
+}
+
 // hidesUser reports whether the options show that a client authenticates in a way that does not reveal its user.
 func hidesUser(cl *kgo.Client) bool {
-	defer panics.Handler(func(*panics.Error) {}).Recover("the SASL mechanism", nil) // the first sync reports that panic
-	if mechanisms := kgox.Option[[]sasl.Mechanism](cl, kgo.SASL); len(mechanisms) > 0 {
-		return !slices.ContainsFunc(mechanisms, func(m sasl.Mechanism) bool { return control.RevealsUser(m.Name()) })
+	if len(kgox.Option[[]sasl.Mechanism](cl, kgo.SASL)) > 0 {
+		return !sendsUser(cl)
 	}
 	if kgox.SameCode(kgox.Option[kgox.DialFunc](cl, kgo.Dialer), new(tls.Dialer).DialContext) {
 		return true // its configuration, and so any certificate, is out of reach

@@ -148,7 +148,7 @@ func TestAProcessWarnsOnceIfBrokersDenyBothTopics(t *testing.T) {
 			c := newSecuredCluster(t)
 			c.Setup(admin.Setup{})
 			c.setACL(reportsTopic, true)
-			runJob(c.Cluster, lifetime, c.appOpts())
+			runJob(c.Cluster, lifetime, c.appOpts(), client.AcceptOverrides())
 			assert.Empty(t, logged.String(), "a cluster that is not set up, and a client that can report")
 
 			c.setACL(reportsTopic, false)
@@ -158,6 +158,7 @@ func TestAProcessWarnsOnceIfBrokersDenyBothTopics(t *testing.T) {
 			}
 		})
 		assert.Equal(t, 1, strings.Count(logged.String(), warning), logged)
+		assert.Equal(t, 1, strings.Count(logged.String(), "WARN"), logged)
 	}
 }
 

@@ -172,7 +172,7 @@ func TestDecideSelectsTheEffectiveValues(t *testing.T) {
 			"", "is not below session.timeout.ms=45000; override both keys"},
 		"a session the brokers refuse": {edited(member, func(r *pushconfig.Report) { r.Limits.RefusedSessionMillis = []int64{7000} }),
 			[]dynconfig.Override{permanent(alice, "session.timeout.ms", "7000")}, "", "group.min.session.timeout.ms"},
-		"a key that is not accepted": {memberReport(t, nil, client.AcceptOverrides("acks")), []dynconfig.Override{permanent(alice, "fetch.min.bytes", "2")}, "", "client.AcceptOverrides"},
+		"a key that is not accepted": {memberReport(t, nil, client.AcceptOverrides("acks")), []dynconfig.Override{permanent(alice, "fetch.min.bytes", "2")}, "", "client.AlsoAcceptOverrides"},
 		"a report-only client":       {memberReport(t, nil, client.AcceptOverrides()), []dynconfig.Override{permanent(alice, "acks", "1")}, "", "client.New"},
 
 		"a codec":                    {optedIn, []dynconfig.Override{permanent(alice, "compression.type", "zstd")}, "compression.type=zstd", ""},

@@ -74,9 +74,12 @@ type Logger struct {
 	Client    kgo.Logger // the kgo client's logger, which is used if Dedicated is nil
 }
 
+// IsSet reports whether the application has a logger.
+func (l Logger) IsSet() bool { return l.Dedicated != nil || l.Client != nil }
+
 // OrSlog returns l, or a Logger that passes warnings and errors to slog.Default if l has no logger, as is kgo's default.
 func (l Logger) OrSlog() Logger {
-	if l.Dedicated == nil && l.Client == nil {
+	if !l.IsSet() {
 		l.Client = defaultSlog{}
 	}
 	return l

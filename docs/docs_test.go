@@ -17,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -126,22 +125,18 @@ func TestTopicsPageListsTheTopicConfigs(t *testing.T) {
 	defer cl.Close()
 	names := []string{"_kcfg_dynamic_configs", "_kcfg_clients"}
 	settings := make(map[string][]string)
-	c.ControlKey(kmsg.CreateTopics.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		c.KeepControl()
-		for _, topic := range r.(*kmsg.CreateTopicsRequest).Topics {
-			for _, s := range topic.Configs {
-				if settings[s.Name] == nil {
-					settings[s.Name] = make([]string, len(names))
-				}
-				settings[s.Name][slices.Index(names, topic.Topic)] = "`" + *s.Value + "`"
-			}
-		}
-		return nil, nil, false
-	})
 	adm, err := admin.New(cl)
 	require.NoError(t, err)
 	_, err = adm.Setup(t.Context(), admin.Setup{})
 	require.NoError(t, err)
+	for i, name := range names {
+		for key, value := range c.TopicInfo(name).Configs {
+			if settings[key] == nil {
+				settings[key] = make([]string, len(names))
+			}
+			settings[key][i] = "`" + *value + "`"
+		}
+	}
 	want := []string{"| setting | `_kcfg_dynamic_configs` | `_kcfg_clients` |", "| --- | --- | --- |"}
 	for key, values := range settings {
 		want = append(want, fmt.Sprintf("| %#q | %s |", key, strings.Join(values, " | ")))

@@ -390,6 +390,67 @@ func (fx *fixture) hiddenUntil(r runResult) time.Time {
 	return time.Now().Add(d)
 }
 
+// refuseCompactedReports makes the broker refuse the policy of the reports topic, as with tiered storage.
+func (fx *fixture) refuseCompactedReports() {
+	require.NoError(fx, fx.kfake.CreateTopic("_kcfg_clients", 12, nil))
+	intercept(fx, kmsg.IncrementalAlterConfigs, func(r *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
+		resource := r.Resources[0]
+		if value := resource.Configs[0].Value; value == nil || *value != "compact,delete" {
+			return nil
+		}
+		return &kmsg.IncrementalAlterConfigsResponse{Version: r.Version, Resources: []kmsg.IncrementalAlterConfigsResponseResource{
+			{ResourceType: resource.ResourceType, ResourceName: resource.ResourceName, ErrorCode: kerr.InvalidConfig.Code},
+		}}
+	})
+}
+
+func TestSetupSaysThatJobsAreForgottenWithoutCompaction(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.refuseCompactedReports()
+		assert.Contains(fx, fx.mustRunLine("setup"),
+			"_kcfg_clients: skipped cleanup.policy=compact,delete because the cluster refuses it. As a result, commands soon forget a job")
+	})
+}
+
+func TestSetupSucceedsInTimeIfTheClusterIgnoresEveryCorrection(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		require.NoError(fx, fx.kfake.CreateTopic("_kcfg_clients", 12, nil))
+		require.NoError(fx, fx.kfake.CreateTopic("_kcfg_dynamic_configs", 1, map[string]string{"cleanup.policy": "compact", "message.timestamp.type": "LogAppendTime"}))
+		intercept(fx, kmsg.IncrementalAlterConfigs, func(r *kmsg.IncrementalAlterConfigsRequest) kmsg.Response {
+			return &kmsg.IncrementalAlterConfigsResponse{Version: r.Version, Resources: []kmsg.IncrementalAlterConfigsResponseResource{
+				{ResourceType: r.Resources[0].ResourceType, ResourceName: r.Resources[0].ResourceName},
+			}}
+		})
+		r := fx.runLine("setup")
+		assert.Equal(fx, exitOK, r.code, r.err)
+		assert.Regexp(fx, "skipped cleanup.policy=compact,delete .* ignores it", r.out)
+		assert.Contains(fx, r.out, "skipped retention.ms=3600000 ")
+	})
+}
+
+func TestShorteningTheIntervalHidesNoClientOfACompactedTopic(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup --interval 24h")
+		fx.produceReports(producerReport("slow", func(r *pushconfig.Report) { r.IntervalMillis = 24 * time.Hour.Milliseconds() }))
+		fx.mustRunLine("setup --interval 5m")
+		for range 4 {
+			time.Sleep(6 * time.Hour)
+			fx.kfake.ApplyRetention()
+			assert.Contains(fx, fx.mustRunLine("clients --output json"), `"instance": "slow"`)
+			fx.mustRunLine("setup")
+		}
+	}, keepHeaders())
+}
+
+func TestSetupRestoresCompactionWithoutReadingDaysOfReports(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRunLine("setup")
+		fx.mustRunLine("alter -y --topic _kcfg_clients --set cleanup.policy=delete")
+		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "_kcfg_clients", Err: kerr.NotLeaderForPartition, Count: -1})
+		assert.Regexp(fx, "cleanup.policy +delete +compact,delete", fx.mustRunLine("setup"))
+	})
+}
+
 func TestSetupRefusesIfALiveClientsIntervalExceedsTheNewRetention(t *testing.T) {
 	const h = time.Hour
 	onlyReports := func(r *pushconfig.Report) { r.Accepts = nil }
@@ -412,6 +473,7 @@ func TestSetupRefusesIfALiveClientsIntervalExceedsTheNewRetention(t *testing.T) 
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCluster(t, func(fx *fixture) {
+				fx.refuseCompactedReports()
 				fx.mustRun("setup", "--interval", test.from.String())
 				report := producerReport("one", func(r *pushconfig.Report) { r.IntervalMillis = test.from.Milliseconds() })
 				if test.modify != nil {
@@ -466,6 +528,7 @@ func TestAllClientsAreListedFromTheTimeThatTheGuardNames(t *testing.T) {
 	const count = 16
 	for _, onlyReports := range []bool{false, true} {
 		withCluster(t, func(fx *fixture) {
+			fx.refuseCompactedReports()
 			fx.mustRunLine("setup --interval 90m")
 			for i := range count {
 				var hook kgo.Hook = client.NewReporter()
@@ -541,6 +604,16 @@ func TestSetupFindsALiveClientThatKeepsALongInterval(t *testing.T) {
 		assert.Contains(fx, r.err, "--force lost-overrides")
 		time.Sleep(2 * time.Hour) // the client is silent now
 		fx.mustRun("setup")
+	})
+}
+
+func TestSetupNamesTheLossAlthoughAPartitionOfTheReportsIsDown(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.loseHourlyOverrides(time.Minute)
+		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.ListOffsets}, Topic: "_kcfg_clients", Partitions: []int32{11}, Err: kerr.NotLeaderForPartition, Count: -1})
+		for _, line := range []string{"setup", "setup --interval 1h"} {
+			assert.Contains(fx, fx.assertExit(line, exitFailed, "the overrides topic was lost").err, "kcfg restore FILE")
+		}
 	})
 }
 

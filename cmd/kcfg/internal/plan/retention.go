@@ -127,7 +127,7 @@ func CheckInterval(clients []admin.ClientReport, interval time.Duration) (out Fi
 	wait, longest := timeUntilAllListed(clients, retention)
 	if wait > 0 {
 		step := (longest + control.MissedIntervals*time.Second - 1).Truncate(control.MissedIntervals*time.Second) / control.MissedIntervals
-		out.Block(HiddenClients, fmt.Sprintf("some clients still use an interval that exceeds %v, the reports' retention for the new interval, "+
+		out.Block(HiddenClients, fmt.Sprintf("some clients still use an interval that exceeds %v, the longest that is safe with the new interval, "+
 			"so lists, guards and watches could miss running clients for %v. Shorten the interval in steps: set --interval %v, and wait %v. "+
 			"Add --force %s only if nobody changes overrides during that time", retention, wait, step, wait, HiddenClients))
 	}

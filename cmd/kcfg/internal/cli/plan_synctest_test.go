@@ -254,7 +254,7 @@ func TestAGuardRefusesAPruneThatUnmasksAnError(t *testing.T) {
 		fx.mustRun("setup")
 		fx.reportWith("acks=1 enable.idempotence=false")
 		fx.mustRunLine("alter --client-id orders --set acks=all -y")
-		prune := "apply --prune -y " + fx.writeTempFile(emptyFileOfAlice)
+		prune := "apply --prune --overwrite -y " + fx.writeTempFile(emptyFileOfAlice)
 		fx.assertRefused(prune+"", exitFailed, guardBlocked)
 		fx.assertRefused(prune+" --rules "+fx.writeTempFile("rules: [{name: own, require: linger.ms < 100}]"), exitFailed, "--force violation")
 		assert.Contains(fx, fx.mustRunLine(prune+" --force violation"), "violate the rule durable-writes")
@@ -360,7 +360,7 @@ func TestAGuardRefusesAPruneThatMakesATemporaryViolationPermanent(t *testing.T) 
 	withRepairedClient(t, func(fx *fixture) {
 		fx.mustRun(splitArgs("alter --user alice --yes --delete acks --for 1h --force violation")...)
 		fx.outliveTrials()
-		prune := "apply --yes --prune --force untested-trial " + fx.writeTempFile(emptyFileOfAlice)
+		prune := "apply --yes --prune --overwrite --force untested-trial " + fx.writeTempFile(emptyFileOfAlice)
 		fx.assertRefused(prune+"", exitFailed, "add --force violation\n")
 		assert.Regexp(fx, "Bypassed the guard violation: for 1 client, from 2000-01-01T01:.*durable-writes", fx.mustRunLine(prune+" --force violation"))
 		assert.NotContains(fx, fx.mustRun("undo", "LAST", "--yes"), "durable-writes")
@@ -444,9 +444,8 @@ func TestOnlyAChangeThatExtendsACanaryWarnsOfARestart(t *testing.T) {
 		}{
 			{apply("30"), false},
 			{apply("20"), false},
-			{"undo LAST --yes", true},
-			{removal + "--percent 60 --force violation", true},
 			{"undo LAST --yes", false},
+			{removal + "--percent 60 --force violation", true},
 			{removal + "--percent 30 --for 1h", false},
 			{removal + "--percent 20 --for 2h --force violation", true},
 			{"confirm --yes --user alice --force untested-trial,unknown-target", false},
@@ -591,7 +590,7 @@ func (g generator) alter() string {
 
 // command returns a dry run of any change. emptyFile is an overrides file without overrides.
 func (g generator) command(emptyFile string) string {
-	line := g.oneOf(g.alter(), g.alter(), g.alter(), g.oneOf("confirm", "apply --prune "+emptyFile, "undo LAST", "suspend"))
+	line := g.oneOf(g.alter(), g.alter(), g.alter(), g.oneOf("confirm", "apply --prune --overwrite "+emptyFile, "undo LAST", "suspend"))
 	return line + g.oneOf("", "", " --max-clients "+g.oneOf("0", "1", "3")) + " --dry-run --yes"
 }
 
@@ -680,10 +679,9 @@ func TestTheSuggestedCommandEndsTheTrialOfAnyName(t *testing.T) {
 	for _, name := range []string{"orders\n", "orders\u00a0api", "orders  api", "--yes", "it's $HOME", strings.Repeat("\u3000", 500)} {
 		withCluster(t, func(fx *fixture) {
 			fx.mustRun("setup")
-			for _, duration := range []string{"1h", "2h"} {
-				fx.mustRun("alter", "--user="+name, "--client-id="+name, "--set", "fetch.min.bytes=5", "--for", duration, "--yes", "--force", "unknown-target")
-			}
-			command := regexp.MustCompile(`kcfg alter .*`).FindString(fx.mustRun("undo", "LAST", "--yes"))
+			trial := []string{"alter", "--user=" + name, "--client-id=" + name, "--for", "1h", "--yes", "--force", "unknown-target", "--set"}
+			fx.mustRun(append(trial, "fetch.min.bytes=5")...)
+			command := regexp.MustCompile(`kcfg alter .*`).FindString(fx.run(append(trial, "fetch.min.bytes=6")...).err)
 			require.Contains(fx, fx.mustRun("describe", "--entity-type", "overrides"), "fetch.min.bytes")
 			fx.mustRun(append(paste(fx.T, command), "--yes")...)
 			assert.NotContains(fx, fx.mustRun("describe", "--entity-type", "overrides"), "fetch.min.bytes", command)

@@ -312,10 +312,6 @@ func TestHelpExamplesWork(t *testing.T) {
 					continue
 				}
 				assert.NotEmpty(fx, r.out, line)
-				if slices.Contains(args, "--prune") {
-					assert.Contains(fx, r.out, "--force unlisted-user", "the file has only one of the demo's users")
-					continue
-				}
 				assert.Contains(fx, []int{exitOK, exitViolation, exitTimedOut}, r.code, "%s: %s", line, r.err)
 			}
 		}

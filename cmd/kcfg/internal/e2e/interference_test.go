@@ -37,7 +37,7 @@ func TestAWatchFailsIfAJobPrunesItsOverride(t *testing.T) {
 	watch.Stderr = &stderr
 	require.NoError(t, watch.Start())
 	s.awaitOutput("history", "acks")
-	s.mustRun(kafkatest.Admin, "apply --prune --yes --force unlisted-user,violation "+empty)
+	s.mustRun(kafkatest.Admin, "apply --prune --overwrite --yes --force unlisted-user,violation "+empty)
 	require.EqualError(t, watch.Wait(), "exit status 4")
 	assert.Regexp(t, "removed the override of acks for user alice, client-id loaded.*kcfg history", stderr.String())
 	assert.Zero(t, counter.all.Load())

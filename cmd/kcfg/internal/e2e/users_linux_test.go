@@ -59,7 +59,7 @@ func measureUsers(b *testing.B, kcfg string, users int) (steps []measuredStep) {
 	run("status", "status")
 	run("history", "history")
 	export := run("export", "describe --entity-type overrides --output yaml")
-	run("apply-other-users", "apply --prune --dry-run --force unknown-target,unlisted-user,violation", write(strings.ReplaceAll(export, "service-", "renamed-")))
+	run("apply-other-users", "apply --prune --overwrite --dry-run --force unknown-target,unlisted-user,violation", write(strings.ReplaceAll(export, "service-", "renamed-")))
 	run("apply-watch", "apply --yes --watch", write(strings.ReplaceAll(export, `value: "all"`, "value: \"all\"\n    reason: edited")))
 	_, err := kadm.NewClient(f.producer).DeleteTopic(b.Context(), control.DefaultNames("").Overrides)
 	require.NoError(b, err)

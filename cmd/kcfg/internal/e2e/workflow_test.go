@@ -43,7 +43,7 @@ func TestOperatorSetsUpChangesAndExportsOverrides(t *testing.T) {
 	assert.Contains(t, s.mustRun(bob, "history"), "undone")
 	saved := s.writeFile("overrides.yaml", s.mustRun(bob, "describe --entity-type overrides --output yaml"))
 	s.mustRun(bob, "alter --client-id orders --delete fetch.min.bytes --yes")
-	assert.Contains(t, s.mustRun(bob, "apply --yes --watch "+saved), "fetch.min.bytes=2: applied by 1 of 1 client")
+	assert.Contains(t, s.mustRun(bob, "apply --overwrite --yes --watch "+saved), "fetch.min.bytes=2: applied by 1 of 1 client")
 	s.startServe(bob)("/api/topics", `"topic":"`+s.name+`","replicas":3,"minInSyncReplicas":1`)
 	require.NoError(t, cl.ProduceSync(t.Context(), &kgo.Record{Topic: s.name}).FirstErr(), "the application still has access")
 }

@@ -508,7 +508,7 @@ func TestAStoppedProducerLiftsRefusedByAll(t *testing.T) {
 
 func TestAStoppedApplicationIsNoEvidenceForATrial(t *testing.T) {
 	withJob(t, nil, func(fx *fixture) {
-		fx.assertPrints(exitTimedOut, fixJob+" --for 1h --watch", "the change is stored, but there is no client to watch")
+		fx.assertPrints(exitTimedOut, fixJob+" --for 1h --watch", "the change is stored, but the trial .* is untested")
 		time.Sleep(2 * time.Minute)
 		fx.produceReports(jobReport("run-2", func(r *pushconfig.Report) {
 			r.Overrides = []pushconfig.Override{{Key: "acks", Entity: "client-id", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1"}}

@@ -1363,7 +1363,7 @@ func TestStatusFailsForLiveClientsThatUseAnOverrideButCannotPoll(t *testing.T) {
 		assert.Contains(fx, r.err, "3 other reasons")
 
 		time.Sleep(3 * time.Minute)
-		out := fx.mustRun("status")
+		out := fx.assertExit("status", exitTimedOut, "its clients are silent").out
 		assert.Contains(fx, out, "9 silent")
 		assert.NotContains(fx, out, "cannot poll")
 	})

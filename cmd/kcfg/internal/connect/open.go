@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl"
 
 	"github.com/kcfg-go/kcfg/internal/kgox"
@@ -26,7 +27,7 @@ import (
 func Open(ctx context.Context, opts []kgo.Opt) (*kgo.Client, error) {
 	tried := new(attempts)
 	clientCtx := context.WithValue(context.WithoutCancel(ctx), attemptsKey{}, tried)
-	cl, err := kgo.NewClient(append(slices.Clip(opts), kgo.WithHooks(tried), kgo.WithContext(clientCtx))...)
+	cl, err := kgo.NewClient(append(slices.Clip(opts), kgo.WithHooks(tried), kgo.WithContext(clientCtx), kgo.RetryTimeoutFn(retryTimeout))...)
 	if err != nil {
 		return nil, err
 	}
@@ -36,6 +37,16 @@ func Open(ctx context.Context, opts []kgo.Opt) (*kgo.Client, error) {
 		return nil, fmt.Errorf("unable to connect to %v%s: %w", cl.OptValue(kgo.SeedBrokers), errorHint(err, mechanismName(cl)), err)
 	}
 	return cl, nil
+}
+
+// retryTimeout is how long kgo may go on retrying a request. It is kgo's default, except for reads of groups. kgo repeats those
+// while a group has no coordinator, which would delay a rollback in an outage, although its plan can do without the group.
+func retryTimeout(key int16) time.Duration {
+	groupReads := []kmsg.Key{kmsg.DescribeGroups, kmsg.ConsumerGroupDescribe, kmsg.ShareGroupDescribe, kmsg.OffsetFetch, kmsg.DescribeShareGroupOffsets}
+	if slices.Contains(groupReads, kmsg.Key(key)) {
+		return 2 * time.Second
+	}
+	return 30 * time.Second
 }
 
 // AskSeedNext makes a client from Open send its next request to the bootstrap server that has answered, if any broker

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/kcfg-go/kcfg/internal/wire"
+	_ "github.com/kcfg-go/kcfg/internal/testenv"
 )
 
 func TestGroupRunsForAnHourInVirtualTime(t *testing.T) {

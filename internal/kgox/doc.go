@@ -102,6 +102,16 @@
 //   - Test: TestAllPartitionsGetTheirFullSizeAfterASlowFirstPoll in package client
 //   - Upstream API: an UpdateFetchMaxBytes that resets the fetch sessions
 //
+// ProcessFetchPartition stops at a damaged batch, and returns an error and the offset up to which it has decoded. Otherwise, a
+// reader skips a healthy batch too.
+//   - Test: TestACorruptBatchIsCountedOnceAndHidesNoOtherRecord and TestABatchWithALoweredOffsetHidesNoOtherRecord, both in
+//     package control
+//   - Upstream API: an error that says where the batch is in the response
+//
+// kgo splits a seed as [SplitSeeds] does. Otherwise, a sync may not reach every seed.
+//   - Test: TestASyncReachesTheOtherSeedsOfACommaSeparatedList in package client
+//   - Upstream API: the addresses of SeedBrokers
+//
 // OptValues works after Close, and kgo's defaults can be recognized by their code or package. Otherwise,
 // a report omits a key or does not mark its value as the default.
 //   - Test: the tests of package pushconfig

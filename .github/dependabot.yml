@@ -10,7 +10,7 @@ updates:
       - dependency-type: all # scanners also report indirect dependencies
     ignore:
       - dependency-name: github.com/kcfg-go/kcfg # a release sets this version
-      # Through go.work, a newer franz-go would also replace the minimum version in the library's tests.
+      # Through go.work, franz-go changes in the library's tests too, so upgrade it by hand: see CONTRIBUTING.md.
       - dependency-name: github.com/twmb/franz-go*
     groups:
       command:

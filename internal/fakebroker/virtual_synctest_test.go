@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
-	"github.com/kcfg-go/kcfg/internal/wire"
 	_ "github.com/kcfg-go/kcfg/internal/testenv"
+	"github.com/kcfg-go/kcfg/internal/wire"
 )
 
 func TestGroupRunsForAnHourInVirtualTime(t *testing.T) {

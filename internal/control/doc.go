@@ -28,8 +28,8 @@
 // rejected batches, and FollowLeaders repeats a step after a leader has moved.
 //
 // PollOverrides and SendReport may run concurrently, and neither waits for the other. For one Control, only
-// one call of each may run at a time. Outside a sync, a client can call [Session.Deregister] when it closes,
-// [Control.SendToCoordinator] to update its session timeout, and [Control.NewClient] to add heartbeats.
+// one call of each may run at a time. Outside a sync, a client can call [Session.SendClosedReport] or [Session.Deregister]
+// when it closes, [Control.SendToCoordinator] to update its session timeout, and [Control.NewClient] to add heartbeats.
 //
 // No method of a Control or a Session changes an override, sets up a topic or reads another client's report.
 //
@@ -39,6 +39,7 @@
 // Session, and adds these methods:
 //
 //	ReadReports, Follow            read the reports of all clients
+//	ReadPast, ReadReportsSince     read older reports
 //	ReadLog, CheckNotStale         read all overrides and their history
 //	Alter, AlterOverRPC            change overrides
 //	SetHeader, HasHeader, Restore  set up, suspend and restore the overrides topic

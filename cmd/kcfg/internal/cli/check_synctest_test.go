@@ -388,8 +388,8 @@ func TestAJobIsCheckedFixedAndProtectedBetweenItsRuns(t *testing.T) {
 	}, kfake.ClusterID(t.Name())) // a process leaves one report a minute for each cluster ID
 }
 
-func TestCommandsListAStoppedApplicationForFiveMinutes(t *testing.T) {
-	withJob(t, nil, func(fx *fixture) {
+func TestCommandsListAStoppedServiceForFiveMinutes(t *testing.T) {
+	withJob(t, func(r *pushconfig.Report) { r.Since = r.Since.Add(-25 * time.Hour) }, func(fx *fixture) {
 		time.Sleep(4*time.Minute + 50*time.Second)
 		fx.produceReports(newReport("service", nil))
 		fx.assertPrints(exitOK, "clients", `job .* stopped(?s:.*)1 client, and 1 stopped`)
@@ -425,7 +425,7 @@ func TestRemovingAcksAllNeedsAReportOfAProducer(t *testing.T) {
 			withJob(t, tt.job, func(fx *fixture) {
 				alter := "alter --user alice --yes " + tt.target
 				fx.mustRunLine(alter + " --set acks=all" + forceTarget)
-				prune := "apply --prune --yes " + fx.writeTempFile("{version: 1, cluster: kfake, users: [alice], overrides: []}")
+				prune := "apply --prune --overwrite --yes " + fx.writeTempFile("{version: 1, cluster: kfake, users: [alice], overrides: []}")
 				if tt.guard == "" {
 					fx.mustRunLine(prune)
 					return
@@ -455,7 +455,7 @@ func TestAViolationOfOneUserDoesNotExcuseThePruneOfAnother(t *testing.T) {
 		fx.mustRunLine("alter --user alice --set acks=all --yes")
 		fx.mustRunLine("alter --user bob --set acks=all --yes" + forceTarget)
 		file := fx.writeTempFile("{version: 1, cluster: kfake, users: [alice, bob], overrides: []}")
-		fx.assertPrints(exitFailed, "apply --prune --yes --force violation "+file, "unknown-target: a job of user bob")
+		fx.assertPrints(exitFailed, "apply --prune --overwrite --yes --force violation "+file, "unknown-target: a job of user bob")
 	})
 }
 

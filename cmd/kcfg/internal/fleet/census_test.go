@@ -1,6 +1,9 @@
 package fleet
 
 import (
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -67,4 +70,139 @@ func TestCensusFindsStoppedApplications(t *testing.T) {
 		}
 		assert.Equal(t, []string{tc.clients, tc.stopped}, []string{instances(clients), instances(stopped)}, name)
 	}
+}
+
+// censusTime is the present of the tests below.
+var censusTime = changeTime.Add(30 * 24 * time.Hour)
+
+type reportEdit = func(*admin.ClientReport)
+
+// ran returns a closed producer with acks=1, whose process ran from one age to another. Its instance is also its host.
+func ran(instance string, from, to time.Duration, edits ...reportEdit) admin.ClientReport {
+	r := admin.ClientReport{At: censusTime.Add(-to), Report: pushconfig.Report{
+		Instance: instance, Host: instance, User: "alice", ClientID: "export", Application: "example.com/shop@v1", Kind: pushconfig.Producer,
+		Since: censusTime.Add(-from), ProcessStart: censusTime.Add(-from), Configs: configsOf("acks=1"), Closed: true,
+	}}
+	for _, edit := range edits {
+		edit(&r)
+	}
+	return r
+}
+
+// stoppedOf returns the instances that count as stopped. A report is listed as a client if it is recent and not closed.
+func stoppedOf(all ...admin.ClientReport) (instances []string) {
+	reports := admin.Reports{ClosedSince: censusTime.Add(-20 * time.Minute)}
+	for _, r := range all {
+		if r.Closed || r.At.Before(reports.ClosedSince) {
+			reports.Closed = append(reports.Closed, r)
+		} else {
+			reports.Clients = append(reports.Clients, r)
+		}
+	}
+	_, stopped := Census(reports, admin.Overrides{}, true, censusTime, censusTime)
+	for i := range stopped {
+		instances = append(instances, stopped[i].Instance)
+	}
+	slices.Sort(instances)
+	return instances
+}
+
+func TestCensusRemembersJobsUntilALaterRunReplacesThem(t *testing.T) {
+	type report = admin.ClientReport
+	const minute, hour, day = time.Minute, time.Hour, 24 * time.Hour
+	var (
+		safe     = func(r *report) { r.Configs = configsOf("acks=all") }
+		open     = func(r *report) { r.Closed = false }
+		silent   = func(r *report) { r.Closed, r.Silent = false, true }
+		named    = func(r *report) { r.ApplicationName = "shop" }
+		cron     = func(r *report) { r.Host = "shop-export-29384760-x7k2" + r.Instance }
+		v2       = func(r *report) { r.Application = "example.com/shop@v2" }
+		released = func(r *report) { r.ProcessStart = time.Time{} }
+		consumer = func(r *report) { r.Kind, r.Configs = pushconfig.Consumer, nil }
+		both     = func(r *report) { r.Kind |= pushconfig.Consumer }
+		id       = func(id string) reportEdit { return func(r *report) { r.ClientID = id } }
+		java     = func(id string) reportEdit {
+			return func(r *report) { r.ClientID, r.Software, r.Application = id, "apache-kafka-java/4.1.0", "shop.jar" }
+		}
+		started = func(age time.Duration) reportEdit {
+			return func(r *report) { r.Host, r.ProcessStart = "shared", censusTime.Add(-age) }
+		}
+		night = func(edits ...reportEdit) report { return ran("a", 10*hour, 10*hour-minute, edits...) }
+		noon  = func(edits ...reportEdit) report { return ran("b", 2*hour, 2*hour-minute, edits...) }
+		api   = func(age time.Duration, edits ...reportEdit) report {
+			return ran("b", age, 0, append(edits, open, safe)...)
+		}
+	)
+	for name, tc := range map[string]struct {
+		reports []report
+		want    string
+	}{
+		"a job":                        {[]report{night()}, "a"},
+		"a killed job":                 {[]report{night(open)}, "a"},
+		"a weekly job":                 {[]report{ran("a", 8*day, 8*day-minute)}, "a"},
+		"after 8 days":                 {[]report{ran("a", 8*day+minute, 8*day)}, ""},
+		"a service has just stopped":   {[]report{ran("a", 3*day, 19*minute)}, "a"},
+		"a retired service":            {[]report{ran("a", 3*day, 21*minute)}, ""},
+		"a killed service":             {[]report{ran("a", 3*day, 21*minute, open)}, ""},
+		"a retired service's helper":   {[]report{night(consumer), ran("b", 3*day, hour)}, ""},
+		"a job that became a service":  {[]report{ran("a", 5*day, 5*day-minute), ran("b", 3*day, hour, safe)}, ""},
+		"a retired service, other ID":  {[]report{night(named), ran("b", 3*day, hour, named, id("api"))}, "a"},
+		"a retired service, a CronJob": {[]report{night(cron), ran("b", 3*day, hour)}, "a"},
+
+		"fixed in a later run":        {[]report{night(), noon(safe)}, "b"},
+		"broken in a later run":       {[]report{night(safe), noon()}, "b"},
+		"a later run was killed":      {[]report{night(), noon(safe, open)}, "b"},
+		"a later run of a CronJob":    {[]report{night(cron), noon(cron, safe)}, "b"},
+		"a later run also consumes":   {[]report{night(), noon(safe, both)}, "b"},
+		"a later run only consumes":   {[]report{night(both), noon(consumer)}, "a b"},
+		"a run by hand and a CronJob": {[]report{night(cron), noon(safe)}, "a b"},
+		"one process, safe last":      {[]report{night(started(11 * hour)), noon(safe, started(11*hour))}, "a b"},
+		"one process, safe first":     {[]report{night(safe, started(11*hour)), noon(started(11 * hour))}, "a b"},
+		"one process, a fast clock":   {[]report{night(started(hour)), noon(safe, started(hour))}, "a b"},
+		"one process, the same acks":  {[]report{night(started(11 * hour)), noon(started(11 * hour))}, "b"},
+		"side by side":                {[]report{night(), ran("b", 11*hour, hour, safe)}, "a b"},
+		"side by side, new version":   {[]report{night(), ran("b", 11*hour, hour, safe, v2)}, "b"},
+		"no process is stated":        {[]report{night(released), ran("b", 11*hour, hour, safe, released)}, "b"},
+		"a later run states none":     {[]report{night(), ran("b", 11*hour, hour, safe, released)}, "b"},
+		"a run after one of two": {[]report{
+			night(started(11 * hour)), noon(safe, started(11*hour)), ran("c", hour, hour-minute, safe),
+		}, "c"},
+
+		"Java's counter changes":     {[]report{night(java("producer-2")), noon(java("producer-1"), safe)}, "b"},
+		"two producers of one JVM":   {[]report{night(java("producer-1"), started(11*hour)), noon(java("producer-2"), started(11*hour))}, "a b"},
+		"two of an earlier reporter": {[]report{night(java("producer-1"), released), noon(java("producer-2"), released)}, "a b"},
+		"beside a Spring service":    {[]report{night(java("export-producer-1")), api(3*hour, java("api-producer-1"))}, "a"},
+		"a thread of Streams":        {[]report{night(java("w-StreamThread-2-producer")), api(day, java("w-StreamThread-1-producer"))}, ""},
+
+		"a service with the same ID":   {[]report{night(), api(3 * day)}, ""},
+		"a service and a CronJob":      {[]report{night(cron), api(3 * hour)}, "a"},
+		"a CronJob runs again":         {[]report{night(cron), api(minute, cron)}, ""},
+		"an older service, other ID":   {[]report{night(named), api(3*day, named, id("api"))}, "a"},
+		"a newer service, other ID":    {[]report{night(named), api(3*hour, named, id("api"))}, "a"},
+		"renamed at once":              {[]report{night(named), api(10*hour-2*minute, named, id("api"))}, ""},
+		"renamed, and deployed again":  {[]report{ran("a", 12*hour, 10*hour, named), api(3*hour, named, id("api"))}, ""},
+		"the process still runs":       {[]report{night(started(day)), api(day, started(day))}, "a"},
+		"the process is silent":        {[]report{night(started(day)), api(day, started(day), silent), ran("c", hour, 0, open, safe)}, "a"},
+		"the process has another such": {[]report{night(started(day), safe), api(day, started(day))}, ""},
+	} {
+		assert.Equal(t, tc.want, strings.Join(stoppedOf(tc.reports...), " "), name)
+		slices.Reverse(tc.reports)
+		assert.Equal(t, tc.want, strings.Join(stoppedOf(tc.reports...), " "), name+", reversed")
+	}
+}
+
+func TestCensusLetsNoRandomClientIDsPushOutAnotherJob(t *testing.T) {
+	const week = 7 * 24 * time.Hour
+	all := []admin.ClientReport{
+		ran("other program", week, week, func(r *admin.ClientReport) { r.Application = "example.com/other@v1" }),
+		ran("other acks", week, week, func(r *admin.ClientReport) { r.Configs = configsOf("acks=0") }),
+	}
+	for i := range maxPast + 100 {
+		age := time.Duration(i) * time.Minute // the first 20 are recent
+		all = append(all, ran(fmt.Sprint("run ", i), age, age, func(r *admin.ClientReport) { r.ClientID = fmt.Sprint("id", i) }))
+	}
+	got := stoppedOf(all...)
+	assert.Len(t, got, maxPast+20)
+	assert.Subset(t, got, []string{"other program", "other acks", "run 0", fmt.Sprint("run ", maxPast+17)})
+	assert.NotContains(t, got, fmt.Sprint("run ", maxPast+18))
 }

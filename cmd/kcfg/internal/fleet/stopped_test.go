@@ -26,3 +26,14 @@ func TestAStoppedClientHasTheStoredOverridesUnlessItCouldNotPoll(t *testing.T) {
 		assert.Empty(t, FailuresOf([]*Client{c}), name)
 	}
 }
+
+func TestAStoppedClientKnowsWhatItsLastRunUsedInstead(t *testing.T) {
+	r := consumerReport("user 7 applied 7")
+	r.Closed = true
+	differences := func(overrides ...dynconfig.Override) []RunDifference {
+		return scopeOf(nil, overrides...).StoppedClient(r, nil).RunDifferences()
+	}
+	assert.Empty(t, differences(minBytes(alice, "7")))
+	assert.Equal(t, []RunDifference{{dynconfig.FetchMinBytes, "7", "5"}}, differences(minBytes(alice, "5")))
+	assert.Equal(t, []RunDifference{{dynconfig.FetchMinBytes, "7", "1"}}, differences())
+}

@@ -127,6 +127,8 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, short
 		if t.problem != nil {
 			m.Banners = append(m.Banners, t.problem)
 			m.Outage = true
+		} else if t.pastProblem != nil {
+			m.Banners = append(m.Banners, t.pastProblem)
 		}
 	}
 	m.ReadAt = m.ReadAt.UTC()
@@ -241,7 +243,7 @@ func (m *model) countViolations(set *rules.Set) {
 		}
 	}
 	owners := make(map[string]*ownerView)
-	for _, a := range m.Applications {
+	for _, a := range slices.SortedStableFunc(slices.Values(m.Applications), fleet.RunningFirst) { // the overview shows only the first violators
 		if a.Masked != nil {
 			m.Masked = append(m.Masked, a)
 		}

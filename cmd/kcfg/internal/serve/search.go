@@ -54,7 +54,7 @@ func clientsPage(m *model, r *http.Request) (any, error) {
 }
 
 // applicationsPage returns the applications that match the search. By default, those with a failing override come
-// first, and then those with the most severe violations.
+// first, and then those with the most severe violations, of which the running ones precede the stopped ones.
 func applicationsPage(m *model, r *http.Request) (any, error) {
 	found, err := m.search(r)
 	all := slices.Clone(m.applicationsOf(found))
@@ -70,7 +70,7 @@ func applicationsPage(m *model, r *http.Request) (any, error) {
 		if a.IsFailing() != b.IsFailing() {
 			return b.States[string(fleet.Failing)] - a.States[string(fleet.Failing)]
 		}
-		return cmp.Or(fleet.SeverityRank(a.Severity())-fleet.SeverityRank(b.Severity()), len(b.Masked)-len(a.Masked), len(b.Violations)-len(a.Violations))
+		return cmp.Or(fleet.SeverityRank(a.Severity())-fleet.SeverityRank(b.Severity()), fleet.RunningFirst(a, b), len(b.Masked)-len(a.Masked), len(b.Violations)-len(a.Violations))
 	})
 	p := paginate(r, all)
 	p.Clients = len(found)

@@ -27,8 +27,8 @@ type topicCheck struct {
 	Checked int         `json:"judged"`
 	Denied  int         `json:"denied"`            // topics for which the user lacks DescribeConfigs
 	Problem string      `json:"problem,omitempty"` // why the last check failed
-	// Warnings describes the reports topics that need more than one replica, and the overrides topics whose records
-	// expire.
+	// Warnings describes the reports topics that need more than one replica or are too large to read, and the overrides
+	// topics whose records expire.
 	Warnings []string `json:"warnings,omitempty"`
 }
 

@@ -1,0 +1,243 @@
+//go:build synctests
+
+package cli
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/kcfg-go/kcfg/client"
+	"github.com/kcfg-go/kcfg/internal/timex"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+const oneDay = 24 * time.Hour
+
+// withDays calls fn with a cluster that is set up, and on which days can pass. Unlike Kafka's cleaner, that of kfake
+// would delete overrides after a week.
+func withDays(t *testing.T, fn func(*fixture)) {
+	t.Helper()
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fn(fx)
+	}, kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "31536000000"}))
+}
+
+// runJobClient sends one record with a real client of the job. It has acks=1 in its code, unless isSafe is set.
+func (fx *fixture) runJobClient(isSafe bool) {
+	fx.Helper()
+	opts := []kgo.Opt{kgo.ClientID("job")}
+	if !isSafe {
+		opts = append(opts, kgo.DisableIdempotentWrite(), kgo.RequiredAcks(kgo.LeaderAck()))
+	}
+	cl, err := client.New(slices.Concat(fx.clientOpts, opts), client.Principal("alice"))
+	require.NoError(fx, err)
+	defer cl.Close()
+	require.NoError(fx, cl.ProduceSync(fx.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
+	time.Sleep(time.Second)
+}
+
+// runNightlyJob runs the job as a new process, and waits until noon. A healthy consumer then reports.
+func (fx *fixture) runNightlyJob(isSafe bool) {
+	fx.Helper()
+	timex.RestartProcess()
+	fx.runJobClient(isSafe)
+	fx.waitBesideService(12 * time.Hour)
+}
+
+func (fx *fixture) waitBesideService(d time.Duration) {
+	time.Sleep(d)
+	fx.produceReports(newReport("service", func(r *pushconfig.Report) { r.User = "bob" }))
+}
+
+// onFetchOfPast writes the reports of some runs of the job, and calls f for each later Fetch of the first ones. A follower
+// may fetch the last ones again. If f returns true, the broker denies that request.
+func (fx *fixture) onFetchOfPast(f func() bool) {
+	fx.produceToFirstPartition(50, func(i int) pushconfig.Report { return jobReport(fmt.Sprint("run-", i), nil) })
+	fx.kfake.Fault(kfake.Fault{
+		Keys: []kmsg.Key{kmsg.Fetch}, Topic: "_kcfg_clients", Err: kerr.TopicAuthorizationFailed, Count: -1,
+		When: func(r kmsg.Request) bool {
+			p := r.(*kmsg.FetchRequest).Topics[0].Partitions[0]
+			return p.Partition == 0 && p.FetchOffset < 10 && f()
+		},
+	})
+}
+
+func TestANightlyJobGoesFromCheckThroughCIToItsRetirementWithoutForce(t *testing.T) {
+	withDays(t, func(fx *fixture) {
+		file := func(entry string) string {
+			return fx.writeTempFile("{version: 1, cluster: kfake, users: [alice], overrides: [" + entry + "]}")
+		}
+		// The manual's three jobs.
+		ci := func(path, rules string) {
+			fx.Helper()
+			fx.assertPrints(exitOK, "apply "+path+" --prune --max-clients 50 --dry-run"+rules, `job +2000-01-\S+ +acks`)
+			fx.assertPrints(exitOK, "apply "+path+" --prune --yes --max-clients 50 --watch --reason c1"+rules, `(?i)no client has`)
+			fx.assertPrints(exitOK, "apply "+path+" --prune --dry-run --output json"+rules, `"changes": \[\]`)
+		}
+		fx.runNightlyJob(false)
+		fx.assertPrints(exitViolation, "check", `job .*1 stopped, last run 2000-01-01T00:00:0`)
+
+		ci(file("{user: alice, clientId: job, key: acks, value: all}"), "")
+		fx.assertPrints(exitOK, "check", "It includes the last run of job")
+		fx.assertPrints(exitOK, "show job", "The last run used acks=1, and the next run gets acks=all.")
+		fx.assertPrints(exitOK, "show job --output json", `"key": "acks",\s+"lastRun": "1",\s+"nextRun": "all"`)
+		time.Sleep(12 * time.Hour)
+		fx.runNightlyJob(false)
+		fx.assertPrints(exitOK, "show job", `The last run used the same values.(?s:.*)acks +override +all`)
+
+		fx.waitBesideService(2 * oneDay) // the job is retired
+		empty := file("")
+		fx.assertPrints(exitFailed, "apply "+empty+" --prune --dry-run", `retired or renamed, pass --rules with an exception(?s:.*)--force violation`)
+		rules := " --rules " + fx.writeTempFile("exceptions: [{rule: durable-writes, clients: [job], reason: retired, until: 2000-01-10}]")
+		ci(empty, rules)
+		assert.Empty(fx, fx.storedValues())
+		fx.assertPrints(exitOK, "check"+rules, "job: durable-writes is excused")
+		for _, format := range []string{"table", "junit"} {
+			fx.assertPrints(exitViolation, "check --output "+format, `retired, renamed or ran only once, .*until: 2000-01-10`)
+		}
+
+		fx.waitBesideService(time.Until(time.Date(2000, 1, 11, 0, 0, 0, 0, time.UTC))) // the exception has just ended
+		assert.NotContains(fx, fx.mustRunLine("check"+rules), "job")
+	})
+}
+
+func TestAForgottenJobKeepsItsOverrideUnlessForced(t *testing.T) {
+	withDays(t, func(fx *fixture) {
+		fx.runNightlyJob(false)
+		fx.mustRunLine("alter --client-id job --set acks=all --yes")
+		fx.waitBesideService(7 * oneDay)
+		fx.assertRefused(unfixJob, exitFailed, "add --force violation\n")
+		fx.waitBesideService(oneDay)
+		rules := " --rules " + fx.writeTempFile("exceptions: [{rule: durable-writes, clients: [job], reason: retired, until: 2000-02-01}]")
+		fx.assertRefused(unfixJob+rules, exitFailed, "add --force unknown-target\n")
+		fx.mustRunLine(unfixJob + forceTarget)
+	})
+}
+
+func TestBothProducersOfOneProcessCountUntilALaterRun(t *testing.T) {
+	for _, pause := range []time.Duration{time.Second, 3 * time.Minute} {
+		for _, isSafeFirst := range []bool{true, false} {
+			withDays(t, func(fx *fixture) {
+				fx.runJobClient(isSafeFirst)
+				time.Sleep(pause)
+				fx.runJobClient(!isSafeFirst)
+				fx.assertPrints(exitViolation, "check job", "1 of 2")
+				fx.waitBesideService(10 * time.Hour)
+				fx.assertPrints(exitViolation, "check job", "1 of 2")
+				fx.runNightlyJob(true)
+				fx.assertPrints(exitOK, "check job", "0 of 1 clients")
+				fx.runNightlyJob(false)
+				fx.assertPrints(exitViolation, "check job", "1 of 1 clients")
+			})
+		}
+	}
+}
+
+func TestOnlyCommandsThatCanConcernAJobReadThePast(t *testing.T) {
+	withDays(t, func(fx *fixture) {
+		var fetches atomic.Int32
+		fx.onFetchOfPast(func() bool { fetches.Add(1); return false })
+		time.Sleep(2 * oneDay)
+		fx.produceReports(jobReport("service", func(r *pushconfig.Report) { r.ClientID, r.Closed = "api", false }))
+		file := fx.writeTempFile("{version: 1, cluster: kfake, interval: 5m, overrides: [{user: alice, clientId: job, key: acks, value: all}]}")
+		for _, step := range []struct {
+			line      string
+			readsPast bool
+		}{
+			{"check", true},
+			{"clients", true},
+			{"show api", true},
+			{"apply --dry-run " + file, true},
+			{"alter --client-id job --set acks=all --dry-run", true},
+			{"alter --user bob --client-id api --set acks=all --dry-run", true},
+			{"alter --user alice --set acks=all --dry-run", true},
+			{"alter --client-id api --set acks=1 --dry-run", true},
+			{"alter --client-id api --delete acks --dry-run", true},
+			{"alter --client-id api --set compression.type=lz4 --dry-run", false},
+			{"alter --client-id api --set acks=all --yes --watch --timeout 5s", false},
+			{"status", false},
+			{"status --watch --timeout 5s", false},
+			{"suspend --yes", false},
+			{"resume --yes", false},
+			{"undo LAST --yes --watch --timeout 5s", false},
+			{"restore --dry-run " + file, false},
+		} {
+			r := fx.runLine(step.line)
+			assert.NotEqual(fx, exitUsage, r.code, "%s: %s", step.line, r.err)
+			assert.Equal(fx, step.readsPast, fetches.Swap(0) > 0, step.line)
+		}
+	})
+}
+
+func TestAnUnreadablePastLeavesCheckWithoutAVerdictAndWarnsElsewhere(t *testing.T) {
+	withDays(t, func(fx *fixture) {
+		var isDenied atomic.Bool
+		isDenied.Store(true)
+		fx.onFetchOfPast(isDenied.Load)
+		fx.waitBesideService(12 * time.Hour)
+		const warning = "jobs may be missing, because their past reports could not be read"
+		file := fx.writeTempFile("{version: 1, cluster: kfake, overrides: [{user: bob, key: heartbeat.interval.ms, value: 1000}]}")
+		fx.assertPrints(exitFailed, "check", warning)
+		fx.assertPrints(exitFailed, "check --output junit", `<error message="`+warning)
+		for _, line := range []string{"clients", "show orders", "alter --user bob --set heartbeat.interval.ms=2000 --yes", "apply --yes --overwrite " + file} {
+			fx.assertPrints(exitOK, line, warning)
+		}
+		isDenied.Store(false)
+		fx.assertPrints(exitViolation, "check", "job")
+	})
+}
+
+// produceToFirstPartition writes n reports, each padded to over 10 KB.
+func (fx *fixture) produceToFirstPartition(n int, report func(i int) pushconfig.Report) {
+	cl, err := kgo.NewClient(append(slices.Clone(fx.clientOpts), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(100_000))...)
+	require.NoError(fx, err)
+	defer cl.Close()
+	records := make([]*kgo.Record, n)
+	for i := range records {
+		r := report(i)
+		value, err := json.Marshal(r)
+		require.NoError(fx, err)
+		records[i] = &kgo.Record{Topic: "_kcfg_clients", Key: []byte(r.Instance), Value: append(value, strings.Repeat(" ", 10_000)...)}
+	}
+	require.NoError(fx, cl.ProduceSync(fx.Context(), records...).FirstErr())
+}
+
+func TestCheckWarnsOfAPastThatIsTooLargeToRead(t *testing.T) {
+	withDays(t, func(fx *fixture) {
+		fx.runJobClient(false)
+		time.Sleep(oneDay)
+		fx.produceToFirstPartition(2000, func(int) pushconfig.Report { return newReport("uncompacted", nil) })
+		fx.waitBesideService(2 * oneDay)
+		fx.assertPrints(exitOK, "check", `have run since 2000-01-0[23]T(?s:.*)before 2000-01-0[23]T\S+ are too many to read.*log cleaner is dead`)
+	})
+}
+
+func TestRandomClientIDsDoNotPushARunningServiceOutOfCheck(t *testing.T) {
+	withDays(t, func(fx *fixture) {
+		fx.produceToFirstPartition(1140, func(i int) pushconfig.Report {
+			return jobReport(fmt.Sprint("run-", i), func(r *pushconfig.Report) {
+				if r.ClientID = fmt.Sprintf("job-%08x", i*7919); i < 40 {
+					r.Application = fmt.Sprint("example.com/job", i)
+				}
+			})
+		})
+		time.Sleep(12 * time.Hour)
+		fx.produceReports(jobReport("service", func(r *pushconfig.Report) { r.ClientID, r.Closed = "webshop", false }))
+		fx.assertPrints(exitViolation, "check", `CHANGE\nwebshop .*\ngithub.com/example/orders/v2 .* 1100 of 1100 (?s:.*)`+
+			`stands for 1100 stopped client IDs.*client.ApplicationName(?s:.*)42 of 42 applications`)
+	})
+}

@@ -171,18 +171,35 @@ func assertAsLogged(t *testing.T, r *pushconfig.Report, log string) {
 func TestJavaReporterLeavesOneClosedReportForSimilarClients(t *testing.T) {
 	c := setUp(t, "closed.", admin.Setup{})
 	// The last client would allow only 500 ms, which a busy machine can exceed.
-	log, end := c.startJava(newestJava, "producer:client.id=job:acks=1", "producer:client.id=job:acks=0", "pause:ms=3000", "admin:client.id=last")
-	c.awaitClients(3)
+	log, end := c.startJava(newestJava, "client.id=job", "producer:acks=all:retries=1", "producer:acks=1:retries=2", "producer:acks=1:retries=3",
+		"pause:ms=3000", "admin:client.id=last")
+	c.awaitClients(4)
 	end()
 	await(t, func(collect *assert.CollectT) {
 		all, err := c.admin.Reports(t.Context())
 		require.NoError(collect, err)
-		isJob := func(r admin.ClientReport) bool { return r.ClientID == "job" }
-		assert.False(collect, slices.ContainsFunc(all.Clients, isJob))
-		i := slices.IndexFunc(all.Closed, isJob)
-		require.GreaterOrEqual(collect, i, 0)
-		acks, _ := all.Closed[i].Config("acks")
-		assert.Equal(collect, "1", acks, "the second client has left a tombstone")
+		assert.False(collect, slices.ContainsFunc(all.Clients, func(r admin.ClientReport) bool { return r.ClientID == "job" }))
+		retries := make(map[string]string)
+		for _, r := range all.Closed {
+			if r.ClientID == "job" {
+				retries[control.AcksOf(&r.Report)], _ = r.Config("retries")
+				assert.Equal(collect, all.Closed[0].ProcessStart, r.ProcessStart)
+				assert.WithinRange(collect, r.ProcessStart, r.Since.Add(-time.Minute), r.Since)
+			}
+		}
+		assert.Equal(collect, map[string]string{"all": "1", "1": "2"}, retries, "the third client has left a tombstone")
+	})
+	assert.NotContains(t, log(), reporterLogTag)
+}
+
+func TestAShortJavaJobReportsTheProducerThatClosesBeforeItsAdmin(t *testing.T) {
+	c := setUp(t, "short.", admin.Setup{})
+	log, end := c.startJava(newestJava, "producer:client.id=job:acks=1:topic="+c.orders, "pause:ms=3000", "admin:client.id=last")
+	end()
+	await(t, func(collect *assert.CollectT) {
+		all, err := c.admin.Reports(t.Context())
+		require.NoError(collect, err)
+		assert.True(collect, slices.ContainsFunc(all.Closed, func(r admin.ClientReport) bool { return r.ClientID == "job" }))
 	})
 	assert.NotContains(t, log(), reporterLogTag)
 }

@@ -30,7 +30,12 @@ public class App {
             for (String pair : arg.split(":", 2)[1].split(":"))
                 p.put(pair.split("=")[0], pair.split("=")[1]);
             clients.add(switch (arg.split(":")[0]) {
-                case "producer" -> new KafkaProducer<>(p);
+                case "producer" -> {
+                    KafkaProducer<?, ?> producer = new KafkaProducer<>(p);
+                    if (p.containsKey("topic"))
+                        producer.partitionsFor(p.getProperty("topic")); // waits for a connection
+                    yield producer;
+                }
                 case "consumer" -> new KafkaConsumer<>(p);
                 case "pause" -> (AutoCloseable) () -> Thread.sleep(Long.parseLong(p.getProperty("ms"))); // delays closing the later clients
                 case "admin" -> Admin.create(p);

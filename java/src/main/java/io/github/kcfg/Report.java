@@ -5,6 +5,7 @@ import java.io.InputStream;
 import java.net.InetAddress;
 import java.net.URL;
 import java.nio.charset.StandardCharsets;
+import java.security.NoSuchAlgorithmException;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.Collections;
@@ -33,6 +34,8 @@ import org.apache.kafka.common.config.types.Password;
 /** Builds the report of one client, in the format that docs/topics.md describes. */
 final class Report {
     static final int MAX_BYTES = 64 << 10;
+    /** An application that is redeployed into a running JVM gets a new class loader, and so counts as a new process. */
+    private static final Instant PROCESS_START = Instant.now();
     private static final int MAX_NAME_BYTES = 200;
     private static final String ASSIGNORS = "partition.assignment.strategy";
     private static final String CLASSIC_KEYS = "session.timeout.ms|heartbeat.interval.ms|" + ASSIGNORS;
@@ -56,6 +59,8 @@ final class Report {
     private final LinkedList<String> offsets = new LinkedList<>(); // the offsets of the latest reports in the partition
     private int partition;
     private String identityFields; // caches the JSON fields that never change
+    private final Map<String, String> keyFields = new HashMap<>(); // what SharedKey needs, as it is reported
+    private boolean withholdsName;
     private Passwords passwords; // found with the first report, so that the client's constructor does not wait
 
     private Report(String kind, Map<String, Object> configs) {
@@ -84,6 +89,19 @@ final class Report {
     /** Returns whether the client has got as far as a connection, which one whose constructor failed has not. */
     boolean hasConnected() {
         return hasConnected;
+    }
+
+    boolean isAdmin() {
+        return kind.equals("admin");
+    }
+
+    /** Returns a value that differs for producers with different acks. It is empty for Kafka's default. */
+    String configuredAcks() {
+        String acks = formatValue(configs.get("acks"));
+        if (!acks.isEmpty())
+            return acks.equals("-1") ? "all" : acks;
+        boolean isIdempotent = formatValue(configs.get("enable.idempotence")).equalsIgnoreCase("true") || configs.get("transactional.id") != null;
+        return isIdempotent ? "all" : "";
     }
 
     /**
@@ -123,11 +141,28 @@ final class Report {
      * Returns the "replaces" header for the next report: the offsets of this client's earlier reports in
      * nextPartition. The offsets are forgotten when the partition changes.
      */
-    String replacesHeader(int nextPartition) {
+    private String replacesHeader(int nextPartition) {
         if (partition != nextPartition)
             offsets.clear();
         partition = nextPartition;
         return String.join(",", offsets);
+    }
+
+    /**
+     * Returns the batch for a report, or for a tombstone if json is null. With a sharedKey, a copy of the report under that
+     * key precedes the report, and a tombstone follows it, so that compaction keeps one report for all runs.
+     */
+    Batch batch(String json, String sharedKey, String clusterId, int nextPartition) {
+        Batch batch = new Batch();
+        if (sharedKey != null)
+            batch.add(sharedKey, json.replace(instance, sharedKey)); // readers skip a report whose key is not its instance
+        if (json != null)
+            batch.add(instance, json, "replaces", replacesHeader(nextPartition));
+        else
+            batch.add(instance, null, "replaces", replacesHeader(nextPartition), "cluster", clusterId); // a report has the cluster in its value
+        if (sharedKey != null)
+            batch.add(instance, null, "cluster", clusterId);
+        return batch;
     }
 
     /** Remembers the offset of a report that was just written. Only the last five offsets are kept. */
@@ -144,6 +179,7 @@ final class Report {
         if (identityFields == null) {
             passwords = new Passwords(configs);
             identityFields = identity(values);
+            keyFields.put("acks", values.get("acks"));
         }
         return "{\"version\":1,\"cluster\":\"" + clusterId + "\",\"intervalMs\":" + intervalMs + jsonField("kind", kind) + identityFields
             + ",\"configs\":" + entries(def, values) + "}";
@@ -153,6 +189,19 @@ final class Report {
     String closedJson(String clusterId, long intervalMs) throws IOException {
         String json = json(clusterId, intervalMs);
         return json.substring(0, json.length() - 1) + ",\"closed\":true}";
+    }
+
+    /** Returns the key for a copy of the closed report, or null if no other client can stand for this one, or the report is too large. */
+    String sharedKey(String clusterId, String closedJson) {
+        if (withholdsName || closedJson.getBytes(StandardCharsets.UTF_8).length > MAX_BYTES / 2)
+            return null;
+        keyFields.put("cluster", clusterId);
+        keyFields.put("kind", kind);
+        try {
+            return SharedKey.of(keyFields);
+        } catch (NoSuchAlgorithmException e) { // every Java platform has SHA-256
+            return null;
+        }
     }
 
     /** Returns a pattern for the keys that this client ignores. */
@@ -184,10 +233,14 @@ final class Report {
         }
         String version = versionInfo.getProperty("version");
         String application = application(Report.class.getClassLoader());
-        return jsonField("instance", instance) + nameFields(values) + jsonField("application", passwords.areIn(application) ? "" : application)
+        if (!isReportable(application) || passwords.areIn(application))
+            application = "";
+        keyFields.put("application", application);
+        return jsonField("instance", instance) + nameFields(values) + jsonField("application", application)
             + optionalName("applicationName", formatValue(configs.get(KcfgReporter.APPLICATION_NAME_CONFIG)))
             + optionalName("mainClass", MainClass.find())
-            + ",\"software\":\"apache-kafka-java/" + (isReportable(version) && !passwords.areIn(version) ? version : "unknown") + "\",\"since\":\"" + since + "\"";
+            + ",\"software\":\"apache-kafka-java/" + (isReportable(version) && !passwords.areIn(version) ? version : "unknown") + "\",\"since\":\"" + since + "\""
+            + ",\"processStart\":\"" + PROCESS_START + "\"";
     }
 
     /** Returns the values that the client uses, for the keys that may be reported. */
@@ -262,6 +315,7 @@ final class Report {
             Log.PROCESS.warn("kcfg: {} is not reported: {}", field, reason);
             return "";
         }
+        keyFields.put(field, name);
         return "," + quote(field) + ":" + quote(name);
     }
 
@@ -279,8 +333,10 @@ final class Report {
             String reason = orRepeatsPassword(field.equals("clientId") ? Names.reason("client.id", values) : Sensitive.reason(name, false), name);
             if (reason != null) {
                 withheld.add(quote(field) + ":" + quote(reason));
+                withholdsName = true;
                 name = "";
             }
+            keyFields.put(field, name);
             fields.append("," + quote(field) + ":" + quote(name));
         });
         return fields.toString() + withheld;

@@ -1,10 +1,9 @@
 package io.github.kcfg;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
-import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
 
@@ -30,21 +29,18 @@ class ClusterTest {
     }
 
     @Test
-    void aClosedReportIsTriedOnceAMinuteForEachKey() {
-        long start = Cluster.now();
-        assertTrue(Cluster.claimClosedReport("a", start));
-        assertTrue(Cluster.claimClosedReport("b", start));
-        assertFalse(Cluster.claimClosedReport("a", start + 59_999));
-        assertTrue(Cluster.claimClosedReport("a", start + 60_000));
-    }
-
-    @Test
     void clientsWithADefaultIdAreSimilarIfTheirSettingsAre() {
         assertEquals(similarity("producer", "producer-1", "1"), similarity("producer", "producer-2", "1"));
         assertNotEquals(similarity("producer", "producer-1", "1"), similarity("producer", "producer-2", "all"));
         assertEquals(similarity("producer", "job", "1"), similarity("producer", "job", "all"));
         assertNotEquals(similarity("producer", "job-1", "1"), similarity("producer", "job-2", "1"));
         assertNotEquals(similarity("producer", "job", "1"), similarity("consumer", "job", "1"));
+    }
+
+    @ParameterizedTest
+    @CsvSource({"acks, -1, all", "acks, 1, 1", "enable.idempotence, TRUE, all", "enable.idempotence, false, ''", "transactional.id, a, all"})
+    void theLimitKnowsWhichSettingsImplyAcksAll(String key, String value, String acks) {
+        assertEquals(acks, Report.of("kafka.producer", Collections.singletonMap(key, value)).configuredAcks());
     }
 
     private static Object similarity(String kind, String clientId, String acks) {

@@ -127,6 +127,25 @@ func TestAForgottenJobKeepsItsOverrideUnlessForced(t *testing.T) {
 	})
 }
 
+func TestANewServerKnowsAJobThatRanBeforeItsStart(t *testing.T) {
+	withDays(t, func(fx *fixture) {
+		fx.runNightlyJob(false)
+		cl, err := kgo.NewClient(fx.clientOpts...)
+		require.NoError(fx, err)
+		fx.Cleanup(cl.Close)
+		server := &liveFleet{fixture: fx}
+		fx.Cleanup(server.running.Wait)
+		server.startWebUI(cl)
+		time.Sleep(5 * time.Second)
+		assert.Contains(fx, server.get("/metrics"), `kcfg_error_violations{application="job",owner="alice",rule="durable-writes"} 1`)
+		const command = "alter --user alice --client-id job --set acks=all"
+		assert.Contains(fx, server.get("/api/application?id=job"), `"kcfg `+command+`"`)
+		fx.mustRunLine(command + " --yes")
+		time.Sleep(5 * time.Second)
+		assert.NotContains(fx, server.get("/metrics"), `application="job"`)
+	})
+}
+
 func TestBothProducersOfOneProcessCountUntilALaterRun(t *testing.T) {
 	for _, pause := range []time.Duration{time.Second, 3 * time.Minute} {
 		for _, isSafeFirst := range []bool{true, false} {

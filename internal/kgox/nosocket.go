@@ -13,8 +13,8 @@ func withoutSockets(ctx context.Context) (context.Context, context.CancelCauseFu
 }
 
 type noSocketContext struct {
-	context.Context
-	cancel context.CancelCauseFunc
+	context.Context //nolint:containedctx // it is a derived context
+	cancel          context.CancelCauseFunc
 }
 
 // Value cancels the context when package net looks for the hooks of httptrace, which is how each dial begins.

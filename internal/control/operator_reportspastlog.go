@@ -3,6 +3,7 @@ package control
 import (
 	"context"
 	"errors"
+	"hash/maphash"
 	"iter"
 	"sync"
 	"time"
@@ -19,9 +20,9 @@ const (
 	maxPastBytes = 16 << 20
 	// recordOverhead is added to the size of each record. It is about the size of a batch's header.
 	recordOverhead = 64
-	// firstPastFetchBytes is the size of the first Fetch, which starts at the partition's first record. Most partitions
+	// largePastFetchBytes is the size of the first Fetch, which starts at the partition's first record. Most partitions
 	// need no other request, which matters on a distant cluster.
-	firstPastFetchBytes = maxPastBytes / 4
+	largePastFetchBytes = maxPastBytes / 4
 )
 
 // pastSteps are the ages to which the read of a larger partition goes back, one after another. Kafka can only be read
@@ -32,15 +33,28 @@ var pastSteps = [...]time.Duration{time.Hour, 5 * time.Hour, 26 * time.Hour, Mem
 // because most records are replaced by a later one, often in another partition.
 type pastLog struct {
 	now        time.Time
-	recentFrom time.Time           // later records were read before
-	recentKeys map[string]struct{} // their keys
+	recentFrom time.Time // later records were read before
 	partitions []pastPartition
 
 	mu      sync.Mutex
 	last    map[string]rawReport // by key
+	settled keySet               // the keys with a recent record, and the instances with a tombstone
 	steps   int                  // how many of pastSteps fit into maxPastBytes, in every partition so far
 	oldest  time.Time
 	skipped int
+}
+
+// keySet holds hashes, because the tombstones of a day far outnumber the reports.
+type keySet struct {
+	seed   maphash.Seed
+	hashes map[uint64]struct{}
+}
+
+func (s keySet) add(key string) { s.hashes[maphash.String(s.seed, key)] = struct{}{} }
+
+func (s keySet) has(key string) bool {
+	_, ok := s.hashes[maphash.String(s.seed, key)]
+	return ok
 }
 
 // pastPartition is the progress in one partition.
@@ -62,11 +76,11 @@ func newPastLog(recent []partitionReports, now, recentFrom time.Time) *pastLog {
 		l.partitions = append(l.partitions, pastPartition{start: max(start, 0), end: p.pastEnd, hasFetched: start < 0})
 		keys += len(p.latest) + len(p.deregistered)
 	}
-	l.recentKeys = make(map[string]struct{}, keys)
+	l.settled = keySet{maphash.MakeSeed(), make(map[uint64]struct{}, keys)}
 	for i := range recent {
 		for _, records := range []map[string]ReceivedReport{recent[i].latest, recent[i].deregistered} {
 			for key := range records {
-				l.recentKeys[key] = struct{}{}
+				l.settled.add(key)
 			}
 		}
 	}
@@ -107,7 +121,7 @@ func (l *pastLog) readPartition(ctx context.Context, op *Operator, partition int
 	}
 	if !p.hasFetched && p.start < p.end {
 		// If retention has deleted the first record meanwhile, the steps find the new start.
-		if p.start, err = fetchFrom(p.start, firstPastFetchBytes); err != nil && !errors.Is(err, kerr.OffsetOutOfRange) {
+		if p.start, err = fetchFrom(p.start, largePastFetchBytes); err != nil && !errors.Is(err, kerr.OffsetOutOfRange) {
 			return err
 		}
 		p.hasFetched = true
@@ -127,7 +141,11 @@ func (l *pastLog) readPartition(ctx context.Context, op *Operator, partition int
 		case p.bytes >= maxPastBytes:
 			l.limitSteps(p.step)
 		default:
-			p.next, err = fetchFrom(p.next, min(maxFetchBytes, maxPastBytes-int64(p.bytes)))
+			size := int64(maxFetchBytes)
+			if p.step == 0 { // compaction has left few gaps here, so a larger Fetch saves round trips and wastes little
+				size = max(size, min(p.end-p.next, largePastFetchBytes/typicalReportBytes)*typicalReportBytes)
+			}
+			p.next, err = fetchFrom(p.next, min(size, maxPastBytes-int64(p.bytes)))
 			if errors.Is(err, kerr.OffsetOutOfRange) { // likewise, so the next attempt starts the step again
 				p.isInStep, err = false, t.requestError("Fetch", kerr.OffsetNotAvailable)
 			}
@@ -165,16 +183,17 @@ func (l *pastLog) add(f fetched, end int64, cluster string) (size int) {
 		}
 		size += recordOverhead + len(r.Key) + len(r.Value)
 		l.oldest = earliestKnown(l.oldest, r.Timestamp)
-		_, isRecent := l.recentKeys[string(r.Key)]
-		if isRecent || len(r.Key) > maxInstanceIDBytes || precedesOwnTombstone(f.records, i) || !isLocal(r, cluster) {
-			continue
-		}
-		raw := rawReport{r.Value, r.Timestamp, r.Offset, isLastRecord(r.Value)}
-		if previous, ok := l.last[string(r.Key)]; !ok || raw.replaces(previous) {
-			if raw.value = nil; len(r.Value) > 0 {
+		switch {
+		case len(r.Key) > maxInstanceIDBytes || l.settled.has(string(r.Key)) || precedesOwnTombstone(f.records, i) || !isLocal(r, cluster):
+		case len(r.Value) == 0 && !isCopy(r): // an instance ID is never reused
+			l.settled.add(string(r.Key))
+			delete(l.last, string(r.Key))
+		default:
+			raw := rawReport{timestamp: r.Timestamp, offset: r.Offset, isLast: isLastRecord(r.Value)}
+			if previous, ok := l.last[string(r.Key)]; !ok || raw.replaces(previous) {
 				raw.value = append(previous.value[:0], r.Value...)
+				l.last[string(r.Key)] = raw
 			}
-			l.last[string(r.Key)] = raw
 		}
 	}
 	return size
@@ -197,7 +216,7 @@ func (r rawReport) replaces(other rawReport) bool {
 // hasLater reports whether a finished read has found a record that replaces a running client's report.
 func (l *pastLog) hasLater(r ReceivedReport) bool {
 	raw, ok := l.last[r.Instance]
-	return ok && raw.replaces(rawReport{timestamp: r.At, offset: r.offset})
+	return l.settled.has(r.Instance) || ok && raw.replaces(rawReport{timestamp: r.At, offset: r.offset})
 }
 
 // cutAt returns the time from which a finished read is complete, or zero if it has reached no limit.

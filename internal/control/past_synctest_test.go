@@ -388,6 +388,19 @@ func TestARecentClosedReportIsListedOnceUnderItsOwnInstance(t *testing.T) {
 		time.Sleep(time.Hour)
 		assert.Regexp(c.T, `^last-run-[0-9a-f]{32}$`, strings.Join(stopped(c.withPast()), " "))
 	})
+	withPast(t, "and only a run with the same client ID and version replaces it", func(c *cluster) {
+		for i, run := range []string{"a v1", "a v1", "a v2", "b v2", `a"1 v1`, `a"2 v1`} {
+			r := newReport(fmt.Sprint(i))
+			host, version, _ := strings.Cut(run, " ")
+			r.Host, r.ClientID, r.Application, r.Closed = host, "job-"+host, "job@"+version, true
+			batch := []*kgo.Record{runRecord("last-run-1", 0, 0, closed), runRecord(r.Instance, 0, 0), tombstoneRecord(r.Instance, 0, 0)}
+			batch[1].Value, _ = json.Marshal(r)
+			r.Instance = "last-run-1"
+			batch[0].Value, _ = json.Marshal(r)
+			c.produce(batch...)
+		}
+		assert.ElementsMatch(c.T, []string{"1", "2", "3", "4", "5"}, stopped(c.withPast()))
+	})
 	withPast(t, "and the later of two copies counts", func(c *cluster) {
 		for i, partition := range []int32{1, 0, 0} {
 			c.produce(runRecord("last-run-1", partition, time.Duration(3-i)*time.Second, closed, func(r *pushconfig.Report) { r.Application = fmt.Sprint("job@v", i) }))

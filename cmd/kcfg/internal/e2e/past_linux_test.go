@@ -1,17 +1,20 @@
 package e2e
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/pushconfig"
@@ -22,7 +25,8 @@ import (
 // With -baseline, it also reports their ratios to another build, on a topic without shared keys. Run it with -benchtime 1x.
 func BenchmarkPast(b *testing.B) {
 	path := commandToMeasure(b)
-	current, earlier := newLargeFleet(b, path, 10_000), newLargeFleet(b, *baselinePath, 10_000)
+	current := newFleetWithInterval(b, path, 10_000, control.DefaultInterval)
+	earlier := newFleetWithInterval(b, *baselinePath, current.clients, control.DefaultInterval)
 	now := time.Now()
 	current.publishHistory(compacted(fleetHistory(now, current.clients, true), now))
 	if *baselinePath != "" {
@@ -56,14 +60,18 @@ func BenchmarkPast(b *testing.B) {
 // uncompacted is the age up to which a healthy cleaner can leave records: the compaction lag, and one segment.
 const uncompacted = 35 * time.Minute
 
+const reportPartitions = 12
+
 // event is a record of the reports topic.
 type event struct {
-	at, since            time.Time
-	key, instance, name  string
-	isClosed, isDeletion bool
+	at, since, processStart time.Time
+	key, instance, name     string
+	isClosed, isDeletion    bool
 }
 
-func (e event) partition() int32 { return int32(crc32.ChecksumIEEE([]byte(e.instance)) % 12) }
+func (e event) partition() int32 {
+	return int32(crc32.ChecksumIEEE([]byte(e.instance)) % reportPartitions)
+}
 
 // fleetHistory returns what a fleet has written, oldest first. It omits most of the records that compaction would remove.
 func fleetHistory(now time.Time, clients int, hasSharedKeys bool) (events []event) {
@@ -72,7 +80,9 @@ func fleetHistory(now time.Time, clients int, hasSharedKeys bool) (events []even
 	run := func(name string, since, until time.Time) {
 		instances++
 		e := event{since: since, instance: fmt.Sprintf("%036d", instances), name: name}
-		e.key = e.instance
+		if e.key = e.instance; hasSharedKeys {
+			e.processStart = since
+		}
 		for e.at = since; e.at.Before(until) && e.at.Before(now); e.at = e.at.Add(control.DefaultInterval) {
 			if now.Sub(e.at) < uncompacted+control.DefaultInterval {
 				events = append(events, e)
@@ -120,28 +130,66 @@ func compacted(events []event, now time.Time) (kept []event) {
 	return kept
 }
 
+// publishHistory writes the events in the batches in which their clients wrote them.
 func (f *largeFleet) publishHistory(events []event) {
-	_, err := f.admin.Setup(f.Context(), admin.Setup{Interval: control.DefaultInterval})
-	require.NoError(f, err)
 	stored, err := f.admin.Overrides(f.Context())
 	require.NoError(f, err)
-	cl, err := kgo.NewClient(kgo.SeedBrokers(f.broker), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(),
-		kgo.ProducerBatchMaxBytes(8000), kgo.ProducerBatchCompression(kgo.NoCompression()))
-	require.NoError(f, err)
-	defer cl.Close()
 	configs, _ := sensitive.Filter(pushconfig.Defaults(pushconfig.Consumer)...)
+	var batches [reportPartitions][]kmsg.RecordBatch
+	var ends [reportPartitions]int
+	var previous event
+	offsets := make(map[string][]string)
 	for _, e := range events {
-		record := &kgo.Record{Topic: "_kcfg_clients", Partition: e.partition(), Key: []byte(e.key), Timestamp: e.at}
+		p, record := e.partition(), kmsg.Record{Key: []byte(e.key)}
+		if earlier := offsets[e.key]; e.key == e.instance && !e.isDeletion {
+			record.Headers = []kmsg.Header{{Key: "replaces", Value: []byte(strings.Join(earlier, ","))}}
+			offsets[e.key] = append(earlier[max(0, len(earlier)-control.MissedIntervals):], strconv.Itoa(ends[p]))
+		}
 		if !e.isDeletion {
 			record.Value, err = json.Marshal(&pushconfig.Report{
 				Version: pushconfig.ReportVersion, Cluster: stored.Header.Cluster, Instance: e.key, User: "alice", ClientID: e.name, Group: e.name,
 				Host: e.name + "-7f9c6d5b4x-" + e.instance[31:], Kind: pushconfig.Consumer, Software: "kgo/v1.22.4", Application: e.name + "@v1.0.0",
-				Since: e.since, ProcessStart: e.since, IntervalMillis: control.DefaultInterval.Milliseconds(), Configs: configs,
+				Since: e.since, ProcessStart: e.processStart, IntervalMillis: control.DefaultInterval.Milliseconds(), Configs: configs,
 				Accepts: dynconfig.Keys(), Closed: e.isClosed,
 			})
 			require.NoError(f, err)
 		}
-		cl.Produce(f.Context(), record, nil)
+		if e.instance != previous.instance || !e.at.Equal(previous.at) {
+			at := e.at.UnixMilli()
+			batches[p] = append(batches[p], kmsg.RecordBatch{
+				Magic: 2, PartitionLeaderEpoch: -1, ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, FirstTimestamp: at, MaxTimestamp: at,
+			})
+		}
+		b := &batches[p][len(batches[p])-1]
+		record.OffsetDelta, b.LastOffsetDelta = b.NumRecords, b.NumRecords
+		record.Length = int32(len(record.AppendTo(nil)) - 1)
+		b.Records = record.AppendTo(b.Records)
+		b.NumRecords++
+		ends[p]++
+		previous = e
 	}
-	require.NoError(f, cl.Flush(f.Context()))
+	f.produceBatches(batches[:])
+}
+
+// produceBatches writes the batches of each partition of the reports topic unchanged, which a producer cannot do.
+func (f *largeFleet) produceBatches(batches [][]kmsg.RecordBatch) {
+	const topic = "_kcfg_clients"
+	topics, err := kadm.NewClient(f.producer).ListTopics(f.Context(), topic)
+	require.NoError(f, err)
+	for i := 0; ; i++ {
+		rt := kmsg.ProduceRequestTopic{Topic: topic, TopicID: topics[topic].ID}
+		for p := range batches {
+			if i < len(batches[p]) {
+				raw := batches[p][i].AppendTo(nil)
+				binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-12))
+				binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
+				rt.Partitions = append(rt.Partitions, kmsg.ProduceRequestTopicPartition{Partition: int32(p), Records: raw})
+			}
+		}
+		if len(rt.Partitions) == 0 {
+			return
+		}
+		_, err := (&kmsg.ProduceRequest{Acks: -1, Topics: []kmsg.ProduceRequestTopic{rt}}).RequestWith(f.Context(), f.producer)
+		require.NoError(f, err)
+	}
 }

@@ -133,6 +133,11 @@ type largeFleet struct {
 
 func newLargeFleet(b *testing.B, kcfg string, clients int) *largeFleet {
 	b.Helper()
+	return newFleetWithInterval(b, kcfg, clients, time.Hour)
+}
+
+func newFleetWithInterval(b *testing.B, kcfg string, clients int, interval time.Duration) *largeFleet {
+	b.Helper()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1))
 	require.NoError(b, err)
 	b.Cleanup(cluster.Close)
@@ -143,7 +148,7 @@ func newLargeFleet(b *testing.B, kcfg string, clients int) *largeFleet {
 	b.Cleanup(f.producer.Close)
 	f.admin, err = admin.New(f.producer)
 	require.NoError(b, err)
-	_, err = f.admin.Setup(b.Context(), admin.Setup{Interval: time.Hour})
+	_, err = f.admin.Setup(b.Context(), admin.Setup{Interval: interval})
 	require.NoError(b, err)
 	for app := range clients / clientsPerApplication / 2 {
 		o := dynconfig.Override{Entity: entityOfApplication(app), Key: dynconfig.FetchMinBytes}

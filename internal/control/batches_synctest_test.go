@@ -183,6 +183,7 @@ func TestALargeChangeIsStoredIfSmallBatchesAreTooSlow(t *testing.T) {
 	}
 	for _, rate := range []int{100, 1000, 4000, 15_000, 50_000} {
 		withTopics(t, fmt.Sprint("producer_byte_rate=", rate), func(c *cluster) {
+			c.limitFetches(16 << 20)
 			c.limitProducers(rate)
 			require.NoError(c.T, c.alterWithin(20*time.Second, largeChange(800, "2")))
 			assert.Equal(c.T, []int{800}, c.changeSizes())

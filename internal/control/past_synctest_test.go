@@ -32,14 +32,14 @@ import (
 const day = 24 * time.Hour
 
 // withPast is like withTopics, but the reports topic keeps every record until a test compacts it.
-func withPast(t *testing.T, name string, test func(*cluster)) {
+func withPast(t *testing.T, name string, test func(*cluster), opts ...fakebroker.Option) {
 	t.Helper()
 	withTopics(t, name, func(c *cluster) {
 		c.configure(reportsTopic, "cleanup.policy", "compact")
 		c.configure(reportsTopic, "retention.ms", "-1")
 		c.configure(overridesTopic, "retention.ms", "-1")
 		test(c)
-	}, fakebroker.KfakeOpts(kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "31536000000"})))
+	}, append(opts, fakebroker.KfakeOpts(kfake.BrokerConfigs(map[string]string{"log.cleaner.backoff.ms": "31536000000"})))...)
 }
 
 func (c *cluster) configure(topic, key, value string) {
@@ -143,7 +143,7 @@ func TestThePastHasTheLastRunOfEachClient(t *testing.T) {
 		require.NoError(c.T, err)
 		assert.Empty(c.T, recent.Closed)
 		assert.Equal(c.T, recent.ClosedSince, recent.Since)
-	})
+	}, fakebroker.Brokers(3))
 	withPast(t, "as far back as the topic reaches", func(c *cluster) {
 		reports := c.withPast()
 		assert.Equal(c.T, reports.ClosedSince, reports.Since)
@@ -172,7 +172,7 @@ func TestAnEarlierRunNeverStandsForOneThatWasTooMuchToRead(t *testing.T) {
 			assert.True(c.T, reports.Truncated)
 			assert.WithinDuration(c.T, time.Now().Add(-tt.since), reports.Since, time.Second)
 			assert.Less(c.T, fetched.Load(), int64(17<<20))
-		})
+		}, fakebroker.Brokers(3))
 	}
 }
 

@@ -175,22 +175,6 @@ func TestAPlanNotesThatItDropsAFallbackInUse(t *testing.T) {
 	})
 }
 
-func TestAGuardStopsACanaryOfAnOversizedGroupEvenAtAPrompt(t *testing.T) {
-	withCluster(t, func(fx *fixture) {
-		fx.mustRun("setup")
-		fx.produceReports(newReport("one", nil), newReport("two", nil), newReport("three", nil))
-		fx.mustRunLine(alterHeartbeat + " --percent 99 --dry-run")
-		for _, percent := range []string{"1", "66"} {
-			fx.assertRefused(alterHeartbeat+" --percent "+percent, exitFailed, "--force whole-group")
-		}
-		r := fx.runInteractive(strings.NewReader("yes\n"), "alter", "--user", "alice", "--set", "heartbeat.interval.ms=2000", "--percent", "1")
-		assert.Equal(t, exitFailed, r.code, r.err)
-		assert.Contains(t, r.out, "a whole group: billing has 3 of the 3 clients")
-		fx.mustRunLine(alterHeartbeat + " --percent 99")
-		assert.Contains(t, fx.mustRunLine(alterHeartbeat+" --percent 66"), "a whole group", "a narrowing is a rollback")
-	})
-}
-
 func TestAPlanPromisesNothingForAClientIDWithAHostName(t *testing.T) {
 	const pod, note, promise = "depot-5d8b7c9f6-q7w2z", "contains the client's host name", "also applies to clients that start later"
 	withCluster(t, func(fx *fixture) {

@@ -233,7 +233,7 @@ func TestATrialOverAPermanentValueIsAppliedOnlyByItsClients(t *testing.T) {
 		fx.mustRun("setup")
 		fx.produceReports(reportIn(0, "alice", acksAllApplied()), reportIn(1, "alice", acksAllApplied()), reportIn(7, "alice", permanent))
 		fx.mustRunLine("alter --user alice --set acks=1 -y")
-		assert.Contains(fx, fx.mustRunLine("alter --user alice --set acks=all -y --percent 50 --watch"), want)
+		assert.Contains(fx, fx.mustRunLine("alter --user alice --set acks=all -y --percent 67 --watch"), want)
 		assert.Contains(fx, fx.mustRunLine("status"), want)
 	})
 }

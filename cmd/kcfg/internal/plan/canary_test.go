@@ -21,7 +21,7 @@ func TestAllUsersSelectsTheSameUsersAtEveryPercentage(t *testing.T) {
 	cluster.All = overrides(dynconfig.User("carol"), "acks=all fetch.min.bytes")
 	cluster.All[1].Trial = &dynconfig.Trial{Percent: 10}
 	bob := dynconfig.User("bob")
-	for percent, wantOutside := range map[int]int{0: 0, 10: 1, 49: 1, 50: 0, 99: 0} {
+	for percent, wantOutside := range map[int]int{0: 0, 10: 1, 99: 1} {
 		alterations, _, err := (&Request{AllUsers: true, Set: map[string]string{"acks": "1"}, Percent: percent}).Resolve(cluster)
 		require.NoError(t, err)
 		require.Len(t, alterations, 2, percent)

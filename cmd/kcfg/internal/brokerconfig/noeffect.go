@@ -1,7 +1,6 @@
 package brokerconfig
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -18,7 +17,7 @@ var redpandaIgnores = strings.Fields(`
 	segment.index.bytes segment.jitter.ms unclean.leader.election.enable`)
 
 // findNoEffect adds to a plan, whose values have been read, the changes that certainly have no effect.
-func (s *Client) findNoEffect(ctx context.Context, p *Plan, force []string) {
+func (p *Plan) findNoEffect(current []Entry, force []string) {
 	entity := p.Changes[0].Entity
 	// Kafka may not list a key that it does not know.
 	listsAll := entity.IsQuotaEntity() || !slices.Contains(force, plan.UnknownKey)
@@ -40,18 +39,14 @@ func (s *Client) findNoEffect(ctx context.Context, p *Plan, force []string) {
 		p.Missed = fmt.Errorf("the change of %s has no effect, because Redpanda accepts and ignores Kafka's topic configs that it does not have; "+
 			"remove that part of the command, which does not affect its other keys", strings.Join(ignored, ", "))
 	case len(unset) > 0 && entity.IsQuotaEntity():
-		p.Missed = s.missedQuotas(ctx, entity, unset)
+		p.Missed = missedQuotas(entity, unset, current)
 	}
 }
 
 // missedQuotas returns an error if a quota that an entity lacks reaches its clients from another entity. An unknown
 // name is no error: quotas have no history, and also apply to clients that do not report, so it may be a repeated removal.
-func (s *Client) missedQuotas(ctx context.Context, entity Entity, keys []string) error {
-	quotas, err := s.DescribeQuotas(ctx, nil)
-	if err != nil {
-		s.Warn("could not check whether the clients get the quota from another entity: %v", err)
-	}
-	quotas = slices.DeleteFunc(quotas, func(q Entry) bool { return !slices.Contains(keys, q.Key) })
+func missedQuotas(entity Entity, keys []string, quotas []Entry) error {
+	quotas = slices.DeleteFunc(slices.Clone(quotas), func(q Entry) bool { return !slices.Contains(keys, q.Key) })
 	slices.SortFunc(quotas, func(x, y Entry) int { return strings.Compare(x.Entity.Text(), y.Entity.Text()) })
 	for _, q := range quotas {
 		if len(q.Entity) != len(entity) && (entity.Matches(q.Entity) || q.Entity.Matches(entity)) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,10 +18,16 @@ import (
 type Plan struct {
 	Changes []Planned
 	Notes   plan.Findings // one for each delete that removes nothing
+	// Findings has what the guards and the precedence of quotas say about the values.
+	Findings plan.Findings
+	// RevertDeletes is set if the command that Revert returns would meet the guard plan.DeletesRecords.
+	RevertDeletes bool
 	// Missed says that a part of the change has no effect. The rest is still written, because it may be a rollback.
 	Missed error
 	// Clients is the result of CountClients, for a caller that limits it.
 	Clients int
+	// Seeds has the bootstrap servers, for a caller that names the cluster by an ID that others may share.
+	Seeds []string
 }
 
 // Planned is the change of one key of one entity, from the value Now to the value Then. Sensitive values are redacted.
@@ -31,54 +38,81 @@ type Planned struct {
 	Then      *string `json:"then"`
 	Inherited bool    `json:"inherited,omitempty"` // Now is not the resource's own value
 	Unknown   bool    `json:"unknown,omitempty"`   // the brokers did not reveal whether the key is set
+	// ThenInherited is the value that applies after a delete, if it is known and the same on all brokers.
+	ThenInherited *string `json:"thenInherited,omitempty"`
+
+	isWithheld bool // the key is set, but the brokers hide its value
 }
 
-// Plan reads the current values, and finds the parts of the change that have no effect. Without needsValues, it reads
-// only if there can be such parts. A failed read only causes a warning, because the change may end an outage.
-func (alt *Alteration) Plan(ctx context.Context, s *Client, needsValues bool, force []string) (Plan, error) {
+// Options control Plan.
+type Options struct {
+	ShowsValues bool // the operator sees the plan
+	LikeKafka   bool // the command has the form of kafka-configs.sh
+	Force       []string
+}
+
+// Plan reads the current values, checks the new ones against them, and finds the parts of the change that have no effect.
+// Unless the values are shown, it reads only if a check needs them. A failed read only causes a warning, because the change
+// may end an outage, unless the change may delete records.
+func (alt *Alteration) Plan(ctx context.Context, s *Client, o Options) (Plan, error) {
 	var p Plan
 	for _, c := range alt.Changes {
 		p.Changes = append(p.Changes, Planned{Entity: alt.Entity, Key: c.Key, Then: c.Value, Unknown: true})
 	}
+	r := alt.Entity.Resource()
 	isDelete := func(c KeyChange) bool { return c.Value == nil }
-	if !needsValues && !slices.ContainsFunc(alt.Changes, isDelete) && !s.isRedpanda() {
+	mayDelete := slices.ContainsFunc(alt.Changes, func(c KeyChange) bool { return retentionKey(r, c.Key) != "" })
+	if !o.ShowsValues && !mayDelete && !alt.Entity.IsQuotaEntity() && !slices.ContainsFunc(alt.Changes, isDelete) && !s.isRedpanda() {
 		redact(alt.Entity, p.Changes, nil, nil)
 		return p, nil
 	}
 	ctx, cancel := s.withCheckDeadline(ctx)
 	defer cancel()
 	current, err := s.currentValues(ctx, alt.Entity)
+	inherited := []inheritance{{}}
 	switch {
 	case errors.Is(err, kerr.UnknownTopicOrPartition), errors.Is(err, ErrNoQuotas), errors.Is(err, context.Canceled):
 		return Plan{}, err
 	case err != nil:
 		s.Warn("could not check the current values: %v", err)
+		s.checkLosses(ctx, &p, nil, inherited, nil, o)
 		redact(alt.Entity, p.Changes, nil, nil)
 		return p, nil
 	}
 	for i := range p.Changes {
 		c := &p.Changes[i]
-		at := slices.IndexFunc(current, func(e Entry) bool { return e.Key == c.Key })
+		at := slices.IndexFunc(current, func(e Entry) bool {
+			return e.Key == c.Key && (!alt.Entity.IsQuotaEntity() || len(e.Entity) == len(alt.Entity) && alt.Entity.Matches(e.Entity))
+		})
 		c.Unknown = at < 0 && s.isRedpanda() && !alt.Entity.IsQuotaEntity() // Redpanda lists only some of its configs
 		if at >= 0 {
-			c.Now, c.Inherited = current[at].Value, IsInherited(alt.Entity.Resource(), current[at].Source)
+			c.Now, c.Inherited = current[at].Value, IsInherited(r, current[at].Source)
+			c.isWithheld = current[at].Sensitive && current[at].Source != kmsg.ConfigSourceDefaultConfig.String()
+		}
+		if alt.Entity.IsQuotaEntity() {
+			p.Findings = append(p.Findings, checkPrecedence(*c, current)...)
 		}
 	}
 	var brokerKeys []Entry
-	if needsValues && alt.Entity.isDefaultBroker() {
+	if o.ShowsValues && alt.Entity.isDefaultBroker() {
 		// The default broker lists only the keys that are set, so ask the individual brokers which keys are sensitive.
 		// If none answers, the others are redacted.
 		brokerKeys, _ = s.DescribeResources(ctx, Entity{{Type: alt.Entity[0].Type, AnyName: true}}, true)
 	}
+	if !alt.Entity.IsQuotaEntity() && (o.ShowsValues || mayDelete) {
+		inherited, err = s.readInheritance(ctx, r, p.Changes, current)
+		s.checkLosses(ctx, &p, current, inherited, err, o)
+		showInherited(p.Changes, inherited)
+	}
 	redact(alt.Entity, p.Changes, current, brokerKeys)
-	s.findNoEffect(ctx, &p, force)
+	p.findNoEffect(current, o.Force)
 	return p, nil
 }
 
-// currentValues returns the quotas or configs of an entity, as they were written.
+// currentValues returns the configs of a resource as they were written, or else the quotas of all entities.
 func (s *Client) currentValues(ctx context.Context, entity Entity) ([]Entry, error) {
 	if entity.IsQuotaEntity() {
-		return s.ownQuotas(ctx, entity)
+		return s.DescribeQuotas(ctx, nil)
 	}
 	connect.AskSeedNext(s.Kgo)
 	current, err := s.DescribeResources(ctx, entity, true)
@@ -113,6 +147,15 @@ func useSynonyms(entries []Entry, configs []kmsg.DescribeConfigsResponseResource
 	}
 }
 
+// removedKeys has the topic configs that Kafka 4.0 removed. After an upgrade, a topic can still have one, and some releases
+// then refuse every change that does not delete it (KAFKA-19851). Brokers withhold its value, because it has no type.
+var removedKeys = []string{"message.downconversion.enable", "message.format.version", "message.timestamp.difference.max.ms"}
+
+// isRemovedKey reports whether the change deletes one of removedKeys, and the brokers no longer know that key.
+func (c *Planned) isRemovedKey() bool {
+	return c.Then == nil && c.isWithheld && slices.Contains(removedKeys, strings.TrimPrefix(c.Key, "log."))
+}
+
 // Revert returns the command that reverts the change, or "" if nothing changes. It also returns "" if there are keys
 // whose old value is sensitive or unknown, because keys such as those of a keystore must be reverted together.
 func (p *Plan) Revert() (command string, lostKeys []string) {
@@ -123,6 +166,7 @@ func (p *Plan) Revert() (command string, lostKeys []string) {
 			old = nil
 		}
 		switch {
+		case c.isRemovedKey(), isRequired(c.Entity, c.Key): // Kafka or kcfg would refuse the old value
 		case c.Unknown, old != nil && *old == Redacted:
 			lostKeys = append(lostKeys, c.Key)
 		case old == nil && c.Then == nil, old != nil && c.Then != nil && *old == *c.Then:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/brokerconfig"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/plan"
 )
 
 // addBrokerSide adds the changes of quotas or configs, and their notes.
@@ -19,7 +20,9 @@ func (p *planView) addBrokerSide(planned brokerconfig.Plan) {
 // brokerSideTable prints the plan of a change that has no overrides.
 func (p *planView) brokerSideTable(t *output.Table) {
 	if p.Cluster != "" {
-		t.Line("On %s:", output.Quote(p.Cluster))
+		t.Line("On %s (%s):", output.Quote(p.Cluster), p.Bootstrap)
+	} else {
+		t.Line("On %s:", p.Bootstrap)
 	}
 	changesTable(t, p.Changes)
 	t.Line("")
@@ -37,7 +40,11 @@ func (p *planView) brokerSideTable(t *output.Table) {
 func (p *planView) printBrokerSideDone(t *output.Table, likeKafka bool) {
 	planned := &p.planned.BrokerSide
 	if likeKafka {
-		p.printFindings(t, false)
+		for _, f := range p.Findings {
+			if f.Guard == "" && !f.IsRisk { // a risk is on standard error
+				t.Line("%s", f.Text)
+			}
+		}
 	}
 	hasEffect := len(planned.Notes) < len(planned.Changes)
 	if planned.Missed == nil && (hasEffect || likeKafka) { // scripts for kafka-configs.sh expect the line
@@ -48,6 +55,8 @@ func (p *planView) printBrokerSideDone(t *output.Table, likeKafka bool) {
 	}
 }
 
+const revertGuardNote = "That command can delete records, so it will meet the guard " + plan.DeletesRecords + "."
+
 // printRevert prints the command that reverts a change of quotas or configs, or why there is none.
 func printRevert(t *output.Table, planned *brokerconfig.Plan, what string) {
 	switch command, lostKeys := planned.Revert(); {
@@ -56,5 +65,8 @@ func printRevert(t *output.Table, planned *brokerconfig.Plan, what string) {
 	case command != "":
 		t.Line("To revert %s, run:", what)
 		t.Row(output.Word("  " + command)) // Line would truncate it
+		if planned.RevertDeletes {
+			t.Line("%s", revertGuardNote)
+		}
 	}
 }

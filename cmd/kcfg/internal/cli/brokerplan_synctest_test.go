@@ -45,7 +45,7 @@ var revertLine = regexp.MustCompile(`To revert the \w+, run:\n  kcfg (.*)\n`)
 func TestABrokerSideChangeShowsAPlanAndAsks(t *testing.T) {
 	for entity, key := range map[string]string{"--topic orders": "retention.ms", "--broker-defaults": "log.retention.ms", "--user alice": "producer_byte_rate"} {
 		withCluster(t, func(fx *fixture) {
-			line := "alter " + entity + " --set " + key + "=777"
+			line := "alter " + entity + " --set " + key + "=7770000000"
 			for _, r := range []runResult{fx.runLine(line), fx.runLine(line + " -o json"), fx.runInteractive(strings.NewReader("no\n"), strings.Fields(line)...)} {
 				assert.Equal(fx, exitFailed, r.code, line)
 				assert.Contains(fx, r.out, "777")
@@ -72,11 +72,11 @@ func TestBrokerSideGuardsRunAgainAfterTheAnswer(t *testing.T) {
 
 func TestAValueThatChangesAtThePromptIsPlannedAgain(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		in := &answerAfter{strings.NewReader(strings.Repeat("yes\n", 2)), func() { fx.mustRunLine("alter --topic orders --set retention.ms=888 -y") }}
-		r := fx.runInteractive(in, "alter", "--topic", "orders", "--set", "retention.ms=777")
+		in := &answerAfter{strings.NewReader(strings.Repeat("yes\n", 2)), func() { fx.mustRunLine("alter --topic orders --set segment.ms=888 -y") }}
+		r := fx.runInteractive(in, "alter", "--topic", "orders", "--set", "segment.ms=777")
 		assert.Equal(fx, exitOK, r.code, r.err)
 		assert.Equal(fx, 2, strings.Count(r.err, "Apply this change?"))
-		assert.Contains(fx, r.out, "  kcfg alter --topic orders --set retention.ms=888\n")
+		assert.Contains(fx, r.out, "  kcfg alter --topic orders --set segment.ms=888\n")
 	})
 }
 
@@ -100,7 +100,7 @@ func TestABrokerSideChangeSendsNoDryRunAndReadsNoneOfKcfgsTopics(t *testing.T) {
 			}
 			return nil, nil, false
 		})
-		for _, change := range []string{"--topic orders --set retention.ms=5", "--broker-defaults --set log.retention.ms=5", "--user alice --set producer_byte_rate=5"} {
+		for _, change := range []string{"--topic orders --set retention.ms=30d", "--broker-defaults --set log.retention.ms=30d", "--user alice --set producer_byte_rate=5"} {
 			r := fx.runInteractive(strings.NewReader("yes\n"), strings.Fields("alter "+change)...)
 			assert.Equal(fx, exitOK, r.code, r.err)
 		}
@@ -110,7 +110,7 @@ func TestABrokerSideChangeSendsNoDryRunAndReadsNoneOfKcfgsTopics(t *testing.T) {
 
 func TestThePrintedCommandRevertsABrokerSideChange(t *testing.T) {
 	for entity, keys := range map[string][3]string{
-		"--topic orders":                    {"retention.ms", "segment.ms", "retention.bytes"},
+		"--topic orders":                    {"delete.retention.ms", "segment.ms", "max.message.bytes"},
 		"--user User:User:alice":            {"producer_byte_rate", "consumer_byte_rate", "request_percentage"},
 		"--user-defaults --client-defaults": {"producer_byte_rate", "consumer_byte_rate", "request_percentage"},
 	} {
@@ -183,7 +183,7 @@ func TestABlockedBrokerSideDryRunPrintsThePlanAndFails(t *testing.T) {
 		assert.Contains(fx, fx.mustRunLine(line+" --force offline-partition"), "Bypassed the guard offline-partition")
 
 		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.IncrementalAlterConfigs}, Err: kerr.InvalidConfig, Count: -1})
-		r = fx.runLine("alter --topic orders --set retention.ms=5 --dry-run")
+		r = fx.runLine("alter --topic orders --set retention.ms=30d --dry-run")
 		assert.Equal(fx, exitFailed, r.code)
 		assert.Contains(fx, r.out, "retention.ms")
 	})
@@ -261,7 +261,7 @@ func TestRetentionResetStopsOnlyAChangeThatShortensTheRetention(t *testing.T) {
 		"the default retention":      {old, []config{has("log.retention.hours", "168", static)}, defaults, ""},
 		"minutes that are shorter":   {old, []config{month, has("log.retention.minutes", "60", static)}, defaults, ""},
 		"milliseconds":               {old, []config{month, has("log.retention.ms", "5", static)}, defaults, ""},
-		"milliseconds in the change": {old, []config{month}, defaults + " --set log.retention.ms=5", ""},
+		"milliseconds in the change": {old, []config{month}, defaults + " --set log.retention.ms=30d", ""},
 		"no default of topics":       {old, []config{month}, "--broker-defaults --set num.io.threads=9", ""},
 		"a repeated change":          {old, []config{month, has("message.max.bytes", "5", clusterWide)}, defaults, ""},
 		"a fixed release":            {kversion.V3_9_0(), []config{month}, defaults, ""},
@@ -273,12 +273,17 @@ func TestRetentionResetStopsOnlyAChangeThatShortensTheRetention(t *testing.T) {
 		"masked minutes":             {old, masked("log.retention.minutes", "43200 "), deletion, "log.retention.ms=2592000000"},
 		"masked by a variable":       {old, masked("log.retention.hours", "${env:HOURS}"), deletion, "log.retention.ms=-1"},
 		"masked hours that are few":  {old, masked("log.retention.hours", "24"), deletion, ""},
+		"a longer dynamic value":     {old, []config{month, has("log.retention.ms", "5184000000", clusterWide)}, deletion, "--set log.retention.ms=5184000000,"},
 		"unreadable":                 {old, nil, defaults, "could not check"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			withCluster(t, func(fx *fixture) {
 				intercept(fx, kmsg.DescribeConfigs, func(r *kmsg.DescribeConfigsRequest) kmsg.Response {
 					described := kmsg.DescribeConfigsResponseResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "0", Configs: tt.configs}
+					if r.Resources[0].ResourceName == "" { // the defaults list only their own values
+						described.ResourceName = ""
+						described.Configs = slices.DeleteFunc(slices.Clone(tt.configs), func(c config) bool { return c.Source != clusterWide })
+					}
 					if tt.configs == nil {
 						described.ErrorCode = kerr.ClusterAuthorizationFailed.Code
 					}
@@ -292,6 +297,9 @@ func TestRetentionResetStopsOnlyAChangeThatShortensTheRetention(t *testing.T) {
 				r := fx.runLine("alter -y " + tt.args)
 				assert.Equal(fx, tt.want == "", isSent, r.err)
 				assert.Contains(fx, r.out+r.err, tt.want)
+				if advice := regexp.MustCompile(` --set log.retention.ms=-?\d+`).FindString(r.out); tt.want != "" && advice != "" {
+					fx.mustRunLine("alter --dry-run " + strings.TrimSuffix(tt.args, " --delete log.retention.ms") + advice)
+				}
 			}, kfake.MaxVersions(tt.versions))
 		})
 	}
@@ -309,22 +317,22 @@ func (fx *fixture) dryRunChange(args, key string) map[string]any {
 
 func TestDryRunOfBrokerDefaultsFailsOnRedpanda(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		for _, change := range []string{"--set log.retention.ms=1000", "--delete log.retention.ms -o json"} {
+		for _, change := range []string{"--set log.retention.ms=30d", "--delete log.retention.ms -o json"} {
 			r := fx.runLine("alter --broker-defaults --dry-run " + change)
 			assert.Equal(fx, exitFailed, r.code)
 			assert.Contains(fx, r.out, "log.retention.ms")
 			assert.Contains(fx, r.err, "rpk")
 			assert.NotContains(fx, r.err, "setup")
 		}
-		fx.mustRunLine("alter --topic orders --set retention.ms=1000 --dry-run")
-		fx.mustRunLine("alter -y --broker-defaults --set log.retention.ms=1000")
+		fx.mustRunLine("alter --topic orders --set retention.ms=30d --dry-run")
+		fx.mustRunLine("alter -y --broker-defaults --set log.retention.ms=30d")
 	}, kfake.ClusterID("redpanda.1"))
 }
 
 func TestDryRunShowsOnlyTheQuotaOfTheNamedEntity(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		const key = "consumer_byte_rate"
-		const change = " --set " + key + "=9000"
+		const change = " --set " + key + "=9000 --force refused-by-all" // the pairs hide most of these quotas
 		fx.mustRun("setup")
 		fx.produceReports(newReport("one", nil))
 		users, clientIDs := []string{"--user alice", "--user-defaults"}, []string{"--client-id orders", "--client-defaults"}
@@ -339,7 +347,7 @@ func TestDryRunShowsOnlyTheQuotaOfTheNamedEntity(t *testing.T) {
 		}
 		for _, entity := range slices.Concat(users, clientIDs) {
 			assert.Nil(fx, fx.dryRunChange(entity+change, key)["now"], entity)
-			fx.mustRunLine("alter -y " + entity + " --set " + key + "=5000")
+			fx.mustRunLine("alter -y " + entity + " --set " + key + "=5000 --force refused-by-all")
 			planned := fx.dryRunChange(entity+change, key)
 			assert.Equal(fx, "5000", planned["now"], entity)
 			assert.NotContains(fx, planned, "inherited", entity)
@@ -366,11 +374,11 @@ func TestDryRunMarksAValueAsInheritedByItsSource(t *testing.T) {
 		entity, key string
 		inherited   []kmsg.ConfigSource
 	}{
-		{"--topic orders", "retention.ms", []kmsg.ConfigSource{builtIn, static, brokerDefaults, broker}},
+		{"--topic orders", "segment.bytes", []kmsg.ConfigSource{builtIn, static, brokerDefaults, broker}},
 		{"--group billing", "consumer.session.timeout.ms", []kmsg.ConfigSource{builtIn, static, brokerDefaults, broker}},
 		{"--client-metrics all", "interval.ms", []kmsg.ConfigSource{builtIn, static, brokerDefaults, broker}},
-		{"--broker 0", "log.retention.ms", []kmsg.ConfigSource{builtIn, static, brokerDefaults}},
-		{"--broker-defaults", "log.retention.ms", []kmsg.ConfigSource{builtIn}},
+		{"--broker 0", "log.segment.bytes", []kmsg.ConfigSource{builtIn, static, brokerDefaults}},
+		{"--broker-defaults", "log.segment.bytes", []kmsg.ConfigSource{builtIn}},
 	} {
 		for source := kmsg.ConfigSource(-1); source <= kmsg.ConfigSourceGroupConfig+1; source++ { // includes unknown sources
 			withCluster(t, func(fx *fixture) {
@@ -398,13 +406,13 @@ func TestDryRunMarksAValueAsInheritedByItsSource(t *testing.T) {
 
 func TestDryRunSaysHowToInheritAKeyAgain(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		const change = "alter --topic orders --set retention.ms=5 --set cleanup.policy=compact --delete retention.bytes --dry-run"
+		const change = "alter --topic orders --set retention.ms=30d --set cleanup.policy=compact --force deletes-records --delete retention.bytes --dry-run"
 		fx.mustRunLine("alter -y --topic orders --set cleanup.policy=delete") // equals the default
 		fx.runGolden("dry-run-inherited", splitArgs(change)...)
 
-		assert.NotContains(fx, fx.mustRun(splitArgs("alter --topic orders --set retention.ms=5 --alter")...), "inherit")
+		assert.NotContains(fx, fx.mustRun(splitArgs("alter --topic orders --set retention.ms=30d --alter")...), "inherit")
 		assert.NotContains(fx, fx.mustRun(splitArgs(change)...), "retention.ms is inherited")
-		fx.mustRunLine("alter -y --topic orders --delete retention.ms")
+		fx.mustRunLine("alter -y --topic orders --delete retention.ms --force deletes-records")
 		fx.runGolden("dry-run-inherited", splitArgs(change)...)
 	})
 }
@@ -457,7 +465,7 @@ func TestAQuotaDeleteThatRemovesNothingSaysSoAndFailsIfItMissed(t *testing.T) {
 func TestARepeatedBrokerSideDeleteSucceedsWithANote(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		for entity, key := range map[string]string{
-			"--user alice": "producer_byte_rate", "--topic orders": "retention.ms", "--broker 0": "log.retention.ms",
+			"--user alice": "producer_byte_rate", "--topic orders": "max.message.bytes", "--broker 0": "message.max.bytes",
 			"--group g": "consumer.session.timeout.ms", "--client-metrics m": "interval.ms",
 		} {
 			fx.mustRunLine("alter -y " + entity + " --force group-type --set " + key + "=50000")
@@ -770,7 +778,7 @@ func TestAlterSendsNoCheckForLeadersUnlessTheGuardApplies(t *testing.T) {
 		planning := []kmsg.Key{kmsg.DescribeConfigs}
 		changing := []kmsg.Key{kmsg.Metadata, kmsg.IncrementalAlterConfigs, kmsg.DescribeConfigs} // the first checks the cluster ID
 		assert.Equal(fx, slices.Concat(connecting, planning, connecting, changing), l.observe(lowerOrders).requests)
-		const other = "alter -y --topic orders --set retention.ms=5"
+		const other = "alter -y --topic orders --set max.message.bytes=5"
 		assert.Equal(fx, slices.Concat(connecting, planning, changing), l.observe(other).requests)
 		assert.Equal(fx, slices.Concat(connecting, changing), l.observe(other+" --alter").requests)
 		l.takeOffline("orders")
@@ -881,16 +889,16 @@ func topicValue(key, value string) describedConfig {
 }
 
 func TestAlterWaitsUntilABrokerShowsTheChange(t *testing.T) {
-	for _, change := range []string{"--set retention.ms=5", "--delete retention.ms"} {
+	for _, change := range []string{"--set max.message.bytes=5", "--delete max.message.bytes"} {
 		for lag, want := range map[time.Duration]int{20 * time.Second: exitOK, time.Hour: exitTimedOut} {
 			withCluster(t, func(fx *fixture) {
-				fx.showConfigs(lag, topicValue("retention.ms", "4"))
+				fx.showConfigs(lag, topicValue("max.message.bytes", "4"))
 				start := time.Now()
 				r := fx.runLine("alter -y --topic orders " + change)
 				assert.Equal(fx, want, r.code, r.err)
 				assert.GreaterOrEqual(fx, time.Since(start), 20*time.Second)
 				if want != exitOK {
-					assert.Contains(fx, r.err, "may be stored, but the brokers do not show it for retention.ms")
+					assert.Contains(fx, r.err, "may be stored, but the brokers do not show it for max.message.bytes")
 					assert.NotContains(fx, r.out, "Completed")
 				}
 			})
@@ -914,7 +922,7 @@ func TestAlterExitsWith4IfItCannotReadAChangeBack(t *testing.T) {
 			return &kmsg.AlterClientQuotasResponse{Version: req.Version, Entries: make([]kmsg.AlterClientQuotasResponseEntry, 1)}
 		})
 		const quota = " --set producer_byte_rate=5"
-		for _, line := range []string{"alter -y --topic orders --set retention.ms=5", "alter -y --user alice" + quota, alterHeartbeat + quota} {
+		for _, line := range []string{"alter -y --topic orders --set max.message.bytes=5", "alter -y --user alice" + quota, alterHeartbeat + quota} {
 			r := fx.runLine(line)
 			assert.Equal(fx, exitTimedOut, r.code, line)
 			assert.Contains(fx, r.err, "may be stored", line)

@@ -104,13 +104,13 @@ func TestAlterOmitsEveryFormOfAValueFromAFile(t *testing.T) {
 
 func TestAPlanRedactsAnAcceptedValueThatHasTakenInASetting(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		file := fx.writeTempFile("retention.ms=1000 ssl.key.password hunter2") // kfake accepts any text
+		file := fx.writeTempFile("max.message.bytes=1000 ssl.key.password hunter2") // kfake accepts any text
 		for _, flags := range []string{"--dry-run", "--output json", "--output table"} {
 			r := fx.runLine("alter -y --topic orders --add-config-file " + file + " " + flags)
 			assert.Equal(fx, exitOK, r.code, r.err)
 			assert.Contains(fx, r.out, "[redacted]")
 			assert.NotContains(fx, r.out+r.err, "hunter2")
 		}
-		assert.Regexp(fx, `retention.ms +\[redacted\] +1000\n`, fx.mustRunLine("alter --topic orders --set retention.ms=1000 --dry-run"))
+		assert.Regexp(fx, `max.message.bytes +\[redacted\] +1000\n`, fx.mustRunLine("alter --topic orders --set max.message.bytes=1000 --dry-run"))
 	})
 }

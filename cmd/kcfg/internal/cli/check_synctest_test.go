@@ -52,7 +52,8 @@ func TestCheckListsViolationsByApplication(t *testing.T) {
 			fx.assertGolden("check."+format, r.out)
 		}
 		const covers = "The check covers the applications that have run since 1999-12-31T23:40:00Z.\n"
-		assert.Equal(t, covers+"0 of 1 applications (0 of 1 clients) violate a rule.\n", fx.mustRun("check", "orders"))
+		verdict, _, _ := strings.Cut(fx.mustRun("check", "orders"), "Note: ")
+		assert.Equal(t, covers+"0 of 1 applications (0 of 1 clients) violate a rule.\n", verdict)
 		assert.Contains(t, fx.mustRun("check", "2"), "info: batches\n", "only errors fail")
 	})
 }

@@ -137,7 +137,7 @@ func TestAFileWhoseNameLooksLikeContentIsReadButNotNamedInErrors(t *testing.T) {
 	}
 	withCluster(t, func(fx *fixture) {
 		path := filepath.Join(fx.TempDir(), secretPart+"\nb")
-		require.NoError(fx, os.WriteFile(path, []byte("retention.ms=1000"), 0o600))
+		require.NoError(fx, os.WriteFile(path, []byte("segment.ms=1000"), 0o600))
 		fx.mustRun("alter", "-y", "--topic", "orders", "--add-config-file", path)
 
 		for _, invalid := range []string{"", `a=\uX: [`} {

@@ -65,7 +65,7 @@ func TestNoChangeFollowsAnAdvertisedAddressIntoAnotherCluster(t *testing.T) {
 			}
 			return kgox.Dialer(toProd)(ctx, "tcp", prodAddr)
 		}))
-		for _, line := range []string{"--topic orders --set retention.ms=1", "--broker-defaults --set num.io.threads=9", "--user alice --set producer_byte_rate=9"} {
+		for _, line := range []string{"--topic orders --set retention.ms=30d", "--broker-defaults --set num.io.threads=9", "--user alice --set producer_byte_rate=9"} {
 			fx.mustRunLine("alter -y " + line)
 		}
 		fx.mustRunLine("acls --application User:orders --if-no-acl deny --apply")
@@ -416,7 +416,7 @@ func TestCommandsPrintTheSameAfterADamagedResponse(t *testing.T) {
 
 func TestAlterAndDescribeFlagsImplyTheCommand(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
-		fx.mustRun("--alter", "--topic", "orders", "--add-config", "retention.ms=1234")
+		fx.mustRun("--alter", "--topic", "orders", "--add-config", "segment.ms=1234")
 		assert.Contains(t, fx.mustRun("--describe", "--topic", "orders"), "1234")
 		assert.Contains(t, fx.mustRun("--describe", "--entity-type", "clients"), "Nothing is set", "clients is also the name of a command")
 	})
@@ -532,7 +532,7 @@ func TestCommandsWarnWhileOverridesCanExpire(t *testing.T) {
 			fx.mustRunLine("setup" + prefix)
 			for _, line := range []string{"status", exportOverrides, setAcksAll + unguarded + " --dry-run"} {
 				healthy := fx.mustRunLine(line + prefix)
-				fx.mustRunLine("alter -y --topic team_kcfg_dynamic_configs --set cleanup.policy=" + settings)
+				fx.setTopicConfigs("team_kcfg_dynamic_configs", strings.Split("cleanup.policy="+settings, " --set ")...)
 				r := fx.runLine(line + prefix)
 				want := exitOK
 				if line == "status" && warnings > 0 {
@@ -574,7 +574,7 @@ func TestARepeatedPlanWarnsOfRetentionOnce(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.mustRun("setup")
 		fx.produceReports(producerReport("one", nil))
-		fx.mustRunLine("alter -y --topic _kcfg_dynamic_configs --set cleanup.policy=delete")
+		fx.setTopicConfigs("_kcfg_dynamic_configs", "cleanup.policy=delete")
 		in, operator := io.Pipe()
 		go func() {
 			time.Sleep(time.Second)
@@ -594,7 +594,7 @@ func TestTheRetentionWarningAdvisesARestoreOnceTheHeaderIsGone(t *testing.T) {
 		fx.mustRunLine("setup" + prefix)
 		fx.mustRunLine(setAcksAll + unguarded + prefix)
 		export := fx.writeTempFile(fx.mustRunLine(exportOverrides + prefix))
-		fx.mustRunLine("alter -y --topic " + topic + " --set cleanup.policy=delete")
+		fx.setTopicConfigs(topic, "cleanup.policy=delete")
 		require.NoError(fx, fx.kfake.DeleteRecords(topic, 0, fx.kfake.PartitionInfo(topic, 0).HighWatermark))
 		warning := func() string {
 			line, _, _ := strings.Cut(fx.runLine("status"+prefix).err, "\n")
@@ -611,7 +611,7 @@ func TestTheRetentionWarningAdvisesARestoreOnceTheHeaderIsGone(t *testing.T) {
 		fx.mustRunLine("restore --yes " + export + prefix)
 		assert.Contains(fx, fx.mustRunLine("status"+prefix), "acks=all")
 
-		fx.mustRunLine("alter -y --topic " + topic + " --set cleanup.policy=delete")
+		fx.setTopicConfigs(topic, "cleanup.policy=delete")
 		require.NoError(fx, fx.kfake.DeleteRecords(topic, 0, fx.kfake.PartitionInfo(topic, 0).HighWatermark))
 		mirror, err := kgo.NewClient(fx.clientOpts...)
 		require.NoError(fx, err)
@@ -626,7 +626,7 @@ func TestTheRetentionWarningDoesNotCallAHiddenHeaderGone(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		const topic = "_kcfg_dynamic_configs"
 		fx.mustRun("setup")
-		fx.mustRunLine("alter -y --topic " + topic + " --set cleanup.policy=delete")
+		fx.setTopicConfigs(topic, "cleanup.policy=delete")
 		fx.kfake.Fault(kfake.Fault{Keys: []kmsg.Key{kmsg.Metadata}, Topic: topic, Err: kerr.TopicAuthorizationFailed, Count: -1})
 		warning, _, _ := strings.Cut(fx.run("status").err, "\n")
 		assert.Contains(fx, warning, "delete old overrides; the next step depends on whether the topic still has its header")

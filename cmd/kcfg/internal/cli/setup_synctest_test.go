@@ -34,7 +34,7 @@ import (
 func TestSetupCreatesTopicsAndCorrectsTheirConfigs(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.runGolden("setup", "setup", "--name", "production")
-		fx.mustRun("alter", "-y", "--topic", "_kcfg_clients", "set", "retention.ms=604800000")
+		fx.setTopicConfigs("_kcfg_clients", "retention.ms=604800000")
 		fx.runGolden("setup-again", "setup", "--interval", "1m")
 		fx.runGolden("setup.yaml", "setup", "-o", "yaml")
 	})

@@ -63,7 +63,7 @@ func TestAClientThatCannotPollStaysPendingWithItsReason(t *testing.T) {
 		denied := newReport("1", func(r *pushconfig.Report) { r.PollProblem = problem })
 		fx.produceReports(denied)
 		plan := fx.mustRun(splitArgs("alter --user alice --set session.timeout.ms=60000 --yes")...)
-		assert.Regexp(fx, "60000 +pending +the client cannot poll for overrides: "+problem, plan)
+		assert.Regexp(fx, `60000 \(1m\) +pending +the client cannot poll for overrides: `+problem, plan)
 		assert.Contains(fx, plan, "does not apply to 1 client that cannot poll")
 		assert.Contains(fx, fx.mustRun("show", "orders"), problem)
 

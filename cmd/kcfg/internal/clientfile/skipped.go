@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/textfile"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -16,18 +17,24 @@ func (f *File) reportSkippedKeys(all []textfile.Property, sections []section, o 
 	isRead := make(map[int]bool) // by line
 	for _, s := range sections {
 		for _, p := range s.properties {
-			isRead[p.Line] = isRead[p.Line] || o.isClientKey(p.Key)
+			isRead[p.Line] = isRead[p.Line] || o.isClientKey(p.Key) || rules.IsRequiredAcks(p.Key) // readSection reports the latter
 		}
 	}
 	suffixes := o.importantKeys()
 	mistakes = make(map[int]bool)
 	for _, p := range all {
 		i := slices.IndexFunc(suffixes, func(key string) bool { return strings.HasSuffix(p.Key, "."+key) })
-		if i < 0 || isRead[p.Line] || !strings.HasPrefix(p.Key, o.Prefix) || o.Rules.Uses(p.Key) {
+		isMisspelled := slices.Contains(suffixes, "acks") && rules.IsRequiredAcks(p.Key[strings.LastIndex(p.Key, ".")+1:])
+		if i < 0 && !isMisspelled || isRead[p.Line] || !strings.HasPrefix(p.Key, o.Prefix) || o.Rules.Uses(p.Key) {
 			continue
 		}
 		if _, name := cutPrefix(p.Key); pushconfig.KindsOf(name) != 0 {
 			continue // the prefix is recognized, and --kind or the framework leaves the key out
+		}
+		if isMisspelled {
+			f.addMistake(p.Line, "unknown key %s: did you mean acks? Otherwise, name it with --own-key", printableName(p.Key))
+			mistakes[p.Line] = true
+			continue
 		}
 		report := f.addRemark
 		if kafkaName(suffixes[i]) == "acks" {

@@ -35,7 +35,7 @@ func TestADryRunTellsInheritedValuesFromOwnValues(t *testing.T) {
 	topic := "--topic " + s.name
 	s.awaitCurrentValue(topic, topicKey, currentValue{"60000", true})
 	s.awaitCurrentValue("--broker 1", brokerKey, currentValue{"60000", true})
-	s.awaitCurrentValue("--broker-defaults", brokerKey, currentValue{})
+	s.awaitCurrentValue("--broker-defaults", brokerKey, currentValue{"60000", true})
 
 	s.mustRun(kafkatest.Admin, "alter -y --broker-defaults --set "+brokerKey+"=61000")
 	s.awaitCurrentValue("--broker-defaults", brokerKey, currentValue{"61000", false})
@@ -64,12 +64,24 @@ func TestADryRunTellsInheritedValuesFromOwnValues(t *testing.T) {
 	}
 }
 
+// The broker's retention is in hours, which a topic's synonyms omit.
+func TestADeleteShowsWhatATopicInheritsAndIsGuarded(t *testing.T) {
+	s := newScenario(t)
+	require.NoError(t, kafka.AwaitTopic(t.Context(), s.name))
+	alter := "alter -y --topic " + s.name
+	s.mustRun(kafkatest.Admin, alter+" --set retention.ms=-1")
+	s.await("the guard blocks the delete", func() bool {
+		out, code := s.run(kafkatest.Admin, alter+" --delete retention.ms --dry-run")
+		return code == 2 && strings.Contains(out, "604800000 (1w) [inherited]") && strings.Contains(out, "deletes-records: retention.ms")
+	})
+}
+
 // Brokers respell values, withhold some, and list a key without a type only while it is set.
 func TestChangesOfConfigsAreReadBack(t *testing.T) {
 	s := newScenario(t)
 	require.NoError(t, kafka.AwaitTopic(t.Context(), s.name))
 	changes := map[string][]string{
-		"--topic " + s.name: {
+		"--topic " + s.name + " --force deletes-records": {
 			"min.cleanable.dirty.ratio=.50", "retention.ms=+09223372036854775807", "preallocate=TRUE", "cleanup.policy=delete,compact",
 			"compression.type=uncompressed", "leader.replication.throttled.replicas=",
 		},

@@ -139,7 +139,8 @@ func TestOperatorIsWarnedWithoutTheACLOnAllTopics(t *testing.T) {
 	s.runSetup("")
 	reports, overrides := s.name+"_kcfg_clients", s.name+"_kcfg_dynamic_configs"
 	s.mustRun(kafkatest.Admin, "alter -y --topic "+reports+" --set min.insync.replicas=2")
-	s.mustRun(kafkatest.Admin, "alter -y --topic "+overrides+" --set cleanup.policy=delete")
+	_, err := s.admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("delete")}}, overrides)
+	require.NoError(t, err)
 	awaitWarnings := func(want bool, wantCode int) {
 		s.await("the warnings", func() bool {
 			out, code := s.run(kafkatest.Bob, "status")

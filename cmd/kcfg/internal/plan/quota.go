@@ -91,7 +91,7 @@ func QuotaReaches(c *admin.ClientReport, entity kadm.ClientQuotaEntity, keys []s
 	}
 	masked := make(map[string]bool)
 	for _, q := range existing {
-		if _, certain := matchQuota(c, q.Entity); certain && quotaPrecedence(q.Entity) > quotaPrecedence(entity) {
+		if _, certain := matchQuota(c, q.Entity); certain && QuotaPrecedence(q.Entity) > QuotaPrecedence(entity) {
 			for _, v := range q.Values {
 				masked[v.Key] = true
 			}
@@ -122,9 +122,9 @@ func matchQuota(c *admin.ClientReport, entity kadm.ClientQuotaEntity) (possible,
 	return true, certain
 }
 
-// quotaPrecedence follows Kafka: the user decides before the client ID, a name wins over the
+// QuotaPrecedence follows Kafka: the user decides before the client ID, a name wins over the
 // default, and the default wins over an omitted component. The highest number wins.
-func quotaPrecedence(entity kadm.ClientQuotaEntity) int {
+func QuotaPrecedence(entity kadm.ClientQuotaEntity) int {
 	total := 0
 	for _, component := range entity {
 		weight := 1

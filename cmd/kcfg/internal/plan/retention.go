@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -40,8 +41,8 @@ func MayResetRetention(alt admin.ConfigAlteration) bool {
 }
 
 // CheckRetention objects if a change for which MayResetRetention is true shortens the retention of one of the brokers,
-// which may all have the bug.
-func CheckRetention(alt admin.ConfigAlteration, brokers []kmsg.DescribeConfigsResponseResource) (out Findings) {
+// which may all have the bug. The advice also keeps the retention of the others that the change reaches.
+func CheckRetention(alt admin.ConfigAlteration, brokers, others []kmsg.DescribeConfigsResponseResource) (out Findings) {
 	const week = 7 * 24 * time.Hour
 	level := kmsg.ConfigSourceDynamicBrokerConfig
 	if alt.Resource.Name == "" {
@@ -61,14 +62,55 @@ func CheckRetention(alt admin.ConfigAlteration, brokers []kmsg.DescribeConfigsRe
 				advice = "replace the deletion with"
 			}
 		}
-		if millis := staticRetention(broker); isRealChange && len(retentions) == 0 && (millis < 0 || millis > week.Milliseconds()) {
+		if millis := retentionOf(broker, kmsg.ConfigSourceDefaultConfig); isRealChange && len(retentions) == 0 && millis > week.Milliseconds() {
 			out.Block(RetentionReset, fmt.Sprintf("on Kafka before 3.7.2, and on 3.8.0, this change resets the retention of broker %s to 7 days, "+
-				"which deletes older records (KAFKA-17584). To keep that broker's retention, %s --set %s=%d, but check first that every broker that you change should have it. "+
-				"Add --force %s only if every broker runs 3.7.2, or 3.8.1 or later", output.Quote(broker.ResourceName), advice, retentionKey, millis, RetentionReset))
+				"which deletes older records (KAFKA-17584). To keep every broker's records, %s --set %s=%d, but check first that every broker that you change should have it. "+
+				"Add --force %s only if every broker runs 3.7.2, or 3.8.1 or later", output.Quote(broker.ResourceName), advice, retentionKey, safeRetention(slices.Concat(brokers, others)), RetentionReset))
 			break
 		}
 	}
 	return out
+}
+
+// safeRetention returns the lowest log.retention.ms that keeps what each broker keeps now, and what its properties file
+// asks for. It therefore passes the guard DeletesRecords.
+func safeRetention(brokers []kmsg.DescribeConfigsResponseResource) (millis int64) {
+	for _, broker := range brokers {
+		millis = max(millis, retentionOf(broker, kmsg.ConfigSourceDynamicTopicConfig), retentionOf(broker, kmsg.ConfigSourceDynamicDefaultBrokerConfig))
+	}
+	if millis == math.MaxInt64 {
+		return -1
+	}
+	return millis
+}
+
+// retentionOf returns the ValueBelow of log.retention.ms. It is the highest number for no limit or a value that is not a
+// number, and 0 if the broker lists none.
+func retentionOf(broker kmsg.DescribeConfigsResponseResource, level kmsg.ConfigSource) int64 {
+	value, ok := ValueBelow(broker, retentionKey, level)
+	n, err := strconv.ParseInt(value, 10, 64)
+	if ok && (err != nil || n < 0) {
+		return math.MaxInt64
+	}
+	return n
+}
+
+// HasOwnValue reports whether a key is set for the broker itself, so that the brokers' defaults do not apply.
+func HasOwnValue(broker kmsg.DescribeConfigsResponseResource, key string) bool {
+	_, ok := valuesByLevel(broker, key)[kmsg.ConfigSourceDynamicBrokerConfig]
+	return ok
+}
+
+// ValueBelow returns the value that applies on a broker without the values at a level and above, and false if the
+// broker lists none. The sources of a broker's configs are numbered in order of precedence.
+func ValueBelow(broker kmsg.DescribeConfigsResponseResource, key string, level kmsg.ConfigSource) (string, bool) {
+	values := valuesByLevel(broker, key)
+	for source := level + 1; source <= kmsg.ConfigSourceDefaultConfig; source++ {
+		if value, ok := values[source]; ok {
+			return strings.TrimSpace(value), true // a synonym keeps the trailing spaces of the file
+		}
+	}
+	return valueInOtherUnit(broker, key)
 }
 
 // valuesByLevel returns the values that a broker has for exactly one key.
@@ -90,12 +132,21 @@ func valuesByLevel(broker kmsg.DescribeConfigsResponseResource, key string) map[
 	return values
 }
 
-// staticRetention returns the milliseconds of log.retention.minutes or else log.retention.hours, or -1 for no limit or
-// a value that is not a number. It returns 0 if the broker lists neither.
+// otherUnits has the keys that apply if a key in milliseconds is not set, in order of precedence.
+var otherUnits = map[string][]struct {
+	key  string
+	unit time.Duration
+}{
+	retentionKey:         {{"log.retention.minutes", time.Minute}, {"log.retention.hours", time.Hour}},
+	"log.roll.ms":        {{"log.roll.hours", time.Hour}},
+	"log.roll.jitter.ms": {{"log.roll.jitter.hours", time.Hour}},
+}
+
+// valueInOtherUnit returns the milliseconds of a key's otherUnits, or a value that is not a number as it is.
 //
 // While log.retention.ms is set dynamically, a broker describes both keys with their defaults. Only the synonyms, which
 // are in order of precedence, still have the values from its properties file.
-func staticRetention(broker kmsg.DescribeConfigsResponseResource) int64 {
+func valueInOtherUnit(broker kmsg.DescribeConfigsResponseResource, key string) (string, bool) {
 	var values []kmsg.DescribeConfigsResponseResourceConfigConfigSynonym
 	for _, c := range broker.Configs {
 		values = append(values, c.ConfigSynonyms...)
@@ -103,22 +154,19 @@ func staticRetention(broker kmsg.DescribeConfigsResponseResource) int64 {
 	for _, c := range broker.Configs {
 		values = append(values, kmsg.DescribeConfigsResponseResourceConfigConfigSynonym{Name: c.Name, Value: c.Value})
 	}
-	for _, setting := range []struct {
-		key  string
-		unit time.Duration
-	}{{"log.retention.minutes", time.Minute}, {"log.retention.hours", time.Hour}} {
+	for _, setting := range otherUnits[key] {
 		for _, v := range values {
 			if v.Name != setting.key || v.Value == nil {
 				continue
 			}
-			n, err := strconv.ParseInt(strings.TrimSpace(*v.Value), 10, 32) // a synonym keeps the trailing spaces of the file
+			n, err := strconv.ParseInt(strings.TrimSpace(*v.Value), 10, 32)
 			if err != nil {
-				return -1
+				return *v.Value, true
 			}
-			return max(-1, n*setting.unit.Milliseconds())
+			return strconv.FormatInt(max(-1, n*setting.unit.Milliseconds()), 10), true
 		}
 	}
-	return 0
+	return "", false
 }
 
 // CheckInterval objects to a new interval whose retention of reports can delete the current report of a live client.

@@ -1,6 +1,7 @@
 package probe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -112,6 +113,58 @@ func MinInSync(ctx context.Context, cl kmsg.Requestor, topics ...string) (values
 		}
 	}
 	return values, denied, nil
+}
+
+// WeakTopic is a topic whose leader may acknowledge an acks=all write before any other replica has it.
+type WeakTopic struct {
+	Name      string
+	Replicas  int // the lowest replica count of any partition
+	MinInSync int
+}
+
+// Replication is the result of CheckReplication.
+type Replication struct {
+	Weak    []WeakTopic // sorted by name
+	Checked int
+	Denied  int // topics for which the user lacks DescribeConfigs
+}
+
+// CheckReplication finds the weak topics of the cluster. It ignores kcfg's own topics.
+func CheckReplication(ctx context.Context, cl *kgo.Client) (out Replication, err error) {
+	all, err := kadm.NewClient(cl).ListTopics(ctx)
+	if err == nil && len(all) == 0 {
+		// kgo caches the empty answer of a broker that is still starting. Asking for operations bypasses that cache.
+		all, err = kadm.NewClient(cl).ListTopics(kadm.WithAuthorizedOps(ctx))
+		err = cmp.Or(err, control.CheckListing(cl))
+	}
+	if err != nil {
+		return out, err
+	}
+	names := slices.DeleteFunc(all.Names(), func(name string) bool { return strings.Contains(name, "_kcfg_") || len(all[name].Partitions) == 0 })
+	for batch := range slices.Chunk(names, 1000) {
+		values, denied, err := MinInSync(ctx, cl, batch...)
+		if err != nil {
+			return out, err
+		}
+		out.Denied += len(denied)
+		for _, name := range batch {
+			if minInSync, ok := values[name]; ok {
+				out.add(all[name], minInSync)
+			}
+		}
+	}
+	return out, nil
+}
+
+func (r *Replication) add(d kadm.TopicDetail, minInSync int) {
+	topic := WeakTopic{Name: d.Topic, Replicas: d.Partitions.NumReplicas(), MinInSync: minInSync}
+	for _, p := range d.Partitions {
+		topic.Replicas = min(topic.Replicas, len(p.Replicas))
+	}
+	r.Checked++
+	if min(topic.MinInSync, topic.Replicas) < 2 {
+		r.Weak = append(r.Weak, topic)
+	}
 }
 
 // maxSuspects limits the size of the requests, because clients choose the names.

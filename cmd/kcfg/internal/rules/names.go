@@ -3,6 +3,7 @@ package rules
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -94,6 +95,9 @@ func suggest(misspelled string, names []string, fallback string) string {
 // close.
 func Misspelled(key string) string {
 	key = strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(key))
+	if IsRequiredAcks(key) {
+		return "acks"
+	}
 	// Accept one edit, or two edits in a key of at least 7 characters, or two swapped letters.
 	if found := spelling.Closest(key, pushconfig.Keys(), 1+min(1, len(key)/7)); len(found) > 0 {
 		return found[0]
@@ -110,5 +114,11 @@ func Misspelled(key string) string {
 	}
 	return ""
 }
+
+// requiredAcks matches the names that other libraries and frameworks have for acks.
+var requiredAcks = regexp.MustCompile(`(?i)^(request[._-]?)?required?[._-]?acks?$`)
+
+// IsRequiredAcks reports whether a key is a spelling of "required acks".
+func IsRequiredAcks(key string) bool { return requiredAcks.MatchString(key) }
 
 func sortedLetters(s string) []byte { return slices.Sorted(slices.Values([]byte(s))) }

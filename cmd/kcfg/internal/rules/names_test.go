@@ -7,7 +7,10 @@ import (
 )
 
 func TestMisspelledFindsSwappedLettersButNotOtherShortWords(t *testing.T) {
-	for key, want := range map[string]string{"akcs": "acks", "acsk": "acks", "ack": "acks", "args": "", "task": ""} {
+	for key, want := range map[string]string{
+		"akcs": "acks", "acsk": "acks", "ack": "acks", "args": "", "task": "",
+		"required-acks": "acks", "requiredAcks": "acks", "REQUEST_REQUIRED_ACKS": "acks", "required": "", "required-racks": "",
+	} {
 		assert.Equal(t, want, Misspelled(key), key)
 	}
 }

@@ -1,0 +1,31 @@
+// Package millis converts between the milliseconds of a key that ends in .ms, and times as people write them.
+package millis
+
+import (
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+)
+
+// longest is the longest time that Show explains. Longer ones, such as Java's Long.MAX_VALUE, stand for "never".
+const longest = 100 * 365 * 24 * time.Hour
+
+// Parse returns a time such as 60s or 7d in milliseconds. It leaves every other value for the caller to check.
+func Parse(key, value string) string {
+	d, err := model.ParseDuration(strings.TrimSpace(value))
+	if err != nil || !strings.HasSuffix(key, ".ms") {
+		return value
+	}
+	return strconv.FormatInt(time.Duration(d).Milliseconds(), 10)
+}
+
+// Show adds the time to a value from one second to 100 years, as in "2592000000 (30d)".
+func Show(key, value string) string {
+	n, err := strconv.ParseInt(value, 10, 64)
+	if err != nil || !strings.HasSuffix(key, ".ms") || n < time.Second.Milliseconds() || n > longest.Milliseconds() {
+		return value
+	}
+	return value + " (" + model.Duration(time.Duration(n)*time.Millisecond).String() + ")"
+}

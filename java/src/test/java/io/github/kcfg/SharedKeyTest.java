@@ -23,6 +23,8 @@ class SharedKeyTest {
             "mainClass", "com.example.Export", "applicationName", "shop", "kind", "producer", "acks", "1"));
         assertEquals("last-run-2c89e8480aff5992caea40bfeb2a9656", key("cluster", "c1", "clientId", "orders-web01-4711",
             "host", "web01.example.com", "application", "example.com/orders@v1.4.2", "kind", "producer,consumer", "acks", "all"));
+        assertEquals("last-run-22c9b6ee9d3015c00883f1954beed3d0", key("cluster", "c1", "clientId", "consumer-shop-ip-10-0-1-123",
+            "host", "ip-10-0-1-123", "kind", "consumer"));
     }
 
     @Test

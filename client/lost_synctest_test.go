@@ -29,6 +29,7 @@ const (
 	cannotPoll     = "a client cannot poll for overrides"
 	refusesAcks    = "a client refuses the override acks=all"
 	failedSelfTest = "unsupported franz-go version; this client only reports"
+	hasMistake     = "the client runs in spite of a mistake"
 )
 
 // countWarnings returns a function that counts the warnings that slog has received since its last call. All must start
@@ -79,7 +80,7 @@ func TestNewFailsAfterAFailedSelfTestOnlyIfAnOverrideCouldRaiseAcks(t *testing.T
 
 func TestAPluginLogsOnceThatItCannotRaiseAcks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		warnings := countWarnings(t, "the client runs in spite of a mistake")
+		warnings := countWarnings(t, hasMistake)
 		c := testcluster.New(t)
 		p, err := client.NewPluginAfterSelfTest(failSelfTest, leaderAckProducer())
 		require.NoError(t, err)
@@ -91,17 +92,19 @@ func TestAPluginLogsOnceThatItCannotRaiseAcks(t *testing.T) {
 }
 
 func TestAProcessWarnsOfAFailedSelfTestOnceAnHour(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		warnings := countWarnings(t, failedSelfTest)
-		c := testcluster.New(t)
-		for range 12 {
-			p, err := client.NewPluginAfterSelfTest(failSelfTest, nil)
-			require.NoError(t, err)
-			c.PlainClient(p.Opts()...).Close()
-			time.Sleep(10 * minute)
-		}
-		assert.Equal(t, 2, warnings())
-	})
+	for msg, kopts := range map[string][]kgo.Opt{failedSelfTest: nil, hasMistake: leaderAckProducer()} {
+		synctest.Test(t, func(t *testing.T) {
+			warnings := countWarnings(t, msg)
+			c := testcluster.New(t)
+			for range 12 {
+				p, err := client.NewPluginAfterSelfTest(failSelfTest, kopts)
+				require.NoError(t, err)
+				c.PlainClient(p.Opts()...).Close()
+				time.Sleep(10 * minute)
+			}
+			assert.Equal(t, 2, warnings(), msg)
+		})
+	}
 }
 
 func TestAlsoAcceptOverridesKeepsAStoredAcksAll(t *testing.T) {

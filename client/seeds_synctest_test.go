@@ -20,6 +20,7 @@ func TestASyncReachesTheOtherSeedsOfACommaSeparatedList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := testcluster.New(t).Setup(admin.Setup{})
 		list := "127.0.0.1:1, " + strings.Join(c.ListenAddrs(), ",") // the mock's network has no broker at the first address
+
 		for range 8 { // each client starts at a random seed
 			cl := c.Client([]kgo.Opt{kgo.SeedBrokers(list)}, client.PushKeys("bootstrap.servers"))
 			require.NoError(t, cl.Refresh(t.Context()))

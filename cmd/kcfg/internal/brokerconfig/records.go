@@ -33,6 +33,7 @@ const (
 var brokerRetentionKeys = map[string]string{
 	"log.retention.ms": retentionTime, "log.retention.bytes": retentionSize, "log.cleanup.policy": cleanupPolicy,
 	"log_retention_ms": retentionTime, "retention_bytes": retentionSize, "log_cleanup_policy": cleanupPolicy,
+	"delete_retention_ms": retentionTime,
 }
 
 // retentionKey returns which of those three topic configs a key of a resource sets, or "".
@@ -111,7 +112,6 @@ func findLosses(changes []Planned, policy *string, all []inheritance, isRevert b
 
 // deletes reports whether a transition of one of the three keys may delete records, and whether its values show that.
 func (t transition) deletes(key string) (may, isCertain bool) {
-	isUnknown := func(value *string) bool { return value == nil || providerVariable.MatchString(*value) }
 	switch {
 	case t.before != nil && t.after != nil && *t.before == *t.after:
 		return false, true
@@ -130,6 +130,13 @@ func (t transition) deletes(key string) (may, isCertain bool) {
 	}
 	before, isValid := limit(*t.before)
 	return !isValid || after < before, isValid
+}
+
+// isUnknown reports whether kcfg cannot tell what brokers make of a value. Unlike Go, Java parses the digits of every
+// script, and trims control characters.
+func isUnknown(value *string) bool {
+	isSpecial := func(r rune) bool { return r < ' ' || r > '~' }
+	return value == nil || providerVariable.MatchString(*value) || strings.ContainsFunc(strings.TrimSpace(*value), isSpecial)
 }
 
 // gained returns the ways to clean up that a policy gains.
@@ -162,7 +169,7 @@ func (l *loss) text(readErr error) string {
 	case !l.isCertain && readErr != nil:
 		return fmt.Sprintf("changing %s may delete records, but kcfg could not read the values that apply (%v)", subject, readErr)
 	case !l.isCertain:
-		return fmt.Sprintf("changing %s may delete records, but the brokers do not show the values that apply", subject)
+		return fmt.Sprintf("changing %s may delete records, but kcfg cannot tell the values that apply", subject)
 	case retentionKey(c.Entity.Resource(), c.Key) != cleanupPolicy:
 		show := func(value *string) string { return millis.Show(c.Key, strings.TrimSpace(*value)) }
 		return fmt.Sprintf("%s falls from %s to %s, so brokers delete the records beyond that limit", subject, show(l.before), show(l.after))

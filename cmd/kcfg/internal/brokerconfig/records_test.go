@@ -26,6 +26,8 @@ func TestATopicLosesRecordsOnlyByALowerLimitOrANewPolicy(t *testing.T) {
 		{"compact,delete", "cleanup.policy compact,delete delete,compact", "", ""},
 
 		{"delete", "retention.ms - 99", retentionTime, ""},
+		{"delete", "retention.ms 100 \uff11", retentionTime, retentionTime}, // Java parses the digits of every script
+		{"delete", "retention.ms 100 1\x01", retentionTime, retentionTime},  // and trims control characters
 		{"delete", "retention.ms -1 -", retentionTime, ""},
 		{"compact,delete", "retention.bytes -1 5", retentionSize, ""},
 		{"delete", "retention.bytes 5 -", retentionSize, retentionSize}, // the default is unknown
@@ -51,6 +53,13 @@ func TestATopicLosesRecordsOnlyByALowerLimitOrANewPolicy(t *testing.T) {
 			}
 			assert.Equal(t, want, strings.Join(keys, " "), "%s, revert: %t", tt.changes, isRevert)
 		}
+	}
+}
+
+func TestEveryNameOfRedpandasRetentionIsCompared(t *testing.T) {
+	for _, key := range []string{"log.retention.ms", "log_retention_ms", "delete_retention_ms"} {
+		changes := []Planned{{Entity: Entity{{Type: "broker"}}, Key: key, Then: new("1"), Unknown: true}}
+		assert.Len(t, findLosses(changes, nil, []inheritance{{}}, false), 1, key)
 	}
 }
 

@@ -22,11 +22,14 @@ type inheritance struct {
 	masked map[string]bool   // in a change of the defaults, the keys for which the broker has its own value
 }
 
-// timeDefaults has the brokers' keys for the topic configs whose synonyms omit a default in minutes or hours.
-var timeDefaults = map[string]string{retentionTime: "log.retention.ms", "segment.ms": "log.roll.ms", "segment.jitter.ms": "log.roll.jitter.ms"}
+// topicDefaults has the brokers' keys for the topic configs that a topic's description may not tell: its synonyms omit a
+// default in minutes or hours, and it comes from one broker, although each deletes records by its own default.
+var topicDefaults = map[string]string{
+	retentionTime: "log.retention.ms", retentionSize: "log.retention.bytes", "segment.ms": "log.roll.ms", "segment.jitter.ms": "log.roll.jitter.ms",
+}
 
-// readInheritance returns one element for each broker, or a single one if the brokers need not or cannot be asked.
-// current has the resource's configs. The error says why values may be unknown.
+// readInheritance returns what a resource inherits on each broker, or a single element if the brokers need not or cannot
+// be asked. current has the resource's configs. The error says why values may be unknown.
 func (s *Client) readInheritance(ctx context.Context, r admin.Resource, changes []Planned, current []Entry) ([]inheritance, error) {
 	known := inheritance{values: make(map[string]string)}
 	var missing []string
@@ -45,38 +48,65 @@ func (s *Client) readInheritance(ctx context.Context, r admin.Resource, changes 
 		}
 		return inheritedByBrokers(r, changes, current, brokers), nil
 	}
-	if len(missing) == 0 || r.Type == kmsg.ConfigResourceTypeBrokerLogger {
+	if len(missing) > 0 && r.Type != kmsg.ConfigResourceTypeBrokerLogger {
+		if err := s.addSynonyms(ctx, r, missing, known.values); err != nil {
+			return []inheritance{known}, err
+		}
+	}
+	var keys []string // that the brokers must tell
+	for _, c := range changes {
+		_, isKnown := known.values[c.Key]
+		mayDiffer := retentionKey(r, c.Key) != "" && (c.Inherited != (c.Then == nil)) && !s.isRedpanda() // inherited only before or only after
+		if r.Type == kmsg.ConfigResourceTypeTopic && topicDefaults[c.Key] != "" && (mayDiffer || !isKnown && slices.Contains(missing, c.Key)) {
+			keys = append(keys, c.Key)
+		}
+	}
+	if len(keys) == 0 {
 		return []inheritance{known}, nil
 	}
+	return s.inheritedByTopic(ctx, keys, known)
+}
+
+// addSynonyms adds to values what the synonyms of a resource show that it inherits for the keys.
+func (s *Client) addSynonyms(ctx context.Context, r admin.Resource, keys []string, values map[string]string) error {
 	connect.AskSeedNext(s.Kgo)
 	described, err := s.describeWithSynonyms(ctx, r)
+	isInherited := func(s kmsg.DescribeConfigsResponseResourceConfigConfigSynonym) bool { return s.Source != ownSource(r) }
 	for _, resource := range described {
 		for _, c := range resource.Configs {
-			isInherited := func(s kmsg.DescribeConfigsResponseResourceConfigConfigSynonym) bool { return s.Source != ownSource(r) }
-			if i := slices.IndexFunc(c.ConfigSynonyms, isInherited); i >= 0 && c.ConfigSynonyms[i].Value != nil && slices.Contains(missing, c.Name) {
-				known.values[c.Name] = *c.ConfigSynonyms[i].Value
+			if i := slices.IndexFunc(c.ConfigSynonyms, isInherited); i >= 0 && c.ConfigSynonyms[i].Value != nil && slices.Contains(keys, c.Name) {
+				values[c.Name] = *c.ConfigSynonyms[i].Value
 			}
 		}
 	}
-	missing = slices.DeleteFunc(missing, func(key string) bool { return known.values[key] != "" || timeDefaults[key] == "" })
-	if err != nil || len(missing) == 0 || r.Type != kmsg.ConfigResourceTypeTopic {
-		return []inheritance{known}, err
+	return err
+}
+
+// inheritedByTopic asks each broker for its topicDefaults of the keys. What the topic's description has told still
+// counts, because a managed service can hide its brokers' configs, or list some that do not apply.
+func (s *Client) inheritedByTopic(ctx context.Context, keys []string, known inheritance) (all []inheritance, _ error) {
+	if !slices.Contains(keys, retentionTime) || known.values[retentionTime] != "" { // the guard can do without an answer
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, detailTimeout)
+		defer cancel()
 	}
 	brokers, err := s.describeBrokersOf(ctx, admin.Resource{Type: kmsg.ConfigResourceTypeBroker})
 	if len(brokers) == 0 {
 		return []inheritance{known}, err
 	}
-	var all []inheritance
 	for _, broker := range brokers {
 		values := maps.Clone(known.values)
-		for _, key := range missing {
-			if value, ok := plan.ValueBelow(broker, timeDefaults[key], kmsg.ConfigSourceDynamicTopicConfig); ok {
+		for _, key := range keys {
+			value, ok := plan.ValueBelow(broker, topicDefaults[key], kmsg.ConfigSourceDynamicTopicConfig)
+			if ok && (values[key] == "" || !isUnknown(&value)) {
 				values[key] = value
 			}
 		}
 		all = append(all, inheritance{broker: broker.ResourceName, values: values})
 	}
-	return all, nil
+	described := maps.Clone(all[0].values)
+	maps.Copy(described, known.values)
+	return append(all, inheritance{values: described}), nil
 }
 
 // inheritedByBrokers returns what applies on each broker without the values of r, which is one broker or the defaults.

@@ -73,6 +73,56 @@ func TestADeleteShowsTheRetentionThatABrokerHasInHours(t *testing.T) {
 	})
 }
 
+func TestATopicIsComparedWithWhatItInheritsOnEachBroker(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		_, _, err := fx.kfake.AddNode(1, 9093)
+		require.NoError(fx, err)
+		intercept(fx, kmsg.DescribeConfigs, func(req *kmsg.DescribeConfigsRequest) kmsg.Response { // kfake's brokers share their configs
+			if req.Resources[0].ResourceName != "1" {
+				return nil
+			}
+			described := kmsg.DescribeConfigsResponseResource{ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: "1", Configs: []describedConfig{
+				{Name: "log.retention.hours", Value: new("720"), Source: kmsg.ConfigSourceStaticBrokerConfig},
+				{Name: "log.retention.bytes", Value: new("5"), Source: kmsg.ConfigSourceDynamicBrokerConfig},
+			}}
+			return &kmsg.DescribeConfigsResponse{Version: req.Version, Resources: []kmsg.DescribeConfigsResponseResource{described}}
+		})
+		assert.Contains(fx, fx.blockedPlan("alter --topic orders --set retention.ms=14d"), "on broker 1 falls from 2592000000 (30d)")
+		fx.mustRunLine("alter --topic orders --set retention.ms=30d --dry-run")
+
+		fx.mustRunLine("alter -y --topic orders --set retention.bytes=-1")
+		out := fx.blockedPlan("alter --topic orders --delete retention.bytes")
+		assert.Regexp(fx, `retention.bytes +-1 +\[inherited\]\n`, out)
+		assert.Contains(fx, out, "on broker 1 falls from -1 to 5")
+	})
+}
+
+func TestATopicsOwnDescriptionDecidesIfBrokersDoNotTellTheirValues(t *testing.T) {
+	for name, configs := range map[string][]describedConfig{
+		"denied": nil, "silent": nil, "empty": nil,
+		"other values": {{Name: "log.retention.hours", Value: new("1"), Source: kmsg.ConfigSourceStaticBrokerConfig}},
+	} {
+		withCluster(t, func(fx *fixture) {
+			fx.kfake.ControlKey(kmsg.DescribeConfigs.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+				fx.kfake.KeepControl()
+				asked := r.(*kmsg.DescribeConfigsRequest).Resources[0]
+				if isBroker := asked.ResourceType == kmsg.ConfigResourceTypeBroker; !isBroker || name == "silent" {
+					return nil, nil, isBroker
+				}
+				described := kmsg.DescribeConfigsResponseResource{ResourceType: asked.ResourceType, ResourceName: asked.ResourceName, Configs: configs}
+				if name == "denied" {
+					described.ErrorCode = kerr.ClusterAuthorizationFailed.Code
+				}
+				return &kmsg.DescribeConfigsResponse{Version: r.GetVersion(), Resources: []kmsg.DescribeConfigsResponseResource{described}}, nil, true
+			})
+			assert.Contains(fx, fx.blockedPlan("alter --topic orders --set retention.ms=1d"), "falls from 604800000 (1w)", name)
+			start := time.Now()
+			fx.mustRunLine("alter -y --topic orders --set retention.ms=30d")
+			assert.Less(fx, time.Since(start), 4*time.Second, name)
+		})
+	}
+}
+
 func TestDeletesRecordsCountsOlderRecordsIfItCanInTime(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		cl, err := kgo.NewClient(fx.clientOpts...)

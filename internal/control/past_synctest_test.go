@@ -150,6 +150,13 @@ func TestThePastHasTheLastRunOfEachClient(t *testing.T) {
 		c.produce(tombstoneRecord("a", 3, 3*time.Hour))
 		assert.WithinDuration(c.T, time.Now().Add(-3*time.Hour), c.withPast().Since, time.Second)
 	})
+	withPast(t, "after a purge", func(c *cluster) {
+		c.produce(runRecord("job-1", 0, 10*time.Minute, closed))
+		require.NoError(c.T, c.DeleteRecords(reportsTopic, 0, 1))
+		assert.WithinDuration(c.T, time.Now(), c.withPast().Since, time.Second)
+		c.produce(runRecord("job-2", 1, 2*time.Minute, closed), runRecord("service", 2, time.Minute))
+		assert.WithinDuration(c.T, time.Now().Add(-2*time.Minute), c.withPast().Since, time.Second)
+	})
 }
 
 func TestAnEarlierRunNeverStandsForOneThatWasTooMuchToRead(t *testing.T) {

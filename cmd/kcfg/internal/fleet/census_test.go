@@ -127,6 +127,9 @@ func TestCensusRemembersJobsUntilALaterRunReplacesThem(t *testing.T) {
 		started = func(age time.Duration) reportEdit {
 			return func(r *report) { r.Host, r.ProcessStart = "shared", censusTime.Add(-age) }
 		}
+		random = func(r *report) {
+			r.ClientID = "export-" + map[string]string{"a": "0b1f6f2e-93a1-4f0c-8f5e-1c9d8f1f7a10", "b": "77c0ffee-0d1e-4b2a-9abc-5e6f70819aaa"}[r.Instance]
+		}
 		night = func(edits ...reportEdit) report { return ran("a", 10*hour, 10*hour-minute, edits...) }
 		noon  = func(edits ...reportEdit) report { return ran("b", 2*hour, 2*hour-minute, edits...) }
 		api   = func(age time.Duration, edits ...reportEdit) report {
@@ -174,6 +177,21 @@ func TestCensusRemembersJobsUntilALaterRunReplacesThem(t *testing.T) {
 		"beside a Spring service":    {[]report{night(java("export-producer-1")), api(3*hour, java("api-producer-1"))}, "a"},
 		"a thread of Streams":        {[]report{night(java("w-StreamThread-2-producer")), api(day, java("w-StreamThread-1-producer"))}, ""},
 
+		"random IDs":                   {[]report{night(random), noon(random, safe)}, "a b"},
+		"random IDs, fixed":            {[]report{night(random), noon(random, safe, v2)}, "b"},
+		"random IDs, fixed and named":  {[]report{night(random), noon(random, safe, v2, named)}, "b"},
+		"random IDs, broken":           {[]report{night(random, safe, v2), noon(random)}, "b"},
+		"random IDs, a fixed service":  {[]report{night(random, named), api(3*hour, random, v2, named)}, ""},
+		"random IDs, an older service": {[]report{night(random), api(3*day, random, v2)}, "a"},
+		"random IDs, side by side":     {[]report{night(random), ran("b", 11*hour, hour, random, safe, v2)}, "a b"},
+		"random IDs, a CronJob":        {[]report{night(random, cron), api(3*hour, random, v2)}, "a"},
+		"random IDs, another name":     {[]report{night(random, named), noon(random, safe, v2)}, "a b"},
+		"random IDs, another kind":     {[]report{night(random), noon(random, consumer, v2)}, "a b"},
+		"short random IDs":             {[]report{night(id("job-0a1b2c3d")), noon(id("job-81726354"), safe, v2)}, "b"},
+		"random IDs of two jobs":       {[]report{night(id("job-0a1b2c3d")), noon(id("api-81726354"), safe, v2)}, "a b"},
+		"numbered shards":              {[]report{night(id("job-1001")), noon(id("job-1002"), safe, v2)}, "a b"},
+
+		"an ID like a service's name":  {[]report{night(id("shop")), api(3*day, named, id("api"))}, "a"},
 		"a service with the same ID":   {[]report{night(), api(3 * day)}, ""},
 		"a service and a CronJob":      {[]report{night(cron), api(3 * hour)}, "a"},
 		"a CronJob runs again":         {[]report{night(cron), api(minute, cron)}, ""},

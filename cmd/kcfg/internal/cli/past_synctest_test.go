@@ -201,6 +201,20 @@ func TestOnlyCommandsThatCanConcernAJobReadThePast(t *testing.T) {
 	})
 }
 
+func TestARecoveryWithoutAnIntervalDoesNotReadThePast(t *testing.T) {
+	withDays(t, func(fx *fixture) {
+		var fetches atomic.Int32
+		fx.onFetchOfPast(func() bool { fetches.Add(1); return false })
+		fx.waitBesideService(2 * time.Hour)
+		fx.dropTopic("_kcfg_dynamic_configs")
+		for _, line := range []string{"restore --dry-run " + fx.writeTempFile(emptyBackup), "setup"} {
+			r := fx.runLine(line)
+			assert.Equal(fx, exitOK, r.code, r.err)
+			assert.Zero(fx, fetches.Swap(0), line)
+		}
+	})
+}
+
 func TestAnUnreadablePastLeavesCheckWithoutAVerdictAndWarnsElsewhere(t *testing.T) {
 	withDays(t, func(fx *fixture) {
 		var isDenied atomic.Bool

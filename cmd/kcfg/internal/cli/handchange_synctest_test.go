@@ -23,6 +23,7 @@ const (
 	deleteByHand = "alter --user alice -y --delete fetch.min.bytes"
 	halfEntry    = "trial: {value: 9, percent: 50}"
 	mostEntry    = "trial: {value: 9, percent: 90}"
+	zonedEntry   = "trial: {value: 9, percent: 50, until: 2000-01-02T12:00:00.5+01:00}"
 )
 
 // storedSetting returns alice's override, as in "5 9@50" for a permanent value and a trial.
@@ -73,10 +74,12 @@ func TestApplyNeverReversesAChangeByHand(t *testing.T) {
 		"a canary without an entry":     {[]string{setByHand + "9 --percent 50"}, "", exitOK, "9@50"},
 		"a confirmation":                {[]string{halfEntry, "confirm -y --user alice --force untested-trial"}, halfEntry, exitOK, "9"},
 		"a trial that was ended":        {[]string{halfEntry, deleteByHand}, halfEntry, exitOK, ""},
+		"an end with a time zone":       {[]string{zonedEntry, setByHand + "9 --percent 20"}, zonedEntry, exitOK, "9@20"},
 		"an undone widening":            {[]string{halfEntry, mostEntry, undoStep}, mostEntry, exitOK, ""},
 		"the size before that widening": {[]string{halfEntry, mostEntry, undoStep}, halfEntry, exitFailed, ""},
 		"a waiting widening":            {[]string{halfEntry, undoStep}, mostEntry, exitFailed, ""},
 		"a waiting promotion":           {[]string{halfEntry, undoStep}, "value: 9", exitFailed, ""},
+		"that of a tried removal":       {[]string{"value: 5", "value: 5, trial: {value: null, percent: 50}", undoStep}, "", exitFailed, "5"},
 		"a waiting copy of a hotfix":    {[]string{"value: 5", setByHand + "9", undoStep, "value: 5"}, "value: 9", exitFailed, "5"},
 		"a new value":                   {[]string{"value: 9", undoStep}, "value: 7", exitOK, "7"},
 		"a prune of the file's entry":   {[]string{"value: 5", "value: 9", undoStep}, "", exitOK, ""},

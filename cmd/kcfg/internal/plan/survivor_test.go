@@ -76,6 +76,7 @@ func TestCheckSurvivorsJudgesEachClientByHowItEnded(t *testing.T) {
 		"a restart out of the canary":    {[]pod{closed, {rank: 90, started: 6, last: 10, host: "a"}}, nil, "orders on a was restarted at"},
 		"that on a slow clock":           {[]pod{closed, {rank: 90, started: 1, last: 10, host: "a"}}, nil, "was restarted"},
 		"an older neighbor":              {[]pod{closed, {rank: 90, started: -20, last: 10, host: "a"}}, nil, passes},
+		"a neighbor that began with it":  {[]pod{closed, {rank: 90, started: -8.9, last: 10, host: "a"}}, nil, passes},
 		"a short job beside it":          {[]pod{closed, {rank: 90, started: 2, last: 2.1, end: "closed", host: "a"}}, nil, passes},
 		"a crash":                        {[]pod{{rank: 20, started: -9, last: 3, end: "killed", host: "a"}}, nil, "lost 1 of 2 clients: orders on a vanished after"},
 		"a crash outside the canary":     {[]pod{{rank: 90, started: -9, last: 3, end: "killed"}}, nil, passes},
@@ -88,6 +89,9 @@ func TestCheckSurvivorsJudgesEachClientByHowItEnded(t *testing.T) {
 		"a close while failing":          {[]pod{{rank: 20, started: 1, last: 1.1, end: "failing"}}, nil, "while failing"},
 		"a recent widening":              {nil, []resize{{8.5, 70}}, waits},
 		"a recent narrowing":             {nil, []resize{{9.5, 30}}, passes},
+		"a deployment of two workers on one host": {
+			[]pod{closed, {rank: 30, started: -8.9, last: 5.1, end: "closed", host: "a"}, {rank: 90, started: 6, last: 10, host: "a", version: "2"}}, nil, passes,
+		},
 		"short jobs on one host": {
 			[]pod{{rank: 20, started: 1, last: 1.5, end: "closed", host: "a"}, {rank: 30, started: 2, last: 2.5, end: "closed", host: "a"}}, nil, passes,
 		},

@@ -2,8 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"fmt"
-	"strings"
 	"time"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
@@ -32,15 +30,6 @@ func formatTime(t time.Time) string {
 		return ""
 	}
 	return t.UTC().Format(time.RFC3339)
-}
-
-// joinTruncated joins the first ten names with commas, and says how many more there are.
-func joinTruncated(names []string) string {
-	const maxNames = 10
-	if len(names) > maxNames {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
-	}
-	return strings.Join(names, ", ")
 }
 
 func originText(origin dynconfig.Origin) string {

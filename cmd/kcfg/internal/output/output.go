@@ -229,6 +229,15 @@ func (t *Table) Line(format string, args ...any) {
 	_, _ = fmt.Fprintln(t.writer, escape(Truncate(fmt.Sprintf(format, args...), maxLine), "", goEscape))
 }
 
+// JoinTruncated joins the first ten names with commas, and says how many more there are.
+func JoinTruncated(names []string) string {
+	const maxNames = 10
+	if len(names) > maxNames {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
+	}
+	return strings.Join(names, ", ")
+}
+
 // Plural returns a number with its noun, as in "1 client" or "2 clients".
 func Plural(n int, noun string) string {
 	if n == 1 {

@@ -36,7 +36,7 @@ var routes = []route{
 	{"/clients", "", "", clientsPage, ""},
 	{"/changes", "Changes", "changes", changesPage, ""},
 	{"/overrides", "Overrides", "overrides", paginated(func(m *model) []overrideView { return m.Overrides }), ""},
-	{"/history", "History", "history", historyPage, "User, client ID, key, operator or reason"},
+	{"/history", "History", "history", historyPage, "Change ID, user, client ID, key, operator or reason"},
 	{"/held-up", "", "masked", paginated(func(m *model) []*fleet.Application { return m.Masked }), ""},
 	{"/owners", "", "owners", paginated(func(m *model) []ownerView { return m.Owners }), ""},
 	{"/keys", "Keys", "keys", keysPage, `Filter clients, such as software == "kgo"`},

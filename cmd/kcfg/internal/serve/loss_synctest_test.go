@@ -167,3 +167,61 @@ func TestOverridesAreShownBeforeAnyReportCouldBeRead(t *testing.T) {
 		assert.Contains(t, got, "--delete acks")
 	})
 }
+
+func TestALossIsShownWhileAnOverrideIsMissingForADayAtMost(t *testing.T) {
+	const isLost = `kcfg_overrides_topic_lost{topics_prefix=""} 1`
+	for _, end := range []string{"set again", "a day passes"} {
+		for _, readsInBetween := range []bool{true, false} {
+			synctest.Test(t, func(t *testing.T) {
+				_, adm, kafka := newCluster(t)
+				alter := func(a admin.Alteration) {
+					_, err := adm.AlterOverrides(t.Context(), admin.Change{}, a)
+					require.NoError(t, err)
+				}
+				acks := func(user string) admin.Alteration {
+					return admin.Alteration{Entity: dynconfig.User(user), Set: map[string]string{"acks": "all"}}
+				}
+				for _, user := range []string{"alice", "bob", "removed"} {
+					alter(acks(user))
+				}
+				read := newReadFunc(t, adm)
+				read()
+				alter(admin.Alteration{Entity: dynconfig.User("removed"), Delete: []string{"acks"}})
+				require.NotContains(t, read(), isLost)
+
+				loseTopic(t, "set up again", adm, kafka)
+				if readsInBetween {
+					require.Contains(t, read(), isLost)
+				}
+				alter(acks("carol"))
+				assert.Contains(t, read(), "still lacks 2 overrides")
+				alter(acks("alice"))
+				got := read()
+				assert.Contains(t, got, isLost)
+				assert.Regexp(t, "still lacks 1 override.\n<ul><li><code>acks=all</code> for user bob</li></ul>", got)
+				assert.Contains(t, got, "--user carol --delete acks", "a new override can be rolled back")
+				assert.Contains(t, got, "kcfg apply FILE")
+				assert.NotRegexp(t, "Lost with|kcfg restore", got)
+
+				if end == "set again" {
+					alter(acks("bob"))
+				} else {
+					time.Sleep(24*time.Hour - time.Minute)
+					assert.Contains(t, read(), isLost)
+					time.Sleep(time.Minute)
+				}
+				assert.NotContains(t, read(), isLost)
+			})
+		}
+	}
+}
+
+func TestALostTrialIsMissingOnlyUntilItsEndOrARestore(t *testing.T) {
+	now := time.Now()
+	permanent := newOverride(dynconfig.User("alice"), "acks", "all")
+	trial := dynconfig.Override{Entity: dynconfig.User("bob"), Key: "acks", Setting: dynconfig.Setting{Trial: &dynconfig.Trial{Until: now.Add(time.Hour)}}}
+	both := []dynconfig.Override{permanent, trial}
+	assert.Equal(t, both, missingOverrides(both, []dynconfig.Event{{At: now}}, now))
+	assert.Equal(t, both[:1], missingOverrides(both, []dynconfig.Event{{At: now}}, now.Add(2*time.Hour)))
+	assert.Equal(t, both[:1], missingOverrides(both, []dynconfig.Event{{At: now, Restored: true}}, now))
+}

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
@@ -40,11 +42,26 @@ func (m *model) search(r *http.Request) ([]*fleet.Client, error) {
 
 func (m *model) clientsMatching(s *rules.Search) (found []*fleet.Client) {
 	for _, c := range m.known {
-		if s.Selects(c.Checked) {
+		isTag := func(word string) bool { // what the list shows beside an application's name
+			return c.Stopped && word == "stopped" || slices.ContainsFunc(c.Violations, func(rule string) bool { return strings.EqualFold(rule, word) })
+		}
+		if s.SelectsTagged(c.Checked, isTag) {
 			found = append(found, c)
 		}
 	}
 	return found
+}
+
+var applicationCondition = regexp.MustCompile(`\bapplication\s*(?:==|contains|startsWith|endsWith|in\s*\[)\s*["']([^"']+)`)
+
+// NameInQuery returns the text that the search compares with the attribute application, if that text is a part of an
+// application's name. The attribute holds the program, so only a search for words finds the name.
+func (p page) NameInQuery() string {
+	match := applicationCondition.FindStringSubmatch(p.Query())
+	if match == nil || !slices.ContainsFunc(p.Model.Applications, func(a *fleet.Application) bool { return strings.Contains(a.Name, match[1]) }) {
+		return ""
+	}
+	return match[1]
 }
 
 func clientsPage(m *model, r *http.Request) (any, error) {
@@ -113,7 +130,7 @@ func groupMatches(g *fleet.ConsumerGroup, word string) bool {
 	})
 }
 
-// historyPage returns the rows that contain every word of the search.
+// historyPage returns the rows that contain every word of the search. A change's ID matches only as a whole.
 func historyPage(m *model, r *http.Request) (any, error) {
 	words := strings.Fields(strings.ToLower(r.FormValue("q")))
 	var found []historyRow
@@ -126,12 +143,13 @@ func historyPage(m *model, r *http.Request) (any, error) {
 }
 
 func (r *historyRow) contains(words []string) bool {
-	fields := []string{r.Prefix, r.By, r.Reason, r.Action, r.User, r.Key, r.State}
+	fields := []string{"change", r.Prefix, r.By, r.Reason, r.Action, r.User, r.Key, r.State}
 	for _, optional := range []*string{r.ClientID, r.Before, r.After} {
 		if optional != nil {
 			fields = append(fields, *optional)
 		}
 	}
 	text := strings.ToLower(strings.Join(fields, " "))
-	return !slices.ContainsFunc(words, func(word string) bool { return !strings.Contains(text, word) })
+	id := strconv.FormatInt(r.ID, 10)
+	return !slices.ContainsFunc(words, func(word string) bool { return word != id && !strings.Contains(text, word) })
 }

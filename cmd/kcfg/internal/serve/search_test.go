@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -34,5 +35,47 @@ func TestAnInvalidConditionFindsTheApplicationsWithItsWords(t *testing.T) {
 		} else if assert.NoError(t, err, q) && assert.Len(t, found, 1, q) {
 			assert.Equal(t, want, found[0].ApplicationName)
 		}
+	}
+}
+
+func TestASearchFindsWhatTheListShows(t *testing.T) {
+	j := newJobReader(t)
+	reports := j.past()
+	for _, id := range []string{"payments-gateway", "stopped-orders"} {
+		r := newReport(id, id, pushconfig.Producer, nil)
+		r.Application = "example.com/shop"
+		reports.Clients = append(reports.Clients, r)
+	}
+	j.read(time.Minute, reports)
+	for q, want := range map[string][]string{
+		"stopped": {"stopped-orders", "job"}, "Durable-Writes": {"job"}, "stopped durable-writes svc": {"job"}, "durable-writes payments": nil,
+		`application == "example.com/shop"`: {"payments-gateway", "stopped-orders"}, `application == "payments-gateway"`: nil,
+	} {
+		found, err := j.latest.Load().search(httptest.NewRequest(http.MethodGet, "/?q="+url.QueryEscape(q), http.NoBody))
+		assert.NoError(t, err, q)
+		var got []string
+		for _, c := range found {
+			got = append(got, c.ClientID)
+		}
+		assert.Equal(t, want, got, q)
+	}
+	for _, path := range []string{"/applications?", "/keys?", "/key?key=acks&"} {
+		assert.Regexp(t, `search for <a href="[^"]*q=payments-gateway">`, j.body(path+"q="+url.QueryEscape(`application == "payments-gateway"`)), path)
+		assert.NotContains(t, j.body(path+"q="+url.QueryEscape(`application == "nothing"`)), "by name, search for", path)
+	}
+}
+
+func TestTheHistoryFindsAChangeByItsID(t *testing.T) {
+	reader := newSmallReader(t)
+	var events []dynconfig.Event
+	for _, id := range []int64{142, 42} {
+		events = append(events, dynconfig.Event{ID: id, Overrides: []dynconfig.Override{newOverride(dynconfig.User("svc"), "acks", "all")}})
+	}
+	reader.teams[0].history = reader.teams[0].historyRows(events, time.Now())
+	reader.rebuildModel(t.Context())
+	for _, q := range []string{"42", "change+42"} {
+		got := get(t, newHandler(reader), "/history?q="+q).Body.String()
+		assert.Contains(t, got, "change 42,")
+		assert.NotContains(t, got, "change 142,")
 	}
 }

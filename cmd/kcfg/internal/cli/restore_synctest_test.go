@@ -220,7 +220,7 @@ func TestErrorsForACopiedTopicLeadToSetupWhichKeepsTheOverrides(t *testing.T) {
 		fx.mustRun(splitArgs("alter --user alice --set acks=all --force unknown-target -y")...)
 		export := fx.writeTempFile(fx.backup())
 		fx.mustRun(splitArgs("alter --user bob --set fetch.min.bytes=2 --force unknown-target -y")...)
-		assert.Contains(fx, fx.run("restore", "-y", export).err, `already has overrides; run "kcfg apply"`)
+		assert.Contains(fx, fx.run("restore", "-y", export).err, `already has overrides; run "kcfg apply --overwrite"`)
 
 		fx.recreateOverridesTopic(1, 3)
 		for _, line := range []string{"restore -y " + export, "restore --dry-run " + export, "apply -y " + export, "status"} {

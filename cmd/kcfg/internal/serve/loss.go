@@ -104,7 +104,7 @@ func (l *loss) setMissing(missing []dynconfig.Override) {
 }
 
 // missingOverrides returns the expected overrides of which a history of less than maxLossAge has no record. A trial
-// counts only until its end or a restore, because an export has no trials.
+// counts only until its end or a restore, because the last export can be older than the trial.
 func missingOverrides(expected []dynconfig.Override, newestFirst []dynconfig.Event, now time.Time) (missing []dynconfig.Override) {
 	if n := len(newestFirst); n > 0 && now.Sub(newestFirst[n-1].At) >= maxLossAge {
 		return nil

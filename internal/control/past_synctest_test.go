@@ -449,3 +449,22 @@ func TestReportsSinceHasEveryInstanceAndNoCopy(t *testing.T) {
 		assert.True(t, isComplete, "the topic has an older record")
 	})
 }
+
+func TestReportsSinceDecodesOnlyWhatIsNewToTheSnapshot(t *testing.T) {
+	withPast(t, "after Reports", func(c *cluster) {
+		accepts := func(key string) func(*pushconfig.Report) {
+			return func(r *pushconfig.Report) { r.Accepts = []string{key} }
+		}
+		c.produce(runRecord("again-1", 0, 0, accepts("old")), runRecord("moved-1", 1, time.Second, accepts("old")), runRecord("same-1", 2, 0, accepts("old")))
+		snapshot, err := c.Admin.Snapshot(c.T.Context())
+		require.NoError(c.T, err)
+		first, err := snapshot.Reports(c.T.Context())
+		require.NoError(c.T, err)
+		c.produce(runRecord("again-1", 0, 0, accepts("new")), runRecord("moved-1", 3, 0, accepts("new")))
+		second, _, err := snapshot.ReportsSince(c.T.Context(), time.Now().Add(-time.Hour))
+		require.NoError(c.T, err)
+		require.Len(c.T, second, 3)
+		assert.Equal(c.T, []string{"new", "new", "old"}, slices.Concat(second[0].Accepts, second[1].Accepts, second[2].Accepts))
+		assert.Same(c.T, &first.Clients[2].Accepts[0], &second[2].Accepts[0])
+	})
+}

@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"cmp"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -8,53 +9,25 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/internal/control"
-	"github.com/kcfg-go/kcfg/pushconfig"
-	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// BenchmarkPast reports the cost of commands after 8 days of 10,000 clients that deploy daily, and of 100 jobs a minute.
-// With -baseline, it also reports their ratios to another build, on a topic without shared keys. Run it with -benchtime 1x.
-func BenchmarkPast(b *testing.B) {
-	path := commandToMeasure(b)
-	current := newFleetWithInterval(b, path, 10_000, control.DefaultInterval)
-	earlier := newFleetWithInterval(b, *baselinePath, current.clients, control.DefaultInterval)
+// publishWithPast stores the overrides, and what remains of 8 days in which the clients deploy daily, and jobs run. For
+// -baseline, it does the same in earlier, whose clients write no shared keys, and whose topic has a short retention.
+func (f *largeFleet) publishWithPast(earlier *largeFleet) {
 	now := time.Now()
-	current.publishHistory(compacted(fleetHistory(now, current.clients, true), now))
+	batches := f.encodeHistory(compacted(fleetHistory(now, f.clients, true), now))
 	if *baselinePath != "" {
-		earlier.publishHistory(slices.DeleteFunc(fleetHistory(now, earlier.clients, false), func(e event) bool { return now.Sub(e.at) > uncompacted }))
+		recent := slices.DeleteFunc(fleetHistory(now, f.clients, false), func(e event) bool { return now.Sub(e.at) > uncompacted })
+		earlier.produceBatches(earlier.encodeHistory(recent), now)
 	}
-	reports, err := current.admin.ReportsWithPast(b.Context())
-	require.NoError(b, err)
-	require.Len(b, reports.Clients, current.clients)
-	require.Less(b, reports.Since, now.Add(-7*24*time.Hour))
-	for _, command := range []string{"status", "check"} {
-		b.Run(command, func(b *testing.B) {
-			var cpu, peak, cpuRatio, peakRatio []float64
-			for range 9 {
-				u := measureRead(b, path, current.broker, command)
-				cpu, peak = append(cpu, u.cpu.Seconds()), append(peak, u.peakMiB)
-				if *baselinePath != "" {
-					baseline := measureRead(b, *baselinePath, earlier.broker, command)
-					cpuRatio, peakRatio = append(cpuRatio, float64(u.cpu)/float64(baseline.cpu)), append(peakRatio, u.peakMiB/baseline.peakMiB)
-				}
-			}
-			b.ReportMetric(0, "ns/op")
-			for unit, values := range map[string][]float64{"cpu-s": cpu, "MiB": peak, "cpu/baseline": cpuRatio, "MiB/baseline": peakRatio} {
-				if slices.Sort(values); len(values) > 0 {
-					b.ReportMetric(values[len(values)/2], unit)
-				}
-			}
-		})
-	}
+	f.produceBatches(batches, now)
 }
 
 // uncompacted is the age up to which a healthy cleaner can leave records: the compaction lag, and one segment.
@@ -65,7 +38,8 @@ const reportPartitions = 12
 // event is a record of the reports topic.
 type event struct {
 	at, since, processStart time.Time
-	key, instance, name     string
+	key, instance           string
+	app, order              int
 	isClosed, isDeletion    bool
 }
 
@@ -77,9 +51,9 @@ func (e event) partition() int32 {
 func fleetHistory(now time.Time, clients int, hasSharedKeys bool) (events []event) {
 	const day = 24 * time.Hour
 	instances := 0
-	run := func(name string, since, until time.Time) {
+	run := func(app int, since, until time.Time) {
 		instances++
-		e := event{since: since, instance: fmt.Sprintf("%036d", instances), name: name}
+		e := event{since: since, instance: fmt.Sprintf("%036d", instances), app: app}
 		if e.key = e.instance; hasSharedKeys {
 			e.processStart = since
 		}
@@ -92,7 +66,7 @@ func fleetHistory(now time.Time, clients int, hasSharedKeys bool) (events []even
 			return
 		}
 		shared, tombstone := e, e
-		shared.key, tombstone.isDeletion = "last-run-"+name, true
+		shared.key, tombstone.isDeletion = "last-run-"+strconv.Itoa(app), true
 		if hasSharedKeys {
 			events = append(events, shared, e, tombstone)
 		} else {
@@ -101,14 +75,18 @@ func fleetHistory(now time.Time, clients int, hasSharedKeys bool) (events []even
 	}
 	for i := range clients {
 		for since := now.Add(-control.Memory - day*time.Duration(i+1)/time.Duration(clients+1)); since.Before(now); since = since.Add(day) {
-			run(fmt.Sprintf("app-%d-worker", i/clientsPerApplication), since, since.Add(day))
+			run(i/clientsPerApplication, since, since.Add(day))
 		}
 	}
-	for i := range 100 * 25 * 60 {
-		until := now.Add(-time.Duration(i) * time.Minute / 100)
-		run(fmt.Sprintf("job-%d-export", i%100), until.Add(-time.Second), until)
+	jobs := min(100, clients/100) // each runs once a minute
+	for i := range jobs * 25 * 60 {
+		until := now.Add(-time.Duration(i) * time.Minute / time.Duration(jobs))
+		run(clients/clientsPerApplication+i%jobs, until.Add(-time.Second), until)
 	}
-	slices.SortStableFunc(events, func(a, b event) int { return a.at.Compare(b.at) })
+	for i := range events {
+		events[i].order = i
+	}
+	slices.SortFunc(events, func(a, b event) int { return cmp.Or(a.at.Compare(b.at), a.order-b.order) }) // a stable sort is slow
 	return events
 }
 
@@ -130,29 +108,29 @@ func compacted(events []event, now time.Time) (kept []event) {
 	return kept
 }
 
-// publishHistory writes the events in the batches in which their clients wrote them.
-func (f *largeFleet) publishHistory(events []event) {
-	stored, err := f.admin.Overrides(f.Context())
-	require.NoError(f, err)
-	configs, _ := sensitive.Filter(pushconfig.Defaults(pushconfig.Consumer)...)
+// encodeHistory stores the overrides, and returns the events of each partition, in the batches in which their clients wrote them.
+func (f *largeFleet) encodeHistory(events []event) [][]kmsg.RecordBatch {
+	report := f.storeOverrides()
 	var batches [reportPartitions][]kmsg.RecordBatch
 	var ends [reportPartitions]int
 	var previous event
-	offsets := make(map[string][]string)
+	offsets, running := make(map[string][]string), make(map[string][]byte) // by instance
 	for _, e := range events {
 		p, record := e.partition(), kmsg.Record{Key: []byte(e.key)}
 		if earlier := offsets[e.key]; e.key == e.instance && !e.isDeletion {
 			record.Headers = []kmsg.Header{{Key: "replaces", Value: []byte(strings.Join(earlier, ","))}}
 			offsets[e.key] = append(earlier[max(0, len(earlier)-control.MissedIntervals):], strconv.Itoa(ends[p]))
 		}
-		if !e.isDeletion {
-			record.Value, err = json.Marshal(&pushconfig.Report{
-				Version: pushconfig.ReportVersion, Cluster: stored.Header.Cluster, Instance: e.key, User: "alice", ClientID: e.name, Group: e.name,
-				Host: e.name + "-7f9c6d5b4x-" + e.instance[31:], Kind: pushconfig.Consumer, Software: "kgo/v1.22.4", Application: e.name + "@v1.0.0",
-				Since: e.since, ProcessStart: e.processStart, IntervalMillis: control.DefaultInterval.Milliseconds(), Configs: configs,
-				Accepts: dynconfig.Keys(), Closed: e.isClosed,
-			})
+		if !e.isClosed {
+			record.Value = running[e.instance]
+		}
+		if !e.isDeletion && record.Value == nil {
+			r := report(e.app, e.instance)
+			r.Instance, r.Since, r.ProcessStart, r.Closed = e.key, e.since, e.processStart, e.isClosed
+			var err error
+			record.Value, err = json.Marshal(r)
 			require.NoError(f, err)
+			running[e.instance] = record.Value
 		}
 		if e.instance != previous.instance || !e.at.Equal(previous.at) {
 			at := e.at.UnixMilli()
@@ -168,11 +146,13 @@ func (f *largeFleet) publishHistory(events []event) {
 		ends[p]++
 		previous = e
 	}
-	f.produceBatches(batches[:])
+	return batches[:]
 }
 
-// produceBatches writes the batches of each partition of the reports topic unchanged, which a producer cannot do.
-func (f *largeFleet) produceBatches(batches [][]kmsg.RecordBatch) {
+// produceBatches writes the batches of each partition of the reports topic as they are, which a producer cannot do. It moves
+// their timestamps from asOf to the present, because the clients of a large fleet would fall silent while it is encoded.
+func (f *largeFleet) produceBatches(batches [][]kmsg.RecordBatch, asOf time.Time) {
+	delay := time.Since(asOf).Milliseconds()
 	const topic = "_kcfg_clients"
 	topics, err := kadm.NewClient(f.producer).ListTopics(f.Context(), topic)
 	require.NoError(f, err)
@@ -180,7 +160,10 @@ func (f *largeFleet) produceBatches(batches [][]kmsg.RecordBatch) {
 		rt := kmsg.ProduceRequestTopic{Topic: topic, TopicID: topics[topic].ID}
 		for p := range batches {
 			if i < len(batches[p]) {
-				raw := batches[p][i].AppendTo(nil)
+				b := &batches[p][i]
+				b.FirstTimestamp, b.MaxTimestamp = b.FirstTimestamp+delay, b.MaxTimestamp+delay
+				raw := b.AppendTo(nil)
+				b.Records = nil // saves gigabytes
 				binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-12))
 				binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
 				rt.Partitions = append(rt.Partitions, kmsg.ProduceRequestTopicPartition{Partition: int32(p), Records: raw})

@@ -10,7 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,58 +21,109 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/pushconfig"
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-var baselinePath = flag.String("baseline", "", "an earlier build of kcfg, which BenchmarkReads compares with")
+var (
+	baselinePath = flag.String("baseline", "", "an earlier build of kcfg, which the benchmarks compare with")
+	runs         = flag.Int("runs", 1, "how often BenchmarkCommands runs each command")
+)
 
-// BenchmarkReads reports the CPU time and peak memory of the commands that read every report. With -baseline, it
-// also reports their ratios to another build. Run it with -benchtime 1x.
-func BenchmarkReads(b *testing.B) {
+// fleetCommands are the command lines of BenchmarkCommands. None of them changes the cluster.
+var fleetCommands = []struct{ name, line string }{
+	{"status", "status"},
+	{"watch", "status --watch"},
+	{"check", "check"},
+	{"clients", "clients"},
+	{"show", "show app-0-worker"},
+	{"history", "history"},
+	{"alter", "alter --user user-0 --client-id app-0-worker --set fetch.max.wait.ms=700 --dry-run"},
+	{"canary", "alter --all-users --set fetch.max.wait.ms=700 --percent 10 --for 4h --dry-run"},
+	{"apply", "apply FILE --dry-run"},
+	{"undo", "undo ID --dry-run"},
+	{"confirm", "confirm --dry-run --force foreign-trial,untested-trial,silent-client"},
+	{"serve", "serve"},
+}
+
+// BenchmarkCommands reports the median CPU time and peak memory of each command on each fleet. With -baseline, it also
+// reports their ratios to another build, on the topic that the clients of that build write. Run it with -benchtime 1x.
+func BenchmarkCommands(b *testing.B) {
 	path := commandToMeasure(b)
-	for _, fleet := range []struct {
-		name     string
-		clients  int
-		publish  func(*largeFleet)
-		commands []string
-	}{
-		{"consumers", 10_000, (*largeFleet).publish, []string{"status", "clients", "clients -o json", "check", "serve"}},
-		{"consumers", 100_000, (*largeFleet).publish, []string{"status", "clients", "clients -o json", "check", "serve"}},
-		{"distinct-consumers", 10_000, func(f *largeFleet) { f.hasDistinctIDs = true; f.publish() }, []string{"status", "clients", "check"}},
-		{"producers", 900, (*largeFleet).publishBadProducers, []string{"check", "serve"}},
-	} {
-		b.Run(fmt.Sprint(fleet.name, "-", fleet.clients), func(b *testing.B) {
-			f := newLargeFleet(b, path, fleet.clients)
-			f.addTrials()
-			fleet.publish(f)
-			for _, command := range fleet.commands {
-				b.Run(command, func(b *testing.B) {
-					u := measureRead(b, path, f.broker, command)
-					b.ReportMetric(0, "ns/op")
-					b.ReportMetric(u.cpu.Seconds(), "cpu-s")
-					b.ReportMetric(u.peakMiB, "MiB")
-					if *baselinePath != "" {
-						baseline := measureRead(b, *baselinePath, f.broker, command)
-						b.ReportMetric(float64(u.cpu)/float64(baseline.cpu), "cpu/baseline")
-						b.ReportMetric(u.peakMiB/baseline.peakMiB, "MiB/baseline")
-					}
-				})
-			}
+	for _, clients := range []int{200, 10_000, 100_000} {
+		b.Run(fmt.Sprint("new-", clients), func(b *testing.B) {
+			f := newLargeFleet(b, path, clients, time.Hour)
+			f.publish()
+			f.compareWith(f.broker)
 		})
+		b.Run(fmt.Sprint("past-", clients), func(b *testing.B) {
+			f := newLargeFleet(b, path, clients, control.DefaultInterval)
+			earlier := newLargeFleet(b, path, clients, control.DefaultInterval)
+			f.publishWithPast(earlier)
+			f.compareWith(earlier.broker)
+		})
+	}
+	b.Run("distinct-10000", func(b *testing.B) {
+		f := newLargeFleet(b, path, 10_000, time.Hour)
+		f.hasDistinctIDs = true
+		f.publish()
+		f.compareWith(f.broker)
+	})
+	b.Run("violations-900", func(b *testing.B) {
+		f := newLargeFleet(b, path, 900, time.Hour)
+		f.publishBadProducers()
+		f.compare("check", "check", f.broker)
+	})
+}
+
+// compareWith calls compare for each of fleetCommands.
+func (f *largeFleet) compareWith(baselineBroker string) {
+	export := f.measure("describe --entity-type overrides --output yaml").out
+	file := f.writeFile(strings.ReplaceAll(export, fleetValue, "51000"))
+	for _, command := range fleetCommands {
+		f.compare(command.name, strings.NewReplacer("FILE", file, "ID", fmt.Sprint(f.change)).Replace(command.line), baselineBroker)
 	}
 }
 
-// measureRead measures one command of a build. It lets serve run for a minute.
-func measureRead(b *testing.B, kcfg, broker, command string) usage {
+// compare is a sub-benchmark that runs a command line alternately with both builds.
+func (f *largeFleet) compare(name, line, baselineBroker string) {
+	f.Run(name, func(b *testing.B) {
+		current := &largeFleet{B: b, kcfg: f.kcfg, broker: f.broker, clients: f.clients}
+		baseline := &largeFleet{B: b, kcfg: *baselinePath, broker: baselineBroker, clients: f.clients}
+		samples := make(metrics)
+		for range *runs {
+			u := current.measure(line)
+			samples.add(u)
+			if *baselinePath != "" {
+				samples.addRatios("baseline", u, baseline.measure(line))
+			}
+		}
+		samples.report(b)
+	})
+}
+
+// metrics holds the samples of a benchmark by their unit.
+type metrics map[string][]float64
+
+func (m metrics) add(u usage) {
+	m["cpu-s"] = append(m["cpu-s"], u.cpu.Seconds())
+	m["MiB"] = append(m["MiB"], u.peakMiB)
+}
+
+func (m metrics) addRatios(name string, u, other usage) {
+	m["cpu/"+name] = append(m["cpu/"+name], float64(u.cpu)/float64(other.cpu))
+	m["MiB/"+name] = append(m["MiB/"+name], u.peakMiB/other.peakMiB)
+}
+
+// report reports the median of each unit.
+func (m metrics) report(b *testing.B) {
 	b.Helper()
-	f := &largeFleet{B: b, kcfg: kcfg, broker: broker}
-	args := strings.Fields(command)
-	if command != "serve" {
-		return f.measure(args, func() bool { return false })
+	b.ReportMetric(0, "ns/op")
+	for unit, values := range m {
+		slices.Sort(values)
+		b.ReportMetric(values[len(values)/2], unit)
 	}
-	start := time.Now()
-	return f.measure(append(args, "--listen", "127.0.0.1:0"), func() bool { return time.Since(start) > time.Minute })
 }
 
 func commandToMeasure(b *testing.B) string {
@@ -83,44 +134,13 @@ func commandToMeasure(b *testing.B) string {
 	return buildCommand(b.TempDir())
 }
 
-// BenchmarkLargeFleet reports the CPU time of plans and trials, as ratios. Run it with -benchtime 1x.
-func BenchmarkLargeFleet(b *testing.B) {
-	path := commandToMeasure(b)
-	var smallerAlter time.Duration
-	for _, clients := range []int{10_000, 100_000} {
-		b.Run(strconv.Itoa(clients), func(b *testing.B) {
-			f := newLargeFleet(b, path, clients)
-			f.publish()
-			serveWithoutTrials := f.serve()
-			f = newLargeFleet(b, path, clients) // in the first cluster, each client would have two reports
-			f.addTrials()
-			f.publish()
-			serve := f.serve()
-			status := f.run("status")
-			alter := f.run("alter", "--user", "user-0", "--client-id", "app-0-worker", "--set", "fetch.max.wait.ms=700", "--dry-run")
-			export := f.run("describe", "--entity-type", "overrides", "--output", "yaml").out
-			file := filepath.Join(b.TempDir(), "overrides.yaml")
-			require.NoError(b, os.WriteFile(file, []byte(strings.ReplaceAll(export, fleetValue, "51000")), 0o600))
-			apply := f.run("apply", file, "--dry-run")
-
-			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(float64(alter.cpu)/float64(status.cpu), "alter/status")
-			b.ReportMetric(float64(apply.cpu)/float64(status.cpu), "apply/status")
-			b.ReportMetric(float64(serve.cpu)/float64(serveWithoutTrials.cpu), "serve-trials/none")
-			if smallerAlter > 0 {
-				b.ReportMetric(float64(alter.cpu)/float64(smallerAlter), "alter/smaller")
-			}
-			smallerAlter = alter.cpu
-		})
-	}
-}
-
 const (
 	clientsPerApplication = 10
 	fleetValue            = "50000" // valid for both overridden keys
 )
 
-// largeFleet is a fake cluster with simulated consumers. Half of the applications have an override.
+// largeFleet is a fake cluster with simulated consumers. Half of the applications have an override, and every tenth
+// override has a trial.
 type largeFleet struct {
 	*testing.B
 	kcfg, broker   string
@@ -128,20 +148,16 @@ type largeFleet struct {
 	hasDistinctIDs bool // each consumer has its own client ID
 	producer       *kgo.Client
 	admin          *admin.Client
-	overrides      []dynconfig.Override // by application
+	interval       time.Duration
+	change         int64 // which has stored the overrides
 }
 
-func newLargeFleet(b *testing.B, kcfg string, clients int) *largeFleet {
-	b.Helper()
-	return newFleetWithInterval(b, kcfg, clients, time.Hour)
-}
-
-func newFleetWithInterval(b *testing.B, kcfg string, clients int, interval time.Duration) *largeFleet {
+func newLargeFleet(b *testing.B, kcfg string, clients int, interval time.Duration) *largeFleet {
 	b.Helper()
 	cluster, err := kfake.NewCluster(kfake.NumBrokers(1))
 	require.NoError(b, err)
 	b.Cleanup(cluster.Close)
-	f := &largeFleet{B: b, kcfg: kcfg, broker: cluster.ListenAddrs()[0], clients: clients}
+	f := &largeFleet{B: b, kcfg: kcfg, broker: cluster.ListenAddrs()[0], clients: clients, interval: interval}
 	f.producer, err = kgo.NewClient(kgo.SeedBrokers(f.broker), kgo.ProducerBatchMaxBytes(pushconfig.MaxReport),
 		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	require.NoError(b, err)
@@ -150,14 +166,6 @@ func newFleetWithInterval(b *testing.B, kcfg string, clients int, interval time.
 	require.NoError(b, err)
 	_, err = f.admin.Setup(b.Context(), admin.Setup{Interval: interval})
 	require.NoError(b, err)
-	for app := range clients / clientsPerApplication / 2 {
-		o := dynconfig.Override{Entity: entityOfApplication(app), Key: dynconfig.FetchMinBytes}
-		if app%2 == 0 {
-			o.Key = dynconfig.SessionTimeout
-		}
-		o.Standing = new(fleetValue)
-		f.overrides = append(f.overrides, o)
-	}
 	return f
 }
 
@@ -165,38 +173,56 @@ func entityOfApplication(app int) dynconfig.Entity {
 	return dynconfig.User(fmt.Sprint("user-", app%20)).Client(fmt.Sprintf("app-%d-worker", app))
 }
 
-// addTrials adds a trial to every tenth override. Each trial ends at another time.
-func (f *largeFleet) addTrials() {
+// storeOverrides stores the overrides of the fleet. It returns a function that makes the report of a consumer, which has
+// applied the override of its application.
+func (f *largeFleet) storeOverrides() (report func(app int, instance string) *pushconfig.Report) {
+	overrides := make([]dynconfig.Override, f.clients/clientsPerApplication/2)
 	end := time.Now().Add(24 * time.Hour).Truncate(time.Second)
-	for i := 0; i < len(f.overrides); i += 10 {
-		f.overrides[i].Trial = &dynconfig.Trial{Value: new("55000"), Until: end.Add(time.Duration(i) * time.Second)}
+	for app := range overrides {
+		o := dynconfig.Override{Entity: entityOfApplication(app), Key: dynconfig.FetchMinBytes}
+		if app%2 == 0 {
+			o.Key = dynconfig.SessionTimeout
+		}
+		o.Standing = new(fleetValue)
+		if app%10 == 0 {
+			o.Trial = &dynconfig.Trial{Value: new("55000"), Until: end.Add(time.Duration(app) * time.Second)}
+		}
+		overrides[app] = o
 	}
-}
-
-// publish stores the overrides, and reports every client as having applied them.
-func (f *largeFleet) publish() {
-	_, err := f.admin.SetOverrides(f.Context(), admin.Change{}, f.overrides...)
+	_, err := f.admin.SetOverrides(f.Context(), admin.Change{}, overrides...)
 	require.NoError(f, err)
+	history, err := f.admin.History(f.Context())
+	require.NoError(f, err)
+	f.change = history[0].ID
 	stored, err := f.admin.Overrides(f.Context())
 	require.NoError(f, err)
 	configs, _ := sensitive.Filter(pushconfig.Defaults(pushconfig.Consumer)...)
-	for i := range f.clients {
-		app := i / clientsPerApplication
+	return func(app int, instance string) *pushconfig.Report {
 		entity := entityOfApplication(app)
 		id, _ := entity.ClientID()
 		r := &pushconfig.Report{
-			Version: pushconfig.ReportVersion, Cluster: stored.Header.Cluster, Instance: fmt.Sprintf("%036d", i),
-			User: entity.User(), ClientID: id, Group: id, Member: fmt.Sprint("member-", i), Host: fmt.Sprint("host-", i),
-			Kind: pushconfig.Consumer, Software: "kgo/v1.22.4", ApplicationName: id, Since: time.Now().Add(-time.Hour),
-			IntervalMillis: time.Hour.Milliseconds(), Configs: configs, Accepts: dynconfig.Keys(),
+			Version: pushconfig.ReportVersion, Cluster: stored.Header.Cluster, Instance: instance,
+			User: entity.User(), ClientID: id, Group: id, Member: "member-" + instance[29:], Host: id + "-7f9c6d5b4x-" + instance[31:],
+			Kind: pushconfig.Consumer, Software: "kgo/v1.22.4", Application: id + "@v1.0.0", Since: time.Now().Add(-time.Hour),
+			IntervalMillis: f.interval.Milliseconds(), Configs: configs, Accepts: dynconfig.Keys(),
 			Limits: pushconfig.Limits{MinSessionTimeoutMillis: 6000, MaxSessionTimeoutMillis: 300_000, MaxHeartbeatMillis: 3000},
 		}
 		if f.hasDistinctIDs {
-			r.ClientID += fmt.Sprint("-", i)
+			r.ClientID += "-" + instance[29:]
 		}
-		if app < len(f.overrides) {
-			r.Overrides = dynconfig.Decide(r, f.overrides[app:app+1], time.Now()).States
+		if app < len(overrides) {
+			r.Overrides = dynconfig.Decide(r, overrides[app:app+1], time.Now()).States
 		}
+		return r
+	}
+}
+
+// publish stores the overrides, and one report for each client.
+func (f *largeFleet) publish() {
+	report := f.storeOverrides()
+	for i := range f.clients {
+		r := report(i/clientsPerApplication, fmt.Sprintf("%036d", i))
+		r.ProcessStart = r.Since
 		f.produce(r)
 	}
 	require.NoError(f, f.producer.Flush(f.Context()))
@@ -237,14 +263,18 @@ type usage struct {
 	out     string
 }
 
-// run returns the cheaper of two runs.
-func (f *largeFleet) run(args ...string) (best usage) {
-	for range 2 {
-		if u := f.measure(args, func() bool { return false }); best.cpu == 0 || u.cpu < best.cpu {
-			best = u
-		}
+func (f *largeFleet) writeFile(content string) (path string) {
+	path = filepath.Join(f.TempDir(), "overrides.yaml")
+	require.NoError(f, os.WriteFile(path, []byte(content), 0o600))
+	return path
+}
+
+// measure runs a command line to its end.
+func (f *largeFleet) measure(line string) usage {
+	if line == "serve" {
+		return f.serve()
 	}
-	return best
+	return f.measureUntil(strings.Fields(line), func() bool { return false })
 }
 
 // serve runs the web UI until it lists every client.
@@ -253,7 +283,10 @@ func (f *largeFleet) serve() usage {
 	require.NoError(f, err)
 	addr := listener.Addr().String()
 	require.NoError(f, listener.Close())
-	return f.measure([]string{"serve", "--no-auth", "--listen", addr}, func() bool {
+	poll := time.NewTicker(200 * time.Millisecond) // requests cost CPU time too
+	defer poll.Stop()
+	return f.measureUntil([]string{"serve", "--no-auth", "--listen", addr}, func() bool {
+		<-poll.C
 		resp, err := http.Get("http://" + addr + "/api/overview")
 		if err != nil {
 			return false
@@ -264,8 +297,8 @@ func (f *largeFleet) serve() usage {
 	})
 }
 
-// measure runs the command until it exits, and interrupts it once isDone returns true.
-func (f *largeFleet) measure(args []string, isDone func() bool) (u usage) {
+// measureUntil runs the command until it exits, and interrupts it once isDone returns true.
+func (f *largeFleet) measureUntil(args []string, isDone func() bool) (u usage) {
 	var stdout, stderr bytes.Buffer
 	cmd := exec.CommandContext(f.Context(), f.kcfg, append(args, "--bootstrap-server", f.broker, "--timeout", "10m")...)
 	cmd.Stdout = &stdout
@@ -276,12 +309,12 @@ func (f *largeFleet) measure(args []string, isDone func() bool) (u usage) {
 	for interrupted := false; ; {
 		select {
 		case err := <-exited:
-			const exitViolation = 5
-			require.Contains(f, []int{0, exitViolation}, cmd.ProcessState.ExitCode(), "%v: %s", err, &stderr)
+			const exitPending, exitViolation = 4, 5 // simulated clients fall silent in a long run
+			require.Contains(f, []int{0, exitPending, exitViolation}, cmd.ProcessState.ExitCode(), "%s: %v: %.2000s", f.kcfg, err, &stderr)
 			u.cpu = cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 			u.out = stdout.String()
 			return u
-		case <-time.After(20 * time.Millisecond):
+		case <-time.After(5 * time.Millisecond):
 		}
 		done := !interrupted && isDone()
 		u.peakMiB = max(u.peakMiB, peakMiB(cmd.Process.Pid))

@@ -2,8 +2,6 @@ package e2e
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -17,38 +15,40 @@ import (
 	"github.com/kcfg-go/kcfg/sensitive"
 )
 
-// BenchmarkManyUsers reports the CPU time of commands that concern every user, for 10,000 users and as a ratio to
-// 1,000 users. A ratio far above 10 shows a scan inside a loop. Run it with -benchtime 1x.
+// BenchmarkManyUsers reports the cost of commands that concern every user, for 10,000 users, and as ratios to 1,000
+// users and to -baseline. A ratio to 1,000 users far above 10 shows a scan inside a loop. Run it with -benchtime 1x.
 func BenchmarkManyUsers(b *testing.B) {
 	path := commandToMeasure(b)
-	small, large := measureUsers(b, path, 1000), measureUsers(b, path, 10_000)
+	large := measureUsers(b, path, 10_000)
+	others := map[string][]measuredStep{"smaller": measureUsers(b, path, 1000)}
+	if *baselinePath != "" {
+		others["baseline"] = measureUsers(b, *baselinePath, 10_000)
+	}
 	for i, step := range large {
 		b.Run(step.name, func(b *testing.B) {
-			b.ReportMetric(0, "ns/op")
-			b.ReportMetric(step.cpu.Seconds(), "cpu-s")
-			b.ReportMetric(float64(step.cpu)/float64(small[i].cpu), "cpu/smaller")
+			samples := make(metrics)
+			samples.add(step.usage)
+			for name, steps := range others {
+				samples.addRatios(name, step.usage, steps[i].usage)
+			}
+			samples.report(b)
 		})
 	}
 }
 
 type measuredStep struct {
 	name string
-	cpu  time.Duration
+	usage
 }
 
 // measureUsers runs a series of commands on a new cluster, so each command has the history of the earlier ones.
 func measureUsers(b *testing.B, kcfg string, users int) (steps []measuredStep) {
 	b.Helper()
-	f := newLargeFleet(b, kcfg, users)
+	f := newLargeFleet(b, kcfg, users, time.Hour)
 	run := func(name, line string, more ...string) string {
-		u := f.measure(append(strings.Fields(line), more...), func() bool { return false })
-		steps = append(steps, measuredStep{name, u.cpu})
+		u := f.measureUntil(append(strings.Fields(line), more...), func() bool { return false })
+		steps = append(steps, measuredStep{name, u})
 		return u.out
-	}
-	write := func(content string) string {
-		file := filepath.Join(b.TempDir(), "overrides.yaml")
-		require.NoError(b, os.WriteFile(file, []byte(content), 0o600))
-		return file
 	}
 	f.publishUsers()
 	run("canary", "alter --all-users --set acks=all --percent 5 --for 4h --yes")
@@ -59,11 +59,11 @@ func measureUsers(b *testing.B, kcfg string, users int) (steps []measuredStep) {
 	run("status", "status")
 	run("history", "history")
 	export := run("export", "describe --entity-type overrides --output yaml")
-	run("apply-other-users", "apply --prune --overwrite --dry-run --force unknown-target,unlisted-user,violation", write(strings.ReplaceAll(export, "service-", "renamed-")))
-	run("apply-watch", "apply --yes --watch", write(strings.ReplaceAll(export, `value: "all"`, "value: \"all\"\n    reason: edited")))
+	run("apply-watch", "apply --yes --watch", f.writeFile(strings.ReplaceAll(export, `value: "all"`, "value: \"all\"\n    reason: edited")))
+	run("apply-other-users", "apply --prune --dry-run --force unknown-target,unlisted-user,violation", f.writeFile(strings.ReplaceAll(export, "service-", "renamed-")))
 	_, err := kadm.NewClient(f.producer).DeleteTopic(b.Context(), control.DefaultNames("").Overrides)
 	require.NoError(b, err)
-	run("restore", "restore --yes", write(export))
+	run("restore", "restore --yes", f.writeFile(export))
 	return steps
 }
 

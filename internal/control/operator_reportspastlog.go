@@ -1,6 +1,7 @@
 package control
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"hash/maphash"
@@ -202,7 +203,7 @@ func (l *pastLog) add(f fetched, end int64, cluster string) (size int) {
 // precedesOwnTombstone reports whether the next record would replace records[i] at once. The copy before it stands for it.
 func precedesOwnTombstone(records []*kgo.Record, i int) bool {
 	return i > 0 && i+1 < len(records) && isCopyOfNext(records, i-1) &&
-		len(records[i+1].Value) == 0 && string(records[i+1].Key) == string(records[i].Key)
+		len(records[i+1].Value) == 0 && bytes.Equal(records[i+1].Key, records[i].Key)
 }
 
 // replaces reports whether a record counts instead of another with the same key, which may be in another partition.

@@ -7,7 +7,7 @@ import (
 )
 
 func TestParseConvertsOnlyATimeOfAKeyInMilliseconds(t *testing.T) {
-	for value, want := range map[string]string{"60s": "60000", "15m": "900000", "7d": "604800000", "1h30m": "5400000", "250ms": "250", " 1s ": "1000"} {
+	for value, want := range map[string]string{"60s": "60000", "15m": "900000", "7d": "604800000", "1h30m": "5400000", "250ms": "250", "1s\t": "1000"} {
 		assert.Equal(t, want, Parse("retention.ms", value))
 		assert.Equal(t, value, Parse("retention.bytes", value))
 	}

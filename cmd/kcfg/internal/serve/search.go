@@ -58,7 +58,7 @@ var applicationCondition = regexp.MustCompile(`\bapplication\s*(?:==|contains|st
 // application's name. The attribute holds the program, so only a search for words finds the name.
 func (p page) NameInQuery() string {
 	match := applicationCondition.FindStringSubmatch(p.Query())
-	if match == nil || !slices.ContainsFunc(p.Model.Applications, func(a *fleet.Application) bool { return strings.Contains(a.Name, match[1]) }) {
+	if len(match) == 0 || !slices.ContainsFunc(p.Model.Applications, func(a *fleet.Application) bool { return strings.Contains(a.Name, match[1]) }) {
 		return ""
 	}
 	return match[1]

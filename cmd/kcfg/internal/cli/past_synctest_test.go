@@ -93,6 +93,8 @@ func TestANightlyJobGoesFromCheckThroughCIToItsRetirementWithoutForce(t *testing
 		ci(file("{user: alice, clientId: job, key: acks, value: all}"), "")
 		fx.assertPrints(exitOK, "check", "It includes the last run of job")
 		fx.assertPrints(exitOK, "show job", "The last run used acks=1, and the next run gets acks=all.")
+		fx.assertPrints(exitOK, "show job", `acks +all .* applies to the next run`)
+		fx.assertPrints(exitOK, "clients", "acks=all applies to the next run")
 		fx.assertPrints(exitOK, "show job --output json", `"key": "acks",\s+"lastRun": "1",\s+"nextRun": "all"`)
 		time.Sleep(12 * time.Hour)
 		fx.runNightlyJob(false)

@@ -95,7 +95,7 @@ tests:
           - exp_labels: {severity: critical, job: eu, topics_prefix: shop.}
             exp_annotations:
               summary: The topic shop._kcfg_dynamic_configs was deleted, emptied or recreated
-              description: Clients lose their overrides when they restart. Run kcfg restore FILE with your last export.
+              description: Clients lose their overrides when they restart. Run kcfg restore FILE with your last export, or kcfg apply FILE if the new topic already has overrides.
       - {alertname: KcfgOverridesTopicLost, eval_time: 15m}
 
   - name: one override keeps failing, and another recovers

@@ -163,6 +163,21 @@ func TestSetupStopsWhileClientsUseTheOverridesOfALostTopic(t *testing.T) {
 	})
 }
 
+// The web UI advises that command once the new topic has other overrides.
+func TestApplyBringsBackLostOverridesAndKeepsThoseSetSince(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user alice --set acks=all --set compression.type=lz4 --yes --force unknown-target")
+		export := fx.writeTempFile(fx.backup())
+		fx.dropTopic("_kcfg_dynamic_configs")
+		fx.mustRun("setup")
+		fx.mustRunLine("alter --user bob --set compression.type=zstd --yes --force unknown-target")
+
+		fx.mustRunLine("apply " + export + " --yes --force unknown-target")
+		assert.ElementsMatch(fx, []string{"acks=all", "compression.type=lz4", "compression.type=zstd"}, fx.storedValues())
+	})
+}
+
 func TestRestoreAcceptsSeveralFilesAndDocuments(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		document := func(user string) string {

@@ -130,7 +130,7 @@ func groupMatches(g *fleet.ConsumerGroup, word string) bool {
 	})
 }
 
-// historyPage returns the rows that contain every word of the search. A change's ID matches only as a whole.
+// historyPage returns the rows that contain every word of the search. A row's label, as in "change 42", matches only whole words.
 func historyPage(m *model, r *http.Request) (any, error) {
 	words := strings.Fields(strings.ToLower(r.FormValue("q")))
 	var found []historyRow
@@ -143,7 +143,7 @@ func historyPage(m *model, r *http.Request) (any, error) {
 }
 
 func (r *historyRow) contains(words []string) bool {
-	fields := []string{"change", r.Prefix, r.By, r.Reason, r.Action, r.User, r.Key, r.State}
+	fields := []string{r.Prefix, r.By, r.Reason, r.Action, r.User, r.Key, r.State}
 	for _, optional := range []*string{r.ClientID, r.Before, r.After} {
 		if optional != nil {
 			fields = append(fields, *optional)
@@ -151,5 +151,5 @@ func (r *historyRow) contains(words []string) bool {
 	}
 	text := strings.ToLower(strings.Join(fields, " "))
 	id := strconv.FormatInt(r.ID, 10)
-	return !slices.ContainsFunc(words, func(word string) bool { return word != id && !strings.Contains(text, word) })
+	return !slices.ContainsFunc(words, func(word string) bool { return word != "change" && word != id && !strings.Contains(text, word) })
 }

@@ -78,4 +78,5 @@ func TestTheHistoryFindsAChangeByItsID(t *testing.T) {
 		assert.Contains(t, got, "change 42,")
 		assert.NotContains(t, got, "change 142,")
 	}
+	assert.NotContains(t, get(t, newHandler(reader), "/history?q=chang").Body.String(), "change 42,", "no operator has that name")
 }

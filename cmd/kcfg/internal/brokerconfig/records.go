@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -135,7 +136,7 @@ func (t transition) deletes(key string) (may, isCertain bool) {
 // isUnknown reports whether kcfg cannot tell what brokers make of a value. Unlike Go, Java parses the digits of every
 // script, and trims control characters.
 func isUnknown(value *string) bool {
-	isSpecial := func(r rune) bool { return r < ' ' || r > '~' }
+	isSpecial := func(r rune) bool { return r < ' ' && !unicode.IsSpace(r) || r > '~' }
 	return value == nil || providerVariable.MatchString(*value) || strings.ContainsFunc(strings.TrimSpace(*value), isSpecial)
 }
 

@@ -114,3 +114,10 @@ func TestAPlanRedactsAnAcceptedValueThatHasTakenInASetting(t *testing.T) {
 		assert.Regexp(fx, `max.message.bytes +\[redacted\] +1000\n`, fx.mustRunLine("alter --topic orders --set max.message.bytes=1000 --dry-run"))
 	})
 }
+
+func TestAnInvalidTimeNamesTheValidOnes(t *testing.T) {
+	withCluster(t, func(fx *fixture) {
+		assert.Contains(fx, fx.runLine("alter --user alice -y --set session.timeout.ms=1.5m").err, "or a time in whole units such as 90s")
+		assert.NotContains(fx, fx.runLine("alter --user alice -y --set fetch.min.bytes=1.5m").err, "time")
+	})
+}

@@ -21,6 +21,14 @@ func Parse(key, value string) string {
 	return strconv.FormatInt(time.Duration(d).Milliseconds(), 10)
 }
 
+// Hint returns the end of an error about a key's value, which names the times that Parse accepts.
+func Hint(key string) string {
+	if !strings.HasSuffix(key, ".ms") {
+		return ""
+	}
+	return ", or a time in whole units such as 90s, 15m or 7d"
+}
+
 // Show adds the time to a value from one second to 100 years, as in "2592000000 (30d)".
 func Show(key, value string) string {
 	n, err := strconv.ParseInt(value, 10, 64)

@@ -429,12 +429,12 @@ func TestReportsSinceHasEveryInstanceAndNoCopy(t *testing.T) {
 		since := func(ago time.Duration) (all []string, isComplete bool) {
 			snapshot, err := c.Admin.Snapshot(t.Context())
 			require.NoError(t, err)
-			reports, isComplete, err := snapshot.ReportsSince(t.Context(), time.Now().Add(-ago))
+			recent, endings, err := snapshot.ReportsSince(t.Context(), time.Now().Add(-ago))
 			require.NoError(t, err)
-			for _, r := range reports {
+			for _, r := range slices.Concat(endings.Clients, recent.Clients) {
 				all = append(all, fmt.Sprint(r.Instance, " ", r.Silent))
 			}
-			return all, isComplete
+			return all, endings.IsComplete
 		}
 		all, isComplete := since(time.Hour)
 		assert.Equal(t, []string{"pod-closed1 false", "pod-closed2 false", "pod-killed true", "pod-live false"}, all)
@@ -461,8 +461,9 @@ func TestReportsSinceDecodesOnlyWhatIsNewToTheSnapshot(t *testing.T) {
 		first, err := snapshot.Reports(c.T.Context())
 		require.NoError(c.T, err)
 		c.produce(runRecord("again-1", 0, 0, accepts("new")), runRecord("moved-1", 3, 0, accepts("new")))
-		second, _, err := snapshot.ReportsSince(c.T.Context(), time.Now().Add(-time.Hour))
+		recent, _, err := snapshot.ReportsSince(c.T.Context(), time.Now().Add(-time.Hour))
 		require.NoError(c.T, err)
+		second := recent.Clients
 		require.Len(c.T, second, 3)
 		assert.Equal(c.T, []string{"new", "new", "old"}, slices.Concat(second[0].Accepts, second[1].Accepts, second[2].Accepts))
 		assert.Same(c.T, &first.Clients[2].Accepts[0], &second[2].Accepts[0])

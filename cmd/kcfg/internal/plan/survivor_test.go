@@ -2,11 +2,13 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 
+	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
@@ -57,7 +59,8 @@ func checkPods(now float64, pods []pod, resizes ...resize) (p Plan, minutes func
 			r.Overrides[0].Problem = "INVALID_REQUIRED_ACKS"
 		}
 	}
-	p.CheckSurvivors(cluster, cluster.All, cluster.Clients, history)
+	ended := slices.DeleteFunc(slices.Clone(cluster.Clients), func(r admin.ClientReport) bool { return r.IsLive() })
+	p.CheckSurvivors(cluster, cluster.All, ended, history, nil)
 	return p, minutes
 }
 

@@ -99,6 +99,7 @@ func TestAFailedHookThatCallsRefreshCausesOneSyncPerSecond(t *testing.T) {
 			}
 
 			c.Setup(admin.Setup{})
+			time.Sleep(2 * time.Second) // above its limit, Refresh returns the last error
 			require.NoError(t, cl.Refresh(t.Context()))
 			start := time.Now()
 			for range 10 {

@@ -289,7 +289,11 @@ func (a *consistencyTest) step() bool {
 
 	time.Sleep(time.Until(end))
 	code, applied := a.check()
-	assert.Equal(a, exitOK, code, "status after all clients have followed")
+	wantCode := exitOK
+	if !a.suspended && a.hasTrialWithoutClient() {
+		wantCode = exitTimedOut
+	}
+	assert.Equal(a, wantCode, code, "status after all clients have followed")
 	want := make(map[dynconfig.Target]int)
 	for field, value := range a.requestValues() {
 		if entity, ok := a.entityByValue[value]; ok {
@@ -304,6 +308,22 @@ func (a *consistencyTest) step() bool {
 		assert.Equal(a, exitTimedOut, codeWhileFrozen, "status before the clients have followed")
 	}
 	return requestsChanged
+}
+
+// hasTrialWithoutClient reports whether a running trial selects no client, or only those for which another override wins.
+func (a *consistencyTest) hasTrialWithoutClient() bool {
+	stored, err := a.admin.Overrides(a.Context())
+	require.NoError(a, err)
+	reports, err := a.admin.Reports(a.Context())
+	require.NoError(a, err)
+	return slices.ContainsFunc(stored.All, func(o dynconfig.Override) bool {
+		id, hasID := o.Entity.ClientID()
+		isUsed := func(s pushconfig.Override) bool { return s.Key == o.Key && hasID == (s.Entity == "client-id") }
+		return o.Trial != nil && !slices.ContainsFunc(reports.Clients, func(c admin.ClientReport) bool {
+			isTarget := c.User == o.Entity.User() && (!hasID || c.ClientID == id)
+			return isTarget && o.InTrial(&c.Report, time.Now()) && slices.ContainsFunc(c.Overrides, isUsed)
+		})
+	})
 }
 
 func (a *consistencyTest) randomChange() {

@@ -159,15 +159,16 @@ func (f *largeFleet) produceBatches(batches [][]kmsg.RecordBatch, asOf time.Time
 	for i := 0; ; i++ {
 		rt := kmsg.ProduceRequestTopic{Topic: topic, TopicID: topics[topic].ID}
 		for p := range batches {
-			if i < len(batches[p]) {
-				b := &batches[p][i]
-				b.FirstTimestamp, b.MaxTimestamp = b.FirstTimestamp+delay, b.MaxTimestamp+delay
-				raw := b.AppendTo(nil)
-				b.Records = nil // saves gigabytes
-				binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-12))
-				binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
-				rt.Partitions = append(rt.Partitions, kmsg.ProduceRequestTopicPartition{Partition: int32(p), Records: raw})
+			if i >= len(batches[p]) {
+				continue
 			}
+			b := &batches[p][i]
+			b.FirstTimestamp, b.MaxTimestamp = b.FirstTimestamp+delay, b.MaxTimestamp+delay
+			raw := b.AppendTo(nil)
+			b.Records = nil // saves gigabytes
+			binary.BigEndian.PutUint32(raw[8:], uint32(len(raw)-12))
+			binary.BigEndian.PutUint32(raw[17:], crc32.Checksum(raw[21:], crc32.MakeTable(crc32.Castagnoli)))
+			rt.Partitions = append(rt.Partitions, kmsg.ProduceRequestTopicPartition{Partition: int32(p), Records: raw})
 		}
 		if len(rt.Partitions) == 0 {
 			return

@@ -47,6 +47,19 @@ var fleetCommands = []struct{ name, line string }{
 	{"serve", "serve"},
 }
 
+// largeFleet is a fake cluster with simulated consumers. Half of the applications have an override, and every tenth
+// override has a trial.
+type largeFleet struct {
+	*testing.B
+	kcfg, broker   string
+	clients        int
+	hasDistinctIDs bool // each consumer has its own client ID
+	producer       *kgo.Client
+	admin          *admin.Client
+	interval       time.Duration
+	change         int64 // which has stored the overrides
+}
+
 // BenchmarkCommands reports the median CPU time and peak memory of each command on each fleet. With -baseline, it also
 // reports their ratios to another build, on the topic that the clients of that build write. Run it with -benchtime 1x.
 func BenchmarkCommands(b *testing.B) {
@@ -138,19 +151,6 @@ const (
 	clientsPerApplication = 10
 	fleetValue            = "50000" // valid for both overridden keys
 )
-
-// largeFleet is a fake cluster with simulated consumers. Half of the applications have an override, and every tenth
-// override has a trial.
-type largeFleet struct {
-	*testing.B
-	kcfg, broker   string
-	clients        int
-	hasDistinctIDs bool // each consumer has its own client ID
-	producer       *kgo.Client
-	admin          *admin.Client
-	interval       time.Duration
-	change         int64 // which has stored the overrides
-}
 
 func newLargeFleet(b *testing.B, kcfg string, clients int, interval time.Duration) *largeFleet {
 	b.Helper()

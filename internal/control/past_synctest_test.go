@@ -71,7 +71,7 @@ func tombstoneRecord(instance string, partition int32, ago time.Duration) *kgo.R
 
 // flood writes about the given number of MiB to a partition, in the reports of a client that then deregisters.
 func (c *cluster) flood(partition int32, ago time.Duration, mib int) {
-	r := runRecord("flood", partition, ago, func(r *pushconfig.Report) { r.Member = strings.Repeat("x", 60<<10) })
+	r := runRecord("flood", partition, ago, large)
 	var records []*kgo.Record
 	for range 17 * mib {
 		records = append(records, new(*r))
@@ -159,48 +159,69 @@ func TestThePastHasTheLastRunOfEachClient(t *testing.T) {
 	})
 }
 
-func TestAnEarlierRunNeverStandsForOneThatWasTooMuchToRead(t *testing.T) {
+// large makes a report take about a seventeenth of a MiB.
+func large(r *pushconfig.Report) { r.Member = strings.Repeat("x", 60<<10) }
+
+func TestThePastIsReadHoweverLargeItIs(t *testing.T) {
+	withPast(t, "while the cleaner is dead", func(c *cluster) {
+		c.produce(runRecord("job-1", 0, 7*day, closed), runRecord("weekly-1", 0, 7*day, closed))
+		c.flood(0, 2*day, 24)
+		c.produce(runRecord("job-2", 0, day, closed), runRecord("running-1", 0, 0))
+		reports := c.withPast()
+		assert.Equal(c.T, []string{"job-2", "weekly-1"}, stopped(reports))
+		assert.False(c.T, reports.Truncated)
+	})
+	withPast(t, "except for the records that have expired", func(c *cluster) {
+		c.flood(0, 9*day, 20)
+		c.produce(runRecord("weekly", 0, 7*day, closed))
+		fetched := c.countFetched()
+		assert.Equal(c.T, []string{"weekly"}, stopped(c.withPast()))
+		assert.Less(c.T, fetched.Load(), int64(5<<20))
+	})
+}
+
+// Each case writes more than a reader keeps.
+func TestAReaderSaysWhenItsMemoryHasCostAKindOfRun(t *testing.T) {
 	for name, tt := range map[string]struct {
-		floodAgo, since time.Duration
-		want            []string
+		ago         time.Duration
+		mib         int
+		edit        func(r *pushconfig.Report)
+		isTruncated bool
 	}{
-		"days ago":    {2 * day, 26 * time.Hour, []string{"hourly-1", "nightly-1"}},
-		"hours ago":   {2 * time.Hour, time.Hour, []string{"hourly-1"}},
-		"minutes ago": {45 * time.Minute, 20 * time.Minute, nil},
+		"killed pods":       {day, 70, func(*pushconfig.Report) {}, false},
+		"random client IDs": {day, 70, func(r *pushconfig.Report) { r.ClientID, r.Closed = r.Instance, true }, false},
+		"random names":      {day, 70, func(r *pushconfig.Report) { r.ApplicationName, r.Closed = r.Instance, true }, true},
+		"recent names":      {0, 35, func(r *pushconfig.Report) { r.ApplicationName, r.Closed = r.Instance, true }, true},
+		"running clients":   {0, 35, func(*pushconfig.Report) {}, false},
 	} {
 		withPast(t, name, func(c *cluster) {
-			c.produce(runRecord("job-1", 1, 7*day, closed), runRecord("nightly-1", 2, day, closed), runRecord("hourly-1", 3, 30*time.Minute, closed))
-			c.flood(0, tt.floodAgo, 24)
-			c.produce(runRecord("job-2", 0, tt.floodAgo, closed), runRecord("running-1", 0, 0))
-			fetched := c.countFetched()
+			job := func(r *pushconfig.Report) { r.Application = "job" }
+			records := []*kgo.Record{runRecord("weekly-1", 0, 7*day, closed, job)}
+			for i := range 17 * tt.mib {
+				records = append(records, runRecord(fmt.Sprint("pod-", i), 0, tt.ago, large, tt.edit))
+			}
+			c.produce(append(records, runRecord("last-1", 0, 0, large, job))...)
 			reports := c.withPast()
-			assert.Equal(c.T, tt.want, stopped(reports))
-			assert.Equal(c.T, []string{"running-1"}, instances(reports))
-			assert.True(c.T, reports.Truncated)
-			assert.WithinDuration(c.T, time.Now().Add(-tt.since), reports.Since, time.Second)
-			assert.Less(c.T, fetched.Load(), int64(17<<20))
-		}, fakebroker.Brokers(3))
+			assert.Equal(c.T, tt.isTruncated, reports.Truncated)
+			assert.Contains(c.T, instances(reports), "last-1", "a running client is listed even if it finds no room")
+			if tt.isTruncated {
+				assert.WithinDuration(c.T, time.Now().Add(-tt.ago), reports.Since, time.Minute)
+			} else {
+				assert.Contains(c.T, stopped(reports), "weekly-1")
+			}
+		})
 	}
 }
 
-func TestALargePastIsReadInSteps(t *testing.T) {
-	withPast(t, "within the limit", func(c *cluster) {
-		var want []string
-		for _, ago := range []time.Duration{7 * day, 2 * day, day, 2 * time.Hour, 30 * time.Minute} {
-			c.flood(0, ago, 3)
-			want = append(want, fmt.Sprint("job", len(want)))
-			c.produce(runRecord(want[len(want)-1], 0, ago, closed))
-		}
-		reports := c.withPast()
-		assert.Equal(c.T, want, stopped(reports))
-		assert.False(c.T, reports.Truncated)
-	})
-	withPast(t, "behind records that have expired", func(c *cluster) {
-		c.flood(0, 9*day, 20)
-		c.produce(runRecord("weekly", 0, 7*day, closed))
-		reports := c.withPast()
-		assert.Equal(c.T, []string{"weekly"}, stopped(reports))
-		assert.False(c.T, reports.Truncated)
+func TestThePastFailsWhileOlderRecentReportsAreUnread(t *testing.T) {
+	withPast(t, "after empty responses", func(c *cluster) {
+		c.produce(runRecord("job", 0, 15*time.Minute, closed), runRecord("running", 0, 0))
+		c.failOldFetches(0, func(p *kmsg.FetchResponseTopicPartition) { p.RecordBatches = nil })
+		ctx, cancel := context.WithTimeout(c.T.Context(), 30*time.Second)
+		defer cancel()
+		reports, err := c.Admin.ReportsWithPast(ctx)
+		require.NoError(c.T, err)
+		assert.ErrorContains(c.T, reports.PastErr, "Fetch of topic "+reportsTopic)
 	})
 }
 
@@ -395,18 +416,15 @@ func TestARecentClosedReportIsListedOnceUnderItsOwnInstance(t *testing.T) {
 		time.Sleep(time.Hour)
 		assert.Regexp(c.T, `^last-run-[0-9a-f]{32}$`, strings.Join(stopped(c.withPast()), " "))
 	})
-	withPast(t, "and only a run with the same client ID and version replaces it", func(c *cluster) {
-		for i, run := range []string{"a v1", "a v1", "a v2", "b v2", `a"1 v1`, `a"2 v1`} {
-			r := newReport(fmt.Sprint(i))
-			host, version, _ := strings.Cut(run, " ")
-			r.Host, r.ClientID, r.Application, r.Closed = host, "job-"+host, "job@"+version, true
-			batch := []*kgo.Record{runRecord("last-run-1", 0, 0, closed), runRecord(r.Instance, 0, 0), tombstoneRecord(r.Instance, 0, 0)}
-			batch[1].Value, _ = json.Marshal(r)
-			r.Instance = "last-run-1"
-			batch[0].Value, _ = json.Marshal(r)
-			c.produce(batch...)
+	withPast(t, "and only a run with the same shared key replaces it", func(c *cluster) {
+		for i, run := range []string{"job web01 v1", "job web02 v1", "other web01 v1", "job web03 v2"} {
+			r, fields := newReport(fmt.Sprint(i)), strings.Fields(run)
+			r.ClientID, r.Host, r.Application, r.Closed = fields[0]+"-"+fields[1], fields[1], "job@"+fields[2], true
+			_, err := c.discovered().SendClosedReport(c.T.Context(), r, false)
+			require.NoError(c.T, err)
+			time.Sleep(time.Second)
 		}
-		assert.ElementsMatch(c.T, []string{"1", "2", "3", "4", "5"}, stopped(c.withPast()))
+		assert.Equal(c.T, []string{"3", "2"}, stopped(c.withPast()))
 	})
 	withPast(t, "and the later of two copies counts", func(c *cluster) {
 		for i, partition := range []int32{1, 0, 0} {

@@ -182,7 +182,7 @@ func TestJavaReporterLeavesOneClosedReportForSimilarClients(t *testing.T) {
 		retries := make(map[string]string)
 		for _, r := range all.Closed {
 			if r.ClientID == "job" {
-				retries[control.AcksOf(&r.Report)], _ = r.Config("retries")
+				retries[control.RunOf(&r.Report).Acks], _ = r.Config("retries")
 				assert.Equal(collect, all.Closed[0].ProcessStart, r.ProcessStart)
 				assert.WithinRange(collect, r.ProcessStart, r.Since.Add(-time.Minute), r.Since)
 			}

@@ -1,7 +1,6 @@
 package fleet
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/kcfg-go/kcfg/admin"
 	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/internal/control"
 	"github.com/kcfg-go/kcfg/pushconfig"
 )
 
@@ -116,6 +116,8 @@ func TestCensusRemembersJobsUntilALaterRunReplacesThem(t *testing.T) {
 		silent   = func(r *report) { r.Closed, r.Silent = false, true }
 		named    = func(r *report) { r.ApplicationName = "shop" }
 		cron     = func(r *report) { r.Host = "shop-export-29384760-x7k2" + r.Instance }
+		cleanup  = func(r *report) { r.Host = "shop-cleanup-29384760-x7k2" + r.Instance }
+		pod      = func(r *report) { r.Host = "shop-5d8f7c9b6d-x2x4" + r.Instance }
 		v2       = func(r *report) { r.Application = "example.com/shop@v2" }
 		released = func(r *report) { r.ProcessStart = time.Time{} }
 		consumer = func(r *report) { r.Kind, r.Configs = pushconfig.Consumer, nil }
@@ -152,21 +154,27 @@ func TestCensusRemembersJobsUntilALaterRunReplacesThem(t *testing.T) {
 		"a retired service, other ID":  {[]report{night(named), ran("b", 3*day, hour, named, id("api"))}, "a"},
 		"a retired service, a CronJob": {[]report{night(cron), ran("b", 3*day, hour)}, "a"},
 
-		"fixed in a later run":        {[]report{night(), noon(safe)}, "b"},
-		"broken in a later run":       {[]report{night(safe), noon()}, "b"},
-		"a later run was killed":      {[]report{night(), noon(safe, open)}, "b"},
-		"a later run of a CronJob":    {[]report{night(cron), noon(cron, safe)}, "b"},
-		"a later run also consumes":   {[]report{night(), noon(safe, both)}, "b"},
-		"a later run only consumes":   {[]report{night(both), noon(consumer)}, "a b"},
-		"a run by hand and a CronJob": {[]report{night(cron), noon(safe)}, "a b"},
-		"one process, safe last":      {[]report{night(started(11 * hour)), noon(safe, started(11*hour))}, "a b"},
-		"one process, safe first":     {[]report{night(safe, started(11*hour)), noon(started(11 * hour))}, "a b"},
-		"one process, a fast clock":   {[]report{night(started(hour)), noon(safe, started(hour))}, "a b"},
-		"one process, the same acks":  {[]report{night(started(11 * hour)), noon(started(11 * hour))}, "b"},
-		"side by side":                {[]report{night(), ran("b", 11*hour, hour, safe)}, "a b"},
-		"side by side, new version":   {[]report{night(), ran("b", 11*hour, hour, safe, v2)}, "b"},
-		"no process is stated":        {[]report{night(released), ran("b", 11*hour, hour, safe, released)}, "b"},
-		"a later run states none":     {[]report{night(), ran("b", 11*hour, hour, safe, released)}, "b"},
+		"fixed in a later run":              {[]report{night(), noon(safe)}, "b"},
+		"broken in a later run":             {[]report{night(safe), noon()}, "b"},
+		"a later run was killed":            {[]report{night(), noon(safe, open)}, "b"},
+		"a later run of a CronJob":          {[]report{night(cron), noon(cron, safe)}, "b"},
+		"a later run also consumes":         {[]report{night(), noon(safe, both)}, "b"},
+		"a later run only consumes":         {[]report{night(both), noon(consumer)}, "a b"},
+		"a run by hand and a CronJob":       {[]report{night(cron), noon(safe)}, "a b"},
+		"a CronJob after a run by hand":     {[]report{night(), noon(cron, safe)}, "b"},
+		"two CronJobs":                      {[]report{night(cron), noon(cleanup, safe, v2)}, "a b"},
+		"two CronJobs, the same acks":       {[]report{night(cron), noon(cleanup)}, "a b"},
+		"a CronJob after a Deployment":      {[]report{night(pod), noon(cron, safe, v2)}, "a b"},
+		"a job outlasts a scale-down":       {[]report{night(), ran("b", 3*day, hour, safe)}, "a"},
+		"a pod is retired with its service": {[]report{night(pod), ran("b", 3*day, hour, safe)}, ""},
+		"one process, safe last":            {[]report{night(started(11 * hour)), noon(safe, started(11*hour))}, "a b"},
+		"one process, safe first":           {[]report{night(safe, started(11*hour)), noon(started(11 * hour))}, "a b"},
+		"one process, a fast clock":         {[]report{night(started(hour)), noon(safe, started(hour))}, "a b"},
+		"one process, the same acks":        {[]report{night(started(11 * hour)), noon(started(11 * hour))}, "b"},
+		"side by side":                      {[]report{night(), ran("b", 11*hour, hour, safe)}, "a b"},
+		"side by side, new version":         {[]report{night(), ran("b", 11*hour, hour, safe, v2)}, "b"},
+		"no process is stated":              {[]report{night(released), ran("b", 11*hour, hour, safe, released)}, "b"},
+		"a later run states none":           {[]report{night(), ran("b", 11*hour, hour, safe, released)}, "b"},
 		"a run after one of two": {[]report{
 			night(started(11 * hour)), noon(safe, started(11*hour)), ran("c", hour, hour-minute, safe),
 		}, "c"},
@@ -175,7 +183,7 @@ func TestCensusRemembersJobsUntilALaterRunReplacesThem(t *testing.T) {
 		"two producers of one JVM":   {[]report{night(java("producer-1"), started(11*hour)), noon(java("producer-2"), started(11*hour))}, "a b"},
 		"two of an earlier reporter": {[]report{night(java("producer-1"), released), noon(java("producer-2"), released)}, "a b"},
 		"beside a Spring service":    {[]report{night(java("export-producer-1")), api(3*hour, java("api-producer-1"))}, "a"},
-		"a thread of Streams":        {[]report{night(java("w-StreamThread-2-producer")), api(day, java("w-StreamThread-1-producer"))}, ""},
+		"a thread of Streams":        {[]report{night(java("w-StreamThread-2-producer"), safe), api(day, java("w-StreamThread-1-producer"))}, ""},
 
 		"random IDs":                   {[]report{night(random), noon(random, safe)}, "a b"},
 		"random IDs, fixed":            {[]report{night(random), noon(random, safe, v2)}, "b"},
@@ -185,6 +193,8 @@ func TestCensusRemembersJobsUntilALaterRunReplacesThem(t *testing.T) {
 		"random IDs, an older service": {[]report{night(random), api(3*day, random, v2)}, "a"},
 		"random IDs, side by side":     {[]report{night(random), ran("b", 11*hour, hour, random, safe, v2)}, "a b"},
 		"random IDs, a CronJob":        {[]report{night(random, cron), api(3*hour, random, v2)}, "a"},
+		"random IDs, two CronJobs":     {[]report{night(random, cron), noon(random, cleanup, v2)}, "a b"},
+		"random IDs, a run by hand":    {[]report{night(random), noon(random, cron, v2)}, "b"},
 		"random IDs, another name":     {[]report{night(random, named), noon(random, safe, v2)}, "a b"},
 		"random IDs, another kind":     {[]report{night(random), noon(random, consumer, v2)}, "a b"},
 		"short random IDs":             {[]report{night(id("job-0a1b2c3d")), noon(id("job-81726354"), safe, v2)}, "b"},
@@ -192,13 +202,20 @@ func TestCensusRemembersJobsUntilALaterRunReplacesThem(t *testing.T) {
 		"numbered shards":              {[]report{night(id("job-1001")), noon(id("job-1002"), safe, v2)}, "a b"},
 
 		"an ID like a service's name":  {[]report{night(id("shop")), api(3*day, named, id("api"))}, "a"},
-		"a service with the same ID":   {[]report{night(), api(3 * day)}, ""},
+		"a service with the same ID":   {[]report{night(), api(3 * day)}, "a"},
+		"that service starts a client": {[]report{night(), api(3 * hour)}, ""},
+		"a job like its service":       {[]report{night(safe), api(3 * day)}, ""},
+		"an aborted version":           {[]report{night(v2), api(3 * day)}, ""},
+		"an aborted Deployment":        {[]report{night(pod), api(3*day, pod)}, ""},
+		"an earlier run still runs":    {[]report{night(cron, v2), api(11*hour, cron)}, "a"},
 		"a service and a CronJob":      {[]report{night(cron), api(3 * hour)}, "a"},
 		"a CronJob runs again":         {[]report{night(cron), api(minute, cron)}, ""},
 		"an older service, other ID":   {[]report{night(named), api(3*day, named, id("api"))}, "a"},
 		"a newer service, other ID":    {[]report{night(named), api(3*hour, named, id("api"))}, "a"},
-		"renamed at once":              {[]report{night(named), api(10*hour-2*minute, named, id("api"))}, ""},
-		"renamed, and deployed again":  {[]report{ran("a", 12*hour, 10*hour, named), api(3*hour, named, id("api"))}, ""},
+		"renamed at once":              {[]report{night(named, pod), api(10*hour-2*minute, named, id("api"))}, ""},
+		"a job before a deployment":    {[]report{night(named), api(10*hour-2*minute, named, id("api"))}, "a"},
+		"a long job":                   {[]report{ran("a", 12*hour, 10*hour, named), api(3*hour, named, id("api"))}, "a"},
+		"renamed, and deployed again":  {[]report{ran("a", 12*hour, 10*hour, named, pod), api(3*hour, named, id("api"))}, ""},
 		"the process still runs":       {[]report{night(started(day)), api(day, started(day))}, "a"},
 		"the process is silent":        {[]report{night(started(day)), api(day, started(day), silent), ran("c", hour, 0, open, safe)}, "a"},
 		"the process has another such": {[]report{night(started(day), safe), api(day, started(day))}, ""},
@@ -209,18 +226,26 @@ func TestCensusRemembersJobsUntilALaterRunReplacesThem(t *testing.T) {
 	}
 }
 
-func TestCensusLetsNoRandomClientIDsPushOutAnotherJob(t *testing.T) {
-	const week = 7 * 24 * time.Hour
-	all := []admin.ClientReport{
-		ran("other program", week, week, func(r *admin.ClientReport) { r.Application = "example.com/other@v1" }),
-		ran("other acks", week, week, func(r *admin.ClientReport) { r.Configs = configsOf("acks=0") }),
+// Compaction keeps only the later of two runs with one shared key, so that must not change the result.
+func TestCensusTreatsTheRunsWithOneSharedKeyAsOne(t *testing.T) {
+	hosts := []string{
+		"web01", "web02.example.com", "orders", "billing", "mail-0", "mail-1", "sms-0", "0a1b2c3d4e5f", "ip-10-0-1-123", "export-x7k2p", "cleanup-b5m4q",
+		"shop-5d8f7c9b6d-x2x4k", "shop-7c44bf659-b5m4q", "api-7c44bf659-b5m4q", "export-29384760-x7k2p", "export-29386200-b5m4q", "cleanup-29386200-b5m4q",
 	}
-	for i := range maxPast + 100 {
-		age := time.Duration(i) * time.Minute // the first 20 are recent
-		all = append(all, ran(fmt.Sprint("run ", i), age, age, func(r *admin.ClientReport) { r.ClientID = fmt.Sprint("id", i) }))
+	ids := []string{"kgo", "HOST", "job-HOST", "kafka-HOST", "HOST-orders", "HOST-4711", "HOST-815", "job-HOST-4711", "4711@HOST", "HOST-2025-orders", "HOST-2026-orders"}
+	newest, merged := make(map[control.Run]admin.ClientReport), 0
+	age := 24 * time.Hour
+	for _, host := range hosts {
+		for _, id := range ids {
+			age -= time.Minute
+			r := ran(host+" "+id, age, age-time.Second, func(r *admin.ClientReport) { r.Host, r.ClientID = host, strings.ReplaceAll(id, "HOST", host) })
+			key := control.RunOf(&r.Report)
+			if earlier, ok := newest[key]; ok {
+				assert.Equal(t, []string{r.Instance}, stoppedOf(earlier, r))
+				merged++
+			}
+			newest[key] = r
+		}
 	}
-	got := stoppedOf(all...)
-	assert.Len(t, got, maxPast+20)
-	assert.Subset(t, got, []string{"other program", "other acks", "run 0", fmt.Sprint("run ", maxPast+17)})
-	assert.NotContains(t, got, fmt.Sprint("run ", maxPast+18))
+	assert.Greater(t, merged, len(hosts))
 }

@@ -1,9 +1,15 @@
 package io.github.kcfg;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
+import java.math.BigInteger;
+import java.nio.file.Files;
+import java.nio.file.Paths;
+import java.security.MessageDigest;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 
 import org.junit.jupiter.api.Test;
@@ -18,7 +24,7 @@ class SharedKeyTest {
 
     @Test
     void agreesWithGo() throws Exception {
-        assertEquals("last-run-5853a743519b3a7891c7174668c913e2", key("cluster", "c1", "user", "alice",
+        assertEquals("last-run-319d175aa3ccf90aa0b24d2e8d4c04b9", key("cluster", "c1", "user", "alice",
             "clientId", "export-shop-export-29384760-x7k2p", "host", "shop-export-29384760-x7k2p", "application", "shop-1.2.3.jar",
             "mainClass", "com.example.Export", "applicationName", "shop", "kind", "producer", "acks", "1"));
         assertEquals("last-run-2c89e8480aff5992caea40bfeb2a9656", key("cluster", "c1", "clientId", "orders-web01-4711",
@@ -28,9 +34,13 @@ class SharedKeyTest {
     }
 
     @Test
-    void aDeploymentIsNotACronJob() throws Exception {
-        assertEquals(key("host", "web01"), key("host", "shop-58947665-x7k2p"));
-        assertNotEquals(key("host", "web01"), key("host", "shop-29384760-x7k2p"));
+    void readsHostsAsGoDoes() throws Exception {
+        List<String> rows = Files.readAllLines(Paths.get("../internal/control/testdata/runs.tsv"));
+        for (String row : rows.subList(1, rows.size())) {
+            String[] fields = row.split("\t", -1);
+            byte[] hash = MessageDigest.getInstance("SHA-256").digest(String.join("\0", "", "", fields[2], "", "", "", "", "", fields[3], "").getBytes(UTF_8));
+            assertEquals(String.format("last-run-%032x", new BigInteger(1, hash).shiftRight(128)), key("host", fields[0], "clientId", fields[1]), row);
+        }
     }
 
     @Test

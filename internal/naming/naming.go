@@ -1,0 +1,73 @@
+// Package naming recognizes the parts of host names and client IDs that say nothing about an application. Clients use it for
+// the key of their last run, and the command for the names of applications, so that both agree.
+//
+// The Java reporter has a port of it in SharedKey.java.
+package naming
+
+import (
+	"regexp"
+	"strings"
+	"sync"
+)
+
+// maxPodName is the length to which Kubernetes cuts a generated name.
+const maxPodName = 63
+
+var (
+	// cronJobPod matches the CronJob's name, the minutes since 1970, and a random suffix.
+	cronJobPod = pattern(`^(.*)-[1-3]\d{7}-[a-z0-9]{5}(?:\.|$)`)
+	// cutCronJobPod matches such a name after Kubernetes has cut it before the random suffix.
+	cutCronJobPod = pattern(`^([^.]{49,52})-[1-3]\d{4,7}[a-z0-9]{5}(?:\.|$)`)
+	// deploymentPod matches the hash of a ReplicaSet, which has no vowel and no digit below 4, and a random suffix.
+	deploymentPod = pattern(`-[4-9b-df-hj-np-tv-xz]{8,10}-[a-z0-9]{5}(?:\.|$)`)
+	// Kubernetes generates pod name suffixes without vowels. When it truncates a long name, the ReplicaSet's
+	// suffix and the pod's suffix run together.
+	generatedPod = pattern(`^(.+?)(?:-[0-9a-f]{8,10}-[a-z0-9]{5}|(?:-[0-9b-df-hj-np-tv-xz]{4,10})?-[0-9b-df-hj-np-tv-xz]{5,15})$`)
+	// ordinalHost matches a host with a replica suffix, such as "mail-0" or "mail-a".
+	ordinalHost = pattern(`^(.+?)(?:(?:-\d+)+|-[a-z])$`)
+	machineName = pattern(`^[0-9a-f]{12}$|\d.*\d|..[^v]\d$`)
+	genericName = pattern(`^(?:kafka|kgo|app|pod|client|producer|consumer|admin|worker|[-_.;,|&?+~=])*$`)
+)
+
+// pattern compiles an expression at its first use, because an application needs it only when it closes a client.
+func pattern(expr string) func() *regexp.Regexp {
+	return sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expr) })
+}
+
+// CronJob returns the name of the Kubernetes CronJob whose pod a host is, or "".
+func CronJob(host string) string {
+	if !strings.Contains(host, "-1") && !strings.Contains(host, "-2") && !strings.Contains(host, "-3") { // the patterns are slow
+		return ""
+	}
+	m := cronJobPod().FindStringSubmatch(host)
+	if short, _, _ := strings.Cut(host, "."); m == nil && len(short) == maxPodName {
+		m = cutCronJobPod().FindStringSubmatch(host)
+	}
+	if m == nil {
+		return ""
+	}
+	return m[1]
+}
+
+// IsDeploymentPod reports whether a host is a pod of a Kubernetes Deployment, such as shop-5d8f7c9b6d-x2x4k.
+func IsDeploymentPod(host string) bool { return deploymentPod().MatchString(host) }
+
+// Workload returns the part of a lowercase host name without a domain that replicas share, or "" if there is none.
+func Workload(host string) string {
+	patterns := []*regexp.Regexp{generatedPod(), ordinalHost()}
+	if suffix := host[strings.LastIndexByte(host, '-')+1:]; len(suffix) < 5 { // generatedPod is slow, and cannot match
+		patterns = patterns[1:]
+	}
+	for _, pattern := range patterns {
+		if m := pattern.FindStringSubmatch(host); len(m) > 1 && m[1] != "ip" { // ip-10-0-0-1 is an address
+			return m[1]
+		}
+	}
+	return ""
+}
+
+// IsMachine reports whether such a host name is a container ID or has a number, like "web01", but unlike "s3" or "orders-v2".
+func IsMachine(host string) bool { return machineName().MatchString(host) }
+
+// IsGeneric reports whether a part of a client ID identifies no application, like "kafka-producer" or "".
+func IsGeneric(name string) bool { return genericName().MatchString(name) }

@@ -99,6 +99,22 @@ func TestSetupKeepsReportsForDaysOnlyInACompactedTopic(t *testing.T) {
 	}
 }
 
+func TestSetupLetsOldReportsExpireOrSaysWhatARefusalCosts(t *testing.T) {
+	settings := map[string]string{"segment.bytes": "4194304", "min.cleanable.dirty.ratio": "0.1", "segment.ms": "900000"}
+	for refused, cost := range map[string]string{"segment.bytes": "killed clients", "min.cleanable.dirty.ratio": "time out", "segment.ms": "time out"} {
+		c := testcluster.New(t)
+		refuseValue(c, settings[refused], kmsg.IncrementalAlterConfigs, kmsg.CreateTopics)
+		result, err := adminOf(t, c.PlainClient()).Setup(t.Context(), admin.Setup{})
+		require.NoError(t, err)
+		require.Len(t, result.Topics[0].LeftOut, 1)
+		assert.Contains(t, result.Topics[0].LeftOut[0].Cost, cost)
+		for key, value := range settings {
+			assert.Equal(t, key != refused, setting(c, reportsTopic, key) == value, "%s, if %s is refused", key, refused)
+		}
+		assert.Equal(t, "691200000", setting(c, reportsTopic, "retention.ms"))
+	}
+}
+
 func TestSetupDoesNotCompactReportsIfTheLagCannotFollow(t *testing.T) {
 	for _, key := range []kmsg.Key{kmsg.DescribeConfigs, kmsg.IncrementalAlterConfigs} {
 		c := clusterWithout(t, key)

@@ -53,6 +53,7 @@ soak: ## run each generated differential test for SEEDTIME=20m, then the soak te
 	go test -tags synctests -count=1 -timeout 0 ./internal/differential -seeds.for=$(SEEDTIME)
 	REQUIRE_KAFKA=1 go test -tags soak,synctests -count=1 -run Soak -timeout 60m -p 1 -v \
 		./internal/bench ./internal/integration ./cmd/kcfg/internal/serve
+	go test -count=1 -timeout 30m -run Aging -v ./cmd/kcfg/internal/e2e -aging
 
 # REQUIRE_KAFKA=1 enables the tests that need Kafka. They fail if Kafka does not start.
 KAFKA_TEST := REQUIRE_KAFKA=1 go test -race -tags synctests -p 1 -parallel 8 -count=1 -timeout 30m \

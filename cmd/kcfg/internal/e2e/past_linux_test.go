@@ -18,16 +18,15 @@ import (
 	"github.com/kcfg-go/kcfg/internal/control"
 )
 
-// publishWithPast stores the overrides, and what remains of 8 days in which the clients deploy daily, and jobs run. For
-// -baseline, it does the same in earlier, whose clients write no shared keys, and whose topic has a short retention.
-func (f *largeFleet) publishWithPast(earlier *largeFleet) {
-	now := time.Now()
-	batches := f.encodeHistory(compacted(fleetHistory(now, f.clients, true), now))
-	if *baselinePath != "" {
-		recent := slices.DeleteFunc(fleetHistory(now, f.clients, false), func(e event) bool { return now.Sub(e.at) > uncompacted })
-		earlier.produceBatches(earlier.encodeHistory(recent), now)
+// publishWithPast stores the overrides, and what remains of the days in which the clients deploy daily, and jobs run. In an aged
+// fleet, every fourth client is killed instead of closed, and the topic is as old as Kafka lets it become.
+func (f *largeFleet) publishWithPast(isAged bool) {
+	now, retention := time.Now(), control.Memory
+	if isAged {
+		retention = 10 * day // retention deletes only whole segments
 	}
-	f.produceBatches(batches, now)
+	f.hasPast = true
+	f.produceBatches(f.encodeHistory(compacted(fleetHistory(now, f.clients, retention, isAged), now, retention)), now)
 }
 
 // uncompacted is the age up to which a healthy cleaner can leave records: the compaction lag, and one segment.
@@ -37,10 +36,10 @@ const reportPartitions = 12
 
 // event is a record of the reports topic.
 type event struct {
-	at, since, processStart time.Time
-	key, instance           string
-	app, order              int
-	isClosed, isDeletion    bool
+	at, since            time.Time
+	key, instance        string
+	app, order           int
+	isClosed, isDeletion bool
 }
 
 func (e event) partition() int32 {
@@ -48,33 +47,28 @@ func (e event) partition() int32 {
 }
 
 // fleetHistory returns what a fleet has written, oldest first. It omits most of the records that compaction would remove.
-func fleetHistory(now time.Time, clients int, hasSharedKeys bool) (events []event) {
-	const day = 24 * time.Hour
+func fleetHistory(now time.Time, clients int, retention time.Duration, hasKilledClients bool) (events []event) {
 	instances := 0
 	run := func(app int, since, until time.Time) {
 		instances++
 		e := event{since: since, instance: fmt.Sprintf("%036d", instances), app: app}
-		if e.key = e.instance; hasSharedKeys {
-			e.processStart = since
-		}
+		e.key = e.instance
+		isKilled := hasKilledClients && instances%4 == 0
 		for e.at = since; e.at.Before(until) && e.at.Before(now); e.at = e.at.Add(control.DefaultInterval) {
-			if now.Sub(e.at) < uncompacted+control.DefaultInterval {
+			if now.Sub(e.at) < uncompacted+control.DefaultInterval || isKilled && until.Sub(e.at) <= control.DefaultInterval {
 				events = append(events, e)
 			}
 		}
-		if e.at, e.isClosed = until, true; until.After(now) {
+		if e.at, e.isClosed = until, true; until.After(now) || isKilled {
 			return
 		}
 		shared, tombstone := e, e
 		shared.key, tombstone.isDeletion = "last-run-"+strconv.Itoa(app), true
-		if hasSharedKeys {
-			events = append(events, shared, e, tombstone)
-		} else {
-			events = append(events, e)
-		}
+		events = append(events, shared, e, tombstone)
 	}
+	run(-1, now.Add(-10*time.Hour), now.Add(-10*time.Hour+time.Second)) // the nightly job
 	for i := range clients {
-		for since := now.Add(-control.Memory - day*time.Duration(i+1)/time.Duration(clients+1)); since.Before(now); since = since.Add(day) {
+		for since := now.Add(-retention - day*time.Duration(i+1)/time.Duration(clients+1)); since.Before(now); since = since.Add(day) {
 			run(i/clientsPerApplication, since, since.Add(day))
 		}
 	}
@@ -91,7 +85,7 @@ func fleetHistory(now time.Time, clients int, hasSharedKeys bool) (events []even
 }
 
 // compacted returns the events that Kafka keeps just before its cleaner runs again.
-func compacted(events []event, now time.Time) (kept []event) {
+func compacted(events []event, now time.Time, retention time.Duration) (kept []event) {
 	type slot struct {
 		partition int32
 		key       string
@@ -99,7 +93,7 @@ func compacted(events []event, now time.Time) (kept []event) {
 	isReplaced := make(map[slot]bool)
 	for _, e := range slices.Backward(events) {
 		age, s := now.Sub(e.at), slot{e.partition(), e.key}
-		if !isReplaced[s] && age < control.Memory && (!e.isDeletion || age < 24*time.Hour) {
+		if !isReplaced[s] && age < retention && (!e.isDeletion || age < day) {
 			kept = append(kept, e)
 		}
 		isReplaced[s] = isReplaced[s] || age > uncompacted
@@ -125,8 +119,11 @@ func (f *largeFleet) encodeHistory(events []event) [][]kmsg.RecordBatch {
 			record.Value = running[e.instance]
 		}
 		if !e.isDeletion && record.Value == nil {
-			r := report(e.app, e.instance)
-			r.Instance, r.Since, r.ProcessStart, r.Closed = e.key, e.since, e.processStart, e.isClosed
+			r := report(max(e.app, 0), e.instance)
+			if e.app < 0 {
+				makeNightlyJob(r)
+			}
+			r.Instance, r.Since, r.ProcessStart, r.Closed = e.key, e.since, e.since, e.isClosed
 			var err error
 			record.Value, err = json.Marshal(r)
 			require.NoError(f, err)

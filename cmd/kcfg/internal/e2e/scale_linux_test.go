@@ -54,6 +54,7 @@ type largeFleet struct {
 	kcfg, broker   string
 	clients        int
 	hasDistinctIDs bool // each consumer has its own client ID
+	hasPast        bool
 	producer       *kgo.Client
 	admin          *admin.Client
 	interval       time.Duration
@@ -61,52 +62,59 @@ type largeFleet struct {
 }
 
 // BenchmarkCommands reports the median CPU time and peak memory of each command on each fleet. With -baseline, it also
-// reports their ratios to another build, on the topic that the clients of that build write. Run it with -benchtime 1x.
+// reports their ratios to another build. Run it with -benchtime 1x.
 func BenchmarkCommands(b *testing.B) {
 	path := commandToMeasure(b)
 	for _, clients := range []int{200, 10_000, 100_000} {
 		b.Run(fmt.Sprint("new-", clients), func(b *testing.B) {
 			f := newLargeFleet(b, path, clients, time.Hour)
 			f.publish()
-			f.compareWith(f.broker)
+			f.compareAll()
 		})
 		b.Run(fmt.Sprint("past-", clients), func(b *testing.B) {
 			f := newLargeFleet(b, path, clients, control.DefaultInterval)
-			earlier := newLargeFleet(b, path, clients, control.DefaultInterval)
-			f.publishWithPast(earlier)
-			f.compareWith(earlier.broker)
+			f.publishWithPast(false)
+			f.compareAll()
+		})
+		b.Run(fmt.Sprint("aged-", clients), func(b *testing.B) {
+			f := newLargeFleet(b, path, clients, control.DefaultInterval)
+			f.publishWithPast(true)
+			f.compareAll()
 		})
 	}
 	b.Run("distinct-10000", func(b *testing.B) {
 		f := newLargeFleet(b, path, 10_000, time.Hour)
 		f.hasDistinctIDs = true
 		f.publish()
-		f.compareWith(f.broker)
+		f.compareAll()
 	})
 	b.Run("violations-900", func(b *testing.B) {
 		f := newLargeFleet(b, path, 900, time.Hour)
 		f.publishBadProducers()
-		f.compare("check", "check", f.broker)
+		f.compare("check", "check")
 	})
 }
 
-// compareWith calls compare for each of fleetCommands.
-func (f *largeFleet) compareWith(baselineBroker string) {
+// compareAll calls compare for each of fleetCommands.
+func (f *largeFleet) compareAll() {
 	export := f.measure("describe --entity-type overrides --output yaml").out
 	file := f.writeFile(strings.ReplaceAll(export, fleetValue, "51000"))
 	for _, command := range fleetCommands {
-		f.compare(command.name, strings.NewReplacer("FILE", file, "ID", fmt.Sprint(f.change)).Replace(command.line), baselineBroker)
+		f.compare(command.name, strings.NewReplacer("FILE", file, "ID", fmt.Sprint(f.change)).Replace(command.line))
 	}
 }
 
 // compare is a sub-benchmark that runs a command line alternately with both builds.
-func (f *largeFleet) compare(name, line, baselineBroker string) {
+func (f *largeFleet) compare(name, line string) {
 	f.Run(name, func(b *testing.B) {
 		current := &largeFleet{B: b, kcfg: f.kcfg, broker: f.broker, clients: f.clients}
-		baseline := &largeFleet{B: b, kcfg: *baselinePath, broker: baselineBroker, clients: f.clients}
+		baseline := &largeFleet{B: b, kcfg: *baselinePath, broker: f.broker, clients: f.clients}
 		samples := make(metrics)
 		for range *runs {
 			u := current.measure(line)
+			if name == "check" && f.hasPast {
+				require.True(b, strings.Contains(u.out, nightlyJob), "check has missed the job")
+			}
 			samples.add(u)
 			if *baselinePath != "" {
 				samples.addRatios("baseline", u, baseline.measure(line))

@@ -173,7 +173,7 @@ func TestOnlyCommandsThatCanConcernAJobReadThePast(t *testing.T) {
 		fx.onFetchOfPast(func() bool { fetches.Add(1); return false })
 		time.Sleep(2 * oneDay)
 		fx.produceReports(jobReport("service", func(r *pushconfig.Report) { r.ClientID, r.Closed = "api", false }))
-		file := fx.writeTempFile("{version: 1, cluster: kfake, interval: 5m, overrides: [{user: alice, clientId: job, key: acks, value: all}]}")
+		file := fx.writeTempFile("{version: 1, cluster: kfake, overrides: [{user: alice, clientId: job, key: acks, value: all}]}")
 		for _, step := range []struct {
 			line      string
 			readsPast bool
@@ -194,26 +194,111 @@ func TestOnlyCommandsThatCanConcernAJobReadThePast(t *testing.T) {
 			{"suspend --yes", false},
 			{"resume --yes", false},
 			{"undo LAST --yes --watch --timeout 5s", false},
-			{"restore --dry-run " + file, false},
+			{"alter --client-id api --set acks=all --for 1h --yes", false},
+			{"confirm --dry-run", false},
+			{"undo LAST --yes", false},
+			{"alter --client-id api --set acks=1 --for 1h --yes --force violation", true},
+			{"confirm --dry-run", true},
 		} {
 			r := fx.runLine(step.line)
 			assert.NotEqual(fx, exitUsage, r.code, "%s: %s", step.line, r.err)
-			assert.Equal(fx, step.readsPast, fetches.Swap(0) > 0, step.line)
+			assert.Equal(fx, step.readsPast, fetches.Swap(0) > 0, "%s\n%s%s", step.line, r.out, r.err)
 		}
 	})
 }
 
-func TestARecoveryWithoutAnIntervalDoesNotReadThePast(t *testing.T) {
+// loseOverrideOfJob runs the job with a stored acks=all, and deletes the overrides topic half a day later. It returns the paths
+// of exports without and with that override.
+func (fx *fixture) loseOverrideOfJob(isSafe bool) (stale, current string) {
+	export := func() string {
+		return fx.writeTempFile(fx.mustRunLine("describe --entity-type overrides --output yaml"))
+	}
+	stale = export()
+	fx.mustRunLine("alter --user alice --client-id job --set acks=all --yes" + forceTarget)
+	current = export()
+	fx.runNightlyJob(isSafe)
+	fx.dropTopic("_kcfg_dynamic_configs")
+	return stale, current
+}
+
+func TestTheLostOverrideOfAJobStopsSetupAndRestore(t *testing.T) {
+	const finding = `the next run of job would lack the override "?acks=all(?s:.*)--force lost-overrides`
 	withDays(t, func(fx *fixture) {
-		var fetches atomic.Int32
-		fx.onFetchOfPast(func() bool { fetches.Add(1); return false })
-		fx.waitBesideService(2 * time.Hour)
+		stale, current := fx.loseOverrideOfJob(false)
+		fx.assertPrints(exitFailed, "setup", finding)
+		fx.assertPrints(exitFailed, "restore --yes "+stale, finding)
+		fx.mustRunLine("restore --yes " + current)
+		fx.mustRunLine("check")
+	})
+	withDays(t, func(fx *fixture) {
+		fx.loseOverrideOfJob(true)
+		fx.mustRunLine("setup")
+	})
+	withDays(t, func(fx *fixture) {
+		fx.produceReports(jobReport("killed", func(r *pushconfig.Report) {
+			r.Host, r.Closed = "export-29384760-x7k2p", false
+			r.Overrides = []pushconfig.Override{{Key: "acks", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1"}}
+		}))
 		fx.dropTopic("_kcfg_dynamic_configs")
-		for _, line := range []string{"restore --dry-run " + fx.writeTempFile(emptyBackup), "setup"} {
-			r := fx.runLine(line)
-			assert.Equal(fx, exitOK, r.code, r.err)
-			assert.Zero(fx, fetches.Swap(0), line)
+		fx.assertPrints(exitFailed, "setup", "running clients would drop")
+		for range 2 { // while it is silent, and afterward
+			time.Sleep(3 * time.Minute)
+			fx.assertPrints(exitFailed, "setup", finding)
 		}
+	})
+}
+
+func TestAnUnreadPastStopsASetupAfterALossButNoRestore(t *testing.T) {
+	withDays(t, func(fx *fixture) {
+		fx.onFetchOfPast(func() bool { return true })
+		fx.waitBesideService(12 * time.Hour)
+		fx.mustRunLine("setup") // nothing is lost yet
+		fx.dropTopic("_kcfg_dynamic_configs")
+		fx.assertPrints(exitFailed, "setup", `whether a job relies on a lost override(?s:.*)--force lost-overrides`)
+		fx.assertPrints(exitOK, "restore --yes "+fx.writeTempFile(emptyBackup), "whether the file lacks the override of a job")
+		fx.dropTopic("_kcfg_dynamic_configs")
+		fx.mustRunLine("setup --force lost-overrides")
+	})
+}
+
+func TestASlowPastEndsCheckAndRestoreInTime(t *testing.T) {
+	withDays(t, func(fx *fixture) {
+		fx.Cleanup(func() { time.Sleep(time.Minute) }) // lets the delayed requests end
+		fx.produceToFirstPartition(1, func(int) pushconfig.Report { return jobReport("run", nil) })
+		fx.waitBesideService(12 * time.Hour)
+		reportsID := fx.kfake.TopicInfo("_kcfg_clients").TopicID
+		fx.kfake.ControlKey(kmsg.Fetch.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			fx.kfake.KeepControl()
+			if topic := r.(*kmsg.FetchRequest).Topics[0]; topic.TopicID == reportsID && topic.Partitions[0].Partition == 0 && topic.Partitions[0].FetchOffset == 0 {
+				fx.kfake.SleepControl(func() { time.Sleep(45 * time.Second) })
+			}
+			return nil, nil, false
+		})
+		fx.assertPrints(exitFailed, "check", "raise --timeout, and check whether a broker's log cleaner is dead")
+		fx.dropTopic("_kcfg_dynamic_configs")
+		began := time.Now()
+		fx.assertPrints(exitOK, "restore --yes "+fx.writeTempFile(emptyBackup), "whether the file lacks the override of a job")
+		assert.Less(fx, time.Since(began), 10*time.Second)
+	})
+}
+
+func TestAnUnreadPastKeepsAcksAllExceptInARollback(t *testing.T) {
+	withDays(t, func(fx *fixture) {
+		fx.onFetchOfPast(func() bool { return true })
+		time.Sleep(12 * time.Hour)
+		fx.produceReports(jobReport("service", func(r *pushconfig.Report) {
+			r.Closed, r.Configs = false, configs("acks=all", "enable.idempotence=false")
+		}))
+		const alter = "alter --client-id job --yes "
+		for _, flags := range []string{"--set acks=all --for 1h", "--delete acks", "--set acks=all"} { // the second ends a trial
+			fx.assertPrints(exitOK, alter+flags, "acks")
+		}
+		prune := "apply --prune --overwrite --yes " + fx.writeTempFile("{version: 1, cluster: kfake, users: [alice], overrides: []}")
+		for _, line := range []string{alter + "--delete acks", alter + "--delete acks --for 1h", alter + "--set acks=1 --force violation", prune} {
+			fx.assertPrints(exitUnreliablePlan, line, "nothing was changed: jobs may be missing")
+		}
+		fx.mustRunLine("undo LAST --yes")
+		assert.Empty(fx, fx.storedValues())
 	})
 }
 
@@ -251,13 +336,13 @@ func (fx *fixture) produceToFirstPartition(n int, report func(i int) pushconfig.
 	require.NoError(fx, cl.ProduceSync(fx.Context(), records...).FirstErr())
 }
 
-func TestCheckWarnsOfAPastThatIsTooLargeToRead(t *testing.T) {
+func TestCheckFindsAJobBehindReportsThatNobodyHasCompacted(t *testing.T) {
 	withDays(t, func(fx *fixture) {
 		fx.runJobClient(false)
 		time.Sleep(oneDay)
 		fx.produceToFirstPartition(2000, func(int) pushconfig.Report { return newReport("uncompacted", nil) })
 		fx.waitBesideService(2 * oneDay)
-		fx.assertPrints(exitOK, "check", `have run since 2000-01-0[23]T(?s:.*)before 2000-01-0[23]T\S+ are too many to read.*log cleaner is dead`)
+		fx.assertPrints(exitViolation, "check", `job .*1 stopped`)
 	})
 }
 

@@ -37,14 +37,6 @@ func (l *lastRuns) put(key runKey, r ReceivedReport) {
 	}
 }
 
-// addAll adds the reports of another set.
-func (l *lastRuns) addAll(other lastRuns) {
-	for key, r := range other.reports {
-		l.put(key, r)
-	}
-	l.lostAt = timex.Latest(l.lostAt, other.lostAt)
-}
-
 func (l *lastRuns) deleteFunc(del func(ReceivedReport) bool) {
 	maps.DeleteFunc(l.reports, func(_ runKey, r ReceivedReport) bool { return del(r) })
 }
@@ -61,32 +53,23 @@ func (l *lastRuns) trim(maxBytes int) (dropped int) {
 	if total <= maxBytes {
 		return 0
 	}
-	type rankedRun struct {
-		ReceivedReport
-		key   runKey
-		newer int // the number of newer runs of its kind
-	}
-	runs := make([]*rankedRun, 0, len(l.reports))
-	for key, r := range l.reports {
-		runs = append(runs, &rankedRun{ReceivedReport: r, key: key})
-	}
-	slices.SortFunc(runs, func(a, b *rankedRun) int { return compareAge(a.ReceivedReport, b.ReceivedReport) })
-	counts := make(map[Run]int)
-	for _, r := range runs {
-		if kind := r.key.Run; !r.IsFailing() {
-			kind.ClientID = ""
-			r.newer = counts[kind]
+	keys := slices.SortedFunc(maps.Keys(l.reports), func(a, b runKey) int { return compareAge(l.reports[a], l.reports[b]) })
+	byRank, counts := make([][]runKey, len(keys)), make(map[Run]int) // a run's rank is the number of newer runs of its kind
+	for _, key := range keys {
+		kind, rank := key.Run, 0
+		if kind.ClientID = ""; !l.reports[key].IsFailing() {
+			rank = counts[kind]
 			counts[kind]++
 		}
+		byRank[rank] = append(byRank[rank], key)
 	}
-	slices.SortStableFunc(runs, func(a, b *rankedRun) int { return cmp.Compare(a.newer, b.newer) })
-	for ; total > maxBytes; dropped++ {
-		r := runs[len(runs)-1-dropped]
-		if r.newer == 0 {
-			l.lostAt = timex.Latest(l.lostAt, r.At)
+	for keys = slices.Concat(byRank...); total > maxBytes; dropped++ {
+		i := len(keys) - 1 - dropped
+		if i < len(byRank[0]) {
+			l.lostAt = timex.Latest(l.lostAt, l.reports[keys[i]].At)
 		}
-		total -= r.size
-		delete(l.reports, r.key)
+		total -= l.reports[keys[i]].size
+		delete(l.reports, keys[i])
 	}
 	return dropped
 }

@@ -180,6 +180,18 @@ func TestThePastIsReadHoweverLargeItIs(t *testing.T) {
 	})
 }
 
+func TestAReaderSaysWhenKafkaHasDeletedRunsFromAFullPartition(t *testing.T) {
+	withPast(t, "while the cleaner is dead", func(c *cluster) {
+		c.produce(runRecord("nightly", 0, 10*time.Hour, closed), runRecord("weekly", 1, 7*day+time.Hour, closed))
+		c.flood(0, 4*time.Hour, control.ReportsPartitionBytes>>21+2)
+		assert.False(c.T, c.withPast().Truncated)
+		require.NoError(c.T, c.DeleteRecords(reportsTopic, 0, 1))
+		reports := c.withPast()
+		assert.True(c.T, reports.Truncated)
+		assert.WithinDuration(c.T, time.Now().Add(-4*time.Hour), reports.Since, time.Minute)
+	})
+}
+
 // Each case writes more than a reader keeps.
 func TestAReaderSaysWhenItsMemoryHasCostAKindOfRun(t *testing.T) {
 	for name, tt := range map[string]struct {

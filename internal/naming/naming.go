@@ -10,16 +10,13 @@ import (
 	"sync"
 )
 
-// maxPodName is the length to which Kubernetes cuts a generated name.
-const maxPodName = 63
-
 var (
-	// cronJobPod matches the CronJob's name, the minutes since 1970, and a random suffix.
-	cronJobPod = pattern(`^(.*)-[1-3]\d{7}-[a-z0-9]{5}(?:\.|$)`)
-	// cutCronJobPod matches such a name after Kubernetes has cut it before the random suffix.
-	cutCronJobPod = pattern(`^([^.]{49,52})-[1-3]\d{4,7}[a-z0-9]{5}(?:\.|$)`)
+	// cronJobPod matches the CronJob's name, the minutes since 1970, and a random suffix. Kubernetes cuts a long name before
+	// that suffix.
+	cronJobPod = pattern(`^(?:(.*)-[1-3]\d{7}-|([^.]{49,52})-[1-3]\d{4,7})[a-z0-9]{5}(?:\.|$)`)
 	// deploymentPod matches the hash of a ReplicaSet, which has no vowel and no digit below 4, and a random suffix.
-	deploymentPod = pattern(`-[4-9b-df-hj-np-tv-xz]{8,10}-[a-z0-9]{5}(?:\.|$)`)
+	// In a name that Kubernetes has cut, they run together.
+	deploymentPod = pattern(`-[4-9b-df-hj-np-tv-xz]{8,10}-[a-z0-9]{5}(?:\.|$)|^[^.]{47,53}-[4-9bcdf]{4,10}[a-z0-9]{5}$`)
 	// Kubernetes generates pod name suffixes without vowels. When it truncates a long name, the ReplicaSet's
 	// suffix and the pod's suffix run together.
 	generatedPod = pattern(`^(.+?)(?:-[0-9a-f]{8,10}-[a-z0-9]{5}|(?:-[0-9b-df-hj-np-tv-xz]{4,10})?-[0-9b-df-hj-np-tv-xz]{5,15})$`)
@@ -36,17 +33,13 @@ func pattern(expr string) func() *regexp.Regexp {
 
 // CronJob returns the name of the Kubernetes CronJob whose pod a host is, or "".
 func CronJob(host string) string {
-	if !strings.Contains(host, "-1") && !strings.Contains(host, "-2") && !strings.Contains(host, "-3") { // the patterns are slow
+	if !strings.Contains(host, "-1") && !strings.Contains(host, "-2") && !strings.Contains(host, "-3") { // the pattern is slow
 		return ""
 	}
-	m := cronJobPod().FindStringSubmatch(host)
-	if short, _, _ := strings.Cut(host, "."); m == nil && len(short) == maxPodName {
-		m = cutCronJobPod().FindStringSubmatch(host)
+	if m := cronJobPod().FindStringSubmatch(host); m != nil {
+		return m[1] + m[2]
 	}
-	if m == nil {
-		return ""
-	}
-	return m[1]
+	return ""
 }
 
 // IsDeploymentPod reports whether a host is a pod of a Kubernetes Deployment, such as shop-5d8f7c9b6d-x2x4k.

@@ -236,7 +236,7 @@ func TestTheLostOverrideOfAJobStopsSetupAndRestore(t *testing.T) {
 	})
 	withDays(t, func(fx *fixture) {
 		fx.produceReports(jobReport("killed", func(r *pushconfig.Report) {
-			r.Host, r.Closed = "export-29384760-x7k2p", false
+			r.Closed = false
 			r.Overrides = []pushconfig.Override{{Key: "acks", Value: "all", State: pushconfig.Applied, InForce: "all", Own: "1"}}
 		}))
 		fx.dropTopic("_kcfg_dynamic_configs")

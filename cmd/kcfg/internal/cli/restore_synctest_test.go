@@ -158,8 +158,8 @@ func TestSetupStopsWhileClientsUseTheOverridesOfALostTopic(t *testing.T) {
 		fx.mustRun("setup", "--force", "lost-overrides")
 
 		fx.dropTopic(topic)
-		time.Sleep(150 * time.Second) // the client is silent
-		fx.mustRun("setup")
+		time.Sleep(150 * time.Second) // the client is silent, as a killed job is
+		fx.assertPrints(exitFailed, "setup", "the next run of orders")
 	})
 }
 

@@ -207,6 +207,7 @@ func TestCensusRemembersJobsUntilALaterRunReplacesThem(t *testing.T) {
 		"a job like its service":       {[]report{night(safe), api(3 * day)}, ""},
 		"an aborted version":           {[]report{night(v2), api(3 * day)}, ""},
 		"an aborted Deployment":        {[]report{night(pod), api(3*day, pod)}, ""},
+		"one with a long name":         {[]report{night(func(r *report) { r.Host = strings.Repeat("shop", 12) + "-5d8f7c9b6x2x4k" }), api(3 * day)}, ""},
 		"an earlier run still runs":    {[]report{night(cron, v2), api(11*hour, cron)}, "a"},
 		"a service and a CronJob":      {[]report{night(cron), api(3 * hour)}, "a"},
 		"a CronJob runs again":         {[]report{night(cron), api(minute, cron)}, ""},
@@ -232,7 +233,7 @@ func TestCensusTreatsTheRunsWithOneSharedKeyAsOne(t *testing.T) {
 		"web01", "web02.example.com", "orders", "billing", "mail-0", "mail-1", "sms-0", "0a1b2c3d4e5f", "ip-10-0-1-123", "export-x7k2p", "cleanup-b5m4q",
 		"shop-5d8f7c9b6d-x2x4k", "shop-7c44bf659-b5m4q", "api-7c44bf659-b5m4q", "export-29384760-x7k2p", "export-29386200-b5m4q", "cleanup-29386200-b5m4q",
 	}
-	ids := []string{"kgo", "HOST", "job-HOST", "kafka-HOST", "HOST-orders", "HOST-4711", "HOST-815", "job-HOST-4711", "4711@HOST", "HOST-2025-orders", "HOST-2026-orders"}
+	ids := []string{"kgo", "HOST", "job-HOST", "kafka-HOST", "HOST-orders", "HOST-4711", "HOST-815", "job-HOST-4711", "4711@HOST", "producer@HOST", "kafka:HOST", "app-1-HOST", "HOST-2025-orders", "HOST-2026-orders"}
 	newest, merged := make(map[control.Run]admin.ClientReport), 0
 	age := 24 * time.Hour
 	for _, host := range hosts {

@@ -18,8 +18,8 @@ import java.util.regex.Pattern;
 final class SharedKey {
     /** The CronJob's name, the minutes since 1970, and a random suffix. */
     private static final Pattern CRON_JOB_POD = Pattern.compile("^(.*)-[1-3]\\d{7}-[a-z0-9]{5}(?:\\.|$)");
-    /** Such a name after Kubernetes has cut it before the random suffix, to 63 characters. */
-    private static final Pattern CUT_CRON_JOB_POD = Pattern.compile("^(?=[^.]{63}(?:\\.|$))([^.]{49,52})-[1-3]\\d{4,7}[a-z0-9]{5}(?:\\.|$)");
+    /** Such a name after Kubernetes has cut it before the random suffix. */
+    private static final Pattern CUT_CRON_JOB_POD = Pattern.compile("^([^.]{49,52})-[1-3]\\d{4,7}[a-z0-9]{5}(?:\\.|$)");
     private static final Pattern GENERATED_POD = Pattern.compile(
         "^(.+?)(?:-[0-9a-f]{8,10}-[a-z0-9]{5}|(?:-[0-9b-df-hj-np-tv-xz]{4,10})?-[0-9b-df-hj-np-tv-xz]{5,15})$");
     private static final Pattern ORDINAL_HOST = Pattern.compile("^(.+?)(?:(?:-\\d+)+|-[a-z])$");
@@ -34,7 +34,7 @@ final class SharedKey {
     /** Returns the key for a report's fields, which include the config acks. */
     static String of(Map<String, String> report) throws NoSuchAlgorithmException {
         String host = report.getOrDefault("host", "");
-        String cronJob = cronJobOf(host);
+        String cronJob = nameIn(host, CRON_JOB_POD, CUT_CRON_JOB_POD);
         String clientId = replaceHost(report.getOrDefault("clientId", ""), host, cronJob);
         String program = report.getOrDefault("application", "").split("@", 2)[0].replaceFirst("-v?\\d+\\.\\d.*$", "");
         MessageDigest hash = MessageDigest.getInstance("SHA-256");
@@ -44,23 +44,9 @@ final class SharedKey {
         return String.format("last-run-%032x", new BigInteger(1, Arrays.copyOf(hash.digest(), 16)));
     }
 
-    private static String cronJobOf(String host) {
-        for (Pattern pattern : Arrays.asList(CRON_JOB_POD, CUT_CRON_JOB_POD)) {
-            Matcher pod = pattern.matcher(host);
-            if (pod.find())
-                return pod.group(1);
-        }
-        return "";
-    }
-
-    /** Returns the part of a host's name that replicas share. */
-    private static String workloadOf(String host) {
-        for (Pattern pattern : Arrays.asList(GENERATED_POD, ORDINAL_HOST)) {
-            Matcher replica = pattern.matcher(host);
-            if (replica.find() && !replica.group(1).equals("ip"))
-                return replica.group(1);
-        }
-        return "";
+    /** Returns the name that the first fitting pattern finds in a host. */
+    private static String nameIn(String host, Pattern... patterns) {
+        return Arrays.stream(patterns).map(pattern -> pattern.matcher(host)).filter(Matcher::find).map(found -> found.group(1)).findFirst().orElse("");
     }
 
     /** Removes the host's name and a process ID from a client ID, except for the part that tells applications apart. */
@@ -73,11 +59,11 @@ final class SharedKey {
             String before = id.substring(0, i).replaceFirst("\\d+@$", "");
             String after = id.substring(i + name.length()).replaceFirst("^[-_.:@/#]\\d{3,}$", "");
             String lower = shortHost.toLowerCase(Locale.ROOT);
-            String workload = cronJob.isEmpty() ? workloadOf(lower) : cronJob;
+            String workload = cronJob.isEmpty() ? nameIn(lower, GENERATED_POD, ORDINAL_HOST).replaceFirst("^ip$", "") : cronJob;
             boolean isWord = workload.isEmpty() && !MACHINE_NAME.matcher(lower).find() && name.equals(shortHost) && !id.startsWith("@", i - 1);
             if (isWord)
                 return before + name + after;
-            return before + (GENERIC_NAME.matcher(before).matches() ? workload : cronJob) + after;
+            return before + (GENERIC_NAME.matcher(before.replaceFirst("[-0-9_.:@/# ]+$", "")).matches() ? workload : cronJob) + after;
         }
         return id;
     }

@@ -185,10 +185,10 @@ final class Report {
             + ",\"configs\":" + entries(def, values) + "}";
     }
 
-    /** Returns the last report of a closed client. */
+    /** Returns the last report of a closed client. Readers rely on "closed" being its last field. */
     String closedJson(String clusterId, long intervalMs) throws IOException {
         String json = json(clusterId, intervalMs);
-        return json.substring(0, json.length() - 1) + ",\"closed\":true}";
+        return json.substring(0, json.length() - 1) + ",\"closedAt\":\"" + Instant.now() + "\",\"closed\":true}";
     }
 
     /** Returns the key for a copy of the closed report, or null if no other client can stand for this one, or the report is too large. */

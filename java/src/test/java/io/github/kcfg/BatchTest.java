@@ -54,7 +54,7 @@ class BatchTest {
         String json = report.closedJson("c1", 1000), key = report.sharedKey("c1", json);
         String copy = json.replace("\"instance\":\"" + report.instance + "\"", "\"instance\":\"" + key + "\"");
         assertNotEquals(json, copy);
-        assertTrue(json.endsWith("\"closed\":true}"));
+        assertTrue(json.matches(".*,\"closedAt\":\"[-0-9T:.]+Z\",\"closed\":true}"), json);
         assertEquals(Arrays.asList("0 " + key + " " + copy, "1 " + report.instance + " " + json + " replaces=17", "2 " + report.instance + " null cluster=c1"),
             decode(report.batch(json, key, "c1", 0)));
         assertEquals(Arrays.asList("0 " + report.instance + " " + json + " replaces=17"), decode(report.batch(json, null, "c1", 0)));

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
 	"github.com/kcfg-go/kcfg/dynconfig"
@@ -144,7 +145,7 @@ func (h *harm) usesConfirmedValue(f *forecast, with prediction) bool {
 	return slices.ContainsFunc(f.changes, func(o dynconfig.Override) bool {
 		state := with.state(o.Key)
 		hasValue := o.Standing != nil && (state.Value == *o.Standing || state.InForce == *o.Standing)
-		return hasValue && slices.Contains(h.keys, o.Key) && promotesTrial(o, f.times[0])
+		return hasValue && slices.Contains(h.keys, o.Key) && fleet.StepOf(o, f.times[0]) == fleet.StepConfirms
 	})
 }
 

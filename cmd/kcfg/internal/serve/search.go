@@ -144,7 +144,7 @@ func historyPage(m *model, r *http.Request) (any, error) {
 
 func (r *historyRow) contains(words []string) bool {
 	fields := []string{r.Prefix, r.By, r.Reason, r.Action, r.User, r.Key, r.State}
-	for _, optional := range []*string{r.ClientID, r.Before, r.After} {
+	for _, optional := range []*string{r.ClientID, r.BeforeText, r.AfterText} {
 		if optional != nil {
 			fields = append(fields, *optional)
 		}

@@ -1,0 +1,40 @@
+package serve
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"github.com/kcfg-go/kcfg/admin"
+	"github.com/kcfg-go/kcfg/dynconfig"
+	"github.com/kcfg-go/kcfg/pushconfig"
+)
+
+func TestPagesShowTheSizeOfAFixedCanaryAndOnlyJSONItsThreshold(t *testing.T) {
+	now := time.Now()
+	canary := dynconfig.Override{Entity: dynconfig.User("svc"), Key: "acks", By: "alice", At: now}
+	canary.Trial = &dynconfig.Trial{Value: new("all"), Percent: 99, StartedBy: now.Add(-time.Hour)}
+	var reports admin.Reports
+	for i := range 3 {
+		r := newReport(fmt.Sprint("orders-", i), "orders-api", pushconfig.Producer, map[string]string{"acks": "1", "enable.idempotence": "false"})
+		r.Since, r.Limits.FixedCanary = canary.Trial.StartedBy.Add(time.Duration(i)), true
+		reports.Clients = append(reports.Clients, r)
+	}
+	reader := newSmallReader(t)
+	team, stored := reader.teams[0], []dynconfig.Override{canary}
+	team.update(reports, admin.Overrides{Header: dynconfig.Header{Version: 1}, All: stored}, nil, reader.rules, now)
+	team.history = team.historyRows([]dynconfig.Event{{ID: 2, At: now, Overrides: stored}}, now)
+	reader.rebuildModel(t.Context())
+
+	h := newHandler(reader)
+	for path, want := range map[string]string{
+		"/": "It selects 1 of 3 clients", "/overrides": "The canary has 1 of 3 clients", "/history?q=started": "all for a canary (started)",
+	} {
+		body := get(t, h, path).Body.String()
+		assert.Contains(t, body, want, path)
+		assert.NotContains(t, body, "99%", path)
+	}
+	assert.Contains(t, get(t, h, "/api/overrides").Body.String(), "all for 99%")
+}

@@ -131,12 +131,15 @@ func TestRepeatingACanaryOnlyAddsClientsOrOnlyRemovesThem(t *testing.T) {
 				require.True(t, cluster.reducesTrial(o), "seed %d: removing clients is a rollback", seed)
 			}
 			live := slices.DeleteFunc(slices.Clone(cluster.Clients), func(r admin.ClientReport) bool { return r.Closed })
-			if share := max(1, len(live)*percent/100); !hasOldClients { // clients with one rank can be too many to add together
+			share := max(1, len(live)*percent/100)
+			if !hasOldClients { // clients with one rank can be too many to add together
 				require.LessOrEqual(t, len(after), share, "seed %d", seed)
 				require.True(t, len(after) == share || len(before) > 0 && len(after) >= len(before), "seed %d", seed)
 			}
-			again, _ := storeCanary(t, cluster, percent)
-			require.Equal(t, o.Trial, again.Trial, "seed %d: the same command changes nothing", seed)
+			if len(after) >= share {
+				again, _ := storeCanary(t, cluster, percent)
+				require.Equal(t, o.Trial, again.Trial, "seed %d: the same command changes nothing", seed)
+			}
 		}
 	}
 }

@@ -244,6 +244,8 @@ func TestCommandsAPIAndMetricsAgreeWithTheRequestsAtTheBroker(t *testing.T) {
 				for i, c := range clients {
 					version := fmt.Sprint("v", i)
 					a.startClient(version, c[0], c[1], kgo.ConsumerGroup(version), kgo.ConsumeTopics("in"), kgo.FetchMaxWait(appFetchWait))
+					a.starts = append(a.starts, time.Now())
+					time.Sleep(time.Millisecond)
 				}
 				time.Sleep(20 * time.Second)
 				require.Len(t, a.requestValues(), 3*len(clients)) // observe records three keys for each client
@@ -269,6 +271,7 @@ type consistencyTest struct {
 
 	rand      *rand.Rand
 	suspended bool
+	starts    []time.Time // of the clients
 	// Each numeric value is set only once, so a request shows which override won.
 	entityByValue map[string]dynconfig.Entity
 	steps         int
@@ -353,6 +356,9 @@ func (a *consistencyTest) randomChange() {
 		change = admin.Alteration{Entity: o.Entity, Delete: []string{o.Key}}
 	case n < 6:
 		change.Percent = 50
+		if n == 5 { // a fixed canary, which leaves out the later clients
+			change.Percent, change.StartedBy = 90, a.starts[a.steps%len(a.starts)]
+		}
 	case n < 7:
 		// End the trial two steps from now, shortly after that step has unfrozen the clients.
 		change.Until = time.Now().Add(2*stepLength + 2*frozenFor)

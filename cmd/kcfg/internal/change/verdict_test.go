@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -64,6 +65,7 @@ func named(prefix string, isInCanary bool) func(*report) {
 		for i := 0; i == 0 || canary.Covers(r.Instance) != isInCanary; i++ {
 			r.Instance = fmt.Sprint(prefix, i)
 		}
+		r.Host = "host-" + prefix
 	}
 }
 
@@ -75,17 +77,20 @@ func reporting(value string, state pushconfig.State, inForce string) func(*repor
 
 func TestVerdict(t *testing.T) {
 	const (
-		ok          = "^0: $"
-		unconfirmed = "^0: no client has confirmed the change of acks for user "
-		failing     = "^2: an override is failing"
-		refusing    = "^2: some clients refused"
-		pending     = "^4: an override is still pending"
-		rolledBack  = "^4: every failing value is already rolled back"
-		unreachable = "^4: some clients with an override cannot poll"
-		suspended   = "^4: overrides are suspended.*kcfg resume"
-		fellSilent  = "^4: 1 client fell silent.*instance other.*kcfg undo"
-		untested    = "^4: the trial of acks for user .* is untested"
-		unusable    = "^4: no client can use acks for user "
+		ok           = "^0: $"
+		unconfirmed  = "^0: no client has confirmed the change of acks for user "
+		failing      = "^2: the override of acks for user alice is failing"
+		refusing     = "^2: some clients refused"
+		pending      = "^4: an override is still pending"
+		rolledBack   = "^4: every failing value is already rolled back"
+		unreachable  = "^4: some clients with an override cannot poll"
+		suspended    = "^4: overrides are suspended.*kcfg resume"
+		fellSilent   = "^4: 1 client fell silent.*orders on host-other.*kcfg undo"
+		untested     = "^4: the trial of acks for user .* is untested"
+		unusable     = "^4: no client can use acks for user "
+		lost         = "^4: .*has lost 1 of 1 client.*host-pod"
+		unreached    = "^4: no client has confirmed the rollback of acks for user alice.* are silent"
+		inapplicable = "^4: acks for user .* is not applicable to its clients"
 	)
 	var (
 		applied, appliedOne = reporting("all", pushconfig.Applied, "all"), reporting("1", pushconfig.Applied, "1")
@@ -115,6 +120,7 @@ func TestVerdict(t *testing.T) {
 	for name, tt := range map[string]struct {
 		changes             changes
 		isUndo, isSuspended bool
+		isAllUsers          bool
 		earlier, clients    reports // at a previous read of the watch, and now
 		stopped             reports
 		reportsErr          error
@@ -122,15 +128,21 @@ func TestVerdict(t *testing.T) {
 		// These differ from want only if the first run knows more: what it has seen, or that it is a rollback.
 		retry, status string
 	}{
-		"applied":                       {changes: value, clients: reports{producer(applied)}, want: ok},
-		"applied beside an idle client": {changes: value, clients: reports{producer(applied), producer(other, idle)}, want: ok},
-		"no override":                   {clients: reports{producer()}, want: ok},
-		"idle":                          {changes: value, clients: reports{producer(idle)}, want: unconfirmed},
-		"a consumer that may produce":   {changes: value, clients: reports{producer(consumes)}, want: unconfirmed},
-		"not applicable":                {changes: value, clients: reports{producer(onlyReports)}, want: unconfirmed},
-		"an unknown job":                {changes: value, want: unconfirmed},
-		"two idle overrides":            {changes: twoUsers, clients: reports{producer(idle), producer(ofBob, idle)}, want: unconfirmed + "alice and 1 other override,"},
-		"one of two overrides is idle":  {changes: twoUsers, clients: reports{producer(applied), producer(ofBob, idle)}, want: unconfirmed + "bob,"},
+		"applied":                        {changes: value, clients: reports{producer(applied)}, want: ok},
+		"applied beside an idle client":  {changes: value, clients: reports{producer(applied), producer(other, idle)}, want: ok},
+		"no override":                    {clients: reports{producer()}, want: ok},
+		"idle":                           {changes: value, clients: reports{producer(idle)}, want: unconfirmed},
+		"a consumer that may produce":    {changes: value, clients: reports{producer(consumes)}, want: unconfirmed},
+		"not applicable":                 {changes: value, clients: reports{producer(onlyReports)}, want: inapplicable, status: unconfirmed},
+		"not applicable to one client":   {changes: value, clients: reports{producer(onlyReports), producer(other, applied)}, want: ok},
+		"not applicable beside a job":    {changes: value, clients: reports{producer(onlyReports)}, stopped: reports{producer(ofJob, closed)}, want: unconfirmed},
+		"not applicable without the key": {changes: value, clients: reports{producer(lacksKey)}, want: unconfirmed},
+		"not applicable to one user":     {changes: twoUsers, clients: reports{producer(applied), producer(ofBob, onlyReports)}, want: inapplicable, status: ok},
+		"not applicable to one of all":   {changes: twoUsers, isAllUsers: true, clients: reports{producer(applied), producer(ofBob, onlyReports)}, want: ok},
+		"not applicable after an undo":   {changes: value, isUndo: true, clients: reports{producer(onlyReports)}, want: unconfirmed, retry: inapplicable},
+		"an unknown job":                 {changes: value, want: unconfirmed},
+		"two idle overrides":             {changes: twoUsers, clients: reports{producer(idle), producer(ofBob, idle)}, want: unconfirmed + "alice and 1 other override,"},
+		"one of two overrides is idle":   {changes: twoUsers, clients: reports{producer(applied), producer(ofBob, idle)}, want: unconfirmed + "bob,"},
 
 		"failing":                       {changes: value, clients: reports{producer(fails), producer(other, applied)}, want: failing},
 		"failing beside a pending":      {changes: value, clients: reports{producer(fails), producer(other)}, want: failing},
@@ -173,7 +185,8 @@ func TestVerdict(t *testing.T) {
 		"one of two jobs can use it":       {changes: value, stopped: reports{producer(closed, cannotPoll), producer(ofJob, closed)}, want: unconfirmed},
 		"another user's job cannot poll":   {changes: value, stopped: reports{producer(ofBob, closed, cannotPoll)}, want: unconfirmed},
 		"a named job only reports":         {changes: twoIDs, clients: reports{producer(applied, byID)}, stopped: reports{producer(ofJob, closed, onlyReports)}, want: unusable},
-		"one of all users only reports":    {changes: twoUsers, clients: reports{producer(applied)}, stopped: reports{producer(ofBob, closed, onlyReports)}, want: ok},
+		"a named user only reports":        {changes: twoUsers, clients: reports{producer(applied)}, stopped: reports{producer(ofBob, closed, onlyReports)}, want: unusable + "bob", status: ok},
+		"one of all users only reports":    {changes: twoUsers, isAllUsers: true, clients: reports{producer(applied)}, stopped: reports{producer(ofBob, closed, onlyReports)}, want: ok},
 		"one of all users only consumes":   {changes: twoUsers, clients: reports{producer(applied), producer(ofBob, lacksKey)}, want: ok},
 		"one of all users cannot poll":     {changes: twoUsers, clients: reports{producer(applied)}, stopped: reports{producer(ofBob, closed, cannotPoll)}, want: unusable + "bob"},
 		"a job has its own override":       {changes: changes{acks(alice, none, one), acks(job, none, all)}, stopped: reports{producer(ofJob, closed)}, want: unconfirmed},
@@ -182,25 +195,38 @@ func TestVerdict(t *testing.T) {
 		"a removal during a suspension":    {changes: removal, isSuspended: true, clients: reports{producer()}, want: ok},
 		"a suspension has not yet arrived": {changes: value, isSuspended: true, clients: reports{producer(applied)}, want: pending},
 
-		"a trial":                          {changes: trial, clients: reports{producer(applied), producer(other, idle)}, want: ok},
-		"an idle trial":                    {changes: trial, clients: reports{producer(idle)}, want: untested},
-		"a trial of a consumer":            {changes: trial, clients: reports{producer(consumes)}, want: untested},
-		"a trial without a client":         {changes: trial, want: untested},
-		"a trial of a job":                 {changes: trial, stopped: reports{producer(applied, closed)}, want: untested},
-		"a trial of a silent client":       {changes: trial, clients: reports{producer(applied, silent)}, want: untested},
-		"a trial that has ended":           {changes: changes{ended}, clients: reports{producer()}, want: ok},
-		"a canary":                         {changes: canary, clients: reports{producer(applied), producer(outside, appliedOne)}, want: ok},
-		"an idle canary":                   {changes: canary, clients: reports{producer(idle), producer(outside, appliedOne)}, want: untested},
-		"a deployment has emptied it":      {changes: canary, clients: reports{producer(outside, appliedOne)}, want: untested},
-		"a user outside the canary":        {changes: changes{trial[0], outsideCanary}, clients: reports{producer(applied), producer(ofBob, outside)}, want: ok},
-		"one user's trial has lost a pod":  {changes: changes{trial[0], acks(bob, none, trying(none, 50))}, clients: reports{producer(applied), producer(ofBob, outside)}, want: untested},
-		"a trial beside an applied value":  {changes: changes{acks(orders, none, all), acks(job, none, trying(none, 0))}, clients: reports{producer(applied, byID)}, want: untested},
-		"a removal":                        {changes: removal, clients: reports{producer()}, want: ok},
-		"a pending removal":                {changes: removal, clients: reports{producer(applied)}, want: pending},
-		"failing after a removal":          {changes: removal, clients: reports{producer(fails)}, want: rolledBack},
-		"failing after a new value":        {changes: changes{acks(alice, all, one)}, clients: reports{producer(fails)}, want: rolledBack},
-		"a removal beside a crashed pod":   {changes: removal, earlier: reports{producer(other, applied)}, clients: reports{producer(), producer(other, applied, silent)}, want: ok},
-		"a removal after all have crashed": {changes: removal, earlier: reports{producer(applied)}, clients: reports{producer(applied, silent)}, want: unconfirmed, status: ok},
+		"a trial":                               {changes: trial, clients: reports{producer(applied), producer(other, idle)}, want: ok},
+		"an idle trial":                         {changes: trial, clients: reports{producer(idle)}, want: untested},
+		"a trial of a consumer":                 {changes: trial, clients: reports{producer(consumes)}, want: untested},
+		"a trial without a client":              {changes: trial, want: untested},
+		"a trial of a job":                      {changes: trial, stopped: reports{producer(applied, closed)}, want: untested},
+		"a trial of a silent client":            {changes: trial, clients: reports{producer(applied, silent)}, want: lost},
+		"a trial that has ended":                {changes: changes{ended}, clients: reports{producer()}, want: ok},
+		"a canary":                              {changes: canary, clients: reports{producer(applied), producer(outside, appliedOne)}, want: ok},
+		"an idle canary":                        {changes: canary, clients: reports{producer(idle), producer(outside, appliedOne)}, want: untested},
+		"a deployment has emptied it":           {changes: canary, clients: reports{producer(outside, appliedOne)}, want: untested},
+		"a user outside the canary":             {changes: changes{trial[0], outsideCanary}, clients: reports{producer(applied), producer(ofBob, outside)}, want: ok},
+		"one user's trial has lost a pod":       {changes: changes{trial[0], acks(bob, none, trying(none, 50))}, clients: reports{producer(applied), producer(ofBob, outside)}, want: untested},
+		"a trial beside an applied value":       {changes: changes{acks(orders, none, all), acks(job, none, trying(none, 0))}, clients: reports{producer(applied, byID)}, want: untested},
+		"a removal":                             {changes: removal, clients: reports{producer()}, want: ok},
+		"a pending removal":                     {changes: removal, clients: reports{producer(applied)}, want: pending},
+		"failing after a removal":               {changes: removal, clients: reports{producer(fails)}, want: rolledBack},
+		"failing after a new value":             {changes: changes{acks(alice, all, one)}, clients: reports{producer(fails)}, want: rolledBack},
+		"a removal beside a crashed pod":        {changes: removal, earlier: reports{producer(other, applied)}, clients: reports{producer(), producer(other, applied, silent)}, want: ok},
+		"a removal after all have crashed":      {changes: removal, earlier: reports{producer(applied)}, clients: reports{producer(applied, silent)}, want: unreached, status: ok},
+		"a removal after silent reports expire": {changes: removal, earlier: reports{producer(applied, silent)}, want: unreached, retry: unconfirmed, status: ok},
+		"a removal after a client is back":      {changes: removal, earlier: reports{producer(applied, silent), producer()}, want: unconfirmed, status: ok},
+		"a removal beside a live consumer":      {changes: removal, clients: reports{producer(applied, silent), producer(other, lacksKey)}, want: unreached, status: ok},
+		"a removal beside a silent consumer":    {changes: removal, clients: reports{producer(lacksKey, silent)}, want: unconfirmed, status: ok},
+		"a removal that misses one client ID": {
+			changes: changes{acks(orders, all, none), acks(job, all, none)}, clients: reports{producer(), producer(ofJob, silent)}, want: unreached, status: ok,
+		},
+		"the end of a canary reaches another pod": {
+			changes: changes{acks(alice, trying(none, 50), none)}, clients: reports{producer(applied, silent), producer(outside)}, want: ok,
+		},
+		"the end of a canary reaches no pod": {
+			changes: changes{acks(alice, trying(none, 50), none)}, clients: reports{producer(outside, silent)}, want: unreached, status: ok,
+		},
 		"a removal for an unknown job":     {changes: removal, want: unconfirmed, status: ok},
 		"a removal for a job without ACLs": {changes: removal, stopped: reports{producer(closed, cannotPoll)}, want: unconfirmed, status: ok},
 		"a removal for a service and job":  {changes: changes{acks(orders, all, none), acks(job, all, none)}, clients: reports{producer()}, want: ok},
@@ -208,32 +234,100 @@ func TestVerdict(t *testing.T) {
 		"an undo that is refused":          {changes: value, isUndo: true, clients: reports{producer(refused)}, want: refusing},
 		"an undo beside crashed clients": {
 			changes: changes{acks(alice, all, one)}, isUndo: true, earlier: reports{producer(other, applied)}, clients: reports{producer(other, applied, silent)},
-			want: unconfirmed, retry: unusable, status: fellSilent,
+			want: unreached, retry: unusable, status: fellSilent,
 		},
 		"narrowing a canary that has crashed": {
-			changes: changes{acks(alice, trying(none, 90), trying(none, 50))}, clients: reports{producer(applied, silent)}, want: unconfirmed, retry: untested, status: untested,
+			changes: changes{acks(alice, trying(none, 90), trying(none, 50))}, clients: reports{producer(applied, silent), producer(outside)},
+			want: unconfirmed, retry: lost, status: lost,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			stored := admin.Overrides{Header: dynconfig.Header{Version: 1, IntervalMillis: 60_000, Suspended: tt.isSuspended}}
-			stored.All = slices.DeleteFunc(slices.Clone(tt.changes), func(o dynconfig.Override) bool { return o.Setting == none })
-			scope := fleet.NewScope("", stored, nil, readAt)
-			judge := func(e evidence, selectRollouts Selector, earlier reports) string {
-				e.scope, e.stopped, e.reportsErr, e.isSilent = scope, tt.stopped, tt.reportsErr, make(map[string]bool)
-				for _, read := range append(slices.Collect(slices.Chunk(earlier, 1)), tt.clients) {
-					e.clients = scope.Clients(read, nil)
-					e.rollouts = slices.DeleteFunc(selectRollouts(scope, e.clients), isDormant)
-					noteSilence(e.isSilent, e.rollouts)
-				}
-				return describeVerdict(verdict(&e))
-			}
-			selected := rolloutsOf(tt.changes)
-			first := Change{Plan: plan.Plan{IsUndo: tt.isUndo}, State: &State{Cluster: plan.Cluster{Now: readAt}}, Overrides: tt.changes}
-			assert.Regexp(t, tt.want, judge(evidence{isChange: true, isRollback: first.isRollback(nil)}, selected, tt.earlier), "the first run")
-			isRollback := new(Change).isRollback(selected(scope, nil))
-			assert.Regexp(t, cmp.Or(tt.retry, tt.want), judge(evidence{isChange: true, isRollback: isRollback}, selected, nil), "a retry")
-			assert.Regexp(t, cmp.Or(tt.status, tt.want), judge(evidence{}, (*fleet.Scope).Rollouts, tt.earlier), "kcfg status --watch")
+			w := world{stored: storing(tt.changes), stopped: tt.stopped, reportsErr: tt.reportsErr}
+			w.stored.Header.Suspended = tt.isSuspended
+			reads := append(slices.Collect(slices.Chunk(tt.earlier, 1)), tt.clients)
+			first, retry := w.change(tt.changes), w.retry(tt.changes)
+			first.IsUndo, first.needsClient, retry.needsClient = tt.isUndo, !tt.isAllUsers && !tt.isUndo, !tt.isAllUsers
+			assert.Regexp(t, tt.want, w.judge(subjectOf(first), reads...), "the first run")
+			assert.Regexp(t, cmp.Or(tt.retry, tt.want), w.judge(subjectOf(retry), tt.clients), "a retry")
+			assert.Regexp(t, cmp.Or(tt.status, tt.want), w.judge(statusOf(nil), reads...), "kcfg status --watch")
 		})
+	}
+}
+
+// world answers the reads of a watch.
+type world struct {
+	stored     admin.Overrides
+	history    []dynconfig.Event
+	stopped    []report
+	ended      []report // since the change
+	past       []report
+	reportsErr error
+	extraErr   error // of every extraRead
+	hiddenErr  error
+
+	firstRead time.Time     // readAt by default
+	pause     time.Duration // between two reads
+	asked     []extraRead
+}
+
+// storing returns the overrides after some changes, whose plan had seen offset 0.
+func storing(changes []dynconfig.Override) admin.Overrides {
+	stored := admin.Overrides{Header: dynconfig.Header{Version: 1, IntervalMillis: 60_000}, Seen: 2}
+	stored.All = slices.DeleteFunc(slices.Clone(changes), func(o dynconfig.Override) bool { return o.Setting == none })
+	return stored
+}
+
+// change returns the change that has written some overrides. Its plan knows the given clients.
+func (w *world) change(changes []dynconfig.Override, clients ...report) *Change {
+	state := &State{Cluster: plan.Cluster{Now: cmp.Or(w.firstRead, readAt), Clients: clients}}
+	state.Header = w.stored.Header
+	for _, o := range changes {
+		if o.Before != none {
+			state.All = append(state.All, acks(o.Entity, none, o.Before))
+		}
+	}
+	return New(state, changes)
+}
+
+// retry returns the empty change of a command that is repeated.
+func (w *world) retry(changes []dynconfig.Override) *Change {
+	c := New(&State{Cluster: plan.Cluster{Overrides: w.stored, Now: cmp.Or(w.firstRead, readAt)}}, nil)
+	c.named = rolloutsOf(changes)
+	return c
+}
+
+func statusOf(match func(dynconfig.Entity) bool) subject {
+	q := Inquiry{Match: match}
+	return subject{selectRollouts: q.rollouts, inquiry: q}
+}
+
+// judge returns the verdict of a watch whose time is up after some reads of the clients.
+func (w *world) judge(s subject, reads ...[]report) string {
+	e, now := newEvidence(s), cmp.Or(w.firstRead, readAt)
+	for _, clients := range reads {
+		state := &State{Cluster: plan.Cluster{Overrides: w.stored, Clients: clients, Stopped: w.stopped, Now: now}, reportsErr: w.reportsErr}
+		state.closed = slices.DeleteFunc(slices.Clone(w.ended), func(r report) bool { return !r.Closed || now.Sub(r.At) > 5*time.Minute })
+		e.add(state, fleet.NewScope("", w.stored, w.history, now), w.history)
+		now = now.Add(w.pause)
+	}
+	w.asked = nil
+	for {
+		warning, err := verdict(e)
+		read, isMissing := errors.AsType[extraRead](err)
+		if !isMissing {
+			return describeVerdict(warning, err)
+		}
+		switch w.asked = append(w.asked, read); read {
+		case needsEndings:
+			ended := slices.DeleteFunc(slices.Concat(w.ended, e.state.Clients), func(r report) bool { return r.IsLive() || r.At.Before(e.endingsSince()) })
+			e.endings = &endings{admin.Endings{Clients: ended, IsComplete: true}, e.state.Clients, w.history, w.extraErr}
+		case needsPast:
+			e.past = &past{admin.Reports{Closed: w.past}, w.extraErr}
+		case needsShortages:
+			e.shortages = new(fleet.Shortages)
+		case needsSnapshot:
+			e.hiddenErr = &w.hiddenErr
+		}
 	}
 }
 
@@ -243,15 +337,18 @@ func describeVerdict(warning string, err error) string {
 	switch {
 	case err == nil:
 		return "0: " + warning
-	case isUnproven, errors.Is(err, ErrPending), errors.Is(err, ErrRolledBack), errors.Is(err, ErrCannotPoll):
+	case isUnproven, mayPass(err), errors.Is(err, ErrReplaced), errors.Is(err, ErrHidesChange):
 		return "4: " + err.Error()
 	}
 	return "2: " + err.Error()
 }
 
-func TestIsRollbackHoldsOnlyIfNoClientGetsANewValue(t *testing.T) {
-	extended, ofRemoval, expired := trying(none, 50), trying(all, 50), trying(none, 90)
-	extended.Trial.Until, ofRemoval.Trial.Value, expired.Trial.Until = readAt.Add(2*time.Hour), nil, changedAt
+func TestAWatchTreatsTheGuardsRollbacksAndRemovalsAsRollbacks(t *testing.T) {
+	extended, shortened, ofRemoval, expired := trying(none, 50), trying(none, 50), trying(all, 50), trying(none, 90)
+	extended.Trial.Until, shortened.Trial.Until = readAt.Add(2*time.Hour), readAt.Add(time.Minute)
+	ofRemoval.Trial.Value, expired.Trial.Until = nil, changedAt
+	canary, refilled := trying(none, 50), trying(none, 20)
+	canary.Trial.StartedBy, refilled.Trial.StartedBy = changedAt, readAt
 	for name, tt := range map[string]struct {
 		before, after setting
 		want          bool
@@ -260,21 +357,26 @@ func TestIsRollbackHoldsOnlyIfNoClientGetsANewValue(t *testing.T) {
 		"the end of a trial":                  {trying(none, 50), none, true},
 		"the end of a trial over a value":     {trying(one, 50), one, true},
 		"a narrowing":                         {trying(one, 0), trying(one, 50), true},
+		"an earlier end":                      {trying(none, 50), shortened, true},
 		"a removal below a trial":             {trying(one, 50), trying(none, 50), true},
 		"a value":                             {none, all, false},
 		"another value":                       {all, one, false},
 		"another reason":                      {all, all, false},
+		"another reason for a trial":          {trying(none, 50), trying(none, 50), false},
 		"a trial":                             {none, trying(none, 50), false},
 		"a trial of a removal":                {all, ofRemoval, false},
 		"a smaller trial after one has ended": {expired, trying(none, 50), false},
 		"a widening":                          {trying(none, 50), trying(none, 0), false},
+		"a refill with a lower percentage":    {canary, refilled, false},
 		"an extension":                        {trying(none, 50), extended, false},
 		"a confirmation":                      {trying(one, 50), all, false},
 		"a narrowing with another value":      {trying(none, 90), trying(one, 50), false},
 	} {
-		c := Change{State: &State{Cluster: plan.Cluster{Now: readAt}}, Overrides: []dynconfig.Override{acks(bob, all, none), acks(alice, tt.before, tt.after)}}
-		assert.Equal(t, tt.want, c.isRollback(nil), name)
+		o := acks(alice, tt.before, tt.after)
+		o.ReasonEdited = strings.HasPrefix(name, "another reason")
+		c := new(world).change([]dynconfig.Override{acks(bob, all, none), o})
+		assert.Equal(t, tt.want, subjectOf(c).isRollback, name)
 		c.goal = suspends
-		assert.True(t, c.isRollback(nil), "a suspended restore of %s", name)
+		assert.True(t, subjectOf(c).isRollback, "a suspended restore of %s", name)
 	}
 }

@@ -305,9 +305,10 @@ func statusOf(match func(dynconfig.Entity) bool) subject {
 func (w *world) judge(s subject, reads ...[]report) string {
 	e, now := newEvidence(s), cmp.Or(w.firstRead, readAt)
 	for _, clients := range reads {
-		state := &State{Cluster: plan.Cluster{Overrides: w.stored, Clients: clients, Stopped: w.stopped, Now: now}, reportsErr: w.reportsErr}
+		state := &State{Cluster: plan.Cluster{Overrides: w.stored, Clients: clients, Stopped: w.stopped, Now: now}, reportsErr: w.reportsErr, history: w.history}
 		state.closed = slices.DeleteFunc(slices.Clone(w.ended), func(r report) bool { return !r.Closed || now.Sub(r.At) > 5*time.Minute })
-		e.add(state, fleet.NewScope("", w.stored, w.history, now), w.history)
+		e.add(state, fleet.NewScope("", w.stored, w.history, now))
+		e.remember()
 		now = now.Add(w.pause)
 	}
 	w.asked = nil
@@ -326,7 +327,7 @@ func (w *world) judge(s subject, reads ...[]report) string {
 		case needsShortages:
 			e.shortages = new(fleet.Shortages)
 		case needsSnapshot:
-			e.hiddenErr = &w.hiddenErr
+			e.state.hiddenErr = &w.hiddenErr
 		}
 	}
 }
@@ -363,6 +364,7 @@ func TestAWatchTreatsTheGuardsRollbacksAndRemovalsAsRollbacks(t *testing.T) {
 		"another value":                       {all, one, false},
 		"another reason":                      {all, all, false},
 		"another reason for a trial":          {trying(none, 50), trying(none, 50), false},
+		"the same trial":                      {trying(none, 50), trying(none, 50), false},
 		"a trial":                             {none, trying(none, 50), false},
 		"a trial of a removal":                {all, ofRemoval, false},
 		"a smaller trial after one has ended": {expired, trying(none, 50), false},

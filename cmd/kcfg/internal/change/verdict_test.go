@@ -262,12 +262,12 @@ type world struct {
 	ended      []report // since the change
 	past       []report
 	reportsErr error
-	extraErr   error // of every extraRead
+	extraErr   error // of every read that the verdict asks for
 	hiddenErr  error
 
 	firstRead time.Time     // readAt by default
 	pause     time.Duration // between two reads
-	asked     []extraRead
+	asked     []missingReadError
 }
 
 // storing returns the overrides after some changes, whose plan had seen offset 0.
@@ -314,19 +314,19 @@ func (w *world) judge(s subject, reads ...[]report) string {
 	w.asked = nil
 	for {
 		warning, err := verdict(e)
-		read, isMissing := errors.AsType[extraRead](err)
+		read, isMissing := errors.AsType[missingReadError](err)
 		if !isMissing {
 			return describeVerdict(warning, err)
 		}
 		switch w.asked = append(w.asked, read); read {
-		case needsEndings:
+		case errNeedsEndings:
 			ended := slices.DeleteFunc(slices.Concat(w.ended, e.state.Clients), func(r report) bool { return r.IsLive() || r.At.Before(e.endingsSince()) })
 			e.endings = &endings{admin.Endings{Clients: ended, IsComplete: true}, e.state.Clients, w.history, w.extraErr}
-		case needsPast:
+		case errNeedsPast:
 			e.past = &past{admin.Reports{Closed: w.past}, w.extraErr}
-		case needsShortages:
+		case errNeedsShortages:
 			e.shortages = new(fleet.Shortages)
-		case needsSnapshot:
+		case errNeedsSnapshot:
 			e.state.hiddenErr = &w.hiddenErr
 		}
 	}

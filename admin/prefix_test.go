@@ -29,3 +29,13 @@ func TestRequiredACLsLetATeamModifyOnlyItsOwnTopics(t *testing.T) {
 		"User:ops DESCRIBE_CONFIGS CLUSTER kafka-cluster",
 	}, got)
 }
+
+func TestRequiredACLsLetNobodyAlterTheClusterUnasked(t *testing.T) {
+	var writers []string
+	for _, acl := range admin.RequiredACLs(admin.ACLPlan{Operators: []string{"ops"}, Viewers: []string{"web"}}) {
+		if op := acl.Operation.String(); op != "READ" && op != "DESCRIBE" && op != "DESCRIBE_CONFIGS" {
+			writers = append(writers, acl.Principal+" "+op+" "+acl.Name)
+		}
+	}
+	assert.Equal(t, []string{"User:ops WRITE _kcfg_dynamic_configs", "User:ops WRITE _kcfg_dynamic_configs"}, writers)
+}

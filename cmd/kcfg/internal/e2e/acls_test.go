@@ -83,7 +83,7 @@ func (c *aclCluster) checkGrantsIfBrokersAllow(caller string) {
 		allow(kafkatest.Bob, kadm.OpDescribe, kadm.OpDescribeConfigs).Topics("*"),
 		allow(kafkatest.Bob, kadm.OpDescribeConfigs, kadm.OpAlterConfigs).Topics("__transaction_state"),
 		allow(kafkatest.Bob, kadm.OpDescribe).Groups("*"),
-		allow(kafkatest.Bob, kadm.OpDescribe, kadm.OpDescribeConfigs, kadm.OpAlterConfigs).Clusters(),
+		allow(kafkatest.Bob, kadm.OpDescribe, kadm.OpDescribeConfigs).Clusters(),
 	)
 	c.run(caller, "acls --application * --if-no-acl allow --apply", 0)
 	c.assertAccess(kafkatest.Alice, "WRITE", "READ")

@@ -111,7 +111,7 @@ func TestOperatorNeedsExactlyTheRequiredACLs(t *testing.T) {
 			return err == nil && ends.Error() == nil
 		},
 	}
-	for _, acl := range admin.RequiredACLs(admin.ACLPlan{Operators: []string{"bob"}}) {
+	for _, acl := range admin.RequiredACLs(admin.ACLPlan{Operators: []string{"bob"}, Resources: []admin.Resource{{Type: kmsg.ConfigResourceTypeBroker}}}) {
 		if acl.Operation == kadm.OpDescribeConfigs && strings.HasPrefix(acl.Name, "_kcfg") {
 			continue // the ACL on all topics covers it here; see TestOperatorIsWarnedWithoutTheACLOnAllTopics
 		}

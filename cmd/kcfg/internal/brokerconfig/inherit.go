@@ -26,6 +26,7 @@ type inheritance struct {
 // default in minutes or hours, and it comes from one broker, although each deletes records by its own default.
 var topicDefaults = map[string]string{
 	retentionTime: "log.retention.ms", retentionSize: "log.retention.bytes", "segment.ms": "log.roll.ms", "segment.jitter.ms": "log.roll.jitter.ms",
+	compactionLag: "log.cleaner.min.compaction.lag.ms",
 }
 
 // readInheritance returns what a resource inherits on each broker, or a single element if the brokers need not or cannot

@@ -41,7 +41,8 @@ type Planned struct {
 	// ThenInherited is the value that applies after a delete, if it is known and the same on all brokers.
 	ThenInherited *string `json:"thenInherited,omitempty"`
 
-	isWithheld bool // the key is set, but the brokers hide its value
+	isWithheld bool   // the key is set, but the brokers hide its value
+	time       string // see KeyChange.Time
 }
 
 // Options control Plan.
@@ -57,7 +58,7 @@ type Options struct {
 func (alt *Alteration) Plan(ctx context.Context, s *Client, o Options) (Plan, error) {
 	var p Plan
 	for _, c := range alt.Changes {
-		p.Changes = append(p.Changes, Planned{Entity: alt.Entity, Key: c.Key, Then: c.Value, Unknown: true})
+		p.Changes = append(p.Changes, Planned{Entity: alt.Entity, Key: c.Key, Then: c.Value, Unknown: true, time: c.Time})
 	}
 	r := alt.Entity.Resource()
 	isDelete := func(c KeyChange) bool { return c.Value == nil }

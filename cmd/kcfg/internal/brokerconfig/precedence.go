@@ -32,8 +32,10 @@ func checkPrecedence(c Planned, quotas []Entry) (out plan.Findings) {
 	winner := slices.IndexFunc(higher, covers)
 	switch {
 	case c.Then == nil:
-		if next := slices.IndexFunc(lower, covers); next >= 0 && c.Now != nil && winner < 0 {
-			out.Note(fmt.Sprintf("Clients without a more specific quota then get %s.", quotaText(lower[next])))
+		if c.Now != nil && winner < 0 {
+			for _, q := range displaced(c.Entity, higher, lower) {
+				out.Note(fallbackText(q, covers(q)))
+			}
 		}
 		return out
 	case winner >= 0:
@@ -48,16 +50,41 @@ func checkPrecedence(c Planned, quotas []Entry) (out plan.Findings) {
 	if c.Now != nil { // it hides nothing new
 		return out
 	}
-	others := slices.Concat(higher, lower)
-	for i, q := range lower {
-		shared := c.Entity.intersect(q.Entity)
-		isHidden := func(other Entry) bool { return other.Entity.covers(shared) }
-		if quotaValue(q.Value) < quotaValue(c.Then) && !slices.ContainsFunc(others[:len(higher)+i], isHidden) {
+	for _, q := range displaced(c.Entity, higher, lower) {
+		switch {
+		case quotaValue(q.Value) < quotaValue(c.Then):
 			out.Warn("the new quota hides the tighter " + quotaText(q))
-			break
+		case covers(q): // the usual purpose of a more specific quota
+			out.Note(fmt.Sprintf("The new quota replaces %s for these clients.", quotaText(q)))
+		default:
+			out.Warn("the new quota takes precedence over " + quotaText(q) + ", which stops applying to the clients that match both")
 		}
 	}
 	return out
+}
+
+// displaced returns those of the lower quotas that apply to some clients of an entity while it has no quota of its own.
+func displaced(e Entity, higher, lower []Entry) (out []Entry) {
+	all := slices.Concat(higher, lower)
+	above := len(higher) // quotas of the same precedence share no clients, and there can be thousands
+	for i, q := range lower {
+		if i > 0 && q.Entity.precedence() < lower[i-1].Entity.precedence() {
+			above = len(higher) + i
+		}
+		shared := e.intersect(q.Entity)
+		if !slices.ContainsFunc(all[:above], func(other Entry) bool { return other.Entity.covers(shared) }) {
+			out = append(out, q)
+		}
+	}
+	return out
+}
+
+// fallbackText names a quota that applies after a delete, to all or to some of the entity's clients.
+func fallbackText(q Entry, coversAll bool) string {
+	if coversAll {
+		return fmt.Sprintf("Clients without a more specific quota then get %s.", quotaText(q))
+	}
+	return fmt.Sprintf("Some clients then get %s.", quotaText(q))
 }
 
 func quotaText(q Entry) string { return q.Key + "=" + *q.Value + " of " + q.Entity.Text() }

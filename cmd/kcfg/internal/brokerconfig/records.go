@@ -28,21 +28,22 @@ const (
 	retentionTime = "retention.ms"
 	retentionSize = "retention.bytes"
 	cleanupPolicy = "cleanup.policy"
+	compactionLag = "min.compaction.lag.ms"
 )
 
 // brokerRetentionKeys has the topic config for each of its defaults. Redpanda also accepts its own names.
 var brokerRetentionKeys = map[string]string{
 	"log.retention.ms": retentionTime, "log.retention.bytes": retentionSize, "log.cleanup.policy": cleanupPolicy,
 	"log_retention_ms": retentionTime, "retention_bytes": retentionSize, "log_cleanup_policy": cleanupPolicy,
-	"delete_retention_ms": retentionTime,
+	"delete_retention_ms": retentionTime, "log.cleaner.min.compaction.lag.ms": compactionLag, "min_compaction_lag_ms": compactionLag,
 }
 
-// retentionKey returns which of those three topic configs a key of a resource sets, or "".
+// retentionKey returns which of those topic configs a key of a resource sets, or "".
 func retentionKey(r admin.Resource, key string) string {
 	switch {
 	case r.Type == kmsg.ConfigResourceTypeBroker:
 		return brokerRetentionKeys[key]
-	case r.Type == kmsg.ConfigResourceTypeTopic && (key == retentionTime || key == retentionSize || key == cleanupPolicy):
+	case r.Type == kmsg.ConfigResourceTypeTopic && slices.Contains([]string{retentionTime, retentionSize, cleanupPolicy, compactionLag}, key):
 		return key
 	}
 	return ""
@@ -85,11 +86,12 @@ func findLosses(changes []Planned, policy *string, all []inheritance, isRevert b
 			policy = t.after
 		}
 	}
-	// A broker's policy exempts nothing, because topics with their own policy also inherit its retention.
-	onlyCompacts := r.Type == kmsg.ConfigResourceTypeTopic && policy != nil && !slices.Contains(canonical(*policy), "delete")
+	if r.Type != kmsg.ConfigResourceTypeTopic {
+		policy = nil // a broker's policy exempts nothing, because topics with their own policy also inherit its limits
+	}
 	for _, c := range changes {
 		key := retentionKey(r, c.Key)
-		if key == "" || key != cleanupPolicy && onlyCompacts || isRequired(c.Entity, c.Key) {
+		if key == "" || isIgnored(key, policy) || isRequired(c.Entity, c.Key) {
 			continue
 		}
 		for _, in := range all {
@@ -111,10 +113,23 @@ func findLosses(changes []Planned, policy *string, all []inheritance, isRevert b
 	return losses
 }
 
-// deletes reports whether a transition of one of the three keys may delete records, and whether its values show that.
+// isIgnored reports whether a limit has no effect under a topic's cleanup.policy.
+func isIgnored(key string, policy *string) bool {
+	switch {
+	case key == cleanupPolicy || isUnknown(policy):
+		return false
+	case key == compactionLag:
+		return !slices.Contains(canonical(*policy), "compact")
+	}
+	return !slices.Contains(canonical(*policy), "delete")
+}
+
+// deletes reports whether a transition of one of those topic configs may delete records, and whether its values show that.
 func (t transition) deletes(key string) (may, isCertain bool) {
 	switch {
 	case t.before != nil && t.after != nil && *t.before == *t.after:
+		return false, true
+	case key == compactionLag && t.before != nil && *t.before == "0": // no lag is lower
 		return false, true
 	case isUnknown(t.after):
 		return true, false
@@ -166,13 +181,15 @@ func (l *loss) text(readErr error) string {
 	if l.broker != "" {
 		subject += " on broker " + output.Quote(l.broker)
 	}
-	switch {
+	show := func(value *string) string { return millis.Show(c.Key, strings.TrimSpace(*value)) }
+	switch key := retentionKey(c.Entity.Resource(), c.Key); {
 	case !l.isCertain && readErr != nil:
 		return fmt.Sprintf("changing %s may delete records, but kcfg could not read the values that apply (%v)", subject, readErr)
 	case !l.isCertain:
 		return fmt.Sprintf("changing %s may delete records, but kcfg cannot tell the values that apply", subject)
-	case retentionKey(c.Entity.Resource(), c.Key) != cleanupPolicy:
-		show := func(value *string) string { return millis.Show(c.Key, strings.TrimSpace(*value)) }
+	case key == compactionLag:
+		return fmt.Sprintf("%s falls from %s to %s, so compaction deletes all but the last record of each key beyond that age", subject, show(l.before), show(l.after))
+	case key != cleanupPolicy:
 		return fmt.Sprintf("%s falls from %s to %s, so brokers delete the records beyond that limit", subject, show(l.before), show(l.after))
 	case l.gained()[0] == "delete":
 		return subject + " gains delete, so brokers delete the records beyond the retention"
@@ -191,13 +208,23 @@ func (s *Client) checkLosses(ctx context.Context, p *Plan, current []Entry, all 
 		if l.isCertain && l.change.Key == retentionTime {
 			text += s.countOlder(ctx, l.change.Entity.Resource().Name, *l.after)
 		}
-		if o.LikeKafka && l.change.Then != nil { // scripts for kafka-configs.sh empty topics in this way
+		if strings.HasSuffix(l.change.time, "m") {
+			text += ". The unit m means minutes"
+		}
+		if o.LikeKafka && isKafkaScript(l.change, p.Changes) {
 			p.Findings.Warn(text)
 		} else {
 			p.Findings.Block(plan.DeletesRecords, text+". Add --force "+plan.DeletesRecords+" only if you can lose those records")
 		}
 	}
 	p.RevertDeletes = len(findLosses(p.Changes, policy, all, true)) > 0
+}
+
+// isKafkaScript reports whether one of the changes of a command with --alter may come from a script for
+// kafka-configs.sh, which empties a topic by setting a low limit. That tool takes no units, and 6m may be meant as months.
+func isKafkaScript(c Planned, all []Planned) bool {
+	isLimitWithUnit := func(c Planned) bool { return c.time != "" && retentionKey(c.Entity.Resource(), c.Key) != "" }
+	return c.Then != nil && !slices.ContainsFunc(all, isLimitWithUnit)
 }
 
 // countOlder returns a clause with the number of a topic's records that exceed a retention, or "" if offsets do not show

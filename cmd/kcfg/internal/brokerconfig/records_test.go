@@ -10,7 +10,7 @@ import (
 
 func TestATopicLosesRecordsOnlyByALowerLimitOrANewPolicy(t *testing.T) {
 	const forever = "9223372036854775807"
-	inherited := []inheritance{{values: map[string]string{retentionTime: "100", cleanupPolicy: "delete"}}}
+	inherited := []inheritance{{values: map[string]string{retentionTime: "100", cleanupPolicy: "delete", compactionLag: "0"}}}
 	// A change is "key now then". "-" is no value of its own.
 	for _, tt := range []struct{ policy, changes, want, wantOfRevert string }{
 		{"delete", "retention.ms 100 100", "", ""},
@@ -33,6 +33,15 @@ func TestATopicLosesRecordsOnlyByALowerLimitOrANewPolicy(t *testing.T) {
 		{"delete", "retention.bytes 5 -", retentionSize, retentionSize}, // the default is unknown
 		{"delete", "cleanup.policy - compact", cleanupPolicy, cleanupPolicy},
 		{"compact", "cleanup.policy compact -; retention.ms 100 1", cleanupPolicy + " " + retentionTime, cleanupPolicy},
+
+		{"compact", "min.compaction.lag.ms 100 99", compactionLag, ""},
+		{"compact,delete", "min.compaction.lag.ms 100 -", compactionLag, ""},
+		{"compact", "min.compaction.lag.ms - 100", "", compactionLag},
+		{"compact", "min.compaction.lag.ms 0 -", "", ""},
+		{"compact", "min.compaction.lag.ms 0 ${env:MS}", "", compactionLag},
+		{"compact", "max.compaction.lag.ms 100 1", "", ""}, // it compacts only what the minimum allows
+		{"delete", "min.compaction.lag.ms 100 1", "", ""},
+		{"compact,delete", "cleanup.policy compact,delete delete; min.compaction.lag.ms 100 -", "", cleanupPolicy},
 	} {
 		var changes []Planned
 		for change := range strings.SplitSeq(tt.changes, ";") {
@@ -82,5 +91,34 @@ func TestANewDefaultIsComparedOnEachBrokerThatInheritsIt(t *testing.T) {
 		}
 		showInherited(changes, all)
 		assert.Nil(t, changes[0].Now, "the brokers differ")
+	}
+}
+
+func TestALowerDefaultOfTheCompactionLagLosesRecordsUnderAnyDefaultPolicy(t *testing.T) {
+	for _, key := range []string{"log.cleaner.min.compaction.lag.ms", "min_compaction_lag_ms"} {
+		inherited := []inheritance{{values: map[string]string{key: "0"}}}
+		for then, want := range map[*string]int{new("99"): 1, nil: 1, new("101"): 0} {
+			changes := []Planned{{Entity: Entity{{Type: "broker"}}, Key: key, Now: new("100"), Then: then}}
+			assert.Len(t, findLosses(changes, new("delete"), inherited, false), want, key)
+		}
+	}
+}
+
+func TestOnlyLimitsThatKafkasToolAcceptsCountAsItsScript(t *testing.T) {
+	set := func(key, time string) Planned {
+		return Planned{Entity: Entity{{Type: "topic", Name: new("audit")}}, Key: key, Then: new("1"), time: time}
+	}
+	for name, tt := range map[string]struct {
+		changes []Planned
+		want    bool
+	}{
+		"a number":                 {[]Planned{set(retentionTime, "")}, true},
+		"a unit in another config": {[]Planned{set(retentionTime, ""), set("segment.ms", "1h")}, true},
+		"a unit":                   {[]Planned{set(retentionTime, "6m")}, false},
+		"a lag with a unit":        {[]Planned{set(compactionLag, "6m")}, false},
+		"a policy beside a unit":   {[]Planned{set(cleanupPolicy, ""), set(retentionTime, "6m")}, false},
+		"a delete":                 {[]Planned{{Entity: Entity{{Type: "topic", Name: new("audit")}}, Key: retentionTime}}, false},
+	} {
+		assert.Equal(t, tt.want, isKafkaScript(tt.changes[0], tt.changes), name)
 	}
 }

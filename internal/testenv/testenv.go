@@ -12,7 +12,7 @@ import (
 )
 
 func init() { //nolint:gochecknoinits // only tests import this package
-	for _, name := range []string{"KCFG_DISABLED", "KCFG_TOPICS_PREFIX"} {
+	for _, name := range []string{"KCFG_DISABLED", "KCFG_TOPICS_PREFIX", "KCFG_BOOTSTRAP_SERVER", "KCFG_COMMAND_CONFIG"} {
 		_ = os.Unsetenv(name) // fails only for an invalid name
 	}
 }

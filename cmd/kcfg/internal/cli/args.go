@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/millis"
 )
 
 // checkArgs returns an error if a command would ignore one of its arguments, or take it for an omitted one. It parses
@@ -32,7 +32,7 @@ func checkArgs(fs *pflag.FlagSet, args []string) error {
 		case value == "" && (isList || f.Value.Type() == "string"), isList && slices.Contains(list.GetSlice(), ""):
 			return fmt.Errorf("--%s is empty; give a value or omit the flag", f.Name)
 		case f.Value.Type() == "duration":
-			if d, _ := time.ParseDuration(value); d <= 0 { // pflag has checked the syntax
+			if d, _ := millis.ParseDuration(value); d <= 0 { // durationValue has checked the syntax
 				return fmt.Errorf("--%s must be greater than zero", f.Name)
 			}
 		}
@@ -47,9 +47,51 @@ func checkArgs(fs *pflag.FlagSet, args []string) error {
 // isRepeatable reports whether a flag's help says that it is repeatable, or it is a connection flag. The last value
 // of those wins, so that a command can replace the flags of an alias.
 func isRepeatable(f *pflag.Flag) bool {
+	return strings.HasSuffix(f.Usage, "(repeatable)") || isConnectionFlag(f.Name)
+}
+
+func isConnectionFlag(name string) bool {
 	connection := pflag.NewFlagSet("", pflag.ContinueOnError)
 	connect.AddFlags(connection)
-	return strings.HasSuffix(f.Usage, "(repeatable)") || connection.Lookup(f.Name) != nil
+	return connection.Lookup(name) != nil
+}
+
+// withoutConnectionFlags returns the other arguments. A printed command gets its connection flags from
+// output.Connection, which has no secrets.
+func withoutConnectionFlags(fs *pflag.FlagSet, args []string) (others []string) {
+	for len(args) > 0 && args[0] != "--" {
+		length := 1
+		if flagAwaitingValue(fs, args[0]) != nil {
+			length = min(2, len(args))
+		}
+		flag, _, _ := strings.Cut(args[0], "=")
+		if name, isLong := strings.CutPrefix(flag, "--"); !isLong || !isConnectionFlag(name) {
+			others = append(others, args[:length]...)
+		}
+		args = args[length:]
+	}
+	return append(others, args...)
+}
+
+// acceptDays makes a flag for a duration accept 1d.
+func acceptDays(f *pflag.Flag) {
+	if f.Value.Type() != "duration" {
+		return
+	}
+	f.Value = durationValue{f.Value}
+	if f.DefValue == "0s" {
+		f.DefValue = "0" // the zero that pflag omits from the help for any type
+	}
+}
+
+type durationValue struct{ pflag.Value }
+
+func (v durationValue) Set(text string) error {
+	d, err := millis.ParseDuration(text)
+	if err != nil {
+		return err
+	}
+	return v.Value.Set(d.String())
 }
 
 // makeDecimal keeps an integer flag from reading 075 as an octal number.

@@ -17,11 +17,15 @@ serves PushConfig (KIP-1324) and DescribeClientConfigs (KIP-649), and logs each 
 RPCs. With --reject, a push that violates a rule gets INVALID_CONFIG; the client logs the
 error and keeps working.
 
-The RPCs cannot list clients. To use "kcfg clients", "kcfg status" or "kcfg serve", run
-"kcfg setup" before you start the clients. They then use the two topics, as on Apache Kafka.
+The RPCs cannot list clients. To use the commands clients, status or serve, run
+"kcfg setup --bootstrap-server localhost:9092" before you start the clients. They then use the two
+topics, as on Apache Kafka.
 
 With --demo, the broker is already set up and runs about 60 clients of an example shop,
-some with typical misconfigurations. Try "kcfg serve" and "kcfg check" on it.`
+some with typical misconfigurations. Try "kcfg check --bootstrap-server localhost:9092" on it.
+
+Name this broker with --bootstrap-server in every command. Otherwise, the command connects to the
+cluster in KCFG_BOOTSTRAP_SERVER or KCFG_COMMAND_CONFIG, if you have set them.`
 
 func (a *app) brokerCommand() *cobra.Command {
 	var (

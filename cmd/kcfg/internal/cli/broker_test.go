@@ -77,8 +77,8 @@ func TestBrokerServesAndLogsTheRPCs(t *testing.T) {
 
 	bootstrap := []string{"--bootstrap-server", addr}
 	assert.Contains(t, mustRun(t, append(bootstrap, "describe", "--entity-type", "topics", "--all")...), "payments")
-	mustRun(t, append(bootstrap, "alter", "--user", "alice", "set", "acks=1", "--yes")...)
-	_, rollback, _ := strings.Cut(mustRun(t, append(bootstrap, "alter", "--user", "alice", "set", "acks=all", "--yes")...), "roll back, run:\n  kcfg")
+	mustRun(t, append(bootstrap, "alter", "--user", "alice", "--set", "acks=1", "--yes")...)
+	_, rollback, _ := strings.Cut(mustRun(t, append(bootstrap, "alter", "--user", "alice", "--set", "acks=all", "--yes")...), "roll back, run:\n  kcfg")
 	mustRun(t, append(bootstrap, strings.Fields(rollback+" --yes")...)...)
 	assert.Regexp(t, `alice +- +acks +1 +override`, mustRun(t, append(bootstrap, "describe", "--user", "alice")...))
 	var errOut bytes.Buffer
@@ -218,7 +218,7 @@ func TestTheRollbackCommandChangesAPairTogether(t *testing.T) {
 	}
 	run("alter --user alice --set session.timeout.ms=60000 --set heartbeat.interval.ms=20000")
 	_, rollback, _ := strings.Cut(run("alter --user alice --set session.timeout.ms=9000 --set heartbeat.interval.ms=1000 --set acks=all"), "run:\n  kcfg ")
-	assert.Equal(t, "alter --user alice --delete acks --set heartbeat.interval.ms=20000 --set session.timeout.ms=60000\n", rollback)
+	assert.Equal(t, "alter --user alice --delete acks --set heartbeat.interval.ms=20000 --set session.timeout.ms=60000 --bootstrap-server "+addr+"\n", rollback)
 	run(rollback)
 }
 

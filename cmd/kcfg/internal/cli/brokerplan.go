@@ -17,6 +17,15 @@ func (p *planView) addBrokerSide(planned brokerconfig.Plan) {
 	p.Findings = append(slices.Clip(p.Findings), planned.Notes...)
 }
 
+// completeCommands adds the connection to the commands in the JSON form of a plan. A table does that by itself.
+func (p *planView) completeCommands(c output.Connection) {
+	p.Revert = c.Command(p.Revert)
+	p.Findings = slices.Clone(p.Findings)
+	for i := range p.Findings {
+		p.Findings[i].Text = c.Complete(p.Findings[i].Text)
+	}
+}
+
 // brokerSideTable prints the plan of a change that has no overrides.
 func (p *planView) brokerSideTable(t *output.Table) {
 	if p.Cluster != "" {
@@ -32,7 +41,7 @@ func (p *planView) brokerSideTable(t *output.Table) {
 			t.Line("%s is inherited. To inherit it again, use %s.", c.Key, output.ChangeFlag(c.Key, nil))
 		}
 	}
-	t.Line(`Brokers apply the change at once, and "kcfg undo" does not revert it.`)
+	t.Verbatim(`Brokers apply the change at once, and "kcfg undo" does not revert it.`)
 	p.printFindings(t, true)
 }
 
@@ -64,7 +73,7 @@ func printRevert(t *output.Table, planned *brokerconfig.Plan, what string) {
 		t.Line("kcfg cannot say how to revert %s, because the old value of %s is sensitive or unknown.", what, strings.Join(lostKeys, ", "))
 	case command != "":
 		t.Line("To revert %s, run:", what)
-		t.Row(output.Word("  " + command)) // Line would truncate it
+		t.Command(command)
 		if planned.RevertDeletes {
 			t.Line("%s", revertGuardNote)
 		}

@@ -116,9 +116,9 @@ func TestThePrintedCommandRevertsABrokerSideChange(t *testing.T) {
 	} {
 		withCluster(t, func(fx *fixture) {
 			alter := "alter -y " + entity
-			fx.mustRunLine(alter + " set " + keys[0] + "=10 " + keys[1] + "=20")
+			fx.mustRunLine(alter + " --set " + keys[0] + "=10 --set " + keys[1] + "=20")
 			before := fx.mustRunLine("describe " + entity)
-			change := alter + " set " + keys[0] + "=30 " + keys[2] + "=40 delete " + keys[1]
+			change := alter + " --set " + keys[0] + "=30 --set " + keys[2] + "=40 --delete " + keys[1]
 			revert := revertLine.FindStringSubmatch(fx.mustRunLine(change))
 			require.NotNil(fx, revert, entity)
 			assert.NotEqual(fx, before, fx.mustRunLine("describe "+entity))
@@ -909,7 +909,7 @@ func TestAlterWaitsUntilABrokerShowsTheChange(t *testing.T) {
 func TestAlterRecognizesAValueInTheBrokersSpelling(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.showConfigs(time.Hour, topicValue("retention.ms", "10"), topicValue("cleanup.policy", "compact,delete"), topicValue("compression.type", "none"))
-		fx.mustRun("alter", "-y", "--topic", "orders", "set", "retention.ms=010", "cleanup.policy=delete, compact", "compression.type=uncompressed")
+		fx.mustRun("alter", "-y", "--topic", "orders", "--set", "retention.ms=010", "--set", "cleanup.policy=delete, compact", "--set", "compression.type=uncompressed")
 	})
 }
 
@@ -933,7 +933,7 @@ func TestAlterExitsWith4IfItCannotReadAChangeBack(t *testing.T) {
 func TestAlterFailsForATopicConfigThatRedpandaIgnores(t *testing.T) {
 	withCluster(t, func(fx *fixture) {
 		fx.showConfigs(time.Hour, topicValue("retention.ms", "5"))
-		r := fx.runLine("alter -y --topic orders set retention.ms=5 min.insync.replicas=1")
+		r := fx.runLine("alter -y --topic orders --set retention.ms=5 --set min.insync.replicas=1")
 		assert.Equal(fx, exitFailed, r.code)
 		assert.Contains(fx, r.err, "the change of min.insync.replicas has no effect")
 	}, kfake.ClusterID("redpanda.1"))

@@ -172,7 +172,7 @@ func TestAlterKeepsTheConfigsThatAnOverridesTopicNeeds(t *testing.T) {
 		const topic = "team._kcfg_dynamic_configs"
 		const alter = "alter -y --topic " + topic
 		fx.mustRunLine("setup --topics-prefix team.")
-		fx.mustRunLine(alter + " set min.insync.replicas=1 retention.ms=1 message.timestamp.type=LogAppendTime")
+		fx.mustRunLine(alter + " --set min.insync.replicas=1 --set retention.ms=1 --set message.timestamp.type=LogAppendTime")
 		for _, change := range []string{
 			"--set cleanup.policy=delete --force deletes-records", "--alter --add-config cleanup.policy=[compact,delete]", "--delete cleanup.policy",
 			"--set message.timestamp.type=CreateTime", "--alter --delete-config message.timestamp.type",

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -41,8 +42,9 @@ func commandReference(t *testing.T) string {
 	t.Helper()
 	const block = "\n%s\n\n```text\n%s```\n"
 	commands := new(app).rootCommand().Commands()
-	acceptedBy := make(map[string][]string) // command names, by the help of a flag
-	for _, cmd := range commands {
+	acceptedBy := make(map[string][]string)                                     // command names, by the help of a flag
+	hasGroups := func(cmd *cobra.Command) bool { return cmd.Name() == "alter" } // its help is shown whole
+	for _, cmd := range slices.DeleteFunc(slices.Clone(commands), hasGroups) {
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {
 			acceptedBy[flagHelp(f)] = append(acceptedBy[flagHelp(f)], "`"+cmd.Name()+"`")
 		})
@@ -53,6 +55,11 @@ func commandReference(t *testing.T) string {
 	fmt.Fprintf(&page, block, "## kcfg", mustRun(t, "--help"))
 	shared := make(map[string][]*pflag.Flag) // by the list of commands that accept them
 	for _, cmd := range commands {
+		if hasGroups(cmd) {
+			help, _, _ := strings.Cut(mustRun(t, cmd.Name(), "--help"), "\nGlobal Flags:\n")
+			fmt.Fprintf(&page, block, "## "+cmd.CommandPath(), help)
+			continue
+		}
 		var own []*pflag.Flag
 		var sharedNames []string
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) {

@@ -85,7 +85,7 @@ func TestReportsOnlySetupAllowsNoOverrides(t *testing.T) {
 		assert.NotContains(t, out, "dynamic")
 		assert.Equal(t, exitFailed, fx.run("clients").code, "the topics have a prefix")
 		fx.mustRun("clients", "--topics-prefix", "team.")
-		r := fx.run("alter", "--topics-prefix", "team.", "--user", "alice", "set", "acks=1")
+		r := fx.run("alter", "--topics-prefix", "team.", "--user", "alice", "--set", "acks=1")
 		assert.Equal(t, exitFailed, r.code)
 		assert.Contains(t, r.err, "team._kcfg_dynamic_configs")
 	})

@@ -40,6 +40,7 @@ func TestEachBroker(t *testing.T) {
 				b.testReadme(t)
 			})
 			t.Run("evicts as reported", b.testEvictions)
+			t.Run("guards broker-side changes", b.testBrokerSide)
 		})
 	}
 }

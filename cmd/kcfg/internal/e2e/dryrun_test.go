@@ -102,7 +102,7 @@ func TestChangesOfConfigsAreReadBack(t *testing.T) {
 			key, _, _ := strings.Cut(setting, "=")
 			keys = append(keys, key)
 		}
-		for _, change := range []string{" set " + strings.Join(settings, " "), " delete " + strings.Join(keys, " ")} {
+		for _, change := range []string{" --set " + strings.Join(settings, " --set "), " --delete " + strings.Join(keys, " --delete ")} {
 			s.mustRun(kafkatest.Admin, "alter -y "+entity+change)
 			s.mustRun(kafkatest.Admin, "alter -y "+entity+change) // a repeated job
 		}

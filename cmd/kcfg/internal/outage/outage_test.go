@@ -80,14 +80,15 @@ func TestAnOperatorEndsAnOutageThatAnOverrideCauses(t *testing.T) {
 	require.Equal(t, 2, code)
 	assert.Contains(t, out, "failing")
 	assert.Contains(t, out, "NOT_ENOUGH_REPLICAS")
-	assert.Contains(t, out, "topic orders has 1 of 2 replicas in sync and needs 2:\n    kcfg "+lower+"\n")
+	connection := " --bootstrap-server " + strings.Join(c.Addrs(), ",") + "\n"
+	assert.Contains(t, out, "topic orders has 1 of 2 replicas in sync and needs 2:\n    kcfg "+lower+connection)
 	assert.Contains(t, c.mustRun("undo --dry-run"), "_kcfg_dynamic_configs has 1 of 3 replicas in sync and needs 2")
 	_, stillAcknowledged := p.counts()
 	require.Equal(t, acknowledged, stillAcknowledged, "the producer has stopped")
 
 	assert.Contains(t, c.mustRun(describe), "min.insync.replicas")
 	c.mustRun(lower + " --dry-run")
-	assert.Contains(t, c.mustRun(lower+" --yes"), "kcfg "+restore+"\n", "the printed command reverts the change")
+	assert.Contains(t, c.mustRun(lower+" --yes"), "kcfg "+restore+connection, "the printed command reverts the change")
 	c.awaitProgress(p)
 	c.await("the override is applied again", func() bool {
 		out, code := c.run("status")

@@ -19,8 +19,9 @@ func Formats() []string { return []string{"table", "json", "yaml"} }
 
 // Printer prints results in one format.
 type Printer struct {
-	Out    io.Writer
-	Format string // one of Formats
+	Out        io.Writer
+	Format     string     // one of Formats
+	Connection Connection // for the commands that a table suggests
 }
 
 // IsTable reports whether the format is "table".
@@ -30,7 +31,7 @@ func (p Printer) IsTable() bool { return p.Format == Formats()[0] }
 func (p Printer) Print(v any, table func(t *Table)) error {
 	if p.IsTable() {
 		out := bufio.NewWriterSize(p.Out, 64<<10) // after an error, every call returns that error
-		t := &Table{tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)}
+		t := &Table{tabwriter.NewWriter(out, 0, 0, 2, ' ', 0), p.Connection}
 		table(t)
 		_ = t.writer.Flush()
 		return out.Flush()
@@ -174,13 +175,19 @@ func decodeContent(d *json.Decoder, parent *yaml.Node) error {
 }
 
 // Table writes aligned columns and lines of text.
-type Table struct{ writer *tabwriter.Writer }
+type Table struct {
+	writer     *tabwriter.Writer
+	connection Connection
+}
 
 // Word is a cell with trusted text, which Row prints without quoting or truncating it.
 type Word string
 
 // Long is a cell with free text, which Row truncates at maxLine instead of maxName.
 type Long string
+
+// Advice is like Long, for text that can suggest a command.
+type Advice string
 
 // Header prints the names of columns.
 func (t *Table) Header(names ...string) { _, _ = fmt.Fprintln(t.writer, strings.Join(names, "\t")) }
@@ -196,6 +203,10 @@ func (t *Table) Row(cells ...any) {
 		case Long:
 			if c != "" {
 				texts[i] = Quote(Truncate(string(c), maxLine))
+			}
+		case Advice:
+			if c != "" {
+				texts[i] = Quote(t.connection.Complete(Truncate(string(c), maxLine)))
 			}
 		case *string:
 			if c != nil {
@@ -224,10 +235,19 @@ const (
 	maxLine = 4096
 )
 
-// Line prints a line of text.
+// Line prints a line of text, and completes the commands that it suggests.
 func (t *Table) Line(format string, args ...any) {
-	_, _ = fmt.Fprintln(t.writer, escape(Truncate(fmt.Sprintf(format, args...), maxLine), "", goEscape))
+	t.Verbatim(t.connection.Complete(Truncate(fmt.Sprintf(format, args...), maxLine)))
 }
+
+// Command prints a suggested command on a line of its own, however long it is.
+func (t *Table) Command(command string) { t.Verbatim("  " + t.connection.Command(command)) }
+
+// Verbatim prints a line that suggests no command, although it may mention one.
+func (t *Table) Verbatim(line string) { _, _ = fmt.Fprintln(t.writer, escape(line, "", goEscape)) }
+
+// Marked returns a cell with a value as Row shows it, followed by a mark such as [inherited].
+func Marked(value, mark string) Word { return Word(Quote(Truncate(value, maxLine)) + " " + mark) }
 
 // JoinTruncated joins the first ten names with commas, and says how many more there are.
 func JoinTruncated(names []string) string {

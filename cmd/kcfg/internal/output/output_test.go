@@ -23,7 +23,7 @@ func TestAmbiguousNamesAreQuoted(t *testing.T) {
 
 func printed(t require.TestingT, format string, v any, table func(*Table)) string {
 	var b bytes.Buffer
-	require.NoError(t, Printer{&b, format}.Print(v, table))
+	require.NoError(t, Printer{Out: &b, Format: format}.Print(v, table))
 	return b.String()
 }
 
@@ -92,12 +92,12 @@ func TestPrintListPrintsTheSameTextAsPrint(t *testing.T) {
 	for _, format := range []string{"json", "yaml"} {
 		for n := range len(items) + 1 {
 			var b bytes.Buffer
-			require.NoError(t, Printer{&b, format}.PrintList("list", n, func(i int) any { return items[i] }))
+			require.NoError(t, Printer{Out: &b, Format: format}.PrintList("list", n, func(i int) any { return items[i] }))
 			assert.Equal(t, printed(t, format, map[string]any{"list": items[:n]}, nil), b.String())
 
 			b.Reset()
 			rest := List{"rest", len(items) - n, func(i int) any { return items[n+i] }}
-			require.NoError(t, Printer{&b, format}.PrintLists(List{"list", n, func(i int) any { return items[i] }}, rest))
+			require.NoError(t, Printer{Out: &b, Format: format}.PrintLists(List{"list", n, func(i int) any { return items[i] }}, rest))
 			assert.Equal(t, printed(t, format, map[string]any{"list": items[:n], "rest": items[n:]}, nil), b.String())
 		}
 	}

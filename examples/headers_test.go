@@ -141,7 +141,7 @@ func commandBlocks(t *testing.T, file string) (blocks []string) {
 	return blocks
 }
 
-// shell runs "go run" commands with prebuilt programs. It only adds the broker's address, because
+// shell runs "go run" commands with prebuilt programs. It only replaces the broker's address, because
 // the default port may belong to a developer's own Kafka.
 type shell struct {
 	t       *testing.T

@@ -43,7 +43,7 @@ func TestEveryTutorialWorksAsWritten(t *testing.T) {
 			s := shell{t: t, bin: bin}
 			for i, line := range commands {
 				s.run(line)
-				if strings.HasSuffix(line, "kcfg clients") { // unlike a user, the test can be faster than a first report
+				if strings.Contains(line, "kcfg clients") { // unlike a user, the test can be faster than a first report
 					s.repeatUntil(line, tutorial.patterns[i])
 				}
 				awaitOutput(t, tutorial.patterns[i], s.outputs...)
@@ -71,4 +71,25 @@ func sectionCommands(t *testing.T, page, heading string) (commands []string) {
 		commands = append(commands, strings.Split(block[1], "\n")...)
 	}
 	return commands
+}
+
+// Without the flag, a reader's KCFG_BOOTSTRAP_SERVER would send the command to a real cluster.
+func TestEveryPracticeCommandNamesItsBroker(t *testing.T) {
+	var commands []string
+	for _, tutorial := range tutorials {
+		commands = append(commands, sectionCommands(t, tutorial.page, tutorial.heading)...)
+	}
+	for name := range expectedOutput {
+		for _, block := range commandBlocks(t, name+"/main.go") {
+			commands = append(commands, strings.Split(block, "\n")...)
+		}
+	}
+	checked := 0
+	for _, command := range commands {
+		if strings.Contains(command, "cmd/kcfg ") && !strings.Contains(command, "kcfg broker") {
+			checked++
+			require.Contains(t, command, " --bootstrap-server localhost:9092")
+		}
+	}
+	require.Greater(t, checked, 10)
 }

@@ -42,7 +42,7 @@ var routes = []route{
 	{"/keys", "Keys", "keys", keysPage, `Filter clients, such as software == "kgo"`},
 	{"/key", "", "key", keyPage, `Filter clients, such as software == "kgo"`},
 	{"/rules", "Rules", "rules", func(m *model, _ *http.Request) (any, error) { return m.Rules, nil }, ""},
-	{"/groups", "Groups", "groups", groupsPage, "Group, client ID or host"},
+	{"/groups", "Groups", "groups", groupsPage, "Group, or client ID or host that does not report"},
 	{"/topics", "Topics", "topics", paginated(func(m *model) []weakTopic { return m.Topics.Weak }), ""},
 }
 

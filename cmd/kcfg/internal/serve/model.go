@@ -146,7 +146,6 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, short
 		m.ChangedAt = m.History[i].At
 	}
 	m.Groups = fleet.Cover(groups, m.Clients)
-	withholdInGroups(m.Groups, m.Clients)
 	for i := range m.Groups {
 		m.Members += m.Groups[i].Members
 		m.Reporting += m.Groups[i].Reporting

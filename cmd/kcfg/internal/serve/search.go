@@ -11,7 +11,6 @@ import (
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/fleet"
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/rules"
-	"github.com/kcfg-go/kcfg/sensitive"
 )
 
 // search returns the running and stopped clients that match the request's q parameter, or all clients if q is empty.
@@ -120,13 +119,11 @@ func mostUnreportedFirst(a, b fleet.ConsumerGroup) int {
 	return b.Members - b.Reporting - a.Members + a.Reporting
 }
 
+// groupMatches searches only the names that the page shows, because a match would reveal a part of any other.
 func groupMatches(g *fleet.ConsumerGroup, word string) bool {
-	return strings.Contains(strings.ToLower(g.Name), word) || slices.ContainsFunc(g.Described, func(m fleet.GroupMember) bool {
-		// A match would reveal a part of a withheld client ID.
-		if strings.Contains(strings.ToLower(m.ClientID), word) && sensitive.CheckName(m.ClientID) == sensitive.NotSensitive {
-			return true
-		}
-		return strings.Contains(m.Host, word)
+	hasWord := func(text string) bool { return strings.Contains(strings.ToLower(text), word) }
+	return hasWord(g.Name) || slices.ContainsFunc(g.Unreported, func(u fleet.UnreportedMembers) bool {
+		return hasWord(u.ClientID) || slices.ContainsFunc(u.Hosts, hasWord)
 	})
 }
 

@@ -30,7 +30,7 @@ var kgoOptions = map[string]kgo.Opt{
 	"kgo.HeartbeatInterval(2*time.Second)":                  kgo.HeartbeatInterval(2 * time.Second),
 	"kgo.SessionTimeout(45*time.Second)":                    kgo.SessionTimeout(45 * time.Second),
 	"kgo.RequestTimeoutOverhead(10*time.Second)":            kgo.RequestTimeoutOverhead(10 * time.Second),
-	`kgo.ClientID("orders-api")`:                            kgo.ClientID("orders-api"),
+	`kgo.ClientID("YOUR-APP-NAME")`:                         kgo.ClientID("YOUR-APP-NAME"),
 	"kgo.ProducerBatchCompression(kgo.SnappyCompression())": kgo.ProducerBatchCompression(kgo.SnappyCompression()),
 	"kgo.ProducerLinger(5*time.Millisecond)":                kgo.ProducerLinger(5 * time.Millisecond),
 	"kgo.ConsumeStartOffset(kgo.NewOffset().AtStart())":     kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),

@@ -26,7 +26,7 @@ import (
 
 // kgoOptions has the options that fixes name, as they are printed, and then the other options of the test's applications.
 var kgoOptions = map[string]kgo.Opt{
-	`kgo.ClientID("orders-api")`:                            kgo.ClientID("orders-api"),
+	`kgo.ClientID("YOUR-APP-NAME")`:                         kgo.ClientID("YOUR-APP-NAME"),
 	"kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())":     kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 	"kgo.ConsumeStartOffset(kgo.NewOffset().AtStart())":     kgo.ConsumeStartOffset(kgo.NewOffset().AtStart()),
 	"kgo.DisableIdempotentWrite()":                          kgo.DisableIdempotentWrite(),

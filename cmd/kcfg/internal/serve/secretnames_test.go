@@ -71,3 +71,14 @@ func TestASecretNameStaysWithheldUntilBrokersDropIt(t *testing.T) {
 	dropped := reader.secrets.listedIn([]fleet.ConsumerGroup{groupOf("other", "other")})
 	assert.Zero(t, len(dropped.groups)+len(dropped.clientIDs))
 }
+
+func TestGroupsWaitForTheFirstReadOfTheReports(t *testing.T) {
+	reader := &clusterReader{rules: builtInRules(t), teams: []*team{{}}, groups: []fleet.ConsumerGroup{groupOf("billing", "orders")}}
+	reader.rebuildModel(t.Context())
+	assert.NotContains(t, get(t, newHandler(reader), "/api/groups").Body.String(), "billing")
+
+	reader.logProblem = func(string) {}
+	reader.teams[0].update(admin.Reports{}, admin.Overrides{}, assert.AnError, reader.rules, time.Now())
+	reader.rebuildModel(t.Context())
+	assert.Contains(t, get(t, newHandler(reader), "/api/groups").Body.String(), "billing", "a cluster without setup still lists its groups")
+}

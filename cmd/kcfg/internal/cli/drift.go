@@ -109,11 +109,14 @@ func driftTable(t *output.Table, by string, found []fleet.DriftValue) {
 // saved. An application is compared as a whole if the filter selects any of its clients, either in the
 // snapshot or now. If keys is not nil, only changes of those keys are printed.
 func (a *app) printDriftSince(ctx context.Context, path string, filter *clientFilter, keys []string) error {
+	if err := a.prepareFilter(filter); err != nil {
+		return err
+	}
 	saved, err := snapshot.Read(path)
 	if err != nil {
 		return fmt.Errorf("--against %s: %w", shownPath(path), err)
 	}
-	unfiltered := clientFilter{rulesFile: filter.rulesFile, showsNoVerdicts: true}
+	unfiltered := clientFilter{rules: filter.rules, showsNoVerdicts: true}
 	return a.withClients(ctx, &unfiltered, func(all []*fleet.Client) error {
 		current := snapshot.FileOfClients(all)
 		isSelected := func(c snapshot.Client) bool {

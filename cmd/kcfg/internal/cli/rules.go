@@ -28,6 +28,7 @@ Rule conditions and --where filters are expressions over Kafka's config keys:
 
   "durable-writes" in violations         the client violates this rule
   severity == "error"                    the severity of the client's worst violation
+  stopped and durable-writes             "stopped" and a rule's name are conditions too
   orders billing                         words in the application, client ID, group, user, host, program or owner`
 
 func (a *app) rulesCommand() *cobra.Command {

@@ -35,6 +35,8 @@ type Client struct {
 	partial bool
 	// applicationName and mainClass are for searches by words.
 	applicationName, mainClass string
+	// listing is nil unless the client is from Listed.
+	listing *Listing
 	// withheld has the names that the client's report leaves out.
 	withheld []string
 

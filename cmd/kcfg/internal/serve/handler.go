@@ -2,6 +2,7 @@ package serve
 
 import (
 	"bytes"
+	"cmp"
 	"embed"
 	"encoding/json"
 	"errors"
@@ -36,13 +37,14 @@ var routes = []route{
 	{"/clients", "", "", clientsPage, ""},
 	{"/changes", "Changes", "changes", changesPage, ""},
 	{"/overrides", "Overrides", "overrides", paginated(func(m *model) []overrideView { return m.Overrides }), ""},
+	{"/lost-overrides", "", "lost", paginated((*model).lostOverrides), ""},
 	{"/history", "History", "history", historyPage, "Change ID, user, client ID, key, operator or reason"},
 	{"/held-up", "", "masked", paginated(func(m *model) []*fleet.Application { return m.Masked }), ""},
 	{"/owners", "", "owners", paginated(func(m *model) []ownerView { return m.Owners }), ""},
 	{"/keys", "Keys", "keys", keysPage, `Filter clients, such as software == "kgo"`},
 	{"/key", "", "key", keyPage, `Filter clients, such as software == "kgo"`},
 	{"/rules", "Rules", "rules", func(m *model, _ *http.Request) (any, error) { return m.Rules, nil }, ""},
-	{"/groups", "Groups", "groups", groupsPage, "Group, or client ID or host that does not report"},
+	{"/groups", "Groups", "groups", groupsPage, "Group or unreported member"},
 	{"/topics", "Topics", "topics", paginated(func(m *model) []weakTopic { return m.Topics.Weak }), ""},
 }
 
@@ -70,6 +72,32 @@ func (p page) Paginate(slice any) page {
 
 // Menu returns all routes. The template lists the routes that have a title.
 func (page) Menu() []route { return routes }
+
+// unlistedTitles has the titles of the lists that are not in the menu, by template.
+var unlistedTitles = map[string]string{"lost": "Lost overrides", "masked": "Masked violations", "owners": "Owners"}
+
+// Subject returns the part of the browser's title that tells the page from all others.
+func (p page) Subject() string {
+	switch d := p.Data.(type) {
+	case nil:
+		return "Not found"
+	case *keyView:
+		return "Key " + quote(d.Key, maxValue)
+	case applicationView:
+		subject := "(no client ID)"
+		if d.Name != "" {
+			subject = quote(d.Name, maxValue)
+		}
+		if d.Client != nil {
+			return subject + ", instance " + quote(d.Client.Instance, maxValue)
+		}
+		if d.User != "" {
+			subject += ", user " + quote(d.User, maxValue)
+		}
+		return subject
+	}
+	return cmp.Or(p.Title, unlistedTitles[p.template])
+}
 
 // Query returns the text that the user searched for.
 func (p page) Query() string { return output.Truncate(p.request.FormValue("q"), maxQuery) }

@@ -36,6 +36,22 @@ type lostOverride struct {
 	Value    *string `json:"value,omitempty"` // the permanent value, if it is known
 }
 
+// lostRow is a lostOverride in the list for all prefixes.
+type lostRow struct {
+	lostOverride
+
+	Prefix string `json:"topicsPrefix,omitempty"`
+}
+
+func (m *model) lostOverrides() (rows []lostRow) {
+	for _, l := range m.Losses {
+		for _, o := range l.Missing {
+			rows = append(rows, lostRow{o, l.Prefix})
+		}
+	}
+	return rows
+}
+
 func (l *loss) String() string {
 	return "Overrides are lost. " + l.Cause + " Restore them from an export: " + l.Command
 }

@@ -125,10 +125,10 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, short
 			m.Losses = append(m.Losses, t.loss)
 		}
 		if t.problem != nil {
-			m.Banners = append(m.Banners, t.problem)
+			m.Banners = append(m.Banners, t.problem.forPrefix(t.prefix, len(teams) == 1))
 			m.Outage = true
 		} else if t.pastProblem != nil {
-			m.Banners = append(m.Banners, t.pastProblem)
+			m.Banners = append(m.Banners, t.pastProblem.forPrefix(t.prefix, len(teams) == 1))
 		}
 	}
 	m.ReadAt = m.ReadAt.UTC()
@@ -141,6 +141,7 @@ func newModel(set *rules.Set, teams []*team, groups []fleet.ConsumerGroup, short
 	m.States = fleet.CountStates(m.Clients)
 	m.Failing = m.failureBanners()
 	m.countViolations(set)
+	m.Owners = ownerViews(m.Applications)
 	m.buildSnapshot()
 	if i := slices.IndexFunc(m.History, func(r historyRow) bool { return r.Key != "" }); i >= 0 {
 		m.ChangedAt = m.History[i].At
@@ -206,6 +207,16 @@ func (m *model) NeedsSetup() bool {
 	return len(m.Losses) == 0 && slices.ContainsFunc(m.Banners, func(p *problem) bool { return p.lacksTopic })
 }
 
+// SetupCommands returns the command for each prefix that lacks a topic.
+func (m *model) SetupCommands() (commands []string) {
+	for _, p := range m.Banners {
+		if p.lacksTopic {
+			commands = append(commands, output.Command(p.prefix, "setup"))
+		}
+	}
+	return commands
+}
+
 // LeastReportingGroups returns up to eight groups with the most members that do not report.
 func (m *model) LeastReportingGroups() []fleet.ConsumerGroup {
 	groups := slices.DeleteFunc(slices.Clone(m.Groups), func(g fleet.ConsumerGroup) bool { return g.Reporting == g.Members })
@@ -221,7 +232,7 @@ func (m *model) ViolatedRules(severity string) []ruleView {
 	return violated
 }
 
-// countViolations counts the violations by rule and by owner. It also counts the silent clients.
+// countViolations counts the violations by rule. It also counts the silent clients.
 func (m *model) countViolations(set *rules.Set) {
 	index := make(map[string]int)
 	for i := range set.Rules {
@@ -241,7 +252,6 @@ func (m *model) countViolations(set *rules.Set) {
 			}
 		}
 	}
-	owners := make(map[string]*ownerView)
 	for _, a := range slices.SortedStableFunc(slices.Values(m.Applications), fleet.RunningFirst) { // the overview shows only the first violators
 		if a.Masked != nil {
 			m.Masked = append(m.Masked, a)
@@ -257,31 +267,39 @@ func (m *model) countViolations(set *rules.Set) {
 			r.Clients += v.Clients
 			r.Violators = append(r.Violators, a)
 		}
-		o := owners[a.Owner]
-		if o == nil {
-			o = &ownerView{Name: a.Owner, Contact: a.Contact, Search: searchFor("owner", a.Members[0].Owner)}
-			if a.Owner == "" {
-				o.Search += ` and user in ["", "ANONYMOUS"]`
-			} else if a.Members[0].Owner == "" {
-				o.Search += " and " + searchFor("user", a.Owner)
-			}
-			owners[a.Owner] = o
-		}
 		switch a.Severity() {
 		case "error":
 			m.Errors++
-			o.Errors++
 		case "warning":
 			m.Warnings++
-			o.Warnings++
 		}
 	}
-	for _, o := range owners {
+}
+
+// ownerViews returns the owners with errors or warnings, worst first.
+func ownerViews(applications []*fleet.Application) (views []ownerView) {
+	owners := make(map[string]ownerView)
+	for _, a := range applications {
+		for _, part := range a.ByOwner() {
+			o := owners[part.Owner]
+			o.Contact = cmp.Or(o.Contact, part.Contact)
+			switch part.Severity() {
+			case "error":
+				o.Errors++
+			case "warning":
+				o.Warnings++
+			}
+			owners[part.Owner] = o
+		}
+	}
+	for name, o := range owners {
 		if o.Errors+o.Warnings > 0 {
-			m.Owners = append(m.Owners, *o)
+			o.Name, o.Search = name, searchFor("owner", name)
+			views = append(views, o)
 		}
 	}
-	slices.SortFunc(m.Owners, func(a, b ownerView) int {
+	slices.SortFunc(views, func(a, b ownerView) int {
 		return cmp.Or(b.Errors-a.Errors, b.Warnings-a.Warnings, strings.Compare(a.Name, b.Name))
 	})
+	return views
 }

@@ -112,7 +112,7 @@ func TestApplicationsAreCountedWithTheirViolations(t *testing.T) {
 	assert.Equal(t, "#payments-oncall", payments.Contact)
 	assert.Equal(t, []string{"kgo.RequiredAcks(kgo.AllISRAcks())", "acks=all and enable.idempotence=true"}, payments.Violation("durable-writes").Fixes, "one for each library")
 	assert.Equal(t, ownerView{Name: "payments", Search: `owner == "payments"`, Contact: "#payments-oncall", Errors: 1}, m.Owners[0])
-	assert.Equal(t, ownerView{Name: "svc", Search: `owner == "" and user == "svc"`, Warnings: 1}, m.Owners[1], "the owner defaults to the user")
+	assert.Equal(t, ownerView{Name: "svc", Search: `owner == "svc"`, Warnings: 1}, m.Owners[1], "the owner defaults to the user")
 }
 
 func TestTheSearchForAnOwnerFindsOnlyItsClients(t *testing.T) {

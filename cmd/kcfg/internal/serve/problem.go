@@ -8,6 +8,8 @@ import (
 	"io"
 	"net"
 	"os"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/connect"
+	"github.com/kcfg-go/kcfg/cmd/kcfg/internal/output"
 	cfgerrors "github.com/kcfg-go/kcfg/errors"
 	"github.com/kcfg-go/kcfg/internal/control"
 )
@@ -26,7 +29,8 @@ type problem struct {
 	Since  time.Time // the time of the first failed attempt
 	Detail string    // the underlying error
 
-	lacksTopic bool // a topic that "kcfg setup" can create is missing or invisible
+	lacksTopic bool   // a topic that "kcfg setup" can create is missing or invisible
+	prefix     string // of that topic
 }
 
 // afterRead returns the problem that remains after an attempt to read subject, or nil if the attempt
@@ -41,6 +45,25 @@ func (p *problem) afterRead(err error, subject string, now time.Time) *problem {
 	detail, _, _ := strings.Cut(err.Error(), "\n")
 	isNotSetUp := hasErrorType[*cfgerrors.NotSetUpError](err) || errors.Is(err, cfgerrors.ErrUnsupported)
 	return &problem{Text: explain(err, subject), Since: now, Detail: detail, lacksTopic: isNotSetUp && !control.IsIllegalPrefix(err)}
+}
+
+// topicsCommand matches the commands that advice names, and that act on the topics of one prefix.
+var topicsCommand = regexp.MustCompile(`\bkcfg (?:setup|restore|status)\b`)
+
+// forPrefix returns the problem as one of the topics with a prefix. Errors and advice know only the plain commands, which
+// would act on other topics. isOnly is set if no other prefix is served.
+func (p *problem) forPrefix(prefix string, isOnly bool) *problem {
+	named := *p
+	named.prefix = prefix
+	switch {
+	case prefix != "":
+		addFlag := func(command string) string { return command + " " + output.Flag("topics-prefix", prefix) }
+		named.Text = "Topics prefix " + strconv.Quote(prefix) + ": " + topicsCommand.ReplaceAllStringFunc(p.Text, addFlag)
+		named.Detail = topicsCommand.ReplaceAllStringFunc(p.Detail, addFlag)
+	case !isOnly:
+		named.Text = "Topics without a prefix: " + p.Text
+	}
+	return &named
 }
 
 func (p *problem) String() string {

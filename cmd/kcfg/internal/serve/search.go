@@ -22,16 +22,13 @@ func (m *model) search(r *http.Request) ([]*fleet.Client, error) {
 	if len(q) > maxQuery {
 		return nil, fmt.Errorf("the search is too long; use at most %d bytes", maxQuery)
 	}
-	s, err := rules.ParseSearch(q)
+	names := m.ruleSet.Names()
+	s, err := rules.ParseSearch(q, names...)
 	if err != nil { // names such as "R and D" look like an expression
 		if found := m.clientsMatching(rules.SearchWords(q)); len(found) > 0 {
 			return found, nil
 		}
 		return nil, fmt.Errorf("no client has these words, and they are not a valid condition: %w", err)
-	}
-	names := make([]string, len(m.Rules))
-	for i := range m.Rules {
-		names[i] = m.Rules[i].Name
 	}
 	if err := s.CheckRuleNames(names); err != nil {
 		return nil, err
@@ -41,10 +38,7 @@ func (m *model) search(r *http.Request) ([]*fleet.Client, error) {
 
 func (m *model) clientsMatching(s *rules.Search) (found []*fleet.Client) {
 	for _, c := range m.known {
-		isTag := func(word string) bool { // what the list shows beside an application's name
-			return c.Stopped && word == "stopped" || slices.ContainsFunc(c.Violations, func(rule string) bool { return strings.EqualFold(rule, word) })
-		}
-		if s.SelectsTagged(c.Checked, isTag) {
+		if m.directory.Selects(s, c) {
 			found = append(found, c)
 		}
 	}
@@ -127,16 +121,21 @@ func groupMatches(g *fleet.ConsumerGroup, word string) bool {
 	})
 }
 
-// historyPage returns the rows that contain every word of the search. A row's label, as in "change 42", matches only whole words.
+// historyPage returns the rows that contain every word of the search, starting with a change whose ID is among the words.
+// A row's label, as in "change 42", finds only that change.
 func historyPage(m *model, r *http.Request) (any, error) {
 	words := strings.Fields(strings.ToLower(r.FormValue("q")))
-	var found []historyRow
+	var named, others []historyRow
 	for i := range m.History {
-		if len(words) == 0 || m.History[i].contains(words) {
-			found = append(found, m.History[i])
+		switch row := &m.History[i]; {
+		case len(words) > 0 && !row.contains(words):
+		case slices.Contains(words, strconv.FormatInt(row.ID, 10)):
+			named = append(named, *row)
+		default:
+			others = append(others, *row)
 		}
 	}
-	return paginate(r, found), nil
+	return paginate(r, slices.Concat(named, others)), nil
 }
 
 func (r *historyRow) contains(words []string) bool {
@@ -148,5 +147,11 @@ func (r *historyRow) contains(words []string) bool {
 	}
 	text := strings.ToLower(strings.Join(fields, " "))
 	id := strconv.FormatInt(r.ID, 10)
-	return !slices.ContainsFunc(words, func(word string) bool { return word != "change" && word != id && !strings.Contains(text, word) })
+	for i, word := range words {
+		isLabel := i > 0 && words[i-1] == "change" && strings.Trim(word, "0123456789") == ""
+		if word != "change" && word != id && (isLabel || !strings.Contains(text, word)) {
+			return false
+		}
+	}
+	return true
 }

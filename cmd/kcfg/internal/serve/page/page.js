@@ -1,6 +1,6 @@
 // The pages work without this script. It adds keyboard access to the search and to commands, refreshes the page every
 // five seconds unless the tab is hidden, keeps the page's age current, shows a banner while the server does not answer,
-// and keeps commands from wrapping inside a flag.
+// and keeps lines from wrapping inside a flag, a key or a version.
 addEventListener("keydown", (e) => {
   const search = document.getElementById("q");
   if (e.key !== "/" || e.ctrlKey || e.metaKey || document.activeElement === search) return;
@@ -21,15 +21,39 @@ if (address.searchParams.has("token")) {
   history.replaceState(null, "", address);
 }
 
-// keepFlagsWhole puts each flag and its value into one box, because browsers break lines after a hyphen.
-function keepFlagsWhole(page) {
+// rewriteTexts splits each text within some elements at a pattern with one group, and replaces each match.
+function rewriteTexts(page, selector, pattern, replace) {
   const walker = document.createTreeWalker(page.querySelector("main"), NodeFilter.SHOW_TEXT);
   const texts = [];
-  while (walker.nextNode()) if (walker.currentNode.data.includes(" --")) texts.push(walker.currentNode);
-  const box = (textContent) => Object.assign(document.createElement("span"), { className: "flag", textContent });
-  for (const text of texts) text.replaceWith(...text.data.split(/(?<= )(--\S+(?: [^\s-]\S*)?)/).map((part, i) => (i % 2 ? box(part) : part)));
+  while (walker.nextNode()) {
+    const text = walker.currentNode;
+    if (pattern.test(text.data) && text.parentElement.closest(selector)) texts.push(text);
+  }
+  for (const text of texts) text.replaceWith(...text.data.split(pattern).map((part, i) => (i % 2 ? replace(part) : part)));
 }
-keepFlagsWhole(document);
+
+const box = (className, textContent) => Object.assign(document.createElement("span"), { className, textContent });
+
+// wordBox returns a box for a key or a version. If a line is too short for it, it breaks between its parts. A box widens
+// its table, so it must not hold a long part.
+function wordBox(word) {
+  const parts = word.split(/(?<=[/=@,])|(?<=\.)(?=[a-z])/i);
+  if (parts.some((part) => part.length > 26)) return word;
+  const whole = box(word.length <= 40 ? "word short" : "word", "");
+  whole.append(...parts.flatMap((part, i) => (i ? [document.createElement("wbr"), part] : [part])));
+  return whole;
+}
+
+// keepWordsWhole puts each flag with its value into one box, because browsers break lines after a hyphen. It does the same
+// for keys and versions, which a table would break anywhere to make room for its other columns.
+function keepWordsWhole(page) {
+  rewriteTexts(page, "main", /(?<= )(--\S+(?: [^\s-]\S*)?)/, (flag) => box("flag", flag));
+  const key = /(?<!\S)([("]?[a-z]+(?:\.[a-z]\w*)+\S*)/;
+  rewriteTexts(page, "code, dd, h1, p, a[href^='key?']", key, wordBox);
+  const version = /(?<!\S)((?:[\w-]{1,24}\/)?v?\d+\.\d+\S*)/;
+  rewriteTexts(page, "main", version, wordBox);
+}
+keepWordsWhole(document);
 
 const banner = Object.assign(document.createElement("p"), { id: "stale", className: "note error", role: "alert" });
 let loadedAt = Date.now();
@@ -93,7 +117,8 @@ async function refresh() {
     return;
   }
   banner.remove();
-  keepFlagsWhole(updated);
+  keepWordsWhole(updated);
+  document.title = updated.title;
   for (const selector of [".fold", "details:not(.fold)"]) {
     const shown = document.querySelectorAll(selector);
     updated.querySelectorAll(selector).forEach((details, i) => (details.open = shown[i]?.open));
